@@ -122,6 +122,6 @@ func TestNames(t *testing.T) {
 }
 
 func TestGoCommandFails(t *testing.T) {
-	_, err := goCommand(context.Background(), ".", "build", "./no-such-folder")
+	_, err := goCommand(context.Background(), ".", nil, "build", "./no-such-folder")
 	require.ErrorContains(t, err, "no-such-folder")
 }

@@ -1,19 +1,15 @@
 package initramfs
 
 import (
-	"bytes"
 	"context"
 	_ "embed"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/u-root/gobusybox/src/pkg/bb"
-	"github.com/u-root/gobusybox/src/pkg/golang"
 	"github.com/u-root/u-root/pkg/cpio"
 
 	"ringo/qemu-tests/modules"
@@ -35,11 +31,7 @@ func demoFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	toolchain, err := goRoot(ctx, dir)
-	if err != nil {
-		return nil, err
-	}
-	binary, err := busybox(toolchain, dir, commands)
+	binary, err := busybox(ctx, dir, commands)
 	if err != nil {
 		return nil, err
 	}
@@ -72,53 +64,11 @@ func demoFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 // tools lists the import paths of the tools of the module in dir, sorted: the
 // go command gives them in any order.
 func tools(ctx context.Context, dir string) ([]string, error) {
-	out, err := goCommand(ctx, dir, "list", "tool")
+	out, err := goCommand(ctx, dir, nil, "list", "tool")
 	list := strings.Fields(string(out))
 	slices.Sort(list)
 	return list, err
 }
-
-// goRoot is where the toolchain is. A program that was built with -trimpath, as
-// GOFLAGS can say, does not know it.
-func goRoot(ctx context.Context, dir string) (string, error) {
-	out, err := goCommand(ctx, dir, "env", "GOROOT")
-	return strings.TrimSpace(string(out)), err
-}
-
-// busybox links several commands into one binary. root is the toolchain's folder.
-func busybox(root, dir string, commands []string) ([]byte, error) {
-	tmp, err := os.MkdirTemp("", "ringo-busybox-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(tmp)
-	binary := filepath.Join(tmp, "bb")
-	// goshsmall: a shell without a line editor, which would fill a serial
-	// line with escape sequences; the terminal's own editing is enough.
-	env := golang.Default(golang.DisableCGO(), golang.WithGOOS("linux"), golang.WithGOARCH("amd64"),
-		golang.WithBuildTag("goshsmall"), golang.WithWorkingDir(dir), golang.WithGOROOT(root))
-	var log bytes.Buffer
-	err = bb.BuildBusybox(printer{&log}, &bb.Opts{
-		Env:          env,
-		GenSrcDir:    filepath.Join(tmp, "src"),
-		CommandPaths: commands,
-		BinaryPath:   binary,
-		GoBuildOpts:  &golang.BuildOpts{},
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, log.Bytes())
-	}
-	return os.ReadFile(binary)
-}
-
-// printer keeps the builder's messages for the case that it fails.
-type printer struct{ w *bytes.Buffer }
-
-// Printf implements the builder's logger.
-func (p printer) Printf(format string, args ...any) { fmt.Fprintf(p.w, format+"\n", args...) }
-
-// Print implements the builder's logger.
-func (p printer) Print(args ...any) { fmt.Fprintln(p.w, args...) }
 
 // stackFiles has one program and nothing else.
 func stackFiles(ctx context.Context, root string) ([]cpio.Record, error) {
@@ -187,38 +137,4 @@ func driverFiles(root, dir string, called func(i int, name string) string) ([]cp
 		records = append(records, cpio.StaticFile(path.Join(dir, called(i, n)+".ko"), string(data), 0o644))
 	}
 	return records, nil
-}
-
-// program builds a static program of this project for a Linux guest of that
-// architecture.
-func program(ctx context.Context, root, arch, pkg string) ([]byte, error) {
-	tmp, err := os.MkdirTemp("", "ringo-program-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(tmp)
-	binary := filepath.Join(tmp, "init")
-	_, err = goCommandFor(ctx, arch, root, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=", "-o", binary, pkg)
-	if err != nil {
-		return nil, err
-	}
-	return os.ReadFile(binary)
-}
-
-// goCommand runs the go command in dir for a static Linux guest.
-func goCommand(ctx context.Context, dir string, args ...string) ([]byte, error) {
-	return goCommandFor(ctx, "amd64", dir, args...)
-}
-
-func goCommandFor(ctx context.Context, arch, dir string, args ...string) ([]byte, error) {
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
-	var errOut bytes.Buffer
-	cmd.Stderr = &errOut
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("go %s in %s: %w\n%s", strings.Join(args, " "), dir, err, errOut.Bytes())
-	}
-	return out, nil
 }
