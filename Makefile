@@ -2,19 +2,28 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test race bench soak image ringoctl iso usb pxe dist test-image guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak image ringoctl tools iso usb pxe dist test-image guests lint install clean
 .DELETE_ON_ERROR:
+SHELL := bash
+.SHELLFLAGS := -o pipefail -c
 
 # Set by scripts/install.sh where the machine's own Go is too old.
 export PATH := $(CURDIR)/build/toolchain/bin:$(PATH):/usr/sbin:/sbin
 export GOTOOLCHAIN := local
 export CGO_ENABLED := 0
+# Without the folder's name in them, compiled packages in Go's cache serve every checkout.
+export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
 
 LINK := -ldflags "-E ringo/nucleus.entry"
 # The compiler inlines the calls that the image makes most while guests read and send.
-PROFILE := cmd/ringo/calls.pgo
+PROFILE := -pgo=$(CURDIR)/cmd/ringo/calls.pgo
 # The image speaks HTTP/1.1 alone.
-WITHOUT := -tags nethttpomithttp2
+WITHOUT := -tags=nethttpomithttp2
+# What "make run" needs beside the image is compiled with the image's flags: they share
+# most packages, which are then compiled once.
+AS_IMAGE := $(PROFILE) $(WITHOUT)
+GOTEST := go test -json -count 1 -vet off
+RACE := -race -run 'TestStorm$$|TestRandom' ./hv ./api/node ./api/console
 EMULATOR := qemu
 GUEST := demo
 PORT := 8080
@@ -30,105 +39,124 @@ CACHE := build/cache
 INITRAMFS := $(wildcard $(CACHE)/virtio qemu-tests/initramfs/*.go qemu-tests/initramfs/services qemu-tests/demoinit/*.go qemu-tests/initramfs/commands/go.* cmd/mkdemo/*.go)
 
 help: ## print this
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; EMULATOR=bochs: VT-x
 
-run-qemu: install image ringoctl build/$(GUEST).bundle build/$(GUEST).img
+run-qemu: need-emulator image ringoctl build/$(GUEST).bundle build/$(GUEST).img
 	@build/ringoctl try --data build --disk build/$(GUEST).img --page $(PAGE) --web $(PORT) --options "$(OPTIONS)" build/$(GUEST).bundle || \
 		{ echo "If a port of this PC is taken, choose others: make run PORT=8081 PAGE=8444" >&2; exit 1; }
 
-run-bochs: install image build/alone.bundle
+run-bochs: need-bochs image build/alone.bundle
 	@echo "Bochs is slow: Ringo comes up in about a minute. To end it: Ctrl-A, then x."
 	go run ./qemu-tests/terminal -options "$(OPTIONS)" -bundle build/alone.bundle
 
-cluster: install image ringoctl build/demo.bundle build/demo.img.gz ## boot three nodes and a SAN on this PC: move their VM, take a node the power, and see the VM come back
+cluster: need-emulator image ringoctl build/demo.bundle build/demo.img.gz ## boot three nodes and a SAN on this PC: move their VM, take a node the power, and see the VM come back
 	@build/ringoctl try --nodes 3 --data build/cluster
 
-test: SYSTEMS := -here
-test: install lint race image test-image guests dist $(CACHE)/debian.img ## check everything: lint, unit tests, guests in emulators
-	RINGO_REQUIRE_QEMU=1 go test -timeout 80m ./...
-	@cat build/qemu-tests/summary
+# Unit tests, the race run, then emulated machines, which want both cores.
+define RUN_TESTS
+{ $(GOTEST) -p 4 $$(go list ./... | grep -vx ringo/qemu-tests) && \
+	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
+	$(GOTEST) -timeout 2h ./qemu-tests; } | build/bin/testreport
+endef
+TESTED := need-packages need-tgt need-generator lint image test-image guests dist build/bin/testreport
 
-race: install # what VMs, node and console can do, all at once and at random, under the race detector, which needs a C compiler
-	CGO_ENABLED=1 go test -race -count 1 -v -run 'TestStorm$$|TestRandom' ./hv ./api/node ./api/console
+test test-all: SYSTEMS := -here
+test test-all soak: export RINGO_REQUIRE_QEMU := 1
 
-bench: install image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+test: export RINGO_QUICK := 1
+test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an emulator
+	$(RUN_TESTS)
+
+test-all: $(TESTED) need-kernels need-qemu $(CACHE)/debian.img ## the same with more seeds, and every case in emulators
+	$(RUN_TESTS)
+
+race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
+	CGO_ENABLED=1 go test -count 1 -v $(RACE)
+
+bench: need-packages image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
 
-soak: install image test-image guests dist $(CACHE)/debian.img ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
-	scripts/install.sh netboot
+soak: need-packages need-netboot need-kernels need-qemu need-tgt image test-image guests dist $(CACHE)/debian.img ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim
-	RINGO_REQUIRE_QEMU=1 RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime' ./qemu-tests
+	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime' ./qemu-tests
 
-image: api/web/static/xterm/VERSION ## build build/ringo
-	go build -pgo=$(PROFILE) -trimpath $(WITHOUT) $(LINK) -o build/ringo.elf ./cmd/ringo
-	go run ./cmd/mkimage -o build/ringo build/ringo.elf
+image: need-page tools ## build build/ringo
+	go build $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
+	build/bin/mkimage -o build/ringo build/ringo.elf
 
-api/web/static/xterm/VERSION:
-	scripts/install.sh page
+ringoctl: need-go ## build build/ringoctl, the command line for this PC
+	go build $(AS_IMAGE) -o build/ringoctl ./cmd/ringoctl
 
-ringoctl: ## build build/ringoctl, the command line for this PC
-	go build -trimpath -o build/ringoctl ./cmd/ringoctl
+tools: need-go
+	go build $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo
 
-iso: install image build/alone.bundle ## build build/ringo.iso, which starts from a CD or a USB stick, with the demonstration
+build/bin/testreport: $(wildcard cmd/testreport/*.go) | need-go
+	go build -o $@ ./cmd/testreport
+
+iso: need-iso image build/alone.bundle ## build build/ringo.iso, which starts from a CD or a USB stick, with the demonstration
 	scripts/iso.sh -u build/ringo.iso build/ringo "$(OPTIONS)" build/alone.bundle
 
 usb: iso ## the same; a stick gets it by: dd if=build/ringo.iso of=/dev/sdX bs=1M conv=fsync
 
-pxe: install image build/alone.bundle ## make build/pxe, a folder that machines boot from the network (docs/start.md)
+pxe: image build/alone.bundle ## make build/pxe, a folder that machines boot from the network (docs/start.md)
 	mkdir -p build/pxe
 	cp build/ringo scripts/ringo.ipxe build/pxe
 	cp build/alone.bundle build/pxe/ringo.bundle
 
-dist: install image build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist
+dist: image build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist
 	go run ./cmd/mkdist -o build/dist $(if $(VERSION),-version $(VERSION)) $(SYSTEMS)
 
-test-image: # the nucleus with stress tests in the place of the hypervisor
-	go build -pgo=$(PROFILE) -trimpath $(LINK) -o build/ringo-test.elf ./qemu-tests/image
-	go run ./cmd/mkimage -o build/ringo-test build/ringo-test.elf
+test-image: tools # the nucleus with stress tests in the place of the hypervisor
+	go build $(PROFILE) $(LINK) -o build/ringo-test.elf ./qemu-tests/image
+	build/bin/mkimage -o build/ringo-test build/ringo-test.elf
 
 guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot
 
-lint: ## gofmt, go vet, staticcheck
+lint: need-go need-staticcheck ## gofmt, go vet, staticcheck
 	@files=$$(gofmt -l .); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	go vet -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
 	build/bin/staticcheck ./...
 
-install: ## install what building and testing needs (Debian packages, Go, kernels)
+install: ## install all that building and testing needs; the other targets install their own part
 	@scripts/install.sh
+
+# need-STEP installs that step of scripts/install.sh, if it is missing.
+need-%:
+	@scripts/install.sh $*
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
 	rm -rf build/ringo build/ringo-test build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
-$(CACHE)/initramfs-demo.cpio: $(INITRAMFS)
-	go run ./cmd/mkdemo -o $(CACHE) demo
+$(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
+	GOFLAGS="$(GOFLAGS) $(AS_IMAGE)" build/bin/mkdemo -o $(CACHE) demo
 
-$(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go)
-	go run ./cmd/mkdemo -o $(CACHE) test test32 kexec bench
+$(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
+	build/bin/mkdemo -o $(CACHE) test test32 kexec bench
 
-$(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/stackspeed/*.go network/*/*.go)
-	go run ./cmd/mkdemo -o $(CACHE) stack
+$(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/stackspeed/*.go network/*/*.go) | tools
+	build/bin/mkdemo -o $(CACHE) stack
 
 build/demo.bundle: demo/ringo.yaml $(CACHE)/initramfs-demo.cpio | ringoctl
 	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo
 
-build/alone.bundle: demo/alone/ringo.yaml $(CACHE)/initramfs-demo.cpio
-	go run ./cmd/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/alone
+build/alone.bundle: demo/alone/ringo.yaml $(CACHE)/initramfs-demo.cpio | ringoctl
+	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/alone
 
 # The guests' disks have no prerequisites: what is there is the user's, and stays.
 build/demo.img: | build/demo.img.gz
 	zcat $| | cp --sparse=always /dev/stdin $@
 
 # An empty file system, with the same bytes each time.
-build/demo.img.gz:
+build/demo.img.gz: | need-e2fsprogs
+	@mkdir -p build
 	E2FSPROGS_FAKE_TIME=1600000000 mke2fs -q -t ext4 -L data -U $(DISK) -E hash_seed=$(DISK) build/demo.new 256M
 	gzip -9nc build/demo.new > $@
 	rm build/demo.new
 
-$(CACHE)/debian.img:
-	scripts/install.sh debian
+$(CACHE)/debian.img: | need-debian
 	scripts/debian.sh $(CACHE)
 
 build/debian.bundle: demo/debian/ringo.yaml $(CACHE)/debian.img | ringoctl

@@ -18,8 +18,9 @@ import (
 // TestTryCluster does what the README says of the demonstration's cluster: its VM comes back
 // when its node loses the power, and all of it is there the next time. So it is with two nodes and a tie-break on the SAN.
 func TestTryCluster(t *testing.T) {
+	schedule(t)
+	reserve(t, 3)
 	root := install(t)
-	defer takeSlots(3)()
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	for _, nodes := range []string{"3", "3", "2"} {

@@ -46,6 +46,6 @@ func (l Lab) makeKexec(m *machine) error {
 		return err
 	}
 	m.initrd = filepath.Join(l.folder(), m.Name+".cpio")
-	m.Append = "console=ttyS0 quiet ringo.kexec=" + m.Kexec
+	m.Append = "console=ttyS0 quiet cryptomgr.notests ringo.kexec=" + m.Kexec
 	return os.WriteFile(m.initrd, all.Bytes(), 0o644)
 }

@@ -59,9 +59,7 @@ func TestLateKeyboard(t *testing.T) {
 // TestSlowKeyboard: another maker's controller, with a keyboard of low speed beside an empty hub.
 // Bochs has nobody who types.
 func TestSlowKeyboard(t *testing.T) {
-	if testing.Short() {
-		t.Skip("emulated machines take seconds; -short leaves them out")
-	}
+	schedule(t)
 	report(t, lab.Run(t.Context(), Stanza{
 		Name: t.Name(), Emulator: Bochs, Exit: Killed,
 		Args:   []string{`usb_xhci: enabled=1, port3=keyboard, options3="speed:low", port4=hub`},

@@ -7,15 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-)
 
-// rare skips what only "make soak" runs.
-func rare(t *testing.T) {
-	t.Helper()
-	if os.Getenv("RINGO_SOAK") == "" {
-		t.Skip("RINGO_SOAK is not set; \"make soak\" sets it")
-	}
-}
+	"ringo/internal/tier"
+)
 
 // sign signs an EFI application with the key that a Secure machine trusts.
 func sign(t *testing.T, file string) {
@@ -42,7 +36,8 @@ func example(t *testing.T, text string) string {
 // TestLoaderSecureBoot: firmware with Secure Boot starts the file if it is signed, by an ordinary
 // tool, and refuses it if it is not.
 func TestLoaderSecureBoot(t *testing.T) {
-	rare(t)
+	tier.SoakOnly(t)
+	t.Parallel()
 	for name, c := range map[string]struct {
 		sign bool
 		want string
@@ -50,7 +45,6 @@ func TestLoaderSecureBoot(t *testing.T) {
 		"signed": {true, "ringo> "}, "unsigned": {false, "Access Denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			m := prepared(t, Stanza{UEFI: true, Secure: true, Volume: true})
 			file := filepath.Join(m.volume, "EFI", "BOOT", "BOOTX64.EFI")
 			if c.sign {
@@ -64,8 +58,7 @@ func TestLoaderSecureBoot(t *testing.T) {
 
 // TestLoaderUnified: image, options and bundle are one signed file, made as the manual says.
 func TestLoaderUnified(t *testing.T) {
-	rare(t)
-	t.Parallel()
+	tier.SoakOnly(t)
 	m := prepared(t, greeting(Stanza{UEFI: true, Secure: true, Volume: true}))
 	folder, work := filepath.Join(m.volume, "EFI", "BOOT"), t.TempDir()
 	file := filepath.Join(folder, "BOOTX64.EFI")
@@ -80,7 +73,6 @@ func TestLoaderUnified(t *testing.T) {
 
 // TestLoaderHandover: GRUB's linuxefi, which is what linux does in some distributions.
 func TestLoaderHandover(t *testing.T) {
-	t.Parallel()
 	m := prepared(t, greeting(Stanza{UEFI: true, Volume: true}))
 	file := filepath.Join(m.volume, "EFI", "BOOT", "BOOTX64.EFI")
 	require.NoError(t, os.Rename(file, filepath.Join(m.volume, "ringo")))
@@ -93,7 +85,7 @@ func TestLoaderHandover(t *testing.T) {
 
 // TestLoaderSystemd: the boot loader brings options and bundle.
 func TestLoaderSystemd(t *testing.T) {
-	rare(t)
+	tier.SoakOnly(t)
 	m := prepared(t, Stanza{UEFI: true, Volume: true, Broken: []byte("no archive")})
 	folder := filepath.Join(m.volume, "EFI", "BOOT")
 	require.NoError(t, os.Rename(filepath.Join(folder, "BOOTX64.EFI"), filepath.Join(m.volume, "ringo.efi")))
@@ -110,7 +102,7 @@ func TestLoaderSystemd(t *testing.T) {
 // TestLoaderOptions: options that the firmware gives to the file name a bundle of the same
 // volume. Here its shell is who starts the file.
 func TestLoaderOptions(t *testing.T) {
-	rare(t)
+	tier.SoakOnly(t)
 	m := prepared(t, Stanza{UEFI: true, Volume: true, Broken: []byte("no archive")})
 	folder := filepath.Join(m.volume, "EFI", "BOOT")
 	require.NoError(t, os.Rename(filepath.Join(folder, "BOOTX64.EFI"), filepath.Join(m.volume, "ringo.efi")))
@@ -124,14 +116,14 @@ func TestLoaderOptions(t *testing.T) {
 // TestLoaderKexec: a Linux that UEFI firmware has started passes on the firmware's tables;
 // and the image finds a place below 4 GiB beside itself and its bundle.
 func TestLoaderKexec(t *testing.T) {
-	rare(t)
+	tier.SoakOnly(t)
+	t.Parallel()
 	for name, s := range map[string]Stanza{
 		"UEFI":         {UEFI: true, Kexec: KexecFile},
 		"high-5-level": {Kexec: KexecHigh, CPU: EPYC + ",+la57", Args: []string{"-machine", "pc,max-ram-below-4g=512M"}},
 		"split":        {Kexec: KexecSplit, Args: []string{"-machine", "pc,max-ram-below-4g=512M"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			m := prepared(t, greeting(s))
 			_, out := m.power(t, "stdio")
 			out.expect(t, ", 2 CPUs at", "hello from a tiny guest")

@@ -17,6 +17,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/tier"
 	"ringo/qemu-tests/tiny"
 )
 
@@ -25,7 +26,7 @@ type shape struct {
 	Stanza
 	vcpus int   // of its VM; 0: 1
 	nodes []int // CPUs of each NUMA node
-	often bool  // "make test" has it too
+	often bool  // "make test-all" has it too
 }
 
 // memory gives a machine as much that takes nothing of this one until it is used.
@@ -79,15 +80,13 @@ func shapes() []shape {
 // TestMachines starts Ringo on each shape. The node must name the processors and the memory
 // as they are, and a VM must run to its end.
 func TestMachines(t *testing.T) {
-	if testing.Short() {
-		t.Skip("emulated machines take seconds; -short leaves them out")
-	}
+	t.Parallel()
 	for _, m := range shapes() {
 		t.Run(m.Name, func(t *testing.T) {
 			if !m.often {
-				rare(t)
+				tier.SoakOnly(t)
 			}
-			t.Parallel()
+			schedule(t)
 			report(t, lab.Run(t.Context(), m.stanza(), uint64(rand.Uint32())))
 		})
 	}
@@ -96,15 +95,13 @@ func TestMachines(t *testing.T) {
 // TestStartTime: the banner is there 300 ms after the boot loader, where an instruction takes
 // a nanosecond, with 8 processors and with 64.
 func TestStartTime(t *testing.T) {
-	if testing.Short() {
-		t.Skip("emulated machines take seconds; -short leaves them out")
-	}
+	t.Parallel()
 	for _, cpus := range []int{8, 64} {
 		t.Run(strconv.Itoa(cpus), func(t *testing.T) {
 			if cpus > 8 {
-				rare(t)
+				tier.SoakOnly(t)
 			}
-			t.Parallel()
+			schedule(t)
 			report(t, lab.Run(t.Context(), Stanza{
 				Name: fmt.Sprintf("start-time-%d", cpus), SMP: cpus, Icount: true, Timeout: 5 * time.Minute, Exit: Killed,
 				Script: Expect(fmt.Sprintf(", %d CPUs at ", cpus), `started +[12]?\d?\d ms after`), Forbid: []string{`started +([3-9]\d\d|\d{4,}) ms after`},
@@ -116,8 +113,8 @@ func TestStartTime(t *testing.T) {
 // TestMachinesStress: the Go runtime under stress, with its collector, signals and shoot-downs,
 // on more processors than the stanzas have.
 func TestMachinesStress(t *testing.T) {
-	rare(t)
-	t.Parallel()
+	tier.SoakOnly(t)
+	schedule(t)
 	s := nucleus()[0]
 	s.Name, s.SMP, s.Memory, s.Timeout = "nucleus-16", 16, "2G", 15*time.Minute
 	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
@@ -192,7 +189,7 @@ const firmwareRAM = 64 << 20
 // TestMachinesHoles: GRUB cuts holes into the memory, of which some end within a page. What is left
 // is used, and a VM runs in it.
 func TestMachinesHoles(t *testing.T) {
-	rare(t)
+	tier.SoakOnly(t)
 	m := prepared(t, greeting(Stanza{CD: true}))
 	tree := t.TempDir()
 	folder := filepath.Join(tree, "boot", "grub")

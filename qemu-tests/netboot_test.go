@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
 // serveFile serves a file's folder, and gives the file's URL for a machine on QEMU's own network.
@@ -21,11 +23,11 @@ func serveFile(t *testing.T, file string) string {
 // TestLoaderNetwork boots the installed folder by the firmware, which gets the image from
 // a TFTP server, and by iPXE's build for UEFI.
 func TestLoaderNetwork(t *testing.T) {
-	rare(t)
+	tier.SoakOnly(t)
+	t.Parallel()
 	root := install(t)
 	for name, file := range map[string]string{"firmware": "ringo", "iPXE": "ringo.ipxe"} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			m := prepared(t, Stanza{UEFI: true, Volume: true, SMP: 3})
 			loader := filepath.Join(m.volume, "EFI", "BOOT", "BOOTX64.EFI")
 			if name == "iPXE" {
@@ -45,6 +47,7 @@ func TestLoaderNetwork(t *testing.T) {
 // there is one; or the firmware gets all of a CD, makes a disk of it in memory, and starts
 // from there.
 func TestLoaderHTTP(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		s    Stanza
 		want string
@@ -55,9 +58,8 @@ func TestLoaderHTTP(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name != "file" {
-				rare(t)
+				tier.SoakOnly(t)
 			}
-			t.Parallel()
 			s := greeting(c.s)
 			s.Files["more"] = Source{Bytes: func() []byte { return make([]byte, 3_333_333) }} // it comes in pieces
 			m := prepared(t, s)
@@ -81,6 +83,7 @@ func TestLoaderHTTP(t *testing.T) {
 // TestLoaderURL: initrd= names a bundle on a web server. Where it cannot be had, the
 // firmware's console says why.
 func TestLoaderURL(t *testing.T) {
+	t.Parallel()
 	elsewhere := []string{"-netdev", "user,id=a,net=10.0.3.0/24,restrict=on", "-device", "virtio-net-pci,netdev=a,romfile="}
 	near := []string{"-netdev", "user,id=b", "-device", "virtio-net-pci,netdev=b,romfile="}
 	for name, c := range map[string]struct {
@@ -96,9 +99,8 @@ func TestLoaderURL(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name != "found" {
-				rare(t)
+				tier.SoakOnly(t)
 			}
-			t.Parallel()
 			m := prepared(t, greeting(Stanza{UEFI: true}))
 			m.Append, m.initrd = "initrd="+serveFile(t, m.initrd)+c.suffix+" panic=halt", ""
 			_, out := m.power(t, "stdio", c.cards...)
@@ -123,7 +125,8 @@ exec ` + QEMU + ` "$@" -netdev tap,id=net,ifname=wire,script=no,downscript=no
 // TestLoaderDnsmasq boots by the manual's configuration of dnsmasq, and with the files in a
 // folder of the server, whose name dnsmasq gives in an option and not in the packet's header.
 func TestLoaderDnsmasq(t *testing.T) {
-	rare(t)
+	tier.SoakOnly(t)
+	t.Parallel()
 	for name, c := range map[string]struct {
 		uefi   bool
 		folder string
@@ -135,7 +138,6 @@ func TestLoaderDnsmasq(t *testing.T) {
 		"PXELINUX":    {change: []string{"ringo.ipxe", "pxelinux.0"}}, // QEMU's cards have iPXE as their ROM
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			m := prepared(t, greeting(Stanza{UEFI: c.uefi}))
 			root := t.TempDir()
 			folder := filepath.Join(root, c.folder)

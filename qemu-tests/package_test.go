@@ -21,9 +21,6 @@ import (
 // install unpacks the package of "make dist" into a folder, as dpkg would do with a PC's.
 func install(t *testing.T) (root string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("emulated machines take minutes; -short leaves them out")
-	}
 	packages, err := filepath.Glob(filepath.Join(lab.Build, "dist", "*.deb"))
 	require.NoError(t, err)
 	if len(packages) == 0 && os.Getenv("RINGO_REQUIRE_QEMU") != "1" {
@@ -37,13 +34,14 @@ func install(t *testing.T) (root string) {
 
 // TestInstalled tries the installed demonstration until its page answers.
 func TestInstalled(t *testing.T) {
+	schedule(t)
+	reserve(t, 1)
 	root := install(t)
 	ringoctl := filepath.Join(root, "usr/bin/ringoctl")
 	version, err := exec.Command(ringoctl, "version").Output()
 	require.NoError(t, err)
 	require.Regexp(t, `^ringoctl \d\S*, machine versions: ringo-1`, string(version))
 
-	defer takeSlots(1)()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	data := filepath.Join(root, "data")
@@ -70,8 +68,9 @@ func TestInstalled(t *testing.T) {
 
 // TestNetworkBoot lets iPXE, which QEMU's network cards have, boot the installed folder.
 func TestNetworkBoot(t *testing.T) {
+	schedule(t)
+	reserve(t, 1)
 	root := install(t)
-	defer takeSlots(1)()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	c := exec.CommandContext(ctx, QEMU, "-accel", "tcg", "-cpu", EPYC, "-smp", "3", "-m", "1G",

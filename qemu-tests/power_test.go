@@ -16,9 +16,8 @@ import (
 // prepared makes the files of a stanza whose machine the test itself watches.
 func prepared(t *testing.T, s Stanza) *machine {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("emulated machines take seconds; -short leaves them out")
-	}
+	schedule(t)
+	reserve(t, 1)
 	s.Name = strings.NewReplacer("/", "-").Replace(t.Name())
 	m, err := lab.prepare(s.normal(1))
 	if err != nil {
@@ -31,7 +30,6 @@ func prepared(t *testing.T, s Stanza) *machine {
 // its first serial port, if that is "stdio". The machine ends with the test.
 func (m *machine) power(t *testing.T, serial string, arguments ...string) (*monitor, *output) {
 	t.Helper()
-	t.Cleanup(takeSlots(1))
 	q, err := newMonitor()
 	require.NoError(t, err)
 	t.Cleanup(q.close)

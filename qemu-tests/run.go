@@ -12,7 +12,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -36,6 +35,7 @@ type Result struct {
 	Tail    string // the console's last lines, of a failure
 	Seed    uint64
 	Took    time.Duration
+	Queued  time.Duration // spent waiting for other emulators to end
 }
 
 // String gives the result in a line.
@@ -51,28 +51,6 @@ func (r Result) String() string {
 		s += "\n    the console's last lines:\n" + r.Tail
 	}
 	return s
-}
-
-// slots bounds the emulators that run at once: each keeps several threads busy. turn is
-// for who takes several, so that two do not wait for each other.
-var (
-	slots = make(chan struct{}, 2)
-	turn  sync.Mutex
-)
-
-// takeSlots waits until n emulators may run, and gives what to call after them.
-func takeSlots(n int) (free func()) {
-	n = min(n, cap(slots)) // more than that are idle most of the time
-	turn.Lock()
-	defer turn.Unlock()
-	for range n {
-		slots <- struct{}{}
-	}
-	return func() {
-		for range n {
-			<-slots
-		}
-	}
 }
 
 // Run carries out one stanza, and before it the one that it needs. A cancelled
@@ -92,6 +70,7 @@ func (l Lab) Run(ctx context.Context, s Stanza, seed uint64) Result {
 	}
 	r := l.run(ctx, s, seed)
 	r.Took += first.Took
+	r.Queued += first.Queued
 	return r
 }
 
@@ -99,6 +78,11 @@ func (l Lab) Run(ctx context.Context, s Stanza, seed uint64) Result {
 func (l Lab) run(ctx context.Context, s Stanza, seed uint64) Result {
 	s = s.normal(seed)
 	r := Result{Name: s.Name, Seed: seed, Verdict: Fail}
+	if !s.Idle {
+		var free func()
+		free, r.Queued = takeSlots(s.nodes())
+		defer free()
+	}
 	end, err := s.servePage()
 	if err != nil {
 		r.Reason = err.Error()
@@ -141,7 +125,6 @@ func (l Lab) run(ctx context.Context, s Stanza, seed uint64) Result {
 			n.lan = l
 		}
 	}
-	defer takeSlots(len(machines))()
 	start := time.Now()
 	r.Log = filepath.Join(l.folder(), s.Name+".log")
 	k := &console{c: rules}

@@ -18,9 +18,9 @@ import (
 // TestScreen: a machine without a serial port shows banner, log and status on its screen,
 // be it graphics under UEFI or the text of a VGA.
 func TestScreen(t *testing.T) {
+	t.Parallel()
 	texts := []string{"a hypervisor", "no bundle: ", " ringo   0 of 0 VMs running"}
 	t.Run("graphics", func(t *testing.T) {
-		t.Parallel()
 		q, _ := prepared(t, Stanza{UEFI: true, Volume: true}).power(t, "none", "-vga", "std")
 		file := filepath.Join(t.TempDir(), "picture")
 		look := func() []byte { return q.file(file, "screendump ") }
@@ -29,7 +29,6 @@ func TestScreen(t *testing.T) {
 		waitFor(t, []string{"ringo> help", "poweroff"}, look, drawn)
 	})
 	t.Run("text", func(t *testing.T) {
-		t.Parallel()
 		q, _ := prepared(t, Stanza{Append: "console=screen"}).power(t, "stdio", "-vga", "std")
 		file := filepath.Join(t.TempDir(), "cells")
 		waitFor(t, texts, func() []byte { return q.file(file, "pmemsave 0xb8000 4000 ") }, inCells)
@@ -116,6 +115,7 @@ func drawn(picture []byte, text string) bool {
 // TestConsolePort: the console is where the firmware's own is, and console= has the last
 // word.
 func TestConsolePort(t *testing.T) {
+	t.Parallel()
 	second := []byte{0, 0, 0, 0, 1, 8, 0, 1}
 	second = binary.LittleEndian.AppendUint64(second, 0x2f8)
 	second = append(second, 1, 3, 0, 0, 0, 0, 7, 0, 1, 0, 3, 0)
@@ -133,7 +133,6 @@ func TestConsolePort(t *testing.T) {
 		"second": {"console=com2", nil, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			line := filepath.Join(t.TempDir(), "second")
 			_, first := prepared(t, Stanza{Append: c.append}).power(t, "stdio", append(c.arguments, "-serial", "file:"+line)...)
 			if c.port == 1 {

@@ -111,6 +111,9 @@ type Stanza struct {
 	// elsewhere may appear.
 	Failing bool
 	Soak    bool // repeated by "make soak"
+	// Idle says that the machine mostly waits, so it does not count towards the
+	// two emulators that run at once.
+	Idle bool
 }
 
 // Step waits for Expect to appear on the console after the step before, and

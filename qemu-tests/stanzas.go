@@ -132,7 +132,8 @@ func microcodes(name string, s Stanza, update []byte) Stanza {
 	return s
 }
 
-// linuxGuests boot Debian's kernels to the test guest on 1, 2 and 4 vCPUs.
+// linuxGuests boot Debian's kernels to the test guest on 1, 2 and 4 vCPUs. They run the
+// kernel's cipher self-tests, which use the vector registers; most other cases skip them.
 func linuxGuests() []Stanza {
 	var list []Stanza
 	for _, kernel := range []string{"cloud", "generic"} {
@@ -218,7 +219,7 @@ func discs() []Stanza {
 		CD:      true,
 		Timeout: 4 * time.Minute,
 		Append:  "panic=reboot metrics",
-		Config: "vms:\n- name: linux\n  memory: 256M\n  kernel: vmlinuz\n  initrd: initramfs\n  cmdline: console=ttyS0 quiet panic=-1 " +
+		Config: "vms:\n- name: linux\n  memory: 256M\n  kernel: vmlinuz\n  initrd: initramfs\n  cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests " +
 			checks + "\n",
 		Files: map[string]Source{
 			"vmlinuz":   {Build: "cache/vmlinuz-cloud"},

@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/tier"
 )
 
 // managedNodes are nodes that an administrator manages over the network.
@@ -37,7 +37,7 @@ pools:
 		"-drive", "if=none,driver=null-co,size=1G,read-zeroes=on,snapshot=on,id=p", "-device", "nvme,drive=p,serial=pool",
 	}
 	long := []Stanza(nil)
-	if os.Getenv("RINGO_SOAK") != "" { // each node proves itself for a minute
+	if tier.Soak() { // each node proves itself for a minute
 		long = append(long, nodesUpdate(files, disks))
 	}
 	return append(long, []Stanza{
@@ -76,7 +76,7 @@ pools:
 				}
 				vm := guestOn("web", v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net=10.9.0.2/24,"+lanServer)
 				vm.NICs[0].Network = "wire"
-				return travel(ctx, nodes, vm, often(13, 50))
+				return travel(ctx, nodes, vm, tier.Pick(2, 13, 50))
 			},
 		},
 		{
@@ -94,14 +94,6 @@ pools:
 			},
 		},
 	}...)
-}
-
-// often is how often something slow is done: less often in "make test" than in "make soak".
-func often(test, soak int) int {
-	if os.Getenv("RINGO_SOAK") != "" {
-		return soak
-	}
-	return test
 }
 
 // guestOn is the definition of a VM with the tests' Linux.
@@ -260,10 +252,14 @@ func (n *Managed) off(ctx context.Context, vm string) error {
 	}
 }
 
-// ready waits until the node answers.
+// ready waits until the node answers. Each attempt has a longer timeout than the last:
+// QEMU's port forwarding leaves a connection unanswered for seconds if the node was not
+// up when it was made, and for a minute if the node was reset since.
 func (n *Managed) ready(ctx context.Context) error {
-	for {
-		_, err := client.Get[v1.Node](ctx, n.Client, "/v1/node")
+	for timeout := time.Second; ; timeout += 250 * time.Millisecond {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		_, err := client.Get[v1.Node](attempt, n.Client, "/v1/node")
+		cancel()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}

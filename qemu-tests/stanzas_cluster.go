@@ -12,13 +12,14 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/tier"
 )
 
 // nodesCluster is three nodes that run a VM together, whichever of them loses its power.
 func nodesCluster(files map[string]Source, disks []string) Stanza {
 	return Stanza{
 		Name: "nodes-cluster", About: "three nodes run a VM, and move it, and start it again when one of them loses its power or its network", SMP: 2, Memory: "512M",
-		Timeout: time.Duration(often(16, 180)) * time.Minute, Exit: Killed, Soak: true, Nodes: 3, LAN: true, SAN: true, Files: files, Args: slices.Concat(disks, resettable),
+		Timeout: time.Duration(tier.Pick(16, 16, 180)) * time.Minute, Exit: Killed, Soak: true, Nodes: 3, LAN: true, SAN: true, Files: files, Args: slices.Concat(disks, resettable),
 		Config: `
 node: {name: "{node}", state: nvme0n1}
 networks:
@@ -37,7 +38,7 @@ san:
 			if err := linked(ctx, nodes); err != nil {
 				return err
 			}
-			if err := outlive(ctx, nodes, often(5, 200)); err != nil {
+			if err := outlive(ctx, nodes, tier.Pick(1, 5, 200)); err != nil {
 				return err
 			}
 			return linked(ctx, nodes)
@@ -164,7 +165,7 @@ func outlive(ctx context.Context, nodes []*Managed, losses int) error {
 				err = any.read(ctx, name, `RINGO-STEP`)
 			}
 		}
-		for range often(1, 5) {
+		for range tier.Pick(1, 1, 5) {
 			if err == nil {
 				at, err = migrate(ctx, nodes, at, name)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/tier"
 	"ringo/qemu-tests/tiny"
 )
 
@@ -47,7 +48,7 @@ func cutWhileItMoves(ctx context.Context, nodes []*Managed) error {
 	if err := here.read(ctx, "web", "filled"); err != nil {
 		return err
 	}
-	for round := range often(4, 13) {
+	for round := range tier.Pick(4, 4, 13) {
 		var t v1.Task
 		begun := time.Now()
 		if err := here.Do(ctx, http.MethodPost, "/v1/vms/web/move", client.Any, v1.Move{To: there.Address}, &t); err != nil {

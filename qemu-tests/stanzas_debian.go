@@ -27,7 +27,7 @@ vms:
   vcpus: 2
   kernel: vmlinuz
   initrd: initrd
-  cmdline: 'console=ttyS0 root=/dev/vda quiet ` + options + `'
+  cmdline: 'console=ttyS0 root=/dev/vda quiet cryptomgr.notests ` + options + `'
   disks: [{device: nvme0n1}]
   nics: [{network: lan}]
 `,
@@ -105,7 +105,7 @@ vms:
 - name: debian
   memory: 768M
   vcpus: 2
-  cmdline: quiet cloud-init=enabled
+  cmdline: quiet cryptomgr.notests cloud-init=enabled
   disks: [{device: nvme0n1}, {image: another}]
   cloud-init: {hostname: cloud}
 `,
@@ -134,7 +134,7 @@ vms:
   vcpus: 2
   kernel: vmlinuz
   initrd: initramfs
-  cmdline: console=ttyS0 quiet
+  cmdline: console=ttyS0 quiet cryptomgr.notests
   nics: [{network: lan}]
 `,
 		Files: map[string]Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-demo.cpio"}},
@@ -151,7 +151,6 @@ func vmxDemonstration() Stanza {
 	s := demonstration()
 	s.Name, s.About, s.Emulator = "bochs-linux-network", "a guest on VT-x gets an address and a page from outside", Bochs
 	s.SMP, s.Timeout, s.Page = 1, 10*time.Minute, "Hello from outside"
-	s.Config = strings.Replace(s.Config, "quiet", "quiet cryptomgr.notests", 1)
 	s.Args = []string{"e1000: enabled=1, mac=52:54:00:12:34:56, ethmod=slirp"}
 	s.Script = []Step{
 		{Expect: `^\$ `, Send: "wget -O /tmp/page http://10.0.2.2:{port}/; cat /tmp/page\r"},

@@ -167,7 +167,7 @@ func failures() []Stanza {
 		return s
 	}
 	halted := watchdog("halt", "a machine that halts on purpose stays halted", "halt", []Step{{Expect: "^halted", Wait: 35 * time.Second}}, "-device", "i6300esb")
-	halted.Forbid = []string{"^the watchdog "}
+	halted.Forbid, halted.Idle = []string{"^the watchdog "}, true
 	return []Stanza{
 		halted,
 		watchdog("esb", "the 6300ESB's watchdog resets a machine of which one CPU stands still, and no other", "cpu",

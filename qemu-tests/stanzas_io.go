@@ -17,7 +17,7 @@ func cardGuests() []Stanza {
   vcpus: 2
   kernel: vmlinuz
   initrd: initramfs
-  cmdline: console=ttyS0 quiet panic=-1 ringo.test=TESTS
+  cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=TESTS
   CARDS`)
 	}
 	passes := func(checks ...string) []Step {
@@ -85,7 +85,7 @@ vms:` + guest("a", "disk ringo.end=stay", "disks: [{san: array/1}]"),
 pools: [{name: main, device: nvme0n1}]
 vms:
 - {name: files, memory: 2M, kernel: vmlinuz, initrd: initramfs, autostart: false}
-- {name: a, memory: 192M, kernel: "volume:main/kernel", initrd: "volume:main/initrd", autostart: false, cmdline: console=ttyS0 quiet ringo.test=timer}
+- {name: a, memory: 192M, kernel: "volume:main/kernel", initrd: "volume:main/initrd", autostart: false, cmdline: console=ttyS0 quiet cryptomgr.notests ringo.test=timer}
 `,
 			Script: []Step{
 				{Expect: "ringo>", Send: "pool create main\r"},
@@ -113,7 +113,7 @@ vms:
 		},
 		{
 			Name: "bochs-linux-disk", About: "a guest's disk on VT-x", Emulator: Bochs, SMP: 1, Timeout: 6 * time.Minute, Exit: Killed, Files: files,
-			Config: "vms:" + guest("a", "disk,serial cryptomgr.notests", "disks: [{ram: 4M, serial: RINGO-1}]"),
+			Config: "vms:" + guest("a", "disk,serial", "disks: [{ram: 4M, serial: RINGO-1}]"),
 			Script: passes("disk", "serial"),
 		},
 	}

@@ -53,7 +53,7 @@ func pauses() Stanza {
 		SMP:     forGuests(QEMU, 2),
 		Timeout: 4 * time.Minute,
 		Config: "vms:\n- name: linux\n  memory: 128M\n  vcpus: 2\n  kernel: vmlinuz\n  initrd: initramfs\n" +
-			"  cmdline: console=ttyS0 quiet panic=-1 ringo.test=host-clock,pause\n",
+			"  cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=host-clock,pause\n",
 		Files: map[string]Source{
 			"vmlinuz":   {Build: "cache/vmlinuz-cloud"},
 			"initramfs": {Build: "cache/initramfs-test.cpio"},
@@ -83,7 +83,7 @@ func reboots() Stanza {
 		SMP:     forGuests(QEMU, 1),
 		Timeout: 6 * time.Minute,
 		Config: "vms:\n- name: linux\n  memory: 128M\n  kernel: vmlinuz\n  initrd: initramfs\n" +
-			"  cmdline: console=ttyS0 quiet panic=-1 ringo.end=ask\n",
+			"  cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.end=ask\n",
 		Files: map[string]Source{
 			"vmlinuz":   {Build: "cache/vmlinuz-cloud"},
 			"initramfs": {Build: "cache/initramfs-test.cpio"},

@@ -2,10 +2,8 @@ package qemutests
 
 import (
 	"context"
-	"flag"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -19,14 +17,12 @@ var lab = Lab{Build: "../build"}
 // skipped into a failure, and RINGO_DISTURBED=1 disturbs every emulated machine
 // of QEMU's.
 func TestStanzas(t *testing.T) {
-	if testing.Short() {
-		t.Skip("emulated machines take minutes; -short leaves them out")
-	}
+	t.Parallel()
 	var tally Tally
-	t.Cleanup(func() { sum(t, &tally) })
+	t.Cleanup(func() { t.Attr("summary", tally.String()) })
 	for _, s := range Stanzas() {
 		t.Run(s.Name, func(t *testing.T) {
-			t.Parallel()
+			schedule(t)
 			s.Disturbed = s.Disturbed || os.Getenv("RINGO_DISTURBED") == "1"
 			r := lab.Run(t.Context(), s, uint64(rand.Uint32()))
 			tally.Add(&s, r.Verdict)
@@ -35,19 +31,10 @@ func TestStanzas(t *testing.T) {
 	}
 }
 
-// sum logs what all stanzas came to, and leaves it in the build folder for "make
-// test", because go test shows no log of a package that passes. A run of some
-// of them leaves the file as it is.
-func sum(t *testing.T, tally *Tally) {
-	t.Log(tally)
-	if flag.Lookup("test.run").Value.String() == "" {
-		require.NoError(t, os.WriteFile(filepath.Join(lab.Build, "qemu-tests", "summary"), []byte(tally.String()+"\n"), 0o644))
-	}
-}
-
 // report turns a result into the test's own.
 func report(t *testing.T, r Result) {
 	t.Helper()
+	t.Attr("queued", r.Queued.String())
 	switch {
 	case r.Verdict == Pass:
 		t.Log(r)

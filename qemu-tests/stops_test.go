@@ -26,9 +26,7 @@ const churn = `set -e; cd /root; rm -rf d*; n=0; while :; do n=$((n+1)); mkdir d
 // times, and each time the file system must be sound. Its init is a shell, which
 // begins to write sooner than systemd.
 func TestHardStops(t *testing.T) {
-	if testing.Short() {
-		t.Skip("emulated machines take minutes; -short leaves them out")
-	}
+	schedule(t)
 	stops, err := strconv.Atoi(cmp.Or(os.Getenv("RINGO_STOPS"), "3"))
 	require.NoError(t, err, "RINGO_STOPS")
 	s := debian("linux-stops", "Debian writes when the machine stops", `rw init=/bin/sh -- -c "`+churn+`"`)

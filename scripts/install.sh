@@ -1,40 +1,43 @@
 #!/bin/sh
-# Installs what building, running and testing Ringo needs, on Debian 12:
+# Installs what building, running and testing Ringo needs, on Debian 12. Each target
+# of the Makefile names the steps that it needs.
 #
-#   packages     Debian packages, by apt-get (needs root or sudo)
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian and netboot
+#
+# Debian packages, by apt-get (needs root or sudo):
+#
+#   emulator     QEMU
+#   e2fsprogs    makes and checks the guests' file systems
+#   iso          GRUB and xorriso, for bootable CD images
+#   bochs        the emulator with VT-x, which boots from such images
+#   gcc          for Go's race detector alone
+#   packages     all of these, UEFI firmware, boot loaders, the tools that the storage
+#                tests compare with, and the browser that tests the page
+#   debian       what scripts/debian.sh needs to make a Debian for a VM
+#   netboot      dnsmasq without its service, and PXELINUX, for "make soak"
+#
+# Into this tree, where git ignores it, and Go's module cache:
+#
 #   go           a Go toolchain as new as go.mod asks, if the machine's is not
-#   kernels      Debian's kernels for clouds, PCs and 32-bit PCs, Xen, and GRUB, as
-#                guests, into build/cache, and for the benchmark's peer KVM's
-#                modules of the first, and for guests its drivers of virtio devices,
-#                of the host's clock and of CDs
+#   page         the terminal of the node's page, by npm, into api/web/static/xterm
+#   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
+#                modules for virtio devices, the host's clock, CDs, and KVM (the
+#                benchmark's peer)
+#   kernels      that, Debian's kernels for PCs and 32-bit PCs, Xen, and GRUB
 #   qemu         a newer QEMU than Debian 12's, from its backports, into build/cache; it
 #                is unpacked beside the installed one, for tests that ask for it
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
 #                unpacked, not installed, as Debian would start it on all addresses
 #   staticcheck  the linter, into build/bin
 #   generator    makes a client of the API for a test, into build/bin
-#   page         the terminal of the node's page, by npm, into api/web/static/xterm
-#   debian       what scripts/debian.sh needs to make a Debian for a VM
-#   netboot      dnsmasq without its service, and PXELINUX, for "make soak"
-#
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian and netboot
 #
 # It may be called any number of times, does only what is missing, says what
-# it does, and stops at the first thing that fails. Everything but the Debian
-# packages stays in this tree, where git ignores it, and in Go's module cache.
+# it does, and stops at the first thing that fails.
 set -eu
 
 cd "$(dirname "$0")/.."
 ROOT=$(pwd)
 
-# gcc is for Go's race detector alone. The second line: CD images that boot by
-# GRUB, and the emulator with VT-x. The third: UEFI firmware for QEMU, and boot
-# loaders for it. The fourth: what the tests of storage compare with, file systems
-# for the guests' disks, and the browser that tests the page.
-PACKAGES="qemu-system-x86 make git cpio ca-certificates gcc libc6-dev
-	grub-pc-bin grub-efi-amd64-bin grub-common xorriso mtools bochs bochs-term bochsbios vgabios
-	ovmf sbsigntool systemd-boot-efi ipxe
-	qemu-utils fdisk e2fsprogs chromium fonts-dejavu-core"
 TOOLCHAIN=go1.26.8
 STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
@@ -74,14 +77,49 @@ install_debian() {
 
 is_debian() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
 
-step_packages() {
+# packages_of prints the Debian packages of a step, and fails if there is no such step.
+packages_of() {
+	case $1 in
+	emulator) echo qemu-system-x86 ;;
+	e2fsprogs) echo e2fsprogs ;;
+	iso) echo grub-pc-bin grub-efi-amd64-bin grub-common xorriso mtools ;;
+	bochs) echo "$(packages_of iso) bochs bochs-term bochsbios vgabios" ;;
+	gcc) echo gcc libc6-dev ;;
+	packages)
+		for part in emulator e2fsprogs bochs gcc; do packages_of $part; done
+		echo make git cpio ca-certificates ovmf sbsigntool systemd-boot-efi ipxe qemu-utils fdisk chromium fonts-dejavu-core
+		;;
+	debian) echo debootstrap e2fsprogs ;;
+	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
+	kernels) echo grub-common ;;
+	go | page | kernel | qemu | tgt | staticcheck | generator) ;;
+	*) return 1 ;;
+	esac
+}
+
+# program_of prints a program that shows, on another system than Debian, that a package
+# is there. It prints nothing for a package of data.
+program_of() {
+	case $1 in
+	qemu-system-x86) echo qemu-system-x86_64 ;;
+	e2fsprogs) echo mke2fs ;;
+	grub-common) echo grub-mkrescue ;;
+	bochs) echo bochs-bin ;;
+	dnsmasq-base) echo dnsmasq ;;
+	make | git | cpio | gcc | xorriso | debootstrap) echo "$1" ;;
+	esac
+}
+
+# require_packages installs Debian packages, or elsewhere checks for their programs.
+require_packages() {
 	if is_debian; then
-		install_debian $PACKAGES
+		install_debian "$@"
 		return
 	fi
-	for tool in qemu-system-x86_64 make git cpio gcc grub-mkrescue xorriso bochs-bin; do
-		command -v "$tool" >/dev/null ||
-			die "this is not Debian and $tool is missing; install it, or use Debian 12 with: $PACKAGES"
+	for p in "$@"; do
+		program=$(program_of "$p")
+		[ -z "$program" ] || command -v "$program" >/dev/null ||
+			die "this is not Debian and $program is missing; install it (Debian's package is $p)"
 	done
 }
 
@@ -115,7 +153,7 @@ step_go() {
 fetch_go() {
 	if ! command -v go >/dev/null; then
 		is_debian || die "there is no Go here; install Go $want or later"
-		install_debian golang-go
+		install_debian golang-go ca-certificates
 	fi
 	arch=$(dpkg --print-architecture 2>/dev/null || echo amd64)
 	module=golang.org/toolchain@v0.0.1-$TOOLCHAIN.linux-$arch
@@ -221,21 +259,22 @@ has_kernel() {
 	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/isofs.ko ] && [ -s build/cache/virtio/vsock.ko ]; }
 }
 
-step_kernels() {
+# require_kernel is fetch_kernel, unless build/cache has that kernel.
+require_kernel() {
+	! has_kernel "$1" || return 0
+	is_debian || die "this is not Debian; put a kernel into build/cache/$1 and its version into build/cache/$1.version"
 	mkdir -p build/cache
-	fetched=no
-	for k in vmlinuz-cloud:linux-image-cloud-amd64:amd64 vmlinuz-generic:linux-image-amd64:amd64 \
-		vmlinuz-pae:linux-image-686-pae:i386 xen:xen-system-amd64:amd64 grub:grub-coreboot-bin:amd64; do
-		name=${k%%:*}
-		has_kernel "$name" && continue
-		is_debian || die "this is not Debian; put a kernel into build/cache/$name and its version into build/cache/$name.version"
-		package=${k#*:}
-		fetch_kernel "$name" "${package%:*}" "${k##*:}"
-		fetched=yes
-	done
-	if [ $fetched = yes ] || [ ! -s build/cache/VERSION ]; then
-		cat build/cache/*.version >build/cache/VERSION
-	fi
+	fetch_kernel "$@"
+}
+
+step_kernel() { require_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64; }
+
+step_kernels() {
+	step_kernel
+	require_kernel vmlinuz-generic linux-image-amd64 amd64
+	require_kernel vmlinuz-pae linux-image-686-pae i386
+	require_kernel xen xen-system-amd64 amd64
+	require_kernel grub grub-coreboot-bin amd64
 }
 
 # apt_newer is apt-get with Debian 12 and its backports, which come first.
@@ -290,7 +329,7 @@ step_qemu() {
 		mv "$tmp" build/cache/qemu
 	else
 		rm -r "$tmp"
-		absent=", but the newer QEMU is not: tests that need it cannot run; to try again: scripts/install.sh qemu"
+		say "the newer QEMU could not be fetched: tests that need it cannot run; to try again: scripts/install.sh qemu"
 	fi
 }
 
@@ -359,22 +398,13 @@ step_page() {
 	rm -r "$tmp"
 }
 
-step_debian() {
-	is_debian || die "this is not Debian; install debootstrap and e2fsprogs"
-	install_debian debootstrap e2fsprogs
-}
-
-step_netboot() {
-	is_debian || die "this is not Debian; install dnsmasq, iproute2 and PXELINUX"
-	install_debian dnsmasq-base iproute2 pxelinux syslinux-common
-}
-
 [ $# -gt 0 ] || set -- packages go kernels qemu tgt staticcheck generator page
-absent=
+packages=
 for step in "$@"; do
-	case $step in
-	packages | go | kernels | qemu | tgt | staticcheck | generator | page | debian | netboot) "step_$step" ;;
-	*) die "there is no step $step; steps are packages, go, kernels, qemu, tgt, staticcheck, generator, page, debian, netboot" ;;
-	esac
+	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"
 done
-say "all is there: $*$absent"
+# shellcheck disable=SC2086 # the list is meant to be split
+require_packages $packages
+for step in "$@"; do
+	! command -v "step_$step" >/dev/null || "step_$step"
+done

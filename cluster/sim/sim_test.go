@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"ringo/internal/tier"
 )
 
 // cluster gives the kind of cluster that a seed is about.
@@ -114,7 +116,7 @@ func TestSeeds(t *testing.T) {
 		return
 	}
 	seeds := uint64(10_000)
-	if testing.Short() {
+	if testing.Short() || tier.Quick() {
 		seeds = 300
 	}
 	if text := os.Getenv("RINGO_SEEDS"); text != "" {

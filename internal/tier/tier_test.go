@@ -1,0 +1,33 @@
+package tier
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+type skipped bool
+
+func (*skipped) Helper()       {}
+func (s *skipped) Skip(...any) { *s = true }
+
+func TestTiers(t *testing.T) {
+	for _, c := range []struct {
+		quick, soak, want  string
+		noLong, noSoakOnly skipped
+	}{
+		{"1", "", "quick", true, true},
+		{"", "", "all", false, true},
+		{"", "10m", "soak", false, false},
+		{"1", "10m", "soak", false, false},
+	} {
+		t.Setenv("RINGO_QUICK", c.quick)
+		t.Setenv("RINGO_SOAK", c.soak)
+		require.Equal(t, c.want, Pick("quick", "all", "soak"))
+		var long, soakOnly skipped
+		Long(&long)
+		SoakOnly(&soakOnly)
+		require.Equal(t, c.noLong, long, c.want)
+		require.Equal(t, c.noSoakOnly, soakOnly, c.want)
+	}
+}
