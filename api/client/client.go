@@ -33,6 +33,8 @@ type Config struct {
 	// Retry is the wait before a broken transfer goes on; it grows with each try that
 	// does not help. 0: a second.
 	Retry time.Duration
+	// Dial opens the TCP connections; nil uses this machine's network.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Client talks to one node. Any goroutine may use it.
@@ -47,8 +49,12 @@ type Client struct {
 const (
 	defaultPort = "443"
 	dialTime    = 10 * time.Second
-	// answerTime is how long a node may think. A VM may take some seconds to stop.
-	answerTime = time.Minute
+	// answerTime is how long a node may take to begin its answer. It is longer than the
+	// 2 minutes that a node waits for another one, so that its error arrives.
+	answerTime = 2*time.Minute + 15*time.Second
+	// idleTime is shorter than the node's 2 minutes, so that no request is sent on a
+	// connection that the node is closing.
+	idleTime = 90 * time.Second
 	// maxAnswer bounds what is read of an answer, in bytes.
 	maxAnswer = 256 << 20
 )
@@ -65,9 +71,12 @@ func New(c Config) *Client {
 	if c.User != nil {
 		t.Certificates = []tls.Certificate{{Certificate: [][]byte{c.User.Certificate.Raw}, PrivateKey: c.User.Key}}
 	}
+	if c.Dial == nil {
+		c.Dial = (&net.Dialer{Timeout: dialTime}).DialContext
+	}
 	return &Client{host: host, via: c.Via, token: c.Token, retry: cmp.Or(c.Retry, time.Second), http: &http.Client{Transport: &http.Transport{
-		DialContext:     (&net.Dialer{Timeout: dialTime}).DialContext,
-		TLSClientConfig: t, TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime,
+		DialContext:     c.Dial,
+		TLSClientConfig: t, TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime, IdleConnTimeout: idleTime,
 	}}}
 }
 

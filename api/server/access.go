@@ -151,13 +151,11 @@ func (a *access) end(id string) {
 	delete(a.sessions, id)
 }
 
-// good says whether somebody who came in before may still be here. Streams ask.
+// good says whether somebody who came in before may still be here. Streams ask, and an
+// open stream counts as use of its session.
 func (a *access) good(who *identity, now time.Time) bool {
 	if who.by != bySession {
 		return who.expires.IsZero() || now.Before(who.expires)
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	s := a.sessions[who.session]
-	return s != nil && now.Before(s.end())
+	return a.use(who.session, now) != nil
 }

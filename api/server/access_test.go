@@ -28,11 +28,14 @@ func (s *site) browser() *http.Client {
 	s.t.Helper()
 	jar, err := cookiejar.New(nil)
 	require.NoError(s.t, err)
-	n, err := s.Keys.Node("web")
+	n, err := s.Keys.Node(s.Name)
 	require.NoError(s.t, err)
 	roots := x509.NewCertPool()
 	roots.AddCert(n.Authority)
 	t := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}
+	if s.Network != nil {
+		t.DialContext = s.Network.Dial
+	}
 	s.t.Cleanup(t.CloseIdleConnections)
 	return &http.Client{Jar: jar, Transport: t}
 }

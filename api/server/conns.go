@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Bounds of the connections. A stranger is one from which nobody has logged in yet.
@@ -33,6 +34,7 @@ type conn struct {
 	net.Conn
 	all   *conns
 	from  netip.Addr
+	since time.Time
 	talks int // 1 from its client's hello on; the lock of all guards it
 	known atomic.Bool
 	once  sync.Once
@@ -51,7 +53,7 @@ func (l guardedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &conn{Conn: c, all: l.all, from: network(c.RemoteAddr().String())}
+	n := &conn{Conn: c, all: l.all, from: network(c.RemoteAddr().String()), since: time.Now()}
 	l.all.add(n)
 	return n, nil
 }
@@ -158,6 +160,9 @@ func (n *conn) introduce() bool {
 	}
 	return true
 }
+
+// overdue reports whether the connection has been open for idleTime without a login.
+func (n *conn) overdue() bool { return !n.known.Load() && time.Since(n.since) >= idleTime }
 
 type connKey struct{}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -35,6 +36,8 @@ type screen struct {
 	at     uint64 // position in the output
 	live   uint64
 	told   v1.ConsoleMessage
+	// backlog is set when typed text has had to wait for the guest since the last ping.
+	backlog atomic.Bool
 }
 
 // console answers GET /v1/vms/NAME/console.
@@ -109,6 +112,7 @@ func (c *screen) typed(ctx context.Context, p []byte) bool {
 		if len(p) == 0 || time.Now().After(end) {
 			return true
 		}
+		c.backlog.Store(true)
 		select {
 		case <-time.After(typeWait):
 		case <-ctx.Done():
@@ -142,11 +146,15 @@ func (c *screen) show(ctx context.Context) {
 	}
 }
 
-// alive asks the client whether it is still there.
+// alive asks the client whether it is still there. A pong cannot overtake typed text that
+// waits for the guest, so such text counts as one.
 func (c *screen) alive(ctx context.Context) bool {
+	if c.backlog.Swap(false) {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(ctx, stallTime)
 	defer cancel()
-	return c.socket.Ping(ctx) == nil
+	return c.socket.Ping(ctx) == nil || c.backlog.Swap(false)
 }
 
 // catchUp sends all that there is; false if the client has gone.

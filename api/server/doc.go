@@ -5,7 +5,8 @@
 //
 //	conns.go     how many connections there may be, and of whom
 //	tls.go       TLS 1.3, with the installation's certificates
-//	front.go     limits of size and time, panics, and all that needs no login
+//	front.go     limits of size, panics, and all that needs no login
+//	deadline.go  limits of time
 //	access.go    who asks, by certificate, token or session
 //	routes.go    the JSON operations, by huma, which also describes them
 //	stream.go    what is no JSON: uploads, downloads, events, consoles

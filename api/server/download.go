@@ -26,5 +26,5 @@ func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("ETag", `"`+v.Version+`"`)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+r.PathValue("volume")+`.img"`)
-	http.ServeContent(patiently(w), r, "", time.Time{}, io.NewSectionReader(block.Reader(d), 0, int64(d.Info().Size)))
+	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(block.Reader(d), 0, int64(d.Info().Size)))
 }

@@ -29,7 +29,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		next = min(next, seen)
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	t := teller{server: s, to: patiently(w), log: next}
+	t := teller{server: s, to: w, log: next}
 	added := log.Watch()
 	defer added.Close()
 	beat := time.NewTicker(beatTime)
@@ -53,7 +53,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 // teller is where one client is in the feed and in the log.
 type teller struct {
 	server   *Server
-	to       patient
+	to       http.ResponseWriter
 	log, seq uint64
 }
 
@@ -62,7 +62,7 @@ func (t *teller) tell() (more <-chan struct{}, err error) {
 	news, next, more := t.server.feed.since(t.seq)
 	t.seq = next
 	for _, i := range news {
-		if _, err := fmt.Fprintf(t.to, "event: %s\ndata: %s\n\n", i.event, i.data); err != nil {
+		if _, err := fmt.Fprintf(t.to, "event: %s\ndata: %s\n\n", i.event, i.current()); err != nil {
 			return nil, err
 		}
 	}
@@ -71,7 +71,7 @@ func (t *teller) tell() (more <-chan struct{}, err error) {
 			return nil, err
 		}
 	}
-	return more, t.to.control.Flush()
+	return more, http.NewResponseController(t.to).Flush()
 }
 
 // entry sends an entry of the log. Its id is what a client sends when it comes back.

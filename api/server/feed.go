@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
+	"time"
 
 	"ringo/api/node"
 	"ringo/api/v1"
@@ -26,6 +27,28 @@ type item struct {
 	seq   uint64
 	event string
 	data  []byte
+	at    time.Time // when data was encoded
+	vm    *v1.VM    // the data of a VM whose uptime advances, else nil
+}
+
+// current is the data to send now. A client that connects later gets a VM's uptime as of
+// now, not as of the VM's last change.
+func (i *item) current() []byte {
+	age := time.Since(i.at)
+	if i.vm == nil || age < time.Second {
+		return i.data
+	}
+	vm := *i.vm
+	vm.Uptime += age.Seconds()
+	return encode(vm)
+}
+
+func encode(data any) []byte {
+	text, err := json.Marshal(data)
+	if err != nil {
+		panic(err) // the types are those of v1
+	}
+	return text
 }
 
 func (f *feed) init() {
@@ -34,14 +57,14 @@ func (f *feed) init() {
 
 // put tells something about a thing.
 func (f *feed) put(about, event string, data any) {
-	text, err := json.Marshal(data)
-	if err != nil {
-		panic(err) // the types are those of v1
+	i := &item{event: event, data: encode(data), at: time.Now()}
+	if vm, ok := data.(v1.VM); ok && (vm.State == v1.StateRunning || vm.State == v1.StatePaused) {
+		i.vm = &vm
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.seq++
-	f.items[about] = &item{f.seq, event, text}
+	i.seq, f.items[about] = f.seq, i
 	close(f.more)
 	f.more = make(chan struct{})
 }

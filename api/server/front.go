@@ -6,20 +6,13 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strings"
-	"time"
 
 	"ringo/api/node"
 	"ringo/api/v1"
 )
 
-const (
-	// maxBody bounds the body of a request, in bytes. Uploads have their own way.
-	maxBody = 256 << 10
-	// bodyTime is how long a body may take to come, and answerTime how long an answer
-	// may take to be made and to be read. Streams move their own deadlines.
-	bodyTime   = 30 * time.Second
-	answerTime = 2 * time.Minute
-)
+// maxBody bounds the body of a request, in bytes. Uploads have their own way.
+const maxBody = 256 << 10
 
 // answer notes whether something was answered yet.
 type answer struct {
@@ -46,7 +39,7 @@ func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 	a := &answer{ResponseWriter: w}
 	defer s.recover(a, r)
-	limit(a, r)
+	r = limit(a, r)
 	header(a.Header())
 	switch path := r.URL.Path; {
 	case path == "/healthz":
@@ -62,15 +55,18 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// limit bounds what a request may take.
-func limit(w http.ResponseWriter, r *http.Request) {
-	c := http.NewResponseController(w)
-	now := time.Now()
-	_ = c.SetReadDeadline(now.Add(bodyTime)) // a connection without deadlines is a test's
-	_ = c.SetWriteDeadline(now.Add(answerTime))
-	if path := inner(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath {
+// limit bounds the time and size of a request. It returns a copy: net/http looks at the
+// body of the original to decide whether the connection can be used again.
+func limit(w http.ResponseWriter, r *http.Request) *http.Request {
+	setDeadlines(w, r)
+	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
+		w.Header().Set("Connection", "close") // inside takes it back after a login
+	}
+	if path := inner(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath && r.Body != http.NoBody {
+		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	}
+	return r
 }
 
 // header has the browser interpret nothing that is not the page's own, and show it in
@@ -129,12 +125,15 @@ func (s *Server) inside(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxKnown), "close some")
 		return
 	}
+	w.Header().Del("Connection")
+	out := newStallWriter(w)
+	defer out.renew() // for what net/http flushes after the handler
 	who.asked = asked(r)
 	if to, path := s.elsewhere(r); to != "" {
-		s.forward(w, r, who, to, path)
+		s.forward(out, r, who, to, path)
 		return
 	}
-	s.api().mux.ServeHTTP(w, r.WithContext(with(r.Context(), who)))
+	s.api().mux.ServeHTTP(out, r.WithContext(with(r.Context(), who)))
 }
 
 // page serves the web page, or says that there is none.

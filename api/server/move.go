@@ -112,9 +112,17 @@ func (p *nodeLine) Read(b []byte) (int, error) {
 	return p.r.Read(b)
 }
 
-func (p *nodeLine) Write(b []byte) (int, error) {
-	_ = p.SetWriteDeadline(time.Now().Add(p.idle))
-	return p.Conn.Write(b)
+// Write gives each piece a deadline of its own, so that a slow link is not taken for a
+// dead one.
+func (p *nodeLine) Write(b []byte) (n int, err error) {
+	const piece = 64 << 10
+	for n < len(b) && err == nil {
+		_ = p.SetWriteDeadline(time.Now().Add(p.idle))
+		var written int
+		written, err = p.Conn.Write(b[n:min(n+piece, len(b))])
+		n += written
+	}
+	return n, err
 }
 
 // lineTo opens connections to another node for somebody.

@@ -40,7 +40,7 @@ const maxImage = 64 << 20
 
 // update takes an image of Ringo.
 func (s *Server) update(w http.ResponseWriter, r *http.Request) {
-	image, err := io.ReadAll(io.LimitReader(slow(w, r.Body), maxImage+1))
+	image, err := io.ReadAll(io.LimitReader(newStallReader(w, r), maxImage+1))
 	switch {
 	case err != nil:
 		err = fault(http.StatusBadRequest, "the image has broken off: "+node.Printable(err.Error()), "send it again")

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -299,17 +300,36 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *identity, 
 			refuse(w, r, http.StatusBadGateway, "node "+name+" does not answer: "+err.Error(), "look at that node, or at the network between the nodes")
 		},
 	}
-	if r.ContentLength != 0 {
-		r.Body = io.NopCloser(slow(w, r.Body))
+	// The other node sees a token, so this one has to notice the end of the session.
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	if who.by == bySession {
+		go s.guard("a forwarded request", func() {
+			defer cancel()
+			s.untilRefused(ctx, who)
+		})
 	}
-	p.ServeHTTP(relayed{patiently(w)}, r)
+	body := newStallReader(w, r)
+	defer body.Close()
+	r = r.WithContext(ctx)
+	r.Body = body
+	p.ServeHTTP(relayed{w}, r)
 	if r.Method != http.MethodGet {
 		s.overview.old.Store(true)
 	}
 }
 
-// relayed is an answer of another node. It may take as long as the client keeps reading.
-type relayed struct{ patient }
+// relayed is an answer of another node.
+type relayed struct{ http.ResponseWriter }
+
+// Hijack hands the proxy an upgraded connection whose writes have deadlines.
+func (r relayed) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c, buffered, err := http.NewResponseController(r.ResponseWriter).Hijack()
+	if err != nil {
+		return nil, nil, err
+	}
+	return tunnelConn{c}, buffered, nil
+}
 
 // Unwrap lets http.ResponseController find the connection.
 func (r relayed) Unwrap() http.ResponseWriter { return r.ResponseWriter }

@@ -161,7 +161,7 @@ func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 		if !r.allowed(w, q, op) {
 			return
 		}
-		b := &buffer{header: w.Header(), status: http.StatusOK, to: w}
+		b := &buffer{header: w.Header(), status: http.StatusOK}
 		f(humago.NewContext(op, q, b))
 		if q.Method != http.MethodGet {
 			r.server.overview.old.Store(true)
@@ -176,15 +176,14 @@ func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 // ServeHTTP is for huma.
 func (r *routes) ServeHTTP(w http.ResponseWriter, q *http.Request) { r.mux.ServeHTTP(w, q) }
 
-// buffer is an answer that is not sent yet.
+// buffer is an answer that is not sent yet. It has no Unwrap, so that huma cannot replace
+// the request's read deadline with its own.
 type buffer struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
-	to     http.ResponseWriter
 }
 
 func (b *buffer) Header() http.Header         { return b.header }
 func (b *buffer) WriteHeader(status int)      { b.status = status }
 func (b *buffer) Write(p []byte) (int, error) { return b.body.Write(p) }
-func (b *buffer) Unwrap() http.ResponseWriter { return b.to }

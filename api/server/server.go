@@ -15,6 +15,7 @@ import (
 	"ringo/api/member"
 	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/hv"
 )
 
 // Config is what a server is made of.
@@ -32,6 +33,8 @@ type Config struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialNode is Dial for the APIs of other nodes.
 	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
+	// DialGuest connects to a vsock port of a VM; nil is the VM's own Dial.
+	DialGuest func(v *node.VM, ctx context.Context, port uint32) (hv.Stream, error)
 	// Cluster is the node's part in its cluster; nil: it can have none.
 	Cluster *member.Member
 }
@@ -64,6 +67,9 @@ func New(c Config) *Server {
 	}
 	if c.DialNode == nil {
 		c.DialNode = c.Dial
+	}
+	if c.DialGuest == nil {
+		c.DialGuest = (*node.VM).Dial
 	}
 	s := &Server{cfg: c, log: c.Node.Log().Source(), boot: newID()}
 	s.certs.keys = c.Keys

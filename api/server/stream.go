@@ -5,19 +5,11 @@ import (
 	"net/http"
 	"reflect"
 	"strconv"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/danielgtaylor/huma/v2"
 
 	"ringo/api/v1"
-)
-
-const (
-	// stallTime is how long a client may leave a stream alone.
-	stallTime = 30 * time.Second
-	// beatTime is how often a silent stream shows that it is there.
-	beatTime = 15 * time.Second
 )
 
 func (s *Server) streamRoutes(r *routes) {
@@ -88,12 +80,9 @@ func (r *routes) json(v any) map[string]*huma.MediaType {
 	return map[string]*huma.MediaType{"application/json": {Schema: r.schema(v)}}
 }
 
-// accept makes a WebSocket of a request, without the time limits of one. It refuses the
-// pages of other sites.
+// accept upgrades a request to a WebSocket; net/http clears the deadlines when it hands
+// over the connection. It refuses the pages of other sites.
 func accept(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
-	control := http.NewResponseController(w)
-	_ = control.SetReadDeadline(time.Time{})
-	_ = control.SetWriteDeadline(time.Time{})
 	socket, err := websocket.Accept(w, r, nil)
 	if err == nil {
 		socket.SetReadLimit(maxTyped)
@@ -118,18 +107,4 @@ func number(r *http.Request, name string, other uint64) (uint64, error) {
 func fail(w http.ResponseWriter, r *http.Request, err error) {
 	e := problem(asked(r), err)
 	reply(w, e.Status, e)
-}
-
-// patient is an answer that may take as long as the client keeps reading.
-type patient struct {
-	http.ResponseWriter
-	control *http.ResponseController
-}
-
-func patiently(w http.ResponseWriter) patient { return patient{w, http.NewResponseController(w)} }
-
-// Write sends a piece.
-func (p patient) Write(b []byte) (int, error) {
-	_ = p.control.SetWriteDeadline(time.Now().Add(stallTime))
-	return p.ResponseWriter.Write(b)
 }

@@ -249,7 +249,7 @@ func (u *upload) receive(w http.ResponseWriter, r *http.Request) error {
 		return fault(http.StatusUnprocessableEntity, fmt.Sprintf("the part has %d bytes, and %d are missing", r.ContentLength, left), "")
 	}
 	u.idle.Stop()
-	err = u.take(io.LimitReader(slow(w, r.Body), int64(left)))
+	err = u.take(io.LimitReader(newStallReader(w, r), int64(left)))
 	u.idle.Reset(uploadIdle)
 	return err
 }
@@ -276,22 +276,4 @@ func (u *upload) take(from io.Reader) error {
 			return fault(http.StatusBadRequest, "the part has broken off: "+node.Printable(err.Error()), "go on where the upload is")
 		}
 	}
-}
-
-// slow gives a client time for each piece of a body, and not for all of it.
-func slow(w http.ResponseWriter, r io.Reader) io.Reader {
-	return deadlined{http.NewResponseController(w), r}
-}
-
-type deadlined struct {
-	control *http.ResponseController
-	r       io.Reader
-}
-
-// Read waits for the next piece.
-func (d deadlined) Read(p []byte) (int, error) {
-	now := time.Now()
-	_ = d.control.SetReadDeadline(now.Add(stallTime))
-	_ = d.control.SetWriteDeadline(now.Add(stallTime + answerTime))
-	return d.r.Read(p)
 }

@@ -31,7 +31,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), connectTime)
 	defer cancel()
-	guest, err := v.Dial(ctx, uint32(port))
+	guest, err := s.cfg.DialGuest(v, ctx, uint32(port))
 	if err != nil {
 		fail(w, r, err)
 		return
@@ -103,7 +103,10 @@ func fromGuest(ctx context.Context, socket *websocket.Conn, guest hv.Stream) err
 	for {
 		n, err := guest.Read(buf)
 		if n > 0 {
-			if err := socket.Write(ctx, websocket.MessageBinary, buf[:n]); err != nil {
+			write, cancel := context.WithTimeout(ctx, tunnelStallTime)
+			err := socket.Write(write, websocket.MessageBinary, buf[:n])
+			cancel()
+			if err != nil {
 				return err
 			}
 		}

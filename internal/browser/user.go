@@ -22,6 +22,14 @@ func (p *Page) Dark(on bool) {
 	p.call("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": scheme}}})
 }
 
+// Reload loads the page again, and waits until the old document is gone.
+func (p *Page) Reload() {
+	p.t.Helper()
+	p.Eval("window.beforeReload = true")
+	p.call("Page.reload", nil)
+	p.Wait(`!window.beforeReload && document.readyState === "complete"`)
+}
+
 // Eval gives the value of an expression in the page, or nil if that is loaded anew meanwhile.
 func (p *Page) Eval(expression string) any {
 	p.t.Helper()

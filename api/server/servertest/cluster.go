@@ -19,6 +19,9 @@ import (
 // AddMember serves one more node, which can be in a cluster.
 func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s *Site) {
 	i.t.Helper()
+	if i.Network != nil {
+		return i.addMemberInMemory(name, change)
+	}
 	tcp, udp := ports(i.t.Fatal)
 	at := tcp.Addr().String()
 	i.t.Cleanup(func() { // nobody has used them
@@ -51,6 +54,23 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 				return new(net.Dialer).DialContext(ctx, "tcp", address)
 			},
 			Place: func() state.Place { return state.Place{Addresses: []string{at}, API: []string{s.Address}} },
+		})
+		require.NoError(i.t, err)
+	})...)
+}
+
+// addMemberInMemory is AddMember for an installation with a Network.
+func (i *Installation) addMemberInMemory(name string, change []func(*server.Config)) (s *Site) {
+	i.members++
+	at := &net.UDPAddr{IP: net.IP{127, 0, 1, i.members}, Port: member.Port}
+	return i.Add(name, append(change, func(c *server.Config) {
+		var err error
+		c.Cluster, err = member.New(member.Config{
+			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, 2),
+			Listen:  func() (net.Listener, error) { return i.links.Listen(at.String()), nil },
+			Packets: func() (heartbeat.Socket, error) { return i.packets.Listen(at), nil },
+			Dial:    i.links.Dial,
+			Place:   func() state.Place { return state.Place{Addresses: []string{at.String()}, API: []string{s.Address}} },
 		})
 		require.NoError(i.t, err)
 	})...)

@@ -17,6 +17,7 @@ import (
 	"ringo/api/node/nodetest"
 	"ringo/api/server"
 	"ringo/api/v1"
+	"ringo/cluster/agent/link/linktest"
 )
 
 // Name is that of the node.
@@ -43,7 +44,14 @@ type Installation struct {
 	Passwords map[string]string // by user
 	Mend      func(*node.Host)  // changes the machines that are added, if it is there
 	CPUs      int               // of members of clusters; 0: 2
-	t         testing.TB
+	// Network, if set before nodes are added, connects them and their clients in memory
+	// instead of by loopback TCP. Tests under testing/synctest need it.
+	Network *Network
+
+	t       testing.TB
+	members byte             // how many were added to Network
+	links   linktest.Network // between members, with Network
+	packets linktest.Packets // their heartbeats
 }
 
 // Install makes an installation without nodes.
@@ -94,6 +102,9 @@ func (i *Installation) Add(name string, change ...func(*server.Config)) *Site {
 	own, err := s.Keys.Node(name)
 	require.NoError(t, err)
 	c := server.Config{Node: s.Node, Keys: own, Software: "test", Machine: v1.Machine{Backend: "fake"}}
+	if i.Network != nil {
+		c.Dial = i.Network.Dial
+	}
 	for _, f := range change {
 		f(&c)
 	}
@@ -102,8 +113,7 @@ func (i *Installation) Add(name string, change ...func(*server.Config)) *Site {
 }
 
 func (s *Site) serve(x *server.Server) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(s.t, err)
+	l := s.listen()
 	s.Address = l.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -113,6 +123,15 @@ func (s *Site) serve(x *server.Server) {
 		require.ErrorIs(s.t, <-done, context.Canceled)
 	})
 	s.t.Cleanup(s.Close)
+}
+
+func (s *Site) listen() net.Listener {
+	if s.Network != nil {
+		return s.Network.Listen()
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(s.t, err)
+	return l
 }
 
 // As gives a client with the certificate of a user.
@@ -129,6 +148,9 @@ func (s *Site) From(dir string) *client.Client {
 	k, err := client.Keys(dir)
 	require.NoError(s.t, err)
 	k.Address, k.Node, k.Retry = s.Address, s.Name, time.Millisecond
+	if s.Network != nil {
+		k.Dial = s.Network.Dial
+	}
 	c := client.New(k)
 	s.t.Cleanup(c.Close)
 	return c

@@ -3,7 +3,7 @@ import {button, fill, h, link, text, to} from "./dom.js"
 import {call, get, onLoggedOut, visit, visiting} from "./api.js"
 import {connect, disconnect, listen, state} from "./state.js"
 import {percent, size} from "./format.js"
-import {closeDialogs, say} from "./talk.js"
+import {closeDialogs, errorList, say} from "./talk.js"
 import {tray} from "./tasks.js"
 import {login} from "./login.js"
 import {vmList} from "./vms.js"
@@ -73,7 +73,7 @@ function frame() {
 			a.dataset.view = id
 			return a
 		})),
-		lost, main, tray())
+		lost, errorList(), main, tray())
 	update("connection")
 	lost.hidden = true
 }
@@ -109,7 +109,9 @@ async function start() {
 			fill(document.body, login(start))
 			return
 		}
-		state.node = await get("node")
+		const [node, tasks] = await Promise.all([get("node"), get("tasks")])
+		state.node = node
+		state.tasks = new Map(tasks.map(t => [t.id, t])) // those that have ended are not reported again
 		state.vms.clear()
 		connect()
 		frame()

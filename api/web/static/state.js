@@ -43,7 +43,14 @@ export function connect() {
 		state.vms.set(vm.name, vm)
 	})
 	on("gone", ({vm}) => state.vms.delete(vm))
-	on("task", task => state.tasks.set(task.id, task))
+	on("task", task => {
+		// Each connection brings the ended tasks again. They are news only once.
+		const last = state.tasks.get(task.id)
+		task.old = !!last && last.state !== "running"
+		if (task.old) return
+		if (task.state !== "running") task.endSeen = Date.now()
+		state.tasks.set(task.id, task)
+	})
 	on("load", loads => {
 		state.loads = loads
 		for (const vm of state.vms.values()) vm.load = loads.vms[vm.name] ?? {cpu: 0, memory: 0, read: 0, written: 0, received: 0, sent: 0}
@@ -55,8 +62,9 @@ export function connect() {
 	})
 	on("changed", () => {})
 	stream.onopen = () => {
-		// The present comes again: VMs that are gone meanwhile must not stay.
+		// The present comes again: VMs and tasks that are gone meanwhile must not stay.
 		state.vms.clear()
+		for (const t of state.tasks.values()) if (t.state === "running") state.tasks.delete(t.id)
 		setConnected(true)
 	}
 	stream.onerror = () => {

@@ -1,16 +1,27 @@
 // Questions to the user, and words to him.
 import {button, h} from "./dom.js"
 
-let notes = null
+const maxNotes = 3 // of each kind; the oldest goes
+const notes = h("div", {class: "notes"})
+let errors = null
 
-// say shows a short text for a while; errors stay until they are closed.
+// errorList makes the place for errors. It is a row of the page's layout, so it covers nothing.
+export const errorList = () => errors = h("div", {class: "errors"})
+
+// say shows a short text for a while; errors stay until they are closed. The same text is
+// shown only once.
 export function say(what) {
 	const wrong = what instanceof Error
-	if (!notes?.isConnected) document.body.append(notes = h("div", {class: "notes"}))
-	const note = h("div", {class: wrong ? "note wrong" : "note", role: wrong ? "alert" : "status"}, wrong ? what.message : what,
-		button("×", () => note.remove(), {class: "quiet", "aria-label": "Close"}))
-	notes.append(note)
-	if (!wrong) setTimeout(() => note.remove(), 5000)
+	const list = wrong ? errors ?? errorList() : notes
+	if (!list.isConnected) document.body.append(list)
+	const message = wrong ? what.message : what
+	const note = h("div", {class: wrong ? "note wrong" : "note", role: wrong ? "alert" : "status"}, h("span", null, message),
+		wrong && button("×", () => note.remove(), {class: "quiet", "aria-label": "Close"}))
+	for (const old of [...list.children]) if (old.firstChild.textContent === message) old.remove()
+	list.append(note)
+	while (list.children.length > maxNotes) list.firstChild.remove()
+	if (wrong) note.scrollIntoView({block: "nearest"})
+	else setTimeout(() => note.remove(), 5000)
 }
 
 // ask shows a dialog and gives true, or what result returns, if the user agrees. An error

@@ -27,6 +27,7 @@ export function progress(what, cancel) {
 }
 
 let draw = () => {}
+let unlisten = () => {}
 
 export function tray() {
 	const list = h("ul")
@@ -34,12 +35,14 @@ export function tray() {
 	const update = rows(list, line)
 	draw = () => {
 		const now = Date.now()
-		const all = [...state.tasks.values()].filter(t => t.state === "running" || now - new Date(t.ended ?? 0) < shownAfterEnd)
+		const all = [...state.tasks.values()].filter(t => t.state === "running" || now - (t.endSeen ?? 0) < shownAfterEnd)
 		update([...local.values(), ...all], t => t.id)
 		box.hidden = !local.size && !all.length
 	}
-	listen((kind, task) => {
-		if (kind !== "task") return
+	unlisten() // the tray of an earlier login
+	unlisten = listen((kind, task) => {
+		if (kind === "connection") draw()
+		if (kind !== "task" || task.old) return
 		if (task.state === "failed") say(new Error(`${task.what}: ${task.error?.found ?? "failed"}`))
 		draw()
 		if (task.state !== "running") setTimeout(draw, shownAfterEnd + 100)

@@ -50,7 +50,7 @@ export function vmView(name, tab) {
 			say(`${name} was deleted.`)
 			location.hash = "#/vms"
 		}
-		if (kind === "vm" && data.name === name) draw()
+		if (kind === "load" || kind === "vm" && data.name === name) draw() // load: the uptime advances
 	})
 	open(tab)
 	draw()
