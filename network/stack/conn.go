@@ -20,7 +20,7 @@ import (
 type conn struct {
 	*gonet.TCPConn
 	core     *core
-	endpoint tcpip.Endpoint // nil if it was accepted
+	endpoint tcpip.Endpoint
 	writers  atomic.Int32
 	stuck    *time.Timer // runs while somebody writes
 
@@ -37,8 +37,9 @@ const (
 	maxEarly    = 4 * reliefSize
 )
 
-func newConn(c *gonet.TCPConn, k *core) *conn {
-	n := &conn{TCPConn: c, core: k}
+func newConn(k *core, e tcpip.Endpoint, queue *waiter.Queue) *conn {
+	k.keepalive.enable(e)
+	n := &conn{TCPConn: gonet.NewTCPConn(queue, e), core: k, endpoint: e}
 	n.stuck = time.AfterFunc(time.Hour, n.relieve)
 	n.stuck.Stop()
 	return n
@@ -97,9 +98,6 @@ func (c *conn) Close() (err error) {
 // SetLinger is that of net.TCPConn. With 0, Close drops what has not been acknowledged,
 // where it otherwise goes on sending.
 func (c *conn) SetLinger(seconds int) error {
-	if c.endpoint == nil {
-		return errors.ErrUnsupported
-	}
 	c.endpoint.SocketOptions().SetLinger(tcpip.LingerOption{Enabled: seconds >= 0, Timeout: time.Duration(max(seconds, 0)) * time.Second})
 	return nil
 }
@@ -129,9 +127,7 @@ func dialTCP(ctx context.Context, k *core, to tcpip.FullAddress, protocol tcpip.
 		address := &net.TCPAddr{IP: net.IP(to.Addr.AsSlice()), Port: int(to.Port)}
 		return nil, &net.OpError{Op: "connect", Net: "tcp", Addr: address, Err: errors.New(err.String())}
 	}
-	c := newConn(gonet.NewTCPConn(&queue, e), k)
-	c.endpoint = e
-	return c, nil
+	return newConn(k, e, &queue), nil
 }
 
 // packetConn is a UDP socket, guarded the same way.

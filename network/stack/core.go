@@ -37,10 +37,11 @@ const (
 // locks for ever; Stack makes the next one.
 type core struct {
 	*stack.Stack
-	link   *link
-	intake *intake
-	counts *counts
-	ipv6   bool
+	link      *link
+	intake    *intake
+	counts    *counts
+	ipv6      bool
+	keepalive keepalive
 
 	broken func(reason any, stack []byte) // called once
 	once   sync.Once
@@ -50,7 +51,7 @@ type core struct {
 }
 
 func newCore(c *Config, n *counts, ndp ipv6.NDPDispatcher, broken func(any, []byte), dhcp func([]byte)) (*core, error) {
-	k := &core{counts: n, ipv6: c.ipv6(), broken: broken, dhcp: dhcp, end: make(chan struct{})}
+	k := &core{counts: n, ipv6: c.ipv6(), keepalive: defaultKeepalive, broken: broken, dhcp: dhcp, end: make(chan struct{})}
 	k.link = newLink(c.Link, c.MAC, n)
 	k.intake = newIntake(k.link.takes.MTU, n)
 	protocols := []stack.NetworkProtocolFactory{ipv4.NewProtocol, arp.NewProtocolWithOptions(arp.Options{DADConfigs: stack.DefaultDADConfigurations()})}

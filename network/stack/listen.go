@@ -9,6 +9,8 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/adapters/gonet"
 	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
 	"gvisor.dev/gvisor/pkg/tcpip/network/ipv6"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
+	"gvisor.dev/gvisor/pkg/waiter"
 )
 
 // Listen takes TCP connections to a port, on all addresses that the node has now or
@@ -45,28 +47,55 @@ func (k *core) protocol() tcpip.NetworkProtocolNumber {
 	return ipv4.ProtocolNumber
 }
 
-// serve listens on a core. The stack's lock is held.
+// backlog is how many connections may wait for Accept, as in gonet.
+const backlog = 4096
+
+// serve listens on a core. The stack's lock is held. It does without gonet's listener,
+// which hides the endpoints that it accepts.
 func (l *listener) serve(k *core) error {
-	inner, err := gonet.ListenTCP(k.Stack, tcpip.FullAddress{Port: l.port}, k.protocol())
+	var queue waiter.Queue
+	e, err := k.NewEndpoint(tcp.ProtocolNumber, k.protocol(), &queue)
 	if err != nil {
-		return fmt.Errorf("port %d: %w", l.port, err)
+		return fmt.Errorf("port %d: %s", l.port, err)
 	}
-	l.inner = inner
-	l.port = uint16(inner.Addr().(*net.TCPAddr).Port)
-	go k.guard(func() {
-		for {
-			c, err := inner.Accept()
-			if err != nil {
+	if err = e.Bind(tcpip.FullAddress{Port: l.port}); err == nil {
+		err = e.Listen(backlog)
+	}
+	if err != nil {
+		e.Close()
+		return fmt.Errorf("port %d: %s", l.port, err)
+	}
+	l.inner = gonet.NewTCPListener(k.Stack, &queue, e)
+	l.port = uint16(l.inner.Addr().(*net.TCPAddr).Port)
+	go k.guard(func() { l.accept(k, e, &queue) })
+	return nil
+}
+
+// accept passes on the connections of one core until its endpoint or the listener closes.
+func (l *listener) accept(k *core, e tcpip.Endpoint, queue *waiter.Queue) {
+	entry, ready := waiter.NewChannelEntry(waiter.ReadableEvents)
+	queue.EventRegister(&entry)
+	defer queue.EventUnregister(&entry)
+	for {
+		accepted, events, err := e.Accept(nil)
+		if _, wait := err.(*tcpip.ErrWouldBlock); wait {
+			select {
+			case <-ready:
+				continue
+			case <-l.done:
 				return
 			}
-			select {
-			case l.conns <- newConn(c.(*gonet.TCPConn), k):
-			case <-l.done:
-				_ = c.Close()
-			}
 		}
-	})
-	return nil
+		if err != nil {
+			return
+		}
+		c := newConn(k, accepted, events)
+		select {
+		case l.conns <- c:
+		case <-l.done:
+			_ = c.Close()
+		}
+	}
 }
 
 // Accept waits for a connection.
