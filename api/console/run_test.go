@@ -43,7 +43,7 @@ func TestFloodingGuest(t *testing.T) {
 	go func() { ended <- New(Config{In: in, Out: &screen, Node: n}).Run(context.Background()) }()
 	await := func(text string) {
 		t.Helper()
-		require.Eventually(t, func() bool { return screen.has(text) }, 10*time.Second, time.Millisecond, text)
+		require.Eventually(t, func() bool { return screen.has(text) }, 2*time.Minute, time.Millisecond, text)
 	}
 	enter := func(text string) {
 		_, err := io.WriteString(keys, text)

@@ -115,8 +115,10 @@ func (l *seenLine) Write(p []byte) (int, error) {
 // TestPowerIsCutAtEachStepOfAMove, or the line, before and after each message: the VM runs on
 // exactly one node when both are up again, and the other one has nothing of it.
 func TestPowerIsCutAtEachStepOfAMove(t *testing.T) {
+	t.Parallel()
 	for _, victims := range []string{"source", "target", "line", "source and target", "source, and the target later", "target, and the source later"} {
 		t.Run(victims, func(t *testing.T) {
+			t.Parallel()
 			if testing.Short() && victims != "source" && victims != "target" {
 				t.Skip("takes some seconds")
 			}

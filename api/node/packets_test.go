@@ -18,6 +18,7 @@ import (
 
 // TestPackets: packets come from all networks of a role, and leave by the right one.
 func TestPackets(t *testing.T) {
+	t.Parallel()
 	var ends [2][2]ether.Link // by network and node
 	for i := range ends {
 		ends[i][0], ends[i][1] = nettest.Cable()

@@ -162,6 +162,7 @@ func TestGuestResetIsNoEnd(t *testing.T) {
 // TestResetLoopLeavesTheLogToOthers: a guest that resets itself again and again
 // pushes out its own lines only.
 func TestResetLoopLeavesTheLogToOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk}, {name: b, memory: 8M, kernel: crash}]")
 		n.Autostart()

@@ -94,7 +94,8 @@ func empty(d block.Disk) error {
 		if err := block.ReadAt(d, p, off); err != nil {
 			return err
 		}
-		if i := bytes.IndexFunc(p, func(r rune) bool { return r != 0 }); i >= 0 {
+		if bytes.Count(p, []byte{0}) < len(p) { // much faster than the search below
+			i := bytes.IndexFunc(p, func(r rune) bool { return r != 0 })
 			return fmt.Errorf("%w: there is data at byte %d", ErrNotEmpty, off+uint64(i))
 		}
 	}

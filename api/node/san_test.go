@@ -93,6 +93,7 @@ func TestSAN(t *testing.T) {
 
 // TestSANComesLater has a node start a VM as soon as its unit can be had.
 func TestSANComesLater(t *testing.T) {
+	t.Parallel()
 	config := strings.NewReplacer("example:disks", "example:disc", "again/1", "again/2", ", autostart: false", "").Replace(withSAN)
 	_, n := load(t, 64*mib, config)
 	target := &iscsitest.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: iscsitest.NewUnit(mib)}

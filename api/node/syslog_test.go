@@ -35,6 +35,7 @@ func sendLog(t *testing.T, l *Log, network, address string) {
 const stamp = `\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z`
 
 func TestSyslogByUDP(t *testing.T) {
+	t.Parallel()
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer server.Close()
@@ -56,6 +57,7 @@ func TestSyslogByUDP(t *testing.T) {
 
 // TestSyslogByTCP: a server that is restarted gets what it has missed.
 func TestSyslogByTCP(t *testing.T) {
+	t.Parallel()
 	server, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer server.Close()
@@ -146,6 +148,7 @@ func TestSyslogOutage(t *testing.T) {
 
 // TestSyslogByTheNodesOwnStack: it tells silence from a refusal in words of its own.
 func TestSyslogByTheNodesOwnStack(t *testing.T) {
+	t.Parallel()
 	sw, err := vswitch.New(vswitch.Config{MTU: 1500})
 	require.NoError(t, err)
 	join := func(last byte) *stack.Stack {

@@ -9,13 +9,14 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/server"
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
 )
 
 // TestAmend changes the definition of a VM of the cluster, off and on, by any node.
-func TestAmend(t *testing.T) {
-	i := servertest.Install(t)
+func TestAmend(t *testing.T) { onFakeClock(t, testAmend) }
+
+func testAmend(t *testing.T) {
+	i := install(t)
 	var config *server.Config
 	a := clustered(t, i, "a", func(c *server.Config) { config = c })
 	b := clustered(t, i, "b")

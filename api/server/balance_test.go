@@ -20,8 +20,10 @@ import (
 )
 
 // TestBalance fills one node of two, and has the cluster even that out.
-func TestBalance(t *testing.T) {
-	i := servertest.Install(t)
+func TestBalance(t *testing.T) { onFakeClock(t, testBalance) }
+
+func testBalance(t *testing.T) {
+	i := install(t)
 	i.CPUs = 64 // memory decides, however busy the test's own machine is
 	a, b := clustered(t, i, "a"), clustered(t, i, "b")
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
@@ -74,9 +76,10 @@ func TestBalance(t *testing.T) {
 
 // wires are connections that a node makes, all of which can be cut.
 type wires struct {
-	mu     sync.Mutex
-	all    []net.Conn
-	refuse int // so many of the next ones
+	network *servertest.Network
+	mu      sync.Mutex
+	all     []net.Conn
+	refuse  int // so many of the next ones
 }
 
 func (w *wires) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -86,7 +89,7 @@ func (w *wires) dial(ctx context.Context, network, address string) (net.Conn, er
 		w.refuse--
 		return nil, errors.New("the network is down")
 	}
-	c, err := new(net.Dialer).DialContext(ctx, network, address)
+	c, err := w.network.Dial(ctx, network, address)
 	if err == nil {
 		w.all = append(w.all, c)
 	}
@@ -110,9 +113,11 @@ func (w *wires) count() int {
 
 // TestCancelBalance cancels it while another node is about to send a VM. That one was not heard
 // for a moment.
-func TestCancelBalance(t *testing.T) {
-	i := servertest.Install(t)
-	var w wires
+func TestCancelBalance(t *testing.T) { onFakeClock(t, testCancelBalance) }
+
+func testCancelBalance(t *testing.T) {
+	i := install(t)
+	w := wires{network: i.Network}
 	a := clustered(t, i, "a", func(c *server.Config) { c.DialNode = w.dial })
 	var free atomic.Int32 // connections that the other node can still make
 	free.Store(1 << 20)
@@ -122,7 +127,7 @@ func TestCancelBalance(t *testing.T) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			return new(net.Dialer).DialContext(ctx, network, address)
+			return i.Network.Dial(ctx, network, address)
 		}
 	})
 	require.NoError(t, b.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))

@@ -36,8 +36,10 @@ func (s *site) vm(name string) v1.ClusterVM {
 	return c.VMs[i]
 }
 
-func TestCluster(t *testing.T) {
-	i := servertest.Install(t)
+func TestCluster(t *testing.T) { onFakeClock(t, testCluster) }
+
+func testCluster(t *testing.T) {
+	i := install(t)
 	all := []*site{clustered(t, i, "a"), clustered(t, i, "b"), clustered(t, i, "c")}
 	a, b, c := all[0], all[1], all[2]
 	refused(t, http.StatusNotFound, a.do(http.MethodGet, "/v1/cluster", nil, nil))
@@ -146,8 +148,10 @@ func TestCluster(t *testing.T) {
 }
 
 // TestEventsOfAnotherNode: streams come through too, and end with who reads them.
-func TestEventsOfAnotherNode(t *testing.T) {
-	i := servertest.Install(t)
+func TestEventsOfAnotherNode(t *testing.T) { onFakeClock(t, testEventsOfAnotherNode) }
+
+func testEventsOfAnotherNode(t *testing.T) {
+	i := install(t)
 	a, b := clustered(t, i, "a"), clustered(t, i, "b")
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
 	require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
@@ -155,7 +159,7 @@ func TestEventsOfAnotherNode(t *testing.T) {
 	require.NoError(t, i.Keys.WriteUser("ann", dir))
 	k, err := client.Keys(dir)
 	require.NoError(t, err)
-	k.Address, k.Node, k.Via = a.Address, "a", "b"
+	k.Address, k.Node, k.Via, k.Dial = a.Address, "a", "b", i.Network.Dial
 	c := client.New(k)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -169,6 +173,7 @@ func TestEventsOfAnotherNode(t *testing.T) {
 		return nil
 	}), errEnough)
 	require.NoError(t, c.Do(ctx, http.MethodPost, "/v1/vms/other/start", client.Any, nil, nil))
-	_, err = c.Console(ctx, "other", 1, false)
+	socket, err := c.Console(ctx, "other", 1, false)
 	require.NoError(t, err)
+	require.NoError(t, socket.CloseNow())
 }

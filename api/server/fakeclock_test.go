@@ -41,7 +41,11 @@ func install(t *testing.T) *servertest.Installation {
 // onFakeClock runs a test under synctest, in parallel with others.
 func onFakeClock(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
-	synctest.Test(t, test)
+	synctest.Test(t, func(t *testing.T) {
+		// The clock stops with the test. Dials and tasks that outlive the servers need it to end.
+		t.Cleanup(func() { time.Sleep(long) })
+		test(t)
+	})
 }
 
 // bothWays runs a test against a node directly, and through another node. change

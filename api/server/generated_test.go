@@ -18,6 +18,7 @@ import (
 // TestGeneratedClient: a public generator makes a client from the node's description, and
 // that can define and run a VM.
 func TestGeneratedClient(t *testing.T) {
+	t.Parallel()
 	generator, err := filepath.Abs("../../build/bin/oapi-codegen")
 	require.NoError(t, err)
 	if _, err := os.Stat(generator); err != nil || testing.Short() {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
 )
 
@@ -32,8 +31,10 @@ var (
 
 // TestDashboard: Grafana's dashboard asks for what the node gives, by labels that are
 // there, and leaves nothing out.
-func TestDashboard(t *testing.T) {
-	i := servertest.Install(t)
+func TestDashboard(t *testing.T) { onFakeClock(t, testDashboard) }
+
+func testDashboard(t *testing.T) {
+	i := install(t)
 	s, other := clustered(t, i, "a"), clustered(t, i, "b")
 	require.NoError(t, s.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
 	require.NoError(t, other.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: s.Address}, nil))

@@ -12,8 +12,10 @@ import (
 )
 
 // TestLeaveAfterTheAnswer: a node that turns off leaves its answer the time to arrive.
-func TestLeaveAfterTheAnswer(t *testing.T) {
-	s := newSite(t)
+func TestLeaveAfterTheAnswer(t *testing.T) { onFakeClock(t, testLeaveAfterTheAnswer) }
+
+func testLeaveAfterTheAnswer(t *testing.T) {
+	s := &site{install(t).Add("web"), t}
 	asked, gone := time.Now(), make(chan time.Duration, 1)
 	s.Node.OnClose(func() { gone <- time.Since(asked) })
 	var task v1.Task

@@ -8,13 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
 )
 
 // TestLinks: any node shows the links of all, and a lost node costs only what it measured.
-func TestLinks(t *testing.T) {
-	i := servertest.Install(t)
+func TestLinks(t *testing.T) { onFakeClock(t, testLinks) }
+
+func testLinks(t *testing.T) {
+	i := install(t)
 	a, b, c := clustered(t, i, "a"), clustered(t, i, "b"), clustered(t, i, "c")
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
 	require.Empty(t, a.Cluster(t).Links)

@@ -295,7 +295,6 @@ func TestSlowMigration(t *testing.T) {
 			}
 			return c.Wait(t.Context(), task.ID, nil)
 		})
-		time.Sleep(time.Minute) // the source acknowledges on a connection of its own
 		v, err := destination.Node.VM("guest")
 		require.NoError(t, err)
 		require.Equal(t, v1.StateRunning, v.Status().State.String())

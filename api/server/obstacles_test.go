@@ -7,13 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
 )
 
 // TestObstacles: any node says whether a VM can move to another one, and nothing moves.
-func TestObstacles(t *testing.T) {
-	i := servertest.Install(t)
+func TestObstacles(t *testing.T) { onFakeClock(t, testObstacles) }
+
+func testObstacles(t *testing.T) {
+	i := install(t)
 	a, b := clustered(t, i, "a"), clustered(t, i, "b")
 	require.NoError(t, a.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
 	require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))

@@ -17,6 +17,7 @@ import (
 
 // TestWhoeverGoesAway does not have others see a cluster whose nodes do not answer.
 func TestWhoeverGoesAway(t *testing.T) {
+	t.Parallel()
 	i := servertest.Install(t)
 	dials, goOn := make(chan struct{}, 100), make(chan struct{})
 	a := clustered(t, i, "a", func(c *server.Config) {

@@ -37,7 +37,9 @@ func refused(t testing.TB, status int, err error) *v1.Error {
 // eventually waits for something that takes as long as the machine needs.
 func eventually(t testing.TB, what string, f func() bool) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); !f(); time.Sleep(5 * time.Millisecond) {
+	pause := time.Millisecond
+	for end := time.Now().Add(2 * time.Minute); !f(); pause = min(2*pause, 250*time.Millisecond) {
 		require.True(t, time.Now().Before(end), "never came: %s", what)
+		time.Sleep(pause)
 	}
 }

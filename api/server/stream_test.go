@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
+	"ringo/api/server/servertest"
 	"ringo/api/v1"
 )
 
@@ -52,8 +53,10 @@ func TestEvents(t *testing.T) {
 	require.Contains(t, seen, "demo created", "the present comes first")
 }
 
-func TestLoad(t *testing.T) {
-	s := newSite(t)
+func TestLoad(t *testing.T) { onFakeClock(t, testLoad) }
+
+func testLoad(t *testing.T) {
+	s := &site{install(t).Add(servertest.Name), t}
 	c := s.As("vic")
 	v, err := s.Node.VM("other")
 	require.NoError(t, err)

@@ -59,6 +59,7 @@ func logIn(t *testing.T, s *servertest.Site) *browser.Page {
 
 // TestDrag moves a VM with the mouse.
 func TestDrag(t *testing.T) {
+	t.Parallel()
 	all := office(t)
 	p := logIn(t, all[0])
 	p.Click("Cluster")
@@ -110,6 +111,7 @@ func loggedIn(t *testing.T) *browser.Page {
 // TestSlowMove: a node that cannot take a VM says why, and a move that takes long shows how far it
 // is and can be canceled.
 func TestSlowMove(t *testing.T) {
+	t.Parallel()
 	p := loggedIn(t)
 	shows(p, crowd(3, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) }))
 	p.Eval(`(() => {
@@ -169,6 +171,7 @@ func TestSlowMove(t *testing.T) {
 
 // TestOthersMoves: what others move is on the map too, and can be canceled if that is one task.
 func TestOthersMoves(t *testing.T) {
+	t.Parallel()
 	p := loggedIn(t)
 	c := crowd(3, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) })
 	c.Moves = []v1.Moving{
@@ -197,6 +200,7 @@ func TestOthersMoves(t *testing.T) {
 
 // TestBalance: the page says what would move, and moves it. It names a VM that finds no node.
 func TestBalance(t *testing.T) {
+	t.Parallel()
 	p := loggedIn(t)
 	c := crowd(2, 2, func(i int) string { return fmt.Sprintf("node%d", i+1) })
 	c.VMs = append(c.VMs, v1.ClusterVM{Name: "giant", Protected: true, State: v1.StateStopped, Reason: "finds no node: it needs 1024 MiB of memory"})
@@ -269,11 +273,14 @@ func crowd(n, vms int, name func(int) string) v1.Cluster {
 	return c
 }
 
-// shows has the page find another cluster than there is.
+// shows has the page find another cluster than there is. The page polls a small one ten times
+// as often, so that tests do not wait for a change.
 func shows(p *browser.Page, c v1.Cluster) {
 	text, _ := json.Marshal(c)
 	p.Eval(`(() => {
 		window.original ??= window.fetch
+		window.interval ??= window.setInterval.bind(window)
+		window.setInterval = (f, ms) => window.interval(f, window.cluster.members.length <= 3 ? ms / 10 : ms)
 		window.cluster = ` + string(text) + `
 		window.fetch = (path, ...rest) => String(path).endsWith("/cluster") ? Promise.resolve(new Response(JSON.stringify(window.cluster))) : window.original(path, ...rest)
 		location.hash = "#/vms"
@@ -285,6 +292,7 @@ func shows(p *browser.Page, c v1.Cluster) {
 
 // TestSizes: clusters of two to 64 nodes fit on a screen and on a phone, whatever their names.
 func TestSizes(t *testing.T) {
+	t.Parallel()
 	p := loggedIn(t)
 	plain := func(i int) string { return fmt.Sprintf("node%d", i+1) }
 	for _, n := range []int{2, 3, 5, 8, 12, 64} {

@@ -79,6 +79,7 @@ func site(t *testing.T) (n *node.Node, address, password string) {
 
 // TestPage is what an administrator does on his first day, with mouse and keys.
 func TestPage(t *testing.T) {
+	t.Parallel()
 	n, address, password := site(t)
 	for _, v := range n.VMs() {
 		require.NoError(t, v.Start())
@@ -169,6 +170,7 @@ func TestPage(t *testing.T) {
 
 // TestHostileText: a name, a line of the log and a console that look like HTML are text.
 func TestHostileText(t *testing.T) {
+	t.Parallel()
 	n, address, password := site(t)
 	const evil = `<img src=x onerror="document.title='broken in'">`
 	n.Log().Errorf("%s", evil)
@@ -183,6 +185,7 @@ func TestHostileText(t *testing.T) {
 
 // TestClusterPage makes a cluster, gives it a VM, and starts that.
 func TestClusterPage(t *testing.T) {
+	t.Parallel()
 	n, address, password := site(t)
 	p := browser.Open(t, address)
 	p.Fill("User", "ann")

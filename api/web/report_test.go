@@ -9,6 +9,7 @@ import (
 )
 
 func TestReportLink(t *testing.T) {
+	t.Parallel()
 	_, address, password := site(t)
 	p := browser.Open(t, address)
 	p.Fill("User", "ann")

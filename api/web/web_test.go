@@ -13,7 +13,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/browser"
 )
+
+func TestMain(m *testing.M) { browser.Main(m) }
 
 func get(t *testing.T, h http.Handler, name string, header ...string) *httptest.ResponseRecorder {
 	t.Helper()

@@ -1,15 +1,11 @@
 package browser
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -20,7 +16,7 @@ import (
 // patience is how long the page may take for anything, on a busy machine.
 const patience = 2 * time.Minute
 
-// Page is a tab of a browser of its own.
+// Page is a browser window that shares no state with others.
 type Page struct {
 	t      testing.TB
 	socket *websocket.Conn
@@ -42,89 +38,40 @@ type answer struct {
 	} `json:"error"`
 }
 
-// Open starts a browser and goes to an address. It ends with the test.
+// Open goes to an address in a window with cookies and storage of its own. The window
+// closes with the test.
 func Open(t testing.TB, address string) *Page {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("there is no Chromium; make install fetches one")
-	}
+	url := devTools(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	// Certificates of the nodes under test are of CAs of their own. Any name is resolved
-	// to nothing, so that the page cannot reach others.
-	cmd := exec.CommandContext(ctx, path, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-		"--ignore-certificate-errors", "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1", "--no-first-run",
-		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--lang=en",
-		"--remote-debugging-address=127.0.0.1", "--remote-debugging-port=0", "--user-data-dir="+profile(t), "about:blank")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it has children, which end with it
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	words, err := cmd.StderrPipe()
-	require.NoError(t, err)
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		cancel()
-		_ = cmd.Wait() // it was killed
-	})
 	p := &Page{t: t, ctx: ctx, answers: map[int]chan answer{}}
-	p.attach(listening(t, bufio.NewScanner(words)))
+	p.attach(url)
 	p.call("Page.enable", nil)
 	p.call("Runtime.enable", nil)
+	p.call("Emulation.setFocusEmulationEnabled", map[string]any{"enabled": true}) // whichever window is in front
 	p.Size(1280, 800, false)
 	p.call("Page.navigate", map[string]any{"url": address})
 	return p
 }
 
-// profile is a folder for the browser's files. They go when nobody writes them any more.
-func profile(t testing.TB) string {
-	dir, err := os.MkdirTemp("", "browser")
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		require.Eventually(t, func() bool { return os.RemoveAll(dir) == nil }, patience, 50*time.Millisecond)
-	})
-	return dir
-}
-
-// listening waits for the line in which the browser says where it listens.
-func listening(t testing.TB, lines *bufio.Scanner) string {
-	for lines.Scan() {
-		if _, url, ok := strings.Cut(lines.Text(), "DevTools listening on "); ok {
-			go func() {
-				for lines.Scan() { // or the browser waits for somebody to read
-				}
-			}()
-			return url
-		}
-	}
-	require.Fail(t, "the browser did not start")
-	return ""
-}
-
-// attach connects to the browser's first tab.
+// attach opens a window in a new browser context and connects to it.
 func (p *Page) attach(url string) {
+	p.dial(url)
+	var made struct {
+		Context string `json:"browserContextId"`
+		Target  string `json:"targetId"`
+	}
+	require.NoError(p.t, json.Unmarshal(p.call("Target.createBrowserContext", map[string]any{"disposeOnDetach": true}), &made))
+	require.NoError(p.t, json.Unmarshal(p.call("Target.createTarget", map[string]any{"url": "about:blank", "browserContextId": made.Context}), &made))
 	host := strings.Split(strings.TrimPrefix(url, "ws://"), "/")[0]
-	browser, _, err := websocket.Dial(p.ctx, url, nil)
+	p.dial("ws://" + host + "/devtools/page/" + made.Target)
+}
+
+func (p *Page) dial(url string) {
+	socket, _, err := websocket.Dial(p.ctx, url, nil)
 	require.NoError(p.t, err)
-	p.listen(browser)
-	var list struct {
-		Infos []struct {
-			ID   string `json:"targetId"`
-			Type string `json:"type"`
-		} `json:"targetInfos"`
-	}
-	require.Eventually(p.t, func() bool {
-		require.NoError(p.t, json.Unmarshal(p.call("Target.getTargets", nil), &list))
-		return len(list.Infos) > 0
-	}, patience, 50*time.Millisecond)
-	for _, i := range list.Infos {
-		if i.Type == "page" {
-			tab, _, err := websocket.Dial(p.ctx, "ws://"+host+"/devtools/page/"+i.ID, nil)
-			require.NoError(p.t, err)
-			p.listen(tab)
-			return
-		}
-	}
-	require.Fail(p.t, "the browser has no tab")
+	p.listen(socket)
 }
 
 // listen sends further commands to a socket, and takes what comes from it.

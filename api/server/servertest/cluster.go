@@ -1,10 +1,12 @@
 package servertest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -62,18 +64,28 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 // addMemberInMemory is AddMember for an installation with a Network.
 func (i *Installation) addMemberInMemory(name string, change []func(*server.Config)) (s *Site) {
 	i.members++
-	at := &net.UDPAddr{IP: net.IP{127, 0, 1, i.members}, Port: member.Port}
+	at := &net.UDPAddr{IP: net.IP{127, 0, 0, 1}, Port: member.Port + i.members}
 	return i.Add(name, append(change, func(c *server.Config) {
 		var err error
 		c.Cluster, err = member.New(member.Config{
 			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, 2),
 			Listen:  func() (net.Listener, error) { return i.links.Listen(at.String()), nil },
-			Packets: func() (heartbeat.Socket, error) { return i.packets.Listen(at), nil },
+			Packets: func() (heartbeat.Socket, error) { return delayedSocket{i.packets.Listen(at)}, nil },
 			Dial:    i.links.Dial,
 			Place:   func() state.Place { return state.Place{Addresses: []string{at.String()}, API: []string{s.Address}} },
 		})
 		require.NoError(i.t, err)
 	})...)
+}
+
+// delayedSocket gives heartbeats a round-trip time above zero on a fake clock.
+type delayedSocket struct{ heartbeat.Socket }
+
+// WriteTo sends a packet after a delay.
+func (s delayedSocket) WriteTo(b []byte, to net.Addr) (int, error) {
+	packet := bytes.Clone(b)
+	time.AfterFunc(100*time.Microsecond, func() { _, _ = s.Socket.WriteTo(packet, to) })
+	return len(b), nil
 }
 
 // ports opens a port of this machine that is free for TCP and UDP.

@@ -49,7 +49,7 @@ type Installation struct {
 	Network *Network
 
 	t       testing.TB
-	members byte             // how many were added to Network
+	members int              // how many were added to Network
 	links   linktest.Network // between members, with Network
 	packets linktest.Packets // their heartbeats
 }
