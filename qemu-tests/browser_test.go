@@ -25,10 +25,7 @@ const liveTime = 2*time.Minute + 5*time.Second
 // TestPageStaysLive uses the page of an emulated node for two minutes. The guest halts, so
 // the test mostly waits.
 func TestPageStaysLive(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes over two minutes; -short leaves it out")
-	}
-	t.Parallel()
+	schedule(t)
 	// The keys that the lab makes come without a password, so the node gets these.
 	folder, err := keys.Create(filepath.Join(t.TempDir(), "keys"))
 	require.NoError(t, err)
@@ -44,7 +41,7 @@ func TestPageStaysLive(t *testing.T) {
 	guest := nodetest.Kernel(t, "talk")
 
 	report(t, lab.Run(t.Context(), Stanza{
-		Name: t.Name(), Memory: "512M", Timeout: 15 * time.Minute, Exit: Killed,
+		Name: t.Name(), Memory: "512M", Timeout: 15 * time.Minute, Exit: Killed, Idle: true,
 		Config: `
 node: {name: "{node}"}
 networks:

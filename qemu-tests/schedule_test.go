@@ -32,6 +32,7 @@ var quickSuite = []string{
 	"TestScreenLogin",
 	// API and web page.
 	"TestStanzas/api",
+	"TestPageStaysLive",
 	// Live migration, a guest saved on one vendor and resumed on the other, and failover.
 	"TestStanzas/nodes-move",
 	"TestStanzas/move-svm-vmx-tiny",
