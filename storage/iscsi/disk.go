@@ -34,9 +34,9 @@ type Disk struct {
 	limit  *time.Timer // of the requests' patience meanwhile
 	lost   bool        // which has been so for too long
 
-	fencing  sync.Mutex // one change of who has the unit at a time; taken before mu
-	key      uint64     // by which it is ours; 0: it is not
-	fenced   error      // we have lost it
+	fencing  longMutex // one change of who has the unit at a time; taken before mu
+	key      uint64    // by which it is ours; 0: it is not
+	fenced   error     // we have lost it
 	onFenced func(error)
 }
 
@@ -58,7 +58,7 @@ func Open(ctx context.Context, c Config) (*Disk, error) {
 	if c.LUN > maxLUN {
 		return nil, fmt.Errorf("iSCSI: unit %d, want one from 0 to %d", c.LUN, maxLUN)
 	}
-	d := &Disk{config: c}
+	d := &Disk{config: c, fencing: newLongMutex()}
 	d.idle.L = &d.mu
 	for i, portal := range c.Portals {
 		d.paths = append(d.paths, &path{d: d, portal: portal, isid: newISID(&c, i)})

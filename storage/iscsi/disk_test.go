@@ -2,9 +2,11 @@ package iscsi
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -21,10 +23,32 @@ const (
 	unitBytes = 1 << 20
 )
 
-// quick has a target noticed in a fraction of a second.
+// quick has a target noticed in a fraction of a second. It is for simulated time only.
 var quick = times{
 	connect: 2 * time.Second, quiet: 100 * time.Millisecond, dead: 300 * time.Millisecond, command: 600 * time.Millisecond,
 	retry: 100 * time.Millisecond, visit: 50 * time.Millisecond, closing: time.Second, lost: 10 * time.Second, next: 3 * time.Second,
+}
+
+// unhurried is for tests on real time, which must not notice a busy machine.
+var unhurried = times{
+	connect: 5 * time.Minute, quiet: time.Minute, dead: 5 * time.Minute, command: 5 * time.Minute,
+	retry: time.Second, visit: 10 * time.Second, closing: 5 * time.Minute, lost: 5 * time.Minute, next: time.Minute,
+}
+
+// san is the network of all tests with the fake target. No address is used twice.
+var (
+	san       iscsitest.Network
+	addresses atomic.Int64
+)
+
+// listen opens a portal at a new address.
+func listen() net.Listener {
+	return san.Listen(fmt.Sprintf("portal%d.example:3260", addresses.Add(1)))
+}
+
+// simulate runs a subtest on simulated time.
+func simulate(t *testing.T, name string, f func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, f) })
 }
 
 // newTarget has a unit of 1 MiB at a number of portals. It may be changed before it listens.
@@ -33,11 +57,11 @@ func newTarget(t testing.TB, portals int, change ...func(*iscsitest.Target)) (*i
 	for _, f := range change {
 		f(target)
 	}
-	c := Config{Dial: new(net.Dialer).DialContext, Initiator: ourName, Target: target.Name, LUN: 1, Log: t.Logf, times: quick}
+	c := Config{Dial: san.Dial, Initiator: ourName, Target: target.Name, LUN: 1, Log: t.Logf, times: quick}
 	for range portals {
-		p, err := target.Listen()
-		require.NoError(t, err)
-		c.Portals = append(c.Portals, p)
+		l := listen()
+		target.Attend(l)
+		c.Portals = append(c.Portals, l.Addr().String())
 	}
 	t.Cleanup(target.Close)
 	return target, c
@@ -56,19 +80,21 @@ func open(t testing.TB, c Config) *Disk {
 }
 
 func TestInfo(t *testing.T) {
-	_, c := newTarget(t, 1)
-	d := open(t, c)
-	require.Equal(t, block.Info{
-		Size: unitBytes, Sector: 512, Physical: 4096, Queues: 1, Cache: true, Discard: true, Zeroes: true,
-		Model: "RINGO MEMORY", Serial: "memory-1",
-	}, d.Info())
+	synctest.Test(t, func(t *testing.T) {
+		_, c := newTarget(t, 1)
+		d := open(t, c)
+		require.Equal(t, block.Info{
+			Size: unitBytes, Sector: 512, Physical: 4096, Queues: 1, Cache: true, Discard: true, Zeroes: true,
+			Model: "RINGO MEMORY", Serial: "memory-1",
+		}, d.Info())
+	})
 }
 
 // TestModel has all kinds of requests, with bursts, short segments and many commands for
 // one request.
 func TestModel(t *testing.T) {
 	target, c := newTarget(t, 1)
-	c.Log = nil
+	c.Log, c.times = nil, unhurried // rapid does not run under synctest
 	disktest.Model(t, func(t *rapid.T) disktest.Subject {
 		target.Unit.Clear()
 		d, err := Open(context.Background(), c)
@@ -78,8 +104,10 @@ func TestModel(t *testing.T) {
 }
 
 func TestStress(t *testing.T) {
-	_, c := newTarget(t, 1, func(target *iscsitest.Target) { target.Window = 3 })
-	disktest.Stress(t, open(t, c), 300)
+	synctest.Test(t, func(t *testing.T) {
+		_, c := newTarget(t, 1, func(target *iscsitest.Target) { target.Window = 3 })
+		disktest.Stress(t, open(t, c), 300)
+	})
 }
 
 // TestFaults has a target do everything wrong, at any PDU. Nobody notices but by time.
@@ -87,8 +115,7 @@ func TestFaults(t *testing.T) {
 	for name, fault := range map[string]iscsitest.Fault{
 		"cut": iscsitest.Cut, "stall": iscsitest.Stall, "corrupt": iscsitest.Corrupt, "lose": iscsitest.Lose,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simulate(t, name, func(t *testing.T) {
 			var count, faults atomic.Int64
 			_, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
 				if n := count.Add(1); n < 60 || n%331 != 0 || h.Op() == pdu.LoginResp {
@@ -106,32 +133,34 @@ func TestFaults(t *testing.T) {
 
 // TestSilence measures how long it takes until a silent target is given up.
 func TestSilence(t *testing.T) {
-	require.Less(t, patience.dead, 5*time.Second)
-	var silent atomic.Bool
-	_, c := newTarget(t, 1, misbehave(func(*pdu.Header) iscsitest.Fault {
-		if silent.Swap(false) {
-			return iscsitest.Stall
-		}
-		return iscsitest.None
-	}))
-	d := open(t, c)
-	begin := time.Now()
-	silent.Store(true)
-	require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
-	took := time.Since(begin)
-	require.GreaterOrEqual(t, took, quick.quiet)
-	require.Less(t, took, 10*quick.dead)
+	synctest.Test(t, func(t *testing.T) {
+		require.Less(t, patience.dead, 5*time.Second)
+		var silent atomic.Bool
+		_, c := newTarget(t, 1, misbehave(func(*pdu.Header) iscsitest.Fault {
+			if silent.Swap(false) {
+				return iscsitest.Stall
+			}
+			return iscsitest.None
+		}))
+		d := open(t, c)
+		begin := time.Now()
+		silent.Store(true)
+		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+		require.Equal(t, quick.dead, time.Since(begin))
+	})
 }
 
 func TestResize(t *testing.T) {
-	target, c := newTarget(t, 1)
-	d := open(t, c)
-	resized := make(chan uint64, 9)
-	d.OnResize(func() { resized <- d.Info().Size })
-	target.Unit.Resize(2 * unitBytes)
-	target.Attention(codeCapacity)
-	require.EqualValues(t, 2*unitBytes, <-resized, "an idle disk notices too")
-	require.NoError(t, block.WriteAt(d, make([]byte, 512), 2*unitBytes-512))
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 1)
+		d := open(t, c)
+		resized := make(chan uint64, 9)
+		d.OnResize(func() { resized <- d.Info().Size })
+		target.Unit.Resize(2 * unitBytes)
+		target.Attention(codeCapacity)
+		require.EqualValues(t, 2*unitBytes, <-resized, "an idle disk notices too")
+		require.NoError(t, block.WriteAt(d, make([]byte, 512), 2*unitBytes-512))
+	})
 }
 
 // answers takes completions.
@@ -140,45 +169,50 @@ type answers chan *block.Request
 func (a answers) Complete(r *block.Request, _ bool) { a <- r }
 
 func TestAbort(t *testing.T) {
-	var lose atomic.Bool
-	target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
-		if h.Op() == pdu.Command && lose.Load() {
-			return iscsitest.Lose
-		}
-		return iscsitest.None
-	}))
-	c.times.command = time.Hour
-	d := open(t, c)
-	lose.Store(true)
-	done := make(answers, 2)
-	lost := &block.Request{Op: block.Write, Length: 512, Pieces: [][]byte{make([]byte, 512)}, Done: done}
-	d.Submit(0, []*block.Request{lost})
-	time.Sleep(50 * time.Millisecond)
-	require.Empty(t, done)
-	d.Abort(func(r *block.Request) bool { return r != lost })
-	require.Empty(t, done)
-	d.Abort(func(r *block.Request) bool { return r == lost })
-	require.ErrorIs(t, (<-done).Err, block.ErrAborted)
-	lose.Store(false)
-	require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
-	require.Equal(t, 1, target.Sessions())
+	synctest.Test(t, func(t *testing.T) {
+		var lose atomic.Bool
+		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
+			if h.Op() == pdu.Command && lose.Load() {
+				return iscsitest.Lose
+			}
+			return iscsitest.None
+		}))
+		c.times.command = time.Hour
+		d := open(t, c)
+		lose.Store(true)
+		done := make(answers, 2)
+		lost := &block.Request{Op: block.Write, Length: 512, Pieces: [][]byte{make([]byte, 512)}, Done: done}
+		d.Submit(0, []*block.Request{lost})
+		time.Sleep(50 * time.Millisecond)
+		require.Empty(t, done)
+		d.Abort(func(r *block.Request) bool { return r != lost })
+		require.Empty(t, done)
+		d.Abort(func(r *block.Request) bool { return r == lost })
+		require.ErrorIs(t, (<-done).Err, block.ErrAborted)
+		lose.Store(false)
+		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+		require.Equal(t, 1, target.Sessions())
+	})
 }
 
 // TestCloseWithoutTarget does not wait for one that never comes back.
 func TestCloseWithoutTarget(t *testing.T) {
-	target, c := newTarget(t, 1)
-	d := open(t, c)
-	target.Close()
-	done := make(answers, 1)
-	d.Submit(0, []*block.Request{{Op: block.Read, Length: 512, Pieces: [][]byte{make([]byte, 512)}, Done: done}})
-	require.NoError(t, d.Close())
-	require.ErrorIs(t, (<-done).Err, block.ErrAborted)
-	require.ErrorIs(t, block.Sync(d), block.ErrGone)
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 1)
+		d := open(t, c)
+		target.Close()
+		done := make(answers, 1)
+		d.Submit(0, []*block.Request{{Op: block.Read, Length: 512, Pieces: [][]byte{make([]byte, 512)}, Done: done}})
+		require.NoError(t, d.Close())
+		require.ErrorIs(t, (<-done).Err, block.ErrAborted)
+		require.ErrorIs(t, block.Sync(d), block.ErrGone)
+	})
 }
 
 // BenchmarkRead shows that requests allocate nothing.
 func BenchmarkRead(b *testing.B) {
 	_, c := newTarget(b, 1)
+	c.times = unhurried
 	d := open(b, c)
 	done := make(answers, 1)
 	r := &block.Request{Op: block.Read, Length: 4096, Pieces: [][]byte{make([]byte, 4096)}, Done: done}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -41,34 +42,36 @@ func FuzzSession(f *testing.F) {
 	f.Add(said(head(pdu.DataIn, 0x80, 0x100, pdu.NoTag, 512, 0, 1024), head(pdu.NopIn, 0x80, pdu.NoTag, 5, 0, 0, 4)))
 	f.Add(said(head(pdu.R2T, 0x80, 0x201, 7, 0, 1<<30, 0), head(pdu.TaskResp, 0x80, 0x80000100, 0, 0, 0, 0), head(pdu.Async, 0x80, pdu.NoTag, 0, 0, 0, 24)))
 	f.Fuzz(func(t *testing.T, input []byte) {
-		ours, theirs := net.Pipe()
-		d := &Disk{config: Config{times: quick}, unit: unit{info: block.Info{Size: 1 << 20, Sector: 512}, transfer: 1 << 20}}
-		d.idle.L = &d.mu
-		s := newSession(d, &link{Conn: ours, in: pdu.Reader{From: ours, Max: maxReceive}, send: 512, burst: 2048, maxCmdSN: 5})
-		s.open = true
-		memory := make([]byte, 4096)
-		done := make(answers, 2)
-		d.Submit(0, []*block.Request{
-			{Op: block.Read, Length: 1024, Pieces: [][]byte{memory[1024:1324], memory[1324:2048]}, Done: done},
-			{Op: block.Write, Length: 1024, Pieces: [][]byte{memory[3072:]}, Done: done},
+		synctest.Test(t, func(t *testing.T) {
+			ours, theirs := net.Pipe()
+			d := &Disk{config: Config{times: quick}, unit: unit{info: block.Info{Size: 1 << 20, Sector: 512}, transfer: 1 << 20}}
+			d.idle.L = &d.mu
+			s := newSession(d, &link{Conn: ours, in: pdu.Reader{From: ours, Max: maxReceive}, send: 512, burst: 2048, maxCmdSN: 5})
+			s.open = true
+			memory := make([]byte, 4096)
+			done := make(answers, 2)
+			d.Submit(0, []*block.Request{
+				{Op: block.Read, Length: 1024, Pieces: [][]byte{memory[1024:1324], memory[1324:2048]}, Done: done},
+				{Op: block.Write, Length: 1024, Pieces: [][]byte{memory[3072:]}, Done: done},
+			})
+			go s.serve()
+			go io.Copy(io.Discard, theirs)
+			_ = theirs.SetWriteDeadline(time.Now().Add(time.Second))
+			_, _ = theirs.Write(input)
+			_ = theirs.Close()
+			<-s.gone
+			d.Submit(0, nil) // the session's last touch is over when the lock was free
+			d.mu.Lock()
+			over, _ := s.takeBack()
+			d.mu.Unlock()
+			d.finish(over)
+			d.Abort(func(*block.Request) bool { return true })
+			for range 2 {
+				<-done
+			}
+			require.Equal(t, make([]byte, 1024), memory[:1024])
+			require.Equal(t, make([]byte, 2048), memory[2048:])
 		})
-		go s.serve()
-		go io.Copy(io.Discard, theirs)
-		_ = theirs.SetWriteDeadline(time.Now().Add(time.Second))
-		_, _ = theirs.Write(input)
-		_ = theirs.Close()
-		<-s.gone
-		d.Submit(0, nil) // the session's last touch is over when the lock was free
-		d.mu.Lock()
-		over, _ := s.takeBack()
-		d.mu.Unlock()
-		d.finish(over)
-		d.Abort(func(*block.Request) bool { return true })
-		for range 2 {
-			<-done
-		}
-		require.Equal(t, make([]byte, 1024), memory[:1024])
-		require.Equal(t, make([]byte, 2048), memory[2048:])
 	})
 }
 
@@ -82,27 +85,29 @@ func FuzzUnit(f *testing.F) {
 	f.Add(byte(0xa3), byte(0x0a), []byte{255, 255, 255, 255, 15, 0, 0, 1, 0, 0, 0, 255})
 	f.Add(byte(0xa0), byte(0), []byte{255, 255, 255, 255, 0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, op, second byte, lie []byte) {
-		_, c := newTarget(t, 1, func(target *iscsitest.Target) {
-			target.SetState(0, 0)
-			target.Lie = func(cdb, out []byte) []byte {
-				if cdb[0] == op && (cdb[2] == second || cdb[1] == second) {
-					return lie[:min(len(lie), len(out))]
+		synctest.Test(t, func(t *testing.T) {
+			_, c := newTarget(t, 1, func(target *iscsitest.Target) {
+				target.SetState(0, 0)
+				target.Lie = func(cdb, out []byte) []byte {
+					if cdb[0] == op && (cdb[2] == second || cdb[1] == second) {
+						return lie[:min(len(lie), len(out))]
+					}
+					return out
 				}
-				return out
+			})
+			c.Log = nil
+			d, err := Open(context.Background(), c)
+			if err != nil {
+				return
 			}
+			info := d.Info()
+			require.Zero(t, info.Size%uint64(info.Sector))
+			buf := make([]byte, info.Sector)
+			if err := block.ReadAt(d, buf, info.Size-uint64(info.Sector)); err != nil {
+				require.True(t, errors.Is(err, block.ErrRange) || errors.Is(err, block.ErrMedium), "%v", err)
+			}
+			require.NoError(t, d.Close())
 		})
-		c.Log = nil
-		d, err := Open(context.Background(), c)
-		if err != nil {
-			return
-		}
-		info := d.Info()
-		require.Zero(t, info.Size%uint64(info.Sector))
-		buf := make([]byte, info.Sector)
-		if err := block.ReadAt(d, buf, info.Size-uint64(info.Sector)); err != nil {
-			require.True(t, errors.Is(err, block.ErrRange) || errors.Is(err, block.ErrMedium), "%v", err)
-		}
-		require.NoError(t, d.Close())
 	})
 }
 
@@ -114,22 +119,24 @@ func FuzzLogin(f *testing.F) {
 	f.Add(append(said(more), pdu.Digests{}.Append(nil, &ok, []byte("HeaderDigest=CRC32C\x00MaxRecvDataSegmentLength=0\x00"))...), false)
 	f.Add(pdu.Digests{}.Append(nil, &pdu.Header{0: byte(pdu.LoginResp)}, []byte("AuthMethod=CHAP\x00")), true)
 	f.Fuzz(func(t *testing.T, input []byte, auth bool) {
-		ours, theirs := net.Pipe()
-		go io.Copy(io.Discard, theirs)
-		go func() {
-			_, _ = theirs.Write(input)
-			_ = theirs.Close()
-		}()
-		c := Config{Initiator: ourName, Target: tgtName, WithoutDigests: true, times: quick}
-		if auth {
-			c.Auth = Auth{User: "a", Secret: "b", TargetUser: "c", TargetSecret: "d"}
-		}
-		c.Dial = func(context.Context, string, string) (net.Conn, error) { return ours, nil }
-		l, _, err := attempt(context.Background(), &c, "127.0.0.1:3260", [6]byte{})
-		if err == nil && l != nil {
-			require.False(t, auth, "nobody has proved anything")
-			require.NotZero(t, l.send)
-		}
-		_ = ours.Close()
+		synctest.Test(t, func(t *testing.T) {
+			ours, theirs := net.Pipe()
+			go io.Copy(io.Discard, theirs)
+			go func() {
+				_, _ = theirs.Write(input)
+				_ = theirs.Close()
+			}()
+			c := Config{Initiator: ourName, Target: tgtName, WithoutDigests: true, times: quick}
+			if auth {
+				c.Auth = Auth{User: "a", Secret: "b", TargetUser: "c", TargetSecret: "d"}
+			}
+			c.Dial = func(context.Context, string, string) (net.Conn, error) { return ours, nil }
+			l, _, err := attempt(context.Background(), &c, "127.0.0.1:3260", [6]byte{})
+			if err == nil && l != nil {
+				require.False(t, auth, "nobody has proved anything")
+				require.NotZero(t, l.send)
+			}
+			_ = ours.Close()
+		})
 	})
 }

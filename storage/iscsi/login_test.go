@@ -2,8 +2,8 @@ package iscsi
 
 import (
 	"context"
-	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -12,14 +12,16 @@ import (
 )
 
 func TestDiscover(t *testing.T) {
-	target, c := newTarget(t, 2)
-	c.Portals = c.Portals[:1]
-	found, err := Discover(context.Background(), c)
-	require.NoError(t, err)
-	require.Len(t, found, 1)
-	require.Equal(t, target.Name, found[0].Name)
-	require.Len(t, found[0].Portals, 2)
-	require.Equal(t, c.Portals[0], found[0].Portals[0])
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 2)
+		c.Portals = c.Portals[:1]
+		found, err := Discover(context.Background(), c)
+		require.NoError(t, err)
+		require.Len(t, found, 1)
+		require.Equal(t, target.Name, found[0].Name)
+		require.Len(t, found[0].Portals, 2)
+		require.Equal(t, c.Portals[0], found[0].Portals[0])
+	})
 }
 
 func TestAuth(t *testing.T) {
@@ -38,7 +40,7 @@ func TestAuth(t *testing.T) {
 		{"open target", func(_ *Auth, t *iscsitest.Target) { t.User = "" }, "want CHAP"},
 		{"same secret", func(a *Auth, _ *iscsitest.Target) { a.TargetSecret = a.Secret }, "same as ours"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		simulate(t, c.name, func(t *testing.T) {
 			auth := all
 			_, config := newTarget(t, 1, func(target *iscsitest.Target) {
 				target.User, target.Secret, target.TargetUser, target.TargetSecret = all.User, all.Secret, all.TargetUser, all.TargetSecret
@@ -69,7 +71,7 @@ func TestRefusals(t *testing.T) {
 		{"bad portal", func(c *Config) { c.Portals = []string{"a b"} }, "want HOST or HOST:PORT"},
 		{"small sectors", func(t *iscsitest.Target) { t.Unit.Sector = 256 }, "sectors of 256 bytes"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		simulate(t, c.name, func(t *testing.T) {
 			ofTarget, _ := c.change.(func(*iscsitest.Target))
 			ofConfig, _ := c.change.(func(*Config))
 			if ofTarget == nil {
@@ -83,19 +85,22 @@ func TestRefusals(t *testing.T) {
 			require.ErrorContains(t, err, c.want)
 		})
 	}
-	_, config := newTarget(t, 1, func(t *iscsitest.Target) { t.WithoutDigests = true })
-	config.WithoutDigests = true
-	require.NotZero(t, open(t, config).Info().Size)
+	simulate(t, "no digests at either end", func(t *testing.T) {
+		_, config := newTarget(t, 1, func(t *iscsitest.Target) { t.WithoutDigests = true })
+		config.WithoutDigests = true
+		require.NotZero(t, open(t, config).Info().Size)
+	})
 }
 
 // TestMutePortal accepts connections and never says a word.
 func TestMutePortal(t *testing.T) {
-	_, c := newTarget(t, 0)
-	door, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer door.Close()
-	c.Portals = []string{door.Addr().String()}
-	c.times.connect = 100 * time.Millisecond
-	_, err = Open(context.Background(), c)
-	require.ErrorContains(t, err, "no answer within 100ms")
+	synctest.Test(t, func(t *testing.T) {
+		_, c := newTarget(t, 0)
+		door := listen()
+		defer door.Close()
+		c.Portals = []string{door.Addr().String()}
+		c.times.connect = 100 * time.Millisecond
+		_, err := Open(context.Background(), c)
+		require.ErrorContains(t, err, "no answer within 100ms")
+	})
 }

@@ -3,10 +3,10 @@ package iscsi
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -25,9 +25,12 @@ func states(d *Disk) (all []string) {
 	return all
 }
 
+// eventually waits until the paths are in these states.
 func eventually(t *testing.T, d *Disk, want ...string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return slices.Equal(want, states(d)) }, 10*time.Second, 5*time.Millisecond, "%v", want)
+	for end := time.Now().Add(10 * time.Second); !slices.Equal(want, states(d)); time.Sleep(5 * time.Millisecond) {
+		require.True(t, time.Now().Before(end), "the paths are %v, want %v", d.Paths(), want)
+	}
 }
 
 func groups(t *iscsitest.Target) { t.Groups = true }
@@ -36,8 +39,7 @@ func groups(t *iscsitest.Target) { t.Groups = true }
 func TestFaultsOfPaths(t *testing.T) {
 	for name, fault := range map[string]iscsitest.Fault{"cut": iscsitest.Cut, "stall": iscsitest.Stall, "late": iscsitest.Late} {
 		for _, apart := range []bool{false, true} {
-			t.Run(name+map[bool]string{true: " groups"}[apart], func(t *testing.T) {
-				t.Parallel()
+			simulate(t, name+map[bool]string{true: " groups"}[apart], func(t *testing.T) {
 				var count atomic.Int64
 				target, c := newTarget(t, 3, func(target *iscsitest.Target) { target.Groups = apart }, misbehave(func(h *pdu.Header) iscsitest.Fault {
 					if n := count.Add(1); n < 150 || n%331 != 0 || h.Op() != pdu.Command {
@@ -59,7 +61,7 @@ func TestFaultsOfPaths(t *testing.T) {
 					}
 				}()
 				disktest.Stress(t, d, 250)
-				close(end)
+				end <- struct{}{}
 			})
 		}
 	}
@@ -70,7 +72,7 @@ func TestFaultsOfPaths(t *testing.T) {
 // late.
 func TestLateWrite(t *testing.T) {
 	for name, apart := range map[string]bool{"one group": false, "two groups": true} {
-		t.Run(name, func(t *testing.T) {
+		simulate(t, name, func(t *testing.T) {
 			var armed atomic.Bool
 			target, c := newTarget(t, 2, func(target *iscsitest.Target) { target.Groups = apart }, misbehave(func(h *pdu.Header) iscsitest.Fault {
 				if h.Op() == pdu.Command && h[32] == write16 && armed.Swap(false) {
@@ -95,85 +97,96 @@ func TestLateWrite(t *testing.T) {
 
 // TestDeadPath has requests under way all the time while a portal is lost for good.
 func TestDeadPath(t *testing.T) {
-	target, c := newTarget(t, 2)
-	d := open(t, c)
-	eventually(t, d, "active", "active")
-	target.Shut(0)
-	disktest.Stress(t, d, 50)
-	eventually(t, d, "down", "active")
-	require.Contains(t, d.Paths()[0].Why, "refused")
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 2)
+		d := open(t, c)
+		eventually(t, d, "active", "active")
+		target.Shut(0)
+		disktest.Stress(t, d, 50)
+		eventually(t, d, "down", "active")
+		time.Sleep(quick.retry) // for an attempt to connect
+		require.Contains(t, d.Paths()[0].Why, "refused")
+	})
 }
 
 // TestNoPath loses all paths. Requests wait, then fail, and are taken again.
 func TestNoPath(t *testing.T) {
-	var mute atomic.Bool
-	target, c := newTarget(t, 1, misbehave(func(*pdu.Header) iscsitest.Fault {
-		if mute.Load() {
-			return iscsitest.Cut
-		}
-		return iscsitest.None
-	}))
-	c.times.lost = 300 * time.Millisecond
-	d := open(t, c)
-	mute.Store(true)
-	target.Drop()
-	begin := time.Now()
-	err := block.WriteAt(d, make([]byte, 512), 0)
-	require.ErrorIs(t, err, ErrNoPath)
-	require.ErrorIs(t, err, block.ErrGone)
-	require.GreaterOrEqual(t, time.Since(begin), 200*time.Millisecond)
-	begin = time.Now()
-	require.ErrorIs(t, block.ReadAt(d, make([]byte, 512), 0), ErrNoPath)
-	require.Less(t, time.Since(begin), 100*time.Millisecond, "it does not wait again")
-	mute.Store(false)
-	eventually(t, d, "active")
-	require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+	synctest.Test(t, func(t *testing.T) {
+		var mute atomic.Bool
+		target, c := newTarget(t, 1, misbehave(func(*pdu.Header) iscsitest.Fault {
+			if mute.Load() {
+				return iscsitest.Cut
+			}
+			return iscsitest.None
+		}))
+		c.times.lost = 300 * time.Millisecond
+		d := open(t, c)
+		mute.Store(true)
+		target.Drop()
+		begin := time.Now()
+		err := block.WriteAt(d, make([]byte, 512), 0)
+		require.ErrorIs(t, err, ErrNoPath)
+		require.ErrorIs(t, err, block.ErrGone)
+		require.Equal(t, c.times.lost, time.Since(begin))
+		begin = time.Now()
+		require.ErrorIs(t, block.ReadAt(d, make([]byte, 512), 0), ErrNoPath)
+		require.Zero(t, time.Since(begin), "it does not wait again")
+		mute.Store(false)
+		eventually(t, d, "active")
+		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+	})
 }
 
 // TestCloseWhileLost leaves nobody behind who waits for a path.
 func TestCloseWhileLost(t *testing.T) {
-	target, c := newTarget(t, 1)
-	c.times.lost = 50 * time.Millisecond
-	said := make(chan string, 99)
-	c.Log = func(format string, args ...any) { said <- fmt.Sprintf(format, args...) }
-	d := open(t, c)
-	target.Close()
-	require.Contains(t, <-said, "lost the path")
-	require.NoError(t, d.Close())
-	for len(said) > 0 {
-		<-said
-	}
-	time.Sleep(2 * c.times.lost)
-	require.Empty(t, said)
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 1)
+		c.times.lost = 50 * time.Millisecond
+		said := make(chan string, 99)
+		c.Log = func(format string, args ...any) { said <- fmt.Sprintf(format, args...) }
+		d := open(t, c)
+		target.Close()
+		require.Contains(t, <-said, "lost the path")
+		require.NoError(t, d.Close())
+		for len(said) > 0 {
+			<-said
+		}
+		time.Sleep(2 * c.times.lost)
+		require.Empty(t, said)
+	})
 }
 
 // TestStates follows the target's word about which of its ports are to be used.
 func TestStates(t *testing.T) {
-	target, c := newTarget(t, 3, groups)
-	target.SetState(0, 2)
-	target.SetState(1, 1)
-	target.SetState(2, 3)
-	d := open(t, c)
-	eventually(t, d, "standby", "slower", "standby")
-	disktest.Stress(t, d, 20)
-	target.SetState(0, 0)
-	eventually(t, d, "active", "slower", "standby")
-	target.SetState(0, 2)
-	target.SetState(1, 2)
-	target.SetState(2, 0)
-	disktest.Stress(t, d, 20)
-	eventually(t, d, "standby", "standby", "active")
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 3, groups)
+		target.SetState(0, 2)
+		target.SetState(1, 1)
+		target.SetState(2, 3)
+		d := open(t, c)
+		eventually(t, d, "standby", "slower", "standby")
+		disktest.Stress(t, d, 20)
+		target.SetState(0, 0)
+		eventually(t, d, "active", "slower", "standby")
+		target.SetState(0, 2)
+		target.SetState(1, 2)
+		target.SetState(2, 0)
+		disktest.Stress(t, d, 20)
+		eventually(t, d, "standby", "standby", "active")
+	})
 }
 
 // TestOtherUnit has a portal lead to another disk.
 func TestOtherUnit(t *testing.T) {
-	_, c := newTarget(t, 1)
-	_, other := newTarget(t, 1, func(target *iscsitest.Target) { target.Unit.Serial = "memory-2" })
-	c.Portals = append(c.Portals, other.Portals...)
-	d := open(t, c)
-	require.Eventually(t, func() bool { return d.Paths()[1].Why != "" }, 5*time.Second, 5*time.Millisecond)
-	require.Contains(t, d.Paths()[1].Why, "another disk")
-	require.Equal(t, []string{"active", "down"}, states(d))
+	synctest.Test(t, func(t *testing.T) {
+		_, c := newTarget(t, 1)
+		_, other := newTarget(t, 1, func(target *iscsitest.Target) { target.Unit.Serial = "memory-2" })
+		c.Portals = append(c.Portals, other.Portals...)
+		d := open(t, c)
+		require.Eventually(t, func() bool { return d.Paths()[1].Why != "" }, 5*time.Second, 5*time.Millisecond)
+		require.Contains(t, d.Paths()[1].Why, "another disk")
+		require.Equal(t, []string{"active", "down"}, states(d))
+	})
 }
 
 func TestDesignators(t *testing.T) {
@@ -191,13 +204,14 @@ func TestDesignators(t *testing.T) {
 
 // TestFirstPortalIsSilent opens a disk by the second portal when the first says nothing.
 func TestFirstPortalIsSilent(t *testing.T) {
-	_, c := newTarget(t, 1)
-	door, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer door.Close()
-	c.Portals = append([]string{door.Addr().String()}, c.Portals...)
-	c.times.connect, c.times.next = time.Minute, 10*time.Millisecond
-	d := open(t, c)
-	require.Equal(t, []string{"down", "active"}, states(d))
-	require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+	synctest.Test(t, func(t *testing.T) {
+		_, c := newTarget(t, 1)
+		door := listen()
+		defer door.Close()
+		c.Portals = append([]string{door.Addr().String()}, c.Portals...)
+		c.times.connect, c.times.next = time.Minute, 10*time.Millisecond
+		d := open(t, c)
+		require.Equal(t, []string{"down", "active"}, states(d))
+		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+	})
 }

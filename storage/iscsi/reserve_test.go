@@ -3,6 +3,7 @@ package iscsi
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -54,41 +55,47 @@ func takeover(t *testing.T, c Config) {
 }
 
 func TestTakeover(t *testing.T) {
-	_, c := newTarget(t, 2)
-	takeover(t, c)
+	synctest.Test(t, func(t *testing.T) {
+		_, c := newTarget(t, 2)
+		takeover(t, c)
+	})
 }
 
 // TestFenceAfterReconnect has paths come back to a disk that is still this node's, and to
 // one that is not.
 func TestFenceAfterReconnect(t *testing.T) {
-	ctx := context.Background()
-	target, c := newTarget(t, 2)
-	d := open(t, c)
-	eventually(t, d, "active", "active")
-	require.NoError(t, d.Fence(ctx, 7))
-	target.Drop()
-	eventually(t, d, "active", "active")
-	for range 20 {
-		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
-	}
-	lost := make(chan error, 1)
-	d.OnFenced(func(err error) { lost <- err })
-	target.Unit.ForgetFences()
-	target.Drop()
-	require.ErrorContains(t, <-lost, "has forgotten")
-	require.ErrorIs(t, block.WriteAt(d, make([]byte, 512), 0), block.ErrFenced)
-	require.Eventually(t, func() bool { return len(fences(t, d).Keys) == 0 }, 5*time.Second, 5*time.Millisecond)
+	synctest.Test(t, func(t *testing.T) {
+		ctx := context.Background()
+		target, c := newTarget(t, 2)
+		d := open(t, c)
+		eventually(t, d, "active", "active")
+		require.NoError(t, d.Fence(ctx, 7))
+		target.Drop()
+		eventually(t, d, "active", "active")
+		for range 20 {
+			require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+		}
+		lost := make(chan error, 1)
+		d.OnFenced(func(err error) { lost <- err })
+		target.Unit.ForgetFences()
+		target.Drop()
+		require.ErrorContains(t, <-lost, "has forgotten")
+		require.ErrorIs(t, block.WriteAt(d, make([]byte, 512), 0), block.ErrFenced)
+		require.Eventually(t, func() bool { return len(fences(t, d).Keys) == 0 }, 5*time.Second, 5*time.Millisecond)
+	})
 }
 
 func TestCompareAndWrite(t *testing.T) {
-	ctx := context.Background()
-	_, c := newTarget(t, 1)
-	d := open(t, c)
-	free, mine, others := make([]byte, 512), make([]byte, 512), make([]byte, 512)
-	mine[0], others[0] = 1, 2
-	require.NoError(t, d.CompareAndWrite(ctx, 1024, free, mine))
-	require.ErrorIs(t, d.CompareAndWrite(ctx, 1024, free, others), block.ErrDiffers)
-	require.NoError(t, d.CompareAndWrite(ctx, 1024, mine, others))
-	require.ErrorIs(t, d.CompareAndWrite(ctx, 1000, mine, others), block.ErrRange)
-	require.ErrorIs(t, d.CompareAndWrite(ctx, unitBytes, mine, others), block.ErrRange)
+	synctest.Test(t, func(t *testing.T) {
+		ctx := context.Background()
+		_, c := newTarget(t, 1)
+		d := open(t, c)
+		free, mine, others := make([]byte, 512), make([]byte, 512), make([]byte, 512)
+		mine[0], others[0] = 1, 2
+		require.NoError(t, d.CompareAndWrite(ctx, 1024, free, mine))
+		require.ErrorIs(t, d.CompareAndWrite(ctx, 1024, free, others), block.ErrDiffers)
+		require.NoError(t, d.CompareAndWrite(ctx, 1024, mine, others))
+		require.ErrorIs(t, d.CompareAndWrite(ctx, 1000, mine, others), block.ErrRange)
+		require.ErrorIs(t, d.CompareAndWrite(ctx, unitBytes, mine, others), block.ErrRange)
+	})
 }

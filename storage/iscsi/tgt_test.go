@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/iscsi/iscsitest"
@@ -28,7 +29,7 @@ func startTgt(t *testing.T) (*iscsitest.Tgt, Config) {
 	}
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
-	return g, Config{Dial: new(net.Dialer).DialContext, Initiator: ourName, Target: g.Name, LUN: 1, Log: t.Logf, Portals: []string{g.Portal}}
+	return g, Config{Dial: new(net.Dialer).DialContext, Initiator: ourName, Target: g.Name, LUN: 1, Log: t.Logf, Portals: []string{g.Portal}, times: unhurried}
 }
 
 func TestTgt(t *testing.T) {
@@ -94,10 +95,12 @@ func TestTgtFenceAfterReconnect(t *testing.T) {
 // TestTgtDeadPath loses one of two networks without a word while requests are under way,
 // with the time limits that users have.
 func TestTgtDeadPath(t *testing.T) {
+	tier.Long(t)
 	if testing.Short() {
 		t.Skip("takes 10 s")
 	}
 	_, c := startTgt(t)
+	c.times = patience
 	c.Portals = append(c.Portals, c.Portals[0])
 	var cable wire
 	c.Dial = cable.dial

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ringo/internal/tier"
 	"ringo/x86"
 )
 
@@ -69,7 +70,8 @@ func FuzzEmulate(f *testing.F) {
 				t.Fatalf("unknown error %v", err)
 			}
 		}
-		if d := time.Since(begin); d > time.Second {
+		// In "make test" the test's own timeout catches a hang, however busy the machine is.
+		if d := time.Since(begin); d > time.Second && !tier.Quick() {
 			t.Fatalf("%x took %v", code, d)
 		}
 	})

@@ -1,5 +1,5 @@
-// Package iscsitest is a small iSCSI target for tests, in memory and on loopback. It can
-// be told to misbehave at any PDU.
+// Package iscsitest is a small iSCSI target for tests, on loopback or on a Network in
+// memory. It can be told to misbehave at any PDU.
 //
 // Sources: RFC 7143, SPC-4, SBC-3.
 //

@@ -64,7 +64,7 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	if err := g.start(); err != nil {
 		return nil, err
 	}
-	for end := time.Now().Add(10 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		if err = g.Run("--op show --mode target"); err == nil || time.Now().After(end) {
 			break
 		}
