@@ -191,7 +191,7 @@ func (s *session) passes(t *task, status byte, why sense) bool {
 	}
 	switch {
 	case why.idle() && s.alua:
-		s.rank = useless
+		s.rank, t.tries = useless, 0
 		s.d.review()
 		s.lookAgain()
 		return true // by another path, or until it has waited for too long

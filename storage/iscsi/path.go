@@ -127,18 +127,26 @@ func (s *session) attention(code uint16) {
 // lookAgain learns anew what the unit is, and what the path is good for. The disk is
 // locked.
 func (s *session) lookAgain() {
-	if s.looks || !s.open {
+	if !s.open {
+		return
+	}
+	if s.stale = true; s.looks {
 		return
 	}
 	s.looks = true
 	s.d.work.Go(func() {
-		err := s.look()
 		s.d.mu.Lock()
-		s.looks = false
-		if err != nil {
-			s.fail(err)
+		defer s.d.mu.Unlock()
+		for s.stale && s.err == nil {
+			s.stale = false
+			s.d.mu.Unlock()
+			err := s.look()
+			s.d.mu.Lock()
+			if err != nil {
+				s.fail(err)
+			}
 		}
-		s.d.mu.Unlock()
+		s.looks = false
 	})
 }
 

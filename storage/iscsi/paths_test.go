@@ -215,3 +215,25 @@ func TestFirstPortalIsSilent(t *testing.T) {
 		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
 	})
 }
+
+// TestAllPortsOnStandby sends nothing while no port takes requests. A request that was
+// sent again and again would use up its retries, and fail at the next unit attention.
+func TestAllPortsOnStandby(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var writes atomic.Int64
+		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
+			if h.Op() == pdu.Command && h[32] == write16 && writes.Add(1) > tries {
+				return iscsitest.Lose
+			}
+			return iscsitest.None
+		}))
+		target.SetState(0, stateOptimized)
+		d := open(t, c)
+		target.SetState(0, 2)
+		eventually(t, d, "standby")
+		time.AfterFunc(time.Second, func() { target.SetState(0, stateOptimized) })
+		time.AfterFunc(2*time.Second, func() { d.Abort(func(*block.Request) bool { return true }) })
+		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
+		require.EqualValues(t, 1, writes.Load())
+	})
+}

@@ -42,6 +42,7 @@ type session struct {
 	heard  time.Time
 	pinged bool
 	looks  bool // at the unit, which has changed
+	stale  bool // and it has changed again since that began
 }
 
 var (
@@ -146,7 +147,7 @@ func (s *session) nextTask() *task {
 	if s.used == slots || int32(s.maxCmdSN-s.cmdSN) < 0 {
 		return nil
 	}
-	if t := s.own.pop(); t != nil || !s.open || s.pause || s.rank != s.d.best {
+	if t := s.own.pop(); t != nil || !s.open || s.pause || s.rank != s.d.best || s.rank == useless {
 		return t
 	}
 	if s.d.ghosts > 0 {
