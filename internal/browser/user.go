@@ -211,9 +211,21 @@ func (p *Page) Picture(name string) {
 	require.NoError(p.t, json.Unmarshal(p.call("Page.captureScreenshot", map[string]any{"format": "png"}), &r))
 	data, err := base64.StdEncoding.DecodeString(r.Data)
 	require.NoError(p.t, err)
-	dir := filepath.Join("..", "..", cmp.Or(os.Getenv("RINGO_PICTURES"), "build/pictures"))
+	dir := filepath.Join(p.root(), cmp.Or(os.Getenv("RINGO_PICTURES"), "build/pictures"))
 	require.NoError(p.t, os.MkdirAll(dir, 0o755))
 	require.NoError(p.t, os.WriteFile(filepath.Join(dir, name+".png"), data, 0o644))
+}
+
+// root is the directory above the test's own that has go.mod.
+func (p *Page) root() string {
+	dir, err := os.Getwd()
+	require.NoError(p.t, err)
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	return "."
 }
 
 // quote makes a JavaScript string.
