@@ -23,9 +23,10 @@ func TestNeighbours(t *testing.T) {
 		require.NoError(t, err)
 		return n
 	}
-	a := make(1, here, "node: {name: first}")
+	// The listener starts first: the next frame after a missed one comes 30 s later.
 	b := make(2, there, "node: {name: second, lldp: false}")
-	require.Eventually(t, func() bool { return len(b.Neighbours("eth0")) == 1 }, 40*time.Second, 10*time.Millisecond)
+	a := make(1, here, "node: {name: first}")
+	require.Eventually(t, func() bool { return len(b.Neighbours("eth0")) == 1 }, 2*time.Minute, 10*time.Millisecond)
 	x := b.Neighbours("eth0")[0]
 	require.Equal(t, []string{"first", "eth0", "02:00:00:00:00:01"}, []string{x.Name, x.Port, x.Chassis})
 	require.Equal(t, "10.0.0.1", x.Addresses[0].String())
