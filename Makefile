@@ -4,6 +4,8 @@
 .DEFAULT_GOAL := help
 .PHONY: help run run-qemu run-bochs cluster test test-all race bench soak image ringoctl tools iso usb pxe dist test-image guests lint install clean
 .DELETE_ON_ERROR:
+# apt-get cannot run twice at once, and go uses all cores by itself.
+.NOTPARALLEL:
 SHELL := bash
 .SHELLFLAGS := -o pipefail -c
 
@@ -16,7 +18,7 @@ export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
 
 LINK := -ldflags "-E ringo/nucleus.entry"
 # The compiler inlines the calls that the image makes most while guests read and send.
-PROFILE := -pgo=$(CURDIR)/cmd/ringo/calls.pgo
+PROFILE := "-pgo=$$PWD/cmd/ringo/calls.pgo"
 # The image speaks HTTP/1.1 alone.
 WITHOUT := -tags=nethttpomithttp2
 # What "make run" needs beside the image is compiled with the image's flags: they share
@@ -56,7 +58,8 @@ cluster: need-emulator image ringoctl build/demo.bundle build/demo.img.gz ## boo
 
 # Unit tests, the race run, then emulated machines, which want both cores.
 define RUN_TESTS
-{ $(GOTEST) -p 4 $$(go list ./... | grep -vx ringo/qemu-tests) && \
+packages=$$(go list ./... | grep -vx ringo/qemu-tests) && \
+	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
 	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
 	$(GOTEST) -timeout 2h ./qemu-tests; } | build/bin/testreport
 endef
@@ -127,11 +130,13 @@ install: ## install all that building and testing needs; the other targets insta
 need-%:
 	@scripts/install.sh $*
 
+need-staticcheck need-generator: need-go
+
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
 	rm -rf build/ringo build/ringo-test build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
-	GOFLAGS="$(GOFLAGS) $(AS_IMAGE)" build/bin/mkdemo -o $(CACHE) demo
+	GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
 
 $(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
 	build/bin/mkdemo -o $(CACHE) test test32 kexec bench
