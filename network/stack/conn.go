@@ -91,7 +91,10 @@ func (c *conn) relieve() {
 
 func (c *conn) Close() (err error) {
 	err = errFailed
-	c.core.guard(func() { err = c.TCPConn.Close() })
+	c.core.guard(func() {
+		c.core.keepalive.expire(c.endpoint)
+		err = c.TCPConn.Close()
+	})
 	return err
 }
 

@@ -11,10 +11,11 @@ import (
 type keepalive struct {
 	idle, interval time.Duration
 	probes         int
+	orphan         time.Duration // how long a closed connection waits for a peer that takes no data
 }
 
 // defaultKeepalive gives up on a peer after 3 minutes of silence.
-var defaultKeepalive = keepalive{idle: time.Minute, interval: 15 * time.Second, probes: 8}
+var defaultKeepalive = keepalive{idle: time.Minute, interval: 15 * time.Second, probes: 8, orphan: 5 * time.Minute}
 
 // enable turns the probes on for a connected endpoint.
 func (k keepalive) enable(e tcpip.Endpoint) {
@@ -23,4 +24,11 @@ func (k keepalive) enable(e tcpip.Endpoint) {
 	_ = e.SetSockOpt(&interval)
 	_ = e.SetSockOptInt(tcpip.KeepaliveCountOption, k.probes)
 	e.SocketOptions().SetKeepAlive(true)
+}
+
+// expire bounds the life of an endpoint that is about to be closed. Netstack would keep its
+// unsent data for as long as the peer answers window probes.
+func (k keepalive) expire(e tcpip.Endpoint) {
+	timeout := tcpip.TCPUserTimeoutOption(k.orphan)
+	_ = e.SetSockOpt(&timeout)
 }

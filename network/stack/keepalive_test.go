@@ -8,15 +8,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
 )
 
-// TestKeepalive: an idle connection stays while its peer answers probes, and ends on both
-// sides when the link is gone.
-func TestKeepalive(t *testing.T) {
-	t.Parallel()
+// connected returns both ends of a connection, and the switch port of the end that dialed.
+func connected(t *testing.T, k keepalive) (dialed, accepted net.Conn, port *vswitch.Port) {
 	sw, err := vswitch.New(vswitch.Config{MTU: 1500})
 	require.NoError(t, err)
 	join := func(host byte) (*Stack, *vswitch.Port) {
@@ -26,18 +25,25 @@ func TestKeepalive(t *testing.T) {
 		s, err := New(Config{Link: p, MAC: mac, Addresses: []netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, 0, host}), 24)}})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = s.Close() })
-		s.now().keepalive = keepalive{idle: 50 * time.Millisecond, interval: 100 * time.Millisecond, probes: 10}
+		s.now().keepalive = k
 		return s, p
 	}
 	a, port := join(1)
 	b, _ := join(2)
 	l, err := b.Listen(80)
 	require.NoError(t, err)
-	dialed, err := a.Dial(t.Context(), "tcp", "10.0.0.2:80")
+	dialed, err = a.Dial(t.Context(), "tcp", "10.0.0.2:80")
 	require.NoError(t, err)
-	accepted, err := l.Accept()
+	accepted, err = l.Accept()
 	require.NoError(t, err)
+	return dialed, accepted, port
+}
 
+// TestKeepalive: an idle connection stays while its peer answers probes, and ends on both
+// sides when the link is gone.
+func TestKeepalive(t *testing.T) {
+	t.Parallel()
+	dialed, accepted, port := connected(t, keepalive{idle: 50 * time.Millisecond, interval: 100 * time.Millisecond, probes: 10})
 	time.Sleep(1500 * time.Millisecond) // longer than all probes take
 	buf := make([]byte, 1)
 	for _, c := range []net.Conn{dialed, accepted} {
@@ -51,4 +57,23 @@ func TestKeepalive(t *testing.T) {
 		_, err := c.Read(buf)
 		require.ErrorContains(t, err, "timed out")
 	}
+}
+
+// TestClosedConnectionExpires: a peer that answers window probes but never reads does not
+// keep the send buffer of a closed connection.
+func TestClosedConnectionExpires(t *testing.T) {
+	t.Parallel()
+	k := defaultKeepalive
+	k.orphan = 100 * time.Millisecond
+	_, accepted, _ := connected(t, k)
+	for written := 0; written <= receiveBuffer; { // more than the peer's window
+		require.NoError(t, accepted.SetWriteDeadline(time.Now().Add(100*time.Millisecond)))
+		n, err := accepted.Write(make([]byte, 8*maxBuffer))
+		require.True(t, os.IsTimeout(err), "%v", err)
+		written += n
+	}
+	require.NoError(t, accepted.Close())
+	require.Eventually(t, func() bool {
+		return tcp.EndpointState(accepted.(*conn).endpoint.State()) == tcp.StateError
+	}, time.Minute, 10*time.Millisecond)
 }
