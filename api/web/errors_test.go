@@ -73,3 +73,23 @@ func TestErrorBoxes(t *testing.T) {
 	require.Greater(t, sent, before-1, "the uptime from which the page counts on")
 	require.Empty(t, p.Errors())
 }
+
+// TestLogAfterNodeRestart: a node numbers its log from the start at each boot, while the
+// page still has the entries of the boot before.
+func TestLogAfterNodeRestart(t *testing.T) {
+	t.Parallel()
+	page, err := web.Handler()
+	require.NoError(t, err)
+	s := servertest.New(t, func(c *server.Config) { c.Page = page })
+	p := logIn(t, s)
+	p.Eval(`import("./state.js").then(s => {
+		s.state.log = Array.from({length: 200}, (_, seq) => ({seq, time: "2020-01-01T00:00:00Z", level: "info", text: "earlier boot " + seq}))
+	})`)
+	p.Click("Log")
+	p.See("earlier boot 199")
+	s.Node.Log().Errorf("this boot")
+	p.See("this boot")
+	require.EqualValues(t, 200, p.Eval(`document.querySelectorAll('.log time[datetime^="2020"]').length`))
+	require.EqualValues(t, 200, p.Eval(`document.querySelector(".log").textContent.match(/earlier boot/g).length`))
+	require.Empty(t, p.Errors())
+}

@@ -14,7 +14,7 @@ export function logView() {
 	const draw = () => {
 		const atEnd = innerHeight + scrollY >= document.body.scrollHeight - 40
 		const wanted = filter.value.toLowerCase()
-		update(state.log.filter(e => levels.indexOf(e.level) >= levels.indexOf(least.value) && e.text.toLowerCase().includes(wanted)), e => e.seq)
+		update(state.log.filter(e => levels.indexOf(e.level) >= levels.indexOf(least.value) && e.text.toLowerCase().includes(wanted)), e => `${e.seq} ${e.time}`)
 		if (atEnd) scrollTo(0, document.body.scrollHeight)
 	}
 	const close = listen(kind => { if (kind === "log") draw() })

@@ -56,7 +56,8 @@ export function connect() {
 		for (const vm of state.vms.values()) vm.load = loads.vms[vm.name] ?? {cpu: 0, memory: 0, read: 0, written: 0, received: 0, sent: 0}
 	})
 	on("log", entry => {
-		if (state.log.some(e => e.seq === entry.seq)) return
+		// A node numbers its entries anew at each boot.
+		if (state.log.some(e => e.seq === entry.seq && e.time === entry.time)) return
 		state.log.push(entry)
 		if (state.log.length > maxLog) state.log.shift()
 	})
