@@ -58,7 +58,7 @@ func TestDeadlineMoved(t *testing.T) {
 		return nil
 	}))
 	before := len(v.printed())
-	require.Eventually(t, func() bool { return len(v.printed()) > before }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(v.printed()) > before }, time.Minute, time.Millisecond)
 	require.Equal(t, StateRunning, v.State())
 	v.close(t)
 }

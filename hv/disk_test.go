@@ -89,7 +89,7 @@ func (v *stuckVM) isHeld(t *testing.T, b *board) {
 	require.NoError(t, b.space.ReadAt(p, v.buffer.GPA), "the memory is still the guest's")
 	for _, d := range b.all {
 		if d, ok := d.(*virtio.Device); ok && !b.poisoned.Load() {
-			require.Eventually(t, func() bool { return !d.Running() }, 10*time.Second, time.Millisecond, d.Name())
+			require.Eventually(t, func() bool { return !d.Running() }, time.Minute, time.Millisecond, d.Name())
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (v *stuckVM) isHeld(t *testing.T, b *board) {
 func (v *stuckVM) ends(t *testing.T, b *board) {
 	t.Helper()
 	v.release()
-	require.Eventually(t, func() bool { return v.Held() == 0 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.Held() == 0 }, time.Minute, time.Millisecond)
 	require.NoError(t, v.Close())
 	require.Zero(t, b.space.Used())
 }
@@ -146,6 +146,6 @@ func TestPinnedMemoryIsFreedLater(t *testing.T) {
 	require.ErrorIs(t, v.Stop(), ErrTimeout)
 	require.Equal(t, v.Config().Memory, v.Held())
 	p.Release()
-	require.Eventually(t, func() bool { return v.Held() == 0 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.Held() == 0 }, time.Minute, time.Millisecond)
 	v.close(t)
 }

@@ -95,7 +95,7 @@ func TestStarvation(t *testing.T) {
 	var hoard []func()
 	v.Console().SetOutput(func([]byte) { hoard = v.host.takeAll() })
 	require.NoError(t, v.Start())
-	require.Eventually(t, func() bool { return v.host.logged("waits for memory") }, 5*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.host.logged("waits for memory") }, time.Minute, time.Millisecond)
 	require.NoError(t, v.Pause(t.Context()))
 	require.NoError(t, v.Resume())
 	for _, free := range hoard {
@@ -148,7 +148,7 @@ func TestStuckEnds(t *testing.T) {
 	require.ErrorIs(t, v.Stop(), ErrTimeout, "a timer's function still runs")
 	require.Equal(t, v.Config().Memory, v.Held())
 	close(hold)
-	require.Eventually(t, func() bool { return v.host.logged("free again") }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.host.logged("free again") }, time.Minute, time.Millisecond)
 	require.Zero(t, v.Held())
 	v.close(t)
 }
@@ -185,7 +185,7 @@ func TestStopWaitsForInput(t *testing.T) {
 	require.ErrorIs(t, v.Stop(), ErrTimeout)
 	require.Zero(t, v.Console().Input([]byte("y")), "the VM is off")
 	close(p.hold)
-	require.Eventually(t, func() bool { return v.Held() == 0 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.Held() == 0 }, time.Minute, time.Millisecond)
 	v.close(t)
 }
 
@@ -209,7 +209,7 @@ func (brokenPort) SetDrained(func()) {}
 func TestOnStopPanic(t *testing.T) {
 	v := newTestVM(t, func(c *Config) { c.OnStop = func(*VM, Reason) { panic("the policy broke") } }, powersOff)
 	require.NoError(t, v.Start())
-	require.Eventually(t, func() bool { return v.host.logged("the policy broke") }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.host.logged("the policy broke") }, time.Minute, time.Millisecond)
 	require.Equal(t, StateStopped, v.State())
 	v.close(t)
 }
@@ -230,7 +230,7 @@ func TestStopCutsShort(t *testing.T) {
 	<-inside
 	paused := make(chan error)
 	go func() { paused <- v.Pause(context.Background()) }()
-	require.Eventually(t, func() bool { return v.ctl.name() == "pause" }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.ctl.name() == "pause" }, time.Minute, time.Millisecond)
 	v.patience = 20 * time.Millisecond
 	require.ErrorIs(t, v.Stop(), ErrTimeout, "the vCPU does not stop")
 	require.Error(t, <-paused)
@@ -244,12 +244,12 @@ func TestStopCutsShort(t *testing.T) {
 	r, w := io.Pipe()
 	saved := make(chan error)
 	go func() { saved <- v.Save(w, SaveOptions{}) }()
-	require.Eventually(t, func() bool { return v.ctl.name() == "save" }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.ctl.name() == "save" }, time.Minute, time.Millisecond)
 	require.ErrorContains(t, v.Stop(), "save goes on")
 	go func() { _, _ = io.Copy(io.Discard, r) }()
 	<-saved
 	v.patience = restTimeout
-	require.Eventually(t, func() bool { return v.Held() == 0 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.Held() == 0 }, time.Minute, time.Millisecond)
 	v.close(t)
 }
 

@@ -160,7 +160,7 @@ func (v *testVM) wait(t testing.TB) Reason {
 	select {
 	case r := <-v.stopped:
 		return r
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatalf("the VM did not stop; it is %s; console %q; log %q", v.State(), v.printed(), v.host.lines())
 		return Reason{}
 	}

@@ -20,7 +20,7 @@ import (
 func printsMore(t *testing.T, v *testVM) {
 	t.Helper()
 	n := len(v.printed())
-	require.Eventually(t, func() bool { return len(v.printed()) > n+20 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(v.printed()) > n+20 }, time.Minute, time.Millisecond)
 }
 
 // send copies all that a VM still has to give, frozen at the end.

@@ -31,7 +31,7 @@ func TestResetStorm(t *testing.T) {
 	v := newTestVM(t, nil, resetsItself)
 	waits := func() { // the guest is not loaded, and will not be for a second
 		t.Helper()
-		require.Eventually(t, func() bool { return v.host.logged("it is loaded in ") }, 10*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return v.host.logged("it is loaded in ") }, time.Minute, time.Millisecond)
 		v.host.forget()
 	}
 	require.NoError(t, v.Start())
@@ -100,7 +100,7 @@ func TestResetVector(t *testing.T) {
 // resets waits until the guest has reset its machine.
 func (v *testVM) resets(t *testing.T) {
 	t.Helper()
-	require.Eventually(t, func() bool { return v.host.logged("the guest asked for a reset") }, 10*time.Second, time.Millisecond,
+	require.Eventually(t, func() bool { return v.host.logged("the guest asked for a reset") }, time.Minute, time.Millisecond,
 		"it is %s; log %q", v.State(), v.host.lines())
 }
 

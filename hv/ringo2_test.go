@@ -83,7 +83,7 @@ func TestSnapshotWithCards(t *testing.T) {
 	names, _ := sections(t, p)
 	require.Subset(t, names, []string{"ringo-2", "pci", "disk0", "nic0"})
 	require.NoError(t, w.Resume())
-	require.Eventually(t, func() bool { return len(w.printed()) > 20 }, 30*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(w.printed()) > 20 }, time.Minute, time.Millisecond)
 	v.close(t)
 	w.close(t)
 

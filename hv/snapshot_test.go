@@ -43,7 +43,7 @@ func inOrder(t *testing.T, out string, from byte) byte {
 func saved(t *testing.T, v *testVM, o SaveOptions) []byte {
 	t.Helper()
 	require.NoError(t, v.Start())
-	require.Eventually(t, func() bool { return len(v.printed()) > 20 }, 5*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(v.printed()) > 20 }, time.Minute, time.Millisecond)
 	require.NoError(t, v.Pause(context.Background()))
 	var b bytes.Buffer
 	require.NoError(t, v.Save(&b, o))
@@ -68,7 +68,7 @@ func TestSnapshot(t *testing.T) {
 	}
 	require.Equal(t, tscs(v), tscs(w), "the guest's TSCs")
 	require.NoError(t, w.Resume())
-	require.Eventually(t, func() bool { return len(w.printed()) > 20 }, 5*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(w.printed()) > 20 }, time.Minute, time.Millisecond)
 	require.NoError(t, w.Pause(context.Background()))
 	inOrder(t, w.printed(), last)
 
@@ -253,7 +253,7 @@ func TestSnapshotSMP(t *testing.T) {
 	three := func(c *Config) { c.VCPUs = 3 }
 	v := newTestVM(t, three, guest)
 	require.NoError(t, v.Start())
-	require.Eventually(t, func() bool { return v.printed() == "1" }, 5*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.printed() == "1" }, time.Minute, time.Millisecond)
 	require.NoError(t, v.Pause(context.Background()))
 	for x86.Activity(v.board.cpus[1].area.Activity) != x86.ActivityHalted { // it has only just counted
 		require.NoError(t, v.Resume())

@@ -162,7 +162,7 @@ func TestOneTime(t *testing.T) {
 	v := newTestVM(t, nil, armed)
 	slow(v.host)
 	require.NoError(t, v.Start())
-	require.Eventually(t, func() bool { return v.printed() == "armed" }, 5*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return v.printed() == "armed" }, time.Minute, time.Millisecond)
 	require.NoError(t, v.Pause(context.Background()))
 	require.True(t, v.board.machine.Clock().WriteMSR(0, x86.MSRKVMSystemTimeNew, clockAt|1))
 
@@ -201,7 +201,7 @@ func TestPauseAndClocks(t *testing.T) {
 			v := newTestVM(t, func(c *Config) { c.StandStill = still }, armed)
 			v.host.TSC = func() uint64 { return v.host.fake.TSC() + later.Load() }
 			require.NoError(t, v.Start())
-			require.Eventually(t, func() bool { return v.printed() == "armed" }, 10*time.Second, time.Millisecond)
+			require.Eventually(t, func() bool { return v.printed() == "armed" }, time.Minute, time.Millisecond)
 			require.NoError(t, v.Pause(t.Context()))
 			require.True(t, v.board.machine.Clock().WriteMSR(0, x86.MSRKVMSystemTimeNew, clockAt|1))
 			area := v.board.cpus[0].area

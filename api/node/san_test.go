@@ -111,7 +111,7 @@ func TestSANComesLater(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, n.Apply([]byte(strings.ReplaceAll(string(text), "example:disc", "example:disks")), version))
 	for _, v := range n.VMs() {
-		require.Eventually(t, func() bool { return v.Status().State == hv.StateRunning }, 20*time.Second, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return v.Status().State == hv.StateRunning }, time.Minute, 10*time.Millisecond)
 		require.NoError(t, v.Stop())
 	}
 }

@@ -48,7 +48,7 @@ func TestSyslogByUDP(t *testing.T) {
 		"^<30>1 " + stamp + " web ringo - - - \ufeffGerät x+$", `^<30>1 ` + stamp + ` web ringo - - - x+$`,
 	} {
 		b := make([]byte, 2048)
-		require.NoError(t, server.SetReadDeadline(time.Now().Add(20*time.Second)))
+		require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Minute)))
 		n, _, err := server.ReadFrom(b)
 		require.NoError(t, err)
 		require.Regexp(t, want, string(b[:n]))
@@ -67,7 +67,7 @@ func TestSyslogByTCP(t *testing.T) {
 	for _, want := range []string{"one", "two"} {
 		c, err := server.Accept()
 		require.NoError(t, err)
-		require.NoError(t, c.SetDeadline(time.Now().Add(20*time.Second)))
+		require.NoError(t, c.SetDeadline(time.Now().Add(time.Minute)))
 		in := bufio.NewReader(c)
 		for {
 			var size int

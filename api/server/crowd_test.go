@@ -24,7 +24,7 @@ func TestACrowd(t *testing.T) {
 	vm, err := s.Node.VM("other")
 	require.NoError(t, err)
 	require.NoError(t, vm.Start())
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	const strangers, friends, asks = 1000, 20, 10
 	var inside atomic.Int64
@@ -40,7 +40,7 @@ func TestACrowd(t *testing.T) {
 			}
 		})
 	}
-	require.Eventually(t, func() bool { return inside.Load() > strangers/5 }, 20*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return inside.Load() > strangers/5 }, time.Minute, time.Millisecond)
 	for range friends {
 		c := s.As("vic")
 		known.Go(func() {

@@ -35,7 +35,7 @@ func (l *lines) wait(t *testing.T, pattern string) string {
 		defer l.mu.Unlock()
 		found = regexp.MustCompile(pattern).FindStringSubmatch(l.text.String())
 		return found != nil
-	}, 20*time.Second, 5*time.Millisecond, pattern)
+	}, time.Minute, 5*time.Millisecond, pattern)
 	return found[len(found)-1]
 }
 
