@@ -2,6 +2,7 @@ package hv
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -61,4 +62,18 @@ func TestDeadlineMoved(t *testing.T) {
 	require.Eventually(t, func() bool { return len(v.printed()) > before }, time.Minute, time.Millisecond)
 	require.Equal(t, StateRunning, v.State())
 	v.close(t)
+}
+
+// TestStallWhileLeaseIsSet: time that passes between the readings of the two clocks does not
+// lengthen the lease.
+func TestStallWhileLeaseIsSet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		vm := &VM{host: &Host{TSCHz: uint64(time.Second), TSC: func() uint64 {
+			time.Sleep(2 * time.Second)
+			return uint64(time.Since(start))
+		}}}
+		vm.Lease(start.Add(3 * time.Second))
+		require.EqualValues(t, 3*time.Second, vm.lease)
+	})
 }

@@ -235,7 +235,7 @@ func (vm *VM) RunUntil(d time.Duration) error {
 		}
 		at := uint64(0)
 		if d > 0 {
-			at = vm.ticks(d)
+			at = vm.host.TSC() + vm.ticks(d)
 		}
 		vm.mu.Lock()
 		defer vm.mu.Unlock()
@@ -253,7 +253,9 @@ func (vm *VM) Lease(t time.Time) {
 	last := vm.lease
 	vm.lease = 0
 	if !t.IsZero() {
-		vm.lease = vm.ticks(time.Until(t))
+		// The TSC is read first: a stall between the two readings then shortens the lease.
+		now := vm.host.TSC()
+		vm.lease = now + vm.ticks(time.Until(t))
 	}
 	if b := vm.board; b != nil {
 		at := b.backVM.Area().RunUntil.Load()
@@ -264,9 +266,9 @@ func (vm *VM) Lease(t time.Time) {
 	}
 }
 
-// ticks is the TSC after some time, and never 0.
+// ticks is a duration in ticks of the TSC, and at least 1.
 func (vm *VM) ticks(d time.Duration) uint64 {
-	return vm.host.TSC() + max(1, uint64(max(0, d).Seconds()*float64(vm.host.TSCHz)))
+	return max(1, uint64(max(0, d).Seconds()*float64(vm.host.TSCHz)))
 }
 
 // sooner is the earlier of two moments, of which 0 is none.
