@@ -3,6 +3,7 @@ package client
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,6 +15,8 @@ import (
 const (
 	// restartTime is how long a node may take to move its VMs away and to answer again.
 	restartTime = 20 * time.Minute
+	// rejoinTime is how long the cluster may take to be whole again after that.
+	rejoinTime = 2 * time.Minute
 	// proofTime is a little longer than a node takes to trust a new image.
 	proofTime = 70 * time.Second
 )
@@ -26,8 +29,8 @@ func (c *Client) On(node string) *Client {
 }
 
 // UpdateCluster puts another image of Ringo on all nodes, one after the other. Each moves its
-// VMs away, restarts, and must run well for a minute before the next one follows. say is told
-// how far it is. After an error the nodes that are left have their old image.
+// VMs away, restarts, and must run well for a minute, with its lease and its vote back, before
+// the next one follows. say is told how far it is. After an error the nodes that are left have their old image.
 func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(format string, args ...any)) error {
 	x, err := Get[v1.Cluster](ctx, c, "/v1/cluster")
 	if err != nil {
@@ -38,6 +41,9 @@ func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(forma
 		if m.Problem != "" {
 			return fmt.Errorf("node %s: %s; all nodes must be there, so that VMs can move", m.Name, m.Problem)
 		}
+	}
+	if why := unready(&x, 0); why != "" {
+		return fmt.Errorf("%s; a restart could take the cluster's quorum", why)
 	}
 	// The one that this client is connected to is the last.
 	slices.SortStableFunc(nodes, func(a, b v1.Member) int {
@@ -57,8 +63,55 @@ func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(forma
 		if err := n.renew(ctx, image, func(text string) { say("%s: %s", m.Name, text) }); err != nil {
 			return fmt.Errorf("node %s: %w", m.Name, err)
 		}
+		if err := c.rejoined(ctx, voters(&x)); err != nil {
+			return fmt.Errorf("node %s runs the new image, and the cluster is not whole again: %w", m.Name, err)
+		}
 	}
 	return nil
+}
+
+// rejoined waits until the cluster can stand the restart of another node.
+func (c *Client) rejoined(ctx context.Context, votes int) error {
+	for end := time.Now().Add(rejoinTime); ; {
+		x, err := Get[v1.Cluster](ctx, c, "/v1/cluster")
+		if err == nil {
+			why := unready(&x, votes)
+			if why == "" {
+				return nil
+			}
+			err = errors.New(why)
+		}
+		if time.Now().After(end) {
+			return err
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// unready says why a cluster that should have so many voters is not whole; empty if it is.
+func unready(x *v1.Cluster, votes int) string {
+	for _, m := range x.Members {
+		if problems := slices.DeleteFunc(append([]string{m.Problem}, m.Health.Cluster...), func(p string) bool { return p == "" }); len(problems) > 0 {
+			return "node " + m.Name + ": " + problems[0]
+		}
+	}
+	if n := voters(x); n < votes || len(x.Members) == 0 {
+		return fmt.Sprintf("%d nodes vote, and %d did before", n, votes)
+	}
+	return ""
+}
+
+func voters(x *v1.Cluster) (n int) {
+	for _, m := range x.Members {
+		if m.Votes {
+			n++
+		}
+	}
+	return n
 }
 
 // renew has one node run another image.

@@ -59,6 +59,7 @@ type Memory struct {
 type Health struct {
 	OK       bool     `json:"ok" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"one sentence each"`
+	Cluster  []string `json:"cluster,omitempty" doc:"those of the problems that concern the node's lease, vote or quorum disk"`
 }
 
 // Load is how much of something was used over the last seconds.

@@ -30,6 +30,12 @@ type Pool struct {
 	Free    uint64 `json:"free" doc:"bytes"`
 	Volumes int    `json:"volumes" doc:"how many"`
 	Problem string `json:"problem,omitempty" doc:"why it cannot be used"`
+	Warning string `json:"warning,omitempty" doc:"that it is full, or almost"`
+}
+
+// ReleaseLUN is the body of POST /v1/disks/release.
+type ReleaseLUN struct {
+	LUN string `json:"lun" doc:"as SAN/NUMBER, such as array/1"`
 }
 
 // NewPool is the body of POST /v1/pools/NAME/create.
