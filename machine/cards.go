@@ -21,6 +21,8 @@ type Disk struct {
 	// Hold keeps requests that failed until the disk is back; else the guest gets
 	// the error.
 	Hold bool
+	// OnHold is told why each time a request is kept. It must not wait, and may be nil.
+	OnHold func(error)
 	// InMemory says that the content is in this machine's memory, and so goes with the
 	// VM when that is saved.
 	InMemory bool

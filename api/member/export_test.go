@@ -1,8 +1,11 @@
 package member
 
 import (
+	"context"
+
 	"ringo/api/node"
 	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
 	"ringo/hv/cpuid"
 	"ringo/storage/block"
 )
@@ -20,10 +23,15 @@ func Host(n *node.Node, off func(vm string, epoch uint64, why error)) interface 
 	agent.Host
 	Close()
 } {
-	return closer{newHost(n, off, func(string) bool { return true }, func() *cpuid.Baseline { return nil })}
+	return closer{newHost(n, "self", off, func(func(*state.State)) {}, func() *cpuid.Baseline { return nil })}
 }
 
 type closer struct{ *host }
 
 // Close ends what runs there.
 func (c closer) Close() { c.close() }
+
+// DefineUnchecked gives the cluster a definition without a look at it.
+func (m *Member) DefineUnchecked(ctx context.Context, v state.VM) error {
+	return m.do(ctx, state.Change{Define: &v})
+}

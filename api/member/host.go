@@ -1,32 +1,27 @@
 package member
 
 import (
-	"context"
-	"errors"
 	"sync"
 	"time"
 
 	"ringo/api/node"
 	"ringo/cluster/agent"
-	"ringo/cluster/agent/shared"
 	"ringo/cluster/core/state"
 	"ringo/hv/cpuid"
-	"ringo/storage/block"
+	"ringo/internal/oplock"
 )
 
 const (
 	// againTime is between two attempts to have a VM that this node cannot have.
 	againTime = 10 * time.Second
-	// fenceTime is how long a disk may take to lock others out.
-	fenceTime  = 5 * time.Second
-	fenceTries = 3
 )
 
 // host is the node as the cluster uses it.
 type host struct {
 	node *node.Node
 	off  func(vm string, epoch uint64, why error) // it has turned itself off, or cannot be started
-	mine func(vm string) bool                     // the cluster says so still
+	view func(func(*state.State))                 // is not called if the node knows no state
+	self string
 	cpu  func() *cpuid.Baseline
 
 	mu      sync.Mutex
@@ -38,9 +33,12 @@ var _ agent.Host = (*host)(nil)
 
 // guest is a VM that the cluster has given to this node.
 type guest struct {
-	op     sync.Mutex // one of Fence, Run and Halt at a time, also those that are tried again
-	halted bool       // op guards it
-	given  uint64     // likewise: the epoch in which the cluster was told that it can give the VM away
+	op     oplock.Mutex // one of Fence, Run and Halt at a time, also those that are tried again
+	halted bool         // op guards it
+	ran    uint64       // likewise: the epoch of the last Run
+	// unfenced is when Fence began to fail; zero if it has not. op guards it.
+	unfenced time.Time
+	given    uint64 // op guards it: the epoch in which the cluster was told that it can give the VM away
 
 	// These change under both op and the host's mutex.
 	vm    *node.VM // nil until the node has it
@@ -51,9 +49,9 @@ type guest struct {
 	text  string // the definition that it was given last
 }
 
-func newHost(n *node.Node, off func(string, uint64, error), mine func(string) bool, cpu func() *cpuid.Baseline) *host {
-	h := &host{node: n, off: off, mine: mine, cpu: cpu, vms: map[string]*guest{}, refused: map[string]*refusal{}}
-	n.GuardUnits(h.guard)
+func newHost(n *node.Node, self string, off func(string, uint64, error), view func(func(*state.State)), cpu func() *cpuid.Baseline) *host {
+	h := &host{node: n, self: self, off: off, view: view, cpu: cpu, vms: map[string]*guest{}, refused: map[string]*refusal{}}
+	n.GuardLUNs(h)
 	return h
 }
 
@@ -79,49 +77,6 @@ func (h *host) enter(v *state.VM) *guest {
 	return g
 }
 
-// guard locks earlier owners out of a unit before a VM of the cluster reads from it.
-func (h *host) guard(ctx context.Context, vm, _ string, d block.Shared) (func() error, error) {
-	h.mu.Lock()
-	epoch := uint64(0)
-	if g := h.vms[vm]; g != nil {
-		epoch = g.epoch
-	}
-	h.mu.Unlock()
-	if epoch == 0 {
-		return func() error { return nil }, nil // it is the node's own
-	}
-	return func() error {
-		if h.mine(vm) { // else the next owner is about to take it
-			ctx, cancel := context.WithTimeout(context.Background(), fenceTime)
-			defer cancel()
-			_ = d.Unfence(ctx) // who needs it takes it in any case
-		}
-		return nil
-	}, shared.Fence(ctx, d, epoch)
-}
-
-// Fence implements agent.Host. A VM that is off gets its disks by guard.
-func (h *host) Fence(v *state.VM) error {
-	g := h.enter(v)
-	defer g.op.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), fenceTime)
-	defer cancel()
-	for _, d := range h.node.Units(v.Name) {
-		err := shared.Fence(ctx, d, v.Epoch)
-		for range fenceTries {
-			if !errors.Is(err, block.ErrFenced) {
-				break
-			}
-			err = shared.Fence(ctx, d, v.Epoch) // the last owner has changed something at the same time
-		}
-		if err != nil {
-			h.node.Log().Warnf("VM %s: its disk cannot be taken yet: %v", v.Name, err)
-			return err
-		}
-	}
-	return nil
-}
-
 // Run implements agent.Host.
 func (h *host) Run(v *state.VM) {
 	g := h.enter(v)
@@ -134,8 +89,9 @@ func (h *host) run(g *guest, v *state.VM) {
 	if g.halted || g.given == v.Epoch {
 		return
 	}
+	g.ran = v.Epoch
 	if g.vm == nil {
-		vm, err := h.node.Admit(v.Name, []byte(v.Definition), h.cpu(), func(why error) { h.ended(v.Name, g, why) })
+		vm, err := h.node.Admit(v.Name, []byte(v.Definition), v.Previous, h.cpu(), func(why error) { h.ended(v.Name, g, why) })
 		if err != nil {
 			h.node.Log().Errorf("VM %s: the cluster wants it to run here, and this node cannot have it: %v", v.Name, err)
 			time.AfterFunc(againTime, func() { h.again(g, v) })
@@ -177,11 +133,40 @@ func (h *host) giveUp(name string, g *guest, why error) {
 	if g.halted || g.given == g.epoch || g.vm != nil && !h.node.GiveUp(g.vm) {
 		return
 	}
-	h.mu.Lock()
-	g.vm, g.text = nil, ""
-	h.mu.Unlock()
+	h.giveBack(name, g, why)
+}
+
+// giveBack returns a VM that the node no longer has to the cluster. The caller holds op.
+func (h *host) giveBack(name string, g *guest, why error) {
+	h.forget(g)
 	g.given = g.epoch
 	h.off(name, g.epoch, why)
+}
+
+// forget notes that the node no longer has a VM. The caller holds op.
+func (h *host) forget(g *guest) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	g.vm, g.text = nil, ""
+}
+
+// evict turns off a VM that cannot use its storage here, so that another node starts it.
+// A VM whose epoch is about to be fenced is left to that.
+func (h *host) evict(name string, why error) {
+	h.mu.Lock()
+	g := h.vms[name]
+	h.mu.Unlock()
+	if g == nil {
+		return
+	}
+	g.op.Lock()
+	defer g.op.Unlock()
+	if g.halted || g.vm == nil || g.ran != g.epoch {
+		return
+	}
+	h.node.Log().Errorf("VM %s: is turned off here, to start on another node: %v", name, why)
+	h.node.Dismiss(g.vm)
+	h.giveBack(name, g, why)
 }
 
 // Halt implements agent.Host.
@@ -198,6 +183,7 @@ func (h *host) Halt(name string) {
 	if g.vm != nil {
 		h.node.Dismiss(g.vm)
 	}
+	h.node.CancelArrival(name, g.epoch) // one that was committed, and halted before it ran
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.vms, name)
@@ -244,5 +230,5 @@ func (h *host) close() {
 	for _, name := range names {
 		h.Halt(name)
 	}
-	h.node.GuardUnits(nil)
+	h.node.GuardLUNs(nil)
 }

@@ -18,6 +18,7 @@ import (
 	"ringo/cluster/agent/journal"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
@@ -52,9 +53,10 @@ var (
 type Member struct {
 	c Config
 
-	change sync.Mutex // one creation, joining or leaving at a time
+	change oplock.Mutex // one creation, joining or leaving at a time
 	mu     sync.Mutex
 	now    *session
+	failed error // why the node did not go on in its cluster when it started
 }
 
 // New finds the cluster in which the node was, and goes on there. An error says why it
@@ -88,7 +90,8 @@ func New(c Config) (*Member, error) {
 	}
 	m := &Member{c: c}
 	n.OnClose(m.Close)
-	return m, m.resume()
+	m.failed = m.resume()
+	return m, m.failed
 }
 
 func (m *Member) resume() error {
@@ -123,7 +126,7 @@ func (m *Member) begin(x *place, k *known, j *journal.Journal) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.now = s
+	m.now, m.failed = s, nil
 	return nil
 }
 

@@ -36,6 +36,7 @@ type rack struct {
 	udp  linktest.Packets
 	tie  *sharedtest.LUN  // nil: there is no SAN
 	mend func(*node.Host) // changes the machines that are added, if it is there
+	more string           // is appended to their ringo.yaml
 }
 
 // machine is a node that can lose its power and keeps its disks.
@@ -63,7 +64,7 @@ func (r *rack) add(name string) *machine {
 	if r.mend != nil {
 		r.mend(&m.host.Host)
 	}
-	m.config = "node: {name: " + name + "}\npools: [{name: main, device: sdb}]\nvms: [{name: own-" + name + ", memory: 8M, kernel: talk, autostart: false}]\n"
+	m.config = "node: {name: " + name + "}\npools: [{name: main, device: sdb}]\nvms: [{name: own-" + name + ", memory: 8M, kernel: talk, autostart: false}]\n" + r.more
 	n, err := m.host.NewNode(r.t, m.config)
 	require.ErrorContains(r.t, err, "pool create main")
 	p, err := n.Pool("main")

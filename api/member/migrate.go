@@ -80,9 +80,14 @@ func (s *session) keep(v *state.VM) error {
 	}
 }
 
-// decided waits until a VM that had an epoch has another one, and says whether it is this
-// node's then.
-func (s *session) decided(vm string, epoch uint64) bool {
+// Has implements node.Cluster.
+func (s *session) Has(vm string) (has bool) {
+	s.host.view(func(st *state.State) { has = st.VMs[vm] != nil })
+	return has
+}
+
+// Decided implements node.Cluster.
+func (s *session) Decided(vm string, epoch uint64) bool {
 	for {
 		known, here := false, false
 		err := s.agent.View(func(v agent.View) {
@@ -91,7 +96,7 @@ func (s *session) decided(vm string, epoch uint64) bool {
 			}
 			x := v.VMs[vm]
 			known = x == nil || x.Epoch > epoch
-			here = x != nil && x.Owner == s.m.Self()
+			here = x != nil && x.On && x.Owner == s.m.Self() && x.Previous == epoch
 		})
 		if known || err != nil {
 			return here && err == nil

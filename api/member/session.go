@@ -39,7 +39,13 @@ type session struct {
 	known   *known
 	refused string // why the cluster does not take this node
 
-	tie tie
+	leasedAt time.Time // when the node last had a lease
+	armedAt  time.Time // when the quorum disk was last armed, or not needed
+	disarmed string    // the problem, once it has been unarmed for too long
+	tieErr   error     // of the last access to it
+
+	tie   tie
+	paths pathWatch
 }
 
 func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, error) {
@@ -51,24 +57,30 @@ func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, er
 	if err != nil {
 		return nil, err
 	}
-	s := &session{m: m, place: x, known: k, cpu: m.Offer(), book: link.NewBook(strconv.Itoa(Port), k.Members)}
+	s := &session{m: m, place: x, known: k, leasedAt: time.Now(), armedAt: time.Now(), cpu: m.Offer(), book: link.NewBook(strconv.Itoa(Port), k.Members)}
 	ready := make(chan struct{}) // closed when there is an agent
 	defer close(ready)
 	log := m.c.Node.Log()
-	s.host = newHost(m.c.Node, func(vm string, epoch uint64, why error) {
+	s.host = newHost(m.c.Node, m.Self(), func(vm string, epoch uint64, why error) {
 		<-ready
 		if why != nil {
 			s.agent.Refuse(vm, epoch, brief(why))
 			return
 		}
 		s.agent.Ended(vm, epoch)
-	}, func(vm string) bool {
-		v := m.VM(vm)
-		return v != nil && v.Owner == m.Self()
+	}, func(f func(*state.State)) {
+		<-ready
+		_ = s.agent.View(func(v agent.View) {
+			if v.State != nil {
+				f(v.State)
+			}
+		})
 	}, func() *cpuid.Baseline {
 		<-ready
 		return s.processors().Common
 	})
+	var life context.Context
+	life, s.end = context.WithCancel(context.Background())
 	s.measure()
 	c := link.Config{
 		Keys:    link.Keys{Name: m.c.Keys.Name, Certificate: own, Authority: m.c.Keys.Authority, Time: m.c.Keys.Now},
@@ -76,8 +88,14 @@ func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, er
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return m.c.Dial(ctx, s.book.Dialable(address))
 		},
-		Receive: func(x *core.Message) { s.agent.Receive(x) },
-		Log:     func(format string, args ...any) { log.Warnf("cluster "+k.Name+": "+format, args...) },
+		Receive: func(x *core.Message) {
+			if x.Probe != nil {
+				s.probed(life, x.From, x.Probe)
+				return
+			}
+			s.agent.Receive(x)
+		},
+		Log: func(format string, args ...any) { log.Warnf("cluster "+k.Name+": "+format, args...) },
 	}
 	if s.beats != nil {
 		c.Met = s.beats.Met
@@ -87,18 +105,17 @@ func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, er
 		Core:    core.Options{Name: m.c.Keys.Name, Memory: m.c.Node.Lends(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members))},
 		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.notice, Record: s.swap,
 	})
-	m.c.Node.Decided(s.decided)
-	var life context.Context
-	life, s.end = context.WithCancel(context.Background())
+	m.c.Node.SetCluster(s)
 	s.work.Go(func() { _ = s.links.Serve(listener) })
 	s.work.Go(func() { s.attend(life) })
+	s.work.Go(func() { s.watchPaths(life) })
 	return s, nil
 }
 
 // close ends all but the place. The VMs that the cluster has here end too.
 func (s *session) close() {
 	s.end()
-	s.m.c.Node.Decided(nil)
+	s.m.c.Node.SetCluster(nil)
 	s.agent.Close()
 	s.links.Close()
 	s.work.Wait()
@@ -146,11 +163,12 @@ func (s *session) attend(life context.Context) {
 			return
 		}
 		now, own, member, unit := map[string][]string{}, state.Place{}, false, ""
+		leased, disarmed := false, false
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {
 				return
 			}
-			unit = v.Policy.Unit
+			unit, leased, disarmed = v.Policy.Unit, v.Leased, v.Disarmed
 			for _, m := range v.Members {
 				now[m.Name] = m.Addresses
 			}
@@ -161,6 +179,7 @@ func (s *session) attend(life context.Context) {
 		if err != nil {
 			return
 		}
+		s.observe(leased, unit, disarmed)
 		if !member {
 			continue
 		}
@@ -215,13 +234,17 @@ func (s *session) settle(ctx context.Context) error {
 	}
 }
 
+// leaveTime is how long a node waits for the leader to confirm that it has left.
+const leaveTime = 10 * time.Second
+
 // dismiss takes this node out of the cluster, and waits until the others do without it.
 func (s *session) dismiss(ctx context.Context) error {
-	self, alone, used, out := s.m.c.Keys.Name, false, 0, false
+	self, alone, used := s.m.c.Keys.Name, false, 0
+	dismissed, out := false, false
 	err := s.agent.View(func(v agent.View) {
 		if v.State != nil {
 			alone, used = len(v.Members) == 1, len(v.VMs)
-			out = v.Members[self] == nil
+			dismissed = v.Members[self] == nil
 			return
 		}
 		s.mu.Lock()
@@ -231,23 +254,31 @@ func (s *session) dismiss(ctx context.Context) error {
 	switch {
 	case err != nil || out:
 		return nil // it takes no part already
+	case dismissed:
 	case alone && used > 0:
 		return fmt.Errorf("%w: this is the last node, and the cluster has %d VMs; make them the node's own first", state.ErrInUse, used)
 	case alone:
 		return nil
+	default:
+		if err := s.strike(ctx, self); err != nil {
+			return err
+		}
 	}
-	if err := s.strike(ctx, self); err != nil {
-		return err
-	}
-	for range 100 {
-		free := false
-		err := s.agent.View(func(v agent.View) { free = !v.Votes && v.Leader != self })
-		if free || err != nil {
+	// The core drops its state when the leader says that its vote is no longer needed.
+	// Before that, erasing the log could take the quorum from those that stay.
+	ctx, cancel := context.WithTimeout(ctx, leaveTime)
+	defer cancel()
+	for {
+		gone := false
+		if err := s.agent.View(func(v agent.View) { gone = v.State == nil }); gone || err != nil {
 			return nil
 		}
-		time.Sleep(100 * time.Millisecond)
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the cluster has not confirmed that it keeps its quorum without this node; try again: %w", ctx.Err())
+		case <-time.After(50 * time.Millisecond):
+		}
 	}
-	return nil
 }
 
 // strike ends a membership.

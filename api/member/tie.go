@@ -4,19 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/shared"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
 // tie is the disk with the record that breaks the tie of two nodes.
 type tie struct {
-	mu   sync.Mutex
+	mu   oplock.Mutex
 	unit string // which one is open
 	disk block.Shared
 	free func() error
@@ -72,7 +72,12 @@ func (t *tie) close() {
 }
 
 // swap changes the record.
-func (s *session) swap(c *core.Swap) (core.Record, error) {
+func (s *session) swap(c *core.Swap) (_ core.Record, err error) {
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.tieErr = err
+	}()
 	s.tie.mu.Lock()
 	d := s.tie.disk
 	s.tie.mu.Unlock()
@@ -146,6 +151,11 @@ func (m *Member) BreakTies(ctx context.Context, unit string) error {
 	}
 	if members != 2 {
 		return fmt.Errorf("%w, and this one has %d", ErrPair, members)
+	}
+	if p.TieBreak && p.Unit != unit {
+		// Until both nodes had heard of the change, each could win on another LUN.
+		return fmt.Errorf("%w: the quorum disk is %s, and it cannot be changed; to replace it, have the array present a LUN of zeros under the same number",
+			state.ErrInUse, p.Unit)
 	}
 	p.TieBreak, p.Unit = true, unit
 	return m.do(ctx, state.Change{Policy: &p})

@@ -4,8 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 )
@@ -84,7 +89,52 @@ func (m *Member) judge(v *state.VM) error {
 		return fmt.Errorf("VM %s: %w: it boots from %v, which only this node reaches; put that into the bundles of all nodes", v.Name, ErrLocal, names)
 	}
 	v.Memory, v.CPUs = d.Memory, d.VCPUs
+	for i := range d.Disks {
+		if k := &d.Disks[i]; k.SAN != "" && !k.ReadOnly {
+			if user := m.writerOf(k.SAN, v.Name); user != "" {
+				return fmt.Errorf("VM %s: its disk %d, LUN %s, is %w by %s", v.Name, i, k.SAN, state.ErrInUse, user)
+			}
+		}
+	}
 	return nil
+}
+
+// writerOf names who writes to a LUN, by whatever name, beside one VM. Two definitions that
+// are given at the same moment both pass; the reservation then keeps the second VM off.
+func (m *Member) writerOf(lun, except string) string {
+	b := m.c.Node.Bundle()
+	san, number, ok := b.Unit(lun)
+	if !ok {
+		return ""
+	}
+	same := func(other string) bool {
+		s, n, ok := b.Unit(other)
+		return ok && n == number && strings.EqualFold(s.Target, san.Target)
+	}
+	mentions := regexp.MustCompile(fmt.Sprintf(`/0*%d\b`, number)) // saves parsing thousands of definitions
+	quorumDisk, candidates := "", map[string]string{}
+	_ = m.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		quorumDisk = v.Policy.Unit
+		for name, x := range v.VMs {
+			candidates[name] = x.Definition
+		}
+	})
+	if same(quorumDisk) {
+		return "the cluster as its quorum disk"
+	}
+	for _, name := range slices.Sorted(maps.Keys(candidates)) {
+		if name == except || !mentions.MatchString(candidates[name]) {
+			continue
+		}
+		d, err := m.c.Node.Try(name, []byte(candidates[name]))
+		if err == nil && slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && same(k.SAN) }) {
+			return "VM " + name
+		}
+	}
+	return ""
 }
 
 // ErrLocal says that a VM cannot be the cluster's.

@@ -17,7 +17,7 @@ func TestAmend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := pooled(t, "node: {name: n}\npools: [{name: main, device: sda}]\nvms: [{name: own, memory: 8M, kernel: talk}]\n")
 		const text = "name: web\nmemory: 8M\nkernel: talk\non-poweroff: restart\n"
-		v, err := n.Admit("web", []byte(text), nil, func(error) {})
+		v, err := n.Admit("web", []byte(text), 0, nil, func(error) {})
 		require.NoError(t, err)
 		v.Lease(time.Now().Add(30 * time.Second))
 		v.GoOn()

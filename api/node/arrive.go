@@ -120,6 +120,9 @@ func (a *arrivals) Obstacles(h *migrate.Hello) []string {
 	} else {
 		all = append(all, n.missesFrozen(h, &t)...)
 	}
+	if h.Epoch != 0 && !h.SharedImages && slices.ContainsFunc(d.Disks, sharedImage) {
+		say("the version of Ringo on %s would lose writes to the VM's qcow2 image on a LUN; shut the VM down and start it here", h.From)
+	}
 	for _, name := range d.BootVolumes() {
 		f, err := n.drives.volumeFile(name)
 		if err == nil {
@@ -197,6 +200,9 @@ func (a *arrivals) Prepare(h *migrate.Hello) (migrate.Arriving, error) {
 // receive makes room for the VM that comes.
 func (v *VM) receive(x *arriving) error {
 	return v.operate(func() error {
+		if v.isDeleted() {
+			return fmt.Errorf("%w: %q; it was deleted", ErrNoVM, v.Name())
+		}
 		if err := v.promise(); err != nil {
 			return err
 		}

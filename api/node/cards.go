@@ -20,9 +20,27 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 			err = errors.Join(err, c.Close())
 		}
 	}()
+	vm.mu.Lock()
+	elsewhere := vm.arrives
+	vm.mu.Unlock()
+	var images []*pendingImage
 	for i := range v.Disks {
 		d := &v.Disks[i]
-		disk, err := n.drives.open(b, v, d)
+		var disk *block.Handle
+		switch {
+		case d.SAN == "":
+			disk, err = n.drives.open(b, v, d)
+		case elsewhere && sharedImage(*d):
+			var p *pendingImage
+			if p, err = vm.openPending(b, d); err == nil {
+				disk, images = block.NewHandle(p, false, p.Close), append(images, p)
+			}
+		default:
+			disk, err = vm.openLUN(d, elsewhere)
+			if err == nil && d.Format == bundle.FormatQcow2 {
+				disk, err = image(b, d, disk)
+			}
+		}
 		if errors.Is(err, ErrSAN) {
 			return c, v.Problem(fmt.Sprintf("disks[%d]", i), ErrSAN, "%s", strings.TrimPrefix(err.Error(), ErrSAN.Error()+": "))
 		}
@@ -32,6 +50,7 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 		disks = append(disks, disk)
 		c.Disks = append(c.Disks, hw.Disk{
 			Disk: disk, Name: d.Source(), Serial: d.Serial, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
+			OnHold: func(why error) { vm.held(d.Source(), why) },
 		})
 	}
 	if v.CloudInit != nil {
@@ -44,9 +63,6 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 	failed := func(p any, stack []byte) {
 		n.log.Errorf("VM %s: a network card failed: %v\n%s", v.Name, p, stack)
 	}
-	vm.mu.Lock()
-	elsewhere := vm.arrives
-	vm.mu.Unlock()
 	for i := range v.NICs {
 		nic, err := n.plug(v, i, elsewhere, failed)
 		if err != nil {
@@ -55,7 +71,7 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 		c.NICs = append(c.NICs, nic)
 	}
 	vm.mu.Lock()
-	vm.disks = disks
+	vm.disks, vm.images = disks, images
 	vm.mu.Unlock()
 	return c, nil
 }
@@ -70,6 +86,16 @@ func (vm *VM) DiskCounts(o block.Op) []block.Count {
 		all = append(all, d.Count(o))
 	}
 	return all
+}
+
+// Disk is a disk of the last start as the guest has it; nil if there is none of that number.
+func (vm *VM) Disk(i int) block.Disk {
+	vm.mu.Lock()
+	defer vm.mu.Unlock()
+	if i < 0 || i >= len(vm.disks) {
+		return nil
+	}
+	return vm.disks[i]
 }
 
 // Networks are the node's networks in the order of ringo.yaml.

@@ -38,21 +38,18 @@ type drives struct {
 	pools []*Pool
 
 	kernels kernels
-	unit    func(full, user string, readOnly bool) (*block.Handle, error) // of a SAN
 }
 
 // qcow2Magic begins an image in that format.
 var qcow2Magic = []byte("QFI\xFB")
 
-// open gives what is behind a disk of a VM. The caller closes it.
+// open gives what is behind a disk of a VM that is not on a SAN. The caller closes it.
 func (s *drives) open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk) (disk *block.Handle, err error) {
 	switch {
 	case d.Device != "":
 		disk, err = s.device(d.Device, userOf(v.Name), d.ReadOnly)
 	case d.Volume != "":
 		disk, err = s.volume(d)
-	case d.SAN != "":
-		disk, err = s.unit(d.SAN, userOf(v.Name), d.ReadOnly)
 	default:
 		return s.inRAM(b, d)
 	}

@@ -4,22 +4,56 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/hv/cpuid"
-	"ringo/storage/block"
 )
 
 // ErrForeign says that a VM is not this node's own: a cluster decides about it.
 var ErrForeign = errors.New("it belongs to the cluster")
 
+// Cluster is what a node asks the cluster of which it is a member.
+type Cluster interface {
+	// Has reports whether the cluster has a VM of that name.
+	Has(vm string) bool
+	// Decided waits until a VM has left an epoch, and reports whether it passed from there
+	// directly to this node, to run.
+	Decided(vm string, epoch uint64) bool
+}
+
+// SetCluster makes the node a member of a cluster; nil ends that.
+func (n *Node) SetCluster(c Cluster) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.cluster = c
+}
+
+func (n *Node) inCluster() Cluster {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.cluster
+}
+
+// shadowed refuses to start a VM of ringo.yaml whose name the cluster has: it may be the
+// same VM, back from the bundle after the node has lost its settings.
+func (v *VM) shadowed() error {
+	if c := v.node.inCluster(); v.guest == nil && c != nil && c.Has(v.Name()) {
+		return fmt.Errorf("VM %s: cannot start: %w: the cluster has a protected VM of this name, which would run twice; delete or rename this node's own", v.Name(), ErrExists)
+	}
+	return nil
+}
+
 // guest is what a VM has that ringo.yaml does not know: somebody else decides whether it
 // runs here, and keeps its definition.
 type guest struct {
 	cpu *cpuid.Baseline // what it sees of the processor; nil: the host's
+	// from is the epoch in which the source of a live migration had the VM; 0 if the VM did
+	// not come by one.
+	from uint64
 
 	// The VM's mu guards the rest.
 	off  func(error) // nil until Admit
@@ -31,27 +65,47 @@ type guest struct {
 // when it has turned itself off and stays so, or with the reason when it cannot be started; see
 // GiveUp. Unless the definition has a baseline, the guest sees cpu, or the host's processor if
 // that is nil; one that has come keeps what it has seen.
-func (n *Node) Admit(name string, definition []byte, cpu *cpuid.Baseline, off func(error)) (*VM, error) {
+//
+// previous is the VM's epoch before this node was given it. A live migration from that epoch
+// that is complete is adopted. Any other is cancelled: it is partial, or the VM has run since.
+func (n *Node) Admit(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, off func(error)) (*VM, error) {
+	if v, err := n.VM(name); err == nil && v.adoptArrival(previous, off) {
+		return v, nil
+	}
+	n.CancelArrival(name, math.MaxUint64)
 	n.defs.change.Lock()
 	defer n.defs.change.Unlock()
-	if v, err := n.VM(name); err == nil {
-		if v.await(off) { // it has come from another node
-			return v, nil
-		}
+	if _, err := n.VM(name); err == nil {
 		return nil, fmt.Errorf("VM %s: %w: this node has one of its own", name, ErrExists)
 	}
 	return n.admit(name, definition, &guest{cpu: cpu, off: off})
 }
 
-// await has a VM of somebody else's tell that it is off, unless it tells another one.
-func (v *VM) await(off func(error)) bool {
+// adoptArrival hands a VM that has arrived in full from an epoch to the cluster.
+func (v *VM) adoptArrival(from uint64, off func(error)) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.guest == nil || v.guest.off != nil || v.deleted {
+	if v.guest == nil || v.guest.off != nil || v.deleted || v.arrived == nil || v.guest.from != from {
 		return false
 	}
 	v.guest.off = off
 	return true
+}
+
+// abandon marks an incoming VM as deleted, unless Admit has adopted it.
+func (v *VM) abandon() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.deleted = v.deleted || v.guest.off == nil
+	return v.guest.off == nil
+}
+
+// CancelArrival ends a live migration to this node that began before an epoch, unless Admit
+// has adopted the VM.
+func (n *Node) CancelArrival(name string, before uint64) {
+	if v, err := n.VM(name); err == nil && v.guest != nil && v.guest.from < before && v.abandon() {
+		n.Dismiss(v)
+	}
 }
 
 // admit makes the VM. The caller holds change.
@@ -209,35 +263,6 @@ func (v *VM) tellStuck(why error) {
 		g.idle = true
 		go g.off(why)
 	}
-}
-
-// Units are those of SANs that a VM has now.
-func (n *Node) Units(vm string) (all []block.Shared) {
-	n.units.mu.Lock()
-	defer n.units.mu.Unlock()
-	for _, u := range n.units.all {
-		if u.user == userOf(vm) && u.disk != nil {
-			all = append(all, u.disk)
-		}
-	}
-	return all
-}
-
-// OpenShared opens a unit of a SAN for the cluster itself.
-func (n *Node) OpenShared(unit string) (d block.Shared, free func() error, err error) {
-	const user = "the cluster"
-	h, err := n.openUnit(unit, user, false)
-	if err != nil {
-		return nil, nil, err
-	}
-	n.units.mu.Lock()
-	defer n.units.mu.Unlock()
-	for _, u := range n.units.all {
-		if u.name == unit && u.user == user {
-			return u.disk, h.Close, nil
-		}
-	}
-	return nil, nil, errors.Join(ErrNoDevice, h.Close())
 }
 
 // Try says why this node could not have a VM of that definition.

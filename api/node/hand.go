@@ -55,7 +55,7 @@ func (n *Node) Hand(ctx context.Context, name string, epoch uint64, open Line, o
 	o.Stood = func(t time.Duration) {
 		n.log.Infof("VM %s: stood still for some %v until the cluster had it on %s", name, t.Round(100*time.Microsecond), o.To)
 	}
-	err = migrate.Send(ctx, line, *h, d, o.Options)
+	err = migrate.Send(ctx, line, *h, flushing{d, v}, o.Options)
 	if err != nil {
 		v.logf(LevelWarn, "VM %s: does not move: %v", name, err)
 	}
@@ -90,7 +90,10 @@ func (v *VM) GoOn() {
 // land lets a VM run that has come. If it cannot, it is turned off, to start anew. The caller
 // holds op.
 func (v *VM) land(x *arriving) error {
-	err := v.connect()
+	err := v.loadImages()
+	if err == nil {
+		err = v.connect()
+	}
 	if err == nil {
 		err = x.Arrival.Activate(x.run)
 	}
@@ -107,21 +110,10 @@ func (v *VM) land(x *arriving) error {
 	return err
 }
 
-// Decided gives the node a function that waits until the cluster has decided about a VM that
-// had the epoch, and says whether it is this node's.
-func (n *Node) Decided(f func(vm string, epoch uint64) bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.decided = f
-}
-
 // prepareGuest makes room for a VM of the cluster.
 func (a *arrivals) prepareGuest(h *migrate.Hello) (migrate.Arriving, error) {
 	n := a.node
-	n.mu.Lock()
-	member := n.decided != nil
-	n.mu.Unlock()
-	if !member {
+	if n.inCluster() == nil {
 		return nil, errors.New("this node is in no cluster")
 	}
 	var t hv.Traits
@@ -129,7 +121,7 @@ func (a *arrivals) prepareGuest(h *migrate.Hello) (migrate.Arriving, error) {
 		return nil, fmt.Errorf("%w: %w", migrate.ErrProtocol, err)
 	}
 	n.defs.change.Lock()
-	v, err := n.admit(h.VM, []byte(h.Definition), &guest{cpu: seen(h, &t)})
+	v, err := n.admit(h.VM, []byte(h.Definition), &guest{cpu: seen(h, &t), from: h.Epoch})
 	n.defs.change.Unlock()
 	if err != nil {
 		return nil, err
@@ -157,13 +149,14 @@ func (a *arrivals) Hold(h *migrate.Hello, run bool) {
 	x.vm.arrived = x
 }
 
-// Decided implements migrate.Host.
+// Decided implements migrate.Host. A VM that Admit has adopted stays, whatever the cluster
+// has decided since: from then on only the cluster ends it.
 func (a *arrivals) Decided(h *migrate.Hello) bool {
-	n := a.node
-	n.mu.Lock()
-	decided := n.decided
-	n.mu.Unlock()
-	return decided != nil && decided(h.VM, h.Epoch)
+	a.mu.Lock()
+	v := a.made[h.ID].vm
+	a.mu.Unlock()
+	if c := a.node.inCluster(); c != nil && c.Decided(h.VM, h.Epoch) {
+		return !v.isDeleted()
+	}
+	return !v.abandon()
 }
-
-var _ migrate.Leaving = (*hv.Departure)(nil)

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"time"
 
 	"ringo/hv"
@@ -27,6 +29,8 @@ type Host struct {
 	// Report describes the machine for those who look into a fault. It names nothing of
 	// what runs on it. A machine may lack it.
 	Report func() string
+	// DialSAN connects to a portal of a SAN; nil: by the networks with the role storage.
+	DialSAN func(ctx context.Context, network, address string) (net.Conn, error)
 	// Disks and NICs are the machine's own.
 	Disks []HostDisk
 	NICs  []HostNIC

@@ -123,6 +123,7 @@ func (v *VM) farewell() (*migrate.Hello, []int, error) {
 		case k.Device != "":
 			obstacles = append(obstacles, fmt.Sprintf("its disk %d is %s of this machine; disks that move are volumes, images, or lie in RAM", i, k.Device))
 		case k.SAN != "" && v.guest != nil: // both nodes reach it, and the cluster says whose it is
+			h.SharedImages = h.SharedImages || sharedImage(*k)
 		case k.SAN != "":
 			obstacles = append(obstacles, fmt.Sprintf("its disk %d is the unit %s of a SAN, which this node does not hand over; disks that move are volumes, images, or lie in RAM", i, k.SAN))
 		case !k.ReadOnly || k.Volume != "":
@@ -147,7 +148,7 @@ func (v *VM) farewell() (*migrate.Hello, []int, error) {
 
 // rooted says what of a VM of ringo.yaml would stay here.
 func (v *VM) rooted() (obstacles migrate.Obstacles) {
-	if why := v.node.forgets(v.Name()); why != "" {
+	if why := v.node.Forgets(v.Name()); why != "" {
 		obstacles = append(obstacles, why)
 	}
 	if all, err := v.node.Snapshots(v.Name()); err == nil && len(all) > 0 {
@@ -170,9 +171,9 @@ func (v *VM) diskSize(i int) uint64 {
 	return v.disks[i].Info().Size
 }
 
-// forgets says why a VM that has moved away would be here again after a restart of this
-// node, and so run twice.
-func (n *Node) forgets(name string) string {
+// Forgets says why a VM that was given to another node or to the cluster would be here
+// again after a restart of this node, and so run twice; empty if it would not.
+func (n *Node) Forgets(name string) string {
 	n.defs.change.Lock()
 	defer n.defs.change.Unlock()
 	k := n.defs.keeper

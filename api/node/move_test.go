@@ -164,7 +164,7 @@ func TestMoveBackToEarlierOwner(t *testing.T) {
 		v, _ := first.VM("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		old, err := second.Admit("web", []byte("name: web\nmemory: 8M\nkernel: talk\n"), nil, func(error) {})
+		old, err := second.Admit("web", []byte("name: web\nmemory: 8M\nkernel: talk\n"), 0, nil, func(error) {})
 		require.NoError(t, err)
 		err = first.Move(t.Context(), "web", lineTo(second, nil), node.MoveOptions{})
 		require.ErrorContains(t, err, "has a VM web already")

@@ -36,8 +36,8 @@ type Node struct {
 	vms      []*VM // in the order of ringo.yaml
 	guests   []*VM // that are somebody else's; see Admit
 	closers  []func()
-	decided  func(vm string, epoch uint64) bool
-	order    []*VM // those that start by themselves, in their order
+	cluster  Cluster // nil unless the node is a member of one
+	order    []*VM   // those that start by themselves, in their order
 	networks []*Network
 	doors    []*door
 	bundle   *bundle.Bundle // nil before Load
@@ -57,7 +57,6 @@ func New(h Host) (*Node, error) {
 	n := &Node{host: h, started: time.Now(), settings: bundle.Node{Name: "ringo"}}
 	n.ledger.total, n.ledger.held = h.Memory, n.held
 	n.drives = drives{frames: diskFrames{h.HV.Frames, &n.ledger}, host: h.Disks, users: map[string]string{}, kept: map[*bundle.Disk]block.Disk{}}
-	n.drives.unit = n.openUnit
 	n.log.least = LevelInfo
 	n.host.HV.Log = n.log.Infof
 	n.target.Host = &arrivals{node: n, made: map[string]*arriving{}}
@@ -111,6 +110,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 		go n.keepTime()
 	}
 	n.startSyslog()
+	go n.watchStorage()
 	n.changed.notify()
 	return errors.Join(errs...)
 }

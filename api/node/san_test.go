@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"context"
 	"net/netip"
 	"strings"
 	"testing"
@@ -74,20 +73,6 @@ func TestSAN(t *testing.T) {
 	require.NoError(t, db.Start())
 	require.NoError(t, db.Stop())
 
-	var unit block.Shared
-	n.GuardUnits(func(ctx context.Context, _, name string, d block.Shared) (func() error, error) {
-		require.Equal(t, "array/1", name)
-		unit = d
-		return func() error { return d.Unfence(t.Context()) }, d.Fence(ctx, 7)
-	})
-	require.NoError(t, web.Start())
-	f, err := unit.Fences(t.Context())
-	require.NoError(t, err)
-	require.EqualValues(t, 7, f.Owner)
-	require.NoError(t, web.Stop())
-	n.GuardUnits(func(context.Context, string, string, block.Shared) (func() error, error) { return nil, block.ErrFenced })
-	require.ErrorContains(t, web.Start(), "array/1: "+block.ErrFenced.Error())
-	require.Len(t, n.Devices(), len(all)-1)
 	require.NotContains(t, strings.Join(logged(n), "\n"), "nobody sees")
 }
 

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"ringo/api/bundle"
 	"ringo/api/settings"
+	"ringo/internal/oplock"
 )
 
 var (
@@ -26,7 +26,7 @@ var (
 // definitions are the node's settings: one ringo.yaml, which begins as that of the
 // bundle. A change is made in its text, judged as a bundle is, kept, and carried out.
 type definitions struct {
-	change sync.Mutex // one change at a time; guards what follows
+	change oplock.Mutex // one change at a time; guards what follows
 	tree   *settings.Tree
 	with   *bundle.Bundle // what is in force
 	left   []string       // VMs of the text that this node cannot have
@@ -321,6 +321,12 @@ func (v *VM) setDeleted(yes bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.deleted = yes
+}
+
+func (v *VM) isDeleted() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.deleted
 }
 
 // delete ends a VM for good.

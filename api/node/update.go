@@ -42,10 +42,16 @@ func (n *Node) Update(image []byte) error {
 }
 
 // Prove is called when the node does all that it is for. If it still does so after
-// ProofTime, its image is the one that it starts with from then on.
-func (n *Node) Prove() {
+// ProofTime, and as soon as it is a full member of its cluster if it has one, its image is the
+// one that it starts with from then on.
+func (n *Node) Prove(member func() bool) {
 	if n.host.Slot == "" || !n.sleep(ProofTime) {
 		return
+	}
+	for !member() {
+		if !n.sleep(time.Second) {
+			return
+		}
 	}
 	n.updating.Lock()
 	defer n.updating.Unlock()

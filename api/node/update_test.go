@@ -26,6 +26,7 @@ func TestUpdate(t *testing.T) {
 		require.NoError(t, err)
 		return n
 	}
+	yes := func() bool { return true }
 	m, err := medium.Open(disk)
 	require.NoError(t, err)
 	is := func(usual, next string) {
@@ -41,14 +42,17 @@ func TestUpdate(t *testing.T) {
 		require.NoError(t, n.Update(mediumtest.Image(7, 9000)))
 		require.True(t, bytes.Contains(data, mediumtest.Image(7, 9000)))
 		is("a", "b")
-		n.Prove() // the old one has nothing to prove
+		n.Prove(yes) // the old one has nothing to prove
 		is("a", "b")
 		require.NoError(t, n.Close())
 	})
 	require.NoError(t, m.Keep(0)) // GRUB has taken the note out
 	synctest.Test(t, func(t *testing.T) {
 		n := boot(t, "b")
-		go n.Prove()
+		go n.Prove(func() bool { return false })
+		time.Sleep(time.Hour)
+		is("a", "a") // it has not joined its cluster
+		go n.Prove(yes)
 		time.Sleep(node.ProofTime - time.Second)
 		is("a", "a")
 		time.Sleep(2 * time.Second)
@@ -58,7 +62,7 @@ func TestUpdate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := boot(t, "")
 		require.ErrorIs(t, n.Update(mediumtest.Image(7, 9000)), node.ErrNoMedium)
-		n.Prove()
+		n.Prove(yes)
 		require.NoError(t, n.Close())
 	})
 }

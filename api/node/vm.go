@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
@@ -47,6 +48,7 @@ type VM struct {
 	node     *Node
 	body     atomic.Pointer[body]
 	earlier  atomic.Pointer[[]machine]
+	lastHeld atomic.Pointer[heldRequest]
 	terminal *Terminal
 	guest    *guest // nil for a VM of ringo.yaml
 
@@ -55,10 +57,11 @@ type VM struct {
 	term  sync.Mutex // guards lease, and that the machine has it
 	lease time.Time
 
-	op sync.Mutex // held by an operation, and by the policy after an end
+	op oplock.Mutex // held by an operation, and by the policy after an end
 
 	mu        sync.Mutex      // guards what follows
 	disks     []*block.Handle // of the last start
+	images    []*pendingImage // those of them that wait for the end of a migration
 	holds     bool            // its memory is promised in the ledger
 	asked     bool            // somebody asked the guest to shut down
 	press     *time.Timer     // the next press of its power button, or nil
@@ -273,13 +276,10 @@ func (v *VM) start() error {
 	if err := v.node.open(); err != nil {
 		return fmt.Errorf("VM %s: cannot start: %w", v.def().Name, err)
 	}
-	v.mu.Lock()
-	deleted := v.deleted
-	v.mu.Unlock()
-	if deleted {
+	if v.isDeleted() {
 		return fmt.Errorf("%w: %q; it was deleted", ErrNoVM, v.Name())
 	}
-	if err := errors.Join(v.still(), v.home()); err != nil {
+	if err := errors.Join(v.still(), v.home(), v.shadowed()); err != nil {
 		return err
 	}
 	v.clear()

@@ -183,6 +183,9 @@ func (s *Server) protect(ctx context.Context, in *struct {
 	if s.bare(v).State == v1.StateRunning || s.bare(v).State == v1.StatePaused {
 		return nil, fault(http.StatusConflict, "the VM "+in.Name+" is on", "shut it down first; the cluster then starts it")
 	}
+	if why := s.cfg.Node.Forgets(in.Name); why != "" {
+		return nil, fault(http.StatusConflict, "the VM "+in.Name+" cannot be protected: "+why, "")
+	}
 	text, _, err := s.cfg.Node.VMText(in.Name)
 	if err != nil {
 		return nil, err

@@ -110,8 +110,8 @@ func (s *Server) look(told map[string]string) {
 	there := map[string]bool{}
 	for _, v := range s.vms() {
 		there[v.Name] = true
-		if told[v.Name] != v.Version {
-			told[v.Name] = v.Version
+		if now := v.Version + v.Waiting; told[v.Name] != now {
+			told[v.Name] = now
 			s.feed.put("vm "+v.Name, v1.EventVM, v)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"ringo/api/node"
 	"ringo/api/v1"
 )
 
@@ -39,6 +40,14 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_uptime_seconds", n.Uptime)
 	e.metric("ringo_healthy", "gauge", "1 if there are no problems.")
 	e.value("ringo_healthy", oneIf(n.Health.OK))
+	e.metric("ringo_problems", "gauge", "Problems of storage and cluster, by kind.")
+	count := map[node.ProblemKind]float64{}
+	for _, p := range s.problems() {
+		count[p.Kind]++
+	}
+	for _, kind := range node.ProblemKinds() {
+		e.value("ringo_problems", count[kind], "kind", string(kind))
+	}
 	e.metric("ringo_memory_bytes", "gauge", "Memory for VMs.")
 	e.value("ringo_memory_bytes", float64(n.Memory.Total), "kind", "total")
 	e.value("ringo_memory_bytes", float64(n.Memory.Free), "kind", "free")

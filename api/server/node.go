@@ -120,7 +120,23 @@ func (s *Server) health() v1.Health {
 	for _, name := range s.cfg.Node.Linkless() {
 		say("no uplink of the network %s has a link", name)
 	}
-	return v1.Health{OK: len(problems) == 0, Problems: problems}
+	var cluster []string
+	for _, p := range s.problems() {
+		say("%s", p.Text)
+		if p.Kind == node.Membership || p.Kind == node.QuorumDisk {
+			cluster = append(cluster, node.Printable(p.Text))
+		}
+	}
+	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster}
+}
+
+// problems are those of storage and cluster.
+func (s *Server) problems() []node.Problem {
+	all := s.cfg.Node.StorageProblems()
+	if m := s.cfg.Cluster; m != nil {
+		all = append(all, m.Problems()...)
+	}
+	return all
 }
 
 // files are those that VMs and volumes can be made of.

@@ -11,6 +11,14 @@ import (
 func (s *Server) storageRoutes(r *routes) {
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/disks", "list-disks", "List the machine's disks and their partitions"),
 		func(context.Context, *nothing) (*body[[]v1.Disk], error) { return list(s.disks()), nil })
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/disks/release", "release-lun", "Remove the reservations from a LUN that no VM uses"),
+		func(ctx context.Context, in *struct{ Body v1.ReleaseLUN }) (*struct{}, error) {
+			m, err := s.membership()
+			if err != nil {
+				return nil, err
+			}
+			return nil, m.ReleaseLUN(ctx, in.Body.LUN)
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"),
 		func(context.Context, *nothing) (*body[[]v1.Pool], error) {
 			var all []v1.Pool
@@ -59,7 +67,7 @@ func describePool(p *node.Pool) v1.Pool {
 		return x
 	}
 	x.Size, x.Free = open.Space()
-	x.Volumes = len(open.Volumes())
+	x.Volumes, x.Warning = len(open.Volumes()), p.Shortage().Text
 	return x
 }
 

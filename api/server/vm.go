@@ -135,6 +135,7 @@ func (s *Server) bare(v *node.VM) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.Foreign(),
+		Waiting: node.Printable(v.Waiting()),
 	}
 	if st.State != hv.StateRunning {
 		x.Reason = node.Printable(st.Reason.String())

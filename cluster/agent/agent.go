@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/cluster/agent/journal"
@@ -45,7 +45,8 @@ type Agent struct {
 	end   context.CancelFunc
 	work  sync.WaitGroup
 
-	inputs chan func(core.Time)
+	inputs   chan func(core.Time)
+	logFails atomic.Bool
 
 	mu      sync.Mutex
 	writes  []*core.Write // that the disk has not begun
@@ -107,7 +108,10 @@ type View struct {
 	*state.State // nil if it does not know anything yet
 	Leader       string
 	Voters       []string
-	Votes        bool // this node does
+	Leased       bool // this node may run VMs now
+	// Disarmed says that the node is one of a pair with a quorum disk, by which neither
+	// could go on alone now.
+	Disarmed bool
 }
 
 // View calls a function with what this node knows now. The function must not keep or
@@ -131,7 +135,7 @@ func (a *Agent) view() View {
 		return v
 	}
 	ids, _ := a.core.Voters()
-	v.Votes = slices.Contains(ids, a.core.ID())
+	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
 	for _, id := range ids {
 		if m := v.Member(id); m != nil {
 			v.Voters = append(v.Voters, m.Name)
@@ -265,7 +269,9 @@ func (a *Agent) store() {
 		if len(batch) == 0 {
 			continue
 		}
-		if err := a.c.Journal.Append(batch...); err != nil {
+		if err := a.persist(batch); errors.Is(err, ErrEnded) {
+			return
+		} else if err != nil {
 			a.c.Notice(core.Notice{Kind: core.Halted, Node: a.c.Core.Name, Text: fmt.Sprintf("takes no part in the cluster any more: %v", err)})
 			a.end()
 			return
@@ -277,3 +283,36 @@ func (a *Agent) store() {
 		})
 	}
 }
+
+// Pauses between two attempts to write the journal.
+const (
+	firstRetry = beat
+	lastRetry  = 10 * time.Second
+)
+
+// persist writes a batch to the journal, and retries for as long as the disk fails. To
+// the core that is a slow disk: it neither votes nor acknowledges meanwhile.
+func (a *Agent) persist(batch []*core.Write) error {
+	err := a.c.Journal.Append(batch...)
+	if err == nil || errors.Is(err, journal.ErrFull) {
+		return err
+	}
+	a.logFails.Store(true)
+	defer a.logFails.Store(false)
+	a.c.Notice(core.Notice{Kind: core.Suspect, Node: a.c.Core.Name, Text: fmt.Sprintf("cannot write the cluster's log, and keeps trying: %v", err)})
+	for pause := firstRetry; err != nil && !errors.Is(err, journal.ErrFull); pause = min(2*pause, lastRetry) {
+		select {
+		case <-time.After(pause):
+		case <-a.life.Done():
+			return ErrEnded
+		}
+		err = a.c.Journal.Retry()
+	}
+	if err == nil {
+		a.c.Notice(core.Notice{Kind: core.Back, Node: a.c.Core.Name, Text: "writes the cluster's log again"})
+	}
+	return err
+}
+
+// LogFails reports whether the disk refuses the journal's writes at the moment.
+func (a *Agent) LogFails() bool { return a.logFails.Load() }

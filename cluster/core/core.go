@@ -91,6 +91,7 @@ func New(now Time, o Options, stored *Stored) *Core {
 	}
 	if stored != nil && stored.ID != 0 {
 		c.open(stored)
+		c.turn() // State has all that was committed from the start
 	}
 	return c
 }

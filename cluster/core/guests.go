@@ -62,7 +62,7 @@ func (c *Core) revise(name string) {
 	v, g := c.state.VMs[name], c.guests[name]
 	switch {
 	case g == nil && c.mine(v):
-		if !c.leased() || c.spent[name] == v.Epoch {
+		if !c.Leased() || c.spent[name] == v.Epoch {
 			c.due[name] = true
 			return
 		}
@@ -76,7 +76,7 @@ func (c *Core) revise(name string) {
 		g.phase = halting
 		c.command(Command{Kind: Halt, VM: name, Epoch: g.epoch})
 	case g.phase != fenced && g.phase != unfenced:
-	case !c.leased():
+	case !c.Leased():
 		c.due[name] = true
 	case g.phase == unfenced:
 		g.phase = fencing

@@ -106,7 +106,10 @@ func (c *Core) renewal(from string, r *Renew) {
 		g.Boot, g.Sent, g.Mark = r.Boot, r.Sent, l.mark(c)
 		c.send(&Message{To: from, Grant: &g})
 	}
-	if m == nil || m.ID != r.ID {
+	// A member that was dismissed erases its log when it hears Gone, so it is not told
+	// while a majority may still need its vote.
+	leaving := m == nil && c.configured(r.ID)
+	if !leaving && (m == nil || m.ID != r.ID) {
 		answer(Grant{Gone: true})
 		return
 	}
@@ -116,6 +119,10 @@ func (c *Core) renewal(from string, r *Renew) {
 	}
 	p := l.peer(from)
 	p.note(c.now)
+	if leaving {
+		answer(Grant{})
+		return
+	}
 	if m.Boot != r.Boot {
 		l.enter(c, m, &state.Enter{Name: from, ID: r.ID, Boot: r.Boot, Memory: r.Memory, CPUs: r.CPUs})
 		answer(Grant{})

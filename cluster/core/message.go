@@ -20,6 +20,14 @@ type Message struct {
 	Join    *Join
 	Welcome *Welcome
 	Ask     []byte // a change for the leader
+	Probe   *Probe
+}
+
+// Probe asks another member whether it reaches a LUN, or answers that it does. It is for
+// the node, not for the core; earlier versions ignore it.
+type Probe struct {
+	LUN     string // as SAN/NUMBER
+	Reached bool
 }
 
 // Renew asks the leader for a lease.

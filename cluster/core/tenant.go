@@ -21,17 +21,23 @@ func (o *Options) fresh() time.Duration { return o.Lease / 3 }
 // follows says whether an answer to m can be from the one that n comes from.
 func (o *Options) follows(m, n Mark) bool { return m.Term == n.Term && n.At-m.At <= o.fresh() }
 
-// renew asks the leader for more time.
+// renew asks the leader for more time. A dismissed node is sent no more of the log and
+// may not know the leader, so it asks all members until one confirms that it is gone.
 func (c *Core) renew() {
-	if c.node == nil || c.leader == 0 || c.now < c.sent+c.o.Lease/renewals-beat/2 {
-		return
+	switch {
+	case c.node == nil || c.now < c.sent+c.o.Lease/renewals-beat/2:
+	case c.state != nil && c.state.Members[c.o.Name] == nil && c.lead == nil:
+		for _, name := range c.state.Names() {
+			c.request(name)
+		}
+	case c.leader != 0:
+		c.request(c.Leader())
 	}
-	c.request()
 }
 
-func (c *Core) request() {
+func (c *Core) request(to string) {
 	c.sent = c.now
-	c.send(&Message{To: c.Leader(), Renew: &Renew{
+	c.send(&Message{To: to, Renew: &Renew{
 		ID: c.id, Boot: c.o.Boot, Memory: c.o.Memory, CPUs: c.o.CPUs, Sent: c.now, Heard: c.heard,
 	}})
 }
@@ -54,7 +60,7 @@ func (c *Core) granted(g *Grant) {
 	}
 	if g.Lease == 0 {
 		if again {
-			c.request() // now that the leader has been heard
+			c.request(c.Leader()) // now that the leader has been heard
 		}
 		return
 	}
@@ -81,5 +87,5 @@ func (c *Core) useLease() {
 	c.catchUp()
 }
 
-// leased says whether VMs may run now.
-func (c *Core) leased() bool { return c.now < c.until }
+// Leased says whether VMs may run now.
+func (c *Core) Leased() bool { return c.now < c.until }

@@ -34,6 +34,18 @@ type tie struct {
 	tried *Record // what it writes; nil if it only reads
 	term  uint64  // in which it began
 	next  Time    // when to try again
+	stale Time    // when known is read again
+}
+
+// recheck is how often the record is read while nothing changes: its disk may have failed,
+// or been erased or replaced.
+const recheck = 50 * beat
+
+// Disarmed reports whether this node is one of a pair with a record, and the record as it
+// was last read would not let both of them go on alone.
+func (c *Core) Disarmed() bool {
+	k := c.tie.known
+	return c.paired() && (k == nil || k.Generation != c.generation || !slices.Equal(k.May, slices.Sorted(slices.Values(c.conf.GetVoters()))))
 }
 
 // paired says whether exactly this node and another one vote, and share a record.
@@ -58,7 +70,7 @@ func (c *Core) read() { c.swap(&Swap{Read: true}) }
 func (c *Core) Recorded(now Time, r Record, ok bool) {
 	c.now = now
 	if t := &c.tie; t.busy {
-		t.busy, t.known = false, nil
+		t.busy, t.known, t.stale = false, nil, c.now+recheck
 		if ok {
 			t.known = &r
 			if slices.Contains(r.May, c.id) {
@@ -86,7 +98,8 @@ func (c *Core) openTie() {
 		return
 	}
 	want := slices.Sorted(slices.Values(c.conf.GetVoters()))
-	if t.known.Generation != c.generation || slices.Equal(t.known.May, want) {
+	// A record of an earlier generation is on a disk that was erased or restored.
+	if t.known.Generation > c.generation || !c.Disarmed() {
 		return
 	}
 	// Nothing may be on its way into the log: it could be a third voter.
@@ -130,7 +143,7 @@ func (c *Core) closeTie() bool {
 		// With the record closed neither can go on alone: not the moment to lose the other.
 	case t.known == nil:
 		c.read()
-	case t.known.Generation == c.generation:
+	case t.known.Generation <= c.generation:
 		// Even a closed record is written anew: an earlier leader may be about to open it.
 		c.swap(&Swap{Old: *t.known, New: Record{t.known.Sequence + 1, c.generation, nil, c.id}})
 	}
@@ -150,10 +163,11 @@ func (c *Core) breakTie() {
 		c.goAlone(k.Generation)
 		return
 	}
-	if t.busy || c.now < t.next || k != nil && (c.leader != 0 || c.now-c.lost < patience*beat) {
+	lost := c.leader == 0 && c.now-c.lost >= patience*beat
+	if t.busy || c.now < t.next || k != nil && !lost && c.now < t.stale {
 		return
 	}
-	if may && k.Generation == c.generation {
+	if lost && may && k.Generation == c.generation {
 		c.swap(&Swap{Old: *k, New: Record{k.Sequence + 1, k.Generation + 1, []uint64{c.id}, c.id}})
 		return
 	}

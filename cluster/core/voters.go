@@ -28,6 +28,11 @@ func voters(members int, tie bool) int {
 	return min(members, maxVoters)
 }
 
+// configured reports whether a node votes, in either half of a joint configuration.
+func (c *Core) configured(id uint64) bool {
+	return slices.Contains(c.conf.GetVoters(), id) || slices.Contains(c.conf.GetVotersOutgoing(), id)
+}
+
 // reform lets the right members vote: those that are heard rather than those that are
 // not, and only those that know the log. The others learn it.
 func (l *lead) reform(c *Core) {

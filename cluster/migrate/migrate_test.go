@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -262,4 +263,18 @@ func FuzzTarget(f *testing.F) {
 		}{bytes.NewReader(p), io.Discard})
 		require.False(t, vm.runs && vm.canceled)
 	})
+}
+
+// TestSharedImagesNeedTheTargetsWord: an earlier version does not know the field, and would
+// read the image's tables too early.
+func TestSharedImagesNeedTheTargetsWord(t *testing.T) {
+	here, there := net.Pipe()
+	defer here.Close()
+	go func() {
+		l := newLine(there)
+		if _, _, err := l.receive(nil); err == nil {
+			_ = l.sendJSON(kindAnswer, answer{Node: "old"})
+		}
+	}()
+	require.ErrorContains(t, Check(here, Hello{SharedImages: true}), "update that node first")
 }

@@ -30,6 +30,10 @@ type Hello struct {
 	Files map[string]string `json:"files,omitempty"`
 	// Epoch is that in which a cluster has given the VM to the source; 0: no cluster has.
 	Epoch uint64 `json:"epoch,omitempty"`
+	// SharedImages says that the VM writes to qcow2 images which both nodes reach, and that
+	// the source flushes them once it is frozen. The target must confirm that it reads their
+	// tables only after that; earlier versions do neither.
+	SharedImages bool `json:"sharedImages,omitempty"`
 	// Check has the target only look for obstacles.
 	Check bool `json:"check,omitempty"`
 }
@@ -39,6 +43,8 @@ type answer struct {
 	Node      string   `json:"node,omitempty"` // its name, to hello
 	Obstacles []string `json:"obstacles,omitempty"`
 	Runs      bool     `json:"runs,omitempty"`
+	// SharedImages confirms Hello.SharedImages.
+	SharedImages bool `json:"sharedImages,omitempty"`
 }
 
 // question is about a move, for the node that was to take the VM and no other: an
@@ -125,6 +131,9 @@ func greet(l *line, h Hello) (target string, err error) {
 		return "", err
 	}
 	a, err := l.agreed()
+	if err == nil && h.SharedImages && !a.SharedImages {
+		err = Obstacles{"the other node's version of Ringo would lose writes to the VM's qcow2 image on a LUN; update that node first, or shut the VM down"}
+	}
 	return a.Node, err
 }
 

@@ -183,7 +183,7 @@ func (t *Target) receive(l *line, h *Hello) (err error) {
 		obstacles = append(obstacles, fmt.Sprintf("this node speaks version %d of the protocol, the other one %d; update the older one", Version, h.Version))
 	}
 	if len(obstacles) > 0 || h.Check {
-		return l.sendJSON(kindAnswer, answer{Obstacles: obstacles})
+		return l.sendJSON(kindAnswer, answer{Obstacles: obstacles, SharedImages: h.SharedImages})
 	}
 	vm, err := t.Host.Prepare(h)
 	if err != nil {
@@ -200,7 +200,7 @@ func (t *Target) receive(l *line, h *Hello) (err error) {
 		}
 		t.Host.Ended(h, runs)
 	}()
-	if err := l.sendJSON(kindAnswer, answer{Node: t.Host.Name()}); err != nil {
+	if err := l.sendJSON(kindAnswer, answer{Node: t.Host.Name(), SharedImages: h.SharedImages}); err != nil {
 		return err
 	}
 	if err := l.takeAll(vm); err != nil {
@@ -212,11 +212,13 @@ func (t *Target) receive(l *line, h *Hello) (err error) {
 	}
 	if k == kindHold && len(p) == 1 && h.Epoch != 0 {
 		t.Host.Hold(h, p[0] == 1)
-		if err := l.sendJSON(kindAnswer, answer{}); err != nil {
-			return err // the source gives up too
+		// Even if the answer is lost, the cluster may give the VM to this node: when the
+		// source dies.
+		err := l.sendJSON(kindAnswer, answer{})
+		if runs = t.Host.Decided(h); runs {
+			return nil
 		}
-		runs = t.Host.Decided(h)
-		return nil
+		return err
 	}
 	if k != kindGo || len(p) != 1 {
 		return fmt.Errorf("%w: %q in the place of go", ErrProtocol, k)

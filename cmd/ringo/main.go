@@ -53,10 +53,13 @@ func main() {
 		m = startMetrics(n)
 	}
 	if loaded {
-		go n.Autostart()
 		go tellLinkless(n)
 	}
-	go manage(n, backend, machine.iommu, m)
+	go manage(n, backend, machine.iommu, m, func() {
+		if loaded { // not before: a VM that the cluster has must not start as the node's own
+			go n.Autostart()
+		}
+	})
 	text := banner(backend, why, machine.iommu)
 	c := console.Config{Node: n, Banner: text, Attach: opt.attach, Escape: settings.Console.Escape}
 	serial := nucleus.Console()

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"sync"
 	"time"
 
 	"ringo/api/bundle"
@@ -23,29 +25,38 @@ const managementPort = 443
 
 // manage serves the API for as long as the machine is on. The VMs do without it, so a
 // failure is logged, and it is tried again.
-func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter) {
+//
+// joined is called as soon as the node knows its cluster, or that it has none.
+func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func()) {
+	joined = sync.OnceFunc(joined)
+	defer joined()
 	defer n.Log().Recover("the management API")
-	s, err := newServer(n, b, iommu)
+	k, cluster, err := joinCluster(n)
+	joined()
+	var s *server.Server
+	if k != nil {
+		s, err = newServer(n, k, cluster, b, iommu)
+	}
 	if err != nil {
 		n.Log().Errorf("nothing listens on the network: %v", err)
 		return
 	}
 	if s == nil {
-		go prove(n)
+		go prove(n, cluster)
 		n.Log().Warnf("nothing listens on the network, since the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
 		return
 	}
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 		l, err := n.Listen(bundle.RoleManagement, managementPort)
 		if errors.Is(err, node.ErrNoAddress) {
-			go prove(n)
+			go prove(n, cluster)
 			n.Log().Warnf("nothing listens on the network: %v", err)
 			return
 		}
 		if err == nil {
 			tellWhere(n)
 			m.print("api", nil)
-			go prove(n)
+			go prove(n, cluster)
 			err = s.Serve(context.Background(), l)
 		}
 		n.Log().Errorf("the management API has ended and is tried again in %s: %v", wait, err)
@@ -55,29 +66,37 @@ func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter) {
 
 // prove lets this image be the one that the node starts with, if it came by an update and
 // does what the bundle asks for.
-func prove(n *node.Node) {
+func prove(n *node.Node, cluster *member.Member) {
 	if n.Bundle() != nil {
-		n.Prove()
+		n.Prove(func() bool {
+			return cluster == nil || !slices.ContainsFunc(cluster.Problems(), func(p node.Problem) bool { return p.Kind == node.Membership })
+		})
 	}
 }
 
-// newServer makes the server with the keys of the bundle; nil if that has none.
-func newServer(n *node.Node, b vcpu.Backend, iommu string) (*server.Server, error) {
+// joinCluster resumes the node's part in its cluster, with the keys of the bundle; nothing if
+// that has none.
+func joinCluster(n *node.Node) (*keys.Node, *member.Member, error) {
 	with := n.Bundle()
 	if with == nil || with.Keys() == nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	k, err := keys.Parse(with.Keys())
 	if err != nil {
-		return nil, err
-	}
-	page, err := web.Handler()
-	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	cluster, err := member.New(member.Config{Node: n, Keys: k, CPUs: nucleus.GuestCPUs()})
 	if err != nil {
 		n.Log().Errorf("this node takes no part in its cluster: %v", err)
+	}
+	return k, cluster, nil
+}
+
+// newServer makes the server.
+func newServer(n *node.Node, k *keys.Node, cluster *member.Member, b vcpu.Backend, iommu string) (*server.Server, error) {
+	page, err := web.Handler()
+	if err != nil {
+		return nil, err
 	}
 	return server.New(server.Config{
 		Node: n, Keys: k, Software: version(), Machine: machine(b, iommu), Page: page, Cluster: cluster,

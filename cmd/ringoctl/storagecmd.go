@@ -41,7 +41,15 @@ func group(use, about string, below ...*cobra.Command) *cobra.Command {
 }
 
 func (r *remote) diskCommands() *cobra.Command {
-	return group("disk", "look at the machine's disks", listOf(r, "/v1/disks", "list the machine's disks and their partitions",
+	release := &cobra.Command{
+		Use: "release SAN/LUN", Short: "remove the reservation that a dead node or a former cluster has left on a LUN", Args: exactly(1),
+		Long: "Removes all persistent reservations from a LUN. Make sure that the VM which had it no longer runs:\n" +
+			"only VMs of this node and of its cluster are checked for.",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return c.Do(cmd.Context(), http.MethodPost, "/v1/disks/release", "", v1.ReleaseLUN{LUN: args[0]}, nil)
+		}),
+	}
+	return group("disk", "look at the machine's disks", release, listOf(r, "/v1/disks", "list the machine's disks and their partitions",
 		[]any{"NAME", "SIZE", "DRIVER", "USED BY", "WHAT"}, func(d *v1.Disk) []any {
 			return []any{d.Name, size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+paths(d.Paths)), " ")}
 		}))
@@ -139,7 +147,7 @@ func (r *remote) poolCommands() *cobra.Command {
 	})
 	return group("pool", "look at the pools of volumes, and make them", create, listOf(r, "/v1/pools", "list the pools",
 		[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK"}, func(p *v1.Pool) []any {
-			return []any{p.Name, p.Device, human(p.Size), human(p.Free), p.Volumes, p.Problem}
+			return []any{p.Name, p.Device, human(p.Size), human(p.Free), p.Volumes, p.Problem + p.Warning}
 		}))
 }
 

@@ -84,6 +84,9 @@ func percent(v *v1.VM) string {
 // remark says why a VM is off, and whether it stays so.
 func remark(v *v1.VM) string {
 	var all []string
+	if v.Waiting != "" {
+		all = append(all, v.Waiting)
+	}
 	if v.Reason != "" {
 		all = append(all, v.Reason)
 	}

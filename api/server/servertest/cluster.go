@@ -34,7 +34,7 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 			_ = udp.Close()
 		}
 	})
-	return i.Add(name, append(change, func(c *server.Config) {
+	return i.add(name, !i.Stateless, append(change, func(c *server.Config) {
 		var err error
 		c.Cluster, err = member.New(member.Config{
 			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, 2),
@@ -58,14 +58,14 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 			Place: func() state.Place { return state.Place{Addresses: []string{at}, API: []string{s.Address}} },
 		})
 		require.NoError(i.t, err)
-	})...)
+	}))
 }
 
 // addMemberInMemory is AddMember for an installation with a Network.
 func (i *Installation) addMemberInMemory(name string, change []func(*server.Config)) (s *Site) {
 	i.members++
 	at := &net.UDPAddr{IP: net.IP{127, 0, 0, 1}, Port: member.Port + i.members}
-	return i.Add(name, append(change, func(c *server.Config) {
+	return i.add(name, !i.Stateless, append(change, func(c *server.Config) {
 		var err error
 		c.Cluster, err = member.New(member.Config{
 			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, 2),
@@ -75,7 +75,7 @@ func (i *Installation) addMemberInMemory(name string, change []func(*server.Conf
 			Place:   func() state.Place { return state.Place{Addresses: []string{at.String()}, API: []string{s.Address}} },
 		})
 		require.NoError(i.t, err)
-	})...)
+	}))
 }
 
 // delayedSocket gives heartbeats a round-trip time above zero on a fake clock.

@@ -44,6 +44,7 @@ type Installation struct {
 	Passwords map[string]string // by user
 	Mend      func(*node.Host)  // changes the machines that are added, if it is there
 	CPUs      int               // of members of clusters; 0: 2
+	Stateless bool              // members of clusters get no disk for their settings
 	// Network, if set before nodes are added, connects them and their clients in memory
 	// instead of by loopback TCP. Tests under testing/synctest need it.
 	Network *Network
@@ -86,6 +87,12 @@ func New(t testing.TB, change ...func(*server.Config)) *Site {
 
 // Add serves one more node.
 func (i *Installation) Add(name string, change ...func(*server.Config)) *Site {
+	i.t.Helper()
+	return i.add(name, false, change)
+}
+
+// add serves a node, which may have a disk for its settings.
+func (i *Installation) add(name string, stateful bool, change []func(*server.Config)) *Site {
 	t := i.t
 	t.Helper()
 	s := &Site{Installation: i, Name: name}
@@ -94,7 +101,12 @@ func (i *Installation) Add(name string, change ...func(*server.Config)) *Site {
 	if i.Mend != nil {
 		i.Mend(&m.Host)
 	}
-	s.Node, err = m.NewNode(t, strings.Replace(config, "{name: web}", "{name: "+name+"}", 1))
+	settings := "name: " + name
+	if stateful {
+		m.AddDisk(1 << 20)
+		settings += ", state: " + m.Host.Disks[len(m.Host.Disks)-1].Name
+	}
+	s.Node, err = m.NewNode(t, strings.Replace(config, "name: web", settings, 1))
 	require.ErrorContains(t, err, "pool create main")
 	p, err := s.Node.Pool("main")
 	require.NoError(t, err)

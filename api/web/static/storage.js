@@ -34,7 +34,8 @@ function pool(p, volumes) {
 			change && !p.problem && [button("New volume", () => create(p)), button("Upload an image", () => send(p))],
 			change && p.problem && button("Make the pool", () => format(p))),
 		p.problem ? h("p", {class: "wrong"}, p.problem) : [
-			h("div", {class: "used"}, h("meter", {min: 0, max: p.size, high: 0.9 * p.size, value: used, "aria-label": "Used"}), `${size(used)} of ${size(p.size)} used`),
+			h("div", {class: "used"}, h("meter", {min: 0, max: p.size, high: 0.85 * p.size, value: used, "aria-label": "Used"}), `${size(used)} of ${size(p.size)} used`),
+			p.warning && h("p", {class: "wrong"}, `The pool is ${p.warning}.`),
 			table(["Volume", "Size", "Takes", "", ""], volumes.map(v => [
 				v.name.slice(p.name.length + 1), size(v.size), size(v.used), v["in-use"] ? "in use" : "",
 				change ? h("span", {class: "buttons"}, !v.snapshot && button("Resize", () => resize(v)),

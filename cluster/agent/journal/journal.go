@@ -199,7 +199,7 @@ func (j *Journal) Stored() *core.Stored {
 }
 
 // Append writes. When it returns nil all of it is safe. After an error nobody knows what
-// is on the disk, so the journal takes nothing more until it is opened anew.
+// is on the disk, so the journal takes nothing more until Retry has succeeded.
 func (j *Journal) Append(writes ...*core.Write) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -219,6 +219,17 @@ func (j *Journal) Append(writes ...*core.Write) error {
 	if j.failed = j.put(r, j.start(j.generation)+j.at); j.failed == nil {
 		j.sequence++
 		j.at += uint64(len(r))
+	}
+	return j.failed
+}
+
+// Retry writes all that the journal has to its other half, with the writes of the Append
+// that failed. When it returns nil they are safe.
+func (j *Journal) Retry() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.failed != nil {
+		j.failed = j.turn()
 	}
 	return j.failed
 }

@@ -17,11 +17,14 @@ type Book struct {
 	mu    sync.Mutex
 	known map[string][]string
 	heard map[string]string
+	// former are the addresses of those who were members. One that leaves votes for a little
+	// longer, and waits to be told that it is gone.
+	former map[string][]string
 }
 
 // NewBook begins with what was known before. The port is that of addresses without one.
 func NewBook(port string, known map[string][]string) *Book {
-	return &Book{port: port, known: known, heard: map[string]string{}}
+	return &Book{port: port, known: known, heard: map[string]string{}, former: map[string][]string{}}
 }
 
 // Dialable is an address with its port.
@@ -45,7 +48,10 @@ func (b *Book) Resolve(address string) (net.Addr, error) {
 func (b *Book) Ways(member string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	all := b.known[member]
+	all, ok := b.known[member]
+	if !ok {
+		all = b.former[member]
+	}
 	from, ok := b.heard[member]
 	if !ok || slices.ContainsFunc(all, func(a string) bool {
 		host, _, _ := net.SplitHostPort(b.Dialable(a))
@@ -88,6 +94,7 @@ func (b *Book) Learn(known map[string][]string) bool {
 	if reflect.DeepEqual(b.known, known) {
 		return false
 	}
+	maps.Copy(b.former, b.known)
 	b.known = known
 	return true
 }

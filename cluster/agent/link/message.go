@@ -40,6 +40,7 @@ type other struct {
 	Join    *core.Join    `json:"join,omitempty"`
 	Welcome *core.Welcome `json:"welcome,omitempty"`
 	Ask     []byte        `json:"ask,omitempty"`
+	Probe   *core.Probe   `json:"probe,omitempty"`
 }
 
 // encode gives a message with its length before it.
@@ -52,10 +53,10 @@ func encode(cluster uint64, m *core.Message) ([]byte, error) {
 	case m.Raft != nil:
 		b[head+own-1] = kindRaft
 		b, err = proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
-	case m.Renew != nil || m.Grant != nil || m.Join != nil || m.Welcome != nil || m.Ask != nil:
+	case m.Renew != nil || m.Grant != nil || m.Join != nil || m.Welcome != nil || m.Ask != nil || m.Probe != nil:
 		b[head+own-1] = kindOther
 		var text []byte
-		text, err = json.Marshal(other{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask})
+		text, err = json.Marshal(other{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe})
 		b = append(b, text...)
 	}
 	if len(b)-head > maxMessage {
@@ -101,7 +102,7 @@ func decode(b []byte) (*core.Message, error) {
 	case kindOther:
 		var o other
 		err = json.Unmarshal(b, &o)
-		m.Renew, m.Grant, m.Join, m.Welcome, m.Ask = o.Renew, o.Grant, o.Join, o.Welcome, o.Ask
+		m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe = o.Renew, o.Grant, o.Join, o.Welcome, o.Ask, o.Probe
 	default:
 		return nil, fmt.Errorf("%w: kind %q", ErrMessage, kind)
 	}

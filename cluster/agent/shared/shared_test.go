@@ -51,11 +51,12 @@ func TestTie(t *testing.T) {
 }
 
 func TestFence(t *testing.T) {
+	anybody := func([]uint64) error { return nil }
 	disk, ctx := sharedtest.New(), t.Context()
-	require.NoError(t, Fence(ctx, disk, 5))
-	require.NoError(t, Fence(ctx, disk, 5), "the same owner again")
+	require.NoError(t, Fence(ctx, disk, 5, anybody))
+	require.NoError(t, Fence(ctx, disk, 5, anybody), "the same owner again")
 	disk.Holds.Keys = append(disk.Holds.Keys, 4)
-	require.NoError(t, Fence(ctx, disk, 9))
+	require.NoError(t, Fence(ctx, disk, 9, anybody))
 	require.Equal(t, block.Fences{Owner: 9, Keys: []uint64{9}}, disk.Holds)
-	require.ErrorIs(t, Fence(ctx, disk, 8), block.ErrFenced, "somebody who was cut off comes late")
+	require.ErrorIs(t, Fence(ctx, disk, 8, anybody), block.ErrFenced, "somebody who was cut off comes late")
 }

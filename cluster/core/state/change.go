@@ -302,7 +302,7 @@ func (s *State) define(v VM) error {
 	if old.Version > 0 {
 		v.On = old.On
 	}
-	v.Owner, v.Epoch, v.Refused = old.Owner, old.Epoch, nil
+	v.Owner, v.Epoch, v.Previous, v.Refused = old.Owner, old.Epoch, old.Previous, nil
 	s.VMs[v.Name] = &v
 	return nil
 }
@@ -331,7 +331,7 @@ func (s *State) turn(t *Turn) error {
 // own is the only place where a VM changes its owner.
 func (s *State) own(v *VM, owner string) {
 	s.LastEpoch++
-	v.Owner, v.Epoch = owner, s.LastEpoch
+	v.Owner, v.Previous, v.Epoch = owner, v.Epoch, s.LastEpoch
 }
 
 func (s *State) assign(a *Assign, term uint64) (names []string, err error) {

@@ -82,6 +82,8 @@ type VM struct {
 
 	Owner string `json:"owner,omitempty"` // the only node that may run it; none: nobody may
 	Epoch uint64 `json:"epoch,omitempty"` // of the last change of the owner
+	// Previous is the epoch before that change. It is 0 in a snapshot from an earlier version.
+	Previous uint64 `json:"previous,omitempty"`
 }
 
 // New is the state of a cluster that has only its first member.

@@ -25,6 +25,8 @@ type Config struct {
 	// connection, and tries it again until the disk is back. Otherwise the guest
 	// is told of the error.
 	Hold bool
+	// OnHold is told why each time Hold keeps a request. It must not wait, and may be nil.
+	OnHold func(error)
 }
 
 // retryEvery is how long a request that is held waits for the next try.
@@ -36,6 +38,7 @@ type model struct {
 	disk      block.Disk
 	serial    string
 	hold      bool
+	onHold    func(error)
 	writeback atomic.Bool
 	queues    []queue
 	retry     devices.Timer
@@ -62,7 +65,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	if err != nil {
 		return nil, fmt.Errorf("disk %s: %w", c.Name, err)
 	}
-	m := &model{disk: c.Disk, serial: c.Serial, hold: c.Hold, queues: make([]queue, c.Queues)}
+	m := &model{disk: c.Disk, serial: c.Serial, hold: c.Hold, onHold: c.OnHold, queues: make([]queue, c.Queues)}
 	if m.serial == "" {
 		m.serial = i.Serial
 	}
@@ -130,6 +133,9 @@ func (m *model) held(err error) bool {
 		return true
 	case errors.Is(err, block.ErrRange), errors.Is(err, block.ErrReadOnly), errors.Is(err, block.ErrUnsupported):
 		return false
+	}
+	if m.hold && m.onHold != nil {
+		m.onHold(err)
 	}
 	return m.hold
 }

@@ -240,7 +240,10 @@ func TestNewRefuses(t *testing.T) {
 // TestHeldRequests: a disk that is away fails nothing of a VM that holds.
 func TestHeldRequests(t *testing.T) {
 	each(t, func(t *testing.T, features uint64) {
-		r := newRig(t, features, func(c *blk.Config, _ *disk) { c.Hold = true })
+		var told []error
+		r := newRig(t, features, func(c *blk.Config, _ *disk) {
+			c.Hold, c.OnHold = true, func(err error) { told = append(told, err) }
+		})
 		r.disk.err = block.ErrGone
 		data := r.Put(bytes.Repeat([]byte{7}, 512))
 		first, second := r.send(0, out, 1, data), r.send(0, out, 5000, data)
@@ -259,6 +262,8 @@ func TestHeldRequests(t *testing.T) {
 		require.EqualValues(t, ok, r.Get(first.status)[0])
 		require.EqualValues(t, ioError, r.Get(second.status)[0], "beyond the end: no use to wait")
 		require.EqualValues(t, 7, r.disk.data[512])
+		require.GreaterOrEqual(t, len(told), 4, "with each try")
+		require.ErrorIs(t, told[0], block.ErrGone)
 	})
 }
 

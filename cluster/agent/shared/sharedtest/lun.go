@@ -59,3 +59,18 @@ func (l *LUN) CompareAndWrite(_ context.Context, at uint64, old, new []byte) err
 	copy(l.Content[at:], new)
 	return nil
 }
+
+// Fill erases the LUN and begins it with data, also while it is in use.
+func (l *LUN) Fill(data []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.Content)
+	copy(l.Content, data)
+}
+
+// Submit implements block.Disk.
+func (l *LUN) Submit(queue int, batch []*block.Request) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.Bytes.Submit(queue, batch)
+}

@@ -1,0 +1,232 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/internal/oplock"
+	"ringo/storage/block"
+)
+
+const (
+	// reserveTime bounds one attempt to take or release a reservation.
+	reserveTime = 5 * time.Second
+	// restorePause is between two attempts to take a lost reservation again.
+	restorePause = 500 * time.Millisecond
+	// OwnKey is set in the reservation keys of a node's own VMs. The keys of the cluster's
+	// VMs are epochs, which never have it.
+	OwnKey = 1 << 63
+)
+
+// Guard keeps the persistent reservation on each LUN that a VM writes to.
+type Guard interface {
+	// Reserve takes the reservation before the VM reads its first byte. An error keeps the
+	// VM from starting.
+	Reserve(ctx context.Context, vm string, d block.Shared) error
+	// Restore takes it again after the target has dropped it. It is retried until it
+	// succeeds or fails with block.ErrFenced.
+	Restore(ctx context.Context, vm string, d block.Shared) error
+	// Lost is told that the LUN is somebody else's now.
+	Lost(vm string, why error)
+	// Release is called before the VM closes the LUN.
+	Release(ctx context.Context, vm string, d block.Shared)
+}
+
+// GuardLUNs has a guard reserve the LUNs that VMs of the cluster open from now on.
+func (n *Node) GuardLUNs(g Guard) {
+	n.units.mu.Lock()
+	defer n.units.mu.Unlock()
+	n.units.guard = g
+}
+
+// guardOf gives the guard of a VM's LUNs.
+func (n *Node) guardOf(v *VM) Guard {
+	n.units.mu.Lock()
+	defer n.units.mu.Unlock()
+	if v.guest != nil && n.units.guard != nil {
+		return n.units.guard
+	}
+	return ownGuard{n}
+}
+
+// openLUN opens the LUN of a disk, reserved unless it is read-only. While the VM arrives
+// by live migration, the source keeps the reservation: the cluster takes it later, by Units.
+func (v *VM) openLUN(d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	n, name := v.node, v.Name()
+	u, err := n.openUnit(n.life, d.SAN, userOf(name))
+	if err != nil {
+		return nil, err
+	}
+	if d.ReadOnly {
+		return block.NewHandle(u.disk, true, func() error { return n.closeUnit(u) }), nil
+	}
+	r := &reservation{node: n, unit: u, vm: name, guard: n.guardOf(v)}
+	r.life, r.end = context.WithCancel(context.Background())
+	u.disk.OnFenced(r.lost)
+	if !arriving {
+		ctx, cancel := context.WithTimeout(n.life, sanPatience)
+		defer cancel()
+		if err := r.guard.Reserve(ctx, name, u.disk); err != nil {
+			if errors.Is(err, block.ErrFenced) {
+				err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, d.SAN)
+			}
+			r.end()
+			return nil, errors.Join(fmt.Errorf("unit %s: %w", d.SAN, err), n.closeUnit(u))
+		}
+	}
+	n.units.mu.Lock()
+	u.reserved = true
+	n.units.mu.Unlock()
+	return block.NewHandle(u.disk, false, r.close), nil
+}
+
+// Units are the LUNs that a VM has open for writing.
+func (n *Node) Units(vm string) (all []block.Shared) {
+	n.units.mu.Lock()
+	defer n.units.mu.Unlock()
+	for _, u := range n.units.all {
+		if u.user == userOf(vm) && u.reserved {
+			all = append(all, u.disk)
+		}
+	}
+	return all
+}
+
+// reservation is that of one VM on one LUN.
+type reservation struct {
+	node  *Node
+	unit  *sanUnit
+	vm    string
+	guard Guard
+	life  context.Context // ends when the VM closes the LUN
+	end   context.CancelFunc
+	op    oplock.Mutex // held during Restore and Release, so that none follows the release
+}
+
+// lost is called when the target no longer has the reservation.
+func (r *reservation) lost(why error) {
+	r.setLost(why)
+	r.node.log.Warnf("VM %s: has lost its reservation on %s: %v", r.vm, r.unit.name, why)
+	go r.restore()
+}
+
+func (r *reservation) setLost(why error) {
+	r.node.units.mu.Lock()
+	defer r.node.units.mu.Unlock()
+	r.unit.lost = why
+}
+
+// restore takes the reservation again, unless another writer has it.
+func (r *reservation) restore() {
+	for {
+		err := r.attempt()
+		switch {
+		case r.life.Err() != nil:
+			return
+		case err == nil:
+			r.setLost(nil)
+			r.node.log.Infof("VM %s: has its reservation on %s again", r.vm, r.unit.name)
+			return
+		case errors.Is(err, block.ErrFenced):
+			r.setLost(err)
+			r.node.log.Errorf("VM %s: cannot write to %s any more: %v", r.vm, r.unit.name, err)
+			r.guard.Lost(r.vm, fmt.Errorf("%s: %w", r.unit.name, err))
+			return
+		}
+		select {
+		case <-time.After(restorePause):
+		case <-r.life.Done():
+		}
+	}
+}
+
+func (r *reservation) attempt() error {
+	r.op.Lock()
+	defer r.op.Unlock()
+	if err := r.life.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.life, reserveTime)
+	defer cancel()
+	return r.guard.Restore(ctx, r.vm, r.unit.disk)
+}
+
+// close releases the reservation and closes the LUN.
+func (r *reservation) close() error {
+	r.end()
+	r.op.Lock()
+	defer r.op.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), reserveTime)
+	defer cancel()
+	if usablePaths(r.unit.disk.Paths()) == 0 {
+		cancel() // the VM's end does not wait for a path
+	}
+	r.guard.Release(ctx, r.vm, r.unit.disk)
+	return r.node.closeUnit(r.unit)
+}
+
+// ownGuard reserves the LUNs of a node's own VMs. It never preempts: nothing says that the
+// holder of a reservation has stopped.
+type ownGuard struct{ node *Node }
+
+// key is the same after a restart, so that the node finds its own reservation again.
+func (g ownGuard) key() uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(g.node.Settings().Name))
+	return OwnKey | h.Sum64()
+}
+
+// Reserve implements Guard. A VM also starts on a target without persistent reservations.
+func (g ownGuard) Reserve(ctx context.Context, vm string, d block.Shared) error {
+	err := d.Fence(ctx, g.key())
+	if err != nil && !errors.Is(err, block.ErrFenced) {
+		g.node.log.Warnf("VM %s: its LUN is not reserved, so nothing keeps other nodes from writing to it: %v", vm, err)
+		return nil
+	}
+	return err
+}
+
+// Restore implements Guard.
+func (g ownGuard) Restore(ctx context.Context, _ string, d block.Shared) error {
+	return d.Fence(ctx, g.key())
+}
+
+// Lost implements Guard. The VM runs on, and its writes fail.
+func (ownGuard) Lost(string, error) {}
+
+// Release implements Guard.
+func (g ownGuard) Release(ctx context.Context, vm string, d block.Shared) {
+	if err := d.Unfence(ctx); err != nil {
+		g.node.log.Warnf("VM %s: its LUN stays reserved for this node: %v", vm, err)
+	}
+}
+
+// ReleaseLUN removes all reservations from a LUN that this node does not use: those of a
+// node that died, or of a cluster that is no more. inUse may refuse by the keys that it has.
+func (n *Node) ReleaseLUN(ctx context.Context, lun string, inUse func(keys []uint64) error) (err error) {
+	u, err := n.openUnit(ctx, lun, "the release of its reservation")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, n.closeUnit(u)) }()
+	ctx, cancel := context.WithTimeout(ctx, reserveTime)
+	defer cancel()
+	f, err := u.disk.Fences(ctx)
+	if err != nil || len(f.Keys) == 0 {
+		return err
+	}
+	if err := inUse(f.Keys); err != nil {
+		return err
+	}
+	key := ownGuard{n}.key()
+	if err := u.disk.Fence(ctx, key, slices.DeleteFunc(slices.Clone(f.Keys), func(k uint64) bool { return k == key })...); err != nil {
+		return err
+	}
+	n.log.Warnf("LUN %s: the reservation keys %#x were removed", lun, f.Keys)
+	return u.disk.Unfence(ctx)
+}

@@ -1,0 +1,39 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/cluster/core"
+	"ringo/cluster/core/state"
+	"ringo/internal/tier"
+)
+
+// TestLeave: a node that erases its log as soon as it is told that it is gone, leader
+// or not, leaves a cluster that runs its VM.
+func TestLeave(t *testing.T) {
+	for _, o := range []Options{{Nodes: 2, Pair: true, VMs: 1}, {Nodes: 2, VMs: 1}, {Nodes: 3, VMs: 1}} {
+		t.Run(fmt.Sprintf("%d nodes, quorum disk %v", o.Nodes, o.Pair), func(t *testing.T) {
+			for seed := range tier.Pick[uint64](100, 2500, 20_000) {
+				s := New(seed, o)
+				require.True(t, s.run(20*time.Second, s.allRun))
+				s.run(s.between(3*time.Second, 4*time.Second), nil)
+				leaves := s.nodes[0]
+				if s.newest().VMs["vm0"].Owner == leaves.name {
+					leaves = s.nodes[1]
+				}
+				leaves.in(leaves.boot, func(now core.Time) {
+					_, _ = leaves.core.Ask(now, state.Change{Dismiss: &state.Dismiss{Name: leaves.name}})
+				})
+				require.True(t, s.run(10*time.Second, func() bool { return leaves.core.State() == nil }), "seed %d: it is never told", seed)
+				leaves.crash()
+				s.run(10*time.Second, nil)
+				require.NoError(t, s.failed, "seed %d", seed)
+				require.Empty(t, s.missing(), "seed %d", seed)
+			}
+		})
+	}
+}
