@@ -16,6 +16,9 @@ type SAN struct {
 	Portals   []string // HOST:PORT, each a path to it
 	Target    string   // the name that it has itself
 	Initiator string   // the node's name for it; "": one made of the node's
+	// Target and Initiator are in lower case. These are the names as they are written, if
+	// that differs: some targets compare them exactly.
+	TargetAsWritten, InitiatorAsWritten string
 	// CHAP: who the node is, and if that is there, who the target is.
 	User, Secret             string
 	TargetUser, TargetSecret string
@@ -44,8 +47,8 @@ var sanKeys = []key[SAN]{
 			s.Portals = append(s.Portals, e.portal())
 		}
 	}},
-	{"target", func(f field, s *SAN) { s.Target = f.iscsiName() }},
-	{"initiator", func(f field, s *SAN) { s.Initiator = f.iscsiName() }},
+	{"target", func(f field, s *SAN) { s.Target, s.TargetAsWritten = f.iscsiName() }},
+	{"initiator", func(f field, s *SAN) { s.Initiator, s.InitiatorAsWritten = f.iscsiName() }},
 	{"user", func(f field, s *SAN) { s.User = f.secret(false) }},
 	{"secret", func(f field, s *SAN) { s.Secret = f.secret(true) }},
 	{"target-user", func(f field, s *SAN) { s.TargetUser = f.secret(false) }},
@@ -116,19 +119,22 @@ func (f field) portal() string {
 	return net.JoinHostPort(host, port)
 }
 
-// iscsiName reads the name of a target or an initiator, which has small letters.
-func (f field) iscsiName() string {
+// iscsiName reads the name of a target or an initiator. It returns it in lower case, and as
+// it is written if that has capitals.
+func (f field) iscsiName() (lower, written string) {
 	const what = "an iSCSI name such as iqn.2026-01.org.example:disks"
 	s, ok := f.scalar(what)
 	if !ok {
-		return ""
+		return "", ""
 	}
-	s = strings.ToLower(s)
+	if lower = strings.ToLower(s); lower != s {
+		s, written = lower, s
+	}
 	known := slices.ContainsFunc([]string{"iqn.", "eui.", "naa."}, func(p string) bool { return strings.HasPrefix(s, p) && s != p })
 	if !known || len(s) > 223 || strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == '=' || r == ',' || r >= 0x7f }) {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 	}
-	return s
+	return lower, written
 }
 
 // unit reads the number of a unit with the name of its SAN.

@@ -22,7 +22,8 @@ vms:
 	require.Empty(t, d.problems)
 	require.Equal(t, []SAN{{
 		Name: "array", Portals: []string{"10.0.0.2:3260", "san.example.org:3261", "[fd00::3]:3260"},
-		Target: "iqn.2026-01.org.example:disks", User: "node1", Secret: "012345678901", Digests: true,
+		Target: "iqn.2026-01.org.example:disks", TargetAsWritten: "IQN.2026-01.org.example:Disks",
+		User: "node1", Secret: "012345678901", Digests: true,
 	}, {Name: "tape", Portals: []string{"10.0.0.3:3260"}, Target: "naa.52004567ba64678d"}}, b.SANs)
 	require.Equal(t, "array/7", b.VMs[0].Disks[0].SAN)
 	s, n, ok := b.Unit("array/7")

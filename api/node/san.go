@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,7 +146,8 @@ func (n *Node) reach(ctx context.Context, s *bundle.SAN, lun uint16) (*iscsi.Dis
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Dial(ctx, bundle.RoleStorage, network, address)
 		},
-		Initiator: s.Initiator, Portals: s.Portals, Target: s.Target, LUN: lun, WithoutDigests: !s.Digests, Log: n.log.Infof,
+		Initiator: cmp.Or(s.InitiatorAsWritten, s.Initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
+		Portals: s.Portals, LUN: lun, WithoutDigests: !s.Digests, Log: n.log.Infof,
 		Auth: iscsi.Auth{User: s.User, Secret: s.Secret, TargetUser: s.TargetUser, TargetSecret: s.TargetSecret},
 	}
 	if n.host.DialSAN != nil {

@@ -76,6 +76,15 @@ func TestSAN(t *testing.T) {
 	require.NotContains(t, strings.Join(logged(n), "\n"), "nobody sees")
 }
 
+// TestSANNameWithCapitals reaches a target that compares its name exactly.
+func TestSANNameWithCapitals(t *testing.T) {
+	_, n := load(t, 64*mib, strings.ReplaceAll(withSAN, "example:disks", "example:Disks"))
+	join(t, n, &iscsitest.Target{Name: "iqn.2026-01.org.example:Disks", User: "node1", Secret: "nobody sees this", Unit: iscsitest.NewUnit(mib)})
+	web := n.VMs()[0]
+	require.NoError(t, web.Start())
+	require.NoError(t, web.Stop())
+}
+
 // TestSANComesLater has a node start a VM as soon as its unit can be had.
 func TestSANComesLater(t *testing.T) {
 	t.Parallel()

@@ -27,13 +27,17 @@ type Shared interface {
 	Disk
 	// Fence makes this node the only one that writes. out are the keys of those who may
 	// be there still and lose the disk by this. If there is anybody else, all stays as it
-	// is, and the error wraps ErrFenced.
+	// is, and the error wraps ErrFenced. It may be called again with the same key.
 	Fence(ctx context.Context, key uint64, out ...uint64) error
 	// Unfence gives the disk free for the next one. Close does not.
 	Unfence(ctx context.Context) error
 	// Fences tells who has the disk now.
 	Fences(ctx context.Context) (Fences, error)
 	// OnFenced calls f when this node has lost the disk, on any goroutine; nil ends that.
+	// f is called once for each loss, also for one that came before OnFenced and still
+	// lasts, and may call any method. If the disk has merely forgotten its owner, writes may
+	// wait for a time instead of failing: Fence with the same key lets them go on, and
+	// Unfence or Close fails them.
 	OnFenced(f func(error))
 	// CompareAndWrite writes one sector if it holds what old has, in one step for all
 	// nodes. It fails with ErrDiffers if it holds something else, and with ErrUnsupported

@@ -69,3 +69,9 @@ var errIdle = errors.New("the target takes no requests by this portal now")
 func (s sense) idle() bool {
 	return s.key == keyNotReady && (s.code == codeStandby || s.code == codeNoPath || s.code == codeTransition)
 }
+
+// isIdle tells whether a command has failed because of the state of its port.
+func isIdle(err error) bool {
+	f, ok := errors.AsType[*failure](err)
+	return ok && f.idle()
+}

@@ -93,7 +93,7 @@ var errOut = errors.New("the session has ended in good order")
 func (s *session) event(kind byte, data []byte) error {
 	switch kind {
 	case 0:
-		s.attention(parseSense(senseOf(data)).code)
+		s.attention(parseSense(senseOf(data)).code, s.cmdSN)
 		return nil
 	case 1, 2, 3:
 		return errOut
@@ -125,11 +125,8 @@ func (t *task) arrived(at uint32, data []byte) error {
 
 // forgotten ends a task that was to be aborted.
 func (s *session) forgotten(tag uint32, response byte) (*task, error) {
-	if tag == resetTag {
-		select {
-		case s.resets <- response:
-		default: // nobody has asked
-		}
+	if tag&0xff == resetSlot {
+		s.resetDone(tag, response)
 		return nil, nil
 	}
 	const done, noTask = 0, 1
@@ -137,12 +134,15 @@ func (s *session) forgotten(tag uint32, response byte) (*task, error) {
 		return nil, fmt.Errorf("the target does not abort a task: response %d", response)
 	}
 	t := s.find(tag &^ abortBit)
-	if t == nil || !t.aborted {
+	if t == nil || !t.recalled {
 		return nil, nil // it was faster
 	}
 	s.release(t)
-	t.err = block.ErrAborted
-	return t, nil
+	if t.request == nil {
+		t.err = errRecalled
+		return t, nil
+	}
+	return s.d.requeue(t), nil
 }
 
 // whole tells whether all data have gone their way.
@@ -154,75 +154,79 @@ const tries = 30
 // complete takes the status of a command. It gives the task if it has ended.
 func (s *session) complete(t *task, status byte, why sense) *task {
 	s.release(t)
-	if t.request == nil {
-		if why.key == keyAttention {
-			s.attention(why.code)
-		}
+	if status == statusCheck && why.key == keyRecovered && !why.deferred {
+		status = statusGood
+	}
+	switch {
+	case status == statusGood:
+		s.succeeded()
+	case status == statusFull:
+		s.taskSetFull()
+	case why.key == keyAttention:
+		s.attention(why.code, t.cmdSN)
+	}
+	switch {
+	case t.request == nil:
 		t.err = ownError(status, why)
 		return t
-	}
-	aborted := t.aborted
-	switch {
 	case status == statusGood && t.whole():
 		t.done, t.tries = t.done+t.covers, 0
 		if !t.prepare(&s.d.unit) {
 			return t
 		}
-		if !aborted {
-			s.d.waiting.pushFront(t)
-			return nil
+	case !s.passes(t, status, why) && !t.aborted:
+		if t.err = ownError(status, why); t.err == nil {
+			t.err = t.short()
 		}
-	case s.passes(t, status, why) && !aborted:
-		s.d.waiting.pushFront(t)
-		return nil
+		return t
 	}
-	if aborted {
-		t.err = block.ErrAborted
-	} else if t.err = ownError(status, why); t.err == nil {
-		t.err = t.short()
-	}
-	return t
+	return s.d.requeue(t)
 }
 
 // passes tells whether a command that has failed is to be sent again.
 func (s *session) passes(t *task, status byte, why sense) bool {
-	if t.tries++; t.since.IsZero() {
-		t.since = time.Now()
-	}
-	switch {
-	case why.idle() && s.alua:
+	if why.idle() && s.alua {
 		s.rank, t.tries = useless, 0
 		s.d.review()
 		s.lookAgain()
 		return true // by another path, or until it has waited for too long
-	case status == statusBusy || status == statusFull || why.key == keyNotReady && why.code>>8 == 0x04:
-		s.rest()
+	}
+	if status == statusBusy || status == statusFull || why.key == keyNotReady && why.code>>8 == 0x04 {
+		if status != statusFull {
+			s.rest()
+		}
+		if t.since.IsZero() {
+			t.since = time.Now()
+		}
 		return time.Since(t.since) < s.d.config.times.command
+	}
+	t.tries, t.since = t.tries+1, time.Time{}
+	switch {
 	case status == statusConflict:
-		s.d.lose(block.ErrFenced)
-		return false
-	case why.key == keyAttention:
-		s.attention(why.code)
-	case status == statusGood || status == statusAborted || why.key == keyAborted:
+		return s.conflict(t)
+	case status == statusGood || status == statusAborted:
+	case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
 	default:
 		return false
 	}
 	return t.tries < tries
 }
 
-// rest gives the target time.
-func (s *session) rest() {
-	if s.pause {
-		return
+// conflict takes a RESERVATION CONFLICT, and tells whether the request waits for the check
+// of the reservation. Only this path's registration may be gone, or the command may be
+// older than the last Fence.
+func (s *session) conflict(t *task) bool {
+	d := s.d
+	if t.tries >= tries {
+		d.lose(fmt.Errorf("%w: the target names this node as the owner, and refuses its writes", block.ErrFenced))
+		return false
 	}
-	s.pause = true
-	time.AfterFunc(100*time.Millisecond, func() {
-		s.d.mu.Lock()
-		s.pause = false
-		s.more.Signal()
-		s.d.mu.Unlock()
-	})
+	d.doubt()
+	return t.request.Op != block.Read && (d.key != 0 || d.fenced != nil)
 }
+
+// errBusy is the status BUSY or TASK SET FULL.
+var errBusy = errors.New("the target is busy")
 
 // ownError is what a status means, nil if all is well.
 func ownError(status byte, why sense) error {
@@ -233,6 +237,10 @@ func ownError(status byte, why sense) error {
 		return &failure{why}
 	case statusConflict:
 		return block.ErrFenced
+	case statusBusy, statusFull:
+		return fmt.Errorf("%w: %w: SCSI status %#02x", block.ErrMedium, errBusy, status)
+	case statusAborted:
+		return fmt.Errorf("%w: %w", block.ErrMedium, errRecalled)
 	}
 	return fmt.Errorf("%w: SCSI status %#02x", block.ErrMedium, status)
 }

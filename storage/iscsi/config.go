@@ -46,8 +46,8 @@ type times struct {
 	retry   time.Duration // longest time between two attempts to connect
 	visit   time.Duration // between two questions for what has happened to an idle unit
 	closing time.Duration // for requests under way when the disk is closed
-	lost    time.Duration // for requests that nobody takes
-	next    time.Duration // for a path, before another one is tried too when the disk is opened
+	lost    time.Duration // for requests that nobody takes, and for writes while the reservation is forgotten
+	next    time.Duration // for a path, before another one is tried too when the disk is opened; between two checks of a forgotten reservation
 }
 
 var patience = times{
@@ -98,7 +98,8 @@ func withPort(address string) string {
 
 // checkName judges an iSCSI name, which is to be unique in the world.
 func checkName(whose, name string) error {
-	known := strings.HasPrefix(name, "iqn.") || strings.HasPrefix(name, "eui.") || strings.HasPrefix(name, "naa.")
+	kind := strings.ToLower(name[:min(len(name), 4)])
+	known := kind == "iqn." || kind == "eui." || kind == "naa."
 	if !known || len(name) > 223 || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r == '=' || r == 0x7f }) {
 		return fmt.Errorf("iSCSI: the %s's name is %.300q, want one such as iqn.2026-01.org.example:disks", whose, name)
 	}

@@ -2,14 +2,12 @@ package iscsi
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"ringo/storage/block"
-	"ringo/storage/iscsi/pdu"
 )
 
 // Disk is a unit of a target.
@@ -34,10 +32,11 @@ type Disk struct {
 	limit  *time.Timer // of the requests' patience meanwhile
 	lost   bool        // which has been so for too long
 
-	fencing  longMutex // one change of who has the unit at a time; taken before mu
-	key      uint64    // by which it is ours; 0: it is not
-	fenced   error     // we have lost it
-	onFenced func(error)
+	fencing  longMutex     // one change or check of the reservation at a time; taken before mu
+	resetDue bool          // a preempted node may still have commands in the target; under fencing
+	audits   chan struct{} // wakes the auditor
+	volatile sync.Once     // logs that the target refuses APTPL
+	ownership
 }
 
 var (
@@ -58,7 +57,7 @@ func Open(ctx context.Context, c Config) (*Disk, error) {
 	if c.LUN > maxLUN {
 		return nil, fmt.Errorf("iSCSI: unit %d, want one from 0 to %d", c.LUN, maxLUN)
 	}
-	d := &Disk{config: c, fencing: newLongMutex()}
+	d := &Disk{config: c, fencing: newLongMutex(), audits: make(chan struct{}, 1)}
 	d.idle.L = &d.mu
 	for i, portal := range c.Portals {
 		d.paths = append(d.paths, &path{d: d, portal: portal, isid: newISID(&c, i)})
@@ -69,9 +68,6 @@ func Open(ctx context.Context, c Config) (*Disk, error) {
 	return d, nil
 }
 
-// maxLUN is the last one that has its number in 14 bits.
-const maxLUN = 1<<14 - 1
-
 // start opens all paths and returns when one is there. They begin in their order, each
 // when the one before has failed or is slow, so that the first that can be says which unit
 // it is.
@@ -81,6 +77,7 @@ func (d *Disk) start(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(always, cancel)
 	found, tell := context.WithCancel(ctx)
+	d.work.Go(func() { d.auditor(always) })
 	results := make(chan error, len(d.paths))
 	d.work.Go(func() {
 		for _, p := range d.paths {
@@ -118,16 +115,6 @@ func (d *Disk) start(ctx context.Context) error {
 	d.mu.Unlock()
 	d.work.Wait()
 	return errors.Join(all...)
-}
-
-// address enters the unit into a header.
-func (d *Disk) address(h *pdu.Header) {
-	const flat = 0x4000 // the way to write numbers from 256
-	lun := d.config.LUN
-	if lun > 0xff {
-		lun |= flat
-	}
-	binary.BigEndian.PutUint16(h[pdu.AtLUN:], lun)
 }
 
 // Info implements block.Disk.
@@ -172,11 +159,8 @@ func (d *Disk) begin(r *block.Request) (*task, error) {
 	}
 	*t = task{request: r}
 	more := t.prepare(&d.unit)
-	err := error(nil)
-	switch {
-	case d.fenced != nil && r.Op != block.Read:
-		err = d.fenced
-	case d.lost && more && (d.best == useless || t.write):
+	err := d.refusal(r)
+	if err == nil && d.lost && more && (d.best == useless || t.write) {
 		err = d.noPath()
 	}
 	if !more || err != nil {
@@ -185,6 +169,20 @@ func (d *Disk) begin(r *block.Request) (*task, error) {
 	}
 	d.active++
 	return t, nil
+}
+
+// requeue puts the task of a request back at the head of the queue. If the request is to
+// end instead, it sets the error and returns the task. The disk is locked.
+func (d *Disk) requeue(t *task) (ended *task) {
+	if t.err = d.refusal(t.request); t.aborted {
+		t.err = block.ErrAborted
+	}
+	if t.err != nil {
+		return t
+	}
+	d.waiting.pushFront(t)
+	d.wake()
+	return nil
 }
 
 // wake has the sessions look for something to do.
@@ -227,7 +225,9 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 		}
 		for _, t := range p.now.tasks {
 			if t != nil && t.request != nil && !t.aborted && mine(t.request) {
-				p.now.abort(t)
+				if t.aborted = true; !t.recalled {
+					p.now.abort(t)
+				}
 			}
 		}
 	}
@@ -243,6 +243,7 @@ func (d *Disk) Close() error {
 		return nil
 	}
 	d.closed = true
+	d.failHeld()
 	d.review()
 	late := time.AfterFunc(d.config.times.closing, func() { d.Abort(func(*block.Request) bool { return true }) })
 	for d.active > 0 {

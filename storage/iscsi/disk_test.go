@@ -1,6 +1,7 @@
 package iscsi
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -167,6 +168,22 @@ func TestResize(t *testing.T) {
 type answers chan *block.Request
 
 func (a answers) Complete(r *block.Request, _ bool) { a <- r }
+
+func sectorOf(b byte) []byte { return bytes.Repeat([]byte{b}, 512) }
+
+// firstByte is what the LUN holds at its start.
+func firstByte(target *iscsitest.Target) (b byte) {
+	_ = target.Unit.View(func(data []byte) error { b = data[0]; return nil })
+	return b
+}
+
+// startWrite fills the first sector, as far as that goes without time passing.
+func startWrite(d *Disk, b byte) answers {
+	done := make(answers, 1)
+	d.Submit(0, []*block.Request{{Op: block.Write, Length: 512, Pieces: [][]byte{sectorOf(b)}, Done: done}})
+	synctest.Wait()
+	return done
+}
 
 func TestAbort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -8,13 +8,17 @@
 // for a target without an end: a connection that is silent is given up and made anew.
 //
 // Before a write is submitted again the target has ended the old session, because a new
-// one has the same ISID, or because the unit was reset. So no write that was still on its
-// way comes late.
+// one has the same ISID at the same target port, or because the unit was reset. So no write
+// that was still on its way comes late.
+//
+// A disk that has reserved its unit writes only by sessions that have registered its key
+// and then found the reservation in place. Any sign of a change stops writes until that
+// has been done again.
 //
 // Targets are strangers until they have authenticated: nothing that they say is used as
 // a length, a place or a tag before it was compared with what was asked.
 //
-// Sources: RFC 7143, RFC 1994; SPC-4, SBC-3 (SCSI commands, sense data).
+// Sources: RFC 7143, RFC 1994; SAM-5, SPC-4, SBC-3 (SCSI commands, sense data).
 //
 // Imports allowed: storage/block, and the packages below this one.
 package iscsi

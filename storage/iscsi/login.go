@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
+	"strings"
 
 	"ringo/storage/iscsi/pdu"
 )
@@ -53,8 +55,31 @@ const (
 	full        = 3
 )
 
-// connect logs in at a portal, or at the one that it sends us to.
+// connect logs in. iSCSI names do not depend on case and are sent in lower case (RFC 3722),
+// but some targets keep capitals and compare exactly. So where the names are refused, they
+// are tried as they are written too.
 func connect(ctx context.Context, c *Config, portal string, isid [6]byte) (*link, error) {
+	var refused error
+	for _, initiator := range spellings(c.Initiator) {
+		for _, target := range spellings(c.Target) {
+			as := *c
+			as.Initiator, as.Target = initiator, target
+			l, err := follow(ctx, &as, portal, isid)
+			if !errors.Is(err, ErrTarget) && !errors.Is(err, ErrAuth) {
+				return l, err
+			}
+			if !errors.Is(refused, ErrAuth) { // which tells more: the target was found
+				refused = err
+			}
+		}
+	}
+	return nil, refused
+}
+
+func spellings(name string) []string { return slices.Compact([]string{strings.ToLower(name), name}) }
+
+// follow logs in at a portal, or at the one that it sends us to.
+func follow(ctx context.Context, c *Config, portal string, isid [6]byte) (*link, error) {
 	for range 4 {
 		l, next, err := attempt(ctx, c, portal, isid)
 		if next == "" {
@@ -248,12 +273,16 @@ func (d *dialog) settle(keys pdu.Keys) (say pdu.Keys, err error) {
 			err = number(k, 512, pdu.MaxLength, &d.send)
 			d.send = min(d.send, maxReceive)
 		case "FirstBurstLength":
-			n := 0
-			err = number(k, 512, pdu.MaxLength, &n)
+			n := 0 // no immediate data without an agreement on how much
+			if !declined(k) {
+				err = number(k, 512, pdu.MaxLength, &n)
+			}
 			d.immediate = min(d.immediate, n)
 		case "MaxBurstLength":
-			n := 0
-			err = number(k, 512, pdu.MaxLength, &n)
+			n := d.burst // our offer is the default
+			if !declined(k) {
+				err = number(k, 512, pdu.MaxLength, &n)
+			}
 			d.burst = min(d.burst, n)
 		case "ImmediateData":
 			if k.Value != "Yes" {
@@ -277,6 +306,10 @@ func (d *dialog) settle(keys pdu.Keys) (say pdu.Keys, err error) {
 	}
 	return say, nil
 }
+
+// declined tells whether an answer is one of those that any negotiated key may get in the
+// place of a value.
+func declined(k pdu.Key) bool { return k.Value == "Irrelevant" || k.Value == "Reject" }
 
 var errDigests = errors.New("the target does not check data by CRC32C digests; turn HeaderDigest and DataDigest on there, or turn digests off here and trust the network")
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"strings"
 	"time"
 
 	"ringo/storage/block"
@@ -18,11 +19,11 @@ type path struct {
 	isid   [6]byte
 
 	// The disk's lock protects what follows.
-	now   *session // nil while there is none
-	group int      // the portal's, by the target's numbers; 0: not known
-	ghost bool     // a lost session had writes under way, and the target may still do them
-	why   error    // why there is no session
-	hurry context.CancelFunc
+	now     *session   // nil while there is none
+	ghost   bool       // a lost session had writes under way, and the target may still do them
+	ghostAt targetPort // where that session was
+	why     error      // why there is no session
+	hurry   context.CancelFunc
 }
 
 // newISID is the initiator's part of the name of a path's session. It is the same whenever
@@ -31,7 +32,7 @@ type path struct {
 func newISID(c *Config, path int) (id [6]byte) {
 	const random = 0x80
 	h := fnv.New32a()
-	fmt.Fprintf(h, "%s %s %d", c.Initiator, c.Target, c.LUN)
+	fmt.Fprintf(h, "%s %s %d", strings.ToLower(c.Initiator), strings.ToLower(c.Target), c.LUN)
 	sum := h.Sum(nil)
 	return [6]byte{random, sum[0], sum[1], sum[2], sum[3], byte(path)}
 }
@@ -44,15 +45,20 @@ func (p *path) open(ctx context.Context) (*session, error) {
 	}
 	s := newSession(p.d, l)
 	p.d.mu.Lock()
-	p.ghost = p.ghost && l.group != p.group // else the target has ended the old session
-	p.now, p.group = s, l.group
+	p.now = s
 	p.d.review()
 	p.d.mu.Unlock()
 	p.d.work.Go(func() { p.serve(s) })
 	stop := context.AfterFunc(ctx, func() { s.end(ctx.Err()) })
 	defer stop()
-	if err = s.look(); err == nil {
-		err = s.admit()
+	if err = s.findLUN(); err == nil {
+		err = s.look()
+	}
+	if err == nil {
+		err = p.layBy(ctx, s)
+	}
+	if err == nil {
+		err = s.admit(ctx)
 	}
 	if err != nil {
 		s.end(err)
@@ -63,12 +69,14 @@ func (p *path) open(ctx context.Context) (*session, error) {
 }
 
 // admit lets requests take the session, once the unit is ours by it.
-func (s *session) admit() error {
+func (s *session) admit(ctx context.Context) error {
 	s.d.mu.Lock()
 	s.ready = s.err == nil
 	s.d.mu.Unlock()
-	s.d.fencing.Lock()
-	defer s.d.fencing.Unlock()
+	if err := s.d.fencing.lock(ctx); err != nil {
+		return err
+	}
+	defer s.d.fencing.unlock()
 	if err := s.enroll(); err != nil {
 		return err
 	}
@@ -77,7 +85,9 @@ func (s *session) admit() error {
 	if s.err != nil {
 		return s.err
 	}
-	s.open = true
+	if s.open = true; s.stale {
+		s.lookAgain()
+	}
 	s.d.review()
 	for _, p := range s.d.paths {
 		if p.now == nil && p.ghost && p.hurry != nil {
@@ -113,24 +123,32 @@ func (p *path) logout() {
 	}
 }
 
-// attention notes that something has happened to the unit. The disk is locked.
-func (s *session) attention(code uint16) {
+// attention notes that something has happened to the unit, before the command with this
+// CmdSN arrived. The disk is locked.
+func (s *session) attention(code uint16, cmdSN uint32) {
 	const modes, inquiries, states, failed = 0x2a01, 0x3f03, codeALUA, 0x2a07
-	switch code {
-	case codeCapacity, modes, inquiries, states, failed:
+	const restarted, cleared = 0x29, 0x2f // power on or a reset; commands cleared
+	switch {
+	case code == codeCapacity || code == modes || code == inquiries || code == states || code == failed:
 		s.lookAgain()
-	case codePreempted, codeReleased, codeUnregistered:
-		s.verifyAgain()
+	case code == codePreempted || code == codeUnregistered:
+		s.d.preempted = true
+		s.d.doubt()
+		s.recall(cmdSN) // PREEMPT AND ABORT ends commands without a status
+	case code == codeReleased:
+		s.d.doubt()
+	case code>>8 == restarted && s.ready: // every new session gets one
+		s.d.doubt()
+		s.recall(cmdSN)
+	case code>>8 == cleared:
+		s.recall(cmdSN)
 	}
 }
 
 // lookAgain learns anew what the unit is, and what the path is good for. The disk is
 // locked.
 func (s *session) lookAgain() {
-	if !s.open {
-		return
-	}
-	if s.stale = true; s.looks {
+	if s.stale = true; s.looks || !s.open {
 		return
 	}
 	s.looks = true
@@ -142,7 +160,9 @@ func (s *session) lookAgain() {
 			s.d.mu.Unlock()
 			err := s.look()
 			s.d.mu.Lock()
-			if err != nil {
+			if errors.Is(err, errBusy) || errors.Is(err, errRecalled) {
+				s.stale = true // the session is sound, and ask has paused
+			} else if err != nil {
 				s.fail(err)
 			}
 		}
@@ -156,7 +176,9 @@ func (p *path) serve(s *session) {
 	p.d.mu.Lock()
 	over, ghost := s.takeBack()
 	p.now, p.why = nil, s.err
-	p.ghost = p.ghost || ghost
+	if ghost {
+		p.haunt(s.port)
+	}
 	p.d.review()
 	p.d.mu.Unlock()
 	p.d.finish(over)

@@ -1,6 +1,7 @@
 package iscsi
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -27,11 +28,35 @@ const registrantsOnly = 5
 // reserveOut changes who has the unit. key is that of this path, other the one that the
 // action is about.
 func (s *session) reserveOut(action byte, key, other uint64) error {
+	return s.reserveOutWith(action, key, other, 0)
+}
+
+func (s *session) reserveOutWith(action byte, key, other uint64, flags byte) error {
 	p := make([]byte, 24)
+	p[20] = flags
 	binary.BigEndian.PutUint64(p, key)
 	binary.BigEndian.PutUint64(p[8:], other)
 	_, err := s.ask(cdb{0: reserveOut, 1: action, 2: registrantsOnly, 8: byte(len(p))}, nil, p)
 	return err
+}
+
+// register gives the session a key; 0 takes it back. It asks the target to keep
+// reservations through a loss of power (APTPL), also when it unregisters: the last such
+// command decides for the whole LUN, and so for its next owner.
+func (s *session) register(key uint64) error {
+	const aptpl = 1
+	err := s.reserveOutWith(actIgnore, 0, key, aptpl)
+	if errors.Is(err, block.ErrUnsupported) {
+		if err = s.reserveOut(actIgnore, 0, key); err == nil {
+			s.d.volatile.Do(func() {
+				s.d.config.Log("iSCSI: %s: the target does not keep reservations through a restart (APTPL)", s.d.config.Target)
+			})
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("the target does not register this node: %w", err)
+	}
+	return nil
 }
 
 // fences asks who has the unit.
@@ -72,41 +97,65 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 	if key == 0 || slices.Contains(out, key) {
 		return fmt.Errorf("key %#x: want one that is not 0, and not of those who are to lose the disk", key)
 	}
-	d.fencing.Lock()
-	defer d.fencing.Unlock()
-	err := d.by(ctx, func(s *session) error { return s.fence(key, out) })
+	if err := d.fencing.lock(ctx); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoPath, err)
+	}
+	defer d.fencing.unlock()
 	d.mu.Lock()
-	last := d.key
-	if err == nil {
-		d.key, d.fenced = key, nil
-	}
+	d.changing = true
 	d.mu.Unlock()
-	if err == nil {
-		for _, s := range d.sessions() {
-			d.mu.Lock()
-			s.lookAgain() // some targets tell more to who has the unit
-			d.mu.Unlock()
-		}
-	} else if last != key {
-		_ = d.by(ctx, func(*session) error { return d.register(last) }) // as it was
+	registered := false
+	err := d.by(ctx, func(s *session) error { return s.fence(key, out, &registered) })
+	if err != nil && registered {
+		_ = d.by(ctx, func(s *session) error { return s.undoFence(key) }) // else the audit finds out
 	}
-	return err
+	d.mu.Lock()
+	if d.changing = false; err == nil {
+		d.own(key)
+	}
+	d.doubt()
+	d.wake()
+	d.mu.Unlock()
+	d.audit()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return cmp.Or(err, d.fenced)
 }
 
-// register gives each path that is there a key. 0 takes it back. The others get it when
-// they are there.
-func (d *Disk) register(key uint64) error {
-	for _, s := range d.sessions() {
-		if err := s.reserveOut(actIgnore, 0, key); err != nil && !s.lost() {
-			return fmt.Errorf("the target does not register this node: %w", err)
+// undoFence takes back the key of a Fence that has failed. The key from before returns
+// only if the reservation is still ours: else it would let this node write to the disk of
+// the node that has preempted it.
+func (s *session) undoFence(key uint64) error {
+	s.d.mu.Lock()
+	last := s.d.key
+	s.d.mu.Unlock()
+	if last != 0 {
+		f, err := s.fences()
+		if err != nil && !errors.Is(err, block.ErrFenced) {
+			return err
+		}
+		if err != nil || f.Owner != last && f.Owner != key {
+			last = 0
 		}
 	}
-	return nil
+	return s.d.register(last)
+}
+
+// register gives each path that is there a key. 0 takes it back. Paths that are down, or
+// whose ports take no such command now, are enrolled when they are back.
+func (d *Disk) register(key uint64) error {
+	var first error
+	for _, s := range d.sessions() {
+		if err := s.register(key); err != nil && !s.lost() && !isIdle(err) {
+			first = cmp.Or(first, err)
+		}
+	}
+	return first
 }
 
 // fence reserves the unit and goes on until nobody else is left. Some targets take away
-// one registration of a key at a time.
-func (s *session) fence(key uint64, out []uint64) error {
+// one registration of a key at a time. registered is set when the key is sent.
+func (s *session) fence(key uint64, out []uint64, registered *bool) error {
 	for i := range 64 {
 		f, err := s.fences()
 		if err != nil {
@@ -118,9 +167,13 @@ func (s *session) fence(key uint64, out []uint64) error {
 		case stranger >= 0:
 			return fmt.Errorf("%w: key %#x has it", block.ErrFenced, others[stranger])
 		case i == 0:
+			*registered = true
 			err = s.d.register(key)
 		case len(others) > 0:
 			err = s.evict(key, others[0])
+		case s.d.resetDue:
+			err = s.reset(context.Background())
+			s.d.resetDue = err != nil
 		case f.Owner == key:
 			return nil
 		default:
@@ -133,25 +186,28 @@ func (s *session) fence(key uint64, out []uint64) error {
 	return fmt.Errorf("%w: the target says each time that it has changed who has the unit, and has not", block.ErrFenced)
 }
 
-// evict takes the unit from a node, with all that it has under way there.
+// evict takes the unit from a node, with all that it has under way there. Where the target
+// has no PREEMPT AND ABORT, a reset has to follow.
 func (s *session) evict(key, other uint64) error {
 	err := s.reserveOut(actPreemptAbort, key, other)
 	if !errors.Is(err, block.ErrUnsupported) {
 		return err
 	}
-	if err := s.reserveOut(actPreempt, key, other); err != nil {
-		return err
-	}
-	return s.reset(context.Background())
+	s.d.resetDue = true
+	return s.reserveOut(actPreempt, key, other)
 }
 
 // Unfence implements block.Shared.
 func (d *Disk) Unfence(ctx context.Context) error {
-	d.fencing.Lock()
-	defer d.fencing.Unlock()
+	if err := d.fencing.lock(ctx); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoPath, err)
+	}
+	defer d.fencing.unlock()
 	d.mu.Lock()
 	key := d.key
 	d.key = 0
+	d.failHeld()
+	d.wake()
 	d.mu.Unlock()
 	if key == 0 {
 		return nil
@@ -178,110 +234,6 @@ func (d *Disk) Fences(ctx context.Context) (f block.Fences, err error) {
 	return f, err
 }
 
-// OnFenced implements block.Shared.
-func (d *Disk) OnFenced(f func(error)) {
-	d.mu.Lock()
-	d.onFenced = f
-	d.mu.Unlock()
-}
-
-// enroll gives a new session the key that the others have. Only if the unit is still
-// reserved for it, which nobody can change unnoticed then, requests may go by it.
-func (s *session) enroll() error {
-	s.d.mu.Lock()
-	key := s.d.key
-	s.d.mu.Unlock()
-	if key == 0 {
-		return nil
-	}
-	if err := s.reserveOut(actIgnore, 0, key); err != nil {
-		return fmt.Errorf("the target does not register this node: %w", err)
-	}
-	if err := s.verify(key); err != nil {
-		return err
-	}
-	return s.look()
-}
-
-// verify looks whether the unit is still reserved for a key. If not, the disk is lost.
-func (s *session) verify(key uint64) error {
-	f, err := s.fences()
-	if err != nil || f.Owner == key {
-		return err
-	}
-	err = fmt.Errorf("%w: key %#x has it", block.ErrFenced, f.Owner)
-	if f.Owner == 0 {
-		err = fmt.Errorf("%w: the target has forgotten who has it", block.ErrFenced)
-	}
-	s.d.mu.Lock()
-	s.d.lose(err)
-	s.d.mu.Unlock()
-	_ = s.reserveOut(actIgnore, 0, 0)
-	return nil
-}
-
-// verifyAgain does that when the target has told of a change. The disk is locked.
-func (s *session) verifyAgain() {
-	if key := s.d.key; key != 0 {
-		s.d.work.Go(func() {
-			s.d.fencing.Lock()
-			defer s.d.fencing.Unlock()
-			_ = s.verify(key)
-		})
-	}
-}
-
-// lose notes that the disk is not ours any more. It is locked.
-func (d *Disk) lose(err error) {
-	if d.key == 0 {
-		return
-	}
-	d.key, d.fenced = 0, err
-	over, tell := d.waiting.take(func(t *task) bool { return t.request.Op != block.Read }), d.onFenced
-	for t := over.first; t != nil; t = t.next {
-		t.err = err
-	}
-	d.config.Log("iSCSI: %s: %v", d.config.Target, err)
-	d.work.Go(func() {
-		d.finish(over)
-		if tell != nil {
-			tell(err)
-		}
-	})
-}
-
-// CompareAndWrite implements block.Shared.
-func (d *Disk) CompareAndWrite(ctx context.Context, offset uint64, old, new []byte) error {
-	d.mu.Lock()
-	u := d.unit
-	d.mu.Unlock()
-	sector := uint64(u.info.Sector)
-	switch {
-	case !u.compares:
-		return fmt.Errorf("COMPARE AND WRITE: %w", block.ErrUnsupported)
-	case uint64(len(old)) != sector || uint64(len(new)) != sector || offset%sector != 0 || offset >= u.info.Size:
-		return block.ErrRange
-	}
-	c := cdb{0: compareAndWrite, 13: 1}
-	binary.BigEndian.PutUint64(c[2:], offset/sector)
-	doubt := false // whether it was done already, and the answer lost
-	return d.by(ctx, func(s *session) error {
-		_, err := s.ask(c, nil, old, new)
-		var f *failure
-		if !errors.As(err, &f) || f.key != keyMiscompare {
-			doubt = doubt || err != nil
-			return err
-		}
-		if doubt {
-			now := make([]byte, sector)
-			if _, err := s.ask(blocks(read16, offset/sector, 1), now); err != nil || slices.Equal(now, new) {
-				return err
-			}
-		}
-		return block.ErrDiffers
-	})
-}
-
 // sessions are those that are there.
 func (d *Disk) sessions() (all []*session) {
 	d.mu.Lock()
@@ -296,18 +248,28 @@ func (d *Disk) sessions() (all []*session) {
 }
 
 // by does something over the best path, and once more over another one if that is lost
-// meanwhile.
+// meanwhile, its port takes no such commands now, or a reset has ended one of them.
 func (d *Disk) by(ctx context.Context, f func(*session) error) error {
 	for {
-		if all := d.sessions(); len(all) > 0 {
-			if err := f(all[0]); err == nil || !all[0].lost() {
+		wait := 10 * time.Millisecond
+		for _, s := range d.sessions() {
+			err := f(s)
+			if isIdle(err) || errors.Is(err, errRecalled) {
+				wait = backoff
+			} else if err == nil || !s.lost() {
 				return err
 			}
+		}
+		d.mu.Lock()
+		closed := d.closed
+		d.mu.Unlock()
+		if closed {
+			return block.ErrGone
 		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", ErrNoPath, ctx.Err())
-		case <-time.After(10 * time.Millisecond):
+		case <-time.After(wait):
 		}
 	}
 }

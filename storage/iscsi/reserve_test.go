@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/pdu"
 )
 
 // fences is who has a disk.
@@ -97,5 +99,30 @@ func TestCompareAndWrite(t *testing.T) {
 		require.NoError(t, d.CompareAndWrite(ctx, 1024, mine, others))
 		require.ErrorIs(t, d.CompareAndWrite(ctx, 1000, mine, others), block.ErrRange)
 		require.ErrorIs(t, d.CompareAndWrite(ctx, unitBytes, mine, others), block.ErrRange)
+	})
+}
+
+// TestPreemptWithoutAbort resets a LUN that has no PREEMPT AND ABORT, even if the session
+// is lost between the PREEMPT and the reset.
+func TestPreemptWithoutAbort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var armed once
+		o := newOwner(t, func(target *iscsitest.Target) {
+			target.Override = func(_ int, cdb []byte) *iscsitest.Status {
+				if cdb[0] == reserveOut && cdb[1] == actPreemptAbort {
+					return &iscsitest.Status{Status: statusCheck, Key: 5, Code: 0x2400}
+				}
+				return nil
+			}
+		}, misbehave(func(h *pdu.Header) iscsitest.Fault {
+			if h.Op() == pdu.TaskReq && armed.take() {
+				return iscsitest.Cut
+			}
+			return iscsitest.None
+		}))
+		armed.Store(true)
+		require.NoError(t, o.rival(t).Fence(t.Context(), 7, 5))
+		require.False(t, armed.Load())
+		require.Equal(t, 1, o.target.Resets())
 	})
 }

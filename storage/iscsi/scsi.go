@@ -49,6 +49,7 @@ func blocks(op byte, at uint64, n uint32) (c cdb) {
 
 // Sense keys.
 const (
+	keyRecovered  = 1
 	keyNotReady   = 2
 	keyAttention  = 6
 	keyAborted    = 11
@@ -57,8 +58,9 @@ const (
 
 // sense is what a target says about a command that failed: key, and code with qualifier.
 type sense struct {
-	key  byte
-	code uint16
+	key      byte
+	code     uint16
+	deferred bool // it is about an earlier command, and this one was not carried out
 }
 
 // Codes that we act on.
@@ -78,13 +80,15 @@ func parseSense(b []byte) (s sense) {
 	if len(b) == 0 {
 		return s
 	}
-	switch kind := b[0] & 0x7f; {
+	kind := b[0] & 0x7f
+	s.deferred = kind == 0x71 || kind == 0x73
+	switch {
 	case kind <= 0x71 && len(b) >= 14:
-		return sense{b[2] & 0xf, binary.BigEndian.Uint16(b[12:])}
+		s.key, s.code = b[2]&0xf, binary.BigEndian.Uint16(b[12:])
 	case kind <= 0x71 && len(b) >= 3:
-		return sense{key: b[2] & 0xf}
+		s.key = b[2] & 0xf
 	case len(b) >= 4:
-		return sense{b[1] & 0xf, binary.BigEndian.Uint16(b[2:])}
+		s.key, s.code = b[1]&0xf, binary.BigEndian.Uint16(b[2:])
 	}
 	return s
 }

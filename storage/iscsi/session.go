@@ -32,17 +32,23 @@ type session struct {
 	owing  list // writes whose data the target has asked for
 	tasks  [slots]*task
 	used   int
-	count  uint32 // makes tags new
-	ready  bool   // it leads to the unit
-	open   bool   // it takes requests
-	pause  bool   // but not now: the target has asked for time
-	rank   rank   // how good it is for them
-	alua   bool   // which the target may change
-	resets chan byte
+	count  uint32               // makes tags new
+	ready  bool                 // it leads to the unit
+	open   bool                 // it takes requests
+	pause  bool                 // but not now: the target has asked for time
+	rank   rank                 // how good it is for them
+	alua   bool                 // which the target may change
+	resets map[uint32]chan byte // that wait for their answers, by tag
 	heard  time.Time
 	pinged bool
 	looks  bool // at the unit, which has changed
 	stale  bool // and it has changed again since that began
+
+	lun      uint16     // first two bytes of the unit's address
+	port     targetPort // at which the session ends
+	depth    int        // how many commands may be under way
+	streak   int        // commands that have succeeded since depth changed
+	enrolled uint64     // the key that is registered by it, and checked since the last doubt
 }
 
 var (
@@ -52,7 +58,8 @@ var (
 )
 
 func newSession(d *Disk, l *link) *session {
-	s := &session{d: d, link: l, gone: make(chan struct{}), over: make(chan struct{}), resets: make(chan byte, 1), heard: time.Now()}
+	s := &session{d: d, link: l, gone: make(chan struct{}), over: make(chan struct{}), resets: map[uint32]chan byte{}, heard: time.Now()}
+	s.lun, s.depth = usualAddress(d.config.LUN), slots
 	s.more.L = &d.mu
 	return s
 }
@@ -144,16 +151,25 @@ func (s *session) fill() bool {
 
 // nextTask is what the target has room for.
 func (s *session) nextTask() *task {
-	if s.used == slots || int32(s.maxCmdSN-s.cmdSN) < 0 {
+	if s.used >= s.depth || int32(s.maxCmdSN-s.cmdSN) < 0 {
 		return nil
 	}
 	if t := s.own.pop(); t != nil || !s.open || s.pause || s.rank != s.d.best || s.rank == useless {
 		return t
 	}
-	if s.d.ghosts > 0 {
-		return s.d.waiting.popRead()
+	switch {
+	case !s.mayWrite():
+		return s.d.waiting.popFirst(func(t *task) bool { return t.request.Op == block.Read })
+	case s.d.ghosts > 0:
+		return s.d.waiting.popFirst(func(t *task) bool { return !t.write })
 	}
 	return s.d.waiting.pop()
+}
+
+// newTag makes a task tag that names a slot.
+func (s *session) newTag(slot int) uint32 {
+	s.count = (s.count + 1) & 0x7fffff
+	return s.count<<8 | uint32(slot)
 }
 
 // sendCommand gives a task to the target, with as much of its data as may go with it.
@@ -162,8 +178,7 @@ func (s *session) sendCommand(t *task) {
 	for s.tasks[slot] != nil {
 		slot++
 	}
-	s.count = (s.count + 1) & 0x7fffff
-	t.tag, t.cmdSN, t.sent = s.count<<8|uint32(slot), s.cmdSN, time.Now()
+	t.tag, t.cmdSN, t.sent, t.recalled = s.newTag(slot), s.cmdSN, time.Now(), false
 	s.tasks[slot], s.used, s.cmdSN = t, s.used+1, s.cmdSN+1
 	const simple, reads, writes = 1, 0x40, 0x20
 	h := &s.head
@@ -176,7 +191,7 @@ func (s *session) sendCommand(t *task) {
 		h[1] |= reads
 	}
 	if t.cdb[0] != reportLUNs { // which is a question to the target, not to the unit
-		s.d.address(h)
+		s.address(h)
 	}
 	h.Set(pdu.AtTransfer, t.n)
 	h.Set(pdu.AtCmdSN, t.cmdSN)
@@ -195,7 +210,7 @@ func (s *session) sendData(t *task) {
 	if n == o.n {
 		h[1] = pdu.Final
 	}
-	s.d.address(h)
+	s.address(h)
 	h.Set(pdu.AtTransfer, o.transfer)
 	h.Set(pdu.AtDataSN, o.number)
 	h.Set(pdu.AtOffset, o.from)
@@ -276,7 +291,7 @@ const pingTag = 0xff
 func (s *session) late(now time.Time) bool {
 	limits := &s.d.config.times
 	for _, t := range s.tasks {
-		if t != nil && (now.Sub(t.sent) > limits.command || t.aborted && now.Sub(t.sent) > limits.connect) {
+		if t != nil && (now.Sub(t.sent) > limits.command || t.recalled && now.Sub(t.sent) > limits.connect) {
 			return true
 		}
 	}
@@ -286,9 +301,9 @@ func (s *session) late(now time.Time) bool {
 // abort asks the target to forget a task. The answer has the same tag with abortBit.
 func (s *session) abort(t *task) {
 	const abortTask = 1
-	t.aborted, t.sent = true, time.Now()
+	t.recalled, t.sent = true, time.Now()
 	h := pdu.Header{0: byte(pdu.TaskReq), 1: abortTask}
-	s.d.address(&h)
+	s.address(&h)
 	h.Set(pdu.AtTask, t.tag|abortBit)
 	h.Set(20, t.tag)
 	h.Set(32, t.cmdSN)
@@ -333,15 +348,11 @@ func (s *session) takeBack() (over list, ghost bool) {
 		}
 		s.release(last)
 		ghost = ghost || last.write
-		switch {
-		case last.request == nil:
+		if last.request == nil {
 			last.err = s.err
 			over.push(last)
-		case last.aborted:
-			last.err = block.ErrAborted
+		} else if s.d.requeue(last) != nil {
 			over.push(last)
-		default:
-			s.d.waiting.pushFront(last)
 		}
 	}
 	return over, ghost

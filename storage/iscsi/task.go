@@ -29,9 +29,10 @@ type task struct {
 	got        uint32 // bytes that have arrived, or that the target has asked for
 	owed       owed
 	aborted    bool // its owner wants it back
+	recalled   bool // ABORT TASK was sent for it
 
 	tries int       // how often it has failed in a way that may pass
-	since time.Time // when it did first
+	since time.Time // since when the target is too busy for it
 	err   error
 	param [24]byte  // list of UNMAP
 	list  [1][]byte // pieces that hold it, or zeroes
@@ -70,10 +71,10 @@ func (l *list) pop() *task {
 	return t
 }
 
-// popRead gives the first that writes nothing.
-func (l *list) popRead() (first *task) {
+// popFirst removes the first that is meant.
+func (l *list) popFirst(meant func(*task) bool) (first *task) {
 	taken := l.take(func(t *task) bool {
-		if first == nil && !t.write {
+		if first == nil && meant(t) {
 			first = t
 		}
 		return t == first
@@ -100,7 +101,7 @@ func (t *task) prepare(u *unit) bool {
 	r := t.request
 	sector := uint64(u.info.Sector)
 	at, rest := (r.Offset+t.done)/sector, r.Length-t.done
-	*t = task{request: r, done: t.done, pieces: nil, tries: t.tries, sync: t.sync}
+	*t = task{request: r, done: t.done, pieces: nil, tries: t.tries, sync: t.sync, aborted: t.aborted}
 	switch {
 	case t.sync:
 		return false

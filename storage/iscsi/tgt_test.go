@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -139,4 +140,47 @@ func TestTgtTakeover(t *testing.T) {
 	takeover(t, c)
 	c.Initiator = "iqn.2026-01.org.example:node3"
 	require.ErrorIs(t, open(t, c).CompareAndWrite(context.Background(), 0, make([]byte, 512), make([]byte, 512)), block.ErrUnsupported)
+}
+
+// TestTgtForgottenReservation makes the LUN anew, which has no reservation then. tgt refuses APTPL.
+func TestTgtForgottenReservation(t *testing.T) {
+	g, c := startTgt(t)
+	image := filepath.Join(t.TempDir(), "lun2")
+	require.NoError(t, os.WriteFile(image, make([]byte, unitBytes), 0o600))
+	create := "--op new --mode logicalunit --tid 1 --lun 300 -b " + image
+	require.NoError(t, g.Run(create))
+	c.LUN = 300
+	var network sync.RWMutex // no connection is made while the LUN is away
+	c.Dial = func(ctx context.Context, kind, address string) (net.Conn, error) {
+		network.RLock()
+		defer network.RUnlock()
+		return new(net.Dialer).DialContext(ctx, kind, address)
+	}
+	d := open(t, c)
+	require.NoError(t, d.Fence(t.Context(), 7))
+	lost := make(chan error, 1)
+	d.OnFenced(func(err error) { lost <- err })
+	network.Lock()
+	d.paths[0].logout()
+	err := errors.Join(g.Run("--op delete --mode logicalunit --tid 1 --lun 300"), g.Run(create))
+	network.Unlock()
+	require.NoError(t, err)
+	done := make(answers, 1)
+	d.Submit(0, []*block.Request{{Op: block.Write, Length: 512, Pieces: [][]byte{sectorOf(1)}, Done: done}})
+	require.ErrorContains(t, <-lost, "has forgotten")
+	require.Empty(t, done)
+	require.NoError(t, d.Fence(t.Context(), 7))
+	require.NoError(t, (<-done).Err)
+	require.Equal(t, block.Fences{Owner: 7, Keys: []uint64{7}}, fences(t, d))
+}
+
+func TestTgtNameWithCapitals(t *testing.T) {
+	g, c := startTgt(t)
+	image := filepath.Join(t.TempDir(), "lun")
+	require.NoError(t, os.WriteFile(image, make([]byte, unitBytes), 0o600))
+	c.Target, c.WithoutDigests = "iqn.2026-01.org.example:Disks", true
+	require.NoError(t, g.Run("--op new --mode target --tid 2 -T "+c.Target))
+	require.NoError(t, g.Run("--op new --mode logicalunit --tid 2 --lun 1 -b "+image))
+	require.NoError(t, g.Run("--op bind --mode target --tid 2 -I ALL"))
+	require.EqualValues(t, unitBytes, open(t, c).Info().Size)
 }

@@ -32,25 +32,28 @@ const (
 )
 
 // ask carries out a command when the unit is ready for it. What has happened to the unit
-// before is no reason to fail.
+// before is no reason to fail, nor is a target that is busy for a while. A command that
+// changes something is not repeated if it may have been carried out: that is errRecalled.
 func (s *session) ask(c cdb, in []byte, out ...[]byte) (n int, err error) {
 	end := time.Now().Add(s.d.config.times.connect)
-	for i := 0; ; i++ {
+	for atOnce := 0; ; {
 		n, err = s.do(c, in, out...)
-		var f *failure
-		if !errors.As(err, &f) || i > tries || time.Now().After(end) {
-			return n, err
+		var why sense
+		if f, ok := errors.AsType[*failure](err); ok {
+			why = f.sense
 		}
-		switch f.key {
-		case keyAttention, keyAborted:
-		case keyNotReady:
-			if f.idle() {
+		switch {
+		case time.Now().After(end):
+			return n, err
+		case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
+			if atOnce++; atOnce > tries {
 				return n, err
 			}
+		case why.key == keyNotReady && !why.idle(), errors.Is(err, errBusy), errors.Is(err, errRecalled) && len(out) == 0:
 			select {
 			case <-s.gone:
 				return n, err
-			case <-time.After(100 * time.Millisecond):
+			case <-time.After(backoff):
 			}
 		default:
 			return n, err
@@ -93,6 +96,9 @@ func (s *session) look() error {
 	s.d.mu.Lock()
 	s.rank = r
 	s.d.review()
+	if r != useless && s.d.key != 0 && s.enrolled != s.d.key {
+		s.d.auditSoon()
+	}
 	s.d.mu.Unlock()
 	return nil
 }
@@ -106,30 +112,6 @@ func (s *session) identify(u *unit) error {
 		return err
 	}
 	return s.readCapacity(u)
-}
-
-// noDisk says what there is in the place of a disk.
-func (s *session) noDisk() error {
-	all, err := s.units()
-	if err != nil || len(all) == 0 {
-		return fmt.Errorf("%w: unit %d is no disk, and the target lists none for us", ErrNoUnit, s.d.config.LUN)
-	}
-	return fmt.Errorf("%w: unit %d is no disk; the target lists %v", ErrNoUnit, s.d.config.LUN, all)
-}
-
-// units lists those that the target shows us.
-func (s *session) units() (all []uint16, err error) {
-	b := make([]byte, 8+8*256)
-	c := cdb{0: reportLUNs}
-	binary.BigEndian.PutUint32(c[6:], uint32(len(b)))
-	n, err := s.ask(c, b)
-	if err != nil || n < 8 {
-		return nil, err
-	}
-	for b := b[8:min(n, 8+int(binary.BigEndian.Uint32(b)&0xffff))]; len(b) >= 8; b = b[8:] {
-		all = append(all, binary.BigEndian.Uint16(b)&0x3fff)
-	}
-	return all, nil
 }
 
 // page reads one of the vital product data; nil if the unit does not have it.
@@ -169,6 +151,9 @@ func (s *session) readPages(u *unit) (port uint16, err error) {
 	}
 	u.info.Serial = text(pages[pageSerial])
 	u.id, port = designators(pages[pageID])
+	s.d.mu.Lock()
+	s.port = targetPort{s.group, portName(pages[pageID])}
+	s.d.mu.Unlock()
 	u.id = strings.TrimSpace(u.id + " " + u.info.Serial)
 	limits := append(slices.Clip(pages[pageLimits]), make([]byte, 64)...)
 	u.transfer = uint64(binary.BigEndian.Uint32(limits[4:]))
@@ -202,6 +187,19 @@ func designators(b []byte) (id string, group uint16) {
 		b = b[4+len(d):]
 	}
 	return id, group
+}
+
+// portName joins the designators of the target port that has answered; "" if there are none.
+func portName(b []byte) string {
+	const ofPort = 1
+	var all []string
+	for ; len(b) >= 4 && len(b) >= 4+int(b[3]); b = b[4+int(b[3]):] {
+		if b[1]>>4&3 == ofPort {
+			all = append(all, fmt.Sprintf("%x:%x", b[1]&0xf, b[4:4+int(b[3])]))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
 }
 
 // readModes finds out about the unit's cache. One that does not tell may have one.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"time"
 
 	"ringo/storage/iscsi/pdu"
 )
@@ -28,8 +29,10 @@ type conn struct {
 	joined string // the same once it is logged in; the target's lock protects it
 	finds  bool   // a session to discover
 
+	turn          chan struct{} // holds a token while the fields below are in use
 	statSN, cmdSN uint32
-	writes        map[uint32]*command // that wait for data, or are lost, by tag
+	writes        map[uint32]*command // the task set: what waits for data or its time, or is lost
+	resets        int                 // of the unit, that the task set has seen
 
 	mu    sync.Mutex
 	warns []uint16 // unit attentions
@@ -38,6 +41,7 @@ type conn struct {
 // command is a SCSI command with its data.
 type command struct {
 	tag  uint32
+	lun  uint16
 	cdb  []byte
 	data []byte // written
 	want int    // bytes of data in all
@@ -46,6 +50,7 @@ type command struct {
 var errEnd = errors.New("the connection ends here")
 
 func (c *conn) serve() {
+	defer c.inTurn(func() { clear(c.writes) })
 	defer c.Close()
 	if c.login() != nil {
 		return
@@ -61,27 +66,41 @@ func (c *conn) serve() {
 		case Cut:
 			return
 		case Lose:
-			c.lose(&h)
+			c.inTurn(func() { c.lose(&h) })
 			continue
 		case Late:
 			c.t.mu.Lock()
-			c.t.late = append(c.t.late, late{c, &command{cdb: bytes.Clone(h[32:]), data: bytes.Clone(data)}})
+			c.t.late = append(c.t.late, late{c, &command{lun: c.t.LUN, cdb: bytes.Clone(h[32:]), data: bytes.Clone(data)}})
 			c.t.mu.Unlock()
 			c.stall()
 			return
 		}
-		if c.take(&h, data) != nil {
+		if c.inTurn(func() { err = c.take(&h, data) }); err != nil {
 			return
 		}
 	}
 }
 
+// inTurn calls f with the session to itself, and without the commands that a reset has ended.
+func (c *conn) inTurn(f func()) {
+	c.turn <- struct{}{}
+	defer func() { <-c.turn }()
+	if n := c.t.Resets(); n != c.resets {
+		c.resets = n
+		clear(c.writes)
+	}
+	f()
+}
+
 // fault asks for what to do wrong. A stall lasts until the connection is closed.
 func (c *conn) fault(h *pdu.Header) Fault {
-	if c.t.Misbehave == nil {
-		return None
+	f := None
+	if c.t.Misbehave != nil {
+		f = c.t.Misbehave(h)
 	}
-	f := c.t.Misbehave(h)
+	if f == None && c.t.MisbehaveAt != nil {
+		f = c.t.MisbehaveAt(c.portal, h)
+	}
 	if f == Stall {
 		c.stall()
 		return Cut
@@ -173,6 +192,13 @@ func (c *conn) take(h *pdu.Header, data []byte) error {
 		if h[1]&writes != 0 {
 			w.want = int(h.Word(pdu.AtTransfer))
 		}
+		w.lun = binary.BigEndian.Uint16(h[pdu.AtLUN:])
+		if c.t.WithoutImmediateData && len(data) > 0 {
+			return errEnd
+		}
+		if c.t.Depth > 0 && len(c.writes) >= c.t.Depth {
+			return c.respond(h, taskSetFull, nil)
+		}
 		c.writes[tag] = w
 		return c.goOn(h, w)
 	case pdu.DataOut:
@@ -201,33 +227,81 @@ func (c *conn) goOn(h *pdu.Header, w *command) error {
 		a.Set(pdu.AtLength, uint32(min(rest, maxBurst)))
 		return c.send(a, nil)
 	}
+	if op := w.cdb[0]; c.t.Latency == 0 || op != 0x88 && op != 0x8a {
+		return c.complete(h, w)
+	}
+	to := *h
+	time.AfterFunc(c.t.Latency, func() {
+		c.inTurn(func() {
+			if c.writes[w.tag] == w && c.complete(&to, w) != nil {
+				_ = c.Close()
+			}
+		})
+	})
+	return nil
+}
+
+// complete carries a command out and answers it.
+func (c *conn) complete(h *pdu.Header, w *command) error {
 	delete(c.writes, w.tag)
-	out, status, sense := c.execute(w)
-	if status != 0 {
-		a := answer(pdu.Response, h)
-		a[3] = status
-		if sense == nil {
-			return c.send(a, nil)
+	if c.t.Override != nil {
+		if s := c.t.Override(c.portal, w.cdb); s != nil {
+			return c.override(h, w, s)
 		}
-		return c.send(a, append(binary.BigEndian.AppendUint16(nil, uint16(len(sense))), sense...))
+	}
+	out, status, sense := c.execute(w)
+	if status != good {
+		return c.respond(h, status, sense)
 	}
 	if c.t.Lie != nil {
 		out = c.t.Lie(w.cdb, out)
 	}
-	return c.deliver(h, out)
+	if len(out) == 0 {
+		return c.respond(h, good, nil)
+	}
+	return c.deliver(h, out, true)
 }
 
-// deliver sends what was read, and the status with the last of it.
-func (c *conn) deliver(h *pdu.Header, out []byte) error {
-	if len(out) == 0 {
-		return c.send(answer(pdu.Response, h), nil)
+// override ends a command with a status that the test has chosen.
+func (c *conn) override(h *pdu.Header, w *command, s *Status) error {
+	if s.Done {
+		out, status, why := c.execute(w)
+		if status != good {
+			return c.respond(h, status, why)
+		}
+		if err := c.deliver(h, out, false); err != nil {
+			return err
+		}
 	}
+	if s.Status != check {
+		return c.respond(h, s.Status, nil)
+	}
+	why := sense(s.Key, s.Code)
+	if s.Deferred {
+		why[0] = 0x71
+	}
+	return c.respond(h, check, why)
+}
+
+// respond sends a status, with sense data if there is any.
+func (c *conn) respond(h *pdu.Header, status byte, sense []byte) error {
+	a := answer(pdu.Response, h)
+	a[3] = status
+	if sense == nil {
+		return c.send(a, nil)
+	}
+	return c.send(a, append(binary.BigEndian.AppendUint16(nil, uint16(len(sense))), sense...))
+}
+
+// deliver sends what was read, and perhaps the status GOOD with the last of it.
+func (c *conn) deliver(h *pdu.Header, out []byte, withStatus bool) error {
 	for at := 0; at < len(out); {
 		n := min(len(out)-at, 64<<10)
 		a := answer(pdu.DataIn, h)
-		a[1] = 0
-		if at+n == len(out) {
-			a[1] = pdu.Final | 1
+		if at+n < len(out) {
+			a[1] = 0
+		} else if withStatus {
+			a[1] |= 1
 		}
 		a.Set(pdu.AtTransfer, pdu.NoTag)
 		a.Set(pdu.AtOffset, uint32(at))
@@ -244,10 +318,7 @@ func (c *conn) manage(h *pdu.Header) error {
 	const abortTask, unitReset, notThere, unsupported = 1, 5, 1, 5
 	a := answer(pdu.TaskResp, h)
 	if h[1]&0x7f == unitReset {
-		c.t.mu.Lock()
-		c.t.forget(func(*conn) bool { return true })
-		c.t.mu.Unlock()
-		clear(c.writes)
+		c.t.Reset()
 	} else if h[1]&0x7f != abortTask {
 		a[2] = unsupported
 	} else if w := h.Word(20); c.writes[w] == nil {

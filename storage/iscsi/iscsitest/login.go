@@ -27,9 +27,12 @@ func (c *conn) login() error {
 		if keys.Get("InitiatorName") != "" {
 			c.cmdSN = h.Word(pdu.AtCmdSN)
 			c.finds = keys.Get("SessionType") == "Discovery"
-			c.nexus = fmt.Sprintf("%s,%x,%d", keys.Get("InitiatorName"), h[8:14], c.group())
+			c.nexus = fmt.Sprintf("%s,%x,%d", keys.Get("InitiatorName"), h[8:14], c.port())
 			if !c.finds && keys.Get("TargetName") != c.t.Name {
 				return c.refuse(&h, 2, 3)
+			}
+			if c.t.Initiator != "" && keys.Get("InitiatorName") != c.t.Initiator {
+				return c.refuse(&h, 2, 2)
 			}
 		}
 		first := keys.Get("InitiatorName") != "" && !c.finds
@@ -74,6 +77,14 @@ func (c *conn) group() int {
 	return 1
 }
 
+// port is the number of the portal's target port, and of that port's ALUA group.
+func (c *conn) port() int {
+	if c.t.Controllers {
+		return c.portal + 1
+	}
+	return c.group()
+}
+
 // prove answers the initiator's own challenge.
 func (c *conn) prove(keys pdu.Keys) pdu.Keys {
 	theirs, err := pdu.ParseBinary(keys.Get("CHAP_C"))
@@ -104,7 +115,13 @@ func (c *conn) agree(keys pdu.Keys) (say pdu.Keys) {
 		case "MaxBurstLength":
 			k.Value = strconv.Itoa(maxBurst)
 		case "FirstBurstLength":
-			k.Value = "8192"
+			if k.Value = "8192"; c.t.WithoutImmediateData {
+				k.Value = "Irrelevant"
+			}
+		case "ImmediateData":
+			if c.t.WithoutImmediateData {
+				k.Value = "No"
+			}
 		}
 		say = append(say, k)
 	}

@@ -8,6 +8,8 @@ type reservations struct {
 	keys   map[string]uint64 // by nexus
 	holder string
 	count  uint32
+	aptpl  bool                // as the last registration has set it, whoever sent that
+	warns  map[string][]uint16 // unit attentions, by nexus
 }
 
 // allow tells whether a nexus may do a command.
@@ -36,57 +38,136 @@ func (r *reservations) tell(action byte) []byte {
 	return b
 }
 
-// change registers, reserves, releases or preempts.
-func (r *reservations) change(nexus string, w *command) byte {
-	key, other := binary.BigEndian.Uint64(w.data), binary.BigEndian.Uint64(w.data[8:])
+// Service actions of PERSISTENT RESERVE OUT.
+const (
+	actReserve      = 1
+	actRelease      = 2
+	actClear        = 3
+	actPreempt      = 4
+	actPreemptAbort = 5
+	actIgnore       = 6 // REGISTER AND IGNORE EXISTING KEY
+)
+
+// Unit attentions about reservations.
+const (
+	reservationsPreempted  = 0x2a03
+	reservationsReleased   = 0x2a04
+	registrationsPreempted = 0x2a05
+)
+
+// reserveOut registers, reserves, releases, clears or preempts. The unit is locked.
+func (c *conn) reserveOut(w *command) (out []byte, status byte, why []byte) {
+	if len(w.data) != 24 {
+		return nil, check, sense(5, 0x1a00)
+	}
+	r, action := &c.t.Unit.reserved, w.cdb[1]
+	key, other, aptpl := binary.BigEndian.Uint64(w.data), binary.BigEndian.Uint64(w.data[8:]), w.data[20]&1 != 0
+	switch {
+	case action == actIgnore && aptpl && c.t.WithoutAPTPL:
+		return nil, check, sense(5, 0x2600)
+	case action == actIgnore:
+		r.register(c.nexus, other, aptpl)
+	case key == 0 || r.keys[c.nexus] != key:
+		return nil, conflict, nil
+	case action == actReserve:
+		if r.holder != "" && r.holder != c.nexus {
+			return nil, conflict, nil
+		}
+		r.holder = c.nexus
+	case action == actRelease:
+		r.release(c.nexus)
+	case action == actClear:
+		r.count++
+		r.warnOthers(c.nexus, reservationsPreempted)
+		r.keys, r.holder = nil, ""
+	case action == actPreempt || action == actPreemptAbort:
+		gone := r.preempt(c.nexus, other)
+		if len(gone) == 0 {
+			return nil, conflict, nil
+		}
+		if action == actPreemptAbort {
+			c.t.mu.Lock()
+			c.t.forget(func(o *conn) bool { return gone[o.joined] })
+			c.t.mu.Unlock()
+		}
+	default:
+		return nil, check, sense(5, 0x2400)
+	}
+	return nil, good, nil
+}
+
+// register gives a nexus a key; 0 removes it.
+func (r *reservations) register(nexus string, key uint64, aptpl bool) {
+	r.count++
+	r.aptpl = aptpl
+	if key == 0 {
+		r.release(nexus)
+		delete(r.keys, nexus)
+		return
+	}
 	if r.keys == nil {
 		r.keys = map[string]uint64{}
 	}
-	if w.cdb[1] == 6 {
-		r.count++
-		if r.keys[nexus] = other; other == 0 {
-			r.drop(nexus)
-		}
-		return good
-	}
-	if key == 0 || r.keys[nexus] != key {
-		return conflict
-	}
-	switch w.cdb[1] {
-	case 1:
-		if r.holder != "" && r.holder != nexus {
-			return conflict
-		}
-		r.holder = nexus
-	case 2:
-		if r.holder == nexus {
-			r.holder = ""
-		}
-	case 3:
-		r.keys, r.holder = nil, ""
-	case 4, 5:
-		r.count++
-		held := r.holder != "" && r.keys[r.holder] == other
-		for n, k := range r.keys {
-			if k == other {
-				r.drop(n)
-			}
-		}
-		if held {
-			r.holder = nexus
-		}
-	}
-	return good
+	r.keys[nexus] = key
 }
 
-func (r *reservations) drop(nexus string) {
-	delete(r.keys, nexus)
+// release ends the reservation if this nexus holds it.
+func (r *reservations) release(nexus string) {
 	if r.holder == nexus {
 		r.holder = ""
+		r.warnOthers(nexus, reservationsReleased)
 	}
 }
 
-// ForgetFences makes the unit as after a loss of power: nobody has reserved it.
+// preempt removes the registrations with a key, takes the reservation if one of them held
+// it, and returns those that it has removed.
+func (r *reservations) preempt(nexus string, key uint64) map[string]bool {
+	gone := map[string]bool{}
+	for n, k := range r.keys {
+		if k == key && n != nexus {
+			gone[n] = true
+			delete(r.keys, n)
+			r.warn(n, registrationsPreempted)
+		}
+	}
+	if gone[r.holder] {
+		r.holder = nexus
+	}
+	r.count++
+	return gone
+}
+
+func (r *reservations) warnOthers(nexus string, code uint16) {
+	for n := range r.keys {
+		if n != nexus {
+			r.warn(n, code)
+		}
+	}
+}
+
+func (r *reservations) warn(nexus string, code uint16) {
+	if r.warns == nil {
+		r.warns = map[string][]uint16{}
+	}
+	r.warns[nexus] = append(r.warns[nexus], code)
+}
+
+// attention takes the next unit attention of a nexus; 0 if there is none.
+func (r *reservations) attention(nexus string) (code uint16) {
+	if list := r.warns[nexus]; len(list) > 0 {
+		code, r.warns[nexus] = list[0], list[1:]
+	}
+	return code
+}
+
+// powerCycle keeps only what was asked to persist.
+func (r *reservations) powerCycle() {
+	if r.count, r.warns = 0, nil; !r.aptpl {
+		*r = reservations{}
+	}
+}
+
+// ForgetFences drops all registrations and the reservation, even with APTPL, and tells nobody.
 func (u *Unit) ForgetFences() {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"ringo/storage/iscsi/pdu"
 )
@@ -29,8 +30,30 @@ type Target struct {
 	Groups                   bool   // each portal is a group of its own
 	Window                   uint32 // commands that it takes at once; 0: 32
 	Unit                     *Unit
+	// Controllers makes each portal a controller that does not know the sessions of the
+	// others. All give portal group tag 1, as SCST does; only their target ports differ.
+	Controllers bool
+	// LUN is the first two bytes of the only address at which the unit is listed and
+	// answers. With 0 it is listed as LUN 1 and answers at any address.
+	LUN uint16
+	// WithoutImmediateData negotiates ImmediateData=No and FirstBurstLength=Irrelevant.
+	WithoutImmediateData bool
+	// WithoutAPTPL refuses registrations that ask to persist, as tgt does.
+	WithoutAPTPL bool
+	// Initiator is the only initiator name that may log in; "": any.
+	Initiator string
+	// Latency is how long a READ or WRITE stays in the task set before it is carried out.
+	Latency time.Duration
+	// Depth is how many commands of a session the task set holds; more get TASK SET FULL.
+	// 0: no limit.
+	Depth int
 	// Misbehave is asked about each PDU that comes or goes; it may be nil.
 	Misbehave func(h *pdu.Header) Fault
+
+	// MisbehaveAt is Misbehave for those who need to know the portal; it may be nil.
+	MisbehaveAt func(portal int, h *pdu.Header) Fault
+	// Override may give a command another status; it may be nil, and so may its result.
+	Override func(portal int, cdb []byte) *Status
 
 	// Lie may change what a command gives; it may be nil.
 	Lie func(cdb, out []byte) []byte
@@ -41,7 +64,18 @@ type Target struct {
 	ended  sync.WaitGroup
 	closed bool
 	late   []late
+	logins int
+	resets int
 	states []byte // of the portals' groups, if the target has such
+}
+
+// Status is how a command ends.
+type Status struct {
+	Status   byte
+	Key      byte   // sense key, with CHECK CONDITION
+	Code     uint16 // additional sense code and qualifier
+	Deferred bool   // the sense data is about an earlier command
+	Done     bool   // the command is carried out all the same
 }
 
 // late is a command that the target has received and not carried out.
@@ -126,7 +160,7 @@ func (t *Target) admit(c net.Conn, portal int) {
 		_ = c.Close()
 		return
 	}
-	n := &conn{Conn: c, t: t, portal: portal, over: make(chan struct{}), writes: map[uint32]*command{}}
+	n := &conn{Conn: c, t: t, portal: portal, over: make(chan struct{}), turn: make(chan struct{}, 1), writes: map[uint32]*command{}}
 	n.in = pdu.Reader{From: c, Max: maxSegment}
 	t.conns[n] = true
 	t.ended.Go(func() {
@@ -151,6 +185,42 @@ func (t *Target) Drop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.drop(func(*conn) bool { return true })
+}
+
+// Restart is a loss of power: all sessions end with their commands, and reservations are
+// lost unless the last registration asked to keep them (APTPL).
+func (t *Target) Restart() {
+	t.Unit.mu.Lock()
+	defer t.Unit.mu.Unlock()
+	t.Unit.reserved.powerCycle()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.late = nil
+	t.drop(func(*conn) bool { return true })
+}
+
+// Reset is a LOGICAL UNIT RESET. The commands of all sessions end without a status
+// (TAS=0), and each session gets a unit attention.
+func (t *Target) Reset() {
+	t.mu.Lock()
+	t.late = nil
+	t.resets++
+	t.mu.Unlock()
+	t.Attention(0x2903)
+}
+
+// Resets is how often the unit was reset.
+func (t *Target) Resets() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.resets
+}
+
+// Logins is how many have succeeded.
+func (t *Target) Logins() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.logins
 }
 
 func (t *Target) drop(which func(*conn) bool) {
@@ -192,6 +262,7 @@ func (t *Target) reinstate(by *conn) {
 		}
 	}
 	by.joined = by.nexus
+	t.logins++
 	t.mu.Unlock()
 	for _, c := range old {
 		<-c.over

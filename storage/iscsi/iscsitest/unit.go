@@ -2,8 +2,8 @@ package iscsitest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
-	"slices"
 	"sync"
 )
 
@@ -60,13 +60,28 @@ func (u *Unit) Commands(op byte) int {
 }
 
 const (
-	good     = 0
-	check    = 2
-	conflict = 0x18
+	good        = 0
+	check       = 2
+	conflict    = 0x18
+	taskSetFull = 0x28
 )
 
-// whileStandby are the commands of a portal that takes no others.
-var whileStandby = []byte{0x12, 0xa0, 0xa3, 0x5e, 0x5f}
+// refusal is the sense code with which a port in an ALUA state refuses a command; 0 if it
+// takes it. Only a standby port takes commands about reservations.
+func refusal(state, op byte) uint16 {
+	const standby, unavailable = 2, 3
+	switch {
+	case state < standby || op == 0x12 || op == 0xa0 || op == 0xa3:
+		return 0
+	case state == standby && (op == 0x5a || op == 0x5e || op == 0x5f):
+		return 0
+	case state == standby:
+		return 0x040b
+	case state == unavailable:
+		return 0x040c
+	}
+	return 0x040a // in transition
+}
 
 // sense is sense data for a key and a code.
 func sense(key byte, code uint16) []byte {
@@ -79,6 +94,12 @@ func sense(key byte, code uint16) []byte {
 // execute carries out a command.
 func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 	op := w.cdb[0]
+	if c.t.LUN != 0 && w.lun != c.t.LUN && op != 0xa0 {
+		if op == 0x12 {
+			return []byte{0: 0x7f, 35: 0}, good, nil // no unit at this address
+		}
+		return nil, check, sense(5, 0x2500)
+	}
 	c.mu.Lock()
 	if len(c.warns) > 0 && op != 0x12 && op != 0xa0 {
 		code := c.warns[0]
@@ -91,9 +112,14 @@ func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 	u := c.t.Unit
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if op != 0x12 && op != 0xa0 {
+		if code := u.reserved.attention(c.nexus); code != 0 {
+			return nil, check, sense(6, code)
+		}
+	}
 	u.commands[op]++
-	if standby := uint16(0x0409 + uint16(state)); state > 1 && !slices.Contains(whileStandby, op) {
-		return nil, check, sense(2, standby)
+	if code := refusal(state, op); code != 0 {
+		return nil, check, sense(2, code)
 	}
 	if !u.reserved.allow(c.nexus, op) {
 		return nil, conflict, nil
@@ -102,19 +128,19 @@ func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 	case 0x00, 0x91:
 		return nil, good, nil
 	case 0x12:
-		return u.inquiry(w.cdb, groups, byte(c.group()))
+		return u.inquiry(w.cdb, groups, byte(c.port()))
 	case 0xa3:
 		return c.t.groups(), good, nil
 	case 0x5e:
 		return u.reserved.tell(w.cdb[1]), good, nil
 	case 0x5f:
-		return nil, u.reserved.change(c.nexus, w), nil
+		return c.reserveOut(w)
 	case 0x89:
 		return u.compare(w)
 	case 0x5a:
 		return cut([]byte{6: 0, 7: 0, 3: 0x10, 8: 8, 9: 18, 10: 4, 27: 0}, int(w.cdb[8])), good, nil
 	case 0xa0:
-		return binary.BigEndian.AppendUint64([]byte{3: 8, 7: 0}, 1<<48), good, nil
+		return binary.BigEndian.AppendUint64([]byte{3: 8, 7: 0}, uint64(cmp.Or(c.t.LUN, 1))<<48), good, nil
 	case 0x9e:
 		return u.capacity(), good, nil
 	case 0x88, 0x8a, 0x93:
@@ -158,6 +184,7 @@ func (u *Unit) inquiry(cdb []byte, groups bool, group byte) ([]byte, byte, []byt
 		page = []byte(u.Serial)
 	case 0x83:
 		page = append([]byte{1, 3, 0, 8}, "\x60123456"+u.Serial[len(u.Serial)-1:]...)
+		page = append(page, 1, 0x14, 0, 4, 0, 0, 0, group) // relative target port
 		page = append(page, 1, 0x15, 0, 4, 0, 0, 0, group)
 	case 0xb0:
 		page = make([]byte, 60)

@@ -1,0 +1,45 @@
+package iscsi
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/storage/block"
+)
+
+// CompareAndWrite implements block.Shared.
+func (d *Disk) CompareAndWrite(ctx context.Context, offset uint64, old, new []byte) error {
+	d.mu.Lock()
+	u, fenced := d.unit, d.fenced
+	d.mu.Unlock()
+	sector := uint64(u.info.Sector)
+	switch {
+	case !u.compares:
+		return fmt.Errorf("COMPARE AND WRITE: %w", block.ErrUnsupported)
+	case uint64(len(old)) != sector || uint64(len(new)) != sector || offset%sector != 0 || offset >= u.info.Size:
+		return block.ErrRange
+	case fenced != nil:
+		return fenced
+	}
+	c := cdb{0: compareAndWrite, 13: 1}
+	binary.BigEndian.PutUint64(c[2:], offset/sector)
+	doubt := false // whether it was done already, and the answer lost
+	return d.by(ctx, func(s *session) error {
+		_, err := s.ask(c, nil, old, new)
+		var f *failure
+		if !errors.As(err, &f) || f.key != keyMiscompare {
+			doubt = doubt || err != nil
+			return err
+		}
+		if doubt {
+			now := make([]byte, sector)
+			if _, err := s.ask(blocks(read16, offset/sector, 1), now); err != nil || slices.Equal(now, new) {
+				return err
+			}
+		}
+		return block.ErrDiffers
+	})
+}

@@ -1,0 +1,44 @@
+package iscsi
+
+import "time"
+
+const (
+	// backoff is how long a busy target is left alone.
+	backoff = 100 * time.Millisecond
+	// rampUp is how many commands must succeed before the queue depth grows by one.
+	rampUp = 64
+)
+
+// taskSetFull lowers the queue depth to what the target has taken, so that the next command
+// goes when one completes. If none is under way, other initiators fill the task set, and
+// only time helps. The disk is locked.
+func (s *session) taskSetFull() {
+	s.depth, s.streak = max(s.used, 1), 0
+	if s.used == 0 {
+		s.rest()
+	}
+}
+
+// succeeded raises a lowered queue depth step by step. The disk is locked.
+func (s *session) succeeded() {
+	if s.depth == slots {
+		return
+	}
+	if s.streak++; s.streak == rampUp {
+		s.depth, s.streak = s.depth+1, 0
+	}
+}
+
+// rest gives the target time. The disk is locked.
+func (s *session) rest() {
+	if s.pause {
+		return
+	}
+	s.pause = true
+	time.AfterFunc(backoff, func() {
+		s.d.mu.Lock()
+		s.pause = false
+		s.more.Signal()
+		s.d.mu.Unlock()
+	})
+}

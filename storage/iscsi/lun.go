@@ -1,0 +1,79 @@
+package iscsi
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/storage/iscsi/pdu"
+)
+
+// maxLUN is the last one that has its number in 14 bits.
+const maxLUN = 1<<14 - 1
+
+// flat marks an address of the flat space method.
+const flat = 0x4000
+
+// usualAddress is how SAM writes a LUN: by the flat space method from 256 on.
+func usualAddress(lun uint16) uint16 {
+	if lun > 0xff {
+		return lun | flat
+	}
+	return lun
+}
+
+// address enters the LUN into a header.
+func (s *session) address(h *pdu.Header) { binary.BigEndian.PutUint16(h[pdu.AtLUN:], s.lun) }
+
+// findLUN chooses the address by which the target lists the LUN: LIO knows LUN 256 only as
+// 0100H, others as 4100H. Without a list the usual address stays.
+func (s *session) findLUN() error {
+	listed, err := s.addresses()
+	if err != nil && !errors.As(err, new(*failure)) {
+		return fmt.Errorf("REPORT LUNS: %w", err)
+	}
+	s.d.mu.Lock()
+	defer s.d.mu.Unlock()
+	if !slices.Contains(listed, s.lun) && slices.Contains(listed, s.lun^flat) {
+		s.lun ^= flat
+	}
+	return nil
+}
+
+// addresses lists the first two bytes of the LUNs that the target shows us.
+func (s *session) addresses() (all []uint16, err error) {
+	list, err := s.reportLUNs(256)
+	if len(list) == 8*256 {
+		list, err = s.reportLUNs(maxLUN + 1)
+	}
+	for ; len(list) >= 8; list = list[8:] {
+		all = append(all, binary.BigEndian.Uint16(list))
+	}
+	return all, err
+}
+
+// reportLUNs reads at most so many entries of the list.
+func (s *session) reportLUNs(most int) ([]byte, error) {
+	b := make([]byte, 8+8*most)
+	c := cdb{0: reportLUNs}
+	binary.BigEndian.PutUint32(c[6:], uint32(len(b)))
+	n, err := s.ask(c, b)
+	if err != nil || n < 8 {
+		return nil, err
+	}
+	return b[8:min(uint64(n), 8+uint64(binary.BigEndian.Uint32(b)))], nil
+}
+
+// noDisk says what there is in the place of a disk.
+func (s *session) noDisk() error {
+	all, err := s.addresses()
+	if err != nil || len(all) == 0 {
+		return fmt.Errorf("%w: unit %d is no disk, and the target lists none for us", ErrNoUnit, s.d.config.LUN)
+	}
+	all = all[:min(len(all), 256)]
+	for i := range all {
+		all[i] &= maxLUN
+	}
+	return fmt.Errorf("%w: unit %d is no disk; the target lists %v", ErrNoUnit, s.d.config.LUN, all)
+}

@@ -1,0 +1,78 @@
+package iscsi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/storage/iscsi/pdu"
+)
+
+// resetSlot is the slot in the tag of a reset. It is no task's.
+const resetSlot = 0xfe
+
+// reset has the target end all commands to the LUN, whoever has sent them.
+func (s *session) reset(ctx context.Context) error {
+	const unitReset = 5
+	d, answer := s.d, make(chan byte, 1)
+	d.mu.Lock()
+	if s.err != nil {
+		d.mu.Unlock()
+		return s.err
+	}
+	tag := s.newTag(resetSlot) | abortBit
+	h := pdu.Header{0: byte(pdu.TaskReq), 1: unitReset}
+	s.address(&h)
+	h.Set(pdu.AtTask, tag)
+	h.Set(20, pdu.NoTag)
+	s.resets[tag] = answer
+	s.control(&h)
+	d.mu.Unlock()
+	select {
+	case response := <-answer:
+		if response != 0 {
+			return fmt.Errorf("the target does not reset the unit: response %d", response)
+		}
+		return nil
+	case <-s.gone:
+		return s.err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d.config.times.connect):
+		return errSlow
+	}
+}
+
+// resetDone takes the answer to a reset. The disk is locked.
+func (s *session) resetDone(tag uint32, response byte) {
+	answer := s.resets[tag]
+	if answer == nil {
+		return // nobody has asked
+	}
+	delete(s.resets, tag)
+	answer <- response
+	for _, p := range s.d.paths {
+		if p.now != nil && response == 0 {
+			p.now.recall(p.now.cmdSN)
+		}
+	}
+}
+
+// errRecalled ends a command of our own that may or may not have been carried out.
+var errRecalled = errors.New("the target has aborted the command")
+
+// recall gets back the commands from before a CmdSN, after the target has cleared its task
+// set. Those that it had get no status (SAM-5, TAS=0), while those that were still on the
+// wire are carried out. So each is aborted by itself, and sent again when the target has
+// confirmed that it is gone. The disk is locked.
+func (s *session) recall(before uint32) {
+	if s.err != nil {
+		return
+	}
+	for _, t := range s.tasks {
+		if t != nil && !t.recalled && int32(t.cmdSN-before) < 0 {
+			s.abort(t)
+		}
+	}
+}
