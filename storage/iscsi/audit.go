@@ -26,7 +26,7 @@ func (d *Disk) auditor(ctx context.Context) {
 		case <-d.audits:
 		case <-time.After(wait):
 		}
-		if d.fencing.lock(ctx) != nil {
+		if !d.fencing.lock(ctx.Done()) {
 			return
 		}
 		d.audit()

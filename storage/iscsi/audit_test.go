@@ -329,3 +329,19 @@ func TestFenceWithUnavailablePort(t *testing.T) {
 		}
 	}
 }
+
+// TestFenceOutlastsReconnects has the paths come and go while Fence waits for a usable port.
+func TestFenceOutlastsReconnects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOwner(t)
+		o.target.SetState(0, stateUnavailable)
+		o.target.SetState(1, stateUnavailable)
+		time.AfterFunc(time.Second, o.target.Drop)
+		time.AfterFunc(2*time.Second, o.target.Drop)
+		time.AfterFunc(3*time.Second, func() { o.target.SetState(1, stateOptimized) })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.NoError(t, o.Fence(ctx, 5))
+		require.NoError(t, block.WriteAt(o, sectorOf(1), 0))
+	})
+}

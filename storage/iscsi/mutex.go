@@ -1,25 +1,23 @@
 package iscsi
 
-import "context"
-
 // longMutex is a lock that is held while the target is waited for. Unlike sync.Mutex it
 // blocks durably, so time advances under testing/synctest while somebody waits for it.
 type longMutex chan struct{}
 
 func newLongMutex() longMutex { return make(longMutex, 1) }
 
-// lock fails only if it has to wait and the context ends.
-func (m longMutex) lock(ctx context.Context) error {
+// lock fails only if it has to wait and done is closed.
+func (m longMutex) lock(done <-chan struct{}) bool {
 	select {
 	case m <- struct{}{}:
-		return nil
+		return true
 	default:
 	}
 	select {
 	case m <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+		return true
+	case <-done:
+		return false
 	}
 }
 

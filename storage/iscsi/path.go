@@ -58,7 +58,7 @@ func (p *path) open(ctx context.Context) (*session, error) {
 		err = p.layBy(ctx, s)
 	}
 	if err == nil {
-		err = s.admit(ctx)
+		err = s.admit()
 	}
 	if err != nil {
 		s.end(err)
@@ -69,12 +69,12 @@ func (p *path) open(ctx context.Context) (*session, error) {
 }
 
 // admit lets requests take the session, once the unit is ours by it.
-func (s *session) admit(ctx context.Context) error {
+func (s *session) admit() error {
 	s.d.mu.Lock()
 	s.ready = s.err == nil
 	s.d.mu.Unlock()
-	if err := s.d.fencing.lock(ctx); err != nil {
-		return err
+	if !s.d.fencing.lock(s.gone) { // a Fence that holds it may be waiting for the next session
+		return s.err
 	}
 	defer s.d.fencing.unlock()
 	if err := s.enroll(); err != nil {

@@ -97,8 +97,8 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 	if key == 0 || slices.Contains(out, key) {
 		return fmt.Errorf("key %#x: want one that is not 0, and not of those who are to lose the disk", key)
 	}
-	if err := d.fencing.lock(ctx); err != nil {
-		return fmt.Errorf("%w: %w", ErrNoPath, err)
+	if !d.fencing.lock(ctx.Done()) {
+		return fmt.Errorf("%w: %w", ErrNoPath, ctx.Err())
 	}
 	defer d.fencing.unlock()
 	d.mu.Lock()
@@ -199,8 +199,8 @@ func (s *session) evict(key, other uint64) error {
 
 // Unfence implements block.Shared.
 func (d *Disk) Unfence(ctx context.Context) error {
-	if err := d.fencing.lock(ctx); err != nil {
-		return fmt.Errorf("%w: %w", ErrNoPath, err)
+	if !d.fencing.lock(ctx.Done()) {
+		return fmt.Errorf("%w: %w", ErrNoPath, ctx.Err())
 	}
 	defer d.fencing.unlock()
 	d.mu.Lock()

@@ -36,11 +36,11 @@ func TestStorm(t *testing.T) {
 			lease, expire := context.WithCancel(t.Context())
 			one.OnFenced(func(error) { fenceUntilDone(lease, one, 5) })
 
-			calm := make(chan struct{})
+			weather, calm := context.WithCancel(t.Context())
 			var work sync.WaitGroup
-			work.Go(func() { storm(target, rand.New(rand.NewPCG(seed, 0)), calm) })
+			work.Go(func() { storm(target, rand.New(rand.NewPCG(seed, 0)), weather.Done()) })
 			disktest.Stress(t, one, 60)
-			close(calm)
+			calm()
 			work.Wait()
 
 			expire()
@@ -67,7 +67,7 @@ func fenceUntilDone(ctx context.Context, d *Disk, key uint64, out ...uint64) {
 }
 
 // storm makes trouble until calm is closed, and leaves all ports optimized.
-func storm(target *iscsitest.Target, random *rand.Rand, calm chan struct{}) {
+func storm(target *iscsitest.Target, random *rand.Rand, calm <-chan struct{}) {
 	for {
 		select {
 		case <-calm:
