@@ -138,7 +138,7 @@ func readLayout(d block.Disk) (layout, error) {
 		return l, err
 	}
 	if again := block.ReadAt(d, b, size-unit); again != nil {
-		return l, err
+		return l, again
 	}
 	if second, again := parse(b, size); again == nil || errors.Is(again, ErrNewer) {
 		return second, again

@@ -1,34 +1,91 @@
 package pool
 
 import (
+	"cmp"
 	"fmt"
 
 	"ringo/storage/block"
 )
 
 // areaReader gives the blocks of an area in order, from the copy that is whole.
+//
+// A read error never counts as the end of the journal: Open writes the state that it has
+// found, and what lay behind that block would be lost for good.
 type areaReader struct {
 	*journal
-	area   int
-	chunks [2][]byte // what was read ahead of each copy
-	from   [2]uint32 // its first block
+	area       int
+	generation uint64    // of the first block
+	current    [2]bool   // the copy begins with that generation
+	failed     error     // the last read error
+	chunks     [2][]byte // what was read ahead of each copy
+	from       [2]uint32 // its first block
 }
 
 const ahead = 64 // blocks
 
-// block gives a block, and whether it is there. Where the copies differ, the
-// newer one counts: the other was not written to its end.
-func (a *areaReader) block(n uint32) (records []byte, head blockHead, ok bool) {
-	for side := range 2 {
+// blockCopy is one of the two copies of a journal block.
+type blockCopy struct {
+	head    blockHead
+	records []byte
+	whole   bool
+	damaged bool // it was written as a block of this pool, and is not whole
+	err     error
+}
+
+// copies reads both copies of a block. It fails if one is unreadable and the other one is
+// unreadable or damaged.
+func (a *areaReader) copies(n uint32) (c [2]blockCopy, err error) {
+	for side := range c {
 		b, err := a.read(side, n)
 		if err != nil {
+			a.failed = fmt.Errorf("block %d of the storage pool's journal: %w", n, err)
+			c[side].err = a.failed
 			continue
 		}
-		if h, whole := a.parseBlock(b, n); whole && (!ok || h.generation > head.generation) {
-			records, head, ok = b[journalHead:][:h.used], h, true
+		if h, whole := a.parseBlock(b, n); whole {
+			c[side] = blockCopy{head: h, records: b[journalHead:][:h.used], whole: true}
+		} else {
+			c[side].damaged = [16]byte(b[36:52]) == a.id || a.generation != 0 && h.generation == a.generation
 		}
 	}
-	return records, head, ok
+	for side := range c {
+		if other := &c[1-side]; c[side].err != nil && (other.err != nil || other.damaged) {
+			return c, c[side].err
+		}
+	}
+	return c, nil
+}
+
+// begin finds the generation of the area, and tells whether it has one. Where the copies
+// differ, the newer one counts: the other was not written to its end.
+func (a *areaReader) begin() (bool, error) {
+	c, err := a.copies(0)
+	if err != nil {
+		return false, err
+	}
+	a.generation = max(c[0].head.generation, c[1].head.generation)
+	for side := range c {
+		a.current[side] = c[side].whole && c[side].head.generation == a.generation
+	}
+	return c[0].whole || c[1].whole, nil
+}
+
+// block gives a block of the area's generation, or nil if it is known not to be there. A
+// stable change is in both copies, so one that is current can tell that alone.
+func (a *areaReader) block(n uint32) (*blockCopy, error) {
+	c, err := a.copies(n)
+	if err != nil {
+		return nil, err
+	}
+	for side := range c {
+		if c[side].whole && c[side].head.generation == a.generation {
+			return &c[side], nil
+		}
+		if c[side].err != nil && !a.current[1-side] {
+			err = c[side].err
+		}
+	}
+	return nil, err
 }
 
 func (a *areaReader) read(side int, n uint32) ([]byte, error) {
@@ -52,55 +109,62 @@ func (a *areaReader) read(side int, n uint32) ([]byte, error) {
 // recover finds the newest state and leaves the journal behind it.
 func (j *journal) recover() (*state, error) {
 	var areas [2]*areaReader
-	var heads [2]blockHead
 	var there [2]bool
 	for i := range areas {
 		areas[i] = &areaReader{journal: j, area: i}
-		_, heads[i], there[i] = areas[i].block(0)
+		var err error
+		if there[i], err = areas[i].begin(); err != nil {
+			return nil, err
+		}
 	}
 	newest := 0
-	if there[1] && (!there[0] || heads[1].generation > heads[0].generation) {
+	if areas[1].generation > areas[0].generation {
 		newest = 1
 	}
 	for _, i := range []int{newest, 1 - newest} {
 		if !there[i] {
 			continue
 		}
-		s, err := areas[i].replay(heads[i].generation)
+		s, err := areas[i].replay()
 		if err != nil {
 			return nil, err
 		}
 		if s != nil {
-			j.area, j.generation = i, max(heads[0].generation, heads[1].generation)
+			j.area, j.generation = i, areas[newest].generation
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: neither area of its journal has a whole state", ErrDamaged)
+	return nil, cmp.Or(areas[0].failed, areas[1].failed, fmt.Errorf("%w: neither area of its journal has a whole state", ErrDamaged))
 }
 
 // replay goes through the changes of an area. It gives nil if the first one,
 // the state, was never written to its end.
-func (a *areaReader) replay(generation uint64) (*state, error) {
+func (a *areaReader) replay() (*state, error) {
 	s := newState(&a.layout)
 	next := uint32(0)
 	for next < a.layout.area {
-		count := a.whole(next, generation)
+		count, err := a.whole(next)
+		if err != nil {
+			return nil, err
+		}
 		if count == 0 {
 			break
 		}
-		for i := range count {
-			b, _, _ := a.block(next + i)
-			if err := s.replay(b); err != nil {
-				return nil, fmt.Errorf("%w: block %d of its journal: %w", ErrDamaged, next+i, err)
+		for end := next + count; next < end; next++ {
+			if err := a.apply(s, next); err != nil {
+				return nil, err
 			}
 		}
-		next += count
 	}
 	// A change is written when the one before it is stable. So one that is cut
 	// short is the last.
 	for n := next; n < a.layout.area; n++ {
-		if _, h, ok := a.block(n); ok && h.generation == generation && h.first > next {
-			return nil, fmt.Errorf("%w: block %d of its journal is lost in both copies, but not those behind it", ErrDamaged, next)
+		b, err := a.block(n)
+		if err != nil {
+			return nil, err
+		}
+		if b != nil && b.head.first > next {
+			return nil, cmp.Or(a.failed, fmt.Errorf("%w: block %d of its journal is lost in both copies, but not those behind it", ErrDamaged, next))
 		}
 	}
 	if next == 0 {
@@ -110,17 +174,29 @@ func (a *areaReader) replay(generation uint64) (*state, error) {
 	return s, nil
 }
 
+// apply replays a block that whole has found. It may have to be read again.
+func (a *areaReader) apply(s *state, n uint32) error {
+	b, err := a.block(n)
+	if b == nil {
+		return cmp.Or(err, a.failed, fmt.Errorf("block %d of the storage pool's journal has changed between two reads: %w", n, block.ErrMedium))
+	}
+	if err := s.replay(b.records); err != nil {
+		return fmt.Errorf("%w: block %d of its journal: %w", ErrDamaged, n, err)
+	}
+	return nil
+}
+
 // whole gives the number of blocks of the change that begins at n, 0 if not all
 // of them are there.
-func (a *areaReader) whole(n uint32, generation uint64) uint32 {
-	_, first, ok := a.block(n)
-	if !ok || first.generation != generation || first.first != n || first.count > a.layout.area-n {
-		return 0
+func (a *areaReader) whole(n uint32) (uint32, error) {
+	first, err := a.block(n)
+	if first == nil || first.head.first != n || first.head.count > a.layout.area-n {
+		return 0, err
 	}
-	for i := range first.count {
-		if _, h, ok := a.block(n + i); !ok || h.generation != generation || h.first != n || h.count != first.count {
-			return 0
+	for i := uint32(1); i < first.head.count; i++ {
+		if b, err := a.block(n + i); b == nil || b.head.first != n || b.head.count != first.head.count {
+			return 0, err
 		}
 	}
-	return first.count
+	return first.head.count, nil
 }

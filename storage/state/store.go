@@ -51,6 +51,7 @@ func Create(d block.Disk) (*Store, error) {
 
 // Open reads the store on a disk. With an error that is not nil and a store that is
 // not nil either, the newest text was damaged, and the store has the one before it.
+// After a read error there is no store: its next change would overwrite the newest text.
 func Open(d block.Disk) (*Store, error) {
 	if d.Info().Size < MinSize {
 		return nil, ErrNone
@@ -77,7 +78,7 @@ func Open(d block.Disk) (*Store, error) {
 		if err == nil {
 			return s, errors.Join(errs...)
 		}
-		if errs = append(errs, err); errors.Is(err, ErrVersion) {
+		if errs = append(errs, err); !errors.Is(err, ErrDamaged) {
 			break
 		}
 	}

@@ -175,3 +175,25 @@ func FuzzOpen(f *testing.F) {
 		}
 	})
 }
+
+// TestReadError: a text that cannot be read is not damaged. A store with the text before it
+// would overwrite it with the next change.
+func TestReadError(t *testing.T) {
+	data := make([]byte, MinSize)
+	s, err := Create(ram.NewBytes(data, false))
+	require.NoError(t, err)
+	require.NoError(t, s.Save([]byte("first")))
+	require.NoError(t, s.Save([]byte("second")))
+	for fails := range 3 { // both headers and the text
+		n := -1
+		s, err := Open(faulty.New(data, faulty.Options{Fail: func(*block.Request) error {
+			if n++; n == fails {
+				return block.ErrMedium
+			}
+			return nil
+		}}))
+		require.ErrorIs(t, err, block.ErrMedium)
+		require.NotErrorIs(t, err, ErrDamaged)
+		require.Nil(t, s, "read %d", fails)
+	}
+}

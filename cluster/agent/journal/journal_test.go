@@ -14,6 +14,7 @@ import (
 
 	"ringo/cluster/core"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/ram"
 )
 
@@ -237,4 +238,27 @@ func FuzzContent(f *testing.F) {
 			}
 		}
 	})
+}
+
+// TestReadError: callers make a new journal after ErrNone and ErrDamaged, so a read error
+// must be neither.
+func TestReadError(t *testing.T) {
+	data := make([]byte, 4*MinSize)
+	j, err := Create(ram.NewBytes(data, false))
+	require.NoError(t, err)
+	require.NoError(t, j.Append(life()...))
+	for fails := range 3 { // the marks and both halves
+		n := -1
+		d := faulty.New(data, faulty.Options{Fail: func(*block.Request) error {
+			if n++; n == fails {
+				return block.ErrMedium
+			}
+			return nil
+		}})
+		_, err := Open(d)
+		require.ErrorIs(t, err, block.ErrMedium)
+		require.NotErrorIs(t, err, ErrNone)
+		require.NotErrorIs(t, err, ErrDamaged)
+		require.Zero(t, d.Changes())
+	}
 }
