@@ -133,6 +133,9 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 	if err := p.possible(size); err != nil {
 		return nil, fmt.Errorf("create volume %q: %w", name, err)
 	}
+	if !p.admits(1, 0) {
+		return nil, fragmented(fmt.Sprintf("create volume %q", name))
+	}
 	p.note(func(news *records) {
 		if v, err = p.enter(name, size, flags); err == nil {
 			news.volume(v)

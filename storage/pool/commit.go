@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"fmt"
 	"slices"
 
 	"ringo/storage/block"
@@ -18,7 +17,7 @@ func (p *Pool) commit() error {
 	switch {
 	case err != nil:
 	case whole:
-		err = p.journal.restart(news)
+		err = p.restart(news)
 	case len(news.blocks) > 0:
 		err = p.journal.append(news)
 	}
@@ -65,6 +64,9 @@ func (p *Pool) takeNews() (news *records, limbo []uint32, whole bool) {
 	if whole = p.again || !p.journal.fits(news); whole {
 		news = p.state.dump()
 		p.runs = news.maps
+		if len(news.blocks) > p.stateBlocks() && p.version >= versionSnapshots {
+			news = p.state.pack()
+		}
 	}
 	return news, limbo, whole
 }
@@ -96,9 +98,6 @@ func (p *Pool) trim(extents []uint32) {
 // take gives a free extent. If there is none, one may be that is given back
 // when the journal says so.
 func (p *Pool) take() (uint32, error) {
-	if !p.room(2) {
-		return 0, fmt.Errorf("%w: snapshots have left too many pieces; delete some", block.ErrNoSpace)
-	}
 	for range 2 {
 		p.mu.Lock()
 		e, ok := p.state.find()

@@ -55,6 +55,15 @@ func sharing(t testing.TB) []byte {
 	return data
 }
 
+// packing is the same with its state in packed records, which version 3 has.
+func packing(t testing.TB) []byte {
+	data := sharing(t)
+	p, err := Open(ram.NewBytes(data, false))
+	require.NoError(t, err)
+	require.NoError(t, p.restart(p.state.pack()))
+	return data
+}
+
 func golden(t *testing.T, name string) []byte {
 	f, err := os.Open(name)
 	require.NoError(t, err)
@@ -71,20 +80,22 @@ func TestGolden(t *testing.T) {
 	if *update {
 		var b bytes.Buffer
 		w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression)
-		_, _ = w.Write(sharing(t))
+		_, _ = w.Write(packing(t))
 		require.NoError(t, w.Close())
-		require.NoError(t, os.WriteFile("testdata/pool-2.gz", b.Bytes(), 0o644))
+		require.NoError(t, os.WriteFile("testdata/pool-3.gz", b.Bytes(), 0o644))
 	}
 	checkExample(t, golden(t, "testdata/pool-1.gz"))
 
-	p, err := Open(ram.NewBytes(golden(t, "testdata/pool-2.gz"), false))
-	require.NoError(t, err)
-	c := read(t, p)
-	require.Equal(t, append(fill(7, 6000), make([]byte, 14480)...), c["debian@new"])
-	require.Equal(t, append(fill(9, 512), c["debian@new"][512:]...), c["debian"])
-	require.Equal(t, []bool{false, false, true}, []bool{p.Volumes()[0].Snapshot, p.Volumes()[1].Snapshot, p.Volumes()[2].Snapshot})
-	require.Equal(t, p.Volumes()[1].Used, p.Volumes()[2].Used)
-	require.Len(t, p.state.others, 1, "one extent of two is shared")
+	for _, data := range [][]byte{golden(t, "testdata/pool-2.gz"), golden(t, "testdata/pool-3.gz"), sharing(t), packing(t)} {
+		p, err := Open(ram.NewBytes(data, false))
+		require.NoError(t, err)
+		c := read(t, p)
+		require.Equal(t, append(fill(7, 6000), make([]byte, 14480)...), c["debian@new"])
+		require.Equal(t, append(fill(9, 512), c["debian@new"][512:]...), c["debian"])
+		require.Equal(t, []bool{false, false, true}, []bool{p.Volumes()[0].Snapshot, p.Volumes()[1].Snapshot, p.Volumes()[2].Snapshot})
+		require.Equal(t, p.Volumes()[1].Used, p.Volumes()[2].Used)
+		require.Len(t, p.state.others, 1, "one extent of two is shared")
+	}
 }
 
 // TestDamage spoils every block of the metadata, one at a time: the other copy
@@ -140,9 +151,9 @@ func TestRefusals(t *testing.T) {
 		_, err = Open(ram.NewBytes(change(at, 3), false))
 		require.ErrorIs(t, err, ErrDamaged, "byte %d", at)
 	}
-	_, err = Open(ram.NewBytes(change(12, 3), false))
+	_, err = Open(ram.NewBytes(change(12, 4), false))
 	require.ErrorIs(t, err, ErrNewer)
-	require.ErrorContains(t, err, "version 3, this Ringo knows 2")
+	require.ErrorContains(t, err, "version 4, this Ringo knows 3")
 }
 
 // FuzzReplay gives records with right checksums and any content.
@@ -156,6 +167,7 @@ func FuzzReplay(f *testing.F) {
 	r.unmapped(1, 4, 2)
 	r.deleted(1)
 	f.Add(r.blocks[0])
+	f.Add(s.pack().blocks[0])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s := newState(&l)
 		if len(b) > payload || s.replay(b) != nil {
@@ -165,11 +177,16 @@ func FuzzReplay(f *testing.F) {
 		for _, v := range s.volumes {
 			used += v.used.Load()
 		}
-		require.EqualValues(t, s.count-s.free, used)
-		again := newState(&l)
-		for _, b := range s.dump().blocks {
-			require.NoError(t, again.replay(b))
+		for _, n := range s.others {
+			used -= int64(n)
 		}
-		require.Equal(t, s.taken, again.taken)
+		require.EqualValues(t, s.count-s.free, used)
+		for _, r := range []*records{s.dump(), s.pack()} {
+			again := newState(&l)
+			for _, b := range r.blocks {
+				require.NoError(t, again.replay(b))
+			}
+			require.Equal(t, s.taken, again.taken)
+		}
 	})
 }

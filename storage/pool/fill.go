@@ -162,7 +162,7 @@ func (d *Disk) erase(r *block.Request) error {
 	if end == d.size.Load() {
 		last = (end + size - 1) / size
 	}
-	whole := first < last && (r.Op == block.Discard || r.Unmap) && d.pool.room(1)
+	whole := first < last && (r.Op == block.Discard || r.Unmap)
 	if whole {
 		d.giveBack(uint32(first), uint32(last-first), nil)
 	}

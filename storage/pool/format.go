@@ -9,9 +9,14 @@ import (
 	"ringo/storage/block"
 )
 
-// Version is the newest format that this package writes and reads. A pool has version 1
-// until its first snapshot, so that older versions of Ringo can use it.
-const Version = 2
+// Version is the newest format that this package writes and reads. A pool has the oldest
+// one that can hold it, so that older versions of Ringo can use it.
+const Version = versionPacked
+
+const (
+	versionSnapshots = 2 // from the first snapshot on
+	versionPacked    = 3 // while the state fits into the journal only in packed records
+)
 
 const (
 	unit      = 4096 // the size and alignment of all metadata

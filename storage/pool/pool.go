@@ -24,6 +24,8 @@ type Pool struct {
 	below block.Disk
 
 	admin   sync.Mutex // volumes come, go and change one at a time
+	repeats int        // at least demand.repeats; under admin
+
 	commits sync.Mutex
 	journal journal
 	again   bool // nobody knows where the journal ends: begin a new one
@@ -94,6 +96,9 @@ func Open(d block.Disk) (*Pool, error) {
 		if v.flags&flagImport != 0 {
 			p.limbo = append(p.limbo, p.remove(v)...)
 		}
+	}
+	if len(p.state.others) > 0 {
+		p.repeats = p.countRepeats(nil)
 	}
 	if err := p.commit(); err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ const (
 	recordMap    = 3 // id 4, first extent of the volume 4, first of the disk 4, count 4
 	recordUnmap  = 4 // id 4, first extent of the volume 4, count 4
 	recordShare  = 5 // as recordMap, of extents that other volumes may have too; since version 2
+	recordRuns   = 6 // id 4, count 2, so many packed runs, each as a recordShare; since version 3
 )
 
 // Flags of a volume.
@@ -27,11 +28,23 @@ const (
 	volumesPerBlock = payload / (15 + maxName)
 )
 
+// A packed run is 8 bytes: from the lowest bit on, its first extent in the volume, its first
+// extent in the pool, and its length less one.
+const (
+	extentBits   = 26 // enough for maxExtents
+	maxRun       = 1 << (64 - 2*extentBits)
+	runsHead     = 7
+	runSize      = 8
+	runsPerBlock = (payload - runsHead) / runSize
+)
+
 // records are encoded changes, cut into payloads of blocks: no record lies
 // across two.
 type records struct {
 	blocks [][]byte
-	maps   int // records that change where something lies
+	maps   int    // records that change where something lies
+	packed bool   // there is a recordRuns
+	head   []byte // of the last one
 }
 
 // add makes room for a record of n bytes and gives it.
@@ -68,6 +81,26 @@ func (r *records) mapped(kind byte, id, first, extent, count uint32) {
 	b[0] = kind
 	for i, n := range []uint32{id, first, extent, count} {
 		binary.LittleEndian.PutUint32(b[1+4*i:], n)
+	}
+}
+
+// run adds a run to the last record, or begins a recordRuns with it. Only such records may
+// follow the first one.
+func (r *records) run(id, first, extent, count uint32) {
+	for count > 0 {
+		n := min(count, maxRun)
+		var b []byte
+		if r.packed && binary.LittleEndian.Uint32(r.head[1:]) == id && len(r.blocks[len(r.blocks)-1])+runSize <= payload {
+			b = r.add(runSize)
+		} else {
+			b = r.add(runsHead + runSize)
+			r.packed, r.head, b = true, b[:runsHead], b[runsHead:]
+			r.head[0] = recordRuns
+			binary.LittleEndian.PutUint32(r.head[1:], id)
+		}
+		binary.LittleEndian.PutUint16(r.head[5:], binary.LittleEndian.Uint16(r.head[5:])+1)
+		binary.LittleEndian.PutUint64(b, uint64(first)|uint64(extent)<<extentBits|uint64(n-1)<<(2*extentBits))
+		first, extent, count = first+n, extent+n, count-n
 	}
 }
 
@@ -109,6 +142,10 @@ func recordSize(b []byte) int {
 		return mapSize
 	case recordUnmap:
 		return 13
+	case recordRuns:
+		if len(b) >= runsHead {
+			return runsHead + runSize*int(binary.LittleEndian.Uint16(b[5:]))
+		}
 	}
 	return 0
 }
@@ -128,6 +165,14 @@ func (s *state) apply(kind byte, b []byte) error {
 		delete(s.volumes, v.id)
 	case recordMap, recordShare:
 		return s.claim(v, number(1), number(2), number(3), kind == recordShare)
+	case recordRuns:
+		for b = b[runsHead-1:]; len(b) > 0; b = b[runSize:] {
+			const mask = 1<<extentBits - 1
+			run := binary.LittleEndian.Uint64(b)
+			if err := s.claim(v, uint32(run&mask), uint32(run>>extentBits&mask), uint32(run>>(2*extentBits))+1, true); err != nil {
+				return err
+			}
+		}
 	case recordUnmap:
 		if err := v.within(s, number(1), number(2)); err != nil {
 			return err

@@ -16,7 +16,7 @@ func (p *Pool) Snapshot(list ...Pair) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	from := make([]*volume, len(list))
-	pieces := 0
+	runs := 0
 	for i, x := range list {
 		v := p.state.named(x.Volume)
 		if v == nil || v.flags&flagImport != 0 {
@@ -25,11 +25,11 @@ func (p *Pool) Snapshot(list ...Pair) error {
 		if err := p.vacant(x.Snapshot); err != nil {
 			return fmt.Errorf("snapshot of volume %q: %w", x.Volume, err)
 		}
-		v.runs(p.extent, func(uint32, uint32, uint32) { pieces++ })
+		runs += v.packedRuns(p.extent)
 		from[i] = v
 	}
-	if !p.fits(2 * pieces) {
-		return fmt.Errorf("snapshot: %w: the volumes lie in too many pieces; delete snapshots, or copy a volume, which joins its pieces", block.ErrNoSpace)
+	if !p.fitsPlain(2*runs) || !p.admits(len(list), runs) {
+		return fragmented("snapshot")
 	}
 	if err := p.upgrade(); err != nil {
 		return err
@@ -75,20 +75,25 @@ func (p *Pool) Revert(list ...Pair) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	to, from := make([]*volume, len(list)), make([]*volume, len(list))
-	pieces := 0
+	reverted := map[*volume]*volume{}
 	for i, x := range list {
 		var err error
 		if to[i], err = p.idle("revert", x.Volume); err != nil {
 			return err
 		}
+		if to[i].flags&flagSnapshot != 0 {
+			return fmt.Errorf("revert volume %q: %w: it is a snapshot", x.Volume, block.ErrReadOnly)
+		}
 		if from[i] = p.state.named(x.Snapshot); from[i] == nil || from[i].flags&flagSnapshot == 0 {
 			return fmt.Errorf("revert volume %q to %q: %w", x.Volume, x.Snapshot, ErrAbsent)
 		}
-		from[i].runs(p.extent, func(uint32, uint32, uint32) { pieces++ })
+		reverted[to[i]] = from[i]
 	}
-	if !p.fits(2 * pieces) {
-		return fmt.Errorf("revert: %w: the volumes lie in too many pieces; delete snapshots", block.ErrNoSpace)
+	repeats := p.countRepeats(reverted)
+	if repeats > 0 && !p.holds(p.demand(repeats)) {
+		return fragmented("revert")
 	}
+	p.repeats = repeats
 	p.note(func(news *records) {
 		for i, v := range to {
 			news.unmapped(v.id, 0, v.extents(p.extent))
@@ -113,52 +118,11 @@ func (p *Pool) give(news *records, v, from *volume) {
 	})
 }
 
-// fits tells whether the journal has room for the places of all extents if there are so
-// many more pieces.
-func (p *Pool) fits(more int) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	blocks := int(p.area) - (len(p.state.volumes)+volumesPerBlock)/volumesPerBlock - max(int(p.area)/16, 4)
-	if p.runs+more > blocks*mapsPerBlock {
-		p.runs = p.state.dump().maps
-	}
-	return p.runs+more <= blocks*mapsPerBlock
-}
-
-// room is fits for those who write. Where no extent has two places it always does.
-func (p *Pool) room(more int) bool {
-	p.mu.Lock()
-	alone := len(p.state.others) == 0
-	p.mu.Unlock()
-	return alone || p.fits(more)
-}
-
 // sole tells whether one volume has an extent for itself.
 func (p *Pool) sole(extent uint32) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.state.others[extent] == 0
-}
-
-// upgrade tells older versions of Ringo that they do not know this pool, before the first
-// snapshot. Either copy of the layout does, and this version reads both.
-func (p *Pool) upgrade() error {
-	if p.version == Version {
-		return nil
-	}
-	next := p.layout
-	next.version = Version
-	for _, at := range []uint64{p.size - unit, 0} {
-		err := block.WriteAt(p.below, next.format(), at)
-		if err == nil {
-			err = block.Sync(p.below)
-		}
-		if err != nil {
-			return fmt.Errorf("layout of the storage pool: %w", err)
-		}
-	}
-	p.layout = next
-	return nil
 }
 
 // owns tells whether an extent has a place that can be written, also because those with

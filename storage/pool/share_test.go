@@ -82,6 +82,7 @@ func TestAllOrNone(t *testing.T) {
 	require.NoError(t, p.Snapshot(Pair{"a", "a@1"}, Pair{"b", "b@1"}))
 	require.ErrorIs(t, p.Revert(Pair{"a", "a@1"}, Pair{"b", "b@2"}), ErrAbsent)
 	require.ErrorIs(t, p.Revert(Pair{"a", "b"}), ErrAbsent, "b is no snapshot")
+	require.ErrorIs(t, p.Revert(Pair{"a@1", "b@1"}), block.ErrReadOnly)
 }
 
 // TestModelWithSnapshots: a disk keeps what it must while snapshots of it come and go, and
@@ -125,7 +126,7 @@ func TestModelWithSnapshots(t *testing.T) {
 }
 
 // TestTooManyPieces: where snapshots would leave more places than the journal can hold,
-// writes fail with a reason, and the pool stays whole.
+// the next one is refused, and the pool stays whole.
 func TestTooManyPieces(t *testing.T) {
 	below := ram.NewBytes(make([]byte, 4<<20), false)
 	p := create(t, below)

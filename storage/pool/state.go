@@ -164,34 +164,40 @@ func (s *state) find() (uint32, bool) {
 	return 0, false
 }
 
-// dump encodes all of it.
+// dump encodes all of it. A run is one record, whichever of its extents are shared, so the
+// state does not grow when a snapshot is deleted.
 func (s *state) dump() *records {
+	return s.encode(func(r *records, id, first, extent, count uint32) {
+		kind := byte(recordMap)
+		if s.anyShared(extent, count) {
+			kind = recordShare
+		}
+		r.mapped(kind, id, first, extent, count)
+	})
+}
+
+// pack is dump in less than half of the room, for version 3.
+func (s *state) pack() *records { return s.encode((*records).run) }
+
+// encode writes the volumes, and has add write their runs.
+func (s *state) encode(add func(r *records, id, first, extent, count uint32)) *records {
 	r := new(records)
-	for _, v := range s.sorted() {
+	volumes := s.sorted()
+	for _, v := range volumes {
 		r.volume(v)
 	}
-	for _, v := range s.sorted() {
-		v.runs(s.extent, func(first, extent, count uint32) {
-			for count > 0 {
-				n, kind := s.alike(extent, count)
-				r.mapped(kind, v.id, first, extent, n)
-				first, extent, count = first+n, extent+n, count-n
-			}
-		})
+	for _, v := range volumes {
+		v.runs(s.extent, func(first, extent, count uint32) { add(r, v.id, first, extent, count) })
 	}
 	return r
 }
 
-// alike says how many extents of a run are shared, or are not, as its first one is.
-func (s *state) alike(extent, count uint32) (n uint32, kind byte) {
-	if len(s.others) == 0 {
-		return count, recordMap
+// anyShared tells whether several volumes have one of the extents of a run.
+func (s *state) anyShared(extent, count uint32) bool {
+	for i := uint32(0); i < count && len(s.others) > 0; i++ {
+		if s.others[extent+i] > 0 {
+			return true
+		}
 	}
-	kind = recordMap
-	if s.others[extent] > 0 {
-		kind = recordShare
-	}
-	for n = 1; n < count && (s.others[extent+n] > 0) == (kind == recordShare); n++ {
-	}
-	return n, kind
+	return false
 }

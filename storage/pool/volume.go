@@ -21,6 +21,8 @@ type volume struct {
 	table atomic.Pointer[table]
 	used  atomic.Int64 // extents
 	disk  *Disk        // while it is in use
+
+	frozenRuns int // of a snapshot, once they were counted; see packedRuns
 }
 
 // table holds the place of each extent of a volume. Leaves exist where

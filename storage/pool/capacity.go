@@ -1,0 +1,102 @@
+package pool
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"ringo/storage/block"
+)
+
+// A journal area must hold the whole state, whatever guests write. Volumes, snapshots and
+// reverts are therefore accepted only if the state would still fit, packed, with every extent
+// of every writable volume in a run of its own. Writes, discards, resizes and deletions cannot
+// raise that worst case, so none of them is ever refused for the journal's sake.
+
+// demand is what the worst case depends on, besides the size of the pool.
+type demand struct {
+	volumes int // snapshots included
+	runs    int // of all snapshots, in packed records
+	repeats int // how often writable volumes have an extent that another writable one has
+}
+
+// stateBlocks is how much of an area the state may take. The rest is for changes.
+func (l *layout) stateBlocks() int { return int(l.area) - max(int(l.area)/16, 4) }
+
+// holds tells whether an area has room for the worst case.
+func (l *layout) holds(d demand) bool {
+	// The head of each volume's record takes less than a run.
+	runs := int(l.extents) + d.repeats + d.runs + d.volumes
+	return d.volumes/volumesPerBlock+1+runs/runsPerBlock+1 <= l.stateBlocks()
+}
+
+// admits tells whether the worst case fits with so many more volumes and runs of snapshots.
+// The caller holds p.admin.
+func (p *Pool) admits(volumes, runs int) bool {
+	d := p.demand(p.repeats)
+	d.volumes, d.runs = d.volumes+volumes, d.runs+runs
+	if d.repeats > 0 && !p.holds(d) {
+		p.repeats = p.countRepeats(nil)
+		d.repeats = p.repeats
+	}
+	return p.holds(d)
+}
+
+// demand is that of the present volumes. The caller holds p.admin.
+func (p *Pool) demand(repeats int) demand {
+	d := demand{volumes: len(p.state.volumes), repeats: repeats}
+	for _, v := range p.state.volumes {
+		if v.flags&flagSnapshot == 0 {
+			continue
+		}
+		if v.frozenRuns == 0 {
+			v.frozenRuns = v.packedRuns(p.extent)
+		}
+		d.runs += v.frozenRuns
+	}
+	return d
+}
+
+// packedRuns is how many runs the volume has in packed records.
+func (v *volume) packedRuns(extent uint64) (n int) {
+	v.runs(extent, func(_, _, count uint32) { n += int((count + maxRun - 1) / maxRun) })
+	return n
+}
+
+// countRepeats gives demand.repeats as it would be with these volumes reverted to these
+// snapshots. Only a revert raises it. The caller holds p.admin or is alone.
+func (p *Pool) countRepeats(reverted map[*volume]*volume) (n int) {
+	seen := make([]uint64, len(p.state.taken))
+	for _, v := range p.state.volumes {
+		if v.flags != 0 { // a snapshot, or an import, which shares nothing
+			continue
+		}
+		if s := reverted[v]; s != nil {
+			v = s
+		}
+		v.each(0, v.extents(p.extent), func(_, e uint32, _ *atomic.Uint32) {
+			n += int(seen[e/64] >> (e % 64) & 1)
+			seen[e/64] |= 1 << (e % 64)
+		})
+	}
+	return n
+}
+
+// fitsPlain tells whether the state would do without packed records if it had so many more
+// runs. No snapshot is made otherwise, so that a pool seldom needs version 3.
+func (p *Pool) fitsPlain(more int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	most := (p.stateBlocks() - len(p.state.volumes)/volumesPerBlock - 1) * mapsPerBlock
+	if p.runs+more > most {
+		p.runs = 0
+		for _, v := range p.state.volumes {
+			v.runs(p.extent, func(uint32, uint32, uint32) { p.runs++ })
+		}
+	}
+	return p.runs+more <= most
+}
+
+// fragmented is the refusal of what the journal may have no room for.
+func fragmented(what string) error {
+	return fmt.Errorf("%s: %w: the volumes lie in too many pieces; delete snapshots, or copy a volume, which joins its pieces", what, block.ErrNoSpace)
+}

@@ -1,0 +1,376 @@
+package pool
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
+	"ringo/storage/block"
+	"ringo/storage/faulty"
+	"ringo/storage/ram"
+)
+
+// guests is a pool with a model of it: the stamp that each extent of each volume holds, 0 where
+// it has no place. Each write has a new stamp, so the stamps tell how much space is in use.
+type guests struct {
+	*testing.T
+	data   []byte
+	pool   *Pool
+	random *rand.Rand
+	model  map[string][]uint32
+	users  map[uint32]int // of each stamp
+	stamp  uint32
+	named  int
+}
+
+func newGuests(t *testing.T, size int, seed uint64) *guests {
+	data := make([]byte, size)
+	return &guests{
+		T: t, data: data, pool: create(t, ram.NewBytes(data, false)), random: rand.New(rand.NewPCG(seed, 0)),
+		model: map[string][]uint32{}, users: map[uint32]int{},
+	}
+}
+
+// percent is a share of the pool's extents.
+func (g *guests) percent(n int) int { return int(g.pool.extents) * n / 100 }
+
+func (g *guests) set(name string, n int, stamp uint32) {
+	if old := g.model[name][n]; old != 0 {
+		if g.users[old]--; g.users[old] == 0 {
+			delete(g.users, old)
+		}
+	}
+	if g.model[name][n] = stamp; stamp != 0 {
+		g.users[stamp]++
+	}
+}
+
+// become gives a volume of the model another content; nil deletes it.
+func (g *guests) become(name string, stamps []uint32) {
+	for n := range g.model[name] {
+		g.set(name, n, 0)
+	}
+	delete(g.model, name)
+	if stamps != nil {
+		g.model[name] = make([]uint32, len(stamps))
+	}
+	for n, stamp := range stamps {
+		g.set(name, n, stamp)
+	}
+}
+
+// accepted tells whether an administrator's request was carried out. Room is the only
+// reason for which it may be refused.
+func (g *guests) accepted(err error) bool {
+	if err != nil {
+		require.ErrorIs(g, err, block.ErrNoSpace)
+	}
+	return err == nil
+}
+
+func (g *guests) create(name string, extents int) {
+	if g.accepted(g.pool.Create(name, uint64(extents)*minExtent)) {
+		g.become(name, make([]uint32, extents))
+	}
+}
+
+// write requires that only those writes fail that need an extent when none is free.
+func (g *guests) write(name string, list []int) {
+	d := use(g, g.pool, name)
+	defer d.Close()
+	buf := make([]byte, 512)
+	for _, n := range list {
+		g.stamp++
+		binary.LittleEndian.PutUint32(buf, g.stamp)
+		err := block.WriteAt(d, buf, uint64(n)*minExtent)
+		if len(g.users) == int(g.pool.extents) && g.users[g.model[name][n]] != 1 {
+			require.ErrorIs(g, err, block.ErrNoSpace)
+			break
+		}
+		if err != nil {
+			g.Fatalf("with %d of %d extents in use: %v", len(g.users), g.pool.extents, err)
+		}
+		g.set(name, n, g.stamp)
+	}
+	require.NoError(g, block.Sync(d))
+}
+
+func (g *guests) discard(name string, list []int) {
+	d := use(g, g.pool, name)
+	defer d.Close()
+	for _, n := range list {
+		require.NoError(g, block.Do(d, &block.Request{Op: block.Discard, Offset: uint64(n) * minExtent, Length: minExtent}))
+		g.set(name, n, 0)
+	}
+	require.NoError(g, block.Sync(d))
+}
+
+// snapshot gives the name of the snapshot, or "" if it was refused.
+func (g *guests) snapshot(volume string) string {
+	g.named++
+	name := fmt.Sprintf("%s@%d", volume, g.named)
+	if !g.accepted(g.pool.Snapshot(Pair{volume, name})) {
+		return ""
+	}
+	g.become(name, g.model[volume])
+	return name
+}
+
+func (g *guests) revert(volume, snapshot string) bool {
+	ok := g.accepted(g.pool.Revert(Pair{volume, snapshot}))
+	if ok {
+		g.become(volume, g.model[snapshot])
+	}
+	return ok
+}
+
+func (g *guests) delete(name string) {
+	require.NoError(g, g.pool.Delete(name))
+	g.become(name, nil)
+}
+
+// reopen opens the pool anew and compares it with the model.
+func (g *guests) reopen() {
+	var err error
+	g.pool, err = Open(ram.NewBytes(g.data, false))
+	require.NoError(g, err)
+	require.Len(g, g.pool.Volumes(), len(g.model))
+	require.EqualValues(g, int(g.pool.extents)-len(g.users), g.pool.state.free)
+	for name, want := range g.model {
+		v := g.pool.state.named(name)
+		for n, stamp := range want {
+			got := uint32(0)
+			if e, ok := v.find(uint32(n)); ok {
+				got = binary.LittleEndian.Uint32(g.data[g.pool.at(e):])
+			}
+			if got != stamp {
+				g.Fatalf("extent %d of %s holds %d, not %d", n, name, got, stamp)
+			}
+		}
+	}
+}
+
+// format is the version in both copies of the layout.
+func (g *guests) format() uint32 {
+	require.Equal(g, g.data[:unit], g.data[len(g.data)-unit:])
+	return binary.LittleEndian.Uint32(g.data[12:])
+}
+
+func inOrder(n int) []int {
+	list := make([]int, n)
+	for i := range list {
+		list[i] = i
+	}
+	return list
+}
+
+// crowd makes a volume "big" in one piece with two snapshots, overwrites a part of it, and takes
+// snapshots of a fragmented volume until one is refused.
+func (g *guests) crowd(overwritten int) {
+	big, small := g.percent(35), g.percent(3)
+	g.create("big", big)
+	g.create("small", small)
+	g.write("big", inOrder(big))
+	g.snapshot("big")
+	g.snapshot("big")
+	g.write("big", g.random.Perm(big)[:big*overwritten/100])
+	g.write("small", g.random.Perm(small))
+	for g.snapshot("small") != "" {
+	}
+}
+
+// TestDeletingASnapshotShrinksTheState: the other snapshot is left with extents that it shares
+// between extents that it does not.
+func TestDeletingASnapshotShrinksTheState(t *testing.T) {
+	g := newGuests(t, 64<<20, 1)
+	g.crowd(50)
+	before := g.pool.state.dump().maps
+	g.delete("big@1")
+	require.Less(t, g.pool.state.dump().maps, before)
+	g.reopen()
+	require.EqualValues(t, 2, g.format())
+}
+
+// TestWritesGoOnAfterSnapshots: the pool has version 3 only while its state needs that.
+func TestWritesGoOnAfterSnapshots(t *testing.T) {
+	g := newGuests(t, 16<<20, 1)
+	g.crowd(0)
+	g.reopen()
+	require.EqualValues(t, 2, g.format())
+	g.write("big", g.random.Perm(len(g.model["big"])))
+	g.create("rest", g.percent(100))
+	g.write("rest", g.random.Perm(g.percent(100)))
+	g.reopen()
+	require.Zero(t, g.pool.state.free)
+	require.EqualValues(t, 3, g.format())
+	g.delete("rest")
+	g.delete("big")
+	g.reopen()
+	require.EqualValues(t, 2, g.format())
+}
+
+// TestVolumesThatShareASnapshot: each volume that is reverted to the same snapshot can come to
+// lie in as many pieces as that has extents, without taking any space.
+func TestVolumesThatShareASnapshot(t *testing.T) {
+	g := newGuests(t, 8<<20, 1)
+	n := g.percent(90)
+	g.create("a", n)
+	g.write("a", inOrder(n))
+	s := g.snapshot("a")
+	var clones []string
+	for i := 0; ; i++ {
+		name := fmt.Sprint("clone", i)
+		if g.create(name, 1); !g.revert(name, s) {
+			break
+		}
+		require.Less(t, i, 100)
+		clones = append(clones, name)
+	}
+	require.NotEmpty(t, clones)
+	require.True(t, g.revert(clones[0], s), "it has these extents already")
+	for _, name := range clones {
+		g.discard(name, slices.DeleteFunc(inOrder(n), func(i int) bool { return i%2 == 0 }))
+	}
+	g.reopen()
+}
+
+// TestAnyAcceptedSequence: whatever was accepted, the pool opens with all its data, and writes
+// fail only when every extent is in use.
+func TestAnyAcceptedSequence(t *testing.T) {
+	for seed := range uint64(tier.Pick(8, 20, 2000)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			g := newGuests(t, 8<<20, seed)
+			for range 60 {
+				g.step()
+			}
+			g.reopen()
+		})
+	}
+}
+
+// step does one random thing.
+func (g *guests) step() {
+	var volumes, snapshots []string
+	for _, name := range slices.Sorted(maps.Keys(g.model)) {
+		if strings.Contains(name, "@") {
+			snapshots = append(snapshots, name)
+		} else {
+			volumes = append(volumes, name)
+		}
+	}
+	pick := func(list []string) string { return list[g.random.IntN(len(list))] }
+	action := g.random.IntN(14)
+	if len(volumes) == 0 || action == 0 {
+		g.named++
+		g.create(fmt.Sprint(strings.Repeat("v", 1+g.random.IntN(50)), g.named), g.percent(5+g.random.IntN(60)))
+		return
+	}
+	v := pick(volumes)
+	size := len(g.model[v])
+	some := g.random.Perm(size)[:g.random.IntN(size+1)]
+	switch {
+	case action <= 3:
+		g.write(v, some)
+	case action == 4:
+		g.write(v, inOrder(size))
+	case action == 5:
+		g.discard(v, some)
+	case action == 6:
+		g.snapshot(v)
+	case action == 7:
+		for i := 0; i < 30 && len(g.model) < 200 && g.snapshot(v) != ""; i++ {
+		}
+	case action == 8:
+		next := make([]uint32, g.percent(5+g.random.IntN(60)))
+		copy(next, g.model[v])
+		require.NoError(g, g.pool.Resize(v, uint64(len(next))*minExtent))
+		g.become(v, next)
+	case action == 9 && len(volumes) > 2:
+		g.delete(v)
+	case action <= 11 && len(snapshots) > 0:
+		g.delete(pick(snapshots))
+	case action == 12 && len(snapshots) > 0:
+		g.revert(v, pick(snapshots))
+	default:
+		g.reopen()
+	}
+}
+
+// TestWorstCaseFits packs the largest state that is accepted: all volumes, with the longest
+// names, and every extent a run of its own.
+func TestWorstCaseFits(t *testing.T) {
+	for _, size := range []uint64{small, 64 << 20} {
+		l, err := plan(size, minExtent, [16]byte{})
+		require.NoError(t, err)
+		d := demand{volumes: maxVolumes}
+		require.True(t, l.holds(d), "a pool without snapshots refuses no volume")
+		for l.holds(d) {
+			d.runs++
+		}
+		s := newState(&l)
+		for id := range uint32(maxVolumes) {
+			require.NoError(t, s.define(nil, id, 1<<20, 0, fmt.Sprintf("%0*d", maxName, id)))
+		}
+		for i := range l.extents + uint32(d.runs) - 1 {
+			require.NoError(t, s.claim(s.volumes[i%maxVolumes], i/maxVolumes*2, i%l.extents, 1, true))
+		}
+		require.LessOrEqual(t, len(s.pack().blocks), l.stateBlocks())
+	}
+}
+
+// TestPlainStatesLeaveRoom: a pool of version 2 may have been filled with snapshots up to what
+// plain records can hold. Its guests can still use every extent.
+func TestPlainStatesLeaveRoom(t *testing.T) {
+	for size := uint64(1 << 30); size <= 32<<40; size *= 2 {
+		l, err := plan(size, DefaultExtent(size), [16]byte{})
+		require.NoError(t, err)
+		plain := (l.stateBlocks() - maxVolumes/volumesPerBlock) * mapsPerBlock
+		long := int(l.extents) / maxRun * maxVolumes // runs that packing cuts
+		require.True(t, l.holds(demand{volumes: maxVolumes, runs: plain + long}), "%d bytes", size)
+	}
+}
+
+func TestLongRunsArePackedInParts(t *testing.T) {
+	l := layout{extent: minExtent, extents: maxExtents - 1}
+	const count = 2*maxRun + 1
+	s, again := newState(&l), newState(&l)
+	require.NoError(t, s.define(nil, 7, (maxExtents-1)*minExtent, 0, "a"))
+	require.NoError(t, s.claim(s.volumes[7], maxExtents-1-count, maxExtents-2-count, count, false))
+	require.Equal(t, 3, s.volumes[7].packedRuns(minExtent))
+	require.NoError(t, again.replay(s.pack().blocks[0]))
+	require.Equal(t, s.dump().blocks, again.dump().blocks)
+}
+
+// TestPowerCutWhileTheVersionChanges: no layout of version 2 is ever found with packed records.
+func TestPowerCutWhileTheVersionChanges(t *testing.T) {
+	first := sharing(t)
+	for cut, done := 1, false; !done; cut++ {
+		d := faulty.New(first, faulty.Options{CutAt: cut, Seed: uint64(cut)})
+		p, err := Open(d)
+		done = err == nil && p.restart(p.state.pack()) == nil && p.restart(p.state.dump()) == nil
+		for range 4 {
+			after := ram.NewBytes(d.AfterCut(), false)
+			l, err := readLayout(after)
+			require.NoError(t, err)
+			j := journal{layout: l, below: after}
+			s, err := j.recover()
+			require.NoError(t, err, "cut at %d", cut)
+			require.Len(t, s.others, 1)
+			a := areaReader{journal: &j, area: j.area}
+			_, err = a.begin()
+			require.NoError(t, err)
+			b, err := a.block(0)
+			require.NoError(t, err)
+			if slices.Equal(b.records, s.pack().blocks[0]) {
+				require.EqualValues(t, versionPacked, l.version, "cut at %d", cut)
+			}
+		}
+	}
+}

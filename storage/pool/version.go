@@ -1,0 +1,54 @@
+package pool
+
+import (
+	"fmt"
+
+	"ringo/storage/block"
+)
+
+// upgrade tells older versions of Ringo that they do not know this pool, before the first
+// snapshot.
+func (p *Pool) upgrade() error {
+	p.commits.Lock()
+	defer p.commits.Unlock()
+	if p.version >= versionSnapshots {
+		return nil
+	}
+	return p.setVersion(versionSnapshots)
+}
+
+// restart begins a new journal with the whole state. The pool has version 3 only while that
+// is packed. The caller holds p.commits.
+func (p *Pool) restart(state *records) error {
+	if state.packed {
+		// Also if it has this version: a change back may have failed halfway.
+		if err := p.setVersion(versionPacked); err != nil {
+			return err
+		}
+	}
+	if err := p.journal.restart(state); err != nil {
+		return err
+	}
+	if !state.packed && p.version == versionPacked {
+		_ = p.setVersion(versionSnapshots) // either version is right, and the next restart tries again
+	}
+	return nil
+}
+
+// setVersion writes both copies of the layout. Either one does, and this version reads both.
+// The caller holds p.commits.
+func (p *Pool) setVersion(version uint32) error {
+	next := p.layout
+	next.version = version
+	for _, at := range []uint64{p.size - unit, 0} {
+		err := block.WriteAt(p.below, next.format(), at)
+		if err == nil {
+			err = block.Sync(p.below)
+		}
+		if err != nil {
+			return fmt.Errorf("layout of the storage pool: %w", err)
+		}
+	}
+	p.version = version
+	return nil
+}
