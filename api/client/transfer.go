@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +22,13 @@ const (
 // Upload makes a volume of a disk image, raw or qcow2, and waits until it is whole. It
 // goes on after breaks of the connection. progress may be nil.
 func (c *Client) Upload(ctx context.Context, volume string, file io.ReaderAt, size int64, progress func(done, total uint64)) error {
+	return c.UploadAs(ctx, volume, "", file, size, progress)
+}
+
+// UploadAs is Upload with a format: v1.FormatRaw takes any file as it is.
+func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.ReaderAt, size int64, progress func(done, total uint64)) error {
 	var u v1.Upload
-	if err := c.Do(ctx, http.MethodPost, "/v1/uploads", "", v1.NewUpload{Volume: volume, Size: uint64(size)}, &u); err != nil {
+	if err := c.Do(ctx, http.MethodPost, "/v1/uploads", "", v1.NewUpload{Volume: volume, Size: uint64(size), Format: format}, &u); err != nil {
 		return err
 	}
 	path := "/v1/uploads/" + u.ID
@@ -33,7 +39,7 @@ func (c *Client) Upload(ctx context.Context, volume string, file io.ReaderAt, si
 				// What has arrived is the node's to say. If the upload is gone, its task
 				// knows why.
 				if again := c.get(ctx, path, &u); again != nil && refused(again) {
-					return false, errors.Join(c.wait(ctx, u.Task, nil), again)
+					return false, cmp.Or(c.wait(ctx, u.Task, nil), again)
 				}
 				return u.Received > before, err
 			}

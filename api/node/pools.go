@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"strings"
 	"sync"
 
 	"ringo/api/bundle"
 	"ringo/storage/block"
+	"ringo/storage/imagefile"
 	"ringo/storage/pool"
+	"ringo/storage/ram"
 )
 
 var (
@@ -162,24 +165,63 @@ func (n *Node) ImportVolume(full, file string) error {
 	return n.FillVolume(full, d, func(r io.Reader) io.Reader { return r })
 }
 
-// Image gives a file of the bundle as the disk that it is the image of.
+// Image gives a file of the bundle as the disk that it is the image of. It refuses formats
+// that cannot be read, and a qcow2 image that lacks its end.
 func (n *Node) Image(file string) (block.Disk, error) {
-	b := n.Bundle()
-	if b == nil {
-		return nil, fmt.Errorf("%w: %q; the node has no bundle", bundle.ErrNoFile, file)
+	b, data, err := n.imageFile(file)
+	if err != nil {
+		return nil, err
+	}
+	if err := imagefile.CheckVolume(bytes.NewReader(data), uint64(len(data))); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return n.drives.read(b, file)
 }
 
-// FillVolume makes a volume with the content of a disk. All of that goes through a
-// reader of the caller's, who sees how far it is and can end it by an error.
+// RawImage gives a file of the bundle as a disk, whatever it holds.
+func (n *Node) RawImage(file string) (block.Disk, error) {
+	_, data, err := n.imageFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return ram.NewSparse(sectors(data), data, n.drives.frames)
+}
+
+// imageFile gives a file of the bundle. The node's settings are none: they may hold secrets.
+func (n *Node) imageFile(file string) (*bundle.Bundle, []byte, error) {
+	b := n.Bundle()
+	if b == nil {
+		return nil, nil, fmt.Errorf("%w: %q; the node has no bundle", bundle.ErrNoFile, file)
+	}
+	if path.Clean("/"+file) == "/"+bundle.ConfigName {
+		return nil, nil, fmt.Errorf("%w: %s holds the node's settings", bundle.ErrNoFile, bundle.ConfigName)
+	}
+	data, err := fileOf(b, file)
+	return b, data, err
+}
+
+// FillVolume makes a volume with the content of a disk, unless that was partitioned for another
+// sector size than the pool's. All of it goes through a reader of the caller's, who sees how far
+// it is and can end it by an error.
 func (n *Node) FillVolume(full string, from block.Disk, through func(io.Reader) io.Reader) error {
+	p, _, err := n.drives.volumePool(full)
+	if err != nil {
+		return err
+	}
+	if err := imagefile.CheckSector(block.Reader(from), from.Info().Size, p.Sector()); err != nil {
+		return err
+	}
+	return n.FillVolumeRaw(full, from, through)
+}
+
+// FillVolumeRaw is FillVolume for any content.
+func (n *Node) FillVolumeRaw(full string, from block.Disk, through func(io.Reader) io.Reader) error {
 	p, name, err := n.drives.volumePool(full)
 	if err != nil {
 		return err
 	}
-	size := from.Info().Size
-	return p.Import(name, size, through(io.NewSectionReader(block.Reader(from), 0, int64(size))))
+	size, unit := from.Info().Size, uint64(p.Sector())
+	return p.Import(name, (size+unit-1)/unit*unit, through(io.NewSectionReader(block.Reader(from), 0, int64(size))))
 }
 
 // closePools makes everything stable before the machine turns off.

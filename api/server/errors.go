@@ -15,6 +15,7 @@ import (
 	"ringo/cluster/migrate"
 	"ringo/hv"
 	"ringo/storage/block"
+	"ringo/storage/imagefile"
 	"ringo/storage/medium"
 	"ringo/storage/pool"
 	"ringo/storage/qcow2"
@@ -69,6 +70,9 @@ var kinds = []struct {
 	{pool.ErrNoPool, http.StatusConflict, "make the pool first"},
 	{block.ErrNoSpace, http.StatusInsufficientStorage, "delete volumes, or take a larger pool"},
 	{block.ErrRange, http.StatusUnprocessableEntity, ""},
+	{imagefile.ErrFormat, http.StatusUnprocessableEntity, "do that, or take the file as it is with ringoctl's --format raw"},
+	{imagefile.ErrSector, http.StatusUnprocessableEntity, "do that, or take a raw file as it is with ringoctl's --format raw"},
+	{qcow2.ErrIncomplete, http.StatusUnprocessableEntity, "download or copy the image again"},
 	{qcow2.ErrCorrupt, http.StatusUnprocessableEntity, "check the image with qemu-img check"},
 	{qcow2.ErrUnsupported, http.StatusUnprocessableEntity, "convert the image with qemu-img convert -O raw"},
 	{node.ErrClosing, http.StatusServiceUnavailable, ""},

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +15,7 @@ import (
 	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/storage/block"
+	"ringo/storage/imagefile"
 	"ringo/storage/pool"
 	"ringo/storage/qcow2"
 )
@@ -27,7 +26,8 @@ const (
 	// uploadIdle is how long an upload waits for its client to come back.
 	uploadIdle = time.Hour
 	// stagedName is added to the name of a volume that holds an image still packed.
-	stagedName = ".upload"
+	stagedName     = ".upload"
+	largestCluster = 2 << 20 // of qcow2
 )
 
 // uploads are files on their way to new volumes. What arrives goes through a pipe to
@@ -147,7 +147,7 @@ func (s *Server) beginUpload(ctx context.Context, in *struct{ Body v1.NewUpload 
 		// Whoever waits for the other end of the pipe gets to know why it is over.
 		stop := context.AfterFunc(ctx, func() { _ = out.CloseWithError(ctx.Err()) })
 		defer stop()
-		err := s.store(ctx, t, u, out)
+		err := s.store(ctx, t, u, in.Body, out)
 		_ = out.CloseWithError(err)
 		return err
 	})
@@ -168,22 +168,18 @@ func (u *uploads) remove(gone *upload) {
 	gone.idle.Stop()
 }
 
-// magic begins a qcow2 image.
-var magic = []byte("QFI\xfb")
-
 // store makes the volume of what arrives.
-func (s *Server) store(ctx context.Context, t *task, u *upload, from io.Reader) error {
-	full := u.v.Volume
-	p, name, err := s.cfg.Node.Volume(full)
+func (s *Server) store(ctx context.Context, t *task, u *upload, file v1.NewUpload, from io.Reader) error {
+	p, name, err := s.cfg.Node.Volume(file.Volume)
 	if err != nil {
 		return err
 	}
-	r := bufio.NewReaderSize(t.through(ctx)(from), 64<<10)
-	first, err := r.Peek(len(magic))
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
+	r, packed := t.through(ctx)(from), false
+	if file.Format != v1.FormatRaw {
+		if r, packed, err = imagefile.Stream(r, file.Size, p.Sector()); err != nil {
+			return err
+		}
 	}
-	packed := bytes.Equal(first, magic)
 	u.mu.Lock()
 	u.v.Format = "raw"
 	if packed {
@@ -193,20 +189,24 @@ func (s *Server) store(ctx context.Context, t *task, u *upload, from io.Reader) 
 	if !packed {
 		return p.Import(name, 0, r)
 	}
-	if err := p.Import(name+stagedName, 0, r); err != nil {
+	// The file may end within a cluster, which is read whole.
+	if err := p.Import(name+stagedName, (file.Size/largestCluster+1)*largestCluster, r); err != nil {
 		return err
 	}
-	err = s.unpack(ctx, t, p, full, name+stagedName)
+	err = s.unpack(ctx, t, p, file, name+stagedName)
 	return errors.Join(err, p.Delete(name+stagedName))
 }
 
 // unpack makes a volume of the qcow2 image in another.
-func (s *Server) unpack(ctx context.Context, t *task, p *pool.Pool, full, staged string) error {
+func (s *Server) unpack(ctx context.Context, t *task, p *pool.Pool, file v1.NewUpload, staged string) error {
 	d, err := p.Volume(staged)
 	if err != nil {
 		return err
 	}
 	defer d.Close()
+	if err := qcow2.CheckLength(block.Reader(d), file.Size); err != nil {
+		return err
+	}
 	image, err := qcow2.Open(d, qcow2.Options{ReadOnly: true, Backing: func(name, _ string) (block.Disk, error) {
 		return nil, fault(http.StatusUnprocessableEntity, fmt.Sprintf("the image needs another, %q, as its backing file", name), "make one image of both with qemu-img convert")
 	}})
@@ -215,7 +215,7 @@ func (s *Server) unpack(ctx context.Context, t *task, p *pool.Pool, full, staged
 	}
 	defer image.Close()
 	t.progress(0, image.Info().Size)
-	return s.cfg.Node.FillVolume(full, image, t.through(ctx))
+	return s.cfg.Node.FillVolume(file.Volume, image, t.through(ctx))
 }
 
 // receive answers PATCH /v1/uploads/ID: a part of the file.

@@ -142,14 +142,18 @@ func (s *Server) importVolume(ctx context.Context, in *struct{ Body v1.Import })
 	if _, _, err := s.vacant(in.Body.Volume); err != nil {
 		return nil, err
 	}
-	image, err := s.cfg.Node.Image(in.Body.File)
+	open, fill := s.cfg.Node.Image, s.cfg.Node.FillVolume
+	if in.Body.Format == v1.FormatRaw {
+		open, fill = s.cfg.Node.RawImage, s.cfg.Node.FillVolumeRaw
+	}
+	image, err := open(in.Body.File)
 	if err != nil {
 		return nil, err
 	}
 	t, err := s.tasks.begin(whoIs(ctx), "import "+in.Body.Volume, image.Info().Size, func(ctx context.Context, t *task) error {
 		defer image.Close()
 		defer s.renewed(in.Body.Volume)
-		return s.cfg.Node.FillVolume(in.Body.Volume, image, t.through(ctx))
+		return fill(in.Body.Volume, image, t.through(ctx))
 	})
 	if err != nil {
 		image.Close()

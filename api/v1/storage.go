@@ -65,16 +65,24 @@ type VolumeChange struct {
 	Size uint64 `json:"size" minimum:"1" doc:"bytes; what lies behind a smaller size is lost"`
 }
 
+// How the file of an upload or an import is read.
+const (
+	FormatAuto = "auto" // raw or qcow2, by its content; other formats are refused
+	FormatRaw  = "raw"  // byte for byte, whatever it holds
+)
+
 // Import is the body of POST /v1/imports: a volume made of a file of the bundle.
 type Import struct {
 	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME, which must not be there yet"`
 	File   string `json:"file" maxLength:"4096" doc:"a disk image, raw or qcow2"`
+	Format string `json:"format,omitempty" enum:"auto,raw" doc:"auto, the default: raw or qcow2 by the content, and other formats are refused; raw: byte for byte, whatever the file holds"`
 }
 
 // NewUpload is the body of POST /v1/uploads.
 type NewUpload struct {
 	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME, which must not be there yet"`
 	Size   uint64 `json:"size" minimum:"1" doc:"bytes of the file"`
+	Format string `json:"format,omitempty" enum:"auto,raw" doc:"auto, the default: raw or qcow2 by the content, and other formats are refused; raw: byte for byte, whatever the file holds"`
 }
 
 // Upload is a disk image on its way to a new volume.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/imagecheck"
 	"ringo/api/console"
 	"ringo/api/node"
 	"ringo/devices/clock"
@@ -127,6 +128,9 @@ func load(n *node.Node) (bundle.Node, bool) {
 	checkMicrocode(n, b)
 	if err := n.Load(b); err != nil {
 		n.Log().Errorf("%v", err)
+	}
+	for _, p := range imagecheck.Problems(n.Bundle()) {
+		n.Log().Warnf("%v", p)
 	}
 	nucleus.RebootOnPanic(b.Node.OnPanic == bundle.PanicReboot)
 	if p := b.Node.GOMAXPROCS; p > 0 {

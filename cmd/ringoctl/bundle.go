@@ -13,6 +13,7 @@ import (
 	"text/tabwriter"
 
 	"ringo/api/bundle"
+	"ringo/api/imagecheck"
 	"ringo/api/keys"
 )
 
@@ -59,7 +60,7 @@ func bundleMake(args []string, out io.Writer) error {
 	}
 	b, err := bundle.Parse(archive.Bytes())
 	if err == nil {
-		err = checkMicrocode(b)
+		err = checkFiles(b)
 	}
 	if err != nil {
 		return fmt.Errorf("%s:\n%w", config, err)
@@ -77,6 +78,14 @@ func bundleMake(args []string, out io.Writer) error {
 	tell(out, b)
 	fmt.Fprintf(out, "%s: %d bytes\n", *output, archive.Len())
 	return nil
+}
+
+// checkFiles judges the content of a bundle's files.
+func checkFiles(b *bundle.Bundle) error {
+	if problems := imagecheck.Problems(b); len(problems) > 0 {
+		return problems
+	}
+	return checkMicrocode(b)
 }
 
 // tell prints what was taken in another way than it stands in ringo.yaml.
@@ -122,7 +131,7 @@ func bundleCheck(args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := checkMicrocode(b); err != nil {
+	if err := checkFiles(b); err != nil {
 		return fmt.Errorf("%s:\n%w", name, err)
 	}
 	tell(out, b)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/storage/imagefile"
 )
 
 // listOf makes a command that prints a list of the node's.
@@ -155,6 +157,7 @@ func (r *remote) volumeCommands() *cobra.Command {
 	change := func(use, about string, n int, f func(*cobra.Command, *client.Client, []string) error) *cobra.Command {
 		return &cobra.Command{Use: use, Short: about, Args: exactly(n), ValidArgsFunction: r.volumeNames(), RunE: r.on(f)}
 	}
+	var format imageFormat
 	return group("volume", "make, fill, read and delete the disks of VMs that lie in pools",
 		listOf(r, "/v1/volumes", "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE"}, func(v *v1.Volume) []any {
 			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse)}
@@ -176,16 +179,16 @@ func (r *remote) volumeCommands() *cobra.Command {
 		change("delete POOL/NAME", "delete a volume with all that is in it", 1, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return changeVolume(cmd, c, args[0], http.MethodDelete, nil)
 		}),
-		change("import POOL/NAME FILE", "make a volume of a disk image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		format.flag(change("import POOL/NAME FILE", "make a volume of a disk image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			var t v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/imports", "", v1.Import{Volume: args[0], File: args[1]}, &t); err != nil {
+			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/imports", "", v1.Import{Volume: args[0], File: args[1], Format: format.asked()}, &t); err != nil {
 				return err
 			}
 			p := newProgress(cmd.ErrOrStderr(), args[0])
 			defer p.end()
 			return c.Wait(cmd.Context(), t.ID, p.show)
-		}),
-		&cobra.Command{Use: "upload FILE [POOL/NAME]", Short: "make a volume of a disk image on this PC, raw or qcow2; without a name it gets that of the file", Args: atMost(1, 2), RunE: r.on(upload)},
+		})),
+		format.flag(&cobra.Command{Use: "upload FILE [POOL/NAME]", Short: "make a volume of a disk image on this PC, raw or qcow2; without a name it gets that of the file", Args: atMost(1, 2), RunE: r.on(format.upload)}),
 		change("download POOL/NAME FILE", "write a volume's content into a file on this PC", 2, download),
 	)
 }
@@ -218,7 +221,35 @@ func volumeFor(cmd *cobra.Command, c *client.Client, file string) (string, error
 // notInNames is what names of volumes do not have.
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
-func upload(cmd *cobra.Command, c *client.Client, args []string) error {
+// imageFormat is the flag that says how a file is read.
+type imageFormat struct{ raw bool }
+
+func (format *imageFormat) flag(c *cobra.Command) *cobra.Command {
+	c.Flags().Var(format, "format", "auto: raw or qcow2 by the content, and other formats are refused; raw: any file as it is")
+	return c
+}
+
+func (format *imageFormat) Type() string { return "string" }
+
+func (format *imageFormat) String() string { return cmp.Or(format.asked(), v1.FormatAuto) }
+
+func (format *imageFormat) Set(s string) error {
+	if s != v1.FormatAuto && s != v1.FormatRaw {
+		return fmt.Errorf("expected %s or %s", v1.FormatAuto, v1.FormatRaw)
+	}
+	format.raw = s == v1.FormatRaw
+	return nil
+}
+
+// asked leaves the default out, since older nodes refuse the field.
+func (format *imageFormat) asked() string {
+	if format.raw {
+		return v1.FormatRaw
+	}
+	return ""
+}
+
+func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []string) error {
 	f, err := os.Open(args[0])
 	if err != nil {
 		return err
@@ -228,6 +259,15 @@ func upload(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
+	if !format.raw {
+		// The node does the same, but sees the end of a file only when all of it was sent.
+		switch err := imagefile.CheckVolume(f, uint64(length)); {
+		case errors.Is(err, imagefile.ErrFormat):
+			return fmt.Errorf("%s: %w; --format raw takes the file as it is", args[0], err)
+		case err != nil:
+			return fmt.Errorf("%s: %w", args[0], err)
+		}
+	}
 	var name string
 	if len(args) == 2 {
 		name = args[1]
@@ -236,7 +276,7 @@ func upload(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 	p := newProgress(cmd.ErrOrStderr(), name)
 	defer p.end()
-	if err := c.Upload(cmd.Context(), name, f, length, p.show); err != nil {
+	if err := c.UploadAs(cmd.Context(), name, format.asked(), f, length, p.show); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), name)

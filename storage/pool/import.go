@@ -65,8 +65,8 @@ func (d *Disk) fill(r io.Reader, size uint64) error {
 	blank := make([]byte, len(buf))
 	sector := uint64(d.info.Sector)
 	for at := uint64(0); ; at += uint64(len(buf)) {
-		n, err := io.ReadFull(r, buf)
-		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		n, err := readFull(r, buf)
+		if err != nil && err != io.EOF {
 			return err
 		}
 		end := err != nil
@@ -89,4 +89,15 @@ func (d *Disk) fill(r io.Reader, size uint64) error {
 			return nil
 		}
 	}
+}
+
+// readFull is io.ReadFull, but it gives the reader's own error: only io.EOF itself is the end of
+// the stream, and io.ErrUnexpectedEOF says that it has broken off.
+func readFull(r io.Reader, buf []byte) (n int, err error) {
+	for n < len(buf) && err == nil {
+		var more int
+		more, err = r.Read(buf[n:])
+		n += more
+	}
+	return n, err
 }

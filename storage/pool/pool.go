@@ -124,3 +124,6 @@ func (p *Pool) Space() (all, free uint64) {
 	defer p.mu.Unlock()
 	return uint64(p.extents) * p.extent, uint64(p.state.free) * p.extent
 }
+
+// Sector is the sector size of the volumes, which is that of the disk.
+func (p *Pool) Sector() uint32 { return p.below.Info().Sector }

@@ -3,6 +3,7 @@ package pool
 import (
 	"bytes"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -151,7 +152,9 @@ func TestImport(t *testing.T) {
 	require.Less(t, after, before)
 	require.ErrorContains(t, p.Import("b", 4096, bytes.NewReader(image)), "longer than 4096")
 	broken := errors.New("broken")
-	require.ErrorIs(t, p.Import("b", 0, iotest.ErrReader(broken)), broken)
+	for _, err := range []error{broken, io.ErrUnexpectedEOF, errors.Join(broken, io.EOF)} {
+		require.ErrorIs(t, p.Import("b", 0, io.MultiReader(bytes.NewReader(image), iotest.ErrReader(err))), err)
+	}
 	require.ErrorIs(t, p.Import("b", 0, bytes.NewReader(fill(1, small))), block.ErrNoSpace)
 	require.Len(t, p.Volumes(), 1)
 	_, free := p.Space()

@@ -15,8 +15,8 @@ type inflater struct {
 }
 
 // compressed gives the place that an entry names. It need not fill sectors.
-func (m *Image) compressed(entry uint64) (at, size uint64) {
-	bits := 62 - (m.ClusterBits - 8)
+func (h *header) compressed(entry uint64) (at, size uint64) {
+	bits := 62 - (h.ClusterBits - 8)
 	at = entry & (1<<bits - 1)
 	return at, (entry&(flagCompressed-1)>>bits+1)*512 - at%512
 }
@@ -42,7 +42,8 @@ func (m *Image) inflate(entry uint64) ([]byte, error) {
 	m.entry = 0
 	r := flate.NewReader(bytes.NewReader(packed[at-from:]))
 	if _, err := io.ReadFull(r, m.plain); err != nil {
-		return nil, fmt.Errorf("%w: the compressed cluster at %d: %w", ErrCorrupt, at, err)
+		// Not wrapped: the end of this stream is not the end of the disk.
+		return nil, fmt.Errorf("%w: the compressed cluster at %d: %v", ErrCorrupt, at, err)
 	}
 	m.entry = entry
 	return m.plain, nil

@@ -1,0 +1,100 @@
+package imagefile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// ErrFormat says that a file is neither a raw disk nor a qcow2 image.
+var ErrFormat = errors.New("the file is no raw or qcow2 disk image")
+
+// format is a kind of file that cannot be used as a disk.
+type format struct {
+	name   string
+	remedy string
+	match  func(head []byte) bool
+	// unpack gives the first bytes of what is compressed; nil for other formats.
+	unpack func(head []byte) []byte
+}
+
+func (f *format) refusal() error { return fmt.Errorf("%w: it is %s; %s", ErrFormat, f.name, f.remedy) }
+
+func convert(driver string) string {
+	return "convert it with: qemu-img convert -f " + driver + " -O qcow2 FILE disk.qcow2"
+}
+
+// at matches files with one of these signatures at an offset.
+func at(offset int, signatures ...string) func([]byte) bool {
+	return func(head []byte) bool {
+		return len(head) > offset && slices.ContainsFunc(signatures, func(s string) bool { return bytes.HasPrefix(head[offset:], []byte(s)) })
+	}
+}
+
+var (
+	isQcow2 = at(0, "QFI\xfb")
+	// A VHD ends with a footer; a dynamic one also begins with a copy of it.
+	vhd = format{name: "a VHD image", remedy: convert("vpc"), match: at(0, "conectix")}
+)
+
+var formats = []format{
+	vhd,
+	{name: "a VMDK image", remedy: convert("vmdk"), match: at(0, "KDMV", "COWD")},
+	{name: "the descriptor of a VMDK image", remedy: convert("vmdk"), match: at(0, "# Disk DescriptorFile")},
+	{name: "a VHDX image", remedy: convert("vhdx"), match: at(0, "vhdxfile")},
+	{name: "a VDI image", remedy: convert("vdi"), match: at(64, "\x7f\x10\xda\xbe")},
+	{name: "a QED image", remedy: convert("qed"), match: at(0, "QED\x00")},
+	{name: "a qcow image of version 1", remedy: convert("qcow"), match: at(0, "QFI\xfb\x00\x00\x00\x01")},
+	{name: "a Parallels image", remedy: convert("parallels"), match: at(0, "WithoutFreeSpace", "WithouFreSpacExt")},
+	{name: "an OVA archive", remedy: "unpack it with: tar -xf FILE, and convert its disk with: qemu-img convert -O qcow2 DISK.vmdk disk.qcow2", match: isOVA},
+	{name: "a tar archive", remedy: "unpack it with: tar -xf FILE", match: isTar},
+	{name: "a zip archive", remedy: "unpack it with: unzip FILE", match: at(0, "PK\x03\x04")},
+	{name: "a 7z archive", remedy: "unpack it with: 7z x FILE", match: at(0, "7z\xbc\xaf\x27\x1c")},
+	{name: "compressed by gzip", remedy: "unpack it with: gzip -dc FILE >disk.img", match: at(0, "\x1f\x8b\x08"), unpack: unpackGzip},
+	{name: "compressed by xz", remedy: "unpack it with: xz -dc FILE >disk.img", match: at(0, "\xfd7zXZ\x00"), unpack: unpackXZ},
+	{name: "compressed by bzip2", remedy: "unpack it with: bzip2 -dc FILE >disk.img", match: isBzip2, unpack: unpackBzip2},
+	{name: "compressed by zstd", remedy: "unpack it with: zstd -dc FILE >disk.img", match: isZstd, unpack: unpackZstd},
+	{name: "an HTML page", remedy: downloadAgain, match: markup("<!doctype html", "<html", "<head", "<body", "<title", "<!--")},
+	{name: "an XML document", remedy: downloadAgain, match: markup("<?xml", "<error")},
+}
+
+const downloadAgain = "a web server may have sent it in place of the image; look into it, and download the image again"
+
+// recognise gives the format of a file that begins so; nil for raw and qcow2.
+func recognise(head []byte) *format {
+	if i := slices.IndexFunc(formats, func(f format) bool { return f.match(head) }); i >= 0 {
+		return &formats[i]
+	}
+	return nil
+}
+
+// tailSize is the size of a VHD's footer.
+const tailSize = 512
+
+// checkTail refuses a fixed VHD by the last bytes of the file. Old footers are one byte shorter.
+func checkTail(tail []byte) error {
+	if len(tail) == tailSize && (vhd.match(tail) || vhd.match(tail[1:])) {
+		return vhd.refusal()
+	}
+	return nil
+}
+
+var isTar = at(257, "ustar\x0000", "ustar  \x00")
+
+// isOVA matches a tar archive whose first member is an OVF descriptor.
+func isOVA(head []byte) bool {
+	return isTar(head) && bytes.HasSuffix(bytes.TrimRight(head[:100], "\x00"), []byte(".ovf"))
+}
+
+func isBzip2(head []byte) bool { return at(0, "BZh")(head) && at(4, "1AY&SY")(head) }
+
+func isZstd(head []byte) bool { return at(0, zstdMagic)(afterSkippable(head)) }
+
+// markup matches text that begins with one of these tags, in any case.
+func markup(tags ...string) func([]byte) bool {
+	return func(head []byte) bool {
+		text := bytes.TrimLeft(bytes.TrimPrefix(head, []byte("\ufeff")), " \t\r\n")
+		return at(0, tags...)(bytes.ToLower(text[:min(len(text), 16)]))
+	}
+}
