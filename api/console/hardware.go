@@ -27,7 +27,7 @@ var hardwareCommands = []command{
 	{name: "volume import", args: []arg{{"POOL/NAME", argVolume}, {"FILE", argFile}}, required: 2,
 		help: "makes a volume of a disk image in the bundle", note: "this may take a while\n", run: importVolume},
 	{name: "volume resize", args: []arg{{"POOL/NAME", argVolume}, {"SIZE", argOther}}, required: 2,
-		help: "changes a volume's size; what lies behind a smaller one is lost", run: volumeOfSize((*pool.Pool).Resize, "resized")},
+		help: "changes a volume's size; what lies behind a smaller one is lost", run: volumeOfSize((*pool.Pool).ResizeKeeping, "resized")},
 	{name: "volume delete", args: []arg{{"POOL/NAME", argVolume}}, required: 1,
 		help: "deletes a volume with all that is in it", run: deleteVolume},
 }

@@ -94,7 +94,7 @@ func volumeOfSize(f func(*pool.Pool, string, uint64) error, done string) func(co
 }
 
 func deleteVolume(_ context.Context, k *Console, args []string) (result, error) {
-	return onVolume(k, args[0], "deleted", (*pool.Pool).Delete)
+	return onVolume(k, args[0], "deleted", (*pool.Pool).MoveToTrash)
 }
 
 func importVolume(_ context.Context, k *Console, args []string) (result, error) {

@@ -34,22 +34,23 @@ func (s *Server) volumeRoutes(r *routes) {
 			Change
 			Body v1.VolumeChange
 		}) (*body[v1.Volume], error) {
-			err := s.changeVolume(in.full(), &in.Change, func(p *pool.Pool, name string) error { return p.Resize(name, in.Body.Size) })
+			err := s.changeVolume(in.full(), &in.Change, func(p *pool.Pool, name string) error { return p.ResizeKeeping(name, in.Body.Size) })
 			if err != nil {
 				return nil, err
 			}
 			return s.volumeBody(in.full())
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, volumePath, "delete-volume", "Delete a volume with all that is in it"),
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, volumePath, "delete-volume", "Delete a volume, which goes to the trash"),
 		func(_ context.Context, in *struct {
 			VolumeName
 			Change
 		}) (*nothing, error) {
-			return nil, s.changeVolume(in.full(), &in.Change, (*pool.Pool).Delete)
+			return nil, s.changeVolume(in.full(), &in.Change, (*pool.Pool).MoveToTrash)
 		})
 	bring := operation(http.MethodPost, "/v1/imports", "import-volume", "Make a volume of a disk image of the bundle")
 	bring.DefaultStatus = http.StatusAccepted
 	add(r, v1.RoleAdminister, bring, s.importVolume)
+	s.trashRoutes(r)
 }
 
 func (s *Server) volumes() (all []v1.Volume) {
@@ -69,14 +70,20 @@ func (s *Server) volumes() (all []v1.Volume) {
 // it is started.
 func (s *Server) volume(full string, v pool.Info) v1.Volume {
 	values := []any{s.boot, full, v.Size, s.uploads.count(full)}
+	var users []string
 	for _, vm := range s.cfg.Node.VMs() {
-		for _, d := range vm.Definition().Disks {
+		def := vm.Definition()
+		uses := slices.Contains(def.BootVolumes(), full)
+		for _, d := range def.Disks {
 			if d.Volume == full {
-				values = append(values, vm.Name(), vm.Status().Starts)
+				values, uses = append(values, vm.Name(), vm.Status().Starts), true
 			}
 		}
+		if uses {
+			users = append(users, vm.Name())
+		}
 	}
-	return v1.Volume{Name: full, Version: versionOf(values...), Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot}
+	return v1.Volume{Name: full, Version: versionOf(values...), Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: users}
 }
 
 // findVolume gives a volume with its pool.

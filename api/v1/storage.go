@@ -51,7 +51,24 @@ type Volume struct {
 	Used    uint64 `json:"used" doc:"bytes that it takes in the pool"`
 	InUse   bool   `json:"in-use" doc:"a VM, an upload or a download has it"`
 	// Snapshot is left out for others.
-	Snapshot bool `json:"snapshot,omitempty" doc:"it stays as it is, and belongs to a snapshot of a VM"`
+	Snapshot bool     `json:"snapshot,omitempty" doc:"it stays as it is, and belongs to a snapshot of a VM"`
+	UsedBy   []string `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
+}
+
+// Trashed is a deleted volume, or a volume as it was before a shrink, that can be restored.
+type Trashed struct {
+	ID      string    `json:"id" doc:"POOL/ID, for the path of a restore"`
+	Name    string    `json:"name" doc:"POOL/NAME that it had; of a name of more than 52 characters the beginning"`
+	Size    uint64    `json:"size" doc:"bytes that a guest sees"`
+	Used    uint64    `json:"used" doc:"bytes that it has in the pool, where they count as free"`
+	Shrunk  bool      `json:"shrunk" doc:"it was shrunk, not deleted"`
+	Since   time.Time `json:"since"`
+	Expires time.Time `json:"expires" doc:"it goes earlier if the pool needs the space"`
+}
+
+// Restore is the body of POST /v1/trash/POOL/ID/restore.
+type Restore struct {
+	Name string `json:"name" maxLength:"127" doc:"POOL/NAME in the same pool, which must not be there yet"`
 }
 
 // NewVolume is the body of POST /v1/volumes.
@@ -62,7 +79,7 @@ type NewVolume struct {
 
 // VolumeChange is the body of PATCH /v1/volumes/POOL/NAME.
 type VolumeChange struct {
-	Size uint64 `json:"size" minimum:"1" doc:"bytes; what lies behind a smaller size is lost"`
+	Size uint64 `json:"size" minimum:"1" doc:"bytes; before a shrink the volume is copied to the trash"`
 }
 
 // How the file of an upload or an import is read.

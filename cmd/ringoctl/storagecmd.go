@@ -159,8 +159,8 @@ func (r *remote) volumeCommands() *cobra.Command {
 	}
 	var format imageFormat
 	return group("volume", "make, fill, read and delete the disks of VMs that lie in pools",
-		listOf(r, "/v1/volumes", "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE"}, func(v *v1.Volume) []any {
-			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse)}
+		listOf(r, "/v1/volumes", "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY"}, func(v *v1.Volume) []any {
+			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy, ",")}
 		}),
 		change("create POOL/NAME SIZE", "make an empty volume; it takes space as it is written", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			n, err := bundle.ParseSize(args[1])
@@ -169,16 +169,9 @@ func (r *remote) volumeCommands() *cobra.Command {
 			}
 			return c.Do(cmd.Context(), http.MethodPost, "/v1/volumes", "", v1.NewVolume{Name: args[0], Size: n}, nil)
 		}),
-		change("resize POOL/NAME SIZE", "change a volume's size; what lies behind a smaller one is lost", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
-			n, err := bundle.ParseSize(args[1])
-			if err != nil {
-				return fmt.Errorf("%w: %w", errUsage, err)
-			}
-			return changeVolume(cmd, c, args[0], http.MethodPatch, v1.VolumeChange{Size: n})
-		}),
-		change("delete POOL/NAME", "delete a volume with all that is in it", 1, func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return changeVolume(cmd, c, args[0], http.MethodDelete, nil)
-		}),
+		asking(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
+		asking(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
+		r.trashCommand(), r.restoreCommand(),
 		format.flag(change("import POOL/NAME FILE", "make a volume of a disk image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			var t v1.Task
 			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/imports", "", v1.Import{Volume: args[0], File: args[1], Format: format.asked()}, &t); err != nil {
@@ -193,12 +186,30 @@ func (r *remote) volumeCommands() *cobra.Command {
 	)
 }
 
-func changeVolume(cmd *cobra.Command, c *client.Client, name, method string, body any) error {
-	v, err := client.Get[v1.Volume](cmd.Context(), c, "/v1/volumes/"+name)
+func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
+	n, err := bundle.ParseSize(args[1])
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUsage, err)
+	}
+	v, err := client.Get[v1.Volume](cmd.Context(), c, "/v1/volumes/"+args[0])
+	if err == nil && n < v.Size {
+		err = confirmLoss(cmd, c, &v, fmt.Sprintf("All behind its first %s will be cut off.", size(n)))
+	}
 	if err != nil {
 		return err
 	}
-	return c.Do(cmd.Context(), method, "/v1/volumes/"+name, v.Version, body, nil)
+	return c.Do(cmd.Context(), http.MethodPatch, "/v1/volumes/"+args[0], v.Version, v1.VolumeChange{Size: n}, nil)
+}
+
+func deleteVolume(cmd *cobra.Command, c *client.Client, args []string) error {
+	v, err := client.Get[v1.Volume](cmd.Context(), c, "/v1/volumes/"+args[0])
+	if err == nil && !v.InUse { // the node refuses one that is
+		err = confirmLoss(cmd, c, &v, "It will be deleted.")
+	}
+	if err != nil {
+		return err
+	}
+	return c.Do(cmd.Context(), http.MethodDelete, "/v1/volumes/"+args[0], v.Version, nil, nil)
 }
 
 // volumeFor names a volume after its file, in the only pool that the node has.

@@ -71,7 +71,13 @@ func (p *Pool) Rename(name, next string) error {
 
 // Resize changes the size of a volume, also while it is in use. What lies
 // behind a smaller size is lost.
-func (p *Pool) Resize(name string, size uint64) error {
+func (p *Pool) Resize(name string, size uint64) error { return p.resize(name, size, false) }
+
+// ResizeKeeping is Resize, but a volume that shrinks can be restored from the trash as it was,
+// if the pool has room for a snapshot of it.
+func (p *Pool) ResizeKeeping(name string, size uint64) error { return p.resize(name, size, true) }
+
+func (p *Pool) resize(name string, size uint64, keep bool) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	v := p.state.named(name)
@@ -91,6 +97,11 @@ func (p *Pool) Resize(name string, size uint64) error {
 	if d == nil {
 		d = p.open(v)
 		defer d.close()
+	}
+	if keep && size < v.size {
+		if err := p.keepWhole(d); err != nil {
+			return fmt.Errorf("resize volume %q: %w", name, err)
+		}
 	}
 	if err := d.resize(size); err != nil {
 		return fmt.Errorf("resize volume %q: %w", name, err)
@@ -146,8 +157,12 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 
 // enter gives a new volume the first number that is free. The caller holds p.mu.
 func (p *Pool) enter(name string, size uint64, flags uint8) (*volume, error) {
+	trashed := map[uint32]bool{}
+	for _, v := range p.state.trash {
+		trashed[v.id] = true
+	}
 	id := uint32(1)
-	for p.state.volumes[id] != nil {
+	for p.state.volumes[id] != nil || trashed[id] {
 		id++
 	}
 	err := p.state.define(nil, id, size, flags, name)
@@ -179,7 +194,9 @@ func (p *Pool) vacant(name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if p.state.named(name) != nil {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.state.named(name) != nil || p.state.inTrash(name) != nil {
 		return fmt.Errorf("%q: %w", name, ErrExists)
 	}
 	return nil

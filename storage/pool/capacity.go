@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 
@@ -30,18 +31,60 @@ func (l *layout) holds(d demand) bool {
 }
 
 // admits tells whether the worst case fits with so many more volumes and runs of snapshots.
-// The caller holds p.admin.
+// If so, the trash gives way as far as it must. The caller holds p.admin.
 func (p *Pool) admits(volumes, runs int) bool {
 	d := p.demand(p.repeats)
 	d.volumes, d.runs = d.volumes+volumes, d.runs+runs
 	if d.repeats > 0 && !p.holds(d) {
-		p.repeats = p.countRepeats(nil)
-		d.repeats = p.repeats
+		d.repeats = p.countRepeats(nil, nil)
 	}
-	return p.holds(d)
+	if !p.holds(d) {
+		return false
+	}
+	p.repeats = d.repeats
+	p.makeRoom(d, nil)
+	return true
 }
 
-// demand is that of the present volumes. The caller holds p.admin.
+// admitsSnapshots is admits for so many snapshots with so many runs in all.
+func (p *Pool) admitsSnapshots(snapshots, runs int) bool {
+	return p.fitsPlain(2*runs) && p.admits(snapshots, runs)
+}
+
+// admitsRepeats tells whether the worst case fits after a revert, or with a volume restored from
+// the trash. The caller holds p.admin.
+func (p *Pool) admitsRepeats(repeats int, restored *volume) bool {
+	d := p.demand(repeats)
+	if restored != nil {
+		d.volumes++
+	}
+	if repeats > 0 && !p.holds(d) {
+		return false
+	}
+	p.repeats = repeats
+	p.makeRoom(d, restored)
+	return true
+}
+
+// makeRoom evicts from the trash until the rest of it fits beside a demand, which includes
+// restored.
+func (p *Pool) makeRoom(d demand, restored *volume) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for {
+		all := d
+		for _, v := range p.state.trash {
+			if v != restored {
+				all.volumes, all.runs = all.volumes+1, all.runs+v.frozenRuns
+			}
+		}
+		if all.volumes <= maxVolumes && p.holds(all) || !p.evictOldest(restored) {
+			return
+		}
+	}
+}
+
+// demand is that of the present volumes, without the trash. The caller holds p.admin.
 func (p *Pool) demand(repeats int) demand {
 	d := demand{volumes: len(p.state.volumes), repeats: repeats}
 	for _, v := range p.state.volumes {
@@ -62,38 +105,48 @@ func (v *volume) packedRuns(extent uint64) (n int) {
 	return n
 }
 
-// countRepeats gives demand.repeats as it would be with these volumes reverted to these
-// snapshots. Only a revert raises it. The caller holds p.admin or is alone.
-func (p *Pool) countRepeats(reverted map[*volume]*volume) (n int) {
+// countRepeats gives demand.repeats as it would be with these volumes reverted to these snapshots,
+// and with one restored from the trash. Nothing else raises it. The caller holds p.admin or is
+// alone.
+func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
 	seen := make([]uint64, len(p.state.taken))
-	for _, v := range p.state.volumes {
-		if v.flags != 0 { // a snapshot, or an import, which shares nothing
-			continue
-		}
-		if s := reverted[v]; s != nil {
-			v = s
-		}
+	count := func(v *volume) {
 		v.each(0, v.extents(p.extent), func(_, e uint32, _ *atomic.Uint32) {
 			n += int(seen[e/64] >> (e % 64) & 1)
 			seen[e/64] |= 1 << (e % 64)
 		})
 	}
+	for _, v := range p.state.volumes {
+		if v.flags == 0 { // no snapshot, and no import, which shares nothing
+			count(cmp.Or(reverted[v], v))
+		}
+	}
+	if restored != nil {
+		count(restored)
+	}
 	return n
 }
 
 // fitsPlain tells whether the state would do without packed records if it had so many more
-// runs. No snapshot is made otherwise, so that a pool seldom needs version 3.
+// runs. No snapshot is made otherwise, so that a pool seldom needs version 3. If it would do
+// without some of the trash, that gives way.
 func (p *Pool) fitsPlain(more int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	most := (p.stateBlocks() - len(p.state.volumes)/volumesPerBlock - 1) * mapsPerBlock
 	if p.runs+more > most {
-		p.runs = 0
+		runs := 0
 		for _, v := range p.state.volumes {
-			v.runs(p.extent, func(uint32, uint32, uint32) { p.runs++ })
+			v.runs(p.extent, func(uint32, uint32, uint32) { runs++ })
+		}
+		if runs+more > most {
+			return false
+		}
+		for p.runs = runs + p.state.trashRuns(); p.runs+more > most && p.evictOldest(nil); {
+			p.runs = runs + p.state.trashRuns()
 		}
 	}
-	return p.runs+more <= most
+	return true
 }
 
 // fragmented is the refusal of what the journal may have no room for.

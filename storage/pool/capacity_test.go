@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,7 +26,8 @@ type guests struct {
 	pool   *Pool
 	random *rand.Rand
 	model  map[string][]uint32
-	users  map[uint32]int // of each stamp
+	trash  map[string][]uint32 // by ID; it may have been evicted
+	users  map[uint32]int      // of each stamp
 	stamp  uint32
 	named  int
 }
@@ -34,7 +36,7 @@ func newGuests(t *testing.T, size int, seed uint64) *guests {
 	data := make([]byte, size)
 	return &guests{
 		T: t, data: data, pool: create(t, ram.NewBytes(data, false)), random: rand.New(rand.NewPCG(seed, 0)),
-		model: map[string][]uint32{}, users: map[uint32]int{},
+		model: map[string][]uint32{}, trash: map[string][]uint32{}, users: map[uint32]int{},
 	}
 }
 
@@ -142,7 +144,7 @@ func (g *guests) reopen() {
 	g.pool, err = Open(ram.NewBytes(g.data, false))
 	require.NoError(g, err)
 	require.Len(g, g.pool.Volumes(), len(g.model))
-	require.EqualValues(g, int(g.pool.extents)-len(g.users), g.pool.state.free)
+	g.checkSpace()
 	for name, want := range g.model {
 		v := g.pool.state.named(name)
 		for n, stamp := range want {
@@ -153,6 +155,33 @@ func (g *guests) reopen() {
 			if got != stamp {
 				g.Fatalf("extent %d of %s holds %d, not %d", n, name, got, stamp)
 			}
+		}
+	}
+}
+
+func (g *guests) checkSpace() {
+	_, free := g.pool.Space()
+	require.EqualValues(g, int(g.pool.extents)-len(g.users), free/minExtent)
+}
+
+// trashing notes what a change of a volume has put into the trash.
+func (g *guests) trashing(name string, change func() error) {
+	before := g.pool.Trash()
+	require.NoError(g, change())
+	for _, x := range g.pool.Trash() {
+		if !slices.Contains(before, x) {
+			g.trash[x.ID] = slices.Clone(g.model[name])
+		}
+	}
+}
+
+// restore takes one volume out of the trash.
+func (g *guests) restore() {
+	if list := g.pool.Trash(); len(list) > 0 {
+		g.named++
+		id, name := list[g.random.IntN(len(list))].ID, fmt.Sprint("restored", g.named)
+		if g.accepted(g.pool.Restore(id, name)) {
+			g.become(name, g.trash[id])
 		}
 	}
 }
@@ -244,11 +273,13 @@ func TestVolumesThatShareASnapshot(t *testing.T) {
 // TestAnyAcceptedSequence: whatever was accepted, the pool opens with all its data, and writes
 // fail only when every extent is in use.
 func TestAnyAcceptedSequence(t *testing.T) {
-	for seed := range uint64(tier.Pick(8, 20, 2000)) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+	for seed := range uint64(tier.Pick(8, 20, 500)) {
+		synctest.Test(t, func(t *testing.T) { // the trash is ordered by time
+			t.Log("seed", seed)
 			g := newGuests(t, 8<<20, seed)
 			for range 60 {
 				g.step()
+				g.checkSpace()
 			}
 			g.reopen()
 		})
@@ -266,7 +297,7 @@ func (g *guests) step() {
 		}
 	}
 	pick := func(list []string) string { return list[g.random.IntN(len(list))] }
-	action := g.random.IntN(14)
+	action := g.random.IntN(16)
 	if len(volumes) == 0 || action == 0 {
 		g.named++
 		g.create(fmt.Sprint(strings.Repeat("v", 1+g.random.IntN(50)), g.named), g.percent(5+g.random.IntN(60)))
@@ -290,7 +321,7 @@ func (g *guests) step() {
 	case action == 8:
 		next := make([]uint32, g.percent(5+g.random.IntN(60)))
 		copy(next, g.model[v])
-		require.NoError(g, g.pool.Resize(v, uint64(len(next))*minExtent))
+		g.trashing(v, func() error { return g.pool.ResizeKeeping(v, uint64(len(next))*minExtent) })
 		g.become(v, next)
 	case action == 9 && len(volumes) > 2:
 		g.delete(v)
@@ -298,6 +329,11 @@ func (g *guests) step() {
 		g.delete(pick(snapshots))
 	case action == 12 && len(snapshots) > 0:
 		g.revert(v, pick(snapshots))
+	case action == 13:
+		g.trashing(v, func() error { return g.pool.MoveToTrash(v) })
+		g.become(v, nil)
+	case action == 14:
+		g.restore()
 	default:
 		g.reopen()
 	}

@@ -95,24 +95,29 @@ func (p *Pool) trim(extents []uint32) {
 	}
 }
 
-// take gives a free extent. If there is none, one may be that is given back
-// when the journal says so.
+// take gives a free extent. If there is none, one may be that is given back when the journal
+// says so, or that the trash has.
 func (p *Pool) take() (uint32, error) {
-	for range 2 {
+	for {
 		p.mu.Lock()
 		e, ok := p.state.find()
+		evictions := p.evictions
 		p.mu.Unlock()
 		if ok {
 			return e, nil
 		}
-		if !p.changed.Load() {
-			break
+		if p.changed.Load() {
+			if err := p.commit(); err != nil {
+				return 0, err
+			}
 		}
-		if err := p.commit(); err != nil {
-			return 0, err
+		p.mu.Lock()
+		again := p.state.free > 0 || p.evictions != evictions || p.evictOldest(nil)
+		p.mu.Unlock()
+		if !again {
+			return 0, block.ErrNoSpace
 		}
 	}
-	return 0, block.ErrNoSpace
 }
 
 // untake gives extents back that no volume got.

@@ -106,6 +106,19 @@ func steps() []step {
 		put("a", 0, 1024, 8192, block.WriteZeroes), put("d", 0, 4096, 4096, block.Discard), snapshot("a"), resize("a", 10240), revert("a", "d"),
 		remove("d@1"), put("d", 9, 512, 1024, block.Write), remove("a@2"), remove("a@1"), put("a", 10, 0, 512, block.Write),
 	}
+	list = append(list,
+		func(p *Pool, c content) error {
+			c["a"] = c["a"][:4096]
+			return p.ResizeKeeping("a", 4096)
+		},
+		func(p *Pool, c content) error {
+			delete(c, "a")
+			return p.MoveToTrash("a")
+		},
+		func(p *Pool, c content) error {
+			c["a"] = append(append(fill(10, 512), fill(6, 12288)...), make([]byte, 11776)...)
+			return p.Restore(p.state.trash[0].name, "a")
+		})
 	for i := range 30 { // until the journal begins anew
 		list = append(list, put("d", byte(i), 0, 512, block.Write), put("a", byte(10+i), i%5*4096, 4096, block.Write), put("a", 0, i%5*4096, 4096, block.Discard))
 	}

@@ -14,6 +14,9 @@
 // A snapshot is a volume whose extents another one has too. The maps mark such extents,
 // and who writes to one takes another in its place.
 //
+// A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a
+// trash, which gives way to everything else (trash.go).
+//
 // Locks, from the outside: Disk.change (one volume's map), Pool.commits (the
 // journal), Pool.mu (the state). Reads and writes of extents that exist take
 // none of them.

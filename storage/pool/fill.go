@@ -122,11 +122,11 @@ func (d *Disk) fetch(fresh []uint32, first uint32) error {
 		if d.owns(first + uint32(i)) {
 			continue
 		}
-		e, err := d.pool.take()
-		if err != nil {
+		if e, err := d.pool.take(); err == nil {
+			fresh[i] = e + 1
+		} else if !d.owns(first + uint32(i)) { // it may have shared the extent with the trash
 			return err
 		}
-		fresh[i] = e + 1
 	}
 	return nil
 }

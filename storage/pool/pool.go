@@ -30,12 +30,13 @@ type Pool struct {
 	journal journal
 	again   bool // nobody knows where the journal ends: begin a new one
 
-	mu      sync.Mutex
-	state   *state
-	news    *records    // changes that the journal does not have
-	limbo   []uint32    // extents that are free when it has them
-	changed atomic.Bool // there are such changes
-	runs    int         // in how many pieces the extents of all volumes lie, at most
+	mu        sync.Mutex
+	state     *state
+	news      *records    // changes that the journal does not have
+	limbo     []uint32    // extents that are free when it has them
+	changed   atomic.Bool // there are such changes
+	runs      int         // in how many pieces the extents of all volumes lie, at most
+	evictions int         // from the trash, so far
 }
 
 // DefaultExtent suits a disk: small extents waste less, large ones need less
@@ -97,8 +98,9 @@ func Open(d block.Disk) (*Pool, error) {
 			p.limbo = append(p.limbo, p.remove(v)...)
 		}
 	}
+	p.gatherTrash()
 	if len(p.state.others) > 0 {
-		p.repeats = p.countRepeats(nil)
+		p.repeats = p.countRepeats(nil, nil)
 	}
 	if err := p.commit(); err != nil {
 		return nil, err
@@ -118,11 +120,12 @@ func (p *Pool) Close() error {
 	return p.commit()
 }
 
-// Space is how many bytes volumes can take in all, and how many are left.
+// Space is how many bytes volumes can take in all, and how many are left. What only the trash
+// has counts as left.
 func (p *Pool) Space() (all, free uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return uint64(p.extents) * p.extent, uint64(p.state.free) * p.extent
+	return uint64(p.extents) * p.extent, uint64(p.state.free+p.state.reclaimable) * p.extent
 }
 
 // Sector is the sector size of the volumes, which is that of the disk.

@@ -19,6 +19,7 @@ const (
 const (
 	flagImport   = 1 // its import has not ended
 	flagSnapshot = 2 // nobody writes to it; since version 2
+	flagTrash    = 4 // it is in the trash; who does not know this flag has one more volume
 )
 
 const (

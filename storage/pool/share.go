@@ -28,7 +28,7 @@ func (p *Pool) Snapshot(list ...Pair) error {
 		runs += v.packedRuns(p.extent)
 		from[i] = v
 	}
-	if !p.fitsPlain(2*runs) || !p.admits(len(list), runs) {
+	if !p.admitsSnapshots(len(list), runs) {
 		return fragmented("snapshot")
 	}
 	if err := p.upgrade(); err != nil {
@@ -89,11 +89,9 @@ func (p *Pool) Revert(list ...Pair) error {
 		}
 		reverted[to[i]] = from[i]
 	}
-	repeats := p.countRepeats(reverted)
-	if repeats > 0 && !p.holds(p.demand(repeats)) {
+	if !p.admitsRepeats(p.countRepeats(reverted, nil), nil) {
 		return fragmented("revert")
 	}
-	p.repeats = repeats
 	p.note(func(news *records) {
 		for i, v := range to {
 			news.unmapped(v.id, 0, v.extents(p.extent))
@@ -145,6 +143,9 @@ func (d *Disk) unshare(list ...uint32) error {
 		}
 		to, err := d.pool.take()
 		if err != nil {
+			if d.owns(n) { // it shared the extent with the trash, which has given way
+				continue
+			}
 			return err
 		}
 		if err := d.duplicate(e, to); err != nil {

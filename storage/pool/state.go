@@ -17,12 +17,17 @@ type state struct {
 	others  map[uint32]uint32 // extents that several volumes have: how many besides the first
 	free    uint32
 	hint    uint32 // where to look for a free one
+
+	trash       []*volume         // the oldest first; they are not in volumes
+	trashUsers  map[uint32]uint32 // how many of them have an extent, if it was shared when they came
+	reclaimable uint32            // extents that only they have
 }
 
 func newState(l *layout) *state {
 	return &state{
 		extent: l.extent, count: l.extents, free: l.extents,
 		volumes: map[uint32]*volume{}, taken: make([]uint64, (l.extents+63)/64), others: map[uint32]uint32{},
+		trashUsers: map[uint32]uint32{},
 	}
 }
 
@@ -140,6 +145,9 @@ func (s *state) leave(e uint32) bool {
 	} else {
 		delete(s.others, e)
 	}
+	if n > 0 && s.onlyTrash(e) {
+		s.reclaimable++
+	}
 	return n > 0
 }
 
@@ -182,7 +190,7 @@ func (s *state) pack() *records { return s.encode((*records).run) }
 // encode writes the volumes, and has add write their runs.
 func (s *state) encode(add func(r *records, id, first, extent, count uint32)) *records {
 	r := new(records)
-	volumes := s.sorted()
+	volumes := append(s.sorted(), s.trash...)
 	for _, v := range volumes {
 		r.volume(v)
 	}

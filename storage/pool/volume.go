@@ -22,7 +22,7 @@ type volume struct {
 	used  atomic.Int64 // extents
 	disk  *Disk        // while it is in use
 
-	frozenRuns int // of a snapshot, once they were counted; see packedRuns
+	frozenRuns int // of a snapshot, once they were counted, and in the trash; see packedRuns
 }
 
 // table holds the place of each extent of a volume. Leaves exist where

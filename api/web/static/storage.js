@@ -37,7 +37,7 @@ function pool(p, volumes) {
 			h("div", {class: "used"}, h("meter", {min: 0, max: p.size, high: 0.85 * p.size, value: used, "aria-label": "Used"}), `${size(used)} of ${size(p.size)} used`),
 			p.warning && h("p", {class: "wrong"}, `The pool is ${p.warning}.`),
 			table(["Volume", "Size", "Takes", "", ""], volumes.map(v => [
-				v.name.slice(p.name.length + 1), size(v.size), size(v.used), v["in-use"] ? "in use" : "",
+				v.name.slice(p.name.length + 1), size(v.size), size(v.used), [v["in-use"] && "in use", ...v["used-by"] ?? []].filter(Boolean).join(", "),
 				change ? h("span", {class: "buttons"}, !v.snapshot && button("Resize", () => resize(v)),
 					h("a", {class: "button", href: `${base("volumes")}${path("volumes", v.name)}/content`, download: v.name.replace("/", "-") + ".img"}, "Download"),
 					!v["in-use"] && button("Delete", () => remove(v))) : "",
@@ -69,18 +69,24 @@ async function send(p) {
 	if (go) upload(file.files[0], `${p.name}/${name.value}`).then(v => say(`${v} is there.`), say)
 }
 
+// aftermath says whom a deletion or a shrink affects, and how it is undone.
+function aftermath(v) {
+	const users = v["used-by"] ? `VMs that use it: ${v["used-by"].join(", ")}. ` : ""
+	return users + (v.snapshot ? "All that is on it is lost." : "ringoctl volume restore brings it back for a day, or until the pool needs the space.")
+}
+
 function resize(v) {
 	const n = gigabytes(v.size)
-	ask(`Resize ${v.name}`, h("div", null, h("label", null, "Size in GiB", n), h("p", {class: "hint"}, "What lies behind a smaller size is lost.")), "Resize", {
+	ask(`Resize ${v.name}`, h("div", null, h("label", null, "Size in GiB", n), h("p", {class: "hint"}, "What lies behind a smaller size is cut off.")), "Resize", {
 		result: () => {
-			if (toBytes(n) < v.size && !confirm(`Cut off the end of ${v.name}? What lies there is lost.`)) throw new Error("Nothing was changed.")
+			if (toBytes(n) < v.size && !confirm(`Cut off the end of ${v.name}? ${aftermath(v)}`)) throw new Error("Nothing was changed.")
 			return call("PATCH", path("volumes", v.name), {size: toBytes(n)}, v.version)
 		},
 	})
 }
 
 function remove(v) {
-	ask(`Delete ${v.name}?`, "All that is on it is lost.", "Delete", {danger: true, result: () => call("DELETE", path("volumes", v.name), undefined, v.version)})
+	ask(`Delete ${v.name}?`, aftermath(v), "Delete", {danger: true, result: () => call("DELETE", path("volumes", v.name), undefined, v.version)})
 }
 
 function format(p) {

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+// errDeclined says that the user has not confirmed a command.
+var errDeclined = errors.New("nothing was changed")
+
+// asking gives a command the flag that answers its question.
+func asking(c *cobra.Command) *cobra.Command {
+	c.Flags().BoolP("yes", "y", false, "do not ask; without a terminal nothing is asked anyway")
+	return c
+}
+
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// confirmLoss tells a person at a terminal what a volume is about to lose, and asks.
+func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss string) error {
+	if yes, _ := cmd.Flags().GetBool("yes"); yes || !isTerminal(cmd.InOrStdin()) || !isTerminal(cmd.ErrOrStderr()) {
+		return nil
+	}
+	out := cmd.ErrOrStderr()
+	fmt.Fprintf(out, "%s has %s and takes %s. %s\n", v.Name, size(v.Size), human(v.Used), loss)
+	if len(v.UsedBy) > 0 {
+		fmt.Fprintf(out, "VMs that use it: %s.\n", strings.Join(v.UsedBy, ", "))
+	}
+	if v.InUse {
+		fmt.Fprintln(out, "It is in use now.")
+	}
+	// An older node has no trash.
+	if _, err := client.Get[[]v1.Trashed](cmd.Context(), c, "/v1/trash"); err != nil || v.Snapshot {
+		fmt.Fprintln(out, "This cannot be undone.")
+	} else {
+		fmt.Fprintln(out, "ringoctl volume restore brings it back for a day, or until the pool needs the space.")
+	}
+	fmt.Fprint(out, "Continue? [y/N] ")
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // no answer is no
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case a := <-answer:
+		if a == "y" || a == "yes" {
+			return nil
+		}
+	case <-cmd.Context().Done():
+	}
+	return errDeclined
+}
+
+func (r *remote) trashCommand() *cobra.Command {
+	c := listOf(r, "/v1/trash", "list the deleted and shrunk volumes that can be restored",
+		[]any{"VOLUME", "WAS", "SIZE", "TAKES", "KEPT UNTIL", "ID"}, func(x *v1.Trashed) []any {
+			was := "deleted"
+			if x.Shrunk {
+				was = "shrunk"
+			}
+			return []any{x.Name, was, size(x.Size), human(x.Used), x.Expires.Local().Format(time.DateTime), x.ID}
+		})
+	c.Use = "trash"
+	return c
+}
+
+func (r *remote) restoreCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "restore POOL/NAME|ID [POOL/NEW]", Short: "bring back a deleted volume, or under a new name one as it was before a shrink",
+		Args: atMost(1, 2), RunE: r.on(restore),
+	}
+}
+
+// restore takes the newest volume of a name.
+func restore(cmd *cobra.Command, c *client.Client, args []string) error {
+	all, err := client.Get[[]v1.Trashed](cmd.Context(), c, "/v1/trash")
+	if err != nil {
+		return err
+	}
+	slices.Reverse(all)
+	i := slices.IndexFunc(all, func(x v1.Trashed) bool { return x.ID == args[0] || x.Name == args[0] })
+	if i < 0 {
+		return &v1.Error{Status: http.StatusNotFound, Asked: "restore " + args[0], Found: "the trash has no such volume", Do: "ringoctl volume trash lists what it has"}
+	}
+	name := all[i].Name
+	if len(args) == 2 {
+		name = args[1]
+	}
+	if err := c.Do(cmd.Context(), http.MethodPost, "/v1/trash/"+all[i].ID+"/restore", "", v1.Restore{Name: name}, nil); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), name)
+	return err
+}

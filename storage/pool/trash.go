@@ -1,0 +1,245 @@
+package pool
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// The trash holds deleted volumes, and volumes as they were before a shrink, until they are
+// restored, expire, or the pool needs their space. In the journal they are volumes with
+// flagTrash, whose names say what they were and when they came there. In memory they are apart
+// from the others and under Pool.mu alone, since a guest's write may have to evict them.
+
+// Retention is how long the trash keeps a volume.
+const Retention = 24 * time.Hour
+
+// The name of a volume in the trash is NAME@del+TIME or NAME@cut+TIME, with Unix time in base 36.
+const (
+	markDeleted = "@del+"
+	markShrunk  = "@cut+"
+)
+
+// Trashed is a volume that can be restored.
+type Trashed struct {
+	ID     string // for Restore
+	Name   string // that it had; of a long one the beginning
+	Size   uint64
+	Used   uint64
+	Since  time.Time
+	Shrunk bool // it is the volume as it was before a shrink
+}
+
+func (p *Pool) trashed(v *volume) Trashed {
+	name, rest, _ := strings.Cut(v.name, "@")
+	_, stamp, _ := strings.Cut(rest, "+")
+	seconds, _ := strconv.ParseInt(stamp, 36, 64) // without one it has expired
+	return Trashed{v.name, name, v.size, uint64(v.used.Load()) * p.extent, time.Unix(seconds, 0), strings.Contains(v.name, markShrunk)}
+}
+
+// Trash lists what can be restored, the oldest first.
+func (p *Pool) Trash() []Trashed {
+	p.expire()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var list []Trashed
+	for _, v := range p.state.trash {
+		list = append(list, p.trashed(v))
+	}
+	return list
+}
+
+// MoveToTrash deletes a volume so that it can be restored. A snapshot is deleted for good.
+func (p *Pool) MoveToTrash(name string) error {
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	v, err := p.idle("delete", name)
+	if err != nil {
+		return err
+	}
+	p.expire()
+	p.note(func(news *records) {
+		if v.flags&flagSnapshot != 0 {
+			p.limbo = append(p.limbo, p.remove(v)...)
+			return
+		}
+		v.name, v.flags = p.trashName(name, markDeleted), flagTrash
+		news.volume(v)
+		p.state.toTrash(v)
+	})
+	return p.commit()
+}
+
+// keepWhole puts a copy of a volume into the trash before it shrinks, if the journal has room
+// for that. They share their extents. The caller holds p.admin.
+func (p *Pool) keepWhole(d *Disk) error {
+	v := d.volume
+	p.expire()
+	d.change.Lock()
+	defer d.change.Unlock()
+	if len(p.state.volumes) == maxVolumes || !p.admitsSnapshots(1, v.packedRuns(p.extent)) {
+		return nil
+	}
+	if err := p.upgrade(); err != nil {
+		return err
+	}
+	v.share()
+	d.gate.Wait()
+	var err error
+	p.note(func(news *records) {
+		var s *volume
+		if s, err = p.enter(p.trashName(v.name, markShrunk), v.size, flagTrash); err == nil {
+			news.volume(s)
+			p.give(news, s, v)
+			p.state.toTrash(s)
+		}
+	})
+	return err
+}
+
+// Restore takes a volume out of the trash, under a name that is free.
+func (p *Pool) Restore(id, name string) error {
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	if err := p.vacant(name); err != nil {
+		return fmt.Errorf("restore volume: %w", err)
+	}
+	p.expire()
+	absent := fmt.Errorf("restore volume %q: %w", id, ErrAbsent)
+	p.mu.Lock()
+	v := p.state.inTrash(id)
+	p.mu.Unlock()
+	if v == nil {
+		return absent
+	}
+	if !p.admitsRepeats(p.countRepeats(nil, v), v) {
+		return fragmented("restore")
+	}
+	var err error
+	p.note(func(news *records) {
+		if p.state.inTrash(id) != v { // a write has needed its space
+			err = absent
+			return
+		}
+		p.state.fromTrash(v)
+		v.name, v.flags, v.frozenRuns = name, 0, 0
+		p.state.volumes[v.id] = v
+		news.volume(v)
+	})
+	if err != nil {
+		return err
+	}
+	return p.commit()
+}
+
+// trashName is a name that nothing has, with a later time than others of that volume. The caller
+// holds p.admin and p.mu.
+func (p *Pool) trashName(name, mark string) string {
+	name = strings.NewReplacer("@", "-", "+", "-").Replace(name)
+	for at := max(time.Now().Unix(), 0); ; at++ {
+		stamp := strconv.FormatInt(at, 36)
+		short := name[:min(len(name), maxName-len(mark)-len(stamp))]
+		taken := func(mark string) bool {
+			return p.state.named(short+mark+stamp) != nil || p.state.inTrash(short+mark+stamp) != nil
+		}
+		if !taken(markDeleted) && !taken(markShrunk) {
+			return short + mark + stamp
+		}
+	}
+}
+
+// gatherTrash takes the trash out of the volumes that the journal has given.
+func (p *Pool) gatherTrash() {
+	list := slices.DeleteFunc(p.state.sorted(), func(v *volume) bool { return v.flags&flagTrash == 0 })
+	slices.SortStableFunc(list, func(a, b *volume) int { return p.trashed(a).Since.Compare(p.trashed(b).Since) })
+	for _, v := range list {
+		p.state.toTrash(v)
+	}
+}
+
+// expire evicts what has been kept long enough. Nothing else waits for that, since the trash
+// gives way anyway, so it is done whenever the trash is used.
+func (p *Pool) expire() {
+	p.mu.Lock()
+	before := p.evictions
+	for _, v := range slices.Clone(p.state.trash) {
+		if time.Since(p.trashed(v).Since) >= Retention {
+			p.evict(v)
+		}
+	}
+	expired := p.evictions != before
+	p.mu.Unlock()
+	if expired {
+		_ = p.commit() // if it fails, the next one does it
+	}
+}
+
+// evictOldest makes room, and tells whether the trash had anything but spare. The caller holds p.mu.
+func (p *Pool) evictOldest(spare *volume) bool {
+	i := slices.IndexFunc(p.state.trash, func(v *volume) bool { return v != spare })
+	if i >= 0 {
+		p.evict(p.state.trash[i])
+	}
+	return i >= 0
+}
+
+// evict deletes a volume of the trash for good, with the next commit. The caller holds p.mu.
+func (p *Pool) evict(v *volume) {
+	p.changed.Store(true)
+	p.evictions++
+	p.state.fromTrash(v)
+	p.news.deleted(v.id)
+	p.limbo = append(p.limbo, v.unset(0, v.extents(p.extent))...)
+}
+
+func (s *state) inTrash(name string) *volume {
+	if i := slices.IndexFunc(s.trash, func(v *volume) bool { return v.name == name }); i >= 0 {
+		return s.trash[i]
+	}
+	return nil
+}
+
+// toTrash moves a volume to the trash.
+func (s *state) toTrash(v *volume) {
+	delete(s.volumes, v.id)
+	s.trash = append(s.trash, v)
+	v.frozenRuns = v.packedRuns(s.extent)
+	v.each(0, v.extents(s.extent), func(_, e uint32, _ *atomic.Uint32) {
+		if s.others[e] > 0 {
+			s.trashUsers[e]++
+		}
+		if s.others[e] == 0 || s.onlyTrash(e) {
+			s.reclaimable++
+		}
+	})
+}
+
+// fromTrash takes a volume out of the trash. It keeps its extents.
+func (s *state) fromTrash(v *volume) {
+	s.trash = slices.DeleteFunc(s.trash, func(x *volume) bool { return x == v })
+	v.each(0, v.extents(s.extent), func(_, e uint32, _ *atomic.Uint32) {
+		n := s.trashUsers[e]
+		if n == 0 || s.onlyTrash(e) {
+			s.reclaimable--
+		}
+		if n > 1 {
+			s.trashUsers[e] = n - 1
+		} else {
+			delete(s.trashUsers, e)
+		}
+	})
+}
+
+// onlyTrash tells whether all users of an extent that is or was shared are in the trash.
+func (s *state) onlyTrash(e uint32) bool { return s.trashUsers[e] > s.others[e] }
+
+// trashRuns is how many runs the trash has in packed records.
+func (s *state) trashRuns() (n int) {
+	for _, v := range s.trash {
+		n += v.frozenRuns
+	}
+	return n
+}
