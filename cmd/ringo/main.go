@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/imagecheck"
 	"ringo/api/console"
+	"ringo/api/imagecheck"
 	"ringo/api/node"
 	"ringo/devices/clock"
 	"ringo/drivers/alarm"
