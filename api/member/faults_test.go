@@ -255,3 +255,22 @@ func TestOneOfAPairLeaves(t *testing.T) {
 		})
 	}
 }
+
+// TestMigrateWithoutLease: a VM that waits for its node's lease is not paused on the target.
+func TestMigrateWithoutLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, from := trio(t)
+		defer cutAll(all...)
+		to := other(all, from)
+		var o node.MoveOptions
+		o.Last = func(string) error {
+			from.vm("web").Lease(time.Now())
+			synctest.Wait()
+			require.False(t, running(from, "web"))
+			return nil
+		}
+		require.NoError(t, from.Migrate(t.Context(), "web", to.name, lineTo(to, -1), o))
+		time.Sleep(time.Second)
+		require.Same(t, to, owner(t, "web", all...))
+	})
+}

@@ -18,6 +18,7 @@ import (
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/hv/cpuid"
+	"ringo/internal/oplock"
 )
 
 // session is the time in which a node is in a cluster.
@@ -33,7 +34,7 @@ type session struct {
 	end   context.CancelFunc
 	work  sync.WaitGroup
 
-	amending sync.Mutex // so that a VM does not get an older definition after a newer one
+	amending oplock.Mutex // so that a VM does not get an older definition after a newer one
 
 	mu      sync.Mutex
 	known   *known

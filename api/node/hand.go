@@ -55,7 +55,7 @@ func (n *Node) Hand(ctx context.Context, name string, epoch uint64, open Line, o
 	o.Stood = func(t time.Duration) {
 		n.log.Infof("VM %s: stood still for some %v until the cluster had it on %s", name, t.Round(100*time.Microsecond), o.To)
 	}
-	err = migrate.Send(ctx, line, *h, flushing{d, v}, o.Options)
+	err = migrate.Send(ctx, line, *h, handover{d, v}, o.Options)
 	if err != nil {
 		v.logf(LevelWarn, "VM %s: does not move: %v", name, err)
 	}
@@ -64,6 +64,23 @@ func (n *Node) Hand(ctx context.Context, name string, epoch uint64, open Line, o
 	}
 	return err
 }
+
+// handover is the departure of a VM of the cluster.
+type handover struct {
+	*hv.Departure
+	vm *VM
+}
+
+// Freeze pauses the VM and flushes the images that the target reads.
+func (h handover) Freeze(ctx context.Context) error {
+	if err := h.Departure.Freeze(ctx); err != nil {
+		return err
+	}
+	return h.vm.flushImages(ctx)
+}
+
+// Ran is also true of a VM that is paused only because this node's lease has run out.
+func (h handover) Ran() bool { return h.Departure.Ran() || h.vm.overdue() }
 
 // GoOn lets a VM of the cluster run here: one that has come or was about to leave goes on,
 // any other one starts.

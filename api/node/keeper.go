@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/bundle"
 	"ringo/api/settings"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 	"ringo/storage/state"
 )
@@ -40,9 +40,9 @@ type keeper struct {
 	first  *bundle.Bundle // that the node was started with
 	said   bool           // that nothing is kept
 
-	mu       sync.Mutex // guards what follows, and one write at a time
-	why      error      // nothing may be written
-	text     []byte     // the node's ringo.yaml as it was kept last
+	mu       oplock.Mutex // guards what follows, and one write at a time
+	why      error        // nothing may be written
+	text     []byte       // the node's ringo.yaml as it was kept last
 	journeys []journey
 }
 

@@ -7,9 +7,9 @@ import (
 	"io"
 	"path"
 	"strings"
-	"sync"
 
 	"ringo/api/bundle"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 	"ringo/storage/imagefile"
 	"ringo/storage/pool"
@@ -28,7 +28,7 @@ type Pool struct {
 	Name, Device string
 	drives       *drives
 
-	mu   sync.Mutex
+	mu   oplock.Mutex
 	pool *pool.Pool // nil while it cannot be used
 	err  error      // why
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/hv"
 )
 
@@ -56,6 +57,7 @@ func (n *Node) Close() error {
 	var errs []error
 	for _, v := range n.VMs() {
 		errs = append(errs, v.close())
+		n.drives.inherit(v.def(), &bundle.VM{})
 	}
 	n.callClosers()
 	n.closePools()

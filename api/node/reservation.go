@@ -193,7 +193,11 @@ func (g ownGuard) Reserve(ctx context.Context, vm string, d block.Shared) error 
 
 // Restore implements Guard.
 func (g ownGuard) Restore(ctx context.Context, _ string, d block.Shared) error {
-	return d.Fence(ctx, g.key())
+	err := d.Fence(ctx, g.key())
+	if errors.Is(err, block.ErrFenced) { // as it is too if the target restarts meanwhile
+		err = d.Fence(ctx, g.key())
+	}
+	return err
 }
 
 // Lost implements Guard. The VM runs on, and its writes fail.

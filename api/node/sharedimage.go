@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"ringo/api/bundle"
-	"ringo/hv"
 	"ringo/storage/block"
 )
 
@@ -20,32 +19,23 @@ func sharedImage(d bundle.Disk) bool {
 	return d.SAN != "" && d.Format == bundle.FormatQcow2 && !d.ReadOnly
 }
 
-// flushing is the source's side.
-type flushing struct {
-	*hv.Departure
-	vm *VM
-}
-
-// Freeze pauses the VM and flushes its shared images.
-func (f flushing) Freeze(ctx context.Context) error {
-	if err := f.Departure.Freeze(ctx); err != nil {
-		return err
-	}
+// flushImages is the source's side.
+func (v *VM) flushImages(ctx context.Context) error {
 	var images []*block.Handle
-	f.vm.mu.Lock()
-	for i, disk := range f.vm.disks {
-		if sharedImage(f.vm.def().Disks[i]) {
+	v.mu.Lock()
+	for i, disk := range v.disks {
+		if sharedImage(v.def().Disks[i]) {
 			images = append(images, disk)
 		}
 	}
-	f.vm.mu.Unlock()
+	v.mu.Unlock()
 	done := make(chan error, 1)
 	go func() { done <- flush(images) }()
 	select {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("VM %s: its qcow2 image was not flushed: %w", f.vm.Name(), ctx.Err())
+		return fmt.Errorf("VM %s: its qcow2 image was not flushed: %w", v.Name(), ctx.Err())
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
@@ -35,7 +36,7 @@ type Snapshot struct {
 
 // snapshots remembers what the volumes hold, so that a list opens none twice.
 type snapshots struct {
-	mu    sync.Mutex
+	mu    oplock.Mutex
 	known map[string]*checkpoint.About
 }
 

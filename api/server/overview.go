@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/internal/oplock"
 )
 
 // freshTime is how long an overview is shown to others too.
@@ -21,7 +22,7 @@ const freshTime = time.Second
 // overview is what was last seen of the whole cluster.
 type overview struct {
 	old  atomic.Bool // something was changed by this node since
-	mu   sync.Mutex
+	mu   oplock.Mutex
 	at   time.Time
 	last v1.Cluster
 }

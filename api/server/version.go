@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+
+	"ringo/internal/oplock"
 )
 
 // newID names something for as long as the node is on.
@@ -49,7 +51,7 @@ type changes struct {
 }
 
 type turn struct {
-	sync.Mutex
+	oplock.Mutex
 	users int
 }
 

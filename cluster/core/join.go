@@ -31,6 +31,9 @@ func (c *Core) arrive() {
 // still when their lease ends, and go on if nobody has taken them by then.
 func (c *Core) resign(why string) {
 	c.notice(Notice{Kind: Resigned, Text: "joins the cluster again: " + why})
+	if c.state != nil { // members may have come since this node started
+		c.o.Peers = c.state.Names()
+	}
 	c.arrival = arrival{not: c.id, next: c.now}
 	c.voting = voting{}
 	c.lead, c.offers, c.heard, c.tie = nil, nil, Mark{}, tie{}

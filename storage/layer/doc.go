@@ -10,5 +10,5 @@
 // goes straight to the disk below, and nothing is allocated for it; the rest
 // goes to the worker.
 //
-// Imports allowed: storage/block.
+// Imports allowed: internal/oplock, storage/block.
 package layer

@@ -3,6 +3,8 @@ package layer
 import (
 	"sync"
 	"sync/atomic"
+
+	"ringo/internal/oplock"
 )
 
 // Gate counts who uses a mapping. Whoever changed it waits until all have left
@@ -11,7 +13,7 @@ import (
 type Gate struct {
 	turn atomic.Uint32 // its lowest bit says where those who enter are counted
 	in   [2]atomic.Int64
-	mu   sync.Mutex // one waits at a time
+	mu   oplock.Mutex // one waits at a time
 	wake chan struct{}
 	once sync.Once
 }

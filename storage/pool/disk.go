@@ -1,9 +1,9 @@
 package pool
 
 import (
-	"sync"
 	"sync/atomic"
 
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
@@ -17,8 +17,8 @@ type Disk struct {
 	closed atomic.Bool
 	gate   layer.Gate
 	worker *layer.Worker
-	change sync.Mutex // held by who changes the map
-	buf    []byte     // of who holds it, to copy extents
+	change oplock.Mutex // held by who changes the map
+	buf    []byte       // of who holds it, to copy extents
 
 	resized atomic.Pointer[func()]
 }

@@ -21,5 +21,5 @@
 // journal), Pool.mu (the state). Reads and writes of extents that exist take
 // none of them.
 //
-// Imports allowed: storage/block, storage/layer, storage/part.
+// Imports allowed: internal/oplock, storage/block, storage/layer, storage/part.
 package pool

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 	"ringo/storage/part"
 )
@@ -23,10 +24,10 @@ type Pool struct {
 	layout
 	below block.Disk
 
-	admin   sync.Mutex // volumes come, go and change one at a time
-	repeats int        // at least demand.repeats; under admin
+	admin   oplock.Mutex // volumes come, go and change one at a time
+	repeats int          // at least demand.repeats; under admin
 
-	commits sync.Mutex
+	commits oplock.Mutex
 	journal journal
 	again   bool // nobody knows where the journal ends: begin a new one
 

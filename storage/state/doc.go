@@ -5,5 +5,5 @@
 // newest, and counts from the moment at which the slot's header is written.
 // docs/storage.md has the format.
 //
-// Imports allowed: storage/block.
+// Imports allowed: internal/oplock, storage/block.
 package state

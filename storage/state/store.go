@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"sync"
 
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
@@ -27,7 +27,7 @@ const MinSize = 64 << 10
 type Store struct {
 	disk block.Disk
 
-	mu   sync.Mutex
+	mu   oplock.Mutex
 	text []byte
 	at   int // the slot that holds it
 	slot slot

@@ -5,5 +5,5 @@
 // Append returns. A journal that has lost something which was safe once is refused: the
 // node must then join anew, for it does not know any more whom it has voted for.
 //
-// Imports allowed: cluster/core, storage/block.
+// Imports allowed: internal/oplock, cluster/core, storage/block.
 package journal

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
-	"sync"
 
 	"ringo/cluster/core"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
@@ -41,7 +41,7 @@ type Journal struct {
 	disk block.Disk
 	salt uint64 // in all records: what users write into a definition is never taken for one
 
-	mu     sync.Mutex
+	mu     oplock.Mutex
 	stored core.Stored
 	place
 	failed error

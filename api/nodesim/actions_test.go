@@ -1,0 +1,141 @@
+package nodesim
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"ringo/api/v1"
+)
+
+// admin is the administrator. Requests may fail in any way while there are faults.
+type admin struct {
+	*world
+	ownBusy   chan struct{}      // held during an action on the own VM
+	snapshots map[string]content // of the own VM, guarded by ownBusy
+	count     int
+}
+
+// place is the machine on which a VM runs; any if there is none.
+func (a *admin) place(g *guest) *machine {
+	any := pick(a.world, a.machines)
+	if all := g.running(); len(all) > 0 {
+		return all[0].on
+	}
+	return any
+}
+
+// act begins a random action, and gives the machines that it concerns.
+func (a *admin) act() []*machine {
+	g, other := pick(a.world, a.guests[:2]), pick(a.world, a.machines)
+	at, path := a.place(g), "/v1/vms/"+g.name
+	do := func(m *machine, path string, body any) { _ = a.ask(m, http.MethodPost, path, body) }
+	pause := a.between(time.Millisecond, 5*time.Second)
+	a.count++
+	var action func()
+	switch a.rand.IntN(14) {
+	case 0, 1, 2, 3, 4, 5:
+		action = func() { do(at, path+"/move", v1.Move{To: other.name}) }
+	case 6:
+		action = func() { do(other, path+"/stop", nil); time.Sleep(pause); do(other, path+"/start", nil) }
+	case 7:
+		action = func() { do(at, "/v1/cluster/drain", v1.Drain{}); time.Sleep(pause); do(at, "/v1/cluster/resume", nil) }
+	case 8: // as an update does it
+		action = func() { do(at, "/v1/node/restart", nil) }
+	case 9:
+		edited := fmt.Sprint("edit=", a.count)
+		action = func() { a.edit(other, g, edited) }
+	case 10: // a mistake: a second VM on a LUN that is in use
+		name := fmt.Sprint("twin", a.count)
+		action = func() { a.twin(other, name) }
+	default:
+		at = a.place(a.own)
+		action = a.actOnOwn(at, other)
+	}
+	a.background(action)
+	return []*machine{at, other}
+}
+
+func (a *admin) edit(m *machine, g *guest, cmdline string) {
+	d := v1.Definition{Name: g.name, Memory: 2 * mib, Kernel: "talk", Autostart: true, Cmdline: cmdline, Disks: []v1.DefinedDisk{{SAN: g.name + "/1"}, {RAM: 64 << 10}}}
+	if g.name == imageVM {
+		d.Disks[0].Format = "qcow2"
+	}
+	_ = a.ask(m, http.MethodPut, "/v1/vms/"+g.name, d)
+}
+
+// twin tries to protect and start a VM on the LUN of the VM with the image.
+func (a *admin) twin(m *machine, name string) {
+	d := v1.Definition{Name: name, Memory: 2 * mib, Kernel: "talk", Disks: []v1.DefinedDisk{{SAN: "image/1"}}}
+	if a.ask(m, http.MethodPost, "/v1/vms", d) == nil && a.ask(m, http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{}) == nil {
+		_ = a.ask(m, http.MethodPost, "/v1/vms/"+name+"/start", nil)
+	}
+}
+
+// actOnOwn chooses an action on the own VM. It is left out if another is under way.
+func (a *admin) actOnOwn(at, other *machine) func() {
+	const path = "/v1/vms/" + ownVM
+	kind, name := a.rand.IntN(4), fmt.Sprint("s", a.rand.IntN(2))
+	return func() {
+		select {
+		case a.ownBusy <- struct{}{}:
+			defer func() { <-a.ownBusy }()
+		default:
+			return
+		}
+		switch kind {
+		case 0:
+			_ = a.ask(at, http.MethodPost, path+"/move", v1.Move{To: other.address.String()})
+		case 1:
+			a.own.rest(func(c *content) {
+				if a.ask(at, http.MethodPost, path+"/snapshots", v1.NewSnapshot{Name: name}) == nil {
+					a.snapshots[name] = *c
+				}
+			})
+		case 2:
+			if then, ok := a.snapshots[name]; ok {
+				a.own.rest(func(c *content) {
+					if *c = then; a.ask(at, http.MethodPost, path+"/snapshots/"+name+"/revert", nil) != nil {
+						*c = content{}
+						time.Sleep(2 * askTime) // the task may go on
+					}
+				})
+			}
+		case 3:
+			delete(a.snapshots, name)
+			_ = a.ask(at, http.MethodDelete, path+"/snapshots/"+name, nil)
+		}
+	}
+}
+
+// maintain does what an administrator does only while all is well. It must succeed, and the
+// guests must write afterwards.
+func (a *admin) maintain() {
+	m, other := pick(a.world, a.machines), pick(a.world, a.machines)
+	must := func(m *machine, path string, body any) {
+		if err := a.ask(m, http.MethodPost, path, body); err != nil {
+			a.failf("without a fault: %v", err)
+		}
+	}
+	switch a.rand.IntN(4) {
+	case 0: // a protected VM is a node's own for a while
+		const path = "/v1/vms/" + imageVM
+		must(other, path+"/stop", nil)
+		time.Sleep(2 * time.Second)
+		must(m, path+"/unprotect", nil)
+		must(m, path+"/start", nil)
+		a.mustWrite(5*time.Second, a.guests[1])
+		must(m, path+"/stop", nil)
+		must(m, path+"/protect", v1.Protect{})
+		must(m, path+"/start", nil)
+	case 1:
+		if m != other {
+			must(m, "/v1/cluster/drain", v1.Drain{})
+			must(m, "/v1/cluster/leave", v1.LeaveCluster{})
+			a.mustWrite(30*time.Second, a.protected()...)
+			must(m, "/v1/cluster/join", v1.JoinCluster{Member: other.address.String()})
+		}
+	case 2:
+		_ = a.ask(m, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: "spare/1"}) // it may be refused
+	}
+}

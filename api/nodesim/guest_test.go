@@ -1,0 +1,231 @@
+package nodesim
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/node"
+	"ringo/hv"
+	"ringo/storage/block"
+)
+
+const (
+	blockSize = 512
+	// A guest writes to so many places in turn, each in a qcow2 cluster of its own.
+	slots    = 24
+	slotSize = 64 << 10
+	// writeEvery is a time that no timer of a node shares, so that the guest does not act at
+	// the instant at which its VM is frozen: unlike a virtio device, it would not be waited for.
+	writeEvery = 997*time.Millisecond + 31
+)
+
+// guest is the model of what runs in a VM, and the judge of its first disk. Its memory is the
+// VM's second disk, which lies in RAM and so goes wherever the VM's memory goes.
+type guest struct {
+	w    *world
+	name string
+
+	mu      sync.Mutex
+	content content
+	last    uint64               // number of the last write that was begun
+	flushed uint64               // and of the last that was flushed
+	runs    map[instance]*runner // all that ever ran
+	resting bool                 // it does nothing, for a snapshot or a revert
+}
+
+// content says which numbers each slot may hold: that of the last flushed write, and those of
+// later writes whose result is unknown. nil allows any.
+type content [slots][]uint64
+
+// instance is one start of a VM on one node.
+type instance struct {
+	vm     *node.VM
+	starts uint64
+	boot   *boot
+	on     *machine
+}
+
+// runner is the guest in one instance.
+type runner struct{ busy, checked bool }
+
+func (w *world) newGuest(name string) *guest {
+	g := &guest{w: w, name: name, runs: map[instance]*runner{}}
+	for i := range g.content {
+		g.content[i] = []uint64{0}
+	}
+	w.guests = append(w.guests, g)
+	return g
+}
+
+// running gives the instances of the VM that run now.
+func (g *guest) running() (all []instance) {
+	for _, m := range g.w.machines {
+		if b := m.up.Load(); b != nil {
+			if v, err := b.node.VM(g.name); err == nil && v.Status().State == hv.StateRunning {
+				all = append(all, instance{v, v.Status().Starts, b, m})
+			}
+		}
+	}
+	return all
+}
+
+func (i instance) runs() bool {
+	s := i.vm.Status()
+	return i.on.up.Load() == i.boot && s.State == hv.StateRunning && s.Starts == i.starts
+}
+
+// tick checks that the VM runs once at most, and lets it write.
+func (g *guest) tick() {
+	all := g.running()
+	if len(all) > 1 {
+		g.w.failf("%s runs on %s and on %s", g.name, all[0].on.name, all[1].on.name)
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, i := range all {
+		if g.runs[i] == nil {
+			g.w.logf("%s runs on %s", g.name, i.on.name)
+			g.runs[i] = &runner{}
+		}
+		if r := g.runs[i]; !r.busy && !g.resting {
+			r.busy = true
+			g.w.cleanup.Go(func() {
+				g.step(i, r)
+				g.mu.Lock()
+				defer g.mu.Unlock()
+				r.busy = false
+			})
+		}
+	}
+}
+
+// step reads back what was written, all of it in a new instance, and writes the next block.
+func (g *guest) step(i instance, r *runner) {
+	disk, memory := i.vm.Disk(0), i.vm.Disk(1)
+	if disk == nil || !g.checkMemory(i, memory) {
+		return
+	}
+	g.mu.Lock()
+	next := int((g.last + 1) % slots)
+	g.mu.Unlock()
+	for slot := range slots {
+		if (slot == next || !r.checked) && !g.checkSlot(i, disk, slot) {
+			return
+		}
+	}
+	r.checked = true
+
+	g.mu.Lock()
+	g.last++
+	n, slot := g.last, g.last%slots
+	if g.content[slot] != nil {
+		g.content[slot] = append(g.content[slot], n)
+	}
+	g.mu.Unlock()
+	if block.WriteAt(disk, g.encode(n), slot*slotSize) != nil || !i.runs() || block.Sync(disk) != nil || !i.runs() {
+		return
+	}
+	g.mu.Lock()
+	g.content[slot], g.flushed = []uint64{n}, n
+	g.mu.Unlock()
+	if memory != nil {
+		_ = block.WriteAt(memory, g.encode(n), 0)
+	}
+}
+
+// checkMemory fails a VM that goes on from memory which is older than its disk.
+func (g *guest) checkMemory(i instance, memory block.Disk) bool {
+	if memory == nil {
+		return true
+	}
+	data := make([]byte, blockSize)
+	if block.ReadAt(memory, data, 0) != nil || !i.runs() {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if n, _ := g.decode(data); n != 0 && n+1 < g.flushed {
+		g.w.failf("%s runs on %s with the memory of write %d, and has flushed write %d", g.name, i.on.name, n, g.flushed)
+	}
+	return true
+}
+
+// checkSlot reads a slot. What it finds must stay: after the first read of a new instance, no
+// write of an earlier one may land.
+func (g *guest) checkSlot(i instance, disk block.Disk, slot int) bool {
+	data := make([]byte, blockSize)
+	if block.ReadAt(disk, data, uint64(slot)*slotSize) != nil || !i.runs() {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	n, ok := g.decode(data)
+	switch may := g.content[slot]; {
+	case !ok:
+		g.w.failf("%s on %s reads a block that it has not written, in slot %d", g.name, i.on.name, slot)
+	case may != nil && !slices.Contains(may, n):
+		g.w.failf("%s on %s reads write %d in slot %d, which must hold one of %v", g.name, i.on.name, n, slot, may)
+	case may != nil && n != may[0] && g.volatile():
+		// It was read from a cache, and a power cut may still take it.
+	default:
+		g.content[slot] = []uint64{n}
+	}
+	return true
+}
+
+// volatile reports whether the disk keeps tables in memory until a flush.
+func (g *guest) volatile() bool { return g.name != rawVM }
+
+func (g *guest) encode(n uint64) []byte {
+	data := make([]byte, blockSize)
+	binary.LittleEndian.PutUint64(data, n)
+	copy(data[8:], g.name)
+	binary.LittleEndian.PutUint32(data[blockSize-4:], crc32.ChecksumIEEE(data[:blockSize-4]))
+	return data
+}
+
+// decode gives the number of a block of this guest; 0 for zeros.
+func (g *guest) decode(data []byte) (n uint64, ok bool) {
+	n = binary.LittleEndian.Uint64(data)
+	return n, slices.Equal(data, g.encode(n)) || slices.Equal(data, make([]byte, blockSize))
+}
+
+// writes gives the number of the last flushed write.
+func (g *guest) writes() uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.flushed
+}
+
+// rest keeps the guest from its disk while f runs, which may change what the disk must hold.
+func (g *guest) rest(f func(c *content)) {
+	g.mu.Lock()
+	g.resting = true
+	g.mu.Unlock()
+	for g.busy() {
+		time.Sleep(writeEvery)
+	}
+	c := g.content
+	f(&c)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.content, g.resting = c, false
+	for _, r := range g.runs {
+		r.checked = false
+	}
+}
+
+func (g *guest) busy() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, r := range g.runs {
+		if r.busy {
+			return true
+		}
+	}
+	return false
+}
