@@ -18,9 +18,17 @@ import (
 )
 
 const (
-	portal = "10.1.0.2:3260"
-	onLUN  = "memory: 8M\nkernel: talk\ndisks: [{san: array/1}]\n"
+	portal  = "10.1.0.2:3260"
+	onLUN   = "memory: 8M\nkernel: talk\ndisks: [{san: array/1}]\n"
+	onImage = "memory: 8M\nkernel: talk\ndisks: [{san: array/1, format: qcow2}]\n"
 )
+
+// emptyImage is a LUN with a qcow2 image.
+func emptyImage(t *testing.T) []byte {
+	content := make([]byte, 8*mib)
+	require.NoError(t, qcow2.Create(ram.NewBytes(content, false), qcow2.New{Size: 4 * mib}))
+	return content
+}
 
 // array is a cluster of three nodes with the real initiator, and a target with one LUN. Each
 // node has a network and a portal of its own.
@@ -110,10 +118,8 @@ func (m *machine) read(vm string, at uint64) string {
 // TestMigrateImageOnLUN: what the guest writes to a qcow2 image while its memory is copied is
 // there on the target, flushed or not, and the target allocates no cluster twice.
 func TestMigrateImageOnLUN(t *testing.T) {
-	content := make([]byte, 8*mib)
-	require.NoError(t, qcow2.Create(ram.NewBytes(content, false), qcow2.New{Size: 4 * mib}))
-	onArray(t, content, func(t *testing.T, x *array) {
-		x.a.protect("web", "memory: 8M\nkernel: talk\ndisks: [{san: array/1, format: qcow2}]\n")
+	onArray(t, emptyImage(t), func(t *testing.T, x *array) {
+		x.a.protect("web", onImage)
 		want := map[uint64]string{}
 		write := func(m *machine) {
 			at, letter := uint64(len(want))<<18, byte('A'+len(want))
@@ -211,8 +217,13 @@ func TestArrayRestarts(t *testing.T) {
 
 // TestNodeLosesItsPaths while others have theirs: its VM fails over, with a write under way.
 func TestNodeLosesItsPaths(t *testing.T) {
-	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
-		x.a.protect("web", onLUN)
+	t.Run("raw", func(t *testing.T) { losePaths(t, make([]byte, mib), onLUN) })
+	t.Run("qcow2", func(t *testing.T) { losePaths(t, emptyImage(t), onImage) })
+}
+
+func losePaths(t *testing.T, content []byte, definition string) {
+	onArray(t, content, func(t *testing.T, x *array) {
+		x.a.protect("web", definition)
 		x.disconnect(0)
 		time.Sleep(8 * time.Second)
 		problems := x.a.Node.StorageProblems()

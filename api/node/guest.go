@@ -162,8 +162,10 @@ func (v *VM) Foreign() bool { return v.guest != nil }
 // Dismiss ends such a VM at once. When it returns, nothing of the VM is at work any more.
 func (n *Node) Dismiss(v *VM) {
 	v.setDeleted(true)
+	n.units.sever(v) // a qcow2 image would wait minutes to write its tables
 	v.delete()
 	for v.heldMemory() > 0 { // what did not stop in time may still write to a disk
+		n.units.sever(v)
 		time.Sleep(50 * time.Millisecond)
 	}
 	n.mu.Lock()

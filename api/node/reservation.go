@@ -80,7 +80,7 @@ func (v *VM) openLUN(d *bundle.Disk, arriving bool) (*block.Handle, error) {
 		}
 	}
 	n.units.mu.Lock()
-	u.reserved = true
+	u.writer = v
 	n.units.mu.Unlock()
 	return block.NewHandle(u.disk, false, r.close), nil
 }
@@ -90,11 +90,23 @@ func (n *Node) Units(vm string) (all []block.Shared) {
 	n.units.mu.Lock()
 	defer n.units.mu.Unlock()
 	for _, u := range n.units.all {
-		if u.user == userOf(vm) && u.reserved {
+		if u.writer != nil && u.user == userOf(vm) {
 			all = append(all, u.disk)
 		}
 	}
 	return all
+}
+
+// sever closes the LUNs that a VM cannot write to at the moment, which fails its requests.
+func (l *sanUnits) sever(v *VM) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, u := range l.all {
+		if u.writer == v && (u.lost != nil || usablePaths(u.disk.Paths()) == 0) {
+			u.writer = nil
+			go u.disk.Close()
+		}
+	}
 }
 
 // reservation is that of one VM on one LUN.

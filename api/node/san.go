@@ -41,9 +41,9 @@ type sanUnit struct {
 	released   chan struct{}
 
 	// The mutex of sanUnits guards the rest.
-	disk     *iscsi.Disk // nil while it is being opened
-	reserved bool        // its user writes, under a reservation
-	lost     error       // why it lacks that reservation now
+	disk   *iscsi.Disk // nil while it is being opened
+	writer *VM         // that writes to it, under a reservation; nil if nobody does
+	lost   error       // why it lacks that reservation now
 }
 
 // userOf is what a VM is called as the user of a disk.

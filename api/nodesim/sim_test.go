@@ -17,7 +17,7 @@ import (
 
 // TestSeeds runs the seeds from 1 on; RINGO_NODE_SEEDS says how many. RINGO_SEED runs one.
 func TestSeeds(t *testing.T) {
-	first, last := uint64(1), tier.Pick[uint64](100, 500, 100_000)
+	first, last := uint64(1), tier.Pick[uint64](200, 500, 100_000)
 	if testing.Short() {
 		last = 10
 	}
@@ -91,8 +91,10 @@ func (a *admin) recover() {
 		_ = a.ask(m, http.MethodPost, "/v1/cluster/resume", nil)
 	}
 	for _, g := range a.protected() {
-		if !a.machines[0].up.Load().member.VM(g.name).On {
+		// A start is refused for the seconds in which the last stop is still under way.
+		for try := 0; try < 4 && !a.machines[0].up.Load().member.VM(g.name).On; try++ {
 			_ = a.ask(a.machines[0], http.MethodPost, "/v1/vms/"+g.name+"/start", nil)
+			time.Sleep(5 * time.Second)
 		}
 	}
 	a.mustWrite(recoveryTime, a.protected()...)
