@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"reflect"
 	"strconv"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -22,7 +23,7 @@ type routes struct {
 	server *Server
 	mux    *http.ServeMux
 	api    huma.API
-	text   []byte // of the description
+	text   func() []byte // of the description
 }
 
 func init() {
@@ -76,14 +77,17 @@ func (s *Server) newRoutes() *routes {
 	mux.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
 		refuse(w, q, http.StatusNotFound, "there is nothing at this path, or not with this method", "/v1/openapi.json describes what there is")
 	})
-	r.text, _ = json.Marshal(r.api.OpenAPI()) // a test reads it
+	r.text = sync.OnceValue(func() []byte {
+		text, _ := json.Marshal(r.api.OpenAPI()) // a test reads it
+		return text
+	})
 	return r
 }
 
 // description answers GET /v1/openapi.json.
 func (s *Server) description(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(s.api().text)
+	_, _ = w.Write(s.api().text())
 }
 
 // operation is what the description says of a request.
