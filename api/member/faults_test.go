@@ -265,7 +265,8 @@ func TestMigrateWithoutLease(t *testing.T) {
 		var o node.MoveOptions
 		o.Last = func(string) error {
 			from.vm("web").Lease(time.Now())
-			synctest.Wait()
+			from.vm("web").Terminal().Type([]byte("x")) // a halted vCPU looks at its deadline when it wakes
+			time.Sleep(10 * time.Millisecond)
 			require.False(t, running(from, "web"))
 			return nil
 		}
