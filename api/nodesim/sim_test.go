@@ -47,6 +47,8 @@ const (
 	recoveryTime = 3 * time.Minute
 	// failoverTime is how long they may take when one node is lost and all else is well.
 	failoverTime = 15 * time.Second
+	// pathFailoverTime is the same for a node that has lost its SAN.
+	pathFailoverTime = time.Minute
 )
 
 func run(t *testing.T, seed uint64) {
@@ -117,13 +119,18 @@ func (a *admin) settled() bool {
 	return true
 }
 
-// loseOne takes any node's power while all is well.
+// loseOne takes a node's power, or its paths to the SAN, for good while all else is well.
 func (a *admin) loseOne() {
 	time.Sleep(5 * time.Second)
 	a.mustWrite(recoveryTime, a.protected()...)
 	all := a.protected()
-	pick(a.world, a.machines).cutPower()
-	a.mustWrite(failoverTime, all...)
+	if m := pick(a.world, a.machines); a.rand.IntN(3) > 0 {
+		m.cutPower()
+		a.mustWrite(failoverTime, all...)
+	} else {
+		defer a.pathLoss([]*machine{m}, 0, 1)()
+		a.mustWrite(pathFailoverTime, all...)
+	}
 }
 
 // protected are the guests whose VMs the cluster has.
