@@ -13,6 +13,7 @@ import (
 
 	"ringo/drivers/nicio"
 	"ringo/drivers/pci"
+	"ringo/drivers/pci/pcitest"
 	"ringo/network/ether"
 	"ringo/network/nettest"
 )
@@ -280,4 +281,32 @@ func TestCardsThatCannotBeUsed(t *testing.T) {
 	require.NoError(t, line.Close())
 	f.machine.Unplug(pci.Address{Device: 3})
 	fails("does not answer")
+}
+
+// TestASPM: both ends of an 82574L's link lose L0s and L1, and keep their other settings.
+func TestASPM(t *testing.T) {
+	const linkControl, commonClock, aspm = 0x10, 0x40, 3
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(product82574L)
+		m := pcitest.New()
+		defer m.Close()
+		port := pcitest.NewFunction(vendorIntel, 1, 0x060400)
+		port.Config[0x0e], port.Config[0x19] = 1, 1
+		var controls []*byte
+		for _, end := range []*pcitest.Function{port, f.function} {
+			at := end.AddCapability(pci.CapExpress, make([]byte, 0x12)) + linkControl
+			end.Config[at] = commonClock | aspm
+			end.SetWritable(at, 0xff)
+			controls = append(controls, &end.Config[at])
+		}
+		m.Plug(pci.Address{Device: 1}, port)
+		m.Plug(pci.Address{Bus: 1}, f.function)
+		f.machine = m
+		c, err := Open(pci.Scan(m)[0])
+		require.NoError(t, err)
+		require.NoError(t, c.Close())
+		for _, control := range controls {
+			require.EqualValues(t, commonClock, *control)
+		}
+	})
 }

@@ -13,6 +13,7 @@ var older = family{
 func (c *card) settleOlder() {
 	r := c.regs
 	if c.device.Product == product82574L {
+		c.device.DisableASPM() // errata: in L0s and L1 it drops frames or hangs
 		r.Store32(regIVAR, ivarAllByFirst)
 		r.Store32(regTXDCTL, r.Load32(regTXDCTL)|txdctlCount)
 	}

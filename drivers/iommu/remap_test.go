@@ -31,7 +31,8 @@ func (u *model) arrive(requester uint16, addr uint64, data uint32) (cpu uint32, 
 		u.interrupts[i] = e
 	}
 	sender := uint16(e[1])
-	if e[0]&1 == 0 || e[1]>>18&3 == 1 && sender != requester || e[1]>>18&3 == 2 && (requester>>8 < sender>>8 || requester>>8 > sender&0xff) {
+	ignored := [4]uint16{0, 4, 6, 7}[e[1]>>16&3] // source-id qualifier
+	if e[0]&1 == 0 || e[1]>>18&3 == 1 && (sender^requester)&^ignored != 0 || e[1]>>18&3 == 2 && (requester>>8 < sender>>8 || requester>>8 > sender&0xff) {
 		return 0, 0, false, false
 	}
 	cpu = uint32(e[0] >> 32)
@@ -105,6 +106,29 @@ func TestInterrupts(t *testing.T) {
 			own.Forget()
 		})
 	}
+}
+
+// TestFunctionAlias: a Marvell SATA controller sends as function 0 or as function 1.
+func TestFunctionAlias(t *testing.T) {
+	s := newStandOf(t, modelCap, modelExtended, everything(1<<36, 3, 8, 0, 0, 2, 0xf0, 31, 0))
+	var router nucleus.PinRouter
+	s.config.IOAPICs = map[uint8]uint32{2: 24}
+	s.config.RoutePins = func(r nucleus.PinRouter) error { router = r; return nil }
+	d := s.devices[0]
+	d.Vendor, d.Product = 0x1b4b, 0x9230
+	s.start()
+	m, err := d.DMA().Alloc(pageBytes, 0)
+	require.NoError(t, err)
+	own := &guard{r: router.(*pins).units[0], sender: senderOf(d)}
+	addr, data, err := own.Remap(message(3, 0x40))
+	require.NoError(t, err)
+	for function := range uint16(2) {
+		require.NotNil(t, s.access(d.Requester()+function, m.Addr, 1, true))
+		_, _, _, ok := s.arrive(d.Requester()+function, addr, data)
+		require.True(t, ok)
+	}
+	_, _, _, ok := s.arrive(s.devices[1].Requester(), addr, data)
+	require.False(t, ok)
 }
 
 // TestDriverInterrupts: what a driver connects goes by the table.

@@ -19,15 +19,16 @@ const (
 	remapSize    = 12
 	remapX2APIC  = 1 << 11
 
-	entryPresent  = 1 << 0
-	entryLevel    = 1 << 4
-	entryVector   = 16
-	entryCPU      = 32
-	entrySender   = 1 << 18 // of the second word: it is one requester
-	entryBus      = 2 << 18 // or any of a range of buses
-	forgetOne     = 1 << 4
-	forgetEntry   = 32
-	messageFormat = 1 << 4 // of the address: it names an entry
+	entryPresent     = 1 << 0
+	entryLevel       = 1 << 4
+	entryVector      = 16
+	entryCPU         = 32
+	entrySender      = 1 << 18 // of the second word: it is one requester
+	entryBus         = 2 << 18 // or any of a range of buses
+	entryAnyFunction = 3 << 16 // with entrySender: the function number is not compared
+	forgetOne        = 1 << 4
+	forgetEntry      = 32
+	messageFormat    = 1 << 4 // of the address: it names an entry
 )
 
 // remapper is a unit's table.
@@ -125,6 +126,9 @@ func senderOf(d *pci.Device) uint64 {
 	last := uint64(all[len(all)-1])
 	if len(all) > 1 && last&0xff == 0 {
 		return entryBus | last | last>>8
+	}
+	if own := uint64(all[0]); own != last && own>>3 == last>>3 { // an alias within the device
+		return entrySender | entryAnyFunction | last
 	}
 	return entrySender | last
 }

@@ -45,11 +45,23 @@ func AddressOf(segment, requester uint16) Address {
 	return Address{Segment: segment, Bus: uint8(requester >> 8), Device: uint8(requester >> 3 & 31), Function: uint8(requester & 7)}
 }
 
+// usesFunction1 matches SATA controllers that send DMA with the requester ID of function
+// 1, whether or not that function exists: Marvell's 88SE91xx and 88SE92xx, and
+// HighPoint's cards with these chips.
+func usesFunction1(d *Device) bool {
+	const marvell, highPoint = 0x1b4b, 0x1103
+	family := d.Product >> 8
+	return d.Vendor == marvell && (family == 0x91 || family == 0x92) || ByID(highPoint, 0x0642, 0x0645)(d)
+}
+
 // Requesters are the numbers by which the device's requests may arrive at the host. The
 // last is that of the bridge nearest to the host that speaks for others: devices that
 // share it cannot be told apart.
 func (d *Device) Requesters() []uint16 {
 	list := []uint16{d.Requester()}
+	if d.Function != 1 && usesFunction1(d) {
+		list = append(list, d.Requester()&^7|1)
+	}
 	for i := len(d.Bridges) - 1; i >= 0; i-- {
 		switch b := &d.Bridges[i]; b.kind {
 		case bridgeExpress:

@@ -70,8 +70,38 @@ const (
 	commandNoLine = 1 << 10
 )
 
-// Enable lets the device answer at its registers and use memory by itself.
-func (d *Device) Enable() { d.command(commandPorts|commandMemory|commandMaster, 0) }
+// Enable lets the device answer at its registers and use memory by itself. It enables the
+// bridges above it too: without Bus Master Enable, which UEFI may leave clear and Linux
+// clears before a kexec, a bridge forwards neither DMA nor MSI.
+func (d *Device) Enable() {
+	for _, b := range d.Bridges {
+		d.bridge(b).command(commandMemory|commandMaster, 0)
+	}
+	d.command(commandPorts|commandMemory|commandMaster, 0)
+}
+
+// bridge gives access to the configuration space of one of d.Bridges.
+func (d *Device) bridge(b Bridge) *Device {
+	return &Device{Address: b.Address, Config: d.m.Config(b.Address)}
+}
+
+// DisableASPM keeps the device's PCI Express link out of the power states L0s and L1.
+// The device comes first, then the port above it, as the specification orders for L1.
+func (d *Device) DisableASPM() {
+	const linkControl, aspm = 0x10, 3
+	if d.Capability(CapExpress) == 0 {
+		return
+	}
+	ends := []*Device{d}
+	if n := len(d.Bridges); n > 0 {
+		ends = append(ends, d.bridge(d.Bridges[n-1]))
+	}
+	for _, end := range ends {
+		if c := end.Capability(CapExpress); c != 0 {
+			end.Config.Store16(c+linkControl, end.Config.Load16(c+linkControl)&^aspm)
+		}
+	}
+}
 
 // Disable ends its use of memory. A driver does this first when it gives up a
 // device, and then frees what the device has used.

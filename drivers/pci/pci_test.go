@@ -263,3 +263,39 @@ func TestSleep(t *testing.T) {
 		}}}))
 	})
 }
+
+// TestRootBusWithoutDeviceZero: on Xeon Scalable a root bus may begin with a root port at
+// device 2. The IOMMU of a device is found by its bridges.
+func TestRootBusWithoutDeviceZero(t *testing.T) {
+	m := pcitest.New()
+	m.Plug(at(0x17, 2, 0), bridge(0x18))
+	m.Plug(at(0x17, 31, 0), pcitest.NewFunction(1, 2, 3))
+	m.Plug(at(0x18, 0, 0), pcitest.NewFunction(1, 2, 3))
+	list := pci.Scan(m)
+	require.Len(t, list, 2)
+	require.Len(t, list[0].Bridges, 1)
+	require.Equal(t, at(0x17, 2, 0), list[0].Bridges[0].Address)
+	require.Equal(t, at(0x17, 31, 0), list[1].Address)
+}
+
+func TestEnableIncludesBridges(t *testing.T) {
+	const command, memoryAndMaster = 4, 6
+	m := pcitest.New()
+	m.Plug(at(0, 1, 0), bridge(1))
+	m.Plug(at(0, 2, 0), bridge(3))
+	m.Plug(at(1, 0, 0), bridge(2))
+	m.Plug(at(2, 0, 0), pcitest.NewFunction(1, 2, 3))
+	d := pci.Scan(m)[0]
+	d.Enable()
+	d.Disable() // other devices may be behind the same bridges
+	require.EqualValues(t, memoryAndMaster, m.Config(at(0, 1, 0)).Load16(command))
+	require.EqualValues(t, memoryAndMaster, m.Config(at(1, 0, 0)).Load16(command))
+	require.Zero(t, m.Config(at(0, 2, 0)).Load16(command), "a bridge to other devices")
+}
+
+func TestFunction1Alias(t *testing.T) {
+	for product, want := range map[uint16][]uint16{0x9123: {0x18, 0x19}, 0x9230: {0x18, 0x19}, 0x2241: {0x18}} {
+		d := only(t, pcitest.New(), pcitest.NewFunction(0x1b4b, product, 0x010601))
+		require.Equal(t, want, d.Requesters(), "%04x", product)
+	}
+}

@@ -36,20 +36,13 @@ type scanner struct {
 func Scan(m Machine) []*Device {
 	s := &scanner{m: m, seen: map[uint32]bool{}}
 	for _, seg := range m.Segments() {
-		s.bus(seg.Number, seg.First, nil)
-		// Further host bridges: their buses are behind no bridge that one can see,
-		// but have a device 0.
-		for bus := int(seg.First) + 1; bus <= int(seg.Last); bus++ {
-			if s.present(Address{Segment: seg.Number, Bus: uint8(bus)}) {
-				s.bus(seg.Number, uint8(bus), nil)
-			}
+		// A bus that no bridge has led to may be the root bus of another host bridge.
+		// It need not have a device 0.
+		for bus := int(seg.First); bus <= int(seg.Last); bus++ {
+			s.bus(seg.Number, uint8(bus), nil)
 		}
 	}
 	return s.list
-}
-
-func (s *scanner) present(a Address) bool {
-	return !s.seen[uint32(a.Segment)<<8|uint32(a.Bus)] && s.m.Config(a).Load16(regVendor) != nobody
 }
 
 // bus looks at a bus and those behind it; way are the bridges in front of it.
