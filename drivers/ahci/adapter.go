@@ -1,6 +1,7 @@
 package ahci
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -32,6 +33,13 @@ type Disk struct {
 	*diskio.Disk
 	// Reset starts the disk's port anew. Requests notice nothing but time.
 	Reset func() error
+
+	parkErr error
+}
+
+// Close implements block.Disk. The disk writes its cache and goes to standby.
+func (d *Disk) Close() error {
+	return errors.Join(d.Disk.Close(), d.parkErr)
 }
 
 // Open starts an adapter and gives its disks, by port. Disks that fail are left out,
@@ -82,7 +90,7 @@ func (a *adapter) findDisks() (disks []*Disk, problems error) {
 	for left := a.regs.Load32(regPorts); left != 0; left &= left - 1 {
 		i := bits.TrailingZeros32(left)
 		p := &port{regs: a.regs, at: portBase + portBytes*uint32(i), mem: a.dev.DMA(), gone: a.dev.Gone}
-		if p.load(regSSTS)&linkMask != linkDone || p.load(regSIG) != sigDisk {
+		if !a.mayHaveDisk(p) {
 			continue
 		}
 		name := fmt.Sprintf("%v port %d", a.dev.Address, i)
@@ -90,14 +98,24 @@ func (a *adapter) findDisks() (disks []*Disk, problems error) {
 		disk, err := a.start(p, name)
 		if err != nil {
 			problems = errors.Join(problems, fmt.Errorf("%s: %w", name, err))
-			continue
+		} else if disk != nil {
+			disks = append(disks, disk)
 		}
-		disks = append(disks, disk)
 	}
 	return disks, problems
 }
 
-// start makes a disk of a port.
+// mayHaveDisk rules out, without waiting, ports that are empty or have another kind of
+// device. With staggered spin-up a port shows nothing until PxCMD.SUD is set.
+func (a *adapter) mayHaveDisk(p *port) bool {
+	if a.caps&capStagger != 0 && p.load(regCMD)&cmdSpinUp == 0 {
+		return true
+	}
+	sig := p.load(regSIG)
+	return p.load(regSSTS)&linkPresent != 0 && sig != sigATAPI && sig != sigEnclosure
+}
+
+// start makes a disk of a port, or gives nil if it has none.
 func (a *adapter) start(p *port, name string) (*Disk, error) {
 	limits := diskio.Limits{
 		Slots: int(a.caps>>8&31) + 1, Bytes: 1 << 20, Segments: segments, Align: 2, Cut: 1 << 22,
@@ -109,24 +127,28 @@ func (a *adapter) start(p *port, name string) (*Disk, error) {
 	if p.block, err = p.mem.Alloc(allBytes, limits.Reach); err != nil {
 		return nil, err
 	}
-	if err := p.Stop(); err != nil {
+	if disk, err := p.probe(); !disk {
+		stuck := errors.Join(p.halt(), p.stopReceiving())
+		p.parked = stuck == nil
+		return nil, cmp.Or(err, stuck)
+	}
+	if p.id, err = p.own(ataIdentify, nil); err != nil {
 		return nil, err
 	}
-	if err := p.Start(); err != nil {
-		return nil, err
-	}
-	id, err := p.own(ataIdentify, nil)
-	if err != nil {
-		return nil, err
-	}
-	info, err := p.identify(id, &limits, a.caps&capQueueing != 0)
+	info, err := p.identify(p.id, &limits, a.caps&capQueueing != 0)
 	if err != nil {
 		return nil, err
 	}
 	if p.io, err = diskio.New(name, p, []diskio.Ring{p}, limits, p.mem); err != nil {
 		return nil, err
 	}
-	return &Disk{p.io.NewDisk(name, 0, info, a.closed), p.io.Reset}, nil
+	p.resume()
+	d := &Disk{Reset: p.io.Reset}
+	d.Disk = p.io.NewDisk(name, 0, info, func() {
+		d.parkErr = p.io.Shutdown(func() error { return p.park(info.Cache) })
+		a.closed()
+	})
+	return d, nil
 }
 
 // identify reads what the disk says of itself.
@@ -208,7 +230,7 @@ func (a *adapter) release() {
 	a.attending.Wait()
 	lost := false
 	for _, p := range a.ports {
-		if p != nil && !a.dev.Gone() {
+		if p != nil && !p.parked && !a.dev.Gone() {
 			lost = p.Stop() != nil && !a.dev.Gone() || lost
 		}
 	}

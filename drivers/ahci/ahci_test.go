@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -27,10 +28,20 @@ type fake struct {
 	keeps bool   // only a reset of the link makes it forget commands, as in QEMU
 	bad   uint64 // sector that cannot be read, 0: none
 	log   byte   // first byte of the log of errors
-	count [256]int
+
+	serial  string
+	refuses bool      // a queued command has failed: until the log is read or the link reset, all are aborted
+	noLog   bool      // READ LOG EXT is aborted
+	garble  int       // so many commands meet an error of the link
+	cable   uint32    // PxSSTS when the port is spun up
+	ready   time.Time // the disk is busy and has no signature until then
+	history []byte    // commands, and comreset
 }
 
 const at = portBase + portBytes // port 1
+
+// comreset stands for a link reset among the commands.
+const comreset = 0
 
 func newFake(queue, keeps bool) *fake {
 	f := &fake{m: pcitest.New(), f: pcitest.NewFunction(0x8086, 0x2922, Class), data: make([]byte, 1<<20), queue: queue, keeps: keeps}
@@ -38,7 +49,8 @@ func newFake(queue, keeps bool) *fake {
 	f.f.AddMSI()
 	f.set(regCAP, capWide|capQueueing|31<<8)
 	f.set(regPorts, 3)
-	f.set(at+regSSTS, 0x123)
+	f.serial, f.cable = "2143", 0x123
+	f.set(at+regCMD, cmdSpinUp)
 	f.set(at+regSIG, sigDisk)
 	f.set(at+regTFD, 0x50)
 	return f
@@ -50,6 +62,16 @@ func (f *fake) set(off uint32, v uint32) { binary.LittleEndian.PutUint32(f.regs[
 func (f *fake) Load(off uint32, _ int) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	spun := f.get(at+regCMD)&cmdSpinUp != 0
+	silent := !spun || f.cable&linkMask != linkDone || time.Now().Before(f.ready)
+	switch {
+	case off == at+regSSTS && spun:
+		return uint64(f.cable)
+	case off == at+regSIG && silent:
+		return 0xffffffff
+	case off == at+regTFD && silent:
+		return 0x80
+	}
 	return uint64(f.get(off))
 }
 
@@ -70,7 +92,11 @@ func (f *fake) Store(off uint32, _ int, v64 uint64) {
 			f.forget()
 		}
 	case at + regSCTL:
-		f.forget()
+		if v&linkMask == linkReset {
+			f.forget()
+			f.refuses = false
+			f.history = append(f.history, comreset)
+		}
 	default:
 		f.set(off, v)
 	}
@@ -88,32 +114,51 @@ func (f *fake) forget() {
 
 // work carries out commands until one fails, with which the port stops.
 func (f *fake) work() {
-	for left := f.get(at + regCI); left != 0; left &= left - 1 {
+	for left := f.get(at + regCI); left != 0 && f.cable&linkMask == linkDone; left &= left - 1 {
 		slot := bits.TrailingZeros32(left)
-		bad := f.command(uint64(slot))
-		f.set(at+regTFD, 0x50)
-		f.set(at+regPxIS, f.get(at+regPxIS)|1)
-		f.set(regIS, f.get(at+regIE)&1<<1)
-		if bad {
-			f.set(at+regTFD, 0x4051)
-			f.set(at+regPxIS, 1<<30)
-			f.set(at+regCMD, f.get(at+regCMD)&^(31<<cmdSlot)|uint32(slot)<<cmdSlot)
-			f.log = byte(slot)
+		queued := f.get(at+regSACT)&(1<<slot) != 0
+		if queued && f.garble > 0 {
+			f.garble--
+			f.raise(1 << 27) // IFS
 			return
 		}
+		if e := f.command(uint64(slot)); e != 0 {
+			f.set(at+regTFD, uint32(e)<<8|0x51)
+			f.raise(1 << 30) // TFES
+			f.set(at+regCMD, f.get(at+regCMD)&^(31<<cmdSlot)|uint32(slot)<<cmdSlot)
+			if queued && !f.refuses {
+				f.log, f.refuses = byte(slot), true
+			}
+			return
+		}
+		f.set(at+regTFD, 0x50)
+		f.raise(1)
 		f.set(at+regCI, f.get(at+regCI)&^(1<<slot))
 		f.set(at+regSACT, f.get(at+regSACT)&^(1<<slot))
 	}
 }
 
-func (f *fake) command(slot uint64) (bad bool) {
+// raise sets bits of PxIS.
+func (f *fake) raise(irq uint32) {
+	f.set(at+regPxIS, f.get(at+regPxIS)|irq)
+	if f.get(at+regIE)&irq != 0 {
+		f.set(regIS, 1<<1)
+	}
+}
+
+// command gives the disk's error register.
+func (f *fake) command(slot uint64) byte {
+	const aborted, uncorrectable = 0x04, 0x40
 	base := uint64(f.get(at+regCLB)) | uint64(f.get(at+regCLB+4))<<32
 	head := f.m.Mem.At(base+32*slot, 32)
 	table := binary.LittleEndian.Uint64(head[8:])
 	fis := f.m.Mem.At(table, 20)
 	first := uint64(fis[4]) | uint64(fis[5])<<8 | uint64(fis[6])<<16 | uint64(fis[8])<<24
 	n := uint64(fis[12]) | uint64(fis[13])<<8
-	f.count[fis[2]]++
+	f.history = append(f.history, fis[2])
+	if fis[2] == ataReadLog && f.noLog || fis[2] != ataReadLog && f.refuses {
+		return aborted
+	}
 	source, write := []byte(nil), false
 	switch fis[2] {
 	case ataReadQueued, ataWriteQueued:
@@ -122,12 +167,13 @@ func (f *fake) command(slot uint64) (bad bool) {
 	case ataReadDMA, ataWriteDMA, ataWriteDMAFUA:
 		write = fis[2] != ataReadDMA && fis[2] != ataReadQueued
 		if f.bad != 0 && first <= f.bad && f.bad < first+n {
-			return true
+			return uncorrectable
 		}
 		source = f.data[first*512 : (first+n)*512]
 	case ataIdentify:
 		source = f.identify()
 	case ataReadLog:
+		f.refuses = false
 		source = append([]byte{f.log, 0, 0x51, 0x40}, make([]byte, 508)...)
 	case ataDataset:
 		source, write = make([]byte, 512), true
@@ -148,7 +194,7 @@ func (f *fake) command(slot uint64) (bad bool) {
 	if fis[2] == ataDataset {
 		f.trimmed(table)
 	}
-	return false
+	return 0
 }
 
 func (f *fake) trimmed(table uint64) {
@@ -161,7 +207,7 @@ func (f *fake) trimmed(table uint64) {
 func (f *fake) identify() []byte {
 	id := make([]byte, 512)
 	put := func(word int, v uint16) { binary.LittleEndian.PutUint16(id[2*word:], v) }
-	copy(id[20:], "2143                ")
+	copy(id[20:], f.serial)
 	copy(id[54:], "aFekd si k                              ")
 	put(75, 31)
 	put(83, 1<<10)

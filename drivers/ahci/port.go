@@ -2,10 +2,7 @@ package ahci
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"math/bits"
-	"time"
 
 	"ringo/drivers/diskio"
 	"ringo/drivers/dma"
@@ -37,7 +34,9 @@ type port struct {
 	io    *diskio.Controller
 	gone  func() bool
 
-	queueing bool // the disk queues reads and writes
+	id       []byte // IDENTIFY DEVICE data of the disk that was found at the start
+	queueing bool   // the disk queues reads and writes
+	parked   bool   // the port is stopped for good, and uses no memory
 
 	waiting [slots]uint8 // slots that were sent and not started, in order
 	first   int
@@ -199,7 +198,10 @@ func (p *port) look() {
 	}
 	p.store(regPxIS, what)
 	p.ended = p.active &^ (p.load(regCI) | p.load(regSACT))
-	if what&irqError != 0 {
+	switch {
+	case what&irqLinkError != 0: // no fault of a command: all are sent again
+		p.awaitReset()
+	case what&irqDiskError != 0:
 		p.recover()
 	}
 }
@@ -207,75 +209,14 @@ func (p *port) look() {
 // Clear implements diskio.Ring.
 func (p *port) Clear() { p.first, p.count, p.active, p.ended, p.failed = 0, 0, 0, 0, 0 }
 
-// Gone implements diskio.Device: the adapter, or the disk, was unplugged.
-func (p *port) Gone() bool { return p.gone() || p.load(regSSTS)&linkMask != linkDone }
+// Gone implements diskio.Device: the adapter was unplugged. A disk without a link may come
+// back, which Start waits for.
+func (p *port) Gone() bool { return p.gone() }
 
 // Failed implements diskio.Device.
-func (p *port) Failed() bool { return p.load(regCMD)&cmdRuns == 0 }
+func (p *port) Failed() bool {
+	return p.load(regCMD)&(cmdStart|cmdRuns) != cmdStart|cmdRuns || !p.linked()
+}
 
 // Abort implements diskio.Device. A reset does it later.
 func (p *port) Abort(int, int) error { return nil }
-
-var errSilent = errors.New("the disk does not answer")
-
-// wait waits until a register's bits have a value.
-func (p *port) wait(reg, mask, want uint32, patience time.Duration) error {
-	for end := time.Now().Add(patience); ; {
-		v := p.load(reg)
-		if v&mask == want {
-			return nil
-		}
-		if v == ^uint32(0) && p.gone() || time.Now().After(end) {
-			return fmt.Errorf("%w: register %#x is %#x", errSilent, reg, v)
-		}
-		time.Sleep(100 * time.Microsecond)
-	}
-}
-
-// halt ends the command list. Commands under way are lost.
-func (p *port) halt() error {
-	p.store(regCMD, p.load(regCMD)&^cmdStart)
-	return p.wait(regCMD, cmdRuns, 0, time.Second)
-}
-
-// resetLink makes the disk and the adapter forget all commands.
-func (p *port) resetLink() error {
-	v := p.load(regSCTL) &^ linkMask
-	p.store(regSCTL, v|linkReset)
-	time.Sleep(time.Millisecond)
-	p.store(regSCTL, v)
-	return p.wait(regSSTS, linkMask, linkDone, time.Second)
-}
-
-// Stop implements diskio.Device.
-func (p *port) Stop() error {
-	p.stopped = true
-	p.store(regIE, 0)
-	err := errors.Join(p.halt(), p.resetLink())
-	p.store(regCMD, p.load(regCMD)&^cmdReceive)
-	return errors.Join(err, p.wait(regCMD, cmdReceives, 0, time.Second))
-}
-
-// Start implements diskio.Device.
-func (p *port) Start() error {
-	a := p.block.Addr
-	p.store(regCLB, uint32(a))
-	p.store(regCLB+4, uint32(a>>32))
-	p.store(regFB, uint32(a+fisAt))
-	p.store(regFB+4, uint32((a+fisAt)>>32))
-	p.store(regCMD, p.load(regCMD)|cmdReceive|cmdSpinUp|cmdPowerOn)
-	return p.run()
-}
-
-// run starts the command list, with nothing left of errors.
-func (p *port) run() error {
-	p.store(regSERR, ^uint32(0))
-	p.store(regPxIS, ^uint32(0))
-	if err := p.wait(regTFD, statusBusy, 0, 10*time.Second); err != nil {
-		return err
-	}
-	p.store(regIE, irqEnds|irqError)
-	p.store(regCMD, p.load(regCMD)|cmdStart)
-	p.stopped = false
-	return nil
-}

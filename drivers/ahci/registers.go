@@ -9,6 +9,7 @@ const (
 	regCAP2  = 0x24
 	regBOHC  = 0x28
 
+	capStagger  = 1 << 27 // staggered spin-up
 	capQueueing = 1 << 30 // native command queueing
 	capWide     = 1 << 31 // addresses of 64 bits
 	ghcAHCI     = 1 << 31
@@ -46,16 +47,23 @@ const (
 	cmdRuns     = 1 << 15
 
 	// Interrupts: the FIS that end commands, and errors.
-	irqEnds  = 1<<0 | 1<<1 | 1<<3
-	irqError = 1<<30 | 1<<29 | 1<<28 | 1<<27 // task file, bus, data, interface
+	irqEnds      = 1<<0 | 1<<1 | 1<<3
+	irqDiskError = 1 << 30                      // TFES
+	irqLinkError = 1<<29 | 1<<28 | 1<<27 | 1<<6 // HBFS, HBDS, IFS; PCS: the disk has sent COMINIT
+	irqError     = irqDiskError | irqLinkError
 
 	statusError = 1 << 0
 	statusBusy  = 1<<7 | 1<<3
 
-	sigDisk   = 0x00000101
-	linkMask  = 0xf // device detection in SSTS and SCTL
-	linkReset = 1
-	linkDone  = 3 // there is a device, and it talks
+	sigDisk      = 0x00000101
+	sigATAPI     = 0xeb140101
+	sigEnclosure = 0xc33c0101
+
+	linkMask    = 0xf // device detection in SSTS and SCTL
+	linkReset   = 1
+	linkPresent = 1      // bit of SSTS: there is a device
+	linkDone    = 3      // there is a device, and it talks
+	linkNoSleep = 3 << 8 // SCTL.IPM: neither Partial nor Slumber
 )
 
 // ATA commands.
@@ -67,6 +75,7 @@ const (
 	ataWriteDMAFUA  = 0x3d
 	ataReadQueued   = 0x60
 	ataWriteQueued  = 0x61
+	ataStandby      = 0xe0 // STANDBY IMMEDIATE
 	ataFlush        = 0xea // FLUSH CACHE EXT
 	ataIdentify     = 0xec
 	logQueuedErrors = 0x10

@@ -105,6 +105,23 @@ func (c *Controller) Reset() error {
 	return c.reset(true)
 }
 
+// Shutdown takes a controller whose disks are closed out of service. Unless the device has
+// gone, it calls last, which has the device to itself.
+func (c *Controller) Shutdown(last func() error) error {
+	c.resetting.Lock()
+	defer c.resetting.Unlock()
+	if c.dead.Swap(true) || c.dev.Gone() {
+		return nil
+	}
+	for _, q := range c.queues {
+		q.pause(true)
+	}
+	if err := last(); err != nil {
+		return fmt.Errorf("%s: shutdown: %w", c.name, err)
+	}
+	return nil
+}
+
 // How long a device that is well may take for what it was told before a reset: until
 // nothing has come for quiet, and drainTime at most.
 const (
