@@ -64,7 +64,7 @@ func (l *List) startNVMe(d *pci.Device) error {
 		name := fmt.Sprintf("nvme%dn%d", n, disk.Namespace())
 		l.disks = append(l.disks, Disk{Name: name, Driver: "nvme", Device: d, Disk: disk, Reset: c.Reset})
 	}
-	return nil
+	return c.Skipped()
 }
 
 func (l *List) startBlk(d *pci.Device) error {

@@ -25,12 +25,14 @@ type Controller struct {
 	stride   uint32 // shift between doorbells
 	patience time.Duration
 	maxBytes uint64 // of a command with data
+	atomic   uint32 // sectors that are written whole or not at all when power fails (AWUPF)
 
-	admin admin
-	rings []*ring
-	io    *diskio.Controller
-	disks []*Disk
-	open  atomic.Int32 // disks in use
+	admin   admin
+	rings   []*ring
+	io      *diskio.Controller
+	disks   []*Disk
+	skipped []error      // why namespaces are no disks
+	open    atomic.Int32 // disks in use
 }
 
 // errSilent is a controller that does not do what it must.
@@ -53,6 +55,14 @@ func Open(d *pci.Device) (*Controller, error) {
 
 // Disks are the namespaces that can be used.
 func (c *Controller) Disks() []*Disk { return c.disks }
+
+// Skipped says why other namespaces cannot be used, with pci.ErrPartly, or is nil.
+func (c *Controller) Skipped() error {
+	if len(c.skipped) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w; %w", errors.Join(c.skipped...), pci.ErrPartly)
+}
 
 // Reset takes the controller back to its beginning. Requests notice nothing but time.
 func (c *Controller) Reset() error { return c.io.Reset() }

@@ -18,6 +18,8 @@ import (
 // fake is an NVMe controller with one namespace of 512-byte or 4 KiB sectors. It
 // carries out commands in any order, on a goroutine of its own.
 type fake struct {
+	edit func(kind, namespace uint32, t []byte) // changes Identify data
+
 	t       *testing.T
 	m       *pcitest.Machine
 	f       *pcitest.Function
@@ -239,6 +241,9 @@ func (f *fake) identify(c *command, t []byte) {
 	case identifyNamespace:
 		binary.LittleEndian.PutUint64(t, uint64(len(f.data)>>f.shift))
 		t[128+2] = byte(f.shift)
+	}
+	if f.edit != nil {
+		f.edit(c.dword[0], c.namespace, t)
 	}
 }
 

@@ -2,6 +2,7 @@ package nvme
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/bits"
 	"strings"
@@ -29,6 +30,8 @@ func (c *Controller) readController() (all block.Info, last uint32, err error) {
 		last = binary.LittleEndian.Uint32(t[516:])
 		optional := binary.LittleEndian.Uint16(t[520:])
 		all.Discard, all.Zeroes = optional&(1<<2) != 0, optional&(1<<3) != 0
+		all.Zeroes = all.Zeroes && !badWriteZeroes(c.dev)
+		c.atomic = uint32(binary.LittleEndian.Uint16(t[528:])) + 1
 		all.Cache = t[525]&1 != 0
 	})
 	return all, last, err
@@ -38,11 +41,14 @@ func (c *Controller) readController() (all block.Info, last uint32, err error) {
 func (c *Controller) findDisks(all block.Info, last uint32) error {
 	for _, id := range c.namespaces(last) {
 		info := all
-		usable := false
-		if err := c.identify(identifyNamespace, id, func(t []byte) { usable = readNamespace(t, &info) }); err != nil {
+		var unusable error
+		if err := c.identify(identifyNamespace, id, func(t []byte) { unusable = readNamespace(t, c.atomic, &info) }); err != nil {
 			return err
 		}
-		if !usable {
+		if unusable != nil {
+			if unusable != errInactive {
+				c.skipped = append(c.skipped, fmt.Errorf("%v: namespace %d is not used: %w", c.dev, id, unusable))
+			}
 			continue
 		}
 		name := fmt.Sprintf("%v namespace %d", c.dev.Address, id)
@@ -75,23 +81,40 @@ func (c *Controller) namespaces(last uint32) (ids []uint32) {
 
 func text(b []byte) string { return strings.TrimSpace(strings.Trim(string(b), "\x00")) }
 
-// readNamespace reads the table of a namespace, and says whether it can be a disk.
-func readNamespace(t []byte, info *block.Info) bool {
+var errInactive = errors.New("the namespace is inactive")
+
+// readNamespace reads the table of a namespace, or says why it cannot be a disk. atomic is
+// the controller's atomic write unit in sectors.
+func readNamespace(t []byte, atomic uint32, info *block.Info) error {
+	const ownAtomic, preferredSizes = 1 << 1, 1 << 4 // NSFEAT
 	sectors := binary.LittleEndian.Uint64(t)
-	format := binary.LittleEndian.Uint32(t[128+4*int(t[26]&0xf):])
-	shift := uint8(format >> 16)
-	if metadata := format & 0xffff; sectors == 0 || metadata != 0 || shift < 9 || shift > 12 || sectors > 1<<63>>shift {
-		return false
+	index := int(t[26]&0xf | t[26]>>1&0x30) // FLBAS
+	format := binary.LittleEndian.Uint32(t[128+4*index:])
+	shift, metadata := uint8(format>>16), format&0xffff
+	switch {
+	case sectors == 0:
+		return errInactive
+	case metadata != 0:
+		return fmt.Errorf("its LBA format has %d bytes of metadata per sector; format it without metadata", metadata)
+	case shift < 9 || shift > 12:
+		return fmt.Errorf("its LBA format has sectors of 2^%d bytes; format it with 512 to 4096", shift)
+	case sectors > 1<<63>>shift:
+		return fmt.Errorf("it reports %d sectors, more than 8 EiB", sectors)
 	}
 	info.Sector = 1 << shift
 	info.Size = sectors << shift
 	info.Physical = info.Sector
-	if t[24]&(1<<4) != 0 { // it has preferred sizes
-		n := (uint32(binary.LittleEndian.Uint16(t[64:])) + 1) << shift
+	if n := binary.LittleEndian.Uint16(t[36:]); t[24]&ownAtomic != 0 && n != 0 { // NAWUPF
+		atomic = uint32(n) + 1
+	}
+	// Guests take a physical sector to be written whole or not at all, so the preferred
+	// write granularity (NPWG) counts only up to the atomic write unit.
+	if t[24]&preferredSizes != 0 {
+		n := min(uint32(binary.LittleEndian.Uint16(t[64:]))+1, atomic)
 		if bits.OnesCount32(n) == 1 {
-			info.Physical = n
+			info.Physical = n << shift
 		}
 	}
 	info.ReadOnly = t[99]&1 != 0
-	return true
+	return nil
 }
