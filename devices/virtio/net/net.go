@@ -17,7 +17,7 @@ const MaxPairs = 16
 const (
 	queueSize   = 256
 	controlSize = 64
-	chainMax    = 64 // buffers of a frame: 64 KiB in pages, and headers
+	chainMax    = queueSize // buffers of a frame: a driver may use the whole queue for one
 )
 
 // Config describes a guest's network device.

@@ -3,6 +3,8 @@ package net_test
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,6 +103,21 @@ func frame(to, from ether.MAC, payload string) []byte {
 func two(t virtiotest.T, features uint64) (a, b *card) {
 	left, right := wire()
 	return newCard(t, addresses[0], left, features, 1), newCard(t, addresses[1], right, features, 1)
+}
+
+// TestLongestChain: a frame may have as many buffers as the queue has descriptors.
+func TestLongestChain(t *testing.T) {
+	each(t, func(t *testing.T, features uint64) {
+		a, b := two(t, features)
+		a.Start(features, 256)
+		b.offer(1, 1526)
+		want := frame(addresses[1], addresses[0], strings.Repeat("12345", 255)[14:])
+		a.send(1, nil, slices.Collect(slices.Chunk(want, 5))...) // 255 and the header
+		a.Queues[1].Kick()
+		require.Empty(t, a.Logged())
+		_, got := b.received(t)
+		require.Equal(t, want, got)
+	})
 }
 
 func TestGuestToGuest(t *testing.T) {
