@@ -8,5 +8,6 @@
 // Imports allowed: network/ether.
 //
 // Sources: RFC 2131 "Dynamic Host Configuration Protocol", sections 2, 3.1, 4.1 and 4.4
-// (figure 5); RFC 2132 (options); RFC 3396 (options in parts).
+// (figure 5); RFC 2132 (options); RFC 3396 (options in parts); RFC 3442 (classless static
+// routes).
 package dhcp

@@ -12,6 +12,7 @@ import (
 type Lease struct {
 	Address  netip.Prefix
 	Gateways []netip.Addr // one at most
+	Routes   []Route      // other than that by the gateway
 	DNS, NTP []netip.Addr
 	Server   netip.Addr
 
@@ -19,6 +20,12 @@ type Lease struct {
 	granted       time.Time
 	renew, rebind time.Duration // after it was granted
 	expire        time.Duration
+}
+
+// Route is a static route.
+type Route struct {
+	To  netip.Prefix
+	Via netip.Addr // the zero value: To is on the link
 }
 
 // The shortest lease that is taken as it is, and how often a client asks when a server
@@ -43,6 +50,17 @@ func (m *message) lease() (l *Lease, ok bool) {
 		expire:   max(m.seconds(optLeaseTime), minLease),
 		renew:    m.seconds(optRenewalTime), rebind: m.seconds(optRebindingTime),
 	}
+	// A default route among the static ones replaces the router option. Without one that
+	// option still counts, unlike in RFC 3442: servers are often set up that way.
+	replaced := false
+	for _, r := range m.routes() {
+		switch {
+		case r.To.Bits() > 0 || !r.Via.IsValid():
+			l.Routes = append(l.Routes, r)
+		case !replaced:
+			l.Gateways, replaced = []netip.Addr{r.Via}, true
+		}
+	}
 	if l.renew == 0 || l.rebind <= l.renew || l.rebind >= l.expire {
 		l.renew, l.rebind = l.expire/2, l.expire/8*7
 	}
@@ -53,5 +71,6 @@ func first(list []netip.Addr, n int) []netip.Addr { return list[:min(len(list), 
 
 // same tells whether nothing has changed for the node.
 func (l *Lease) same(o *Lease) bool {
-	return l.Address == o.Address && slices.Equal(l.Gateways, o.Gateways) && slices.Equal(l.DNS, o.DNS) && slices.Equal(l.NTP, o.NTP)
+	return l.Address == o.Address && slices.Equal(l.Gateways, o.Gateways) && slices.Equal(l.Routes, o.Routes) &&
+		slices.Equal(l.DNS, o.DNS) && slices.Equal(l.NTP, o.NTP)
 }

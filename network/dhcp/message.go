@@ -31,12 +31,14 @@ const (
 	optNTP           = 42
 	optAddress       = 50 // that the client asks for
 	optLeaseTime     = 51
+	optOverload      = 52 // more options are in the fields file (1) and sname (2)
 	optKind          = 53
 	optServer        = 54
 	optWanted        = 55
 	optMaxSize       = 57
 	optRenewalTime   = 58
 	optRebindingTime = 59
+	optRoutes        = 121 // classless static routes
 	optEnd           = 255
 )
 
@@ -47,6 +49,8 @@ const (
 	atClient      = 12 // the address that the client has
 	atYours       = 16 // the one that it gets
 	atHardware    = 28
+	atName        = 44 // sname
+	atFile        = 108
 	atCookie      = 236
 	atOptions     = 240
 	minMessage    = 300 // older relays drop shorter ones
@@ -79,22 +83,63 @@ func read(b []byte, hardware ether.MAC) (*message, error) {
 		yours:       netip.AddrFrom4([4]byte(b[atYours:])),
 		options:     map[byte][]byte{},
 	}
-	for o := b[atOptions:]; len(o) > 0 && o[0] != optEnd; {
-		if o[0] == optPad {
-			o = o[1:]
-			continue
+	ok := m.readOptions(b[atOptions:])
+	if v := m.options[optOverload]; len(v) == 1 {
+		if v[0]&1 != 0 {
+			ok = ok && m.readOptions(b[atFile:atCookie])
 		}
-		if len(o) < 2 || 2+int(o[1]) > len(o) {
-			return nil, errMessage
+		if v[0]&2 != 0 {
+			ok = ok && m.readOptions(b[atName:atFile])
 		}
-		end := 2 + int(o[1])
-		m.options[o[0]] = append(m.options[o[0]], o[2:end]...)
-		o = o[end:]
+	}
+	if !ok {
+		return nil, errMessage
 	}
 	if v := m.options[optKind]; len(v) == 1 {
 		m.kind = kind(v[0])
 	}
 	return m, nil
+}
+
+// readOptions adds the options of one field, and says whether they are well-formed.
+func (m *message) readOptions(o []byte) bool {
+	for len(o) > 0 && o[0] != optEnd {
+		if o[0] == optPad {
+			o = o[1:]
+			continue
+		}
+		if len(o) < 2 || 2+int(o[1]) > len(o) {
+			return false
+		}
+		end := 2 + int(o[1])
+		m.options[o[0]] = append(m.options[o[0]], o[2:end]...)
+		o = o[end:]
+	}
+	return true
+}
+
+// routes reads the classless static routes. A malformed option gives none.
+func (m *message) routes() []Route {
+	var list []Route
+	for v := m.options[optRoutes]; len(v) > 0; {
+		bits := int(v[0])
+		n := (bits + 7) / 8
+		if bits > 32 || len(v) < 1+n+4 {
+			return nil
+		}
+		var to [4]byte
+		copy(to[:], v[1:1+n])
+		r := Route{To: netip.PrefixFrom(netip.AddrFrom4(to), bits).Masked()}
+		switch via := netip.AddrFrom4([4]byte(v[1+n:])); {
+		case usable(via):
+			r.Via = via
+			list = append(list, r)
+		case via.IsUnspecified():
+			list = append(list, r)
+		}
+		v = v[1+n+4:]
+	}
+	return list
 }
 
 // addresses reads a list of them; what is none of one machine is left out.
@@ -167,7 +212,7 @@ func (q *query) write(hardware ether.MAC) []byte {
 	}
 	if q.kind == discover || q.kind == request {
 		b = append(b, optMaxSize, 2, 1500>>8, 1500&0xFF)
-		b = append(b, optWanted, 7, optMask, optRouters, optDNS, optNTP, optLeaseTime, optRenewalTime, optRebindingTime)
+		b = append(b, optWanted, 8, optMask, optRoutes, optRouters, optDNS, optNTP, optLeaseTime, optRenewalTime, optRebindingTime)
 		if n := min(len(q.name), 63); n > 0 {
 			b = append(append(b, optHostName, byte(n)), q.name[:n]...)
 		}

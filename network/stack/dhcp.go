@@ -55,6 +55,7 @@ func (s *Stack) apply(l *dhcp.Lease) {
 	next := settings{addresses: c.Addresses, gateways: c.Gateways, dns: c.DNS}
 	if l != nil {
 		next.addresses = slices.Concat(c.Addresses, []netip.Prefix{l.Address})
+		next.routes = l.Routes
 		next.dns, next.ntp = slices.Concat(c.DNS, l.DNS), l.NTP
 		if !slices.ContainsFunc(c.Gateways, netip.Addr.Is4) {
 			next.gateways = slices.Concat(c.Gateways, l.Gateways)

@@ -23,6 +23,7 @@ type dhcpServer struct {
 	mu       sync.Mutex
 	offers   []string
 	declined int
+	options  []byte // more of them
 }
 
 func (d *dhcpServer) Features() ether.Features { return nettest.All }
@@ -59,7 +60,7 @@ func (d *dhcpServer) answer(query []byte) []byte {
 	b := slices.Clone(query[:240])
 	b[0] = 2
 	copy(b[16:], netip.MustParseAddr(d.offers[min(d.declined, len(d.offers)-1)]).AsSlice())
-	return append(b, 53, 1, kind, 1, 4, 255, 255, 255, 0, 54, 4, 10, 0, 0, 1, 3, 4, 10, 0, 0, 1, 6, 4, 10, 0, 0, 3, 51, 4, 0, 0, 14, 16, 255)
+	return append(append(b, d.options...), 53, 1, kind, 1, 4, 255, 255, 255, 0, 54, 4, 10, 0, 0, 1, 3, 4, 10, 0, 0, 1, 6, 4, 10, 0, 0, 3, 51, 4, 0, 0, 14, 16, 255)
 }
 
 // serveDHCP puts a server on a switch.

@@ -39,6 +39,7 @@ type Stack struct {
 type settings struct {
 	addresses []netip.Prefix
 	gateways  []netip.Addr
+	routes    []dhcp.Route
 	dns       []netip.Addr
 	ntp       []netip.Addr
 }
@@ -142,7 +143,7 @@ func (s *Stack) set(next settings) error {
 }
 
 // setRoutes gives netstack the networks that are reached directly, and the routers to
-// all others. The lock is held.
+// all others. A router is taken to be on the link, whatever its address. The lock is held.
 func (s *Stack) setRoutes() {
 	var routes []tcpip.Route
 	direct := func(p netip.Prefix) {
@@ -156,6 +157,13 @@ func (s *Stack) setRoutes() {
 	}
 	if s.core.ipv6 {
 		direct(linkLocal)
+	}
+	for _, r := range s.settings.routes {
+		if r.Via.IsValid() {
+			routes = append(routes, tcpip.Route{Destination: subnetOf(r.To), Gateway: addressOf(r.Via), NIC: nic})
+		} else {
+			direct(r.To)
+		}
 	}
 	for _, g := range slices.Concat(s.settings.gateways, s.learned.routers) {
 		routes = append(routes, tcpip.Route{Destination: subnetOf(everywhere(g)), Gateway: addressOf(g), NIC: nic})
