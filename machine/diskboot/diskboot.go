@@ -40,7 +40,18 @@ var configs = []string{
 // Find reads a disk until ctx ends. The kernel's files are read from it later, but not
 // after ctx.
 func Find(ctx context.Context, d block.Disk, m *Memory) (*Kernel, error) {
-	volumes, found, err := survey(newReading(ctx, d))
+	d = newReading(ctx, d)
+	k, err := find(d, m)
+	if errors.Is(err, ErrNothing) || errors.Is(err, loader.ErrConfig) {
+		if n := extendedPartition(d); n != 0 {
+			err = fmt.Errorf("%w; partition %d is an extended partition, and logical partitions are not read", err, n)
+		}
+	}
+	return k, err
+}
+
+func find(d block.Disk, m *Memory) (*Kernel, error) {
+	volumes, found, err := survey(d)
 	if err != nil {
 		return nil, err
 	}

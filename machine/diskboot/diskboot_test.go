@@ -3,6 +3,7 @@ package diskboot
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"strings"
@@ -110,6 +111,35 @@ func TestFindsNothing(t *testing.T) {
 	} {
 		_, err := Find(t.Context(), ram.NewBytes(disk, true), &Memory{})
 		require.ErrorContains(t, err, want)
+	}
+}
+
+// TestLogicalPartitions: the error names them wherever they may hold what is missing.
+func TestLogicalPartitions(t *testing.T) {
+	const want = "partition 2 is an extended partition, and logical partitions are not read"
+	for name, primary := range map[string][]byte{
+		"no primary partition": nil,
+		"no configuration":     make([]byte, mib),
+		"no kernel":            filled(t, map[string]string{"grub/grub.cfg": "linux (hd0,msdos5)/vmlinuz"}),
+	} {
+		disk := make([]byte, 6*mib)
+		entry := func(i int, kind byte, start, size uint32) {
+			e := disk[446+16*i:]
+			e[4] = kind
+			binary.LittleEndian.PutUint32(e[8:], start/512)
+			binary.LittleEndian.PutUint32(e[12:], size/512)
+		}
+		copy(disk[510:], "\x55\xaa")
+		if primary != nil {
+			entry(0, 0x83, mib, 4*mib)
+			copy(disk[mib:], primary)
+		}
+		_, err := Find(t.Context(), ram.NewBytes(disk, true), &Memory{})
+		require.Error(t, err, name)
+		require.NotContains(t, err.Error(), "extended", name)
+		entry(1, 0x05, 5*mib, mib)
+		_, err = Find(t.Context(), ram.NewBytes(disk, true), &Memory{})
+		require.ErrorContains(t, err, want, name)
 	}
 }
 

@@ -92,6 +92,23 @@ func (s *surveyor) disk(d block.Disk) error {
 	return nil
 }
 
+// extendedPartition gives the number of an MBR's extended partition, which part.Read
+// leaves out, or 0.
+func extendedPartition(d block.Disk) int {
+	const entries, signature = 446, 510
+	b := make([]byte, d.Info().Sector)
+	if block.ReadAt(d, b, 0) != nil || string(b[signature:signature+2]) != "\x55\xaa" {
+		return 0
+	}
+	for i := range 4 {
+		e := b[entries+16*i:]
+		if status, kind := e[0], e[4]; status&0x7f == 0 && (kind == 0x05 || kind == 0x0f || kind == 0x85) {
+			return i + 1
+		}
+	}
+	return 0
+}
+
 // look notes what is on a partition, or on the whole disk.
 func (s *surveyor) look(d block.Disk, name, where string) error {
 	is, err := s.fileSystem(d, name, where)

@@ -10,7 +10,7 @@ import (
 
 // idle are commands that do nothing here and succeed.
 var idle = map[string]bool{
-	"insmod": true, "rmmod": true, "export": true, "echo": true, "true": true, ":": true, "loadfont": true, "gettext": true,
+	"rmmod": true, "export": true, "echo": true, "true": true, ":": true, "loadfont": true, "gettext": true,
 	"terminal_input": true, "terminal_output": true, "terminfo": true, "serial": true, "clear": true, "cls": true,
 	"background_image": true, "background_color": true, "password": true, "password_pbkdf2": true, "sleep": true,
 	"play": true, "setparams": true, "hiddenentry": true, "devicetree": true,
@@ -27,6 +27,9 @@ func (m *machine) command(words []string, block []command) (int, error) {
 		return 0, nil
 	}
 	switch name {
+	case "insmod":
+		m.wildcards = m.wildcards || len(args) > 0 && args[0] == "regexp"
+		return 0, nil
 	case "set":
 		for _, a := range args {
 			if key, value, ok := strings.Cut(a, "="); ok {

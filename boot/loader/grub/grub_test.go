@@ -351,3 +351,11 @@ func FuzzChoose(f *testing.F) {
 		}
 	})
 }
+
+func TestRootInParentheses(t *testing.T) {
+	for _, set := range []string{"set root='(hd0,gpt1)'", "root=(hd0,1)", "for root in (hd0,1); do true; done"} {
+		c, err := choose(t, set+"\nlinux /vmlinuz\ninitrd ($root)/initrd")
+		require.NoError(t, err)
+		require.Equal(t, "hd0,gpt1/vmlinuz hd0,gpt1/initrd", refs(append([]loader.Ref{c.Kernel}, c.Initrd...)), set)
+	}
+}

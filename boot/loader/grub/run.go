@@ -33,6 +33,7 @@ type machine struct {
 	calls     int
 	args      []string // of the function or entry that runs: $1 and so on
 	status    int      // of the last command
+	wildcards bool     // the module regexp is loaded
 	leave     string   // "return", "break", "continue", or "boot": the rest is not run
 }
 
@@ -101,7 +102,8 @@ func (m *machine) step(c *command) error {
 			if len(rest) == 0 {
 				return false, nil
 			}
-			m.variables[name], rest = rest[0], rest[1:]
+			m.set(name, rest[0])
+			rest = rest[1:]
 			return true, nil
 		})
 	case "function":
@@ -171,40 +173,60 @@ func (m *machine) call(block []command, args []string) (int, error) {
 	return m.status, err
 }
 
-// expand puts in the values of variables. What is not in quotes is divided at spaces.
+// expand puts in the values of variables. What is not in quotes is divided at spaces, and
+// may have wildcards.
 func (m *machine) expand(words []word) ([]string, error) {
 	var all []string
 	for _, w := range words {
-		var b strings.Builder
-		is := false // there is a word, perhaps an empty one
-		for _, p := range w {
-			value := p.text
-			if p.variable {
-				value = m.value(p.text)
-			}
-			if err := m.take(0, len(value)+made); err != nil {
+		fields, err := m.fields(w)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range fields {
+			paths, err := m.glob(f)
+			if err != nil {
 				return nil, err
 			}
-			if !p.variable || p.quoted {
-				b.WriteString(value)
-				is = is || value != "" || p.quoted
-				continue
+			if len(paths) == 0 {
+				all = append(all, f.text())
 			}
-			for i, part := range strings.Split(value, " ") {
-				if err := m.take(0, made); err != nil {
-					return nil, err
-				}
-				if i > 0 && is {
-					all, is = append(all, b.String()), false
-					b.Reset()
-				}
-				b.WriteString(part)
-				is = is || part != ""
+			all = append(all, paths...)
+		}
+	}
+	return all, nil
+}
+
+// fields gives the words, without variables, that a word stands for.
+func (m *machine) fields(w word) (all []word, err error) {
+	var field word
+	for _, p := range w {
+		value := p.text
+		if p.variable {
+			value = m.value(p.text)
+		}
+		if err := m.take(0, len(value)+made); err != nil {
+			return nil, err
+		}
+		if !p.variable || p.quoted {
+			if value != "" || p.quoted {
+				field = append(field, piece{text: value, quoted: p.quoted})
+			}
+			continue
+		}
+		for i, part := range strings.Split(value, " ") {
+			if err := m.take(0, made); err != nil {
+				return nil, err
+			}
+			if i > 0 && field != nil {
+				all, field = append(all, field), nil
+			}
+			if part != "" {
+				field = append(field, piece{text: part})
 			}
 		}
-		if is {
-			all = append(all, b.String())
-		}
+	}
+	if field != nil {
+		all = append(all, field)
 	}
 	return all, nil
 }
@@ -228,8 +250,13 @@ func (m *machine) value(name string) string {
 	return m.variables[name]
 }
 
-// set gives a variable its value.
-func (m *machine) set(name, value string) { m.variables[name] = value }
+// set gives a variable its value. GRUB takes the parentheses off a device in root.
+func (m *machine) set(name, value string) {
+	if name == "root" && strings.HasPrefix(value, "(") && strings.HasSuffix(value, ")") {
+		value = value[1 : len(value)-1]
+	}
+	m.variables[name] = value
+}
 
 func toStatus(ok bool) int {
 	if ok {

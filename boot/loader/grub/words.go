@@ -24,6 +24,15 @@ func (w word) plain() string {
 	return ""
 }
 
+// text joins the pieces of a word without variables.
+func (w word) text() string {
+	var b strings.Builder
+	for _, p := range w {
+		b.WriteString(p.text)
+	}
+	return b.String()
+}
+
 // token is a word, or a sign between words: ";", "{" or "}".
 type token struct {
 	word word
