@@ -154,17 +154,28 @@ func (f field) checkOwn(n *Network, lines map[string]int) {
 		case seen[g.Is4()]:
 			say("gateway", "found two of one kind; give one for IPv4 and one for IPv6 at most")
 		case !g.IsLinkLocalUnicast() && len(n.Own.Addresses) > 0 && !n.Own.reaches(g):
-			say("gateway", "%v is in no network of the addresses, so the node cannot reach it", g)
+			say("gateway", "%v is in no network of the addresses, so the node cannot reach it; %s", g, onLinkAdvice(g))
 		}
 		seen[g.Is4()] = true
 	}
 }
 
-// reaches tells whether a machine is a neighbour by one of the static addresses, or may
+// onLink tells whether a gateway can be used with these addresses: it is in the network of
+// one, or one has no network (/32, /128), as hosting providers assign them.
+func onLink(addresses []netip.Prefix, gateway netip.Addr) bool {
+	return slices.ContainsFunc(addresses, func(p netip.Prefix) bool {
+		return p.Contains(gateway) || p.Bits() == gateway.BitLen() && p.Addr().Is4() == gateway.Is4()
+	})
+}
+
+func onLinkAdvice(gateway netip.Addr) string {
+	return fmt.Sprintf("if the gateway is on the link all the same, give the address the length /%d", gateway.BitLen())
+}
+
+// reaches tells whether a gateway is a neighbour by one of the static addresses, or may
 // be one by those that are still to come.
 func (o *Own) reaches(a netip.Addr) bool {
-	return o.DHCP && a.Is4() || o.SLAAC && a.Is6() ||
-		slices.ContainsFunc(o.Addresses, func(p netip.Prefix) bool { return p.Contains(a) })
+	return o.DHCP && a.Is4() || o.SLAAC && a.Is6() || onLink(o.Addresses, a)
 }
 
 // hosts reads names or addresses of time servers.

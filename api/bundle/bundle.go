@@ -20,7 +20,8 @@ type Bundle struct {
 	Pools    []Pool
 	SANs     []SAN
 	VMs      []VM // in the order of ringo.yaml
-	// Notes tell what was taken in another way than it stands in ringo.yaml.
+	// Notes tell what was taken in another way than it stands in ringo.yaml, or will
+	// probably not work as meant.
 	Notes Problems
 
 	files  *archive

@@ -36,12 +36,15 @@ const (
 )
 
 var cloudInitKeys = []key[CloudInit]{
-	{"user-data", func(f field, c *CloudInit) { c.UserData.Text = f.document() }},
-	{"user-data" + cloudInitFile, func(f field, c *CloudInit) { c.UserData.File = f.file() }},
+	{"user-data", func(f field, c *CloudInit) {
+		c.UserData.Text = f.document()
+		f.noteIgnored(ignoredUserData([]byte(c.UserData.Text)))
+	}},
+	{"user-data" + cloudInitFile, func(f field, c *CloudInit) { c.UserData.File = f.documentFile(ignoredUserData) }},
 	{"meta-data", func(f field, c *CloudInit) { c.MetaData.Text = f.document() }},
-	{"meta-data" + cloudInitFile, func(f field, c *CloudInit) { c.MetaData.File = f.file() }},
+	{"meta-data" + cloudInitFile, func(f field, c *CloudInit) { c.MetaData.File = f.documentFile(wrongEncoding) }},
 	{"network-config", func(f field, c *CloudInit) { c.NetworkConfig.Text = f.document() }},
-	{"network-config" + cloudInitFile, func(f field, c *CloudInit) { c.NetworkConfig.File = f.file() }},
+	{"network-config" + cloudInitFile, func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
 	{"hostname", func(f field, c *CloudInit) { c.Hostname = f.hostname() }},
 	{"ssh-keys", func(f field, c *CloudInit) { c.SSHKeys = f.sshKeys() }},
 	{"password", func(f field, c *CloudInit) { c.Password = f.hash() }},
@@ -118,8 +121,8 @@ func (c *CloudInit) complete(v *VM, complain func(string, error, string, ...any)
 		}
 	}
 	for _, g := range c.Gateways {
-		if !g.IsLinkLocalUnicast() && !slices.ContainsFunc(c.Addresses, func(a netip.Prefix) bool { return a.Masked().Contains(g) }) {
-			complain("cloud-init", ErrValue, "found the gateway %v, which is in no network of address; give an address with the length of its network, such as 192.168.1.7/24", g)
+		if !g.IsLinkLocalUnicast() && !onLink(c.Addresses, g) {
+			complain("cloud-init", ErrValue, "found the gateway %v, which is in no network of address; give an address with the length of its network, such as 192.168.1.7/24; %s", g, onLinkAdvice(g))
 		}
 	}
 }

@@ -59,6 +59,27 @@ func TestCloudInit(t *testing.T) {
 	require.Contains(t, v.Files(), "initrd")
 }
 
+// TestGatewayOutsideNetwork: that takes an address of the same family without a network.
+func TestGatewayOutsideNetwork(t *testing.T) {
+	for _, c := range []struct{ address, gateway, problem string }{
+		{"203.0.113.7/32", "198.51.100.1", ""},
+		{"2001:db8::7/128", "2001:db8:1::1", ""},
+		{"203.0.113.7/24", "198.51.100.1", "the length /32"},
+		{"2001:db8::7/32", "198.51.100.1", "the length /32"},
+		{"203.0.113.7/32", "2001:db8:1::1", "the length /128"},
+	} {
+		_, ofNode := network(t, "    addresses: "+c.address+"\n    gateway: "+c.gateway+"\n")
+		_, ofVM := cloudVM(t, "  nics: [{network: lan}]\n  cloud-init:\n    address: "+c.address+"\n    gateway: "+c.gateway+"\n")
+		for _, err := range []error{ofNode, ofVM} {
+			if c.problem == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.problem)
+			}
+		}
+	}
+}
+
 func TestProblemsOfCloudInit(t *testing.T) {
 	const nic = "  nics: [{network: lan}]\n"
 	for lines, want := range map[string]string{
@@ -74,7 +95,7 @@ func TestProblemsOfCloudInit(t *testing.T) {
 		"  cloud-init: {ssh-keys: ['-----BEGIN OPENSSH PRIVATE KEY-----']}":         "found a private key",
 		"  cloud-init: {address: 10.0.0.1/24}":                                      "has no network card",
 		nic + "  cloud-init: {address: 10.0.0.1}":                                   "with the length of its network",
-		nic + "  cloud-init: {address: 10.0.0.1/32, gateway: 10.0.0.2}":             "found the gateway 10.0.0.2, which is in no network of address",
+		nic + "  cloud-init: {address: 10.0.1.1/24, gateway: 10.0.0.2}":             "found the gateway 10.0.0.2, which is in no network of address",
 		nic + "  cloud-init: {address: 10.0.0.1/24, gateway: [10.0.0.2, 10.0.0.3]}": "expected one gateway",
 		nic + "  cloud-init: {dns: dns.example.org}":                                "expected an IP address such as",
 		"  disks: [" + "{ram: 1M}, {ram: 1M}, {ram: 1M}, {ram: 1M}, {ram: 1M}, {ram: 1M}, {ram: 1M}, {ram: 1M}," +

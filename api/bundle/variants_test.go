@@ -207,7 +207,7 @@ func TestSavedInOtherForms(t *testing.T) {
 			require.NotEqual(t, everyKey, changed)
 			got, err := Parse(archiveOf(t, changed))
 			require.NoError(t, err)
-			require.Equal(t, strings.HasPrefix(name, "pretty"), len(got.Notes) == 1, got.Notes)
+			require.Equal(t, strings.HasPrefix(name, "pretty"), len(got.Notes) == len(want.Notes)+1, got.Notes)
 			require.Equal(t, plain(want), plain(got))
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 
@@ -96,6 +97,11 @@ type nameservers struct {
 	Addresses []netip.Addr `yaml:"addresses"`
 }
 
+type route struct {
+	To    netip.Prefix `yaml:"to"`
+	Scope string       `yaml:"scope"`
+}
+
 type ethernet struct {
 	Match struct {
 		MAC string `yaml:"macaddress"`
@@ -106,6 +112,7 @@ type ethernet struct {
 	// Not the newer routes: cloud-init of Debian 12 makes wrong ones of IPv6's default route.
 	Gateway4    *netip.Addr  `yaml:"gateway4,omitempty"`
 	Gateway6    *netip.Addr  `yaml:"gateway6,omitempty"`
+	Routes      []route      `yaml:"routes,omitempty"` // to gateways outside the networks of Addresses
 	Nameservers *nameservers `yaml:"nameservers,omitempty"`
 }
 
@@ -118,7 +125,11 @@ func networkConfig(c *bundle.CloudInit, mac string) ([]byte, error) {
 	card := ethernet{Name: "eth0", DHCP: len(c.Addresses) == 0, Addresses: c.Addresses}
 	card.Match.MAC = mac
 	for i := range c.Gateways {
-		if g := &c.Gateways[i]; g.Is4() {
+		g := &c.Gateways[i]
+		if !g.IsLinkLocalUnicast() && !slices.ContainsFunc(c.Addresses, func(p netip.Prefix) bool { return p.Contains(*g) }) {
+			card.Routes = append(card.Routes, route{netip.PrefixFrom(*g, g.BitLen()), "link"})
+		}
+		if g.Is4() {
 			card.Gateway4 = g
 		} else {
 			card.Gateway6 = g
