@@ -28,6 +28,11 @@ func (d *Disk) CompareAndWrite(ctx context.Context, offset uint64, old, new []by
 	binary.BigEndian.PutUint64(c[2:], offset/sector)
 	doubt := false // whether it was done already, and the answer lost
 	return d.by(ctx, func(s *session) error {
+		// LIO in Linux 6.1 may write without comparing when it refuses this command for a unit
+		// attention or an ALUA state. So another command meets those first.
+		if _, err := s.ask(cdb{0: testUnitReady}, nil); err != nil {
+			return err
+		}
 		_, err := s.ask(c, nil, old, new)
 		var f *failure
 		if !errors.As(err, &f) || f.key != keyMiscompare {

@@ -9,7 +9,7 @@
 //
 // Before a write is submitted again the target has ended the old session, because a new
 // one has the same ISID at the same target port, or because the unit was reset. So no write
-// that was still on its way comes late.
+// that the target had comes late. A reset does not stop those still in the network.
 //
 // A disk that has reserved its unit writes only by sessions that have registered its key
 // and then found the reservation in place. Any sign of a change stops writes until that

@@ -19,7 +19,7 @@ type ownership struct {
 	fenced    error
 	held      uint64
 	holdLimit *time.Timer
-	changing  bool // Fence is at work, and registrations may be there that will not stay
+	changing  bool // Fence or Unfence is at work, and registrations may be there that will not stay
 	doubts    int  // counts the signs that the reservation may have changed
 	preempted bool // one of those since the last check says that another initiator did it
 	onFenced  func(error)

@@ -124,7 +124,8 @@ func (p *path) logout() {
 }
 
 // attention notes that something has happened to the unit, before the command with this
-// CmdSN arrived. The disk is locked.
+// CmdSN arrived. LIO reports only one of several unit attentions, so any of them may hide
+// one about the reservation. The disk is locked.
 func (s *session) attention(code uint16, cmdSN uint32) {
 	const modes, inquiries, states, failed = 0x2a01, 0x3f03, codeALUA, 0x2a07
 	const restarted, cleared = 0x29, 0x2f // power on or a reset; commands cleared
@@ -133,16 +134,13 @@ func (s *session) attention(code uint16, cmdSN uint32) {
 		s.lookAgain()
 	case code == codePreempted || code == codeUnregistered:
 		s.d.preempted = true
-		s.d.doubt()
 		s.recall(cmdSN) // PREEMPT AND ABORT ends commands without a status
-	case code == codeReleased:
-		s.d.doubt()
-	case code>>8 == restarted && s.ready: // every new session gets one
-		s.d.doubt()
-		s.recall(cmdSN)
-	case code>>8 == cleared:
+	case code>>8 == restarted && !s.ready: // some targets give one to every new session
+		return
+	case code>>8 == restarted || code>>8 == cleared:
 		s.recall(cmdSN)
 	}
+	s.d.doubt()
 }
 
 // lookAgain learns anew what the unit is, and what the path is good for. The disk is

@@ -40,6 +40,12 @@ func (s *session) reserveOutWith(action byte, key, other uint64, flags byte) err
 	return err
 }
 
+// unregistered recognises LIO's answer to RESERVE, RELEASE or CLEAR by a session without a
+// registration, where SPC has RESERVATION CONFLICT.
+func (s sense) unregistered(c cdb) bool {
+	return c[0] == reserveOut && c[1] <= actClear && s.key == keyNotReady && s.code == codeLinkFailure
+}
+
 // register gives the session a key; 0 takes it back. It asks the target to keep
 // reservations through a loss of power (APTPL), also when it unregisters: the last such
 // command decides for the whole LUN, and so for its next owner.
@@ -170,7 +176,9 @@ func (s *session) fence(key uint64, out []uint64, registered *bool) error {
 			*registered = true
 			err = s.d.register(key)
 		case len(others) > 0:
-			err = s.evict(key, others[0])
+			if err = s.evict(key, others[0]); errors.Is(err, block.ErrFenced) && slices.Contains(f.Keys, key) {
+				err = nil // that key, or ours, has gone meanwhile: the next round shows which
+			}
 		case s.d.resetDue:
 			err = s.reset(context.Background())
 			s.d.resetDue = err != nil
@@ -205,24 +213,41 @@ func (d *Disk) Unfence(ctx context.Context) error {
 	defer d.fencing.unlock()
 	d.mu.Lock()
 	key := d.key
-	d.key = 0
+	d.key, d.changing = 0, true
 	d.failHeld()
-	d.wake()
 	d.mu.Unlock()
+	defer func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.changing = false
+		d.wake()
+	}()
 	if key == 0 {
 		return nil
 	}
-	return d.by(ctx, func(s *session) error {
+	return d.by(ctx, func(s *session) error { return s.unfence(key) })
+}
+
+// unfence ends the reservation of a key, and removes its registrations.
+func (s *session) unfence(key uint64) error {
+	for registered := false; ; registered = true {
 		f, err := s.fences()
 		if err != nil {
 			return err
 		}
-		if slices.Equal(f.Keys, []uint64{key}) {
-			// Lost sessions of ours may still be registered, and one of them the holder.
-			return s.reserveOut(actClear, key, 0)
+		if !slices.Equal(f.Keys, []uint64{key}) {
+			return errors.Join(s.reserveOut(actRelease, key, 0), s.d.register(0))
 		}
-		return errors.Join(s.reserveOut(actRelease, key, 0), d.register(0))
-	})
+		// Lost sessions of ours may still be registered, and one of them the holder.
+		if err = s.reserveOut(actClear, key, 0); registered || !errors.Is(err, block.ErrFenced) {
+			return err
+		}
+		// This session is not registered. The keys are read again afterwards, or CLEAR could
+		// take the LUN from a node that has preempted ours meanwhile.
+		if err = s.register(key); err != nil {
+			return err
+		}
+	}
 }
 
 // Fences implements block.Shared.

@@ -66,12 +66,12 @@ type sense struct {
 // Codes that we act on.
 const (
 	codeCapacity     = 0x2a09 // capacity data has changed
+	codeLinkFailure  = 0x0800 // logical unit communication failure
 	codeStandby      = 0x040b
 	codeNoPath       = 0x040c // target port in unavailable state
 	codeTransition   = 0x040a
 	codeALUA         = 0x2a06 // asymmetric access state changed
 	codePreempted    = 0x2a03 // reservations preempted
-	codeReleased     = 0x2a04 // reservations released
 	codeUnregistered = 0x2a05 // registrations preempted
 )
 

@@ -43,6 +43,8 @@ func (s *session) ask(c cdb, in []byte, out ...[]byte) (n int, err error) {
 			why = f.sense
 		}
 		switch {
+		case why.unregistered(c):
+			return n, block.ErrFenced
 		case time.Now().After(end):
 			return n, err
 		case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
