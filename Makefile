@@ -72,7 +72,8 @@ test: export RINGO_QUICK := 1
 test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an emulator
 	$(RUN_TESTS)
 
-test-all: $(TESTED) need-kernels need-qemu $(CACHE)/debian.img ## the same with more seeds, and every case in emulators
+# need-lio may fetch a newer kernel, so it comes before the guests are built.
+test-all: need-lio $(TESTED) need-kernels need-qemu $(CACHE)/initramfs-lio.cpio $(CACHE)/debian.img ## the same with more seeds, and every case in emulators
 	$(RUN_TESTS)
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
@@ -141,6 +142,9 @@ $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 
 $(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
 	build/bin/mkdemo -o $(CACHE) test test32 kexec bench
+
+$(CACHE)/initramfs-lio.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/lioinit/*.go) | need-lio tools
+	build/bin/mkdemo -o $(CACHE) lio
 
 $(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/stackspeed/*.go network/*/*.go) | tools
 	build/bin/mkdemo -o $(CACHE) stack

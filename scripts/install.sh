@@ -23,7 +23,8 @@
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
 #                modules for virtio devices, the host's clock, CDs, and KVM (the
 #                benchmark's peer)
-#   kernels      that, Debian's kernels for PCs and 32-bit PCs, Xen, and GRUB
+#   lio          that kernel's modules for LIO, Linux's iSCSI target
+#   kernels      "kernel", Debian's kernels for PCs and 32-bit PCs, Xen, and GRUB
 #   qemu         a newer QEMU than Debian 12's, from its backports, into build/cache; it
 #                is unpacked beside the installed one, for tests that ask for it
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
@@ -92,7 +93,7 @@ packages_of() {
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
-	go | page | kernel | qemu | tgt | staticcheck | generator) ;;
+	go | page | kernel | lio | qemu | tgt | staticcheck | generator) ;;
 	*) return 1 ;;
 	esac
 }
@@ -240,13 +241,15 @@ fetch_kernel() {
 		cp "$tmp"/unpacked/boot/vmlinuz-* "build/cache/$1.new"
 	fi
 	if [ "$1" = vmlinuz-cloud ]; then
-		rm -rf build/cache/kvm build/cache/virtio
-		mkdir "$tmp/kvm" "$tmp/virtio"
+		rm -rf build/cache/kvm build/cache/virtio build/cache/lio
+		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio"
 		find "$tmp/unpacked" \( -name 'kvm*.ko' -o -name irqbypass.ko -o -name ptp_kvm.ko \
 			-o -name cdrom.ko -o -name isofs.ko \) -exec cp {} "$tmp/kvm" \;
 		find "$tmp/unpacked" \( -name 'virtio*.ko' -o -name '*failover.ko' -o -name vsock.ko \
 			-o -name 'vmw_vsock_virtio_transport*.ko' \) -exec cp {} "$tmp/virtio" \;
-		mv "$tmp/kvm" "$tmp/virtio" build/cache
+		find "$tmp/unpacked" \( -name configfs.ko -o -name scsi_common.ko -o -name target_core_mod.ko \
+			-o -name target_core_file.ko -o -name iscsi_target_mod.ko \) -exec cp {} "$tmp/lio" \;
+		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" build/cache
 	fi
 	echo "$1 $package $(dpkg-deb -f "$tmp"/*.deb Version)" >"build/cache/$1.version"
 	mv "build/cache/$1.new" "build/cache/$1"
@@ -268,6 +271,14 @@ require_kernel() {
 }
 
 step_kernel() { require_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64; }
+
+# The modules fit only their own kernel, so both are fetched together.
+step_lio() {
+	step_kernel
+	[ ! -s build/cache/lio/iscsi_target_mod.ko ] || return 0
+	is_debian || die "this is not Debian; put the LIO modules of build/cache/vmlinuz-cloud into build/cache/lio"
+	fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
+}
 
 step_kernels() {
 	step_kernel
@@ -398,7 +409,7 @@ step_page() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels qemu tgt staticcheck generator page
+[ $# -gt 0 ] || set -- packages go kernels lio qemu tgt staticcheck generator page
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

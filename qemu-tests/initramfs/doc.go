@@ -8,6 +8,7 @@
 //   - test: one static program, qemu-tests/testinit, that reports what it
 //     finds, runs checks and powers off;
 //   - test32: the same program as 32-bit code, without drivers;
+//   - lio: qemu-tests/lioinit and the modules of Linux's iSCSI target;
 //   - bench: one page of machine code that prints the time stamp counter of
 //     its first instruction and powers off.
 //

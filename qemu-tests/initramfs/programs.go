@@ -82,6 +82,23 @@ func kexecFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return []cpio.Record{cpio.StaticFile("init", string(data), 0o755)}, err
 }
 
+// lioFiles has the init of the iSCSI target, with the modules of LIO and of its NIC.
+func lioFiles(ctx context.Context, root string) ([]cpio.Record, error) {
+	records, err := driverFiles(root, modules.Dir[1:], func(_ int, name string) string { return name })
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range modules.LIO() {
+		data, err := os.ReadFile(filepath.Join(root, "build/cache/lio", name+".ko"))
+		if err != nil {
+			return nil, fmt.Errorf("%w (scripts/install.sh lio installs it)", err)
+		}
+		records = append(records, cpio.StaticFile(path.Join(modules.Dir[1:], name+".ko"), string(data), 0o644))
+	}
+	data, err := program(ctx, root, "amd64", "./qemu-tests/lioinit")
+	return append(records, cpio.StaticFile("init", string(data), 0o755)), err
+}
+
 // testFiles builds the program that is init of the test guest, and its 32-bit
 // companion.
 func testFiles(ctx context.Context, root string) ([]cpio.Record, error) {

@@ -23,6 +23,11 @@ func Sockets() []string {
 	return []string{"vsock", "vmw_vsock_virtio_transport_common", "vmw_vsock_virtio_transport"}
 }
 
+// LIO are the modules of the kernel's iSCSI target, likewise. Load leaves them out.
+func LIO() []string {
+	return []string{"configfs", "scsi_common", "target_core_mod", "target_core_file", "iscsi_target_mod"}
+}
+
 // Load loads the modules from a folder. A kernel that has them already, or that the
 // modules are not for, stays as it is.
 func Load(dir string) error {

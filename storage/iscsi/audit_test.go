@@ -14,8 +14,6 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-const stateUnavailable = 3
-
 // owner is a disk with two paths that has reserved its LUN with key 5.
 type owner struct {
 	*Disk

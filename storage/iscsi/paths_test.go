@@ -28,7 +28,7 @@ func states(d *Disk) (all []string) {
 // eventually waits until the paths are in these states.
 func eventually(t *testing.T, d *Disk, want ...string) {
 	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !slices.Equal(want, states(d)); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(max(10*time.Second, d.config.times.connect)); !slices.Equal(want, states(d)); time.Sleep(5 * time.Millisecond) {
 		require.True(t, time.Now().Before(end), "the paths are %v, want %v", d.Paths(), want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
@@ -16,7 +17,7 @@ import (
 // fences is who has a disk.
 func fences(t *testing.T, d *Disk) block.Fences {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), max(10*time.Second, d.config.times.connect))
 	defer cancel()
 	f, err := d.Fences(ctx)
 	require.NoError(t, err)
@@ -124,5 +125,23 @@ func TestPreemptWithoutAbort(t *testing.T) {
 		require.NoError(t, o.rival(t).Fence(t.Context(), 7, 5))
 		require.False(t, armed.Load())
 		require.Equal(t, 1, o.target.Resets())
+	})
+}
+
+// TestRivalLeavesDuringFence has the other key disappear between READ KEYS and PREEMPT.
+func TestRivalLeavesDuringFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var o *owner
+		var armed once
+		o = newOwner(t, misbehave(func(h *pdu.Header) iscsitest.Fault {
+			if h.Op() == pdu.Command && h[32] == reserveOut && h[33] == actPreemptAbort && armed.take() {
+				assert.NoError(t, o.Unfence(t.Context()))
+			}
+			return iscsitest.None
+		}))
+		rival := o.rival(t)
+		armed.Store(true)
+		require.NoError(t, rival.Fence(t.Context(), 7, 5))
+		require.Equal(t, ownedBy(7), fences(t, rival))
 	})
 }

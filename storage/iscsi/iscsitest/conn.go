@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"net"
-	"sync"
 	"time"
 
 	"ringo/storage/iscsi/pdu"
@@ -33,9 +32,6 @@ type conn struct {
 	statSN, cmdSN uint32
 	writes        map[uint32]*command // the task set: what waits for data or its time, or is lost
 	resets        int                 // of the unit, that the task set has seen
-
-	mu    sync.Mutex
-	warns []uint16 // unit attentions
 }
 
 // command is a SCSI command with its data.
@@ -55,7 +51,9 @@ func (c *conn) serve() {
 	if c.login() != nil {
 		return
 	}
-	c.warn(0x2900)
+	if c.t.AttentionAtLogin {
+		c.t.Unit.reserved.attentions.raise(c.nexus, 0x2900)
+	}
 	for {
 		var h pdu.Header
 		data, err := c.in.Read(&h)
@@ -121,12 +119,6 @@ func (c *conn) lose(h *pdu.Header) {
 		c.cmdSN++
 		c.writes[h.Word(pdu.AtTask)] = &command{want: -1}
 	}
-}
-
-func (c *conn) warn(code uint16) {
-	c.mu.Lock()
-	c.warns = append(c.warns, code)
-	c.mu.Unlock()
 }
 
 // answer begins a PDU for the initiator.

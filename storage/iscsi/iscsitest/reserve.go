@@ -8,14 +8,15 @@ type reservations struct {
 	keys   map[string]uint64 // by nexus
 	holder string
 	count  uint32
-	aptpl  bool                // as the last registration has set it, whoever sent that
-	warns  map[string][]uint16 // unit attentions, by nexus
+	aptpl  bool // as the last registration has set it, whoever sent that
+
+	attentions attentions
 }
 
-// allow tells whether a nexus may do a command.
+// allow tells whether a nexus may do a command. LIO lets anybody flush.
 func (r *reservations) allow(nexus string, op byte) bool {
 	switch op {
-	case 0x8a, 0x89, 0x91, 0x93, 0x42:
+	case 0x8a, 0x89, 0x93, 0x42:
 		return r.holder == "" || r.keys[nexus] != 0
 	}
 	return true
@@ -67,6 +68,8 @@ func (c *conn) reserveOut(w *command) (out []byte, status byte, why []byte) {
 		return nil, check, sense(5, 0x2600)
 	case action == actIgnore:
 		r.register(c.nexus, other, aptpl)
+	case r.keys[c.nexus] == 0 && action <= actClear && r.holder == "":
+		return nil, check, sense(2, 0x0800) // as LIO; SPC has RESERVATION CONFLICT
 	case key == 0 || r.keys[c.nexus] != key:
 		return nil, conflict, nil
 	case action == actReserve:
@@ -80,6 +83,8 @@ func (c *conn) reserveOut(w *command) (out []byte, status byte, why []byte) {
 		r.count++
 		r.warnOthers(c.nexus, reservationsPreempted)
 		r.keys, r.holder = nil, ""
+	case (action == actPreempt || action == actPreemptAbort) && other == 0:
+		return nil, check, sense(5, 0x2600)
 	case action == actPreempt || action == actPreemptAbort:
 		gone := r.preempt(c.nexus, other)
 		if len(gone) == 0 {
@@ -127,7 +132,7 @@ func (r *reservations) preempt(nexus string, key uint64) map[string]bool {
 		if k == key && n != nexus {
 			gone[n] = true
 			delete(r.keys, n)
-			r.warn(n, registrationsPreempted)
+			r.attentions.raise(n, registrationsPreempted)
 		}
 	}
 	if gone[r.holder] {
@@ -140,36 +145,24 @@ func (r *reservations) preempt(nexus string, key uint64) map[string]bool {
 func (r *reservations) warnOthers(nexus string, code uint16) {
 	for n := range r.keys {
 		if n != nexus {
-			r.warn(n, code)
+			r.attentions.raise(n, code)
 		}
 	}
 }
 
-func (r *reservations) warn(nexus string, code uint16) {
-	if r.warns == nil {
-		r.warns = map[string][]uint16{}
-	}
-	r.warns[nexus] = append(r.warns[nexus], code)
-}
-
-// attention takes the next unit attention of a nexus; 0 if there is none.
-func (r *reservations) attention(nexus string) (code uint16) {
-	if list := r.warns[nexus]; len(list) > 0 {
-		code, r.warns[nexus] = list[0], list[1:]
-	}
-	return code
-}
-
 // powerCycle keeps only what was asked to persist.
 func (r *reservations) powerCycle() {
-	if r.count, r.warns = 0, nil; !r.aptpl {
-		*r = reservations{}
+	r.attentions.clear()
+	if r.count = 0; !r.aptpl {
+		r.forget()
 	}
 }
+
+func (r *reservations) forget() { r.keys, r.holder, r.count, r.aptpl = nil, "", 0, false }
 
 // ForgetFences drops all registrations and the reservation, even with APTPL, and tells nobody.
 func (u *Unit) ForgetFences() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.reserved = reservations{}
+	u.reserved.forget()
 }

@@ -40,6 +40,11 @@ type Target struct {
 	WithoutImmediateData bool
 	// WithoutAPTPL refuses registrations that ask to persist, as tgt does.
 	WithoutAPTPL bool
+	// AttentionAtLogin gives each new session the unit attention POWER ON OR RESET, as tgt does.
+	AttentionAtLogin bool
+	// BlindCompare has a fault of LIO in Linux 6.1: a COMPARE AND WRITE that is refused for a
+	// unit attention or an ALUA state still writes if it expects zeroes.
+	BlindCompare bool
 	// Initiator is the only initiator name that may log in; "": any.
 	Initiator string
 	// Latency is how long a READ or WRITE stays in the task set before it is carried out.
@@ -58,15 +63,16 @@ type Target struct {
 	// Lie may change what a command gives; it may be nil.
 	Lie func(cdb, out []byte) []byte
 
-	mu     sync.Mutex
-	doors  []net.Listener
-	conns  map[*conn]bool
-	ended  sync.WaitGroup
-	closed bool
-	late   []late
-	logins int
-	resets int
-	states []byte // of the portals' groups, if the target has such
+	mu      sync.Mutex
+	doors   []net.Listener
+	conns   map[*conn]bool
+	nexuses map[string]int // that have logged in, and by which portal last
+	ended   sync.WaitGroup
+	closed  bool
+	late    []late
+	logins  int
+	resets  int
+	states  []byte // of the portals' groups, if the target has such
 }
 
 // Status is how a command ends.
@@ -102,15 +108,18 @@ func (t *Target) forget(whose func(*conn) bool) {
 	t.late = slices.DeleteFunc(t.late, func(l late) bool { return whose(l.c) })
 }
 
-// SetState gives the group of a portal an asymmetric access state.
+// SetState gives the group of a portal an asymmetric access state. A change raises a unit
+// attention at that portal only. The first call turns ALUA on, which all portals report.
 func (t *Target) SetState(portal int, state byte) {
 	t.mu.Lock()
+	first := len(t.states) == 0
 	for len(t.states) <= portal {
 		t.states = append(t.states, 0)
 	}
+	changed := t.states[portal] != state
 	t.states[portal] = state
 	t.mu.Unlock()
-	t.Attention(0x2a06)
+	t.attentionAt(0x2a06, func(at int) bool { return first || changed && at == portal })
 }
 
 // state is that of a portal's group; ok is false if the target knows of none.
@@ -138,10 +147,22 @@ func (t *Target) Attend(door net.Listener) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.conns == nil {
-		t.conns = map[*conn]bool{}
+		t.conns, t.nexuses = map[*conn]bool{}, map[string]int{}
 	}
-	number := len(t.doors)
-	t.doors = append(t.doors, door)
+	t.doors = append(t.doors, nil)
+	t.accept(len(t.doors)-1, door)
+}
+
+// Reopen gives a portal that was shut a new listener.
+func (t *Target) Reopen(portal int, door net.Listener) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.accept(portal, door)
+}
+
+// accept serves a portal's connections. The target is locked.
+func (t *Target) accept(number int, door net.Listener) {
+	t.doors[number] = door
 	t.ended.Go(func() {
 		for {
 			c, err := door.Accept()
@@ -189,9 +210,15 @@ func (t *Target) Drop() {
 
 // Restart is a loss of power: all sessions end with their commands, and reservations are
 // lost unless the last registration asked to keep them (APTPL).
-func (t *Target) Restart() {
+func (t *Target) Restart() { t.restart(true) }
+
+// RestartWithoutMetadata is a Restart that loses reservations even with APTPL.
+func (t *Target) RestartWithoutMetadata() { t.restart(false) }
+
+func (t *Target) restart(withMetadata bool) {
 	t.Unit.mu.Lock()
 	defer t.Unit.mu.Unlock()
+	t.Unit.reserved.aptpl = t.Unit.reserved.aptpl && withMetadata
 	t.Unit.reserved.powerCycle()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -261,19 +288,10 @@ func (t *Target) reinstate(by *conn) {
 			old = append(old, c)
 		}
 	}
-	by.joined = by.nexus
+	by.joined, t.nexuses[by.nexus] = by.nexus, by.portal
 	t.logins++
 	t.mu.Unlock()
 	for _, c := range old {
 		<-c.over
-	}
-}
-
-// Attention tells all sessions that something has happened to the unit.
-func (t *Target) Attention(code uint16) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for c := range t.conns {
-		c.warn(code)
 	}
 }

@@ -5,13 +5,10 @@ package iscsitest
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -23,10 +20,9 @@ type Tgt struct {
 	Name   string // the target's
 	Portal string // HOST:PORT
 
-	bin   string
-	env   []string
-	ended chan struct{}
-	cmd   *exec.Cmd
+	bin  string
+	env  []string
+	kill func()
 }
 
 // tgtFolder is where tgtd and tgtadm are: on this machine, or in the build folder, where
@@ -51,17 +47,19 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	if err != nil {
 		return nil, err
 	}
-	door, err := net.Listen("tcp4", "127.0.0.1:0")
+	portals, err := freeAddresses(1)
 	if err != nil {
 		return nil, err
 	}
-	g := &Tgt{Name: "iqn.2026-01.org.example:tgt", Portal: door.Addr().String(), bin: bin, ended: make(chan struct{})}
+	g := &Tgt{Name: "iqn.2026-01.org.example:tgt", Portal: portals[0], bin: bin}
 	image := filepath.Join(dir, "disk")
-	if err := errors.Join(door.Close(), os.WriteFile(image, nil, 0o600), os.Truncate(image, size)); err != nil {
+	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, size)); err != nil {
 		return nil, err
 	}
 	g.env = append(env, "TGT_IPC_SOCKET="+filepath.Join(dir, "control"))
-	if err := g.start(); err != nil {
+	cmd := exec.Command(g.bin+"/tgtd", "-f", "-C", "7", "--iscsi", "portal="+g.Portal)
+	cmd.Env = g.env
+	if g.kill, err = startChild(cmd); err != nil {
 		return nil, err
 	}
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
@@ -88,25 +86,6 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	return g, nil
 }
 
-// start runs tgtd, which ends with this program, however that ends.
-func (g *Tgt) start() error {
-	g.cmd = exec.Command(g.bin+"/tgtd", "-f", "-C", "7", "--iscsi", "portal="+g.Portal)
-	g.cmd.Env = g.env
-	g.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread() // which Linux takes for the parent
-		defer runtime.UnlockOSThread()
-		defer close(g.ended)
-		err := g.cmd.Start()
-		started <- err
-		if err == nil {
-			_ = g.cmd.Wait()
-		}
-	}()
-	return <-started
-}
-
 // Run gives arguments to tgtadm.
 func (g *Tgt) Run(args string) error {
 	cmd := exec.Command(g.bin+"/tgtadm", append([]string{"-C", "7", "--lld", "iscsi"}, strings.Fields(args)...)...)
@@ -118,7 +97,4 @@ func (g *Tgt) Run(args string) error {
 }
 
 // Close ends the target. It does not end otherwise while it has units.
-func (g *Tgt) Close() {
-	_ = g.cmd.Process.Kill()
-	<-g.ended
-}
+func (g *Tgt) Close() { g.kill() }

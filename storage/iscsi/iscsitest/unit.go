@@ -67,13 +67,13 @@ const (
 )
 
 // refusal is the sense code with which a port in an ALUA state refuses a command; 0 if it
-// takes it. Only a standby port takes commands about reservations.
+// takes it. Only a standby port takes READ CAPACITY and commands about reservations.
 func refusal(state, op byte) uint16 {
 	const standby, unavailable = 2, 3
 	switch {
 	case state < standby || op == 0x12 || op == 0xa0 || op == 0xa3:
 		return 0
-	case state == standby && (op == 0x5a || op == 0x5e || op == 0x5f):
+	case state == standby && (op == 0x9e || op == 0x5e || op == 0x5f):
 		return 0
 	case state == standby:
 		return 0x040b
@@ -100,25 +100,19 @@ func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 		}
 		return nil, check, sense(5, 0x2500)
 	}
-	c.mu.Lock()
-	if len(c.warns) > 0 && op != 0x12 && op != 0xa0 {
-		code := c.warns[0]
-		c.warns = c.warns[1:]
-		c.mu.Unlock()
-		return nil, check, sense(6, code)
-	}
-	c.mu.Unlock()
 	state, groups := c.t.state(c.portal)
 	u := c.t.Unit
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if op != 0x12 && op != 0xa0 {
-		if code := u.reserved.attention(c.nexus); code != 0 {
+		if code := u.reserved.attentions.take(c.nexus); code != 0 {
+			c.refused(w)
 			return nil, check, sense(6, code)
 		}
 	}
 	u.commands[op]++
 	if code := refusal(state, op); code != 0 {
+		c.refused(w)
 		return nil, check, sense(2, code)
 	}
 	if !u.reserved.allow(c.nexus, op) {
@@ -152,6 +146,16 @@ func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 		return u.fill(binary.BigEndian.Uint64(w.data[8:]), binary.BigEndian.Uint32(w.data[16:]), 0xdd)
 	}
 	return nil, check, sense(5, 0x2000)
+}
+
+// refused acts on a command that ends before it has begun. The unit is locked.
+func (c *conn) refused(w *command) {
+	u := c.t.Unit
+	if c.t.BlindCompare && w.cdb[0] == 0x89 && bytes.HasPrefix(w.data, make([]byte, u.Sector)) {
+		write := command{cdb: bytes.Clone(w.cdb), data: w.data[u.Sector:]}
+		write.cdb[0] = 0x8a
+		u.transfer(&write)
+	}
 }
 
 func cut(b []byte, n int) []byte { return b[:min(len(b), n)] }
@@ -225,7 +229,10 @@ func (u *Unit) transfer(w *command) ([]byte, byte, []byte) {
 // compare writes a sector if it is as it should be.
 func (u *Unit) compare(w *command) ([]byte, byte, []byte) {
 	at := binary.BigEndian.Uint64(w.cdb[2:])
-	if at >= uint64(len(u.data)/u.Sector) || w.cdb[13] != 1 || len(w.data) != 2*u.Sector {
+	if at >= uint64(len(u.data)/u.Sector) {
+		return nil, check, sense(5, 0x2100)
+	}
+	if w.cdb[13] != 1 || len(w.data) != 2*u.Sector {
 		return nil, check, sense(5, 0x2400)
 	}
 	part := u.data[int(at)*u.Sector:][:u.Sector]
