@@ -3,8 +3,10 @@ package member_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -274,4 +276,59 @@ func TestMigrateWithoutLease(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Same(t, to, owner(t, "web", all...))
 	})
+}
+
+// TestLogDiskOfAnOwnerFails: a node that cannot follow the log cannot use a lease, so its VM
+// fails over, whether the node leads or not.
+func TestLogDiskOfAnOwnerFails(t *testing.T) {
+	for _, pair := range []bool{false, true} {
+		for _, leads := range []bool{false, true} {
+			t.Run(fmt.Sprintf("pair %v, leads %v", pair, leads), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { failOwnersLog(t, pair, leads) })
+			})
+		}
+	}
+}
+
+func failOwnersLog(t *testing.T, pair, leads bool) {
+	r := newRack(t)
+	r.tie = sharedtest.New()
+	names := []string{"a", "b", "c"}
+	if pair {
+		names = names[:2]
+	}
+	var all []*machine
+	disks := map[*machine]*unsteady{}
+	for _, name := range names {
+		m, disk := r.addUnsteady(name)
+		all, disks[m] = append(all, m), disk
+	}
+	defer cutAll(all...)
+	gather(t, all[0], all[1:]...)
+	if pair {
+		require.NoError(t, all[0].BreakTies(t.Context(), "array/2"))
+	}
+	time.Sleep(10 * time.Second)
+	var sick *machine
+	require.NoError(t, all[0].View(func(v agent.View) {
+		sick = all[slices.IndexFunc(all, func(m *machine) bool { return (m.name == v.Leader) == leads })]
+	}))
+	sick.protect("web", "memory: 8M\nkernel: talk\n")
+	time.Sleep(time.Second)
+
+	disks[sick].fails.Store(true)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	_ = other(all, sick).Define(ctx, state.VM{Name: "db", Definition: "name: db\nmemory: 8M\nkernel: talk\n"}) // any entry
+	time.Sleep(5 * time.Second)
+	sick.vm("web").Terminal().Type([]byte("x")) // a halted vCPU looks at its deadline when it wakes
+	time.Sleep(15 * time.Second)
+	next := owner(t, "web", all...)
+	require.NotNil(t, next)
+	require.NotSame(t, sick, next)
+
+	disks[sick].fails.Store(false)
+	time.Sleep(time.Minute)
+	require.Empty(t, sick.Problems())
+	require.Same(t, next, owner(t, "web", all...))
 }

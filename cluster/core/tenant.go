@@ -26,6 +26,9 @@ func (o *Options) follows(m, n Mark) bool { return m.Term == n.Term && n.At-m.At
 func (c *Core) renew() {
 	switch {
 	case c.node == nil || c.now < c.sent+c.o.Lease/renewals-beat/2:
+	case c.waiting != nil && c.now-c.began > c.o.Lease:
+		// While its disk hangs or fails, a node cannot follow the log, and so cannot use a
+		// lease. As long as it asked for one, the leader would leave its VMs to it.
 	case c.state != nil && c.state.Members[c.o.Name] == nil && c.lead == nil:
 		for _, name := range c.state.Names() {
 			c.request(name)

@@ -27,6 +27,7 @@ type voting struct {
 
 	waiting *raft.Ready // until the disk has written
 	wants   *Write      // what it waits for
+	began   Time        // when it began to wait
 
 	term      uint64
 	leader    uint64 // 0: none is known
@@ -161,7 +162,7 @@ func (c *Core) pump() {
 		if !raft.IsEmptySnap(r.Snapshot) {
 			w.Snapshot, w.Replace = r.Snapshot, true
 		}
-		c.waiting, c.wants = &r, w
+		c.waiting, c.wants, c.began = &r, w, c.now
 		c.write(w)
 	}
 }
