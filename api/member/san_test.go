@@ -3,6 +3,7 @@ package member_test
 import (
 	"bytes"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,12 +40,14 @@ type array struct {
 	wires   [3]iscsitest.Network
 	portals [3]int // the target's numbers of the nodes' portals
 	opened  int
+	badRead atomic.Pointer[int] // the portal at which the next READ fails
 }
 
 // onArray runs a test on simulated time.
 func onArray(t *testing.T, content []byte, test func(*testing.T, *array)) {
 	synctest.Test(t, func(t *testing.T) {
 		x := &array{t: t, target: &iscsitest.Target{Name: "iqn.2026-01.org.example:disks", Unit: iscsitest.NewUnitOf(content)}}
+		x.target.Override = x.override
 		defer x.target.Close()
 		r := newRack(t)
 		r.more = fmt.Sprintf("san: [{name: array, portals: 10.1.0.2, target: %[1]q}, {name: alias, portals: 10.1.0.2, target: %[1]q}]\n", x.target.Name)
@@ -61,6 +64,14 @@ func onArray(t *testing.T, content []byte, test func(*testing.T, *array)) {
 		time.Sleep(5 * time.Second)
 		test(t, x)
 	})
+}
+
+func (x *array) override(portal int, cdb []byte) *iscsitest.Status {
+	const read10, read16, checkCondition, mediumError, unrecovered = 0x28, 0x88, 2, 3, 0x1100
+	if p := x.badRead.Load(); p != nil && *p == portal && (cdb[0] == read10 || cdb[0] == read16) && x.badRead.CompareAndSwap(p, nil) {
+		return &iscsitest.Status{Status: checkCondition, Key: mediumError, Code: unrecovered}
+	}
+	return nil
 }
 
 // connect and disconnect are for the path of a node, by its number.
@@ -310,5 +321,49 @@ func TestReservationIsTaken(t *testing.T) {
 		problems := x.a.Node.StorageProblems()
 		require.Len(t, problems, 1)
 		require.Equal(t, node.ReservationLost, problems[0].Kind)
+	})
+}
+
+// TestImageFailsToLoad on the target of a live migration: the VM starts anew, with its disk.
+func TestImageFailsToLoad(t *testing.T) {
+	onArray(t, emptyImage(t), func(t *testing.T, x *array) {
+		x.a.protect("web", onImage)
+		require.NoError(t, x.a.write("web", 0, 'A'))
+		var o node.MoveOptions
+		o.Last = func(string) error { x.badRead.Store(&x.portals[1]); return nil }
+		require.NoError(t, x.a.Migrate(t.Context(), "web", "b", lineTo(x.b, -1), o))
+		time.Sleep(time.Minute)
+		next := x.owner("web")
+		require.NotNil(t, next)
+		require.Equal(t, "ready\r\n", text(next, "web"), "it starts anew")
+		require.Equal(t, "AAAA", next.read("web", 0))
+		require.NoError(t, next.write("web", 0, 'B'))
+	})
+}
+
+// TestOwnVMOfTheSameNameOnALUN: its node refuses the cluster's VM at once, and leaves the LUN alone.
+func TestOwnVMOfTheSameNameOnALUN(t *testing.T) {
+	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
+		require.NoError(t, x.b.startOwn("web", onLUN))
+		require.NoError(t, x.a.Define(t.Context(), state.VM{Name: "web", Definition: web, On: true, Nodes: []string{"b"}}))
+		time.Sleep(5 * time.Second)
+		require.Contains(t, x.a.Member.VM("web").Refused["b"], "this node has one of its own")
+		require.NoError(t, x.b.write("web", 0, 'A'))
+	})
+}
+
+// TestProtectAfterACrash: the reservation that a node's own VM has left does not keep the VM
+// from starting there once it is protected.
+func TestProtectAfterACrash(t *testing.T) {
+	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
+		require.NoError(t, x.a.startOwn("web", onLUN))
+		x.disconnect(0)
+		time.Sleep(time.Second)
+		x.a.cut()
+		x.connect(0)
+		x.a.boot()
+		time.Sleep(10 * time.Second)
+		x.a.protect("web", onLUN)
+		require.NoError(t, x.a.write("web", 0, 'A'))
 	})
 }

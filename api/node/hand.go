@@ -107,6 +107,7 @@ func (v *VM) GoOn() {
 // land lets a VM run that has come. If it cannot, it is turned off, to start anew. The caller
 // holds op.
 func (v *VM) land(x *arriving) error {
+	v.setArrives(false) // also a new start reserves its LUNs and connects its NICs
 	err := v.loadImages()
 	if err == nil {
 		err = v.connect()

@@ -71,7 +71,7 @@ func (v *VM) openLUN(d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	if !arriving {
 		ctx, cancel := context.WithTimeout(n.life, sanPatience)
 		defer cancel()
-		if err := r.guard.Reserve(ctx, name, u.disk); err != nil {
+		if err := r.reserve(ctx); err != nil {
 			if errors.Is(err, block.ErrFenced) {
 				err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, d.SAN)
 			}
@@ -85,12 +85,33 @@ func (v *VM) openLUN(d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	return block.NewHandle(u.disk, false, r.close), nil
 }
 
-// Units are the LUNs that a VM has open for writing.
+// reserve takes the reservation for the start of a VM. One that an own VM of this node has left
+// in a crash is removed: this node has the LUN open only once, so that VM does not run.
+func (r *reservation) reserve(ctx context.Context) error {
+	d := r.unit.disk
+	err := r.guard.Reserve(ctx, r.vm, d)
+	if !errors.Is(err, block.ErrFenced) {
+		return err
+	}
+	own := ownGuard{r.node}.key()
+	if f, no := d.Fences(ctx); no != nil || !slices.Equal(f.Keys, []uint64{own}) {
+		return err
+	}
+	if err := d.Fence(ctx, own); err != nil {
+		return err
+	}
+	if err := d.Unfence(ctx); err != nil {
+		return err
+	}
+	return r.guard.Reserve(ctx, r.vm, d)
+}
+
+// Units are the LUNs that a VM of the cluster has open for writing.
 func (n *Node) Units(vm string) (all []block.Shared) {
 	n.units.mu.Lock()
 	defer n.units.mu.Unlock()
 	for _, u := range n.units.all {
-		if u.writer != nil && u.user == userOf(vm) {
+		if u.writer != nil && u.writer.Foreign() && u.user == userOf(vm) {
 			all = append(all, u.disk)
 		}
 	}
