@@ -21,6 +21,8 @@ const (
 	// its VM fails over. It is longer than the initiator takes to reconnect, so that the
 	// return of an array that was down for all is not taken for this node's fault.
 	confirmTime = 10 * time.Second
+	// answerGap is the longest pause between their answers in that time: one round may be lost.
+	answerGap = 2*probeEvery + time.Second
 )
 
 // pathWatch fails a VM over whose node has lost all paths to a LUN that another member still
@@ -117,7 +119,7 @@ func (s *session) probed(life context.Context, from string, p *core.Probe) {
 	defer w.mu.Unlock()
 	if o := w.down[p.LUN]; o != nil {
 		now := time.Now()
-		if now.Sub(o.last) > 2*confirmTime { // the array has been down again since
+		if now.Sub(o.last) > answerGap { // the array has been down again since
 			o.first = now
 		}
 		o.last, o.peer = now, from

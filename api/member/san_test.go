@@ -367,3 +367,25 @@ func TestProtectAfterACrash(t *testing.T) {
 		require.NoError(t, x.a.write("web", 0, 'A'))
 	})
 }
+
+// TestArrayRestartsPortByPort: one answer before an outage of all and one after it are no sign
+// that only the VM's node lacks a path.
+func TestArrayRestartsPortByPort(t *testing.T) {
+	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
+		x.a.protect("web", onLUN)
+		v := x.a.vm("web")
+		for down := 8 * time.Second; down < 14*time.Second; down += time.Second {
+			x.disconnect(0)
+			time.Sleep(1500 * time.Millisecond)
+			x.disconnect(1)
+			x.disconnect(2)
+			time.Sleep(down)
+			x.connect(1)
+			x.connect(2)
+			time.Sleep(3 * time.Second)
+			x.connect(0)
+			time.Sleep(15 * time.Second)
+			require.Same(t, v, x.a.vm("web"), "after %v", down)
+		}
+	})
+}
