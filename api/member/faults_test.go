@@ -332,3 +332,24 @@ func failOwnersLog(t *testing.T, pair, leads bool) {
 	require.Empty(t, sick.Problems())
 	require.Same(t, next, owner(t, "web", all...))
 }
+
+// TestTurnedOffBeforeItLands: a target without a lease does not run the VM that it was given,
+// and keeps nothing of it when the cluster decides something else.
+func TestTurnedOffBeforeItLands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRack(t)
+		a, b, c := r.add("a"), r.add("b"), r.add("c")
+		defer cutAll(a, b, c)
+		gather(t, a, b, c)
+		a.protect("web", "memory: 8M\nkernel: talk\n")
+		c.cut()
+		c.boot() // it gets no lease while the last one may still count
+		require.NoError(t, a.Migrate(t.Context(), "web", "c", lineTo(c, -1), node.MoveOptions{}))
+		time.Sleep(time.Second)
+		require.False(t, running(c, "web"))
+		require.NoError(t, a.Turn(t.Context(), "web", false))
+		time.Sleep(time.Minute)
+		_, err := c.Node.VM("web")
+		require.ErrorIs(t, err, node.ErrNoVM)
+	})
+}

@@ -80,6 +80,27 @@ func (s *session) keep(v *state.VM) error {
 	}
 }
 
+// dropArrivals cancels the live migrations to this node that the cluster has overtaken. The core
+// halts only VMs that it has begun to start, which it does not without a lease.
+func (s *session) dropArrivals() {
+	n, before := s.m.c.Node, map[string]uint64{}
+	vms := n.VMs()
+	s.host.view(func(st *state.State) {
+		for _, v := range vms {
+			switch x := st.VMs[v.Name()]; {
+			case !v.Foreign():
+			case x == nil: // deleted, or this node does not know it yet
+				before[v.Name()] = st.LastEpoch
+			case !x.On || x.Owner != s.m.Self():
+				before[v.Name()] = x.Epoch
+			}
+		}
+	})
+	for name, epoch := range before {
+		n.CancelArrival(name, epoch)
+	}
+}
+
 // Has implements node.Cluster.
 func (s *session) Has(vm string) (has bool) {
 	s.host.view(func(st *state.State) { has = st.VMs[vm] != nil })

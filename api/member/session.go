@@ -190,6 +190,7 @@ func (s *session) attend(life context.Context) {
 		told = s.offer(life, told)
 		lent = s.lend(life, lent)
 		s.amend()
+		s.dropArrivals()
 		if at := s.m.c.Place(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {
 			ctx, cancel := context.WithTimeout(life, 5*time.Second)
 			_ = s.agent.Do(ctx, state.Change{Locate: &state.Locate{Name: s.m.c.Keys.Name, Place: at}}) // else the next time
