@@ -100,7 +100,7 @@ const (
 
 var diskKeys = []key[Disk]{
 	{"image", func(f field, d *Disk) { d.Image = f.file() }},
-	{"device", func(f field, d *Disk) { d.Device = f.word(63) }},
+	{"device", func(f field, d *Disk) { d.Device = f.device() }},
 	{"volume", func(f field, d *Disk) { d.Volume = f.volume() }},
 	{"san", func(f field, d *Disk) { d.SAN = f.unit() }},
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
@@ -130,7 +130,7 @@ var networkKeys = slices.Concat([]key[Network]{
 	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
 	{"uplinks", func(f field, n *Network) {
 		for _, e := range f.words(MaxUplinks) {
-			n.Uplinks = append(n.Uplinks, e.word(63))
+			n.Uplinks = append(n.Uplinks, e.uplink())
 		}
 	}},
 	{"mtu", func(f field, n *Network) { n.MTU = f.integer(MinMTU, MaxMTU) }},
@@ -138,7 +138,7 @@ var networkKeys = slices.Concat([]key[Network]{
 
 var poolKeys = []key[Pool]{
 	{"name", func(f field, p *Pool) { p.Name = f.word(63) }},
-	{"device", func(f field, p *Pool) { p.Device = f.word(63) }},
+	{"device", func(f field, p *Pool) { p.Device = f.device() }},
 }
 
 // disk reads one disk, which has one source.
@@ -186,6 +186,17 @@ func (f field) volume() string {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 	}
 	return s
+}
+
+// device reads the name of a disk or partition. A stable one has room for a serial number.
+func (f field) device() string { return f.word(127) }
+
+// uplink reads the name or the MAC address of one of the machine's NICs.
+func (f field) uplink() string {
+	if strings.Contains(f.node.Value, ":") {
+		return f.mac()
+	}
+	return f.word(63)
 }
 
 // mac reads a hardware address of one card, in any of the usual spellings.

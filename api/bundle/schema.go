@@ -24,7 +24,7 @@ var nodeKeys = []key[Node]{
 	{"onpanic", func(f field, n *Node) { n.OnPanic = choice(f, PanicHalt, PanicReboot) }},
 	{"gomaxprocs", func(f field, n *Node) { n.GOMAXPROCS = f.integer(0, 512) }},
 	{"console", func(f field, n *Node) { nested(f, nodeConsoleKeys, &n.Console) }},
-	{"state", func(f field, n *Node) { n.State = f.word(63) }},
+	{"state", func(f field, n *Node) { n.State = f.device() }},
 	{"ntp", func(f field, n *Node) { n.NTP = f.hosts() }},
 	{"syslog", func(f field, n *Node) { n.Syslog = f.syslog() }},
 	{"lldp", func(f field, n *Node) { n.LLDP = f.boolean() }},

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
+	"ringo/api/node"
 	"ringo/storage/block"
 	"ringo/storage/iscsi"
 	"ringo/storage/pool"
@@ -37,10 +39,16 @@ func listDisks(_ context.Context, k *Console, _ []string) (result, error) {
 	if len(all) == 0 {
 		return result{text: "no driver has found a disk in this machine\n"}, nil
 	}
+	// The last column is there only if it has content: a serial line is narrow.
+	end := func(string) string { return "" }
+	if slices.ContainsFunc(all, func(d node.Device) bool { return len(d.Stable) > 0 }) {
+		end = func(cell string) string { return "\t" + orNone(cell) }
+	}
 	return result{text: table(func(w *tabwriter.Writer) {
-		fmt.Fprintln(w, "NAME\tSIZE\tDRIVER\tUSED BY\tWHAT")
+		fmt.Fprintln(w, "NAME\tSIZE\tDRIVER\tUSED BY\tWHAT"+end("STABLE NAMES"))
 		for _, d := range all {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", d.Name, size(d.Info.Size), orNone(d.Driver), orNone(d.User), what(&d.Info, d.Label+" "+paths(d.Paths)))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s%s\n", d.Name, size(d.Info.Size), orNone(d.Driver), orNone(d.User),
+				what(&d.Info, d.Label+" "+paths(d.Paths)), end(strings.Join(d.Stable, " ")))
 		}
 	})}, nil
 }

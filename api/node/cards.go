@@ -106,5 +106,5 @@ func (n *Node) Networks() []*Network {
 }
 
 // HostDisks and HostNICs are those of the machine, whether they are used or not.
-func (n *Node) HostDisks() []HostDisk { return n.host.Disks }
+func (n *Node) HostDisks() []HostDisk { return n.drives.disks() }
 func (n *Node) HostNICs() []HostNIC   { return n.host.NICs }

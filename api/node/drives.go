@@ -5,16 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
 	"ringo/api/bundle"
 	"ringo/memory"
 	"ringo/storage/block"
-	"ringo/storage/iscsi"
-	"ringo/storage/part"
 	"ringo/storage/pool"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
@@ -30,10 +25,11 @@ type HostDisk struct {
 // drives are what VMs can have as disks.
 type drives struct {
 	frames memory.PageAllocator
-	host   []HostDisk
 
 	mu    sync.Mutex
-	users map[string]string // who writes to a device, by its name
+	host  []HostDisk
+	known inventoryStore
+	users map[string]string // who writes to a device, by its enumerated name
 	kept  map[*bundle.Disk]block.Disk
 	pools []*Pool
 
@@ -47,7 +43,7 @@ var qcow2Magic = []byte("QFI\xFB")
 func (s *drives) open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk) (disk *block.Handle, err error) {
 	switch {
 	case d.Device != "":
-		disk, err = s.device(d.Device, userOf(v.Name), d.ReadOnly)
+		disk, err = s.forGuest(d.Device, userOf(v.Name), d.ReadOnly)
 	case d.Volume != "":
 		disk, err = s.volume(d)
 	default:
@@ -152,135 +148,6 @@ func fileOf(b *bundle.Bundle, name string) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %q", bundle.ErrNoFile, name)
 	}
 	return data, nil
-}
-
-// device opens a disk of the machine or a partition of one for one user, who has
-// it alone.
-func (s *drives) device(name, user string, readOnly bool) (*block.Handle, error) {
-	d, number, err := s.find(name)
-	if err != nil {
-		return nil, err
-	}
-	release, err := s.claim(d.Name, number, name, user)
-	if err != nil {
-		return nil, err
-	}
-	p, err := partition(d, number)
-	if err != nil {
-		release()
-		return nil, err
-	}
-	return block.NewHandle(p, readOnly, func() error {
-		defer release()
-		return p.Close()
-	}), nil
-}
-
-// find takes a name apart into a disk and the number of a partition, 0 for all.
-func (s *drives) find(name string) (*HostDisk, int, error) {
-	names := make([]string, len(s.host))
-	for i := range s.host {
-		d := &s.host[i]
-		if name == d.Name {
-			return d, 0, nil
-		}
-		digits := name[len(strings.TrimRight(name, "0123456789")):]
-		if n, err := strconv.Atoi(digits); err == nil && n > 0 && name == partitionName(d.Name, n) {
-			return d, n, nil
-		}
-		names[i] = d.Name
-	}
-	if len(names) == 0 {
-		return nil, 0, fmt.Errorf("%w: %s; no driver has found a disk in this machine", ErrNoDevice, name)
-	}
-	return nil, 0, fmt.Errorf("%w: %s; there are %s and their partitions", ErrNoDevice, name, strings.Join(names, ", "))
-}
-
-// claim refuses a device that somebody uses, or that shares bytes with one.
-func (s *drives) claim(disk string, number int, name, user string) (func(), error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for taken, by := range s.users {
-		d, n, err := s.find(taken)
-		if err == nil && d.Name == disk && (n == number || n == 0 || number == 0) {
-			return nil, fmt.Errorf("%w: %s cannot have %s, because %s has %s", ErrInUse, user, name, by, taken)
-		}
-	}
-	s.users[name] = user
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.users, name)
-	}, nil
-}
-
-// partition opens a partition by its number; 0 is the whole disk. At its end it
-// waits for what is under way.
-func partition(d *HostDisk, number int) (block.Disk, error) {
-	if whole, ok := d.Disk.(block.Settler); ok && number == 0 {
-		return part.NewWhole(whole), nil
-	} else if number == 0 {
-		return part.New(d.Disk, 0, d.Info().Size)
-	}
-	t, err := part.Read(d.Disk)
-	if err != nil {
-		return nil, fmt.Errorf("partition %d of %s: %w", number, d.Name, err)
-	}
-	i := slices.IndexFunc(t.Partitions, func(p part.Partition) bool { return p.Number == number })
-	if i < 0 {
-		return nil, fmt.Errorf("%w: %s has no partition %d; it has %d partitions", ErrNoDevice, d.Name, number, len(t.Partitions))
-	}
-	return t.Partitions[i].Open(d.Disk)
-}
-
-// Device is a disk of the machine or a partition of one, as people see it.
-type Device struct {
-	Name   string
-	Driver string // empty for a partition
-	Info   block.Info
-	Label  string       // of a partition
-	User   string       // who has it, or empty
-	Paths  []iscsi.Path // to a unit of a SAN
-}
-
-// Devices lists the machine's disks with their partitions, and the units of SANs that
-// VMs have. An error in reading a disk's table is in Label.
-func (n *Node) Devices() []Device {
-	var all []Device
-	s := &n.drives
-	for i := range s.host {
-		d := &s.host[i]
-		all = append(all, Device{Name: d.Name, Driver: d.Driver, Info: d.Info(), User: s.user(d.Name)})
-		t, err := part.Read(d.Disk)
-		if errors.Is(err, part.ErrNone) {
-			continue
-		}
-		if err != nil {
-			all[len(all)-1].Label = err.Error()
-			continue
-		}
-		for _, p := range t.Partitions {
-			name := partitionName(d.Name, p.Number)
-			info := d.Info()
-			info.Size, info.Model, info.Serial = p.Size, "", ""
-			all = append(all, Device{Name: name, Info: info, Label: p.Name, User: s.user(name)})
-		}
-	}
-	return append(all, n.units.devices()...)
-}
-
-// partitionName is how Linux names a partition.
-func partitionName(disk string, number int) string {
-	if last := disk[len(disk)-1]; last >= '0' && last <= '9' {
-		disk += "p"
-	}
-	return disk + strconv.Itoa(number)
-}
-
-func (s *drives) user(name string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.users[name]
 }
 
 // inherit gives the disks in RAM of a changed definition the content of those that

@@ -36,39 +36,39 @@ func newDrives(t *testing.T) *drives {
 
 func TestDevicesHaveOneUser(t *testing.T) {
 	s := newDrives(t)
-	web, err := s.device("nvme0n1p1", "VM web", false)
+	web, err := s.forGuest("nvme0n1p1", "VM web", false)
 	require.NoError(t, err)
 	require.EqualValues(t, 1<<20, web.Info().Size)
 	for _, name := range []string{"nvme0n1p1", "nvme0n1"} {
-		_, err = s.device(name, "VM db", false)
+		_, err = s.forGuest(name, "VM db", false)
 		require.ErrorIs(t, err, ErrInUse)
 		require.ErrorContains(t, err, "VM db cannot have "+name+", because VM web has nvme0n1p1")
 	}
-	db, err := s.device("nvme0n1p2", "VM db", true)
+	db, err := s.forGuest("nvme0n1p2", "VM db", true)
 	require.NoError(t, err)
 	require.ErrorIs(t, block.WriteAt(db, make([]byte, 512), 0), block.ErrReadOnly)
-	_, err = s.device("sda", "VM db", false)
+	_, err = s.forGuest("sda", "VM db", false)
 	require.NoError(t, err)
-	_, err = s.device("sda1", "VM web", false)
+	_, err = s.forGuest("sda1", "VM web", false)
 	require.ErrorIs(t, err, ErrInUse)
 	require.NoError(t, web.Close())
 	require.NoError(t, db.Close())
-	_, err = s.device("nvme0n1", "VM db", false)
+	_, err = s.forGuest("nvme0n1", "VM db", false)
 	require.NoError(t, err)
 }
 
 func TestDevicesByName(t *testing.T) {
 	s := newDrives(t)
 	for _, name := range []string{"nvme0n11", "nvme0n1p", "nvme0n1p0", "nvme0n1p01", "sdap1", "sdb", "", "1"} {
-		_, err := s.device(name, "VM web", false)
+		_, err := s.forGuest(name, "VM web", false)
 		require.ErrorIs(t, err, ErrNoDevice, name)
 		require.ErrorContains(t, err, "there are nvme0n1, sda and their partitions")
 	}
-	_, err := s.device("sda3", "VM web", false)
+	_, err := s.forGuest("sda3", "VM web", false)
 	require.ErrorContains(t, err, "sda has no partition 3; it has 2 partitions")
 	require.Empty(t, s.users)
 	s.host = nil
-	_, err = s.device("sda", "VM web", false)
+	_, err = s.forGuest("sda", "VM web", false)
 	require.ErrorContains(t, err, "no driver has found a disk")
 }
 

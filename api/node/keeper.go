@@ -30,6 +30,9 @@ type kept struct {
 	Node   string `yaml:"node"`
 	// Journeys are those that another node may still ask for, or this one.
 	Journeys []journey `yaml:"journeys,omitempty"`
+	// Versions that do not know the following keys skip them, and drop them when they write.
+	Seal      string    `yaml:"seal,omitempty"` // see sealOf
+	Inventory inventory `yaml:"inventory,omitempty"`
 }
 
 // keeper writes settings to a disk, or knows why it does not.
@@ -37,13 +40,15 @@ type keeper struct {
 	log    *Log
 	store  *state.Store
 	device block.Disk
+	seal   string
 	first  *bundle.Bundle // that the node was started with
 	said   bool           // that nothing is kept
 
-	mu       oplock.Mutex // guards what follows, and one write at a time
-	why      error        // nothing may be written
-	text     []byte       // the node's ringo.yaml as it was kept last
-	journeys []journey
+	mu        oplock.Mutex // guards what follows, and one write at a time
+	why       error        // nothing may be written
+	text      []byte       // the node's ringo.yaml as it was kept last
+	journeys  []journey
+	inventory inventory
 }
 
 // save keeps the settings, in which some VMs are not any more. Without a place for them
@@ -74,11 +79,28 @@ func (k *keeper) write(text []byte, journeys []journey) error {
 	if k.store == nil {
 		return nil
 	}
-	data, err := yaml.Dump(kept{keptVersion, string(k.first.Config()), string(text), journeys}, yaml.WithLineWidth(-1))
+	data, err := yaml.Dump(kept{
+		Format: keptVersion, Bundle: string(k.first.Config()), Node: string(text), Journeys: journeys,
+		Seal: k.seal, Inventory: k.inventory,
+	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
 	}
 	return k.store.Save(data)
+}
+
+// saveInventory stores what the node knows of its disks. It counts even if that fails, and is
+// then stored with the next change.
+func (k *keeper) saveInventory(v inventory) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.inventory = v
+	if k.why != nil {
+		return
+	}
+	if err := k.write(k.text, k.journeys); err != nil {
+		k.log.Errorf("node.state: cannot store which disks the names in ringo.yaml mean: %v", err)
+	}
 }
 
 // refuse lets nothing be written any more, and gives the reason back.
@@ -143,7 +165,12 @@ func (n *Node) openKeeper(b *bundle.Bundle) *keeper {
 	if name == "" {
 		return k
 	}
-	d, err := n.drives.device(name, "the node's settings", false)
+	k.seal = sealOf(b)
+	at, err := n.drives.findSettings(name, k.seal)
+	var d block.Disk
+	if err == nil {
+		d, err = n.drives.openAt(n.recallDisks(at), "the node's settings", false)
+	}
 	if err == nil {
 		k.store, err = openStore(d)
 		if k.store == nil {
@@ -161,8 +188,22 @@ func (n *Node) openKeeper(b *bundle.Bundle) *keeper {
 	return k
 }
 
+// recallDisks gives the disks the names that the settings in a location remember, and returns
+// that location with its disk's new name.
+func (n *Node) recallDisks(at location) location {
+	var v kept
+	if yaml.Load(storedText(at), &v) != nil || v.Format != keptVersion {
+		return at // load reports it
+	}
+	i := slices.IndexFunc(n.drives.disks(), func(d HostDisk) bool { return d.Name == at.disk.Name })
+	if renamed := n.drives.recall(v.Inventory); len(renamed) > 0 {
+		n.log.Warnf("the machine's disks have changed, and those in ringo.yaml keep their names: %s", strings.Join(renamed, ", "))
+	}
+	return location{&n.drives.disks()[i], at.partition}
+}
+
 func openStore(d block.Disk) (*state.Store, error) {
-	s, err := state.Open(d)
+	s, err := readStore(d)
 	if !errors.Is(err, state.ErrNone) {
 		return s, err
 	}
@@ -179,7 +220,8 @@ func (n *Node) restore(b *bundle.Bundle) (*bundle.Bundle, error) {
 	d.change.Lock()
 	defer d.change.Unlock()
 	d.keeper, d.with = n.openKeeper(b), b
-	d.keeper.text = b.Config()
+	d.keeper.text, d.keeper.inventory = b.Config(), n.drives.inventory()
+	n.drives.known.save = d.keeper.saveInventory
 	var err error
 	if d.tree, err = settings.Read(b.Config()); err != nil {
 		return b, err
@@ -201,6 +243,9 @@ func (n *Node) restore(b *bundle.Bundle) (*bundle.Bundle, error) {
 		return b, d.keeper.refuse(fmt.Errorf("%w: %w", ErrKept, textErr))
 	}
 	d.keeper.text, d.tree, d.with, d.left = text, merged, with, left
+	if old.Seal != d.keeper.seal {
+		d.keeper.saveInventory(n.drives.inventory())
+	}
 	return with, err
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ type Network struct {
 	*vswitch.Switch
 	Name    string
 	MTU     int
-	Uplinks []string // cards of the machine that it uses, the preferred one first
+	Uplinks []string // cards of the machine that it uses, by their Name, the preferred one first
 
 	def    bundle.Network
 	stack  *stack.Stack // of the node itself; nil: it has no address there
@@ -57,15 +58,15 @@ func newNetworks(list []bundle.Network, cards []HostNIC, others []*Network) ([]*
 		n := &Network{Switch: s, Name: d.Name, MTU: d.MTU, def: d}
 		for _, name := range d.Uplinks {
 			card, err := findNIC(cards, name)
-			if other := taken[name]; err == nil && other != "" {
-				err = fmt.Errorf("%w: network %s has %s", ErrInUse, other, name)
+			if err == nil && taken[card.Name] != "" {
+				err = fmt.Errorf("%w: network %s has %s", ErrInUse, taken[card.Name], card.Name)
 			}
 			if err != nil {
 				errs = append(errs, fmt.Errorf("network %s goes on without the uplink %s: %w", d.Name, name, err))
 				continue
 			}
-			taken[name] = d.Name
-			n.Uplinks = append(n.Uplinks, name)
+			taken[card.Name] = d.Name
+			n.Uplinks = append(n.Uplinks, card.Name)
 			n.links = append(n.links, s.AddUplink(card.Link))
 		}
 		all = append(all, n)
@@ -73,13 +74,24 @@ func newNetworks(list []bundle.Network, cards []HostNIC, others []*Network) ([]*
 	return all, errors.Join(errs...)
 }
 
+// findNIC finds a NIC by its name or its MAC address.
 func findNIC(cards []HostNIC, name string) (*HostNIC, error) {
+	mac, _ := net.ParseMAC(name) // nil for a name
+	var found *HostNIC
 	var names []string
 	for i := range cards {
-		if cards[i].Name == name {
-			return &cards[i], nil
+		c := &cards[i]
+		names = append(names, fmt.Sprintf("%s (%s)", c.Name, c.MAC))
+		if c.Name != name && !bytes.Equal(c.MAC[:], mac) {
+			continue
 		}
-		names = append(names, cards[i].Name)
+		if found != nil {
+			return nil, fmt.Errorf("%w: the address is ambiguous: %s and %s both have it", ErrNoDevice, found.Name, c.Name)
+		}
+		found = c
+	}
+	if found != nil {
+		return found, nil
 	}
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%w: no driver has found a network card in this machine", ErrNoDevice)

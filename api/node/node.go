@@ -102,6 +102,9 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	n.mu.Lock()
 	n.settings, n.vms, n.order, n.networks, n.bundle = b.Node, vms, order, networks, b
 	n.mu.Unlock()
+	n.defs.change.Lock()
+	n.trackDevices()
+	n.defs.change.Unlock()
 	for _, w := range networks {
 		n.greet(w)
 	}

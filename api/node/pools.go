@@ -55,13 +55,19 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 	if p.pool != nil {
 		return fmt.Errorf("pool %s: %w: it is a pool with %d volumes", p.Name, ErrNotEmpty, len(p.pool.Volumes()))
 	}
-	d, err := p.drives.device(p.Device, "pool "+p.Name, false)
+	var d *block.Handle
+	at, err := p.drives.findPool(p.Name, p.Device)
+	if err == nil {
+		d, err = p.drives.openAt(at, "pool "+p.Name, false)
+	}
 	if err == nil {
 		if err = prepare(d); err == nil {
 			p.pool, err = pool.Open(d)
 		}
 		if err != nil {
 			err = errors.Join(err, d.Close())
+		} else {
+			p.drives.notePool(p.Name, p.Device, at, d)
 		}
 	}
 	switch {

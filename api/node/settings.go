@@ -189,6 +189,7 @@ func (n *Node) alter(change func(*settings.Tree) error) error {
 	}
 	d.tree, d.with = next, b
 	p.carryOut()
+	n.trackDevices()
 	return nil
 }
 

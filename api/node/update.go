@@ -81,10 +81,14 @@ func (n *Node) medium() (found *medium.Medium, disk string, err error) {
 	guests := map[string]bool{} // what is on their disks is theirs, whatever it looks like
 	for _, v := range n.VMs() {
 		for i := range v.def().Disks {
-			guests[v.def().Disks[i].Device] = true
+			if name := v.def().Disks[i].Device; name != "" {
+				if l, err := n.drives.find(name); err == nil {
+					guests[l.String()] = true
+				}
+			}
 		}
 	}
-	for _, d := range n.host.Disks {
+	for _, d := range n.drives.disks() {
 		m, err := medium.Open(d.Disk)
 		if err != nil || guests[d.Name] {
 			continue

@@ -48,7 +48,7 @@ func (s *Server) storageRoutes(r *routes) {
 func (s *Server) disks() (all []v1.Disk) {
 	for _, d := range s.cfg.Node.Devices() {
 		x := v1.Disk{
-			Name: d.Name, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
+			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
 			Model: node.Printable(d.Info.Model), Serial: node.Printable(d.Info.Serial), Label: node.Printable(d.Label),
 		}
 		for _, p := range d.Paths {

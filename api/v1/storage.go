@@ -4,15 +4,16 @@ import "time"
 
 // Disk is a disk of the machine, a partition of one, or a unit of a SAN that a VM has.
 type Disk struct {
-	Name     string `json:"name" doc:"as Linux names such disks; SAN/NUMBER for a unit of a SAN"`
-	Size     uint64 `json:"size" doc:"bytes"`
-	Driver   string `json:"driver,omitempty" doc:"nothing for a partition"`
-	Model    string `json:"model,omitempty"`
-	Serial   string `json:"serial,omitempty"`
-	Label    string `json:"label,omitempty" doc:"of a partition; or why the partition table cannot be read"`
-	ReadOnly bool   `json:"read-only,omitempty"`
-	User     string `json:"user,omitempty" doc:"who has it"`
-	Paths    []Path `json:"paths,omitempty" doc:"to a unit of a SAN"`
+	Name     string   `json:"name" doc:"as Linux names such disks; SAN/NUMBER for a unit of a SAN"`
+	Stable   []string `json:"stable-names,omitempty" doc:"names for ringo.yaml that do not depend on the other disks: by partition GUID, serial number and WWN"`
+	Size     uint64   `json:"size" doc:"bytes"`
+	Driver   string   `json:"driver,omitempty" doc:"nothing for a partition"`
+	Model    string   `json:"model,omitempty"`
+	Serial   string   `json:"serial,omitempty"`
+	Label    string   `json:"label,omitempty" doc:"of a partition; or why the partition table cannot be read"`
+	ReadOnly bool     `json:"read-only,omitempty"`
+	User     string   `json:"user,omitempty" doc:"who has it"`
+	Paths    []Path   `json:"paths,omitempty" doc:"to a unit of a SAN"`
 }
 
 // Path is a way to a unit of a SAN.

@@ -154,6 +154,9 @@ func (a *adapter) start(p *port, name string) (*Disk, error) {
 // identify reads what the disk says of itself.
 func (p *port) identify(id []byte, limits *diskio.Limits, queueing bool) (block.Info, error) {
 	i := block.Info{Model: text(id[54:94]), Serial: text(id[20:40]), Sector: 512}
+	if word(id, 87)&0xc100 == 0x4100 { // the word is valid, and there is a world wide name
+		i.WWN = fmt.Sprintf("%04x%04x%04x%04x", word(id, 108), word(id, 109), word(id, 110), word(id, 111))
+	}
 	if word(id, 83)&(1<<10) == 0 {
 		return i, fmt.Errorf("%q has no 48-bit addresses", i.Model)
 	}

@@ -116,5 +116,10 @@ func readNamespace(t []byte, atomic uint32, info *block.Info) error {
 		}
 	}
 	info.ReadOnly = t[99]&1 != 0
+	for _, id := range [][]byte{t[120:128], t[104:120]} { // EUI64, or better NGUID
+		if s := fmt.Sprintf("%x", id); strings.Trim(s, "0") != "" {
+			info.WWN = s
+		}
+	}
 	return nil
 }

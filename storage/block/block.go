@@ -81,6 +81,7 @@ type Info struct {
 	Zeroes   bool   // WriteZeroes is cheaper than Write
 	Model    string // as people know it
 	Serial   string
+	WWN      string // world wide name in hexadecimal; empty if the driver knows none
 }
 
 // Disk is a range of bytes that outlives its users' crashes. All methods may be

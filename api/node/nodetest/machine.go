@@ -33,6 +33,9 @@ type Machine struct {
 	// PowerOffs counts how often the node has turned the machine off.
 	PowerOffs atomic.Int32
 
+	// Files are added to the bundles of its nodes, such as ringo.keys.
+	Files []bundle.File
+
 	plug *atomic.Bool // out: no disk does anything for the node that is on
 }
 
@@ -103,7 +106,7 @@ func (m *Machine) NewNode(t testing.TB, config string) (*node.Node, error) {
 	n, err := node.New(h)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })
-	return n, n.Load(Bundle(t, config))
+	return n, n.Load(Bundle(t, config, m.Files...))
 }
 
 // Kernel is the file of one of Kernels.
@@ -116,8 +119,12 @@ func Kernel(t testing.TB, name string) []byte {
 
 // Bundle makes a bundle of a ringo.yaml. The files that it may name are the
 // kernels of Kernels.
-func Bundle(t testing.TB, config string) *bundle.Bundle {
+func Bundle(t testing.TB, config string, more ...bundle.File) *bundle.Bundle {
 	t.Helper()
+	var add []func(*bundle.Bundle) (bundle.File, error)
+	for _, f := range more {
+		add = append(add, func(*bundle.Bundle) (bundle.File, error) { return f, nil })
+	}
 	var archive bytes.Buffer
 	err := bundle.Make(&archive, []byte(config), func(name string) ([]byte, error) {
 		code, ok := kernels[name]
@@ -125,7 +132,7 @@ func Bundle(t testing.TB, config string) *bundle.Bundle {
 			return nil, fmt.Errorf("there is no kernel %q", name)
 		}
 		return assemble(code)
-	})
+	}, add...)
 	require.NoError(t, err)
 	b, err := bundle.Parse(archive.Bytes())
 	require.NoError(t, err)

@@ -16,7 +16,7 @@ export function storageView() {
 			fill(place, pools.map(p => pool(p, volumes.filter(v => v.name.startsWith(p.name + "/")))),
 				!pools.length && h("p", {class: "none"}, "No pool is defined. A pool is a disk or partition that holds volumes: name one under pools in ringo.yaml."),
 				h("section", null, h("h2", null, "Disks of the machine"), table(["Name", "Size", "Model", "Label", "Used by"],
-					disks.map(d => [d.name, size(d.size), d.model ?? "", [d.label, ...(d.paths ?? []).map(p => `${p.portal} ${p.state}`)].filter(Boolean).join(", "), d.user ?? ""]), "No driver has found a disk in this machine.")))
+					disks.map(d => [d.name, size(d.size), d.model ?? "", [d.label, ...(d["stable-names"] ?? []), ...(d.paths ?? []).map(p => `${p.portal} ${p.state}`)].filter(Boolean).join(", "), d.user ?? ""]), "No driver has found a disk in this machine.")))
 		} catch (e) {
 			say(e)
 		}

@@ -1,0 +1,210 @@
+package node
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/internal/oplock"
+)
+
+// inventory is what the node remembers of its disks. It is stored with the settings.
+type inventory struct {
+	Disks []diskRecord `yaml:"disks,omitempty"`
+	Pools []poolRecord `yaml:"pools,omitempty"`
+	// Guests are the devices that VMs were given, as ringo.yaml names them. What is on them
+	// now is the guest's, whatever it looks like.
+	Guests []string `yaml:"guests,omitempty"`
+}
+
+// diskRecord says which disk an enumerated name means.
+type diskRecord struct {
+	Name string `yaml:"name"`
+	// ID is a stable name or, for a disk without one, its traits. Count disks had it, and
+	// this one was at Index among them.
+	ID    string `yaml:"id"`
+	Index int    `yaml:"index"`
+	Count int    `yaml:"count"`
+}
+
+// poolRecord is the ID in the header of a pool of ringo.yaml.
+type poolRecord struct {
+	Name   string `yaml:"name"`
+	Device string `yaml:"device"`
+	ID     string `yaml:"id"`
+}
+
+func (v inventory) clone() inventory {
+	return inventory{slices.Clone(v.Disks), slices.Clone(v.Pools), slices.Clone(v.Guests)}
+}
+
+// inventoryStore is the current inventory and the way to its disk.
+type inventoryStore struct {
+	writing oplock.Mutex // one update at a time
+	now     inventory    // guarded by the mu of drives; replaced, never changed in place
+	save    func(inventory)
+}
+
+func (s *drives) inventory() inventory {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.known.now
+}
+
+// disks are the machine's, with the names that the inventory gives them.
+func (s *drives) disks() []HostDisk {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.host
+}
+
+// update changes the inventory and stores it.
+func (s *drives) update(change func(*inventory)) {
+	s.known.writing.Lock()
+	defer s.known.writing.Unlock()
+	last := s.inventory()
+	next := last.clone()
+	if change(&next); reflect.DeepEqual(last, next) {
+		return
+	}
+	s.mu.Lock()
+	s.known.now = next
+	s.mu.Unlock()
+	if s.known.save != nil {
+		s.known.save(next)
+	}
+}
+
+// traits are what is known of a disk that has no stable name.
+func (d *HostDisk) traits() string {
+	i := d.Info()
+	return Printable(strings.Join(strings.Fields(fmt.Sprintf("%s %s %s of %d bytes", d.Driver, i.Model, i.Serial, i.Size)), " "))
+}
+
+// having gives the indexes of the disks that have the ID of a record.
+func having(disks []HostDisk, id string) (all []int) {
+	for i := range disks {
+		if disks[i].traits() == id || slices.Contains(disks[i].ids(), id) {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+func recordOf(disks []HostDisk, d *HostDisk) diskRecord {
+	id := append(uniqueIDs(disks, d), d.traits())[0]
+	all := having(disks, id)
+	return diskRecord{d.Name, id, slices.IndexFunc(all, func(i int) bool { return disks[i].Name == d.Name }), len(all)}
+}
+
+// recall takes over a stored inventory and gives the disks the names that they had. A
+// remembered name never passes to another disk: that gets the next unused one. No device may
+// be open. The result says which disks are not called as the drivers call them.
+func (s *drives) recall(v inventory) (renamed []string) {
+	found := s.disks()
+	names := make([]string, len(found))
+	taken := map[string]bool{}
+	for _, r := range v.Disks {
+		taken[r.Name] = true
+		if all := having(found, r.ID); len(all) == r.Count && r.Index >= 0 && r.Index < r.Count && names[all[r.Index]] == "" {
+			names[all[r.Index]] = r.Name
+		}
+	}
+	for i, d := range found {
+		if names[i] == "" && !taken[d.Name] {
+			names[i], taken[d.Name] = d.Name, true
+		}
+	}
+	disks := slices.Clone(found)
+	for i := range disks {
+		for n := 0; names[i] == ""; n++ {
+			if name := nthName(found[i].Name, n); !taken[name] {
+				names[i], taken[name] = name, true
+			}
+		}
+		if disks[i].Name = names[i]; names[i] != found[i].Name {
+			renamed = append(renamed, found[i].Name+" is "+names[i])
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.host, s.known.now = disks, v
+	return renamed
+}
+
+// nthName counts through the names of a disk's kind: sda, sdb, or nvme0n1, nvme1n1.
+func nthName(like string, n int) string {
+	if m := nvmeName.FindStringSubmatch(like); m != nil {
+		return fmt.Sprintf("nvme%d%s", n, m[1])
+	}
+	letters := ""
+	for ; n >= 0; n = n/26 - 1 {
+		letters = string(rune('a'+n%26)) + letters
+	}
+	return like[:min(2, len(like))] + letters
+}
+
+func (r *diskRecord) covers(name string) bool {
+	_, ok := partitionNumber(name, r.Name, partitionName)
+	return ok
+}
+
+// remembered is the ID of the disk that an enumerated name means; empty if there is none.
+func (s *drives) remembered(name string) string {
+	for _, r := range s.inventory().Disks {
+		if r.covers(name) {
+			return r.ID
+		}
+	}
+	return ""
+}
+
+// guestOwns tells whether a VM was given exactly this disk or partition.
+func (s *drives) guestOwns(l location) bool {
+	disks := s.disks()
+	return slices.ContainsFunc(s.inventory().Guests, func(name string) bool {
+		found := append(matchEnumerated(disks, name), matchID(disks, name)...)
+		return len(found) == 1 && found[0].String() == l.String()
+	})
+}
+
+// trackDevices records which disks the enumerated names of ringo.yaml mean, and forgets what
+// it no longer names. The caller holds change.
+func (n *Node) trackDevices() {
+	b := n.defs.with
+	var ofVMs []string
+	add := func(d *bundle.VM) {
+		for i := range d.Disks {
+			ofVMs = append(ofVMs, d.Disks[i].Device)
+		}
+	}
+	for i := range b.VMs {
+		add(&b.VMs[i])
+	}
+	for _, v := range n.own() { // one that is on still has its last definition
+		add(v.def())
+	}
+	names := append(slices.Clone(ofVMs), n.defs.keeper.first.Node.State)
+	for _, p := range b.Pools {
+		names = append(names, p.Device)
+	}
+	disks := n.drives.disks()
+	n.drives.update(func(v *inventory) {
+		if len(n.defs.left) == 0 { // else not all names are known
+			v.Disks = slices.DeleteFunc(v.Disks, func(r diskRecord) bool { return !slices.ContainsFunc(names, r.covers) })
+			v.Guests = slices.DeleteFunc(v.Guests, func(name string) bool { return !slices.Contains(ofVMs, name) })
+		}
+		v.Pools = slices.DeleteFunc(v.Pools, func(r poolRecord) bool {
+			return !slices.Contains(b.Pools, bundle.Pool{Name: r.Name, Device: r.Device})
+		})
+		for _, name := range names {
+			for _, l := range matchEnumerated(disks, name) {
+				if !slices.ContainsFunc(v.Disks, func(r diskRecord) bool { return r.Name == l.disk.Name }) {
+					v.Disks = append(v.Disks, recordOf(disks, l.disk))
+				}
+			}
+		}
+	})
+}
