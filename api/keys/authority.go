@@ -51,13 +51,14 @@ func (a *Pair) SignNode(name string) (*Pair, error) {
 	})
 }
 
-// SignUser makes a certificate by which a program comes in as a user.
-func (a *Pair) SignUser(name string) (*Pair, error) {
+// SignUser makes a certificate by which a program comes in as the user with that name and
+// one of these IDs.
+func (a *Pair) SignUser(name string, ids ...string) (*Pair, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
 	}
 	return Sign(a, &x509.Certificate{
-		Subject:  pkix.Name{Organization: []string{"Ringo"}, CommonName: name},
+		Subject:  pkix.Name{Organization: []string{"Ringo"}, OrganizationalUnit: ids, CommonName: name},
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 }

@@ -112,7 +112,7 @@ func (f *Folder) Users() []User { return f.users.Users }
 // AddUser lets somebody in, and gives his password.
 func (f *Folder) AddUser(name, role string) (password string, err error) {
 	password, kept := NewPassword()
-	u := User{Name: name, Role: role, Password: kept}
+	u := User{Name: name, Role: role, Password: kept, ID: rand.Text()}
 	if err := u.check(); err != nil {
 		return "", err
 	}
@@ -120,7 +120,24 @@ func (f *Folder) AddUser(name, role string) (password string, err error) {
 		return "", fmt.Errorf("%w: %s", ErrUserThere, name)
 	}
 	f.users.Users = append(f.users.Users, u)
-	return password, f.saveUsers()
+	if err := f.saveUsers(); err != nil {
+		return "", err
+	}
+	return password, f.renewOwn(&u)
+}
+
+// renewOwn keeps this folder's own certificate valid if its user was added again. The new one
+// has the earlier IDs too, for the nodes that still run with an earlier bundle.
+func (f *Folder) renewOwn(u *User) error {
+	own, err := f.readPair(UserFile)
+	if err != nil || own.Certificate.Subject.CommonName != u.Name {
+		return nil // there is none of this user
+	}
+	own, err = f.signer.SignUser(u.Name, append(own.Certificate.Subject.OrganizationalUnit, u.ID)...)
+	if err != nil {
+		return err
+	}
+	return f.writePair(UserFile, own)
 }
 
 // NewPassword gives a user another password. His tokens are void then.
@@ -149,10 +166,15 @@ func (f *Folder) index(name string) int {
 
 // WriteUser puts what a user needs for ringoctl into a folder, which may be this one.
 func (f *Folder) WriteUser(name, dir string) error {
-	if f.index(name) < 0 {
+	i := f.index(name)
+	if i < 0 {
 		return fmt.Errorf("%w: %s", ErrNoUser, name)
 	}
-	pair, err := f.signer.SignUser(name)
+	var ids []string
+	if id := f.users.Users[i].ID; id != "" {
+		ids = append(ids, id)
+	}
+	pair, err := f.signer.SignUser(name, ids...)
 	if err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func TestNodeFile(t *testing.T) {
 		"another key":       func(n *Node) { n.Pair = &Pair{n.Pair.Certificate, other.signer.Key} },
 		"a short secret":    func(n *Node) { n.Secret = n.Secret[1:] },
 		"a user twice":      func(n *Node) { n.Users = append(n.Users, n.Users[0]) },
-		"a broken password": func(n *Node) { n.Users = []User{{"x", v1.RoleView, "x"}} },
+		"a broken password": func(n *Node) { n.Users = []User{{Name: "x", Role: v1.RoleView, Password: "x"}} },
 		"a broken name":     func(n *Node) { n.Name = "a/b" },
 	} {
 		c := *n

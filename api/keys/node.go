@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Node is what one node knows of its installation. It holds secrets.
@@ -27,6 +28,12 @@ type nodeFile struct {
 	Users     []User `json:"users"`
 }
 
+// nodeFileTail is a second JSON value that may follow in ringo.keys. The first versions of Ringo
+// refuse unknown fields in nodeFile, and do not read on behind it.
+type nodeFileTail struct {
+	UserIDs map[string]string `json:"user-ids"`
+}
+
 // fileVersion is the form of ringo.keys.
 const fileVersion = 1
 
@@ -42,10 +49,21 @@ func (n *Node) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.MarshalIndent(nodeFile{
+	users, tail := slices.Clone(n.Users), nodeFileTail{map[string]string{}}
+	for i := range users {
+		if u := &users[i]; u.ID != "" {
+			tail.UserIDs[u.Name], u.ID = u.ID, ""
+		}
+	}
+	text, err := json.MarshalIndent(nodeFile{
 		Version: fileVersion, Node: n.Name, Authority: string(EncodeCertificate(n.Authority)),
-		Pair: string(pair), Secret: n.Secret, Users: n.Users,
+		Pair: string(pair), Secret: n.Secret, Users: users,
 	}, "", "  ")
+	if err != nil || len(tail.UserIDs) == 0 {
+		return text, err
+	}
+	more, err := json.MarshalIndent(tail, "", "  ")
+	return slices.Concat(text, []byte("\n"), more), err
 }
 
 // Parse reads ringo.keys.
@@ -58,6 +76,15 @@ func Parse(text []byte) (*Node, error) {
 	}
 	if f.Version != fileVersion {
 		return nil, fmt.Errorf("%w: found version %d, expected %d", ErrFile, f.Version, fileVersion)
+	}
+	if rest := bytes.TrimSpace(text[d.InputOffset():]); len(rest) > 0 {
+		var tail nodeFileTail
+		if err := json.Unmarshal(rest, &tail); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrFile, err)
+		}
+		for i := range f.Users {
+			f.Users[i].ID = tail.UserIDs[f.Users[i].Name]
+		}
 	}
 	n := &Node{Name: f.Node, Secret: f.Secret, Users: f.Users}
 	var err, pairErr error

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"crypto/x509"
 	"fmt"
 	"slices"
 
@@ -13,6 +14,14 @@ type User struct {
 	Role string `json:"role"`
 	// Password is what was kept of it; nothing: no login by password.
 	Password string `json:"password,omitempty"`
+	// ID is random, and tells the user from removed ones of the same name. Users that a version
+	// without IDs has added have none, and every certificate of their name is theirs.
+	ID string `json:"id,omitempty"`
+}
+
+// Owns tells whether a certificate that the installation has signed is the user's.
+func (u *User) Owns(c *x509.Certificate) bool {
+	return c.Subject.CommonName == u.Name && (u.ID == "" || slices.Contains(c.Subject.OrganizationalUnit, u.ID))
 }
 
 // Roles are those there are, from least to most.

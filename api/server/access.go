@@ -105,8 +105,9 @@ func (a *access) who(r *http.Request) (*identity, error) {
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
 		return nil, err
 	}
-	u := a.keys.User(r.TLS.PeerCertificates[0].Subject.CommonName)
-	if u == nil {
+	c := r.TLS.PeerCertificates[0]
+	u := a.keys.User(c.Subject.CommonName)
+	if u == nil || !u.Owns(c) {
 		return nil, errUnknown
 	}
 	return &identity{user: u.Name, role: u.Role, by: byCertificate}, nil
