@@ -137,6 +137,9 @@ func (f field) document() string {
 	if s == "" && !f.absent() {
 		f.problem(ErrValue, "found an empty text; leave the key out")
 	}
+	if s == HiddenSecret {
+		f.problem(ErrValue, "found %s, which the role view reads in the place of the text; write the text itself", HiddenSecret)
+	}
 	return s
 }
 

@@ -3,10 +3,12 @@ package console
 import (
 	"context"
 	"fmt"
+	"slices"
 	"text/tabwriter"
 	"time"
 
 	"ringo/api/node"
+	"ringo/api/v1"
 )
 
 var snapshotName = []arg{{"NAME", argVM}, {"WHICH", argOther}}
@@ -48,7 +50,12 @@ func takeSnapshot(ctx context.Context, k *Console, args []string) (result, error
 
 func revert(ctx context.Context, k *Console, args []string) (result, error) {
 	err := k.cfg.Node.Revert(ctx, args[0], args[1], func(uint64) {})
-	return result{text: fmt.Sprintf("%s: is what it was at %s\n", args[0], args[1])}, err
+	text := fmt.Sprintf("%s: is what it was at %s\n", args[0], args[1])
+	all, _ := k.cfg.Node.Snapshots(args[0]) // Revert has the error
+	if slices.ContainsFunc(all, func(s node.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
+		text += args[0] + ": " + v1.ClockAfterRevert + "\n"
+	}
+	return result{text: text}, err
 }
 
 func deleteSnapshot(_ context.Context, k *Console, args []string) (result, error) {

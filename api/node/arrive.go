@@ -181,7 +181,7 @@ func (a *arrivals) Prepare(h *migrate.Hello) (migrate.Arriving, error) {
 		}
 		x.volumes = append(x.volumes, name)
 	}
-	if err := n.Define(h.VM, []byte(h.Definition), ""); err != nil {
+	if err := n.define(h.VM, []byte(h.Definition), "", keepMACs); err != nil {
 		return nil, errors.Join(err, n.drop(x))
 	}
 	if x.vm, err = n.VM(h.VM); err == nil {

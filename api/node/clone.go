@@ -176,8 +176,8 @@ func (c *Clone) vacant(volume string) (string, error) {
 	}
 }
 
-// rename makes the clone's definition of the other VM's. Its network cards get addresses of
-// their own, made of its name.
+// rename makes the clone's definition of the other VM's. Its network cards lose their
+// addresses, so that they get new ones.
 func (c *Clone) rename(text []byte) ([]byte, error) {
 	var doc yaml.Node
 	if err := yaml.Load(text, &doc); err != nil {

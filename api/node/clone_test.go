@@ -76,7 +76,7 @@ func TestClone(t *testing.T) {
 		require.Equal(t, []string{"main/new", "main/new-data-2", "main/new-data-3", ""},
 			[]string{d.Disks[0].Volume, d.Disks[1].Volume, d.Disks[2].Volume, d.Disks[3].Volume})
 		require.True(t, d.Disks[1].ReadOnly)
-		require.Empty(t, d.NICs[0].MAC)
+		require.NotContains(t, []string{"", v.Definition().NICs[0].MAC}, d.NICs[0].MAC)
 		require.Equal(t, "new", d.CloudInit.Hostname)
 		require.Equal(t, byte(1), mark(t, n, "main/new", 0))
 		require.Equal(t, byte(2), mark(t, n, "main/new-data-3", 0))

@@ -10,7 +10,7 @@
 // a Watch fires: watches carry no data, so a slow reader holds nobody up and
 // makes nothing grow.
 //
-// Imports allowed: api/bundle, api/keys, hv. Never nucleus, svm or vmx: what the machine
+// Imports allowed: api/bundle, api/keys, api/v1, hv. Never nucleus, svm or vmx: what the machine
 // can do comes in by Host.
 //
 // Sources: ACPI Specification section 4.8.2.2.1 "Power Button" for the orderly

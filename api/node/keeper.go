@@ -31,8 +31,9 @@ type kept struct {
 	// Journeys are those that another node may still ask for, or this one.
 	Journeys []journey `yaml:"journeys,omitempty"`
 	// Versions that do not know the following keys skip them, and drop them when they write.
-	Seal      string    `yaml:"seal,omitempty"` // see sealOf
-	Inventory inventory `yaml:"inventory,omitempty"`
+	Seal       string     `yaml:"seal,omitempty"` // see sealOf
+	Inventory  inventory  `yaml:"inventory,omitempty"`
+	Identities identities `yaml:"identities,omitempty"`
 }
 
 // keeper writes settings to a disk, or knows why it does not.
@@ -44,16 +45,17 @@ type keeper struct {
 	first  *bundle.Bundle // that the node was started with
 	said   bool           // that nothing is kept
 
-	mu        oplock.Mutex // guards what follows, and one write at a time
-	why       error        // nothing may be written
-	text      []byte       // the node's ringo.yaml as it was kept last
-	journeys  []journey
-	inventory inventory
+	mu         oplock.Mutex // guards what follows, and one write at a time
+	why        error        // nothing may be written
+	text       []byte       // the node's ringo.yaml as it was kept last
+	journeys   []journey
+	inventory  inventory
+	identities identities // replaced only by who holds change too
 }
 
 // save keeps the settings, in which some VMs are not any more. Without a place for them
 // they last until the node is turned off, which is said once.
-func (k *keeper) save(text []byte, deleted []string) error {
+func (k *keeper) save(text []byte, deleted []string, ids identities) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.why != nil {
@@ -67,7 +69,10 @@ func (k *keeper) save(text []byte, deleted []string) error {
 	journeys := slices.DeleteFunc(slices.Clone(k.journeys), func(j journey) bool {
 		return j.Stage == stageLeaves && slices.Contains(deleted, j.VM)
 	})
+	last := k.identities
+	k.identities = ids
 	if err := k.write(text, journeys); err != nil {
+		k.identities = last
 		return err
 	}
 	k.text, k.journeys = text, journeys
@@ -81,7 +86,7 @@ func (k *keeper) write(text []byte, journeys []journey) error {
 	}
 	data, err := yaml.Dump(kept{
 		Format: keptVersion, Bundle: string(k.first.Config()), Node: string(text), Journeys: journeys,
-		Seal: k.seal, Inventory: k.inventory,
+		Seal: k.seal, Inventory: k.inventory, Identities: k.identities,
 	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
@@ -136,7 +141,7 @@ func (k *keeper) load() (*kept, error) {
 	if v.Format != keptVersion {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrKept, v.Format, keptVersion)
 	}
-	k.journeys = v.Journeys
+	k.journeys, k.identities = v.Journeys, v.Identities
 	t, err := settings.Read([]byte(v.Node))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrKept, err)

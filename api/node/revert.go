@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"ringo/api/bundle"
+	"ringo/api/v1"
 	"ringo/hv"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
@@ -21,6 +24,9 @@ func (n *Node) Revert(ctx context.Context, vm, name string, progress func(n uint
 	s, err := n.snapshot(vm, name)
 	if err != nil {
 		return err
+	}
+	if s.foreign {
+		return foreignSnapshot(vm, name)
 	}
 	p, volume, err := n.Volume(s.volume)
 	if err != nil {
@@ -45,7 +51,23 @@ func (n *Node) Revert(ctx context.Context, vm, name string, progress func(n uint
 		return fmt.Errorf("VM %s: back to snapshot %s: %w", vm, name, err)
 	}
 	v.logf(LevelInfo, "VM %s: is again what it was at snapshot %s", vm, name)
+	if f.About.Memory > 0 {
+		v.logf(LevelWarn, "VM %s: %s", vm, v1.ClockAfterRevert)
+	}
 	return nil
+}
+
+// otherUser names a VM other than vm that has a volume, now or from its next start on.
+func (n *Node) otherUser(vm, volume string) string {
+	for _, v := range n.VMs() {
+		for _, d := range []*bundle.VM{v.def(), v.newest()} {
+			isIt := func(k bundle.Disk) bool { return k.Volume == volume }
+			if d.Name != vm && (slices.ContainsFunc(d.Disks, isIt) || slices.Contains(d.BootVolumes(), volume)) {
+				return d.Name
+			}
+		}
+	}
+	return ""
 }
 
 // possible says what is in the way, before anything is changed.
@@ -71,6 +93,9 @@ func (n *Node) possible(a *checkpoint.About) error {
 		}
 	}
 	for volume, snapshot := range a.Volumes {
+		if other := n.otherUser(a.VM, volume); other != "" {
+			return fmt.Errorf("%w: it would overwrite the volume %s, which VM %s has now; take the volume from that VM first", ErrInUse, volume, other)
+		}
 		for _, name := range []string{volume, snapshot} {
 			if !have[name] {
 				return fmt.Errorf("the volume %s is not there any more", name)
@@ -89,7 +114,7 @@ func (v *VM) become(a *checkpoint.About) error {
 		}
 	}
 	if text, _, err := n.VMText(a.VM); err != nil || string(text) != a.Definition {
-		if err := n.Define(a.VM, []byte(a.Definition), Any); err != nil {
+		if err := n.define(a.VM, []byte(a.Definition), Any, keepMACs); err != nil {
 			return err
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 
 	"ringo/api/bundle"
 	"ringo/api/settings"
@@ -82,8 +81,29 @@ const Any = "*"
 // Define makes a VM, or changes the one of that name. The definition is that of an
 // entry of vms in ringo.yaml. seen is the version that it replaces, Any, or empty for
 // a VM that must be new. A VM that is on is changed when it is turned on the next time.
+// New NICs get random MAC addresses.
 func (n *Node) Define(name string, definition []byte, seen string) error {
-	err := n.edit(name, seen, func(t *settings.Tree) error { return t.Put("vms", name, definition) })
+	return n.define(name, definition, seen, 0)
+}
+
+// editMode says in what a change differs from a user's.
+type editMode int
+
+const (
+	keepMACs     editMode = 1 << iota // the definition is that of a VM that has run with it
+	keepIdentity                      // the VM goes to the cluster or comes back from it
+)
+
+// TakeOver defines a VM that was the cluster's. It keeps its MAC addresses and its snapshots.
+func (n *Node) TakeOver(name string, definition []byte) error {
+	return n.define(name, definition, "", keepMACs|keepIdentity)
+}
+
+// HandOver is Delete for a VM that lives on as the cluster's.
+func (n *Node) HandOver(name string) error { return n.remove(name, Any, keepIdentity) }
+
+func (n *Node) define(name string, definition []byte, seen string, mode editMode) error {
+	err := n.edit(name, seen, mode, func(t *settings.Tree) error { return t.Put("vms", name, definition) })
 	var wrong bundle.Problems
 	if errors.As(err, &wrong) {
 		return fmt.Errorf("VM %s is not as it can be defined: %w", name, wrong)
@@ -93,18 +113,20 @@ func (n *Node) Define(name string, definition []byte, seen string) error {
 
 // Delete takes a VM away, which must be off. Its disks stay where they are, but for
 // those in RAM.
-func (n *Node) Delete(name, seen string) error {
+func (n *Node) Delete(name, seen string) error { return n.remove(name, seen, 0) }
+
+func (n *Node) remove(name, seen string, mode editMode) error {
 	if _, err := n.VM(name); err != nil {
 		return err
 	}
-	return n.edit(name, seen, func(t *settings.Tree) error {
+	return n.edit(name, seen, mode, func(t *settings.Tree) error {
 		t.Delete("vms", name)
 		return nil
 	})
 }
 
 // edit changes the definition of one VM.
-func (n *Node) edit(name, seen string, change func(*settings.Tree) error) error {
+func (n *Node) edit(name, seen string, mode editMode, change func(*settings.Tree) error) error {
 	n.defs.change.Lock()
 	defer n.defs.change.Unlock()
 	if v, err := n.VM(name); err == nil && v.guest != nil {
@@ -119,7 +141,7 @@ func (n *Node) edit(name, seen string, change func(*settings.Tree) error) error 
 	case seen != Any && seen != now:
 		return fmt.Errorf("VM %s: %w: the change is for version %s, and it has version %s; look at it again", name, ErrChanged, seen, orNone(now))
 	}
-	return n.alter(change)
+	return n.alter(mode, change)
 }
 
 func orNone(version string) string {
@@ -134,56 +156,97 @@ func orNone(version string) string {
 func (n *Node) Apply(text []byte, seen string) error {
 	n.defs.change.Lock()
 	defer n.defs.change.Unlock()
-	if n.defs.tree == nil {
-		return ErrNoSettings
-	}
-	now, err := secrets.Text(n.defs.tree)
+	change, err := n.defs.replacement(text, seen)
 	if err != nil {
 		return err
 	}
-	if v := version(now); seen != Any && seen != v {
-		return fmt.Errorf("ringo.yaml: %w: the change is for version %s, and it has version %s", ErrChanged, seen, v)
+	return n.alter(0, change)
+}
+
+// Preview says what Apply would change, or why it would refuse.
+func (n *Node) Preview(text []byte, seen string) ([]settings.Change, error) {
+	n.defs.change.Lock()
+	defer n.defs.change.Unlock()
+	change, err := n.defs.replacement(text, seen)
+	if err != nil {
+		return nil, err
 	}
-	text = secrets.Restore(text, n.defs.tree)
-	if _, err := n.defs.with.With(text); err != nil {
-		return err // in the words of this text and its lines
+	next, _, b, err := n.defs.draft(0, change)
+	if err != nil {
+		return nil, err
 	}
-	return n.alter(func(t *settings.Tree) error {
+	p, err := n.prepare(b, (*VM).deletable)
+	if err != nil {
+		return nil, err
+	}
+	p.drop()
+	return settings.Diff(n.defs.tree, next), nil
+}
+
+// replacement checks a whole ringo.yaml, and gives the change to it.
+func (d *definitions) replacement(text []byte, seen string) (func(*settings.Tree) error, error) {
+	if d.tree == nil {
+		return nil, ErrNoSettings
+	}
+	now, err := secrets.Text(d.tree)
+	if err != nil {
+		return nil, err
+	}
+	if seen != Any && seen != version(now) {
+		return nil, fmt.Errorf("ringo.yaml: %w since it was read", ErrChanged)
+	}
+	text = secrets.Restore(text, d.tree)
+	if _, err := d.with.With(text); err != nil {
+		return nil, err // in the words of this text and its lines
+	}
+	return func(t *settings.Tree) error {
 		next, err := settings.Read(text)
 		if err == nil {
 			*t = *next
 		}
 		return err
-	})
+	}, nil
+}
+
+// draft changes a copy of the text and judges it.
+func (d *definitions) draft(mode editMode, change func(*settings.Tree) error) (next *settings.Tree, text []byte, b *bundle.Bundle, err error) {
+	if text, err = d.tree.Text(); err == nil {
+		next, err = settings.Read(text)
+	}
+	if err == nil {
+		err = change(next)
+	}
+	judge := func() {
+		if text, err = next.Text(); err == nil {
+			b, err = d.judge(text)
+		}
+	}
+	if err == nil {
+		judge()
+	}
+	if err == nil && mode&keepMACs == 0 && assignMACs(next, d.with.VMs, b.VMs) {
+		judge()
+	}
+	return next, text, b, err
 }
 
 // alter changes the text, judges it, keeps it, and carries it out. After an error all
 // is as it was. The caller holds change.
-func (n *Node) alter(change func(*settings.Tree) error) error {
+func (n *Node) alter(mode editMode, change func(*settings.Tree) error) error {
 	d := &n.defs
-	text, err := d.tree.Text()
+	next, text, b, err := d.draft(mode, change)
 	if err != nil {
 		return err
 	}
-	next, err := settings.Read(text)
-	if err == nil {
-		err = change(next)
-	}
-	if err == nil {
-		text, err = next.Text()
-	}
+	p, err := n.prepare(b, (*VM).retire)
 	if err != nil {
 		return err
 	}
-	b, err := d.judge(text)
-	if err != nil {
-		return err
+	var renew []string
+	if mode&keepIdentity == 0 {
+		renew = append(p.deleted(), created(d.with, b)...)
 	}
-	p, err := n.prepare(b)
-	if err != nil {
-		return err
-	}
-	if err := d.keeper.save(text, p.deleted()); err != nil {
+	if err := d.keeper.save(text, p.deleted(), n.renewed(renew)); err != nil {
 		p.drop()
 		return fmt.Errorf("the change is not made, since it cannot be kept: %w", err)
 	}
@@ -191,6 +254,20 @@ func (n *Node) alter(change func(*settings.Tree) error) error {
 	p.carryOut()
 	n.trackDevices()
 	return nil
+}
+
+// created are the names of the VMs that only next has.
+func created(last, next *bundle.Bundle) (names []string) {
+	had := map[string]bool{}
+	for i := range last.VMs {
+		had[last.VMs[i].Name] = true
+	}
+	for i := range next.VMs {
+		if name := next.VMs[i].Name; !had[name] {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // judge parses a text without the VMs that this node could not have from the start.
@@ -209,140 +286,6 @@ func (d *definitions) judge(text []byte) (*bundle.Bundle, error) {
 		return nil, err
 	}
 	return d.with.With(text)
-}
-
-// plan is a change that is possible and not yet made.
-type plan struct {
-	n       *Node
-	bundle  *bundle.Bundle
-	vms     []*VM
-	changed map[*VM]*body
-	gone    []*VM
-}
-
-// prepare finds out what another ringo.yaml changes, and makes what can fail.
-func (n *Node) prepare(b *bundle.Bundle) (*plan, error) {
-	p := &plan{n: n, bundle: b, changed: map[*VM]*body{}}
-	last := n.own()
-	for i := range b.VMs {
-		d := &b.VMs[i]
-		if v, err := n.VM(d.Name); err == nil && v.guest != nil {
-			p.drop()
-			return nil, fmt.Errorf("VM %s: %w: %w", d.Name, ErrExists, ErrForeign)
-		}
-		at := slices.IndexFunc(last, func(v *VM) bool { return v.Name() == d.Name })
-		if at < 0 {
-			v, err := newVM(n, b, d, nil)
-			if err != nil {
-				p.drop()
-				return nil, err
-			}
-			p.vms = append(p.vms, v)
-			continue
-		}
-		v := last[at]
-		p.vms = append(p.vms, v)
-		if newest := v.newest(); newest.Same(d) {
-			continue
-		}
-		x, err := v.build(b, d)
-		if err != nil {
-			p.drop()
-			return nil, err
-		}
-		p.changed[v] = x
-	}
-	for _, v := range last {
-		if slices.Contains(p.vms, v) {
-			continue
-		}
-		if err := v.retire(); err != nil {
-			p.drop()
-			return nil, err
-		}
-		p.gone = append(p.gone, v)
-	}
-	return p, nil
-}
-
-// drop gives up a plan.
-func (p *plan) drop() {
-	for _, v := range p.gone {
-		v.setDeleted(false)
-	}
-	for _, x := range p.changed {
-		_ = x.machine.Close() // it was never on
-	}
-	for _, v := range p.vms {
-		if !slices.Contains(p.n.VMs(), v) {
-			_ = v.machine().Close()
-		}
-	}
-}
-
-// deleted are the names of the VMs that the change takes away.
-func (p *plan) deleted() (names []string) {
-	for _, v := range p.gone {
-		names = append(names, v.Name())
-	}
-	return names
-}
-
-// carryOut makes the change.
-func (p *plan) carryOut() {
-	n := p.n
-	n.extend(n.Bundle(), p.bundle)
-	for _, v := range p.gone {
-		v.delete()
-	}
-	n.mu.Lock()
-	n.settings, n.vms, n.bundle = p.bundle.Node, p.vms, p.bundle
-	n.mu.Unlock()
-	n.log.SetLevel(levelOf(p.bundle.Node.LogLevel))
-	n.startSyslog()
-	for v, x := range p.changed {
-		v.redefine(x)
-	}
-	n.changed.notify()
-}
-
-// retire has a VM that is off stay off, since it is about to be deleted. Who still has
-// it gets ErrNoVM.
-func (v *VM) retire() error {
-	return v.operate(func() error {
-		if on(v.machine().State()) {
-			return fmt.Errorf("delete VM %s: %w; stop it first", v.Name(), ErrOn)
-		}
-		v.setDeleted(true)
-		return nil
-	})
-}
-
-func (v *VM) setDeleted(yes bool) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.deleted = yes
-}
-
-func (v *VM) isDeleted() bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.deleted
-}
-
-// delete ends a VM for good.
-func (v *VM) delete() {
-	_ = v.operate(func() error {
-		v.cancelRestart()
-		err := v.machine().Close()
-		v.settle()
-		v.node.drives.inherit(v.def(), &bundle.VM{})
-		v.terminal.shrink()
-		return err
-	})
-	if v.guest == nil {
-		v.logf(LevelInfo, "VM %s: deleted", v.Name())
-	}
 }
 
 // newest is the definition that was given last.

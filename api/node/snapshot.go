@@ -27,11 +27,12 @@ const ending = "+vm"
 
 // Snapshot is what a VM was at some time.
 type Snapshot struct {
-	Name   string
-	Made   time.Time
-	Memory bool   // the VM was on, and goes on from there
-	Takes  uint64 // bytes, without those that its disks share with the snapshots of them
-	volume string // POOL/NAME
+	Name    string
+	Made    time.Time
+	Memory  bool   // the VM was on, and goes on from there
+	Takes   uint64 // bytes, without those that its disks share with the snapshots of them
+	volume  string // POOL/NAME
+	foreign bool   // of an earlier VM of the same name
 }
 
 // snapshots remembers what the volumes hold, so that a list opens none twice.
@@ -42,21 +43,35 @@ type snapshots struct {
 
 // Snapshots lists those of a VM, the oldest first.
 func (n *Node) Snapshots(vm string) ([]Snapshot, error) {
+	all, err := n.snapshotsByName(vm)
+	return slices.DeleteFunc(all, func(s Snapshot) bool { return s.foreign }), err
+}
+
+// foreignSnapshot is the error about a snapshot of an earlier VM of the same name.
+func foreignSnapshot(vm, name string) error {
+	return fmt.Errorf("VM %[1]s: %[3]w: %[2]q belongs to an earlier VM of this name; delete it with: ringoctl snapshot delete %[1]s %[2]s; "+
+		"or give this VM all such snapshots with: ringoctl snapshot adopt %[1]s", vm, name, ErrInUse)
+}
+
+// snapshotsByName lists the snapshots of all VMs that have had a name.
+func (n *Node) snapshotsByName(vm string) ([]Snapshot, error) {
 	if _, err := n.VM(vm); err != nil {
 		return nil, err
 	}
 	var all []Snapshot
+	id := n.identity(vm)
 	for _, p := range n.Pools() {
 		open, err := p.Use()
 		if err != nil {
 			continue
 		}
 		for _, v := range open.Volumes() {
-			name, ok := strings.CutPrefix(v.Name, vm+"@")
-			if name, is := strings.CutSuffix(name, ending); ok && is && v.Snapshot {
+			if name, ok := snapshotName(vm, v); ok {
 				s := Snapshot{Name: name, Takes: v.Used, volume: p.Name + "/" + v.Name}
 				if a, err := n.about(open, s.volume, v.Name); err == nil {
-					s.Made, s.Memory = a.Made, a.Memory > 0
+					s.Made, s.Memory, s.foreign = a.Made, a.Memory > 0, id != "" && a.Identity != id
+				} else {
+					s.foreign = id != "" // whose it is cannot be read
 				}
 				all = append(all, s)
 			}
@@ -96,9 +111,9 @@ func (s *snapshots) remember(full string, a *checkpoint.About) {
 	}
 }
 
-// snapshot finds one of a VM's.
+// snapshot finds one of a VM's, or of an earlier VM of its name.
 func (n *Node) snapshot(vm, name string) (*Snapshot, error) {
-	all, err := n.Snapshots(vm)
+	all, err := n.snapshotsByName(vm)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +122,9 @@ func (n *Node) snapshot(vm, name string) (*Snapshot, error) {
 		if all[i].Name == name {
 			return &all[i], nil
 		}
-		names = append(names, all[i].Name)
+		if !all[i].foreign {
+			names = append(names, all[i].Name)
+		}
 	}
 	if len(names) == 0 {
 		return nil, fmt.Errorf("VM %s: %w: it has none", vm, ErrNoSnapshot)
@@ -161,6 +178,9 @@ func (n *Node) TakeSnapshot(ctx context.Context, vm, name string, o SnapshotOpti
 	if err != nil {
 		return err
 	}
+	if s, err := n.snapshot(vm, name); err == nil && s.foreign {
+		return foreignSnapshot(vm, name)
+	}
 	k, home, err := v.keep(name, o)
 	if err != nil {
 		return err
@@ -178,6 +198,9 @@ func (n *Node) TakeSnapshot(ctx context.Context, vm, name string, o SnapshotOpti
 	if err != nil {
 		return fmt.Errorf("snapshot %s of VM %s: %w", name, vm, err)
 	}
+	n.kept.mu.Lock()
+	n.kept.remember(home.Name+"/"+volume, nil) // of one that was deleted as a volume
+	n.kept.mu.Unlock()
 	v.logf(LevelInfo, "VM %s: snapshot %s was made", vm, name)
 	return nil
 }
@@ -193,7 +216,7 @@ func (v *VM) keep(name string, o SnapshotOptions) (*keeping, *Pool, error) {
 		return nil, nil, err
 	}
 	k := &keeping{vm: v, o: o, pairs: map[*pool.Pool][]pool.Pair{}, about: checkpoint.About{
-		VM: v.Name(), Made: time.Now(), Definition: string(text), Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
+		VM: v.Name(), Identity: n.identity(v.Name()), Made: time.Now(), Definition: string(text), Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
 	}}
 	for _, f := range d.Files() {
 		data, _ := n.Bundle().File(f)

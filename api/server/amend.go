@@ -15,7 +15,13 @@ import (
 
 func (s *Server) amendRoutes(r *routes) {
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/text", "get-vm-text", "Show a VM's definition as it is written in ringo.yaml"),
-		func(_ context.Context, in *Named) (*body[v1.Settings], error) { return s.vmText(in.Name) })
+		func(ctx context.Context, in *Named) (*body[v1.Settings], error) {
+			b, err := s.vmText(in.Name)
+			if err != nil {
+				return nil, err
+			}
+			return visibleText(ctx, b)
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/text", "change-vm-text", "Change a VM's definition by a text as in ringo.yaml; one that is on gets it when it is turned on the next time"),
 		func(ctx context.Context, in *struct {
 			Named
@@ -73,7 +79,7 @@ func (s *Server) change(ctx context.Context, name string, c *Change, text []byte
 	}
 	if known == nil {
 		err = s.cfg.Node.Define(name, text, node.Any)
-	} else {
+	} else if text, err = s.cfg.Node.WithMACs(name, []byte(known.Definition), text); err == nil {
 		ctx, cancel := context.WithTimeout(ctx, decideTime)
 		defer cancel()
 		known.Definition = string(text)
@@ -92,11 +98,6 @@ func (s *Server) apply(ctx context.Context, text []byte, version string) error {
 	if err != nil {
 		return err
 	}
-	if len(shared) > 0 {
-		if err := s.cfg.Node.Judge(text); err != nil {
-			return err // in the words of this text and its lines
-		}
-	}
 	if err := s.cfg.Node.Apply(own, version); err != nil {
 		return err
 	}
@@ -108,6 +109,22 @@ func (s *Server) apply(ctx context.Context, text []byte, version string) error {
 		}
 	}
 	return nil
+}
+
+// preview lists what apply would change.
+func (s *Server) preview(text []byte, version string) (all []v1.SettingsChange, err error) {
+	own, shared, err := s.divide(text)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := s.cfg.Node.Preview(own, version)
+	for _, c := range changes {
+		all = append(all, v1.SettingsChange(c))
+	}
+	for _, v := range shared {
+		all = append(all, v1.SettingsChange{Action: settings.Changed, Key: "vms", Name: v.Name})
+	}
+	return all, err
 }
 
 // divide takes the VMs of the cluster out of a ringo.yaml, and gives those that it changes.
@@ -136,6 +153,9 @@ func (s *Server) divide(text []byte) (own []byte, shared []state.VM, err error) 
 			continue
 		}
 		found = t.Delete("vms", name)
+		if definition, err = s.cfg.Node.WithMACs(name, []byte(known.Definition), definition); err != nil {
+			return nil, nil, err
+		}
 		was, err := s.cfg.Node.Try(name, []byte(known.Definition))
 		if err == nil {
 			if is, err := s.cfg.Node.Try(name, definition); err == nil && is.Same(was) {
@@ -147,6 +167,11 @@ func (s *Server) divide(text []byte) (own []byte, shared []state.VM, err error) 
 	}
 	if !found {
 		return text, nil, nil
+	}
+	if len(shared) > 0 {
+		if err := s.cfg.Node.Judge(text); err != nil {
+			return nil, nil, err // in the words of this text and its lines
+		}
 	}
 	own, err = t.Text()
 	return own, shared, err

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ringo/api/member"
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
@@ -195,7 +194,7 @@ func (s *Server) protect(ctx context.Context, in *struct {
 	if err := m.Define(ctx, state.VM{Name: in.Name, Definition: string(text), Priority: in.Body.Priority, Apart: in.Body.Apart}); err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Node.Delete(in.Name, node.Any); err != nil {
+	if err := s.cfg.Node.HandOver(in.Name); err != nil {
 		return nil, errors.Join(err, m.Delete(ctx, in.Name, newVersion))
 	}
 	x, err := s.absent(in.Name)
@@ -231,7 +230,7 @@ func (s *Server) unprotect(ctx context.Context, in *struct {
 	if err := m.Delete(ctx, in.Name, v.Version); err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Node.Define(in.Name, []byte(v.Definition), ""); err != nil {
+	if err := s.cfg.Node.TakeOver(in.Name, []byte(v.Definition)); err != nil {
 		v.Version = 0
 		return nil, errors.Join(err, m.Define(ctx, *v)) // it stays the cluster's
 	}
@@ -262,7 +261,7 @@ func (s *Server) absent(name string) (v1.VM, error) {
 	if v.On {
 		x.Reason = cmp.Or(s.missing(name, nil), "about to start")
 	}
-	x.Version = versionOf("cluster", x.Definition, v.On, v.Version)
+	x.Version = s.keyed(versionOf("cluster", x.Definition, v.On, v.Version))
 	return x, nil
 }
 

@@ -55,21 +55,36 @@ func (s *Server) defineRoutes(r *routes) {
 		return nil, s.cfg.Node.Delete(in.Name, node.Any)
 	})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/settings", "get-settings", "Export the node's ringo.yaml"),
-		func(context.Context, *nothing) (*body[v1.Settings], error) { return s.settings() })
+		func(ctx context.Context, _ *nothing) (*body[v1.Settings], error) {
+			b, err := s.settings()
+			if err != nil {
+				return nil, err
+			}
+			return visibleText(ctx, b)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/settings/check", "check-settings", "List what another ringo.yaml would change, or say why it would be refused"),
+		func(_ context.Context, in *struct {
+			Change
+			Body v1.NewSettings
+		}) (*body[[]v1.SettingsChange], error) {
+			version, err := s.seenSettings(&in.Change)
+			if err != nil {
+				return nil, err
+			}
+			all, err := s.preview([]byte(in.Body.Text), version)
+			return list(all), err
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/settings", "apply-settings", "Make another ringo.yaml the node's"),
 		func(ctx context.Context, in *struct {
 			Change
 			Body v1.NewSettings
 		}) (*body[v1.Settings], error) {
 			defer s.changes.begin("settings")()
-			now, err := s.settings()
+			version, err := s.seenSettings(&in.Change)
 			if err != nil {
 				return nil, err
 			}
-			if err := in.Change.check(now.Body.Version); err != nil {
-				return nil, err
-			}
-			if err := s.apply(ctx, []byte(in.Body.Text), now.Body.Version); err != nil {
+			if err := s.apply(ctx, []byte(in.Body.Text), version); err != nil {
 				return nil, err
 			}
 			return s.settings()
@@ -78,7 +93,16 @@ func (s *Server) defineRoutes(r *routes) {
 
 func (s *Server) settings() (*body[v1.Settings], error) {
 	text, version, err := s.cfg.Node.Text()
-	return &body[v1.Settings]{v1.Settings{Text: string(text), Version: version}}, err
+	return &body[v1.Settings]{v1.Settings{Text: string(text), Version: s.keyed(version)}}, err
+}
+
+// seenSettings gives the node's version of settings that are still what the client has seen.
+func (s *Server) seenSettings(c *Change) (string, error) {
+	_, version, err := s.cfg.Node.Text()
+	if err != nil {
+		return "", err
+	}
+	return version, c.check(s.keyed(version))
 }
 
 // seen finds a VM that is still what the client has seen.

@@ -29,7 +29,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		next = min(next, seen)
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	t := teller{server: s, to: w, log: next}
+	t := teller{server: s, to: w, log: next, secrets: readsSecrets(r.Context())}
 	added := log.Watch()
 	defer added.Close()
 	beat := time.NewTicker(beatTime)
@@ -55,6 +55,7 @@ type teller struct {
 	server   *Server
 	to       http.ResponseWriter
 	log, seq uint64
+	secrets  bool // the client may read those of guests
 }
 
 // tell sends what the client has not seen.
@@ -62,6 +63,9 @@ func (t *teller) tell() (more <-chan struct{}, err error) {
 	news, next, more := t.server.feed.since(t.seq)
 	t.seq = next
 	for _, i := range news {
+		if i.public != nil && !t.secrets {
+			i = i.public
+		}
 		if _, err := fmt.Fprintf(t.to, "event: %s\ndata: %s\n\n", i.event, i.current()); err != nil {
 			return nil, err
 		}

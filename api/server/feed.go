@@ -24,11 +24,20 @@ type feed struct {
 
 // item is an event, encoded once for all who watch.
 type item struct {
-	seq   uint64
-	event string
-	data  []byte
-	at    time.Time // when data was encoded
-	vm    *v1.VM    // the data of a VM whose uptime advances, else nil
+	seq    uint64
+	event  string
+	data   []byte
+	public *item     // the same for the role view, if that differs
+	at     time.Time // when data was encoded
+	vm     *v1.VM    // the data of a VM whose uptime advances, else nil
+}
+
+func newItem(event string, data any) *item {
+	i := &item{event: event, data: encode(data), at: time.Now()}
+	if vm, ok := data.(v1.VM); ok && (vm.State == v1.StateRunning || vm.State == v1.StatePaused) {
+		i.vm = &vm
+	}
+	return i
 }
 
 // current is the data to send now. A client that connects later gets a VM's uptime as of
@@ -57,9 +66,9 @@ func (f *feed) init() {
 
 // put tells something about a thing.
 func (f *feed) put(about, event string, data any) {
-	i := &item{event: event, data: encode(data), at: time.Now()}
-	if vm, ok := data.(v1.VM); ok && (vm.State == v1.StateRunning || vm.State == v1.StatePaused) {
-		i.vm = &vm
+	i := newItem(event, data)
+	if vm, ok := data.(v1.VM); ok && (vm.Definition.CloudInit != nil || vm.Next != nil) {
+		i.public = newItem(event, redacted(vm))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

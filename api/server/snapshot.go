@@ -56,6 +56,11 @@ func (s *Server) snapshotRoutes(r *routes) {
 			return s.cfg.Node.Revert(ctx, in.Name, in.Snapshot, func(done uint64) { t.progress(done, done) })
 		}))
 	})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, all+"/adopt", "adopt-snapshots", "Give a VM the snapshots of earlier VMs of its name"),
+		func(_ context.Context, in *Named) (*nothing, error) {
+			defer s.changed("volumes")
+			return nil, s.cfg.Node.AdoptSnapshots(in.Name)
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, one, "delete-snapshot", "Forget a snapshot; the VM stays as it is"),
 		func(_ context.Context, in *SnapshotName) (*nothing, error) {
 			defer s.changed("volumes")

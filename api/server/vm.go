@@ -43,15 +43,23 @@ type Named struct {
 
 func (s *Server) vmRoutes(r *routes) {
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms", "list-vms", "List the VMs"),
-		func(context.Context, *nothing) (*body[[]v1.VM], error) { return list(s.vms()), nil })
+		func(ctx context.Context, _ *nothing) (*body[[]v1.VM], error) {
+			all := s.vms()
+			for i := range all {
+				all[i] = visible(ctx, all[i])
+			}
+			return list(all), nil
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}", "get-vm", "Show a VM with its counters"),
-		func(_ context.Context, in *Named) (*body[v1.VMDetails], error) {
+		func(ctx context.Context, in *Named) (*body[v1.VMDetails], error) {
 			v, err := s.cfg.Node.VM(in.Name)
 			if err != nil {
 				x, err := s.absent(in.Name)
-				return &body[v1.VMDetails]{detailsOf(x)}, err
+				return &body[v1.VMDetails]{detailsOf(visible(ctx, x))}, err
 			}
-			return &body[v1.VMDetails]{s.details(v)}, nil
+			d := s.details(v)
+			d.VM = visible(ctx, d.VM)
+			return &body[v1.VMDetails]{d}, nil
 		})
 	for _, a := range actions {
 		add(r, v1.RoleOperate, operation(http.MethodPost, "/v1/vms/{name}/"+a.word, a.word+"-vm", a.summary),
@@ -147,7 +155,7 @@ func (s *Server) bare(v *node.VM) v1.VM {
 		d := definition(next)
 		x.Next = &d
 	}
-	x.Version = versionOf(s.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt)
+	x.Version = s.keyed(versionOf(s.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
 	return x
 }
 

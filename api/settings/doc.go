@@ -5,6 +5,8 @@
 // its bundle and keeps what was changed on it; when the next bundle comes, each
 // definition is taken from whoever changed it, and from the node if both did.
 //
+// Diff compares two texts, and Redact hides values in one.
+//
 // The package knows lists of definitions with names, and nothing of their keys:
 // package bundle judges the result.
 //

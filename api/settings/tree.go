@@ -77,6 +77,13 @@ func (t *Tree) Put(list, name string, definition []byte) error {
 	return nil
 }
 
+// SetIn sets a key in an entry of a list that a definition has, such as the mac of one of a
+// VM's nics. The entry must exist.
+func (t *Tree) SetIn(list, name, inner string, entry int, key, text string) {
+	_, d := named(value(t.top, list), name)
+	set(value(d, inner).Content[entry], key, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Style: yaml.DoubleQuotedStyle, Value: text})
+}
+
 // Names gives the names of the definitions at these places of a list.
 func (t *Tree) Names(list string, places []int) []string {
 	all := value(t.top, list)

@@ -111,6 +111,14 @@ type NewSettings struct {
 	Text string `json:"text" maxLength:"1048576" doc:"a whole ringo.yaml; VMs that it does not have are deleted"`
 }
 
+// SettingsChange is something that another ringo.yaml changes.
+type SettingsChange struct {
+	Action string   `json:"action" enum:"add,change,delete"`
+	Key    string   `json:"key" doc:"at the top of ringo.yaml, such as vms or node"`
+	Name   string   `json:"name,omitempty" doc:"of the VM, network, pool or SAN"`
+	Keys   []string `json:"keys,omitempty" doc:"those of its keys that change"`
+}
+
 // File is a file of the bundle that the node has booted with.
 type File struct {
 	Name string `json:"name"`

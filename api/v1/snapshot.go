@@ -15,3 +15,6 @@ type NewSnapshot struct {
 	Name      string `json:"name" minLength:"1" maxLength:"57"`
 	DisksOnly bool   `json:"disks-only,omitempty" doc:"leave out the memory of a VM that is on; after a revert it starts as after a power cut"`
 }
+
+// ClockAfterRevert is what a user must know after a revert to a snapshot with memory.
+const ClockAfterRevert = "the guest's clock is behind by the age of the snapshot; set it in the guest, such as with hwclock --hctosys"

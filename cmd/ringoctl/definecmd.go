@@ -109,23 +109,6 @@ func (r *remote) moveCommand() *cobra.Command {
 
 // settingsCommands export and import the whole of a node's ringo.yaml.
 func (r *remote) settingsCommands() []*cobra.Command {
-	var file string
-	apply := &cobra.Command{
-		Use: "apply -f FILE", Args: exactly(0),
-		Short: "make a ringo.yaml the node's; VMs that it does not have are deleted",
-		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			text, err := readInput(cmd, file)
-			if err != nil {
-				return err
-			}
-			now, err := client.Get[v1.Settings](cmd.Context(), c, "/v1/settings")
-			if err != nil {
-				return err
-			}
-			return c.Do(cmd.Context(), http.MethodPut, "/v1/settings", now.Version, v1.NewSettings{Text: string(text)}, nil)
-		}),
-	}
-	apply.Flags().StringVarP(&file, "file", "f", "-", "the ringo.yaml; - is what comes on the standard input")
 	export := &cobra.Command{
 		Use: "export", Args: exactly(0), Short: "print the node's ringo.yaml with all that was changed on it",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -136,7 +119,7 @@ func (r *remote) settingsCommands() []*cobra.Command {
 			return err
 		}),
 	}
-	return []*cobra.Command{apply, export}
+	return []*cobra.Command{r.applyCommand(), export}
 }
 
 // readInput reads a file, or the standard input for -.

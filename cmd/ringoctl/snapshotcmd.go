@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -59,11 +60,19 @@ func (r *remote) snapshotCommands() *cobra.Command {
 				return err
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is what it was at %s\n", printable(args[0]), printable(args[1]))
+			all, _ := client.Get[[]v1.Snapshot](cmd.Context(), c, snapshotPath(args[0])) // the revert is done in any case
+			if slices.ContainsFunc(all, func(s v1.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", printable(args[0]), v1.ClockAfterRevert)
+			}
 			return err
 		})}
 	remove := &cobra.Command{Use: "delete VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(), Short: "forget a snapshot; the VM stays as it is",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Do(cmd.Context(), http.MethodDelete, snapshotPath(args[0])+"/"+url.PathEscape(args[1]), client.Any, nil, nil)
 		})}
-	return group("snapshot", "keep what VMs are, and bring it back", list, create, revert, remove)
+	adopt := &cobra.Command{Use: "adopt VM", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "give a VM the snapshots of earlier VMs of its name",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return c.Do(cmd.Context(), http.MethodPost, snapshotPath(args[0])+"/adopt", client.Any, nil, nil)
+		})}
+	return group("snapshot", "keep what VMs are, and bring it back", list, create, revert, remove, adopt)
 }

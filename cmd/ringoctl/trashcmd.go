@@ -1,39 +1,21 @@
 package main
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"ringo/api/client"
 	"ringo/api/v1"
 )
 
-// errDeclined says that the user has not confirmed a command.
-var errDeclined = errors.New("nothing was changed")
-
-// asking gives a command the flag that answers its question.
-func asking(c *cobra.Command) *cobra.Command {
-	c.Flags().BoolP("yes", "y", false, "do not ask; without a terminal nothing is asked anyway")
-	return c
-}
-
-func isTerminal(stream any) bool {
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
-}
-
 // confirmLoss tells a person at a terminal what a volume is about to lose, and asks.
 func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss string) error {
-	if yes, _ := cmd.Flags().GetBool("yes"); yes || !isTerminal(cmd.InOrStdin()) || !isTerminal(cmd.ErrOrStderr()) {
+	if !asks(cmd) {
 		return nil
 	}
 	out := cmd.ErrOrStderr()
@@ -50,20 +32,7 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss string
 	} else {
 		fmt.Fprintln(out, "ringoctl volume restore brings it back for a day, or until the pool needs the space.")
 	}
-	fmt.Fprint(out, "Continue? [y/N] ")
-	answer := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // no answer is no
-		answer <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case a := <-answer:
-		if a == "y" || a == "yes" {
-			return nil
-		}
-	case <-cmd.Context().Done():
-	}
-	return errDeclined
+	return confirm(cmd)
 }
 
 func (r *remote) trashCommand() *cobra.Command {

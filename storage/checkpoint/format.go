@@ -35,6 +35,7 @@ var (
 // About is what the VM was, but for its state and memory.
 type About struct {
 	VM         string            `json:"vm"`
+	Identity   string            `json:"identity,omitempty"` // tells the VM from others that have had its name
 	Made       time.Time         `json:"made"`
 	Definition string            `json:"definition"` // its entry in ringo.yaml
 	Files      map[string]string `json:"files"`      // of the bundle that it uses, with their checksums

@@ -29,7 +29,8 @@ async function take(vm) {
 }
 
 async function revert(vm, s) {
-	const yes = await ask(`Make ${vm} what it was at ${s.name}?`, "All that was changed since then is lost: definition, disks and memory.", "Go back",
+	const yes = await ask(`Make ${vm} what it was at ${s.name}?`, "All that was changed since then is lost: definition, disks and memory." +
+		(s.memory ? " The guest's clock will be behind by the age of the snapshot; set it in the guest." : ""), "Go back",
 		{danger: true, result: () => call("POST", path("vms", vm, "snapshots", s.name, "revert"), undefined, any)})
 	if (yes) say(`${vm} goes back to ${s.name}.`)
 }

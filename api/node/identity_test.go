@@ -1,0 +1,68 @@
+package node_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/node"
+	"ringo/hv"
+	"ringo/storage/pool"
+)
+
+func TestRevertLeavesTheVolumeOfAnotherVM(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pooled(t, keeper, "web", "data")
+		require.NoError(t, take(t, n, "web", "before", true))
+		require.NoError(t, n.Define("web", []byte("{name: web, memory: 8M, kernel: talk}"), node.Any))
+		require.NoError(t, n.Define("new", []byte("{name: new, memory: 8M, kernel: talk, disks: [{volume: main/data}]}"), ""))
+		mark(t, n, "main/data", 7)
+		v, _ := n.VM("web")
+		require.NoError(t, v.Start())
+
+		require.ErrorContains(t, revert(t, n, "web", "before"), "volume main/data, which VM new has now")
+		require.EqualValues(t, 7, mark(t, n, "main/data", 0))
+		require.Equal(t, hv.StateRunning, v.Status().State)
+		require.NoError(t, n.Delete("new", node.Any))
+		require.NoError(t, revert(t, n, "web", "before"))
+	})
+}
+
+func TestSnapshotsOfAnEarlierVM(t *testing.T) {
+	const web = "{name: web, memory: 8M, kernel: talk}"
+	const base = "node: {state: sdb}\npools: [{name: main, device: sda}]\nvms:\n- {name: demo, memory: 8M, kernel: talk}\n"
+	synctest.Test(t, func(t *testing.T) {
+		r, main, kept := newRack(t), newDisk("main"), newDisk("kept")
+		require.NoError(t, pool.Create(main, 0))
+		boot := func(config string) { require.NoError(t, r.boot(config, main, kept)) }
+		boot(base)
+		require.NoError(t, r.Define("web", []byte(web), ""))
+		require.NoError(t, take(t, r.Node, "web", "first", true))
+		require.NoError(t, take(t, r.Node, "web", "second", true))
+		require.NoError(t, r.Delete("web", node.Any))
+
+		boot(base + "- " + web)
+		require.Empty(t, names(t, r.Node, "web"), "a bundle's VM is another one too")
+		require.NoError(t, r.Delete("web", node.Any))
+		boot(base)
+		require.NoError(t, r.Define("web", []byte(web), ""))
+		require.NoError(t, take(t, r.Node, "web", "own", true))
+		boot(base)
+		require.Equal(t, []string{"own"}, names(t, r.Node, "web"))
+		require.ErrorContains(t, revert(t, r.Node, "web", "first"), "belongs to an earlier VM")
+		require.ErrorContains(t, take(t, r.Node, "web", "first", true), "ringoctl snapshot delete web first")
+
+		require.NoError(t, r.DeleteSnapshot("web", "second"))
+		require.NoError(t, r.AdoptSnapshots("web"))
+		boot(base)
+		require.ElementsMatch(t, []string{"first", "own"}, names(t, r.Node, "web"))
+		require.NoError(t, revert(t, r.Node, "web", "first"))
+
+		// A node without settings loses its VMs at a restart.
+		boot(strings.TrimPrefix(base, "node: {state: sdb}"))
+		require.NoError(t, r.Define("web", []byte(web), ""))
+		require.Empty(t, names(t, r.Node, "web"))
+	})
+}

@@ -1,0 +1,96 @@
+package node_test
+
+import (
+	"net"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/node"
+)
+
+func macs(t *testing.T, n *node.Node, vm string) (all []string) {
+	t.Helper()
+	v, err := n.VM(vm)
+	require.NoError(t, err)
+	for i := range v.Definition().NICs {
+		mac, _, _ := v.NICStats(i)
+		all = append(all, mac.String())
+	}
+	return all
+}
+
+func withNICs(name, nics string) string {
+	return "{name: " + name + ", memory: 8M, kernel: talk, nics: [" + nics + "]}"
+}
+
+const twoNetworks = "node: {state: sda}\nnetworks: [{name: lan}, {name: wan}]\n"
+
+func TestCreatedVMsGetRandomMACs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		web := withNICs("web", "{network: lan}, {network: lan}")
+		_, other := load(t, 64*mib, twoNetworks+one)
+		require.NoError(t, other.Define("web", []byte(web), ""))
+		m, n := load(t, 64*mib, twoNetworks+one)
+		file := []byte(twoNetworks + "vms: [" + web + "]")
+		require.NoError(t, n.Apply(file, node.Any))
+		first := macs(t, n, "web")
+		require.NotEqual(t, first[0], first[1])
+		require.NotContains(t, macs(t, other, "web"), first[0])
+		mac, err := net.ParseMAC(first[0])
+		require.NoError(t, err)
+		require.EqualValues(t, 2, mac[0]&3, "locally administered unicast")
+
+		changes, err := n.Preview(file, node.Any)
+		require.NoError(t, err)
+		require.Empty(t, changes)
+		require.NoError(t, n.Apply(file, node.Any))
+		require.NoError(t, n.Define("web", []byte(web), node.Any))
+		n, err = restart(t, m, n, twoNetworks+one)
+		require.NoError(t, err)
+		require.Equal(t, first, macs(t, n, "web"))
+
+		// Another VM is given one of the addresses.
+		require.NoError(t, n.Apply([]byte(twoNetworks+"vms: ["+web+", "+withNICs("db", "{network: lan, mac: '"+first[1]+"'}")+"]"), node.Any))
+		require.Equal(t, first[0], macs(t, n, "web")[0])
+		require.NotEqual(t, first[1], macs(t, n, "web")[1])
+	})
+}
+
+func TestNICsKeepTheirMACs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n := load(t, 64*mib, twoNetworks+"vms: ["+withNICs("demo", "{network: lan}")+"]")
+		edit := func(nics string) []string {
+			require.NoError(t, n.Define("demo", []byte(withNICs("demo", nics)), node.Any))
+			return macs(t, n, "demo")
+		}
+		const ofName = "f6:f3:bb:2a:1c:7d"
+		require.Equal(t, []string{ofName}, edit("{network: wan}"))
+		require.Empty(t, n.VMs()[0].Definition().NICs[0].MAC)
+		both := edit("{network: lan}, {network: wan}")
+		require.Equal(t, ofName, both[1])
+		require.NotEqual(t, ofName, both[0])
+		require.Equal(t, []string{both[1], both[0]}, edit("{network: wan}, {network: lan}"))
+		require.Equal(t, both[:1], edit("{network: lan}"))
+	})
+}
+
+// TestMACsOfANameStay: neither a migration nor a revert makes a NIC a new one.
+func TestMACsOfANameStay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, to := pooled(t, mover, "web"), pooled(t, taker)
+		want := macs(t, from, "web")
+		require.NoError(t, take(t, from, "web", "before", true))
+		require.NoError(t, from.Define("web", []byte(withNICs("web", "{network: lan, mac: '02:00:00:00:00:01'}")), node.Any))
+		require.NoError(t, revert(t, from, "web", "before"))
+		require.Equal(t, want, macs(t, from, "web"))
+		require.NoError(t, from.DeleteSnapshot("web", "before"))
+
+		require.NoError(t, from.VMs()[0].Start())
+		synctest.Wait()
+		require.NoError(t, from.Move(t.Context(), "web", lineTo(to, nil), node.MoveOptions{To: "second"}))
+		synctest.Wait()
+		require.Equal(t, want, macs(t, to, "web"))
+	})
+}

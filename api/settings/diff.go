@@ -1,0 +1,62 @@
+package settings
+
+import "go.yaml.in/yaml/v4"
+
+// What a Change does.
+const (
+	Added   = "add"
+	Changed = "change"
+	Deleted = "delete"
+)
+
+// Change is a difference between two texts. It holds no values, which may be secret.
+type Change struct {
+	Action string
+	Key    string // at the top, such as vms or node
+	Name   string // of the definition, if Key has a list of them
+	// Keys are those of a changed mapping that differ.
+	Keys []string
+}
+
+// Diff lists what next has otherwise than last. Comments, quotes and order do not count.
+func Diff(last, next *Tree) (all []Change) {
+	add := func(key, name string, was, is *yaml.Node) {
+		c := Change{Action: Changed, Key: key, Name: name}
+		switch {
+		case same(was, is):
+			return
+		case was == nil:
+			c.Action = Added
+		case is == nil:
+			c.Action = Deleted
+		case isMapping(was) && isMapping(is):
+			for _, k := range union(keys(is), keys(was)) {
+				if !same(value(was, k.Value), value(is, k.Value)) {
+					c.Keys = append(c.Keys, k.Value)
+				}
+			}
+		}
+		all = append(all, c)
+	}
+	for _, k := range union(keys(next.top), keys(last.top)) {
+		was, is := nonEmpty(value(last.top, k.Value)), nonEmpty(value(next.top, k.Value))
+		if !isList(was, is) && !isList(is, was) {
+			add(k.Value, "", was, is)
+			continue
+		}
+		for _, d := range union(content(is), content(was)) {
+			_, a := named(was, nameOf(d))
+			_, b := named(is, nameOf(d))
+			add(k.Value, nameOf(d), a, b)
+		}
+	}
+	return all
+}
+
+// nonEmpty is nil for a null and for an empty list or mapping.
+func nonEmpty(n *yaml.Node) *yaml.Node {
+	if n == nil || n.ShortTag() == "!!null" || n.Kind != yaml.ScalarNode && len(n.Content) == 0 {
+		return nil
+	}
+	return n
+}

@@ -1,0 +1,39 @@
+package settings
+
+import (
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// Redact writes mark in the place of the values of some keys of all mappings that are called
+// section, at any depth and also in the spelling section.key. Comments may hold such values
+// too, so a text with that word loses them all.
+func Redact(text []byte, section string, secret []string, mark string) ([]byte, error) {
+	top, err := read(text)
+	if err != nil {
+		return nil, err
+	}
+	found := false
+	var walk func(n *yaml.Node, prefix string)
+	walk = func(n *yaml.Node, prefix string) {
+		n.HeadComment, n.LineComment, n.FootComment = "", "", ""
+		for i, c := range n.Content {
+			if n.Kind != yaml.MappingNode || i%2 == 0 {
+				walk(c, "")
+				continue
+			}
+			key := n.Content[i-1].Value
+			found = found || key == section
+			if below, ok := strings.CutPrefix(prefix+key, section+"."); ok && slices.Contains(secret, below) {
+				*c, found = yaml.Node{Kind: yaml.ScalarNode, Value: mark}, true
+			}
+			walk(c, key+".")
+		}
+	}
+	if walk(top, ""); !found && !strings.Contains(string(text), section) {
+		return text, nil
+	}
+	return write(top)
+}

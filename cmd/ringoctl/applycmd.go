@@ -1,0 +1,92 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/settings"
+	"ringo/api/v1"
+)
+
+// applyCommand replaces the whole of a node's ringo.yaml.
+func (r *remote) applyCommand() *cobra.Command {
+	var file string
+	var dryRun bool
+	apply := asking(&cobra.Command{
+		Use: "apply -f FILE", Args: exactly(0),
+		Short: "make a ringo.yaml the node's, and print the changes; VMs that it does not have are deleted",
+	})
+	apply.Flags().StringVarP(&file, "file", "f", "-", "the ringo.yaml; - is what comes on the standard input")
+	apply.Flags().BoolVar(&dryRun, "dry-run", false, "only check the file and print the changes")
+	apply.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		text, err := readInput(cmd, file)
+		if err != nil {
+			return err
+		}
+		now, err := client.Get[v1.Settings](cmd.Context(), c, "/v1/settings")
+		if err != nil {
+			return err
+		}
+		next := v1.NewSettings{Text: string(text)}
+		var changes []v1.SettingsChange
+		err = c.Do(cmd.Context(), http.MethodPost, "/v1/settings/check", now.Version, next, &changes)
+		if e := (*v1.Error)(nil); errors.As(err, &e) && e.Status == http.StatusNotFound && strings.Contains(e.Found, "nothing at this path") {
+			if dryRun {
+				fmt.Fprintln(cmd.ErrOrStderr(), "This node's version cannot check a file without applying it; these are the differences of the texts.")
+			}
+			changes, err = textChanges(now.Text, next.Text), nil
+		}
+		if err == nil && !dryRun {
+			if err = confirmDeletions(cmd, changes); err == nil {
+				err = c.Do(cmd.Context(), http.MethodPut, "/v1/settings", now.Version, next, nil)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return r.show(cmd, changes, func(row func(...any)) {
+			if len(changes) == 0 {
+				row("no changes")
+			}
+			for _, x := range changes {
+				row(x.Action, strings.TrimSuffix(strings.TrimSpace(x.Key+" "+x.Name)+": "+strings.Join(x.Keys, ", "), ": "))
+			}
+		})
+	})
+	return apply
+}
+
+// textChanges compares two ringo.yaml for a node that cannot. That node says what is wrong
+// with a text.
+func textChanges(last, next string) []v1.SettingsChange {
+	all := []v1.SettingsChange{}
+	a, lastErr := settings.Read([]byte(last))
+	b, nextErr := settings.Read([]byte(next))
+	if lastErr == nil && nextErr == nil {
+		for _, c := range settings.Diff(a, b) {
+			all = append(all, v1.SettingsChange(c))
+		}
+	}
+	return all
+}
+
+// confirmDeletions asks a person at a terminal before VMs are deleted.
+func confirmDeletions(cmd *cobra.Command, changes []v1.SettingsChange) error {
+	var vms []string
+	for _, c := range changes {
+		if c.Key == "vms" && c.Action == settings.Deleted {
+			vms = append(vms, printable(c.Name))
+		}
+	}
+	if len(vms) == 0 || !asks(cmd) {
+		return nil
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "The file does not have these VMs, so they are deleted: %s.\n"+
+		"Their definitions and disks in RAM are lost; their volumes stay.\n", strings.Join(vms, ", "))
+	return confirm(cmd)
+}
