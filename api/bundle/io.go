@@ -20,6 +20,8 @@ type Disk struct {
 	ReadOnly bool
 	Serial   string
 	OnError  ErrorPolicy
+	// MultiWriter leaves a LUN without a reservation, for guests with a cluster file system.
+	MultiWriter bool
 }
 
 // Source says what is behind the disk, such as "volume main/web".
@@ -106,6 +108,7 @@ var diskKeys = []key[Disk]{
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
 	{"format", func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
 	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
+	{"multi-writer", func(f field, d *Disk) { d.MultiWriter = f.boolean() }},
 	{"serial", func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
 	{"on-error", func(f field, d *Disk) { d.OnError = choice(f, ErrorReport, ErrorHold) }},
 }
@@ -160,6 +163,9 @@ func (f field) disk() Disk {
 	case 1:
 	default:
 		f.problem(ErrValue, "found %s; a disk has only one of them", strings.Join(given, " and "))
+	}
+	if d.MultiWriter && (lines["san"] == 0 || d.Format == FormatQcow2) {
+		f.problem(ErrValue, "multi-writer is only for a raw disk on a SAN")
 	}
 	return d
 }

@@ -90,6 +90,7 @@ vms:
         on-error: hold
       - device: sda
       - san: array/1
+        multi-writer: true
       - ram: 1G
     nics:
       - network: lan

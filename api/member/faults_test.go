@@ -266,10 +266,15 @@ func TestMigrateWithoutLease(t *testing.T) {
 		to := other(all, from)
 		var o node.MoveOptions
 		o.Last = func(string) error {
-			from.vm("web").Lease(time.Now())
-			from.vm("web").Terminal().Type([]byte("x")) // a halted vCPU looks at its deadline when it wakes
-			time.Sleep(10 * time.Millisecond)
-			require.False(t, running(from, "web"))
+			for range 2 { // the cluster's next renewal can fall into one of these rounds
+				from.vm("web").Lease(time.Now())
+				from.vm("web").Terminal().Type([]byte("x")) // a halted vCPU looks at its deadline when it wakes
+				time.Sleep(time.Millisecond)
+				if !running(from, "web") {
+					return nil
+				}
+			}
+			t.Error("the VM runs without a lease")
 			return nil
 		}
 		require.NoError(t, from.Migrate(t.Context(), "web", to.name, lineTo(to, -1), o))

@@ -193,6 +193,21 @@ func TestOneWriterPerLUN(t *testing.T) {
 	})
 }
 
+// TestMultiWriter: own VMs on two nodes share a LUN if both say so. The cluster takes no such VM.
+func TestMultiWriter(t *testing.T) {
+	const shared = "memory: 8M\nkernel: talk\ndisks: [{san: array/1, multi-writer: true}]\n"
+	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
+		require.NoError(t, x.a.startOwn("one", shared))
+		require.NoError(t, x.b.startOwn("two", shared))
+		require.NoError(t, x.a.write("one", 0, 'A'))
+		require.Equal(t, "AAAA", x.b.read("two", 0))
+		require.NoError(t, x.b.write("two", 0, 'B'))
+		require.Equal(t, "BBBB", x.a.read("one", 0))
+		require.ErrorContains(t, x.c.Define(t.Context(), state.VM{Name: "web", Definition: "name: web\n" + shared}), "disk 0 is multi-writer")
+		require.ErrorContains(t, x.c.Define(t.Context(), state.VM{Name: "web", Definition: "name: web\nmemory: 8M\nkernel: talk\ndisks: [{ram: 1M, multi-writer: true}]\n"}), "only for a raw disk on a SAN")
+	})
+}
+
 // TestArrayRestarts and forgets its reservations: the VM runs on where it is, and has its
 // reservation again, however long the array was down.
 func TestArrayRestarts(t *testing.T) {

@@ -84,6 +84,9 @@ func (m *Member) judge(v *state.VM) error {
 		if k.Volume != "" || k.Device != "" {
 			return fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; a VM of the cluster has its disks on a SAN, in RAM, or as images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
 		}
+		if k.MultiWriter {
+			return fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)
+		}
 	}
 	if names := d.BootVolumes(); len(names) > 0 {
 		return fmt.Errorf("VM %s: %w: it boots from %v, which only this node reaches; put that into the bundles of all nodes", v.Name, ErrLocal, names)

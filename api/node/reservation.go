@@ -44,28 +44,29 @@ func (n *Node) GuardLUNs(g Guard) {
 	n.units.guard = g
 }
 
-// guardOf gives the guard of a VM's LUNs.
-func (n *Node) guardOf(v *VM) Guard {
+// guardOf gives the guard of a VM's LUN.
+func (n *Node) guardOf(v *VM, u *sanUnit) Guard {
 	n.units.mu.Lock()
 	defer n.units.mu.Unlock()
 	if v.guest != nil && n.units.guard != nil {
 		return n.units.guard
 	}
-	return ownGuard{n}
+	return ownGuard{n, u.ownKey()}
 }
 
-// openLUN opens the LUN of a disk, reserved unless it is read-only. While the VM arrives
-// by live migration, the source keeps the reservation: the cluster takes it later, by Units.
+// openLUN opens the LUN of a disk, reserved unless it is read-only or multi-writer. While the
+// VM arrives by live migration, the source keeps the reservation: the cluster takes it later,
+// by Units.
 func (v *VM) openLUN(d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	n, name := v.node, v.Name()
 	u, err := n.openUnit(n.life, d.SAN, userOf(name))
 	if err != nil {
 		return nil, err
 	}
-	if d.ReadOnly {
-		return block.NewHandle(u.disk, true, func() error { return n.closeUnit(u) }), nil
+	if d.ReadOnly || d.MultiWriter {
+		return block.NewHandle(u.disk, d.ReadOnly, func() error { return n.closeUnit(u) }), nil
 	}
-	r := &reservation{node: n, unit: u, vm: name, guard: n.guardOf(v)}
+	r := &reservation{node: n, unit: u, vm: name, guard: n.guardOf(v, u)}
 	r.life, r.end = context.WithCancel(context.Background())
 	u.disk.OnFenced(r.lost)
 	if !arriving {
@@ -93,7 +94,7 @@ func (r *reservation) reserve(ctx context.Context) error {
 	if !errors.Is(err, block.ErrFenced) {
 		return err
 	}
-	own := ownGuard{r.node}.key()
+	own := r.unit.ownKey()
 	if f, no := d.Fences(ctx); no != nil || !slices.Equal(f.Keys, []uint64{own}) {
 		return err
 	}
@@ -205,18 +206,22 @@ func (r *reservation) close() error {
 
 // ownGuard reserves the LUNs of a node's own VMs. It never preempts: nothing says that the
 // holder of a reservation has stopped.
-type ownGuard struct{ node *Node }
+type ownGuard struct {
+	node *Node
+	key  uint64
+}
 
-// key is the same after a restart, so that the node finds its own reservation again.
-func (g ownGuard) key() uint64 {
+// ownKey is the reservation key of the node's own VMs. It comes from the initiator name, which
+// no other node has and a restart keeps, so that the node finds its own reservation again.
+func (u *sanUnit) ownKey() uint64 {
 	h := fnv.New64a()
-	h.Write([]byte(g.node.Settings().Name))
+	h.Write([]byte(u.initiator))
 	return OwnKey | h.Sum64()
 }
 
 // Reserve implements Guard. A VM also starts on a target without persistent reservations.
 func (g ownGuard) Reserve(ctx context.Context, vm string, d block.Shared) error {
-	err := d.Fence(ctx, g.key())
+	err := d.Fence(ctx, g.key)
 	if err != nil && !errors.Is(err, block.ErrFenced) {
 		g.node.log.Warnf("VM %s: its LUN is not reserved, so nothing keeps other nodes from writing to it: %v", vm, err)
 		return nil
@@ -226,9 +231,9 @@ func (g ownGuard) Reserve(ctx context.Context, vm string, d block.Shared) error 
 
 // Restore implements Guard.
 func (g ownGuard) Restore(ctx context.Context, _ string, d block.Shared) error {
-	err := d.Fence(ctx, g.key())
+	err := d.Fence(ctx, g.key)
 	if errors.Is(err, block.ErrFenced) { // as it is too if the target restarts meanwhile
-		err = d.Fence(ctx, g.key())
+		err = d.Fence(ctx, g.key)
 	}
 	return err
 }
@@ -260,7 +265,7 @@ func (n *Node) ReleaseLUN(ctx context.Context, lun string, inUse func(keys []uin
 	if err := inUse(f.Keys); err != nil {
 		return err
 	}
-	key := ownGuard{n}.key()
+	key := u.ownKey()
 	if err := u.disk.Fence(ctx, key, slices.DeleteFunc(slices.Clone(f.Keys), func(k uint64) bool { return k == key })...); err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ type sanUnits struct {
 type sanUnit struct {
 	name, user string // array/1, VM web
 	target     string
+	initiator  string // in lower case
 	lun        uint16
 	released   chan struct{}
 
@@ -63,12 +64,13 @@ func (n *Node) openUnit(ctx context.Context, full, user string) (*sanUnit, error
 		return nil, fmt.Errorf("%w: ringo.yaml defines no SAN for the unit %s", ErrNoDevice, full)
 	}
 	u := &sanUnit{name: full, user: user, target: s.Target, lun: lun, released: make(chan struct{})}
+	u.initiator = cmp.Or(s.Initiator, initiator(n.Settings().Name))
 	if err := n.units.claim(u); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, sanPatience)
 	defer cancel()
-	d, err := n.reach(ctx, s, lun)
+	d, err := n.reach(ctx, s, u)
 	if err != nil {
 		n.units.release(u)
 		return nil, fmt.Errorf("%w: unit %s: %w", ErrSAN, full, err)
@@ -141,20 +143,17 @@ func (n *Node) LUNs() (all []LUNStatus) {
 }
 
 // reach opens a unit as soon as it is there.
-func (n *Node) reach(ctx context.Context, s *bundle.SAN, lun uint16) (*iscsi.Disk, error) {
+func (n *Node) reach(ctx context.Context, s *bundle.SAN, u *sanUnit) (*iscsi.Disk, error) {
 	c := iscsi.Config{
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Dial(ctx, bundle.RoleStorage, network, address)
 		},
-		Initiator: cmp.Or(s.InitiatorAsWritten, s.Initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
-		Portals: s.Portals, LUN: lun, WithoutDigests: !s.Digests, Log: n.log.Infof,
+		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
+		Portals: s.Portals, LUN: u.lun, WithoutDigests: !s.Digests, Log: n.log.Infof,
 		Auth: iscsi.Auth{User: s.User, Secret: s.Secret, TargetUser: s.TargetUser, TargetSecret: s.TargetSecret},
 	}
 	if n.host.DialSAN != nil {
 		c.Dial = n.host.DialSAN
-	}
-	if c.Initiator == "" {
-		c.Initiator = initiator(n.Settings().Name)
 	}
 	for {
 		d, err := iscsi.Open(ctx, c)

@@ -36,6 +36,7 @@ func definition(d *bundle.VM) v1.Definition {
 		x.Disks = append(x.Disks, v1.DefinedDisk{
 			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM,
 			Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
+			MultiWriter: k.MultiWriter,
 		})
 	}
 	for _, n := range d.NICs {

@@ -165,6 +165,8 @@ type DefinedDisk struct {
 	ReadOnly bool   `json:"read-only,omitempty"`
 	Serial   string `json:"serial,omitempty"`
 	OnError  string `json:"on-error,omitempty" enum:"report,hold"`
+
+	MultiWriter bool `json:"multi-writer,omitempty" doc:"the LUN is not reserved"`
 }
 
 // DefinedNIC is a network card of a definition.

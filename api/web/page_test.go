@@ -198,16 +198,19 @@ func TestClusterPage(t *testing.T) {
 	p.Click("dialog .main")
 	p.See("Cluster workshop")
 	p.See("leads")
-	p.Click("Protect") // the first that is off: demo has a volume
-	p.See("only this node reaches")
-	require.NoError(t, n.Delete("demo", node.Any))
-	require.NoError(t, n.Delete("mail", node.Any))
+	p.Click("Protect") // the first that is off: demo would return with the bundle
+	p.See("the node keeps no changes")
+	for _, name := range []string{"demo", "mail", "other"} {
+		require.NoError(t, n.Delete(name, node.Any))
+	}
+	require.NoError(t, n.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
+	p.See("shop")
 	p.Wait(`document.querySelectorAll("main section:last-child tbody tr").length === 1`)
 	p.Click("Protect")
 	p.See("Unprotect")
 	p.Click("main .main")
 	p.Wait(`document.querySelector("main .state.running")`)
-	p.Click("other")
+	p.Click("shop")
 	p.See("the cluster's")
 	p.Click("Turn off")
 	p.Click("dialog .danger")
