@@ -155,14 +155,17 @@ func (n *Node) reach(ctx context.Context, s *bundle.SAN, u *sanUnit) (*iscsi.Dis
 	if n.host.DialSAN != nil {
 		c.Dial = n.host.DialSAN
 	}
-	for {
+	for last := error(nil); ; {
 		d, err := iscsi.Open(ctx, c)
 		if err == nil || !iscsi.Passes(err) {
 			return d, err
 		}
+		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less
+			last = err
+		}
 		select {
 		case <-ctx.Done():
-			return nil, err
+			return nil, last
 		case <-time.After(200 * time.Millisecond):
 		}
 	}

@@ -58,6 +58,9 @@ func (l *lead) place(c *Core, vms []*state.VM) []state.Move {
 	var needs []*place.VM
 	for _, v := range vms {
 		n := need(v)
+		if r := l.refusals[v.Name]; r != nil {
+			n.Turns = r.turns
+		}
 		if l.waits(c, v.Name) {
 			// Room on a node that could not have it is for others until then.
 			n.Nodes = slices.DeleteFunc(slices.Sorted(maps.Keys(byName)), func(name string) bool {

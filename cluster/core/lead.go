@@ -35,7 +35,8 @@ type lead struct {
 // refusals are those of a VM that nodes could not have.
 type refusals struct {
 	count int
-	next  Time // when one of these nodes may get it again
+	next  Time           // when one of these nodes may get it again
+	turns map[string]int // by node: count at its last refusal
 }
 
 // peer is a member, as the leader hears it.
@@ -173,7 +174,7 @@ func (l *lead) applied(c *Core, change *state.Change) {
 		l.assigning = false
 		clear(l.losers)
 	case change.Hand != nil && change.Hand.Why != "":
-		l.refused(c, change.Hand.VM)
+		l.refused(c, change.Hand.VM, change.Hand.From)
 	case change.Define != nil:
 		delete(l.refusals, change.Define.Name)
 	case change.Turn != nil:

@@ -13,14 +13,15 @@ import (
 const patienceMax = time.Minute
 
 // refused has the nodes that could not have a VM wait for the next try, each time longer.
-func (l *lead) refused(c *Core, vm string) {
+func (l *lead) refused(c *Core, vm, by string) {
 	r := l.refusals[vm]
 	if r == nil {
-		r = &refusals{}
+		r = &refusals{turns: map[string]int{}}
 		l.refusals[vm] = r
 	}
 	r.next = c.now + min(time.Second<<min(r.count, 10), patienceMax)
 	r.count++
+	r.turns[by] = r.count
 }
 
 // waits tells whether the nodes that could not have a VM do not get it yet.

@@ -111,6 +111,11 @@ func (d *Disk) start(ctx context.Context) error {
 	stop()
 	d.mu.Lock()
 	d.closed = true
+	for _, p := range d.paths {
+		if p.now != nil { // it came back while the last one was tried
+			p.now.fail(block.ErrGone)
+		}
+	}
 	d.review()
 	d.mu.Unlock()
 	d.work.Wait()

@@ -80,6 +80,27 @@ func open(t testing.TB, c Config) *Disk {
 	return d
 }
 
+// TestOpenWhileAPathReturns: one portal is back while Open still waits for a silent one.
+func TestOpenWhileAPathReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 2)
+		back := time.Now().Add(time.Second)
+		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == c.Portals[1] {
+				<-ctx.Done()
+			} else if time.Now().Before(back) {
+				return nil, net.ErrClosed
+			}
+			return san.Dial(ctx, network, address)
+		}
+		defer time.AfterFunc(time.Minute, func() { t.Error("Open hangs"); target.Close() }).Stop()
+		_, err := Open(t.Context(), c)
+		require.True(t, Passes(err))
+		synctest.Wait()
+		require.Zero(t, target.Sessions())
+	})
+}
+
 func TestInfo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := newTarget(t, 1)

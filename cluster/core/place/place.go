@@ -26,6 +26,8 @@ type VM struct {
 	Last     string   // where it was; counts only between equals
 	// Refused are nodes that could not have it. They get it if no other one has room.
 	Refused map[string]string
+	// Turns orders those nodes by their last refusal. The earliest is tried first.
+	Turns map[string]int
 }
 
 // Add puts a VM on a node.
@@ -73,6 +75,8 @@ func (n *Node) fits(v *VM) bool {
 func (n *Node) better(m *Node, v *VM) bool {
 	if a, b := v.Refused[n.Name] != "", v.Refused[m.Name] != ""; a != b {
 		return b
+	} else if a && v.Turns[n.Name] != v.Turns[m.Name] {
+		return v.Turns[n.Name] < v.Turns[m.Name]
 	}
 	if v.Apart != "" && n.Apart[v.Apart] != m.Apart[v.Apart] {
 		return n.Apart[v.Apart] < m.Apart[v.Apart]
