@@ -60,11 +60,12 @@ func (w *world) newGuest(name string) *guest {
 	return g
 }
 
-// running gives the instances of the VM that run now.
+// running gives the instances of the VM that run now. One that has powered off keeps its state
+// while it closes its disks, but has no vCPUs.
 func (g *guest) running() (all []instance) {
 	for _, m := range g.w.machines {
 		if b := m.up.Load(); b != nil {
-			if v, err := b.node.VM(g.name); err == nil && v.Status().State == hv.StateRunning {
+			if v, err := b.node.VM(g.name); err == nil && v.Status().State == hv.StateRunning && v.CPUStats() != nil {
 				all = append(all, instance{v, v.Status().Starts, b, m})
 			}
 		}

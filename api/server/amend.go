@@ -60,10 +60,11 @@ func (s *Server) vmText(name string) (*body[v1.Settings], error) {
 
 // present is a VM that is this node's, or the cluster's and off.
 func (s *Server) present(name string) (v1.VM, error) {
-	if v, err := s.cfg.Node.VM(name); err == nil {
-		return s.vm(v), nil
+	v, err := s.cfg.Node.VM(name)
+	if err != nil {
+		return s.ofCluster(name, err)
 	}
-	return s.absent(name)
+	return s.vm(v), nil
 }
 
 // change gives a VM another definition. That of one of the cluster is one entry of its log,

@@ -197,7 +197,7 @@ func (s *Server) protect(ctx context.Context, in *struct {
 	if err := s.cfg.Node.HandOver(in.Name); err != nil {
 		return nil, errors.Join(err, m.Delete(ctx, in.Name, newVersion))
 	}
-	x, err := s.absent(in.Name)
+	x, err := s.present(in.Name)
 	return &body[v1.VM]{x}, err
 }
 
@@ -247,6 +247,12 @@ func (s *Server) absent(name string) (v1.VM, error) {
 	if none == nil {
 		return v1.VM{}, fault(http.StatusConflict, "this node has the VM "+name+" as its own", "")
 	}
+	return s.ofCluster(name, none)
+}
+
+// ofCluster is a VM as the cluster's log has it, also if it has come to this node since the
+// caller looked. The error is none if the log lacks it.
+func (s *Server) ofCluster(name string, none error) (v1.VM, error) {
 	if s.cfg.Cluster == nil {
 		return v1.VM{}, none
 	}

@@ -54,7 +54,7 @@ func (s *Server) vmRoutes(r *routes) {
 		func(ctx context.Context, in *Named) (*body[v1.VMDetails], error) {
 			v, err := s.cfg.Node.VM(in.Name)
 			if err != nil {
-				x, err := s.absent(in.Name)
+				x, err := s.ofCluster(in.Name, err)
 				return &body[v1.VMDetails]{detailsOf(visible(ctx, x))}, err
 			}
 			d := s.details(v)
@@ -106,10 +106,7 @@ func (s *Server) actAbsent(ctx context.Context, name string, c *Change, word str
 	if err := s.turn(ctx, name, word == v1.ActionStart); err != nil {
 		return nil, err
 	}
-	if v, err := s.cfg.Node.VM(name); err == nil {
-		return &body[v1.VM]{s.vm(v)}, nil
-	}
-	x, err = s.absent(name)
+	x, err = s.present(name)
 	return &body[v1.VM]{x}, err
 }
 
