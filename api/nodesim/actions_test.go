@@ -25,6 +25,17 @@ func (a *admin) place(g *guest) *machine {
 	return any
 }
 
+// migrateSlowly moves the VM with the qcow2 image, without a fault, while the image still grows.
+func (a *admin) migrateSlowly() {
+	from, to := a.machines[0], a.machines[1]
+	if all := a.guests[1].running(); len(all) > 0 && all[0].on != from {
+		from, to = all[0].on, from
+	}
+	if err := a.ask(from, http.MethodPost, "/v1/vms/"+imageVM+"/move", v1.Move{To: to.name, Limit: slowCopy}); err != nil {
+		a.failf("without a fault: %v", err)
+	}
+}
+
 // act begins a random action, and gives the machines that it concerns.
 func (a *admin) act() []*machine {
 	g, other := pick(a.world, a.guests[:2]), pick(a.world, a.machines)
@@ -34,8 +45,10 @@ func (a *admin) act() []*machine {
 	a.count++
 	var action func()
 	switch a.rand.IntN(14) {
-	case 0, 1, 2, 3, 4, 5:
+	case 0, 1, 2, 3:
 		action = func() { do(at, path+"/move", v1.Move{To: other.name}) }
+	case 4, 5: // so slowly that the guest writes during the copy
+		action = func() { do(at, path+"/move", v1.Move{To: other.name, Limit: slowCopy}) }
 	case 6:
 		action = func() { do(other, path+"/stop", nil); time.Sleep(pause); do(other, path+"/start", nil) }
 	case 7:

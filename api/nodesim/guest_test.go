@@ -14,7 +14,7 @@ import (
 
 const (
 	blockSize = 512
-	// A guest writes to so many places in turn, each in a qcow2 cluster of its own.
+	// A guest writes to so many places in turn, each under a qcow2 L2 table of its own.
 	slots    = 24
 	slotSize = 64 << 10
 	// writeEvery is a time that no timer of a node shares, so that the guest does not act at

@@ -42,6 +42,8 @@ func TestSeeds(t *testing.T) {
 
 const (
 	steps = 8
+	// slowCopy is the bandwidth of a slow live migration, in bytes per second.
+	slowCopy = 4 << 10
 	// recoveryTime is how long the VMs may take to write again once the faults are over. The
 	// longest wait is a node's minute before it tries a VM again that it could not start.
 	recoveryTime = 3 * time.Minute
@@ -56,6 +58,9 @@ func run(t *testing.T, seed uint64) {
 	defer w.end()
 	w.install()
 	a := &admin{world: w, ownBusy: make(chan struct{}, 1), snapshots: map[string]content{}}
+	if seed%5 == 0 {
+		a.migrateSlowly()
+	}
 	for range steps {
 		if w.failed.Load() {
 			return

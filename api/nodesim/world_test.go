@@ -104,7 +104,7 @@ func (w *world) addArrays(persistent bool) {
 	for i, size := range []int{2 * mib, 4 * mib, 4096, 4096} {
 		data := make([]byte, size)
 		if i == 1 {
-			require.NoError(w.t, qcow2.Create(ram.NewBytes(data, false), qcow2.New{Size: slots * slotSize}))
+			require.NoError(w.t, qcow2.Create(ram.NewBytes(data, false), qcow2.New{Size: slots * slotSize, ClusterBits: 9}))
 		}
 		target := &iscsitest.Target{Name: fmt.Sprint("iqn.2026-01.org.example:", i), Unit: iscsitest.NewUnitOf(data), WithoutAPTPL: !persistent}
 		for fabric := range 2 {
