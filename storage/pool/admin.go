@@ -124,7 +124,8 @@ func (d *Disk) resize(size uint64) error {
 	if size >= v.size {
 		// A larger size may have left something in the last extent.
 		d.gate.Wait()
-		if err := d.clear(v.size, min(size, uint64(before)*extent)); err != nil {
+		clearRest := func() error { return d.clear(v.size, min(size, uint64(before)*extent)) }
+		if err := d.pool.allocators.run(clearRest); err != nil {
 			return err
 		}
 		d.pool.note(record)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -224,4 +225,21 @@ func TestPowerCutWhileTheVersionChanges(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestCloseLeavesTheOldestVersion: the next to open the pool may be an older Ringo.
+func TestCloseLeavesTheOldestVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuests(t, 64<<20, 1)
+		n := g.percent(95)
+		g.create("a", n)
+		g.write("a", g.random.Perm(n))
+		require.NoError(t, g.pool.ResizeKeeping("a", uint64(n-1)*minExtent))
+		g.pool = reopened(t, g.pool)
+		require.NoError(t, g.pool.Close())
+		require.EqualValues(t, 3, g.format())
+		time.Sleep(Retention)
+		require.NoError(t, g.pool.Close())
+		require.EqualValues(t, 2, g.format())
+	})
 }

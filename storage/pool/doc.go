@@ -17,9 +17,9 @@
 // A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a
 // trash, which gives way to everything else (trash.go).
 //
-// Locks, from the outside: Disk.change (one volume's map), Pool.commits (the
-// journal), Pool.mu (the state). Reads and writes of extents that exist take
-// none of them.
+// Locks, from the outside: Disk.change (one volume's map), Pool.allocators,
+// Pool.commits (the journal), Pool.mu (the state). Reads and writes of extents
+// that exist take none of them.
 //
 // Imports allowed: internal/oplock, storage/block, storage/layer, storage/part.
 package pool

@@ -20,9 +20,9 @@ func (d *Disk) slow(r *block.Request) {
 	case d.closed.Load():
 		err = block.ErrGone
 	case r.Op == block.Write:
-		err = d.write(r)
+		err = d.pool.allocators.run(func() error { return d.write(r) })
 	case r.Op != block.Flush:
-		err = d.erase(r)
+		err = d.pool.allocators.run(func() error { return d.erase(r) })
 	}
 	d.change.Unlock()
 	if err == nil && (r.Op == block.Flush || r.FUA) {

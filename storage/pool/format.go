@@ -135,10 +135,11 @@ func readLayout(d block.Disk) (layout, error) {
 		return layout{}, ErrNoPool
 	}
 	b := make([]byte, unit)
-	if err := block.ReadAt(d, b, 0); err != nil {
-		return layout{}, err
+	var l layout
+	err := block.ReadAt(d, b, 0)
+	if err == nil {
+		l, err = parse(b, size)
 	}
-	l, err := parse(b, size)
 	if err == nil || errors.Is(err, ErrNewer) {
 		return l, err
 	}

@@ -28,6 +28,24 @@ func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error
 	return p.fillNew("keep", name, size, flagSnapshot, func(d *Disk) error { return fill(d) })
 }
 
+// Stage gives use a temporary volume of a size with what r gives. Nobody else can open it, and
+// it is gone when Stage returns or the power goes.
+func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
+	d, err := p.begin(name, size)
+	if err != nil {
+		return err
+	}
+	if err = d.fill(r, size); err == nil {
+		err = use(d)
+	}
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	d.close()
+	p.note(func(*records) { p.limbo = append(p.limbo, p.remove(d.volume)...) })
+	_ = p.commit() // if it fails, the next one or Open frees the space
+	return err
+}
+
 // fillNew makes a volume that is there, with these flags, once fill has ended without an error.
 func (p *Pool) fillNew(what, name string, size uint64, flags uint8, fill func(*Disk) error) error {
 	d, err := p.begin(name, size)
@@ -76,7 +94,7 @@ func (d *Disk) fill(r io.Reader, size uint64) error {
 		case size != 0 && at+whole > size:
 			return fmt.Errorf("the stream is longer than %d bytes", size)
 		case size == 0 && at+whole > d.size.Load():
-			if err := d.resize(at + whole); err != nil {
+			if err := d.grow(at + whole); err != nil {
 				return err
 			}
 		}
@@ -89,6 +107,15 @@ func (d *Disk) fill(r io.Reader, size uint64) error {
 			return nil
 		}
 	}
+}
+
+// grow follows a stream of unknown length.
+func (d *Disk) grow(size uint64) error {
+	if err := d.pool.possible(size); err != nil {
+		return err
+	}
+	defer d.pool.relieve() // no write does it within a hole
+	return d.resize(size)
 }
 
 // readFull is io.ReadFull, but it gives the reader's own error: only io.EOF itself is the end of

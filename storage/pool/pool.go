@@ -27,6 +27,8 @@ type Pool struct {
 	admin   oplock.Mutex // volumes come, go and change one at a time
 	repeats int          // at least demand.repeats; under admin
 
+	allocators allocators
+
 	commits oplock.Mutex
 	journal journal
 	again   bool // nobody knows where the journal ends: begin a new one
@@ -109,7 +111,7 @@ func Open(d block.Disk) (*Pool, error) {
 	return p, nil
 }
 
-// Close makes everything stable. The disk below stays open.
+// Close makes everything stable, in the oldest format that can hold it. The disk below stays open.
 func (p *Pool) Close() error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
@@ -118,6 +120,10 @@ func (p *Pool) Close() error {
 			return fmt.Errorf("closing the storage pool: %w: %s", ErrInUse, v.name)
 		}
 	}
+	p.expire()
+	p.commits.Lock()
+	p.again = p.again || p.version == versionPacked
+	p.commits.Unlock()
 	return p.commit()
 }
 

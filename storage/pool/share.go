@@ -28,6 +28,9 @@ func (p *Pool) Snapshot(list ...Pair) error {
 		runs += v.packedRuns(p.extent)
 		from[i] = v
 	}
+	if len(p.state.volumes)+len(list) > maxVolumes { // before the trash gives way in vain
+		return fmt.Errorf("snapshot: there would be more than %d volumes", maxVolumes)
+	}
 	if !p.admitsSnapshots(len(list), runs) {
 		return fragmented("snapshot")
 	}

@@ -74,13 +74,14 @@ func (p *Pool) MoveToTrash(name string) error {
 }
 
 // keepWhole puts a copy of a volume into the trash before it shrinks, if the journal has room
-// for that. They share their extents. The caller holds p.admin.
+// for that, if need be in packed records. They share their extents. The caller holds
+// p.admin.
 func (p *Pool) keepWhole(d *Disk) error {
 	v := d.volume
 	p.expire()
 	d.change.Lock()
 	defer d.change.Unlock()
-	if len(p.state.volumes) == maxVolumes || !p.admitsSnapshots(1, v.packedRuns(p.extent)) {
+	if len(p.state.volumes) == maxVolumes || !p.admits(1, v.packedRuns(p.extent)) {
 		return nil
 	}
 	if err := p.upgrade(); err != nil {

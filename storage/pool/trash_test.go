@@ -3,6 +3,7 @@ package pool
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -126,4 +127,84 @@ func TestFullPoolAfterAShrink(t *testing.T) {
 		require.NoError(t, block.WriteAt(use(t, p, "a"), fill(2, length), 0))
 		require.Empty(t, p.Trash())
 	}
+}
+
+// almostFull is a pool with one free extent, whose volume "a" shares all its extents with the
+// trash. The last one of "a" has no place.
+func almostFull(t *testing.T, below block.Disk) (p *Pool, last uint64) {
+	p = create(t, below)
+	all, _ := p.Space()
+	require.NoError(t, p.Import("a", 2*all, bytes.NewReader(fill(1, int(all-minExtent)))))
+	require.NoError(t, p.ResizeKeeping("a", all))
+	return p, all - minExtent
+}
+
+// TestCopiesForTheTrashGiveWay: the write takes the last free extent to replace one that the
+// trash shares, and then needs another.
+func TestCopiesForTheTrashGiveWay(t *testing.T) {
+	p, last := almostFull(t, ram.NewBytes(make([]byte, small), false))
+	d := use(t, p, "a")
+	require.NoError(t, block.WriteAt(d, fill(2, 2*minExtent), last-minExtent))
+	require.NoError(t, d.Close())
+	require.Equal(t, append(fill(1, int(last-minExtent)), fill(2, 2*minExtent)...), read(t, p)["a"])
+}
+
+// stalling holds back the reads of a disk until it is released.
+type stalling struct {
+	block.Disk
+	release chan struct{}
+}
+
+func (s *stalling) Submit(queue int, batch []*block.Request) {
+	if s.release != nil && batch[0].Op == block.Read {
+		<-s.release
+	}
+	s.Disk.Submit(queue, batch)
+}
+
+// TestAnotherGuestsCopyGivesWay: one guest has the last free extent for a copy that only the
+// trash made necessary, when another guest needs one.
+func TestAnotherGuestsCopyGivesWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		below := &stalling{Disk: ram.NewBytes(make([]byte, small), false)}
+		p, _ := almostFull(t, below)
+		require.NoError(t, p.Create("b", minExtent))
+		below.release = make(chan struct{})
+		var guests sync.WaitGroup
+		for _, name := range []string{"a", "b"} {
+			d := use(t, p, name)
+			defer d.Close()
+			guests.Go(func() { assert.NoError(t, block.WriteAt(d, fill(2, 512), 0)) })
+			synctest.Wait()
+		}
+		close(below.release)
+		guests.Wait()
+	})
+}
+
+func TestShrinkKeepsAFragmentedVolume(t *testing.T) {
+	for percent, format := range map[int]uint32{60: 2, 95: 3} {
+		g := newGuests(t, 64<<20, 1)
+		n := g.percent(percent)
+		g.create("a", n)
+		g.write("a", g.random.Perm(n))
+		g.trashing("a", func() error { return g.pool.ResizeKeeping("a", uint64(n-1)*minExtent) })
+		g.become("a", slices.Clone(g.model["a"][:n-1]))
+		g.reopen()
+		require.Len(t, g.pool.Trash(), 1)
+		require.Equal(t, format, g.format())
+		g.restore()
+		require.Len(t, g.model, 2)
+		g.reopen()
+	}
+}
+
+func TestRefusedSnapshotsLeaveTheTrash(t *testing.T) {
+	p := create(t, ram.NewBytes(make([]byte, small), false))
+	for i := range maxVolumes {
+		require.NoError(t, p.Create(fmt.Sprint("v", i), 512))
+	}
+	require.NoError(t, p.MoveToTrash("v0"))
+	require.ErrorContains(t, p.Snapshot(Pair{"v1", "v1@s"}, Pair{"v2", "v2@s"}), "more than 1024 volumes")
+	require.Equal(t, []string{"v0"}, trashNames(reopened(t, p)))
 }

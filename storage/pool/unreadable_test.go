@@ -138,3 +138,12 @@ func TestStateIsReadTwice(t *testing.T) {
 		openFailing(t, data, extents, func(*block.Request) bool { n++; return n >= first && n < first+4 })
 	}
 }
+
+func TestUnreadableLayout(t *testing.T) {
+	data, j, extents := journaled(t)
+	require.True(t, openFailing(t, data, extents, badBlocks(0)))
+	require.True(t, openFailing(t, data, extents, badBlocks(j.size-unit)))
+	require.False(t, openFailing(t, data, extents, badBlocks(0, j.size-unit)))
+	clear(data[j.size-unit:])
+	require.False(t, openFailing(t, data, extents, badBlocks(0)), "it may be a pool")
+}

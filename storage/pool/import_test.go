@@ -1,0 +1,64 @@
+package pool
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/storage/block"
+	"ringo/storage/faulty"
+	"ringo/storage/ram"
+)
+
+// TestImportOfALongHole: the changes of size do not pile up in memory.
+func TestImportOfALongHole(t *testing.T) {
+	p := create(t, ram.NewBytes(make([]byte, small), false))
+	d, err := p.begin("a", 0)
+	require.NoError(t, err)
+	defer d.Close()
+	require.NoError(t, d.fill(bytes.NewReader(make([]byte, 32<<20)), 0))
+	require.LessOrEqual(t, len(p.news.blocks), mostNews)
+}
+
+// TestImportPastTheLargestSize: Open would refuse a journal with such a volume.
+func TestImportPastTheLargestSize(t *testing.T) {
+	p := create(t, ram.NewBytes(make([]byte, small), false))
+	d, err := p.begin("a", (maxExtents-1)*minExtent)
+	require.NoError(t, err)
+	defer d.Close()
+	require.ErrorIs(t, d.grow(maxExtents*minExtent), block.ErrRange)
+	require.NoError(t, p.commit())
+	reopened(t, p)
+}
+
+// TestStagedFilesNeverStay, whether they are used, refused, or the power goes at any write.
+func TestStagedFilesNeverStay(t *testing.T) {
+	empty := make([]byte, small)
+	require.NoError(t, Create(ram.NewBytes(empty, false), minExtent))
+	file := fill(1, 3*minExtent)
+	unpack := func(p *Pool, result error) error {
+		return p.Stage("staged", 4*minExtent, bytes.NewReader(file), func(d block.Disk) error {
+			require.ErrorIs(t, p.MoveToTrash("staged"), ErrInUse)
+			if result != nil {
+				return result
+			}
+			return p.Import("a", 0, io.NewSectionReader(block.Reader(d), 0, int64(len(file))))
+		})
+	}
+	for cut, done := 1, false; !done; cut++ {
+		d := faulty.New(empty, faulty.Options{CutAt: cut, Seed: uint64(cut)})
+		p, err := Open(d)
+		done = err == nil && unpack(p, nil) == nil
+		p, err = Open(ram.NewBytes(d.AfterCut(), false))
+		require.NoError(t, err)
+		if got := read(t, p); done || len(got) > 0 {
+			require.Equal(t, content{"a": file}, got, "cut at %d", cut)
+		}
+		before, refusal := p.state.free, errors.New("refused")
+		require.ErrorIs(t, unpack(p, refusal), refusal)
+		require.Equal(t, before, p.state.free)
+	}
+}
