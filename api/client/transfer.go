@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,9 +36,12 @@ func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.Re
 		for u.Received < u.Size {
 			if err := c.part(ctx, path, &u, file); err != nil {
 				// What has arrived is the node's to say. If the upload is gone, its task
-				// knows why.
-				if again := c.get(ctx, path, &u); again != nil && refused(again) {
-					return false, cmp.Or(c.wait(ctx, u.Task, nil), again)
+				// knows whether it succeeded.
+				switch again := c.get(ctx, path, &u); {
+				case gone(again):
+					return false, c.wait(ctx, u.Task, nil)
+				case refused(again):
+					return false, again
 				}
 				return u.Received > before, err
 			}
@@ -122,6 +124,12 @@ var errLocal = errors.New("cannot write what has arrived")
 func refused(err error) bool {
 	var e *v1.Error
 	return errors.Is(err, errLocal) || errors.As(err, &e) && e.Status != http.StatusBadRequest && e.Status != http.StatusConflict
+}
+
+// gone says whether the node does not have what was asked for.
+func gone(err error) bool {
+	var e *v1.Error
+	return errors.As(err, &e) && e.Status == http.StatusNotFound
 }
 
 // Wait waits for the end of a task, and gives its error. progress may be nil.

@@ -172,7 +172,7 @@ func (n *Node) ImportVolume(full, file string) error {
 }
 
 // Image gives a file of the bundle as the disk that it is the image of. It refuses formats
-// that cannot be read, and a qcow2 image that lacks its end.
+// that cannot be read, and an image that lacks its end.
 func (n *Node) Image(file string) (block.Disk, error) {
 	b, data, err := n.imageFile(file)
 	if err != nil {

@@ -71,6 +71,7 @@ var kinds = []struct {
 	{block.ErrNoSpace, http.StatusInsufficientStorage, "delete volumes, or take a larger pool"},
 	{block.ErrRange, http.StatusUnprocessableEntity, ""},
 	{imagefile.ErrFormat, http.StatusUnprocessableEntity, "do that, or take the file as it is with ringoctl's --format raw"},
+	{imagefile.ErrTruncated, http.StatusUnprocessableEntity, "download or copy the image again, or take the file as it is with ringoctl's --format raw"},
 	{imagefile.ErrSector, http.StatusUnprocessableEntity, "do that, or take a raw file as it is with ringoctl's --format raw"},
 	{qcow2.ErrIncomplete, http.StatusUnprocessableEntity, "download or copy the image again"},
 	{qcow2.ErrCorrupt, http.StatusUnprocessableEntity, "check the image with qemu-img check"},

@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/storage/iso9660"
 )
 
 func gzipped(t *testing.T, content []byte) []byte {
@@ -49,12 +50,14 @@ func TestUploadsAreWholeOrRefused(t *testing.T) {
 	cluster := noise(t, 64<<10)
 	whole := deflated(t, cluster)
 	fixedVHD := append(append(noise(t, mib), "conectix"...), make([]byte, 504)...)
+	cutISO := iso9660.Make("label", []iso9660.File{{Name: "a", Data: cluster}})[:64<<10]
 	for _, x := range []struct {
 		file []byte
 		says string
 	}{
 		{whole[:100], "incomplete"}, {whole[:3<<16+8], "incomplete"}, {whole[:len(whole)-30000], "incomplete"}, {whole[:len(whole)-20], "incomplete"},
 		{append([]byte("KDMV"), make([]byte, 4*mib)...), "qemu-img convert -f vmdk"},
+		{cutISO, "its ISO 9660 volume descriptor describes"},
 		{fixedVHD, "qemu-img convert -f vpc"},
 		{gzipped(t, make([]byte, mib)), "gzip -dc"},
 		{[]byte("<html>Not found"), "--format raw"},
@@ -76,7 +79,7 @@ func TestUploadsAreWholeOrRefused(t *testing.T) {
 	for _, x := range []struct {
 		file, want []byte
 		format     string
-	}{{whole, cluster, ""}, {initrd, initrd, v1.FormatAuto}, {fixedVHD, fixedVHD, v1.FormatRaw}, {whole, whole, v1.FormatRaw}} {
+	}{{whole, cluster, ""}, {initrd, initrd, v1.FormatAuto}, {fixedVHD, fixedVHD, v1.FormatRaw}, {whole, whole, v1.FormatRaw}, {cutISO, cutISO, v1.FormatRaw}} {
 		require.NoError(t, upload(x.file, x.format))
 		require.True(t, bytes.HasPrefix(content(t, c, "main/x"), x.want))
 		require.NoError(t, c.Do(t.Context(), http.MethodDelete, "/v1/volumes/main/x", client.Any, nil, nil))

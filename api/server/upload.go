@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -16,7 +17,6 @@ import (
 	"ringo/api/v1"
 	"ringo/storage/block"
 	"ringo/storage/imagefile"
-	"ringo/storage/pool"
 	"ringo/storage/qcow2"
 )
 
@@ -24,9 +24,7 @@ const (
 	uploadPath = "/v1/uploads/"
 	maxUploads = 16
 	// uploadIdle is how long an upload waits for its client to come back.
-	uploadIdle = time.Hour
-	// stagedName is added to the name of a volume that holds an image still packed.
-	stagedName     = ".upload"
+	uploadIdle     = time.Hour
 	largestCluster = 2 << 20 // of qcow2
 )
 
@@ -187,24 +185,18 @@ func (s *Server) store(ctx context.Context, t *task, u *upload, file v1.NewUploa
 	}
 	u.mu.Unlock()
 	if !packed {
-		return p.Import(name, 0, r)
+		return p.Import(name, roundUp(file.Size, uint64(p.Sector())), r)
 	}
 	// The file may end within a cluster, which is read whole.
-	if err := p.Import(name+stagedName, (file.Size/largestCluster+1)*largestCluster, r); err != nil {
-		return err
-	}
-	err = s.unpack(ctx, t, p, file, name+stagedName)
-	return errors.Join(err, p.Delete(name+stagedName))
+	return p.Stage(name, roundUp(file.Size, largestCluster), r, func(d block.Disk) error { return s.unpack(ctx, t, file, d) })
 }
 
-// unpack makes a volume of the qcow2 image in another.
-func (s *Server) unpack(ctx context.Context, t *task, p *pool.Pool, file v1.NewUpload, staged string) error {
-	d, err := p.Volume(staged)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	if err := qcow2.CheckLength(block.Reader(d), file.Size); err != nil {
+// roundUp gives the next multiple of unit, or the last one that there is.
+func roundUp(n, unit uint64) uint64 { return (min(n, math.MaxUint64-unit) + unit - 1) / unit * unit }
+
+// unpack makes a volume of the qcow2 image on a disk.
+func (s *Server) unpack(ctx context.Context, t *task, file v1.NewUpload, d block.Disk) error {
+	if err := qcow2.Check(block.Reader(d), file.Size, qcow2.CheckOptions{}); err != nil {
 		return err
 	}
 	image, err := qcow2.Open(d, qcow2.Options{ReadOnly: true, Backing: func(name, _ string) (block.Disk, error) {
@@ -247,10 +239,14 @@ func (u *upload) receive(w http.ResponseWriter, r *http.Request) error {
 		return fault(http.StatusConflict, fmt.Sprintf("the part begins at %d, and %d bytes have arrived", offset, v.Received), "go on where the upload is")
 	case r.ContentLength > 0 && uint64(r.ContentLength) > left:
 		return fault(http.StatusUnprocessableEntity, fmt.Sprintf("the part has %d bytes, and %d are missing", r.ContentLength, left), "")
+	case left == 0:
+		return nil
 	}
 	u.idle.Stop()
 	err = u.take(io.LimitReader(newStallReader(w, r), int64(left)))
-	u.idle.Reset(uploadIdle)
+	if u.state().Received < v.Size { // after that the client has nothing to send, however long the rest takes
+		u.idle.Reset(uploadIdle)
+	}
 	return err
 }
 

@@ -82,7 +82,7 @@ func bundleMake(args []string, out io.Writer) error {
 
 // checkFiles judges the content of a bundle's files.
 func checkFiles(b *bundle.Bundle) error {
-	if problems := imagecheck.Problems(b); len(problems) > 0 {
+	if problems := imagecheck.Verify(b); len(problems) > 0 {
 		return problems
 	}
 	return checkMicrocode(b)

@@ -3,13 +3,16 @@ package main
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
 	"ringo/api/server/servertest"
+	"ringo/storage/iso9660"
 )
 
 func TestUploadOfAForeignFormat(t *testing.T) {
@@ -49,4 +52,55 @@ func TestBundleWithAForeignImage(t *testing.T) {
 		ok(t, "bundle", "make", "-o", out, dir)
 		ok(t, "bundle", "check", out)
 	}
+}
+
+// TestBundleCheckAgreesWithUpload on images of qemu-img. An upload takes no backing file.
+func TestBundleCheckAgreesWithUpload(t *testing.T) {
+	if _, err := exec.LookPath("qemu-img"); err != nil && os.Getenv("RINGO_REQUIRE_QEMU") == "" {
+		t.Skip("qemu-img is not installed")
+	}
+	at(t, servertest.New(t), "ann")
+	dir := t.TempDir()
+	disk, base := filepath.Join(dir, "disk"), filepath.Join(dir, "base")
+	qemu := func(command string) {
+		c := exec.Command("qemu-img", strings.Fields(command)...)
+		c.Dir = dir
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	refuses := func(says string, args ...string) {
+		code, _, errOut := call(args...)
+		require.Equal(t, exitFailed, code, says)
+		require.Regexp(t, says, errOut)
+	}
+	pack := []string{"bundle", "make", "-o", filepath.Join(dir, "out"), dir}
+	bothRefuse := func(says string) {
+		refuses(says, pack...)
+		refuses(says, "volume", "upload", disk)
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "ringo.yaml"), []byte("vms:\n- name: demo\n  memory: 256M\n  disks:\n  - image: disk\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "raw"), bytes.Repeat([]byte("content "), 32<<10), 0o600))
+
+	qemu("convert -O qcow2 -o extended_l2=on raw disk")
+	bothRefuse("extended L2 entries; qemu-img convert")
+	qemu("convert -O qcow2 raw disk")
+	qemu("snapshot -c one disk")
+	bothRefuse("internal snapshots; qemu-img convert")
+
+	qemu("convert -O qcow2 -c raw disk")
+	ok(t, pack...)
+	file, err := os.ReadFile(disk)
+	require.NoError(t, err)
+	clear(file[5<<16:][:64]) // the first cluster, behind five of metadata
+	require.NoError(t, os.WriteFile(disk, file, 0o600))
+	bothRefuse("corrupt: the compressed cluster")
+
+	require.NoError(t, os.WriteFile(disk, iso9660.Make("label", []iso9660.File{{Name: "a", Data: file}})[:64<<10], 0o600))
+	bothRefuse("incomplete: .*ISO 9660.*format:? raw")
+
+	qemu("convert -O qcow2 raw base")
+	qemu("create -f qcow2 -b base -F qcow2 disk")
+	ok(t, pack...)
+	require.NoError(t, os.Truncate(base, 6<<16))
+	refuses(`backing file "base": .* incomplete`, pack...)
 }

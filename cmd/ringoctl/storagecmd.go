@@ -273,7 +273,7 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 	if !format.raw {
 		// The node does the same, but sees the end of a file only when all of it was sent.
 		switch err := imagefile.CheckVolume(f, uint64(length)); {
-		case errors.Is(err, imagefile.ErrFormat):
+		case errors.Is(err, imagefile.ErrFormat), errors.Is(err, imagefile.ErrTruncated):
 			return fmt.Errorf("%s: %w; --format raw takes the file as it is", args[0], err)
 		case err != nil:
 			return fmt.Errorf("%s: %w", args[0], err)

@@ -2,16 +2,18 @@ package imagefile
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 
 	"ringo/storage/qcow2"
 )
 
-// headSize holds every signature, and a GPT's header with either sector size.
-const headSize = 8192
+// headSize holds every signature, a GPT's header with either sector size, and the first volume
+// descriptors of ISO 9660.
+const headSize = 40 << 10
 
-// CheckDisk refuses a file that is neither a raw disk nor a whole qcow2 image.
-func CheckDisk(file io.ReaderAt, length uint64) error {
+// CheckDisk refuses a file that is neither a whole raw disk nor a whole qcow2 image.
+func CheckDisk(file io.ReaderAt, length uint64, o qcow2.CheckOptions) error {
 	head, err := readAt(file, 0, min(length, headSize))
 	if err != nil {
 		return err
@@ -20,7 +22,10 @@ func CheckDisk(file io.ReaderAt, length uint64) error {
 		return f.refusal()
 	}
 	if isQcow2(head) {
-		return qcow2.CheckLength(file, length)
+		return qcow2.Check(file, length, o)
+	}
+	if err := checkLength(head, length); err != nil {
+		return err
 	}
 	n := min(length, tailSize)
 	tail, err := readAt(file, length-n, n)
@@ -40,7 +45,7 @@ func CheckVolume(file io.ReaderAt, length uint64) error {
 	if f := recognise(head); f != nil && f.holdsBootFile(head) {
 		return nil
 	}
-	return CheckDisk(file, length)
+	return CheckDisk(file, length, qcow2.CheckOptions{})
 }
 
 func (f *format) holdsBootFile(head []byte) bool {
@@ -76,7 +81,7 @@ func Stream(r io.Reader, length uint64, sector uint32) (all io.Reader, qcow2 boo
 	case f != nil || isQcow2(head):
 		return all, f == nil, nil
 	}
-	return &tailChecker{r: all}, false, checkSector(head, length, sector)
+	return &tailChecker{r: all}, false, cmp.Or(checkLength(head, length), checkSector(head, length, sector))
 }
 
 // tailChecker gives the result of checkTail in place of io.EOF, if that is an error.

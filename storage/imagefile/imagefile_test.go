@@ -18,6 +18,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 	"github.com/ulikunitz/xz"
+
+	"ringo/storage/qcow2"
 )
 
 // judge gives the verdict on a file for a volume, on which both ways to read it must agree.
@@ -41,7 +43,7 @@ func requireRefused(t *testing.T, file []byte, words ...string) {
 	for _, w := range words {
 		require.ErrorContains(t, err, w)
 	}
-	require.Equal(t, err, CheckDisk(bytes.NewReader(file), uint64(len(file))))
+	require.Equal(t, err, CheckDisk(bytes.NewReader(file), uint64(len(file)), qcow2.CheckOptions{}))
 }
 
 func noise(n int) []byte {
@@ -110,7 +112,7 @@ func TestCompressed(t *testing.T) {
 		for _, boot := range [][]byte{[]byte("070701"), append([]byte("070701"), rest...), append([]byte("\x7fELF"), rest...), append(make([]byte, 0x202), "HdrS"...)} {
 			file := written(t, boot, c.writer)
 			require.NoError(t, judge(t, file), c.name)
-			require.ErrorIs(t, CheckDisk(bytes.NewReader(file), uint64(len(file))), ErrFormat, "it is no disk")
+			require.ErrorIs(t, CheckDisk(bytes.NewReader(file), uint64(len(file)), qcow2.CheckOptions{}), ErrFormat, "it is no disk")
 		}
 	}
 }

@@ -2,9 +2,11 @@ package pool
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"ringo/storage/block"
 )
@@ -28,10 +30,14 @@ func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error
 	return p.fillNew("keep", name, size, flagSnapshot, func(d *Disk) error { return fill(d) })
 }
 
-// Stage gives use a temporary volume of a size with what r gives. Nobody else can open it, and
-// it is gone when Stage returns or the power goes.
+// Stage gives use a temporary volume of a size with what r gives, to make the volume name of it.
+// Nobody else can open it, and it is gone when Stage returns or the power goes.
 func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
-	d, err := p.begin(name, size)
+	if err := p.vacant(name); err != nil {
+		return fmt.Errorf("create volume: %w", err)
+	}
+	suffix := ".upload-" + strings.ToLower(rand.Text()[:8])
+	d, err := p.begin(strings.TrimSuffix(name[:min(len(name), maxName-len(suffix))], "@")+suffix, size)
 	if err != nil {
 		return err
 	}

@@ -39,26 +39,26 @@ func TestStagedFilesNeverStay(t *testing.T) {
 	empty := make([]byte, small)
 	require.NoError(t, Create(ram.NewBytes(empty, false), minExtent))
 	file := fill(1, 3*minExtent)
-	unpack := func(p *Pool, result error) error {
-		return p.Stage("staged", 4*minExtent, bytes.NewReader(file), func(d block.Disk) error {
-			require.ErrorIs(t, p.MoveToTrash("staged"), ErrInUse)
+	unpack := func(p *Pool, name string, result error) error {
+		return p.Stage(name, 4*minExtent, bytes.NewReader(file), func(d block.Disk) error {
+			require.ErrorIs(t, p.MoveToTrash(d.Info().Serial), ErrInUse)
 			if result != nil {
 				return result
 			}
-			return p.Import("a", 0, io.NewSectionReader(block.Reader(d), 0, int64(len(file))))
+			return p.Import(name, 0, io.NewSectionReader(block.Reader(d), 0, int64(len(file))))
 		})
 	}
 	for cut, done := 1, false; !done; cut++ {
 		d := faulty.New(empty, faulty.Options{CutAt: cut, Seed: uint64(cut)})
 		p, err := Open(d)
-		done = err == nil && unpack(p, nil) == nil
+		done = err == nil && unpack(p, "a", nil) == nil
 		p, err = Open(ram.NewBytes(d.AfterCut(), false))
 		require.NoError(t, err)
 		if got := read(t, p); done || len(got) > 0 {
 			require.Equal(t, content{"a": file}, got, "cut at %d", cut)
 		}
 		before, refusal := p.state.free, errors.New("refused")
-		require.ErrorIs(t, unpack(p, refusal), refusal)
+		require.ErrorIs(t, unpack(p, "b", refusal), refusal)
 		require.Equal(t, before, p.state.free)
 	}
 }

@@ -74,12 +74,16 @@ func (h *header) cluster() uint64 { return 1 << h.ClusterBits }
 
 // readHeader reads the first cluster and refuses what cannot be used.
 func readHeader(d block.Disk) (*header, error) {
-	info := d.Info()
+	return parseHeader(d.Info(), func(p []byte) error { return block.ReadAt(d, p, 0) })
+}
+
+// parseHeader is readHeader for a disk whose beginning a function reads.
+func parseHeader(info block.Info, read func([]byte) error) (*header, error) {
 	first := make([]byte, min(info.Size, max(uint64(info.Sector), 512)))
 	if len(first) < 512 {
 		return nil, ErrNoImage
 	}
-	if err := block.ReadAt(d, first, 0); err != nil {
+	if err := read(first); err != nil {
 		return nil, err
 	}
 	h := new(header)
@@ -99,7 +103,7 @@ func readHeader(d block.Disk) (*header, error) {
 		h.Incompatible, h.Compatible, h.Autoclear, h.RefcountOrder, h.Length = 0, 0, 0, 4, lengthV2
 	}
 	all := make([]byte, min(info.Size, max(h.cluster(), uint64(info.Sector))))
-	if err := block.ReadAt(d, all, 0); err != nil {
+	if err := read(all); err != nil {
 		return nil, err
 	}
 	if err := h.readExtensions(all); err != nil {

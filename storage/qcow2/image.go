@@ -82,13 +82,11 @@ func (m *Image) openBacking(o Options) error {
 		return nil
 	}
 	name, format := m.backingName, m.backingFormat
-	switch {
-	case o.Backing == nil:
+	if o.Backing == nil {
 		return fmt.Errorf("%w: it needs the backing file %q, and none was given", ErrUnsupported, name)
-	case format != "raw" && format != "qcow2":
-		return fmt.Errorf("%w: the format of its backing file %q is %q, but must be raw or qcow2; qemu-img rebase -u -F sets it", ErrUnsupported, name, format)
-	case o.depth == mostChain:
-		return fmt.Errorf("%w: it has more than %d backing files", ErrUnsupported, mostChain)
+	}
+	if err := m.refuseBacking(o.depth); err != nil {
+		return err
 	}
 	d, err := o.Backing(name, format)
 	if err != nil {
@@ -106,6 +104,17 @@ func (m *Image) openBacking(o Options) error {
 	m.backing, m.under = d, d.Info().Size
 	m.info.Sector = max(m.info.Sector, d.Info().Sector)
 	m.info.Physical = max(m.info.Physical, m.info.Sector)
+	return nil
+}
+
+// refuseBacking says why the backing file of an image with so many above it cannot be used.
+func (h *header) refuseBacking(depth int) error {
+	switch name, format := h.backingName, h.backingFormat; {
+	case format != "raw" && format != "qcow2":
+		return fmt.Errorf("%w: the format of its backing file %q is %q, but must be raw or qcow2; qemu-img rebase -u -F sets it", ErrUnsupported, name, format)
+	case depth == mostChain:
+		return fmt.Errorf("%w: it has more than %d backing files", ErrUnsupported, mostChain)
+	}
 	return nil
 }
 
