@@ -51,12 +51,14 @@ func invalid(asked string, status int, msg string, errs []error) *v1.Error {
 func (s *Server) newRoutes() *routes {
 	mux := http.NewServeMux()
 	r := &routes{server: s, mux: mux}
+	schemas := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
+	schemas.RegisterTypeAlias(reflect.TypeFor[v1.Names](), reflect.TypeFor[[]string]())
 	r.api = huma.NewAPI(huma.Config{
 		OpenAPI: &huma.OpenAPI{
 			OpenAPI: "3.1.0",
 			Info:    &huma.Info{Title: "Ringo", Version: "1", Description: "The management API of a node."},
 			Components: &huma.Components{
-				Schemas: huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer),
+				Schemas: schemas,
 				SecuritySchemes: map[string]*huma.SecurityScheme{
 					byToken:       {Type: "http", Scheme: "bearer"},
 					bySession:     {Type: "apiKey", In: "cookie", Name: cookieName},

@@ -83,7 +83,7 @@ func (s *Server) volume(full string, v pool.Info) v1.Volume {
 			users = append(users, vm.Name())
 		}
 	}
-	return v1.Volume{Name: full, Version: versionOf(values...), Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: users}
+	return v1.Volume{Name: full, Version: versionOf(values...), Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
 }
 
 // findVolume gives a volume with its pool.

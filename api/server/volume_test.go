@@ -224,3 +224,16 @@ func TestAFullPoolEndsAnUpload(t *testing.T) {
 	err := c.Upload(t.Context(), "main/large", bytes.NewReader(image), int64(len(image)), nil)
 	refused(t, http.StatusInsufficientStorage, err)
 }
+
+func TestUsersOfAVolumeAreDescribedAsAnArray(t *testing.T) {
+	type schema struct {
+		Type       any
+		Items      *schema
+		Properties map[string]schema
+	}
+	api, err := client.Get[struct {
+		Components struct{ Schemas map[string]schema }
+	}](t.Context(), newSite(t).As("ann"), "/v1/openapi.json")
+	require.NoError(t, err)
+	require.Equal(t, schema{Type: "array", Items: &schema{Type: "string"}}, api.Components.Schemas["Volume"].Properties["used-by"])
+}

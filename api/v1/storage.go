@@ -52,8 +52,8 @@ type Volume struct {
 	Used    uint64 `json:"used" doc:"bytes that it takes in the pool"`
 	InUse   bool   `json:"in-use" doc:"a VM, an upload or a download has it"`
 	// Snapshot is left out for others.
-	Snapshot bool     `json:"snapshot,omitempty" doc:"it stays as it is, and belongs to a snapshot of a VM"`
-	UsedBy   []string `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
+	Snapshot bool  `json:"snapshot,omitempty" doc:"it stays as it is, and belongs to a snapshot of a VM"`
+	UsedBy   Names `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
 }
 
 // Trashed is a deleted volume, or a volume as it was before a shrink, that can be restored.

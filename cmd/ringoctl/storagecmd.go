@@ -160,7 +160,7 @@ func (r *remote) volumeCommands() *cobra.Command {
 	var format imageFormat
 	return group("volume", "make, fill, read and delete the disks of VMs that lie in pools",
 		listOf(r, "/v1/volumes", "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY"}, func(v *v1.Volume) []any {
-			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy, ",")}
+			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy.List(), ",")}
 		}),
 		change("create POOL/NAME SIZE", "make an empty volume; it takes space as it is written", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			n, err := bundle.ParseSize(args[1])

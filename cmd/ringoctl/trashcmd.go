@@ -20,8 +20,8 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss string
 	}
 	out := cmd.ErrOrStderr()
 	fmt.Fprintf(out, "%s has %s and takes %s. %s\n", v.Name, size(v.Size), human(v.Used), loss)
-	if len(v.UsedBy) > 0 {
-		fmt.Fprintf(out, "VMs that use it: %s.\n", strings.Join(v.UsedBy, ", "))
+	if v.UsedBy != "" {
+		fmt.Fprintf(out, "VMs that use it: %s.\n", strings.Join(v.UsedBy.List(), ", "))
 	}
 	if v.InUse {
 		fmt.Fprintln(out, "It is in use now.")
