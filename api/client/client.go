@@ -34,7 +34,24 @@ type Config struct {
 	// does not help. 0: a second.
 	Retry time.Duration
 	// Dial opens the TCP connections; nil uses this machine's network.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	Dial Dialer
+}
+
+// Dialer opens connections, as a *net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// DialWith makes a Dialer of a function. It is a pointer, so that Configs can be compared.
+func DialWith(f func(ctx context.Context, network, address string) (net.Conn, error)) Dialer {
+	return (*dialFunc)(&f)
+}
+
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// DialContext implements Dialer.
+func (f *dialFunc) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	return (*f)(ctx, network, address)
 }
 
 // Client talks to one node. Any goroutine may use it.
@@ -72,10 +89,10 @@ func New(c Config) *Client {
 		t.Certificates = []tls.Certificate{{Certificate: [][]byte{c.User.Certificate.Raw}, PrivateKey: c.User.Key}}
 	}
 	if c.Dial == nil {
-		c.Dial = (&net.Dialer{Timeout: dialTime}).DialContext
+		c.Dial = &net.Dialer{Timeout: dialTime}
 	}
 	return &Client{host: host, via: c.Via, token: c.Token, retry: cmp.Or(c.Retry, time.Second), http: &http.Client{Transport: &http.Transport{
-		DialContext:     c.Dial,
+		DialContext:     c.Dial.DialContext,
 		TLSClientConfig: t, TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime, IdleConnTimeout: idleTime,
 	}}}
 }

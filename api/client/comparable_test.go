@@ -35,6 +35,7 @@ func TestReleasedTypesStayComparable(t *testing.T) {
 		reflect.TypeFor[bundle.Syslog](),
 		reflect.TypeFor[bundle.VMConsole](),
 		reflect.TypeFor[client.Client](),
+		reflect.TypeFor[client.Config](),
 		reflect.TypeFor[v1.BalanceMove](),
 		reflect.TypeFor[v1.BalanceNode](),
 		reflect.TypeFor[v1.Changed](),

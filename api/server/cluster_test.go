@@ -159,7 +159,7 @@ func testEventsOfAnotherNode(t *testing.T) {
 	require.NoError(t, i.Keys.WriteUser("ann", dir))
 	k, err := client.Keys(dir)
 	require.NoError(t, err)
-	k.Address, k.Node, k.Via, k.Dial = a.Address, "a", "b", i.Network.Dial
+	k.Address, k.Node, k.Via, k.Dial = a.Address, "a", "b", client.DialWith(i.Network.Dial)
 	c := client.New(k)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -93,11 +93,11 @@ func (r *rig) client() (*client.Client, chan *servertest.Conn) {
 		k.Via = r.Name
 	}
 	conns := make(chan *servertest.Conn, 100)
-	k.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
+	k.Dial = client.DialWith(func(ctx context.Context, _, _ string) (net.Conn, error) {
 		c := r.entry.dial()
 		conns <- c
 		return c, nil
-	}
+	})
 	c := client.New(k)
 	r.t.Cleanup(c.Close)
 	return c, conns

@@ -118,7 +118,7 @@ func TestAnswerToTheLastPartIsLost(t *testing.T) {
 		k, err := client.Keys(dir)
 		require.NoError(t, err)
 		k.Address, k.Node = r.Address, r.Name
-		k.Dial = func(context.Context, string, string) (net.Conn, error) { return losing{r.dial(), &lose}, nil }
+		k.Dial = client.DialWith(func(context.Context, string, string) (net.Conn, error) { return losing{r.dial(), &lose}, nil })
 		c := client.New(k)
 		defer c.Close()
 		require.NoError(t, c.Upload(t.Context(), "main/x", noticed{bytes.NewReader(data), &lose}, 512, nil))

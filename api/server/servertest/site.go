@@ -161,7 +161,7 @@ func (s *Site) From(dir string) *client.Client {
 	require.NoError(s.t, err)
 	k.Address, k.Node, k.Retry = s.Address, s.Name, time.Millisecond
 	if s.Network != nil {
-		k.Dial = s.Network.Dial
+		k.Dial = client.DialWith(s.Network.Dial)
 	}
 	c := client.New(k)
 	s.t.Cleanup(c.Close)
