@@ -38,6 +38,8 @@ type Config struct {
 	Place   func() state.Place // where this node is reached now
 	// Unit opens a unit of a SAN.
 	Unit func(name string) (d block.Shared, free func() error, err error)
+	// Drift is that of agent.Config.
+	Drift float64
 }
 
 var (

@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/api/node"
@@ -57,4 +58,9 @@ func (s *session) observe(leased bool, quorumDisk string, disarmed bool) {
 		}
 		log.Errorf("cluster %s: %s", s.known.Name, s.disarmed)
 	}
+}
+
+// Sound reports whether nothing is wrong with the node's membership, if it has one.
+func (m *Member) Sound() bool {
+	return !slices.ContainsFunc(m.Problems(), func(p node.Problem) bool { return p.Kind == node.Membership })
 }

@@ -104,7 +104,7 @@ func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, er
 	s.links = link.New(c)
 	s.agent = agent.New(agent.Config{
 		Core:    core.Options{Name: m.c.Keys.Name, Memory: m.c.Node.Lends(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members))},
-		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.notice, Record: s.swap,
+		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.notice, Record: s.swap, Drift: m.c.Drift,
 	})
 	m.c.Node.SetCluster(s)
 	s.work.Go(func() { _ = s.links.Serve(listener) })

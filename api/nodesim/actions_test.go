@@ -1,18 +1,24 @@
 package nodesim
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"time"
 
 	"ringo/api/v1"
+	"ringo/storage/medium/mediumtest"
 )
+
+// updateTime is how long the administrator waits for a rolling update.
+const updateTime = 8 * time.Minute
 
 // admin is the administrator. Requests may fail in any way while there are faults.
 type admin struct {
 	*world
 	ownBusy   chan struct{}      // held during an action on the own VM
 	snapshots map[string]content // of the own VM, guarded by ownBusy
+	ownHome   *machine           // likewise; nil after a migration that may have left it anywhere
 	count     int
 }
 
@@ -25,20 +31,12 @@ func (a *admin) place(g *guest) *machine {
 	return any
 }
 
-// migrateSlowly moves the VM with the qcow2 image, without a fault, while the image still grows.
-func (a *admin) migrateSlowly() {
-	from, to := a.machines[0], a.machines[1]
-	if all := a.guests[1].running(); len(all) > 0 && all[0].on != from {
-		from, to = all[0].on, from
-	}
-	if err := a.ask(from, http.MethodPost, "/v1/vms/"+imageVM+"/move", v1.Move{To: to.name, Limit: slowCopy}); err != nil {
-		a.failf("without a fault: %v", err)
-	}
-}
+// movable are the guests that the administrator has tried to protect.
+func (a *admin) movable() []*guest { return a.guests[:len(a.guests)-1] }
 
 // act begins a random action, and gives the machines that it concerns.
 func (a *admin) act() []*machine {
-	g, other := pick(a.world, a.guests[:2]), pick(a.world, a.machines)
+	g, other := pick(a.world, a.movable()), pick(a.world, a.machines)
 	at, path := a.place(g), "/v1/vms/"+g.name
 	do := func(m *machine, path string, body any) { _ = a.ask(m, http.MethodPost, path, body) }
 	pause := a.between(time.Millisecond, 5*time.Second)
@@ -53,8 +51,11 @@ func (a *admin) act() []*machine {
 		action = func() { do(other, path+"/stop", nil); time.Sleep(pause); do(other, path+"/start", nil) }
 	case 7:
 		action = func() { do(at, "/v1/cluster/drain", v1.Drain{}); time.Sleep(pause); do(at, "/v1/cluster/resume", nil) }
-	case 8: // as an update does it
+	case 8:
 		action = func() { do(at, "/v1/node/restart", nil) }
+		if a.rand.IntN(8) == 0 {
+			action = func() { _ = a.update(other) }
+		}
 	case 9:
 		edited := fmt.Sprint("edit=", a.count)
 		action = func() { a.edit(other, g, edited) }
@@ -71,10 +72,23 @@ func (a *admin) act() []*machine {
 
 func (a *admin) edit(m *machine, g *guest, cmdline string) {
 	d := v1.Definition{Name: g.name, Memory: 2 * mib, Kernel: "talk", Autostart: true, Cmdline: cmdline, Disks: []v1.DefinedDisk{{SAN: g.name + "/1"}, {RAM: 64 << 10}}}
-	if g.name == imageVM {
+	switch g.name {
+	case imageVM:
 		d.Disks[0].Format = "qcow2"
+	case disklessVM:
+		d.Disks = nil
 	}
 	_ = a.ask(m, http.MethodPut, "/v1/vms/"+g.name, d)
+}
+
+// update puts a new image on all nodes, one after the other.
+func (a *admin) update(through *machine) error {
+	ctx, cancel := context.WithTimeout(context.Background(), updateTime)
+	defer cancel()
+	a.logf("%s is asked to update the cluster", through.name)
+	err := through.api.UpdateCluster(ctx, mediumtest.Image(1, 4096), a.logf)
+	a.logf("the update ends: %v", err)
+	return err
 }
 
 // twin tries to protect and start a VM on the LUN of the VM with the image.
@@ -98,7 +112,12 @@ func (a *admin) actOnOwn(at, other *machine) func() {
 		}
 		switch kind {
 		case 0:
-			_ = a.ask(at, http.MethodPost, path+"/move", v1.Move{To: other.address.String()})
+			if at == other {
+				return
+			}
+			if a.ownHome = other; a.ask(at, http.MethodPost, path+"/move", v1.Move{To: other.address.String()}) != nil {
+				a.ownHome = nil
+			}
 		case 1:
 			a.own.rest(func(c *content) {
 				if a.ask(at, http.MethodPost, path+"/snapshots", v1.NewSnapshot{Name: name}) == nil {
@@ -137,7 +156,7 @@ func (a *admin) maintain() {
 		time.Sleep(2 * time.Second)
 		must(m, path+"/unprotect", nil)
 		must(m, path+"/start", nil)
-		a.mustWrite(5*time.Second, a.guests[1])
+		a.mustWrite(5*time.Second, a.image)
 		must(m, path+"/stop", nil)
 		must(m, path+"/protect", v1.Protect{})
 		must(m, path+"/start", nil)
@@ -150,5 +169,11 @@ func (a *admin) maintain() {
 		}
 	case 2:
 		_ = a.ask(m, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: "spare/1"}) // it may be refused
+	case 3:
+		if a.rand.IntN(8) == 0 {
+			if err := a.update(m); err != nil {
+				a.failf("without a fault: %v", err)
+			}
+		}
 	}
 }

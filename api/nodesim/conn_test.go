@@ -77,7 +77,8 @@ func (c *conn) link() (delivers, reset bool, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	open := n.open(from.address, to.address)
-	return open, n.ended || n.hosts[to.address] != to || open && n.hosts[from.address] != from, n.changed
+	reset = n.ended || n.hosts[to.address] != to || open && n.hosts[from.address] != from
+	return open, reset || n.wasReset(c.local, c.remote) || n.wasReset(c.remote, c.local), n.changed
 }
 
 func (c *conn) Read(p []byte) (int, error) {

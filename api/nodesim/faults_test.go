@@ -7,35 +7,41 @@ import (
 	"ringo/storage/block"
 )
 
-// fault begins a random fault that concerns a machine, and ends it after a random time.
-func (w *world) fault(m *machine) {
+// A fault begins on a machine, and returns what ends it.
+type fault func(*machine) (end func())
+
+// randomFault injects any fault for a short, a middling or a long time.
+func (w *world) randomFault(m *machine) {
 	lasts := pick(w, []time.Duration{w.between(time.Millisecond, 2*time.Second), w.between(2*time.Second, 8*time.Second), w.between(8*time.Second, 40*time.Second)})
-	var end func()
-	switch w.rand.IntN(12) {
-	case 0, 1, 2:
-		end = w.powerLoss(m)
-	case 3, 4:
-		end = w.partition(m, w.machines)
-	case 5:
-		end = w.partition(m, []*machine{pick(w, w.machines)})
-	case 6:
-		end = w.pathLoss([]*machine{m}, w.rand.IntN(2))
-	case 7:
-		end = w.pathLoss([]*machine{m}, 0, 1)
-	case 8:
-		end = w.arrayRestart()
-	case 9:
-		end = w.hungDisk(m)
-	case 10:
-		end = w.failingDisk(m)
-	case 11: // it is cut off from everything, so its writes arrive late
-		partition, paths := w.partition(m, w.machines), w.pathLoss([]*machine{m}, 0, 1)
-		end = func() { partition(); paths() }
-	}
+	w.inject(pick(w, []fault{
+		w.powerLoss, w.powerLoss, w.powerLoss, w.isolation, w.isolation, w.oneLink, w.onePath, w.bothPaths, w.blackout,
+		w.arrayRestart, w.hungDisk, w.failingDisk, w.bootWithFailingDisk,
+	}), m, lasts)
+}
+
+func (w *world) inject(f fault, m *machine, lasts time.Duration) {
+	end := f(m)
 	w.background(func() {
 		time.Sleep(lasts)
 		end()
 	})
+}
+
+func (w *world) isolation(m *machine) func() { return w.partition(m, w.machines) }
+func (w *world) oneLink(m *machine) func()   { return w.partition(m, []*machine{w.another(m)}) }
+func (w *world) onePath(m *machine) func()   { return w.pathLoss([]*machine{m}, w.rand.IntN(2)) }
+func (w *world) bothPaths(m *machine) func() { return w.pathLoss([]*machine{m}, 0, 1) }
+
+// blackout cuts a machine off from everything, so that its writes arrive late.
+func (w *world) blackout(m *machine) func() {
+	partition, paths := w.isolation(m), w.bothPaths(m)
+	return func() { partition(); paths() }
+}
+
+// resetConnections ends those from a machine to another's API, which live migration uses.
+func (w *world) resetConnections(from, to *machine) {
+	w.logf("the connections from %s to the API of %s are reset", from.name, to.name)
+	w.net.reset(from.address, netip.AddrPortFrom(to.address, apiPort))
 }
 
 // all ends several faults.
@@ -93,7 +99,7 @@ func (w *world) pathLoss(machines []*machine, fabrics ...int) func() {
 	return w.all(what, ends)
 }
 
-func (w *world) arrayRestart() func() {
+func (w *world) arrayRestart(*machine) func() {
 	w.logf("the arrays restart")
 	end := w.pathLoss(w.machines, 0, 1)
 	for _, target := range w.targets {
@@ -106,17 +112,43 @@ func (w *world) hungDisk(m *machine) func() {
 	return w.all("a disk of "+m.name+" hangs", []func(){pick(w, m.disks).hang()})
 }
 
-// failingDisk fails some reads or writes of a disk. The machine is restarted afterwards if it
-// could not open its pool or settings meanwhile: it tries that only when it boots.
+// hungLog hangs the disk of the cluster's log.
+func (w *world) hungLog(m *machine) func() {
+	return w.all("the pool's disk of "+m.name+" hangs", []func(){m.disks[0].hang()})
+}
+
+// failingDisk fails some reads or writes of a disk.
 func (w *world) failingDisk(m *machine) func() {
 	d, chance, reads := pick(w, m.disks), pick(w, []float64{0.1, 0.5, 1}), w.rand.IntN(2) == 0
-	before := m.up.Load()
-	d.fail(func(r *block.Request) float64 {
+	return w.diskErrors(m, d, func(r *block.Request) float64 {
 		if (r.Op == block.Read) != reads {
 			return 0
 		}
 		return chance
 	})
+}
+
+// bootWithFailingDisk resets a machine. One of its disks then has a burst of read errors.
+func (w *world) bootWithFailingDisk(m *machine) func() {
+	good, bad := w.rand.IntN(16), 1+w.rand.IntN(200)
+	end := w.diskErrors(m, pick(w, m.disks), func(r *block.Request) float64 {
+		if r.Op != block.Read || m.up.Load() != nil {
+			return 0
+		}
+		if good--; good < 0 && good >= -bad {
+			return 1
+		}
+		return 0
+	})
+	w.background(func() { m.cutPower(); m.start() })
+	return end
+}
+
+// diskErrors has a disk fail. The machine is restarted afterwards if it has booted meanwhile: only
+// then does it try to open its pool and settings.
+func (w *world) diskErrors(m *machine, d *disk, chance func(*block.Request) float64) func() {
+	before := m.up.Load()
+	d.fail(chance)
 	return w.all("a disk of "+m.name+" fails", []func(){func() {
 		d.fail(nil)
 		m.power <- struct{}{} // a boot that is under way ends first

@@ -78,13 +78,18 @@ func (i instance) runs() bool {
 	return i.on.up.Load() == i.boot && s.State == hv.StateRunning && s.Starts == i.starts
 }
 
-// tick checks that the VM runs once at most, and lets it write.
+// checkInstances is called whenever a VM has changed its state.
+func (w *world) checkInstances() {
+	for _, g := range w.guests {
+		if all := g.running(); len(all) > 1 {
+			w.failf("%s runs on %s and on %s", g.name, all[0].on.name, all[1].on.name)
+		}
+	}
+}
+
+// tick lets the guest write.
 func (g *guest) tick() {
 	all := g.running()
-	if len(all) > 1 {
-		g.w.failf("%s runs on %s and on %s", g.name, all[0].on.name, all[1].on.name)
-		return
-	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, i := range all {
@@ -106,6 +111,12 @@ func (g *guest) tick() {
 
 // step reads back what was written, all of it in a new instance, and writes the next block.
 func (g *guest) step(i instance, r *runner) {
+	if g.name == disklessVM {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.flushed++ // a sign of life
+		return
+	}
 	disk, memory := i.vm.Disk(0), i.vm.Disk(1)
 	if disk == nil || !g.checkMemory(i, memory) {
 		return

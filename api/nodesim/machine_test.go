@@ -1,13 +1,13 @@
 package nodesim
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/netip"
-	"sync"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -22,9 +22,18 @@ import (
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
 	"ringo/storage/block"
+	"ringo/storage/medium"
+	"ringo/storage/ram"
 )
 
-const mib = 1 << 20
+const (
+	mib     = 1 << 20
+	apiPort = 443
+	// latency is from one machine to another.
+	latency = time.Millisecond
+	// maxDrift is just below what the margin of a lease allows.
+	maxDrift = 0.033
+)
 
 // machine is a server that keeps its disks from boot to boot.
 type machine struct {
@@ -33,7 +42,9 @@ type machine struct {
 	address  netip.Addr
 	config   string
 	hardware *nodetest.Machine
-	disks    []*disk
+	drift    float64
+	disks    []*disk    // of the pool and of the settings
+	medium   block.Disk // that it boots from
 	api      *client.Client
 
 	up    atomic.Pointer[boot] // nil without power
@@ -55,11 +66,15 @@ func (w *world) newMachine(i int, config string) *machine {
 		hardware: nodetest.NewMachine(w.t, 64*mib), power: make(chan struct{}, 1),
 	}
 	m.config = fmt.Sprintf(config, m.name)
-	m.hardware.AddDisk(1 * mib)
-	for i := range m.hardware.Host.Disks {
-		d := &disk{Disk: m.hardware.Host.Disks[i].Disk, rand: rand.New(rand.NewPCG(w.rand.Uint64(), 0))}
-		m.hardware.Host.Disks[i].Disk, m.disks = d, append(m.disks, d)
+	m.drift = pick(w, []float64{-maxDrift, 0, maxDrift})
+	m.disks = []*disk{newDisk(16*mib, w.rand.Uint64()), newDisk(1*mib, w.rand.Uint64())}
+	m.medium = ram.NewBytes(bytes.Clone(w.medium), false)
+	m.hardware.Host.Disks = []node.HostDisk{
+		{Name: "sda", Driver: "ram", Disk: m.disks[0]},
+		{Name: "sdb", Driver: "ram", Disk: m.disks[1]},
+		{Name: "sdc", Driver: "ram", Disk: m.medium},
 	}
+	w.logf("the clock of %s drifts by %v", m.name, m.drift)
 	c := w.admin
 	c.Address, c.Node = m.address.String(), m.name
 	m.api = client.New(c)
@@ -75,7 +90,8 @@ func (m *machine) start() {
 	}
 	w := m.w
 	w.logf("%s boots", m.name)
-	b := &boot{host: w.net.powerOn(m.address, time.Millisecond)}
+	b := &boot{host: w.net.powerOn(m.address, latency)}
+	m.hardware.Host.Slot = m.bootLoader()
 	m.hardware.Host.DialSAN = b.host.dial
 	m.hardware.Host.Restart = func() { w.background(func() { m.restart(b) }) }
 	b.node, _ = m.hardware.NewNode(w.t, m.config) // it logs what it lacks
@@ -86,7 +102,7 @@ func (m *machine) start() {
 	keys, err := w.keys.Node(m.name)
 	require.NoError(w.t, err)
 	b.member, _ = member.New(member.Config{
-		Node: b.node, Keys: keys, CPUs: 2,
+		Node: b.node, Keys: keys, CPUs: 2, Drift: m.drift,
 		Listen:  func() (net.Listener, error) { return b.host.listen(member.Port), nil },
 		Dial:    func(ctx context.Context, address string) (net.Conn, error) { return b.host.dial(ctx, "tcp", address) },
 		Packets: func() (heartbeat.Socket, error) { return nil, errors.New("no heartbeats") }, // nothing depends on them
@@ -97,13 +113,36 @@ func (m *machine) start() {
 	var life context.Context
 	life, b.end = context.WithCancel(context.Background())
 	s := server.New(server.Config{Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.dial, Machine: v1.Machine{Backend: "fake"}})
-	listener := b.host.listen(443)
+	listener := b.host.listen(apiPort)
 	w.cleanup.Go(func() { _ = s.Serve(life, listener) })
 	if !first {
 		w.cleanup.Go(b.node.Autostart)
 	}
+	w.cleanup.Go(func() { b.node.Prove(b.member.Sound) })
+	changes := b.node.Watch()
+	w.cleanup.Go(func() {
+		defer changes.Close()
+		for {
+			select {
+			case <-changes.C:
+				w.checkInstances()
+			case <-life.Done():
+				return
+			}
+		}
+	})
 	m.boots = append(m.boots, b)
 	m.up.Store(b)
+}
+
+// bootLoader chooses the image as GRUB does: one that is on trial is started once.
+func (m *machine) bootLoader() (slot string) {
+	disk, err := medium.Open(m.medium)
+	require.NoError(m.w.t, err)
+	slot, _ = disk.Next()
+	usual, _ := disk.Usual()
+	require.NoError(m.w.t, disk.Keep(slices.Index(medium.Slots[:], usual)))
+	return slot
 }
 
 // cutPower ends the machine at this instant. What it ran is cleaned up out of everybody's sight.
@@ -118,7 +157,7 @@ func (m *machine) cutPower() {
 	b.host.powerOff()
 	m.hardware.CutPower()
 	for _, d := range m.disks {
-		d.lose()
+		d.cutPower()
 	}
 	b.end()
 	m.w.cleanup.Go(func() { _ = b.node.Close() })
@@ -131,62 +170,4 @@ func (m *machine) restart(b *boot) {
 		time.Sleep(2 * time.Second)
 		m.start()
 	}
-}
-
-// disk is a disk of a machine that can hang and fail.
-type disk struct {
-	block.Disk
-
-	mu      sync.Mutex
-	rand    *rand.Rand
-	hung    bool
-	waiting []*block.Request
-	fails   func(*block.Request) float64 // the chance of an error; nil: none
-}
-
-func (d *disk) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		d.mu.Lock()
-		hung, fails := d.hung, d.fails != nil && d.rand.Float64() < d.fails(r)
-		if hung {
-			d.waiting = append(d.waiting, r)
-		}
-		d.mu.Unlock()
-		switch {
-		case hung:
-		case fails:
-			r.Finish(block.ErrMedium, false)
-		default:
-			d.Disk.Submit(queue, []*block.Request{r})
-		}
-	}
-}
-
-// hang holds all requests until resume is called.
-func (d *disk) hang() (resume func()) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.hung = true
-	return func() { d.Submit(0, d.takeWaiting(false)) }
-}
-
-// lose fails the requests that wait, as a power cut does.
-func (d *disk) lose() {
-	for _, r := range d.takeWaiting(true) {
-		r.Finish(block.ErrGone, false)
-	}
-}
-
-func (d *disk) takeWaiting(staysHung bool) []*block.Request {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	waiting := d.waiting
-	d.hung, d.waiting = d.hung && staysHung, nil
-	return waiting
-}
-
-func (d *disk) fail(chance func(*block.Request) float64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.fails = chance
 }

@@ -17,8 +17,15 @@ type network struct {
 	cuts      map[[2]netip.Addr]int
 	listeners map[netip.AddrPort]*listener
 	hosts     map[netip.Addr]*host // those that have power
-	port      uint16
+	resets    map[route]uint16     // connections up to this port of the client are reset
+	port      uint16               // the last that a client was given
 	ended     bool
+}
+
+// route is what connections from one machine to one listener share.
+type route struct {
+	from netip.Addr
+	to   netip.AddrPort
 }
 
 // host is one boot of a machine.
@@ -29,7 +36,7 @@ type host struct {
 }
 
 func newNetwork() *network {
-	return &network{changed: make(chan struct{}), cuts: map[[2]netip.Addr]int{}, listeners: map[netip.AddrPort]*listener{}, hosts: map[netip.Addr]*host{}}
+	return &network{changed: make(chan struct{}), cuts: map[[2]netip.Addr]int{}, listeners: map[netip.AddrPort]*listener{}, hosts: map[netip.Addr]*host{}, resets: map[route]uint16{}}
 }
 
 // change alters the network under its lock, and wakes who waits for it.
@@ -54,6 +61,17 @@ func (h *host) powerOff() { h.net.change(func() { delete(h.net.hosts, h.address)
 func (n *network) cut(a, b netip.Addr) (restore func()) {
 	n.change(func() { n.cuts[[2]netip.Addr{a, b}]++ })
 	return func() { n.change(func() { n.cuts[[2]netip.Addr{a, b}]-- }) }
+}
+
+// reset ends the connections that a machine has made to a listener.
+func (n *network) reset(from netip.Addr, to netip.AddrPort) {
+	n.change(func() { n.resets[route{from, to}] = n.port })
+}
+
+// wasReset reports whether reset has ended a connection. The lock is held.
+func (n *network) wasReset(client, server netip.AddrPort) bool {
+	last, ok := n.resets[route{client.Addr(), server}]
+	return ok && client.Port() <= last
 }
 
 // end resets all connections.

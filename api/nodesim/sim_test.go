@@ -1,49 +1,14 @@
 package nodesim
 
 import (
-	"fmt"
 	"net/http"
-	"os"
-	"strconv"
-	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"ringo/cluster/agent"
-	"ringo/internal/tier"
 )
-
-// TestSeeds runs the seeds from 1 on; RINGO_NODE_SEEDS says how many. RINGO_SEED runs one.
-func TestSeeds(t *testing.T) {
-	first, last := uint64(1), tier.Pick[uint64](200, 500, 100_000)
-	if testing.Short() {
-		last = 10
-	}
-	number := func(name string, into ...*uint64) {
-		for _, n := range into {
-			if text := os.Getenv(name); text != "" {
-				var err error
-				*n, err = strconv.ParseUint(text, 10, 64)
-				require.NoError(t, err, name)
-			}
-		}
-	}
-	number("RINGO_NODE_SEEDS", &last)
-	number("RINGO_SEED", &first, &last)
-	failures := 0
-	for seed := first; seed <= last && failures < 5; seed++ {
-		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { run(t, seed) }) }) {
-			failures++
-		}
-	}
-}
 
 const (
 	steps = 8
-	// slowCopy is the bandwidth of a slow live migration, in bytes per second.
-	slowCopy = 4 << 10
 	// recoveryTime is how long the VMs may take to write again once the faults are over. The
 	// longest wait is a node's minute before it tries a VM again that it could not start.
 	recoveryTime = 3 * time.Minute
@@ -53,13 +18,18 @@ const (
 	pathFailoverTime = time.Minute
 )
 
-func run(t *testing.T, seed uint64) {
-	w := newWorld(t, seed)
+// run is the course of one seed: random actions and faults, and then the proof that all is well.
+func run(w *world) {
 	defer w.end()
 	w.install()
-	a := &admin{world: w, ownBusy: make(chan struct{}, 1), snapshots: map[string]content{}}
-	if seed%5 == 0 {
+	a := &admin{world: w, ownBusy: make(chan struct{}, 1), ownHome: w.machines[len(w.machines)-1], snapshots: map[string]content{}}
+	switch w.rand.IntN(5) {
+	case 0:
 		a.migrateSlowly()
+	case 1, 2:
+		for range 3 {
+			a.disturbSwitchover()
+		}
 	}
 	for range steps {
 		if w.failed.Load() {
@@ -72,7 +42,7 @@ func run(t *testing.T, seed uint64) {
 			time.Sleep(w.between(0, 40*time.Millisecond))
 		}
 		for w.rand.IntN(2) == 0 {
-			w.fault(pick(w, concerned))
+			w.randomFault(pick(w, concerned))
 			time.Sleep(w.between(0, 20*time.Millisecond))
 		}
 		time.Sleep(w.between(0, 6*time.Second))
@@ -105,6 +75,10 @@ func (a *admin) recover() {
 		}
 	}
 	a.mustWrite(recoveryTime, a.protected()...)
+	if a.ownHome != nil {
+		_ = a.ask(a.ownHome, http.MethodPost, "/v1/vms/"+ownVM+"/start", nil) // it may run already
+		a.mustWrite(failoverTime, a.own)
+	}
 }
 
 // settled reports whether every node is up and has been a sound member for a while.

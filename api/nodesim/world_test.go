@@ -23,12 +23,13 @@ import (
 	"ringo/storage/ram"
 )
 
-// The VMs: two that are protected, on a raw LUN and on a qcow2 image on a LUN, and one that is
-// a node's own, on a volume.
+// The VMs: three that are protected, on a raw LUN, on a qcow2 image on a LUN, and without a disk,
+// which only its lease keeps from running twice; and one that is a node's own, on a volume.
 const (
-	rawVM   = "raw"
-	imageVM = "image"
-	ownVM   = "own"
+	disklessVM = "diskless"
+	rawVM      = "raw"
+	imageVM    = "image"
+	ownVM      = "own"
 )
 
 // settings is ringo.yaml with the node's name left out. Each LUN is on a target of its own.
@@ -44,21 +45,24 @@ vms:
   - {name: "idle-%[1]s", memory: 2M, kernel: talk, autostart: false} # puts the kernel into the bundle
 `
 
-// bundled is the VM of the first node's bundle.
-const bundled = `  - {name: raw, memory: 2M, kernel: talk, disks: [{san: raw/1}, {ram: 64K}]}`
+// bundled are the VMs of the first node's bundle.
+const bundled = `  - {name: raw, memory: 2M, kernel: talk, disks: [{san: raw/1}, {ram: 64K}]}
+  - {name: diskless, memory: 2M, kernel: talk}`
 
 // world is a cluster with its arrays, its administrator and its guests.
 type world struct {
-	t     *testing.T
-	rand  *rand.Rand // of the goroutine that runs the seed
-	start time.Time
-	net   *network
-	keys  *keys.Folder
-	admin client.Config
+	t      *testing.T
+	rand   *rand.Rand // of the goroutine that runs the seed
+	start  time.Time
+	net    *network
+	keys   *keys.Folder
+	admin  client.Config
+	medium []byte // the disk that machines boot from
 
 	machines []*machine
 	targets  []*iscsitest.Target
 	guests   []*guest
+	image    *guest
 	own      *guest
 
 	work    sync.WaitGroup // faults and actions that are under way
@@ -70,21 +74,21 @@ type world struct {
 	trace []string
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), start: time.Now(), net: newNetwork()}
+func newWorld(t *testing.T, seed uint64, medium []byte) *world {
+	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), start: time.Now(), net: newNetwork(), medium: medium}
 	var err error
-	w.keys, err = keys.Create(t.TempDir())
+	w.keys, err = keys.Create("keys")
 	require.NoError(t, err)
 	_, err = w.keys.AddUser("admin", v1.RoleAdminister)
 	require.NoError(t, err)
 	require.NoError(t, w.keys.WriteUser("admin", w.keys.Path))
 	w.admin, err = client.Keys(w.keys.Path)
 	require.NoError(t, err)
-	w.admin.Dial = w.net.powerOn(netip.MustParseAddr("10.0.0.100"), time.Millisecond).dial
+	w.admin.Dial = w.net.powerOn(netip.MustParseAddr("10.0.0.100"), latency).dial
 
 	w.addArrays(w.rand.IntN(2) == 0)
 	stateless := w.rand.IntN(8) == 0
-	for i := range 2 + w.rand.IntN(3) {
+	for i := range pick(w, []int{2, 2, 3, 3, 4, 5}) {
 		config := settings
 		if i == 0 {
 			config += bundled
@@ -137,13 +141,15 @@ func (w *world) install() {
 	}
 	must(last, http.MethodPost, "/v1/vms", vm(imageVM, v1.DefinedDisk{SAN: "image/1", Format: "qcow2"}, v1.DefinedDisk{RAM: 64 << 10}))
 	must(last, http.MethodPost, "/v1/vms/image/protect", v1.Protect{})
-	_ = w.ask(first, http.MethodPost, "/v1/vms/raw/protect", v1.Protect{}) // refused without node.state
+	for _, name := range []string{rawVM, disklessVM} {
+		_ = w.ask(first, http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{}) // refused without node.state
+		must(first, http.MethodPost, "/v1/vms/"+name+"/start", nil)
+		w.newGuest(name)
+	}
 	must(last, http.MethodPost, "/v1/volumes", v1.NewVolume{Name: "main/own", Size: slots * slotSize})
 	must(last, http.MethodPost, "/v1/vms", vm(ownVM, v1.DefinedDisk{Volume: "main/own"}))
-	w.newGuest(rawVM)
-	w.newGuest(imageVM)
+	w.image = w.newGuest(imageVM)
 	w.own = w.newGuest(ownVM)
-	must(first, http.MethodPost, "/v1/vms/raw/start", nil)
 	must(last, http.MethodPost, "/v1/vms/image/start", nil)
 	must(last, http.MethodPost, "/v1/vms/own/start", nil)
 	w.cleanup.Go(func() {
@@ -186,9 +192,7 @@ func (w *world) background(f func()) {
 func (w *world) end() {
 	w.work.Wait()
 	w.ended.Store(true)
-	if w.failed.Load() || w.t.Failed() {
-		w.t.Log("\n" + strings.Join(w.history(), "\n"))
-	}
+	fmt.Println(strings.Join(w.history(), "\n"))
 	for _, m := range w.machines {
 		m.cutPower()
 		m.api.Close()
@@ -236,6 +240,11 @@ func (w *world) history() []string {
 }
 
 func pick[T any](w *world, all []T) T { return all[w.rand.IntN(len(all))] }
+
+// another picks a machine other than the given one.
+func (w *world) another(m *machine) *machine {
+	return pick(w, slices.DeleteFunc(slices.Clone(w.machines), func(o *machine) bool { return o == m }))
+}
 
 // between gives a random time.
 func (w *world) between(least, most time.Duration) time.Duration {

@@ -29,6 +29,9 @@ type Config struct {
 	// then; nil if there is no disk for it.
 	Record func(*core.Swap) (core.Record, error)
 	Notice func(core.Notice)
+	// Drift is the fraction by which the clock of leases runs faster than Go's. Simulations set
+	// it, in which all nodes share Go's clock.
+	Drift float64
 }
 
 // beat is the agent's clock.
@@ -84,9 +87,16 @@ func (a *Agent) Close() {
 }
 
 // now is the core's time. It does not jump when the wall clock is set.
-func (a *Agent) now() core.Time { return time.Since(a.start) + time.Hour }
+func (a *Agent) now() core.Time {
+	since := time.Since(a.start)
+	return time.Hour + since + time.Duration(float64(since)*a.c.Drift)
+}
 
-func (a *Agent) time(t core.Time) time.Time { return a.start.Add(t - time.Hour) }
+// time is the moment at which now returns t.
+func (a *Agent) time(t core.Time) time.Time {
+	since := t - time.Hour
+	return a.start.Add(since - time.Duration(float64(since)*a.c.Drift/(1+a.c.Drift)))
+}
 
 // in hands something to the core.
 func (a *Agent) in(do func(core.Time)) error {

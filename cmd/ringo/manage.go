@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -68,9 +67,7 @@ func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func())
 // does what the bundle asks for.
 func prove(n *node.Node, cluster *member.Member) {
 	if n.Bundle() != nil {
-		n.Prove(func() bool {
-			return cluster == nil || !slices.ContainsFunc(cluster.Problems(), func(p node.Problem) bool { return p.Kind == node.Membership })
-		})
+		n.Prove(func() bool { return cluster == nil || cluster.Sound() })
 	}
 }
 

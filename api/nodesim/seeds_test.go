@@ -1,0 +1,117 @@
+package nodesim
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/cryptotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/internal/deterministic"
+	"ringo/internal/tier"
+	"ringo/storage/medium/mediumtest"
+)
+
+// hangTime is the real time after which a seed counts as hung. Most take less than a second.
+const hangTime = 5 * time.Minute
+
+// mediumFile holds the disk that machines boot from, beside the directories of the seeds.
+const mediumFile = "medium"
+
+// TestSeeds runs the seeds from 1 on; RINGO_NODE_SEEDS says how many. RINGO_SEED runs one, and
+// prints its history. Each seed has a process of its own, in which this test is the simulation.
+func TestSeeds(t *testing.T) {
+	if deterministic.Active() {
+		seed := number(t, "RINGO_SEED", 0)
+		medium, err := os.ReadFile(filepath.Join("..", mediumFile))
+		require.NoError(t, err)
+		cryptotest.SetGlobalRandom(t, seed)
+		synctest.Test(t, func(t *testing.T) { run(newWorld(t, seed, medium)) })
+		return
+	}
+	s := build(t)
+	if seed := number(t, "RINGO_SEED", 0); seed != 0 {
+		history, err := s.run(seed)
+		t.Log("\n" + history)
+		require.NoError(t, err)
+		return
+	}
+	last := tier.Pick[uint64](200, 1000, 100_000)
+	if testing.Short() {
+		last = 10
+	}
+	var failures atomic.Int32
+	eachSeed(number(t, "RINGO_FIRST_SEED", 1), number(t, "RINGO_NODE_SEEDS", last), func(seed uint64) bool {
+		passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			history, err := s.run(seed)
+			if err != nil {
+				t.Fatalf("%v; RINGO_SEED=%d repeats it\n%s", err, seed, history)
+			}
+			if seed%20 == 0 {
+				again, _ := s.run(seed)
+				require.Equal(t, history, again, "the history of a second run")
+			}
+		})
+		return passed || failures.Add(1) < 5
+	})
+}
+
+// simulation is the deterministic build of this package.
+type simulation struct {
+	life   context.Context
+	binary *deterministic.Binary
+}
+
+func build(t *testing.T, edits ...deterministic.Edit) simulation {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, mediumFile), mediumtest.Disk(t), 0o600))
+	binary, err := deterministic.Build(t.Context(), dir, edits...)
+	require.NoError(t, err)
+	return simulation{t.Context(), binary}
+}
+
+// run returns the history of a seed, and an error if a promise was broken.
+func (s simulation) run(seed uint64) (string, error) {
+	ctx, cancel := context.WithTimeout(s.life, hangTime)
+	defer cancel()
+	history, err := s.binary.Run(ctx, "TestSeeds", fmt.Sprint("RINGO_SEED=", seed))
+	return string(history), err
+}
+
+// eachSeed calls f for the seeds in order, on all processors, until it returns false.
+func eachSeed(first, last uint64, f func(seed uint64) bool) {
+	var taken atomic.Uint64
+	var stop atomic.Bool
+	var workers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for !stop.Load() {
+				if seed := first + taken.Add(1) - 1; seed > last {
+					return
+				} else if !f(seed) {
+					stop.Store(true)
+				}
+			}
+		})
+	}
+	workers.Wait()
+}
+
+func number(t *testing.T, variable string, otherwise uint64) uint64 {
+	text := os.Getenv(variable)
+	if text == "" {
+		return otherwise
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	require.NoError(t, err, variable)
+	return n
+}

@@ -1,0 +1,97 @@
+package deterministic
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Edit replaces the one occurrence of Old in a source file, for one build.
+type Edit struct{ File, Old, New string }
+
+// Apply returns the changed text, or an error if the edit no longer fits the file.
+func (e Edit) Apply(text string) (string, error) {
+	if n := strings.Count(text, e.Old); n != 1 {
+		return "", fmt.Errorf("%s has %q %d times, not once: adapt the edit", e.File, e.Old, n)
+	}
+	return strings.Replace(text, e.Old, e.New, 1), nil
+}
+
+// before is an edit that puts code at the beginning of a function.
+func before(file, signature, code string) Edit {
+	return Edit{file, "\n" + signature + " {\n", "\n" + signature + " {\n" + code + "\n"}
+}
+
+// runtimeEdits change files of package runtime.
+var runtimeEdits = []Edit{
+	// The keys of hash functions and the address of the heap.
+	{"rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{1})"},
+	// Maps and math/rand. The runtime's generators belong to threads, which vary.
+	before("rand.go", "func rand() uint64", "if getg().bubble != nil { return bubbleRand() }"),
+	{"select.go", "j := cheaprandn(uint32(norder + 1))", "j := uint32(rand() % uint64(norder+1))"},
+	{"time.go", "t.rand = cheaprand()", "t.rand = uint32(bubbleRand())"},
+	// No goroutine loses its processor because of real time.
+	before("proc.go", "func retake(now int64) uint32", "if bubbleState != 0 { return 0 }"),
+	// Nor does real time decide who gets a mutex.
+	before("sema.go", "func internal_sync_nanotime() int64", "if getg().bubble != nil { return 1 }"),
+	// New threads allocate at moments of their own, which would move the addresses that are keys
+	// of maps.
+	before("proc.go", "func LockOSThread()", "if getg().bubble != nil { return }"),
+}
+
+// generator is added to the runtime. It is SplitMix64.
+const generator = `package runtime
+
+var bubbleState uint64
+
+//go:nosplit
+func bubbleRand() uint64 {
+	bubbleState += 0x9e3779b97f4a7c15
+	z := bubbleState
+	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
+	z = (z ^ z>>27) * 0x94d049bb133111eb
+	return z ^ z>>31
+}
+`
+
+// writeOverlay writes the changed files into dir, and returns the file for go's -overlay.
+func writeOverlay(goroot, dir string, more []Edit) (string, error) {
+	runtime := filepath.Join(goroot, "src", "runtime")
+	edits := slices.Clone(runtimeEdits)
+	for i := range edits {
+		edits[i].File = filepath.Join(runtime, edits[i].File)
+	}
+	texts := map[string]string{filepath.Join(runtime, "bubblerand.go"): generator}
+	for _, e := range append(edits, more...) {
+		file, err := filepath.Abs(e.File)
+		if err != nil {
+			return "", err
+		}
+		if _, ok := texts[file]; !ok {
+			data, err := os.ReadFile(file)
+			if err != nil {
+				return "", err
+			}
+			texts[file] = string(data)
+		}
+		if texts[file], err = e.Apply(texts[file]); err != nil {
+			return "", err
+		}
+	}
+	replace := map[string]string{}
+	for file, text := range texts {
+		replace[file] = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
+		if err := os.WriteFile(replace[file], []byte(text), 0o600); err != nil {
+			return "", err
+		}
+	}
+	data, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		return "", err
+	}
+	overlay := filepath.Join(dir, "overlay.json")
+	return overlay, os.WriteFile(overlay, data, 0o600)
+}

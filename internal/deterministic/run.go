@@ -1,0 +1,62 @@
+package deterministic
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// marker is set in the environment of the processes that Run starts.
+const marker = "RINGO_DETERMINISTIC"
+
+// Active reports whether Run has started this process.
+func Active() bool { return os.Getenv(marker) != "" }
+
+// Binary holds the tests of one package.
+type Binary struct{ path string }
+
+// Build compiles the tests of the package in the working directory into dir, with edits to
+// the project's own files if any are given.
+func Build(ctx context.Context, dir string, edits ...Edit) (*Binary, error) {
+	installed, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
+	if err != nil {
+		return nil, fmt.Errorf("go env GOROOT: %w", err)
+	}
+	// go refuses an overlay of the module cache, where a downloaded toolchain lies.
+	goroot := filepath.Join(dir, "go")
+	if err := os.Symlink(strings.TrimSpace(string(installed)), goroot); err != nil {
+		return nil, err
+	}
+	overlay, err := writeOverlay(goroot, dir, edits)
+	if err != nil {
+		return nil, err
+	}
+	b := &Binary{filepath.Join(dir, "test")}
+	build := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"),
+		"test", "-c", "-trimpath", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", b.path)
+	build.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local", "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("go test -c: %w\n%s", err, out)
+	}
+	return b, nil
+}
+
+// Run runs one test in a process of its own, in a new directory beside the binary, with env as
+// its whole environment. It returns what the test has printed, and an error if it has failed.
+// When ctx ends, the process prints its goroutines and exits.
+func (b *Binary) Run(ctx context.Context, test string, env ...string) ([]byte, error) {
+	dir, err := os.MkdirTemp(filepath.Dir(b.path), "run")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	run := exec.CommandContext(ctx, b.path, "-test.run", "^"+test+"$")
+	run.Dir, run.Args[0] = dir, "test"
+	run.Env = append([]string{marker + "=1", "GOMAXPROCS=1", "GOGC=off", "PWD=."}, env...)
+	run.Cancel = func() error { return run.Process.Signal(syscall.SIGQUIT) }
+	return run.CombinedOutput()
+}

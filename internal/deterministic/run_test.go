@@ -1,0 +1,80 @@
+package deterministic
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// choices prints the outcome of every kind of choice that Go leaves open.
+func choices(*testing.T) {
+	var order []int
+	var mu sync.Mutex
+	note := func(n int) { mu.Lock(); order = append(order, n); mu.Unlock() }
+	ready := make(chan int)
+	close(ready)
+	byNumber, byAddress := map[int]int{}, map[*[4]int]int{}
+	var all sync.WaitGroup
+	for i := range 100 {
+		byNumber[i], byAddress[new([4]int)] = i, i
+		all.Go(func() {
+			time.Sleep(time.Second)
+			note(i)
+			select {
+			case <-ready:
+				note(-1)
+			case <-ready:
+				note(-2)
+			}
+			for n := 0; i%50 == 0 && n < 50_000; n++ { // long enough to be preempted
+				_ = fmt.Sprint(n, 1.5, time.Second)
+			}
+			note(i)
+		})
+	}
+	all.Wait()
+	fmt.Println(order, slices.Collect(maps.Values(byNumber)), slices.Collect(maps.Values(byAddress)), rand.Uint64())
+}
+
+func TestSameEveryTime(t *testing.T) {
+	if Active() {
+		synctest.Test(t, choices)
+		return
+	}
+	twice := func(run func() ([]byte, error)) (out [2]string) {
+		for i := range out {
+			text, err := run()
+			require.NoError(t, err, "%s", text)
+			out[i] = string(text)
+		}
+		return out
+	}
+	plain := twice(func() ([]byte, error) {
+		again := exec.Command(os.Args[0], "-test.run", t.Name())
+		again.Env = []string{marker + "=1"}
+		return again.CombinedOutput()
+	})
+	require.NotEqual(t, plain[0], plain[1], "with Go's own runtime")
+
+	b, err := Build(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	fixed := twice(func() ([]byte, error) { return b.Run(t.Context(), t.Name()) })
+	require.Equal(t, fixed[0], fixed[1])
+}
+
+func TestAnotherRuntimeIsReported(t *testing.T) {
+	goroot := t.TempDir()
+	require.NoError(t, os.MkdirAll(goroot+"/src/runtime", 0o700))
+	require.NoError(t, os.WriteFile(goroot+"/src/runtime/rand.go", []byte("package runtime\n"), 0o600))
+	_, err := writeOverlay(goroot, t.TempDir(), nil)
+	require.ErrorContains(t, err, `runtime/rand.go has "globalRand.state.Init(*seed)" 0 times`)
+}
