@@ -84,7 +84,7 @@ func newWorld(t *testing.T, seed uint64, medium []byte) *world {
 	require.NoError(t, w.keys.WriteUser("admin", w.keys.Path))
 	w.admin, err = client.Keys(w.keys.Path)
 	require.NoError(t, err)
-	w.admin.Dial = w.net.powerOn(netip.MustParseAddr("10.0.0.100"), latency).dial
+	w.admin.Dial = client.DialWith(w.net.powerOn(netip.MustParseAddr("10.0.0.100"), latency).dial)
 
 	w.addArrays(w.rand.IntN(2) == 0)
 	stateless := w.rand.IntN(8) == 0
