@@ -24,7 +24,7 @@ var rooms = []room{
 	{"hv/vcpu", 4}, {"snapshot", 4}, {"storage/iscsi", 4},
 	{"nucleus", 3}, {"memory/ept", 3}, {"memory/npt", 3},
 	{"memory", 2}, {"x86/insn", 2}, {"x86/asm", 2}, {"x86/posted", 2}, {"x86/emulator", 2}, {"x86/microcode", 2}, {"x86/cper", 2}, {"storage/block", 2}, {"network/ether", 2},
-	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/oplock", 1},
+	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/oplock", 1}, {"memory/budget", 1},
 }
 
 // roomOf finds the room with the longest path that holds the package.

@@ -1,0 +1,92 @@
+package budget
+
+import (
+	"errors"
+	"sync/atomic"
+)
+
+// ErrExceeded says that the host has no memory left for an owner.
+var ErrExceeded = errors.New("out of host memory")
+
+// Source is where an account without a fixed budget gets its bytes. An Account is one too.
+type Source interface {
+	Take(n uint64) bool
+	Force(n uint64)
+	Give(n uint64)
+}
+
+// Account is the memory of one owner. Any goroutine may use it, and none ever waits. A nil
+// Account grants everything and counts nothing.
+type Account struct {
+	limit  uint64
+	source Source // nil if the limit was set aside beforehand
+	used   atomic.Uint64
+}
+
+// Fixed makes an account with a budget that its maker has set aside.
+func Fixed(limit uint64) *Account { return &Account{limit: limit} }
+
+// From makes an account that grows for as long as its source has memory.
+func From(s Source) *Account { return &Account{source: s} }
+
+// Take charges n bytes, unless they exceed the budget.
+func (a *Account) Take(n uint64) bool {
+	if a == nil {
+		return true
+	}
+	if a.source != nil {
+		if !a.source.Take(n) {
+			return false
+		}
+		a.used.Add(n)
+		return true
+	}
+	for {
+		used := a.used.Load()
+		if used > a.limit || n > a.limit-used {
+			return false
+		}
+		if a.used.CompareAndSwap(used, used+n) {
+			return true
+		}
+	}
+}
+
+// Force charges n bytes even beyond the budget, for what cannot be refused without losing data
+// or progress. The caller bounds that by other means.
+func (a *Account) Force(n uint64) {
+	if a == nil {
+		return
+	}
+	if a.source != nil {
+		a.source.Force(n)
+	}
+	a.used.Add(n)
+}
+
+// Give returns n bytes that were charged.
+func (a *Account) Give(n uint64) {
+	if a == nil {
+		return
+	}
+	a.used.Add(-n)
+	if a.source != nil {
+		a.source.Give(n)
+	}
+}
+
+// Used is what is charged now.
+func (a *Account) Used() uint64 {
+	if a == nil {
+		return 0
+	}
+	return a.used.Load()
+}
+
+// Limit is the budget of a Fixed account, and 0 for any other.
+func (a *Account) Limit() uint64 {
+	if a == nil {
+		return 0
+	}
+	return a.limit
+}
