@@ -73,6 +73,9 @@ func (h *Handle) Abort(mine func(*Request) bool) {
 	}
 }
 
+// NextData implements Sparse.
+func (h *Handle) NextData(at uint64) (start, length uint64) { return NextData(h.disk, at) }
+
 // OnResize is that of the disk, if it can be resized.
 func (h *Handle) OnResize(f func()) {
 	if r, ok := h.disk.(Resizer); ok {

@@ -86,22 +86,15 @@ type Content interface {
 	Disk(i int, at uint64, p []byte) error
 }
 
-// sparse is a disk that knows where nothing was ever written: memory has a large gap.
-type sparse interface {
-	// Data is the first byte from at on that may not be zero, or the end of the disk.
-	Data(at uint64) uint64
-}
-
 // Restore gives memory and disks, and then the state. progress gets the bytes read so far.
 func (f *File) Restore(to Content, progress func(done uint64) error) (state []byte, err error) {
 	done := uint64(0)
 	read := func(from, size uint64, give func(at uint64, p []byte) error) error {
 		buf, blank := make([]byte, align), make([]byte, align)
 		for at := uint64(0); at < size; at += align {
-			if s, ok := f.disk.(sparse); ok {
-				if at = max(at, (s.Data(from+at)-from)/align*align); at >= size {
-					break
-				}
+			next, _ := block.NextData(f.disk, from+at) // memory has a large gap
+			if at = max(at, (max(next, from)-from)/align*align); at >= size {
+				break
 			}
 			p := buf[:min(align, size-at)]
 			if err := block.ReadAt(f.disk, p, from+at); err != nil {

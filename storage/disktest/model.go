@@ -39,6 +39,7 @@ func Model(t *testing.T, make func(*rapid.T) Subject) {
 		steps := map[string]func(*rapid.T){
 			"requests": func(t *rapid.T) { m.batch(t, s.Disk) },
 			"flush":    func(t *rapid.T) { require.NoError(t, block.Sync(s.Disk)) },
+			"holes":    func(t *rapid.T) { holesAreZeroes(t, s.Disk) },
 			"": func(*rapid.T) {
 				if s.Check != nil {
 					s.Check()

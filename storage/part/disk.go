@@ -57,6 +57,17 @@ func (p *Disk) judge(r *block.Request) error {
 // Abort implements block.Aborter, if the disk below does.
 func (p *Disk) Abort(mine func(*block.Request) bool) { p.gate.Abort(p.below, mine) }
 
+// NextData implements block.Sparse.
+func (p *Disk) NextData(at uint64) (start, length uint64) {
+	size := p.info.Size
+	start, length = block.NextData(p.below, p.start+min(at, size))
+	if length == 0 || start >= p.start+size {
+		return size, 0
+	}
+	start -= p.start
+	return start, min(length, size-start)
+}
+
 // Close waits for the requests under way.
 func (p *Disk) Close() error {
 	p.gone.Store(true)

@@ -41,6 +41,9 @@ func (w *Whole) Abort(mine func(*block.Request) bool) {
 	}
 }
 
+// NextData implements block.Sparse.
+func (w *Whole) NextData(at uint64) (start, length uint64) { return block.NextData(w.below, at) }
+
 // Close waits for the requests under way.
 func (w *Whole) Close() error {
 	w.gone.Store(true)

@@ -61,17 +61,18 @@ func (d *Disk) OnResize(f func()) {
 	d.resized.Store(&f)
 }
 
-// Data is the first byte from at on that has a place, or the end of the disk. All before it
-// reads as zeroes.
-func (d *Disk) Data(at uint64) uint64 {
+// NextData implements block.Sparse. A range ends with its leaf of the map at the latest.
+func (d *Disk) NextData(at uint64) (start, length uint64) {
 	extent, size := d.pool.extent, d.size.Load()
-	for at < size {
-		if _, ok := d.volume.find(uint32(at / extent)); ok {
-			return at
-		}
-		at = (at/extent + 1) * extent
+	if at >= size {
+		return size, 0
 	}
-	return size
+	first, count := d.volume.nextMapped(uint32(at / extent))
+	start = max(at, uint64(first)*extent)
+	if count == 0 || start >= size {
+		return size, 0
+	}
+	return start, min(uint64(first+count)*extent, size) - start
 }
 
 // Abort implements block.Aborter, if the disk below does, for requests that change no

@@ -66,7 +66,7 @@ func TestKeep(t *testing.T) {
 	require.Len(t, p.Volumes(), 1)
 	require.True(t, p.Volumes()[0].Snapshot)
 	d := use(t, p, "web@new+vm")
-	require.Equal(t, []uint64{4096, 5000, 8192, 8192}, []uint64{d.Data(7), d.Data(5000), d.Data(8192), d.Data(9000)})
+	require.Equal(t, [][2]uint64{{4096, 8192}}, disktest.Data(t, d))
 	require.NoError(t, d.Close())
 	require.ErrorIs(t, block.WriteAt(use(t, p, "web@new+vm"), fill(1, 512), 0), block.ErrReadOnly)
 }

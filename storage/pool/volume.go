@@ -75,6 +75,24 @@ func (v *volume) find(n uint32) (extent uint32, ok bool) {
 	return e&^shared - 1, e != 0
 }
 
+// nextMapped gives the first extents from n on that have a place, as far as they are in one leaf.
+func (v *volume) nextMapped(n uint32) (first, count uint32) {
+	for t := *v.table.Load(); int(n/leafSize) < len(t); n++ {
+		l := t[n/leafSize].Load()
+		if l == nil {
+			n |= leafSize - 1 // the loop goes on behind the leaf
+			continue
+		}
+		for n%leafSize+count < leafSize && l[n%leafSize+count].Load() != 0 {
+			count++
+		}
+		if count > 0 {
+			break
+		}
+	}
+	return n, count
+}
+
 // set gives an extent its place, with the bit shared or without, and returns the place that
 // it had. The caller is the only one who changes the map.
 func (v *volume) set(n, extent, bit uint32) (last uint32, had bool) {
