@@ -8,6 +8,7 @@ import (
 	"ringo/hv/vcpu"
 	"ringo/machine"
 	"ringo/memory"
+	"ringo/memory/budget"
 )
 
 // The machine versions.
@@ -72,6 +73,10 @@ type Config struct {
 	CPU *cpuid.Baseline
 	// DebugExit gives the guest the debug-exit port and its MMIO twin.
 	DebugExit bool
+
+	// Budget is charged for the Go heap that the VM takes while it is on; HostMemory is the
+	// limit to give it. A guest that reaches the limit is slowed. Nil is unlimited.
+	Budget *budget.Account
 
 	// OnStop is called on a goroutine of its own, with no lock held, each
 	// time that the VM stops or crashes by itself or is paused by its

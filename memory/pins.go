@@ -92,3 +92,13 @@ func (p *Pins) Release() {
 	}
 	p.ranges, p.pieces = p.ranges[:0], p.pieces[:0]
 }
+
+// Bytes of heap for a piece.
+const (
+	pinRangeBytes = 40
+	pieceBytes    = 24
+)
+
+// PinsSize is the most heap that Pins take for that many pieces, with the spare capacity
+// that append leaves.
+func PinsSize(pieces int) uint64 { return uint64(pieces*3/2+256) * (pinRangeBytes + pieceBytes) }

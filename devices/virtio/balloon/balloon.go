@@ -2,6 +2,7 @@ package balloon
 
 import (
 	"encoding/binary"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -184,4 +185,9 @@ func (m *model) reported(c *virtio.Chain) {
 	for _, b := range c.In {
 		m.free(memory.Range{GPA: b.GPA, Size: min(b.Len, m.memory.Size())})
 	}
+}
+
+// HostMemory is the heap that the device needs; see virtio.HostMemory.
+func HostMemory() uint64 {
+	return virtio.HostMemory(slices.Repeat([]virtio.Load{{Chains: 2, Buffers: chainMax}}, queues)...)
 }

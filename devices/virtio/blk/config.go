@@ -70,6 +70,7 @@ const (
 	rangeMax   = 1 << 18 // sectors to discard or to zero
 
 	batchMax = 64 << 20 // bytes, after which the rest has to wait
+	partMax  = 2 << 20  // bytes of a request that are pinned and submitted at a time
 )
 
 // ReadConfig tells what the disk is now.

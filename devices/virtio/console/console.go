@@ -216,3 +216,9 @@ func (m *model) Restore(d *snapshot.Decoder) func() {
 		m.input = append(m.input[:0], input...)
 	}
 }
+
+// HostMemory is the heap that the device needs; see virtio.HostMemory.
+func HostMemory() uint64 {
+	load := virtio.Load{Chains: 1, Buffers: chainMax}
+	return virtio.HostMemory(load, load) + 2*InputSize + outputPiece
+}

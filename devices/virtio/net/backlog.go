@@ -13,6 +13,14 @@ const (
 	backlogFrames = 512
 )
 
+// Heap that a backlog takes, rounded up.
+const (
+	// BacklogSize is borrowed from the VM's budget while frames wait in a queue.
+	BacklogSize = backlogBytes + 20<<10
+	// smallStoreSize is what a queue has if the budget refuses that.
+	smallStoreSize = 74 << 10
+)
+
 // waiting is a frame in the backlog.
 type waiting struct {
 	start, size int

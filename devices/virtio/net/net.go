@@ -3,10 +3,12 @@ package net
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"ringo/devices/virtio"
+	"ringo/memory"
 	"ringo/network/ether"
 	"ringo/snapshot"
 )
@@ -173,4 +175,16 @@ func (m *model) Serve(q *virtio.Queue) {
 	default:
 		m.pairs[p].send.serve(m, q, p)
 	}
+}
+
+// HostMemory is the heap that a device with that many pairs of queues needs; see
+// virtio.HostMemory.
+func HostMemory(pairs int) uint64 {
+	// A frame has a piece for each buffer and each page; packet.pieces lists them again.
+	pins := memory.PinsSize(chainMax + frameMax>>12 + 1)
+	queues := slices.Repeat([]virtio.Load{
+		{Chains: queueSize, Buffers: chainMax},
+		{Chains: sendBatch, Buffers: chainMax, Request: 384, Slices: pins * 3 / 2},
+	}, pairs)
+	return virtio.HostMemory(append(queues, virtio.Load{Chains: 1, Buffers: chainMax})...) + uint64(pairs)*smallStoreSize
 }

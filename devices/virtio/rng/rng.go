@@ -41,3 +41,6 @@ func (m *model) Serve(q *virtio.Queue) {
 		q.Push(c, uint32(len(p)), false)
 	}
 }
+
+// HostMemory is the heap that the device needs; see virtio.HostMemory.
+func HostMemory() uint64 { return virtio.HostMemory(virtio.Load{Chains: 1, Buffers: chainMax}) }

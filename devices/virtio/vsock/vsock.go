@@ -157,3 +157,11 @@ func (m *model) tellMove(q *virtio.Queue) {
 		q.Push(c, 4, false)
 	}
 }
+
+// HostMemory is the heap that the device needs with all connections open and full: a guest
+// has been promised their windows. See virtio.HostMemory.
+func HostMemory() uint64 {
+	const connBytes, headerBytes = 1 << 10, 48
+	load := virtio.Load{Chains: 1, Buffers: chainMax}
+	return virtio.HostMemory(load, load, load) + connections*(window+connBytes) + 4*answers*headerBytes
+}

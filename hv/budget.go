@@ -1,0 +1,32 @@
+package hv
+
+import (
+	"cmp"
+
+	"ringo/machine"
+)
+
+// Heap that a VM takes besides its devices, in bytes and rounded up.
+const (
+	boardBytes = 64 << 10
+	cpuBytes   = 64 << 10 // with the stack of its goroutine
+)
+
+// HostMemory is the Go heap that a VM of this definition with that many disks and NICs needs
+// at worst, whatever its guest does: the limit for Config.Budget. It leaves out what grows with
+// guest RAM (stage-2 tables and page records, at most 1/256 of it), which a node sets aside
+// for all VMs together, and what is behind the disks and the console.
+func (c *Config) HostMemory(disks, nics int) uint64 {
+	fixed, shared := c.hostMemory(disks, nics)
+	return fixed + shared
+}
+
+// hostMemory is HostMemory in two parts: fixed is charged for as long as the VM is on, and
+// shared is left for its devices to borrow.
+func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
+	fixed, shared = machine.Shape{
+		Version: cmp.Or(c.Machine, MachineRingo1), VCPUs: int(c.VCPUs), Disks: disks, NICs: nics,
+		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock,
+	}.HostMemory()
+	return fixed + boardBytes + uint64(c.VCPUs)*cpuBytes, shared
+}

@@ -1,0 +1,43 @@
+package machine
+
+import (
+	"ringo/devices/virtio/balloon"
+	"ringo/devices/virtio/blk"
+	"ringo/devices/virtio/console"
+	"ringo/devices/virtio/net"
+	"ringo/devices/virtio/rng"
+	"ringo/devices/virtio/vsock"
+)
+
+// Shape is what decides how much host memory a machine needs.
+type Shape struct {
+	Version              string
+	VCPUs, Disks, NICs   int
+	VirtioConsole, Vsock bool
+}
+
+const (
+	pcBytes = 32 << 10 // the devices of a PC, the buses and the root complex
+	// requestBytes is what the queues of all devices share for pins and buffer lists.
+	requestBytes = 512 << 10
+)
+
+// HostMemory is the heap that the machine's devices need at worst. With fixed alone each of
+// them makes progress; shared is what they should find in Config.Budget to run at full speed.
+func (s Shape) HostMemory() (fixed, shared uint64) {
+	if s.Version == Ringo1 {
+		return pcBytes, 0
+	}
+	fixed = pcBytes + rng.HostMemory() + balloon.HostMemory() +
+		uint64(s.Disks)*blk.HostMemory(min(s.VCPUs, blk.MaxQueues)) +
+		uint64(s.NICs)*net.HostMemory(min(s.VCPUs, net.MaxPairs))
+	if s.VirtioConsole {
+		fixed += console.HostMemory()
+	}
+	if s.Vsock {
+		fixed += vsock.HostMemory()
+	}
+	// One full backlog for every four receive queues.
+	backlogs := s.NICs * (min(s.VCPUs, net.MaxPairs) + 3) / 4
+	return fixed, uint64(min(s.Disks+s.NICs, 1))*requestBytes + uint64(max(backlogs, s.NICs))*net.BacklogSize
+}
