@@ -122,8 +122,8 @@ func (d *unsteady) Submit(queue int, batch []*block.Request) {
 // addUnsteady adds a node whose pool, and so its log, is on such a disk.
 func (r *rack) addUnsteady(name string) (*machine, *unsteady) {
 	d := &unsteady{}
-	r.mend = func(h *node.Host) { d.Disk, h.Disks[1].Disk = h.Disks[1].Disk, d }
-	defer func() { r.mend = nil }()
+	r.customize = func(h *node.Host) { d.Disk, h.Disks[1].Disk = h.Disks[1].Disk, d }
+	defer func() { r.customize = nil }()
 	return r.add(name), d
 }
 

@@ -38,6 +38,7 @@ type guest struct {
 	ran    uint64       // likewise: the epoch of the last Run
 	// unfenced is when Fence began to fail; zero if it has not. op guards it.
 	unfenced time.Time
+	evicted  error  // op guards it: why the next Run must turn the VM off
 	given    uint64 // op guards it: the epoch in which the cluster was told that it can give the VM away
 
 	// These change under both op and the host's mutex.
@@ -90,6 +91,10 @@ func (h *host) run(g *guest, v *state.VM) {
 		return
 	}
 	g.ran = v.Epoch
+	if g.evicted != nil {
+		h.turnOff(v.Name, g, g.evicted)
+		return
+	}
 	if g.vm == nil {
 		vm, err := h.node.Admit(v.Name, []byte(v.Definition), v.Previous, h.cpu(), func(why error) { h.ended(v.Name, g, why) })
 		if err != nil {
@@ -147,11 +152,11 @@ func (h *host) giveBack(name string, g *guest, why error) {
 func (h *host) forget(g *guest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	g.vm, g.text = nil, ""
+	g.vm, g.text, g.evicted = nil, "", nil
 }
 
 // evict turns off a VM that cannot use its storage here, so that another node starts it.
-// A VM whose epoch is about to be fenced is left to that.
+// One that is between two epochs is turned off by Run, since the cluster would ignore it now.
 func (h *host) evict(name string, why error) {
 	h.mu.Lock()
 	g := h.vms[name]
@@ -161,9 +166,17 @@ func (h *host) evict(name string, why error) {
 	}
 	g.op.Lock()
 	defer g.op.Unlock()
-	if g.halted || g.vm == nil || g.ran != g.epoch {
-		return
+	switch {
+	case g.halted || g.vm == nil:
+	case g.ran != g.epoch:
+		g.evicted = why
+	default:
+		h.turnOff(name, g, why)
 	}
+}
+
+// turnOff ends a VM and gives it back to the cluster. The caller holds op.
+func (h *host) turnOff(name string, g *guest, why error) {
 	h.node.Log().Errorf("VM %s: is turned off here, to start on another node: %v", name, why)
 	h.node.Dismiss(g.vm)
 	h.giveBack(name, g, why)

@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/hv"
+	"ringo/storage/block"
 )
 
 // back is a VM that a node has given back to its cluster.
@@ -114,5 +115,20 @@ func TestNotGivenBack(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Empty(t, c.given())
 		require.Equal(t, hv.StatePaused, v.Status().State)
+	})
+}
+
+// TestLUNIsLostBetweenFenceAndRun: the VM does not go on with a LUN that refuses its writes.
+func TestLUNIsLostBetweenFenceAndRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrowded(t)
+		c.free(t)
+		c.run(1)
+		require.NoError(t, c.host.Fence(&state.VM{Name: "web", Definition: web, Epoch: 2}))
+		c.host.(node.Guard).Lost("web", block.ErrFenced)
+		c.run(2)
+		require.Equal(t, []back{{2, block.ErrFenced}}, c.given())
+		_, err := c.VM("web")
+		require.ErrorIs(t, err, node.ErrNoVM)
 	})
 }

@@ -30,13 +30,13 @@ const mib = 1 << 20
 
 // rack is a room with nodes of one installation, each with a pool.
 type rack struct {
-	t    *testing.T
-	keys *keys.Folder
-	net  linktest.Network
-	udp  linktest.Packets
-	tie  *sharedtest.LUN  // nil: there is no SAN
-	mend func(*node.Host) // changes the machines that are added, if it is there
-	more string           // is appended to their ringo.yaml
+	t         *testing.T
+	keys      *keys.Folder
+	net       linktest.Network
+	udp       linktest.Packets
+	tie       *sharedtest.LUN  // nil: there is no SAN
+	customize func(*node.Host) // changes the machines that are added, if it is there
+	more      string           // is appended to their ringo.yaml
 }
 
 // machine is a node that can lose its power and keeps its disks.
@@ -61,8 +61,8 @@ func newRack(t *testing.T) *rack {
 func (r *rack) add(name string) *machine {
 	m := &machine{rack: r, name: name, host: nodetest.NewMachine(r.t, 64*mib)}
 	m.host.AddDisk(16 * mib)
-	if r.mend != nil {
-		r.mend(&m.host.Host)
+	if r.customize != nil {
+		r.customize(&m.host.Host)
 	}
 	m.config = "node: {name: " + name + "}\npools: [{name: main, device: sdb}]\nvms: [{name: own-" + name + ", memory: 8M, kernel: talk, autostart: false}]\n" + r.more
 	n, err := m.host.NewNode(r.t, m.config)

@@ -90,8 +90,16 @@ func (s *session) probe(lun, vm string) {
 	var peers []string
 	s.host.view(func(st *state.State) {
 		v := st.VMs[vm]
+		if v == nil {
+			return
+		}
+		used := map[string]uint64{}
+		for _, o := range st.VMs {
+			used[o.Owner] += o.Memory
+		}
 		for _, m := range st.Members {
-			if v != nil && m.Name != s.m.Self() && !m.Witness && !m.Away && (len(v.Nodes) == 0 || slices.Contains(v.Nodes, m.Name)) {
+			allowed := len(v.Nodes) == 0 || slices.Contains(v.Nodes, m.Name)
+			if m.Name != s.m.Self() && !m.Witness && !m.Away && allowed && used[m.Name]+v.Memory <= m.Memory {
 				peers = append(peers, m.Name)
 			}
 		}

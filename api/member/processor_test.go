@@ -37,11 +37,11 @@ func with(ecx uint32, vendor cpuid.Vendor) func(*node.Host) {
 func TestBaseline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRack(t)
-		r.mend = with(x86.CPUID1ECXSSSE3|x86.CPUID1ECXSSE41, cpuid.AMD)
+		r.customize = with(x86.CPUID1ECXSSSE3|x86.CPUID1ECXSSE41, cpuid.AMD)
 		a := r.add("a")
-		r.mend = with(x86.CPUID1ECXSSSE3, cpuid.AMD)
+		r.customize = with(x86.CPUID1ECXSSSE3, cpuid.AMD)
 		b := r.add("b")
-		r.mend = with(x86.CPUID1ECXSSE41, cpuid.Intel)
+		r.customize = with(x86.CPUID1ECXSSE41, cpuid.Intel)
 		c := r.add("c")
 		require.Zero(t, a.Processors())
 		require.NoError(t, a.Create("office"))

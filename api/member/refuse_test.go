@@ -56,7 +56,7 @@ func TestAnotherNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRack(t)
 		a := r.add("a")
-		r.mend = func(h *node.Host) { h.Memory = 128 * mib }
+		r.customize = func(h *node.Host) { h.Memory = 128 * mib }
 		b := r.add("b")
 		require.NoError(t, b.Node.Apply([]byte(b.config+"networks: [{name: lan}]\n"), node.Any))
 		require.NoError(t, b.Node.Define("busy", []byte("name: busy\nmemory: 48M\nkernel: talk\n"), ""))

@@ -176,7 +176,7 @@ func (c *Clone) vacant(volume string) (string, error) {
 	}
 }
 
-// rename makes the clone's definition of the other VM's. Its network cards lose their
+// rename makes the clone's definition of the other VM's. Its NICs lose their
 // addresses, so that they get new ones.
 func (c *Clone) rename(text []byte) ([]byte, error) {
 	var doc yaml.Node

@@ -259,16 +259,21 @@ func (n *Node) ReleaseLUN(ctx context.Context, lun string, inUse func(keys []uin
 	ctx, cancel := context.WithTimeout(ctx, reserveTime)
 	defer cancel()
 	f, err := u.disk.Fences(ctx)
-	if err != nil || len(f.Keys) == 0 {
+	otherType := errors.Is(err, block.ErrFenced) // another product has made it
+	if err != nil && !otherType || len(f.Keys) == 0 {
 		return err
 	}
 	if err := inUse(f.Keys); err != nil {
 		return err
 	}
 	key := u.ownKey()
-	if err := u.disk.Fence(ctx, key, slices.DeleteFunc(slices.Clone(f.Keys), func(k uint64) bool { return k == key })...); err != nil {
-		return err
+	if otherType {
+		err = u.disk.ClearReservations(ctx, key)
+	} else if err = u.disk.Fence(ctx, key, slices.DeleteFunc(slices.Clone(f.Keys), func(k uint64) bool { return k == key })...); err == nil {
+		err = u.disk.Unfence(ctx)
 	}
-	n.log.Warnf("LUN %s: the reservation keys %#x were removed", lun, f.Keys)
-	return u.disk.Unfence(ctx)
+	if err == nil {
+		n.log.Warnf("LUN %s: the reservation keys %#x were removed", lun, f.Keys)
+	}
+	return err
 }

@@ -1,14 +1,19 @@
 package node_test
 
 import (
+	"context"
+	"errors"
+	"net"
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/node"
+	"ringo/api/node/nodetest"
 	"ringo/hv"
 	"ringo/network/ether"
 	"ringo/network/stack"
@@ -128,4 +133,24 @@ func TestSecretsAreHidden(t *testing.T) {
 	require.ErrorContains(t, err, "san[1].secret: bad value: (hidden) stands in the place of a secret")
 	_, err = n.Image("./ringo.yaml")
 	require.ErrorContains(t, err, "holds the node's settings")
+}
+
+// TestSANErrorOutlastsTheTimeout: a start says why the SAN has refused, not that its last attempt
+// was cut short.
+func TestSANErrorOutlastsTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := nodetest.NewMachine(t, 64*mib)
+		m.Host.DialSAN = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			select {
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			case <-time.After(1300 * time.Millisecond):
+				return nil, errors.New("connection refused")
+			}
+		}
+		n, err := m.NewNode(t, "san: [{name: array, portals: 10.0.0.2, target: \"iqn.2026-01.org.example:disks\"}]\n"+
+			"vms: [{name: web, memory: 8M, kernel: talk, disks: [{san: array/1}]}]")
+		require.NoError(t, err)
+		require.ErrorContains(t, n.VMs()[0].Start(), "connection refused")
+	})
 }

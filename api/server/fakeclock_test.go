@@ -61,7 +61,7 @@ func bothWays(t *testing.T, test func(*testing.T, *rig), change ...func(*node.Ho
 
 func newRig(t *testing.T, proxied bool, change ...func(*node.Host)) *rig {
 	i, r := install(t), &rig{prefix: "/v1/", guests: make(chan net.Conn, 1)}
-	i.Mend = func(h *node.Host) {
+	i.Customize = func(h *node.Host) {
 		for _, f := range change {
 			f(h)
 		}
@@ -73,7 +73,7 @@ func newRig(t *testing.T, proxied bool, change ...func(*node.Host)) *rig {
 			return pipeStream{host}, nil
 		}
 	})
-	r.entry, i.Mend = r.site, nil
+	r.entry, i.Customize = r.site, nil
 	if proxied {
 		r.entry, r.prefix = clustered(t, i, "entry"), "/v1/nodes/target/"
 		require.NoError(t, r.entry.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))

@@ -13,7 +13,7 @@ import (
 
 func TestReport(t *testing.T) {
 	i := servertest.Install(t)
-	i.Mend = func(h *node.Host) { h.Report = func() string { return "Ringo report 1\n" } }
+	i.Customize = func(h *node.Host) { h.Report = func() string { return "Ringo report 1\n" } }
 	s := &site{i.Add("web"), t}
 	status, _, _ := s.ask(s.browser(), http.MethodGet, "/v1/node/report", "")
 	require.Equal(t, http.StatusUnauthorized, status)

@@ -19,7 +19,7 @@ func TestProcessors(t *testing.T) {
 	i := servertest.Install(t)
 	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
 	t.Setenv("RINGO_CONFIG", i.Keys.Path)
-	i.Mend = func(h *node.Host) {
+	i.Customize = func(h *node.Host) {
 		old := h.HV.CPUID
 		h.HV.CPUID = func(leaf, sub uint32) (a, b, c, d uint32) {
 			if a, b, c, d = old(leaf, sub); leaf == 1 {
@@ -29,7 +29,7 @@ func TestProcessors(t *testing.T) {
 		}
 	}
 	clustered(t, i, "a")
-	i.Mend = nil
+	i.Customize = nil
 	b := clustered(t, i, "b")
 	require.NoError(t, b.Node.Delete("other", "*"))
 	ok(t, "--node", "a", "cluster", "create", "office")

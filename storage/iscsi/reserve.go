@@ -92,7 +92,7 @@ func (s *session) fences() (f block.Fences, err error) {
 	if len(held) >= 14 {
 		f.Owner = binary.BigEndian.Uint64(held)
 		if kind := held[13] & 0xf; kind != registrantsOnly {
-			return f, fmt.Errorf("%w: key %#x has a reservation of another kind, %d", block.ErrFenced, f.Owner, kind)
+			return f, fmt.Errorf("%w: key %#x has a reservation of another type, %d", block.ErrFenced, f.Owner, kind)
 		}
 	}
 	return f, err
@@ -248,6 +248,17 @@ func (s *session) unfence(key uint64) error {
 			return err
 		}
 	}
+}
+
+// ClearReservations removes the reservation and all registrations, of any type and owner. key
+// is registered for that one command. Unlike Fence it aborts nobody's commands.
+func (d *Disk) ClearReservations(ctx context.Context, key uint64) error {
+	return d.by(ctx, func(s *session) error {
+		if err := s.register(key); err != nil {
+			return err
+		}
+		return s.reserveOut(actClear, key, 0)
+	})
 }
 
 // Fences implements block.Shared.

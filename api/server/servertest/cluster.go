@@ -13,7 +13,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/member"
 	"ringo/api/server"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
 )

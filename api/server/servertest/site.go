@@ -16,7 +16,7 @@ import (
 	"ringo/api/node"
 	"ringo/api/node/nodetest"
 	"ringo/api/server"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent/link/linktest"
 )
 
@@ -42,7 +42,7 @@ vms:
 type Installation struct {
 	Keys      *keys.Folder
 	Passwords map[string]string // by user
-	Mend      func(*node.Host)  // changes the machines that are added, if it is there
+	Customize func(*node.Host)  // changes the machines that are added, if it is there
 	CPUs      int               // of members of clusters; 0: 2
 	Stateless bool              // members of clusters get no disk for their settings
 	// Network, if set before nodes are added, connects them and their clients in memory
@@ -98,8 +98,8 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 	s := &Site{Installation: i, Name: name}
 	var err error
 	m := nodetest.NewMachine(t, 64<<20)
-	if i.Mend != nil {
-		i.Mend(&m.Host)
+	if i.Customize != nil {
+		i.Customize(&m.Host)
 	}
 	settings := "name: " + name
 	if stateful {

@@ -7,6 +7,7 @@ import "encoding/binary"
 type reservations struct {
 	keys   map[string]uint64 // by nexus
 	holder string
+	kind   byte // of the holder's reservation, as READ RESERVATION reports it
 	count  uint32
 	aptpl  bool // as the last registration has set it, whoever sent that
 
@@ -33,7 +34,7 @@ func (r *reservations) tell(action byte) []byte {
 		}
 	case r.holder != "":
 		b = binary.BigEndian.AppendUint64(b, r.keys[r.holder])
-		b = append(b, 0, 0, 0, 0, 0, 5, 0, 0)
+		b = append(b, 0, 0, 0, 0, 0, r.kind, 0, 0)
 	}
 	binary.BigEndian.PutUint32(b[4:], uint32(len(b)-8))
 	return b
@@ -76,7 +77,7 @@ func (c *conn) reserveOut(w *command) (out []byte, status byte, why []byte) {
 		if r.holder != "" && r.holder != c.nexus {
 			return nil, conflict, nil
 		}
-		r.holder = c.nexus
+		r.holder, r.kind = c.nexus, w.cdb[2]&0xf
 	case action == actRelease:
 		r.release(c.nexus)
 	case action == actClear:
@@ -165,4 +166,14 @@ func (u *Unit) ForgetFences() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.reserved.forget()
+}
+
+// ReserveForAnother gives the unit a reservation of the type Write Exclusive, held by an initiator
+// that is gone.
+func (u *Unit) ReserveForAnother(key uint64) {
+	const writeExclusive = 1
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.reserved.register("another", key, true)
+	u.reserved.holder, u.reserved.kind = "another", writeExclusive
 }
