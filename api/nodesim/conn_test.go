@@ -66,6 +66,7 @@ func (c *conn) Write(p []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	if len(p) > 0 {
+		c.host.net.noteWrite(c.local, c.remote)
 		c.send(bytes.Clone(p))
 	}
 	return len(p), nil

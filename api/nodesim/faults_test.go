@@ -38,12 +38,6 @@ func (w *world) blackout(m *machine) func() {
 	return func() { partition(); paths() }
 }
 
-// resetConnections ends those from a machine to another's API, which live migration uses.
-func (w *world) resetConnections(from, to *machine) {
-	w.logf("the connections from %s to the API of %s are reset", from.name, to.name)
-	w.net.reset(from.address, netip.AddrPortFrom(to.address, apiPort))
-}
-
 // all ends several faults.
 func (w *world) all(what string, ends []func()) func() {
 	w.logf("%s", what)
@@ -128,14 +122,15 @@ func (w *world) failingDisk(m *machine) func() {
 	})
 }
 
-// bootWithFailingDisk resets a machine. One of its disks then has a burst of read errors.
+// bootWithFailingDisk resets a machine. While it boots, long reads of a disk fail, and after a
+// number of short ones all do.
 func (w *world) bootWithFailingDisk(m *machine) func() {
-	good, bad := w.rand.IntN(16), 1+w.rand.IntN(200)
+	good := w.rand.IntN(40)
 	end := w.diskErrors(m, pick(w, m.disks), func(r *block.Request) float64 {
 		if r.Op != block.Read || m.up.Load() != nil {
 			return 0
 		}
-		if good--; good < 0 && good >= -bad {
+		if good--; good < 0 || r.Length > 4096 {
 			return 1
 		}
 		return 0

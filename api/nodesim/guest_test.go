@@ -17,6 +17,8 @@ const (
 	// A guest writes to so many places in turn, each under a qcow2 L2 table of its own.
 	slots    = 24
 	slotSize = 64 << 10
+	// Before every so many writes it discards the place, so that the disk keeps allocating.
+	discardEvery = 5
 	// writeEvery is a time that no timer of a node shares, so that the guest does not act at
 	// the instant at which its VM is frozen: unlike a virtio device, it would not be waited for.
 	writeEvery = 997*time.Millisecond + 31
@@ -27,17 +29,19 @@ const (
 type guest struct {
 	w    *world
 	name string
+	seen []instance // at the last change
 
 	mu      sync.Mutex
 	content content
 	last    uint64               // number of the last write that was begun
 	flushed uint64               // and of the last that was flushed
+	stored  uint64               // and of the last that it has noted in its memory
 	runs    map[instance]*runner // all that ever ran
 	resting bool                 // it does nothing, for a snapshot or a revert
 }
 
 // content says which numbers each slot may hold: that of the last flushed write, and those of
-// later writes whose result is unknown. nil allows any.
+// later writes whose result is unknown. nil allows anything, as after a discard.
 type content [slots][]uint64
 
 // instance is one start of a VM on one node.
@@ -78,11 +82,17 @@ func (i instance) runs() bool {
 	return i.on.up.Load() == i.boot && s.State == hv.StateRunning && s.Starts == i.starts
 }
 
-// checkInstances is called whenever a VM has changed its state.
+// checkInstances is called whenever a VM has changed its state. A guest that is started or
+// resumed writes at once.
 func (w *world) checkInstances() {
 	for _, g := range w.guests {
-		if all := g.running(); len(all) > 1 {
+		all := g.running()
+		if len(all) > 1 {
 			w.failf("%s runs on %s and on %s", g.name, all[0].on.name, all[1].on.name)
+		}
+		if !slices.Equal(all, g.seen) {
+			g.seen = all
+			g.tick()
 		}
 	}
 }
@@ -134,22 +144,28 @@ func (g *guest) step(i instance, r *runner) {
 	g.mu.Lock()
 	g.last++
 	n, slot := g.last, g.last%slots
-	if g.content[slot] != nil {
+	discards := n%discardEvery == 0
+	if discards {
+		g.content[slot] = nil
+	} else if g.content[slot] != nil {
 		g.content[slot] = append(g.content[slot], n)
 	}
 	g.mu.Unlock()
+	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slot * slotSize, Length: slotSize}) != nil || !i.runs()) {
+		return
+	}
 	if block.WriteAt(disk, g.encode(n), slot*slotSize) != nil || !i.runs() || block.Sync(disk) != nil || !i.runs() {
 		return
 	}
+	stored := memory != nil && block.WriteAt(memory, g.encode(n), 0) == nil && i.runs()
 	g.mu.Lock()
-	g.content[slot], g.flushed = []uint64{n}, n
-	g.mu.Unlock()
-	if memory != nil {
-		_ = block.WriteAt(memory, g.encode(n), 0)
+	defer g.mu.Unlock()
+	if g.content[slot], g.flushed = []uint64{n}, n; stored {
+		g.stored = n
 	}
 }
 
-// checkMemory fails a VM that goes on from memory which is older than its disk.
+// checkMemory fails a VM that goes on from memory which is not its latest.
 func (g *guest) checkMemory(i instance, memory block.Disk) bool {
 	if memory == nil {
 		return true
@@ -160,8 +176,8 @@ func (g *guest) checkMemory(i instance, memory block.Disk) bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if n, _ := g.decode(data); n != 0 && n+1 < g.flushed {
-		g.w.failf("%s runs on %s with the memory of write %d, and has flushed write %d", g.name, i.on.name, n, g.flushed)
+	if n, _ := g.decode(data); n != 0 && n < g.stored {
+		g.w.failf("%s runs on %s with the memory of write %d, after write %d", g.name, i.on.name, n, g.stored)
 	}
 	return true
 }
@@ -177,11 +193,12 @@ func (g *guest) checkSlot(i instance, disk block.Disk, slot int) bool {
 	defer g.mu.Unlock()
 	n, ok := g.decode(data)
 	switch may := g.content[slot]; {
+	case may == nil:
 	case !ok:
 		g.w.failf("%s on %s reads a block that it has not written, in slot %d", g.name, i.on.name, slot)
-	case may != nil && !slices.Contains(may, n):
+	case !slices.Contains(may, n):
 		g.w.failf("%s on %s reads write %d in slot %d, which must hold one of %v", g.name, i.on.name, n, slot, may)
-	case may != nil && n != may[0] && g.volatile():
+	case n != may[0] && g.volatile():
 		// It was read from a cache, and a power cut may still take it.
 	default:
 		g.content[slot] = []uint64{n}

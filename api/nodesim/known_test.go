@@ -17,52 +17,51 @@ func without(file, old, new string) deterministic.Edit {
 	return deterministic.Edit{File: "../../" + file, Old: old, New: new}
 }
 
-// knownFaults are the worst faults that the cluster has had, as edits that take their fixes out,
-// each with the finding that shows it.
+// knownFaults are the worst faults that the cluster has had, as edits that take their fixes out.
 var knownFaults = []struct {
-	name, finding string
-	edits         []deterministic.Edit
+	name  string
+	edits []deterministic.Edit
 }{
-	{"a live migration loses writes to a qcow2 image", "image on . reads", []deterministic.Edit{
+	{"a live migration loses writes to a qcow2 image", []deterministic.Edit{
 		without("api/node/sharedimage.go", `return d.SAN != "" && d.Format`, `return false && d.Format`),
 	}},
-	{"a protected VM returns from the bundle", "runs on . and on", []deterministic.Edit{
+	{"a protected VM returns from the bundle", []deterministic.Edit{
 		without("api/server/cluster.go", `Forgets(in.Name); why != ""`, `Forgets(in.Name); why == "never"`),
 		without("api/node/guest.go", `v.guest == nil && c != nil &&`, `false && c != nil &&`),
 	}},
-	{"the cluster adopts a VM that has arrived in part", "has not written|without a fault", []deterministic.Edit{
+	{"the cluster adopts a VM that has arrived in part", []deterministic.Edit{
 		without("api/node/guest.go", `v.deleted || v.arrived == nil ||`, `v.deleted ||`),
 	}},
-	{"a reservation that an array has dropped stays lost", "has not written|without a fault", []deterministic.Edit{
+	{"a reservation that an array has dropped stays lost", []deterministic.Edit{
 		without("api/node/reservation.go", "\tu.disk.OnFenced(r.lost)\n", ""),
 	}},
-	{"two VMs use one LUN", "image (has not written|on . reads)|without a fault", []deterministic.Edit{
+	{"two VMs use one LUN", []deterministic.Edit{
 		without("api/member/vms.go", `v.Name); user != ""`, `v.Name); user == "never"`),
 		without("api/member/fence.go", `vm); other != ""`, `vm); other == "never"`),
 	}},
-	{"a read error counts as the end of a pool's journal", "own (has not written|on . reads)", []deterministic.Edit{
+	{"a read error counts as the end of a pool's journal", []deterministic.Edit{
 		without("storage/pool/read.go", "\t\t\tc[side].err = a.failed\n", "\t\t\ta.failed = nil\n"),
 	}},
-	{"the memory of an abandoned migration is resumed", "with the memory of write", []deterministic.Edit{
+	{"the memory of an abandoned migration is resumed", []deterministic.Edit{
 		without("api/node/guest.go", ` || v.guest.from != from`, ``),
 		without("api/member/migrate.go", ` && x.Previous == epoch`, ``),
 	}},
-	{"a node without paths keeps its VMs", "has not written", []deterministic.Edit{
+	{"a node without paths keeps its VMs", []deterministic.Edit{
 		without("api/member/session.go", "\ts.work.Go(func() { s.watchPaths(life) })\n", ""),
 	}},
-	{"a migrated VM never releases its reservation", "without a fault", []deterministic.Edit{
+	{"a migrated VM never releases its reservation", []deterministic.Edit{
 		without("api/node/reservation.go", "\treturn block.NewHandle(u.disk, false, r.close), nil",
 			"\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return n.closeUnit(u) }), nil }\n\treturn block.NewHandle(u.disk, false, r.close), nil"),
 	}},
-	{"a second quorum disk disarms the tie-break", "has not written", []deterministic.Edit{
+	{"a second quorum disk disarms the tie-break", []deterministic.Edit{
 		without("api/member/tie.go", `p.TieBreak && p.Unit != unit`, `false`),
 		without("cluster/core/tie.go", `const recheck = 50 * beat`, `const recheck = 5000000 * beat`),
 	}},
 	// These two were never in a release. They show that fencing and clock drift are tested.
-	{"LUNs are not fenced", "on . reads", []deterministic.Edit{
+	{"LUNs are not fenced", []deterministic.Edit{
 		without("api/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),
 	}},
-	{"a lease has no margin for clock drift", "runs on . and on", []deterministic.Edit{
+	{"a lease has no margin for clock drift", []deterministic.Edit{
 		without("cluster/core/core.go", "o.Margin = o.Lease / 30", "o.Margin = 1"),
 	}},
 }
@@ -78,20 +77,27 @@ func TestKnownFaultsFitTheSource(t *testing.T) {
 	}
 }
 
-// TestKnownFaultsAreFound tests the simulation: it must find each fault by itself.
+// TestKnownFaultsAreFound tests the simulation: for each fault, a seed must fail that passes with
+// the fix.
 func TestKnownFaultsAreFound(t *testing.T) {
 	tier.SoakOnly(t)
+	fixed, finding := build(t), regexp.MustCompile("BROKEN: .*")
 	for _, f := range knownFaults {
 		t.Run(f.name, func(t *testing.T) {
-			s, finding := build(t, f.edits...), regexp.MustCompile("BROKEN: .*("+f.finding+").*")
+			s := build(t, f.edits...)
 			var found sync.Once
 			eachSeed(1, number(t, "RINGO_NODE_SEEDS", 5000), func(seed uint64) bool {
 				history, _ := s.run(seed)
 				line := finding.FindString(history)
-				if line != "" {
-					found.Do(func() { t.Logf("seed %d: %s", seed, line) })
+				if line == "" {
+					return true
 				}
-				return line == ""
+				if _, err := fixed.run(seed); err != nil {
+					t.Errorf("seed %d fails with the fix too", seed)
+					return true
+				}
+				found.Do(func() { t.Logf("seed %d: %s", seed, line) })
+				return false
 			})
 			found.Do(func() { t.Error("no seed shows it") })
 		})

@@ -58,6 +58,7 @@ type boot struct {
 	member *member.Member
 	host   *host
 	end    context.CancelFunc
+	off    time.Time // when it lost its power
 }
 
 func (w *world) newMachine(i int, config string) *machine {
@@ -125,6 +126,7 @@ func (m *machine) start() {
 		for {
 			select {
 			case <-changes.C:
+				time.Sleep(time.Nanosecond) // one without a lease is paused before its first instruction
 				w.checkInstances()
 			case <-life.Done():
 				return
@@ -154,6 +156,7 @@ func (m *machine) cutPower() {
 		return
 	}
 	m.w.logf("%s loses its power", m.name)
+	b.off = time.Now()
 	b.host.powerOff()
 	m.hardware.CutPower()
 	for _, d := range m.disks {

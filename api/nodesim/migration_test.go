@@ -2,6 +2,8 @@ package nodesim
 
 import (
 	"net/http"
+	"net/netip"
+	"slices"
 	"time"
 
 	"ringo/api/v1"
@@ -20,7 +22,7 @@ func (a *admin) migrateSlowly() {
 }
 
 // disturbSwitchover migrates a VM, with faults in the milliseconds between the freeze and the
-// commit and another one some seconds later. Faults at random times seldom hit that window.
+// commit and another one soon after. Faults at random times seldom hit that window.
 func (a *admin) disturbSwitchover() {
 	g := pick(a.world, a.movable())
 	all := g.running()
@@ -28,22 +30,51 @@ func (a *admin) disturbSwitchover() {
 		return
 	}
 	source := all[0]
-	target := a.another(source.on)
+	target := a.emptiest(source.on)
 	a.background(func() { _ = a.ask(source.on, http.MethodPost, "/v1/vms/"+g.name+"/move", v1.Move{To: target.name}) })
-	for end := time.Now().Add(time.Second); source.vm.Status().State == hv.StateRunning; time.Sleep(latency / 4) {
-		if time.Now().After(end) {
-			return
-		}
+	if !soon(func() bool { return source.vm.Status().State != hv.StateRunning }) {
+		return
 	}
-	time.Sleep(a.between(0, 4*latency))
-	either := []*machine{source.on, target}
+	// The faults begin while one of the target's answers is on its way, or during the commit.
+	line := route{source.on.address, netip.AddrPortFrom(target.address, apiPort)}
+	for range a.rand.IntN(4) {
+		before := a.net.answered(line)
+		soon(func() bool { return a.net.answered(line) > before })
+	}
+	if a.rand.IntN(4) == 0 {
+		time.Sleep(a.between(0, 5*latency))
+	}
 	if a.rand.IntN(3) > 0 {
-		a.resetConnections(source.on, target)
+		a.logf("the connection of the migration is reset")
+		a.net.reset(line)
 	}
-	lasts := a.between(2*time.Second, 12*time.Second)
-	a.inject(pick(a.world, []fault{a.hungLog, a.hungLog, a.powerLoss, a.isolation, a.bothPaths}), pick(a.world, either), lasts)
-	time.Sleep(a.between(0, 4*time.Second))
-	a.inject(pick(a.world, []fault{a.powerLoss, a.isolation}), pick(a.world, either), a.between(2*time.Second, 20*time.Second))
+	first, second := target, source.on
+	if a.rand.IntN(4) == 0 {
+		first, second = second, first
+	}
+	a.inject(pick(a.world, []fault{a.hungLog, a.hungLog, a.powerLoss, a.isolation, a.bothPaths}), first, a.between(2*time.Second, 16*time.Second))
+	time.Sleep(a.between(0, pick(a.world, []time.Duration{time.Second, 5 * time.Second})))
+	a.inject(pick(a.world, []fault{a.powerLoss, a.isolation}), second, a.between(2*time.Second, 20*time.Second))
 	a.work.Wait()
 	time.Sleep(5 * time.Second)
+}
+
+// emptiest is the other machine that runs the fewest protected VMs, which a failover would
+// choose too.
+func (a *admin) emptiest(except *machine) *machine {
+	load := map[*machine]int{except: len(a.guests)}
+	for _, g := range a.movable() {
+		for _, i := range g.running() {
+			load[i.on]++
+		}
+	}
+	return slices.MinFunc(a.machines, func(x, y *machine) int { return load[x] - load[y] })
+}
+
+// soon waits a moment for a condition, and reports whether it holds.
+func soon(condition func() bool) bool {
+	for end := time.Now().Add(100 * latency); !condition() && time.Now().Before(end); {
+		time.Sleep(latency / 4)
+	}
+	return condition()
 }

@@ -18,6 +18,7 @@ type network struct {
 	listeners map[netip.AddrPort]*listener
 	hosts     map[netip.Addr]*host // those that have power
 	resets    map[route]uint16     // connections up to this port of the client are reset
+	writes    map[route]int        // towards the client
 	port      uint16               // the last that a client was given
 	ended     bool
 }
@@ -36,7 +37,10 @@ type host struct {
 }
 
 func newNetwork() *network {
-	return &network{changed: make(chan struct{}), cuts: map[[2]netip.Addr]int{}, listeners: map[netip.AddrPort]*listener{}, hosts: map[netip.Addr]*host{}, resets: map[route]uint16{}}
+	return &network{
+		changed: make(chan struct{}), cuts: map[[2]netip.Addr]int{}, listeners: map[netip.AddrPort]*listener{},
+		hosts: map[netip.Addr]*host{}, resets: map[route]uint16{}, writes: map[route]int{},
+	}
 }
 
 // change alters the network under its lock, and wakes who waits for it.
@@ -64,8 +68,19 @@ func (n *network) cut(a, b netip.Addr) (restore func()) {
 }
 
 // reset ends the connections that a machine has made to a listener.
-func (n *network) reset(from netip.Addr, to netip.AddrPort) {
-	n.change(func() { n.resets[route{from, to}] = n.port })
+func (n *network) reset(r route) { n.change(func() { n.resets[r] = n.port }) }
+
+// answered counts the writes of a listener's connections to a machine.
+func (n *network) answered(r route) int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.writes[r]
+}
+
+func (n *network) noteWrite(from, to netip.AddrPort) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.writes[route{to.Addr(), from}]++
 }
 
 // wasReset reports whether reset has ended a connection. The lock is held.

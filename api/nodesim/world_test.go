@@ -231,6 +231,9 @@ func (w *world) history() []string {
 	for _, m := range w.machines {
 		for i, b := range m.boots {
 			for _, e := range b.node.Log().Since(0) {
+				if !b.off.IsZero() && e.Time.After(b.off) {
+					break
+				}
 				lines = append(lines, w.stamp(e.Time, fmt.Sprintf("%s#%d %v %s", m.name, i+1, e.Level, e.Text)))
 			}
 		}
