@@ -46,15 +46,20 @@ func assignMACs(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 	return changed
 }
 
-// inheritedMACs gives, for each NIC without an address, that of the NIC which it was: the next
-// one on the same network, else the one at its position. last is nil for a new VM.
+// inheritedMACs gives, for each NIC without an address, that of the NIC which it was: the one
+// that has not changed, else the next on the same VLAN or network, else the one at its position.
+// last is nil for a new VM.
 func inheritedMACs(last, next *bundle.VM, taken map[string]bool) []string {
 	macs := make([]string, len(next.NICs))
 	if last == nil {
 		return macs
 	}
+	network := func(was, is int) bool { return last.NICs[was].Network == next.NICs[is].Network }
+	vlan := func(was, is int) bool { return network(was, is) && last.NICs[was].VLAN == next.NICs[is].VLAN }
 	for _, same := range []func(was, is int) bool{
-		func(was, is int) bool { return last.NICs[was].Network == next.NICs[is].Network },
+		func(was, is int) bool { return len(last.NICs) == len(next.NICs) && was == is && vlan(was, is) },
+		vlan,
+		network,
 		func(was, is int) bool { return was == is },
 	} {
 		for is := range macs {

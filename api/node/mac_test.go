@@ -94,3 +94,43 @@ func TestMACsOfANameStay(t *testing.T) {
 		require.Equal(t, want, macs(t, to, "web"))
 	})
 }
+
+// TestEditOfOneNIC: the others keep their addresses, though the file names none.
+func TestEditOfOneNIC(t *testing.T) {
+	const lan, wan, vlan = "{network: lan}, ", "{network: wan}, ", "{network: lan, vlan: 7}, "
+	for _, c := range []struct {
+		last, next string
+		was        []int
+	}{
+		{lan + wan, wan + wan, []int{0, 1}},
+		{lan + wan + wan, wan + wan, []int{1, 2}},
+		{lan + vlan, vlan, []int{1}},
+		{lan + vlan, vlan + lan, []int{1, 0}},
+		{wan + lan, vlan, []int{1}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, n := load(t, 64*mib, twoNetworks+one)
+			require.NoError(t, n.Define("web", []byte(withNICs("web", c.last)), ""))
+			before := macs(t, n, "web")
+			require.NoError(t, n.Define("web", []byte(withNICs("web", c.next)), node.Any))
+			for i, mac := range macs(t, n, "web") {
+				require.Equal(t, before[c.was[i]], mac, "NIC %d of %s", i, c.next)
+			}
+		})
+	}
+}
+
+// TestPastedName: ringo.yaml takes a name with spaces or curly quotes around it.
+func TestPastedName(t *testing.T) {
+	for _, name := range []string{`" web"`, "web\u00a0", "\u201cweb\u201d"} {
+		synctest.Test(t, func(t *testing.T) {
+			_, n := load(t, 64*mib, twoNetworks+one)
+			require.NoError(t, n.Apply([]byte(twoNetworks+"vms: ["+withNICs(name, "{network: lan}")+"]"), node.Any))
+			text, _, err := n.VMText("web")
+			require.NoError(t, err)
+			require.Contains(t, string(text), macs(t, n, "web")[0])
+			require.NoError(t, n.Delete("web", node.Any))
+			require.Empty(t, n.VMs())
+		})
+	}
+}

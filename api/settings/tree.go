@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -140,13 +141,14 @@ func named(list *yaml.Node, name string) (int, *yaml.Node) {
 	return -1, nil
 }
 
-// nameOf is the value of the key name; empty if there is none.
+// nameOf is the value of the key name; empty if there is none. Names are ASCII, and as in
+// package bundle the spaces and curly quotes around a pasted one do not count.
 func nameOf(n *yaml.Node) string {
 	if n.Kind != yaml.MappingNode {
 		return ""
 	}
 	if v := value(n, "name"); v != nil && v.Kind == yaml.ScalarNode {
-		return v.Value
+		return strings.TrimFunc(v.Value, func(r rune) bool { return r <= ' ' || r > '~' })
 	}
 	return ""
 }
