@@ -66,3 +66,30 @@ func TestSnapshotsOfAnEarlierVM(t *testing.T) {
 		require.Empty(t, names(t, r.Node, "web"))
 	})
 }
+
+func TestRevertLeavesTheVolumeOfAVMThatIsLeftOut(t *testing.T) {
+	const base = "node: {state: sdb}\npools: [{name: main, device: sda}]\nvms:\n- {name: demo, memory: 8M, kernel: talk}\n"
+	const withData = ", memory: 8M, disks: [{volume: main/data}]}"
+	for _, why := range []string{"its kernel is gone", "the machine cannot run it"} {
+		synctest.Test(t, func(t *testing.T) {
+			r, main, kept := newRack(t), newDisk("main"), newDisk("kept")
+			require.NoError(t, pool.Create(main, 0))
+			require.NoError(t, r.boot(base+"- {name: other, memory: 8M, kernel: deaf}", main, kept))
+			p, name, err := r.Volume("main/data")
+			require.NoError(t, err)
+			require.NoError(t, p.Create(name, mib))
+			require.NoError(t, r.Define("web", []byte("{name: web, kernel: talk"+withData), ""))
+			require.NoError(t, take(t, r.Node, "web", "before", true))
+			require.NoError(t, r.Define("web", []byte("{name: web, memory: 8M, kernel: talk}"), node.Any))
+			mark(t, r.Node, "main/data", 7)
+			config := base + "- {name: db, kernel: talk, cpuid: {baseline: x86-64-v3}" + withData
+			if why == "its kernel is gone" {
+				config = base
+				require.NoError(t, r.Define("db", []byte("{name: db, kernel: deaf"+withData), ""))
+			}
+			require.ErrorContains(t, r.boot(config, main, kept), "db")
+			require.ErrorContains(t, revert(t, r.Node, "web", "before"), "which VM db has now", why)
+			require.EqualValues(t, 7, mark(t, r.Node, "main/data", 0))
+		})
+	}
+}

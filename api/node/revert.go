@@ -59,12 +59,12 @@ func (n *Node) Revert(ctx context.Context, vm, name string, progress func(n uint
 
 // otherUser names a VM other than vm that has a volume, now or from its next start on.
 func (n *Node) otherUser(vm, volume string) string {
-	for _, v := range n.VMs() {
-		for _, d := range []*bundle.VM{v.def(), v.newest()} {
-			isIt := func(k bundle.Disk) bool { return k.Volume == volume }
-			if d.Name != vm && (slices.ContainsFunc(d.Disks, isIt) || slices.Contains(d.BootVolumes(), volume)) {
-				return d.Name
-			}
+	n.defs.change.Lock()
+	defer n.defs.change.Unlock()
+	for _, d := range n.diskUsers() {
+		isIt := func(k bundle.Disk) bool { return k.Volume == volume }
+		if d.Name != vm && (slices.ContainsFunc(d.Disks, isIt) || slices.Contains(d.BootVolumes(), volume)) {
+			return d.Name
 		}
 	}
 	return ""
