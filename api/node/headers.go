@@ -1,15 +1,10 @@
 package node
 
 import (
-	"bytes"
-	"crypto/hmac"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
 
-	"ringo/api/bundle"
-	"ringo/api/keys"
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/pool"
@@ -19,9 +14,6 @@ import (
 // A guest can write the header of a pool or of settings to its own disk. So a header alone
 // never makes the node use a device. It takes a value that no guest can know: the pool's
 // random ID, or the seal of the settings.
-
-// maxKept bounds the stored settings, which hold two copies of ringo.yaml, indented.
-const maxKept = 16 * bundle.MaxConfigSize
 
 // header is what a disk or partition holds of Ringo's.
 type header struct {
@@ -84,6 +76,10 @@ func (s *drives) headers() (all []header) {
 
 // forGuest opens a device for a VM, unless it holds a pool or settings.
 func (s *drives) forGuest(name, user string, readOnly bool) (*block.Handle, error) {
+	if s.known.lost && !isStable(name) {
+		return nil, fmt.Errorf("%w: %s may mean another disk than it did, since the settings in node.state, which remember that, cannot be read; "+
+			"repair node.state, or write a stable name from disk list in ringo.yaml", ErrNoDevice, name)
+	}
 	l, err := s.find(name)
 	if err != nil {
 		return nil, err
@@ -166,73 +162,4 @@ func (s *drives) notePool(name, device string, l location, d block.Disk) {
 			v.Pools = append(slices.DeleteFunc(v.Pools, func(o poolRecord) bool { return o.Name == name }), r)
 		}
 	})
-}
-
-// sealOf is the value by which a node knows the settings that it has stored under the name in
-// node.state. It is keyed by the installation's secret or, without keys, by ringo.yaml.
-func sealOf(b *bundle.Bundle) string {
-	key := b.Config()
-	if k, err := keys.Parse(b.Keys()); err == nil {
-		key = k.Secret
-	}
-	h := hmac.New(sha256.New, key)
-	fmt.Fprintf(h, "settings of node %s", b.Node.Name)
-	return fmt.Sprintf("%s/%x", b.Node.State, h.Sum(nil)[:16])
-}
-
-// storedText reads the settings in a location without parsing them; nil if it cannot.
-func storedText(l location) []byte {
-	d, err := l.peek()
-	if err != nil {
-		return nil
-	}
-	defer d.Close()
-	if s, _ := readStore(d); s != nil {
-		return s.Text()
-	}
-	return nil
-}
-
-// readStore is state.Open for a disk whose header may announce any length.
-func readStore(d block.Disk) (*state.Store, error) {
-	if _, length, err := state.Probe(d); err == nil && length > maxKept {
-		return nil, fmt.Errorf("%w: their header announces %d bytes", state.ErrDamaged, length)
-	}
-	return state.Open(d)
-}
-
-// findSettings gives the device of the settings. An enumerated name may mean another disk
-// than last time, so the one with the seal counts.
-func (s *drives) findSettings(name, seal string) (location, error) {
-	named, err := s.find(name)
-	if isStable(name) {
-		return named, err
-	}
-	const key = "\nseal: "
-	if err == nil && bytes.Contains(storedText(named), []byte(key+seal)) {
-		return named, nil
-	}
-	var sealed, unsure []location
-	there := false // the named device has settings
-	for _, h := range s.headers() {
-		if !h.settings {
-			continue
-		}
-		switch text := storedText(h.at); {
-		case err == nil && h.at == named:
-			there = true
-		case bytes.Contains(text, []byte(key+seal)):
-			sealed = append(sealed, h.at)
-		case !bytes.Contains(text, []byte(key)) || bytes.Contains(text, []byte(key+name+"/")):
-			unsure = append(unsure, h.at)
-		}
-	}
-	switch other := slices.Concat(sealed, unsure); {
-	case len(sealed) == 1:
-		return sealed[0], nil
-	case len(sealed) > 1 || len(other) > 0 && !there:
-		return location{}, fmt.Errorf("%w: %s holds settings that may be this node's; write the stable name of the right device in node.state, or wipe the other one",
-			ErrKept, describe(s.disks(), other[0]))
-	}
-	return named, err
 }

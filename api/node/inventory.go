@@ -12,15 +12,15 @@ import (
 
 // inventory is what the node remembers of its disks. It is stored with the settings.
 type inventory struct {
-	Disks []diskRecord `yaml:"disks,omitempty"`
+	Disks []nameRecord `yaml:"disks,omitempty"`
 	Pools []poolRecord `yaml:"pools,omitempty"`
 	// Guests are the devices that VMs were given, as ringo.yaml names them. What is on them
 	// now is the guest's, whatever it looks like.
 	Guests []string `yaml:"guests,omitempty"`
 }
 
-// diskRecord says which disk an enumerated name means.
-type diskRecord struct {
+// nameRecord says which disk an enumerated name means.
+type nameRecord struct {
 	Name string `yaml:"name"`
 	// ID is a stable name or, for a disk without one, its traits. Count disks had it, and
 	// this one was at Index among them.
@@ -45,6 +45,7 @@ type inventoryStore struct {
 	writing oplock.Mutex // one update at a time
 	now     inventory    // guarded by the mu of drives; replaced, never changed in place
 	save    func(inventory)
+	lost    bool // Load could not read the settings, so no enumerated name is certain
 }
 
 func (s *drives) inventory() inventory {
@@ -93,10 +94,10 @@ func having(disks []HostDisk, id string) (all []int) {
 	return all
 }
 
-func recordOf(disks []HostDisk, d *HostDisk) diskRecord {
+func recordOf(disks []HostDisk, d *HostDisk) nameRecord {
 	id := append(uniqueIDs(disks, d), d.traits())[0]
 	all := having(disks, id)
-	return diskRecord{d.Name, id, slices.IndexFunc(all, func(i int) bool { return disks[i].Name == d.Name }), len(all)}
+	return nameRecord{d.Name, id, slices.IndexFunc(all, func(i int) bool { return disks[i].Name == d.Name }), len(all)}
 }
 
 // recall takes over a stored inventory and gives the disks the names that they had. A
@@ -146,7 +147,7 @@ func nthName(like string, n int) string {
 	return like[:min(2, len(like))] + letters
 }
 
-func (r *diskRecord) covers(name string) bool {
+func (r *nameRecord) covers(name string) bool {
 	_, ok := partitionNumber(name, r.Name, partitionName)
 	return ok
 }
@@ -168,6 +169,26 @@ func (s *drives) guestOwns(l location) bool {
 		found := append(matchEnumerated(disks, name), matchID(disks, name)...)
 		return len(found) == 1 && found[0].String() == l.String()
 	})
+}
+
+// withAliases adds to the devices that VMs were given the other names that VMs have for them.
+func (s *drives) withAliases(given, names []string) []string {
+	var dropped []location
+	for _, name := range given {
+		if !slices.Contains(names, name) {
+			if l, err := s.find(name); err == nil {
+				dropped = append(dropped, l)
+			}
+		}
+	}
+	for _, name := range names {
+		if len(dropped) > 0 && !slices.Contains(given, name) {
+			if l, err := s.find(name); err == nil && slices.Contains(dropped, l) {
+				given = append(given, name)
+			}
+		}
+	}
+	return given
 }
 
 // trackDevices records which disks the enumerated names of ringo.yaml mean, and forgets what
@@ -192,8 +213,9 @@ func (n *Node) trackDevices() {
 	}
 	disks := n.drives.disks()
 	n.drives.update(func(v *inventory) {
+		v.Guests = n.drives.withAliases(v.Guests, ofVMs)
 		if len(n.defs.left) == 0 { // else not all names are known
-			v.Disks = slices.DeleteFunc(v.Disks, func(r diskRecord) bool { return !slices.ContainsFunc(names, r.covers) })
+			v.Disks = slices.DeleteFunc(v.Disks, func(r nameRecord) bool { return !slices.ContainsFunc(names, r.covers) })
 			v.Guests = slices.DeleteFunc(v.Guests, func(name string) bool { return !slices.Contains(ofVMs, name) })
 		}
 		v.Pools = slices.DeleteFunc(v.Pools, func(r poolRecord) bool {
@@ -201,7 +223,7 @@ func (n *Node) trackDevices() {
 		})
 		for _, name := range names {
 			for _, l := range matchEnumerated(disks, name) {
-				if !slices.ContainsFunc(v.Disks, func(r diskRecord) bool { return r.Name == l.disk.Name }) {
+				if !slices.ContainsFunc(v.Disks, func(r nameRecord) bool { return r.Name == l.disk.Name }) {
 					v.Disks = append(v.Disks, recordOf(disks, l.disk))
 				}
 			}

@@ -239,3 +239,63 @@ func TestSettingsFormat1(t *testing.T) {
 		require.YAMLEq(t, before.Node, after.Node)
 	})
 }
+
+// clone copies a disk's content to one with another serial number.
+func (r *rack) clone(d *hostDisk, serial string) *hostDisk {
+	all := make([]byte, d.Info().Size)
+	require.NoError(r.t, block.ReadAt(d, all, 0))
+	return &hostDisk{ram.NewBytes(all, false), serial}
+}
+
+func TestOldCopyOfTheSettings(t *testing.T) {
+	for _, serial := range []string{"copy", "kept", ""} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRack(t)
+			spare, web, main, kept := newDisk("spare"), newDisk("web"), newDisk("main"), newDisk("kept")
+			r.install(spare, web, main, kept)
+			old := r.clone(kept, serial)
+			require.NoError(t, r.Delete("added", node.Any))
+			for _, disks := range [][]*hostDisk{{spare, web, main, old, kept}, {old, kept, web, main}, {spare, web, main, kept, old}} {
+				require.NoError(t, r.boot(enumerated, disks...))
+				require.Len(t, r.VMs(), 1)
+				require.NoError(t, r.use("web", 2))
+			}
+		})
+	}
+}
+
+// TestLostSettings: the disk that remembers the names has died, and the others have moved up.
+func TestLostSettings(t *testing.T) {
+	for _, state := range []string{"sda", "serial-kept"} {
+		synctest.Test(t, func(t *testing.T) {
+			config := "node: {state: " + state + "}\nvms:\n" +
+				"- {name: web, memory: 8M, kernel: talk, disks: [{device: sdb}]}\n" +
+				"- {name: db, memory: 8M, kernel: talk, disks: [{device: serial-db}]}\n"
+			r, kept, web, db := newRack(t), newDisk("kept"), newDisk("web"), newDisk("db")
+			require.NoError(t, block.WriteAt(web, []byte(strings.Repeat("x", 512)), 0))
+			require.NoError(t, r.boot(config, kept, web, db))
+			require.NoError(t, r.use("db", 1))
+
+			require.NoError(t, r.boot(config, web, db))
+			require.ErrorContains(t, r.use("web", 2), "stable name")
+			require.EqualValues(t, 1, r.written(db))
+			require.NoError(t, r.use("db", 3))
+
+			require.NoError(t, r.boot(config, kept, web, db), "it was only late")
+			require.NoError(t, r.use("web", 2))
+		})
+	}
+}
+
+func TestGuestKeepsItsDiskUnderAnotherName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRack(t)
+		disks := []*hostDisk{newDisk("spare"), newDisk("web"), newDisk("main"), newDisk("kept")}
+		r.install(disks...)
+		require.NoError(t, pool.Create(disks[1], 0))
+		require.NoError(t, r.boot(strings.Replace(enumerated, "sdb", "serial-web", 1), disks...))
+		require.NoError(t, r.use("web", 2))
+		require.NoError(t, r.Define("web", []byte("{name: web, memory: 8M, kernel: talk, disks: [{device: sdb}]}"), node.Any))
+		require.NoError(t, r.use("web", 3))
+	})
+}

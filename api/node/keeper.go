@@ -197,7 +197,7 @@ func (n *Node) openKeeper(b *bundle.Bundle) *keeper {
 // that location with its disk's new name.
 func (n *Node) recallDisks(at location) location {
 	var v kept
-	if yaml.Load(storedText(at), &v) != nil || v.Format != keptVersion {
+	if text, _ := readStored(at); yaml.Load(text, &v) != nil || v.Format != keptVersion {
 		return at // load reports it
 	}
 	i := slices.IndexFunc(n.drives.disks(), func(d HostDisk) bool { return d.Name == at.disk.Name })
@@ -232,6 +232,7 @@ func (n *Node) restore(b *bundle.Bundle) (*bundle.Bundle, error) {
 		return b, err
 	}
 	old, err := d.keeper.load()
+	n.drives.known.lost = b.Node.State != "" && (d.keeper.store == nil || err != nil)
 	if old == nil || err != nil {
 		return b, d.keeper.refuse(err)
 	}

@@ -117,6 +117,13 @@ func (s *Store) Text() []byte {
 	return s.text
 }
 
+// Generation counts the changes. Of two copies of a store, the one that is in use has more.
+func (s *Store) Generation() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.slot.generation
+}
+
 // Save replaces the text. When it returns nil, the new one is on stable storage.
 // After an error the store holds the old text, and the disk one of the two.
 func (s *Store) Save(text []byte) error {
