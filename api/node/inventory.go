@@ -10,19 +10,20 @@ import (
 	"ringo/internal/oplock"
 )
 
-// inventory is what the node remembers of its disks. It is stored with the settings.
+// inventory is what the node remembers of its disks and NICs. It is stored with the settings.
 type inventory struct {
 	Disks []nameRecord `yaml:"disks,omitempty"`
 	Pools []poolRecord `yaml:"pools,omitempty"`
 	// Guests are the devices that VMs were given, as ringo.yaml names them. What is on them
 	// now is the guest's, whatever it looks like.
-	Guests []string `yaml:"guests,omitempty"`
+	Guests []string     `yaml:"guests,omitempty"`
+	NICs   []nameRecord `yaml:"nics,omitempty"`
 }
 
-// nameRecord says which disk an enumerated name means.
+// nameRecord says which disk or NIC an enumerated name means.
 type nameRecord struct {
 	Name string `yaml:"name"`
-	// ID is a stable name or, for a disk without one, its traits. Count disks had it, and
+	// ID is a stable name or, for a disk without one, its traits. Count devices had it, and
 	// this one was at Index among them.
 	ID    string `yaml:"id"`
 	Index int    `yaml:"index"`
@@ -37,7 +38,7 @@ type poolRecord struct {
 }
 
 func (v inventory) clone() inventory {
-	return inventory{slices.Clone(v.Disks), slices.Clone(v.Pools), slices.Clone(v.Guests)}
+	return inventory{slices.Clone(v.Disks), slices.Clone(v.Pools), slices.Clone(v.Guests), slices.Clone(v.NICs)}
 }
 
 // inventoryStore is the current inventory and the way to its disk.
@@ -100,34 +101,47 @@ func recordOf(disks []HostDisk, d *HostDisk) nameRecord {
 	return nameRecord{d.Name, id, slices.IndexFunc(all, func(i int) bool { return disks[i].Name == d.Name }), len(all)}
 }
 
-// recall takes over a stored inventory and gives the disks the names that they had. A
-// remembered name never passes to another disk: that gets the next unused one. No device may
-// be open. The result says which disks are not called as the drivers call them.
-func (s *drives) recall(v inventory) (renamed []string) {
-	found := s.disks()
-	names := make([]string, len(found))
+// rememberedNames gives devices, which the drivers call found, the names that they had. A
+// remembered name never passes to another device: that gets the next unused one, by nth. renamed
+// says which are not called as the drivers call them.
+func rememberedNames(found []string, records []nameRecord, having func(id string) []int, nth func(like string, n int) string) (names, renamed []string) {
+	names = make([]string, len(found))
 	taken := map[string]bool{}
-	for _, r := range v.Disks {
+	for _, r := range records {
 		taken[r.Name] = true
-		if all := having(found, r.ID); len(all) == r.Count && r.Index >= 0 && r.Index < r.Count && names[all[r.Index]] == "" {
+		if all := having(r.ID); len(all) == r.Count && r.Index >= 0 && r.Index < r.Count && names[all[r.Index]] == "" {
 			names[all[r.Index]] = r.Name
 		}
 	}
-	for i, d := range found {
-		if names[i] == "" && !taken[d.Name] {
-			names[i], taken[d.Name] = d.Name, true
+	for i, name := range found {
+		if names[i] == "" && !taken[name] {
+			names[i], taken[name] = name, true
 		}
 	}
-	disks := slices.Clone(found)
-	for i := range disks {
+	for i := range found {
 		for n := 0; names[i] == ""; n++ {
-			if name := nthName(found[i].Name, n); !taken[name] {
+			if name := nth(found[i], n); !taken[name] {
 				names[i], taken[name] = name, true
 			}
 		}
-		if disks[i].Name = names[i]; names[i] != found[i].Name {
-			renamed = append(renamed, found[i].Name+" is "+names[i])
+		if names[i] != found[i] {
+			renamed = append(renamed, found[i]+" is "+names[i])
 		}
+	}
+	return names, renamed
+}
+
+// recall takes over a stored inventory and gives the disks the names that they had. No device
+// may be open.
+func (s *drives) recall(v inventory) (renamed []string) {
+	disks := slices.Clone(s.disks())
+	var names []string
+	for i := range disks {
+		names = append(names, disks[i].Name)
+	}
+	names, renamed = rememberedNames(names, v.Disks, func(id string) []int { return having(disks, id) }, nthName)
+	for i := range disks {
+		disks[i].Name = names[i]
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -191,8 +205,8 @@ func (s *drives) withAliases(given, names []string) []string {
 	return given
 }
 
-// trackDevices records which disks the enumerated names of ringo.yaml mean, and forgets what
-// it no longer names. The caller holds change.
+// trackDevices records which disks and NICs the enumerated names of ringo.yaml mean, and forgets
+// what it no longer names. The caller holds change.
 func (n *Node) trackDevices() {
 	b := n.defs.with
 	var ofVMs []string
@@ -213,6 +227,7 @@ func (n *Node) trackDevices() {
 	}
 	disks := n.drives.disks()
 	n.drives.update(func(v *inventory) {
+		v.NICs = trackNICs(v.NICs, b.Networks, n.host.NICs)
 		v.Guests = n.drives.withAliases(v.Guests, ofVMs)
 		if len(n.defs.left) == 0 { // else not all names are known
 			v.Disks = slices.DeleteFunc(v.Disks, func(r nameRecord) bool { return !slices.ContainsFunc(names, r.covers) })

@@ -104,7 +104,7 @@ func (k *keeper) saveInventory(v inventory) {
 		return
 	}
 	if err := k.write(k.text, k.journeys); err != nil {
-		k.log.Errorf("node.state: cannot store which disks the names in ringo.yaml mean: %v", err)
+		k.log.Errorf("node.state: cannot store which devices the names in ringo.yaml mean: %v", err)
 	}
 }
 

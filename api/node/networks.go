@@ -18,7 +18,7 @@ import (
 
 // HostNIC is a network card of the machine.
 type HostNIC struct {
-	Name   string // eth0, eth1, ... in the order of the PCI bus
+	Name   string // eth0, eth1, ... in the order of the PCI bus, or as the node remembers it
 	Driver string
 	MAC    ether.MAC
 	ether.Link
@@ -33,6 +33,7 @@ type Network struct {
 
 	def    bundle.Network
 	stack  *stack.Stack // of the node itself; nil: it has no address there
+	ownVia *Network     // has the node's own port in the place of this one; see replaceMissingNICs
 	agents map[string]*lldp.Agent
 	links  []*vswitch.Uplink // in the order of Uplinks
 }
@@ -66,12 +67,16 @@ func newNetworks(list []bundle.Network, cards []HostNIC, others []*Network) ([]*
 				continue
 			}
 			taken[card.Name] = d.Name
-			n.Uplinks = append(n.Uplinks, card.Name)
-			n.links = append(n.links, s.AddUplink(card.Link))
+			n.addUplink(card)
 		}
 		all = append(all, n)
 	}
 	return all, errors.Join(errs...)
+}
+
+func (w *Network) addUplink(card *HostNIC) {
+	w.Uplinks = append(w.Uplinks, card.Name)
+	w.links = append(w.links, w.AddUplink(card.Link))
 }
 
 // findNIC finds a NIC by its name or its MAC address.

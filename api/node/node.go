@@ -74,7 +74,9 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	for _, p := range b.Notes {
 		n.log.Warnf("%v", p)
 	}
+	enumerated := n.recallNICs()
 	networks, err := newNetworks(b.Networks, n.host.NICs, nil)
+	n.replaceMissingNICs(networks, enumerated)
 	pools, poolErr := newPools(&n.drives, b.Pools)
 	n.drives.mu.Lock()
 	n.drives.pools = pools

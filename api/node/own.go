@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,8 +30,12 @@ func (n *Node) settle(w *Network, name string) error {
 	own := &w.def.Own
 	say := func(format string, args ...any) { n.log.Infof("network "+w.Name+": "+format, args...) }
 	mac := n.ownMAC(w, name)
-	p, err := w.Add(vswitch.PortConfig{
-		Name: OwnPort, MAC: mac, VLAN: uint16(own.VLAN),
+	port := OwnPort
+	if w.ownVia != nil { // that network may have a port of the node already
+		port += "@" + w.Name
+	}
+	p, err := cmp.Or(w.ownVia, w).Add(vswitch.PortConfig{
+		Name: port, MAC: mac, VLAN: uint16(own.VLAN),
 		Failed: func(reason any, trace []byte) {
 			n.log.Errorf("network %s: the node's own port has failed inside Ringo: %v\n%s", w.Name, reason, trace)
 		},
