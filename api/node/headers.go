@@ -115,8 +115,8 @@ func (s *drives) checkForGuest(name string, l location) error {
 		if h.pool {
 			what = "a storage pool"
 		}
-		return fmt.Errorf("%w: %s holds %s, so no VM gets it; name another device from disk list, or wipe this one if its data may be lost",
-			ErrInUse, describe(s.disks(), h.at), what)
+		return fmt.Errorf("%w: %s holds %s, so no VM gets it; name another device from disk list, or, if that may be lost, clear it with: ringoctl disk wipe %s",
+			ErrInUse, describe(s.disks(), h.at), what, h.at)
 	}
 	return nil
 }

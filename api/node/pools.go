@@ -93,11 +93,13 @@ func (p *Pool) Create(erase bool) error {
 	})
 }
 
+// emptyEdge is how many bytes at each end of an empty device are zero.
+const emptyEdge = 1 << 20
+
 // empty looks where file systems, partition tables and pools begin and end.
 func empty(d block.Disk) error {
-	const edge = 1 << 20
 	size := d.Info().Size
-	n := min(edge, size)
+	n := min(emptyEdge, size)
 	for _, off := range []uint64{0, size - n} {
 		p := make([]byte, n)
 		if err := block.ReadAt(d, p, off); err != nil {

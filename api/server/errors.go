@@ -64,6 +64,7 @@ var kinds = []struct {
 	{hv.ErrState, http.StatusConflict, "look at the VM's state"},
 	{node.ErrMemory, http.StatusConflict, "turn off another VM, or give this one less memory"},
 	{node.ErrNotEmpty, http.StatusConflict, "ask for it with erase if the data may be lost"},
+	{node.ErrNothingToWipe, http.StatusConflict, ""},
 	{node.ErrInUse, http.StatusConflict, ""},
 	{pool.ErrExists, http.StatusConflict, "choose another name, or delete the volume first"},
 	{pool.ErrInUse, http.StatusConflict, "turn off the VM that has it, or wait for the end of what uses it"},

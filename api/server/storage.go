@@ -19,6 +19,12 @@ func (s *Server) storageRoutes(r *routes) {
 			}
 			return nil, m.ReleaseLUN(ctx, in.Body.LUN)
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/disks/{name}/wipe", "wipe-disk", "Destroy the pool or the settings on a disk or partition that is not in use"),
+		func(_ context.Context, in *struct {
+			Name string `path:"name" maxLength:"255" doc:"any name that the list of disks has"`
+		}) (*nothing, error) {
+			return nil, s.cfg.Node.WipeDisk(in.Name)
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"),
 		func(context.Context, *nothing) (*body[[]v1.Pool], error) {
 			var all []v1.Pool

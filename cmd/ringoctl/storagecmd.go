@@ -51,7 +51,7 @@ func (r *remote) diskCommands() *cobra.Command {
 			return c.Do(cmd.Context(), http.MethodPost, "/v1/disks/release", "", v1.ReleaseLUN{LUN: args[0]}, nil)
 		}),
 	}
-	return group("disk", "look at the machine's disks", release, listOf(r, "/v1/disks", "list the machine's disks and their partitions",
+	return group("disk", "look at the machine's disks", release, r.wipeCommand(), listOf(r, "/v1/disks", "list the machine's disks and their partitions",
 		[]any{"NAME", "SIZE", "DRIVER", "USED BY", "WHAT", "STABLE NAMES"}, func(d *v1.Disk) []any {
 			return []any{d.Name, size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+paths(d.Paths)), " "), strings.Join(d.Stable, " ")}
 		}))
