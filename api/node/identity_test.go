@@ -25,6 +25,8 @@ func TestRevertLeavesTheVolumeOfAnotherVM(t *testing.T) {
 		require.ErrorContains(t, revert(t, n, "web", "before"), "volume main/data, which VM new has now")
 		require.EqualValues(t, 7, mark(t, n, "main/data", 0))
 		require.Equal(t, hv.StateRunning, v.Status().State)
+		require.NoError(t, n.Define("new", []byte("{name: new, memory: 8M, kernel: 'volume:main/data'}"), node.Any))
+		require.ErrorContains(t, revert(t, n, "web", "before"), "which VM new has now")
 		require.NoError(t, n.Delete("new", node.Any))
 		require.NoError(t, revert(t, n, "web", "before"))
 	})

@@ -76,7 +76,7 @@ func TestNICsKeepTheirMACs(t *testing.T) {
 	})
 }
 
-// TestMACsOfANameStay: neither a migration nor a revert makes a NIC a new one.
+// TestMACsOfANameStay: neither a migration, a revert nor the return from the cluster makes a NIC a new one.
 func TestMACsOfANameStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to := pooled(t, mover, "web"), pooled(t, taker)
@@ -92,6 +92,9 @@ func TestMACsOfANameStay(t *testing.T) {
 		require.NoError(t, from.Move(t.Context(), "web", lineTo(to, nil), node.MoveOptions{To: "second"}))
 		synctest.Wait()
 		require.Equal(t, want, macs(t, to, "web"))
+
+		require.NoError(t, from.TakeOver("web", []byte(withNICs("web", "{network: lan}"))))
+		require.Equal(t, want, macs(t, from, "web"))
 	})
 }
 

@@ -91,8 +91,7 @@ func TestWipeRefusesDisksInUse(t *testing.T) {
 		refused("serial-main", "pool main")
 		refused("sdd", "the node's settings")
 
-		// The journal is damaged, so the pool is not open.
-		require.NoError(t, block.WriteAt(disks[2], make([]byte, 8*mib-2*4096), 4096))
+		r.breakJournal(disks[2])
 		require.ErrorContains(t, r.boot(enumerated, disks...), "pool main")
 		refused("sdc", "pool main")
 	})
