@@ -36,7 +36,8 @@ const (
 	argCommand
 	argPool
 	argVolume
-	argFile // of the bundle
+	argTrashed // a volume in the trash
+	argFile    // of the bundle
 )
 
 // result is what a command leaves behind.

@@ -64,6 +64,10 @@ func (k *Console) values(kind argKind) (all []string) {
 		for _, p := range k.cfg.Node.Pools() {
 			all = append(all, volumesOf(p)...)
 		}
+	case argTrashed:
+		for _, x := range k.trash() {
+			all = append(all, x.Name)
+		}
 	case argFile:
 		if b := k.cfg.Node.Bundle(); b != nil {
 			for _, f := range b.Files() {

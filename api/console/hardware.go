@@ -11,7 +11,6 @@ import (
 	"ringo/api/node"
 	"ringo/storage/block"
 	"ringo/storage/iscsi"
-	"ringo/storage/pool"
 )
 
 // hardwareCommands are the commands about disks and networks.
@@ -25,13 +24,16 @@ var hardwareCommands = []command{
 		help: "makes the pool on its device; with erase also where data lies, which is lost", run: createPool},
 	{name: "volume list", help: "lists the volumes of all pools", run: listVolumes},
 	{name: "volume create", args: []arg{{"POOL/NAME", argVolume}, {"SIZE", argOther}}, required: 2,
-		help: "makes an empty volume; it takes space as it is written", run: volumeOfSize((*pool.Pool).Create, "created")},
+		help: "makes an empty volume; it takes space as it is written", run: createVolume},
 	{name: "volume import", args: []arg{{"POOL/NAME", argVolume}, {"FILE", argFile}}, required: 2,
 		help: "makes a volume of a disk image in the bundle", note: "this may take a while\n", run: importVolume},
 	{name: "volume resize", args: []arg{{"POOL/NAME", argVolume}, {"SIZE", argOther}}, required: 2,
-		help: "changes a volume's size; what lies behind a smaller one is lost", run: volumeOfSize((*pool.Pool).ResizeKeeping, "resized")},
+		help: "changes a volume's size; before a shrink it is copied to the trash", run: resizeVolume},
 	{name: "volume delete", args: []arg{{"POOL/NAME", argVolume}}, required: 1,
-		help: "deletes a volume with all that is in it", run: deleteVolume},
+		help: "moves a volume to the trash, which keeps it for a day at most", run: deleteVolume},
+	{name: "volume trash", help: "lists the deleted and shrunk volumes that can be restored", run: listTrash},
+	{name: "volume restore", args: []arg{{"VOLUME", argTrashed}, {"NEW", argVolume}}, required: 1,
+		help: "takes the newest POOL/NAME, or an ID, out of the trash; NEW is another POOL/NAME for it", run: restoreVolume},
 }
 
 func listDisks(_ context.Context, k *Console, _ []string) (result, error) {

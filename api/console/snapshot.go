@@ -38,26 +38,50 @@ func listSnapshots(_ context.Context, k *Console, args []string) (result, error)
 			if s.Memory {
 				was = "on"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, s.Made.UTC().Format(time.DateTime), was, size(s.Takes))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, made(s), was, size(s.Takes))
 		}
 	})}, nil
 }
 
 func takeSnapshot(ctx context.Context, k *Console, args []string) (result, error) {
-	err := k.cfg.Node.TakeSnapshot(ctx, args[0], args[1], node.SnapshotOptions{Progress: func(uint64) {}})
-	return result{text: fmt.Sprintf("%s: snapshot %s was made\n", args[0], args[1])}, err
+	if err := k.cfg.Node.TakeSnapshot(ctx, args[0], args[1], node.SnapshotOptions{Progress: func(uint64) {}}); err != nil {
+		return result{}, err
+	}
+	return result{text: fmt.Sprintf("%s: snapshot %s was made\n", args[0], args[1])}, nil
 }
 
 func revert(ctx context.Context, k *Console, args []string) (result, error) {
-	err := k.cfg.Node.Revert(ctx, args[0], args[1], func(uint64) {})
-	text := fmt.Sprintf("%s: is what it was at %s\n", args[0], args[1])
-	all, _ := k.cfg.Node.Snapshots(args[0]) // Revert has the error
-	if slices.ContainsFunc(all, func(s node.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
-		text += args[0] + ": " + v1.ClockAfterRevert + "\n"
+	if err := k.cfg.Node.Revert(ctx, args[0], args[1], func(uint64) {}); err != nil {
+		return result{}, err
 	}
-	return result{text: text}, err
+	text := fmt.Sprintf("%s: is what it was at %s\n", args[0], args[1])
+	if s, ok := k.findSnapshot(args[0], args[1]); ok {
+		text += fmt.Sprintf("  all changes to its definition and volumes since %s are lost\n", made(s)) + finalLoss
+		if s.Memory {
+			text += args[0] + ": " + v1.ClockAfterRevert + "\n"
+		}
+	}
+	return result{text: text}, nil
 }
 
 func deleteSnapshot(_ context.Context, k *Console, args []string) (result, error) {
-	return result{text: fmt.Sprintf("%s: snapshot %s was deleted\n", args[0], args[1])}, k.cfg.Node.DeleteSnapshot(args[0], args[1])
+	text := fmt.Sprintf("%s: snapshot %s was deleted\n", args[0], args[1])
+	if s, ok := k.findSnapshot(args[0], args[1]); ok {
+		text += fmt.Sprintf("  the VM can no longer go back to what it was at %s\n", made(s))
+	}
+	if err := k.cfg.Node.DeleteSnapshot(args[0], args[1]); err != nil {
+		return result{}, err
+	}
+	return result{text: text + finalLoss}, nil
 }
+
+// findSnapshot does not find those of earlier VMs of the name.
+func (k *Console) findSnapshot(vm, name string) (node.Snapshot, bool) {
+	all, _ := k.cfg.Node.Snapshots(vm) // the command itself has the error
+	if i := slices.IndexFunc(all, func(s node.Snapshot) bool { return s.Name == name }); i >= 0 {
+		return all[i], true
+	}
+	return node.Snapshot{}, false
+}
+
+func made(s node.Snapshot) string { return s.Made.UTC().Format(time.DateTime) }

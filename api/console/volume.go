@@ -41,7 +41,11 @@ func createPool(_ context.Context, k *Console, args []string) (result, error) {
 	if err := p.Create(erase); err != nil {
 		return result{}, err
 	}
-	return result{text: fmt.Sprintf("%s: created on %s\n", p.Name, p.Device)}, nil
+	text := fmt.Sprintf("%s: created on %s\n", p.Name, p.Device)
+	if erase {
+		text += "  all that was on " + p.Device + " is lost\n" + finalLoss
+	}
+	return result{text: text}, nil
 }
 
 func listVolumes(_ context.Context, k *Console, _ []string) (result, error) {
@@ -82,19 +86,34 @@ func volumesOf(p *node.Pool) (names []string) {
 	return append(names, p.Name+"/")
 }
 
-// volumeOfSize makes a command of an operation that takes a volume and a size.
-func volumeOfSize(f func(*pool.Pool, string, uint64) error, done string) func(context.Context, *Console, []string) (result, error) {
-	return func(_ context.Context, k *Console, args []string) (result, error) {
-		n, err := bundle.ParseSize(args[1])
-		if err != nil {
-			return result{}, err
+// findVolume looks a volume up by its name in a pool.
+func findVolume(p *pool.Pool, name string) (pool.Info, bool) {
+	for _, v := range p.Volumes() {
+		if v.Name == name {
+			return v, true
 		}
-		return onVolume(k, args[0], done, func(p *pool.Pool, name string) error { return f(p, name, n) })
 	}
+	return pool.Info{}, false
+}
+
+func createVolume(_ context.Context, k *Console, args []string) (result, error) {
+	n, err := bundle.ParseSize(args[1])
+	if err != nil {
+		return result{}, err
+	}
+	return onVolume(k, args[0], "created", func(p *pool.Pool, name string) error { return p.Create(name, n) })
+}
+
+func resizeVolume(_ context.Context, k *Console, args []string) (result, error) {
+	n, err := bundle.ParseSize(args[1])
+	if err != nil {
+		return result{}, err
+	}
+	return discard(k, args[0], "resized", func(p *pool.Pool, name string) error { return p.ResizeKeeping(name, n) })
 }
 
 func deleteVolume(_ context.Context, k *Console, args []string) (result, error) {
-	return onVolume(k, args[0], "deleted", (*pool.Pool).MoveToTrash)
+	return discard(k, args[0], "deleted", (*pool.Pool).MoveToTrash)
 }
 
 func importVolume(_ context.Context, k *Console, args []string) (result, error) {

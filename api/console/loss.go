@@ -1,0 +1,73 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/storage/pool"
+)
+
+// Destructive commands ask nothing: the console cannot tell a person from a script, whose next
+// line would be taken for the answer. They print their usual line, and then what was lost and
+// how to get it back.
+
+// discard runs an operation that may delete or shrink a volume, and reports the loss.
+func discard(k *Console, full, done string, f func(*pool.Pool, string) error) (result, error) {
+	var loss string
+	r, err := onVolume(k, full, done, func(p *pool.Pool, name string) error {
+		before, _ := findVolume(p, name) // f has the error
+		earlier := k.trash()
+		if err := f(p, name); err != nil {
+			return err
+		}
+		switch after, stays := findVolume(p, name); {
+		case !stays:
+			loss = fmt.Sprintf("  it had %s and took %s\n", size(before.Size), size(before.Used))
+		case after.Size < before.Size:
+			loss = fmt.Sprintf("  the last %s of its %s were cut off\n", size(before.Size-after.Size), size(before.Size))
+		default:
+			return nil
+		}
+		if users := k.usersOf(full); len(users) > 0 {
+			loss += "  VMs that use it: " + strings.Join(users, ", ") + "\n"
+		}
+		loss += k.recovery(full, earlier)
+		return nil
+	})
+	r.text += loss
+	return r, err
+}
+
+// finalLoss ends the report of what the trash does not keep.
+const finalLoss = "  this cannot be undone\n"
+
+// recovery says how to restore a volume, if the trash has gained it since it was as in earlier.
+func (k *Console) recovery(full string, earlier []trashed) string {
+	for _, x := range slices.Backward(k.trash()) {
+		if !strings.HasPrefix(full, x.Name) || slices.ContainsFunc(earlier, func(e trashed) bool { return e.ID == x.ID }) {
+			continue
+		}
+		command := "volume restore " + x.ID
+		switch poolName, _, _ := strings.Cut(full, "/"); {
+		case x.Shrunk:
+			command += " " + poolName + "/NEW"
+		case x.Name != full: // the trash has only the beginning of a long name
+			command += " " + full
+		}
+		return fmt.Sprintf("  the trash keeps it as it was until %s, or until the pool is full\n  to get it back: %s\n", x.expires(), command)
+	}
+	return finalLoss
+}
+
+// usersOf names the VMs whose definitions have a volume.
+func (k *Console) usersOf(full string) (names []string) {
+	for _, v := range k.cfg.Node.VMs() {
+		d := v.Definition()
+		if slices.Contains(d.BootVolumes(), full) || slices.ContainsFunc(d.Disks, func(x bundle.Disk) bool { return x.Volume == full }) {
+			names = append(names, v.Name())
+		}
+	}
+	return names
+}
