@@ -63,7 +63,8 @@ func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(forma
 		if err := n.renew(ctx, image, func(text string) { say("%s: %s", m.Name, text) }); err != nil {
 			return fmt.Errorf("node %s: %w", m.Name, err)
 		}
-		if err := c.rejoined(ctx, voters(&x)); err != nil {
+		// The node is asked itself: an older one does not pass on all that it reports.
+		if err := n.rejoined(ctx, voters(&x)); err != nil {
 			return fmt.Errorf("node %s runs the new image, and the cluster is not whole again: %w", m.Name, err)
 		}
 	}

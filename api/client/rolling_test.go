@@ -26,12 +26,12 @@ func (n *threeNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 	if rest, ok := strings.CutPrefix(path, "nodes/"); ok {
 		name, path, _ = strings.Cut(rest, "/")
 	}
+	_, updated := n.restarted[name]
 	var answer any
 	switch path {
 	case "node/restart":
 		n.restarted[name] = time.Now()
 	case "node":
-		_, updated := n.restarted[name]
 		answer = v1.Node{Version: fmt.Sprint(updated), Slot: fmt.Sprint(updated)}
 	case "cluster":
 		c := v1.Cluster{Self: "a"}
@@ -39,6 +39,9 @@ func (n *threeNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 			m := v1.Member{Name: name, Votes: true}
 			if at, ok := n.restarted[name]; ok {
 				n.after(&m, time.Since(at))
+			}
+			if !updated {
+				m.Health.Cluster = nil // the first release drops this field of the others' answers
 			}
 			c.Members = append(c.Members, m)
 		}
