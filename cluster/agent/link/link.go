@@ -313,12 +313,13 @@ func (l *Links) hear(raw net.Conn, at net.Addr) error {
 	if err := l.c.meet(conn, from, false); err != nil {
 		return err
 	}
-	defer l.arrive(path{from, hostOf(at), fmt.Sprint(raw.LocalAddr())})()
+	end := l.arrive(path{from, hostOf(at), fmt.Sprint(raw.LocalAddr())})
 	r := bufio.NewReader(conn)
 	for {
 		_ = conn.SetReadDeadline(time.Now().Add(idle))
 		m, err := read(r, l.c.Cluster)
 		if err != nil {
+			end(silent(err))
 			return fmt.Errorf("%s: %w", from, err)
 		}
 		m.From, m.To = from, l.c.Keys.Name

@@ -15,21 +15,37 @@ type arrival struct{ _ byte }
 // have one at a time. If another one comes before it has ended, the member has lost its power or
 // its network, and does not know the connections to it either. TCP would find that out only after
 // a minute or more, in which the member hears nothing.
-func (l *Links) arrive(p path) (end func()) {
+//
+// The same is assumed when the last connection from a member times out, since its next one
+// would then find none to replace.
+func (l *Links) arrive(p path) (end func(timedOut bool)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.heard[p] != nil && l.anew[p.from] != nil {
-		close(l.anew[p.from])
-		delete(l.anew, p.from)
+	if l.heard[p] != nil {
+		l.reopen(p.from)
 	}
 	last := new(arrival)
 	l.heard[p] = last
-	return func() {
+	return func(timedOut bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.heard[p] == last {
 			delete(l.heard, p)
 		}
+		for other := range l.heard {
+			timedOut = timedOut && other.from != p.from
+		}
+		if timedOut {
+			l.reopen(p.from)
+		}
+	}
+}
+
+// reopen ends the connections to a member. The caller holds mu.
+func (l *Links) reopen(member string) {
+	if l.anew[member] != nil {
+		close(l.anew[member])
+		delete(l.anew, member)
 	}
 }
 
