@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
 // fakeBochs gives a lab and a program with Bochs' name that is this test's
@@ -18,7 +20,7 @@ import (
 func fakeBochs(t *testing.T) (Lab, string) {
 	t.Helper()
 	if _, err := exec.LookPath("grub-mkrescue"); err != nil {
-		t.Skip("grub-mkrescue is not installed")
+		tier.Missing(t, "grub-mkrescue is not installed")
 	}
 	t.Setenv(fakeVariable, "1")
 	self, err := os.Executable()

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
 func TestStandingNamesEachProcessor(t *testing.T) {
@@ -34,8 +36,11 @@ func TestCallers(t *testing.T) {
 // TestStuckMachineSaysWhere lets a machine whose processors have nothing to do
 // run into its time limit.
 func TestStuckMachineSaysWhere(t *testing.T) {
-	if _, err := exec.LookPath(QEMU); err != nil || testing.Short() {
-		t.Skip("needs " + QEMU)
+	if testing.Short() {
+		t.Skip("-short leaves out emulated machines")
+	}
+	if _, err := exec.LookPath(QEMU); err != nil {
+		tier.Missing(t, "needs "+QEMU)
 	}
 	kernel := t.TempDir() + "/none"
 	require.NoError(t, os.WriteFile(kernel, nil, 0o644))

@@ -13,6 +13,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/internal/tier"
 )
 
 // TestGeneratedClient: a public generator makes a client from the node's description, and
@@ -21,8 +22,11 @@ func TestGeneratedClient(t *testing.T) {
 	t.Parallel()
 	generator, err := filepath.Abs("../../build/bin/oapi-codegen")
 	require.NoError(t, err)
-	if _, err := os.Stat(generator); err != nil || testing.Short() {
-		t.Skip("make install fetches the generator; -short leaves it out")
+	if testing.Short() {
+		t.Skip("-short leaves it out")
+	}
+	if _, err := os.Stat(generator); err != nil {
+		tier.Missing(t, "make install fetches the generator")
 	}
 	s := newSite(t)
 	dir := t.TempDir()

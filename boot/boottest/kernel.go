@@ -4,12 +4,14 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"ringo/internal/tier"
 )
 
 // KernelEnv names a real bzImage for tests.
 const KernelEnv = "RINGO_TEST_KERNEL"
 
-// Kernel gives the real kernel for tests, or skips t if there is none.
+// Kernel gives the real kernel for tests, or ends t if there is none.
 func Kernel(t testing.TB) []byte {
 	t.Helper()
 	path := os.Getenv(KernelEnv)
@@ -18,7 +20,7 @@ func Kernel(t testing.TB) []byte {
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
-		t.Skipf("no real kernel: set %s or run make: %v", KernelEnv, err)
+		tier.Missing(t, "no real kernel: set "+KernelEnv+" or run make:", err)
 	}
 	return b
 }

@@ -2,7 +2,7 @@
 // keys at real places, and pictures of what a user sees. The browser reaches this
 // machine's own addresses only.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: internal/tier.
 //
 // Source: Chrome DevTools Protocol, domains Target, Page, Runtime, Input and
 // Emulation.

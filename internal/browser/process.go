@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
 // process is a running Chromium.
@@ -42,7 +44,7 @@ func Main(m *testing.M) {
 func devTools(t testing.TB) string {
 	t.Helper()
 	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("there is no Chromium; make install fetches one")
+		tier.Missing(t, "there is no Chromium; make install fetches one")
 	}
 	if shared != nil {
 		p, err := shared()

@@ -31,3 +31,19 @@ func TestTiers(t *testing.T) {
 		require.Equal(t, c.noSoakOnly, soakOnly, c.want)
 	}
 }
+
+type ended struct {
+	skipped
+	failed bool
+}
+
+func (e *ended) Fatal(...any) { e.failed = true }
+
+func TestMissing(t *testing.T) {
+	for value, want := range map[string]ended{"1": {failed: true}, "": {skipped: true}} {
+		t.Setenv("RINGO_REQUIRE_QEMU", value)
+		var got ended
+		Missing(&got, "a tool")
+		require.Equal(t, want, got, "RINGO_REQUIRE_QEMU=%s", value)
+	}
+}

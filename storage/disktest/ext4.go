@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
 // Ext4 makes a file system of a size such as "4M", with texts by their paths. Options are
-// those of mke2fs. Without it the test is skipped.
+// those of mke2fs. Without it the test ends by tier.Missing.
 func Ext4(t testing.TB, size string, files map[string]string, options ...string) []byte {
 	t.Helper()
 	tool, err := exec.LookPath("mke2fs")
@@ -18,7 +20,7 @@ func Ext4(t testing.TB, size string, files map[string]string, options ...string)
 		tool = "/sbin/mke2fs"
 	}
 	if _, err := os.Stat(tool); err != nil {
-		t.Skip("mke2fs is not installed")
+		tier.Missing(t, "mke2fs is not installed")
 	}
 	folder, name := t.TempDir(), filepath.Join(t.TempDir(), "image")
 	for path, text := range files {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/tier"
 	"ringo/storage/ext4"
 	"ringo/storage/ram"
 )
@@ -25,7 +26,7 @@ func tool(t testing.TB, name string) string {
 		path = "/sbin/" + name
 	}
 	if _, err := os.Stat(path); err != nil {
-		t.Skipf("%s is not installed", name)
+		tier.Missing(t, name+" is not installed")
 	}
 	return path
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/faulty"
@@ -174,7 +175,7 @@ func TestGUID(t *testing.T) {
 func TestSfdisk(t *testing.T) {
 	sfdisk, err := exec.LookPath("sfdisk")
 	if err != nil {
-		t.Skip("sfdisk is not installed")
+		tier.Missing(t, "sfdisk is not installed")
 	}
 	data := make([]byte, 512<<10)
 	table := example()

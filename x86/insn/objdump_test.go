@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
 // listing is a line of objdump's.
@@ -24,12 +26,12 @@ type listing struct {
 }
 
 // objdump disassembles a file and calls f with each instruction that objdump
-// knows, until f says false. It skips the test where objdump is missing.
+// knows, until f says false.
 func objdump(t *testing.T, f func(listing) bool, args ...string) {
 	t.Helper()
 	tool, err := exec.LookPath("objdump")
 	if err != nil {
-		t.Skip("objdump is not installed")
+		tier.Missing(t, "objdump is not installed")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
