@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak image ringoctl tools iso usb pxe dist test-image guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak page image ringoctl tools iso usb pxe dist test-image guests lint install clean
 .DELETE_ON_ERROR:
 # apt-get cannot run twice at once, and go uses all cores by itself.
 .NOTPARALLEL:
@@ -24,6 +24,7 @@ WITHOUT := -tags=nethttpomithttp2
 # What "make run" needs beside the image is compiled with the image's flags: they share
 # most packages, which are then compiled once.
 AS_IMAGE := $(PROFILE) $(WITHOUT)
+TSC := build/bin/tsc -p api/web
 GOTEST := go test -json -count 1 -vet off
 RACE := -race -run 'TestStorm$$|TestRandom' ./hv ./api/node ./api/console
 EMULATOR := qemu
@@ -88,7 +89,11 @@ soak: need-packages need-netboot need-kernels need-qemu need-tgt image test-imag
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds' ./api/nodesim
 	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime' ./qemu-tests
 
-image: need-page tools ## build build/ringo
+page: need-page need-typescript # what api/web embeds and git does not have
+	rm -rf api/web/static/app
+	$(TSC)
+
+image: page tools ## build build/ringo
 	go build $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
 	build/bin/mkimage -o build/ringo build/ringo.elf
 
@@ -120,10 +125,11 @@ test-image: tools # the nucleus with stress tests in the place of the hypervisor
 
 guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot
 
-lint: need-go need-staticcheck ## gofmt, go vet, staticcheck
+lint: need-go need-staticcheck need-typescript ## gofmt, go vet, staticcheck, and the types of the page
 	@files=$$(gofmt -l .); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	go vet -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
 	build/bin/staticcheck ./...
+	$(TSC) --noEmit
 
 install: ## install all that building and testing needs; the other targets install their own part
 	@scripts/install.sh
@@ -135,7 +141,7 @@ need-%:
 need-staticcheck need-generator: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
-	rm -rf build/ringo build/ringo-test build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
+	rm -rf api/web/static/app build/ringo build/ringo-test build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 	GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo

@@ -20,6 +20,8 @@
 #
 #   go           a Go toolchain as new as go.mod asks, if the machine's is not
 #   page         the terminal of the node's page, by npm, into api/web/static/xterm
+#   typescript   the compiler of the node's page, by npm, into build/typescript, as
+#                api/web/package-lock.json pins it
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
 #                modules for virtio devices, the host's clock, CDs, and KVM (the
 #                benchmark's peer)
@@ -93,7 +95,7 @@ packages_of() {
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
-	go | page | kernel | lio | qemu | tgt | staticcheck | generator) ;;
+	go | page | typescript | kernel | lio | qemu | tgt | staticcheck | generator) ;;
 	*) return 1 ;;
 	esac
 }
@@ -383,16 +385,37 @@ install_tool() {
 	echo "$2" >"build/bin/$name.version"
 }
 
+require_npm() {
+	! command -v npm >/dev/null || return 0
+	is_debian || die "there is no npm here; install Node.js"
+	install_debian npm
+}
+
+step_typescript() {
+	to=build/typescript
+	require_npm
+	if [ -x build/bin/tsc ] && cmp -s api/web/package-lock.json $to/installed.json; then
+		return
+	fi
+	say "fetching TypeScript by npm into $to"
+	rm -rf $to
+	mkdir -p $to build/bin
+	cp api/web/package.json api/web/package-lock.json $to
+	(cd $to && npm ci --include=dev --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error) ||
+		die "npm could not fetch TypeScript; is its registry reachable?"
+	ln -sf ../typescript/node_modules/.bin/tsc build/bin/tsc
+	# npm goes on without the compiler's binary if it cannot fetch that.
+	build/bin/tsc --version || die "the TypeScript compiler does not run on this machine"
+	cp api/web/package-lock.json $to/installed.json
+}
+
 # xterm.js goes into the image compressed, as browsers take it.
 step_page() {
 	to=api/web/static/xterm
 	if [ -s $to/xterm.mjs.gz ] && [ "$(cat $to/VERSION 2>/dev/null)" = "$XTERM" ]; then
 		return
 	fi
-	if ! command -v npm >/dev/null; then
-		is_debian || die "there is no npm here; install Node.js"
-		install_debian npm
-	fi
+	require_npm
 	say "fetching $XTERM by npm"
 	tmp=$(mktemp -d)
 	# shellcheck disable=SC2086 # a list
@@ -409,7 +432,7 @@ step_page() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels lio qemu tgt staticcheck generator page
+[ $# -gt 0 ] || set -- packages go kernels lio qemu tgt staticcheck generator page typescript
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

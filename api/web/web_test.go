@@ -64,16 +64,16 @@ func TestPacked(t *testing.T) {
 
 // TestModules: what a module imports is there, and exported by it.
 func TestModules(t *testing.T) {
-	imports := regexp.MustCompile(`(?m)^import \{([^}]*)\} from "\./([^"]+)"`)
+	imports := regexp.MustCompile(`(?m)^import \{([^}]*)\} from "(\.[^"]+)"`)
 	for _, name := range scripts(t) {
 		text, err := static.ReadFile(name)
 		require.NoError(t, err)
 		for _, m := range imports.FindAllSubmatch(text, -1) {
-			other := string(m[2])
-			if strings.HasPrefix(other, "xterm/") {
+			other := path.Join(path.Dir(name), string(m[2]))
+			if strings.HasPrefix(other, "static/xterm/") {
 				continue
 			}
-			of, err := static.ReadFile("static/" + other)
+			of, err := static.ReadFile(other)
 			require.NoError(t, err, "%s imports %s", name, other)
 			for _, what := range strings.Split(string(m[1]), ",") {
 				what = strings.TrimSpace(what)
@@ -96,14 +96,13 @@ func TestNothingIsInterpreted(t *testing.T) {
 	require.NotRegexp(t, `https?://|<script>|<style>| on[a-z]+=`, string(page), "nothing comes from elsewhere, nothing is inline")
 }
 
+// scripts names the page's own modules, also the compiled ones.
 func scripts(t *testing.T) (names []string) {
-	list, err := fs.ReadDir(static, "static")
-	require.NoError(t, err)
-	for _, e := range list {
-		if path.Ext(e.Name()) == ".js" {
-			names = append(names, "static/"+e.Name())
-		}
+	for _, pattern := range []string{"static/*.js", "static/app/*.js"} {
+		found, err := fs.Glob(static, pattern)
+		require.NoError(t, err)
+		require.NotEmpty(t, found, `there is no %s; run "make page"`, pattern)
+		names = append(names, found...)
 	}
-	require.NotEmpty(t, names)
 	return names
 }

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
 // makeTree is a clean checkout with a space in its path, in which scripts stand in for
-// the go command and the installer.
+// the go command, the TypeScript compiler and the installer.
 type makeTree struct {
 	t   *testing.T
 	dir string
@@ -19,11 +21,12 @@ type makeTree struct {
 
 func newMakeTree(t *testing.T) makeTree {
 	if _, err := exec.LookPath("make"); err != nil {
-		t.Skip("make is not installed")
+		tier.Missing(t, "make is not installed")
 	}
 	m := makeTree{t, filepath.Join(t.TempDir(), "my ringo")}
 	m.script("build/toolchain/bin/go", "")
 	m.script("scripts/install.sh", "")
+	m.script("build/bin/tsc", "")
 	for _, name := range []string{"Makefile", "demo"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))
 	}
@@ -62,6 +65,27 @@ func TestMakeInPathWithSpace(t *testing.T) {
 	out, err := m.make("image", "ringoctl", "test-image", "guests")
 	require.NoError(t, err, out)
 	require.Regexp(t, `flags: .* "-pgo=[^"]*/my ringo/cmd/ringo/calls.pgo"`, out, "go splits GOFLAGS at spaces outside quotes")
+}
+
+// TestMakeChecksTheTypes: a type error fails "make test" and the build of an image.
+func TestMakeChecksTheTypes(t *testing.T) {
+	m := newMakeTree(t)
+	out, err := m.make("-n", "test")
+	require.NoError(t, err, out)
+	require.Regexp(t, `(?s)install\.sh typescript\n.*tsc -p api/web --noEmit\n`, out)
+	m.script("build/bin/mkimage", "")
+	m.script("build/bin/tsc", "echo type error; exit 1")
+	out, err = m.make("image")
+	require.Error(t, err, out)
+	require.Contains(t, out, "type error")
+}
+
+// TestLockFileNamesNoRegistry: npm writes the address of the mirror that it has used, unless
+// api/web/.npmrc keeps it from that.
+func TestLockFileNamesNoRegistry(t *testing.T) {
+	lock, err := os.ReadFile(filepath.Join(root(t), "api/web/package-lock.json"))
+	require.NoError(t, err)
+	require.NotContains(t, string(lock), `"resolved"`)
 }
 
 // TestMakeInstallsOneStepAtATime: apt-get fails while another holds its lock.

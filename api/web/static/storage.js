@@ -10,11 +10,15 @@ const GiB = 2 ** 30
 
 export function storageView() {
 	const place = h("div")
+	const trash = h("section", {class: "trash"})
 	const load = async () => {
+		// It is compiled, so a build without the compiler lacks it; the rest of the page works then.
+		import("./app/trash.js").then(m => m.showTrash(trash)).catch(say)
 		try {
 			const [pools, volumes, disks] = await Promise.all([get("pools"), get("volumes"), get("disks")])
 			fill(place, pools.map(p => pool(p, volumes.filter(v => v.name.startsWith(p.name + "/")))),
 				!pools.length && h("p", {class: "none"}, "No pool is defined. A pool is a disk or partition that holds volumes: name one under pools in ringo.yaml."),
+				pools.length > 0 && trash,
 				h("section", null, h("h2", null, "Disks of the machine"), table(["Name", "Size", "Model", "Label", "Used by"],
 					disks.map(d => [d.name, size(d.size), d.model ?? "", [d.label, ...(d["stable-names"] ?? []), ...(d.paths ?? []).map(p => `${p.portal} ${p.state}`)].filter(Boolean).join(", "), d.user ?? ""]), "No driver has found a disk in this machine.")))
 		} catch (e) {

@@ -1,0 +1,3 @@
+// The types of what TypeScript uses of static/format.js.
+
+export function size(bytes: number): string

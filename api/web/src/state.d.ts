@@ -1,0 +1,3 @@
+// The types of what TypeScript uses of static/state.js.
+
+export function may(role: "view" | "operate" | "administer"): boolean
