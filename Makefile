@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak page image ringoctl tools iso usb pxe dist test-image guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak page image ringoctl tools iso usb pxe dist test-image released guests lint install clean
 .DELETE_ON_ERROR:
 # apt-get cannot run twice at once, and go uses all cores by itself.
 .NOTPARALLEL:
@@ -74,7 +74,7 @@ test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an
 	$(RUN_TESTS)
 
 # need-lio may fetch a newer kernel, so it comes before the guests are built.
-test-all: need-lio $(TESTED) need-kernels need-qemu $(CACHE)/initramfs-lio.cpio $(CACHE)/debian.img ## the same with more seeds, and every case in emulators
+test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/debian.img ## the same with more seeds, and every case in emulators
 	$(RUN_TESTS)
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
@@ -122,6 +122,9 @@ dist: image build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Deb
 test-image: tools # the nucleus with stress tests in the place of the hypervisor
 	go build $(PROFILE) $(LINK) -o build/ringo-test.elf ./qemu-tests/image
 	build/bin/mkimage -o build/ringo-test build/ringo-test.elf
+
+released: need-go need-page # the image of the last release, from which a test upgrades a cluster
+	scripts/released.sh $(CACHE)
 
 guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot
 

@@ -29,13 +29,7 @@ networks:
 pools:
   - {name: main, device: nvme1n1}
 `
-	files := map[string]Source{
-		"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"},
-	}
-	disks := []string{
-		"-drive", "if=none,driver=null-co,size=16M,read-zeroes=on,snapshot=on,id=s", "-device", "nvme,drive=s,serial=state",
-		"-drive", "if=none,driver=null-co,size=1G,read-zeroes=on,snapshot=on,id=p", "-device", "nvme,drive=p,serial=pool",
-	}
+	files, disks := nodeFiles(), nodeDisks()
 	long := []Stanza(nil)
 	if tier.Soak() { // each node proves itself for a minute
 		long = append(long, nodesUpdate(files, disks))
@@ -94,6 +88,19 @@ pools:
 			},
 		},
 	}...)
+}
+
+// nodeFiles are the files of a managed node's bundle: the tests' Linux.
+func nodeFiles() map[string]Source {
+	return map[string]Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"}}
+}
+
+// nodeDisks are QEMU's arguments for two empty NVMe disks, for a node's state and its pool.
+func nodeDisks() []string {
+	return []string{
+		"-drive", "if=none,driver=null-co,size=16M,read-zeroes=on,snapshot=on,id=s", "-device", "nvme,drive=s,serial=state",
+		"-drive", "if=none,driver=null-co,size=1G,read-zeroes=on,snapshot=on,id=p", "-device", "nvme,drive=p,serial=pool",
+	}
 }
 
 // guestOn is the definition of a VM with the tests' Linux.

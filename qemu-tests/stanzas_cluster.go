@@ -46,11 +46,18 @@ san:
 	}
 }
 
+// updatableCluster is nodesCluster with nodes that start from a disk on which they can be updated.
+func updatableCluster(files map[string]Source, disks []string) Stanza {
+	s := nodesCluster(files, disks)
+	s.Updatable = true
+	s.Config = strings.NewReplacer("nvme0n1", "nvme1n1", "nvme1n1", "nvme2n1").Replace(s.Config) // they start from the first
+	return s
+}
+
 // nodesUpdate has a cluster replace Ringo on its nodes while a VM works.
 func nodesUpdate(files map[string]Source, disks []string) Stanza {
-	s := nodesCluster(files, disks)
-	s.Name, s.About, s.Updatable = "nodes-update", "all nodes of a cluster get another image, and their VM never ends", true
-	s.Config = strings.NewReplacer("nvme0n1", "nvme1n1", "nvme1n1", "nvme2n1").Replace(s.Config) // they start from the first
+	s := updatableCluster(files, disks)
+	s.Name, s.About = "nodes-update", "all nodes of a cluster get another image, and their VM never ends"
 	s.Manage = func(ctx context.Context, nodes []*Managed) error {
 		if err := gather(ctx, nodes); err != nil {
 			return err
@@ -189,8 +196,13 @@ func outlive(ctx context.Context, nodes []*Managed, losses int) error {
 // migrate moves the VM to the next node, and has it work there.
 func migrate(ctx context.Context, nodes []*Managed, at *Managed, vm string) (*Managed, error) {
 	to := nodes[(at.number+1)%len(nodes)]
+	return to, migrateTo(ctx, at, to, vm)
+}
+
+// migrateTo moves the VM to a node, and has it work there.
+func migrateTo(ctx context.Context, at, to *Managed, vm string) error {
 	if err := to.ready(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	var t v1.Task
 	err := at.Do(ctx, http.MethodPost, "/v1/vms/"+vm+"/move", client.Any, v1.Move{To: to.Name, Downtime: emulatedDowntime}, &t)
@@ -204,9 +216,9 @@ func migrate(ctx context.Context, nodes []*Managed, at *Managed, vm string) (*Ma
 		err = to.read(ctx, vm, `RINGO-STEP`)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("from %s to %s: %w", at.Name, to.Name, err)
+		return fmt.Errorf("from %s to %s: %w", at.Name, to.Name, err)
 	}
-	return to, nil
+	return nil
 }
 
 // knows waits until a node that may have just started has heard of a VM.
