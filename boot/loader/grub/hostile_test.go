@@ -3,6 +3,7 @@ package grub
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -27,6 +28,33 @@ func TestManyWords(t *testing.T) {
 
 	_, err = choose(t, "a='"+strings.Repeat("b= ", 300_000)+"'\nset $a")
 	require.ErrorContains(t, err, "does not end within", "one word becomes many")
+}
+
+// TestOneWordOfManyPieces: the limit holds within a word too.
+func TestOneWordOfManyPieces(t *testing.T) {
+	for _, piece := range []string{"$", "$a", "''", `\a`, `""`, "${"} {
+		for _, quote := range []string{"", `"`} {
+			if piece == "''" && quote != "" { // one piece
+				continue
+			}
+			text := quote + strings.Repeat(piece, 1<<18) + quote
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			_, err := tokenize(text, 1000)
+			runtime.ReadMemStats(&after)
+			require.ErrorIs(t, err, loader.ErrLimit, text[:8])
+			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(1<<20), text[:8])
+		}
+	}
+}
+
+// TestNamesInBracesEnd: each "${" looks only so far for its brace.
+func TestNamesInBracesEnd(t *testing.T) {
+	for length, variable := range map[int]bool{maxName: true, maxName + 1: false} {
+		l, err := tokenize("${"+strings.Repeat("a", length)+"}", maxWords)
+		require.NoError(t, err)
+		require.Equal(t, variable, l.tokens[0].word[0].variable)
+	}
 }
 
 // TestLongNames: a name of a megabyte that each word of a test would look for takes no

@@ -47,15 +47,16 @@ type lexer struct {
 	line   int
 	tokens []token
 	size   int // of tokens and their pieces
+	most   int // size
 }
 
 // tokenize gives the words and signs of a script. The end of a line is a ";". Each takes a
 // hundred times the memory of its text, so there may be only so many.
 func tokenize(text string, most int) (*lexer, error) {
-	l := &lexer{text: text, line: 1}
+	l := &lexer{text: text, line: 1, most: most}
 	for l.at < len(text) {
-		if l.size > most {
-			return nil, fmt.Errorf("%w: line %d: more than %d words", loader.ErrLimit, l.line, maxWords)
+		if err := l.limit(nil); err != nil {
+			return nil, err
 		}
 		switch c := text[l.at]; c {
 		case ' ', '\t', '\r':
@@ -80,6 +81,14 @@ func tokenize(text string, most int) (*lexer, error) {
 	return l, nil
 }
 
+// limit refuses a script that is too large with the pieces of a word that is not finished.
+func (l *lexer) limit(w word) error {
+	if l.size+len(w) > l.most {
+		return fmt.Errorf("%w: line %d: more than %d words", loader.ErrLimit, l.line, maxWords)
+	}
+	return nil
+}
+
 func (l *lexer) sign(s string) {
 	l.tokens = append(l.tokens, token{sign: s, line: l.line})
 	l.size++
@@ -98,6 +107,9 @@ func (l *lexer) word() error {
 		w = append(w, piece{text: s, quoted: quoted})
 	}
 	for l.at < len(l.text) {
+		if err := l.limit(w); err != nil {
+			return err
+		}
 		switch c := l.text[l.at]; c {
 		case ' ', '\t', '\r', '\n', ';', '{', '}':
 			l.add(w, begin)
@@ -149,6 +161,9 @@ func (l *lexer) add(w word, line int) {
 func (l *lexer) double(w *word, text func(string, bool), begin int) error {
 	text("", true)
 	for l.at < len(l.text) {
+		if err := l.limit(*w); err != nil {
+			return err
+		}
 		switch l.text[l.at] {
 		case '"':
 			l.at++
@@ -183,11 +198,14 @@ func (l *lexer) open(quote string, line int) error {
 	return fmt.Errorf("%w: line %d: a %s has no end", loader.ErrConfig, line, quote)
 }
 
+// maxName is the length of a name in braces. The search for a missing brace ends there.
+const maxName = 1024
+
 // variable reads $name, ${name}, or one of $?, $# and so on.
 func (l *lexer) variable(quoted bool) piece {
 	rest := l.text[l.at+1:]
 	if strings.HasPrefix(rest, "{") {
-		if name, _, ok := strings.Cut(rest[1:], "}"); ok {
+		if name, _, ok := strings.Cut(rest[1:min(len(rest), maxName+2)], "}"); ok {
 			l.at += len(name) + 3
 			return piece{name, true, quoted}
 		}
