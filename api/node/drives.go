@@ -79,26 +79,36 @@ func (s *drives) inRAM(b *bundle.Bundle, d *bundle.Disk) (*block.Handle, error) 
 		return nil, err
 	}
 	packed := d.Format == bundle.FormatQcow2 || d.Format == bundle.FormatAuto && bytes.HasPrefix(base, qcow2Magic)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	k := s.kept[d]
-	if k == nil {
-		size := max(d.RAM, sectors(base))
-		if packed {
-			if size, err = qcow2.Room(ram.NewBytes(base, true)); err != nil {
-				return nil, fmt.Errorf("image %s: %w", d.Image, err)
-			}
-		}
-		if k, err = ram.NewSparse(size, base, s.frames); err != nil {
-			return nil, err
-		}
-		s.kept[d] = k
+	k, err := s.keptDisk(d, base, packed)
+	if err != nil {
+		return nil, err
 	}
 	h := block.NewHandle(k, d.ReadOnly, nil)
 	if packed {
-		return image(b, d, h)
+		return image(b, d, h) // it may take long, so without s.mu
 	}
 	return h, nil
+}
+
+// keptDisk gives the RAM disk of a definition, and makes it the first time.
+func (s *drives) keptDisk(d *bundle.Disk, base []byte, packed bool) (_ block.Disk, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if k := s.kept[d]; k != nil {
+		return k, nil
+	}
+	size := max(d.RAM, sectors(base))
+	if packed {
+		if size, err = qcow2.Room(ram.NewBytes(base, true)); err != nil {
+			return nil, fmt.Errorf("image %s: %w", d.Image, err)
+		}
+	}
+	k, err := ram.NewCharged(size, base, s.frames, nil)
+	if err != nil {
+		return nil, err
+	}
+	s.kept[d] = k
+	return k, nil
 }
 
 // read gives an image of the bundle as it is there. The node's settings are none: they

@@ -11,6 +11,8 @@ import (
 const (
 	page      = uint64(memory.Page4K)
 	chunkSize = 512 * page
+	// chunkBytes is the heap of a chunk: the size class that holds it.
+	chunkBytes = 4864
 )
 
 // zeroes stands for a frame where the disk reads as zeroes though the file
@@ -22,16 +24,40 @@ const zeroes memory.HPA = 1
 type chunk struct {
 	mu     sync.RWMutex
 	frames [chunkSize / page]memory.HPA
+	used   int  // frames that are not 0
+	gone   bool // it was empty, and is not the disk's any more
 }
 
-// chunk gives the chunk of an address, and makes it if it is missing.
-func (d *Sparse) chunk(at uint64) *chunk {
-	slot := &d.chunks[at/chunkSize]
-	if c := slot.Load(); c != nil {
-		return c
+// lock gives the chunk of an address, locked, and makes it if it is missing. No write fails for
+// its heap: a chunk stays only while it has a frame or hides a part of the file below.
+func (d *Sparse) lock(at uint64) *chunk {
+	for slot := &d.chunks[at/chunkSize]; ; {
+		c := slot.Load()
+		if c == nil {
+			c = new(chunk)
+			c.mu.Lock()
+			if !slot.CompareAndSwap(nil, c) {
+				continue
+			}
+			d.account.Force(chunkBytes)
+			return c
+		}
+		c.mu.Lock()
+		if !c.gone {
+			return c
+		}
+		c.mu.Unlock()
 	}
-	slot.CompareAndSwap(nil, new(chunk))
-	return slot.Load()
+}
+
+// unlock ends what lock began.
+func (d *Sparse) unlock(c *chunk, at uint64) {
+	if c.used == 0 {
+		c.gone = true
+		d.chunks[at/chunkSize].Store(nil)
+		d.account.Give(chunkBytes)
+	}
+	c.mu.Unlock()
 }
 
 // copy reads or writes p, which lies in one page.
@@ -42,13 +68,13 @@ func (d *Sparse) copy(at uint64, p []byte, write bool) error {
 			d.below(at, p)
 			return d.gone()
 		}
-		c = d.chunk(at)
+		return d.first(at, p)
 	}
 	c.mu.RLock()
 	f := c.frames[at%chunkSize/page]
 	if write && f <= zeroes {
 		c.mu.RUnlock()
-		return d.first(c, at, p)
+		return d.first(at, p)
 	}
 	defer c.mu.RUnlock()
 	switch {
@@ -74,9 +100,9 @@ func (d *Sparse) below(at uint64, p []byte) {
 }
 
 // first writes to a page that may have no frame yet.
-func (d *Sparse) first(c *chunk, at uint64, p []byte) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (d *Sparse) first(at uint64, p []byte) error {
+	c := d.lock(at)
+	defer d.unlock(c, at)
 	f, err := d.take(c, at)
 	if err == nil {
 		copy(d.bytes(f)[at%page:], p)
@@ -97,6 +123,7 @@ func (d *Sparse) take(c *chunk, at uint64) (memory.HPA, error) {
 	}
 	if *slot != zeroes {
 		d.below(at/page*page, d.bytes(f)[:])
+		c.used++
 	}
 	*slot = f
 	d.used.Add(1)
@@ -109,13 +136,16 @@ func (d *Sparse) drop(c *chunk, n int) {
 		d.frames.Free(f, memory.Page4K)
 		d.used.Add(-1)
 	}
-	c.frames[n] = 0
+	if c.frames[n] != 0 {
+		c.frames[n] = 0
+		c.used--
+	}
 }
 
 // eraseIn erases a range of one chunk.
-func (d *Sparse) eraseIn(c *chunk, at, length uint64, zero bool) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (d *Sparse) eraseIn(at, length uint64, zero bool) error {
+	c := d.lock(at)
+	defer d.unlock(c, at)
 	if d.closed.Load() {
 		return block.ErrGone
 	}
@@ -129,6 +159,7 @@ func (d *Sparse) eraseIn(c *chunk, at, length uint64, zero bool) error {
 			d.drop(c, n)
 			if zero && below {
 				c.frames[n] = zeroes
+				c.used++
 			}
 		case zero && (f > zeroes || f == 0 && below):
 			f, err := d.take(c, at)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"ringo/memory"
+	"ringo/memory/budget"
 	"ringo/storage/block"
 )
 
@@ -20,12 +21,20 @@ type Sparse struct {
 	chunks []atomic.Pointer[chunk]
 	used   atomic.Int64 // frames
 	closed atomic.Bool
+
+	account *budget.Account
 }
 
 // NewSparse makes a disk of size bytes over base, which may be shorter, such as
 // nil, and is never written. Where base ends, zeroes follow. With a size of 0
 // the disk is as large as base, and without frames it is read-only.
 func NewSparse(size uint64, base []byte, frames memory.PageAllocator) (*Sparse, error) {
+	return NewCharged(size, base, frames, nil)
+}
+
+// NewCharged is NewSparse with an account for the disk's heap, until Close. Its table of chunks
+// must fit. Chunks are charged as they come, also beyond the budget.
+func NewCharged(size uint64, base []byte, frames memory.PageAllocator, account *budget.Account) (*Sparse, error) {
 	if size == 0 {
 		size = (uint64(len(base)) + sector - 1) / sector * sector
 	}
@@ -33,9 +42,13 @@ func NewSparse(size uint64, base []byte, frames memory.PageAllocator) (*Sparse, 
 		return nil, fmt.Errorf("RAM disk of %d bytes over a file of %d: the size must be a multiple of %d, at most %d, and no less than the file's",
 			size, len(base), sector, uint64(maxSize))
 	}
+	chunks := (size + chunkSize - 1) / chunkSize
+	if !account.Take(8 * chunks) {
+		return nil, fmt.Errorf("%w: a RAM disk of %d bytes needs %d KiB", budget.ErrExceeded, size, (8*chunks+1023)>>10)
+	}
 	return &Sparse{
 		frames: frames, base: base, info: info(size, "RAM disk", frames == nil),
-		chunks: make([]atomic.Pointer[chunk], (size+chunkSize-1)/chunkSize),
+		chunks: make([]atomic.Pointer[chunk], chunks), account: account,
 	}, nil
 }
 
@@ -58,16 +71,19 @@ func (d *Sparse) Submit(_ int, batch []*block.Request) {
 
 // Close gives all frames back.
 func (d *Sparse) Close() error {
-	d.closed.Store(true)
-	for i := range d.chunks {
-		if c := d.chunks[i].Load(); c != nil {
-			c.mu.Lock()
+	if d.closed.Swap(true) {
+		return nil
+	}
+	for i := range uint64(len(d.chunks)) {
+		if d.chunks[i].Load() != nil {
+			c := d.lock(i * chunkSize)
 			for n := range c.frames {
 				d.drop(c, n)
 			}
-			c.mu.Unlock()
+			d.unlock(c, i*chunkSize)
 		}
 	}
+	d.account.Give(8 * uint64(len(d.chunks)))
 	return nil
 }
 
@@ -103,12 +119,8 @@ func (d *Sparse) gone() error {
 func (d *Sparse) erase(at, n uint64, zero bool) error {
 	for end := at + n; at < end; {
 		now := min(end-at, chunkSize-at%chunkSize)
-		c := d.chunks[at/chunkSize].Load()
-		if c == nil && zero && at < uint64(len(d.base)) {
-			c = d.chunk(at)
-		}
-		if c != nil {
-			if err := d.eraseIn(c, at, now, zero); err != nil {
+		if d.chunks[at/chunkSize].Load() != nil || zero && at < uint64(len(d.base)) {
+			if err := d.eraseIn(at, now, zero); err != nil {
 				return err
 			}
 		}
