@@ -62,7 +62,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 	}
 	if err == nil {
 		if err = prepare(d); err == nil {
-			p.pool, err = pool.Open(d)
+			p.pool, err = pool.OpenCharged(d, nil)
 		}
 		if err != nil {
 			err = errors.Join(err, d.Close())

@@ -263,7 +263,10 @@ func (k *keeping) off(p *pool.Pool, volume string) error {
 	}
 	defer k.vm.free()
 	k.about.Disks = nil
-	return k.write(p, volume, func(f *checkpoint.File) ([]byte, error) { return nil, k.volumes() })
+	return k.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
+		captures, err := k.capture()
+		return nil, k.commit(captures, err)
+	})
 }
 
 // on keeps a VM that is on. Its memory is copied while it runs, until little is left.
@@ -300,12 +303,13 @@ func (k *keeping) on(ctx context.Context, p *pool.Pool, volume string) error {
 				state, err = d.State()
 			}
 		}
+		var captures map[*pool.Pool]*pool.Capture
 		if err == nil {
-			err = k.volumes()
+			captures, err = k.capture()
 		}
 		err = errors.Join(err, stay())
 		v.logf(LevelInfo, "VM %s: stood still for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
-		return state, err
+		return state, k.commit(captures, err)
 	})
 	return errors.Join(err, stay())
 }
@@ -350,19 +354,37 @@ func (k *keeping) write(p *pool.Pool, volume string, fill func(*checkpoint.File)
 	return err
 }
 
-// volumes makes the snapshots of the VM's disks while nobody writes to them.
-func (k *keeping) volumes() error {
-	var made []*pool.Pool
+// capture fixes the content of the VM's volumes while nobody writes to them. Also after an error
+// its result goes to commit.
+func (k *keeping) capture() (map[*pool.Pool]*pool.Capture, error) {
+	captures := map[*pool.Pool]*pool.Capture{}
 	for p, list := range k.pairs {
-		if err := p.Snapshot(list...); err != nil {
-			for _, p := range made {
-				for _, x := range k.pairs[p] {
-					err = errors.Join(err, p.Delete(x.Snapshot))
-				}
-			}
-			return err
+		c, err := p.Capture(list...)
+		if err != nil {
+			return captures, err
 		}
-		made = append(made, p)
+		captures[p] = c
+	}
+	return captures, nil
+}
+
+// commit makes the snapshots of all captures, or of none if there is an error. The VM may run.
+func (k *keeping) commit(captures map[*pool.Pool]*pool.Capture, err error) error {
+	var made []*pool.Pool
+	for p, c := range captures {
+		if err != nil {
+			c.Drop()
+		} else if err = c.Commit(); err == nil {
+			made = append(made, p)
+		}
+	}
+	if err != nil {
+		for _, p := range made {
+			for _, x := range k.pairs[p] {
+				err = errors.Join(err, p.Delete(x.Snapshot))
+			}
+		}
+		return err
 	}
 	k.made = true
 	return nil

@@ -4,7 +4,7 @@
 //     all that a batch became;
 //   - Gate, which says when nobody uses any more what was mapped a moment ago;
 //   - Worker, a goroutine for requests that have to wait for something, since
-//     Submit never waits.
+//     Submit never waits. A panic in it fails that disk only.
 //
 // A disk looks at its mapping inside the gate without a lock. What is mapped
 // goes straight to the disk below, and nothing is allocated for it; the rest

@@ -87,10 +87,10 @@ func TestGateWaitsForWhoWasIn(t *testing.T) {
 
 func TestWorker(t *testing.T) {
 	var order []uint64
-	w := NewWorker(func(r *block.Request) {
+	w := NewWorker(func(r *block.Request) error {
 		order = append(order, r.Tag)
-		r.Finish(nil, false)
-	})
+		return nil
+	}, nil)
 	done := make(chan struct{}, 100)
 	for i := range uint64(100) {
 		w.Add(&block.Request{Tag: i, Done: ring(done)})
@@ -103,6 +103,30 @@ func TestWorker(t *testing.T) {
 	<-done
 	w.Add(late)
 	require.ErrorIs(t, late.Err, block.ErrGone)
+}
+
+// TestWorkerPanics: each request completes once, and nobody waits for the job that was begun.
+func TestWorkerPanics(t *testing.T) {
+	var g Gate
+	var w *Worker
+	calls, failures := 0, 0
+	w = NewWorker(func(*block.Request) error {
+		calls++
+		w.Forward(&g, func(*Job, *block.Request) bool { panic("a fault") })
+		return nil
+	}, func() { failures++ })
+	done := make(chan struct{}, 10)
+	list := []*block.Request{{Done: ring(done)}, {Done: ring(done)}}
+	for _, r := range list {
+		w.Add(r)
+	}
+	w.Close()
+	g.Wait()
+	require.Equal(t, []int{2, 1, 1}, []int{len(done), calls, failures})
+	for _, err := range []error{list[0].Err, list[1].Err, w.Err()} {
+		require.ErrorIs(t, err, block.ErrGone)
+		require.ErrorContains(t, err, "a fault")
+	}
 }
 
 type ring chan struct{}

@@ -15,7 +15,8 @@ func (w waiter) Complete(*block.Request, bool) { w <- struct{}{} }
 func Now(g *Gate, r *block.Request, build func(*Job)) error {
 	done := make(waiter, 1)
 	inner := &block.Request{Op: r.Op, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, Done: done}
-	b := Begin(g, 0)
+	defer g.leave(g.enter()) // not left to the job, which a panic never ends
+	b := Begin(new(Gate), 0)
 	j := b.Job(inner)
 	build(j)
 	b.Add(j)

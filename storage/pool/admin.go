@@ -24,7 +24,7 @@ func (p *Pool) Volumes() []Info {
 	defer p.mu.Unlock()
 	var list []Info
 	for _, v := range p.state.sorted() {
-		list = append(list, Info{v.name, v.size, uint64(v.used.Load()) * p.extent, v.disk != nil, v.flags&flagSnapshot != 0})
+		list = append(list, Info{v.name, v.size, uint64(v.used) * p.extent, v.disk != nil, v.flags&flagSnapshot != 0})
 	}
 	return list
 }
@@ -47,7 +47,7 @@ func (p *Pool) Delete(name string) error {
 	if err != nil {
 		return err
 	}
-	p.note(func(*records) { p.limbo = append(p.limbo, p.remove(v)...) })
+	p.note(nil, func(*news) { p.remove(v) })
 	return p.commit()
 }
 
@@ -62,9 +62,9 @@ func (p *Pool) Rename(name, next string) error {
 	if err := p.vacant(next); err != nil {
 		return fmt.Errorf("rename volume %q: %w", name, err)
 	}
-	p.note(func(news *records) {
+	p.note(v, func(*news) {
 		v.name = next
-		news.volume(v)
+		p.describe(v)
 	})
 	return p.commit()
 }
@@ -95,7 +95,7 @@ func (p *Pool) resize(name string, size uint64, keep bool) error {
 	}
 	d := v.disk
 	if d == nil {
-		d = p.open(v)
+		p.locked(func() { d = p.attach(v, false) })
 		defer d.close()
 	}
 	if keep && size < v.size {
@@ -112,29 +112,33 @@ func (p *Pool) resize(name string, size uint64, keep bool) error {
 	return p.commit()
 }
 
-func (d *Disk) resize(size uint64) error {
+func (d *Disk) resize(size uint64) (err error) {
 	d.change.Lock()
 	defer d.change.Unlock()
-	v, extent := d.volume, d.pool.extent
-	record := func(news *records) {
-		v.resize(size, extent)
-		news.volume(v)
-	}
-	before, after := v.extents(extent), uint32((size+extent-1)/extent)
+	p, v := d.pool, d.volume
 	if size >= v.size {
 		// A larger size may have left something in the last extent.
 		d.gate.Wait()
-		clearRest := func() error { return d.clear(v.size, min(size, uint64(before)*extent)) }
-		if err := d.pool.allocators.run(clearRest); err != nil {
+		clearRest := func() error { return d.clear(v.size, min(size, uint64(v.extents(p.extent))*p.extent)) }
+		if err := p.allocators.run(clearRest); err != nil {
 			return err
 		}
-		d.pool.note(record)
+	} else {
 		d.size.Store(size)
-		return nil
 	}
-	d.size.Store(size)
-	d.giveBack(after, before-after, record)
-	return nil
+	var gone limbo
+	p.note(v, func(*news) {
+		if size > v.size {
+			if err = p.state.afford(p.state.growth(v, p.state.tableLength(size), v.private)); err != nil {
+				return
+			}
+		}
+		p.state.resize(v, size, &gone)
+		p.describe(v)
+	})
+	d.size.Store(v.size)
+	d.giveUp(gone)
+	return err
 }
 
 // add enters a new volume.
@@ -148,34 +152,24 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 	if !p.admits(1, 0) {
 		return nil, fragmented(fmt.Sprintf("create volume %q", name))
 	}
-	p.note(func(news *records) {
-		if v, err = p.enter(name, size, flags); err == nil {
-			news.volume(v)
+	p.note(nil, func(*news) {
+		id := p.state.vacantID()
+		if err = p.state.define(nil, id, size, flags, name); err == nil {
+			v = p.state.volumes[id]
+			p.describe(v)
 		}
 	})
-	return v, err
+	if err != nil {
+		return nil, fmt.Errorf("create volume %q: %w", name, err)
+	}
+	return v, nil
 }
 
-// enter gives a new volume the first number that is free. The caller holds p.mu.
-func (p *Pool) enter(name string, size uint64, flags uint8) (*volume, error) {
-	trashed := map[uint32]bool{}
-	for _, v := range p.state.trash {
-		trashed[v.id] = true
-	}
-	id := uint32(1)
-	for p.state.volumes[id] != nil || trashed[id] {
-		id++
-	}
-	err := p.state.define(nil, id, size, flags, name)
-	return p.state.volumes[id], err
-}
-
-// remove forgets a volume and gives what it had. The caller holds p.mu or is
-// alone.
-func (p *Pool) remove(v *volume) []uint32 {
+// remove deletes a volume. The caller holds p.mu or is alone.
+func (p *Pool) remove(v *volume) {
 	p.news.deleted(v.id)
 	delete(p.state.volumes, v.id)
-	return v.unset(0, v.extents(p.extent))
+	p.state.forget(v, &p.limbo)
 }
 
 // idle finds a volume that nobody uses.
@@ -206,7 +200,7 @@ func (p *Pool) vacant(name string) error {
 // possible says why a volume cannot have a size.
 func (p *Pool) possible(size uint64) error {
 	sector := uint64(p.below.Info().Sector)
-	if most := (maxExtents - 1) * p.extent; size == 0 || size%sector != 0 || size > most {
+	if most := maxExtents * p.extent; size == 0 || size%sector != 0 || size > most {
 		return fmt.Errorf("%d bytes: the size must be a multiple of %d, and at most %d: %w", size, sector, most, block.ErrRange)
 	}
 	return nil

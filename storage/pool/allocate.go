@@ -25,8 +25,10 @@ func (a *allocators) run(f func() error) error {
 	a.entry.Lock()
 	a.add(1)
 	a.entry.Unlock()
-	err := f()
-	a.add(-1)
+	err := func() error {
+		defer a.add(-1)
+		return f()
+	}()
 	if !errors.Is(err, block.ErrNoSpace) {
 		return err
 	}

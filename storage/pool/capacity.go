@@ -3,7 +3,6 @@ package pool
 import (
 	"cmp"
 	"fmt"
-	"sync/atomic"
 
 	"ringo/storage/block"
 )
@@ -75,7 +74,7 @@ func (p *Pool) makeRoom(d demand, restored *volume) {
 		all := d
 		for _, v := range p.state.trash {
 			if v != restored {
-				all.volumes, all.runs = all.volumes+1, all.runs+v.frozenRuns
+				all.volumes, all.runs = all.volumes+1, all.runs+v.packedRuns()
 			}
 		}
 		if all.volumes <= maxVolumes && p.holds(all) || !p.evictOldest(restored) {
@@ -88,30 +87,20 @@ func (p *Pool) makeRoom(d demand, restored *volume) {
 func (p *Pool) demand(repeats int) demand {
 	d := demand{volumes: len(p.state.volumes), repeats: repeats}
 	for _, v := range p.state.volumes {
-		if v.flags&flagSnapshot == 0 {
-			continue
+		if v.flags&flagSnapshot != 0 {
+			d.runs += v.packedRuns()
 		}
-		if v.frozenRuns == 0 {
-			v.frozenRuns = v.packedRuns(p.extent)
-		}
-		d.runs += v.frozenRuns
 	}
 	return d
-}
-
-// packedRuns is how many runs the volume has in packed records.
-func (v *volume) packedRuns(extent uint64) (n int) {
-	v.runs(extent, func(_, _, count uint32) { n += int((count + maxRun - 1) / maxRun) })
-	return n
 }
 
 // countRepeats gives demand.repeats as it would be with these volumes reverted to these snapshots,
 // and with one restored from the trash. Nothing else raises it. The caller holds p.admin or is
 // alone.
 func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
-	seen := make([]uint64, len(p.state.taken))
+	seen := make([]uint64, len(p.state.all.taken))
 	count := func(v *volume) {
-		v.each(0, v.extents(p.extent), func(_, e uint32, _ *atomic.Uint32) {
+		v.each(0, v.extents(p.extent), func(_, e uint32) {
 			n += int(seen[e/64] >> (e % 64) & 1)
 			seen[e/64] |= 1 << (e % 64)
 		})
@@ -134,17 +123,13 @@ func (p *Pool) fitsPlain(more int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	most := (p.stateBlocks() - len(p.state.volumes)/volumesPerBlock - 1) * mapsPerBlock
-	if p.runs+more > most {
-		runs := 0
-		for _, v := range p.state.volumes {
-			v.runs(p.extent, func(uint32, uint32, uint32) { runs++ })
-		}
-		if runs+more > most {
-			return false
-		}
-		for p.runs = runs + p.state.trashRuns(); p.runs+more > most && p.evictOldest(nil); {
-			p.runs = runs + p.state.trashRuns()
-		}
+	for _, v := range p.state.volumes {
+		more += v.runs()
+	}
+	if more > most {
+		return false
+	}
+	for more+p.state.trashRuns() > most && p.evictOldest(nil) {
 	}
 	return true
 }

@@ -36,9 +36,9 @@ func (g *guests) crowd(overwritten int) {
 func TestDeletingASnapshotShrinksTheState(t *testing.T) {
 	g := newGuests(t, 64<<20, 1)
 	g.crowd(50)
-	before := g.pool.state.dump().maps
+	before := g.pool.state.dump().count
 	g.delete("big@1")
-	require.Less(t, g.pool.state.dump().maps, before)
+	require.Less(t, g.pool.state.dump().count, before)
 	g.reopen()
 	require.EqualValues(t, 2, g.format())
 }
@@ -53,7 +53,7 @@ func TestWritesGoOnAfterSnapshots(t *testing.T) {
 	g.create("rest", g.percent(100))
 	g.write("rest", g.random.Perm(g.percent(100)))
 	g.reopen()
-	require.Zero(t, g.pool.state.free)
+	require.Zero(t, g.pool.unused())
 	require.EqualValues(t, 3, g.format())
 	g.delete("rest")
 	g.delete("big")
@@ -166,7 +166,7 @@ func TestWorstCaseFits(t *testing.T) {
 		for l.holds(d) {
 			d.runs++
 		}
-		s := newState(&l)
+		s := emptyState(&l)
 		for id := range uint32(maxVolumes) {
 			require.NoError(t, s.define(nil, id, 1<<20, 0, fmt.Sprintf("%0*d", maxName, id)))
 		}
@@ -192,10 +192,10 @@ func TestPlainStatesLeaveRoom(t *testing.T) {
 func TestLongRunsArePackedInParts(t *testing.T) {
 	l := layout{extent: minExtent, extents: maxExtents - 1}
 	const count = 2*maxRun + 1
-	s, again := newState(&l), newState(&l)
+	s, again := emptyState(&l), emptyState(&l)
 	require.NoError(t, s.define(nil, 7, (maxExtents-1)*minExtent, 0, "a"))
 	require.NoError(t, s.claim(s.volumes[7], maxExtents-1-count, maxExtents-2-count, count, false))
-	require.Equal(t, 3, s.volumes[7].packedRuns(minExtent))
+	require.Equal(t, 3, s.volumes[7].packedRuns())
 	require.NoError(t, again.replay(s.pack().blocks[0]))
 	require.Equal(t, s.dump().blocks, again.dump().blocks)
 }
@@ -212,9 +212,9 @@ func TestPowerCutWhileTheVersionChanges(t *testing.T) {
 			l, err := readLayout(after)
 			require.NoError(t, err)
 			j := journal{layout: l, below: after}
-			s, err := j.recover()
+			s, err := j.recover(nil)
 			require.NoError(t, err, "cut at %d", cut)
-			require.Len(t, s.others, 1)
+			require.Equal(t, 1, s.sharedExtents())
 			a := areaReader{journal: &j, area: j.area}
 			_, err = a.begin()
 			require.NoError(t, err)

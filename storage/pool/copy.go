@@ -39,7 +39,7 @@ func (p *Pool) source(name string, resting bool) (d *Disk, done func(), err erro
 	if err != nil {
 		return nil, nil, err
 	}
-	d = p.open(v)
+	p.locked(func() { d = p.attach(v, false) })
 	return d, func() { _ = d.Close() }, nil // it never fails
 }
 

@@ -77,6 +77,27 @@ func snapshot(names ...string) step {
 	}
 }
 
+// lateSnapshot captures a volume, and commits that after other steps.
+func lateSnapshot(name, snapshot string, meanwhile ...step) step {
+	return func(p *Pool, c content) error {
+		c[snapshot] = c[name]
+		capture, err := p.Capture(Pair{name, snapshot})
+		for i := 0; i < len(meanwhile) && err == nil; i++ {
+			err = meanwhile[i](p, c)
+		}
+		if err != nil {
+			return err
+		}
+		return capture.Commit()
+	}
+}
+
+// newJournal has the whole state written.
+func newJournal(p *Pool, _ content) error {
+	p.again = true
+	return p.commit()
+}
+
 func revert(names ...string) step {
 	return func(p *Pool, c content) error {
 		var list []Pair
@@ -102,7 +123,9 @@ func steps() []step {
 			return p.Import("d", 0, bytes.NewReader(c["d"]))
 		},
 		remove("c"), put("a", 0, 0, 20480, block.WriteZeroes),
-		put("a", 6, 512, 12288, block.Write), snapshot("a", "d"), put("a", 7, 4096, 1024, block.Write), put("d", 8, 0, 8192, block.Write),
+		put("a", 6, 512, 12288, block.Write),
+		lateSnapshot("d", "d@late", put("d", 11, 512, 512, block.Write), put("d", 0, 4096, 4096, block.Discard), newJournal), remove("d@late"),
+		snapshot("a", "d"), put("a", 7, 4096, 1024, block.Write), put("d", 8, 0, 8192, block.Write),
 		put("a", 0, 1024, 8192, block.WriteZeroes), put("d", 0, 4096, 4096, block.Discard), snapshot("a"), resize("a", 10240), revert("a", "d"),
 		remove("d@1"), put("d", 9, 512, 1024, block.Write), remove("a@2"), remove("a@1"), put("a", 10, 0, 512, block.Write),
 	}
@@ -180,8 +203,19 @@ func TestPowerCut(t *testing.T) {
 		for i := 0; i < len(list) && err == nil; i++ {
 			before = maps.Clone(after)
 			err = list[i](p, after)
+			if cut%3 != 0 { // else discards are under way beside the next step
+				p.trimmed()
+			}
+		}
+		if p != nil {
+			p.trimmed()
 		}
 		if err == nil {
+			err = block.Sync(d) // the cut may have come with a discard
+			before = after
+		}
+		if err == nil {
+			p.check(t)
 			restarts = int(p.journal.generation >> 32)
 			require.NoError(t, between(read(t, p), after, after))
 			t.Logf("%d cuts, %d restarts of the journal", cut-1, restarts)
@@ -192,13 +226,16 @@ func TestPowerCut(t *testing.T) {
 		for range 4 {
 			// The power goes again while the pool is opened.
 			second := faulty.New(d.AfterCut(), faulty.Options{CutAt: 1 + cut%9, Seed: uint64(cut)})
-			_, _ = Open(second)
+			if p, err := Open(second); err == nil {
+				p.trimmed()
+			}
 			p, err := Open(ram.NewBytes(second.AfterCut(), false))
 			require.NoError(t, err, "cut at %d", cut)
 			require.NoError(t, between(read(t, p), before, after), "cut at %d", cut)
+			p.check(t)
 		}
 	}
-	require.GreaterOrEqual(t, restarts, 3, "the journal never began anew by itself")
+	require.GreaterOrEqual(t, restarts, 4, "the journal never began anew by itself")
 }
 
 // TestPowerCutWhileCreating leaves no pool or an empty one.

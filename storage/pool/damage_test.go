@@ -94,7 +94,7 @@ func TestGolden(t *testing.T) {
 		require.Equal(t, append(fill(9, 512), c["debian@new"][512:]...), c["debian"])
 		require.Equal(t, []bool{false, false, true}, []bool{p.Volumes()[0].Snapshot, p.Volumes()[1].Snapshot, p.Volumes()[2].Snapshot})
 		require.Equal(t, p.Volumes()[1].Used, p.Volumes()[2].Used)
-		require.Len(t, p.state.others, 1, "one extent of two is shared")
+		require.Equal(t, 1, p.state.sharedExtents(), "one extent of two is shared")
 	}
 }
 
@@ -160,7 +160,7 @@ func TestRefusals(t *testing.T) {
 func FuzzReplay(f *testing.F) {
 	l, err := plan(small, minExtent, [16]byte{})
 	require.NoError(f, err)
-	s := newState(&l)
+	s := emptyState(&l)
 	require.NoError(f, s.define(nil, 1, 1<<20, 0, "a"))
 	require.NoError(f, s.claim(s.volumes[1], 3, 5, 7, false))
 	r := s.dump()
@@ -169,24 +169,19 @@ func FuzzReplay(f *testing.F) {
 	f.Add(r.blocks[0])
 	f.Add(s.pack().blocks[0])
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := newState(&l)
+		s := emptyState(&l)
 		if len(b) > payload || s.replay(b) != nil {
 			return
 		}
-		used := int64(0)
-		for _, v := range s.volumes {
-			used += v.used.Load()
-		}
-		for _, n := range s.others {
-			used -= int64(n)
-		}
-		require.EqualValues(t, s.count-s.free, used)
+		s.endReplay()
+		s.check(t)
 		for _, r := range []*records{s.dump(), s.pack()} {
-			again := newState(&l)
+			again := emptyState(&l)
 			for _, b := range r.blocks {
 				require.NoError(t, again.replay(b))
 			}
-			require.Equal(t, s.taken, again.taken)
+			again.endReplay()
+			require.Equal(t, s.all.taken, again.all.taken)
 		}
 	})
 }

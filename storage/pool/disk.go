@@ -1,6 +1,8 @@
 package pool
 
 import (
+	"fmt"
+	"math/bits"
 	"sync/atomic"
 
 	"ringo/internal/oplock"
@@ -18,7 +20,7 @@ type Disk struct {
 	gate   layer.Gate
 	worker *layer.Worker
 	change oplock.Mutex // held by who changes the map
-	buf    []byte       // of who holds it, to copy extents
+	bytes  int64        // of heap
 
 	resized atomic.Pointer[func()]
 }
@@ -31,17 +33,44 @@ func (p *Pool) Volume(name string) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.open(v), nil
+	return p.open(v)
 }
 
-func (p *Pool) open(v *volume) *Disk {
-	d := &Disk{pool: p, volume: v, info: p.below.Info()}
+// open makes the disk of a volume, if there is memory for all that its user may write.
+func (p *Pool) open(v *volume) (d *Disk, err error) {
+	p.locked(func() {
+		writer, need := v.flags&flagSnapshot == 0, p.diskBytes(v)
+		if writer {
+			need += p.state.reservation(len(v.leaves()), v.private)
+		}
+		if err = p.state.afford(need); err != nil {
+			err = fmt.Errorf("use volume %q: %w", v.name, err)
+			return
+		}
+		d = p.attach(v, writer)
+	})
+	return d, err
+}
+
+// diskBytes is the heap of a volume's disk. An import has two buffers.
+func (p *Pool) diskBytes(v *volume) int64 {
+	if v.flags&flagImport != 0 {
+		return diskBytes + 2*int64(p.extent)
+	}
+	return diskBytes
+}
+
+// attach makes the disk of a volume. The caller holds p.admin and p.mu.
+func (p *Pool) attach(v *volume, writer bool) *Disk {
+	d := &Disk{pool: p, volume: v, info: p.below.Info(), bytes: p.diskBytes(v)}
 	d.info.Cache, d.info.Discard, d.info.Zeroes = true, true, true
 	d.info.Model, d.info.Serial = "Ringo volume", v.name
 	d.info.ReadOnly = v.flags&flagSnapshot != 0
 	d.size.Store(v.size)
-	d.worker = layer.NewWorker(d.slow)
-	v.disk = d
+	d.worker = layer.NewWorker(d.slow, func() { d.closed.Store(true) })
+	v.disk, v.writer = d, writer
+	p.state.heap += d.bytes
+	p.state.reserve(v)
 	return d
 }
 
@@ -91,7 +120,11 @@ func (d *Disk) close() {
 	d.closed.Store(true)
 	if d.worker.Close() {
 		d.gate.Wait()
-		d.volume.disk = nil
+		d.pool.locked(func() {
+			d.volume.disk, d.volume.writer = nil, false
+			d.pool.state.heap -= d.bytes
+			d.pool.state.reserve(d.volume)
+		})
 	}
 }
 
@@ -128,19 +161,26 @@ func (d *Disk) place(j *layer.Job, r *block.Request) bool {
 	case d.closed.Load() || r.Op > block.Flush:
 		return false
 	case r.Op == block.Flush:
-		if d.pool.changed.Load() {
+		if d.pool.unstable(d.volume) {
 			return false
 		}
 		j.To(d.pool.below, 0, 0)
 		return true
 	}
+	shift, mask := bits.TrailingZeros64(d.pool.extent), d.pool.extent-1
 	for j.Done() < r.Length {
 		at := r.Offset + j.Done()
-		n := min(r.Length-j.Done(), d.pool.extent-at%d.pool.extent)
-		e := d.volume.slot(uint32(at / d.pool.extent))
+		n := min(r.Length-j.Done(), d.pool.extent-at&mask)
+		e, usable := uint32(0), false
+		if r.Op == block.Read {
+			e = d.volume.slot(uint32(at >> shift))
+			usable = e != 0
+		} else {
+			e, usable = d.volume.lookup(uint32(at >> shift))
+		}
 		switch {
-		case e != 0 && (e&shared == 0 || r.Op == block.Read):
-			j.To(d.pool.below, d.pool.at(e&^shared-1)+at%d.pool.extent, n)
+		case usable:
+			j.To(d.pool.below, d.pool.at(e-1)+at&mask, n)
 		case r.Op == block.Read:
 			j.Zeroes(n)
 		default:
@@ -148,5 +188,5 @@ func (d *Disk) place(j *layer.Job, r *block.Request) bool {
 		}
 	}
 	// A write that is to be stable needs a map that is.
-	return r.Op == block.Read || !r.FUA || !d.pool.changed.Load()
+	return r.Op == block.Read || !r.FUA || !d.pool.unstable(d.volume)
 }

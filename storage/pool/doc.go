@@ -11,15 +11,16 @@
 // that says so is stable. So a power cut at any moment leaves the state before
 // a change or the one after it, and nobody reads what was another volume's.
 //
-// A snapshot is a volume whose extents another one has too. The maps mark such extents,
-// and who writes to one takes another in its place.
+// A snapshot is a volume that shares the leaves of its map with another one (leaf.go). Who
+// writes to a shared extent takes another in its place.
 //
 // A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a
 // trash, which gives way to everything else (trash.go).
 //
-// Locks, from the outside: Disk.change (one volume's map), Pool.allocators,
-// Pool.commits (the journal), Pool.mu (the state). Reads and writes of extents
-// that exist take none of them.
+// Locks, from the outside: Pool.admin, Disk.change (one volume's map), Pool.allocators,
+// Pool.commits (the journal), Pool.mu (the state; never held while the disk works). Reads and
+// writes of extents that exist take none of them, nor does the flush of a volume whose map is in
+// the journal.
 //
-// Imports allowed: internal/oplock, storage/block, storage/layer, storage/part.
+// Imports allowed: internal/oplock, memory/budget, storage/block, storage/layer, storage/part.
 package pool

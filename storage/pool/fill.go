@@ -1,43 +1,41 @@
 package pool
 
 import (
-	"sync/atomic"
-
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
 
 // slow carries out what changes the map or the journal.
-func (d *Disk) slow(r *block.Request) {
-	if d.late(r) {
-		return
+func (d *Disk) slow(r *block.Request) error {
+	if d.worker.Forward(&d.gate, d.place) { // it has got its place while it waited
+		return nil
 	}
-	d.change.Lock()
-	info := d.Info() // it may have shrunk
-	err := info.Check(r)
+	err := d.apply(r)
 	switch {
-	case err != nil:
-	case d.closed.Load():
-		err = block.ErrGone
-	case r.Op == block.Write:
-		err = d.pool.allocators.run(func() error { return d.write(r) })
-	case r.Op != block.Flush:
-		err = d.pool.allocators.run(func() error { return d.erase(r) })
-	}
-	d.change.Unlock()
-	if err == nil && (r.Op == block.Flush || r.FUA) {
-		err = d.pool.commit()
-	} else {
+	case err != nil || r.Op != block.Flush && !r.FUA:
 		d.pool.relieve()
+		return err
+	case d.pool.unstable(d.volume):
+		return d.pool.commit()
 	}
-	r.Finish(err, false)
+	return block.Sync(d.pool.below)
 }
 
-// late hands on what has got its place while it waited.
-func (d *Disk) late(r *block.Request) bool {
-	b := layer.Begin(&d.gate, 0)
-	defer b.End()
-	return d.send(b, r)
+func (d *Disk) apply(r *block.Request) error {
+	d.change.Lock()
+	defer d.change.Unlock()
+	info := d.Info() // it may have shrunk
+	switch err := info.Check(r); {
+	case err != nil:
+		return err
+	case d.closed.Load():
+		return block.ErrGone
+	case r.Op == block.Write:
+		return d.pool.allocators.run(func() error { return d.write(r) })
+	case r.Op != block.Flush:
+		return d.pool.allocators.run(func() error { return d.erase(r) })
+	}
+	return nil
 }
 
 // write gives the volume the extents that it lacks. Nobody sees them before
@@ -83,37 +81,36 @@ func (d *Disk) adopt(first uint32, fresh []uint32) {
 	if len(used(fresh)) == 0 {
 		return
 	}
-	var gone []uint32
-	d.pool.note(func(news *records) { gone = d.enter(news, first, fresh) })
-	if len(gone) > 0 {
+	var gone limbo
+	d.pool.note(d.volume, func(news *news) { d.enter(news, first, fresh, &gone) })
+	d.giveUp(gone)
+}
+
+// giveUp has the next commit free what the news say that the volume no longer has, once no
+// request uses it.
+func (d *Disk) giveUp(gone limbo) {
+	if gone.size() > 0 {
 		d.gate.Wait()
-		d.pool.note(func(*records) { d.pool.limbo = append(d.pool.limbo, gone...) })
+		d.pool.note(nil, func(*news) { d.pool.limbo.add(gone) })
 	}
 }
 
-// enter writes new extents into the map, and says so in runs. It returns what was there
-// before.
-func (d *Disk) enter(news *records, first uint32, fresh []uint32) (gone []uint32) {
+// enter writes new extents into the map, and says so in runs. What was there before goes to gone.
+func (d *Disk) enter(news *news, first uint32, fresh []uint32, gone *limbo) {
 	for i := 0; i < len(fresh); {
 		n := 1
 		for fresh[i] != 0 && i+n < len(fresh) && fresh[i+n] == fresh[i]+uint32(n) {
 			n++
 		}
 		if fresh[i] != 0 {
-			at, before := first+uint32(i), len(gone)
-			for j := range uint32(n) {
-				if last, had := d.volume.set(at+j, fresh[i]-1+j, 0); had {
-					gone = append(gone, last)
-				}
-			}
-			if len(gone) > before {
+			at, before := first+uint32(i), gone.size()
+			if d.pool.state.assign(d.volume, at, fresh[i]-1, uint32(n), gone); gone.size() > before {
 				news.unmapped(d.volume.id, at, uint32(n))
 			}
 			news.mapped(recordMap, d.volume.id, at, fresh[i]-1, uint32(n))
 		}
 		i += n
 	}
-	return gone
 }
 
 // fetch takes an extent for each that has no place yet, or one that cannot be written.
@@ -164,7 +161,7 @@ func (d *Disk) erase(r *block.Request) error {
 	}
 	whole := first < last && (r.Op == block.Discard || r.Unmap)
 	if whole {
-		d.giveBack(uint32(first), uint32(last-first), nil)
+		d.giveBack(uint32(first), uint32(last-first))
 	}
 	if r.Op == block.Discard || r.Length == 0 {
 		return nil
@@ -185,40 +182,39 @@ func (d *Disk) clear(from, to uint64) (err error) {
 	}
 	size := d.pool.extent
 	first, last := from/size, (to-1)/size
-	var common []uint32
-	d.volume.each(uint32(first), uint32(last-first+1), func(n, _ uint32, slot *atomic.Uint32) {
-		if slot.Load()&shared != 0 {
-			common = append(common, n)
-		}
-	})
-	if err := d.unshare(common...); err != nil {
-		return err
-	}
-	d.volume.each(uint32(first), uint32(last-first+1), func(n, extent uint32, _ *atomic.Uint32) {
-		begin := max(from, uint64(n)*size)
-		length := min(to, uint64(n+1)*size) - begin
+	d.volume.each(uint32(first), uint32(last-first+1), func(n, _ uint32) {
 		if err == nil {
-			err = layer.Clear(d.pool.below, d.pool.at(extent)+begin%size, length)
+			err = d.unshare(n)
+		}
+		if err == nil {
+			extent, _ := d.volume.find(n)
+			begin := max(from, uint64(n)*size)
+			err = layer.Clear(d.pool.below, d.pool.at(extent)+begin%size, min(to, uint64(n+1)*size)-begin)
+			d.pool.relieve()
 		}
 	})
 	return err
 }
 
-// giveBack takes a range from the map. The extents are free when no request
-// uses them any more and the journal has what record writes; without record it
-// is that they are gone, if there were any.
-func (d *Disk) giveBack(first, count uint32, record func(*records)) {
-	gone := d.volume.unset(first, count)
-	if record == nil && len(gone) == 0 {
-		return
-	}
-	d.gate.Wait()
-	d.pool.note(func(news *records) {
-		if record == nil {
-			news.unmapped(d.volume.id, first, count)
-		} else {
-			record(news)
+// giveBack takes a range from the map, a leaf at a time. The extents are free when no request
+// uses them any more and the journal says so.
+func (d *Disk) giveBack(first, count uint32) {
+	p, v := d.pool, d.volume
+	for end := first + count; first < end; {
+		var gone limbo
+		next := first
+		for next < end && gone.size() < mostLimbo {
+			n := min(end-next, leafSize-next%leafSize)
+			if v.leaf(next) != nil {
+				p.locked(func() { p.state.unassign(v, next, n, &gone) })
+			}
+			next += n
 		}
-		d.pool.limbo = append(d.pool.limbo, gone...)
-	})
+		if gone.size() > 0 {
+			p.note(v, func(news *news) { news.unmapped(v.id, first, next-first) })
+			d.giveUp(gone)
+			p.relieve()
+		}
+		first = next
+	}
 }

@@ -15,7 +15,7 @@ const Version = versionPacked
 
 const (
 	versionSnapshots = 2 // from the first snapshot on
-	versionPacked    = 3 // while the state fits into the journal only in packed records
+	versionPacked    = 3 // while the state fits into the journal only in packed records, or a volume has maxExtents
 )
 
 const (

@@ -155,6 +155,7 @@ func (g *guests) reopen() {
 }
 
 func (g *guests) checkSpace() {
+	g.pool.check(g)
 	_, free := g.pool.Space()
 	require.EqualValues(g, int(g.pool.extents)-len(g.users), free/minExtent)
 }

@@ -47,7 +47,7 @@ func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk)
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	d.close()
-	p.note(func(*records) { p.limbo = append(p.limbo, p.remove(d.volume)...) })
+	p.note(nil, func(*news) { p.remove(d.volume) })
 	_ = p.commit() // if it fails, the next one or Open frees the space
 	return err
 }
@@ -63,12 +63,12 @@ func (p *Pool) fillNew(what, name string, size uint64, flags uint8, fill func(*D
 	defer p.admin.Unlock()
 	d.close()
 	if err != nil {
-		p.note(func(*records) { p.limbo = append(p.limbo, p.remove(d.volume)...) })
+		p.note(nil, func(*news) { p.remove(d.volume) })
 		return errors.Join(fmt.Errorf("%s volume %q: %w", what, name, err), p.commit())
 	}
-	p.note(func(news *records) {
+	p.note(d.volume, func(*news) {
 		d.volume.flags = flags
-		news.volume(d.volume)
+		p.describe(d.volume)
 	})
 	return p.commit()
 }
@@ -80,7 +80,11 @@ func (p *Pool) begin(name string, size uint64) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.open(v), nil
+	d, err := p.open(v)
+	if err != nil {
+		p.note(nil, func(*news) { p.remove(v) })
+	}
+	return d, err
 }
 
 // fill writes a stream extent by extent, without those that hold only zeroes.

@@ -26,10 +26,10 @@ func TestImportOfALongHole(t *testing.T) {
 // TestImportPastTheLargestSize: Open would refuse a journal with such a volume.
 func TestImportPastTheLargestSize(t *testing.T) {
 	p := create(t, ram.NewBytes(make([]byte, small), false))
-	d, err := p.begin("a", (maxExtents-1)*minExtent)
+	d, err := p.begin("a", maxExtents*minExtent)
 	require.NoError(t, err)
 	defer d.Close()
-	require.ErrorIs(t, d.grow(maxExtents*minExtent), block.ErrRange)
+	require.ErrorIs(t, d.grow(maxExtents*minExtent+512), block.ErrRange)
 	require.NoError(t, p.commit())
 	reopened(t, p)
 }
@@ -57,8 +57,8 @@ func TestStagedFilesNeverStay(t *testing.T) {
 		if got := read(t, p); done || len(got) > 0 {
 			require.Equal(t, content{"a": file}, got, "cut at %d", cut)
 		}
-		before, refusal := p.state.free, errors.New("refused")
+		before, refusal := p.unused(), errors.New("refused")
 		require.ErrorIs(t, unpack(p, "b", refusal), refusal)
-		require.Equal(t, before, p.state.free)
+		require.Equal(t, before, p.unused())
 	}
 }

@@ -33,22 +33,20 @@ type blockHead struct {
 	count      uint32 // blocks of the same change
 }
 
-// format makes the blocks of one change.
-func (j *journal) format(r *records) []byte {
-	out := make([]byte, len(r.blocks)*unit)
-	for i, records := range r.blocks {
-		b := out[i*unit:][:unit]
-		copy(b, journalMagic)
-		binary.LittleEndian.PutUint32(b[12:], uint32(len(records)))
-		binary.LittleEndian.PutUint64(b[16:], j.generation)
-		binary.LittleEndian.PutUint32(b[24:], j.next+uint32(i))
-		binary.LittleEndian.PutUint32(b[28:], j.next)
-		binary.LittleEndian.PutUint32(b[32:], uint32(len(r.blocks)))
-		copy(b[36:], j.id[:])
-		copy(b[journalHead:], records)
-		binary.LittleEndian.PutUint32(b[8:], crc32.Checksum(b[12:], castagnoli))
-	}
-	return out
+// format adds a block of a change of count blocks to out, which has room for it.
+func (j *journal) format(out, records []byte, number uint32, count int) []byte {
+	b := out[len(out):][:unit]
+	clear(b)
+	copy(b, journalMagic)
+	binary.LittleEndian.PutUint32(b[12:], uint32(len(records)))
+	binary.LittleEndian.PutUint64(b[16:], j.generation)
+	binary.LittleEndian.PutUint32(b[24:], number)
+	binary.LittleEndian.PutUint32(b[28:], j.next)
+	binary.LittleEndian.PutUint32(b[32:], uint32(count))
+	copy(b[36:], j.id[:])
+	copy(b[journalHead:], records)
+	binary.LittleEndian.PutUint32(b[8:], crc32.Checksum(b[12:], castagnoli))
+	return out[:len(out)+unit]
 }
 
 // parseBlock says whether b is a block of this pool.
@@ -66,25 +64,39 @@ func (l *layout) parseBlock(b []byte, number uint32) (blockHead, bool) {
 	return h, ok
 }
 
-// append writes a change behind the last one, twice, and makes it stable.
-func (j *journal) append(r *records) error {
-	data := j.format(r)
-	at := uint64(j.next) * unit
-	for side := range 2 {
-		if err := block.WriteAt(j.below, data, j.place(j.area, side)+at); err != nil {
-			return fmt.Errorf("journal of the storage pool: %w", err)
+// append writes a change behind the last one, twice, and makes it stable. It writes at most
+// ahead blocks at a time, so that other requests to the disk do not queue behind a large one.
+func (j *journal) append(c change) (err error) {
+	data := make([]byte, 0, min(c.length(), ahead)*unit)
+	next, end := j.next, j.next+uint32(c.length())
+	c.each(func(records []byte) {
+		if next++; err != nil || next > end {
+			return
 		}
+		if data = j.format(data, records, next-1, c.length()); len(data) < cap(data) && next < end {
+			return
+		}
+		for side := 0; side < 2 && err == nil; side++ {
+			err = block.WriteAt(j.below, data, j.place(j.area, side)+uint64(next)*unit-uint64(len(data)))
+		}
+		data = data[:0]
+	})
+	if err == nil && next != end {
+		err = fmt.Errorf("a change of %d blocks has become one of %d", c.length(), next-j.next)
 	}
-	if err := block.Sync(j.below); err != nil {
+	if err == nil {
+		err = block.Sync(j.below)
+	}
+	if err != nil {
 		return fmt.Errorf("journal of the storage pool: %w", err)
 	}
-	j.next += uint32(len(r.blocks))
+	j.next = end
 	return nil
 }
 
 // fits says whether a change has room in the area.
-func (j *journal) fits(r *records) bool {
-	return uint64(j.next)+uint64(len(r.blocks)) <= uint64(j.layout.area)
+func (j *journal) fits(c change) bool {
+	return uint64(j.next)+uint64(c.length()) <= uint64(j.layout.area)
 }
 
 // newer gives the next generation. Its lower half is random, so that what an
@@ -97,15 +109,15 @@ func newer(generation uint64) uint64 {
 
 // restart begins the other area with the whole state. Then the old one is made
 // invalid: if the new one is damaged one day, nobody takes the old for it.
-func (j *journal) restart(state *records) error {
+func (j *journal) restart(state change) error {
 	next := *j
 	next.area, next.next = 1-j.area, 0
 	next.generation = newer(j.generation)
-	if len(state.blocks) == 0 {
-		state.blocks = [][]byte{nil}
+	if state.length() == 0 {
+		state = &records{blocks: [][]byte{nil}}
 	}
 	if !next.fits(state) {
-		return fmt.Errorf("journal of the storage pool: the state takes %d blocks of %d: %w", len(state.blocks), j.layout.area, block.ErrNoSpace)
+		return fmt.Errorf("journal of the storage pool: the state takes %d blocks of %d: %w", state.length(), j.layout.area, block.ErrNoSpace)
 	}
 	if err := next.append(state); err != nil {
 		return err

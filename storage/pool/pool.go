@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ringo/internal/oplock"
+	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/part"
 )
@@ -28,18 +29,23 @@ type Pool struct {
 	repeats int          // at least demand.repeats; under admin
 
 	allocators allocators
+	buffers    chan []byte // for copies on write; nil until one is needed
 
-	commits oplock.Mutex
-	journal journal
-	again   bool // nobody knows where the journal ends: begin a new one
+	commits     oplock.Mutex
+	journal     journal
+	again       bool          // nobody knows where the journal ends: begin a new one
+	needsNewest bool          // largest, as of the commit under way
+	stable      atomic.Uint64 // the number of the last commit that was written
 
-	mu        sync.Mutex
-	state     *state
-	news      *records    // changes that the journal does not have
-	limbo     []uint32    // extents that are free when it has them
-	changed   atomic.Bool // there are such changes
-	runs      int         // in how many pieces the extents of all volumes lie, at most
-	evictions int         // from the trash, so far
+	mu           sync.Mutex
+	state        *state
+	news         *news
+	limbo        limbo       // what is free when the journal has the news
+	changed      atomic.Bool // there is something for a commit to do
+	commitNumber uint64      // of the next one
+	largest      bool        // a volume may have maxExtents
+	evictions    int         // from the trash, so far
+	trimmer      trimmer
 }
 
 // DefaultExtent suits a disk: small extents waste less, large ones need less
@@ -85,27 +91,41 @@ func Create(d block.Disk, extent uint64) error {
 	return block.Sync(d)
 }
 
-// Open reads a pool. It begins a new journal, so that nothing that a power cut
-// left is ever read again.
-func Open(d block.Disk) (*Pool, error) {
+// Open is OpenCharged without a limit.
+func Open(d block.Disk) (*Pool, error) { return OpenCharged(d, nil) }
+
+// OpenCharged reads a pool, whose memory is charged to an account until Close. It begins a new
+// journal, so that nothing that a power cut left is ever read again.
+func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 	l, err := readLayout(d)
 	if err != nil {
 		return nil, err
 	}
-	p := &Pool{layout: l, below: d, journal: journal{layout: l, below: d}, news: new(records), again: true}
-	if p.state, err = p.journal.recover(); err != nil {
+	p := &Pool{
+		layout: l, below: d, journal: journal{layout: l, below: d}, news: new(news), again: true, commitNumber: 1,
+		buffers: make(chan []byte, copyBuffers),
+	}
+	p.trimmer.done.L = &p.mu
+	for range copyBuffers {
+		p.buffers <- nil
+	}
+	if p.state, err = p.journal.recover(account); err != nil {
 		return nil, err
+	}
+	if d.Info().Discard {
+		p.state.stale = make([]uint64, len(p.state.all.taken))
 	}
 	for _, v := range p.state.sorted() {
 		if v.flags&flagImport != 0 {
-			p.limbo = append(p.limbo, p.remove(v)...)
+			p.remove(v)
 		}
 	}
 	p.gatherTrash()
-	if len(p.state.others) > 0 {
+	if p.state.sharing {
 		p.repeats = p.countRepeats(nil, nil)
 	}
 	if err := p.commit(); err != nil {
+		p.state.refund()
 		return nil, err
 	}
 	return p, nil
@@ -124,7 +144,12 @@ func (p *Pool) Close() error {
 	p.commits.Lock()
 	p.again = p.again || p.version == versionPacked
 	p.commits.Unlock()
-	return p.commit()
+	err := p.commit()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stopTrim()
+	p.state.refund()
+	return err
 }
 
 // Space is how many bytes volumes can take in all, and how many are left. What only the trash
@@ -132,7 +157,7 @@ func (p *Pool) Close() error {
 func (p *Pool) Space() (all, free uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return uint64(p.extents) * p.extent, uint64(p.state.free+p.state.reclaimable) * p.extent
+	return uint64(p.extents) * p.extent, uint64(p.extents-p.state.kept.used) * p.extent
 }
 
 // Sector is the sector size of the volumes, which is that of the disk.

@@ -234,7 +234,7 @@ func TestPlans(t *testing.T) {
 func TestWorstState(t *testing.T) {
 	l, err := plan(4<<20, minExtent, [16]byte{})
 	require.NoError(t, err)
-	s := newState(&l)
+	s := emptyState(&l)
 	for id := range uint32(maxVolumes) {
 		name := strings.Repeat("n", maxName-4) + string([]byte{'0' + byte(id>>9), '0' + byte(id>>6&7), '0' + byte(id>>3&7), '0' + byte(id&7)})
 		require.NoError(t, s.define(nil, id, 1<<30, 0, name))

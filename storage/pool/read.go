@@ -2,8 +2,11 @@ package pool
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 
+	"ringo/memory/budget"
 	"ringo/storage/block"
 )
 
@@ -92,7 +95,8 @@ func (a *areaReader) read(side int, n uint32) ([]byte, error) {
 	have := uint32(len(a.chunks[side]) / unit)
 	if n < a.from[side] || n >= a.from[side]+have {
 		count := min(ahead, a.layout.area-n)
-		b := make([]byte, count*unit)
+		b := slices.Grow(a.chunks[side][:0], int(count)*unit)[:count*unit]
+		a.chunks[side] = b[:0]
 		err := block.ReadAt(a.below, b, a.place(a.area, side)+uint64(n)*unit)
 		if err != nil { // perhaps another block's fault
 			b = b[:unit]
@@ -107,7 +111,7 @@ func (a *areaReader) read(side int, n uint32) ([]byte, error) {
 }
 
 // recover finds the newest state and leaves the journal behind it.
-func (j *journal) recover() (*state, error) {
+func (j *journal) recover(account *budget.Account) (*state, error) {
 	var areas [2]*areaReader
 	var there [2]bool
 	for i := range areas {
@@ -125,34 +129,37 @@ func (j *journal) recover() (*state, error) {
 		if !there[i] {
 			continue
 		}
-		s, err := areas[i].replay()
+		s, err := newState(&j.layout, account)
 		if err != nil {
 			return nil, err
 		}
-		if s != nil {
+		whole, err := areas[i].replay(s)
+		if whole {
 			j.area, j.generation = i, areas[newest].generation
 			return s, nil
+		}
+		if s.refund(); err != nil {
+			return nil, err
 		}
 	}
 	return nil, cmp.Or(areas[0].failed, areas[1].failed, fmt.Errorf("%w: neither area of its journal has a whole state", ErrDamaged))
 }
 
-// replay goes through the changes of an area. It gives nil if the first one,
+// replay goes through the changes of an area. It says no if the first one,
 // the state, was never written to its end.
-func (a *areaReader) replay() (*state, error) {
-	s := newState(&a.layout)
+func (a *areaReader) replay(s *state) (bool, error) {
 	next := uint32(0)
 	for next < a.layout.area {
 		count, err := a.whole(next)
 		if err != nil {
-			return nil, err
+			return false, err
 		}
 		if count == 0 {
 			break
 		}
 		for end := next + count; next < end; next++ {
 			if err := a.apply(s, next); err != nil {
-				return nil, err
+				return false, err
 			}
 		}
 	}
@@ -161,17 +168,17 @@ func (a *areaReader) replay() (*state, error) {
 	for n := next; n < a.layout.area; n++ {
 		b, err := a.block(n)
 		if err != nil {
-			return nil, err
+			return false, err
 		}
 		if b != nil && b.head.first > next {
-			return nil, cmp.Or(a.failed, fmt.Errorf("%w: block %d of its journal is lost in both copies, but not those behind it", ErrDamaged, next))
+			return false, cmp.Or(a.failed, fmt.Errorf("%w: block %d of its journal is lost in both copies, but not those behind it", ErrDamaged, next))
 		}
 	}
 	if next == 0 {
-		return nil, nil
+		return false, nil
 	}
-	s.mark()
-	return s, nil
+	s.endReplay()
+	return true, nil
 }
 
 // apply replays a block that whole has found. It may have to be read again.
@@ -180,7 +187,9 @@ func (a *areaReader) apply(s *state, n uint32) error {
 	if b == nil {
 		return cmp.Or(err, a.failed, fmt.Errorf("block %d of the storage pool's journal has changed between two reads: %w", n, block.ErrMedium))
 	}
-	if err := s.replay(b.records); err != nil {
+	if err := s.replay(b.records); errors.Is(err, budget.ErrExceeded) {
+		return fmt.Errorf("block %d of the journal: %w", n, err)
+	} else if err != nil {
 		return fmt.Errorf("%w: block %d of its journal: %w", ErrDamaged, n, err)
 	}
 	return nil

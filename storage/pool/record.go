@@ -43,18 +43,26 @@ const (
 // across two.
 type records struct {
 	blocks [][]byte
-	maps   int    // records that change where something lies
+	count  int    // records
 	packed bool   // there is a recordRuns
 	head   []byte // of the last one
+	// full, if not nil, gets each block but the last, and only that one is kept.
+	full func([]byte)
 }
 
 // add makes room for a record of n bytes and gives it.
 func (r *records) add(n int) []byte {
 	last := len(r.blocks) - 1
-	if last < 0 || len(r.blocks[last])+n > payload {
+	switch {
+	case last >= 0 && len(r.blocks[last])+n <= payload:
+	case last >= 0 && r.full != nil:
+		r.full(r.blocks[last])
+		r.blocks[last] = r.blocks[last][:0]
+	default:
 		r.blocks = append(r.blocks, make([]byte, 0, payload))
 		last++
 	}
+	r.count++
 	b := r.blocks[last]
 	r.blocks[last] = b[:len(b)+n]
 	return r.blocks[last][len(b):]
@@ -78,7 +86,6 @@ func (r *records) deleted(id uint32) {
 // mapped is a record of the kind recordMap or recordShare.
 func (r *records) mapped(kind byte, id, first, extent, count uint32) {
 	b := r.add(mapSize)
-	r.maps++
 	b[0] = kind
 	for i, n := range []uint32{id, first, extent, count} {
 		binary.LittleEndian.PutUint32(b[1+4*i:], n)
@@ -98,6 +105,7 @@ func (r *records) run(id, first, extent, count uint32) {
 			r.packed, r.head, b = true, b[:runsHead], b[runsHead:]
 			r.head[0] = recordRuns
 			binary.LittleEndian.PutUint32(r.head[1:], id)
+			clear(r.head[5:])
 		}
 		binary.LittleEndian.PutUint16(r.head[5:], binary.LittleEndian.Uint16(r.head[5:])+1)
 		binary.LittleEndian.PutUint64(b, uint64(first)|uint64(extent)<<extentBits|uint64(n-1)<<(2*extentBits))
@@ -107,7 +115,6 @@ func (r *records) run(id, first, extent, count uint32) {
 
 func (r *records) unmapped(id, first, count uint32) {
 	b := r.add(13)
-	r.maps++
 	b[0] = recordUnmap
 	for i, n := range []uint32{id, first, count} {
 		binary.LittleEndian.PutUint32(b[1+4*i:], n)
@@ -154,15 +161,19 @@ func recordSize(b []byte) int {
 func (s *state) apply(kind byte, b []byte) error {
 	number := func(i int) uint32 { return binary.LittleEndian.Uint32(b[4*i:]) }
 	v := s.volumes[number(0)]
+	if kind != recordShare && kind != recordRuns {
+		s.seal()
+	}
 	if kind == recordVolume {
 		return s.define(v, number(0), binary.LittleEndian.Uint64(b[4:]), b[12], string(b[14:]))
 	}
 	if v == nil {
 		return fmt.Errorf("a record names volume %d, which does not exist", number(0))
 	}
+	var gone limbo
 	switch kind {
 	case recordDelete:
-		s.forget(v, 0, v.extents(s.extent))
+		s.forget(v, &gone)
 		delete(s.volumes, v.id)
 	case recordMap, recordShare:
 		return s.claim(v, number(1), number(2), number(3), kind == recordShare)
@@ -178,7 +189,8 @@ func (s *state) apply(kind byte, b []byte) error {
 		if err := v.within(s, number(1), number(2)); err != nil {
 			return err
 		}
-		s.forget(v, number(1), number(2))
+		s.unassign(v, number(1), number(2), &gone)
 	}
+	s.releaseAll(&gone)
 	return nil
 }

@@ -104,6 +104,7 @@ func TestModelWithSnapshots(t *testing.T) {
 			return s.Disk
 		}
 		s.Check = func() {
+			p.check(t)
 			for name, want := range kept {
 				d, got := use(t, p, name), make([]byte, len(want))
 				require.NoError(t, block.ReadAt(d, got, 0))

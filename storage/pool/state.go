@@ -5,30 +5,42 @@ import (
 	"maps"
 	"math/bits"
 	"slices"
-	"sync/atomic"
+
+	"ringo/memory/budget"
 )
 
 // state is what the journal tells: the volumes, and which extents are in use.
 type state struct {
+	charge
 	extent  uint64 // bytes
 	count   uint32 // extents of the pool
 	volumes map[uint32]*volume
-	taken   []uint64          // a bit for each extent
-	others  map[uint32]uint32 // extents that several volumes have: how many besides the first
-	free    uint32
-	hint    uint32 // where to look for a free one
+	trash   []*volume // the oldest first; they are not in volumes
 
-	trash       []*volume         // the oldest first; they are not in volumes
-	trashUsers  map[uint32]uint32 // how many of them have an extent, if it was shared when they came
-	reclaimable uint32            // extents that only they have
+	all  refs   // by leaves, limbos and requests
+	kept refs   // the same without those that only the trash has
+	hint uint32 // where to look for a free extent
+
+	stale  []uint64 // a bit for each extent that was freed and not trimmed; nil if nothing is trimmed
+	stales int
+
+	sharing      bool // the journal may have recordShares
+	inconsistent bool // a change has panicked
+	view         *view
+	staged       staging
 }
 
-func newState(l *layout) *state {
-	return &state{
-		extent: l.extent, count: l.extents, free: l.extents,
-		volumes: map[uint32]*volume{}, taken: make([]uint64, (l.extents+63)/64), others: map[uint32]uint32{},
-		trashUsers: map[uint32]uint32{},
+// newState makes an empty state, if the account has room for it.
+func newState(l *layout, account *budget.Account) (*state, error) {
+	s := &state{
+		charge: charge{account: account, heap: l.fixedBytes()},
+		extent: l.extent, count: l.extents, volumes: map[uint32]*volume{}, sharing: l.version >= versionSnapshots,
 	}
+	if err := s.afford(0); err != nil {
+		return nil, err
+	}
+	s.all, s.kept = newRefs(l.extents), newRefs(l.extents)
+	return s, nil
 }
 
 // named finds a volume.
@@ -59,153 +71,93 @@ func (s *state) define(v *volume, id uint32, size uint64, flags uint8, name stri
 	if other := s.named(name); other != nil && other != v {
 		return fmt.Errorf("there are two volumes %q", name)
 	}
-	if size%512 != 0 || size/s.extent >= maxExtents {
+	if size%512 != 0 || size > maxExtents*s.extent {
 		return fmt.Errorf("volume %q has an impossible size of %d bytes", name, size)
 	}
-	if v == nil {
-		if len(s.volumes) == maxVolumes {
-			return fmt.Errorf("there are more than %d volumes", maxVolumes)
-		}
-		v = &volume{id: id}
-		s.volumes[id] = v
+	growth := volumeBytes + tableBytes(s.tableLength(size))
+	if v != nil {
+		growth = s.growth(v, s.tableLength(size), v.private)
+	} else if len(s.volumes) == maxVolumes {
+		return fmt.Errorf("there are more than %d volumes", maxVolumes)
 	}
-	v.name, v.flags = name, flags
-	if before := v.extents(s.extent); v.table.Load() != nil && size < v.size {
-		left := uint32((size + s.extent - 1) / s.extent)
-		s.forget(v, left, before-left)
-	}
-	v.resize(size, s.extent)
-	return nil
-}
-
-// claim gives a volume a run of extents that must be free, or that it may share.
-func (s *state) claim(v *volume, first, extent, count uint32, mayShare bool) error {
-	if err := v.within(s, first, count); err != nil {
+	if err := s.afford(growth); err != nil {
 		return err
 	}
-	if count > s.count || extent > s.count-count {
-		return fmt.Errorf("volume %q has extents %d to %d of %d", v.name, extent, uint64(extent)+uint64(count), s.count)
+	if v == nil {
+		v = &volume{id: id}
+		s.volumes[id] = v
+		s.heap += volumeBytes
 	}
-	for i := range count {
-		taken := s.isTaken(extent + i)
-		if _, ok := v.find(first + i); ok || taken && !mayShare {
-			return fmt.Errorf("extent %d of volume %q or %d of the pool is given twice", first+i, v.name, extent+i)
-		}
-		if taken {
-			s.others[extent+i]++
-		} else {
-			s.take(extent + i)
-		}
-		v.set(first+i, extent+i, 0)
-	}
+	v.name, v.flags = name, flags
+	var gone limbo // only a replay makes a volume smaller here
+	s.resize(v, size, &gone)
+	s.releaseAll(&gone)
 	return nil
 }
 
-// mark tells the maps which extents several volumes have.
-func (s *state) mark() {
-	if len(s.others) == 0 {
-		return
+// vacantID is the first number that no volume has.
+func (s *state) vacantID() uint32 {
+	trashed := map[uint32]bool{}
+	for _, v := range s.trash {
+		trashed[v.id] = true
 	}
-	for _, v := range s.volumes {
-		v.each(0, v.extents(s.extent), func(_, extent uint32, slot *atomic.Uint32) {
-			if s.others[extent] > 0 {
-				slot.Or(shared)
-			}
-		})
+	id := uint32(1)
+	for s.volumes[id] != nil || trashed[id] {
+		id++
 	}
+	return id
 }
 
-// forget takes extents of a volume away and frees them at once.
-func (s *state) forget(v *volume, first, count uint32) {
-	for _, e := range v.unset(first, count) {
-		s.release(e)
-	}
+// forget ends a volume that is in no list any more. What it had goes to gone.
+func (s *state) forget(v *volume, gone *limbo) {
+	s.retire(v, gone)
+	s.heap -= volumeBytes
 }
 
-func (s *state) isTaken(e uint32) bool { return s.taken[e/64]>>(e%64)&1 != 0 }
+// isLargest tells whether a volume has a size that versions 1 and 2 do not allow.
+func (s *state) isLargest(v *volume) bool { return v.size == maxExtents*s.extent }
 
-func (s *state) take(e uint32) {
-	s.taken[e/64] |= 1 << (e % 64)
-	s.free--
+func (s *state) hasLargest() bool {
+	return slices.ContainsFunc(append(s.sorted(), s.trash...), s.isLargest)
 }
 
-// release takes an extent from one of the volumes that have it.
+// refer counts a reference to an extent that is not the trash's.
+func (s *state) refer(e uint32) {
+	s.all.add(e)
+	s.kept.add(e)
+}
+
+// release drops such a reference.
 func (s *state) release(e uint32) {
-	if !s.leave(e) {
-		s.taken[e/64] &^= 1 << (e % 64)
-		s.free++
-	}
+	s.kept.drop(e)
+	s.unrefer(e)
 }
 
-// leave tells whether other volumes have the extent, which are one fewer then.
-func (s *state) leave(e uint32) bool {
-	n := s.others[e]
-	if n > 1 {
-		s.others[e] = n - 1
-	} else {
-		delete(s.others, e)
+// unrefer drops a reference that is not counted as kept.
+func (s *state) unrefer(e uint32) {
+	if s.all.drop(e) && s.stale != nil && s.stale[e/64]>>(e%64)&1 == 0 {
+		s.stale[e/64] |= 1 << (e % 64)
+		s.stales++
 	}
-	if n > 0 && s.onlyTrash(e) {
-		s.reclaimable++
-	}
-	return n > 0
 }
 
 // find takes a free extent, the next behind the last one if it can.
 func (s *state) find() (uint32, bool) {
-	if s.free == 0 {
+	if s.all.used == s.count {
 		return 0, false
 	}
-	for i := range len(s.taken) + 1 {
-		word := (int(s.hint/64) + i) % len(s.taken)
-		free := ^s.taken[word]
+	for i := range len(s.all.taken) + 1 {
+		word := (int(s.hint/64) + i) % len(s.all.taken)
+		free := ^s.all.taken[word]
 		if i == 0 {
 			free &= ^uint64(0) << (s.hint % 64)
 		}
 		e := uint32(word*64 + bits.TrailingZeros64(free))
 		if free != 0 && e < s.count {
-			s.take(e)
+			s.refer(e)
 			s.hint = (e + 1) % s.count
 			return e, true
 		}
 	}
 	return 0, false
-}
-
-// dump encodes all of it. A run is one record, whichever of its extents are shared, so the
-// state does not grow when a snapshot is deleted.
-func (s *state) dump() *records {
-	return s.encode(func(r *records, id, first, extent, count uint32) {
-		kind := byte(recordMap)
-		if s.anyShared(extent, count) {
-			kind = recordShare
-		}
-		r.mapped(kind, id, first, extent, count)
-	})
-}
-
-// pack is dump in less than half of the room, for version 3.
-func (s *state) pack() *records { return s.encode((*records).run) }
-
-// encode writes the volumes, and has add write their runs.
-func (s *state) encode(add func(r *records, id, first, extent, count uint32)) *records {
-	r := new(records)
-	volumes := append(s.sorted(), s.trash...)
-	for _, v := range volumes {
-		r.volume(v)
-	}
-	for _, v := range volumes {
-		v.runs(s.extent, func(first, extent, count uint32) { add(r, v.id, first, extent, count) })
-	}
-	return r
-}
-
-// anyShared tells whether several volumes have one of the extents of a run.
-func (s *state) anyShared(extent, count uint32) bool {
-	for i := uint32(0); i < count && len(s.others) > 0; i++ {
-		if s.others[extent+i] > 0 {
-			return true
-		}
-	}
-	return false
 }

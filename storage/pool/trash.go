@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 )
 
@@ -37,7 +36,7 @@ func (p *Pool) trashed(v *volume) Trashed {
 	name, rest, _ := strings.Cut(v.name, "@")
 	_, stamp, _ := strings.Cut(rest, "+")
 	seconds, _ := strconv.ParseInt(stamp, 36, 64) // without one it has expired
-	return Trashed{v.name, name, v.size, uint64(v.used.Load()) * p.extent, time.Unix(seconds, 0), strings.Contains(v.name, markShrunk)}
+	return Trashed{v.name, name, v.size, uint64(v.used) * p.extent, time.Unix(seconds, 0), strings.Contains(v.name, markShrunk)}
 }
 
 // Trash lists what can be restored, the oldest first.
@@ -61,16 +60,27 @@ func (p *Pool) MoveToTrash(name string) error {
 		return err
 	}
 	p.expire()
-	p.note(func(news *records) {
-		if v.flags&flagSnapshot != 0 {
-			p.limbo = append(p.limbo, p.remove(v)...)
-			return
-		}
+	if v.flags&flagSnapshot != 0 {
+		p.note(nil, func(*news) { p.remove(v) })
+		return p.commit()
+	}
+	p.keepLeaves(v, -1)
+	p.note(v, func(*news) {
 		v.name, v.flags = p.trashName(name, markDeleted), flagTrash
-		news.volume(v)
+		p.describe(v)
 		p.state.toTrash(v)
 	})
 	return p.commit()
+}
+
+// keepLeaves makes a volume that nobody writes to a keeper of its leaves, or ends that. The
+// caller holds p.admin or is alone.
+func (p *Pool) keepLeaves(v *volume, delta int32) {
+	for _, l := range v.leafList() {
+		if l != nil {
+			p.locked(func() { p.state.keepLeaf(l, delta) })
+		}
+	}
 }
 
 // keepWhole puts a copy of a volume into the trash before it shrinks, if the journal has room
@@ -79,26 +89,28 @@ func (p *Pool) MoveToTrash(name string) error {
 func (p *Pool) keepWhole(d *Disk) error {
 	v := d.volume
 	p.expire()
-	d.change.Lock()
-	defer d.change.Unlock()
-	if len(p.state.volumes) == maxVolumes || !p.admits(1, v.packedRuns(p.extent)) {
+	if len(p.state.volumes) == maxVolumes {
+		return nil
+	}
+	s, err := p.capture(v.name)
+	if err != nil {
+		return err
+	}
+	c := Capture{pool: p, volumes: []*volume{s}}
+	defer c.Drop()
+	if !p.admits(1, s.packedRuns()) {
 		return nil
 	}
 	if err := p.upgrade(); err != nil {
 		return err
 	}
-	v.share()
-	d.gate.Wait()
-	var err error
-	p.note(func(news *records) {
-		var s *volume
-		if s, err = p.enter(p.trashName(v.name, markShrunk), v.size, flagTrash); err == nil {
-			news.volume(s)
-			p.give(news, s, v)
-			p.state.toTrash(s)
-		}
+	c.volumes = nil
+	p.keepLeaves(s, -1)
+	p.note(nil, func(*news) {
+		p.enterCopy(s, p.trashName(v.name, markShrunk), flagTrash)
+		p.state.toTrash(s)
 	})
-	return err
+	return nil
 }
 
 // Restore takes a volume out of the trash, under a name that is free.
@@ -120,19 +132,20 @@ func (p *Pool) Restore(id, name string) error {
 		return fragmented("restore")
 	}
 	var err error
-	p.note(func(news *records) {
+	p.note(v, func(*news) {
 		if p.state.inTrash(id) != v { // a write has needed its space
 			err = absent
 			return
 		}
 		p.state.fromTrash(v)
-		v.name, v.flags, v.frozenRuns = name, 0, 0
+		v.name, v.flags, v.trashed = name, 0, false
 		p.state.volumes[v.id] = v
-		news.volume(v)
+		p.describe(v)
 	})
 	if err != nil {
 		return err
 	}
+	p.keepLeaves(v, 1)
 	return p.commit()
 }
 
@@ -157,6 +170,7 @@ func (p *Pool) gatherTrash() {
 	list := slices.DeleteFunc(p.state.sorted(), func(v *volume) bool { return v.flags&flagTrash == 0 })
 	slices.SortStableFunc(list, func(a, b *volume) int { return p.trashed(a).Since.Compare(p.trashed(b).Since) })
 	for _, v := range list {
+		p.keepLeaves(v, -1)
 		p.state.toTrash(v)
 	}
 }
@@ -193,7 +207,7 @@ func (p *Pool) evict(v *volume) {
 	p.evictions++
 	p.state.fromTrash(v)
 	p.news.deleted(v.id)
-	p.limbo = append(p.limbo, v.unset(0, v.extents(p.extent))...)
+	p.state.forget(v, &p.limbo)
 }
 
 func (s *state) inTrash(name string) *volume {
@@ -203,44 +217,22 @@ func (s *state) inTrash(name string) *volume {
 	return nil
 }
 
-// toTrash moves a volume to the trash.
+// toTrash moves a volume to the trash, after keepLeaves.
 func (s *state) toTrash(v *volume) {
 	delete(s.volumes, v.id)
 	s.trash = append(s.trash, v)
-	v.frozenRuns = v.packedRuns(s.extent)
-	v.each(0, v.extents(s.extent), func(_, e uint32, _ *atomic.Uint32) {
-		if s.others[e] > 0 {
-			s.trashUsers[e]++
-		}
-		if s.others[e] == 0 || s.onlyTrash(e) {
-			s.reclaimable++
-		}
-	})
+	v.trashed = true
 }
 
 // fromTrash takes a volume out of the trash. It keeps its extents.
 func (s *state) fromTrash(v *volume) {
 	s.trash = slices.DeleteFunc(s.trash, func(x *volume) bool { return x == v })
-	v.each(0, v.extents(s.extent), func(_, e uint32, _ *atomic.Uint32) {
-		n := s.trashUsers[e]
-		if n == 0 || s.onlyTrash(e) {
-			s.reclaimable--
-		}
-		if n > 1 {
-			s.trashUsers[e] = n - 1
-		} else {
-			delete(s.trashUsers, e)
-		}
-	})
 }
-
-// onlyTrash tells whether all users of an extent that is or was shared are in the trash.
-func (s *state) onlyTrash(e uint32) bool { return s.trashUsers[e] > s.others[e] }
 
 // trashRuns is how many runs the trash has in packed records.
 func (s *state) trashRuns() (n int) {
 	for _, v := range s.trash {
-		n += v.frozenRuns
+		n += v.packedRuns()
 	}
 	return n
 }

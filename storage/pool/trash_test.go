@@ -60,7 +60,7 @@ func TestRestoreADeletedVolume(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.ErrorIs(t, p.Restore(oldest.ID, "late"), ErrAbsent)
 		require.Empty(t, p.Trash())
-		require.EqualValues(t, p.extents-2, p.state.free)
+		require.EqualValues(t, p.extents-2, p.unused())
 	})
 }
 

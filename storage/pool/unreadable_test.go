@@ -121,7 +121,7 @@ func TestUnreadableBlocks(t *testing.T) {
 func TestStateIsReadTwice(t *testing.T) {
 	l, err := plan(80<<20, minExtent, [16]byte{1})
 	require.NoError(t, err)
-	s := newState(&l)
+	s := emptyState(&l)
 	const extents = (ahead + 2) * mapsPerBlock
 	require.NoError(t, s.define(nil, 1, 2*extents*minExtent, 0, "a"))
 	for e := range uint32(extents) {

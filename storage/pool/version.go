@@ -11,16 +11,20 @@ import (
 func (p *Pool) upgrade() error {
 	p.commits.Lock()
 	defer p.commits.Unlock()
-	if p.version >= versionSnapshots {
-		return nil
+	if p.version < versionSnapshots {
+		if err := p.setVersion(versionSnapshots); err != nil {
+			return err
+		}
 	}
-	return p.setVersion(versionSnapshots)
+	p.locked(func() { p.state.sharing = true })
+	return nil
 }
 
 // restart begins a new journal with the whole state. The pool has version 3 only while that
-// is packed. The caller holds p.commits.
-func (p *Pool) restart(state *records) error {
-	if state.packed {
+// is packed or has a volume of the largest size. The caller holds p.commits.
+func (p *Pool) restart(state change) error {
+	newest := state.isPacked() || p.needsNewest
+	if newest {
 		// Also if it has this version: a change back may have failed halfway.
 		if err := p.setVersion(versionPacked); err != nil {
 			return err
@@ -29,7 +33,7 @@ func (p *Pool) restart(state *records) error {
 	if err := p.journal.restart(state); err != nil {
 		return err
 	}
-	if !state.packed && p.version == versionPacked {
+	if !newest && p.version == versionPacked {
 		_ = p.setVersion(versionSnapshots) // either version is right, and the next restart tries again
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 const (
 	maxExtents = 1 << 26 // of the pool, and of one volume
 	maxVolumes = 1024
-	leafSize   = 1024
 )
 
 // volume is a name, a size, and where its extents lie.
@@ -19,21 +18,18 @@ type volume struct {
 	size  uint64
 	flags uint8
 	table atomic.Pointer[table]
-	used  atomic.Int64 // extents
-	disk  *Disk        // while it is in use
+	disk  *Disk // while it is in use; changed under both Pool.admin and Pool.mu
 
-	frozenRuns int // of a snapshot, once they were counted, and in the trash; see packedRuns
+	changed atomic.Uint64 // the number of the commit that has its last change
+
+	// Under Pool.mu.
+	used     int   // extents
+	joins    int   // extents that lie behind the one before them
+	private  int   // leaves that are not frozen
+	writer   bool  // its disk may be written
+	reserved int64 // bytes charged for the leaves that its disk may add
+	trashed  bool  // it is no keeper of its leaves
 }
-
-// table holds the place of each extent of a volume. Leaves exist where
-// something is; those who read and write look without a lock.
-type table []atomic.Pointer[leaf]
-
-// leaf holds numbers of extents of the pool plus one, some with the bit shared; 0 is none.
-type leaf [leafSize]atomic.Uint32
-
-// shared marks an extent that other volumes may have too, so that nobody writes to it.
-const shared = 1 << 31
 
 // names are those of volumes, and of snapshots: what it is one of, and which one.
 var names = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(@[A-Za-z0-9][A-Za-z0-9._+-]*)?$`)
@@ -56,23 +52,48 @@ func (v *volume) within(s *state, first, count uint32) error {
 	return nil
 }
 
-// slot gives what the map says of an extent.
+func (v *volume) leaves() table { return *v.table.Load() }
+
+// leafList is a copy of the table.
+func (v *volume) leafList() []*leaf {
+	t := v.leaves()
+	list := make([]*leaf, len(t))
+	for i := range t {
+		list[i] = t[i].Load()
+	}
+	return list
+}
+
+// leaf gives the leaf of an extent, or nil.
+func (v *volume) leaf(n uint32) *leaf {
+	if t := v.leaves(); int(n/leafSize) < len(t) {
+		return t[n/leafSize].Load()
+	}
+	return nil
+}
+
+// slot gives the place of an extent plus one; 0 is none.
 func (v *volume) slot(n uint32) uint32 {
-	t := *v.table.Load()
-	if int(n/leafSize) >= len(t) {
-		return 0
+	if l := v.leaf(n); l != nil {
+		return l.slots[n%leafSize].Load() &^ shared
 	}
-	l := t[n/leafSize].Load()
+	return 0
+}
+
+// lookup is slot, and tells whether that place can be written.
+func (v *volume) lookup(n uint32) (slot uint32, writable bool) {
+	l := v.leaf(n)
 	if l == nil {
-		return 0
+		return 0, false
 	}
-	return l[n%leafSize].Load()
+	e := l.slots[n%leafSize].Load()
+	return e &^ shared, e != 0 && e&shared == 0 && !l.frozen.Load()
 }
 
 // find gives the place of an extent.
 func (v *volume) find(n uint32) (extent uint32, ok bool) {
 	e := v.slot(n)
-	return e&^shared - 1, e != 0
+	return e - 1, e != 0
 }
 
 // nextMapped gives the first extents from n on that have a place, as far as they are in one leaf.
@@ -80,10 +101,10 @@ func (v *volume) nextMapped(n uint32) (first, count uint32) {
 	for t := *v.table.Load(); int(n/leafSize) < len(t); n++ {
 		l := t[n/leafSize].Load()
 		if l == nil {
-			n |= leafSize - 1 // the loop goes on behind the leaf
+			n += leafSize - 1 - n%leafSize // the loop goes on behind the leaf
 			continue
 		}
-		for n%leafSize+count < leafSize && l[n%leafSize+count].Load() != 0 {
+		for n%leafSize+count < leafSize && l.slots[n%leafSize+count].Load() != 0 {
 			count++
 		}
 		if count > 0 {
@@ -93,76 +114,35 @@ func (v *volume) nextMapped(n uint32) (first, count uint32) {
 	return n, count
 }
 
-// set gives an extent its place, with the bit shared or without, and returns the place that
-// it had. The caller is the only one who changes the map.
-func (v *volume) set(n, extent, bit uint32) (last uint32, had bool) {
-	slot := &(*v.table.Load())[n/leafSize]
-	if slot.Load() == nil {
-		slot.Store(new(leaf))
-	}
-	e := slot.Load()[n%leafSize].Swap((extent + 1) | bit)
-	if e == 0 {
-		v.used.Add(1)
-	}
-	return e&^shared - 1, e != 0
-}
-
-// share marks all extents of the volume.
-func (v *volume) share() {
-	v.each(0, uint32(len(*v.table.Load())*leafSize), func(_, _ uint32, slot *atomic.Uint32) { slot.Or(shared) })
-}
-
-// each goes through those extents of a range that have a place.
-func (v *volume) each(first, count uint32, f func(n, extent uint32, slot *atomic.Uint32)) {
-	t := *v.table.Load()
-	for n, end := uint64(first), uint64(first)+uint64(count); n < end; n++ {
-		l := t[n/leafSize].Load()
-		if l == nil {
-			n |= leafSize - 1 // the loop goes on behind the leaf
-		} else if e := l[n%leafSize].Load(); e != 0 {
-			f(uint32(n), e&^shared-1, &l[n%leafSize])
+// each goes through those extents of a range that have a place. f may change the map.
+func (v *volume) each(first, count uint32, f func(n, extent uint32)) {
+	for n, end := first, first+count; n < end; n++ {
+		if l := v.leaf(n); l == nil {
+			n += leafSize - 1 - n%leafSize // the loop goes on behind the leaf
+		} else if e := l.slots[n%leafSize].Load(); e != 0 {
+			f(n, e&^shared-1)
 		}
 	}
 }
 
-// unset takes the places of a range away and gives them.
-func (v *volume) unset(first, count uint32) []uint32 {
-	var gone []uint32
-	v.each(first, count, func(_, extent uint32, slot *atomic.Uint32) {
-		gone = append(gone, extent)
-		slot.Store(0)
-	})
-	v.used.Add(-int64(len(gone)))
-	return gone
+// joinsAround counts the joins within a range and at both of its ends.
+func (v *volume) joinsAround(first, count uint32) (joins int) {
+	last := uint32(0)
+	if first > 0 {
+		last = v.slot(first - 1)
+	}
+	for n := first; n <= first+count; n++ {
+		e := v.slot(n)
+		if last != 0 && e == last+1 {
+			joins++
+		}
+		last = e
+	}
+	return joins
 }
 
-// resize makes the table as long as a new size needs. Leaves stay the same, so
-// that those who still look at the old table miss nothing.
-func (v *volume) resize(size, extent uint64) {
-	v.size = size
-	next := make(table, (uint64(v.extents(extent))+leafSize-1)/leafSize)
-	if old := v.table.Load(); old != nil {
-		for i := range min(len(next), len(*old)) {
-			next[i].Store((*old)[i].Load())
-		}
-	}
-	v.table.Store(&next)
-}
+// runs is in how many pieces the volume lies.
+func (v *volume) runs() int { return v.used - v.joins }
 
-// runs tells what lies in one piece, in order.
-func (v *volume) runs(size uint64, f func(first, extent, count uint32)) {
-	var first, extent, count uint32
-	v.each(0, v.extents(size), func(n, e uint32, _ *atomic.Uint32) {
-		if count > 0 && n == first+count && e == extent+count {
-			count++
-			return
-		}
-		if count > 0 {
-			f(first, extent, count)
-		}
-		first, extent, count = n, e, 1
-	})
-	if count > 0 {
-		f(first, extent, count)
-	}
-}
+// packedRuns is how many runs the volume has in packed records, at most.
+func (v *volume) packedRuns() int { return v.runs() + v.joins/maxRun }

@@ -10,7 +10,10 @@ import (
 // is what doc.go promises; after an error the next commit does all of it again.
 func (m *Image) commit() error {
 	if !m.changed.Load() {
-		return block.Sync(m.below)
+		if err := block.Sync(m.below); err != nil {
+			return err
+		}
+		return m.releaseFreed() // what an error has left
 	}
 	for _, step := range []func() error{m.writeNew, m.writeRefTable, m.writeEntries} {
 		if err := step(); err != nil {
@@ -22,6 +25,11 @@ func (m *Image) commit() error {
 	}
 	m.refs.from, m.refs.to, m.refs.moved = len(m.refs.table), 0, false
 	m.changed.Store(false)
+	return m.releaseFreed()
+}
+
+// releaseFreed frees the clusters that no stable table names any more.
+func (m *Image) releaseFreed() error {
 	if len(m.freed) == 0 {
 		return nil
 	}
@@ -32,6 +40,7 @@ func (m *Image) commit() error {
 		}
 		m.freed = m.freed[:len(m.freed)-1]
 	}
+	m.freed = nil
 	return nil
 }
 

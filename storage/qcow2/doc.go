@@ -14,7 +14,7 @@
 // All changes are made by one worker; what is mapped goes past it without a
 // lock.
 //
-// Imports allowed: storage/block, storage/layer.
+// Imports allowed: memory/budget, storage/block, storage/layer.
 //
 // Sources: QEMU, docs/interop/qcow2.txt.
 package qcow2

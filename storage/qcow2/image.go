@@ -1,9 +1,11 @@
 package qcow2
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 
+	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
@@ -20,6 +22,8 @@ type Options struct {
 	// and format ("raw" or "qcow2"). What it gives holds the file's bytes; an
 	// image of this format in it is opened here. It is closed with the image.
 	Backing func(name, format string) (block.Disk, error)
+	// Account is charged for tables and full caches until Close, also for those of backing files.
+	Account *budget.Account
 
 	depth int
 }
@@ -35,6 +39,8 @@ type Image struct {
 	covered uint64 // bytes that an L2 table describes
 	info    block.Info
 	slots   []slot
+	account *budget.Account
+	charged uint64
 
 	gate    layer.Gate
 	worker  *layer.Worker
@@ -58,17 +64,21 @@ func Open(d block.Disk, o Options) (*Image, error) {
 	m := &Image{header: *h, below: d, disk: d.Info().Size, info: d.Info(), covered: h.cluster() * (h.cluster() / 8)}
 	m.most = int(max(4, cacheSize/m.cluster()))
 	m.info.ReadOnly = m.info.ReadOnly || o.ReadOnly
-	if err := m.readL1(); err != nil {
+	m.account = o.Account
+	if err := m.charge(m.heapBytes()); err != nil {
 		return nil, err
 	}
+	if err := m.readL1(); err != nil {
+		return nil, m.abandon(err)
+	}
 	if err := m.openBacking(o); err != nil {
-		return nil, err
+		return nil, m.abandon(err)
 	}
 	sector := uint64(m.info.Sector)
 	m.info.Size, m.info.Cache = (m.Size+sector-1)/sector*sector, true // clusters are whole sectors
 	m.info.Discard, m.info.Zeroes = !m.info.ReadOnly, !m.info.ReadOnly
 	m.info.Model = "qcow2 image"
-	m.worker = layer.NewWorker(m.slow)
+	m.worker = layer.NewWorker(m.slow, func() { m.closed.Store(true) })
 	if !m.info.ReadOnly {
 		if err := m.prepare(); err != nil {
 			return nil, m.abandon(err)
@@ -125,14 +135,12 @@ type chained struct {
 }
 
 func (c *chained) Close() error {
-	if err := c.Image.Close(); err != nil {
-		return err
-	}
-	return c.file.Close()
+	return errors.Join(c.Image.Close(), c.file.Close())
 }
 
 // abandon closes what Open had opened.
 func (m *Image) abandon(err error) error {
+	m.refund(m.charged)
 	if m.backing != nil {
 		_ = m.backing.Close()
 	}
@@ -158,8 +166,8 @@ func (m *Image) Close() error {
 		return nil
 	}
 	m.gate.Wait()
-	var err error
-	if !m.info.ReadOnly {
+	err := m.worker.Err() // after a panic the tables in memory may be anything
+	if err == nil && !m.info.ReadOnly {
 		if err = m.commit(); err == nil {
 			err = m.settle()
 		}

@@ -74,9 +74,7 @@ func requireSound(t require.TestingT, d block.Disk, lost int) {
 			counts.add(m, place, m.cluster())
 		}
 	}
-	for i := range m.slots {
-		require.NoError(t, counts.table(m, &m.slots[i]))
-	}
+	require.NoError(t, counts.tables(m))
 	for n, want := range counts {
 		b, err := m.refBlock(uint64(n) / m.perBlock())
 		require.NoError(t, err)

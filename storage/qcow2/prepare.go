@@ -3,6 +3,9 @@ package qcow2
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
+
+	"ringo/storage/block"
 )
 
 // prepare makes an image ready to be written.
@@ -34,6 +37,11 @@ func (m *Image) recount() error {
 	if m.clusters() > mostCounts {
 		return fmt.Errorf("%w: it was not closed and is too large to be mended here; qemu-img check -r all does it", ErrUnsupported)
 	}
+	bytes := 2*m.clusters() + 8*uint64(len(m.slots))
+	if err := m.charge(bytes); err != nil {
+		return err
+	}
+	defer m.refund(bytes)
 	counts := make(census, m.clusters())
 	counts.add(m, 0, m.cluster())
 	counts.add(m, m.L1Offset, uint64(m.L1Size)*8)
@@ -43,10 +51,8 @@ func (m *Image) recount() error {
 			counts.add(m, place, m.cluster())
 		}
 	}
-	for i := range m.slots {
-		if err := counts.table(m, &m.slots[i]); err != nil {
-			return err
-		}
+	if err := counts.tables(m); err != nil {
+		return err
 	}
 	return m.correct(counts)
 }
@@ -60,16 +66,40 @@ func (c census) add(m *Image, at, size uint64) {
 	}
 }
 
-// table counts an L2 table and what it names.
-func (c census) table(m *Image, s *slot) error {
-	place := s.entry.Load() & offsetMask
-	if place == 0 {
-		return nil
+// tables counts the L2 tables and what they name. It reads none twice, and none from a hole, so
+// no more than the file holds.
+func (c census) tables(m *Image) error {
+	places := make([]uint64, 0, len(m.slots))
+	for i := range m.slots {
+		if entry := m.slots[i].entry.Load(); entry&offsetMask != 0 {
+			if !m.good(entry) {
+				return fmt.Errorf("%w: L1 entry %#x", ErrCorrupt, entry)
+			}
+			places = append(places, entry&offsetMask)
+		}
 	}
-	if !m.good(place) {
-		return fmt.Errorf("%w: L1 entry %#x", ErrCorrupt, s.entry.Load())
+	slices.Sort(places)
+	data := uint64(0)
+	for i, place := range places {
+		if i > 0 && place == places[i-1] {
+			return fmt.Errorf("%w: its L1 table names the L2 table at %d twice", ErrCorrupt, place)
+		}
+		c.add(m, place, m.cluster())
+		if data < place {
+			data, _ = block.NextData(m.below, place)
+		}
+		if data >= place+m.cluster() {
+			continue
+		}
+		if err := c.table(m, place); err != nil {
+			return err
+		}
 	}
-	c.add(m, place, m.cluster())
+	return nil
+}
+
+// table counts what an L2 table names.
+func (c census) table(m *Image, place uint64) error {
 	b, err := m.readMeta(place, m.cluster())
 	if err != nil {
 		return err

@@ -3,6 +3,8 @@ package qcow2
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
+	"slices"
 
 	"ringo/storage/block"
 )
@@ -50,19 +52,15 @@ func (m *Image) refBlock(i uint64) (*refBlock, error) {
 	if b := m.refs.blocks[i]; b != nil {
 		return b, nil
 	}
+	if err := m.evictBlocks(); err != nil {
+		return nil, err
+	}
 	place := m.refs.table[i]
 	if place == 0 {
 		return nil, nil
 	}
 	if place&^offsetMask != 0 || !m.good(place) {
 		return nil, fmt.Errorf("%w: refcount block %d is at %#x", ErrCorrupt, i, place)
-	}
-	if len(m.refs.blocks) >= m.most {
-		for j, b := range m.refs.blocks {
-			if !b.dirty {
-				delete(m.refs.blocks, j)
-			}
-		}
 	}
 	data, err := m.readMeta(place, m.cluster())
 	if err != nil {
@@ -71,6 +69,23 @@ func (m *Image) refBlock(i uint64) (*refBlock, error) {
 	b := &refBlock{data: data, place: place}
 	m.refs.blocks[i] = b
 	return b, nil
+}
+
+// evictBlocks empties a full cache. Refcounts may reach the disk at any time: one rises before
+// anything names its cluster, and falls only when nothing stable does.
+func (m *Image) evictBlocks() error {
+	if len(m.refs.blocks) < m.most {
+		return nil
+	}
+	for _, i := range slices.Sorted(maps.Keys(m.refs.blocks)) {
+		if b := m.refs.blocks[i]; b.dirty && b.place != 0 {
+			if err := block.WriteAt(m.below, b.data, b.place); err != nil {
+				return err
+			}
+		}
+		delete(m.refs.blocks, i)
+	}
+	return nil
 }
 
 // addBlock makes a block that has no place yet.
@@ -123,8 +138,28 @@ func (b *refBlock) put(n uint64, order uint32, v uint64) {
 	}
 }
 
-// alloc gives a free cluster, the next behind the last one if it can.
+// alloc gives a free cluster. If there is none, it frees what waits for a commit, or else has
+// the refcount table grow.
 func (m *Image) alloc() (uint64, error) {
+	for {
+		at, err := m.findFree()
+		switch {
+		case at != 0 || err != nil:
+			return at, err
+		case len(m.freed) > 0:
+			err = m.commit()
+		default:
+			err = m.grow()
+			m.refs.full = err != nil
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// findFree takes a free cluster, the next behind the last one if it can. It gives 0 if there is none.
+func (m *Image) findFree() (uint64, error) {
 	all, per := m.clusters(), m.perBlock()
 	for looked := uint64(0); looked < all+per && !m.refs.full; {
 		if m.refs.next >= all {
@@ -154,17 +189,7 @@ func (m *Image) alloc() (uint64, error) {
 			}
 		}
 	}
-	if len(m.freed) > 0 { // they are free after a commit
-		if err := m.commit(); err != nil {
-			return 0, err
-		}
-		return m.alloc()
-	}
-	if err := m.grow(); err != nil {
-		m.refs.full = true
-		return 0, err
-	}
-	return m.alloc()
+	return 0, nil
 }
 
 // reserved says whether a place is the header's or a table's.

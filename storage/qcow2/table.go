@@ -139,12 +139,13 @@ func (m *Image) set(t *table, i int, entry uint64) {
 	}
 }
 
-// trim forgets tables if there are many. No request is under work.
+// trim commits if many clusters wait to be freed, and forgets tables if there are many.
+// No request is under work.
 func (m *Image) trim() error {
-	if len(m.cached) <= m.most {
+	if len(m.cached) <= m.most && len(m.freed) < mostFreed {
 		return nil
 	}
-	if err := m.commit(); err != nil {
+	if err := m.commit(); err != nil || len(m.cached) <= m.most {
 		return err
 	}
 	for round := 0; len(m.cached) > m.most/2 && round < 2; round++ {

@@ -8,17 +8,16 @@ import (
 )
 
 // slow carries out what needs a table, a new cluster, or a commit.
-func (m *Image) slow(r *block.Request) {
+func (m *Image) slow(r *block.Request) error {
 	if m.closed.Load() {
-		r.Finish(block.ErrGone, false)
-		return
+		return block.ErrGone
 	}
 	err := m.trim()
 	if err == nil && r.Op <= block.Write {
 		err = m.loadAll(r)
 	}
-	if err == nil && m.late(r) {
-		return
+	if err == nil && m.worker.Forward(&m.gate, m.place) { // it has its place now that the tables are there
+		return nil
 	}
 	switch {
 	case err != nil:
@@ -32,14 +31,7 @@ func (m *Image) slow(r *block.Request) {
 	if err == nil && (r.Op == block.Flush || r.FUA && r.Op != block.Read) {
 		err = m.commit()
 	}
-	r.Finish(err, false)
-}
-
-// late hands on what has its place now that the tables are there.
-func (m *Image) late(r *block.Request) bool {
-	b := layer.Begin(&m.gate, 0)
-	defer b.End()
-	return m.send(b, r)
+	return err
 }
 
 func (m *Image) loadAll(r *block.Request) error {

@@ -1,0 +1,60 @@
+package pool
+
+// limbo is what maps have given up. It keeps its references until the journal says so.
+type limbo struct {
+	extents []uint32
+	leaves  []*leaf
+	trashed []*leaf // of volumes that were in the trash
+}
+
+// mostLimbo is how many extents wait for a flush.
+const mostLimbo = 1 << 18
+
+// size is how many extents it has at most.
+func (l *limbo) size() int { return len(l.extents) + (len(l.leaves)+len(l.trashed))*leafSize }
+
+func (l *limbo) add(more limbo) {
+	l.extents = append(l.extents, more.extents...)
+	l.leaves = append(l.leaves, more.leaves...)
+	l.trashed = append(l.trashed, more.trashed...)
+}
+
+// retire gives up the whole map of a volume.
+func (s *state) retire(v *volume, gone *limbo) {
+	list := &gone.leaves
+	if v.trashed {
+		list = &gone.trashed
+	}
+	t := v.leaves()
+	for i := range t {
+		if l := t[i].Load(); l != nil {
+			*list = append(*list, l)
+		}
+	}
+	s.heap -= tableBytes(len(t))
+}
+
+// releaseSome drops the references of about one leaf, and tells whether there are more.
+func (s *state) releaseSome(l *limbo) bool {
+	switch {
+	case len(l.extents) > 0:
+		n := min(len(l.extents), leafSize)
+		for _, e := range l.extents[:n] {
+			s.release(e)
+		}
+		l.extents = l.extents[n:]
+	case len(l.leaves) > 0:
+		s.dropLeaf(l.leaves[0], false)
+		l.leaves = l.leaves[1:]
+	case len(l.trashed) > 0:
+		s.dropLeaf(l.trashed[0], true)
+		l.trashed = l.trashed[1:]
+	}
+	return l.size() > 0
+}
+
+// releaseAll is for a replay, in which the journal has said so already.
+func (s *state) releaseAll(l *limbo) {
+	for s.releaseSome(l) {
+	}
+}

@@ -1,0 +1,96 @@
+package pool
+
+import (
+	"fmt"
+
+	"ringo/memory/budget"
+)
+
+// A pool charges its heap to an account. What an administrator asks for is refused if it does not
+// fit. A guest's request never is: a volume that is opened for writing is charged for every leaf
+// that it can come to have, and the rest is forced. That rest is bounded: reference counts by 4
+// bytes for each extent of the pool, changes that wait for the journal by mostNews and mostLimbo.
+
+const (
+	volumeBytes = 256  // a volume without its table
+	diskBytes   = 1024 // an open one, besides
+	// journalBytes are the buffers to read or write the journal, and the changes that wait for it.
+	journalBytes = (2*ahead + mostNews) * unit
+)
+
+func tableBytes(leaves int) int64 { return 8 * int64(leaves) }
+
+// fixedBytes is what a pool takes without volumes: three bitmaps, two tables of pages, buffers.
+func (l *layout) fixedBytes() int64 {
+	n := int64(l.extents)
+	return 3*(n/8) + 2*8*(n/pageCounts) + journalBytes + copyBuffers*int64(l.copyBuffer())
+}
+
+// charge is the heap of a pool, and what its account was charged for it.
+type charge struct {
+	account *budget.Account
+	heap    int64 // without the pages of reference counts
+	charged int64
+}
+
+func (s *state) needs() int64 { return s.heap + pageBytes*int64(s.all.pages+s.kept.pages) }
+
+// afford charges for n more bytes of heap, which the caller takes before it lets go of Pool.mu.
+func (s *state) afford(n int64) error {
+	more := s.needs() + n - s.charged
+	if more <= 0 {
+		return nil
+	}
+	if !s.account.Take(uint64(more)) {
+		return fmt.Errorf("%w: the storage pool has %d KiB and needs %d KiB more", budget.ErrExceeded, s.charged>>10, (more+1023)>>10)
+	}
+	s.charged += more
+	return nil
+}
+
+// settle makes the charge what the pool needs now.
+func (s *state) settle() {
+	switch more := s.needs() - s.charged; {
+	case more > 0:
+		s.account.Force(uint64(more))
+	case more < 0:
+		s.account.Give(uint64(-more))
+	}
+	s.charged = s.needs()
+}
+
+// refund ends the use of the account.
+func (c *charge) refund() {
+	c.account.Give(uint64(c.charged))
+	c.account = nil
+}
+
+// reserve counts the leaves that a volume can still get.
+func (s *state) reserve(v *volume) {
+	n := int64(0)
+	if v.writer {
+		n = s.reservation(len(v.leaves()), v.private)
+	}
+	s.heap += n - v.reserved
+	v.reserved = n
+}
+
+// reservation is for a table of a length with so many private leaves. None is empty.
+func (s *state) reservation(length, private int) int64 {
+	return leafBytes * int64(max(min(length, int(s.count))-private, 0))
+}
+
+// growth is what it takes to give a volume a table of another length and so many private leaves.
+func (s *state) growth(v *volume, length, private int) int64 {
+	n := tableBytes(length - len(v.leaves()))
+	if v.writer {
+		n += s.reservation(length, private) - v.reserved
+	}
+	return n
+}
+
+// copyBuffers is how many copies on write run at once.
+const copyBuffers = 4
+
+// copyBuffer is the size of the buffer for one.
+func (l *layout) copyBuffer() uint64 { return min(l.extent, 1<<20) }

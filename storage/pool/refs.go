@@ -1,0 +1,78 @@
+package pool
+
+import (
+	"math"
+)
+
+// refs counts the references to each extent: the first one in a bitmap, the others in pages that
+// exist only where extents are shared.
+type refs struct {
+	taken  []uint64
+	others []*countPage
+	used   uint32 // extents with a reference
+	pages  int
+}
+
+const (
+	pageCounts = 1023
+	pageBytes  = 2 * (pageCounts + 1)
+)
+
+// countPage has the references besides the first. A count that reaches its maximum stays there,
+// so the extent is not free before the pool is opened again.
+type countPage struct {
+	counts [pageCounts]uint16
+	used   uint16 // counts that are not 0
+}
+
+func newRefs(extents uint32) refs {
+	return refs{taken: make([]uint64, (extents+63)/64), others: make([]*countPage, extents/pageCounts+1)}
+}
+
+func (r *refs) has(e uint32) bool { return r.taken[e/64]>>(e%64)&1 != 0 }
+
+// shared tells whether an extent has several references.
+func (r *refs) shared(e uint32) bool {
+	page := r.others[e/pageCounts]
+	return page != nil && page.counts[e%pageCounts] > 0
+}
+
+func (r *refs) add(e uint32) {
+	if !r.has(e) {
+		r.taken[e/64] |= 1 << (e % 64)
+		r.used++
+		return
+	}
+	page := r.others[e/pageCounts]
+	if page == nil {
+		page = new(countPage)
+		r.others[e/pageCounts] = page
+		r.pages++
+	}
+	n := &page.counts[e%pageCounts]
+	if *n == 0 {
+		page.used++
+	}
+	*n = min(*n, math.MaxUint16-1) + 1
+}
+
+// drop tells whether that was the last reference.
+func (r *refs) drop(e uint32) bool {
+	if !r.shared(e) {
+		r.taken[e/64] &^= 1 << (e % 64)
+		r.used--
+		return true
+	}
+	page := r.others[e/pageCounts]
+	n := &page.counts[e%pageCounts]
+	if *n == math.MaxUint16 {
+		return false
+	}
+	if *n--; *n == 0 {
+		if page.used--; page.used == 0 {
+			r.others[e/pageCounts] = nil
+			r.pages--
+		}
+	}
+	return false
+}

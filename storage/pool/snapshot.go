@@ -1,0 +1,182 @@
+package pool
+
+import (
+	"fmt"
+
+	"ringo/storage/block"
+)
+
+// Pair is a volume and a snapshot of it. A snapshot is a volume that stays as it is. It
+// shares its extents with the volume until that writes there.
+type Pair struct{ Volume, Snapshot string }
+
+// Snapshot makes snapshots of volumes, all or none. Volumes may be in use if nobody writes
+// to them until it returns.
+func (p *Pool) Snapshot(list ...Pair) error {
+	c, err := p.Capture(list...)
+	if err != nil {
+		return err
+	}
+	return c.Commit()
+}
+
+// Capture is the content of volumes at one moment, in memory only. It ends with Commit or Drop.
+type Capture struct {
+	pool    *Pool
+	list    []Pair
+	volumes []*volume // not in the state
+}
+
+// Capture is the part of Snapshot during which nobody may write to the volumes. It copies one
+// pointer for each leaf of their maps, and waits neither for the journal nor for what is done to
+// other volumes.
+func (p *Pool) Capture(list ...Pair) (*Capture, error) {
+	c := &Capture{pool: p, list: list}
+	for _, x := range list {
+		s, err := p.capture(x.Volume)
+		if err != nil {
+			c.Drop()
+			return nil, fmt.Errorf("snapshot of volume %q: %w", x.Volume, err)
+		}
+		c.volumes = append(c.volumes, s)
+	}
+	return c, nil
+}
+
+// capture gives a copy of a volume.
+func (p *Pool) capture(name string) (s *volume, err error) {
+	var held, d *Disk
+	for s == nil && err == nil { // until it has the lock of the volume's present user
+		if held = d; held != nil {
+			held.change.Lock()
+		}
+		p.locked(func() {
+			if v := p.state.named(name); v == nil || v.flags&flagImport != 0 {
+				err = ErrAbsent
+			} else if d = v.disk; d == held {
+				s, err = p.state.copyOf(v)
+			}
+		})
+		if held != nil {
+			held.gate.Wait()
+			held.change.Unlock()
+		}
+	}
+	return s, err
+}
+
+// copyOf makes a volume without name or number that shares all leaves of another one.
+func (s *state) copyOf(v *volume) (*volume, error) {
+	length := len(v.leaves())
+	if err := s.afford(volumeBytes + tableBytes(length) + s.growth(v, length, 0)); err != nil {
+		return nil, err
+	}
+	c := new(volume)
+	s.heap += volumeBytes
+	s.share(c, v)
+	return c, nil
+}
+
+// Commit makes the snapshots, all or none, and stable. The volumes may be written meanwhile.
+func (c *Capture) Commit() error {
+	defer c.Drop()
+	p := c.pool
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	runs, names := 0, map[string]bool{}
+	for i, x := range c.list {
+		if err := p.vacant(x.Snapshot); err != nil {
+			return fmt.Errorf("snapshot of volume %q: %w", x.Volume, err)
+		}
+		if names[x.Snapshot] {
+			return fmt.Errorf("snapshot: there are two volumes %q", x.Snapshot)
+		}
+		names[x.Snapshot] = true
+		runs += c.volumes[i].packedRuns()
+	}
+	if len(p.state.volumes)+len(c.list) > maxVolumes { // before the trash gives way in vain
+		return fmt.Errorf("snapshot: there would be more than %d volumes", maxVolumes)
+	}
+	if !p.admitsSnapshots(len(c.list), runs) {
+		return fragmented("snapshot")
+	}
+	if err := p.upgrade(); err != nil {
+		return err
+	}
+	p.note(nil, func(*news) {
+		for i, s := range c.volumes {
+			p.enterCopy(s, c.list[i].Snapshot, flagSnapshot)
+		}
+	})
+	c.volumes = nil
+	return p.commit()
+}
+
+// enterCopy makes a copy a volume of the pool. The caller holds p.admin and p.mu.
+func (p *Pool) enterCopy(s *volume, name string, flags uint8) {
+	s.id, s.name, s.flags = p.state.vacantID(), name, flags
+	p.state.volumes[s.id] = s
+	p.describe(s)
+	p.news.shared(s)
+}
+
+// Drop forgets what was not committed.
+func (c *Capture) Drop() {
+	if len(c.volumes) == 0 {
+		return
+	}
+	c.pool.note(nil, func(*news) {
+		for _, s := range c.volumes {
+			c.pool.state.forget(s, &c.pool.limbo)
+		}
+	})
+	c.volumes = nil
+	_ = c.pool.commit() // if it fails, the next one frees the space
+}
+
+// Revert gives volumes that nobody uses the content and size of their snapshots, all or
+// none. The snapshots stay.
+func (p *Pool) Revert(list ...Pair) error {
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	to, from := make([]*volume, len(list)), make([]*volume, len(list))
+	reverted := map[*volume]*volume{}
+	growth := int64(0)
+	for i, x := range list {
+		var err error
+		if to[i], err = p.idle("revert", x.Volume); err != nil {
+			return err
+		}
+		if to[i].flags&flagSnapshot != 0 {
+			return fmt.Errorf("revert volume %q: %w: it is a snapshot", x.Volume, block.ErrReadOnly)
+		}
+		if from[i] = p.state.named(x.Snapshot); from[i] == nil || from[i].flags&flagSnapshot == 0 {
+			return fmt.Errorf("revert volume %q to %q: %w", x.Volume, x.Snapshot, ErrAbsent)
+		}
+		reverted[to[i]] = from[i]
+		growth += tableBytes(len(from[i].leaves()) - len(to[i].leaves()))
+	}
+	before, after := p.repeats, p.countRepeats(reverted, nil)
+	if !p.admitsRepeats(after, nil) {
+		return fragmented("revert")
+	}
+	var err error
+	p.note(nil, func(news *news) {
+		if err = p.state.afford(growth); err != nil {
+			return
+		}
+		p.state.sharing = true
+		for i, v := range to {
+			news.unmapped(v.id, 0, v.extents(p.extent))
+			p.state.retire(v, &p.limbo)
+			p.state.share(v, from[i])
+			p.describe(v)
+			news.shared(v)
+		}
+	})
+	if err != nil {
+		p.repeats = before
+		return fmt.Errorf("revert: %w", err)
+	}
+	return p.commit()
+}
