@@ -20,6 +20,7 @@ const Class = 0x010601
 
 // adapter is a host adapter with its ports.
 type adapter struct {
+	isolated  atomic.Bool // it is no bus master any more
 	dev       *pci.Device
 	regs      pci.Registers
 	caps      uint32
@@ -89,7 +90,7 @@ func (a *adapter) takeOver() {
 func (a *adapter) findDisks() (disks []*Disk, problems error) {
 	for left := a.regs.Load32(regPorts); left != 0; left &= left - 1 {
 		i := bits.TrailingZeros32(left)
-		p := &port{regs: a.regs, at: portBase + portBytes*uint32(i), mem: a.dev.DMA(), gone: a.dev.Gone}
+		p := &port{regs: a.regs, at: portBase + portBytes*uint32(i), mem: a.dev.DMA(), gone: a.gone, isolate: a.isolate}
 		if !a.mayHaveDisk(p) {
 			continue
 		}
@@ -103,6 +104,14 @@ func (a *adapter) findDisks() (disks []*Disk, problems error) {
 		}
 	}
 	return disks, problems
+}
+
+func (a *adapter) gone() bool { return a.isolated.Load() || a.dev.Gone() }
+
+// isolate ends the DMA of all ports, since they are one PCI function.
+func (a *adapter) isolate() {
+	a.isolated.Store(true)
+	a.dev.Disable()
 }
 
 // mayHaveDisk rules out, without waiting, ports that are empty or have another kind of

@@ -29,6 +29,7 @@ type fake struct {
 	bad   uint64 // sector that cannot be read, 0: none
 	log   byte   // first byte of the log of errors
 
+	hangs   int // the command list does not stop before so many link resets
 	serial  string
 	refuses bool      // a queued command has failed: until the log is read or the link reset, all are aborted
 	noLog   bool      // READ LOG EXT is aborted
@@ -88,6 +89,9 @@ func (f *fake) Store(off uint32, _ int, v64 uint64) {
 		f.work()
 	case at + regCMD:
 		f.set(off, v&^(cmdReceives|cmdRuns)|v&cmdStart<<15|v&cmdReceive<<10)
+		if f.hangs > 0 {
+			f.set(off, f.get(off)|cmdRuns)
+		}
 		if v&cmdStart == 0 && !f.keeps {
 			f.forget()
 		}
@@ -96,6 +100,9 @@ func (f *fake) Store(off uint32, _ int, v64 uint64) {
 			f.forget()
 			f.refuses = false
 			f.history = append(f.history, comreset)
+			if f.hangs = max(f.hangs-1, 0); f.hangs == 0 && f.get(at+regCMD)&cmdStart == 0 {
+				f.set(at+regCMD, f.get(at+regCMD)&^cmdRuns)
+			}
 		}
 	default:
 		f.set(off, v)

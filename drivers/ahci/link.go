@@ -137,6 +137,14 @@ func (p *port) Stop() error {
 	return errors.Join(err, p.stopReceiving())
 }
 
+// Isolate implements diskio.Device. The other ports are spared if the link reset has stopped the
+// command list after all: FISes go to the port's own memory.
+func (p *port) Isolate() {
+	if p.load(regCMD)&cmdRuns != 0 {
+		p.isolate()
+	}
+}
+
 // Start implements diskio.Device. It refuses a disk that was plugged in the place of the
 // first.
 func (p *port) Start() error {

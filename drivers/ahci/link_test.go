@@ -154,3 +154,15 @@ func TestProbe(t *testing.T) {
 		})
 	}
 }
+
+// TestPortThatDoesNotStop: the adapter stays bus master only if the link reset has stopped the port.
+func TestPortThatDoesNotStop(t *testing.T) {
+	for name, resets := range map[string]int{"until the link reset": 1, "at all": 2} {
+		withDisk(t, name, func(t *testing.T, f *fake, d *Disk) {
+			f.change(func() { f.hangs = resets })
+			require.Error(t, d.Reset())
+			require.Equal(t, resets == 1, f.m.Config(pci.Address{Device: 5}).Load16(4)&4 != 0)
+			f.change(func() { f.hangs = 0 })
+		})
+	}
+}

@@ -33,6 +33,8 @@ type port struct {
 	block dma.Block
 	io    *diskio.Controller
 	gone  func() bool
+	// isolate takes the whole adapter out of service.
+	isolate func()
 
 	id       []byte // IDENTIFY DEVICE data of the disk that was found at the start
 	queueing bool   // the disk queues reads and writes

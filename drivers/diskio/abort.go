@@ -16,27 +16,68 @@ const (
 // Abort implements block.Aborter. Requests without a command come back at once, those
 // with one when the device has ended it.
 func (d *Disk) Abort(mine func(*block.Request) bool) {
-	for i, q := range d.c.queues {
+	for _, q := range d.c.queues {
 		over, sent := q.giveBack(d, mine)
-		if len(over)+len(sent) == 0 {
-			continue
-		}
-		d.c.attending.Go(func() {
-			for _, r := range over {
-				r.Done.Complete(r, false)
-			}
-			for _, s := range sent {
-				if d.c.dev.Abort(i, s) != nil {
-					return // the watch does the rest
+		if len(over) > 0 {
+			d.c.attending.Go(func() {
+				for _, r := range over {
+					r.Done.Complete(r, false)
 				}
-			}
-		})
+			})
+		}
+		if sent && d.c.abortCalls.Add(1) == 1 {
+			d.c.attending.Go(d.c.aborter)
+		}
 	}
 }
 
+// aborter sends the aborts that are due, until no call has come meanwhile. A controller has one
+// at most.
+func (c *Controller) aborter() {
+	for calls := c.abortCalls.Load(); calls > 0; calls = c.abortCalls.Add(-calls) {
+		_ = c.abortDue() // the watch does the rest
+	}
+}
+
+// abortDue aborts the marked commands that are still under way, one after the other.
+func (c *Controller) abortDue() error {
+	for i, q := range c.queues {
+		for id := range q.slots {
+			if c.dead.Load() || !q.beginAbort(id) {
+				continue
+			}
+			err := c.dev.Abort(i, id)
+			q.endAbort(id)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// beginAbort tells whether a slot's command is to be aborted now.
+func (q *queue) beginAbort(id int) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	s := &q.slots[id]
+	if !s.abortDue {
+		return false
+	}
+	s.abortDue = false
+	s.aborting++
+	return true
+}
+
+func (q *queue) endAbort(id int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.slots[id].aborting--
+}
+
 // giveBack marks a disk's requests. It takes out of the queue those that have no
-// command, and gives the slots of the others.
-func (q *queue) giveBack(d *Disk, mine func(*block.Request) bool) (over []*block.Request, sent []int) {
+// command, and tells whether there are others.
+func (q *queue) giveBack(d *Disk, mine func(*block.Request) bool) (over []*block.Request, sent bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now := q.c.tick.Load() + 1
@@ -58,8 +99,7 @@ func (q *queue) giveBack(d *Disk, mine func(*block.Request) bool) (over []*block
 	for i := range q.slots {
 		s := &q.slots[i]
 		if o := s.op; o != nil && o.disk == d && !s.aborted && mine(o.r) {
-			o.back, s.aborted = now, true
-			sent = append(sent, i)
+			o.back, s.aborted, s.abortDue, sent = now, true, true, true
 		}
 	}
 	return over, sent

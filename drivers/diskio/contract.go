@@ -69,6 +69,8 @@ type Device interface {
 	// its queues work again.
 	Stop() error
 	Start() error
+	// Isolate follows a Stop that has failed. It takes the device's access to memory away for good.
+	Isolate()
 }
 
 // ErrAgain is part of errors that may pass.

@@ -19,13 +19,14 @@ type Controller struct {
 	queues []*queue
 	mem    dma.Memory
 
-	attending sync.WaitGroup
-	dead      atomic.Bool // it will not come back
-	resetting sync.Mutex
-	watch     *time.Timer
-	watched   atomic.Bool // the watch will look
-	tick      atomic.Uint32
-	taken     uint32 // tick of the last reset for requests to be given back; the watch's
+	attending  sync.WaitGroup
+	abortCalls atomic.Int64 // that the aborter has not dealt with
+	dead       atomic.Bool  // it will not come back
+	resetting  sync.Mutex
+	watch      *time.Timer
+	watched    atomic.Bool // the watch will look
+	tick       atomic.Uint32
+	taken      uint32 // tick of the last reset for requests to be given back; the watch's
 }
 
 // New makes a controller of a device that works and has at least one queue.
@@ -151,7 +152,9 @@ func (c *Controller) reset(count bool) error {
 		q.pause(true)
 	}
 	err := c.dev.Stop()
-	if err == nil {
+	if err != nil {
+		c.dev.Isolate() // before the requests end, and their memory is used for something else
+	} else {
 		for _, q := range c.queues {
 			q.take(true) // what had ended before
 			q.clear()

@@ -38,7 +38,11 @@ type slot struct {
 	op      *operation
 	born    uint32 // the watch's tick
 	tries   uint8
-	aborted bool
+	aborted bool // or it will be, if abortDue
+
+	abortDue bool
+	aborting uint8 // aborts of this slot that the device has, whichever command they were for
+	exposed  bool  // the command was sent meanwhile, so one of them may hit it
 
 	bounce uint32 // bit of the page that the data goes through, or 0
 	from   cursor // where in the request its data begins, if it does
@@ -54,7 +58,8 @@ func (q *queue) tell() {
 
 // send puts the slot's command into the queue.
 func (q *queue) send(id int) {
-	q.slots[id].born = q.c.tick.Load()
+	s := &q.slots[id]
+	s.born, s.abortDue, s.exposed = q.c.tick.Load(), false, s.aborting > 0
 	q.ring.Send(id)
 	q.unsaid = true
 }
@@ -119,7 +124,10 @@ func (q *queue) finish(id int, err error) *block.Request {
 	s := &q.slots[id]
 	o := s.op
 	if err != nil {
-		if s.tries++; errors.Is(err, ErrAgain) && s.tries < maxTries && o.back == 0 {
+		if !s.exposed {
+			s.tries++
+		}
+		if errors.Is(err, ErrAgain) && s.tries < maxTries && o.back == 0 {
 			s.aborted = false
 			q.send(id)
 			return nil
@@ -140,7 +148,7 @@ func (q *queue) finish(id int, err error) *block.Request {
 // release makes a slot free.
 func (q *queue) release(id int) {
 	s := &q.slots[id]
-	s.op, s.tries, s.aborted = nil, 0, false
+	s.op, s.tries, s.aborted, s.abortDue = nil, 0, false, false
 	if q.windows != nil {
 		q.windows.Close(id)
 	}

@@ -61,24 +61,20 @@ func (c *Controller) inUse() bool {
 
 // late has old commands aborted, and says whether only a reset is left.
 func (c *Controller) late() bool {
-	for i, q := range c.queues {
-		slots, reset := q.late(c.tick.Load())
+	due := false
+	for _, q := range c.queues {
+		abort, reset := q.late(c.tick.Load())
 		if reset {
 			return true
 		}
-		for _, s := range slots {
-			// One that has just ended may have a successor, which is then sent again.
-			if c.dev.Abort(i, s) != nil {
-				return true
-			}
-		}
+		due = due || abort
 	}
-	return false
+	return due && c.abortDue() != nil
 }
 
-// late gives the commands that are to be aborted, or says that one is still there
+// late marks the commands that are to be aborted, or says that one is still there
 // after that.
-func (q *queue) late(now uint32) (slots []int, reset bool) {
+func (q *queue) late(now uint32) (abort, reset bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for i := range q.slots {
@@ -89,9 +85,8 @@ func (q *queue) late(now uint32) (slots []int, reset bool) {
 		age := now - s.born
 		reset = reset || age >= resetAfter
 		if age >= abortAfter && !s.aborted {
-			s.aborted = true
-			slots = append(slots, i)
+			s.aborted, s.abortDue, abort = true, true, true
 		}
 	}
-	return slots, reset
+	return abort, reset
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/drivers/pci"
 	"ringo/drivers/pci/pcitest"
 	"ringo/storage/block"
 	"ringo/storage/part"
@@ -81,4 +82,32 @@ func TestAbort(t *testing.T) {
 			})
 		})
 	}
+}
+
+// deaf is a controller that no longer notices when it is disabled.
+type deaf struct {
+	*fake
+	on bool
+}
+
+func (d *deaf) Store(off uint32, width int, v uint64) {
+	if !d.on || off != regCC {
+		d.fake.Store(off, width, v)
+	}
+}
+
+// TestControllerThatDoesNotStop is no bus master afterwards.
+func TestControllerThatDoesNotStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := pcitest.New()
+		regs := &deaf{fake: newFake(t, m, 12)}
+		regs.f.SetBAR(0, 16<<10, false, regs)
+		c := regs.plug()
+		regs.on = true
+		require.Error(t, c.Reset())
+		require.Zero(t, m.Config(pci.Address{Device: 3}).Load16(4)&4)
+		regs.on = false
+		_ = c.Disks()[0].Close() // it has failed
+		regs.stop()
+	})
 }

@@ -32,6 +32,9 @@ func (c *Controller) Stop() error {
 	return c.await(cstsReady, 0)
 }
 
+// Isolate implements diskio.Device.
+func (c *Controller) Isolate() { c.dev.Disable() }
+
 // Start implements diskio.Device.
 func (c *Controller) Start() error {
 	usable, err := c.startAdmin(len(c.rings))

@@ -123,9 +123,10 @@ func (a *adapter) release() {
 	a.v.Free(heads...)
 }
 
-// Gone, Failed, Abort, Stop and Start implement diskio.Device.
+// Gone, Failed, Abort, Stop, Isolate and Start implement diskio.Device.
 func (a *adapter) Gone() bool           { return a.v.PCI.Gone() }
 func (a *adapter) Failed() bool         { return a.v.Failed() }
 func (a *adapter) Abort(int, int) error { return nil } // a reset does it later
 func (a *adapter) Stop() error          { return a.v.Reset() }
+func (a *adapter) Isolate()             { a.v.PCI.Disable() }
 func (a *adapter) Start() error         { return a.v.Restart() }
