@@ -170,8 +170,9 @@ func TestTrimSparesWhatIsUsedAgain(t *testing.T) {
 		}
 		require.NoError(t, block.Sync(a))
 		synctest.Wait()
+		require.NoError(t, block.WriteAt(b, fill(2, 2*minExtent), 0))
 		var writer sync.WaitGroup
-		writer.Go(func() { assert.NoError(t, block.WriteAt(b, fill(2, 3*minExtent), 0)) })
+		writer.Go(func() { assert.NoError(t, block.WriteAt(b, fill(2, minExtent), 2*minExtent)) })
 		synctest.Wait()
 		release()
 		writer.Wait()
