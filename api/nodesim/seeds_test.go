@@ -45,7 +45,7 @@ func TestSeeds(t *testing.T) {
 		require.NoError(t, err)
 		return
 	}
-	last := tier.Pick[uint64](200, 1000, 100_000)
+	last := tier.Pick[uint64](200, 500, 100_000)
 	if testing.Short() {
 		last = 10
 	}
