@@ -52,9 +52,11 @@ func (a *admin) disturbSwitchover() {
 	if a.rand.IntN(4) == 0 {
 		first, second = second, first
 	}
-	a.inject(pick(a.world, []fault{a.hungLog, a.hungLog, a.powerLoss, a.isolation, a.bothPaths}), first, a.between(2*time.Second, 16*time.Second))
-	time.Sleep(a.between(0, pick(a.world, []time.Duration{time.Second, 5 * time.Second})))
-	a.inject(pick(a.world, []fault{a.powerLoss, a.isolation}), second, a.between(2*time.Second, 20*time.Second))
+	// Most outlast one lease but not two, so that the cluster decides just as they end.
+	lasts := pick(a.world, []time.Duration{a.between(3*time.Second, 7*time.Second), a.between(3*time.Second, 7*time.Second), a.between(time.Second, 16*time.Second)})
+	a.inject(pick(a.world, []fault{a.hungLog, a.hungLog, a.powerLoss, a.isolation, a.bothPaths}), first, lasts)
+	time.Sleep(a.between(0, pick(a.world, []time.Duration{time.Second / 2, 5 * time.Second})))
+	a.inject(pick(a.world, []fault{a.powerLoss, a.isolation}), second, a.between(2*time.Second, 10*time.Second))
 	a.work.Wait()
 	time.Sleep(5 * time.Second)
 }

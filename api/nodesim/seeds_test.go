@@ -35,7 +35,7 @@ func TestSeeds(t *testing.T) {
 		medium, err := os.ReadFile(filepath.Join("..", mediumFile))
 		require.NoError(t, err)
 		cryptotest.SetGlobalRandom(t, seed)
-		synctest.Test(t, func(t *testing.T) { run(newWorld(t, seed, medium)) })
+		synctest.Test(t, func(t *testing.T) { run(newWorld(t, seed, medium), seed) })
 		return
 	}
 	s := build(t)

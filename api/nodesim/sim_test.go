@@ -19,15 +19,15 @@ const (
 )
 
 // run is the course of one seed: random actions and faults, and then the proof that all is well.
-func run(w *world) {
+func run(w *world, seed uint64) {
 	defer w.end()
 	w.install()
 	a := &admin{world: w, ownBusy: make(chan struct{}, 1), ownHome: w.machines[len(w.machines)-1], snapshots: map[string]content{}}
-	switch w.rand.IntN(5) {
+	switch seed % 5 {
 	case 0:
 		a.migrateSlowly()
 	case 1, 2:
-		for range 3 {
+		for range len(w.machines) { // only a large cluster keeps its quorum through two faults
 			a.disturbSwitchover()
 		}
 	}
