@@ -64,6 +64,8 @@ type rack struct {
 }
 
 func (r *rack) add(name string, j *journal.Journal) *machine {
+	// Real nodes do not tick at the same instant, which would split one election in ten.
+	time.Sleep(13 * time.Millisecond)
 	m := &machine{name: name, runs: map[string]bool{}, until: map[string]time.Time{}}
 	listener := r.net.Listen(name)
 	m.links = link.New(link.Config{
