@@ -5,11 +5,10 @@
 // store are the real ones. Simulated are the network, the nodes' disks, the iSCSI targets,
 // the processor (hvtest.Fake), and guests that write numbered, checksummed blocks.
 //
-// A seed chooses the cluster, an administrator's actions, the faults, and their times. The
-// order of goroutines that are runnable at the same instant is Go's, so a seed that fails may
-// need several runs to fail again:
+// A seed chooses the cluster, an administrator's actions, the faults, and their times, and
+// gives the same history in every run (docs/testing.md):
 //
-//	RINGO_SEED=17 go test -count 20 -run TestSeeds ./api/nodesim
+//	RINGO_SEED=17 go test -v -run TestSeeds ./api/nodesim
 //
 // Imports allowed: none outside its tests.
 package nodesim
