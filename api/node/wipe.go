@@ -1,11 +1,13 @@
 package node
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 
 	"ringo/storage/block"
+	"ringo/storage/part"
 )
 
 // ErrNothingToWipe says that a device holds neither a pool nor a node's settings.
@@ -20,13 +22,15 @@ func (n *Node) WipeDisk(name string) error {
 	if err != nil {
 		return err
 	}
-	release, err := n.drives.claim(l, "disk wipe")
-	if err != nil {
-		return err
-	}
-	defer release()
-	if user := n.idleUser(l); user != "" {
-		return fmt.Errorf("%w: %s is not wiped, because %s has it in ringo.yaml", ErrInUse, name, user)
+	for _, at := range n.drives.pathsTo(l) {
+		release, err := n.drives.claim(at, "disk wipe")
+		if err != nil {
+			return err
+		}
+		defer release()
+		if user := n.idleUser(at); user != "" {
+			return fmt.Errorf("%w: %s is not wiped, because %s has it in ringo.yaml", ErrInUse, name, user)
+		}
 	}
 	found, err := headersIn(l)
 	if err == nil && len(found) == 0 {
@@ -43,13 +47,45 @@ func (n *Node) WipeDisk(name string) error {
 	return nil
 }
 
+// pathsTo gives a location and those that may be other paths to it: their disks have its serial
+// number or WWN, and they have the same headers.
+func (s *drives) pathsTo(l location) []location {
+	all := []location{l}
+	here, _ := headersIn(l) // WipeDisk reports the error
+	same := func(a, b header) bool {
+		a.at.disk = b.at.disk
+		return a == b
+	}
+	for _, id := range l.disk.ids() {
+		for _, other := range matchID(s.disks(), id) {
+			if other.partition != 0 {
+				continue
+			}
+			if other.partition = l.partition; slices.ContainsFunc(all, other.overlaps) {
+				continue
+			}
+			if there, _ := headersIn(other); slices.EqualFunc(here, there, same) {
+				all = append(all, other)
+			}
+		}
+	}
+	return all
+}
+
 // idleUser names a pool that is not open, or a VM that is off, whose data lies in a location. A VM
 // that is refused its device has none there. The caller holds change.
 func (n *Node) idleUser(l location) string {
 	s := &n.drives
+	// A name that several disks have may mean any of them.
+	means := func(name string, at location, err error) bool {
+		if err != nil {
+			return slices.ContainsFunc(matchID(s.disks(), name), l.overlaps)
+		}
+		return at.overlaps(l)
+	}
 	if b := n.defs.with; b != nil {
 		for _, p := range b.Pools {
-			if at, err := s.findPool(p.Name, p.Device); err == nil && at.overlaps(l) {
+			if at, err := s.findPool(p.Name, p.Device); means(p.Device, at, err) {
 				return "pool " + p.Name
 			}
 		}
@@ -59,7 +95,14 @@ func (n *Node) idleUser(l location) string {
 			if d.Device == "" {
 				continue
 			}
-			if at, err := s.find(d.Device); err == nil && at.overlaps(l) && !errors.Is(s.checkForGuest(d.Device, at), ErrInUse) {
+			at, err := s.find(d.Device)
+			if !means(d.Device, at, err) {
+				continue
+			}
+			if err != nil {
+				at = l
+			}
+			if !errors.Is(s.checkForGuest(d.Device, at), ErrInUse) {
 				return userOf(v.Name)
 			}
 		}
@@ -67,24 +110,30 @@ func (n *Node) idleUser(l location) string {
 	return ""
 }
 
+const (
+	headerBytes   = 4096    // see docs/storage.md for the places of the copies
+	headerMagic   = "RINGO" // the headers of pools and of settings begin with it
+	bootCodeBytes = 440     // of an MBR
+)
+
 // wipe removes the headers from a location. Their second copies may be all that is left of them,
 // behind data that was written later. So more is cleared only if the first copy is there: the
-// location then counts as empty.
+// location then counts as empty. On a disk that was partitioned later, the first copy survives in
+// the boot code at most, and nothing else is cleared.
 func wipe(l location) (err error) {
 	d, err := partition(l.disk, l.partition)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, block.Sync(d), d.Close()) }()
-	const headerBytes = 4096 // see docs/storage.md for the places of the copies
 	size := d.Info().Size
 	edge := min(emptyEdge, size)
 	h, err := readHeader(l, d)
 	if err == nil && h.pool {
-		err = block.WriteAt(d, make([]byte, headerBytes), size/headerBytes*headerBytes-headerBytes)
+		err = clearHeader(d, size/headerBytes*headerBytes-headerBytes, headerBytes)
 	}
 	if err == nil && h.settings {
-		err = block.WriteAt(d, make([]byte, headerBytes), size/2/headerBytes*headerBytes)
+		err = clearHeader(d, size/2/headerBytes*headerBytes, headerBytes)
 	}
 	if err == nil {
 		h, err = readHeader(l, d)
@@ -92,8 +141,21 @@ func wipe(l location) (err error) {
 	if err != nil || !h.pool && !h.settings {
 		return err
 	}
+	if _, err := part.Read(d); l.partition == 0 && !errors.Is(err, part.ErrNone) {
+		return clearHeader(d, 0, bootCodeBytes)
+	}
 	if err := block.WriteAt(d, make([]byte, edge), size-edge); err != nil {
 		return err
 	}
 	return block.WriteAt(d, make([]byte, edge), 0)
+}
+
+// clearHeader zeroes the first n bytes of a header, unless other data has replaced it.
+func clearHeader(d block.Disk, at uint64, n int) error {
+	b := make([]byte, headerBytes)
+	if err := block.ReadAt(d, b, at); err != nil || !bytes.HasPrefix(b, []byte(headerMagic)) {
+		return err
+	}
+	clear(b[:n])
+	return block.WriteAt(d, b, at)
 }

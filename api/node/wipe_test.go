@@ -96,3 +96,57 @@ func TestWipeRefusesDisksInUse(t *testing.T) {
 		refused("sdc", "pool main")
 	})
 }
+
+// TestWipeKeepsALaterPartitionTable: a tool that keeps the boot code keeps the start of a pool's header.
+func TestWipeKeepsALaterPartitionTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, d := newRack(t), newDisk("divided")
+		require.NoError(t, pool.Create(d, 0))
+		before := make([]byte, 8*mib)
+		require.NoError(t, block.ReadAt(d, before, 0))
+		code := bytes.Clone(before[:440])
+		p := part.Partition{Number: 1, Type: part.LinuxData, ID: part.NewGUID(), Start: mib / 2, Size: 7 * mib}
+		require.NoError(t, part.Write(d, &part.Table{ID: part.NewGUID(), Partitions: []part.Partition{p}}))
+		require.NoError(t, block.WriteAt(d, bytes.Repeat([]byte("data"), int(p.Size/4)), p.Start))
+		require.NoError(t, block.ReadAt(d, before, 0))
+		copy(before, code)
+		require.NoError(t, block.WriteAt(d, before[:512], 0))
+
+		require.NoError(t, r.boot(onSda, d))
+		require.ErrorContains(t, r.use("web", 1), "ringoctl disk wipe sda")
+		require.NoError(t, r.WipeDisk("sda"))
+		after := make([]byte, len(before))
+		require.NoError(t, block.ReadAt(d, after, 0))
+		require.True(t, bytes.Equal(before[len(code):], after[len(code):]), "more than the header was erased")
+		require.NoError(t, r.use("web", 1))
+	})
+}
+
+// TestWipeRefusesASecondPath: a disk with two ports appears twice, with one serial number.
+func TestWipeRefusesASecondPath(t *testing.T) {
+	for _, c := range []struct {
+		config, user string
+	}{
+		{"pools: [{name: main, device: sda}]", "pool main"},
+		{"pools: [{name: main, device: serial-twin}]", "pool main"}, // ambiguous, so it is not open
+		{"node: {state: sda}\n" + one, "the node's settings"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, d, other := newRack(t), newDisk("twin"), newDisk("twin")
+			if c.user == "pool main" {
+				require.NoError(t, pool.Create(d, 0))
+			} else {
+				_, err := state.Create(d)
+				require.NoError(t, err)
+			}
+			require.NoError(t, pool.Create(other, 0))
+			ambiguous := r.boot(c.config, d, d, other) != nil
+			err := r.WipeDisk("sdb")
+			require.ErrorIs(t, err, node.ErrInUse, c.config)
+			require.ErrorContains(t, err, c.user)
+			if !ambiguous {
+				require.NoError(t, r.WipeDisk("sdc"), "it has the same serial number, but other content")
+			}
+		})
+	}
+}
