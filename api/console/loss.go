@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/bundle"
 	"ringo/storage/pool"
 )
 
@@ -30,7 +29,7 @@ func discard(k *Console, full, done string, f func(*pool.Pool, string) error) (r
 		default:
 			return nil
 		}
-		if users := k.usersOf(full); len(users) > 0 {
+		if users := k.cfg.Node.VolumeUsers()[full]; len(users) > 0 {
 			loss += "  VMs that use it: " + strings.Join(users, ", ") + "\n"
 		}
 		loss += k.recovery(full, earlier)
@@ -59,15 +58,4 @@ func (k *Console) recovery(full string, earlier []trashed) string {
 		return fmt.Sprintf("  the trash keeps it as it was until %s, or until the pool is full\n  to get it back: %s\n", x.expires(), command)
 	}
 	return finalLoss
-}
-
-// usersOf names the VMs whose definitions have a volume.
-func (k *Console) usersOf(full string) (names []string) {
-	for _, v := range k.cfg.Node.VMs() {
-		d := v.Definition()
-		if slices.Contains(d.BootVolumes(), full) || slices.ContainsFunc(d.Disks, func(x bundle.Disk) bool { return x.Volume == full }) {
-			names = append(names, v.Name())
-		}
-	}
-	return names
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -24,6 +25,26 @@ func (n *Node) diskUsers() (all []*bundle.VM) {
 		all = append(all, disksIn(name, text))
 	}
 	return all
+}
+
+// VolumeUsers gives for each POOL/NAME the VMs that have it, now or from their next start on, also
+// those that the node has left out.
+func (n *Node) VolumeUsers() map[string][]string {
+	n.defs.change.Lock()
+	defer n.defs.change.Unlock()
+	users := map[string][]string{}
+	for _, v := range n.diskUsers() {
+		volumes := slices.Clone(v.BootVolumes())
+		for _, d := range v.Disks {
+			volumes = append(volumes, d.Volume)
+		}
+		for _, name := range volumes {
+			if name != "" && !slices.Contains(users[name], v.Name) {
+				users[name] = append(users[name], v.Name)
+			}
+		}
+	}
+	return users
 }
 
 // disksIn reads the devices and volumes out of a definition that is not valid as a whole.

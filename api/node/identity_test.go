@@ -90,6 +90,7 @@ func TestRevertLeavesTheVolumeOfAVMThatIsLeftOut(t *testing.T) {
 				require.NoError(t, r.Define("db", []byte("{name: db, kernel: deaf"+withData), ""))
 			}
 			require.ErrorContains(t, r.boot(config, main, kept), "db")
+			require.Equal(t, map[string][]string{"main/data": {"db"}}, r.VolumeUsers(), why)
 			require.ErrorContains(t, revert(t, r.Node, "web", "before"), "which VM db has now", why)
 			require.EqualValues(t, 7, mark(t, r.Node, "main/data", 0))
 		})

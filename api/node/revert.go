@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
-	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/hv"
 	"ringo/storage/checkpoint"
@@ -59,12 +57,9 @@ func (n *Node) Revert(ctx context.Context, vm, name string, progress func(n uint
 
 // otherUser names a VM other than vm that has a volume, now or from its next start on.
 func (n *Node) otherUser(vm, volume string) string {
-	n.defs.change.Lock()
-	defer n.defs.change.Unlock()
-	for _, d := range n.diskUsers() {
-		isIt := func(k bundle.Disk) bool { return k.Volume == volume }
-		if d.Name != vm && (slices.ContainsFunc(d.Disks, isIt) || slices.Contains(d.BootVolumes(), volume)) {
-			return d.Name
+	for _, user := range n.VolumeUsers()[volume] {
+		if user != vm {
+			return user
 		}
 	}
 	return ""

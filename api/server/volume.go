@@ -54,13 +54,14 @@ func (s *Server) volumeRoutes(r *routes) {
 }
 
 func (s *Server) volumes() (all []v1.Volume) {
+	users := s.cfg.Node.VolumeUsers()
 	for _, p := range s.cfg.Node.Pools() {
 		open, err := p.Use()
 		if err != nil {
 			continue
 		}
 		for _, v := range open.Volumes() {
-			all = append(all, s.volume(p.Name+"/"+v.Name, v))
+			all = append(all, s.volume(p.Name+"/"+v.Name, v, users))
 		}
 	}
 	return all
@@ -68,22 +69,16 @@ func (s *Server) volumes() (all []v1.Volume) {
 
 // volume describes one. Its version changes with its size, and whenever a VM that has
 // it is started.
-func (s *Server) volume(full string, v pool.Info) v1.Volume {
+func (s *Server) volume(full string, v pool.Info, users map[string][]string) v1.Volume {
 	values := []any{s.boot, full, v.Size, s.uploads.count(full)}
-	var users []string
 	for _, vm := range s.cfg.Node.VMs() {
-		def := vm.Definition()
-		uses := slices.Contains(def.BootVolumes(), full)
-		for _, d := range def.Disks {
+		for _, d := range vm.Definition().Disks {
 			if d.Volume == full {
-				values, uses = append(values, vm.Name(), vm.Status().Starts), true
+				values = append(values, vm.Name(), vm.Status().Starts)
 			}
 		}
-		if uses {
-			users = append(users, vm.Name())
-		}
 	}
-	return v1.Volume{Name: full, Version: versionOf(values...), Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
+	return v1.Volume{Name: full, Version: versionOf(values...), Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users[full]...)}
 }
 
 // findVolume gives a volume with its pool.
@@ -97,7 +92,7 @@ func (s *Server) findVolume(full string) (*pool.Pool, v1.Volume, error) {
 	if i < 0 {
 		return nil, v1.Volume{}, fault(http.StatusNotFound, pool.ErrAbsent.Error()+": "+full, "look at the list of volumes")
 	}
-	return p, s.volume(full, all[i]), nil
+	return p, s.volume(full, all[i], s.cfg.Node.VolumeUsers()), nil
 }
 
 func (s *Server) volumeBody(full string) (*body[v1.Volume], error) {
