@@ -193,7 +193,7 @@ func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 	v, err := client.Get[v1.Volume](cmd.Context(), c, "/v1/volumes/"+args[0])
 	if err == nil && n < v.Size {
-		err = confirmLoss(cmd, c, &v, fmt.Sprintf("All behind its first %s will be cut off.", size(n)))
+		err = confirmLoss(cmd, c, &v, fmt.Sprintf("All behind its first %s will be cut off.", size(n)), shrinkCaveat)
 	}
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 func deleteVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 	v, err := client.Get[v1.Volume](cmd.Context(), c, "/v1/volumes/"+args[0])
 	if err == nil && !v.InUse { // the node refuses one that is
-		err = confirmLoss(cmd, c, &v, "It will be deleted.")
+		err = confirmLoss(cmd, c, &v, "It will be deleted.", "")
 	}
 	if err != nil {
 		return err

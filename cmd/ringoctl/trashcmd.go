@@ -13,8 +13,12 @@ import (
 	"ringo/api/v1"
 )
 
-// confirmLoss tells a person at a terminal what a volume is about to lose, and asks.
-func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss string) error {
+// shrinkCaveat says when a volume shrinks without a copy in the trash.
+const shrinkCaveat = "\nBut a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone."
+
+// confirmLoss tells a person at a terminal what a volume is about to lose, and asks. caveat
+// follows the promise of a restore.
+func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, caveat string) error {
 	if !asks(cmd) {
 		return nil
 	}
@@ -30,7 +34,7 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss string
 	if _, err := client.Get[[]v1.Trashed](cmd.Context(), c, "/v1/trash"); err != nil || v.Snapshot {
 		fmt.Fprintln(out, "This cannot be undone.")
 	} else {
-		fmt.Fprintln(out, "ringoctl volume restore brings it back for a day, or until the pool needs the space.")
+		fmt.Fprintln(out, "ringoctl volume restore brings it back for a day, or until the pool needs the space."+caveat)
 	}
 	return confirm(cmd)
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,6 +44,7 @@ func TestDestructiveCommandsAsk(t *testing.T) {
 		code, shown := onTerminal(t, "\n", args...)
 		require.Equal(t, exitFailed, code)
 		require.Regexp(t, `(?s)main/data has 2M.*use it: demo.*volume restore.*\[y/N\].*nothing was changed`, shown)
+		require.Equal(t, args[1] == "resize", strings.Contains(shown, "keeps no copy"), shown)
 		require.Regexp(t, `main/data +2M`, ok(t, "volume", "list"))
 	}
 	code, shown := onTerminal(t, "y\n", "volume", "resize", "main/data", "1M")

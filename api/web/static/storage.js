@@ -83,7 +83,8 @@ function resize(v) {
 	const n = gigabytes(v.size)
 	ask(`Resize ${v.name}`, h("div", null, h("label", null, "Size in GiB", n), h("p", {class: "hint"}, "What lies behind a smaller size is cut off.")), "Resize", {
 		result: () => {
-			if (toBytes(n) < v.size && !confirm(`Cut off the end of ${v.name}? ${aftermath(v)}`)) throw new Error("Nothing was changed.")
+			const caveat = "But a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone."
+			if (toBytes(n) < v.size && !confirm(`Cut off the end of ${v.name}? ${aftermath(v)} ${caveat}`)) throw new Error("Nothing was changed.")
 			return call("PATCH", path("volumes", v.name), {size: toBytes(n)}, v.version)
 		},
 	})
