@@ -110,8 +110,8 @@ func (a *adapter) gone() bool { return a.isolated.Load() || a.dev.Gone() }
 
 // isolate ends the DMA of all ports, since they are one PCI function.
 func (a *adapter) isolate() {
-	a.isolated.Store(true)
 	a.dev.Disable()
+	a.isolated.Store(true) // only now may the other ports end their requests
 }
 
 // mayHaveDisk rules out, without waiting, ports that are empty or have another kind of
