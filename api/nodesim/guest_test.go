@@ -119,7 +119,8 @@ func (g *guest) tick() {
 	}
 }
 
-// step reads back what was written, all of it in a new instance, and writes the next block.
+// step writes a block and then reads the one that it will overwrite next; a new instance reads
+// all first. The write comes first, so that it is what a lost path catches under way.
 func (g *guest) step(i instance, r *runner) {
 	if g.name == disklessVM {
 		g.mu.Lock()
@@ -131,16 +132,19 @@ func (g *guest) step(i instance, r *runner) {
 	if disk == nil || !g.checkMemory(i, memory) {
 		return
 	}
-	g.mu.Lock()
-	next := int((g.last + 1) % slots)
-	g.mu.Unlock()
-	for slot := range slots {
-		if (slot == next || !r.checked) && !g.checkSlot(i, disk, slot) {
+	for slot := 0; slot < slots && !r.checked; slot++ {
+		if !g.checkSlot(i, disk, slot) {
 			return
 		}
 	}
 	r.checked = true
+	if n, ok := g.write(i, disk, memory); ok {
+		g.checkSlot(i, disk, int((n+1)%slots))
+	}
+}
 
+// write writes and flushes the next block.
+func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	g.mu.Lock()
 	g.last++
 	n, slot := g.last, g.last%slots
@@ -152,10 +156,10 @@ func (g *guest) step(i instance, r *runner) {
 	}
 	g.mu.Unlock()
 	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slot * slotSize, Length: slotSize}) != nil || !i.runs()) {
-		return
+		return 0, false
 	}
 	if block.WriteAt(disk, g.encode(n), slot*slotSize) != nil || !i.runs() || block.Sync(disk) != nil || !i.runs() {
-		return
+		return 0, false
 	}
 	stored := memory != nil && block.WriteAt(memory, g.encode(n), 0) == nil && i.runs()
 	g.mu.Lock()
@@ -163,6 +167,7 @@ func (g *guest) step(i instance, r *runner) {
 	if g.content[slot], g.flushed = []uint64{n}, n; stored {
 		g.stored = n
 	}
+	return n, true
 }
 
 // checkMemory fails a VM that goes on from memory which is not its latest.
