@@ -14,6 +14,7 @@ import (
 	"ringo/hv/vcpu"
 	"ringo/machine"
 	"ringo/memory"
+	"ringo/memory/budget"
 )
 
 // board is the hardware of one VM while it is on: memory, vCPUs and devices.
@@ -25,6 +26,8 @@ type board struct {
 	efer    uint64 // bits that the guest may set in EFER
 	cr4     uint64 // and in CR4
 	clock   Clock
+	budget  *budget.Account // what this run has of Config.Budget, or nil
+	meter   *devices.Meter
 	gate    *gate
 	stage2  memory.Stage2
 	layout  *layout.Layout
@@ -108,6 +111,7 @@ func (b *board) stats() Stats {
 // failure halfway somebody may still hold a lock or an Area for good: then only
 // guest RAM, which checks each access, is given back.
 func (b *board) close() error {
+	defer b.repay()
 	if d := b.departure.Load(); d != nil {
 		_ = d.end() // nobody needs what it noted
 	}

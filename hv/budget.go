@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ringo/machine"
+	"ringo/memory/budget"
 )
 
 // Heap that a VM takes besides its devices, in bytes and rounded up.
@@ -30,3 +31,21 @@ func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
 	}.HostMemory()
 	return fixed + boardBytes + uint64(c.VCPUs)*cpuBytes, shared
 }
+
+// addBudget charges the fixed part, for the cards that the board has.
+func (b *board) addBudget() {
+	cfg := &b.vm.cfg
+	if cfg.Budget == nil {
+		return
+	}
+	var disks, nics int
+	if b.cards != nil {
+		disks, nics = len(b.cards.Disks), len(b.cards.NICs)
+	}
+	fixed, _ := cfg.hostMemory(disks, nics)
+	b.budget = budget.From(cfg.Budget)
+	b.budget.Force(fixed)
+}
+
+// repay gives back all that the board is charged for. Nothing acts for it any more.
+func (b *board) repay() { b.budget.Give(b.budget.Used()) }

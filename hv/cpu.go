@@ -3,6 +3,7 @@ package hv
 import (
 	"encoding/binary"
 	"fmt"
+	"sync/atomic"
 
 	"ringo/devices"
 	"ringo/devices/lapic"
@@ -34,6 +35,8 @@ type cpu struct {
 	notify func()
 	code   codeCache // instructions that access devices
 	emul   *emulator // finishes all other instructions
+
+	owed atomic.Uint64 // ticks that other threads have worked for it, and that are not booked yet
 
 	paging vcpu.Paging // scratch for the pager
 	state  x86.State   // scratch for Load and Store

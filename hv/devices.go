@@ -19,10 +19,12 @@ func (b *board) addDevices() (err error) {
 			return err
 		}
 	}
+	b.addBudget()
+	b.addMeter()
 	b.machine, err = machine.New(machine.Config{
 		Version: cfg.Machine, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
 		Cards: b.cards, VirtioConsole: cfg.VirtioConsole, Vsock: cfg.Vsock, Log: b.logf, Failed: b.devicePanicked,
-		PIO: b.pio, MMIO: b.mmio, Clock: b.clock, Layout: b.layout, Memory: b.space,
+		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
 		AddressBits: uint(b.policy.PhysAddrBits()),
 		LINT0:       b.cpus[0].lapic.LINT(apic.LINT0), Deliver: b.deliver,

@@ -86,7 +86,10 @@ func init() {
 func (c *cpu) proceed(*vcpu.Exit) bool { return true }
 
 // kicked meets the owner of the VM at the gate.
-func (c *cpu) kicked(*vcpu.Exit) bool { return c.board.gate.pass() }
+func (c *cpu) kicked(*vcpu.Exit) bool {
+	c.pay()
+	return c.board.gate.pass()
+}
 
 // deadline stops here until the owner has paused or stopped the VM.
 func (c *cpu) deadline(*vcpu.Exit) bool {

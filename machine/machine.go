@@ -13,6 +13,7 @@ import (
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/memory/budget"
 )
 
 // The machine versions.
@@ -57,6 +58,11 @@ type Config struct {
 	AddressBits uint
 	TSC         func() uint64
 	TSCHz       uint64
+
+	// Budget is what devices borrow heap from, and Meter counts the CPU time that drivers'
+	// threads spend on them. Either may be nil.
+	Budget *budget.Account
+	Meter  *devices.Meter
 
 	// LINT0 is the bootstrap processor's input for the PIC, Deliver carries an
 	// interrupt message to the local APICs and tells whether one has accepted it.

@@ -33,7 +33,7 @@ const guestCID = 3
 // that every VM has.
 func (m *Machine) addVirtio() error {
 	c := &m.cfg
-	h := virtio.Host{Machine: c.Version, Memory: c.Memory, Clock: c.Clock, Log: c.Log, Failed: c.Failed}
+	h := virtio.Host{Machine: c.Version, Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed}
 	if err := m.addCards(h); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ var (
 	ErrFormat     = errors.New("the table format cannot say this")
 	ErrQuota      = fmt.Errorf("memory quota of the VM is used up: %w", ErrNoFrames)
 	ErrPinned     = errors.New("guest memory is pinned")
+	ErrDiscarded  = errors.New("guest memory is discarded again and again while it is in use")
 	ErrClosed     = errors.New("guest memory is closed")
 	ErrStarted    = errors.New("dirty log runs already")
 	ErrStopped    = errors.New("dirty log does not run")
@@ -89,6 +90,10 @@ type Stage2 interface {
 	// Flush returns when no CPU can use a translation older than the call.
 	// The caller holds no lock that an exit needs.
 	Flush()
+	// Enter opens a Section for a reader in Go, which Flush waits for as it does for a CPU:
+	// what Lookup finds stays the guest's until Leave.
+	Enter() Section
+	Leave(Section)
 	// Root is what nCR3 or the EPT pointer takes (address only).
 	Root() HPA
 	// Tables is how many bytes the tables themselves take.

@@ -12,3 +12,5 @@ func (noStage2) Flush()                                   {}
 func (noStage2) Root() HPA                                { return 0 }
 func (noStage2) Tables() uint64                           { return 0 }
 func (noStage2) Close() error                             { return nil }
+func (noStage2) Enter() Section                           { return 0 }
+func (noStage2) Leave(Section)                            {}

@@ -102,3 +102,6 @@ const (
 // PinsSize is the most heap that Pins take for that many pieces, with the spare capacity
 // that append leaves.
 func PinsSize(pieces int) uint64 { return uint64(pieces*3/2+256) * (pinRangeBytes + pieceBytes) }
+
+// Size is the heap that p takes now. Release keeps it for the next request.
+func (p *Pins) Size() uint64 { return uint64(cap(p.ranges)*pinRangeBytes + cap(p.pieces)*pieceBytes) }

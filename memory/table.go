@@ -27,6 +27,8 @@ type Table struct {
 	retired []HPA // cut off, not yet free; under change
 	// walkers is held shared by everyone who follows entries.
 	walkers sync.RWMutex
+	// readers use frames that they have looked up.
+	readers readers
 
 	flush func()
 	watch watcher
@@ -75,6 +77,12 @@ func (t *Table) Tables() uint64 { return uint64(t.bytes.Load()) }
 // Generation rises with each change that makes a cached translation wrong.
 func (t *Table) Generation() uint64 { return t.generation.Load() }
 
+// Enter opens a Section that Flush waits for.
+func (t *Table) Enter() Section { return t.readers.enter() }
+
+// Leave closes it.
+func (t *Table) Leave(s Section) { t.readers.leave(s) }
+
 // Flush returns when no CPU can use a translation older than the call, and
 // frees the tables that were cut off before it.
 func (t *Table) Flush() {
@@ -85,6 +93,7 @@ func (t *Table) Flush() {
 	if t.flush != nil {
 		t.flush()
 	}
+	t.readers.wait()
 	if len(retired) == 0 {
 		return
 	}

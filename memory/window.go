@@ -47,21 +47,52 @@ func (w *Windows) Open() (Section, error) {
 	return w.find(section)
 }
 
+// TryOpen is Open that neither waits nor faults: false if a page has no frame.
+func (w *Windows) TryOpen() (Section, bool) {
+	s := w.space
+	section := s.Enter()
+	if w.known && w.seen == s.Generation() || w.refresh() {
+		return section, true
+	}
+	s.Leave(section)
+	return 0, false
+}
+
+// Populate gives all windows their frames. Unlike the other methods it may be called while
+// another goroutine uses them.
+func (w *Windows) Populate() error {
+	for i := range w.list {
+		if err := w.space.Populate(w.list[i].gpa, w.list[i].size); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openRounds is how often Open gives the windows frames that the guest then discards.
+const openRounds = 4
+
 // find looks the pages up again, because a frame was freed since.
 func (w *Windows) find(section Section) (Section, error) {
 	s := w.space
-	for {
-		w.seen = s.Generation()
-		missing := w.look()
-		if w.known = missing == nil; w.known {
-			return section, nil
-		}
+	for round := 0; !w.refresh(); round++ {
 		s.Leave(section)
-		if err := s.Populate(missing.gpa, missing.size); err != nil {
+		if round == openRounds {
+			return 0, ErrDiscarded
+		}
+		if err := w.Populate(); err != nil {
 			return 0, err
 		}
 		section = s.Enter()
 	}
+	return section, nil
+}
+
+// refresh tells whether all pages have frames now. The caller is in a Section.
+func (w *Windows) refresh() bool {
+	w.seen = w.space.Generation()
+	w.known = w.look() == nil
+	return w.known
 }
 
 // look fills in the pages' host addresses. It gives a window that lacks a

@@ -14,6 +14,7 @@ var (
 	errIndirect = errors.New("an indirect descriptor is not where it may be, or its table is no table")
 	errIndex    = errors.New("an index is beyond its queue")
 	errMany     = errors.New("more buffers are available than the queue has descriptors")
+	errWraps    = errors.New("a buffer reaches beyond the last address")
 	errShort    = errors.New("a buffer is too short for its request")
 )
 
@@ -34,16 +35,20 @@ type Chain struct {
 	Head []byte
 	// Request is the Model's; it stays when the Chain is used again.
 	Request any
+	// Progress is the Model's, for a chain that takes several turns. It begins at 0, and again
+	// after a restore.
+	Progress uint64
 
 	queue *Queue
 	id    uint16 // head of the chain, or the driver's buffer ID
 	slots uint16 // descriptors that it takes of a packed ring
 	next  *Chain // of the free ones
 
+	listed, charged uint32 // bytes of heap: of Out and In, and of the Request's slices
+
 	written uint32
 	tail    [1]byte // the status, if the chain ends with one
 	tailed  bool
-	late    bool // the status has to wait for a frame
 }
 
 // Queue is where the chain came from.
@@ -79,6 +84,8 @@ func (c *Chain) add(addr uint64, n uint32, flags uint16) error {
 	switch {
 	case flags&descIndirect != 0:
 		return errIndirect
+	case addr+b.Len < addr:
+		return errWraps
 	case len(c.Out)+len(c.In) == c.queue.device.kind.Chain:
 		return errLong
 	case flags&descWrite != 0:
@@ -129,7 +136,21 @@ func (q *Queue) access(p []byte, a memory.GPA, write bool) bool {
 }
 
 // ReadAt fills p from Out, off bytes behind its start.
-func (c *Chain) ReadAt(p []byte, off uint64) error {
+func (c *Chain) ReadAt(p []byte, off uint64) error { return c.read(p, off, false) }
+
+// read copies guest memory; for a foreign thread only if it is present.
+func (q *Queue) read(p []byte, a memory.GPA, foreign bool) error {
+	m := q.device.host.Memory
+	switch {
+	case !foreign:
+		return m.ReadAt(p, a)
+	case m.TryRead(p, a):
+		return nil
+	}
+	return ErrLater
+}
+
+func (c *Chain) read(p []byte, off uint64, foreign bool) error {
 	s := span{c.Out, off, uint64(len(p))}
 	for len(p) > 0 {
 		a, n := s.next()
@@ -137,7 +158,7 @@ func (c *Chain) ReadAt(p []byte, off uint64) error {
 			return errShort
 		}
 		if !c.queue.access(p[:n], a, false) {
-			if err := c.queue.device.host.Memory.ReadAt(p[:n], a); err != nil {
+			if err := c.queue.read(p[:n], a, foreign); err != nil {
 				return err
 			}
 		}
@@ -164,9 +185,9 @@ func (c *Chain) WriteAt(p []byte, off uint64) error {
 	return nil
 }
 
-// WriteNow is WriteAt that does not wait for a frame, for data that may be lost:
-// whoever sends it must not stand still because this guest lacks memory. The
-// error is then memory.ErrNoFrames.
+// WriteNow is WriteAt within the bounds of the turn, for which the caller is between Begin
+// and End. The error is ErrLater if memory is not present and this turn may not fault it in,
+// and memory.ErrNoFrames if the host has none.
 func (c *Chain) WriteNow(p []byte, off uint64) error {
 	s := span{c.In, off, uint64(len(p))}
 	for len(p) > 0 {
@@ -178,7 +199,7 @@ func (c *Chain) WriteNow(p []byte, off uint64) error {
 			p = p[n:]
 			continue
 		}
-		if err := c.queue.device.writeNow(p[:n], a); err != nil {
+		if err := c.queue.writeNow(p[:n], a); err != nil {
 			return err
 		}
 		p = p[n:]
@@ -199,15 +220,25 @@ func (c *Chain) Fill(head []byte, pieces [][]byte, n int) bool {
 	return ok
 }
 
-func (d *Device) writeNow(p []byte, a memory.GPA) error {
-	m := d.host.Memory
-	for !m.TryWrite(p, a) {
-		end := a + memory.GPA(len(p))
-		for g := a; g < end; g = (g + memory.GPA(memory.Page4K)) &^ memory.GPA(memory.Page4K-1) {
-			if err := m.Fault(g, memory.Read|memory.Write); err != nil {
+// writeNow writes page by page, each with one fault at most.
+func (q *Queue) writeNow(p []byte, a memory.GPA) error {
+	const page = uint64(memory.Page4K)
+	m := q.device.host.Memory
+	for len(p) > 0 {
+		n := min(uint64(len(p)), page-uint64(a)%page)
+		if !m.TryWrite(p[:n], a) {
+			if q.foreign || q.spent() {
+				q.Leave()
+				return ErrLater
+			}
+			if err := m.Fault(a, memory.Read|memory.Write); err != nil {
 				return err
 			}
+			if !m.TryWrite(p[:n], a) {
+				return memory.ErrDiscarded
+			}
 		}
+		p, a = p[n:], a+memory.GPA(n)
 	}
 	return nil
 }

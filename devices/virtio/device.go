@@ -9,6 +9,7 @@ import (
 	"ringo/devices"
 	"ringo/devices/pci"
 	"ringo/memory"
+	"ringo/memory/budget"
 	"ringo/snapshot"
 )
 
@@ -17,6 +18,10 @@ type Host struct {
 	Machine string // the machine version, which freezes the features
 	Memory  *memory.Space
 	Clock   devices.Clock
+	// Budget is what queues borrow from beyond their HostMemory; nil is unlimited.
+	Budget *budget.Account
+	// Meter, if set, paces deferred turns and is charged for the work of drivers' threads.
+	Meter *devices.Meter
 	// Log, if set, is told once what a driver did wrong.
 	Log func(format string, args ...any)
 	// Failed, if set, is told of a panic in a device that somebody called who does not
@@ -113,7 +118,8 @@ func New(name string, h Host, t Type, m Model) (*Device, error) {
 		q := &d.queues[i]
 		q.Index, q.device, q.max = i, d, t.Queues[i]
 		q.near, q.far = h.Memory.NewRecent(), h.Memory.NewRecent()
-		d.tasks[i] = h.Clock.NewTimer(q.serve)
+		d.tasks[i] = h.Clock.NewTimer(q.task)
+		q.debt, q.trimmer = -queueAllowance, h.Clock.NewTimer(q.trim)
 		q.lazy.reminder = h.Clock.NewTimer(q.remind)
 	}
 	d.describe()

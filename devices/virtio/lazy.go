@@ -84,8 +84,8 @@ func (q *Queue) remind() {
 // another. Where that cannot be read it says true: a needless interrupt does no harm.
 // mu is held.
 func (q *Queue) wants(from, to position) bool {
-	section, err := q.out.Open()
-	if err != nil {
+	section, ok := q.out.TryOpen()
+	if !ok {
 		return true
 	}
 	defer q.device.host.Memory.Leave(section)

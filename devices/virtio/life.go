@@ -139,7 +139,13 @@ func (d *Device) drain(ctx context.Context) error {
 	defer d.draining.Store(false)
 	late := time.NewTimer(patience)
 	defer late.Stop()
-	for d.busy() {
+	for {
+		for i := range d.queues {
+			d.queues[i].finishLate() // their timers stand still
+		}
+		if !d.busy() {
+			return nil
+		}
 		select {
 		case <-d.drained:
 		case <-late.C:
@@ -148,7 +154,6 @@ func (d *Device) drain(ctx context.Context) error {
 			return fmt.Errorf("requests are still under way: %w", ctx.Err())
 		}
 	}
-	return nil
 }
 
 // wake has drain look again.
@@ -186,6 +191,7 @@ func (d *Device) Close() error {
 	for i, t := range d.tasks {
 		t.Stop()
 		d.queues[i].lazy.reminder.Stop()
+		d.queues[i].trimmer.Stop()
 	}
 	if c, ok := d.model.(Closer); ok {
 		c.Close()

@@ -116,6 +116,11 @@ func (r *packed) take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool
 	}
 }
 
+func (r *packed) untake(c *Chain) {
+	r.next.advance(r.size-c.slots, r.size) // a round ahead of where it was
+	r.next.wrap = !r.next.wrap
+}
+
 func (r *packed) arm(w *memory.Windows) bool {
 	if r.event && r.armed != r.next {
 		w.At(areaDevice).Store32(0, r.next.bits()|eventDesc<<16)

@@ -10,29 +10,23 @@ import (
 // Pop takes the next chain; nil if there is none, and then the queue is served
 // again when there is. The caller is between Begin and End.
 func (q *Queue) Pop() *Chain {
-	if q.turn == 0 {
+	if q.spent() {
 		q.over = true
 		return nil
 	}
-	q.turn--
-	if n := len(q.again); n > 0 {
-		c := q.again[n-1]
-		if n := q.device.kind.Head; c.Head == nil && n != 0 { // it was restored
-			if err := q.takeHead(&fetcher{q: q}, c, n); err != nil {
-				q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
-				return nil
-			}
-		}
-		q.again = q.again[:n-1]
-		q.busy.Add(1)
-		q.waiting.Add(-1)
-		return c
+	if q.debt > 0 && !q.afford() {
+		return nil
+	}
+	if len(q.again) > 0 {
+		return q.popAgain()
 	}
 	if !q.device.running.Load() {
 		return nil
 	}
 	c := q.chain()
 	ok, err := q.take(c)
+	c.chargeLists()
+	q.turn -= c.work()
 	if err == nil && ok && q.busy.Add(1)+q.waiting.Load() > int32(q.regs.size) {
 		q.busy.Add(-1)
 		err = errMany
@@ -44,6 +38,34 @@ func (q *Queue) Pop() *Chain {
 		c.next, q.spare = q.spare, c
 		return nil
 	}
+	return c
+}
+
+// work is what popping the chain costs of a turn.
+func (c *Chain) work() int { return 1 + (len(c.Out)+len(c.In))>>1 }
+
+// popAgain takes a chain that was popped before. In the guest's own turn it costs little, so
+// that a frame which needs all chains of the queue fits into one.
+func (q *Queue) popAgain() *Chain {
+	last := len(q.again) - 1
+	c := q.again[last]
+	if n := q.device.kind.Head; c.Head == nil && n != 0 { // it was restored
+		if err := q.takeHead(&fetcher{q: q}, c, n); err == ErrLater {
+			c.Head, q.over = nil, true
+			return nil
+		} else if err != nil {
+			q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
+			return nil
+		}
+	}
+	if q.foreign {
+		q.turn -= c.work()
+	} else {
+		q.turn--
+	}
+	q.again = q.again[:last]
+	q.busy.Add(1)
+	q.waiting.Add(-1)
 	return c
 }
 
@@ -69,21 +91,29 @@ func (q *Queue) chain() *Chain {
 		return &Chain{queue: q}
 	}
 	q.spare, c.next = c.next, nil
-	c.Out, c.In = c.Out[:0], c.In[:0]
+	c.Out, c.In, c.Progress = c.Out[:0], c.In[:0], 0
 	return c
 }
 
 // take fills in c. All that it copies is mostly present, and then copied in one
 // Section.
 func (q *Queue) take(c *Chain) (bool, error) {
-	section, err := q.in.Open()
-	if err != nil {
-		return false, err
+	section, open := q.in.TryOpen()
+	if !open {
+		if q.foreign {
+			q.over = true
+			return false, nil
+		}
+		var err error
+		if section, err = q.in.Open(); err != nil {
+			return false, err
+		}
 	}
 	f := fetcher{q: q, section: section, inside: true}
 	indirect, ok, err := q.ring.take(q.in, c)
-	for !ok && err == nil && q.ring.arm(q.in) {
+	if !ok && err == nil && q.ring.arm(q.in) {
 		indirect, ok, err = q.ring.take(q.in, c)
+		q.over = q.over || !ok // the driver has taken back what it offered
 	}
 	if err == nil && indirect.flags != 0 {
 		err = q.takeTable(&f, c, &indirect)
@@ -92,6 +122,11 @@ func (q *Queue) take(c *Chain) (bool, error) {
 		err = q.takeHead(&f, c, n)
 	}
 	f.leave()
+	if err != nil && err == ErrLater {
+		q.ring.untake(c)
+		q.over = true
+		return false, nil
+	}
 	return ok, err
 }
 
@@ -118,7 +153,7 @@ func (f *fetcher) fetch(p []byte, a memory.GPA) error {
 		}
 		f.leave()
 	}
-	return f.q.device.host.Memory.ReadAt(p, a)
+	return f.q.read(p, a, f.q.foreign)
 }
 
 // takeHead copies the first n bytes of a chain, which mostly are in one buffer.
@@ -136,7 +171,7 @@ func (q *Queue) takeHead(f *fetcher, c *Chain, n int) error {
 	}
 	f.leave()
 	c.Head = c.Head[:min(uint64(n), Len(c.Out))]
-	return c.ReadAt(c.Head, 0)
+	return c.read(c.Head, 0, q.foreign)
 }
 
 // takeTable adds the descriptors of an indirect table, of which it takes one
@@ -169,6 +204,9 @@ func (c *Chain) addInOrder(p []byte) error {
 	for ; len(p) >= 16; p = p[16:] {
 		half := binary.LittleEndian.Uint64(p[8:])
 		b := Buffer{memory.GPA(binary.LittleEndian.Uint64(p)), uint64(uint32(half))}
+		if b.GPA+memory.GPA(b.Len) < b.GPA {
+			return errWraps
+		}
 		switch half >> 48 & (descWrite | descIndirect) {
 		case 0:
 			if len(in) != 0 {

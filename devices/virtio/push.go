@@ -2,6 +2,7 @@ package virtio
 
 import (
 	"fmt"
+	"slices"
 
 	"ringo/memory"
 )
@@ -31,60 +32,83 @@ func (q *Queue) push(c *Chain, more bool) {
 	q.flush()
 }
 
-// flush gives all chains back that are done. mu is held, and free when it
-// returns.
+// flush gives all chains back that are done. mu is held, and free when it returns. Any thread
+// may get here, so it neither waits nor faults: what lacks a frame is left to finishLate.
 func (q *Queue) flush() {
-	n := len(q.done)
-	interrupt, late := q.giveBack()
+	n, interrupt, later := q.giveBack()
 	if interrupt {
 		q.device.interrupt(int(q.vector.Load()))
 	}
-	q.release(n - len(late))
-	for _, c := range late {
-		c.finish()
+	q.release(n)
+	if later {
+		q.Later()
+		q.device.wake()
 	}
 }
 
 // giveBack is the part of flush that needs mu. Whatever happens in it, mu is free
 // then: others may wait for it who act for other guests too.
-func (q *Queue) giveBack() (interrupt bool, late []*Chain) {
+func (q *Queue) giveBack() (n int, interrupt, later bool) {
 	defer q.mu.Unlock()
 	if q.live && !q.device.broken.Load() {
-		interrupt, late = q.write()
+		section, ok := q.out.TryOpen()
+		if !ok {
+			return 0, false, true // all stay, in their order
+		}
+		interrupt = q.write(section)
 		if q.lazy.on {
 			q.lazy.on = false
 			interrupt = q.owe(interrupt)
 		}
 	}
 	for _, c := range q.done {
-		if len(late) == 0 || !c.late {
-			c.next, q.freed = q.freed, c
-		}
+		c.next, q.freed = q.freed, c
 	}
-	q.done = q.done[:0]
-	return interrupt, late
+	n, q.done = len(q.done), q.done[:0]
+	later, q.starved = q.starved || len(q.late) != 0, false
+	return n, interrupt, later
 }
 
-// write puts the chains into the ring and shows them to the driver. It tells
-// whether that wants an interrupt, and which chains have no frame for their
-// status.
-func (q *Queue) write() (interrupt bool, late []*Chain) {
-	section, err := q.out.Open()
-	if err != nil {
-		q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
-		return false, nil
-	}
+// write puts the chains into the ring, shows them to the driver and leaves the Section. It
+// tells whether the driver wants an interrupt. Chains without a frame for their status move
+// from done to late.
+func (q *Queue) write(section memory.Section) (interrupt bool) {
+	late := len(q.late)
 	for _, c := range q.done {
 		if c.tailed && !c.writeTail() {
-			c.late = true
-			late = append(late, c)
+			q.late = append(q.late, c)
 			continue
 		}
 		q.ring.put(q.out, c, c.written)
 	}
 	interrupt = q.ring.publish(q.out)
 	q.device.host.Memory.Leave(section)
-	return interrupt, late
+	if len(q.late) != late {
+		q.done = slices.DeleteFunc(q.done, func(c *Chain) bool { return slices.Contains(q.late[late:], c) })
+	}
+	return interrupt
+}
+
+// finishLate gives back the chains that flush had to leave. The caller works for this guest
+// alone.
+func (q *Queue) finishLate() {
+	q.mu.Lock()
+	late, rings, waits := q.late, q.out, len(q.done) != 0 && !q.quiet
+	q.late = nil
+	q.mu.Unlock()
+	if waits {
+		if err := rings.Populate(); err != nil {
+			q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
+		}
+		if q.mu.Lock(); q.quiet {
+			q.mu.Unlock()
+		} else {
+			q.flushAny()
+		}
+	}
+	for _, c := range late {
+		c.finish()
+	}
 }
 
 // writeTail writes the status if that needs no waiting. The caller is in a
@@ -99,8 +123,8 @@ func (c *Chain) writeTail() bool {
 
 // finish writes the status in the slow way, and gives the chain back.
 func (c *Chain) finish() {
-	c.late, c.tailed = false, false
-	if n := Len(c.In); n != 0 {
+	c.tailed = false
+	if n := Len(c.In); n != 0 && !c.queue.device.broken.Load() {
 		if err := c.WriteAt(c.tail[:], n-1); err != nil {
 			c.Fail(err)
 		}
@@ -149,6 +173,18 @@ func (q *Queue) Keep(c *Chain) {
 		q.flushAny() // this may have been the one that the last Push said would follow
 	}
 	q.release(1)
+}
+
+// Requeue is Keep for a chain that needs another turn, which is scheduled.
+func (q *Queue) Requeue(c *Chain) {
+	q.Keep(c)
+	q.ReplayLater()
+}
+
+// ReplayLater is Replay in a deferred turn.
+func (q *Queue) ReplayLater() {
+	q.requeued.Store(true)
+	q.Later()
 }
 
 // release counts chains that the Model no longer has.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/devices"
 	"ringo/memory"
 )
 
@@ -29,28 +30,37 @@ type Queue struct {
 	regs   queueRegisters
 
 	serving sync.Mutex
-	turn    int  // chains that may still be popped before others have their turn
-	over    bool // some were left
-	ring    ring // changes only under both locks
+	turn    int    // work that may still be done before others have their turn
+	over    bool   // some was left
+	foreign bool   // the turn began with TryBegin
+	frames  uint64 // Memory.Used at its start
+	ring    ring   // changes only under both locks
 	in      *memory.Windows
 	near    *memory.Recent
 	spare   *Chain
 	again   []*Chain // those that Pop gives first, from the end
 	table   []byte   // copy of an indirect table
 
-	mu    sync.Mutex
-	live  bool // the queue is enabled; changes only under both locks
-	out   *memory.Windows
-	far   *memory.Recent
-	done  []*Chain // on their way back
-	freed *Chain
-	kept  []*Chain
-	quiet bool // between Gather and Show
-	lazy  lazy
+	debt     int // bytes of the chains' slices, less the allowance and what is borrowed
+	borrowed int
+	trimmer  devices.Timer
 
-	vector  atomic.Uint32
-	busy    atomic.Int32 // chains that the Model has
-	waiting atomic.Int32 // kept and again
+	mu      sync.Mutex
+	live    bool // the queue is enabled; changes only under both locks
+	out     *memory.Windows
+	far     *memory.Recent
+	done    []*Chain // on their way back
+	freed   *Chain
+	kept    []*Chain
+	quiet   bool // between Gather and Show
+	lazy    lazy
+	late    []*Chain // done, but their status has no frame
+	starved bool     // Pop waits for a chain to come back
+
+	vector   atomic.Uint32
+	busy     atomic.Int32 // chains that the Model has
+	waiting  atomic.Int32 // kept and again
+	requeued atomic.Bool  // the next deferred turn takes what is kept
 }
 
 // newRing makes a ring of the format that the driver has chosen.
@@ -113,51 +123,5 @@ func (q *Queue) detach() {
 		*list = (*list)[:0]
 	}
 	q.waiting.Store(0)
+	q.shed()
 }
-
-// Begin takes the right to pop, which one goroutine has at a time. If it says
-// false the queue is not in use, and End is not called.
-func (q *Queue) Begin() bool {
-	q.serving.Lock()
-	if !q.live || !q.device.running.Load() || !q.device.function.Master() {
-		q.serving.Unlock()
-		return false
-	}
-	q.turn = turnChains
-	return true
-}
-
-// turnChains is how many chains are popped in one turn.
-const turnChains = 1024
-
-// Leave ends the turn: Pop gives no more chains, and the rest is served later.
-func (q *Queue) Leave() { q.turn = 0 }
-
-// End gives the right back. What was left is served on a goroutine of its own: a
-// driver whose buffers lie over its own rings could keep a vCPU here for ever.
-func (q *Queue) End() {
-	over := q.over
-	q.over = false
-	q.serving.Unlock()
-	if over {
-		q.Later()
-	}
-}
-
-// settle returns when nobody serves who does not know that the device has
-// stopped.
-func (q *Queue) settle() {
-	q.serving.Lock()
-	defer q.serving.Unlock()
-}
-
-// serve has the Model take what is available.
-func (q *Queue) serve() {
-	if q.Begin() {
-		q.device.model.Serve(q)
-		q.End()
-	}
-}
-
-// Later has the Model serve the queue again, on a goroutine of its own.
-func (q *Queue) Later() { q.device.tasks[q.Index].Reset(0) }

@@ -21,6 +21,8 @@ type ring interface {
 	// take copies the next chain's direct descriptors to c; false if there is
 	// none. An indirect one is not added, but given back: its flags are not 0.
 	take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool, err error)
+	// untake undoes the take that gave c.
+	untake(c *Chain)
 	// arm asks the driver to notify when it makes the next chain available. It
 	// tells whether that has happened meanwhile.
 	arm(w *memory.Windows) bool

@@ -229,6 +229,9 @@ func (d *Device) take(s *saved) {
 		if from.live {
 			q.attach(from.ring, from.in, from.out)
 			q.kept = append(q.kept, from.chains...)
+			for _, c := range from.chains {
+				c.chargeLists()
+			}
 			q.waiting.Store(int32(len(q.kept)))
 		}
 	}

@@ -131,27 +131,43 @@ func (m *model) Serve(q *virtio.Queue) {
 		return
 	}
 	for c := q.Pop(); c != nil; c = q.Pop() {
+		done := true
 		switch q.Index {
 		case inflateQueue:
-			m.inflate(c)
+			done = m.inflate(c)
 		case deflateQueue: // a page that is touched again gets a frame by itself
 		default:
-			m.reported(c)
+			done = m.reported(c)
+		}
+		if !done {
+			q.Unpop([]*virtio.Chain{c})
+			q.Leave()
+			return
 		}
 		q.Push(c, 0, false)
 	}
 }
 
-// inflate frees the pages whose numbers the chain holds, neighbours together.
-func (m *model) inflate(c *virtio.Chain) {
+// What freeing costs of a turn.
+const (
+	listWork     = 4         // to read 256 page numbers
+	discardWork  = 1         // for each range, which may take a TLB flush,
+	bytesPerWork = 256 << 10 // and 1 more for so many of its bytes
+	reportStep   = 64 << 20  // of a reported buffer is freed at a time
+)
+
+// inflate frees the pages whose numbers the chain holds, neighbours together. It says false if
+// the turn ends first.
+func (m *model) inflate(c *virtio.Chain) bool {
+	q, size := c.Queue(), virtio.Len(c.Out)&^3
 	var run memory.Range
-	for off, left := uint64(0), virtio.Len(c.Out)&^3; left > 0; {
-		p := m.pages[:min(left, uint64(len(m.pages)))]
-		if err := c.ReadAt(p, off); err != nil {
+	for more := true; more && c.Progress < size; {
+		p := m.pages[:min(size-c.Progress, uint64(len(m.pages)))]
+		if err := c.ReadAt(p, c.Progress); err != nil {
 			c.Fail(err)
-			return
+			return true
 		}
-		off, left = off+uint64(len(p)), left-uint64(len(p))
+		c.Progress += uint64(len(p))
 		for ; len(p) > 0; p = p[4:] {
 			g := memory.GPA(binary.LittleEndian.Uint32(p)) << pageShift
 			switch {
@@ -160,17 +176,20 @@ func (m *model) inflate(c *virtio.Chain) {
 			case run.Size != 0 && g+pageSize == run.GPA:
 				run = memory.Range{GPA: g, Size: run.Size + pageSize}
 			default:
-				m.free(run)
+				m.free(q, run)
 				run = memory.Range{GPA: g, Size: pageSize}
 			}
 		}
+		more = q.Spend(listWork)
 	}
-	m.free(run)
+	m.free(q, run)
+	return c.Progress == size
 }
 
 // free gives back the frames of whole pages. What is pinned stays, and what is no
 // RAM is the driver's mistake, which harms nobody.
-func (m *model) free(r memory.Range) {
+func (m *model) free(q *virtio.Queue, r memory.Range) {
+	q.Spend(discardWork + int(r.Size/bytesPerWork))
 	end := (uint64(r.GPA) + r.Size) &^ (pageSize - 1)
 	start := (uint64(r.GPA) + pageSize - 1) &^ (pageSize - 1)
 	if start < end {
@@ -180,11 +199,23 @@ func (m *model) free(r memory.Range) {
 
 // reported frees pages that the guest does not use now: they are the chain's
 // buffers. It may use them again as soon as it has the chain back, and finds
-// zeros.
-func (m *model) reported(c *virtio.Chain) {
+// zeros. It says false if the turn ends first.
+func (m *model) reported(c *virtio.Chain) bool {
+	q, skip, first := c.Queue(), c.Progress, true
 	for _, b := range c.In {
-		m.free(memory.Range{GPA: b.GPA, Size: min(b.Len, m.memory.Size())})
+		size := min(b.Len, m.memory.Size())
+		at := min(skip, size)
+		for skip -= at; at < size; first = false {
+			if !first && !q.Spend(0) {
+				return false
+			}
+			g := b.GPA + memory.GPA(at)
+			n := min(size-at, reportStep-uint64(g)%reportStep)
+			m.free(q, memory.Range{GPA: g, Size: n})
+			at, c.Progress = at+n, c.Progress+n
+		}
 	}
+	return true
 }
 
 // HostMemory is the heap that the device needs; see virtio.HostMemory.

@@ -44,14 +44,16 @@ type model struct {
 	writeback atomic.Bool
 	queues    []queue
 	retry     devices.Timer
+	meter     *devices.Meter
 }
 
 // queue is what one of the device's queues needs. It is the Completer of its
 // requests, whose Tags are their places in the list.
 type queue struct {
-	model    *model
-	batch    []*block.Request
-	requests atomic.Pointer[[]*request]
+	model      *model
+	batch      []*block.Request
+	requests   atomic.Pointer[[]*request]
+	submitting atomic.Bool // Serve is in the disk's Submit
 }
 
 var schema = snapshot.Schema{Name: "virtio-blk", Version: 1}
@@ -67,7 +69,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	if err != nil {
 		return nil, fmt.Errorf("disk %s: %w", c.Name, err)
 	}
-	m := &model{disk: c.Disk, serial: c.Serial, hold: c.Hold, onHold: c.OnHold, queues: make([]queue, c.Queues)}
+	m := &model{disk: c.Disk, serial: c.Serial, hold: c.Hold, onHold: c.OnHold, meter: h.Meter, queues: make([]queue, c.Queues)}
 	if m.serial == "" {
 		m.serial = i.Serial
 	}
@@ -123,7 +125,7 @@ func (m *model) owns(r *block.Request) bool {
 // again tries what was held.
 func (m *model) again() {
 	for i := range m.queues {
-		m.device.Queue(i).Replay()
+		m.device.Queue(i).ReplayLater()
 	}
 }
 

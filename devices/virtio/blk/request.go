@@ -3,6 +3,7 @@ package blk
 import (
 	"encoding/binary"
 	"errors"
+	"math/rand/v2"
 
 	"ringo/devices/virtio"
 	"ringo/memory"
@@ -44,6 +45,8 @@ type request struct {
 	chain *virtio.Chain
 	pins  memory.Pins
 	in    uint64 // bytes for the device to write, with the status
+	rest  uint64 // bytes of data behind the part that is under way
+	skip  uint32 // completions until the next one that is timed
 	buf   [max(segmentSize, idSize)]byte
 }
 
@@ -54,7 +57,7 @@ func (q *queue) requestOf(c *virtio.Chain) *request {
 		return r
 	}
 	list := *q.requests.Load()
-	r := &request{model: q.model, chain: c}
+	r := &request{model: q.model, chain: c, skip: rand.Uint32N(sampleEvery)}
 	r.Done, r.Tag = q, uint64(len(list))
 	c.Request = r
 	list = append(list, r)
@@ -69,7 +72,9 @@ func (m *model) Serve(q *virtio.Queue) {
 	batch, size := own.batch[:0], uint64(0)
 	for c := q.Pop(); c != nil; c = q.Pop() {
 		r := own.requestOf(c)
-		if status, down := r.prepare(); down {
+		status, down := r.prepare()
+		c.Charge(r.pins.Size())
+		if down {
 			batch = append(batch, &r.Request)
 		} else {
 			r.finish(status, 0, false)
@@ -79,16 +84,22 @@ func (m *model) Serve(q *virtio.Queue) {
 		}
 	}
 	own.batch = batch
-	switch len(batch) {
-	case 0:
-	case 1:
+	if len(batch) == 0 {
+		return
+	}
+	own.submitting.Store(true)
+	if len(batch) == 1 {
 		m.disk.Submit(q.Index, batch)
-	default:
+	} else {
 		q.Gather()
 		m.disk.Submit(q.Index, batch)
 		q.Show()
 	}
+	own.submitting.Store(false)
 }
+
+// Shed implements virtio.Shedder.
+func (r *request) Shed() { r.pins = memory.Pins{} }
 
 // prepare fills in what the disk is to do. If it is nothing, there is a status
 // at once.
@@ -101,7 +112,7 @@ func (r *request) prepare() (status uint8, down bool) {
 		return statusIOError, false
 	}
 	r.Offset = offset(header[8:])
-	r.Length, r.FUA, r.Unmap = 0, !r.model.writeback.Load(), false
+	r.Length, r.rest, r.FUA, r.Unmap = 0, 0, !r.model.writeback.Load(), false
 	switch binary.LittleEndian.Uint32(header) {
 	case typeIn:
 		r.Op = block.Read
@@ -126,10 +137,20 @@ func (r *request) prepare() (status uint8, down bool) {
 // product would wrap.
 func offset(sector []byte) uint64 { return min(binary.LittleEndian.Uint64(sector), 1<<54) * sectorSize }
 
-// data pins what is read or written, where it lies.
+// data pins what is read or written, where it lies. A large request goes to the disk in parts,
+// one after the other.
 func (r *request) data(off, n uint64, write bool) (status uint8, down bool) {
 	if n > segMax*sizeMax {
 		return statusIOError, false
+	}
+	if n > partMax {
+		// The disk sees only parts, and must change nothing for a request that is wrong.
+		if i := r.model.disk.Info(); r.Offset > i.Size || n > i.Size-r.Offset || n%uint64(i.Sector) != 0 {
+			return statusIOError, false
+		}
+		done := r.chain.Progress
+		part := min(n-done, partMax)
+		r.Offset, r.rest, off, n = r.Offset+done, n-done-part, off+done, part
 	}
 	if err := r.chain.Pin(&r.pins, off, n, write); err != nil {
 		r.pins.Release()
@@ -174,16 +195,39 @@ func (r *request) id() uint8 {
 	return statusOK
 }
 
-// Complete is called by the disk.
+// sampleEvery is how many completions one that is timed stands for, on average.
+const sampleEvery = 32
+
+// Complete is called by the disk. What a driver's thread does here is charged to the VM; the
+// thread that submits is charged anyway.
 func (q *queue) Complete(done *block.Request, more bool) {
 	defer q.model.device.Guard()
 	r := (*q.requests.Load())[done.Tag]
+	if r.skip > 0 {
+		r.skip--
+		r.complete(more)
+		return
+	}
+	r.skip = rand.Uint32N(2*sampleEvery - 1) // so that a guest cannot tell which one is next
+	meter, own := q.model.meter, q.submitting.Load()
+	start := meter.Now()
+	if r.complete(more); !own {
+		meter.Charge(start, sampleEvery)
+	}
+}
+
+func (r *request) complete(more bool) {
 	r.pins.Release()
 	r.Pieces = nil
+	if r.Err == nil && r.rest != 0 {
+		r.chain.Progress += r.Length
+		r.chain.Queue().Requeue(r.chain)
+		return
+	}
 	if r.Err == nil {
 		written := uint64(0)
 		if r.Op == block.Read {
-			written = r.Length
+			written = r.in - 1
 		}
 		r.finish(statusOK, written, more)
 		return

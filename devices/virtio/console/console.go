@@ -111,9 +111,12 @@ func (c *Console) Input(p []byte) int {
 	m.input = append(m.input, p[:n]...)
 	m.full = m.full || n < len(p)
 	m.mu.Unlock()
-	if q := c.Queue(receiveQueue); q.Begin() {
+	q := c.Queue(receiveQueue)
+	if ok, busy := q.TryBegin(); ok {
+		defer q.End()
 		m.receive(q)
-		q.End()
+	} else if busy {
+		q.Later()
 	}
 	return n
 }
@@ -155,6 +158,7 @@ func (m *model) transmit(c *virtio.Chain) {
 			return
 		}
 		m.print(p)
+		c.Queue().Spend(len(p) >> 10) // a MiB ends the turn
 		off, left = off+uint64(len(p)), left-uint64(len(p))
 	}
 }
@@ -168,21 +172,24 @@ func (m *model) print(p []byte) {
 }
 
 // receive fills the driver's buffers with what waits. The queue's serving is
-// held.
+// held. mu is not while guest memory is written: Input only appends.
 func (m *model) receive(q *virtio.Queue) {
-	m.mu.Lock()
-	for len(m.input) > 0 {
+	for p := m.consume(0); len(p) > 0; {
 		c := q.Pop()
 		if c == nil {
 			break
 		}
-		n := min(virtio.Len(c.In), uint64(len(m.input)))
-		if err := c.WriteAt(m.input[:n], 0); err != nil {
+		n := min(virtio.Len(c.In), uint64(len(p)))
+		if err := c.WriteNow(p[:n], 0); err == virtio.ErrLater {
+			q.Unpop([]*virtio.Chain{c})
+			break
+		} else if err != nil {
 			c.Fail(err)
 		}
-		m.input = append(m.input[:0], m.input[n:]...)
+		p = m.consume(n)
 		q.Push(c, uint32(n), false)
 	}
+	m.mu.Lock()
 	drained := m.drained
 	if !m.full || len(m.input) == InputSize || drained == nil {
 		drained = func() {}
@@ -191,6 +198,14 @@ func (m *model) receive(q *virtio.Queue) {
 	}
 	m.mu.Unlock()
 	drained()
+}
+
+// consume drops n bytes of input and returns the rest.
+func (m *model) consume(n uint64) []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.input = append(m.input[:0], m.input[n:]...)
+	return m.input
 }
 
 // Reset forgets input: who typed it did not mean the next kernel.

@@ -3,6 +3,7 @@ package net
 import (
 	"sync"
 
+	"ringo/memory/budget"
 	"ringo/network/ether"
 )
 
@@ -30,14 +31,19 @@ type waiting struct {
 // store is the memory of a backlog, which it has only while frames wait: queues of
 // all guests share what is free.
 type store struct {
-	frames [backlogFrames]waiting // ring
-	bytes  [backlogBytes]byte     // ring; a frame lies in one piece
+	frames []waiting // ring
+	bytes  []byte    // ring; a frame lies in one piece
 }
 
-var stores = sync.Pool{New: func() any { return new(store) }}
+func storePool(frames, bytes int) *sync.Pool {
+	return &sync.Pool{New: func() any { return &store{make([]waiting, frames), make([]byte, bytes)} }}
+}
+
+var stores, smallStores = storePool(backlogFrames, backlogBytes), storePool(32, 72<<10)
 
 // backlog holds copies of frames in order.
 type backlog struct {
+	budget *budget.Account
 	*store
 	first, n int // of frames
 	end      int // of the last frame's bytes
@@ -51,7 +57,11 @@ func (b *backlog) empty() bool { return b.n == 0 }
 // push copies a frame; false if there is no room.
 func (b *backlog) push(f *ether.Frame) bool {
 	if b.store == nil {
-		b.store = stores.Get().(*store)
+		from := smallStores
+		if b.budget.Take(BacklogSize) {
+			from = stores
+		}
+		b.store = from.Get().(*store)
 	}
 	start, ok := b.room(f.Len)
 	if !ok {
@@ -62,7 +72,7 @@ func (b *backlog) push(f *ether.Frame) bool {
 		to = to[copy(to, p):]
 	}
 	clear(to) // the memory was another guest's
-	b.frames[(b.first+b.n)%backlogFrames] = waiting{start, f.Len, f.Offload}
+	b.frames[(b.first+b.n)%len(b.frames)] = waiting{start, f.Len, f.Offload}
 	b.n++
 	b.end = start + f.Len
 	return true
@@ -71,22 +81,22 @@ func (b *backlog) push(f *ether.Frame) bool {
 // room finds a place for n bytes behind the last frame, or at the start.
 func (b *backlog) room(n int) (start int, ok bool) {
 	if b.n == 0 {
-		return 0, n <= backlogBytes
+		return 0, n <= len(b.bytes)
 	}
-	if b.n == backlogFrames {
+	if b.n == len(b.frames) {
 		return 0, false
 	}
 	first := b.frames[b.first].start
 	switch {
 	case b.end <= first:
 		return b.end, n <= first-b.end
-	case n <= backlogBytes-b.end:
+	case n <= len(b.bytes)-b.end:
 		return b.end, true
 	}
 	return 0, n < first
 }
 
-// front is the first frame, good until the next call of a method.
+// front is the first frame, good until the next front, pop or drop.
 func (b *backlog) front() *ether.Frame {
 	w := &b.frames[b.first]
 	b.piece[0] = b.bytes[w.start : w.start+w.size]
@@ -96,7 +106,7 @@ func (b *backlog) front() *ether.Frame {
 
 // pop drops the first frame.
 func (b *backlog) pop() {
-	b.first = (b.first + 1) % backlogFrames
+	b.first = (b.first + 1) % len(b.frames)
 	if b.n--; b.n == 0 {
 		b.drop()
 	}
@@ -104,8 +114,13 @@ func (b *backlog) pop() {
 
 // drop forgets all frames and gives the memory back.
 func (b *backlog) drop() {
-	if b.store != nil {
+	switch {
+	case b.store == nil:
+	case len(b.bytes) == backlogBytes:
 		stores.Put(b.store)
+		b.budget.Give(BacklogSize)
+	default:
+		smallStores.Put(b.store)
 	}
-	*b = backlog{}
+	*b = backlog{budget: b.budget}
 }

@@ -80,6 +80,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	}, m)
 	for i := range m.pairs {
 		m.pairs[i].receive.device = m.device
+		m.pairs[i].receive.backlog.budget = h.Budget
 	}
 	return m.device, err
 }
@@ -131,7 +132,7 @@ func (m *model) Reset() {
 // forget drops the frames that wait for the driver.
 func (m *model) forget() {
 	for i := range m.pairs {
-		m.pairs[i].receive.backlog.drop()
+		m.pairs[i].receive.forget()
 	}
 }
 
@@ -152,6 +153,9 @@ func (m *model) Pause() {
 	m.link.Connect(nil)
 	m.link.OnChange(nil)
 }
+
+// Close gives the backlogs' memory back.
+func (m *model) Close() { m.forget() }
 
 // control is the number of the control queue, which depends on what the driver
 // knows.

@@ -2,6 +2,7 @@ package net
 
 import (
 	"errors"
+	"sync"
 
 	"ringo/devices/virtio"
 	"ringo/memory"
@@ -19,72 +20,141 @@ func (p *port) Features() ether.Features { return takes(p.offloads.Load(), p.mtu
 // backlog are not taken.
 func (p *port) Send(batch []ether.Frame) int {
 	m := (*model)(p)
-	var q *virtio.Queue
-	var r *receiver
+	var in delivery
+	defer in.end()
 	for i := range batch {
 		f := &batch[i]
 		if !m.wants(f.Pieces) {
 			continue
 		}
-		n := m.steer(f.Pieces)
-		if next := m.device.Queue(2 * n); next != q {
-			done(q)
-			if q = next; !q.Begin() {
+		if n := m.steer(f.Pieces); in.to != &m.pairs[n].receive {
+			if in.end(); !in.begin(&m.pairs[n].receive, m.device.Queue(2*n)) {
 				return i
 			}
-			q.Gather()
-			r = &m.pairs[n].receive
-			r.drain(q)
 		}
-		if !r.take(q, f) {
-			done(q)
+		if !in.take(f) {
 			return i
 		}
 	}
-	done(q)
 	return len(batch)
 }
 
-// done leaves the queue that Send was in.
-func done(q *virtio.Queue) {
-	if q != nil {
-		q.Show()
-		q.End()
-	}
+// A sender works for others too: it is an uplink's receiver, or another VM's vCPU. It copies a
+// frame only where that is cheap, and leaves the rest to the backlog, which the guest's own
+// threads deliver.
+const (
+	frameWork    = 8   // of a turn that a sender spends on a frame,
+	bytesPerWork = 256 // and 1 more for so many of its bytes
+	cheapBuffers = 32  // of a chain; Linux has 19 for 64 KiB
+)
+
+// delivery is a sender's stay at one receive queue.
+type delivery struct {
+	to    *receiver // whose mu is held, or nil
+	queue *virtio.Queue
+	turn  bool // it may pop; else a thread of the guest serves the queue
 }
 
-// receiver is what a queue needs to receive; the queue's serving guards it.
-type receiver struct {
-	device  *virtio.Device
-	chains  []*virtio.Chain
-	backlog backlog
-	header  [headerSize]byte
+// begin says false if the queue is not in use.
+func (d *delivery) begin(r *receiver, q *virtio.Queue) bool {
+	r.mu.Lock()
+	turn, busy := q.TryBegin()
+	if !turn && !busy {
+		r.mu.Unlock()
+		return false
+	}
+	if *d = (delivery{r, q, turn}); turn {
+		q.Gather()
+	}
+	return true
 }
 
 // take gives the driver a frame, or lets it wait.
-func (r *receiver) take(q *virtio.Queue, f *ether.Frame) bool {
-	return r.backlog.empty() && r.deliver(q, f) || r.backlog.push(f)
+func (d *delivery) take(f *ether.Frame) bool {
+	r := d.to
+	if !r.backlog.empty() { // a notification or a deferred turn is due for it
+		return r.backlog.push(f)
+	}
+	if !d.turn {
+		d.queue.Later()
+		return r.backlog.push(f)
+	}
+	d.queue.Allow(frameWork + f.Len/bytesPerWork)
+	return r.deliver(d.queue, f, cheapBuffers) || r.backlog.push(f)
 }
 
-// drain gives the driver what waits, as far as it has buffers now.
-func (r *receiver) drain(q *virtio.Queue) {
-	for !r.backlog.empty() && r.deliver(q, r.backlog.front()) {
-		r.backlog.pop()
+// end frees the locks, also after a panic.
+func (d *delivery) end() {
+	r := d.to
+	if r == nil {
+		return
+	}
+	d.to = nil
+	defer r.mu.Unlock()
+	if d.turn {
+		defer d.queue.End()
+		d.queue.Show()
 	}
 }
 
+// receiver is what a queue needs to receive.
+type receiver struct {
+	device *virtio.Device
+
+	// The queue's serving guards these.
+	chains []*virtio.Chain
+	header [headerSize]byte
+
+	// mu is held by senders, and by the guest's threads only while they touch no guest memory.
+	mu      sync.Mutex
+	backlog backlog
+}
+
+// drain gives the driver what waits, as far as it has buffers now. Senders only append, so the
+// first frame stays while mu is free.
+func (r *receiver) drain(q *virtio.Queue) {
+	for f := r.next(false); f != nil && r.deliver(q, f, chainMax); {
+		f = r.next(true)
+	}
+}
+
+// next is the first frame of the backlog, or nil; with done the one behind it.
+func (r *receiver) next(done bool) *ether.Frame {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if done {
+		r.backlog.pop()
+	}
+	if r.backlog.empty() {
+		return nil
+	}
+	return r.backlog.front()
+}
+
+// forget drops the backlog. No thread of the guest serves the queue.
+func (r *receiver) forget() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.backlog.drop()
+}
+
 // deliver copies a frame into as many buffers as it takes. If there are too few,
-// nothing has happened.
-func (r *receiver) deliver(q *virtio.Queue, f *ether.Frame) bool {
+// or a chain has more than maxBuffers, nothing has happened.
+func (r *receiver) deliver(q *virtio.Queue, f *ether.Frame, maxBuffers int) bool {
 	need, room := uint64(headerSize+f.Len), uint64(0)
 	r.chains = r.chains[:0]
 	for room < need {
 		c := q.Pop()
 		if c == nil {
 			q.Unpop(r.chains)
-			return false
+			return q.Starved() // then the frame is lost: no buffer that comes would help
 		}
 		r.chains = append(r.chains, c)
+		if len(c.In) > maxBuffers {
+			q.Unpop(r.chains)
+			q.Leave()
+			return false
+		}
 		if room += virtio.Len(c.In); room < need && r.device.Features()&featureMerge == 0 {
 			// The driver's buffers are smaller than the network's frames: this one
 			// is lost.
@@ -96,6 +166,7 @@ func (r *receiver) deliver(q *virtio.Queue, f *ether.Frame) bool {
 		q.Unpop(r.chains)
 		return false
 	}
+	q.Spend(f.Len >> 12)
 	for _, c := range r.chains {
 		n := min(need, virtio.Len(c.In))
 		need -= n
@@ -110,8 +181,8 @@ type place struct {
 	at    uint64
 }
 
-// copy writes the header and the frame into the chains; false if the guest lacks
-// memory.
+// copy writes the header and the frame into the chains; false if memory is not
+// present.
 func (r *receiver) copy(f *ether.Frame) bool {
 	encode(&r.header, &f.Offload, len(r.chains))
 	if len(r.chains) == 1 && r.chains[0].Fill(r.header[:], f.Pieces, headerSize+f.Len) {
@@ -129,7 +200,10 @@ func (r *receiver) write(to *place, p []byte) bool {
 	for len(p) > 0 {
 		c := r.chains[to.chain]
 		n := min(virtio.Len(c.In)-to.at, uint64(len(p)))
-		if err := c.WriteNow(p[:n], to.at); errors.Is(err, memory.ErrNoFrames) {
+		if err := c.WriteNow(p[:n], to.at); err == virtio.ErrLater {
+			return false
+		} else if errors.Is(err, memory.ErrNoFrames) {
+			c.Queue().Leave() // the driver has no reason to notify
 			return false
 		} else if err != nil {
 			c.Fail(err)

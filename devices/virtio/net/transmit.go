@@ -35,6 +35,11 @@ type packet struct {
 	small  [copyMax]byte
 }
 
+const pieceBytes = 24 // of heap, for an element of pieces
+
+// Shed implements virtio.Shedder.
+func (p *packet) Shed() { p.pins, p.pieces = memory.Pins{}, nil }
+
 // copyMax is the largest frame that is copied: to pin its memory would cost more.
 const copyMax = 128
 
@@ -55,6 +60,7 @@ func (s *sender) serve(m *model, q *virtio.Queue, pair int) {
 		}
 		if len(s.frames) != 0 {
 			m.link.Send(s.frames)
+			clear(s.frames) // or they would keep the slices that Shed drops
 		}
 		q.Gather()
 		for _, c := range s.chains {
@@ -92,6 +98,7 @@ func (s *sender) add(m *model, c *virtio.Chain, pair int) {
 	} else if err = c.Pin(&p.pins, headerSize, n, false); err == nil {
 		f.Pieces = p.inPieces(firstPiece)
 	}
+	c.Charge(p.pins.Size() + uint64(cap(p.pieces))*pieceBytes)
 	if err != nil {
 		c.Fail(err)
 		return

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/devices"
 	"ringo/devices/virtio"
 )
 
@@ -16,8 +17,13 @@ import (
 var (
 	ErrRefused = errors.New("nobody listens on that port in the guest")
 	ErrReset   = errors.New("the connection was reset")
+	ErrStalled = fmt.Errorf("%w: the guest has taken no data for %v", ErrReset, stallTime)
 	ErrNoRoom  = errors.New("the guest has as many connections as it may")
 )
+
+// stallTime is how long a Write waits for a guest that runs and takes nothing. Whoever writes
+// cannot see meanwhile that its own client has gone.
+const stallTime = 5 * time.Minute
 
 // Addr is an address of a socket: the guest's CID, or HostCID, and a port.
 type Addr struct {
@@ -52,6 +58,10 @@ type Conn struct {
 	peerAlloc, peerForwarded uint32
 
 	readBy, writeBy deadline
+
+	stall   devices.Timer // made when a Write first waits
+	stalled bool          // stall is set
+	writers int           // that wait for the guest
 }
 
 var _ net.Conn = (*Conn)(nil)
@@ -66,6 +76,7 @@ func (m *model) newConn(k key) *Conn {
 func (m *model) remove(c *Conn, err error) {
 	delete(m.conns, c.key)
 	c.gone, c.err = true, err
+	c.progress()
 	c.change.Broadcast()
 }
 
@@ -137,7 +148,7 @@ func (c *Conn) writeSome(p []byte) (int, error) {
 		if c.credit() != 0 {
 			break
 		}
-		c.change.Wait()
+		c.awaitGuest()
 	}
 	// It is set before the queue is looked at: when that is served, it is cleared.
 	m.starved = true
@@ -148,9 +159,45 @@ func (c *Conn) writeSome(p []byte) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for m.starved && c.writable() == nil {
-		c.change.Wait()
+		c.awaitGuest()
 	}
 	return 0, nil
+}
+
+// awaitGuest waits for a change, and for stallTime at most since data was last taken. The
+// model's mu is held.
+func (c *Conn) awaitGuest() {
+	if c.stall == nil {
+		c.stall = c.model.clock.NewTimer(c.giveUp)
+	}
+	if !c.stalled {
+		c.stalled = true
+		c.stall.Reset(stallTime)
+	}
+	c.writers++
+	c.change.Wait()
+	c.writers--
+}
+
+// progress ends the wait for the guest. The model's mu is held.
+func (c *Conn) progress() {
+	if c.stalled {
+		c.stalled = false
+		c.stall.Stop()
+	}
+}
+
+// giveUp resets a connection on which a Write still waits.
+func (c *Conn) giveUp() {
+	m := c.model
+	defer m.flush()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c.stalled && c.writers != 0 {
+		m.send(c, opReset, 0)
+		m.remove(c, ErrStalled)
+	}
+	c.stalled = false
 }
 
 // transmit copies data into one buffer, behind all answers. It gives how much.
@@ -180,6 +227,7 @@ func (c *Conn) transmit(q *virtio.Queue, p []byte) int {
 	h := m.header(c, opData)
 	deliver(q, chain, &h, p[:n])
 	c.sent += uint32(n)
+	c.progress()
 	return int(n)
 }
 

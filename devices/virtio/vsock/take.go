@@ -27,9 +27,7 @@ func (m *model) take(q *virtio.Queue) {
 			c.Fail(errHeader)
 		} else {
 			h := decode(c.Head)
-			m.mu.Lock()
 			m.handle(&h, c)
-			m.mu.Unlock()
 		}
 		q.Push(c, 0, false)
 	}
@@ -38,15 +36,17 @@ func (m *model) take(q *virtio.Queue) {
 // flush sends the answers, if the guest has buffers for them.
 func (m *model) flush() {
 	if q := m.device.Queue(receiveQueue); q.Begin() {
+		defer q.End()
 		m.mu.Lock()
+		defer m.mu.Unlock()
 		m.answer(q)
-		m.mu.Unlock()
-		q.End()
 	}
 }
 
-// handle does what a packet says. mu is held.
+// handle does what a packet says.
 func (m *model) handle(h *header, chain *virtio.Chain) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	c := m.conns[key{h.from, h.to}]
 	switch {
 	case h.fromCID != m.cid || h.toCID != HostCID || h.kind != typeStream:
@@ -100,7 +100,12 @@ func (m *model) store(c *Conn, h *header, chain *virtio.Chain) {
 		return
 	}
 	at := len(c.data)
-	c.data = append(c.data, make([]byte, n)...)
+	end := at + int(n)
+	if end > cap(c.data) {
+		c.data = append(make([]byte, 0, min(2*end, window)), c.data...)
+	}
+	c.data = c.data[:end]
+	clear(c.data[at:])
 	if err := chain.ReadAt(c.data[at:], headerSize); err != nil {
 		chain.Fail(err)
 	}

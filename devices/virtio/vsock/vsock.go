@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"ringo/devices"
 	"ringo/devices/virtio"
 	"ringo/snapshot"
 )
@@ -43,6 +44,7 @@ type key struct{ guest, host uint32 }
 // model is what the transport calls.
 type model struct {
 	device *virtio.Device
+	clock  devices.Clock
 	cid    uint64
 
 	mu        sync.Mutex
@@ -65,7 +67,7 @@ func New(h virtio.Host, name string, cid uint64) (*Vsock, error) {
 	if cid <= HostCID || cid >= 1<<32-1 {
 		return nil, fmt.Errorf("%w: socket device %s: address %d asked: it takes %d to %d", virtio.ErrConfig, name, cid, HostCID+1, uint64(1<<32-2))
 	}
-	v := &Vsock{model: model{cid: cid, conns: map[key]*Conn{}, listeners: map[uint32]*Listener{}, port: firstPort}}
+	v := &Vsock{model: model{clock: h.Clock, cid: cid, conns: map[key]*Conn{}, listeners: map[uint32]*Listener{}, port: firstPort}}
 	v.Device, err = virtio.New(name, h, virtio.Type{
 		ID: 19, Class: 0x07_80_00, Features: f, Queues: []uint16{queueSize, queueSize, queueSize}, Chain: chainMax,
 		Head: headerSize, Config: configSize, Schema: snapshot.Schema{Name: "virtio-vsock", Version: 1},

@@ -107,6 +107,8 @@ func (s *Source) linear(rip uint64) uint64 {
 // of a page in stage 2 (Missing), or the guest has changed its page tables
 // meanwhile and must run the instruction again.
 func (f *Fetcher) Length(c *Cache, s *Source) uint8 {
+	// The vCPU is outside the guest, so a flush would not wait for it.
+	defer f.stage2.Leave(f.stage2.Enter())
 	f.paging.CR0, f.paging.CR3, f.paging.CR4 = s.CR0, s.CR3, s.CR4
 	f.paging.EFER, f.paging.RFLAGS = s.EFER, s.RFLAGS
 	f.access = insn.AccessFetch

@@ -1,0 +1,100 @@
+package virtio
+
+import "errors"
+
+// A turn is the time from Begin to End. Its work is bounded, and what is left is served by a
+// timer of the VM: a driver whose buffers lie over its own rings could keep a thread for ever.
+const (
+	// turnWork is the work of a turn. A chain costs 1, and 1 more for every two buffers.
+	turnWork = 1024
+	// turnFrames is how many bytes of frames, which have to be zeroed, the VM may gain in a turn.
+	turnFrames = 32 << 20
+)
+
+// ErrLater says that an access has to wait for a later turn, which is scheduled.
+var ErrLater = errors.New("guest memory is not present")
+
+// Begin takes the right to pop, which one goroutine has at a time. If it says
+// false the queue is not in use, and End is not called. The caller works for this guest alone.
+func (q *Queue) Begin() bool {
+	q.serving.Lock()
+	return q.begin(false)
+}
+
+// TryBegin is Begin for a foreign thread: one that also works for others. Neither it nor Pop,
+// WriteNow and Push in that turn wait or fault memory in. If another goroutine has the turn it
+// says busy: the caller stores its data and calls Later.
+func (q *Queue) TryBegin() (ok, busy bool) {
+	if !q.serving.TryLock() {
+		return false, q.device.running.Load()
+	}
+	return q.begin(true), false
+}
+
+func (q *Queue) begin(foreign bool) bool {
+	if !q.live || !q.device.running.Load() || !q.device.function.Master() {
+		q.serving.Unlock()
+		return false
+	}
+	q.turn, q.foreign, q.frames = turnWork, foreign, q.device.host.Memory.Used()
+	return true
+}
+
+// Allow sets how much work is left in this turn.
+func (q *Queue) Allow(work int) { q.turn = work }
+
+// Spend counts work that the Model has done besides popping, and tells whether the turn goes on.
+func (q *Queue) Spend(work int) bool {
+	q.turn -= work
+	return !q.spent()
+}
+
+func (q *Queue) spent() bool {
+	return q.turn <= 0 || int64(q.device.host.Memory.Used()-q.frames) > turnFrames
+}
+
+// Leave ends the turn: Pop gives no more chains, and the rest is served later.
+func (q *Queue) Leave() { q.turn, q.over = 0, true }
+
+// End gives the right back, and schedules what was left.
+func (q *Queue) End() {
+	over := q.over
+	q.over = false
+	q.serving.Unlock()
+	if over {
+		q.Later()
+	}
+}
+
+// settle returns when nobody serves who does not know that the device has
+// stopped.
+func (q *Queue) settle() {
+	q.serving.Lock()
+	defer q.serving.Unlock()
+}
+
+// serve has the Model take what is available.
+func (q *Queue) serve() {
+	if q.Begin() {
+		defer q.End()
+		q.device.model.Serve(q)
+	}
+}
+
+// Later has the Model serve the queue again, on a goroutine of its own.
+func (q *Queue) Later() { q.device.tasks[q.Index].Reset(0) }
+
+// task is the timer that Later sets.
+func (q *Queue) task() {
+	if wait := q.device.host.Meter.Pace(q.deferred); wait != 0 {
+		q.device.tasks[q.Index].Reset(wait)
+	}
+}
+
+func (q *Queue) deferred() {
+	q.finishLate()
+	if q.requeued.Swap(false) {
+		q.collect()
+	}
+	q.serve()
+}
