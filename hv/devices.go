@@ -3,9 +3,11 @@ package hv
 import (
 	"fmt"
 
+	"ringo/devices"
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
 	"ringo/machine"
+	"ringo/memory"
 )
 
 // addDevices makes the machine around the vCPUs.
@@ -62,3 +64,11 @@ func (b *board) deliver(m apic.Message) bool { return apic.Deliver(b.backVM.Area
 
 // endOfInterrupt tells the I/O APIC that a level-triggered interrupt has ended.
 func (b *board) endOfInterrupt(vector uint8) { b.machine.EOI(vector) }
+
+// Buses are the memory and the buses of a VM that is on, for tests that act as its guest. They
+// are valid until it is turned off.
+func (vm *VM) Buses() (space *memory.Space, pio, mmio *devices.Bus) {
+	vm.mu.Lock()
+	defer vm.mu.Unlock()
+	return vm.board.space, vm.board.pio, vm.board.mmio
+}

@@ -11,6 +11,7 @@ import (
 type Driver struct {
 	*Guest
 	slot     int
+	ecam     uint64 // where configuration space is in MMIO, without a Guest.PCI
 	bars     [6]uint64
 	common   uint64 // addresses of the structures
 	notify   uint64
@@ -57,14 +58,28 @@ func Attach(t T, space *memory.Space, mmio *devices.Bus, root *pci.Root, slot in
 	return &Driver{Guest: &Guest{Space: space, MMIO: mmio, PCI: root, t: t, free: free}, slot: slot}
 }
 
+// AttachECAM is Attach for a machine whose configuration space is on its MMIO bus.
+func AttachECAM(t T, space *memory.Space, mmio *devices.Bus, ecam uint64, slot int, free memory.GPA) *Driver {
+	d := Attach(t, space, mmio, nil, slot, free)
+	d.ecam = ecam
+	return d
+}
+
 // Config accesses the function's configuration space.
 func (d *Driver) pciRead(reg, n int) uint64 {
+	if d.PCI == nil {
+		return d.Read(d.ecam+uint64(d.slot<<15+reg), n)
+	}
 	p := make([]byte, n)
 	d.PCI.ECAM().Read(uint64(d.slot<<15+reg), p)
 	return devices.Value(p)
 }
 
 func (d *Driver) pciWrite(reg, n int, v uint64) {
+	if d.PCI == nil {
+		d.Write(d.ecam+uint64(d.slot<<15+reg), n, v)
+		return
+	}
 	p := make([]byte, n)
 	devices.PutValue(p, v)
 	d.PCI.ECAM().Write(uint64(d.slot<<15+reg), p)

@@ -55,6 +55,9 @@ func newRing(d *Driver, index, size int) *Ring {
 	return r
 }
 
+// Size is the number of descriptors.
+func (r *Ring) Size() int { return r.size }
+
 func (r *Ring) store(a memory.GPA, n int, v uint64) {
 	binary.LittleEndian.PutUint64(r.word[:], v)
 	if !r.owner.TryWrite(r.word[:n], a) {
