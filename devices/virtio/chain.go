@@ -84,8 +84,6 @@ func (c *Chain) add(addr uint64, n uint32, flags uint16) error {
 	switch {
 	case flags&descIndirect != 0:
 		return errIndirect
-	case addr+b.Len < addr:
-		return errWraps
 	case len(c.Out)+len(c.In) == c.queue.device.kind.Chain:
 		return errLong
 	case flags&descWrite != 0:
@@ -222,6 +220,9 @@ func (c *Chain) Fill(head []byte, pieces [][]byte, n int) bool {
 
 // writeNow writes page by page, each with one fault at most.
 func (q *Queue) writeNow(p []byte, a memory.GPA) error {
+	if a+memory.GPA(len(p)) < a {
+		return errWraps
+	}
 	const page = uint64(memory.Page4K)
 	m := q.device.host.Memory
 	for len(p) > 0 {

@@ -11,6 +11,11 @@
 // Queue.mu for the side on which they go back. A Model may hold locks of its own
 // while it pushes, but not while it waits for a Queue's serving.
 //
+// Threads that also work for other guests use TryBegin and Push, which neither wait for
+// serving nor fault guest memory in; nobody does that while holding Queue.mu. What they leave
+// is done in deferred turns (turn.go). Slices whose size the driver decides are charged to the
+// VM's budget (borrow.go).
+//
 // Imports allowed: devices, devices/pci, memory, snapshot.
 //
 // Source: Virtual I/O Device (VIRTIO) Version 1.2, chapters 2 "Basic Facilities

@@ -204,9 +204,6 @@ func (c *Chain) addInOrder(p []byte) error {
 	for ; len(p) >= 16; p = p[16:] {
 		half := binary.LittleEndian.Uint64(p[8:])
 		b := Buffer{memory.GPA(binary.LittleEndian.Uint64(p)), uint64(uint32(half))}
-		if b.GPA+memory.GPA(b.Len) < b.GPA {
-			return errWraps
-		}
 		switch half >> 48 & (descWrite | descIndirect) {
 		case 0:
 			if len(in) != 0 {

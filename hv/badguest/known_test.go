@@ -26,9 +26,7 @@ var knownFaults = []struct {
 	edits         []deterministic.Edit
 }{
 	{"a buffer at the last address spins its sender", "unbounded work", []deterministic.Edit{
-		without("devices/virtio/chain.go", "case addr+b.Len < addr:", "case false:"),
-		without("devices/virtio/pop.go", "if b.GPA+memory.GPA(b.Len) < b.GPA {", "if false {"),
-		without("devices/virtio/chain.go", "\tconst page =", "\tfor a+memory.GPA(len(p)) < a && !q.device.host.Memory.TryWrite(p, a) {\n\t}\n\tconst page ="),
+		without("devices/virtio/chain.go", "\t\treturn errWraps\n", "\t\tfor !q.device.host.Memory.TryWrite(p, a) {\n\t\t}\n"),
 	}},
 	{"pins have no budget", "the heap has grown", []deterministic.Edit{
 		without("devices/virtio/pop.go", "q.debt > 0 &&", "false &&"),

@@ -164,6 +164,6 @@ func (m *model) Restore(d *snapshot.Decoder) func() {
 // HostMemory is the heap that a disk with that many queues needs; see virtio.HostMemory.
 func HostMemory(queues int) uint64 {
 	// A part has a piece for each page, and two more for each buffer that is not aligned.
-	load := virtio.Load{Chains: queueSize, Buffers: segMax + 2, Request: 256, Slices: memory.PinsSize(partMax>>12 + 2*(segMax+2))}
+	load := virtio.Load{Chains: queueSize, Buffers: segMax + 2, Request: 304, Slices: memory.PinsSize(partMax>>12 + 2*(segMax+2))}
 	return virtio.HostMemory(slices.Repeat([]virtio.Load{load}, queues)...)
 }

@@ -73,7 +73,9 @@ func (m *model) Serve(q *virtio.Queue) {
 	for c := q.Pop(); c != nil; c = q.Pop() {
 		r := own.requestOf(c)
 		status, down := r.prepare()
-		c.Charge(r.pins.Size())
+		if cap(r.pins.Pieces()) > 1 { // HostMemory counts one for each request
+			c.Charge(r.pins.Size())
+		}
 		if down {
 			batch = append(batch, &r.Request)
 		} else {
@@ -198,25 +200,25 @@ func (r *request) id() uint8 {
 // sampleEvery is how many completions one that is timed stands for, on average.
 const sampleEvery = 32
 
-// Complete is called by the disk. What a driver's thread does here is charged to the VM; the
-// thread that submits is charged anyway.
-func (q *queue) Complete(done *block.Request, more bool) {
-	defer q.model.device.Guard()
-	r := (*q.requests.Load())[done.Tag]
-	if r.skip > 0 {
-		r.skip--
-		r.complete(more)
-		return
-	}
-	r.skip = rand.Uint32N(2*sampleEvery - 1) // so that a guest cannot tell which one is next
+// timed is Complete with its time charged to the VM. The thread that submits is charged anyway.
+func (q *queue) timed(r *request, more bool) {
+	r.skip = 1 + rand.Uint32N(2*sampleEvery-1) // so that a guest cannot tell which one is next
 	meter, own := q.model.meter, q.submitting.Load()
 	start := meter.Now()
-	if r.complete(more); !own {
+	if q.Complete(&r.Request, more); !own {
 		meter.Charge(start, sampleEvery)
 	}
 }
 
-func (r *request) complete(more bool) {
+// Complete is called by the disk.
+func (q *queue) Complete(done *block.Request, more bool) {
+	defer q.model.device.Guard()
+	r := (*q.requests.Load())[done.Tag]
+	if r.skip == 0 {
+		q.timed(r, more)
+		return
+	}
+	r.skip--
 	r.pins.Release()
 	r.Pieces = nil
 	if r.Err == nil && r.rest != 0 {

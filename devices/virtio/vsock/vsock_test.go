@@ -352,3 +352,33 @@ func FuzzPackets(f *testing.F) {
 		require.True(t, g.Reset())
 	})
 }
+
+// A Write ends when the guest has taken nothing for five minutes, for want of credit or buffers.
+func TestStalledGuest(t *testing.T) {
+	for _, buffers := range []int{3, 40} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGuest(t, buffers)
+			l, err := g.device.Listen(22)
+			require.NoError(t, err)
+			c := g.accepted(t, l, 5)
+			ended := make(chan error, 1)
+			go func() {
+				_, err := c.Write(make([]byte, 9000))
+				ended <- err
+			}()
+			wait := func(d time.Duration) {
+				synctest.Wait()
+				g.Clock.Advance(d)
+				synctest.Wait()
+			}
+			wait(4 * time.Minute)
+			g.offer(1)
+			g.send(packet{op: update, from: 5, to: 22, forwarded: 100})
+			wait(4 * time.Minute)
+			require.Empty(t, ended, "it has taken some")
+			wait(time.Minute)
+			require.Len(t, ended, 1)
+			require.ErrorIs(t, <-ended, vsock.ErrStalled)
+		})
+	}
+}

@@ -1,0 +1,43 @@
+package memory_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/memory"
+)
+
+// hookedArena calls before ahead of each allocation.
+type hookedArena struct {
+	*memory.Arena
+	before func()
+}
+
+func (a *hookedArena) Alloc(s memory.PageSize) (memory.HPA, error) {
+	a.before()
+	return a.Arena.Alloc(s)
+}
+
+// The guest discards one window each time that the other gets its frame.
+func TestOpenGivesUp(t *testing.T) {
+	const large = 2 << 20
+	arena, err := memory.NewArena(4 * large)
+	require.NoError(t, err)
+	frames := &hookedArena{Arena: arena}
+	s, err := memory.NewSpace(frames, nil, []memory.Slot{{Name: "ram", Size: 2 * large}}, 0)
+	require.NoError(t, err)
+	faults := 0
+	frames.before = func() {
+		faults++
+		require.Less(t, faults, 20)
+		require.NoError(t, s.Discard(memory.GPA(faults%2*large), large))
+	}
+	w, err := s.NewWindows(memory.Range{GPA: 0, Size: 64}, memory.Range{GPA: large, Size: 64})
+	require.NoError(t, err)
+	_, ok := w.TryOpen()
+	require.False(t, ok)
+	require.Zero(t, faults)
+	_, err = w.Open()
+	require.ErrorIs(t, err, memory.ErrDiscarded)
+}
