@@ -36,7 +36,7 @@ type cpu struct {
 	code   codeCache // instructions that access devices
 	emul   *emulator // finishes all other instructions
 
-	owed atomic.Uint64 // ticks that other threads have worked for it, and that are not booked yet
+	owed *atomic.Uint64 // ticks that other threads have worked for it, and that are not booked yet
 
 	paging vcpu.Paging // scratch for the pager
 	state  x86.State   // scratch for Load and Store
@@ -50,7 +50,7 @@ func newCPU(b *board, id uint32) (*cpu, error) {
 	}
 	c := &cpu{
 		v: v, area: v.Area(), pio: b.pio.Cursor(), board: b, id: id, space: b.space, mmio: b.mmio.Cursor(),
-		msrs: msr.NewFile(b.policy.PhysAddrBits()),
+		msrs: msr.NewFile(b.policy.PhysAddrBits()), owed: new(atomic.Uint64),
 	}
 	c.lapic = lapic.New(b.backVM.Area(), c.area, lapic.Host{TSC: b.tsc, Wake: b.waker, EOI: b.endOfInterrupt})
 	c.emul = newEmulator(c, c.lapic)

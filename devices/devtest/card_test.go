@@ -80,7 +80,8 @@ func (c *card) build(plug func(*card, virtio.Host) (*virtio.Device, error)) erro
 	if c.device, err = plug(c, virtio.Host{Machine: "ringo-2", Memory: c.space, Clock: c.clock}); err != nil {
 		return err
 	}
-	return errors.Join(c.root.Add(1, c.device.Function()), c.root.Start())
+	// A device defers what has no frame, and take gives the copy all frames.
+	return errors.Join(c.space.Populate(0, size), c.root.Add(1, c.device.Function()), c.root.Start())
 }
 
 // take is what other parts of a snapshot hold, and the disk.
