@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 
 	"ringo/cluster/core/state"
 )
@@ -32,7 +33,7 @@ func (c *Core) arrive() {
 func (c *Core) resign(why string) {
 	c.notice(Notice{Kind: Resigned, Text: "joins the cluster again: " + why})
 	if c.state != nil { // members may have come since this node started
-		c.o.Peers = c.state.Names()
+		c.o.Peers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.o.Peers, c.state.Names()))))
 	}
 	c.arrival = arrival{not: c.id, next: c.now}
 	c.voting = voting{}

@@ -143,6 +143,13 @@ func (l *lead) ask(c *Core) {
 	c.node.ReadIndex(binary.BigEndian.AppendUint64(nil, l.round))
 }
 
+// askAgain replaces the round under way after the voters have changed: Raft never ends one
+// that waits for a voter who is gone if the leader is the only one left.
+func (l *lead) askAgain(c *Core) {
+	l.asking, l.next = nil, append(l.asking, l.next...)
+	l.ask(c)
+}
+
 // confirmed grants leases when a majority has answered.
 func (l *lead) confirmed(c *Core, states []raft.ReadState) {
 	for _, s := range states {

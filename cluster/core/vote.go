@@ -266,6 +266,9 @@ func (c *Core) apply(e *raftpb.Entry) {
 	switch {
 	case e.GetType() == raftpb.EntryConfChangeV2 || e.GetType() == raftpb.EntryConfChange:
 		c.reconfigure(e)
+		if c.lead != nil {
+			c.lead.askAgain(c)
+		}
 	case len(e.GetData()) > 0:
 		c.carryOut(e)
 	}

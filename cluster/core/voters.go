@@ -69,6 +69,9 @@ func (l *lead) reform(c *Core) {
 		}
 	}
 	slices.SortFunc(members, func(a, b uint64) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) })
+	if len(members) == 0 || rank(members[0]) == 4 {
+		return // a leader that leaves stays until another member can vote
+	}
 	seats := voters(len(members), c.state.Policy.TieBreak)
 	var changes []*raftpb.ConfChangeSingle
 	voting := false // whether others will vote

@@ -37,3 +37,19 @@ func TestLeave(t *testing.T) {
 		})
 	}
 }
+
+// TestOnlyVoterLeaves while the other member is away: it leads until that one can vote.
+func TestOnlyVoterLeaves(t *testing.T) {
+	s := New(1, Options{Nodes: 2, VMs: 0})
+	s.run(5*time.Second, nil)
+	leaves, stays := s.nodes[0], s.nodes[1]
+	stays.crash()
+	s.run(6*time.Second, nil)
+	leaves.in(leaves.boot, func(now core.Time) {
+		_, _ = leaves.core.Ask(now, state.Change{Dismiss: &state.Dismiss{Name: leaves.name}})
+	})
+	s.run(5*time.Second, nil)
+	stays.start()
+	require.True(t, s.run(20*time.Second, func() bool { return s.leader() == stays }))
+	require.NoError(t, s.failed)
+}
