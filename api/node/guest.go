@@ -47,6 +47,18 @@ func (v *VM) shadowed() error {
 	return nil
 }
 
+// knowsOnlyItsBundle reports whether the node has lost both records of VMs that it gave away: its
+// settings, and its membership of a cluster, which may lie in any pool.
+func (n *Node) knowsOnlyItsBundle() bool {
+	n.defs.change.Lock()
+	k := n.defs.keeper
+	n.defs.change.Unlock()
+	k.mu.Lock()
+	unreadable := k.why != nil
+	k.mu.Unlock()
+	return unreadable && slices.ContainsFunc(n.Pools(), (*Pool).unreadable)
+}
+
 // guest is what a VM has that ringo.yaml does not know: somebody else decides whether it
 // runs here, and keeps its definition.
 type guest struct {

@@ -14,6 +14,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/node"
 	"ringo/api/node/nodetest"
+	"ringo/hv"
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/pool"
@@ -298,4 +299,17 @@ func TestGuestKeepsItsDiskUnderAnotherName(t *testing.T) {
 		require.NoError(t, r.Define("web", []byte("{name: web, memory: 8M, kernel: talk, disks: [{device: sdb}]}"), node.Any))
 		require.NoError(t, r.use("web", 3))
 	})
+}
+
+// TestNoAutostartWithoutSettingsAndPool: a VM of the bundle may be the cluster's by now.
+func TestNoAutostartWithoutSettingsAndPool(t *testing.T) {
+	for device, want := range map[string]hv.State{"sda": hv.StateRunning, "serial-dead": hv.StateCreated} {
+		synctest.Test(t, func(t *testing.T) {
+			n, _ := nodetest.NewMachine(t, 64*mib).NewNode(t, "node: {state: serial-gone}\npools: [{name: main, device: "+device+"}]\n"+
+				"vms: [{name: web, memory: 8M, kernel: talk}]\n")
+			n.Autostart()
+			require.Equal(t, want, n.VMs()[0].Status().State, "with the pool on %s", device)
+			require.NoError(t, n.Close())
+		})
+	}
 }

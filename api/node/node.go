@@ -197,6 +197,10 @@ func (n *Node) Autostart() {
 	n.mu.Lock()
 	order := n.order
 	n.mu.Unlock()
+	if len(order) > 0 && n.knowsOnlyItsBundle() {
+		n.log.Errorf("no VM starts by itself: neither the settings nor a pool can be read, so the node cannot tell which VMs of its bundle run elsewhere by now; start by hand those that do not")
+		return
+	}
 	noSAN := false // so that others need not find out too
 	for _, v := range order {
 		if !n.sleep(v.def().StartDelay) {

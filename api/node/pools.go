@@ -28,9 +28,10 @@ type Pool struct {
 	Name, Device string
 	drives       *drives
 
-	mu   oplock.Mutex
-	pool *pool.Pool // nil while it cannot be used
-	err  error      // why
+	mu     oplock.Mutex
+	pool   *pool.Pool // nil while it cannot be used
+	err    error      // why
+	absent bool       // err says that the device holds no pool yet
 }
 
 // newPools opens the pools of a bundle. One that cannot be used stays on the list
@@ -70,8 +71,9 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 			p.drives.notePool(p.Name, p.Device, at, d)
 		}
 	}
+	p.absent = errors.Is(err, pool.ErrNoPool)
 	switch {
-	case errors.Is(err, pool.ErrNoPool):
+	case p.absent:
 		err = fmt.Errorf("pool %s: there is none on %s yet; make it with: pool create %s", p.Name, p.Device, p.Name)
 	case err != nil:
 		err = fmt.Errorf("pool %s on %s: %w", p.Name, p.Device, err)
@@ -118,6 +120,13 @@ func (p *Pool) Use() (*pool.Pool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.pool, p.err
+}
+
+// unreadable reports whether a pool may be there and is not open.
+func (p *Pool) unreadable() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.err != nil && !p.absent
 }
 
 // Pools are the node's pools in the order of ringo.yaml.
