@@ -18,7 +18,7 @@ type admin struct {
 	*world
 	ownBusy   chan struct{}      // held during an action on the own VM
 	snapshots map[string]content // of the own VM, guarded by ownBusy
-	ownHome   *machine           // likewise; nil after a migration that may have left it anywhere
+	ownHome   *machine           // likewise; nil after a migration that may have left it anywhere, or on a stateless node
 	count     int
 }
 
@@ -115,7 +115,7 @@ func (a *admin) actOnOwn(at, other *machine) func() {
 			if at == other {
 				return
 			}
-			if a.ownHome = other; a.ask(at, http.MethodPost, path+"/move", v1.Move{To: other.address.String()}) != nil {
+			if a.ownHome = other; a.ask(at, http.MethodPost, path+"/move", v1.Move{To: other.address.String()}) != nil || other.stateless() {
 				a.ownHome = nil
 			}
 		case 1:

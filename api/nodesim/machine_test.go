@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -136,6 +137,9 @@ func (m *machine) start() {
 	m.boots = append(m.boots, b)
 	m.up.Store(b)
 }
+
+// stateless reports whether a restart takes the machine's settings.
+func (m *machine) stateless() bool { return !strings.Contains(m.config, "state:") }
 
 // bootLoader chooses the image as GRUB does: one that is on trial is started once.
 func (m *machine) bootLoader() (slot string) {

@@ -56,7 +56,7 @@ func TestSeeds(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v; RINGO_SEED=%d repeats it\n%s", err, seed, history)
 			}
-			if seed%20 == 0 {
+			if seed%20 == 0 && !tier.Quick() {
 				again, _ := s.run(seed)
 				require.Equal(t, history, again, "the history of a second run")
 			}

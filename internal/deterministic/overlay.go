@@ -29,16 +29,16 @@ func before(file, signature, code string) Edit {
 var runtimeEdits = []Edit{
 	// The keys of hash functions and the address of the heap.
 	{"rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{1})"},
-	// Maps and math/rand. The runtime's generators belong to threads, which vary.
+	// The runtime's generators belong to threads, which vary. One serves maps and math/rand; the
+	// other select, timers, and caches whose allocations move the addresses that are keys of maps.
 	before("rand.go", "func rand() uint64", "if getg().bubble != nil { return bubbleRand() }"),
-	{"select.go", "j := cheaprandn(uint32(norder + 1))", "j := uint32(rand() % uint64(norder+1))"},
+	before("rand.go", "func cheaprand() uint32", "if getg().bubble != nil { return uint32(bubbleRand()) }"),
 	{"time.go", "t.rand = cheaprand()", "t.rand = uint32(bubbleRand())"},
 	// No goroutine loses its processor because of real time.
-	before("proc.go", "func retake(now int64) uint32", "if bubbleState != 0 { return 0 }"),
+	before("proc.go", "func retake(now int64) uint32", "if true { return 0 }"),
 	// Nor does real time decide who gets a mutex.
 	before("sema.go", "func internal_sync_nanotime() int64", "if getg().bubble != nil { return 1 }"),
-	// New threads allocate at moments of their own, which would move the addresses that are keys
-	// of maps.
+	// New threads allocate at moments of their own, which would move addresses too.
 	before("proc.go", "func LockOSThread()", "if getg().bubble != nil { return }"),
 }
 
