@@ -80,7 +80,21 @@ func (c *Core) asked(data []byte) {
 	if h := change.Hand; h != nil && h.To != h.From && c.lead.peers[h.To] != nil && c.lead.peers[h.To].lost {
 		return // it would be taken from that node again at once, without its memory
 	}
+	if d := change.Dismiss; d != nil && d.Name == c.o.Name && !c.hasSuccessor() {
+		return // a member that has yet to join again could not reach a leader that has left
+	}
 	_ = c.node.Propose(data) // if it is dropped, it is asked for again
+}
+
+// hasSuccessor reports whether the leader is the last member, or another one is heard and has a log.
+func (c *Core) hasSuccessor() bool {
+	progress := c.node.Status().Progress
+	for name, m := range c.state.Members {
+		if name != c.o.Name && progress[m.ID].Match > 0 && !c.lead.peer(name).suspect {
+			return true
+		}
+	}
+	return len(c.state.Members) == 1
 }
 
 // answered tells who has asked.

@@ -38,7 +38,7 @@ func TestLeave(t *testing.T) {
 	}
 }
 
-// TestOnlyVoterLeaves while the other member is away: it leads until that one can vote.
+// TestOnlyVoterLeaves while the other member is away: it stays until that one is back.
 func TestOnlyVoterLeaves(t *testing.T) {
 	s := New(1, Options{Nodes: 2, VMs: 0})
 	s.run(5*time.Second, nil)
@@ -49,6 +49,7 @@ func TestOnlyVoterLeaves(t *testing.T) {
 		_, _ = leaves.core.Ask(now, state.Change{Dismiss: &state.Dismiss{Name: leaves.name}})
 	})
 	s.run(5*time.Second, nil)
+	require.Len(t, s.newest().Members, 2, "it has not left yet")
 	stays.start()
 	require.True(t, s.run(20*time.Second, func() bool { return s.leader() == stays }))
 	require.NoError(t, s.failed)
