@@ -29,11 +29,13 @@ func before(file, signature, code string) Edit {
 var runtimeEdits = []Edit{
 	// The keys of hash functions and the address of the heap.
 	{"rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{1})"},
-	// The runtime's generators belong to threads, which vary. One serves maps and math/rand; the
-	// other select, timers, and caches whose allocations move the addresses that are keys of maps.
+	// Maps, math/rand, select and timers. The runtime's generators belong to threads, which vary.
 	before("rand.go", "func rand() uint64", "if getg().bubble != nil { return bubbleRand() }"),
-	before("rand.go", "func cheaprand() uint32", "if getg().bubble != nil { return uint32(bubbleRand()) }"),
+	{"select.go", "j := cheaprandn(uint32(norder + 1))", "j := uint32(rand() % uint64(norder+1))"},
 	{"time.go", "t.rand = cheaprand()", "t.rand = uint32(bubbleRand())"},
+	// The caches of type assertions grow at random, which would move the addresses that are keys of
+	// maps. They cannot share the generator: a contended runtime lock draws here too.
+	before("rand.go", "func cheaprand() uint32", "if getg().bubble != nil { return 1<<31 | 1 }"),
 	// No goroutine loses its processor because of real time.
 	before("proc.go", "func retake(now int64) uint32", "if true { return 0 }"),
 	// Nor does real time decide who gets a mutex.
