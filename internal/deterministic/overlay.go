@@ -41,7 +41,9 @@ var runtimeEdits = []Edit{
 	// Nor does real time decide who gets a mutex.
 	before("sema.go", "func internal_sync_nanotime() int64", "if getg().bubble != nil { return 1 }"),
 	// New threads allocate at moments of their own, which would move addresses too.
-	before("proc.go", "func LockOSThread()", "if getg().bubble != nil { return }"),
+	before("proc.go", "func LockOSThread()", "if true { return }"),
+	before("proc.go", "func lockOSThread()", "if true { return }"),
+	before("proc.go", "func unlockOSThread()", "if true { return }"),
 }
 
 // generator is added to the runtime. It is SplitMix64.
