@@ -192,6 +192,7 @@ func TestPowerCut(t *testing.T) {
 	copy(empty, fill(0xee, small))
 	require.NoError(t, Create(ram.NewBytes(empty, false), minExtent))
 	list, restarts := steps(), 0
+	const never = 1 << 30
 	every := 1
 	if testing.Short() {
 		every = 7
@@ -214,11 +215,16 @@ func TestPowerCut(t *testing.T) {
 			err = block.Sync(d) // the cut may have come with a discard
 			before = after
 		}
+		if err == nil && cut < never {
+			// The checks write too, and must not meet the cut.
+			t.Logf("%d cuts", cut-1)
+			cut = never
+			continue
+		}
 		if err == nil {
 			p.check(t)
 			restarts = int(p.journal.generation >> 32)
 			require.NoError(t, between(read(t, p), after, after))
-			t.Logf("%d cuts, %d restarts of the journal", cut-1, restarts)
 			break
 		}
 		require.ErrorIs(t, err, block.ErrGone)
