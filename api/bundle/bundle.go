@@ -68,6 +68,9 @@ func (b *Bundle) With(config []byte) (*Bundle, error) {
 	return b.files.bundle(config)
 }
 
+// FilesOnly gives a bundle of the same files that defines nothing.
+func (b *Bundle) FilesOnly() *Bundle { return &Bundle{files: b.files} }
+
 // File gives the contents of a file by the name that ringo.yaml uses for it.
 // They are a slice of the archive and must not be written. The node's keys are none
 // of these files.

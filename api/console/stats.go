@@ -22,6 +22,9 @@ func stats(ctx context.Context, k *Console, args []string) (result, error) {
 	if m.Held > 0 {
 		text += fmt.Sprintf(", %s held by VMs that did not stop in time", size(m.Held))
 	}
+	if m.Heap.Borrowed > 0 {
+		text += fmt.Sprintf(", %d MiB taken by Ringo itself", m.Heap.Borrowed>>20)
+	}
 	text += "\n"
 	if vms := n.VMs(); len(vms) > 0 {
 		text += nodeStats(n, vms) + nodeIO(vms)

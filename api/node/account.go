@@ -1,20 +1,35 @@
 package node
 
-import "ringo/hv"
+import (
+	"errors"
+	"strings"
 
-// promise takes the VM's memory from the ledger unless it has it already, as
-// a VM that is on or was kept after a crash. The caller holds op.
+	"ringo/hv"
+	"ringo/node/admission"
+)
+
+// promise reserves the VM's memory unless it has it already, as a VM that is on or was
+// kept after a crash. The caller holds op.
 func (v *VM) promise() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.holds {
 		return nil
 	}
-	if err := v.node.ledger.take(v.def()); err != nil {
-		return err
+	d := v.def()
+	if err := v.node.memory.Reserve(d.Memory, v.body.Load().overhead, v.heap); err != nil {
+		return d.Problem("memory", ErrMemory, "VM %s %s", d.Name, whyRefused(err))
 	}
 	v.holds = true
 	return nil
+}
+
+// whyRefused is what follows the name of a VM that admission control has refused.
+func whyRefused(err error) string {
+	if r, ok := errors.AsType[*admission.Refusal](err); ok {
+		return r.Error()
+	}
+	return "cannot start: " + strings.TrimPrefix(err.Error(), ErrMemory.Error()+": ")
 }
 
 // settle gives a promise back after an operation that turned the VM off, or
@@ -31,7 +46,7 @@ func (v *VM) release() {
 	defer v.mu.Unlock()
 	if v.holds {
 		v.holds = false
-		v.node.ledger.give(v.def().Memory)
+		v.node.memory.Release(v.def().Memory, v.body.Load().overhead, v.heap)
 	}
 }
 

@@ -75,7 +75,7 @@ func TestHeldMemory(t *testing.T) {
 	require.NoError(t, v.Start())
 	m.err, m.then, m.keeps = fmt.Errorf("stop: %w", hv.ErrTimeout), hv.StateStopped, 60
 	require.ErrorIs(t, v.Stop(), hv.ErrTimeout)
-	require.Equal(t, Memory{Total: 100, Free: 40, Held: 60}, v.node.Memory())
+	require.Equal(t, [2]uint64{40, 60}, freeAndHeld(v.node))
 	require.EqualValues(t, 60, v.Status().Held)
 	m.err = nil
 	err := v.Start()
@@ -83,7 +83,7 @@ func TestHeldMemory(t *testing.T) {
 	require.ErrorContains(t, err, "still held by VMs that did not stop in time")
 
 	m.held = 0
-	require.Equal(t, Memory{Total: 100, Free: 100}, v.node.Memory())
+	require.Equal(t, [2]uint64{100, 0}, freeAndHeld(v.node))
 	require.NoError(t, v.Start())
 }
 
@@ -97,7 +97,7 @@ func TestHeldMemoryOfACrash(t *testing.T) {
 	require.EqualValues(t, 40, v.node.Memory().Free)
 	m.state, m.keeps = hv.StateCrashed, 60
 	require.ErrorIs(t, v.Start(), ErrMemory)
-	require.Equal(t, Memory{Total: 100, Free: 40, Held: 60}, v.node.Memory())
+	require.Equal(t, [2]uint64{40, 60}, freeAndHeld(v.node))
 }
 
 // TestPanicInAnOperation: it fails, and the VM can be asked for something else.
@@ -151,4 +151,9 @@ func TestDeadlineIsNoEnd(t *testing.T) {
 	v.ended(hv.Reason{Cause: hv.CauseDeadline})
 	require.Zero(t, v.Status().Ends)
 	require.Equal(t, "VM a: paused: run-until deadline passed", v.node.log.Since(0)[0].Text)
+}
+
+func freeAndHeld(n *Node) [2]uint64 {
+	m := n.Memory()
+	return [2]uint64{m.Free, m.Held}
 }

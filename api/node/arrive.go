@@ -107,8 +107,8 @@ func (a *arrivals) Obstacles(h *migrate.Hello) []string {
 		return all
 	}
 	defer vm.Close()
-	if free := n.Memory().Free; d.Memory > free {
-		say("it needs %s of memory, and this node has %s free", mib(d.Memory), mib(free))
+	if err := n.memory.Fits(d.Memory, overheadOf(d)); err != nil {
+		say("%v: it %s", ErrMemory, whyRefused(err))
 	}
 	var t hv.Traits
 	if err := json.Unmarshal(h.Machine, &t); err != nil {

@@ -7,25 +7,30 @@ import (
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	hw "ringo/machine"
+	"ringo/memory/budget"
 )
 
 // body is a VM as one definition makes it. A changed definition makes another one,
 // which takes the place of the old one while the VM is off.
 type body struct {
-	def     *bundle.VM
-	machine machine
-	console serialConsole
-	cpu     *cpuid.Baseline // what the guest sees of the processor; nil: the host's
-	text    []byte          // the definition of a VM that is not one of ringo.yaml
+	def      *bundle.VM
+	machine  machine
+	console  serialConsole
+	overhead uint64          // the budget of its devices
+	cpu      *cpuid.Baseline // what the guest sees of the processor; nil: the host's
+	text     []byte          // the definition of a VM that is not one of ringo.yaml
 }
 
-// build makes a body; the VM goes on with the one that it has.
-func (v *VM) build(b *bundle.Bundle, d *bundle.VM) (*body, error) {
+// build makes a body; the VM goes on with the one that it has. The body keeps nothing of the
+// other definitions in b: each change of the settings parses all of them anew.
+func (v *VM) build(b *bundle.Bundle, definition *bundle.VM) (*body, error) {
+	b, d := b.FilesOnly(), new(*definition)
 	var cpu *cpuid.Baseline
 	if v.guest != nil {
 		cpu = v.guest.cpu
 	}
 	c := v.node.drives.config(b, d, cpu)
+	c.Budget = budget.Fixed(overheadOf(d))
 	if d.HasCards() {
 		c.Cards = func() (*hw.Cards, error) { return v.cards(b, d) }
 	}
@@ -36,7 +41,7 @@ func (v *VM) build(b *bundle.Bundle, d *bundle.VM) (*body, error) {
 	if err != nil {
 		return nil, d.Problem("", bundle.ErrValue, "%v", err)
 	}
-	return &body{d, m, m.Console(), c.CPU, nil}, nil
+	return &body{def: d, machine: m, console: m.Console(), overhead: c.Budget.Limit(), cpu: c.CPU}, nil
 }
 
 // def is the definition that the VM has, and machine what it runs on.

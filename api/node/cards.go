@@ -29,7 +29,7 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 		var disk *block.Handle
 		switch {
 		case d.SAN == "":
-			disk, err = n.drives.open(b, v, d)
+			disk, err = n.drives.open(b, v, d, vm.heap)
 		case elsewhere && sharedImage(*d):
 			var p *pendingImage
 			if p, err = vm.openPending(b, d); err == nil {
@@ -38,7 +38,7 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 		default:
 			disk, err = vm.openLUN(d, elsewhere)
 			if err == nil && d.Format == bundle.FormatQcow2 {
-				disk, err = image(b, d, disk)
+				disk, err = image(b, d, disk, vm.heap)
 			}
 		}
 		if errors.Is(err, ErrSAN) {

@@ -10,7 +10,7 @@ import (
 )
 
 // cloudInit makes the disk that a VM's cloud-init reads, for one run. It lies in frames, so
-// that the ledger counts it.
+// that admission control counts it.
 func (s *drives) cloudInit(b *bundle.Bundle, v *bundle.VM) (*block.Handle, error) {
 	mac := ""
 	if len(v.NICs) > 0 {

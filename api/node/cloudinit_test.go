@@ -7,13 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/node/admission"
 	"ringo/storage/block"
 )
 
-// TestCloudInitDisk: it is read-only, in frames that the ledger counts, and gone with the run.
+// TestCloudInitDisk: it is read-only, in frames that admission control counts, and gone with the run.
 func TestCloudInitDisk(t *testing.T) {
 	s := newDrives(t)
-	l := &ledger{total: 1 << 20, held: func() uint64 { return 0 }}
+	l := admission.New(1<<20, noneHeld, nil)
 	s.frames = diskFrames{s.frames, l}
 	var archive bytes.Buffer
 	require.NoError(t, bundle.Write(&archive, []bundle.File{{Name: "k", Data: []byte{1}}, {Name: "u", Data: []byte("#!/bin/sh\n")}, {
@@ -31,12 +32,13 @@ func TestCloudInitDisk(t *testing.T) {
 		require.Contains(t, string(content), part)
 	}
 	require.ErrorIs(t, block.WriteAt(d, content[:512], 0), block.ErrReadOnly)
-	require.Less(t, l.memory().Free, uint64(1<<20)-d.Info().Size/2)
+	require.Less(t, l.Usage().Free, uint64(1<<20)-d.Info().Size/2)
 	require.NoError(t, d.Close())
-	require.EqualValues(t, 1<<20, l.memory().Free)
+	require.EqualValues(t, 1<<20, l.Usage().Free)
 
-	l.used = 1 << 20
+	require.True(t, l.ReserveFrames(1<<20))
 	_, err = s.cloudInit(b, &b.VMs[0])
 	require.ErrorIs(t, err, block.ErrNoSpace)
-	require.EqualValues(t, 1<<20, l.used)
+	l.Release(1<<20, 0, nil)
+	require.EqualValues(t, 1<<20, l.Usage().Free)
 }

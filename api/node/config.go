@@ -32,6 +32,16 @@ func (s *drives) config(b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.
 	return c
 }
 
+// overheadOf is the host memory that the devices of a VM need at worst.
+func overheadOf(d *bundle.VM) uint64 {
+	c := hv.Config{Machine: d.Machine, VCPUs: uint32(d.VCPUs), VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock}
+	disks := len(d.Disks)
+	if d.CloudInit != nil {
+		disks++
+	}
+	return c.HostMemory(disks, len(d.NICs))
+}
+
 // perVCPU divides a VM's cap, in percent of one CPU, among its vCPUs. It
 // rounds up, so that no cap becomes 0, which means that there is none.
 func perVCPU(percent, vcpus int) uint32 {

@@ -9,6 +9,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/memory"
+	"ringo/memory/budget"
+	"ringo/node/admission"
 	"ringo/storage/block"
 	"ringo/storage/pool"
 	"ringo/storage/qcow2"
@@ -25,6 +27,7 @@ type HostDisk struct {
 // drives are what VMs can have as disks.
 type drives struct {
 	frames memory.PageAllocator
+	memory *admission.Controller
 
 	mu    sync.Mutex
 	host  []HostDisk
@@ -40,19 +43,19 @@ type drives struct {
 var qcow2Magic = []byte("QFI\xFB")
 
 // open gives what is behind a disk of a VM that is not on a SAN. The caller closes it.
-func (s *drives) open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk) (disk *block.Handle, err error) {
+func (s *drives) open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, heap *budget.Account) (disk *block.Handle, err error) {
 	switch {
 	case d.Device != "":
 		disk, err = s.forGuest(d.Device, userOf(v.Name), d.ReadOnly)
 	case d.Volume != "":
 		disk, err = s.volume(d)
 	default:
-		return s.inRAM(b, d)
+		return s.inRAM(b, d, heap)
 	}
 	if err != nil || d.Format != bundle.FormatQcow2 {
 		return disk, err
 	}
-	return image(b, d, disk)
+	return image(b, d, disk, heap)
 }
 
 // volume opens a volume of a pool.
@@ -73,25 +76,25 @@ func (s *drives) volume(d *bundle.Disk) (*block.Handle, error) {
 
 // inRAM gives a disk whose content lives as long as the node, over an image of the
 // bundle or over nothing.
-func (s *drives) inRAM(b *bundle.Bundle, d *bundle.Disk) (*block.Handle, error) {
+func (s *drives) inRAM(b *bundle.Bundle, d *bundle.Disk, heap *budget.Account) (*block.Handle, error) {
 	base, err := fileOf(b, d.Image)
 	if err != nil {
 		return nil, err
 	}
 	packed := d.Format == bundle.FormatQcow2 || d.Format == bundle.FormatAuto && bytes.HasPrefix(base, qcow2Magic)
-	k, err := s.keptDisk(d, base, packed)
+	k, err := s.keptDisk(d, base, packed, heap)
 	if err != nil {
 		return nil, err
 	}
 	h := block.NewHandle(k, d.ReadOnly, nil)
 	if packed {
-		return image(b, d, h) // it may take long, so without s.mu
+		return image(b, d, h, heap) // it may take long, so without s.mu
 	}
 	return h, nil
 }
 
 // keptDisk gives the RAM disk of a definition, and makes it the first time.
-func (s *drives) keptDisk(d *bundle.Disk, base []byte, packed bool) (_ block.Disk, err error) {
+func (s *drives) keptDisk(d *bundle.Disk, base []byte, packed bool, heap *budget.Account) (_ block.Disk, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if k := s.kept[d]; k != nil {
@@ -103,7 +106,7 @@ func (s *drives) keptDisk(d *bundle.Disk, base []byte, packed bool) (_ block.Dis
 			return nil, fmt.Errorf("image %s: %w", d.Image, err)
 		}
 	}
-	k, err := ram.NewCharged(size, base, s.frames, nil)
+	k, err := ram.NewCharged(size, base, s.frames, heap)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +128,7 @@ func (s *drives) read(b *bundle.Bundle, name string) (block.Disk, error) {
 	if err != nil || !bytes.HasPrefix(data, qcow2Magic) {
 		return d, err
 	}
-	return image(b, &bundle.Disk{Image: name, ReadOnly: true}, d)
+	return image(b, &bundle.Disk{Image: name, ReadOnly: true}, d, s.memory.Account(admission.API))
 }
 
 const sector = 512
@@ -134,8 +137,8 @@ const sector = 512
 func sectors(data []byte) uint64 { return (uint64(len(data)) + sector - 1) / sector * sector }
 
 // image opens the qcow2 image that lies on a disk. Both are closed together.
-func image(b *bundle.Bundle, d *bundle.Disk, on block.Disk) (*block.Handle, error) {
-	m, err := qcow2.Open(on, qcow2.Options{ReadOnly: d.ReadOnly, Backing: func(name, _ string) (block.Disk, error) {
+func image(b *bundle.Bundle, d *bundle.Disk, on block.Disk, heap *budget.Account) (*block.Handle, error) {
+	m, err := qcow2.Open(on, qcow2.Options{ReadOnly: d.ReadOnly, Account: heap, Backing: func(name, _ string) (block.Disk, error) {
 		data, ok := b.Backing(d.Image, name)
 		if !ok {
 			return nil, fmt.Errorf("%w: %q", bundle.ErrNoFile, name)

@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/memory"
+	"ringo/node/admission"
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/qcow2"
@@ -25,11 +26,13 @@ func partitioned(t *testing.T) block.Disk {
 	return d
 }
 
+func noneHeld() uint64 { return 0 }
+
 func newDrives(t *testing.T) *drives {
 	arena, err := memory.NewArena(64 << 20)
 	require.NoError(t, err)
 	return &drives{
-		frames: arena, users: map[string]string{}, kept: map[*bundle.Disk]block.Disk{},
+		frames: arena, memory: admission.New(64<<20, noneHeld, nil), users: map[string]string{}, kept: map[*bundle.Disk]block.Disk{},
 		host: []HostDisk{{Name: "nvme0n1", Disk: partitioned(t)}, {Name: "sda", Disk: partitioned(t)}},
 	}
 }
@@ -84,12 +87,12 @@ func TestImagesKeepWhatIsWritten(t *testing.T) {
 	require.NoError(t, err)
 	v := &b.VMs[0]
 	for i, size := range []uint64{1024, 1 << 20} {
-		first, err := s.open(b, v, &v.Disks[i])
+		first, err := s.open(b, v, &v.Disks[i], nil)
 		require.NoError(t, err)
 		require.Equal(t, size, first.Info().Size)
 		require.NoError(t, block.WriteAt(first, bytes.Repeat([]byte{7}, 512), 512))
 		require.NoError(t, first.Close())
-		again, err := s.open(b, v, &v.Disks[i])
+		again, err := s.open(b, v, &v.Disks[i], nil)
 		require.NoError(t, err)
 		got := make([]byte, 1024)
 		require.NoError(t, block.ReadAt(again, got, 0))
@@ -120,7 +123,7 @@ func TestBackingFileOfAnySize(t *testing.T) {
 	b, err := bundle.Parse(archive.Bytes())
 	require.NoError(t, err)
 	require.Len(t, b.Files(), 5, "a bundle has the files below its images")
-	d, err := s.open(b, &b.VMs[0], &b.VMs[0].Disks[0])
+	d, err := s.open(b, &b.VMs[0], &b.VMs[0].Disks[0], nil)
 	require.NoError(t, err)
 	got := make([]byte, 2048)
 	require.NoError(t, block.ReadAt(d, got, 0))
@@ -136,10 +139,10 @@ func TestBackingFileOfAnySize(t *testing.T) {
 // promised to others.
 func TestDiskInRAMTakesWhatIsFree(t *testing.T) {
 	s := newDrives(t)
-	l := &ledger{total: 1 << 20, held: func() uint64 { return 0 }}
-	require.NoError(t, l.take(&bundle.VM{Name: "other", Memory: 1<<20 - 64<<10}))
+	l := admission.New(1<<20, noneHeld, nil)
+	require.NoError(t, l.Reserve(1<<20-64<<10, 0, nil))
 	s.frames = diskFrames{s.frames, l}
-	d, err := s.inRAM(nil, &bundle.Disk{RAM: 1 << 20})
+	d, err := s.inRAM(nil, &bundle.Disk{RAM: 1 << 20}, nil)
 	require.NoError(t, err)
 	p := bytes.Repeat([]byte{1}, 4096)
 	written := uint64(0)
@@ -148,7 +151,7 @@ func TestDiskInRAMTakesWhatIsFree(t *testing.T) {
 	}
 	require.ErrorIs(t, err, block.ErrNoSpace)
 	require.LessOrEqual(t, written, uint64(68<<10))
-	require.Zero(t, l.memory().Free)
+	require.Zero(t, l.Usage().Free)
 	require.NoError(t, block.Do(d, &block.Request{Op: block.Discard, Length: 64 << 10}))
-	require.EqualValues(t, 64<<10, l.memory().Free, "what is discarded is free again")
+	require.EqualValues(t, 64<<10, l.Usage().Free, "what is discarded is free again")
 }

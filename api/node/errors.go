@@ -1,14 +1,18 @@
 package node
 
-import "errors"
+import (
+	"errors"
+
+	"ringo/node/admission"
+)
 
 var (
 	// ErrHost says that New was given a Host that lacks something.
 	ErrHost = errors.New("incomplete host")
 	// ErrNoVM says that no VM has the name; the message lists those there are.
 	ErrNoVM = errors.New("no such VM")
-	// ErrMemory says that a VM needs more memory than the node has left.
-	ErrMemory = errors.New("not enough memory")
+	// ErrMemory says that the node has no memory left for a VM or for other new work.
+	ErrMemory = admission.ErrNoMemory
 	// ErrInternal says that an operation ended in a panic; the log has its stack.
 	ErrInternal = errors.New("failed inside Ringo")
 	// ErrClosing says that the node is about to turn off.

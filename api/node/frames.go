@@ -4,23 +4,24 @@ import (
 	"fmt"
 
 	"ringo/memory"
+	"ringo/node/admission"
 )
 
 // diskFrames are the frames of disks in RAM. They come out of what is promised to no
 // VM: a guest that fills its disk finds that full, and nobody else lacks memory.
 type diskFrames struct {
 	memory.PageAllocator
-	ledger *ledger
+	admission *admission.Controller
 }
 
 // Alloc gives a frame if the node has it to spare.
 func (f diskFrames) Alloc(s memory.PageSize) (memory.HPA, error) {
-	if !f.ledger.spare(uint64(s)) {
+	if !f.admission.ReserveFrames(uint64(s)) {
 		return 0, fmt.Errorf("a disk in RAM wants more than the node has free: %w", memory.ErrNoFrames)
 	}
 	a, err := f.PageAllocator.Alloc(s)
 	if err != nil {
-		f.ledger.give(uint64(s))
+		f.admission.Release(uint64(s), 0, nil)
 	}
 	return a, err
 }
@@ -28,5 +29,5 @@ func (f diskFrames) Alloc(s memory.PageSize) (memory.HPA, error) {
 // Free gives a frame back.
 func (f diskFrames) Free(a memory.HPA, s memory.PageSize) {
 	f.PageAllocator.Free(a, s)
-	f.ledger.give(uint64(s))
+	f.admission.Release(uint64(s), 0, nil)
 }

@@ -7,15 +7,19 @@ import (
 	"time"
 
 	"ringo/hv"
+	"ringo/node/admission"
 )
 
 // Host is what a node needs from the machine under it.
 type Host struct {
 	// HV runs the VMs. The node sets its Log.
 	HV hv.Host
-	// Memory is the number of bytes of RAM that all VMs together may take.
-	// What a VM takes besides (tables, records) is left out of it already.
+	// Memory is the number of bytes of RAM that all VMs together may take; see
+	// admission.Allocatable.
 	Memory uint64
+	// Runtime is measured and limited by admission control; nil unless the node is all of
+	// its program.
+	Runtime admission.Runtime
 	// PowerOff turns the machine off. It returns only if that failed.
 	PowerOff func()
 	// Restart does so and turns it on again. A machine may lack it.

@@ -6,7 +6,7 @@ const lendStep = 2 << 20
 // Lends is the memory that the node has for VMs of a cluster: what its own VMs leave, also
 // those that are off.
 func (n *Node) Lends() uint64 {
-	left := n.ledger.memory().Free
+	left := n.Memory().Free
 	for _, v := range n.VMs() {
 		v.mu.Lock()
 		holds := v.holds

@@ -12,6 +12,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/cluster/migrate"
 	"ringo/hv"
+	"ringo/node/admission"
 	"ringo/storage/block"
 )
 
@@ -19,7 +20,7 @@ import (
 type Node struct {
 	host    Host
 	log     Log
-	ledger  ledger
+	memory  *admission.Controller
 	drives  drives
 	units   sanUnits
 	defs    definitions
@@ -55,8 +56,8 @@ func New(h Host) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{host: h, started: time.Now(), settings: bundle.Node{Name: "ringo"}}
-	n.ledger.total, n.ledger.held = h.Memory, n.held
-	n.drives = drives{frames: diskFrames{h.HV.Frames, &n.ledger}, host: h.Disks, users: map[string]string{}, kept: map[*bundle.Disk]block.Disk{}}
+	n.memory = admission.New(h.Memory, n.held, h.Runtime)
+	n.drives = drives{frames: diskFrames{h.HV.Frames, n.memory}, memory: n.memory, host: h.Disks, users: map[string]string{}, kept: map[*bundle.Disk]block.Disk{}}
 	n.log.least = LevelInfo
 	n.host.HV.Log = n.log.Infof
 	n.target.Host = &arrivals{node: n, made: map[string]*arriving{}}
@@ -115,7 +116,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 		go n.keepTime()
 	}
 	n.startSyslog()
-	go n.watchStorage()
+	go n.watchProblems()
 	n.changed.notify()
 	return errors.Join(errs...)
 }
@@ -141,7 +142,10 @@ func (n *Node) Log() *Log { return &n.log }
 func (n *Node) Uptime() time.Duration { return time.Since(n.started) }
 
 // Memory is how the node's memory is used.
-func (n *Node) Memory() Memory { return n.ledger.memory() }
+func (n *Node) Memory() admission.Usage { return n.memory.Usage() }
+
+// Admission is where the node's other parts open their accounts of host memory.
+func (n *Node) Admission() *admission.Controller { return n.memory }
 
 // TSCHz is the frequency of the ticks in hv.Stats.
 func (n *Node) TSCHz() uint64 { return n.host.HV.TSCHz }

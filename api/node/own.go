@@ -13,6 +13,7 @@ import (
 	"ringo/network/ether"
 	"ringo/network/stack"
 	vswitch "ringo/network/switch"
+	"ringo/node/admission"
 )
 
 // OwnPort is what a switch calls the port of the node itself.
@@ -44,7 +45,7 @@ func (n *Node) settle(w *Network, name string) error {
 		return fmt.Errorf("network %s: the node gets no address: %w", w.Name, err)
 	}
 	s, err := stack.New(stack.Config{
-		Link: p, MAC: mac, Name: name, Log: say,
+		Link: p, MAC: mac, Name: name, Log: say, Account: n.memory.Account(admission.Network),
 		Addresses: own.Addresses, Gateways: own.Gateways, DNS: own.DNS, DHCP: own.DHCP, SLAAC: own.SLAAC,
 	})
 	if err != nil {

@@ -29,6 +29,10 @@ func (n *Node) prepare(b *bundle.Bundle, retire func(*VM) error) (*plan, error) 
 		}
 		at := slices.IndexFunc(last, func(v *VM) bool { return v.Name() == d.Name })
 		if at < 0 {
+			if err := n.memory.Admit(); err != nil {
+				p.drop()
+				return nil, fmt.Errorf("VM %s: %w", d.Name, err)
+			}
 			v, err := newVM(n, b, d, nil)
 			if err != nil {
 				p.drop()

@@ -10,6 +10,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/internal/oplock"
+	"ringo/memory/budget"
+	"ringo/node/admission"
 	"ringo/storage/block"
 	"ringo/storage/imagefile"
 	"ringo/storage/pool"
@@ -27,6 +29,7 @@ var (
 type Pool struct {
 	Name, Device string
 	drives       *drives
+	heap         *budget.Account
 
 	mu     oplock.Mutex
 	pool   *pool.Pool // nil while it cannot be used
@@ -40,7 +43,7 @@ func newPools(s *drives, list []bundle.Pool) ([]*Pool, error) {
 	var all []*Pool
 	var errs []error
 	for _, d := range list {
-		p := &Pool{Name: d.Name, Device: d.Device, drives: s}
+		p := &Pool{Name: d.Name, Device: d.Device, drives: s, heap: s.memory.Account(admission.Pools)}
 		if err := p.open(func(block.Disk) error { return nil }); err != nil {
 			errs = append(errs, err)
 		}
@@ -63,7 +66,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 	}
 	if err == nil {
 		if err = prepare(d); err == nil {
-			p.pool, err = pool.OpenCharged(d, nil)
+			p.pool, err = pool.OpenCharged(d, p.heap)
 		}
 		if err != nil {
 			err = errors.Join(err, d.Close())
@@ -121,6 +124,9 @@ func (p *Pool) Use() (*pool.Pool, error) {
 	defer p.mu.Unlock()
 	return p.pool, p.err
 }
+
+// HostMemory is how much of the host's heap the pool takes.
+func (p *Pool) HostMemory() uint64 { return p.heap.Used() }
 
 // unreadable reports whether a pool may be there and is not open.
 func (p *Pool) unreadable() bool {

@@ -15,7 +15,7 @@ type Problem struct {
 // ProblemKind is the label of a problem in metrics.
 type ProblemKind string
 
-// The kinds of problems of storage, and of the node's part in its cluster.
+// The kinds of problems of memory and storage, and of the node's part in its cluster.
 const (
 	PoolAlmostFull  ProblemKind = "pool-almost-full"
 	PoolFull        ProblemKind = "pool-full"
@@ -24,11 +24,12 @@ const (
 	ReservationLost ProblemKind = "reservation-lost"
 	QuorumDisk      ProblemKind = "quorum-disk"
 	Membership      ProblemKind = "membership"
+	HostMemory      ProblemKind = "host-memory"
 )
 
 // ProblemKinds lists all of them.
 func ProblemKinds() []ProblemKind {
-	return []ProblemKind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership}
+	return []ProblemKind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, HostMemory}
 }
 
 const (
@@ -40,6 +41,29 @@ const (
 	// tries such a request again much sooner.
 	heldTime = 5 * time.Second
 )
+
+// MemoryProblems says whether the node refuses new work for lack of host memory.
+func (n *Node) MemoryProblems() []Problem {
+	if n.Memory().Shortage() == nil {
+		return nil
+	}
+	return []Problem{{HostMemory, "Ringo's own memory is near its limit, so the node takes no new work; stop a VM or migrate one away"}}
+}
+
+// watchMemory logs when the node begins to refuse new work, and when that ends.
+func (n *Node) watchMemory(wasShort bool) (short bool) {
+	err := n.memory.Admit()
+	switch short = err != nil; {
+	case short == wasShort:
+		return short
+	case short:
+		n.log.Errorf("%v", err)
+	default:
+		n.log.Infof("the node has enough memory again")
+	}
+	n.changed.notify()
+	return short
+}
 
 // StorageProblems lists what is wrong with pools, LUNs and the disks of VMs now.
 func (n *Node) StorageProblems() (all []Problem) {
@@ -81,12 +105,14 @@ func (p *Pool) Shortage() Problem {
 	return Problem{}
 }
 
-// watchStorage logs when a pool runs short of space, and when it has enough again. It tells
-// those who watch the node when its storage problems change.
-func (n *Node) watchStorage() {
+// watchProblems logs when memory or a pool runs short, and when there is enough again. It tells
+// those who watch the node when its problems change.
+func (n *Node) watchProblems() {
+	short := false
 	last := map[string]ProblemKind{}
 	var told []Problem
 	for n.sleep(storageCheckTime) {
+		short = n.watchMemory(short)
 		if now := n.StorageProblems(); !slices.Equal(now, told) {
 			told = now
 			n.changed.notify()

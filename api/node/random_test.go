@@ -47,7 +47,7 @@ func TestRandomUse(t *testing.T) {
 	}
 	users.Wait()
 	require.NoError(t, n.Close())
-	require.Equal(t, node.Memory{Total: 28 * mib, Free: 28 * mib}, n.Memory())
+	require.EqualValues(t, 28*mib, n.Memory().Free)
 	for _, line := range logged(n) {
 		require.NotContains(t, line, "Ringo", "a panic of ours")
 	}

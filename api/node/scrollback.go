@@ -1,6 +1,10 @@
 package node
 
-import "bytes"
+import (
+	"bytes"
+
+	"ringo/memory/budget"
+)
 
 // scrollback keeps the newest bytes of a stream. It grows with the stream up
 // to its limit. Positions count the bytes of the whole stream, so they stay
@@ -10,15 +14,16 @@ type scrollback struct {
 	ring       []byte
 	limit      int
 	start, end uint64 // positions of the oldest byte that is kept, and after the newest
-	// more asks for so many bytes beyond the first ones, or gives them back if the
-	// number is negative. Without them the ring stays as it is, and asks again when
-	// it has gone round. nil: there always are more.
-	more  func(n int) bool
-	again uint64 // position at which the ring asks
+	// account is charged for the ring beyond firstText. When it refuses, the ring stays as
+	// it is, and asks again when it has gone round.
+	account *budget.Account
+	again   uint64 // position at which the ring asks
 }
 
 // firstText is what every scrollback may take.
 const firstText = 4 << 10
+
+func ringCharge(size int) uint64 { return uint64(max(size-firstText, 0)) }
 
 // write appends p.
 func (s *scrollback) write(p []byte) {
@@ -49,7 +54,7 @@ func (s *scrollback) grow() bool {
 	if size <= old || s.end < s.again {
 		return false
 	}
-	if old > 0 && s.more != nil && !s.more(size-old) {
+	if old > 0 && !s.account.Take(ringCharge(size)-ringCharge(old)) {
 		s.again = s.end + uint64(old)
 		return false
 	}
@@ -62,9 +67,7 @@ func (s *scrollback) resize(limit int) {
 	s.limit = limit
 	if old := len(s.ring); old > limit {
 		s.move(limit)
-		if s.more != nil {
-			s.more(limit - old)
-		}
+		s.account.Give(ringCharge(old) - ringCharge(limit))
 	}
 }
 

@@ -55,11 +55,11 @@ func (v *VM) openPending(b *bundle.Bundle, d *bundle.Disk) (*pendingImage, error
 	}
 	// The image closes the disk under it, and the LUN outlives it.
 	borrow := func(readOnly bool) *block.Handle { return block.NewHandle(lun, readOnly, nil) }
-	peek, err := image(b, d, borrow(true))
+	peek, err := image(b, d, borrow(true), v.heap)
 	if err != nil {
 		return nil, errors.Join(err, lun.Close())
 	}
-	p := &pendingImage{info: peek.Info(), lun: lun, open: func() (*block.Handle, error) { return image(b, d, borrow(false)) }}
+	p := &pendingImage{info: peek.Info(), lun: lun, open: func() (*block.Handle, error) { return image(b, d, borrow(false), v.heap) }}
 	writable := !lun.Info().ReadOnly
 	p.info.ReadOnly, p.info.Discard, p.info.Zeroes = !writable, writable, writable
 	_ = peek.Close() // it has written nothing

@@ -1,6 +1,10 @@
 package node
 
-import "sync"
+import (
+	"sync"
+
+	"ringo/memory/budget"
+)
 
 // maxTyped bounds the input that waits for a guest beyond what its serial port
 // holds itself.
@@ -27,9 +31,9 @@ type Terminal struct {
 }
 
 // newTerminal takes over a console; it keeps up to limit bytes of output, as far
-// as more has memory for them.
-func newTerminal(port serialConsole, limit uint64, more func(int) bool) *Terminal {
-	t := &Terminal{back: scrollback{limit: int(limit), more: more}}
+// as the account has memory for them.
+func newTerminal(port serialConsole, limit uint64, account *budget.Account) *Terminal {
+	t := &Terminal{back: scrollback{limit: int(limit), account: account}}
 	t.plug(port, limit)
 	return t
 }

@@ -5,9 +5,18 @@ import (
 	"strings"
 	"testing"
 
+	"ringo/memory/budget"
+
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
+
+// sourceFunc grants memory when its function says so.
+type sourceFunc func() bool
+
+func (s sourceFunc) Take(uint64) bool { return s() }
+func (sourceFunc) Force(uint64)       {}
+func (sourceFunc) Give(uint64)        {}
 
 // TestScrollback compares with a scrollback that keeps everything.
 func TestScrollback(t *testing.T) {
@@ -16,11 +25,11 @@ func TestScrollback(t *testing.T) {
 		s := scrollback{limit: limit, ring: make([]byte, rapid.IntRange(0, limit).Draw(t, "ring"))}
 		refused := false
 		if rapid.Bool().Draw(t, "memory is short") {
-			s.more = func(n int) bool {
-				no := n > 0 && rapid.Bool().Draw(t, "none")
+			s.account = budget.From(sourceFunc(func() bool {
+				no := rapid.Bool().Draw(t, "none")
 				refused = refused || no
 				return !no
-			}
+			}))
 		}
 		var all []byte
 		start := 0

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -22,3 +23,6 @@ func Printable(s string) string {
 		return r
 	}, s)
 }
+
+// mib is a size for people, rounded down.
+func mib(n uint64) string { return fmt.Sprintf("%d MiB", n>>20) }

@@ -13,6 +13,8 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/internal/oplock"
+	"ringo/memory/budget"
+	"ringo/node/admission"
 	"ringo/storage/block"
 )
 
@@ -50,7 +52,8 @@ type VM struct {
 	earlier  atomic.Pointer[[]machine]
 	lastHeld atomic.Pointer[heldRequest]
 	terminal *Terminal
-	guest    *guest // nil for a VM of ringo.yaml
+	heap     *budget.Account // its host memory
+	guest    *guest          // nil for a VM of ringo.yaml
 
 	lines share // of the log
 
@@ -62,7 +65,7 @@ type VM struct {
 	mu        sync.Mutex      // guards what follows
 	disks     []*block.Handle // of the last start
 	images    []*pendingImage // those of them that wait for the end of a migration
-	holds     bool            // its memory is promised in the ledger
+	holds     bool            // its memory is reserved
 	asked     bool            // somebody asked the guest to shut down
 	press     *time.Timer     // the next press of its power button, or nil
 	over      bool            // the end of the last run is dealt with
@@ -88,13 +91,13 @@ type restart struct {
 
 // newVM makes a VM; g is nil for one of ringo.yaml.
 func newVM(n *Node, b *bundle.Bundle, d *bundle.VM, g *guest) (*VM, error) {
-	v := &VM{node: n, over: true, guest: g}
+	v := &VM{node: n, over: true, guest: g, heap: n.memory.Account(admission.VMs)}
 	first, err := v.build(b, d)
 	if err != nil {
 		return nil, err
 	}
 	v.body.Store(first)
-	v.terminal = newTerminal(first.console, d.Console.Scrollback, n.ledger.remember)
+	v.terminal = newTerminal(first.console, d.Console.Scrollback, v.heap)
 	return v, nil
 }
 
@@ -119,6 +122,9 @@ func (v *VM) Definition() *bundle.VM { return v.def() }
 
 // Terminal is the VM's serial console.
 func (v *VM) Terminal() *Terminal { return v.terminal }
+
+// HostMemory is the account of the host's heap that the VM takes.
+func (v *VM) HostMemory() *budget.Account { return v.heap }
 
 // Stats counts exits and time since the last start, over all vCPUs.
 func (v *VM) Stats() hv.Stats { return v.machine().Stats() }

@@ -38,7 +38,7 @@ func (s *Server) balanceRoutes(r *routes) {
 		if err != nil {
 			return nil, err
 		}
-		return taskBody(s.tasks.begin(who, fmt.Sprintf("balance the cluster: %d moves", len(b.Moves)), 0, func(ctx context.Context, t *task) error {
+		return taskBody(s.tasks.beginAnyway(who, fmt.Sprintf("balance the cluster: %d moves", len(b.Moves)), 0, func(ctx context.Context, t *task) error {
 			return s.balance(ctx, who, t, b.Moves)
 		}))
 	})

@@ -3,12 +3,16 @@ package server
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ringo/memory/budget"
 )
 
 // Bounds of the connections. A stranger is one from which nobody has logged in yet.
@@ -24,6 +28,8 @@ const (
 // take the place of who has begun to talk, and everybody has as much time to log in as it
 // takes a hundred others to come.
 type conns struct {
+	heap *budget.Account // is charged for each
+
 	mu        sync.Mutex
 	strangers [2][]*conn // silent ones and others, the oldest first
 	known     int
@@ -54,6 +60,7 @@ func (l guardedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	n := &conn{Conn: c, all: l.all, from: network(c.RemoteAddr().String()), since: time.Now()}
+	l.all.heap.Force(connBytes)
 	l.all.add(n)
 	return n, nil
 }
@@ -121,6 +128,7 @@ func (c *conns) enter(n *conn) *conn {
 // Close ends the connection, and its place is free.
 func (n *conn) Close() error {
 	n.once.Do(func() {
+		n.all.heap.Give(connBytes)
 		n.all.mu.Lock()
 		defer n.all.mu.Unlock()
 		if n.known.Load() {
@@ -143,22 +151,25 @@ func (c *conns) forget(n *conn) bool {
 	return true
 }
 
-// introduce says that somebody with a login uses the connection; false if there are
+// introduce says that somebody with a login uses the connection. It refuses if there are
 // too many of them.
-func (n *conn) introduce() bool {
+func (n *conn) introduce() error {
 	if n.known.Load() {
-		return true
+		return nil
 	}
+	short := !n.all.heap.Take(0) // the connection is charged already
 	n.all.mu.Lock()
 	defer n.all.mu.Unlock()
 	switch {
 	case n.all.known >= maxKnown:
-		return false
+		return fault(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxKnown), "close some")
+	case short && n.all.known >= rescueConns:
+		return noMemory("another connection")
 	case n.all.forget(n): // not if it was closed at this moment
 		n.all.known++
 		n.known.Store(true)
 	}
-	return true
+	return nil
 }
 
 // overdue reports whether the connection has been open for idleTime without a login.

@@ -36,7 +36,7 @@ func (s *Server) drainRoutes(r *routes) {
 		if in.Body.Check {
 			what = "look whether " + m.Self() + " can be drained"
 		}
-		return taskBody(s.tasks.begin(who, what, 0, func(ctx context.Context, t *task) error { return s.drain(ctx, who, t, in.Body.Check) }))
+		return taskBody(s.tasks.beginAnyway(who, what, 0, func(ctx context.Context, t *task) error { return s.drain(ctx, who, t, in.Body.Check) }))
 	})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "End this node's maintenance"),
 		func(ctx context.Context, _ *nothing) (*struct{}, error) {

@@ -14,6 +14,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/migrate"
 	"ringo/hv"
+	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/imagefile"
 	"ringo/storage/medium"
@@ -63,6 +64,7 @@ var kinds = []struct {
 	{hv.ErrMoving, http.StatusConflict, "cancel the move first"},
 	{hv.ErrState, http.StatusConflict, "look at the VM's state"},
 	{node.ErrMemory, http.StatusConflict, "turn off another VM, or give this one less memory"},
+	{budget.ErrExceeded, http.StatusServiceUnavailable, "stop a VM or migrate one away, and look at ringoctl node show"},
 	{node.ErrNotEmpty, http.StatusConflict, "ask for it with erase if the data may be lost"},
 	{node.ErrNothingToWipe, http.StatusConflict, ""},
 	{node.ErrInUse, http.StatusConflict, ""},

@@ -121,9 +121,11 @@ func (s *Server) inside(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, http.StatusUnauthorized, err.Error(), "log in, or send a token or a certificate of this installation")
 		return
 	}
-	if c, ok := r.Context().Value(connKey{}).(*conn); ok && !c.introduce() {
-		refuse(w, r, http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxKnown), "close some")
-		return
+	if c, ok := r.Context().Value(connKey{}).(*conn); ok {
+		if err := c.introduce(); err != nil {
+			fail(w, r, err)
+			return
+		}
 	}
 	w.Header().Del("Connection")
 	out := newStallWriter(w)

@@ -40,7 +40,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_uptime_seconds", n.Uptime)
 	e.metric("ringo_healthy", "gauge", "1 if there are no problems.")
 	e.value("ringo_healthy", oneIf(n.Health.OK))
-	e.metric("ringo_problems", "gauge", "Problems of storage and cluster, by kind.")
+	e.metric("ringo_problems", "gauge", "Problems of memory, storage and cluster, by kind.")
 	count := map[node.ProblemKind]float64{}
 	for _, p := range s.problems() {
 		count[p.Kind]++
@@ -52,6 +52,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_memory_bytes", float64(n.Memory.Total), "kind", "total")
 	e.value("ringo_memory_bytes", float64(n.Memory.Free), "kind", "free")
 	e.value("ringo_memory_bytes", float64(n.Memory.Held), "kind", "held")
+	s.hostMemoryMetrics(&e, n.HostMemory)
 	s.vmMetrics(&e)
 	e.metric("ringo_pool_bytes", "gauge", "Space in a pool of volumes.")
 	for _, p := range s.cfg.Node.Pools() {

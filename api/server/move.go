@@ -50,7 +50,7 @@ func (s *Server) moveRoutes(r *routes) {
 			what = "look whether " + in.Name + " can move to "
 		}
 		who, total := whoIs(ctx), v.Definition().Memory
-		return taskBody(s.tasks.begin(who, what+in.Body.To, total, func(ctx context.Context, t *task) error {
+		return taskBody(s.tasks.beginAnyway(who, what+in.Body.To, total, func(ctx context.Context, t *task) error {
 			return s.move(ctx, v, s.lineTo(in.Body.To, who), t.v.ID, node.MoveOptions{
 				To: in.Body.To, Check: in.Body.Check,
 				Options: migrate.Options{

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -40,20 +41,36 @@ const maxImage = 64 << 20
 
 // update takes an image of Ringo.
 func (s *Server) update(w http.ResponseWriter, r *http.Request) {
-	image, err := io.ReadAll(io.LimitReader(newStallReader(w, r), maxImage+1))
-	switch {
-	case err != nil:
-		err = fault(http.StatusBadRequest, "the image has broken off: "+node.Printable(err.Error()), "send it again")
-	case len(image) > maxImage:
-		err = fault(http.StatusRequestEntityTooLarge, "this is larger than any image of Ringo", "")
-	default:
-		err = s.cfg.Node.Update(image)
-	}
+	err := s.takeImage(w, r)
 	if err != nil {
 		fail(w, r, err)
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// takeImage holds the image in memory, since it is checked whole before it is written.
+func (s *Server) takeImage(w http.ResponseWriter, r *http.Request) error {
+	tooLarge := fault(http.StatusRequestEntityTooLarge, "this is larger than any image of Ringo", "")
+	size := r.ContentLength
+	switch {
+	case size > maxImage:
+		return tooLarge
+	case size < 0:
+		size = maxImage
+	}
+	if err := reserve(s.heap, uint64(size), "the image"); err != nil {
+		return err
+	}
+	defer s.heap.Give(uint64(size))
+	image := bytes.NewBuffer(make([]byte, 0, size+1+bytes.MinRead))
+	if _, err := image.ReadFrom(io.LimitReader(newStallReader(w, r), size+1)); err != nil {
+		return fault(http.StatusBadRequest, "the image has broken off: "+node.Printable(err.Error()), "send it again")
+	}
+	if image.Len() > maxImage {
+		return tooLarge
+	}
+	return s.cfg.Node.Update(image.Bytes())
 }
 
 // farewellTime is what an answer has to reach its client before the node that gave it is
@@ -69,7 +86,7 @@ func (s *Server) leaveRoute(r *routes, word, summary string, leave func(context.
 			return nil, err
 		}
 		whoIsIt := whoIs(request)
-		t, err := s.tasks.begin(whoIsIt, word+" of the node", 0, func(ctx context.Context, t *task) error {
+		t, err := s.tasks.beginAnyway(whoIsIt, word+" of the node", 0, func(ctx context.Context, t *task) error {
 			<-request.Done() // the answer is written
 			select {
 			case <-time.After(farewellTime):
@@ -89,8 +106,8 @@ func (s *Server) node() v1.Node {
 	return v1.Node{
 		Name: n.Settings().Name, Version: s.boot, Software: s.cfg.Software, Slot: n.Slot(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: s.cfg.Machine,
-		Memory: v1.Memory{Total: m.Total, Free: m.Free, Held: m.Held},
-		Load:   s.meter.now().Node, Health: s.health(), Links: s.links(), Moves: s.moving.list(),
+		Memory: v1.Memory{Total: m.Total, Free: m.Free, Held: m.Held}, HostMemory: describeHostMemory(m.Heap),
+		Load: s.meter.now().Node, Health: s.health(), Links: s.links(), Moves: s.moving.list(),
 	}
 }
 
@@ -130,9 +147,9 @@ func (s *Server) health() v1.Health {
 	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster}
 }
 
-// problems are those of storage and cluster.
+// problems are those of memory, storage and cluster.
 func (s *Server) problems() []node.Problem {
-	all := s.cfg.Node.StorageProblems()
+	all := append(s.cfg.Node.MemoryProblems(), s.cfg.Node.StorageProblems()...)
 	if m := s.cfg.Cluster; m != nil {
 		all = append(all, m.Problems()...)
 	}

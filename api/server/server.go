@@ -16,6 +16,8 @@ import (
 	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/hv"
+	"ringo/memory/budget"
+	"ringo/node/admission"
 )
 
 // Config is what a server is made of.
@@ -43,7 +45,8 @@ type Config struct {
 type Server struct {
 	cfg     Config
 	log     *node.Source
-	boot    string // another one after each start
+	boot    string          // another one after each start
+	heap    *budget.Account // its host memory
 	conns   conns
 	certs   certificates
 	access  access
@@ -72,6 +75,8 @@ func New(c Config) *Server {
 		c.DialGuest = (*node.VM).Dial
 	}
 	s := &Server{cfg: c, log: c.Node.Log().Source(), boot: newID()}
+	s.heap = c.Node.Admission().Account(admission.API)
+	s.conns.heap = s.heap
 	s.certs.keys = c.Keys
 	s.access = access{keys: c.Keys, log: s.log, sessions: map[string]*session{}}
 	s.feed.init()

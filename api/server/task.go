@@ -38,8 +38,22 @@ type task struct {
 	told   time.Time
 }
 
-// begin starts a work for somebody.
+// begin starts a work for somebody, if the node has memory for it.
 func (t *tasks) begin(who *identity, what string, total uint64, do func(context.Context, *task) error) (*task, error) {
+	if err := reserve(t.server.heap, taskBytes, "another task"); err != nil {
+		return nil, err
+	}
+	return t.start(who, what, total, do)
+}
+
+// beginAnyway is begin for work that frees memory: migration away, and turning the node off.
+func (t *tasks) beginAnyway(who *identity, what string, total uint64, do func(context.Context, *task) error) (*task, error) {
+	t.server.heap.Force(taskBytes)
+	return t.start(who, what, total, do)
+}
+
+// start runs a task that is charged for.
+func (t *tasks) start(who *identity, what string, total uint64, do func(context.Context, *task) error) (*task, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &task{tasks: t, cancel: cancel, v: v1.Task{
 		ID: newID(), What: node.Printable(what), User: who.user, State: v1.TaskRunning, Total: total, Started: time.Now(),
@@ -54,6 +68,7 @@ func (t *tasks) begin(who *identity, what string, total uint64, do func(context.
 	}
 	if running >= maxRunning {
 		cancel()
+		t.server.heap.Give(taskBytes)
 		return nil, fault(http.StatusTooManyRequests, fmt.Sprintf("%d tasks are running already", running), "wait for the end of one, or cancel it")
 	}
 	t.all = append(t.all, n)
@@ -84,6 +99,7 @@ func (t *tasks) tidy() {
 // run does the work, and tells how it ended.
 func (n *task) run(ctx context.Context, do func(context.Context, *task) error) {
 	err := n.guard(ctx, do)
+	n.tasks.server.heap.Give(taskBytes)
 	n.tasks.mu.Lock()
 	defer n.tasks.mu.Unlock()
 	now := time.Now()

@@ -16,6 +16,8 @@ type Node struct {
 	Health   Health    `json:"health"`
 	Links    []Link    `json:"links,omitempty" doc:"to the other nodes of its cluster"`
 	Moves    []Moving  `json:"moves,omitempty" doc:"VMs that leave it at this moment"`
+	// HostMemory is what Ringo itself uses.
+	HostMemory HostMemory `json:"host-memory,omitzero"`
 }
 
 // Machine is what the node runs on.
@@ -53,6 +55,18 @@ type Memory struct {
 	Total uint64 `json:"total" doc:"for all VMs together"`
 	Free  uint64 `json:"free" doc:"promised to nobody"`
 	Held  uint64 `json:"held" doc:"kept by VMs that did not stop in time"`
+}
+
+// HostMemory is the memory that Ringo itself uses, by its owners, in bytes.
+type HostMemory struct {
+	Used     uint64 `json:"used" doc:"by all owners"`
+	Limit    uint64 `json:"limit" doc:"beyond which the node takes no new work: Ringo's reserve and the memory that no VM has reserved"`
+	Borrowed uint64 `json:"borrowed" doc:"from the memory for VMs, since the reserve is used up"`
+	VMs      uint64 `json:"vms" doc:"devices, qcow2 caches, scrollback and load history of VMs"`
+	Pools    uint64 `json:"pools" doc:"extent maps and journals of pools"`
+	Network  uint64 `json:"network" doc:"buffers of the node's own TCP connections"`
+	API      uint64 `json:"api" doc:"connections, tasks and request bodies"`
+	Other    uint64 `json:"other" doc:"definitions, log and cluster state, as measured"`
 }
 
 // Health says what an administrator should look at.

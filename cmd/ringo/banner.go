@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringo/hv/vcpu"
+	"ringo/node/admission"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 )
@@ -25,7 +26,7 @@ func banner(b vcpu.Backend, why error, iommu string) string {
 	if c := nucleus.Clock(); c != "TSC" {
 		fmt.Fprintf(&s, "  clock       %s: the processor's own time (TSC) is not steady, and guests pay for each look at theirs\n", c)
 	}
-	fmt.Fprintf(&s, "  memory      %d MiB, %d MiB free for VMs\n", m.Total>>20, memoryForVMs()>>20)
+	fmt.Fprintf(&s, "  memory      %d MiB, %d MiB free for VMs\n", m.Total>>20, admission.Allocatable(m.Free)>>20)
 	fmt.Fprintf(&s, "  IOMMU       %s\n", iommu)
 	for i, n := range nucleus.Nodes() {
 		fmt.Fprintf(&s, "  NUMA node %d %d MiB, CPUs %s\n", i, n.Memory>>20, strings.Trim(fmt.Sprint(n.CPUs), "[]"))

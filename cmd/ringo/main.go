@@ -15,6 +15,7 @@ import (
 	"ringo/drivers/alarm"
 	"ringo/drivers/uart"
 	"ringo/hv"
+	"ringo/node/admission"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 )
@@ -90,7 +91,8 @@ func newNode(r *report, slot string) (*node.Node, error) {
 			TSC: nucleus.TSC, TSCHz: nucleus.TSCFrequency(),
 			NewClock: func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) },
 		},
-		Memory:     memoryForVMs(),
+		Memory:     admission.Allocatable(nucleus.Memory().Free),
+		Runtime:    admission.GoRuntime(),
 		Slot:       slot,
 		SteerClock: nucleus.SteerWall,
 		NICs:       machine.hostNICs(),
@@ -98,18 +100,6 @@ func newNode(r *report, slot string) (*node.Node, error) {
 		Disks:  machine.hostDisks(),
 		Report: r.text,
 	})
-}
-
-// memoryForVMs is what is free now less what Ringo itself may still need: its
-// heap, and tables and records for the VMs.
-func memoryForVMs() uint64 {
-	const heap = 48 << 20
-	free := nucleus.Memory().Free
-	own := uint64(heap) + free/64
-	if free < own {
-		return 0
-	}
-	return free - own
 }
 
 // load takes over the bundle that came with the image. Without one, or with a

@@ -124,6 +124,10 @@ func (r *remote) showNode(cmd *cobra.Command, c *client.Client, _ []string) erro
 			row(fmt.Sprintf("NUMA node %d", i), fmt.Sprintf("%s, CPUs %s, distances %s", size(p.Memory), numbers(p.CPUs), numbers(p.Distance)))
 		}
 		row("for VMs", fmt.Sprintf("%s, %s free", human(n.Memory.Total), human(n.Memory.Free)))
+		if h := n.HostMemory; h.Limit > 0 {
+			row("for Ringo", fmt.Sprintf("%s of %s at most: VMs %s, pools %s, network %s, API %s, other %s",
+				human(h.Used), human(h.Limit), human(h.VMs), human(h.Pools), human(h.Network), human(h.API), human(h.Other)))
+		}
 		row("uptime", span(n.Uptime))
 		row("clock", n.Time.Local().Format(time.DateTime))
 		row("load", fmt.Sprintf("%.0f%% of one CPU", n.Load.CPU))

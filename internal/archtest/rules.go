@@ -17,7 +17,7 @@ type room struct {
 var rooms = []room{
 	{"cmd", 11}, {"qemu-tests", 10}, {"internal", 10},
 	{"api", 9}, {"cluster", 9},
-	{"cluster/agent", 8}, {"cluster/migrate", 8}, {"api/bundle", 8}, {"api/v1", 8},
+	{"node/admission", 8}, {"cluster/agent", 8}, {"cluster/migrate", 8}, {"api/bundle", 8}, {"api/v1", 8},
 	{"cluster/core", 7}, {"hv", 7}, {"vmx", 7}, {"svm", 7}, {"hv/hvtest", 7},
 	{"machine", 6},
 	{"devices", 5}, {"boot", 5}, {"storage", 5}, {"network", 5}, {"drivers", 5},

@@ -29,6 +29,26 @@ func Fixed(limit uint64) *Account { return &Account{limit: limit} }
 // From makes an account that grows for as long as its source has memory.
 func From(s Source) *Account { return &Account{source: s} }
 
+// Capped is From with a limit.
+func Capped(s Source, limit uint64) *Account { return From(both{Fixed(limit), s}) }
+
+// both is a source that charges two.
+type both struct{ first, second Source }
+
+func (b both) Take(n uint64) bool {
+	if !b.first.Take(n) {
+		return false
+	}
+	ok := b.second.Take(n)
+	if !ok {
+		b.first.Give(n)
+	}
+	return ok
+}
+
+func (b both) Force(n uint64) { b.first.Force(n); b.second.Force(n) }
+func (b both) Give(n uint64)  { b.first.Give(n); b.second.Give(n) }
+
 // Take charges n bytes, unless they exceed the budget.
 func (a *Account) Take(n uint64) bool {
 	if a == nil {

@@ -33,6 +33,18 @@ func TestFromASource(t *testing.T) {
 	require.Equal(t, []uint64{0, 60, 60}, []uint64{a.Used(), b.Used(), source.Used()})
 }
 
+func TestCapped(t *testing.T) {
+	source := Fixed(100)
+	a := Capped(source, 60)
+	require.False(t, a.Take(61))
+	require.True(t, source.Take(50))
+	require.False(t, a.Take(60))
+	source.Give(50)
+	require.True(t, a.Take(60), "a refusal of the source uses nothing of the cap")
+	a.Give(60)
+	require.Zero(t, source.Used())
+}
+
 func TestNilGrantsEverything(t *testing.T) {
 	var a *Account
 	require.True(t, a.Take(math.MaxUint64))

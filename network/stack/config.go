@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"ringo/memory/budget"
 	"ringo/network/ether"
 )
 
@@ -27,6 +28,8 @@ type Config struct {
 	Name string
 	// SLAAC takes IPv6 addresses from what routers advertise.
 	SLAAC bool
+	// Account is charged for the buffers of connections; it may be nil.
+	Account *budget.Account
 	// Log gets a line for what an administrator wants to know; nil is nobody.
 	Log func(format string, args ...any)
 }

@@ -21,6 +21,7 @@ type conn struct {
 	*gonet.TCPConn
 	core     *core
 	endpoint tcpip.Endpoint
+	charge   *charge
 	writers  atomic.Int32
 	stuck    *time.Timer // runs while somebody writes
 
@@ -37,9 +38,9 @@ const (
 	maxEarly    = 4 * reliefSize
 )
 
-func newConn(k *core, e tcpip.Endpoint, queue *waiter.Queue) *conn {
+func newConn(k *core, e tcpip.Endpoint, queue *waiter.Queue, accepted bool) *conn {
 	k.keepalive.enable(e)
-	n := &conn{TCPConn: gonet.NewTCPConn(queue, e), core: k, endpoint: e}
+	n := &conn{TCPConn: gonet.NewTCPConn(queue, e), core: k, endpoint: e, charge: k.accounts.open(e, accepted)}
 	n.stuck = time.AfterFunc(time.Hour, n.relieve)
 	n.stuck.Stop()
 	return n
@@ -56,7 +57,10 @@ func (c *conn) Read(b []byte) (n int, err error) {
 		return n, nil
 	}
 	err = errFailed
-	c.core.guard(func() { n, err = c.TCPConn.Read(b) })
+	c.core.guard(func() {
+		n, err = c.TCPConn.Read(b)
+		c.charge.update()
+	})
 	return n, err
 }
 
@@ -65,7 +69,10 @@ func (c *conn) Write(b []byte) (n int, err error) {
 	defer c.writers.Add(-1)
 	c.stuck.Reset(reliefAfter)
 	err = errFailed
-	c.core.guard(func() { n, err = c.TCPConn.Write(b) })
+	c.core.guard(func() {
+		c.charge.update()
+		n, err = c.TCPConn.Write(b)
+	})
 	return n, err
 }
 
@@ -95,6 +102,7 @@ func (c *conn) Close() (err error) {
 		c.core.keepalive.expire(c.endpoint)
 		err = c.TCPConn.Close()
 	})
+	c.charge.close(c.core.guard)
 	return err
 }
 
@@ -130,7 +138,7 @@ func dialTCP(ctx context.Context, k *core, to tcpip.FullAddress, protocol tcpip.
 		address := &net.TCPAddr{IP: net.IP(to.Addr.AsSlice()), Port: int(to.Port)}
 		return nil, &net.OpError{Op: "connect", Net: "tcp", Addr: address, Err: errors.New(err.String())}
 	}
-	return newConn(k, e, &queue), nil
+	return newConn(k, e, &queue, false), nil
 }
 
 // packetConn is a UDP socket, guarded the same way.

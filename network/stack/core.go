@@ -42,6 +42,7 @@ type core struct {
 	counts    *counts
 	ipv6      bool
 	keepalive keepalive
+	accounts  accounts
 
 	broken func(reason any, stack []byte) // called once
 	once   sync.Once
@@ -52,6 +53,7 @@ type core struct {
 
 func newCore(c *Config, n *counts, ndp ipv6.NDPDispatcher, broken func(any, []byte), dhcp func([]byte)) (*core, error) {
 	k := &core{counts: n, ipv6: c.ipv6(), keepalive: defaultKeepalive, broken: broken, dhcp: dhcp, end: make(chan struct{})}
+	k.accounts = newAccounts(c.Account, clientBudget)
 	k.link = newLink(c.Link, c.MAC, n)
 	k.intake = newIntake(k.link.takes.MTU, n)
 	protocols := []stack.NetworkProtocolFactory{ipv4.NewProtocol, arp.NewProtocolWithOptions(arp.Options{DADConfigs: stack.DefaultDADConfigurations()})}

@@ -16,6 +16,13 @@ import (
 
 // connected returns both ends of a connection, and the switch port of the end that dialed.
 func connected(t *testing.T, k keepalive) (dialed, accepted net.Conn, port *vswitch.Port) {
+	connect, port := serverAndClient(t, func(c *core) { c.keepalive = k })
+	dialed, accepted = connect()
+	return dialed, accepted, port
+}
+
+// serverAndClient makes two stacks, and gives a function that connects them and the client's port.
+func serverAndClient(t *testing.T, change func(*core)) (connect func() (dialed, accepted net.Conn), port *vswitch.Port) {
 	sw, err := vswitch.New(vswitch.Config{MTU: 1500})
 	require.NoError(t, err)
 	join := func(host byte) (*Stack, *vswitch.Port) {
@@ -25,18 +32,20 @@ func connected(t *testing.T, k keepalive) (dialed, accepted net.Conn, port *vswi
 		s, err := New(Config{Link: p, MAC: mac, Addresses: []netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, 0, host}), 24)}})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = s.Close() })
-		s.now().keepalive = k
+		change(s.now())
 		return s, p
 	}
 	a, port := join(1)
 	b, _ := join(2)
 	l, err := b.Listen(80)
 	require.NoError(t, err)
-	dialed, err = a.Dial(t.Context(), "tcp", "10.0.0.2:80")
-	require.NoError(t, err)
-	accepted, err = l.Accept()
-	require.NoError(t, err)
-	return dialed, accepted, port
+	return func() (dialed, accepted net.Conn) {
+		dialed, err := a.Dial(t.Context(), "tcp", "10.0.0.2:80")
+		require.NoError(t, err)
+		accepted, err = l.Accept()
+		require.NoError(t, err)
+		return dialed, accepted
+	}, port
 }
 
 // TestKeepalive: an idle connection stays while its peer answers probes, and ends on both

@@ -47,8 +47,9 @@ func (k *core) protocol() tcpip.NetworkProtocolNumber {
 	return ipv4.ProtocolNumber
 }
 
-// backlog is how many connections may wait for Accept, as in gonet.
-const backlog = 4096
+// backlog is how many connections may wait for Accept, and how many may be half open; further
+// ones get SYN cookies.
+const backlog = 512
 
 // serve listens on a core. The stack's lock is held. It does without gonet's listener,
 // which hides the endpoints that it accepts.
@@ -89,7 +90,7 @@ func (l *listener) accept(k *core, e tcpip.Endpoint, queue *waiter.Queue) {
 		if err != nil {
 			return
 		}
-		c := newConn(k, accepted, events)
+		c := newConn(k, accepted, events, true)
 		select {
 		case l.conns <- c:
 		case <-l.done:

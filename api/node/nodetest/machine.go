@@ -19,7 +19,7 @@ import (
 	ramdisk "ringo/storage/ram"
 )
 
-// arenaSize is more than any test's VMs take together.
+// arenaSize is the least that a machine has for VMs, tables and vCPUs together.
 const arenaSize = 256 << 20
 
 // diskSize is that of sda, the machine's disk.
@@ -66,7 +66,7 @@ func (m *Machine) CutPower() { m.plug.Store(true) }
 // test every byte must have come back.
 func NewMachine(t testing.TB, ram uint64) *Machine {
 	t.Helper()
-	arena, err := memory.NewArena(arenaSize)
+	arena, err := memory.NewArena(max(arenaSize, ram))
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		require.Zero(t, arena.InUse(), "bytes of frames in use at the end")

@@ -4,23 +4,23 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"ringo/node/admission"
 
-	"ringo/api/bundle"
+	"github.com/stretchr/testify/require"
 )
 
 // TestScrollbackTakesWhatIsFree: guests that print without end take no memory that is
 // promised to others, nor more than there is.
 func TestScrollbackTakesWhatIsFree(t *testing.T) {
 	const limit = 4 << 20
-	l := &ledger{total: 64 << 20, held: func() uint64 { return 0 }}
-	require.NoError(t, l.take(&bundle.VM{Name: "other", Memory: 40 << 20}))
+	l := admission.New(64<<20, noneHeld, nil)
+	require.NoError(t, l.Reserve(40<<20, 0, nil))
 	line := bytes.Repeat([]byte("0123456789abcde\n"), 4096)
 	kept := 0
 	var terminals []*Terminal
 	for i := range 20 {
 		port := &slowPort{}
-		term := newTerminal(port, limit, l.remember)
+		term := newTerminal(port, limit, l.Account(admission.VMs))
 		for range 2 * limit / len(line) {
 			port.output(line)
 		}
@@ -31,16 +31,18 @@ func TestScrollbackTakesWhatIsFree(t *testing.T) {
 		require.True(t, bytes.HasSuffix(got[:n], line[:firstText]))
 		if i == 0 {
 			require.Equal(t, limit, n)
-			require.EqualValues(t, 24<<20, l.memory().Free, "the first VMs take it from Ringo itself")
+			require.EqualValues(t, 24<<20, l.Usage().Free, "the first VMs take it from Ringo itself")
 		}
 		kept += n
 		terminals = append(terminals, term)
 	}
-	require.LessOrEqual(t, kept, ownTexts+24<<20/2+20*firstText)
-	require.Greater(t, kept, ownTexts+8<<20)
-	require.NoError(t, l.take(&bundle.VM{Name: "late", Memory: l.memory().Free}))
+	u := l.Usage()
+	require.EqualValues(t, kept-20*firstText, u.Heap.Owners[admission.VMs])
+	require.NoError(t, u.Shortage())
+	require.Less(t, u.Free, uint64(limit))
+	require.NoError(t, l.Reserve(u.Free, 0, nil))
 	for _, t := range terminals {
 		t.shrink()
 	}
-	require.NoError(t, l.take(&bundle.VM{Name: "later", Memory: 20 << 20}), "what is forgotten is free again")
+	require.NoError(t, l.Reserve(20<<20, 0, nil), "what is forgotten is free again")
 }

@@ -1,0 +1,60 @@
+package admission
+
+import "fmt"
+
+// Usage is how a node's memory is used, in bytes.
+type Usage struct {
+	Total uint64 // guest memory
+	Free  uint64 // of that: not reserved, held or borrowed by the heap
+	Held  uint64 // by VMs that did not stop in time
+	Heap  HeapUsage
+
+	short bool // the heap needs more than it can borrow
+}
+
+// HeapUsage is how host memory is used, in bytes.
+type HeapUsage struct {
+	Owners   [numOwners]uint64 // what is charged
+	Other    uint64            // what has no account
+	Used     uint64            // the sum of those
+	Limit    uint64            // beyond which new work is refused
+	Borrowed uint64            // from guest memory
+}
+
+// Shortage is an ErrNoMemory if the heap is beyond its limit.
+func (u Usage) Shortage() error {
+	if !u.short {
+		return nil
+	}
+	return fmt.Errorf("%w: Ringo itself uses %s of the %s that the VMs leave it, and takes no new work; running VMs go on",
+		ErrNoMemory, mib(u.Heap.Used), mib(u.Heap.Limit))
+}
+
+// Usage measures the heap and adds up.
+func (c *Controller) Usage() Usage {
+	c.heap.measure()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.usage()
+}
+
+// usage is by the last measurement. The caller holds mu.
+func (c *Controller) usage() Usage {
+	u := Usage{Total: c.total, Held: c.held()}
+	if u.Held != c.lastHeld {
+		c.lastHeld = u.Held
+		c.setLimit()
+	}
+	h := &u.Heap
+	h.Used = c.heap.used()
+	h.Other = h.Used
+	for o, a := range c.owners {
+		h.Owners[o] = a.Used()
+		h.Other -= min(h.Other, h.Owners[o])
+	}
+	unreserved := c.total - min(c.reserved+u.Held, c.total)
+	wanted := c.borrowed(h.Used)
+	h.Limit, h.Borrowed = (c.reserve+unreserved)/5*4, min(wanted, unreserved)
+	u.Free, u.short = unreserved-h.Borrowed, wanted > unreserved
+	return u
+}
