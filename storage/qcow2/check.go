@@ -1,6 +1,7 @@
 package qcow2
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"compress/flate"
@@ -18,7 +19,8 @@ var ErrIncomplete = errors.New("the qcow2 image is incomplete")
 
 // CheckOptions say how far Check goes.
 type CheckOptions struct {
-	// Inflate has it decompress every compressed cluster.
+	// Inflate has it decompress every compressed cluster, each once. Clusters that overlap so
+	// that they take more bytes than the file has are refused: the work follows its length.
 	Inflate bool
 	// Backing gives a backing file by its name. Without it, backing files are not checked.
 	Backing func(name string) ([]byte, error)
@@ -30,7 +32,7 @@ type CheckOptions struct {
 // ends before a table or a cluster that it names. An Image cannot tell the last: the disk that it
 // lies on is longer than the file, and has zeroes there.
 func Check(file io.ReaderAt, length uint64, o CheckOptions) error {
-	c := fileCheck{CheckOptions: o, file: file, length: length}
+	c := fileCheck{CheckOptions: o, file: file, length: length, inflated: map[[2]uint64]bool{}}
 	if err := c.within("its header", 0, lengthV3); err != nil { // a file of version 2 has more clusters too
 		return err
 	}
@@ -54,6 +56,11 @@ type fileCheck struct {
 	length uint64
 	// The compressed cluster that lies last in the file.
 	lastAt, lastSize uint64
+
+	inflated map[[2]uint64]bool // by place and size
+	consumed uint64             // bytes of the file that they take together
+	input    *bufio.Reader
+	output   io.ReadCloser
 }
 
 // readStart reads the beginning of the file, and leaves p as it is behind its end.
@@ -186,15 +193,34 @@ func (c *fileCheck) lastCompressed() error {
 	return c.inflate(c.lastAt, c.lastSize)
 }
 
-// inflate decompresses a cluster.
+// inflate decompresses a cluster, unless it has done so already.
 func (c *fileCheck) inflate(at, size uint64) error {
 	const what = "a compressed cluster"
-	packed, err := c.read(what, at, min(size, c.length-min(at, c.length)))
-	if err != nil {
+	if c.inflated[[2]uint64{at, size}] {
+		return nil
+	}
+	c.inflated[[2]uint64{at, size}] = true
+	if err := c.within(what, at, 0); err != nil {
 		return err
 	}
-	if _, err := io.CopyN(io.Discard, flate.NewReader(bytes.NewReader(packed)), int64(c.cluster())); err != nil {
+	// The size may be far more than the stream takes, so it is read only as far as it is used.
+	packed := io.NewSectionReader(c.file, int64(at), int64(min(size, c.length-at)))
+	if c.input == nil {
+		c.input = bufio.NewReader(nil)
+		c.output = flate.NewReader(c.input)
+	}
+	c.input.Reset(packed)
+	_ = c.output.(flate.Resetter).Reset(c.input, nil) // it never fails
+	_, err := io.CopyN(io.Discard, c.output, int64(c.cluster()))
+	if corrupt := new(flate.CorruptInputError); errors.As(err, corrupt) || err == io.EOF || err == io.ErrUnexpectedEOF {
 		return cmp.Or(c.within(what, at, size), fmt.Errorf("%w: the compressed cluster at %d: %v", ErrCorrupt, at, err))
+	}
+	if err != nil {
+		return err // of the file
+	}
+	read, _ := packed.Seek(0, io.SeekCurrent)
+	if c.consumed += uint64(read) - uint64(c.input.Buffered()); c.consumed > c.length {
+		return fmt.Errorf("%w: its compressed clusters overlap, and take more than the %d bytes of the file", ErrCorrupt, c.length)
 	}
 	return nil
 }
