@@ -1,9 +1,25 @@
 package server
 
 import (
+	"maps"
+	"math"
+	"slices"
+	"strings"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
+)
+
+const (
+	// historyBytesPerVM is the heap that the history of one VM takes: a track in its size class,
+	// and a map entry with the name.
+	historyBytesPerVM = 9472 + 256
+	// maxHistories is for how many VMs there is a history: as many as a node can have. Those of
+	// VMs that are off or gone make room for new ones.
+	maxHistories = bundle.MaxVMs
+	// maxHistoryBytes is the most that historyBytes returns.
+	maxHistoryBytes = (maxHistories + 1) * historyBytesPerVM
 )
 
 // history keeps the last samples of the load: a ring, with a place for each time.
@@ -21,7 +37,31 @@ type track struct {
 	values [historySize]point
 }
 
-type point struct{ cpu, memory, read, written, received, sent float32 }
+type point struct{ cpu, memory, read, written, received, sent gauge }
+
+// gauge is a number in 16 bits: 6 of exponent and 10 of mantissa. From 2^-12 to 2^51 it is
+// within 0.05 %; less is 0.
+type gauge uint16
+
+const (
+	gaugeShift = 23 - 10          // bits of a float32's mantissa that are dropped
+	gaugeBias  = (127 - 13) << 10 // exponent 0 stands for 2^-13
+)
+
+func newGauge(x float64) gauge {
+	if x < 0x1p-12 {
+		return 0
+	}
+	rounded := (math.Float32bits(float32(x)) + 1<<(gaugeShift-1)) >> gaugeShift
+	return gauge(min(rounded-gaugeBias, math.MaxUint16))
+}
+
+func (g gauge) value() float32 {
+	if g == 0 {
+		return 0
+	}
+	return math.Float32frombits((uint32(g) + gaugeBias) << gaugeShift)
+}
 
 func (h *history) add(l v1.Loads) {
 	if h.vms == nil {
@@ -32,7 +72,7 @@ func (h *history) add(l v1.Loads) {
 	h.node.set(h.samples, l.Node)
 	for name, x := range l.VMs {
 		if h.vms[name] == nil {
-			h.vms[name] = &track{}
+			h.vms[strings.Clone(name)] = &track{} // the name may be part of a larger text
 		}
 		h.vms[name].set(h.samples, x)
 	}
@@ -45,6 +85,19 @@ func (h *history) add(l v1.Loads) {
 			t.values[h.samples%historySize] = point{}
 		}
 	}
+	if extra := len(h.vms) - maxHistories; extra > 0 {
+		oldestFirst := slices.SortedFunc(maps.Keys(h.vms), func(a, b string) int { return h.vms[a].last - h.vms[b].last })
+		for _, name := range oldestFirst[:extra] {
+			delete(h.vms, name)
+		}
+	}
+}
+
+// historyBytes is the heap that the history takes now, with the track of the node.
+func (m *meter) historyBytes() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return uint64(len(m.history.vms)+1) * historyBytesPerVM
 }
 
 func (t *track) set(sample int, l v1.Load) {
@@ -53,7 +106,7 @@ func (t *track) set(sample int, l v1.Load) {
 	}
 	t.last = sample
 	t.values[sample%historySize] = point{
-		float32(l.CPU), float32(l.Memory), float32(l.Read), float32(l.Written), float32(l.Received), float32(l.Sent),
+		newGauge(l.CPU), newGauge(float64(l.Memory)), newGauge(l.Read), newGauge(l.Written), newGauge(l.Received), newGauge(l.Sent),
 	}
 }
 
@@ -72,42 +125,26 @@ func (m *meter) usual(name string) float64 {
 	n := min(t.last-t.first+1, int(usualTime/historyTime), historySize)
 	all := 0.0
 	for i := range n {
-		all += float64(t.values[(t.last-i)%historySize].cpu)
+		all += float64(t.values[(t.last-i)%historySize].cpu.value())
 	}
 	return all / float64(n)
 }
 
-// past is the history as the API has it.
-func (m *meter) past() v1.History {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := &m.history
-	x := v1.History{Step: historyTime.Seconds(), Until: h.until, VMs: map[string]v1.Series{}}
-	x.Node = h.series(h.node)
-	for name, t := range h.vms {
-		x.VMs[name] = h.series(t)
-	}
-	return x
-}
-
-func (h *history) series(t *track) v1.Series {
-	if t == nil {
-		t = &track{}
-	}
-	n := min(h.samples, historySize)
-	pick := func(f func(point) float32) []float32 {
-		list := make([]float32, n)
-		for i := range list {
-			list[i] = f(t.values[(h.samples-n+1+i)%historySize])
+// series fills s with the samples of a track up to the one numbered newest. Those that the ring
+// has dropped since then are 0, and so are all if t is nil.
+func (h *history) series(s *v1.Series, t *track, newest int) {
+	n := min(newest, historySize)
+	pick := func(list *[]float32, f func(*point) gauge) {
+		*list = slices.Grow((*list)[:0], historySize)[:n]
+		clear(*list)
+		for sample := max(newest-n, h.samples-historySize) + 1; t != nil && sample <= newest; sample++ {
+			(*list)[sample-(newest-n)-1] = f(&t.values[sample%historySize]).value()
 		}
-		return list
 	}
-	return v1.Series{
-		CPU:      pick(func(p point) float32 { return p.cpu }),
-		Memory:   pick(func(p point) float32 { return p.memory }),
-		Read:     pick(func(p point) float32 { return p.read }),
-		Written:  pick(func(p point) float32 { return p.written }),
-		Received: pick(func(p point) float32 { return p.received }),
-		Sent:     pick(func(p point) float32 { return p.sent }),
-	}
+	pick(&s.CPU, func(p *point) gauge { return p.cpu })
+	pick(&s.Memory, func(p *point) gauge { return p.memory })
+	pick(&s.Read, func(p *point) gauge { return p.read })
+	pick(&s.Written, func(p *point) gauge { return p.written })
+	pick(&s.Received, func(p *point) gauge { return p.received })
+	pick(&s.Sent, func(p *point) gauge { return p.sent })
 }

@@ -19,10 +19,7 @@ import (
 func (s *Server) nodeRoutes(r *routes) {
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/node", "get-node", "Show the node, its machine and its health"),
 		func(context.Context, *nothing) (*body[v1.Node], error) { return &body[v1.Node]{s.node()}, nil })
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/history", "get-history", "Show the load of the last hours"),
-		func(context.Context, *nothing) (*body[v1.History], error) {
-			return &body[v1.History]{s.meter.past()}, nil
-		})
+	s.historyRoute(r)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log", "list-log", "List the entries of the log that are kept"), s.entries)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/files", "list-files", "List the files of the bundle"),
 		func(context.Context, *nothing) (*body[[]v1.File], error) { return list(s.files()), nil })

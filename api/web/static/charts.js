@@ -22,7 +22,9 @@ export function charts(name, cpus, memory) {
 	let newest = 0
 	const draw = () => plots.forEach(([p, of]) => p.show(of.map(k => past[k]), newest, step))
 	const load = async () => {
-		const all = await get("history").catch(() => null)
+		// An older node of the cluster refuses the query, and has only the history of all VMs.
+		const all = await get(name == null ? "history?vms=false" : `history?vm=${encodeURIComponent(name)}`)
+			.catch(e => e.status === 422 ? get("history") : null).catch(() => null)
 		const series = all && (name == null ? all.node : all.vms[name])
 		if (!series) return
 		past = Object.fromEntries(keys.map(k => [k, [...series[k]]]))
