@@ -1,9 +1,6 @@
 package hv
 
-import (
-	"ringo/memory"
-	"ringo/storage/block"
-)
+import "ringo/memory"
 
 // copier reads a VM's memory and disks for a Departure.
 type copier struct {
@@ -53,29 +50,6 @@ func (c *copier) memory(g memory.GPA, n uint64) error {
 			}
 			return c.to.ZeroMemory(g+memory.GPA(off), n)
 		})
-}
-
-// disk gives a whole disk, or what has changed on it.
-func (c *copier) disk(l *leaving) error {
-	read := func(at, n uint64) error {
-		for end := at + n; at < end; at += memoryPiece {
-			p := c.buf[:min(memoryPiece, end-at)]
-			if err := block.ReadAt(l.disk, p, at); err != nil {
-				return err
-			}
-			c.n += uint64(len(p))
-			err := pieces(p, func(off uint64, p []byte) error { return c.to.Disk(l.number, at+off, p) },
-				func(off, n uint64) error { return c.to.ZeroDisk(l.number, at+off, n) })
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if !c.again {
-		return read(0, l.disk.Info().Size)
-	}
-	return l.changes.Harvest(read)
 }
 
 // pieces gives what holds something to data, and the rest to zeros.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 )
 
 // kind is the first byte of a message. Its length follows in 4 bytes, little-endian,
@@ -48,7 +49,11 @@ type line struct {
 	progress   func(sent uint64)
 	pace       *pace // nil: as fast as it goes
 	packer     packer
+	flushed    time.Time // by ZeroDisk
 }
+
+// flushTime is how long zeroes of a disk may wait in the buffer.
+const flushTime = time.Second
 
 // progressStep is how many bytes are sent between two calls of progress.
 const progressStep = 16 << 20
@@ -69,15 +74,20 @@ func (l *line) content(k kind, place, p []byte) error {
 
 // count notes that n bytes are about to be sent, and waits if that is too early.
 func (l *line) count(n, sent int) error {
-	l.sent += uint64(n)
-	if l.progress != nil && l.sent-l.told >= progressStep {
-		l.told = l.sent
-		l.progress(l.sent)
-	}
+	l.advance(uint64(n))
 	if l.pace != nil {
 		return l.pace.wait(sent)
 	}
 	return nil
+}
+
+// advance adds n bytes to the progress.
+func (l *line) advance(n uint64) {
+	l.sent += n
+	if l.progress != nil && l.sent-l.told >= progressStep {
+		l.told = l.sent
+		l.progress(l.sent)
+	}
 }
 
 func newLine(c io.ReadWriter) *line {

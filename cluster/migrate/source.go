@@ -318,7 +318,17 @@ func (l *line) Disk(i int, at uint64, p []byte) error {
 	return l.content(kindDisk, append(number(uint64(i), 4), number(at, 8)...), p)
 }
 
-// ZeroDisk implements hv.Content.
+// ZeroDisk implements hv.Content. Zeroes count as progress, since Leaving.Size has them too.
 func (l *line) ZeroDisk(i int, at, n uint64) error {
-	return l.send(kindBlank, number(uint64(i), 4), number(at, 8), number(n, 8))
+	l.advance(n)
+	if err := l.send(kindBlank, number(uint64(i), 4), number(at, 8), number(n, 8)); err != nil {
+		return err
+	}
+	// Gigabytes of zeroes are read before their messages fill the buffer, and the target gives
+	// up on a silent source.
+	if time.Since(l.flushed) < flushTime {
+		return nil
+	}
+	l.flushed = time.Now()
+	return l.w.Flush()
 }
