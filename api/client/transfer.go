@@ -9,17 +9,19 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/storage/sparse"
 )
 
 const (
-	// partSize is how much of a file goes into one request, in bytes.
+	// partSize is how much of a file is read for one request, in bytes.
 	partSize = 16 << 20
 	// retries is how often a transfer goes on after breaks without any progress.
 	retries = 10
 )
 
 // Upload makes a volume of a disk image, raw or qcow2, and waits until it is whole. It
-// goes on after breaks of the connection. progress may be nil.
+// goes on after breaks of the connection. Zeroes are not sent to a node that can do without
+// them, and the holes of an *os.File are not read. progress may be nil.
 func (c *Client) Upload(ctx context.Context, volume string, file io.ReaderAt, size int64, progress func(done, total uint64)) error {
 	return c.UploadAs(ctx, volume, "", file, size, progress)
 }
@@ -30,7 +32,7 @@ func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.Re
 	if err := c.Do(ctx, http.MethodPost, "/v1/uploads", "", v1.NewUpload{Volume: volume, Size: uint64(size), Format: format}, &u); err != nil {
 		return err
 	}
-	path := "/v1/uploads/" + u.ID
+	path, file := "/v1/uploads/"+u.ID, withHoles(file)
 	err := c.persist(ctx, func() (bool, error) {
 		before := u.Received
 		for u.Received < u.Size {
@@ -63,12 +65,16 @@ func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.Re
 // part sends the next part of a file.
 func (c *Client) part(ctx context.Context, path string, u *v1.Upload, file io.ReaderAt) error {
 	n := min(partSize, u.Size-u.Received)
-	r, err := c.request(ctx, http.MethodPatch, fmt.Sprintf("%s?offset=%d", path, u.Received), io.NewSectionReader(file, int64(u.Received), int64(n)))
+	body, length, kind := io.Reader(io.NewSectionReader(file, int64(u.Received), int64(n))), int64(n), "application/octet-stream"
+	if u.Sparse {
+		body, length, kind = sparse.NewEncoder(file, u.Received, u.Size, partSize), -1, v1.SparseType
+	}
+	r, err := c.request(ctx, http.MethodPatch, fmt.Sprintf("%s?offset=%d", path, u.Received), body)
 	if err != nil {
 		return err
 	}
-	r.ContentLength = int64(n)
-	r.Header.Set("Content-Type", "application/octet-stream")
+	r.ContentLength = length
+	r.Header.Set("Content-Type", kind)
 	a, err := c.send(r)
 	if err != nil {
 		return err
@@ -155,58 +161,6 @@ func (c *Client) wait(ctx context.Context, id string, progress func(done, total 
 		case <-time.After(lookTime):
 		case <-ctx.Done():
 			return ctx.Err()
-		}
-	}
-}
-
-// Download writes the content of a volume, and goes on after breaks.
-func (c *Client) Download(ctx context.Context, volume string, to io.Writer, progress func(done, total uint64)) error {
-	var done, total uint64
-	tag := ""
-	return c.persist(ctx, func() (bool, error) {
-		before := done
-		r, err := c.request(ctx, http.MethodGet, "/v1/volumes/"+volume+"/content", nil)
-		if err != nil {
-			return false, err
-		}
-		if done > 0 {
-			r.Header.Set("Range", fmt.Sprintf("bytes=%d-", done))
-			r.Header.Set("If-Match", tag)
-		}
-		a, err := c.send(r)
-		if err != nil {
-			return false, err
-		}
-		defer a.Body.Close()
-		if done == 0 {
-			tag, total = a.Header.Get("ETag"), uint64(a.ContentLength)
-		}
-		err = copyAll(to, a.Body, func(n int) {
-			done += uint64(n)
-			if progress != nil {
-				progress(done, total)
-			}
-		})
-		if err == nil && done < total {
-			err = io.ErrUnexpectedEOF
-		}
-		return done > before, err
-	})
-}
-
-func copyAll(to io.Writer, from io.Reader, passed func(int)) error {
-	buf := make([]byte, 256<<10)
-	for {
-		n, err := from.Read(buf)
-		if _, full := to.Write(buf[:n]); full != nil {
-			return fmt.Errorf("%w: %w", errLocal, full)
-		}
-		passed(n)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
 		}
 	}
 }

@@ -24,6 +24,13 @@ func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	}
 	defer d.Close()
 	w.Header().Set("ETag", `"`+v.Version+`"`)
+	w.Header().Set("Vary", "Accept")
+	if namesSparse(r.Header.Values("Accept")) {
+		if err := sendSparse(w, r, d, v.Version); err != nil {
+			fail(w, r, err)
+		}
+		return
+	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+r.PathValue("volume")+`.img"`)
 	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(block.Reader(d), 0, int64(d.Info().Size)))

@@ -51,8 +51,13 @@ func (s *Server) streamRoutes(r *routes) {
 	r.stream(v1.RoleOperate, connect, s.connect)
 
 	content := operation(http.MethodGet, volumePath+"/content", "download-volume", "Download a volume, or a range of it")
-	content.Parameters = []*huma.Param{path("pool"), path("volume")}
-	content.Responses = map[string]*huma.Response{"200": {Description: "the bytes of the disk", Content: binary()}, "206": {Description: "the range", Content: binary()}}
+	content.Parameters = []*huma.Param{path("pool"), path("volume"), query("offset", "where a download as "+v1.SparseType+" begins; others take Range", huma.TypeInteger)}
+	content.Responses = map[string]*huma.Response{
+		"200": {Description: "the bytes of the disk; without its holes if Accept names " + v1.SparseType, Content: diskContent(), Headers: map[string]*huma.Param{
+			v1.VolumeSizeHeader: {Description: "bytes of the volume, with " + v1.SparseType, Schema: &huma.Schema{Type: huma.TypeInteger}},
+		}},
+		"206": {Description: "the range", Content: binary()},
+	}
 	r.stream(v1.RoleAdminister, content, s.download)
 
 	metrics := operation(http.MethodGet, "/metrics", "get-metrics", "Show counters in the text form of Prometheus")

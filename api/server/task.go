@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/storage/sparse"
 )
 
 const (
@@ -174,6 +175,13 @@ func (c *counted) Read(p []byte) (int, error) {
 	c.done += uint64(n)
 	c.task.progress(c.done, c.total)
 	return n, err
+}
+
+// SkipZeroes implements sparse.Skipper.
+func (c *counted) SkipZeroes(unit uint64) uint64 {
+	n := sparse.SkipZeroes(c.r, unit)
+	c.done += n // the next Read reports it
+	return n
 }
 
 func taskBody(t *task, err error) (*body[v1.Task], error) {

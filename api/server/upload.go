@@ -18,6 +18,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/imagefile"
 	"ringo/storage/qcow2"
+	"ringo/storage/sparse"
 )
 
 const (
@@ -41,7 +42,7 @@ type uploads struct {
 // upload is one of them.
 type upload struct {
 	task   *task
-	in     *io.PipeWriter
+	in     *io.PipeWriter // takes a sparse stream
 	idle   *time.Timer
 	sender sync.Mutex // held by the request that brings a part
 
@@ -97,7 +98,7 @@ func (s *Server) uploadRoutes(r *routes) {
 	offset := query("offset", "where the part begins: what the upload has received", huma.TypeInteger)
 	offset.Required = true
 	send.Parameters = []*huma.Param{path("id"), offset}
-	send.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
+	send.RequestBody = &huma.RequestBody{Required: true, Content: diskContent()}
 	send.Responses = map[string]*huma.Response{"200": {Description: "how far it is", Content: r.json(v1.Upload{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
 	r.stream(v1.RoleAdminister, send, s.receive)
 }
@@ -138,14 +139,14 @@ func (s *Server) beginUpload(ctx context.Context, in *struct{ Body v1.NewUpload 
 		return nil, fault(http.StatusConflict, "there is an upload to "+full+" already", "go on with it, or give it up")
 	}
 	out, pipe := io.Pipe()
-	u := &upload{in: pipe, v: v1.Upload{ID: newID(), Volume: full, Size: in.Body.Size, Expires: time.Now().Add(uploadIdle)}}
+	u := &upload{in: pipe, v: v1.Upload{ID: newID(), Volume: full, Size: in.Body.Size, Sparse: true, Expires: time.Now().Add(uploadIdle)}}
 	t, err := s.tasks.begin(whoIs(ctx), "upload "+full, in.Body.Size, func(ctx context.Context, t *task) error {
 		defer s.uploads.remove(u)
 		defer s.renewed(full)
 		// Whoever waits for the other end of the pipe gets to know why it is over.
 		stop := context.AfterFunc(ctx, func() { _ = out.CloseWithError(ctx.Err()) })
 		defer stop()
-		err := s.store(ctx, t, u, in.Body, out)
+		err := s.store(ctx, t, u, in.Body, sparse.NewDecoder(out, in.Body.Size))
 		_ = out.CloseWithError(err)
 		return err
 	})
@@ -233,17 +234,21 @@ func (u *upload) receive(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	v := u.state()
-	left := v.Size - v.Received
+	left, encoded := v.Size-v.Received, namesSparse(r.Header.Values("Content-Type"))
 	switch {
 	case offset != v.Received:
 		return fault(http.StatusConflict, fmt.Sprintf("the part begins at %d, and %d bytes have arrived", offset, v.Received), "go on where the upload is")
-	case r.ContentLength > 0 && uint64(r.ContentLength) > left:
+	case !encoded && r.ContentLength > 0 && uint64(r.ContentLength) > left:
 		return fault(http.StatusUnprocessableEntity, fmt.Sprintf("the part has %d bytes, and %d are missing", r.ContentLength, left), "")
 	case left == 0:
 		return nil
 	}
 	u.idle.Stop()
-	err = u.take(io.LimitReader(newStallReader(w, r), int64(left)))
+	if body := newStallReader(w, r); encoded {
+		err = u.take(sparse.NewDecoder(body, left))
+	} else {
+		err = u.take(io.LimitReader(body, int64(left)))
+	}
 	if u.state().Received < v.Size { // after that the client has nothing to send, however long the rest takes
 		u.idle.Reset(uploadIdle)
 	}
@@ -252,24 +257,26 @@ func (u *upload) receive(w http.ResponseWriter, r *http.Request) error {
 
 // take gives what comes to the task, and counts what that has taken.
 func (u *upload) take(from io.Reader) error {
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := from.Read(buf)
-		taken, full := u.in.Write(buf[:n])
-		u.mu.Lock()
-		u.v.Received += uint64(taken)
-		u.v.Expires = time.Now().Add(uploadIdle)
-		whole := u.v.Received == u.v.Size
-		u.mu.Unlock()
-		switch {
-		case full != nil:
-			return full // the task has ended, and this is why
-		case whole:
-			return u.in.Close()
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return fault(http.StatusBadRequest, "the part has broken off: "+node.Printable(err.Error()), "go on where the upload is")
+	var ended error // why the task takes no more
+	err := sparse.Copy(from, make([]byte, 64<<10), func(zeroes uint64, data []byte) error {
+		if ended = sparse.WriteRecord(u.in, zeroes, data); ended == nil {
+			u.mu.Lock()
+			defer u.mu.Unlock()
+			u.v.Received += zeroes + uint64(len(data))
+			u.v.Expires = time.Now().Add(uploadIdle)
 		}
+		return ended
+	})
+	switch v := u.state(); {
+	case ended != nil:
+		return ended
+	case errors.Is(err, sparse.ErrRecord):
+		u.task.cancel() // what came before it cannot be trusted either
+		return fault(http.StatusUnprocessableEntity, err.Error(), "begin another upload")
+	case v.Received == v.Size:
+		return u.in.Close()
+	case err != nil:
+		return fault(http.StatusBadRequest, "the part has broken off: "+node.Printable(err.Error()), "go on where the upload is")
 	}
+	return nil
 }

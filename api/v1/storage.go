@@ -112,4 +112,13 @@ type Upload struct {
 	Format   string    `json:"format,omitempty" enum:"raw,qcow2" doc:"what the first bytes say"`
 	Expires  time.Time `json:"expires" doc:"when it is given up if nothing more comes"`
 	Task     string    `json:"task,omitempty" doc:"once all has arrived: the task that makes the volume of it"`
+	Sparse   bool      `json:"sparse,omitempty" doc:"parts may be sent as application/vnd.ringo.sparse; a node that does not say so would store the records as data"`
 }
+
+const (
+	// SparseType is the media type of a disk image without its holes. Package storage/sparse
+	// has the format.
+	SparseType = "application/vnd.ringo.sparse"
+	// VolumeSizeHeader has the volume's size in bytes, in a download of that type.
+	VolumeSizeHeader = "Ringo-Volume-Size"
+)

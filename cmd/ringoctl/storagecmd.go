@@ -310,5 +310,5 @@ func download(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 	}()
 	p := newProgress(cmd.ErrOrStderr(), args[0])
 	defer p.end()
-	return c.Download(cmd.Context(), args[0], f, p.show)
+	return c.DownloadFile(cmd.Context(), args[0], f, p.show)
 }

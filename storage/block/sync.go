@@ -39,8 +39,11 @@ func Sync(d Disk) error { return Do(d, &Request{Op: Flush}) }
 // reader is a disk as the parsers of partition tables and archives want it.
 type reader struct{ d Disk }
 
-// Reader gives the disk as an io.ReaderAt, whose reads need not be aligned.
+// Reader gives the disk as an io.ReaderAt, whose reads need not be aligned. It has NextData too.
 func Reader(d Disk) io.ReaderAt { return reader{d} }
+
+// NextData is that of the disk.
+func (r reader) NextData(at uint64) (start, length uint64) { return NextData(r.d, at) }
 
 // ReadAt reads whole sectors around what is wanted.
 func (r reader) ReadAt(p []byte, off int64) (int, error) {

@@ -1,11 +1,11 @@
 package imagefile
 
 import (
-	"bytes"
 	"cmp"
 	"io"
 
 	"ringo/storage/qcow2"
+	"ringo/storage/sparse"
 )
 
 // headSize holds every signature, a GPT's header with either sector size, and the first volume
@@ -60,7 +60,7 @@ func readAt(file io.ReaderAt, offset, n uint64) ([]byte, error) {
 
 // Stream is CheckVolume and CheckSector for a file that can be read only once. It judges the
 // beginning at once, and gives a reader of all of the file, which ends with an error if the
-// end is refused. Of a qcow2 image it only says that it is one.
+// end is refused. Of a qcow2 image it only says that it is one. The reader skips zeroes if r does.
 func Stream(r io.Reader, length uint64, sector uint32) (all io.Reader, qcow2 bool, err error) {
 	head := make([]byte, min(length, headSize))
 	if _, err := io.ReadFull(r, head); err != nil {
@@ -74,7 +74,7 @@ func Stream(r io.Reader, length uint64, sector uint32) (all io.Reader, qcow2 boo
 		}
 		head = append(head, more...)
 	}
-	all = io.MultiReader(bytes.NewReader(head), r)
+	all = &rewound{head, r}
 	switch {
 	case f != nil && !f.holdsBootFile(head):
 		return nil, false, f.refusal()
@@ -82,6 +82,29 @@ func Stream(r io.Reader, length uint64, sector uint32) (all io.Reader, qcow2 boo
 		return all, f == nil, nil
 	}
 	return &tailChecker{r: all}, false, cmp.Or(checkLength(head, length), checkSector(head, length, sector))
+}
+
+// rewound yields what was already read of a stream, and then the rest.
+type rewound struct {
+	head []byte
+	rest io.Reader
+}
+
+func (r *rewound) Read(p []byte) (int, error) {
+	if len(r.head) == 0 {
+		return r.rest.Read(p)
+	}
+	n := copy(p, r.head)
+	r.head = r.head[n:]
+	return n, nil
+}
+
+// SkipZeroes implements sparse.Skipper.
+func (r *rewound) SkipZeroes(unit uint64) uint64 {
+	if len(r.head) > 0 {
+		return 0
+	}
+	return sparse.SkipZeroes(r.rest, unit)
 }
 
 // tailChecker gives the result of checkTail in place of io.EOF, if that is an error.
@@ -92,12 +115,24 @@ type tailChecker struct {
 
 func (t *tailChecker) Read(p []byte) (int, error) {
 	n, err := t.r.Read(p)
-	t.tail = append(t.tail, p[max(0, n-tailSize):n]...)
-	t.tail = t.tail[:copy(t.tail, t.tail[max(0, len(t.tail)-tailSize):])]
+	t.keep(p[:n])
 	if err == io.EOF {
 		if refused := checkTail(t.tail); refused != nil {
 			return n, refused
 		}
 	}
 	return n, err
+}
+
+// SkipZeroes implements sparse.Skipper.
+func (t *tailChecker) SkipZeroes(unit uint64) uint64 {
+	n := sparse.SkipZeroes(t.r, unit)
+	t.keep(make([]byte, min(n, tailSize)))
+	return n
+}
+
+// keep notes the next bytes of the file.
+func (t *tailChecker) keep(p []byte) {
+	t.tail = append(t.tail, p[max(0, len(p)-tailSize):]...)
+	t.tail = t.tail[:copy(t.tail, t.tail[max(0, len(t.tail)-tailSize):])]
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringo/storage/block"
+	"ringo/storage/sparse"
 )
 
 // Import makes a volume with what r gives, and zeroes up to size. With a size
@@ -87,12 +88,14 @@ func (p *Pool) begin(name string, size uint64) (*Disk, error) {
 	return d, err
 }
 
-// fill writes a stream extent by extent, without those that hold only zeroes.
+// fill writes a stream extent by extent, without those that hold only zeroes. It does not
+// read those that the stream can skip.
 func (d *Disk) fill(r io.Reader, size uint64) error {
 	buf := make([]byte, d.pool.extent)
 	blank := make([]byte, len(buf))
 	sector := uint64(d.info.Sector)
 	for at := uint64(0); ; at += uint64(len(buf)) {
+		at += sparse.SkipZeroes(r, d.pool.extent)
 		n, err := readFull(r, buf)
 		if err != nil && err != io.EOF {
 			return err

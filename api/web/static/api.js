@@ -42,7 +42,7 @@ export const at = node => node ? `/v1/nodes/${encodeURIComponent(node)}/` : ""
 export async function call(method, path, body, version) {
 	const headers = {}
 	const raw = body instanceof Blob
-	if (body !== undefined) headers["Content-Type"] = raw ? "application/octet-stream" : "application/json"
+	if (body !== undefined) headers["Content-Type"] = raw ? body.type || "application/octet-stream" : "application/json"
 	if (version) headers["If-Match"] = version === any ? any : `"${version}"`
 	let answer
 	try {

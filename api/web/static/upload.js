@@ -1,5 +1,6 @@
 // Disk images from this PC to a pool. After a break an upload goes on where it was.
 import {call, get, path, Refused} from "./api.js"
+import {encode} from "./app/sparse.js"
 import {progress} from "./tasks.js"
 
 const slice = 8 * 2 ** 20
@@ -20,7 +21,8 @@ export async function upload(file, volume) {
 				throw new Error(`The upload of ${volume} was canceled.`)
 			}
 			try {
-				u = await call("PATCH", `${at}?offset=${u.received}`, file.slice(u.received, u.received + slice))
+				const part = file.slice(u.received, u.received + slice)
+				u = await call("PATCH", `${at}?offset=${u.received}`, u.sparse ? await encode(part) : part)
 				failed = 0
 			} catch (e) {
 				// 409 says that more or less has arrived than we know.

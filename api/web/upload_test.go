@@ -1,0 +1,61 @@
+package web_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/internal/browser"
+	"ringo/storage/block"
+	"ringo/storage/pool"
+)
+
+// TestCostOfRequests: an upload leaves zeroes out, and a chart asks for its own VM alone.
+func TestCostOfRequests(t *testing.T) {
+	t.Parallel()
+	n, address, password := site(t)
+	p := browser.Open(t, address)
+	p.See("Log in")
+	p.Fill("User", "ann")
+	p.Fill("Password", password)
+	p.Key("Enter")
+	p.See("0 of 3 on")
+	p.Eval(`{
+		const fetch = window.fetch
+		Object.assign(window, {asked: [], sent: 0})
+		window.fetch = (url, o) => { asked.push(url); sent += o.body?.size ?? 0; return fetch(url, o) }
+	}`)
+
+	image := make([]byte, 9<<20+3)
+	for _, at := range []int{4095, 4096, 5 << 20, 8 << 20, len(image) - 1} {
+		image[at] = 1
+	}
+	file := filepath.Join(t.TempDir(), "thin.img")
+	require.NoError(t, os.WriteFile(file, image, 0o600))
+	p.Click("New VM")
+	p.Fill("Name", "thin")
+	p.Fill(".bytes input", "8")
+	p.Click("Add a disk")
+	p.Choose("Kind of disk", "Image from this PC")
+	p.Upload("input[type=file]", file)
+	p.Wait(`document.querySelector("[aria-label='Name of the volume']").value === "thin"`)
+	p.Click("Create")
+	p.See("volume main/thin")
+	p.Wait(`asked.some(url => url.includes("history"))`)
+	require.Equal(t, true, p.Eval(`asked.every(url => !url.includes("history") || url === "/v1/history?vm=thin")`))
+	require.Equal(t, true, p.Eval(`sent > 0 && sent < 20000`))
+
+	volumes, name, err := n.Volume("main/thin")
+	require.NoError(t, err)
+	require.NoError(t, volumes.Copy(name, "copy", pool.CopyOptions{Resting: true, Progress: func(uint64) error { return nil }}))
+	d, err := volumes.Volume("copy")
+	require.NoError(t, err)
+	defer d.Close()
+	got := make([]byte, len(image))
+	_, err = block.Reader(d).ReadAt(got, 0)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(image, got))
+}
