@@ -16,6 +16,10 @@ type Cards struct {
 // Disk is a virtio disk.
 type Disk struct {
 	block.Disk
+	// Limited is Disk under the guest's limits, or nil if there are none. Only the guest's device
+	// uses it: booting, saving and live migration are not throttled.
+	Limited block.Disk
+
 	Name   string // of what is behind it, for people
 	Serial string
 	// Hold keeps requests that failed until the disk is back; else the guest gets
@@ -26,6 +30,14 @@ type Disk struct {
 	// InMemory says that the content is in this machine's memory, and so goes with the
 	// VM when that is saved.
 	InMemory bool
+}
+
+// forGuest is the disk that the guest's requests go to.
+func (d *Disk) forGuest() block.Disk {
+	if d.Limited != nil {
+		return d.Limited
+	}
+	return d.Disk
 }
 
 // NIC is a virtio network card.
@@ -50,6 +62,9 @@ func (c *Cards) Unplug() error {
 func (c *Cards) Close() error {
 	errs := []error{c.Unplug()}
 	for _, d := range c.Disks {
+		if d.Limited != nil {
+			errs = append(errs, d.Limited.Close())
+		}
 		errs = append(errs, d.Close())
 	}
 	*c = Cards{}

@@ -75,7 +75,7 @@ func (m *Machine) addCards(h virtio.Host) error {
 	}
 	for i, d := range c.Cards.Disks {
 		v, err := blk.New(h, blk.Config{
-			Name: fmt.Sprintf("disk%d", i), Disk: d.Disk, Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold,
+			Name: fmt.Sprintf("disk%d", i), Disk: d.forGuest(), Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold,
 			Queues: min(len(c.Areas), blk.MaxQueues),
 		})
 		if err := m.addDevice(firstDisk+i, v, err); err != nil {

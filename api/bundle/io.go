@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Disk is a disk of a VM. Exactly one of Image, Device, Volume, SAN and RAM says
@@ -22,6 +23,12 @@ type Disk struct {
 	OnError  ErrorPolicy
 	// MultiWriter leaves a LUN without a reservation, for guests with a cluster file system.
 	MultiWriter bool
+
+	// Limits for reads and writes together; 0: none.
+	IOPS int    // requests a second
+	Rate uint64 // bytes a second
+	// Burst is how far a disk that was idle may run ahead of its limits; 0: DefaultBurst.
+	Burst time.Duration
 }
 
 // Source says what is behind the disk, such as "volume main/web".
@@ -98,6 +105,10 @@ const (
 
 	MaxAddresses = 64       // of a network card
 	MinRate      = 64 << 10 // bytes a second
+
+	MaxIOPS      = 10_000_000
+	DefaultBurst = 100 * time.Millisecond // of a disk with limits; also the least
+	MaxBurst     = time.Hour
 )
 
 var diskKeys = []key[Disk]{
@@ -111,6 +122,9 @@ var diskKeys = []key[Disk]{
 	{"multi-writer", func(f field, d *Disk) { d.MultiWriter = f.boolean() }},
 	{"serial", func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
 	{"on-error", func(f field, d *Disk) { d.OnError = choice(f, ErrorReport, ErrorHold) }},
+	{"iops", func(f field, d *Disk) { d.IOPS = f.integer(1, MaxIOPS) }},
+	{"rate", func(f field, d *Disk) { d.Rate = f.size(MinRate, MaxMemory, 1) }},
+	{"burst", func(f field, d *Disk) { d.Burst = f.durationFrom(DefaultBurst, MaxBurst) }},
 }
 
 // diskSources are the keys that say what is behind a disk.
@@ -166,6 +180,9 @@ func (f field) disk() Disk {
 	}
 	if d.MultiWriter && (lines["san"] == 0 || d.Format == FormatQcow2) {
 		f.problem(ErrValue, "multi-writer is only for a raw disk on a SAN")
+	}
+	if lines["burst"] != 0 && lines["iops"] == 0 && lines["rate"] == 0 {
+		f.problem(ErrMissing, "burst needs a limit: iops, rate or both")
 	}
 	return d
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -23,7 +24,7 @@ vms:
       - image: initrd
       - {volume: main/web, serial: W1, on-error: hold}
       - {device: sda, format: qcow2, read-only: true}
-      - ram: 1G
+      - {ram: 1G, iops: 500, rate: 20M, burst: 30s}
     nics:
       - {network: lan, mac: 52-54-00-AB-CD-EF, vlan: 7}
       - {network: inside, addresses: [10.0.0.7, "10.1.2.3/24", "fd00::1"], isolated: true, rate: 10M}
@@ -37,7 +38,7 @@ vms:
 		{Image: "initrd", Format: FormatAuto, OnError: ErrorReport},
 		{Volume: "main/web", Serial: "W1", Format: FormatAuto, OnError: ErrorHold},
 		{Device: "sda", Format: FormatQcow2, ReadOnly: true, OnError: ErrorReport},
-		{RAM: 1 << 30, Format: FormatAuto, OnError: ErrorReport},
+		{RAM: 1 << 30, Format: FormatAuto, OnError: ErrorReport, IOPS: 500, Rate: 20 << 20, Burst: 30 * time.Second},
 	}, v.Disks)
 	require.Equal(t, []NIC{{Network: "lan", MAC: "52:54:00:ab:cd:ef", VLAN: 7}, {
 		Network: "inside", Isolated: true, Rate: 10 << 20, Addresses: []netip.Prefix{
@@ -54,6 +55,10 @@ func TestProblemsOfDisksAndNetworks(t *testing.T) {
 	}{
 		{"no source", vmWith("disks: [{serial: a}]"), "ringo.yaml:5: vms[0].disks[0]: missing key: a disk needs one of image, device, volume, san, ram", ErrMissing},
 		{"two sources", vmWith("disks: [{ram: 1M, image: initrd}]"), "found image and ram; a disk has only one", ErrValue},
+		{"no IOPS", vmWith("disks: [{ram: 1M, iops: 0}]"), "ringo.yaml:5: vms[0].disks[0].iops: bad value: found 0, expected a number from 1 to", ErrValue},
+		{"rate without a unit", vmWith("disks: [{ram: 1M, rate: 100}]"), "ringo.yaml:5: vms[0].disks[0].rate: bad value", ErrValue},
+		{"short burst", vmWith("disks: [{ram: 1M, iops: 9, burst: 0s}]"), "from 100ms to 1h", ErrValue},
+		{"burst alone", vmWith("disks: [{ram: 1M, burst: 1s}]"), "ringo.yaml:5: vms[0].disks[0]: missing key: burst needs a limit", ErrMissing},
 		{"image absent", vmWith("disks: [{image: x.qcow2}]"), `vms[0].disks[0].image: no such file in the bundle: "x.qcow2"`, ErrNoFile},
 		{"volume without pool", vmWith("disks: [{volume: web}]"), `found "web", expected a volume as POOL/NAME`, ErrValue},
 		{"unknown pool", vmWith("disks: [{volume: a/web}]"), `ringo.yaml:5: vms[0].disks: bad value: the volume "a/web" is in a pool that pools does not define`, ErrValue},

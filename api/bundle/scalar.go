@@ -105,14 +105,16 @@ var times = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "secs", 
 	"minutes", "m", "minute", "m", "mins", "m", "min", "m", "hours", "h", "hour", "h")
 
 // duration reads a Go duration from 0 to hi.
-func (f field) duration(hi time.Duration) time.Duration {
+func (f field) duration(hi time.Duration) time.Duration { return f.durationFrom(0, hi) }
+
+func (f field) durationFrom(lo, hi time.Duration) time.Duration {
 	s, ok := f.scalar("a time such as 2s")
 	if !ok {
 		return 0
 	}
 	v, err := time.ParseDuration(times.Replace(s))
-	if err != nil || v < 0 || v > hi {
-		f.problem(ErrValue, "found %s, expected a time with its unit, such as 500ms or 2s, from 0s to %v", quote(s), hi)
+	if err != nil || v < lo || v > hi {
+		f.problem(ErrValue, "found %s, expected a time with its unit, such as 500ms or 2s, from %v to %v", quote(s), lo, hi)
 		return 0
 	}
 	return v

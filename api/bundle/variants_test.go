@@ -89,6 +89,9 @@ vms:
         serial: W1
         on-error: hold
       - device: sda
+        iops: 500
+        rate: 20M
+        burst: 30s
       - san: array/1
         multi-writer: true
       - ram: 1G

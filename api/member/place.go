@@ -9,6 +9,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/pool"
+	"ringo/storage/qos"
 	"ringo/storage/state"
 )
 
@@ -55,12 +56,13 @@ func split(p *pool.Pool, store func(block.Disk) (*state.Store, error)) (*place, 
 		return nil, err
 	}
 	x := &place{pool: p, volume: v}
-	head, err := part.New(v, 0, knownSize)
+	ahead := qos.Priority(v) // of the guests on the same disk
+	head, err := part.New(ahead, 0, knownSize)
 	if err == nil {
 		x.store, err = store(head)
 	}
 	if err == nil {
-		x.log, err = part.New(v, knownSize, v.Info().Size-knownSize)
+		x.log, err = part.New(ahead, knownSize, v.Info().Size-knownSize)
 	}
 	if err != nil {
 		return nil, errors.Join(err, v.Close())

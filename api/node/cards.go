@@ -8,6 +8,7 @@ import (
 	"ringo/api/bundle"
 	hw "ringo/machine"
 	"ringo/storage/block"
+	"ringo/storage/qos"
 )
 
 // cards opens what is behind the VM's disks and network cards, for one run.
@@ -24,6 +25,7 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 	elsewhere := vm.arrives
 	vm.mu.Unlock()
 	var images []*pendingImage
+	var limiters []*qos.Limiter
 	for i := range v.Disks {
 		d := &v.Disks[i]
 		var disk *block.Handle
@@ -52,6 +54,9 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 			Disk: disk, Name: d.Source(), Serial: d.Serial, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
 			OnHold: func(why error) { vm.held(d.Source(), why) },
 		})
+		if l := limiter(disk, d); l != nil {
+			c.Disks[i].Limited, limiters = l, append(limiters, l)
+		}
 	}
 	if v.CloudInit != nil {
 		disk, err := n.drives.cloudInit(b, v)
@@ -71,7 +76,7 @@ func (vm *VM) cards(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
 		c.NICs = append(c.NICs, nic)
 	}
 	vm.mu.Lock()
-	vm.disks, vm.images = disks, images
+	vm.disks, vm.images, vm.limiters = disks, images, limiters
 	vm.mu.Unlock()
 	return c, nil
 }

@@ -14,6 +14,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/pool"
 	"ringo/storage/qcow2"
+	"ringo/storage/qos"
 	"ringo/storage/ram"
 )
 
@@ -35,6 +36,8 @@ type drives struct {
 	users map[string]string // who writes to a device, by its enumerated name
 	kept  map[*bundle.Disk]block.Disk
 	pools []*Pool
+	// shares has a scheduler for each disk of host that a VM has used.
+	shares map[block.Disk]*qos.Device
 
 	kernels kernels
 }
@@ -48,7 +51,7 @@ func (s *drives) open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, heap *budg
 	case d.Device != "":
 		disk, err = s.forGuest(d.Device, userOf(v.Name), d.ReadOnly)
 	case d.Volume != "":
-		disk, err = s.volume(d)
+		disk, err = s.volume(d, userOf(v.Name))
 	default:
 		return s.inRAM(b, d, heap)
 	}
@@ -59,7 +62,7 @@ func (s *drives) open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, heap *budg
 }
 
 // volume opens a volume of a pool.
-func (s *drives) volume(d *bundle.Disk) (*block.Handle, error) {
+func (s *drives) volume(d *bundle.Disk, user string) (*block.Handle, error) {
 	p, name, err := s.volumePool(d.Volume)
 	if err != nil {
 		return nil, err
@@ -71,7 +74,9 @@ func (s *drives) volume(d *bundle.Disk) (*block.Handle, error) {
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", d.Volume, err)
 	}
-	return block.NewHandle(v, d.ReadOnly, v.Close), nil
+	h := block.NewHandle(v, d.ReadOnly, v.Close)
+	s.share(h, s.hostDiskOf(d.Volume), user)
+	return h, nil
 }
 
 // inRAM gives a disk whose content lives as long as the node, over an image of the

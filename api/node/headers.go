@@ -96,6 +96,7 @@ func (s *drives) forGuest(name, user string, readOnly bool) (*block.Handle, erro
 			v.Guests = append(v.Guests, name)
 		}
 	})
+	s.share(d, l.disk.Disk, user)
 	return d, nil
 }
 

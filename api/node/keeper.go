@@ -13,6 +13,7 @@ import (
 	"ringo/api/settings"
 	"ringo/internal/oplock"
 	"ringo/storage/block"
+	"ringo/storage/qos"
 	"ringo/storage/state"
 )
 
@@ -177,7 +178,7 @@ func (n *Node) openKeeper(b *bundle.Bundle) *keeper {
 		d, err = n.drives.openAt(n.recallDisks(at), "the node's settings", false)
 	}
 	if err == nil {
-		k.store, err = openStore(d)
+		k.store, err = openStore(qos.Priority(d))
 		if k.store == nil {
 			err = errors.Join(err, d.Close())
 		}

@@ -33,6 +33,7 @@ type Pool struct {
 
 	mu     oplock.Mutex
 	pool   *pool.Pool // nil while it cannot be used
+	on     block.Disk // the disk of the machine that pool lies on
 	err    error      // why
 	absent bool       // err says that the device holds no pool yet
 }
@@ -71,6 +72,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 		if err != nil {
 			err = errors.Join(err, d.Close())
 		} else {
+			p.on = at.disk.Disk
 			p.drives.notePool(p.Name, p.Device, at, d)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"ringo/memory/budget"
 	"ringo/node/admission"
 	"ringo/storage/block"
+	"ringo/storage/qos"
 )
 
 // machine is what a VM needs of an *hv.VM.
@@ -64,6 +65,7 @@ type VM struct {
 
 	mu        sync.Mutex      // guards what follows
 	disks     []*block.Handle // of the last start
+	limiters  []*qos.Limiter  // of those that have limits
 	images    []*pendingImage // those of them that wait for the end of a migration
 	holds     bool            // its memory is reserved
 	asked     bool            // somebody asked the guest to shut down

@@ -16,7 +16,7 @@ func TestDefine(t *testing.T) {
 	c := s.As("ann")
 	d := v1.Definition{
 		Name: "new", Memory: 8 * mib, VCPUs: 1, Kernel: "talk", Cmdline: "a: b # c", StartDelay: 1.5, StartOrder: 7,
-		Disks: []v1.DefinedDisk{{RAM: mib, Serial: "0123"}}, NICs: []v1.DefinedNIC{{Network: "lan", Addresses: []string{"10.0.0.1/32"}}},
+		Disks: []v1.DefinedDisk{{RAM: mib, Serial: "0123", IOPS: 500, Rate: mib, Burst: "1m30s"}}, NICs: []v1.DefinedNIC{{Network: "lan", Addresses: []string{"10.0.0.1/32"}}},
 		CloudInit: &v1.CloudInit{
 			UserData: "#cloud-config\nruncmd:\n- [\"a\", 'b: c']\n\n  # \ttab", SSHKeys: []string{"ssh-ed25519 AAAAB3 #1: ann"},
 			Address: []string{"10.0.0.1/24"}, Gateway: []string{"10.0.0.254"}, DNS: []string{"fd00::1"},
@@ -27,7 +27,8 @@ func TestDefine(t *testing.T) {
 	require.Equal(t, v1.StateCreated, v.State)
 	require.Equal(t, d.Cmdline, v.Definition.Cmdline)
 	require.Equal(t, d.StartDelay, v.Definition.StartDelay)
-	require.Equal(t, d.Disks[0].Serial, v.Definition.Disks[0].Serial)
+	d.Disks[0].Format, d.Disks[0].OnError = "auto", "report"
+	require.Equal(t, d.Disks, v.Definition.Disks)
 	require.Equal(t, d.NICs[0].Addresses, v.Definition.NICs[0].Addresses)
 	d.CloudInit.Hostname = "new"
 	require.Equal(t, d.CloudInit, v.Definition.CloudInit)

@@ -33,11 +33,15 @@ func definition(d *bundle.VM) v1.Definition {
 		x.Modules = append(x.Modules, v1.DefinedModule{File: m.File, Cmdline: m.Cmdline})
 	}
 	for _, k := range d.Disks {
-		x.Disks = append(x.Disks, v1.DefinedDisk{
+		disk := v1.DefinedDisk{
 			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM,
 			Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
-			MultiWriter: k.MultiWriter,
-		})
+			MultiWriter: k.MultiWriter, IOPS: k.IOPS, Rate: k.Rate,
+		}
+		if k.Burst != 0 {
+			disk.Burst = k.Burst.String()
+		}
+		x.Disks = append(x.Disks, disk)
 	}
 	for _, n := range d.NICs {
 		c := v1.DefinedNIC{Network: n.Network, MAC: n.MAC, VLAN: n.VLAN, Isolated: n.Isolated, Rate: n.Rate, Addresses: texts(n.Addresses)}

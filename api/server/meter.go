@@ -31,6 +31,7 @@ type counts struct {
 	ticks                         uint64
 	read, written, received, sent uint64
 	memory                        uint64
+	throttled                     node.Throttled
 }
 
 // sampler makes loads of the differences between counters.
@@ -86,7 +87,7 @@ func (m *meter) count() map[string]counts {
 			continue
 		}
 		st := v.Stats()
-		c := counts{starts: s.Starts, ticks: st.GuestTicks + st.HostTicks, memory: st.Memory}
+		c := counts{starts: s.Starts, ticks: st.GuestTicks + st.HostTicks, memory: st.Memory, throttled: v.Throttled()}
 		for _, d := range v.DiskCounts(block.Read) {
 			c.read += d.Bytes
 		}

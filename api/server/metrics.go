@@ -93,6 +93,8 @@ func (s *Server) vmMetrics(e *exposition) {
 		{"ringo_vm_memory_bytes", "gauge", "RAM that a VM has touched.", func(c counts) float64 { return float64(c.memory) }},
 		{"ringo_vm_disk_read_bytes_total", "counter", "Bytes read from a VM's disks.", func(c counts) float64 { return float64(c.read) }},
 		{"ringo_vm_disk_written_bytes_total", "counter", "Bytes written to a VM's disks.", func(c counts) float64 { return float64(c.written) }},
+		{"ringo_vm_disk_throttled_seconds_total", "counter", "Time in which requests of a VM waited for iops or rate, summed over its disks.", func(c counts) float64 { return c.throttled.Limits.Seconds() }},
+		{"ringo_vm_disk_share_wait_seconds_total", "counter", "Time in which requests of a VM waited for its share of a host disk, summed over those.", func(c counts) float64 { return c.throttled.Shares.Seconds() }},
 		{"ringo_vm_network_received_bytes_total", "counter", "Bytes received by a VM.", func(c counts) float64 { return float64(c.received) }},
 		{"ringo_vm_network_sent_bytes_total", "counter", "Bytes sent by a VM.", func(c counts) float64 { return float64(c.sent) }},
 	} {

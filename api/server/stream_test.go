@@ -183,7 +183,7 @@ func TestMetrics(t *testing.T) {
 	require.NoError(t, v.Start())
 	status, text, _ := s.ask(b, http.MethodGet, "/metrics", "")
 	require.Equal(t, http.StatusOK, status)
-	for _, line := range []string{`ringo_vm_running{vm="other"} 1`, `ringo_vm_running{vm="demo"} 0`, `ringo_pool_bytes{pool="main",kind="total"} `, "# TYPE ringo_vm_cpu_seconds_total counter"} {
+	for _, line := range []string{`ringo_vm_running{vm="other"} 1`, `ringo_vm_running{vm="demo"} 0`, `ringo_vm_disk_throttled_seconds_total{vm="other"} 0`, `ringo_pool_bytes{pool="main",kind="total"} `, "# TYPE ringo_vm_cpu_seconds_total counter"} {
 		require.Contains(t, text, "\n"+line)
 	}
 	for line := range strings.Lines(text) {

@@ -167,6 +167,10 @@ type DefinedDisk struct {
 	OnError  string `json:"on-error,omitempty" enum:"report,hold"`
 
 	MultiWriter bool `json:"multi-writer,omitempty" doc:"the LUN is not reserved"`
+
+	IOPS  int    `json:"iops,omitempty" doc:"requests a second; 0: no limit"`
+	Rate  uint64 `json:"rate,omitempty" doc:"bytes a second, read and written together; 0: no limit"`
+	Burst string `json:"burst,omitempty" doc:"how far a disk that was idle may run ahead of iops and rate, such as 30s; nothing: 100ms"`
 }
 
 // DefinedNIC is a network card of a definition.

@@ -19,6 +19,10 @@ type Pauser interface {
 // Aborter is a Model that can have requests come back unfinished, to be kept.
 type Aborter interface{ Abort() }
 
+// Recaller is a Model whose requests may be delayed on purpose. Recall has those come back at once,
+// to be kept.
+type Recaller interface{ Recall() }
+
 // patience is how long Pause waits for requests before it has them come back.
 const patience = 500 * time.Millisecond
 
@@ -113,6 +117,9 @@ func (d *Device) Pause(ctx context.Context) error {
 	}
 	for i := range d.queues {
 		d.queues[i].settle()
+	}
+	if r, ok := d.model.(Recaller); ok {
+		r.Recall()
 	}
 	if err := d.drain(ctx); err != nil {
 		return err

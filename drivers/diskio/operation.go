@@ -37,10 +37,19 @@ func (q *queue) begin(d *Disk, r *block.Request) bool {
 	return true
 }
 
-// wait adds an operation to those that wait.
+// wait adds an operation to those that wait: at the end, or with priority behind the others that
+// have it.
 func (q *queue) wait(o *operation) {
-	o.queued = true
-	*q.last, q.last = o, &o.next
+	at := q.last
+	if o.r.Priority {
+		for at = &q.waiting; *at != nil && (*at).r.Priority; {
+			at = &(*at).next
+		}
+	}
+	o.queued, o.next, *at = true, *at, o
+	if o.next == nil {
+		q.last = &o.next
+	}
 }
 
 // startWaiting goes on with those who wait, and adds those that have failed

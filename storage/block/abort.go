@@ -17,3 +17,9 @@ var ErrAborted = errors.New("the request was given back before it was done")
 type Aborter interface {
 	Abort(mine func(*Request) bool)
 }
+
+// Recaller is a Disk that delays requests on purpose. Recall completes those that it has not begun
+// with ErrAborted, at once. mine is as for Abort.
+type Recaller interface {
+	Recall(mine func(*Request) bool)
+}

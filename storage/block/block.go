@@ -51,6 +51,9 @@ type Request struct {
 	Pieces [][]byte
 	FUA    bool // Write, WriteZeroes: on stable storage before Done
 	Unmap  bool // WriteZeroes: the space may be given back
+	// Priority puts it ahead of the requests that wait for room in a driver's queue. Guests' requests
+	// never have it.
+	Priority bool
 
 	// Err is the result, set before Done is called.
 	Err  error

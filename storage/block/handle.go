@@ -1,6 +1,7 @@
 package block
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,6 +30,16 @@ func (h *Handle) Count(o Op) Count {
 // NewHandle makes a handle of a disk. Close calls giveBack, once, which may be nil.
 func NewHandle(d Disk, readOnly bool, giveBack func() error) *Handle {
 	return &Handle{disk: d, readOnly: readOnly, giveBack: giveBack}
+}
+
+// Interpose puts a layer between the handle and its disk, before the handle is used. Close closes
+// the layer first.
+func (h *Handle) Interpose(wrap func(Disk) Disk) {
+	layer, giveBack := wrap(h.disk), h.giveBack
+	h.disk, h.giveBack = layer, layer.Close
+	if giveBack != nil {
+		h.giveBack = func() error { return errors.Join(layer.Close(), giveBack()) }
+	}
 }
 
 // Info is that of the disk, as its user may use it.

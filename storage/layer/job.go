@@ -77,7 +77,8 @@ func (j *Job) next(d block.Disk) *block.Request {
 		j.parts, j.disks = append(j.parts, new(block.Request)), append(j.disks, nil)
 	}
 	p := j.parts[j.used]
-	*p = block.Request{Op: j.request.Op, FUA: j.request.FUA, Unmap: j.request.Unmap, Pieces: p.Pieces[:0], Done: j}
+	r := j.request
+	*p = block.Request{Op: r.Op, FUA: r.FUA, Unmap: r.Unmap, Priority: r.Priority, Pieces: p.Pieces[:0], Done: j}
 	j.disks[j.used] = d
 	j.used++
 	return p

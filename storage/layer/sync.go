@@ -14,7 +14,7 @@ func (w waiter) Complete(*block.Request, bool) { w <- struct{}{} }
 // request itself is not completed.
 func Now(g *Gate, r *block.Request, build func(*Job)) error {
 	done := make(waiter, 1)
-	inner := &block.Request{Op: r.Op, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, Done: done}
+	inner := &block.Request{Op: r.Op, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, Priority: r.Priority, Done: done}
 	defer g.leave(g.enter()) // not left to the job, which a panic never ends
 	b := Begin(new(Gate), 0)
 	j := b.Job(inner)

@@ -116,6 +116,13 @@ func (m *model) Abort() {
 	}
 }
 
+// Recall has the disk give back what waits for its limits.
+func (m *model) Recall() {
+	if r, ok := m.disk.(block.Recaller); ok {
+		r.Recall(m.owns)
+	}
+}
+
 // owns says whether a request is one of the device's.
 func (m *model) owns(r *block.Request) bool {
 	q, ok := r.Done.(*queue)

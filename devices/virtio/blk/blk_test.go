@@ -16,6 +16,7 @@ import (
 	"ringo/devices/virtio/virtiotest"
 	"ringo/snapshot"
 	"ringo/storage/block"
+	"ringo/storage/qos"
 )
 
 // Types and status of requests, and feature bits.
@@ -288,6 +289,26 @@ func TestMovesWithRequests(t *testing.T) {
 			require.EqualValues(t, ok, r.Get(c.status)[0])
 			require.EqualValues(t, 9, r.disk.data[1024])
 		})
+	})
+}
+
+// TestPauseWithThrottledRequests: a pause does not wait for the disk's limits.
+func TestPauseWithThrottledRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, all, func(c *blk.Config, d *disk) { c.Disk = qos.NewLimiter(d, qos.Limits{IOPS: 1}) })
+		require.EqualValues(t, ok, r.do(t, flush, 0))
+		c := r.send(0, out, 2, r.Put(bytes.Repeat([]byte{9}, 512)))
+		r.Queues[0].Kick()
+		begin := time.Now()
+		require.NoError(t, r.device.Pause(t.Context()))
+		require.Zero(t, time.Since(begin))
+		time.Sleep(time.Minute)
+		require.Zero(t, r.disk.data[1024])
+		require.NoError(t, r.device.Resume())
+		_, _, done := r.Queues[0].Used()
+		require.True(t, done)
+		require.EqualValues(t, ok, r.Get(c.status)[0])
+		require.EqualValues(t, 9, r.disk.data[1024])
 	})
 }
 

@@ -1,0 +1,20 @@
+package qos
+
+import "ringo/storage/block"
+
+type priority struct{ below }
+
+// Priority gives a disk whose requests have block.Request.Priority. It is for small writes that
+// the node needs in time, such as those of the cluster's log.
+func Priority(d block.Disk) block.Disk { return &priority{below{d}} }
+
+// Submit implements block.Disk.
+func (p *priority) Submit(queue int, batch []*block.Request) {
+	for _, r := range batch {
+		r.Priority = true
+	}
+	p.disk.Submit(queue, batch)
+}
+
+// Close implements block.Disk.
+func (*priority) Close() error { return nil }
