@@ -36,7 +36,7 @@ func (n *Node) settle(w *Network, name string) error {
 		port += "@" + w.Name
 	}
 	p, err := cmp.Or(w.ownVia, w).Add(vswitch.PortConfig{
-		Name: port, MAC: mac, VLAN: uint16(own.VLAN),
+		Name: port, MAC: mac, VLAN: uint16(own.VLAN), Priority: true,
 		Failed: func(reason any, trace []byte) {
 			n.log.Errorf("network %s: the node's own port has failed inside Ringo: %v\n%s", w.Name, reason, trace)
 		},

@@ -93,8 +93,13 @@ func TestFullRingAndACardThatStops(t *testing.T) {
 		}
 		f.stop(true)
 		taken := c.Send(batch)
-		require.Equal(t, ringSize-2, taken)
+		require.Equal(t, ringSize-1-ringSize/8, taken)
 		require.Zero(t, c.Send(batch[taken:]))
+		for i := taken; i < len(batch); i++ {
+			batch[i].Priority = true
+		}
+		taken += c.Send(batch[taken:])
+		require.Equal(t, ringSize-2, taken, "the rest is for frames with priority")
 		time.Sleep(2 * time.Second)
 		f.stop(false)
 		require.Len(t, f.take(), taken, "late, and all there")

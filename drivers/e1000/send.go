@@ -41,6 +41,15 @@ func (s *sender) reclaim() {
 	}
 }
 
+// Spare implements nicio.Hardware.
+func (c *card) Spare() bool {
+	s := &c.sender
+	if s.room() <= ringSize/8 {
+		s.reclaim()
+	}
+	return s.room() > ringSize/8
+}
+
 // Buffer implements nicio.Hardware. A frame takes two descriptors if its checksum is
 // not where that of the one before was.
 func (c *card) Buffer(o ether.Offload) []byte {

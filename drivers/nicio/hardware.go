@@ -15,6 +15,8 @@ type Hardware interface {
 	// Recycle gives the buffers of all frames received back to the card.
 	Recycle()
 
+	// Spare tells whether more than an eighth of the ring is free for frames to send.
+	Spare() bool
 	// Buffer gives room for a frame to send; nil: there is none now.
 	Buffer(o ether.Offload) []byte
 	// Put sends so many bytes of the last Buffer; the card sees it after Tell.

@@ -26,6 +26,9 @@ func (c *Card) put(f *ether.Frame) bool {
 	if f.Len > c.features.MTU+headerSize+tagSize {
 		return true
 	}
+	if !f.Priority && !c.hw.Spare() { // the rest is for the node's own frames
+		return false
+	}
 	b := c.hw.Buffer(f.Offload)
 	if b == nil {
 		return false

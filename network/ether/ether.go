@@ -53,6 +53,8 @@ type Frame struct {
 	Pieces [][]byte
 	Len    int // of all pieces together
 	Offload
+	// Priority lets it take the room that a NIC keeps for the node's own frames. Only the switch sets it.
+	Priority bool
 }
 
 // Features are what a port takes as it is. What it does not take must be done

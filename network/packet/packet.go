@@ -47,6 +47,7 @@ type Packet struct {
 	Network int    // where the network header begins
 
 	ether.Offload
+	Priority bool // for the frame that is made of it; Open does not take that of the sender
 
 	start int // of Head in room
 	room  [TagSize + HeadSize]byte
@@ -74,7 +75,7 @@ func (p *Packet) Open(f *ether.Frame) error {
 		p.Network += TagSize
 		p.Type = binary.BigEndian.Uint16(p.Head[16:])
 	}
-	p.Offload = f.Offload
+	p.Offload, p.Priority = f.Offload, false
 	return p.checkOffload()
 }
 

@@ -13,13 +13,21 @@ import (
 // peer far below it.
 const maxWaiting = 4 << 20
 
+// When maxWaiting is used up, senders with less than lightSender waiting still have reserve. So a
+// guest that floods the node does not crowd out the frames of the cluster's other nodes.
+const (
+	reserve     = 1 << 20
+	lightSender = 32 << 10
+)
+
 // frameCost is what a waiting frame takes besides its bytes.
 const frameCost = 256
 
 // arrival is a frame that waits.
 type arrival struct {
-	view *buffer.View
-	room int64 // that it takes in the queue
+	view   *buffer.View
+	room   int64 // that it takes in the queue
+	sender *atomic.Int64
 	// sound: whoever handed it over vouches for the checksums of TCP and UDP.
 	sound bool
 }
@@ -30,6 +38,7 @@ type intake struct {
 	features ether.Features
 	counts   *counts
 	bytes    atomic.Int64
+	senders  [1024]atomic.Int64 // their parts of bytes, by a hash of the source address
 
 	mu     sync.Mutex
 	frames []arrival
@@ -47,22 +56,23 @@ func newIntake(mtu int, c *counts) *intake {
 // do not fit into the buffers of connections (core.go).
 func (q *intake) Features() ether.Features { return q.features }
 
-// Send copies the frames that there is room for.
+// Send copies the frames that there is room for, and tells how many those are.
 func (q *intake) Send(frames []ether.Frame) int {
 	copied := make([]arrival, 0, len(frames))
 	for i := range frames {
 		f := &frames[i]
-		size := int64(f.Len) + frameCost
-		if q.bytes.Add(size) > maxWaiting {
+		size, sender := int64(f.Len)+frameCost, q.sender(f)
+		if all, own := q.bytes.Add(size), sender.Add(size); all > maxWaiting+reserve || all > maxWaiting && own > lightSender {
 			q.bytes.Add(-size)
-			break
+			sender.Add(-size)
+			continue // the next one may be another sender's
 		}
 		v := buffer.NewViewSize(f.Len)
 		at := v.AsSlice()
 		for _, piece := range f.Pieces {
 			at = at[copy(at, piece):]
 		}
-		copied = append(copied, arrival{v, size, f.Checksum || f.Valid})
+		copied = append(copied, arrival{v, size, sender, f.Checksum || f.Valid})
 	}
 	q.mu.Lock()
 	q.frames = append(q.frames, copied...)
@@ -73,6 +83,17 @@ func (q *intake) Send(frames []ether.Frame) int {
 	}
 	q.counts.noRoom.Add(uint64(len(frames) - len(copied)))
 	return len(copied)
+}
+
+// sender finds the counter for a frame's source address, which the switch does not let a guest forge.
+func (q *intake) sender(f *ether.Frame) *atomic.Int64 {
+	hash := uint(0)
+	if len(f.Pieces) > 0 && len(f.Pieces[0]) >= 12 {
+		for _, b := range f.Pieces[0][6:12] {
+			hash = hash*31 + uint(b)
+		}
+	}
+	return &q.senders[hash%uint(len(q.senders))]
 }
 
 // take gives what has come in, and spare for what comes next.
@@ -87,5 +108,6 @@ func (q *intake) take(spare []arrival) []arrival {
 // done gives back the room of a frame.
 func (q *intake) done(a *arrival) {
 	q.bytes.Add(-a.room)
+	a.sender.Add(-a.room)
 	*a = arrival{}
 }

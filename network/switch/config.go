@@ -34,6 +34,9 @@ type PortConfig struct {
 	Tagged []uint16
 	// Isolated ports reach only those that are not, and the uplinks.
 	Isolated bool
+	// Priority is for the node's own port: its frames get ether.Frame.Priority, but for those that
+	// are to be cut, which are bulk data.
+	Priority bool
 	// Send and Receive limit what the port's owner sends and gets.
 	Send, Receive Rate
 	// Learned bounds the addresses that the switch keeps for the port; 0 is 64.

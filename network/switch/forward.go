@@ -53,6 +53,7 @@ func (w *work) frame(f *ether.Frame) Drop {
 	if w.from != w.sw.outside {
 		p.Valid = false // a guest's word is not what its receiver may rely on
 	}
+	p.Priority = w.from.config.Priority && p.Segment == ether.Whole
 	to := p.Destination()
 	if !to.IsGroup() {
 		if port := w.sw.table.port(keyOf(w.vlan, to), w.time); port != nil {

@@ -15,6 +15,7 @@ import (
 	"ringo/drivers/virtio/virtiotest"
 	"ringo/network/ether"
 	"ringo/network/nettest"
+	vswitch "ringo/network/switch"
 )
 
 var (
@@ -125,6 +126,9 @@ func TestReceive(t *testing.T) {
 func TestADeviceThatStops(t *testing.T) {
 	on(t, func(t *testing.T, f *fake, c *nicio.Card) {
 		batch := slices.Repeat([]ether.Frame{nettest.Frame(raw(1, 99))}, slots+5)
+		for i := range batch {
+			batch[i].Priority = true // they may fill the ring
+		}
 		f.stopped = true
 		require.Equal(t, slots, c.Send(batch))
 		time.Sleep(3500 * time.Millisecond)
@@ -144,5 +148,26 @@ func TestADeviceThatStops(t *testing.T) {
 		f.m.Mem.Stray() // it uses memory of others
 		time.Sleep(2 * time.Second)
 		require.Equal(t, 2, c.Resets())
+	})
+}
+
+// TestGuestCannotFillTheRing: the node's frames leave while a guest floods the uplink.
+func TestGuestCannotFillTheRing(t *testing.T) {
+	on(t, func(t *testing.T, f *fake, c *nicio.Card) {
+		sw, err := vswitch.New(vswitch.Config{})
+		require.NoError(t, err)
+		defer sw.AddUplink(c).Remove()
+		send := func(config vswitch.PortConfig, frames int) (left uint64) {
+			p, err := sw.Add(config)
+			require.NoError(t, err)
+			before := sw.UplinkStats().Received.Frames
+			frame := nettest.Frame(nettest.Ethernet(ether.Broadcast, config.MAC, 0x88B5, make([]byte, 100)))
+			frame.Priority = true // the sender's word does not count
+			p.Send(slices.Repeat([]ether.Frame{frame}, frames))
+			return sw.UplinkStats().Received.Frames - before
+		}
+		f.stopped = true
+		require.Less(t, send(vswitch.PortConfig{Name: "guest", MAC: macB}, 2*slots), uint64(slots))
+		require.EqualValues(t, 16, send(vswitch.PortConfig{Name: "node", MAC: macA, Priority: true}, 16))
 	})
 }

@@ -91,6 +91,15 @@ func (c *card) reclaim() {
 	}
 }
 
+// Spare implements nicio.Hardware.
+func (c *card) Spare() bool {
+	reserve := c.out.q.Slots() / 8
+	if len(c.free) <= reserve {
+		c.reclaim()
+	}
+	return len(c.free) > reserve
+}
+
 // Buffer implements nicio.Hardware.
 func (c *card) Buffer(o ether.Offload) []byte {
 	if len(c.free) == 0 {
