@@ -15,6 +15,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/faulty"
 	"ringo/storage/part"
+	"ringo/storage/qos"
 )
 
 // stuckVM is a VM on a network, with two disks that answer nothing until release is
@@ -148,4 +149,26 @@ func TestPinnedMemoryIsFreedLater(t *testing.T) {
 	p.Release()
 	require.Eventually(t, func() bool { return v.Held() == 0 }, time.Minute, time.Millisecond)
 	v.close(t)
+}
+
+// TestThrottledVMStops: the guest's request waits for its limits, and a stop does not.
+func TestThrottledVMStops(t *testing.T) {
+	disk := block.NewHandle(faulty.New(make([]byte, 1<<20), faulty.Options{}), false, nil)
+	limited := qos.NewLimiter(disk, qos.Limits{Bytes: 1})
+	require.NoError(t, block.WriteAt(limited, make([]byte, 1<<20), 0)) // uses up twelve days
+	v := &stuckVM{}
+	v.testVM = newTestVM(t, func(c *Config) {
+		c.Machine = MachineRingo2
+		c.Cards = func() (*machine.Cards, error) {
+			return &machine.Cards{Disks: []machine.Disk{{Disk: disk, Limited: limited}}}, nil
+		}
+	}, forever)
+	require.NoError(t, v.Start())
+	v.read(t)
+	require.Eventually(t, func() bool { return limited.Throttled() > 0 }, time.Minute, time.Millisecond)
+	require.NoError(t, v.Stop())
+	require.Zero(t, v.Held())
+	require.Zero(t, disk.Count(block.Read))
+	require.ErrorIs(t, block.Sync(limited), block.ErrGone)
+	require.NoError(t, v.Close())
 }

@@ -86,3 +86,37 @@ func TestPackets(t *testing.T) {
 	for range got { // it ends with the socket
 	}
 }
+
+// priorities is a NIC that tells whether frames have priority.
+type priorities struct {
+	ether.Link
+	got chan bool
+}
+
+func (p priorities) Send(batch []ether.Frame) int {
+	for i := range batch {
+		if head := batch[i].Pieces[0]; head[12] == 0x08 && head[13] == 0x06 { // ARP
+			select {
+			case p.got <- batch[i].Priority:
+			default:
+			}
+		}
+	}
+	return len(batch)
+}
+
+func TestOwnFramesHavePriority(t *testing.T) {
+	t.Parallel()
+	end, _ := nettest.Cable()
+	nic := priorities{end, make(chan bool, 1)}
+	m := nodetest.NewMachine(t, 64<<20)
+	m.Host.NICs = []node.HostNIC{{Name: "eth0", Driver: "cable", MAC: ether.MAC{2, 0, 0, 0, 0, 1}, Link: nic}}
+	n, err := m.NewNode(t, "networks: [{name: lan, uplinks: [eth0], roles: [heartbeat], addresses: 10.0.0.1/24}]")
+	require.NoError(t, err)
+	s, err := n.ListenPacket(bundle.RoleHeartbeat, 7443)
+	require.NoError(t, err)
+	defer s.Close()
+	_, err = s.WriteTo([]byte("beat"), &net.UDPAddr{IP: net.IP{10, 0, 0, 2}, Port: 7443})
+	require.NoError(t, err)
+	require.True(t, <-nic.got)
+}

@@ -145,3 +145,25 @@ func TestRivalLeavesDuringFence(t *testing.T) {
 		require.Equal(t, ownedBy(7), fences(t, rival))
 	})
 }
+
+// TestReservationsPassAFullQueue: the node's commands do not wait behind a guest's requests.
+func TestReservationsPassAFullQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const turn, requests = 50 * time.Millisecond, 2000
+		_, c := newTarget(t, 1, func(t *iscsitest.Target) { t.Latency, t.Window = turn, 2*slots })
+		d := open(t, c)
+		require.NoError(t, d.Fence(t.Context(), 7))
+		done, data := make(answers, requests), [][]byte{sectorOf(1)}
+		for range requests {
+			d.Submit(0, []*block.Request{{Op: block.Write, Length: 512, Pieces: data, Done: done}})
+		}
+		synctest.Wait()
+		begin := time.Now()
+		require.EqualValues(t, 7, fences(t, d).Owner)
+		require.LessOrEqual(t, time.Since(begin), 3*turn)
+		require.Less(t, len(done), requests/2)
+		for range requests {
+			require.NoError(t, (<-done).Err)
+		}
+	})
+}
