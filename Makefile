@@ -26,7 +26,7 @@ WITHOUT := -tags=nethttpomithttp2
 AS_IMAGE := $(PROFILE) $(WITHOUT)
 TSC := build/bin/tsc -p api/web
 GOTEST := go test -json -count 1 -vet off
-RACE := -race -run 'TestStorm$$|TestRandom' ./hv ./api/node ./api/console
+RACE := -race -run 'TestStorm$$|TestRandom' ./hv ./node ./api/console
 EMULATOR := qemu
 GUEST := demo
 PORT := 8080
@@ -83,11 +83,11 @@ race: need-go need-gcc # what VMs, node and console can do, all at once and at r
 bench: need-packages image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
-	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./api/node)
+	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./node)
 
 soak: need-packages need-netboot need-kernels need-qemu need-tgt image test-image guests dist $(CACHE)/debian.img ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim
-	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./api/nodesim
+	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./node/nodesim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest
 	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime' ./qemu-tests
 

@@ -14,9 +14,9 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/node/nodetest"
 	"ringo/api/v1"
 	"ringo/internal/browser"
+	"ringo/node/nodetest"
 )
 
 // liveTime is how long the page must keep one event stream: past the API's longest timeout.

@@ -5,15 +5,17 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/tty"
 	"ringo/hv"
+	"ringo/internal/wait"
+	"ringo/node/log"
+	"ringo/node/vm"
 )
 
 // view is the console of the VM that the screen shows.
 type view struct {
-	vm    *node.VM
-	watch *node.Watch
+	vm    *vm.VM
+	watch *wait.Watch
 	at    uint64 // position in its output
 	old   uint64 // output before this position is old: see tty.Filter
 	ends  uint64 // its ends that were told, or are in notice
@@ -42,7 +44,7 @@ func (w *view) ready() <-chan struct{} {
 // attach shows a VM's console: its output from a position on, then who it is, then
 // the line that the guest is printing and all that follows. Of a VM that is
 // off it shows what it has left, and then the prompt.
-func (k *Console) attach(v *node.VM, from uint64) {
+func (k *Console) attach(v *vm.VM, from uint64) {
 	t, s := v.Terminal(), v.Status()
 	w := &view{vm: v, watch: t.Watch(), at: from, old: t.End(), ends: s.Ends}
 	if gone(s) {
@@ -58,7 +60,7 @@ func (k *Console) attach(v *node.VM, from uint64) {
 
 // attachAtBoot is attach for a VM that was just started: who it is comes
 // before anything that the guest has printed so far.
-func (k *Console) attachAtBoot(v *node.VM) {
+func (k *Console) attachAtBoot(v *vm.VM) {
 	k.attach(v, v.Terminal().Tail(attachLines))
 	if w := k.view; !w.nobody {
 		w.notice.at = w.at
@@ -83,15 +85,15 @@ func (k *Console) attachFirst() {
 }
 
 // gone says whether a VM is off and stays so.
-func gone(s node.Status) bool { return !isOn(s) && s.RestartAt.IsZero() }
+func gone(s vm.Status) bool { return !isOn(s) && s.RestartAt.IsZero() }
 
 // greeting says who has the screen.
-func (k *Console) greeting(v *node.VM, s node.Status) string {
+func (k *Console) greeting(v *vm.VM, s vm.Status) string {
 	return fmt.Sprintf("[attached to %s%s; %s returns to Ringo]\n", v.Name(), condition(s), k.escapeName())
 }
 
 // condition says why an attached VM may be silent.
-func condition(s node.Status) string {
+func condition(s vm.Status) string {
 	switch {
 	case !s.RestartAt.IsZero():
 		return ", which starts again in " + seconds(time.Until(s.RestartAt))
@@ -102,7 +104,7 @@ func condition(s node.Status) string {
 }
 
 // absence says why a VM is not there to attach to.
-func absence(s node.Status) string {
+func absence(s vm.Status) string {
 	switch s.State {
 	case hv.StateCreated:
 		return "has not been started yet"
@@ -182,7 +184,7 @@ func (k *Console) checkView() {
 }
 
 // ending says how a VM ended, and whether it comes back.
-func ending(s node.Status) string {
+func ending(s vm.Status) string {
 	text := s.Reason.String()
 	switch {
 	case s.Reason.Cause == hv.CausePowerOff:
@@ -210,7 +212,7 @@ func (k *Console) detach() {
 func (k *Console) leave() {
 	k.view.watch.Close()
 	k.view = nil
-	k.out.text(k.news(node.LevelWarn))
+	k.out.text(k.news(log.LevelWarn))
 	k.promptAfterGuest()
 }
 

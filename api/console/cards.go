@@ -4,13 +4,13 @@ import (
 	"fmt"
 
 	"ringo/api/bundle"
-	"ringo/api/node"
+	"ringo/node/vm"
 	"ringo/storage/block"
 )
 
 // showCards is the part of "vm show" about disks and network cards.
-func showCards(v *node.VM, line func(key, format string, args ...any)) {
-	reads, writes := v.DiskCounts(block.Read), v.DiskCounts(block.Write)
+func showCards(v *vm.VM, line func(key, format string, args ...any)) {
+	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
 	for i := range v.Definition().Disks {
 		counts := ""
 		if i < len(reads) {
@@ -19,7 +19,7 @@ func showCards(v *node.VM, line func(key, format string, args ...any)) {
 		line(fmt.Sprintf("disk %d", i), "%s%s", source(&v.Definition().Disks[i]), counts)
 	}
 	for i, d := range v.Definition().NICs {
-		mac, s, ok := v.NICStats(i)
+		mac, s, ok := v.Backends().NICStats(i)
 		counts := ""
 		if ok {
 			counts = fmt.Sprintf("; %d frames sent, %d received, %d dropped", s.Sent.Frames, s.Received.Frames, s.Sent.Dropped()+s.Received.Dropped())

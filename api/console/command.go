@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/node"
+	"ringo/node/vm"
 )
 
 // command is one command of the console.
@@ -42,10 +42,10 @@ const (
 
 // result is what a command leaves behind.
 type result struct {
-	text   string   // shown as it is; ends with a line feed
-	attach *node.VM // the VM whose console is to be shown, or nil
-	from   uint64   // the position in its output to begin at
-	over   bool     // the user has logged out
+	text   string // shown as it is; ends with a line feed
+	attach *vm.VM // the VM whose console is to be shown, or nil
+	from   uint64 // the position in its output to begin at
+	over   bool   // the user has logged out
 }
 
 // errUsage says that a command got arguments that it does not take.

@@ -53,15 +53,15 @@ func (k *Console) candidates(words []string) (next []string) {
 func (k *Console) values(kind argKind) (all []string) {
 	switch kind {
 	case argVM:
-		for _, v := range k.cfg.Node.VMs() {
+		for _, v := range k.cfg.Node.VMs.List() {
 			all = append(all, v.Name())
 		}
 	case argPool:
-		for _, p := range k.cfg.Node.Pools() {
+		for _, p := range k.cfg.Node.Pools.List() {
 			all = append(all, p.Name)
 		}
 	case argVolume:
-		for _, p := range k.cfg.Node.Pools() {
+		for _, p := range k.cfg.Node.Pools.List() {
 			all = append(all, volumesOf(p)...)
 		}
 	case argTrashed:
@@ -69,7 +69,7 @@ func (k *Console) values(kind argKind) (all []string) {
 			all = append(all, x.Name)
 		}
 	case argFile:
-		if b := k.cfg.Node.Bundle(); b != nil {
+		if b := k.cfg.Node.Config.Bundle(); b != nil {
 			for _, f := range b.Files() {
 				all = append(all, f.Name)
 			}

@@ -8,7 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/node"
+	"ringo/internal/wait"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/vm"
 )
 
 // defaultEscape is Ctrl-].
@@ -43,11 +46,11 @@ type Console struct {
 	recent  int              // lines of the log that were shown since the last rest
 	rest    <-chan time.Time // until it fires the log is not shown by itself
 
-	view    *view    // nil at the prompt
-	waiting *node.VM // to attach to once it has started
-	used    bool     // somebody has given a command
-	cr      bool     // the last key was Return: a line feed after it belongs to it
-	ahead   []byte   // typed while a command ran or its output was shown
+	view    *view  // nil at the prompt
+	waiting *vm.VM // to attach to once it has started
+	used    bool   // somebody has given a command
+	cr      bool   // the last key was Return: a line feed after it belongs to it
+	ahead   []byte // typed while a command ran or its output was shown
 
 	job  *job // the command that runs, or nil
 	over bool // its user has logged out
@@ -71,7 +74,7 @@ func New(c Config) *Console {
 func (k *Console) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	e := events{changed: k.cfg.Node.Watch(), logged: k.cfg.Node.Log().Watch()}
+	e := events{changed: k.cfg.Node.VMs.Watch(), logged: k.cfg.Node.Log.Watch()}
 	defer e.changed.Close()
 	defer e.logged.Close()
 	e.keys, e.broken = readKeys(ctx, k.cfg.In)
@@ -95,7 +98,7 @@ func (k *Console) Run(ctx context.Context) error {
 type events struct {
 	keys            <-chan []byte
 	broken          <-chan error
-	changed, logged *node.Watch
+	changed, logged *wait.Watch
 }
 
 // turn waits for one event and serves it, without waiting for anything else.
@@ -173,10 +176,10 @@ func (k *Console) goOn(ctx context.Context) {
 // begin shows the banner, what the log has so far and the prompt.
 func (k *Console) begin() {
 	k.out.text(k.cfg.Banner)
-	k.out.text(k.news(node.LevelInfo))
+	k.out.text(k.news(log.LevelInfo))
 	k.prompt()
 	if k.cfg.Attach {
-		k.waiting = k.cfg.Node.First()
+		k.waiting = k.cfg.Node.VMs.First()
 		k.vmChanged()
 	}
 }
@@ -196,7 +199,7 @@ func (k *Console) end() {
 
 // panicked logs a panic in a part of the console.
 func (k *Console) panicked(part string, p any) {
-	k.cfg.Node.Log().Errorf("console: %s: %v\n%s", part, p, debug.Stack())
+	k.cfg.Node.Log.Errorf("console: %s: %v\n%s", part, p, debug.Stack())
 }
 
 // startAnew gives a prompt, whatever the state was.
@@ -257,9 +260,9 @@ func (k *Console) logChanged() {
 	switch {
 	case k.view != nil:
 	case k.job != nil && k.job.long:
-		k.out.text(k.news(node.LevelInfo))
+		k.out.text(k.news(log.LevelInfo))
 	case k.job != nil: // its own result comes first
 	default:
-		k.aside(k.news(node.LevelInfo))
+		k.aside(k.news(log.LevelInfo))
 	}
 }

@@ -52,7 +52,7 @@ func (g *Gate) Run(ctx context.Context) error {
 		if !errors.Is(err, errLogout) {
 			return err
 		}
-		g.Node.Log().Infof("%s has logged out at the console", user)
+		g.Node.Log.Infof("%s has logged out at the console", user)
 	}
 }
 
@@ -70,10 +70,10 @@ func (g *Gate) admit(line *typed) (user string, err error) {
 		}
 		refusal := g.Login(user, password)
 		if refusal == nil {
-			g.Node.Log().Infof("%s has logged in at the console", user)
+			g.Node.Log.Infof("%s has logged in at the console", user)
 			return user, nil
 		}
-		g.Node.Log().Warnf("a login at the console was refused: %v", refusal)
+		g.Node.Log.Warnf("a login at the console was refused: %v", refusal)
 		select {
 		case <-time.After(pause):
 		case <-line.ctx.Done():

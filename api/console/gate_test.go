@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node/nodetest"
+	"ringo/node/nodetest"
 )
 
 // TestGate: nobody sees or does anything before he has logged in, and after "logout" the

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"ringo/api/node"
+	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	"ringo/storage/iscsi"
 )
@@ -43,7 +43,7 @@ func listDisks(_ context.Context, k *Console, _ []string) (result, error) {
 	}
 	// The last column is there only if it has content: a serial line is narrow.
 	end := func(string) string { return "" }
-	if slices.ContainsFunc(all, func(d node.Device) bool { return len(d.Stable) > 0 }) {
+	if slices.ContainsFunc(all, func(d hostdisk.Device) bool { return len(d.Stable) > 0 }) {
 		end = func(cell string) string { return "\t" + orNone(cell) }
 	}
 	return result{text: table(func(w *tabwriter.Writer) {
@@ -75,12 +75,12 @@ func what(i *block.Info, label string) string {
 }
 
 func listNICs(_ context.Context, k *Console, _ []string) (result, error) {
-	all := k.cfg.Node.HostNICs()
+	all := k.cfg.Node.Networks.NICs()
 	if len(all) == 0 {
 		return result{text: "no driver has found a network card in this machine\n"}, nil
 	}
 	users := map[string]string{}
-	for _, n := range k.cfg.Node.Networks() {
+	for _, n := range k.cfg.Node.Networks.List() {
 		for _, u := range n.Uplinks {
 			users[u] = "network " + n.Name
 		}
@@ -97,8 +97,8 @@ func listNeighbours(_ context.Context, k *Console, _ []string) (result, error) {
 	found := false
 	text := table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, "NAME\tNEIGHBOUR\tPORT\tVLAN\tWHAT")
-		for _, c := range k.cfg.Node.HostNICs() {
-			for _, o := range k.cfg.Node.Neighbours(c.Name) {
+		for _, c := range k.cfg.Node.Networks.NICs() {
+			for _, o := range k.cfg.Node.Networks.Neighbours(c.Name) {
 				found = true
 				vlan := "-"
 				if o.VLAN != 0 {
@@ -122,7 +122,7 @@ func upDown(up bool) string {
 }
 
 func listNetworks(_ context.Context, k *Console, _ []string) (result, error) {
-	all := k.cfg.Node.Networks()
+	all := k.cfg.Node.Networks.List()
 	if len(all) == 0 {
 		return result{text: "ringo.yaml defines no networks\n"}, nil
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"text/tabwriter"
 
-	"ringo/api/node"
+	"ringo/node/vm"
 	"ringo/storage/block"
 )
 
@@ -27,13 +27,13 @@ func (t *traffic) add(o *traffic) {
 
 // trafficOf has an entry for each disk and network card of a VM. A card that is in
 // no network, because the VM is off, has none.
-func trafficOf(v *node.VM) (all []traffic) {
-	reads, writes := v.DiskCounts(block.Read), v.DiskCounts(block.Write)
+func trafficOf(v *vm.VM) (all []traffic) {
+	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
 	for i := range min(len(reads), len(writes)) {
 		all = append(all, traffic{name: fmt.Sprintf("disk %d", i), disk: true, reads: reads[i], writes: writes[i]})
 	}
 	for i := range v.Definition().NICs {
-		if _, s, ok := v.NICStats(i); ok {
+		if _, s, ok := v.Backends().NICStats(i); ok {
 			all = append(all, traffic{name: fmt.Sprintf("nic %d", i), nic: true,
 				sent: s.Sent.Frames, received: s.Received.Frames, dropped: s.Sent.Dropped() + s.Received.Dropped()})
 		}
@@ -42,7 +42,7 @@ func trafficOf(v *node.VM) (all []traffic) {
 }
 
 // nodeIO has a line for each VM whose disks or network cards were in use.
-func nodeIO(vms []*node.VM) string {
+func nodeIO(vms []*vm.VM) string {
 	var all []traffic
 	for _, v := range vms {
 		sum := traffic{name: v.Name()}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/node"
+	"ringo/node/log"
 )
 
 const (
@@ -113,7 +113,7 @@ func (k *Console) finish(f finished) {
 		k.over = true
 		return
 	}
-	k.out.text(k.news(node.LevelInfo))
+	k.out.text(k.news(log.LevelInfo))
 	if f.attach != nil {
 		k.attach(f.attach, f.from)
 		return
@@ -124,8 +124,8 @@ func (k *Console) finish(f finished) {
 // logResult tells of a command that was left.
 func (k *Console) logResult(f finished) {
 	if f.err != nil {
-		k.cfg.Node.Log().Errorf("console: %s: %v", f.job.line, f.err)
+		k.cfg.Node.Log.Errorf("console: %s: %v", f.job.line, f.err)
 		return
 	}
-	k.cfg.Node.Log().Infof("console: %s: done", f.job.line)
+	k.cfg.Node.Log.Infof("console: %s: done", f.job.line)
 }

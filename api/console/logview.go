@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/node"
+	"ringo/node/log"
 )
 
 const (
@@ -16,7 +16,7 @@ const (
 )
 
 // logLine is an entry for people; the time, in UTC, is in the layout given.
-func logLine(e *node.Entry, layout string) string {
+func logLine(e *log.Entry, layout string) string {
 	text := strings.ReplaceAll(e.Text, "\n", "\n    ")
 	if e.Repeats > 0 {
 		text += fmt.Sprintf(" (%d times more", e.Repeats)
@@ -29,9 +29,9 @@ func logLine(e *node.Entry, layout string) string {
 }
 
 // news gives the lines of the log since the last call, from a level on.
-func (k *Console) news(least node.Level) string {
+func (k *Console) news(least log.Level) string {
 	var lines []string
-	for _, e := range k.cfg.Node.Log().Since(k.seen) {
+	for _, e := range k.cfg.Node.Log.Since(k.seen) {
 		k.seen = e.Seq + 1
 		if e.Level >= least {
 			lines = append(lines, logLine(&e, "15:04:05"))

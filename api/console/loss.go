@@ -29,7 +29,7 @@ func discard(k *Console, full, done string, f func(*pool.Pool, string) error) (r
 		default:
 			return nil
 		}
-		if users := k.cfg.Node.VolumeUsers()[full]; len(users) > 0 {
+		if users := k.cfg.Node.VMs.VolumeUsers()[full]; len(users) > 0 {
 			loss += "  VMs that use it: " + strings.Join(users, ", ") + "\n"
 		}
 		loss += k.recovery(full, earlier)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringo/api/node"
+	"ringo/node/vm"
 )
 
 // logLines is how much log shows by itself.
@@ -20,7 +20,7 @@ var nodeCommands = []command{
 	{name: "report", args: []arg{{"log", argOther}}, help: "describes the machine, to send when something does not work; log adds the log", run: showReport},
 	{name: "logout", help: "lets the next user log in, if the console asks for a login", run: logOut},
 	{name: "poweroff", help: "shuts the VMs down, then turns the machine off",
-		note: fmt.Sprintf("the VMs have %s to shut down; Ctrl-C gives up\n", node.ShutdownTimeout), run: powerOff},
+		note: fmt.Sprintf("the VMs have %s to shut down; Ctrl-C gives up\n", vm.ShutdownTimeout), run: powerOff},
 }
 
 // showLog is "log".
@@ -33,7 +33,7 @@ func showLog(_ context.Context, k *Console, args []string) (result, error) {
 		}
 		lines = int(n)
 	}
-	entries := k.cfg.Node.Log().Since(0)
+	entries := k.cfg.Node.Log.Since(0)
 	if len(entries) == 0 {
 		return result{text: "the log is empty\n"}, nil
 	}

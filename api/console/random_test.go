@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node/nodetest"
+	"ringo/node/nodetest"
 )
 
 // lines are what the users of TestRandomKeys type. What is no command at the
@@ -63,7 +63,7 @@ vms:
 		})
 	}
 	users.Wait()
-	for _, e := range n.Log().Since(0) {
+	for _, e := range n.Log.Since(0) {
 		require.NotContains(t, e.Text, "Ringo", "a panic of ours")
 	}
 }

@@ -11,8 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
-	"ringo/api/node/nodetest"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/nodetest"
 )
 
 // slowScreen is a serial line of about 100,000 baud.
@@ -36,7 +37,7 @@ func TestFloodingGuest(t *testing.T) {
 	n, err := nodetest.NewMachine(t, memoryOfNode).NewNode(t,
 		"vms: [{name: flood, memory: 8M, kernel: talk, console: {scrollback: 4K}}]")
 	require.NoError(t, err)
-	require.NoError(t, n.VMs()[0].Start())
+	require.NoError(t, n.VMs.List()[0].Start())
 	in, keys := io.Pipe()
 	var screen slowScreen
 	ended := make(chan error, 1)
@@ -122,7 +123,7 @@ func TestPanicInACommand(t *testing.T) {
 	c := command{name: "trip", run: func(context.Context, *Console, []string) (result, error) { panic("oops") }}
 	_, err = c.call(context.Background(), k, nil)
 	require.EqualError(t, err, "trip failed inside Ringo: oops; see log")
-	require.Contains(t, n.Log().Since(0)[0].Text, "run_test.go")
+	require.Contains(t, n.Log.Since(0)[0].Text, "run_test.go")
 }
 
 // TestNews: the log may bring more at once than anybody can read.
@@ -131,15 +132,15 @@ func TestNews(t *testing.T) {
 	require.NoError(t, err)
 	k := New(Config{Out: io.Discard, Node: n})
 	for i := range 60 {
-		n.Log().Infof("line %d", i)
+		n.Log.Infof("line %d", i)
 	}
-	text := k.news(node.LevelInfo)
+	text := k.news(log.LevelInfo)
 	require.True(t, strings.HasPrefix(text, "(10 earlier lines; see log)\n"), text)
 	require.Equal(t, maxBurst+1, strings.Count(text, "\n"))
-	require.Empty(t, k.news(node.LevelInfo))
-	n.Log().Infof("not important")
-	require.Empty(t, k.news(node.LevelWarn))
-	require.Empty(t, k.news(node.LevelInfo), "nothing comes twice")
+	require.Empty(t, k.news(log.LevelInfo))
+	n.Log.Infof("not important")
+	require.Empty(t, k.news(log.LevelWarn))
+	require.Empty(t, k.news(log.LevelInfo), "nothing comes twice")
 }
 
 func TestScreenKeepsTheFirstError(t *testing.T) {
@@ -175,7 +176,7 @@ func TestPanicOnTheScreen(t *testing.T) {
 		require.NoError(t, <-ended)
 		require.Contains(t, out.b.String(), "the console failed inside Ringo; see log")
 		require.Contains(t, out.b.String(), "this node has no VMs")
-		require.Contains(t, n.Log().Since(0)[0].Text, "run_test.go")
+		require.Contains(t, n.Log.Since(0)[0].Text, "run_test.go")
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"ringo/api/node"
+	"ringo/node/log"
 )
 
 // pieceSize is how much goes to the terminal at once: 22 ms of a line of
@@ -51,7 +51,7 @@ func (s *screen) raw(t string) { s.waiting = append(s.waiting, t...) }
 // text shows words, whoever they come from: controls in them do nothing. The
 // terminal is raw, so a line feed needs a carriage return.
 func (s *screen) text(t string) {
-	s.raw(strings.ReplaceAll(node.Printable(t), "\n", "\r\n"))
+	s.raw(strings.ReplaceAll(log.Printable(t), "\n", "\r\n"))
 }
 
 // busy says whether the terminal has something to do.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
-	"ringo/api/node/nodetest"
+	"ringo/node"
+	"ringo/node/nodetest"
 )
 
 var update = flag.Bool("update", false, "write the outputs of the sessions in testdata anew")
@@ -63,7 +63,7 @@ func replay(t *testing.T, text string) string {
 	m := nodetest.NewMachine(t, memoryOfNode)
 	n, err := m.NewNode(t, config)
 	if err != nil {
-		n.Log().Errorf("bundle: %v", err)
+		n.Log.Errorf("bundle: %v", err)
 	}
 	r := newRig(t, n)
 	out := config + "---\n"
@@ -137,7 +137,7 @@ func (r *rig) step(line string) {
 	case "autostart":
 		r.node.Autostart()
 	case "log":
-		r.node.Log().Errorf("%s", r.unquote(rest))
+		r.node.Log.Errorf("%s", r.unquote(rest))
 	default:
 		r.t.Fatalf("no such step: %q", line)
 	}

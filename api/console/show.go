@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/node"
 	"ringo/hv"
+	"ringo/node/vm"
 )
 
 // listVMs is "vm list".
 func listVMs(_ context.Context, k *Console, _ []string) (result, error) {
-	vms := k.cfg.Node.VMs()
+	vms := k.cfg.Node.VMs.List()
 	if len(vms) == 0 {
 		return result{text: "this node has no VMs\n"}, nil
 	}
@@ -44,7 +44,7 @@ func table(f func(*tabwriter.Writer)) string {
 }
 
 // remark says why a VM is off, whether it stays so, and what it still holds.
-func remark(s node.Status) string {
+func remark(s vm.Status) string {
 	var all []string
 	if r := s.Reason.String(); r != "" && s.State != hv.StateRunning {
 		all = append(all, r)
@@ -59,7 +59,7 @@ func remark(s node.Status) string {
 }
 
 // uptime is how long a VM has been on.
-func uptime(s node.Status) string {
+func uptime(s vm.Status) string {
 	if !isOn(s) {
 		return "-"
 	}
@@ -67,7 +67,7 @@ func uptime(s node.Status) string {
 }
 
 // isOn says whether the VM is on, at work or paused.
-func isOn(s node.Status) bool { return s.State == hv.StateRunning || s.State == hv.StatePaused }
+func isOn(s vm.Status) bool { return s.State == hv.StateRunning || s.State == hv.StatePaused }
 
 // seconds is a duration in whole seconds.
 func seconds(d time.Duration) string { return d.Round(time.Second).String() }
@@ -76,7 +76,7 @@ func seconds(d time.Duration) string { return d.Round(time.Second).String() }
 func size(n uint64) string { return bundle.FormatSize(n) }
 
 // showVM is "vm show".
-func showVM(_ *Console, v *node.VM) string {
+func showVM(_ *Console, v *vm.VM) string {
 	d, s := v.Definition(), v.Status()
 	text := table(func(w *tabwriter.Writer) {
 		line := func(key, format string, args ...any) {

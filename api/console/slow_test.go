@@ -12,8 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
-	"ringo/api/node/nodetest"
+	"ringo/node"
+	"ringo/node/nodetest"
+	"ringo/node/vm"
 )
 
 // gatedScreen is a terminal that can stop to read.
@@ -118,7 +119,7 @@ func TestEscapeFromBacklog(t *testing.T) {
 				r.enter("\x1d")
 				r.enter("not for the guest")
 				r.near("[left demo; attach demo returns to it]")
-				require.NotContains(t, outputOf(r.node.VMs()[0]), "not for")
+				require.NotContains(t, outputOf(r.node.VMs.List()[0]), "not for")
 			})
 		})
 	}
@@ -128,7 +129,7 @@ func TestEscapeFromBacklog(t *testing.T) {
 func TestEscapeFromScrollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newStuckRig(t, talker)
-		v := r.node.VMs()[0]
+		v := r.node.VMs.List()[0]
 		v.Terminal().Type([]byte(strings.Repeat("P", 20) + "Q"))
 		synctest.Wait()
 		r.screen.stopAfter("line B")
@@ -145,7 +146,7 @@ func TestInterruptedOutput(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newStuckRig(t, talker)
 			for i := range 500 {
-				r.node.Log().Infof("line %d", i)
+				r.node.Log.Infof("line %d", i)
 			}
 			synctest.Wait()
 			r.screen.stopAfter("line 1")
@@ -195,7 +196,7 @@ func TestLogThatNeverEnds(t *testing.T) {
 		r.screen.take()
 		for i := range 100 {
 			for range 20 {
-				r.node.Log().Infof("line %d %d", i, time.Now().UnixNano())
+				r.node.Log.Infof("line %d %d", i, time.Now().UnixNano())
 				synctest.Wait()
 				time.Sleep(time.Millisecond)
 			}
@@ -212,7 +213,7 @@ func TestTerminalThatNeverReads(t *testing.T) {
 		r.enter("attach demo\rPPP")
 		for range 200 {
 			r.enter("attach demo\r" + strings.Repeat("help\r\x1d", 20))
-			r.node.Log().Errorf("news")
+			r.node.Log.Errorf("news")
 		}
 		r.screen.take()
 		r.screen.read()
@@ -223,7 +224,7 @@ func TestTerminalThatNeverReads(t *testing.T) {
 }
 
 // outputOf is all that a VM has printed and kept.
-func outputOf(v *node.VM) string {
+func outputOf(v *vm.VM) string {
 	p := make([]byte, 1<<20)
 	n, _ := v.Terminal().Read(p, 0)
 	return string(p[:n])

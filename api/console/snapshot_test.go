@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node/nodetest"
+	"ringo/node/nodetest"
 )
 
 // TestSnapshotLosses is no session file: these commands also log, before or after their result.

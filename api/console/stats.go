@@ -6,9 +6,10 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"ringo/api/node"
 	"ringo/hv"
 	"ringo/hv/vcpu"
+	"ringo/node"
+	"ringo/node/vm"
 )
 
 // stats is "stats": the node, or one VM.
@@ -17,7 +18,7 @@ func stats(ctx context.Context, k *Console, args []string) (result, error) {
 		return forVM(vmStats)(ctx, k, args)
 	}
 	n := k.cfg.Node
-	m := n.Memory()
+	m := n.Memory.Usage()
 	text := fmt.Sprintf("up for %s; memory for VMs %s, %s free", seconds(n.Uptime()), size(m.Total), size(m.Free))
 	if m.Held > 0 {
 		text += fmt.Sprintf(", %s held by VMs that did not stop in time", size(m.Held))
@@ -26,18 +27,18 @@ func stats(ctx context.Context, k *Console, args []string) (result, error) {
 		text += fmt.Sprintf(", %d MiB taken by Ringo itself", m.Heap.Borrowed>>20)
 	}
 	text += "\n"
-	if vms := n.VMs(); len(vms) > 0 {
+	if vms := n.VMs.List(); len(vms) > 0 {
 		text += nodeStats(n, vms) + nodeIO(vms)
 	}
 	return result{text: text}, nil
 }
 
 // nodeStats has a line for each VM.
-func nodeStats(n *node.Node, vms []*node.VM) string {
+func nodeStats(n *node.Node, vms []*vm.VM) string {
 	return table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, "NAME\tSTATE\tEXITS\tFAST\tIN GUEST\tIN HOST")
 		for _, v := range vms {
-			s := v.Stats()
+			s := v.Machine().Stats()
 			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\t%s\n", v.Name(), v.Status().State, s.Total(), fast(&s),
 				ticks(s.GuestTicks, n.TSCHz()), ticks(s.HostTicks, n.TSCHz()))
 		}
@@ -45,8 +46,8 @@ func nodeStats(n *node.Node, vms []*node.VM) string {
 }
 
 // vmStats counts a VM's exits by reason, its time, and its I/O.
-func vmStats(k *Console, v *node.VM) string {
-	s, state := v.Stats(), v.Status()
+func vmStats(k *Console, v *vm.VM) string {
+	s, state := v.Machine().Stats(), v.Status()
 	hz := k.cfg.Node.TSCHz()
 	text := fmt.Sprintf("%s: %s, up for %s; counted since the last start\n", v.Name(), state.State, uptime(state))
 	text += table(func(w *tabwriter.Writer) {
@@ -61,7 +62,7 @@ func vmStats(k *Console, v *node.VM) string {
 	text += "FAST exits are finished in the nucleus, without Go.\n"
 	text += fmt.Sprintf("time in guest %s, in host %s%s\n",
 		ticks(s.GuestTicks, hz), ticks(s.HostTicks, hz), share(s.HostTicks, s.GuestTicks))
-	for i, c := range v.CPUStats() {
+	for i, c := range v.Machine().CPUStats() {
 		text += fmt.Sprintf("  vCPU %d: %d exits, in guest %s, in host %s, changed CPUs %d times\n",
 			i, c.Total(), ticks(c.GuestTicks, hz), ticks(c.HostTicks, hz), c.Moves)
 	}

@@ -19,7 +19,7 @@ type trashed struct {
 
 // trash lists what all pools can restore, the oldest of each first.
 func (k *Console) trash() (all []trashed) {
-	for _, p := range k.cfg.Node.Pools() {
+	for _, p := range k.cfg.Node.Pools.List() {
 		open, err := p.Use()
 		if err != nil {
 			continue

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"ringo/api/node"
 	"ringo/hv"
+	"ringo/node/vm"
 )
 
 const (
@@ -24,25 +24,25 @@ var vmName = []arg{{"NAME", argVM}}
 var vmCommands = []command{
 	{name: "vm list", help: "lists the VMs", run: listVMs},
 	{name: "vm show", args: vmName, required: 1, help: "shows a VM's definition and state", run: forVM(showVM)},
-	{name: "vm start", args: vmName, required: 1, help: "turns a VM on", run: act((*node.VM).Start, "started")},
+	{name: "vm start", args: vmName, required: 1, help: "turns a VM on", run: act((*vm.VM).Start, "started")},
 	{name: "vm shutdown", args: vmName, required: 1, help: "presses the power button: the guest turns itself off",
 		run: shutdownVM},
 	{name: "vm stop", args: vmName, required: 1, help: "turns a VM off at once; the guest may lose data",
-		run: act((*node.VM).Stop, "turned off")},
+		run: act((*vm.VM).Stop, "turned off")},
 	{name: "vm reset", args: vmName, required: 1, help: "presses the reset button; the guest may lose data",
-		run: act((*node.VM).Reset, "reset")},
+		run: act((*vm.VM).Reset, "reset")},
 	{name: "vm pause", args: vmName, required: 1, help: "lets a VM stand still", run: act(pause, "paused")},
-	{name: "vm resume", args: vmName, required: 1, help: "lets a paused VM run on", run: act((*node.VM).Resume, "resumed")},
+	{name: "vm resume", args: vmName, required: 1, help: "lets a paused VM run on", run: act((*vm.VM).Resume, "resumed")},
 	{name: "vm nmi", args: vmName, required: 1, help: "presses the NMI button: the vCPUs that take it get one",
-		run: act((*node.VM).NMI, "the NMI button was pressed")},
+		run: act((*vm.VM).NMI, "the NMI button was pressed")},
 	{name: "attach", args: []arg{{"NAME", argVM}, {"LINES", argOther}}, required: 1,
 		help: "shows a VM's console, with up to LINES of its scrollback (100)", run: attachVM},
 }
 
 // forVM makes a command of a function that says something about one VM.
-func forVM(f func(*Console, *node.VM) string) func(context.Context, *Console, []string) (result, error) {
+func forVM(f func(*Console, *vm.VM) string) func(context.Context, *Console, []string) (result, error) {
 	return func(_ context.Context, k *Console, args []string) (result, error) {
-		v, err := k.cfg.Node.VM(args[0])
+		v, err := k.cfg.Node.VMs.Find(args[0])
 		if err != nil {
 			return result{}, err
 		}
@@ -51,9 +51,9 @@ func forVM(f func(*Console, *node.VM) string) func(context.Context, *Console, []
 }
 
 // act makes a command of an operation on one VM.
-func act(f func(*node.VM) error, done string) func(context.Context, *Console, []string) (result, error) {
+func act(f func(*vm.VM) error, done string) func(context.Context, *Console, []string) (result, error) {
 	return func(_ context.Context, k *Console, args []string) (result, error) {
-		v, err := k.cfg.Node.VM(args[0])
+		v, err := k.cfg.Node.VMs.Find(args[0])
 		if err != nil {
 			return result{}, err
 		}
@@ -66,20 +66,20 @@ func act(f func(*node.VM) error, done string) func(context.Context, *Console, []
 
 // shutdownVM says whether the guest can have heard it.
 func shutdownVM(ctx context.Context, k *Console, args []string) (result, error) {
-	r, err := act((*node.VM).Shutdown, "the power button was pressed")(ctx, k, args)
+	r, err := act((*vm.VM).Shutdown, "the power button was pressed")(ctx, k, args)
 	if err != nil {
 		return r, err
 	}
-	if v, err := k.cfg.Node.VM(args[0]); err == nil && v.Status().State == hv.StateRunning && !v.Listens() {
+	if v, err := k.cfg.Node.VMs.Find(args[0]); err == nil && v.Status().State == hv.StateRunning && !v.Machine().Listens() {
 		r.text = fmt.Sprintf("%s: the guest does not listen yet; its power button is pressed again for %s\n",
-			v.Name(), node.ShutdownTimeout)
+			v.Name(), vm.ShutdownTimeout)
 	}
 	return r, nil
 }
 
 // pause does not heed an interrupt of the command: the VM is at rest or runs
 // on within pauseTimeout.
-func pause(v *node.VM) error {
+func pause(v *vm.VM) error {
 	ctx, cancel := context.WithTimeout(context.Background(), pauseTimeout)
 	defer cancel()
 	return v.Pause(ctx)
@@ -94,7 +94,7 @@ func attachVM(_ context.Context, k *Console, args []string) (result, error) {
 		}
 		lines = int(n)
 	}
-	v, err := k.cfg.Node.VM(args[0])
+	v, err := k.cfg.Node.VMs.Find(args[0])
 	if err != nil {
 		return result{}, err
 	}

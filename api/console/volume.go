@@ -6,12 +6,12 @@ import (
 	"text/tabwriter"
 
 	"ringo/api/bundle"
-	"ringo/api/node"
+	"ringo/node/storage"
 	"ringo/storage/pool"
 )
 
 func listPools(_ context.Context, k *Console, _ []string) (result, error) {
-	pools := k.cfg.Node.Pools()
+	pools := k.cfg.Node.Pools.List()
 	if len(pools) == 0 {
 		return result{text: "ringo.yaml defines no pools\n"}, nil
 	}
@@ -34,7 +34,7 @@ func createPool(_ context.Context, k *Console, args []string) (result, error) {
 	if erase && args[1] != "erase" {
 		return result{}, errUsage
 	}
-	p, err := k.cfg.Node.Pool(args[0])
+	p, err := k.cfg.Node.Pools.Find(args[0])
 	if err != nil {
 		return result{}, err
 	}
@@ -52,7 +52,7 @@ func listVolumes(_ context.Context, k *Console, _ []string) (result, error) {
 	found := false
 	text := table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, "VOLUME\tSIZE\tTAKES\tIN USE")
-		for _, p := range k.cfg.Node.Pools() {
+		for _, p := range k.cfg.Node.Pools.List() {
 			open, err := p.Use()
 			if err != nil {
 				continue
@@ -77,7 +77,7 @@ func yesNo(b bool) string {
 }
 
 // volumesOf are the names of a pool's volumes, with that of the pool.
-func volumesOf(p *node.Pool) (names []string) {
+func volumesOf(p *storage.Pool) (names []string) {
 	if open, err := p.Use(); err == nil {
 		for _, v := range open.Volumes() {
 			names = append(names, p.Name+"/"+v.Name)
@@ -117,12 +117,12 @@ func deleteVolume(_ context.Context, k *Console, args []string) (result, error) 
 }
 
 func importVolume(_ context.Context, k *Console, args []string) (result, error) {
-	return onVolume(k, args[0], "imported", func(*pool.Pool, string) error { return k.cfg.Node.ImportVolume(args[0], args[1]) })
+	return onVolume(k, args[0], "imported", func(*pool.Pool, string) error { return k.cfg.Node.Images.Import(args[0], args[1]) })
 }
 
 // onVolume does something with a volume by its full name.
 func onVolume(k *Console, full, done string, f func(*pool.Pool, string) error) (result, error) {
-	p, name, err := k.cfg.Node.Volume(full)
+	p, name, err := k.cfg.Node.Pools.Volume(full)
 	if err != nil {
 		return result{}, err
 	}

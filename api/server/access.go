@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringo/api/keys"
-	"ringo/api/node"
+	"ringo/node/log"
 )
 
 // Ways to show who one is.
@@ -64,7 +64,7 @@ func (s *session) end() time.Time {
 // access knows who may come in.
 type access struct {
 	keys     *keys.Node
-	log      *node.Source
+	log      *log.Source
 	throttle throttle
 	checking sync.Mutex // one password at a time: it costs a processor
 

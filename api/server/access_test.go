@@ -18,9 +18,9 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/node"
 	"ringo/api/server"
 	"ringo/api/v1"
+	"ringo/node/log"
 )
 
 // browser is a client that knows the installation, and nothing else.
@@ -240,7 +240,7 @@ func TestAPanicFailsOneRequest(t *testing.T) {
 	status, text, _ = s.ask(s.browser(), http.MethodGet, "/", "")
 	require.Equal(t, http.StatusOK, status)
 	require.Equal(t, "page", text)
-	require.True(t, slices.ContainsFunc(s.Node.Log().Since(0), func(e node.Entry) bool {
+	require.True(t, slices.ContainsFunc(s.Node.Log.Since(0), func(e log.Entry) bool {
 		return strings.Contains(e.Text, "a fault?[2J") && strings.Contains(e.Text, "access_test.go")
 	}), "the log has the stack")
 }

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"slices"
 
-	"ringo/api/node"
-	"ringo/api/settings"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/config/settings"
+	"ringo/node/store"
 )
 
 func (s *Server) amendRoutes(r *routes) {
@@ -38,7 +38,7 @@ func (s *Server) protected(name string) *state.VM {
 	if s.cfg.Cluster == nil {
 		return nil
 	}
-	if v, err := s.cfg.Node.VM(name); err == nil && !v.Foreign() {
+	if v, err := s.cfg.Node.VMs.Find(name); err == nil && !v.IsHA() {
 		return nil
 	}
 	return s.cfg.Cluster.Latest(name)
@@ -54,13 +54,13 @@ func (s *Server) vmText(name string) (*body[v1.Settings], error) {
 	if known != nil {
 		return &body[v1.Settings]{v1.Settings{Text: known.Definition, Version: x.Version}}, nil
 	}
-	text, _, err := s.cfg.Node.VMText(name)
+	text, _, err := s.cfg.Node.VMs.Text(name)
 	return &body[v1.Settings]{v1.Settings{Text: string(text), Version: x.Version}}, err
 }
 
 // present is a VM that is this node's, or the cluster's and off.
 func (s *Server) present(name string) (v1.VM, error) {
-	v, err := s.cfg.Node.VM(name)
+	v, err := s.cfg.Node.VMs.Find(name)
 	if err != nil {
 		return s.ofCluster(name, err)
 	}
@@ -79,8 +79,8 @@ func (s *Server) change(ctx context.Context, name string, c *Change, text []byte
 		return nil, err
 	}
 	if known == nil {
-		err = s.cfg.Node.Define(name, text, node.Any)
-	} else if text, err = s.cfg.Node.WithMACs(name, []byte(known.Definition), text); err == nil {
+		err = s.cfg.Node.Editor.Define(name, text, store.Any)
+	} else if text, err = s.cfg.Node.Editor.WithMACs(name, []byte(known.Definition), text); err == nil {
 		ctx, cancel := context.WithTimeout(ctx, decideTime)
 		defer cancel()
 		known.Definition = string(text)
@@ -99,7 +99,7 @@ func (s *Server) apply(ctx context.Context, text []byte, version string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Node.Apply(own, version); err != nil {
+	if err := s.cfg.Node.Editor.Apply(own, version); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, decideTime)
@@ -118,7 +118,7 @@ func (s *Server) preview(text []byte, version string) (all []v1.SettingsChange, 
 	if err != nil {
 		return nil, err
 	}
-	changes, err := s.cfg.Node.Preview(own, version)
+	changes, err := s.cfg.Node.Editor.Preview(own, version)
 	for _, c := range changes {
 		all = append(all, v1.SettingsChange(c))
 	}
@@ -154,12 +154,12 @@ func (s *Server) divide(text []byte) (own []byte, shared []state.VM, err error) 
 			continue
 		}
 		found = t.Delete("vms", name)
-		if definition, err = s.cfg.Node.WithMACs(name, []byte(known.Definition), definition); err != nil {
+		if definition, err = s.cfg.Node.Editor.WithMACs(name, []byte(known.Definition), definition); err != nil {
 			return nil, nil, err
 		}
-		was, err := s.cfg.Node.Try(name, []byte(known.Definition))
+		was, err := s.cfg.Node.VMs.Validate(name, []byte(known.Definition))
 		if err == nil {
-			if is, err := s.cfg.Node.Try(name, definition); err == nil && is.Same(was) {
+			if is, err := s.cfg.Node.VMs.Validate(name, definition); err == nil && is.Same(was) {
 				continue
 			}
 		}
@@ -170,7 +170,7 @@ func (s *Server) divide(text []byte) (own []byte, shared []state.VM, err error) 
 		return text, nil, nil
 	}
 	if len(shared) > 0 {
-		if err := s.cfg.Node.Judge(text); err != nil {
+		if err := s.cfg.Node.Config.Validate(text); err != nil {
 			return nil, nil, err // in the words of this text and its lines
 		}
 	}

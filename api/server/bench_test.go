@@ -18,7 +18,7 @@ func BenchmarkAdministrators(b *testing.B) {
 	s := newSite(b)
 	for i := range 198 {
 		name := fmt.Sprintf("vm%d", i)
-		require.NoError(b, s.Node.Define(name, fmt.Appendf(nil, "{name: %s, memory: 8M, kernel: talk}", name), ""))
+		require.NoError(b, s.Node.Editor.Define(name, fmt.Appendf(nil, "{name: %s, memory: 8M, kernel: talk}", name), ""))
 	}
 	c := s.As("vic")
 	b.Run("list", func(b *testing.B) {
@@ -29,7 +29,7 @@ func BenchmarkAdministrators(b *testing.B) {
 		}
 	})
 	b.Run("event", func(b *testing.B) {
-		v, err := s.Node.VM("other")
+		v, err := s.Node.VMs.Find("other")
 		require.NoError(b, err)
 		require.NoError(b, v.Start())
 		states := make(chan string, 1000)

@@ -18,7 +18,7 @@ func (s *Server) cloneRoutes(r *routes) {
 		if _, err := s.seen(in.Name, &in.Change); err != nil {
 			return nil, err
 		}
-		c, err := s.cfg.Node.Clone(in.Name, in.Body.Name)
+		c, err := s.cfg.Node.Snapshots.Clone(in.Name, in.Body.Name)
 		if err != nil {
 			return nil, err
 		}

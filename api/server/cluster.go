@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/member"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 )
 
 const (
@@ -176,16 +176,16 @@ func (s *Server) protect(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	if v.Foreign() {
+	if v.IsHA() {
 		return nil, fault(http.StatusConflict, "the cluster has the VM "+in.Name+" already", "")
 	}
 	if s.bare(v).State == v1.StateRunning || s.bare(v).State == v1.StatePaused {
 		return nil, fault(http.StatusConflict, "the VM "+in.Name+" is on", "shut it down first; the cluster then starts it")
 	}
-	if why := s.cfg.Node.Forgets(in.Name); why != "" {
+	if why := s.cfg.Node.Config.WouldReturn(in.Name); why != "" {
 		return nil, fault(http.StatusConflict, "the VM "+in.Name+" cannot be protected: "+why, "")
 	}
-	text, _, err := s.cfg.Node.VMText(in.Name)
+	text, _, err := s.cfg.Node.VMs.Text(in.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func (s *Server) protect(ctx context.Context, in *struct {
 	if err := m.Define(ctx, state.VM{Name: in.Name, Definition: string(text), Priority: in.Body.Priority, Apart: in.Body.Apart}); err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Node.HandOver(in.Name); err != nil {
+	if err := s.cfg.Node.Editor.HandOver(in.Name); err != nil {
 		return nil, errors.Join(err, m.Delete(ctx, in.Name, newVersion))
 	}
 	x, err := s.present(in.Name)
@@ -214,7 +214,7 @@ func (s *Server) unprotect(ctx context.Context, in *struct {
 	v := m.VM(in.Name) // before the version is looked at: whoever changes it now is faster
 	x, err := s.absent(in.Name)
 	if err != nil {
-		if v, no := s.cfg.Node.VM(in.Name); no == nil && v.Foreign() {
+		if v, no := s.cfg.Node.VMs.Find(in.Name); no == nil && v.IsHA() {
 			err = fault(http.StatusConflict, "the VM "+in.Name+" is on", "turn it off first")
 		}
 		return nil, err
@@ -230,11 +230,11 @@ func (s *Server) unprotect(ctx context.Context, in *struct {
 	if err := m.Delete(ctx, in.Name, v.Version); err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Node.TakeOver(in.Name, []byte(v.Definition)); err != nil {
+	if err := s.cfg.Node.Editor.TakeOver(in.Name, []byte(v.Definition)); err != nil {
 		v.Version = 0
 		return nil, errors.Join(err, m.Define(ctx, *v)) // it stays the cluster's
 	}
-	own, err := s.cfg.Node.VM(in.Name)
+	own, err := s.cfg.Node.VMs.Find(in.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +243,7 @@ func (s *Server) unprotect(ctx context.Context, in *struct {
 
 // absent is a VM of the cluster that no node has now.
 func (s *Server) absent(name string) (v1.VM, error) {
-	_, none := s.cfg.Node.VM(name)
+	_, none := s.cfg.Node.VMs.Find(name)
 	if none == nil {
 		return v1.VM{}, fault(http.StatusConflict, "this node has the VM "+name+" as its own", "")
 	}
@@ -261,7 +261,7 @@ func (s *Server) ofCluster(name string, none error) (v1.VM, error) {
 		return v1.VM{}, none
 	}
 	x := v1.VM{Name: name, State: v1.StateStopped, Protected: true, Definition: v1.Definition{Name: name, Memory: v.Memory, VCPUs: v.CPUs, Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{}}}
-	if d, err := s.cfg.Node.Try(name, []byte(v.Definition)); err == nil {
+	if d, err := s.cfg.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
 		x.Definition = definition(d)
 	}
 	if v.On {

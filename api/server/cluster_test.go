@@ -84,7 +84,7 @@ func testCluster(t *testing.T) {
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms/other/protect", v1.Protect{Priority: 5}, nil))
 	require.Equal(t, v1.StateStopped, a.vm("other").State)
 	for _, s := range []*site{b, c} {
-		require.NoError(t, s.Node.Delete("other", "*"))
+		require.NoError(t, s.Node.Editor.Delete("other", "*"))
 	}
 	require.NoError(t, b.do(http.MethodPost, "/v1/vms/other/start", nil, nil))
 	eventually(t, "it runs", func() bool { return c.vm("other").State == v1.StateRunning })
@@ -139,9 +139,9 @@ func testCluster(t *testing.T) {
 	require.NoError(t, away.do(http.MethodPost, "/v1/vms/other/stop", nil, nil))
 	require.NoError(t, away.do(http.MethodDelete, "/v1/cluster/members/"+owner.Name, nil, nil))
 	require.NoError(t, away.do(http.MethodPost, "/v1/vms/other/unprotect", nil, nil))
-	v, err := away.Node.VM("other")
+	v, err := away.Node.VMs.Find("other")
 	require.NoError(t, err)
-	require.False(t, v.Foreign())
+	require.False(t, v.IsHA())
 	text, err := json.Marshal(away.vm("other"))
 	require.NoError(t, err)
 	require.Contains(t, string(text), `"protected":false`)
@@ -164,7 +164,7 @@ func testEventsOfAnotherNode(t *testing.T) {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	b.Node.Log().Infof("said by b")
+	b.Node.Log.Infof("said by b")
 	require.ErrorIs(t, c.Events(ctx, 100, func(e client.Event) error {
 		var l v1.LogEntry
 		if e.Name == v1.EventLog && json.Unmarshal(e.Data, &l) == nil && l.Text == "said by b" {

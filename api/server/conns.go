@@ -59,14 +59,14 @@ func (l guardedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &conn{Conn: c, all: l.all, from: network(c.RemoteAddr().String()), since: time.Now()}
+	n := &conn{Conn: c, all: l.all, from: clientPrefix(c.RemoteAddr().String()), since: time.Now()}
 	l.all.heap.Force(connBytes)
 	l.all.add(n)
 	return n, nil
 }
 
-// network is what one person has: an IPv4 address, or a /64 of IPv6.
-func network(address string) netip.Addr {
+// clientPrefix is what one person has: an IPv4 address, or a /64 of IPv6.
+func clientPrefix(address string) netip.Addr {
 	a, _ := netip.ParseAddrPort(address)
 	ip := a.Addr().Unmap().WithZone("")
 	if ip.Is6() {

@@ -10,9 +10,10 @@ import (
 	"github.com/coder/websocket"
 
 	"ringo/api/keys"
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/hv"
+	"ringo/node/log"
+	"ringo/node/vm"
 )
 
 const (
@@ -29,7 +30,7 @@ const (
 // screen is one client at the console of a VM.
 type screen struct {
 	server *Server
-	vm     *node.VM
+	vm     *vm.VM
 	who    *identity
 	viewer *viewer
 	socket *websocket.Conn
@@ -42,7 +43,7 @@ type screen struct {
 
 // console answers GET /v1/vms/NAME/console.
 func (s *Server) console(w http.ResponseWriter, r *http.Request) {
-	v, err := s.cfg.Node.VM(r.PathValue("name"))
+	v, err := s.cfg.Node.VMs.Find(r.PathValue("name"))
 	if err != nil {
 		fail(w, r, err)
 		return
@@ -123,7 +124,7 @@ func (c *screen) typed(ctx context.Context, p []byte) bool {
 
 // show sends what the guest prints and how things are.
 func (c *screen) show(ctx context.Context) {
-	printed, changed := c.vm.Terminal().Watch(), c.server.cfg.Node.Watch()
+	printed, changed := c.vm.Terminal().Watch(), c.server.cfg.Node.VMs.Watch()
 	defer printed.Close()
 	defer changed.Close()
 	beat := time.NewTicker(beatTime)
@@ -186,7 +187,7 @@ func (c *screen) status(ctx context.Context, lost uint64) bool {
 	if st := c.vm.Status(); m.State == "" || c.at == c.vm.Terminal().End() {
 		m.State, m.Reason = st.State.String(), ""
 		if st.State != hv.StateRunning {
-			m.Reason = node.Printable(st.Reason.String())
+			m.Reason = log.Printable(st.Reason.String())
 		}
 	}
 	was := c.told

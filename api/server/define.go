@@ -7,8 +7,9 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/store"
+	"ringo/node/vm"
 )
 
 func (s *Server) defineRoutes(r *routes) {
@@ -52,7 +53,7 @@ func (s *Server) defineRoutes(r *routes) {
 		if _, err := s.seen(in.Name, &in.Change); err != nil {
 			return nil, err
 		}
-		return nil, s.cfg.Node.Delete(in.Name, node.Any)
+		return nil, s.cfg.Node.Editor.Delete(in.Name, store.Any)
 	})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/settings", "get-settings", "Export the node's ringo.yaml"),
 		func(ctx context.Context, _ *nothing) (*body[v1.Settings], error) {
@@ -92,13 +93,13 @@ func (s *Server) defineRoutes(r *routes) {
 }
 
 func (s *Server) settings() (*body[v1.Settings], error) {
-	text, version, err := s.cfg.Node.Text()
+	text, version, err := s.cfg.Node.Config.Text()
 	return &body[v1.Settings]{v1.Settings{Text: string(text), Version: s.keyed(version)}}, err
 }
 
 // seenSettings gives the node's version of settings that are still what the client has seen.
 func (s *Server) seenSettings(c *Change) (string, error) {
-	_, version, err := s.cfg.Node.Text()
+	_, version, err := s.cfg.Node.Config.Text()
 	if err != nil {
 		return "", err
 	}
@@ -106,8 +107,8 @@ func (s *Server) seenSettings(c *Change) (string, error) {
 }
 
 // seen finds a VM that is still what the client has seen.
-func (s *Server) seen(name string, c *Change) (*node.VM, error) {
-	v, err := s.cfg.Node.VM(name)
+func (s *Server) seen(name string, c *Change) (*vm.VM, error) {
+	v, err := s.cfg.Node.VMs.Find(name)
 	if err != nil {
 		return nil, err
 	}
@@ -127,10 +128,10 @@ func (s *Server) define(d *newDefinition) (*body[v1.VM], error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Node.Define(d.Body.Name, text, ""); err != nil {
+	if err := s.cfg.Node.Editor.Define(d.Body.Name, text, ""); err != nil {
 		return nil, err
 	}
-	v, err := s.cfg.Node.VM(d.Body.Name)
+	v, err := s.cfg.Node.VMs.Find(d.Body.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@
 // of the HTTP request, the two fields of a login and a token. The VMs do without this
 // package: whatever fails in it, fails a request.
 //
-// Imports allowed: api/bundle, api/keys, api/member, api/node, api/v1, cluster, hv, storage.
+// Imports allowed: api/bundle, api/keys, cluster/member, node, api/v1, cluster, hv, storage.
 //
 // Sources: RFC 9110 sections 13.1.1 "If-Match" and 14 "Range Requests"; RFC 6265bis
 // section 4.1.3 "Cookie Name Prefixes"; HTML Living Standard section 9.2

@@ -9,8 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
+	"ringo/node/migration"
+	"ringo/node/vm"
 )
 
 // hurryTime is how long a node that is turned off tries to move its VMs to others, in place
@@ -58,7 +60,7 @@ func (s *Server) hurry(ctx context.Context, who *identity, t *task) {
 	ctx, cancel := context.WithTimeout(ctx, hurryTime)
 	defer cancel()
 	if err := s.drain(ctx, who, t, false); err != nil {
-		s.log.Logf(node.LevelWarn, "not all VMs of the cluster have moved away, and the others are started anew there: %v", err)
+		s.log.Logf(log.LevelWarn, "not all VMs of the cluster have moved away, and the others are started anew there: %v", err)
 	}
 }
 
@@ -75,9 +77,9 @@ func (s *Server) drain(ctx context.Context, who *identity, t *task, check bool) 
 			others = append(others, m)
 		}
 	}
-	var guests []*node.VM
-	for _, v := range s.cfg.Node.VMs() {
-		if v.Foreign() {
+	var guests []*vm.VM
+	for _, v := range s.cfg.Node.VMs.List() {
+		if v.IsHA() {
 			guests = append(guests, v)
 		}
 	}
@@ -95,13 +97,13 @@ func (s *Server) drain(ctx context.Context, who *identity, t *task, check bool) 
 }
 
 // place moves a VM to the first node that takes it.
-func (s *Server) place(ctx context.Context, who *identity, v *node.VM, others []v1.Member, check bool) error {
+func (s *Server) place(ctx context.Context, who *identity, v *vm.VM, others []v1.Member, check bool) error {
 	slices.SortStableFunc(others, func(a, b v1.Member) int { return cmp.Compare(b.Memory.Free, a.Memory.Free) })
 	err := errors.New("no other node of the cluster answers and takes VMs")
 	var all []error
 	for i := range others {
 		m := &others[i]
-		err = s.move(ctx, v, s.lineTo(m.Name, who), "", node.MoveOptions{To: m.Name, Check: check})
+		err = s.move(ctx, v, s.lineTo(m.Name, who), "", migration.Options{To: m.Name, Check: check})
 		if err == nil {
 			m.Memory.Free -= min(m.Memory.Free, v.Definition().Memory)
 			return nil

@@ -6,15 +6,23 @@ import (
 	"net/http"
 
 	"ringo/api/bundle"
-	"ringo/api/member"
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/shared"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/cluster/migrate"
 	"ringo/hv"
 	"ringo/memory/budget"
+	"ringo/node"
+	"ringo/node/admission"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/node/snapshot"
+	"ringo/node/storage"
+	"ringo/node/storage/hostdisk"
+	"ringo/node/store"
+	"ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/imagefile"
 	"ringo/storage/medium"
@@ -45,29 +53,29 @@ var kinds = []struct {
 	{hv.ErrRefused, http.StatusConflict, "start the program in the guest; it must listen on AF_VSOCK"},
 	{hv.ErrReset, http.StatusConflict, "the guest's system has just started or ended; try again when it is up"},
 	{hv.ErrConnections, http.StatusTooManyRequests, "end some"},
-	{node.ErrNoVM, http.StatusNotFound, ""},
-	{node.ErrNoSnapshot, http.StatusNotFound, "look at the list of snapshots"},
+	{errdefs.ErrNoVM, http.StatusNotFound, ""},
+	{snapshot.ErrNotFound, http.StatusNotFound, "look at the list of snapshots"},
 	{node.ErrNoMedium, http.StatusConflict, ""},
 	{medium.ErrNotRingo, http.StatusUnprocessableEntity, "send build/ringo, or the file ringo of a package"},
 	{medium.ErrTooLarge, http.StatusUnprocessableEntity, ""},
-	{node.ErrNoPool, http.StatusNotFound, "define it in ringo.yaml"},
-	{node.ErrNoDevice, http.StatusNotFound, ""},
+	{storage.ErrNoPool, http.StatusNotFound, "define it in ringo.yaml"},
+	{errdefs.ErrNoDevice, http.StatusNotFound, ""},
 	{pool.ErrAbsent, http.StatusNotFound, "look at the list of volumes"},
 	{bundle.ErrNoFile, http.StatusNotFound, "look at the list of files"},
-	{node.ErrForeign, http.StatusConflict, "turn it off, and make it the node's own with ringoctl vm unprotect"},
-	{node.ErrExists, http.StatusConflict, "choose another name"},
-	{node.ErrOn, http.StatusConflict, ""},
-	{node.ErrCopied, http.StatusConflict, ""},
-	{node.ErrChanged, http.StatusPreconditionFailed, "look at it again"},
-	{node.ErrNoSettings, http.StatusServiceUnavailable, "start the node with a sound bundle"},
-	{node.ErrKept, http.StatusServiceUnavailable, "the node's log says what is wrong with the disk of the settings"},
+	{vm.ErrHA, http.StatusConflict, "turn it off, and make it the node's own with ringoctl vm unprotect"},
+	{vm.ErrExists, http.StatusConflict, "choose another name"},
+	{vm.ErrRunning, http.StatusConflict, ""},
+	{vm.ErrCopying, http.StatusConflict, ""},
+	{store.ErrChanged, http.StatusPreconditionFailed, "look at it again"},
+	{errdefs.ErrNoSettings, http.StatusServiceUnavailable, "start the node with a sound bundle"},
+	{store.ErrUnusable, http.StatusServiceUnavailable, "the node's log says what is wrong with the disk of the settings"},
 	{hv.ErrMoving, http.StatusConflict, "cancel the move first"},
 	{hv.ErrState, http.StatusConflict, "look at the VM's state"},
-	{node.ErrMemory, http.StatusConflict, "turn off another VM, or give this one less memory"},
+	{admission.ErrNoMemory, http.StatusConflict, "turn off another VM, or give this one less memory"},
 	{budget.ErrExceeded, http.StatusServiceUnavailable, "stop a VM or migrate one away, and look at ringoctl node show"},
-	{node.ErrNotEmpty, http.StatusConflict, "ask for it with erase if the data may be lost"},
-	{node.ErrNothingToWipe, http.StatusConflict, ""},
-	{node.ErrInUse, http.StatusConflict, ""},
+	{hostdisk.ErrNotEmpty, http.StatusConflict, "ask for it with erase if the data may be lost"},
+	{hostdisk.ErrNothingToWipe, http.StatusConflict, ""},
+	{errdefs.ErrInUse, http.StatusConflict, ""},
 	{pool.ErrExists, http.StatusConflict, "choose another name, or delete the volume first"},
 	{pool.ErrInUse, http.StatusConflict, "turn off the VM that has it, or wait for the end of what uses it"},
 	{pool.ErrNoPool, http.StatusConflict, "make the pool first"},
@@ -79,7 +87,7 @@ var kinds = []struct {
 	{qcow2.ErrIncomplete, http.StatusUnprocessableEntity, "download or copy the image again"},
 	{qcow2.ErrCorrupt, http.StatusUnprocessableEntity, "check the image with qemu-img check"},
 	{qcow2.ErrUnsupported, http.StatusUnprocessableEntity, "convert the image with qemu-img convert -O raw"},
-	{node.ErrClosing, http.StatusServiceUnavailable, ""},
+	{errdefs.ErrClosing, http.StatusServiceUnavailable, ""},
 	{bundle.ErrValue, http.StatusConflict, "mend that, or change the VM's definition"},
 	{hv.ErrTimeout, http.StatusGatewayTimeout, "the log may say what does not come to rest"},
 }
@@ -92,7 +100,7 @@ func problem(asked string, err error) *v1.Error {
 		e.Asked = asked
 		return &e
 	}
-	e := &v1.Error{Status: http.StatusInternalServerError, Asked: asked, Found: node.Printable(err.Error()), Do: "the node's log may say more"}
+	e := &v1.Error{Status: http.StatusInternalServerError, Asked: asked, Found: log.Printable(err.Error()), Do: "the node's log may say more"}
 	var obstacles migrate.Obstacles
 	if errors.As(err, &obstacles) {
 		e.Status, e.Do = http.StatusConflict, "clear that away, or choose another node"
@@ -114,5 +122,5 @@ func problem(asked string, err error) *v1.Error {
 
 // fault is an error that is found here.
 func fault(status int, found, do string) error {
-	return &v1.Error{Status: status, Found: node.Printable(found), Do: do}
+	return &v1.Error{Status: status, Found: log.Printable(found), Do: do}
 }

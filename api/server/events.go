@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 )
 
 // events answers GET /v1/events.
@@ -19,7 +19,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		fail(w, r, err)
 		return
 	}
-	log := s.cfg.Node.Log()
+	log := s.cfg.Node.Log
 	entries, next := log.Since(0), uint64(0)
 	if len(entries) > 0 {
 		next = entries[len(entries)-1].Seq + 1
@@ -70,7 +70,7 @@ func (t *teller) tell() (more <-chan struct{}, err error) {
 			return nil, err
 		}
 	}
-	for _, e := range t.server.cfg.Node.Log().Since(t.log) {
+	for _, e := range t.server.cfg.Node.Log.Since(t.log) {
 		if err := t.entry(e); err != nil {
 			return nil, err
 		}
@@ -79,7 +79,7 @@ func (t *teller) tell() (more <-chan struct{}, err error) {
 }
 
 // entry sends an entry of the log. Its id is what a client sends when it comes back.
-func (t *teller) entry(e node.Entry) error {
+func (t *teller) entry(e log.Entry) error {
 	text, err := json.Marshal(entry(e))
 	if err == nil {
 		t.log = e.Seq + 1

@@ -12,11 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/node"
 	"ringo/api/server"
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
 	"ringo/hv"
+	"ringo/node"
+	"ringo/node/vm"
 )
 
 // long is several times the longest timeout of a request, which is 2 minutes.
@@ -67,7 +68,7 @@ func newRig(t *testing.T, proxied bool, change ...func(*node.Host)) *rig {
 		}
 	}
 	r.site = clustered(t, i, "target", func(c *server.Config) {
-		c.DialGuest = func(*node.VM, context.Context, uint32) (hv.Stream, error) {
+		c.DialGuest = func(*vm.VM, context.Context, uint32) (hv.Stream, error) {
 			host, guest := net.Pipe()
 			r.guests <- guest
 			return pipeStream{host}, nil
@@ -127,8 +128,8 @@ func (r *rig) head(method, path, lines string) string {
 }
 
 // start starts a VM of the answering node.
-func (r *rig) start(name string) *node.VM {
-	v, err := r.Node.VM(name)
+func (r *rig) start(name string) *vm.VM {
+	v, err := r.Node.VMs.Find(name)
 	require.NoError(r.t, err)
 	require.NoError(r.t, v.Start())
 	return v

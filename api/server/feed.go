@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 )
 
 // feed is what those who watch get told: the present, and then each change. It keeps
@@ -101,7 +101,7 @@ func (f *feed) since(seq uint64) (news []*item, next uint64, more <-chan struct{
 
 // watch feeds what happens to the VMs.
 func (s *Server) watch(ctx context.Context) {
-	w := s.cfg.Node.Watch()
+	w := s.cfg.Node.VMs.Watch()
 	defer w.Close()
 	told := map[string]string{} // versions by name
 	for {
@@ -115,7 +115,7 @@ func (s *Server) watch(ctx context.Context) {
 }
 
 func (s *Server) look(told map[string]string) {
-	defer s.cfg.Node.Log().Recover("the watch over the VMs")
+	defer s.cfg.Node.Log.Recover("the watch over the VMs")
 	there := map[string]bool{}
 	for _, v := range s.vms() {
 		there[v.Name] = true
@@ -134,6 +134,6 @@ func (s *Server) look(told map[string]string) {
 
 // guard runs a goroutine's work. A panic in it ends that work alone.
 func (s *Server) guard(what string, f func()) {
-	defer s.cfg.Node.Log().Recover("management API: " + node.Printable(what))
+	defer s.cfg.Node.Log.Recover("management API: " + log.Printable(what))
 	f()
 }

@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 )
 
 // maxBody bounds the body of a request, in bytes. Uploads have their own way.
@@ -87,7 +87,7 @@ func (s *Server) recover(a *answer, r *http.Request) {
 	if p == http.ErrAbortHandler {
 		panic(p) // it closes the connection, and says nothing
 	}
-	s.log.Logf(node.LevelError, "management API: %s %s failed inside Ringo: %v\n%s", r.Method, r.URL.Path, p, debug.Stack())
+	s.log.Logf(log.LevelError, "management API: %s %s failed inside Ringo: %v\n%s", r.Method, r.URL.Path, p, debug.Stack())
 	if a.begun {
 		panic(http.ErrAbortHandler)
 	}
@@ -96,14 +96,14 @@ func (s *Server) recover(a *answer, r *http.Request) {
 
 // refuse answers with an error.
 func refuse(w http.ResponseWriter, r *http.Request, status int, found, do string) {
-	reply(w, status, &v1.Error{Status: status, Asked: asked(r), Found: node.Printable(found), Do: do})
+	reply(w, status, &v1.Error{Status: status, Asked: asked(r), Found: log.Printable(found), Do: do})
 }
 
 // asked is what a request wants, as errors and the log say it.
 func asked(r *http.Request) string {
 	const long = 200
 	text := r.Method + " " + r.URL.Path
-	return node.Printable(text[:min(len(text), long)])
+	return log.Printable(text[:min(len(text), long)])
 }
 
 // reply answers with JSON.

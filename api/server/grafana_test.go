@@ -42,7 +42,7 @@ func testDashboard(t *testing.T) {
 		l := s.Cluster(t).Links
 		return len(l) == 2 && l[0].RoundTrip > 0
 	})
-	v, err := s.Node.VM("other")
+	v, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)
 	require.NoError(t, v.Start())
 	b, _ := s.login("vic", s.Passwords["vic"])

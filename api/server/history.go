@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/memory/budget"
 )
 
 const (
@@ -18,8 +19,6 @@ const (
 	// maxHistories is for how many VMs there is a history: as many as a node can have. Those of
 	// VMs that are off or gone make room for new ones.
 	maxHistories = bundle.MaxVMs
-	// maxHistoryBytes is the most that historyBytes returns.
-	maxHistoryBytes = (maxHistories + 1) * historyBytesPerVM
 )
 
 // history keeps the last samples of the load: a ring, with a place for each time.
@@ -28,6 +27,7 @@ type history struct {
 	until   time.Time
 	node    *track
 	vms     map[string]*track
+	heap    *budget.Account // is charged for vms
 }
 
 // track is the history of one VM, or of all.
@@ -91,13 +91,9 @@ func (h *history) add(l v1.Loads) {
 			delete(h.vms, name)
 		}
 	}
-}
-
-// historyBytes is the heap that the history takes now, with the track of the node.
-func (m *meter) historyBytes() uint64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return uint64(len(m.history.vms)+1) * historyBytesPerVM
+	charged := h.heap.Used()
+	h.heap.Force(uint64(len(h.vms)) * historyBytesPerVM)
+	h.heap.Give(charged)
 }
 
 func (t *track) set(sample int, l v1.Load) {

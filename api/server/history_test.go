@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/memory/budget"
 )
 
 // sampleOf has the same load for some VMs.
@@ -96,7 +97,7 @@ func TestHistoryIsStreamed(t *testing.T) {
 func TestMemoryOfTheHistoryIsBounded(t *testing.T) {
 	class := cap(append([]byte(nil), make([]byte, reflect.TypeFor[track]().Size())...))
 	require.Less(t, class, historyBytesPerVM)
-	var m meter
+	m := meter{history: history{heap: budget.Fixed(0)}}
 	for round := range 3 {
 		names := []string{"stays"}
 		for i := range maxHistories / 2 {
@@ -107,7 +108,7 @@ func TestMemoryOfTheHistoryIsBounded(t *testing.T) {
 			require.NotNil(t, m.history.vms[name])
 		}
 	}
-	require.EqualValues(t, maxHistoryBytes, m.historyBytes())
+	require.EqualValues(t, maxHistories*historyBytesPerVM, m.history.heap.Used())
 }
 
 func TestPrecisionOfGauges(t *testing.T) {

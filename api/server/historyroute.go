@@ -12,8 +12,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 )
 
 func (s *Server) historyRoute(r *routes) {
@@ -51,7 +51,7 @@ func historyFilter(q url.Values) (wanted func(vm string) bool, err error) {
 				return nil, fault(http.StatusUnprocessableEntity, fmt.Sprintf("found vms=%q, expected true or false", q.Get(key)), "")
 			}
 		default:
-			return nil, fault(http.StatusUnprocessableEntity, "unknown query parameter "+node.Printable(key), "/v1/openapi.json describes what is expected")
+			return nil, fault(http.StatusUnprocessableEntity, "unknown query parameter "+log.Printable(key), "/v1/openapi.json describes what is expected")
 		}
 	}
 	return func(vm string) bool { return vms && (!q.Has("vm") || slices.Contains(q["vm"], vm)) }, nil

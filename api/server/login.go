@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringo/api/keys"
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 )
 
 // maxLogin bounds the body of a login, in bytes.
@@ -70,7 +70,7 @@ var decoy = sync.OnceValue(func() string {
 
 // check gives the user of a login, or nil, or how long the address has to wait.
 func (a *access) check(l *v1.Login, from string) (*keys.User, time.Duration) {
-	address := network(from)
+	address := clientPrefix(from)
 	a.checking.Lock()
 	defer a.checking.Unlock()
 	if wait := a.throttle.wait(address, time.Now()); wait > 0 {
@@ -82,10 +82,10 @@ func (a *access) check(l *v1.Login, from string) (*keys.User, time.Duration) {
 	}
 	if !keys.CheckPassword(l.Password, kept) || u == nil || u.Password == "" {
 		a.throttle.failed(address, time.Now())
-		a.log.Logf(node.LevelWarn, "a login from %v was refused: user or password are wrong", address)
+		a.log.Logf(log.LevelWarn, "a login from %v was refused: user or password are wrong", address)
 		return nil, 0
 	}
 	a.throttle.forget(address)
-	a.log.Logf(node.LevelInfo, "%s has logged in from %v", u.Name, address)
+	a.log.Logf(log.LevelInfo, "%s has logged in from %v", u.Name, address)
 	return u, 0
 }

@@ -16,9 +16,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/node"
 	"ringo/api/server"
 	"ringo/api/v1"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/storage/hostdisk"
+	"ringo/node/store"
 	"ringo/storage/block"
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/ram"
@@ -29,7 +32,7 @@ import (
 func TestEventsOutliveTimeouts(t *testing.T) {
 	bothWays(t, func(t *testing.T, r *rig) {
 		c, _ := r.client()
-		defer time.AfterFunc(long, func() { r.Node.Log().Infof("much later") }).Stop()
+		defer time.AfterFunc(long, func() { r.Node.Log.Infof("much later") }).Stop()
 		err := c.Events(t.Context(), 0, func(e client.Event) error {
 			if e.Name == v1.EventLog && bytes.Contains(e.Data, []byte("much later")) {
 				return errEnough
@@ -217,7 +220,7 @@ func TestSlowDownload(t *testing.T) {
 func TestSlowAnswer(t *testing.T) {
 	bothWays(t, func(t *testing.T, r *rig) {
 		for i := range 60 {
-			r.Node.Log().Source().Logf(node.LevelInfo, "%d %s", i, strings.Repeat(`"`, 8000)) // JSON makes 2 bytes of each
+			r.Node.Log.Source().Logf(log.LevelInfo, "%d %s", i, strings.Repeat(`"`, 8000)) // JSON makes 2 bytes of each
 		}
 		var whole json.RawMessage
 		require.NoError(t, r.do(http.MethodGet, "/v1/log", nil, &whole))
@@ -259,7 +262,7 @@ func TestSlowUpdate(t *testing.T) {
 		require.NoError(t, c.Send(t.Context(), http.MethodPost, "/v1/node/update", slowReader{bytes.NewReader(image)}, int64(len(image)), nil))
 	}, func(h *node.Host) {
 		h.Slot = "a"
-		h.Disks = append(h.Disks, node.HostDisk{Name: "sdb", Disk: &slowDisk{Disk: ram.NewBytes(bytes.Clone(disk), false)}})
+		h.Disks = append(h.Disks, hostdisk.Disk{Name: "sdb", Disk: &slowDisk{Disk: ram.NewBytes(bytes.Clone(disk), false)}})
 	})
 }
 
@@ -283,8 +286,8 @@ func TestSlowMigration(t *testing.T) {
 		destination := r.Add("destination")
 		data := noise(t, 4*mib)
 		require.NoError(t, r.As("ann").Upload(t.Context(), "main/data", bytes.NewReader(data), int64(len(data)), nil))
-		require.NoError(t, r.Node.Delete("demo", node.Any))
-		require.NoError(t, destination.Node.Delete("demo", node.Any))
+		require.NoError(t, r.Node.Editor.Delete("demo", store.Any))
+		require.NoError(t, destination.Node.Editor.Delete("demo", store.Any))
 		vm := v1.Definition{Name: "guest", Memory: 8 * mib, Kernel: "talk", Disks: []v1.DefinedDisk{{Volume: "main/data"}}}
 		require.NoError(t, r.do(http.MethodPost, "/v1/vms", vm, nil))
 		r.start("guest")
@@ -295,7 +298,7 @@ func TestSlowMigration(t *testing.T) {
 			}
 			return c.Wait(t.Context(), task.ID, nil)
 		})
-		v, err := destination.Node.VM("guest")
+		v, err := destination.Node.VMs.Find("guest")
 		require.NoError(t, err)
 		require.Equal(t, v1.StateRunning, v.Status().State.String())
 	})

@@ -47,7 +47,7 @@ func testProtectedVMKeepsWhatItHas(t *testing.T) {
 	require.Empty(t, changes)
 
 	require.Equal(t, both, nics(http.MethodPost, "/v1/vms/web/unprotect", nil))
-	snapshots, err := s.Node.Snapshots("web")
+	snapshots, err := s.Node.Snapshots.List("web")
 	require.NoError(t, err)
 	require.Len(t, snapshots, 1)
 }

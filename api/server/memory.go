@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/memory/budget"
 	"ringo/node/admission"
@@ -23,7 +22,7 @@ const rescueConns = 32
 // noMemory refuses new work.
 func noMemory(what string) error {
 	return fault(http.StatusServiceUnavailable,
-		fmt.Sprintf("%v: the node has none left for %s; running VMs go on", node.ErrMemory, what), "stop a VM or migrate one away, and look at ringoctl node show")
+		fmt.Sprintf("%v: the node has none left for %s; running VMs go on", admission.ErrNoMemory, what), "stop a VM or migrate one away, and look at ringoctl node show")
 }
 
 // reserve charges an account, or refuses.
@@ -53,11 +52,11 @@ func (s *Server) hostMemoryMetrics(e *exposition, h v1.HostMemory) {
 		e.value("ringo_host_memory_bytes", float64(o.bytes), "owner", o.name)
 	}
 	e.metric("ringo_vm_host_memory_bytes", "gauge", "Host memory that is charged to a VM.")
-	for _, v := range s.cfg.Node.VMs() {
+	for _, v := range s.cfg.Node.VMs.List() {
 		e.value("ringo_vm_host_memory_bytes", float64(v.HostMemory().Used()), "vm", v.Name())
 	}
 	e.metric("ringo_pool_host_memory_bytes", "gauge", "Host memory that is charged to a pool.")
-	for _, p := range s.cfg.Node.Pools() {
+	for _, p := range s.cfg.Node.Pools.List() {
 		e.value("ringo_pool_host_memory_bytes", float64(p.HostMemory()), "pool", p.Name)
 	}
 }

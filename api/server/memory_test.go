@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/node/admission"
+	"ringo/node/store"
 )
 
 // TestHostMemoryIsShown: each owner has its row, and gives back what it has taken.
@@ -27,7 +27,7 @@ func TestHostMemoryIsShown(t *testing.T) {
 	require.NotZero(t, before.API)
 	require.Equal(t, before.Used, before.VMs+before.Pools+before.Network+before.API+before.Other)
 	require.NoError(t, c.Upload(t.Context(), "main/data", bytes.NewReader(make([]byte, mib)), mib, func(_, _ uint64) {}))
-	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms/demo/start", node.Any, nil, nil))
+	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms/demo/start", store.Any, nil, nil))
 	require.Greater(t, show().HostMemory.VMs, before.VMs+mib)
 
 	b, _ := s.login("ann", s.Passwords["ann"])
@@ -44,18 +44,18 @@ func TestShortOfHostMemory(t *testing.T) {
 	s := newSite(t)
 	c := s.As("ann")
 	do := func(c *client.Client, method, path string, out any) error {
-		return c.Do(t.Context(), method, path, node.Any, nil, out)
+		return c.Do(t.Context(), method, path, store.Any, nil, out)
 	}
 	require.NoError(t, do(c, http.MethodPost, "/v1/vms/other/start", nil))
-	m := s.Node.Memory().Heap
-	s.Node.Admission().Account(admission.Pools).Force(m.Limit - m.Used + mib)
+	m := s.Node.Memory.Usage().Heap
+	s.Node.Memory.Account(admission.Pools).Force(m.Limit - m.Used + mib)
 
 	var n v1.Node
 	require.NoError(t, do(c, http.MethodGet, "/v1/node", &n))
 	require.Contains(t, n.Health.Problems, "Ringo's own memory is near its limit, so the node takes no new work; stop a VM or migrate one away")
 	e := refused(t, http.StatusConflict, do(c, http.MethodPost, "/v1/vms/demo/start", nil))
 	require.Contains(t, e.Found, "VM demo cannot start: Ringo itself uses")
-	require.ErrorIs(t, s.Node.Define("new", []byte("name: new\nmemory: 2M\nkernel: talk\n"), ""), node.ErrMemory)
+	require.ErrorIs(t, s.Node.Editor.Define("new", []byte("name: new\nmemory: 2M\nkernel: talk\n"), ""), admission.ErrNoMemory)
 	e = refused(t, http.StatusServiceUnavailable, c.Do(t.Context(), http.MethodPost, "/v1/uploads", "", v1.NewUpload{Volume: "main/x", Size: mib}, nil))
 	require.Contains(t, e.Found, "not enough memory")
 	refused(t, http.StatusServiceUnavailable, c.Send(t.Context(), http.MethodPost, "/v1/node/update", bytes.NewReader(make([]byte, 4096)), 4096, nil))

@@ -5,8 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/network"
+	"ringo/node/vm"
 	"ringo/storage/block"
 )
 
@@ -31,7 +32,7 @@ type counts struct {
 	ticks                         uint64
 	read, written, received, sent uint64
 	memory                        uint64
-	throttled                     node.Throttled
+	throttled                     vm.Throttled
 }
 
 // sampler makes loads of the differences between counters.
@@ -81,28 +82,28 @@ func (m *meter) now() v1.Loads {
 func (m *meter) count() map[string]counts {
 	n := m.server.cfg.Node
 	all := map[string]counts{}
-	for _, v := range n.VMs() {
+	for _, v := range n.VMs.List() {
 		s := v.Status()
 		if s.State.String() != v1.StateRunning && s.State.String() != v1.StatePaused {
 			continue
 		}
-		st := v.Stats()
-		c := counts{starts: s.Starts, ticks: st.GuestTicks + st.HostTicks, memory: st.Memory, throttled: v.Throttled()}
-		for _, d := range v.DiskCounts(block.Read) {
+		st := v.Machine().Stats()
+		c := counts{starts: s.Starts, ticks: st.GuestTicks + st.HostTicks, memory: st.Memory, throttled: v.Backends().Throttled()}
+		for _, d := range v.Backends().DiskCounts(block.Read) {
 			c.read += d.Bytes
 		}
-		for _, d := range v.DiskCounts(block.Write) {
+		for _, d := range v.Backends().DiskCounts(block.Write) {
 			c.written += d.Bytes
 		}
 		all[v.Name()] = c
 	}
-	for _, w := range n.Networks() {
+	for _, w := range n.Networks.List() {
 		for _, p := range w.Ports() {
-			if c, ok := all[node.PortOwner(p.Name())]; ok {
+			if c, ok := all[network.PortOwner(p.Name())]; ok {
 				s := p.Stats()
 				c.sent += s.Sent.Bytes
 				c.received += s.Received.Bytes
-				all[node.PortOwner(p.Name())] = c
+				all[network.PortOwner(p.Name())] = c
 			}
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/health"
 )
 
 // page of metrics, in the text form of Prometheus.
@@ -41,11 +41,11 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.metric("ringo_healthy", "gauge", "1 if there are no problems.")
 	e.value("ringo_healthy", oneIf(n.Health.OK))
 	e.metric("ringo_problems", "gauge", "Problems of memory, storage and cluster, by kind.")
-	count := map[node.ProblemKind]float64{}
+	count := map[health.Kind]float64{}
 	for _, p := range s.problems() {
 		count[p.Kind]++
 	}
-	for _, kind := range node.ProblemKinds() {
+	for _, kind := range health.Kinds() {
 		e.value("ringo_problems", count[kind], "kind", string(kind))
 	}
 	e.metric("ringo_memory_bytes", "gauge", "Memory for VMs.")
@@ -55,7 +55,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	s.hostMemoryMetrics(&e, n.HostMemory)
 	s.vmMetrics(&e)
 	e.metric("ringo_pool_bytes", "gauge", "Space in a pool of volumes.")
-	for _, p := range s.cfg.Node.Pools() {
+	for _, p := range s.cfg.Node.Pools.List() {
 		x := describePool(p)
 		e.value("ringo_pool_bytes", float64(x.Size), "pool", x.Name, "kind", "total")
 		e.value("ringo_pool_bytes", float64(x.Free), "pool", x.Name, "kind", "free")

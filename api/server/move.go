@@ -15,9 +15,10 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/migrate"
+	"ringo/node/migration"
+	"ringo/node/vm"
 )
 
 const (
@@ -51,7 +52,7 @@ func (s *Server) moveRoutes(r *routes) {
 		}
 		who, total := whoIs(ctx), v.Definition().Memory
 		return taskBody(s.tasks.beginAnyway(who, what+in.Body.To, total, func(ctx context.Context, t *task) error {
-			return s.move(ctx, v, s.lineTo(in.Body.To, who), t.v.ID, node.MoveOptions{
+			return s.move(ctx, v, s.lineTo(in.Body.To, who), t.v.ID, migration.Options{
 				To: in.Body.To, Check: in.Body.Check,
 				Options: migrate.Options{
 					Downtime: time.Duration(in.Body.Downtime * float64(time.Second)),
@@ -68,11 +69,11 @@ func (s *Server) moveRoutes(r *routes) {
 
 // move sends a VM to another node, with its cluster if it has one. task is that which does
 // nothing else.
-func (s *Server) move(ctx context.Context, v *node.VM, open node.Line, task string, o node.MoveOptions) error {
+func (s *Server) move(ctx context.Context, v *vm.VM, open migration.Dialer, task string, o migration.Options) error {
 	to, _ := s.member(o.To)
 	defer s.moving.begin(v1.Moving{VM: v.Name(), From: s.cfg.Keys.Name, To: cmp.Or(to, o.To), Task: task}, &o)()
-	if !v.Foreign() {
-		return s.cfg.Node.Move(ctx, v.Name(), open, o)
+	if !v.IsHA() {
+		return s.cfg.Node.Migrations.Migrate(ctx, v.Name(), open, o)
 	}
 	if to == "" {
 		return fault(http.StatusNotFound, "there is no node "+o.To+" in the cluster", "name one of ringoctl cluster show")
@@ -96,7 +97,7 @@ func (s *Server) arrive(w http.ResponseWriter, r *http.Request) {
 	line := &nodeLine{Conn: conn, r: buffered.Reader, idle: moveIdleHere}
 	_, err = fmt.Fprintf(line, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", moveProtocol)
 	if err == nil {
-		_ = s.cfg.Node.Receive(line) // it has logged what went wrong
+		_ = s.cfg.Node.Migrations.Receive(line) // it has logged what went wrong
 	}
 }
 
@@ -126,7 +127,7 @@ func (p *nodeLine) Write(b []byte) (n int, err error) {
 }
 
 // lineTo opens connections to another node for somebody.
-func (s *Server) lineTo(to string, who *identity) node.Line {
+func (s *Server) lineTo(to string, who *identity) migration.Dialer {
 	member, _ := s.member(to)
 	to = withPort(to)
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
@@ -158,7 +159,7 @@ func (s *Server) lineTo(to string, who *identity) node.Line {
 
 // lines opens connections to other nodes for what this node does by itself, in the name of
 // an administrator.
-func (s *Server) lines(to string) node.Line {
+func (s *Server) lines(to string) migration.Dialer {
 	who := &identity{role: v1.RoleAdminister}
 	for _, u := range s.cfg.Keys.Users {
 		if u.Role == v1.RoleAdminister {

@@ -22,7 +22,7 @@ func TestMove(t *testing.T) {
 	stranger := newSite(t) // of another installation
 	c := first.As("ann")
 	d := map[string]any{"name": "guest", "memory": 8 * mib, "kernel": "talk", "disks": []any{map[string]any{"volume": "main/guest"}}}
-	p, err := first.Node.Pool("main")
+	p, err := first.Node.Pools.Find("main")
 	require.NoError(t, err)
 	open, err := p.Use()
 	require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestMove(t *testing.T) {
 	require.Equal(t, v1.TaskDone, task.State, "%v", task.Error)
 	_, err = client.Get[v1.VMDetails](t.Context(), c, "/v1/vms/guest")
 	refused(t, http.StatusNotFound, err)
-	w, err := second.Node.VM("guest")
+	w, err := second.Node.VMs.Find("guest")
 	require.NoError(t, err)
 	require.Equal(t, v1.StateRunning, w.Status().State.String())
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/migration"
 )
 
 // moving are the VMs that leave this node at this moment, by name. The zero value has none.
@@ -17,7 +17,7 @@ type moving struct {
 
 // begin notes a move until the function that it gives is called. A VM makes one at a time: the
 // second is about to be refused.
-func (m *moving) begin(x v1.Moving, o *node.MoveOptions) (end func()) {
+func (m *moving) begin(x v1.Moving, o *migration.Options) (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if o.Check || m.all[x.VM] != nil {

@@ -17,14 +17,14 @@ func (s *Server) networkRoutes(r *routes) {
 
 func (s *Server) nics() (all []v1.NIC) {
 	users := map[string]string{}
-	for _, n := range s.cfg.Node.Networks() {
+	for _, n := range s.cfg.Node.Networks.List() {
 		for _, u := range n.Uplinks {
 			users[u] = n.Name
 		}
 	}
-	for _, c := range s.cfg.Node.HostNICs() {
+	for _, c := range s.cfg.Node.Networks.NICs() {
 		x := v1.NIC{Name: c.Name, MAC: c.MAC.String(), Up: c.Up(), Driver: c.Driver, Network: users[c.Name]}
-		for _, o := range s.cfg.Node.Neighbours(c.Name) {
+		for _, o := range s.cfg.Node.Networks.Neighbours(c.Name) {
 			y := v1.Neighbour{Name: o.Name, Chassis: o.Chassis, Port: o.Port, PortText: o.PortText, About: o.Description, VLAN: int(o.VLAN)}
 			for _, a := range o.Addresses {
 				y.Addresses = append(y.Addresses, a.String())
@@ -37,7 +37,7 @@ func (s *Server) nics() (all []v1.NIC) {
 }
 
 func (s *Server) networks() (all []v1.Network) {
-	for _, n := range s.cfg.Node.Networks() {
+	for _, n := range s.cfg.Node.Networks.List() {
 		x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Uplinks...), Outside: traffic(n.UplinkStats()), Ports: []v1.Port{}}
 		for _, a := range n.Addresses() {
 			x.Addresses = append(x.Addresses, a.String())

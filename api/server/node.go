@@ -11,9 +11,10 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"ringo/api/bundle"
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/hv"
+	"ringo/node/health"
+	"ringo/node/log"
 )
 
 func (s *Server) nodeRoutes(r *routes) {
@@ -62,7 +63,7 @@ func (s *Server) takeImage(w http.ResponseWriter, r *http.Request) error {
 	defer s.heap.Give(uint64(size))
 	image := bytes.NewBuffer(make([]byte, 0, size+1+bytes.MinRead))
 	if _, err := image.ReadFrom(io.LimitReader(newStallReader(w, r), size+1)); err != nil {
-		return fault(http.StatusBadRequest, "the image has broken off: "+node.Printable(err.Error()), "send it again")
+		return fault(http.StatusBadRequest, "the image has broken off: "+log.Printable(err.Error()), "send it again")
 	}
 	if image.Len() > maxImage {
 		return tooLarge
@@ -99,9 +100,9 @@ func (s *Server) leaveRoute(r *routes, word, summary string, leave func(context.
 
 func (s *Server) node() v1.Node {
 	n := s.cfg.Node
-	m := n.Memory()
+	m := n.Memory.Usage()
 	return v1.Node{
-		Name: n.Settings().Name, Version: s.boot, Software: s.cfg.Software, Slot: n.Slot(),
+		Name: n.Config.Node().Name, Version: s.boot, Software: s.cfg.Software, Slot: n.Slot(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: s.cfg.Machine,
 		Memory: v1.Memory{Total: m.Total, Free: m.Free, Held: m.Held}, HostMemory: describeHostMemory(m.Heap),
 		Load: s.meter.now().Node, Health: s.health(), Links: s.links(), Moves: s.moving.list(),
@@ -112,12 +113,12 @@ func (s *Server) node() v1.Node {
 func (s *Server) health() v1.Health {
 	problems := []string{}
 	say := func(format string, args ...any) {
-		problems = append(problems, node.Printable(fmt.Sprintf(format, args...)))
+		problems = append(problems, log.Printable(fmt.Sprintf(format, args...)))
 	}
 	if s.cfg.Machine.Backend == "" {
 		say("VMs cannot run on this machine; the log has the reason")
 	}
-	for _, v := range s.cfg.Node.VMs() {
+	for _, v := range s.cfg.Node.VMs.List() {
 		st := v.Status()
 		if st.State == hv.StateCrashed {
 			say("the VM %s has crashed: %s", v.Name(), st.Reason)
@@ -126,27 +127,27 @@ func (s *Server) health() v1.Health {
 			say("the VM %s holds %s of a run that did not stop in time", v.Name(), bundle.FormatSize(st.Held))
 		}
 	}
-	for _, p := range s.cfg.Node.Pools() {
+	for _, p := range s.cfg.Node.Pools.List() {
 		if _, err := p.Use(); err != nil {
 			say("%v", err)
 		}
 	}
-	for _, name := range s.cfg.Node.Linkless() {
+	for _, name := range s.cfg.Node.Networks.Linkless() {
 		say("no uplink of the network %s has a link", name)
 	}
 	var cluster []string
 	for _, p := range s.problems() {
 		say("%s", p.Text)
-		if p.Kind == node.Membership || p.Kind == node.QuorumDisk {
-			cluster = append(cluster, node.Printable(p.Text))
+		if p.Kind == health.Membership || p.Kind == health.QuorumDisk {
+			cluster = append(cluster, log.Printable(p.Text))
 		}
 	}
 	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster}
 }
 
 // problems are those of memory, storage and cluster.
-func (s *Server) problems() []node.Problem {
-	all := append(s.cfg.Node.MemoryProblems(), s.cfg.Node.StorageProblems()...)
+func (s *Server) problems() []health.Problem {
+	all := s.cfg.Node.Problems()
 	if m := s.cfg.Cluster; m != nil {
 		all = append(all, m.Problems()...)
 	}
@@ -155,7 +156,7 @@ func (s *Server) problems() []node.Problem {
 
 // files are those that VMs and volumes can be made of.
 func (s *Server) files() (all []v1.File) {
-	b := s.cfg.Node.Bundle()
+	b := s.cfg.Node.Config.Bundle()
 	if b == nil {
 		return nil
 	}
@@ -172,7 +173,7 @@ func (s *Server) entries(_ context.Context, in *struct {
 	Level string `query:"level" enum:"debug,info,warn,error" doc:"the least important level"`
 }) (*body[[]v1.LogEntry], error) {
 	var all []v1.LogEntry
-	for _, e := range s.cfg.Node.Log().Since(in.Since) {
+	for _, e := range s.cfg.Node.Log.Since(in.Since) {
 		if e.Level >= levelOf(in.Level) {
 			all = append(all, entry(e))
 		}
@@ -180,15 +181,15 @@ func (s *Server) entries(_ context.Context, in *struct {
 	return list(all), nil
 }
 
-func entry(e node.Entry) v1.LogEntry {
+func entry(e log.Entry) v1.LogEntry {
 	return v1.LogEntry{Seq: e.Seq, Time: e.Time, Level: e.Level.String(), Text: e.Text, Repeats: e.Repeats}
 }
 
-func levelOf(name string) node.Level {
-	for l := node.LevelDebug; l <= node.LevelError; l++ {
+func levelOf(name string) log.Level {
+	for l := log.LevelDebug; l <= log.LevelError; l++ {
 		if l.String() == name {
 			return l
 		}
 	}
-	return node.LevelDebug
+	return log.LevelDebug
 }

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/migrate"
+	"ringo/node/migration"
 )
 
 // obstaclesTime is how long the other node may take to look at a VM.
@@ -23,13 +23,13 @@ func (s *Server) obstacles(ctx context.Context, in *struct {
 	Named
 	To string `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
 }) (*body[[]string], error) {
-	v, err := s.cfg.Node.VM(in.Name)
+	v, err := s.cfg.Node.VMs.Find(in.Name)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, obstaclesTime)
 	defer cancel()
-	err = s.move(ctx, v, s.lineTo(in.To, whoIs(ctx)), "", node.MoveOptions{To: in.To, Check: true})
+	err = s.move(ctx, v, s.lineTo(in.To, whoIs(ctx)), "", migration.Options{To: in.To, Check: true})
 	var found migrate.Obstacles
 	if err == nil || errors.As(err, &found) {
 		return list(found), nil

@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/internal/oplock"
+	"ringo/node/log"
 )
 
 // freshTime is how long an overview is shown to others too.
@@ -130,7 +130,7 @@ func (s *Server) missing(name string, members []v1.Member) (why string) {
 		})
 	})
 	if why != "" {
-		why = "finds no node: " + node.Printable(why)
+		why = "finds no node: " + log.Printable(why)
 	}
 	return why
 }

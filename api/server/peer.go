@@ -11,7 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	stdlog "log"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -19,9 +19,9 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/node/log"
 )
 
 const (
@@ -257,7 +257,7 @@ func (s *Server) elsewhere(r *http.Request) (to, path string) {
 		return "", ""
 	}
 	name, _, _ := strings.Cut(rest, "/")
-	if _, err := s.cfg.Node.VM(name); err == nil {
+	if _, err := s.cfg.Node.VMs.Find(name); err == nil {
 		return "", ""
 	}
 	if v := s.cfg.Cluster.VM(name); v != nil && v.Owner != "" && v.Owner != s.cfg.Keys.Name {
@@ -279,7 +279,7 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *identity, 
 		return
 	}
 	p := httputil.ReverseProxy{
-		Transport: s.peers.http, FlushInterval: -1, ErrorLog: log.New(logWriter{s.log}, "", 0),
+		Transport: s.peers.http, FlushInterval: -1, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
 		Rewrite: func(q *httputil.ProxyRequest) {
 			u := q.Out.URL
 			u.Scheme, u.Host, u.Path, u.RawPath, q.Out.Host = "https", name, path, "", ""
@@ -364,10 +364,10 @@ func problemOf(err error) string {
 	}
 	var e *v1.Error
 	if errors.As(err, &e) {
-		return node.Printable(e.Found)
+		return log.Printable(e.Found)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "it does not answer"
 	}
-	return node.Printable(cmp.Or(err.Error(), "it does not answer"))
+	return log.Printable(cmp.Or(err.Error(), "it does not answer"))
 }

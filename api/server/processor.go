@@ -5,12 +5,12 @@ import (
 	"reflect"
 	"slices"
 
-	"ringo/api/member"
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/node/vm"
 )
 
 // processors are those of the cluster.
@@ -59,13 +59,13 @@ func compare(c *v1.Cluster, p member.Processors) {
 }
 
 // barred are the nodes that lack what the guest of a VM of the cluster has seen.
-func (s *Server) barred(v *node.VM, offers map[string]cpuid.Baseline) (names []string) {
-	if st := v.Status().State; !v.Foreign() || st != hv.StateRunning && st != hv.StatePaused {
+func (s *Server) barred(v *vm.VM, offers map[string]cpuid.Baseline) (names []string) {
+	if st := v.Status().State; !v.IsHA() || st != hv.StateRunning && st != hv.StatePaused {
 		return nil
 	}
 	self := s.cfg.Keys.Name
 	here, known := offers[self]
-	seen := v.Seen()
+	seen := v.CPU()
 	for _, name := range slices.Sorted(maps.Keys(offers)) {
 		switch offer := offers[name]; {
 		case name == self:

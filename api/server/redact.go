@@ -8,8 +8,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
-	"ringo/api/settings"
 	"ringo/api/v1"
+	"ringo/config/settings"
 )
 
 // guestSecrets are the keys of cloud-init that the role view does not read. All three

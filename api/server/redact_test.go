@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/store"
 )
 
 // TestViewReadsNoGuestSecrets asks every route that answers with JSON, and the events.
@@ -21,7 +21,7 @@ func testViewReadsNoGuestSecrets(t *testing.T) {
 	s := clustered(t, install(t), "a")
 	require.NoError(t, s.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
 	define := func(name, cloudInit string) {
-		require.NoError(t, s.Node.Define(name, []byte("name: "+name+"\nmemory: 8M\nkernel: talk\n"+cloudInit), node.Any))
+		require.NoError(t, s.Node.Editor.Define(name, []byte("name: "+name+"\nmemory: 8M\nkernel: talk\n"+cloudInit), store.Any))
 	}
 	define("own", "cloud-init:\n  # password: $6$a$SECRET\n  password: $6$b$SECRET\n  hostname: shop")
 	define("changed", "")
@@ -68,7 +68,7 @@ func testViewReadsNoGuestSecrets(t *testing.T) {
 	shown, err := client.Get[v1.Settings](t.Context(), s.As("vic"), "/v1/settings")
 	require.NoError(t, err)
 	require.Contains(t, shown.Text, "hostname: shop")
-	_, plainHash, err := s.Node.Text()
+	_, plainHash, err := s.Node.Config.Text()
 	require.NoError(t, err)
 	require.NotEqual(t, plainHash, shown.Version, "guesses could be tested against it")
 	err = s.As("ann").Do(t.Context(), http.MethodPut, "/v1/settings", shown.Version, v1.NewSettings{Text: shown.Text}, nil)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
 	"ringo/api/server/servertest"
+	"ringo/node"
 )
 
 func TestReport(t *testing.T) {
@@ -25,7 +25,7 @@ func TestReport(t *testing.T) {
 	require.Equal(t, "text/plain; charset=utf-8", head.Get("Content-Type"))
 	require.True(t, strings.HasPrefix(text, "Ringo report 1\n"), text)
 
-	s.Node.Log().Errorf("VM payroll has crashed")
+	s.Node.Log.Errorf("VM payroll has crashed")
 	var plain, with strings.Builder
 	require.NoError(t, s.As("vic").Report(t.Context(), false, &plain))
 	require.NotContains(t, plain.String(), "payroll")

@@ -13,8 +13,8 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"ringo/api/keys"
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 )
 
 // routes are the operations of the API with their description, both made of the
@@ -45,7 +45,7 @@ func invalid(asked string, status int, msg string, errs []error) *v1.Error {
 			msg += "; " + err.Error()
 		}
 	}
-	return &v1.Error{Status: status, Asked: asked, Found: node.Printable(msg), Do: "/v1/openapi.json describes what is expected"}
+	return &v1.Error{Status: status, Asked: asked, Found: log.Printable(msg), Do: "/v1/openapi.json describes what is expected"}
 }
 
 func (s *Server) newRoutes() *routes {
@@ -171,7 +171,7 @@ func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 		f(humago.NewContext(op, q, b))
 		if q.Method != http.MethodGet {
 			r.server.overview.old.Store(true)
-			r.server.log.Logf(node.LevelInfo, "%s asked for %s: %s", whoIs(q.Context()).user, asked(q), http.StatusText(b.status))
+			r.server.log.Logf(log.LevelInfo, "%s asked for %s: %s", whoIs(q.Context()).user, asked(q), http.StatusText(b.status))
 		}
 		w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
 		w.WriteHeader(b.status)

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/cluster/migrate"
+	"ringo/node/migration"
 )
 
 // watchTime is how often another node is asked how far it is with a move.
@@ -22,11 +22,11 @@ const silentTime = 30 * time.Second
 // the way. progress may be nil. When ctx ends it is canceled.
 func (s *Server) send(ctx context.Context, who *identity, vm, from, to string, check bool, progress func(done, total uint64)) error {
 	if from == s.cfg.Keys.Name {
-		v, err := s.cfg.Node.VM(vm)
+		v, err := s.cfg.Node.VMs.Find(vm)
 		if err != nil {
 			return err
 		}
-		return s.move(ctx, v, s.lineTo(to, who), "", node.MoveOptions{To: to, Check: check, Options: migrate.Options{Progress: progress}})
+		return s.move(ctx, v, s.lineTo(to, who), "", migration.Options{To: to, Check: check, Options: migrate.Options{Progress: progress}})
 	}
 	var t v1.Task
 	if err := s.peers.ask(ctx, who, from, http.MethodPost, "/v1/vms/"+url.PathEscape(vm)+"/move", v1.Move{To: to, Check: check}, &t); err != nil {

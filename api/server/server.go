@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
+	stdlog "log"
 	"net"
 	"net/http"
 	"strings"
@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"ringo/api/keys"
-	"ringo/api/member"
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/cluster/member"
 	"ringo/hv"
 	"ringo/memory/budget"
+	"ringo/node"
 	"ringo/node/admission"
+	"ringo/node/log"
+	"ringo/node/vm"
 )
 
 // Config is what a server is made of.
@@ -36,7 +38,7 @@ type Config struct {
 	// DialNode is Dial for the APIs of other nodes.
 	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialGuest connects to a vsock port of a VM; nil is the VM's own Dial.
-	DialGuest func(v *node.VM, ctx context.Context, port uint32) (hv.Stream, error)
+	DialGuest func(v *vm.VM, ctx context.Context, port uint32) (hv.Stream, error)
 	// Cluster is the node's part in its cluster; nil: it can have none.
 	Cluster *member.Member
 }
@@ -44,7 +46,7 @@ type Config struct {
 // Server answers requests about one node.
 type Server struct {
 	cfg     Config
-	log     *node.Source
+	log     *log.Source
 	boot    string          // another one after each start
 	heap    *budget.Account // its host memory
 	conns   conns
@@ -72,11 +74,12 @@ func New(c Config) *Server {
 		c.DialNode = c.Dial
 	}
 	if c.DialGuest == nil {
-		c.DialGuest = (*node.VM).Dial
+		c.DialGuest = (*vm.VM).Dial
 	}
-	s := &Server{cfg: c, log: c.Node.Log().Source(), boot: newID()}
-	s.heap = c.Node.Admission().Account(admission.API)
+	s := &Server{cfg: c, log: c.Node.Log.Source(), boot: newID()}
+	s.heap = c.Node.Memory.Account(admission.API)
 	s.conns.heap = s.heap
+	s.meter.history.heap = c.Node.Memory.Account(admission.VMs)
 	s.certs.keys = c.Keys
 	s.access = access{keys: c.Keys, log: s.log, sessions: map[string]*session{}}
 	s.feed.init()
@@ -105,14 +108,14 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	defer cancel()
 	own.Go(func() { s.meter.run(ctx) })
 	own.Go(func() { s.watch(ctx) })
-	s.cfg.Node.FollowUp(s.lines)
+	s.cfg.Node.Migrations.FollowUp(s.lines)
 	h := &http.Server{
 		Handler:           http.HandlerFunc(s.front),
 		TLSConfig:         s.tlsConfig(),
 		ReadHeaderTimeout: headTime,
 		IdleTimeout:       idleTime,
 		MaxHeaderBytes:    maxHead,
-		ErrorLog:          log.New(logWriter{s.log}, "", 0),
+		ErrorLog:          stdlog.New(logWriter{s.log}, "", 0),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ConnContext:       withConn,
 		Protocols:         new(http.Protocols),
@@ -128,9 +131,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 }
 
 // logWriter takes what net/http complains of: strangers who break off, mostly.
-type logWriter struct{ log *node.Source }
+type logWriter struct{ log *log.Source }
 
 func (w logWriter) Write(p []byte) (int, error) {
-	w.log.Logf(node.LevelDebug, "management API: %s", strings.TrimSpace(string(p)))
+	w.log.Logf(log.LevelDebug, "management API: %s", strings.TrimSpace(string(p)))
 	return len(p), nil
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/snapshot"
 )
 
 // SnapshotName is the input of operations on one snapshot.
@@ -20,7 +20,7 @@ func (s *Server) snapshotRoutes(r *routes) {
 	const one = all + "/{snapshot}"
 	add(r, v1.RoleView, operation(http.MethodGet, all, "list-snapshots", "List the snapshots of a VM, the oldest first"),
 		func(_ context.Context, in *Named) (*body[[]v1.Snapshot], error) {
-			list, err := s.cfg.Node.Snapshots(in.Name)
+			list, err := s.cfg.Node.Snapshots.List(in.Name)
 			b := &body[[]v1.Snapshot]{Body: []v1.Snapshot{}}
 			for _, x := range list {
 				b.Body = append(b.Body, v1.Snapshot{Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes})
@@ -33,14 +33,14 @@ func (s *Server) snapshotRoutes(r *routes) {
 		Named
 		Body v1.NewSnapshot
 	}) (*body[v1.Task], error) {
-		v, err := s.cfg.Node.VM(in.Name)
+		v, err := s.cfg.Node.VMs.Find(in.Name)
 		if err != nil {
 			return nil, err
 		}
 		total := v.Definition().Memory
 		return taskBody(s.tasks.begin(whoIs(ctx), fmt.Sprintf("snapshot %s of VM %s", in.Body.Name, in.Name), total, func(ctx context.Context, t *task) error {
 			defer s.changed("volumes")
-			return s.cfg.Node.TakeSnapshot(ctx, in.Name, in.Body.Name, node.SnapshotOptions{
+			return s.cfg.Node.Snapshots.Take(ctx, in.Name, in.Body.Name, snapshot.Options{
 				DisksOnly: in.Body.DisksOnly, Progress: func(done uint64) { t.progress(done, max(done, total)) },
 			})
 		}))
@@ -48,22 +48,22 @@ func (s *Server) snapshotRoutes(r *routes) {
 	revert := operation(http.MethodPost, one+"/revert", "revert-vm", "Make a VM what it was at a snapshot; what it is now is lost")
 	revert.DefaultStatus = http.StatusAccepted
 	add(r, v1.RoleAdminister, revert, func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {
-		if _, err := s.cfg.Node.VM(in.Name); err != nil {
+		if _, err := s.cfg.Node.VMs.Find(in.Name); err != nil {
 			return nil, err
 		}
 		return taskBody(s.tasks.begin(whoIs(ctx), fmt.Sprintf("VM %s back to snapshot %s", in.Name, in.Snapshot), 0, func(ctx context.Context, t *task) error {
 			defer s.changed("volumes")
-			return s.cfg.Node.Revert(ctx, in.Name, in.Snapshot, func(done uint64) { t.progress(done, done) })
+			return s.cfg.Node.Snapshots.Revert(ctx, in.Name, in.Snapshot, func(done uint64) { t.progress(done, done) })
 		}))
 	})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, all+"/adopt", "adopt-snapshots", "Give a VM the snapshots of earlier VMs of its name"),
 		func(_ context.Context, in *Named) (*nothing, error) {
 			defer s.changed("volumes")
-			return nil, s.cfg.Node.AdoptSnapshots(in.Name)
+			return nil, s.cfg.Node.Snapshots.Adopt(in.Name)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, one, "delete-snapshot", "Forget a snapshot; the VM stays as it is"),
 		func(_ context.Context, in *SnapshotName) (*nothing, error) {
 			defer s.changed("volumes")
-			return nil, s.cfg.Node.DeleteSnapshot(in.Name, in.Snapshot)
+			return nil, s.cfg.Node.Snapshots.Delete(in.Name, in.Snapshot)
 		})
 }

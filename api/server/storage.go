@@ -4,8 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
+	"ringo/node/storage"
 )
 
 func (s *Server) storageRoutes(r *routes) {
@@ -28,7 +29,7 @@ func (s *Server) storageRoutes(r *routes) {
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"),
 		func(context.Context, *nothing) (*body[[]v1.Pool], error) {
 			var all []v1.Pool
-			for _, p := range s.cfg.Node.Pools() {
+			for _, p := range s.cfg.Node.Pools.List() {
 				all = append(all, describePool(p))
 			}
 			return list(all), nil
@@ -38,7 +39,7 @@ func (s *Server) storageRoutes(r *routes) {
 			Named
 			Body v1.NewPool `required:"false"`
 		}) (*body[v1.Pool], error) {
-			p, err := s.cfg.Node.Pool(in.Name)
+			p, err := s.cfg.Node.Pools.Find(in.Name)
 			if err != nil {
 				return nil, err
 			}
@@ -55,21 +56,21 @@ func (s *Server) disks() (all []v1.Disk) {
 	for _, d := range s.cfg.Node.Devices() {
 		x := v1.Disk{
 			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
-			Model: node.Printable(d.Info.Model), Serial: node.Printable(d.Info.Serial), Label: node.Printable(d.Label),
+			Model: log.Printable(d.Info.Model), Serial: log.Printable(d.Info.Serial), Label: log.Printable(d.Label),
 		}
 		for _, p := range d.Paths {
-			x.Paths = append(x.Paths, v1.Path{Portal: p.Portal, State: p.State, Reason: node.Printable(p.Why)})
+			x.Paths = append(x.Paths, v1.Path{Portal: p.Portal, State: p.State, Reason: log.Printable(p.Why)})
 		}
 		all = append(all, x)
 	}
 	return all
 }
 
-func describePool(p *node.Pool) v1.Pool {
+func describePool(p *storage.Pool) v1.Pool {
 	x := v1.Pool{Name: p.Name, Device: p.Device}
 	open, err := p.Use()
 	if err != nil {
-		x.Problem = node.Printable(err.Error())
+		x.Problem = log.Printable(err.Error())
 		return x
 	}
 	x.Size, x.Free = open.Space()

@@ -23,7 +23,7 @@ var errEnough = errors.New("enough")
 func TestEvents(t *testing.T) {
 	s := newSite(t)
 	c := s.As("vic")
-	s.Node.Log().Infof("before")
+	s.Node.Log.Infof("before")
 	seen := []string{}
 	started := false
 	err := c.Events(t.Context(), 1, func(e client.Event) error {
@@ -39,8 +39,8 @@ func TestEvents(t *testing.T) {
 		}
 		if !started && slices.Contains(seen, "before") && slices.Contains(seen, "other created") {
 			started = true
-			s.Node.Log().Infof("line one\nline two")
-			v, err := s.Node.VM("other")
+			s.Node.Log.Infof("line one\nline two")
+			v, err := s.Node.VMs.Find("other")
 			require.NoError(t, err)
 			require.NoError(t, v.Start())
 		}
@@ -58,7 +58,7 @@ func TestLoad(t *testing.T) { onFakeClock(t, testLoad) }
 func testLoad(t *testing.T) {
 	s := &site{install(t).Add(servertest.Name), t}
 	c := s.As("vic")
-	v, err := s.Node.VM("other")
+	v, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)
 	require.NoError(t, v.Start())
 	err = c.Events(t.Context(), 0, func(e client.Event) error {
@@ -120,7 +120,7 @@ func (c *screen) types(text string) {
 
 func TestConsole(t *testing.T) {
 	s := newSite(t)
-	v, err := s.Node.VM("other")
+	v, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)
 	first := s.console("oli", "other", 10)
 	first.until("is created", func() bool { return first.last.State == v1.StateCreated && first.last.Keyboard })
@@ -178,7 +178,7 @@ func TestStreamsEndWithTheSession(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	s := newSite(t)
 	b, _ := s.login("vic", s.Passwords["vic"])
-	v, err := s.Node.VM("other")
+	v, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)
 	require.NoError(t, v.Start())
 	status, text, _ := s.ask(b, http.MethodGet, "/metrics", "")

@@ -12,8 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/errdefs"
+	"ringo/node/log"
 	"ringo/storage/sparse"
 )
 
@@ -57,7 +58,7 @@ func (t *tasks) beginAnyway(who *identity, what string, total uint64, do func(co
 func (t *tasks) start(who *identity, what string, total uint64, do func(context.Context, *task) error) (*task, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &task{tasks: t, cancel: cancel, v: v1.Task{
-		ID: newID(), What: node.Printable(what), User: who.user, State: v1.TaskRunning, Total: total, Started: time.Now(),
+		ID: newID(), What: log.Printable(what), User: who.user, State: v1.TaskRunning, Total: total, Started: time.Now(),
 	}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -121,8 +122,8 @@ func (n *task) run(ctx context.Context, do func(context.Context, *task) error) {
 func (n *task) guard(ctx context.Context, do func(context.Context, *task) error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: %v", node.ErrInternal, p)
-			n.tasks.server.log.Logf(node.LevelError, "%s: %v\n%s", n.v.What, err, debug.Stack())
+			err = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
+			n.tasks.server.log.Logf(log.LevelError, "%s: %v\n%s", n.v.What, err, debug.Stack())
 		}
 	}()
 	return do(ctx, n)

@@ -17,7 +17,7 @@ func (s *Server) trashRoutes(r *routes) {
 }
 
 func (s *Server) trash() (all []v1.Trashed) {
-	for _, p := range s.cfg.Node.Pools() {
+	for _, p := range s.cfg.Node.Pools.List() {
 		open, err := p.Use()
 		if err != nil {
 			continue
@@ -38,7 +38,7 @@ func (s *Server) restoreVolume(_ context.Context, in *struct {
 }) (*body[v1.Volume], error) {
 	full := in.Body.Name
 	defer s.changes.begin("volume " + full)()
-	from, id, err := s.cfg.Node.Volume(in.full())
+	from, id, err := s.cfg.Node.Pools.Volume(in.full())
 	if err != nil {
 		return nil, err
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node"
 	"ringo/storage/block"
 )
 

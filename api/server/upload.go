@@ -13,8 +13,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 	"ringo/storage/block"
 	"ringo/storage/imagefile"
 	"ringo/storage/qcow2"
@@ -169,7 +169,7 @@ func (u *uploads) remove(gone *upload) {
 
 // store makes the volume of what arrives.
 func (s *Server) store(ctx context.Context, t *task, u *upload, file v1.NewUpload, from io.Reader) error {
-	p, name, err := s.cfg.Node.Volume(file.Volume)
+	p, name, err := s.cfg.Node.Pools.Volume(file.Volume)
 	if err != nil {
 		return err
 	}
@@ -208,7 +208,7 @@ func (s *Server) unpack(ctx context.Context, t *task, file v1.NewUpload, d block
 	}
 	defer image.Close()
 	t.progress(0, image.Info().Size)
-	return s.cfg.Node.FillVolume(file.Volume, image, t.through(ctx))
+	return s.cfg.Node.Pools.FillVolume(file.Volume, image, t.through(ctx))
 }
 
 // receive answers PATCH /v1/uploads/ID: a part of the file.
@@ -276,7 +276,7 @@ func (u *upload) take(from io.Reader) error {
 	case v.Received == v.Size:
 		return u.in.Close()
 	case err != nil:
-		return fault(http.StatusBadRequest, "the part has broken off: "+node.Printable(err.Error()), "go on where the upload is")
+		return fault(http.StatusBadRequest, "the part has broken off: "+log.Printable(err.Error()), "go on where the upload is")
 	}
 	return nil
 }

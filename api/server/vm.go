@@ -5,10 +5,11 @@ import (
 	"net/http"
 	"time"
 
-	"ringo/api/node"
 	"ringo/api/v1"
 	"ringo/hv"
 	"ringo/hv/vcpu"
+	"ringo/node/log"
+	"ringo/node/vm"
 	"ringo/storage/block"
 )
 
@@ -18,19 +19,19 @@ const pauseTime = 10 * time.Second
 // actions are what can be asked of a VM.
 var actions = []struct {
 	word, summary string
-	do            func(*node.VM) error
+	do            func(*vm.VM) error
 }{
-	{v1.ActionStart, "Turn a VM on", (*node.VM).Start},
-	{v1.ActionShutdown, "Press a VM's power button: the guest turns itself off, if it listens", (*node.VM).Shutdown},
-	{v1.ActionStop, "Turn a VM off at once; the guest may lose data", (*node.VM).Stop},
-	{v1.ActionReset, "Press a VM's reset button; the guest may lose data", (*node.VM).Reset},
+	{v1.ActionStart, "Turn a VM on", (*vm.VM).Start},
+	{v1.ActionShutdown, "Press a VM's power button: the guest turns itself off, if it listens", (*vm.VM).Shutdown},
+	{v1.ActionStop, "Turn a VM off at once; the guest may lose data", (*vm.VM).Stop},
+	{v1.ActionReset, "Press a VM's reset button; the guest may lose data", (*vm.VM).Reset},
 	{v1.ActionPause, "Let a VM stand still", pause},
-	{v1.ActionResume, "Let a paused VM run on", (*node.VM).Resume},
-	{v1.ActionNMI, "Send a non-maskable interrupt to every vCPU", (*node.VM).NMI},
+	{v1.ActionResume, "Let a paused VM run on", (*vm.VM).Resume},
+	{v1.ActionNMI, "Send a non-maskable interrupt to every vCPU", (*vm.VM).NMI},
 }
 
 // pause does not heed that the client goes away: the VM is at rest or runs on.
-func pause(v *node.VM) error {
+func pause(v *vm.VM) error {
 	ctx, cancel := context.WithTimeout(context.Background(), pauseTime)
 	defer cancel()
 	return v.Pause(ctx)
@@ -52,7 +53,7 @@ func (s *Server) vmRoutes(r *routes) {
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}", "get-vm", "Show a VM with its counters"),
 		func(ctx context.Context, in *Named) (*body[v1.VMDetails], error) {
-			v, err := s.cfg.Node.VM(in.Name)
+			v, err := s.cfg.Node.VMs.Find(in.Name)
 			if err != nil {
 				x, err := s.ofCluster(in.Name, err)
 				return &body[v1.VMDetails]{detailsOf(visible(ctx, x))}, err
@@ -73,17 +74,17 @@ func (s *Server) vmRoutes(r *routes) {
 }
 
 // act does something to a VM that is still what the client has seen.
-func (s *Server) act(ctx context.Context, name string, c *Change, word string, do func(*node.VM) error) (*body[v1.VM], error) {
+func (s *Server) act(ctx context.Context, name string, c *Change, word string, do func(*vm.VM) error) (*body[v1.VM], error) {
 	defer s.changes.begin("vm " + name)()
-	v, err := s.cfg.Node.VM(name)
+	v, err := s.cfg.Node.VMs.Find(name)
 	if err != nil {
 		return s.actAbsent(ctx, name, c, word)
 	}
 	if err := c.check(s.vm(v).Version); err != nil {
 		return nil, err
 	}
-	if v.Foreign() && word == v1.ActionStop {
-		do = func(*node.VM) error { return s.turn(ctx, name, false) }
+	if v.IsHA() && word == v1.ActionStop {
+		do = func(*vm.VM) error { return s.turn(ctx, name, false) }
 	}
 	if err := do(v); err != nil {
 		return nil, err
@@ -120,7 +121,7 @@ func detailsOf(v v1.VM) v1.VMDetails {
 
 func (s *Server) vms() (all []v1.VM) {
 	loads, offers := s.meter.now().VMs, s.processors().Offers
-	for _, v := range s.cfg.Node.VMs() {
+	for _, v := range s.cfg.Node.VMs.List() {
 		x := s.bare(v)
 		x.Load, x.Usual, x.Barred = loads[x.Name], s.meter.usual(x.Name), s.barred(v, offers)
 		all = append(all, x)
@@ -128,22 +129,22 @@ func (s *Server) vms() (all []v1.VM) {
 	return all
 }
 
-func (s *Server) vm(v *node.VM) v1.VM {
+func (s *Server) vm(v *vm.VM) v1.VM {
 	x := s.bare(v)
 	x.Load, x.Usual, x.Barred = s.meter.now().VMs[x.Name], s.meter.usual(x.Name), s.barred(v, s.processors().Offers)
 	return x
 }
 
 // bare is a VM without its load.
-func (s *Server) bare(v *node.VM) v1.VM {
+func (s *Server) bare(v *vm.VM) v1.VM {
 	st := v.Status()
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
-		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.Foreign(),
-		Waiting: node.Printable(v.Waiting()),
+		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.IsHA(),
+		Waiting: log.Printable(v.Backends().Waiting()),
 	}
 	if st.State != hv.StateRunning {
-		x.Reason = node.Printable(st.Reason.String())
+		x.Reason = log.Printable(st.Reason.String())
 	}
 	if !st.RestartAt.IsZero() {
 		x.RestartAt = &st.RestartAt
@@ -156,12 +157,12 @@ func (s *Server) bare(v *node.VM) v1.VM {
 	return x
 }
 
-func (s *Server) details(v *node.VM) v1.VMDetails {
+func (s *Server) details(v *vm.VM) v1.VMDetails {
 	d := v1.VMDetails{VM: s.vm(v), Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: s.cpuTime(v)}
 	if st := v.Status(); st.State == hv.StateCrashed && st.Reason.Report != nil {
-		d.Report = node.Printable(st.Reason.Report.String())
+		d.Report = log.Printable(st.Reason.Report.String())
 	}
-	reads, writes := v.DiskCounts(block.Read), v.DiskCounts(block.Write)
+	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
 	for i := range v.Definition().Disks {
 		var t v1.DiskTraffic
 		if i < len(reads) && i < len(writes) {
@@ -173,7 +174,7 @@ func (s *Server) details(v *node.VM) v1.VMDetails {
 		d.Disks = append(d.Disks, t)
 	}
 	for i := range v.Definition().NICs {
-		mac, st, _ := v.NICStats(i)
+		mac, st, _ := v.Backends().NICStats(i)
 		t := traffic(st)
 		d.NICs = append(d.NICs, v1.NICTraffic{
 			MAC: mac.String(), Sent: t.Sent, Received: t.Received, Dropped: t.Dropped,
@@ -183,8 +184,8 @@ func (s *Server) details(v *node.VM) v1.VMDetails {
 	return d
 }
 
-func (s *Server) cpuTime(v *node.VM) v1.CPUTime {
-	st, hz := v.Stats(), float64(max(s.cfg.Node.TSCHz(), 1))
+func (s *Server) cpuTime(v *vm.VM) v1.CPUTime {
+	st, hz := v.Machine().Stats(), float64(max(s.cfg.Node.TSCHz(), 1))
 	t := v1.CPUTime{Guest: float64(st.GuestTicks) / hz, Host: float64(st.HostTicks) / hz, Exits: map[string]uint64{}}
 	for kind, n := range st.Exits {
 		if n > 0 {

@@ -19,7 +19,7 @@ func act(t testing.TB, c *client.Client, vm, action, version string) (v v1.VM, e
 func TestVMs(t *testing.T) {
 	s := newSite(t)
 	c := s.As("oli")
-	p, err := s.Node.Pool("main")
+	p, err := s.Node.Pools.Find("main")
 	require.NoError(t, err)
 	open, err := p.Use()
 	require.NoError(t, err)

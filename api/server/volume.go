@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node/log"
 	"ringo/storage/pool"
 )
 
@@ -54,8 +54,8 @@ func (s *Server) volumeRoutes(r *routes) {
 }
 
 func (s *Server) volumes() (all []v1.Volume) {
-	users := s.cfg.Node.VolumeUsers()
-	for _, p := range s.cfg.Node.Pools() {
+	users := s.cfg.Node.VMs.VolumeUsers()
+	for _, p := range s.cfg.Node.Pools.List() {
 		open, err := p.Use()
 		if err != nil {
 			continue
@@ -71,7 +71,7 @@ func (s *Server) volumes() (all []v1.Volume) {
 // it is started.
 func (s *Server) volume(full string, v pool.Info, users map[string][]string) v1.Volume {
 	values := []any{s.boot, full, v.Size, s.uploads.count(full)}
-	for _, vm := range s.cfg.Node.VMs() {
+	for _, vm := range s.cfg.Node.VMs.List() {
 		for _, d := range vm.Definition().Disks {
 			if d.Volume == full {
 				values = append(values, vm.Name(), vm.Status().Starts)
@@ -83,7 +83,7 @@ func (s *Server) volume(full string, v pool.Info, users map[string][]string) v1.
 
 // findVolume gives a volume with its pool.
 func (s *Server) findVolume(full string) (*pool.Pool, v1.Volume, error) {
-	p, name, err := s.cfg.Node.Volume(full)
+	p, name, err := s.cfg.Node.Pools.Volume(full)
 	if err != nil {
 		return nil, v1.Volume{}, err
 	}
@@ -92,7 +92,7 @@ func (s *Server) findVolume(full string) (*pool.Pool, v1.Volume, error) {
 	if i < 0 {
 		return nil, v1.Volume{}, fault(http.StatusNotFound, pool.ErrAbsent.Error()+": "+full, "look at the list of volumes")
 	}
-	return p, s.volume(full, all[i], s.cfg.Node.VolumeUsers()), nil
+	return p, s.volume(full, all[i], s.cfg.Node.VMs.VolumeUsers()), nil
 }
 
 func (s *Server) volumeBody(full string) (*body[v1.Volume], error) {
@@ -102,7 +102,7 @@ func (s *Server) volumeBody(full string) (*body[v1.Volume], error) {
 
 func (s *Server) createVolume(_ context.Context, in *struct{ Body v1.NewVolume }) (*body[v1.Volume], error) {
 	defer s.changes.begin("volume " + in.Body.Name)()
-	p, name, err := s.cfg.Node.Volume(in.Body.Name)
+	p, name, err := s.cfg.Node.Pools.Volume(in.Body.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (s *Server) changeVolume(full string, c *Change, do func(*pool.Pool, string
 	if err := c.check(v.Version); err != nil {
 		return err
 	}
-	_, name, err := s.cfg.Node.Volume(full)
+	_, name, err := s.cfg.Node.Pools.Volume(full)
 	if err != nil {
 		return err
 	}
@@ -144,9 +144,9 @@ func (s *Server) importVolume(ctx context.Context, in *struct{ Body v1.Import })
 	if _, _, err := s.vacant(in.Body.Volume); err != nil {
 		return nil, err
 	}
-	open, fill := s.cfg.Node.Image, s.cfg.Node.FillVolume
+	open, fill := s.cfg.Node.Images.Open, s.cfg.Node.Pools.FillVolume
 	if in.Body.Format == v1.FormatRaw {
-		open, fill = s.cfg.Node.RawImage, s.cfg.Node.FillVolumeRaw
+		open, fill = s.cfg.Node.Images.OpenRaw, s.cfg.Node.Pools.FillVolumeRaw
 	}
 	image, err := open(in.Body.File)
 	if err != nil {
@@ -165,12 +165,12 @@ func (s *Server) importVolume(ctx context.Context, in *struct{ Body v1.Import })
 
 // vacant finds the pool for a new volume.
 func (s *Server) vacant(full string) (*pool.Pool, string, error) {
-	p, name, err := s.cfg.Node.Volume(full)
+	p, name, err := s.cfg.Node.Pools.Volume(full)
 	if err != nil {
 		return nil, "", err
 	}
 	if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == name }) {
-		return nil, "", fault(http.StatusConflict, pool.ErrExists.Error()+": "+node.Printable(full), "choose another name, or delete the volume first")
+		return nil, "", fault(http.StatusConflict, pool.ErrExists.Error()+": "+log.Printable(full), "choose another name, or delete the volume first")
 	}
 	return p, name, nil
 }

@@ -31,7 +31,7 @@ func office(t *testing.T) (all []*servertest.Site) {
 		s := i.AddMember(fmt.Sprintf("node%d", n+1), func(c *server.Config) { c.Page = page })
 		all = append(all, s)
 		for _, name := range []string{"other", "demo"} {
-			require.NoError(t, s.Node.Delete(name, "*"))
+			require.NoError(t, s.Node.Editor.Delete(name, "*"))
 		}
 		if n == 0 {
 			ask(s, http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"})

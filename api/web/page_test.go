@@ -11,14 +11,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/keys"
-	"ringo/api/member"
-	"ringo/api/node"
-	"ringo/api/node/nodetest"
 	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/api/web"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/internal/browser"
+	"ringo/node"
+	"ringo/node/errdefs"
+	"ringo/node/nodetest"
+	"ringo/node/store"
 )
 
 const config = `
@@ -43,7 +45,7 @@ func site(t *testing.T) (n *node.Node, address, password string) {
 	m := nodetest.NewMachine(t, 64<<20)
 	n, err := m.NewNode(t, config)
 	require.ErrorContains(t, err, "pool create main")
-	p, err := n.Pool("main")
+	p, err := n.Pools.Find("main")
 	require.NoError(t, err)
 	require.NoError(t, p.Create(false))
 	open, err := p.Use()
@@ -81,7 +83,7 @@ func site(t *testing.T) (n *node.Node, address, password string) {
 func TestPage(t *testing.T) {
 	t.Parallel()
 	n, address, password := site(t)
-	for _, v := range n.VMs() {
+	for _, v := range n.VMs.List() {
 		require.NoError(t, v.Start())
 	}
 	p := browser.Open(t, address)
@@ -129,8 +131,8 @@ func TestPage(t *testing.T) {
 	p.Click("dialog .danger")
 	p.See("shop goes back to")
 	require.Eventually(t, func() bool {
-		all, err := n.Snapshots("shop")
-		return err == nil && len(all) == 1 && n.DeleteSnapshot("shop", all[0].Name) == nil
+		all, err := n.Snapshots.List("shop")
+		return err == nil && len(all) == 1 && n.Snapshots.Delete("shop", all[0].Name) == nil
 	}, time.Minute, 10*time.Millisecond, "once it is not in use any more")
 	p.Wait(`document.querySelector(".state.running")`)
 
@@ -142,12 +144,12 @@ func TestPage(t *testing.T) {
 	p.See("Clone shop")
 	p.Click("dialog .main")
 	p.See("shop-2 is being made.")
-	require.Eventually(t, func() bool { return n.Delete("shop-2", node.Any) == nil }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return n.Editor.Delete("shop-2", store.Any) == nil }, time.Minute, 10*time.Millisecond)
 	p.Click("Delete")
 	p.Click("dialog .danger")
 	p.See("2 of 3 on")
-	_, err := n.VM("shop")
-	require.ErrorIs(t, err, node.ErrNoVM)
+	_, err := n.VMs.Find("shop")
+	require.ErrorIs(t, err, errdefs.ErrNoVM)
 
 	p.Click("Storage")
 	p.See("shop-disk")
@@ -173,7 +175,7 @@ func TestHostileText(t *testing.T) {
 	t.Parallel()
 	n, address, password := site(t)
 	const evil = `<img src=x onerror="document.title='broken in'">`
-	n.Log().Errorf("%s", evil)
+	n.Log.Errorf("%s", evil)
 	p := browser.Open(t, address)
 	p.Fill("User", "ann")
 	p.Fill("Password", password)
@@ -201,9 +203,9 @@ func TestClusterPage(t *testing.T) {
 	p.Click("Protect") // the first that is off: demo would return with the bundle
 	p.See("the node keeps no changes")
 	for _, name := range []string{"demo", "mail", "other"} {
-		require.NoError(t, n.Delete(name, node.Any))
+		require.NoError(t, n.Editor.Delete(name, store.Any))
 	}
-	require.NoError(t, n.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
+	require.NoError(t, n.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
 	p.See("shop")
 	p.Wait(`document.querySelectorAll("main section:last-child tbody tr").length === 1`)
 	p.Click("Protect")

@@ -48,7 +48,7 @@ func TestCostOfRequests(t *testing.T) {
 	require.Equal(t, true, p.Eval(`asked.every(url => !url.includes("history") || url === "/v1/history?vm=thin")`))
 	require.Equal(t, true, p.Eval(`sent > 0 && sent < 20000`))
 
-	volumes, name, err := n.Volume("main/thin")
+	volumes, name, err := n.Pools.Volume("main/thin")
 	require.NoError(t, err)
 	require.NoError(t, volumes.Copy(name, "copy", pool.CopyOptions{Resting: true, Progress: func(uint64) error { return nil }}))
 	d, err := volumes.Volume("copy")

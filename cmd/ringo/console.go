@@ -20,17 +20,17 @@ func runConsole(c console.Config, open func() (io.ReadWriter, error)) {
 		terminal, err := open()
 		if err == nil {
 			c.In, c.Out = terminal, terminal
-			if c.Node.Settings().Console.Login {
+			if c.Node.Config.Node().Console.Login {
 				err = (&console.Gate{Config: c, Login: consoleLogin(c.Node)}).Run(context.Background())
 			} else {
 				err = console.New(c).Run(context.Background())
 			}
 		}
 		if errors.Is(err, uart.ErrAbsent) {
-			c.Node.Log().Warnf("no console: %v", err)
+			c.Node.Log.Warnf("no console: %v", err)
 			return
 		}
-		c.Node.Log().Errorf("the console has ended and is tried again in %s: %v", wait, err)
+		c.Node.Log.Errorf("the console has ended and is tried again in %s: %v", wait, err)
 		fmt.Printf("ringo: the console has ended and is tried again in %s: %v\n", wait, err)
 		time.Sleep(wait)
 		c.Attach = false

@@ -3,13 +3,13 @@ package main
 import (
 	"sync"
 
-	"ringo/api/node"
+	"ringo/node/log"
 )
 
 // earlyLog keeps lines until the node has a log.
 type earlyLog struct {
 	mu    sync.Mutex
-	log   *node.Log
+	log   *log.Log
 	lines []string
 }
 
@@ -24,7 +24,7 @@ func (e *earlyLog) errorf(line string) {
 }
 
 // open passes on what there was, and all that comes.
-func (e *earlyLog) open(log *node.Log) {
+func (e *earlyLog) open(log *log.Log) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, line := range e.lines {

@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"ringo/api/node"
+	"ringo/node/log"
 	"ringo/nucleus"
 	"ringo/x86/cper"
 )
@@ -20,7 +20,7 @@ const (
 
 // tellBootErrors logs the errors of the hardware that the firmware has kept, such as the one
 // that has reset the machine, and gives how often to ask the firmware for others; 0 is never.
-func tellBootErrors(log *node.Log) time.Duration {
+func tellBootErrors(log *log.Log) time.Duration {
 	all, every, err := nucleus.OpenFirmwareErrors()
 	if err != nil {
 		log.Warnf("not all errors of the hardware that the firmware tells of can be read: %v", err)
@@ -40,7 +40,7 @@ func tellBootErrors(log *node.Log) time.Duration {
 
 // watchErrors logs what the machine's processors, memory and firmware report, the firmware
 // being asked so often if it is at all, and what is wrong with the time.
-func watchErrors(log *node.Log, every time.Duration) {
+func watchErrors(log *log.Log, every time.Duration) {
 	if every == 0 || every > errorsEvery {
 		every = errorsEvery
 	}
@@ -68,7 +68,7 @@ func watchErrors(log *node.Log, every time.Duration) {
 
 // logErrors logs errors, but no more than correctedLines of the corrected ones, of which
 // there were some already. It gives how many there are then.
-func logErrors(log *node.Log, all []nucleus.HardwareError, corrected int) int {
+func logErrors(log *log.Log, all []nucleus.HardwareError, corrected int) int {
 	for _, e := range all {
 		switch {
 		case e.Old:

@@ -5,23 +5,23 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
+	"ringo/node/log"
 	"ringo/nucleus"
 )
 
 // TestLogErrors: memory that fails all the time does not fill the log, and hides nothing.
 func TestLogErrors(t *testing.T) {
-	log := &node.Log{}
+	l := &log.Log{}
 	var all []nucleus.HardwareError
 	for i := range uint32(100) {
 		all = append(all, nucleus.HardwareError{Bank: i})
 	}
 	lost := nucleus.HardwareError{Platform: 1}
-	corrected := logErrors(log, append(all, lost, nucleus.HardwareError{Bank: 100, Old: true}), 0)
+	corrected := logErrors(l, append(all, lost, nucleus.HardwareError{Bank: 100, Old: true}), 0)
 	require.Equal(t, 100, corrected)
-	entries := log.Since(0)
+	entries := l.Since(0)
 	require.Len(t, entries, correctedLines+2)
-	require.Equal(t, node.LevelError, entries[correctedLines].Level)
-	require.Equal(t, 103, logErrors(log, all[:3], corrected))
-	require.Len(t, log.Since(0), correctedLines+2)
+	require.Equal(t, log.LevelError, entries[correctedLines].Level)
+	require.Equal(t, 103, logErrors(l, all[:3], corrected))
+	require.Len(t, l.Since(0), correctedLines+2)
 }

@@ -7,12 +7,15 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/node"
 	"ringo/drivers/disks"
 	"ringo/drivers/iommu"
 	"ringo/drivers/nics"
 	"ringo/drivers/pci"
 	"ringo/drivers/watchdog"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/network"
+	"ringo/node/storage/hostdisk"
 	"ringo/nucleus"
 )
 
@@ -56,16 +59,16 @@ func findHardware(withIOMMU bool, step func(what, with string)) (*hardware, erro
 }
 
 // hostDisks are the disks as the node takes them.
-func (h *hardware) hostDisks() []node.HostDisk {
-	var all []node.HostDisk
+func (h *hardware) hostDisks() []hostdisk.Disk {
+	var all []hostdisk.Disk
 	for _, d := range h.disks {
-		all = append(all, node.HostDisk{Name: d.Name, Driver: d.Driver, Disk: d.Disk})
+		all = append(all, hostdisk.Disk{Name: d.Name, Driver: d.Driver, Disk: d.Disk})
 	}
 	return all
 }
 
 // report logs what was found, and why some of it is silent.
-func (h *hardware) report(log *node.Log, silent error) {
+func (h *hardware) report(log *log.Log, silent error) {
 	h.early.open(log)
 	for _, d := range h.disks {
 		i := d.Info()
@@ -90,10 +93,10 @@ func (h *hardware) report(log *node.Log, silent error) {
 }
 
 // hostNICs are the network cards as the node knows them.
-func (h *hardware) hostNICs() []node.HostNIC {
-	var list []node.HostNIC
+func (h *hardware) hostNICs() []network.NIC {
+	var list []network.NIC
 	for _, c := range h.nics {
-		list = append(list, node.HostNIC{Name: c.Name, Driver: c.Driver, MAC: c.MAC, Link: c.Link})
+		list = append(list, network.NIC{Name: c.Name, Driver: c.Driver, MAC: c.MAC, Link: c.Link})
 	}
 	return list
 }
@@ -132,7 +135,7 @@ const linkTime = 30 * time.Second
 // tellLinkless warns of networks that reach nobody outside, if there are any after that.
 func tellLinkless(n *node.Node) {
 	time.Sleep(linkTime)
-	for _, name := range n.Linkless() {
-		n.Log().Warnf("network %s reaches nobody outside: none of its network cards has a link. Look at the cable and the switch; nic list shows the cards", name)
+	for _, name := range n.Networks.Linkless() {
+		n.Log.Warnf("network %s reaches nobody outside: none of its network cards has a link. Look at the cable and the switch; nic list shows the cards", name)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/node"
+	"ringo/node/log"
 	"ringo/nucleus"
 )
 
@@ -17,7 +17,7 @@ const (
 )
 
 // tellLastStart logs why the machine has restarted, if nobody asked it to.
-func tellLastStart(log *node.Log, watchdog bool) {
+func tellLastStart(log *log.Log, watchdog bool) {
 	report, lines, ok := nucleus.LastStart()
 	if !ok && !watchdog {
 		return
@@ -47,7 +47,7 @@ func howEnded(report string, watchdog bool) string {
 }
 
 // keepLog copies the log to where the next start finds it.
-func keepLog(log *node.Log) {
+func keepLog(log *log.Log) {
 	defer log.Recover("what outlives a restart")
 	added, next := log.Watch(), uint64(0)
 	for ; ; <-added.C {

@@ -6,12 +6,12 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/node"
 	"ringo/drivers/pci"
 	"ringo/drivers/ps2"
 	"ringo/drivers/usb"
 	"ringo/drivers/usb/hid"
 	"ringo/drivers/usb/xhci"
+	"ringo/node/log"
 )
 
 // maxTyped bounds the keys that nobody has read yet.
@@ -19,8 +19,8 @@ const maxTyped = 1024
 
 // keyboards are all that the machine has, and will have: what they type comes together.
 type keyboards struct {
-	log   *node.Log
-	usb   *node.Source // devices cause its lines
+	log   *log.Log
+	usb   *log.Source // devices cause its lines
 	found *plugged
 	typed chan string
 	once  sync.Once
@@ -29,7 +29,7 @@ type keyboards struct {
 
 // findKeyboards starts the drivers. The firmware may have USB keyboards pose as PS/2 ones, and
 // ends that when it gives up the controller, so this comes first.
-func findKeyboards(log *node.Log, machine *hardware) *keyboards {
+func findKeyboards(log *log.Log, machine *hardware) *keyboards {
 	k := &keyboards{log: log, usb: log.Source(), found: &machine.plugged, typed: make(chan string, maxTyped), some: make(chan struct{})}
 	if err := pci.Start(machine.devices, []pci.Driver{{Name: "xhci", Match: pci.ByClass(xhci.Class), Start: k.startUSB}}); err != nil {
 		log.Warnf("keyboards at a USB controller cannot be used: %v", err)
@@ -95,7 +95,7 @@ func (k *keyboards) serveController(d *pci.Device, c *xhci.Controller) {
 		Drive: func(device *usb.Device) error { return k.serveUSB(d, device) },
 		Problem: func(where string, err error) {
 			k.found.note(place(d, where), fmt.Sprintf("cannot be used: %v", err))
-			k.usb.Logf(node.LevelWarn, "the USB device at port %s of %v cannot be used until it is plugged in anew: %v", where, d.Address, err)
+			k.usb.Logf(log.LevelWarn, "the USB device at port %s of %v cannot be used until it is plugged in anew: %v", where, d.Address, err)
 		},
 	}
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
@@ -127,7 +127,7 @@ func (k *keyboards) serveUSB(d *pci.Device, device *usb.Device) error {
 	if err != nil {
 		return err
 	}
-	k.usb.Logf(node.LevelInfo, "USB keyboard at port %s of %v: %q", device.Where, d.Address, device.Name())
+	k.usb.Logf(log.LevelInfo, "USB keyboard at port %s of %v: %q", device.Where, d.Address, device.Name())
 	k.found.note(place(d, device.Where), about+", keyboard")
 	k.add()
 	return b.Serve(k.press)

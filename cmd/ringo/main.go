@@ -10,11 +10,11 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/console"
 	"ringo/api/imagecheck"
-	"ringo/api/node"
 	"ringo/devices/clock"
 	"ringo/drivers/alarm"
 	"ringo/drivers/uart"
 	"ringo/hv"
+	"ringo/node"
 	"ringo/node/admission"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
@@ -36,18 +36,18 @@ func main() {
 		fmt.Println("ringo:", err)
 		os.Exit(1)
 	}
-	tellLastStart(n.Log(), machine.fired())
-	every := tellBootErrors(n.Log())
-	go keepLog(n.Log())
-	machine.startWatchdog(n.Log(), opt.watchdog)
+	tellLastStart(n.Log, machine.fired())
+	every := tellBootErrors(n.Log)
+	go keepLog(n.Log)
+	machine.startWatchdog(n.Log, opt.watchdog)
 	for _, p := range problems {
-		n.Log().Errorf("%v", p)
+		n.Log.Errorf("%v", p)
 	}
 	if why != nil {
-		n.Log().Errorf("VMs cannot run on this machine: %v", why)
+		n.Log.Errorf("VMs cannot run on this machine: %v", why)
 	}
-	machine.report(n.Log(), silent)
-	go watchErrors(n.Log(), every)
+	machine.report(n.Log, silent)
+	go watchErrors(n.Log, every)
 	settings, loaded := load(n)
 	r.refused = !loaded && len(nucleus.Bundle()) > 0
 	var m *meter
@@ -107,20 +107,20 @@ func newNode(r *report, slot string) (*node.Node, error) {
 func load(n *node.Node) (bundle.Node, bool) {
 	data := nucleus.Bundle()
 	if len(data) == 0 {
-		n.Log().Warnf("no bundle: the boot loader passed no initrd, so there are no VMs. Make one with ringoctl bundle make and pass it beside the image")
+		n.Log.Warnf("no bundle: the boot loader passed no initrd, so there are no VMs. Make one with ringoctl bundle make and pass it beside the image")
 		return bundle.Node{}, false
 	}
 	b, err := bundle.Parse(data)
 	if err != nil {
-		n.Log().Errorf("the bundle is refused, so there are no VMs:\n%v", err)
+		n.Log.Errorf("the bundle is refused, so there are no VMs:\n%v", err)
 		return bundle.Node{}, false
 	}
 	checkMicrocode(n, b)
 	if err := n.Load(b); err != nil {
-		n.Log().Errorf("%v", err)
+		n.Log.Errorf("%v", err)
 	}
-	for _, p := range imagecheck.Problems(n.Bundle()) {
-		n.Log().Warnf("%v", p)
+	for _, p := range imagecheck.Problems(n.Config.Bundle()) {
+		n.Log.Warnf("%v", p)
 	}
 	nucleus.RebootOnPanic(b.Node.OnPanic == bundle.PanicReboot)
 	if p := b.Node.GOMAXPROCS; p > 0 {

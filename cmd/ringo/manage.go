@@ -10,12 +10,13 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
-	"ringo/api/member"
-	"ringo/api/node"
 	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/api/web"
+	"ringo/cluster/member"
 	"ringo/hv/vcpu"
+	"ringo/node"
+	"ringo/node/network"
 	"ringo/nucleus"
 )
 
@@ -29,7 +30,7 @@ const managementPort = 443
 func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func()) {
 	joined = sync.OnceFunc(joined)
 	defer joined()
-	defer n.Log().Recover("the management API")
+	defer n.Log.Recover("the management API")
 	k, cluster, err := joinCluster(n)
 	joined()
 	var s *server.Server
@@ -37,19 +38,19 @@ func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func())
 		s, err = newServer(n, k, cluster, b, iommu)
 	}
 	if err != nil {
-		n.Log().Errorf("nothing listens on the network: %v", err)
+		n.Log.Errorf("nothing listens on the network: %v", err)
 		return
 	}
 	if s == nil {
 		go prove(n, cluster)
-		n.Log().Warnf("nothing listens on the network, since the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
+		n.Log.Warnf("nothing listens on the network, since the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
 		return
 	}
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
-		l, err := n.Listen(bundle.RoleManagement, managementPort)
-		if errors.Is(err, node.ErrNoAddress) {
+		l, err := n.Networks.Listen(bundle.RoleManagement, managementPort)
+		if errors.Is(err, network.ErrNoAddress) {
 			go prove(n, cluster)
-			n.Log().Warnf("nothing listens on the network: %v", err)
+			n.Log.Warnf("nothing listens on the network: %v", err)
 			return
 		}
 		if err == nil {
@@ -58,7 +59,7 @@ func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func())
 			go prove(n, cluster)
 			err = s.Serve(context.Background(), l)
 		}
-		n.Log().Errorf("the management API has ended and is tried again in %s: %v", wait, err)
+		n.Log.Errorf("the management API has ended and is tried again in %s: %v", wait, err)
 		time.Sleep(wait)
 	}
 }
@@ -66,7 +67,7 @@ func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func())
 // prove lets this image be the one that the node starts with, if it came by an update and
 // does what the bundle asks for.
 func prove(n *node.Node, cluster *member.Member) {
-	if n.Bundle() != nil {
+	if n.Config.Bundle() != nil {
 		n.Prove(func() bool { return cluster == nil || cluster.Sound() })
 	}
 }
@@ -74,7 +75,7 @@ func prove(n *node.Node, cluster *member.Member) {
 // joinCluster resumes the node's part in its cluster, with the keys of the bundle; nothing if
 // that has none.
 func joinCluster(n *node.Node) (*keys.Node, *member.Member, error) {
-	with := n.Bundle()
+	with := n.Config.Bundle()
 	if with == nil || with.Keys() == nil {
 		return nil, nil, nil
 	}
@@ -84,7 +85,7 @@ func joinCluster(n *node.Node) (*keys.Node, *member.Member, error) {
 	}
 	cluster, err := member.New(member.Config{Node: n, Keys: k, CPUs: nucleus.GuestCPUs()})
 	if err != nil {
-		n.Log().Errorf("this node takes no part in its cluster: %v", err)
+		n.Log.Errorf("this node takes no part in its cluster: %v", err)
 	}
 	return k, cluster, nil
 }
@@ -98,10 +99,10 @@ func newServer(n *node.Node, k *keys.Node, cluster *member.Member, b vcpu.Backen
 	return server.New(server.Config{
 		Node: n, Keys: k, Software: version(), Machine: machine(b, iommu), Page: page, Cluster: cluster,
 		DialNode: func(ctx context.Context, network, address string) (net.Conn, error) {
-			return n.Dial(ctx, bundle.RoleManagement, network, address)
+			return n.Networks.Dial(ctx, bundle.RoleManagement, network, address)
 		},
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
-			return n.Dial(ctx, bundle.RoleMigration, network, address)
+			return n.Networks.Dial(ctx, bundle.RoleMigration, network, address)
 		},
 	}), nil
 }
@@ -109,7 +110,7 @@ func newServer(n *node.Node, k *keys.Node, cluster *member.Member, b vcpu.Backen
 // consoleLogin lets administrators in at the console, by their passwords.
 func consoleLogin(n *node.Node) func(user, password string) error {
 	none := errors.New("nobody can log in here: the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
-	b := n.Bundle()
+	b := n.Config.Bundle()
 	if b == nil || b.Keys() == nil {
 		return func(string, string) error { return none }
 	}
@@ -129,16 +130,16 @@ func consoleLogin(n *node.Node) func(user, password string) error {
 
 // tellWhere logs the address for browsers.
 func tellWhere(n *node.Node) {
-	all := n.Addresses(bundle.RoleManagement)
+	all := n.Networks.Addresses(bundle.RoleManagement)
 	if len(all) == 0 {
-		n.Log().Infof("the web page and the API answer at port %d as soon as the node has an address", managementPort)
+		n.Log.Infof("the web page and the API answer at port %d as soon as the node has an address", managementPort)
 		return
 	}
 	host := all[0].String()
 	if all[0].Is6() {
 		host = "[" + host + "]"
 	}
-	n.Log().Infof("the web page and the API are at https://%s/", host)
+	n.Log.Infof("the web page and the API are at https://%s/", host)
 }
 
 // machine is what the API says of this one.

@@ -4,8 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"ringo/api/node"
 	"ringo/hv/vcpu"
+	"ringo/node"
+	"ringo/node/vm"
 	"ringo/nucleus"
 )
 
@@ -34,17 +35,17 @@ type metrics struct {
 // meter prints metrics of a node's VMs.
 type meter struct {
 	node   *node.Node
-	starts map[*node.VM]uint64
-	ends   map[*node.VM]uint64
+	starts map[*vm.VM]uint64
+	ends   map[*vm.VM]uint64
 }
 
 // startMetrics prints the first line and then one for each start and end.
 func startMetrics(n *node.Node) *meter {
-	m := &meter{node: n, starts: map[*node.VM]uint64{}, ends: map[*node.VM]uint64{}}
-	w := n.Watch()
+	m := &meter{node: n, starts: map[*vm.VM]uint64{}, ends: map[*vm.VM]uint64{}}
+	w := n.VMs.Watch()
 	m.print("up", nil)
 	go func() {
-		defer n.Log().Recover("the measuring")
+		defer n.Log.Recover("the measuring")
 		for range w.C {
 			m.look()
 		}
@@ -54,7 +55,7 @@ func startMetrics(n *node.Node) *meter {
 
 // look prints what has happened since the last time.
 func (m *meter) look() {
-	for _, v := range m.node.VMs() {
+	for _, v := range m.node.VMs.List() {
 		s := v.Status()
 		if s.Starts != m.starts[v] {
 			m.starts[v] = s.Starts
@@ -69,7 +70,7 @@ func (m *meter) look() {
 
 // print writes one line. v is the VM it is about, or nil. Without metrics there is no
 // meter, and nothing is printed.
-func (m *meter) print(event string, v *node.VM) {
+func (m *meter) print(event string, v *vm.VM) {
 	if m == nil {
 		return
 	}
@@ -77,13 +78,13 @@ func (m *meter) print(event string, v *node.VM) {
 	for i := range nucleus.CPUs() {
 		x.Idle += nucleus.StatsOf(i).Idle
 	}
-	for _, other := range m.node.VMs() {
-		s := other.Stats()
+	for _, other := range m.node.VMs.List() {
+		s := other.Machine().Stats()
 		x.Memory += s.Memory
 		x.Tables += s.Tables
 	}
 	if v != nil {
-		s := v.Stats()
+		s := v.Machine().Stats()
 		x.VM, x.Guest, x.Host = v.Name(), s.GuestTicks, s.HostTicks
 		x.Exits, x.Fast = byKind(&s.Exits), byKind(&s.Fast)
 	}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"ringo/api/bundle"
-	"ringo/api/node"
 	"ringo/api/v1"
+	"ringo/node"
 	"ringo/nucleus"
 	"ringo/x86/microcode"
 )
@@ -24,7 +24,7 @@ func checkMicrocode(n *node.Node, b *bundle.Bundle) {
 			continue
 		}
 		if err := microcode.Check(f.Data); err != nil {
-			n.Log().Warnf("%s: %v; the processor got nothing of it from there on", f.Name, err)
+			n.Log.Warnf("%s: %v; the processor got nothing of it from there on", f.Name, err)
 		}
 	}
 }

@@ -9,9 +9,10 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/console"
-	"ringo/api/node"
 	"ringo/drivers/screen"
 	"ringo/hv"
+	"ringo/node"
+	"ringo/node/log"
 )
 
 const (
@@ -28,7 +29,7 @@ const (
 // shows banner and log, and from the first keyboard on it is a console. The last row is about
 // the node.
 func showScreen(c console.Config, machine *hardware) {
-	log := c.Node.Log()
+	log := c.Node.Log
 	defer log.Recover("the screen")
 	s, err := screen.Open()
 	if err != nil {
@@ -42,7 +43,7 @@ func showScreen(c console.Config, machine *hardware) {
 	t := s.Terminal()
 	go func() {
 		defer log.Recover("the console at the screen")
-		if c.Node.Settings().Console.Login {
+		if c.Node.Config.Node().Console.Login {
 			c.Banner = clearAll + c.Banner
 		}
 		runConsole(c, func() (io.ReadWriter, error) { return &local{Terminal: t, typed: k.typed}, nil })
@@ -55,7 +56,7 @@ const clearAll = "\x1b[H\x1b[2J\x1b[3J"
 
 // showTerminal shows what has changed of a terminal, again and again.
 func showTerminal(n *node.Node, s *screen.Screen, t *screen.Terminal) {
-	changed := n.Watch()
+	changed := n.VMs.Watch()
 	for {
 		start := time.Now()
 		s.ShowTerminal(t, screen.Row{Text: " " + statusLine(n), Style: screen.Status})
@@ -70,15 +71,15 @@ func showTerminal(n *node.Node, s *screen.Screen, t *screen.Terminal) {
 // showLog does the same for the log, until there is a keyboard.
 func showLog(n *node.Node, s *screen.Screen, banner string, keyboard <-chan struct{}) {
 	columns, rows := s.Size()
-	logged, changed := n.Log().Watch(), n.Watch()
+	logged, changed := n.Log.Watch(), n.VMs.Watch()
 	for {
 		select {
 		case <-keyboard:
 			return
 		default:
 		}
-		log := n.Log().Since(0)
-		if n.Settings().Console.Login {
+		log := n.Log.Since(0)
+		if n.Config.Node().Console.Login {
 			log = nil // it is for who has logged in
 		}
 		s.Show(picture(columns, rows, banner, log, statusLine(n)))
@@ -93,7 +94,7 @@ func showLog(n *node.Node, s *screen.Screen, banner string, keyboard <-chan stru
 
 // picture arranges what the screen shows: the banner at the top, the status at the bottom,
 // and between them the end of the log.
-func picture(columns, rows int, banner string, log []node.Entry, status string) []screen.Row {
+func picture(columns, rows int, banner string, log []log.Entry, status string) []screen.Row {
 	var all []screen.Row
 	for i, l := range strings.Split(strings.TrimSpace(banner), "\n") {
 		r := screen.Row{Text: l}
@@ -117,12 +118,12 @@ func picture(columns, rows int, banner string, log []node.Entry, status string) 
 }
 
 // logRows breaks an entry of the log into rows.
-func logRows(e *node.Entry, columns int) []screen.Row {
+func logRows(e *log.Entry, columns int) []screen.Row {
 	style := screen.Normal
 	switch {
-	case e.Level >= node.LevelError:
+	case e.Level >= log.LevelError:
 		style = screen.Failure
-	case e.Level == node.LevelWarn:
+	case e.Level == log.LevelWarn:
 		style = screen.Warning
 	}
 	const indent = "         " // as wide as the time
@@ -141,11 +142,11 @@ func logRows(e *node.Entry, columns int) []screen.Row {
 
 // statusLine tells in a line who the node is, where its page is, and what runs.
 func statusLine(n *node.Node) string {
-	parts := []string{n.Settings().Name}
-	for _, a := range n.Addresses(bundle.RoleManagement) {
+	parts := []string{n.Config.Node().Name}
+	for _, a := range n.Networks.Addresses(bundle.RoleManagement) {
 		parts = append(parts, a.String())
 	}
-	run, vms := 0, n.VMs()
+	run, vms := 0, n.VMs.List()
 	for _, v := range vms {
 		if v.Status().State == hv.StateRunning {
 			run++

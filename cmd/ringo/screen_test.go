@@ -7,16 +7,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
 	"ringo/drivers/screen"
+	"ringo/node/log"
 )
 
 func TestPicture(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	log := []node.Entry{
+	log := []log.Entry{
 		{Time: at, Text: "old"},
-		{Time: at, Text: strings.Repeat("x", 25), Level: node.LevelError},
-		{Time: at, Text: "new\nhere", Level: node.LevelWarn},
+		{Time: at, Text: strings.Repeat("x", 25), Level: log.LevelError},
+		{Time: at, Text: "new\nhere", Level: log.LevelWarn},
 	}
 	row := func(text string, s screen.Style) screen.Row { return screen.Row{Text: text, Style: s} }
 	top := []screen.Row{row("Ringo", screen.Strong), row("  memory", 0), {}}

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"ringo/api/node"
 	"ringo/drivers/watchdog"
+	"ringo/node/log"
 )
 
 // watchdogLimit is how long a node may stand still. Nothing that is merely slow takes so
@@ -32,7 +32,7 @@ func parseWatchdog(value string) (time.Duration, error) {
 func (h *hardware) fired() bool { return h.watchdog != nil && h.watchdog.Fired }
 
 // startWatchdog has the machine reset itself when it stands still for the limit.
-func (h *hardware) startWatchdog(log *node.Log, limit time.Duration) {
+func (h *hardware) startWatchdog(log *log.Log, limit time.Duration) {
 	if w := h.watchdog; w != nil && w.Locked && limit == 0 {
 		log.Warnf("the firmware has started the watchdog %s for good, so watchdog=off means nothing here", w.Name)
 		limit = watchdogLimit

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/settings"
 	"ringo/api/v1"
+	"ringo/config/settings"
 )
 
 // applyCommand replaces the whole of a node's ringo.yaml.

@@ -33,7 +33,7 @@ func TestClusterCommands(t *testing.T) {
 	require.Contains(t, errOut, "ringoctl cluster create")
 	require.Contains(t, ok(t, "--node", "a", "cluster", "create", "office"), "office: made")
 	require.Contains(t, ok(t, "node", "join", "a"), "b: has joined the cluster office\nWith two nodes only one of them votes")
-	require.NoError(t, b.Node.Delete("other", "*"))
+	require.NoError(t, b.Node.Editor.Delete("other", "*"))
 	require.Contains(t, ok(t, "--node", "a", "vm", "protect", "other"), "belongs to the cluster")
 	t.Setenv("EDITOR", "sed -i s/8M/10M/")
 	require.Eventually(t, func() bool { return strings.Contains(ok(t, "--node", "b", "cluster", "show"), "other  stopped") }, time.Minute, 50*time.Millisecond)

@@ -15,8 +15,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
-	"ringo/api/settings"
 	"ringo/api/v1"
+	"ringo/config/settings"
 )
 
 // defineCommands make, change, clone, delete and move VMs.

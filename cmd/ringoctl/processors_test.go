@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
 	"ringo/hv/cpuid"
+	"ringo/node"
 	"ringo/x86"
 )
 
@@ -31,7 +31,7 @@ func TestProcessors(t *testing.T) {
 	clustered(t, i, "a")
 	i.Customize = nil
 	b := clustered(t, i, "b")
-	require.NoError(t, b.Node.Delete("other", "*"))
+	require.NoError(t, b.Node.Editor.Delete("other", "*"))
 	ok(t, "--node", "a", "cluster", "create", "office")
 	ok(t, "--node", "a", "vm", "protect", "other")
 	ok(t, "--node", "a", "vm", "start", "other")

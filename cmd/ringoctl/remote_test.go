@@ -41,7 +41,7 @@ func TestVMCommands(t *testing.T) {
 	at(t, s, "oli")
 	require.Regexp(t, `(?m)^NAME +STATE +VCPUS +MEMORY +CPU +UPTIME +REMARK\n(.*\n)*other +created +1 +8M`, ok(t, "vm", "list"))
 	require.Equal(t, "other: started\n", ok(t, "vm", "start", "other"))
-	guest, err := s.Node.VM("other")
+	guest, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
 		p := make([]byte, 64)

@@ -13,7 +13,7 @@ import (
 func TestReportCommand(t *testing.T) {
 	s := servertest.New(t)
 	at(t, s, "vic")
-	s.Node.Log().Errorf("VM payroll has crashed")
+	s.Node.Log.Errorf("VM payroll has crashed")
 	out := ok(t, "node", "report")
 	require.Contains(t, out, "\nlog\n")
 	require.NotContains(t, out, "payroll")

@@ -5,8 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/node"
 	"ringo/api/server/servertest"
+	"ringo/node"
+	"ringo/node/storage/hostdisk"
 	"ringo/storage/pool"
 	"ringo/storage/ram"
 )
@@ -15,7 +16,7 @@ func TestDiskWipe(t *testing.T) {
 	old := ram.NewBytes(make([]byte, 8<<20), false)
 	require.NoError(t, pool.Create(old, 0))
 	i := servertest.Install(t)
-	i.Customize = func(h *node.Host) { h.Disks = append(h.Disks, node.HostDisk{Name: "sdb", Disk: old}) }
+	i.Customize = func(h *node.Host) { h.Disks = append(h.Disks, hostdisk.Disk{Name: "sdb", Disk: old}) }
 	s := i.Add(servertest.Name)
 	at(t, s, "oli")
 	require.Equal(t, exitForbidden, first(call("disk", "wipe", "sdb")))

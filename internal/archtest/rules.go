@@ -15,16 +15,16 @@ type room struct {
 
 // rooms is the picture of docs/architecture.md, from the top down.
 var rooms = []room{
-	{"cmd", 11}, {"qemu-tests", 10}, {"internal", 10},
-	{"api", 9}, {"cluster", 9},
-	{"node/admission", 8}, {"cluster/agent", 8}, {"cluster/migrate", 8}, {"api/bundle", 8}, {"api/v1", 8},
+	{"cmd", 14}, {"qemu-tests", 13}, {"internal", 13},
+	{"api", 12}, {"cluster", 11}, {"node", 10}, {"config", 9}, {"api/keys", 9},
+	{"cluster/agent", 8}, {"cluster/migrate", 8}, {"api/bundle", 8}, {"api/v1", 8},
 	{"cluster/core", 7}, {"hv", 7}, {"vmx", 7}, {"svm", 7}, {"hv/hvtest", 7},
 	{"machine", 6},
 	{"devices", 5}, {"boot", 5}, {"storage", 5}, {"network", 5}, {"drivers", 5},
 	{"hv/vcpu", 4}, {"snapshot", 4}, {"storage/iscsi", 4},
 	{"nucleus", 3}, {"memory/ept", 3}, {"memory/npt", 3},
 	{"memory", 2}, {"x86/insn", 2}, {"x86/asm", 2}, {"x86/posted", 2}, {"x86/emulator", 2}, {"x86/microcode", 2}, {"x86/cper", 2}, {"storage/block", 2}, {"network/ether", 2},
-	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/oplock", 1}, {"memory/budget", 1},
+	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/oplock", 1}, {"internal/wait", 1}, {"memory/budget", 1},
 }
 
 // roomOf finds the room with the longest path that holds the package.

@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/member"
 	"ringo/api/server"
-	v1 "ringo/api/v1"
+	"ringo/api/v1"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 )
 
 // AddMember serves one more node, which can be in a cluster.

@@ -13,11 +13,11 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/node"
-	"ringo/api/node/nodetest"
 	"ringo/api/server"
-	v1 "ringo/api/v1"
+	"ringo/api/v1"
 	"ringo/cluster/agent/link/linktest"
+	"ringo/node"
+	"ringo/node/nodetest"
 )
 
 // Name is that of the node.
@@ -108,7 +108,7 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 	}
 	s.Node, err = m.NewNode(t, strings.Replace(config, "name: web", settings, 1))
 	require.ErrorContains(t, err, "pool create main")
-	p, err := s.Node.Pool("main")
+	p, err := s.Node.Pools.Find("main")
 	require.NoError(t, err)
 	require.NoError(t, p.Create(false))
 	own, err := s.Keys.Node(name)

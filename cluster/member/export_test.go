@@ -1,0 +1,37 @@
+package member
+
+import (
+	"context"
+
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/hv/cpuid"
+	"ringo/node"
+	"ringo/storage/block"
+)
+
+// Scratch destroys the log on a volume.
+func Scratch(d block.Disk) error { return block.WriteAt(d, make([]byte, 1<<18), knownSize) }
+
+// Forget has a node not know what the processor of another one has.
+func Forget(m *Member, name string) {
+	_ = m.View(func(v agent.View) { v.Members[name].Processor = nil })
+}
+
+// Host has a node run VMs as a cluster tells it. off is called when it gives one back, and why.
+func Host(n *node.Node, off func(vm string, epoch uint64, why error)) interface {
+	agent.Host
+	Close()
+} {
+	return closer{newHost(n, "self", off, func(func(*state.State)) {}, func() *cpuid.Baseline { return nil })}
+}
+
+type closer struct{ *host }
+
+// Close ends what runs there.
+func (c closer) Close() { c.close() }
+
+// DefineUnchecked gives the cluster a definition without a look at it.
+func (m *Member) DefineUnchecked(ctx context.Context, v state.VM) error {
+	return m.do(ctx, state.Change{Define: &v})
+}

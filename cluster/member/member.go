@@ -1,0 +1,295 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/keys"
+	"ringo/cluster/agent"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/agent/journal"
+	"ringo/cluster/core"
+	"ringo/cluster/core/state"
+	"ringo/internal/oplock"
+	"ringo/node"
+	"ringo/storage/block"
+)
+
+// Port is where members of a cluster talk to each other.
+const Port = 7443
+
+// Config says whose part it is. What is left out is the node's own.
+type Config struct {
+	Node *node.Node
+	Keys *keys.Node
+	CPUs int // for guests
+
+	Listen func() (net.Listener, error)
+	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	// Packets opens the port for heartbeats. It may fail: then links are not measured.
+	Packets func() (heartbeat.Socket, error)
+	Place   func() state.Place // where this node is reached now
+	// Unit opens a unit of a SAN.
+	Unit func(name string) (d block.Shared, free func() error, err error)
+	// Drift is that of agent.Config.
+	Drift float64
+}
+
+var (
+	// ErrNone says that the node is in no cluster.
+	ErrNone = errors.New("this node is in no cluster")
+	// ErrMember says that it is in one.
+	ErrMember = errors.New("this node is in a cluster already")
+	// ErrSilent says that the cluster has not answered in time.
+	ErrSilent = errors.New("the cluster does not answer")
+)
+
+// Member is a node's part in its cluster, if it has one. Any goroutine may use it.
+type Member struct {
+	c Config
+
+	change oplock.Mutex // one creation, joining or leaving at a time
+	mu     sync.Mutex
+	now    *session
+	failed error // why the node did not go on in its cluster when it started
+}
+
+// New finds the cluster in which the node was, and goes on there. An error says why it
+// does not; the Member can be used all the same.
+func New(c Config) (*Member, error) {
+	n := c.Node
+	if c.Listen == nil {
+		c.Listen = func() (net.Listener, error) { return n.Networks.Listen(bundle.RoleHeartbeat, Port) }
+	}
+	if c.Dial == nil {
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return n.Networks.Dial(ctx, bundle.RoleHeartbeat, "tcp", address)
+		}
+	}
+	if c.Packets == nil {
+		c.Packets = func() (heartbeat.Socket, error) { return n.Networks.ListenPacket(bundle.RoleHeartbeat, Port) }
+	}
+	if c.Place == nil {
+		c.Place = func() (p state.Place) {
+			for _, a := range n.Networks.Addresses(bundle.RoleHeartbeat) {
+				p.Addresses = append(p.Addresses, a.String())
+			}
+			for _, a := range n.Networks.Addresses(bundle.RoleManagement) {
+				p.API = append(p.API, a.String())
+			}
+			return p
+		}
+	}
+	if c.Unit == nil {
+		c.Unit = n.SAN.OpenShared
+	}
+	m := &Member{c: c}
+	n.OnClose(m.Close)
+	m.failed = m.resume()
+	return m, m.failed
+}
+
+func (m *Member) resume() error {
+	x, err := findPlace(m.c.Node)
+	if x == nil || err != nil {
+		return err
+	}
+	k, err := x.read()
+	if err != nil {
+		return errors.Join(err, x.close())
+	}
+	j, err := journal.Open(x.log)
+	if errors.Is(err, journal.ErrDamaged) || errors.Is(err, journal.ErrNone) {
+		// The node does not know any more whom it has voted for. It joins again as another one.
+		m.c.Node.Log.Errorf("cluster %s: %v; the node joins it anew", k.Name, err)
+		j, err = journal.Create(x.log)
+	}
+	if err != nil {
+		return errors.Join(err, x.close())
+	}
+	if err := m.begin(x, k, j); err != nil {
+		return errors.Join(err, x.close())
+	}
+	return nil
+}
+
+// begin takes part with what is on the disk. After an error the place is the caller's still.
+func (m *Member) begin(x *place, k *known, j *journal.Journal) error {
+	s, err := newSession(m, x, k, j)
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.now, m.failed = s, nil
+	return nil
+}
+
+func (m *Member) session() *session {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.now
+}
+
+// Close ends the node's part until its next start. VMs of the cluster that run here stand
+// still when their lease ends.
+func (m *Member) Close() {
+	m.change.Lock()
+	defer m.change.Unlock()
+	if s := m.take(); s != nil {
+		s.close()
+		if err := s.place.close(); err != nil {
+			m.c.Node.Log.Errorf("the cluster's log: %v", err)
+		}
+	}
+}
+
+func (m *Member) take() *session {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.now
+	m.now = nil
+	return s
+}
+
+// self is this node as a new member.
+func (m *Member) self() state.Member {
+	return state.Member{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Processor: m.Offer(), Place: m.c.Place()}
+}
+
+// Create makes a cluster that has only this node.
+func (m *Member) Create(name string) error {
+	m.change.Lock()
+	defer m.change.Unlock()
+	if m.session() != nil {
+		return ErrMember
+	}
+	first := state.New(m.self())
+	first.ID, first.Name = rand.Uint64()|1, name
+	x, err := makePlace(m.c.Node)
+	if err != nil {
+		return err
+	}
+	k := &known{Cluster: first.ID, Name: name, Members: map[string][]string{m.c.Keys.Name: m.c.Place().Addresses}}
+	j, err := journal.Create(x.log)
+	if err == nil {
+		err = j.Append(core.CreateFrom(first).Write())
+	}
+	if err == nil {
+		err = x.save(k)
+	}
+	if err == nil {
+		err = m.begin(x, k, j)
+	}
+	if err != nil {
+		return errors.Join(err, x.remove())
+	}
+	m.c.Node.Log.Infof("cluster %s: made", name)
+	return nil
+}
+
+// Invitation is what a node must know to join a cluster.
+type Invitation struct {
+	Cluster uint64
+	Name    string
+	Members map[string][]string // addresses by name
+}
+
+// Invite lets a node or a witness become a member, or be one again that has lost its disk.
+func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, error) {
+	s := m.session()
+	if s == nil {
+		return nil, ErrNone
+	}
+	err := s.agent.Do(ctx, state.Change{Admit: &who})
+	if errors.Is(err, state.ErrExists) {
+		err = s.agent.Do(ctx, state.Change{Locate: &state.Locate{Name: who.Name, Place: who.Place}})
+	}
+	if err != nil {
+		return nil, err
+	}
+	i := &Invitation{Members: map[string][]string{}}
+	err = s.agent.View(func(v agent.View) {
+		i.Cluster, i.Name = v.ID, v.Name
+		for _, m := range v.Members {
+			i.Members[m.Name] = m.Addresses
+		}
+	})
+	return i, err
+}
+
+// joinTime is how long a node waits for its place. One of its name that was lost must be
+// over first.
+const joinTime = 20 * time.Second
+
+// Join makes the node a member of a cluster that has invited it.
+func (m *Member) Join(ctx context.Context, i *Invitation) error {
+	m.change.Lock()
+	defer m.change.Unlock()
+	if m.session() != nil {
+		return ErrMember
+	}
+	x, err := makePlace(m.c.Node)
+	if err != nil {
+		return err
+	}
+	k := &known{Cluster: i.Cluster, Name: i.Name, Members: maps.Clone(i.Members)}
+	j, err := journal.Create(x.log)
+	if err == nil {
+		err = x.save(k)
+	}
+	if err == nil {
+		err = m.begin(x, k, j)
+	}
+	if err != nil {
+		return errors.Join(err, x.remove())
+	}
+	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	defer cancel()
+	s := m.session()
+	if err := s.settle(ctx); err != nil {
+		m.take()
+		s.close()
+		return errors.Join(err, x.remove())
+	}
+	s.offer(ctx, nil) // else attend does
+	m.c.Node.Log.Infof("cluster %s: this node has joined", i.Name)
+	return nil
+}
+
+// Leave ends the node's membership. It must have no VMs of the cluster. With force it forgets
+// a cluster that does not answer; if that is still there, it has lost this node.
+func (m *Member) Leave(ctx context.Context, force bool) error {
+	m.change.Lock()
+	defer m.change.Unlock()
+	s := m.session()
+	if s == nil {
+		return ErrNone
+	}
+	if err := s.dismiss(ctx); err != nil && !(force && errors.Is(err, context.DeadlineExceeded)) {
+		return err
+	}
+	m.take()
+	s.close()
+	m.c.Node.Log.Infof("cluster %s: this node has left", s.name())
+	return s.place.remove()
+}
+
+// Remove ends the membership of another node that does not answer.
+func (m *Member) Remove(ctx context.Context, name string) error {
+	s := m.session()
+	if s == nil {
+		return ErrNone
+	}
+	if name == m.c.Keys.Name {
+		return fmt.Errorf("%w: it leaves by itself", ErrMember)
+	}
+	return s.strike(ctx, name)
+}

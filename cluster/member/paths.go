@@ -1,0 +1,135 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/cluster/core"
+	"ringo/cluster/core/state"
+)
+
+const (
+	// probeEvery is between two rounds of probes for a LUN without a path, and bounds one.
+	probeEvery = 3 * time.Second
+	// probedPeers is how many members are asked in a round.
+	probedPeers = 3
+	// confirmTime is how long other members must reach a LUN that this node does not before
+	// its VM fails over. It is longer than the initiator takes to reconnect, so that the
+	// return of an array that was down for all is not taken for this node's fault.
+	confirmTime = 10 * time.Second
+	// answerGap is the longest pause between their answers in that time: one round may be lost.
+	answerGap = 2*probeEvery + time.Second
+)
+
+// pathWatch fails a VM over whose node has lost all paths to a LUN that another member still
+// reaches. If none does, the VM stays and its requests wait.
+type pathWatch struct {
+	mu   sync.Mutex
+	down map[string]*outage // by the name of the LUN
+}
+
+// outage is the time in which a LUN of a VM has no path.
+type outage struct {
+	asked       time.Time
+	first, last time.Time // when members answered that they reach it
+	peer        string    // who answered last
+	evicting    bool
+}
+
+// watchPaths looks at the LUNs every second.
+func (s *session) watchPaths(life context.Context) {
+	for {
+		select {
+		case <-time.After(time.Second):
+			s.checkPaths()
+		case <-life.Done():
+			return
+		}
+	}
+}
+
+func (s *session) checkPaths() {
+	w, down := &s.paths, map[string]*outage{}
+	luns := s.m.c.Node.SAN.List()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, lun := range luns {
+		if epoch, _ := s.host.term(lun.VM); epoch == 0 || lun.Usable > 0 {
+			continue
+		}
+		o := w.down[lun.Name]
+		if o == nil {
+			o = &outage{}
+		}
+		down[lun.Name] = o
+		switch {
+		case o.evicting:
+		case o.last.Sub(o.first) >= confirmTime:
+			o.evicting = true
+			why := fmt.Errorf("it has no path to LUN %s, and node %s has one", lun.Name, o.peer)
+			s.work.Go(func() {
+				s.host.evict(lun.VM, why)
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				*o = outage{}
+			})
+		case time.Since(o.asked) >= probeEvery:
+			o.asked = time.Now()
+			s.work.Go(func() { s.probe(lun.Name, lun.VM) })
+		}
+	}
+	w.down = down
+}
+
+// probe asks some of the members that could run a VM whether they reach its LUN.
+func (s *session) probe(lun, vm string) {
+	var peers []string
+	s.host.view(func(st *state.State) {
+		v := st.VMs[vm]
+		if v == nil {
+			return
+		}
+		used := map[string]uint64{}
+		for _, o := range st.VMs {
+			used[o.Owner] += o.Memory
+		}
+		for _, m := range st.Members {
+			allowed := len(v.Nodes) == 0 || slices.Contains(v.Nodes, m.Name)
+			if m.Name != s.m.Self() && !m.Witness && !m.Away && allowed && used[m.Name]+v.Memory <= m.Memory {
+				peers = append(peers, m.Name)
+			}
+		}
+	})
+	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
+	for _, name := range peers[:min(len(peers), probedPeers)] {
+		s.links.Send(&core.Message{To: name, Probe: &core.Probe{LUN: lun}})
+	}
+}
+
+// probed takes another member's question or answer.
+func (s *session) probed(life context.Context, from string, p *core.Probe) {
+	if !p.Reached {
+		go func() {
+			ctx, cancel := context.WithTimeout(life, probeEvery)
+			defer cancel()
+			if s.m.c.Node.SAN.Reaches(ctx, p.LUN) {
+				s.links.Send(&core.Message{To: from, Probe: &core.Probe{LUN: p.LUN, Reached: true}})
+			}
+		}()
+		return
+	}
+	w := &s.paths
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if o := w.down[p.LUN]; o != nil {
+		now := time.Now()
+		if now.Sub(o.last) > answerGap { // the array has been down again since
+			o.first = now
+		}
+		o.last, o.peer = now, from
+	}
+}

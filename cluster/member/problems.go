@@ -1,0 +1,66 @@
+package member
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/node/health"
+)
+
+// graceTime is how long the node may lack a lease, or the quorum disk be unarmed, before that
+// is a problem. Both happen for a moment whenever a node starts.
+const graceTime = 20 * time.Second
+
+// Problems lists what is wrong with this node's part in its cluster.
+func (m *Member) Problems() (all []health.Problem) {
+	m.mu.Lock()
+	s, failed := m.now, m.failed
+	m.mu.Unlock()
+	switch {
+	case s == nil && failed != nil:
+		return []health.Problem{{Kind: health.Membership, Text: "this node takes no part in its cluster: " + failed.Error()}}
+	case s == nil:
+		return nil
+	case s.agent.LogFails():
+		all = append(all, health.Problem{Kind: health.Membership, Text: "the cluster's log cannot be written on this node, which takes no part until it can"})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.leasedAt) >= graceTime {
+		all = append(all, health.Problem{Kind: health.Membership, Text: "this node has no lease, and runs no VM of the cluster: it is cut off, or the cluster has no quorum"})
+	}
+	if s.disarmed != "" {
+		all = append(all, health.Problem{Kind: health.QuorumDisk, Text: s.disarmed})
+	}
+	return all
+}
+
+// observe notes whether the node has a lease and the quorum disk is armed, and logs when the
+// latter changes.
+func (s *session) observe(leased bool, quorumDisk string, disarmed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if leased {
+		s.leasedAt = time.Now()
+	}
+	log := s.m.c.Node.Log
+	switch {
+	case !disarmed:
+		if s.disarmed != "" {
+			log.Infof("cluster %s: the quorum disk %s is no longer a problem", s.known.Name, quorumDisk)
+		}
+		s.disarmed, s.armedAt = "", time.Now()
+	case s.disarmed == "" && time.Since(s.armedAt) >= graceTime:
+		s.disarmed = fmt.Sprintf("the quorum disk %s is not armed: if the other node is lost, the VMs of the cluster stop on this one too", quorumDisk)
+		if s.tieErr != nil {
+			s.disarmed += ": " + s.tieErr.Error()
+		}
+		log.Errorf("cluster %s: %s", s.known.Name, s.disarmed)
+	}
+}
+
+// Sound reports whether nothing is wrong with the node's membership, if it has one.
+func (m *Member) Sound() bool {
+	return !slices.ContainsFunc(m.Problems(), func(p health.Problem) bool { return p.Kind == health.Membership })
+}

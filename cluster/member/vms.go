@@ -1,0 +1,220 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+)
+
+// View calls a function with what the node knows of its cluster. The function must not
+// keep or change it. ErrNone says that there is no cluster.
+func (m *Member) View(f func(agent.View)) error {
+	s := m.session()
+	if s == nil {
+		return ErrNone
+	}
+	return s.agent.View(f)
+}
+
+// Place is where this node is reached.
+func (m *Member) Place() state.Place { return m.c.Place() }
+
+// Self is the node's name in the cluster.
+func (m *Member) Self() string { return m.c.Keys.Name }
+
+// VM gives a VM of the cluster; nil if there is none of that name.
+func (m *Member) VM(name string) (vm *state.VM) {
+	_ = m.View(func(v agent.View) {
+		if v.State != nil && v.VMs[name] != nil {
+			x := *v.VMs[name]
+			vm = &x
+		}
+	})
+	return vm
+}
+
+// lag is how long this node may take to hear of what another one was told a moment ago.
+const lag = time.Second
+
+// find is VM for a VM that should be there.
+func (m *Member) find(name string) (*state.VM, error) {
+	for end := time.Now().Add(lag); ; time.Sleep(20 * time.Millisecond) {
+		if v := m.VM(name); v != nil {
+			return v, nil
+		}
+		if m.session() == nil {
+			return nil, ErrNone
+		}
+		if time.Now().After(end) {
+			return nil, fmt.Errorf("%w: VM %q", state.ErrNone, name)
+		}
+	}
+}
+
+// Define gives the cluster a VM, or another definition for one that it has. One that is on
+// gets it when it is started anew.
+func (m *Member) Define(ctx context.Context, v state.VM) error {
+	if err := m.judge(&v); err != nil {
+		return err
+	}
+	err := m.do(ctx, state.Change{Define: &v})
+	if err == nil {
+		m.Latest(v.Name)
+	}
+	return err
+}
+
+// judge says why a VM cannot be the cluster's, and fills in what follows from its definition.
+func (m *Member) judge(v *state.VM) error {
+	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
+	if err != nil {
+		return err
+	}
+	for i := range d.Disks {
+		k := &d.Disks[i]
+		if k.Volume != "" || k.Device != "" {
+			return fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; a VM of the cluster has its disks on a SAN, in RAM, or as images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
+		}
+		if k.MultiWriter {
+			return fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)
+		}
+	}
+	if names := d.BootVolumes(); len(names) > 0 {
+		return fmt.Errorf("VM %s: %w: it boots from %v, which only this node reaches; put that into the bundles of all nodes", v.Name, ErrLocal, names)
+	}
+	v.Memory, v.CPUs = d.Memory, d.VCPUs
+	for i := range d.Disks {
+		if k := &d.Disks[i]; k.SAN != "" && !k.ReadOnly {
+			if user := m.writerOf(k.SAN, v.Name); user != "" {
+				return fmt.Errorf("VM %s: its disk %d, LUN %s, is %w by %s", v.Name, i, k.SAN, state.ErrInUse, user)
+			}
+		}
+	}
+	return nil
+}
+
+// writerOf names who writes to a LUN, by whatever name, beside one VM. Two definitions that
+// are given at the same moment both pass; the reservation then keeps the second VM off.
+func (m *Member) writerOf(lun, except string) string {
+	b := m.c.Node.Config.Bundle()
+	san, number, ok := b.Unit(lun)
+	if !ok {
+		return ""
+	}
+	same := func(other string) bool {
+		s, n, ok := b.Unit(other)
+		return ok && n == number && strings.EqualFold(s.Target, san.Target)
+	}
+	mentions := regexp.MustCompile(fmt.Sprintf(`/0*%d\b`, number)) // saves parsing thousands of definitions
+	quorumDisk, candidates := "", map[string]string{}
+	_ = m.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		quorumDisk = v.Policy.Unit
+		for name, x := range v.VMs {
+			candidates[name] = x.Definition
+		}
+	})
+	if same(quorumDisk) {
+		return "the cluster as its quorum disk"
+	}
+	for _, name := range slices.Sorted(maps.Keys(candidates)) {
+		if name == except || !mentions.MatchString(candidates[name]) {
+			continue
+		}
+		d, err := m.c.Node.VMs.Validate(name, []byte(candidates[name]))
+		if err == nil && slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && same(k.SAN) }) {
+			return "VM " + name
+		}
+	}
+	return ""
+}
+
+// ErrLocal says that a VM cannot be the cluster's.
+var ErrLocal = errors.New("it is bound to this node")
+
+// Delete takes a VM that is off from the cluster, if it still has the version.
+func (m *Member) Delete(ctx context.Context, name string, version uint64) error {
+	return m.do(ctx, state.Change{Delete: &state.Delete{VM: name, Version: version}})
+}
+
+// offTime is how long a VM may take to be off.
+const offTime = 10 * time.Second
+
+// Turn says whether a VM shall run. One that shall not is off when it returns.
+func (m *Member) Turn(ctx context.Context, name string, on bool) error {
+	for {
+		v, err := m.find(name)
+		if err != nil {
+			return err
+		}
+		if v.On == on {
+			return m.rest(ctx, name, on)
+		}
+		err = m.do(ctx, state.Change{Turn: &state.Turn{VM: name, On: on, Version: v.Version}})
+		if err != nil && !errors.Is(err, state.ErrStale) {
+			return err
+		}
+	}
+}
+
+// rest waits until a VM that shall be off has no node any more.
+func (m *Member) rest(ctx context.Context, name string, on bool) error {
+	ctx, cancel := context.WithTimeout(ctx, offTime)
+	defer cancel()
+	for !on {
+		v := m.VM(name)
+		if v == nil || v.Owner == "" {
+			return nil
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return fmt.Errorf("VM %s: shall be off, and node %s has not said yet that it is", name, v.Owner)
+		}
+	}
+	return nil
+}
+
+// Away begins or ends the maintenance of a member, in which it gets no VMs.
+func (m *Member) Away(ctx context.Context, name string, away bool) error {
+	for {
+		var version uint64
+		found, same := false, false
+		err := m.View(func(v agent.View) {
+			if v.State != nil && v.Members[name] != nil {
+				found, same, version = true, v.Members[name].Away == away, v.Members[name].Version
+			}
+		})
+		switch {
+		case err != nil:
+			return err
+		case !found:
+			return fmt.Errorf("%w: node %q", state.ErrNone, name)
+		case same:
+			return nil
+		}
+		err = m.do(ctx, state.Change{Away: &state.Away{Name: name, Away: away, Version: version}})
+		if err != nil && !errors.Is(err, state.ErrStale) {
+			return err
+		}
+	}
+}
+
+func (m *Member) do(ctx context.Context, c state.Change) error {
+	s := m.session()
+	if s == nil {
+		return ErrNone
+	}
+	return s.agent.Do(ctx, c)
+}

@@ -1,0 +1,27 @@
+package health
+
+// Problem is something that an administrator should look at.
+type Problem struct {
+	Kind Kind
+	Text string // one sentence
+}
+
+// Kind is the label of a problem in metrics.
+type Kind string
+
+// The kinds.
+const (
+	PoolAlmostFull  Kind = "pool-almost-full"
+	PoolFull        Kind = "pool-full"
+	DiskWait        Kind = "disk-wait"
+	PathLost        Kind = "path-lost"
+	ReservationLost Kind = "reservation-lost"
+	QuorumDisk      Kind = "quorum-disk"
+	Membership      Kind = "membership"
+	HostMemory      Kind = "host-memory"
+)
+
+// Kinds lists all of them.
+func Kinds() []Kind {
+	return []Kind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, HostMemory}
+}

@@ -1,0 +1,54 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"ringo/hv"
+	"ringo/node/admission"
+	"ringo/node/network"
+	"ringo/node/storage/hostdisk"
+)
+
+// ErrHost says that a Host lacks something.
+var ErrHost = errors.New("incomplete host")
+
+// Host is what a node needs from the machine under it.
+type Host struct {
+	// HV runs the VMs. The node sets its Log.
+	HV hv.Host
+	// Memory is the number of bytes of RAM that all VMs together may take; see
+	// admission.Allocatable.
+	Memory uint64
+	// Runtime is measured and limited by admission control; nil unless the node is all of
+	// its program.
+	Runtime admission.Runtime
+	// PowerOff turns the machine off. It returns only if that failed.
+	PowerOff func()
+	// Restart does so and turns it on again. A machine may lack it.
+	Restart func()
+	// SteerClock moves the machine's clock by step, and lets it run faster by so many
+	// billionths. Without it no time server is asked.
+	SteerClock func(step time.Duration, perBillion int64)
+	// Slot is that of the image that runs, on a disk with two (package medium); empty if it
+	// came another way.
+	Slot string
+	// Report describes the machine for those who look into a fault. It names nothing of
+	// what runs on it. A machine may lack it.
+	Report func() string
+	// DialSAN connects to a portal of a SAN; nil: by the networks with the role storage.
+	DialSAN func(ctx context.Context, protocol, address string) (net.Conn, error)
+	// Disks and NICs are the machine's own.
+	Disks []hostdisk.Disk
+	NICs  []network.NIC
+}
+
+func (h *Host) check() error {
+	if h.PowerOff == nil {
+		return fmt.Errorf("%w: it has no way to turn the machine off", ErrHost)
+	}
+	return nil
+}

@@ -1,0 +1,196 @@
+package migration
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/cluster/migrate"
+	"ringo/hv"
+	"ringo/hv/cpuid"
+	"ringo/node/vm"
+	"ringo/storage/pool"
+)
+
+// hello describes a VM to the destination. It is also the source's part of the precheck.
+func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
+	d := v.Definition()
+	traits, err := v.Machine().Traits()
+	if err != nil {
+		return nil, err
+	}
+	text, _, err := m.env.VMs.Text(d.Name)
+	if err != nil {
+		return nil, err
+	}
+	h := &migrate.Hello{ID: rand.Text(), From: m.env.Config.Node().Name, VM: d.Name, Definition: string(text), Disks: map[int]uint64{}, Files: map[string]string{}}
+	if h.Machine, err = json.Marshal(traits); err != nil {
+		return nil, err
+	}
+	var found migrate.Obstacles
+	if !v.IsHA() {
+		found = m.checkLocal(v)
+	}
+	for i := range d.Disks {
+		switch k := &d.Disks[i]; {
+		case k.Device != "":
+			found = append(found, fmt.Sprintf("its disk %d is %s of this machine; disks that move are volumes, images, or lie in RAM", i, k.Device))
+		case k.SAN != "" && v.IsHA(): // both nodes reach it, and the cluster fences it
+			h.SharedImages = h.SharedImages || vm.IsSharedImage(*k)
+		case k.SAN != "":
+			found = append(found, fmt.Sprintf("its disk %d is the unit %s of a SAN, which this node does not hand over; disks that move are volumes, images, or lie in RAM", i, k.SAN))
+		case !k.ReadOnly || k.Volume != "":
+			h.Disks[i] = v.Backends().DiskSize(i)
+		}
+	}
+	if len(found) > 0 {
+		return nil, found
+	}
+	for _, name := range d.Files() {
+		h.Files[name], _ = m.env.Config.FileChecksum(name)
+	}
+	return h, nil
+}
+
+// checkLocal finds what a VM of ringo.yaml would leave behind.
+func (m *Manager) checkLocal(v *vm.VM) (found migrate.Obstacles) {
+	if why := m.env.Config.WouldReturn(v.Name()); why != "" {
+		found = append(found, why)
+	}
+	if n := m.env.Snapshots(v.Name()); n > 0 {
+		found = append(found, fmt.Sprintf("it has %d snapshots, which would stay here; delete them first", n))
+	}
+	if v.Next() != nil {
+		found = append(found, "its definition was changed since it was turned on; start it anew, or change it back")
+	}
+	return found
+}
+
+// findings are the result of the destination's precheck.
+type findings []string
+
+func (f *findings) add(format string, args ...any) { *f = append(*f, fmt.Sprintf(format, args...)) }
+
+// Obstacles implements migrate.Host. It is the destination's part of the precheck.
+func (d *destination) Obstacles(h *migrate.Hello) []string {
+	var found findings
+	if err := d.VMs.Open(); err != nil {
+		return []string{err.Error()}
+	}
+	if !d.awaitName(h.VM) {
+		found.add("this node has a VM %s already", h.VM)
+		return found
+	}
+	for name, want := range h.Files {
+		if sum, ok := d.Config.FileChecksum(name); !ok {
+			found.add("the bundle of this node lacks the file %s; put the same files into the bundles of both nodes", name)
+		} else if sum != want {
+			found.add("the file %s of this node's bundle has another content", name)
+		}
+	}
+	if len(found) > 0 {
+		return found
+	}
+	def, dry, err := d.VMs.DryRun(h.VM, []byte(h.Definition), nil)
+	if wrong, ok := errors.AsType[bundle.Problems](err); ok {
+		for _, p := range wrong {
+			found.add("%v: %s", p.Err, p.Msg)
+		}
+		return found
+	} else if err != nil {
+		return []string{err.Error()}
+	}
+	defer dry.Close()
+	if err := d.VMs.Fits(def); err != nil {
+		found.add("%v", err)
+	}
+	var t hv.Traits
+	if err := json.Unmarshal(h.Machine, &t); err != nil {
+		found.add("%v: %v", migrate.ErrProtocol, err)
+		return found
+	}
+	if def.CPUID.Baseline != "" || clusterBaseline(h, &t) == nil {
+		found = append(found, dry.Misses(&t)...)
+	} else {
+		found = append(found, d.checkBaseline(h, &t)...)
+	}
+	return append(found, d.checkDisks(h, def)...)
+}
+
+// staleTime is how long a migration waits for an earlier instance of its HA VM to go: a node that
+// was partitioned learns only later that the VM has failed over.
+const staleTime = 10 * time.Second
+
+// awaitName reports whether the node has no VM of that name.
+func (d *destination) awaitName(name string) bool {
+	w := d.VMs.Watch()
+	defer w.Close()
+	for timeout := time.After(staleTime); ; {
+		v, err := d.VMs.Find(name)
+		if err != nil {
+			return true
+		}
+		if !v.IsHA() {
+			return false
+		}
+		select {
+		case <-w.C:
+		case <-timeout:
+			return false
+		}
+	}
+}
+
+// clusterBaseline is the CPU baseline that the cluster has given a VM; nil for a local VM.
+func clusterBaseline(h *migrate.Hello, t *hv.Traits) *cpuid.Baseline {
+	if h.Epoch == 0 {
+		return nil
+	}
+	return t.CPU
+}
+
+// checkBaseline is hv.VM.Misses for a VM with a clusterBaseline.
+func (d *destination) checkBaseline(h *migrate.Hello, t *hv.Traits) []string {
+	own, err := d.VMs.Offer()
+	if err != nil {
+		return []string{err.Error()}
+	}
+	if why := own.Takes(*t.CPU); why != "" {
+		return []string{why + "; it can come after it was stopped and started"}
+	}
+	_, dry, err := d.VMs.DryRun(h.VM, []byte(h.Definition), t.CPU)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	defer dry.Close()
+	return dry.Misses(t)
+}
+
+func (d *destination) checkDisks(h *migrate.Hello, def *bundle.VM) (found findings) {
+	if h.Epoch != 0 && !h.SharedImages && slices.ContainsFunc(def.Disks, vm.IsSharedImage) {
+		found.add("the version of Ringo on %s would lose writes to the VM's qcow2 image on a LUN; shut the VM down and start it here", h.From)
+	}
+	for _, name := range def.BootVolumes() {
+		if err := d.Storage.CheckBootVolume(name); err != nil {
+			found.add("it boots from a volume that does not go with it: %v", err)
+		}
+	}
+	for i := range def.Disks {
+		name := def.Disks[i].Volume
+		if name == "" {
+			continue
+		}
+		if p, volume, err := d.Pools.Volume(name); err != nil {
+			found.add("%v", err)
+		} else if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == volume }) {
+			found.add("this node has a volume %s already", name)
+		} else if _, free := p.Space(); h.Disks[i] > free {
+			found.add("the volume %s needs up to %d MiB, and the pool has %d MiB free", name, h.Disks[i]>>20, free>>20)
+		}
+	}
+	return found
+}

@@ -1,0 +1,152 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"ringo/cluster/migrate"
+	"ringo/internal/wait"
+	"ringo/node/errdefs"
+	"ringo/node/store"
+	"ringo/node/vm"
+)
+
+const (
+	// askTime is the timeout of a question to the destination, and the pause before the next one.
+	askTime = 2 * time.Second
+	// ackPause is the longest pause between two attempts to send an ack.
+	ackPause = time.Minute
+)
+
+// ask opens a connection for one question.
+func ask(dial Dialer, question func(io.ReadWriter) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), askTime)
+	defer cancel()
+	conn, err := dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	return question(conn)
+}
+
+// resolveInDoubt asks the destination whether the VM runs there. It returns with an answer, or when
+// this node powers off and the VM, which may be nil, has stopped. Until then the VM must not run here.
+func (m *Manager) resolveInDoubt(v *vm.VM, dial Dialer, r *store.Migration) (runs bool, err error) {
+	for logged := false; ; logged = true {
+		err := ask(dial, func(conn io.ReadWriter) (err error) {
+			runs, err = migrate.Ask(conn, r.ID, r.Node)
+			return err
+		})
+		if err == nil {
+			return runs, nil
+		}
+		if !logged {
+			m.env.Log.Warnf("VM %s: %s does not say whether it runs there, and is asked again until it does: %v", r.VM, r.Address, err)
+		}
+		if m.env.Life.Err() != nil && (v == nil || !vm.IsOn(v.Machine().State())) {
+			return false, fmt.Errorf("%w: it is not known whether VM %s runs on %s", errdefs.ErrClosing, r.VM, r.Address)
+		}
+		time.Sleep(askTime)
+	}
+}
+
+// cleanupSource deletes a VM that runs at its destination, with its volumes. v and out may be nil.
+// After an error, the rest is deleted at the node's next start.
+func (m *Manager) cleanupSource(v *vm.VM, out *vm.Outgoing, dial Dialer, r *store.Migration) error {
+	known, err := m.records.SetStage(r.ID, store.Committed)
+	if out != nil {
+		err = errors.Join(err, out.Leave(r.Address))
+	}
+	m.env.Log.Infof("VM %s: runs on %s now", r.VM, r.Address)
+	if v != nil {
+		if failed := m.env.Editor.Delete(r.VM, store.Any); !errors.Is(failed, errdefs.ErrNoVM) {
+			err = errors.Join(err, failed)
+		}
+	}
+	if known {
+		err = errors.Join(err, m.env.Pools.DeleteVolumes(r.Volumes))
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := m.records.SetStage(r.ID, store.CleanedUp); err != nil {
+		return err
+	}
+	go m.ack(dial, r)
+	return nil
+}
+
+// ack lets the destination delete its record.
+func (m *Manager) ack(dial Dialer, r *store.Migration) {
+	for pause := askTime; ; pause = min(2*pause, ackPause) {
+		if ask(dial, func(conn io.ReadWriter) error { return migrate.Forget(conn, r.ID, r.Node) }) == nil {
+			_ = m.records.DeleteMigration(r.ID) // else the ack is sent again after a restart
+			return
+		}
+		if !wait.Sleep(m.env.Life, pause) {
+			return
+		}
+	}
+}
+
+// Recover goes on with the migrations that the node's last run has left, as far as it can without
+// the network. It is called before any VM starts. The store has dropped the definitions already.
+func (m *Manager) Recover() {
+	for _, stage := range []store.Stage{store.Receiving, store.Committed} {
+		for _, r := range m.records.Migrations(stage) {
+			err := m.env.Pools.DeleteVolumes(r.Volumes)
+			if err == nil && stage == store.Receiving {
+				err = m.records.DeleteMigration(r.ID)
+			} else if err == nil {
+				_, err = m.records.SetStage(r.ID, store.CleanedUp)
+			}
+			if err != nil {
+				m.env.Log.Errorf("VM %s: is not on this node, and something of it is left: %v", r.VM, err)
+			}
+		}
+	}
+	for _, r := range m.records.Migrations(store.Received) {
+		m.target.Taken(r.ID)
+	}
+	for _, r := range m.records.Migrations(store.InDoubt) {
+		if v, err := m.env.VMs.Find(r.VM); err == nil {
+			m.env.VMs.MarkInDoubt(v)
+			m.env.Log.Warnf("VM %s: was about to move to %s when this node ended; it starts here when that node has said that it does not run there", r.VM, r.Address)
+		}
+	}
+}
+
+// FollowUp is the part of Recover that needs other nodes. Only its first call counts.
+func (m *Manager) FollowUp(dialer func(address string) Dialer) {
+	m.followUp.Do(func() {
+		for _, r := range m.records.Migrations(store.InDoubt) {
+			go m.recoverInDoubt(dialer(r.Address), &r)
+		}
+		for _, r := range m.records.Migrations(store.CleanedUp) {
+			go m.ack(dialer(r.Address), &r)
+		}
+	})
+}
+
+// recoverInDoubt deletes a VM that runs at its destination, and lets any other start here.
+func (m *Manager) recoverInDoubt(dial Dialer, r *store.Migration) {
+	defer m.env.Log.Recover("the search for VM " + r.VM)
+	runs, err := m.resolveInDoubt(nil, dial, r)
+	if err != nil {
+		return
+	}
+	v, _ := m.env.VMs.Find(r.VM)
+	if runs {
+		err = m.cleanupSource(v, nil, dial, r)
+	} else if err = m.records.DeleteMigration(r.ID); v != nil {
+		err = errors.Join(err, m.env.VMs.ClearInDoubt(v))
+	}
+	if err != nil {
+		m.env.Log.Errorf("VM %s: %v", r.VM, err)
+	}
+}

@@ -1,0 +1,133 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"ringo/cluster/migrate"
+	"ringo/node/log"
+	"ringo/node/store"
+	"ringo/node/vm"
+)
+
+// Options are those of one live migration.
+type Options struct {
+	migrate.Options
+	To    string // address of the destination
+	Check bool   // only run the precheck
+}
+
+// Migrate sends a running local VM to another node, with its definition and its local disks. An
+// error of the type migrate.Obstacles has all that the precheck has found. After any error but
+// errdefs.ErrClosing the VM is here as before.
+func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Options) error {
+	v, err := m.env.VMs.Find(name)
+	if err != nil {
+		return err
+	}
+	if v.IsHA() {
+		return fmt.Errorf("VM %s: %w, which moves it by itself", name, vm.ErrHA)
+	}
+	return m.begin(ctx, v, 0, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
+		r := &store.Migration{ID: h.ID, VM: name, Stage: store.InDoubt, Address: o.To}
+		for _, i := range slices.Sorted(maps.Keys(h.Disks)) {
+			if volume := v.Definition().Disks[i].Volume; volume != "" {
+				r.Volumes = append(r.Volumes, volume)
+			}
+		}
+		o.Last = func(destination string) error {
+			r.Node = destination
+			return m.records.AddMigration(*r)
+		}
+		o.Stood = func(t time.Duration) {
+			v.Log().Logf(log.LevelInfo, "VM %s: stood still for %v on its way", name, t.Round(100*time.Microsecond))
+		}
+		err := migrate.Send(ctx, conn, *h, out.Departure, o.Options)
+		if errors.Is(err, migrate.ErrUnknown) {
+			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stands still until %s has said whether it runs there", name, err, o.To)
+			runs, unresolved := m.resolveInDoubt(v, dial, r)
+			if unresolved != nil {
+				return errors.Join(err, unresolved)
+			}
+			if runs {
+				err = nil
+			}
+		}
+		if err != nil {
+			return errors.Join(err, m.abort(v, out, r, err))
+		}
+		return m.cleanupSource(v, out, dial, r)
+	})
+}
+
+// MigrateHA sends a running HA VM, which this node has in an epoch, to another node. commit is
+// that of migrate.Options: it proposes the entry of the cluster log. From that call on, only the
+// cluster says where the VM runs. After an earlier error it runs on here.
+func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial Dialer, o Options, commit func(context.Context, error) error) error {
+	v, err := m.env.VMs.Find(name)
+	if err != nil {
+		return err
+	}
+	if !v.IsHA() {
+		return fmt.Errorf("VM %s: the cluster does not have it", name)
+	}
+	return m.begin(ctx, v, epoch, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
+		proposed := false
+		o.Commit = func(ctx context.Context, why error) error {
+			proposed = true
+			return commit(ctx, why)
+		}
+		o.Stood = func(t time.Duration) {
+			m.env.Log.Infof("VM %s: stood still for some %v until the cluster had it on %s", name, t.Round(100*time.Microsecond), o.To)
+		}
+		err := migrate.Send(ctx, conn, *h, out.AwaitCluster(), o.Options)
+		if err != nil {
+			v.Log().Logf(log.LevelWarn, "VM %s: does not move: %v", name, err)
+		}
+		if err != nil && !proposed {
+			m.env.VMs.HA().Run(v)
+		}
+		return err
+	})
+}
+
+// begin connects, and then runs either the precheck or send.
+func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer, o Options, send func(io.ReadWriter, *migrate.Hello, *vm.Outgoing) error) error {
+	h, err := m.hello(v)
+	if err != nil {
+		return err
+	}
+	h.Epoch = epoch
+	conn, err := dial(ctx)
+	if err != nil {
+		return fmt.Errorf("VM %s: move to %s: %w", v.Name(), o.To, err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if o.Check {
+		return migrate.Check(conn, *h)
+	}
+	out, err := v.Depart(slices.Sorted(maps.Keys(h.Disks)))
+	if err != nil {
+		return err
+	}
+	v.Log().Logf(log.LevelInfo, "VM %s: moves to %s", v.Name(), o.To)
+	return send(conn, h, out)
+}
+
+// abort lets a VM run on here whose migration has failed.
+func (m *Manager) abort(v *vm.VM, out *vm.Outgoing, r *store.Migration, why error) error {
+	v.Log().Logf(log.LevelWarn, "VM %s: stays here: %v", v.Name(), why)
+	err := out.Stay()
+	if r.Node != "" { // the record was stored
+		if err := m.records.DeleteMigration(r.ID); err != nil {
+			v.Log().Logf(log.LevelWarn, "VM %s: after a restart this node will ask %s once more for it: %v", v.Name(), r.Address, err)
+		}
+	}
+	return errors.Join(err, out.ShutDownIfClosing())
+}

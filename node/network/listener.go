@@ -1,0 +1,126 @@
+package network
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+
+	"ringo/api/bundle"
+)
+
+// listener accepts connections to a port on all networks of a role, also on those that are added
+// later.
+type listener struct {
+	manager *Manager
+	role    bundle.Role
+	port    uint16
+	conns   chan net.Conn
+	done    chan struct{}
+
+	mu     sync.Mutex
+	parts  []net.Listener
+	closed bool
+}
+
+// Listen takes TCP connections to a port on all networks that have the role.
+func (m *Manager) Listen(role bundle.Role, port uint16) (net.Listener, error) {
+	list := m.withRole(role)
+	if len(list) == 0 {
+		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role %s", ErrNoAddress, role)
+	}
+	d := &listener{manager: m, role: role, port: port, conns: make(chan net.Conn), done: make(chan struct{})}
+	m.mu.Lock()
+	m.listeners = append(m.listeners, d)
+	m.mu.Unlock()
+	for _, w := range list {
+		if err := d.open(w); err != nil {
+			_ = d.Close()
+			return nil, err
+		}
+	}
+	return d, nil
+}
+
+// extendListeners opens the existing listeners on a new network.
+func (m *Manager) extendListeners(w *Network) {
+	m.mu.Lock()
+	listeners := slices.Clone(m.listeners)
+	m.mu.Unlock()
+	for _, d := range listeners {
+		if w.stack == nil || !w.def.Has(d.role) {
+			continue
+		}
+		if err := d.open(w); err != nil {
+			m.env.Log.Errorf("%v", err)
+		}
+	}
+}
+
+// open listens on one more network.
+func (d *listener) open(w *Network) error {
+	l, err := w.stack.Listen(d.port)
+	if err != nil {
+		return fmt.Errorf("port %d on network %s: %w", d.port, w.Name, err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closed {
+		return l.Close()
+	}
+	d.parts = append(d.parts, l)
+	go d.pass(l)
+	return nil
+}
+
+// pass forwards the connections of one network to Accept.
+func (d *listener) pass(l net.Listener) {
+	defer d.manager.env.Log.Recover("a network port")
+	for {
+		c, err := l.Accept()
+		if err != nil {
+			return
+		}
+		select {
+		case d.conns <- c:
+		case <-d.done:
+			_ = c.Close()
+			return
+		}
+	}
+}
+
+// Accept implements net.Listener.
+func (d *listener) Accept() (net.Conn, error) {
+	select {
+	case c := <-d.conns:
+		return c, nil
+	case <-d.done:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (d *listener) Close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closed {
+		return nil
+	}
+	d.closed = true
+	close(d.done)
+	for _, l := range d.parts {
+		_ = l.Close()
+	}
+	d.manager.mu.Lock()
+	defer d.manager.mu.Unlock()
+	d.manager.listeners = slices.DeleteFunc(d.manager.listeners, func(o *listener) bool { return o == d })
+	return nil
+}
+
+// Addr implements net.Listener. It is that of the first network.
+func (d *listener) Addr() net.Addr {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.parts[0].Addr()
+}

@@ -1,0 +1,101 @@
+package network
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/network/ether"
+)
+
+// randomMAC is a locally administered unicast address.
+func randomMAC() (m ether.MAC) {
+	_, _ = rand.Read(m[:]) // it never fails
+	m[0] = m[0]&^1 | 2
+	return m
+}
+
+// AssignMACs writes an address into the NICs of a changed ringo.yaml that have none: the one
+// that the NIC has had, or a random one. It leaves alone a NIC that keeps the address made of
+// its VM's name. next is the parsed t, and the result says whether t was changed.
+func AssignMACs(t *settings.Tree, last, next []bundle.VM) (changed bool) {
+	taken := map[string]bool{}
+	for _, v := range next {
+		for _, c := range v.NICs {
+			taken[c.MAC] = true
+		}
+	}
+	before := map[string]*bundle.VM{}
+	for i := range last {
+		before[last[i].Name] = &last[i]
+	}
+	for i := range next {
+		v := &next[i]
+		for i, mac := range inheritedMACs(before[v.Name], v, taken) {
+			if v.NICs[i].MAC != "" || mac == macText(v, i) {
+				continue
+			}
+			if mac == "" {
+				mac = randomMAC().String()
+			}
+			t.SetIn("vms", v.Name, "nics", i, "mac", mac)
+			changed = true
+		}
+	}
+	return changed
+}
+
+// inheritedMACs gives, for each NIC without an address, that of the NIC which it was: the one
+// that has not changed, else the next on the same VLAN or network, else the one at its position.
+// last is nil for a new VM.
+func inheritedMACs(last, next *bundle.VM, taken map[string]bool) []string {
+	macs := make([]string, len(next.NICs))
+	if last == nil {
+		return macs
+	}
+	network := func(was, is int) bool { return last.NICs[was].Network == next.NICs[is].Network }
+	vlan := func(was, is int) bool { return network(was, is) && last.NICs[was].VLAN == next.NICs[is].VLAN }
+	for _, same := range []func(was, is int) bool{
+		func(was, is int) bool { return len(last.NICs) == len(next.NICs) && was == is && vlan(was, is) },
+		vlan,
+		network,
+		func(was, is int) bool { return was == is },
+	} {
+		for is := range macs {
+			for was := 0; was < len(last.NICs) && macs[is] == "" && next.NICs[is].MAC == ""; was++ {
+				if mac := macText(last, was); same(was, is) && !taken[mac] && !slices.Contains(macs, mac) {
+					macs[is] = mac
+				}
+			}
+		}
+	}
+	return macs
+}
+
+func macText(v *bundle.VM, i int) string {
+	mac, _ := MACOf(v, i) // the definition was checked
+	return mac.String()
+}
+
+// MACOf is the address of NIC i of a VM: the one in its definition, else one that is derived from
+// the VM's name.
+func MACOf(v *bundle.VM, i int) (m ether.MAC, err error) {
+	if s := v.NICs[i].MAC; s != "" {
+		a, err := net.ParseMAC(s)
+		copy(m[:], a)
+		return m, err
+	}
+	return derivedMAC(fmt.Sprintf("ringo network card %d of %s", i, v.Name)), nil
+}
+
+// derivedMAC is a locally administered address, always the same for the same text.
+func derivedMAC(text string) (m ether.MAC) {
+	sum := sha256.Sum256([]byte(text))
+	copy(m[:], sum[:])
+	m[0] = m[0]&^1 | 2
+	return m
+}

@@ -1,0 +1,87 @@
+package network
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"ringo/api/bundle"
+	"ringo/node/admission"
+	"ringo/node/inventory"
+	"ringo/node/log"
+)
+
+// Env is what networks need of their node.
+type Env struct {
+	Life   context.Context // ends when the node begins to power off
+	Log    *log.Log
+	Memory *admission.Controller
+	NICs   []NIC
+	Node   func() bundle.Node // its current settings
+}
+
+// Manager has the networks of a node. Any goroutine may use it.
+type Manager struct {
+	env  Env
+	nics []NIC // only Load replaces them
+
+	mu        sync.Mutex
+	networks  []*Network
+	listeners []*listener
+}
+
+// NewManager makes a manager without networks.
+func NewManager(env Env) *Manager { return &Manager{env: env, nics: env.NICs} }
+
+// Load gives the NICs the names that the inventory remembers, and makes the first networks. The
+// error says what was left out.
+func (m *Manager) Load(list []bundle.Network, records []inventory.Name) error {
+	enumerated := m.restoreNames(records)
+	networks, err := newNetworks(list, m.nics, nil)
+	m.replaceMissingNICs(networks, records, enumerated)
+	return errors.Join(err, m.start(networks))
+}
+
+// Add makes more networks.
+func (m *Manager) Add(list []bundle.Network) error {
+	networks, err := newNetworks(list, m.nics, m.List())
+	return errors.Join(err, m.start(networks))
+}
+
+func (m *Manager) start(networks []*Network) (err error) {
+	for _, w := range networks {
+		err = errors.Join(err, m.startStack(w))
+	}
+	m.mu.Lock()
+	m.networks = append(slices.Clip(m.networks), networks...)
+	m.mu.Unlock()
+	for _, w := range networks {
+		m.startLLDP(w)
+		m.extendListeners(w)
+	}
+	return err
+}
+
+// List gives the networks in the order of ringo.yaml.
+func (m *Manager) List() []*Network {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.networks
+}
+
+// NICs are those of the host, used or not.
+func (m *Manager) NICs() []NIC { return m.nics }
+
+// Linkless names the networks that have uplinks, but none with a link.
+func (m *Manager) Linkless() (names []string) {
+	for _, w := range m.List() {
+		up := func(uplink string) bool {
+			return slices.ContainsFunc(m.nics, func(c NIC) bool { return c.Name == uplink && c.Up() })
+		}
+		if len(w.Uplinks) > 0 && !slices.ContainsFunc(w.Uplinks, up) {
+			names = append(names, w.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,91 @@
+package network
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/node/inventory"
+)
+
+// withMAC gives the indexes of the NICs that have an address.
+func withMAC(nics []NIC, mac string) (all []int) {
+	for i := range nics {
+		if nics[i].MAC.String() == mac {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+// Track records which NICs the enumerated uplinks mean, and forgets the other names.
+func (m *Manager) Track(records []inventory.Name, networks []bundle.Network) []inventory.Name {
+	nics := m.nics
+	var uplinks []string
+	for _, w := range networks {
+		uplinks = append(uplinks, w.Uplinks...)
+	}
+	records = slices.DeleteFunc(records, func(r inventory.Name) bool { return !slices.Contains(uplinks, r.Name) })
+	for i, c := range nics {
+		if slices.Contains(uplinks, c.Name) && !slices.ContainsFunc(records, func(r inventory.Name) bool { return r.Name == c.Name }) {
+			all := withMAC(nics, c.MAC.String())
+			records = append(records, inventory.Name{Name: c.Name, ID: c.MAC.String(), Index: slices.Index(all, i), Count: len(all)})
+		}
+	}
+	return records
+}
+
+// restoreNames gives the NICs the names that the inventory remembers. No network may exist yet.
+// The result maps the drivers' names to those.
+func (m *Manager) restoreNames(records []inventory.Name) map[string]string {
+	nics := slices.Clone(m.nics)
+	var found []string
+	for _, c := range nics {
+		found = append(found, c.Name)
+	}
+	names, renamed := inventory.AssignNames(found, records,
+		func(mac string) []int { return withMAC(nics, mac) },
+		func(_ string, n int) string { return fmt.Sprint("eth", n) })
+	enumerated := map[string]string{}
+	for i := range nics {
+		nics[i].Name, enumerated[found[i]] = names[i], names[i]
+	}
+	if len(renamed) > 0 {
+		m.nics = nics
+		m.env.Log.Warnf("the machine's NICs have changed, and those in ringo.yaml keep their names: %s", strings.Join(renamed, ", "))
+	}
+	return enumerated
+}
+
+// replaceMissingNICs logs the uplinks whose remembered NIC is missing, and keeps the node
+// reachable wherever it would be without remembered names. A management network takes the NIC
+// that the drivers now call so, if that is free. If another network has it, the two stay apart,
+// and only the node's own port moves there.
+func (m *Manager) replaceMissingNICs(networks []*Network, records []inventory.Name, enumerated map[string]string) {
+	for _, w := range networks {
+		var other *Network
+		for _, name := range w.def.Uplinks {
+			i := slices.IndexFunc(records, func(r inventory.Name) bool { return r.Name == name })
+			if _, err := findNIC(m.nics, name); err == nil || i < 0 {
+				continue
+			}
+			m.env.Log.Errorf("network %s: %s was the NIC %s, which is missing; to use another NIC in its place, "+
+				"write that NIC's name or address from nic list in ringo.yaml, and restart the node", w.Name, name, records[i].ID)
+			nic, err := findNIC(m.nics, enumerated[name])
+			if err != nil || !w.def.Own.Any() || !w.def.Has(bundle.RoleManagement) {
+				continue
+			}
+			if user := slices.IndexFunc(networks, func(o *Network) bool { return slices.Contains(o.Uplinks, nic.Name) }); user < 0 {
+				w.addUplink(nic)
+				m.env.Log.Warnf("network %s: uses %s (%s) in the place of %s, so that the node can be managed", w.Name, nic.Name, nic.MAC, name)
+			} else if other == nil {
+				other = networks[user]
+			}
+		}
+		if other != nil && len(w.Uplinks) == 0 {
+			w.ownVia = other
+			m.env.Log.Warnf("network %s: the node's own addresses use the uplinks of network %s, so that the node can be managed; VMs do not", w.Name, other.Name)
+		}
+	}
+}

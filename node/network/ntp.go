@@ -1,0 +1,37 @@
+package network
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/network/sntp"
+)
+
+// KeepTime steers the node's clock by NTP until the node powers off.
+func (m *Manager) KeepTime(steer func(step time.Duration, perBillion int64)) {
+	defer m.env.Log.Recover("the clock's correction")
+	sntp.New(sntp.Config{
+		Servers: m.timeServers,
+		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			return m.Dial(ctx, bundle.RoleManagement, network, address)
+		},
+		Now: time.Now, Steer: steer, Log: m.env.Log.Infof,
+	}).Run(m.env.Life)
+}
+
+// timeServers are those of ringo.yaml, else those that DHCP tells of.
+func (m *Manager) timeServers() []string {
+	if list := m.env.Node().NTP; len(list) > 0 {
+		return slices.Clone(list)
+	}
+	var all []string
+	for _, w := range m.withRole(bundle.RoleManagement) {
+		for _, a := range w.stack.NTP() {
+			all = append(all, a.String())
+		}
+	}
+	return all
+}

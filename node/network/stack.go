@@ -1,0 +1,130 @@
+package network
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/network/ether"
+	"ringo/network/stack"
+	vswitch "ringo/network/switch"
+	"ringo/node/admission"
+)
+
+// OwnPort is the switch's name for the node's own port.
+const OwnPort = "node"
+
+// ErrNoAddress says that the node has no address on a network with the role.
+var ErrNoAddress = errors.New("the node has no address for this")
+
+// startStack gives the node its own addresses on a network, if it is to have any.
+func (m *Manager) startStack(w *Network) error {
+	if !w.def.Own.Any() {
+		return nil
+	}
+	own, name := &w.def.Own, m.env.Node().Name
+	say := func(format string, args ...any) { m.env.Log.Infof("network "+w.Name+": "+format, args...) }
+	mac := m.ownMAC(w, name)
+	port := OwnPort
+	if w.ownVia != nil { // that network may have a port of the node already
+		port += "@" + w.Name
+	}
+	p, err := cmp.Or(w.ownVia, w).Add(vswitch.PortConfig{
+		Name: port, MAC: mac, VLAN: uint16(own.VLAN), Priority: true,
+		Failed: func(reason any, trace []byte) {
+			m.env.Log.Errorf("network %s: the node's own port has failed inside Ringo: %v\n%s", w.Name, reason, trace)
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("network %s: the node gets no address: %w", w.Name, err)
+	}
+	s, err := stack.New(stack.Config{
+		Link: p, MAC: mac, Name: name, Log: say, Account: m.env.Memory.Account(admission.Network),
+		Addresses: own.Addresses, Gateways: own.Gateways, DNS: own.DNS, DHCP: own.DHCP, SLAAC: own.SLAAC,
+	})
+	if err != nil {
+		return errors.Join(fmt.Errorf("network %s: the node gets no address: %w", w.Name, err), p.Close())
+	}
+	w.stack = s
+	return nil
+}
+
+// ownMAC is the address of the network's first uplink, so that the node is known by the label on
+// its NIC. Without an uplink it is derived from names.
+func (m *Manager) ownMAC(w *Network, name string) ether.MAC {
+	if len(w.Uplinks) > 0 {
+		if nic, err := findNIC(m.nics, w.Uplinks[0]); err == nil {
+			return nic.MAC
+		}
+	}
+	return derivedMAC(fmt.Sprintf("ringo node %s on %s", name, w.Name))
+}
+
+// Addresses are those that the node has on the network now.
+func (w *Network) Addresses() []netip.Prefix {
+	if w.stack == nil {
+		return nil
+	}
+	return w.stack.Addresses()
+}
+
+// Roles are what the network is used for.
+func (w *Network) Roles() (all []bundle.Role) {
+	for _, r := range bundle.Roles() {
+		if w.def.Has(r) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// Addresses are the node's own on the networks of a role.
+func (m *Manager) Addresses(role bundle.Role) (all []netip.Addr) {
+	for _, w := range m.withRole(role) {
+		for _, a := range w.Addresses() {
+			all = append(all, a.Addr())
+		}
+	}
+	return all
+}
+
+// withRole lists the networks with a role on which the node has a TCP/IP stack.
+func (m *Manager) withRole(role bundle.Role) (all []*Network) {
+	for _, w := range m.List() {
+		if w.stack != nil && w.def.Has(role) {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// Dial connects to HOST:PORT by the networks of a role.
+func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	list := m.withRole(role)
+	if len(list) == 0 {
+		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role %s", ErrNoAddress, role)
+	}
+	return route(list, host).stack.Dial(ctx, network, address)
+}
+
+// route chooses the network for a host: the one with its subnet, else the first with a gateway.
+func route(list []*Network, host string) *Network {
+	to, err := netip.ParseAddr(host)
+	near := func(w *Network) bool {
+		return slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Contains(to) })
+	}
+	far := func(w *Network) bool { return len(w.def.Own.Gateways) > 0 || w.def.Own.DHCP || w.def.Own.SLAAC }
+	if i := slices.IndexFunc(list, near); err == nil && i >= 0 {
+		return list[i]
+	}
+	return list[max(0, slices.IndexFunc(list, far))]
+}

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/node/admission"
+	"ringo/node/inventory"
+	"ringo/node/log"
+	"ringo/node/migration"
+	"ringo/node/network"
+	"ringo/node/snapshot"
+	"ringo/node/storage"
+	"ringo/node/storage/hostdisk"
+	"ringo/node/storage/san"
+	"ringo/node/store"
+	"ringo/node/vm"
+)
+
+// Node is one machine and its VMs. Any goroutine may use it and its parts.
+type Node struct {
+	Log        *log.Log
+	Memory     *admission.Controller
+	Config     *store.Config
+	Disks      *hostdisk.Disks
+	Pools      *storage.Pools
+	Images     *storage.Images
+	SAN        *san.Manager
+	Networks   *network.Manager
+	VMs        *vm.Manager
+	HA         *vm.HA
+	Editor     *vm.Editor
+	Snapshots  *snapshot.Manager
+	Migrations *migration.Manager
+
+	host      Host
+	started   time.Time
+	life      context.Context // ends when the node begins to power off
+	inventory inventory.Current
+	syslog    sync.Once
+	updating  sync.Mutex // guards the boot medium
+
+	mu      sync.Mutex
+	closers []func()
+}
+
+// New makes a node without VMs.
+func New(h Host) (*Node, error) {
+	if err := h.check(); err != nil {
+		return nil, err
+	}
+	life, end := context.WithCancel(context.Background())
+	n := &Node{Log: log.New(), host: h, started: time.Now(), life: life}
+	h.HV.Log = n.Log.Infof
+	n.Memory = admission.New(h.Memory, func() uint64 { return n.VMs.Held() }, h.Runtime)
+	n.Config = store.New(n.Log)
+	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
+	n.Disks = hostdisk.New(h.Disks, &n.inventory)
+	n.Pools = storage.NewPools(n.Disks, n.Memory)
+	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)
+	backends := storage.NewBackends(n.Pools, h.HV.Frames)
+	dial := h.DialSAN
+	if dial == nil {
+		dial = n.dialer(bundle.RoleStorage)
+	}
+	n.SAN = san.NewManager(san.Env{Life: life, Log: n.Log, Bundle: n.Config.Bundle, Dial: dial})
+	n.VMs = vm.NewManager(vm.Env{
+		HV: h.HV, Log: n.Log, Memory: n.Memory, Storage: backends, SAN: n.SAN, Networks: n.Networks, Config: n.Config,
+		Life: life, EndLife: end,
+	})
+	n.HA = n.VMs.HA()
+	n.Editor = &vm.Editor{VMs: n.VMs, Extend: n.extend, Applied: n.trackDevices}
+	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools})
+	n.Editor.HasSnapshots = n.Snapshots.MayExist
+	n.Migrations = migration.New(migration.Env{
+		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: backends,
+		Snapshots: n.Snapshots.Count,
+	})
+	return n, nil
+}
+
+func (n *Node) dialer(role bundle.Role) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		return n.Networks.Dial(ctx, role, network, address)
+	}
+}
+
+// Load takes over a bundle, with the changes that the node has stored. It is called once. What this
+// machine cannot have is left out, and the error says why.
+func (n *Node) Load(b *bundle.Bundle) error {
+	err := n.Config.Load(b, n.Disks, &n.inventory)
+	b = n.Config.Bundle()
+	n.Log.SetLevel(log.ParseLevel(b.Node.LogLevel))
+	for _, p := range b.Notes {
+		n.Log.Warnf("%v", p)
+	}
+	err = errors.Join(err, n.Networks.Load(b.Networks, n.inventory.Get().NICs), n.Pools.Add(b.Pools), n.VMs.Load(b))
+	tx := n.Config.Lock()
+	n.trackDevices(tx)
+	tx.Unlock()
+	n.Migrations.Recover()
+	if n.host.SteerClock != nil {
+		go n.Networks.KeepTime(n.host.SteerClock)
+	}
+	n.startSyslog()
+	go n.watchProblems()
+	n.VMs.Notify()
+	return err
+}
+
+// startSyslog sends the log from now on, if there is a server for it.
+func (n *Node) startSyslog() {
+	server := func() bundle.Syslog { return n.Config.Node().Syslog }
+	if server() == (bundle.Syslog{}) {
+		return
+	}
+	n.syslog.Do(func() {
+		s := &log.Syslog{Log: n.Log, Name: n.Config.Node().Name, Server: server, Dial: n.dialer(bundle.RoleManagement)}
+		go s.Run(n.life)
+	})
+}
+
+// Uptime is how long ago the node was made.
+func (n *Node) Uptime() time.Duration { return time.Since(n.started) }
+
+// TSCHz is the frequency of the ticks in hv.Stats.
+func (n *Node) TSCHz() uint64 { return n.host.HV.TSCHz }
+
+// Autostart starts the VMs that have autostart, and returns when it is through.
+func (n *Node) Autostart() {
+	defer n.Log.Recover("the start of the VMs")
+	// Two records tell of VMs that the node has given away: its store, and its cluster log, which
+	// may lie in any pool.
+	if n.VMs.First() != nil && n.Config.Store().Err() != nil && slices.ContainsFunc(n.Pools.List(), (*storage.Pool).Unreadable) {
+		n.Log.Errorf("no VM starts by itself: neither the settings nor a pool can be read, so the node cannot tell which VMs of its bundle run elsewhere by now; start by hand those that do not")
+		return
+	}
+	n.VMs.Autostart()
+}

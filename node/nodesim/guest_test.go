@@ -1,0 +1,265 @@
+package nodesim
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/hv"
+	"ringo/node/vm"
+	"ringo/storage/block"
+)
+
+const (
+	blockSize = 512
+	// A guest writes to so many places in turn, each under a qcow2 L2 table of its own.
+	slots    = 24
+	slotSize = 64 << 10
+	// Before every so many writes it discards the place, so that the disk keeps allocating.
+	discardEvery = 5
+	// writeEvery is a time that no timer of a node shares, so that the guest does not act at
+	// the instant at which its VM is frozen: unlike a virtio device, it would not be waited for.
+	writeEvery = 997*time.Millisecond + 31
+)
+
+// guest is the model of what runs in a VM, and the judge of its first disk. Its memory is the
+// VM's second disk, which lies in RAM and so goes wherever the VM's memory goes.
+type guest struct {
+	w    *world
+	name string
+	seen []instance // at the last change
+
+	mu      sync.Mutex
+	content content
+	last    uint64               // number of the last write that was begun
+	flushed uint64               // and of the last that was flushed
+	stored  uint64               // and of the last that it has noted in its memory
+	runs    map[instance]*runner // all that ever ran
+	resting bool                 // it does nothing, for a snapshot or a revert
+}
+
+// content says which numbers each slot may hold: that of the last flushed write, and those of
+// later writes whose result is unknown. nil allows anything, as after a discard.
+type content [slots][]uint64
+
+// instance is one start of a VM on one node.
+type instance struct {
+	vm     *vm.VM
+	starts uint64
+	boot   *boot
+	on     *machine
+}
+
+// runner is the guest in one instance.
+type runner struct{ busy, checked bool }
+
+func (w *world) newGuest(name string) *guest {
+	g := &guest{w: w, name: name, runs: map[instance]*runner{}}
+	for i := range g.content {
+		g.content[i] = []uint64{0}
+	}
+	w.guests = append(w.guests, g)
+	return g
+}
+
+// running gives the instances of the VM that run now. One that has powered off keeps its state
+// while it closes its disks, but has no vCPUs.
+func (g *guest) running() (all []instance) {
+	for _, m := range g.w.machines {
+		if b := m.up.Load(); b != nil {
+			if v, err := b.node.VMs.Find(g.name); err == nil && v.Status().State == hv.StateRunning && v.Machine().CPUStats() != nil {
+				all = append(all, instance{v, v.Status().Starts, b, m})
+			}
+		}
+	}
+	return all
+}
+
+func (i instance) runs() bool {
+	s := i.vm.Status()
+	return i.on.up.Load() == i.boot && s.State == hv.StateRunning && s.Starts == i.starts
+}
+
+// checkInstances is called whenever a VM has changed its state. A guest that is started or
+// resumed writes at once.
+func (w *world) checkInstances() {
+	for _, g := range w.guests {
+		all := g.running()
+		if len(all) > 1 {
+			w.failf("%s runs on %s and on %s", g.name, all[0].on.name, all[1].on.name)
+		}
+		if !slices.Equal(all, g.seen) {
+			g.seen = all
+			g.tick()
+		}
+	}
+}
+
+// tick lets the guest write.
+func (g *guest) tick() {
+	all := g.running()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, i := range all {
+		if g.runs[i] == nil {
+			g.w.logf("%s runs on %s", g.name, i.on.name)
+			g.runs[i] = &runner{}
+		}
+		if r := g.runs[i]; !r.busy && !g.resting {
+			r.busy = true
+			g.w.cleanup.Go(func() {
+				g.step(i, r)
+				g.mu.Lock()
+				defer g.mu.Unlock()
+				r.busy = false
+			})
+		}
+	}
+}
+
+// step writes a block and then reads the one that it will overwrite next; a new instance reads
+// all first. The write comes first, so that it is what a lost path catches under way.
+func (g *guest) step(i instance, r *runner) {
+	if g.name == disklessVM {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.flushed++ // a sign of life
+		return
+	}
+	disk, memory := i.vm.Backends().Disk(0), i.vm.Backends().Disk(1)
+	if disk == nil || !g.checkMemory(i, memory) {
+		return
+	}
+	for slot := 0; slot < slots && !r.checked; slot++ {
+		if !g.checkSlot(i, disk, slot) {
+			return
+		}
+	}
+	r.checked = true
+	if n, ok := g.write(i, disk, memory); ok {
+		g.checkSlot(i, disk, int((n+1)%slots))
+	}
+}
+
+// write writes and flushes the next block.
+func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
+	g.mu.Lock()
+	g.last++
+	n, slot := g.last, g.last%slots
+	discards := n%discardEvery == 0
+	if discards {
+		g.content[slot] = nil
+	} else if g.content[slot] != nil {
+		g.content[slot] = append(g.content[slot], n)
+	}
+	g.mu.Unlock()
+	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slot * slotSize, Length: slotSize}) != nil || !i.runs()) {
+		return 0, false
+	}
+	if block.WriteAt(disk, g.encode(n), slot*slotSize) != nil || !i.runs() || block.Sync(disk) != nil || !i.runs() {
+		return 0, false
+	}
+	stored := memory != nil && block.WriteAt(memory, g.encode(n), 0) == nil && i.runs()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.content[slot], g.flushed = []uint64{n}, n; stored {
+		g.stored = n
+	}
+	return n, true
+}
+
+// checkMemory fails a VM that goes on from memory which is not its latest.
+func (g *guest) checkMemory(i instance, memory block.Disk) bool {
+	if memory == nil {
+		return true
+	}
+	data := make([]byte, blockSize)
+	if block.ReadAt(memory, data, 0) != nil || !i.runs() {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if n, _ := g.decode(data); n != 0 && n < g.stored {
+		g.w.failf("%s runs on %s with the memory of write %d, after write %d", g.name, i.on.name, n, g.stored)
+	}
+	return true
+}
+
+// checkSlot reads a slot. What it finds must stay: after the first read of a new instance, no
+// write of an earlier one may land.
+func (g *guest) checkSlot(i instance, disk block.Disk, slot int) bool {
+	data := make([]byte, blockSize)
+	if block.ReadAt(disk, data, uint64(slot)*slotSize) != nil || !i.runs() {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	n, ok := g.decode(data)
+	switch may := g.content[slot]; {
+	case may == nil:
+	case !ok:
+		g.w.failf("%s on %s reads a block that it has not written, in slot %d", g.name, i.on.name, slot)
+	case !slices.Contains(may, n):
+		g.w.failf("%s on %s reads write %d in slot %d, which must hold one of %v", g.name, i.on.name, n, slot, may)
+	case n != may[0] && g.volatile():
+		// It was read from a cache, and a power cut may still take it.
+	default:
+		g.content[slot] = []uint64{n}
+	}
+	return true
+}
+
+// volatile reports whether the disk keeps tables in memory until a flush.
+func (g *guest) volatile() bool { return g.name != rawVM }
+
+func (g *guest) encode(n uint64) []byte {
+	data := make([]byte, blockSize)
+	binary.LittleEndian.PutUint64(data, n)
+	copy(data[8:], g.name)
+	binary.LittleEndian.PutUint32(data[blockSize-4:], crc32.ChecksumIEEE(data[:blockSize-4]))
+	return data
+}
+
+// decode gives the number of a block of this guest; 0 for zeros.
+func (g *guest) decode(data []byte) (n uint64, ok bool) {
+	n = binary.LittleEndian.Uint64(data)
+	return n, slices.Equal(data, g.encode(n)) || slices.Equal(data, make([]byte, blockSize))
+}
+
+// writes gives the number of the last flushed write.
+func (g *guest) writes() uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.flushed
+}
+
+// rest keeps the guest from its disk while f runs, which may change what the disk must hold.
+func (g *guest) rest(f func(c *content)) {
+	g.mu.Lock()
+	g.resting = true
+	g.mu.Unlock()
+	for g.busy() {
+		time.Sleep(writeEvery)
+	}
+	c := g.content
+	f(&c)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.content, g.resting = c, false
+	for _, r := range g.runs {
+		r.checked = false
+	}
+}
+
+func (g *guest) busy() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, r := range g.runs {
+		if r.busy {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,105 @@
+package nodesim
+
+import (
+	"os"
+	"regexp"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/internal/deterministic"
+	"ringo/internal/tier"
+)
+
+// without is an edit of a file of the project.
+func without(file, old, new string) deterministic.Edit {
+	return deterministic.Edit{File: "../../" + file, Old: old, New: new}
+}
+
+// knownFaults are the worst faults that the cluster has had, as edits that take their fixes out.
+var knownFaults = []struct {
+	name  string
+	edits []deterministic.Edit
+}{
+	{"a live migration loses writes to a qcow2 image", []deterministic.Edit{
+		without("node/vm/sharedimage.go", `return d.SAN != "" && d.Format`, `return false && d.Format`),
+	}},
+	{"a protected VM returns from the bundle", []deterministic.Edit{
+		without("api/server/cluster.go", `WouldReturn(in.Name); why != ""`, `WouldReturn(in.Name); why == "never"`),
+		without("node/vm/ha.go", `!v.IsHA() && c != nil &&`, `false && c != nil &&`),
+	}},
+	{"the cluster adopts a VM that has arrived in part", []deterministic.Edit{
+		without("node/vm/hastate.go", ` || s.incoming == nil ||`, ` ||`),
+	}},
+	{"a reservation that an array has dropped stays lost", []deterministic.Edit{
+		without("node/storage/san/reservation.go", "\tu.disk.OnFenced(r.lost)\n", ""),
+	}},
+	{"two VMs use one LUN", []deterministic.Edit{
+		without("cluster/member/vms.go", `v.Name); user != ""`, `v.Name); user == "never"`),
+		without("cluster/member/fence.go", `vm); other != ""`, `vm); other == "never"`),
+	}},
+	{"a read error counts as the end of a pool's journal", []deterministic.Edit{
+		without("storage/pool/read.go", "\t\t\tc[side].err = a.failed\n", "\t\t\ta.failed = nil\n"),
+	}},
+	{"the memory of an abandoned migration is resumed", []deterministic.Edit{
+		without("node/vm/hastate.go", ` || s.from != from`, ``),
+		without("cluster/member/migrate.go", ` && x.Previous == epoch`, ``),
+	}},
+	{"a node without paths keeps its VMs", []deterministic.Edit{
+		without("cluster/member/session.go", "\ts.work.Go(func() { s.watchPaths(life) })\n", ""),
+	}},
+	{"a migrated VM never releases its reservation", []deterministic.Edit{
+		without("node/storage/san/reservation.go", "\treturn block.NewHandle(u.disk, false, r.close), nil",
+			"\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n\treturn block.NewHandle(u.disk, false, r.close), nil"),
+	}},
+	{"a second quorum disk disarms the tie-break", []deterministic.Edit{
+		without("cluster/member/tie.go", `p.TieBreak && p.Unit != unit`, `false`),
+		without("cluster/core/tie.go", `const recheck = 50 * beat`, `const recheck = 5000000 * beat`),
+	}},
+	// These two were never in a release. They show that fencing and clock drift are tested.
+	{"LUNs are not fenced", []deterministic.Edit{
+		without("cluster/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),
+	}},
+	{"a lease has no margin for clock drift", []deterministic.Edit{
+		without("cluster/core/core.go", "o.Margin = o.Lease / 30", "o.Margin = 1"),
+	}},
+}
+
+func TestKnownFaultsFitTheSource(t *testing.T) {
+	for _, f := range knownFaults {
+		for _, e := range f.edits {
+			text, err := os.ReadFile(e.File)
+			require.NoError(t, err, f.name)
+			_, err = e.Apply(string(text))
+			require.NoError(t, err, f.name)
+		}
+	}
+}
+
+// TestKnownFaultsAreFound tests the simulation: for each fault, a seed must fail that passes with
+// the fix.
+func TestKnownFaultsAreFound(t *testing.T) {
+	tier.SoakOnly(t)
+	fixed, finding := build(t), regexp.MustCompile("BROKEN: .*")
+	for _, f := range knownFaults {
+		t.Run(f.name, func(t *testing.T) {
+			s := build(t, f.edits...)
+			var found sync.Once
+			eachSeed(1, number(t, "RINGO_NODE_SEEDS", 5000), func(seed uint64) bool {
+				history, _ := s.run(seed)
+				line := finding.FindString(history)
+				if line == "" {
+					return true
+				}
+				if _, err := fixed.run(seed); err != nil {
+					t.Errorf("seed %d fails with the fix too", seed)
+					return true
+				}
+				found.Do(func() { t.Logf("seed %d: %s", seed, line) })
+				return false
+			})
+			found.Do(func() { t.Error("no seed shows it") })
+		})
+	}
+}

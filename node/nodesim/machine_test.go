@@ -1,0 +1,181 @@
+package nodesim
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+	"ringo/api/server"
+	"ringo/api/v1"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/node"
+	"ringo/node/nodetest"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/medium"
+	"ringo/storage/ram"
+)
+
+const (
+	mib     = 1 << 20
+	apiPort = 443
+	// latency is from one machine to another.
+	latency = time.Millisecond
+	// maxDrift is just below what the margin of a lease allows.
+	maxDrift = 0.033
+)
+
+// machine is a server that keeps its disks from boot to boot.
+type machine struct {
+	w        *world
+	name     string
+	address  netip.Addr
+	config   string
+	hardware *nodetest.Machine
+	drift    float64
+	disks    []*disk    // of the pool and of the settings
+	medium   block.Disk // that it boots from
+	api      *client.Client
+
+	up    atomic.Pointer[boot] // nil without power
+	power chan struct{}        // held while it boots or loses the power
+	boots []*boot
+}
+
+// boot is what a machine runs from one start to the next.
+type boot struct {
+	node   *node.Node
+	member *member.Member
+	host   *host
+	end    context.CancelFunc
+	off    time.Time // when it lost its power
+}
+
+func (w *world) newMachine(i int, config string) *machine {
+	m := &machine{
+		w: w, name: string(rune('a' + i)), address: netip.AddrFrom4([4]byte{10, 0, 0, byte(1 + i)}),
+		hardware: nodetest.NewMachine(w.t, 64*mib), power: make(chan struct{}, 1),
+	}
+	m.config = fmt.Sprintf(config, m.name)
+	m.drift = pick(w, []float64{-maxDrift, 0, maxDrift})
+	m.disks = []*disk{newDisk(16*mib, w.rand.Uint64()), newDisk(1*mib, w.rand.Uint64())}
+	m.medium = ram.NewBytes(bytes.Clone(w.medium), false)
+	m.hardware.Host.Disks = []hostdisk.Disk{
+		{Name: "sda", Driver: "ram", Disk: m.disks[0]},
+		{Name: "sdb", Driver: "ram", Disk: m.disks[1]},
+		{Name: "sdc", Driver: "ram", Disk: m.medium},
+	}
+	w.logf("the clock of %s drifts by %v", m.name, m.drift)
+	c := w.admin
+	c.Address, c.Node = m.address.String(), m.name
+	m.api = client.New(c)
+	return m
+}
+
+// start boots the machine as cmd/ringo does, unless it is up. Its disks may fail meanwhile.
+func (m *machine) start() {
+	m.power <- struct{}{}
+	defer func() { <-m.power }()
+	if m.up.Load() != nil {
+		return
+	}
+	w := m.w
+	w.logf("%s boots", m.name)
+	b := &boot{host: w.net.powerOn(m.address, latency)}
+	m.hardware.Host.Slot = m.bootLoader()
+	m.hardware.Host.DialSAN = b.host.dial
+	m.hardware.Host.Restart = func() { w.background(func() { m.restart(b) }) }
+	b.node, _ = m.hardware.NewNode(w.t, m.config) // it logs what it lacks
+	first := len(m.boots) == 0
+	if first {
+		require.NoError(w.t, b.node.Pools.List()[0].Create(true))
+	}
+	keys, err := w.keys.Node(m.name)
+	require.NoError(w.t, err)
+	b.member, _ = member.New(member.Config{
+		Node: b.node, Keys: keys, CPUs: 2, Drift: m.drift,
+		Listen:  func() (net.Listener, error) { return b.host.listen(member.Port), nil },
+		Dial:    func(ctx context.Context, address string) (net.Conn, error) { return b.host.dial(ctx, "tcp", address) },
+		Packets: func() (heartbeat.Socket, error) { return nil, errors.New("no heartbeats") }, // nothing depends on them
+		Place: func() state.Place {
+			return state.Place{Addresses: []string{m.address.String()}, API: []string{m.address.String()}}
+		},
+	})
+	var life context.Context
+	life, b.end = context.WithCancel(context.Background())
+	s := server.New(server.Config{Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.dial, Machine: v1.Machine{Backend: "fake"}})
+	listener := b.host.listen(apiPort)
+	w.cleanup.Go(func() { _ = s.Serve(life, listener) })
+	if !first {
+		w.cleanup.Go(b.node.Autostart)
+	}
+	w.cleanup.Go(func() { b.node.Prove(b.member.Sound) })
+	changes := b.node.VMs.Watch()
+	w.cleanup.Go(func() {
+		defer changes.Close()
+		for {
+			select {
+			case <-changes.C:
+				time.Sleep(time.Nanosecond) // one without a lease is paused before its first instruction
+				w.checkInstances()
+			case <-life.Done():
+				return
+			}
+		}
+	})
+	m.boots = append(m.boots, b)
+	m.up.Store(b)
+}
+
+// stateless reports whether a restart takes the machine's settings.
+func (m *machine) stateless() bool { return !strings.Contains(m.config, "state:") }
+
+// bootLoader chooses the image as GRUB does: one that is on trial is started once.
+func (m *machine) bootLoader() (slot string) {
+	disk, err := medium.Open(m.medium)
+	require.NoError(m.w.t, err)
+	slot, _ = disk.Next()
+	usual, _ := disk.Usual()
+	require.NoError(m.w.t, disk.Keep(slices.Index(medium.Slots[:], usual)))
+	return slot
+}
+
+// cutPower ends the machine at this instant. What it ran is cleaned up out of everybody's sight.
+func (m *machine) cutPower() {
+	m.power <- struct{}{}
+	defer func() { <-m.power }()
+	b := m.up.Swap(nil)
+	if b == nil {
+		return
+	}
+	m.w.logf("%s loses its power", m.name)
+	b.off = time.Now()
+	b.host.powerOff()
+	m.hardware.CutPower()
+	for _, d := range m.disks {
+		d.cutPower()
+	}
+	b.end()
+	m.w.cleanup.Go(func() { _ = b.node.Close() })
+}
+
+// restart is what a boot asks of its machine when it has ended in good order.
+func (m *machine) restart(b *boot) {
+	if m.up.Load() == b {
+		m.cutPower()
+		time.Sleep(2 * time.Second)
+		m.start()
+	}
+}

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// ErrStillOn says that the machine did not power off when told to.
+var ErrStillOn = errors.New("the machine did not turn off; all VMs are off, so its power may be cut")
+
+// PowerOff shuts all guests down and powers the machine off. It returns only if the machine stays
+// on, or if ctx ends first; the node then goes on with the VMs that still run.
+func (n *Node) PowerOff(ctx context.Context) error {
+	return n.shutDown(ctx, "powering off", n.host.PowerOff)
+}
+
+// Restart is PowerOff with a reboot.
+func (n *Node) Restart(ctx context.Context) error {
+	if n.host.Restart == nil {
+		return fmt.Errorf("%w: it has no way to restart the machine", ErrHost)
+	}
+	return n.shutDown(ctx, "restarting", n.host.Restart)
+}
+
+func (n *Node) shutDown(ctx context.Context, what string, last func()) error {
+	if err := n.VMs.ShutDown(ctx); err != nil {
+		return err
+	}
+	n.closeStorage()
+	n.Log.Infof("%s", what)
+	last()
+	return ErrStillOn
+}
+
+// Close powers all VMs off at once, and closes pools and config store.
+func (n *Node) Close() error {
+	defer n.closeStorage()
+	return n.VMs.Close()
+}
+
+// OnClose has a function called when all VMs are off, before the pools are closed.
+func (n *Node) OnClose(f func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.closers = append(n.closers, f)
+}
+
+func (n *Node) closeStorage() {
+	n.mu.Lock()
+	closers := n.closers
+	n.closers = nil
+	n.mu.Unlock()
+	for _, f := range closers {
+		f()
+	}
+	if err := n.Pools.Close(); err != nil {
+		n.Log.Errorf("%v", err)
+	}
+	if err := n.Config.Close(); err != nil {
+		n.Log.Errorf("the node's settings: %v", err)
+	}
+}

@@ -1,0 +1,64 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/node/health"
+)
+
+// checkTime is between two looks for problems.
+const checkTime = 5 * time.Second
+
+// Problems lists what is wrong with host memory, pools, LUNs and the disks of VMs now.
+func (n *Node) Problems() (all []health.Problem) {
+	if n.Memory.Usage().Shortage() != nil {
+		all = append(all, health.Problem{Kind: health.HostMemory, Text: "Ringo's own memory is near its limit, so the node takes no new work; stop a VM or migrate one away"})
+	}
+	for _, p := range n.Pools.List() {
+		if problem := p.Shortage(); problem.Kind != "" {
+			all = append(all, health.Problem{Kind: problem.Kind, Text: "the pool " + p.Name + " is " + problem.Text})
+		}
+	}
+	all = append(all, n.SAN.Problems()...)
+	for _, v := range n.VMs.List() {
+		if why := v.Backends().Waiting(); why != "" {
+			all = append(all, health.Problem{Kind: health.DiskWait, Text: "the VM " + v.Name() + " " + why})
+		}
+	}
+	return all
+}
+
+// watchProblems logs when memory or a pool runs short, and when there is enough again. It notifies
+// the node's watchers when its problems change.
+func (n *Node) watchProblems() {
+	var last []health.Problem
+	pools, memoryShort := map[string]health.Kind{}, false
+	for wait.Sleep(n.life, checkTime) {
+		switch err := n.Memory.Admit(); {
+		case memoryShort == (err != nil):
+		case memoryShort:
+			memoryShort = false
+			n.Log.Infof("the node has enough memory again")
+		default:
+			memoryShort = true
+			n.Log.Errorf("%v", err)
+		}
+		if now := n.Problems(); !slices.Equal(now, last) {
+			last = now
+			n.VMs.Notify()
+		}
+		for _, p := range n.Pools.List() {
+			switch now := p.Shortage(); now.Kind {
+			case pools[p.Name]:
+			case "":
+				n.Log.Infof("pool %s: has enough space again", p.Name)
+				delete(pools, p.Name)
+			default:
+				n.Log.Warnf("pool %s: is %s", p.Name, now.Text)
+				pools[p.Name] = now.Kind
+			}
+		}
+	}
+}

@@ -1,0 +1,36 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// reportEntries is how much of the log a report has from each end: what was found at the
+// start, and what went wrong since.
+const reportEntries = 200
+
+// Report is what a user sends when something does not work (docs/hardware.md). The log
+// names VMs, disks and addresses, so it is there only if that is wanted.
+func (n *Node) Report(withLog bool) string {
+	var s strings.Builder
+	if n.host.Report != nil {
+		s.WriteString(n.host.Report())
+	}
+	s.WriteString("\nlog\n")
+	if !withLog {
+		s.WriteString("  left out: it names VMs, disks and addresses\n")
+		return s.String()
+	}
+	entries := n.Log.Since(0)
+	for i, e := range entries {
+		if rest := len(entries) - reportEntries; i >= reportEntries && i < rest {
+			if i == reportEntries {
+				fmt.Fprintf(&s, "  %d entries are left out\n", rest-i)
+			}
+			continue
+		}
+		fmt.Fprintf(&s, "  %s %-5s %s\n", e.Time.UTC().Format(time.DateTime), e.Level, strings.ReplaceAll(e.Text, "\n", "\n      "))
+	}
+	return s.String()
+}

@@ -1,0 +1,206 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/bundle"
+	"ringo/hv"
+	"ringo/node/vm"
+	"ringo/storage/pool"
+)
+
+// Clone is a copy of a VM that is planned. Run makes it, and Close gives it up.
+type Clone struct {
+	env        *Env
+	of         *vm.VM
+	release    func()
+	name       string
+	definition []byte
+	volumes    []copied
+}
+
+// copied is a volume and the name of its copy, both with that of the pool.
+type copied struct{ from, to string }
+
+// Clone plans the copy of a VM, which must be stopped or paused until the end.
+func (m *Manager) Clone(of, name string) (*Clone, error) {
+	v, err := m.env.VMs.Find(of)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := m.env.VMs.Find(name); err == nil {
+		return nil, fmt.Errorf("VM %s: %w", name, vm.ErrExists)
+	}
+	release, err := v.Hold()
+	if err != nil {
+		return nil, err
+	}
+	c := &Clone{env: &m.env, of: v, release: release, name: name}
+	if err := c.plan(); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Close lets the original run again.
+func (c *Clone) Close() { c.release() }
+
+// plan names the clone's volumes and validates its definition.
+func (c *Clone) plan() error {
+	d := c.of.Latest()
+	for i := range d.Disks {
+		k := &d.Disks[i]
+		if k.SAN != "" {
+			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a unit of a SAN, which only one VM can have; VM %s can be cloned when the disk is a volume", k.SAN, d.Name)
+		}
+		if k.Device != "" {
+			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, which only one VM can have; VM %s can be cloned when the disk is a volume", k.Device, d.Name)
+		}
+		if k.Volume == "" {
+			continue
+		}
+		to, err := c.copyName(k.Volume)
+		if err != nil {
+			return err
+		}
+		c.volumes = append(c.volumes, copied{k.Volume, to})
+	}
+	text, _, err := c.env.VMs.Text(d.Name)
+	if err == nil {
+		c.definition, err = c.rename(text)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = c.env.VMs.Validate(c.name, c.definition)
+	return err
+}
+
+// copyName finds an unused name for the copy of a volume: the clone's name replaces that of the
+// original in it, or goes before it.
+func (c *Clone) copyName(volume string) (string, error) {
+	p, name, err := c.env.Pools.Volume(volume)
+	if err != nil {
+		return "", err
+	}
+	rest, ok := strings.CutPrefix(name, c.of.Name())
+	if !ok {
+		rest = "-" + name
+	}
+	in := strings.TrimSuffix(volume, name)
+	for n, to := 2, c.name+rest; ; n++ {
+		taken := slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == to }) ||
+			slices.ContainsFunc(c.volumes, func(x copied) bool { return x.to == in+to })
+		if !taken {
+			return in + to, nil
+		}
+		to = fmt.Sprintf("%s%s-%d", c.name, rest, n)
+	}
+}
+
+// rename makes the clone's definition from the original's. Its NICs lose their MAC addresses, so
+// that they get new ones.
+func (c *Clone) rename(text []byte) ([]byte, error) {
+	var doc yaml.Node
+	if err := yaml.Load(text, &doc); err != nil {
+		return nil, err
+	}
+	each := func(m *yaml.Node, f func(key string, value *yaml.Node) (keep bool)) {
+		var kept []*yaml.Node
+		for i := 0; i+1 < len(m.Content); i += 2 {
+			if f(m.Content[i].Value, m.Content[i+1]) {
+				kept = append(kept, m.Content[i], m.Content[i+1])
+			}
+		}
+		m.Content = kept
+	}
+	each(doc.Content[0], func(key string, value *yaml.Node) bool {
+		switch key {
+		case "name":
+			value.Value = c.name
+		case "nics":
+			for _, nic := range value.Content {
+				each(nic, func(key string, _ *yaml.Node) bool { return key != "mac" })
+			}
+		case "cloud-init":
+			each(value, func(key string, host *yaml.Node) bool {
+				return key != "hostname" || host.Value != bundle.HostName(c.of.Name())
+			})
+		case "disks":
+			for _, disk := range value.Content {
+				each(disk, func(key string, name *yaml.Node) bool {
+					i := slices.IndexFunc(c.volumes, func(x copied) bool { return x.from == strings.TrimSpace(name.Value) })
+					if key == "volume" && i >= 0 {
+						name.Value = c.volumes[i].to
+					}
+					return true
+				})
+			}
+		}
+		return true
+	})
+	return yaml.Dump(doc.Content[0], yaml.WithLineWidth(-1))
+}
+
+// Size is how many bytes are to be copied.
+func (c *Clone) Size() (sum uint64) {
+	for _, x := range c.volumes {
+		p, name, err := c.env.Pools.Volume(x.from)
+		if err != nil {
+			continue
+		}
+		for _, v := range p.Volumes() {
+			if v.Name == name {
+				sum += v.Used
+			}
+		}
+	}
+	return sum
+}
+
+// Run copies the volumes and defines the VM, which is off. progress gets the bytes copied so
+// far. After an error, or when ctx ends first, nothing of the clone is left.
+func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error) {
+	defer c.Close()
+	var made []copied
+	defer func() {
+		if err == nil {
+			return
+		}
+		for _, x := range made {
+			if p, name, no := c.env.Pools.Volume(x.to); no == nil {
+				err = errors.Join(err, p.Delete(name))
+			}
+		}
+	}()
+	done := uint64(0)
+	for _, x := range c.volumes {
+		p, from, err := c.env.Pools.Volume(x.from)
+		if err != nil {
+			return err
+		}
+		_, to, _ := strings.Cut(x.to, "/")
+		s := c.of.Machine().State()
+		err = p.Copy(from, to, pool.CopyOptions{Resting: s == hv.StatePaused || s == hv.StateCrashed, Progress: func(n uint64) error {
+			done += n
+			progress(done)
+			return ctx.Err()
+		}})
+		if err != nil {
+			return err
+		}
+		made = append(made, x)
+	}
+	if err := c.env.Editor.Define(c.name, c.definition, ""); err != nil {
+		return err
+	}
+	c.env.Log.Infof("VM %s: cloned from %s", c.name, c.of.Name())
+	return nil
+}

@@ -1,0 +1,201 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"ringo/internal/oplock"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/node/storage"
+	"ringo/node/store"
+	"ringo/node/vm"
+	"ringo/storage/checkpoint"
+	"ringo/storage/pool"
+)
+
+// ErrNotFound says that a VM has no snapshot of that name.
+var ErrNotFound = errors.New("there is no such snapshot")
+
+// suffix ends the name of the volume with a snapshot's checkpoint: VM@SNAPSHOT+vm. The snapshots
+// of the VM's disks are called VOLUME@SNAPSHOT.
+const suffix = "+vm"
+
+// Snapshot describes one.
+type Snapshot struct {
+	Name    string
+	Made    time.Time
+	Memory  bool   // the VM was on, and a revert resumes it
+	Takes   uint64 // bytes of its checkpoint, without the snapshots of the disks
+	volume  string // POOL/NAME of the checkpoint
+	foreign bool   // of an earlier VM of the same name
+}
+
+// Env is what snapshots need of their node.
+type Env struct {
+	Log    *log.Log
+	Config *store.Config
+	VMs    *vm.Manager
+	Editor *vm.Editor
+	Pools  *storage.Pools
+}
+
+// Manager has the snapshots of a node's VMs. Any goroutine may use it.
+type Manager struct {
+	env       Env
+	buffering atomic.Bool // a snapshot has the node's one buffer for a last round
+
+	mu      oplock.Mutex
+	headers map[string]*checkpoint.About // a cache by POOL/NAME
+}
+
+// New makes the manager of a node.
+func New(env Env) *Manager { return &Manager{env: env, headers: map[string]*checkpoint.About{}} }
+
+// List gives the snapshots of a VM, the oldest first.
+func (m *Manager) List(vm string) ([]Snapshot, error) {
+	all, err := m.listByName(vm)
+	return slices.DeleteFunc(all, func(s Snapshot) bool { return s.foreign }), err
+}
+
+// Count is the length of List.
+func (m *Manager) Count(vm string) int {
+	all, _ := m.List(vm) // a VM that is gone has none
+	return len(all)
+}
+
+// MayExist reports whether any VM of a name has snapshots, or a pool cannot tell.
+func (m *Manager) MayExist(vm string) bool {
+	return slices.ContainsFunc(m.env.Pools.List(), func(p *storage.Pool) bool {
+		open, err := p.Use()
+		return err != nil || slices.ContainsFunc(open.Volumes(), func(v pool.Info) bool {
+			_, ok := nameIn(vm, v)
+			return ok
+		})
+	})
+}
+
+// nameIn gives the name of the snapshot of a VM whose checkpoint a volume is.
+func nameIn(vm string, v pool.Info) (string, bool) {
+	rest, ofVM := strings.CutPrefix(v.Name, vm+"@")
+	name, is := strings.CutSuffix(rest, suffix)
+	return name, ofVM && is && v.Snapshot
+}
+
+// Adopt gives a VM the snapshots of earlier VMs of its name.
+func (m *Manager) Adopt(vm string) error {
+	if _, err := m.env.VMs.Find(vm); err != nil {
+		return err
+	}
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	ids := tx.Identities()
+	delete(ids, vm)
+	return tx.SetIdentities(ids)
+}
+
+func errForeign(vm, name string) error {
+	return fmt.Errorf("VM %[1]s: %[3]w: %[2]q belongs to an earlier VM of this name; delete it with: ringoctl snapshot delete %[1]s %[2]s; "+
+		"or give this VM all such snapshots with: ringoctl snapshot adopt %[1]s", vm, name, errdefs.ErrInUse)
+}
+
+// listByName lists the snapshots of all VMs that have had a name.
+func (m *Manager) listByName(vm string) ([]Snapshot, error) {
+	if _, err := m.env.VMs.Find(vm); err != nil {
+		return nil, err
+	}
+	var all []Snapshot
+	id := m.env.Config.Store().Identity(vm)
+	for _, p := range m.env.Pools.List() {
+		open, err := p.Use()
+		if err != nil {
+			continue
+		}
+		for _, v := range open.Volumes() {
+			if name, ok := nameIn(vm, v); ok {
+				s := Snapshot{Name: name, Takes: v.Used, volume: p.Name + "/" + v.Name}
+				if a, err := m.header(open, s.volume, v.Name); err == nil {
+					s.Made, s.Memory, s.foreign = a.Made, a.Memory > 0, id != "" && a.Identity != id
+				} else {
+					s.foreign = id != "" // its owner cannot be read
+				}
+				all = append(all, s)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Snapshot) int { return a.Made.Compare(b.Made) })
+	return all, nil
+}
+
+// header reads the description in a checkpoint, once.
+func (m *Manager) header(p *pool.Pool, full, volume string) (*checkpoint.About, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if a := m.headers[full]; a != nil {
+		return a, nil
+	}
+	d, err := p.Volume(volume)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	f, err := checkpoint.Open(d)
+	if err != nil {
+		return nil, fmt.Errorf("volume %s: %w", full, err)
+	}
+	m.headers[full] = &f.About
+	return &f.About, nil
+}
+
+func (m *Manager) forgetHeader(full string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.headers, full)
+}
+
+// find gives a snapshot of a VM, or of an earlier VM of its name.
+func (m *Manager) find(vm, name string) (*Snapshot, error) {
+	all, err := m.listByName(vm)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for i := range all {
+		if all[i].Name == name {
+			return &all[i], nil
+		}
+		if !all[i].foreign {
+			names = append(names, all[i].Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("VM %s: %w: it has none", vm, ErrNotFound)
+	}
+	return nil, fmt.Errorf("VM %s: %w: %q; there are: %s", vm, ErrNotFound, name, strings.Join(names, ", "))
+}
+
+// Delete removes a snapshot with the snapshots of its disks.
+func (m *Manager) Delete(vm, name string) error {
+	s, err := m.find(vm, name)
+	if err != nil {
+		return err
+	}
+	p, volume, err := m.env.Pools.Volume(s.volume)
+	if err != nil {
+		return err
+	}
+	about, err := m.header(p, s.volume, volume)
+	if err == nil {
+		err = m.env.Pools.DeleteVolumes(slices.Collect(maps.Values(about.Volumes)))
+	}
+	if err != nil && !errors.Is(err, checkpoint.ErrDamaged) {
+		return err
+	}
+	m.forgetHeader(s.volume)
+	return p.Delete(volume)
+}

@@ -1,0 +1,153 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/hv"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/node/store"
+	"ringo/node/vm"
+	"ringo/storage/checkpoint"
+	"ringo/storage/pool"
+)
+
+// Revert gives a VM the definition, the disks and, if it has that, the memory of a snapshot. The
+// VM's current state is lost, and the snapshot stays.
+func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func(n uint64)) error {
+	v, err := m.env.VMs.Find(vmName)
+	if err != nil {
+		return err
+	}
+	s, err := m.find(vmName, name)
+	if err != nil {
+		return err
+	}
+	if s.foreign {
+		return errForeign(vmName, name)
+	}
+	p, volume, err := m.env.Pools.Volume(s.volume)
+	if err != nil {
+		return err
+	}
+	d, err := p.Volume(volume)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	f, err := checkpoint.Open(d)
+	if err == nil {
+		err = m.checkRevert(&f.About)
+	}
+	if err == nil {
+		err = m.revertDisks(v, &f.About)
+	}
+	if err == nil && f.About.Memory > 0 {
+		err = restoreMemory(ctx, v, f, progress)
+	}
+	if err != nil {
+		return fmt.Errorf("VM %s: back to snapshot %s: %w", vmName, name, err)
+	}
+	v.Log().Logf(log.LevelInfo, "VM %s: is again what it was at snapshot %s", vmName, name)
+	if f.About.Memory > 0 {
+		v.Log().Logf(log.LevelWarn, "VM %s: %s", vmName, v1.ClockAfterRevert)
+	}
+	return nil
+}
+
+// checkRevert finds what would make a revert fail, before anything is changed.
+func (m *Manager) checkRevert(a *checkpoint.About) error {
+	for name, want := range a.Files {
+		if sum, ok := m.env.Config.FileChecksum(name); !ok {
+			return fmt.Errorf("the node's bundle lacks the file %s", name)
+		} else if sum != want && a.Memory > 0 {
+			return fmt.Errorf("the file %s of the node's bundle is not the one that it ran with", name)
+		}
+	}
+	if _, err := m.env.VMs.Validate(a.VM, []byte(a.Definition)); err != nil {
+		return err
+	}
+	have := map[string]bool{}
+	for _, p := range m.env.Pools.List() {
+		if open, err := p.Use(); err == nil {
+			for _, v := range open.Volumes() {
+				have[p.Name+"/"+v.Name] = true
+			}
+		}
+	}
+	users := m.env.VMs.VolumeUsers()
+	for volume, snapshot := range a.Volumes {
+		for _, other := range users[volume] {
+			if other != a.VM {
+				return fmt.Errorf("%w: it would overwrite the volume %s, which VM %s has now; take the volume from that VM first", errdefs.ErrInUse, volume, other)
+			}
+		}
+		for _, name := range []string{volume, snapshot} {
+			if !have[name] {
+				return fmt.Errorf("the volume %s is not there any more", name)
+			}
+		}
+	}
+	return nil
+}
+
+// revertDisks stops the VM, and reverts its definition and its volumes.
+func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
+	if s := v.Machine().State(); vm.IsOn(s) || s == hv.StateCrashed {
+		if err := v.Stop(); err != nil && vm.IsOn(v.Machine().State()) {
+			return err
+		}
+	}
+	if text, _, err := m.env.VMs.Text(a.VM); err != nil || string(text) != a.Definition {
+		if err := m.env.Editor.Restore(a.VM, []byte(a.Definition), store.Any); err != nil {
+			return err
+		}
+	}
+	release, err := v.Hold()
+	if err != nil {
+		return err
+	}
+	defer release()
+	pairs := map[*pool.Pool][]pool.Pair{}
+	for volume, snapshot := range a.Volumes {
+		p, name, err := m.env.Pools.Volume(volume)
+		if err != nil {
+			return err
+		}
+		_, of, _ := strings.Cut(snapshot, "/")
+		pairs[p] = append(pairs[p], pool.Pair{Volume: name, Snapshot: of})
+	}
+	for p, list := range pairs {
+		if err := p.Revert(list...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreMemory resumes the VM from a checkpoint. After an error the VM is stopped.
+func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress func(n uint64)) error {
+	in, err := v.Arrive()
+	if err != nil {
+		return err
+	}
+	state, err := f.Restore(in, func(n uint64) error {
+		progress(n)
+		return ctx.Err()
+	})
+	if err == nil {
+		err = in.State(state)
+	}
+	if err == nil {
+		err = in.Activate(f.Ran)
+	}
+	if err != nil {
+		err = errors.Join(err, in.Cancel())
+		in.End()
+	}
+	return err
+}

@@ -1,0 +1,261 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/hv"
+	"ringo/node/log"
+	"ringo/node/storage"
+	"ringo/node/vm"
+	"ringo/storage/block"
+	"ringo/storage/checkpoint"
+	"ringo/storage/pool"
+)
+
+// Options are those of Take.
+type Options struct {
+	DisksOnly bool // without memory: after a revert the VM boots as after a power cut
+	// Progress gets the bytes that were written so far.
+	Progress func(n uint64)
+}
+
+// taking is a snapshot in progress.
+type taking struct {
+	manager  *Manager
+	vm       *vm.VM
+	options  Options
+	about    checkpoint.About
+	pairs    map[*pool.Pool][]pool.Pair
+	ramDisks []int
+	made     bool // the snapshots of the volumes exist
+}
+
+// Take makes a snapshot. A running VM is paused for a moment.
+func (m *Manager) Take(ctx context.Context, vmName, name string, o Options) error {
+	v, err := m.env.VMs.Find(vmName)
+	if err != nil {
+		return err
+	}
+	if s, err := m.find(vmName, name); err == nil && s.foreign {
+		return errForeign(vmName, name)
+	}
+	t := &taking{manager: m, vm: v, options: o, pairs: map[*pool.Pool][]pool.Pair{}}
+	home, err := t.plan(name)
+	if err != nil {
+		return err
+	}
+	volume := vmName + "@" + name + suffix
+	open, err := home.Use()
+	if err != nil {
+		return err
+	}
+	if vm.IsOn(v.Machine().State()) {
+		err = t.live(ctx, open, volume)
+	} else {
+		err = t.stopped(open, volume)
+	}
+	if err != nil {
+		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
+	}
+	m.forgetHeader(home.Name + "/" + volume) // of one that was deleted as a volume
+	v.Log().Logf(log.LevelInfo, "VM %s: snapshot %s was made", vmName, name)
+	return nil
+}
+
+// plan lists what the snapshot holds, and chooses the pool for its checkpoint.
+func (t *taking) plan(name string) (home *storage.Pool, err error) {
+	env, d := &t.manager.env, t.vm.Definition()
+	if len(name) == 0 || len(d.Name)+len(name) > 58 || strings.ContainsAny(name, "@+/") {
+		return nil, fmt.Errorf("%q cannot name a snapshot: take letters, digits, dots and dashes, at most %d", name, max(58-len(d.Name), 0))
+	}
+	text, _, err := env.VMs.Text(d.Name)
+	if err != nil {
+		return nil, err
+	}
+	t.about = checkpoint.About{
+		VM: d.Name, Identity: env.Config.Store().Identity(d.Name), Made: time.Now(), Definition: string(text),
+		Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
+	}
+	for _, f := range d.Files() {
+		t.about.Files[f], _ = env.Config.FileChecksum(f)
+	}
+	for i := range d.Disks {
+		switch x := &d.Disks[i]; {
+		case x.ReadOnly:
+		case x.Device != "":
+			return nil, d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, of which there are no snapshots; take a volume", x.Device)
+		case x.SAN != "":
+			return nil, d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a unit of a SAN, of which this node makes no snapshots; take a volume", x.SAN)
+		case x.Volume != "":
+			p, volume, err := env.Pools.Volume(x.Volume)
+			if err != nil {
+				return nil, err
+			}
+			t.pairs[p] = append(t.pairs[p], pool.Pair{Volume: volume, Snapshot: volume + "@" + name})
+			t.about.Volumes[x.Volume] = x.Volume + "@" + name
+			if home == nil {
+				in, _, _ := strings.Cut(x.Volume, "/")
+				home, _ = env.Pools.Find(in) // it was found just now
+			}
+		default:
+			t.ramDisks = append(t.ramDisks, i)
+			t.about.Disks[i] = t.vm.Backends().DiskSize(i)
+		}
+	}
+	if all := env.Pools.List(); home == nil && len(all) > 0 {
+		home = all[0]
+	}
+	if home == nil {
+		return nil, fmt.Errorf("VM %s: %w: a snapshot lies in one; name a disk for it in ringo.yaml: pools", d.Name, storage.ErrNoPool)
+	}
+	return home, nil
+}
+
+// stopped snapshots the definition and the volumes of a stopped VM.
+func (t *taking) stopped(p *pool.Pool, volume string) error {
+	release, err := t.vm.Hold()
+	if err != nil {
+		return err
+	}
+	defer release()
+	t.about.Disks = nil
+	return t.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
+		captures, err := t.capture()
+		return nil, t.commit(captures, err)
+	})
+}
+
+// live snapshots a VM that is on. It pre-copies the memory, and pauses the VM for the last round.
+func (t *taking) live(ctx context.Context, p *pool.Pool, volume string) error {
+	v, disksOnly := t.vm, t.options.DisksOnly
+	var ramDisks []int
+	if disksOnly {
+		t.about.Disks = nil
+	} else {
+		t.about.Memory, ramDisks = v.Definition().Memory, t.ramDisks
+	}
+	out, err := v.Depart(ramDisks)
+	if err != nil {
+		return err
+	}
+	defer out.End()
+	resume := sync.OnceValue(out.Resume)
+	err = t.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
+		if err := t.precopy(ctx, out, f); err != nil {
+			return nil, err
+		}
+		size := 0
+		if busy := &t.manager.buffering; !disksOnly && busy.CompareAndSwap(false, true) {
+			defer busy.Store(false)
+			size = lastRound
+		}
+		last := hv.NewBuffered(f, size)
+		begin := time.Now()
+		if err := out.Suspend(ctx); err != nil {
+			return nil, err
+		}
+		f.Ran = out.Ran()
+		var state []byte
+		var err error
+		if !disksOnly {
+			if _, err = out.Copy(last); err == nil {
+				state, err = out.State()
+			}
+		}
+		var captures map[*pool.Pool]*pool.Capture
+		if err == nil {
+			captures, err = t.capture()
+		}
+		err = errors.Join(err, resume())
+		v.Log().Logf(log.LevelInfo, "VM %s: stood still for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
+		if err == nil {
+			err = last.Flush()
+		}
+		return state, t.commit(captures, err)
+	})
+	return errors.Join(err, resume())
+}
+
+// lastRound is how much dirty memory may be left when the VM is paused. So much of the last round
+// is buffered, and written to the pool when the VM runs again.
+const lastRound = 8 << 20
+
+// precopy writes the memory of a running VM in rounds, until one is small or has not halved.
+func (t *taking) precopy(ctx context.Context, out *vm.Outgoing, f *checkpoint.File) error {
+	if t.options.DisksOnly {
+		return nil
+	}
+	sum := uint64(0)
+	for last := ^uint64(0); ; {
+		n, err := out.Copy(f)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		sum += n
+		t.options.Progress(sum)
+		if n <= lastRound || n > last/2 {
+			return nil
+		}
+		last = n
+	}
+}
+
+// write creates the checkpoint's volume. fill returns the state of vCPUs and devices.
+func (t *taking) write(p *pool.Pool, volume string, fill func(*checkpoint.File) ([]byte, error)) error {
+	err := p.Keep(volume, t.about.Size(), func(d block.Disk) error {
+		f := checkpoint.New(d, t.about)
+		state, err := fill(f)
+		if err != nil {
+			return err
+		}
+		return f.Finish(state)
+	})
+	if err != nil && t.made {
+		err = errors.Join(err, t.manager.env.Pools.DeleteVolumes(slices.Collect(maps.Values(t.about.Volumes))))
+	}
+	return err
+}
+
+// capture fixes the content of the VM's volumes while nobody writes to them. Also after an error
+// its result goes to commit.
+func (t *taking) capture() (map[*pool.Pool]*pool.Capture, error) {
+	captures := map[*pool.Pool]*pool.Capture{}
+	for p, list := range t.pairs {
+		c, err := p.Capture(list...)
+		if err != nil {
+			return captures, err
+		}
+		captures[p] = c
+	}
+	return captures, nil
+}
+
+// commit makes the snapshots of all captures, or of none if there is an error. The VM may run.
+func (t *taking) commit(captures map[*pool.Pool]*pool.Capture, err error) error {
+	var made []*pool.Pool
+	for p, c := range captures {
+		if err != nil {
+			c.Drop()
+		} else if err = c.Commit(); err == nil {
+			made = append(made, p)
+		}
+	}
+	if err != nil {
+		for _, p := range made {
+			for _, x := range t.pairs[p] {
+				err = errors.Join(err, p.Delete(x.Snapshot))
+			}
+		}
+		return err
+	}
+	t.made = true
+	return nil
+}

@@ -1,0 +1,147 @@
+package hostdisk
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"ringo/node/errdefs"
+	"ringo/node/inventory"
+	"ringo/storage/block"
+	"ringo/storage/iscsi"
+	"ringo/storage/part"
+	"ringo/storage/qos"
+)
+
+// Disk is a disk of the host.
+type Disk struct {
+	Name   string // as Linux names such disks: nvme0n1, sda, vda
+	Driver string
+	block.Disk
+}
+
+// Disks are those of one host. Any goroutine may use them.
+type Disks struct {
+	inventory *inventory.Current
+
+	mu     sync.Mutex
+	host   []Disk
+	users  map[string]string          // by the enumerated name of a device
+	shares map[block.Disk]*qos.Device // a scheduler for each disk that a VM has used
+}
+
+// New takes the disks as the drivers name them.
+func New(all []Disk, inv *inventory.Current) *Disks {
+	return &Disks{inventory: inv, host: all, users: map[string]string{}, shares: map[block.Disk]*qos.Device{}}
+}
+
+// List gives the disks, with the names that the inventory gives them.
+func (s *Disks) List() []Disk {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.host
+}
+
+// VMUser is what a VM is called as the user of a device.
+func VMUser(vm string) string { return "VM " + vm }
+
+// Open opens a disk or a partition for one user, who has it alone.
+func (s *Disks) Open(l Location, user string, readOnly bool) (*block.Handle, error) {
+	release, err := s.claim(l, user)
+	if err != nil {
+		return nil, err
+	}
+	p, err := partition(l.disk, l.partition)
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return block.NewHandle(p, readOnly, func() error {
+		defer release()
+		return p.Close()
+	}), nil
+}
+
+// claim refuses a device that somebody uses, or that shares bytes with one.
+func (s *Disks) claim(l Location, user string) (func(), error) {
+	name := l.String()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for taken, by := range s.users {
+		if slices.ContainsFunc(matchEnumerated(s.host, taken), l.overlaps) {
+			return nil, fmt.Errorf("%w: %s cannot have %s, because %s has %s", errdefs.ErrInUse, user, name, by, taken)
+		}
+	}
+	s.users[name] = user
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.users, name)
+	}, nil
+}
+
+// partition opens a partition by its number; 0 is the whole disk. Its Close waits for requests in
+// flight.
+func partition(d *Disk, number int) (block.Disk, error) {
+	if whole, ok := d.Disk.(block.Settler); ok && number == 0 {
+		return part.NewWhole(whole), nil
+	} else if number == 0 {
+		return part.New(d.Disk, 0, d.Info().Size)
+	}
+	t, err := part.Read(d.Disk)
+	if err != nil {
+		return nil, fmt.Errorf("partition %d of %s: %w", number, d.Name, err)
+	}
+	i := slices.IndexFunc(t.Partitions, func(p part.Partition) bool { return p.Number == number })
+	if i < 0 {
+		return nil, fmt.Errorf("%w: %s has no partition %d; it has %d partitions", errdefs.ErrNoDevice, d.Name, number, len(t.Partitions))
+	}
+	return t.Partitions[i].Open(d.Disk)
+}
+
+// Device is a disk, a partition or a LUN in a list.
+type Device struct {
+	Name   string
+	Stable []string // its names by serial number, WWN and partition GUID
+	Driver string   // empty for a partition
+	Info   block.Info
+	Label  string       // of a partition
+	User   string       // who has it, or empty
+	Paths  []iscsi.Path // to a LUN
+}
+
+// Devices lists the disks with their partitions. An error in reading a partition table is in Label.
+func (s *Disks) Devices() []Device {
+	var all []Device
+	disks := s.List()
+	for i := range disks {
+		d := &disks[i]
+		all = append(all, Device{Name: d.Name, Stable: uniqueIDs(disks, d), Driver: d.Driver, Info: d.Info(), User: s.user(d.Name)})
+		t, err := part.Read(d.Disk)
+		if errors.Is(err, part.ErrNone) {
+			continue
+		}
+		if err != nil {
+			all[len(all)-1].Label = err.Error()
+			continue
+		}
+		for _, p := range t.Partitions {
+			name := partitionName(d.Name, p.Number)
+			info := d.Info()
+			info.Size, info.Model, info.Serial, info.WWN = p.Size, "", "", ""
+			stable := stableNames(disks, Location{d, p.Number})
+			if id := partUUID(&p); id != "" && !s.guestOwns(Location{d, 0}) {
+				stable = slices.Insert(stable, 0, id)
+			}
+			all = append(all, Device{Name: name, Stable: stable, Info: info, Label: p.Name, User: s.user(name)})
+		}
+	}
+	return all
+}
+
+func (s *Disks) user(name string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.users[name]
+}

@@ -1,0 +1,192 @@
+package hostdisk
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/node/errdefs"
+	"ringo/node/inventory"
+	"ringo/storage/block"
+	"ringo/storage/part"
+	"ringo/storage/pool"
+	"ringo/storage/state"
+)
+
+// A guest can write the header of a pool or of settings to its own disk. So a header alone
+// never makes the node use a device. It takes a value that no guest can know: the pool's
+// random ID, or the seal of the settings.
+
+// Header is what a disk or partition holds of Ringo's.
+type Header struct {
+	At       Location
+	pool     bool
+	poolID   string
+	Settings bool
+}
+
+// Peek opens a location for reading beside its user, whose requests Close does not wait for.
+func (l Location) Peek() (block.Disk, error) {
+	if l.partition == 0 {
+		return part.New(l.disk.Disk, 0, l.disk.Info().Size)
+	}
+	return partition(l.disk, l.partition)
+}
+
+func readHeader(l Location, d block.Disk) (h Header, err error) {
+	h.At = l
+	if h.pool, h.poolID, err = pool.Probe(d); err == nil {
+		h.Settings, _, err = state.Probe(d)
+	}
+	return h, err
+}
+
+// headersIn finds the pools and settings in a location and, for a whole disk, in its partitions.
+func headersIn(l Location) (all []Header, err error) {
+	add := func(l Location, d block.Disk, openErr error) {
+		if openErr != nil {
+			err = errors.Join(err, openErr)
+			return
+		}
+		h, readErr := readHeader(l, d)
+		if err = errors.Join(err, readErr, d.Close()); h.pool || h.Settings {
+			all = append(all, h)
+		}
+	}
+	d, openErr := l.Peek()
+	if add(l, d, openErr); l.partition != 0 {
+		return all, err
+	}
+	if t, tableErr := part.Read(l.disk.Disk); tableErr == nil {
+		for _, p := range t.Partitions {
+			d, openErr := p.Open(l.disk.Disk)
+			add(Location{l.disk, p.Number}, d, openErr)
+		}
+	}
+	return all, err
+}
+
+// Headers finds the pools and settings on all disks that can be read.
+func (s *Disks) Headers() (all []Header) {
+	disks := s.List()
+	for i := range disks {
+		found, _ := headersIn(Location{&disks[i], 0})
+		all = append(all, found...)
+	}
+	return all
+}
+
+// OpenForGuest opens a device for a VM, unless it holds a pool or settings.
+func (s *Disks) OpenForGuest(name, user string, readOnly bool) (*block.Handle, error) {
+	if s.inventory.Lost && !IsStable(name) {
+		return nil, fmt.Errorf("%w: %s may mean another disk than it did, since the settings in node.state, which remember that, cannot be read; "+
+			"repair node.state, or write a stable name from disk list in ringo.yaml", errdefs.ErrNoDevice, name)
+	}
+	l, err := s.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.Open(l, user, readOnly)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkForGuest(name, l); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	s.inventory.Update(func(v *inventory.Inventory) {
+		if !slices.Contains(v.Guests, name) {
+			v.Guests = append(v.Guests, name)
+		}
+	})
+	s.Share(d, l.disk.Disk, user)
+	return d, nil
+}
+
+// checkForGuest refuses a device with a header, unless a guest has written that.
+func (s *Disks) checkForGuest(name string, l Location) error {
+	v := s.inventory.Get()
+	given := slices.Contains(v.Guests, name) || s.guestOwns(l)
+	found, err := headersIn(l)
+	if err != nil && !given && len(found) == 0 {
+		return fmt.Errorf("%s may hold a pool or settings, and cannot be read: %w", name, err)
+	}
+	for _, h := range found {
+		if given && !slices.ContainsFunc(v.Pools, func(r inventory.Pool) bool { return r.ID == h.poolID }) {
+			continue
+		}
+		what := "a node's settings"
+		if h.pool {
+			what = "a storage pool"
+		}
+		return fmt.Errorf("%w: %s holds %s, so no VM gets it; name another device from disk list, or, if that may be lost, clear it with: ringoctl disk wipe %s",
+			errdefs.ErrInUse, describe(s.List(), h.At), what, h.At)
+	}
+	return nil
+}
+
+// FindPool gives the device of a pool: the one with the header that the pool had last time,
+// else the one that ringo.yaml names.
+func (s *Disks) FindPool(name, device string) (Location, error) {
+	l, err := s.Find(device)
+	known := s.inventory.Get().Pools
+	i := slices.IndexFunc(known, func(r inventory.Pool) bool { return r.Name == name && r.Device == device })
+	isIt := func(h Header) bool { return i >= 0 && h.poolID == known[i].ID }
+	if err == nil {
+		if i < 0 {
+			return l, nil
+		}
+		if here, _ := headersIn(l); slices.ContainsFunc(here, isIt) {
+			return l, nil
+		}
+	}
+	var same []Location
+	for _, h := range s.Headers() {
+		if isIt(h) {
+			same = append(same, h.At)
+		} else if err != nil && h.pool && s.user(h.At.String()) == "" && !s.guestOwns(Location{h.At.disk, 0}) && !s.guestOwns(h.At) {
+			err = fmt.Errorf("%w; %s holds a pool that is not in use", err, describe(s.List(), h.At))
+		}
+	}
+	if len(same) == 1 {
+		return same[0], nil
+	}
+	return l, err
+}
+
+// NotePool remembers the header of a pool that was opened. Its device is no longer a guest's.
+func (s *Disks) NotePool(name, device string, l Location, d block.Disk) {
+	_, id, _ := pool.Probe(d) // the pool has just been read
+	s.inventory.Update(func(v *inventory.Inventory) {
+		v.Guests = slices.DeleteFunc(v.Guests, func(guest string) bool {
+			at, err := s.Find(guest)
+			return err == nil && at.overlaps(l)
+		})
+		if r := (inventory.Pool{Name: name, Device: device, ID: id}); id != "" && !slices.Contains(v.Pools, r) {
+			v.Pools = append(slices.DeleteFunc(v.Pools, func(o inventory.Pool) bool { return o.Name == name }), r)
+		}
+	})
+}
+
+// emptyEdge is how many bytes at each end of an empty device are zero.
+const emptyEdge = 1 << 20
+
+// CheckEmpty looks where file systems, partition tables and pools begin and end.
+func CheckEmpty(d block.Disk) error {
+	size := d.Info().Size
+	n := min(emptyEdge, size)
+	for _, off := range []uint64{0, size - n} {
+		p := make([]byte, n)
+		if err := block.ReadAt(d, p, off); err != nil {
+			return err
+		}
+		if bytes.Count(p, []byte{0}) < len(p) { // much faster than the search below
+			i := bytes.IndexFunc(p, func(r rune) bool { return r != 0 })
+			return fmt.Errorf("%w: there is data at byte %d", ErrNotEmpty, off+uint64(i))
+		}
+	}
+	return nil
+}
+
+// ErrNotEmpty says that there is data where a pool or settings were to be created.
+var ErrNotEmpty = errors.New("the device is not empty")

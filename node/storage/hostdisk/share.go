@@ -1,0 +1,31 @@
+package hostdisk
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"ringo/storage/block"
+	"ringo/storage/qos"
+)
+
+// share charges a handle's requests to a user's share of the host disk that it lies on.
+func (s *Disks) Share(h *block.Handle, host block.Disk, user string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.shares[host] == nil {
+		s.shares[host] = qos.NewDevice()
+	}
+	h.Interpose(func(d block.Disk) block.Disk { return s.shares[host].Join(user, d) })
+}
+
+// Throttled is for how long a user's requests have waited for its share, summed over the disks.
+func (s *Disks) Throttled(user string) (sum time.Duration) {
+	s.mu.Lock()
+	devices := slices.Collect(maps.Values(s.shares))
+	s.mu.Unlock()
+	for _, d := range devices {
+		sum += d.Throttled(user)
+	}
+	return sum
+}

@@ -1,0 +1,157 @@
+package hostdisk
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/node/errdefs"
+	"ringo/storage/block"
+	"ringo/storage/part"
+)
+
+// ErrNothingToWipe says that a device holds neither a pool nor a node's settings.
+var ErrNothingToWipe = errors.New("it holds neither a pool nor a node's settings")
+
+// Wipe destroys the pools and settings on a disk or partition that is not open and that none of
+// pools and vms has. It returns a description of the device.
+func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM) (string, error) {
+	l, err := s.Find(name)
+	if err != nil {
+		return "", err
+	}
+	for _, at := range s.pathsTo(l) {
+		release, err := s.claim(at, "disk wipe")
+		if err != nil {
+			return "", err
+		}
+		defer release()
+		if user := s.idleUser(at, pools, vms); user != "" {
+			return "", fmt.Errorf("%w: %s is not wiped, because %s has it in ringo.yaml", errdefs.ErrInUse, name, user)
+		}
+	}
+	found, err := headersIn(l)
+	if err == nil && len(found) == 0 {
+		err = ErrNothingToWipe
+	}
+	// Partitions first: the end of the last one may be the end of the disk.
+	for _, h := range slices.Backward(found) {
+		err = errors.Join(err, wipe(h.At))
+	}
+	if err != nil {
+		return "", fmt.Errorf("wipe %s: %w", name, err)
+	}
+	return s.Describe(l), nil
+}
+
+// pathsTo gives a location and those that may be other paths to it: their disks have its serial
+// number or WWN, and they have the same headers.
+func (s *Disks) pathsTo(l Location) []Location {
+	all := []Location{l}
+	here, _ := headersIn(l) // Wipe reports the error
+	same := func(a, b Header) bool {
+		a.At.disk = b.At.disk
+		return a == b
+	}
+	for _, id := range l.disk.ids() {
+		for _, other := range matchID(s.List(), id) {
+			if other.partition != 0 {
+				continue
+			}
+			if other.partition = l.partition; slices.ContainsFunc(all, other.overlaps) {
+				continue
+			}
+			if there, _ := headersIn(other); slices.EqualFunc(here, there, same) {
+				all = append(all, other)
+			}
+		}
+	}
+	return all
+}
+
+// idleUser names a pool that is not open, or a VM that is off, whose data lies in a location. A VM
+// that is refused its device has none there.
+func (s *Disks) idleUser(l Location, pools []bundle.Pool, vms []*bundle.VM) string {
+	// A name that several disks have may mean any of them.
+	means := func(name string, at Location, err error) bool {
+		if err != nil {
+			return slices.ContainsFunc(matchID(s.List(), name), l.overlaps)
+		}
+		return at.overlaps(l)
+	}
+	for _, p := range pools {
+		if at, err := s.FindPool(p.Name, p.Device); means(p.Device, at, err) {
+			return "pool " + p.Name
+		}
+	}
+	for _, v := range vms {
+		for _, d := range v.Disks {
+			if d.Device == "" {
+				continue
+			}
+			at, err := s.Find(d.Device)
+			if !means(d.Device, at, err) {
+				continue
+			}
+			if err != nil {
+				at = l
+			}
+			if !errors.Is(s.checkForGuest(d.Device, at), errdefs.ErrInUse) {
+				return VMUser(v.Name)
+			}
+		}
+	}
+	return ""
+}
+
+const (
+	headerBytes   = 4096    // see docs/storage.md for the places of the copies
+	headerMagic   = "RINGO" // the headers of pools and of settings begin with it
+	bootCodeBytes = 440     // of an MBR
+)
+
+// wipe removes the headers from a location. Their second copies may be all that is left of them,
+// behind data that was written later. So more is cleared only if the first copy is there: the
+// location then counts as empty. On a disk that was partitioned later, the first copy survives in
+// the boot code at most, and nothing else is cleared.
+func wipe(l Location) (err error) {
+	d, err := partition(l.disk, l.partition)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, block.Sync(d), d.Close()) }()
+	size := d.Info().Size
+	edge := min(emptyEdge, size)
+	h, err := readHeader(l, d)
+	if err == nil && h.pool {
+		err = clearHeader(d, size/headerBytes*headerBytes-headerBytes, headerBytes)
+	}
+	if err == nil && h.Settings {
+		err = clearHeader(d, size/2/headerBytes*headerBytes, headerBytes)
+	}
+	if err == nil {
+		h, err = readHeader(l, d)
+	}
+	if err != nil || !h.pool && !h.Settings {
+		return err
+	}
+	if _, err := part.Read(d); l.partition == 0 && !errors.Is(err, part.ErrNone) {
+		return clearHeader(d, 0, bootCodeBytes)
+	}
+	if err := block.WriteAt(d, make([]byte, edge), size-edge); err != nil {
+		return err
+	}
+	return block.WriteAt(d, make([]byte, edge), 0)
+}
+
+// clearHeader zeroes the first n bytes of a header, unless other data has replaced it.
+func clearHeader(d block.Disk, at uint64, n int) error {
+	b := make([]byte, headerBytes)
+	if err := block.ReadAt(d, b, at); err != nil || !bytes.HasPrefix(b, []byte(headerMagic)) {
+		return err
+	}
+	clear(b[:n])
+	return block.WriteAt(d, b, at)
+}

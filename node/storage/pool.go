@@ -1,0 +1,111 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+
+	"ringo/internal/oplock"
+	"ringo/memory/budget"
+	"ringo/node/health"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/pool"
+)
+
+// ErrNoPool says that ringo.yaml defines no pool of that name.
+var ErrNoPool = errors.New("no such pool")
+
+// Pool is a pool of ringo.yaml: a disk of the host that holds volumes.
+type Pool struct {
+	Name, Device string
+	disks        *hostdisk.Disks
+	heap         *budget.Account
+
+	mu     oplock.Mutex
+	pool   *pool.Pool // nil while it cannot be used
+	on     block.Disk // the disk of the machine that pool lies on
+	err    error      // why
+	absent bool       // err says that the device holds no pool yet
+}
+
+// open takes the device and opens the pool in it, after prepare.
+func (p *Pool) open(prepare func(block.Disk) error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.pool != nil {
+		return fmt.Errorf("pool %s: %w: it is a pool with %d volumes", p.Name, hostdisk.ErrNotEmpty, len(p.pool.Volumes()))
+	}
+	var d *block.Handle
+	at, err := p.disks.FindPool(p.Name, p.Device)
+	if err == nil {
+		d, err = p.disks.Open(at, "pool "+p.Name, false)
+	}
+	if err == nil {
+		if err = prepare(d); err == nil {
+			p.pool, err = pool.OpenCharged(d, p.heap)
+		}
+		if err != nil {
+			err = errors.Join(err, d.Close())
+		} else {
+			p.on = at.Host().Disk
+			p.disks.NotePool(p.Name, p.Device, at, d)
+		}
+	}
+	p.absent = errors.Is(err, pool.ErrNoPool)
+	switch {
+	case p.absent:
+		err = fmt.Errorf("pool %s: there is none on %s yet; make it with: pool create %s", p.Name, p.Device, p.Name)
+	case err != nil:
+		err = fmt.Errorf("pool %s on %s: %w", p.Name, p.Device, err)
+	}
+	p.err = err
+	return err
+}
+
+// Create makes an empty pool on the device. What lies there is erased only if
+// that was asked for.
+func (p *Pool) Create(erase bool) error {
+	return p.open(func(d block.Disk) error {
+		if !erase {
+			if err := hostdisk.CheckEmpty(d); err != nil {
+				return err
+			}
+		}
+		return pool.Create(d, 0)
+	})
+}
+
+// Use gives the open pool, or says why it cannot be used.
+func (p *Pool) Use() (*pool.Pool, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pool, p.err
+}
+
+// HostMemory is how much of the host's heap the pool takes.
+func (p *Pool) HostMemory() uint64 { return p.heap.Used() }
+
+// Unreadable reports whether a pool may be there and is not open.
+func (p *Pool) Unreadable() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.err != nil && !p.absent
+}
+
+// almostFull is the percentage of a pool above which its use is a problem.
+const almostFull = 85
+
+// Shortage says whether the pool is full or almost so; the zero Problem if it is not.
+func (p *Pool) Shortage() health.Problem {
+	open, err := p.Use()
+	if err != nil {
+		return health.Problem{}
+	}
+	switch size, free := open.Space(); {
+	case free == 0:
+		return health.Problem{Kind: health.PoolFull, Text: "full: writes to new parts of its volumes fail or wait; delete volumes or snapshots"}
+	case (size-free)*100 > size*almostFull:
+		return health.Problem{Kind: health.PoolAlmostFull, Text: fmt.Sprintf("more than %d %% full", almostFull)}
+	}
+	return health.Problem{}
+}

@@ -1,0 +1,131 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+
+	"ringo/api/bundle"
+	"ringo/node/admission"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/imagefile"
+	"ringo/storage/pool"
+)
+
+// Pools are those of a node. Any goroutine may use them.
+type Pools struct {
+	disks  *hostdisk.Disks
+	memory *admission.Controller
+
+	mu  sync.Mutex
+	all []*Pool // none is ever removed
+}
+
+// NewPools makes an empty list.
+func NewPools(disks *hostdisk.Disks, memory *admission.Controller) *Pools {
+	return &Pools{disks: disks, memory: memory}
+}
+
+// Add opens pools. One that cannot be opened is listed with its error.
+func (s *Pools) Add(list []bundle.Pool) (err error) {
+	var more []*Pool
+	for _, d := range list {
+		p := &Pool{Name: d.Name, Device: d.Device, disks: s.disks, heap: s.memory.Account(admission.Pools)}
+		err = errors.Join(err, p.open(func(block.Disk) error { return nil }))
+		more = append(more, p)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all = append(slices.Clip(s.all), more...)
+	return err
+}
+
+// List gives the pools in the order of ringo.yaml.
+func (s *Pools) List() []*Pool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.all
+}
+
+// Find gives the pool of a name.
+func (s *Pools) Find(name string) (*Pool, error) {
+	var names []string
+	for _, p := range s.List() {
+		if p.Name == name {
+			return p, nil
+		}
+		names = append(names, p.Name)
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%w: %q; ringo.yaml defines none", ErrNoPool, name)
+	}
+	return nil, fmt.Errorf("%w: %q; there are: %s", ErrNoPool, name, strings.Join(names, ", "))
+}
+
+// Volume splits POOL/NAME into the open pool and the name.
+func (s *Pools) Volume(full string) (*pool.Pool, string, error) {
+	name, volume, ok := strings.Cut(full, "/")
+	if !ok {
+		return nil, "", fmt.Errorf("%q is no volume; give POOL/NAME", full)
+	}
+	p, err := s.Find(name)
+	if err != nil {
+		return nil, "", err
+	}
+	open, err := p.Use()
+	return open, volume, err
+}
+
+// DeleteVolumes deletes volumes for good. Some may be gone already.
+func (s *Pools) DeleteVolumes(names []string) (err error) {
+	for _, full := range names {
+		p, volume, failed := s.Volume(full)
+		if failed == nil {
+			failed = p.Delete(volume)
+		}
+		if !errors.Is(failed, pool.ErrAbsent) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+// FillVolume makes a volume with the content of a disk, unless that was partitioned for another
+// sector size than the pool's. All of it goes through a reader of the caller's, who sees how far
+// it is and can end it by an error.
+func (s *Pools) FillVolume(full string, from block.Disk, through func(io.Reader) io.Reader) error {
+	p, _, err := s.Volume(full)
+	if err != nil {
+		return err
+	}
+	if err := imagefile.CheckSector(block.Reader(from), from.Info().Size, p.Sector()); err != nil {
+		return err
+	}
+	return s.FillVolumeRaw(full, from, through)
+}
+
+// FillVolumeRaw is FillVolume for any content.
+func (s *Pools) FillVolumeRaw(full string, from block.Disk, through func(io.Reader) io.Reader) error {
+	p, name, err := s.Volume(full)
+	if err != nil {
+		return err
+	}
+	size, unit := from.Info().Size, uint64(p.Sector())
+	return p.Import(name, (size+unit-1)/unit*unit, through(io.NewSectionReader(block.Reader(from), 0, int64(size))))
+}
+
+// Close makes all pools stable, before the machine powers off.
+func (s *Pools) Close() (err error) {
+	for _, p := range s.List() {
+		if open, unusable := p.Use(); unusable == nil {
+			if failed := open.Close(); failed != nil {
+				err = errors.Join(err, fmt.Errorf("pool %s: %w", p.Name, failed))
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,270 @@
+package san
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/node/errdefs"
+	"ringo/node/health"
+	"ringo/node/log"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/iscsi"
+)
+
+// ErrUnavailable says that a LUN cannot be opened now.
+var ErrUnavailable = errors.New("the SAN does not give it")
+
+// openTimeout is how long a VM's start waits for a LUN: after a power cut, the node may be up
+// before its networks and the SAN.
+const openTimeout = 10 * time.Second
+
+// Env is what LUNs need of their node.
+type Env struct {
+	Life   context.Context // ends when the node begins to power off
+	Log    *log.Log
+	Bundle func() *bundle.Bundle // nil before the node has one
+	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Manager has the LUNs that a node uses. Any goroutine may use it.
+type Manager struct {
+	env Env
+
+	mu    sync.Mutex
+	all   []*lun
+	guard Guard // of HA VMs
+}
+
+// NewManager makes a manager without open LUNs.
+func NewManager(env Env) *Manager { return &Manager{env: env} }
+
+// Owner is a VM as the user of LUNs. Its address tells it from another VM of the same name.
+type Owner struct {
+	VM string
+	HA bool
+}
+
+// lun is one that is open, or being opened.
+type lun struct {
+	name, user string // array/1, VM web
+	target     string
+	initiator  string // in lower case
+	number     uint16
+	released   chan struct{}
+
+	// Manager.mu guards the rest.
+	disk   *iscsi.Disk // nil while it is being opened
+	writer *Owner      // that writes to it, under a reservation; nil if nobody does
+	lost   error       // why it lacks that reservation now
+}
+
+// prober is the user of a LUN that is opened for a moment. Other users wait for it.
+const prober = "a check of the LUN"
+
+// open opens a LUN for one user, who has it alone until close.
+func (m *Manager) open(ctx context.Context, full, user string) (*lun, error) {
+	b := m.env.Bundle()
+	if b == nil {
+		return nil, errdefs.ErrNoSettings
+	}
+	s, number, ok := b.Unit(full)
+	if !ok {
+		return nil, fmt.Errorf("%w: ringo.yaml defines no SAN for the unit %s", errdefs.ErrNoDevice, full)
+	}
+	u := &lun{name: full, user: user, target: s.Target, number: number, released: make(chan struct{})}
+	u.initiator = cmp.Or(s.Initiator, initiator(b.Node.Name))
+	if err := m.claim(u); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	d, err := m.connect(ctx, s, u)
+	if err != nil {
+		m.release(u)
+		return nil, fmt.Errorf("%w: unit %s: %w", ErrUnavailable, full, err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	u.disk = d
+	return u, nil
+}
+
+func (m *Manager) close(u *lun) error {
+	defer m.release(u)
+	return u.disk.Close()
+}
+
+// OpenShared opens the quorum disk.
+func (m *Manager) OpenShared(unit string) (d block.Shared, free func() error, err error) {
+	u, err := m.open(m.env.Life, unit, "the cluster")
+	if err != nil {
+		return nil, nil, err
+	}
+	return u.disk, sync.OnceValue(func() error { return m.close(u) }), nil
+}
+
+// Reaches reports whether this node has a working path to a LUN that it does not use.
+func (m *Manager) Reaches(ctx context.Context, name string) bool {
+	u, err := m.open(ctx, name, prober)
+	if err != nil {
+		return false
+	}
+	defer m.close(u)
+	return usablePaths(u.disk.Paths()) > 0
+}
+
+// usablePaths counts the paths that take reads and writes.
+func usablePaths(paths []iscsi.Path) (n int) {
+	for _, p := range paths {
+		if p.State == "active" || p.State == "slower" {
+			n++
+		}
+	}
+	return n
+}
+
+// Status describes a LUN that is in use.
+type Status struct {
+	Name   string // as SAN/NUMBER
+	VM     string // empty for the quorum disk
+	Paths  []iscsi.Path
+	Usable int   // how many of the paths take reads and writes
+	Lost   error // why its reservation is gone; nil if it is not
+}
+
+// List lists the LUNs that are in use, by name.
+func (m *Manager) List() (all []Status) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.all {
+		if u.disk != nil && u.user != prober {
+			s := Status{Name: u.name, Paths: u.disk.Paths(), Lost: u.lost}
+			if vm, ok := strings.CutPrefix(u.user, hostdisk.VMUser("")); ok {
+				s.VM = vm
+			}
+			s.Usable = usablePaths(s.Paths)
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// connect logs in, and retries until ctx ends.
+func (m *Manager) connect(ctx context.Context, s *bundle.SAN, u *lun) (*iscsi.Disk, error) {
+	c := iscsi.Config{
+		Dial:      m.env.Dial,
+		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
+		Portals: s.Portals, LUN: u.number, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
+		Auth: iscsi.Auth{User: s.User, Secret: s.Secret, TargetUser: s.TargetUser, TargetSecret: s.TargetSecret},
+	}
+	for last := error(nil); ; {
+		d, err := iscsi.Open(ctx, c)
+		if err == nil || !iscsi.Passes(err) {
+			return d, err
+		}
+		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, last
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+}
+
+// initiator is the node's initiator name if ringo.yaml gives none.
+func initiator(node string) string {
+	return "iqn.2026-01.local.ringo:" + strings.ReplaceAll(strings.ToLower(node), "_", "-")
+}
+
+// claim refuses a LUN that has a user, by whatever name.
+func (m *Manager) claim(u *lun) error {
+	for {
+		switch o := m.add(u); {
+		case o == nil:
+			return nil
+		case o.user == prober && u.user != prober:
+			<-o.released
+		default:
+			return fmt.Errorf("%w: %s cannot have %s, because %s has it", errdefs.ErrInUse, u.user, u.name, o.user)
+		}
+	}
+}
+
+// add lists a LUN, or returns the entry that has it.
+func (m *Manager) add(u *lun) *lun {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, o := range m.all {
+		if strings.EqualFold(o.target, u.target) && o.number == u.number {
+			return o
+		}
+	}
+	m.all = append(m.all, u)
+	return nil
+}
+
+func (m *Manager) release(u *lun) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.all = slices.DeleteFunc(m.all, func(o *lun) bool { return o == u })
+	close(u.released)
+}
+
+// WithoutPath names a LUN of a VM that has no usable path; empty if there is none.
+func (m *Manager) WithoutPath(vm string) string {
+	user := hostdisk.VMUser(vm)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.all {
+		if u.user == user && u.disk != nil && usablePaths(u.disk.Paths()) == 0 {
+			return u.name
+		}
+	}
+	return ""
+}
+
+// Devices lists the open LUNs with their paths.
+func (m *Manager) Devices() (all []hostdisk.Device) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.all {
+		if u.disk != nil {
+			all = append(all, hostdisk.Device{Name: u.name, Driver: "iscsi", Info: u.disk.Info(), User: u.user, Paths: u.disk.Paths()})
+			if u.lost != nil {
+				all[len(all)-1].Label = "reservation lost"
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b hostdisk.Device) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Problems lists the paths that are down and the reservations that are lost.
+func (m *Manager) Problems() (all []health.Problem) {
+	add := func(kind health.Kind, format string, args ...any) {
+		all = append(all, health.Problem{Kind: kind, Text: fmt.Sprintf(format, args...)})
+	}
+	for _, s := range m.List() {
+		for _, p := range s.Paths {
+			if p.State == "down" {
+				add(health.PathLost, "the path to LUN %s by %s is down, and %d of %d are usable: %s", s.Name, p.Portal, s.Usable, len(s.Paths), p.Why)
+			}
+		}
+		if s.Lost != nil {
+			add(health.ReservationLost, "the VM %s has lost its reservation on LUN %s: %v", s.VM, s.Name, s.Lost)
+		}
+	}
+	return all
+}

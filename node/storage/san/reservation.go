@@ -1,0 +1,281 @@
+package san
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/internal/oplock"
+	"ringo/node/log"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+)
+
+const (
+	// reserveTime bounds one attempt to take or release a reservation.
+	reserveTime = 5 * time.Second
+	// restorePause is between two attempts to take a lost reservation again.
+	restorePause = 500 * time.Millisecond
+	// OwnKey is set in the reservation keys of a node's own VMs. The keys of the cluster's
+	// VMs are epochs, which never have it.
+	OwnKey = 1 << 63
+)
+
+// Guard keeps the persistent reservation on each LUN that a VM writes to.
+type Guard interface {
+	// Reserve takes the reservation before the VM reads its first byte. An error keeps the
+	// VM from starting.
+	Reserve(ctx context.Context, vm string, d block.Shared) error
+	// Restore takes it again after the target has dropped it. It is retried until it
+	// succeeds or fails with block.ErrFenced.
+	Restore(ctx context.Context, vm string, d block.Shared) error
+	// Lost is told that the LUN is somebody else's now.
+	Lost(vm string, why error)
+	// Release is called before the VM closes the LUN.
+	Release(ctx context.Context, vm string, d block.Shared)
+}
+
+// SetGuard has a guard reserve the LUNs that VMs of the cluster open from now on.
+func (m *Manager) SetGuard(g Guard) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.guard = g
+}
+
+// guardOf gives the guard of a VM's LUN.
+func (m *Manager) guardOf(v *Owner, u *lun) Guard {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if v.HA && m.guard != nil {
+		return m.guard
+	}
+	return ownGuard{m.env.Log, u.ownKey()}
+}
+
+// OpenForVM opens the LUN of a disk, reserved unless it is read-only or multi-writer. While the
+// VM arrives by live migration, the source keeps the reservation: the cluster takes it later,
+// by Writable.
+func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	name := v.VM
+	u, err := m.open(m.env.Life, d.SAN, hostdisk.VMUser(name))
+	if err != nil {
+		return nil, err
+	}
+	if d.ReadOnly || d.MultiWriter {
+		return block.NewHandle(u.disk, d.ReadOnly, func() error { return m.close(u) }), nil
+	}
+	r := &reservation{manager: m, lun: u, vm: name, guard: m.guardOf(v, u)}
+	r.life, r.end = context.WithCancel(context.Background())
+	u.disk.OnFenced(r.lost)
+	if !arriving {
+		ctx, cancel := context.WithTimeout(m.env.Life, openTimeout)
+		defer cancel()
+		if err := r.reserve(ctx); err != nil {
+			if errors.Is(err, block.ErrFenced) {
+				err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, d.SAN)
+			}
+			r.end()
+			return nil, errors.Join(fmt.Errorf("unit %s: %w", d.SAN, err), m.close(u))
+		}
+	}
+	m.mu.Lock()
+	u.writer = v
+	m.mu.Unlock()
+	return block.NewHandle(u.disk, false, r.close), nil
+}
+
+// reserve takes the reservation for the start of a VM. One that an own VM of this node has left
+// in a crash is removed: this node has the LUN open only once, so that VM does not run.
+func (r *reservation) reserve(ctx context.Context) error {
+	d := r.lun.disk
+	err := r.guard.Reserve(ctx, r.vm, d)
+	if !errors.Is(err, block.ErrFenced) {
+		return err
+	}
+	own := r.lun.ownKey()
+	if f, no := d.Fences(ctx); no != nil || !slices.Equal(f.Keys, []uint64{own}) {
+		return err
+	}
+	if err := d.Fence(ctx, own); err != nil {
+		return err
+	}
+	if err := d.Unfence(ctx); err != nil {
+		return err
+	}
+	return r.guard.Reserve(ctx, r.vm, d)
+}
+
+// Writable are the LUNs that a VM of the cluster has open for writing.
+func (m *Manager) Writable(vm string) (all []block.Shared) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.all {
+		if u.writer != nil && u.writer.HA && u.user == hostdisk.VMUser(vm) {
+			all = append(all, u.disk)
+		}
+	}
+	return all
+}
+
+// Sever closes the LUNs that a VM cannot write to at the moment, which fails its requests.
+func (m *Manager) Sever(v *Owner) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.all {
+		if u.writer == v && (u.lost != nil || usablePaths(u.disk.Paths()) == 0) {
+			u.writer = nil
+			go u.disk.Close()
+		}
+	}
+}
+
+// reservation is that of one VM on one LUN.
+type reservation struct {
+	manager *Manager
+	lun     *lun
+	vm      string
+	guard   Guard
+	life    context.Context // ends when the VM closes the LUN
+	end     context.CancelFunc
+	op      oplock.Mutex // held during Restore and Release, so that none follows the release
+}
+
+// lost is called when the target no longer has the reservation.
+func (r *reservation) lost(why error) {
+	r.setLost(why)
+	r.manager.env.Log.Warnf("VM %s: has lost its reservation on %s: %v", r.vm, r.lun.name, why)
+	go r.restore()
+}
+
+func (r *reservation) setLost(why error) {
+	r.manager.mu.Lock()
+	defer r.manager.mu.Unlock()
+	r.lun.lost = why
+}
+
+// restore takes the reservation again, unless another writer has it.
+func (r *reservation) restore() {
+	for {
+		err := r.attempt()
+		switch {
+		case r.life.Err() != nil:
+			return
+		case err == nil:
+			r.setLost(nil)
+			r.manager.env.Log.Infof("VM %s: has its reservation on %s again", r.vm, r.lun.name)
+			return
+		case errors.Is(err, block.ErrFenced):
+			r.setLost(err)
+			r.manager.env.Log.Errorf("VM %s: cannot write to %s any more: %v", r.vm, r.lun.name, err)
+			r.guard.Lost(r.vm, fmt.Errorf("%s: %w", r.lun.name, err))
+			return
+		}
+		select {
+		case <-time.After(restorePause):
+		case <-r.life.Done():
+		}
+	}
+}
+
+func (r *reservation) attempt() error {
+	r.op.Lock()
+	defer r.op.Unlock()
+	if err := r.life.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.life, reserveTime)
+	defer cancel()
+	return r.guard.Restore(ctx, r.vm, r.lun.disk)
+}
+
+// close releases the reservation and closes the LUN.
+func (r *reservation) close() error {
+	r.end()
+	r.op.Lock()
+	defer r.op.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), reserveTime)
+	defer cancel()
+	if usablePaths(r.lun.disk.Paths()) == 0 {
+		cancel() // the VM's end does not wait for a path
+	}
+	r.guard.Release(ctx, r.vm, r.lun.disk)
+	return r.manager.close(r.lun)
+}
+
+// ownGuard reserves the LUNs of a node's own VMs. It never preempts: nothing says that the
+// holder of a reservation has stopped.
+type ownGuard struct {
+	log *log.Log
+	key uint64
+}
+
+// ownKey is the reservation key of the node's own VMs. It comes from the initiator name, which
+// no other node has and a restart keeps, so that the node finds its own reservation again.
+func (u *lun) ownKey() uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(u.initiator))
+	return OwnKey | h.Sum64()
+}
+
+// Reserve implements Guard. A VM also starts on a target without persistent reservations.
+func (g ownGuard) Reserve(ctx context.Context, vm string, d block.Shared) error {
+	err := d.Fence(ctx, g.key)
+	if err != nil && !errors.Is(err, block.ErrFenced) {
+		g.log.Warnf("VM %s: its LUN is not reserved, so nothing keeps other nodes from writing to it: %v", vm, err)
+		return nil
+	}
+	return err
+}
+
+// Restore implements Guard.
+func (g ownGuard) Restore(ctx context.Context, _ string, d block.Shared) error {
+	err := d.Fence(ctx, g.key)
+	if errors.Is(err, block.ErrFenced) { // as it is too if the target restarts meanwhile
+		err = d.Fence(ctx, g.key)
+	}
+	return err
+}
+
+// Lost implements Guard. The VM runs on, and its writes fail.
+func (ownGuard) Lost(string, error) {}
+
+// Release implements Guard.
+func (g ownGuard) Release(ctx context.Context, vm string, d block.Shared) {
+	if err := d.Unfence(ctx); err != nil {
+		g.log.Warnf("VM %s: its LUN stays reserved for this node: %v", vm, err)
+	}
+}
+
+// Release removes all reservations from a LUN that this node does not use: those of a
+// node that died, or of a cluster that is no more. inUse may refuse by the keys that it has.
+func (m *Manager) Release(ctx context.Context, name string, inUse func(keys []uint64) error) (err error) {
+	u, err := m.open(ctx, name, "the release of its reservation")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.close(u)) }()
+	ctx, cancel := context.WithTimeout(ctx, reserveTime)
+	defer cancel()
+	f, err := u.disk.Fences(ctx)
+	otherType := errors.Is(err, block.ErrFenced) // another product has made it
+	if err != nil && !otherType || len(f.Keys) == 0 {
+		return err
+	}
+	if err := inUse(f.Keys); err != nil {
+		return err
+	}
+	key := u.ownKey()
+	if otherType {
+		err = u.disk.ClearReservations(ctx, key)
+	} else if err = u.disk.Fence(ctx, key, slices.DeleteFunc(slices.Clone(f.Keys), func(k uint64) bool { return k == key })...); err == nil {
+		err = u.disk.Unfence(ctx)
+	}
+	if err == nil {
+		m.env.Log.Warnf("LUN %s: the reservation keys %#x were removed", name, f.Keys)
+	}
+	return err
+}

@@ -1,0 +1,111 @@
+package store
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/internal/oplock"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+)
+
+// ErrChanged says that a change is for another version than the current one.
+var ErrChanged = errors.New("somebody else has changed it")
+
+// Any is the version for a change that replaces whatever is there.
+const Any = "*"
+
+// Version names the content of a definition or of ringo.yaml.
+func Version(text []byte) string {
+	if text == nil {
+		return ""
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:8])
+}
+
+// secrets are those of ringo.yaml, which nobody is shown.
+var secrets = settings.Secrets{List: "san", Keys: bundle.SecretKeys(), Mark: bundle.HiddenSecret}
+
+// Config is a node's configuration. Any goroutine may use it.
+type Config struct {
+	store   Store
+	current atomic.Pointer[bundle.Bundle] // nil before Load
+
+	mu      oplock.Mutex // held by a Tx; guards what follows, and changes of current
+	tree    *settings.Tree
+	invalid []string // VMs of the tree that are not valid with this bundle, and so not in current
+}
+
+// New makes the configuration of a node that has no bundle yet.
+func New(l *log.Log) *Config { return &Config{store: Store{log: l}} }
+
+// Store is what the node keeps on its disk.
+func (c *Config) Store() *Store { return &c.store }
+
+// Bundle is the configuration in effect, with the files of the node's bundle; nil before Load.
+func (c *Config) Bundle() *bundle.Bundle { return c.current.Load() }
+
+// Node is the section node of ringo.yaml.
+func (c *Config) Node() bundle.Node {
+	if b := c.Bundle(); b != nil {
+		return b.Node
+	}
+	return bundle.Node{Name: "ringo"}
+}
+
+// Text gives ringo.yaml without its secrets, and its version.
+func (c *Config) Text() ([]byte, string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.tree == nil {
+		return nil, "", errdefs.ErrNoSettings
+	}
+	text, err := secrets.Text(c.tree)
+	return text, Version(text), err
+}
+
+// Validate says what is wrong with a ringo.yaml.
+func (c *Config) Validate(text []byte) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.tree == nil {
+		return errdefs.ErrNoSettings
+	}
+	_, err := c.Bundle().With(secrets.Restore(text, c.tree))
+	return err
+}
+
+// FileChecksum is the SHA-256 of a file of the bundle, by which nodes and snapshots compare it.
+func (c *Config) FileChecksum(name string) (sum string, ok bool) {
+	var data []byte
+	if b := c.Bundle(); b != nil {
+		data, ok = b.File(name)
+	}
+	hash := sha256.Sum256(data)
+	return hex.EncodeToString(hash[:]), ok
+}
+
+// WouldReturn says why a VM that was given to another node or to the cluster would be here again
+// after a restart of this node, and so run twice; empty if it would not.
+func (c *Config) WouldReturn(name string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := &c.store
+	if s.disk != nil || !slices.ContainsFunc(s.bundle.VMs, func(v bundle.VM) bool { return v.Name == name }) {
+		return ""
+	}
+	return "this node's bundle defines it, and the node keeps no changes, so that it would start the VM again after a restart; name a disk for them in ringo.yaml: node: {state: DEVICE}"
+}
+
+// Close gives the store's device back. Nothing can be changed afterwards.
+func (c *Config) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.store.close()
+}

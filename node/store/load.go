@@ -1,0 +1,155 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/node/inventory"
+	"ringo/node/log"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/qos"
+	"ringo/storage/state"
+)
+
+// Load puts a bundle into effect, with the changes that the node has stored. It is called once,
+// before any disk is opened. The error says what was left out.
+func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Current) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, merged := &c.store, b
+	defer func() { c.current.Store(merged) }()
+	s.open(b, disks)
+	s.text, s.inventory, inv.Save = b.Config(), inv.Get(), s.saveInventory
+	var err error
+	if c.tree, err = settings.Read(b.Config()); err != nil {
+		return err
+	}
+	old, err := s.read()
+	inv.Lost = b.Node.State != "" && (s.disk == nil || err != nil)
+	if old == nil || err != nil {
+		return s.fail(err)
+	}
+	tree, err := merge(old, b, s.log)
+	if err != nil {
+		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
+	}
+	text, err := tree.Text()
+	if err != nil {
+		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
+	}
+	valid, invalid, err := parseValid(b, tree, text)
+	if valid == nil {
+		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
+	}
+	s.text, c.tree, c.invalid, merged = text, tree, invalid, valid
+	if old.Seal != s.seal {
+		s.saveInventory(inv.Get())
+	}
+	return err
+}
+
+// open finds the store on the device in node.state, and creates one on an empty device.
+func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) {
+	s.bundle = b
+	name := b.Node.State
+	if name == "" {
+		return
+	}
+	s.seal = sealOf(b)
+	at, err := findDevice(disks, name, s.seal)
+	var d block.Disk
+	if err == nil {
+		d, err = disks.Open(s.restoreNames(disks, at), "the node's settings", false)
+	}
+	if err == nil {
+		s.disk, err = openOrCreate(qos.Priority(d))
+		if s.disk == nil {
+			err = errors.Join(err, d.Close())
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("node.state: %s: %w", name, err)
+		s.log.Errorf("%v", err)
+	}
+	if s.disk == nil {
+		s.err = err
+	}
+	s.device = d
+}
+
+// restoreNames gives the disks the names that the record in a location remembers, and returns
+// that location with its disk's new name.
+func (s *Store) restoreNames(disks *hostdisk.Disks, at hostdisk.Location) hostdisk.Location {
+	var r record
+	if text, _ := readStored(at); yaml.Load(text, &r) != nil || r.Format != formatVersion {
+		return at // read reports it
+	}
+	at, renamed := disks.RestoreNames(r.Inventory, at)
+	if len(renamed) > 0 {
+		s.log.Warnf("the machine's disks have changed, and those in ringo.yaml keep their names: %s", strings.Join(renamed, ", "))
+	}
+	return at
+}
+
+func openOrCreate(d block.Disk) (*state.Store, error) {
+	s, err := readStore(d)
+	if !errors.Is(err, state.ErrNone) {
+		return s, err
+	}
+	if err := hostdisk.CheckEmpty(d); err != nil {
+		return nil, fmt.Errorf("%w; no settings of a node are there, and nothing is overwritten; clear it or name another device", err)
+	}
+	return state.Create(d)
+}
+
+// merge applies the node's stored changes to a bundle, and logs them.
+func merge(old *record, b *bundle.Bundle, l *log.Log) (*settings.Tree, error) {
+	base, err1 := settings.Read([]byte(old.Bundle))
+	node, err2 := settings.Read([]byte(old.Node))
+	now, err3 := settings.Read(b.Config())
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, err
+	}
+	merged, differs := settings.Merge(base, node, now)
+	var own, both []string
+	for _, d := range differs {
+		if own = append(own, d.Where); d.Both {
+			both = append(both, d.Where)
+		}
+	}
+	if len(own) > 0 {
+		l.Infof("changed on this node, and so not as in its bundle: %s", strings.Join(own, ", "))
+	}
+	if len(both) > 0 {
+		l.Warnf("the bundle has changed this too, and what was changed on the node counts: %s", strings.Join(both, ", "))
+	}
+	return merged, nil
+}
+
+// parseValid parses a tree's text without the VMs that are not valid with the files of a bundle.
+// The error says what is wrong with those. If more is wrong, there is no result.
+func parseValid(b *bundle.Bundle, t *settings.Tree, text []byte) (valid *bundle.Bundle, invalid []string, err error) {
+	valid, err = b.With(text)
+	wrong, ok := errors.AsType[bundle.Problems](err)
+	if !ok {
+		return valid, nil, err
+	}
+	if invalid = t.Names("vms", wrong.VMs()); len(invalid) == 0 {
+		return nil, nil, err
+	}
+	rest, restErr := without(bytes.Clone(text), invalid)
+	if restErr == nil {
+		valid, restErr = b.With(rest)
+	}
+	if restErr != nil {
+		return nil, nil, errors.Join(err, restErr)
+	}
+	return valid, invalid, fmt.Errorf("left out, until they are mended: %s:\n%w", strings.Join(invalid, ", "), err)
+}

@@ -1,0 +1,171 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/internal/oplock"
+	"ringo/node/errdefs"
+	"ringo/node/inventory"
+	"ringo/node/log"
+	"ringo/storage/block"
+	"ringo/storage/state"
+)
+
+// ErrUnusable says that the settings on a disk cannot be used.
+var ErrUnusable = errors.New("the settings that this node has kept cannot be used")
+
+// formatVersion is that of record.
+const formatVersion = 1
+
+// record is what the node writes on its disk: its ringo.yaml, and that of the bundle from which
+// it was made, for a three-way merge with the next bundle.
+type record struct {
+	Format     int         `yaml:"format"`
+	Bundle     string      `yaml:"bundle"`
+	Node       string      `yaml:"node"`
+	Migrations []Migration `yaml:"journeys,omitempty"`
+
+	// Versions that do not know the following keys skip them, and drop them when they write.
+	Seal       string              `yaml:"seal,omitempty"` // see sealOf
+	Inventory  inventory.Inventory `yaml:"inventory,omitempty"`
+	Identities Identities          `yaml:"identities,omitempty"`
+}
+
+// Store writes the record. On a node without node.state it lasts until the node is powered off.
+type Store struct {
+	log    *log.Log
+	bundle *bundle.Bundle // that the node was started with
+	seal   string
+	disk   *state.Store // nil without node.state
+	device block.Disk   // under disk
+
+	mu         oplock.Mutex // one write at a time; guards what follows
+	err        error        // why nothing may be written
+	warned     bool         // that nothing is stored
+	text       []byte       // ringo.yaml as it was stored last
+	migrations []Migration
+	inventory  inventory.Inventory
+	identities Identities // replaced only within a Tx
+}
+
+// Err says why the store cannot be written; nil if it can.
+func (s *Store) Err() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err
+}
+
+// Device is the name in node.state with which the node was started.
+func (s *Store) Device() string { return s.bundle.Node.State }
+
+// save stores ringo.yaml, from which some VMs were deleted.
+func (s *Store) save(text []byte, deleted []string, ids Identities) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err != nil {
+		return s.err
+	}
+	if s.disk == nil && !s.warned {
+		s.log.Warnf("what is changed on this node is lost when it is turned off; to keep it, name a disk or partition in ringo.yaml: node: {state: DEVICE}")
+		s.warned = true
+	}
+	// Deleting a VM also ends the wait for its in-doubt migration.
+	migrations := slices.DeleteFunc(slices.Clone(s.migrations), func(m Migration) bool {
+		return m.Stage == InDoubt && slices.Contains(deleted, m.VM)
+	})
+	last := s.identities
+	s.identities = ids
+	if err := s.write(text, migrations); err != nil {
+		s.identities = last
+		return err
+	}
+	s.text, s.migrations = text, migrations
+	return nil
+}
+
+// write puts the record on the disk, if there is one. The caller holds mu.
+func (s *Store) write(text []byte, migrations []Migration) error {
+	if s.disk == nil {
+		return nil
+	}
+	data, err := yaml.Dump(record{
+		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
+		Seal: s.seal, Inventory: s.inventory, Identities: s.identities,
+	}, yaml.WithLineWidth(-1))
+	if err != nil {
+		return err
+	}
+	return s.disk.Save(data)
+}
+
+// saveInventory stores the inventory. If that fails, it is stored with the next change.
+func (s *Store) saveInventory(v inventory.Inventory) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inventory = v
+	if s.err != nil {
+		return
+	}
+	if err := s.write(s.text, s.migrations); err != nil {
+		s.log.Errorf("node.state: cannot store which devices the names in ringo.yaml mean: %v", err)
+	}
+}
+
+// fail lets nothing be written any more if there is an error, which it returns.
+func (s *Store) fail(err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = errors.Join(s.err, err)
+	return err
+}
+
+func (s *Store) close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = errdefs.ErrClosing
+	if s.disk == nil {
+		return nil
+	}
+	s.disk = nil
+	return s.device.Close()
+}
+
+// read gives the stored record; nil if there is none. Its ringo.yaml lacks the VMs that have
+// migrated away or did not arrive in full.
+func (s *Store) read() (*record, error) {
+	if s.disk == nil || len(s.disk.Text()) == 0 {
+		return nil, nil
+	}
+	var r record
+	if err := yaml.Load(s.disk.Text(), &r); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
+	}
+	if r.Format != formatVersion {
+		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
+	}
+	s.migrations, s.identities = r.Migrations, r.Identities
+	t, err := settings.Read([]byte(r.Node))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
+	}
+	changed := false
+	for _, m := range r.Migrations {
+		if m.Stage == Receiving || m.Stage == Committed {
+			changed = t.Delete("vms", m.VM) || changed
+		}
+	}
+	if changed {
+		text, err := t.Text()
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
+		}
+		r.Node = string(text)
+	}
+	return &r, nil
+}

@@ -1,0 +1,194 @@
+package store
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/node/errdefs"
+)
+
+// Tx is exclusive access to the configuration, until Unlock.
+type Tx struct{ c *Config }
+
+// Lock waits for the other transactions.
+func (c *Config) Lock() Tx {
+	c.mu.Lock()
+	return Tx{c}
+}
+
+// Unlock ends the transaction. It undoes nothing.
+func (tx Tx) Unlock() { tx.c.mu.Unlock() }
+
+// Bundle is that of Config.
+func (tx Tx) Bundle() *bundle.Bundle { return tx.c.Bundle() }
+
+// Complete reports whether Bundle has all VMs of ringo.yaml.
+func (tx Tx) Complete() bool { return len(tx.c.invalid) == 0 }
+
+// VMText gives a VM's entry in ringo.yaml and its version; nothing if there is none.
+func (tx Tx) VMText(name string) ([]byte, string, error) {
+	if tx.c.tree == nil {
+		return nil, "", errdefs.ErrNoSettings
+	}
+	text, err := tx.c.tree.Get("vms", name)
+	return text, Version(text), err
+}
+
+// DiskUsers are the VMs of ringo.yaml. Those that are not valid have only a name and disks.
+func (tx Tx) DiskUsers() (all []*bundle.VM) {
+	if b := tx.Bundle(); b != nil {
+		for i := range b.VMs {
+			all = append(all, &b.VMs[i])
+		}
+	}
+	for _, name := range tx.c.invalid {
+		text, _, _ := tx.VMText(name)
+		all = append(all, disksIn(name, text))
+	}
+	return all
+}
+
+// disksIn reads the devices and volumes out of a definition that is not valid as a whole.
+func disksIn(name string, definition []byte) *bundle.VM {
+	var d struct {
+		Disks []struct{ Device, Volume string }
+	}
+	_ = yaml.Load(definition, &d) // what could be read counts
+	v := &bundle.VM{Name: name}
+	for _, k := range d.Disks {
+		v.Disks = append(v.Disks, bundle.Disk{Device: strings.TrimSpace(k.Device), Volume: strings.TrimSpace(k.Volume)})
+	}
+	return v
+}
+
+// Change edits a copy of ringo.yaml.
+type Change func(*settings.Tree) error
+
+// Replacement validates a whole ringo.yaml, and gives the change to it. seen is the version that
+// it replaces, or Any.
+func (tx Tx) Replacement(text []byte, seen string) (Change, error) {
+	c := tx.c
+	if c.tree == nil {
+		return nil, errdefs.ErrNoSettings
+	}
+	now, err := secrets.Text(c.tree)
+	if err != nil {
+		return nil, err
+	}
+	if seen != Any && seen != Version(now) {
+		return nil, fmt.Errorf("ringo.yaml: %w since it was read", ErrChanged)
+	}
+	text = secrets.Restore(text, c.tree)
+	if _, err := c.Bundle().With(text); err != nil {
+		return nil, err // with the line numbers of the user's text
+	}
+	return func(t *settings.Tree) error {
+		next, err := settings.Read(text)
+		if err == nil {
+			*t = *next
+		}
+		return err
+	}, nil
+}
+
+// Draft is a valid ringo.yaml that is not in effect.
+type Draft struct {
+	Tree   *settings.Tree
+	Bundle *bundle.Bundle
+	text   []byte
+}
+
+// Draft changes a copy of ringo.yaml and validates it.
+func (tx Tx) Draft(change Change) (*Draft, error) {
+	if tx.c.tree == nil {
+		return nil, errdefs.ErrNoSettings
+	}
+	d := &Draft{}
+	text, err := tx.c.tree.Text()
+	if err == nil {
+		d.Tree, err = settings.Read(text)
+	}
+	if err == nil {
+		err = change(d.Tree)
+	}
+	if err == nil {
+		err = tx.Reparse(d)
+	}
+	return d, err
+}
+
+// Reparse validates a draft whose Tree was changed. VMs that were invalid at the node's start stay
+// left out.
+func (tx Tx) Reparse(d *Draft) (err error) {
+	if d.text, err = d.Tree.Text(); err != nil {
+		return err
+	}
+	text, err := without(d.text, tx.c.invalid)
+	if err == nil {
+		d.Bundle, err = tx.Bundle().With(text)
+	}
+	return err
+}
+
+// without removes VMs from the text of a ringo.yaml.
+func without(text []byte, vms []string) ([]byte, error) {
+	if len(vms) == 0 {
+		return text, nil
+	}
+	t, err := settings.Read(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range vms {
+		t.Delete("vms", name)
+	}
+	return t.Text()
+}
+
+// ParseVM validates a definition as if it were in ringo.yaml.
+func (tx Tx) ParseVM(name string, definition []byte) (*bundle.Bundle, *bundle.VM, error) {
+	d, err := tx.Draft(func(t *settings.Tree) error { return t.Put("vms", name, definition) })
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := range d.Bundle.VMs {
+		if v := &d.Bundle.VMs[i]; v.Name == name {
+			return d.Bundle, v, nil
+		}
+	}
+	return nil, nil, fmt.Errorf("%w: the definition is not that of %s", errdefs.ErrNoVM, name)
+}
+
+// Diff lists what a draft changes.
+func (tx Tx) Diff(d *Draft) []settings.Change { return settings.Diff(tx.c.tree, d.Tree) }
+
+// Identities is a copy for Commit.
+func (tx Tx) Identities() Identities {
+	ids := Identities{}
+	maps.Copy(ids, tx.c.store.identities)
+	return ids
+}
+
+// Commit stores a draft and puts it into effect. deleted are the VMs that it removes.
+func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
+	if err := tx.c.store.save(d.text, deleted, ids); err != nil {
+		return err
+	}
+	tx.c.tree = d.Tree
+	tx.c.current.Store(d.Bundle)
+	return nil
+}
+
+// SetIdentities stores other identities.
+func (tx Tx) SetIdentities(ids Identities) error {
+	text, err := tx.c.tree.Text()
+	if err != nil {
+		return err
+	}
+	return tx.c.store.save(text, nil, ids)
+}

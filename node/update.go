@@ -1,0 +1,106 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/storage/medium"
+)
+
+// ErrNoMedium says that another image of Ringo has no place to be put to.
+var ErrNoMedium = errors.New("this node was not started from a disk with two images of Ringo")
+
+// ProofTime is how long an image runs well before it is the one that the node starts with.
+const ProofTime = time.Minute
+
+// Slot is where the image that runs lies on a disk with two; empty if it came another way.
+func (n *Node) Slot() string { return n.host.Slot }
+
+// Update puts another image of Ringo on the disk that the node starts from. It is started
+// the next time, and once: if it runs well, Prove lets it stay, else the start after that
+// is with the image that runs now.
+func (n *Node) Update(image []byte) error {
+	if err := medium.Check(image); err != nil {
+		return err
+	}
+	m, disk, err := n.medium()
+	if err != nil {
+		return err
+	}
+	n.updating.Lock()
+	defer n.updating.Unlock()
+	slot, _ := medium.Other(n.host.Slot) // medium has looked at it
+	if err := m.Write(slot, image); err != nil {
+		return fmt.Errorf("%s: %w", disk, err)
+	}
+	if err := m.Try(slot); err != nil {
+		return fmt.Errorf("%s: %w", disk, err)
+	}
+	n.Log.Infof("another image of Ringo is on %s, and is tried at the next start", disk)
+	return nil
+}
+
+// Prove is called when the node does all that it is for. If it still does so after
+// ProofTime, and as soon as it is a full member of its cluster if it has one, its image is the
+// one that it starts with from then on.
+func (n *Node) Prove(member func() bool) {
+	if n.host.Slot == "" || !wait.Sleep(n.life, ProofTime) {
+		return
+	}
+	for !member() {
+		if !wait.Sleep(n.life, time.Second) {
+			return
+		}
+	}
+	n.updating.Lock()
+	defer n.updating.Unlock()
+	m, disk, err := n.medium()
+	if err != nil {
+		n.Log.Warnf("the image of Ringo cannot be kept as the usual one: %v", err)
+		return
+	}
+	usual, err := m.Usual()
+	next, _ := m.Next()
+	if err != nil || usual == n.host.Slot || next != usual { // another one was put there meanwhile
+		return
+	}
+	slot, _ := medium.Other(n.host.Slot)
+	if err := m.Keep(1 - slot); err != nil {
+		n.Log.Errorf("%s: the new image of Ringo is not the usual one yet: %v", disk, err)
+		return
+	}
+	n.Log.Infof("the new image of Ringo runs well, and is the one that this node starts with")
+}
+
+// medium finds the disk that the node was started from.
+func (n *Node) medium() (found *medium.Medium, disk string, err error) {
+	if _, ok := medium.Other(n.host.Slot); !ok {
+		return nil, "", fmt.Errorf("%w; replace the image where it comes from, and restart the node", ErrNoMedium)
+	}
+	guests := map[string]bool{} // what is on their disks is theirs, whatever it looks like
+	for _, v := range n.VMs.List() {
+		for i := range v.Definition().Disks {
+			if name := v.Definition().Disks[i].Device; name != "" {
+				if l, err := n.Disks.Find(name); err == nil {
+					guests[l.String()] = true
+				}
+			}
+		}
+	}
+	for _, d := range n.Disks.List() {
+		m, err := medium.Open(d.Disk)
+		if err != nil || guests[d.Name] {
+			continue
+		}
+		if found != nil {
+			return nil, "", fmt.Errorf("%s and %s are both disks to start Ringo from, and it is not known which one was; take one out", disk, d.Name)
+		}
+		found, disk = m, d.Name
+	}
+	if found == nil {
+		return nil, "", fmt.Errorf("%w that its drivers reach, such as NVMe or SATA; a USB stick is none", ErrNoMedium)
+	}
+	return found, disk, nil
+}

@@ -1,0 +1,69 @@
+package node_test
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/node"
+	"ringo/node/nodetest"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/medium"
+	"ringo/storage/medium/mediumtest"
+	"ringo/storage/ram"
+)
+
+func TestUpdate(t *testing.T) {
+	data := mediumtest.Disk(t)
+	disk := ram.NewBytes(data, false)
+	boot := func(t *testing.T, slot string) *node.Node {
+		m := nodetest.NewMachine(t, 64*mib)
+		m.Host.Slot = slot
+		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Disk: disk}, hostdisk.Disk{Name: "sdc", Disk: ram.NewBytes(bytes.Clone(data), false)})
+		n, err := m.NewNode(t, "node: {name: first}\nvms: [{name: sly, memory: 8M, kernel: talk, disks: [{device: sdc}]}]\n")
+		require.NoError(t, err)
+		return n
+	}
+	yes := func() bool { return true }
+	m, err := medium.Open(disk)
+	require.NoError(t, err)
+	is := func(usual, next string) {
+		t.Helper()
+		a, _ := m.Usual()
+		b, _ := m.Next()
+		require.Equal(t, []string{usual, next}, []string{a, b})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		n := boot(t, "a")
+		require.ErrorIs(t, n.Update(make([]byte, 9000)), medium.ErrNotRingo)
+		is("a", "a")
+		require.NoError(t, n.Update(mediumtest.Image(7, 9000)))
+		require.True(t, bytes.Contains(data, mediumtest.Image(7, 9000)))
+		is("a", "b")
+		n.Prove(yes) // the old one has nothing to prove
+		is("a", "b")
+		require.NoError(t, n.Close())
+	})
+	require.NoError(t, m.Keep(0)) // GRUB has taken the note out
+	synctest.Test(t, func(t *testing.T) {
+		n := boot(t, "b")
+		go n.Prove(func() bool { return false })
+		time.Sleep(time.Hour)
+		is("a", "a") // it has not joined its cluster
+		go n.Prove(yes)
+		time.Sleep(node.ProofTime - time.Second)
+		is("a", "a")
+		time.Sleep(2 * time.Second)
+		is("b", "b")
+		require.NoError(t, n.Close())
+	})
+	synctest.Test(t, func(t *testing.T) {
+		n := boot(t, "")
+		require.ErrorIs(t, n.Update(mediumtest.Image(7, 9000)), node.ErrNoMedium)
+		n.Prove(yes)
+		require.NoError(t, n.Close())
+	})
+}

@@ -1,0 +1,247 @@
+package vm
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/api/bundle"
+	hw "ringo/machine"
+	"ringo/network/ether"
+	vswitch "ringo/network/switch"
+	"ringo/node/log"
+	"ringo/node/network"
+	"ringo/node/storage"
+	"ringo/node/storage/san"
+	"ringo/storage/block"
+	"ringo/storage/qos"
+)
+
+// Backends are the disks and switch ports behind a VM's devices.
+type Backends struct {
+	vm       *VM
+	env      *Env
+	owner    san.Owner
+	lastHeld atomic.Pointer[heldRequest]
+
+	mu       sync.Mutex      // guards what follows, which is of the last start
+	disks    []*block.Handle // in the order of the definition
+	limiters []*qos.Limiter  // of the disks that have limits
+	pending  []*pendingImage // the disks that wait for the end of a live migration
+}
+
+func (s *Backends) init(v *VM, name string) {
+	s.vm, s.env, s.owner = v, &v.manager.env, san.Owner{VM: name, HA: v.IsHA()}
+}
+
+// open opens all backends for one run. While the VM comes in by live migration, its NICs have no
+// link and its LUNs stay reserved for the source.
+func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
+	c = &hw.Cards{}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, c.Close())
+		}
+	}()
+	arriving := s.vm.state().job == incoming
+	var disks []*block.Handle
+	var limiters []*qos.Limiter
+	var pending []*pendingImage
+	for i := range v.Disks {
+		d := &v.Disks[i]
+		var disk *block.Handle
+		if arriving && IsSharedImage(*d) {
+			var p *pendingImage
+			if p, err = s.openPending(b, d); err == nil {
+				disk, pending = block.NewHandle(p, false, p.Close), append(pending, p)
+			}
+		} else {
+			disk, err = s.openDisk(b, v, d, arriving)
+		}
+		if err != nil {
+			return c, diskProblem(v, i, err)
+		}
+		disks = append(disks, disk)
+		c.Disks = append(c.Disks, hw.Disk{
+			Disk: disk, Name: d.Source(), Serial: d.Serial, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
+			OnHold: func(why error) { s.onHold(d.Source(), why) },
+		})
+		if l := limiter(disk, d); l != nil {
+			c.Disks[i].Limited, limiters = l, append(limiters, l)
+		}
+	}
+	if v.CloudInit != nil {
+		disk, err := s.openCloudInit(b, v)
+		if err != nil {
+			return c, v.Problem("cloud-init", bundle.ErrValue, "%v", err)
+		}
+		c.Disks = append(c.Disks, hw.Disk{Disk: disk, InMemory: true})
+	}
+	failed := func(p any, stack []byte) {
+		s.env.Log.Errorf("VM %s: a network card failed: %v\n%s", v.Name, p, stack)
+	}
+	for i := range v.NICs {
+		nic, err := s.env.Networks.Plug(v, i, arriving, failed)
+		if err != nil {
+			return c, v.Problem(fmt.Sprintf("nics[%d]", i), bundle.ErrValue, "%v", err)
+		}
+		c.NICs = append(c.NICs, nic)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.disks, s.limiters, s.pending = disks, limiters, pending
+	return c, nil
+}
+
+func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	if d.SAN == "" {
+		return s.env.Storage.Open(b, v, d, s.vm.heap)
+	}
+	lun, err := s.env.SAN.OpenForVM(&s.owner, d, arriving)
+	if err != nil || d.Format != bundle.FormatQcow2 {
+		return lun, err
+	}
+	return storage.OpenQcow2(b, d, lun, s.vm.heap)
+}
+
+func (s *Backends) openCloudInit(b *bundle.Bundle, v *bundle.VM) (*block.Handle, error) {
+	mac := ""
+	if len(v.NICs) > 0 {
+		m, err := network.MACOf(v, 0)
+		if err != nil {
+			return nil, err
+		}
+		mac = m.String()
+	}
+	return s.env.Storage.CloudInit(b, v, mac)
+}
+
+func diskProblem(v *bundle.VM, i int, err error) error {
+	key := fmt.Sprintf("disks[%d]", i)
+	if errors.Is(err, san.ErrUnavailable) {
+		return v.Problem(key, san.ErrUnavailable, "%s", strings.TrimPrefix(err.Error(), san.ErrUnavailable.Error()+": "))
+	}
+	return v.Problem(key, bundle.ErrValue, "%v", err)
+}
+
+// limiter holds a disk to the limits of its definition; nil if there are none.
+func limiter(disk block.Disk, d *bundle.Disk) *qos.Limiter {
+	if d.IOPS == 0 && d.Rate == 0 {
+		return nil
+	}
+	return qos.NewLimiter(disk, qos.Limits{IOPS: uint64(d.IOPS), Bytes: d.Rate, Burst: cmp.Or(d.Burst, bundle.DefaultBurst)})
+}
+
+// forget drops the disks of the last start, which do not match a changed definition.
+func (s *Backends) forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.disks = nil
+}
+
+// handles are the disks of the last start for which the definition has a property.
+func (s *Backends) handles(which func(bundle.Disk) bool) (some []*block.Handle) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, h := range s.disks {
+		if which(s.vm.Definition().Disks[i]) {
+			some = append(some, h)
+		}
+	}
+	return some
+}
+
+// Disk is a disk of the last start as the guest sees it; nil if there is none of that number.
+func (s *Backends) Disk(i int) block.Disk {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i < 0 || i >= len(s.disks) {
+		return nil
+	}
+	return s.disks[i]
+}
+
+// DiskSize is the size of Disk, or 0.
+func (s *Backends) DiskSize(i int) uint64 {
+	if d := s.Disk(i); d != nil {
+		return d.Info().Size
+	}
+	return 0
+}
+
+// DiskCounts counts the guest's requests of one kind since the last start, for each disk; nil
+// before the first start.
+func (s *Backends) DiskCounts(o block.Op) (all []block.Count) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.disks {
+		all = append(all, d.Count(o))
+	}
+	return all
+}
+
+// NICStats are the address and the counters of a NIC; ok is false while the VM is stopped.
+func (s *Backends) NICStats(i int) (mac ether.MAC, stats vswitch.Stats, ok bool) {
+	return s.env.Networks.NICStats(s.vm.Definition(), i)
+}
+
+// Throttled is for how long a VM's disk requests have waited since its last start.
+type Throttled struct {
+	Limits time.Duration // for iops and rate, summed over its disks
+	Shares time.Duration // for its share, summed over the host's disks
+}
+
+// Throttled tells that of a VM that is on.
+func (s *Backends) Throttled() (t Throttled) {
+	s.mu.Lock()
+	limiters := s.limiters
+	s.mu.Unlock()
+	for _, l := range limiters {
+		t.Limits += l.Throttled()
+	}
+	t.Shares = s.env.Storage.Throttled(s.vm.Name())
+	return t
+}
+
+// heldTime is how long after its last held request a VM counts as waiting. The device retries
+// such a request much sooner.
+const heldTime = 5 * time.Second
+
+// heldRequest is the last request that has failed and is retried, by on-error: hold.
+type heldRequest struct {
+	at   time.Time
+	text string
+}
+
+func (s *Backends) onHold(disk string, why error) {
+	now := &heldRequest{time.Now(), fmt.Sprintf("waits for its disk %s: %v", disk, why)}
+	if last := s.lastHeld.Swap(now); last == nil || now.at.Sub(last.at) > heldTime {
+		s.vm.log.Logf(log.LevelWarn, "VM %s: %s", s.vm.Name(), now.text)
+	}
+}
+
+// Waiting says which disk a VM that is on waits for, and why; empty if there is none.
+func (s *Backends) Waiting() string {
+	if !IsOn(s.vm.machine().State()) {
+		return ""
+	}
+	if h := s.lastHeld.Load(); h != nil && time.Since(h.at) <= heldTime {
+		return h.text
+	}
+	if lun := s.env.SAN.WithoutPath(s.vm.Name()); lun != "" {
+		return "waits for its disk " + lun + ": there is no path to the LUN"
+	}
+	return ""
+}
+
+// flush makes the writes to disks stable.
+func flush(disks []*block.Handle) (err error) {
+	for _, d := range disks {
+		err = errors.Join(err, block.Sync(d))
+	}
+	return err
+}

@@ -1,0 +1,61 @@
+package vm
+
+import (
+	"ringo/api/bundle"
+	"ringo/hv"
+	"ringo/hv/cpuid"
+	"ringo/node/storage"
+)
+
+// configOf translates a definition for hv. cpu is the baseline for a definition that has none;
+// nil is the host's processor.
+func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.Config {
+	c := hv.Config{
+		Name: d.Name, Machine: d.Machine, Memory: d.Memory, VCPUs: uint32(d.VCPUs),
+		Weight: uint32(d.CPUWeight), CapPercent: perVCPU(d.CPUCap, d.VCPUs),
+		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
+		HideCPUID: d.CPUID.Hide, DebugExit: d.DebugExit,
+		StandStill:    d.ClockPause == bundle.ClockStandStill,
+		VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock,
+	}
+	if b, ok := cpuid.Level(d.CPUID.Baseline); ok {
+		c.CPU = &b
+	} else if d.CPUID.Baseline == "" && cpu != nil {
+		x := cpu.Without(d.CPUID.Hide...)
+		c.CPU = &x
+	}
+	for _, m := range d.Modules {
+		c.Modules = append(c.Modules, hv.Module{Name: fileName(m.File), Cmdline: m.Cmdline})
+	}
+	if c.Installed = d.Kernel == ""; !c.Installed {
+		c.Files = func() (*hv.Files, error) { return s.BootFiles(b, d) }
+	}
+	return c
+}
+
+// fileName is the name of a file for a Multiboot kernel.
+func fileName(source string) string {
+	if volume, ok := bundle.VolumeOf(source); ok {
+		return volume
+	}
+	return source
+}
+
+// overheadOf is the host memory that the devices of a VM need at worst.
+func overheadOf(d *bundle.VM) uint64 {
+	c := hv.Config{Machine: d.Machine, VCPUs: uint32(d.VCPUs), VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock}
+	disks := len(d.Disks)
+	if d.CloudInit != nil {
+		disks++
+	}
+	return c.HostMemory(disks, len(d.NICs))
+}
+
+// perVCPU divides a VM's cap, in percent of one CPU, among its vCPUs. It rounds up, since 0
+// means no cap.
+func perVCPU(percent, vcpus int) uint32 {
+	if percent == 0 || percent >= 100*vcpus {
+		return 0
+	}
+	return uint32((percent + vcpus - 1) / vcpus)
+}

@@ -1,0 +1,36 @@
+package vm
+
+import (
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/node/store"
+)
+
+// DiskUsers are all definitions that have a claim to a device or a volume: those that VMs run
+// with or will, and those of VMs that the node has left out.
+func (m *Manager) DiskUsers(tx store.Tx) (all []*bundle.VM) {
+	for _, v := range m.List() {
+		all = append(all, v.Definition(), v.Latest())
+	}
+	return append(all, tx.DiskUsers()...)
+}
+
+// VolumeUsers gives for each POOL/NAME the VMs of DiskUsers that have it.
+func (m *Manager) VolumeUsers() map[string][]string {
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	users := map[string][]string{}
+	for _, v := range m.DiskUsers(tx) {
+		volumes := slices.Clone(v.BootVolumes())
+		for _, d := range v.Disks {
+			volumes = append(volumes, d.Volume)
+		}
+		for _, name := range volumes {
+			if name != "" && !slices.Contains(users[name], v.Name) {
+				users[name] = append(users[name], v.Name)
+			}
+		}
+	}
+	return users
+}

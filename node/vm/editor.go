@@ -1,0 +1,192 @@
+package vm
+
+import (
+	"errors"
+	"fmt"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/node/network"
+	"ringo/node/store"
+)
+
+// Editor changes ringo.yaml and the VMs with it. A change is made in the text, validated as a
+// bundle is, stored, and then applied. After an error all is as it was.
+type Editor struct {
+	VMs *Manager
+	// Extend applies what is not about VMs, before the VMs are changed. Applied is called last.
+	Extend  func(last, next *bundle.Bundle)
+	Applied func(store.Tx)
+	// HasSnapshots reports whether snapshots of a VM's name may exist.
+	HasSnapshots func(vm string) bool
+}
+
+// editMode says in what a change differs from a user's.
+type editMode int
+
+const (
+	keepMACs     editMode = 1 << iota // a VM has run with the definition
+	keepIdentity                      // the VM goes to the cluster or comes back from it
+)
+
+// Define creates a VM or changes the one of that name. The definition is an entry of vms in
+// ringo.yaml. seen is the version that it replaces, store.Any, or empty for a VM that must be new.
+// A VM that is on changes at its next start. New NICs get random MAC addresses.
+func (e *Editor) Define(name string, definition []byte, seen string) error {
+	return e.define(name, definition, seen, 0)
+}
+
+// Restore is Define for a definition that a VM has run with, whose MAC addresses stay.
+func (e *Editor) Restore(name string, definition []byte, seen string) error {
+	return e.define(name, definition, seen, keepMACs)
+}
+
+// TakeOver defines a VM that was an HA VM. It keeps its MAC addresses and its snapshots.
+func (e *Editor) TakeOver(name string, definition []byte) error {
+	return e.define(name, definition, "", keepMACs|keepIdentity)
+}
+
+// Delete removes a stopped VM with its RAM disks. Its other disks stay.
+func (e *Editor) Delete(name, seen string) error { return e.remove(name, seen, 0) }
+
+// HandOver is Delete for a VM that lives on as an HA VM.
+func (e *Editor) HandOver(name string) error { return e.remove(name, store.Any, keepIdentity) }
+
+func (e *Editor) define(name string, definition []byte, seen string, mode editMode) error {
+	err := e.edit(name, seen, mode, func(t *settings.Tree) error { return t.Put("vms", name, definition) })
+	if wrong, ok := errors.AsType[bundle.Problems](err); ok {
+		return fmt.Errorf("VM %s is not as it can be defined: %w", name, wrong)
+	}
+	return err
+}
+
+func (e *Editor) remove(name, seen string, mode editMode) error {
+	if _, err := e.VMs.Find(name); err != nil {
+		return err
+	}
+	return e.edit(name, seen, mode, func(t *settings.Tree) error {
+		t.Delete("vms", name)
+		return nil
+	})
+}
+
+// edit changes the definition of one VM.
+func (e *Editor) edit(name, seen string, mode editMode, change store.Change) error {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	if v := e.VMs.lookup(name); v != nil && v.IsHA() {
+		return fmt.Errorf("VM %s: %w", name, ErrHA)
+	}
+	_, now, err := tx.VMText(name)
+	switch {
+	case err != nil:
+		return err
+	case seen == "" && now != "":
+		return fmt.Errorf("VM %s: %w", name, ErrExists)
+	case seen != store.Any && seen != now:
+		if now == "" {
+			now = "none, since it is gone"
+		}
+		return fmt.Errorf("VM %s: %w: the change is for version %s, and it has version %s; look at it again", name, store.ErrChanged, seen, now)
+	}
+	return e.commit(tx, mode, change)
+}
+
+// Apply replaces ringo.yaml. seen is the version that it replaces, or store.Any. Secrets that
+// read as hidden stay as they are.
+func (e *Editor) Apply(text []byte, seen string) error {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	change, err := tx.Replacement(text, seen)
+	if err != nil {
+		return err
+	}
+	return e.commit(tx, 0, change)
+}
+
+// Preview says what Apply would change, or why it would refuse.
+func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	change, err := tx.Replacement(text, seen)
+	if err != nil {
+		return nil, err
+	}
+	d, err := draft(tx, 0, change)
+	if err != nil {
+		return nil, err
+	}
+	p, err := prepare(e.VMs, d.Bundle, deletable)
+	if err != nil {
+		return nil, err
+	}
+	p.abort()
+	return tx.Diff(d), nil
+}
+
+// draft is the validated result of a change, with MAC addresses for new NICs.
+func draft(tx store.Tx, mode editMode, change store.Change) (*store.Draft, error) {
+	d, err := tx.Draft(change)
+	if err == nil && mode&keepMACs == 0 && network.AssignMACs(d.Tree, tx.Bundle().VMs, d.Bundle.VMs) {
+		err = tx.Reparse(d)
+	}
+	return d, err
+}
+
+func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
+	d, err := draft(tx, mode, change)
+	if err != nil {
+		return err
+	}
+	p, err := prepare(e.VMs, d.Bundle, markDeleted)
+	if err != nil {
+		return err
+	}
+	last := tx.Bundle()
+	ids := tx.Identities()
+	if mode&keepIdentity == 0 {
+		ids.Renew(append(p.deleted(), created(last, d.Bundle)...), e.HasSnapshots)
+	}
+	if err := tx.Commit(d, p.deleted(), ids); err != nil {
+		p.abort()
+		return fmt.Errorf("the change is not made, since it cannot be kept: %w", err)
+	}
+	e.Extend(last, d.Bundle)
+	p.apply()
+	e.Applied(tx)
+	return nil
+}
+
+// created are the names of the VMs that only next has.
+func created(last, next *bundle.Bundle) (names []string) {
+	had := map[string]bool{}
+	for i := range last.VMs {
+		had[last.VMs[i].Name] = true
+	}
+	for i := range next.VMs {
+		if name := next.VMs[i].Name; !had[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// WithMACs completes the changed definition of an HA VM as Define does that of a local one. A
+// definition that this node cannot parse is returned as it is.
+func (e *Editor) WithMACs(name string, last, next []byte) ([]byte, error) {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	_, was, lastErr := tx.ParseVM(name, last)
+	_, is, nextErr := tx.ParseVM(name, next)
+	if lastErr != nil || nextErr != nil {
+		return next, nil
+	}
+	t, err := settings.Read(nil)
+	if err == nil {
+		err = t.Put("vms", name, next)
+	}
+	if err != nil || !network.AssignMACs(t, []bundle.VM{*was}, []bundle.VM{*is}) {
+		return next, err
+	}
+	return t.Get("vms", name)
+}

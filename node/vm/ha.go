@@ -1,0 +1,196 @@
+package vm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/hv/cpuid"
+	"ringo/node/store"
+)
+
+// Cluster is what a node asks the cluster of which it is a member.
+type Cluster interface {
+	// Has reports whether the cluster has a VM of that name.
+	Has(vm string) bool
+	// Decided waits until a VM has left an epoch, and reports whether it passed from there
+	// directly to this node, to run.
+	Decided(vm string, epoch uint64) bool
+}
+
+// HA has the VMs that the cluster has placed on this node. The cluster keeps their definitions
+// and decides whether they run here.
+type HA struct {
+	manager *Manager
+
+	mu      sync.Mutex
+	cluster Cluster // nil unless the node is a member of one
+}
+
+// SetCluster makes the node a member of a cluster; nil ends that.
+func (h *HA) SetCluster(c Cluster) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.cluster = c
+}
+
+func (h *HA) member() Cluster {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.cluster
+}
+
+// checkName refuses to start a local VM whose name the cluster has: it may be the same VM, back
+// from the bundle after the node has lost its settings.
+func (h *HA) checkName(v *VM) error {
+	if c := h.member(); !v.IsHA() && c != nil && c.Has(v.Name()) {
+		return fmt.Errorf("VM %s: cannot start: %w: the cluster has a protected VM of this name, which would run twice; delete or rename this node's own", v.Name(), ErrExists)
+	}
+	return nil
+}
+
+// Add makes a stopped HA VM. onStop is called on another goroutine when the VM has stopped by
+// itself and stays so, or with the reason when it cannot be started; see GiveUp. cpu is the
+// baseline for a definition that has none.
+//
+// previous is the VM's epoch before this node was given it. A complete live migration from that
+// epoch is adopted, with its own baseline. Any other is canceled: it is partial, or the VM has run
+// since.
+func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error)) (*VM, error) {
+	m := h.manager
+	if v := m.lookup(name); v != nil && v.IsHA() && v.ha.adopt(previous, onStop) {
+		return v, nil
+	}
+	h.CancelIncoming(name, math.MaxUint64)
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	if m.lookup(name) != nil {
+		return nil, fmt.Errorf("VM %s: %w: this node has one of its own", name, ErrExists)
+	}
+	return h.add(tx, name, definition, &haState{cpu: cpu, onStop: onStop})
+}
+
+func (h *HA) add(tx store.Tx, name string, definition []byte, ha *haState) (*VM, error) {
+	m := h.manager
+	b, d, err := tx.ParseVM(name, definition)
+	if err != nil {
+		return nil, err
+	}
+	v, err := newVM(m, b, d, ha)
+	if err != nil {
+		return nil, err
+	}
+	v.instances.current.Load().text = definition
+	m.mu.Lock()
+	m.clustered = append(slices.Clip(m.clustered), v)
+	m.mu.Unlock()
+	m.changed.Notify()
+	return v, nil
+}
+
+// Receive makes the destination of a live migration of an HA VM, which the source has in an epoch.
+func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Baseline) (*VM, *Incoming, error) {
+	if h.member() == nil {
+		return nil, nil, errors.New("this node is in no cluster")
+	}
+	tx := h.manager.env.Config.Lock()
+	v, err := h.add(tx, name, definition, &haState{cpu: cpu, from: epoch})
+	tx.Unlock()
+	if err != nil {
+		return nil, nil, err
+	}
+	in, err := v.Arrive()
+	if err != nil {
+		h.Destroy(v)
+		return nil, nil, err
+	}
+	return v, in, nil
+}
+
+// Decided waits for the cluster's decision on a VM of Receive, and reports whether it stays. One
+// that Add has adopted stays whatever was decided since: only the cluster ends it then.
+func (h *HA) Decided(v *VM) bool {
+	if c := h.member(); c != nil && c.Decided(v.Name(), v.ha.from) {
+		return !v.state().deleted
+	}
+	return !v.ha.abandon()
+}
+
+// CancelIncoming ends a live migration to this node that began before an epoch, unless Add has
+// adopted the VM.
+func (h *HA) CancelIncoming(name string, before uint64) {
+	if v := h.manager.lookup(name); v != nil && v.IsHA() && v.ha.from < before && v.ha.abandon() {
+		h.Destroy(v)
+	}
+}
+
+// Redefine gives an HA VM another definition, for its next start.
+func (h *HA) Redefine(v *VM, definition []byte) error {
+	tx := h.manager.env.Config.Lock()
+	defer tx.Unlock()
+	if bytes.Equal(v.instances.latest().text, definition) {
+		return nil
+	}
+	b, d, err := tx.ParseVM(v.Name(), definition)
+	if err != nil {
+		return err
+	}
+	next, err := newInstance(v, b, d)
+	if err != nil {
+		return err
+	}
+	next.text = definition
+	v.redefine(next)
+	return nil
+}
+
+// Lease sets the time at which the VM is paused, whatever hangs then. A VM that was paused at the
+// end of its last lease runs on.
+func (h *HA) Lease(v *VM, t time.Time) {
+	v.instances.setLease(t)
+	if time.Now().Before(t) && v.ha.leaseExpired() {
+		go v.ha.ensureRunning()
+	}
+}
+
+// Run lets the VM run on this node, within its lease. It resumes one that was migrating in or out,
+// and starts any other. A start that fails is retried.
+func (h *HA) Run(v *VM) {
+	v.ha.finishMigration()
+	v.ha.ensureRunning()
+}
+
+// Destroy powers an HA VM off and removes it. When it returns, the VM writes to no disk any more.
+func (h *HA) Destroy(v *VM) {
+	m := h.manager
+	v.update(func(l *lifecycle) { l.deleted = true })
+	m.env.SAN.Sever(&v.backends.owner) // a qcow2 image would wait minutes to write its tables
+	v.destroy()
+	for v.instances.held() > 0 { // what did not stop in time may still write to a disk
+		m.env.SAN.Sever(&v.backends.owner)
+		time.Sleep(50 * time.Millisecond)
+	}
+	m.mu.Lock()
+	m.clustered = slices.DeleteFunc(slices.Clone(m.clustered), func(o *VM) bool { return o == v })
+	m.mu.Unlock()
+	m.changed.Notify()
+}
+
+// GiveUp is Destroy for a VM whose onStop was called. If it was started since, it stays, and the
+// result is false: whoever offers the VM to other nodes must know that it never runs here again.
+func (h *HA) GiveUp(v *VM) bool {
+	v.op.Lock()
+	v.mu.Lock()
+	idle := v.ha.idle && !IsOn(v.machine().State())
+	v.life.deleted = v.life.deleted || idle
+	v.mu.Unlock()
+	v.op.Unlock()
+	if idle {
+		h.Destroy(v)
+	}
+	return idle
+}

@@ -1,0 +1,163 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"ringo/hv"
+	"ringo/hv/cpuid"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+)
+
+// haState is the part of a VM that only an HA VM has.
+type haState struct {
+	vm   *VM
+	cpu  *cpuid.Baseline // nil: the host's
+	from uint64          // the VM's epoch at the source of its live migration; 0 without one
+
+	// VM.mu guards the rest.
+	onStop   func(error) // nil until the cluster has added or adopted the VM
+	reported uint64      // the last run whose end onStop was told
+	idle     bool        // onStop was called, and the VM was not started since
+	outgoing *Outgoing   // a live migration whose outcome the cluster decides
+	incoming *Incoming   // likewise, once all of the VM has arrived
+}
+
+// adopt hands a VM that has arrived in full from an epoch to the cluster.
+func (s *haState) adopt(from uint64, onStop func(error)) bool {
+	s.vm.mu.Lock()
+	defer s.vm.mu.Unlock()
+	if s.onStop != nil || s.vm.life.deleted || s.incoming == nil || s.from != from {
+		return false
+	}
+	s.onStop = onStop
+	return true
+}
+
+// abandon marks an incoming VM as deleted, unless the cluster has adopted it.
+func (s *haState) abandon() bool {
+	s.vm.mu.Lock()
+	defer s.vm.mu.Unlock()
+	s.vm.life.deleted = s.vm.life.deleted || s.onStop == nil
+	return s.onStop == nil
+}
+
+// leaseExpired reports whether the VM is paused because its lease has run out.
+func (s *haState) leaseExpired() bool {
+	m := s.vm.machine()
+	return m.State() == hv.StatePaused && m.Reason().Cause == hv.CauseDeadline
+}
+
+// ensureRunning resumes or starts the VM.
+func (s *haState) ensureRunning() {
+	v := s.vm
+	_ = v.operate(func() error {
+		switch l, state := v.state(), v.machine().State(); {
+		case l.deleted: // its live migration was canceled just now
+			s.reportStartFailure(fmt.Errorf("%w: %q", errdefs.ErrNoVM, v.Name()))
+		case s.leaseExpired():
+			if err := v.machine().Resume(); err != nil && !errors.Is(err, hv.ErrMoving) {
+				v.log.Logf(log.LevelError, "%v", err)
+			}
+		case l.phase != restarting && !IsOn(state) && state != hv.StateCrashed:
+			v.startOrRetry("the cluster wants it to run here")
+		}
+		return nil
+	})
+}
+
+// finishMigration lets a VM that was migrating in or out go on on this node.
+func (s *haState) finishMigration() {
+	v := s.vm
+	err := v.operate(func() error {
+		v.mu.Lock()
+		out, in := s.outgoing, s.incoming
+		s.outgoing, s.incoming = nil, nil
+		v.mu.Unlock()
+		switch {
+		case out != nil:
+			return out.stay()
+		case in != nil:
+			return resumeIncoming(in)
+		}
+		return nil
+	})
+	if err != nil {
+		v.log.Logf(log.LevelError, "VM %s: %v", v.Name(), err)
+	}
+}
+
+// resumeIncoming activates a VM that has arrived. If that fails, the VM is stopped and can be
+// started anew. The caller holds op.
+func resumeIncoming(in *Incoming) error {
+	defer in.End()
+	err := in.vm.backends.loadPending()
+	if err == nil {
+		err = in.activate(in.run)
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("it has come, and cannot go on, so that it starts anew: %w", err), in.cancel())
+	}
+	return nil
+}
+
+// reportStopped tells the cluster, once for each run, that the VM is stopped and will not restart
+// by itself. The caller holds op.
+func (s *haState) reportStopped() {
+	v := s.vm
+	if state := v.machine().State(); IsOn(state) || state == hv.StateCrashed || v.manager.Open() != nil {
+		return
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if l := &v.life; s.onStop != nil && !l.deleted && l.phase == stopped && l.starts != s.reported {
+		s.reported, s.idle = l.starts, true
+		go s.onStop(nil)
+	}
+}
+
+// reportStartFailure tells the cluster that the VM cannot be started. The node retries until the
+// cluster decides something else. The caller holds op.
+func (s *haState) reportStartFailure(why error) {
+	if s.vm.manager.Open() != nil {
+		return
+	}
+	s.vm.mu.Lock()
+	defer s.vm.mu.Unlock()
+	if s.onStop != nil {
+		s.idle = true
+		go s.onStop(why)
+	}
+}
+
+// Handover is the source of the live migration of an HA VM.
+type Handover struct{ *Outgoing }
+
+// AwaitCluster leaves the outcome to the cluster: HA.Run lets the VM go on here, and HA.Destroy
+// ends it.
+func (o *Outgoing) AwaitCluster() Handover {
+	o.vm.mu.Lock()
+	defer o.vm.mu.Unlock()
+	o.vm.ha.outgoing = o
+	return Handover{o}
+}
+
+// Freeze pauses the VM and flushes the images that the destination reads.
+func (h Handover) Freeze(ctx context.Context) error {
+	if err := h.Outgoing.Freeze(ctx); err != nil {
+		return err
+	}
+	return h.vm.backends.flushSharedImages(ctx)
+}
+
+// Ran is also true of a VM that is paused only because this node's lease has run out.
+func (h Handover) Ran() bool { return h.Outgoing.Ran() || h.vm.ha.leaseExpired() }
+
+// AwaitCluster says that all of an HA VM has arrived. HA.Run activates it, running or paused.
+func (in *Incoming) AwaitCluster(run bool) {
+	in.vm.mu.Lock()
+	defer in.vm.mu.Unlock()
+	in.run, in.vm.ha.incoming = run, in
+}

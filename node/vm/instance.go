@@ -1,0 +1,174 @@
+package vm
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/hv"
+	"ringo/hv/cpuid"
+	hw "ringo/machine"
+	"ringo/memory/budget"
+	"ringo/node/log"
+	"ringo/node/terminal"
+)
+
+// Machine is the read-only part of an hv.VM.
+type Machine interface {
+	State() hv.State
+	// Stats counts exits and time since the last start, over all vCPUs.
+	Stats() hv.Stats
+	// CPUStats is Stats for each vCPU; nil while the VM is stopped.
+	CPUStats() []hv.Stats
+	// Listens reports whether the guest has enabled its power button.
+	Listens() bool
+	Traits() (*hv.Traits, error)
+}
+
+// machine is what a VM needs of an hv.VM.
+type machine interface {
+	Machine
+	Reason() hv.Reason
+	Uptime() time.Duration
+	Start() error
+	Stop() error
+	Reset() error
+	Pause(context.Context) error
+	Resume() error
+	NMI() error
+	Dial(ctx context.Context, port uint32) (hv.Stream, error)
+	PowerButton() error
+	Lease(time.Time)
+	Close() error
+	Held() uint64
+	Depart(disks []int) (*hv.Departure, error)
+	Arrive() (*hv.Arrival, error)
+}
+
+// instance is the hv.VM of one definition. A changed definition makes a new instance, which
+// replaces the old one while the VM is stopped.
+type instance struct {
+	def      *bundle.VM
+	machine  machine
+	console  terminal.Port
+	overhead uint64          // the budget of its devices
+	cpu      *cpuid.Baseline // nil: the host's
+	text     []byte          // the definition of an HA VM, which ringo.yaml does not have
+}
+
+// newInstance keeps nothing of the other definitions in b: each change of the settings parses
+// all of them anew.
+func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, error) {
+	b, d := b.FilesOnly(), new(*definition)
+	var cpu *cpuid.Baseline
+	if v.ha != nil {
+		cpu = v.ha.cpu
+	}
+	env := &v.manager.env
+	c := configOf(env.Storage, b, d, cpu)
+	c.Budget = budget.Fixed(overheadOf(d))
+	if d.HasCards() {
+		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, d) }
+	}
+	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.onStop(r) }
+	h := env.HV
+	h.Log = func(format string, args ...any) { v.log.Logf(log.LevelInfo, format, args...) }
+	m, err := hv.New(&h, c)
+	if err != nil {
+		return nil, d.Problem("", bundle.ErrValue, "%v", err)
+	}
+	return &instance{def: d, machine: m, console: m.Console(), overhead: c.Budget.Limit(), cpu: c.CPU}, nil
+}
+
+// instances are those of one VM. Only the holder of VM.op replaces them.
+type instances struct {
+	current atomic.Pointer[instance]
+	next    atomic.Pointer[instance]  // nil unless the definition was changed while the VM was on
+	stuck   atomic.Pointer[[]machine] // earlier ones that did not stop in time
+
+	mu    sync.Mutex // guards lease, and makes sure that the current instance has it
+	lease time.Time
+}
+
+func (s *instances) latest() *instance {
+	if next := s.next.Load(); next != nil {
+		return next
+	}
+	return s.current.Load()
+}
+
+// advance makes the next instance the current one, with the lease. The last one is closed.
+func (s *instances) advance() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := s.next.Load()
+	last := s.current.Swap(next)
+	s.next.Store(nil)
+	if !s.lease.IsZero() {
+		next.machine.Lease(s.lease)
+	}
+	if last.machine.Held() > 0 {
+		s.stuck.Store(new(append(slices.Clone(s.stuckMachines()), last.machine)))
+	}
+}
+
+func (s *instances) setLease(t time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lease = t
+	s.current.Load().machine.Lease(t)
+}
+
+func (s *instances) stuckMachines() []machine {
+	if all := s.stuck.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// held is the memory of runs that did not stop in time.
+func (s *instances) held() uint64 {
+	sum := s.current.Load().machine.Held()
+	for _, m := range s.stuckMachines() {
+		sum += m.Held()
+	}
+	return sum
+}
+
+// redefine gives the VM another instance: now if it is stopped, else for its next start.
+func (v *VM) redefine(next *instance) {
+	_ = v.operate(func() error {
+		v.instances.next.Store(next)
+		v.applyNext()
+		return nil
+	})
+}
+
+// applyNext switches to a changed definition if the VM is stopped. The caller holds op.
+func (v *VM) applyNext() {
+	last, next := v.instances.current.Load(), v.instances.next.Load()
+	if s := last.machine.State(); IsOn(s) || s == hv.StateCrashed || next == nil {
+		return
+	}
+	v.releaseIfOff()
+	_ = last.machine.Close() // it is off, and hv has logged what it keeps
+	v.manager.env.Storage.MoveRAMDisks(last.def, next.def)
+	v.instances.advance()
+	v.terminal.Attach(next.console, next.def.Console.Scrollback)
+	v.backends.forget()
+}
+
+// destroy powers the VM off and frees all that it has, its RAM disks too.
+func (v *VM) destroy() {
+	_ = v.operate(func() error {
+		v.fire(restartCanceled)
+		err := v.machine().Close()
+		v.releaseIfOff()
+		v.manager.env.Storage.FreeRAMDisks(v.Definition())
+		v.terminal.Shrink()
+		return err
+	})
+}

@@ -1,0 +1,174 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+
+	"ringo/api/bundle"
+	"ringo/hv"
+)
+
+// beginJob gives the VM to a job, or says which one has it.
+func (v *VM) beginJob(j job) (err error) {
+	v.update(func(l *lifecycle) { err = errBusy(v, l.begin(j)) })
+	return err
+}
+
+func (v *VM) endJob(j job) { v.update(func(l *lifecycle) { l.end(j) }) }
+
+// Hold keeps a stopped or paused VM from running, so that its disks can be copied, until release
+// is called.
+func (v *VM) Hold() (release func(), err error) {
+	err = v.operate(func() error {
+		if v.machine().State() == hv.StateRunning {
+			return fmt.Errorf("clone VM %s: %w; shut it down or pause it first", v.Name(), ErrRunning)
+		}
+		if v.beginJob(copying) != nil {
+			return fmt.Errorf("clone VM %s: %w", v.Name(), hv.ErrMoving)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return func() { v.endJob(copying) }, nil
+}
+
+// MarkInDoubt keeps a VM from starting, since it may run on another node.
+func (m *Manager) MarkInDoubt(v *VM) { _ = v.beginJob(inDoubt) }
+
+// ClearInDoubt is for a VM that is known not to run elsewhere. It makes up for its autostart.
+func (m *Manager) ClearInDoubt(v *VM) error {
+	if v.endJob(inDoubt); m.autostarts(v) {
+		return v.autostart(false)
+	}
+	return nil
+}
+
+// Outgoing is a VM whose memory and disks are read while it runs.
+type Outgoing struct {
+	*hv.Departure
+	vm *VM
+}
+
+// Depart begins to track the writes to memory and to some disks. End or Stay ends the job.
+func (v *VM) Depart(disks []int) (*Outgoing, error) {
+	if err := v.operate(func() error { return v.beginJob(outgoing) }); err != nil {
+		return nil, err
+	}
+	d, err := v.machine().Depart(disks)
+	if err != nil {
+		v.endJob(outgoing)
+		return nil, err
+	}
+	return &Outgoing{d, v}, nil
+}
+
+// Suspend is Freeze under the VM's operation lock.
+func (o *Outgoing) Suspend(ctx context.Context) error {
+	return o.vm.operate(func() error { return o.Freeze(ctx) })
+}
+
+// Resume ends the tracking, and lets a frozen VM run on. The job goes on until End.
+func (o *Outgoing) Resume() error { return o.vm.operate(o.Departure.Stay) }
+
+// End ends the job.
+func (o *Outgoing) End() { o.vm.endJob(outgoing) }
+
+// Stay is Resume and End.
+func (o *Outgoing) Stay() error { return o.vm.operate(o.stay) }
+
+// ShutDownIfClosing is for after Stay: the node's request to shut down does not reach a frozen VM.
+func (o *Outgoing) ShutDownIfClosing() error {
+	if o.vm.manager.Open() == nil {
+		return nil
+	}
+	return askToShutDown(o.vm)
+}
+
+func (o *Outgoing) stay() error {
+	defer o.End()
+	return o.Departure.Stay()
+}
+
+// Leave powers off a VM that runs at another address now. It can never be started again.
+func (o *Outgoing) Leave(address string) error {
+	return o.vm.operate(func() (err error) {
+		if IsOn(o.vm.machine().State()) {
+			err = o.Departure.Leave(address)
+		}
+		o.vm.releaseIfOff()
+		return err
+	})
+}
+
+// Incoming is a VM whose memory, disks and state are written before it runs.
+type Incoming struct {
+	*hv.Arrival
+	vm  *VM
+	run bool // see AwaitCluster
+}
+
+// Arrive admits a stopped VM and makes it ready for its content.
+func (v *VM) Arrive() (*Incoming, error) {
+	in := &Incoming{vm: v}
+	err := v.operate(func() error {
+		if v.state().deleted {
+			return errDeleted(v)
+		}
+		err := v.beginJob(incoming)
+		if err != nil {
+			return err
+		}
+		if err = v.reserve(); err == nil {
+			in.Arrival, err = v.machine().Arrive()
+			v.releaseIfOff()
+		}
+		if err != nil {
+			in.End()
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return in, nil
+}
+
+// State takes the state of vCPUs and devices, once the disks' content is stable. LUNs still
+// belong to the source.
+func (in *Incoming) State(p []byte) error {
+	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return d.SAN == "" })); err != nil {
+		return err
+	}
+	return in.Arrival.State(p)
+}
+
+// Activate makes it a running or paused VM, and ends the job.
+func (in *Incoming) Activate(run bool) error {
+	return in.vm.operate(func() error { return in.activate(run) })
+}
+
+func (in *Incoming) activate(run bool) error {
+	v := in.vm
+	if err := v.manager.env.Networks.SetLinksUp(v.Name()); err != nil {
+		return err
+	}
+	if err := in.Arrival.Activate(run); err != nil {
+		return err
+	}
+	v.fire(started)
+	in.End()
+	return nil
+}
+
+// Cancel frees what the VM has received. It cannot be started before End.
+func (in *Incoming) Cancel() error { return in.vm.operate(in.cancel) }
+
+func (in *Incoming) cancel() error {
+	defer in.vm.releaseIfOff()
+	return in.Arrival.Cancel()
+}
+
+// End ends the job.
+func (in *Incoming) End() { in.vm.endJob(incoming) }

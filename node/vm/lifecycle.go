@@ -1,0 +1,105 @@
+package vm
+
+import "time"
+
+// phase is a VM's power state as far as the node has acted on it. It trails hv.State: a guest
+// that has powered off is running until the node has applied its on-poweroff policy.
+type phase uint8
+
+const (
+	stopped      phase = iota // also a crashed VM that is kept for inspection
+	restarting                // a timer will start it
+	running                   // or paused
+	shuttingDown              // its power button was pressed, and it stays stopped afterwards
+)
+
+// event moves a VM from one phase to the next.
+type event uint8
+
+const (
+	started event = iota // by a start, a live migration or a revert
+	shutdownAsked
+	wasReset
+	ended
+	restartScheduled
+	restartCanceled // also when it is due
+)
+
+// transitions has all that are allowed. A VM can start again before its end was noticed.
+var transitions = map[phase]map[event]phase{
+	stopped:      {started: running, restartScheduled: restarting},
+	restarting:   {started: running, restartScheduled: restarting, restartCanceled: stopped},
+	running:      {started: running, ended: stopped, shutdownAsked: shuttingDown},
+	shuttingDown: {started: running, ended: stopped, shutdownAsked: shuttingDown, wasReset: running},
+}
+
+// job is a long operation that has a VM to itself. No job lets it be started, and the VM can end
+// during any of them.
+type job uint8
+
+const (
+	noJob    job = iota
+	copying      // its disks are cloned, snapshotted or reverted; several of these may overlap
+	outgoing     // it is the source of a live migration, or of a snapshot while it runs
+	incoming     // it is the destination of a live migration, or of a revert with memory
+	inDoubt      // the node has restarted during a live migration, whose outcome it does not know yet
+)
+
+// lifecycle is the state machine of a VM. VM.mu guards it.
+type lifecycle struct {
+	phase   phase
+	job     job
+	copies  int  // that overlap, while job is copying
+	deleted bool // or about to be; a change of the settings that fails takes it back
+
+	starts, ends uint64
+	startedAt    time.Time
+	restart      *restart // set exactly while the phase is restarting
+}
+
+// restart is a start that is scheduled.
+type restart struct {
+	at    time.Time
+	timer *time.Timer
+}
+
+// fire applies an event, and reports whether the phase allows it.
+func (l *lifecycle) fire(e event) bool {
+	next, ok := transitions[l.phase][e]
+	if !ok {
+		return false
+	}
+	if l.restart != nil {
+		l.restart.timer.Stop()
+		l.restart = nil
+	}
+	if l.phase = next; e == started {
+		l.starts++
+		l.startedAt = time.Now()
+	}
+	return true
+}
+
+// begin starts a job. If another one is in the way, it returns that.
+func (l *lifecycle) begin(j job) (busy job) {
+	if l.job != noJob && (l.job != copying || j != copying) {
+		return l.job
+	}
+	if l.job = j; j == copying {
+		l.copies++
+	}
+	return noJob
+}
+
+// end finishes a job, if it is the current one.
+func (l *lifecycle) end(j job) {
+	if l.job != j {
+		return
+	}
+	if j == copying {
+		if l.copies--; l.copies > 0 {
+			return
+		}
+	}
+	l.job = noJob
+}

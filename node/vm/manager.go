@@ -1,0 +1,203 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"ringo/api/bundle"
+	"ringo/hv"
+	"ringo/hv/cpuid"
+	"ringo/internal/wait"
+	"ringo/node/admission"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/node/network"
+	"ringo/node/storage"
+	"ringo/node/storage/san"
+	"ringo/node/store"
+)
+
+// Env is what VMs need of their node.
+type Env struct {
+	HV       hv.Host
+	Log      *log.Log
+	Memory   *admission.Controller
+	Storage  *storage.Backends
+	SAN      *san.Manager
+	Networks *network.Manager
+	Config   *store.Config
+	// Life ends by EndLife, when the node begins to power off.
+	Life    context.Context
+	EndLife context.CancelFunc
+}
+
+// Manager has the VMs of a node. Any goroutine may use it.
+type Manager struct {
+	env     Env
+	ha      HA
+	changed wait.Signal
+	closing atomic.Bool
+
+	mu        sync.Mutex // guards the lists, which are replaced and never changed in place
+	local     []*VM      // in the order of ringo.yaml
+	clustered []*VM      // HA VMs
+	autostart []*VM      // in their start order
+}
+
+// NewManager makes a manager without VMs.
+func NewManager(env Env) *Manager {
+	m := &Manager{env: env}
+	m.ha.manager = m
+	return m
+}
+
+// HA is the cluster's access to the VMs.
+func (m *Manager) HA() *HA { return &m.ha }
+
+// Load makes the VMs of a bundle, once. It leaves out those that this machine cannot run, and
+// the error says why.
+func (m *Manager) Load(b *bundle.Bundle) (err error) {
+	byIndex := map[int]*VM{}
+	var all, order []*VM
+	for i := range b.VMs {
+		v, failed := newVM(m, b, &b.VMs[i], nil)
+		if err = errors.Join(err, failed); failed == nil {
+			byIndex[i], all = v, append(all, v)
+		}
+	}
+	for _, i := range b.StartOrder() {
+		if v := byIndex[i]; v != nil {
+			order = append(order, v)
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.local, m.autostart = all, order
+	return err
+}
+
+// Watch fires when a VM, or the list of VMs, may have changed.
+func (m *Manager) Watch() *wait.Watch { return m.changed.Watch() }
+
+// Notify fires the watches for another change of the node.
+func (m *Manager) Notify() { m.changed.Notify() }
+
+// List gives the VMs of ringo.yaml in its order, and then the HA VMs on this node.
+func (m *Manager) List() []*VM {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Concat(m.local, m.clustered)
+}
+
+// Local gives the VMs of ringo.yaml.
+func (m *Manager) Local() []*VM {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.local)
+}
+
+// Find gives the VM of a name.
+func (m *Manager) Find(name string) (*VM, error) {
+	if v := m.lookup(name); v != nil {
+		return v, nil
+	}
+	var names []string
+	for _, v := range m.List() {
+		names = append(names, v.Name())
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%w: %q; this node has none", errdefs.ErrNoVM, name)
+	}
+	return nil, fmt.Errorf("%w: %q; there are: %s", errdefs.ErrNoVM, name, strings.Join(names, ", "))
+}
+
+// lookup is Find without a message; nil if there is no such VM.
+func (m *Manager) lookup(name string) *VM {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, list := range [][]*VM{m.local, m.clustered} {
+		if i := slices.IndexFunc(list, func(v *VM) bool { return v.Name() == name }); i >= 0 {
+			return list[i]
+		}
+	}
+	return nil
+}
+
+// First is the VM that autostarts before all others, or nil.
+func (m *Manager) First() *VM {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.autostart) == 0 {
+		return nil
+	}
+	return m.autostart[0]
+}
+
+func (m *Manager) autostarts(v *VM) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Contains(m.autostart, v)
+}
+
+// Autostart starts the VMs that have autostart, one after the other. Failures are logged.
+func (m *Manager) Autostart() {
+	m.mu.Lock()
+	order := m.autostart
+	m.mu.Unlock()
+	sanDown := false // so that not each VM waits for the timeout
+	for _, v := range order {
+		if !wait.Sleep(m.env.Life, v.Definition().StartDelay) {
+			return
+		}
+		err := v.autostart(sanDown)
+		sanDown = sanDown || errors.Is(err, san.ErrUnavailable)
+		switch {
+		case errors.Is(err, errdefs.ErrClosing):
+			return
+		case err != nil:
+			v.log.Logf(log.LevelError, "%v", err)
+		}
+	}
+}
+
+// Offer is the CPU features that this machine offers to migratable guests.
+func (m *Manager) Offer() (cpuid.Baseline, error) { return hv.Offer(&m.env.HV) }
+
+// DryRun makes the hv.VM of a definition without adding it to the node. The caller closes it.
+// cpu is the baseline for a definition that has none.
+func (m *Manager) DryRun(name string, definition []byte, cpu *cpuid.Baseline) (*bundle.VM, *hv.VM, error) {
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	b, d, err := tx.ParseVM(name, definition)
+	if err != nil {
+		return nil, nil, err
+	}
+	h := m.env.HV
+	vm, err := hv.New(&h, configOf(m.env.Storage, b, d, cpu))
+	return d, vm, err
+}
+
+// Validate says why this node could not have a VM of that definition.
+func (m *Manager) Validate(name string, definition []byte) (*bundle.VM, error) {
+	d, vm, err := m.DryRun(name, definition, nil)
+	if err != nil {
+		return nil, err
+	}
+	return d, vm.Close()
+}
+
+// Text gives a VM's definition in YAML, and its version.
+func (m *Manager) Text(name string) ([]byte, string, error) {
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	if v := m.lookup(name); v != nil && v.IsHA() {
+		text := v.instances.current.Load().text
+		return text, store.Version(text), nil
+	}
+	return tx.VMText(name)
+}

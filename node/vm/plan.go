@@ -1,0 +1,121 @@
+package vm
+
+import (
+	"fmt"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/node/log"
+)
+
+// plan is a change of the VMs that cannot fail any more.
+type plan struct {
+	manager *Manager
+	vms     []*VM // afterwards
+	added   []*VM
+	changed map[*VM]*instance
+	gone    []*VM
+}
+
+// prepare compares another ringo.yaml with the VMs, and does the part of the change that can
+// fail. remove is called for the VMs that it lacks.
+func prepare(m *Manager, b *bundle.Bundle, remove func(*VM) error) (*plan, error) {
+	p := &plan{manager: m, changed: map[*VM]*instance{}}
+	for i := range b.VMs {
+		if err := p.add(b, &b.VMs[i]); err != nil {
+			p.abort()
+			return nil, err
+		}
+	}
+	for _, v := range m.Local() {
+		if slices.Contains(p.vms, v) {
+			continue
+		}
+		if err := remove(v); err != nil {
+			p.abort()
+			return nil, err
+		}
+		p.gone = append(p.gone, v)
+	}
+	return p, nil
+}
+
+// add plans for one definition.
+func (p *plan) add(b *bundle.Bundle, d *bundle.VM) (err error) {
+	v := p.manager.lookup(d.Name)
+	switch {
+	case v == nil:
+		if err := p.manager.env.Memory.Admit(); err != nil {
+			return fmt.Errorf("VM %s: %w", d.Name, err)
+		}
+		if v, err = newVM(p.manager, b, d, nil); err != nil {
+			return err
+		}
+		p.added = append(p.added, v)
+	case v.IsHA():
+		return fmt.Errorf("VM %s: %w: %w", d.Name, ErrExists, ErrHA)
+	case !v.Latest().Same(d):
+		next, err := newInstance(v, b, d)
+		if err != nil {
+			return err
+		}
+		p.changed[v] = next
+	}
+	p.vms = append(p.vms, v)
+	return nil
+}
+
+// abort undoes prepare. None of the new instances has run, so closing them cannot fail.
+func (p *plan) abort() {
+	for _, v := range p.gone {
+		v.update(func(l *lifecycle) { l.deleted = false })
+	}
+	for _, next := range p.changed {
+		_ = next.machine.Close()
+	}
+	for _, v := range p.added {
+		_ = v.machine().Close()
+	}
+}
+
+// deleted are the names of the VMs that the change removes.
+func (p *plan) deleted() (names []string) {
+	for _, v := range p.gone {
+		names = append(names, v.Name())
+	}
+	return names
+}
+
+// apply makes the change.
+func (p *plan) apply() {
+	m := p.manager
+	for _, v := range p.gone {
+		v.destroy()
+		v.log.Logf(log.LevelInfo, "VM %s: deleted", v.Name())
+	}
+	m.mu.Lock()
+	m.local = p.vms
+	m.mu.Unlock()
+	for v, next := range p.changed {
+		v.redefine(next)
+	}
+	m.changed.Notify()
+}
+
+// markDeleted keeps a stopped VM from starting, since it is about to be deleted.
+func markDeleted(v *VM) error {
+	return v.operate(func() error {
+		err := deletable(v)
+		if err == nil {
+			v.update(func(l *lifecycle) { l.deleted = true })
+		}
+		return err
+	})
+}
+
+func deletable(v *VM) error {
+	if IsOn(v.machine().State()) {
+		return fmt.Errorf("delete VM %s: %w; stop it first", v.Name(), ErrRunning)
+	}
+	return nil
+}

@@ -1,0 +1,168 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/hv"
+	"ringo/node/errdefs"
+)
+
+// ShutdownTimeout is how long a guest has to shut down. Its power button is pressed again
+// meanwhile.
+const ShutdownTimeout = time.Minute
+
+// pressEvery is the time between two presses of the power button. A guest loses presses while it
+// boots: its kernel drops early ones, and then no program may listen yet.
+const pressEvery = 5 * time.Second
+
+// Start powers the VM on.
+func (v *VM) Start() error {
+	return v.request("start", func() error {
+		v.fire(restartCanceled)
+		v.backoff = backoff{}
+		return v.start()
+	})
+}
+
+// start admits the VM and powers it on. The caller holds op.
+func (v *VM) start() error {
+	if err := v.manager.Open(); err != nil {
+		return fmt.Errorf("VM %s: cannot start: %w", v.Name(), err)
+	}
+	l := v.state()
+	if l.deleted {
+		return errDeleted(v)
+	}
+	if err := errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v)); err != nil {
+		return err
+	}
+	v.discardCrash()
+	v.applyNext()
+	if err := v.reserve(); err != nil {
+		return err
+	}
+	if !IsOn(v.machine().State()) {
+		v.terminal.DropInput()
+	}
+	if err := v.machine().Start(); err != nil {
+		v.releaseIfOff()
+		return err
+	}
+	v.fire(started)
+	return nil
+}
+
+func errDeleted(v *VM) error { return fmt.Errorf("%w: %q; it was deleted", errdefs.ErrNoVM, v.Name()) }
+
+func errCannotStart(v *VM, j job) error {
+	if j == noJob || j == copying {
+		return errBusy(v, j)
+	}
+	return fmt.Errorf("VM %s: cannot start: %w; it is not certain yet on which node it runs", v.Name(), hv.ErrMoving)
+}
+
+// errBusy says that a job is in the way; nil for noJob.
+func errBusy(v *VM, j job) error {
+	switch j {
+	case noJob:
+		return nil
+	case copying:
+		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrCopying)
+	}
+	return fmt.Errorf("VM %s: %w", v.Name(), hv.ErrMoving)
+}
+
+// Shutdown presses the ACPI power button, and again for ShutdownTimeout until the guest has
+// powered off. The VM then stays stopped whatever its on-poweroff policy says.
+func (v *VM) Shutdown() error {
+	return v.request("shutdown", func() error {
+		if v.fire(restartCanceled) {
+			return nil
+		}
+		if err := v.machine().PowerButton(); err != nil {
+			return err
+		}
+		v.fire(shutdownAsked)
+		v.pressLater(v.state().starts, time.Now().Add(ShutdownTimeout))
+		return nil
+	})
+}
+
+// pressLater schedules the next press of the power button for one run of the VM, which a reset
+// may have taken out of its shutdown by then. The caller holds op.
+func (v *VM) pressLater(run uint64, end time.Time) {
+	if v.button != nil {
+		v.button.Stop()
+	}
+	if time.Until(end) <= pressEvery {
+		return
+	}
+	press := func() error {
+		l, s := v.state(), v.machine().State()
+		if l.starts != run || l.phase != shuttingDown || !IsOn(s) {
+			return nil
+		}
+		if v.pressLater(run, end); s == hv.StatePaused {
+			return nil
+		}
+		return v.machine().PowerButton()
+	}
+	v.button = time.AfterFunc(pressEvery, func() { _ = v.operate(press) })
+}
+
+// Stop powers the VM off at once, or cancels its restart.
+func (v *VM) Stop() error {
+	return v.request("stop", func() error {
+		canceled := v.fire(restartCanceled)
+		err := v.machine().Stop()
+		if canceled && errors.Is(err, hv.ErrState) {
+			return nil
+		}
+		v.releaseIfOff()
+		if v.fire(ended) {
+			v.update(countEnd)
+		}
+		return err
+	})
+}
+
+// Reset restarts the guest as a reset button does.
+func (v *VM) Reset() error {
+	return v.request("reset", func() error {
+		err := v.machine().Reset()
+		if err == nil {
+			v.fire(wasReset)
+		}
+		return err
+	})
+}
+
+// Pause stops the vCPUs and devices, or fails when ctx ends first.
+func (v *VM) Pause(ctx context.Context) error {
+	return v.request("pause", func() error { return v.machine().Pause(ctx) })
+}
+
+// Resume lets a paused VM run on.
+func (v *VM) Resume() error {
+	return v.request("resume", func() error {
+		if v.state().job == copying {
+			return errBusy(v, copying)
+		}
+		return v.machine().Resume()
+	})
+}
+
+// NMI sends a non-maskable interrupt to every vCPU that takes it (LINT1).
+func (v *VM) NMI() error { return v.request("nmi", v.machine().NMI) }
+
+// close powers the VM off and frees its instance.
+func (v *VM) close() error {
+	return v.operate(func() error {
+		err := v.machine().Close()
+		v.releaseIfOff()
+		return err
+	})
+}

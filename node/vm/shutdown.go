@@ -1,0 +1,103 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"ringo/hv"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+)
+
+// Open is errdefs.ErrClosing while the node powers off, and nil otherwise.
+func (m *Manager) Open() error {
+	if m.closing.Load() {
+		return errdefs.ErrClosing
+	}
+	return nil
+}
+
+// beginClosing lets no VM start any more.
+func (m *Manager) beginClosing() {
+	m.closing.Store(true)
+	m.env.EndLife()
+	for _, v := range m.List() {
+		_ = v.operate(func() error {
+			v.fire(restartCanceled)
+			return nil
+		})
+	}
+}
+
+// ShutDown asks all guests to shut down, and powers off those that have not after
+// ShutdownTimeout. No VM starts afterwards, unless ctx ends first.
+func (m *Manager) ShutDown(ctx context.Context) error {
+	m.beginClosing()
+	w := m.Watch()
+	defer w.Close()
+	for _, v := range m.List() {
+		if err := askToShutDown(v); err != nil {
+			v.log.Logf(log.LevelError, "%v", err)
+		}
+	}
+	timeout := time.NewTimer(ShutdownTimeout)
+	defer timeout.Stop()
+	for waiting := true; waiting && len(m.namesOn()) > 0; {
+		select {
+		case <-w.C:
+		case <-timeout.C:
+			waiting = false
+		case <-ctx.Done():
+			m.closing.Store(false)
+			return ctx.Err()
+		}
+	}
+	if left := m.namesOn(); len(left) > 0 {
+		m.env.Log.Warnf("turned off, since they did not shut down in %s: %s", ShutdownTimeout, strings.Join(left, ", "))
+	}
+	for _, v := range m.List() {
+		if err := v.close(); err != nil {
+			v.log.Logf(log.LevelError, "%v", err)
+		}
+	}
+	return nil
+}
+
+// Close powers all VMs off at once and frees what they have. No VM starts afterwards.
+func (m *Manager) Close() (err error) {
+	m.beginClosing()
+	for _, v := range m.List() {
+		err = errors.Join(err, v.close())
+		m.env.Storage.FreeRAMDisks(v.Definition())
+	}
+	return err
+}
+
+func (m *Manager) namesOn() (names []string) {
+	for _, v := range m.List() {
+		if IsOn(v.machine().State()) {
+			names = append(names, v.Name())
+		}
+	}
+	return names
+}
+
+// askToShutDown is Shutdown for any state. A paused guest must run to shut down.
+func askToShutDown(v *VM) error {
+	switch v.machine().State() {
+	case hv.StatePaused:
+		if err := v.Resume(); err != nil {
+			return err
+		}
+	case hv.StateRunning:
+	default:
+		return nil
+	}
+	v.log.Logf(log.LevelInfo, "VM %s: is asked to shut down", v.Name())
+	if err := v.Shutdown(); !errors.Is(err, hv.ErrState) { // else it has just stopped by itself
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,183 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/hv"
+	"ringo/hv/cpuid"
+	"ringo/internal/oplock"
+	"ringo/memory/budget"
+	"ringo/node/admission"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/node/terminal"
+)
+
+// VM is one VM of a node. Any goroutine may use it.
+type VM struct {
+	manager   *Manager
+	instances instances
+	backends  Backends
+	terminal  *terminal.Terminal
+	heap      *budget.Account
+	log       *log.Source
+	ha        *haState // nil for a VM of ringo.yaml
+
+	op      oplock.Mutex // held by each operation; guards backoff and button
+	backoff backoff
+	button  *time.Timer // the next press of the power button, or nil
+
+	mu       sync.Mutex // guards what follows
+	life     lifecycle
+	reserved bool // admission control has its memory
+}
+
+// newVM makes a stopped VM. ha is nil for one of ringo.yaml.
+func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error) {
+	v := &VM{manager: m, ha: ha, heap: m.env.Memory.Account(admission.VMs), log: m.env.Log.Source()}
+	v.backends.init(v, d.Name)
+	if ha != nil {
+		ha.vm = v
+	}
+	first, err := newInstance(v, b, d)
+	if err != nil {
+		return nil, err
+	}
+	v.instances.current.Store(first)
+	v.terminal = terminal.New(first.console, d.Console.Scrollback, v.heap)
+	return v, nil
+}
+
+// Status is a VM's state.
+type Status struct {
+	State  hv.State
+	Reason hv.Reason // of the last stop
+	Uptime time.Duration
+	// Starts counts the VM's runs, and Ends those whose on-poweroff or on-crash policy has
+	// been applied.
+	Starts, Ends uint64
+	RestartAt    time.Time // zero unless a restart is scheduled
+	Held         uint64    // memory of earlier runs that did not stop in time
+}
+
+// IsOn reports whether a VM in that state is running or paused.
+func IsOn(s hv.State) bool { return s == hv.StateRunning || s == hv.StatePaused }
+
+// Name is the VM's name.
+func (v *VM) Name() string { return v.Definition().Name }
+
+// Definition is the definition in effect. It must not be changed.
+func (v *VM) Definition() *bundle.VM { return v.instances.current.Load().def }
+
+// Next is the definition for the next start, or nil if that is the one in effect.
+func (v *VM) Next() *bundle.VM {
+	if next := v.instances.next.Load(); next != nil {
+		return next.def
+	}
+	return nil
+}
+
+// Latest is Next if there is one, else Definition.
+func (v *VM) Latest() *bundle.VM { return v.instances.latest().def }
+
+// CPU is the baseline that the guest sees; nil if it sees the host's processor.
+func (v *VM) CPU() *cpuid.Baseline { return v.instances.current.Load().cpu }
+
+// IsHA reports whether the cluster owns the VM.
+func (v *VM) IsHA() bool { return v.ha != nil }
+
+// Terminal is the VM's serial console.
+func (v *VM) Terminal() *terminal.Terminal { return v.terminal }
+
+// Backends are what the VM's disks and NICs are connected to.
+func (v *VM) Backends() *Backends { return &v.backends }
+
+// HostMemory is the account of the host's heap that the VM takes.
+func (v *VM) HostMemory() *budget.Account { return v.heap }
+
+// Log is the VM's share of the node's log.
+func (v *VM) Log() *log.Source { return v.log }
+
+// Machine reads the state and the counters of the VM's current instance.
+func (v *VM) Machine() Machine { return v.machine() }
+
+func (v *VM) machine() machine { return v.instances.current.Load().machine }
+
+// Status gives the VM's state.
+func (v *VM) Status() Status {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	m := v.machine()
+	s := Status{State: m.State(), Reason: m.Reason(), Uptime: m.Uptime(), Starts: v.life.starts, Ends: v.life.ends, Held: v.instances.held()}
+	if r := v.life.restart; r != nil {
+		s.RestartAt = r.at
+	}
+	return s
+}
+
+// Dial connects to an AF_VSOCK port in the guest.
+func (v *VM) Dial(ctx context.Context, port uint32) (hv.Stream, error) {
+	return v.machine().Dial(ctx, port)
+}
+
+// state is a copy of the state machine.
+func (v *VM) state() lifecycle {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.life
+}
+
+// update changes the state machine.
+func (v *VM) update(change func(*lifecycle)) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	change(&v.life)
+}
+
+// fire applies an event, and reports whether the VM's phase allows it.
+func (v *VM) fire(e event) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	ok := v.life.fire(e)
+	if e == started && v.ha != nil {
+		v.ha.idle = false
+	}
+	return ok
+}
+
+// request is operate for a user's command.
+func (v *VM) request(name string, f func() error) error {
+	v.log.Logf(log.LevelDebug, "VM %s: %s was asked for", v.Name(), name)
+	return v.operate(f)
+}
+
+// operate runs f under the operation lock. If the VM has stopped afterwards, by f or by itself,
+// it applies the definition's policy. Then it notifies the watchers.
+func (v *VM) operate(f func() error) error {
+	v.op.Lock()
+	defer v.manager.changed.Notify()
+	defer v.op.Unlock()
+	err := errors.Join(v.guard(f), v.guard(v.handleEnd))
+	if v.ha != nil {
+		v.ha.reportStopped()
+	}
+	return err
+}
+
+// guard turns a panic of f into an error. The VM keeps its state and its memory, and takes
+// further operations.
+func (v *VM) guard(f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("VM %s: %w: %v", v.Name(), errdefs.ErrInternal, p)
+			v.log.Logf(log.LevelError, "%v\n%s", err, debug.Stack())
+		}
+	}()
+	return f()
+}
