@@ -85,11 +85,11 @@ bench: need-packages image test-image guests $(CACHE)/initramfs-stack.cpio ## me
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./node)
 
-soak: need-packages need-netboot need-kernels need-qemu need-tgt image test-image guests dist $(CACHE)/debian.img ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
+soak: need-packages need-netboot need-kernels need-qemu need-tgt image test-image guests dist released $(CACHE)/debian.img ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./node/nodesim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest
-	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime' ./qemu-tests
+	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime|TestUpgrade$$' ./qemu-tests
 
 page: need-page need-typescript # what api/web embeds and git does not have
 	rm -rf api/web/static/app

@@ -17,6 +17,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/tier"
 	"ringo/storage/iscsi/iscsitest"
 )
 
@@ -33,6 +34,7 @@ type upgradeStep struct {
 // writes to a LUN and checks what it reads back. In each failover both surviving nodes have
 // the other version than the one that is lost.
 func TestUpgrade(t *testing.T) {
+	tier.SoakOnly(t)
 	runUpgrade(t, releasedCluster(t, "nodes-upgrade", 3), func(ctx context.Context, nodes []*Managed, released, current []byte) []upgradeStep {
 		one, two, three := nodes[0], nodes[1], nodes[2]
 		return []upgradeStep{
