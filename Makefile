@@ -1,4 +1,4 @@
-# Ringo's build. "make" alone prints the targets; docs/testing.md says more.
+# Ringo's build. "make" alone prints the targets; docs/internals/testing.md says more.
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
@@ -113,7 +113,7 @@ iso: need-iso image build/alone.bundle ## build build/ringo.iso, which starts fr
 
 usb: iso ## the same; a stick gets it by: dd if=build/ringo.iso of=/dev/sdX bs=1M conv=fsync
 
-pxe: image build/alone.bundle ## make build/pxe, a folder that machines boot from the network (docs/start.md)
+pxe: image build/alone.bundle ## make build/pxe, a folder that machines boot from the network (docs/operate/boot.md)
 	mkdir -p build/pxe
 	cp build/ringo scripts/ringo.ipxe build/pxe
 	cp build/alone.bundle build/pxe/ringo.bundle

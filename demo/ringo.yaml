@@ -1,5 +1,5 @@
 # The demonstration: a Linux guest with a disk, a web server, and a shell on its
-# console. docs/bundle.md describes every key.
+# console. docs/reference/bundle.md describes every key.
 node:
   name: demo
   state: nvme1n1

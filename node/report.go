@@ -10,7 +10,7 @@ import (
 // start, and what went wrong since.
 const reportEntries = 200
 
-// Report is what a user sends when something does not work (docs/hardware.md). The log
+// Report is what a user sends when something does not work (docs/reference/hardware.md). The log
 // names VMs, disks and addresses, so it is there only if that is wanted.
 func (n *Node) Report(withLog bool) string {
 	var s strings.Builder

@@ -8,7 +8,7 @@ import (
 )
 
 // The quick form of Enter: a guest runs for a moment under a host thread that
-// keeps its P (docs/decisions/0002). It goes on with the turn that the guest got
+// keeps its P (docs/internals/decisions/0002). It goes on with the turn that the guest got
 // when it last entered by the patient form, unless one that has had clearly less
 // has come to wait on this CPU.
 

@@ -29,7 +29,7 @@ const pollByMSR = 1
 // flags that say whether nested paging is on are in the same word. If the first
 // processor enters or leaves a guest in that moment, it may have the old ones
 // again: then a guest runs on the memory of the host, or the host on that of a
-// guest. See docs/decisions/0005.
+// guest. See docs/internals/decisions/0005.
 var firstGuestCPU uint32
 
 // GuestCPUs is the number of processors that run guests.

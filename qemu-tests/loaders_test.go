@@ -19,17 +19,17 @@ func sign(t *testing.T, file string) {
 	command(t, 0, "sbsign", "--key", key, "--cert", secureKey+".pem", "--output", file, file)
 }
 
-// example gives the block of docs/start.md that has a text in it.
+// example gives the block of docs/operate/boot.md that has a text in it.
 func example(t *testing.T, text string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/start.md")
+	page, err := os.ReadFile("../docs/operate/boot.md")
 	require.NoError(t, err)
 	for i, block := range strings.Split(string(page), "```\n") {
 		if i%2 == 1 && strings.Contains(block, text) {
 			return block
 		}
 	}
-	t.Fatalf("docs/start.md has no example with %q", text)
+	t.Fatalf("docs/operate/boot.md has no example with %q", text)
 	return ""
 }
 

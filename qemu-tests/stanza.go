@@ -153,7 +153,7 @@ var trouble = []string{
 func (s *Stanza) firstName() string { return s.Name + "-first" }
 
 // forGuests is how many processors a machine needs so that guests run on n of
-// them. The first of several in QEMU runs none (docs/decisions/0005).
+// them. The first of several in QEMU runs none (docs/internals/decisions/0005).
 func forGuests(emulator string, n int) int {
 	if emulator == Bochs || n == 1 {
 		return n

@@ -14,7 +14,7 @@ func newer() []Stanza {
 			Image: "ringo-test", Append: "ringo seed={seed} test=" + groups, Script: Expect("verdict: PASS"), Forbid: []string{"^FAIL "}, Soak: true,
 		}
 	}
-	// All but event/resume-flag, which this emulator gets wrong (docs/emulators.md).
+	// All but event/resume-flag, which this emulator gets wrong (docs/internals/emulators.md).
 	x2apic := image("conformance-x2apic", "the conformance suite on svm, with the host's APICs in x2APIC mode", "conformance cases=^([^e]|ex|event/([^r]|red))", forGuests(QEMU, 2))
 	x2apic.CPU = EPYC + ",+x2apic"
 	x2apic.Script = Expect(" CPUs, x2APIC, ", "verdict: PASS")

@@ -87,7 +87,7 @@ func TestUpgradePair(t *testing.T) {
 
 // awaitArmed waits until the record on a quorum disk lets either node go on alone.
 func awaitArmed(ctx context.Context, disk *iscsitest.Unit) error {
-	const count = 48 // offset of the number of nodes that may (docs/cluster.md)
+	const count = 48 // offset of the number of nodes that may (docs/internals/cluster.md)
 	for {
 		err := disk.View(func(record []byte) error {
 			if record[count] != 2 {

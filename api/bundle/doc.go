@@ -8,7 +8,7 @@
 // length that the input claims, and the depth of the YAML is bounded. It
 // reports every problem that it finds, each with file, line and key.
 //
-// docs/bundle.md describes every key.
+// docs/reference/bundle.md describes every key.
 //
 // Imports allowed: nothing of the project.
 //

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// listed gives the keys of a table as docs/bundle.md writes them.
+// listed gives the keys of a table as docs/reference/bundle.md writes them.
 func listed[T any](prefix string, keys []key[T]) []string {
 	var list []string
 	for _, k := range keys {
@@ -19,7 +19,7 @@ func listed[T any](prefix string, keys []key[T]) []string {
 }
 
 func TestDocsNameEveryKey(t *testing.T) {
-	page, err := os.ReadFile("../../docs/bundle.md")
+	page, err := os.ReadFile("../../docs/reference/bundle.md")
 	require.NoError(t, err)
 	nested := map[string]bool{"console": true, "cpuid": true, "cloud-init": true, "disks": true, "nics": true, "modules": true}
 	all := append(listed("", nodeKeys), listed("", vmKeys)...)
@@ -35,11 +35,11 @@ func TestDocsNameEveryKey(t *testing.T) {
 	all = append(all, listed("san[].", sanKeys)...)
 	for _, k := range all {
 		if !nested[k] {
-			require.Contains(t, string(page), "\n| `"+k+"` |", "docs/bundle.md has no row for it")
+			require.Contains(t, string(page), "\n| `"+k+"` |", "docs/reference/bundle.md has no row for it")
 		}
 	}
 	rows := strings.Count(string(page), "\n| `")
-	require.Equal(t, len(all)-len([]string{"node.console", "vm.console", "vm.cpuid", "vm.cloud-init", "vm.disks", "vm.nics", "vm.modules"}), rows, "docs/bundle.md has a row of a key that is not there")
+	require.Equal(t, len(all)-len([]string{"node.console", "vm.console", "vm.cpuid", "vm.cloud-init", "vm.disks", "vm.nics", "vm.modules"}), rows, "docs/reference/bundle.md has a row of a key that is not there")
 }
 
 func TestTheDemonstrationsAreSound(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// The tables below are the schema of ringo.yaml; docs/bundle.md describes
+// The tables below are the schema of ringo.yaml; docs/reference/bundle.md describes
 // them in the same order.
 
 var topKeys = []key[Bundle]{

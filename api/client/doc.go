@@ -3,5 +3,5 @@
 //
 // Imports allowed: api/keys, api/v1.
 //
-// Sources: docs/api.md.
+// Sources: docs/reference/api.md.
 package client

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The timeouts of a request. docs/api.md lists them for users.
+// The timeouts of a request. docs/reference/api.md lists them for users.
 const (
 	// bodyTime is how long a request body may take to arrive. Uploads have stallTime.
 	bodyTime = 30 * time.Second

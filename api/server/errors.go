@@ -108,7 +108,7 @@ func problem(asked string, err error) *v1.Error {
 	}
 	var wrong bundle.Problems
 	if errors.As(err, &wrong) {
-		e.Status, e.Do = http.StatusUnprocessableEntity, "mend what it says; docs/bundle.md has all keys"
+		e.Status, e.Do = http.StatusUnprocessableEntity, "mend what it says; docs/reference/bundle.md has all keys"
 		return e
 	}
 	for _, k := range kinds {

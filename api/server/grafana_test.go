@@ -14,7 +14,7 @@ import (
 	"ringo/api/v1"
 )
 
-// dashboard is as much of docs/grafana.json as names metrics.
+// dashboard is as much of docs/reference/grafana.json as names metrics.
 type dashboard struct {
 	Templating struct {
 		List []struct{ Definition string }
@@ -48,7 +48,7 @@ func testDashboard(t *testing.T) {
 	b, _ := s.login("vic", s.Passwords["vic"])
 	_, page, _ := s.ask(b, http.MethodGet, "/metrics", "")
 
-	text, err := os.ReadFile("../../docs/grafana.json")
+	text, err := os.ReadFile("../../docs/reference/grafana.json")
 	require.NoError(t, err)
 	var d dashboard
 	require.NoError(t, json.Unmarshal(text, &d))

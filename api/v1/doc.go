@@ -9,5 +9,5 @@
 //
 // Imports allowed: nothing of the project, and only the standard library.
 //
-// Sources: docs/api.md; docs/bundle.md for the definitions.
+// Sources: docs/reference/api.md; docs/reference/bundle.md for the definitions.
 package v1

@@ -3,7 +3,7 @@
 //
 // A cluster is made by Create on its first node. Another node gets an invitation from any
 // member, and joins with it. What a node must know to find its cluster again is on its
-// disk (docs/cluster.md).
+// disk (docs/internals/cluster.md).
 //
 // Imports allowed: api/keys, node, cluster/agent, cluster/core, hv, storage.
 package member

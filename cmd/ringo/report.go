@@ -21,7 +21,7 @@ import (
 // reportVersion changes when a program that reads reports would have to change.
 const reportVersion = 1
 
-// report is what a user sends when something does not work (docs/hardware.md). It tells
+// report is what a user sends when something does not work (docs/reference/hardware.md). It tells
 // nothing by which somebody could know the machine again, or what runs on it.
 type report struct {
 	words    []string // of the command line

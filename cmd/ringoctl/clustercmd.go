@@ -58,9 +58,10 @@ func (r *remote) clusterCommands() *cobra.Command {
 	return group("cluster", "nodes that run their VMs together, and start those of a lost one again", create,
 		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), remove, update,
 		&cobra.Command{
-			Use: "tiebreak UNIT", Args: exactly(1), Short: "let two nodes decide by a unit of a SAN, such as array/2, which one goes on when the other is lost",
-			Long: "Let two nodes decide by a unit of a SAN, such as array/2, which one goes on when the other is lost.\n" +
-				"Both must reach the unit by this name. It holds zeros, and nobody else uses it; a megabyte is enough.",
+			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: exactly(1),
+			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",
+			Long: "Give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost.\n" +
+				"Both must reach the LUN by this name. It holds zeros, and nobody else uses it; a megabyte is enough.",
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 				if err := c.Do(cmd.Context(), http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: args[0]}, nil); err != nil {
 					return err
@@ -147,7 +148,7 @@ func fragile(members []v1.Member) string {
 	if len(members) < 2 || len(votes) != 1 {
 		return ""
 	}
-	return fmt.Sprintf("Only %s votes: if it is lost, the VMs of the cluster stand still everywhere. A third node ends that, or a unit of a SAN that both reach: ringoctl cluster tiebreak.", printable(votes[0]))
+	return fmt.Sprintf("Only %s votes: if it is lost, the VMs of the cluster stand still everywhere. A third node ends that, or a LUN that both reach: ringoctl cluster quorum-disk.", printable(votes[0]))
 }
 
 func (r *remote) memberNames() cobra.CompletionFunc {
@@ -232,7 +233,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 				fmt.Fprintf(out, "%s: has joined the cluster %s\n", printable(x.Self), printable(x.Name))
 				writeArrival(out, &x)
 				if len(x.Members) == 2 {
-					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, the VMs of the cluster stand still on the other one too. Add a third node, or let a SAN decide: ringoctl cluster tiebreak.")
+					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, the VMs of the cluster stand still on the other one too. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.")
 				}
 				return nil
 			}),
@@ -256,7 +257,8 @@ func (r *remote) protectCommands() []*cobra.Command {
 		}),
 	}
 	protect.Flags().IntVar(&p.Priority, "priority", 0, "VMs with a higher one are started first when a node is lost")
-	protect.Flags().StringVar(&p.Apart, "apart", "", "a word; VMs with the same one run on different nodes where possible")
+	protect.Flags().StringVar(&p.Apart, "anti-affinity", "", "name of a group whose VMs run on different nodes where possible")
+	protect.Flags().StringVar(&p.Apart, "apart", "", "the same as --anti-affinity")
 	unprotect := &cobra.Command{
 		Use: "unprotect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "make a VM of the cluster that is off this node's own",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {

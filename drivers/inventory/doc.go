@@ -1,5 +1,5 @@
 // Package inventory writes down what a machine has, in the plain text that a user sends
-// when something does not work (docs/hardware.md): the processor by its numbers, the
+// when something does not work (docs/reference/hardware.md): the processor by its numbers, the
 // firmware's memory map and ACPI tables, the devices on PCI. Nothing in it tells one
 // machine of a series from another.
 //

@@ -1,5 +1,5 @@
 // Package pci finds the machine's PCI devices and gives their drivers what they
-// need: registers, interrupts and memory for DMA. docs/drivers.md shows how a
+// need: registers, interrupts and memory for DMA. docs/internals/drivers.md shows how a
 // driver is written over it.
 //
 // What lies below is a Machine. The image has Host; drivers are tested on plain

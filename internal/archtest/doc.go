@@ -1,4 +1,4 @@
-// Package archtest holds the tree to docs/architecture.md: who may import
+// Package archtest holds the tree to docs/internals/architecture.md: who may import
 // whom, where unsafe may be, that every package says what it is, that go.mod
 // lists what is imported, that git tracks no file above 1 MiB, and that no file
 // tells of the machine that it was written on.

@@ -13,7 +13,7 @@ type room struct {
 	level int
 }
 
-// rooms is the picture of docs/architecture.md, from the top down.
+// rooms is the picture of docs/internals/architecture.md, from the top down.
 var rooms = []room{
 	{"cmd", 14}, {"qemu-tests", 13}, {"internal", 13},
 	{"api", 12}, {"cluster", 11}, {"node", 10}, {"config", 9}, {"api/keys", 9},
@@ -88,7 +88,7 @@ func Check(graph []Package) []string {
 			continue
 		}
 		if _, ok := roomOf(from); !ok {
-			wrong = append(wrong, fmt.Sprintf("%s is in no room; give it one in archtest and docs/architecture.md", from))
+			wrong = append(wrong, fmt.Sprintf("%s is in no room; give it one in archtest and docs/internals/architecture.md", from))
 			continue
 		}
 		for _, imported := range p.Imports {

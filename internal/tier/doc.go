@@ -1,4 +1,4 @@
-// Package tier tells a test which make target runs it (docs/testing.md).
+// Package tier tells a test which make target runs it (docs/internals/testing.md).
 //
 //	make test       RINGO_QUICK=1   few seeds, and each subsystem once in an emulator
 //	make test-all                   every test; plain "go test" is this tier too

@@ -4,7 +4,7 @@
 //   - Frames are copied once, wait in a bounded queue, and are checked before netstack
 //     gets them, so that the code that is not ours sees only what is sound.
 //   - A panic in netstack ends its connections, not the node: the stack is made anew,
-//     and its listeners go on. docs/threat-model.md says which goroutine of netstack
+//     and its listeners go on. docs/reference/threat-model.md says which goroutine of netstack
 //     has no such boundary.
 //
 // Users see only types of package net and net/netip.

@@ -2,7 +2,7 @@
 // definition, its state, its memory and the disks that lay in memory. Memory is written
 // page by page while the VM runs, so a page may come again, and the last one counts.
 //
-// The header is written last. What has none was not finished. docs/storage.md has the
+// The header is written last. What has none was not finished. docs/internals/storage.md has the
 // format.
 //
 // Imports allowed: memory, storage/block.

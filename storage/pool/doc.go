@@ -4,7 +4,7 @@
 // What is where is kept in memory and in a journal on the disk, which begins
 // with the whole state and goes on with changes. When it is full, the state is
 // written to a second area and the journal goes on there. Both areas exist
-// twice. docs/storage.md has the format.
+// twice. docs/internals/storage.md has the format.
 //
 // The order of writes: the content of new extents, a flush, the journal, a
 // flush; and an extent that was given back is used again only when the journal

@@ -66,7 +66,7 @@ function nodes(c, load) {
 	const voters = c.members.filter(m => m.votes)
 	const role = m => [m.leads && "leads", m.votes && !m.leads && "votes", m.witness && "only votes", m.away && "away for maintenance"].filter(Boolean).join(", ")
 	return h("section", null, h("h2", null, "Nodes"),
-		c.members.length > 1 && voters.length === 1 && h("p", {class: "wrong"}, `Only ${voters[0].name} votes: if it is lost, the VMs of the cluster stand still everywhere. A third node ends that, or a unit of a SAN that both reach: ringoctl cluster tiebreak.`),
+		c.members.length > 1 && voters.length === 1 && h("p", {class: "wrong"}, `Only ${voters[0].name} votes: if it is lost, the VMs of the cluster stand still everywhere. A third node ends that, or a unit of a SAN that both reach: ringoctl cluster quorum-disk.`),
 		table(["Node", "State", "CPU", "Memory", "Part", ""], c.members.map(m => [
 			m.problem || m.witness ? m.name : button(m.name, () => visit(m.name, "#/node"), {class: "quiet", "aria-label": `Show ${m.name}`}),
 			m.problem ? h("span", {class: "wrong"}, m.problem) : m.health.problems.length ? h("span", {class: "wrong"}, m.health.problems.join("; ")) : "up",

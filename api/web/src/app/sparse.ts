@@ -1,4 +1,4 @@
-// Parts of an upload without their zeroes. docs/api.md has the format.
+// Parts of an upload without their zeroes. docs/reference/api.md has the format.
 
 const block = 4096
 
