@@ -106,10 +106,9 @@ func (a *Arrival) Activate(run bool) error {
 			return err
 		}
 		if run {
-			if err := a.board.resume(); err != nil {
+			if err := a.vm.resume(); err != nil {
 				return fmt.Errorf("VM %s: arrive: %w", a.vm.cfg.Name, err)
 			}
-			a.vm.become(StateRunning, Reason{}, a.board)
 		}
 		a.vm.moving = false
 		return nil

@@ -113,7 +113,8 @@ func (b *board) stats() Stats {
 func (b *board) close() error {
 	defer b.repay()
 	if d := b.departure.Load(); d != nil {
-		_ = d.end() // nobody needs what it noted
+		_, _ = d.end() // nobody needs what it noted
+		d.sweep.stop()
 	}
 	if b.poisoned.Load() {
 		b.vm.host.Log("VM %s: what it held besides its RAM stays in use", b.vm.cfg.Name)

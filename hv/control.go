@@ -102,6 +102,27 @@ func (vm *VM) become(s State, r Reason, b *board) {
 	vm.state, vm.reason, vm.board = s, r, b
 }
 
+// resume lets the paused VM run, unless its deadline has passed. The caller has the turn.
+func (vm *VM) resume() error {
+	if vm.board.overdue() {
+		vm.holdOverdue()
+		return nil
+	}
+	if err := vm.board.resume(); err != nil {
+		return err
+	}
+	vm.become(StateRunning, Reason{}, vm.board)
+	return nil
+}
+
+// holdOverdue leaves paused a VM that would run but for its deadline. OnStop is told on
+// another goroutine, since it may wait for whoever has asked for this operation.
+func (vm *VM) holdOverdue() {
+	r := Reason{Cause: CauseDeadline}
+	vm.become(StatePaused, r, vm.board)
+	go vm.tell(r)
+}
+
 // build makes a new board in place of an old one. The VM has it from here on,
 // so that a failure on the way to its first run can release it.
 func (vm *VM) build() (*board, error) {

@@ -77,3 +77,32 @@ func TestStallWhileLeaseIsSet(t *testing.T) {
 		require.EqualValues(t, 3*time.Second, vm.lease)
 	})
 }
+
+// TestNothingRunsWithoutLease: no operation reports as running a VM whose lease is over, not
+// even until its vCPUs have noticed.
+func TestNothingRunsWithoutLease(t *testing.T) {
+	v, w := newTestVM(t, nil, counter), newTestVM(t, nil, counter)
+	held := func(v *testVM, operation func() error) {
+		t.Helper()
+		v.Lease(time.Now())
+		require.NoError(t, operation())
+		require.Equal(t, StatePaused, v.State())
+		require.Equal(t, CauseDeadline, v.Reason().Cause)
+		require.Equal(t, CauseDeadline, v.wait(t).Cause)
+		v.Lease(time.Time{})
+		require.NoError(t, v.Resume())
+		printsMore(t, v)
+	}
+	held(v, v.Start)
+	require.NoError(t, v.Pause(t.Context()))
+	held(v, v.Resume)
+	d, err := v.Depart(nil)
+	require.NoError(t, err)
+	a, err := w.Arrive()
+	require.NoError(t, err)
+	send(t, d, a)
+	held(v, d.Stay)
+	held(w, func() error { return a.Activate(true) })
+	v.close(t)
+	w.close(t)
+}

@@ -41,6 +41,8 @@ type Departure struct {
 	mu    sync.Mutex // guards the log against the end of the memory that it watches
 	dirty memory.DirtyLog
 	ended bool
+
+	sweep *sweep // begun by Stay, or nil; belongs to the VM's turn
 }
 
 // leaving is a disk that goes with the VM.
@@ -60,6 +62,9 @@ func (vm *VM) Depart(disks []int) (*Departure, error) {
 		}
 		if vm.moving {
 			return ErrMoving
+		}
+		if last := vm.board.departure.Load(); last != nil {
+			last.sweep.stop() // the end of the new log covers what it has left
 		}
 		log, err := vm.board.space.NewDirtyLog("move")
 		if err == nil {
@@ -155,15 +160,16 @@ func (d *Departure) Size() uint64 {
 	return n
 }
 
-// end stops the log, because the VM stays or its memory goes.
-func (d *Departure) end() error {
+// end stops the log, because the VM stays or its memory goes. Memory stays write-protected.
+// The result is nil if the log has ended before.
+func (d *Departure) end() (*memory.Unprotector, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.ended {
-		return nil
+		return nil, nil
 	}
 	d.ended = true
-	return d.dirty.Stop()
+	return d.dirty.End()
 }
 
 // Slow lets the VM run for only so many percent of its time from now on, so that it writes
@@ -246,13 +252,18 @@ func (d *Departure) Leave(where string) error {
 	})
 }
 
-// Stay lets the VM go on here. It does nothing if somebody has turned the VM off.
+// Stay lets the VM go on here. It does nothing if somebody has turned the VM off. A VM whose
+// lease has run out meanwhile stays paused, with CauseDeadline. The write protection of its
+// memory is removed afterwards, in the background.
 func (d *Departure) Stay() error {
 	return d.vm.operate("move", func() error {
 		if d.vm.board != d.board {
 			return nil
 		}
-		err := d.end()
+		protection, err := d.end()
+		if protection != nil {
+			defer func() { d.sweep = d.board.startSweep(protection) }()
+		}
 		for i := range d.disks {
 			d.disks[i].disk.Unwatch()
 		}
@@ -262,10 +273,9 @@ func (d *Departure) Stay() error {
 		}
 		d.vm.moving = false
 		if d.ran {
-			if err := d.board.resume(); err != nil {
+			if err := d.vm.resume(); err != nil {
 				return fmt.Errorf("VM %s: move: %w", d.vm.cfg.Name, err)
 			}
-			d.vm.become(StateRunning, Reason{}, d.board)
 		}
 		return err
 	})

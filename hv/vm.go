@@ -108,7 +108,8 @@ func (vm *VM) Held() uint64 {
 	return vm.held
 }
 
-// Start turns the VM on: it takes memory, loads the kernel and runs.
+// Start turns the VM on: it takes memory, loads the kernel and runs. If its lease is
+// over it is paused before its first instruction, with CauseDeadline.
 func (vm *VM) Start() error {
 	return vm.operate("start", func() error {
 		if err := vm.in("start", StateCreated, StateStopped, StateCrashed); err != nil {
@@ -119,6 +120,11 @@ func (vm *VM) Start() error {
 			return err
 		}
 		err = b.powerOn()
+		if err == nil && b.overdue() {
+			b.spawn(modePause)
+			vm.holdOverdue()
+			return nil
+		}
 		if err == nil {
 			err = b.startTime()
 		}
@@ -164,16 +170,16 @@ func (vm *VM) Pause(ctx context.Context) error {
 	})
 }
 
-// Resume lets a paused VM run on.
+// Resume lets a paused VM run on. One whose deadline has passed stays paused, with
+// CauseDeadline.
 func (vm *VM) Resume() error {
 	return vm.operate("resume", func() error {
 		if err := vm.in("resume", StatePaused); err != nil {
 			return err
 		}
-		if err := vm.board.resume(); err != nil {
+		if err := vm.resume(); err != nil {
 			return fmt.Errorf("VM %s: resume: %w", vm.cfg.Name, err)
 		}
-		vm.become(StateRunning, Reason{}, vm.board)
 		return nil
 	})
 }

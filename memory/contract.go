@@ -152,5 +152,9 @@ type DirtyLog interface {
 	// Harvest calls f with each page dirtied since Start or the last
 	// Harvest, in ascending order, and clears it.
 	Harvest(f func(GPA)) error
+	// Stop ends the recording and removes the write protection, which takes
+	// longer the more memory there is.
 	Stop() error
+	// End ends the recording in constant time, and leaves the protection.
+	End() (*Unprotector, error)
 }

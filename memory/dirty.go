@@ -28,6 +28,9 @@ type logPart struct {
 	slot     *slot
 	gpa, end GPA
 	words    []atomic.Uint64
+	// summary has a bit for each chunk, which is set after one of the chunk's bits and
+	// cleared before them. Harvest reads only the words of those chunks.
+	summary []atomic.Uint64
 }
 
 // dirtyChunk is the dirty pages of the chunk at gpa.
@@ -38,12 +41,16 @@ type dirtyChunk struct {
 
 func newLogPart(sl *slot, g, end GPA) logPart {
 	first, last := uint64(g)>>largeShift, uint64(end-1)>>largeShift
-	return logPart{sl, g, end, make([]atomic.Uint64, (last-first+1)*wordsPerChunk)}
+	chunks := last - first + 1
+	return logPart{sl, g, end, make([]atomic.Uint64, chunks*wordsPerChunk), make([]atomic.Uint64, (chunks+63)/64)}
 }
+
+// chunkIndex is the number in the part of the chunk that holds g.
+func (p *logPart) chunkIndex(g GPA) uint64 { return uint64(g)>>largeShift - uint64(p.gpa)>>largeShift }
 
 // chunkWords are the words of the chunk that holds g.
 func (p *logPart) chunkWords(g GPA) []atomic.Uint64 {
-	i := (uint64(g)>>largeShift - uint64(p.gpa)>>largeShift) * wordsPerChunk
+	i := p.chunkIndex(g) * wordsPerChunk
 	return p.words[i : i+wordsPerChunk]
 }
 
@@ -51,13 +58,34 @@ func (p *logPart) chunkWords(g GPA) []atomic.Uint64 {
 func (p *logPart) mark(g, end GPA) {
 	g, end = max(g&^pageMask, p.gpa), min(end, p.end)
 	for ; g < end; g += GPA(Page4K) {
-		i := pageIndex(g)
-		word := &p.chunkWords(g)[i/64]
-		// Most writes hit a page that is marked; they share the line.
-		if bit := uint64(1) << (i % 64); word.Load()&bit == 0 {
-			word.Or(bit)
+		setBit(p.chunkWords(g), pageIndex(g))
+		setBit(p.summary, p.chunkIndex(g))
+	}
+}
+
+// setBit writes only if the bit is clear: most writes hit a page that is marked, and
+// they share the cache line.
+func setBit(words []atomic.Uint64, i uint64) {
+	if word, bit := &words[i/64], uint64(1)<<(i%64); word.Load()&bit == 0 {
+		word.Or(bit)
+	}
+}
+
+// eachMarked calls f for every chunk that was marked since the last call, in ascending
+// order. A chunk for which f fails stays marked, as do those after it.
+func (p *logPart) eachMarked(f func(g GPA) error) error {
+	for i := range p.summary {
+		word := &p.summary[i]
+		for left := word.Load(); left != 0; left &= left - 1 {
+			n := bits.TrailingZeros64(left)
+			word.And(^(uint64(1) << n))
+			if err := f(p.gpa&^largeMask + GPA(i*64+n)<<largeShift); err != nil {
+				word.Or(1 << n)
+				return err
+			}
 		}
 	}
+	return nil
 }
 
 // mark notes a write of [g, g+n) in every log that runs there. n is not 0 and

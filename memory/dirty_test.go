@@ -326,3 +326,44 @@ func TestFaultUnderLogWithoutFrames(t *testing.T) {
 	require.Equal(t, []memory.GPA{4096}, got)
 	require.NoError(t, log.Stop())
 }
+
+// TestUnprotectInTurns: each turn is bounded, and between two the guest writes, the balloon
+// discards and another log starts, which loses no write.
+func TestUnprotectInTurns(t *testing.T) {
+	const far = 1 << 30
+	g := newGuest(t, 16*mib, ram(0, far+8*mib))
+	defer g.end(t)
+	writable := func(at memory.GPA) bool {
+		m, ok := g.table.Lookup(at)
+		return !ok || m.Prot&memory.Write != 0 // the next fault maps it so
+	}
+	for _, at := range []memory.GPA{0, far, far + 2*mib, far + 4*mib} {
+		g.write(t, at)
+	}
+	log, err := g.NewDirtyLog("migration")
+	require.NoError(t, err)
+	require.NoError(t, log.Start())
+	u, err := log.End()
+	require.NoError(t, err)
+	_, err = log.End()
+	require.ErrorIs(t, err, memory.ErrStopped)
+	require.False(t, writable(0))
+	require.True(t, u.Turn())
+	require.True(t, writable(0))
+	require.False(t, writable(far))
+	g.write(t, far)
+	require.NoError(t, g.Discard(far+4*mib, 2*mib))
+
+	require.NoError(t, log.Start())
+	for u.Turn() {
+	}
+	want := []memory.GPA{0, far, far + 2*mib, far + 4*mib}
+	for _, at := range want {
+		g.write(t, at)
+	}
+	var got []memory.GPA
+	require.NoError(t, log.Harvest(func(at memory.GPA) { got = append(got, at) }))
+	require.Equal(t, want, got)
+	require.NoError(t, log.Stop())
+	require.True(t, writable(far+2*mib+4096))
+}

@@ -73,7 +73,7 @@ func (d *dirtyLog) Start() error {
 	})
 	d.space.stage2.Flush()
 	if err != nil {
-		d.stop()
+		d.end().finish()
 		return fmt.Errorf("dirty log %s: start: %w", d.name, err)
 	}
 	return nil
@@ -104,12 +104,16 @@ func (d *dirtyLog) Harvest(f func(GPA)) error {
 		return fmt.Errorf("dirty log %s: harvest: %w", d.name, ErrStopped)
 	}
 	d.space.collectWrites()
-	err := d.view.each(func(p *logPart, g, _ GPA) error {
-		if len(d.view.batch) == harvestBatch {
-			d.report(f)
-		}
-		return d.take(p, g)
-	})
+	var err error
+	for i := 0; i < len(d.view.parts) && err == nil; i++ {
+		p := &d.view.parts[i]
+		err = p.eachMarked(func(g GPA) error {
+			if len(d.view.batch) == harvestBatch {
+				d.report(f)
+			}
+			return d.take(p, g)
+		})
+	}
 	d.report(f)
 	if err != nil {
 		return fmt.Errorf("dirty log %s: harvest: %w", d.name, err)
@@ -168,43 +172,34 @@ func (d *dirtyLog) report(f func(GPA)) {
 	d.view.batch = d.view.batch[:0]
 }
 
-// Stop ends the recording and forgets what was not harvested.
+// Stop ends the recording, forgets what was not harvested, and removes the write
+// protection.
 func (d *dirtyLog) Stop() error {
+	u, err := d.End()
+	if err == nil {
+		u.finish()
+	}
+	return err
+}
+
+// End is Stop, but leaves the write protection for the caller to remove.
+func (d *dirtyLog) End() (*Unprotector, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.view == nil {
-		return fmt.Errorf("dirty log %s: stop: %w", d.name, ErrStopped)
+		return nil, fmt.Errorf("dirty log %s: stop: %w", d.name, ErrStopped)
 	}
-	d.stop()
-	return nil
+	return d.end(), nil
 }
 
-// stop lets the guest write again where no other log runs. A page that stays
-// protected for lack of a frame gets its right when it is written.
-func (d *dirtyLog) stop() {
-	s, v := d.space, d.view
-	s.removeLog(v)
+func (d *dirtyLog) end() *Unprotector {
+	u := &Unprotector{space: d.space}
+	for _, p := range d.view.parts {
+		u.left = append(u.left, Range{p.gpa, uint64(p.end - p.gpa)})
+	}
+	d.space.removeLog(d.view)
 	d.view = nil
-	_ = v.each(func(p *logPart, g, end GPA) error {
-		s.unprotect(p.slot, g, end)
-		return nil
-	})
-	s.stage2.Flush()
-}
-
-// unprotect ends the protection of [g, end), which lies in one chunk. A frame
-// of 2 MiB is unmapped, so that its next use maps it in one piece again.
-func (s *Space) unprotect(sl *slot, g, end GPA) {
-	c, first := sl.chunk(g), g&^largeMask
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch whole := c.whole.load().present(); {
-	case !c.touched():
-	case whole && !s.logged(first, uint64(Page2M)):
-		_ = s.stage2.Unmap(first, uint64(Page2M)) // splits nothing, so it cannot fail
-	case !s.logged(g, uint64(end-g)):
-		_ = s.stage2.Protect(g, uint64(end-g), sl.prot()) // see stop
-	}
+	return u
 }
 
 // addLog makes a log run.

@@ -128,7 +128,6 @@ func (m *machine) start() {
 		for {
 			select {
 			case <-changes.C:
-				time.Sleep(time.Nanosecond) // one without a lease is paused before its first instruction
 				w.checkInstances()
 			case <-life.Done():
 				return
