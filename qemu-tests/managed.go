@@ -22,6 +22,7 @@ type Managed struct {
 	Name string
 	// Address leads to the node's API from the other machines.
 	Address string
+	config  client.Config
 	machine *machine
 	lan     *lan
 	number  int
@@ -138,7 +139,7 @@ func (l Lab) installNode(s Stanza, i int, f *keys.Folder) (*machine, *Managed, e
 		return nil, nil, err
 	}
 	c.Address, c.Node = m.api, n.Name
-	n.Client = client.New(c)
+	n.Client, n.config = client.New(c), c
 	n.Address = strings.Replace(m.api, "127.0.0.1", "10.0.2.2", 1)
 	return m, n, nil
 }

@@ -35,7 +35,7 @@ pools:
 		long = append(long, nodesUpdate(files, disks))
 	}
 	return append(long, []Stanza{
-		nodesCut(node, disks), nodesCluster(files, disks),
+		nodesCut(node, disks), nodesCluster(files, disks), nodeHostile(files, disks),
 		{
 			Name: "api", About: "VMs on volumes, made and used over the network, one brought back to what it was", SMP: 3, Memory: "1G", Timeout: 5 * time.Minute, Exit: Killed,
 			Config: strings.Replace(node, "10.0.2.100/24", "[10.0.2.100/24, slaac]", 1), Files: files, Args: disks, Manage: makeAndUse,
@@ -303,27 +303,33 @@ func (n *Managed) logs(ctx context.Context, pattern string) error {
 
 // read waits for new output of a VM's console that matches.
 func (n *Managed) read(ctx context.Context, vm, pattern string) error {
+	_, err := n.find(ctx, vm, pattern)
+	return err
+}
+
+// find is read that returns the match.
+func (n *Managed) find(ctx context.Context, vm, pattern string) (string, error) {
 	want := regexp.MustCompile(pattern)
 	c, err := n.Console(ctx, vm, 100, true)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer c.CloseNow()
 	var seen []byte
 	for {
 		kind, data, err := c.Read(ctx)
 		if err != nil {
-			return fmt.Errorf("no %q came from %s on %s: %w; the last output: %q", pattern, vm, n.Name, err, clip(string(seen)))
+			return "", fmt.Errorf("no %q came from %s on %s: %w; the last output: %q", pattern, vm, n.Name, err, clip(string(seen)))
 		}
 		if kind != websocket.MessageBinary {
 			continue
 		}
 		seen = append(seen, data...)
-		if want.Match(seen) {
-			return nil
+		if match := want.Find(seen); match != nil {
+			return string(match), nil
 		}
 		if guestDone.Match(seen) {
-			return fmt.Errorf("%s has ended on %s before %q: %q", vm, n.Name, pattern, seen[max(0, len(seen)-400):])
+			return "", fmt.Errorf("%s has ended on %s before %q: %q", vm, n.Name, pattern, seen[max(0, len(seen)-400):])
 		}
 		seen = seen[max(0, len(seen)-4096):]
 	}

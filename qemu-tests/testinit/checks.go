@@ -44,6 +44,8 @@ var checks = []check{
 	{"cloud-init", "the second disk tells cloud-init what the bundle says", checkCloudInit},
 	{"network", "bytes go to another guest and come back as they were", checkNetwork},
 	{"network-speed", "what packets and a stream to another guest take", checkNetSpeed},
+	{"http", "a web server numbers its answers, until the VM is stopped", serveHTTP},
+	{"hostile", "the virtio devices are abused, until the VM is stopped", abuseDevices},
 	{"host-clock", "the module ptp_kvm has the host's time", checkHostClock},
 	{"vsock", "a client of AF_VSOCK gets back what it has sent", checkVsock},
 	{"pause", "the date is right after a pause", checkPause},
