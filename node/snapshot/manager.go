@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"ringo/internal/oplock"
@@ -47,8 +46,7 @@ type Env struct {
 
 // Manager has the snapshots of a node's VMs. Any goroutine may use it.
 type Manager struct {
-	env       Env
-	buffering atomic.Bool // a snapshot has the node's one buffer for a last round
+	env Env
 
 	mu      oplock.Mutex
 	headers map[string]*checkpoint.About // a cache by POOL/NAME

@@ -153,8 +153,8 @@ func (t *taking) live(ctx context.Context, p *pool.Pool, volume string) error {
 			return nil, err
 		}
 		size := 0
-		if busy := &t.manager.buffering; !disksOnly && busy.CompareAndSwap(false, true) {
-			defer busy.Store(false)
+		if !disksOnly && v.HostMemory().Take(lastRound) {
+			defer v.HostMemory().Give(lastRound)
 			size = lastRound
 		}
 		last := hv.NewBuffered(f, size)
