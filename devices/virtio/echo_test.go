@@ -18,7 +18,7 @@ type echo struct {
 	mu     sync.Mutex
 	slow   bool
 	empty  bool   // answers nothing
-	lazy   bool   // nobody waits for its answers
+	lazy   bool   // it answers nothing, and nobody waits for that
 	again  func() // called after each answer
 	held   []*virtio.Chain
 	value  byte // its state, and its configuration
@@ -49,8 +49,12 @@ func (e *echo) Restore(d *snapshot.Decoder) func() {
 
 func (e *echo) Serve(q *virtio.Queue) {
 	if e.lazy {
-		q.Gather()
-		defer q.ShowLazily()
+		var all []*virtio.Chain
+		for c := q.Pop(); c != nil; c = q.Pop() {
+			all = append(all, c)
+		}
+		q.PushLazily(all)
+		return
 	}
 	for c := q.Pop(); c != nil; c = q.Pop() {
 		if e.slow {

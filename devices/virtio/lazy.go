@@ -29,10 +29,14 @@ type lazy struct {
 	reminder devices.Timer
 }
 
-// ShowLazily is Show for chains whose end nobody waits for.
-func (q *Queue) ShowLazily() {
+// PushLazily gives back chains into which nothing was written, and whose end nobody waits for.
+func (q *Queue) PushLazily(chains []*Chain) {
 	q.mu.Lock()
-	q.quiet, q.lazy.on = false, len(q.done) != 0
+	for _, c := range chains {
+		c.written, c.tailed = 0, false
+		q.done = append(q.done, c)
+	}
+	q.lazy.on = len(q.done) != 0
 	q.flushAny()
 }
 

@@ -18,6 +18,16 @@ func newLazy(t *testing.T, features uint64) *rig {
 	return r
 }
 
+// send gives the device a chain, which is done when the notification returns.
+func (r *rig) send(t *testing.T) {
+	q := r.Queues[1]
+	n := q.Add(buffers(r.Put([]byte("hel")), r.Put([]byte("lo"))), buffers(r.Room(5)))
+	q.Kick()
+	got, _, ok := q.Used()
+	require.True(t, ok)
+	require.Equal(t, n, got)
+}
+
 // restart resets a queue and enables it with another size.
 func (r *rig) restart(i, size int) *virtiotest.Ring {
 	r.SetCommon(virtiotest.QueueSelect, 2, uint64(i))
@@ -30,7 +40,7 @@ func TestLazyInterrupt(t *testing.T) {
 		r := newLazy(t, features)
 		for range 50 { // several rounds of the ring
 			r.Queues[1].WantInterrupt()
-			require.Equal(t, "hello", r.ask(t, 1, "hello"), "it is done at once")
+			r.send(t)
 			require.Zero(t, r.QueueInterrupts(1))
 			r.Clock.Advance(time.Millisecond)
 			require.Equal(t, 1, r.QueueInterrupts(1), "but told later")
@@ -49,12 +59,12 @@ func TestLazyInterruptNotWanted(t *testing.T) {
 		r := newLazy(t, features)
 		r.Queues[1].WantInterrupt()
 		for range 1000 {
-			r.ask(t, 1, "hello")
+			r.send(t)
 			r.Queues[1].WantInterrupt()
 		}
 		r.Clock.Advance(time.Second)
 		require.Zero(t, r.QueueInterrupts(1))
-		r.ask(t, 1, "hello")
+		r.send(t)
 		r.Clock.Advance(time.Second)
 		require.Equal(t, 1, r.QueueInterrupts(1))
 	})
@@ -80,12 +90,12 @@ func TestLazyInterruptAtTheEnd(t *testing.T) {
 	each(t, func(t *testing.T, features uint64) {
 		r := newLazy(t, features)
 		r.Queues[1].WantInterrupt()
-		r.ask(t, 1, "hello")
+		r.send(t)
 		require.NoError(t, r.echo.Pause(t.Context()))
 		require.Equal(t, 1, r.QueueInterrupts(1))
 		require.NoError(t, r.echo.Resume())
 		r.Queues[1].WantInterrupt()
-		r.ask(t, 1, "hello")
+		r.send(t)
 		require.True(t, r.Reset())
 		r.Clock.Advance(time.Second)
 		require.Zero(t, r.QueueInterrupts(1))

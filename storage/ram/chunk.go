@@ -76,7 +76,6 @@ func (d *Sparse) copy(at uint64, p []byte, write bool) error {
 		c.mu.RUnlock()
 		return d.first(at, p)
 	}
-	defer c.mu.RUnlock()
 	switch {
 	case write:
 		copy(d.bytes(f)[at%page:], p)
@@ -87,6 +86,7 @@ func (d *Sparse) copy(at uint64, p []byte, write bool) error {
 	default:
 		d.below(at, p)
 	}
+	c.mu.RUnlock()
 	return d.gone()
 }
 

@@ -95,6 +95,9 @@ func (d *Sparse) do(r *block.Request) error {
 		return d.gone()
 	}
 	at := r.Offset
+	if len(r.Pieces) == 1 && 0 < r.Length && r.Length <= page-at%page { // as most are
+		return d.copy(at, r.Pieces[0], r.Op == block.Write)
+	}
 	for _, p := range r.Pieces {
 		for len(p) > 0 {
 			n := min(uint64(len(p)), page-at%page)

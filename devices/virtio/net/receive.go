@@ -20,7 +20,7 @@ func (p *port) Features() ether.Features { return takes(p.offloads.Load(), p.mtu
 // backlog are not taken.
 func (p *port) Send(batch []ether.Frame) int {
 	m := (*model)(p)
-	var in delivery
+	in := delivery{gather: len(batch) > 1}
 	defer in.end()
 	for i := range batch {
 		f := &batch[i]
@@ -50,9 +50,10 @@ const (
 
 // delivery is a sender's stay at one receive queue.
 type delivery struct {
-	to    *receiver // whose mu is held, or nil
-	queue *virtio.Queue
-	turn  bool // it may pop; else a thread of the guest serves the queue
+	to     *receiver // whose mu is held, or nil
+	queue  *virtio.Queue
+	turn   bool // it may pop; else a thread of the guest serves the queue
+	gather bool // there are several frames, which share an interrupt
 }
 
 // begin says false if the queue is not in use.
@@ -63,7 +64,7 @@ func (d *delivery) begin(r *receiver, q *virtio.Queue) bool {
 		r.mu.Unlock()
 		return false
 	}
-	if *d = (delivery{r, q, turn}); turn {
+	if d.to, d.queue, d.turn = r, q, turn; turn && d.gather {
 		q.Gather()
 	}
 	return true
@@ -91,8 +92,11 @@ func (d *delivery) end() {
 	}
 	d.to = nil
 	defer r.mu.Unlock()
-	if d.turn {
-		defer d.queue.End()
+	if !d.turn {
+		return
+	}
+	defer d.queue.End()
+	if d.gather {
 		d.queue.Show()
 	}
 }
@@ -167,11 +171,13 @@ func (r *receiver) deliver(q *virtio.Queue, f *ether.Frame, maxBuffers int) bool
 		return false
 	}
 	q.Spend(f.Len >> 12)
-	for _, c := range r.chains {
-		n := min(need, virtio.Len(c.In))
+	last := len(r.chains) - 1
+	for _, c := range r.chains[:last] {
+		n := virtio.Len(c.In)
 		need -= n
 		q.Push(c, uint32(n), true)
 	}
+	q.Push(r.chains[last], uint32(need), false)
 	return true
 }
 

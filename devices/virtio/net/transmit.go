@@ -62,13 +62,10 @@ func (s *sender) serve(m *model, q *virtio.Queue, pair int) {
 			m.link.Send(s.frames)
 			clear(s.frames) // or they would keep the slices that Shed drops
 		}
-		q.Gather()
 		for _, c := range s.chains {
-			p := c.Request.(*packet)
-			p.pins.Release()
-			q.Push(c, 0, true)
+			c.Request.(*packet).pins.Release()
 		}
-		q.ShowLazily()
+		q.PushLazily(s.chains)
 	}
 }
 
