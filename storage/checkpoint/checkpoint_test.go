@@ -28,6 +28,11 @@ func (t *taken) Disk(_ int, at uint64, p []byte) error {
 	return nil
 }
 
+func (t *taken) ZeroDisk(_ int, at, n uint64) error {
+	clear(t.disk[at : at+n])
+	return nil
+}
+
 var about = About{
 	VM: "web", Made: time.Unix(1e9, 0).UTC(), Definition: "name: web\n", Files: map[string]string{"vmlinuz": "00"},
 	Volumes: map[string]string{"main/web": "main/web@new"}, Memory: 8 << 20, Ran: true, Disks: map[int]uint64{1: 3 << 20},

@@ -80,10 +80,12 @@ func (f *File) Finish(state []byte) error {
 	return err
 }
 
-// Content takes what Restore gives: pieces that are not all zeros.
+// Content takes what Restore gives. Memory that never comes is zeros. Disks come in full, since
+// they may hold anything before.
 type Content interface {
 	Memory(at memory.GPA, p []byte) error
 	Disk(i int, at uint64, p []byte) error
+	ZeroDisk(i int, at, n uint64) error
 }
 
 // Restore gives memory and disks, and then the state. progress gets the bytes read so far.
@@ -114,8 +116,24 @@ func (f *File) Restore(to Content, progress func(done uint64) error) (state []by
 	}
 	err = read(memoryAt, f.reach(), func(at uint64, p []byte) error { return pages(at, p, to.Memory) })
 	for i, at := range f.disks {
+		end := uint64(0) // of what was given
+		zeroUpTo := func(at uint64) error {
+			if at == end {
+				return nil
+			}
+			return to.ZeroDisk(i, end, at-end)
+		}
 		if err == nil {
-			err = read(at, f.Disks[i], func(at uint64, p []byte) error { return to.Disk(i, at, p) })
+			err = read(at, f.Disks[i], func(at uint64, p []byte) error {
+				if err := zeroUpTo(at); err != nil {
+					return err
+				}
+				end = at + uint64(len(p))
+				return to.Disk(i, at, p)
+			})
+		}
+		if err == nil {
+			err = zeroUpTo(f.Disks[i])
 		}
 	}
 	if err != nil {

@@ -1,0 +1,42 @@
+package node_test
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/storage/block"
+)
+
+// TestRevertZeroesARAMDisk: a RAM disk outlives the run that a revert ends, with all that was
+// written since the snapshot.
+func TestRevertZeroesARAMDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pooled(t, "pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{ram: 7172K}]}]")
+		v, _ := n.VMs.Find("web")
+		require.NoError(t, v.Start())
+		synctest.Wait()
+		write := func(b byte, at uint64) {
+			require.NoError(t, block.WriteAt(v.Backends().Disk(0), bytes.Repeat([]byte{b}, 512), at))
+		}
+		const kept = 3 * mib
+		write(1, kept)
+		require.NoError(t, take(t, n, "web", "before", false))
+		places := []uint64{0, kept - 512, kept, kept + 512, 5 * mib, 7172<<10 - 512}
+		for _, at := range places {
+			write(2, at)
+		}
+
+		require.NoError(t, revert(t, n, "web", "before"))
+		for _, at := range places {
+			got, want := make([]byte, 512), byte(0)
+			if at == kept {
+				want = 1
+			}
+			require.NoError(t, block.ReadAt(v.Backends().Disk(0), got, at))
+			require.Equal(t, want, got[0], "at %d", at)
+		}
+	})
+}
