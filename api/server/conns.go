@@ -33,6 +33,7 @@ type conns struct {
 	mu        sync.Mutex
 	strangers [2][]*conn // silent ones and others, the oldest first
 	known     int
+	rescued   map[string]int // by role: the known ones that came while memory was short
 }
 
 // conn is a connection that is counted.
@@ -43,7 +44,9 @@ type conn struct {
 	since time.Time
 	talks int // 1 from its client's hello on; the lock of all guards it
 	known atomic.Bool
-	once  sync.Once
+	// rescued is the role under which it counts in conns.rescued, or empty; the lock of all guards it.
+	rescued string
+	once    sync.Once
 }
 
 type guardedListener struct {
@@ -132,7 +135,9 @@ func (n *conn) Close() error {
 		n.all.mu.Lock()
 		defer n.all.mu.Unlock()
 		if n.known.Load() {
-			n.all.known--
+			if n.all.known--; n.rescued != "" {
+				n.all.rescued[n.rescued]--
+			}
 			return
 		}
 		n.all.forget(n)
@@ -153,7 +158,7 @@ func (c *conns) forget(n *conn) bool {
 
 // introduce says that somebody with a login uses the connection. It refuses if there are
 // too many of them.
-func (n *conn) introduce() error {
+func (n *conn) introduce(role string) error {
 	if n.known.Load() {
 		return nil
 	}
@@ -163,11 +168,18 @@ func (n *conn) introduce() error {
 	switch {
 	case n.all.known >= maxKnown:
 		return fault(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxKnown), "close some")
-	case short && n.all.known >= rescueConns:
+	case short && n.all.rescued[role] >= rescueConns:
 		return noMemory("another connection")
 	case n.all.forget(n): // not if it was closed at this moment
 		n.all.known++
 		n.known.Store(true)
+		if short {
+			if n.all.rescued == nil {
+				n.all.rescued = map[string]int{}
+			}
+			n.rescued = role
+			n.all.rescued[role]++
+		}
 	}
 	return nil
 }

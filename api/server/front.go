@@ -122,7 +122,7 @@ func (s *Server) inside(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok {
-		if err := c.introduce(); err != nil {
+		if err := c.introduce(who.role); err != nil {
 			fail(w, r, err)
 			return
 		}

@@ -15,8 +15,8 @@ const (
 	taskBytes = 4 << 20  // the buffers of a copy
 )
 
-// rescueConns is how many connections with a login are served however short memory is, so that
-// an administrator can stop a VM.
+// rescueConns is how many new connections of each role are served however short memory is, so
+// that an administrator can stop a VM.
 const rescueConns = 32
 
 // noMemory refuses new work.
