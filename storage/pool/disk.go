@@ -36,14 +36,15 @@ func (p *Pool) Volume(name string) (*Disk, error) {
 	return p.open(v)
 }
 
-// open makes the disk of a volume, if there is memory for all that its user may write.
+// open makes the disk of a volume, if there is memory for all that its user may write. A snapshot
+// is never refused: the node reads one in order to delete it.
 func (p *Pool) open(v *volume) (d *Disk, err error) {
 	p.locked(func() {
-		writer, need := v.flags&flagSnapshot == 0, p.diskBytes(v)
+		writer := v.flags&flagSnapshot == 0
 		if writer {
-			need += p.state.reservation(len(v.leaves()), v.private)
+			err = p.state.afford(p.diskBytes(v) + p.state.reservation(len(v.leaves()), v.private))
 		}
-		if err = p.state.afford(need); err != nil {
+		if err != nil {
 			err = fmt.Errorf("use volume %q: %w", v.name, err)
 			return
 		}

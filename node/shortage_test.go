@@ -1,0 +1,35 @@
+package node_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/node/admission"
+	"ringo/node/store"
+	"ringo/storage/pool"
+)
+
+// TestSnapshotsWhileShortOfMemory: deleting one frees host memory, and a live migration must
+// not overlook any.
+func TestSnapshotsWhileShortOfMemory(t *testing.T) {
+	const web = "{name: web, memory: 8M, kernel: talk}"
+	const base = "node: {state: sdb}\npools: [{name: main, device: sda}]\nvms: [{name: demo, memory: 8M, kernel: talk}]\n"
+	synctest.Test(t, func(t *testing.T) {
+		r, main, kept := newRack(t), newDisk("main"), newDisk("kept")
+		require.NoError(t, pool.Create(main, 0))
+		require.NoError(t, r.boot(base, main, kept))
+		require.NoError(t, r.Editor.Define("web", []byte(web), ""))
+		require.NoError(t, take(t, r.Node, "web", "earlier", true))
+		require.NoError(t, r.Editor.Delete("web", store.Any))
+		require.NoError(t, r.Editor.Define("web", []byte(web), ""))
+		require.NoError(t, take(t, r.Node, "web", "own", true))
+
+		require.NoError(t, r.boot(base, main, kept))
+		r.Memory.Account(admission.API).Force(r.Memory.Usage().Heap.Limit)
+		require.Error(t, r.Memory.Admit())
+		require.NoError(t, r.Snapshots.Delete("web", "earlier"))
+		require.Equal(t, []string{"own"}, names(t, r.Node, "web"))
+	})
+}
