@@ -157,6 +157,7 @@ func (d *Device) drain(ctx context.Context) error {
 		case <-d.drained:
 		case <-late.C:
 			d.abort()
+			late.Reset(patience) // it misses a request that is between two layers of a disk
 		case <-ctx.Done():
 			return fmt.Errorf("requests are still under way: %w", ctx.Err())
 		}
