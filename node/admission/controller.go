@@ -66,25 +66,34 @@ func (c *Controller) Fits(ram, overhead uint64) error {
 	return c.decide(func() error { return c.fits(ram, overhead) })
 }
 
-// Release undoes Reserve, or ReserveFrames with no overhead.
+// Release undoes Reserve.
 func (c *Controller) Release(ram, overhead uint64, a *budget.Account) {
 	a.Give(overhead)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.reserved -= ram
+	c.reserved, c.lastHeld = c.reserved-ram, c.held() // the VM may keep its memory
 	c.setLimit()
 }
 
-// ReserveFrames takes guest memory that is free, for a RAM disk. It never waits for a collection.
+// ReserveFrames takes guest memory that is free, for a RAM disk. It never waits for a collection,
+// and asks for the held memory only before it refuses: that grows only where a VM is released.
 func (c *Controller) ReserveFrames(n uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n > c.usage().Free {
+	if n > c.lastUsage().Free && n > c.usage().Free {
 		return false
 	}
 	c.reserved += n
 	c.setLimit()
 	return true
+}
+
+// ReleaseFrames undoes ReserveFrames.
+func (c *Controller) ReleaseFrames(n uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reserved -= n
+	c.setLimit()
 }
 
 // Admit refuses new work while the heap is near its limit.

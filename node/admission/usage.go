@@ -40,11 +40,16 @@ func (c *Controller) Usage() Usage {
 
 // usage is by the last measurement. The caller holds mu.
 func (c *Controller) usage() Usage {
-	u := Usage{Total: c.total, Held: c.held()}
-	if u.Held != c.lastHeld {
-		c.lastHeld = u.Held
+	if held := c.held(); held != c.lastHeld {
+		c.lastHeld = held
 		c.setLimit()
 	}
+	return c.lastUsage()
+}
+
+// lastUsage is usage with the held memory that was seen last.
+func (c *Controller) lastUsage() Usage {
+	u := Usage{Total: c.total, Held: c.lastHeld}
 	h := &u.Heap
 	h.Used = c.heap.used()
 	h.Other = h.Used

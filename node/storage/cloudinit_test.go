@@ -38,6 +38,6 @@ func TestCloudInitDisk(t *testing.T) {
 	require.True(t, l.ReserveFrames(1<<20))
 	_, err = s.CloudInit(b, &b.VMs[0], mac)
 	require.ErrorIs(t, err, block.ErrNoSpace)
-	l.Release(1<<20, 0, nil)
+	l.ReleaseFrames(1 << 20)
 	require.EqualValues(t, 1<<20, l.Usage().Free)
 }

@@ -21,7 +21,7 @@ func (f diskFrames) Alloc(s memory.PageSize) (memory.HPA, error) {
 	}
 	a, err := f.PageAllocator.Alloc(s)
 	if err != nil {
-		f.admission.Release(uint64(s), 0, nil)
+		f.admission.ReleaseFrames(uint64(s))
 	}
 	return a, err
 }
@@ -29,5 +29,5 @@ func (f diskFrames) Alloc(s memory.PageSize) (memory.HPA, error) {
 // Free gives a frame back.
 func (f diskFrames) Free(a memory.HPA, s memory.PageSize) {
 	f.PageAllocator.Free(a, s)
-	f.admission.Release(uint64(s), 0, nil)
+	f.admission.ReleaseFrames(uint64(s))
 }
