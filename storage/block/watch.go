@@ -95,6 +95,9 @@ func (f *follower) Complete(r *Request, more bool) {
 	of.Finish(err, more)
 }
 
+// Guarded implements Guard.
+func (f *follower) Guarded(do func()) { Guarded(f.of, do) }
+
 // original is the request that a watched disk's user has made.
 func original(r *Request) *Request {
 	if f, ok := r.Done.(*follower); ok {

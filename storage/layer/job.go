@@ -30,6 +30,9 @@ type Job struct {
 
 var jobs = sync.Pool{New: func() any { return new(Job) }}
 
+// Guarded implements block.Guard.
+func (j *Job) Guarded(f func()) { block.Guarded(j.request, f) }
+
 // To sends the next n bytes to disk d at off.
 func (j *Job) To(d block.Disk, off, n uint64) {
 	p := j.last()

@@ -116,7 +116,7 @@ func (l *Limiter) release() {
 	l.mu.Unlock()
 	for i, w := range ready {
 		ready[i] = delayed{}
-		l.disk.Submit(w.queue, []*block.Request{w.request})
+		block.Guarded(w.request, func() { l.disk.Submit(w.queue, []*block.Request{w.request}) })
 	}
 }
 

@@ -150,9 +150,15 @@ func (p *party) pump() {
 		s, queue := p.first.share, p.first.queue
 		b.list = p.fill(b.list, s, queue)
 		p.mu.Unlock()
-		b.submit(s.disk, queue)
+		if len(b.list) > 0 {
+			block.Guarded(b.list[0], func() { b.submit(s.disk, queue) })
+			b.list = b.list[:0] // also after a panic
+		}
 	}
 }
+
+// Guarded implements block.Guard.
+func (t *part) Guarded(f func()) { block.Guarded(t.job.request, f) }
 
 // Complete implements block.Completer.
 func (t *part) Complete(*block.Request, bool) {

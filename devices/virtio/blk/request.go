@@ -210,6 +210,12 @@ func (q *queue) timed(r *request, more bool) {
 	}
 }
 
+// Guarded implements block.Guard.
+func (q *queue) Guarded(f func()) {
+	defer q.model.device.Guard()
+	f()
+}
+
 // Complete is called by the disk.
 func (q *queue) Complete(done *block.Request, more bool) {
 	defer q.model.device.Guard()
