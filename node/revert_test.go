@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/hv"
+	"ringo/node/store"
 	"ringo/storage/block"
 )
 
@@ -38,5 +40,24 @@ func TestRevertZeroesARAMDisk(t *testing.T) {
 			require.NoError(t, block.ReadAt(v.Backends().Disk(0), got, at))
 			require.Equal(t, want, got[0], "at %d", at)
 		}
+	})
+}
+
+// TestSnapshotWithAPendingChange: memory belongs to the definition that the VM runs with.
+func TestSnapshotWithAPendingChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pooled(t, keeper, "web", "data")
+		v, _ := n.VMs.Find("web")
+		require.NoError(t, v.Start())
+		synctest.Wait()
+		for _, size := range []string{"16M", "32M"} {
+			require.NoError(t, n.Editor.Define("web", []byte("{name: web, memory: "+size+", kernel: talk}"), store.Any))
+		}
+		require.NoError(t, take(t, n, "web", "new", false))
+		require.NoError(t, v.Stop())
+		require.NoError(t, v.Start())
+		require.NoError(t, revert(t, n, "web", "new"))
+		require.Equal(t, hv.StateRunning, v.Status().State)
+		require.EqualValues(t, 8*mib, v.Definition().Memory)
 	})
 }

@@ -76,7 +76,7 @@ func (t *taking) plan(name string) (home *storage.Pool, err error) {
 	if len(name) == 0 || len(d.Name)+len(name) > 58 || strings.ContainsAny(name, "@+/") {
 		return nil, fmt.Errorf("%q cannot name a snapshot: take letters, digits, dots and dashes, at most %d", name, max(58-len(d.Name), 0))
 	}
-	text, _, err := env.VMs.Text(d.Name)
+	text, err := env.VMs.TextInEffect(t.vm)
 	if err != nil {
 		return nil, err
 	}

@@ -142,6 +142,11 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	if err != nil {
 		return err
 	}
+	for v := range p.changed {
+		if i := v.instances.latest(); i.text == nil {
+			i.text, _, _ = tx.VMText(v.Name()) // Draft has read the same text
+		}
+	}
 	last := tx.Bundle()
 	ids := tx.Identities()
 	if mode&keepIdentity == 0 {

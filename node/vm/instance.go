@@ -56,7 +56,7 @@ type instance struct {
 	console  terminal.Port
 	overhead uint64          // the budget of its devices
 	cpu      *cpuid.Baseline // nil: the host's
-	text     []byte          // the definition of an HA VM, which ringo.yaml does not have
+	text     []byte          // its definition, unless ringo.yaml has that; the config store's lock guards it
 }
 
 // newInstance keeps nothing of the other definitions in b: each change of the settings parses

@@ -191,7 +191,7 @@ func (m *Manager) Validate(name string, definition []byte) (*bundle.VM, error) {
 	return d, vm.Close()
 }
 
-// Text gives a VM's definition in YAML, and its version.
+// Text gives the definition in YAML that an edit of a VM replaces, and its version.
 func (m *Manager) Text(name string) ([]byte, string, error) {
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
@@ -200,4 +200,17 @@ func (m *Manager) Text(name string) ([]byte, string, error) {
 		return text, store.Version(text), nil
 	}
 	return tx.VMText(name)
+}
+
+// TextInEffect gives Definition in YAML.
+func (m *Manager) TextInEffect(v *VM) ([]byte, error) {
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	if v.IsHA() || v.Next() != nil {
+		if text := v.instances.current.Load().text; text != nil {
+			return text, nil
+		}
+	}
+	text, _, err := tx.VMText(v.Name())
+	return text, err
 }
