@@ -203,7 +203,7 @@ func (m *model) free(q *virtio.Queue, r memory.Range) {
 func (m *model) reported(c *virtio.Chain) bool {
 	q, skip, first := c.Queue(), c.Progress, true
 	for _, b := range c.In {
-		size := min(b.Len, m.memory.Size())
+		size := min(b.Len, m.memory.Size(), ^uint64(b.GPA)) // it must not wrap round to address 0
 		at := min(skip, size)
 		for skip -= at; at < size; first = false {
 			if !first && !q.Spend(0) {

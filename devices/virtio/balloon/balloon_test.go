@@ -83,6 +83,16 @@ func TestReporting(t *testing.T) {
 	}
 }
 
+// TestReportedBufferDoesNotWrap: a buffer at the end of the address space frees nothing at its start.
+func TestReportedBufferDoesNotWrap(t *testing.T) {
+	d, _ := newBalloon(t, ^uint64(0))
+	require.NoError(t, d.Populate(8*mib, 2*mib))
+	before, _ := d.State(8 * mib)
+	send(t, d, 3, nil, []virtio.Buffer{{GPA: 1<<64 - 4096, Len: 12 * mib}})
+	after, _ := d.State(8 * mib)
+	require.Equal(t, before, after)
+}
+
 func TestStats(t *testing.T) {
 	d, b := newBalloon(t, ^uint64(0))
 	figures := func(free uint64) virtio.Buffer {
