@@ -16,8 +16,8 @@ import (
 // label is how cloud-init finds the disk.
 const label = "cidata"
 
-// Disk makes the image of a VM's disk for cloud-init. mac is the address of the VM's first
-// network card, and read gives the files of the bundle.
+// Disk builds a VM's cloud-init seed image. mac is the address of the VM's first NIC, and read
+// returns the files of the bundle.
 func Disk(v *bundle.VM, mac string, read func(name string) ([]byte, error)) ([]byte, error) {
 	c := v.CloudInit
 	user, err := document(c.UserData, read, func() ([]byte, error) { return userData(c) })
@@ -28,7 +28,7 @@ func Disk(v *bundle.VM, mac string, read func(name string) ([]byte, error)) ([]b
 	if err != nil {
 		return nil, fmt.Errorf("network-config: %w", err)
 	}
-	meta, err := document(c.MetaData, read, func() ([]byte, error) { return metaData(c, identity(v.Name, user, network)) })
+	meta, err := document(c.MetaData, read, func() ([]byte, error) { return metaData(c, instanceID(v.Name, user, network)) })
 	if err != nil {
 		return nil, fmt.Errorf("meta-data: %w", err)
 	}
@@ -39,7 +39,7 @@ func Disk(v *bundle.VM, mac string, read func(name string) ([]byte, error)) ([]b
 	return iso9660.Make(label, files), nil
 }
 
-// document gives what the user has written, or what is made in its place.
+// document returns the user's file or text, or else the generated document.
 func document(d bundle.Document, read func(string) ([]byte, error), made func() ([]byte, error)) ([]byte, error) {
 	switch {
 	case d.File != "":
@@ -72,20 +72,20 @@ type meta struct {
 	Keys     []string `yaml:"public-keys,omitempty"`
 }
 
-// metaData says who the guest is. cloud-init does its work anew when the instance is
-// another one, so that is made of all that the guest is told.
+// metaData identifies the guest. cloud-init runs again when the instance ID changes, so the ID is a
+// hash of all that the guest is given.
 func metaData(c *bundle.CloudInit, seed string) ([]byte, error) {
 	m := meta{seed, c.Hostname, c.SSHKeys}
 	text, err := yaml.Dump(m)
 	if err != nil {
 		return nil, err
 	}
-	m.Instance = identity(string(text))
+	m.Instance = instanceID(string(text))
 	return yaml.Dump(m)
 }
 
-// identity is a name for a content.
-func identity(name string, content ...[]byte) string {
+// instanceID hashes a name and contents.
+func instanceID(name string, content ...[]byte) string {
 	h := sha256.New()
 	for _, p := range append([][]byte{[]byte(name)}, content...) {
 		fmt.Fprintf(h, "%d:%s", len(p), p)
@@ -116,30 +116,29 @@ type ethernet struct {
 	Nameservers *nameservers `yaml:"nameservers,omitempty"`
 }
 
-// networkConfig is about the first network card. Without it cloud-init asks for an
-// address by DHCP.
+// networkConfig configures the first NIC. Without it cloud-init uses DHCP.
 func networkConfig(c *bundle.CloudInit, mac string) ([]byte, error) {
 	if len(c.Addresses)+len(c.DNS) == 0 {
 		return nil, nil
 	}
-	card := ethernet{Name: "eth0", DHCP: len(c.Addresses) == 0, Addresses: c.Addresses}
-	card.Match.MAC = mac
+	nic := ethernet{Name: "eth0", DHCP: len(c.Addresses) == 0, Addresses: c.Addresses}
+	nic.Match.MAC = mac
 	for i := range c.Gateways {
 		g := &c.Gateways[i]
 		if !g.IsLinkLocalUnicast() && !slices.ContainsFunc(c.Addresses, func(p netip.Prefix) bool { return p.Contains(*g) }) {
-			card.Routes = append(card.Routes, route{netip.PrefixFrom(*g, g.BitLen()), "link"})
+			nic.Routes = append(nic.Routes, route{netip.PrefixFrom(*g, g.BitLen()), "link"})
 		}
 		if g.Is4() {
-			card.Gateway4 = g
+			nic.Gateway4 = g
 		} else {
-			card.Gateway6 = g
+			nic.Gateway6 = g
 		}
 	}
 	if len(c.DNS) > 0 {
-		card.Nameservers = &nameservers{c.DNS}
+		nic.Nameservers = &nameservers{c.DNS}
 	}
 	return yaml.Dump(struct {
 		Version   int                 `yaml:"version"`
 		Ethernets map[string]ethernet `yaml:"ethernets"`
-	}{2, map[string]ethernet{card.Name: card}})
+	}{2, map[string]ethernet{nic.Name: nic}})
 }

@@ -67,9 +67,9 @@ func TestGatewayOutsideNetwork(t *testing.T) {
 	_, _, network := files(t, &bundle.CloudInit{
 		Addresses: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}, Gateways: []netip.Addr{netip.MustParseAddr("198.51.100.1")},
 	})
-	card := parse(t, network)["ethernets"].(map[string]any)["eth0"].(map[string]any)
-	require.Equal(t, "198.51.100.1", card["gateway4"])
-	require.Equal(t, []any{map[string]any{"to": "198.51.100.1/32", "scope": "link"}}, card["routes"])
+	nic := parse(t, network)["ethernets"].(map[string]any)["eth0"].(map[string]any)
+	require.Equal(t, "198.51.100.1", nic["gateway4"])
+	require.Equal(t, []any{map[string]any{"to": "198.51.100.1/32", "scope": "link"}}, nic["routes"])
 }
 
 func TestLeast(t *testing.T) {

@@ -2,7 +2,7 @@ package settings
 
 import "go.yaml.in/yaml/v4"
 
-// What a Change does.
+// Values of Change.Action.
 const (
 	Added   = "add"
 	Changed = "change"
@@ -14,16 +14,16 @@ type Change struct {
 	Action string
 	Key    string // at the top, such as vms or node
 	Name   string // of the definition, if Key has a list of them
-	// Keys are those of a changed mapping that differ.
+	// Keys lists the keys that differ in a changed mapping.
 	Keys []string
 }
 
-// Diff lists what next has otherwise than last. Comments, quotes and order do not count.
+// Diff lists the changes from last to next. Comments, quotes and order do not count.
 func Diff(last, next *Tree) (all []Change) {
 	add := func(key, name string, was, is *yaml.Node) {
 		c := Change{Action: Changed, Key: key, Name: name}
 		switch {
-		case same(was, is):
+		case equal(was, is):
 			return
 		case was == nil:
 			c.Action = Added
@@ -31,7 +31,7 @@ func Diff(last, next *Tree) (all []Change) {
 			c.Action = Deleted
 		case isMapping(was) && isMapping(is):
 			for _, k := range union(keys(is), keys(was)) {
-				if !same(value(was, k.Value), value(is, k.Value)) {
+				if !equal(value(was, k.Value), value(is, k.Value)) {
 					c.Keys = append(c.Keys, k.Value)
 				}
 			}
@@ -45,8 +45,8 @@ func Diff(last, next *Tree) (all []Change) {
 			continue
 		}
 		for _, d := range union(content(is), content(was)) {
-			_, a := named(was, nameOf(d))
-			_, b := named(is, nameOf(d))
+			_, a := findByName(was, nameOf(d))
+			_, b := findByName(is, nameOf(d))
 			add(k.Value, nameOf(d), a, b)
 		}
 	}

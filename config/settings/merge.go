@@ -8,16 +8,15 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Difference is a definition or a key that a node has otherwise than its bundle.
+// Difference is a definition or a key in which a node differs from its bundle.
 type Difference struct {
 	Where string // vms web, node.loglevel
-	// Both says that the bundle has changed it as well, and that this change does not
-	// count.
+	// Both says that the bundle has changed it as well, and that the bundle's change is ignored.
 	Both bool
 }
 
-// Merge joins what was made of base on the node with what was made of it in a new
-// bundle. What only one side has changed is as there, what both have as on the node.
+// Merge is a three-way merge of the node's text and a new bundle's, which both derive from base. In
+// a conflict the node wins.
 func Merge(base, node, bundle *Tree) (*Tree, []Difference) {
 	m := merger{}
 	top := m.mapping("", base.top, node.top, bundle.top)
@@ -26,19 +25,19 @@ func Merge(base, node, bundle *Tree) (*Tree, []Difference) {
 
 type merger struct{ found []Difference }
 
-// pick chooses between three values of one thing, each nil if it is not there.
+// pick merges one value. An argument is nil if that side lacks the value.
 func (m *merger) pick(where string, base, node, bundle *yaml.Node) *yaml.Node {
 	switch {
-	case same(node, bundle):
+	case equal(node, bundle):
 		return bundle
-	case same(node, base):
+	case equal(node, base):
 		return bundle
 	}
-	m.found = append(m.found, Difference{where, !same(base, bundle)})
+	m.found = append(m.found, Difference{where, !equal(base, bundle)})
 	return node
 }
 
-// mapping joins key by key, in the order of the bundle, then of the node.
+// mapping merges key by key, in the order of the bundle, then of the node.
 func (m *merger) mapping(prefix string, base, node, bundle *yaml.Node) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.MappingNode, HeadComment: bundle.HeadComment, FootComment: bundle.FootComment}
 	for _, key := range union(keys(bundle), keys(node)) {
@@ -62,7 +61,7 @@ func (m *merger) mapping(prefix string, base, node, bundle *yaml.Node) *yaml.Nod
 	return out
 }
 
-// list joins two lists of named definitions. A list that is not there has none.
+// list merges two lists of named definitions. A missing list counts as empty.
 func (m *merger) list(key string, base, node, bundle *yaml.Node) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.SequenceNode}
 	if bundle != nil {
@@ -70,9 +69,9 @@ func (m *merger) list(key string, base, node, bundle *yaml.Node) *yaml.Node {
 	}
 	for _, n := range union(content(bundle), content(node)) {
 		name := nameOf(n)
-		_, b := named(base, name)
-		_, mine := named(node, name)
-		_, theirs := named(bundle, name)
+		_, b := findByName(base, name)
+		_, mine := findByName(node, name)
+		_, theirs := findByName(bundle, name)
 		if v := m.pick(key+" "+name, b, mine, theirs); v != nil {
 			out.Content = append(out.Content, v)
 		}
@@ -104,7 +103,7 @@ func keys(m *yaml.Node) []*yaml.Node {
 	return list
 }
 
-// union gives the nodes of a and then those of b that a has not, by name or value.
+// union returns the nodes of a, and then those of b that a lacks, by name or value.
 func union(a, b []*yaml.Node) []*yaml.Node {
 	id := func(n *yaml.Node) string { return cmp.Or(n.Value, nameOf(n)) }
 	out := slices.Clone(a)
@@ -116,27 +115,26 @@ func union(a, b []*yaml.Node) []*yaml.Node {
 	return out
 }
 
-// same compares what two nodes say: comments, quotes and the order of keys do not
-// count.
-func same(a, b *yaml.Node) bool {
+// equal compares two nodes, ignoring comments, quotes and the order of keys.
+func equal(a, b *yaml.Node) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return plain(a) == plain(b)
+	return canonical(a) == canonical(b)
 }
 
-// plain writes a node so that equal ones are equal texts.
-func plain(n *yaml.Node) string {
+// canonical serializes a node so that equal nodes give equal strings.
+func canonical(n *yaml.Node) string {
 	var parts []string
 	switch n.Kind {
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
-			parts = append(parts, plain(n.Content[i])+plain(n.Content[i+1]))
+			parts = append(parts, canonical(n.Content[i])+canonical(n.Content[i+1]))
 		}
 		slices.Sort(parts)
 	case yaml.SequenceNode:
 		for _, e := range n.Content {
-			parts = append(parts, plain(e))
+			parts = append(parts, canonical(e))
 		}
 	default:
 		return quote(n.ShortTag()) + quote(n.Value)
@@ -144,7 +142,7 @@ func plain(n *yaml.Node) string {
 	return quote(n.ShortTag() + strings.Join(parts, ""))
 }
 
-// quote marks where a text ends, whatever it holds.
+// quote escapes a string and appends a terminator.
 func quote(s string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(s, "%", "%1"), ";", "%2") + ";"
 }

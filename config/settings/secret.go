@@ -9,15 +9,15 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Secrets are the keys with secrets in the definitions of a list, and what people see in
-// the place of their values.
+// Secrets names the secret keys in the definitions of a list, and the mark that is shown for their
+// values.
 type Secrets struct {
 	List string
 	Keys []string
 	Mark string
 }
 
-// each calls f for all secrets that are there, with the name of their definition.
+// each calls f for each secret in t, with the name of its definition.
 func (s *Secrets) each(t *Tree, f func(name, key string, v *yaml.Node)) {
 	for _, d := range content(value(t.top, s.List)) {
 		for _, key := range s.Keys {
@@ -31,7 +31,7 @@ func (s *Secrets) each(t *Tree, f func(name, key string, v *yaml.Node)) {
 	}
 }
 
-// Text writes settings that anybody may read.
+// Text returns the text of t with its secrets masked.
 func (s *Secrets) Text(t *Tree) ([]byte, error) {
 	text, err := t.Text()
 	if err != nil {
@@ -51,12 +51,12 @@ func (s *Secrets) Text(t *Tree) ([]byte, error) {
 	return shown.Text()
 }
 
-// Restore gives a text that somebody has read and changed the secrets of t again. Its
-// lines stay as they are.
+// Restore puts the secrets of t back into a masked text that a user has edited. Line numbers are
+// kept.
 func (s *Secrets) Restore(text []byte, t *Tree) []byte {
 	changed, err := Read(text)
 	if err != nil {
-		return text // whoever reads it next says what is wrong
+		return text // the next parser reports the error
 	}
 	known := map[[2]string]string{}
 	s.each(t, func(name, key string, v *yaml.Node) { known[[2]string{name, key}] = v.Value })
@@ -68,7 +68,7 @@ func (s *Secrets) Restore(text []byte, t *Tree) []byte {
 			places, secrets[v] = append(places, v), secret
 		}
 	})
-	// The last of a line comes first, as it moves what follows.
+	// Replace from right to left, since a replacement shifts the rest of its line.
 	slices.SortFunc(places, func(a, b *yaml.Node) int { return b.Column - a.Column })
 	for _, v := range places {
 		lines[v.Line-1] = s.put(lines[v.Line-1], v.Column-1, secrets[v])
@@ -76,7 +76,7 @@ func (s *Secrets) Restore(text []byte, t *Tree) []byte {
 	return bytes.Join(lines, nil)
 }
 
-// put writes a secret over the mark that stands in a line behind so many characters.
+// put replaces the mark at a column of a line by a secret.
 func (s *Secrets) put(line []byte, column int, secret string) []byte {
 	all := []rune(string(line))
 	before := string(all[:min(column, len(all))])

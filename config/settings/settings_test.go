@@ -90,7 +90,7 @@ func TestMerge(t *testing.T) {
 			got, differs := Merge(tree(t, c.base), tree(t, c.node), tree(t, c.bundle))
 			require.Equal(t, c.differs, differs)
 			want := tree(t, c.want)
-			require.True(t, same(want.top, got.top), "%s", text(t, got))
+			require.True(t, equal(want.top, got.top), "%s", text(t, got))
 		})
 	}
 }
@@ -103,7 +103,7 @@ func TestMergeKeepsComments(t *testing.T) {
 }
 
 func TestSame(t *testing.T) {
-	a := func(s string) string { return plain(tree(t, "x: "+s).top) }
+	a := func(s string) string { return canonical(tree(t, "x: "+s).top) }
 	require.Equal(t, a("{a: 1, b: [x, y]}"), a("\n  b: ['x', \"y\"]\n  a: 1"))
 	for _, pair := range [][2]string{{"1", "'1'"}, {"[a, b]", "[b, a]"}, {"[a, b]", "[ab]"}, {"[[a], b]", "[[a, b]]"}, {"a;b", "a%2b"}, {"", "''"}} {
 		require.NotEqual(t, a(pair[0]), a(pair[1]), "%v", pair)

@@ -9,13 +9,13 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// ErrText says that a text is no settings at all.
+// ErrText says that a text is not a YAML mapping.
 var ErrText = errors.New("not a mapping of keys to values")
 
 // Tree is a ringo.yaml.
 type Tree struct{ top *yaml.Node }
 
-// Read takes a text apart. An empty one is settings that say nothing.
+// Read parses a text. An empty text gives an empty tree.
 func Read(text []byte) (*Tree, error) {
 	top, err := read(text)
 	if err != nil {
@@ -24,7 +24,7 @@ func Read(text []byte) (*Tree, error) {
 	return &Tree{top}, nil
 }
 
-// read gives the mapping that a text is.
+// read parses a text into its top-level mapping.
 func read(text []byte) (*yaml.Node, error) {
 	var doc yaml.Node
 	if len(bytes.TrimSpace(text)) == 0 {
@@ -39,7 +39,7 @@ func read(text []byte) (*yaml.Node, error) {
 	return doc.Content[0], nil
 }
 
-// Text writes the settings.
+// Text serializes the tree.
 func (t *Tree) Text() ([]byte, error) { return write(t.top) }
 
 func write(n *yaml.Node) ([]byte, error) {
@@ -51,7 +51,7 @@ func write(n *yaml.Node) ([]byte, error) {
 
 // Get gives the definition with a name in a list such as vms, or nothing.
 func (t *Tree) Get(list, name string) ([]byte, error) {
-	_, at := named(value(t.top, list), name)
+	_, at := findByName(value(t.top, list), name)
 	if at == nil {
 		return nil, nil
 	}
@@ -69,7 +69,7 @@ func (t *Tree) Put(list, name string, definition []byte) error {
 		all = &yaml.Node{Kind: yaml.SequenceNode}
 		set(t.top, list, all)
 	}
-	if i, _ := named(all, name); i >= 0 {
+	if i, _ := findByName(all, name); i >= 0 {
 		all.Content[i] = n
 		return nil
 	}
@@ -81,11 +81,11 @@ func (t *Tree) Put(list, name string, definition []byte) error {
 // SetIn sets a key in an entry of a list that a definition has, such as the mac of one of a
 // VM's nics. The entry must exist.
 func (t *Tree) SetIn(list, name, inner string, entry int, key, text string) {
-	_, d := named(value(t.top, list), name)
+	_, d := findByName(value(t.top, list), name)
 	set(value(d, inner).Content[entry], key, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Style: yaml.DoubleQuotedStyle, Value: text})
 }
 
-// Names gives the names of the definitions at these places of a list.
+// Names returns the names of the definitions at the given indexes of a list.
 func (t *Tree) Names(list string, places []int) []string {
 	all := value(t.top, list)
 	var names []string
@@ -100,7 +100,7 @@ func (t *Tree) Names(list string, places []int) []string {
 // Delete takes a definition out, and says whether it was there.
 func (t *Tree) Delete(list, name string) bool {
 	all := value(t.top, list)
-	i, _ := named(all, name)
+	i, _ := findByName(all, name)
 	if i < 0 {
 		return false
 	}
@@ -108,7 +108,7 @@ func (t *Tree) Delete(list, name string) bool {
 	return true
 }
 
-// value is what a key of a mapping has, or nil.
+// value returns the value of a key in a mapping, or nil.
 func value(m *yaml.Node, key string) *yaml.Node {
 	for i := 0; i+1 < len(m.Content); i += 2 {
 		if m.Content[i].Value == key {
@@ -129,8 +129,8 @@ func set(m *yaml.Node, key string, v *yaml.Node) {
 	m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, v)
 }
 
-// named finds an element of a list by its key name.
-func named(list *yaml.Node, name string) (int, *yaml.Node) {
+// findByName finds an element of a list by its key name.
+func findByName(list *yaml.Node, name string) (int, *yaml.Node) {
 	if list != nil && list.Kind == yaml.SequenceNode {
 		for i, n := range list.Content {
 			if nameOf(n) == name {
