@@ -50,7 +50,7 @@ func join(t *testing.T, n *node.Node, target *iscsitest.Target) {
 	require.NoError(t, err)
 	l, err := s.Listen(3260)
 	require.NoError(t, err)
-	target.Attend(l)
+	target.Serve(l)
 	t.Cleanup(func() {
 		target.Close()
 		require.NoError(t, s.Close())

@@ -61,7 +61,7 @@ func (n *Node) Prove(member func() bool) {
 		n.Log.Warnf("the image of Ringo cannot be kept as the usual one: %v", err)
 		return
 	}
-	usual, err := m.Usual()
+	usual, err := m.Default()
 	next, _ := m.Next()
 	if err != nil || usual == n.host.Slot || next != usual { // another one was put there meanwhile
 		return

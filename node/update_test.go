@@ -32,7 +32,7 @@ func TestUpdate(t *testing.T) {
 	require.NoError(t, err)
 	is := func(usual, next string) {
 		t.Helper()
-		a, _ := m.Usual()
+		a, _ := m.Default()
 		b, _ := m.Next()
 		require.Equal(t, []string{usual, next}, []string{a, b})
 	}

@@ -17,16 +17,15 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// Config is what an agent works with.
+// Config holds the dependencies of an Agent.
 type Config struct {
 	Core    core.Options // without Boot and Rand
 	Journal *journal.Journal
 	Host    Host
-	// Send takes messages for other nodes and does not wait; what comes from them goes
-	// to Receive.
+	// Send queues a message for another node and does not block. Incoming messages go to Receive.
 	Send func(*core.Message)
-	// Record changes the record that breaks the tie of two nodes, and gives what is there
-	// then; nil if there is no disk for it.
+	// Record swaps the tie-break record on the quorum disk and returns the resulting record; nil if
+	// there is no quorum disk.
 	Record func(*core.Swap) (core.Record, error)
 	Notice func(core.Notice)
 	// Drift is the fraction by which the clock of leases runs faster than Go's. Simulations set
@@ -34,40 +33,40 @@ type Config struct {
 	Drift float64
 }
 
-// beat is the agent's clock.
-const beat = 100 * time.Millisecond
+// tickInterval is the period of core.Core.Tick.
+const tickInterval = 100 * time.Millisecond
 
-// ErrEnded says that the agent takes no part in the cluster any more.
+// ErrEnded says that the agent has stopped.
 var ErrEnded = errors.New("this node takes no part in the cluster")
 
-// Agent is a node's part in a cluster. Any goroutine may use it.
+// Agent runs the core of one node. Any goroutine may use it.
 type Agent struct {
-	c     Config
-	start time.Time
-	life  context.Context
-	end   context.CancelFunc
-	work  sync.WaitGroup
+	c      Config
+	start  time.Time
+	ctx    context.Context
+	cancel context.CancelFunc
+	work   sync.WaitGroup
 
 	inputs   chan func(core.Time)
 	logFails atomic.Bool
 
 	mu      sync.Mutex
-	writes  []*core.Write // that the disk has not begun
-	toWrite chan struct{} // says that there are some
+	writes  []*core.Write // not yet passed to the journal; mu protects it
+	toWrite chan struct{} // signals that writes is not empty
 
-	// What follows belongs to the goroutine that has the core.
-	core  *core.Core
-	asked map[uint64]chan<- error
-	vms   map[string]*guest
+	// The remaining fields belong to the goroutine that owns the core.
+	core    *core.Core
+	waiters map[uint64]chan<- error
+	vms     map[string]*vmQueue
 }
 
-// New starts an agent with what its journal has.
+// New starts an agent from the content of its journal.
 func New(c Config) *Agent {
 	a := &Agent{
 		c: c, start: time.Now(), inputs: make(chan func(core.Time), 256), toWrite: make(chan struct{}, 1),
-		asked: map[uint64]chan<- error{}, vms: map[string]*guest{},
+		waiters: map[uint64]chan<- error{}, vms: map[string]*vmQueue{},
 	}
-	a.life, a.end = context.WithCancel(context.Background())
+	a.ctx, a.cancel = context.WithCancel(context.Background())
 	var seed [24]byte
 	_, _ = crand.Read(seed[:]) // it never fails
 	o := c.Core
@@ -75,14 +74,14 @@ func New(c Config) *Agent {
 	o.Rand = rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[8:]), binary.LittleEndian.Uint64(seed[16:])))
 	stored := *c.Journal.Stored()
 	a.core = core.New(a.now(), o, &stored)
-	a.work.Go(a.store)
+	a.work.Go(a.writeLoop)
 	a.work.Go(a.run)
 	return a
 }
 
-// Close ends the agent. VMs stop when their time is over.
+// Close stops the agent. The VMs stop when the lease expires.
 func (a *Agent) Close() {
-	a.end()
+	a.cancel()
 	a.work.Wait()
 }
 
@@ -92,49 +91,48 @@ func (a *Agent) now() core.Time {
 	return time.Hour + since + time.Duration(float64(since)*a.c.Drift)
 }
 
-// time is the moment at which now returns t.
-func (a *Agent) time(t core.Time) time.Time {
+// goTime is the moment at which now returns t.
+func (a *Agent) goTime(t core.Time) time.Time {
 	since := t - time.Hour
 	return a.start.Add(since - time.Duration(float64(since)*a.c.Drift/(1+a.c.Drift)))
 }
 
-// in hands something to the core.
-func (a *Agent) in(do func(core.Time)) error {
+// post queues a function for the goroutine that owns the core.
+func (a *Agent) post(do func(core.Time)) error {
 	select {
 	case a.inputs <- do:
 		return nil
-	case <-a.life.Done():
+	case <-a.ctx.Done():
 		return ErrEnded
 	}
 }
 
-// Receive takes a message. The caller has made sure that it is from the node it names.
+// Receive handles a message. The caller has authenticated m.From.
 func (a *Agent) Receive(m *core.Message) {
-	_ = a.in(func(now core.Time) { a.core.Receive(now, m) })
+	_ = a.post(func(now core.Time) { a.core.Receive(now, m) })
 }
 
-// View is what a node knows of its cluster.
+// View is a node's view of its cluster.
 type View struct {
-	*state.State // nil if it does not know anything yet
+	*state.State // nil until the node has a state
 	Leader       string
 	Voters       []string
 	Leased       bool // this node may run VMs now
-	// Disarmed says that the node is one of a pair with a quorum disk, by which neither
-	// could go on alone now.
+	// Disarmed says that the node is one of a pair whose quorum disk would let neither continue
+	// alone now.
 	Disarmed bool
 }
 
-// View calls a function with what this node knows now. The function must not keep or
-// change it.
+// View calls f with the current view, which f must not keep or change.
 func (a *Agent) View(f func(View)) error {
 	done := make(chan struct{})
-	if err := a.in(func(core.Time) { defer close(done); f(a.view()) }); err != nil {
+	if err := a.post(func(core.Time) { defer close(done); f(a.view()) }); err != nil {
 		return err
 	}
 	select {
 	case <-done:
 		return nil
-	case <-a.life.Done():
+	case <-a.ctx.Done():
 		return ErrEnded
 	}
 }
@@ -154,27 +152,27 @@ func (a *Agent) view() View {
 	return v
 }
 
-// Do has a change made, and waits until it is decided.
-func (a *Agent) Do(ctx context.Context, change state.Change) error {
-	return a.ask(ctx, func(now core.Time) (uint64, error) { return a.core.Ask(now, change) })
+// Propose submits a change and waits until it is applied.
+func (a *Agent) Propose(ctx context.Context, change state.Change) error {
+	return a.await(ctx, func(now core.Time) (uint64, error) { return a.core.Propose(now, change) })
 }
 
-// Commit is core.Core.Commit: a VM that stands still here goes on on another node, or
-// here. An error says that nothing has changed, or that nobody knows if ctx has ended.
-func (a *Agent) Commit(ctx context.Context, vm string, epoch uint64, to string) error {
-	return a.ask(ctx, func(now core.Time) (uint64, error) { return a.core.Commit(now, vm, epoch, to), nil })
+// CommitMigration commits a live migration, or aborts it if to is this node (core.Core.CommitMigration).
+// After an error nothing has changed, unless ctx has ended: then the outcome is unknown.
+func (a *Agent) CommitMigration(ctx context.Context, vm string, epoch uint64, to string) error {
+	return a.await(ctx, func(now core.Time) (uint64, error) { return a.core.CommitMigration(now, vm, epoch, to), nil })
 }
 
-func (a *Agent) ask(ctx context.Context, f func(core.Time) (uint64, error)) error {
+func (a *Agent) await(ctx context.Context, f func(core.Time) (uint64, error)) error {
 	answer := make(chan error, 1)
 	var id uint64
-	err := a.in(func(now core.Time) {
+	err := a.post(func(now core.Time) {
 		var err error
 		if id, err = f(now); err != nil {
 			answer <- err
 			return
 		}
-		a.asked[id] = answer
+		a.waiters[id] = answer
 	})
 	if err != nil {
 		return err
@@ -182,33 +180,33 @@ func (a *Agent) ask(ctx context.Context, f func(core.Time) (uint64, error)) erro
 	select {
 	case err := <-answer:
 		return err
-	case <-a.life.Done():
+	case <-a.ctx.Done():
 		return ErrEnded
 	case <-ctx.Done():
-		_ = a.in(func(core.Time) { delete(a.asked, id); a.core.Forget(id) })
+		_ = a.post(func(core.Time) { delete(a.waiters, id); a.core.Forget(id) })
 		return fmt.Errorf("the cluster has not answered; it may still do it: %w", ctx.Err())
 	}
 }
 
-// Ended says that a VM has turned itself off.
+// Ended reports that a guest has powered off.
 func (a *Agent) Ended(vm string, epoch uint64) {
-	_ = a.in(func(now core.Time) { a.core.Ended(now, vm, epoch) })
+	_ = a.post(func(now core.Time) { a.core.Ended(now, vm, epoch) })
 }
 
 // Refuse says that this node cannot run a VM, and why.
 func (a *Agent) Refuse(vm string, epoch uint64, why string) {
-	_ = a.in(func(now core.Time) { a.core.Refuse(now, vm, epoch, why) })
+	_ = a.post(func(now core.Time) { a.core.Refuse(now, vm, epoch, why) })
 }
 
-// run has the core.
+// run is the goroutine that owns the core.
 func (a *Agent) run() {
 	defer func() {
 		if p := recover(); p != nil {
 			a.c.Notice(core.Notice{Kind: core.Halted, Node: a.c.Core.Name, Text: fmt.Sprintf("takes no part in the cluster any more: %v\n%s", p, debug.Stack())})
 		}
-		a.end()
+		a.cancel()
 	}()
-	tick := time.NewTicker(beat)
+	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -216,15 +214,15 @@ func (a *Agent) run() {
 			do(a.now())
 		case <-tick.C:
 			a.core.Tick(a.now())
-		case <-a.life.Done():
+		case <-a.ctx.Done():
 			return
 		}
-		a.carryOut()
+		a.dispatch()
 	}
 }
 
-// carryOut does what the core wants.
-func (a *Agent) carryOut() {
+// dispatch carries out the core's output.
+func (a *Agent) dispatch() {
 	out := a.core.Take()
 	if len(out.Writes) > 0 {
 		a.mu.Lock()
@@ -242,8 +240,8 @@ func (a *Agent) carryOut() {
 		a.c.Send(m)
 	}
 	for _, d := range out.Done {
-		if answer := a.asked[d.Request]; answer != nil {
-			delete(a.asked, d.Request)
+		if answer := a.waiters[d.Request]; answer != nil {
+			delete(a.waiters, d.Request)
 			answer <- d.Err
 		}
 	}
@@ -251,25 +249,25 @@ func (a *Agent) carryOut() {
 		a.c.Notice(n)
 	}
 	if s := out.Record; s != nil {
-		a.work.Go(func() { a.swap(s) })
+		a.work.Go(func() { a.swapRecord(s) })
 	}
 }
 
-func (a *Agent) swap(s *core.Swap) {
+func (a *Agent) swapRecord(s *core.Swap) {
 	var r core.Record
 	err := errors.New("no disk")
 	if a.c.Record != nil {
 		r, err = a.c.Record(s)
 	}
-	_ = a.in(func(now core.Time) { a.core.Recorded(now, r, err == nil) })
+	_ = a.post(func(now core.Time) { a.core.Recorded(now, r, err == nil) })
 }
 
-// store writes to the journal. What has come meanwhile is toWrite together.
-func (a *Agent) store() {
+// writeLoop writes to the journal. Writes that queue up meanwhile form one batch.
+func (a *Agent) writeLoop() {
 	for {
 		select {
 		case <-a.toWrite:
-		case <-a.life.Done():
+		case <-a.ctx.Done():
 			return
 		}
 		a.mu.Lock()
@@ -283,10 +281,10 @@ func (a *Agent) store() {
 			return
 		} else if err != nil {
 			a.c.Notice(core.Notice{Kind: core.Halted, Node: a.c.Core.Name, Text: fmt.Sprintf("takes no part in the cluster any more: %v", err)})
-			a.end()
+			a.cancel()
 			return
 		}
-		_ = a.in(func(now core.Time) {
+		_ = a.post(func(now core.Time) {
 			for _, w := range batch {
 				a.core.Written(now, w)
 			}
@@ -296,7 +294,7 @@ func (a *Agent) store() {
 
 // Pauses between two attempts to write the journal.
 const (
-	firstRetry = beat
+	firstRetry = tickInterval
 	lastRetry  = 10 * time.Second
 )
 
@@ -313,13 +311,13 @@ func (a *Agent) persist(batch []*core.Write) error {
 	for pause := firstRetry; err != nil && !errors.Is(err, journal.ErrFull); pause = min(2*pause, lastRetry) {
 		select {
 		case <-time.After(pause):
-		case <-a.life.Done():
+		case <-a.ctx.Done():
 			return ErrEnded
 		}
 		err = a.c.Journal.Retry()
 	}
 	if err == nil {
-		a.c.Notice(core.Notice{Kind: core.Back, Node: a.c.Core.Name, Text: "writes the cluster's log again"})
+		a.c.Notice(core.Notice{Kind: core.Recovered, Node: a.c.Core.Name, Text: "writes the cluster's log again"})
 	}
 	return err
 }

@@ -115,12 +115,12 @@ func TestCluster(t *testing.T) {
 		ctx := t.Context()
 		time.Sleep(5 * time.Second)
 		for _, name := range []string{"b", "c"} {
-			require.NoError(t, a.Do(ctx, state.Change{Admit: &state.Member{Name: name}}))
+			require.NoError(t, a.Propose(ctx, state.Change{AddMember: &state.Member{Name: name}}))
 		}
-		require.ErrorIs(t, a.Do(ctx, state.Change{Admit: &state.Member{Name: "b"}}), state.ErrExists)
+		require.ErrorIs(t, a.Propose(ctx, state.Change{AddMember: &state.Member{Name: "b"}}), state.ErrExists)
 		time.Sleep(5 * time.Second)
 		for i := range 6 {
-			require.NoError(t, c.Do(ctx, state.Change{Define: &state.VM{Name: fmt.Sprint("vm", i), Memory: 1 << 30, CPUs: 1, On: true}}))
+			require.NoError(t, c.Propose(ctx, state.Change{Define: &state.VM{Name: fmt.Sprint("vm", i), Memory: 1 << 30, CPUs: 1, On: true}}))
 		}
 		time.Sleep(2 * time.Second)
 		for i := range 6 {
@@ -135,7 +135,7 @@ func TestCluster(t *testing.T) {
 		from.RunUntil("vm0", time.Time{}) // it stands still
 		var epoch uint64
 		require.NoError(t, from.View(func(v View) { epoch = v.VMs["vm0"].Epoch }))
-		require.NoError(t, from.Commit(ctx, "vm0", epoch, to.name))
+		require.NoError(t, from.CommitMigration(ctx, "vm0", epoch, to.name))
 		time.Sleep(time.Second)
 		require.Same(t, to, r.owner("vm0"))
 
@@ -149,11 +149,11 @@ func TestCluster(t *testing.T) {
 		b.stop()
 		short, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
-		require.ErrorIs(t, c.Do(short, state.Change{Turn: &state.Turn{VM: "vm0", Version: 1}}), context.DeadlineExceeded)
+		require.ErrorIs(t, c.Propose(short, state.Change{SetPower: &state.SetPower{VM: "vm0", Version: 1}}), context.DeadlineExceeded)
 		for i := range 6 {
 			require.Nil(t, r.owner(fmt.Sprint("vm", i)), "one of three nodes alone runs nothing")
 		}
-		require.ErrorIs(t, a.Do(ctx, state.Change{}), ErrEnded)
+		require.ErrorIs(t, a.Propose(ctx, state.Change{}), ErrEnded)
 		c.stop()
 	})
 }
@@ -172,10 +172,10 @@ func TestTheLeaderLeaves(t *testing.T) {
 		a := r.add("a", first)
 		b := r.add("b", disk())
 		time.Sleep(5 * time.Second)
-		require.NoError(t, a.Do(t.Context(), state.Change{Admit: &state.Member{Name: "b"}}))
+		require.NoError(t, a.Propose(t.Context(), state.Change{AddMember: &state.Member{Name: "b"}}))
 		time.Sleep(5 * time.Second)
 		require.NoError(t, a.View(func(v View) { require.Equal(t, []string{"a"}, v.Voters) }))
-		require.NoError(t, b.Do(t.Context(), state.Change{Dismiss: &state.Dismiss{Name: "a"}}))
+		require.NoError(t, b.Propose(t.Context(), state.Change{RemoveMember: &state.RemoveMember{Name: "a"}}))
 		time.Sleep(10 * time.Second)
 		require.NoError(t, b.View(func(v View) {
 			require.Equal(t, "b", v.Leader)
@@ -183,7 +183,7 @@ func TestTheLeaderLeaves(t *testing.T) {
 			require.Len(t, v.Members, 1)
 		}))
 		a.stop()
-		require.NoError(t, b.Do(t.Context(), state.Change{Define: &state.VM{Name: "web", On: true}}))
+		require.NoError(t, b.Propose(t.Context(), state.Change{Define: &state.VM{Name: "web", On: true}}))
 		time.Sleep(5 * time.Second)
 		require.Same(t, b, r.owner("web"))
 		b.stop()

@@ -1,8 +1,8 @@
-// Package agent gives cluster/core what it lacks: a clock, a disk, connections to the
-// other nodes, and the VMs of this one.
+// Package agent runs cluster/core with a real clock, a disk, connections to the other nodes, and
+// this node's VMs.
 //
-// One goroutine has the core. The disk, the connections and each VM have their own, and
-// hand in what has happened.
+// One goroutine owns the core. The journal, the connections and each VM have their own goroutines,
+// which post events to it.
 //
 // Imports allowed: cluster/core, storage/block.
 package agent

@@ -6,20 +6,19 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// Host has the VMs of a node. For each VM one method is called at a time, except
-// RunUntil.
+// Host runs the VMs of a node. For each VM one method is called at a time, except RunUntil.
 type Host interface {
-	// Fence keeps all earlier owners from the VM's disks.
+	// Fence fences all earlier owners from the VM's LUNs.
 	Fence(vm *state.VM) error
-	// Run lets the VM run, but for RunUntil. If it is here and stands still, for a
-	// migration or since it has come by one, it goes on; else it starts. The host tries
-	// until it works or Halt is called.
+	// Run lets the VM run, subject to RunUntil. A VM that is frozen here, as source or destination
+	// of a live migration, resumes; any other starts. The host retries until it succeeds or Halt is
+	// called.
 	Run(vm *state.VM)
-	// Halt ends a VM and forgets what it had in memory. When it returns nothing writes to
-	// the VM's disks any more.
+	// Halt destroys a VM and discards its memory. When it returns, nothing writes to the VM's disks
+	// any more.
 	Halt(vm string)
-	// RunUntil moves the time at which the VM must stand still, whatever hangs then. A
-	// VM that stands still since that time was over goes on. It is called before Run, and
-	// never after Halt. It must not wait.
+	// RunUntil sets the deadline at which the VM must freeze, even if other calls hang. A VM frozen
+	// by an earlier deadline resumes. It is called before Run, never after Halt, and must not
+	// block.
 	RunUntil(vm string, t time.Time)
 }

@@ -10,25 +10,25 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// Time is that of this node's own clock, which starts anywhere and never goes back.
+// Time is a reading of this node's monotonic clock, whose origin is arbitrary.
 type Time = time.Duration
 
-// Options are what a core must know of its node.
+// Options describe the node of a Core.
 type Options struct {
 	Name   string
-	Boot   uint64 // a random number, another one after each start
+	Boot   uint64 // random, new at each start
 	Memory uint64 // for guests, in bytes
 	CPUs   int
-	Peers  []string // whom to ask for the cluster, as long as this node has no log
+	Peers  []string // the members to ask for an ID while this node has no log
 	Rand   *rand.Rand
 
 	Lease  time.Duration // the same on all nodes
-	Margin time.Duration // what clocks may differ in the time of a lease
-	// Keep is how many entries of the log stay for nodes that are behind.
+	Margin time.Duration // the most that clocks may drift apart during a lease
+	// Keep is how many log entries compaction leaves for followers that lag.
 	Keep uint64
 }
 
-// Defaults fills in what was left out.
+// Defaults fills in the options that are zero.
 func (o Options) Defaults() Options {
 	if o.Lease == 0 {
 		o.Lease = DefaultLease
@@ -43,36 +43,36 @@ func (o Options) Defaults() Options {
 }
 
 const (
-	// DefaultLease is how long a node may go on without the leader.
+	// DefaultLease is how long a node may run its VMs without the leader.
 	DefaultLease = 3 * time.Second
 
-	beat     = 100 * time.Millisecond // of the consensus
-	patience = 6                      // beats without a leader until others are asked for their votes
+	tickInterval  = 100 * time.Millisecond // of Raft
+	electionTicks = 6                      // ticks without a leader before an election
 )
 
-// Core is the agent of one node. Only one goroutine may use it at a time.
+// Core is the cluster state machine of one node. Only one goroutine may use it at a time.
 type Core struct {
 	o   Options
 	now Time
 	out Output
 
-	self    []*Message // to this node itself
+	self    []*Message // messages to this node itself
 	names   map[uint64]string
-	changed bool // something that may give the leader work
+	changed bool // the leader has to reconcile
 
-	voting
-	tenant
-	guests   map[string]*guest
-	due      map[string]bool   // VMs for which something is left to do
-	spent    map[string]uint64 // the epoch in which each VM was last halted here
-	requests map[uint64]*request
-	arrival  arrival
-	lead     *lead // nil unless this node leads
-	tie      tie
+	raftState
+	leaseState
+	vms         map[string]*localVM
+	due         map[string]bool   // VMs that have yet to be reconciled
+	haltedEpoch map[string]uint64 // the epoch in which each VM was last halted here
+	requests    map[uint64]*request
+	join        joinState
+	lead        *leaderState // nil unless this node leads
+	quorumDisk  quorumDiskState
 }
 
-// Output is what the user of a core must do, in this order: write, and tell by Written;
-// the commands; the messages, which may get lost.
+// Output is the work for the caller of a Core, in this order: persist Writes and report them by
+// Written; carry out Commands; send Messages, which may be lost.
 type Output struct {
 	Writes   []*Write
 	Commands []Command
@@ -82,21 +82,21 @@ type Output struct {
 	Record   *Swap
 }
 
-// New makes the core of a node that has started. Stored is what its disk had, nil if it
-// has forgotten everything or is new.
+// New returns the core of a node that has started. stored is the content of its disk, nil if the
+// node is new or has lost its log.
 func New(now Time, o Options, stored *Stored) *Core {
 	c := &Core{
 		o: o.Defaults(), now: now,
-		names: map[uint64]string{}, guests: map[string]*guest{}, due: map[string]bool{}, spent: map[string]uint64{}, requests: map[uint64]*request{},
+		names: map[uint64]string{}, vms: map[string]*localVM{}, due: map[string]bool{}, haltedEpoch: map[string]uint64{}, requests: map[uint64]*request{},
 	}
 	if stored != nil && stored.ID != 0 {
 		c.open(stored)
-		c.turn() // State has all that was committed from the start
+		c.advance() // so that State has all committed entries at once
 	}
 	return c
 }
 
-// Take gives what there is to do since the last call.
+// Take returns the output since the last call.
 func (c *Core) Take() Output {
 	o := c.out
 	c.out = Output{}
@@ -106,78 +106,77 @@ func (c *Core) Take() Output {
 // Tick is called some ten times a second.
 func (c *Core) Tick(now Time) {
 	c.now = now
-	c.beat()
-	c.renew()
+	c.tickRaft()
+	c.renewLease()
 	c.retry()
-	c.arrive()
+	c.requestJoin()
 	c.breakTie()
 	c.changed = true
-	c.turn()
+	c.advance()
 }
 
-// Receive takes a message from another node. Whoever calls it has made sure that it
-// comes from the member that it names.
+// Receive handles a message from another node. The caller has authenticated m.From.
 func (c *Core) Receive(now Time, m *Message) {
 	c.now = now
 	c.handle(m)
-	c.turn()
+	c.advance()
 }
 
-// Written says that all writes up to this one are safe on the disk.
+// Written reports that all writes up to w are durable.
 func (c *Core) Written(now Time, w *Write) {
 	c.now = now
 	c.written(w)
-	c.turn()
+	c.advance()
 }
 
-// turn does what follows from an input until nothing does.
-func (c *Core) turn() {
+// advance processes the consequences of an input until none is left.
+func (c *Core) advance() {
 	for {
-		c.pump()
+		c.processReady()
 		if len(c.self) > 0 {
 			m := c.self[0]
 			c.self = c.self[1:]
 			c.handle(m)
 			continue
 		}
-		if c.lead == nil || !c.changed || !c.settled() {
+		if c.lead == nil || !c.changed || !c.leaderReady() {
 			return
 		}
 		c.changed = false
-		c.lead.work(c)
+		c.lead.reconcile(c)
 	}
 }
 
-// State is what this node knows of the cluster; nil before it knows anything. It must
-// not be changed, and is valid until the next call.
+// State returns this node's copy of the cluster state; nil before it has one. It is read-only, and
+// valid until the next call.
 func (c *Core) State() *state.State { return c.state }
 
-// Applied is how much of the log the state has.
+// Applied returns the index of the last applied log entry.
 func (c *Core) Applied() uint64 { return c.applied }
 
 // Leader is the name of the leader, or "".
 func (c *Core) Leader() string { return c.nameOf(c.leader) }
 
-// ID is this node's name in the consensus, 0 while it has none.
+// ID returns this node's Raft ID, 0 while it has none.
 func (c *Core) ID() uint64 { return c.id }
 
-// Voters are the IDs of those that vote, as far as this node knows. They are about to
-// change if joint is true.
+// Voters returns the Raft IDs of the voters, as far as this node knows. joint is true while they
+// are changing.
 func (c *Core) Voters() (ids []uint64, joint bool) {
 	return c.conf.GetVoters(), len(c.conf.GetVotersOutgoing()) > 0
 }
 
-// Create gives what the disk of the first node of a new cluster must have.
+// Create returns the initial disk content for the first node of a new cluster.
 func Create(first state.Member) *Stored {
 	return CreateFrom(state.New(first))
 }
 
-// CreateFrom is Create with a state. Of the members that have an ID as many vote as
-// should, and the others learn.
+// CreateFrom is Create with a given state. Of the members that have an ID, voterCount become voters
+// and the rest learners.
 func CreateFrom(s *state.State) *Stored {
 	conf := &raftpb.ConfState{}
 	for id := uint64(1); id <= s.LastID; id++ {
-		if len(conf.Voters) < voters(int(s.LastID), s.Policy.TieBreak) {
+		if len(conf.Voters) < voterCount(int(s.LastID), s.Policy.TieBreak) {
 			conf.Voters = append(conf.Voters, id)
 		} else {
 			conf.Learners = append(conf.Learners, id)
@@ -189,4 +188,4 @@ func CreateFrom(s *state.State) *Stored {
 	}
 }
 
-var _ raft.Storage = (*log)(nil)
+var _ raft.Storage = (*raftStorage)(nil)

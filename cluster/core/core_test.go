@@ -73,7 +73,7 @@ func (a *alone) last(vm string) Command {
 }
 
 func (a *alone) ask(c state.Change) error {
-	id, err := a.Ask(a.now, c)
+	id, err := a.Propose(a.now, c)
 	require.NoError(a.t, err)
 	a.drain()
 	a.pass(time.Second)
@@ -101,8 +101,8 @@ func TestAlone(t *testing.T) {
 	require.False(t, a.State().VMs["web"].On)
 	require.Empty(t, a.State().VMs["web"].Owner)
 
-	require.ErrorIs(t, a.ask(state.Change{Turn: &state.Turn{VM: "web", On: true, Version: 7}}), state.ErrStale)
-	require.NoError(t, a.ask(state.Change{Turn: &state.Turn{VM: "web", On: true, Version: 1}}))
+	require.ErrorIs(t, a.ask(state.Change{SetPower: &state.SetPower{VM: "web", On: true, Version: 7}}), state.ErrStale)
+	require.NoError(t, a.ask(state.Change{SetPower: &state.SetPower{VM: "web", On: true, Version: 1}}))
 	require.Equal(t, Run, a.last("web").Kind)
 	second := a.last("web").Epoch
 	require.Greater(t, second, run.Epoch)
@@ -118,8 +118,8 @@ func TestAlone(t *testing.T) {
 
 func TestReserved(t *testing.T) {
 	a := newAlone(t)
-	for _, c := range []state.Change{{Assign: &state.Assign{}}, {Enter: &state.Enter{}}, {Hand: &state.Hand{}}} {
-		_, err := a.Ask(a.now, c)
+	for _, c := range []state.Change{{Assign: &state.Assign{}}, {Register: &state.Register{}}, {Handover: &state.Handover{}}} {
+		_, err := a.Propose(a.now, c)
 		require.ErrorIs(t, err, ErrReserved)
 	}
 }
@@ -127,11 +127,11 @@ func TestReserved(t *testing.T) {
 func TestVoters(t *testing.T) {
 	for members, want := range []int{0, 1, 1, 3, 3, 5, 5, 7, 7, 7} {
 		if members > 0 {
-			require.Equal(t, want, voters(members, false), "%d members", members)
+			require.Equal(t, want, voterCount(members, false), "%d members", members)
 		}
 	}
-	require.Equal(t, 2, voters(2, true))
-	require.Equal(t, 3, voters(3, true))
+	require.Equal(t, 2, voterCount(2, true))
+	require.Equal(t, 3, voterCount(3, true))
 }
 
 // TestALeaderDoesNotResign: whoever is no member any more leads until others vote.
@@ -208,7 +208,7 @@ func TestRefusedLeavesRoom(t *testing.T) {
 func TestCommitToALostNode(t *testing.T) {
 	a := newAlone(t)
 	a.pass(5 * time.Second)
-	require.NoError(t, a.ask(state.Change{Admit: &state.Member{Name: "b", Memory: 8 << 30, CPUs: 4}}))
+	require.NoError(t, a.ask(state.Change{AddMember: &state.Member{Name: "b", Memory: 8 << 30, CPUs: 4}}))
 	require.NoError(t, a.ask(state.Change{Define: &state.VM{Name: "web", Memory: 1 << 30, On: true}}))
 	run := a.last("web")
 	require.Equal(t, Run, run.Kind)
@@ -216,10 +216,10 @@ func TestCommitToALostNode(t *testing.T) {
 	b.ID, b.Boot = 9, 7 // it was there once
 	a.pass(20 * time.Second)
 	require.True(t, a.lead.peer("b").lost)
-	a.Commit(a.now, "web", run.Epoch, "b")
+	a.CommitMigration(a.now, "web", run.Epoch, "b")
 	a.pass(2 * time.Second)
 	require.Equal(t, run, a.last("web"), "it waits")
-	a.Commit(a.now, "web", run.Epoch, "a")
+	a.CommitMigration(a.now, "web", run.Epoch, "a")
 	a.pass(time.Second)
 	require.Equal(t, Run, a.last("web").Kind, "it goes on here")
 	require.Equal(t, "a", a.State().VMs["web"].Owner)

@@ -1,25 +1,23 @@
-// Package core is the heart of a cluster's agent: it decides which VMs run on this node,
-// and, while this node leads, who owns which VM.
+// Package core is the state machine of a cluster member: it decides which HA VMs run on this node
+// and, on the leader, which node owns each VM.
 //
-// It does no I/O and reads no clock. Its user hands it the time with everything that
-// happens (Tick, Receive, Written and so on) and carries out what Take gives, in order.
-// So a test simulates hours of faults in seconds, and a seed repeats them exactly.
+// It does no I/O and reads no clock. The caller passes the time with every input (Tick, Receive,
+// Written and so on) and carries out the output of Take, in order. So a test simulates hours of
+// faults in seconds, and a seed repeats them exactly.
 //
-// How a VM never runs twice:
+// Why a VM never runs twice:
 //
-//   - The log of the consensus says who owns each VM, and in which epoch. Nobody else
-//     may run it.
-//   - The owner runs it only within its lease, which the leader renews. The lease counts
-//     from when the node has sent its request, and ends early by a margin. The command
-//     Extend carries its end, and the VMs must stop then by themselves.
-//   - A leader asks a majority whether it still leads after it has got the request and
-//     before it grants it. So no lease that another leader has granted began after
-//     its own election.
-//   - A leader gives VMs of another node away only when that node's lease has run out by
-//     its own clock, and a margin more. Until it has seen its decision in the log, it
-//     grants that node nothing; and a lease says up to where the node must know the log.
+//   - The Raft log names the owner of each VM, and the epoch. No other node may run it.
+//   - The owner runs it only within its lease, which the leader renews. The lease counts from when
+//     the node sent its request, and ends early by a margin. The command Extend carries its end, at
+//     which the VMs must stop by themselves. So a node that loses quorum stops its VMs.
+//   - The leader confirms with a quorum that it still leads (ReadIndex) between receiving a request
+//     and granting it. So no lease granted by an earlier leader began after its election.
+//   - The leader fails over the VMs of a node only when that node's lease, plus a margin, has
+//     expired by the leader's clock. Until that decision is applied, it grants the node no lease;
+//     and a grant names the log index that the node must have applied.
 //
-// The package state has what is agreed on, the package place chooses nodes.
+// Package state has the replicated state, package place chooses nodes.
 //
 // Imports allowed: cluster/core/state, cluster/core/place.
 package core

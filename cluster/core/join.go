@@ -7,43 +7,43 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// arrival is how a node without a log gets an ID.
-type arrival struct {
-	not   uint64 // an ID that it had and has given up
-	next  Time   // when it asks again
-	heard Mark   // of a leader's last answer
-	said  string // why it was refused
+// joinState is the state of a node that has no log and asks for a Raft ID.
+type joinState struct {
+	oldID   uint64 // an ID that it has given up
+	next    Time   // when it asks again
+	heard   Mark   // of the leader's last answer
+	refusal string // why it was refused
 }
 
-// arrive asks the members for an ID.
-func (c *Core) arrive() {
-	if c.id != 0 || c.node != nil || c.now < c.arrival.next {
+// requestJoin asks the members for a Raft ID.
+func (c *Core) requestJoin() {
+	if c.id != 0 || c.node != nil || c.now < c.join.next {
 		return
 	}
-	c.arrival.next = c.now + 5*beat
+	c.join.next = c.now + 5*tickInterval
 	for _, peer := range c.o.Peers {
 		if peer != c.o.Name {
-			c.send(&Message{To: peer, Join: &Join{Boot: c.o.Boot, Not: c.arrival.not, Heard: c.arrival.heard, Memory: c.o.Memory, CPUs: c.o.CPUs}})
+			c.send(&Message{To: peer, Join: &Join{Boot: c.o.Boot, Not: c.join.oldID, Heard: c.join.heard, Memory: c.o.Memory, CPUs: c.o.CPUs}})
 		}
 	}
 }
 
-// resign gives up this node's vote and log, to join again under another ID. Its VMs stand
-// still when their lease ends, and go on if nobody has taken them by then.
-func (c *Core) resign(why string) {
-	c.notice(Notice{Kind: Resigned, Text: "joins the cluster again: " + why})
+// rejoin discards this node's vote and log, to join again under a new ID. Its VMs freeze when the
+// lease expires, and resume if they have not failed over by then.
+func (c *Core) rejoin(why string) {
+	c.notice(Notice{Kind: Rejoining, Text: "joins the cluster again: " + why})
 	if c.state != nil { // members may have come since this node started
 		c.o.Peers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.o.Peers, c.state.Names()))))
 	}
-	c.arrival = arrival{not: c.id, next: c.now}
-	c.voting = voting{}
-	c.lead, c.offers, c.heard, c.tie = nil, nil, Mark{}, tie{}
+	c.join = joinState{oldID: c.id, next: c.now}
+	c.raftState = raftState{}
+	c.lead, c.pendingGrant, c.leaderMark, c.quorumDisk = nil, nil, Mark{}, quorumDiskState{}
 	c.out.Writes = append(c.out.Writes, &Write{Forget: true})
 }
 
-// joins is for the leader: a node wants an ID.
-func (c *Core) joins(m *Message) {
-	if !c.settled() {
+// handleJoin answers a request for a Raft ID, on the leader.
+func (c *Core) handleJoin(m *Message) {
+	if !c.leaderReady() {
 		return
 	}
 	j, member := m.Join, c.state.Members[m.From]
@@ -53,8 +53,8 @@ func (c *Core) joins(m *Message) {
 		answer.Refused = fmt.Sprintf("is not taken: %s is no member of this cluster; let it join first", m.From)
 	case member.ID != 0 && member.Boot == j.Boot && member.ID != j.Not:
 		answer.ID = member.ID
-	case !c.o.follows(j.Heard, answer.Mark): // who does not hear this node must not take another one's place
-	case c.lead.enter(c, member, &state.Enter{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}):
+	case !c.o.follows(j.Heard, answer.Mark): // a node that does not hear the leader must not displace another
+	case c.lead.register(c, member, &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}):
 		return
 	default:
 		answer.Refused = fmt.Sprintf("waits: a node with the name %s is at work, or was until a moment ago", m.From)
@@ -62,28 +62,28 @@ func (c *Core) joins(m *Message) {
 	c.send(&Message{To: m.From, Welcome: answer})
 }
 
-// welcome begins to vote with an empty log.
-func (c *Core) welcome(m *Message) {
+// handleWelcome starts Raft with an empty log once the leader has assigned an ID.
+func (c *Core) handleWelcome(m *Message) {
 	w := m.Welcome
 	if w.Boot != c.o.Boot {
 		return
 	}
 	if c.id != 0 {
-		c.sent = 0 // the next beat asks for a lease, as this start is known now
+		c.renewSent = 0 // this start is registered now, so the next tick asks for a lease
 		return
 	}
 	if w.ID == 0 {
-		if !c.o.follows(c.arrival.heard, w.Mark) {
-			c.arrival.next = c.now // now that the leader has been heard
+		if !c.o.follows(c.join.heard, w.Mark) {
+			c.join.next = c.now // now that the leader has been heard
 		}
-		c.arrival.heard = w.Mark
-		if w.Refused != "" && c.arrival.said != w.Refused {
-			c.arrival.said = w.Refused
+		c.join.heard = w.Mark
+		if w.Refused != "" && c.join.refusal != w.Refused {
+			c.join.refusal = w.Refused
 			c.notice(Notice{Kind: Refused, Text: w.Refused})
 		}
 		return
 	}
-	if w.ID <= c.arrival.not {
+	if w.ID <= c.join.oldID {
 		return
 	}
 	c.id, c.generation = w.ID, m.Generation
@@ -92,16 +92,16 @@ func (c *Core) welcome(m *Message) {
 	c.open(&Stored{ID: c.id, Generation: c.generation})
 }
 
-// enter proposes a member's start. While an earlier one may still run its VMs it waits.
-func (l *lead) enter(c *Core, m *state.Member, e *state.Enter) bool {
+// register proposes the start of a member. It waits while an earlier start may still run VMs.
+func (l *leaderState) register(c *Core, m *state.Member, e *state.Register) bool {
 	p := l.peer(m.Name)
-	if m.Boot != e.Boot && m.Boot != 0 && c.now < l.over(c, p) {
-		p.waits, p.waited = e, c.now
+	if m.Boot != e.Boot && m.Boot != 0 && c.now < l.leaseExpiry(c, p) {
+		p.pendingStart, p.pendingAt = e, c.now
 		return false
 	}
-	p.waits = nil
-	if !p.entering {
-		p.entering = c.node.Propose((&state.Change{Enter: e}).Encode()) == nil
+	p.pendingStart = nil
+	if !p.registering {
+		p.registering = c.node.Propose((&state.Change{Register: e}).Encode()) == nil
 	}
 	return true
 }

@@ -6,20 +6,19 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Message goes from one node to another. Messages may get lost, overtake each other and
-// arrive twice.
+// Message goes from one node to another. Messages may be lost, reordered and duplicated.
 type Message struct {
 	From, To string // names of members
-	// Generation rises when a node goes on alone: messages of earlier ones do not count.
+	// Generation rises when a node wins the tie-break. Messages of earlier generations are ignored.
 	Generation uint64
 
-	// At most one of these is there.
+	// At most one of these is set.
 	Raft    *raftpb.Message
 	Renew   *Renew
 	Grant   *Grant
 	Join    *Join
 	Welcome *Welcome
-	Ask     []byte // a change for the leader
+	Ask     []byte // an encoded change for the leader to propose
 	Probe   *Probe
 }
 
@@ -39,7 +38,7 @@ type Renew struct {
 	Heard    Mark // from the last answer
 }
 
-// Mark is a moment of a leader's clock.
+// Mark is a reading of a leader's clock.
 type Mark struct {
 	Term uint64
 	At   Time
@@ -49,13 +48,13 @@ type Mark struct {
 type Grant struct {
 	Boot  uint64
 	Sent  Time
-	Lease time.Duration // from Sent; 0: no lease, but an answer
+	Lease time.Duration // counted from Sent; 0: not granted
 	Mark  Mark          // of this answer
-	Index uint64        // up to where the node must know the log before it uses the lease
+	Index uint64        // the node must apply the log up to here before it uses the lease
 	Gone  bool          // the ID belongs to no member any more
 }
 
-// Join asks for an ID.
+// Join asks the leader for a Raft ID.
 type Join struct {
 	Boot   uint64
 	Not    uint64 // an ID that the node has given up
@@ -85,31 +84,31 @@ func (c *Core) send(m *Message) {
 func (c *Core) handle(m *Message) {
 	switch {
 	case m.Join != nil:
-		c.joins(m)
+		c.handleJoin(m)
 		return
 	case m.Welcome != nil:
-		c.welcome(m)
+		c.handleWelcome(m)
 		return
 	case c.id == 0:
 		return
 	case m.Generation < c.generation:
-		// A bare message with the generation tells the other one that it is behind.
+		// An empty message with the generation tells the sender that it is behind.
 		if m.Raft != nil || m.Renew != nil {
 			c.send(&Message{To: m.From})
 		}
 		return
 	case m.Generation > c.generation:
-		c.resign("the other node has gone on alone")
+		c.rejoin("the other node has gone on alone")
 		return
 	}
 	switch {
 	case m.Raft != nil:
 		c.step(m)
 	case m.Renew != nil:
-		c.renewal(m.From, m.Renew)
+		c.handleRenew(m.From, m.Renew)
 	case m.Grant != nil:
-		c.granted(m.Grant)
+		c.handleGrant(m.Grant)
 	case m.Ask != nil:
-		c.asked(m.Ask)
+		c.handleProposal(m.Ask)
 	}
 }

@@ -2,22 +2,22 @@ package core
 
 import "strings"
 
-// NoticeKind says what a notice is about.
+// NoticeKind is the type of a Notice.
 type NoticeKind string
 
 // Kinds of notices.
 const (
-	Suspect  NoticeKind = "suspect"  // a node is not heard
-	Back     NoticeKind = "back"     // it is heard again
-	Lost     NoticeKind = "lost"     // a node's lease has run out: others may have its VMs
-	Resigned NoticeKind = "resigned" // this node joins again as a new voter
-	Refused  NoticeKind = "refused"  // the cluster does not take this node
-	Halted   NoticeKind = "halted"   // this node takes no part any more
-	Alone    NoticeKind = "alone"    // this node has won the tie-break
-	NoRoom   NoticeKind = "no room"  // there is no node for the VM
+	Suspect       NoticeKind = "suspect"  // a node is silent
+	Recovered     NoticeKind = "back"     // it is heard again
+	Lost          NoticeKind = "lost"     // a node's lease has expired: its VMs may fail over
+	Rejoining     NoticeKind = "resigned" // this node joins again as a new voter
+	Refused       NoticeKind = "refused"  // the cluster does not admit this node
+	Halted        NoticeKind = "halted"   // this node has stopped taking part
+	WonTieBreak   NoticeKind = "alone"    // this node has won the tie-break
+	Unschedulable NoticeKind = "no room"  // no node can run the VM
 )
 
-// Notice is something that people may want to know.
+// Notice is an event for the operator's log.
 type Notice struct {
 	Kind NoticeKind
 	Node string

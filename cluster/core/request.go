@@ -8,41 +8,41 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// request is a change that this node has asked for.
+// request is a change that this node has proposed.
 type request struct {
 	change *state.Change
 	sent   Time
 }
 
-// Done says what became of a change.
+// Done is the result of a proposed change.
 type Done struct {
 	Request uint64
 	Err     error
 }
 
-// again is after how long a request that was not heard of is sent again. Changes say
-// what they are based on, so one that arrives twice does nothing the second time.
-const again = 10 * beat
+// resendInterval is the time after which an unanswered request is sent again. A change names the version
+// that it is based on, so a duplicate has no effect.
+const resendInterval = 10 * tickInterval
 
-// ErrReserved says that only the cluster itself makes such a change.
+// ErrReserved is the error for a change that only the cluster itself may propose.
 var ErrReserved = errors.New("only the cluster itself does this")
 
-// Ask has a change made. Done tells what became of it, with the number that is given
-// here. Until then it is asked for again and again, or until Forget.
-func (c *Core) Ask(now Time, change state.Change) (uint64, error) {
-	if change.Assign != nil || change.Enter != nil || change.Hand != nil {
+// Propose submits a change and returns a request number, under which Done reports the result. The
+// change is resent until then, or until Forget.
+func (c *Core) Propose(now Time, change state.Change) (uint64, error) {
+	if change.Assign != nil || change.Register != nil || change.Handover != nil {
 		return 0, ErrReserved
 	}
 	c.now = now
-	id := c.ask(&change)
-	c.turn()
+	id := c.submit(&change)
+	c.advance()
 	return id, nil
 }
 
-// Forget says that nobody waits for a change any more. It may still come.
+// Forget stops resending a change. It may still be committed.
 func (c *Core) Forget(id uint64) { delete(c.requests, id) }
 
-func (c *Core) ask(change *state.Change) uint64 {
+func (c *Core) submit(change *state.Change) uint64 {
 	change.Request = c.o.Rand.Uint64() | 1
 	c.requests[change.Request] = &request{change, c.now}
 	c.propose(change)
@@ -61,29 +61,29 @@ func (c *Core) retry() {
 		return
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.requests)) {
-		if r := c.requests[id]; c.now-r.sent >= again {
+		if r := c.requests[id]; c.now-r.sent >= resendInterval {
 			r.sent = c.now
 			c.propose(r.change)
 		}
 	}
 }
 
-// asked is for the leader: a node asks for a change.
-func (c *Core) asked(data []byte) {
-	if !c.settled() {
+// handleProposal proposes a change that a member has sent, on the leader.
+func (c *Core) handleProposal(data []byte) {
+	if !c.leaderReady() {
 		return
 	}
 	change, err := state.DecodeChange(data)
-	if err != nil || change.Assign != nil || change.Enter != nil {
+	if err != nil || change.Assign != nil || change.Register != nil {
 		return
 	}
-	if h := change.Hand; h != nil && h.To != h.From && c.lead.peers[h.To] != nil && c.lead.peers[h.To].lost {
-		return // it would be taken from that node again at once, without its memory
+	if h := change.Handover; h != nil && h.To != h.From && c.lead.peers[h.To] != nil && c.lead.peers[h.To].lost {
+		return // the VM would fail over from that node at once, and lose its memory
 	}
-	if d := change.Dismiss; d != nil && d.Name == c.o.Name && !c.hasSuccessor() {
+	if d := change.RemoveMember; d != nil && d.Name == c.o.Name && !c.hasSuccessor() {
 		return // a member that has yet to join again could not reach a leader that has left
 	}
-	_ = c.node.Propose(data) // if it is dropped, it is asked for again
+	_ = c.node.Propose(data) // if it is dropped, the member resends it
 }
 
 // hasSuccessor reports whether the leader is the last member, or another one is heard and has a log.
@@ -97,8 +97,8 @@ func (c *Core) hasSuccessor() bool {
 	return len(c.state.Members) == 1
 }
 
-// answered tells who has asked.
-func (c *Core) answered(id uint64, err error) {
+// completeRequest reports the result of a change that this node proposed.
+func (c *Core) completeRequest(id uint64, err error) {
 	if r := c.requests[id]; r != nil {
 		delete(c.requests, id)
 		c.out.Done = append(c.out.Done, Done{id, err})

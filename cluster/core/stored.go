@@ -7,33 +7,33 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// Stored is what a node's disk must have when the node starts again.
+// Stored is the persistent state of a node.
 type Stored struct {
 	ID         uint64
 	Generation uint64
-	// Skip is an index: changes of the voters up to there no longer count.
+	// Skip is a log index: configuration changes up to it are ignored.
 	Skip     uint64
 	Hard     *raftpb.HardState
 	Snapshot *raftpb.Snapshot
 	Entries  []*raftpb.Entry // those after the snapshot
 }
 
-// Write is a change of what is stored. All of it is there after a crash, or nothing.
+// Write is an atomic change of Stored.
 type Write struct {
 	ID, Generation, Skip uint64
-	Forget               bool // everything that was there before
+	Forget               bool // discard all earlier content
 	Replace              bool // the snapshot also replaces all entries
 	Hard                 *raftpb.HardState
 	Snapshot             *raftpb.Snapshot
 	Entries              []*raftpb.Entry // they replace those from the first one's index on
 }
 
-// Write gives a write after which the same is stored, whatever was there before.
+// Write returns a write that replaces any content by s.
 func (s *Stored) Write() *Write {
 	return &Write{ID: s.ID, Generation: s.Generation, Skip: s.Skip, Forget: true, Hard: s.Hard, Snapshot: s.Snapshot, Entries: s.Entries}
 }
 
-// Apply does a write.
+// Apply applies a write to s.
 func (s *Stored) Apply(w *Write) {
 	if w.Forget {
 		*s = Stored{}
@@ -60,15 +60,15 @@ func (s *Stored) Apply(w *Write) {
 	}
 }
 
-// log is the log as the consensus reads it: in memory, with a snapshot of the state as
-// it is at this moment for nodes that are far behind.
-type log struct {
+// raftStorage is the log as Raft reads it: in memory, with a snapshot of the current state for followers
+// that are far behind.
+type raftStorage struct {
 	*raft.MemoryStorage
 	c *Core
 }
 
 // Snapshot implements raft.Storage.
-func (l *log) Snapshot() (*raftpb.Snapshot, error) {
+func (l *raftStorage) Snapshot() (*raftpb.Snapshot, error) {
 	if l.c.applying || l.c.state == nil {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
@@ -86,7 +86,7 @@ func (c *Core) write(w *Write) {
 	c.out.Writes = append(c.out.Writes, w)
 }
 
-// restore takes over a state from a snapshot.
+// restore replaces the state by a snapshot.
 func (c *Core) restore(s *raftpb.Snapshot) {
 	meta := s.GetMetadata()
 	if meta.GetIndex() == 0 {
@@ -98,5 +98,5 @@ func (c *Core) restore(s *raftpb.Snapshot) {
 		return
 	}
 	c.state, c.conf, c.applied, c.appliedTerm = read, meta.GetConfState(), meta.GetIndex(), meta.GetTerm()
-	c.reviseAll()
+	c.reconcileVMs()
 }

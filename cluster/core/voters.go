@@ -10,15 +10,15 @@ import (
 
 const (
 	maxVoters = 7
-	// given is how long a voter may be silent until another node votes in its place.
-	given = 5 * time.Second
-	// pace is between two changes of the voters.
-	pace = 5 * beat
+	// voterTimeout is how long a voter may be silent before another node replaces it.
+	voterTimeout = 5 * time.Second
+	// confChangeInterval is the least time between two changes of the voters.
+	confChangeInterval = 5 * tickInterval
 )
 
-// voters is how many members should vote. An even number would not outlive more losses
-// than one less. Two are only of use when they have a record to break the tie.
-func voters(members int, tie bool) int {
+// voterCount returns how many members should vote. An even number tolerates no more failures than one
+// less. Two are only of use with a quorum disk.
+func voterCount(members int, tie bool) int {
 	switch {
 	case members == 2 && tie:
 		return 2
@@ -28,16 +28,16 @@ func voters(members int, tie bool) int {
 	return min(members, maxVoters)
 }
 
-// configured reports whether a node votes, in either half of a joint configuration.
-func (c *Core) configured(id uint64) bool {
+// isVoter reports whether a node votes, in either half of a joint configuration.
+func (c *Core) isVoter(id uint64) bool {
 	return slices.Contains(c.conf.GetVoters(), id) || slices.Contains(c.conf.GetVotersOutgoing(), id)
 }
 
-// reform lets the right members vote: those that are heard rather than those that are
-// not, and only those that know the log. The others learn it.
-func (l *lead) reform(c *Core) {
+// reconcileVoters chooses the voters: live members before silent ones, and only members that have caught up
+// with the log. The others are learners.
+func (l *leaderState) reconcileVoters(c *Core) {
 	conf := c.conf
-	if len(conf.GetVotersOutgoing()) > 0 || c.now < l.reformed+pace || !c.reformable() {
+	if len(conf.GetVotersOutgoing()) > 0 || c.now < l.lastConfChange+confChangeInterval || !c.mayChangeVoters() {
 		return
 	}
 	status := c.node.Status()
@@ -46,10 +46,10 @@ func (l *lead) reform(c *Core) {
 		p, ok := status.Progress[id]
 		return ok && p.Match+c.o.Keep/2 >= c.applied && p.Match > 0
 	}
-	// rank is low for those that should vote.
+	// rank is lowest for the best voters.
 	rank := func(id uint64) int {
 		p := l.peer(c.nameOf(id))
-		gone := c.now-max(p.heard, l.since) > given
+		gone := c.now-max(p.lastHeard, l.since) > voterTimeout
 		switch {
 		case id == c.id:
 			return 0
@@ -72,9 +72,9 @@ func (l *lead) reform(c *Core) {
 	if len(members) == 0 || rank(members[0]) == 4 {
 		return // a leader that leaves stays until another member can vote
 	}
-	seats := voters(len(members), c.state.Policy.TieBreak)
+	seats := voterCount(len(members), c.state.Policy.TieBreak)
 	var changes []*raftpb.ConfChangeSingle
-	voting := false // whether others will vote
+	voting := false // whether the set of voters changes
 	change := func(t raftpb.ConfChangeType, id uint64) {
 		voting = voting || votes(id) || t == raftpb.ConfChangeAddNode
 		changes = append(changes, &raftpb.ConfChangeSingle{Type: t.Enum(), NodeId: new(id)})
@@ -94,11 +94,11 @@ func (l *lead) reform(c *Core) {
 		}
 	}
 	if !voting {
-		l.closing, l.closed = false, false
+		l.disarming, l.disarmed = false, false
 	}
-	if len(changes) == 0 || voting && !c.closeTie() {
+	if len(changes) == 0 || voting && !c.disarmQuorumDisk() {
 		return
 	}
-	l.reformed = c.now
+	l.lastConfChange = c.now
 	_ = c.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}) // if it is dropped, the next call sees it
 }

@@ -78,7 +78,7 @@ func (x *array) override(portal int, cdb []byte) *iscsitest.Status {
 
 // connect and disconnect are for the path of a node, by its number.
 func (x *array) connect(i int) {
-	x.target.Attend(x.wires[i].Listen(portal))
+	x.target.Serve(x.wires[i].Listen(portal))
 	x.portals[i] = x.opened
 	x.opened++
 }

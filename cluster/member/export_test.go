@@ -11,7 +11,7 @@ import (
 )
 
 // Scratch destroys the log on a volume.
-func Scratch(d block.Disk) error { return block.WriteAt(d, make([]byte, 1<<18), knownSize) }
+func Scratch(d block.Disk) error { return block.WriteAt(d, make([]byte, 1<<18), bootstrapSize) }
 
 // Forget has a node not know what the processor of another one has.
 func Forget(m *Member, name string) {
@@ -33,5 +33,5 @@ func (c closer) Close() { c.close() }
 
 // DefineUnchecked gives the cluster a definition without a look at it.
 func (m *Member) DefineUnchecked(ctx context.Context, v state.VM) error {
-	return m.do(ctx, state.Change{Define: &v})
+	return m.propose(ctx, state.Change{Define: &v})
 }

@@ -47,7 +47,7 @@ func TestSourceDiesDuringCopy(t *testing.T) {
 		here, there := net.Pipe()
 		go func() { _ = to.Node.Migrations.Receive(there) }()
 		var o migration.Options
-		o.Last = func(string) error {
+		o.BeforeFreeze = func(string) error {
 			from.cut()
 			time.Sleep(6 * time.Second)
 			require.Same(t, to, owner(t, "web", all...), "the failover does not wait for the connection")
@@ -267,7 +267,7 @@ func TestMigrateWithoutLease(t *testing.T) {
 		defer cutAll(all...)
 		to := other(all, from)
 		var o migration.Options
-		o.Last = func(string) error {
+		o.BeforeFreeze = func(string) error {
 			for range 2 { // the cluster's next renewal can fall into one of these rounds
 				from.Node.HA.Lease(from.vm("web"), time.Now())
 				from.vm("web").Terminal().Type([]byte("x")) // a halted vCPU looks at its deadline when it wakes

@@ -13,64 +13,64 @@ import (
 )
 
 const (
-	// againTime is between two attempts to have a VM that this node cannot have.
-	againTime = 10 * time.Second
+	// runRetryInterval is the time between two attempts to add a VM that this node has failed to add.
+	runRetryInterval = 10 * time.Second
 )
 
-// host is the node as the cluster uses it.
+// host adapts the node to agent.Host and san.Guard.
 type host struct {
-	node *node.Node
-	off  func(vm string, epoch uint64, why error) // it has turned itself off, or cannot be started
-	view func(func(*state.State))                 // is not called if the node knows no state
-	self string
-	cpu  func() *cpuid.Baseline
+	node    *node.Node
+	release func(vm string, epoch uint64, why error) // the guest has powered off, or cannot be started
+	view    func(func(*state.State))                 // skips the function if the node has no cluster state
+	self    string
+	cpu     func() *cpuid.Baseline
 
 	mu      sync.Mutex
-	vms     map[string]*guest
+	vms     map[string]*haVM
 	refused map[string]*refusal
 }
 
 var _ agent.Host = (*host)(nil)
 
-// guest is a VM that the cluster has given to this node.
-type guest struct {
-	op     oplock.Mutex // one of Fence, Run and Halt at a time, also those that are tried again
-	halted bool         // op guards it
-	ran    uint64       // likewise: the epoch of the last Run
-	// unfenced is when Fence began to fail; zero if it has not. op guards it.
-	unfenced time.Time
-	evicted  error  // op guards it: why the next Run must turn the VM off
-	given    uint64 // op guards it: the epoch in which the cluster was told that it can give the VM away
+// haVM is a VM that the cluster has assigned to this node.
+type haVM struct {
+	op       oplock.Mutex // serializes Fence, Run and Halt, including retries
+	halted   bool         // op guards it
+	ranEpoch uint64       // op guards it: the epoch of the last Run
+	// unfencedSince is when Fence began to fail; zero if it has not. op guards it.
+	unfencedSince time.Time
+	evicted       error  // op guards it: why the next Run must turn the VM off
+	releasedEpoch uint64 // op guards it: the epoch in which the VM was released to the cluster
 
 	// These change under both op and the host's mutex.
 	vm    *vm.VM // nil until the node has it
 	epoch uint64
 
 	// The host's mutex guards the rest.
-	until time.Time
-	text  string // the definition that it was given last
+	until      time.Time
+	definition string // the last one passed to the node
 }
 
 func newHost(n *node.Node, self string, off func(string, uint64, error), view func(func(*state.State)), cpu func() *cpuid.Baseline) *host {
-	h := &host{node: n, self: self, off: off, view: view, cpu: cpu, vms: map[string]*guest{}, refused: map[string]*refusal{}}
+	h := &host{node: n, self: self, release: off, view: view, cpu: cpu, vms: map[string]*haVM{}, refused: map[string]*refusal{}}
 	n.SAN.SetGuard(h)
 	return h
 }
 
-// guest finds a VM, or notes a new one.
-func (h *host) guest(name string) *guest {
+// lookup finds or adds a VM. The caller holds mu.
+func (h *host) lookup(name string) *haVM {
 	g := h.vms[name]
 	if g == nil {
-		g = &guest{}
+		g = &haVM{}
 		h.vms[name] = g
 	}
 	return g
 }
 
-// enter begins an operation in the epoch of a definition.
-func (h *host) enter(v *state.VM) *guest {
+// lockVM returns a VM with op locked, and sets its epoch to that of v.
+func (h *host) lockVM(v *state.VM) *haVM {
 	h.mu.Lock()
-	g := h.guest(v.Name)
+	g := h.lookup(v.Name)
 	h.mu.Unlock()
 	g.op.Lock()
 	h.mu.Lock()
@@ -81,26 +81,26 @@ func (h *host) enter(v *state.VM) *guest {
 
 // Run implements agent.Host.
 func (h *host) Run(v *state.VM) {
-	g := h.enter(v)
+	g := h.lockVM(v)
 	defer g.op.Unlock()
 	h.run(g, v)
 }
 
-// run lets a VM run here, unless the cluster was told that it does not. The caller holds op.
-func (h *host) run(g *guest, v *state.VM) {
-	if g.halted || g.given == v.Epoch {
+// run starts or resumes a VM, unless it was halted or released in this epoch. The caller holds op.
+func (h *host) run(g *haVM, v *state.VM) {
+	if g.halted || g.releasedEpoch == v.Epoch {
 		return
 	}
-	g.ran = v.Epoch
+	g.ranEpoch = v.Epoch
 	if g.evicted != nil {
-		h.turnOff(v.Name, g, g.evicted)
+		h.destroyAndRelease(v.Name, g, g.evicted)
 		return
 	}
 	if g.vm == nil {
 		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(), func(why error) { h.ended(v.Name, g, why) })
 		if err != nil {
 			h.node.Log.Errorf("VM %s: the cluster wants it to run here, and this node cannot have it: %v", v.Name, err)
-			time.AfterFunc(againTime, func() { h.again(g, v) })
+			time.AfterFunc(runRetryInterval, func() { h.retryRun(g, v) })
 			h.refuse(v.Name, g, err)
 			return
 		}
@@ -112,8 +112,8 @@ func (h *host) run(g *guest, v *state.VM) {
 	h.node.HA.Run(g.vm)
 }
 
-// again is Run unless something else was decided since.
-func (h *host) again(g *guest, v *state.VM) {
+// retryRun repeats run, unless the epoch has changed.
+func (h *host) retryRun(g *haVM, v *state.VM) {
 	g.op.Lock()
 	defer g.op.Unlock()
 	if g.epoch == v.Epoch {
@@ -121,43 +121,43 @@ func (h *host) again(g *guest, v *state.VM) {
 	}
 }
 
-// ended is told that a VM has turned itself off, or why it cannot be started.
-func (h *host) ended(name string, g *guest, why error) {
+// ended is called when a guest has powered off, or with the reason why it cannot be started.
+func (h *host) ended(name string, g *haVM, why error) {
 	if why != nil {
 		h.refuse(name, g, why)
 		return
 	}
-	h.giveUp(name, g, nil)
+	h.releaseIfStopped(name, g, nil)
 }
 
-// giveUp tells the cluster that it can give a VM away, or that it is off if there is no reason.
-// The cluster waits for no lease then, so the VM must not run here again in this epoch. One that
-// was started meanwhile stays.
-func (h *host) giveUp(name string, g *guest, why error) {
+// releaseIfStopped releases a VM to the cluster: for failover if why is set, otherwise as powered off. The
+// cluster then waits for no lease, so the VM must not run here again in this epoch. A VM that was
+// started meanwhile stays.
+func (h *host) releaseIfStopped(name string, g *haVM, why error) {
 	g.op.Lock()
 	defer g.op.Unlock()
-	if g.halted || g.given == g.epoch || g.vm != nil && !h.node.HA.GiveUp(g.vm) {
+	if g.halted || g.releasedEpoch == g.epoch || g.vm != nil && !h.node.HA.GiveUp(g.vm) {
 		return
 	}
-	h.giveBack(name, g, why)
+	h.releaseLocked(name, g, why)
 }
 
-// giveBack returns a VM that the node no longer has to the cluster. The caller holds op.
-func (h *host) giveBack(name string, g *guest, why error) {
+// releaseLocked returns a VM that the node no longer has to the cluster. The caller holds op.
+func (h *host) releaseLocked(name string, g *haVM, why error) {
 	h.forget(g)
-	g.given = g.epoch
-	h.off(name, g.epoch, why)
+	g.releasedEpoch = g.epoch
+	h.release(name, g.epoch, why)
 }
 
 // forget notes that the node no longer has a VM. The caller holds op.
-func (h *host) forget(g *guest) {
+func (h *host) forget(g *haVM) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	g.vm, g.text, g.evicted = nil, "", nil
+	g.vm, g.definition, g.evicted = nil, "", nil
 }
 
-// evict turns off a VM that cannot use its storage here, so that another node starts it.
-// One that is between two epochs is turned off by Run, since the cluster would ignore it now.
+// evict turns off a VM that cannot use its storage here, so that it fails over. A VM between two
+// epochs is turned off by Run, since the cluster would ignore the release now.
 func (h *host) evict(name string, why error) {
 	h.mu.Lock()
 	g := h.vms[name]
@@ -169,18 +169,18 @@ func (h *host) evict(name string, why error) {
 	defer g.op.Unlock()
 	switch {
 	case g.halted || g.vm == nil:
-	case g.ran != g.epoch:
+	case g.ranEpoch != g.epoch:
 		g.evicted = why
 	default:
-		h.turnOff(name, g, why)
+		h.destroyAndRelease(name, g, why)
 	}
 }
 
-// turnOff ends a VM and gives it back to the cluster. The caller holds op.
-func (h *host) turnOff(name string, g *guest, why error) {
+// destroyAndRelease destroys a VM and releases it to the cluster. The caller holds op.
+func (h *host) destroyAndRelease(name string, g *haVM, why error) {
 	h.node.Log.Errorf("VM %s: is turned off here, to start on another node: %v", name, why)
 	h.node.HA.Destroy(g.vm)
-	h.giveBack(name, g, why)
+	h.releaseLocked(name, g, why)
 }
 
 // Halt implements agent.Host.
@@ -197,20 +197,20 @@ func (h *host) Halt(name string) {
 	if g.vm != nil {
 		h.node.HA.Destroy(g.vm)
 	}
-	h.node.HA.CancelIncoming(name, g.epoch) // one that was committed, and halted before it ran
+	h.node.HA.CancelIncoming(name, g.epoch) // a migration that was committed, and halted before the VM ran
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.vms, name)
 }
 
-// amend gives a VM that is here the definition that the cluster has now.
-func (h *host) amend(name, definition string) {
+// redefine gives a VM on this node the cluster's current definition.
+func (h *host) redefine(name, definition string) {
 	h.mu.Lock()
 	var vm *vm.VM
-	if g := h.vms[name]; g != nil && g.text != definition {
+	if g := h.vms[name]; g != nil && g.definition != definition {
 		vm = g.vm
 		if vm != nil {
-			g.text = definition
+			g.definition = definition
 		}
 	}
 	h.mu.Unlock()
@@ -226,14 +226,14 @@ func (h *host) amend(name, definition string) {
 func (h *host) RunUntil(name string, t time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	g := h.guest(name)
+	g := h.lookup(name)
 	g.until = t
 	if g.vm != nil {
 		h.node.HA.Lease(g.vm, t)
 	}
 }
 
-// close ends what the cluster has here.
+// close halts all HA VMs on this node.
 func (h *host) close() {
 	h.mu.Lock()
 	var names []string

@@ -5,20 +5,20 @@ import (
 	"ringo/cluster/agent/heartbeat"
 )
 
-// Link is an address of another member, as this node finds it.
+// Link is the measured state of one address of another member.
 type Link struct {
 	heartbeat.Link
-	Network string // by which packets go there
+	Network string // the network that routes to it
 }
 
-// Links are those to all other members; nil if the node is in no cluster or does not measure
-// them.
+// Links returns the links to all other members; nil if the node is in no cluster or does not
+// measure them.
 func (m *Member) Links() (all []Link) {
 	s := m.session()
-	if s == nil || s.beats == nil {
+	if s == nil || s.heartbeats == nil {
 		return nil
 	}
-	for _, l := range s.beats.Links() {
+	for _, l := range s.heartbeats.Links() {
 		all = append(all, s.link(l))
 	}
 	return all
@@ -28,28 +28,28 @@ func (s *session) link(l heartbeat.Link) Link {
 	return Link{l, s.m.c.Node.Networks.NetworkTo(bundle.RoleHeartbeat, s.book.Dialable(l.Address))}
 }
 
-// measure begins to exchange heartbeats. The cluster does without them.
-func (s *session) measure() {
+// startHeartbeats begins to exchange heartbeats. The cluster works without them.
+func (s *session) startHeartbeats() {
 	socket, err := s.m.c.Packets()
 	if err != nil {
 		s.m.c.Node.Log.Warnf("cluster %s: the links to other nodes are not measured: %v", s.name(), err)
 		return
 	}
-	s.beats = heartbeat.Start(heartbeat.Config{Socket: socket, Resolve: s.book.Resolve, Changed: s.changed})
+	s.heartbeats = heartbeat.Start(heartbeat.Config{Socket: socket, Resolve: s.book.Resolve, Changed: s.logLinkChange})
 }
 
-// greet has the links to all that are members now measured.
-func (s *session) greet() {
-	if s.beats == nil {
+// updateHeartbeatPeers has the links to all current members measured.
+func (s *session) updateHeartbeatPeers() {
+	if s.heartbeats == nil {
 		return
 	}
-	for _, name := range s.beats.Know(s.book.Others(s.m.c.Keys.Name)) {
-		s.links.Greet(name)
+	for _, name := range s.heartbeats.SetPeers(s.book.Others(s.m.c.Keys.Name)) {
+		s.links.Connect(name)
 	}
 }
 
-// changed tells people of a link that is lost or comes back.
-func (s *session) changed(l heartbeat.Link) {
+// logLinkChange logs that a link is lost or has recovered.
+func (s *session) logLinkChange(l heartbeat.Link) {
 	log, at := s.m.c.Node.Log, l.Address
 	if network := s.link(l).Network; network != "" {
 		at += " on network " + network

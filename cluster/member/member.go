@@ -25,7 +25,7 @@ import (
 // Port is where members of a cluster talk to each other.
 const Port = 7443
 
-// Config says whose part it is. What is left out is the node's own.
+// Config holds the dependencies of a Member. Functions that are nil default to those of Node.
 type Config struct {
 	Node *node.Node
 	Keys *keys.Node
@@ -35,9 +35,9 @@ type Config struct {
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
 	// Packets opens the port for heartbeats. It may fail: then links are not measured.
 	Packets func() (heartbeat.Socket, error)
-	Place   func() state.Place // where this node is reached now
-	// Unit opens a unit of a SAN.
-	Unit func(name string) (d block.Shared, free func() error, err error)
+	Place   func() state.Place // this node's current addresses
+	// OpenLUN opens a LUN of a SAN.
+	OpenLUN func(name string) (d block.Shared, free func() error, err error)
 	// Drift is that of agent.Config.
 	Drift float64
 }
@@ -45,24 +45,24 @@ type Config struct {
 var (
 	// ErrNone says that the node is in no cluster.
 	ErrNone = errors.New("this node is in no cluster")
-	// ErrMember says that it is in one.
+	// ErrMember says that the node is in a cluster already.
 	ErrMember = errors.New("this node is in a cluster already")
 	// ErrSilent says that the cluster has not answered in time.
 	ErrSilent = errors.New("the cluster does not answer")
 )
 
-// Member is a node's part in its cluster, if it has one. Any goroutine may use it.
+// Member is a node's membership in a cluster, if it has one. Any goroutine may use it.
 type Member struct {
 	c Config
 
-	change oplock.Mutex // one creation, joining or leaving at a time
-	mu     sync.Mutex
-	now    *session
-	failed error // why the node did not go on in its cluster when it started
+	change  oplock.Mutex // serializes Create, Join, Leave and Close
+	mu      sync.Mutex
+	current *session
+	failed  error // why the node could not resume its membership at start
 }
 
-// New finds the cluster in which the node was, and goes on there. An error says why it
-// does not; the Member can be used all the same.
+// New resumes the node's membership, if it has one. An error says why it could not; the Member can
+// be used all the same.
 func New(c Config) (*Member, error) {
 	n := c.Node
 	if c.Listen == nil {
@@ -87,8 +87,8 @@ func New(c Config) (*Member, error) {
 			return p
 		}
 	}
-	if c.Unit == nil {
-		c.Unit = n.SAN.OpenShared
+	if c.OpenLUN == nil {
+		c.OpenLUN = n.SAN.OpenShared
 	}
 	m := &Member{c: c}
 	n.OnClose(m.Close)
@@ -97,7 +97,7 @@ func New(c Config) (*Member, error) {
 }
 
 func (m *Member) resume() error {
-	x, err := findPlace(m.c.Node)
+	x, err := findLogVolume(m.c.Node)
 	if x == nil || err != nil {
 		return err
 	}
@@ -107,55 +107,56 @@ func (m *Member) resume() error {
 	}
 	j, err := journal.Open(x.log)
 	if errors.Is(err, journal.ErrDamaged) || errors.Is(err, journal.ErrNone) {
-		// The node does not know any more whom it has voted for. It joins again as another one.
+		// The node has lost its Raft vote, so it rejoins under a new ID.
 		m.c.Node.Log.Errorf("cluster %s: %v; the node joins it anew", k.Name, err)
 		j, err = journal.Create(x.log)
 	}
 	if err != nil {
 		return errors.Join(err, x.close())
 	}
-	if err := m.begin(x, k, j); err != nil {
+	if err := m.startSession(x, k, j); err != nil {
 		return errors.Join(err, x.close())
 	}
 	return nil
 }
 
-// begin takes part with what is on the disk. After an error the place is the caller's still.
-func (m *Member) begin(x *place, k *known, j *journal.Journal) error {
+// startSession starts a session from the content of the log volume. After an error the caller still owns
+// the volume.
+func (m *Member) startSession(x *logVolume, k *bootstrap, j *journal.Journal) error {
 	s, err := newSession(m, x, k, j)
 	if err != nil {
 		return err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.now, m.failed = s, nil
+	m.current, m.failed = s, nil
 	return nil
 }
 
 func (m *Member) session() *session {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.now
+	return m.current
 }
 
-// Close ends the node's part until its next start. VMs of the cluster that run here stand
-// still when their lease ends.
+// Close stops the membership until the node's next start. HA VMs that run here freeze when the
+// lease expires.
 func (m *Member) Close() {
 	m.change.Lock()
 	defer m.change.Unlock()
-	if s := m.take(); s != nil {
+	if s := m.takeSession(); s != nil {
 		s.close()
-		if err := s.place.close(); err != nil {
+		if err := s.volume.close(); err != nil {
 			m.c.Node.Log.Errorf("the cluster's log: %v", err)
 		}
 	}
 }
 
-func (m *Member) take() *session {
+func (m *Member) takeSession() *session {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := m.now
-	m.now = nil
+	s := m.current
+	m.current = nil
 	return s
 }
 
@@ -173,11 +174,11 @@ func (m *Member) Create(name string) error {
 	}
 	first := state.New(m.self())
 	first.ID, first.Name = rand.Uint64()|1, name
-	x, err := makePlace(m.c.Node)
+	x, err := createLogVolume(m.c.Node)
 	if err != nil {
 		return err
 	}
-	k := &known{Cluster: first.ID, Name: name, Members: map[string][]string{m.c.Keys.Name: m.c.Place().Addresses}}
+	k := &bootstrap{Cluster: first.ID, Name: name, Members: map[string][]string{m.c.Keys.Name: m.c.Place().Addresses}}
 	j, err := journal.Create(x.log)
 	if err == nil {
 		err = j.Append(core.CreateFrom(first).Write())
@@ -186,7 +187,7 @@ func (m *Member) Create(name string) error {
 		err = x.save(k)
 	}
 	if err == nil {
-		err = m.begin(x, k, j)
+		err = m.startSession(x, k, j)
 	}
 	if err != nil {
 		return errors.Join(err, x.remove())
@@ -195,22 +196,22 @@ func (m *Member) Create(name string) error {
 	return nil
 }
 
-// Invitation is what a node must know to join a cluster.
+// Invitation holds the data that a node needs to join a cluster.
 type Invitation struct {
 	Cluster uint64
 	Name    string
 	Members map[string][]string // addresses by name
 }
 
-// Invite lets a node or a witness become a member, or be one again that has lost its disk.
+// Invite admits a node or a witness as a member, or readmits one that has lost its disk.
 func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, error) {
 	s := m.session()
 	if s == nil {
 		return nil, ErrNone
 	}
-	err := s.agent.Do(ctx, state.Change{Admit: &who})
+	err := s.agent.Propose(ctx, state.Change{AddMember: &who})
 	if errors.Is(err, state.ErrExists) {
-		err = s.agent.Do(ctx, state.Change{Locate: &state.Locate{Name: who.Name, Place: who.Place}})
+		err = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: who.Name, Place: who.Place}})
 	}
 	if err != nil {
 		return nil, err
@@ -225,9 +226,9 @@ func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, err
 	return i, err
 }
 
-// joinTime is how long a node waits for its place. One of its name that was lost must be
-// over first.
-const joinTime = 20 * time.Second
+// joinTimeout is how long a joining node waits for its Raft ID. The lease of a lost node of the same
+// name must expire first.
+const joinTimeout = 20 * time.Second
 
 // Join makes the node a member of a cluster that has invited it.
 func (m *Member) Join(ctx context.Context, i *Invitation) error {
@@ -236,36 +237,36 @@ func (m *Member) Join(ctx context.Context, i *Invitation) error {
 	if m.session() != nil {
 		return ErrMember
 	}
-	x, err := makePlace(m.c.Node)
+	x, err := createLogVolume(m.c.Node)
 	if err != nil {
 		return err
 	}
-	k := &known{Cluster: i.Cluster, Name: i.Name, Members: maps.Clone(i.Members)}
+	k := &bootstrap{Cluster: i.Cluster, Name: i.Name, Members: maps.Clone(i.Members)}
 	j, err := journal.Create(x.log)
 	if err == nil {
 		err = x.save(k)
 	}
 	if err == nil {
-		err = m.begin(x, k, j)
+		err = m.startSession(x, k, j)
 	}
 	if err != nil {
 		return errors.Join(err, x.remove())
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinTime)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	s := m.session()
-	if err := s.settle(ctx); err != nil {
-		m.take()
+	if err := s.waitJoined(ctx); err != nil {
+		m.takeSession()
 		s.close()
 		return errors.Join(err, x.remove())
 	}
-	s.offer(ctx, nil) // else attend does
+	s.reportProcessor(ctx, nil) // syncLoop retries
 	m.c.Node.Log.Infof("cluster %s: this node has joined", i.Name)
 	return nil
 }
 
-// Leave ends the node's membership. It must have no VMs of the cluster. With force it forgets
-// a cluster that does not answer; if that is still there, it has lost this node.
+// Leave ends the node's membership. The node must own no HA VMs. With force it forgets a cluster
+// that does not answer; if that cluster still exists, it sees the node as lost.
 func (m *Member) Leave(ctx context.Context, force bool) error {
 	m.change.Lock()
 	defer m.change.Unlock()
@@ -273,13 +274,13 @@ func (m *Member) Leave(ctx context.Context, force bool) error {
 	if s == nil {
 		return ErrNone
 	}
-	if err := s.dismiss(ctx); err != nil && !(force && errors.Is(err, context.DeadlineExceeded)) {
+	if err := s.leave(ctx); err != nil && !(force && errors.Is(err, context.DeadlineExceeded)) {
 		return err
 	}
-	m.take()
+	m.takeSession()
 	s.close()
 	m.c.Node.Log.Infof("cluster %s: this node has left", s.name())
-	return s.place.remove()
+	return s.volume.remove()
 }
 
 // Remove ends the membership of another node that does not answer.
@@ -291,5 +292,5 @@ func (m *Member) Remove(ctx context.Context, name string) error {
 	if name == m.c.Keys.Name {
 		return fmt.Errorf("%w: it leaves by itself", ErrMember)
 	}
-	return s.strike(ctx, name)
+	return s.removeMember(ctx, name)
 }

@@ -103,7 +103,7 @@ func (m *machine) begin() {
 			return m.rack.udp.Listen(m.at()), nil
 		},
 		Place: func() state.Place { return state.Place{Addresses: []string{m.at().IP.String()}, API: []string{m.name}} },
-		Unit: func(name string) (block.Shared, func() error, error) {
+		OpenLUN: func(name string) (block.Shared, func() error, error) {
 			if m.rack.tie == nil || name != "array/2" {
 				return nil, nil, errdefs.ErrNoDevice
 			}

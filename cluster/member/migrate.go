@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// commitTime is how long a VM may stand still until the cluster has decided where it is.
-	commitTime = 5 * time.Second
-	// voidTime is how long whoever asked for the move waits until the node knows that it has
-	// kept a VM for which that took too long.
-	voidTime = 30 * time.Second
+	// commitTimeout is how long a frozen VM waits for the commit of its migration.
+	commitTimeout = 5 * time.Second
+	// abortTimeout is how long the caller of Migrate then waits for the abort to be committed.
+	abortTimeout = 30 * time.Second
 )
 
-// ErrOpen says that a VM stands still until most members are there to decide where it is.
-var ErrOpen = errors.New("the cluster has not decided yet where the VM goes on; it stands still until most members are there")
+// ErrInDoubt says that a migration is in doubt: the VM stays frozen until a quorum decides where it
+// runs.
+var ErrInDoubt = errors.New("the cluster has not decided yet where the VM goes on; it stands still until most members are there")
 
-// Migrate moves a running VM of the cluster from this node to another member.
+// Migrate live-migrates a running HA VM from this node to another member.
 func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Dialer, o migration.Options) error {
 	s := m.session()
 	if s == nil {
@@ -40,39 +40,39 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 		return fmt.Errorf("VM %s: %w on %s", name, state.ErrExists, to)
 	}
 	o.To = to
-	return m.c.Node.Migrations.MigrateHA(ctx, name, v.Epoch, open, o, func(ctx context.Context, why error) error { return s.commit(ctx, v, to, why) })
+	return m.c.Node.Migrations.MigrateHA(ctx, name, v.Epoch, open, o, func(ctx context.Context, why error) error { return s.commitMigration(ctx, v, to, why) })
 }
 
-// commit gives a VM that stands still to another member, unless an error says that this does
-// not have it. After an error it is this node's still, or will be: the cluster lets it go on.
-func (s *session) commit(ctx context.Context, v *state.VM, to string, err error) error {
+// commitMigration hands a frozen VM over to another member, unless err says that the destination lacks its
+// state. After an error the VM is this node's, or will be: the cluster resumes it.
+func (s *session) commitMigration(ctx context.Context, v *state.VM, to string, err error) error {
 	if err == nil {
-		short, cancel := context.WithTimeout(ctx, commitTime)
+		short, cancel := context.WithTimeout(ctx, commitTimeout)
 		defer cancel()
-		if err = s.agent.Commit(short, v.Name, v.Epoch, to); err == nil {
+		if err = s.agent.CommitMigration(short, v.Name, v.Epoch, to); err == nil {
 			return nil
 		}
 	}
-	// It may be decided all the same, now or later. Only another decision makes that void.
+	// The commit may still be applied, now or later. Only another log entry voids it.
 	kept := make(chan error, 1)
-	s.work.Go(func() { kept <- s.keep(v) })
+	s.work.Go(func() { kept <- s.abortMigration(v) })
 	select {
 	case no := <-kept:
 		if now := s.m.VM(v.Name); errors.Is(no, state.ErrStale) && now != nil && now.Owner == to {
 			return nil
 		}
 		return err
-	case <-time.After(voidTime):
-		return ErrOpen
+	case <-time.After(abortTimeout):
+		return ErrInDoubt
 	}
 }
 
-// keep has the cluster decide that a VM goes on here, unless something else was decided
-// before. It tries until there is an answer.
-func (s *session) keep(v *state.VM) error {
+// abortMigration commits the VM to this node, unless another entry came first. It retries until there is an
+// answer.
+func (s *session) abortMigration(v *state.VM) error {
 	for {
-		ctx, cancel := context.WithTimeout(context.Background(), commitTime)
-		err := s.agent.Commit(ctx, v.Name, v.Epoch, s.m.Self())
+		ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
+		err := s.agent.CommitMigration(ctx, v.Name, v.Epoch, s.m.Self())
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			return err
@@ -80,9 +80,9 @@ func (s *session) keep(v *state.VM) error {
 	}
 }
 
-// dropArrivals cancels the live migrations to this node that the cluster has overtaken. The core
+// cancelStaleIncoming cancels the live migrations to this node that the cluster has overtaken. The core
 // halts only VMs that it has begun to start, which it does not without a lease.
-func (s *session) dropArrivals() {
+func (s *session) cancelStaleIncoming() {
 	n, before := s.m.c.Node, map[string]uint64{}
 	vms := n.VMs.List()
 	s.host.view(func(st *state.State) {
@@ -101,13 +101,13 @@ func (s *session) dropArrivals() {
 	}
 }
 
-// Has implements node.Cluster.
+// Has reports whether the cluster has a VM of that name.
 func (s *session) Has(vm string) (has bool) {
 	s.host.view(func(st *state.State) { has = st.VMs[vm] != nil })
 	return has
 }
 
-// Decided implements node.Cluster.
+// Decided waits until a VM has left an epoch, and reports whether it went from there to this node.
 func (s *session) Decided(vm string, epoch uint64) bool {
 	for {
 		known, here := false, false

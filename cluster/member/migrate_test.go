@@ -210,7 +210,7 @@ func TestMigrateWithoutMost(t *testing.T) {
 			}}, err
 		}
 		err := at.Migrate(t.Context(), "web", to.name, line, migration.Options{})
-		require.ErrorIs(t, err, member.ErrOpen)
+		require.ErrorIs(t, err, member.ErrInDoubt)
 		require.Nil(t, owner(t, "web", all...))
 		third.boot()
 		time.Sleep(20 * time.Second)

@@ -12,10 +12,10 @@ import (
 // is a problem. Both happen for a moment whenever a node starts.
 const graceTime = 20 * time.Second
 
-// Problems lists what is wrong with this node's part in its cluster.
+// Problems lists the faults of this node's membership, such as a lost quorum.
 func (m *Member) Problems() (all []health.Problem) {
 	m.mu.Lock()
-	s, failed := m.now, m.failed
+	s, failed := m.current, m.failed
 	m.mu.Unlock()
 	switch {
 	case s == nil && failed != nil:
@@ -48,19 +48,19 @@ func (s *session) observe(leased bool, quorumDisk string, disarmed bool) {
 	switch {
 	case !disarmed:
 		if s.disarmed != "" {
-			log.Infof("cluster %s: the quorum disk %s is no longer a problem", s.known.Name, quorumDisk)
+			log.Infof("cluster %s: the quorum disk %s is no longer a problem", s.bootstrap.Name, quorumDisk)
 		}
 		s.disarmed, s.armedAt = "", time.Now()
 	case s.disarmed == "" && time.Since(s.armedAt) >= graceTime:
 		s.disarmed = fmt.Sprintf("the quorum disk %s is not armed: if the other node is lost, the VMs of the cluster stop on this one too", quorumDisk)
-		if s.tieErr != nil {
-			s.disarmed += ": " + s.tieErr.Error()
+		if s.quorumDiskErr != nil {
+			s.disarmed += ": " + s.quorumDiskErr.Error()
 		}
-		log.Errorf("cluster %s: %s", s.known.Name, s.disarmed)
+		log.Errorf("cluster %s: %s", s.bootstrap.Name, s.disarmed)
 	}
 }
 
-// Sound reports whether nothing is wrong with the node's membership, if it has one.
-func (m *Member) Sound() bool {
+// Healthy reports whether nothing is wrong with the node's membership, if it has one.
+func (m *Member) Healthy() bool {
 	return !slices.ContainsFunc(m.Problems(), func(p health.Problem) bool { return p.Kind == health.Membership })
 }

@@ -11,19 +11,19 @@ import (
 	"ringo/hv/cpuid"
 )
 
-// Processors are those of a cluster's nodes.
+// Processors describes the CPUs of a cluster's nodes.
 type Processors struct {
-	// Common is what guests of the cluster see when they are started now; nil: the processor
-	// of their node, as long as there are nodes in Silent.
+	// Common is the CPU baseline of HA VMs that start now. It is nil while any node has not
+	// reported its CPU; a guest then sees the CPU of its node.
 	Common *cpuid.Baseline
-	// Offers are what each node can present, by name.
+	// Offers holds the CPU model that each node offers, by name.
 	Offers map[string]cpuid.Baseline
-	// Silent are nodes that do not say so, since their version of Ringo is too old.
-	Silent []string
+	// Unreported are the nodes whose version of Ringo is too old to report a CPU model.
+	Unreported []string
 }
 
-// Offer is what this node's processor can present to guests that move; nil if it cannot
-// present any baseline.
+// Offer returns the CPU model that this node offers to migratable guests; nil if it cannot present
+// any baseline.
 func (m *Member) Offer() *state.Processor {
 	b, err := m.c.Node.VMs.Offer()
 	if err != nil {
@@ -33,7 +33,7 @@ func (m *Member) Offer() *state.Processor {
 	return &state.Processor{Vendor: string(b.Vendor), PhysAddrBits: b.PhysAddrBits, Features: b.Features}
 }
 
-// Processors are those of the nodes of the cluster, as far as this one knows.
+// Processors returns the CPUs of the cluster's nodes, as far as this node knows.
 func (m *Member) Processors() Processors {
 	if s := m.session(); s != nil {
 		return s.processors()
@@ -51,30 +51,30 @@ func (s *session) processors() Processors {
 		for _, name := range v.Names() {
 			m := v.Members[name]
 			switch x := m.Processor; {
-			case m.Witness || m.ID == 0: // it runs nothing, or has not come yet
+			case m.Witness || m.ID == 0: // it runs no VMs, or has not joined yet
 			case x == nil:
-				p.Silent = append(p.Silent, name)
+				p.Unreported = append(p.Unreported, name)
 			default:
 				p.Offers[name] = cpuid.Baseline{Vendor: cpuid.Vendor(x.Vendor), PhysAddrBits: x.PhysAddrBits, Features: x.Features}
 				all = append(all, p.Offers[name])
 			}
 		}
 	})
-	if len(all) > 0 && len(p.Silent) == 0 {
+	if len(all) > 0 && len(p.Unreported) == 0 {
 		c := cpuid.Common(all)
 		p.Common = &c
 	}
 	return p
 }
 
-// starts are those of all members: random numbers by name.
-type starts map[string]uint64
+// bootIDs maps each member to its state.Member.Boot.
+type bootIDs map[string]uint64
 
-// offer tells the cluster what this node's processor can present, if it does not know, and
-// again after each start of a member: an earlier version may have forgotten it there. It
-// gives the starts after which that was told.
-func (s *session) offer(life context.Context, told starts) starts {
-	now, known := starts{}, (*state.Processor)(nil)
+// reportProcessor reports this node's CPU model if the cluster state lacks it, and again after each start of
+// a member, where an earlier version may have dropped it. It returns the boot IDs at the last
+// successful report.
+func (s *session) reportProcessor(sessionCtx context.Context, reported bootIDs) bootIDs {
+	now, known := bootIDs{}, (*state.Processor)(nil)
 	_ = s.agent.View(func(v agent.View) {
 		if v.State == nil {
 			return
@@ -86,13 +86,13 @@ func (s *session) offer(life context.Context, told starts) starts {
 			known = m.Processor
 		}
 	})
-	if s.cpu == nil || len(now) == 0 || reflect.DeepEqual(s.cpu, known) && maps.Equal(now, told) {
-		return told
+	if s.cpu == nil || len(now) == 0 || reflect.DeepEqual(s.cpu, known) && maps.Equal(now, reported) {
+		return reported
 	}
-	ctx, cancel := context.WithTimeout(life, 5*time.Second)
+	ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
 	defer cancel()
-	if s.agent.Do(ctx, state.Change{Offer: &state.Offer{Name: s.m.Self(), Processor: *s.cpu}}) != nil {
-		return told // it is tried again
+	if s.agent.Propose(ctx, state.Change{SetProcessor: &state.SetProcessor{Name: s.m.Self(), Processor: *s.cpu}}) != nil {
+		return reported // it is tried again
 	}
 	return now
 }

@@ -113,7 +113,7 @@ func TestAnEarlierVersion(t *testing.T) {
 
 		time.Sleep(5 * time.Second)
 		member.Forget(b.Member, "a") // as an earlier version does that sends its state
-		require.Equal(t, []string{"a"}, b.Processors().Silent)
+		require.Equal(t, []string{"a"}, b.Processors().Unreported)
 		require.Nil(t, b.Processors().Common)
 		require.NoError(t, b.Define(t.Context(), state.VM{Name: "web", Definition: web, On: true}))
 		time.Sleep(5 * time.Second)

@@ -3,42 +3,42 @@ package member
 import "time"
 
 const (
-	// firstRefusal is how long a node waits before it says again that it cannot have a VM: a
-	// leader of an earlier version gives it back at once.
-	firstRefusal = 2 * time.Second
-	lastRefusal  = time.Minute
-	// calmRefusal is after how long a refusal is the first again.
-	calmRefusal = 5 * time.Minute
+	// minRefusalDelay is how long a node waits before it refuses a VM again: a leader of an earlier
+	// version assigns it back at once.
+	minRefusalDelay = 2 * time.Second
+	maxRefusalDelay = time.Minute
+	// refusalReset is the time without a refusal after which the delay starts over.
+	refusalReset = 5 * time.Minute
 )
 
-// refusal is that of a VM that this node cannot have.
+// refusal is the backoff for a VM that this node cannot run.
 type refusal struct {
-	of   *guest // that waits to be given up; nil: none does
+	of   *haVM // the VM that waits to be released, or nil
 	at   time.Time
 	wait time.Duration // before the next one
 }
 
-// refuse gives a VM back to the cluster that this node cannot have or start. Until then it is
-// tried here, and stays if that works.
-func (h *host) refuse(name string, g *guest, why error) {
+// refuse releases a VM that this node cannot add or start, after a delay. Until then the start is
+// retried, and the VM stays if it succeeds.
+func (h *host) refuse(name string, g *haVM, why error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.refused[name]
 	switch {
 	case r != nil && r.of == g:
 		return
-	case r == nil || time.Since(r.at) > calmRefusal:
+	case r == nil || time.Since(r.at) > refusalReset:
 		r = &refusal{}
 		h.refused[name] = r
 	}
 	wait := r.wait
-	r.of, r.at, r.wait = g, time.Now().Add(wait), min(max(2*wait, firstRefusal), lastRefusal)
+	r.of, r.at, r.wait = g, time.Now().Add(wait), min(max(2*wait, minRefusalDelay), maxRefusalDelay)
 	time.AfterFunc(wait, func() {
 		h.mu.Lock()
 		if r.of == g {
 			r.of = nil
 		}
 		h.mu.Unlock()
-		h.giveUp(name, g, why)
+		h.releaseIfStopped(name, g, why)
 	})
 }

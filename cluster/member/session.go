@@ -21,35 +21,35 @@ import (
 	"ringo/internal/oplock"
 )
 
-// session is the time in which a node is in a cluster.
+// session is a running membership, from start or join until Close or Leave.
 type session struct {
-	m     *Member
-	place *place
-	agent *agent.Agent
-	links *link.Links
-	beats *heartbeat.Beats // nil: there are none
-	book  *link.Book
-	host  *host
-	cpu   *state.Processor // what this node's offers
-	end   context.CancelFunc
-	work  sync.WaitGroup
+	m          *Member
+	volume     *logVolume
+	agent      *agent.Agent
+	links      *link.Links
+	heartbeats *heartbeat.Service // nil if links are not measured
+	book       *link.AddressBook
+	host       *host
+	cpu        *state.Processor // the model that this node offers
+	cancel     context.CancelFunc
+	work       sync.WaitGroup
 
-	amending oplock.Mutex // so that a VM does not get an older definition after a newer one
+	redefining oplock.Mutex // so that a VM does not get an older definition after a newer one
 
-	mu      sync.Mutex
-	known   *known
-	refused string // why the cluster does not take this node
+	mu        sync.Mutex
+	bootstrap *bootstrap
+	refused   string // why the cluster does not admit this node
 
-	leasedAt time.Time // when the node last had a lease
-	armedAt  time.Time // when the quorum disk was last armed, or not needed
-	disarmed string    // the problem, once it has been unarmed for too long
-	tieErr   error     // of the last access to it
+	leasedAt      time.Time // when the node last had a lease
+	armedAt       time.Time // when the quorum disk was last armed, or not needed
+	disarmed      string    // the problem, once it has been unarmed for too long
+	quorumDiskErr error     // of the last access to it
 
-	tie   tie
-	paths pathWatch
+	quorumDisk quorumDiskHandle
+	paths      pathWatch
 }
 
-func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, error) {
+func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*session, error) {
 	own, err := m.c.Keys.Certificate()
 	if err != nil {
 		return nil, err
@@ -58,14 +58,14 @@ func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, er
 	if err != nil {
 		return nil, err
 	}
-	s := &session{m: m, place: x, known: k, leasedAt: time.Now(), armedAt: time.Now(), cpu: m.Offer(), book: link.NewBook(strconv.Itoa(Port), k.Members)}
+	s := &session{m: m, volume: x, bootstrap: k, leasedAt: time.Now(), armedAt: time.Now(), cpu: m.Offer(), book: link.NewBook(strconv.Itoa(Port), k.Members)}
 	ready := make(chan struct{}) // closed when there is an agent
 	defer close(ready)
 	log := m.c.Node.Log
 	s.host = newHost(m.c.Node, m.Self(), func(vm string, epoch uint64, why error) {
 		<-ready
 		if why != nil {
-			s.agent.Refuse(vm, epoch, brief(why))
+			s.agent.Refuse(vm, epoch, shortReason(why))
 			return
 		}
 		s.agent.Ended(vm, epoch)
@@ -80,61 +80,61 @@ func newSession(m *Member, x *place, k *known, j *journal.Journal) (*session, er
 		<-ready
 		return s.processors().Common
 	})
-	var life context.Context
-	life, s.end = context.WithCancel(context.Background())
-	s.measure()
+	var sessionCtx context.Context
+	sessionCtx, s.cancel = context.WithCancel(context.Background())
+	s.startHeartbeats()
 	c := link.Config{
 		Keys:    link.Keys{Name: m.c.Keys.Name, Certificate: own, Authority: m.c.Keys.Authority, Time: m.c.Keys.Now},
-		Cluster: k.Cluster, Ways: s.book.Ways, Heard: s.book.Heard,
+		Cluster: k.Cluster, Addresses: s.book.Addresses, SawAddress: s.book.SawAddress,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return m.c.Dial(ctx, s.book.Dialable(address))
 		},
 		Receive: func(x *core.Message) {
 			if x.Probe != nil {
-				s.probed(life, x.From, x.Probe)
+				s.handleProbe(sessionCtx, x.From, x.Probe)
 				return
 			}
 			s.agent.Receive(x)
 		},
 		Log: func(format string, args ...any) { log.Warnf("cluster "+k.Name+": "+format, args...) },
 	}
-	if s.beats != nil {
-		c.Met = s.beats.Met
+	if s.heartbeats != nil {
+		c.Connected = s.heartbeats.Connected
 	}
 	s.links = link.New(c)
 	s.agent = agent.New(agent.Config{
 		Core:    core.Options{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members))},
-		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.notice, Record: s.swap, Drift: m.c.Drift,
+		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
 	})
 	m.c.Node.HA.SetCluster(s)
 	s.work.Go(func() { _ = s.links.Serve(listener) })
-	s.work.Go(func() { s.attend(life) })
-	s.work.Go(func() { s.watchPaths(life) })
+	s.work.Go(func() { s.syncLoop(sessionCtx) })
+	s.work.Go(func() { s.watchPaths(sessionCtx) })
 	return s, nil
 }
 
-// close ends all but the place. The VMs that the cluster has here end too.
+// close stops the session and halts its HA VMs. The log volume stays open.
 func (s *session) close() {
-	s.end()
+	s.cancel()
 	s.m.c.Node.HA.SetCluster(nil)
 	s.agent.Close()
 	s.links.Close()
 	s.work.Wait()
-	if s.beats != nil {
-		s.beats.Close()
+	if s.heartbeats != nil {
+		s.heartbeats.Close()
 	}
 	s.host.close()
-	s.tie.close()
+	s.quorumDisk.close()
 }
 
 func (s *session) name() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.known.Name
+	return s.bootstrap.Name
 }
 
-// notice tells people what the cluster has found.
-func (s *session) notice(n core.Notice) {
+// logNotice logs an event of the core.
+func (s *session) logNotice(n core.Notice) {
 	log, format := s.m.c.Node.Log, "cluster "+s.name()+": %v"
 	switch n.Kind {
 	case core.Refused:
@@ -142,7 +142,7 @@ func (s *session) notice(n core.Notice) {
 		s.refused = n.Text
 		s.mu.Unlock()
 		log.Warnf(format, n)
-	case core.Back, core.Resigned, core.Alone:
+	case core.Recovered, core.Rejoining, core.WonTieBreak:
 		log.Infof(format, n)
 	case core.Lost, core.Halted:
 		log.Errorf(format, n)
@@ -151,25 +151,26 @@ func (s *session) notice(n core.Notice) {
 	}
 }
 
-// attend keeps on the disk where the others are, and tells them where this node is.
-func (s *session) attend(life context.Context) {
+// syncLoop runs every second: it saves the other members' addresses, reports this node's addresses,
+// CPU and memory, and applies the cluster state to the quorum disk and the VMs.
+func (s *session) syncLoop(sessionCtx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	var told starts
-	var lent uint64
+	var reported bootIDs
+	var allocatable uint64
 	for {
 		select {
 		case <-tick.C:
-		case <-life.Done():
+		case <-sessionCtx.Done():
 			return
 		}
-		now, own, member, unit := map[string][]string{}, state.Place{}, false, ""
+		now, own, member, lun := map[string][]string{}, state.Place{}, false, ""
 		leased, disarmed := false, false
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {
 				return
 			}
-			unit, leased, disarmed = v.Policy.Unit, v.Leased, v.Disarmed
+			lun, leased, disarmed = v.Policy.QuorumDisk, v.Leased, v.Disarmed
 			for _, m := range v.Members {
 				now[m.Name] = m.Addresses
 			}
@@ -180,41 +181,41 @@ func (s *session) attend(life context.Context) {
 		if err != nil {
 			return
 		}
-		s.observe(leased, unit, disarmed)
+		s.observe(leased, lun, disarmed)
 		if !member {
 			continue
 		}
-		s.remember(now)
-		s.greet()
-		s.openTie(unit)
-		told = s.offer(life, told)
-		lent = s.lend(life, lent)
-		s.amend()
-		s.dropArrivals()
+		s.saveMembers(now)
+		s.updateHeartbeatPeers()
+		s.openQuorumDisk(lun)
+		reported = s.reportProcessor(sessionCtx, reported)
+		allocatable = s.reportAllocatable(sessionCtx, allocatable)
+		s.syncDefinitions()
+		s.cancelStaleIncoming()
 		if at := s.m.c.Place(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {
-			ctx, cancel := context.WithTimeout(life, 5*time.Second)
-			_ = s.agent.Do(ctx, state.Change{Locate: &state.Locate{Name: s.m.c.Keys.Name, Place: at}}) // else the next time
+			ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
+			_ = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: s.m.c.Keys.Name, Place: at}}) // retried on the next tick
 			cancel()
 		}
 	}
 }
 
-func (s *session) remember(members map[string][]string) {
-	if !s.book.Learn(members) {
+func (s *session) saveMembers(members map[string][]string) {
+	if !s.book.Update(members) {
 		return
 	}
 	s.mu.Lock()
-	next := *s.known
+	next := *s.bootstrap
 	next.Members = members
-	s.known = &next
+	s.bootstrap = &next
 	s.mu.Unlock()
-	if err := s.place.save(&next); err != nil {
+	if err := s.volume.save(&next); err != nil {
 		s.m.c.Node.Log.Errorf("cluster %s: where its members are cannot be kept: %v", next.Name, err)
 	}
 }
 
-// settle waits until the cluster has given this node its place.
-func (s *session) settle(ctx context.Context) error {
+// waitJoined waits until the cluster has assigned this node a Raft ID.
+func (s *session) waitJoined(ctx context.Context) error {
 	for {
 		in := false
 		err := s.agent.View(func(v agent.View) {
@@ -236,11 +237,11 @@ func (s *session) settle(ctx context.Context) error {
 	}
 }
 
-// leaveTime is how long a node waits for the leader to confirm that it has left.
-const leaveTime = 10 * time.Second
+// leaveTimeout is how long a node waits for the leader to confirm that it has left.
+const leaveTimeout = 10 * time.Second
 
-// dismiss takes this node out of the cluster, and waits until the others do without it.
-func (s *session) dismiss(ctx context.Context) error {
+// leave removes this node from the cluster, and waits until the quorum no longer needs it.
+func (s *session) leave(ctx context.Context) error {
 	self, alone, used := s.m.c.Keys.Name, false, 0
 	dismissed, out := false, false
 	err := s.agent.View(func(v agent.View) {
@@ -255,20 +256,20 @@ func (s *session) dismiss(ctx context.Context) error {
 	})
 	switch {
 	case err != nil || out:
-		return nil // it takes no part already
+		return nil // it is out of the cluster already
 	case dismissed:
 	case alone && used > 0:
 		return fmt.Errorf("%w: this is the last node, and the cluster has %d VMs; make them the node's own first", state.ErrInUse, used)
 	case alone:
 		return nil
 	default:
-		if err := s.strike(ctx, self); err != nil {
+		if err := s.removeMember(ctx, self); err != nil {
 			return err
 		}
 	}
 	// The core drops its state when the leader says that its vote is no longer needed.
 	// Before that, erasing the log could take the quorum from those that stay.
-	ctx, cancel := context.WithTimeout(ctx, leaveTime)
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	for {
 		gone := false
@@ -283,8 +284,8 @@ func (s *session) dismiss(ctx context.Context) error {
 	}
 }
 
-// strike ends a membership.
-func (s *session) strike(ctx context.Context, name string) error {
+// removeMember proposes the removal of a member.
+func (s *session) removeMember(ctx context.Context, name string) error {
 	var version uint64
 	err := s.agent.View(func(v agent.View) {
 		if v.State != nil && v.Members[name] != nil {
@@ -294,5 +295,5 @@ func (s *session) strike(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return s.agent.Do(ctx, state.Change{Dismiss: &state.Dismiss{Name: name, Version: version}})
+	return s.agent.Propose(ctx, state.Change{RemoveMember: &state.RemoveMember{Name: name, Version: version}})
 }

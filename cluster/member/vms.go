@@ -15,8 +15,8 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// View calls a function with what the node knows of its cluster. The function must not
-// keep or change it. ErrNone says that there is no cluster.
+// View calls f with this node's view of its cluster, which f must not keep or change. It fails if
+// the node is in no cluster.
 func (m *Member) View(f func(agent.View)) error {
 	s := m.session()
 	if s == nil {
@@ -25,13 +25,13 @@ func (m *Member) View(f func(agent.View)) error {
 	return s.agent.View(f)
 }
 
-// Place is where this node is reached.
+// Place returns this node's addresses.
 func (m *Member) Place() state.Place { return m.c.Place() }
 
 // Self is the node's name in the cluster.
 func (m *Member) Self() string { return m.c.Keys.Name }
 
-// VM gives a VM of the cluster; nil if there is none of that name.
+// VM returns a copy of an HA VM; nil if there is none of that name.
 func (m *Member) VM(name string) (vm *state.VM) {
 	_ = m.View(func(v agent.View) {
 		if v.State != nil && v.VMs[name] != nil {
@@ -42,12 +42,12 @@ func (m *Member) VM(name string) (vm *state.VM) {
 	return vm
 }
 
-// lag is how long this node may take to hear of what another one was told a moment ago.
-const lag = time.Second
+// replicationLag is how long this node may take to apply a change that was just made through another.
+const replicationLag = time.Second
 
-// find is VM for a VM that should be there.
+// find is VM for a VM that should exist: it waits up to replicationLag.
 func (m *Member) find(name string) (*state.VM, error) {
-	for end := time.Now().Add(lag); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(replicationLag); ; time.Sleep(20 * time.Millisecond) {
 		if v := m.VM(name); v != nil {
 			return v, nil
 		}
@@ -60,21 +60,20 @@ func (m *Member) find(name string) (*state.VM, error) {
 	}
 }
 
-// Define gives the cluster a VM, or another definition for one that it has. One that is on
-// gets it when it is started anew.
+// Define adds an HA VM or changes its definition. A running VM gets the new one at its next start.
 func (m *Member) Define(ctx context.Context, v state.VM) error {
-	if err := m.judge(&v); err != nil {
+	if err := m.validate(&v); err != nil {
 		return err
 	}
-	err := m.do(ctx, state.Change{Define: &v})
+	err := m.propose(ctx, state.Change{Define: &v})
 	if err == nil {
 		m.Latest(v.Name)
 	}
 	return err
 }
 
-// judge says why a VM cannot be the cluster's, and fills in what follows from its definition.
-func (m *Member) judge(v *state.VM) error {
+// validate checks that a VM can be an HA VM, and fills in the fields that follow from its definition.
+func (m *Member) validate(v *state.VM) error {
 	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
 	if err != nil {
 		return err
@@ -102,8 +101,8 @@ func (m *Member) judge(v *state.VM) error {
 	return nil
 }
 
-// writerOf names who writes to a LUN, by whatever name, beside one VM. Two definitions that
-// are given at the same moment both pass; the reservation then keeps the second VM off.
+// writerOf names a writer of a LUN, under any of its names, other than the VM except. Two
+// concurrent definitions both pass; the reservation then keeps the second VM off.
 func (m *Member) writerOf(lun, except string) string {
 	b := m.c.Node.Config.Bundle()
 	san, number, ok := b.Unit(lun)
@@ -120,7 +119,7 @@ func (m *Member) writerOf(lun, except string) string {
 		if v.State == nil {
 			return
 		}
-		quorumDisk = v.Policy.Unit
+		quorumDisk = v.Policy.QuorumDisk
 		for name, x := range v.VMs {
 			candidates[name] = x.Definition
 		}
@@ -140,18 +139,18 @@ func (m *Member) writerOf(lun, except string) string {
 	return ""
 }
 
-// ErrLocal says that a VM cannot be the cluster's.
+// ErrLocal says that a VM cannot be an HA VM.
 var ErrLocal = errors.New("it is bound to this node")
 
-// Delete takes a VM that is off from the cluster, if it still has the version.
+// Delete removes a stopped HA VM, if it still has the version.
 func (m *Member) Delete(ctx context.Context, name string, version uint64) error {
-	return m.do(ctx, state.Change{Delete: &state.Delete{VM: name, Version: version}})
+	return m.propose(ctx, state.Change{Delete: &state.Delete{VM: name, Version: version}})
 }
 
-// offTime is how long a VM may take to be off.
-const offTime = 10 * time.Second
+// stopTimeout is how long a VM may take to stop.
+const stopTimeout = 10 * time.Second
 
-// Turn says whether a VM shall run. One that shall not is off when it returns.
+// Turn sets whether a VM should run. For a stop, it waits until the VM is off.
 func (m *Member) Turn(ctx context.Context, name string, on bool) error {
 	for {
 		v, err := m.find(name)
@@ -159,18 +158,18 @@ func (m *Member) Turn(ctx context.Context, name string, on bool) error {
 			return err
 		}
 		if v.On == on {
-			return m.rest(ctx, name, on)
+			return m.waitStopped(ctx, name, on)
 		}
-		err = m.do(ctx, state.Change{Turn: &state.Turn{VM: name, On: on, Version: v.Version}})
+		err = m.propose(ctx, state.Change{SetPower: &state.SetPower{VM: name, On: on, Version: v.Version}})
 		if err != nil && !errors.Is(err, state.ErrStale) {
 			return err
 		}
 	}
 }
 
-// rest waits until a VM that shall be off has no node any more.
-func (m *Member) rest(ctx context.Context, name string, on bool) error {
-	ctx, cancel := context.WithTimeout(ctx, offTime)
+// waitStopped waits until a VM that should be off has no owner.
+func (m *Member) waitStopped(ctx context.Context, name string, on bool) error {
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
 	for !on {
 		v := m.VM(name)
@@ -186,7 +185,7 @@ func (m *Member) rest(ctx context.Context, name string, on bool) error {
 	return nil
 }
 
-// Away begins or ends the maintenance of a member, in which it gets no VMs.
+// Away begins or ends the maintenance mode of a member, in which it gets no VMs.
 func (m *Member) Away(ctx context.Context, name string, away bool) error {
 	for {
 		var version uint64
@@ -204,17 +203,17 @@ func (m *Member) Away(ctx context.Context, name string, away bool) error {
 		case same:
 			return nil
 		}
-		err = m.do(ctx, state.Change{Away: &state.Away{Name: name, Away: away, Version: version}})
+		err = m.propose(ctx, state.Change{SetMaintenance: &state.SetMaintenance{Name: name, Maintenance: away, Version: version}})
 		if err != nil && !errors.Is(err, state.ErrStale) {
 			return err
 		}
 	}
 }
 
-func (m *Member) do(ctx context.Context, c state.Change) error {
+func (m *Member) propose(ctx context.Context, c state.Change) error {
 	s := m.session()
 	if s == nil {
 		return ErrNone
 	}
-	return s.agent.Do(ctx, c)
+	return s.agent.Propose(ctx, c)
 }

@@ -1,22 +1,24 @@
-// Package migrate moves a running VM over a connection between two nodes.
+// Package migrate is the protocol of live migration: it sends a running VM over a connection
+// between two nodes.
 //
-// The source says what comes (Hello), and the target answers with all obstacles at
-// once. Then the source sends the VM's memory and disks while the VM runs, in rounds:
-// each has what was written during the one before. When a round would take less than
-// the downtime that is allowed, the VM is frozen, and the rest and its state follow.
+// The source describes the VM (Hello), and the destination answers with all failures of its
+// precheck at once. Then the source pre-copies memory and disks while the VM runs, in rounds: each
+// sends the data dirtied during the one before. When a round would fit into the allowed downtime,
+// the VM is frozen, and the remaining data and its state follow.
 //
-// Exactly one side goes on:
+// Exactly one side resumes the VM:
 //
-//   - Until the source has said "go" the target never runs the VM, and gives it up
-//     when the connection ends.
-//   - After "go" the source keeps the VM frozen until it knows what the target did.
-//     If the connection ends before the answer, it asks on new ones (Ask). The target
-//     notes what became of each move, and a move that it does not know it never takes.
+//   - Until the source has sent "go", the destination never runs the VM, and discards it when the
+//     connection ends.
+//   - After "go", the source keeps the VM frozen until it knows whether the destination has
+//     committed (Incoming.Activate). If the connection ends before the answer, the migration is in
+//     doubt, and the source asks on new connections (Ask). The destination records each outcome,
+//     and never commits a migration that was unknown to it when asked.
 //
-// A cluster decides otherwise: the source says "hold" in the place of "go", and then the
-// log of the cluster says on which side the VM goes on, whatever becomes of the connection.
+// For an HA VM the source sends "hold" in the place of "go". The cluster log then commits or aborts
+// the migration, whatever happens to the connection.
 //
-// The connection has to be authenticated and encrypted by whoever opens it.
+// The caller must authenticate and encrypt the connection.
 //
 // Imports allowed: hv, memory.
 package migrate

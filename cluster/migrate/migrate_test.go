@@ -17,11 +17,11 @@ import (
 
 func TestMove(t *testing.T) {
 	from, p := &guest{runs: true}, &place{vm: &copied{}}
-	target := &Target{Host: p}
-	still := time.Duration(0)
-	err, there := move(t.Context(), target, from, -1, Options{Downtime: time.Minute, Stood: func(d time.Duration) { still = d }})
+	target := &Destination{Host: p}
+	frozenAt := time.Duration(0)
+	err, there := move(t.Context(), target, from, -1, Options{Downtime: time.Minute, ReportDowntime: func(d time.Duration) { frozenAt = d }})
 	require.NoError(t, err)
-	require.Positive(t, still)
+	require.Positive(t, frozenAt)
 	require.NoError(t, there)
 	require.Equal(t, from.pages, p.vm.pages, "the last round is there")
 	require.Equal(t, "state", string(p.vm.state))
@@ -34,7 +34,7 @@ func TestMove(t *testing.T) {
 // TestAHecticGuest writes as fast as the line carries, until it has less time.
 func TestAHecticGuest(t *testing.T) {
 	from, p := &guest{runs: true, hectic: true}, &place{vm: &copied{}}
-	err, there := move(t.Context(), &Target{Host: p}, from, -1, Options{Downtime: 10 * time.Millisecond})
+	err, there := move(t.Context(), &Destination{Host: p}, from, -1, Options{Downtime: 10 * time.Millisecond})
 	require.NoError(t, err)
 	require.NoError(t, there)
 	require.EqualValues(t, 12, from.speed)
@@ -53,7 +53,7 @@ func TestShorterRounds(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			from := &timed{guest: guest{runs: true}, took: c.took}
-			err, _ := moveFrom(t.Context(), &Target{Host: &place{vm: &copied{}}}, from, -1, Options{Last: func(string) error {
+			err, _ := moveFrom(t.Context(), &Destination{Host: &place{vm: &copied{}}}, from, -1, Options{BeforeFreeze: func(string) error {
 				require.Equal(t, c.want, from.rounds)
 				return nil
 			}})
@@ -80,10 +80,10 @@ func TestTheLineBreaks(t *testing.T) {
 	unknown := 0
 	for after := 0; ; after++ {
 		from, p := &guest{runs: true}, &place{vm: &copied{}}
-		target := &Target{Host: p}
+		target := &Destination{Host: p}
 		err, _ := move(t.Context(), target, from, after, Options{Downtime: time.Minute})
 		moved := err == nil
-		if errors.Is(err, ErrUnknown) {
+		if errors.Is(err, ErrInDoubt) {
 			unknown++
 			moved = ask(t, target)
 		}
@@ -100,7 +100,7 @@ func TestTheLineBreaks(t *testing.T) {
 // TestAskedTooEarly: who was told that the VM does not run here can rely on it.
 func TestAskedTooEarly(t *testing.T) {
 	from, p := &guest{runs: true}, &place{vm: &copied{}}
-	target := &Target{Host: p}
+	target := &Destination{Host: p}
 	require.False(t, ask(t, target))
 	err, there := move(t.Context(), target, from, -1, Options{Downtime: time.Minute})
 	require.ErrorContains(t, err, "keeps it")
@@ -113,8 +113,8 @@ func TestAskedTooEarly(t *testing.T) {
 // TestTheTargetIsRestarted: it was told what it has taken, and answers for no other node.
 func TestTheTargetIsRestarted(t *testing.T) {
 	p := &place{}
-	target := &Target{Host: p}
-	target.Taken("one")
+	target := &Destination{Host: p}
+	target.MarkActivated("one")
 	require.True(t, ask(t, target))
 	serve := func(f func(io.ReadWriter) error) error {
 		a, b := pair(-1)
@@ -133,16 +133,16 @@ func TestTheTargetIsRestarted(t *testing.T) {
 // TestNothingIsForgottenTooEarly: however long a source is off, it is told where its VM runs.
 func TestNothingIsForgottenTooEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		target := &Target{Host: &place{}}
-		target.Taken("one")
-		time.Sleep(100 * remembered)
+		target := &Destination{Host: &place{}}
+		target.MarkActivated("one")
+		time.Sleep(100 * refusalExpiry)
 		for _, id := range []string{"another", "one", "a third"} {
-			runs, err := target.never(id)
+			runs, err := target.resolve(id)
 			require.NoError(t, err)
 			require.Equal(t, id == "one", runs)
-			time.Sleep(2 * remembered)
+			time.Sleep(2 * refusalExpiry)
 		}
-		require.Len(t, target.moves, 2)
+		require.Len(t, target.outcomes, 2)
 	})
 }
 
@@ -151,7 +151,7 @@ func TestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, p := &guest{runs: true}, &place{vm: &copied{}}
 		begun, froze := time.Now(), time.Duration(0)
-		err, _ := move(t.Context(), &Target{Host: p}, from, -1, Options{Downtime: time.Nanosecond, Limit: 2, Last: func(string) error {
+		err, _ := move(t.Context(), &Destination{Host: p}, from, -1, Options{Downtime: time.Nanosecond, Limit: 2, BeforeFreeze: func(string) error {
 			froze = time.Since(begun)
 			return nil
 		}})
@@ -166,18 +166,18 @@ func TestALimitedMoveIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
-		err, _ := move(ctx, &Target{Host: &place{vm: &copied{}}}, &guest{runs: true}, -1, Options{Limit: 1})
+		err, _ := move(ctx, &Destination{Host: &place{vm: &copied{}}}, &guest{runs: true}, -1, Options{Limit: 1})
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }
 
 // TestNobodyKnows: a target that could not note what it has done says neither yes nor no.
 func TestNobodyKnows(t *testing.T) {
-	from, p := &guest{runs: true}, &place{vm: &copied{guest: guest{wrong: ErrOpen}}}
-	target := &Target{Host: p}
+	from, p := &guest{runs: true}, &place{vm: &copied{guest: guest{wrong: ErrUnrecorded}}}
+	target := &Destination{Host: p}
 	err, there := move(t.Context(), target, from, -1, Options{Downtime: time.Minute})
-	require.ErrorIs(t, err, ErrUnknown)
-	require.ErrorIs(t, there, ErrOpen)
+	require.ErrorIs(t, err, ErrInDoubt)
+	require.ErrorIs(t, there, ErrUnrecorded)
 	a, b := pair(-1)
 	go func() { _ = target.Serve(b) }()
 	_, err = Ask(a, "one", "here")
@@ -190,7 +190,7 @@ func TestNobodyKnows(t *testing.T) {
 // keeps it if it cannot.
 func TestLast(t *testing.T) {
 	from, p := &guest{runs: true}, &place{vm: &copied{}}
-	err, _ := move(t.Context(), &Target{Host: p}, from, -1, Options{Downtime: time.Minute, Last: func(target string) error {
+	err, _ := move(t.Context(), &Destination{Host: p}, from, -1, Options{Downtime: time.Minute, BeforeFreeze: func(target string) error {
 		require.True(t, from.runs)
 		return errors.New("no disk to note " + target)
 	}})
@@ -213,10 +213,10 @@ func TestRefusals(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.source.runs = true
-			target := &Target{Host: &c.place}
+			target := &Destination{Host: &c.place}
 			err, _ := move(t.Context(), target, &c.source, -1, c.o)
 			require.ErrorContains(t, err, c.want)
-			require.NotErrorIs(t, err, ErrUnknown)
+			require.NotErrorIs(t, err, ErrInDoubt)
 			require.False(t, ask(t, target))
 			require.False(t, c.place.vm.runs)
 		})
@@ -227,7 +227,7 @@ func TestCheck(t *testing.T) {
 	for _, obstacles := range [][]string{nil, {"no"}} {
 		p := &place{obstacles: obstacles}
 		a, b := pair(-1)
-		go func() { _ = (&Target{Host: p}).Serve(b) }()
+		go func() { _ = (&Destination{Host: p}).Serve(b) }()
 		err := Check(a, Hello{ID: "x"})
 		if obstacles == nil {
 			require.NoError(t, err)
@@ -240,16 +240,16 @@ func TestCheck(t *testing.T) {
 // TestVersion: a node of another version is refused by name.
 func TestVersion(t *testing.T) {
 	a, b := pair(-1)
-	go func() { _ = (&Target{Host: &place{}}).Serve(b) }()
-	l := newLine(a)
+	go func() { _ = (&Destination{Host: &place{}}).Serve(b) }()
+	l := newStream(a)
 	require.NoError(t, l.sendJSON(kindHello, Hello{Version: Version + 1}))
-	_, err := l.agreed()
+	_, err := l.expectOK()
 	require.ErrorContains(t, err, "update the older one")
 }
 
 func FuzzTarget(f *testing.F) {
 	var good bytes.Buffer
-	l := newLine(&good)
+	l := newStream(&good)
 	_ = l.sendJSON(kindHello, Hello{Version: Version, ID: "x"})
 	_, _ = (&guest{}).Copy(l)
 	_ = l.sendNow(kindState, []byte("state"))
@@ -257,7 +257,7 @@ func FuzzTarget(f *testing.F) {
 	f.Add(good.Bytes())
 	f.Fuzz(func(t *testing.T, p []byte) {
 		vm := &copied{}
-		_ = (&Target{Host: &place{vm: vm}}).Serve(struct {
+		_ = (&Destination{Host: &place{vm: vm}}).Serve(struct {
 			io.Reader
 			io.Writer
 		}{bytes.NewReader(p), io.Discard})
@@ -271,7 +271,7 @@ func TestSharedImagesNeedTheTargetsWord(t *testing.T) {
 	here, there := net.Pipe()
 	defer here.Close()
 	go func() {
-		l := newLine(there)
+		l := newStream(there)
 		if _, _, err := l.receive(nil); err == nil {
 			_ = l.sendJSON(kindAnswer, answer{Node: "old"})
 		}

@@ -112,7 +112,7 @@ func (p *place) Forget(id string) error           { p.forgot = append(p.forgot, 
 func (p *place) Hold(*Hello, bool)                {}
 func (p *place) Decided(*Hello) bool              { return false }
 func (p *place) Obstacles(*Hello) []string        { return p.obstacles }
-func (p *place) Prepare(*Hello) (Arriving, error) { return p.vm, nil }
+func (p *place) Prepare(*Hello) (Incoming, error) { return p.vm, nil }
 func (p *place) Ended(_ *Hello, runs bool)        { p.ended = append(p.ended, runs) }
 
 // cut is a connection that breaks after so many bytes in either direction.
@@ -155,11 +155,11 @@ func pair(after int) (a, b net.Conn) {
 }
 
 // move runs both sides until both have ended.
-func move(ctx context.Context, target *Target, from *guest, after int, o Options) (err, there error) {
+func move(ctx context.Context, target *Destination, from *guest, after int, o Options) (err, there error) {
 	return moveFrom(ctx, target, from, after, o)
 }
 
-func moveFrom(ctx context.Context, target *Target, from Leaving, after int, o Options) (err, there error) {
+func moveFrom(ctx context.Context, target *Destination, from Outgoing, after int, o Options) (err, there error) {
 	a, b := pair(after)
 	done := make(chan error)
 	go func() {
@@ -173,7 +173,7 @@ func moveFrom(ctx context.Context, target *Target, from Leaving, after int, o Op
 }
 
 // ask clears up what became of a move, as a source does.
-func ask(t *testing.T, target *Target) bool {
+func ask(t *testing.T, target *Destination) bool {
 	a, b := pair(-1)
 	go func() { _ = target.Serve(b) }()
 	runs, err := Ask(a, "one", "here")

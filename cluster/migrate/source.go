@@ -15,30 +15,30 @@ import (
 // Version is that of the protocol.
 const Version = 3
 
-// Hello says what comes.
+// Hello describes the VM to the destination.
 type Hello struct {
 	Version    int    `json:"version"`
-	ID         string `json:"id"` // of this move, unlike any other
+	ID         string `json:"id"` // unique to this migration
 	From       string `json:"from"`
 	VM         string `json:"vm"`
 	Definition string `json:"definition"` // as in ringo.yaml
-	// Machine is what the guest knows of processor and clock (hv.Departure.Machine).
+	// Machine describes the guest's CPU and clock (hv.Departure.Machine).
 	Machine []byte `json:"machine"`
 	// Disks says which disks come with the VM, by number, and their sizes.
 	Disks map[int]uint64 `json:"disks,omitempty"`
 	// Files are checksums of the files that the definition names.
 	Files map[string]string `json:"files,omitempty"`
-	// Epoch is that in which a cluster has given the VM to the source; 0: no cluster has.
+	// Epoch is the epoch in which the source owns an HA VM; 0 for a local VM.
 	Epoch uint64 `json:"epoch,omitempty"`
-	// SharedImages says that the VM writes to qcow2 images which both nodes reach, and that
-	// the source flushes them once it is frozen. The target must confirm that it reads their
+	// SharedImages says that the VM writes to qcow2 images which both nodes reach, and that the
+	// source flushes them once it is frozen. The destination must confirm that it reads their
 	// tables only after that; earlier versions do neither.
 	SharedImages bool `json:"sharedImages,omitempty"`
-	// Check has the target only look for obstacles.
+	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
 
-// answer is what the target says to hello, state, go, ask and forget.
+// answer is the destination's reply to hello, state, go, ask and forget.
 type answer struct {
 	Node      string   `json:"node,omitempty"` // its name, to hello
 	Obstacles []string `json:"obstacles,omitempty"`
@@ -47,98 +47,97 @@ type answer struct {
 	SharedImages bool `json:"sharedImages,omitempty"`
 }
 
-// question is about a move, for the node that was to take the VM and no other: an
-// address may have come to another node since.
+// question is about one migration, and names its destination: the address may belong to another
+// node by now.
 type question struct {
 	ID   string `json:"id"`
 	Node string `json:"node"`
 }
 
-// Obstacles is why a VM cannot move: all that is in the way.
+// Obstacles lists all reasons why a VM cannot be migrated.
 type Obstacles []string
 
 func (o Obstacles) Error() string { return strings.Join(o, "; ") }
 
-// Leaving is a VM that can be sent: an hv.Departure.
-type Leaving interface {
+// Outgoing is a VM that can be sent: an hv.Departure.
+type Outgoing interface {
 	// Size is how many bytes the first Copy gives at most.
 	Size() uint64
 	Copy(hv.Content) (uint64, error)
-	// Slow lets the VM run for only so many percent of its time.
+	// Slow throttles the VM to the given percentage of its time.
 	Slow(percent uint32) error
 	Freeze(context.Context) error
 	Ran() bool
 	State() ([]byte, error)
 }
 
-// Options of a move.
+// Options of a migration.
 type Options struct {
-	// Downtime is how long the VM may stand still; DefaultDowntime if 0.
+	// Downtime is how long the VM may be frozen; DefaultDowntime if 0.
 	Downtime time.Duration
-	// Limit is how many bytes a second may be sent while the VM runs; 0 is any number. What
-	// follows once it is frozen has no limit.
+	// Limit is the bandwidth in bytes a second while the VM runs; 0 is unlimited. It does not apply
+	// once the VM is frozen.
 	Limit uint64
-	// Progress is told now and then how many bytes were sent, and how many it will be at
-	// least.
+	// Progress is called now and then with the bytes sent and a lower bound of the total.
 	Progress func(sent, total uint64)
-	// Stood is told how long the VM stood still, once it runs on the target.
-	Stood func(time.Duration)
-	// Last is called with the target's name right before the VM is frozen. From then on the
-	// VM must not be started here before Ask has said that it does not run there, even if
-	// this node is restarted. After an error the VM stays.
-	Last func(target string) error
-	// Commit has a cluster decide that the VM is the target's, which has all of it then; or that
-	// it stays, if it is not known whether the target has it, and why says so. After an error
-	// the cluster lets it go on here. Without this function the target decides.
+	// ReportDowntime is called with the time for which the VM was frozen, once it runs on the destination.
+	ReportDowntime func(time.Duration)
+	// BeforeFreeze is called with the destination's name right before the VM is frozen. From then on the VM
+	// must not be started here until Ask has said that it does not run there, even if this node
+	// restarts. An error aborts the migration.
+	BeforeFreeze func(target string) error
+	// Commit commits the migration of an HA VM in the cluster log. If why is set, the destination
+	// may lack the VM's state, and it aborts instead. After an error the cluster resumes the VM
+	// here. If it is nil, the destination commits.
 	Commit func(ctx context.Context, why error) error
 }
 
 const (
-	// DefaultDowntime is little enough that no connection of the guest notices.
+	// DefaultDowntime is short enough that no network connection of the guest notices.
 	DefaultDowntime = 100 * time.Millisecond
-	// maxRounds is when it is clear that the guest writes as fast as the line carries,
-	// however slow it is.
+	// maxRounds is the number of rounds after which pre-copy counts as not converging, however much
+	// the guest is throttled.
 	maxRounds = 30
-	// gain is how much shorter a round must be than the one before it, in percent. If it is
-	// not, the guest gets half the time that it had.
-	gain = 30
-	// little is the part of the downtime that is not worth another round. Above it rounds go
-	// on while they get shorter, so that most guests stand still for much less.
-	little = 20
-	// freezeTime is how long the VM may take to come to rest.
-	freezeTime = 10 * time.Second
+	// minShrink is how much shorter a round must be than the one before, in percent. Otherwise the
+	// guest's CPU time is halved (auto-converge).
+	minShrink = 30
+	// negligibleDivisor gives the fraction of the downtime that is not worth another round. Above it, rounds
+	// continue while they shrink, so that most guests are frozen for much less than allowed.
+	negligibleDivisor = 20
+	// freezeTimeout is how long freezing the VM may take.
+	freezeTimeout = 10 * time.Second
 )
 
 var (
-	// ErrTooBusy says that the guest writes more than the line carries.
-	ErrTooBusy = errors.New("the guest writes memory faster than the line to the other node carries it; allow a longer downtime, or move it when it has less to do")
-	// ErrUnknown says that the line broke after "go": only the target knows whether the VM
-	// runs there. Ask says it.
-	ErrUnknown = errors.New("the line broke when the other node was about to take the VM")
+	// ErrNotConverging says that the guest dirties memory faster than the connection carries it.
+	ErrNotConverging = errors.New("the guest writes memory faster than the line to the other node carries it; allow a longer downtime, or move it when it has less to do")
+	// ErrInDoubt says that the connection broke after "go": only the destination knows whether the
+	// VM runs there. Ask resolves it.
+	ErrInDoubt = errors.New("the line broke when the other node was about to take the VM")
 )
 
-// Check asks the target for obstacles, and sends nothing else.
+// Check runs the destination's precheck, and sends nothing else.
 func Check(c io.ReadWriter, h Hello) error {
 	h.Check = true
-	_, err := greet(newLine(c), h)
+	_, err := handshake(newStream(c), h)
 	return err
 }
 
-// greet gives the target's name.
-func greet(l *line, h Hello) (target string, err error) {
+// handshake sends Hello and returns the destination's name.
+func handshake(l *stream, h Hello) (target string, err error) {
 	h.Version = Version
 	if err := l.sendJSON(kindHello, h); err != nil {
 		return "", err
 	}
-	a, err := l.agreed()
+	a, err := l.expectOK()
 	if err == nil && h.SharedImages && !a.SharedImages {
 		err = Obstacles{"the other node's version of Ringo would lose writes to the VM's qcow2 image on a LUN; update that node first, or shut the VM down"}
 	}
 	return a.Node, err
 }
 
-// agreed waits for an answer without obstacles.
-func (l *line) agreed() (a answer, err error) {
+// expectOK reads an answer, and returns a refusal as an error.
+func (l *stream) expectOK() (a answer, err error) {
 	if err := l.expect(kindAnswer, &a); err != nil {
 		return a, err
 	}
@@ -148,31 +147,31 @@ func (l *line) agreed() (a answer, err error) {
 	return a, nil
 }
 
-// Send moves a VM. If it returns nil, the VM runs on the target and must not run here any
-// more. After ErrUnknown it stays frozen until Ask has said where it runs. After any other
-// error it is this side's as before.
-func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Leaving, o Options) error {
-	l := newLine(c)
+// Send migrates a VM. If it returns nil, the VM runs on the destination and must not run here any
+// more. After ErrInDoubt it stays frozen until Ask has said where it runs. After any other error it
+// still belongs to the source.
+func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options) error {
+	l := newStream(c)
 	l.progress = func(sent uint64) {
 		if o.Progress != nil {
 			o.Progress(sent, max(sent, vm.Size()))
 		}
 	}
-	target, err := greet(l, h)
+	target, err := handshake(l, h)
 	if err != nil {
 		return err
 	}
-	if err := copyAll(ctx, l, vm, &o); err != nil {
+	if err := precopy(ctx, l, vm, &o); err != nil {
 		return err
 	}
-	if o.Last != nil {
-		if err := o.Last(target); err != nil {
+	if o.BeforeFreeze != nil {
+		if err := o.BeforeFreeze(target); err != nil {
 			return err
 		}
 	}
-	frozen, cancel := context.WithTimeout(ctx, freezeTime)
+	frozen, cancel := context.WithTimeout(ctx, freezeTimeout)
 	defer cancel()
-	still := time.Now()
+	frozenAt := time.Now()
 	if err := vm.Freeze(frozen); err != nil {
 		return err
 	}
@@ -184,7 +183,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Leaving, o Options) 
 		err = l.sendNow(kindState, state)
 	}
 	if err == nil {
-		_, err = l.agreed()
+		_, err = l.expectOK()
 	}
 	if err == nil {
 		err = ctx.Err() // the last moment to cancel it
@@ -197,57 +196,57 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Leaving, o Options) 
 		run = 1
 	}
 	if o.Commit != nil {
-		if err := l.hand(ctx, run, o.Commit); err != nil {
+		if err := l.commitByCluster(ctx, run, o.Commit); err != nil {
 			return err
 		}
-		if o.Stood != nil {
-			o.Stood(time.Since(still))
+		if o.ReportDowntime != nil {
+			o.ReportDowntime(time.Since(frozenAt))
 		}
 		return nil
 	}
 	if err := l.sendNow(kindGo, []byte{run}); err != nil {
-		return fmt.Errorf("%w: %w", ErrUnknown, err)
+		return fmt.Errorf("%w: %w", ErrInDoubt, err)
 	}
-	switch _, err := l.agreed(); {
+	switch _, err := l.expectOK(); {
 	case err == nil:
-		if o.Stood != nil {
-			o.Stood(time.Since(still))
+		if o.ReportDowntime != nil {
+			o.ReportDowntime(time.Since(frozenAt))
 		}
 		return nil
 	case errors.As(err, new(Obstacles)):
-		return err // the target has given it up
+		return err // the destination has discarded the VM
 	default:
-		return fmt.Errorf("%w: %w", ErrUnknown, err)
+		return fmt.Errorf("%w: %w", ErrInDoubt, err)
 	}
 }
 
-// hand leaves the VM to what the cluster decides.
-func (l *line) hand(ctx context.Context, run byte, commit func(context.Context, error) error) error {
+// commitByCluster sends "hold", and has the cluster log commit or abort.
+func (l *stream) commitByCluster(ctx context.Context, run byte, commit func(context.Context, error) error) error {
 	err := l.sendNow(kindHold, []byte{run})
 	if err == nil {
-		_, err = l.agreed()
+		_, err = l.expectOK()
 	}
 	return commit(ctx, err)
 }
 
-// copyAll sends rounds until the next one fits into the downtime, and does not get shorter
-// either. A guest that writes as fast as the line carries is slowed down.
-func copyAll(ctx context.Context, l *line, vm Leaving, o *Options) error {
-	most := o.Downtime
-	if most == 0 {
-		most = DefaultDowntime
+// precopy sends rounds until the next one fits into the downtime and they no longer shrink. A guest
+// that dirties memory as fast as it is sent is throttled.
+func precopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error {
+	limit := o.Downtime
+	if limit == 0 {
+		limit = DefaultDowntime
 	}
 	speed, last := uint32(100), time.Duration(0)
-	l.pace = &pace{ctx: ctx, limit: o.Limit}
-	defer func() { l.pace = nil }()
+	l.throttle = &throttle{ctx: ctx, limit: o.Limit}
+	defer func() { l.throttle = nil }()
 	for round := range maxRounds {
-		begun, rested := time.Now(), l.pace.rested
+		begun, rested := time.Now(), l.throttle.slept
 		_, err := vm.Copy(l)
 		if err == nil {
 			err = l.sendNow(kindRound)
 		}
 		if err == nil {
-			err = l.echo()
+			err = l.awaitRoundAck()
 		}
 		if err == nil {
 			err = ctx.Err()
@@ -255,13 +254,14 @@ func copyAll(ctx context.Context, l *line, vm Leaving, o *Options) error {
 		if err != nil {
 			return err
 		}
-		// What was written during this round takes about as long, or less, and does not rest.
-		took := time.Since(begun) - (l.pace.rested - rested)
-		shrinks := took <= last*(100-gain)/100
-		if round > 0 && took <= most && (!shrinks || took <= most/little) {
+		// The data dirtied during this round takes at most about as long, and has no bandwidth
+		// limit.
+		took := time.Since(begun) - (l.throttle.slept - rested)
+		shrinks := took <= last*(100-minShrink)/100
+		if round > 0 && took <= limit && (!shrinks || took <= limit/negligibleDivisor) {
 			return nil
 		}
-		if round > 1 && took > most && !shrinks && speed > 1 {
+		if round > 1 && took > limit && !shrinks && speed > 1 {
 			speed /= 2
 			if err := vm.Slow(speed); err != nil {
 				return err
@@ -269,11 +269,11 @@ func copyAll(ctx context.Context, l *line, vm Leaving, o *Options) error {
 		}
 		last = took
 	}
-	return ErrTooBusy
+	return ErrNotConverging
 }
 
-// echo waits until the target has taken in a round.
-func (l *line) echo() error {
+// awaitRoundAck waits until the destination has processed a round.
+func (l *stream) awaitRoundAck() error {
 	k, _, err := l.receive(nil)
 	if err == nil && k != kindRound {
 		err = fmt.Errorf("%w: %q in the place of the end of a round", ErrProtocol, k)
@@ -281,52 +281,51 @@ func (l *line) echo() error {
 	return err
 }
 
-// Ask finds out what became of a move whose line broke. It is an error if another node than
-// the target answers.
+// Ask resolves an in-doubt migration by asking the destination. It fails if another node answers.
 func Ask(c io.ReadWriter, id, target string) (runs bool, err error) {
 	a, err := query(c, kindAsk, id, target)
 	return a.Runs, err
 }
 
-// Forget tells the target of a VM that runs there that this side has nothing of it any more
-// and will not ask.
+// Forget tells the destination of a committed migration that the source has cleaned up and will not
+// ask again.
 func Forget(c io.ReadWriter, id, target string) error {
 	_, err := query(c, kindForget, id, target)
 	return err
 }
 
 func query(c io.ReadWriter, k kind, id, target string) (answer, error) {
-	l := newLine(c)
+	l := newStream(c)
 	if err := l.sendJSON(k, question{id, target}); err != nil {
 		return answer{}, err
 	}
-	return l.agreed()
+	return l.expectOK()
 }
 
 // Memory implements hv.Content.
-func (l *line) Memory(at memory.GPA, p []byte) error {
-	return l.content(kindMemory, number(uint64(at), 8), p)
+func (l *stream) Memory(at memory.GPA, p []byte) error {
+	return l.sendContent(kindMemory, encodeUint(uint64(at), 8), p)
 }
 
 // ZeroMemory implements hv.Content.
-func (l *line) ZeroMemory(at memory.GPA, n uint64) error {
-	return l.send(kindZero, number(uint64(at), 8), number(n, 8))
+func (l *stream) ZeroMemory(at memory.GPA, n uint64) error {
+	return l.send(kindZeroMemory, encodeUint(uint64(at), 8), encodeUint(n, 8))
 }
 
 // Disk implements hv.Content.
-func (l *line) Disk(i int, at uint64, p []byte) error {
-	return l.content(kindDisk, append(number(uint64(i), 4), number(at, 8)...), p)
+func (l *stream) Disk(i int, at uint64, p []byte) error {
+	return l.sendContent(kindDisk, append(encodeUint(uint64(i), 4), encodeUint(at, 8)...), p)
 }
 
-// ZeroDisk implements hv.Content. Zeroes count as progress, since Leaving.Size has them too.
-func (l *line) ZeroDisk(i int, at, n uint64) error {
+// ZeroDisk implements hv.Content. Zeroes count as progress, since Outgoing.Size has them too.
+func (l *stream) ZeroDisk(i int, at, n uint64) error {
 	l.advance(n)
-	if err := l.send(kindBlank, number(uint64(i), 4), number(at, 8), number(n, 8)); err != nil {
+	if err := l.send(kindZeroDisk, encodeUint(uint64(i), 4), encodeUint(at, 8), encodeUint(n, 8)); err != nil {
 		return err
 	}
-	// Gigabytes of zeroes are read before their messages fill the buffer, and the target gives
+	// Gigabytes of zeroes are read before their messages fill the buffer, and the destination gives
 	// up on a silent source.
-	if time.Since(l.flushed) < flushTime {
+	if time.Since(l.flushed) < flushInterval {
 		return nil
 	}
 	l.flushed = time.Now()

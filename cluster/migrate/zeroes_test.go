@@ -13,7 +13,7 @@ import (
 func TestZeroesOfASlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wire bytes.Buffer
-		l, done := newLine(&wire), uint64(0)
+		l, done := newStream(&wire), uint64(0)
 		l.progress = func(sent uint64) { done = sent }
 		for i := range uint64(5) {
 			time.Sleep(2 * time.Second)

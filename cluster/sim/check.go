@@ -7,28 +7,28 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// check watches the promises.
+// check verifies the invariants.
 type check struct {
 	sim    *Sim
 	names  []string
-	sums   map[uint64]uint64 // of the state at each place in the log
-	last   uint64            // the last place that any node has seen
-	voters int               // the most that there were
-	epochs map[string]*run   // the last run of each VM
-	acked  map[string]uint64 // versions of VMs that users were told of
+	sums   map[uint64]uint64   // of the state, by log index
+	last   uint64              // the highest index that any node has applied
+	voters int                 // the highest count so far
+	epochs map[string]*lastRun // the last run of each VM
+	acked  map[string]uint64   // VM versions that were acknowledged to users
 
 	History []Operation // of the owners of all VMs
-	owned   map[string]*owned
+	owned   map[string]*ownerChanges
 }
 
-// run is who ran a VM last.
-type run struct {
+// lastRun names the node and the epoch in which a VM ran last.
+type lastRun struct {
 	node  *node
 	epoch uint64
 }
 
-// owned is when the last two owners of a VM were first seen in the log.
-type owned struct {
+// ownerChanges holds the times at which the last two owners of a VM were first seen in the log.
+type ownerChanges struct {
 	epoch        uint64
 	last, before time.Duration
 }
@@ -48,17 +48,17 @@ func (c *check) name(i int) string {
 	return c.names[i]
 }
 
-// claims is called when a VM begins to run on a node, or gets more time there.
-func (c *check) claims(n *node, name string, g *guest) {
+// checkExclusive is called when a VM begins to run on a node, or gets more time there.
+func (c *check) checkExclusive(n *node, name string, g *guest) {
 	for _, o := range c.sim.nodes {
 		if h := o.guests[name]; o != n && h != nil && o.running(h) {
 			c.sim.fail("%s runs on %s in epoch %d until %v, and on %s in epoch %d until %v", name,
-				n.name, g.epoch, n.truly(g.until), o.name, h.epoch, o.truly(h.until))
+				n.name, g.epoch, n.trueTime(g.until), o.name, h.epoch, o.trueTime(h.until))
 		}
 	}
 	r := c.epochs[name]
 	if r == nil {
-		r = &run{}
+		r = &lastRun{}
 		c.epochs[name] = r
 	}
 	if g.epoch < r.epoch || g.epoch == r.epoch && r.node != nil && n != r.node {
@@ -67,27 +67,26 @@ func (c *check) claims(n *node, name string, g *guest) {
 	r.node, r.epoch = n, g.epoch
 }
 
-// goesOn is called when a VM that stood still gets a new epoch: what it has in memory
-// must be what ran last.
-func (c *check) goesOn(n *node, name string, g *guest) {
+// checkResume is called when a frozen VM gets a new epoch: its memory must be that of its last run.
+func (c *check) checkResume(n *node, name string, g *guest) {
 	if r := c.epochs[name]; r != nil && (r.node != n || r.epoch != g.epoch) {
 		c.sim.fail("%s goes on on %s with its memory of epoch %d, after it ran on %s in epoch %d", name, n.name, g.epoch, r.node.name, r.epoch)
 	}
 }
 
-// ran is called when a VM stops, or has stopped by itself: it ran from g.since until now,
-// or until its time was over.
-func (c *check) ran(n *node, name string, g *guest) {
+// recordRun is called when a VM stops or has stopped by itself: it ran from g.since until now, or until
+// its lease expired.
+func (c *check) recordRun(n *node, name string, g *guest) {
 	if g.frozen || g.halted {
 		return
 	}
-	for _, at := range []time.Duration{g.since, max(g.since, min(c.sim.now, n.truly(g.until)))} {
+	for _, at := range []time.Duration{g.since, max(g.since, min(c.sim.now, n.trueTime(g.until)))} {
 		c.History = append(c.History, Operation{VM: name, Node: n.name, Epoch: g.epoch, Call: at, Return: at})
 	}
 }
 
-// agree compares what a node knows with what others know.
-func (c *check) agree(n *node) {
+// checkAgreement compares a node's state with that of the others at the same log index.
+func (c *check) checkAgreement(n *node) {
 	s, at := n.core.State(), n.core.Applied()
 	if s == nil || at == n.seen {
 		return
@@ -102,22 +101,22 @@ func (c *check) agree(n *node) {
 	}
 	c.last = at
 	if voters, _ := n.core.Voters(); c.sim.Late && len(voters) > c.voters {
-		// The moment when one of two may not know yet that there are three.
+		// At this moment one of two voters may not know yet that there are three.
 		if c.voters = len(voters); c.voters == 3 && c.sim.net.cut != nil && c.sim.chance(0.7) {
 			c.sim.isolate(c.sim.nodes[c.sim.rand.IntN(2)])
 		}
 	}
 	for i := range c.sim.VMs {
 		if v := s.VMs[c.name(i)]; v != nil {
-			c.owns(v)
+			c.recordOwner(v)
 		}
 	}
 }
 
-func (c *check) owns(v *state.VM) {
+func (c *check) recordOwner(v *state.VM) {
 	o := c.owned[v.Name]
 	if o == nil {
-		o = &owned{}
+		o = &ownerChanges{}
 		c.owned[v.Name] = o
 	}
 	if v.Epoch < o.epoch {
@@ -126,17 +125,17 @@ func (c *check) owns(v *state.VM) {
 	if v.Epoch == o.epoch {
 		return
 	}
-	// Whoever has asked for a change knew the one before the last at the least.
+	// The proposer of a change knew at least the change before the last.
 	c.History = append(c.History, Operation{VM: v.Name, Node: v.Owner, Epoch: v.Epoch, Change: true, Call: o.before, Return: c.sim.now})
 	o.epoch, o.before, o.last = v.Epoch, o.last, c.sim.now
 }
 
-// end is called when all is quiet: it ends what still runs, and looks for what was lost.
+// end runs after the faults: it records the VMs that still run, and looks for lost entries.
 func (c *check) end() {
 	for _, n := range c.sim.nodes {
 		for i := range c.sim.VMs {
 			if g := n.guests[c.name(i)]; g != nil {
-				c.ran(n, c.name(i), g)
+				c.recordRun(n, c.name(i), g)
 			}
 		}
 	}

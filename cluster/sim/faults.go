@@ -9,7 +9,7 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// faults happen for some time.
+// faults injects faults for a duration.
 func (s *Sim) faults(d time.Duration) {
 	end := s.now + d
 	s.net.cut = map[[2]string]bool{}
@@ -28,7 +28,7 @@ func (s *Sim) faults(d time.Duration) {
 	s.net.cut = nil
 	s.tracef("the faults are over")
 	for _, n := range s.nodes {
-		n.lends = n.memory
+		n.allocatable = n.memory
 		n.stalled = min(n.stalled, s.now)
 		n.stall(0)
 		if !n.up {
@@ -41,8 +41,8 @@ func (s *Sim) faults(d time.Duration) {
 func (s *Sim) admit() {
 	if n := s.nodes[s.rand.IntN(len(s.nodes)-1)]; n.up {
 		s.tracef("a user of %s admits the last node", n.name)
-		n.in(n.boot, func(now core.Time) {
-			_, _ = n.core.Ask(now, state.Change{Admit: &state.Member{Name: s.nodes[len(s.nodes)-1].name}})
+		n.post(n.boot, func(now core.Time) {
+			_, _ = n.core.Propose(now, state.Change{AddMember: &state.Member{Name: s.nodes[len(s.nodes)-1].name}})
 		})
 	}
 }
@@ -55,8 +55,8 @@ func (s *Sim) fault() {
 	}
 	switch s.rand.IntN(13) {
 	case 12:
-		n.lends = uint64(s.rand.IntN(int(n.memory>>30)+1)) << 30
-		s.tracef("%s has %d GiB for VMs", n.name, n.lends>>30)
+		n.allocatable = uint64(s.rand.IntN(int(n.memory>>30)+1)) << 30
+		s.tracef("%s has %d GiB for VMs", n.name, n.allocatable>>30)
 	case 0, 1:
 		s.outage(n)
 	case 2:
@@ -100,7 +100,7 @@ func (s *Sim) isolate(n *node) {
 	}
 }
 
-// outage takes a node away for a while. Sometimes its disk is empty afterwards.
+// outage crashes a node and restarts it later, sometimes with an empty disk.
 func (s *Sim) outage(n *node) {
 	if !n.up {
 		return
@@ -111,7 +111,7 @@ func (s *Sim) outage(n *node) {
 		if n.up || n.boot != down {
 			return
 		}
-		if s.chance(0.3) && s.mayForget(n) {
+		if s.chance(0.3) && s.mayLoseLog(n) {
 			s.tracef("%s has forgotten everything", n.name)
 			id := n.stored.ID
 			n.stored = core.Stored{}
@@ -123,12 +123,12 @@ func (s *Sim) outage(n *node) {
 	})
 }
 
-// mayForget says whether what a node knows is not needed: all others that vote have
-// their logs. More losses than that no cluster stands.
-func (s *Sim) mayForget(n *node) bool {
+// mayLoseLog reports whether a node may lose its disk: all other voters have their logs. No cluster
+// tolerates more losses.
+func (s *Sim) mayLoseLog(n *node) bool {
 	if s.Twin || s.Late {
-		// One of the others may have no address, or two become three: neither of the two can
-		// go on alone then.
+		// Another node may have no address, or two may be becoming three: then neither of the two
+		// can continue alone.
 		return false
 	}
 	var best *node
@@ -152,7 +152,7 @@ func (s *Sim) mayForget(n *node) bool {
 	return true
 }
 
-// migrate moves a VM: it stands still, is copied, and then the log decides.
+// migrate simulates a live migration: the VM is frozen and copied, and then the log decides.
 func (s *Sim) migrate(from, to *node) {
 	if !from.up || s.now < from.stalled || s.VMs == 0 {
 		return
@@ -163,19 +163,19 @@ func (s *Sim) migrate(from, to *node) {
 		return
 	}
 	s.tracef("%s moves from %s to %s", name, from.name, to.name)
-	s.check.ran(from, name, g)
+	s.check.recordRun(from, name, g)
 	g.frozen = true
 	boot, epoch := from.boot, g.epoch
 	give := func(to string) {
-		from.in(boot, func(now core.Time) {
+		from.post(boot, func(now core.Time) {
 			if from.guests[name] != g || g.halted {
 				return
 			}
-			s.wait(from.core.Commit(now, name, epoch, to), func(err error) {
+			s.wait(from.core.CommitMigration(now, name, epoch, to), func(err error) {
 				if err != nil && from.boot == boot && from.guests[name] == g && !g.halted {
 					s.tracef("%s does not move: %v", name, err)
 					s.after(time.Millisecond, func() {
-						from.in(boot, func(now core.Time) { from.core.Commit(now, name, epoch, from.name) })
+						from.post(boot, func(now core.Time) { from.core.CommitMigration(now, name, epoch, from.name) })
 					})
 				}
 			})
@@ -183,23 +183,23 @@ func (s *Sim) migrate(from, to *node) {
 	}
 	s.after(s.between(time.Millisecond, 50*time.Millisecond), func() {
 		give(to.name)
-		if s.chance(0.3) { // whoever has asked for it changes his mind
+		if s.chance(0.3) { // the user cancels it
 			s.after(s.between(0, 100*time.Millisecond), func() { give(from.name) })
 		}
 	})
 }
 
-// edit is a user who changes something by way of a node.
+// edit simulates a user who changes a VM through a node.
 func (s *Sim) edit(n *node, name string) {
-	n.in(n.boot, func(now core.Time) {
+	n.post(n.boot, func(now core.Time) {
 		known := n.core.State()
 		if known == nil || known.VMs[name] == nil {
 			return
 		}
 		v := known.VMs[name]
 		version := v.Version
-		change := state.Change{Turn: &state.Turn{VM: name, On: !v.On, Version: version}}
-		if s.chance(0.5) { // he changes his mind
+		change := state.Change{SetPower: &state.SetPower{VM: name, On: !v.On, Version: version}}
+		if s.chance(0.5) { // the user changes it again
 			s.after(s.between(0, 50*time.Millisecond), func() { s.edit(n, name) })
 		}
 		if s.chance(0.3) {
@@ -207,7 +207,7 @@ func (s *Sim) edit(n *node, name string) {
 			changed.Definition = fmt.Sprint(s.rand.Uint32())
 			change = state.Change{Define: &changed}
 		}
-		id, err := n.core.Ask(now, change)
+		id, err := n.core.Propose(now, change)
 		if err != nil {
 			s.fail("a change was refused: %v", err)
 		}
@@ -219,7 +219,7 @@ func (s *Sim) edit(n *node, name string) {
 	})
 }
 
-// wait calls a function when a change was decided.
+// wait calls do with the result of a request.
 func (s *Sim) wait(id uint64, do func(error)) { s.waits[id] = do }
 
 func (s *Sim) done(d core.Done) {

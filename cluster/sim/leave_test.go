@@ -25,14 +25,14 @@ func TestLeave(t *testing.T) {
 				if s.newest().VMs["vm0"].Owner == leaves.name {
 					leaves = s.nodes[1]
 				}
-				leaves.in(leaves.boot, func(now core.Time) {
-					_, _ = leaves.core.Ask(now, state.Change{Dismiss: &state.Dismiss{Name: leaves.name}})
+				leaves.post(leaves.boot, func(now core.Time) {
+					_, _ = leaves.core.Propose(now, state.Change{RemoveMember: &state.RemoveMember{Name: leaves.name}})
 				})
 				require.True(t, s.run(10*time.Second, func() bool { return leaves.core.State() == nil }), "seed %d: it is never told", seed)
 				leaves.crash()
 				s.run(10*time.Second, nil)
 				require.NoError(t, s.failed, "seed %d", seed)
-				require.Empty(t, s.missing(), "seed %d", seed)
+				require.Empty(t, s.notRunning(), "seed %d", seed)
 			}
 		})
 	}
@@ -45,8 +45,8 @@ func TestOnlyVoterLeaves(t *testing.T) {
 	leaves, stays := s.nodes[0], s.nodes[1]
 	stays.crash()
 	s.run(6*time.Second, nil)
-	leaves.in(leaves.boot, func(now core.Time) {
-		_, _ = leaves.core.Ask(now, state.Change{Dismiss: &state.Dismiss{Name: leaves.name}})
+	leaves.post(leaves.boot, func(now core.Time) {
+		_, _ = leaves.core.Propose(now, state.Change{RemoveMember: &state.RemoveMember{Name: leaves.name}})
 	})
 	s.run(5*time.Second, nil)
 	require.Len(t, s.newest().Members, 2, "it has not left yet")

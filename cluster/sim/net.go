@@ -7,11 +7,11 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// network carries messages, or does not.
+// network delivers messages, with faults.
 type network struct {
 	cut map[[2]string]bool // one-way
 	bad bool               // it delays, drops and repeats
-	era int                // rises when faults end: what is late then never comes
+	era int                // rises when faults end, which drops the messages in flight
 	// second says that the second of two nodes of one name has the address.
 	second bool
 }
@@ -38,14 +38,14 @@ func (w *network) send(s *Sim, from *node, m *core.Message) {
 				return
 			}
 			if n := s.find(m.To); n.up {
-				n.in(n.boot, func(now core.Time) { n.core.Receive(now, s.spoil(n, now, m)) })
+				n.post(n.boot, func(now core.Time) { n.core.Receive(now, s.tamper(n, now, m)) })
 			}
 		})
 	}
 }
 
-// spoil gives a copy of a message, with the faults that are wanted.
-func (s *Sim) spoil(n *node, now core.Time, m *core.Message) *core.Message {
+// tamper returns a copy of a message, with the faults that Broken selects.
+func (s *Sim) tamper(n *node, now core.Time, m *core.Message) *core.Message {
 	c := *m
 	if g := m.Grant; g != nil && g.Lease > 0 && (s.Broken.Log || s.Broken.Late) {
 		grant := *g
@@ -59,9 +59,9 @@ func (s *Sim) spoil(n *node, now core.Time, m *core.Message) *core.Message {
 	}
 	if m.Ask != nil && s.Broken.Epoch {
 		change, err := state.DecodeChange(m.Ask)
-		if err == nil && change.Hand != nil && n.core.State() != nil {
-			if v := n.core.State().VMs[change.Hand.VM]; v != nil {
-				change.Hand.Epoch, change.Hand.From = v.Epoch, v.Owner
+		if err == nil && change.Handover != nil && n.core.State() != nil {
+			if v := n.core.State().VMs[change.Handover.VM]; v != nil {
+				change.Handover.Epoch, change.Handover.From = v.Epoch, v.Owner
 				c.Ask = change.Encode()
 			}
 		}
@@ -69,7 +69,7 @@ func (s *Sim) spoil(n *node, now core.Time, m *core.Message) *core.Message {
 	return &c
 }
 
-// swap is the disk with the record that breaks the tie.
+// swap simulates the quorum disk.
 func (s *Sim) swap(n *node, w *core.Swap) {
 	boot := n.boot
 	s.after(s.between(200*time.Microsecond, 5*time.Millisecond), func() {
@@ -79,7 +79,7 @@ func (s *Sim) swap(n *node, w *core.Swap) {
 		}
 		is, ok := s.record, !s.net.bad || s.chance(0.95)
 		s.after(s.between(200*time.Microsecond, 5*time.Millisecond), func() {
-			n.in(boot, func(now core.Time) { n.core.Recorded(now, is, ok) })
+			n.post(boot, func(now core.Time) { n.core.Recorded(now, is, ok) })
 		})
 	})
 }

@@ -11,13 +11,13 @@ import (
 
 // node is a machine: a clock, a disk, the core and the VMs that are on it.
 type node struct {
-	sim    *Sim
-	index  int
-	name   string
-	memory uint64
-	lends  uint64 // of it at this moment
-	ticks  int
-	told   uint64 // the request that says so
+	sim         *Sim
+	index       int
+	name        string
+	memory      uint64
+	allocatable uint64 // the part of memory for HA VMs now
+	ticks       int
+	lastReport  uint64 // the request that reports it
 
 	rate   float64       // of its clock
 	offset time.Duration // likewise
@@ -25,19 +25,18 @@ type node struct {
 	up      bool
 	boot    uint64
 	core    *core.Core
-	stalled time.Duration // until then all of Go hangs
+	stalled time.Duration // the Go runtime hangs until then
 	backlog []func(core.Time)
 
-	stored  core.Stored   // what is safe on the disk
-	first   core.Stored   // what was there in the beginning
-	seen    uint64        // of the log, by check
-	writes  []*core.Write // on their way there
+	stored  core.Stored   // durable content of the disk
+	first   core.Stored   // its initial content
+	seen    uint64        // the last log index that check has seen
+	writes  []*core.Write // not yet durable
 	guests  map[string]*guest
 	flushes time.Duration // until when the disk is busy
 }
 
-// maxRefused is how many nodes may say that they cannot have a VM: each time it takes longer
-// until they are asked again.
+// maxRefused limits the refusals of a VM, since each one doubles the backoff.
 const maxRefused = 2
 
 // guest is a VM that is in a node's memory.
@@ -67,12 +66,14 @@ func (s *Sim) newNode(i int) *node {
 // clock is the node's own time.
 func (n *node) clock() core.Time { return n.offset + core.Time(float64(n.sim.now)*n.rate) }
 
-// truly is when the node's clock shows a time.
-func (n *node) truly(t core.Time) time.Duration { return time.Duration(float64(t-n.offset) / n.rate) }
+// trueTime converts a reading of the node's clock to simulated time.
+func (n *node) trueTime(t core.Time) time.Duration {
+	return time.Duration(float64(t-n.offset) / n.rate)
+}
 
 func (n *node) start() {
 	s := n.sim
-	n.lends = n.memory
+	n.allocatable = n.memory
 	n.up, n.boot, n.stalled, n.backlog = true, s.rand.Uint64()|1, 0, nil
 	n.guests, n.writes, n.flushes, n.seen = map[string]*guest{}, nil, 0, 0
 	var peers []string
@@ -91,40 +92,40 @@ func (n *node) start() {
 func (n *node) tick(boot uint64) {
 	n.sim.after(n.sim.between(95*time.Millisecond, 105*time.Millisecond), func() {
 		if n.up && n.boot == boot {
-			n.in(boot, n.core.Tick)
+			n.post(boot, n.core.Tick)
 			if n.ticks++; n.ticks%10 == 0 {
-				n.lend()
+				n.reportAllocatable()
 			}
 			n.tick(boot)
 		}
 	})
 }
 
-// lend says what memory the node has for VMs, if the cluster does not know.
-func (n *node) lend() {
-	n.in(n.boot, func(now core.Time) {
+// reportAllocatable reports the node's memory for VMs, if the cluster state has another value.
+func (n *node) reportAllocatable() {
+	n.post(n.boot, func(now core.Time) {
 		s := n.core.State()
-		if s == nil || s.Members[n.name] == nil || s.Members[n.name].Memory == n.lends {
+		if s == nil || s.Members[n.name] == nil || s.Members[n.name].Memory == n.allocatable {
 			return
 		}
-		n.core.Forget(n.told)
-		n.told, _ = n.core.Ask(now, state.Change{Lend: &state.Lend{Name: n.name, Memory: n.lends}})
+		n.core.Forget(n.lastReport)
+		n.lastReport, _ = n.core.Propose(now, state.Change{SetAllocatable: &state.SetAllocatable{Name: n.name, Memory: n.allocatable}})
 	})
 }
 
-// in hands something to the core, unless the node was started anew.
-func (n *node) in(boot uint64, do func(core.Time)) {
+// post passes an event to the core, unless the node has restarted since boot.
+func (n *node) post(boot uint64, do func(core.Time)) {
 	switch {
 	case !n.up || n.boot != boot || n.sim.failed != nil:
 	case n.sim.now < n.stalled:
 		n.backlog = append(n.backlog, do)
 	default:
 		do(n.clock())
-		n.carryOut()
+		n.dispatch()
 	}
 }
 
-// stall makes all of Go hang. The VMs run on, until their time is over.
+// stall makes the Go runtime hang. The VMs run on until the lease expires.
 func (n *node) stall(d time.Duration) {
 	boot := n.boot
 	n.stalled = n.sim.now + d
@@ -135,19 +136,19 @@ func (n *node) stall(d time.Duration) {
 		}
 		n.backlog = nil
 		for _, do := range todo {
-			n.in(boot, do)
+			n.post(boot, do)
 		}
 	})
 }
 
-// crash takes the power away. A write that was under way is there or not.
+// crash cuts the power. A write in flight may or may not be durable.
 func (n *node) crash() {
 	if !n.up {
 		return
 	}
 	n.sim.tracef("%s crashes", n.name)
 	for name, g := range n.guests {
-		n.sim.check.ran(n, name, g)
+		n.sim.check.recordRun(n, name, g)
 	}
 	n.up, n.guests = false, nil
 	if len(n.writes) > 0 && n.sim.chance(0.5) {
@@ -156,8 +157,8 @@ func (n *node) crash() {
 	n.writes = nil
 }
 
-// carryOut does what the core wants.
-func (n *node) carryOut() {
+// dispatch carries out the core's output.
+func (n *node) dispatch() {
 	s := n.sim
 	out := n.core.Take()
 	for _, w := range out.Writes {
@@ -182,7 +183,7 @@ func (n *node) carryOut() {
 	if r := out.Record; r != nil {
 		s.swap(n, r)
 	}
-	s.check.agree(n)
+	s.check.checkAgreement(n)
 }
 
 // flush writes to the disk, one after the other.
@@ -202,7 +203,7 @@ func (n *node) flush(w *core.Write) {
 		if !s.Broken.Disk || s.chance(0.7) {
 			n.stored.Apply(w)
 		}
-		n.in(boot, func(now core.Time) { n.core.Written(now, w) })
+		n.post(boot, func(now core.Time) { n.core.Written(now, w) })
 	})
 }
 
@@ -219,7 +220,7 @@ func (n *node) command(c core.Command) {
 			if ok {
 				s.disks[c.VM] = c.Epoch
 			}
-			n.in(boot, func(now core.Time) { n.core.Fenced(now, c.VM, c.Epoch, ok) })
+			n.post(boot, func(now core.Time) { n.core.Fenced(now, c.VM, c.Epoch, ok) })
 		})
 	case core.Run:
 		if g == nil && s.net.bad && s.refused[c.VM] < maxRefused && s.chance(0.1) {
@@ -228,19 +229,19 @@ func (n *node) command(c core.Command) {
 			s.seen["a node cannot have a VM"]++
 			n.guests[c.VM] = &guest{epoch: c.Epoch, until: c.Until, frozen: true}
 			s.after(s.between(time.Millisecond, 100*time.Millisecond), func() {
-				n.in(boot, func(now core.Time) { n.core.Refuse(now, c.VM, c.Epoch, "it is broken") })
+				n.post(boot, func(now core.Time) { n.core.Refuse(now, c.VM, c.Epoch, "it is broken") })
 			})
 			return
 		}
-		s.tracef("%s runs %s in epoch %d until %.4f", n.name, c.VM, c.Epoch, n.truly(c.Until).Seconds())
+		s.tracef("%s runs %s in epoch %d until %.4f", n.name, c.VM, c.Epoch, n.trueTime(c.Until).Seconds())
 		if g != nil {
 			s.seen["a VM stays after all"]++
-			s.check.goesOn(n, c.VM, g)
-			s.check.ran(n, c.VM, g)
+			s.check.checkResume(n, c.VM, g)
+			s.check.recordRun(n, c.VM, g)
 		}
 		g = &guest{epoch: c.Epoch, until: c.Until, since: s.now}
 		n.guests[c.VM] = g
-		s.check.claims(n, c.VM, g)
+		s.check.checkExclusive(n, c.VM, g)
 		if s.disks[c.VM] != c.Epoch {
 			s.tracef("%s has lost the disk of %s", n.name, c.VM)
 		}
@@ -254,7 +255,7 @@ func (n *node) command(c core.Command) {
 	case core.Halt:
 		s.tracef("%s halts %s of epoch %d", n.name, c.VM, c.Epoch)
 		if g != nil {
-			s.check.ran(n, c.VM, g)
+			s.check.recordRun(n, c.VM, g)
 			g.halted = true
 		}
 		s.after(s.between(100*time.Microsecond, 2*time.Millisecond), func() {
@@ -262,22 +263,22 @@ func (n *node) command(c core.Command) {
 				return
 			}
 			delete(n.guests, c.VM)
-			n.in(boot, func(now core.Time) { n.core.Halted(now, c.VM) })
+			n.post(boot, func(now core.Time) { n.core.Halted(now, c.VM) })
 		})
 	}
 }
 
-// extend lets a VM run on. If its time was over, it stood still meanwhile.
+// extend moves a VM's deadline. If that had passed, the VM was frozen meanwhile.
 func (n *node) extend(name string, g *guest, until core.Time) {
 	if !g.frozen && n.clock() >= g.until {
 		n.sim.tracef("%s lets %s go on", n.name, name)
 		n.sim.seen["a VM goes on after its node was cut off"]++
-		n.sim.check.ran(n, name, g)
+		n.sim.check.recordRun(n, name, g)
 		g.since = n.sim.now
 	}
 	g.until = max(g.until, until)
 	if !g.frozen {
-		n.sim.check.claims(n, name, g)
+		n.sim.check.checkExclusive(n, name, g)
 	}
 }
 

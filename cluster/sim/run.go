@@ -10,29 +10,29 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// Limits are the times that a cluster promises.
+// The time limits that a cluster must meet.
 const (
-	noticed = 3 * time.Second
-	again   = 6 * time.Second
-	// healed is when a cluster stands the next loss after whatever has happened to it.
-	healed = 15 * time.Second
+	detectionLimit = 3 * time.Second
+	failoverLimit  = 6 * time.Second
+	// healLimit is the time after any faults by which a cluster must tolerate the next node failure.
+	healLimit = 15 * time.Second
 )
 
 // Result is what a run has shown.
 type Result struct {
-	History []Operation
-	Noticed time.Duration  // how long nobody had noticed that a node was lost
-	Again   time.Duration  // until all its VMs ran again
-	Back    time.Duration  // how long it took until all ran after the faults
-	Seen    map[string]int // what has happened, and how often
+	History   []Operation
+	Detection time.Duration  // from the loss of a node until it was suspected
+	Failover  time.Duration  // until all its VMs ran again
+	Recovery  time.Duration  // from the end of the faults until all VMs ran
+	Seen      map[string]int // counts of events
 }
 
-// Lose takes away a node of a cluster without faults, and waits until all VMs run again.
-// It gives how long that took, and how long it took since the node's lease had run out.
+// Lose crashes a node of a cluster without faults, and waits for the failover. It returns the time
+// since the crash, and since the node's lease expired.
 func Lose(seed uint64, o Options, name string) (all, placed time.Duration, err error) {
 	s := New(seed, o)
 	if !s.run(10*time.Second, s.allRun) {
-		return 0, 0, fmt.Errorf("VM %s does not run", s.missing())
+		return 0, 0, fmt.Errorf("VM %s does not run", s.notRunning())
 	}
 	s.run(2*time.Second, nil)
 	from, lost := s.now, time.Duration(0)
@@ -42,13 +42,13 @@ func Lose(seed uint64, o Options, name string) (all, placed time.Duration, err e
 		}
 	}
 	s.find(name).crash()
-	if !s.run(again, s.allRun) && s.failed == nil {
-		s.fail("VM %s does not run", s.missing())
+	if !s.run(failoverLimit, s.allRun) && s.failed == nil {
+		s.fail("VM %s does not run", s.notRunning())
 	}
 	return s.now - from, s.now - lost, s.failed
 }
 
-// Run lets faults happen, and then takes a node away from a healthy cluster.
+// Run injects faults, and then crashes a node of the recovered cluster.
 func Run(seed uint64, o Options) (r Result, err error) {
 	s := New(seed, o)
 	defer func() {
@@ -58,47 +58,47 @@ func Run(seed uint64, o Options) (r Result, err error) {
 	}()
 	s.run(time.Duration(s.rand.IntN(int(6*time.Second))), nil)
 	s.faults(s.between(3*time.Second, 12*time.Second))
-	from, limit := s.now, again
+	from, limit := s.now, failoverLimit
 	if s.Twin {
-		limit = healed // whoever has the name now has to wait for the other one's lease
+		limit = healLimit // the node that has the name now must wait for the other one's lease
 	}
 	if !s.run(limit, s.allRun) {
-		s.fail("not all VMs run %v after the faults were over: %s", limit, s.missing())
+		s.fail("not all VMs run %v after the faults were over: %s", limit, s.notRunning())
 	}
-	r.Back = s.now - from
+	r.Recovery = s.now - from
 	if s.failed == nil && !s.Twin && s.chance(0.3) {
-		s.loss(&r)
+		s.failOneNode(&r)
 	}
-	s.run(again, func() bool { l := s.leader(); return l != nil && l.core.Applied() >= s.check.last })
+	s.run(failoverLimit, func() bool { l := s.leader(); return l != nil && l.core.Applied() >= s.check.last })
 	s.check.end()
 	r.History, r.Seen = s.check.History, s.seen
 	return r, s.failed
 }
 
-// loss is that of one node, for ever.
-func (s *Sim) loss(r *Result) {
+// failOneNode crashes one node for good, and times the failover.
+func (s *Sim) failOneNode(r *Result) {
 	for calm := false; !calm; calm = s.healthy() {
-		if !s.run(healed, s.healthy) {
-			s.fail("the cluster does not stand the next loss %v after the faults were over", healed)
+		if !s.run(healLimit, s.healthy) {
+			s.fail("the cluster does not stand the next loss %v after the faults were over", healLimit)
 			return
 		}
-		s.run(2*time.Second, nil) // until nobody takes the node for lost already
+		s.run(2*time.Second, nil) // until no member is still suspected
 	}
 	l := s.leader()
 	n := s.nodes[s.rand.IntN(len(l.core.State().Members))]
 	from := s.now
 	s.noticed = func(o core.Notice) {
-		if o.Node == n.name && o.Kind == core.Suspect && r.Noticed == 0 {
-			r.Noticed = s.now - from
+		if o.Node == n.name && o.Kind == core.Suspect && r.Detection == 0 {
+			r.Detection = s.now - from
 		}
 	}
 	n.crash()
-	if !s.run(again, func() bool { return s.allRun() && r.Noticed > 0 }) {
-		s.fail("%v after the loss of %s VMs still do not run, or nobody has noticed it: %s", again, n.name, s.missing())
+	if !s.run(failoverLimit, func() bool { return s.allRun() && r.Detection > 0 }) {
+		s.fail("%v after the loss of %s VMs still do not run, or nobody has noticed it: %s", failoverLimit, n.name, s.notRunning())
 	}
-	r.Again = s.now - from
-	if r.Noticed > noticed {
-		s.fail("the loss of %s was noticed after %v", n.name, r.Noticed)
+	r.Failover = s.now - from
+	if r.Detection > detectionLimit {
+		s.fail("the loss of %s was noticed after %v", n.name, r.Detection)
 	}
 }
 
@@ -116,10 +116,10 @@ func (s *Sim) newest() *state.State {
 	return best.core.State()
 }
 
-func (s *Sim) allRun() bool { return s.missing() == "" }
+func (s *Sim) allRun() bool { return s.notRunning() == "" }
 
-// missing names a VM that shall run and does not.
-func (s *Sim) missing() string {
+// notRunning names a VM that should run and does not.
+func (s *Sim) notRunning() string {
 	now := s.newest()
 	if now == nil {
 		return "no node knows the cluster"
@@ -150,7 +150,7 @@ func (s *Sim) find(name string) *node {
 	return s.nodes[i]
 }
 
-// healthy says whether the cluster stands the loss of any node.
+// healthy reports whether the cluster tolerates the loss of any node.
 func (s *Sim) healthy() bool {
 	l := s.leader()
 	if l == nil || !s.allRun() {

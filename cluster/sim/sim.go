@@ -12,37 +12,37 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// Options say what a run is like.
+// Options configure a run.
 type Options struct {
 	Nodes   int
 	VMs     int
 	Memory  int  // of each node, in VMs; 0: for all of them
 	Witness bool // the last node runs no VMs
-	Pair    bool // two nodes with a record that breaks the tie
+	Pair    bool // two nodes with a quorum disk
 	Late    bool // the last node becomes a member only during the faults
 	Twin    bool // the last node has an empty disk and the keys of the one before it
 	Lease   time.Duration
 	Margin  time.Duration
-	Drift   float64 // clocks run faster or slower by up to this part
+	Drift   float64 // clocks run faster or slower by up to this fraction
 	Keep    uint64
-	Trace   io.Writer          // nil: nobody reads
-	Prepare func(*state.State) // changes what the cluster begins with
+	Trace   io.Writer          // nil: no trace
+	Prepare func(*state.State) // changes the initial state
 
-	// Broken gives ways to break the promises on purpose.
+	// Broken breaks the invariants on purpose.
 	Broken Broken
 }
 
-// Broken are faults that the design does not stand: a run must find them.
+// Broken selects faults that the design does not tolerate: a run must detect them.
 type Broken struct {
-	// Vote lets a node that has forgotten its log go on under its old ID.
+	// Vote lets a node that has lost its log continue under its old ID.
 	Vote bool
-	// Log lets a node use its lease before it knows the log up to there.
+	// Log lets a node use its lease before it has applied the log up to the grant's index.
 	Log bool
-	// Late counts a lease from when it came, and not from when it was asked for.
+	// Late counts a lease from its arrival, not from the request.
 	Late bool
-	// Epoch makes old changes of an owner fit.
+	// Epoch makes stale handovers pass the epoch check.
 	Epoch bool
-	// Disk says that a write is safe before it is.
+	// Disk acknowledges a write before it is durable.
 	Disk bool
 }
 
@@ -56,14 +56,14 @@ type Sim struct {
 	nodes  []*node
 	net    network
 	check  check
-	record core.Record       // of the tie-break
+	record core.Record       // on the quorum disk
 	disks  map[string]uint64 // the epoch to which each VM's disk is fenced
 	waits  map[uint64]func(error)
 	failed error
 
 	noticed func(core.Notice)
-	seen    map[string]int // how often something has happened
-	refused map[string]int // how often a node could not have a VM
+	seen    map[string]int // counts of events
+	refused map[string]int // counts of refusals, by VM
 }
 
 // event is something that happens at a time.
@@ -92,7 +92,7 @@ func (e *events) Pop() any {
 // New makes a cluster whose nodes are all up.
 func New(seed uint64, o Options) *Sim {
 	s := &Sim{Options: o, rand: rand.New(rand.NewPCG(seed, 1)), disks: map[string]uint64{}, waits: map[uint64]func(error){}, seen: map[string]int{}, refused: map[string]int{}}
-	s.check = check{sim: s, sums: map[uint64]uint64{}, epochs: map[string]*run{}, acked: map[string]uint64{}, owned: map[string]*owned{}}
+	s.check = check{sim: s, sums: map[uint64]uint64{}, epochs: map[string]*lastRun{}, acked: map[string]uint64{}, owned: map[string]*ownerChanges{}}
 	first := &state.State{Members: map[string]*state.Member{}, VMs: map[string]*state.VM{}, Policy: state.Policy{TieBreak: o.Pair}}
 	for i := range o.Nodes {
 		n := s.newNode(i)
@@ -152,7 +152,7 @@ func (s *Sim) fail(format string, args ...any) {
 	}
 }
 
-// run lets time pass, until it is over, or something is so.
+// run advances time by d, or until the condition holds.
 func (s *Sim) run(d time.Duration, until func() bool) bool {
 	end, next := s.now+d, s.now
 	for s.failed == nil && len(s.queue) > 0 && s.queue[0].at <= end {

@@ -109,7 +109,7 @@ func TestSeeds(t *testing.T) {
 		o := cluster(seed)
 		o.Trace = os.Stdout
 		r, err := try(seed, o)
-		t.Logf("noticed after %v, again after %v, back after %v: %v", r.Noticed, r.Again, r.Back, err)
+		t.Logf("noticed after %v, again after %v, back after %v: %v", r.Detection, r.Failover, r.Recovery, err)
 		if err != nil {
 			t.Fail()
 		}
@@ -137,10 +137,10 @@ func TestSeeds(t *testing.T) {
 			for seed := next.Add(1); seed <= seeds; seed = next.Add(1) {
 				r, err := try(seed, cluster(seed))
 				mu.Lock()
-				if r.Back > worst.Back {
+				if r.Recovery > worst.Recovery {
 					slowest = seed
 				}
-				worst = Result{Noticed: max(worst.Noticed, r.Noticed), Again: max(worst.Again, r.Again), Back: max(worst.Back, r.Back)}
+				worst = Result{Detection: max(worst.Detection, r.Detection), Failover: max(worst.Failover, r.Failover), Recovery: max(worst.Recovery, r.Recovery)}
 				for what, n := range r.Seen {
 					seen[what] += n
 				}
@@ -155,7 +155,7 @@ func TestSeeds(t *testing.T) {
 	}
 	wait.Wait()
 	t.Logf("%d seeds, %d failed; at worst a lost node was noticed after %v and its VMs ran again after %v; after faults all ran after %v (seed %d)\n%v",
-		seeds, failed, worst.Noticed, worst.Again, worst.Back, slowest, seen)
+		seeds, failed, worst.Detection, worst.Failover, worst.Recovery, slowest, seen)
 }
 
 // TestSameSeed shows that a seed repeats a run exactly.

@@ -1,5 +1,5 @@
-// Package witness is a member of a cluster that runs no VMs: its vote lets one of two nodes go
-// on when the other is lost. It runs on any PC that both reach.
+// Package witness is a cluster member that runs no VMs: its vote keeps the quorum when one of two
+// nodes is lost. It runs on any PC that both reach.
 //
 // Imports allowed: cluster/agent, cluster/core, storage.
 package witness

@@ -27,16 +27,17 @@ import (
 // Config says which cluster a witness is in, and where.
 type Config struct {
 	Keys   link.Keys
-	Folder string // for what it must not forget
+	Folder string // for its log and its bootstrap config
 	Port   int    // of members
 	Listen net.Listener
-	// Packets are heartbeats at the same address; nil: links to the witness are not measured.
+	// Packets is the heartbeat socket, at the same address; nil: links to the witness are not
+	// measured.
 	Packets heartbeat.Socket
 	Dial    func(ctx context.Context, address string) (net.Conn, error) // nil: this PC's network
 	Log     func(format string, args ...any)
 }
 
-// Known is what a witness must know to find its cluster.
+// Known is the configuration from which a witness finds its cluster.
 type Known struct {
 	Format  int                 `json:"format"`
 	Cluster uint64              `json:"cluster,string"`
@@ -45,15 +46,15 @@ type Known struct {
 }
 
 const (
-	format    = 1
-	knownFile = "cluster.json"
-	logFile   = "cluster.log"
-	logSize   = 32 << 20
+	format        = 1
+	bootstrapFile = "cluster.json"
+	logFile       = "cluster.log"
+	logSize       = 32 << 20
 )
 
-// Read gives what a witness knew when it ended; nil if it never was in a cluster.
+// Read loads the bootstrap config; nil if the witness never was in a cluster.
 func Read(folder string) (*Known, error) {
-	text, err := os.ReadFile(filepath.Join(folder, knownFile))
+	text, err := os.ReadFile(filepath.Join(folder, bootstrapFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -65,19 +66,19 @@ func Read(folder string) (*Known, error) {
 		err = fmt.Errorf("found format %d, and this version knows %d; take a later one", k.Format, format)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, knownFile), err)
+		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, bootstrapFile), err)
 	}
 	return k, nil
 }
 
-// Save keeps what a witness knows.
+// Save stores the bootstrap config.
 func (k *Known) Save(folder string) error {
 	k.Format = format
 	text, err := json.MarshalIndent(k, "", "  ")
 	if err != nil {
 		return err
 	}
-	name := filepath.Join(folder, knownFile)
+	name := filepath.Join(folder, bootstrapFile)
 	f, err := os.OpenFile(name+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -114,16 +115,16 @@ func Run(ctx context.Context, c Config, k *Known) error {
 	book := link.NewBook(strconv.Itoa(c.Port), k.Members)
 	var a *agent.Agent
 	to := link.Config{
-		Keys: c.Keys, Cluster: k.Cluster, Ways: book.Ways, Heard: book.Heard, Log: c.Log,
+		Keys: c.Keys, Cluster: k.Cluster, Addresses: book.Addresses, SawAddress: book.SawAddress, Log: c.Log,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return c.Dial(ctx, book.Dialable(address))
 		},
 		Receive: func(m *core.Message) { a.Receive(m) },
 	}
 	if c.Packets != nil {
-		beats := heartbeat.Start(heartbeat.Config{Socket: c.Packets}) // it answers, and asks nobody
+		beats := heartbeat.Start(heartbeat.Config{Socket: c.Packets}) // it only replies
 		defer beats.Close()
-		to.Met = beats.Met
+		to.Connected = beats.Connected
 	}
 	links := link.New(to)
 	defer links.Close()
@@ -133,11 +134,11 @@ func Run(ctx context.Context, c Config, k *Known) error {
 	})
 	defer a.Close()
 	go func() { _ = links.Serve(c.Listen) }() // it ends with links
-	return attend(ctx, c, k, a, book)
+	return trackMembers(ctx, c, k, a, book)
 }
 
-// attend keeps where the members are, for the next start.
-func attend(ctx context.Context, c Config, k *Known, a *agent.Agent, book *link.Book) error {
+// trackMembers saves the members' addresses for the next start.
+func trackMembers(ctx context.Context, c Config, k *Known, a *agent.Agent, book *link.AddressBook) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for in := false; ; {
@@ -162,7 +163,7 @@ func attend(ctx context.Context, c Config, k *Known, a *agent.Agent, book *link.
 		if member && !in {
 			c.Log("votes in the cluster %s", k.Name)
 		}
-		if in = in || member; member && book.Learn(now) {
+		if in = in || member; member && book.Update(now) {
 			k.Members = now
 			if err := k.Save(c.Folder); err != nil {
 				c.Log("where the members are cannot be kept: %v", err)
@@ -171,7 +172,7 @@ func attend(ctx context.Context, c Config, k *Known, a *agent.Agent, book *link.
 	}
 }
 
-// host is what a witness has in the place of VMs: the cluster gives it none.
+// host is an agent.Host that does nothing: the cluster gives a witness no VMs.
 type host struct{}
 
 func (host) Fence(*state.VM) error      { return nil }

@@ -68,7 +68,7 @@ func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func())
 // does what the bundle asks for.
 func prove(n *node.Node, cluster *member.Member) {
 	if n.Config.Bundle() != nil {
-		n.Prove(func() bool { return cluster == nil || cluster.Sound() })
+		n.Prove(func() bool { return cluster == nil || cluster.Healthy() })
 	}
 }
 

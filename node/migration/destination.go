@@ -41,7 +41,7 @@ func (in *incoming) Activate(run bool) error {
 	}
 	// The stored record decides after a restart, and the source must not be told anything else.
 	if _, undo := in.records.SetStage(in.id, store.Receiving); undo != nil {
-		return fmt.Errorf("%w: %w", migrate.ErrOpen, errors.Join(err, undo))
+		return fmt.Errorf("%w: %w", migrate.ErrUnrecorded, errors.Join(err, undo))
 	}
 	return err
 }
@@ -53,7 +53,7 @@ func (d *destination) Name() string { return d.Config.Node().Name }
 func (d *destination) Forget(id string) error { return d.records.DeleteMigration(id) }
 
 // Prepare implements migrate.Host.
-func (d *destination) Prepare(h *migrate.Hello) (migrate.Arriving, error) {
+func (d *destination) Prepare(h *migrate.Hello) (migrate.Incoming, error) {
 	in, prepare := &incoming{records: d.records, id: h.ID}, d.prepareLocal
 	if h.Epoch != 0 {
 		prepare = d.prepareHA

@@ -29,7 +29,7 @@ type Env struct {
 type Manager struct {
 	env      Env
 	records  *store.Store
-	target   migrate.Target
+	target   migrate.Destination
 	followUp sync.Once
 }
 

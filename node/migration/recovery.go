@@ -111,7 +111,7 @@ func (m *Manager) Recover() {
 		}
 	}
 	for _, r := range m.records.Migrations(store.Received) {
-		m.target.Taken(r.ID)
+		m.target.MarkActivated(r.ID)
 	}
 	for _, r := range m.records.Migrations(store.InDoubt) {
 		if v, err := m.env.VMs.Find(r.VM); err == nil {

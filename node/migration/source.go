@@ -40,15 +40,15 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 				r.Volumes = append(r.Volumes, volume)
 			}
 		}
-		o.Last = func(destination string) error {
+		o.BeforeFreeze = func(destination string) error {
 			r.Node = destination
 			return m.records.AddMigration(*r)
 		}
-		o.Stood = func(t time.Duration) {
+		o.ReportDowntime = func(t time.Duration) {
 			v.Log().Logf(log.LevelInfo, "VM %s: stood still for %v on its way", name, t.Round(100*time.Microsecond))
 		}
 		err := migrate.Send(ctx, conn, *h, out.Departure, o.Options)
-		if errors.Is(err, migrate.ErrUnknown) {
+		if errors.Is(err, migrate.ErrInDoubt) {
 			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stands still until %s has said whether it runs there", name, err, o.To)
 			runs, unresolved := m.resolveInDoubt(v, dial, r)
 			if unresolved != nil {
@@ -82,7 +82,7 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 			proposed = true
 			return commit(ctx, why)
 		}
-		o.Stood = func(t time.Duration) {
+		o.ReportDowntime = func(t time.Duration) {
 			m.env.Log.Infof("VM %s: stood still for some %v until the cluster had it on %s", name, t.Round(100*time.Microsecond), o.To)
 		}
 		err := migrate.Send(ctx, conn, *h, out.AwaitCluster(), o.Options)

@@ -47,15 +47,15 @@ var knownFaults = []struct {
 		without("cluster/member/migrate.go", ` && x.Previous == epoch`, ``),
 	}},
 	{"a node without paths keeps its VMs", []deterministic.Edit{
-		without("cluster/member/session.go", "\ts.work.Go(func() { s.watchPaths(life) })\n", ""),
+		without("cluster/member/session.go", "\ts.work.Go(func() { s.watchPaths(sessionCtx) })\n", ""),
 	}},
 	{"a migrated VM never releases its reservation", []deterministic.Edit{
 		without("node/storage/san/reservation.go", "\treturn block.NewHandle(u.disk, false, r.close), nil",
 			"\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n\treturn block.NewHandle(u.disk, false, r.close), nil"),
 	}},
 	{"a second quorum disk disarms the tie-break", []deterministic.Edit{
-		without("cluster/member/tie.go", `p.TieBreak && p.Unit != unit`, `false`),
-		without("cluster/core/tie.go", `const recheck = 50 * beat`, `const recheck = 5000000 * beat`),
+		without("cluster/member/quorumdisk.go", `p.TieBreak && p.QuorumDisk != lun`, `false`),
+		without("cluster/core/quorumdisk.go", `const recheckInterval = 50 * tickInterval`, `const recheckInterval = 5000000 * tickInterval`),
 	}},
 	// These two were never in a release. They show that fencing and clock drift are tested.
 	{"LUNs are not fenced", []deterministic.Edit{

@@ -121,7 +121,7 @@ func (m *machine) start() {
 	if !first {
 		w.cleanup.Go(b.node.Autostart)
 	}
-	w.cleanup.Go(func() { b.node.Prove(b.member.Sound) })
+	w.cleanup.Go(func() { b.node.Prove(b.member.Healthy) })
 	changes := b.node.VMs.Watch()
 	w.cleanup.Go(func() {
 		defer changes.Close()
@@ -146,7 +146,7 @@ func (m *machine) bootLoader() (slot string) {
 	disk, err := medium.Open(m.medium)
 	require.NoError(m.w.t, err)
 	slot, _ = disk.Next()
-	usual, _ := disk.Usual()
+	usual, _ := disk.Default()
 	require.NoError(m.w.t, disk.Keep(slices.Index(medium.Slots[:], usual)))
 	return slot
 }

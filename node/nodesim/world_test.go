@@ -112,7 +112,7 @@ func (w *world) addArrays(persistent bool) {
 		}
 		target := &iscsitest.Target{Name: fmt.Sprint("iqn.2026-01.org.example:", i), Unit: iscsitest.NewUnitOf(data), WithoutAPTPL: !persistent}
 		for fabric := range 2 {
-			target.Attend(w.net.powerOn(portal(fabric, i), 0).listen(3260))
+			target.Serve(w.net.powerOn(portal(fabric, i), 0).listen(3260))
 		}
 		w.targets = append(w.targets, target)
 	}

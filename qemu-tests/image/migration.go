@@ -83,15 +83,15 @@ func migrateOnce(busy int) (*migration, error) {
 	}
 	served := make(chan error, 1)
 	there := &taker{vm: to}
-	go func() { served <- (&migrate.Target{Host: there}).Serve(b) }()
+	go func() { served <- (&migrate.Destination{Host: there}).Serve(b) }()
 	d, err := from.Depart(nil)
 	if err != nil {
 		return nil, err
 	}
 	m := &migration{}
 	err = migrate.Send(context.Background(), a, migrate.Hello{ID: "one"}, d, migrate.Options{
-		Stood: func(t time.Duration) { m.stood = t },
-		Last: func(string) error {
+		ReportDowntime: func(t time.Duration) { m.stood = t },
+		BeforeFreeze: func(string) error {
 			m.unused = 1000 - int(a.out.busy*1000/time.Since(there.ready))
 			if busy > 0 {
 				time.Sleep(rewriteTime)
@@ -116,7 +116,7 @@ type taker struct {
 
 func (t *taker) Name() string                      { return "target" }
 func (t *taker) Obstacles(*migrate.Hello) []string { return nil }
-func (t *taker) Prepare(*migrate.Hello) (migrate.Arriving, error) {
+func (t *taker) Prepare(*migrate.Hello) (migrate.Incoming, error) {
 	defer func() { t.ready = time.Now() }()
 	return t.vm.Arrive()
 }

@@ -2,8 +2,7 @@ package block
 
 import "errors"
 
-// What can go wrong with a request, beside ErrGone for all that follow too.
-// Disks wrap these with what they know.
+// Errors of a request; ErrGone also holds for all later requests. Disks wrap these with details.
 var (
 	ErrRange       = errors.New("beyond the end of the disk, or not a multiple of its sectors")
 	ErrReadOnly    = errors.New("the disk is read-only")
@@ -13,17 +12,15 @@ var (
 	ErrGone        = errors.New("the disk is gone")
 )
 
-// Op is what a Request asks for.
+// Op is the operation of a Request.
 type Op uint8
 
 const (
 	Read Op = iota
 	Write
-	// Flush makes stable what was written by all requests that had completed
-	// when it was submitted.
+	// Flush makes durable the writes of all requests that had completed when it was submitted.
 	Flush
-	// Discard says that the content is not needed any more; it then reads as
-	// anything.
+	// Discard says that the content is not needed any more; it is undefined afterwards.
 	Discard
 	// WriteZeroes makes the range read as zeroes.
 	WriteZeroes
@@ -38,19 +35,18 @@ func (o Op) String() string {
 	return "unknown operation"
 }
 
-// Request is one operation. Its owner makes it once and uses it again and
-// again; from Submit until Done is called it belongs to the disk.
+// Request is one operation. Its owner allocates it once and reuses it; from Submit until Done is
+// called it belongs to the disk.
 type Request struct {
 	Op     Op
 	Offset uint64 // first byte
 	Length uint64 // bytes; for Read and Write that of all Pieces together
-	// Pieces hold the data in order. Each begins and ends at any address and
-	// length; only Offset and Length must be multiples of the sector. The disk
-	// must not keep them after Done. A guest may change what it writes while it
-	// is written: who checks or copies twice, works on a copy.
+	// Pieces is the scatter-gather list. Each piece has any address and length; only Offset and
+	// Length must be multiples of the sector. The disk must not keep them after Done. A guest may
+	// change the data during a write, so a layer that checks it or reads it twice works on a copy.
 	Pieces [][]byte
 	FUA    bool // Write, WriteZeroes: on stable storage before Done
-	Unmap  bool // WriteZeroes: the space may be given back
+	Unmap  bool // WriteZeroes: the range may be deallocated
 	// Priority puts it ahead of the requests that wait for room in a driver's queue. Guests' requests
 	// never have it.
 	Priority bool
@@ -63,26 +59,26 @@ type Request struct {
 	Layer any
 }
 
-// Completer takes finished requests. Complete is called once for each, from
-// any goroutine, perhaps before Submit has returned; it neither waits nor calls
-// Submit on the same stack without a bound. more says that another one for the
-// same Completer follows at once, so that whoever tells a guest can wait for
-// the last; a disk that serves several or cannot know says false.
+// Completer receives finished requests. Complete is called once for each, from any goroutine,
+// perhaps before Submit has returned; it must not block, or recurse into Submit without a bound.
+// more says that another completion for the same Completer follows at once, so that a device can
+// interrupt its guest after the last; a disk that serves several Completers or cannot know passes
+// false.
 type Completer interface {
 	Complete(r *Request, more bool)
 }
 
-// Info is what a disk is. Size may change while the disk is in use; see Disk.
+// Info describes a disk. Size may change while the disk is in use; see Resizer.
 type Info struct {
 	Size     uint64 // bytes, a multiple of Sector
 	Sector   uint32 // unit of requests: 512 or 4096 bytes
-	Physical uint32 // unit that is written without a read before; at least Sector
-	Queues   int    // queues that run beside each other; at least 1
+	Physical uint32 // unit that is written without read-modify-write; at least Sector
+	Queues   int    // queues that run in parallel; at least 1
 	ReadOnly bool
 	Cache    bool // writes are stable only after Flush
 	Discard  bool
 	Zeroes   bool   // WriteZeroes is cheaper than Write
-	Model    string // as people know it
+	Model    string // for display
 	Serial   string
 	WWN      string // world wide name in hexadecimal; empty if the driver knows none
 }
@@ -91,19 +87,18 @@ type Info struct {
 // called by several goroutines at once. Its dynamic type can be compared, as a
 // pointer can, because layers ask whether two parts lie on the same disk.
 type Disk interface {
-	// Info tells what the disk is now.
+	// Info returns the disk's current properties.
 	Info() Info
-	// Submit hands over requests, to one of the disk's queues; a number beyond
-	// them is taken modulo their count. It never waits for the medium and never
-	// fails: what cannot be done completes with an error. The slice itself stays
-	// the caller's. Requests may complete in any order.
+	// Submit queues requests on one of the disk's queues; the number is taken modulo their count.
+	// It never waits for the medium and never fails: an invalid request completes with an error.
+	// The slice itself stays the caller's. Requests may complete in any order.
 	Submit(queue int, batch []*Request)
-	// Close gives back what the disk holds. Requests still under way complete
-	// first, those that come later complete with ErrGone.
+	// Close releases the disk's resources. Requests in flight complete first; later ones complete
+	// with ErrGone.
 	Close() error
 }
 
-// Settler is a Disk that can tell when nothing is under way: Settle returns then.
+// Settler is a Disk whose Settle returns when no request is in flight.
 type Settler interface {
 	Disk
 	Settle()
@@ -115,8 +110,7 @@ type Resizer interface {
 	OnResize(f func())
 }
 
-// Check judges a request against a disk. It is the first thing that a disk
-// does with one, so that all refuse alike.
+// Check validates a request. Every disk calls it first, so that all reject the same requests.
 func (i *Info) Check(r *Request) error {
 	unit := uint64(max(i.Sector, 1))
 	switch {

@@ -7,50 +7,49 @@ import (
 	"sync/atomic"
 )
 
-// Handle is a disk as one of its users has it: perhaps only to read, and given back
-// rather than closed.
+// Handle is one user's reference to a disk. It may be read-only, and closing it only releases the
+// disk.
 type Handle struct {
 	disk     Disk
 	readOnly bool
 	once     sync.Once
-	giveBack func() error
+	release  func() error
 	counts   [WriteZeroes + 1]struct{ requests, bytes atomic.Uint64 }
-	watch    atomic.Pointer[Changes] // nil unless somebody copies the disk
+	watch    atomic.Pointer[Changes] // nil unless the disk is being copied
 }
 
-// Count is how much of one kind a disk was asked to do.
+// Count holds the totals of one operation.
 type Count struct{ Requests, Bytes uint64 }
 
-// Count tells how often the user asked for an operation.
+// Count returns the totals that the user has submitted for an operation.
 func (h *Handle) Count(o Op) Count {
 	c := &h.counts[o]
 	return Count{c.requests.Load(), c.bytes.Load()}
 }
 
-// NewHandle makes a handle of a disk. Close calls giveBack, once, which may be nil.
-func NewHandle(d Disk, readOnly bool, giveBack func() error) *Handle {
-	return &Handle{disk: d, readOnly: readOnly, giveBack: giveBack}
+// NewHandle returns a handle of a disk. Close calls release once; it may be nil.
+func NewHandle(d Disk, readOnly bool, release func() error) *Handle {
+	return &Handle{disk: d, readOnly: readOnly, release: release}
 }
 
 // Interpose puts a layer between the handle and its disk, before the handle is used. Close closes
 // the layer first.
 func (h *Handle) Interpose(wrap func(Disk) Disk) {
-	layer, giveBack := wrap(h.disk), h.giveBack
-	h.disk, h.giveBack = layer, layer.Close
-	if giveBack != nil {
-		h.giveBack = func() error { return errors.Join(layer.Close(), giveBack()) }
+	layer, release := wrap(h.disk), h.release
+	h.disk, h.release = layer, layer.Close
+	if release != nil {
+		h.release = func() error { return errors.Join(layer.Close(), release()) }
 	}
 }
 
-// Info is that of the disk, as its user may use it.
+// Info returns the disk's Info, read-only if the handle is.
 func (h *Handle) Info() Info {
 	i := h.disk.Info()
 	i.ReadOnly = i.ReadOnly || h.readOnly
 	return i
 }
 
-// Submit hands over requests, but for those that would change a disk that is there
-// to be read.
+// Submit passes requests to the disk. A read-only handle fails all but reads and flushes.
 func (h *Handle) Submit(queue int, batch []*Request) {
 	for _, r := range batch {
 		if r.Op <= WriteZeroes {
@@ -59,7 +58,7 @@ func (h *Handle) Submit(queue int, batch []*Request) {
 		}
 	}
 	if c := h.watch.Load(); c != nil {
-		batch = c.follow(batch)
+		batch = c.track(batch)
 	}
 	if !h.readOnly || !slices.ContainsFunc(batch, (*Request).changes) {
 		h.disk.Submit(queue, batch)
@@ -77,7 +76,7 @@ func (h *Handle) Submit(queue int, batch []*Request) {
 // changes tells whether a request alters the disk.
 func (r *Request) changes() bool { return r.Op != Read && r.Op != Flush }
 
-// Abort is that of the disk, if it has one.
+// Abort forwards to the disk, if that is an Aborter.
 func (h *Handle) Abort(mine func(*Request) bool) {
 	if a, ok := h.disk.(Aborter); ok {
 		a.Abort(func(r *Request) bool { return mine(original(r)) })
@@ -87,18 +86,18 @@ func (h *Handle) Abort(mine func(*Request) bool) {
 // NextData implements Sparse.
 func (h *Handle) NextData(at uint64) (start, length uint64) { return NextData(h.disk, at) }
 
-// OnResize is that of the disk, if it can be resized.
+// OnResize forwards to the disk, if that is a Resizer.
 func (h *Handle) OnResize(f func()) {
 	if r, ok := h.disk.(Resizer); ok {
 		r.OnResize(f)
 	}
 }
 
-// Close gives the disk back.
+// Close releases the disk.
 func (h *Handle) Close() (err error) {
 	h.once.Do(func() {
-		if h.giveBack != nil {
-			err = h.giveBack()
+		if h.release != nil {
+			err = h.release()
 		}
 	})
 	return err

@@ -5,13 +5,12 @@ import (
 	"io"
 )
 
-// waiter is a Completer for one request that somebody waits for.
+// waiter is the Completer of a synchronous request.
 type waiter chan struct{}
 
 func (w waiter) Complete(*Request, bool) { w <- struct{}{} }
 
-// Do carries out one request and waits for its end. It is for those who have
-// one thing to do at a time, such as readers of tables.
+// Do submits one request and waits for it. It is for sequential users, such as readers of tables.
 func Do(d Disk, r *Request) error {
 	w := make(waiter, 1)
 	r.Done = w
@@ -33,19 +32,19 @@ func WriteAt(d Disk, p []byte, off uint64) error {
 	return Do(d, &Request{Op: Write, Offset: off, Length: uint64(len(p)), Pieces: [][]byte{p}})
 }
 
-// Sync makes stable what was written before.
+// Sync makes earlier writes durable.
 func Sync(d Disk) error { return Do(d, &Request{Op: Flush}) }
 
-// reader is a disk as the parsers of partition tables and archives want it.
+// reader adapts a disk for the parsers of partition tables and archives.
 type reader struct{ d Disk }
 
 // Reader gives the disk as an io.ReaderAt, whose reads need not be aligned. It has NextData too.
 func Reader(d Disk) io.ReaderAt { return reader{d} }
 
-// NextData is that of the disk.
+// NextData implements Sparse.
 func (r reader) NextData(at uint64) (start, length uint64) { return NextData(r.d, at) }
 
-// ReadAt reads whole sectors around what is wanted.
+// ReadAt reads the whole sectors that cover p.
 func (r reader) ReadAt(p []byte, off int64) (int, error) {
 	info := r.d.Info()
 	if off < 0 || uint64(off) > info.Size {

@@ -38,7 +38,7 @@ func harvested(t *testing.T, c *Changes) (list [][2]uint64) {
 }
 
 func TestWatch(t *testing.T) {
-	const unit = watchUnit
+	const unit = dirtyGranularity
 	d := &lazy{ram: newRAM(70*unit + 512)}
 	h := NewHandle(d, false, nil)
 	c := h.Watch()
@@ -72,6 +72,6 @@ func TestWatch(t *testing.T) {
 	h.Unwatch()
 	write(0, 512)
 	require.Len(t, d.waits, 2)
-	_, stands := d.waits[1].Done.(*follower)
+	_, stands := d.waits[1].Done.(*trackedRequest)
 	require.False(t, stands)
 }

@@ -8,7 +8,7 @@ import (
 	"ringo/storage/block"
 )
 
-// File is a disk with a VM in it.
+// File is a checkpoint on a disk.
 type File struct {
 	About
 	disk  block.Disk
@@ -16,14 +16,14 @@ type File struct {
 	end   uint64
 }
 
-// New begins to write. The disk holds only zeroes.
+// New begins a checkpoint. The disk must hold only zeroes.
 func New(d block.Disk, a About) *File {
 	f := &File{About: a, disk: d}
-	f.disks, f.end = a.places()
+	f.disks, f.end = a.diskOffsets()
 	return f
 }
 
-// Open reads what was finished.
+// Open opens a complete checkpoint.
 func Open(d block.Disk) (*File, error) {
 	a, err := read(d)
 	if err != nil {
@@ -34,7 +34,7 @@ func Open(d block.Disk) (*File, error) {
 
 // Memory takes a piece of the VM's memory.
 func (f *File) Memory(at memory.GPA, p []byte) error {
-	if end := uint64(at) + uint64(len(p)); end < uint64(at) || end > f.About.Memory+hole {
+	if end := uint64(at) + uint64(len(p)); end < uint64(at) || end > f.About.Memory+memoryGap {
 		return fmt.Errorf("memory at %#x: %w", uint64(at), block.ErrRange)
 	}
 	return block.WriteAt(f.disk, p, memoryAt+uint64(at))
@@ -58,7 +58,7 @@ func (f *File) zero(at, n uint64) error {
 	return block.Do(f.disk, &block.Request{Op: block.WriteZeroes, Offset: at, Length: n, Unmap: true})
 }
 
-// Finish writes the state, and that all is there.
+// Finish writes the state, and then the header.
 func (f *File) Finish(state []byte) error {
 	if len(state) > memoryAt-stateAt {
 		return fmt.Errorf("the VM's state is too large to be kept: %d bytes", len(state))
@@ -80,8 +80,8 @@ func (f *File) Finish(state []byte) error {
 	return err
 }
 
-// Content takes what Restore gives. Memory that never comes is zeros. Disks come in full, since
-// they may hold anything before.
+// Content receives the data of Restore. Memory that is left out is zeros. Disks come in full, since
+// their earlier content is undefined.
 type Content interface {
 	Memory(at memory.GPA, p []byte) error
 	Disk(i int, at uint64, p []byte) error
@@ -114,7 +114,7 @@ func (f *File) Restore(to Content, progress func(done uint64) error) (state []by
 		}
 		return nil
 	}
-	err = read(memoryAt, f.reach(), func(at uint64, p []byte) error { return pages(at, p, to.Memory) })
+	err = read(memoryAt, f.memoryEnd(), func(at uint64, p []byte) error { return pages(at, p, to.Memory) })
 	for i, at := range f.disks {
 		end := uint64(0) // of what was given
 		zeroUpTo := func(at uint64) error {
@@ -144,8 +144,8 @@ func (f *File) Restore(to Content, progress func(done uint64) error) (state []by
 	return state[:f.State], err
 }
 
-// reach is how far memory can reach.
-func (f *File) reach() uint64 { return f.About.Memory + hole }
+// memoryEnd is the highest address that memory can reach.
+func (f *File) memoryEnd() uint64 { return f.About.Memory + memoryGap }
 
 const page = 4096
 

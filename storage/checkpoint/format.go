@@ -20,19 +20,19 @@ const (
 	stateAt  = 1 << 20
 	memoryAt = 64 << 20
 	align    = 1 << 20
-	// hole is how much further a VM's memory reaches than it is large: there is a gap
+	// memoryGap is how much further a VM's memory reaches than it is large: there is a gap
 	// below 4 GiB.
-	hole = 4 << 30
+	memoryGap = 4 << 30
 )
 
-// What Open can find.
+// Errors of Open.
 var (
 	ErrNone    = errors.New("there is no snapshot of a VM")
 	ErrNewer   = errors.New("the snapshot is of a newer version of Ringo")
 	ErrDamaged = errors.New("the snapshot is damaged")
 )
 
-// About is what the VM was, but for its state and memory.
+// About describes the VM, apart from its state and memory.
 type About struct {
 	VM         string            `json:"vm"`
 	Identity   string            `json:"identity,omitempty"` // tells the VM from others that have had its name
@@ -43,22 +43,22 @@ type About struct {
 	// Memory is 0 if only disks were kept. Then there is no state either.
 	Memory uint64         `json:"memory"`
 	Ran    bool           `json:"ran"`
-	Disks  map[int]uint64 `json:"disks"` // those in memory, by their numbers, with their sizes
+	Disks  map[int]uint64 `json:"disks"` // the sizes of its RAM disks, by number
 	State  uint64         `json:"state"` // bytes
 }
 
-// Size is what a disk needs for it. A thin one takes less.
+// Size is the disk size that the checkpoint needs. A thin volume allocates less.
 func (a *About) Size() uint64 {
 	if a.Memory == 0 {
 		return stateAt
 	}
-	_, end := a.places()
+	_, end := a.diskOffsets()
 	return end
 }
 
-// places says where each disk begins, and where the last one ends.
-func (a *About) places() (at map[int]uint64, end uint64) {
-	at, end = map[int]uint64{}, memoryAt+a.Memory+hole
+// diskOffsets says where each disk begins, and where the last one ends.
+func (a *About) diskOffsets() (at map[int]uint64, end uint64) {
+	at, end = map[int]uint64{}, memoryAt+a.Memory+memoryGap
 	for i := range 256 {
 		if size, ok := a.Disks[i]; ok {
 			at[i] = end
@@ -94,7 +94,7 @@ func header(text []byte) []byte {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// read gives what a disk says it is.
+// read parses the header and the description.
 func read(d block.Disk) (*About, error) {
 	if d.Info().Size < stateAt {
 		return nil, ErrNone

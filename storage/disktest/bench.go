@@ -9,7 +9,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Nobody is told of completions, and does not care.
+// Nobody is a block.Completer that ignores completions.
 type Nobody struct{}
 
 func (Nobody) Complete(*block.Request, bool) {}

@@ -14,15 +14,14 @@ import (
 // Subject is a disk to test.
 type Subject struct {
 	Disk    block.Disk
-	Content []byte // what it holds at first
+	Content []byte // its initial content
 	// Reopen, if not nil, closes the disk and gives it anew.
 	Reopen func() block.Disk
-	// Check, if not nil, looks at what lies under the disk after each step.
+	// Check,, if not nil, verifies the layer below after each step.
 	Check func()
 }
 
-// model is what the disk must read as. Of a sector that was discarded nothing
-// is known until it is written.
+// model is the expected content. A discarded sector is undefined until it is written.
 type model struct {
 	data    []byte
 	unknown []bool

@@ -12,8 +12,8 @@ import (
 	"ringo/storage/block"
 )
 
-// Stress has several users at once, each with a share of the disk that others
-// leave alone but that lies between theirs, and each finds what it wrote.
+// Stress runs several users at once, each on its own interleaved sectors, and checks that each
+// reads back its writes.
 func Stress(t *testing.T, d block.Disk, rounds int) {
 	t.Helper()
 	const users = 4

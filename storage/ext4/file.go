@@ -42,7 +42,7 @@ func (f *File) ReadAt(p []byte, off int64) (int, error) {
 	return n, end
 }
 
-// part reads what lies in one piece, at least a byte.
+// part reads one contiguous range, at least a byte.
 func (f *File) part(p []byte, at uint64) (int, error) {
 	if f.inline != nil {
 		n := copy(p, f.inline[min(at, uint64(len(f.inline))):])
@@ -52,7 +52,7 @@ func (f *File) part(p []byte, at uint64) (int, error) {
 	unit := f.fs.blockSize
 	n := at / unit
 	if n < f.from || n-f.from >= f.last.count {
-		r, err := f.fs.place(f.inode, n)
+		r, err := f.fs.mapBlock(f.inode, n)
 		if err != nil {
 			return 0, err
 		}
@@ -74,9 +74,9 @@ func (f *FS) open(i *inode) (*File, error) {
 	case i.flags&flagEncrypted != 0:
 		return nil, fmt.Errorf("%w: it is encrypted", ErrUnsupported)
 	case i.flags&flagInline != 0:
-		file.inline = append(i.where[:len(i.where):len(i.where)], i.inlineRest()...)
-	case i.kind() == modeSymlink && i.size < uint64(len(i.where)) && i.flags&flagExtents == 0:
-		file.inline = i.where[:]
+		file.inline = append(i.iBlock[:len(i.iBlock):len(i.iBlock)], i.inlineRest()...)
+	case i.kind() == modeSymlink && i.size < uint64(len(i.iBlock)) && i.flags&flagExtents == 0:
+		file.inline = i.iBlock[:]
 	}
 	return file, nil
 }
@@ -88,8 +88,7 @@ const (
 	systemIndex    = 7  // of names that begin with "system."
 )
 
-// inlineRest is what of inline data does not fit where else the places of blocks are: the
-// attribute system.data.
+// inlineRest returns the inline data that does not fit in i_block: the attribute system.data.
 func (i *inode) inlineRest() []byte {
 	le := binary.LittleEndian
 	if len(i.body) < 4 || le.Uint32(i.body) != attributeMagic {

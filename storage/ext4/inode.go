@@ -19,20 +19,20 @@ const (
 // Kinds of files, in i_mode.
 const (
 	modeKind    = 0xF000
-	modeFolder  = 0x4000
+	modeDir     = 0x4000
 	modeFile    = 0x8000
 	modeSymlink = 0xA000
 )
 
-// inode is a file, a folder or a symbolic link.
+// inode is a file, a directory or a symbolic link.
 type inode struct {
 	number uint32
 	mode   uint16
 	flags  uint32
 	size   uint64
 	mtime  int64    // nanoseconds
-	where  [60]byte // i_block
-	body   []byte   // what follows the fields: extended attributes, with inline data
+	iBlock [60]byte // i_block
+	body   []byte   // the bytes after the fields: extended attributes, with inline data
 }
 
 func (i *inode) kind() uint16 { return i.mode & modeKind }
@@ -57,7 +57,7 @@ func (f *FS) inode(number uint32) (*inode, error) {
 	i := &inode{
 		number: number, mode: le.Uint16(b), flags: le.Uint32(b[0x20:]),
 		size: uint64(le.Uint32(b[4:])) | uint64(le.Uint32(b[0x6C:]))<<32, mtime: int64(int32(le.Uint32(b[0x10:]))) * 1e9,
-		where: [60]byte(b[0x28:]),
+		iBlock: [60]byte(b[0x28:]),
 	}
 	if f.inodeSize > 128 {
 		fields := 128 + uint64(le.Uint16(b[0x80:])) // and i_extra_isize

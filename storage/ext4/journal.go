@@ -83,9 +83,9 @@ type scanner struct {
 	window      []byte
 	windowAt    uint64
 
-	pending []pending         // of the transaction that is read
-	revoked map[uint64]uint32 // blocks, with the last transaction that took them back
-	given   []uint64          // the same of the transaction that is read
+	pending        []pending         // of the transaction that is read
+	revoked        map[uint64]uint32 // blocks, with the last transaction that revoked them
+	pendingRevokes []uint64          // the same of the transaction that is read
 }
 
 type pending struct {
@@ -98,7 +98,7 @@ func sum(seed uint32, p []byte) uint32 {
 	return ^crc32.Update(^seed, crc32.MakeTable(crc32.Castagnoli), p)
 }
 
-// replay reads the log. What it finds stays where it is: the disk is not written.
+// replay reads the log, without writing to the disk.
 func (f *FS) replay() (*journal, error) {
 	if f.super.journal == 0 {
 		return nil, fmt.Errorf("%w: it is on another disk, and has what was written last", ErrUnsupported)
@@ -110,7 +110,7 @@ func (f *FS) replay() (*journal, error) {
 	if i.kind() != modeFile || i.flags&flagInline != 0 || i.size > maxJournal {
 		return nil, fmt.Errorf("%w: it is no file of at most %d MiB", ErrDamaged, maxJournal>>20)
 	}
-	// The log itself is never in the log: its places are read from the disk as it is.
+	// The log itself is never in the log: its block map is read from the disk as it is.
 	raw := &FS{super: f.super, disk: f.disk, budget: f.budget}
 	s := &scanner{
 		budget:  f.budget,
@@ -127,7 +127,7 @@ func (f *FS) replay() (*journal, error) {
 		return nil, fmt.Errorf("%w: it does not begin as one", ErrDamaged)
 	}
 	if start == 0 {
-		return s.journal, nil // all is at its place
+		return s.journal, nil // the log is empty
 	}
 	if err := s.limits(b, kind); err != nil {
 		return nil, err

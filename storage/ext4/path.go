@@ -30,7 +30,7 @@ func (f *FS) Open(path string) (*File, error) {
 	return file, nil
 }
 
-// List gives the names in a folder, without "." and "..".
+// List returns the names in a directory, without "." and "..".
 func (f *FS) List(path string) ([]string, error) {
 	var names []string
 	i, err := f.find(path)
@@ -51,7 +51,7 @@ func (f *FS) List(path string) ([]string, error) {
 	return names, nil
 }
 
-// find goes a path, from folder to folder.
+// find resolves a path.
 func (f *FS) find(path string) (*inode, error) {
 	i, err := f.inode(rootInode)
 	above := []*inode{}
@@ -104,7 +104,7 @@ func next(path string) (name, rest string) {
 	return "", ""
 }
 
-// child finds a name in a folder.
+// child finds a name in a directory.
 func (f *FS) child(i *inode, name string) (*inode, error) {
 	number := uint32(0)
 	err := f.each(i, func(e entry) bool {

@@ -19,8 +19,8 @@ const (
 	cachedBytes = 512 << 10
 )
 
-// Budget is what may be read and kept of all file systems of a disk, besides the content of
-// files. The zero value is that of a disk at which nobody has looked yet.
+// Budget limits the metadata that is read and kept of all file systems of a disk. The zero value is
+// unused.
 type Budget struct {
 	metadata, log uint64 // bytes read
 	kept          int
@@ -79,8 +79,8 @@ func (f *FS) metadata(n uint64) ([]byte, error) {
 	return b, nil
 }
 
-// read fills p with what lies from a byte of block n on, which may go on in the blocks
-// behind it. The journal counts.
+// read fills p from an offset in block n on, through the following blocks. Blocks in the journal
+// take precedence.
 func (f *FS) read(p []byte, n, from uint64) error {
 	last := n + (from+uint64(len(p))+f.blockSize-1)/f.blockSize
 	if n >= f.blocks || last > f.blocks {

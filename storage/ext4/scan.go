@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// scan notes what complete transactions have, from a block and the number of the first
-// one on. The log ends where something else follows. No block is looked at twice.
+// scan records the blocks of complete transactions, from a log block and a transaction number on.
+// The log ends at the first block that does not continue it. No block is read twice.
 func (s *scanner) scan(at uint64, number uint32) error {
 	be := binary.BigEndian
 	for left := s.last - s.first; left > 0; {
@@ -20,16 +20,16 @@ func (s *scanner) scan(at uint64, number uint32) error {
 		used := uint64(1)
 		switch be.Uint32(b[4:]) {
 		case kindDescriptor:
-			if !s.sound(b) {
+			if !s.checksumOK(b) {
 				return s.finish()
 			}
-			n, err := s.describe(b, at, number)
+			n, err := s.readDescriptor(b, at, number)
 			if err != nil {
 				return err
 			}
 			used += n
 		case kindRevoke:
-			if !s.sound(b) {
+			if !s.checksumOK(b) {
 				return s.finish()
 			}
 			if err := s.revoke(b); err != nil {
@@ -61,8 +61,8 @@ func (s *scanner) wrap(n uint64) uint64 {
 	return n
 }
 
-// sound checks the checksum at the end of a block.
-func (s *scanner) sound(b []byte) bool {
+// checksumOK checks the checksum at the end of a block.
+func (s *scanner) checksumOK(b []byte) bool {
 	if s.features&(journalSum2|journalSum3) == 0 {
 		return true
 	}
@@ -79,7 +79,7 @@ func (s *scanner) committed(b []byte) bool {
 	return sum(sum(sum(s.seed, b[:at]), make([]byte, 4)), b[at+4:]) == binary.BigEndian.Uint32(b[at:])
 }
 
-// tail is what the end of a block keeps free for its checksum.
+// tail returns the bytes at the end of a block that its checksum takes.
 func (s *scanner) tail() int {
 	if s.features&(journalSum2|journalSum3) == 0 {
 		return 0
@@ -102,8 +102,8 @@ func (s *scanner) tagSize() int {
 	return size
 }
 
-// describe reads which blocks follow a descriptor, and says how many.
-func (s *scanner) describe(b []byte, at uint64, number uint32) (count uint64, err error) {
+// readDescriptor reads which blocks follow a descriptor, and says how many.
+func (s *scanner) readDescriptor(b []byte, at uint64, number uint32) (count uint64, err error) {
 	be, size := binary.BigEndian, s.tagSize()
 	for b = b[12 : len(b)-s.tail()]; len(b) >= size; {
 		block, flags := uint64(be.Uint32(b)), uint32(be.Uint16(b[6:]))
@@ -144,26 +144,26 @@ func (s *scanner) revoke(b []byte) error {
 			return err
 		}
 		if size == 8 {
-			s.given = append(s.given, be.Uint64(b))
+			s.pendingRevokes = append(s.pendingRevokes, be.Uint64(b))
 		} else {
-			s.given = append(s.given, uint64(be.Uint32(b)))
+			s.pendingRevokes = append(s.pendingRevokes, uint64(be.Uint32(b)))
 		}
 	}
 	return nil
 }
 
-// commit lets a transaction count that is whole.
+// commit applies a complete transaction.
 func (s *scanner) commit(number uint32) {
 	for _, p := range s.pending {
 		s.blocks[p.block] = p.logged
 	}
-	for _, n := range s.given {
+	for _, n := range s.pendingRevokes {
 		s.revoked[n] = number
 	}
-	s.pending, s.given = s.pending[:0], s.given[:0]
+	s.pending, s.pendingRevokes = s.pending[:0], s.pendingRevokes[:0]
 }
 
-// finish leaves out what was revoked in the same or in a later transaction.
+// finish drops the blocks that were revoked in the same or in a later transaction.
 func (s *scanner) finish() error {
 	for n, number := range s.revoked {
 		if l, ok := s.blocks[n]; ok && int32(l.commit-number) <= 0 {

@@ -9,7 +9,7 @@ import (
 	"ringo/storage/block"
 )
 
-// What can be wrong with a file system or with what is asked of it.
+// Errors of a file system or of a lookup.
 var (
 	ErrNone        = errors.New("there is no ext4 file system")
 	ErrDamaged     = errors.New("the ext4 file system is damaged")
@@ -45,7 +45,7 @@ const (
 	magic     = 0xEF53
 )
 
-// super is what counts of the superblock.
+// super holds the fields of the superblock that are used.
 type super struct {
 	blockSize     uint64
 	blocks        uint64
@@ -123,7 +123,7 @@ type FS struct {
 	disk    block.Disk
 	budget  *Budget
 	cache   cache
-	journal *journal // nil: what is on the disk counts
+	journal *journal // nil: no journal to replay
 }
 
 // Open looks for a file system on a disk or a partition. Where there is none, the error is

@@ -4,8 +4,8 @@ import (
 	"ringo/storage/block"
 )
 
-// change does what changes the disk, and cuts the power when its time has come.
-// The caller holds d.mu.
+// change applies a request that changes the disk, and cuts the power at Options.CutAt. The caller
+// holds d.mu.
 func (d *Disk) change(r *block.Request) error {
 	d.changes++
 	d.off = d.changes == d.o.CutAt
@@ -35,33 +35,32 @@ func (d *Disk) change(r *block.Request) error {
 		}
 	}
 	copy(d.now[r.Offset:], data)
-	d.news = append(d.news, change{r.Offset, data, d.changes, r.FUA && !d.off})
+	d.unflushed = append(d.unflushed, change{r.Offset, data, d.changes, r.FUA && !d.off})
 	if d.off {
 		return block.ErrGone
 	}
 	return nil
 }
 
-// flush makes stable what was changed up to a number.
+// flush makes the changes up to a number stable.
 func (d *Disk) flush(upTo int) {
 	n := 0
-	for n < len(d.news) && d.news[n].number <= upTo {
-		copy(d.stable[d.news[n].at:], d.news[n].data)
+	for n < len(d.unflushed) && d.unflushed[n].number <= upTo {
+		copy(d.stable[d.unflushed[n].at:], d.unflushed[n].data)
 		n++
 	}
-	d.news = d.news[n:]
+	d.unflushed = d.unflushed[n:]
 }
 
-// AfterCut is what the disk may hold when the power comes back: all that was
-// stable, and of each change since then all, some sectors, or none. Each call
-// gives another case.
+// AfterCut returns a possible content after the power cut: all that was stable, and of each change
+// since then all, some sectors, or none. Each call gives another case.
 func (d *Disk) AfterCut() []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	data := append([]byte(nil), d.stable...)
-	for _, c := range d.news {
+	for _, c := range d.unflushed {
 		kind := d.random.IntN(3) // none, some, all
-		if c.sure {
+		if c.fua {
 			kind = 2
 		}
 		for at := 0; at < len(c.data); at += sector {
@@ -73,7 +72,7 @@ func (d *Disk) AfterCut() []byte {
 	return data
 }
 
-// Content is what the disk holds now, as if everything had been flushed.
+// Content returns the current content, as if everything had been flushed.
 func (d *Disk) Content() []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()

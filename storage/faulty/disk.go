@@ -10,7 +10,7 @@ import (
 // sector is what a disk writes whole or not at all.
 const sector = 512
 
-// Options say what goes wrong.
+// Options select the faults.
 type Options struct {
 	Seed uint64
 	// CutAt is the number of the change (a write, a discard, zeroes, a flush)
@@ -31,15 +31,15 @@ type Options struct {
 type Disk struct {
 	o Options
 
-	mu      sync.Mutex
-	random  *rand.Rand
-	stable  []byte // what a power cut leaves for sure
-	now     []byte // what reads give
-	news    []change
-	changes int
-	off     bool
-	late    []*block.Request
-	ran     sync.WaitGroup
+	mu        sync.Mutex
+	random    *rand.Rand
+	stable    []byte // the content that survives any power cut
+	now       []byte // the content that reads see
+	unflushed []change
+	changes   int
+	off       bool
+	late      []*block.Request
+	ran       sync.WaitGroup
 }
 
 // change is one that no flush has made stable yet.
@@ -47,7 +47,7 @@ type change struct {
 	at     uint64
 	data   []byte
 	number int
-	sure   bool // stable by itself
+	fua    bool // stable by itself
 }
 
 // New makes a disk with the content of data, which it does not change.
@@ -66,7 +66,7 @@ func (d *Disk) Info() block.Info {
 	}
 }
 
-// Close waits for what is late.
+// Close waits for the late requests.
 func (d *Disk) Close() error {
 	d.ran.Wait()
 	return nil
@@ -89,7 +89,7 @@ func (d *Disk) Submit(_ int, batch []*block.Request) {
 	}
 	d.mu.Lock()
 	for _, r := range batch {
-		r.Layer = d.changes // a flush is for what was there when it came
+		r.Layer = d.changes // a flush covers only the changes before its submission
 	}
 	d.late = append(d.late, batch...)
 	d.mu.Unlock()
@@ -99,7 +99,7 @@ func (d *Disk) Submit(_ int, batch []*block.Request) {
 	}
 }
 
-// one carries out any of those that wait.
+// one carries out a random waiting request.
 func (d *Disk) one() {
 	defer d.ran.Done()
 	d.mu.Lock()

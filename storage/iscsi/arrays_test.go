@@ -55,7 +55,7 @@ func TestBusyOwnCommands(t *testing.T) {
 		simulate(t, name, func(t *testing.T) {
 			var refuse refusals
 			target, c := newTarget(t, 1, refuse.install)
-			c.times = patience
+			c.timeouts = defaultTimeouts
 			target.SetState(0, stateOptimized)
 			refuse.next(3, inquiry, iscsitest.Status{Status: status})
 			d := open(t, c)
@@ -77,7 +77,7 @@ func TestQueueDepth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const users, rounds, depth, latency = 32, 30, 16, time.Millisecond
 		_, c := newTarget(t, 1, func(target *iscsitest.Target) { target.Window, target.Depth, target.Latency = 128, depth, latency })
-		c.times = patience
+		c.timeouts = defaultTimeouts
 		require.Less(t, readInParallel(t, open(t, c), users, rounds), 2*users*rounds/depth*latency)
 	})
 }
@@ -88,7 +88,7 @@ func TestQueueDepthRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refuse refusals
 		_, c := newTarget(t, 1, refuse.install, func(target *iscsitest.Target) { target.Latency = time.Millisecond })
-		c.times = patience
+		c.timeouts = defaultTimeouts
 		d := open(t, c)
 		refuse.next(1, read16, iscsitest.Status{Status: statusFull})
 		readInParallel(t, d, 1, 1)
@@ -118,9 +118,9 @@ func TestAttentionAfterBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refuse refusals
 		target, c := newTarget(t, 1, refuse.install)
-		c.times = patience
+		c.timeouts = defaultTimeouts
 		d := open(t, c)
-		refuse.next(2*tries, write16, iscsitest.Status{Status: statusBusy})
+		refuse.next(2*maxTries, write16, iscsitest.Status{Status: statusBusy})
 		time.AfterFunc(time.Second, func() { target.Attention(codeCapacity) })
 		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
 	})
@@ -154,7 +154,7 @@ func TestLUNAddress(t *testing.T) {
 		simulate(t, fmt.Sprintf("%d at %#04x", x.lun, x.address), func(t *testing.T) {
 			target, c := newTarget(t, 1, func(target *iscsitest.Target) {
 				target.LUN = x.address
-				target.Lie = afterOtherLUNs
+				target.AlterData = afterOtherLUNs
 			})
 			c.LUN = x.lun
 			require.NoError(t, block.WriteAt(open(t, c), sectorOf(1), 0))

@@ -15,9 +15,9 @@ import (
 func (d *Disk) auditor(ctx context.Context) {
 	for {
 		d.mu.Lock()
-		wait := d.config.times.visit
+		wait := d.config.timeouts.poll
 		if d.held != 0 {
-			wait = min(wait, d.config.times.next)
+			wait = min(wait, d.config.timeouts.stagger)
 		}
 		d.mu.Unlock()
 		select {
@@ -72,7 +72,7 @@ func (s *session) enroll() error {
 		err = s.register(key)
 	}
 	d.mu.Lock()
-	doubts := d.doubts
+	prChanges := d.prChanges
 	d.mu.Unlock()
 	if key != 0 && err == nil {
 		key, err = s.verify()
@@ -80,15 +80,15 @@ func (s *session) enroll() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
-	case isIdle(err) && s.alua:
-		s.rank = useless
-		d.review()
+	case isPortUnavailable(err) && s.alua:
+		s.rank = rankUnavailable
+		d.updatePaths()
 	case err != nil:
 		return err
-	case key != 0 && doubts == d.doubts: // else the auditor comes again
+	case key != 0 && prChanges == d.prChanges: // else the auditor runs again
 		s.enrolled = key
 		s.more.Signal()
-		s.lookAgain() // some targets tell more to who has the unit
+		s.rescan() // some targets tell the reservation's holder more
 	}
 	return nil
 }
@@ -98,19 +98,19 @@ func (s *session) enroll() error {
 func (s *session) verify() (uint64, error) {
 	d := s.d
 	d.mu.Lock()
-	key, doubts := max(d.key, d.held), d.doubts
+	key, prChanges := max(d.key, d.held), d.prChanges
 	d.mu.Unlock()
 	if key == 0 {
 		return 0, nil
 	}
-	f, err := s.fences()
+	f, err := s.readReservation()
 	if err != nil && !errors.Is(err, block.ErrFenced) {
 		return 0, err
 	}
 	d.mu.Lock()
 	had := d.key != 0
-	d.judge(key, f, err)
-	if d.key != 0 && doubts == d.doubts {
+	d.evaluateReservation(key, f, err)
+	if d.key != 0 && prChanges == d.prChanges {
 		d.preempted = false
 	}
 	now := d.key
@@ -121,21 +121,21 @@ func (s *session) verify() (uint64, error) {
 	return now, nil
 }
 
-// judge acts on what the target says about the reservation, which should be a key's. err
-// says that it is of a kind that is never ours. The disk is locked.
-func (d *Disk) judge(key uint64, f block.Fences, err error) {
+// evaluateReservation acts on the reservation that the target reports, which should belong to key. err says that
+// its type is one that this initiator never uses. The disk is locked.
+func (d *Disk) evaluateReservation(key uint64, f block.Fences, err error) {
 	other := slices.IndexFunc(f.Keys, func(k uint64) bool { return k != key })
 	switch {
 	case err != nil:
-		d.lose(err)
+		d.setFenced(err)
 	case f.Owner == key:
 	case f.Owner != 0:
-		d.lose(fmt.Errorf("%w: key %#x has it", block.ErrFenced, f.Owner))
+		d.setFenced(fmt.Errorf("%w: key %#x has it", block.ErrFenced, f.Owner))
 	case other >= 0:
-		d.lose(fmt.Errorf("%w: the reservation is gone, and key %#x is registered", block.ErrFenced, f.Keys[other]))
+		d.setFenced(fmt.Errorf("%w: the reservation is gone, and key %#x is registered", block.ErrFenced, f.Keys[other]))
 	case d.preempted:
-		d.lose(fmt.Errorf("%w: another initiator has preempted or cleared the reservation", block.ErrFenced))
+		d.setFenced(fmt.Errorf("%w: another initiator has preempted or cleared the reservation", block.ErrFenced))
 	default:
-		d.hold()
+		d.holdWrites()
 	}
 }

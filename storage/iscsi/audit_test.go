@@ -25,7 +25,7 @@ type owner struct {
 func newOwner(t *testing.T, change ...func(*iscsitest.Target)) *owner {
 	o := &owner{lost: make(chan error, 9)}
 	o.target, o.config = newTarget(t, 2, append(change, groups)...)
-	o.config.times = patience
+	o.config.timeouts = defaultTimeouts
 	o.Disk = open(t, o.config)
 	eventually(t, o.Disk, "active", "active")
 	require.NoError(t, o.Fence(t.Context(), 5))
@@ -147,7 +147,7 @@ func TestForgottenReservation(t *testing.T) {
 			o.target.Restart()
 			write := startWrite(o.Disk, round+1)
 			require.ErrorContains(t, <-o.lost, "has forgotten")
-			time.Sleep(patience.lost / 2)
+			time.Sleep(defaultTimeouts.noPath / 2)
 			require.Empty(t, write)
 			require.Equal(t, round, firstByte(o.target))
 			require.NoError(t, block.ReadAt(o, make([]byte, 512), 0))
@@ -158,7 +158,7 @@ func TestForgottenReservation(t *testing.T) {
 			require.Equal(t, block.Fences{Owner: 5, Keys: []uint64{5}}, fences(t, o.Disk))
 		}
 		o.target.Shut(0) // the other path is registered too
-		time.Sleep(patience.lost)
+		time.Sleep(defaultTimeouts.noPath)
 		require.NoError(t, block.WriteAt(o, sectorOf(3), 0))
 		require.Empty(t, o.lost)
 	})
@@ -167,13 +167,13 @@ func TestForgottenReservation(t *testing.T) {
 // TestHeldWritesFail has the hold end in every way but Fence with the same key.
 func TestHeldWritesFail(t *testing.T) {
 	for name, end := range map[string]func(*testing.T, *owner){
-		"time":        func(*testing.T, *owner) { time.Sleep(patience.lost) },
+		"time":        func(*testing.T, *owner) { time.Sleep(defaultTimeouts.noPath) },
 		"Unfence":     func(t *testing.T, o *owner) { require.NoError(t, o.Unfence(t.Context())) },
 		"Close":       func(t *testing.T, o *owner) { require.NoError(t, o.Close()) },
 		"another key": func(t *testing.T, o *owner) { require.NoError(t, o.Fence(t.Context(), 6)) },
 		"another node": func(t *testing.T, o *owner) {
 			require.NoError(t, o.rival(t).Fence(t.Context(), 7))
-			time.Sleep(patience.next)
+			time.Sleep(defaultTimeouts.stagger)
 		},
 		"Fence comes too late": func(t *testing.T, o *owner) {
 			require.NoError(t, o.rival(t).Fence(t.Context(), 7))
@@ -236,7 +236,7 @@ func TestOnFenced(t *testing.T) {
 	simulate(t, "without a unit attention or a request", func(t *testing.T) {
 		o := newOwner(t)
 		o.target.Unit.ForgetFences()
-		time.Sleep(patience.visit)
+		time.Sleep(defaultTimeouts.poll)
 		synctest.Wait()
 		require.Len(t, o.lost, 1)
 	})
@@ -250,7 +250,7 @@ func TestOnFenced(t *testing.T) {
 	simulate(t, "by a reservation of another type", func(t *testing.T) {
 		var exclusive atomic.Bool
 		o := newOwner(t, func(target *iscsitest.Target) {
-			target.Lie = func(cdb, out []byte) []byte {
+			target.AlterData = func(cdb, out []byte) []byte {
 				if cdb[0] == reserveIn && cdb[1] == 1 && exclusive.Load() {
 					out[21] = 1
 				}
@@ -302,11 +302,11 @@ func TestConflictsWithoutEnd(t *testing.T) {
 // TestFenceWithUnavailablePort skips a port that takes no commands about reservations, and
 // registers by it when it is back.
 func TestFenceWithUnavailablePort(t *testing.T) {
-	for name, state := range map[string]byte{"unavailable": stateUnavailable, "in transition": stateMoves} {
+	for name, state := range map[string]byte{"unavailable": stateUnavailable, "in transition": stateTransitioning} {
 		for down := range 2 {
 			simulate(t, name, func(t *testing.T) {
 				target, c := newTarget(t, 2, groups)
-				c.times = patience
+				c.timeouts = defaultTimeouts
 				target.SetState(1, stateOptimized)
 				d := open(t, c)
 				eventually(t, d, "active", "active")
@@ -315,7 +315,7 @@ func TestFenceWithUnavailablePort(t *testing.T) {
 				require.NoError(t, d.Fence(t.Context(), 7))
 				require.NoError(t, block.WriteAt(d, sectorOf(1), 0))
 				target.Drop()
-				time.Sleep(patience.visit)
+				time.Sleep(defaultTimeouts.poll)
 				require.Equal(t, "standby", states(d)[down])
 
 				target.SetState(down, stateOptimized)

@@ -10,24 +10,24 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-// chap is where we are in proving who is who.
+// chap is the state of a CHAP exchange.
 type chap struct {
-	step      int // what comes next from the target
+	step      int // the target's next message
 	algorithm string
 	challenge []byte // ours, for the target
 	id        byte
 }
 
-// What the target sends next.
+// Steps of CHAP, by the target's next message.
 const (
-	chapMethod = iota // that it wants CHAP
+	chapMethod = iota // AuthMethod=CHAP
 	chapChallenge
-	chapProof
+	chapResponse
 	chapDone
 )
 
-// answer takes the keys of one step. last says that the target is content.
-func (c *chap) answer(a *Auth, keys pdu.Keys, last bool) (say pdu.Keys, ready bool, err error) {
+// answer handles the keys of one step. last says that the target has left the security stage.
+func (c *chap) answer(a *Auth, keys pdu.Keys, last bool) (reply pdu.Keys, ready bool, err error) {
 	if a.User == "" {
 		if m := keys.Get("AuthMethod"); m != "" && m != "None" {
 			return nil, false, fmt.Errorf("%w: it wants %.40q, and we have no user and secret", ErrAuth, m)
@@ -44,11 +44,11 @@ func (c *chap) answer(a *Auth, keys pdu.Keys, last bool) (say pdu.Keys, ready bo
 		// Most targets take the first one that they know. For tgt 7 is SHA-1, so it comes last.
 		return pdu.Keys{{Name: "CHAP_A", Value: pdu.MD5 + "," + pdu.SHA256}}, false, nil
 	case chapChallenge:
-		say, err = c.respond(a, keys)
-		return say, true, err
-	case chapProof:
+		reply, err = c.respond(a, keys)
+		return reply, true, err
+	case chapResponse:
 		if last {
-			return nil, true, c.judge(a, keys)
+			return nil, true, c.verifyTarget(a, keys)
 		}
 	}
 	return nil, false, errors.New("the target does not come to an end with CHAP")
@@ -69,18 +69,18 @@ func (c *chap) respond(a *Auth, keys pdu.Keys) (pdu.Keys, error) {
 	if err != nil {
 		return nil, err
 	}
-	say := pdu.Keys{{Name: "CHAP_N", Value: a.User}, {Name: "CHAP_R", Value: pdu.Binary(answer)}}
+	reply := pdu.Keys{{Name: "CHAP_N", Value: a.User}, {Name: "CHAP_R", Value: pdu.Binary(answer)}}
 	if a.TargetUser == "" {
-		return say, nil
+		return reply, nil
 	}
 	c.challenge = make([]byte, 16)
 	_, _ = rand.Read(c.challenge)
 	c.id = byte(id) + 1
-	return append(say, pdu.Key{Name: "CHAP_I", Value: strconv.Itoa(int(c.id))}, pdu.Key{Name: "CHAP_C", Value: pdu.Binary(c.challenge)}), nil
+	return append(reply, pdu.Key{Name: "CHAP_I", Value: strconv.Itoa(int(c.id))}, pdu.Key{Name: "CHAP_C", Value: pdu.Binary(c.challenge)}), nil
 }
 
-// judge looks at the target's own answer, if it owes one.
-func (c *chap) judge(a *Auth, keys pdu.Keys) error {
+// verifyTarget checks the target's response in mutual CHAP.
+func (c *chap) verifyTarget(a *Auth, keys pdu.Keys) error {
 	if a.TargetUser == "" {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (c *chap) judge(a *Auth, keys pdu.Keys) error {
 	}
 	got, err := pdu.ParseBinary(keys.Get("CHAP_R"))
 	if err != nil || keys.Get("CHAP_N") != a.TargetUser || subtle.ConstantTimeCompare(got, want) != 1 {
-		return ErrProof
+		return ErrTargetAuth
 	}
 	return nil
 }

@@ -13,11 +13,11 @@ import (
 // CompareAndWrite implements block.Shared.
 func (d *Disk) CompareAndWrite(ctx context.Context, offset uint64, old, new []byte) error {
 	d.mu.Lock()
-	u, fenced := d.unit, d.fenced
+	u, fenced := d.lun, d.fenced
 	d.mu.Unlock()
 	sector := uint64(u.info.Sector)
 	switch {
-	case !u.compares:
+	case !u.compareAndWrite:
 		return fmt.Errorf("COMPARE AND WRITE: %w", block.ErrUnsupported)
 	case uint64(len(old)) != sector || uint64(len(new)) != sector || offset%sector != 0 || offset >= u.info.Size:
 		return block.ErrRange
@@ -26,25 +26,25 @@ func (d *Disk) CompareAndWrite(ctx context.Context, offset uint64, old, new []by
 	}
 	c := cdb{0: compareAndWrite, 13: 1}
 	binary.BigEndian.PutUint64(c[2:], offset/sector)
-	doubt := false // whether it was done already, and the answer lost
-	return d.by(ctx, func(s *session) error {
+	doubt := false // an earlier attempt may have succeeded, with its response lost
+	return d.onBestPath(ctx, func(s *session) error {
 		// LIO in Linux 6.1 may write without comparing when it refuses this command for a unit
 		// attention or an ALUA state. So another command meets those first.
-		if _, err := s.ask(cdb{0: testUnitReady}, nil); err != nil {
+		if _, err := s.exec(cdb{0: testUnitReady}, nil); err != nil {
 			return err
 		}
-		_, err := s.ask(c, nil, old, new)
-		var f *failure
+		_, err := s.exec(c, nil, old, new)
+		var f *senseError
 		if !errors.As(err, &f) || f.key != keyMiscompare {
 			doubt = doubt || err != nil
 			return err
 		}
 		if doubt {
 			now := make([]byte, sector)
-			if _, err := s.ask(blocks(read16, offset/sector, 1), now); err != nil || slices.Equal(now, new) {
+			if _, err := s.exec(blocks(read16, offset/sector, 1), now); err != nil || slices.Equal(now, new) {
 				return err
 			}
 		}
-		return block.ErrDiffers
+		return block.ErrMiscompare
 	})
 }

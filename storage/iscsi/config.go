@@ -13,52 +13,52 @@ import (
 // Dial makes a connection, as net.Dialer's DialContext does.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Config is how a unit of a target is reached, and who asks for it.
+// Config names a LUN, its portals and the initiator.
 type Config struct {
 	Dial      Dial
 	Initiator string   // our own name: iqn.2026-01.example:node1
 	Portals   []string // HOST or HOST:PORT of the target, each a path to it
-	Target    string   // its name; not needed to discover
+	Target    string   // its iSCSI name; not needed for discovery
 	LUN       uint16
 	Auth      Auth
-	// WithoutDigests accepts what the network makes of the data, unchecked.
+	// WithoutDigests turns the CRC32C header and data digests off.
 	WithoutDigests bool
 	Log            func(format string, args ...any) // may be nil
 
-	times times
+	timeouts timeouts
 }
 
-// Auth is what CHAP needs. Without a User none is done.
+// Auth holds the CHAP credentials. Without a User, CHAP is not used.
 type Auth struct {
 	User, Secret             string // ours
-	TargetUser, TargetSecret string // the target's; "" if it need not prove itself
+	TargetUser, TargetSecret string // for mutual CHAP; "" if the target need not authenticate
 }
 
-// port is that of iSCSI.
-const port = "3260"
+// defaultPort is the TCP port of iSCSI.
+const defaultPort = "3260"
 
-// times are the limits of patience. None of them is the target's to choose.
-type times struct {
-	connect time.Duration // for a connection, and for each step until it can be used
-	quiet   time.Duration // without a sign of the target, until it is asked for one
-	dead    time.Duration // without a sign, until the connection is given up
-	command time.Duration // for one command, while the target shows that it is there
-	retry   time.Duration // longest time between two attempts to connect
-	visit   time.Duration // between two questions for what has happened to an idle unit
-	closing time.Duration // for requests under way when the disk is closed
-	lost    time.Duration // for requests that nobody takes, and for writes while the reservation is forgotten
-	next    time.Duration // for a path, before another one is tried too when the disk is opened; between two checks of a forgotten reservation
+// timeouts are the initiator's time limits. The target cannot change them.
+type timeouts struct {
+	connect     time.Duration // for a connection, and for each step until it can be used
+	nopInterval time.Duration // silence until a NOP-Out is sent
+	nopTimeout  time.Duration // silence until the connection is dropped
+	command     time.Duration // for one command, while the target is responsive
+	retry       time.Duration // longest time between two attempts to connect
+	poll        time.Duration // between two polls for unit attentions
+	closing     time.Duration // for requests in flight when the disk is closed
+	noPath      time.Duration // for requests without a usable path, and for writes while the reservation is forgotten
+	stagger     time.Duration // before Open tries the next path too; also between two checks of a forgotten reservation
 }
 
-var patience = times{
-	connect: 5 * time.Second, quiet: 1500 * time.Millisecond, dead: 4 * time.Second,
-	command: 30 * time.Second, retry: 3 * time.Second, visit: 10 * time.Second, closing: 10 * time.Second,
-	lost: 2 * time.Minute, next: time.Second,
+var defaultTimeouts = timeouts{
+	connect: 5 * time.Second, nopInterval: 1500 * time.Millisecond, nopTimeout: 4 * time.Second,
+	command: 30 * time.Second, retry: 3 * time.Second, poll: 10 * time.Second, closing: 10 * time.Second,
+	noPath: 2 * time.Minute, stagger: time.Second,
 }
 
-// check looks at a configuration and completes it.
+// check validates a configuration and fills in defaults.
 func (c *Config) check() error {
-	c.times = cmp.Or(c.times, patience)
+	c.timeouts = cmp.Or(c.timeouts, defaultTimeouts)
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}
@@ -81,11 +81,11 @@ func (c *Config) check() error {
 	return c.Auth.check()
 }
 
-// withPort completes an address; "" if it is none.
+// withPort adds the default port to an address; "" if the address is invalid.
 func withPort(address string) string {
 	host, p, err := net.SplitHostPort(address)
 	if err != nil {
-		host, p = strings.Trim(address, "[]"), port
+		host, p = strings.Trim(address, "[]"), defaultPort
 		if strings.Contains(host, ":") && net.ParseIP(host) == nil {
 			return ""
 		}
@@ -96,7 +96,7 @@ func withPort(address string) string {
 	return net.JoinHostPort(host, p)
 }
 
-// checkName judges an iSCSI name, which is to be unique in the world.
+// checkName validates an iSCSI name.
 func checkName(whose, name string) error {
 	kind := strings.ToLower(name[:min(len(name), 4)])
 	known := kind == "iqn." || kind == "eui." || kind == "naa."

@@ -9,13 +9,13 @@ const (
 	rampUp = 64
 )
 
-// taskSetFull lowers the queue depth to what the target has taken, so that the next command
-// goes when one completes. If none is under way, other initiators fill the task set, and
-// only time helps. The disk is locked.
+// taskSetFull lowers the queue depth to the number of commands that the target has accepted, so
+// that the next command goes when one completes. If none is in flight, other initiators fill the
+// task set, and only time helps. The disk is locked.
 func (s *session) taskSetFull() {
 	s.depth, s.streak = max(s.used, 1), 0
 	if s.used == 0 {
-		s.rest()
+		s.backOff()
 	}
 }
 
@@ -29,8 +29,8 @@ func (s *session) succeeded() {
 	}
 }
 
-// rest gives the target time. The disk is locked.
-func (s *session) rest() {
+// backOff pauses the session for a busy target. The disk is locked.
+func (s *session) backOff() {
 	if s.pause {
 		return
 	}

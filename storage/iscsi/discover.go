@@ -38,10 +38,10 @@ func discover(ctx context.Context, c *Config, portal string) ([]Found, error) {
 		return nil, err
 	}
 	defer l.Close()
-	ctx, cancel := context.WithTimeout(ctx, c.times.connect)
+	ctx, cancel := context.WithTimeout(ctx, c.timeouts.connect)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	text, err := l.ask(pdu.Keys{{Name: "SendTargets", Value: "All"}})
+	text, err := l.textRequest(pdu.Keys{{Name: "SendTargets", Value: "All"}})
 	if err != nil {
 		return nil, fmt.Errorf("list of targets: %w", err)
 	}
@@ -55,8 +55,8 @@ func discover(ctx context.Context, c *Config, portal string) ([]Found, error) {
 // maxText is the longest list of targets that is read.
 const maxText = 1 << 20
 
-// ask sends a text and takes the answer, which may come in parts.
-func (l *link) ask(keys pdu.Keys) (text []byte, err error) {
+// textRequest sends a Text Request and reads the response, which may come in parts.
+func (l *link) textRequest(keys pdu.Keys) (text []byte, err error) {
 	data, transfer := keys.Append(nil), uint32(pdu.NoTag)
 	for {
 		h := &pdu.Header{0: byte(pdu.TextReq), 1: pdu.Final}
@@ -86,7 +86,8 @@ func (l *link) ask(keys pdu.Keys) (text []byte, err error) {
 	}
 }
 
-// targets reads a list. A target without an address is at the portal that was asked.
+// targets parses a SendTargets response. A target without an address is at the portal that was
+// asked.
 func targets(keys pdu.Keys, portal string) (list []Found) {
 	for _, k := range keys {
 		switch {
@@ -106,7 +107,7 @@ func targets(keys pdu.Keys, portal string) (list []Found) {
 	return list
 }
 
-// cutTag takes the portal group's tag from an address.
+// cutTag removes the portal group tag from an address.
 func cutTag(address string) string {
 	address, _, _ = strings.Cut(address, ",")
 	return address

@@ -10,32 +10,32 @@ import (
 	"ringo/storage/block"
 )
 
-// Disk is a unit of a target.
+// Disk is a LUN of a target.
 type Disk struct {
 	config Config
 	paths  []*path
 	stop   context.CancelFunc
-	work   sync.WaitGroup // what serves the paths
+	work   sync.WaitGroup // the goroutines of the paths
 
 	mu      sync.Mutex
-	unit    unit
+	lun     lunInfo
 	waiting list // requests that no session has
-	unused  list // tasks to be used again
+	unused  list // free list
 	active  int  // requests that have not completed
 	closed  bool
 	idle    sync.Cond // active is 0
 	resized func()
 
-	best   rank        // of the paths that are there: these take requests
-	ghosts int         // paths that may have left writes behind
-	stuck  time.Time   // since when nobody takes all requests; zero: somebody does
-	limit  *time.Timer // of the requests' patience meanwhile
-	lost   bool        // which has been so for too long
+	best          rank        // the best rank among the open paths; only paths of this rank take requests
+	stalePaths    int         // paths that may have left stale writes
+	blockedSince  time.Time   // since when reads or writes cannot be sent; zero if they can
+	noPathTimer   *time.Timer // fails the waiting requests when that lasts too long
+	noPathExpired bool        // it has lasted too long
 
 	fencing  longMutex     // one change or check of the reservation at a time; taken before mu
 	resetDue bool          // a preempted node may still have commands in the target; under fencing
 	audits   chan struct{} // wakes the auditor
-	volatile sync.Once     // logs that the target refuses APTPL
+	noAPTPL  sync.Once     // logs that the target refuses APTPL
 	ownership
 }
 
@@ -46,7 +46,7 @@ var (
 	_ block.Shared  = (*Disk)(nil)
 )
 
-// Open logs in and makes a disk of the unit. The context is for this only.
+// Open logs in and returns the LUN as a disk. ctx bounds only the opening.
 func Open(ctx context.Context, c Config) (*Disk, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -68,9 +68,8 @@ func Open(ctx context.Context, c Config) (*Disk, error) {
 	return d, nil
 }
 
-// start opens all paths and returns when one is there. They begin in their order, each
-// when the one before has failed or is slow, so that the first that can be says which unit
-// it is.
+// start opens all paths and returns when one is up. They start in order, each when the one before
+// has failed or is slow, so that the first working path determines the LUN's identity.
 func (d *Disk) start(ctx context.Context) error {
 	always, stop := context.WithCancel(context.Background())
 	d.stop = stop
@@ -91,12 +90,12 @@ func (d *Disk) start(ctx context.Context) error {
 				}
 				results <- err
 				close(tried)
-				p.keep(always, s)
+				p.maintain(always, s)
 			})
 			select {
 			case <-found.Done():
 			case <-tried:
-			case <-time.After(d.config.times.next):
+			case <-time.After(d.config.timeouts.stagger):
 			}
 		}
 	})
@@ -112,11 +111,11 @@ func (d *Disk) start(ctx context.Context) error {
 	d.mu.Lock()
 	d.closed = true
 	for _, p := range d.paths {
-		if p.now != nil { // it came back while the last one was tried
-			p.now.fail(block.ErrGone)
+		if p.session != nil { // it came back while the last one was tried
+			p.session.fail(block.ErrGone)
 		}
 	}
-	d.review()
+	d.updatePaths()
 	d.mu.Unlock()
 	d.work.Wait()
 	return errors.Join(all...)
@@ -126,7 +125,7 @@ func (d *Disk) start(ctx context.Context) error {
 func (d *Disk) Info() block.Info {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.unit.info
+	return d.lun.info
 }
 
 // Submit implements block.Disk.
@@ -147,9 +146,9 @@ func (d *Disk) Submit(_ int, requests []*block.Request) {
 	d.mu.Unlock()
 }
 
-// begin makes a task of a request, unless there is nothing to do.
+// begin makes a task of a request, unless the request fails or needs no command.
 func (d *Disk) begin(r *block.Request) (*task, error) {
-	info := &d.unit.info
+	info := &d.lun.info
 	switch err := info.Check(r); {
 	case d.closed:
 		return nil, block.ErrGone
@@ -163,9 +162,9 @@ func (d *Disk) begin(r *block.Request) (*task, error) {
 		t = new(task)
 	}
 	*t = task{request: r}
-	more := t.prepare(&d.unit)
+	more := t.prepare(&d.lun)
 	err := d.refusal(r)
-	if err == nil && d.lost && more && (d.best == useless || t.write) {
+	if err == nil && d.noPathExpired && more && (d.best == rankUnavailable || t.write) {
 		err = d.noPath()
 	}
 	if !more || err != nil {
@@ -190,16 +189,16 @@ func (d *Disk) requeue(t *task) (ended *task) {
 	return nil
 }
 
-// wake has the sessions look for something to do.
+// wake wakes the senders of all sessions.
 func (d *Disk) wake() {
 	for _, p := range d.paths {
-		if p.now != nil {
-			p.now.more.Signal()
+		if p.session != nil {
+			p.session.more.Signal()
 		}
 	}
 }
 
-// recycle keeps the task of a request that has completed for another one.
+// recycle puts the task of a completed request on the free list.
 func (d *Disk) recycle(t *task) {
 	d.mu.Lock()
 	*t = task{}
@@ -210,7 +209,7 @@ func (d *Disk) recycle(t *task) {
 	d.mu.Unlock()
 }
 
-// finish tells the owners of tasks that have ended.
+// finish completes tasks that have ended.
 func (d *Disk) finish(over list) {
 	for t := over.pop(); t != nil; t = over.pop() {
 		t.finish(d)
@@ -225,13 +224,13 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 		t.err = block.ErrAborted
 	}
 	for _, p := range d.paths {
-		if p.now == nil || p.now.err != nil {
+		if p.session == nil || p.session.err != nil {
 			continue
 		}
-		for _, t := range p.now.tasks {
+		for _, t := range p.session.tasks {
 			if t != nil && t.request != nil && !t.aborted && mine(t.request) {
-				if t.aborted = true; !t.recalled {
-					p.now.abort(t)
+				if t.aborted = true; !t.abortSent {
+					p.session.abort(t)
 				}
 			}
 		}
@@ -240,7 +239,8 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 	d.finish(over)
 }
 
-// Close implements block.Disk. Requests that no target takes are given up after a time.
+// Close implements block.Disk. Requests that the target does not complete are aborted after a
+// timeout.
 func (d *Disk) Close() error {
 	d.mu.Lock()
 	if d.closed {
@@ -249,8 +249,8 @@ func (d *Disk) Close() error {
 	}
 	d.closed = true
 	d.failHeld()
-	d.review()
-	late := time.AfterFunc(d.config.times.closing, func() { d.Abort(func(*block.Request) bool { return true }) })
+	d.updatePaths()
+	late := time.AfterFunc(d.config.timeouts.closing, func() { d.Abort(func(*block.Request) bool { return true }) })
 	for d.active > 0 {
 		d.idle.Wait()
 	}
@@ -272,42 +272,42 @@ func (d *Disk) OnResize(f func()) {
 }
 
 var (
-	errOther    = errors.New("this path leads to another disk than before; nothing is sent by it")
-	errNameless = errors.New("the unit has no name of its own, so nobody knows whether this path leads to the same one; give only one portal")
+	errOtherLUN     = errors.New("this path leads to another disk than before; nothing is sent by it")
+	errNoDesignator = errors.New("the unit has no name of its own, so nobody knows whether this path leads to the same one; give only one portal")
 )
 
-// known judges whether a path leads to the unit.
-func (d *Disk) known(u *unit) error {
-	switch old := &d.unit; {
+// checkIdentity checks that a path leads to the same LUN as before.
+func (d *Disk) checkIdentity(u *lunInfo) error {
+	switch old := &d.lun; {
 	case old.info.Sector == 0:
 		return nil
 	case u.id != old.id || u.info.Sector != 0 && u.info.Sector != old.info.Sector:
-		return errOther
+		return errOtherLUN
 	case u.id == "" && len(d.paths) > 1:
-		return errNameless
+		return errNoDesignator
 	}
 	return nil
 }
 
-// recognize takes a path that does no more than to tell who the unit is.
-func (d *Disk) recognize(u *unit) error {
+// recognize checks an unavailable path, which reports only the LUN's identity.
+func (d *Disk) recognize(u *lunInfo) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.unit.info.Sector == 0 {
-		return errIdle // it does not say how large it is
+	if d.lun.info.Sector == 0 {
+		return errPortUnavailable // the capacity is unknown
 	}
-	return d.known(u)
+	return d.checkIdentity(u)
 }
 
-// adopt takes what a path says about the unit.
-func (d *Disk) adopt(u unit) error {
+// adopt stores the LUN's properties as a path reports them.
+func (d *Disk) adopt(u lunInfo) error {
 	d.mu.Lock()
-	old := d.unit
-	if err := d.known(&u); err != nil {
+	old := d.lun
+	if err := d.checkIdentity(&u); err != nil {
 		d.mu.Unlock()
 		return err
 	}
-	d.unit = u
+	d.lun = u
 	f := d.resized
 	d.mu.Unlock()
 	if f != nil && old.info.Size != u.info.Size {

@@ -25,15 +25,15 @@ const (
 )
 
 // quick has a target noticed in a fraction of a second. It is for simulated time only.
-var quick = times{
-	connect: 2 * time.Second, quiet: 100 * time.Millisecond, dead: 300 * time.Millisecond, command: 600 * time.Millisecond,
-	retry: 100 * time.Millisecond, visit: 50 * time.Millisecond, closing: time.Second, lost: 10 * time.Second, next: 3 * time.Second,
+var quick = timeouts{
+	connect: 2 * time.Second, nopInterval: 100 * time.Millisecond, nopTimeout: 300 * time.Millisecond, command: 600 * time.Millisecond,
+	retry: 100 * time.Millisecond, poll: 50 * time.Millisecond, closing: time.Second, noPath: 10 * time.Second, stagger: 3 * time.Second,
 }
 
 // unhurried is for tests on real time, which must not notice a busy machine.
-var unhurried = times{
-	connect: 5 * time.Minute, quiet: time.Minute, dead: 5 * time.Minute, command: 5 * time.Minute,
-	retry: time.Second, visit: 10 * time.Second, closing: 5 * time.Minute, lost: 5 * time.Minute, next: time.Minute,
+var unhurried = timeouts{
+	connect: 5 * time.Minute, nopInterval: time.Minute, nopTimeout: 5 * time.Minute, command: 5 * time.Minute,
+	retry: time.Second, poll: 10 * time.Second, closing: 5 * time.Minute, noPath: 5 * time.Minute, stagger: time.Minute,
 }
 
 // san is the network of all tests with the fake target. No address is used twice.
@@ -58,10 +58,10 @@ func newTarget(t testing.TB, portals int, change ...func(*iscsitest.Target)) (*i
 	for _, f := range change {
 		f(target)
 	}
-	c := Config{Dial: san.Dial, Initiator: ourName, Target: target.Name, LUN: 1, Log: t.Logf, times: quick}
+	c := Config{Dial: san.Dial, Initiator: ourName, Target: target.Name, LUN: 1, Log: t.Logf, timeouts: quick}
 	for range portals {
 		l := listen()
-		target.Attend(l)
+		target.Serve(l)
 		c.Portals = append(c.Portals, l.Addr().String())
 	}
 	t.Cleanup(target.Close)
@@ -95,7 +95,7 @@ func TestOpenWhileAPathReturns(t *testing.T) {
 		}
 		defer time.AfterFunc(time.Minute, func() { t.Error("Open hangs"); target.Close() }).Stop()
 		_, err := Open(t.Context(), c)
-		require.True(t, Passes(err))
+		require.True(t, Transient(err))
 		synctest.Wait()
 		require.Zero(t, target.Sessions())
 	})
@@ -116,7 +116,7 @@ func TestInfo(t *testing.T) {
 // one request.
 func TestModel(t *testing.T) {
 	target, c := newTarget(t, 1)
-	c.Log, c.times = nil, unhurried // rapid does not run under synctest
+	c.Log, c.timeouts = nil, unhurried // rapid does not run under synctest
 	disktest.Model(t, func(t *rapid.T) disktest.Subject {
 		target.Unit.Clear()
 		d, err := Open(context.Background(), c)
@@ -156,7 +156,7 @@ func TestFaults(t *testing.T) {
 // TestSilence measures how long it takes until a silent target is given up.
 func TestSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		require.Less(t, patience.dead, 5*time.Second)
+		require.Less(t, defaultTimeouts.nopTimeout, 5*time.Second)
 		var silent atomic.Bool
 		_, c := newTarget(t, 1, misbehave(func(*pdu.Header) iscsitest.Fault {
 			if silent.Swap(false) {
@@ -168,7 +168,7 @@ func TestSilence(t *testing.T) {
 		begin := time.Now()
 		silent.Store(true)
 		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
-		require.Equal(t, quick.dead, time.Since(begin))
+		require.Equal(t, quick.nopTimeout, time.Since(begin))
 	})
 }
 
@@ -215,7 +215,7 @@ func TestAbort(t *testing.T) {
 			}
 			return iscsitest.None
 		}))
-		c.times.command = time.Hour
+		c.timeouts.command = time.Hour
 		d := open(t, c)
 		lose.Store(true)
 		done := make(answers, 2)
@@ -250,7 +250,7 @@ func TestCloseWithoutTarget(t *testing.T) {
 // BenchmarkRead shows that requests allocate nothing.
 func BenchmarkRead(b *testing.B) {
 	_, c := newTarget(b, 1)
-	c.times = unhurried
+	c.timeouts = unhurried
 	d := open(b, c)
 	done := make(answers, 1)
 	r := &block.Request{Op: block.Read, Length: 4096, Pieces: [][]byte{make([]byte, 4096)}, Done: done}

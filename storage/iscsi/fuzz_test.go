@@ -44,9 +44,9 @@ func FuzzSession(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			ours, theirs := net.Pipe()
-			d := &Disk{config: Config{times: quick}, unit: unit{info: block.Info{Size: 1 << 20, Sector: 512}, transfer: 1 << 20}}
+			d := &Disk{config: Config{timeouts: quick}, lun: lunInfo{info: block.Info{Size: 1 << 20, Sector: 512}, transfer: 1 << 20}}
 			d.idle.L = &d.mu
-			s := newSession(d, &link{Conn: ours, in: pdu.Reader{From: ours, Max: maxReceive}, send: 512, burst: 2048, maxCmdSN: 5})
+			s := newSession(d, &link{Conn: ours, in: pdu.Reader{From: ours, Max: maxReceive}, maxSend: 512, burst: 2048, maxCmdSN: 5})
 			s.open = true
 			memory := make([]byte, 4096)
 			done := make(answers, 2)
@@ -62,7 +62,7 @@ func FuzzSession(f *testing.F) {
 			<-s.gone
 			d.Submit(0, nil) // the session's last touch is over when the lock was free
 			d.mu.Lock()
-			over, _ := s.takeBack()
+			over, _ := s.reclaimTasks()
 			d.mu.Unlock()
 			d.finish(over)
 			d.Abort(func(*block.Request) bool { return true })
@@ -88,7 +88,7 @@ func FuzzUnit(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			_, c := newTarget(t, 1, func(target *iscsitest.Target) {
 				target.SetState(0, 0)
-				target.Lie = func(cdb, out []byte) []byte {
+				target.AlterData = func(cdb, out []byte) []byte {
 					if cdb[0] == op && (cdb[2] == second || cdb[1] == second) {
 						return lie[:min(len(lie), len(out))]
 					}
@@ -126,15 +126,15 @@ func FuzzLogin(f *testing.F) {
 				_, _ = theirs.Write(input)
 				_ = theirs.Close()
 			}()
-			c := Config{Initiator: ourName, Target: tgtName, WithoutDigests: true, times: quick}
+			c := Config{Initiator: ourName, Target: tgtName, WithoutDigests: true, timeouts: quick}
 			if auth {
 				c.Auth = Auth{User: "a", Secret: "b", TargetUser: "c", TargetSecret: "d"}
 			}
 			c.Dial = func(context.Context, string, string) (net.Conn, error) { return ours, nil }
-			l, _, err := attempt(context.Background(), &c, "127.0.0.1:3260", [6]byte{})
+			l, _, err := loginAt(context.Background(), &c, "127.0.0.1:3260", [6]byte{})
 			if err == nil && l != nil {
 				require.False(t, auth, "nobody has proved anything")
-				require.NotZero(t, l.send)
+				require.NotZero(t, l.maxSend)
 			}
 			_ = ours.Close()
 		})

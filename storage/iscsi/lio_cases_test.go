@@ -24,7 +24,7 @@ var initiatorCases = []arrayCase{
 	{"path loss", 1, pathLoss},
 	{"standby port", 1, fenceBesideIdlePort(stateStandby)},
 	{"unavailable port", 1, fenceBesideIdlePort(stateUnavailable)},
-	{"transitioning port", 1, fenceBesideIdlePort(stateMoves)},
+	{"transitioning port", 1, fenceBesideIdlePort(stateTransitioning)},
 	{"takeover", 1, func(t *testing.T, a *array) { takeover(t, a.config) }},
 	{"takeover under load", 1, takeoverUnderLoad},
 	{"restart with APTPL", 1, restartWithAPTPL},
@@ -47,7 +47,7 @@ func (a *array) open(t *testing.T, node int) *Disk {
 // openUnaware opens a node's disk that learns of changes only from its own requests.
 func (a *array) openUnaware(t *testing.T, node int, portals ...string) *Disk {
 	c := a.node(node)
-	c.Portals, c.times.visit = portals, time.Hour
+	c.Portals, c.timeouts.poll = portals, time.Hour
 	d := open(t, c)
 	eventually(t, d, slices.Repeat([]string{"active"}, len(portals))...)
 	return d
@@ -167,7 +167,7 @@ func fenceBesideIdlePort(state byte) func(*testing.T, *array) {
 		require.ErrorIs(t, block.WriteAt(two, sectorOf(2), 0), block.ErrFenced)
 		underLoad(t, one, func() {
 			a.setState(1, state)
-			a.setState(0, stateSlower)
+			a.setState(0, stateNonOptimized)
 			require.NoError(t, block.WriteAt(one, sectorOf(3), 0))
 		})
 		require.Empty(t, lost)
@@ -247,7 +247,7 @@ func forgottenReservation(t *testing.T, a *array) {
 	forget := func(b byte) {
 		a.restart(false)
 		one.Submit(0, []*block.Request{{Op: block.Write, Length: 512, Pieces: [][]byte{sectorOf(b)}, Done: done}})
-		require.ErrorIs(t, <-lost, errForgotten)
+		require.ErrorIs(t, <-lost, errReservationLost)
 		eventually(t, one, "active", "active")
 	}
 	forget(2)
@@ -283,7 +283,7 @@ func unfenceWithPathDown(t *testing.T, a *array) {
 func unfenceByNewPort(t *testing.T, a *array) {
 	a.setState(0, stateUnavailable)
 	c := a.node(1)
-	c.times.retry, c.times.visit = time.Hour, time.Hour
+	c.timeouts.retry, c.timeouts.poll = time.Hour, time.Hour
 	c.Portals = []string{c.Portals[1], c.Portals[0]}
 	d := open(t, c)
 	eventually(t, d, "active", "standby")
@@ -317,7 +317,7 @@ func hiddenPreemption(t *testing.T, a *array) {
 	one, two := a.openUnaware(t, 1, a.config.Portals[0]), a.openBy(t, 2, 1)
 	fenceAndRest(t, one, 5)
 	lost, done := losses(one), make(answers, 1)
-	a.setState(0, stateSlower)
+	a.setState(0, stateNonOptimized)
 	require.NoError(t, two.Fence(t.Context(), 7, 5))
 	require.NoError(t, block.WriteAt(two, sectorOf(2), 0))
 	require.NoError(t, two.Unfence(t.Context()))
@@ -334,12 +334,12 @@ func hiddenPreemption(t *testing.T, a *array) {
 // compareAndWriteAfterChange expects zeroes in a sector that has none, by a port that has a
 // unit attention, and then by one that has gone to standby.
 func compareAndWriteAfterChange(t *testing.T, a *array) {
-	for node, state := range []byte{stateSlower, stateStandby} {
+	for node, state := range []byte{stateNonOptimized, stateStandby} {
 		a.setState(0, stateOptimized)
 		d := a.openUnaware(t, node+1, a.config.Portals...)
 		require.NoError(t, block.WriteAt(d, sectorOf(1), 0))
 		a.setState(0, state)
-		require.ErrorIs(t, d.CompareAndWrite(t.Context(), 0, sectorOf(0), sectorOf(2)), block.ErrDiffers)
+		require.ErrorIs(t, d.CompareAndWrite(t.Context(), 0, sectorOf(0), sectorOf(2)), block.ErrMiscompare)
 		requireSector(t, d, 1)
 	}
 }
@@ -363,7 +363,7 @@ func compareAndWriteRace(t *testing.T, a *array) {
 		require.NotEqual(t, -1, winner, "round %d: %v", round, results)
 		for n, err := range results {
 			if n != winner {
-				require.ErrorIs(t, err, block.ErrDiffers, "round %d: %v", round, results)
+				require.ErrorIs(t, err, block.ErrMiscompare, "round %d: %v", round, results)
 			}
 		}
 		require.NoError(t, block.ReadAt(disks[0], old, 0))

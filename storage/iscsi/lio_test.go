@@ -51,9 +51,9 @@ func (a *array) node(n int) Config {
 }
 
 // arrayTimes never give a session up, and notice changes soon.
-func arrayTimes() times {
+func arrayTimes() timeouts {
 	limits := unhurried
-	limits.retry, limits.visit, limits.next = 200*time.Millisecond, time.Second, 200*time.Millisecond
+	limits.retry, limits.poll, limits.stagger = 200*time.Millisecond, time.Second, 200*time.Millisecond
 	return limits
 }
 
@@ -78,7 +78,7 @@ func fakeArray(t *testing.T, lun uint16, attentionAtLogin bool) *array {
 		target.BlindCompare, target.AttentionAtLogin = true, attentionAtLogin
 		target.SetState(1, stateOptimized)
 	})
-	c.LUN, c.times = lun, arrayTimes()
+	c.LUN, c.timeouts = lun, arrayTimes()
 	return &array{
 		config:   c,
 		setState: target.SetState,
@@ -136,7 +136,7 @@ func lioArray(t *testing.T, vm *iscsitest.LIO, lun uint16) *array {
 	}
 	run("create %s %d %d%s", arrayName, lun, arrayBytes, initiators)
 	return &array{
-		config:    Config{Dial: dial, Initiator: ourName, Target: arrayName, LUN: lun, Portals: vm.Portals, Log: t.Logf, times: arrayTimes()},
+		config:    Config{Dial: dial, Initiator: ourName, Target: arrayName, LUN: lun, Portals: vm.Portals, Log: t.Logf, timeouts: arrayTimes()},
 		setState:  func(portal int, state byte) { run("state %d %d", portal, state) },
 		setPortal: func(portal int, up bool) { run("%s %d", map[bool]string{true: "up", false: "down"}[up], portal) },
 		restart:   func(withMetadata bool) { run("%s", map[bool]string{true: "restart", false: "forget"}[withMetadata]) },

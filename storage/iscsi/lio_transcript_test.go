@@ -86,16 +86,16 @@ func (p player) connect(who string) {
 	require.NoError(p.t, err)
 	s := newSession(d, l)
 	go (&path{d: d}).serve(s)
-	p.t.Cleanup(func() { s.end(block.ErrGone); <-s.over })
+	p.t.Cleanup(func() { s.end(block.ErrGone); <-s.cleanedUp })
 	p.sessions[who] = s
 }
 
 // command repeats a command until it gets no unit attention, and lists the answers.
 func (p player) command(s *session, name string, args []string) string {
 	var answers []string
-	for range tries {
+	for range maxTries {
 		text, err := p.send(s, name, args)
-		f, failed := errors.AsType[*failure](err)
+		f, failed := errors.AsType[*senseError](err)
 		switch {
 		case failed:
 			text = fmt.Sprintf("%x/%04x", f.key, f.code)
@@ -134,33 +134,33 @@ func (p player) send(s *session, name string, args []string) (text string, err e
 	x, y := p.number(args, 0), p.number(args, 1)
 	b := make([]byte, 512)
 	if c, ok := simpleCommands[name]; ok && c.out > 0 {
-		_, err = s.do(c.cdb, nil, b[:c.out])
+		_, err = s.execOnce(c.cdb, nil, b[:c.out])
 		return "good", err
 	} else if ok {
-		_, err = s.do(c.cdb, b[:c.in])
+		_, err = s.execOnce(c.cdb, b[:c.in])
 		return "good", err
 	}
 	if action, ok := reserveActions[name]; ok {
-		_, err = s.do(cdb{0: reserveOut, 1: action, 2: registrantsOnly, 8: 24}, nil, []byte{7: byte(x), 15: byte(y), 23: 0})
+		_, err = s.execOnce(cdb{0: reserveOut, 1: action, 2: registrantsOnly, 8: 24}, nil, []byte{7: byte(x), 15: byte(y), 23: 0})
 		return "good", err
 	}
 	switch name {
 	case "register": // key, APTPL
-		_, err = s.do(cdb{0: reserveOut, 1: actIgnore, 8: 24}, nil, []byte{15: byte(x), 20: byte(y), 23: 0})
+		_, err = s.execOnce(cdb{0: reserveOut, 1: actRegisterIgnore, 8: 24}, nil, []byte{15: byte(x), 20: byte(y), 23: 0})
 	case "keys", "holder":
-		_, err = s.do(cdb{0: reserveIn, 1: map[string]byte{"holder": 1}[name], 7: 2}, b)
+		_, err = s.execOnce(cdb{0: reserveIn, 1: map[string]byte{"holder": 1}[name], 7: 2}, b)
 		return describeKeys(name, b), err
 	case "states":
-		_, err = s.do(cdb{0: serviceIn12, 1: 0x0a, 8: 2}, b)
+		_, err = s.execOnce(cdb{0: serviceIn12, 1: 0x0a, 8: 2}, b)
 		return fmt.Sprint(stateOf(b, 1), stateOf(b, 2)), err
 	case "read": // sector
-		_, err = s.do(blocks(read16, x, 1), b)
+		_, err = s.execOnce(blocks(read16, x, 1), b)
 	case "write":
-		_, err = s.do(blocks(write16, x, 1), nil, b)
+		_, err = s.execOnce(blocks(write16, x, 1), nil, b)
 	case "unmap":
-		_, err = s.do(cdb{0: unmap, 8: 24}, nil, []byte{1: 22, 3: 16, 19: 1, 23: 0})
+		_, err = s.execOnce(cdb{0: unmap, 8: 24}, nil, []byte{1: 22, 3: 16, 19: 1, 23: 0})
 	case "compare": // old byte, new byte, sector
-		_, err = s.do(blocks(compareAndWrite, p.number(args, 2), 1), nil, sectorOf(byte(x)), sectorOf(byte(y)))
+		_, err = s.execOnce(blocks(compareAndWrite, p.number(args, 2), 1), nil, sectorOf(byte(x)), sectorOf(byte(y)))
 	case "reset":
 		err = s.reset(p.t.Context())
 	default:

@@ -13,17 +13,17 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-// Errors of a login that another attempt does not mend.
+// Permanent errors of a login.
 var (
-	ErrAuth   = errors.New("the target does not accept who we are; look at the user, the secret, and the initiators that it knows")
-	ErrProof  = errors.New("the target has not proved that it knows its secret")
-	ErrTarget = errors.New("the portal has no target of this name")
-	ErrNoUnit = errors.New("there is no such disk")
+	ErrAuth       = errors.New("the target does not accept who we are; look at the user, the secret, and the initiators that it knows")
+	ErrTargetAuth = errors.New("the target has not proved that it knows its secret")
+	ErrTarget     = errors.New("the portal has no target of this name")
+	ErrNoLUN      = errors.New("there is no such disk")
 )
 
-// Passes tells whether Open may succeed later, with the same configuration, after an error.
-func Passes(err error) bool {
-	for _, lasting := range []error{ErrAuth, ErrProof, ErrTarget, ErrNoUnit, errDigests} {
+// Transient reports whether Open may succeed later, with the same configuration, after an error.
+func Transient(err error) bool {
+	for _, lasting := range []error{ErrAuth, ErrTargetAuth, ErrTarget, ErrNoLUN, errDigests} {
 		if errors.Is(err, lasting) {
 			return false
 		}
@@ -42,17 +42,17 @@ type link struct {
 	isid [6]byte
 
 	cmdSN, maxCmdSN, statSN uint32
-	send                    int // longest data segment that the target takes
-	immediate               int // bytes of a write that go with the command
-	burst                   int // bytes that the target asks for at once
-	group                   int // the portal's, by the target's numbers; 0: not known
+	maxSend                 int // the target's MaxRecvDataSegmentLength
+	immediate               int // most bytes of immediate data
+	burst                   int // MaxBurstLength
+	group                   int // the target portal group tag; 0: not known
 }
 
 // stages of a login.
 const (
-	security    = 0
-	operational = 1
-	full        = 3
+	stageSecurity    = 0
+	stageOperational = 1
+	stageFullFeature = 3
 )
 
 // connect logs in. iSCSI names do not depend on case and are sent in lower case (RFC 3722),
@@ -64,7 +64,7 @@ func connect(ctx context.Context, c *Config, portal string, isid [6]byte) (*link
 		for _, target := range spellings(c.Target) {
 			as := *c
 			as.Initiator, as.Target = initiator, target
-			l, err := follow(ctx, &as, portal, isid)
+			l, err := loginWithRedirects(ctx, &as, portal, isid)
 			if !errors.Is(err, ErrTarget) && !errors.Is(err, ErrAuth) {
 				return l, err
 			}
@@ -78,10 +78,10 @@ func connect(ctx context.Context, c *Config, portal string, isid [6]byte) (*link
 
 func spellings(name string) []string { return slices.Compact([]string{strings.ToLower(name), name}) }
 
-// follow logs in at a portal, or at the one that it sends us to.
-func follow(ctx context.Context, c *Config, portal string, isid [6]byte) (*link, error) {
+// loginWithRedirects logs in at a portal, and follows redirects.
+func loginWithRedirects(ctx context.Context, c *Config, portal string, isid [6]byte) (*link, error) {
 	for range 4 {
-		l, next, err := attempt(ctx, c, portal, isid)
+		l, next, err := loginAt(ctx, c, portal, isid)
 		if next == "" {
 			return l, err
 		}
@@ -90,21 +90,21 @@ func follow(ctx context.Context, c *Config, portal string, isid [6]byte) (*link,
 	return nil, errors.New("login: the target sends us from portal to portal")
 }
 
-// attempt logs in at a portal. It may give another one to go to.
-func attempt(ctx context.Context, c *Config, portal string, isid [6]byte) (l *link, next string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.times.connect)
+// loginAt logs in at one portal. It may return a redirect.
+func loginAt(ctx context.Context, c *Config, portal string, isid [6]byte) (l *link, next string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeouts.connect)
 	defer cancel()
 	conn, err := c.Dial(ctx, "tcp", portal)
 	if err != nil {
 		return nil, "", err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	l = &link{Conn: conn, isid: isid, send: 8192, immediate: 64 << 10, burst: 256 << 10}
+	l = &link{Conn: conn, isid: isid, maxSend: 8192, immediate: 64 << 10, burst: 256 << 10}
 	l.in = pdu.Reader{From: bufio.NewReaderSize(conn, 64<<10), Max: maxReceive}
 	next, err = l.login(c)
 	if !stop() && err != nil {
 		if err = ctx.Err(); errors.Is(err, context.DeadlineExceeded) {
-			err = fmt.Errorf("no answer within %v", c.times.connect)
+			err = fmt.Errorf("no answer within %v", c.timeouts.connect)
 		}
 	}
 	if err == nil && next == "" {
@@ -117,8 +117,8 @@ func attempt(ctx context.Context, c *Config, portal string, isid [6]byte) (l *li
 	return nil, next, err
 }
 
-// dialog is a login under way.
-type dialog struct {
+// negotiation is a login in progress.
+type negotiation struct {
 	*link
 	c     *Config
 	stage byte
@@ -126,54 +126,54 @@ type dialog struct {
 	asked map[string]bool // keys that we have sent
 }
 
-// login goes through all stages. It may give another portal to go to.
+// login goes through all stages. It may return a redirect.
 func (l *link) login(c *Config) (portal string, err error) {
-	d := &dialog{link: l, c: c, asked: map[string]bool{}}
-	say := pdu.Keys{{Name: "InitiatorName", Value: c.Initiator}, {Name: "AuthMethod", Value: "None"}}
+	d := &negotiation{link: l, c: c, asked: map[string]bool{}}
+	reply := pdu.Keys{{Name: "InitiatorName", Value: c.Initiator}, {Name: "AuthMethod", Value: "None"}}
 	if c.Auth.User != "" {
-		say[1].Value = "CHAP"
+		reply[1].Value = "CHAP"
 	}
 	if c.Target == "" {
-		say = append(say, pdu.Key{Name: "SessionType", Value: "Discovery"})
+		reply = append(reply, pdu.Key{Name: "SessionType", Value: "Discovery"})
 	} else {
-		say = append(say, pdu.Key{Name: "SessionType", Value: "Normal"}, pdu.Key{Name: "TargetName", Value: c.Target})
+		reply = append(reply, pdu.Key{Name: "SessionType", Value: "Normal"}, pdu.Key{Name: "TargetName", Value: c.Target})
 	}
 	// Without CHAP we are ready for the next stage at once.
 	ready := c.Auth.User == ""
 	for range 16 {
-		h, keys, err := d.exchange(say, ready)
+		h, keys, err := d.exchange(reply, ready)
 		if err != nil {
 			return "", err
 		}
 		if class := h[36]; class == 1 {
 			return redirect(keys)
 		} else if class != 0 {
-			return "", refusal(h[36], h[37])
+			return "", loginError(h[36], h[37])
 		}
 		if g := keys.Get("TargetPortalGroupTag"); g != "" {
-			if err := number(pdu.Key{Name: "TargetPortalGroupTag", Value: g}, 0, 1<<16-1, &d.group); err != nil {
+			if err := parseNumber(pdu.Key{Name: "TargetPortalGroupTag", Value: g}, 0, 1<<16-1, &d.group); err != nil {
 				return "", err
 			}
 		}
 		was := d.stage
 		if h[1]&pdu.Final != 0 {
 			if !ready {
-				return "", fmt.Errorf("%w: it goes on before we were done", ErrProof)
+				return "", fmt.Errorf("%w: it goes on before we were done", ErrTargetAuth)
 			}
 			if to := h[1] & 3; to != d.next() {
 				return "", fmt.Errorf("the target goes from stage %d to %d", d.stage, to)
 			}
 			d.stage = d.next()
 		}
-		if say, ready, err = d.answer(was, keys); err != nil || d.stage == full {
+		if reply, ready, err = d.answer(was, keys); err != nil || d.stage == stageFullFeature {
 			return "", err
 		}
 	}
 	return "", errors.New("the target never comes to an end")
 }
 
-// exchange sends keys and takes the whole answer.
-func (d *dialog) exchange(say pdu.Keys, ready bool) (*pdu.Header, pdu.Keys, error) {
+// exchange sends keys and reads the whole response.
+func (d *negotiation) exchange(reply pdu.Keys, ready bool) (*pdu.Header, pdu.Keys, error) {
 	var text []byte
 	for first := true; ; first = false {
 		h := d.request()
@@ -182,8 +182,8 @@ func (d *dialog) exchange(say pdu.Keys, ready bool) (*pdu.Header, pdu.Keys, erro
 		}
 		var data []byte
 		if first {
-			data = say.Append(nil)
-			for _, k := range say {
+			data = reply.Append(nil)
+			for _, k := range reply {
 				d.asked[k.Name] = true
 			}
 		}
@@ -210,14 +210,14 @@ func (d *dialog) exchange(say pdu.Keys, ready bool) (*pdu.Header, pdu.Keys, erro
 }
 
 // next is the stage that follows.
-func (d *dialog) next() byte {
-	if d.stage == security {
-		return operational
+func (d *negotiation) next() byte {
+	if d.stage == stageSecurity {
+		return stageOperational
 	}
-	return full
+	return stageFullFeature
 }
 
-func (d *dialog) request() *pdu.Header {
+func (d *negotiation) request() *pdu.Header {
 	h := &pdu.Header{0: pdu.Immediate | byte(pdu.LoginReq), 1: d.stage << 2}
 	copy(h[8:], d.isid[:])
 	h.Set(pdu.AtCmdSN, d.cmdSN)
@@ -225,37 +225,37 @@ func (d *dialog) request() *pdu.Header {
 	return h
 }
 
-// answer says what comes next, after keys that came in a stage.
-func (d *dialog) answer(was byte, keys pdu.Keys) (say pdu.Keys, ready bool, err error) {
-	if was == security {
-		say, ready, err = d.chap.answer(&d.c.Auth, keys, d.stage != security)
-		if err != nil || d.stage == security {
-			return say, ready, err
+// answer returns the next keys to send, given those received in a stage.
+func (d *negotiation) answer(was byte, keys pdu.Keys) (reply pdu.Keys, ready bool, err error) {
+	if was == stageSecurity {
+		reply, ready, err = d.chap.answer(&d.c.Auth, keys, d.stage != stageSecurity)
+		if err != nil || d.stage == stageSecurity {
+			return reply, ready, err
 		}
 		return d.offer(), true, nil
 	}
-	say, err = d.settle(keys)
-	return say, true, err
+	reply, err = d.negotiate(keys)
+	return reply, true, err
 }
 
-// offer is what we want of the session. We send the rest of a write only when we are
-// asked for it.
-func (d *dialog) offer() pdu.Keys {
+// offer returns our operational parameters. Beyond immediate data, we send write data only on an
+// R2T.
+func (d *negotiation) offer() pdu.Keys {
 	digest := "CRC32C"
 	if d.c.WithoutDigests {
 		digest = "None"
 	} else if d.c.Target == "" {
-		digest = "CRC32C,None" // a list of names need not have what a disk's data must
+		digest = "CRC32C,None" // discovery does not require digests
 	}
-	say := pdu.Keys{
+	reply := pdu.Keys{
 		{Name: "HeaderDigest", Value: digest}, {Name: "DataDigest", Value: digest},
 		{Name: "MaxRecvDataSegmentLength", Value: strconv.Itoa(maxReceive)},
 		{Name: "DefaultTime2Wait", Value: "0"}, {Name: "DefaultTime2Retain", Value: "0"}, {Name: "ErrorRecoveryLevel", Value: "0"},
 	}
 	if d.c.Target == "" {
-		return say
+		return reply
 	}
-	return append(say, pdu.Keys{
+	return append(reply, pdu.Keys{
 		{Name: "InitialR2T", Value: "Yes"}, {Name: "ImmediateData", Value: "Yes"},
 		{Name: "FirstBurstLength", Value: strconv.Itoa(d.immediate)}, {Name: "MaxBurstLength", Value: strconv.Itoa(d.burst)},
 		{Name: "MaxConnections", Value: "1"}, {Name: "MaxOutstandingR2T", Value: "1"},
@@ -263,25 +263,25 @@ func (d *dialog) offer() pdu.Keys {
 	}...)
 }
 
-// settle takes what the target says to our offer, and answers what it asks itself.
-func (d *dialog) settle(keys pdu.Keys) (say pdu.Keys, err error) {
+// negotiate handles the target's answers to our offer, and answers the target's own keys.
+func (d *negotiation) negotiate(keys pdu.Keys) (reply pdu.Keys, err error) {
 	for _, k := range keys {
 		switch k.Name {
 		case "HeaderDigest", "DataDigest":
 			err = d.digest(k)
 		case "MaxRecvDataSegmentLength":
-			err = number(k, 512, pdu.MaxLength, &d.send)
-			d.send = min(d.send, maxReceive)
+			err = parseNumber(k, 512, pdu.MaxLength, &d.maxSend)
+			d.maxSend = min(d.maxSend, maxReceive)
 		case "FirstBurstLength":
 			n := 0 // no immediate data without an agreement on how much
 			if !declined(k) {
-				err = number(k, 512, pdu.MaxLength, &n)
+				err = parseNumber(k, 512, pdu.MaxLength, &n)
 			}
 			d.immediate = min(d.immediate, n)
 		case "MaxBurstLength":
 			n := d.burst // our offer is the default
 			if !declined(k) {
-				err = number(k, 512, pdu.MaxLength, &n)
+				err = parseNumber(k, 512, pdu.MaxLength, &n)
 			}
 			d.burst = min(d.burst, n)
 		case "ImmediateData":
@@ -291,20 +291,20 @@ func (d *dialog) settle(keys pdu.Keys) (say pdu.Keys, err error) {
 		case "TargetPortalGroupTag", "TargetAlias", "TargetAddress":
 		default:
 			if !d.asked[k.Name] {
-				say = append(say, pdu.Key{Name: k.Name, Value: "NotUnderstood"})
+				reply = append(reply, pdu.Key{Name: k.Name, Value: "NotUnderstood"})
 			}
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	if d.stage == full {
+	if d.stage == stageFullFeature {
 		d.in.Digests = d.dig
 		if d.c.Target != "" && !d.c.WithoutDigests && !(d.dig.Header && d.dig.Data) {
 			return nil, errDigests
 		}
 	}
-	return say, nil
+	return reply, nil
 }
 
 // declined tells whether an answer is one of those that any negotiated key may get in the
@@ -313,7 +313,7 @@ func declined(k pdu.Key) bool { return k.Value == "Irrelevant" || k.Value == "Re
 
 var errDigests = errors.New("the target does not check data by CRC32C digests; turn HeaderDigest and DataDigest on there, or turn digests off here and trust the network")
 
-func (d *dialog) digest(k pdu.Key) error {
+func (d *negotiation) digest(k pdu.Key) error {
 	on := k.Value == "CRC32C"
 	if on && d.c.WithoutDigests || !on && k.Value != "None" && k.Value != "Reject" {
 		return fmt.Errorf("the target wants %s=%.40q, which we did not offer", k.Name, k.Value)
@@ -326,7 +326,7 @@ func (d *dialog) digest(k pdu.Key) error {
 	return nil
 }
 
-func number(k pdu.Key, low, high int, to *int) error {
+func parseNumber(k pdu.Key, low, high int, to *int) error {
 	n, err := strconv.ParseUint(k.Value, 0, 32)
 	if err != nil || n < uint64(low) || n > uint64(high) {
 		return fmt.Errorf("the target says %s=%.40q, want a number from %d to %d", k.Name, k.Value, low, high)
@@ -335,7 +335,7 @@ func number(k pdu.Key, low, high int, to *int) error {
 	return nil
 }
 
-// redirect reads where else the target is.
+// redirect returns the portal to which the target redirects.
 func redirect(keys pdu.Keys) (string, error) {
 	if p := withPort(cutTag(keys.Get("TargetAddress"))); p != "" {
 		return p, nil
@@ -343,8 +343,8 @@ func redirect(keys pdu.Keys) (string, error) {
 	return "", errors.New("the target has moved, but does not say where")
 }
 
-// refusal explains the status of a login.
-func refusal(class, detail byte) error {
+// loginError converts the status of a login to an error.
+func loginError(class, detail byte) error {
 	switch uint16(class)<<8 | uint16(detail) {
 	case 0x0201, 0x0202:
 		return ErrAuth

@@ -99,7 +99,7 @@ func TestMutePortal(t *testing.T) {
 		door := listen()
 		defer door.Close()
 		c.Portals = []string{door.Addr().String()}
-		c.times.connect = 100 * time.Millisecond
+		c.timeouts.connect = 100 * time.Millisecond
 		_, err := Open(context.Background(), c)
 		require.ErrorContains(t, err, "no answer within 100ms")
 	})

@@ -9,14 +9,14 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-// maxLUN is the last one that has its number in 14 bits.
+// maxLUN is the highest LUN that fits in 14 bits.
 const maxLUN = 1<<14 - 1
 
 // flat marks an address of the flat space method.
 const flat = 0x4000
 
-// usualAddress is how SAM writes a LUN: by the flat space method from 256 on.
-func usualAddress(lun uint16) uint16 {
+// samAddress is how SAM writes a LUN: by the flat space method from 256 on.
+func samAddress(lun uint16) uint16 {
 	if lun > 0xff {
 		return lun | flat
 	}
@@ -26,11 +26,11 @@ func usualAddress(lun uint16) uint16 {
 // address enters the LUN into a header.
 func (s *session) address(h *pdu.Header) { binary.BigEndian.PutUint16(h[pdu.AtLUN:], s.lun) }
 
-// findLUN chooses the address by which the target lists the LUN: LIO knows LUN 256 only as
-// 0100H, others as 4100H. Without a list the usual address stays.
+// findLUN chooses the address by which the target lists the LUN: LIO knows LUN 256 only as 0100H,
+// others as 4100H. Without a list the SAM address stays.
 func (s *session) findLUN() error {
 	listed, err := s.addresses()
-	if err != nil && !errors.As(err, new(*failure)) {
+	if err != nil && !errors.As(err, new(*senseError)) {
 		return fmt.Errorf("REPORT LUNS: %w", err)
 	}
 	s.d.mu.Lock()
@@ -53,27 +53,27 @@ func (s *session) addresses() (all []uint16, err error) {
 	return all, err
 }
 
-// reportLUNs reads at most so many entries of the list.
+// reportLUNs reads up to most entries by REPORT LUNS.
 func (s *session) reportLUNs(most int) ([]byte, error) {
 	b := make([]byte, 8+8*most)
 	c := cdb{0: reportLUNs}
 	binary.BigEndian.PutUint32(c[6:], uint32(len(b)))
-	n, err := s.ask(c, b)
+	n, err := s.exec(c, b)
 	if err != nil || n < 8 {
 		return nil, err
 	}
 	return b[8:min(uint64(n), 8+uint64(binary.BigEndian.Uint32(b)))], nil
 }
 
-// noDisk says what there is in the place of a disk.
+// noDisk returns the error for a LUN that is not a disk, with the LUNs that the target lists.
 func (s *session) noDisk() error {
 	all, err := s.addresses()
 	if err != nil || len(all) == 0 {
-		return fmt.Errorf("%w: unit %d is no disk, and the target lists none for us", ErrNoUnit, s.d.config.LUN)
+		return fmt.Errorf("%w: unit %d is no disk, and the target lists none for us", ErrNoLUN, s.d.config.LUN)
 	}
 	all = all[:min(len(all), 256)]
 	for i := range all {
 		all[i] &= maxLUN
 	}
-	return fmt.Errorf("%w: unit %d is no disk; the target lists %v", ErrNoUnit, s.d.config.LUN, all)
+	return fmt.Errorf("%w: unit %d is no disk; the target lists %v", ErrNoLUN, s.d.config.LUN, all)
 }

@@ -1,7 +1,7 @@
 package iscsi
 
-// longMutex is a lock that is held while the target is waited for. Unlike sync.Mutex it
-// blocks durably, so time advances under testing/synctest while somebody waits for it.
+// longMutex is a lock that is held while waiting for the target. Unlike sync.Mutex it blocks
+// durably, so time advances under testing/synctest while a goroutine waits for it.
 type longMutex chan struct{}
 
 func newLongMutex() longMutex { return make(longMutex, 1) }

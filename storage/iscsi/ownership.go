@@ -19,13 +19,13 @@ type ownership struct {
 	fenced    error
 	held      uint64
 	holdLimit *time.Timer
-	changing  bool // Fence or Unfence is at work, and registrations may be there that will not stay
-	doubts    int  // counts the signs that the reservation may have changed
-	preempted bool // one of those since the last check says that another initiator did it
+	changing  bool // Fence or Unfence is running, and there may be temporary registrations
+	prChanges int  // counts the signs that the reservation may have changed
+	preempted bool // a sign since the last check says that another initiator changed it
 	onFenced  func(error)
 }
 
-var errForgotten = fmt.Errorf("%w: the target has forgotten who has it", block.ErrFenced)
+var errReservationLost = fmt.Errorf("%w: the target has forgotten who has it", block.ErrFenced)
 
 // OnFenced implements block.Shared.
 func (d *Disk) OnFenced(f func(error)) {
@@ -42,7 +42,8 @@ func (s *session) mayWrite() bool {
 	return !d.changing && d.fenced == nil && (d.key == 0 || s.enrolled == d.key)
 }
 
-// refusal is why a request fails without being sent, or nil. The disk is locked.
+// refusal returns the error with which a request fails without being sent, or nil. The disk is
+// locked.
 func (d *Disk) refusal(r *block.Request) error {
 	if r.Op == block.Read || d.held != 0 {
 		return nil
@@ -50,21 +51,21 @@ func (d *Disk) refusal(r *block.Request) error {
 	return d.fenced
 }
 
-// doubt stops writes until the reservation has been checked and the sessions are
+// revalidate stops writes until the reservation has been checked and the sessions are
 // registered again. The disk is locked.
-func (d *Disk) doubt() {
-	d.doubts++
+func (d *Disk) revalidate() {
+	d.prChanges++
 	for _, p := range d.paths {
-		if p.now != nil {
-			p.now.enrolled = 0
+		if p.session != nil {
+			p.session.enrolled = 0
 		}
 	}
 	d.auditSoon()
 }
 
-// own notes that the LUN is reserved for a key. Writes that were held for that key go on;
-// those of another key fail. The disk is locked.
-func (d *Disk) own(key uint64) {
+// setOwned records that the LUN is reserved for a key. Writes that were held for that key resume; those
+// of another key fail. The disk is locked.
+func (d *Disk) setOwned(key uint64) {
 	if d.held != key {
 		d.failHeld()
 	}
@@ -72,35 +73,34 @@ func (d *Disk) own(key uint64) {
 	d.key, d.fenced, d.preempted = key, nil, false
 }
 
-// lose notes that the LUN is not ours any more, and fails the writes that wait. The disk is
-// locked.
-func (d *Disk) lose(err error) {
+// setFenced records that this node has lost the LUN, and fails the waiting writes. The disk is locked.
+func (d *Disk) setFenced(err error) {
 	if d.key == 0 && d.held == 0 {
 		return
 	}
-	d.announce(err)
+	d.reportLoss(err)
 	d.endHold()
 	d.failRefused()
 }
 
-// hold notes that nobody has the LUN any more. Only the caller of Fence knows whether this
-// node still has a right to it, so writes wait for that call. The disk is locked.
-func (d *Disk) hold() {
+// holdWrites records that the LUN has no reservation any more. Only the caller of Fence knows whether
+// this node is still entitled to it, so writes wait for that call. The disk is locked.
+func (d *Disk) holdWrites() {
 	key := d.key
 	if key == 0 {
 		return
 	}
 	if d.closed {
-		d.lose(errForgotten)
+		d.setFenced(errReservationLost)
 		return
 	}
-	d.announce(errForgotten)
+	d.reportLoss(errReservationLost)
 	var limit *time.Timer
-	limit = time.AfterFunc(d.config.times.lost, func() {
+	limit = time.AfterFunc(d.config.timeouts.noPath, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if d.holdLimit == limit {
-			d.config.Log("iSCSI: %s: no reservation for %v: writes fail until there is one", d.config.Target, d.config.times.lost)
+			d.config.Log("iSCSI: %s: no reservation for %v: writes fail until there is one", d.config.Target, d.config.timeouts.noPath)
 			d.failHeld()
 		}
 	})
@@ -108,8 +108,8 @@ func (d *Disk) hold() {
 	d.auditSoon()
 }
 
-// announce records a loss, and tells of it unless that was done when the hold began.
-func (d *Disk) announce(err error) {
+// reportLoss records a lost reservation, and calls onFenced unless that was done when the hold began.
+func (d *Disk) reportLoss(err error) {
 	d.config.Log("iSCSI: %s: %v", d.config.Target, err)
 	if d.key != 0 && d.onFenced != nil {
 		go d.onFenced(err) // which may call Close

@@ -12,23 +12,23 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-// path is one way to the unit.
+// path is the connection to the LUN through one portal.
 type path struct {
 	d      *Disk
 	portal string
 	isid   [6]byte
 
-	// The disk's lock protects what follows.
-	now     *session   // nil while there is none
-	ghost   bool       // a lost session had writes under way, and the target may still do them
-	ghostAt targetPort // where that session was
-	why     error      // why there is no session
-	hurry   context.CancelFunc
+	// The disk's lock protects the remaining fields.
+	session      *session   // nil while there is none
+	staleWrites  bool       // a lost session had writes in flight, which the target may still execute
+	stalePort    targetPort // where that session was
+	lastErr      error      // why there is no session
+	reconnectNow context.CancelFunc
 }
 
-// newISID is the initiator's part of the name of a path's session. It is the same whenever
-// the path is opened: the target then ends an older session before it begins the new one,
-// and keeps its reservations.
+// newISID returns the initiator's part of a path's session ID. It is the same whenever the path is
+// opened: the target then ends an older session before it begins the new one, and keeps its
+// registrations.
 func newISID(c *Config, path int) (id [6]byte) {
 	const random = 0x80
 	h := fnv.New32a()
@@ -37,7 +37,7 @@ func newISID(c *Config, path int) (id [6]byte) {
 	return [6]byte{random, sum[0], sum[1], sum[2], sum[3], byte(path)}
 }
 
-// open makes a session and looks at the unit through it.
+// open logs in and scans the LUN through the new session.
 func (p *path) open(ctx context.Context) (*session, error) {
 	l, err := connect(ctx, &p.d.config, p.portal, p.isid)
 	if err != nil {
@@ -45,30 +45,30 @@ func (p *path) open(ctx context.Context) (*session, error) {
 	}
 	s := newSession(p.d, l)
 	p.d.mu.Lock()
-	p.now = s
-	p.d.review()
+	p.session = s
+	p.d.updatePaths()
 	p.d.mu.Unlock()
 	p.d.work.Go(func() { p.serve(s) })
 	stop := context.AfterFunc(ctx, func() { s.end(ctx.Err()) })
 	defer stop()
 	if err = s.findLUN(); err == nil {
-		err = s.look()
+		err = s.scan()
 	}
 	if err == nil {
-		err = p.layBy(ctx, s)
+		err = p.endStaleByNewSession(ctx, s)
 	}
 	if err == nil {
 		err = s.admit()
 	}
 	if err != nil {
 		s.end(err)
-		<-s.over
+		<-s.cleanedUp
 		return nil, err
 	}
 	return s, nil
 }
 
-// admit lets requests take the session, once the unit is ours by it.
+// admit opens the session for requests, once it is enrolled in the reservation.
 func (s *session) admit() error {
 	s.d.mu.Lock()
 	s.ready = s.err == nil
@@ -85,147 +85,146 @@ func (s *session) admit() error {
 	if s.err != nil {
 		return s.err
 	}
-	if s.open = true; s.stale {
-		s.lookAgain()
+	if s.open = true; s.rescanDue {
+		s.rescan()
 	}
-	s.d.review()
+	s.d.updatePaths()
 	for _, p := range s.d.paths {
-		if p.now == nil && p.ghost && p.hurry != nil {
-			p.hurry() // now there is somebody who can end its old session
+		if p.session == nil && p.staleWrites && p.reconnectNow != nil {
+			p.reconnectNow() // this session can end that path's old one
 		}
 	}
 	return nil
 }
 
-// end gives a session up.
+// end is fail for a caller that does not hold the disk's lock.
 func (s *session) end(err error) {
 	s.d.mu.Lock()
 	s.fail(err)
 	s.d.mu.Unlock()
 }
 
-// logout ends the path's session in good order, if the target helps.
+// logout logs the path's session out, or drops it if the target does not respond.
 func (p *path) logout() {
 	p.d.mu.Lock()
-	s := p.now
+	s := p.session
 	if s != nil && s.err == nil {
 		h := pdu.Header{0: byte(pdu.LogoutReq)}
-		s.control(&h)
+		s.sendImmediate(&h)
 	}
 	p.d.mu.Unlock()
 	if s == nil {
 		return
 	}
 	select {
-	case <-s.over:
+	case <-s.cleanedUp:
 	case <-time.After(time.Second):
 		s.end(block.ErrGone)
 	}
 }
 
-// attention notes that something has happened to the unit, before the command with this
-// CmdSN arrived. LIO reports only one of several unit attentions, so any of them may hide
-// one about the reservation. The disk is locked.
-func (s *session) attention(code uint16, cmdSN uint32) {
+// unitAttention handles a UNIT ATTENTION that was raised before the command with this CmdSN arrived.
+// LIO reports only one of several, so any of them may hide one about the reservation. The disk is
+// locked.
+func (s *session) unitAttention(code uint16, cmdSN uint32) {
 	const modes, inquiries, states, failed = 0x2a01, 0x3f03, codeALUA, 0x2a07
 	const restarted, cleared = 0x29, 0x2f // power on or a reset; commands cleared
 	switch {
 	case code == codeCapacity || code == modes || code == inquiries || code == states || code == failed:
-		s.lookAgain()
+		s.rescan()
 	case code == codePreempted || code == codeUnregistered:
 		s.d.preempted = true
-		s.recall(cmdSN) // PREEMPT AND ABORT ends commands without a status
+		s.abortBefore(cmdSN) // PREEMPT AND ABORT ends commands without a status
 	case code>>8 == restarted && !s.ready: // some targets give one to every new session
 		return
 	case code>>8 == restarted || code>>8 == cleared:
-		s.recall(cmdSN)
+		s.abortBefore(cmdSN)
 	}
-	s.d.doubt()
+	s.d.revalidate()
 }
 
-// lookAgain learns anew what the unit is, and what the path is good for. The disk is
-// locked.
-func (s *session) lookAgain() {
-	if s.stale = true; s.looks || !s.open {
+// rescan starts a new scan of the LUN and of the path's ALUA state. The disk is locked.
+func (s *session) rescan() {
+	if s.rescanDue = true; s.scanning || !s.open {
 		return
 	}
-	s.looks = true
+	s.scanning = true
 	s.d.work.Go(func() {
 		s.d.mu.Lock()
 		defer s.d.mu.Unlock()
-		for s.stale && s.err == nil {
-			s.stale = false
+		for s.rescanDue && s.err == nil {
+			s.rescanDue = false
 			s.d.mu.Unlock()
-			err := s.look()
+			err := s.scan()
 			s.d.mu.Lock()
-			if errors.Is(err, errBusy) || errors.Is(err, errRecalled) {
-				s.stale = true // the session is sound, and ask has paused
+			if errors.Is(err, errBusy) || errors.Is(err, errTaskAborted) {
+				s.rescanDue = true // the session is sound, and exec has paused
 			} else if err != nil {
 				s.fail(err)
 			}
 		}
-		s.looks = false
+		s.scanning = false
 	})
 }
 
-// serve runs a session to its end, and takes back what it had.
+// serve runs a session to its end, and requeues its tasks.
 func (p *path) serve(s *session) {
 	s.serve()
 	p.d.mu.Lock()
-	over, ghost := s.takeBack()
-	p.now, p.why = nil, s.err
-	if ghost {
-		p.haunt(s.port)
+	over, staleWrites := s.reclaimTasks()
+	p.session, p.lastErr = nil, s.err
+	if staleWrites {
+		p.markStale(s.port)
 	}
-	p.d.review()
+	p.d.updatePaths()
 	p.d.mu.Unlock()
 	p.d.finish(over)
-	close(s.over)
+	close(s.cleanedUp)
 }
 
-// visit asks for the unit's attentions from time to time, until the session is over. A
-// path that takes no requests now is asked more often.
-func (s *session) visit() {
-	limits := &s.d.config.times
+// poll sends TEST UNIT READY from time to time to collect unit attentions, until the session is
+// over. An unavailable path is polled more often.
+func (s *session) poll() {
+	limits := &s.d.config.timeouts
 	for {
 		s.d.mu.Lock()
-		wait := limits.visit
-		if s.rank == useless {
+		wait := limits.poll
+		if s.rank == rankUnavailable {
 			wait = min(wait, limits.retry)
 		}
 		s.d.mu.Unlock()
 		select {
-		case <-s.over:
+		case <-s.cleanedUp:
 			return
 		case <-time.After(wait):
 		}
-		_, _ = s.do(cdb{0: testUnitReady}, nil)
+		_, _ = s.execOnce(cdb{0: testUnitReady}, nil)
 		s.d.mu.Lock()
 		if s.alua {
-			s.lookAgain()
+			s.rescan()
 		}
 		s.d.mu.Unlock()
 	}
 }
 
-// keep has a session all the time, until the context ends.
-func (p *path) keep(ctx context.Context, s *session) {
-	limits, wait := &p.d.config.times, time.Duration(0)
+// maintain reconnects the path whenever its session ends, until the context ends.
+func (p *path) maintain(ctx context.Context, s *session) {
+	limits, wait := &p.d.config.timeouts, time.Duration(0)
 	lost, began := time.Time{}, time.Now()
-	for said := ""; ; {
+	for logged := ""; ; {
 		if s != nil {
-			s.visit()
+			s.poll()
 			if ctx.Err() != nil {
 				return
 			}
 			p.log("lost the path by %s: %v", p.portal, s.err)
-			if said = ""; time.Since(began) > limits.retry {
-				wait = 0 // else it comes and goes, and is not asked all the time
+			if logged = ""; time.Since(began) > limits.retry {
+				wait = 0 // otherwise the path is flapping, and the backoff stays
 			}
 			lost = time.Now()
 		}
 		var err error
-		s, err = p.again(ctx, wait)
+		s, err = p.reconnect(ctx, wait)
 		began = time.Now()
 		switch {
 		case ctx.Err() != nil && s == nil:
@@ -241,11 +240,11 @@ func (p *path) keep(ctx context.Context, s *session) {
 			continue
 		}
 		p.d.mu.Lock()
-		p.why = err
+		p.lastErr = err
 		p.d.mu.Unlock()
-		if text := err.Error(); text != said {
+		if text := err.Error(); text != logged {
 			p.log("no path by %s: %v", p.portal, err)
-			said = text
+			logged = text
 		}
 		wait = min(max(2*wait, 10*time.Millisecond), limits.retry)
 	}
@@ -255,16 +254,15 @@ func (p *path) log(format string, args ...any) {
 	p.d.config.Log("iSCSI: "+p.d.config.Target+": "+format, args...)
 }
 
-// again makes a new session after a time. Before that it has the target end the old one,
-// if there is another path by which it can be asked. The context is cancelled when there
-// is one.
-func (p *path) again(ctx context.Context, wait time.Duration) (*session, error) {
-	ctx, hurry := context.WithCancel(ctx)
-	defer hurry()
+// reconnect opens a new session after a wait. Before that it has the target end the old one, if another
+// path is up. reconnectNow cancels the attempt when such a path appears.
+func (p *path) reconnect(ctx context.Context, wait time.Duration) (*session, error) {
+	ctx, reconnectNow := context.WithCancel(ctx)
+	defer reconnectNow()
 	p.d.mu.Lock()
-	p.hurry = hurry
+	p.reconnectNow = reconnectNow
 	p.d.mu.Unlock()
-	p.lay(ctx)
+	p.endStaleByOtherPath(ctx)
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()

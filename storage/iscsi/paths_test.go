@@ -28,7 +28,7 @@ func states(d *Disk) (all []string) {
 // eventually waits until the paths are in these states.
 func eventually(t *testing.T, d *Disk, want ...string) {
 	t.Helper()
-	for end := time.Now().Add(max(10*time.Second, d.config.times.connect)); !slices.Equal(want, states(d)); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(max(10*time.Second, d.config.timeouts.connect)); !slices.Equal(want, states(d)); time.Sleep(5 * time.Millisecond) {
 		require.True(t, time.Now().Before(end), "the paths are %v, want %v", d.Paths(), want)
 	}
 }
@@ -56,7 +56,7 @@ func TestFaultsOfPaths(t *testing.T) {
 						case <-end:
 							return
 						default:
-							target.Catch()
+							target.ExecuteLate()
 						}
 					}
 				}()
@@ -86,7 +86,7 @@ func TestLateWrite(t *testing.T) {
 			armed.Store(true)
 			require.NoError(t, block.WriteAt(d, first, 512))
 			require.NoError(t, block.WriteAt(d, second, 512))
-			require.Zero(t, target.Catch(), "the target still has the first write")
+			require.Zero(t, target.ExecuteLate(), "the target still has the first write")
 			got := make([]byte, 512)
 			require.NoError(t, block.ReadAt(d, got, 512))
 			require.Equal(t, second, got)
@@ -119,7 +119,7 @@ func TestNoPath(t *testing.T) {
 			}
 			return iscsitest.None
 		}))
-		c.times.lost = 300 * time.Millisecond
+		c.timeouts.noPath = 300 * time.Millisecond
 		d := open(t, c)
 		mute.Store(true)
 		target.Drop()
@@ -127,7 +127,7 @@ func TestNoPath(t *testing.T) {
 		err := block.WriteAt(d, make([]byte, 512), 0)
 		require.ErrorIs(t, err, ErrNoPath)
 		require.ErrorIs(t, err, block.ErrGone)
-		require.Equal(t, c.times.lost, time.Since(begin))
+		require.Equal(t, c.timeouts.noPath, time.Since(begin))
 		begin = time.Now()
 		require.ErrorIs(t, block.ReadAt(d, make([]byte, 512), 0), ErrNoPath)
 		require.Zero(t, time.Since(begin), "it does not wait again")
@@ -141,18 +141,18 @@ func TestNoPath(t *testing.T) {
 func TestCloseWhileLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		target, c := newTarget(t, 1)
-		c.times.lost = 50 * time.Millisecond
-		said := make(chan string, 99)
-		c.Log = func(format string, args ...any) { said <- fmt.Sprintf(format, args...) }
+		c.timeouts.noPath = 50 * time.Millisecond
+		logged := make(chan string, 99)
+		c.Log = func(format string, args ...any) { logged <- fmt.Sprintf(format, args...) }
 		d := open(t, c)
 		target.Close()
-		require.Contains(t, <-said, "lost the path")
+		require.Contains(t, <-logged, "lost the path")
 		require.NoError(t, d.Close())
-		for len(said) > 0 {
-			<-said
+		for len(logged) > 0 {
+			<-logged
 		}
-		time.Sleep(2 * c.times.lost)
-		require.Empty(t, said)
+		time.Sleep(2 * c.timeouts.noPath)
+		require.Empty(t, logged)
 	})
 }
 
@@ -209,7 +209,7 @@ func TestFirstPortalIsSilent(t *testing.T) {
 		door := listen()
 		defer door.Close()
 		c.Portals = append([]string{door.Addr().String()}, c.Portals...)
-		c.times.connect, c.times.next = time.Minute, 10*time.Millisecond
+		c.timeouts.connect, c.timeouts.stagger = time.Minute, 10*time.Millisecond
 		d := open(t, c)
 		require.Equal(t, []string{"down", "active"}, states(d))
 		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
@@ -222,7 +222,7 @@ func TestAllPortsOnStandby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var writes atomic.Int64
 		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
-			if h.Op() == pdu.Command && h[32] == write16 && writes.Add(1) > tries {
+			if h.Op() == pdu.Command && h[32] == write16 && writes.Add(1) > maxTries {
 				return iscsitest.Lose
 			}
 			return iscsitest.None

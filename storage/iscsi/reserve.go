@@ -14,19 +14,19 @@ import (
 
 // Service actions of PERSISTENT RESERVE OUT.
 const (
-	actReserve      = 1
-	actRelease      = 2
-	actClear        = 3 // nobody is registered any more
-	actPreempt      = 4
-	actPreemptAbort = 5
-	actIgnore       = 6 // register, whatever was registered before
+	actReserve        = 1
+	actRelease        = 2
+	actClear          = 3 // removes all registrations
+	actPreempt        = 4
+	actPreemptAbort   = 5
+	actRegisterIgnore = 6 // REGISTER AND IGNORE EXISTING KEY
 )
 
 // registrantsOnly is the type of our reservations: write exclusive, registrants only.
 const registrantsOnly = 5
 
-// reserveOut changes who has the unit. key is that of this path, other the one that the
-// action is about.
+// reserveOut sends PERSISTENT RESERVE OUT. key is this path's reservation key, other the service
+// action key.
 func (s *session) reserveOut(action byte, key, other uint64) error {
 	return s.reserveOutWith(action, key, other, 0)
 }
@@ -36,7 +36,7 @@ func (s *session) reserveOutWith(action byte, key, other uint64, flags byte) err
 	p[20] = flags
 	binary.BigEndian.PutUint64(p, key)
 	binary.BigEndian.PutUint64(p[8:], other)
-	_, err := s.ask(cdb{0: reserveOut, 1: action, 2: registrantsOnly, 8: byte(len(p))}, nil, p)
+	_, err := s.exec(cdb{0: reserveOut, 1: action, 2: registrantsOnly, 8: byte(len(p))}, nil, p)
 	return err
 }
 
@@ -46,15 +46,15 @@ func (s sense) unregistered(c cdb) bool {
 	return c[0] == reserveOut && c[1] <= actClear && s.key == keyNotReady && s.code == codeLinkFailure
 }
 
-// register gives the session a key; 0 takes it back. It asks the target to keep
-// reservations through a loss of power (APTPL), also when it unregisters: the last such
-// command decides for the whole LUN, and so for its next owner.
+// register registers a key for the session; 0 unregisters. It asks the target to keep reservations
+// through a loss of power (APTPL), also when it unregisters: the last such command decides for the
+// whole LUN, and so for its next owner.
 func (s *session) register(key uint64) error {
 	const aptpl = 1
-	err := s.reserveOutWith(actIgnore, 0, key, aptpl)
+	err := s.reserveOutWith(actRegisterIgnore, 0, key, aptpl)
 	if errors.Is(err, block.ErrUnsupported) {
-		if err = s.reserveOut(actIgnore, 0, key); err == nil {
-			s.d.volatile.Do(func() {
+		if err = s.reserveOut(actRegisterIgnore, 0, key); err == nil {
+			s.d.noAPTPL.Do(func() {
 				s.d.config.Log("iSCSI: %s: the target does not keep reservations through a restart (APTPL)", s.d.config.Target)
 			})
 		}
@@ -65,12 +65,12 @@ func (s *session) register(key uint64) error {
 	return nil
 }
 
-// fences asks who has the unit.
-func (s *session) fences() (f block.Fences, err error) {
+// readReservation reads the keys and the reservation by PERSISTENT RESERVE IN.
+func (s *session) readReservation() (f block.Fences, err error) {
 	const readKeys, readReservation = 0, 1
 	b := make([]byte, 8+8*1024)
 	read := func(action byte) ([]byte, error) {
-		n, err := s.ask(cdb{0: reserveIn, 1: action, 7: byte(len(b) >> 8), 8: byte(len(b))}, b)
+		n, err := s.exec(cdb{0: reserveIn, 1: action, 7: byte(len(b) >> 8), 8: byte(len(b))}, b)
 		if err != nil {
 			return nil, fmt.Errorf("the target does not tell who has the unit: %w", err)
 		}
@@ -111,15 +111,15 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 	d.changing = true
 	d.mu.Unlock()
 	registered := false
-	err := d.by(ctx, func(s *session) error { return s.fence(key, out, &registered) })
+	err := d.onBestPath(ctx, func(s *session) error { return s.fence(key, out, &registered) })
 	if err != nil && registered {
-		_ = d.by(ctx, func(s *session) error { return s.undoFence(key) }) // else the audit finds out
+		_ = d.onBestPath(ctx, func(s *session) error { return s.undoFence(key) }) // else the audit finds out
 	}
 	d.mu.Lock()
 	if d.changing = false; err == nil {
-		d.own(key)
+		d.setOwned(key)
 	}
-	d.doubt()
+	d.revalidate()
 	d.wake()
 	d.mu.Unlock()
 	d.audit()
@@ -128,15 +128,15 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 	return cmp.Or(err, d.fenced)
 }
 
-// undoFence takes back the key of a Fence that has failed. The key from before returns
-// only if the reservation is still ours: else it would let this node write to the disk of
-// the node that has preempted it.
+// undoFence unregisters the key of a Fence that has failed. The earlier key is restored only if the
+// reservation is still ours: otherwise it would let this node write to the disk of the node that
+// has preempted it.
 func (s *session) undoFence(key uint64) error {
 	s.d.mu.Lock()
 	last := s.d.key
 	s.d.mu.Unlock()
 	if last != 0 {
-		f, err := s.fences()
+		f, err := s.readReservation()
 		if err != nil && !errors.Is(err, block.ErrFenced) {
 			return err
 		}
@@ -147,36 +147,36 @@ func (s *session) undoFence(key uint64) error {
 	return s.d.register(last)
 }
 
-// register gives each path that is there a key. 0 takes it back. Paths that are down, or
-// whose ports take no such command now, are enrolled when they are back.
+// register registers a key on each path that is up; 0 unregisters. Paths that are down, or whose
+// ports take no such command now, are enrolled when they are back.
 func (d *Disk) register(key uint64) error {
 	var first error
 	for _, s := range d.sessions() {
-		if err := s.register(key); err != nil && !s.lost() && !isIdle(err) {
+		if err := s.register(key); err != nil && !s.lost() && !isPortUnavailable(err) {
 			first = cmp.Or(first, err)
 		}
 	}
 	return first
 }
 
-// fence reserves the unit and goes on until nobody else is left. Some targets take away
+// fence preempts the keys in out until no other is left, and reserves the LUN. Some targets remove
 // one registration of a key at a time. registered is set when the key is sent.
 func (s *session) fence(key uint64, out []uint64, registered *bool) error {
 	for i := range 64 {
-		f, err := s.fences()
+		f, err := s.readReservation()
 		if err != nil {
 			return err
 		}
 		others := slices.DeleteFunc(slices.Clone(f.Keys), func(k uint64) bool { return k == key })
-		stranger := slices.IndexFunc(others, func(k uint64) bool { return !slices.Contains(out, k) })
+		foreign := slices.IndexFunc(others, func(k uint64) bool { return !slices.Contains(out, k) })
 		switch {
-		case stranger >= 0:
-			return fmt.Errorf("%w: key %#x has it", block.ErrFenced, others[stranger])
+		case foreign >= 0:
+			return fmt.Errorf("%w: key %#x has it", block.ErrFenced, others[foreign])
 		case i == 0:
 			*registered = true
 			err = s.d.register(key)
 		case len(others) > 0:
-			if err = s.evict(key, others[0]); errors.Is(err, block.ErrFenced) && slices.Contains(f.Keys, key) {
+			if err = s.preempt(key, others[0]); errors.Is(err, block.ErrFenced) && slices.Contains(f.Keys, key) {
 				err = nil // that key, or ours, has gone meanwhile: the next round shows which
 			}
 		case s.d.resetDue:
@@ -194,9 +194,9 @@ func (s *session) fence(key uint64, out []uint64, registered *bool) error {
 	return fmt.Errorf("%w: the target says each time that it has changed who has the unit, and has not", block.ErrFenced)
 }
 
-// evict takes the unit from a node, with all that it has under way there. Where the target
-// has no PREEMPT AND ABORT, a reset has to follow.
-func (s *session) evict(key, other uint64) error {
+// preempt fences a node and aborts its commands. Where the target has no PREEMPT AND ABORT, a LUN
+// reset has to follow.
+func (s *session) preempt(key, other uint64) error {
 	err := s.reserveOut(actPreemptAbort, key, other)
 	if !errors.Is(err, block.ErrUnsupported) {
 		return err
@@ -225,13 +225,13 @@ func (d *Disk) Unfence(ctx context.Context) error {
 	if key == 0 {
 		return nil
 	}
-	return d.by(ctx, func(s *session) error { return s.unfence(key) })
+	return d.onBestPath(ctx, func(s *session) error { return s.unfence(key) })
 }
 
 // unfence ends the reservation of a key, and removes its registrations.
 func (s *session) unfence(key uint64) error {
 	for registered := false; ; registered = true {
-		f, err := s.fences()
+		f, err := s.readReservation()
 		if err != nil {
 			return err
 		}
@@ -250,10 +250,10 @@ func (s *session) unfence(key uint64) error {
 	}
 }
 
-// ClearReservations removes the reservation and all registrations, of any type and owner. key
-// is registered for that one command. Unlike Fence it aborts nobody's commands.
+// ClearReservations removes the reservation and all registrations, of any type and owner. key is
+// registered for that one command. Unlike Fence it aborts no commands.
 func (d *Disk) ClearReservations(ctx context.Context, key uint64) error {
-	return d.by(ctx, func(s *session) error {
+	return d.onBestPath(ctx, func(s *session) error {
 		if err := s.register(key); err != nil {
 			return err
 		}
@@ -263,34 +263,34 @@ func (d *Disk) ClearReservations(ctx context.Context, key uint64) error {
 
 // Fences implements block.Shared.
 func (d *Disk) Fences(ctx context.Context) (f block.Fences, err error) {
-	err = d.by(ctx, func(s *session) error {
-		f, err = s.fences()
+	err = d.onBestPath(ctx, func(s *session) error {
+		f, err = s.readReservation()
 		return err
 	})
 	return f, err
 }
 
-// sessions are those that are there.
+// sessions returns the ready sessions, best rank first.
 func (d *Disk) sessions() (all []*session) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range d.paths {
-		if p.now != nil && p.now.ready {
-			all = append(all, p.now)
+		if p.session != nil && p.session.ready {
+			all = append(all, p.session)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *session) int { return int(a.rank - b.rank) })
 	return all
 }
 
-// by does something over the best path, and once more over another one if that is lost
-// meanwhile, its port takes no such commands now, or a reset has ended one of them.
-func (d *Disk) by(ctx context.Context, f func(*session) error) error {
+// onBestPath runs f on the best path, and again on another if that path is lost meanwhile, its port takes
+// no such commands now, or a reset has aborted one of them.
+func (d *Disk) onBestPath(ctx context.Context, f func(*session) error) error {
 	for {
 		wait := 10 * time.Millisecond
 		for _, s := range d.sessions() {
 			err := f(s)
-			if isIdle(err) || errors.Is(err, errRecalled) {
+			if isPortUnavailable(err) || errors.Is(err, errTaskAborted) {
 				wait = backoff
 			} else if err == nil || !s.lost() {
 				return err

@@ -17,7 +17,7 @@ import (
 // fences is who has a disk.
 func fences(t *testing.T, d *Disk) block.Fences {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), max(10*time.Second, d.config.times.connect))
+	ctx, cancel := context.WithTimeout(context.Background(), max(10*time.Second, d.config.timeouts.connect))
 	defer cancel()
 	f, err := d.Fences(ctx)
 	require.NoError(t, err)
@@ -96,7 +96,7 @@ func TestCompareAndWrite(t *testing.T) {
 		free, mine, others := make([]byte, 512), make([]byte, 512), make([]byte, 512)
 		mine[0], others[0] = 1, 2
 		require.NoError(t, d.CompareAndWrite(ctx, 1024, free, mine))
-		require.ErrorIs(t, d.CompareAndWrite(ctx, 1024, free, others), block.ErrDiffers)
+		require.ErrorIs(t, d.CompareAndWrite(ctx, 1024, free, others), block.ErrMiscompare)
 		require.NoError(t, d.CompareAndWrite(ctx, 1024, mine, others))
 		require.ErrorIs(t, d.CompareAndWrite(ctx, 1000, mine, others), block.ErrRange)
 		require.ErrorIs(t, d.CompareAndWrite(ctx, unitBytes, mine, others), block.ErrRange)

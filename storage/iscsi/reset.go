@@ -12,7 +12,7 @@ import (
 // resetSlot is the slot in the tag of a reset. It is no task's.
 const resetSlot = 0xfe
 
-// reset has the target end all commands to the LUN, whoever has sent them.
+// reset sends LOGICAL UNIT RESET, which ends the commands of all initiators.
 func (s *session) reset(ctx context.Context) error {
 	const unitReset = 5
 	d, answer := s.d, make(chan byte, 1)
@@ -27,7 +27,7 @@ func (s *session) reset(ctx context.Context) error {
 	h.Set(pdu.AtTask, tag)
 	h.Set(20, pdu.NoTag)
 	s.resets[tag] = answer
-	s.control(&h)
+	s.sendImmediate(&h)
 	d.mu.Unlock()
 	select {
 	case response := <-answer:
@@ -39,39 +39,39 @@ func (s *session) reset(ctx context.Context) error {
 		return s.err
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(d.config.times.connect):
-		return errSlow
+	case <-time.After(d.config.timeouts.connect):
+		return errCommandTimeout
 	}
 }
 
-// resetDone takes the answer to a reset. The disk is locked.
+// resetDone handles the response to a reset. The disk is locked.
 func (s *session) resetDone(tag uint32, response byte) {
 	answer := s.resets[tag]
 	if answer == nil {
-		return // nobody has asked
+		return // no such reset is pending
 	}
 	delete(s.resets, tag)
 	answer <- response
 	for _, p := range s.d.paths {
-		if p.now != nil && response == 0 {
-			p.now.recall(p.now.cmdSN)
+		if p.session != nil && response == 0 {
+			p.session.abortBefore(p.session.cmdSN)
 		}
 	}
 }
 
-// errRecalled ends a command of our own that may or may not have been carried out.
-var errRecalled = errors.New("the target has aborted the command")
+// errTaskAborted ends an internal command that may or may not have been executed.
+var errTaskAborted = errors.New("the target has aborted the command")
 
-// recall gets back the commands from before a CmdSN, after the target has cleared its task
-// set. Those that it had get no status (SAM-5, TAS=0), while those that were still on the
-// wire are carried out. So each is aborted by itself, and sent again when the target has
-// confirmed that it is gone. The disk is locked.
-func (s *session) recall(before uint32) {
+// abortBefore recovers the commands from before a CmdSN, after the target has cleared its task set.
+// Commands that it had get no status (SAM-5, TAS=0), while commands that were still on the wire are
+// executed. So each is aborted by itself, and sent again when the target has confirmed that it is
+// gone. The disk is locked.
+func (s *session) abortBefore(before uint32) {
 	if s.err != nil {
 		return
 	}
 	for _, t := range s.tasks {
-		if t != nil && !t.recalled && int32(t.cmdSN-before) < 0 {
+		if t != nil && !t.abortSent && int32(t.cmdSN-before) < 0 {
 			s.abort(t)
 		}
 	}

@@ -38,7 +38,7 @@ func controllers(t *iscsitest.Target) { t.Controllers = true }
 
 // withoutPorts removes the designators of the target port from VPD page 83H.
 func withoutPorts(t *iscsitest.Target) {
-	t.Lie = func(cdb, out []byte) []byte {
+	t.AlterData = func(cdb, out []byte) []byte {
 		if cdb[0] == inquiry && cdb[2] == pageID {
 			out[3] = 12
 			return out[:16]
@@ -52,7 +52,7 @@ func requireNoLateWrite(t *testing.T, target *iscsitest.Target, d *Disk, armed *
 	armed.Store(true)
 	require.NoError(t, block.WriteAt(d, sectorOf(1), 0))
 	require.NoError(t, block.WriteAt(d, sectorOf(2), 0))
-	require.Zero(t, target.Catch(), "the target still has the first write")
+	require.Zero(t, target.ExecuteLate(), "the target still has the first write")
 	require.EqualValues(t, 2, firstByte(target))
 }
 
@@ -103,7 +103,7 @@ func prefer(t *testing.T, target *iscsitest.Target, d *Disk, portal int) {
 			want[i] = "active"
 			target.SetState(i, stateOptimized)
 		} else {
-			target.SetState(i, stateSlower)
+			target.SetState(i, stateNonOptimized)
 		}
 	}
 	eventually(t, d, want...)
@@ -120,7 +120,7 @@ func TestResetReachesAllPaths(t *testing.T) {
 			}
 			return iscsitest.None
 		}))
-		c.times.command = time.Hour
+		c.timeouts.command = time.Hour
 		target.SetState(0, stateOptimized)
 		d := open(t, c)
 		var done []answers
@@ -129,7 +129,7 @@ func TestResetReachesAllPaths(t *testing.T) {
 			next.Store(int64(fault))
 			done = append(done, startWrite(d, 1))
 		}
-		time.Sleep(2 * c.times.dead)
+		time.Sleep(2 * c.timeouts.nopTimeout)
 		for _, write := range done {
 			require.Len(t, write, 1)
 			require.NoError(t, (<-write).Err)
@@ -150,7 +150,7 @@ func TestResetByAnotherInitiator(t *testing.T) {
 				}
 				return iscsitest.None
 			}))
-			c.times = patience
+			c.timeouts = defaultTimeouts
 			d := open(t, c)
 			for _, command := range []func() error{
 				func() error { return block.WriteAt(d, sectorOf(1), 0) },

@@ -7,7 +7,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Commands, by their first byte.
+// SCSI operation codes.
 const (
 	testUnitReady   = 0x00
 	inquiry         = 0x12
@@ -36,10 +36,10 @@ const (
 	statusAborted  = 0x40
 )
 
-// cdb is a command as the target gets it.
+// cdb is a command descriptor block.
 type cdb [16]byte
 
-// blocks makes a command with a place and a count of sectors.
+// blocks makes a CDB with an LBA and a count of sectors.
 func blocks(op byte, at uint64, n uint32) (c cdb) {
 	c[0] = op
 	binary.BigEndian.PutUint64(c[2:], at)
@@ -56,7 +56,7 @@ const (
 	keyMiscompare = 14
 )
 
-// sense is what a target says about a command that failed: key, and code with qualifier.
+// sense is the sense data of a failed command: key, and ASC with ASCQ.
 type sense struct {
 	key      byte
 	code     uint16
@@ -93,18 +93,18 @@ func parseSense(b []byte) (s sense) {
 	return s
 }
 
-// err is that of a disk.
+// err wraps the matching error of package block.
 func (s sense) err() error {
-	return fmt.Errorf("%w: SCSI sense key %d, code %#04x", s.what(), s.key, s.code)
+	return fmt.Errorf("%w: SCSI sense key %d, code %#04x", s.blockError(), s.key, s.code)
 }
 
-func (s sense) what() error {
+func (s sense) blockError() error {
 	switch {
 	case s.code>>8 == 0x20 || s.code>>8 == 0x24 || s.code>>8 == 0x26: // opcode, field in CDB, field in list
 		return block.ErrUnsupported
 	case s.code>>8 == 0x21: // LBA out of range
 		return block.ErrRange
-	case s.code>>8 == 0x25: // no such unit
+	case s.code>>8 == 0x25: // logical unit not supported
 		return block.ErrGone
 	case s.code == 0x2707: // space allocation failed
 		return block.ErrNoSpace

@@ -10,65 +10,65 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-// slots is how many commands a session has under way.
+// slots is the most commands that a session has in flight.
 const slots = 64
 
-// batch is how many bytes are gathered before they are sent.
-const batch = 256 << 10
+// sendBatch is how many bytes are gathered before they are sent.
+const sendBatch = 256 << 10
 
-// session is a connection at work. The disk's lock protects it, so that nothing touches
-// the pieces of a request that has been given back.
+// session is a connection in the full feature phase. The disk's lock protects it, so that nothing
+// touches the pieces of a request that has completed.
 type session struct {
 	*link
-	d    *Disk
-	more sync.Cond     // there is something to send, or err
-	gone chan struct{} // closed with err
-	over chan struct{} // closed when nothing of it is left
-	err  error         // why it has ended
+	d         *Disk
+	more      sync.Cond     // signals PDUs to send, or err
+	gone      chan struct{} // closed when err is set
+	cleanedUp chan struct{} // closed when its goroutines have ended and its tasks are requeued
+	err       error         // why it has ended
 
-	out    []byte // to be sent next
-	head   pdu.Header
-	own    list // commands of ours, which go first
-	owing  list // writes whose data the target has asked for
-	tasks  [slots]*task
-	used   int
-	count  uint32               // makes tags new
-	ready  bool                 // it leads to the unit
-	open   bool                 // it takes requests
-	pause  bool                 // but not now: the target has asked for time
-	rank   rank                 // how good it is for them
-	alua   bool                 // which the target may change
-	resets map[uint32]chan byte // that wait for their answers, by tag
-	heard  time.Time
-	pinged bool
-	looks  bool // at the unit, which has changed
-	stale  bool // and it has changed again since that began
+	out          []byte // to be sent next
+	head         pdu.Header
+	internal     list // the initiator's own commands, which go first
+	solicited    list // writes with an outstanding R2T
+	tasks        [slots]*task
+	used         int
+	tagCounter   uint32               // makes tags unique
+	ready        bool                 // it leads to the right LUN
+	open         bool                 // it takes requests
+	pause        bool                 // backing off from a busy target
+	rank         rank                 // by its ALUA state
+	alua         bool                 // the target supports ALUA, so rank may change
+	resets       map[uint32]chan byte // that wait for their answers, by tag
+	lastReceived time.Time
+	pinged       bool
+	scanning     bool // a rescan is running
+	rescanDue    bool // the LUN has changed since the last scan began
 
-	lun      uint16     // first two bytes of the unit's address
+	lun      uint16     // first two bytes of the LUN's address
 	port     targetPort // at which the session ends
-	depth    int        // how many commands may be under way
+	depth    int        // queue depth
 	streak   int        // commands that have succeeded since depth changed
-	enrolled uint64     // the key that is registered by it, and checked since the last doubt
+	enrolled uint64     // the key that it has registered, and verified since the last revalidate
 }
 
 var (
-	errSilent = errors.New("the target gives no sign")
-	errSlow   = errors.New("the target does not end a command")
-	errFlood  = errors.New("the target wants answers and does not take them")
+	errNoResponse     = errors.New("the target gives no sign")
+	errCommandTimeout = errors.New("the target does not end a command")
+	errFlood          = errors.New("the target wants answers and does not take them")
 )
 
 func newSession(d *Disk, l *link) *session {
-	s := &session{d: d, link: l, gone: make(chan struct{}), over: make(chan struct{}), resets: map[uint32]chan byte{}, heard: time.Now()}
-	s.lun, s.depth = usualAddress(d.config.LUN), slots
+	s := &session{d: d, link: l, gone: make(chan struct{}), cleanedUp: make(chan struct{}), resets: map[uint32]chan byte{}, lastReceived: time.Now()}
+	s.lun, s.depth = samAddress(d.config.LUN), slots
 	s.more.L = &d.mu
 	return s
 }
 
-// serve works until the connection has failed. Then nothing of the session runs any more.
+// serve runs until the connection has failed and the session's goroutines have ended.
 func (s *session) serve() {
 	var parts sync.WaitGroup
 	parts.Go(s.write)
-	parts.Go(s.watch)
+	parts.Go(s.watchdog)
 	err := s.read()
 	s.d.mu.Lock()
 	s.fail(err)
@@ -84,13 +84,13 @@ func (s *session) fail(err error) {
 	s.err, s.ready, s.open = err, false, false
 	close(s.gone)
 	if c, ok := s.Conn.(interface{ SetLinger(seconds int) error }); ok {
-		_ = c.SetLinger(0) // or what is not sent yet is sent when the network is back
+		_ = c.SetLinger(0) // or unsent data would be sent when the network is back
 	}
 	_ = s.Close()
 	s.more.Broadcast()
 }
 
-// read takes what the target sends.
+// read receives and handles PDUs.
 func (s *session) read() error {
 	var h pdu.Header
 	for {
@@ -99,8 +99,8 @@ func (s *session) read() error {
 			return err
 		}
 		s.d.mu.Lock()
-		s.heard, s.pinged = time.Now(), false
-		ended, err := s.take(&h, data)
+		s.lastReceived, s.pinged = time.Now(), false
+		ended, err := s.handlePDU(&h, data)
 		s.more.Signal()
 		s.d.mu.Unlock()
 		if ended != nil {
@@ -112,7 +112,7 @@ func (s *session) read() error {
 	}
 }
 
-// write sends what there is, many PDUs at once.
+// write sends the pending PDUs in batches.
 func (s *session) write() {
 	var sending []byte
 	for {
@@ -137,9 +137,9 @@ func (s *session) write() {
 
 // fill gathers PDUs, and tells whether there are any.
 func (s *session) fill() bool {
-	for len(s.out) < batch {
-		if s.owing.first != nil {
-			s.sendData(s.owing.first)
+	for len(s.out) < sendBatch {
+		if s.solicited.first != nil {
+			s.sendData(s.solicited.first)
 		} else if t := s.nextTask(); t != nil {
 			s.sendCommand(t)
 		} else {
@@ -149,18 +149,18 @@ func (s *session) fill() bool {
 	return len(s.out) > 0
 }
 
-// nextTask is what the target has room for.
+// nextTask returns the next task that may be sent, or nil.
 func (s *session) nextTask() *task {
 	if s.used >= s.depth || int32(s.maxCmdSN-s.cmdSN) < 0 {
 		return nil
 	}
-	if t := s.own.pop(); t != nil || !s.open || s.pause || s.rank != s.d.best || s.rank == useless {
+	if t := s.internal.pop(); t != nil || !s.open || s.pause || s.rank != s.d.best || s.rank == rankUnavailable {
 		return t
 	}
 	switch {
 	case !s.mayWrite():
 		return s.d.waiting.popFirst(func(t *task) bool { return t.request.Op == block.Read })
-	case s.d.ghosts > 0:
+	case s.d.stalePaths > 0:
 		return s.d.waiting.popFirst(func(t *task) bool { return !t.write })
 	}
 	return s.d.waiting.pop()
@@ -168,17 +168,17 @@ func (s *session) nextTask() *task {
 
 // newTag makes a task tag that names a slot.
 func (s *session) newTag(slot int) uint32 {
-	s.count = (s.count + 1) & 0x7fffff
-	return s.count<<8 | uint32(slot)
+	s.tagCounter = (s.tagCounter + 1) & 0x7fffff
+	return s.tagCounter<<8 | uint32(slot)
 }
 
-// sendCommand gives a task to the target, with as much of its data as may go with it.
+// sendCommand sends a task's SCSI Command PDU, with immediate data.
 func (s *session) sendCommand(t *task) {
 	slot := 0
 	for s.tasks[slot] != nil {
 		slot++
 	}
-	t.tag, t.cmdSN, t.sent, t.recalled = s.newTag(slot), s.cmdSN, time.Now(), false
+	t.tag, t.cmdSN, t.sent, t.abortSent = s.newTag(slot), s.cmdSN, time.Now(), false
 	s.tasks[slot], s.used, s.cmdSN = t, s.used+1, s.cmdSN+1
 	const simple, reads, writes = 1, 0x40, 0x20
 	h := &s.head
@@ -186,25 +186,25 @@ func (s *session) sendCommand(t *task) {
 	now := 0
 	if t.write {
 		h[1] |= writes
-		now = min(int(t.n), s.immediate, s.send)
+		now = min(int(t.n), s.immediate, s.maxSend)
 	} else if t.n > 0 {
 		h[1] |= reads
 	}
-	if t.cdb[0] != reportLUNs { // which is a question to the target, not to the unit
+	if t.cdb[0] != reportLUNs { // which addresses the target, not the LUN
 		s.address(h)
 	}
 	h.Set(pdu.AtTransfer, t.n)
 	h.Set(pdu.AtCmdSN, t.cmdSN)
 	copy(h[32:], t.cdb[:])
-	t.got, t.owed = 0, owed{}
+	t.got, t.r2t = 0, r2t{}
 	s.put(t, now)
 	t.got = uint32(now)
 }
 
-// sendData sends the next part of what the target has asked for.
+// sendData sends the next Data-Out PDU for an R2T.
 func (s *session) sendData(t *task) {
-	o := &t.owed
-	n := min(o.n, uint32(s.send))
+	o := &t.r2t
+	n := min(o.n, uint32(s.maxSend))
 	h := &s.head
 	*h = pdu.Header{0: byte(pdu.DataOut)}
 	if n == o.n {
@@ -217,7 +217,7 @@ func (s *session) sendData(t *task) {
 	s.put(t, int(n))
 	o.from, o.n, o.number = o.from+n, o.n-n, o.number+1
 	if o.n == 0 {
-		s.owing.pop()
+		s.solicited.pop()
 	}
 }
 
@@ -230,13 +230,13 @@ func (s *session) put(t *task, n int) {
 	var room []byte
 	s.out, room = s.dig.Begin(s.out, h, n)
 	if n > 0 {
-		t.copyOut(room, t.owed.from)
+		t.copyOut(room, t.r2t.from)
 	}
 	s.out = s.dig.End(s.out, n)
 }
 
-// control sends a PDU that is no command and has no data. It does not wait for its turn.
-func (s *session) control(h *pdu.Header) {
+// sendImmediate sends a PDU without data for immediate delivery.
+func (s *session) sendImmediate(h *pdu.Header) {
 	h[0] |= pdu.Immediate
 	h[1] |= pdu.Final
 	h.Set(pdu.AtCmdSN, s.cmdSN)
@@ -245,10 +245,10 @@ func (s *session) control(h *pdu.Header) {
 	s.more.Signal()
 }
 
-// watch gives the session up when the target is silent.
-func (s *session) watch() {
-	limits := &s.d.config.times
-	timer := time.NewTimer(limits.quiet)
+// watchdog pings a silent target, and fails the session on a timeout.
+func (s *session) watchdog() {
+	limits := &s.d.config.timeouts
+	timer := time.NewTimer(limits.nopInterval)
 	defer timer.Stop()
 	for {
 		select {
@@ -258,63 +258,63 @@ func (s *session) watch() {
 		}
 		s.d.mu.Lock()
 		now := time.Now()
-		next := s.heard.Add(limits.quiet)
+		next := s.lastReceived.Add(limits.nopInterval)
 		switch {
-		case s.late(now):
-			s.fail(fmt.Errorf("%w within %v", errSlow, limits.command))
-		case now.Sub(s.heard) >= limits.dead:
-			s.fail(fmt.Errorf("%w for %v", errSilent, limits.dead))
-		case now.Sub(s.heard) >= limits.quiet:
+		case s.commandTimedOut(now):
+			s.fail(fmt.Errorf("%w within %v", errCommandTimeout, limits.command))
+		case now.Sub(s.lastReceived) >= limits.nopTimeout:
+			s.fail(fmt.Errorf("%w for %v", errNoResponse, limits.nopTimeout))
+		case now.Sub(s.lastReceived) >= limits.nopInterval:
 			if !s.pinged {
 				s.ping()
 			}
-			next = s.heard.Add(limits.dead)
+			next = s.lastReceived.Add(limits.nopTimeout)
 		}
 		s.d.mu.Unlock()
-		timer.Reset(min(next.Sub(now), limits.quiet))
+		timer.Reset(min(next.Sub(now), limits.nopInterval))
 	}
 }
 
-// ping asks the target for a sign.
+// ping sends a NOP-Out.
 func (s *session) ping() {
 	h := pdu.Header{0: byte(pdu.NopOut)}
 	h.Set(pdu.AtTask, pingTag)
 	h.Set(pdu.AtTransfer, pdu.NoTag)
-	s.control(&h)
+	s.sendImmediate(&h)
 	s.pinged = true
 }
 
 // pingTag is no task's, as slots are fewer.
 const pingTag = 0xff
 
-// late tells whether a command has been under way for too long.
-func (s *session) late(now time.Time) bool {
-	limits := &s.d.config.times
+// commandTimedOut reports whether a command has been in flight for too long.
+func (s *session) commandTimedOut(now time.Time) bool {
+	limits := &s.d.config.timeouts
 	for _, t := range s.tasks {
-		if t != nil && (now.Sub(t.sent) > limits.command || t.recalled && now.Sub(t.sent) > limits.connect) {
+		if t != nil && (now.Sub(t.sent) > limits.command || t.abortSent && now.Sub(t.sent) > limits.connect) {
 			return true
 		}
 	}
 	return false
 }
 
-// abort asks the target to forget a task. The answer has the same tag with abortBit.
+// abort sends ABORT TASK. The response has the task's tag with abortBit.
 func (s *session) abort(t *task) {
 	const abortTask = 1
-	t.recalled, t.sent = true, time.Now()
+	t.abortSent, t.sent = true, time.Now()
 	h := pdu.Header{0: byte(pdu.TaskReq), 1: abortTask}
 	s.address(&h)
 	h.Set(pdu.AtTask, t.tag|abortBit)
 	h.Set(20, t.tag)
 	h.Set(32, t.cmdSN)
-	s.control(&h)
+	s.sendImmediate(&h)
 }
 
 const abortBit = 1 << 31
 
-// do carries out a command of our own, which reads or has data to write. It gives how
-// many bytes have come.
-func (s *session) do(c cdb, in []byte, out ...[]byte) (int, error) {
+// execOnce runs an internal command, which reads into in or writes out. It returns the number of bytes
+// transferred.
+func (s *session) execOnce(c cdb, in []byte, out ...[]byte) (int, error) {
 	t := &task{cdb: c, n: uint32(len(in)), pieces: [][]byte{in}, reply: make(chan struct{}, 1)}
 	if len(out) > 0 {
 		t.write, t.pieces, t.n = true, out, uint32(block.Bytes(out))
@@ -324,18 +324,18 @@ func (s *session) do(c cdb, in []byte, out ...[]byte) (int, error) {
 		s.d.mu.Unlock()
 		return 0, err
 	}
-	s.own.push(t)
+	s.internal.push(t)
 	s.more.Signal()
 	s.d.mu.Unlock()
 	<-t.reply
 	return int(t.got), t.err
 }
 
-// takeBack empties a session that has ended. The disk is locked. It gives the tasks that
-// nobody is to do again; the others wait, in the order in which they were sent. ghost
-// tells that the target may still carry out writes.
-func (s *session) takeBack() (over list, ghost bool) {
-	for t := s.own.pop(); t != nil; t = s.own.pop() {
+// reclaimTasks empties a session that has ended. It returns the tasks that must not be retried, and
+// requeues the others in the order in which they were sent. staleWrites says that the target may
+// still execute writes. The disk is locked.
+func (s *session) reclaimTasks() (over list, staleWrites bool) {
+	for t := s.internal.pop(); t != nil; t = s.internal.pop() {
 		t.err = s.err
 		over.push(t)
 	}
@@ -347,7 +347,7 @@ func (s *session) takeBack() (over list, ghost bool) {
 			}
 		}
 		s.release(last)
-		ghost = ghost || last.write
+		staleWrites = staleWrites || last.write
 		if last.request == nil {
 			last.err = s.err
 			over.push(last)
@@ -355,13 +355,13 @@ func (s *session) takeBack() (over list, ghost bool) {
 			over.push(last)
 		}
 	}
-	return over, ghost
+	return over, staleWrites
 }
 
 // release takes a task out of its slot.
 func (s *session) release(t *task) {
-	if t.owed.n != 0 {
-		s.owing.take(func(o *task) bool { return o == t })
+	if t.r2t.n != 0 {
+		s.solicited.take(func(o *task) bool { return o == t })
 	}
 	s.tasks[t.tag&0xff] = nil
 	s.used--

@@ -28,7 +28,7 @@ func TestStorm(t *testing.T) {
 				target.Latency, target.Depth, target.WithoutAPTPL = 20*time.Millisecond, 3, seed%2 == 0
 			})
 			target.SetState(2, stateOptimized)
-			c.times, c.Log = patience, nil
+			c.timeouts, c.Log = defaultTimeouts, nil
 			one := open(t, c)
 			c.Initiator = "iqn.2026-01.org.example:node2"
 			two := open(t, c)
@@ -85,7 +85,7 @@ func storm(target *iscsitest.Target, random *rand.Rand, calm <-chan struct{}) {
 		case 2:
 			target.Reset()
 		default:
-			target.SetState(random.IntN(3), []byte{0, 0, 0, 1, 2, 3, stateMoves}[random.IntN(7)])
+			target.SetState(random.IntN(3), []byte{0, 0, 0, 1, 2, 3, stateTransitioning}[random.IntN(7)])
 		}
 	}
 }

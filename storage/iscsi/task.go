@@ -8,10 +8,10 @@ import (
 	"ringo/storage/block"
 )
 
-// task is a command, or a request that becomes one command after the other.
+// task is an internal command, or a request that becomes a series of commands.
 type task struct {
 	next    *task          // in the list that has it
-	request *block.Request // nil: a command of our own, whose answer somebody waits for
+	request *block.Request // nil: an internal command, whose sender waits on reply
 	reply   chan struct{}
 
 	cdb    cdb
@@ -27,19 +27,19 @@ type task struct {
 	tag, cmdSN uint32
 	sent       time.Time
 	got        uint32 // bytes that have arrived, or that the target has asked for
-	owed       owed
-	aborted    bool // its owner wants it back
-	recalled   bool // ABORT TASK was sent for it
+	r2t        r2t
+	aborted    bool // Abort has selected it
+	abortSent  bool // ABORT TASK was sent for it
 
-	tries int       // how often it has failed in a way that may pass
+	tries int       // transient failures so far
 	since time.Time // since when the target is too busy for it
 	err   error
-	param [24]byte  // list of UNMAP
+	param [24]byte  // parameter list of UNMAP
 	list  [1][]byte // pieces that hold it, or zeroes
 }
 
-// owed is what the target wants of a write.
-type owed struct {
+// r2t is the part of a write that the target has asked for and not yet been sent.
+type r2t struct {
 	transfer, from, n, number uint32
 }
 
@@ -71,7 +71,7 @@ func (l *list) pop() *task {
 	return t
 }
 
-// popFirst removes the first that is meant.
+// popFirst removes the first task that matches.
 func (l *list) popFirst(meant func(*task) bool) (first *task) {
 	taken := l.take(func(t *task) bool {
 		if first == nil && meant(t) {
@@ -82,7 +82,7 @@ func (l *list) popFirst(meant func(*task) bool) (first *task) {
 	return taken.pop()
 }
 
-// take removes those that are meant, in order.
+// take removes all tasks that match, in order.
 func (l *list) take(mine func(*task) bool) (taken list) {
 	var rest list
 	for t := l.pop(); t != nil; t = l.pop() {
@@ -97,7 +97,7 @@ func (l *list) take(mine func(*task) bool) (taken list) {
 }
 
 // prepare makes the next command of a request. It tells whether there is one.
-func (t *task) prepare(u *unit) bool {
+func (t *task) prepare(u *lunInfo) bool {
 	r := t.request
 	sector := uint64(u.info.Sector)
 	at, rest := (r.Offset+t.done)/sector, r.Length-t.done
@@ -123,7 +123,7 @@ func (t *task) prepare(u *unit) bool {
 		t.covers = min(rest, u.unmap)
 		t.unmap(at, uint32(t.covers/sector))
 	default:
-		t.covers = min(rest, u.same)
+		t.covers = min(rest, u.writeSame)
 		t.cdb = blocks(writeSame16, at, uint32(t.covers/sector))
 		if u.sameUnmaps && (r.Unmap || r.Op == block.Discard) {
 			t.cdb[1] = 1 << 3
@@ -135,7 +135,7 @@ func (t *task) prepare(u *unit) bool {
 
 var zeroes [4096]byte
 
-// unmap makes the command that gives back a range of sectors.
+// unmap makes the UNMAP command for a range of sectors.
 func (t *task) unmap(at uint64, n uint32) {
 	binary.BigEndian.PutUint16(t.param[0:], uint16(len(t.param)-2))
 	binary.BigEndian.PutUint16(t.param[2:], 16)
@@ -151,7 +151,7 @@ func (t *task) send(data []byte) {
 	t.pieces, t.write, t.n = t.list[:], true, uint32(len(data))
 }
 
-// copyOut fills to with what is written, from a place in the command's data.
+// copyOut copies write data, from an offset in the command's data.
 func (t *task) copyOut(to []byte, from uint32) {
 	skip := t.from + uint64(from)
 	for _, p := range t.pieces {
@@ -166,7 +166,7 @@ func (t *task) copyOut(to []byte, from uint32) {
 	}
 }
 
-// copyIn puts what was read to its place in the command's data.
+// copyIn copies read data to an offset in the command's data.
 func (t *task) copyIn(data []byte, at uint32) {
 	skip := t.from + uint64(at)
 	for _, p := range t.pieces {
@@ -181,7 +181,7 @@ func (t *task) copyIn(data []byte, at uint32) {
 	}
 }
 
-// finish tells the owner. No lock is held.
+// finish completes the task. No lock is held.
 func (t *task) finish(d *Disk) {
 	if t.request == nil {
 		t.reply <- struct{}{}
@@ -191,7 +191,7 @@ func (t *task) finish(d *Disk) {
 	d.recycle(t)
 }
 
-// short says that a target has given or taken less than it was to, and no error.
-func (t *task) short() error {
+// shortTransfer is the error for a command that has ended with GOOD status and incomplete data.
+func (t *task) shortTransfer() error {
 	return fmt.Errorf("%w: the target has ended a command after %d of %d bytes", block.ErrMedium, t.got, t.n)
 }

@@ -30,7 +30,7 @@ func startTgt(t *testing.T) (*iscsitest.Tgt, Config) {
 	}
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
-	return g, Config{Dial: new(net.Dialer).DialContext, Initiator: ourName, Target: g.Name, LUN: 1, Log: t.Logf, Portals: []string{g.Portal}, times: unhurried}
+	return g, Config{Dial: new(net.Dialer).DialContext, Initiator: ourName, Target: g.Name, LUN: 1, Log: t.Logf, Portals: []string{g.Portal}, timeouts: unhurried}
 }
 
 func TestTgt(t *testing.T) {
@@ -41,7 +41,7 @@ func TestTgt(t *testing.T) {
 
 	d := open(t, c)
 	info := d.Info()
-	t.Logf("%+v", d.unit)
+	t.Logf("%+v", d.lun)
 	require.EqualValues(t, 64<<20, info.Size)
 	require.True(t, info.Discard)
 	disktest.Stress(t, d, 300)
@@ -75,7 +75,7 @@ func TestTgtAuth(t *testing.T) {
 	require.NoError(t, block.Sync(open(t, c)))
 	c.Auth.TargetSecret = "another"
 	_, err = Open(context.Background(), c)
-	require.ErrorIs(t, err, ErrProof)
+	require.ErrorIs(t, err, ErrTargetAuth)
 }
 
 // TestTgtFenceAfterReconnect has a path come back. tgt keeps the registration of the
@@ -101,7 +101,7 @@ func TestTgtDeadPath(t *testing.T) {
 		t.Skip("takes 10 s")
 	}
 	_, c := startTgt(t)
-	c.times = patience
+	c.timeouts = defaultTimeouts
 	c.Portals = append(c.Portals, c.Portals[0])
 	var cable wire
 	c.Dial = cable.dial
@@ -132,7 +132,7 @@ func TestTgtDeadPath(t *testing.T) {
 	close(end)
 	work.Wait()
 	t.Logf("the slowest read took %v", slowest)
-	require.Less(t, slowest, 2*patience.dead) // which leaves room for a busy machine
+	require.Less(t, slowest, 2*defaultTimeouts.nopTimeout) // which leaves room for a busy machine
 }
 
 func TestTgtTakeover(t *testing.T) {

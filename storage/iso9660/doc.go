@@ -1,6 +1,6 @@
-// Package iso9660 makes images of CDs: a few files in one folder, which any guest can
-// mount. Rock Ridge gives the files their real names and rights. It also finds files in such
-// images, on the disk that a node boots from.
+// Package iso9660 makes CD images: a few files in one directory, which any guest can mount. Rock
+// Ridge gives the files their real names and permissions. It also finds files in such images, on
+// the disk that a node boots from.
 //
 // Imports allowed: storage/block.
 //

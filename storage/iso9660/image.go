@@ -127,10 +127,10 @@ func record(name string, at, size int, dir bool, more []byte) []byte {
 	return r
 }
 
-// rockRidge is what tells of Rock Ridge in the root folder: the entries SP and ER.
+// rockRidge announces Rock Ridge in the root directory: the entries SP and ER.
 var rockRidge = bytes.Join([][]byte{{'S', 'P', 7, 1, 0xBE, 0xEF, 0}, {'E', 'R', 18, 1, 10, 0, 0, 1}, []byte("RRIP_1991A")}, nil)
 
-// attributes are the rights of a file of root's: the entry PX.
+// attributes returns the entry PX for a file that root owns.
 func attributes(mode, links int) []byte {
 	return slices.Concat([]byte{'P', 'X', 36, 1}, both(mode), both(links), both(0), both(0))
 }

@@ -2,9 +2,8 @@ package layer
 
 import "ringo/storage/block"
 
-// Abort has a disk below give back what it has of the requests that are mine, as
-// block.Aborter says. What a Worker does itself goes on: it changes more than one
-// request's data.
+// Abort aborts, on a disk below, the parts of the requests that mine selects (block.Aborter). A
+// Worker's own I/O continues: it changes more than one request's data.
 func (g *Gate) Abort(below block.Disk, mine func(*block.Request) bool) {
 	a, ok := below.(block.Aborter)
 	if !ok {

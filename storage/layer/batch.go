@@ -6,7 +6,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Batch is what a batch of requests became, in the order of the disks below.
+// Batch collects the parts of a batch of requests, for one disk below at a time.
 type Batch struct {
 	gate  *Gate
 	queue int
@@ -27,11 +27,11 @@ func Begin(g *Gate, queue int) *Batch {
 // the gate's Wait waits for it.
 func (b *Batch) Job(r *block.Request) *Job {
 	j := jobs.Get().(*Job)
-	j.request, j.gate, j.turn = r, b.gate, b.gate.enter()
+	j.request, j.gate, j.epoch = r, b.gate, b.gate.enter()
 	return j
 }
 
-// Add hands the job's parts over with the batch. It is the disks' from now on.
+// Add submits the job's parts with the batch. The caller must not use the job afterwards.
 func (b *Batch) Add(j *Job) {
 	if j.used == 0 {
 		j.finish()
@@ -50,7 +50,7 @@ func (b *Batch) Add(j *Job) {
 	}
 }
 
-// End hands over what is left and ends the batch.
+// End submits the remaining parts and ends the batch.
 func (b *Batch) End() {
 	b.send()
 	b.gate, b.disk = nil, nil

@@ -1,14 +1,13 @@
-// Package layer is what disks have in common that lie over other disks:
+// Package layer has the common parts of disks that are stacked on other disks:
 //
-//   - Job, one request that becomes several below, and Batch, which hands over
-//     all that a batch became;
-//   - Gate, which says when nobody uses any more what was mapped a moment ago;
-//   - Worker, a goroutine for requests that have to wait for something, since
-//     Submit never waits. A panic in it fails that disk only.
+//   - Job, one request that becomes several below, and Batch, which submits the parts of many jobs
+//     together;
+//   - Gate, which waits for the users of an old mapping, as an RCU grace period does;
+//   - Worker, a goroutine for requests that have to wait, since Submit never does. A panic in it
+//     fails that disk only.
 //
-// A disk looks at its mapping inside the gate without a lock. What is mapped
-// goes straight to the disk below, and nothing is allocated for it; the rest
-// goes to the worker.
+// A disk reads its mapping inside the gate without a lock. Mapped requests go straight to the disk
+// below, without allocation; the others go to the worker.
 //
 // Imports allowed: internal/oplock, storage/block.
 package layer

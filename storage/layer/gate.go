@@ -7,38 +7,38 @@ import (
 	"ringo/internal/oplock"
 )
 
-// Gate counts who uses a mapping. Whoever changed it waits until all have left
-// who may have seen the old one, and can then give away what it named. Entering
-// takes no lock. The zero Gate is ready.
+// Gate counts the users of a mapping. After a change, Wait returns when all users that may have
+// seen the old mapping have left, so that the space it named can be freed. Entering takes no lock.
+// The zero Gate is ready.
 type Gate struct {
-	turn atomic.Uint32 // its lowest bit says where those who enter are counted
-	in   [2]atomic.Int64
-	mu   oplock.Mutex // one waits at a time
-	wake chan struct{}
-	once sync.Once
+	epoch atomic.Uint32 // its lowest bit selects the counter for new users
+	in    [2]atomic.Int64
+	mu    oplock.Mutex // serializes Wait
+	wake  chan struct{}
+	once  sync.Once
 }
 
 func (g *Gate) enter() uint32 {
 	for {
-		turn := g.turn.Load() & 1
-		g.in[turn].Add(1)
-		if g.turn.Load()&1 == turn {
-			return turn
+		epoch := g.epoch.Load() & 1
+		g.in[epoch].Add(1)
+		if g.epoch.Load()&1 == epoch {
+			return epoch
 		}
-		g.leave(turn) // a wait has begun between the two lines
+		g.leave(epoch) // a wait has begun between the two lines
 	}
 }
 
-func (g *Gate) leave(turn uint32) {
-	if g.in[turn].Add(-1) == 0 && g.turn.Load()&1 != turn {
+func (g *Gate) leave(epoch uint32) {
+	if g.in[epoch].Add(-1) == 0 && g.epoch.Load()&1 != epoch {
 		select {
-		case g.bell() <- struct{}{}:
+		case g.wakeChan() <- struct{}{}:
 		default:
 		}
 	}
 }
 
-func (g *Gate) bell() chan struct{} {
+func (g *Gate) wakeChan() chan struct{} {
 	g.once.Do(func() { g.wake = make(chan struct{}, 1) })
 	return g.wake
 }
@@ -47,8 +47,8 @@ func (g *Gate) bell() chan struct{} {
 func (g *Gate) Wait() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	old := g.turn.Add(1)&1 ^ 1
+	old := g.epoch.Add(1)&1 ^ 1
 	for g.in[old].Load() != 0 {
-		<-g.bell()
+		<-g.wakeChan()
 	}
 }

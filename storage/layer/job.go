@@ -7,11 +7,11 @@ import (
 	"ringo/storage/block"
 )
 
-// keep is how many parts a Job holds on to when it is free.
-const keep = 64
+// maxKeptParts is how many parts a Job holds on to when it is free.
+const maxKeptParts = 64
 
-// Job is a request and what it became. Its owner says in order where the bytes
-// of the request lie, then adds it to a Batch or drops it.
+// Job is a request and its parts. Its owner maps the bytes of the request in order, then adds it to
+// a Batch or drops it.
 type Job struct {
 	request *block.Request
 	done    uint64 // bytes that were dealt with
@@ -25,7 +25,7 @@ type Job struct {
 	left   atomic.Int32
 	failed atomic.Pointer[error]
 	gate   *Gate
-	turn   uint32
+	epoch  uint32
 }
 
 var jobs = sync.Pool{New: func() any { return new(Job) }}
@@ -57,14 +57,14 @@ func (j *Job) Copy(data []byte) {
 	}
 }
 
-// Done is how many bytes have their place.
+// Done returns how many bytes are mapped.
 func (j *Job) Done() uint64 { return j.done }
 
 // Drop forgets the job. Nothing has happened to the request.
 func (j *Job) Drop() {
-	gate, turn := j.gate, j.turn
+	gate, epoch := j.gate, j.epoch
 	j.free()
-	gate.leave(turn)
+	gate.leave(epoch)
 }
 
 func (j *Job) last() *block.Request {
@@ -114,8 +114,8 @@ func (j *Job) step(n, rest int) {
 	}
 }
 
-// Complete takes one of the parts back. The last one ends the request. It never
-// promises more: what follows may be a part of a request that goes on.
+// Complete handles a finished part. The last one completes the request. It never passes more on:
+// the next completion may be a part of an unfinished request.
 func (j *Job) Complete(r *block.Request, _ bool) {
 	if r.Err != nil {
 		err := r.Err
@@ -129,23 +129,23 @@ func (j *Job) Complete(r *block.Request, _ bool) {
 // finish is the end. The job is free before the request is, whose owner may
 // submit it again at once.
 func (j *Job) finish() {
-	request, gate, turn := j.request, j.gate, j.turn
+	request, gate, epoch := j.request, j.gate, j.epoch
 	var err error
 	if failed := j.failed.Load(); failed != nil {
 		err = *failed
 	}
 	j.free()
-	gate.leave(turn)
+	gate.leave(epoch)
 	request.Finish(err, false)
 }
 
-// free keeps the job for another request, without what belongs to this one.
+// free clears the job and keeps it for reuse.
 func (j *Job) free() {
 	for i, p := range j.parts[:j.used] {
 		clear(p.Pieces)
 		j.disks[i] = nil
 	}
-	if len(j.parts) > keep {
+	if len(j.parts) > maxKeptParts {
 		return
 	}
 	j.request, j.gate, j.done, j.piece, j.off, j.used = nil, nil, 0, 0, 0, 0

@@ -64,13 +64,13 @@ func TestJob(t *testing.T) {
 func TestGateWaitsForWhoWasIn(t *testing.T) {
 	var gate Gate
 	for range 3 {
-		turn := gate.enter()
+		epoch := gate.enter()
 		waited := make(chan struct{})
 		go func() {
 			gate.Wait()
 			close(waited)
 		}()
-		for gate.turn.Load()&1 == turn {
+		for gate.epoch.Load()&1 == epoch {
 			time.Sleep(time.Millisecond)
 		}
 		later := gate.enter() // is not waited for
@@ -79,7 +79,7 @@ func TestGateWaitsForWhoWasIn(t *testing.T) {
 			t.Fatal("the gate did not wait")
 		case <-time.After(5 * time.Millisecond):
 		}
-		gate.leave(turn)
+		gate.leave(epoch)
 		<-waited
 		gate.leave(later)
 	}

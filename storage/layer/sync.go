@@ -10,8 +10,8 @@ type waiter chan struct{}
 
 func (w waiter) Complete(*block.Request, bool) { w <- struct{}{} }
 
-// Now carries out what build makes of a request and waits for its end. The
-// request itself is not completed.
+// Now runs the job that build makes of a request, and waits for it. The request itself is not
+// completed.
 func Now(g *Gate, r *block.Request, build func(*Job)) error {
 	done := make(waiter, 1)
 	inner := &block.Request{Op: r.Op, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, Priority: r.Priority, Done: done}
@@ -25,7 +25,7 @@ func Now(g *Gate, r *block.Request, build func(*Job)) error {
 	return inner.Err
 }
 
-// blank is what Clear writes where a disk has no cheaper way.
+// blank holds the zeroes that Clear writes to a disk without WriteZeroes.
 var blank [64 << 10]byte
 
 // Clear makes a range read as zeroes, on any disk.

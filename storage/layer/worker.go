@@ -47,8 +47,8 @@ func (w *Worker) Add(r *block.Request) {
 	w.mu.Unlock()
 }
 
-// Forward hands the current request to the disks below, if place finds a place for all of it.
-// Only do calls it.
+// Forward passes the current request to the disks below, if place can map all of it. Only do calls
+// it.
 func (w *Worker) Forward(g *Gate, place func(*Job, *block.Request) bool) bool {
 	b := Begin(g, 0)
 	defer b.End()
@@ -113,8 +113,7 @@ func (w *Worker) Err() error {
 	return w.err
 }
 
-// Close refuses what comes from now on and waits for what came before. It says
-// whether the worker was open.
+// Close refuses new requests and waits for the queued ones. It reports whether the worker was open.
 func (w *Worker) Close() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -40,7 +40,7 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// read takes one part after the other, so that whoever aborts has one request to look for.
+// read reads one part after the other, so that an abort has only one request to find.
 func (d *Disk) read(r *block.Request) error {
 	at := r.Offset
 	for _, p := range r.Pieces {

@@ -1,8 +1,8 @@
-// Package lvm reads the logical volumes of a disk or a partition that LVM2 uses: linear
-// ones, in one piece or in several, all of which lie there. It writes nothing.
+// Package lvm reads the logical volumes of an LVM2 physical volume: linear ones, in one segment or
+// in several, all of which are on that disk. It writes nothing.
 //
-// What is on the disk is a guest's. Its description is read up to a size, and each place
-// that it names is checked.
+// The disk belongs to a guest and is untrusted. Its metadata is read up to a size limit, and each
+// offset in it is checked.
 //
 // Imports allowed: storage/block.
 //

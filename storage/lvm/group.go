@@ -9,7 +9,7 @@ import (
 	"ringo/storage/block"
 )
 
-// group finds the volumes in a description, for the disk with an identity.
+// group finds the volumes in the metadata text, for the physical volume with an ID.
 func group(d block.Disk, text, id string) (*Group, error) {
 	p := &parser{text: text}
 	all, err := p.section(0)

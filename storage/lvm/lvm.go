@@ -11,7 +11,7 @@ import (
 	"ringo/storage/block"
 )
 
-// What can be wrong with a disk.
+// Errors of Open.
 var (
 	ErrNone    = errors.New("LVM does not use this disk")
 	ErrDamaged = errors.New("what LVM has written of its volumes is damaged")
@@ -26,7 +26,7 @@ type Group struct {
 // Volume is a logical volume.
 type Volume struct {
 	Name string
-	// Disk has its content, to read; nil: Why says what keeps it from being read.
+	// Disk has its content, read-only. If it is nil, Why has the reason.
 	Disk *Disk
 	Why  string
 }
@@ -34,7 +34,7 @@ type Volume struct {
 const (
 	sector      = 512
 	labelled    = 4   // sectors, one of which has the label
-	headerBytes = 512 // of an area with descriptions
+	headerBytes = 512 // of a metadata area
 	areaMagic   = " LVM2 x[5A%r0N*>"
 	areaIgnored = 1
 )
@@ -68,21 +68,21 @@ func Open(d block.Disk) (*Group, error) {
 	}
 	b = b[header:]
 	id, list := string(b[:32]), b[40:]
-	// Two lists of places follow: those of data, and those of descriptions.
-	_, list = places(list)
-	areas, _ := places(list)
+	// Two lists of locations follow: data areas and metadata areas.
+	_, list = readLocations(list)
+	areas, _ := readLocations(list)
 	err := fmt.Errorf("%w: there is no description", ErrDamaged)
 	for _, at := range areas {
 		var text string
-		if text, err = describe(d, at); err == nil {
+		if text, err = readMetadata(d, at); err == nil {
 			return group(d, text, id)
 		}
 	}
 	return nil, err
 }
 
-// places reads a list of places up to its end, and gives what follows it.
-func places(b []byte) (list []uint64, rest []byte) {
+// readLocations reads a list of locations, and returns the bytes after it.
+func readLocations(b []byte) (list []uint64, rest []byte) {
 	for len(b) >= 16 {
 		at := binary.LittleEndian.Uint64(b)
 		b = b[16:]
@@ -94,9 +94,9 @@ func places(b []byte) (list []uint64, rest []byte) {
 	return list, b
 }
 
-// describe reads the newest description in the area at a place. The area is a ring behind
+// readMetadata reads the newest metadata text of the area at an offset. The area is a ring buffer after
 // its header.
-func describe(d block.Disk, at uint64) (string, error) {
+func readMetadata(d block.Disk, at uint64) (string, error) {
 	size := d.Info().Size
 	if at > size || size-at < headerBytes {
 		return "", fmt.Errorf("%w: a description at %#x", ErrDamaged, at)

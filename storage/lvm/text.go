@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Limits of a group's description.
+// Limits of a group's metadata.
 const (
 	maxText  = 1 << 20
 	maxNodes = 50_000 // sections and values
@@ -17,11 +17,11 @@ const (
 // letters are those that names have.
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.+-"
 
-// section is a part of the description: values and further sections by their names. A value
-// is a string, an uint64, or a list of them.
+// section is a part of the metadata: values and subsections by name. A value is a string, a uint64,
+// or a list of them.
 type section map[string]any
 
-// parser takes the description apart.
+// parser parses the metadata text.
 type parser struct {
 	text  string
 	nodes int

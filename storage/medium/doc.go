@@ -1,9 +1,9 @@
-// Package medium is the disk that a node boots from. It holds Ringo's image twice, so that
-// one can be replaced while the other is there to go back to, and a note for the boot
-// loader, GRUB, which of them it is to start. scripts/iso.sh makes such disks.
+// Package medium is the disk that a node boots from. It holds Ringo's image twice (A/B slots), so
+// that one can be replaced while the other stays for a rollback, and GRUB's environment block,
+// which selects the slot to boot. scripts/iso.sh makes such disks.
 //
-// The files have their places for good: they are written where they lie, and nothing else
-// of the disk is ever written.
+// The files never move: they are overwritten in place, and no other part of the disk is ever
+// written.
 //
 // Imports allowed: storage/block, storage/iso9660.
 package medium

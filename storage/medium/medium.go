@@ -9,7 +9,7 @@ import (
 	"ringo/storage/iso9660"
 )
 
-// What can be wrong with a disk or an image.
+// Errors of a disk or an image.
 var (
 	ErrNone     = errors.New("this is no disk with two images of Ringo")
 	ErrTooLarge = errors.New("the image is larger than its place on the disk")
@@ -19,32 +19,32 @@ var (
 // Slots are the names of the two images.
 var Slots = [2]string{"a", "b"}
 
-// place is a file.
-type place struct{ at, size uint64 }
+// fileRange is the location of a file on the disk.
+type fileRange struct{ at, size uint64 }
 
 // Medium is a disk to boot from.
 type Medium struct {
 	disk   block.Disk
-	images [2]place
-	note   place
+	images [2]fileRange
+	env    fileRange
 }
 
-// Open looks whether a disk is one.
+// Open finds the images and the environment block on a disk.
 func Open(d block.Disk) (*Medium, error) {
 	m := &Medium{disk: d}
-	for path, p := range map[string]*place{"BOOT/RINGO_A": &m.images[0], "BOOT/RINGO_B": &m.images[1], "BOOT/GRUB/GRUBENV": &m.note} {
+	for path, p := range map[string]*fileRange{"BOOT/RINGO_A": &m.images[0], "BOOT/RINGO_B": &m.images[1], "BOOT/GRUB/GRUBENV": &m.env} {
 		var err error
 		if p.at, p.size, err = iso9660.Find(d, path); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrNone, err)
 		}
 	}
-	if m.note.size != noteSize {
-		return nil, fmt.Errorf("%w: GRUB's note has %d bytes", ErrNone, m.note.size)
+	if m.env.size != envSize {
+		return nil, fmt.Errorf("%w: GRUB's note has %d bytes", ErrNone, m.env.size)
 	}
 	return m, nil
 }
 
-// Other is the slot beside the one with that name; ok is false if there is none.
+// Other returns the slot that does not have the name; ok is false for an unknown name.
 func Other(name string) (slot int, ok bool) {
 	switch name {
 	case Slots[0]:

@@ -18,7 +18,7 @@ func TestMedium(t *testing.T) {
 	require.NoError(t, err)
 	is := func(usually, next string) {
 		t.Helper()
-		a, err := m.Usual()
+		a, err := m.Default()
 		require.NoError(t, err)
 		b, err := m.Next()
 		require.NoError(t, err)
@@ -38,8 +38,8 @@ func TestMedium(t *testing.T) {
 	for i := range data {
 		if data[i] != before[i] {
 			changed++
-			in := func(p place) bool { return uint64(i) >= p.at && uint64(i) < p.at+p.size }
-			require.True(t, in(m.images[1]) || in(m.note), "byte %d", i)
+			in := func(p fileRange) bool { return uint64(i) >= p.at && uint64(i) < p.at+p.size }
+			require.True(t, in(m.images[1]) || in(m.env), "byte %d", i)
 		}
 	}
 	require.NotZero(t, changed)

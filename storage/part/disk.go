@@ -36,7 +36,7 @@ func (p *Disk) Submit(queue int, batch []*block.Request) {
 	b := layer.Begin(&p.gate, queue)
 	for _, r := range batch {
 		j := b.Job(r)
-		if err := p.judge(r); err != nil {
+		if err := p.check(r); err != nil {
 			j.Drop()
 			r.Finish(err, false)
 			continue
@@ -47,7 +47,7 @@ func (p *Disk) Submit(queue int, batch []*block.Request) {
 	b.End()
 }
 
-func (p *Disk) judge(r *block.Request) error {
+func (p *Disk) check(r *block.Request) error {
 	if p.gone.Load() {
 		return block.ErrGone
 	}

@@ -17,7 +17,7 @@ const (
 	gptHeaderSize = 92
 	gptEntrySize  = 128
 	gptEntries    = 128     // as many as we write
-	gptMost       = 1 << 20 // bytes of entries that we read
+	gptMaxBytes   = 1 << 20 // bytes of entries that we read
 )
 
 // header is the fields of a GPT's header after its signature. Places are in
@@ -103,7 +103,7 @@ func parseHeader(buf []byte, sector uint64, info block.Info) (*header, error) {
 		return nil, fmt.Errorf("the header has revision %d.%d; only 1 is known", h.Revision>>16, h.Revision&0xffff)
 	case h.This != sector:
 		return nil, fmt.Errorf("the header in sector %d says that it is in %d", sector, h.This)
-	case h.EntrySize < gptEntrySize || h.EntrySize%8 != 0 || size > gptMost:
+	case h.EntrySize < gptEntrySize || h.EntrySize%8 != 0 || size > gptMaxBytes:
 		return nil, fmt.Errorf("%d entries of %d bytes", h.Count, h.EntrySize)
 	case h.First > h.Last || h.Last >= sectors || h.Entries >= sectors:
 		return nil, fmt.Errorf("the header is of a larger disk: partitions from sector %d to %d of %d", h.First, h.Last, sectors)

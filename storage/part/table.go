@@ -23,13 +23,12 @@ type Partition struct {
 	MBRType    byte   // in an MBR, the only thing but the place
 }
 
-// Table is what a disk is divided into.
+// Table is a partition table.
 type Table struct {
 	MBR        bool // else GPT
 	ID         GUID
 	Partitions []Partition
-	// Damage says what is wrong with one copy of a GPT while the other is
-	// whole. Write mends it.
+	// Damage is the fault of one copy of a GPT while the other is intact. Write repairs it.
 	Damage error
 }
 

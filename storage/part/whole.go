@@ -15,7 +15,7 @@ type Whole struct {
 	gone   atomic.Bool
 }
 
-// NewWhole gives a disk that nobody else uses to somebody.
+// NewWhole wraps a disk that has no other user.
 func NewWhole(d block.Settler) *Whole { return &Whole{below: d} }
 
 // Info is that of the disk.

@@ -21,8 +21,8 @@ func Usable(d block.Disk) (from, to uint64) {
 	return unit + around, info.Size/unit*unit - around
 }
 
-// Write writes a GPT in place of what table the disk has. A power cut leaves
-// the old one or the new one.
+// Write replaces the disk's partition table by a GPT. A power cut leaves the old table or the new
+// one.
 func Write(d block.Disk, t *Table) error {
 	info := d.Info()
 	from, to := Usable(d)

@@ -6,13 +6,13 @@ import (
 	"ringo/storage/block"
 )
 
-// Info is what a volume is.
+// Info describes a volume.
 type Info struct {
 	Name  string
 	Size  uint64
 	Used  uint64 // bytes that it takes in the pool
 	InUse bool
-	// Snapshot: it stays as it is, and shares its extents with the volume that it is of.
+	// Snapshot: says that the volume is read-only, and shares its extents with its origin.
 	Snapshot bool
 }
 
@@ -39,15 +39,15 @@ func (p *Pool) Create(name string, size uint64) error {
 	return p.commit()
 }
 
-// Delete gives back all that a volume has.
+// Delete removes a volume and frees its extents.
 func (p *Pool) Delete(name string) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v, err := p.idle("delete", name)
+	v, err := p.findUnused("delete", name)
 	if err != nil {
 		return err
 	}
-	p.note(nil, func(*news) { p.remove(v) })
+	p.record(nil, func(*pendingChanges) { p.remove(v) })
 	return p.commit()
 }
 
@@ -55,22 +55,21 @@ func (p *Pool) Delete(name string) error {
 func (p *Pool) Rename(name, next string) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v := p.state.named(name)
+	v := p.state.byName(name)
 	if v == nil {
 		return fmt.Errorf("rename volume %q: %w", name, ErrAbsent)
 	}
-	if err := p.vacant(next); err != nil {
+	if err := p.checkNameFree(next); err != nil {
 		return fmt.Errorf("rename volume %q: %w", name, err)
 	}
-	p.note(v, func(*news) {
+	p.record(v, func(*pendingChanges) {
 		v.name = next
-		p.describe(v)
+		p.recordVolume(v)
 	})
 	return p.commit()
 }
 
-// Resize changes the size of a volume, also while it is in use. What lies
-// behind a smaller size is lost.
+// Resize changes the size of a volume, also while it is in use. Data beyond a smaller size is lost.
 func (p *Pool) Resize(name string, size uint64) error { return p.resize(name, size, false) }
 
 // ResizeKeeping is Resize, but a volume that shrinks can be restored from the trash as it was,
@@ -80,11 +79,11 @@ func (p *Pool) ResizeKeeping(name string, size uint64) error { return p.resize(n
 func (p *Pool) resize(name string, size uint64, keep bool) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v := p.state.named(name)
+	v := p.state.byName(name)
 	if v == nil {
 		return fmt.Errorf("resize volume %q: %w", name, ErrAbsent)
 	}
-	if err := p.possible(size); err != nil {
+	if err := p.checkSize(size); err != nil {
 		return fmt.Errorf("resize volume %q: %w", name, err)
 	}
 	if v.flags&flagImport != 0 {
@@ -99,7 +98,7 @@ func (p *Pool) resize(name string, size uint64, keep bool) error {
 		defer d.close()
 	}
 	if keep && size < v.size {
-		if err := p.keepWhole(d); err != nil {
+		if err := p.trashCopy(d); err != nil {
 			return fmt.Errorf("resize volume %q: %w", name, err)
 		}
 	}
@@ -117,7 +116,7 @@ func (d *Disk) resize(size uint64) (err error) {
 	defer d.change.Unlock()
 	p, v := d.pool, d.volume
 	if size >= v.size {
-		// A larger size may have left something in the last extent.
+		// An earlier, larger size may have left data in the last extent.
 		d.gate.Wait()
 		clearRest := func() error { return d.clear(v.size, min(size, uint64(v.extents(p.extent))*p.extent)) }
 		if err := p.allocators.run(clearRest); err != nil {
@@ -126,37 +125,37 @@ func (d *Disk) resize(size uint64) (err error) {
 	} else {
 		d.size.Store(size)
 	}
-	var gone limbo
-	p.note(v, func(*news) {
+	var gone pendingFree
+	p.record(v, func(*pendingChanges) {
 		if size > v.size {
-			if err = p.state.afford(p.state.growth(v, p.state.tableLength(size), v.private)); err != nil {
+			if err = p.state.chargeFor(p.state.growth(v, p.state.tableLength(size), v.private)); err != nil {
 				return
 			}
 		}
 		p.state.resize(v, size, &gone)
-		p.describe(v)
+		p.recordVolume(v)
 	})
 	d.size.Store(v.size)
-	d.giveUp(gone)
+	d.deferFree(gone)
 	return err
 }
 
 // add enters a new volume.
 func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error) {
-	if err := p.vacant(name); err != nil {
+	if err := p.checkNameFree(name); err != nil {
 		return nil, fmt.Errorf("create volume: %w", err)
 	}
-	if err := p.possible(size); err != nil {
+	if err := p.checkSize(size); err != nil {
 		return nil, fmt.Errorf("create volume %q: %w", name, err)
 	}
 	if !p.admits(1, 0) {
 		return nil, fragmented(fmt.Sprintf("create volume %q", name))
 	}
-	p.note(nil, func(*news) {
-		id := p.state.vacantID()
+	p.record(nil, func(*pendingChanges) {
+		id := p.state.freeID()
 		if err = p.state.define(nil, id, size, flags, name); err == nil {
 			v = p.state.volumes[id]
-			p.describe(v)
+			p.recordVolume(v)
 		}
 	})
 	if err != nil {
@@ -165,16 +164,16 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 	return v, nil
 }
 
-// remove deletes a volume. The caller holds p.mu or is alone.
+// remove deletes a volume. The caller holds p.mu or has exclusive use of the pool.
 func (p *Pool) remove(v *volume) {
-	p.news.deleted(v.id)
+	p.pending.deleted(v.id)
 	delete(p.state.volumes, v.id)
-	p.state.forget(v, &p.limbo)
+	p.state.forget(v, &p.pendingFree)
 }
 
-// idle finds a volume that nobody uses.
-func (p *Pool) idle(what, name string) (*volume, error) {
-	v := p.state.named(name)
+// findUnused finds a volume that is not in use.
+func (p *Pool) findUnused(what, name string) (*volume, error) {
+	v := p.state.byName(name)
 	switch {
 	case v == nil:
 		return nil, fmt.Errorf("%s volume %q: %w", what, name, ErrAbsent)
@@ -184,21 +183,21 @@ func (p *Pool) idle(what, name string) (*volume, error) {
 	return v, nil
 }
 
-// vacant says why a name cannot be given.
-func (p *Pool) vacant(name string) error {
+// checkNameFree checks that a name is valid and not taken.
+func (p *Pool) checkNameFree(name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.state.named(name) != nil || p.state.inTrash(name) != nil {
+	if p.state.byName(name) != nil || p.state.inTrash(name) != nil {
 		return fmt.Errorf("%q: %w", name, ErrExists)
 	}
 	return nil
 }
 
-// possible says why a volume cannot have a size.
-func (p *Pool) possible(size uint64) error {
+// checkSize validates the size of a volume.
+func (p *Pool) checkSize(size uint64) error {
 	sector := uint64(p.below.Info().Sector)
 	if most := maxExtents * p.extent; size == 0 || size%sector != 0 || size > most {
 		return fmt.Errorf("%d bytes: the size must be a multiple of %d, and at most %d: %w", size, sector, most, block.ErrRange)

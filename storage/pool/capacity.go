@@ -16,7 +16,7 @@ import (
 type demand struct {
 	volumes int // snapshots included
 	runs    int // of all snapshots, in packed records
-	repeats int // how often writable volumes have an extent that another writable one has
+	repeats int // how often an extent is mapped again by another writable volume
 }
 
 // stateBlocks is how much of an area the state may take. The rest is for changes.
@@ -29,8 +29,8 @@ func (l *layout) holds(d demand) bool {
 	return d.volumes/volumesPerBlock+1+runs/runsPerBlock+1 <= l.stateBlocks()
 }
 
-// admits tells whether the worst case fits with so many more volumes and runs of snapshots.
-// If so, the trash gives way as far as it must. The caller holds p.admin.
+// admits reports whether the worst case fits with the given number of additional volumes and
+// snapshot runs. If so, it evicts from the trash as far as needed. The caller holds p.admin.
 func (p *Pool) admits(volumes, runs int) bool {
 	d := p.demand(p.repeats)
 	d.volumes, d.runs = d.volumes+volumes, d.runs+runs
@@ -45,7 +45,7 @@ func (p *Pool) admits(volumes, runs int) bool {
 	return true
 }
 
-// admitsSnapshots is admits for so many snapshots with so many runs in all.
+// admitsSnapshots is admits for a number of snapshots and their total of runs.
 func (p *Pool) admitsSnapshots(snapshots, runs int) bool {
 	return p.fitsPlain(2*runs) && p.admits(snapshots, runs)
 }
@@ -83,7 +83,7 @@ func (p *Pool) makeRoom(d demand, restored *volume) {
 	}
 }
 
-// demand is that of the present volumes, without the trash. The caller holds p.admin.
+// demand returns the demand of the present volumes, without the trash. The caller holds p.admin.
 func (p *Pool) demand(repeats int) demand {
 	d := demand{volumes: len(p.state.volumes), repeats: repeats}
 	for _, v := range p.state.volumes {
@@ -94,9 +94,9 @@ func (p *Pool) demand(repeats int) demand {
 	return d
 }
 
-// countRepeats gives demand.repeats as it would be with these volumes reverted to these snapshots,
-// and with one restored from the trash. Nothing else raises it. The caller holds p.admin or is
-// alone.
+// countRepeats returns demand.repeats as it would be with these volumes reverted to these
+// snapshots, and with one restored from the trash. Nothing else raises it. The caller holds p.admin
+// or has exclusive use of the pool.
 func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
 	seen := make([]uint64, len(p.state.all.taken))
 	count := func(v *volume) {
@@ -116,9 +116,9 @@ func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n i
 	return n
 }
 
-// fitsPlain tells whether the state would do without packed records if it had so many more
-// runs. No snapshot is made otherwise, so that a pool seldom needs version 3. If it would do
-// without some of the trash, that gives way.
+// fitsPlain reports whether the state would fit without packed records if it had more runs. No
+// snapshot is made otherwise, so that a pool seldom needs version 3. The trash is evicted if that
+// makes it fit.
 func (p *Pool) fitsPlain(more int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,7 +134,7 @@ func (p *Pool) fitsPlain(more int) bool {
 	return true
 }
 
-// fragmented is the refusal of what the journal may have no room for.
+// fragmented is the error for an operation that might overflow the journal.
 func fragmented(what string) error {
 	return fmt.Errorf("%s: %w: the volumes lie in too many pieces; delete snapshots, or copy a volume, which joins its pieces", what, block.ErrNoSpace)
 }

@@ -1,6 +1,6 @@
 package pool
 
-// change is what the journal writes as a whole.
+// change is one atomic journal transaction.
 type change interface {
 	length() int // in blocks
 	isPacked() bool
@@ -42,30 +42,32 @@ func (s *stream) run(f func([]byte)) *records {
 	return r
 }
 
-// news are the changes that the journal does not have.
-type news struct {
+// pendingChanges are the changes that are not in the journal yet.
+type pendingChanges struct {
 	records
 	shares []sharedMap
 }
 
 // sharedMap stands for a recordShare for each run of frozen leaves.
 type sharedMap struct {
-	after  int // so many records of the news come before it
+	after  int // the number of pending records before it
 	id     uint32
 	leaves []*leaf
 }
 
-// shared says that a volume without extents has got the frozen leaves that it has now.
-func (n *news) shared(v *volume) { n.shares = append(n.shares, sharedMap{n.count, v.id, v.leafList()}) }
+// shared records that a volume without extents has got the frozen leaves that it has now.
+func (n *pendingChanges) shared(v *volume) {
+	n.shares = append(n.shares, sharedMap{n.count, v.id, v.leafList()})
+}
 
-func (n *news) change() change {
+func (n *pendingChanges) change() change {
 	if len(n.shares) == 0 {
 		return &n.records
 	}
 	return newStream(n.encode)
 }
 
-func (n *news) encode(r *records) {
+func (n *pendingChanges) encode(r *records) {
 	count, shares := 0, n.shares
 	for _, b := range n.blocks {
 		for len(b) > 0 {

@@ -13,7 +13,7 @@ import (
 type staging struct {
 	volume *volume
 	index  uint32
-	spare  *leaf   // one that was staged in vain
+	spare  *leaf   // an unused leaf from an earlier staging
 	twin   *volume // where the last one was found
 }
 
@@ -55,7 +55,7 @@ func (s *state) claimIn(v *volume, first, extent, count uint32, mayShare bool) e
 		s.refer(extent + i)
 	}
 	s.assign(v, first, extent, count, nil)
-	return s.afford(0)
+	return s.chargeFor(0)
 }
 
 func (s *state) stage(v *volume, index uint32) {

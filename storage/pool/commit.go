@@ -8,18 +8,18 @@ import (
 
 var errInconsistent = errors.New("the storage pool takes no changes after an internal error; restart the node")
 
-// commit makes stable all that was written and changed before it.
+// commit makes all earlier writes and changes stable.
 func (p *Pool) commit() error {
 	p.commits.Lock()
 	defer p.commits.Unlock()
-	var freed limbo
+	var freed pendingFree
 	defer p.endCommit(&freed)
 	c, number, err := p.takeChange(&freed)
 	if err != nil {
 		return err
 	}
-	whole := p.again
-	p.again = whole || c.length() > 0 // until it is known to be written
+	whole := p.rewriteJournal
+	p.rewriteJournal = whole || c.length() > 0 // until it is known to be written
 	// The content of extents first, so that the journal names nothing that a
 	// power cut could take back.
 	err = block.Sync(p.below)
@@ -33,7 +33,7 @@ func (p *Pool) commit() error {
 	if err != nil {
 		return err
 	}
-	p.again = false
+	p.rewriteJournal = false
 	p.stable.Store(number)
 	for more := freed.size() > 0; more; {
 		p.locked(func() { more = p.state.releaseSome(&freed) })
@@ -41,31 +41,32 @@ func (p *Pool) commit() error {
 	return nil
 }
 
-// takeChange gives what the journal lacks and the number of this commit, and adds to freed what
-// is free once that is written. If it gives the whole state, p.again is set.
-func (p *Pool) takeChange(freed *limbo) (c change, number uint64, err error) {
-	var n *news
+// takeChange returns the changes that the journal lacks and the number of this commit, and adds to
+// freed the extents that are free once they are written. If it returns the whole state,
+// p.rewriteJournal is set.
+func (p *Pool) takeChange(freed *pendingFree) (c change, number uint64, err error) {
+	var n *pendingChanges
 	var w *view
 	take := func() {
 		if p.state.inconsistent {
 			err = errInconsistent
 			return
 		}
-		n, number = p.news, p.commitNumber
-		p.news = new(news)
+		n, number = p.pending, p.commitNumber
+		p.pending = new(pendingChanges)
 		p.commitNumber++
-		freed.add(p.limbo)
-		p.limbo = limbo{}
-		if p.again = p.again || p.largest && p.version < versionPacked; p.again {
+		freed.add(p.pendingFree)
+		p.pendingFree = pendingFree{}
+		if p.rewriteJournal = p.rewriteJournal || p.largest && p.version < versionPacked; p.rewriteJournal {
 			w = p.state.openView(&p.mu)
 			p.largest = p.state.hasLargest()
 		}
 		p.needsNewest = p.largest
 	}
 	if p.locked(take); err == nil && w == nil {
-		p.again = true // unless the news, which are nowhere else now, can be encoded and fit
+		p.rewriteJournal = true // unless the pending changes, which are nowhere else now, can be encoded and fit
 		if c = n.change(); p.journal.fits(c) {
-			p.again = false
+			p.rewriteJournal = false
 			return c, number, nil
 		}
 		p.locked(take)
@@ -79,32 +80,32 @@ func (p *Pool) takeChange(freed *limbo) (c change, number uint64, err error) {
 	return c, number, nil
 }
 
-// endCommit leaves what could not be freed to the next commit.
-func (p *Pool) endCommit(left *limbo) {
+// endCommit leaves the extents that could not be freed to the next commit.
+func (p *Pool) endCommit(left *pendingFree) {
 	p.locked(func() {
 		p.state.closeView()
-		p.limbo.add(*left)
-		p.changed.Store(p.again || p.news.count > 0 || p.limbo.size() > 0)
+		p.pendingFree.add(*left)
+		p.changed.Store(p.rewriteJournal || p.pending.count > 0 || p.pendingFree.size() > 0)
 		p.startTrim()
 	})
 }
 
-// mostNews is how many blocks of changes wait for a flush.
-const mostNews = 16
+// maxPendingBlocks is how many blocks of changes wait for a flush.
+const maxPendingBlocks = 16
 
-// relieve writes the journal if a volume's user changes much and never flushes.
-func (p *Pool) relieve() {
+// commitIfBacklogged writes the journal if a volume's user changes much and never flushes.
+func (p *Pool) commitIfBacklogged() {
 	p.mu.Lock()
-	many := len(p.news.blocks) >= mostNews || p.limbo.size() >= mostLimbo
+	many := len(p.pending.blocks) >= maxPendingBlocks || p.pendingFree.size() >= maxPendingFree
 	p.mu.Unlock()
 	if many {
-		_ = p.commit() // nobody was promised that anything is stable
+		_ = p.commit() // no caller was promised that anything is stable
 	}
 }
 
-// take gives a free extent. If there is none, one may be that is being trimmed, that is given
-// back when the journal says so, or that the trash has.
-func (p *Pool) take() (uint32, error) {
+// allocExtent allocates a free extent. If there is none, it waits for a trim, commits pending frees, or
+// evicts from the trash.
+func (p *Pool) allocExtent() (uint32, error) {
 	for {
 		p.mu.Lock()
 		e, ok := p.state.find()
@@ -129,11 +130,11 @@ func (p *Pool) take() (uint32, error) {
 	}
 }
 
-// free is how many extents nothing has. The caller holds p.mu.
+// free returns the number of unreferenced extents. The caller holds p.mu.
 func (p *Pool) free() uint32 { return p.extents - p.state.all.used + p.trimmer.busy }
 
-// untake gives extents back that no volume got.
-func (p *Pool) untake(list []uint32) {
+// freeExtents frees extents that were allocated and never mapped.
+func (p *Pool) freeExtents(list []uint32) {
 	p.locked(func() {
 		for _, e := range list {
 			p.state.release(e)
@@ -141,7 +142,7 @@ func (p *Pool) untake(list []uint32) {
 	})
 }
 
-// locked has f change the state. If f panics, the state may be anything and is never written.
+// locked calls f with p.mu held. If f panics, the state is undefined and is never written.
 func (p *Pool) locked(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,27 +150,27 @@ func (p *Pool) locked(f func()) {
 	defer func() { p.state.inconsistent = p.state.inconsistent || !done }()
 	f()
 	done = true
-	p.state.settle()
+	p.state.updateCharge()
 }
 
-// note has f change the state and say so to the journal. From then on a flush of v, which may be
-// nil, needs a commit.
-func (p *Pool) note(v *volume, f func(news *news)) {
+// record calls f to change the state and add its journal records. From then on a flush of v, which
+// may be nil, needs a commit.
+func (p *Pool) record(v *volume, f func(pending *pendingChanges)) {
 	p.locked(func() {
-		// Before the change is seen: who sees it and asks for a flush gets it.
+		// Set before the change is visible, so that any later flush commits it.
 		p.changed.Store(true)
 		if v != nil {
 			v.changed.Store(p.commitNumber)
 		}
-		f(p.news)
+		f(p.pending)
 	})
 }
 
-// describe tells the journal what a volume is now. The caller holds p.mu.
-func (p *Pool) describe(v *volume) {
+// recordVolume adds a journal record with a volume's name, size and flags. The caller holds p.mu.
+func (p *Pool) recordVolume(v *volume) {
 	v.changed.Store(p.commitNumber)
 	p.largest = p.largest || p.state.isLargest(v)
-	p.news.volume(v)
+	p.pending.volume(v)
 }
 
 // unstable tells whether the journal lacks a change of a volume.

@@ -9,16 +9,16 @@ import (
 
 // CopyOptions say how a volume is copied.
 type CopyOptions struct {
-	// Resting says that the volume may be in use, since its user writes nothing until the
-	// copy is whole.
+	// Resting says that the volume may be in use, since its user writes nothing until the copy is
+	// complete.
 	Resting bool
 	// Progress gets the bytes that were copied since the last call, and ends the copy by an
 	// error.
 	Progress func(n uint64) error
 }
 
-// Copy makes a volume with the content of another one. It takes no more space than that,
-// and is there when it is whole, as after Import.
+// Copy makes a volume with the content of another one. It takes no more space than that, and
+// appears only when it is complete, as after Import.
 func (p *Pool) Copy(from, to string, o CopyOptions) error {
 	source, done, err := p.source(from, o.Resting)
 	if err != nil {
@@ -32,10 +32,10 @@ func (p *Pool) Copy(from, to string, o CopyOptions) error {
 func (p *Pool) source(name string, resting bool) (d *Disk, done func(), err error) {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	if v := p.state.named(name); v != nil && v.disk != nil && v.flags&flagImport == 0 && resting {
+	if v := p.state.byName(name); v != nil && v.disk != nil && v.flags&flagImport == 0 && resting {
 		return v.disk, func() {}, nil
 	}
-	v, err := p.idle("copy", name)
+	v, err := p.findUnused("copy", name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -43,7 +43,7 @@ func (p *Pool) source(name string, resting bool) (d *Disk, done func(), err erro
 	return d, func() { _ = d.Close() }, nil // it never fails
 }
 
-// copy takes over the extents that have a place and hold something.
+// copy copies the extents that are mapped and not all zeroes.
 func (d *Disk) copy(from *Disk, progress func(uint64) error) error {
 	buf, blank := make([]byte, d.pool.extent), make([]byte, d.pool.extent)
 	for at := uint64(0); at < d.size.Load(); at += d.pool.extent {

@@ -94,7 +94,7 @@ func lateSnapshot(name, snapshot string, meanwhile ...step) step {
 
 // newJournal has the whole state written.
 func newJournal(p *Pool, _ content) error {
-	p.again = true
+	p.rewriteJournal = true
 	return p.commit()
 }
 

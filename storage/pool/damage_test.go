@@ -104,12 +104,12 @@ func TestDamage(t *testing.T) {
 	data := example(t)
 	l, err := readLayout(ram.NewBytes(data, true))
 	require.NoError(t, err)
-	head := l.place(1, 0) + uint64(l.area)*unit
+	head := l.areaOffset(1, 0) + uint64(l.area)*unit
 	damaged := 0
 	for at := uint64(0); at < head; at += unit {
 		second := l.size - unit
 		if at > 0 {
-			second = at - l.place(0, 0) + l.place(0, 1)
+			second = at - l.areaOffset(0, 0) + l.areaOffset(0, 1)
 		}
 		for _, spoil := range []uint64{at, second} {
 			one := bytes.Clone(data)

@@ -19,7 +19,7 @@ type Disk struct {
 	closed atomic.Bool
 	gate   layer.Gate
 	worker *layer.Worker
-	change oplock.Mutex // held by who changes the map
+	change oplock.Mutex // serializes changes of the map
 	bytes  int64        // of heap
 
 	resized atomic.Pointer[func()]
@@ -29,7 +29,7 @@ type Disk struct {
 func (p *Pool) Volume(name string) (*Disk, error) {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v, err := p.idle("use", name)
+	v, err := p.findUnused("use", name)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (p *Pool) open(v *volume) (d *Disk, err error) {
 	p.locked(func() {
 		writer := v.flags&flagSnapshot == 0
 		if writer {
-			err = p.state.afford(p.diskBytes(v) + p.state.reservation(len(v.leaves()), v.private))
+			err = p.state.chargeFor(p.diskBytes(v) + p.state.reservation(len(v.leaves()), v.private))
 		}
 		if err != nil {
 			err = fmt.Errorf("use volume %q: %w", v.name, err)
@@ -75,7 +75,7 @@ func (p *Pool) attach(v *volume, writer bool) *Disk {
 	return d
 }
 
-// Info tells what the disk is now.
+// Info implements block.Disk.
 func (d *Disk) Info() block.Info {
 	info := d.info
 	info.Size = d.size.Load()
@@ -129,7 +129,7 @@ func (d *Disk) close() {
 	}
 }
 
-// Submit hands on what has its place; the rest is for the worker.
+// Submit forwards requests for mapped extents, and queues the others for the worker.
 func (d *Disk) Submit(queue int, batch []*block.Request) {
 	info := d.Info()
 	b := layer.Begin(&d.gate, queue)
@@ -143,10 +143,10 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 	b.End()
 }
 
-// send hands on a request if all of it has its place.
+// send forwards a request if all of it is mapped.
 func (d *Disk) send(b *layer.Batch, r *block.Request) bool {
 	j := b.Job(r)
-	if !d.place(j, r) {
+	if !d.mapRequest(j, r) {
 		j.Drop()
 		return false
 	}
@@ -154,10 +154,9 @@ func (d *Disk) send(b *layer.Batch, r *block.Request) bool {
 	return true
 }
 
-// place sends a request to where its bytes lie. It says no if that needs a
-// change of the map or of the journal, or if the disk is closed: the worker
-// then tells so.
-func (d *Disk) place(j *layer.Job, r *block.Request) bool {
+// mapRequest maps a request to the disk below. It returns false if that needs a change of the map or of
+// the journal, or if the disk is closed: the worker then handles the request.
+func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 	switch {
 	case d.closed.Load() || r.Op > block.Flush:
 		return false
@@ -188,6 +187,6 @@ func (d *Disk) place(j *layer.Job, r *block.Request) bool {
 			return false
 		}
 	}
-	// A write that is to be stable needs a map that is.
+	// A FUA write needs a stable map.
 	return r.Op == block.Read || !r.FUA || !d.pool.unstable(d.volume)
 }

@@ -2,8 +2,8 @@ package pool
 
 import "sync"
 
-// view is the state at one moment, to be written to the journal while volumes go on changing. It
-// has their leaves, and a copy of each that has changed since.
+// view is the state at one moment, to be written to the journal while volumes keep changing. It has
+// their leaves, and a copy of each that has changed since.
 type view struct {
 	lock    sync.Locker // of the state
 	volumes []volumeView
@@ -88,7 +88,7 @@ func (w *view) encode(r *records, add func(id uint32, x run)) {
 	}
 }
 
-// run is extents of a volume that lie in one piece.
+// run is a range of a volume's extents that is contiguous in the pool.
 type run struct {
 	first, extent, count uint32
 	shared               bool // other volumes may have some of them

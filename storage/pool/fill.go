@@ -5,15 +5,15 @@ import (
 	"ringo/storage/layer"
 )
 
-// slow carries out what changes the map or the journal.
+// slow carries out the requests that change the map or the journal.
 func (d *Disk) slow(r *block.Request) error {
-	if d.worker.Forward(&d.gate, d.place) { // it has got its place while it waited
+	if d.worker.Forward(&d.gate, d.mapRequest) { // it was mapped while it waited
 		return nil
 	}
 	err := d.apply(r)
 	switch {
 	case err != nil || r.Op != block.Flush && !r.FUA:
-		d.pool.relieve()
+		d.pool.commitIfBacklogged()
 		return err
 	case d.pool.unstable(d.volume):
 		return d.pool.commit()
@@ -38,8 +38,8 @@ func (d *Disk) apply(r *block.Request) error {
 	return nil
 }
 
-// write gives the volume the extents that it lacks. Nobody sees them before
-// they hold what was written, and zeroes around it.
+// write allocates the extents that the volume lacks. They are mapped only once they hold the
+// written data, with zeroes around it.
 func (d *Disk) write(r *block.Request) error {
 	if r.Length == 0 {
 		return nil
@@ -47,7 +47,7 @@ func (d *Disk) write(r *block.Request) error {
 	size := d.pool.extent
 	first, last := uint32(r.Offset/size), uint32((r.Offset+r.Length-1)/size)
 	fresh := make([]uint32, last-first+1) // extents that are new, plus one
-	var part []uint32                     // what is not written whole keeps the rest
+	var part []uint32                     // partly written extents, whose other data must be kept
 	if r.Offset%size != 0 {
 		part = append(part, first)
 	}
@@ -56,7 +56,7 @@ func (d *Disk) write(r *block.Request) error {
 	}
 	err := d.unshare(part...)
 	if err == nil {
-		err = d.fetch(fresh, first)
+		err = d.allocMissing(fresh, first)
 	}
 	if err == nil && fresh[0] != 0 {
 		err = layer.Clear(d.pool.below, d.pool.at(fresh[0]-1), r.Offset%size)
@@ -65,38 +65,38 @@ func (d *Disk) write(r *block.Request) error {
 		err = layer.Clear(d.pool.below, d.pool.at(fresh[last-first]-1)+end, size-end)
 	}
 	if err == nil {
-		err = layer.Now(&d.gate, r, func(j *layer.Job) { d.spread(j, r, fresh) })
+		err = layer.Now(&d.gate, r, func(j *layer.Job) { d.mapWrite(j, r, fresh) })
 	}
 	if err != nil {
-		d.pool.untake(used(fresh))
+		d.pool.freeExtents(used(fresh))
 		return err
 	}
-	d.adopt(first, fresh)
+	d.installExtents(first, fresh)
 	return nil
 }
 
-// adopt gives new extents their places in the map. Those that had them are free when no
-// request uses them any more and the journal says so.
-func (d *Disk) adopt(first uint32, fresh []uint32) {
+// installExtents maps new extents. The extents that they replace are free once no request uses them and the
+// journal records it.
+func (d *Disk) installExtents(first uint32, fresh []uint32) {
 	if len(used(fresh)) == 0 {
 		return
 	}
-	var gone limbo
-	d.pool.note(d.volume, func(news *news) { d.enter(news, first, fresh, &gone) })
-	d.giveUp(gone)
+	var gone pendingFree
+	d.pool.record(d.volume, func(pending *pendingChanges) { d.mapExtents(pending, first, fresh, &gone) })
+	d.deferFree(gone)
 }
 
-// giveUp has the next commit free what the news say that the volume no longer has, once no
-// request uses it.
-func (d *Disk) giveUp(gone limbo) {
+// deferFree has the next commit free extents that the volume has unmapped, once no request uses them.
+func (d *Disk) deferFree(gone pendingFree) {
 	if gone.size() > 0 {
 		d.gate.Wait()
-		d.pool.note(nil, func(*news) { d.pool.limbo.add(gone) })
+		d.pool.record(nil, func(*pendingChanges) { d.pool.pendingFree.add(gone) })
 	}
 }
 
-// enter writes new extents into the map, and says so in runs. What was there before goes to gone.
-func (d *Disk) enter(news *news, first uint32, fresh []uint32, gone *limbo) {
+// mapExtents writes new extents into the map, and records them in runs. The extents that they replace go
+// to gone.
+func (d *Disk) mapExtents(pending *pendingChanges, first uint32, fresh []uint32, gone *pendingFree) {
 	for i := 0; i < len(fresh); {
 		n := 1
 		for fresh[i] != 0 && i+n < len(fresh) && fresh[i+n] == fresh[i]+uint32(n) {
@@ -105,21 +105,21 @@ func (d *Disk) enter(news *news, first uint32, fresh []uint32, gone *limbo) {
 		if fresh[i] != 0 {
 			at, before := first+uint32(i), gone.size()
 			if d.pool.state.assign(d.volume, at, fresh[i]-1, uint32(n), gone); gone.size() > before {
-				news.unmapped(d.volume.id, at, uint32(n))
+				pending.unmapped(d.volume.id, at, uint32(n))
 			}
-			news.mapped(recordMap, d.volume.id, at, fresh[i]-1, uint32(n))
+			pending.mapped(recordMap, d.volume.id, at, fresh[i]-1, uint32(n))
 		}
 		i += n
 	}
 }
 
-// fetch takes an extent for each that has no place yet, or one that cannot be written.
-func (d *Disk) fetch(fresh []uint32, first uint32) error {
+// allocMissing allocates an extent for each that is unmapped or shared.
+func (d *Disk) allocMissing(fresh []uint32, first uint32) error {
 	for i := range fresh {
 		if d.owns(first + uint32(i)) {
 			continue
 		}
-		if e, err := d.pool.take(); err == nil {
+		if e, err := d.pool.allocExtent(); err == nil {
 			fresh[i] = e + 1
 		} else if !d.owns(first + uint32(i)) { // it may have shared the extent with the trash
 			return err
@@ -138,8 +138,8 @@ func used(fresh []uint32) []uint32 {
 	return list
 }
 
-// spread sends the data to old and new extents.
-func (d *Disk) spread(j *layer.Job, r *block.Request, fresh []uint32) {
+// mapWrite sends the data to old and new extents.
+func (d *Disk) mapWrite(j *layer.Job, r *block.Request, fresh []uint32) {
 	size := d.pool.extent
 	for first := r.Offset / size; j.Done() < r.Length; {
 		at := r.Offset + j.Done()
@@ -151,8 +151,8 @@ func (d *Disk) spread(j *layer.Job, r *block.Request, fresh []uint32) {
 	}
 }
 
-// erase gives back the extents that a request covers, if it may, and clears
-// what else it covers, if it must.
+// erase unmaps the extents that a request covers, if it may, and zeroes the rest of its range, if
+// it must.
 func (d *Disk) erase(r *block.Request) error {
 	size, end := d.pool.extent, r.Offset+r.Length
 	first, last := (r.Offset+size-1)/size, end/size
@@ -161,7 +161,7 @@ func (d *Disk) erase(r *block.Request) error {
 	}
 	whole := first < last && (r.Op == block.Discard || r.Unmap)
 	if whole {
-		d.giveBack(uint32(first), uint32(last-first))
+		d.unmapRange(uint32(first), uint32(last-first))
 	}
 	if r.Op == block.Discard || r.Length == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (d *Disk) erase(r *block.Request) error {
 	return d.clear(min(last*size, end), end)
 }
 
-// clear writes zeroes to what has a place between two bytes.
+// clear writes zeroes to the mapped extents between two offsets.
 func (d *Disk) clear(from, to uint64) (err error) {
 	if from >= to {
 		return nil
@@ -190,20 +190,20 @@ func (d *Disk) clear(from, to uint64) (err error) {
 			extent, _ := d.volume.find(n)
 			begin := max(from, uint64(n)*size)
 			err = layer.Clear(d.pool.below, d.pool.at(extent)+begin%size, min(to, uint64(n+1)*size)-begin)
-			d.pool.relieve()
+			d.pool.commitIfBacklogged()
 		}
 	})
 	return err
 }
 
-// giveBack takes a range from the map, a leaf at a time. The extents are free when no request
-// uses them any more and the journal says so.
-func (d *Disk) giveBack(first, count uint32) {
+// unmapRange unmaps a range, a leaf at a time. The extents are free once no request uses them and the
+// journal records it.
+func (d *Disk) unmapRange(first, count uint32) {
 	p, v := d.pool, d.volume
 	for end := first + count; first < end; {
-		var gone limbo
+		var gone pendingFree
 		next := first
-		for next < end && gone.size() < mostLimbo {
+		for next < end && gone.size() < maxPendingFree {
 			n := min(end-next, leafSize-next%leafSize)
 			if v.leaf(next) != nil {
 				p.locked(func() { p.state.unassign(v, next, n, &gone) })
@@ -211,9 +211,9 @@ func (d *Disk) giveBack(first, count uint32) {
 			next += n
 		}
 		if gone.size() > 0 {
-			p.note(v, func(news *news) { news.unmapped(v.id, first, next-first) })
-			d.giveUp(gone)
-			p.relieve()
+			p.record(v, func(pending *pendingChanges) { pending.unmapped(v.id, first, next-first) })
+			d.deferFree(gone)
+			p.commitIfBacklogged()
 		}
 		first = next
 	}

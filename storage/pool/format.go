@@ -25,7 +25,7 @@ const (
 	magic     = "RINGOPOL"
 )
 
-// What Open can find. The error's text says more.
+// Errors of Open, which wraps them with details.
 var (
 	ErrNoPool  = errors.New("there is no storage pool")
 	ErrNewer   = errors.New("the storage pool is of a newer version of Ringo")
@@ -34,8 +34,8 @@ var (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// layout is where everything lies; it never changes. It is the first block of
-// the disk and the last one.
+// layout is the pool's superblock; the geometry never changes. It is in the first block of the disk
+// and in the last one.
 type layout struct {
 	version uint32
 	id      [16]byte
@@ -46,8 +46,8 @@ type layout struct {
 	first   uint64 // byte of the first extent
 }
 
-// plan divides a disk. The areas take what the state needs at worst, and a
-// quarter more for changes.
+// plan divides a disk. The areas have room for the worst-case state, and a quarter more for
+// changes.
 func plan(size, extent uint64, id [16]byte) (layout, error) {
 	l := layout{version: 1, id: id, size: size / unit * unit, extent: extent}
 	if extent < minExtent || extent > maxExtent || extent&(extent-1) != 0 {
@@ -68,9 +68,9 @@ func plan(size, extent uint64, id [16]byte) (layout, error) {
 	return l, nil
 }
 
-// place is the first byte of an area. Side 0 has the copies at the start of the
+// areaOffset is the first byte of an area. Side 0 has the copies at the start of the
 // disk, side 1 those at its end.
-func (l *layout) place(area, side int) uint64 {
+func (l *layout) areaOffset(area, side int) uint64 {
 	if side == 0 {
 		return unit + uint64(area)*uint64(l.area)*unit
 	}
@@ -114,14 +114,14 @@ func parse(b []byte, size uint64) (layout, error) {
 	if l.size > size {
 		return l, fmt.Errorf("%w: it was made on %d bytes, but the disk has %d", ErrDamaged, l.size, size)
 	}
-	if !l.possible() {
+	if !l.valid() {
 		return l, fmt.Errorf("%w: its parts do not fit into %d bytes", ErrDamaged, l.size)
 	}
 	return l, nil
 }
 
-// possible says whether all parts lie beside each other on the disk.
-func (l *layout) possible() bool {
+// valid reports whether all parts fit on the disk without overlap.
+func (l *layout) valid() bool {
 	head := unit + 2*uint64(l.area)*unit
 	return l.extent >= minExtent && l.extent <= maxExtent && l.extent&(l.extent-1) == 0 &&
 		l.extents > 0 && l.extents < maxExtents && l.area > 0 && (l.size|l.first)%unit == 0 &&

@@ -12,15 +12,15 @@ import (
 	"ringo/storage/sparse"
 )
 
-// Import makes a volume with what r gives, and zeroes up to size. With a size
-// of 0 it is as large as the stream. Nobody can use the volume before it is
-// whole; if the power goes on the way, it is gone.
+// Import makes a volume with the content of r, and zeroes up to size. With a size of 0 it is as
+// large as the stream. The volume cannot be used before it is complete; a power cut before that
+// discards it.
 func (p *Pool) Import(name string, size uint64, r io.Reader) error {
 	return p.fillNew("import", name, size, 0, func(d *Disk) error { return d.fill(r, size) })
 }
 
-// Keep makes a volume that stays as fill leaves it, like a snapshot. It is there once fill has
-// ended without an error.
+// Keep makes a read-only volume, like a snapshot, with the content that fill writes. It appears
+// once fill has ended without an error.
 func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error {
 	p.admin.Lock()
 	err := p.upgrade()
@@ -31,10 +31,11 @@ func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error
 	return p.fillNew("keep", name, size, flagSnapshot, func(d *Disk) error { return fill(d) })
 }
 
-// Stage gives use a temporary volume of a size with what r gives, to make the volume name of it.
-// Nobody else can open it, and it is gone when Stage returns or the power goes.
+// Stage calls use with a temporary volume of a size that holds the content of r, from which the
+// volume name is to be made. No other user can open it, and it is gone when Stage returns or the
+// power is cut.
 func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
-	if err := p.vacant(name); err != nil {
+	if err := p.checkNameFree(name); err != nil {
 		return fmt.Errorf("create volume: %w", err)
 	}
 	suffix := ".upload-" + strings.ToLower(rand.Text()[:8])
@@ -48,12 +49,12 @@ func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk)
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	d.close()
-	p.note(nil, func(*news) { p.remove(d.volume) })
+	p.record(nil, func(*pendingChanges) { p.remove(d.volume) })
 	_ = p.commit() // if it fails, the next one or Open frees the space
 	return err
 }
 
-// fillNew makes a volume that is there, with these flags, once fill has ended without an error.
+// fillNew makes a volume that appears, with these flags, once fill has ended without an error.
 func (p *Pool) fillNew(what, name string, size uint64, flags uint8, fill func(*Disk) error) error {
 	d, err := p.begin(name, size)
 	if err != nil {
@@ -64,12 +65,12 @@ func (p *Pool) fillNew(what, name string, size uint64, flags uint8, fill func(*D
 	defer p.admin.Unlock()
 	d.close()
 	if err != nil {
-		p.note(nil, func(*news) { p.remove(d.volume) })
+		p.record(nil, func(*pendingChanges) { p.remove(d.volume) })
 		return errors.Join(fmt.Errorf("%s volume %q: %w", what, name, err), p.commit())
 	}
-	p.note(d.volume, func(*news) {
+	p.record(d.volume, func(*pendingChanges) {
 		d.volume.flags = flags
-		p.describe(d.volume)
+		p.recordVolume(d.volume)
 	})
 	return p.commit()
 }
@@ -83,13 +84,13 @@ func (p *Pool) begin(name string, size uint64) (*Disk, error) {
 	}
 	d, err := p.open(v)
 	if err != nil {
-		p.note(nil, func(*news) { p.remove(v) })
+		p.record(nil, func(*pendingChanges) { p.remove(v) })
 	}
 	return d, err
 }
 
-// fill writes a stream extent by extent, without those that hold only zeroes. It does not
-// read those that the stream can skip.
+// fill writes a stream extent by extent, and leaves out the extents that are all zeroes. It does
+// not read those that the stream can skip.
 func (d *Disk) fill(r io.Reader, size uint64) error {
 	buf := make([]byte, d.pool.extent)
 	blank := make([]byte, len(buf))
@@ -124,10 +125,10 @@ func (d *Disk) fill(r io.Reader, size uint64) error {
 
 // grow follows a stream of unknown length.
 func (d *Disk) grow(size uint64) error {
-	if err := d.pool.possible(size); err != nil {
+	if err := d.pool.checkSize(size); err != nil {
 		return err
 	}
-	defer d.pool.relieve() // no write does it within a hole
+	defer d.pool.commitIfBacklogged() // no write does it within a hole
 	return d.resize(size)
 }
 

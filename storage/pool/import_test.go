@@ -20,7 +20,7 @@ func TestImportOfALongHole(t *testing.T) {
 	require.NoError(t, err)
 	defer d.Close()
 	require.NoError(t, d.fill(bytes.NewReader(make([]byte, 32<<20)), 0))
-	require.LessOrEqual(t, len(p.news.blocks), mostNews)
+	require.LessOrEqual(t, len(p.pending.blocks), maxPendingBlocks)
 }
 
 // TestImportPastTheLargestSize: Open would refuse a journal with such a volume.

@@ -195,7 +195,7 @@ func TestStateIsWrittenAsItWas(t *testing.T) {
 		}
 		a := use(t, p, "a")
 		release := below.stall()
-		p.again = true
+		p.rewriteJournal = true
 		var admin sync.WaitGroup
 		admin.Go(func() { assert.NoError(t, p.Create("b", 512)) })
 		before["b"] = make([]byte, 512)

@@ -15,7 +15,7 @@ const (
 	payload      = unit - journalHead
 )
 
-// journal is where the next changes go.
+// journal is the write position of the journal.
 type journal struct {
 	layout
 	below      block.Disk
@@ -24,7 +24,7 @@ type journal struct {
 	next       uint32 // block of the area
 }
 
-// blockHead is what stands before the records of a block.
+// blockHead is the header of a journal block.
 type blockHead struct {
 	used       uint32 // bytes of records
 	generation uint64 // rises with each change of the area
@@ -67,7 +67,7 @@ func (l *layout) parseBlock(b []byte, number uint32) (blockHead, bool) {
 // append writes a change behind the last one, twice, and makes it stable. It writes at most
 // ahead blocks at a time, so that other requests to the disk do not queue behind a large one.
 func (j *journal) append(c change) (err error) {
-	data := make([]byte, 0, min(c.length(), ahead)*unit)
+	data := make([]byte, 0, min(c.length(), ioBatch)*unit)
 	next, end := j.next, j.next+uint32(c.length())
 	c.each(func(records []byte) {
 		if next++; err != nil || next > end {
@@ -77,7 +77,7 @@ func (j *journal) append(c change) (err error) {
 			return
 		}
 		for side := 0; side < 2 && err == nil; side++ {
-			err = block.WriteAt(j.below, data, j.place(j.area, side)+uint64(next)*unit-uint64(len(data)))
+			err = block.WriteAt(j.below, data, j.areaOffset(j.area, side)+uint64(next)*unit-uint64(len(data)))
 		}
 		data = data[:0]
 	})
@@ -99,20 +99,20 @@ func (j *journal) fits(c change) bool {
 	return uint64(j.next)+uint64(c.length()) <= uint64(j.layout.area)
 }
 
-// newer gives the next generation. Its lower half is random, so that what an
-// interrupted restart left is never taken for a part of the next one.
-func newer(generation uint64) uint64 {
+// nextGeneration returns the next generation. Its lower half is random, so that the blocks of an interrupted
+// restart are never taken for a part of the next one.
+func nextGeneration(generation uint64) uint64 {
 	var b [4]byte
 	_, _ = rand.Read(b[:]) // it never fails
 	return (generation>>32+1)<<32 | uint64(binary.LittleEndian.Uint32(b[:]))
 }
 
-// restart begins the other area with the whole state. Then the old one is made
-// invalid: if the new one is damaged one day, nobody takes the old for it.
+// restart begins the other area with the whole state. Then the old one is invalidated, so that it
+// is not replayed if the new one is damaged one day.
 func (j *journal) restart(state change) error {
 	next := *j
 	next.area, next.next = 1-j.area, 0
-	next.generation = newer(j.generation)
+	next.generation = nextGeneration(j.generation)
 	if state.length() == 0 {
 		state = &records{blocks: [][]byte{nil}}
 	}
@@ -124,7 +124,7 @@ func (j *journal) restart(state change) error {
 	}
 	for side := range 2 {
 		// If this is lost, a later start finds the older generation and knows it.
-		_ = block.WriteAt(j.below, make([]byte, unit), j.place(j.area, side))
+		_ = block.WriteAt(j.below, make([]byte, unit), j.areaOffset(j.area, side))
 	}
 	*j = next
 	return nil

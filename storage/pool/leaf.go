@@ -13,7 +13,7 @@ const (
 	leafBytes = 4096
 )
 
-// shared marks an extent that other leaves may name too, so that nobody writes to it.
+// shared marks an extent that other leaves may name too, so that it is not written in place.
 const shared = 1 << 31
 
 // table has a leaf wherever a volume has extents.
@@ -21,8 +21,8 @@ type table []atomic.Pointer[leaf]
 
 type leaf struct {
 	frozen  atomic.Bool
-	users   int32 // volumes, captures and limbos that have it
-	keepers int32 // those of them that are not in the trash
+	users   int32 // volumes, captures and pending frees that have it
+	keepers int32 // the users that are not in the trash
 	used    int32 // slots
 	// slots are numbers of extents of the pool plus one, some with the bit shared; 0 is none.
 	slots [leafSize]atomic.Uint32
@@ -103,7 +103,8 @@ func (s *state) shareLeaf(v *volume, l *leaf) {
 	s.keepLeaf(l, 1)
 }
 
-// share gives a volume the size and the leaves of another one. Those that it had are the caller's.
+// share gives a volume the size and the leaves of another one. The caller must release its old
+// leaves.
 func (s *state) share(v, from *volume) {
 	t := make(table, len(from.leaves()))
 	for i := range t {
@@ -118,9 +119,9 @@ func (s *state) share(v, from *volume) {
 	v.table.Store(&t)
 }
 
-// assign gives extents of a volume places in a row, whose references the caller has counted. The
-// places that they had go to gone.
-func (s *state) assign(v *volume, first, extent, count uint32, gone *limbo) {
+// assign maps extents of a volume to consecutive extents of the pool, whose references the caller
+// has counted. The replaced extents go to gone.
+func (s *state) assign(v *volume, first, extent, count uint32, gone *pendingFree) {
 	v.joins -= v.joinsAround(first, count)
 	var l *leaf
 	for i := range count {
@@ -138,8 +139,8 @@ func (s *state) assign(v *volume, first, extent, count uint32, gone *limbo) {
 	v.joins += v.joinsAround(first, count)
 }
 
-// unassign takes the places of a range away. They go to gone.
-func (s *state) unassign(v *volume, first, count uint32, gone *limbo) {
+// unassign unmaps a range. Its extents go to gone.
+func (s *state) unassign(v *volume, first, count uint32, gone *pendingFree) {
 	for end := first + count; first < end; {
 		n := min(end-first, leafSize-first%leafSize)
 		if l := v.leaves()[first/leafSize].Load(); l != nil {
@@ -150,7 +151,7 @@ func (s *state) unassign(v *volume, first, count uint32, gone *limbo) {
 }
 
 // unassignIn is unassign for a range of one leaf.
-func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *limbo) {
+func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *pendingFree) {
 	mapped := int32(0)
 	v.each(first, count, func(_, _ uint32) { mapped++ })
 	if mapped == 0 {
@@ -178,9 +179,9 @@ func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *limbo)
 	}
 }
 
-// resize makes the table as long as a new size needs. What lies behind a smaller size goes to
-// gone. Leaves stay the same, so that those who still look at the old table miss nothing.
-func (s *state) resize(v *volume, size uint64, gone *limbo) {
+// resize makes the table as long as a new size needs. Extents beyond a smaller size go to gone.
+// Leaves stay the same, so that readers of the old table miss nothing.
+func (s *state) resize(v *volume, size uint64, gone *pendingFree) {
 	before := v.extents(s.extent)
 	v.size = size
 	if after := v.extents(s.extent); after < before {

@@ -6,27 +6,28 @@ import (
 	"ringo/memory/budget"
 )
 
-// A pool charges its heap to an account. What an administrator asks for is refused if it does not
+// A pool charges its heap to an account. An administrator's operation is refused if it does not
 // fit. A guest's request never is: a volume that is opened for writing is charged for every leaf
 // that it can come to have, and the rest is forced. That rest is bounded: reference counts by 4
-// bytes for each extent of the pool, changes that wait for the journal by mostNews and mostLimbo.
+// bytes for each extent of the pool, changes that wait for the journal by maxPendingBlocks and
+// maxPendingFree.
 
 const (
 	volumeBytes = 256  // a volume without its table
 	diskBytes   = 1024 // an open one, besides
 	// journalBytes are the buffers to read or write the journal, and the changes that wait for it.
-	journalBytes = (2*ahead + mostNews) * unit
+	journalBytes = (2*ioBatch + maxPendingBlocks) * unit
 )
 
 func tableBytes(leaves int) int64 { return 8 * int64(leaves) }
 
-// fixedBytes is what a pool takes without volumes: three bitmaps, two tables of pages, buffers.
+// fixedBytes is the heap of a pool without volumes: three bitmaps, two tables of pages, buffers.
 func (l *layout) fixedBytes() int64 {
 	n := int64(l.extents)
 	return 3*(n/8) + 2*8*(n/pageCounts) + journalBytes + copyBuffers*int64(l.copyBuffer())
 }
 
-// charge is the heap of a pool, and what its account was charged for it.
+// charge is the heap of a pool, and the amount charged to its account.
 type charge struct {
 	account *budget.Account
 	heap    int64 // without the pages of reference counts
@@ -35,8 +36,8 @@ type charge struct {
 
 func (s *state) needs() int64 { return s.heap + pageBytes*int64(s.all.pages+s.kept.pages) }
 
-// afford charges for n more bytes of heap, which the caller takes before it lets go of Pool.mu.
-func (s *state) afford(n int64) error {
+// chargeFor charges for n more bytes of heap, which the caller takes before it lets go of Pool.mu.
+func (s *state) chargeFor(n int64) error {
 	more := s.needs() + n - s.charged
 	if more <= 0 {
 		return nil
@@ -48,8 +49,8 @@ func (s *state) afford(n int64) error {
 	return nil
 }
 
-// settle makes the charge what the pool needs now.
-func (s *state) settle() {
+// updateCharge adjusts the charge to the pool's current needs.
+func (s *state) updateCharge() {
 	switch more := s.needs() - s.charged; {
 	case more > 0:
 		s.account.Force(uint64(more))
@@ -75,12 +76,14 @@ func (s *state) reserve(v *volume) {
 	v.reserved = n
 }
 
-// reservation is for a table of a length with so many private leaves. None is empty.
+// reservation returns the heap to reserve for a table with the given length and number of private
+// leaves. No leaf is empty.
 func (s *state) reservation(length, private int) int64 {
 	return leafBytes * int64(max(min(length, int(s.count))-private, 0))
 }
 
-// growth is what it takes to give a volume a table of another length and so many private leaves.
+// growth returns the additional heap for a volume with a new table length and number of private
+// leaves.
 func (s *state) growth(v *volume, length, private int) int64 {
 	n := tableBytes(length - len(v.leaves()))
 	if v.writer {

@@ -12,7 +12,7 @@ import (
 	"ringo/storage/part"
 )
 
-// What can go wrong with a volume.
+// Errors of operations on a volume.
 var (
 	ErrExists = errors.New("there is already a volume of this name")
 	ErrAbsent = errors.New("there is no volume of this name")
@@ -25,22 +25,22 @@ type Pool struct {
 	layout
 	below block.Disk
 
-	admin   oplock.Mutex // volumes come, go and change one at a time
+	admin   oplock.Mutex // serializes creation, deletion and changes of volumes
 	repeats int          // at least demand.repeats; under admin
 
 	allocators allocators
 	buffers    chan []byte // for copies on write; nil until one is needed
 
-	commits     oplock.Mutex
-	journal     journal
-	again       bool          // nobody knows where the journal ends: begin a new one
-	needsNewest bool          // largest, as of the commit under way
-	stable      atomic.Uint64 // the number of the last commit that was written
+	commits        oplock.Mutex
+	journal        journal
+	rewriteJournal bool          // the journal's end is unknown: begin a new one
+	needsNewest    bool          // largest, as of the commit under way
+	stable         atomic.Uint64 // the number of the last commit that was written
 
 	mu           sync.Mutex
 	state        *state
-	news         *news
-	limbo        limbo       // what is free when the journal has the news
+	pending      *pendingChanges
+	pendingFree  pendingFree // free once the pending changes are in the journal
 	changed      atomic.Bool // there is something for a commit to do
 	commitNumber uint64      // of the next one
 	largest      bool        // a volume may have maxExtents
@@ -69,8 +69,7 @@ func Create(d block.Disk, extent uint64) error {
 	if err != nil {
 		return err
 	}
-	// First the end of what was there, then the journal, and what makes it a
-	// pool last.
+	// First erase the old superblocks, then write the journal, and the new superblocks last.
 	for _, at := range []uint64{0, l.size - unit} {
 		if err := block.WriteAt(d, make([]byte, unit), at); err != nil {
 			return err
@@ -102,7 +101,7 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 		return nil, err
 	}
 	p := &Pool{
-		layout: l, below: d, journal: journal{layout: l, below: d}, news: new(news), again: true, commitNumber: 1,
+		layout: l, below: d, journal: journal{layout: l, below: d}, pending: new(pendingChanges), rewriteJournal: true, commitNumber: 1,
 		buffers: make(chan []byte, copyBuffers),
 	}
 	p.trimmer.done.L = &p.mu
@@ -142,7 +141,7 @@ func (p *Pool) Close() error {
 	}
 	p.expire()
 	p.commits.Lock()
-	p.again = p.again || p.version == versionPacked
+	p.rewriteJournal = p.rewriteJournal || p.version == versionPacked
 	p.commits.Unlock()
 	err := p.commit()
 	p.mu.Lock()
@@ -152,8 +151,8 @@ func (p *Pool) Close() error {
 	return err
 }
 
-// Space is how many bytes volumes can take in all, and how many are left. What only the trash
-// has counts as left.
+// Space returns the capacity for volumes and the free space, in bytes. Extents that only the trash
+// has count as free.
 func (p *Pool) Space() (all, free uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -223,9 +223,9 @@ func TestPlans(t *testing.T) {
 			require.Less(t, size, uint64(2<<20), "%v", err)
 			continue
 		}
-		require.LessOrEqual(t, l.at(l.extents-1)+l.extent, l.place(0, 1))
-		require.Equal(t, l.size-unit, l.place(1, 1)+uint64(l.area)*unit)
-		require.LessOrEqual(t, l.place(1, 0)+uint64(l.area)*unit, l.first)
+		require.LessOrEqual(t, l.at(l.extents-1)+l.extent, l.areaOffset(0, 1))
+		require.Equal(t, l.size-unit, l.areaOffset(1, 1)+uint64(l.area)*unit)
+		require.LessOrEqual(t, l.areaOffset(1, 0)+uint64(l.area)*unit, l.first)
 		require.Less(t, 4*uint64(l.area)*unit, max(size/400, 1<<20), "metadata of %d bytes", size)
 	}
 }

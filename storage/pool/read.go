@@ -10,21 +10,21 @@ import (
 	"ringo/storage/block"
 )
 
-// areaReader gives the blocks of an area in order, from the copy that is whole.
+// areaReader reads the blocks of an area in order, from the copy that is intact.
 //
-// A read error never counts as the end of the journal: Open writes the state that it has
-// found, and what lay behind that block would be lost for good.
+// A read error never counts as the end of the journal: Open writes the state that it has found, and
+// the changes after that block would be lost for good.
 type areaReader struct {
 	*journal
 	area       int
 	generation uint64    // of the first block
 	current    [2]bool   // the copy begins with that generation
 	failed     error     // the last read error
-	chunks     [2][]byte // what was read ahead of each copy
+	chunks     [2][]byte // read-ahead of each copy
 	from       [2]uint32 // its first block
 }
 
-const ahead = 64 // blocks
+const ioBatch = 64 // blocks
 
 // blockCopy is one of the two copies of a journal block.
 type blockCopy struct {
@@ -94,13 +94,13 @@ func (a *areaReader) block(n uint32) (*blockCopy, error) {
 func (a *areaReader) read(side int, n uint32) ([]byte, error) {
 	have := uint32(len(a.chunks[side]) / unit)
 	if n < a.from[side] || n >= a.from[side]+have {
-		count := min(ahead, a.layout.area-n)
+		count := min(ioBatch, a.layout.area-n)
 		b := slices.Grow(a.chunks[side][:0], int(count)*unit)[:count*unit]
 		a.chunks[side] = b[:0]
-		err := block.ReadAt(a.below, b, a.place(a.area, side)+uint64(n)*unit)
+		err := block.ReadAt(a.below, b, a.areaOffset(a.area, side)+uint64(n)*unit)
 		if err != nil { // perhaps another block's fault
 			b = b[:unit]
-			err = block.ReadAt(a.below, b, a.place(a.area, side)+uint64(n)*unit)
+			err = block.ReadAt(a.below, b, a.areaOffset(a.area, side)+uint64(n)*unit)
 		}
 		if err != nil {
 			return nil, err
@@ -110,7 +110,7 @@ func (a *areaReader) read(side int, n uint32) ([]byte, error) {
 	return a.chunks[side][(n-a.from[side])*unit:][:unit], nil
 }
 
-// recover finds the newest state and leaves the journal behind it.
+// recover replays the newest state, and positions the journal after it.
 func (j *journal) recover(account *budget.Account) (*state, error) {
 	var areas [2]*areaReader
 	var there [2]bool
@@ -145,8 +145,8 @@ func (j *journal) recover(account *budget.Account) (*state, error) {
 	return nil, cmp.Or(areas[0].failed, areas[1].failed, fmt.Errorf("%w: neither area of its journal has a whole state", ErrDamaged))
 }
 
-// replay goes through the changes of an area. It says no if the first one,
-// the state, was never written to its end.
+// replay applies the changes of an area. It returns false if the first one, the state, was never
+// completely written.
 func (a *areaReader) replay(s *state) (bool, error) {
 	next := uint32(0)
 	for next < a.layout.area {

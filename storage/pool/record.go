@@ -18,8 +18,8 @@ const (
 // Flags of a volume.
 const (
 	flagImport   = 1 // its import has not ended
-	flagSnapshot = 2 // nobody writes to it; since version 2
-	flagTrash    = 4 // it is in the trash; who does not know this flag has one more volume
+	flagSnapshot = 2 // it is read-only; since version 2
+	flagTrash    = 4 // it is in the trash; a version without this flag sees one more volume
 )
 
 const (
@@ -121,8 +121,7 @@ func (r *records) unmapped(id, first, count uint32) {
 	}
 }
 
-// replay applies the records of one block. What it finds may be anything, with
-// a right checksum.
+// replay applies the records of one block. They are untrusted, even with a right checksum.
 func (s *state) replay(b []byte) error {
 	for len(b) > 0 {
 		kind, size := b[0], recordSize(b)
@@ -137,7 +136,7 @@ func (s *state) replay(b []byte) error {
 	return nil
 }
 
-// recordSize is 0 for what is no record.
+// recordSize returns 0 for an invalid record.
 func recordSize(b []byte) int {
 	switch b[0] {
 	case recordVolume:
@@ -170,7 +169,7 @@ func (s *state) apply(kind byte, b []byte) error {
 	if v == nil {
 		return fmt.Errorf("a record names volume %d, which does not exist", number(0))
 	}
-	var gone limbo
+	var gone pendingFree
 	switch kind {
 	case recordDelete:
 		s.forget(v, &gone)

@@ -2,8 +2,8 @@ package pool
 
 import "ringo/storage/block"
 
-// owns tells whether an extent has a place that can be written, also because those with
-// whom the volume shared it are gone.
+// owns reports whether an extent is mapped and can be written in place, which includes that all
+// other references to it are gone.
 func (d *Disk) owns(n uint32) (sole bool) {
 	e, writable := d.volume.lookup(n)
 	if e == 0 || writable {
@@ -18,25 +18,25 @@ func (d *Disk) owns(n uint32) (sole bool) {
 	return sole
 }
 
-// unshare gives the volume extents of its own in the place of those that it shares.
+// unshare replaces shared extents by private copies (copy-on-write).
 func (d *Disk) unshare(list ...uint32) error {
 	for _, n := range list {
 		e, ok := d.volume.find(n)
 		if !ok || d.owns(n) {
 			continue
 		}
-		to, err := d.pool.take()
+		to, err := d.pool.allocExtent()
 		if err != nil {
-			if d.owns(n) { // it shared the extent with the trash, which has given way
+			if d.owns(n) { // it shared the extent with the trash, which was evicted
 				continue
 			}
 			return err
 		}
 		if err := d.pool.duplicate(e, to); err != nil {
-			d.pool.untake([]uint32{to})
+			d.pool.freeExtents([]uint32{to})
 			return err
 		}
-		d.adopt(n, []uint32{to + 1})
+		d.installExtents(n, []uint32{to + 1})
 	}
 	return nil
 }

@@ -6,12 +6,12 @@ import (
 	"ringo/storage/block"
 )
 
-// Pair is a volume and a snapshot of it. A snapshot is a volume that stays as it is. It
-// shares its extents with the volume until that writes there.
+// Pair is a volume and a snapshot of it. A snapshot is a read-only volume that shares each extent
+// with its origin until the origin writes there.
 type Pair struct{ Volume, Snapshot string }
 
-// Snapshot makes snapshots of volumes, all or none. Volumes may be in use if nobody writes
-// to them until it returns.
+// Snapshot makes snapshots of volumes, all or none. The volumes may be in use, but must not be
+// written until it returns.
 func (p *Pool) Snapshot(list ...Pair) error {
 	c, err := p.Capture(list...)
 	if err != nil {
@@ -27,8 +27,8 @@ type Capture struct {
 	volumes []*volume // not in the state
 }
 
-// Capture is the part of Snapshot during which nobody may write to the volumes. It copies one
-// pointer for each leaf of their maps, and waits neither for the journal nor for what is done to
+// Capture is the part of Snapshot during which the volumes must not be written. It copies one
+// pointer for each leaf of their maps, and waits neither for the journal nor for operations on
 // other volumes.
 func (p *Pool) Capture(list ...Pair) (*Capture, error) {
 	c := &Capture{pool: p, list: list}
@@ -51,7 +51,7 @@ func (p *Pool) capture(name string) (s *volume, err error) {
 			held.change.Lock()
 		}
 		p.locked(func() {
-			if v := p.state.named(name); v == nil || v.flags&flagImport != 0 {
+			if v := p.state.byName(name); v == nil || v.flags&flagImport != 0 {
 				err = ErrAbsent
 			} else if d = v.disk; d == held {
 				s, err = p.state.copyOf(v)
@@ -68,7 +68,7 @@ func (p *Pool) capture(name string) (s *volume, err error) {
 // copyOf makes a volume without name or number that shares all leaves of another one.
 func (s *state) copyOf(v *volume) (*volume, error) {
 	length := len(v.leaves())
-	if err := s.afford(volumeBytes + tableBytes(length) + s.growth(v, length, 0)); err != nil {
+	if err := s.chargeFor(volumeBytes + tableBytes(length) + s.growth(v, length, 0)); err != nil {
 		return nil, err
 	}
 	c := new(volume)
@@ -85,7 +85,7 @@ func (c *Capture) Commit() error {
 	defer p.admin.Unlock()
 	runs, names := 0, map[string]bool{}
 	for i, x := range c.list {
-		if err := p.vacant(x.Snapshot); err != nil {
+		if err := p.checkNameFree(x.Snapshot); err != nil {
 			return fmt.Errorf("snapshot of volume %q: %w", x.Volume, err)
 		}
 		if names[x.Snapshot] {
@@ -94,7 +94,7 @@ func (c *Capture) Commit() error {
 		names[x.Snapshot] = true
 		runs += c.volumes[i].packedRuns()
 	}
-	if len(p.state.volumes)+len(c.list) > maxVolumes { // before the trash gives way in vain
+	if len(p.state.volumes)+len(c.list) > maxVolumes { // before the trash is evicted in vain
 		return fmt.Errorf("snapshot: there would be more than %d volumes", maxVolumes)
 	}
 	if !p.admitsSnapshots(len(c.list), runs) {
@@ -103,39 +103,39 @@ func (c *Capture) Commit() error {
 	if err := p.upgrade(); err != nil {
 		return err
 	}
-	p.note(nil, func(*news) {
+	p.record(nil, func(*pendingChanges) {
 		for i, s := range c.volumes {
-			p.enterCopy(s, c.list[i].Snapshot, flagSnapshot)
+			p.addCopy(s, c.list[i].Snapshot, flagSnapshot)
 		}
 	})
 	c.volumes = nil
 	return p.commit()
 }
 
-// enterCopy makes a copy a volume of the pool. The caller holds p.admin and p.mu.
-func (p *Pool) enterCopy(s *volume, name string, flags uint8) {
-	s.id, s.name, s.flags = p.state.vacantID(), name, flags
+// addCopy makes a copy a volume of the pool. The caller holds p.admin and p.mu.
+func (p *Pool) addCopy(s *volume, name string, flags uint8) {
+	s.id, s.name, s.flags = p.state.freeID(), name, flags
 	p.state.volumes[s.id] = s
-	p.describe(s)
-	p.news.shared(s)
+	p.recordVolume(s)
+	p.pending.shared(s)
 }
 
-// Drop forgets what was not committed.
+// Drop discards the capture, unless it was committed.
 func (c *Capture) Drop() {
 	if len(c.volumes) == 0 {
 		return
 	}
-	c.pool.note(nil, func(*news) {
+	c.pool.record(nil, func(*pendingChanges) {
 		for _, s := range c.volumes {
-			c.pool.state.forget(s, &c.pool.limbo)
+			c.pool.state.forget(s, &c.pool.pendingFree)
 		}
 	})
 	c.volumes = nil
 	_ = c.pool.commit() // if it fails, the next one frees the space
 }
 
-// Revert gives volumes that nobody uses the content and size of their snapshots, all or
-// none. The snapshots stay.
+// Revert gives unused volumes the content and size of their snapshots, all or none. The snapshots
+// stay.
 func (p *Pool) Revert(list ...Pair) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
@@ -144,13 +144,13 @@ func (p *Pool) Revert(list ...Pair) error {
 	growth := int64(0)
 	for i, x := range list {
 		var err error
-		if to[i], err = p.idle("revert", x.Volume); err != nil {
+		if to[i], err = p.findUnused("revert", x.Volume); err != nil {
 			return err
 		}
 		if to[i].flags&flagSnapshot != 0 {
 			return fmt.Errorf("revert volume %q: %w: it is a snapshot", x.Volume, block.ErrReadOnly)
 		}
-		if from[i] = p.state.named(x.Snapshot); from[i] == nil || from[i].flags&flagSnapshot == 0 {
+		if from[i] = p.state.byName(x.Snapshot); from[i] == nil || from[i].flags&flagSnapshot == 0 {
 			return fmt.Errorf("revert volume %q to %q: %w", x.Volume, x.Snapshot, ErrAbsent)
 		}
 		reverted[to[i]] = from[i]
@@ -161,17 +161,17 @@ func (p *Pool) Revert(list ...Pair) error {
 		return fragmented("revert")
 	}
 	var err error
-	p.note(nil, func(news *news) {
-		if err = p.state.afford(growth); err != nil {
+	p.record(nil, func(pending *pendingChanges) {
+		if err = p.state.chargeFor(growth); err != nil {
 			return
 		}
 		p.state.sharing = true
 		for i, v := range to {
-			news.unmapped(v.id, 0, v.extents(p.extent))
-			p.state.retire(v, &p.limbo)
+			pending.unmapped(v.id, 0, v.extents(p.extent))
+			p.state.retire(v, &p.pendingFree)
 			p.state.share(v, from[i])
-			p.describe(v)
-			news.shared(v)
+			p.recordVolume(v)
+			pending.shared(v)
 		}
 	})
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"ringo/memory/budget"
 )
 
-// state is what the journal tells: the volumes, and which extents are in use.
+// state is the content of the journal: the volumes, and which extents are in use.
 type state struct {
 	charge
 	extent  uint64 // bytes
@@ -17,8 +17,8 @@ type state struct {
 	volumes map[uint32]*volume
 	trash   []*volume // the oldest first; they are not in volumes
 
-	all  refs   // by leaves, limbos and requests
-	kept refs   // the same without those that only the trash has
+	all  refs   // by leaves, pending frees and requests
+	kept refs   // the same without the references of the trash
 	hint uint32 // where to look for a free extent
 
 	stale  []uint64 // a bit for each extent that was freed and not trimmed; nil if nothing is trimmed
@@ -36,15 +36,15 @@ func newState(l *layout, account *budget.Account) (*state, error) {
 		charge: charge{account: account, heap: l.fixedBytes()},
 		extent: l.extent, count: l.extents, volumes: map[uint32]*volume{}, sharing: l.version >= versionSnapshots,
 	}
-	if err := s.afford(0); err != nil {
+	if err := s.chargeFor(0); err != nil {
 		return nil, err
 	}
 	s.all, s.kept = newRefs(l.extents), newRefs(l.extents)
 	return s, nil
 }
 
-// named finds a volume.
-func (s *state) named(name string) *volume {
+// byName finds a volume.
+func (s *state) byName(name string) *volume {
 	for _, v := range s.volumes {
 		if v.name == name {
 			return v
@@ -68,7 +68,7 @@ func (s *state) define(v *volume, id uint32, size uint64, flags uint8, name stri
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if other := s.named(name); other != nil && other != v {
+	if other := s.byName(name); other != nil && other != v {
 		return fmt.Errorf("there are two volumes %q", name)
 	}
 	if size%512 != 0 || size > maxExtents*s.extent {
@@ -80,7 +80,7 @@ func (s *state) define(v *volume, id uint32, size uint64, flags uint8, name stri
 	} else if len(s.volumes) == maxVolumes {
 		return fmt.Errorf("there are more than %d volumes", maxVolumes)
 	}
-	if err := s.afford(growth); err != nil {
+	if err := s.chargeFor(growth); err != nil {
 		return err
 	}
 	if v == nil {
@@ -89,14 +89,14 @@ func (s *state) define(v *volume, id uint32, size uint64, flags uint8, name stri
 		s.heap += volumeBytes
 	}
 	v.name, v.flags = name, flags
-	var gone limbo // only a replay makes a volume smaller here
+	var gone pendingFree // only a replay makes a volume smaller here
 	s.resize(v, size, &gone)
 	s.releaseAll(&gone)
 	return nil
 }
 
-// vacantID is the first number that no volume has.
-func (s *state) vacantID() uint32 {
+// freeID is the first number that no volume has.
+func (s *state) freeID() uint32 {
 	trashed := map[uint32]bool{}
 	for _, v := range s.trash {
 		trashed[v.id] = true
@@ -108,8 +108,8 @@ func (s *state) vacantID() uint32 {
 	return id
 }
 
-// forget ends a volume that is in no list any more. What it had goes to gone.
-func (s *state) forget(v *volume, gone *limbo) {
+// forget releases a volume that is in no list any more. Its leaves go to gone.
+func (s *state) forget(v *volume, gone *pendingFree) {
 	s.retire(v, gone)
 	s.heap -= volumeBytes
 }
@@ -141,7 +141,7 @@ func (s *state) unrefer(e uint32) {
 	}
 }
 
-// find takes a free extent, the next behind the last one if it can.
+// find allocates a free extent, the next after the last one if it can.
 func (s *state) find() (uint32, bool) {
 	if s.all.used == s.count {
 		return 0, false

@@ -9,9 +9,9 @@ import (
 )
 
 // The trash holds deleted volumes, and volumes as they were before a shrink, until they are
-// restored, expire, or the pool needs their space. In the journal they are volumes with
-// flagTrash, whose names say what they were and when they came there. In memory they are apart
-// from the others and under Pool.mu alone, since a guest's write may have to evict them.
+// restored, expire, or the pool needs their space. In the journal they are volumes with flagTrash,
+// whose names hold the old name and the time. In memory they are apart from the others and under
+// Pool.mu alone, since a guest's write may have to evict them.
 
 // Retention is how long the trash keeps a volume.
 const Retention = 24 * time.Hour
@@ -25,7 +25,7 @@ const (
 // Trashed is a volume that can be restored.
 type Trashed struct {
 	ID     string // for Restore
-	Name   string // that it had; of a long one the beginning
+	Name   string // its old name, truncated if long
 	Size   uint64
 	Used   uint64
 	Since  time.Time
@@ -39,7 +39,7 @@ func (p *Pool) trashed(v *volume) Trashed {
 	return Trashed{v.name, name, v.size, uint64(v.used) * p.extent, time.Unix(seconds, 0), strings.Contains(v.name, markShrunk)}
 }
 
-// Trash lists what can be restored, the oldest first.
+// Trash lists the volumes that can be restored, the oldest first.
 func (p *Pool) Trash() []Trashed {
 	p.expire()
 	p.mu.Lock()
@@ -55,26 +55,26 @@ func (p *Pool) Trash() []Trashed {
 func (p *Pool) MoveToTrash(name string) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v, err := p.idle("delete", name)
+	v, err := p.findUnused("delete", name)
 	if err != nil {
 		return err
 	}
 	p.expire()
 	if v.flags&flagSnapshot != 0 {
-		p.note(nil, func(*news) { p.remove(v) })
+		p.record(nil, func(*pendingChanges) { p.remove(v) })
 		return p.commit()
 	}
 	p.keepLeaves(v, -1)
-	p.note(v, func(*news) {
+	p.record(v, func(*pendingChanges) {
 		v.name, v.flags = p.trashName(name, markDeleted), flagTrash
-		p.describe(v)
+		p.recordVolume(v)
 		p.state.toTrash(v)
 	})
 	return p.commit()
 }
 
-// keepLeaves makes a volume that nobody writes to a keeper of its leaves, or ends that. The
-// caller holds p.admin or is alone.
+// keepLeaves makes a volume without a writer a keeper of its leaves, or ends that. The caller holds
+// p.admin or has exclusive use of the pool.
 func (p *Pool) keepLeaves(v *volume, delta int32) {
 	for _, l := range v.leafList() {
 		if l != nil {
@@ -83,10 +83,10 @@ func (p *Pool) keepLeaves(v *volume, delta int32) {
 	}
 }
 
-// keepWhole puts a copy of a volume into the trash before it shrinks, if the journal has room
+// trashCopy puts a copy of a volume into the trash before it shrinks, if the journal has room
 // for that, if need be in packed records. They share their extents. The caller holds
 // p.admin.
-func (p *Pool) keepWhole(d *Disk) error {
+func (p *Pool) trashCopy(d *Disk) error {
 	v := d.volume
 	p.expire()
 	if len(p.state.volumes) == maxVolumes {
@@ -106,8 +106,8 @@ func (p *Pool) keepWhole(d *Disk) error {
 	}
 	c.volumes = nil
 	p.keepLeaves(s, -1)
-	p.note(nil, func(*news) {
-		p.enterCopy(s, p.trashName(v.name, markShrunk), flagTrash)
+	p.record(nil, func(*pendingChanges) {
+		p.addCopy(s, p.trashName(v.name, markShrunk), flagTrash)
 		p.state.toTrash(s)
 	})
 	return nil
@@ -117,7 +117,7 @@ func (p *Pool) keepWhole(d *Disk) error {
 func (p *Pool) Restore(id, name string) error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	if err := p.vacant(name); err != nil {
+	if err := p.checkNameFree(name); err != nil {
 		return fmt.Errorf("restore volume: %w", err)
 	}
 	p.expire()
@@ -132,7 +132,7 @@ func (p *Pool) Restore(id, name string) error {
 		return fragmented("restore")
 	}
 	var err error
-	p.note(v, func(*news) {
+	p.record(v, func(*pendingChanges) {
 		if p.state.inTrash(id) != v { // a write has needed its space
 			err = absent
 			return
@@ -140,7 +140,7 @@ func (p *Pool) Restore(id, name string) error {
 		p.state.fromTrash(v)
 		v.name, v.flags, v.trashed = name, 0, false
 		p.state.volumes[v.id] = v
-		p.describe(v)
+		p.recordVolume(v)
 	})
 	if err != nil {
 		return err
@@ -149,15 +149,15 @@ func (p *Pool) Restore(id, name string) error {
 	return p.commit()
 }
 
-// trashName is a name that nothing has, with a later time than others of that volume. The caller
-// holds p.admin and p.mu.
+// trashName returns an unused name, with a later time than others of that volume. The caller holds
+// p.admin and p.mu.
 func (p *Pool) trashName(name, mark string) string {
 	name = strings.NewReplacer("@", "-", "+", "-").Replace(name)
 	for at := max(time.Now().Unix(), 0); ; at++ {
 		stamp := strconv.FormatInt(at, 36)
 		short := name[:min(len(name), maxName-len(mark)-len(stamp))]
 		taken := func(mark string) bool {
-			return p.state.named(short+mark+stamp) != nil || p.state.inTrash(short+mark+stamp) != nil
+			return p.state.byName(short+mark+stamp) != nil || p.state.inTrash(short+mark+stamp) != nil
 		}
 		if !taken(markDeleted) && !taken(markShrunk) {
 			return short + mark + stamp
@@ -175,8 +175,8 @@ func (p *Pool) gatherTrash() {
 	}
 }
 
-// expire evicts what has been kept long enough. Nothing else waits for that, since the trash
-// gives way anyway, so it is done whenever the trash is used.
+// expire evicts the volumes that are past Retention. Nothing depends on that, since the trash is
+// evicted on demand anyway, so it is done whenever the trash is used.
 func (p *Pool) expire() {
 	p.mu.Lock()
 	before := p.evictions
@@ -206,8 +206,8 @@ func (p *Pool) evict(v *volume) {
 	p.changed.Store(true)
 	p.evictions++
 	p.state.fromTrash(v)
-	p.news.deleted(v.id)
-	p.state.forget(v, &p.limbo)
+	p.pending.deleted(v.id)
+	p.state.forget(v, &p.pendingFree)
 }
 
 func (s *state) inTrash(name string) *volume {

@@ -17,8 +17,8 @@ type trimmer struct {
 	done    sync.Cond // a request has ended
 }
 
-// mostTrim is the length of a discard, in bytes.
-const mostTrim = 1 << 30
+// maxTrim is the length of a discard, in bytes.
+const maxTrim = 1 << 30
 
 // startTrim has the stale extents discarded. The caller holds p.mu.
 func (p *Pool) startTrim() {
@@ -34,7 +34,7 @@ func (p *Pool) trim() {
 	defer p.mu.Unlock()
 	for s.stales > 0 {
 		first := p.nextStale()
-		for e := first; e < s.count && uint64(t.busy)*p.extent < mostTrim && s.unstale(e) && !s.all.has(e); e++ {
+		for e := first; e < s.count && uint64(t.busy)*p.extent < maxTrim && s.unstale(e) && !s.all.has(e); e++ {
 			s.all.add(e)
 			t.busy++
 		}
@@ -72,8 +72,7 @@ func (s *state) unstale(e uint32) bool {
 	return true
 }
 
-// stopTrim forgets what is left to discard, and waits for the request under way. The caller
-// holds p.mu.
+// stopTrim drops the pending discards, and waits for the request in flight. The caller holds p.mu.
 func (p *Pool) stopTrim() {
 	clear(p.state.stale)
 	p.state.stales = 0

@@ -13,7 +13,7 @@ import (
 // journaled is the image of a pool whose volume got its extents by one change each. The
 // journal is longer than what Open reads ahead.
 func journaled(t *testing.T) (data []byte, j journal, extents uint64) {
-	const count = ahead + 2
+	const count = ioBatch + 2
 	data = make([]byte, 32<<20)
 	p := create(t, ram.NewBytes(data, false))
 	require.NoError(t, p.Create("a", count*minExtent))
@@ -23,7 +23,7 @@ func journaled(t *testing.T) (data []byte, j journal, extents uint64) {
 		require.NoError(t, block.Sync(d))
 	}
 	require.NoError(t, d.Close())
-	require.Greater(t, p.journal.next, uint32(ahead))
+	require.Greater(t, p.journal.next, uint32(ioBatch))
 	require.Less(t, p.journal.next, p.area)
 	return data, p.journal, count
 }
@@ -94,7 +94,7 @@ func TestPassingReadErrors(t *testing.T) {
 
 func TestUnreadableBlocks(t *testing.T) {
 	data, j, extents := journaled(t)
-	at := func(side int, n uint32) uint64 { return j.place(j.area, side) + uint64(n)*unit }
+	at := func(side int, n uint32) uint64 { return j.areaOffset(j.area, side) + uint64(n)*unit }
 	for _, n := range []uint32{0, 1, j.next - 1, j.next} {
 		require.False(t, openFailing(t, data, extents, badBlocks(at(0, n), at(1, n))), "block %d", n)
 		for side := range 2 {
@@ -122,7 +122,7 @@ func TestStateIsReadTwice(t *testing.T) {
 	l, err := plan(80<<20, minExtent, [16]byte{1})
 	require.NoError(t, err)
 	s := emptyState(&l)
-	const extents = (ahead + 2) * mapsPerBlock
+	const extents = (ioBatch + 2) * mapsPerBlock
 	require.NoError(t, s.define(nil, 1, 2*extents*minExtent, 0, "a"))
 	for e := range uint32(extents) {
 		require.NoError(t, s.claim(s.volumes[1], 2*e, e, 1, false))

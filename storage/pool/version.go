@@ -6,8 +6,8 @@ import (
 	"ringo/storage/block"
 )
 
-// upgrade tells older versions of Ringo that they do not know this pool, before the first
-// snapshot.
+// upgrade raises the format version before the first snapshot, so that older versions of Ringo
+// refuse the pool.
 func (p *Pool) upgrade() error {
 	p.commits.Lock()
 	defer p.commits.Unlock()

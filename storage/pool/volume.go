@@ -24,14 +24,14 @@ type volume struct {
 
 	// Under Pool.mu.
 	used     int   // extents
-	joins    int   // extents that lie behind the one before them
+	joins    int   // extents that are contiguous with the one before them
 	private  int   // leaves that are not frozen
 	writer   bool  // its disk may be written
 	reserved int64 // bytes charged for the leaves that its disk may add
 	trashed  bool  // it is no keeper of its leaves
 }
 
-// names are those of volumes, and of snapshots: what it is one of, and which one.
+// names matches VOLUME and VOLUME@SNAPSHOT.
 var names = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(@[A-Za-z0-9][A-Za-z0-9._+-]*)?$`)
 
 func checkName(name string) error {
@@ -72,7 +72,7 @@ func (v *volume) leaf(n uint32) *leaf {
 	return nil
 }
 
-// slot gives the place of an extent plus one; 0 is none.
+// slot returns the pool extent to which an extent is mapped, plus one; 0 if it is unmapped.
 func (v *volume) slot(n uint32) uint32 {
 	if l := v.leaf(n); l != nil {
 		return l.slots[n%leafSize].Load() &^ shared
@@ -80,7 +80,7 @@ func (v *volume) slot(n uint32) uint32 {
 	return 0
 }
 
-// lookup is slot, and tells whether that place can be written.
+// lookup is slot, and reports whether the extent can be written in place.
 func (v *volume) lookup(n uint32) (slot uint32, writable bool) {
 	l := v.leaf(n)
 	if l == nil {
@@ -90,13 +90,13 @@ func (v *volume) lookup(n uint32) (slot uint32, writable bool) {
 	return e &^ shared, e != 0 && e&shared == 0 && !l.frozen.Load()
 }
 
-// find gives the place of an extent.
+// find returns the pool extent to which an extent is mapped.
 func (v *volume) find(n uint32) (extent uint32, ok bool) {
 	e := v.slot(n)
 	return e - 1, e != 0
 }
 
-// nextMapped gives the first extents from n on that have a place, as far as they are in one leaf.
+// nextMapped returns the first range of mapped extents from n on, within one leaf.
 func (v *volume) nextMapped(n uint32) (first, count uint32) {
 	for t := *v.table.Load(); int(n/leafSize) < len(t); n++ {
 		l := t[n/leafSize].Load()
@@ -114,7 +114,7 @@ func (v *volume) nextMapped(n uint32) (first, count uint32) {
 	return n, count
 }
 
-// each goes through those extents of a range that have a place. f may change the map.
+// each visits the mapped extents of a range. f may change the map.
 func (v *volume) each(first, count uint32, f func(n, extent uint32)) {
 	for n, end := first, first+count; n < end; n++ {
 		if l := v.leaf(n); l == nil {
@@ -141,7 +141,7 @@ func (v *volume) joinsAround(first, count uint32) (joins int) {
 	return joins
 }
 
-// runs is in how many pieces the volume lies.
+// runs returns the number of contiguous runs in the volume.
 func (v *volume) runs() int { return v.used - v.joins }
 
 // packedRuns is how many runs the volume has in packed records, at most.

@@ -120,7 +120,7 @@ func TestChargeCoversFullCaches(t *testing.T) {
 	require.NoError(t, err)
 	for i := range tables {
 		require.NoError(t, block.WriteAt(m, fill(1, 512), uint64(i)*covered))
-		if i == m.most || i == tables-1 {
+		if i == m.maxCached || i == tables-1 {
 			peak = max(peak, liveHeap()-base)
 		}
 	}
@@ -137,12 +137,12 @@ func TestChangesWithoutFlush(t *testing.T) {
 	require.NoError(t, Create(below, New{Size: 32 << 10, ClusterBits: 9}))
 	m, err := Open(below, Options{})
 	require.NoError(t, err)
-	m.most = 4
-	for range 2 * mostFreed / 64 {
+	m.maxCached = 4
+	for range 2 * maxFreed / 64 {
 		require.NoError(t, block.WriteAt(m, fill(1, 32<<10), 0))
 		require.NoError(t, block.Do(m, &block.Request{Op: block.Discard, Length: 32 << 10}))
-		require.LessOrEqual(t, len(m.freed), mostFreed+64)
-		require.LessOrEqual(t, len(m.refs.blocks), m.most+1)
+		require.LessOrEqual(t, len(m.freed), maxFreed+64)
+		require.LessOrEqual(t, len(m.refs.blocks), m.maxCached+1)
 	}
 	require.NoError(t, m.Close())
 	requireSound(t, below, 0)

@@ -57,7 +57,7 @@ type fileCheck struct {
 	// The compressed cluster that lies last in the file.
 	lastAt, lastSize uint64
 
-	inflated map[[2]uint64]bool // by place and size
+	inflated map[[2]uint64]bool // by offset and size
 	consumed uint64             // bytes of the file that they take together
 	input    *bufio.Reader
 	output   io.ReadCloser
@@ -70,7 +70,7 @@ func (c *fileCheck) readStart(p []byte) error {
 	return err
 }
 
-// aligned refuses a place that no cluster begins at.
+// aligned refuses an offset that is not cluster-aligned.
 func (c *fileCheck) aligned(what string, at uint64) error {
 	if at%c.cluster() != 0 {
 		return fmt.Errorf("%w: %s at byte %d, where no cluster begins", ErrCorrupt, what, at)

@@ -6,14 +6,14 @@ import (
 	"ringo/storage/block"
 )
 
-// commit makes stable all that was written and changed. The order of its steps
-// is what doc.go promises; after an error the next commit does all of it again.
+// commit makes all writes and changes stable, in the order that doc.go describes. After an error
+// the next commit repeats all steps.
 func (m *Image) commit() error {
 	if !m.changed.Load() {
 		if err := block.Sync(m.below); err != nil {
 			return err
 		}
-		return m.releaseFreed() // what an error has left
+		return m.releaseFreed() // left over from an error
 	}
 	for _, step := range []func() error{m.writeNew, m.writeRefTable, m.writeEntries} {
 		if err := step(); err != nil {
@@ -44,8 +44,8 @@ func (m *Image) releaseFreed() error {
 	return nil
 }
 
-// settle writes refcounts. Those that only fell need no more.
-func (m *Image) settle() error {
+// writeRefcounts writes the dirty refcount blocks and flushes. Refcounts that only fell need no more.
+func (m *Image) writeRefcounts() error {
 	for _, b := range m.refs.blocks {
 		if b.dirty {
 			if err := block.WriteAt(m.below, b.data, b.place); err != nil {
@@ -57,7 +57,7 @@ func (m *Image) settle() error {
 	return block.Sync(m.below)
 }
 
-// writeNew writes what nothing names yet, with the refcounts.
+// writeNew writes the L2 tables that are not referenced yet, and the refcounts.
 func (m *Image) writeNew() error {
 	for _, s := range m.cached {
 		if t := s.cached.Load(); t.fresh {
@@ -66,7 +66,7 @@ func (m *Image) writeNew() error {
 			}
 		}
 	}
-	return m.settle()
+	return m.writeRefcounts()
 }
 
 // writeRefTable names new refcount blocks.

@@ -9,7 +9,7 @@ import (
 	"ringo/storage/layer"
 )
 
-// New says what image Create makes.
+// New describes the image that Create makes.
 type New struct {
 	Size        uint64
 	ClusterBits uint32 // 0: 16, clusters of 64 KiB
@@ -32,7 +32,7 @@ func Create(d block.Disk, n New) error {
 	up := func(n, unit uint64) uint64 { return (n + unit - 1) / unit }
 	blocks := up(m.disk/m.cluster(), m.perBlock())
 	m.RefcountOffset, m.RefcountClusters = m.cluster(), uint32(max(1, up(blocks*8, m.cluster())))
-	m.L1Offset, m.L1Size = m.RefcountOffset+uint64(m.RefcountClusters)*m.cluster(), uint32(min(up(n.Size, m.covered), mostTable))
+	m.L1Offset, m.L1Size = m.RefcountOffset+uint64(m.RefcountClusters)*m.cluster(), uint32(min(up(n.Size, m.covered), maxTableBytes))
 	if n.ClusterBits != m.ClusterBits || m.check(info) != nil {
 		return fmt.Errorf("a disk of %d bytes cannot take a qcow2 image of %d bytes with clusters of 2^%d", m.disk, n.Size, n.ClusterBits)
 	}
@@ -47,9 +47,9 @@ func Create(d block.Disk, n New) error {
 	if err := m.loadRefs(); err != nil {
 		return err
 	}
-	counts := make(census, used/m.cluster())
+	counts := make(refCounter, used/m.cluster())
 	counts.add(m, 0, used)
-	if err := m.correct(counts); err != nil {
+	if err := m.setRefcounts(counts); err != nil {
 		return err
 	}
 	if err := block.WriteAt(d, head, 0); err != nil {

@@ -5,7 +5,7 @@ import (
 	"ringo/storage/layer"
 )
 
-// blank is what is written where an image has no other way to say zeroes.
+// blank holds the zeroes for images that can store them only as data.
 var blank [64 << 10]byte
 
 // erase discards or clears a range: whole clusters by their entries, and for
@@ -29,7 +29,7 @@ func (m *Image) erase(r *block.Request) error {
 	}
 	for from < to {
 		next := min((from/m.covered+1)*m.covered, to)
-		if err := m.trim(); err != nil {
+		if err := m.trimCaches(); err != nil {
 			return err
 		}
 		if err := m.eraseIn(from, next, r); err != nil {
@@ -43,10 +43,10 @@ func (m *Image) erase(r *block.Request) error {
 // eraseIn erases clusters of one L2 table.
 func (m *Image) eraseIn(from, to uint64, r *block.Request) error {
 	s := &m.slots[from/m.covered]
-	if s.cached.Load() == nil && s.entry.Load()&offsetMask == 0 && (r.Op == block.Discard || from >= m.under) {
+	if s.cached.Load() == nil && s.entry.Load()&offsetMask == 0 && (r.Op == block.Discard || from >= m.backingSize) {
 		return nil
 	}
-	t, err := m.own(from)
+	t, err := m.writableTable(from)
 	if err != nil {
 		return err
 	}
@@ -55,9 +55,9 @@ func (m *Image) eraseIn(from, to uint64, r *block.Request) error {
 		entry := t.entries[i].Load()
 		switch {
 		case entry&(offsetMask|flagCompressed) == 0 && (r.Op == block.Discard || m.isZero(entry, at)):
-		case r.Op == block.WriteZeroes && !r.Unmap && m.writable(entry) && m.good(entry):
+		case r.Op == block.WriteZeroes && !r.Unmap && m.writable(entry) && m.validEntry(entry):
 			err = layer.Clear(m.below, entry&offsetMask, m.cluster())
-		case at >= m.under:
+		case at >= m.backingSize:
 			m.set(t, i, 0)
 		case m.Version >= 3:
 			m.set(t, i, flagZero)

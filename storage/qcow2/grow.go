@@ -13,7 +13,7 @@ func (m *Image) grow() error {
 	per, words, old := m.perBlock(), m.cluster()/8, uint64(len(m.refs.table))
 	all := m.disk / m.cluster()
 	blocks := (all + per - 1) / per
-	size := min((blocks+words-1)/words, per-1, mostTable/m.cluster())
+	size := min((blocks+words-1)/words, per-1, maxTableBytes/m.cluster())
 	if size*words <= old || old*per+size >= all {
 		return fmt.Errorf("qcow2 image: %w", block.ErrNoSpace)
 	}
@@ -29,10 +29,10 @@ func (m *Image) grow() error {
 	}
 	m.RefcountOffset, m.RefcountClusters = old*per*m.cluster(), uint32(size)
 	m.refs.moved, m.refs.next = true, old*per
-	return m.settleBlock(old, b)
+	return m.placeRefBlock(old, b)
 }
 
-// writeHeader writes what changes in a header.
+// writeHeader writes the mutable fields of the header.
 func (m *Image) writeHeader() error {
 	first := make([]byte, max(512, m.below.Info().Sector))
 	if err := block.ReadAt(m.below, first, 0); err != nil {

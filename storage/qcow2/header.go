@@ -9,7 +9,7 @@ import (
 	"ringo/storage/block"
 )
 
-// What is wrong with an image. The error's text says more.
+// Errors of an image, which are wrapped with details.
 var (
 	ErrNoImage     = errors.New("this is no qcow2 image")
 	ErrCorrupt     = errors.New("the qcow2 image is corrupt")
@@ -17,15 +17,15 @@ var (
 )
 
 const (
-	magic      = "QFI\xfb"
-	lengthV2   = 72
-	lengthV3   = 104
-	mostTable  = 2 << 20 // bytes of the L1 table, and of the refcount table
-	extBacking = 0xe2792aca
-	extNames   = 0x6803f857
+	magic         = "QFI\xfb"
+	lengthV2      = 72
+	lengthV3      = 104
+	maxTableBytes = 2 << 20 // bytes of the L1 table, and of the refcount table
+	extBacking    = 0xe2792aca
+	extNames      = 0x6803f857
 )
 
-// Offsets in the header of what is changed after an image was made.
+// Offsets of the mutable fields of the header.
 const (
 	atRefcounts    = 48 // place of the table and its clusters
 	atIncompatible = 72
@@ -63,7 +63,7 @@ type fields struct {
 	Length                uint32
 }
 
-// header is what an image says of itself.
+// header is the parsed header with its extensions.
 type header struct {
 	fields
 	backingName, backingFormat string
@@ -72,7 +72,7 @@ type header struct {
 
 func (h *header) cluster() uint64 { return 1 << h.ClusterBits }
 
-// readHeader reads the first cluster and refuses what cannot be used.
+// readHeader reads the first cluster, and refuses an image that cannot be used.
 func readHeader(d block.Disk) (*header, error) {
 	return parseHeader(d.Info(), func(p []byte) error { return block.ReadAt(d, p, 0) })
 }
@@ -151,7 +151,7 @@ func (h *header) readExtensions(b []byte) error {
 	return nil
 }
 
-// refuse names what the image needs and this package lacks.
+// refuse fails for an image that needs an unsupported feature.
 func (h *header) refuse() error {
 	what := ""
 	switch unknown := h.Incompatible &^ featuresKnown; {
@@ -180,7 +180,7 @@ func (h *header) refuse() error {
 	return fmt.Errorf("%w: %s; qemu-img convert -O qcow2 makes one without", ErrUnsupported, what)
 }
 
-// check judges the places and sizes.
+// check validates the offsets and sizes.
 func (h *header) check(info block.Info) error {
 	disk := info.Size
 	covered := h.cluster() * (h.cluster() / 8) // by an L1 entry
@@ -194,9 +194,9 @@ func (h *header) check(info block.Info) error {
 		return fmt.Errorf("%w: its clusters of %d bytes are smaller than the disk's sectors", ErrUnsupported, h.cluster())
 	case h.Size%512 != 0 || h.Size > 1<<60:
 		return fmt.Errorf("%w: a size of %d bytes", ErrCorrupt, h.Size)
-	case max(need, uint64(h.RefcountClusters)*h.cluster()/8) > mostTable/8:
-		return fmt.Errorf("%w: its tables would take more than %d bytes of memory; qemu-img convert makes larger clusters", ErrUnsupported, mostTable)
-	case uint64(h.L1Size) < need || uint64(h.L1Size)*8 > mostTable || h.L1Size > 0 && !inside(h.L1Offset, uint64(h.L1Size)*8):
+	case max(need, uint64(h.RefcountClusters)*h.cluster()/8) > maxTableBytes/8:
+		return fmt.Errorf("%w: its tables would take more than %d bytes of memory; qemu-img convert makes larger clusters", ErrUnsupported, maxTableBytes)
+	case uint64(h.L1Size) < need || uint64(h.L1Size)*8 > maxTableBytes || h.L1Size > 0 && !inside(h.L1Offset, uint64(h.L1Size)*8):
 		return fmt.Errorf("%w: an L1 table of %d entries at %d for %d bytes", ErrCorrupt, h.L1Size, h.L1Offset, h.Size)
 	case h.RefcountOrder > 6:
 		return fmt.Errorf("%w: refcounts of 2^%d bits", ErrCorrupt, h.RefcountOrder)

@@ -12,15 +12,15 @@ import (
 
 const (
 	cacheSize = 4 << 20 // bytes of L2 tables, and of refcount blocks
-	mostChain = 16      // images one below the other
+	maxChain  = 16      // images one below the other
 )
 
 // Options say how an image is opened.
 type Options struct {
 	ReadOnly bool
-	// Backing gives the disk that an image names as its backing file, by name
-	// and format ("raw" or "qcow2"). What it gives holds the file's bytes; an
-	// image of this format in it is opened here. It is closed with the image.
+	// Backing opens an image's backing file, by name and format ("raw" or "qcow2"). The disk that
+	// it returns holds the file's bytes; a qcow2 image in it is opened here. It is closed with the
+	// image.
 	Backing func(name, format string) (block.Disk, error)
 	// Account is charged for tables and full caches until Close, also for those of backing files.
 	Account *budget.Account
@@ -32,26 +32,26 @@ type Options struct {
 // larger than the file was, the image can grow into it.
 type Image struct {
 	header
-	below   block.Disk
-	disk    uint64 // its size
-	backing block.Disk
-	under   uint64 // the backing disk's size
-	covered uint64 // bytes that an L2 table describes
-	info    block.Info
-	slots   []slot
-	account *budget.Account
-	charged uint64
+	below       block.Disk
+	disk        uint64 // its size
+	backing     block.Disk
+	backingSize uint64 // the backing disk's size
+	covered     uint64 // bytes that an L2 table describes
+	info        block.Info
+	slots       []slot
+	account     *budget.Account
+	charged     uint64
 
 	gate    layer.Gate
 	worker  *layer.Worker
 	closed  atomic.Bool
 	changed atomic.Bool // a flush has more to do than to flush the disk below
 
-	// The worker's.
-	cached []*slot // those with a table in memory
-	most   int     // so many tables, and refcount blocks
-	freed  []uint64
-	refs   refcounts
+	// Only the worker uses the remaining fields.
+	cached    []*slot // the slots with a table in memory
+	maxCached int     // limit of tables, and of refcount blocks
+	freed     []uint64
+	refs      refcounts
 	inflater
 }
 
@@ -62,7 +62,7 @@ func Open(d block.Disk, o Options) (*Image, error) {
 		return nil, err
 	}
 	m := &Image{header: *h, below: d, disk: d.Info().Size, info: d.Info(), covered: h.cluster() * (h.cluster() / 8)}
-	m.most = int(max(4, cacheSize/m.cluster()))
+	m.maxCached = int(max(4, cacheSize/m.cluster()))
 	m.info.ReadOnly = m.info.ReadOnly || o.ReadOnly
 	m.account = o.Account
 	if err := m.charge(m.heapBytes()); err != nil {
@@ -111,24 +111,24 @@ func (m *Image) openBacking(o Options) error {
 		}
 		d = &chained{image, d}
 	}
-	m.backing, m.under = d, d.Info().Size
+	m.backing, m.backingSize = d, d.Info().Size
 	m.info.Sector = max(m.info.Sector, d.Info().Sector)
 	m.info.Physical = max(m.info.Physical, m.info.Sector)
 	return nil
 }
 
-// refuseBacking says why the backing file of an image with so many above it cannot be used.
+// refuseBacking checks that the backing file can be used at a depth of the chain.
 func (h *header) refuseBacking(depth int) error {
 	switch name, format := h.backingName, h.backingFormat; {
 	case format != "raw" && format != "qcow2":
 		return fmt.Errorf("%w: the format of its backing file %q is %q, but must be raw or qcow2; qemu-img rebase -u -F sets it", ErrUnsupported, name, format)
-	case depth == mostChain:
-		return fmt.Errorf("%w: it has more than %d backing files", ErrUnsupported, mostChain)
+	case depth == maxChain:
+		return fmt.Errorf("%w: it has more than %d backing files", ErrUnsupported, maxChain)
 	}
 	return nil
 }
 
-// chained is an image with what it lies on, closed together.
+// chained is an image and its underlying disk, which are closed together.
 type chained struct {
 	*Image
 	file block.Disk
@@ -138,7 +138,7 @@ func (c *chained) Close() error {
 	return errors.Join(c.Image.Close(), c.file.Close())
 }
 
-// abandon closes what Open had opened.
+// abandon releases the resources that Open has taken.
 func (m *Image) abandon(err error) error {
 	m.refund(m.charged)
 	if m.backing != nil {
@@ -147,7 +147,7 @@ func (m *Image) abandon(err error) error {
 	return err
 }
 
-// Info tells what the disk is.
+// Info implements block.Disk.
 func (m *Image) Info() block.Info { return m.info }
 
 // Abort implements block.Aborter, if the disks below do, for requests that change no
@@ -169,13 +169,13 @@ func (m *Image) Close() error {
 	err := m.worker.Err() // after a panic the tables in memory may be anything
 	if err == nil && !m.info.ReadOnly {
 		if err = m.commit(); err == nil {
-			err = m.settle()
+			err = m.writeRefcounts()
 		}
 	}
 	return m.abandon(err)
 }
 
-// Submit hands on what has its place; the rest is for the worker.
+// Submit forwards requests for mapped clusters, and queues the others for the worker.
 func (m *Image) Submit(queue int, batch []*block.Request) {
 	b := layer.Begin(&m.gate, queue)
 	for _, r := range batch {
@@ -188,10 +188,10 @@ func (m *Image) Submit(queue int, batch []*block.Request) {
 	b.End()
 }
 
-// send hands on a request if all of it has its place.
+// send forwards a request if all of it is mapped.
 func (m *Image) send(b *layer.Batch, r *block.Request) bool {
 	j := b.Job(r)
-	if m.closed.Load() || !m.place(j, r) {
+	if m.closed.Load() || !m.mapRequest(j, r) {
 		j.Drop()
 		return false
 	}
@@ -199,9 +199,9 @@ func (m *Image) send(b *layer.Batch, r *block.Request) bool {
 	return true
 }
 
-// place sends a request to where its bytes lie, as far as that is in memory and
-// stays as it is.
-func (m *Image) place(j *layer.Job, r *block.Request) bool {
+// mapRequest maps a request to the disks below. It returns false if that needs a table that is not in
+// memory, or a change of metadata.
+func (m *Image) mapRequest(j *layer.Job, r *block.Request) bool {
 	switch r.Op {
 	case block.Read:
 	case block.Write:
@@ -226,7 +226,7 @@ func (m *Image) place(j *layer.Job, r *block.Request) bool {
 		} else if s.entry.Load()&offsetMask != 0 {
 			return false
 		}
-		if r.Op == block.Write && !m.writable(entry) || !m.to(j, entry, at, min(r.Length-j.Done(), m.cluster()-at%m.cluster())) {
+		if r.Op == block.Write && !m.writable(entry) || !m.mapCluster(j, entry, at, min(r.Length-j.Done(), m.cluster()-at%m.cluster())) {
 			return false
 		}
 	}
@@ -238,22 +238,22 @@ func (m *Image) writable(entry uint64) bool {
 	return entry&flagCopied != 0 && entry&(flagCompressed|flagZero) == 0 && entry&offsetMask != 0
 }
 
-// to sends the next n bytes of a request to the cluster of an entry. It says no
-// if that is compressed or wrong.
-func (m *Image) to(j *layer.Job, entry, at, n uint64) bool {
+// mapCluster maps the next n bytes of a request to the cluster of an entry. It returns false if that is
+// compressed or invalid.
+func (m *Image) mapCluster(j *layer.Job, entry, at, n uint64) bool {
 	switch {
 	case entry&flagCompressed != 0:
 		return false
 	case entry&flagZero != 0:
 		j.Zeroes(n)
 	case entry&offsetMask != 0:
-		if !m.good(entry) {
+		if !m.validEntry(entry) {
 			return false
 		}
 		j.To(m.below, entry&offsetMask+at%m.cluster(), n)
 	default:
-		if at < m.under {
-			below := min(n, m.under-at)
+		if at < m.backingSize {
+			below := min(n, m.backingSize-at)
 			j.To(m.backing, at, below)
 			n -= below
 		}

@@ -47,13 +47,13 @@ func TestModel(t *testing.T) {
 		}
 		m, err := Open(below, o)
 		require.NoError(t, err)
-		m.most = 2 // L2 tables
+		m.maxCached = 2 // L2 tables
 		return disktest.Subject{Disk: m, Content: content, Reopen: func() block.Disk {
 			require.NoError(t, m.Close())
 			requireSound(t, below, 0)
 			m, err = Open(below, o)
 			require.NoError(t, err)
-			m.most = 2
+			m.maxCached = 2
 			return m
 		}}
 	})
@@ -65,7 +65,7 @@ func requireSound(t require.TestingT, d block.Disk, lost int) {
 	m, err := Open(d, Options{ReadOnly: true, Backing: raw(nil).Backing})
 	require.NoError(t, err)
 	require.NoError(t, m.loadRefs())
-	counts := make(census, m.clusters())
+	counts := make(refCounter, m.clusters())
 	counts.add(m, 0, m.cluster())
 	counts.add(m, m.L1Offset, uint64(m.L1Size)*8)
 	counts.add(m, m.RefcountOffset, uint64(m.RefcountClusters)*m.cluster())

@@ -9,21 +9,21 @@ import (
 const (
 	// recordBytes is what the cache takes for an L2 table or a refcount block besides its content.
 	recordBytes = 96
-	// mostFreed is how many clusters wait for a flush to become free.
-	mostFreed = 4096
+	// maxFreed is how many clusters wait for a flush to become free.
+	maxFreed = 4096
 )
 
 // heapBytes is the heap of the image with full caches.
 func (m *Image) heapBytes() uint64 {
-	cached := func(all uint64) uint64 { return min(all, uint64(m.most)+1) * (m.cluster() + recordBytes) }
+	cached := func(all uint64) uint64 { return min(all, uint64(m.maxCached)+1) * (m.cluster() + recordBytes) }
 	// The L1 table, L2 tables, a cluster that was decompressed and one that is read or copied.
 	n := 16*uint64(m.L1Size) + cached(uint64(m.L1Size)) + 2*m.cluster()
 	if m.info.ReadOnly {
 		return n
 	}
 	blocks := m.disk/m.cluster()/m.perBlock() + 1
-	table := max(uint64(m.RefcountClusters)*m.cluster(), min(8*blocks+m.cluster(), mostTable)) // it may grow
-	return n + table + cached(blocks) + 8*mostFreed + m.cluster()
+	table := max(uint64(m.RefcountClusters)*m.cluster(), min(8*blocks+m.cluster(), maxTableBytes)) // it may grow
+	return n + table + cached(blocks) + 8*maxFreed + m.cluster()
 }
 
 // charge takes bytes from the image's account until Close.

@@ -21,20 +21,18 @@ func (m *Image) prepare() error {
 	if m.Incompatible&featureDirty == 0 && m.Autoclear == 0 {
 		return nil
 	}
-	// What depends on nobody writing who does not know it, such as bitmaps, is
-	// not valid any more.
+	// Autoclear features, such as bitmaps, become invalid when a writer does not know them.
 	m.Incompatible, m.Autoclear = m.Incompatible&^featureDirty, 0
 	return m.writeHeader()
 }
 
-// mostCounts is for how many clusters recount has memory; with clusters of
+// maxCounts is for how many clusters recount has memory; with clusters of
 // 64 KiB these are 512 GiB.
-const mostCounts = 8 << 20
+const maxCounts = 8 << 20
 
-// recount mends the refcounts of an image whose user kept them in memory and
-// did not end well.
+// recount repairs the refcounts of a dirty image: one with lazy refcounts that was not closed.
 func (m *Image) recount() error {
-	if m.clusters() > mostCounts {
+	if m.clusters() > maxCounts {
 		return fmt.Errorf("%w: it was not closed and is too large to be mended here; qemu-img check -r all does it", ErrUnsupported)
 	}
 	bytes := 2*m.clusters() + 8*uint64(len(m.slots))
@@ -42,7 +40,7 @@ func (m *Image) recount() error {
 		return err
 	}
 	defer m.refund(bytes)
-	counts := make(census, m.clusters())
+	counts := make(refCounter, m.clusters())
 	counts.add(m, 0, m.cluster())
 	counts.add(m, m.L1Offset, uint64(m.L1Size)*8)
 	counts.add(m, m.RefcountOffset, uint64(m.RefcountClusters)*m.cluster())
@@ -54,25 +52,25 @@ func (m *Image) recount() error {
 	if err := counts.tables(m); err != nil {
 		return err
 	}
-	return m.correct(counts)
+	return m.setRefcounts(counts)
 }
 
-// census counts the users of each cluster.
-type census []uint16
+// refCounter counts the users of each cluster.
+type refCounter []uint16
 
-func (c census) add(m *Image, at, size uint64) {
+func (c refCounter) add(m *Image, at, size uint64) {
 	for n := at / m.cluster(); size > 0 && n <= (at+size-1)/m.cluster() && n < uint64(len(c)); n++ {
 		c[n] = min(c[n], 1<<16-2) + 1
 	}
 }
 
-// tables counts the L2 tables and what they name. It reads none twice, and none from a hole, so
-// no more than the file holds.
-func (c census) tables(m *Image) error {
+// tables counts the L2 tables and their clusters. It reads none twice, and none from a hole, so no
+// more than the file holds.
+func (c refCounter) tables(m *Image) error {
 	places := make([]uint64, 0, len(m.slots))
 	for i := range m.slots {
 		if entry := m.slots[i].entry.Load(); entry&offsetMask != 0 {
-			if !m.good(entry) {
+			if !m.validEntry(entry) {
 				return fmt.Errorf("%w: L1 entry %#x", ErrCorrupt, entry)
 			}
 			places = append(places, entry&offsetMask)
@@ -98,8 +96,8 @@ func (c census) tables(m *Image) error {
 	return nil
 }
 
-// table counts what an L2 table names.
-func (c census) table(m *Image, place uint64) error {
+// table counts the clusters of an L2 table.
+func (c refCounter) table(m *Image, place uint64) error {
 	b, err := m.readMeta(place, m.cluster())
 	if err != nil {
 		return err
@@ -116,8 +114,8 @@ func (c census) table(m *Image, place uint64) error {
 	return nil
 }
 
-// correct enters the counts, and makes the blocks that are missing.
-func (m *Image) correct(counts census) error {
+// setRefcounts enters the counts, and makes the blocks that are missing.
+func (m *Image) setRefcounts(counts refCounter) error {
 	per := m.perBlock()
 	most := uint64(1)<<min(1<<m.RefcountOrder, 16) - 1
 	for i := uint64(0); i*per < uint64(len(counts)); i++ {
@@ -139,7 +137,7 @@ func (m *Image) correct(counts census) error {
 			}
 		}
 		if missing && b != nil {
-			if err := m.settleBlock(i, b); err != nil {
+			if err := m.placeRefBlock(i, b); err != nil {
 				return err
 			}
 		}

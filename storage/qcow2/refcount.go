@@ -17,7 +17,7 @@ type refcounts struct {
 	from, to int    // entries of the table that the disk does not have
 	next     uint64 // the cluster to look at first
 	moved    bool   // the header names an older table
-	full     bool   // nothing was free and nothing was given back since
+	full     bool   // no cluster was free, and none was released since
 }
 
 type refBlock struct {
@@ -59,7 +59,7 @@ func (m *Image) refBlock(i uint64) (*refBlock, error) {
 	if place == 0 {
 		return nil, nil
 	}
-	if place&^offsetMask != 0 || !m.good(place) {
+	if place&^offsetMask != 0 || !m.validEntry(place) {
 		return nil, fmt.Errorf("%w: refcount block %d is at %#x", ErrCorrupt, i, place)
 	}
 	data, err := m.readMeta(place, m.cluster())
@@ -74,7 +74,7 @@ func (m *Image) refBlock(i uint64) (*refBlock, error) {
 // evictBlocks empties a full cache. Refcounts may reach the disk at any time: one rises before
 // anything names its cluster, and falls only when nothing stable does.
 func (m *Image) evictBlocks() error {
-	if len(m.refs.blocks) < m.most {
+	if len(m.refs.blocks) < m.maxCached {
 		return nil
 	}
 	for _, i := range slices.Sorted(maps.Keys(m.refs.blocks)) {
@@ -95,8 +95,8 @@ func (m *Image) addBlock(i uint64) *refBlock {
 	return b
 }
 
-// settleBlock puts a new block into a cluster that it counts for itself.
-func (m *Image) settleBlock(i uint64, b *refBlock) error {
+// placeRefBlock puts a new refcount block into a cluster that the block itself covers.
+func (m *Image) placeRefBlock(i uint64, b *refBlock) error {
 	for n := range min(m.perBlock(), m.clusters()-i*m.perBlock()) {
 		if b.get(n, m.RefcountOrder) == 0 {
 			b.put(n, m.RefcountOrder, 1)
@@ -138,8 +138,8 @@ func (b *refBlock) put(n uint64, order uint32, v uint64) {
 	}
 }
 
-// alloc gives a free cluster. If there is none, it frees what waits for a commit, or else has
-// the refcount table grow.
+// alloc returns a free cluster. If there is none, it commits the pending frees, or else grows the
+// refcount table.
 func (m *Image) alloc() (uint64, error) {
 	for {
 		at, err := m.findFree()
@@ -172,7 +172,7 @@ func (m *Image) findFree() (uint64, error) {
 		}
 		if b == nil {
 			b = m.addBlock(i)
-			if err := m.settleBlock(i, b); err != nil {
+			if err := m.placeRefBlock(i, b); err != nil {
 				return 0, err
 			}
 		}
@@ -192,14 +192,14 @@ func (m *Image) findFree() (uint64, error) {
 	return 0, nil
 }
 
-// reserved says whether a place is the header's or a table's.
+// reserved reports whether an offset is in the header, the L1 table or the refcount table.
 func (m *Image) reserved(at uint64) bool {
 	in := func(from, size uint64) bool { return at >= from && at-from < size }
 	return at == 0 || in(m.L1Offset, uint64(m.L1Size)*8) || in(m.RefcountOffset, uint64(m.RefcountClusters)*m.cluster())
 }
 
-// release takes a user from a cluster. What counts as free already is a fault of
-// the image that does no harm here.
+// release decrements the refcount of a cluster. One that is 0 already is a fault of the image that
+// does no harm here.
 func (m *Image) release(at uint64) error {
 	c := at / m.cluster()
 	if c >= m.clusters() {

@@ -49,7 +49,7 @@ func (m *Image) dataIn(at, end uint64) (start, length uint64) {
 	return end, 0
 }
 
-// clusterKind is what a cluster reads as.
+// clusterKind is the source of a cluster's content.
 type clusterKind uint8
 
 const (
@@ -72,7 +72,7 @@ func kindOf(entry uint64) clusterKind {
 
 // backingData is NextData for a range without clusters.
 func (m *Image) backingData(at, end uint64) (start, length uint64) {
-	if at >= m.under {
+	if at >= m.backingSize {
 		return end, 0
 	}
 	start, length = block.NextData(m.backing, at)

@@ -21,7 +21,7 @@ type table struct {
 	entries []atomic.Uint64
 	used    atomic.Bool // since the last look
 
-	// The worker's.
+	// Only the worker uses the remaining fields.
 	place    uint64
 	fresh    bool // the L1 table does not name it yet
 	from, to int  // entries that the disk does not have
@@ -53,8 +53,8 @@ func (m *Image) readMeta(at, n uint64) ([]byte, error) {
 	return b[:n], block.ReadAt(m.below, b, at)
 }
 
-// good says whether an entry names a whole cluster of the disk.
-func (m *Image) good(entry uint64) bool {
+// validEntry says whether an entry names a whole cluster of the disk.
+func (m *Image) validEntry(entry uint64) bool {
 	at := entry & offsetMask
 	return at%m.cluster() == 0 && at < m.disk && m.cluster() <= m.disk-at
 }
@@ -70,7 +70,7 @@ func (m *Image) load(at uint64) (*table, error) {
 	if entry&offsetMask == 0 {
 		return nil, nil
 	}
-	if !m.good(entry) {
+	if !m.validEntry(entry) {
 		return nil, fmt.Errorf("%w: L1 entry %#x", ErrCorrupt, entry)
 	}
 	b, err := m.readMeta(entry&offsetMask, m.cluster())
@@ -97,8 +97,8 @@ func (t *table) clean() { t.from, t.to, t.fresh = len(t.entries), 0, false }
 
 func (t *table) dirty() bool { return t.fresh || t.from < t.to }
 
-// own gives an L2 table that can be written, and makes it if need be.
-func (m *Image) own(at uint64) (*table, error) {
+// writableTable gives an L2 table that can be written, and makes it if need be.
+func (m *Image) writableTable(at uint64) (*table, error) {
 	t, err := m.load(at)
 	s := &m.slots[at/m.covered]
 	if err != nil || t != nil && (t.fresh || s.entry.Load()&flagCopied != 0) {
@@ -111,7 +111,7 @@ func (m *Image) own(at uint64) (*table, error) {
 	if t == nil {
 		t = m.newTable(place)
 		m.cached = append(m.cached, s)
-	} else { // somebody else uses the old one
+	} else { // the old one is shared
 		m.freed = append(m.freed, t.place)
 	}
 	m.changed.Store(true)
@@ -120,7 +120,7 @@ func (m *Image) own(at uint64) (*table, error) {
 	return t, nil
 }
 
-// set changes an entry. What the old one named is free after the next commit.
+// set changes an entry. The old entry's clusters are free after the next commit.
 func (m *Image) set(t *table, i int, entry uint64) {
 	old := t.entries[i].Load()
 	if old == entry {
@@ -139,16 +139,16 @@ func (m *Image) set(t *table, i int, entry uint64) {
 	}
 }
 
-// trim commits if many clusters wait to be freed, and forgets tables if there are many.
-// No request is under work.
-func (m *Image) trim() error {
-	if len(m.cached) <= m.most && len(m.freed) < mostFreed {
+// trimCaches commits if many clusters wait to be freed, and evicts tables if there are many. The worker
+// has no request in progress.
+func (m *Image) trimCaches() error {
+	if len(m.cached) <= m.maxCached && len(m.freed) < maxFreed {
 		return nil
 	}
-	if err := m.commit(); err != nil || len(m.cached) <= m.most {
+	if err := m.commit(); err != nil || len(m.cached) <= m.maxCached {
 		return err
 	}
-	for round := 0; len(m.cached) > m.most/2 && round < 2; round++ {
+	for round := 0; len(m.cached) > m.maxCached/2 && round < 2; round++ {
 		kept := m.cached[:0]
 		for _, s := range m.cached {
 			if s.cached.Load().used.Swap(false) {

@@ -7,16 +7,16 @@ import (
 	"ringo/storage/layer"
 )
 
-// slow carries out what needs a table, a new cluster, or a commit.
+// slow carries out the requests that need a table, a new cluster, or a commit.
 func (m *Image) slow(r *block.Request) error {
 	if m.closed.Load() {
 		return block.ErrGone
 	}
-	err := m.trim()
+	err := m.trimCaches()
 	if err == nil && r.Op <= block.Write {
 		err = m.loadAll(r)
 	}
-	if err == nil && m.worker.Forward(&m.gate, m.place) { // it has its place now that the tables are there
+	if err == nil && m.worker.Forward(&m.gate, m.mapRequest) { // it is mapped now that the tables are loaded
 		return nil
 	}
 	switch {
@@ -52,14 +52,14 @@ func (m *Image) entryAt(at uint64) uint64 {
 	return 0
 }
 
-// read reads also what is compressed.
+// read reads a range that may have compressed clusters.
 func (m *Image) read(r *block.Request) error {
 	var wrong error
 	err := layer.Now(&m.gate, r, func(j *layer.Job) {
 		for j.Done() < r.Length {
 			at := r.Offset + j.Done()
 			entry, n := m.entryAt(at), min(r.Length-j.Done(), m.cluster()-at%m.cluster())
-			if m.to(j, entry, at, n) {
+			if m.mapCluster(j, entry, at, n) {
 				continue
 			}
 			plain, err := []byte(nil), fmt.Errorf("%w: L2 entry %#x", ErrCorrupt, entry)
@@ -80,8 +80,8 @@ func (m *Image) read(r *block.Request) error {
 	return err
 }
 
-// write gives clusters to what has none of its own. Nothing names them before
-// they hold what was written and what was around it.
+// write allocates the clusters that cannot be written in place. They are mapped only once they hold
+// the written data and the old data around it.
 func (m *Image) write(r *block.Request) error {
 	if r.Length == 0 {
 		return nil
@@ -92,7 +92,7 @@ func (m *Image) write(r *block.Request) error {
 	var err error
 	for i := range places {
 		at := (first + uint64(i)) * m.cluster()
-		places[i], fresh[i], err = m.room(at, max(at, r.Offset), min(at+m.cluster(), end))
+		places[i], fresh[i], err = m.prepareCluster(at, max(at, r.Offset), min(at+m.cluster(), end))
 		if err != nil {
 			break
 		}
@@ -118,16 +118,16 @@ func (m *Image) write(r *block.Request) error {
 	return err
 }
 
-// room gives the place where [from, to) of the cluster at can be written, and
-// whether it is a new one. That has the old content outside of the range.
-func (m *Image) room(at, from, to uint64) (place uint64, fresh bool, err error) {
-	t, err := m.own(at)
+// prepareCluster returns the offset at which [from, to) of the cluster at can be written, and whether it is a
+// new cluster. A new one has the old content outside of the range.
+func (m *Image) prepareCluster(at, from, to uint64) (place uint64, fresh bool, err error) {
+	t, err := m.writableTable(at)
 	if err != nil {
 		return 0, false, err
 	}
 	entry := t.entries[at%m.covered/m.cluster()].Load()
 	if m.writable(entry) {
-		if !m.good(entry) {
+		if !m.validEntry(entry) {
 			return 0, false, fmt.Errorf("%w: L2 entry %#x", ErrCorrupt, entry)
 		}
 		return entry & offsetMask, false, nil
@@ -141,7 +141,7 @@ func (m *Image) room(at, from, to uint64) (place uint64, fresh bool, err error) 
 	return place, true, err
 }
 
-// copy copies what the disk holds between two bytes of a cluster.
+// copy copies the content between two offsets of a cluster to place.
 func (m *Image) copy(from, to, place uint64) error {
 	if from == to {
 		return nil
@@ -162,5 +162,5 @@ func (m *Image) isZero(entry, at uint64) bool {
 	if entry&flagCompressed != 0 {
 		return false
 	}
-	return entry&flagZero != 0 || entry&offsetMask == 0 && at >= m.under
+	return entry&flagZero != 0 || entry&offsetMask == 0 && at >= m.backingSize
 }

@@ -34,7 +34,7 @@ func info(size uint64, model string, readOnly bool) block.Info {
 	}
 }
 
-// Info tells what the disk is.
+// Info implements block.Disk.
 func (d *Bytes) Info() block.Info { return d.info }
 
 // Close ends the use of the slice.

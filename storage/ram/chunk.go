@@ -19,8 +19,8 @@ const (
 // below has something else. No frame has this address.
 const zeroes memory.HPA = 1
 
-// chunk is the frames of 2 MiB. Who copies from or to a frame holds mu for
-// reading, so that none is given back under its hands.
+// chunk holds the frames of 2 MiB. A copy from or to a frame holds mu for reading, so that the
+// frame is not freed meanwhile.
 type chunk struct {
 	mu     sync.RWMutex
 	frames [chunkSize / page]memory.HPA
@@ -50,7 +50,7 @@ func (d *Sparse) lock(at uint64) *chunk {
 	}
 }
 
-// unlock ends what lock began.
+// unlock unlocks a chunk, and frees it if it is empty.
 func (d *Sparse) unlock(c *chunk, at uint64) {
 	if c.used == 0 {
 		c.gone = true
@@ -90,7 +90,7 @@ func (d *Sparse) copy(at uint64, p []byte, write bool) error {
 	return d.gone()
 }
 
-// below reads what is there without frames.
+// below reads the base file, for a page without a frame.
 func (d *Sparse) below(at uint64, p []byte) {
 	n := 0
 	if at < uint64(len(d.base)) {
@@ -110,8 +110,7 @@ func (d *Sparse) first(at uint64, p []byte) error {
 	return err
 }
 
-// take gives a page a frame with what was read there, if it has none. The
-// caller holds c.mu.
+// take gives a page a frame with its current content, if it has none. The caller holds c.mu.
 func (d *Sparse) take(c *chunk, at uint64) (memory.HPA, error) {
 	slot := &c.frames[at%chunkSize/page]
 	if *slot > zeroes || d.closed.Load() {

@@ -16,7 +16,7 @@ const maxSize = 16 << 40
 // Sparse is a disk of frames that are taken when they are written.
 type Sparse struct {
 	frames memory.PageAllocator
-	base   []byte // what is read where no frame is
+	base   []byte // the content of pages without a frame
 	info   block.Info
 	chunks []atomic.Pointer[chunk]
 	used   atomic.Int64 // frames
@@ -52,7 +52,7 @@ func NewCharged(size uint64, base []byte, frames memory.PageAllocator, account *
 	}, nil
 }
 
-// Info tells what the disk is.
+// Info implements block.Disk.
 func (d *Sparse) Info() block.Info { return d.info }
 
 // Used is how many bytes the disk's frames take.
@@ -118,7 +118,7 @@ func (d *Sparse) gone() error {
 	return nil
 }
 
-// erase makes whole pages absent. What the ends have of others is cleared.
+// erase frees whole pages, and zeroes the partial pages at the ends.
 func (d *Sparse) erase(at, n uint64, zero bool) error {
 	for end := at + n; at < end; {
 		now := min(end-at, chunkSize-at%chunkSize)

@@ -18,7 +18,7 @@ const (
 // castagnoli is the polynomial of all checksums.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// slot is what a header says.
+// slot is the parsed header of a slot.
 type slot struct {
 	version    uint32
 	generation uint64 // the newest counts; 0 is no slot
@@ -50,8 +50,8 @@ func decode(h []byte) slot {
 	}
 }
 
-// room is how many bytes a slot has, its header included.
-func room(d block.Disk) uint64 { return d.Info().Size / 2 / unit * unit }
+// slotSize is how many bytes a slot has, its header included.
+func slotSize(d block.Disk) uint64 { return d.Info().Size / 2 / unit * unit }
 
 // aligned rounds up to whole units, which are a multiple of every sector.
 func aligned(n uint64) uint64 { return (n + unit - 1) / unit * unit }

@@ -33,13 +33,13 @@ type Store struct {
 	slot slot
 }
 
-// Create makes a store with an empty text. What lies on the disk is lost.
+// Create makes a store with an empty text, overwriting the disk.
 func Create(d block.Disk) (*Store, error) {
 	if size := d.Info().Size; size < MinSize {
 		return nil, fmt.Errorf("%w: the disk has %d bytes, and it takes %d", ErrTooMuch, size, MinSize)
 	}
-	// The second slot first: what is found there must not be older settings.
-	if err := block.WriteAt(d, make([]byte, unit), room(d)); err != nil {
+	// The second slot first, so that no older settings are found there.
+	if err := block.WriteAt(d, make([]byte, unit), slotSize(d)); err != nil {
 		return nil, err
 	}
 	s := &Store{disk: d, at: 1}
@@ -59,7 +59,7 @@ func Open(d block.Disk) (*Store, error) {
 	var slots [2]slot
 	for i := range slots {
 		h := make([]byte, unit)
-		if err := block.ReadAt(d, h, uint64(i)*room(d)); err != nil {
+		if err := block.ReadAt(d, h, uint64(i)*slotSize(d)); err != nil {
 			return nil, err
 		}
 		slots[i] = decode(h)
@@ -93,12 +93,12 @@ func (s *Store) read() error {
 	switch {
 	case s.slot.version != version:
 		return fmt.Errorf("%w: found version %d, this one knows %d", ErrVersion, s.slot.version, version)
-	case s.slot.length > room(s.disk)-unit:
-		return fmt.Errorf("%w: %d bytes in a slot of %d", ErrDamaged, s.slot.length, room(s.disk))
+	case s.slot.length > slotSize(s.disk)-unit:
+		return fmt.Errorf("%w: %d bytes in a slot of %d", ErrDamaged, s.slot.length, slotSize(s.disk))
 	}
 	text := make([]byte, aligned(s.slot.length))
 	if len(text) > 0 {
-		if err := block.ReadAt(s.disk, text, uint64(s.at)*room(s.disk)+unit); err != nil {
+		if err := block.ReadAt(s.disk, text, uint64(s.at)*slotSize(s.disk)+unit); err != nil {
 			return err
 		}
 	}
@@ -110,7 +110,7 @@ func (s *Store) read() error {
 	return nil
 }
 
-// Text is what was saved last. It must not be changed.
+// Text returns the text that was saved last. It must not be changed.
 func (s *Store) Text() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +129,7 @@ func (s *Store) Generation() uint64 {
 func (s *Store) Save(text []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	size := room(s.disk)
+	size := slotSize(s.disk)
 	if uint64(len(text)) > size-unit {
 		return fmt.Errorf("%w: they have %d bytes, and the disk takes %d", ErrTooMuch, len(text), size-unit)
 	}

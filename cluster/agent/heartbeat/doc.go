@@ -1,11 +1,10 @@
-// Package heartbeat measures the links between the nodes of a cluster: each node sends
-// some five packets a second to every address of every other one, and counts the answers.
+// Package heartbeat measures the links between the nodes of a cluster: each node sends about five
+// packets a second to every address of every other node, and counts the replies.
 //
-// What it finds is for people. Who may run a VM is decided by leases alone
-// (cluster/core).
+// The results are for operators. Leases alone decide which node may run a VM (cluster/core).
 //
-// A Monitor has neither a clock nor a socket: times and packets go in, packets and changes
-// come out. Beats gives it both.
+// A Monitor has neither a clock nor a socket: times and packets go in, packets and changes come
+// out. Service gives it both.
 //
 // Imports allowed: none of the project.
 //

@@ -6,41 +6,40 @@ import (
 	"time"
 )
 
-// State says how a link is.
+// State is the state of a link.
 type State int
 
 // States of a link.
 const (
-	Unmeasured State = iota // the other node does not answer heartbeats, or nobody knows yet
+	Unmeasured State = iota // the peer does not support heartbeats, or has not replied yet
 	Up
 	Lost
 )
 
 func (s State) String() string { return [...]string{"not measured", "up", "lost"}[s] }
 
-// Link is what a node knows of an address of another one.
+// Link is the measured state of one address of a peer.
 type Link struct {
 	Peer, Address string
 	State         State
-	Since         time.Time // it is in this state; a lost link has answered last then
-	// Of the last heartbeats; nothing for a link that is not up.
+	Since         time.Time // the start of this state; for a lost link, its last reply
+	// Statistics of the recent heartbeats; zero unless the link is up.
 	RoundTrip time.Duration // the median
-	Jitter    time.Duration // how far round trips are from it, on average
+	Jitter    time.Duration // mean deviation from the median
 	Loss      float64       // from 0 to 1
 }
 
 const (
 	// Interval is between two heartbeats on a link.
 	Interval = 200 * time.Millisecond
-	// memory is how many heartbeats count for what is said of a link: those of 13 seconds.
-	memory = 64
-	// chance is how likely it may be that so many heartbeats of a link that is up get lost
-	// in a row that it is called lost: once in some years.
-	chance = 1e-9
-	// leastLoss and mostMissed keep the rule within reason, for links that lose nothing or
-	// almost all.
-	leastLoss  = 0.01
-	mostMissed = 60
+	// historySize is how many heartbeats the statistics cover: 13 seconds.
+	historySize = 64
+	// falseAlarmRate is the accepted probability that a working link drops enough heartbeats in a row to be
+	// declared lost: once in some years.
+	falseAlarmRate = 1e-9
+	// minLoss and maxMissed bound the timeout, for links that lose nothing or almost all.
+	minLoss   = 0.01
+	maxMissed = 60
 )
 
 // beat is a heartbeat that was sent.
@@ -49,51 +48,51 @@ type beat struct {
 	number uint64 // of the packet
 	index  int    // among those of the link
 	sent   time.Time
-	trip   time.Duration // 0: there is no answer yet
+	rtt    time.Duration // 0: no reply yet
 }
 
 // link is a Link that is being measured.
 type link struct {
 	Link
-	next   time.Time // of the next heartbeat
-	heard  time.Time // the last answer; before it, the beginning
-	called time.Time // when it was called lost
+	next         time.Time // of the next heartbeat
+	heard        time.Time // the last reply, or the start of the measurement
+	declaredLost time.Time // when its state became Lost
 
-	beats    [memory]beat
-	sent     int // how many; beats[sent%memory] is the next one's place
-	answered int // how many there were up to the newest that has an answer
-	from     int // the first that counts
+	beats    [historySize]beat
+	sent     int // count; beats[sent%historySize] is the next slot
+	answered int // count up to the newest heartbeat with a reply
+	from     int // the first heartbeat in the statistics
 }
 
-// each gives the heartbeats that say something of the link: one is missed when a later one
-// has an answer. What nobody has answered since may be on its way.
+// each visits the heartbeats whose fate is known: one is missed when a later one has a reply. Those
+// after the last reply may still be in flight.
 func (l *link) each(f func(*beat)) {
-	for i := max(l.from, l.sent-memory); i < l.answered; i++ {
-		f(&l.beats[i%memory])
+	for i := max(l.from, l.sent-historySize); i < l.answered; i++ {
+		f(&l.beats[i%historySize])
 	}
 }
 
-// patience is how long a link may say nothing until it is called lost. It is some
-// heartbeats in a row, more where many get lost, and the longest round trips of late.
-func (l *link) patience() time.Duration {
+// timeout is how long a link may be silent before it is declared lost: several intervals, more on
+// a lossy link, plus twice the longest recent round trip.
+func (l *link) timeout() time.Duration {
 	all, missed, longest := 0, 0, time.Duration(0)
 	l.each(func(b *beat) {
 		all++
-		if b.trip == 0 {
+		if b.rtt == 0 {
 			missed++
 		}
-		longest = max(longest, b.trip)
+		longest = max(longest, b.rtt)
 	})
-	likely := float64(missed) + math.Sqrt(float64(missed)) // so few may have been luck
-	loss := max(leastLoss, (likely+0.5)/float64(all+1))
-	row := float64(mostMissed)
+	likely := float64(missed) + math.Sqrt(float64(missed)) // a low count may have been luck
+	loss := max(minLoss, (likely+0.5)/float64(all+1))
+	row := float64(maxMissed)
 	if loss < 1 {
-		row = min(row, math.Ceil(math.Log(chance)/math.Log(loss)))
+		row = min(row, math.Ceil(math.Log(falseAlarmRate)/math.Log(loss)))
 	}
 	return time.Duration(row)*Interval + 2*longest
 }
 
-// measured is the link with its figures.
+// measured returns the link with its statistics.
 func (l *link) measured() Link {
 	x := l.Link
 	if x.State != Up {
@@ -102,8 +101,8 @@ func (l *link) measured() Link {
 	var trips []time.Duration
 	all := 0
 	l.each(func(b *beat) {
-		if all++; b.trip != 0 {
-			trips = append(trips, b.trip)
+		if all++; b.rtt != 0 {
+			trips = append(trips, b.rtt)
 		}
 	})
 	if len(trips) == 0 {

@@ -59,16 +59,16 @@ func (w *wire) random(path string) *rand.Rand {
 }
 
 func (w *wire) know() {
-	w.nodes["a"].Know(w.now, map[string][]string{"b": {"b1", "b2"}})
-	w.nodes["b"].Know(w.now, map[string][]string{"a": {"a1", "a2"}})
+	w.nodes["a"].SetPeers(w.now, map[string][]string{"b": {"b1", "b2"}})
+	w.nodes["b"].SetPeers(w.now, map[string][]string{"a": {"a1", "a2"}})
 }
 
 // meet has each node open a connection to the other one.
 func (w *wire) meet() {
 	for from, to := range map[string]string{"a": "b", "b": "a"} {
 		secret := fmt.Appendf(nil, "%s to %s %d", from, to, w.random(from).Uint64())
-		w.nodes[from].Met(w.now, to, secret, true)
-		w.nodes[to].Met(w.now, from, secret, false)
+		w.nodes[from].Connected(w.now, to, secret, true)
+		w.nodes[to].Connected(w.now, from, secret, false)
 	}
 }
 
@@ -239,7 +239,7 @@ func TestBrokenMeeting(t *testing.T) {
 	w := newWire(9)
 	w.meet()
 	w.run(time.Minute)
-	w.nodes["a"].Met(w.now, "b", []byte("the end of this did not arrive"), true)
+	w.nodes["a"].Connected(w.now, "b", []byte("the end of this did not arrive"), true)
 	w.run(time.Minute)
 	require.Empty(t, w.changes)
 	require.Zero(t, w.link("a", "b1").Loss)
@@ -255,7 +255,7 @@ func TestBrokenMeeting(t *testing.T) {
 func TestUpdate(t *testing.T) {
 	w := newWire(4)
 	a := w.nodes["a"]
-	a.Met(w.now, "b", nil, false)
+	a.Connected(w.now, "b", nil, false)
 	delete(w.nodes, "b")
 	w.run(time.Minute)
 	require.Equal(t, heartbeat.Unmeasured, w.link("a", "b1").State)
@@ -267,7 +267,7 @@ func TestUpdate(t *testing.T) {
 	w.meet()
 	w.run(time.Second)
 	require.Equal(t, heartbeat.Up, w.link("a", "b1").State)
-	a.Met(w.now, "b", nil, true) // it has gone back to the last version
+	a.Connected(w.now, "b", nil, true) // it has gone back to the last version
 	w.run(time.Minute)
 	require.Equal(t, heartbeat.Unmeasured, w.link("a", "b1").State)
 	require.Empty(t, w.changes)
@@ -285,8 +285,8 @@ func TestNobody(t *testing.T) {
 	w.know()
 	w.run(2 * time.Second)
 	require.Equal(t, heartbeat.Lost, w.link("a", "b1").State, "it has forgotten the keys")
-	w.nodes["b"].Met(w.now, "a", []byte("new"), true)
-	w.nodes["a"].Met(w.now, "b", []byte("new"), false)
+	w.nodes["b"].Connected(w.now, "a", []byte("new"), true)
+	w.nodes["a"].Connected(w.now, "b", []byte("new"), false)
 	w.run(time.Second)
 	require.Equal(t, heartbeat.Up, w.link("a", "b1").State, "either side may open the connection")
 	for range 100 {
@@ -295,11 +295,11 @@ func TestNobody(t *testing.T) {
 	w.run(time.Second)
 	require.Equal(t, heartbeat.Up, w.link("a", "b1").State)
 
-	w.nodes["a"].Know(w.now, map[string][]string{"b": {"b2", "b3"}})
+	w.nodes["a"].SetPeers(w.now, map[string][]string{"b": {"b2", "b3"}})
 	require.Len(t, w.nodes["a"].Links(), 2)
 	for range 3 {
 		w.run(time.Minute)
-		w.nodes["a"].Know(w.now, nil)
+		w.nodes["a"].SetPeers(w.now, nil)
 	}
 	require.Empty(t, w.nodes["a"].Links())
 	seen := len(w.seen)

@@ -1,9 +1,8 @@
-// Package journal keeps what a node must not forget of its cluster on a disk: its ID, its
-// votes and its log. docs/internals/cluster.md has the format.
+// Package journal stores a node's Raft state on a disk: its ID, its vote and its log.
+// docs/internals/cluster.md has the format.
 //
-// A write is there as a whole or not at all, wherever the power is cut, and is safe when
-// Append returns. A journal that has lost something which was safe once is refused: the
-// node must then join anew, for it does not know any more whom it has voted for.
+// A write is atomic across power cuts, and durable when Append returns. A journal that has lost
+// durable data is refused: the node must then rejoin, since it no longer knows its vote.
 //
 // Imports allowed: internal/oplock, cluster/core, storage/block.
 package journal

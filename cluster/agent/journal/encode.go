@@ -9,7 +9,7 @@ import (
 	"ringo/cluster/core"
 )
 
-// What a write has, as bits.
+// Flags for the parts that a write has.
 const (
 	hasForget = 1 << iota
 	hasReplace
@@ -69,7 +69,7 @@ func (e *encoder) write(w *core.Write) {
 	}
 }
 
-// decoder reads what an encoder wrote. After an error it gives zeros.
+// decoder is the inverse of encoder. After an error it returns zeros.
 type decoder struct {
 	rest []byte
 	err  error
@@ -85,7 +85,7 @@ func (d *decoder) number() uint64 {
 	return n
 }
 
-// count is a number of things that take a byte each at the least.
+// count reads a number of items, each of which takes at least one byte.
 func (d *decoder) count() int {
 	n := d.number()
 	if n > uint64(len(d.rest)) {

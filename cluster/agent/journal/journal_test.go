@@ -113,7 +113,7 @@ func TestCuts(t *testing.T) {
 	require.NoError(t, err)
 	// Let it turn to the other half in the middle.
 	j := open(t, data)
-	for j.at+5*unit < j.half() {
+	for j.at+5*blockSize < j.halfSize() {
 		require.NoError(t, j.Append(&core.Write{ID: 1}))
 	}
 	disk := &recorder{Bytes: ram.NewBytes(bytes.Clone(data), false)}
@@ -160,22 +160,22 @@ func TestDamage(t *testing.T) {
 	for _, w := range life() {
 		require.NoError(t, j.Append(w))
 	}
-	last := j.start(j.generation) + j.at - unit
+	last := j.start(j.generation) + j.at - blockSize
 	want := text(j.Stored())
-	for at := uint64(0); at < last; at += unit {
+	for at := uint64(0); at < last; at += blockSize {
 		broken := bytes.Clone(data)
 		broken[at+44] ^= 1
 		got, err := Open(ram.NewBytes(broken, false))
 		if err == nil {
-			require.Equal(t, want, text(got.Stored()), "unit %d", at/unit)
-		} else if at > unit {
+			require.Equal(t, want, text(got.Stored()), "unit %d", at/blockSize)
+		} else if at > blockSize {
 			require.ErrorIs(t, err, ErrDamaged)
 		}
 	}
 }
 
 func TestFull(t *testing.T) {
-	_, err := Create(ram.NewBytes(make([]byte, MinSize-unit), false))
+	_, err := Create(ram.NewBytes(make([]byte, MinSize-blockSize), false))
 	require.ErrorIs(t, err, ErrFull)
 	j, err := Create(ram.NewBytes(make([]byte, MinSize), false))
 	require.NoError(t, err)
@@ -204,7 +204,7 @@ func TestGolden(t *testing.T) {
 
 	later := unpack(golden)
 	for i := range uint64(marks) {
-		copy(later[i*unit:], make([]byte, unit))
+		copy(later[i*blockSize:], make([]byte, blockSize))
 	}
 	mark := j.record(9, 0, nil)
 	mark[12] = version + 1

@@ -8,8 +8,8 @@ import (
 // pack leaves out the units of a disk that are empty.
 func pack(data []byte) []byte {
 	var p []byte
-	for at := 0; at < len(data); at += unit {
-		end := at + unit
+	for at := 0; at < len(data); at += blockSize {
+		end := at + blockSize
 		for end > at && data[end-1] == 0 {
 			end--
 		}
@@ -33,4 +33,6 @@ func unpack(p []byte) []byte {
 }
 
 // seal makes the checksum of a record without content right again.
-func seal(r []byte) { binary.LittleEndian.PutUint32(r[8:], crc32.Checksum(r[12:header], castagnoli)) }
+func seal(r []byte) {
+	binary.LittleEndian.PutUint32(r[8:], crc32.Checksum(r[12:headerSize], castagnoli))
+}

@@ -65,7 +65,7 @@ func TestForgottenAddresses(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, conn.Close())
 		}
-		a.Greet("b")
+		a.Connect("b")
 		time.Sleep(time.Second)
 		a.Send(&core.Message{To: "b"})
 		time.Sleep(5 * time.Minute)

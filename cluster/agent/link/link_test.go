@@ -271,10 +271,10 @@ func TestWays(t *testing.T) {
 		var from []string
 		a := link.New(link.Config{
 			Keys: all.Node(t, "a"), Dial: n.Dial, Receive: func(*core.Message) {}, Log: t.Logf,
-			Ways: func(string) []string { return []string{"10.0.0.2", "10.1.0.2"} },
+			Addresses: func(string) []string { return []string{"10.0.0.2", "10.1.0.2"} },
 		})
 		c := link.New(link.Config{Keys: all.Node(t, "c"), Dial: n.Dial, Receive: func(*core.Message) {}, Log: t.Logf,
-			Heard: func(member string, at net.Addr) { from = append(from, member+" "+at.Network()) }})
+			SawAddress: func(member string, at net.Addr) { from = append(from, member+" "+at.Network()) }})
 		third := n.Listen("c")
 		go func() { _ = c.Serve(third) }()
 		a.Send(&core.Message{To: "b"})
@@ -322,7 +322,7 @@ func TestSecrets(t *testing.T) {
 		node := func(name string, cluster uint64, knows bool) *link.Links {
 			c := link.Config{Keys: all.Node(t, name), Cluster: cluster, Dial: n.Dial, Receive: func(*core.Message) {}, Log: t.Logf}
 			if knows {
-				c.Met = func(member string, secret []byte, opened bool) {
+				c.Connected = func(member string, secret []byte, opened bool) {
 					mu.Lock()
 					defer mu.Unlock()
 					met[fmt.Sprintf("%s %s %t", name, member, opened)] = secret

@@ -13,16 +13,16 @@ import (
 	"ringo/cluster/core"
 )
 
-// A message on the wire: its length in 4 bytes, little-endian, the number of the cluster in
-// 8, the generation in 8, the kind in one, and what the kind says. For the consensus that is protobuf, as its library
-// defines it, else JSON.
+// A message on the wire: its length in 4 bytes, little-endian, the cluster ID in 8, the generation
+// in 8, the kind in 1, and the body. The body of a Raft message is the library's protobuf; any
+// other is JSON.
 const (
 	kindNothing = 0
 	kindRaft    = 'r'
 	kindOther   = 'o'
 
-	head       = 4
-	own        = 17
+	lengthSize = 4
+	headerSize = 17
 	maxMessage = 256 << 20 // the state of a large cluster
 )
 
@@ -33,8 +33,8 @@ var (
 	ErrForeign = errors.New("it belongs to another cluster")
 )
 
-// other has what is no message of the consensus.
-type other struct {
+// jsonMessage is the body of every message that is not Raft's.
+type jsonMessage struct {
 	Renew   *core.Renew   `json:"renew,omitempty"`
 	Grant   *core.Grant   `json:"grant,omitempty"`
 	Join    *core.Join    `json:"join,omitempty"`
@@ -45,38 +45,38 @@ type other struct {
 
 // encode gives a message with its length before it.
 func encode(cluster uint64, m *core.Message) ([]byte, error) {
-	b := make([]byte, head+own, 256)
-	binary.LittleEndian.PutUint64(b[head:], cluster)
-	binary.LittleEndian.PutUint64(b[head+8:], m.Generation)
+	b := make([]byte, lengthSize+headerSize, 256)
+	binary.LittleEndian.PutUint64(b[lengthSize:], cluster)
+	binary.LittleEndian.PutUint64(b[lengthSize+8:], m.Generation)
 	var err error
 	switch {
 	case m.Raft != nil:
-		b[head+own-1] = kindRaft
+		b[lengthSize+headerSize-1] = kindRaft
 		b, err = proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
 	case m.Renew != nil || m.Grant != nil || m.Join != nil || m.Welcome != nil || m.Ask != nil || m.Probe != nil:
-		b[head+own-1] = kindOther
+		b[lengthSize+headerSize-1] = kindOther
 		var text []byte
-		text, err = json.Marshal(other{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe})
+		text, err = json.Marshal(jsonMessage{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe})
 		b = append(b, text...)
 	}
-	if len(b)-head > maxMessage {
-		return nil, fmt.Errorf("%w: it has %d bytes, and at most %d go", ErrMessage, len(b)-head, maxMessage)
+	if len(b)-lengthSize > maxMessage {
+		return nil, fmt.Errorf("%w: it has %d bytes, and at most %d go", ErrMessage, len(b)-lengthSize, maxMessage)
 	}
-	binary.LittleEndian.PutUint32(b, uint32(len(b)-head))
+	binary.LittleEndian.PutUint32(b, uint32(len(b)-lengthSize))
 	return b, err
 }
 
 // read takes one message of a cluster from a connection.
 func read(r io.Reader, cluster uint64) (*core.Message, error) {
-	var size [head]byte
+	var size [lengthSize]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return nil, err
 	}
 	n := binary.LittleEndian.Uint32(size[:])
-	if n < own || n > maxMessage {
+	if n < headerSize || n > maxMessage {
 		return nil, fmt.Errorf("%w: it would have %d bytes", ErrMessage, n)
 	}
-	// Memory is taken as it comes, and not as it is announced.
+	// The buffer grows with the data that arrives, not by the announced length.
 	b, err := io.ReadAll(io.LimitReader(r, int64(n)))
 	if err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func read(r io.Reader, cluster uint64) (*core.Message, error) {
 
 func decode(b []byte) (*core.Message, error) {
 	m := &core.Message{Generation: binary.LittleEndian.Uint64(b[8:])}
-	kind, b := b[own-1], b[own:]
+	kind, b := b[headerSize-1], b[headerSize:]
 	var err error
 	switch kind {
 	case kindNothing:
@@ -100,7 +100,7 @@ func decode(b []byte) (*core.Message, error) {
 		m.Raft = &raftpb.Message{}
 		err = proto.Unmarshal(b, m.Raft)
 	case kindOther:
-		var o other
+		var o jsonMessage
 		err = json.Unmarshal(b, &o)
 		m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe = o.Renew, o.Grant, o.Join, o.Welcome, o.Ask, o.Probe
 	default:

@@ -2,37 +2,37 @@ package link
 
 import "errors"
 
-// errRestarted ends a connection to a member that has begun anew.
+// errRestarted ends a connection to a member that has restarted.
 var errRestarted = errors.New("the other side has started again")
 
-// path is how a member has connected: from a host, to an address of this node.
+// path identifies an inbound connection: member, source host and local address.
 type path struct{ from, host, to string }
 
-// arrival is a connection that has not ended.
-type arrival struct{ _ byte }
+// inboundConn is the identity of an open inbound connection.
+type inboundConn struct{ _ byte }
 
-// arrive notes the last connection on a path, until the function that it gives is called. Members
-// have one at a time. If another one comes before it has ended, the member has lost its power or
-// its network, and does not know the connections to it either. TCP would find that out only after
-// a minute or more, in which the member hears nothing.
+// trackInbound records the newest connection on a path, until end is called. A member has one per path at
+// a time. If a second one arrives, the member has lost its power or its network, so this node's
+// connections to it are dead too. TCP would take a minute or more to detect that, during which the
+// member receives nothing.
 //
-// The same is assumed when the last connection from a member times out, since its next one
-// would then find none to replace.
-func (l *Links) arrive(p path) (end func(timedOut bool)) {
+// The same is assumed when the last connection from a member times out, since its next one would
+// then find none to replace.
+func (l *Links) trackInbound(p path) (end func(timedOut bool)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.heard[p] != nil {
+	if l.inbound[p] != nil {
 		l.reopen(p.from)
 	}
-	last := new(arrival)
-	l.heard[p] = last
+	last := new(inboundConn)
+	l.inbound[p] = last
 	return func(timedOut bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.heard[p] == last {
-			delete(l.heard, p)
+		if l.inbound[p] == last {
+			delete(l.inbound, p)
 		}
-		for other := range l.heard {
+		for other := range l.inbound {
 			timedOut = timedOut && other.from != p.from
 		}
 		if timedOut {
@@ -43,18 +43,18 @@ func (l *Links) arrive(p path) (end func(timedOut bool)) {
 
 // reopen ends the connections to a member. The caller holds mu.
 func (l *Links) reopen(member string) {
-	if l.anew[member] != nil {
-		close(l.anew[member])
-		delete(l.anew, member)
+	if l.reconnects[member] != nil {
+		close(l.reconnects[member])
+		delete(l.reconnects, member)
 	}
 }
 
-// broken is closed when the connections to a member that are open now lead nowhere.
-func (l *Links) broken(member string) <-chan struct{} {
+// reconnectSignal returns a channel that is closed when the current connections to a member are dead.
+func (l *Links) reconnectSignal(member string) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.anew[member] == nil {
-		l.anew[member] = make(chan struct{})
+	if l.reconnects[member] == nil {
+		l.reconnects[member] = make(chan struct{})
 	}
-	return l.anew[member]
+	return l.reconnects[member]
 }

@@ -10,21 +10,20 @@ import (
 	"time"
 )
 
-// Protocols, of which both sides must want one, so that no browser or other program gets in
-// by mistake. They differ in what the sides can do besides.
+// ALPN protocols. Both sides must agree on one, so that no browser or other program connects by
+// mistake. They differ only in the support for heartbeats.
 const (
 	protocol       = "ringo-cluster-1"
 	withHeartbeats = "ringo-cluster-1-heartbeat"
 )
 
-// secretLabel and secretSize are of the secret that belongs to a connection (RFC 8446,
-// section 7.5).
+// secretLabel and secretSize define the secret exported from a connection (RFC 8446, section 7.5).
 const (
 	secretLabel = "EXPORTER-ringo-heartbeat"
 	secretSize  = 32
 )
 
-// Keys are those of a node.
+// Keys are the TLS credentials of a node.
 type Keys struct {
 	Name string
 	// Certificate is for the node's name. The node has signed it itself, with the key for
@@ -34,13 +33,13 @@ type Keys struct {
 	Time        func() time.Time  // nil: the machine's clock
 }
 
-// ErrStranger says that the other side is no node of this installation.
-var ErrStranger = errors.New("not a node of this installation")
+// ErrUntrusted says that the other side is no node of this installation.
+var ErrUntrusted = errors.New("not a node of this installation")
 
-// config is for connections to a node, or from any if there is no name.
-func (c *Config) config(to string) *tls.Config {
+// tlsConfig returns the configuration for dialing a node, or for accepting if to is empty.
+func (c *Config) tlsConfig(to string) *tls.Config {
 	k, protocols := &c.Keys, []string{protocol}
-	if c.Met != nil {
+	if c.Connected != nil {
 		protocols = []string{withHeartbeats, protocol}
 	}
 	roots := x509.NewCertPool()
@@ -48,43 +47,43 @@ func (c *Config) config(to string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{k.Certificate},
 		ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true, Time: k.Time,
-		// VerifyConnection does it, for both sides alike: a node's keys are good for its
-		// name, whichever side has opened the connection.
+		// VerifyConnection verifies the peer, on both sides alike: a node's keys are valid for its
+		// name, whichever side has dialed.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(c tls.ConnectionState) error {
 			if !slices.Contains(protocols, c.NegotiatedProtocol) {
-				return fmt.Errorf("%w: it speaks %q, and not %s", ErrStranger, c.NegotiatedProtocol, protocol)
+				return fmt.Errorf("%w: it speaks %q, and not %s", ErrUntrusted, c.NegotiatedProtocol, protocol)
 			}
-			name, err := k.who(roots, c.PeerCertificates)
+			name, err := k.verifyPeer(roots, c.PeerCertificates)
 			if err == nil && to != "" && name != to {
-				err = fmt.Errorf("%w: expected %s, found %s", ErrStranger, to, name)
+				err = fmt.Errorf("%w: expected %s, found %s", ErrUntrusted, to, name)
 			}
 			return err
 		},
 	}
 }
 
-// meet tells of a new connection. Members of other clusters get other secrets.
-func (c *Config) meet(conn *tls.Conn, member string, opened bool) error {
-	if c.Met == nil {
+// exportSecret reports a new connection to Config.Connected. The secret depends on the cluster ID.
+func (c *Config) exportSecret(conn *tls.Conn, member string, opened bool) error {
+	if c.Connected == nil {
 		return nil
 	}
 	s := conn.ConnectionState()
 	if s.NegotiatedProtocol != withHeartbeats {
-		c.Met(member, nil, opened)
+		c.Connected(member, nil, opened)
 		return nil
 	}
 	secret, err := s.ExportKeyingMaterial(secretLabel, binary.LittleEndian.AppendUint64(nil, c.Cluster), secretSize)
 	if err == nil {
-		c.Met(member, secret, opened)
+		c.Connected(member, secret, opened)
 	}
 	return err
 }
 
-// who gives the name of the node that has shown certificates.
-func (k *Keys) who(roots *x509.CertPool, shown []*x509.Certificate) (string, error) {
+// verifyPeer verifies a certificate chain and returns the node's name.
+func (k *Keys) verifyPeer(roots *x509.CertPool, shown []*x509.Certificate) (string, error) {
 	if len(shown) == 0 || len(shown[0].DNSNames) == 0 {
-		return "", fmt.Errorf("%w: it has not shown who it is", ErrStranger)
+		return "", fmt.Errorf("%w: it has not shown who it is", ErrUntrusted)
 	}
 	between := x509.NewCertPool()
 	for _, c := range shown[1:] {
@@ -97,10 +96,10 @@ func (k *Keys) who(roots *x509.CertPool, shown []*x509.Certificate) (string, err
 		o.CurrentTime = k.Time()
 	}
 	if _, err := shown[0].Verify(o); err != nil {
-		return "", fmt.Errorf("%w: %w", ErrStranger, err)
+		return "", fmt.Errorf("%w: %w", ErrUntrusted, err)
 	}
-	if name == "localhost" { // every node may say that of itself
-		return "", fmt.Errorf("%w: it calls itself localhost", ErrStranger)
+	if name == "localhost" { // every node may sign this name
+		return "", fmt.Errorf("%w: it calls itself localhost", ErrUntrusted)
 	}
 	return name, nil
 }

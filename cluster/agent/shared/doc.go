@@ -1,5 +1,5 @@
-// Package shared keeps what a cluster needs on disks that several nodes reach: the record
-// of who may go on alone, and the fences by epoch around the disks of VMs.
+// Package shared implements the cluster's use of shared LUNs: the tie-break record on the quorum
+// disk, and the fencing of a VM's LUNs by epoch.
 //
 // Imports allowed: cluster/core, storage/block.
 package shared

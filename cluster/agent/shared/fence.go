@@ -8,22 +8,22 @@ import (
 	"ringo/storage/block"
 )
 
-// Fence gives a VM's disk to its owner of an epoch: no write of an earlier one reaches it
-// any more. It fails if a later owner has the disk, or if vet objects to the keys of those
-// who would lose it.
-func Fence(ctx context.Context, d block.Shared, epoch uint64, vet func(keys []uint64) error) error {
+// Fence reserves a VM's LUN for its owner in an epoch, and preempts all earlier owners, whose
+// writes then fail. It fails if a later owner holds the LUN, or if check rejects the keys to be
+// preempted.
+func Fence(ctx context.Context, d block.Shared, epoch uint64, check func(keys []uint64) error) error {
 	f, err := d.Fences(ctx)
 	if err != nil {
 		return err
 	}
-	out := slices.DeleteFunc(append(f.Keys, f.Owner), func(key uint64) bool { return key == 0 || key == epoch })
-	if len(out) > 0 {
-		if err := vet(out); err != nil {
+	victims := slices.DeleteFunc(append(f.Keys, f.Owner), func(key uint64) bool { return key == 0 || key == epoch })
+	if len(victims) > 0 {
+		if err := check(victims); err != nil {
 			return err
 		}
-		if key := slices.Max(out); key > epoch {
+		if key := slices.Max(victims); key > epoch {
 			return fmt.Errorf("%w: it belongs to epoch %d, and this is epoch %d", block.ErrFenced, key, epoch)
 		}
 	}
-	return d.Fence(ctx, epoch, out...)
+	return d.Fence(ctx, epoch, victims...)
 }

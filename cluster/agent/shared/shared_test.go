@@ -13,7 +13,7 @@ import (
 
 func TestTie(t *testing.T) {
 	disk := sharedtest.New()
-	a := &Tie{Disk: disk, Offset: 512, Cluster: 7}
+	a := &QuorumDisk{Disk: disk, Offset: 512, Cluster: 7}
 	none, err := a.Swap(&core.Swap{Read: true})
 	require.NoError(t, err)
 	require.True(t, none.Equal(core.Record{}))
@@ -40,7 +40,7 @@ func TestTie(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, now.Equal(alone(2).New), "the other one was faster")
 
-	_, err = (&Tie{Disk: disk, Offset: 512, Cluster: 8}).Swap(&core.Swap{Read: true})
+	_, err = (&QuorumDisk{Disk: disk, Offset: 512, Cluster: 8}).Swap(&core.Swap{Read: true})
 	require.ErrorIs(t, err, ErrForeign)
 	disk.Content[600] ^= 1
 	_, err = a.Swap(&core.Swap{Old: alone(2).New})

@@ -9,22 +9,20 @@ import (
 )
 
 const (
-	// clear is by how many thousandths the load of a node must fall, or VMs are not moved for
-	// it: a move costs something too.
-	clear = 100
-	// alike are loads that differ by so many thousandths at most.
-	alike = clear / 2
+	// minGain is by how many thousandths the load of a node must fall to justify migrations.
+	minGain = 100
+	// loadTolerance is the difference, in thousandths, up to which two loads count as equal.
+	loadTolerance = minGain / 2
 )
 
-// Move is a VM that goes from one node to another.
+// Move is a proposed live migration.
 type Move struct {
 	VM, From, To string
 }
 
-// Balance says which VMs, each of which is where Last says, should move, one after the other,
-// and notes it in nodes. VMs that shall be apart come first, and then the nodes with the
-// highest load. Nothing gets worse by any of the moves: neither the highest load, nor how many
-// VMs are together that shall be apart. If there are none, it says why.
+// Balance proposes a sequence of migrations for VMs that run on their Last node, and updates nodes.
+// It resolves anti-affinity violations first, and then unloads the busiest nodes. No move raises
+// the highest load or the number of violations. If there are no moves, it says why.
 func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 	b := &balance{nodes: slices.Clone(nodes), at: map[*Node][]*VM{}}
 	slices.SortFunc(b.nodes, func(a, b *Node) int { return cmp.Compare(a.Name, b.Name) })
@@ -33,36 +31,36 @@ func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 			b.at[nodes[i]] = append(b.at[nodes[i]], v)
 		}
 	}
-	for b.part() {
+	for b.separate() {
 	}
 	done := map[*Node]bool{}
 	for {
 		var from *Node
 		for _, n := range b.nodes {
-			if !done[n] && (from == nil || n.full() > from.full()) {
+			if !done[n] && (from == nil || n.currentLoad() > from.currentLoad()) {
 				from = n
 			}
 		}
 		if from == nil {
 			break
 		}
-		if done[from] = !b.relieve(from); !done[from] {
-			done = map[*Node]bool{} // there may be new ways
+		if done[from] = !b.unload(from); !done[from] {
+			done = map[*Node]bool{} // new moves may be possible now
 		}
 	}
 	for _, s := range b.steps {
 		moves = append(moves, Move{s.vm.Name, s.from.Name, s.to.Name})
 	}
 	if len(moves) == 0 {
-		why = b.why()
+		why = b.whyNoMoves()
 	}
 	return moves, why
 }
 
-// balance is a proposal in the making.
+// balance is the working state of Balance.
 type balance struct {
 	nodes []*Node
-	at    map[*Node][]*VM // those that may still move
+	at    map[*Node][]*VM // the VMs that may still move
 	steps []step
 }
 
@@ -87,20 +85,20 @@ func (b *balance) undo() {
 	b.at[s.from] = append(b.at[s.from], s.vm)
 }
 
-// part moves a VM away from others from which it shall be apart, if one can.
-func (b *balance) part() bool {
+// separate moves one VM away from others of its anti-affinity group, if it can.
+func (b *balance) separate() bool {
 	highest := uint64(0)
 	for _, n := range b.nodes {
-		highest = max(highest, n.full())
+		highest = max(highest, n.currentLoad())
 	}
 	var best *step
 	for _, from := range b.nodes {
 		for _, v := range b.at[from] {
 			for _, to := range b.nodes {
-				if v.Apart == "" || to.Apart[v.Apart]+1 >= from.Apart[v.Apart] || !to.fits(v) || to.load(v) > highest {
+				if v.Apart == "" || to.AntiAffinity[v.Apart]+1 >= from.AntiAffinity[v.Apart] || !to.fits(v) || to.loadWith(v) > highest {
 					continue
 				}
-				if best == nil || v.easier(best.vm) || v == best.vm && to.better(best.to, v) {
+				if best == nil || v.movesBefore(best.vm) || v == best.vm && to.better(best.to, v) {
 					best = &step{v, from, to}
 				}
 			}
@@ -112,24 +110,23 @@ func (b *balance) part() bool {
 	return best != nil
 }
 
-// easier compares VMs of which one has to move: that with a low priority, and then the
-// smaller one.
-func (v *VM) easier(w *VM) bool {
+// movesBefore orders the candidates for a move: lower priority first, then less memory.
+func (v *VM) movesBefore(w *VM) bool {
 	return cmp.Or(cmp.Compare(v.Priority, w.Priority), cmp.Compare(v.Memory, w.Memory), cmp.Compare(v.Name, w.Name)) < 0
 }
 
-// relieve moves VMs away from a node, if that makes things clearly better.
-func (b *balance) relieve(from *Node) bool {
-	before, highest, count := from.full(), uint64(0), len(b.steps)
+// unload moves VMs off a node, if that gains at least minGain.
+func (b *balance) unload(from *Node) bool {
+	before, highest, count := from.currentLoad(), uint64(0), len(b.steps)
 	for {
-		s, load := b.away(from)
+		s, load := b.bestMove(from)
 		if s == nil {
 			break
 		}
 		b.do(*s)
 		highest = max(highest, load)
 	}
-	if len(b.steps) > count && max(highest, from.full())+clear <= before {
+	if len(b.steps) > count && max(highest, from.currentLoad())+minGain <= before {
 		return true
 	}
 	for len(b.steps) > count {
@@ -138,23 +135,23 @@ func (b *balance) relieve(from *Node) bool {
 	return false
 }
 
-// away is the best next step from a node that has clearly more load than the other one. It
-// also gives the load that this one has then.
-func (b *balance) away(from *Node) (best *step, load uint64) {
+// bestMove returns the best next move from a node to one with clearly less load, and the destination's
+// load after it.
+func (b *balance) bestMove(from *Node) (best *step, load uint64) {
 	least := uint64(math.MaxUint64)
 	for _, v := range b.at[from] {
 		for _, to := range b.nodes {
-			if to == from || !to.fits(v) || v.Apart != "" && to.Apart[v.Apart]+1 > from.Apart[v.Apart] || to.full()+alike > from.full() {
+			if to == from || !to.fits(v) || v.Apart != "" && to.AntiAffinity[v.Apart]+1 > from.AntiAffinity[v.Apart] || to.currentLoad()+loadTolerance > from.currentLoad() {
 				continue
 			}
-			there := to.load(v)
-			after := max(there, from.without(v))
-			if after >= from.full() {
+			there := to.loadWith(v)
+			after := max(there, from.loadWithout(v))
+			if after >= from.currentLoad() {
 				continue
 			}
-			// Between much the same results the VM decides.
-			after /= alike
-			if best == nil || after < least || after == least && (v.easier(best.vm) || v == best.vm && to.better(best.to, v)) {
+			// Between nearly equal results, movesBefore decides.
+			after /= loadTolerance
+			if best == nil || after < least || after == least && (v.movesBefore(best.vm) || v == best.vm && to.better(best.to, v)) {
 				best, least, load = &step{v, from, to}, after, there
 			}
 		}
@@ -162,22 +159,22 @@ func (b *balance) away(from *Node) (best *step, load uint64) {
 	return best, load
 }
 
-// why says what keeps the node with the highest load from getting less.
-func (b *balance) why() string {
+// whyNoMoves explains why the busiest node cannot be unloaded.
+func (b *balance) whyNoMoves() string {
 	if len(b.nodes) < 2 {
 		return "fewer than two nodes answer and take VMs"
 	}
 	most, least := b.nodes[0], b.nodes[0]
 	for _, n := range b.nodes {
-		if n.full() > most.full() {
+		if n.currentLoad() > most.currentLoad() {
 			most = n
 		}
-		if n.full() < least.full() {
+		if n.currentLoad() < least.currentLoad() {
 			least = n
 		}
 	}
-	percent := func(n *Node) uint64 { return (n.full() + 5) / 10 }
-	if most.full() < least.full()+clear {
+	percent := func(n *Node) uint64 { return (n.currentLoad() + 5) / 10 }
+	if most.currentLoad() < least.currentLoad()+minGain {
 		return fmt.Sprintf("the nodes have much the same load: %d%% to %d%%", percent(least), percent(most))
 	}
 	what := fmt.Sprintf("%s has the highest load, %d%%, and ", most.Name, percent(most))
@@ -196,10 +193,10 @@ func (b *balance) why() string {
 	return what + "wherever its VMs went, it would be hardly better there"
 }
 
-// Clone gives a copy that others can change.
+// Clone returns a deep copy.
 func (n *Node) Clone() *Node {
 	c := *n
-	c.Apart = maps.Clone(n.Apart)
+	c.AntiAffinity = maps.Clone(n.AntiAffinity)
 	return &c
 }
 
@@ -208,14 +205,14 @@ func (n *Node) Remove(v *VM) {
 	n.UsedMemory -= v.Memory
 	n.UsedCPUs -= v.CPUs
 	if v.Apart != "" {
-		n.Apart[v.Apart]--
+		n.AntiAffinity[v.Apart]--
 	}
 }
 
-// full is the load as it is.
-func (n *Node) full() uint64 { return n.load(&VM{}) }
+// currentLoad returns the load with the VMs that the node has now.
+func (n *Node) currentLoad() uint64 { return n.loadWith(&VM{}) }
 
-// without is the load that the node has when a VM has gone.
-func (n *Node) without(v *VM) uint64 {
-	return max(share(n.UsedMemory-v.Memory, n.Memory), share(uint64(n.UsedCPUs-v.CPUs), uint64(n.CPUs)))
+// loadWithout returns the load that the node would have without a VM.
+func (n *Node) loadWithout(v *VM) uint64 {
+	return max(permille(n.UsedMemory-v.Memory, n.Memory), permille(uint64(n.UsedCPUs-v.CPUs), uint64(n.CPUs)))
 }

@@ -66,7 +66,7 @@ func TestBalance(t *testing.T) {
 // crowd counts the pairs of VMs on one node that shall be apart.
 func crowd(nodes []*Node) (pairs int) {
 	for _, n := range nodes {
-		for _, k := range n.Apart {
+		for _, k := range n.AntiAffinity {
 			pairs += k * (k - 1) / 2
 		}
 	}
@@ -74,7 +74,7 @@ func crowd(nodes []*Node) (pairs int) {
 }
 
 func highest(nodes []*Node) uint64 {
-	return slices.MaxFunc(nodes, func(a, b *Node) int { return int(a.full()) - int(b.full()) }).full()
+	return slices.MaxFunc(nodes, func(a, b *Node) int { return int(a.currentLoad()) - int(b.currentLoad()) }).currentLoad()
 }
 
 // TestBalanceMakesNothingWorse carries out proposals, move by move, until there are none.
@@ -143,8 +143,8 @@ func TestBalanceMakesNothingWorse(t *testing.T) {
 			}
 			after := now()
 			for i, n := range after {
-				if n.full() != planned[i].full() {
-					t.Fatalf("%s has the load %d, and %d was said", n.Name, n.full(), planned[i].full())
+				if n.currentLoad() != planned[i].currentLoad() {
+					t.Fatalf("%s has the load %d, and %d was said", n.Name, n.currentLoad(), planned[i].currentLoad())
 				}
 			}
 			if crowd(after) == crowd(before) && !clearly(before, after) {
@@ -159,11 +159,11 @@ func clearly(before, after []*Node) bool {
 	for i, n := range before {
 		rise := uint64(0)
 		for k, m := range after {
-			if m.full() > before[k].full() {
-				rise = max(rise, m.full())
+			if m.currentLoad() > before[k].currentLoad() {
+				rise = max(rise, m.currentLoad())
 			}
 		}
-		if max(after[i].full(), rise)+clear <= n.full() {
+		if max(after[i].currentLoad(), rise)+minGain <= n.currentLoad() {
 			return true
 		}
 	}

@@ -1,4 +1,5 @@
-// Package place chooses nodes for VMs by what would be free after the move.
+// Package place chooses nodes for VMs, at start, in a failover and for load balancing, by the load
+// that each node would have afterwards.
 //
 // Imports allowed: the standard library.
 package place

@@ -7,27 +7,27 @@ import (
 
 // Node is a node that takes VMs.
 type Node struct {
-	Name       string
-	Memory     uint64 // for guests, in bytes
-	CPUs       int
-	UsedMemory uint64
-	UsedCPUs   int
-	Apart      map[string]int // how many VMs it has with each word of VM.Apart
+	Name         string
+	Memory       uint64 // for guests, in bytes
+	CPUs         int
+	UsedMemory   uint64
+	UsedCPUs     int
+	AntiAffinity map[string]int // the number of its VMs in each anti-affinity group
 }
 
-// VM is one that needs a node.
+// VM is a VM to be placed.
 type VM struct {
 	Name     string
 	Memory   uint64
 	CPUs     int
 	Priority int
 	Apart    string
-	Nodes    []string // that it may have; none: all
-	Last     string   // where it was; counts only between equals
-	// Refused are nodes that could not have it. They get it if no other one has room.
+	Nodes    []string // the allowed nodes; empty: all
+	Last     string   // its last node; only breaks ties
+	// Refused are the nodes that refused the VM. They are chosen only if it fits nowhere else.
 	Refused map[string]string
-	// Turns orders those nodes by their last refusal. The earliest is tried first.
-	Turns map[string]int
+	// RefusalOrder orders those nodes by their last refusal. The earliest is tried first.
+	RefusalOrder map[string]int
 }
 
 // Add puts a VM on a node.
@@ -35,16 +35,16 @@ func (n *Node) Add(v *VM) {
 	n.UsedMemory += v.Memory
 	n.UsedCPUs += v.CPUs
 	if v.Apart != "" {
-		if n.Apart == nil {
-			n.Apart = map[string]int{}
+		if n.AntiAffinity == nil {
+			n.AntiAffinity = map[string]int{}
 		}
-		n.Apart[v.Apart]++
+		n.AntiAffinity[v.Apart]++
 	}
 }
 
-// Choose gives each VM a node, VMs with a high priority and big ones first, and notes it
-// in nodes. A VM for which there is no memory anywhere is left out. Processors are
-// shared, so they only weigh.
+// Choose picks a node for each VM, by descending priority and then size, and updates nodes. A VM
+// whose memory fits nowhere is left out. CPUs can be overcommitted, so they only affect the
+// ranking.
 func Choose(nodes []*Node, vms []*VM) map[string]string {
 	vms = slices.Clone(vms)
 	slices.SortFunc(vms, func(a, b *VM) int {
@@ -71,17 +71,17 @@ func (n *Node) fits(v *VM) bool {
 		(len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name))
 }
 
-// better compares two nodes that both have the memory.
+// better ranks two nodes on which the VM fits.
 func (n *Node) better(m *Node, v *VM) bool {
 	if a, b := v.Refused[n.Name] != "", v.Refused[m.Name] != ""; a != b {
 		return b
-	} else if a && v.Turns[n.Name] != v.Turns[m.Name] {
-		return v.Turns[n.Name] < v.Turns[m.Name]
+	} else if a && v.RefusalOrder[n.Name] != v.RefusalOrder[m.Name] {
+		return v.RefusalOrder[n.Name] < v.RefusalOrder[m.Name]
 	}
-	if v.Apart != "" && n.Apart[v.Apart] != m.Apart[v.Apart] {
-		return n.Apart[v.Apart] < m.Apart[v.Apart]
+	if v.Apart != "" && n.AntiAffinity[v.Apart] != m.AntiAffinity[v.Apart] {
+		return n.AntiAffinity[v.Apart] < m.AntiAffinity[v.Apart]
 	}
-	a, b := n.load(v), m.load(v)
+	a, b := n.loadWith(v), m.loadWith(v)
 	if a != b {
 		return a < b
 	}
@@ -91,12 +91,13 @@ func (n *Node) better(m *Node, v *VM) bool {
 	return n.Name < m.Name
 }
 
-// load is the share of what is scarcer on the node when it has the VM, in thousandths.
-func (n *Node) load(v *VM) uint64 {
-	memory := share(n.UsedMemory+v.Memory, n.Memory)
-	return max(memory, share(uint64(n.UsedCPUs+v.CPUs), uint64(n.CPUs)))
+// loadWith returns the utilization of memory or CPUs, whichever is higher, that the node would have
+// with a VM, in thousandths.
+func (n *Node) loadWith(v *VM) uint64 {
+	memory := permille(n.UsedMemory+v.Memory, n.Memory)
+	return max(memory, permille(uint64(n.UsedCPUs+v.CPUs), uint64(n.CPUs)))
 }
 
-func share(used, all uint64) uint64 {
+func permille(used, all uint64) uint64 {
 	return uint64(1000 * float64(used) / float64(max(all, 1)))
 }

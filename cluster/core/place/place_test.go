@@ -22,7 +22,7 @@ func TestChoose(t *testing.T) {
 	require.Equal(t, map[string]string{"x": "b"}, Choose(nodes(), []*VM{{Name: "x", Memory: g, Refused: map[string]string{"a": "no disk"}}}))
 	require.Equal(t, map[string]string{"x": "a"}, Choose(nodes(), []*VM{{Name: "x", Memory: 5 * g, Refused: map[string]string{"a": "no disk"}}}), "no other one has room")
 	all := map[string]string{"a": "no disk", "b": "no disk", "c": "no disk"}
-	require.Equal(t, map[string]string{"x": "c"}, Choose(nodes(), []*VM{{Name: "x", Memory: g, Refused: all, Turns: map[string]int{"a": 3, "b": 2, "c": 1}}}), "each is tried in turn")
+	require.Equal(t, map[string]string{"x": "c"}, Choose(nodes(), []*VM{{Name: "x", Memory: g, Refused: all, RefusalOrder: map[string]int{"a": 3, "b": 2, "c": 1}}}), "each is tried in turn")
 	same := []*Node{{Name: "a", Memory: g, CPUs: 1}, {Name: "b", Memory: g, CPUs: 1}}
 	require.Equal(t, map[string]string{"x": "b"}, Choose(same, []*VM{{Name: "x", Memory: 1, CPUs: 1, Last: "b"}}))
 }

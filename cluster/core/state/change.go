@@ -8,53 +8,53 @@ import (
 	"slices"
 )
 
-// Change is one entry of the log: exactly one of its parts is there. What users change
-// carries the version on which it is based.
+// Change is one log entry: exactly one of its operations is set. A user's change carries the
+// version on which it is based.
 type Change struct {
-	// Request is a number by which whoever asked knows it again; 0 if nobody waits.
+	// Request lets the proposer recognize the entry; 0 if no caller waits for it.
 	Request uint64 `json:"request,omitempty"`
 
-	Admit   *Member  `json:"admit,omitempty"` // a new member, which has not come yet
-	Dismiss *Dismiss `json:"dismiss,omitempty"`
-	Enter   *Enter   `json:"enter,omitempty"`
-	Away    *Away    `json:"away,omitempty"`
-	Locate  *Locate  `json:"locate,omitempty"`
-	Offer   *Offer   `json:"offer,omitempty"`
-	Lend    *Lend    `json:"lend,omitempty"`
-	Policy  *Policy  `json:"policy,omitempty"`
+	AddMember      *Member         `json:"admit,omitempty"` // a new member, which has not joined yet
+	RemoveMember   *RemoveMember   `json:"dismiss,omitempty"`
+	Register       *Register       `json:"enter,omitempty"`
+	SetMaintenance *SetMaintenance `json:"away,omitempty"`
+	SetEndpoints   *SetEndpoints   `json:"locate,omitempty"`
+	SetProcessor   *SetProcessor   `json:"offer,omitempty"`
+	SetAllocatable *SetAllocatable `json:"lend,omitempty"`
+	Policy         *Policy         `json:"policy,omitempty"`
 
-	Define *VM     `json:"define,omitempty"` // a VM, or its new definition
-	Delete *Delete `json:"delete,omitempty"`
-	Turn   *Turn   `json:"turn,omitempty"`
+	Define   *VM       `json:"define,omitempty"` // a VM, or its new definition
+	Delete   *Delete   `json:"delete,omitempty"`
+	SetPower *SetPower `json:"turn,omitempty"`
 
-	Assign *Assign `json:"assign,omitempty"`
-	Hand   *Hand   `json:"hand,omitempty"`
+	Assign   *Assign   `json:"assign,omitempty"`
+	Handover *Handover `json:"hand,omitempty"`
 }
 
-// Enter says that a member has started.
-type Enter struct {
+// Register records that a member has started.
+type Register struct {
 	Name   string `json:"name"`
-	ID     uint64 `json:"id"` // the one that it has, or the next one
+	ID     uint64 `json:"id"` // its current Raft ID, or the next free one
 	Boot   uint64 `json:"boot"`
 	Memory uint64 `json:"memory,omitempty"`
 	CPUs   int    `json:"cpus,omitempty"`
 }
 
-// Dismiss removes a member that has no VMs.
-type Dismiss struct {
+// RemoveMember removes a member that has no VMs.
+type RemoveMember struct {
 	Name    string `json:"name"`
 	Version uint64 `json:"version"`
 }
 
-// Away begins or ends the maintenance of a member.
-type Away struct {
-	Name    string `json:"name"`
-	Away    bool   `json:"away"`
-	Version uint64 `json:"version"`
+// SetMaintenance begins or ends the maintenance mode of a member.
+type SetMaintenance struct {
+	Name        string `json:"name"`
+	Maintenance bool   `json:"away"`
+	Version     uint64 `json:"version"`
 }
 
-// Locate says where a member is reached from now on.
-type Locate struct {
+// SetEndpoints changes the addresses of a member.
+type SetEndpoints struct {
 	Name string `json:"name"`
 	Place
 }
@@ -65,35 +65,36 @@ type Delete struct {
 	Version uint64 `json:"version"`
 }
 
-// Turn says whether a VM shall run.
-type Turn struct {
+// SetPower sets whether a VM should run.
+type SetPower struct {
 	VM      string `json:"vm"`
 	On      bool   `json:"on"`
 	Version uint64 `json:"version"`
 }
 
-// Assign gives VMs to nodes. Only the leader does it, after the lease of each VM's owner
-// has run out, and only in its own term: later there may be new leases.
+// Assign gives VMs new owners, as in a failover. Only the leader proposes it, after the lease of
+// each old owner has expired. It is valid only in the leader's own term: a later leader may have
+// granted new leases.
 type Assign struct {
 	Term  uint64 `json:"term"`
 	Moves []Move `json:"moves"`
 }
 
-// Move is a new owner for a VM that has the epoch.
+// Move names the new owner of a VM, provided that the VM is still in Epoch.
 type Move struct {
 	VM    string `json:"vm"`
 	Epoch uint64 `json:"epoch"`
 	To    string `json:"to,omitempty"`
 }
 
-// Hand is what the owner itself does with its VM, which stands still: it gives it to
-// another node, which is the commit of a migration, or keeps it, which makes a commit
-// void that is still on its way, or gives it back.
-type Hand struct {
+// Handover is proposed by the owner of a VM that is frozen or stopped. To another node, it commits a
+// live migration. To the owner itself, it voids a commit that is still in flight. To no node, it
+// releases the VM.
+type Handover struct {
 	Move
 	From string `json:"from"`
-	Off  bool   `json:"off,omitempty"` // the VM has turned itself off
-	Why  string `json:"why,omitempty"` // the node cannot have it, for this reason
+	Off  bool   `json:"off,omitempty"` // the guest has powered off
+	Why  string `json:"why,omitempty"` // why the node refuses the VM
 }
 
 // format begins each change and each state.
@@ -102,30 +103,30 @@ const format = 1
 var (
 	// ErrFormat says that a change or state is of another version of Ringo.
 	ErrFormat = errors.New("written by another version of Ringo")
-	// ErrStale says that a change was based on something that is no longer so.
+	// ErrStale says that a change is based on an outdated version, term or epoch.
 	ErrStale = errors.New("changed meanwhile")
 	// ErrNone says that there is no such member or VM.
 	ErrNone = errors.New("not in this cluster")
-	// ErrInUse says that something is still needed.
+	// ErrInUse says that a member, a VM or a setting is still needed.
 	ErrInUse = errors.New("still in use")
 	// ErrExists says that a name is taken.
 	ErrExists = errors.New("already in this cluster")
-	// ErrInvalid says that a change makes no sense.
+	// ErrInvalid says that a change is malformed.
 	ErrInvalid = errors.New("not a change")
 )
 
 func encode(v any) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // these types have nothing that JSON lacks
+		panic(err) // these types always marshal
 	}
 	return append([]byte{format}, data...)
 }
 
-// Encode gives the change as bytes for the log.
+// Encode returns the change as a log entry.
 func (c *Change) Encode() []byte { return encode(c) }
 
-// DecodeChange reads what Encode gave.
+// DecodeChange is the inverse of Change.Encode.
 func DecodeChange(data []byte) (*Change, error) {
 	if len(data) == 0 || data[0] != format {
 		return nil, fmt.Errorf("%w: a change", ErrFormat)
@@ -139,69 +140,69 @@ func DecodeChange(data []byte) (*Change, error) {
 
 var table = crc64.MakeTable(crc64.ECMA)
 
-// Note adds an entry of the log to the sum.
-func (s *State) Note(data []byte) { s.Sum = crc64.Update(s.Sum, table, data) }
+// AddToSum adds a log entry to Sum.
+func (s *State) AddToSum(data []byte) { s.Sum = crc64.Update(s.Sum, table, data) }
 
-// Apply carries out a change that the log has in the term. It gives the names of the VMs
-// that it concerned. After an error the state is as before.
+// Apply applies a change that was committed in the given term, and returns the names of the VMs
+// that it affects. After an error the state is unchanged.
 func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 	switch {
-	case c.Admit != nil:
-		return nil, s.admit(*c.Admit)
-	case c.Dismiss != nil:
-		return nil, s.dismiss(c.Dismiss)
-	case c.Enter != nil:
-		return s.enter(c.Enter)
-	case c.Away != nil:
-		return nil, s.away(c.Away)
-	case c.Locate != nil:
-		return nil, s.locate(c.Locate)
-	case c.Offer != nil:
-		return nil, s.offer(c.Offer)
-	case c.Lend != nil:
-		return nil, s.lend(c.Lend)
+	case c.AddMember != nil:
+		return nil, s.addMember(*c.AddMember)
+	case c.RemoveMember != nil:
+		return nil, s.removeMember(c.RemoveMember)
+	case c.Register != nil:
+		return s.register(c.Register)
+	case c.SetMaintenance != nil:
+		return nil, s.setMaintenance(c.SetMaintenance)
+	case c.SetEndpoints != nil:
+		return nil, s.setEndpoints(c.SetEndpoints)
+	case c.SetProcessor != nil:
+		return nil, s.setProcessor(c.SetProcessor)
+	case c.SetAllocatable != nil:
+		return nil, s.setAllocatable(c.SetAllocatable)
 	case c.Policy != nil:
-		return nil, s.policy(*c.Policy)
+		return nil, s.setPolicy(*c.Policy)
 	case c.Define != nil:
 		return []string{c.Define.Name}, s.define(*c.Define)
 	case c.Delete != nil:
 		return []string{c.Delete.VM}, s.delete(c.Delete)
-	case c.Turn != nil:
-		return []string{c.Turn.VM}, s.turn(c.Turn)
+	case c.SetPower != nil:
+		return []string{c.SetPower.VM}, s.setPower(c.SetPower)
 	case c.Assign != nil:
 		return s.assign(c.Assign, term)
-	case c.Hand != nil:
-		return []string{c.Hand.VM}, s.hand(c.Hand)
+	case c.Handover != nil:
+		return []string{c.Handover.VM}, s.handover(c.Handover)
 	}
 	return nil, ErrInvalid
 }
 
-// member finds a member that is as whoever asked for the change has seen it.
+// member finds a member and checks its version.
 func (s *State) member(name string, version uint64) (*Member, error) {
 	m := s.Members[name]
 	if m == nil {
 		return nil, fmt.Errorf("%w: node %q", ErrNone, name)
 	}
-	return m, based(fmt.Sprintf("node %q", name), version, m.Version)
+	return m, checkVersion(fmt.Sprintf("node %q", name), version, m.Version)
 }
 
-// vm is member for VMs.
+// vm finds a VM and checks its version.
 func (s *State) vm(name string, version uint64) (*VM, error) {
 	v := s.VMs[name]
 	if v == nil {
 		return nil, fmt.Errorf("%w: VM %q", ErrNone, name)
 	}
-	return v, based(fmt.Sprintf("VM %q", name), version, v.Version)
+	return v, checkVersion(fmt.Sprintf("VM %q", name), version, v.Version)
 }
 
-func based(what string, on, now uint64) error {
+func checkVersion(what string, on, now uint64) error {
 	if on != now {
 		return fmt.Errorf("%w: %s has version %d, not %d", ErrStale, what, now, on)
 	}
 	return nil
 }
 
-func (s *State) admit(m Member) error {
+func (s *State) addMember(m Member) error {
 	if m.Name == "" {
 		return fmt.Errorf("%w: a node without a name", ErrInvalid)
 	}
@@ -213,7 +214,7 @@ func (s *State) admit(m Member) error {
 	return nil
 }
 
-func (s *State) dismiss(d *Dismiss) error {
+func (s *State) removeMember(d *RemoveMember) error {
 	if _, err := s.member(d.Name, d.Version); err != nil {
 		return err
 	}
@@ -229,16 +230,16 @@ func (s *State) dismiss(d *Dismiss) error {
 	return nil
 }
 
-func (s *State) away(a *Away) error {
+func (s *State) setMaintenance(a *SetMaintenance) error {
 	m, err := s.member(a.Name, a.Version)
 	if err == nil {
-		m.Away = a.Away
+		m.Away = a.Maintenance
 		m.Version++
 	}
 	return err
 }
 
-func (s *State) locate(l *Locate) error {
+func (s *State) setEndpoints(l *SetEndpoints) error {
 	m := s.Members[l.Name]
 	if m == nil {
 		return fmt.Errorf("%w: node %q", ErrNone, l.Name)
@@ -247,8 +248,8 @@ func (s *State) locate(l *Locate) error {
 	return nil
 }
 
-func (s *State) policy(p Policy) error {
-	if err := based("the policy", p.Version, s.Policy.Version); err != nil {
+func (s *State) setPolicy(p Policy) error {
+	if err := checkVersion("the policy", p.Version, s.Policy.Version); err != nil {
 		return err
 	}
 	if s.Policy.TieBreak && !p.TieBreak {
@@ -259,9 +260,9 @@ func (s *State) policy(p Policy) error {
 	return nil
 }
 
-// enter notes a member's start. What it ran before is gone, so its VMs get new epochs:
-// changes that were asked for before no longer fit.
-func (s *State) enter(e *Enter) ([]string, error) {
+// register records a member's start. The VMs that it ran before are gone, so they get new epochs,
+// which makes earlier proposals stale.
+func (s *State) register(e *Register) ([]string, error) {
 	m := s.Members[e.Name]
 	switch {
 	case m == nil:
@@ -273,14 +274,14 @@ func (s *State) enter(e *Enter) ([]string, error) {
 	var owned []string
 	if m.Boot != e.Boot {
 		for name, v := range s.VMs {
-			v.refuse(e.Name, "") // it may be able to have it now
+			v.setRefusal(e.Name, "") // the node may be able to run it now
 			if v.Owner == e.Name {
 				owned = append(owned, name)
 			}
 		}
 		slices.Sort(owned)
 		for _, name := range owned {
-			s.own(s.VMs[name], e.Name)
+			s.setOwner(s.VMs[name], e.Name)
 		}
 	}
 	m.ID, m.Boot, m.Memory, m.CPUs = e.ID, e.Boot, e.Memory, e.CPUs
@@ -295,7 +296,7 @@ func (s *State) define(v VM) error {
 	if old == nil {
 		old = &VM{}
 	}
-	if err := based(fmt.Sprintf("VM %q", v.Name), v.Version, old.Version); err != nil {
+	if err := checkVersion(fmt.Sprintf("VM %q", v.Name), v.Version, old.Version); err != nil {
 		return err
 	}
 	v.Version++
@@ -319,7 +320,7 @@ func (s *State) delete(d *Delete) error {
 	return nil
 }
 
-func (s *State) turn(t *Turn) error {
+func (s *State) setPower(t *SetPower) error {
 	v, err := s.vm(t.VM, t.Version)
 	if err == nil {
 		v.On, v.Refused = t.On, nil
@@ -328,8 +329,8 @@ func (s *State) turn(t *Turn) error {
 	return err
 }
 
-// own is the only place where a VM changes its owner.
-func (s *State) own(v *VM, owner string) {
+// setOwner is the only place where a VM changes its owner.
+func (s *State) setOwner(v *VM, owner string) {
 	s.LastEpoch++
 	v.Owner, v.Previous, v.Epoch = owner, v.Epoch, s.LastEpoch
 }
@@ -343,13 +344,13 @@ func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
 		if v == nil || v.Epoch != m.Epoch || m.To != "" && s.Members[m.To] == nil {
 			continue
 		}
-		s.own(v, m.To)
+		s.setOwner(v, m.To)
 		names = append(names, m.VM)
 	}
 	return names, nil
 }
 
-func (s *State) hand(h *Hand) error {
+func (s *State) handover(h *Handover) error {
 	v := s.VMs[h.VM]
 	if v == nil {
 		return fmt.Errorf("%w: VM %q", ErrNone, h.VM)
@@ -360,9 +361,9 @@ func (s *State) hand(h *Hand) error {
 	if h.To != "" && s.Members[h.To] == nil {
 		return fmt.Errorf("%w: node %q", ErrNone, h.To)
 	}
-	s.own(v, h.To)
+	s.setOwner(v, h.To)
 	if h.Why != "" {
-		v.refuse(h.From, h.Why)
+		v.setRefusal(h.From, h.Why)
 	}
 	if h.Off {
 		v.On = false

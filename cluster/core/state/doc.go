@@ -1,12 +1,12 @@
-// Package state is what all nodes of a cluster agree on: its members, its VMs, and who
-// owns each VM in which epoch.
+// Package state is the replicated state of a cluster: its members, its HA VMs, and the owner and
+// epoch of each VM.
 //
-// It changes only by a Change from the log of the consensus, in the log's order, so
-// that it is the same on every node. A change says what it was based on, and is refused
-// if that is no longer so; a change that arrives twice or late does nothing.
+// It changes only by a Change from the Raft log, in log order, so it is the same on every node. A
+// change names the version that it is based on and is refused if that is stale; a duplicate or late
+// change has no effect.
 //
-// Each time a VM gets an owner it also gets an epoch, a number that was never given
-// before in this cluster. Disks are fenced by it.
+// Each time a VM gets an owner it also gets an epoch, a number never used before in this cluster.
+// The epoch is the key by which the VM's LUNs are fenced.
 //
 // Imports allowed: the standard library.
 package state

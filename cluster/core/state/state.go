@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// State is what the members agree on.
+// State is the replicated state of a cluster.
 type State struct {
-	// ID is a random number, by which a cluster knows its messages, and Name is for people.
+	// ID is random and identifies the cluster in messages. Name is for display.
 	ID   uint64 `json:"id,omitempty"`
 	Name string `json:"name,omitempty"`
 
@@ -17,70 +17,70 @@ type State struct {
 	VMs     map[string]*VM     `json:"vms"`
 	Policy  Policy             `json:"policy"`
 
-	LastID    uint64 `json:"lastID"`    // that was given to a member
-	LastEpoch uint64 `json:"lastEpoch"` // that was given to a VM
-	// Sum is over all changes until now: two nodes that have it differently at the same
-	// place of the log do not agree.
+	LastID    uint64 `json:"lastID"`    // the last Raft ID assigned
+	LastEpoch uint64 `json:"lastEpoch"` // the last epoch assigned
+	// Sum is a checksum of all changes so far. Two nodes with different sums at the same log index
+	// have diverged.
 	Sum uint64 `json:"sum"`
 }
 
-// Policy is how the cluster as a whole behaves.
+// Policy holds the cluster-wide settings.
 type Policy struct {
-	// TieBreak says that two voters share a disk with a record of who may act alone.
-	TieBreak bool   `json:"tieBreak,omitempty"`
-	Unit     string `json:"unit,omitempty"`    // that disk, by its name on the nodes
-	Version  uint64 `json:"version,omitempty"` // counts the changes by users
+	// TieBreak says that the two voters share a quorum disk.
+	TieBreak   bool   `json:"tieBreak,omitempty"`
+	QuorumDisk string `json:"unit,omitempty"`    // the name of its LUN
+	Version    uint64 `json:"version,omitempty"` // counts the changes by users
 }
 
 // Member is a node of the cluster, or a witness.
 type Member struct {
 	Name string `json:"name"`
-	// ID is its name in the consensus. One that has forgotten its log gets a new one,
-	// since it has also forgotten whom it voted for.
+	// ID is the Raft ID. A member that has lost its log gets a new one, since it has also forgotten
+	// its vote.
 	ID uint64 `json:"id,omitempty"`
-	// Boot is a random number of the start since which it runs. What ran before is gone.
+	// Boot is a random number that identifies the member's current start.
 	Boot    uint64 `json:"boot,omitempty"`
 	Witness bool   `json:"witness,omitempty"` // it votes, and runs no VMs
-	Away    bool   `json:"away,omitempty"`    // it gets no VMs, for maintenance
+	Away    bool   `json:"away,omitempty"`    // it gets no VMs
 	Memory  uint64 `json:"memory,omitempty"`  // bytes for guests
 	CPUs    int    `json:"cpus,omitempty"`
 	Version uint64 `json:"version,omitempty"` // counts the changes by users
-	// Processor is what guests that move can see on it; nil: it has not said so. Members of
-	// earlier versions do not, and forget what others say.
+	// Processor is the CPU model that it offers to migratable guests; nil if it has not reported
+	// one. Members of earlier versions report none, and drop the reports of others.
 	Processor *Processor `json:"processor,omitempty"`
 	Place
 }
 
-// Processor describes one as cpuid.Baseline does. The state does not look into it.
+// Processor mirrors cpuid.Baseline. It is opaque to this package.
 type Processor struct {
 	Vendor       string   `json:"vendor"`
 	PhysAddrBits uint8    `json:"physAddrBits"`
 	Features     []string `json:"features,omitempty"`
 }
 
-// Place is where a member is reached.
+// Place are the addresses of a member.
 type Place struct {
-	Addresses []string `json:"addresses,omitempty"` // by other members
-	API       []string `json:"api,omitempty"`       // by users
+	Addresses []string `json:"addresses,omitempty"` // for other members
+	API       []string `json:"api,omitempty"`       // for API clients
 }
 
-// VM is a VM of the cluster.
+// VM is an HA VM.
 type VM struct {
 	Name       string   `json:"name"`
-	Definition string   `json:"definition,omitempty"` // the state does not look into it
+	Definition string   `json:"definition,omitempty"` // opaque to this package
 	Version    uint64   `json:"version"`              // counts the changes by users
-	On         bool     `json:"on,omitempty"`         // whether it shall run
+	On         bool     `json:"on,omitempty"`         // whether it should run
 	Memory     uint64   `json:"memory,omitempty"`
 	CPUs       int      `json:"cpus,omitempty"`
 	Priority   int      `json:"priority,omitempty"` // higher ones are placed first
-	Apart      string   `json:"apart,omitempty"`    // VMs with the same word go to different nodes where possible
-	Nodes      []string `json:"nodes,omitempty"`    // that reach its disks; none: all do
+	Apart      string   `json:"apart,omitempty"`    // VMs of one anti-affinity group go to different nodes where possible
+	Nodes      []string `json:"nodes,omitempty"`    // the nodes that reach its disks; empty: all
 
-	// Refused are nodes that could not have it since it was changed or turned on, and why.
-	// The map is never changed, only replaced. Earlier versions do not know it.
+	// Refused maps the nodes that refused the VM since it was last changed or turned on to their
+	// reasons. The map is never modified, only replaced. Earlier versions lack it.
 	Refused map[string]string `json:"refused,omitempty"`
 
-	Owner string `json:"owner,omitempty"` // the only node that may run it; none: nobody may
+	Owner string `json:"owner,omitempty"` // the only node that may run it; empty: none may
 	Epoch uint64 `json:"epoch,omitempty"` // of the last change of the owner
 	// Previous is the epoch before that change. It is 0 in a snapshot from an earlier version.
 	Previous uint64 `json:"previous,omitempty"`
@@ -92,7 +92,7 @@ func New(first Member) *State {
 	return &State{Members: map[string]*Member{first.Name: &first}, VMs: map[string]*VM{}, LastID: 1}
 }
 
-// Decode reads what Encode gave.
+// Decode is the inverse of State.Encode.
 func Decode(data []byte) (*State, error) {
 	s := &State{}
 	if len(data) == 0 || data[0] != format {
@@ -110,10 +110,10 @@ func Decode(data []byte) (*State, error) {
 	return s, nil
 }
 
-// Encode gives the state as bytes, equal ones for equal states.
+// Encode serializes the state. Equal states give equal bytes.
 func (s *State) Encode() []byte { return encode(s) }
 
-// Member finds a member by its name in the consensus; nil if there is none.
+// Member finds a member by its Raft ID; nil if there is none.
 func (s *State) Member(id uint64) *Member {
 	for _, m := range s.Members {
 		if m.ID == id && id != 0 {
@@ -123,5 +123,5 @@ func (s *State) Member(id uint64) *Member {
 	return nil
 }
 
-// Names are those of all members, in order.
+// Names returns the sorted names of all members.
 func (s *State) Names() []string { return slices.Sorted(maps.Keys(s.Members)) }

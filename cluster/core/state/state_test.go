@@ -12,8 +12,8 @@ import (
 func cluster(t *testing.T) *State {
 	s := New(Member{Name: "a"})
 	for _, c := range []Change{
-		{Admit: &Member{Name: "b"}},
-		{Enter: &Enter{Name: "b", ID: 2, Boot: 7}},
+		{AddMember: &Member{Name: "b"}},
+		{Register: &Register{Name: "b", ID: 2, Boot: 7}},
 		{Define: &VM{Name: "web", On: true}},
 	} {
 		_, err := s.Apply(&c, 1)
@@ -38,7 +38,7 @@ func TestOwners(t *testing.T) {
 	require.Equal(t, "a", s.VMs["web"].Owner, "an old epoch moves nothing")
 
 	hand := func(from string, epoch uint64, to string) error {
-		return apply(Change{Hand: &Hand{Move: Move{"web", epoch, to}, From: from}}, 9)
+		return apply(Change{Handover: &Handover{Move: Move{"web", epoch, to}, From: from}}, 9)
 	}
 	require.ErrorIs(t, hand("b", 1, "b"), ErrStale, "not the owner")
 	require.ErrorIs(t, hand("a", 1, "c"), ErrNone)
@@ -46,13 +46,13 @@ func TestOwners(t *testing.T) {
 	require.ErrorIs(t, hand("a", 1, "b"), ErrStale, "a commit that was given up")
 	require.NoError(t, hand("a", 2, "b"))
 	require.ErrorIs(t, apply(Change{Delete: &Delete{"web", 1}}, 9), ErrInUse)
-	require.ErrorIs(t, apply(Change{Dismiss: &Dismiss{"b", 0}}, 9), ErrInUse)
+	require.ErrorIs(t, apply(Change{RemoveMember: &RemoveMember{"b", 0}}, 9), ErrInUse)
 
-	require.NoError(t, apply(Change{Enter: &Enter{Name: "b", ID: 2, Boot: 7}}, 9))
+	require.NoError(t, apply(Change{Register: &Register{Name: "b", ID: 2, Boot: 7}}, 9))
 	require.Equal(t, uint64(3), s.VMs["web"].Epoch, "the same start")
-	require.NoError(t, apply(Change{Enter: &Enter{Name: "b", ID: 2, Boot: 8}}, 9))
+	require.NoError(t, apply(Change{Register: &Register{Name: "b", ID: 2, Boot: 8}}, 9))
 	require.Equal(t, uint64(4), s.VMs["web"].Epoch, "another start: what ran is gone")
-	require.ErrorIs(t, apply(Change{Enter: &Enter{Name: "b", ID: 5, Boot: 9}}, 9), ErrStale)
+	require.ErrorIs(t, apply(Change{Register: &Register{Name: "b", ID: 5, Boot: 9}}, 9), ErrStale)
 }
 
 func TestUsers(t *testing.T) {
@@ -62,25 +62,25 @@ func TestUsers(t *testing.T) {
 		want   error
 	}{
 		{Change{}, ErrInvalid},
-		{Change{Admit: &Member{Name: "b"}}, ErrExists},
-		{Change{Admit: &Member{}}, ErrInvalid},
-		{Change{Away: &Away{"b", true, 0}}, nil},
-		{Change{Away: &Away{"b", true, 0}}, ErrStale},
-		{Change{Away: &Away{"c", true, 0}}, ErrNone},
-		{Change{Turn: &Turn{"web", false, 1}}, nil},
-		{Change{Turn: &Turn{"web", true, 1}}, ErrStale},
+		{Change{AddMember: &Member{Name: "b"}}, ErrExists},
+		{Change{AddMember: &Member{}}, ErrInvalid},
+		{Change{SetMaintenance: &SetMaintenance{"b", true, 0}}, nil},
+		{Change{SetMaintenance: &SetMaintenance{"b", true, 0}}, ErrStale},
+		{Change{SetMaintenance: &SetMaintenance{"c", true, 0}}, ErrNone},
+		{Change{SetPower: &SetPower{"web", false, 1}}, nil},
+		{Change{SetPower: &SetPower{"web", true, 1}}, ErrStale},
 		{Change{Define: &VM{Name: "web", Version: 1}}, ErrStale},
 		{Change{Define: &VM{Name: "web", Version: 2, Memory: 5}}, nil},
 		{Change{Define: &VM{Name: "web"}}, ErrStale},
 		{Change{Delete: &Delete{"web", 2}}, ErrStale},
 		{Change{Delete: &Delete{"web", 3}}, nil},
 		{Change{Delete: &Delete{"web", 3}}, ErrNone},
-		{Change{Dismiss: &Dismiss{"b", 1}}, nil},
-		{Change{Dismiss: &Dismiss{"a", 0}}, ErrInUse},
-		{Change{Offer: &Offer{Name: "a"}}, nil},
-		{Change{Offer: &Offer{Name: "b"}}, ErrNone},
-		{Change{Lend: &Lend{"a", 5}}, nil},
-		{Change{Lend: &Lend{"b", 5}}, ErrNone},
+		{Change{RemoveMember: &RemoveMember{"b", 1}}, nil},
+		{Change{RemoveMember: &RemoveMember{"a", 0}}, ErrInUse},
+		{Change{SetProcessor: &SetProcessor{Name: "a"}}, nil},
+		{Change{SetProcessor: &SetProcessor{Name: "b"}}, ErrNone},
+		{Change{SetAllocatable: &SetAllocatable{"a", 5}}, nil},
+		{Change{SetAllocatable: &SetAllocatable{"b", 5}}, ErrNone},
 		{Change{Policy: &Policy{TieBreak: true}}, nil},
 		{Change{Policy: &Policy{Version: 1}}, ErrInUse},
 	} {
@@ -104,14 +104,14 @@ func TestEpochs(t *testing.T) {
 		for range rapid.IntRange(1, 60).Draw(t, "changes") {
 			m := Move{name("vm"), small(), name("n")}
 			c := rapid.SampledFrom([]Change{
-				{Admit: &Member{Name: name("n")}},
-				{Enter: &Enter{Name: name("n"), ID: small(), Boot: small()}},
+				{AddMember: &Member{Name: name("n")}},
+				{Register: &Register{Name: name("n"), ID: small(), Boot: small()}},
 				{Define: &VM{Name: m.VM, Version: small(), On: true}},
 				{Delete: &Delete{m.VM, small()}},
-				{Turn: &Turn{m.VM, small() < 3, small()}},
+				{SetPower: &SetPower{m.VM, small() < 3, small()}},
 				{Assign: &Assign{Moves: []Move{m}}},
-				{Hand: &Hand{Move: m, From: name("n")}},
-				{Dismiss: &Dismiss{name("n"), small()}},
+				{Handover: &Handover{Move: m, From: name("n")}},
+				{RemoveMember: &RemoveMember{name("n"), small()}},
 			}).Draw(t, "change")
 			copied, err := Decode(s.Encode())
 			if err != nil {
@@ -150,7 +150,7 @@ func TestOtherVersions(t *testing.T) {
 // about all else.
 func TestEarlierVersions(t *testing.T) {
 	s, old := cluster(t), cluster(t)
-	text := (&Change{Offer: &Offer{Name: "b", Processor: Processor{Vendor: "AuthenticAMD", PhysAddrBits: 40, Features: []string{"sse"}}}}).Encode()
+	text := (&Change{SetProcessor: &SetProcessor{Name: "b", Processor: Processor{Vendor: "AuthenticAMD", PhysAddrBits: 40, Features: []string{"sse"}}}}).Encode()
 	unknown, err := DecodeChange(bytes.Replace(text, []byte(`"offer"`), []byte(`"later"`), 1)) // as they read it
 	require.NoError(t, err)
 	_, err = old.Apply(unknown, 1)
@@ -173,7 +173,7 @@ func TestRefused(t *testing.T) {
 	}
 	refuse := func(node string) {
 		apply(Change{Assign: &Assign{Term: 1, Moves: []Move{{"web", s.VMs["web"].Epoch, node}}}})
-		apply(Change{Hand: &Hand{Move: Move{VM: "web", Epoch: s.VMs["web"].Epoch}, From: node, Why: "no disk"}})
+		apply(Change{Handover: &Handover{Move: Move{VM: "web", Epoch: s.VMs["web"].Epoch}, From: node, Why: "no disk"}})
 		require.Empty(t, s.VMs["web"].Owner)
 		require.True(t, s.VMs["web"].On)
 	}
@@ -182,9 +182,9 @@ func TestRefused(t *testing.T) {
 	refuse("b")
 	require.Equal(t, map[string]string{"a": "no disk", "b": "no disk"}, s.VMs["web"].Refused)
 	require.Len(t, before, 1, "who has seen it keeps what he has seen")
-	apply(Change{Enter: &Enter{Name: "b", ID: 2, Boot: 8}})
+	apply(Change{Register: &Register{Name: "b", ID: 2, Boot: 8}})
 	require.Equal(t, map[string]string{"a": "no disk"}, s.VMs["web"].Refused)
-	apply(Change{Turn: &Turn{"web", true, 1}})
+	apply(Change{SetPower: &SetPower{"web", true, 1}})
 	require.Empty(t, s.VMs["web"].Refused)
 	refuse("a")
 	changed := *s.VMs["web"]

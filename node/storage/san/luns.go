@@ -169,7 +169,7 @@ func (m *Manager) connect(ctx context.Context, s *bundle.SAN, u *lun) (*iscsi.Di
 	}
 	for last := error(nil); ; {
 		d, err := iscsi.Open(ctx, c)
-		if err == nil || !iscsi.Passes(err) {
+		if err == nil || !iscsi.Transient(err) {
 			return d, err
 		}
 		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less

@@ -19,18 +19,18 @@ const (
 // conn is a session of one connection.
 type conn struct {
 	net.Conn
-	t      *Target
-	portal int
-	over   chan struct{}
-	in     pdu.Reader
-	dig    pdu.Digests
-	nexus  string // initiator with ISID, and group of portals
-	joined string // the same once it is logged in; the target's lock protects it
-	finds  bool   // a session to discover
+	t         *Target
+	portal    int
+	over      chan struct{}
+	in        pdu.Reader
+	dig       pdu.Digests
+	nexus     string // initiator with ISID, and group of portals
+	joined    string // the same once it is logged in; the target's lock protects it
+	discovery bool   // a discovery session
 
 	turn          chan struct{} // holds a token while the fields below are in use
 	statSN, cmdSN uint32
-	writes        map[uint32]*command // the task set: what waits for data or its time, or is lost
+	writes        map[uint32]*command // the task set: commands that wait for data or their time, or are lost
 	resets        int                 // of the unit, that the task set has seen
 }
 
@@ -73,7 +73,7 @@ func (c *conn) serve() {
 			c.stall()
 			return
 		}
-		if c.inTurn(func() { err = c.take(&h, data) }); err != nil {
+		if c.inTurn(func() { err = c.handlePDU(&h, data) }); err != nil {
 			return
 		}
 	}
@@ -90,7 +90,7 @@ func (c *conn) inTurn(f func()) {
 	f()
 }
 
-// fault asks for what to do wrong. A stall lasts until the connection is closed.
+// fault asks the test which fault to inject. A stall lasts until the connection is closed.
 func (c *conn) fault(h *pdu.Header) Fault {
 	f := None
 	if c.t.Misbehave != nil {
@@ -154,8 +154,8 @@ func (c *conn) send(h *pdu.Header, data []byte) error {
 	return err
 }
 
-// take acts on a PDU in the full feature phase.
-func (c *conn) take(h *pdu.Header, data []byte) error {
+// handlePDU acts on a PDU in the full feature phase.
+func (c *conn) handlePDU(h *pdu.Header, data []byte) error {
 	if h[0]&pdu.Immediate == 0 && h.Op() != pdu.DataOut {
 		if h.Word(pdu.AtCmdSN) != c.cmdSN {
 			return errEnd
@@ -175,9 +175,9 @@ func (c *conn) take(h *pdu.Header, data []byte) error {
 		_ = c.send(answer(pdu.LogoutResp, h), nil)
 		return errEnd
 	case pdu.TextReq:
-		return c.list(h)
+		return c.sendTargets(h)
 	case pdu.TaskReq:
-		return c.manage(h)
+		return c.manageTask(h)
 	case pdu.Command:
 		const writes = 0x20
 		w := &command{tag: tag, cdb: append([]byte(nil), h[32:]...), data: append([]byte(nil), data...)}
@@ -192,7 +192,7 @@ func (c *conn) take(h *pdu.Header, data []byte) error {
 			return c.respond(h, taskSetFull, nil)
 		}
 		c.writes[tag] = w
-		return c.goOn(h, w)
+		return c.advance(h, w)
 	case pdu.DataOut:
 		w := c.writes[tag]
 		if w == nil || w.want < 0 {
@@ -205,13 +205,13 @@ func (c *conn) take(h *pdu.Header, data []byte) error {
 		if h[1]&pdu.Final == 0 {
 			return nil
 		}
-		return c.goOn(h, w)
+		return c.advance(h, w)
 	}
 	return errEnd
 }
 
-// goOn asks for more data, or carries a command out.
-func (c *conn) goOn(h *pdu.Header, w *command) error {
+// advance asks for more data, or carries a command out.
+func (c *conn) advance(h *pdu.Header, w *command) error {
 	if rest := w.want - len(w.data); rest > 0 {
 		a := answer(pdu.R2T, h)
 		a.Set(pdu.AtTransfer, w.tag^0x5555)
@@ -245,8 +245,8 @@ func (c *conn) complete(h *pdu.Header, w *command) error {
 	if status != good {
 		return c.respond(h, status, sense)
 	}
-	if c.t.Lie != nil {
-		out = c.t.Lie(w.cdb, out)
+	if c.t.AlterData != nil {
+		out = c.t.AlterData(w.cdb, out)
 	}
 	if len(out) == 0 {
 		return c.respond(h, good, nil)
@@ -285,7 +285,7 @@ func (c *conn) respond(h *pdu.Header, status byte, sense []byte) error {
 	return c.send(a, append(binary.BigEndian.AppendUint16(nil, uint16(len(sense))), sense...))
 }
 
-// deliver sends what was read, and perhaps the status GOOD with the last of it.
+// deliver sends Data-In PDUs, and perhaps the status GOOD with the last one.
 func (c *conn) deliver(h *pdu.Header, out []byte, withStatus bool) error {
 	for at := 0; at < len(out); {
 		n := min(len(out)-at, 64<<10)
@@ -305,8 +305,8 @@ func (c *conn) deliver(h *pdu.Header, out []byte, withStatus bool) error {
 	return nil
 }
 
-// manage does what is asked about other tasks.
-func (c *conn) manage(h *pdu.Header) error {
+// manageTask handles a task management request.
+func (c *conn) manageTask(h *pdu.Header) error {
 	const abortTask, unitReset, notThere, unsupported = 1, 5, 1, 5
 	a := answer(pdu.TaskResp, h)
 	if h[1]&0x7f == unitReset {

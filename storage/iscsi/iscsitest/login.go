@@ -26,44 +26,44 @@ func (c *conn) login() error {
 		}
 		if keys.Get("InitiatorName") != "" {
 			c.cmdSN = h.Word(pdu.AtCmdSN)
-			c.finds = keys.Get("SessionType") == "Discovery"
+			c.discovery = keys.Get("SessionType") == "Discovery"
 			c.nexus = fmt.Sprintf("%s,%x,%d", keys.Get("InitiatorName"), h[8:14], c.port())
-			if !c.finds && keys.Get("TargetName") != c.t.Name {
+			if !c.discovery && keys.Get("TargetName") != c.t.Name {
 				return c.refuse(&h, 2, 3)
 			}
 			if c.t.Initiator != "" && keys.Get("InitiatorName") != c.t.Initiator {
 				return c.refuse(&h, 2, 2)
 			}
 		}
-		first := keys.Get("InitiatorName") != "" && !c.finds
+		first := keys.Get("InitiatorName") != "" && !c.discovery
 		stage := h[1] >> 2 & 3
-		var say pdu.Keys
+		var keysOut pdu.Keys
 		switch {
 		case stage == 1:
 			if !proved {
 				return c.refuse(&h, 2, 1)
 			}
-			say = c.agree(keys)
+			keysOut = c.negotiate(keys)
 		case keys.Get("AuthMethod") == "None" && !proved:
 			return c.refuse(&h, 2, 1)
 		case keys.Get("AuthMethod") == "CHAP" && proved:
-			say = pdu.Keys{{Name: "AuthMethod", Value: "None"}}
+			keysOut = pdu.Keys{{Name: "AuthMethod", Value: "None"}}
 		case keys.Get("AuthMethod") != "":
-			say = pdu.Keys{{Name: "AuthMethod", Value: keys.Get("AuthMethod")}}
+			keysOut = pdu.Keys{{Name: "AuthMethod", Value: keys.Get("AuthMethod")}}
 		case keys.Get("CHAP_A") != "":
-			say = pdu.Keys{{Name: "CHAP_A", Value: pdu.MD5}, {Name: "CHAP_I", Value: strconv.Itoa(int(id))}, {Name: "CHAP_C", Value: pdu.Binary(challenge)}}
+			keysOut = pdu.Keys{{Name: "CHAP_A", Value: pdu.MD5}, {Name: "CHAP_I", Value: strconv.Itoa(int(id))}, {Name: "CHAP_C", Value: pdu.Binary(challenge)}}
 		case keys.Get("CHAP_R") != "":
 			want, _ := pdu.Answer(pdu.MD5, id, c.t.Secret, challenge)
 			got, _ := pdu.ParseBinary(keys.Get("CHAP_R"))
 			if keys.Get("CHAP_N") != c.t.User || !bytes.Equal(got, want) {
 				return c.refuse(&h, 2, 1)
 			}
-			proved, say = true, c.prove(keys)
+			proved, keysOut = true, c.prove(keys)
 		}
 		if first {
-			say = append(say, pdu.Key{Name: "TargetPortalGroupTag", Value: strconv.Itoa(c.group())})
+			keysOut = append(keysOut, pdu.Key{Name: "TargetPortalGroupTag", Value: strconv.Itoa(c.group())})
 		}
-		if done, err := c.reply(&h, say); done || err != nil {
+		if done, err := c.reply(&h, keysOut); done || err != nil {
 			return err
 		}
 	}
@@ -96,8 +96,8 @@ func (c *conn) prove(keys pdu.Keys) pdu.Keys {
 	return pdu.Keys{{Name: "CHAP_N", Value: c.t.TargetUser}, {Name: "CHAP_R", Value: pdu.Binary(proof)}}
 }
 
-// agree answers an offer.
-func (c *conn) agree(keys pdu.Keys) (say pdu.Keys) {
+// negotiate answers an offer.
+func (c *conn) negotiate(keys pdu.Keys) (keysOut pdu.Keys) {
 	for _, k := range keys {
 		switch k.Name {
 		case "HeaderDigest", "DataDigest":
@@ -123,13 +123,13 @@ func (c *conn) agree(keys pdu.Keys) (say pdu.Keys) {
 				k.Value = "No"
 			}
 		}
-		say = append(say, k)
+		keysOut = append(keysOut, k)
 	}
-	return say
+	return keysOut
 }
 
 // reply sends keys, and goes to the next stage if the initiator wants to.
-func (c *conn) reply(to *pdu.Header, say pdu.Keys) (done bool, err error) {
+func (c *conn) reply(to *pdu.Header, keysOut pdu.Keys) (done bool, err error) {
 	a := answer(pdu.LoginResp, to)
 	a[1] = to[1]
 	copy(a[8:14], to[8:])
@@ -140,7 +140,7 @@ func (c *conn) reply(to *pdu.Header, say pdu.Keys) (done bool, err error) {
 		c.t.reinstate(c)
 	}
 	c.dig = pdu.Digests{}
-	err = c.send(a, say.Append(nil))
+	err = c.send(a, keysOut.Append(nil))
 	c.dig = dig
 	if done {
 		c.in.Digests = dig
@@ -155,15 +155,15 @@ func (c *conn) refuse(to *pdu.Header, class, detail byte) error {
 	return errEnd
 }
 
-// list tells of the target.
-func (c *conn) list(h *pdu.Header) error {
-	say := pdu.Keys{{Name: "TargetName", Value: c.t.Name}}
+// sendTargets answers SendTargets.
+func (c *conn) sendTargets(h *pdu.Header) error {
+	keysOut := pdu.Keys{{Name: "TargetName", Value: c.t.Name}}
 	c.t.mu.Lock()
-	for i, door := range c.t.doors {
-		say = append(say, pdu.Key{Name: "TargetAddress", Value: fmt.Sprintf("%s,%d", door.Addr(), i+1)})
+	for i, ln := range c.t.listeners {
+		keysOut = append(keysOut, pdu.Key{Name: "TargetAddress", Value: fmt.Sprintf("%s,%d", ln.Addr(), i+1)})
 	}
 	c.t.mu.Unlock()
 	a := answer(pdu.TextResp, h)
 	a.Set(pdu.AtTransfer, pdu.NoTag)
-	return c.send(a, say.Append(nil))
+	return c.send(a, keysOut.Append(nil))
 }

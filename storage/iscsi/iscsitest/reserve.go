@@ -14,7 +14,7 @@ type reservations struct {
 	attentions attentions
 }
 
-// allow tells whether a nexus may do a command. LIO lets anybody flush.
+// allow reports whether a nexus may run a command. LIO lets any nexus flush.
 func (r *reservations) allow(nexus string, op byte) bool {
 	switch op {
 	case 0x8a, 0x89, 0x93, 0x42:
@@ -23,8 +23,8 @@ func (r *reservations) allow(nexus string, op byte) bool {
 	return true
 }
 
-// tell lists the keys (0) or the reservation (1).
-func (r *reservations) tell(action byte) []byte {
+// report lists the keys (0) or the reservation (1).
+func (r *reservations) report(action byte) []byte {
 	b := binary.BigEndian.AppendUint32(nil, r.count)
 	b = append(b, 0, 0, 0, 0)
 	switch {
@@ -151,7 +151,7 @@ func (r *reservations) warnOthers(nexus string, code uint16) {
 	}
 }
 
-// powerCycle keeps only what was asked to persist.
+// powerCycle keeps the reservations only with APTPL.
 func (r *reservations) powerCycle() {
 	r.attentions.clear()
 	if r.count = 0; !r.aptpl {
@@ -161,7 +161,8 @@ func (r *reservations) powerCycle() {
 
 func (r *reservations) forget() { r.keys, r.holder, r.count, r.aptpl = nil, "", 0, false }
 
-// ForgetFences drops all registrations and the reservation, even with APTPL, and tells nobody.
+// ForgetFences drops all registrations and the reservation, even with APTPL, and raises no unit
+// attention.
 func (u *Unit) ForgetFences() {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -9,22 +9,22 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-// Fault is what a target does wrong with a PDU.
+// Fault is a fault to inject at a PDU.
 type Fault int
 
 const (
 	None    Fault = iota
 	Cut           // the connection ends in its place
 	Stall         // nothing is read or sent on this connection any more
-	Corrupt       // a bit of what is sent is another one than the digest is for
-	Lose          // it has never been there
-	Late          // as Stall, but the command is carried out when Catch is called
+	Corrupt       // a bit is flipped after the digest was computed
+	Lose          // the PDU is dropped
+	Late          // as Stall, but the command is carried out by ExecuteLate
 )
 
-// Target has one unit, 1. What is exported is set before Listen.
+// Target has one LUN, 1. Exported fields are set before Listen.
 type Target struct {
 	Name                     string
-	User, Secret             string // of initiators; "": anybody may come
+	User, Secret             string // of initiators; "": no authentication
 	TargetUser, TargetSecret string // its own
 	WithoutDigests           bool
 	Groups                   bool   // each portal is a group of its own
@@ -55,24 +55,24 @@ type Target struct {
 	// Misbehave is asked about each PDU that comes or goes; it may be nil.
 	Misbehave func(h *pdu.Header) Fault
 
-	// MisbehaveAt is Misbehave for those who need to know the portal; it may be nil.
+	// MisbehaveAt is Misbehave with the portal's number; it may be nil.
 	MisbehaveAt func(portal int, h *pdu.Header) Fault
 	// Override may give a command another status; it may be nil, and so may its result.
 	Override func(portal int, cdb []byte) *Status
 
-	// Lie may change what a command gives; it may be nil.
-	Lie func(cdb, out []byte) []byte
+	// AlterData may change the data that a command returns; it may be nil.
+	AlterData func(cdb, out []byte) []byte
 
-	mu      sync.Mutex
-	doors   []net.Listener
-	conns   map[*conn]bool
-	nexuses map[string]int // that have logged in, and by which portal last
-	ended   sync.WaitGroup
-	closed  bool
-	late    []late
-	logins  int
-	resets  int
-	states  []byte // of the portals' groups, if the target has such
+	mu        sync.Mutex
+	listeners []net.Listener
+	conns     map[*conn]bool
+	nexuses   map[string]int // that have logged in, and by which portal last
+	ended     sync.WaitGroup
+	closed    bool
+	late      []late
+	logins    int
+	resets    int
+	states    []byte // of the portals' groups, if the target has such
 }
 
 // Status is how a command ends.
@@ -90,9 +90,9 @@ type late struct {
 	w *command
 }
 
-// Catch carries out what is late, and tells how many commands that were. Those of
-// sessions that the target has ended are none of them.
-func (t *Target) Catch() int {
+// ExecuteLate carries out the late commands, and returns their number. Commands of sessions that the
+// target has ended are not among them.
+func (t *Target) ExecuteLate() int {
 	t.mu.Lock()
 	all := t.late
 	t.late = nil
@@ -103,7 +103,7 @@ func (t *Target) Catch() int {
 	return len(all)
 }
 
-// forget drops the late commands of those who are meant.
+// forget drops the late commands of the selected connections.
 func (t *Target) forget(whose func(*conn) bool) {
 	t.late = slices.DeleteFunc(t.late, func(l late) bool { return whose(l.c) })
 }
@@ -134,38 +134,38 @@ func (t *Target) state(portal int) (state byte, ok bool) {
 
 // Listen opens another portal on loopback and gives its address.
 func (t *Target) Listen() (string, error) {
-	door, err := net.Listen("tcp", "127.0.0.1:0")
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}
-	t.Attend(door)
-	return door.Addr().String(), nil
+	t.Serve(ln)
+	return ln.Addr().String(), nil
 }
 
-// Attend makes a portal of a listener, which the target closes.
-func (t *Target) Attend(door net.Listener) {
+// Serve makes a portal of a listener, which the target closes.
+func (t *Target) Serve(ln net.Listener) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.conns == nil {
 		t.conns, t.nexuses = map[*conn]bool{}, map[string]int{}
 	}
-	t.doors = append(t.doors, nil)
-	t.accept(len(t.doors)-1, door)
+	t.listeners = append(t.listeners, nil)
+	t.accept(len(t.listeners)-1, ln)
 }
 
 // Reopen gives a portal that was shut a new listener.
-func (t *Target) Reopen(portal int, door net.Listener) {
+func (t *Target) Reopen(portal int, ln net.Listener) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.accept(portal, door)
+	t.accept(portal, ln)
 }
 
 // accept serves a portal's connections. The target is locked.
-func (t *Target) accept(number int, door net.Listener) {
-	t.doors[number] = door
+func (t *Target) accept(number int, ln net.Listener) {
+	t.listeners[number] = ln
 	t.ended.Go(func() {
 		for {
-			c, err := door.Accept()
+			c, err := ln.Accept()
 			if err != nil {
 				return
 			}
@@ -197,7 +197,7 @@ func (t *Target) admit(c net.Conn, portal int) {
 func (t *Target) Shut(portal int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	_ = t.doors[portal].Close()
+	_ = t.listeners[portal].Close()
 	t.drop(func(c *conn) bool { return c.portal == portal })
 }
 
@@ -269,8 +269,8 @@ func (t *Target) Sessions() int {
 func (t *Target) Close() {
 	t.mu.Lock()
 	t.closed = true
-	for _, door := range t.doors {
-		_ = door.Close()
+	for _, ln := range t.listeners {
+		_ = ln.Close()
 	}
 	t.drop(func(*conn) bool { return true })
 	t.mu.Unlock()

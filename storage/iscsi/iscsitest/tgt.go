@@ -41,7 +41,7 @@ func tgtFolder(build string) (bin string, env []string, err error) {
 	return root + "/usr/sbin", append(os.Environ(), "LD_LIBRARY_PATH="+root+"/usr/lib/x86_64-linux-gnu:"+root+"/lib/x86_64-linux-gnu"), nil
 }
 
-// StartTgt serves a thin unit 1 of so many bytes, with digests, to anybody.
+// StartTgt serves a thin LUN 1 of size bytes, with digests, to any initiator.
 func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	bin, env, err := tgtFolder(build)
 	if err != nil {

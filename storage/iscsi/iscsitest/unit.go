@@ -126,7 +126,7 @@ func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 	case 0xa3:
 		return c.t.groups(), good, nil
 	case 0x5e:
-		return u.reserved.tell(w.cdb[1]), good, nil
+		return u.reserved.report(w.cdb[1]), good, nil
 	case 0x5f:
 		return c.reserveOut(w)
 	case 0x89:
@@ -248,7 +248,7 @@ func (t *Target) groups() []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b := make([]byte, 4)
-	for i := range t.doors {
+	for i := range t.listeners {
 		state := byte(0)
 		if i < len(t.states) {
 			state = t.states[i]
@@ -259,7 +259,7 @@ func (t *Target) groups() []byte {
 	return b
 }
 
-// fill makes what was given back read as anything.
+// fill fills unmapped sectors with garbage.
 func (u *Unit) fill(at uint64, n uint32, with byte) ([]byte, byte, []byte) {
 	if all := uint64(len(u.data) / u.Sector); at > all || uint64(n) > all-at || n > 100 {
 		return nil, check, sense(5, 0x2100)

@@ -15,7 +15,7 @@ const (
 	SHA256 = "7"
 )
 
-// Answer is what proves that somebody knows the secret, without telling it.
+// Answer computes the CHAP response to a challenge.
 func Answer(algorithm string, id byte, secret string, challenge []byte) ([]byte, error) {
 	text := append(append([]byte{id}, secret...), challenge...)
 	switch algorithm {

@@ -1,5 +1,5 @@
-// Package pdu has what both ends of an iSCSI connection speak: PDUs with their
-// digests, keys with values, and the answers of CHAP.
+// Package pdu has the wire format that both ends of an iSCSI connection use: PDUs with their
+// digests, key-value text, and CHAP responses.
 //
 // Sources: RFC 7143 (iSCSI), RFC 1994 (CHAP).
 //

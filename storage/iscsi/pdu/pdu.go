@@ -31,7 +31,7 @@ const (
 	Reject     Op = 0x3f
 )
 
-// Immediate is the bit beside the opcode: the command does not wait for its turn.
+// Immediate is the bit beside the opcode for immediate delivery.
 const Immediate = 0x40
 
 // Final is the bit in the second byte of all kinds: nothing of this sequence follows.
@@ -40,7 +40,7 @@ const Final = 0x80
 // NoTag stands where a PDU names no task.
 const NoTag = 0xffffffff
 
-// Where fields lie that most kinds have. Each kind has more of its own.
+// Offsets of the fields that most PDUs have. Each kind has more of its own.
 const (
 	AtLUN       = 8
 	AtTask      = 16
@@ -55,7 +55,7 @@ const (
 	AtLength    = 44 // R2T: wanted; responses: residual
 )
 
-// HeaderSize is that of a header without what may follow it.
+// HeaderSize is the size of the basic header segment.
 const HeaderSize = 48
 
 // Header is the basic header segment.
@@ -70,7 +70,7 @@ func (h *Header) Word(at int) uint32 { return binary.BigEndian.Uint32(h[at:]) }
 // Set writes a field of four bytes.
 func (h *Header) Set(at int, v uint32) { binary.BigEndian.PutUint32(h[at:], v) }
 
-// Length is that of the data segment, without what pads it.
+// Length returns the length of the data segment, without padding.
 func (h *Header) Length() int { return int(h[5])<<16 | int(h[6])<<8 | int(h[7]) }
 
 // MaxLength is the longest data segment that a header can tell.
@@ -84,8 +84,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Digests says which parts of PDUs carry a CRC-32C.
 type Digests struct{ Header, Data bool }
 
-// Begin adds a PDU to out, but for its data. It gives the room for these, n bytes,
-// which End must follow when it is filled.
+// Begin appends a PDU's header to out, and returns room for n bytes of data. End must follow when
+// that is filled.
 func (d Digests) Begin(out []byte, h *Header, n int) (all, room []byte) {
 	h[4], h[5], h[6], h[7] = 0, byte(n>>16), byte(n>>8), byte(n)
 	out = append(out, h[:]...)
@@ -103,7 +103,7 @@ func (d Digests) Begin(out []byte, h *Header, n int) (all, room []byte) {
 
 var blank [4096]byte
 
-// End adds what follows a PDU's data, of which there are n bytes.
+// End appends the digest of the last n bytes of data.
 func (d Digests) End(out []byte, n int) []byte {
 	if !d.Data || n == 0 {
 		return out
@@ -120,7 +120,7 @@ func (d Digests) Append(out []byte, h *Header, data []byte) []byte {
 
 func padded(n int) int { return (n + 3) &^ 3 }
 
-// Reader takes PDUs from a connection. What it gives is valid until the next Read.
+// Reader reads PDUs from a connection. The data is valid until the next Read.
 type Reader struct {
 	From    io.Reader
 	Digests Digests
@@ -190,7 +190,7 @@ func (r *Reader) check(want uint32) error {
 	return nil
 }
 
-// noEnd makes an end inside a PDU one that was not expected.
+// noEnd turns EOF inside a PDU into io.ErrUnexpectedEOF.
 func noEnd(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

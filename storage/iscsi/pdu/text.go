@@ -12,7 +12,7 @@ type Key struct{ Name, Value string }
 // Keys are in the order in which they were sent. A name may come more than once.
 type Keys []Key
 
-// maxKeys bounds what a stranger can have us keep.
+// maxKeys bounds the memory that an untrusted peer can take.
 const maxKeys = 4096
 
 // ParseKeys reads a data segment of keys.

@@ -1,4 +1,4 @@
-// Package mediumtest makes small disks to boot from, for tests of who changes them.
+// Package mediumtest makes small boot disks, for tests of the code that updates them.
 //
 // Imports allowed: none of the project.
 package mediumtest

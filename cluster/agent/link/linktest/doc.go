@@ -1,5 +1,5 @@
-// Package linktest has what tests need that connect nodes: keys of an installation, and
-// a network in memory.
+// Package linktest has fixtures for tests that connect nodes: the keys of an installation, and an
+// in-memory network.
 //
 // Imports allowed: cluster/agent/link.
 package linktest

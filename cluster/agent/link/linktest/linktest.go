@@ -77,7 +77,7 @@ func (i *Installation) Claims(t testing.TB, name, says string) link.Keys {
 // Network connects nodes in memory. The zero value has none.
 type Network struct{ nodes sync.Map }
 
-// Listen gives a node an address. The one that it had before leads nowhere.
+// Listen gives a node an address, replacing its earlier listener.
 func (n *Network) Listen(name string) *Listener {
 	l := &Listener{conns: make(chan net.Conn), gone: make(chan struct{})}
 	n.nodes.Store(name, l)
@@ -99,7 +99,7 @@ type Listener struct {
 	once  sync.Once
 }
 
-// Dial connects to whoever accepts.
+// Dial connects to the listener.
 func (l *Listener) Dial(ctx context.Context) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {

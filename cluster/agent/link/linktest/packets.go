@@ -26,7 +26,7 @@ type packet struct {
 	from net.Addr
 }
 
-// Listen gives a socket an address. The one that was there before hears nothing any more.
+// Listen binds a socket to an address, replacing the earlier socket.
 func (p *Packets) Listen(at *net.UDPAddr) *Socket {
 	s := &Socket{on: p, at: at, got: make(chan packet, 64), gone: make(chan struct{})}
 	p.mu.Lock()
@@ -38,7 +38,7 @@ func (p *Packets) Listen(at *net.UDPAddr) *Socket {
 	return s
 }
 
-// Cut has nothing reach or leave an address, or ends that.
+// Cut drops all packets to and from an address, or stops doing so.
 func (p *Packets) Cut(address string, cut bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,7 +55,7 @@ func (s *Socket) ReadFrom(b []byte) (int, net.Addr, error) {
 	}
 }
 
-// WriteTo sends a packet, which is lost if nobody has room for it.
+// WriteTo sends a packet, which is dropped if the receiver's queue is full.
 func (s *Socket) WriteTo(b []byte, to net.Addr) (int, error) {
 	s.on.mu.Lock()
 	defer s.on.mu.Unlock()

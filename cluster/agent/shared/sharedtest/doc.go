@@ -1,4 +1,4 @@
-// Package sharedtest is a disk in memory that several nodes reach, for tests.
+// Package sharedtest is an in-memory shared LUN for tests.
 //
 // Imports allowed: storage.
 package sharedtest

@@ -10,7 +10,7 @@ import (
 	"ringo/storage/ram"
 )
 
-// LUN is a unit of 4096 bytes. Content may be changed while nobody uses it.
+// LUN has 4096 bytes. Content may be changed while the LUN is not in use.
 type LUN struct {
 	*ram.Bytes
 	Content []byte
@@ -20,7 +20,7 @@ type LUN struct {
 	mu sync.Mutex
 }
 
-// New makes a unit of zeros.
+// New returns a zeroed LUN.
 func New() *LUN {
 	data := make([]byte, 4096)
 	return &LUN{Bytes: ram.NewBytes(data, false), Content: data}
@@ -54,7 +54,7 @@ func (l *LUN) CompareAndWrite(_ context.Context, at uint64, old, new []byte) err
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !bytes.Equal(l.Content[at:at+uint64(len(old))], old) {
-		return block.ErrDiffers
+		return block.ErrMiscompare
 	}
 	copy(l.Content[at:], new)
 	return nil

@@ -9,26 +9,26 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// assign gives nodes to VMs that shall run and have none, and to those of lost nodes.
-// All of them are one entry of the log.
-func (l *lead) assign(c *Core) {
+// assignVMs places the VMs that should run and have no owner, and fails over the VMs of lost nodes.
+// All assignments go into one log entry.
+func (l *leaderState) assignVMs(c *Core) {
 	if l.assigning {
 		return
 	}
-	var homeless []*state.VM
+	var unplaced []*state.VM
 	var moves []state.Move
 	for _, v := range c.state.VMs {
 		lost := v.Owner != "" && l.peers[v.Owner] != nil && l.peers[v.Owner].lost
 		switch {
 		case v.On && (v.Owner == "" || lost):
-			homeless = append(homeless, v)
+			unplaced = append(unplaced, v)
 		case lost:
 			moves = append(moves, state.Move{VM: v.Name, Epoch: v.Epoch})
 		}
 	}
-	slices.SortFunc(homeless, func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) })
-	if len(homeless) > 0 {
-		moves = append(moves, l.place(c, homeless)...)
+	slices.SortFunc(unplaced, func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) })
+	if len(unplaced) > 0 {
+		moves = append(moves, l.placeVMs(c, unplaced)...)
 	}
 	if len(moves) == 0 {
 		return
@@ -39,30 +39,30 @@ func (l *lead) assign(c *Core) {
 	}
 	l.assigning = true
 	for _, m := range moves {
-		l.losers[c.state.VMs[m.VM].Owner] = true
+		l.losingVMs[c.state.VMs[m.VM].Owner] = true
 	}
 }
 
-// place chooses nodes. A VM for which there is no room stays with its owner, which lets
-// it go on if it comes back.
-func (l *lead) place(c *Core, vms []*state.VM) []state.Move {
-	nodes, byName := l.nodes(c)
+// placeVMs chooses nodes for failover and for VMs that start. A VM that fits nowhere stays with its
+// owner, which resumes it if it comes back.
+func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
+	nodes, byName := l.schedulableNodes(c)
 	if len(nodes) == 0 {
 		return nil
 	}
 	for _, v := range c.state.VMs {
 		if n := byName[v.Owner]; n != nil {
-			n.Add(need(v))
+			n.Add(placementOf(v))
 		}
 	}
 	var needs []*place.VM
 	for _, v := range vms {
-		n := need(v)
+		n := placementOf(v)
 		if r := l.refusals[v.Name]; r != nil {
-			n.Turns = r.turns
+			n.RefusalOrder = r.order
 		}
-		if l.waits(c, v.Name) {
-			// Room on a node that could not have it is for others until then.
+		if l.inBackoff(c, v.Name) {
+			// During the backoff, the capacity of a node that refused the VM is left to other VMs.
 			n.Nodes = slices.DeleteFunc(slices.Sorted(maps.Keys(byName)), func(name string) bool {
 				return v.Refused[name] != "" || len(v.Nodes) > 0 && !slices.Contains(v.Nodes, name)
 			})
@@ -79,23 +79,23 @@ func (l *lead) place(c *Core, vms []*state.VM) []state.Move {
 		if ok {
 			moves = append(moves, state.Move{VM: v.Name, Epoch: v.Epoch, To: to})
 		}
-		if ok == l.noRoom[v.Name] {
-			if l.noRoom[v.Name] = !ok; !ok {
+		if ok == l.unschedulable[v.Name] {
+			if l.unschedulable[v.Name] = !ok; !ok {
 				why := Missing(c.state, v, func(name string) bool { return byName[name] != nil })
-				c.notice(Notice{Kind: NoRoom, VM: v.Name, Text: "has no node: " + cmp.Or(why, "others come first")})
+				c.notice(Notice{Kind: Unschedulable, VM: v.Name, Text: "has no node: " + cmp.Or(why, "others come first")})
 			}
 		}
 	}
 	return moves
 }
 
-// nodes are those that take VMs at this moment.
-func (l *lead) nodes(c *Core) ([]*place.Node, map[string]*place.Node) {
+// schedulableNodes returns the nodes that accept VMs now.
+func (l *leaderState) schedulableNodes(c *Core) ([]*place.Node, map[string]*place.Node) {
 	var nodes []*place.Node
 	byName := map[string]*place.Node{}
 	for _, name := range c.state.Names() {
 		m, p := c.state.Members[name], l.peer(name)
-		if m.Witness || m.Away || m.Boot == 0 || p.heard == 0 || p.suspect || p.entering || p.granted <= l.since {
+		if m.Witness || m.Away || m.Boot == 0 || p.lastHeard == 0 || p.suspect || p.registering || p.granted <= l.since {
 			continue
 		}
 		n := &place.Node{Name: name, Memory: m.Memory, CPUs: m.CPUs}
@@ -104,6 +104,6 @@ func (l *lead) nodes(c *Core) ([]*place.Node, map[string]*place.Node) {
 	return nodes, byName
 }
 
-func need(v *state.VM) *place.VM {
+func placementOf(v *state.VM) *place.VM {
 	return &place.VM{Name: v.Name, Memory: v.Memory, CPUs: v.CPUs, Priority: v.Priority, Apart: v.Apart, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
 }

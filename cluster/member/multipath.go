@@ -36,17 +36,17 @@ type pathWatch struct {
 type outage struct {
 	asked       time.Time
 	first, last time.Time // when members answered that they reach it
-	peer        string    // who answered last
+	peer        string    // the member that answered last
 	evicting    bool
 }
 
 // watchPaths looks at the LUNs every second.
-func (s *session) watchPaths(life context.Context) {
+func (s *session) watchPaths(sessionCtx context.Context) {
 	for {
 		select {
 		case <-time.After(time.Second):
 			s.checkPaths()
-		case <-life.Done():
+		case <-sessionCtx.Done():
 			return
 		}
 	}
@@ -58,7 +58,7 @@ func (s *session) checkPaths() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, lun := range luns {
-		if epoch, _ := s.host.term(lun.VM); epoch == 0 || lun.Usable > 0 {
+		if epoch, _ := s.host.lease(lun.VM); epoch == 0 || lun.Usable > 0 {
 			continue
 		}
 		o := w.down[lun.Name]
@@ -110,11 +110,11 @@ func (s *session) probe(lun, vm string) {
 	}
 }
 
-// probed takes another member's question or answer.
-func (s *session) probed(life context.Context, from string, p *core.Probe) {
+// handleProbe handles another member's probe, or its answer to one.
+func (s *session) handleProbe(sessionCtx context.Context, from string, p *core.Probe) {
 	if !p.Reached {
 		go func() {
-			ctx, cancel := context.WithTimeout(life, probeEvery)
+			ctx, cancel := context.WithTimeout(sessionCtx, probeEvery)
 			defer cancel()
 			if s.m.c.Node.SAN.Reaches(ctx, p.LUN) {
 				s.links.Send(&core.Message{To: from, Probe: &core.Probe{LUN: p.LUN, Reached: true}})

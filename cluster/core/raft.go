@@ -12,11 +12,11 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// voting is this node's part in the consensus.
-type voting struct {
+// raftState is this node's Raft instance.
+type raftState struct {
 	id, generation, skip uint64
 	node                 *raft.RawNode
-	log                  *log
+	log                  *raftStorage
 
 	state       *state.State
 	conf        *raftpb.ConfState
@@ -25,22 +25,22 @@ type voting struct {
 	compacted   uint64
 	applying    bool
 
-	waiting *raft.Ready // until the disk has written
-	wants   *Write      // what it waits for
-	began   Time        // when it began to wait
+	pendingReady *raft.Ready // waits for pendingWrite
+	pendingWrite *Write      // not yet durable
+	pendingSince Time        // when that write began
 
-	term      uint64
-	leader    uint64 // 0: none is known
-	lost      Time   // since when there is none
-	beats     Time   // the next one
-	campaign  Time   // when to ask for votes, unless a leader is heard
-	snapshots map[uint64]Time
+	term         uint64
+	leader       uint64 // 0: none is known
+	leaderLostAt Time   // when leader became 0
+	nextTick     Time   // by the core's clock
+	campaignAt   Time   // when to start an election, unless a leader is heard
+	snapshots    map[uint64]Time
 }
 
-// open begins to vote with what the disk had.
+// open starts Raft from the stored state.
 func (c *Core) open(s *Stored) {
 	c.id, c.generation, c.skip = s.ID, s.Generation, s.Skip
-	c.log = &log{raft.NewMemoryStorage(), c}
+	c.log = &raftStorage{raft.NewMemoryStorage(), c}
 	var applied uint64
 	if s.Snapshot != nil {
 		must(c.log.ApplySnapshot(s.Snapshot))
@@ -53,23 +53,23 @@ func (c *Core) open(s *Stored) {
 	}
 	c.compacted, c.snapshots = applied, map[uint64]Time{}
 	c.node = c.newNode(applied)
-	c.leader, c.lost, c.beats = 0, c.now, c.now
+	c.leader, c.leaderLostAt, c.nextTick = 0, c.now, c.now
 	if s.Snapshot != nil {
 		c.restore(s.Snapshot)
 	}
-	c.patient()
-	if c.alone() {
-		c.campaign = c.now
+	c.resetElectionTimer()
+	if c.soleVoter() {
+		c.campaignAt = c.now
 	}
 }
 
 func (c *Core) newNode(applied uint64) *raft.RawNode {
 	node, err := raft.NewRawNode(&raft.Config{
-		ID: c.id, Storage: c.log, Applied: applied, Logger: quiet{},
-		ElectionTick: patience, HeartbeatTick: 1,
+		ID: c.id, Storage: c.log, Applied: applied, Logger: panicLogger{},
+		ElectionTick: electionTicks, HeartbeatTick: 1,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 64,
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true,
-		// Only the leader may say that a lease has run out, so it makes its proposals itself.
+		// Only the leader may decide that a lease has expired, so proposals are never forwarded.
 		DisableProposalForwarding: true,
 	})
 	must(err)
@@ -82,45 +82,44 @@ func must(err error) {
 	}
 }
 
-// alone says whether no other node votes.
-func (c *Core) alone() bool {
+// soleVoter reports whether this node is the only voter.
+func (c *Core) soleVoter() bool {
 	return c.conf != nil && len(c.conf.GetVoters()) == 1 && c.conf.GetVoters()[0] == c.id && len(c.conf.GetVotersOutgoing()) == 0
 }
 
-// patient begins a new wait for the leader. Its length is random, so that two nodes do
-// not ask for votes at once again and again.
-func (c *Core) patient() {
-	c.campaign = c.now + patience*beat + Time(c.o.Rand.Int64N(int64(patience*beat)))
+// resetElectionTimer picks a random election timeout, so that two nodes do not split the vote again and again.
+func (c *Core) resetElectionTimer() {
+	c.campaignAt = c.now + electionTicks*tickInterval + Time(c.o.Rand.Int64N(int64(electionTicks*tickInterval)))
 }
 
-// beat is the clock of the consensus. Elections are begun here, and not by the library,
-// which takes random numbers that no seed repeats.
-func (c *Core) beat() {
-	if c.node == nil || c.now < c.beats {
+// tickRaft drives Raft's clock; a leader that has lost quorum steps down in it (CheckQuorum). Elections
+// are started here and not by the library, whose random numbers no seed repeats.
+func (c *Core) tickRaft() {
+	if c.node == nil || c.now < c.nextTick {
 		return
 	}
-	c.beats = c.now + beat - beat/10
+	c.nextTick = c.now + tickInterval - tickInterval/10
 	if c.leader == c.id {
 		c.node.Tick()
 	} else {
 		c.node.TickQuiesced()
-		if c.now >= c.campaign {
+		if c.now >= c.campaignAt {
 			if c.leader != 0 {
 				c.notice(Notice{Kind: Suspect, Node: c.Leader(), Text: "leads and is not heard"})
 			}
-			c.patient()
-			_ = c.node.Campaign() // it fails if this node may not vote
+			c.resetElectionTimer()
+			_ = c.node.Campaign() // fails on a learner
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.snapshots)) {
-		if c.now-c.snapshots[id] > 10*beat { // lost, or the node is busy with it: sent again either way
+		if c.now-c.snapshots[id] > 10*tickInterval { // lost, or the node is busy with it: sent again either way
 			delete(c.snapshots, id)
 			c.node.ReportSnapshot(id, raft.SnapshotFailure)
 		}
 	}
 }
 
-// step takes a message of the consensus.
+// step passes a message to Raft.
 func (c *Core) step(m *Message) {
 	r := m.Raft
 	c.names[r.GetFrom()] = m.From
@@ -130,29 +129,29 @@ func (c *Core) step(m *Message) {
 	switch r.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
 		if r.GetTerm() >= c.term {
-			c.patient()
+			c.resetElectionTimer()
 		}
 	case raftpb.MsgProp, raftpb.MsgReadIndex, raftpb.MsgReadIndexResp, raftpb.MsgTimeoutNow, raftpb.MsgTransferLeader, raftpb.MsgForgetLeader:
-		return // the core has ways of its own
+		return // the core does not use these between nodes
 	}
-	_ = c.node.Step(r) // what it does not take is lost like any message
+	_ = c.node.Step(r) // a rejected message counts as lost
 }
 
-// pump does what the consensus has ready, until it has to wait for the disk.
-func (c *Core) pump() {
-	for c.node != nil && c.waiting == nil && c.node.HasReady() {
+// processReady handles Raft's Ready batches until one has to wait for the disk.
+func (c *Core) processReady() {
+	for c.node != nil && c.pendingReady == nil && c.node.HasReady() {
 		r := c.node.Ready()
 		if !raft.IsEmptyHardState(r.HardState) {
 			c.term = r.GetTerm()
 		}
-		c.elected(r.SoftState)
+		c.updateLeader(r.SoftState)
 		if !r.MustSync && raft.IsEmptySnap(r.Snapshot) {
 			if !raft.IsEmptyHardState(r.HardState) {
-				// Nobody waits for it. But a node that starts anew and finds nobody should
-				// know what was decided: it may have to go on alone.
+				// Nothing waits for this write. But a node that restarts and finds no peer should
+				// know the commit index: it may have to continue alone.
 				c.write(&Write{Hard: r.HardState})
 			}
-			c.finish(&r)
+			c.finishReady(&r)
 			continue
 		}
 		w := &Write{Entries: r.Entries}
@@ -162,24 +161,24 @@ func (c *Core) pump() {
 		if !raft.IsEmptySnap(r.Snapshot) {
 			w.Snapshot, w.Replace = r.Snapshot, true
 		}
-		c.waiting, c.wants, c.began = &r, w, c.now
+		c.pendingReady, c.pendingWrite, c.pendingSince = &r, w, c.now
 		c.write(w)
 	}
 }
 
 func (c *Core) written(w *Write) {
-	if w != c.wants {
+	if w != c.pendingWrite {
 		return
 	}
-	r := c.waiting
-	c.waiting, c.wants = nil, nil
+	r := c.pendingReady
+	c.pendingReady, c.pendingWrite = nil, nil
 	if c.node != nil && r != nil {
-		c.finish(r)
+		c.finishReady(r)
 	}
 }
 
-// finish does what had to wait until the disk was safe.
-func (c *Core) finish(r *raft.Ready) {
+// finishReady does the part of a Ready that had to wait until its write was durable.
+func (c *Core) finishReady(r *raft.Ready) {
 	if !raft.IsEmptySnap(r.Snapshot) {
 		must(c.log.ApplySnapshot(r.Snapshot))
 		c.compacted = r.Snapshot.GetMetadata().GetIndex()
@@ -199,7 +198,7 @@ func (c *Core) finish(r *raft.Ready) {
 		c.apply(e)
 	}
 	if c.lead != nil {
-		c.lead.confirmed(c, r.ReadStates)
+		c.lead.grantConfirmed(c, r.ReadStates)
 	}
 	c.node.Advance(*r)
 	c.useLease()
@@ -212,7 +211,7 @@ func (c *Core) sendRaft(m *raftpb.Message) {
 		c.snapshots[m.GetTo()] = c.now
 	case raftpb.MsgVoteResp:
 		if !m.GetReject() {
-			c.patient()
+			c.resetElectionTimer()
 		}
 	}
 	c.send(&Message{To: c.nameOf(m.GetTo()), Raft: m})
@@ -235,30 +234,30 @@ func (c *Core) nameOf(id uint64) string {
 	return ""
 }
 
-// elected notes who leads.
-func (c *Core) elected(s *raft.SoftState) {
+// updateLeader records a change of the leader.
+func (c *Core) updateLeader(s *raft.SoftState) {
 	if s == nil {
 		return
 	}
 	if s.Lead == 0 && c.leader != 0 {
-		c.lost = c.now
+		c.leaderLostAt = c.now
 	}
 	c.leader = s.Lead
 	switch leads := s.RaftState == raft.StateLeader; {
 	case !leads:
 		if c.lead != nil {
 			c.lead = nil
-			c.patient()
+			c.resetElectionTimer()
 		}
 	case c.lead == nil || c.lead.term != c.term:
-		c.lead = newLead(c)
+		c.lead = newLeaderState(c)
 	}
 }
 
-// settled says whether this node leads and knows all that was decided before.
-func (c *Core) settled() bool { return c.lead != nil && c.appliedTerm == c.lead.term }
+// leaderReady reports whether this node leads and has applied all entries of earlier terms.
+func (c *Core) leaderReady() bool { return c.lead != nil && c.appliedTerm == c.lead.term }
 
-// apply carries out an entry that is decided.
+// apply applies a committed entry.
 func (c *Core) apply(e *raftpb.Entry) {
 	c.applying = true
 	defer func() { c.applying = false }()
@@ -267,10 +266,10 @@ func (c *Core) apply(e *raftpb.Entry) {
 	case e.GetType() == raftpb.EntryConfChangeV2 || e.GetType() == raftpb.EntryConfChange:
 		c.reconfigure(e)
 		if c.lead != nil {
-			c.lead.askAgain(c)
+			c.lead.restartReadIndex(c)
 		}
 	case len(e.GetData()) > 0:
-		c.carryOut(e)
+		c.applyChange(e)
 	}
 }
 
@@ -289,24 +288,24 @@ func (c *Core) reconfigure(e *raftpb.Entry) {
 	c.conf = c.node.ApplyConfChange(v2)
 }
 
-func (c *Core) carryOut(e *raftpb.Entry) {
+func (c *Core) applyChange(e *raftpb.Entry) {
 	change, err := state.DecodeChange(e.GetData())
 	if err != nil {
 		c.halt(err)
 		return
 	}
-	c.state.Note(e.GetData())
+	c.state.AddToSum(e.GetData())
 	names, err := c.state.Apply(change, e.GetTerm())
-	if h := change.Hand; err == nil && h != nil && h.From == h.To {
-		c.kept(h)
+	if h := change.Handover; err == nil && h != nil && h.From == h.To {
+		c.resumeAfterAbort(h)
 	}
 	for _, name := range names {
-		c.revise(name)
+		c.reconcileVM(name)
 	}
 	if c.lead != nil {
 		c.lead.applied(c, change)
 	}
-	c.answered(change.Request, err)
+	c.completeRequest(change.Request, err)
 }
 
 // compact keeps the log short.
@@ -319,27 +318,27 @@ func (c *Core) compact() {
 	must(c.log.Compact(c.compacted))
 }
 
-// halt ends this node's part in the cluster until a person looks: it has read something
-// that it does not understand. Its VMs stop with their lease.
+// halt takes this node out of Raft until an operator intervenes: it has read an entry or a snapshot
+// that it does not understand. Its VMs stop when the lease expires.
 func (c *Core) halt(err error) {
-	c.node, c.lead, c.leader, c.waiting, c.wants = nil, nil, 0, nil, nil
+	c.node, c.lead, c.leader, c.pendingReady, c.pendingWrite = nil, nil, 0, nil, nil
 	c.notice(Notice{Kind: Halted, Text: fmt.Sprintf("takes no part in the cluster any more: %v", err)})
 }
 
-// quiet is a raft.Logger that only tells of broken promises.
-type quiet struct{}
+// panicLogger is a raft.Logger that drops everything but violated invariants, on which it panics.
+type panicLogger struct{}
 
-func (quiet) Debug(...any)            {}
-func (quiet) Debugf(string, ...any)   {}
-func (quiet) Info(...any)             {}
-func (quiet) Infof(string, ...any)    {}
-func (quiet) Warning(...any)          {}
-func (quiet) Warningf(string, ...any) {}
-func (quiet) Error(...any)            {}
-func (quiet) Errorf(string, ...any)   {}
-func (quiet) Fatal(v ...any)          { panic(fmt.Sprint(v...)) }
-func (quiet) Fatalf(f string, v ...any) {
+func (panicLogger) Debug(...any)            {}
+func (panicLogger) Debugf(string, ...any)   {}
+func (panicLogger) Info(...any)             {}
+func (panicLogger) Infof(string, ...any)    {}
+func (panicLogger) Warning(...any)          {}
+func (panicLogger) Warningf(string, ...any) {}
+func (panicLogger) Error(...any)            {}
+func (panicLogger) Errorf(string, ...any)   {}
+func (panicLogger) Fatal(v ...any)          { panic(fmt.Sprint(v...)) }
+func (panicLogger) Fatalf(f string, v ...any) {
 	panic(fmt.Sprintf(f, v...))
 }
-func (quiet) Panic(v ...any)            { panic(fmt.Sprint(v...)) }
-func (quiet) Panicf(f string, v ...any) { panic(fmt.Sprintf(f, v...)) }
+func (panicLogger) Panic(v ...any)            { panic(fmt.Sprint(v...)) }
+func (panicLogger) Panicf(f string, v ...any) { panic(fmt.Sprintf(f, v...)) }

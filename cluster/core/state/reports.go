@@ -5,21 +5,21 @@ import (
 	"maps"
 )
 
-// Offer says what the processor of a member can present. Earlier versions do not know this
-// change and leave it out, so it must concern nothing that they know.
-type Offer struct {
+// SetProcessor reports the CPU model that a member offers. Earlier versions skip this change, so it must
+// not affect any state that they know.
+type SetProcessor struct {
 	Name      string    `json:"name"`
 	Processor Processor `json:"processor"`
 }
 
-// Lend says what memory a member has for VMs of the cluster now. Only who leads asks for that,
-// so earlier versions may go on with what it had when it started.
-type Lend struct {
+// SetAllocatable reports the memory that a member has for HA VMs now. Only the leader reads it, so earlier
+// versions may keep the value from the member's start.
+type SetAllocatable struct {
 	Name   string `json:"name"`
 	Memory uint64 `json:"memory"`
 }
 
-func (s *State) offer(o *Offer) error {
+func (s *State) setProcessor(o *SetProcessor) error {
 	m := s.Members[o.Name]
 	if m == nil {
 		return fmt.Errorf("%w: node %q", ErrNone, o.Name)
@@ -28,7 +28,7 @@ func (s *State) offer(o *Offer) error {
 	return nil
 }
 
-func (s *State) lend(l *Lend) error {
+func (s *State) setAllocatable(l *SetAllocatable) error {
 	m := s.Members[l.Name]
 	if m == nil {
 		return fmt.Errorf("%w: node %q", ErrNone, l.Name)
@@ -37,8 +37,8 @@ func (s *State) lend(l *Lend) error {
 	return nil
 }
 
-// refuse notes why a node cannot have the VM, or that it can if there is no reason.
-func (v *VM) refuse(node, why string) {
+// setRefusal records why a node refuses the VM. An empty reason clears the record.
+func (v *VM) setRefusal(node, why string) {
 	if v.Refused[node] == why {
 		return
 	}

@@ -5,41 +5,41 @@ import (
 	"fmt"
 )
 
-// Limits of a folder that is read.
+// Limits of a directory that is read.
 const (
-	maxFolder = 16 << 20 // bytes
-	maxNames  = 1 << 16  // that are listed
+	maxDirBytes = 16 << 20 // bytes
+	maxNames    = 1 << 16  // that are listed
 )
 
-// entry is a name in a folder.
+// entry is a directory entry.
 type entry struct {
 	name   string
 	number uint32 // its inode
 }
 
-// each calls f for the names in a folder until it says that it has enough. The blocks of
-// a hash tree look like empty ones, so that nothing is to be known of it.
+// each visits the entries of a directory until enough returns true. The index blocks of a hash tree
+// look like empty ones, so they need no special handling.
 func (f *FS) each(i *inode, enough func(entry) bool) error {
 	switch {
-	case i.kind() != modeFolder:
+	case i.kind() != modeDir:
 		return fmt.Errorf("%w: it is no folder", ErrAbsent)
 	case i.flags&flagCasefold != 0:
 		return fmt.Errorf("%w: a folder that ignores case (casefold)", ErrUnsupported)
-	case i.size > maxFolder:
+	case i.size > maxDirBytes:
 		return fmt.Errorf("%w: a folder of %d bytes", ErrLimit, i.size)
 	}
 	file, err := f.open(i)
 	if err != nil {
 		return err
 	}
-	if file.inline != nil { // behind the number of the folder above
-		// It is at hand as long as its inode is, so that looking at it again and again
-		// reads nothing. That has an end too.
+	if file.inline != nil { // after the parent's inode number
+		// Inline data needs no read, but is charged to the budget all the same, so that repeated
+		// lookups end.
 		if err := f.budget.readMetadata(f.blockSize); err != nil {
 			return err
 		}
 		end := min(uint64(len(file.inline)), i.size)
-		first := min(uint64(len(i.where)), end)
+		first := min(uint64(len(i.iBlock)), end)
 		if end < 4 {
 			return fmt.Errorf("%w: a folder of %d bytes", ErrDamaged, i.size)
 		}
@@ -64,12 +64,12 @@ func (f *FS) each(i *inode, enough func(entry) bool) error {
 	return nil
 }
 
-// entries goes through one block of a folder.
+// entries visits one block of a directory.
 func entries(b []byte, enough func(entry) bool) (done bool, err error) {
 	const head = 8
 	for len(b) >= head {
 		number, size, name := binary.LittleEndian.Uint32(b), int(binary.LittleEndian.Uint16(b[4:])), int(b[6])
-		if size == 0 || size == 0xFFFF { // what a block of 64 KiB cannot say otherwise
+		if size == 0 || size == 0xFFFF { // the encodings of 64 KiB
 			size = 1 << 16
 		}
 		if size = size&^3 | size&3<<16; size < head+name || size > len(b) {

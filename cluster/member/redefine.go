@@ -5,10 +5,10 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// amend has the VMs on this node get the definitions that were changed.
-func (s *session) amend() {
-	s.amending.Lock()
-	defer s.amending.Unlock()
+// syncDefinitions passes changed definitions to the HA VMs on this node.
+func (s *session) syncDefinitions() {
+	s.redefining.Lock()
+	defer s.redefining.Unlock()
 	mine := map[string]string{}
 	_ = s.agent.View(func(v agent.View) {
 		if v.State == nil {
@@ -21,22 +21,22 @@ func (s *session) amend() {
 		}
 	})
 	for name, definition := range mine {
-		s.host.amend(name, definition)
+		s.host.redefine(name, definition)
 	}
 }
 
-// Latest is VM for whoever wants to change it: if it is on this node, that knows its
-// definition when this returns.
+// Latest is VM for a caller that is about to change the VM: if the VM is on this node, the node has
+// its current definition on return.
 func (m *Member) Latest(name string) *state.VM {
 	s := m.session()
 	if s == nil {
 		return nil
 	}
-	s.amending.Lock()
-	defer s.amending.Unlock()
+	s.redefining.Lock()
+	defer s.redefining.Unlock()
 	v := m.VM(name)
 	if v != nil && v.Owner == m.Self() {
-		s.host.amend(name, v.Definition)
+		s.host.redefine(name, v.Definition)
 	}
 	return v
 }

@@ -14,9 +14,9 @@ import (
 // TestPackerChooses the way on which content goes faster, and finds out when that changes.
 func TestPackerChooses(t *testing.T) {
 	now := time.Unix(0, 0)
-	run := func(k *packer, without, with time.Duration) (packed int) {
+	run := func(k *compressor, without, with time.Duration) (packed int) {
 		for range 40 {
-			k.judge(trial, now)
+			k.choose(trialBytes, now)
 			if k.on {
 				now = now.Add(with)
 				packed++
@@ -26,7 +26,7 @@ func TestPackerChooses(t *testing.T) {
 		}
 		return packed
 	}
-	k := &packer{}
+	k := &compressor{}
 	require.Less(t, run(k, time.Second, 2*time.Second), 5, "a fast link")
 	require.Greater(t, run(k, 9*time.Second, 2*time.Second), 20, "a slow one")
 	require.Less(t, run(k, time.Second, 2*time.Second), 20)
@@ -50,29 +50,29 @@ func (k *kept) Disk(i int, at uint64, p []byte) error {
 }
 
 func TestPackedContent(t *testing.T) {
-	text := bytes.Repeat([]byte("the same again; "), maxPiece/16)
-	for _, send := range []func(*line) error{
-		func(l *line) error { return l.Memory(77, text) },
-		func(l *line) error { return l.Disk(3, 77, text) },
+	text := bytes.Repeat([]byte("the same again; "), maxChunk/16)
+	for _, send := range []func(*stream) error{
+		func(l *stream) error { return l.Memory(77, text) },
+		func(l *stream) error { return l.Disk(3, 77, text) },
 	} {
 		var wire bytes.Buffer
-		l := newLine(&wire)
-		l.packer.on = true
+		l := newStream(&wire)
+		l.compressor.on = true
 		require.NoError(t, send(l))
 		require.NoError(t, l.w.Flush())
 		require.Less(t, wire.Len(), len(text)/10)
 		k, p, err := l.receive(nil)
 		require.NoError(t, err)
-		require.Equal(t, kindPacked, k)
+		require.Equal(t, kindCompressed, k)
 		got := &kept{}
-		require.NoError(t, content(got, k, p, make([]byte, maxPiece)))
+		require.NoError(t, applyContent(got, k, p, make([]byte, maxChunk)))
 		require.EqualValues(t, 77, got.at)
 		require.True(t, bytes.Equal(text, got.p))
 
-		require.ErrorIs(t, content(got, k, p, make([]byte, maxPiece-1)), ErrProtocol, "too large")
-		require.ErrorIs(t, content(got, k, p[:len(p)-9], make([]byte, maxPiece)), ErrProtocol)
-		require.ErrorIs(t, content(got, k, p[:3], make([]byte, maxPiece)), ErrProtocol)
-		require.ErrorIs(t, content(got, k, []byte{'z', 1}, nil), ErrProtocol)
-		require.ErrorIs(t, content(got, k, nil, nil), ErrProtocol)
+		require.ErrorIs(t, applyContent(got, k, p, make([]byte, maxChunk-1)), ErrProtocol, "too large")
+		require.ErrorIs(t, applyContent(got, k, p[:len(p)-9], make([]byte, maxChunk)), ErrProtocol)
+		require.ErrorIs(t, applyContent(got, k, p[:3], make([]byte, maxChunk)), ErrProtocol)
+		require.ErrorIs(t, applyContent(got, k, []byte{'z', 1}, nil), ErrProtocol)
+		require.ErrorIs(t, applyContent(got, k, nil, nil), ErrProtocol)
 	}
 }

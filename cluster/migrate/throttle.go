@@ -5,17 +5,16 @@ import (
 	"time"
 )
 
-// pace keeps what is sent under a limit.
-type pace struct {
-	ctx    context.Context
-	limit  uint64        // bytes a second; 0 is none
-	due    time.Time     // when the next bytes may go
-	rested time.Duration // in all
+// throttle limits the bandwidth.
+type throttle struct {
+	ctx   context.Context
+	limit uint64        // bytes a second; 0 is none
+	due   time.Time     // when the next bytes may go
+	slept time.Duration // in all
 }
 
-// wait returns when n more bytes may be sent. Time in which nothing was sent is not made
-// up for.
-func (p *pace) wait(n int) error {
+// wait returns when n more bytes may be sent. Idle time earns no credit.
+func (p *throttle) wait(n int) error {
 	if p.limit == 0 {
 		return nil
 	}
@@ -28,7 +27,7 @@ func (p *pace) wait(n int) error {
 		case <-p.ctx.Done():
 			return p.ctx.Err()
 		}
-		p.rested += rest
+		p.slept += rest
 	} else {
 		p.due = now
 	}

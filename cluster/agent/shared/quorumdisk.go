@@ -12,17 +12,17 @@ import (
 	"ringo/storage/block"
 )
 
-// The record, little-endian, in one sector. Who has written it is in it, so no two nodes
-// ever write the same bytes.
+// The record is little-endian and fills one sector. It names its writer, so no two nodes ever write
+// the same bytes.
 const (
-	magic   = "RINGOTIE"
-	version = 1
-	fixed   = 56 // bytes before the IDs
-	maxMay  = 2
+	magic      = "RINGOTIE"
+	version    = 1
+	headerSize = 56 // bytes before the IDs
+	maxIDs     = 2
 )
 
-// patience is how long the disk may take.
-const patience = 2 * time.Second
+// swapTimeout is how long the disk may take.
+const swapTimeout = 2 * time.Second
 
 var (
 	// ErrForeign says that the sector holds something else.
@@ -31,18 +31,18 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// Tie is the record that breaks the tie of two nodes: one sector of a shared disk that
-// nobody else uses. It begins with zeros.
-type Tie struct {
+// QuorumDisk holds the tie-break record of two nodes, in one dedicated sector of a shared LUN. The sector
+// is zero at first.
+type QuorumDisk struct {
 	Disk    block.Shared
 	Offset  uint64
-	Cluster uint64 // a random number of the cluster
+	Cluster uint64 // the cluster ID
 }
 
-// Swap changes the record if it is as expected, and gives what is there then. After an
-// error nobody knows whether it was changed.
-func (t *Tie) Swap(s *core.Swap) (core.Record, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+// Swap changes the record if it equals s.Old, and returns the resulting record. After an error it
+// is unknown whether the record was changed.
+func (t *QuorumDisk) Swap(s *core.Swap) (core.Record, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), swapTimeout)
 	defer cancel()
 	for {
 		old := make([]byte, max(t.Disk.Info().Sector, 1))
@@ -53,17 +53,17 @@ func (t *Tie) Swap(s *core.Swap) (core.Record, error) {
 		if err != nil || s.Read || !now.Equal(s.Old) {
 			return now, err
 		}
-		if len(s.New.May) > maxMay {
+		if len(s.New.May) > maxIDs {
 			return now, fmt.Errorf("%d nodes for a tie, and there are two at most", len(s.New.May))
 		}
 		err = t.Disk.CompareAndWrite(ctx, t.Offset, old, t.encode(&s.New, len(old)))
-		if !errors.Is(err, block.ErrDiffers) {
+		if !errors.Is(err, block.ErrMiscompare) {
 			return s.New, err
 		}
 	}
 }
 
-func (t *Tie) encode(r *core.Record, size int) []byte {
+func (t *QuorumDisk) encode(r *core.Record, size int) []byte {
 	b := make([]byte, size)
 	copy(b, magic)
 	binary.LittleEndian.PutUint32(b[12:], version)
@@ -71,13 +71,13 @@ func (t *Tie) encode(r *core.Record, size int) []byte {
 		binary.LittleEndian.PutUint64(b[16+8*i:], n)
 	}
 	for i, id := range r.May {
-		binary.LittleEndian.PutUint64(b[fixed+8*i:], id)
+		binary.LittleEndian.PutUint64(b[headerSize+8*i:], id)
 	}
 	binary.LittleEndian.PutUint32(b[8:], crc32.Checksum(b[12:], castagnoli))
 	return b
 }
 
-func (t *Tie) decode(b []byte) (r core.Record, err error) {
+func (t *QuorumDisk) decode(b []byte) (r core.Record, err error) {
 	empty := true
 	for _, c := range b {
 		empty = empty && c == 0
@@ -87,18 +87,18 @@ func (t *Tie) decode(b []byte) (r core.Record, err error) {
 	}
 	number := func(i int) uint64 { return binary.LittleEndian.Uint64(b[16+8*i:]) }
 	switch {
-	case len(b) < fixed+8*maxMay || string(b[:8]) != magic || binary.LittleEndian.Uint32(b[8:]) != crc32.Checksum(b[12:], castagnoli):
+	case len(b) < headerSize+8*maxIDs || string(b[:8]) != magic || binary.LittleEndian.Uint32(b[8:]) != crc32.Checksum(b[12:], castagnoli):
 		return r, fmt.Errorf("%w: by something that is no such record; nothing is overwritten", ErrForeign)
 	case binary.LittleEndian.Uint32(b[12:]) != version:
 		return r, fmt.Errorf("%w: by a later version of Ringo", ErrForeign)
 	case number(0) != t.Cluster:
 		return r, fmt.Errorf("%w: by another cluster; give each its own", ErrForeign)
-	case number(4) > maxMay:
+	case number(4) > maxIDs:
 		return r, fmt.Errorf("%w: by a record of %d nodes", ErrForeign, number(4))
 	}
 	r = core.Record{Sequence: number(1), Generation: number(2), By: number(3)}
 	for i := range number(4) {
-		r.May = append(r.May, binary.LittleEndian.Uint64(b[fixed+8*i:]))
+		r.May = append(r.May, binary.LittleEndian.Uint64(b[headerSize+8*i:]))
 	}
 	return r, nil
 }

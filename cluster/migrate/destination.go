@@ -12,88 +12,88 @@ import (
 	"ringo/memory"
 )
 
-// Arriving is a VM that can be received: an hv.Arrival.
-type Arriving interface {
+// Incoming is a VM that can be received: an hv.Arrival.
+type Incoming interface {
 	hv.Content
 	State([]byte) error
-	// Activate makes the VM this node's, also after a restart of the node, and lets it run.
-	// After an error it is not, unless that is ErrOpen.
+	// Activate commits the migration: it durably makes the VM this node's, and resumes it. After an
+	// error it is not committed, except that ErrUnrecorded leaves that open.
 	Activate(run bool) error
 	Cancel() error
 }
 
-// Host is what a target can do about a VM that comes.
+// Host is the node on the destination side.
 type Host interface {
 	// Name is that of the node.
 	Name() string
-	// Obstacles are all reasons for which the VM cannot come.
+	// Obstacles is the precheck: it returns all reasons why the VM cannot run here.
 	Obstacles(*Hello) []string
-	// Prepare makes room for it.
-	Prepare(*Hello) (Arriving, error)
-	// Hold makes a VM that has all it needs ready for its cluster, which may let it run from
-	// now on. Decided waits until that has decided, and says whether the VM is this node's.
+	// Prepare allocates the VM's resources.
+	Prepare(*Hello) (Incoming, error)
+	// Hold makes a fully received HA VM ready, so that the cluster may resume it from now on.
+	// Decided waits for the cluster log, and reports whether the VM is this node's.
 	Hold(h *Hello, run bool)
 	Decided(h *Hello) (here bool)
-	// Ended is told what became of a VM that was prepared.
+	// Ended is called with the outcome for each VM that was prepared.
 	Ended(h *Hello, runs bool)
-	// Forget is told that nobody will ask for a move any more whose VM was activated.
+	// Forget is called when the source will not ask about a committed migration again.
 	Forget(id string) error
 }
 
-// remembered is how long a target knows that it has not taken a VM. It would not take it
-// later either: the connection on which "go" could come is long gone.
-const remembered = 24 * time.Hour
+// refusalExpiry is how long a destination remembers an aborted migration. It would not commit it later
+// either: the connection on which "go" could come is long gone.
+const refusalExpiry = 24 * time.Hour
 
-// Target receives VMs. The zero value with a Host is ready.
-type Target struct {
+// Destination receives VMs. The zero value with a Host is ready.
+type Destination struct {
 	Host Host
 
-	mu    sync.Mutex
-	moves map[string]*outcome
+	mu       sync.Mutex
+	outcomes map[string]*outcome
 }
 
-// ErrOpen says that only a restart of the target shows whether a VM is its own, since it
-// could not write that down. The source asks until then.
-var ErrOpen = errors.New("this node cannot note whether the VM is its own, and has to be restarted")
+// ErrUnrecorded says that the destination could not record the commit, so only its restart shows whether
+// it owns the VM. The source asks until then.
+var ErrUnrecorded = errors.New("this node cannot note whether the VM is its own, and has to be restarted")
 
-// outcome is what became of a move.
+// outcome is the result of a migration.
 type outcome struct {
 	at   time.Time
-	done chan struct{} // closed when the rest is known
+	done chan struct{} // closed when runs and err are set
 	runs bool
-	err  error // ErrOpen or nil
+	err  error // ErrUnrecorded or nil
 }
 
-// begin lets one caller decide what becomes of a move. The others wait for it: the
-// answer to Ask that a VM does not run here keeps it from doing so later.
-func (t *Target) begin(id string) (decide func(runs bool, err error), known *outcome) {
+// begin lets one caller decide the outcome of a migration; the others wait for it. So once Ask was
+// told that a VM does not run here, it never will.
+func (t *Destination) begin(id string) (decide func(runs bool, err error), known *outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if o := t.moves[id]; o != nil {
+	if o := t.outcomes[id]; o != nil {
 		return nil, o
 	}
-	for old, o := range t.moves {
-		if time.Since(o.at) > remembered && o.refused() {
-			delete(t.moves, old)
+	for old, o := range t.outcomes {
+		if time.Since(o.at) > refusalExpiry && o.refused() {
+			delete(t.outcomes, old)
 		}
 	}
 	o := &outcome{at: time.Now(), done: make(chan struct{})}
-	t.know(id, o)
+	t.record(id, o)
 	return func(runs bool, err error) {
 		o.runs, o.err = runs, err
 		close(o.done)
 	}, nil
 }
 
-// know notes an outcome. The caller holds mu.
-func (t *Target) know(id string, o *outcome) {
-	if t.moves == nil {
-		t.moves = map[string]*outcome{}
+// record stores an outcome. The caller holds mu.
+func (t *Destination) record(id string, o *outcome) {
+	if t.outcomes == nil {
+		t.outcomes = map[string]*outcome{}
 	}
-	t.moves[id] = o
+	t.outcomes[id] = o
 }
 
-// refused tells whether it is known that the VM did not come.
+// refused reports whether the migration is known to be aborted.
 func (o *outcome) refused() bool {
 	select {
 	case <-o.done:
@@ -103,28 +103,28 @@ func (o *outcome) refused() bool {
 	}
 }
 
-// Taken says that a VM was activated here before this node was restarted.
-func (t *Target) Taken(id string) {
+// MarkActivated records a migration that was committed here before this node restarted.
+func (t *Destination) MarkActivated(id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	o := &outcome{at: time.Now(), done: make(chan struct{}), runs: true}
 	close(o.done)
-	t.know(id, o)
+	t.record(id, o)
 }
 
-// forget is for a move that its source has done with.
-func (t *Target) forget(id string) error {
+// forget drops a migration that its source has finished.
+func (t *Destination) forget(id string) error {
 	if err := t.Host.Forget(id); err != nil {
 		return err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.moves, id)
+	delete(t.outcomes, id)
 	return nil
 }
 
-// never says whether a move has ended well. If nothing is known of it, it never will.
-func (t *Target) never(id string) (runs bool, err error) {
+// resolve reports whether a migration was committed. An unknown one is aborted for good.
+func (t *Destination) resolve(id string) (runs bool, err error) {
 	decide, known := t.begin(id)
 	if decide != nil {
 		decide(false, nil)
@@ -135,8 +135,8 @@ func (t *Target) never(id string) (runs bool, err error) {
 }
 
 // Serve receives a VM, or answers a question, on a connection.
-func (t *Target) Serve(c io.ReadWriter) error {
-	l := newLine(c)
+func (t *Destination) Serve(c io.ReadWriter) error {
+	l := newStream(c)
 	k, p, err := l.receive(nil)
 	if err != nil {
 		return err
@@ -154,8 +154,8 @@ func (t *Target) Serve(c io.ReadWriter) error {
 	return fmt.Errorf("%w: it began with %q", ErrProtocol, k)
 }
 
-// reply answers a question about a move.
-func (t *Target) reply(l *line, k kind, p []byte) error {
+// reply answers a question about a migration.
+func (t *Destination) reply(l *stream, k kind, p []byte) error {
 	var q question
 	if err := json.Unmarshal(p, &q); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
@@ -164,7 +164,7 @@ func (t *Target) reply(l *line, k kind, p []byte) error {
 		return l.refuse(fmt.Errorf("this is node %s, and the question is for %s", name, q.Node))
 	}
 	if k == kindAsk {
-		runs, err := t.never(q.ID)
+		runs, err := t.resolve(q.ID)
 		if err != nil {
 			return l.refuse(err)
 		}
@@ -176,8 +176,8 @@ func (t *Target) reply(l *line, k kind, p []byte) error {
 	return l.sendJSON(kindAnswer, answer{})
 }
 
-// receive takes a VM in. The source is told of everything that fails here.
-func (t *Target) receive(l *line, h *Hello) (err error) {
+// receive runs the destination side of a migration. Every failure here is reported to the source.
+func (t *Destination) receive(l *stream, h *Hello) (err error) {
 	obstacles := t.Host.Obstacles(h)
 	if h.Version != Version {
 		obstacles = append(obstacles, fmt.Sprintf("this node speaks version %d of the protocol, the other one %d; update the older one", Version, h.Version))
@@ -192,7 +192,7 @@ func (t *Target) receive(l *line, h *Hello) (err error) {
 	runs := false
 	defer func() {
 		if !runs {
-			_, open := t.never(h.ID)
+			_, open := t.resolve(h.ID)
 			err = errors.Join(err, vm.Cancel())
 			if open != nil {
 				return
@@ -203,7 +203,7 @@ func (t *Target) receive(l *line, h *Hello) (err error) {
 	if err := l.sendJSON(kindAnswer, answer{Node: t.Host.Name(), SharedImages: h.SharedImages}); err != nil {
 		return err
 	}
-	if err := l.takeAll(vm); err != nil {
+	if err := l.receiveVM(vm); err != nil {
 		return err
 	}
 	k, p, err := l.receive(nil)
@@ -230,7 +230,7 @@ func (t *Target) receive(l *line, h *Hello) (err error) {
 	}
 	err = vm.Activate(p[0] == 1)
 	runs = err == nil
-	if errors.Is(err, ErrOpen) {
+	if errors.Is(err, ErrUnrecorded) {
 		decide(false, err)
 		return err // no answer: the source asks
 	}
@@ -242,12 +242,12 @@ func (t *Target) receive(l *line, h *Hello) (err error) {
 	return nil
 }
 
-func (l *line) refuse(err error) error {
+func (l *stream) refuse(err error) error {
 	return l.sendJSON(kindAnswer, answer{Obstacles: []string{err.Error()}})
 }
 
-// takeAll takes content until the state has come and is taken.
-func (l *line) takeAll(vm Arriving) error {
+// receiveVM applies content until the VM's state has arrived and is loaded.
+func (l *stream) receiveVM(vm Incoming) error {
 	buf, plain := make([]byte, maxMessage), []byte(nil)
 	for {
 		k, p, err := l.receive(buf)
@@ -263,10 +263,10 @@ func (l *line) takeAll(vm Arriving) error {
 			}
 			return l.sendJSON(kindAnswer, answer{})
 		default:
-			if k == kindPacked && plain == nil {
-				plain = make([]byte, maxPiece)
+			if k == kindCompressed && plain == nil {
+				plain = make([]byte, maxChunk)
 			}
-			if err = content(vm, k, p, plain); err != nil {
+			if err = applyContent(vm, k, p, plain); err != nil {
 				return err
 			}
 		}
@@ -276,28 +276,28 @@ func (l *line) takeAll(vm Arriving) error {
 	}
 }
 
-// content gives a piece to the VM. plain is room for what is compressed.
-func content(vm hv.Content, k kind, p, plain []byte) error {
-	packed := k == kindPacked && len(p) > 0
+// applyContent writes a chunk to the VM. plain is the buffer for decompression.
+func applyContent(vm hv.Content, k kind, p, plain []byte) error {
+	packed := k == kindCompressed && len(p) > 0
 	if packed {
 		if k, p = kind(p[0]), p[1:]; k != kindMemory && k != kindDisk {
 			return fmt.Errorf("%w: %q, compressed", ErrProtocol, k)
 		}
 	}
-	lengths := map[kind][]int{kindMemory: {8}, kindZero: {8, 8}, kindDisk: {4, 8}, kindBlank: {4, 8, 8}}[k]
+	lengths := map[kind][]int{kindMemory: {8}, kindZeroMemory: {8, 8}, kindDisk: {4, 8}, kindZeroDisk: {4, 8, 8}}[k]
 	if lengths == nil {
 		return fmt.Errorf("%w: %q in the middle of a VM", ErrProtocol, k)
 	}
-	n, rest, err := take(p, lengths...)
+	n, rest, err := decodeUints(p, lengths...)
 	if err == nil && packed {
-		rest, err = unpack(plain, rest)
+		rest, err = decompress(plain, rest)
 	}
 	switch {
 	case err != nil:
 		return err
 	case k == kindMemory:
 		return vm.Memory(memory.GPA(n[0]), rest)
-	case k == kindZero:
+	case k == kindZeroMemory:
 		return vm.ZeroMemory(memory.GPA(n[0]), n[1])
 	case k == kindDisk:
 		return vm.Disk(int(n[0]), n[1], rest)

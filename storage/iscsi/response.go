@@ -10,9 +10,9 @@ import (
 	"ringo/storage/iscsi/pdu"
 )
 
-// take acts on a PDU of the target. It may give a task that has ended. An error ends the
+// handlePDU handles a PDU from the target. It may return a task that has ended. An error ends the
 // session.
-func (s *session) take(h *pdu.Header, data []byte) (ended *task, err error) {
+func (s *session) handlePDU(h *pdu.Header, data []byte) (ended *task, err error) {
 	if m := h.Word(pdu.AtMaxCmdSN); int32(m-s.maxCmdSN) > 0 {
 		s.maxCmdSN = m
 	}
@@ -23,13 +23,13 @@ func (s *session) take(h *pdu.Header, data []byte) (ended *task, err error) {
 	}
 	switch op {
 	case pdu.NopIn:
-		return nil, s.answerPing(h)
+		return nil, s.handleNopIn(h)
 	case pdu.TaskResp:
-		return s.forgotten(tag, h[2])
+		return s.handleTaskResponse(tag, h[2])
 	case pdu.LogoutResp:
-		return nil, errOut
+		return nil, errLoggedOut
 	case pdu.Async:
-		return nil, s.event(h[36], data)
+		return nil, s.handleAsync(h[36], data)
 	case pdu.Reject:
 		return nil, fmt.Errorf("the target rejects what we sent, reason %#02x", h[2])
 	case pdu.DataIn, pdu.R2T, pdu.Response:
@@ -42,9 +42,9 @@ func (s *session) take(h *pdu.Header, data []byte) (ended *task, err error) {
 	}
 	switch op {
 	case pdu.R2T:
-		return nil, s.wanted(t, h)
+		return nil, s.handleR2T(t, h)
 	case pdu.DataIn:
-		if err := t.arrived(h.Word(pdu.AtOffset), data); err != nil || h[1]&withStatus == 0 {
+		if err := t.receiveData(h.Word(pdu.AtOffset), data); err != nil || h[1]&withStatus == 0 {
 			return nil, err
 		}
 		return s.complete(t, h[3], sense{}), nil
@@ -70,51 +70,51 @@ func senseOf(data []byte) []byte {
 	return data[2:min(len(data), 2+int(binary.BigEndian.Uint16(data)))]
 }
 
-// answerPing shows the target that we are there, if it asks.
-func (s *session) answerPing(h *pdu.Header) error {
+// handleNopIn answers the target's ping, if it asks for an answer.
+func (s *session) handleNopIn(h *pdu.Header) error {
 	transfer := h.Word(pdu.AtTransfer)
 	if transfer == pdu.NoTag {
 		return nil
 	}
-	if len(s.out) > 4*batch {
+	if len(s.out) > 4*sendBatch {
 		return errFlood
 	}
 	a := pdu.Header{0: byte(pdu.NopOut)}
 	copy(a[pdu.AtLUN:pdu.AtTask], h[pdu.AtLUN:])
 	a.Set(pdu.AtTask, pdu.NoTag)
 	a.Set(pdu.AtTransfer, transfer)
-	s.control(&a)
+	s.sendImmediate(&a)
 	return nil
 }
 
-var errOut = errors.New("the session has ended in good order")
+var errLoggedOut = errors.New("the session has ended in good order")
 
-// event is something that the target tells unasked.
-func (s *session) event(kind byte, data []byte) error {
+// handleAsync handles an Asynchronous Message.
+func (s *session) handleAsync(kind byte, data []byte) error {
 	switch kind {
 	case 0:
-		s.attention(parseSense(senseOf(data)).code, s.cmdSN)
+		s.unitAttention(parseSense(senseOf(data)).code, s.cmdSN)
 		return nil
 	case 1, 2, 3:
-		return errOut
+		return errLoggedOut
 	}
 	return nil
 }
 
-// wanted notes which part of a write the target asks for.
-func (s *session) wanted(t *task, h *pdu.Header) error {
+// handleR2T records the part of a write that the target asks for.
+func (s *session) handleR2T(t *task, h *pdu.Header) error {
 	from, n := h.Word(pdu.AtOffset), h.Word(pdu.AtLength)
-	if !t.write || t.owed.n != 0 || from != t.got || n == 0 || n > t.n-t.got || n > uint32(s.burst) {
+	if !t.write || t.r2t.n != 0 || from != t.got || n == 0 || n > t.n-t.got || n > uint32(s.burst) {
 		return fmt.Errorf("the target asks for %d bytes at %d of a command, where it has %d of %d", n, from, t.got, t.n)
 	}
-	t.owed = owed{transfer: h.Word(pdu.AtTransfer), from: from, n: n}
+	t.r2t = r2t{transfer: h.Word(pdu.AtTransfer), from: from, n: n}
 	t.got += n
-	s.owing.push(t)
+	s.solicited.push(t)
 	return nil
 }
 
-// arrived takes data that was read.
-func (t *task) arrived(at uint32, data []byte) error {
+// receiveData handles the data of a Data-In PDU.
+func (t *task) receiveData(at uint32, data []byte) error {
 	if t.write || at != t.got || uint32(len(data)) > t.n-t.got {
 		return fmt.Errorf("the target gives %d bytes at %d of a command, where %d of %d have come", len(data), at, t.got, t.n)
 	}
@@ -123,8 +123,8 @@ func (t *task) arrived(at uint32, data []byte) error {
 	return nil
 }
 
-// forgotten ends a task that was to be aborted.
-func (s *session) forgotten(tag uint32, response byte) (*task, error) {
+// handleTaskResponse handles the response to ABORT TASK or to a LUN reset.
+func (s *session) handleTaskResponse(tag uint32, response byte) (*task, error) {
 	if tag&0xff == resetSlot {
 		s.resetDone(tag, response)
 		return nil, nil
@@ -134,24 +134,24 @@ func (s *session) forgotten(tag uint32, response byte) (*task, error) {
 		return nil, fmt.Errorf("the target does not abort a task: response %d", response)
 	}
 	t := s.find(tag &^ abortBit)
-	if t == nil || !t.recalled {
-		return nil, nil // it was faster
+	if t == nil || !t.abortSent {
+		return nil, nil // it has completed before the abort
 	}
 	s.release(t)
 	if t.request == nil {
-		t.err = errRecalled
+		t.err = errTaskAborted
 		return t, nil
 	}
 	return s.d.requeue(t), nil
 }
 
-// whole tells whether all data have gone their way.
-func (t *task) whole() bool { return t.got == t.n && t.owed.n == 0 }
+// transferred reports whether all data has been transferred.
+func (t *task) transferred() bool { return t.got == t.n && t.r2t.n == 0 }
 
-// tries is how often a command may fail in a way that should pass.
-const tries = 30
+// maxTries is how often a command may fail with a transient error.
+const maxTries = 30
 
-// complete takes the status of a command. It gives the task if it has ended.
+// complete handles the status of a command. It returns the task if that has ended.
 func (s *session) complete(t *task, status byte, why sense) *task {
 	s.release(t)
 	if status == statusCheck && why.key == keyRecovered && !why.deferred {
@@ -163,90 +163,90 @@ func (s *session) complete(t *task, status byte, why sense) *task {
 	case status == statusFull:
 		s.taskSetFull()
 	case why.key == keyAttention:
-		s.attention(why.code, t.cmdSN)
+		s.unitAttention(why.code, t.cmdSN)
 	}
 	switch {
 	case t.request == nil:
-		t.err = ownError(status, why)
+		t.err = statusError(status, why)
 		return t
-	case status == statusGood && t.whole():
+	case status == statusGood && t.transferred():
 		t.done, t.tries = t.done+t.covers, 0
-		if !t.prepare(&s.d.unit) {
+		if !t.prepare(&s.d.lun) {
 			return t
 		}
-	case !s.passes(t, status, why) && !t.aborted:
-		if t.err = ownError(status, why); t.err == nil {
-			t.err = t.short()
+	case !s.shouldRetry(t, status, why) && !t.aborted:
+		if t.err = statusError(status, why); t.err == nil {
+			t.err = t.shortTransfer()
 		}
 		return t
 	}
 	return s.d.requeue(t)
 }
 
-// passes tells whether a command that has failed is to be sent again.
-func (s *session) passes(t *task, status byte, why sense) bool {
-	if why.idle() && s.alua {
-		s.rank, t.tries = useless, 0
-		s.d.review()
-		s.lookAgain()
-		return true // by another path, or until it has waited for too long
+// shouldRetry reports whether a failed command is to be sent again.
+func (s *session) shouldRetry(t *task, status byte, why sense) bool {
+	if why.portUnavailable() && s.alua {
+		s.rank, t.tries = rankUnavailable, 0
+		s.d.updatePaths()
+		s.rescan()
+		return true // on another path, or until it has waited for too long
 	}
 	if status == statusBusy || status == statusFull || why.key == keyNotReady && why.code>>8 == 0x04 {
 		if status != statusFull {
-			s.rest()
+			s.backOff()
 		}
 		if t.since.IsZero() {
 			t.since = time.Now()
 		}
-		return time.Since(t.since) < s.d.config.times.command
+		return time.Since(t.since) < s.d.config.timeouts.command
 	}
 	t.tries, t.since = t.tries+1, time.Time{}
 	switch {
 	case status == statusConflict:
-		return s.conflict(t)
+		return s.handleConflict(t)
 	case status == statusGood || status == statusAborted:
 	case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
 	default:
 		return false
 	}
-	return t.tries < tries
+	return t.tries < maxTries
 }
 
-// conflict takes a RESERVATION CONFLICT, and tells whether the request waits for the check
-// of the reservation. Only this path's registration may be gone, or the command may be
-// older than the last Fence.
-func (s *session) conflict(t *task) bool {
+// handleConflict handles a RESERVATION CONFLICT, and reports whether the request waits for the check of
+// the reservation. Only this path's registration may be gone, or the command may be older than the
+// last Fence.
+func (s *session) handleConflict(t *task) bool {
 	d := s.d
-	if t.tries >= tries {
-		d.lose(fmt.Errorf("%w: the target names this node as the owner, and refuses its writes", block.ErrFenced))
+	if t.tries >= maxTries {
+		d.setFenced(fmt.Errorf("%w: the target names this node as the owner, and refuses its writes", block.ErrFenced))
 		return false
 	}
-	d.doubt()
+	d.revalidate()
 	return t.request.Op != block.Read && (d.key != 0 || d.fenced != nil)
 }
 
 // errBusy is the status BUSY or TASK SET FULL.
 var errBusy = errors.New("the target is busy")
 
-// ownError is what a status means, nil if all is well.
-func ownError(status byte, why sense) error {
+// statusError converts a SCSI status to an error; nil for GOOD.
+func statusError(status byte, why sense) error {
 	switch status {
 	case statusGood:
 		return nil
 	case statusCheck:
-		return &failure{why}
+		return &senseError{why}
 	case statusConflict:
 		return block.ErrFenced
 	case statusBusy, statusFull:
 		return fmt.Errorf("%w: %w: SCSI status %#02x", block.ErrMedium, errBusy, status)
 	case statusAborted:
-		return fmt.Errorf("%w: %w", block.ErrMedium, errRecalled)
+		return fmt.Errorf("%w: %w", block.ErrMedium, errTaskAborted)
 	}
 	return fmt.Errorf("%w: SCSI status %#02x", block.ErrMedium, status)
 }
 
-// failure is an error with its sense data.
-type failure struct{ sense }
+// senseError is a CHECK CONDITION with its sense data.
+type senseError struct{ sense }
 
-func (f *failure) Error() string { return f.err().Error() }
-func (f *failure) Unwrap() error { return f.what() }
+func (f *senseError) Error() string { return f.err().Error() }
+func (f *senseError) Unwrap() error { return f.blockError() }

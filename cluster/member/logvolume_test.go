@@ -18,8 +18,8 @@ func TestKnownFormat(t *testing.T) {
 	golden = bytes.TrimSpace(golden)
 	s, err := state.Create(ram.NewBytes(make([]byte, state.MinSize), false))
 	require.NoError(t, err)
-	x := &place{store: s}
-	k := &known{Cluster: 1<<63 + 1, Name: "office", Members: map[string][]string{"a": {"10.0.0.1", "10.1.0.1"}, "b": nil}}
+	x := &logVolume{store: s}
+	k := &bootstrap{Cluster: 1<<63 + 1, Name: "office", Members: map[string][]string{"a": {"10.0.0.1", "10.1.0.1"}, "b": nil}}
 	require.NoError(t, x.save(k))
 	require.Equal(t, string(golden), string(s.Text()), "the format has changed: give it a new version")
 	read, err := x.read()

@@ -1,26 +1,27 @@
 package pool
 
-// limbo is what maps have given up. It keeps its references until the journal says so.
-type limbo struct {
+// pendingFree holds unmapped extents and leaves. They keep their references until the journal records the
+// change.
+type pendingFree struct {
 	extents []uint32
 	leaves  []*leaf
 	trashed []*leaf // of volumes that were in the trash
 }
 
-// mostLimbo is how many extents wait for a flush.
-const mostLimbo = 1 << 18
+// maxPendingFree is how many extents wait for a flush.
+const maxPendingFree = 1 << 18
 
 // size is how many extents it has at most.
-func (l *limbo) size() int { return len(l.extents) + (len(l.leaves)+len(l.trashed))*leafSize }
+func (l *pendingFree) size() int { return len(l.extents) + (len(l.leaves)+len(l.trashed))*leafSize }
 
-func (l *limbo) add(more limbo) {
+func (l *pendingFree) add(more pendingFree) {
 	l.extents = append(l.extents, more.extents...)
 	l.leaves = append(l.leaves, more.leaves...)
 	l.trashed = append(l.trashed, more.trashed...)
 }
 
 // retire gives up the whole map of a volume.
-func (s *state) retire(v *volume, gone *limbo) {
+func (s *state) retire(v *volume, gone *pendingFree) {
 	list := &gone.leaves
 	if v.trashed {
 		list = &gone.trashed
@@ -35,7 +36,7 @@ func (s *state) retire(v *volume, gone *limbo) {
 }
 
 // releaseSome drops the references of about one leaf, and tells whether there are more.
-func (s *state) releaseSome(l *limbo) bool {
+func (s *state) releaseSome(l *pendingFree) bool {
 	switch {
 	case len(l.extents) > 0:
 		n := min(len(l.extents), leafSize)
@@ -53,8 +54,8 @@ func (s *state) releaseSome(l *limbo) bool {
 	return l.size() > 0
 }
 
-// releaseAll is for a replay, in which the journal has said so already.
-func (s *state) releaseAll(l *limbo) {
+// releaseAll is for a replay, in which the journal has recorded the change already.
+func (s *state) releaseAll(l *pendingFree) {
 	for s.releaseSome(l) {
 	}
 }

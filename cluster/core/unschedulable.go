@@ -9,27 +9,27 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// patienceMax is the longest time until a node is asked again for a VM that it could not have.
-const patienceMax = time.Minute
+// maxRefusalBackoff is the longest time until a node is offered a VM again that it has refused.
+const maxRefusalBackoff = time.Minute
 
-// refused has the nodes that could not have a VM wait for the next try, each time longer.
-func (l *lead) refused(c *Core, vm, by string) {
+// recordRefusal notes that a node has refused a VM, and doubles the backoff.
+func (l *leaderState) recordRefusal(c *Core, vm, by string) {
 	r := l.refusals[vm]
 	if r == nil {
-		r = &refusals{turns: map[string]int{}}
+		r = &refusals{order: map[string]int{}}
 		l.refusals[vm] = r
 	}
-	r.next = c.now + min(time.Second<<min(r.count, 10), patienceMax)
+	r.next = c.now + min(time.Second<<min(r.count, 10), maxRefusalBackoff)
 	r.count++
-	r.turns[by] = r.count
+	r.order[by] = r.count
 }
 
-// waits tells whether the nodes that could not have a VM do not get it yet.
-func (l *lead) waits(c *Core, vm string) bool {
+// inBackoff reports whether the nodes that refused a VM must not be offered it yet.
+func (l *leaderState) inBackoff(c *Core, vm string) bool {
 	return l.refusals[vm] != nil && c.now < l.refusals[vm].next
 }
 
-// Missing says what a VM lacks on each node, or "" if one that is up could have it.
+// Missing explains why no node can run a VM, or returns "" if a node that is up could.
 func Missing(s *state.State, v *state.VM, up func(node string) bool) string {
 	var all, gone, away, far []string
 	best, most := "", uint64(0)

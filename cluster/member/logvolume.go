@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// Volume is what a node keeps of its cluster, in one of its pools.
+	// Volume is the name of the log volume, in one of the node's pools.
 	Volume = "cluster-log"
-	// knownSize is the part of it that says which cluster it is; the log has the rest.
-	knownSize = 64 << 10
-	// A small pool gives the log a part of its room.
+	// bootstrapSize is the part of the volume for the bootstrap config; the Raft log has the rest.
+	bootstrapSize = 64 << 10
+	// In a small pool the volume takes a share of the free space.
 	maxSize, minSize = 32 << 20, 512 << 10
 	shareOfPool      = 4
 )
@@ -26,43 +26,43 @@ const (
 var (
 	// ErrNoPlace says that the node has no disk for the log of a cluster.
 	ErrNoPlace = errors.New("the cluster's log has no place on this node")
-	// ErrTaken says that something else has the log's name.
-	ErrTaken = errors.New("it holds something else")
+	// ErrVolumeTaken says that a volume with other content has the name of the log volume.
+	ErrVolumeTaken = errors.New("it holds something else")
 )
 
-// known is what a node must know to find its cluster, whatever becomes of the log.
-type known struct {
+// bootstrap is the configuration from which a node finds its cluster, even if the Raft log is lost.
+type bootstrap struct {
 	Format  int    `json:"format"`
-	Cluster uint64 `json:"cluster"` // its number
+	Cluster uint64 `json:"cluster"` // the cluster ID
 	Name    string `json:"name"`
-	// Members are the addresses of all members that it had last.
+	// Members holds the last known addresses of all members.
 	Members map[string][]string `json:"members"`
 }
 
-const knownFormat = 1
+const bootstrapFormat = 1
 
-// place is the volume with both parts.
-type place struct {
+// logVolume is the open volume, with the bootstrap config and the Raft log.
+type logVolume struct {
 	pool   *pool.Pool
 	volume *pool.Disk
 	store  *state.Store
 	log    block.Disk
 }
 
-// split opens the parts. The store may have to be made.
-func split(p *pool.Pool, store func(block.Disk) (*state.Store, error)) (*place, error) {
+// openLogVolume opens both parts. store opens or creates the first.
+func openLogVolume(p *pool.Pool, store func(block.Disk) (*state.Store, error)) (*logVolume, error) {
 	v, err := p.Volume(Volume)
 	if err != nil {
 		return nil, err
 	}
-	x := &place{pool: p, volume: v}
-	ahead := qos.Priority(v) // of the guests on the same disk
-	head, err := part.New(ahead, 0, knownSize)
+	x := &logVolume{pool: p, volume: v}
+	ahead := qos.Priority(v) // of guest I/O on the same disk
+	head, err := part.New(ahead, 0, bootstrapSize)
 	if err == nil {
 		x.store, err = store(head)
 	}
 	if err == nil {
-		x.log, err = part.New(ahead, knownSize, v.Info().Size-knownSize)
+		x.log, err = part.New(ahead, bootstrapSize, v.Info().Size-bootstrapSize)
 	}
 	if err != nil {
 		return nil, errors.Join(err, v.Close())
@@ -70,19 +70,19 @@ func split(p *pool.Pool, store func(block.Disk) (*state.Store, error)) (*place, 
 	return x, nil
 }
 
-// findPlace gives the volume of an earlier start; nil if there is none.
-func findPlace(n *node.Node) (*place, error) {
+// findLogVolume opens the volume of an earlier start; nil if there is none.
+func findLogVolume(n *node.Node) (*logVolume, error) {
 	for _, p := range n.Pools.List() {
 		open, err := p.Use()
 		if err != nil {
-			continue // the node has said why
+			continue // the node has logged why
 		}
-		x, err := split(open, state.Open)
+		x, err := openLogVolume(open, state.Open)
 		switch {
 		case errors.Is(err, pool.ErrAbsent):
 			continue
 		case errors.Is(err, state.ErrNone):
-			err = ErrTaken
+			err = ErrVolumeTaken
 		}
 		if err != nil {
 			return nil, fmt.Errorf("volume %s/%s: %w", p.Name, Volume, err)
@@ -92,10 +92,10 @@ func findPlace(n *node.Node) (*place, error) {
 	return nil, nil
 }
 
-// makePlace makes the volume in the first pool that has room. All of it is written once:
-// the log must not fail because VMs have filled the pool.
-func makePlace(n *node.Node) (*place, error) {
-	old, err := findPlace(n)
+// createLogVolume creates the volume in the first pool with enough free space. It is fully allocated: the
+// log must not fail because VMs have filled the pool.
+func createLogVolume(n *node.Node) (*logVolume, error) {
+	old, err := findLogVolume(n)
 	if err != nil {
 		return nil, err
 	}
@@ -117,15 +117,15 @@ func makePlace(n *node.Node) (*place, error) {
 			why = fmt.Errorf("pool %s has %d KiB free", p.Name, free>>10)
 			continue
 		}
-		if err := fill(open, size); err != nil {
+		if err := preallocate(open, size); err != nil {
 			return nil, fmt.Errorf("volume %s/%s: %w", p.Name, Volume, err)
 		}
-		return split(open, state.Create)
+		return openLogVolume(open, state.Create)
 	}
 	return nil, fmt.Errorf("%w: it needs a pool with some MiB free: %w", ErrNoPlace, why)
 }
 
-func fill(p *pool.Pool, size uint64) error {
+func preallocate(p *pool.Pool, size uint64) error {
 	if err := p.Create(Volume, size); err != nil {
 		return err
 	}
@@ -146,20 +146,20 @@ func fill(p *pool.Pool, size uint64) error {
 	return err
 }
 
-// read gives what the node knows.
-func (x *place) read() (*known, error) {
-	k := &known{}
+// read loads the bootstrap config.
+func (x *logVolume) read() (*bootstrap, error) {
+	k := &bootstrap{}
 	if err := json.Unmarshal(x.store.Text(), k); err != nil {
 		return nil, fmt.Errorf("what this node knows of its cluster: %w", err)
 	}
-	if k.Format != knownFormat {
-		return nil, fmt.Errorf("what this node knows of its cluster has format %d, and this version of Ringo knows %d; start a later version", k.Format, knownFormat)
+	if k.Format != bootstrapFormat {
+		return nil, fmt.Errorf("what this node knows of its cluster has format %d, and this version of Ringo knows %d; start a later version", k.Format, bootstrapFormat)
 	}
 	return k, nil
 }
 
-func (x *place) save(k *known) error {
-	k.Format = knownFormat
+func (x *logVolume) save(k *bootstrap) error {
+	k.Format = bootstrapFormat
 	text, err := json.Marshal(k)
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (x *place) save(k *known) error {
 	return x.store.Save(text)
 }
 
-func (x *place) close() error { return x.volume.Close() }
+func (x *logVolume) close() error { return x.volume.Close() }
 
-// remove forgets the cluster.
-func (x *place) remove() error { return errors.Join(x.close(), x.pool.Delete(Volume)) }
+// remove closes and deletes the volume.
+func (x *logVolume) remove() error { return errors.Join(x.close(), x.pool.Delete(Volume)) }

@@ -9,36 +9,38 @@ import (
 	"ringo/storage/block"
 )
 
-// GRUB's note: lines of NAME=VALUE, and number signs up to its end.
+// GRUB's environment block: lines of NAME=VALUE, padded with number signs.
 const (
-	noteSize = 1024
-	noteHead = "# GRUB Environment Block\n"
-	// What grub.cfg reads: the image that is started as a rule, and the one that is
-	// started once. GRUB takes the second one out before it starts it.
-	usual = "slot"
-	once  = "once"
+	envSize   = 1024
+	envHeader = "# GRUB Environment Block\n"
+	// The variables that grub.cfg reads: the default slot, and a slot to boot once. GRUB clears the
+	// second before it boots.
+	varDefault = "slot"
+	varOnce    = "once"
 )
 
-// Try has a slot started the next time, and only then.
+// Try selects a slot for the next boot only.
 func (m *Medium) Try(slot int) error {
-	return m.change(func(v []string) []string { return append(without(v, once), once+"="+Slots[slot]) })
+	return m.change(func(v []string) []string { return append(without(v, varOnce), varOnce+"="+Slots[slot]) })
 }
 
-// Keep has a slot started from now on.
+// Keep makes a slot the default.
 func (m *Medium) Keep(slot int) error {
-	return m.change(func(v []string) []string { return append(without(without(v, once), usual), usual+"="+Slots[slot]) })
+	return m.change(func(v []string) []string {
+		return append(without(without(v, varOnce), varDefault), varDefault+"="+Slots[slot])
+	})
 }
 
-// Usual is the slot that is started as a rule, and Next the one of the next start.
-func (m *Medium) Usual() (string, error) {
+// Default returns the default slot.
+func (m *Medium) Default() (string, error) {
 	v, err := m.variables()
-	return valueOf(v, usual, Slots[0]), err
+	return valueOf(v, varDefault, Slots[0]), err
 }
 
-// Next is the slot of the next start.
+// Next returns the slot of the next boot.
 func (m *Medium) Next() (string, error) {
 	v, err := m.variables()
-	return valueOf(v, once, valueOf(v, usual, Slots[0])), err
+	return valueOf(v, varOnce, valueOf(v, varDefault, Slots[0])), err
 }
 
 func valueOf(variables []string, name, otherwise string) string {
@@ -55,11 +57,11 @@ func without(variables []string, name string) []string {
 }
 
 func (m *Medium) variables() ([]string, error) {
-	b := make([]byte, noteSize)
-	if _, err := block.Reader(m.disk).ReadAt(b, int64(m.note.at)); err != nil {
+	b := make([]byte, envSize)
+	if _, err := block.Reader(m.disk).ReadAt(b, int64(m.env.at)); err != nil {
 		return nil, err
 	}
-	rest, ok := bytes.CutPrefix(b, []byte(noteHead))
+	rest, ok := bytes.CutPrefix(b, []byte(envHeader))
 	if !ok {
 		return nil, fmt.Errorf("%w: GRUB's note does not begin as one", ErrNone)
 	}
@@ -73,18 +75,18 @@ func (m *Medium) variables() ([]string, error) {
 	return all, nil
 }
 
-// change writes the note anew, in one piece.
+// change rewrites the environment block in one write.
 func (m *Medium) change(f func([]string) []string) error {
 	v, err := m.variables()
 	if err != nil {
 		return err
 	}
-	text := noteHead
+	text := envHeader
 	for _, line := range f(v) {
 		text += line + "\n"
 	}
-	if len(text) > noteSize {
+	if len(text) > envSize {
 		return fmt.Errorf("%w: GRUB's note is full", ErrNone)
 	}
-	return m.write(m.note.at, []byte(text+strings.Repeat("#", noteSize-len(text))))
+	return m.write(m.env.at, []byte(text+strings.Repeat("#", envSize-len(text))))
 }

@@ -12,34 +12,34 @@ import (
 	"ringo/storage/block"
 )
 
-// unit is what a target's disk is and can do.
-type unit struct {
-	info       block.Info
-	id         string // the same on each path to it
-	transfer   uint64 // bytes of a command with data
-	unmap      uint64 // bytes of an UNMAP; 0: it has none
-	same       uint64 // bytes of a WRITE SAME; 0: it has none
-	sameUnmaps bool   // WRITE SAME can give space back
-	fua        bool   // writes can go to stable storage
-	compares   bool   // it has COMPARE AND WRITE
+// lunInfo holds the identity, limits and features of a LUN.
+type lunInfo struct {
+	info            block.Info
+	id              string // the same on each path to it
+	transfer        uint64 // most bytes of a READ or WRITE
+	unmap           uint64 // most bytes of an UNMAP; 0: not supported
+	writeSame       uint64 // most bytes of a WRITE SAME; 0: not supported
+	sameUnmaps      bool   // WRITE SAME can unmap
+	fua             bool   // writes support FUA
+	compareAndWrite bool   // COMPARE AND WRITE is supported
 }
 
-// Bounds of a command, so that each ends within the time that it has.
+// Size limits of a command, so that each ends within its timeout.
 const (
 	maxTransfer = 4 << 20
 	maxSame     = 64 << 20
 	maxUnmap    = 1 << 30
 )
 
-// ask carries out a command when the unit is ready for it. What has happened to the unit
-// before is no reason to fail, nor is a target that is busy for a while. A command that
-// changes something is not repeated if it may have been carried out: that is errRecalled.
-func (s *session) ask(c cdb, in []byte, out ...[]byte) (n int, err error) {
-	end := time.Now().Add(s.d.config.times.connect)
+// exec runs an internal command, and retries after a unit attention and while the target is busy or
+// not ready. A command that changes something is not repeated if it may have been executed: that is
+// errTaskAborted.
+func (s *session) exec(c cdb, in []byte, out ...[]byte) (n int, err error) {
+	end := time.Now().Add(s.d.config.timeouts.connect)
 	for atOnce := 0; ; {
-		n, err = s.do(c, in, out...)
+		n, err = s.execOnce(c, in, out...)
 		var why sense
-		if f, ok := errors.AsType[*failure](err); ok {
+		if f, ok := errors.AsType[*senseError](err); ok {
 			why = f.sense
 		}
 		switch {
@@ -48,10 +48,10 @@ func (s *session) ask(c cdb, in []byte, out ...[]byte) (n int, err error) {
 		case time.Now().After(end):
 			return n, err
 		case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
-			if atOnce++; atOnce > tries {
+			if atOnce++; atOnce > maxTries {
 				return n, err
 			}
-		case why.key == keyNotReady && !why.idle(), errors.Is(err, errBusy), errors.Is(err, errRecalled) && len(out) == 0:
+		case why.key == keyNotReady && !why.portUnavailable(), errors.Is(err, errBusy), errors.Is(err, errTaskAborted) && len(out) == 0:
 			select {
 			case <-s.gone:
 				return n, err
@@ -63,11 +63,11 @@ func (s *session) ask(c cdb, in []byte, out ...[]byte) (n int, err error) {
 	}
 }
 
-// look learns what the unit is, and what this path is good for.
-func (s *session) look() error {
-	var u unit
+// scan reads the LUN's properties and this path's ALUA state.
+func (s *session) scan() error {
+	var u lunInfo
 	about := make([]byte, 96)
-	n, err := s.ask(cdb{0: inquiry, 4: byte(len(about))}, about)
+	n, err := s.exec(cdb{0: inquiry, 4: byte(len(about))}, about)
 	if err != nil {
 		return fmt.Errorf("INQUIRY: %w", err)
 	}
@@ -87,7 +87,7 @@ func (s *session) look() error {
 	if err != nil {
 		return fmt.Errorf("REPORT TARGET PORT GROUPS: %w", err)
 	}
-	if r == useless {
+	if r == rankUnavailable {
 		err = s.d.recognize(&u)
 	} else if err = s.identify(&u); err == nil {
 		err = s.d.adopt(u)
@@ -97,17 +97,17 @@ func (s *session) look() error {
 	}
 	s.d.mu.Lock()
 	s.rank = r
-	s.d.review()
-	if r != useless && s.d.key != 0 && s.enrolled != s.d.key {
+	s.d.updatePaths()
+	if r != rankUnavailable && s.d.key != 0 && s.enrolled != s.d.key {
 		s.d.auditSoon()
 	}
 	s.d.mu.Unlock()
 	return nil
 }
 
-// identify learns what only a path tells that takes requests.
-func (s *session) identify(u *unit) error {
-	if _, err := s.ask(cdb{0: testUnitReady}, nil); err != nil {
+// identify reads the properties that only an active path reports.
+func (s *session) identify(u *lunInfo) error {
+	if _, err := s.exec(cdb{0: testUnitReady}, nil); err != nil {
 		return fmt.Errorf("the unit is not ready: %w", err)
 	}
 	if err := s.readModes(u); err != nil {
@@ -116,10 +116,10 @@ func (s *session) identify(u *unit) error {
 	return s.readCapacity(u)
 }
 
-// page reads one of the vital product data; nil if the unit does not have it.
+// page reads a VPD page; nil if the LUN does not have it.
 func (s *session) page(number byte) ([]byte, error) {
 	b := make([]byte, 1024)
-	n, err := s.ask(cdb{0: inquiry, 1: 1, 2: number, 3: 4}, b)
+	n, err := s.exec(cdb{0: inquiry, 1: 1, 2: number, 3: 4}, b)
 	if errors.Is(err, block.ErrUnsupported) {
 		return nil, nil
 	}
@@ -140,9 +140,9 @@ const (
 	pageThin   = 0xb2
 )
 
-// readPages finds out who the unit is, the limits of its commands, in sectors, and the
-// group of this path's port.
-func (s *session) readPages(u *unit) (port uint16, err error) {
+// readPages reads the LUN's identity, the limits of its commands in sectors, and this path's target
+// port group.
+func (s *session) readPages(u *lunInfo) (port uint16, err error) {
 	pages := map[byte][]byte{}
 	for _, number := range []byte{pageSerial, pageID, pageLimits, pageThin} {
 		b, err := s.page(number)
@@ -160,20 +160,20 @@ func (s *session) readPages(u *unit) (port uint16, err error) {
 	limits := append(slices.Clip(pages[pageLimits]), make([]byte, 64)...)
 	u.transfer = uint64(binary.BigEndian.Uint32(limits[4:]))
 	u.unmap = uint64(binary.BigEndian.Uint32(limits[16:]))
-	u.same = binary.BigEndian.Uint64(limits[32:])
+	u.writeSame = binary.BigEndian.Uint64(limits[32:])
 	thin := append(slices.Clip(pages[pageThin]), 0, 0)
 	const unmaps, sameUnmaps = 0x80, 0x40
 	if thin[1]&unmaps == 0 {
 		u.unmap = 0
 	}
 	u.sameUnmaps = thin[1]&sameUnmaps != 0
-	u.compares = limits[1] != 0
+	u.compareAndWrite = limits[1] != 0
 	return port, nil
 }
 
-// designators finds the name by which the unit is known on all paths, and the group of
-// the port that has answered. Of several names it takes the one that is most likely
-// unique in the world; the order in which they come may differ.
+// designators finds the name by which the LUN is known on all paths, and the group of the port that
+// has answered. Of several names it takes the one that is most likely globally unique; their order
+// may differ between paths.
 func designators(b []byte) (id string, group uint16) {
 	const ofUnit, ofPort, portGroup = 0, 1, 5
 	worth := [16]int{0: 1, 1: 2, 8: 3, 2: 4, 3: 5} // vendor's own, T10, SCSI name, EUI-64, NAA
@@ -204,14 +204,14 @@ func portName(b []byte) string {
 	return strings.Join(all, " ")
 }
 
-// readModes finds out about the unit's cache. One that does not tell may have one.
-func (s *session) readModes(u *unit) error {
+// readModes reads the caching mode page. A LUN that does not report it may have a write cache.
+func (s *session) readModes(u *lunInfo) error {
 	const caching, protected, knowsFUA, writeCache = 0x08, 0x80, 0x10, 0x04
 	b := make([]byte, 64)
-	n, err := s.ask(cdb{0: modeSense, 2: caching, 8: byte(len(b))}, b)
+	n, err := s.exec(cdb{0: modeSense, 2: caching, 8: byte(len(b))}, b)
 	u.info.Cache = true
 	if errors.Is(err, block.ErrUnsupported) || errors.Is(err, block.ErrFenced) {
-		return nil // it tells those who have the unit, if anybody
+		return nil // the target may answer only the reservation's holder
 	}
 	if err != nil {
 		return fmt.Errorf("MODE SENSE: %w", err)
@@ -226,10 +226,10 @@ func (s *session) readModes(u *unit) error {
 	return nil
 }
 
-// readCapacity finds out about sectors, and turns the limits into bytes.
-func (s *session) readCapacity(u *unit) error {
+// readCapacity reads the sector size and the capacity, and converts the limits to bytes.
+func (s *session) readCapacity(u *lunInfo) error {
 	b := make([]byte, 32)
-	n, err := s.ask(cdb{0: serviceIn16, 1: readCapacity16, 13: byte(len(b))}, b)
+	n, err := s.exec(cdb{0: serviceIn16, 1: readCapacity16, 13: byte(len(b))}, b)
 	if err != nil {
 		return fmt.Errorf("READ CAPACITY(16): %w", err)
 	}
@@ -247,24 +247,24 @@ func (s *session) readCapacity(u *unit) error {
 	if b[14]&thin == 0 {
 		u.unmap, u.sameUnmaps = 0, false
 	}
-	hasSame := u.same != 0 || u.sameUnmaps
+	hasSame := u.writeSame != 0 || u.sameUnmaps
 	u.transfer = limit(u.transfer, size, maxTransfer)
-	u.same = limit(u.same, size, maxSame)
+	u.writeSame = limit(u.writeSame, size, maxSame)
 	if !hasSame {
-		u.same = 0
+		u.writeSame = 0
 	}
 	if u.unmap != 0 {
 		u.unmap = limit(u.unmap, size, maxUnmap)
 	}
-	// What is given back must read as zeroes, or WriteZeroes may not give it back.
+	// Unmapped sectors must read as zeroes, or WriteZeroes may not unmap.
 	u.sameUnmaps = u.sameUnmaps && b[14]&zeroes != 0
 	u.info.Discard = u.unmap != 0 || u.sameUnmaps
-	u.info.Zeroes = u.same != 0
+	u.info.Zeroes = u.writeSame != 0
 	u.info.Queues = 1
 	return nil
 }
 
-// limit makes bytes of a number of sectors, where 0 is none. It is never less than one.
+// limit converts a limit in sectors, where 0 means none, to bytes, up to most.
 func limit(sectors, sector, most uint64) uint64 {
 	if sectors == 0 || sectors > most/sector {
 		return most

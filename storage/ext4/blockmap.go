@@ -6,14 +6,14 @@ import (
 	"math"
 )
 
-// run is where blocks of a file lie, one behind the other.
+// run is a contiguous range of a file's blocks.
 type run struct {
 	at    uint64 // block of the disk; 0: they read as zeroes
 	count uint64
 }
 
-// place finds the blocks of a file from its nth on.
-func (f *FS) place(i *inode, n uint64) (run, error) {
+// mapBlock finds the blocks of a file from its nth on.
+func (f *FS) mapBlock(i *inode, n uint64) (run, error) {
 	if i.flags&flagExtents != 0 {
 		return f.extent(i, n)
 	}
@@ -30,7 +30,7 @@ const (
 // extent looks in the file's tree of extents. Each step down lowers the depth.
 func (f *FS) extent(i *inode, n uint64) (run, error) {
 	le := binary.LittleEndian
-	b, end := i.where[:], uint64(math.MaxUint32)+1 // the first block that another branch has
+	b, end := i.iBlock[:], uint64(math.MaxUint32)+1 // the first block that another branch has
 	if n >= end {
 		return run{}, fmt.Errorf("%w: inode %d is longer than extents reach", ErrDamaged, i.number)
 	}
@@ -86,7 +86,7 @@ func leaf(e []byte, n, end uint64) run {
 func (f *FS) mapped(i *inode, n uint64) (run, error) {
 	const direct = 12
 	if n < direct {
-		return runIn(i.where[:direct*4], n), nil
+		return runIn(i.iBlock[:direct*4], n), nil
 	}
 	n -= direct
 	perBlock := f.blockSize / 4
@@ -96,7 +96,7 @@ func (f *FS) mapped(i *inode, n uint64) (run, error) {
 			n -= span
 			continue
 		}
-		at := uint64(binary.LittleEndian.Uint32(i.where[(direct+level)*4:]))
+		at := uint64(binary.LittleEndian.Uint32(i.iBlock[(direct+level)*4:]))
 		for ; ; n %= span {
 			if at == 0 {
 				return run{count: span - n}, nil
@@ -114,7 +114,7 @@ func (f *FS) mapped(i *inode, n uint64) (run, error) {
 	return run{}, fmt.Errorf("%w: inode %d is longer than its block map reaches", ErrDamaged, i.number)
 }
 
-// runIn is what follows the nth number of a part of a block map.
+// runIn returns the run that begins at the nth number of a part of a block map.
 func runIn(b []byte, n uint64) run {
 	b = b[n*4:]
 	r := run{at: uint64(binary.LittleEndian.Uint32(b)), count: 1}

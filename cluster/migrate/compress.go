@@ -8,17 +8,19 @@ import (
 )
 
 const (
-	// trial is how many bytes of content show how fast they go with compression, or without.
-	trial = 8 << 20
-	// trials is how many of them there are before the slower way is tried again.
-	trials = 16
-	// worthwhile is how much smaller a piece must get, as a part of its size.
-	worthwhile = 8
+	// trialBytes is the amount of content over which the throughput is measured, with or without
+	// compression.
+	trialBytes = 8 << 20
+	// trialsPerProbe is the number of trials after which the slower mode is tried again.
+	trialsPerProbe = 16
+	// minSaving is the least saving for which a chunk is sent compressed, as a divisor of its
+	// size.
+	minSaving = 8
 )
 
-// packer compresses what is sent where that saves time: on a slow link it does, on a fast
-// one the processor is what takes long.
-type packer struct {
+// compressor compresses content where that saves time: it does on a slow link, while on a fast one the
+// CPU is the bottleneck.
+type compressor struct {
 	on    bool
 	speed [2]float64 // bytes of content a second, measured last: without and with
 	count int        // of trials since both were measured
@@ -27,34 +29,34 @@ type packer struct {
 	buf   []byte
 }
 
-// pack gives a piece in fewer bytes, or nil if it is sent as it is.
-func (k *packer) pack(p []byte) []byte {
-	k.judge(len(p), time.Now())
+// compress returns the compressed chunk, or nil if it should be sent as it is.
+func (k *compressor) compress(p []byte) []byte {
+	k.choose(len(p), time.Now())
 	if !k.on {
 		return nil
 	}
 	if n := s2.MaxEncodedLen(len(p)); len(k.buf) < n {
 		k.buf = make([]byte, n)
 	}
-	if packed := s2.Encode(k.buf, p); len(packed) < len(p)-len(p)/worthwhile {
+	if packed := s2.Encode(k.buf, p); len(packed) < len(p)-len(p)/minSaving {
 		return packed
 	}
 	return nil
 }
 
-// judge chooses the way for the next n bytes.
-func (k *packer) judge(n int, now time.Time) {
+// choose decides whether the next n bytes are compressed.
+func (k *compressor) choose(n int, now time.Time) {
 	if k.since.IsZero() {
 		k.since = now
 	}
-	if k.bytes >= trial {
+	if k.bytes >= trialBytes {
 		k.speed[index(k.on)] = float64(k.bytes) / max(now.Sub(k.since).Seconds(), 1e-9)
 		k.since, k.bytes = now, 0
 		faster := k.speed[1] > k.speed[0]
 		switch k.count++; {
 		case k.speed[index(!k.on)] == 0: // not known yet
 			k.on = !k.on
-		case k.count >= trials:
+		case k.count >= trialsPerProbe:
 			k.on, k.count = !faster, 0
 		default:
 			k.on = faster
@@ -70,8 +72,8 @@ func index(on bool) int {
 	return 0
 }
 
-// unpack gives a piece as it was, in buf.
-func unpack(buf, packed []byte) ([]byte, error) {
+// decompress decodes a chunk into buf.
+func decompress(buf, packed []byte) ([]byte, error) {
 	n, err := s2.DecodedLen(packed)
 	if err == nil && n > len(buf) {
 		err = fmt.Errorf("a piece of %d bytes", n)

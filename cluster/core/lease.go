@@ -1,0 +1,94 @@
+package core
+
+import "time"
+
+// leaseState is this node's view of its lease.
+type leaseState struct {
+	leaseEnd     Time // the VMs may run until then
+	renewSent    Time // when the last request was sent
+	leaderMark   Mark // of the leader's last answer
+	pendingGrant *Grant
+}
+
+// renewalsPerLease is how often a lease is renewed within its duration.
+const renewalsPerLease = 6
+
+// maxMarkAge limits the age, by the leader's clock, of the last answer that a lease request quotes. So a
+// node that does not hear the leader gets no lease and its VMs can fail over, and a delayed request
+// has no effect.
+func (o *Options) maxMarkAge() time.Duration { return o.Lease / 3 }
+
+// follows reports whether n is of the same term as m, and at most maxMarkAge later.
+func (o *Options) follows(m, n Mark) bool { return m.Term == n.Term && n.At-m.At <= o.maxMarkAge() }
+
+// renewLease asks the leader to extend the lease. A removed node is sent no more of the log and may not
+// know the leader, so it asks all members until one confirms that it is gone.
+func (c *Core) renewLease() {
+	switch {
+	case c.node == nil || c.now < c.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2:
+	case c.pendingReady != nil && c.now-c.pendingSince > c.o.Lease:
+		// While its disk hangs or fails, a node cannot follow the log, and so cannot use a
+		// lease. As long as it asked for one, the leader would leave its VMs to it.
+	case c.state != nil && c.state.Members[c.o.Name] == nil && c.lead == nil:
+		for _, name := range c.state.Names() {
+			c.sendRenew(name)
+		}
+	case c.leader != 0:
+		c.sendRenew(c.Leader())
+	}
+}
+
+func (c *Core) sendRenew(to string) {
+	c.renewSent = c.now
+	c.send(&Message{To: to, Renew: &Renew{
+		ID: c.id, Boot: c.o.Boot, Memory: c.o.Memory, CPUs: c.o.CPUs, Sent: c.now, Heard: c.leaderMark,
+	}})
+}
+
+// handleGrant handles the leader's answer to a lease request.
+func (c *Core) handleGrant(g *Grant) {
+	if g.Boot != c.o.Boot || g.Sent > c.now {
+		return
+	}
+	if g.Gone {
+		if c.lead != nil {
+			return // it leads until the others vote without it
+		}
+		c.rejoin("its place was given to another start of this node")
+		return
+	}
+	again := !c.o.follows(c.leaderMark, g.Mark)
+	if g.Mark.Term > c.leaderMark.Term || g.Mark.At > c.leaderMark.At {
+		c.leaderMark = g.Mark
+	}
+	if g.Lease == 0 {
+		if again {
+			c.sendRenew(c.Leader()) // now that the leader has been heard
+		}
+		return
+	}
+	if c.pendingGrant == nil || g.Sent > c.pendingGrant.Sent {
+		c.pendingGrant = g
+	}
+	c.useLease()
+}
+
+// useLease extends the VMs' deadline once this node has applied all that the leader had when it
+// granted the lease: a VM may have another owner now.
+func (c *Core) useLease() {
+	g := c.pendingGrant
+	if g == nil || c.applied < g.Index {
+		return
+	}
+	c.pendingGrant = nil
+	until := g.Sent + g.Lease - c.o.Margin
+	if until <= c.leaseEnd || until <= c.now {
+		return
+	}
+	c.leaseEnd = until
+	c.command(Command{Kind: Extend, Until: until})
+	c.reconcileDue()
+}
+
+// Leased reports whether this node holds a lease, and so may run VMs.
+func (c *Core) Leased() bool { return c.now < c.leaseEnd }

@@ -1,0 +1,193 @@
+package core
+
+import (
+	"maps"
+	"slices"
+
+	"ringo/cluster/core/state"
+)
+
+// Kind is the type of a Command.
+type Kind int
+
+// Commands to this node's VMs. They are carried out in their order.
+const (
+	// Fence fences all earlier owners from the VM's LUNs. The answer is Fenced.
+	Fence Kind = iota
+	// Run lets a VM run until a deadline, at which it must stop without a further command. A VM
+	// that is frozen here, or has arrived by live migration, resumes.
+	Run
+	// Extend moves the deadline of all VMs that got Run and no Halt.
+	Extend
+	// Halt destroys a VM and discards its memory. The answer is Halted.
+	Halt
+)
+
+// Command is an instruction for this node's VMs.
+type Command struct {
+	Kind  Kind
+	VM    string
+	Epoch uint64
+	Until Time // by this node's clock
+}
+
+// phase is the progress of a localVM.
+type phase int
+
+const (
+	unfenced phase = iota // fencing has failed
+	fencing
+	fenced
+	running
+	halting
+)
+
+// localVM is a VM that is on this node, or is being started here.
+type localVM struct {
+	epoch   uint64
+	phase   phase
+	refused bool // in this epoch
+}
+
+func (c *Core) command(d Command) { c.out.Commands = append(c.out.Commands, d) }
+
+// shouldRun reports whether this node should run a VM.
+func (c *Core) shouldRun(v *state.VM) bool { return v != nil && v.On && v.Owner == c.o.Name }
+
+// reconcileVM brings a VM on this node in line with the cluster state.
+func (c *Core) reconcileVM(name string) {
+	if c.state == nil {
+		return
+	}
+	v, g := c.state.VMs[name], c.vms[name]
+	switch {
+	case g == nil && c.shouldRun(v):
+		if !c.Leased() || c.haltedEpoch[name] == v.Epoch {
+			c.due[name] = true
+			return
+		}
+		c.vms[name] = &localVM{epoch: v.Epoch, phase: fencing}
+		c.command(Command{Kind: Fence, VM: name, Epoch: v.Epoch})
+	case g == nil && v != nil && v.Owner == c.o.Name:
+		c.due[name] = true // turned off; its ownership has to be released
+	case g == nil || g.phase == halting:
+	case !c.shouldRun(v) || v.Epoch != g.epoch:
+		// In another epoch another node may have run it, so the memory here is stale.
+		g.phase = halting
+		c.command(Command{Kind: Halt, VM: name, Epoch: g.epoch})
+	case g.phase != fenced && g.phase != unfenced:
+	case !c.Leased():
+		c.due[name] = true
+	case g.phase == unfenced:
+		g.phase = fencing
+		c.command(Command{Kind: Fence, VM: name, Epoch: g.epoch})
+	default:
+		g.phase = running
+		c.command(Command{Kind: Run, VM: name, Epoch: g.epoch, Until: c.leaseEnd})
+	}
+}
+
+// reconcileVMs is reconcileVM for every VM, after a snapshot was restored.
+func (c *Core) reconcileVMs() {
+	for _, name := range slices.Sorted(maps.Keys(c.vms)) {
+		c.reconcileVM(name)
+	}
+	for name, v := range c.state.VMs {
+		if v.Owner == c.o.Name {
+			c.due[name] = true
+		}
+	}
+}
+
+// reconcileDue does the work that had to wait for a lease.
+func (c *Core) reconcileDue() {
+	if len(c.due) == 0 {
+		return
+	}
+	due := slices.Sorted(maps.Keys(c.due))
+	clear(c.due)
+	for _, name := range due {
+		v := c.state.VMs[name]
+		if c.vms[name] != nil || v == nil || v.Owner != c.o.Name || v.On && c.haltedEpoch[name] != v.Epoch {
+			c.reconcileVM(name)
+			continue
+		}
+		// Release the VM if it is off. A VM that was halted here starts in a new epoch, since a
+		// migration commit of the old one may still be in flight.
+		to := ""
+		if v.On {
+			to = c.o.Name
+		}
+		c.due[name] = true // until the log has it
+		c.propose(&state.Change{Handover: &state.Handover{Move: state.Move{VM: name, Epoch: v.Epoch, To: to}, From: c.o.Name}})
+	}
+}
+
+// resumeAfterAbort handles an aborted live migration: the frozen VM resumes here with its memory, in a new
+// epoch.
+func (c *Core) resumeAfterAbort(h *state.Handover) {
+	if g := c.vms[h.VM]; h.To == c.o.Name && g != nil && g.epoch == h.Epoch && g.phase == running {
+		*g = localVM{epoch: c.state.VMs[h.VM].Epoch, phase: fencing}
+		c.command(Command{Kind: Fence, VM: h.VM, Epoch: g.epoch})
+	}
+}
+
+// Fenced answers Fence: ok means that no other node can write to the VM's LUNs any more. After a
+// failure Fence is repeated a little later.
+func (c *Core) Fenced(now Time, vm string, epoch uint64, ok bool) {
+	c.now = now
+	if g := c.vms[vm]; g != nil && g.epoch == epoch && g.phase == fencing {
+		if ok {
+			g.phase = fenced
+			c.reconcileVM(vm)
+		} else {
+			g.phase = unfenced
+			c.due[vm] = true
+		}
+	}
+	c.advance()
+}
+
+// Halted answers Halt.
+func (c *Core) Halted(now Time, vm string) {
+	c.now = now
+	if g := c.vms[vm]; g != nil && g.phase == halting {
+		delete(c.vms, vm)
+		c.haltedEpoch[vm] = g.epoch
+		c.reconcileVM(vm)
+		if c.state != nil {
+			c.reconcileDue()
+		}
+	}
+	c.advance()
+}
+
+// Ended reports that a guest has powered off. The VM then stays off.
+func (c *Core) Ended(now Time, vm string, epoch uint64) {
+	c.now = now
+	if g := c.vms[vm]; g != nil && g.epoch == epoch && g.phase == running {
+		c.submit(&state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Off: true}})
+	}
+	c.advance()
+}
+
+// Refuse reports that this node cannot run a VM assigned to it, and why. The VM goes to another
+// node, or to this one again after a backoff if there is none.
+func (c *Core) Refuse(now Time, vm string, epoch uint64, why string) {
+	c.now = now
+	if g := c.vms[vm]; g != nil && g.epoch == epoch && g.phase == running && !g.refused {
+		g.refused = true
+		c.submit(&state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Why: why}})
+	}
+	c.advance()
+}
+
+// CommitMigration commits a live migration: the VM is frozen here, and the destination has all of its state.
+// From now on only the log decides where it resumes, and Halt or Run follows. To abort, commit to
+// this node itself. Done reports the result.
+func (c *Core) CommitMigration(now Time, vm string, epoch uint64, to string) uint64 {
+	c.now = now
+	id := c.submit(&state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch, To: to}, From: c.o.Name}})
+	c.advance()
+	return id
+}

@@ -1,0 +1,84 @@
+package iscsi
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/storage/block"
+)
+
+// ErrNoPath says that all paths to the target were down for too long.
+var ErrNoPath = errors.New("no path to the target")
+
+// updatePaths recomputes which paths take requests, and starts or stops the no-path timer. The disk is
+// locked.
+func (d *Disk) updatePaths() {
+	d.best, d.stalePaths = rankUnavailable, 0
+	for _, p := range d.paths {
+		if p.staleWrites {
+			d.stalePaths++
+		}
+		if p.session != nil && p.session.open {
+			d.best = min(d.best, p.session.rank)
+		}
+	}
+	switch able := d.best < rankUnavailable && d.stalePaths == 0; {
+	case able || d.closed:
+		d.blockedSince, d.noPathExpired = time.Time{}, false
+		if d.noPathTimer != nil {
+			d.noPathTimer.Stop()
+		}
+	case d.blockedSince.IsZero():
+		d.blockedSince = time.Now()
+		d.noPathTimer = time.AfterFunc(d.config.timeouts.noPath, d.failNoPath)
+	}
+	d.wake()
+}
+
+// failNoPath fails all waiting requests when the no-path timeout expires. Later requests fail at once,
+// until a path is usable again.
+func (d *Disk) failNoPath() {
+	d.mu.Lock()
+	limit := d.config.timeouts.noPath
+	if d.blockedSince.IsZero() || time.Since(d.blockedSince) < limit {
+		d.mu.Unlock()
+		return
+	}
+	d.noPathExpired = true
+	over := d.waiting
+	d.waiting = list{}
+	for t := over.first; t != nil; t = t.next {
+		t.err = d.noPath()
+	}
+	d.mu.Unlock()
+	d.config.Log("iSCSI: %s: %v for %v: requests fail until there is one", d.config.Target, ErrNoPath, limit)
+	d.finish(over)
+}
+
+func (d *Disk) noPath() error {
+	return fmt.Errorf("%w: %w for %v", block.ErrGone, ErrNoPath, d.config.timeouts.noPath)
+}
+
+// Path is the status of one path to a LUN.
+type Path struct {
+	Portal string
+	State  string // active, slower, standby, or down
+	Why    string // why it is down
+}
+
+// Paths returns the multipath status.
+func (d *Disk) Paths() (all []Path) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, p := range d.paths {
+		x := Path{Portal: p.portal, State: "down"}
+		if s := p.session; s != nil && s.open {
+			x.State = [...]string{"active", "slower", "standby"}[s.rank]
+		} else if p.lastErr != nil {
+			x.Why = p.lastErr.Error()
+		}
+		all = append(all, x)
+	}
+	return all
+}
