@@ -50,8 +50,8 @@ type Agent struct {
 	inputs   chan func(core.Time)
 	logFails atomic.Bool
 
-	mu      sync.Mutex
-	writes  []*core.Write // not yet passed to the journal; mu protects it
+	mu      sync.Mutex    // protects writes
+	writes  []*core.Write // not yet passed to the journal
 	toWrite chan struct{} // signals that writes is not empty
 
 	// The remaining fields belong to the goroutine that owns the core.
@@ -157,8 +157,9 @@ func (a *Agent) Propose(ctx context.Context, change state.Change) error {
 	return a.await(ctx, func(now core.Time) (uint64, error) { return a.core.Propose(now, change) })
 }
 
-// CommitMigration commits a live migration, or aborts it if to is this node (core.Core.CommitMigration).
-// After an error nothing has changed, unless ctx has ended: then the outcome is unknown.
+// CommitMigration commits a live migration, or aborts it if to is this node
+// (core.Core.CommitMigration). After an error nothing has changed, unless ctx has ended: then the
+// outcome is unknown.
 func (a *Agent) CommitMigration(ctx context.Context, vm string, epoch uint64, to string) error {
 	return a.await(ctx, func(now core.Time) (uint64, error) { return a.core.CommitMigration(now, vm, epoch, to), nil })
 }

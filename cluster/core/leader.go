@@ -9,8 +9,8 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// leaderState is the volatile state of a leader, valid for one term. A new leader waits as long as a lease
-// granted by an earlier one can last.
+// leaderState is the volatile state of a leader, valid for one term. A new leader waits as long as
+// a lease granted by an earlier one can last.
 type leaderState struct {
 	term  uint64
 	since Time
@@ -146,8 +146,8 @@ func (l *leaderState) startReadIndex(c *Core) {
 	c.node.ReadIndex(binary.BigEndian.AppendUint64(nil, l.round))
 }
 
-// restartReadIndex replaces the current round after the voters have changed: Raft never ends a round that
-// waits for a removed voter if the leader is the only voter left.
+// restartReadIndex replaces the current round after the voters have changed: Raft never ends a
+// round that waits for a removed voter if the leader is the only voter left.
 func (l *leaderState) restartReadIndex(c *Core) {
 	l.confirming, l.queued = nil, append(l.confirming, l.queued...)
 	l.startReadIndex(c)

@@ -13,16 +13,16 @@ type leaseState struct {
 // renewalsPerLease is how often a lease is renewed within its duration.
 const renewalsPerLease = 6
 
-// maxMarkAge limits the age, by the leader's clock, of the last answer that a lease request quotes. So a
-// node that does not hear the leader gets no lease and its VMs can fail over, and a delayed request
-// has no effect.
+// maxMarkAge limits the age, by the leader's clock, of the last answer that a lease request quotes.
+// So a node that does not hear the leader gets no lease and its VMs can fail over, and a delayed
+// request has no effect.
 func (o *Options) maxMarkAge() time.Duration { return o.Lease / 3 }
 
 // follows reports whether n is of the same term as m, and at most maxMarkAge later.
 func (o *Options) follows(m, n Mark) bool { return m.Term == n.Term && n.At-m.At <= o.maxMarkAge() }
 
-// renewLease asks the leader to extend the lease. A removed node is sent no more of the log and may not
-// know the leader, so it asks all members until one confirms that it is gone.
+// renewLease asks the leader to extend the lease. A removed node is sent no more of the log and may
+// not know the leader, so it asks all members until one confirms that it is gone.
 func (c *Core) renewLease() {
 	switch {
 	case c.node == nil || c.now < c.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2:

@@ -36,8 +36,8 @@ type quorumDiskState struct {
 	recheckAt Time    // when known is read again
 }
 
-// recheckInterval is how often an unchanged record is read: the quorum disk may have failed, or been erased
-// or replaced.
+// recheckInterval is how often an unchanged record is read: the quorum disk may have failed, or
+// been erased or replaced.
 const recheckInterval = 50 * tickInterval
 
 // Disarmed reports whether this node is one of a pair with a record, and the record as it
@@ -85,8 +85,8 @@ func (c *Core) Recorded(now Time, r Record, ok bool) {
 	c.advance()
 }
 
-// armQuorumDisk runs on the leader of a pair. Once both voters have the whole log, and neither can commit
-// alone, it writes a record that lets either win the tie-break.
+// armQuorumDisk runs on the leader of a pair. Once both voters have the whole log, and neither can
+// commit alone, it writes a record that lets either win the tie-break.
 func (c *Core) armQuorumDisk() {
 	t := &c.quorumDisk
 	if !c.paired() || t.busy || c.lead.disarming || c.now < t.next {
@@ -128,8 +128,8 @@ func (c *Core) mayChangeVoters() bool {
 	return !c.quorumDisk.busy || c.quorumDisk.writing == nil || c.lead.disarming
 }
 
-// disarmQuorumDisk makes sure that no node wins the tie-break while the voters change. It reports whether
-// that is done.
+// disarmQuorumDisk makes sure that no node wins the tie-break while the voters change. It reports
+// whether that is done.
 func (c *Core) disarmQuorumDisk() bool {
 	t, l := &c.quorumDisk, c.lead
 	if !c.paired() {
@@ -174,8 +174,8 @@ func (c *Core) breakTie() {
 	c.readRecord()
 }
 
-// becomeSoleVoter makes the winner of the tie-break the only voter. It has all committed entries, since
-// each needed both votes. The other node rejoins when it sees the new generation.
+// becomeSoleVoter makes the winner of the tie-break the only voter. It has all committed entries,
+// since each needed both votes. The other node rejoins when it sees the new generation.
 func (c *Core) becomeSoleVoter(generation uint64) {
 	for _, id := range c.conf.GetVoters() {
 		if id != c.id {

@@ -87,13 +87,14 @@ func (c *Core) soleVoter() bool {
 	return c.conf != nil && len(c.conf.GetVoters()) == 1 && c.conf.GetVoters()[0] == c.id && len(c.conf.GetVotersOutgoing()) == 0
 }
 
-// resetElectionTimer picks a random election timeout, so that two nodes do not split the vote again and again.
+// resetElectionTimer picks a random election timeout, so that two nodes do not split the vote again
+// and again.
 func (c *Core) resetElectionTimer() {
 	c.campaignAt = c.now + electionTicks*tickInterval + Time(c.o.Rand.Int64N(int64(electionTicks*tickInterval)))
 }
 
-// tickRaft drives Raft's clock; a leader that has lost quorum steps down in it (CheckQuorum). Elections
-// are started here and not by the library, whose random numbers no seed repeats.
+// tickRaft drives Raft's clock; a leader that has lost quorum steps down in it (CheckQuorum).
+// Elections are started here and not by the library, whose random numbers no seed repeats.
 func (c *Core) tickRaft() {
 	if c.node == nil || c.now < c.nextTick {
 		return

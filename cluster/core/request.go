@@ -20,8 +20,8 @@ type Done struct {
 	Err     error
 }
 
-// resendInterval is the time after which an unanswered request is sent again. A change names the version
-// that it is based on, so a duplicate has no effect.
+// resendInterval is the time after which an unanswered request is sent again. A change names the
+// version that it is based on, so a duplicate has no effect.
 const resendInterval = 10 * tickInterval
 
 // ErrReserved is the error for a change that only the cluster itself may propose.
@@ -86,7 +86,8 @@ func (c *Core) handleProposal(data []byte) {
 	_ = c.node.Propose(data) // if it is dropped, the member resends it
 }
 
-// hasSuccessor reports whether the leader is the last member, or another one is heard and has a log.
+// hasSuccessor reports whether the leader is the last member, or another one is heard and has a
+// log.
 func (c *Core) hasSuccessor() bool {
 	progress := c.node.Status().Progress
 	for name, m := range c.state.Members {

@@ -60,8 +60,8 @@ func (s *Stored) Apply(w *Write) {
 	}
 }
 
-// raftStorage is the log as Raft reads it: in memory, with a snapshot of the current state for followers
-// that are far behind.
+// raftStorage is the log as Raft reads it: in memory, with a snapshot of the current state for
+// followers that are far behind.
 type raftStorage struct {
 	*raft.MemoryStorage
 	c *Core

@@ -123,8 +123,8 @@ func (c *Core) reconcileDue() {
 	}
 }
 
-// resumeAfterAbort handles an aborted live migration: the frozen VM resumes here with its memory, in a new
-// epoch.
+// resumeAfterAbort handles an aborted live migration: the frozen VM resumes here with its memory,
+// in a new epoch.
 func (c *Core) resumeAfterAbort(h *state.Handover) {
 	if g := c.vms[h.VM]; h.To == c.o.Name && g != nil && g.epoch == h.Epoch && g.phase == running {
 		*g = localVM{epoch: c.state.VMs[h.VM].Epoch, phase: fencing}
@@ -182,9 +182,9 @@ func (c *Core) Refuse(now Time, vm string, epoch uint64, why string) {
 	c.advance()
 }
 
-// CommitMigration commits a live migration: the VM is frozen here, and the destination has all of its state.
-// From now on only the log decides where it resumes, and Halt or Run follows. To abort, commit to
-// this node itself. Done reports the result.
+// CommitMigration commits a live migration: the VM is frozen here, and the destination has all of
+// its state. From now on only the log decides where it resumes, and Halt or Run follows. To abort,
+// commit to this node itself. Done reports the result.
 func (c *Core) CommitMigration(now Time, vm string, epoch uint64, to string) uint64 {
 	c.now = now
 	id := c.submit(&state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch, To: to}, From: c.o.Name}})

@@ -16,8 +16,8 @@ const (
 	confChangeInterval = 5 * tickInterval
 )
 
-// voterCount returns how many members should vote. An even number tolerates no more failures than one
-// less. Two are only of use with a quorum disk.
+// voterCount returns how many members should vote. An even number tolerates no more failures than
+// one less. Two are only of use with a quorum disk.
 func voterCount(members int, tie bool) int {
 	switch {
 	case members == 2 && tie:
@@ -33,8 +33,8 @@ func (c *Core) isVoter(id uint64) bool {
 	return slices.Contains(c.conf.GetVoters(), id) || slices.Contains(c.conf.GetVotersOutgoing(), id)
 }
 
-// reconcileVoters chooses the voters: live members before silent ones, and only members that have caught up
-// with the log. The others are learners.
+// reconcileVoters chooses the voters: live members before silent ones, and only members that have
+// caught up with the log. The others are learners.
 func (l *leaderState) reconcileVoters(c *Core) {
 	conf := c.conf
 	if len(conf.GetVotersOutgoing()) > 0 || c.now < l.lastConfChange+confChangeInterval || !c.mayChangeVoters() {

@@ -9,8 +9,9 @@ import (
 	"ringo/node/log"
 )
 
-// reportAllocatable reports this node's memory for HA VMs to the cluster, once two successive readings agree: a
-// VM that starts or stops makes it wrong for a moment. It returns the current reading.
+// reportAllocatable reports this node's memory for HA VMs to the cluster, once two successive
+// readings agree: a VM that starts or stops makes it wrong for a moment. It returns the current
+// reading.
 func (s *session) reportAllocatable(sessionCtx context.Context, last uint64) uint64 {
 	now, known := s.m.c.Node.HA.Allocatable(), last
 	_ = s.agent.View(func(v agent.View) {

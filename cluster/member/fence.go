@@ -59,7 +59,8 @@ func (h *host) Fence(v *state.VM) error {
 	return nil
 }
 
-// fenceLUN preempts the reservations of a VM's earlier owners on a LUN, but never that of another VM.
+// fenceLUN preempts the reservations of a VM's earlier owners on a LUN, but never that of another
+// VM.
 func (h *host) fenceLUN(ctx context.Context, vm string, d block.Shared, epoch uint64) (err error) {
 	for range 1 + fenceTries { // the last owner may change something at the same time
 		err = shared.Fence(ctx, d, epoch, func(keys []uint64) error {

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// runRetryInterval is the time between two attempts to add a VM that this node has failed to add.
+	// runRetryInterval is the time between two attempts to add a VM that this node has failed to
+	// add.
 	runRetryInterval = 10 * time.Second
 )
 
@@ -25,7 +26,7 @@ type host struct {
 	self    string
 	cpu     func() *cpuid.Baseline
 
-	mu      sync.Mutex
+	mu      sync.Mutex // protects the maps, and the fields of haVM that say so
 	vms     map[string]*haVM
 	refused map[string]*refusal
 }
@@ -130,9 +131,9 @@ func (h *host) ended(name string, g *haVM, why error) {
 	h.releaseIfStopped(name, g, nil)
 }
 
-// releaseIfStopped releases a VM to the cluster: for failover if why is set, otherwise as powered off. The
-// cluster then waits for no lease, so the VM must not run here again in this epoch. A VM that was
-// started meanwhile stays.
+// releaseIfStopped releases a VM to the cluster: for failover if why is set, otherwise as powered
+// off. The cluster then waits for no lease, so the VM must not run here again in this epoch. A VM
+// that was started meanwhile stays.
 func (h *host) releaseIfStopped(name string, g *haVM, why error) {
 	g.op.Lock()
 	defer g.op.Unlock()

@@ -92,8 +92,8 @@ func findLogVolume(n *node.Node) (*logVolume, error) {
 	return nil, nil
 }
 
-// createLogVolume creates the volume in the first pool with enough free space. It is fully allocated: the
-// log must not fail because VMs have filled the pool.
+// createLogVolume creates the volume in the first pool with enough free space. It is fully
+// allocated: the log must not fail because VMs have filled the pool.
 func createLogVolume(n *node.Node) (*logVolume, error) {
 	old, err := findLogVolume(n)
 	if err != nil {

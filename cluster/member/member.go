@@ -56,7 +56,7 @@ type Member struct {
 	c Config
 
 	change  oplock.Mutex // serializes Create, Join, Leave and Close
-	mu      sync.Mutex
+	mu      sync.Mutex   // protects current and failed
 	current *session
 	failed  error // why the node could not resume its membership at start
 }
@@ -120,8 +120,8 @@ func (m *Member) resume() error {
 	return nil
 }
 
-// startSession starts a session from the content of the log volume. After an error the caller still owns
-// the volume.
+// startSession starts a session from the content of the log volume. After an error the caller still
+// owns the volume.
 func (m *Member) startSession(x *logVolume, k *bootstrap, j *journal.Journal) error {
 	s, err := newSession(m, x, k, j)
 	if err != nil {
@@ -226,8 +226,8 @@ func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, err
 	return i, err
 }
 
-// joinTimeout is how long a joining node waits for its Raft ID. The lease of a lost node of the same
-// name must expire first.
+// joinTimeout is how long a joining node waits for its Raft ID. The lease of a lost node of the
+// same name must expire first.
 const joinTimeout = 20 * time.Second
 
 // Join makes the node a member of a cluster that has invited it.

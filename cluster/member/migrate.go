@@ -43,8 +43,8 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 	return m.c.Node.Migrations.MigrateHA(ctx, name, v.Epoch, open, o, func(ctx context.Context, why error) error { return s.commitMigration(ctx, v, to, why) })
 }
 
-// commitMigration hands a frozen VM over to another member, unless err says that the destination lacks its
-// state. After an error the VM is this node's, or will be: the cluster resumes it.
+// commitMigration hands a frozen VM over to another member, unless err says that the destination
+// lacks its state. After an error the VM is this node's, or will be: the cluster resumes it.
 func (s *session) commitMigration(ctx context.Context, v *state.VM, to string, err error) error {
 	if err == nil {
 		short, cancel := context.WithTimeout(ctx, commitTimeout)
@@ -67,8 +67,8 @@ func (s *session) commitMigration(ctx context.Context, v *state.VM, to string, e
 	}
 }
 
-// abortMigration commits the VM to this node, unless another entry came first. It retries until there is an
-// answer.
+// abortMigration commits the VM to this node, unless another entry came first. It retries until
+// there is an answer.
 func (s *session) abortMigration(v *state.VM) error {
 	for {
 		ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
@@ -80,8 +80,8 @@ func (s *session) abortMigration(v *state.VM) error {
 	}
 }
 
-// cancelStaleIncoming cancels the live migrations to this node that the cluster has overtaken. The core
-// halts only VMs that it has begun to start, which it does not without a lease.
+// cancelStaleIncoming cancels the live migrations to this node that the cluster has overtaken. The
+// core halts only VMs that it has begun to start, which it does not without a lease.
 func (s *session) cancelStaleIncoming() {
 	n, before := s.m.c.Node, map[string]uint64{}
 	vms := n.VMs.List()

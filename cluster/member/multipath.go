@@ -28,7 +28,7 @@ const (
 // pathWatch fails a VM over whose node has lost all paths to a LUN that another member still
 // reaches. If none does, the VM stays and its requests wait.
 type pathWatch struct {
-	mu   sync.Mutex
+	mu   sync.Mutex         // protects down and its outages
 	down map[string]*outage // by the name of the LUN
 }
 

@@ -70,9 +70,9 @@ func (s *session) processors() Processors {
 // bootIDs maps each member to its state.Member.Boot.
 type bootIDs map[string]uint64
 
-// reportProcessor reports this node's CPU model if the cluster state lacks it, and again after each start of
-// a member, where an earlier version may have dropped it. It returns the boot IDs at the last
-// successful report.
+// reportProcessor reports this node's CPU model if the cluster state lacks it, and again after each
+// start of a member, where an earlier version may have dropped it. It returns the boot IDs at the
+// last successful report.
 func (s *session) reportProcessor(sessionCtx context.Context, reported bootIDs) bootIDs {
 	now, known := bootIDs{}, (*state.Processor)(nil)
 	_ = s.agent.View(func(v agent.View) {

@@ -16,8 +16,8 @@ import (
 
 // quorumDiskHandle is the open quorum disk of a two-node cluster.
 type quorumDiskHandle struct {
-	mu     oplock.Mutex
-	lun    string // the name of the open LUN
+	mu     oplock.Mutex // protects all fields; held while the LUN is opened
+	lun    string       // the name of the open LUN
 	disk   block.Shared
 	free   func() error
 	next   time.Time // when to try again
@@ -117,7 +117,8 @@ func (m *Member) CheckTie(lun string) error {
 	return errors.Join(err, free())
 }
 
-// checkCompareAndWrite verifies that COMPARE AND WRITE fails on a mismatch. The tie-break depends on that.
+// checkCompareAndWrite verifies that COMPARE AND WRITE fails on a mismatch. The tie-break depends
+// on that.
 func checkCompareAndWrite(d block.Shared) error {
 	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
 	defer cancel()

@@ -36,7 +36,7 @@ type session struct {
 
 	redefining oplock.Mutex // so that a VM does not get an older definition after a newer one
 
-	mu        sync.Mutex
+	mu        sync.Mutex // protects the fields up to quorumDiskErr
 	bootstrap *bootstrap
 	refused   string // why the cluster does not admit this node
 

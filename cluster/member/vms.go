@@ -42,7 +42,8 @@ func (m *Member) VM(name string) (vm *state.VM) {
 	return vm
 }
 
-// replicationLag is how long this node may take to apply a change that was just made through another.
+// replicationLag is how long this node may take to apply a change that was just made through
+// another.
 const replicationLag = time.Second
 
 // find is VM for a VM that should exist: it waits up to replicationLag.
@@ -72,7 +73,8 @@ func (m *Member) Define(ctx context.Context, v state.VM) error {
 	return err
 }
 
-// validate checks that a VM can be an HA VM, and fills in the fields that follow from its definition.
+// validate checks that a VM can be an HA VM, and fills in the fields that follow from its
+// definition.
 func (m *Member) validate(v *state.VM) error {
 	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
 	if err != nil {

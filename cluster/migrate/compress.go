@@ -18,8 +18,8 @@ const (
 	minSaving = 8
 )
 
-// compressor compresses content where that saves time: it does on a slow link, while on a fast one the
-// CPU is the bottleneck.
+// compressor compresses content where that saves time: it does on a slow link, while on a fast one
+// the CPU is the bottleneck.
 type compressor struct {
 	on    bool
 	speed [2]float64 // bytes of content a second, measured last: without and with

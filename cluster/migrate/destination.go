@@ -40,20 +40,20 @@ type Host interface {
 	Forget(id string) error
 }
 
-// refusalExpiry is how long a destination remembers an aborted migration. It would not commit it later
-// either: the connection on which "go" could come is long gone.
+// refusalExpiry is how long a destination remembers an aborted migration. It would not commit it
+// later either: the connection on which "go" could come is long gone.
 const refusalExpiry = 24 * time.Hour
 
 // Destination receives VMs. The zero value with a Host is ready.
 type Destination struct {
 	Host Host
 
-	mu       sync.Mutex
+	mu       sync.Mutex // protects outcomes
 	outcomes map[string]*outcome
 }
 
-// ErrUnrecorded says that the destination could not record the commit, so only its restart shows whether
-// it owns the VM. The source asks until then.
+// ErrUnrecorded says that the destination could not record the commit, so only its restart shows
+// whether it owns the VM. The source asks until then.
 var ErrUnrecorded = errors.New("this node cannot note whether the VM is its own, and has to be restarted")
 
 // outcome is the result of a migration.

@@ -58,7 +58,8 @@ const flushInterval = time.Second
 // progressStep is how many bytes are sent between two calls of progress.
 const progressStep = 16 << 20
 
-// sendContent sends a chunk with its address, compressed if that is faster, within the bandwidth limit.
+// sendContent sends a chunk with its address, compressed if that is faster, within the bandwidth
+// limit.
 func (l *stream) sendContent(k kind, place, p []byte) error {
 	if packed := l.compressor.compress(p); packed != nil {
 		if err := l.count(len(p), len(packed)); err != nil {

@@ -80,11 +80,12 @@ type Options struct {
 	Limit uint64
 	// Progress is called now and then with the bytes sent and a lower bound of the total.
 	Progress func(sent, total uint64)
-	// ReportDowntime is called with the time for which the VM was frozen, once it runs on the destination.
+	// ReportDowntime is called with the time for which the VM was frozen, once it runs on the
+	// destination.
 	ReportDowntime func(time.Duration)
-	// BeforeFreeze is called with the destination's name right before the VM is frozen. From then on the VM
-	// must not be started here until Ask has said that it does not run there, even if this node
-	// restarts. An error aborts the migration.
+	// BeforeFreeze is called with the destination's name right before the VM is frozen. From then
+	// on the VM must not be started here until Ask has said that it does not run there, even if
+	// this node restarts. An error aborts the migration.
 	BeforeFreeze func(target string) error
 	// Commit commits the migration of an HA VM in the cluster log. If why is set, the destination
 	// may lack the VM's state, and it aborts instead. After an error the cluster resumes the VM
@@ -101,8 +102,9 @@ const (
 	// minShrink is how much shorter a round must be than the one before, in percent. Otherwise the
 	// guest's CPU time is halved (auto-converge).
 	minShrink = 30
-	// negligibleDivisor gives the fraction of the downtime that is not worth another round. Above it, rounds
-	// continue while they shrink, so that most guests are frozen for much less than allowed.
+	// negligibleDivisor gives the fraction of the downtime that is not worth another round. Above
+	// it, rounds continue while they shrink, so that most guests are frozen for much less than
+	// allowed.
 	negligibleDivisor = 20
 	// freezeTimeout is how long freezing the VM may take.
 	freezeTimeout = 10 * time.Second

@@ -74,8 +74,8 @@ func (c *check) checkResume(n *node, name string, g *guest) {
 	}
 }
 
-// recordRun is called when a VM stops or has stopped by itself: it ran from g.since until now, or until
-// its lease expired.
+// recordRun is called when a VM stops or has stopped by itself: it ran from g.since until now, or
+// until its lease expired.
 func (c *check) recordRun(n *node, name string, g *guest) {
 	if g.frozen || g.halted {
 		return

@@ -14,7 +14,8 @@ import (
 const (
 	detectionLimit = 3 * time.Second
 	failoverLimit  = 6 * time.Second
-	// healLimit is the time after any faults by which a cluster must tolerate the next node failure.
+	// healLimit is the time after any faults by which a cluster must tolerate the next node
+	// failure.
 	healLimit = 15 * time.Second
 )
 

@@ -47,8 +47,8 @@ type Request struct {
 	Pieces [][]byte
 	FUA    bool // Write, WriteZeroes: on stable storage before Done
 	Unmap  bool // WriteZeroes: the range may be deallocated
-	// Priority puts it ahead of the requests that wait for room in a driver's queue. Guests' requests
-	// never have it.
+	// Priority puts it ahead of the requests that wait for room in a driver's queue. Guests'
+	// requests never have it.
 	Priority bool
 
 	// Err is the result, set before Done is called.

@@ -61,8 +61,8 @@ func (c *Changes) mark(at, n uint64) {
 	}
 }
 
-// trackedRequest wraps a request that changes a watched disk. The range is marked dirty on completion, so
-// that a read after Harvest sees the write.
+// trackedRequest wraps a request that changes a watched disk. The range is marked dirty on
+// completion, so that a read after Harvest sees the write.
 type trackedRequest struct {
 	Request
 	original *Request

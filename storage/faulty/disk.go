@@ -31,7 +31,7 @@ type Options struct {
 type Disk struct {
 	o Options
 
-	mu        sync.Mutex
+	mu        sync.Mutex // protects the fields up to late
 	random    *rand.Rand
 	stable    []byte // the content that survives any power cut
 	now       []byte // the content that reads see

@@ -121,8 +121,8 @@ func (s *session) verify() (uint64, error) {
 	return now, nil
 }
 
-// evaluateReservation acts on the reservation that the target reports, which should belong to key. err says that
-// its type is one that this initiator never uses. The disk is locked.
+// evaluateReservation acts on the reservation that the target reports, which should belong to key.
+// err says that its type is one that this initiator never uses. The disk is locked.
 func (d *Disk) evaluateReservation(key uint64, f block.Fences, err error) {
 	other := slices.IndexFunc(f.Keys, func(k uint64) bool { return k != key })
 	switch {

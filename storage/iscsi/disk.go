@@ -17,7 +17,7 @@ type Disk struct {
 	stop   context.CancelFunc
 	work   sync.WaitGroup // the goroutines of the paths
 
-	mu      sync.Mutex
+	mu      sync.Mutex // protects the fields before fencing, ownership, the paths and their sessions
 	lun     lunInfo
 	waiting list // requests that no session has
 	unused  list // free list

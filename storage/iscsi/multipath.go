@@ -11,8 +11,8 @@ import (
 // ErrNoPath says that all paths to the target were down for too long.
 var ErrNoPath = errors.New("no path to the target")
 
-// updatePaths recomputes which paths take requests, and starts or stops the no-path timer. The disk is
-// locked.
+// updatePaths recomputes which paths take requests, and starts or stops the no-path timer. The disk
+// is locked.
 func (d *Disk) updatePaths() {
 	d.best, d.stalePaths = rankUnavailable, 0
 	for _, p := range d.paths {
@@ -36,8 +36,8 @@ func (d *Disk) updatePaths() {
 	d.wake()
 }
 
-// failNoPath fails all waiting requests when the no-path timeout expires. Later requests fail at once,
-// until a path is usable again.
+// failNoPath fails all waiting requests when the no-path timeout expires. Later requests fail at
+// once, until a path is usable again.
 func (d *Disk) failNoPath() {
 	d.mu.Lock()
 	limit := d.config.timeouts.noPath

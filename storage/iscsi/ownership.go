@@ -63,8 +63,8 @@ func (d *Disk) revalidate() {
 	d.auditSoon()
 }
 
-// setOwned records that the LUN is reserved for a key. Writes that were held for that key resume; those
-// of another key fail. The disk is locked.
+// setOwned records that the LUN is reserved for a key. Writes that were held for that key resume;
+// those of another key fail. The disk is locked.
 func (d *Disk) setOwned(key uint64) {
 	if d.held != key {
 		d.failHeld()
@@ -73,7 +73,8 @@ func (d *Disk) setOwned(key uint64) {
 	d.key, d.fenced, d.preempted = key, nil, false
 }
 
-// setFenced records that this node has lost the LUN, and fails the waiting writes. The disk is locked.
+// setFenced records that this node has lost the LUN, and fails the waiting writes. The disk is
+// locked.
 func (d *Disk) setFenced(err error) {
 	if d.key == 0 && d.held == 0 {
 		return
@@ -83,8 +84,8 @@ func (d *Disk) setFenced(err error) {
 	d.failRefused()
 }
 
-// holdWrites records that the LUN has no reservation any more. Only the caller of Fence knows whether
-// this node is still entitled to it, so writes wait for that call. The disk is locked.
+// holdWrites records that the LUN has no reservation any more. Only the caller of Fence knows
+// whether this node is still entitled to it, so writes wait for that call. The disk is locked.
 func (d *Disk) holdWrites() {
 	key := d.key
 	if key == 0 {
@@ -108,7 +109,8 @@ func (d *Disk) holdWrites() {
 	d.auditSoon()
 }
 
-// reportLoss records a lost reservation, and calls onFenced unless that was done when the hold began.
+// reportLoss records a lost reservation, and calls onFenced unless that was done when the hold
+// began.
 func (d *Disk) reportLoss(err error) {
 	d.config.Log("iSCSI: %s: %v", d.config.Target, err)
 	if d.key != 0 && d.onFenced != nil {

@@ -123,9 +123,9 @@ func (p *path) logout() {
 	}
 }
 
-// unitAttention handles a UNIT ATTENTION that was raised before the command with this CmdSN arrived.
-// LIO reports only one of several, so any of them may hide one about the reservation. The disk is
-// locked.
+// unitAttention handles a UNIT ATTENTION that was raised before the command with this CmdSN
+// arrived. LIO reports only one of several, so any of them may hide one about the reservation. The
+// disk is locked.
 func (s *session) unitAttention(code uint16, cmdSN uint32) {
 	const modes, inquiries, states, failed = 0x2a01, 0x3f03, codeALUA, 0x2a07
 	const restarted, cleared = 0x29, 0x2f // power on or a reset; commands cleared
@@ -254,8 +254,8 @@ func (p *path) log(format string, args ...any) {
 	p.d.config.Log("iSCSI: "+p.d.config.Target+": "+format, args...)
 }
 
-// reconnect opens a new session after a wait. Before that it has the target end the old one, if another
-// path is up. reconnectNow cancels the attempt when such a path appears.
+// reconnect opens a new session after a wait. Before that it has the target end the old one, if
+// another path is up. reconnectNow cancels the attempt when such a path appears.
 func (p *path) reconnect(ctx context.Context, wait time.Duration) (*session, error) {
 	ctx, reconnectNow := context.WithCancel(ctx)
 	defer reconnectNow()

@@ -283,8 +283,8 @@ func (d *Disk) sessions() (all []*session) {
 	return all
 }
 
-// onBestPath runs f on the best path, and again on another if that path is lost meanwhile, its port takes
-// no such commands now, or a reset has aborted one of them.
+// onBestPath runs f on the best path, and again on another if that path is lost meanwhile, its port
+// takes no such commands now, or a reset has aborted one of them.
 func (d *Disk) onBestPath(ctx context.Context, f func(*session) error) error {
 	for {
 		wait := 10 * time.Millisecond

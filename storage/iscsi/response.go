@@ -212,9 +212,9 @@ func (s *session) shouldRetry(t *task, status byte, why sense) bool {
 	return t.tries < maxTries
 }
 
-// handleConflict handles a RESERVATION CONFLICT, and reports whether the request waits for the check of
-// the reservation. Only this path's registration may be gone, or the command may be older than the
-// last Fence.
+// handleConflict handles a RESERVATION CONFLICT, and reports whether the request waits for the
+// check of the reservation. Only this path's registration may be gone, or the command may be older
+// than the last Fence.
 func (s *session) handleConflict(t *task) bool {
 	d := s.d
 	if t.tries >= maxTries {

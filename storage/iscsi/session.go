@@ -312,8 +312,8 @@ func (s *session) abort(t *task) {
 
 const abortBit = 1 << 31
 
-// execOnce runs an internal command, which reads into in or writes out. It returns the number of bytes
-// transferred.
+// execOnce runs an internal command, which reads into in or writes out. It returns the number of
+// bytes transferred.
 func (s *session) execOnce(c cdb, in []byte, out ...[]byte) (int, error) {
 	t := &task{cdb: c, n: uint32(len(in)), pieces: [][]byte{in}, reply: make(chan struct{}, 1)}
 	if len(out) > 0 {

@@ -37,8 +37,8 @@ func (p *path) clearStale() {
 	p.d.mu.Unlock()
 }
 
-// endStaleByNewSession ends the path's old session through its new one. The login has done that, unless the
-// portal's address has moved to another port.
+// endStaleByNewSession ends the path's old session through its new one. The login has done that,
+// unless the portal's address has moved to another port.
 func (p *path) endStaleByNewSession(ctx context.Context, s *session) error {
 	p.d.mu.Lock()
 	moved := p.staleWrites && p.stalePort != s.port
@@ -52,9 +52,9 @@ func (p *path) endStaleByNewSession(ctx context.Context, s *session) error {
 	return nil
 }
 
-// endStaleByOtherPath has the target end the path's old session through another path. Session reinstatement ends it
-// with its connection, and is tried wherever the portal group tag is the same. Unless that is known
-// to be the same port, the LUN is reset too.
+// endStaleByOtherPath has the target end the path's old session through another path. Session
+// reinstatement ends it with its connection, and is tried wherever the portal group tag is the
+// same. Unless that is known to be the same port, the LUN is reset too.
 func (p *path) endStaleByOtherPath(ctx context.Context) {
 	by, portal, match := p.bestOtherSession()
 	if by == nil {
@@ -93,8 +93,8 @@ func (a targetPort) match(b targetPort) portMatch {
 	return samePort
 }
 
-// bestOtherSession returns the best session through which the target can be asked to end the path's old one.
-// It is nil if there is none, or no need.
+// bestOtherSession returns the best session through which the target can be asked to end the path's
+// old one. It is nil if there is none, or no need.
 func (p *path) bestOtherSession() (by *session, portal string, match portMatch) {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()

@@ -14,7 +14,7 @@ type Worker struct {
 	fail    func()
 	current *block.Request // the one that the goroutine has to complete
 
-	mu     sync.Mutex
+	mu     sync.Mutex // protects the fields below
 	queue  []*block.Request
 	runs   bool
 	closed bool

@@ -94,8 +94,8 @@ func readLocations(b []byte) (list []uint64, rest []byte) {
 	return list, b
 }
 
-// readMetadata reads the newest metadata text of the area at an offset. The area is a ring buffer after
-// its header.
+// readMetadata reads the newest metadata text of the area at an offset. The area is a ring buffer
+// after its header.
 func readMetadata(d block.Disk, at uint64) (string, error) {
 	size := d.Info().Size
 	if at > size || size-at < headerBytes {

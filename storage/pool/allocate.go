@@ -15,8 +15,8 @@ import (
 // has room for it.
 type allocators struct {
 	entry   oplock.Mutex // held throughout by a request that runs alone
-	mu      sync.Mutex
-	none    sync.Cond // running is 0
+	mu      sync.Mutex   // protects running
+	none    sync.Cond    // running is 0
 	running int
 }
 

@@ -103,8 +103,8 @@ func (p *Pool) commitIfBacklogged() {
 	}
 }
 
-// allocExtent allocates a free extent. If there is none, it waits for a trim, commits pending frees, or
-// evicts from the trash.
+// allocExtent allocates a free extent. If there is none, it waits for a trim, commits pending
+// frees, or evicts from the trash.
 func (p *Pool) allocExtent() (uint32, error) {
 	for {
 		p.mu.Lock()

@@ -154,8 +154,8 @@ func (d *Disk) send(b *layer.Batch, r *block.Request) bool {
 	return true
 }
 
-// mapRequest maps a request to the disk below. It returns false if that needs a change of the map or of
-// the journal, or if the disk is closed: the worker then handles the request.
+// mapRequest maps a request to the disk below. It returns false if that needs a change of the map
+// or of the journal, or if the disk is closed: the worker then handles the request.
 func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 	switch {
 	case d.closed.Load() || r.Op > block.Flush:

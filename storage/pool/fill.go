@@ -75,8 +75,8 @@ func (d *Disk) write(r *block.Request) error {
 	return nil
 }
 
-// installExtents maps new extents. The extents that they replace are free once no request uses them and the
-// journal records it.
+// installExtents maps new extents. The extents that they replace are free once no request uses them
+// and the journal records it.
 func (d *Disk) installExtents(first uint32, fresh []uint32) {
 	if len(used(fresh)) == 0 {
 		return
@@ -86,7 +86,8 @@ func (d *Disk) installExtents(first uint32, fresh []uint32) {
 	d.deferFree(gone)
 }
 
-// deferFree has the next commit free extents that the volume has unmapped, once no request uses them.
+// deferFree has the next commit free extents that the volume has unmapped, once no request uses
+// them.
 func (d *Disk) deferFree(gone pendingFree) {
 	if gone.size() > 0 {
 		d.gate.Wait()
@@ -94,8 +95,8 @@ func (d *Disk) deferFree(gone pendingFree) {
 	}
 }
 
-// mapExtents writes new extents into the map, and records them in runs. The extents that they replace go
-// to gone.
+// mapExtents writes new extents into the map, and records them in runs. The extents that they
+// replace go to gone.
 func (d *Disk) mapExtents(pending *pendingChanges, first uint32, fresh []uint32, gone *pendingFree) {
 	for i := 0; i < len(fresh); {
 		n := 1
@@ -196,8 +197,8 @@ func (d *Disk) clear(from, to uint64) (err error) {
 	return err
 }
 
-// unmapRange unmaps a range, a leaf at a time. The extents are free once no request uses them and the
-// journal records it.
+// unmapRange unmaps a range, a leaf at a time. The extents are free once no request uses them and
+// the journal records it.
 func (d *Disk) unmapRange(first, count uint32) {
 	p, v := d.pool, d.volume
 	for end := first + count; first < end; {

@@ -99,8 +99,8 @@ func (j *journal) fits(c change) bool {
 	return uint64(j.next)+uint64(c.length()) <= uint64(j.layout.area)
 }
 
-// nextGeneration returns the next generation. Its lower half is random, so that the blocks of an interrupted
-// restart are never taken for a part of the next one.
+// nextGeneration returns the next generation. Its lower half is random, so that the blocks of an
+// interrupted restart are never taken for a part of the next one.
 func nextGeneration(generation uint64) uint64 {
 	var b [4]byte
 	_, _ = rand.Read(b[:]) // it never fails

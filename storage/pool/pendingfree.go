@@ -1,7 +1,7 @@
 package pool
 
-// pendingFree holds unmapped extents and leaves. They keep their references until the journal records the
-// change.
+// pendingFree holds unmapped extents and leaves. They keep their references until the journal
+// records the change.
 type pendingFree struct {
 	extents []uint32
 	leaves  []*leaf

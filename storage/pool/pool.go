@@ -31,13 +31,13 @@ type Pool struct {
 	allocators allocators
 	buffers    chan []byte // for copies on write; nil until one is needed
 
-	commits        oplock.Mutex
+	commits        oplock.Mutex // protects journal, rewriteJournal and needsNewest
 	journal        journal
 	rewriteJournal bool          // the journal's end is unknown: begin a new one
 	needsNewest    bool          // largest, as of the commit under way
 	stable         atomic.Uint64 // the number of the last commit that was written
 
-	mu           sync.Mutex
+	mu           sync.Mutex // protects the fields below
 	state        *state
 	pending      *pendingChanges
 	pendingFree  pendingFree // free once the pending changes are in the journal

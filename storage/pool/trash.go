@@ -192,7 +192,8 @@ func (p *Pool) expire() {
 	}
 }
 
-// evictOldest makes room, and tells whether the trash had anything but spare. The caller holds p.mu.
+// evictOldest makes room, and tells whether the trash had anything but spare. The caller holds
+// p.mu.
 func (p *Pool) evictOldest(spare *volume) bool {
 	i := slices.IndexFunc(p.state.trash, func(v *volume) bool { return v != spare })
 	if i >= 0 {

@@ -44,7 +44,8 @@ func (m *Image) releaseFreed() error {
 	return nil
 }
 
-// writeRefcounts writes the dirty refcount blocks and flushes. Refcounts that only fell need no more.
+// writeRefcounts writes the dirty refcount blocks and flushes. Refcounts that only fell need no
+// more.
 func (m *Image) writeRefcounts() error {
 	for _, b := range m.refs.blocks {
 		if b.dirty {

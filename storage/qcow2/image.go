@@ -199,8 +199,8 @@ func (m *Image) send(b *layer.Batch, r *block.Request) bool {
 	return true
 }
 
-// mapRequest maps a request to the disks below. It returns false if that needs a table that is not in
-// memory, or a change of metadata.
+// mapRequest maps a request to the disks below. It returns false if that needs a table that is not
+// in memory, or a change of metadata.
 func (m *Image) mapRequest(j *layer.Job, r *block.Request) bool {
 	switch r.Op {
 	case block.Read:
@@ -238,8 +238,8 @@ func (m *Image) writable(entry uint64) bool {
 	return entry&flagCopied != 0 && entry&(flagCompressed|flagZero) == 0 && entry&offsetMask != 0
 }
 
-// mapCluster maps the next n bytes of a request to the cluster of an entry. It returns false if that is
-// compressed or invalid.
+// mapCluster maps the next n bytes of a request to the cluster of an entry. It returns false if
+// that is compressed or invalid.
 func (m *Image) mapCluster(j *layer.Job, entry, at, n uint64) bool {
 	switch {
 	case entry&flagCompressed != 0:

@@ -158,7 +158,8 @@ func (m *Image) alloc() (uint64, error) {
 	}
 }
 
-// findFree takes a free cluster, the next behind the last one if it can. It gives 0 if there is none.
+// findFree takes a free cluster, the next behind the last one if it can. It gives 0 if there is
+// none.
 func (m *Image) findFree() (uint64, error) {
 	all, per := m.clusters(), m.perBlock()
 	for looked := uint64(0); looked < all+per && !m.refs.full; {

@@ -139,8 +139,8 @@ func (m *Image) set(t *table, i int, entry uint64) {
 	}
 }
 
-// trimCaches commits if many clusters wait to be freed, and evicts tables if there are many. The worker
-// has no request in progress.
+// trimCaches commits if many clusters wait to be freed, and evicts tables if there are many. The
+// worker has no request in progress.
 func (m *Image) trimCaches() error {
 	if len(m.cached) <= m.maxCached && len(m.freed) < maxFreed {
 		return nil

@@ -118,8 +118,8 @@ func (m *Image) write(r *block.Request) error {
 	return err
 }
 
-// prepareCluster returns the offset at which [from, to) of the cluster at can be written, and whether it is a
-// new cluster. A new one has the old content outside of the range.
+// prepareCluster returns the offset at which [from, to) of the cluster at can be written, and
+// whether it is a new cluster. A new one has the old content outside of the range.
 func (m *Image) prepareCluster(at, from, to uint64) (place uint64, fresh bool, err error) {
 	t, err := m.writableTable(at)
 	if err != nil {

@@ -22,7 +22,7 @@ const zeroes memory.HPA = 1
 // chunk holds the frames of 2 MiB. A copy from or to a frame holds mu for reading, so that the
 // frame is not freed meanwhile.
 type chunk struct {
-	mu     sync.RWMutex
+	mu     sync.RWMutex // protects the fields below
 	frames [chunkSize / page]memory.HPA
 	used   int  // frames that are not 0
 	gone   bool // it was empty, and is not the disk's any more

@@ -27,7 +27,7 @@ const MinSize = 64 << 10
 type Store struct {
 	disk block.Disk
 
-	mu   oplock.Mutex
+	mu   oplock.Mutex // protects the fields below; held during disk I/O
 	text []byte
 	at   int // the slot that holds it
 	slot slot

@@ -34,8 +34,8 @@ const (
 	Interval = 200 * time.Millisecond
 	// historySize is how many heartbeats the statistics cover: 13 seconds.
 	historySize = 64
-	// falseAlarmRate is the accepted probability that a working link drops enough heartbeats in a row to be
-	// declared lost: once in some years.
+	// falseAlarmRate is the accepted probability that a working link drops enough heartbeats in a
+	// row to be declared lost: once in some years.
 	falseAlarmRate = 1e-9
 	// minLoss and maxMissed bound the timeout, for links that lose nothing or almost all.
 	minLoss   = 0.01

@@ -73,9 +73,9 @@ func (m *Monitor) SetPeers(now time.Time, addresses map[string][]string) {
 	}
 }
 
-// NeedConnection returns the peers to which a connection should be opened if there is none: this node has
-// no key for them, or does not know whether they still answer heartbeats. A peer that has restarted
-// does the same.
+// NeedConnection returns the peers to which a connection should be opened if there is none: this
+// node has no key for them, or does not know whether they still answer heartbeats. A peer that has
+// restarted does the same.
 func (m *Monitor) NeedConnection() (names []string) {
 	for name, p := range m.peers {
 		lost := len(p.keys) == 0
@@ -106,8 +106,8 @@ func (m *Monitor) dropKeys(p *peer, left int) {
 	}
 }
 
-// Connected reports a new connection with a peer; opened says that this node dialed. Only the two ends
-// know secret. It is nil if the peer does not support heartbeats.
+// Connected reports a new connection with a peer; opened says that this node dialed. Only the two
+// ends know secret. It is nil if the peer does not support heartbeats.
 func (m *Monitor) Connected(now time.Time, name string, secret []byte, opened bool) {
 	m.advance(now)
 	p := m.peer(name)
@@ -190,8 +190,8 @@ func (m *Monitor) Tick(now time.Time) (out []Packet) {
 	return out
 }
 
-// sendKeys returns the keys for requests: the newest and, until the peer has used that, the last one
-// that the peer has. A connection may break before both ends have its key.
+// sendKeys returns the keys for requests: the newest and, until the peer has used that, the last
+// one that the peer has. A connection may break before both ends have its key.
 func (p *peer) sendKeys() []*key {
 	last := len(p.keys) - 1
 	if p.keys[last].used || last == 0 {

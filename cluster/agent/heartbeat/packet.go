@@ -19,8 +19,8 @@ const (
 
 	kindRequest = 'q'
 	kindReply   = 'a'
-	// acceptorOffset is added to the kind by the side that accepted the key's connection, so that a packet
-	// cannot be reflected to its sender.
+	// acceptorOffset is added to the kind by the side that accepted the key's connection, so that a
+	// packet cannot be reflected to its sender.
 	acceptorOffset = 'A' - 'a'
 )
 
@@ -76,7 +76,8 @@ func authenticate(keys map[keyID]*key, b []byte) (k *key, kind int, number uint6
 	return k, int(b[kindAt]) - k.receiveOffset, binary.LittleEndian.Uint64(b[numberAt:])
 }
 
-// checkReplay records a number and reports whether it is new. One behind the window counts as a replay.
+// checkReplay records a number and reports whether it is new. One behind the window counts as a
+// replay.
 func (k *key) checkReplay(number uint64) bool {
 	switch ahead := number - k.last; {
 	case number > k.last:

@@ -29,7 +29,7 @@ type Service struct {
 	end  chan struct{}
 	work sync.WaitGroup
 
-	mu sync.Mutex
+	mu sync.Mutex // protects m
 	m  *Monitor
 }
 
@@ -95,8 +95,8 @@ func (b *Service) receive() {
 	}
 }
 
-// SetPeers sets the addresses of the other nodes. It returns the peers to which a connection should be
-// opened, to get keys.
+// SetPeers sets the addresses of the other nodes. It returns the peers to which a connection should
+// be opened, to get keys.
 func (b *Service) SetPeers(addresses map[string][]string) (wanted []string) {
 	for name, all := range addresses {
 		var known []string

@@ -41,7 +41,7 @@ type Journal struct {
 	disk block.Disk
 	salt uint64 // in all records, so that user data in a definition is never taken for a record
 
-	mu     oplock.Mutex
+	mu     oplock.Mutex // protects the fields below; held during disk I/O
 	stored core.Stored
 	position
 	failed error
@@ -241,8 +241,8 @@ func (j *Journal) writeSync(b []byte, at uint64) error {
 	return block.Sync(j.disk)
 }
 
-// switchHalf starts the other half with a full copy of the content, and marks that half as current once
-// the copy is durable.
+// switchHalf starts the other half with a full copy of the content, and marks that half as current
+// once the copy is durable.
 func (j *Journal) switchHalf() error {
 	next := j.generation + 1
 	var e encoder

@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// AddressBook holds the addresses of the members: those in the cluster state, and the source address of
-// each member's last connection, in case it has changed. Any goroutine may use it.
+// AddressBook holds the addresses of the members: those in the cluster state, and the source
+// address of each member's last connection, in case it has changed. Any goroutine may use it.
 type AddressBook struct {
 	port string
 
-	mu    sync.Mutex
+	mu    sync.Mutex // protects the maps
 	known map[string][]string
 	seen  map[string]string
 	// former holds the addresses of removed members. A member that leaves votes for a little

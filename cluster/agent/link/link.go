@@ -18,16 +18,16 @@ import (
 type Config struct {
 	Keys    Keys
 	Cluster uint64 // its ID; messages of other clusters are rejected
-	// Addresses returns the addresses of a member. A message goes to all of them, so that no lost link
-	// delays it. If nil, names are addresses.
+	// Addresses returns the addresses of a member. A message goes to all of them, so that no lost
+	// link delays it. If nil, names are addresses.
 	Addresses func(member string) []string
 	// Dial opens a connection to an address.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// SawAddress is called with the source address of each connection from a member. It may be nil.
 	SawAddress func(member string, from net.Addr)
-	// Connected is called for each connection to or from a member, with a secret that only its two ends
-	// have; the secret is nil if the peer does not support heartbeats. If the function is nil, this
-	// node does not support them.
+	// Connected is called for each connection to or from a member, with a secret that only its two
+	// ends have; the secret is nil if the peer does not support heartbeats. If the function is nil,
+	// this node does not support them.
 	Connected func(member string, secret []byte, opened bool)
 	// Receive is called for each message, with the authenticated name of the sender in From. It is
 	// called from several goroutines, and should return soon.
@@ -59,7 +59,7 @@ type Links struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
-	mu               sync.Mutex
+	mu               sync.Mutex // protects the fields below
 	peers            map[endpoint]chan []byte
 	inbound          map[path]*inboundConn    // the last open connection on each path
 	reconnects       map[string]chan struct{} // closed to make the senders to a member reconnect

@@ -11,10 +11,10 @@ type path struct{ from, host, to string }
 // inboundConn is the identity of an open inbound connection.
 type inboundConn struct{ _ byte }
 
-// trackInbound records the newest connection on a path, until end is called. A member has one per path at
-// a time. If a second one arrives, the member has lost its power or its network, so this node's
-// connections to it are dead too. TCP would take a minute or more to detect that, during which the
-// member receives nothing.
+// trackInbound records the newest connection on a path, until end is called. A member has one per
+// path at a time. If a second one arrives, the member has lost its power or its network, so this
+// node's connections to it are dead too. TCP would take a minute or more to detect that, during
+// which the member receives nothing.
 //
 // The same is assumed when the last connection from a member times out, since its next one would
 // then find none to replace.
@@ -49,7 +49,8 @@ func (l *Links) reopen(member string) {
 	}
 }
 
-// reconnectSignal returns a channel that is closed when the current connections to a member are dead.
+// reconnectSignal returns a channel that is closed when the current connections to a member are
+// dead.
 func (l *Links) reconnectSignal(member string) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()

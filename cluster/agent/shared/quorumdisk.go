@@ -31,8 +31,8 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// QuorumDisk holds the tie-break record of two nodes, in one dedicated sector of a shared LUN. The sector
-// is zero at first.
+// QuorumDisk holds the tie-break record of two nodes, in one dedicated sector of a shared LUN. The
+// sector is zero at first.
 type QuorumDisk struct {
 	Disk    block.Shared
 	Offset  uint64

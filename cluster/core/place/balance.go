@@ -135,8 +135,8 @@ func (b *balance) unload(from *Node) bool {
 	return false
 }
 
-// bestMove returns the best next move from a node to one with clearly less load, and the destination's
-// load after it.
+// bestMove returns the best next move from a node to one with clearly less load, and the
+// destination's load after it.
 func (b *balance) bestMove(from *Node) (best *step, load uint64) {
 	least := uint64(math.MaxUint64)
 	for _, v := range b.at[from] {

@@ -87,8 +87,8 @@ type Move struct {
 	To    string `json:"to,omitempty"`
 }
 
-// Handover is proposed by the owner of a VM that is frozen or stopped. To another node, it commits a
-// live migration. To the owner itself, it voids a commit that is still in flight. To no node, it
+// Handover is proposed by the owner of a VM that is frozen or stopped. To another node, it commits
+// a live migration. To the owner itself, it voids a commit that is still in flight. To no node, it
 // releases the VM.
 type Handover struct {
 	Move

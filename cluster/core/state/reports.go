@@ -5,15 +5,15 @@ import (
 	"maps"
 )
 
-// SetProcessor reports the CPU model that a member offers. Earlier versions skip this change, so it must
-// not affect any state that they know.
+// SetProcessor reports the CPU model that a member offers. Earlier versions skip this change, so it
+// must not affect any state that they know.
 type SetProcessor struct {
 	Name      string    `json:"name"`
 	Processor Processor `json:"processor"`
 }
 
-// SetAllocatable reports the memory that a member has for HA VMs now. Only the leader reads it, so earlier
-// versions may keep the value from the member's start.
+// SetAllocatable reports the memory that a member has for HA VMs now. Only the leader reads it, so
+// earlier versions may keep the value from the member's start.
 type SetAllocatable struct {
 	Name   string `json:"name"`
 	Memory uint64 `json:"memory"`

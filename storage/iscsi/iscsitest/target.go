@@ -90,8 +90,8 @@ type late struct {
 	w *command
 }
 
-// ExecuteLate carries out the late commands, and returns their number. Commands of sessions that the
-// target has ended are not among them.
+// ExecuteLate carries out the late commands, and returns their number. Commands of sessions that
+// the target has ended are not among them.
 func (t *Target) ExecuteLate() int {
 	t.mu.Lock()
 	all := t.late
