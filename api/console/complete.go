@@ -65,7 +65,7 @@ func (k *Console) values(kind argKind) (all []string) {
 			all = append(all, volumesOf(p)...)
 		}
 	case argTrashed:
-		for _, x := range k.trash() {
+		for _, x := range k.cfg.Control.Volumes.Trash() {
 			all = append(all, x.Name)
 		}
 	case argFile:

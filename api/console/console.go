@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/control"
 	"ringo/internal/wait"
 	"ringo/node"
 	"ringo/node/log"
@@ -22,6 +23,8 @@ type Config struct {
 	In   io.Reader // keys, as a raw terminal sends them
 	Out  io.Writer // the terminal
 	Node *node.Node
+	// Control runs the operations. It is shared with the API and other consoles; nil makes one.
+	Control *control.Local
 	// Banner is shown first. Its lines end with \n.
 	Banner string
 	// Attach shows the console of the VM that starts first by itself as soon
@@ -62,6 +65,9 @@ type Console struct {
 func New(c Config) *Console {
 	if c.Escape == 0 {
 		c.Escape = defaultEscape
+	}
+	if c.Control == nil {
+		c.Control = control.NewLocal(c.Node)
 	}
 	k := &Console{cfg: c, done: make(chan finished, maxLeft+1)}
 	k.editor.complete = k.complete

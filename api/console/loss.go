@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/storage/pool"
+	"ringo/api/v1"
 )
 
 // Destructive commands ask nothing: the console cannot tell a person from a script, whose next
@@ -13,23 +13,23 @@ import (
 // how to get it back.
 
 // discard runs an operation that may delete or shrink a volume, and reports the loss.
-func discard(k *Console, full, done string, f func(*pool.Pool, string) error) (result, error) {
+func discard(k *Console, full, done string, f func() error) (result, error) {
 	var loss string
-	r, err := onVolume(k, full, done, func(p *pool.Pool, name string) error {
-		before, _ := findVolume(p, name) // f has the error
-		earlier := k.trash()
-		if err := f(p, name); err != nil {
+	r, err := onVolume(k, full, done, func() error {
+		before, _ := k.cfg.Control.Volumes.Find(full) // f has the error
+		earlier := k.cfg.Control.Volumes.Trash()
+		if err := f(); err != nil {
 			return err
 		}
-		switch after, stays := findVolume(p, name); {
-		case !stays:
+		switch after, gone := k.cfg.Control.Volumes.Find(full); {
+		case gone != nil:
 			loss = fmt.Sprintf("  it had %s and took %s\n", size(before.Size), size(before.Used))
 		case after.Size < before.Size:
 			loss = fmt.Sprintf("  the last %s of its %s were cut off\n", size(before.Size-after.Size), size(before.Size))
 		default:
 			return nil
 		}
-		if users := k.cfg.Node.VMs.VolumeUsers()[full]; len(users) > 0 {
+		if users := before.UsedBy.List(); len(users) > 0 {
 			loss += "  VMs that use it: " + strings.Join(users, ", ") + "\n"
 		}
 		loss += k.recovery(full, earlier)
@@ -43,9 +43,9 @@ func discard(k *Console, full, done string, f func(*pool.Pool, string) error) (r
 const finalLoss = "  this cannot be undone\n"
 
 // recovery says how to restore a volume, if the trash has gained it since it was as in earlier.
-func (k *Console) recovery(full string, earlier []trashed) string {
-	for _, x := range slices.Backward(k.trash()) {
-		if !strings.HasPrefix(full, x.Name) || slices.ContainsFunc(earlier, func(e trashed) bool { return e.ID == x.ID }) {
+func (k *Console) recovery(full string, earlier []v1.Trashed) string {
+	for _, x := range slices.Backward(k.cfg.Control.Volumes.Trash()) {
+		if !strings.HasPrefix(full, x.Name) || slices.ContainsFunc(earlier, func(e v1.Trashed) bool { return e.ID == x.ID }) {
 			continue
 		}
 		command := "volume restore " + x.ID
@@ -55,7 +55,7 @@ func (k *Console) recovery(full string, earlier []trashed) string {
 		case x.Name != full: // the trash has only the beginning of a long name
 			command += " " + full
 		}
-		return fmt.Sprintf("  the trash keeps it as it was until %s, or until the pool is full\n  to get it back: %s\n", x.expires(), command)
+		return fmt.Sprintf("  the trash keeps it as it was until %s, or until the pool is full\n  to get it back: %s\n", expiry(x), command)
 	}
 	return finalLoss
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"ringo/api/v1"
-	"ringo/node/snapshot"
 )
 
 var snapshotName = []arg{{"NAME", argVM}, {"WHICH", argOther}}
@@ -24,7 +23,7 @@ var snapshotCommands = []command{
 }
 
 func listSnapshots(_ context.Context, k *Console, args []string) (result, error) {
-	all, err := k.cfg.Node.Snapshots.List(args[0])
+	all, err := k.cfg.Control.Snapshots.List(args[0])
 	if err != nil {
 		return result{}, err
 	}
@@ -44,14 +43,14 @@ func listSnapshots(_ context.Context, k *Console, args []string) (result, error)
 }
 
 func takeSnapshot(ctx context.Context, k *Console, args []string) (result, error) {
-	if err := k.cfg.Node.Snapshots.Take(ctx, args[0], args[1], snapshot.Options{Progress: func(uint64) {}}); err != nil {
+	if err := k.cfg.Control.Snapshots.Take(ctx, args[0], v1.NewSnapshot{Name: args[1]}, func(uint64) {}); err != nil {
 		return result{}, err
 	}
 	return result{text: fmt.Sprintf("%s: snapshot %s was made\n", args[0], args[1])}, nil
 }
 
 func revert(ctx context.Context, k *Console, args []string) (result, error) {
-	if err := k.cfg.Node.Snapshots.Revert(ctx, args[0], args[1], func(uint64) {}); err != nil {
+	if err := k.cfg.Control.Snapshots.Revert(ctx, args[0], args[1], func(uint64) {}); err != nil {
 		return result{}, err
 	}
 	text := fmt.Sprintf("%s: is what it was at %s\n", args[0], args[1])
@@ -69,19 +68,19 @@ func deleteSnapshot(_ context.Context, k *Console, args []string) (result, error
 	if s, ok := k.findSnapshot(args[0], args[1]); ok {
 		text += fmt.Sprintf("  the VM can no longer go back to what it was at %s\n", made(s))
 	}
-	if err := k.cfg.Node.Snapshots.Delete(args[0], args[1]); err != nil {
+	if err := k.cfg.Control.Snapshots.Delete(args[0], args[1]); err != nil {
 		return result{}, err
 	}
 	return result{text: text + finalLoss}, nil
 }
 
 // findSnapshot does not find those of earlier VMs of the name.
-func (k *Console) findSnapshot(vm, name string) (snapshot.Snapshot, bool) {
-	all, _ := k.cfg.Node.Snapshots.List(vm) // the command itself has the error
-	if i := slices.IndexFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name }); i >= 0 {
+func (k *Console) findSnapshot(vm, name string) (v1.Snapshot, bool) {
+	all, _ := k.cfg.Control.Snapshots.List(vm) // the command itself has the error
+	if i := slices.IndexFunc(all, func(s v1.Snapshot) bool { return s.Name == name }); i >= 0 {
 		return all[i], true
 	}
-	return snapshot.Snapshot{}, false
+	return v1.Snapshot{}, false
 }
 
-func made(s snapshot.Snapshot) string { return s.Made.UTC().Format(time.DateTime) }
+func made(s v1.Snapshot) string { return s.Made.UTC().Format(time.DateTime) }

@@ -8,34 +8,14 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"ringo/api/v1"
 	"ringo/storage/pool"
 )
 
-// trashed is a volume in the trash of a pool. Its ID and its name begin with that of the pool.
-type trashed struct {
-	pool.Trashed
-	in *pool.Pool
-}
-
-// trash lists what all pools can restore, the oldest of each first.
-func (k *Console) trash() (all []trashed) {
-	for _, p := range k.cfg.Node.Pools.List() {
-		open, err := p.Use()
-		if err != nil {
-			continue
-		}
-		for _, x := range open.Trash() {
-			x.ID, x.Name = p.Name+"/"+x.ID, p.Name+"/"+x.Name
-			all = append(all, trashed{x, open})
-		}
-	}
-	return all
-}
-
-func (x *trashed) expires() string { return x.Since.Add(pool.Retention).UTC().Format(time.DateTime) }
+func expiry(x v1.Trashed) string { return x.Expires.UTC().Format(time.DateTime) }
 
 func listTrash(_ context.Context, k *Console, _ []string) (result, error) {
-	all := k.trash()
+	all := k.cfg.Control.Volumes.Trash()
 	if len(all) == 0 {
 		return result{text: "the trash is empty\n"}, nil
 	}
@@ -46,16 +26,16 @@ func listTrash(_ context.Context, k *Console, _ []string) (result, error) {
 			if x.Shrunk {
 				was = "shrunk"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", x.Name, was, size(x.Size), size(x.Used), x.expires(), x.ID)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", x.Name, was, size(x.Size), size(x.Used), expiry(x), x.ID)
 		}
 	})}, nil
 }
 
 // restoreVolume takes a volume by its ID, or the newest of a name.
 func restoreVolume(_ context.Context, k *Console, args []string) (result, error) {
-	all := k.trash()
+	all := k.cfg.Control.Volumes.Trash()
 	slices.Reverse(all)
-	i := slices.IndexFunc(all, func(x trashed) bool { return x.ID == args[0] || x.Name == args[0] })
+	i := slices.IndexFunc(all, func(x v1.Trashed) bool { return x.ID == args[0] || x.Name == args[0] })
 	if i < 0 {
 		return result{}, fmt.Errorf("the trash has no volume %q; volume trash lists what it has", args[0])
 	}
@@ -63,14 +43,14 @@ func restoreVolume(_ context.Context, k *Console, args []string) (result, error)
 	if len(args) > 1 {
 		full = args[1]
 	}
-	poolName, id, _ := strings.Cut(x.ID, "/")
-	return onVolume(k, full, "restored", func(p *pool.Pool, name string) error {
-		if p != x.in {
+	poolName, _, _ := strings.Cut(x.ID, "/")
+	return onVolume(k, full, "restored", func() error {
+		if !strings.HasPrefix(full, poolName+"/") {
 			return fmt.Errorf("a volume is restored in its own pool; give a name that begins with %s/", poolName)
 		}
-		if _, taken := findVolume(p, name); taken {
+		if _, err := k.cfg.Control.Volumes.Find(full); err == nil {
 			return fmt.Errorf("%w; give another: volume restore %s %s/NEW", pool.ErrExists, args[0], poolName)
 		}
-		return p.Restore(id, name)
+		return k.cfg.Control.Volumes.Restore(x.ID, full)
 	})
 }

@@ -4,18 +4,14 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"time"
 
+	"ringo/api/v1"
 	"ringo/hv"
 	"ringo/node/vm"
 )
 
-const (
-	// pauseTimeout is how long a VM may take to come to rest.
-	pauseTimeout = 10 * time.Second
-	// attachLines is how much of the scrollback attach shows by itself.
-	attachLines = 100
-)
+// attachLines is how much of the scrollback attach shows by itself.
+const attachLines = 100
 
 // vmName is the argument of most commands.
 var vmName = []arg{{"NAME", argVM}}
@@ -24,17 +20,17 @@ var vmName = []arg{{"NAME", argVM}}
 var vmCommands = []command{
 	{name: "vm list", help: "lists the VMs", run: listVMs},
 	{name: "vm show", args: vmName, required: 1, help: "shows a VM's definition and state", run: forVM(showVM)},
-	{name: "vm start", args: vmName, required: 1, help: "turns a VM on", run: act((*vm.VM).Start, "started")},
+	{name: "vm start", args: vmName, required: 1, help: "turns a VM on", run: act(v1.ActionStart, "started")},
 	{name: "vm shutdown", args: vmName, required: 1, help: "presses the power button: the guest turns itself off",
 		run: shutdownVM},
 	{name: "vm stop", args: vmName, required: 1, help: "turns a VM off at once; the guest may lose data",
-		run: act((*vm.VM).Stop, "turned off")},
+		run: act(v1.ActionStop, "turned off")},
 	{name: "vm reset", args: vmName, required: 1, help: "presses the reset button; the guest may lose data",
-		run: act((*vm.VM).Reset, "reset")},
-	{name: "vm pause", args: vmName, required: 1, help: "lets a VM stand still", run: act(pause, "paused")},
-	{name: "vm resume", args: vmName, required: 1, help: "lets a paused VM run on", run: act((*vm.VM).Resume, "resumed")},
+		run: act(v1.ActionReset, "reset")},
+	{name: "vm pause", args: vmName, required: 1, help: "lets a VM stand still", run: act(v1.ActionPause, "paused")},
+	{name: "vm resume", args: vmName, required: 1, help: "lets a paused VM run on", run: act(v1.ActionResume, "resumed")},
 	{name: "vm nmi", args: vmName, required: 1, help: "presses the NMI button: the vCPUs that take it get one",
-		run: act((*vm.VM).NMI, "the NMI button was pressed")},
+		run: act(v1.ActionNMI, "the NMI button was pressed")},
 	{name: "attach", args: []arg{{"NAME", argVM}, {"LINES", argOther}}, required: 1,
 		help: "shows a VM's console, with up to LINES of its scrollback (100)", run: attachVM},
 }
@@ -50,23 +46,19 @@ func forVM(f func(*Console, *vm.VM) string) func(context.Context, *Console, []st
 	}
 }
 
-// act makes a command of an operation on one VM.
-func act(f func(*vm.VM) error, done string) func(context.Context, *Console, []string) (result, error) {
+// act makes a command of one of v1's actions.
+func act(action, done string) func(context.Context, *Console, []string) (result, error) {
 	return func(_ context.Context, k *Console, args []string) (result, error) {
-		v, err := k.cfg.Node.VMs.Find(args[0])
-		if err != nil {
+		if err := k.cfg.Control.Act(args[0], action); err != nil {
 			return result{}, err
 		}
-		if err := f(v); err != nil {
-			return result{}, err
-		}
-		return result{text: fmt.Sprintf("%s: %s\n", v.Name(), done)}, nil
+		return result{text: fmt.Sprintf("%s: %s\n", args[0], done)}, nil
 	}
 }
 
 // shutdownVM says whether the guest can have heard it.
 func shutdownVM(ctx context.Context, k *Console, args []string) (result, error) {
-	r, err := act((*vm.VM).Shutdown, "the power button was pressed")(ctx, k, args)
+	r, err := act(v1.ActionShutdown, "the power button was pressed")(ctx, k, args)
 	if err != nil {
 		return r, err
 	}
@@ -75,14 +67,6 @@ func shutdownVM(ctx context.Context, k *Console, args []string) (result, error) 
 			v.Name(), vm.ShutdownTimeout)
 	}
 	return r, nil
-}
-
-// pause does not heed an interrupt of the command: the VM is at rest or runs
-// on within pauseTimeout.
-func pause(v *vm.VM) error {
-	ctx, cancel := context.WithTimeout(context.Background(), pauseTimeout)
-	defer cancel()
-	return v.Pause(ctx)
 }
 
 func attachVM(_ context.Context, k *Console, args []string) (result, error) {

@@ -6,25 +6,23 @@ import (
 	"text/tabwriter"
 
 	"ringo/api/bundle"
+	"ringo/api/v1"
 	"ringo/node/storage"
-	"ringo/storage/pool"
 )
 
 func listPools(_ context.Context, k *Console, _ []string) (result, error) {
-	pools := k.cfg.Node.Pools.List()
+	pools := k.cfg.Control.Volumes.Pools()
 	if len(pools) == 0 {
 		return result{text: "ringo.yaml defines no pools\n"}, nil
 	}
 	return result{text: table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, "NAME\tDEVICE\tSIZE\tFREE\tVOLUMES\tREMARK")
 		for _, p := range pools {
-			open, err := p.Use()
-			if err != nil {
-				fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t%v\n", p.Name, p.Device, err)
+			if p.Problem != "" {
+				fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t%s\n", p.Name, p.Device, p.Problem)
 				continue
 			}
-			all, free := open.Space()
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t\n", p.Name, p.Device, size(all), size(free), len(open.Volumes()))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t\n", p.Name, p.Device, size(p.Size), size(p.Free), p.Volumes)
 		}
 	})}, nil
 }
@@ -34,11 +32,8 @@ func createPool(_ context.Context, k *Console, args []string) (result, error) {
 	if erase && args[1] != "erase" {
 		return result{}, errUsage
 	}
-	p, err := k.cfg.Node.Pools.Find(args[0])
+	p, err := k.cfg.Control.Volumes.CreatePool(args[0], erase)
 	if err != nil {
-		return result{}, err
-	}
-	if err := p.Create(erase); err != nil {
 		return result{}, err
 	}
 	text := fmt.Sprintf("%s: created on %s\n", p.Name, p.Device)
@@ -49,24 +44,16 @@ func createPool(_ context.Context, k *Console, args []string) (result, error) {
 }
 
 func listVolumes(_ context.Context, k *Console, _ []string) (result, error) {
-	found := false
-	text := table(func(w *tabwriter.Writer) {
-		fmt.Fprintln(w, "VOLUME\tSIZE\tTAKES\tIN USE")
-		for _, p := range k.cfg.Node.Pools.List() {
-			open, err := p.Use()
-			if err != nil {
-				continue
-			}
-			for _, v := range open.Volumes() {
-				found = true
-				fmt.Fprintf(w, "%s/%s\t%s\t%s\t%s\n", p.Name, v.Name, size(v.Size), size(v.Used), yesNo(v.InUse))
-			}
-		}
-	})
-	if !found {
-		text = "there are no volumes\n"
+	volumes := k.cfg.Control.Volumes.List()
+	if len(volumes) == 0 {
+		return result{text: "there are no volumes\n"}, nil
 	}
-	return result{text: text}, nil
+	return result{text: table(func(w *tabwriter.Writer) {
+		fmt.Fprintln(w, "VOLUME\tSIZE\tTAKES\tIN USE")
+		for _, v := range volumes {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", v.Name, size(v.Size), size(v.Used), yesNo(v.InUse))
+		}
+	})}, nil
 }
 
 func yesNo(b bool) string {
@@ -86,22 +73,12 @@ func volumesOf(p *storage.Pool) (names []string) {
 	return append(names, p.Name+"/")
 }
 
-// findVolume looks a volume up by its name in a pool.
-func findVolume(p *pool.Pool, name string) (pool.Info, bool) {
-	for _, v := range p.Volumes() {
-		if v.Name == name {
-			return v, true
-		}
-	}
-	return pool.Info{}, false
-}
-
 func createVolume(_ context.Context, k *Console, args []string) (result, error) {
 	n, err := bundle.ParseSize(args[1])
 	if err != nil {
 		return result{}, err
 	}
-	return onVolume(k, args[0], "created", func(p *pool.Pool, name string) error { return p.Create(name, n) })
+	return onVolume(k, args[0], "created", func() error { return k.cfg.Control.Volumes.Create(args[0], n) })
 }
 
 func resizeVolume(_ context.Context, k *Console, args []string) (result, error) {
@@ -109,24 +86,23 @@ func resizeVolume(_ context.Context, k *Console, args []string) (result, error) 
 	if err != nil {
 		return result{}, err
 	}
-	return discard(k, args[0], "resized", func(p *pool.Pool, name string) error { return p.ResizeKeeping(name, n) })
+	return discard(k, args[0], "resized", func() error { return k.cfg.Control.Volumes.Resize(args[0], n, nil) })
 }
 
 func deleteVolume(_ context.Context, k *Console, args []string) (result, error) {
-	return discard(k, args[0], "deleted", (*pool.Pool).MoveToTrash)
+	return discard(k, args[0], "deleted", func() error { return k.cfg.Control.Volumes.Delete(args[0], nil) })
 }
 
 func importVolume(_ context.Context, k *Console, args []string) (result, error) {
-	return onVolume(k, args[0], "imported", func(*pool.Pool, string) error { return k.cfg.Node.Images.Import(args[0], args[1]) })
+	return onVolume(k, args[0], "imported", func() error { return k.cfg.Control.Volumes.Import(v1.Import{Volume: args[0], File: args[1]}) })
 }
 
-// onVolume does something with a volume by its full name.
-func onVolume(k *Console, full, done string, f func(*pool.Pool, string) error) (result, error) {
-	p, name, err := k.cfg.Node.Pools.Volume(full)
-	if err != nil {
+// onVolume runs an operation, and names the volume in its error, unless the pool is at fault.
+func onVolume(k *Console, full, done string, f func() error) (result, error) {
+	if _, _, err := k.cfg.Node.Pools.Volume(full); err != nil {
 		return result{}, err
 	}
-	if err := f(p, name); err != nil {
+	if err := f(); err != nil {
 		return result{}, fmt.Errorf("volume %s: %w", full, err)
 	}
 	return result{text: full + ": " + done + "\n"}, nil

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/server/auth"
+	"ringo/control/fault"
 	"ringo/memory/budget"
 )
 
@@ -22,6 +24,13 @@ const (
 	// fair is how many strangers an address may have before it makes room for others.
 	fair = maxStrangers / 4
 )
+
+// connBytes is the host memory charged for a connection: TLS and HTTP buffers, and two goroutines.
+const connBytes = 64 << 10
+
+// rescueConns is how many new connections of each role are served however short memory is, so
+// that an administrator can stop a VM.
+const rescueConns = 32
 
 // conns keeps count of connections. When there are too many strangers, the oldest one
 // goes, first of an address that has more than its fair share. Who says nothing does not
@@ -62,21 +71,10 @@ func (l guardedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &conn{Conn: c, all: l.all, from: clientPrefix(c.RemoteAddr().String()), since: time.Now()}
+	n := &conn{Conn: c, all: l.all, from: auth.ClientPrefix(c.RemoteAddr().String()), since: time.Now()}
 	l.all.heap.Force(connBytes)
 	l.all.add(n)
 	return n, nil
-}
-
-// clientPrefix is what one person has: an IPv4 address, or a /64 of IPv6.
-func clientPrefix(address string) netip.Addr {
-	a, _ := netip.ParseAddrPort(address)
-	ip := a.Addr().Unmap().WithZone("")
-	if ip.Is6() {
-		p, _ := ip.Prefix(64)
-		return p.Addr()
-	}
-	return ip
 }
 
 func (c *conns) add(n *conn) {
@@ -167,9 +165,9 @@ func (n *conn) introduce(role string) error {
 	defer n.all.mu.Unlock()
 	switch {
 	case n.all.known >= maxKnown:
-		return fault(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxKnown), "close some")
+		return fault.New(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxKnown), "close some")
 	case short && n.all.rescued[role] >= rescueConns:
-		return noMemory("another connection")
+		return fault.NoMemory("another connection")
 	case n.all.forget(n): // not if it was closed at this moment
 		n.all.known++
 		n.known.Store(true)

@@ -10,6 +10,7 @@ import (
 	"github.com/coder/websocket"
 
 	"ringo/api/keys"
+	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/hv"
 	"ringo/node/log"
@@ -31,12 +32,12 @@ const (
 type screen struct {
 	server *Server
 	vm     *vm.VM
-	who    *identity
+	who    *auth.Identity
 	viewer *viewer
 	socket *websocket.Conn
 	at     uint64 // position in the output
 	live   uint64
-	told   v1.ConsoleMessage
+	sent   v1.ConsoleMessage
 	// backlog is set when typed text has had to wait for the guest since the last ping.
 	backlog atomic.Bool
 }
@@ -64,15 +65,15 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 		return // it has answered
 	}
 	defer socket.CloseNow()
-	who := whoIs(r.Context())
+	who := auth.From(r.Context())
 	c := &screen{
 		server: s, vm: v, who: who, socket: socket, at: min(from, t.End()), live: t.End(),
-		viewer: &viewer{user: who.user, may: keys.Allows(who.role, v1.RoleOperate), changed: make(chan struct{}, 1)},
+		viewer: &viewer{user: who.Name, mayWrite: keys.Allows(who.Role, v1.RoleOperate), changed: make(chan struct{}, 1)},
 	}
-	s.typists.join(v.Name(), c.viewer)
-	defer s.typists.leave(v.Name(), c.viewer)
+	s.writers.join(v.Name(), c.viewer)
+	defer s.writers.leave(v.Name(), c.viewer)
 	if r.URL.Query().Get("watch") != "1" {
-		s.typists.take(v.Name(), c.viewer, false)
+		s.writers.take(v.Name(), c.viewer, false)
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -93,11 +94,11 @@ func (c *screen) listen(ctx context.Context) {
 		if kind == websocket.MessageText {
 			var m v1.ConsoleMessage
 			if json.Unmarshal(p, &m) == nil && m.Take {
-				c.server.typists.take(c.vm.Name(), c.viewer, true)
+				c.server.writers.take(c.vm.Name(), c.viewer, true)
 			}
 			continue
 		}
-		if !c.server.typists.take(c.vm.Name(), c.viewer, false) {
+		if !c.server.writers.take(c.vm.Name(), c.viewer, false) {
 			continue // what a mere viewer types is for nobody
 		}
 		if !c.typed(ctx, p) {
@@ -138,7 +139,7 @@ func (c *screen) show(ctx context.Context) {
 		case <-changed.C:
 		case <-c.viewer.changed:
 		case <-beat.C:
-			if !c.server.access.good(c.who, time.Now()) || !c.alive(ctx) {
+			if !c.server.auth.Valid(c.who, time.Now()) || !c.alive(ctx) {
 				return
 			}
 		case <-ctx.Done():
@@ -182,20 +183,20 @@ func (c *screen) catchUp(ctx context.Context) bool {
 // status tells how things are, if that has changed. That the VM is off comes after all
 // of its output.
 func (c *screen) status(ctx context.Context, lost uint64) bool {
-	m := v1.ConsoleMessage{At: c.at, Live: c.live, Lost: lost, State: c.told.State, Reason: c.told.Reason}
-	m.Keyboard, m.Typist = c.server.typists.who(c.vm.Name(), c.viewer)
+	m := v1.ConsoleMessage{At: c.at, Live: c.live, Lost: lost, State: c.sent.State, Reason: c.sent.Reason}
+	m.Keyboard, m.Typist = c.server.writers.who(c.vm.Name(), c.viewer)
 	if st := c.vm.Status(); m.State == "" || c.at == c.vm.Terminal().End() {
 		m.State, m.Reason = st.State.String(), ""
 		if st.State != hv.StateRunning {
 			m.Reason = log.Printable(st.Reason.String())
 		}
 	}
-	was := c.told
+	was := c.sent
 	was.At, was.Lost = m.At, 0
 	if m == was {
 		return true
 	}
-	c.told = m
+	c.sent = m
 	text, err := json.Marshal(m)
 	return err == nil && c.send(ctx, websocket.MessageText, text)
 }

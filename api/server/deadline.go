@@ -12,8 +12,7 @@ import (
 const (
 	// bodyTime is how long a request body may take to arrive. Uploads have stallTime.
 	bodyTime = 30 * time.Second
-	// answerTime is how long an unauthenticated client has to read its answer, and how
-	// long another node may take to begin one.
+	// answerTime is how long an unauthenticated client has to read its answer.
 	answerTime = 2 * time.Minute
 	// stallTime is how long an authenticated client may take for each piece of a transfer.
 	stallTime = 30 * time.Second

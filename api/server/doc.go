@@ -7,17 +7,19 @@
 //	tls.go       TLS 1.3, with the installation's certificates
 //	front.go     limits of size, panics, and all that needs no login
 //	deadline.go  limits of time
-//	access.go    who asks, by certificate, token or session
+//	auth         authentication by certificate, token or session
+//	proxy        forwarding, if another node has to answer
 //	routes.go    the JSON operations, by huma, which also describes them
-//	stream.go    what is no JSON: uploads, downloads, events, consoles
+//	stream.go    uploads, downloads, events, consoles
 //
-// Before access.go has found a user, nothing of a request is parsed but TLS, the head
+// The handlers only translate: the operations are in package control.
+//
+// Before auth has found a user, nothing of a request is parsed but TLS, the head
 // of the HTTP request, the two fields of a login and a token. The VMs do without this
 // package: whatever fails in it, fails a request.
 //
-// Imports allowed: api/bundle, api/keys, cluster/member, node, api/v1, cluster, hv, storage.
+// Imports allowed: api/keys, api/v1, cluster/member, control, hv, memory/budget, node, storage.
 //
-// Sources: RFC 9110 sections 13.1.1 "If-Match" and 14 "Range Requests"; RFC 6265bis
-// section 4.1.3 "Cookie Name Prefixes"; HTML Living Standard section 9.2
-// "Server-sent events"; Prometheus documentation, "Exposition formats".
+// Sources: RFC 9110 sections 13.1.1 "If-Match" and 14 "Range Requests"; HTML Living Standard
+// section 9.2 "Server-sent events"; Prometheus documentation, "Exposition formats".
 package server

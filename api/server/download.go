@@ -9,15 +9,10 @@ import (
 )
 
 // download answers GET /v1/volumes/POOL/NAME/content. The volume is in use until the
-// end; a client that breaks off goes on by a range, if the volume is still the same.
+// end; a client resumes with a range, if the version is still the same.
 func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	full := r.PathValue("pool") + "/" + r.PathValue("volume")
-	p, v, err := s.findVolume(full)
-	if err != nil {
-		fail(w, r, err)
-		return
-	}
-	d, err := p.Volume(r.PathValue("volume"))
+	d, v, err := s.control.Volumes.Open(full)
 	if err != nil {
 		fail(w, r, err)
 		return

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/node/log"
 )
@@ -29,61 +30,61 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		next = min(next, seen)
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	t := teller{server: s, to: w, log: next, secrets: readsSecrets(r.Context())}
+	st := eventStream{server: s, to: w, log: next, secrets: readsSecrets(r.Context())}
 	added := log.Watch()
 	defer added.Close()
 	beat := time.NewTicker(beatTime)
 	defer beat.Stop()
 	for {
-		more, err := t.tell()
-		if err != nil || !s.access.good(whoIs(r.Context()), time.Now()) {
+		more, err := st.flush()
+		if err != nil || !s.auth.Valid(auth.From(r.Context()), time.Now()) {
 			return
 		}
 		select {
 		case <-more:
 		case <-added.C:
 		case <-beat.C:
-			_, _ = io.WriteString(t.to, ":\n\n") // the next tell finds out whether it arrived
+			_, _ = io.WriteString(st.to, ":\n\n") // the next flush finds out whether it arrived
 		case <-r.Context().Done():
 			return
 		}
 	}
 }
 
-// teller is where one client is in the feed and in the log.
-type teller struct {
+// eventStream is one client's position in the feed and in the log.
+type eventStream struct {
 	server   *Server
 	to       http.ResponseWriter
 	log, seq uint64
-	secrets  bool // the client may read those of guests
+	secrets  bool // the client may read the secrets of guests
 }
 
-// tell sends what the client has not seen.
-func (t *teller) tell() (more <-chan struct{}, err error) {
-	news, next, more := t.server.feed.since(t.seq)
-	t.seq = next
-	for _, i := range news {
-		if i.public != nil && !t.secrets {
-			i = i.public
+// flush sends what the client has not seen.
+func (st *eventStream) flush() (more <-chan struct{}, err error) {
+	events, next, more := st.server.control.Events.Since(st.seq)
+	st.seq = next
+	for _, i := range events {
+		if !st.secrets {
+			i = i.Redacted()
 		}
-		if _, err := fmt.Fprintf(t.to, "event: %s\ndata: %s\n\n", i.event, i.current()); err != nil {
+		if _, err := fmt.Fprintf(st.to, "event: %s\ndata: %s\n\n", i.Name, i.Data()); err != nil {
 			return nil, err
 		}
 	}
-	for _, e := range t.server.cfg.Node.Log.Since(t.log) {
-		if err := t.entry(e); err != nil {
+	for _, e := range st.server.cfg.Node.Log.Since(st.log) {
+		if err := st.entry(e); err != nil {
 			return nil, err
 		}
 	}
-	return more, http.NewResponseController(t.to).Flush()
+	return more, http.NewResponseController(st.to).Flush()
 }
 
 // entry sends an entry of the log. Its id is what a client sends when it comes back.
-func (t *teller) entry(e log.Entry) error {
+func (st *eventStream) entry(e log.Entry) error {
 	text, err := json.Marshal(entry(e))
 	if err == nil {
-		t.log = e.Seq + 1
-		_, err = fmt.Fprintf(t.to, "id: %d\nevent: %s\ndata: %s\n\n", t.log, v1.EventLog, text)
+		st.log = e.Seq + 1
+		_, err = fmt.Fprintf(st.to, "id: %d\nevent: %s\ndata: %s\n\n", st.log, v1.EventLog, text)
 	}
 	return err
 }

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"ringo/api/server/auth"
+	"ringo/api/server/proxy"
 	"ringo/api/v1"
 	"ringo/node/log"
 )
@@ -35,7 +37,7 @@ func (a *answer) Write(p []byte) (int, error) {
 // Unwrap lets http.ResponseController find the connection.
 func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// front answers all requests, or finds out who asks and hands them on.
+// front is the handler of all requests.
 func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 	a := &answer{ResponseWriter: w}
 	defer s.recover(a, r)
@@ -49,7 +51,7 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 	case path == "/v1/login":
 		s.login(a, r)
 	case strings.HasPrefix(path, "/v1/") || path == "/metrics":
-		s.inside(a, r)
+		s.authenticated(a, r)
 	default:
 		s.page(a, r)
 	}
@@ -60,9 +62,9 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	setDeadlines(w, r)
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
-		w.Header().Set("Connection", "close") // inside takes it back after a login
+		w.Header().Set("Connection", "close") // authenticated takes it back after a login
 	}
-	if path := inner(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath && r.Body != http.NoBody {
+	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath && r.Body != http.NoBody {
 		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	}
@@ -113,16 +115,16 @@ func reply(w http.ResponseWriter, status int, body any) {
 	_ = json.NewEncoder(w).Encode(body) // who does not read it has gone
 }
 
-// inside is for those who have logged in.
-func (s *Server) inside(w http.ResponseWriter, r *http.Request) {
-	who, err := s.access.who(r)
+// authenticated authenticates a request, and forwards or dispatches it.
+func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
+	who, err := s.auth.Authenticate(r)
 	if err != nil {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="ringo"`)
 		refuse(w, r, http.StatusUnauthorized, err.Error(), "log in, or send a token or a certificate of this installation")
 		return
 	}
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok {
-		if err := c.introduce(who.role); err != nil {
+		if err := c.introduce(who.Role); err != nil {
 			fail(w, r, err)
 			return
 		}
@@ -130,12 +132,12 @@ func (s *Server) inside(w http.ResponseWriter, r *http.Request) {
 	w.Header().Del("Connection")
 	out := newStallWriter(w)
 	defer out.renew() // for what net/http flushes after the handler
-	who.asked = asked(r)
-	if to, path := s.elsewhere(r); to != "" {
+	who.Request = asked(r)
+	if to, path := s.proxy.Route(r); to != "" {
 		s.forward(out, r, who, to, path)
 		return
 	}
-	s.api().mux.ServeHTTP(out, r.WithContext(with(r.Context(), who)))
+	s.api().mux.ServeHTTP(out, r.WithContext(auth.With(r.Context(), who)))
 }
 
 // page serves the web page, or says that there is none.

@@ -1,146 +1,56 @@
 package server
 
 import (
-	"maps"
-	"math"
+	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
-	"strings"
-	"time"
+	"strconv"
 
-	"ringo/api/bundle"
+	"github.com/danielgtaylor/huma/v2"
+
 	"ringo/api/v1"
-	"ringo/memory/budget"
+	"ringo/control/fault"
+	"ringo/node/log"
 )
 
-const (
-	// historyBytesPerVM is the heap that the history of one VM takes: a track in its size class,
-	// and a map entry with the name.
-	historyBytesPerVM = 9472 + 256
-	// maxHistories is for how many VMs there is a history: as many as a node can have. Those of
-	// VMs that are off or gone make room for new ones.
-	maxHistories = bundle.MaxVMs
-)
-
-// history keeps the last samples of the load: a ring, with a place for each time.
-type history struct {
-	samples int // ever; the newest is at (samples-1)%historySize
-	until   time.Time
-	node    *track
-	vms     map[string]*track
-	heap    *budget.Account // is charged for vms
-}
-
-// track is the history of one VM, or of all.
-type track struct {
-	first  int // sample since which there is one each time
-	last   int // sample that had something for it
-	values [historySize]point
-}
-
-type point struct{ cpu, memory, read, written, received, sent gauge }
-
-// gauge is a number in 16 bits: 6 of exponent and 10 of mantissa. From 2^-12 to 2^51 it is
-// within 0.05 %; less is 0.
-type gauge uint16
-
-const (
-	gaugeShift = 23 - 10          // bits of a float32's mantissa that are dropped
-	gaugeBias  = (127 - 13) << 10 // exponent 0 stands for 2^-13
-)
-
-func newGauge(x float64) gauge {
-	if x < 0x1p-12 {
-		return 0
+func (s *Server) historyRoute(r *routes) {
+	op := operation(http.MethodGet, "/v1/history", "get-history", "Show the load of the last hours")
+	op.Parameters = []*huma.Param{
+		query("vm", "leave out all other VMs", huma.TypeString),
+		query("vms", "false: leave out all VMs", huma.TypeBoolean),
 	}
-	rounded := (math.Float32bits(float32(x)) + 1<<(gaugeShift-1)) >> gaugeShift
-	return gauge(min(rounded-gaugeBias, math.MaxUint16))
-}
-
-func (g gauge) value() float32 {
-	if g == 0 {
-		return 0
+	op.Responses = map[string]*huma.Response{"200": {Description: http.StatusText(http.StatusOK), Content: r.json(v1.History{})}}
+	for _, status := range []int{
+		http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict,
+		http.StatusUnprocessableEntity, http.StatusInternalServerError,
+	} {
+		op.Responses[strconv.Itoa(status)] = &huma.Response{Description: http.StatusText(status), Content: r.json(v1.Error{})}
 	}
-	return math.Float32frombits((uint32(g) + gaugeBias) << gaugeShift)
-}
-
-func (h *history) add(l v1.Loads) {
-	if h.vms == nil {
-		h.node, h.vms = &track{}, map[string]*track{}
-	}
-	h.samples++
-	h.until = l.Time
-	h.node.set(h.samples, l.Node)
-	for name, x := range l.VMs {
-		if h.vms[name] == nil {
-			h.vms[strings.Clone(name)] = &track{} // the name may be part of a larger text
+	r.stream(v1.RoleView, op, func(w http.ResponseWriter, q *http.Request) {
+		wanted, err := historyFilter(q.URL.Query())
+		if err != nil {
+			fail(w, q, err)
+			return
 		}
-		h.vms[name].set(h.samples, x)
-	}
-	for name, t := range h.vms {
-		switch {
-		case t.last == h.samples:
-		case h.samples-t.last >= historySize:
-			delete(h.vms, name)
+		w.Header().Set("Content-Type", "application/json")
+		_ = s.control.Load.WriteHistory(w, wanted) // the client has gone
+	})
+}
+
+// historyFilter says which VMs a query asks for.
+func historyFilter(q url.Values) (wanted func(vm string) bool, err error) {
+	vms := true
+	for key := range q {
+		switch key {
+		case "vm":
+		case "vms":
+			if vms, err = strconv.ParseBool(q.Get(key)); err != nil {
+				return nil, fault.New(http.StatusUnprocessableEntity, fmt.Sprintf("found vms=%q, expected true or false", q.Get(key)), "")
+			}
 		default:
-			t.values[h.samples%historySize] = point{}
+			return nil, fault.New(http.StatusUnprocessableEntity, "unknown query parameter "+log.Printable(key), "/v1/openapi.json describes what is expected")
 		}
 	}
-	if extra := len(h.vms) - maxHistories; extra > 0 {
-		oldestFirst := slices.SortedFunc(maps.Keys(h.vms), func(a, b string) int { return h.vms[a].last - h.vms[b].last })
-		for _, name := range oldestFirst[:extra] {
-			delete(h.vms, name)
-		}
-	}
-	charged := h.heap.Used()
-	h.heap.Force(uint64(len(h.vms)) * historyBytesPerVM)
-	h.heap.Give(charged)
-}
-
-func (t *track) set(sample int, l v1.Load) {
-	if t.last != sample-1 {
-		t.first = sample
-	}
-	t.last = sample
-	t.values[sample%historySize] = point{
-		newGauge(l.CPU), newGauge(float64(l.Memory)), newGauge(l.Read), newGauge(l.Written), newGauge(l.Received), newGauge(l.Sent),
-	}
-}
-
-// usualTime is how much of the past says what a VM usually needs.
-const usualTime = 10 * time.Minute
-
-// usual is the processor time that a VM has lately used, as v1.Load.CPU; 0 if it is new.
-func (m *meter) usual(name string) float64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := &m.history
-	t := h.vms[name]
-	if t == nil || t.last != h.samples {
-		return 0
-	}
-	n := min(t.last-t.first+1, int(usualTime/historyTime), historySize)
-	all := 0.0
-	for i := range n {
-		all += float64(t.values[(t.last-i)%historySize].cpu.value())
-	}
-	return all / float64(n)
-}
-
-// series fills s with the samples of a track up to the one numbered newest. Those that the ring
-// has dropped since then are 0, and so are all if t is nil.
-func (h *history) series(s *v1.Series, t *track, newest int) {
-	n := min(newest, historySize)
-	pick := func(list *[]float32, f func(*point) gauge) {
-		*list = slices.Grow((*list)[:0], historySize)[:n]
-		clear(*list)
-		for sample := max(newest-n, h.samples-historySize) + 1; t != nil && sample <= newest; sample++ {
-			(*list)[sample-(newest-n)-1] = f(&t.values[sample%historySize]).value()
-		}
-	}
-	pick(&s.CPU, func(p *point) gauge { return p.cpu })
-	pick(&s.Memory, func(p *point) gauge { return p.memory })
-	pick(&s.Read, func(p *point) gauge { return p.read })
-	pick(&s.Written, func(p *point) gauge { return p.written })
-	pick(&s.Received, func(p *point) gauge { return p.received })
-	pick(&s.Sent, func(p *point) gauge { return p.sent })
+	return func(vm string) bool { return vms && (!q.Has("vm") || slices.Contains(q["vm"], vm)) }, nil
 }

@@ -6,18 +6,16 @@ import (
 	"mime"
 	"net/http"
 	"strconv"
-	"sync"
 	"time"
 
-	"ringo/api/keys"
+	"ringo/api/server/auth"
 	"ringo/api/v1"
-	"ringo/node/log"
 )
 
 // maxLogin bounds the body of a login, in bytes.
 const maxLogin = 1 << 10
 
-// login answers POST /v1/login. All of it can come from strangers.
+// login answers POST /v1/login. All of its input is untrusted.
 func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	switch {
@@ -28,8 +26,9 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	case kind != "application/json":
 		refuse(w, r, http.StatusUnsupportedMediaType, "a login is JSON", `send Content-Type: application/json`)
 		return
-	case foreign.Check(r) != nil:
-		refuse(w, r, http.StatusForbidden, errForeign.Error(), "")
+	}
+	if err := auth.CheckOrigin(r); err != nil {
+		refuse(w, r, http.StatusForbidden, err.Error(), "")
 		return
 	}
 	var l v1.Login
@@ -38,7 +37,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, http.StatusBadRequest, "this is no login", `send {"user": "...", "password": "..."}`)
 		return
 	}
-	u, wait := s.access.check(&l, r.RemoteAddr)
+	u, wait := s.auth.Login(&l, r.RemoteAddr)
 	switch {
 	case wait > 0:
 		w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
@@ -46,46 +45,6 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	case u == nil:
 		refuse(w, r, http.StatusUnauthorized, "user or password are wrong", "")
 	default:
-		s.welcome(w, u)
+		reply(w, http.StatusOK, s.auth.BeginSession(w, u))
 	}
-}
-
-// welcome begins a session.
-func (s *Server) welcome(w http.ResponseWriter, u *keys.User) {
-	now := time.Now()
-	http.SetCookie(w, &http.Cookie{
-		Name: cookieName, Value: s.access.begin(u, now), Path: "/",
-		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-	})
-	end := now.Add(sessionTime)
-	reply(w, http.StatusOK, v1.Session{User: u.Name, Role: u.Role, By: bySession, Expires: &end})
-}
-
-// decoy is checked for users that there are not, so that the time tells nobody who
-// there is.
-var decoy = sync.OnceValue(func() string {
-	_, kept := keys.NewPassword()
-	return kept
-})
-
-// check gives the user of a login, or nil, or how long the address has to wait.
-func (a *access) check(l *v1.Login, from string) (*keys.User, time.Duration) {
-	address := clientPrefix(from)
-	a.checking.Lock()
-	defer a.checking.Unlock()
-	if wait := a.throttle.wait(address, time.Now()); wait > 0 {
-		return nil, wait
-	}
-	u, kept := a.keys.User(l.User), decoy()
-	if u != nil && u.Password != "" {
-		kept = u.Password
-	}
-	if !keys.CheckPassword(l.Password, kept) || u == nil || u.Password == "" {
-		a.throttle.failed(address, time.Now())
-		a.log.Logf(log.LevelWarn, "a login from %v was refused: user or password are wrong", address)
-		return nil, 0
-	}
-	a.throttle.forget(address)
-	a.log.Logf(log.LevelInfo, "%s has logged in from %v", u.Name, address)
-	return u, 0
 }

@@ -6,10 +6,11 @@ import (
 	"strings"
 
 	"ringo/api/v1"
+	"ringo/control/load"
 	"ringo/node/health"
 )
 
-// page of metrics, in the text form of Prometheus.
+// exposition is a page of metrics in Prometheus's text format.
 type exposition struct{ strings.Builder }
 
 // metric begins one; its values follow.
@@ -35,14 +36,14 @@ func (e *exposition) value(name string, v float64, pairs ...string) {
 // metrics answers GET /metrics.
 func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	var e exposition
-	n := s.node()
+	n := s.control.Host.Status()
 	e.metric("ringo_uptime_seconds", "gauge", "Time since the node has started.")
 	e.value("ringo_uptime_seconds", n.Uptime)
 	e.metric("ringo_healthy", "gauge", "1 if there are no problems.")
 	e.value("ringo_healthy", oneIf(n.Health.OK))
 	e.metric("ringo_problems", "gauge", "Problems of memory, storage and cluster, by kind.")
 	count := map[health.Kind]float64{}
-	for _, p := range s.problems() {
+	for _, p := range s.control.Host.Problems() {
 		count[p.Kind]++
 	}
 	for _, kind := range health.Kinds() {
@@ -55,13 +56,12 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	s.hostMemoryMetrics(&e, n.HostMemory)
 	s.vmMetrics(&e)
 	e.metric("ringo_pool_bytes", "gauge", "Space in a pool of volumes.")
-	for _, p := range s.cfg.Node.Pools.List() {
-		x := describePool(p)
+	for _, x := range s.control.Volumes.Pools() {
 		e.value("ringo_pool_bytes", float64(x.Size), "pool", x.Name, "kind", "total")
 		e.value("ringo_pool_bytes", float64(x.Free), "pool", x.Name, "kind", "free")
 	}
 	e.metric("ringo_network_bytes_total", "counter", "Bytes through the uplinks of a network.")
-	for _, x := range s.networks() {
+	for _, x := range s.control.Host.Networks() {
 		e.value("ringo_network_bytes_total", float64(x.Outside.BytesSent), "network", x.Name, "way", "sent")
 		e.value("ringo_network_bytes_total", float64(x.Outside.BytesReceived), "network", x.Name, "way", "received")
 	}
@@ -77,32 +77,75 @@ func oneIf(b bool) float64 {
 	return 0
 }
 
-// vmMetrics tells about each VM. Its counters begin anew with each start.
+// vmMetrics adds the VMs. Their counters are reset at each start.
 func (s *Server) vmMetrics(e *exposition) {
 	hz := float64(max(s.cfg.Node.TSCHz(), 1))
-	all, counted := s.vms(), s.meter.count()
+	all, counted := s.control.VMs.List(), s.control.Load.Counters()
 	e.metric("ringo_vm_running", "gauge", "1 if the VM is at work.")
 	for _, v := range all {
 		e.value("ringo_vm_running", oneIf(v.State == v1.StateRunning), "vm", v.Name)
 	}
 	for _, m := range []struct {
 		name, kind, help string
-		value            func(counts) float64
+		value            func(load.Counters) float64
 	}{
-		{"ringo_vm_cpu_seconds_total", "counter", "Processor time of a VM.", func(c counts) float64 { return float64(c.ticks) / hz }},
-		{"ringo_vm_memory_bytes", "gauge", "RAM that a VM has touched.", func(c counts) float64 { return float64(c.memory) }},
-		{"ringo_vm_disk_read_bytes_total", "counter", "Bytes read from a VM's disks.", func(c counts) float64 { return float64(c.read) }},
-		{"ringo_vm_disk_written_bytes_total", "counter", "Bytes written to a VM's disks.", func(c counts) float64 { return float64(c.written) }},
-		{"ringo_vm_disk_throttled_seconds_total", "counter", "Time in which requests of a VM waited for iops or rate, summed over its disks.", func(c counts) float64 { return c.throttled.Limits.Seconds() }},
-		{"ringo_vm_disk_share_wait_seconds_total", "counter", "Time in which requests of a VM waited for its share of a host disk, summed over those.", func(c counts) float64 { return c.throttled.Shares.Seconds() }},
-		{"ringo_vm_network_received_bytes_total", "counter", "Bytes received by a VM.", func(c counts) float64 { return float64(c.received) }},
-		{"ringo_vm_network_sent_bytes_total", "counter", "Bytes sent by a VM.", func(c counts) float64 { return float64(c.sent) }},
+		{"ringo_vm_cpu_seconds_total", "counter", "Processor time of a VM.", func(c load.Counters) float64 { return float64(c.Ticks) / hz }},
+		{"ringo_vm_memory_bytes", "gauge", "RAM that a VM has touched.", func(c load.Counters) float64 { return float64(c.Memory) }},
+		{"ringo_vm_disk_read_bytes_total", "counter", "Bytes read from a VM's disks.", func(c load.Counters) float64 { return float64(c.Read) }},
+		{"ringo_vm_disk_written_bytes_total", "counter", "Bytes written to a VM's disks.", func(c load.Counters) float64 { return float64(c.Written) }},
+		{"ringo_vm_disk_throttled_seconds_total", "counter", "Time in which requests of a VM waited for iops or rate, summed over its disks.", func(c load.Counters) float64 { return c.Throttled.Limits.Seconds() }},
+		{"ringo_vm_disk_share_wait_seconds_total", "counter", "Time in which requests of a VM waited for its share of a host disk, summed over those.", func(c load.Counters) float64 { return c.Throttled.Shares.Seconds() }},
+		{"ringo_vm_network_received_bytes_total", "counter", "Bytes received by a VM.", func(c load.Counters) float64 { return float64(c.Received) }},
+		{"ringo_vm_network_sent_bytes_total", "counter", "Bytes sent by a VM.", func(c load.Counters) float64 { return float64(c.Sent) }},
 	} {
 		e.metric(m.name, m.kind, m.help)
 		for _, v := range all {
 			if c, on := counted[v.Name]; on {
 				e.value(m.name, m.value(c), "vm", v.Name)
 			}
+		}
+	}
+}
+
+// hostMemoryMetrics adds the host memory by owner.
+func (s *Server) hostMemoryMetrics(e *exposition, h v1.HostMemory) {
+	e.metric("ringo_host_memory_limit_bytes", "gauge", "Host memory beyond which the node takes no new work.")
+	e.value("ringo_host_memory_limit_bytes", float64(h.Limit))
+	e.metric("ringo_host_memory_bytes", "gauge", "Host memory by its owner.")
+	for _, o := range []struct {
+		name  string
+		bytes uint64
+	}{{"vms", h.VMs}, {"pools", h.Pools}, {"network", h.Network}, {"api", h.API}, {"other", h.Other}} {
+		e.value("ringo_host_memory_bytes", float64(o.bytes), "owner", o.name)
+	}
+	e.metric("ringo_vm_host_memory_bytes", "gauge", "Host memory that is charged to a VM.")
+	for _, v := range s.cfg.Node.VMs.List() {
+		e.value("ringo_vm_host_memory_bytes", float64(v.HostMemory().Used()), "vm", v.Name())
+	}
+	e.metric("ringo_pool_host_memory_bytes", "gauge", "Host memory that is charged to a pool.")
+	for _, p := range s.cfg.Node.Pools.List() {
+		e.value("ringo_pool_host_memory_bytes", float64(p.HostMemory()), "pool", p.Name)
+	}
+}
+
+// linkMetrics adds the heartbeat links.
+func (s *Server) linkMetrics(e *exposition) {
+	all := s.control.Host.Links()
+	for _, m := range []struct {
+		name, help string
+		value      func(*v1.Link) float64
+	}{
+		{"ringo_link_up", "1 if an address of another node answers heartbeats, 0 if it is lost.", func(l *v1.Link) float64 { return oneIf(l.State == v1.LinkUp) }},
+		{"ringo_link_round_trip_seconds", "Median round trip to an address of another node.", func(l *v1.Link) float64 { return l.RoundTrip / 1000 }},
+		{"ringo_link_loss_ratio", "Share of the heartbeats to an address of another node that get lost.", func(l *v1.Link) float64 { return l.Loss / 100 }},
+	} {
+		e.metric(m.name, "gauge", m.help)
+		for i := range all {
+			l := &all[i]
+			if l.State == v1.LinkUnmeasured || l.State == v1.LinkLost && m.name == "ringo_link_round_trip_seconds" {
+				continue
+			}
+			e.value(m.name, m.value(l), "peer", l.Peer, "address", l.Address, "network", l.Network)
 		}
 	}
 }

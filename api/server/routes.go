@@ -13,7 +13,10 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"ringo/api/keys"
+	"ringo/api/server/auth"
 	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/fault"
 	"ringo/node/log"
 )
 
@@ -30,8 +33,8 @@ func init() {
 	huma.DefaultArrayNullable = false // lists are never null here
 	huma.NewErrorWithContext = func(c huma.Context, status int, msg string, errs ...error) huma.StatusError {
 		asked := ""
-		if who, ok := c.Context().Value(identityKey{}).(*identity); ok {
-			asked = who.asked
+		if who := auth.From(c.Context()); who != nil {
+			asked = who.Request
 		}
 		return invalid(asked, status, msg, errs)
 	}
@@ -60,21 +63,22 @@ func (s *Server) newRoutes() *routes {
 			Components: &huma.Components{
 				Schemas: schemas,
 				SecuritySchemes: map[string]*huma.SecurityScheme{
-					byToken:       {Type: "http", Scheme: "bearer"},
-					bySession:     {Type: "apiKey", In: "cookie", Name: cookieName},
-					byCertificate: {Type: "mutualTLS"},
+					auth.ByToken:       {Type: "http", Scheme: "bearer"},
+					auth.BySession:     {Type: "apiKey", In: "cookie", Name: auth.CookieName},
+					auth.ByCertificate: {Type: "mutualTLS"},
 				},
 			},
-			Security: []map[string][]string{{byToken: {}}, {bySession: {}}, {byCertificate: {}}},
+			Security: []map[string][]string{{auth.ByToken: {}}, {auth.BySession: {}}, {auth.ByCertificate: {}}},
 		},
 		Formats:                      map[string]huma.Format{"application/json": huma.DefaultJSONFormat, "json": huma.DefaultJSONFormat},
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
 	}, r)
-	for _, add := range []func(*routes){
-		s.accessRoutes, s.nodeRoutes, s.reportRoutes, s.vmRoutes, s.defineRoutes, s.amendRoutes, s.cloneRoutes, s.snapshotRoutes, s.moveRoutes, s.storageRoutes, s.volumeRoutes, s.uploadRoutes, s.networkRoutes, s.taskRoutes, s.streamRoutes, s.clusterRoutes, s.obstacleRoutes,
-	} {
+	for _, add := range []func(*routes){s.accessRoutes, s.nodeRoutes, s.updateRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes} {
 		add(r)
+	}
+	for _, add := range []func(*routes, *control.Control){vmRoutes, defineRoutes, snapshotRoutes, storageRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes} {
+		add(r, s.control)
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
 		refuse(w, q, http.StatusNotFound, "there is nothing at this path, or not with this method", "/v1/openapi.json describes what there is")
@@ -95,6 +99,18 @@ func (s *Server) description(w http.ResponseWriter) {
 // operation is what the description says of a request.
 func operation(method, path, id, summary string) huma.Operation {
 	return huma.Operation{Method: method, Path: path, OperationID: id, Summary: summary}
+}
+
+// accepted marks an operation that starts a task.
+func accepted(op huma.Operation) huma.Operation {
+	op.DefaultStatus = http.StatusAccepted
+	return op
+}
+
+// created marks an operation that creates an object.
+func created(op huma.Operation) huma.Operation {
+	op.DefaultStatus = http.StatusCreated
+	return op
 }
 
 // roleKey is where an operation keeps the role that it needs.
@@ -123,7 +139,7 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 	huma.Register(r.api, op, func(ctx context.Context, in *I) (*whole, error) {
 		out, err := f(ctx, in)
 		if err != nil {
-			return nil, problem(whoIs(ctx).asked, err)
+			return nil, fault.Describe(auth.From(ctx).Request, err)
 		}
 		if empty {
 			return &whole{}, nil
@@ -153,11 +169,11 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 
 // allowed refuses those whose role is too small.
 func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operation) bool {
-	who, role := whoIs(q.Context()), op.Metadata[roleKey].(string)
-	if keys.Allows(who.role, role) {
+	who, role := auth.From(q.Context()), op.Metadata[roleKey].(string)
+	if keys.Allows(who.Role, role) {
 		return true
 	}
-	refuse(w, q, http.StatusForbidden, who.user+" has the role "+who.role+"; this needs "+role, "ask an administrator")
+	refuse(w, q, http.StatusForbidden, who.Name+" has the role "+who.Role+"; this needs "+role, "ask an administrator")
 	return false
 }
 
@@ -170,8 +186,8 @@ func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 		b := &buffer{header: w.Header(), status: http.StatusOK}
 		f(humago.NewContext(op, q, b))
 		if q.Method != http.MethodGet {
-			r.server.overview.old.Store(true)
-			r.server.log.Logf(log.LevelInfo, "%s asked for %s: %s", whoIs(q.Context()).user, asked(q), http.StatusText(b.status))
+			r.server.control.Overview.Invalidate()
+			r.server.log.Logf(log.LevelInfo, "%s asked for %s: %s", auth.From(q.Context()).Name, asked(q), http.StatusText(b.status))
 		}
 		w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
 		w.WriteHeader(b.status)

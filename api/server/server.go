@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"ringo/api/keys"
+	"ringo/api/server/auth"
+	"ringo/api/server/proxy"
 	"ringo/api/v1"
 	"ringo/cluster/member"
+	"ringo/control"
 	"ringo/hv"
-	"ringo/memory/budget"
 	"ringo/node"
-	"ringo/node/admission"
 	"ringo/node/log"
 	"ringo/node/vm"
 )
@@ -26,6 +27,8 @@ import (
 type Config struct {
 	Node *node.Node
 	Keys *keys.Node
+	// Control is the control layer that the server shares with the consoles; nil makes one.
+	Control *control.Local
 	// Software is the version of Ringo, and Machine what it runs on.
 	Software string
 	Machine  v1.Machine
@@ -46,23 +49,14 @@ type Config struct {
 // Server answers requests about one node.
 type Server struct {
 	cfg     Config
+	control *control.Control
+	auth    *auth.Authenticator
+	proxy   *proxy.Proxy
 	log     *log.Source
-	boot    string          // another one after each start
-	heap    *budget.Account // its host memory
 	conns   conns
 	certs   certificates
-	access  access
-	api     func() *routes // made when somebody who has logged in, or who asks for the description, needs it
-	feed    feed
-	tasks   tasks
-	uploads uploads
-	meter   meter
-	typists typists
-	changes changes
-	peers   *peers
-	// overview of the cluster
-	overview overview
-	moving   moving
+	writers consoleWriters
+	api     func() *routes // made on first use
 }
 
 // New makes a server. It does nothing before Serve.
@@ -76,15 +70,17 @@ func New(c Config) *Server {
 	if c.DialGuest == nil {
 		c.DialGuest = (*vm.VM).Dial
 	}
-	s := &Server{cfg: c, log: c.Node.Log.Source(), boot: newID()}
-	s.heap = c.Node.Memory.Account(admission.API)
-	s.conns.heap = s.heap
-	s.meter.history.heap = c.Node.Memory.Account(admission.VMs)
+	if c.Control == nil {
+		c.Control = control.NewLocal(c.Node)
+	}
+	s := &Server{cfg: c, log: c.Control.Log}
+	s.conns.heap = c.Control.Heap
 	s.certs.keys = c.Keys
-	s.access = access{keys: c.Keys, log: s.log, sessions: map[string]*session{}}
-	s.feed.init()
-	s.tasks.server, s.uploads.server, s.meter.server = s, s, s
-	s.peers = newPeers(s)
+	s.auth = auth.New(c.Keys, s.log)
+	s.proxy = proxy.New(proxy.Config{
+		Keys: c.Keys, Member: c.Cluster, VMs: c.Node.VMs, DialAPI: c.DialNode, DialMigration: c.Dial, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
+	})
+	s.control = control.New(control.Config{Local: c.Control, Keys: c.Keys, Member: c.Cluster, Peers: s.proxy, Software: c.Software, Machine: c.Machine})
 	s.api = sync.OnceValue(s.newRoutes)
 	return s
 }
@@ -99,16 +95,12 @@ const (
 const maxHead = 8 << 10
 
 // Serve answers on a listener until ctx ends or the listener fails. It closes the
-// listener. What it began for others, such as tasks, goes on.
+// listener. Tasks keep running.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
+	wait := s.control.Start(ctx)
+	defer wait()
 	defer cancel()
-	var own sync.WaitGroup
-	defer own.Wait()
-	defer cancel()
-	own.Go(func() { s.meter.run(ctx) })
-	own.Go(func() { s.watch(ctx) })
-	s.cfg.Node.Migrations.FollowUp(s.lines)
 	h := &http.Server{
 		Handler:           http.HandlerFunc(s.front),
 		TLSConfig:         s.tlsConfig(),
@@ -130,10 +122,16 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	return fmt.Errorf("management API: %w", err)
 }
 
-// logWriter takes what net/http complains of: strangers who break off, mostly.
+// logWriter logs net/http's errors, which are mostly aborted handshakes.
 type logWriter struct{ log *log.Source }
 
 func (w logWriter) Write(p []byte) (int, error) {
 	w.log.Logf(log.LevelDebug, "management API: %s", strings.TrimSpace(string(p)))
 	return len(p), nil
+}
+
+// guard runs a goroutine's work. A panic ends only that work.
+func (s *Server) guard(what string, f func()) {
+	defer s.cfg.Node.Log.Recover("management API: " + log.Printable(what))
+	f()
 }

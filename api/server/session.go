@@ -8,23 +8,12 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"ringo/api/keys"
+	"ringo/api/server/auth"
 	"ringo/api/v1"
+	"ringo/control/fault"
 )
 
-// body is an answer that is nothing but JSON.
-type body[T any] struct{ Body T }
-
-// list is an answer that is a list, which is never null.
-func list[T any](all []T) *body[[]T] {
-	if all == nil {
-		all = []T{}
-	}
-	return &body[[]T]{all}
-}
-
-type nothing struct{}
-
-// defaultTokenDays is how long a token is good if nobody says.
+// defaultTokenDays is a token's default lifetime.
 const defaultTokenDays = 90
 
 func (s *Server) accessRoutes(r *routes) {
@@ -39,39 +28,38 @@ func (s *Server) accessRoutes(r *routes) {
 
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/session", "get-session", "Say who asks"),
 		func(ctx context.Context, _ *nothing) (*body[v1.Session], error) {
-			who := whoIs(ctx)
-			b := v1.Session{User: who.user, Role: who.role, By: who.by}
-			if !who.expires.IsZero() {
-				b.Expires = &who.expires
+			who := auth.From(ctx)
+			b := v1.Session{User: who.Name, Role: who.Role, By: who.Method}
+			if !who.Expires.IsZero() {
+				b.Expires = &who.Expires
 			}
 			return &body[v1.Session]{b}, nil
 		})
 	logout := operation(http.MethodPost, "/v1/logout", "logout", "End the session")
 	logout.Responses = map[string]*huma.Response{"204": {Description: "ended"}}
 	r.stream(v1.RoleView, logout, func(w http.ResponseWriter, q *http.Request) {
-		s.access.end(whoIs(q.Context()).session)
-		http.SetCookie(w, &http.Cookie{Name: cookieName, Path: "/", MaxAge: -1, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+		s.auth.EndSession(w, auth.From(q.Context()))
 		w.WriteHeader(http.StatusNoContent)
 	})
 	add(r, v1.RoleView, operation(http.MethodPost, "/v1/tokens", "create-token", "Make a token for a program"), s.newToken)
 }
 
 func (s *Server) newToken(ctx context.Context, in *struct{ Body v1.NewToken }) (*body[v1.Token], error) {
-	who := whoIs(ctx)
-	if who.by == byToken {
-		return nil, fault(http.StatusForbidden, "a token makes no tokens", "log in with a password or a certificate")
+	who := auth.From(ctx)
+	if who.Method == auth.ByToken {
+		return nil, fault.New(http.StatusForbidden, "a token makes no tokens", "log in with a password or a certificate")
 	}
 	role, days := in.Body.Role, in.Body.Days
 	if role == "" {
-		role = who.role
+		role = who.Role
 	}
-	if !keys.Allows(who.role, role) {
-		return nil, fault(http.StatusForbidden, who.user+" has the role "+who.role+", and asked for "+role, "")
+	if !keys.Allows(who.Role, role) {
+		return nil, fault.New(http.StatusForbidden, who.Name+" has the role "+who.Role+", and asked for "+role, "")
 	}
 	if days == 0 {
 		days = defaultTokenDays
 	}
 	end := time.Now().AddDate(0, 0, days).Truncate(time.Second)
-	token := s.cfg.Keys.NewToken(s.cfg.Keys.User(who.user), role, end)
-	return &body[v1.Token]{v1.Token{Token: token, User: who.user, Role: role, Expires: end}}, nil
+	token := s.cfg.Keys.NewToken(s.cfg.Keys.User(who.Name), role, end)
+	return &body[v1.Token]{v1.Token{Token: token, User: who.Name, Role: role, Expires: end}}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"ringo/api/v1"
+	"ringo/control/fault"
 )
 
 func (s *Server) streamRoutes(r *routes) {
@@ -103,13 +104,13 @@ func number(r *http.Request, name string, other uint64) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 62)
 	if err != nil {
-		return 0, fault(http.StatusBadRequest, fmt.Sprintf("found %s=%q, expected a number", name, text), "")
+		return 0, fault.New(http.StatusBadRequest, fmt.Sprintf("found %s=%q, expected a number", name, text), "")
 	}
 	return n, nil
 }
 
 // fail answers with an error of a handler.
 func fail(w http.ResponseWriter, r *http.Request, err error) {
-	e := problem(asked(r), err)
+	e := fault.Describe(asked(r), err)
 	reply(w, e.Status, e)
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/coder/websocket"
 
+	"ringo/api/server/auth"
+	"ringo/control/fault"
 	"ringo/hv"
 )
 
@@ -26,7 +28,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	}
 	port, err := strconv.ParseUint(r.PathValue("port"), 10, 32)
 	if err != nil || port == 0 {
-		fail(w, r, fault(http.StatusBadRequest, fmt.Sprintf("found port %q, expected a number from 1 to 4294967295", r.PathValue("port")), ""))
+		fail(w, r, fault.New(http.StatusBadRequest, fmt.Sprintf("found port %q, expected a number from 1 to 4294967295", r.PathValue("port")), ""))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), connectTime)
@@ -42,12 +44,12 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 		return // it has answered
 	}
 	defer socket.CloseNow()
-	s.carry(r.Context(), socket, guest, whoIs(r.Context()))
+	s.carry(r.Context(), socket, guest, auth.From(r.Context()))
 }
 
-// carry passes bytes between a client and a guest until the guest has said all, one of
-// them has gone, or the client may no more.
-func (s *Server) carry(ctx context.Context, socket *websocket.Conn, guest hv.Stream, who *identity) {
+// carry passes bytes between a client and a guest until the guest closes, one of them
+// disconnects, or the client's credentials end.
+func (s *Server) carry(ctx context.Context, socket *websocket.Conn, guest hv.Stream, who *auth.Identity) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = guest.Close() })()
@@ -57,26 +59,13 @@ func (s *Server) carry(ctx context.Context, socket *websocket.Conn, guest hv.Str
 	})
 	go s.guard("a client of a guest", func() {
 		defer cancel()
-		s.untilRefused(ctx, who)
+		s.auth.WaitInvalid(ctx, who, beatTime)
 	})
 	if err := fromGuest(ctx, socket, guest); err != nil {
 		_ = socket.Close(websocket.StatusGoingAway, "the connection to the guest has ended: "+err.Error())
 		return
 	}
 	_ = socket.Close(websocket.StatusNormalClosure, "")
-}
-
-// untilRefused returns when the client may no more, or ctx ends.
-func (s *Server) untilRefused(ctx context.Context, who *identity) {
-	beat := time.NewTicker(beatTime)
-	defer beat.Stop()
-	for s.access.good(who, time.Now()) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-beat.C:
-		}
-	}
 }
 
 // fromClient passes on what the client sends, until it has gone.

@@ -74,6 +74,7 @@ type Health struct {
 	OK       bool     `json:"ok" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"one sentence each"`
 	Cluster  []string `json:"cluster,omitempty" doc:"those of the problems that concern the node's lease, vote or quorum disk"`
+	NotReady bool     `json:"not-ready,omitempty" doc:"the node is in a cluster and cannot run its VMs now, for example without a lease"`
 }
 
 // Load is how much of something was used over the last seconds.

@@ -10,6 +10,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/console"
 	"ringo/api/imagecheck"
+	"ringo/control"
 	"ringo/devices/clock"
 	"ringo/drivers/alarm"
 	"ringo/drivers/uart"
@@ -57,13 +58,14 @@ func main() {
 	if loaded {
 		go tellLinkless(n)
 	}
-	go manage(n, backend, machine.iommu, m, func() {
+	ctl := control.NewLocal(n)
+	go manage(n, ctl, backend, machine.iommu, m, func() {
 		if loaded { // not before: a VM that the cluster has must not start as the node's own
 			go n.Autostart()
 		}
 	})
 	text := banner(backend, why, machine.iommu)
-	c := console.Config{Node: n, Banner: text, Attach: opt.attach, Escape: settings.Console.Escape}
+	c := console.Config{Node: n, Control: ctl, Banner: text, Attach: opt.attach, Escape: settings.Console.Escape}
 	serial := nucleus.Console()
 	if serial.Base == 0 {
 		showScreen(c, machine) // a serial console was not wanted

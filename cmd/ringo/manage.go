@@ -14,6 +14,7 @@ import (
 	"ringo/api/v1"
 	"ringo/api/web"
 	"ringo/cluster/member"
+	"ringo/control"
 	"ringo/hv/vcpu"
 	"ringo/node"
 	"ringo/node/network"
@@ -27,7 +28,7 @@ const managementPort = 443
 // failure is logged, and it is tried again.
 //
 // joined is called as soon as the node knows its cluster, or that it has none.
-func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func()) {
+func manage(n *node.Node, ctl *control.Local, b vcpu.Backend, iommu string, m *meter, joined func()) {
 	joined = sync.OnceFunc(joined)
 	defer joined()
 	defer n.Log.Recover("the management API")
@@ -35,7 +36,7 @@ func manage(n *node.Node, b vcpu.Backend, iommu string, m *meter, joined func())
 	joined()
 	var s *server.Server
 	if k != nil {
-		s, err = newServer(n, k, cluster, b, iommu)
+		s, err = newServer(n, ctl, k, cluster, b, iommu)
 	}
 	if err != nil {
 		n.Log.Errorf("nothing listens on the network: %v", err)
@@ -91,13 +92,13 @@ func joinCluster(n *node.Node) (*keys.Node, *member.Member, error) {
 }
 
 // newServer makes the server.
-func newServer(n *node.Node, k *keys.Node, cluster *member.Member, b vcpu.Backend, iommu string) (*server.Server, error) {
+func newServer(n *node.Node, ctl *control.Local, k *keys.Node, cluster *member.Member, b vcpu.Backend, iommu string) (*server.Server, error) {
 	page, err := web.Handler()
 	if err != nil {
 		return nil, err
 	}
 	return server.New(server.Config{
-		Node: n, Keys: k, Software: version(), Machine: machine(b, iommu), Page: page, Cluster: cluster,
+		Node: n, Control: ctl, Keys: k, Software: version(), Machine: machine(b, iommu), Page: page, Cluster: cluster,
 		DialNode: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Networks.Dial(ctx, bundle.RoleManagement, network, address)
 		},

@@ -16,6 +16,7 @@ import (
 	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/cluster/agent/link/linktest"
+	"ringo/control"
 	"ringo/node"
 	"ringo/node/nodetest"
 )
@@ -73,6 +74,7 @@ func Install(t testing.TB) *Installation {
 type Site struct {
 	*Installation
 	Node    *node.Node
+	Control *control.Local
 	Name    string
 	Address string
 	Close   func() // ends the server before the test does
@@ -113,7 +115,8 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 	require.NoError(t, p.Create(false))
 	own, err := s.Keys.Node(name)
 	require.NoError(t, err)
-	c := server.Config{Node: s.Node, Keys: own, Software: "test", Machine: v1.Machine{Backend: "fake"}}
+	s.Control = control.NewLocal(s.Node)
+	c := server.Config{Node: s.Node, Control: s.Control, Keys: own, Software: "test", Machine: v1.Machine{Backend: "fake"}}
 	if i.Network != nil {
 		c.Dial = i.Network.Dial
 	}

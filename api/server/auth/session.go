@@ -1,0 +1,86 @@
+package auth
+
+import (
+	"crypto/rand"
+	"net/http"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/control"
+)
+
+// Limits of sessions.
+const (
+	sessionIdle     = time.Hour
+	sessionLifetime = 12 * time.Hour
+	maxSessions     = 1024
+)
+
+// CookieName has the prefix that binds a cookie to one host.
+const CookieName = "__Host-ringo"
+
+// session is a browser that has logged in.
+type session struct {
+	user        *keys.User
+	begun, used time.Time
+}
+
+func (s *session) end() time.Time {
+	end := s.used.Add(sessionIdle)
+	if last := s.begun.Add(sessionLifetime); last.Before(end) {
+		return last
+	}
+	return end
+}
+
+// BeginSession starts a session, and sets its cookie.
+func (a *Authenticator) BeginSession(w http.ResponseWriter, u *keys.User) v1.Session {
+	now := time.Now()
+	http.SetCookie(w, &http.Cookie{
+		Name: CookieName, Value: a.begin(u, now), Path: "/",
+		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode,
+	})
+	end := now.Add(sessionLifetime)
+	return v1.Session{User: u.Name, Role: u.Role, By: BySession, Expires: &end}
+}
+
+// EndSession ends the session of an identity, and clears its cookie.
+func (a *Authenticator) EndSession(w http.ResponseWriter, who *Identity) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.sessions, who.session)
+	http.SetCookie(w, &http.Cookie{Name: CookieName, Path: "/", MaxAge: -1, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+}
+
+// begin adds a session and gives its ID. It evicts the least recently used one if need be.
+func (a *Authenticator) begin(u *keys.User, now time.Time) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	oldest := ""
+	for id, s := range a.sessions {
+		if !now.Before(s.end()) {
+			delete(a.sessions, id)
+		} else if oldest == "" || s.used.Before(a.sessions[oldest].used) {
+			oldest = id
+		}
+	}
+	if len(a.sessions) >= maxSessions {
+		delete(a.sessions, oldest)
+	}
+	id := rand.Text()
+	a.sessions[id] = &session{user: u, begun: now, used: now}
+	return id
+}
+
+// use renews a session and gives its identity; nil if it has ended.
+func (a *Authenticator) use(id string, now time.Time) *Identity {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s := a.sessions[id]
+	if s == nil || !now.Before(s.end()) {
+		return nil
+	}
+	s.used = now
+	return &Identity{User: control.User{Name: s.user.Name, Role: s.user.Role, Expires: s.begun.Add(sessionLifetime)}, Method: BySession, session: id}
+}

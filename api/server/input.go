@@ -1,0 +1,34 @@
+package server
+
+import (
+	"net/http"
+
+	"ringo/control/fault"
+)
+
+// Change is the input of a conditional change. Embedded inputs are exported because huma sees only
+// such fields.
+type Change struct {
+	IfMatch string `header:"If-Match" doc:"the version of what is changed, in double quotes; or * for whatever it is now"`
+}
+
+// check is the version.Precondition of If-Match.
+func (c *Change) check(current string) error {
+	switch c.IfMatch {
+	case "*", `"` + current + `"`:
+		return nil
+	case "":
+		return fault.New(http.StatusPreconditionRequired, "the header If-Match is missing, which says what version is to be changed",
+			`send If-Match: "`+current+`", or * for whatever it is now`)
+	}
+	return fault.New(http.StatusPreconditionFailed, "it has changed since: it has the version "+current+", not "+c.IfMatch, "look at it again")
+}
+
+// Named is the input of operations on one thing.
+type Named struct {
+	Name string `path:"name" maxLength:"63"`
+}
+
+type identified struct {
+	ID string `path:"id" maxLength:"32"`
+}

@@ -1,0 +1,51 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"ringo/api/server/proxy"
+	"ringo/api/v1"
+)
+
+func (s *Server) migrationRoutes(r *routes) {
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move", "move-vm", "Move a running VM to another node, with its definition, volumes and disks in RAM")),
+		func(ctx context.Context, in *struct {
+			Named
+			Change
+			Body v1.Move
+		}) (*body[v1.Task], error) {
+			return taskBody(s.control.Migrations.Start(userOf(ctx), in.Name, in.Body, in.check))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vms/{name}/obstacles", "get-obstacles", "Show what keeps a running VM from moving to another node"),
+		func(ctx context.Context, in *struct {
+			Named
+			To string `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
+		}) (*body[[]string], error) {
+			found, err := s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, in.To)
+			return list(found), err
+		})
+	arrive := operation(http.MethodPost, "/v1/arrivals", "receive-vm", "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
+	arrive.Responses = map[string]*huma.Response{"101": {Description: "the connection is that of a move"}}
+	r.stream(v1.RoleAdminister, arrive, s.receiveMigration)
+}
+
+// receiveMigration is the destination of a live migration.
+func (s *Server) receiveMigration(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Upgrade") != proxy.MigrationProtocol {
+		refuse(w, r, http.StatusUpgradeRequired, "this path is for other nodes", "move a VM by POST /v1/vms/NAME/move")
+		return
+	}
+	conn, buffered, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		refuse(w, r, http.StatusHTTPVersionNotSupported, err.Error(), "use HTTP/1.1")
+		return
+	}
+	defer conn.Close()
+	defer context.AfterFunc(r.Context(), func() { _ = conn.Close() })()
+	if upgraded, err := proxy.AcceptMigration(conn, buffered.Reader); err == nil {
+		_ = s.cfg.Node.Migrations.Receive(upgraded) // it logs its errors
+	}
+}

@@ -1,0 +1,107 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"ringo/api/v1"
+	"ringo/control"
+)
+
+// peer is the API of one node, used on behalf of a user.
+type peer struct {
+	proxy *Proxy
+	user  control.User
+	node  string
+}
+
+// API implements control.Peers.
+func (p *Proxy) API(u control.User, node string) control.Peer {
+	if name, _ := control.FindMember(p.cfg.Member, node); name == "" {
+		node = withPort(node)
+	}
+	return peer{p, u, node}
+}
+
+// Node implements control.Peer.
+func (p peer) Node(ctx context.Context) (v1.Node, error) {
+	return call[v1.Node](ctx, p, http.MethodGet, "/v1/node", nil)
+}
+
+// VMs implements control.Peer.
+func (p peer) VMs(ctx context.Context) ([]v1.VM, error) {
+	return call[[]v1.VM](ctx, p, http.MethodGet, "/v1/vms", nil)
+}
+
+// Invite implements control.Peer.
+func (p peer) Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error) {
+	return call[v1.Invitation](ctx, p, http.MethodPost, "/v1/cluster/members", m)
+}
+
+// CheckQuorumDisk implements control.Peer.
+func (p peer) CheckQuorumDisk(ctx context.Context, lun string) error {
+	return p.do(ctx, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: lun, Check: true}, nil)
+}
+
+// Migrate implements control.Peer.
+func (p peer) Migrate(ctx context.Context, name string, m v1.Move) (v1.Task, error) {
+	return call[v1.Task](ctx, p, http.MethodPost, "/v1/vms/"+url.PathEscape(name)+"/move", m)
+}
+
+// Task implements control.Peer.
+func (p peer) Task(ctx context.Context, id string) (v1.Task, error) {
+	return call[v1.Task](ctx, p, http.MethodGet, "/v1/tasks/"+id, nil)
+}
+
+// CancelTask implements control.Peer.
+func (p peer) CancelTask(ctx context.Context, id string) error {
+	return p.do(ctx, http.MethodDelete, "/v1/tasks/"+id, nil, nil)
+}
+
+func call[T any](ctx context.Context, p peer, method, path string, in any) (out T, err error) {
+	err = p.do(ctx, method, path, in, &out)
+	return out, err
+}
+
+// do sends a request with JSON, and decodes the answer into out unless that is nil.
+func (p peer) do(ctx context.Context, method, path string, in, out any) error {
+	token, err := p.proxy.token(p.user)
+	if err != nil {
+		return err
+	}
+	var text []byte
+	if in != nil {
+		if text, err = json.Marshal(in); err != nil {
+			return err
+		}
+	}
+	r, err := http.NewRequestWithContext(ctx, method, "https://"+p.node+path, bytes.NewReader(text))
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Authorization", "Bearer "+token)
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("If-Match", "*") // the caller has checked the version
+	r.Header.Set(forwardedHeader, p.proxy.cfg.Keys.Name)
+	a, err := p.proxy.transport.RoundTrip(r)
+	if err != nil {
+		return fmt.Errorf("node %s: %w", p.node, err)
+	}
+	defer a.Body.Close()
+	if a.StatusCode >= http.StatusBadRequest {
+		e := &v1.Error{Status: a.StatusCode}
+		if err := json.NewDecoder(io.LimitReader(a.Body, maxReply)).Decode(e); err != nil || e.Found == "" {
+			e.Found = "node " + p.node + " has answered " + a.Status
+		}
+		return e
+	}
+	if out == nil {
+		return nil
+	}
+	return json.NewDecoder(io.LimitReader(a.Body, 64<<20)).Decode(out)
+}

@@ -1,0 +1,152 @@
+package proxy
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	stdlog "log"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/api/server/auth"
+	"ringo/cluster/member"
+	"ringo/control"
+	"ringo/node/vm"
+)
+
+const (
+	dialTimeout = 10 * time.Second
+	// replyTimeout is how long another node may take to begin its answer.
+	replyTimeout = 2 * time.Minute
+	// tokenLifetime is that of a token for a user whose credentials do not expire.
+	tokenLifetime = 12 * time.Hour
+	// maxReply bounds an error or a task from another node, in bytes.
+	maxReply = 256 << 10
+)
+
+// Config is what a proxy is made of.
+type Config struct {
+	Keys   *keys.Node
+	Member *member.Member // nil if the node cannot be in a cluster
+	VMs    *vm.Manager
+	// DialAPI connects to other nodes, and DialMigration to one outside the cluster for a migration.
+	DialAPI, DialMigration func(ctx context.Context, network, address string) (net.Conn, error)
+	ErrorLog               *stdlog.Logger
+}
+
+// Proxy reaches other nodes. Any goroutine may use it.
+type Proxy struct {
+	cfg       Config
+	transport *http.Transport
+
+	mu    sync.Mutex        // guards tasks
+	tasks map[string]string // the node of each task that was started through this one
+}
+
+// New makes a proxy. It connects when it is used.
+func New(c Config) *Proxy {
+	p := &Proxy{cfg: c}
+	p.transport = &http.Transport{
+		DialTLSContext: p.dial, MaxIdleConnsPerHost: 4, IdleConnTimeout: 30 * time.Second,
+		ResponseHeaderTimeout: replyTimeout, DisableCompression: true,
+	}
+	return p
+}
+
+// dial connects to a member by its name, or to any node of the installation by an address.
+func (p *Proxy) dial(ctx context.Context, network, to string) (net.Conn, error) {
+	name, _, _ := net.SplitHostPort(to)
+	name, addresses := control.FindMember(p.cfg.Member, name)
+	if name == "" {
+		addresses = []string{to}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type answer struct {
+		conn net.Conn
+		err  error
+	}
+	answers := make(chan answer, len(addresses))
+	for _, a := range addresses { // in parallel, since some may be unreachable from here
+		go func() {
+			conn, err := p.handshake(ctx, network, a, name)
+			answers <- answer{conn, err}
+		}()
+	}
+	err := fmt.Errorf("node %s has no address", name)
+	for i := range addresses {
+		a := <-answers
+		if a.err != nil {
+			err = a.err
+			continue
+		}
+		go func() {
+			for range len(addresses) - i - 1 {
+				if late := <-answers; late.err == nil {
+					_ = late.conn.Close()
+				}
+			}
+		}()
+		return a.conn, nil
+	}
+	return nil, err
+}
+
+func (p *Proxy) handshake(ctx context.Context, network, address, name string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := p.cfg.DialAPI(ctx, network, withPort(address))
+	if err != nil {
+		return nil, err
+	}
+	c := tls.Client(conn, p.tlsConfig(name))
+	if err := c.HandshakeContext(ctx); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return c, nil
+}
+
+// withPort adds the API's default port.
+func withPort(address string) string {
+	if _, _, err := net.SplitHostPort(address); err == nil {
+		return address
+	}
+	return net.JoinHostPort(address, "443")
+}
+
+// tlsConfig accepts the node of that name; for "", any node of the installation.
+func (p *Proxy) tlsConfig(name string) *tls.Config {
+	roots := x509.NewCertPool()
+	roots.AddCert(p.cfg.Keys.Authority)
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, // VerifyConnection checks the name, not the address, which may be forwarded
+		VerifyConnection: func(c tls.ConnectionState) error {
+			intermediates := x509.NewCertPool()
+			for _, x := range c.PeerCertificates[1:] {
+				intermediates.AddCert(x)
+			}
+			_, err := c.PeerCertificates[0].Verify(x509.VerifyOptions{
+				Roots: roots, Intermediates: intermediates, CurrentTime: p.cfg.Keys.Now(), DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+			})
+			return err
+		},
+	}
+}
+
+// token authenticates this node's requests as a user.
+func (p *Proxy) token(who control.User) (string, error) {
+	u := p.cfg.Keys.User(who.Name)
+	if u == nil {
+		return "", auth.ErrUnknownUser
+	}
+	end := who.Expires
+	if end.IsZero() {
+		end = time.Now().Add(tokenLifetime)
+	}
+	return p.cfg.Keys.NewToken(u, who.Role, end), nil
+}

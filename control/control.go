@@ -1,0 +1,109 @@
+package control
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"sync"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/cluster/member"
+	"ringo/control/fault"
+	"ringo/control/load"
+	"ringo/node"
+)
+
+// commitTimeout is how long the cluster may take to commit a change.
+const commitTimeout = 15 * time.Second
+
+// Config is what a Control is made of.
+type Config struct {
+	Local *Local
+	Keys  *keys.Node
+	// Member is the node's part in its cluster; nil if it cannot be in one.
+	Member *member.Member
+	Peers  Peers
+	// Software is the version of Ringo, and Machine what it runs on.
+	Software string
+	Machine  v1.Machine
+}
+
+// Control has all operations of a node with keys. Any goroutine may use it and its parts.
+type Control struct {
+	*Local
+	Load        *load.Meter
+	Host        *Host
+	VMs         *VMs
+	Settings    *Settings
+	HA          *HA
+	Cluster     *Cluster
+	Overview    *Overview
+	Migrations  *Migrations
+	Balancer    *Balancer
+	Maintenance *Maintenance
+}
+
+// New puts the parts together. It starts no goroutine.
+func New(c Config) *Control {
+	e := &env{local: c.Local, node: c.Local.node, keys: c.Keys, member: c.Member, peers: c.Peers}
+	x := &Control{Local: c.Local, Load: load.NewMeter(e.node, c.Local.Events), Cluster: &Cluster{e}}
+	x.VMs = &VMs{env: e, meter: x.Load}
+	x.Settings = &Settings{env: e, vms: x.VMs}
+	x.Migrations = &Migrations{env: e, vms: x.VMs}
+	x.Host = &Host{env: e, meter: x.Load, migrations: x.Migrations, software: c.Software, machine: c.Machine}
+	x.Overview = &Overview{env: e, host: x.Host, vms: x.VMs}
+	x.HA = &HA{env: e, vms: x.VMs, overview: x.Overview}
+	x.VMs.ha = x.HA
+	x.Balancer = &Balancer{env: e, overview: x.Overview, migrations: x.Migrations}
+	x.Maintenance = &Maintenance{env: e, overview: x.Overview, migrations: x.Migrations}
+	return x
+}
+
+// Start samples the load and publishes the changes of VMs until ctx ends; wait waits for that. It
+// also lets the node resolve in-doubt migrations.
+func (c *Control) Start(ctx context.Context) (wait func()) {
+	var running sync.WaitGroup
+	running.Go(func() { c.Load.Run(ctx) })
+	running.Go(func() { c.VMs.watch(ctx) })
+	c.node.Migrations.FollowUp(c.Migrations.systemDialer)
+	return running.Wait
+}
+
+// env is what all parts of a Control use.
+type env struct {
+	local  *Local
+	node   *node.Node
+	keys   *keys.Node
+	member *member.Member // nil if the node cannot be in a cluster
+	peers  Peers
+}
+
+// membership is member, or the error for an operation that needs it.
+func (e *env) membership() (*member.Member, error) {
+	if e.member == nil {
+		return nil, fault.New(fault.NotImplemented, "this node cannot be in a cluster", "")
+	}
+	return e.member, nil
+}
+
+// commit runs a change of the cluster's state within commitTimeout.
+func (e *env) commit(ctx context.Context, change func(context.Context, *member.Member) error) error {
+	m, err := e.membership()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	return change(ctx, m)
+}
+
+// keyed turns the hash of something with secrets into a version against which no guess of
+// them can be tested.
+func (e *env) keyed(version string) string {
+	h := hmac.New(sha256.New, e.keys.Secret)
+	h.Write([]byte("version " + version))
+	return hex.EncodeToString(h.Sum(nil)[:8])
+}

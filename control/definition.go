@@ -1,0 +1,59 @@
+package control
+
+import (
+	"fmt"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+)
+
+// definition converts a VM's definition for the API.
+func definition(d *bundle.VM) v1.Definition {
+	x := v1.Definition{
+		Name: d.Name, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
+		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
+		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),
+		Autostart: d.Autostart, StartOrder: d.StartOrder, StartDelay: d.StartDelay.Seconds(),
+		OnCrash: string(d.OnCrash), OnPoweroff: string(d.OnPoweroff),
+		Console: v1.DefinedConsole{Scrollback: d.Console.Scrollback, Device: string(d.Console.Device)},
+		Clock:   string(d.Clock), ClockPause: string(d.ClockPause), CPUID: v1.DefinedCPUID{Baseline: d.CPUID.Baseline, Hide: d.CPUID.Hide}, DebugExit: d.DebugExit,
+		Vsock: d.Vsock,
+		Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{},
+	}
+	if c := d.CloudInit; c != nil {
+		x.CloudInit = &v1.CloudInit{
+			UserData: c.UserData.Text, UserDataFile: c.UserData.File,
+			MetaData: c.MetaData.Text, MetaDataFile: c.MetaData.File,
+			NetworkConfig: c.NetworkConfig.Text, NetworkConfigFile: c.NetworkConfig.File,
+			Hostname: c.Hostname, SSHKeys: c.SSHKeys, Password: c.Password,
+			Address: texts(c.Addresses), Gateway: texts(c.Gateways), DNS: texts(c.DNS),
+		}
+	}
+	for _, m := range d.Modules {
+		x.Modules = append(x.Modules, v1.DefinedModule{File: m.File, Cmdline: m.Cmdline})
+	}
+	for _, k := range d.Disks {
+		disk := v1.DefinedDisk{
+			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM,
+			Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
+			MultiWriter: k.MultiWriter, IOPS: k.IOPS, Rate: k.Rate,
+		}
+		if k.Burst != 0 {
+			disk.Burst = k.Burst.String()
+		}
+		x.Disks = append(x.Disks, disk)
+	}
+	for _, n := range d.NICs {
+		c := v1.DefinedNIC{Network: n.Network, MAC: n.MAC, VLAN: n.VLAN, Isolated: n.Isolated, Rate: n.Rate, Addresses: texts(n.Addresses)}
+		x.NICs = append(x.NICs, c)
+	}
+	return x
+}
+
+// texts formats each item of a list.
+func texts[T fmt.Stringer](list []T) (all []string) {
+	for _, x := range list {
+		all = append(all, x.String())
+	}
+	return all
+}

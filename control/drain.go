@@ -1,0 +1,109 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/api/v1"
+	"ringo/cluster/core/place"
+	"ringo/cluster/core/state"
+	"ringo/control/fault"
+	"ringo/node/migration"
+	"ringo/node/vm"
+)
+
+// drain migrates this node's HA VMs to where the cluster's placement would start them. The error
+// names each VM that stays, and why.
+func (m *Maintenance) drain(ctx context.Context, u User, progress func(done, total uint64), check bool) error {
+	m.overview.Invalidate()
+	c, err := m.overview.Get(ctx, u)
+	if err != nil {
+		return nil // the node is in no cluster
+	}
+	known, err := m.haVMs()
+	if err != nil {
+		return err
+	}
+	nodes, vms := drainTargets(&c, known), m.evacuees(&c, known)
+	var stay []error
+	for i, v := range vms {
+		err := placeOn(ctx, nodes, v.need, func(to string) error {
+			return m.migrations.migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: check})
+		})
+		if err != nil {
+			stay = append(stay, fmt.Errorf("%s: %w", v.need.Name, err))
+		}
+		progress(uint64(i+1), uint64(len(vms)))
+	}
+	if len(stay) > 0 {
+		return fault.New(fault.Conflict, errors.Join(stay...).Error(), "clear that away, or turn these VMs off")
+	}
+	return nil
+}
+
+// drainTargets are the other members that are fully up: they answer, hold a lease, and are not in
+// maintenance mode.
+func drainTargets(c *v1.Cluster, known map[string]state.VM) []*place.Node {
+	return slices.DeleteFunc(newPlacement(c, known).nodes, func(n *place.Node) bool {
+		return n.Name == c.Self || slices.ContainsFunc(c.Members, func(m v1.Member) bool { return m.Name == n.Name && m.Health.NotReady })
+	})
+}
+
+// evacuee is an HA VM that has to leave this node.
+type evacuee struct {
+	vm   *vm.VM
+	need *place.VM
+}
+
+// evacuees lists them in the order of place.Choose: high priority first, then large ones.
+func (m *Maintenance) evacuees(c *v1.Cluster, known map[string]state.VM) (all []evacuee) {
+	average := map[string]float64{}
+	for _, v := range c.VMs {
+		if v.Node == c.Self {
+			average[v.Name] = v.Usual
+		}
+	}
+	for _, v := range m.node.VMs.List() {
+		if k := known[v.Name()]; v.IsHA() {
+			all = append(all, evacuee{v, &place.VM{
+				Name: v.Name(), Memory: v.Definition().Memory, CPUs: milliCPUs(average[v.Name()]), Priority: k.Priority, Apart: k.Apart, Nodes: k.Nodes,
+			}})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b evacuee) int {
+		return cmp.Or(cmp.Compare(b.need.Priority, a.need.Priority), cmp.Compare(b.need.Memory, a.need.Memory))
+	})
+	return all
+}
+
+// placeOn tries nodes, the best one first, until migrate succeeds, and adds the VM to that node.
+// Nodes without room come last, so that their precheck says what is missing.
+func placeOn(ctx context.Context, nodes []*place.Node, v *place.VM, migrate func(to string) error) error {
+	left := slices.DeleteFunc(slices.Clone(nodes), func(n *place.Node) bool { return len(v.Nodes) > 0 && !slices.Contains(v.Nodes, n.Name) })
+	if len(left) == 0 {
+		return errors.New("no other node of the cluster answers and takes VMs")
+	}
+	var failed []error
+	for len(left) > 0 {
+		var trial []*place.Node // Choose changes them
+		for _, n := range left {
+			trial = append(trial, n.Clone())
+		}
+		best := place.Choose(trial, []*place.VM{v})[v.Name]
+		i := max(0, slices.IndexFunc(left, func(n *place.Node) bool { return n.Name == best }))
+		err := migrate(left[i].Name)
+		if err == nil {
+			left[i].Add(v)
+			return nil
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		failed = append(failed, fmt.Errorf("to %s: %w", left[i].Name, err))
+		left = slices.Delete(left, i, i+1)
+	}
+	return errors.Join(failed...)
+}

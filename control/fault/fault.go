@@ -1,0 +1,93 @@
+package fault
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/cluster/migrate"
+	"ringo/memory/budget"
+	"ringo/node/admission"
+	"ringo/node/log"
+)
+
+// Statuses of a v1.Error. They have the numbers of HTTP.
+const (
+	BadRequest     = 400
+	NotFound       = 404
+	Conflict       = 409
+	Stale          = 412
+	Invalid        = 422
+	TooMany        = 429
+	Internal       = 500
+	NotImplemented = 501
+	PeerFailed     = 502
+	Unavailable    = 503
+	Timeout        = 504
+	NoSpace        = 507
+)
+
+// New makes a *v1.Error.
+func New(status int, found, do string) error {
+	return &v1.Error{Status: status, Found: log.Printable(found), Do: do}
+}
+
+// Describe classifies the error of the request asked.
+func Describe(asked string, err error) *v1.Error {
+	var known *v1.Error
+	if errors.As(err, &known) {
+		e := *known
+		e.Asked = asked
+		return &e
+	}
+	e := &v1.Error{Status: Internal, Asked: asked, Found: log.Printable(err.Error()), Do: "the node's log may say more"}
+	var precheck migrate.Obstacles
+	if errors.As(err, &precheck) {
+		e.Status, e.Do = Conflict, "clear that away, or choose another node"
+		return e
+	}
+	var wrong bundle.Problems
+	if errors.As(err, &wrong) {
+		e.Status, e.Do = Invalid, "mend what it says; docs/reference/bundle.md has all keys"
+		return e
+	}
+	for _, k := range kinds {
+		if errors.Is(err, k.err) {
+			e.Status, e.Do = k.status, k.do
+			break
+		}
+	}
+	return e
+}
+
+// Summary is an error without request and advice; empty for nil.
+func Summary(err error) string {
+	if err == nil {
+		return ""
+	}
+	var e *v1.Error
+	if errors.As(err, &e) {
+		return log.Printable(e.Found)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "it does not answer"
+	}
+	return log.Printable(cmp.Or(err.Error(), "it does not answer"))
+}
+
+// NoMemory refuses new work for lack of host memory.
+func NoMemory(what string) error {
+	return New(Unavailable,
+		fmt.Sprintf("%v: the node has none left for %s; running VMs go on", admission.ErrNoMemory, what), "stop a VM or migrate one away, and look at ringoctl node show")
+}
+
+// Reserve charges n bytes to an account, or fails with NoMemory.
+func Reserve(a *budget.Account, n uint64, what string) error {
+	if !a.Take(n) {
+		return NoMemory(what)
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package fault
+
+import (
+	"context"
+
+	"ringo/api/bundle"
+	"ringo/cluster/agent"
+	"ringo/cluster/agent/shared"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/hv"
+	"ringo/memory/budget"
+	"ringo/node"
+	"ringo/node/admission"
+	"ringo/node/errdefs"
+	"ringo/node/snapshot"
+	"ringo/node/storage"
+	"ringo/node/storage/hostdisk"
+	"ringo/node/store"
+	"ringo/node/vm"
+	"ringo/storage/block"
+	"ringo/storage/imagefile"
+	"ringo/storage/medium"
+	"ringo/storage/pool"
+	"ringo/storage/qcow2"
+)
+
+// kinds gives known errors a status and advice. The first match counts.
+var kinds = []struct {
+	err    error
+	status int
+	do     string
+}{
+	{member.ErrNone, NotFound, "make a cluster with ringoctl cluster create, or join one with ringoctl node join"},
+	{member.ErrMember, Conflict, "leave it first, with ringoctl node leave"},
+	{member.ErrNoPlace, Conflict, "define a pool in ringo.yaml, and make it with ringoctl pool create"},
+	{member.ErrPair, Conflict, ""},
+	{shared.ErrForeign, Conflict, "take another unit, or write zeros over it"},
+	{member.ErrLocal, Conflict, ""},
+	{member.ErrSilent, Timeout, "look at the networks with the role heartbeat, and at the log of the other node"},
+	{state.ErrExists, Conflict, "choose another name"},
+	{state.ErrInUse, Conflict, ""},
+	{state.ErrNone, NotFound, ""},
+	{state.ErrStale, Conflict, "look at it again"},
+	{agent.ErrEnded, Unavailable, "the node's log says why"},
+	{context.DeadlineExceeded, Timeout, "most members must be there to decide something"},
+	{hv.ErrNoVsock, Conflict, "set vsock: true in its definition, and start it anew"},
+	{hv.ErrRefused, Conflict, "start the program in the guest; it must listen on AF_VSOCK"},
+	{hv.ErrReset, Conflict, "the guest's system has just started or ended; try again when it is up"},
+	{hv.ErrConnections, TooMany, "end some"},
+	{errdefs.ErrNoVM, NotFound, ""},
+	{snapshot.ErrNotFound, NotFound, "look at the list of snapshots"},
+	{node.ErrNoMedium, Conflict, ""},
+	{medium.ErrNotRingo, Invalid, "send build/ringo, or the file ringo of a package"},
+	{medium.ErrTooLarge, Invalid, ""},
+	{storage.ErrNoPool, NotFound, "define it in ringo.yaml"},
+	{errdefs.ErrNoDevice, NotFound, ""},
+	{pool.ErrAbsent, NotFound, "look at the list of volumes"},
+	{bundle.ErrNoFile, NotFound, "look at the list of files"},
+	{vm.ErrHA, Conflict, "turn it off, and make it the node's own with ringoctl vm unprotect"},
+	{vm.ErrExists, Conflict, "choose another name"},
+	{vm.ErrRunning, Conflict, ""},
+	{vm.ErrCopying, Conflict, ""},
+	{store.ErrChanged, Stale, "look at it again"},
+	{errdefs.ErrNoSettings, Unavailable, "start the node with a sound bundle"},
+	{store.ErrUnusable, Unavailable, "the node's log says what is wrong with the disk of the settings"},
+	{hv.ErrMoving, Conflict, "cancel the move first"},
+	{hv.ErrState, Conflict, "look at the VM's state"},
+	{admission.ErrNoMemory, Conflict, "turn off another VM, or give this one less memory"},
+	{budget.ErrExceeded, Unavailable, "stop a VM or migrate one away, and look at ringoctl node show"},
+	{hostdisk.ErrNotEmpty, Conflict, "ask for it with erase if the data may be lost"},
+	{hostdisk.ErrNothingToWipe, Conflict, ""},
+	{errdefs.ErrInUse, Conflict, ""},
+	{pool.ErrExists, Conflict, "choose another name, or delete the volume first"},
+	{pool.ErrInUse, Conflict, "turn off the VM that has it, or wait for the end of what uses it"},
+	{pool.ErrNoPool, Conflict, "make the pool first"},
+	{block.ErrNoSpace, NoSpace, "delete volumes, or take a larger pool"},
+	{block.ErrRange, Invalid, ""},
+	{imagefile.ErrFormat, Invalid, "do that, or take the file as it is with ringoctl's --format raw"},
+	{imagefile.ErrTruncated, Invalid, "download or copy the image again, or take the file as it is with ringoctl's --format raw"},
+	{imagefile.ErrSector, Invalid, "do that, or take a raw file as it is with ringoctl's --format raw"},
+	{qcow2.ErrIncomplete, Invalid, "download or copy the image again"},
+	{qcow2.ErrCorrupt, Invalid, "check the image with qemu-img check"},
+	{qcow2.ErrUnsupported, Invalid, "convert the image with qemu-img convert -O raw"},
+	{errdefs.ErrClosing, Unavailable, ""},
+	{bundle.ErrValue, Conflict, "mend that, or change the VM's definition"},
+	{hv.ErrTimeout, Timeout, "the log may say what does not come to rest"},
+}

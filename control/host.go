@@ -1,0 +1,199 @@
+package control
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/member"
+	"ringo/control/load"
+	"ringo/hv"
+	vswitch "ringo/network/switch"
+	"ringo/node/admission"
+	"ringo/node/health"
+	"ringo/node/log"
+)
+
+// Host describes the node itself: its status, health and hardware.
+type Host struct {
+	*env
+	meter      *load.Meter
+	migrations *Migrations
+	software   string
+	machine    v1.Machine
+}
+
+// Status describes the node.
+func (h *Host) Status() v1.Node {
+	n := h.node
+	m := n.Memory.Usage()
+	return v1.Node{
+		Name: n.Config.Node().Name, Version: h.local.boot, Software: h.software, Slot: n.Slot(),
+		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine,
+		Memory: v1.Memory{Total: m.Total, Free: m.Free, Held: m.Held}, HostMemory: describeHostMemory(m.Heap),
+		Load: h.meter.Latest().Node, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(),
+	}
+}
+
+func describeHostMemory(h admission.HeapUsage) v1.HostMemory {
+	return v1.HostMemory{
+		Used: h.Used, Limit: h.Limit, Borrowed: h.Borrowed, Other: h.Other,
+		VMs: h.Owners[admission.VMs], Pools: h.Owners[admission.Pools], Network: h.Owners[admission.Network], API: h.Owners[admission.API],
+	}
+}
+
+// health lists what an administrator should look at.
+func (h *Host) health() v1.Health {
+	problems := []string{}
+	say := func(format string, args ...any) {
+		problems = append(problems, log.Printable(fmt.Sprintf(format, args...)))
+	}
+	if h.machine.Backend == "" {
+		say("VMs cannot run on this machine; the log has the reason")
+	}
+	for _, v := range h.node.VMs.List() {
+		st := v.Status()
+		if st.State == hv.StateCrashed {
+			say("the VM %s has crashed: %s", v.Name(), st.Reason)
+		}
+		if st.Held > 0 {
+			say("the VM %s holds %s of a run that did not stop in time", v.Name(), bundle.FormatSize(st.Held))
+		}
+	}
+	for _, p := range h.node.Pools.List() {
+		if _, err := p.Use(); err != nil {
+			say("%v", err)
+		}
+	}
+	for _, name := range h.node.Networks.Linkless() {
+		say("no uplink of the network %s has a link", name)
+	}
+	var cluster []string
+	for _, p := range h.Problems() {
+		say("%s", p.Text)
+		if p.Kind == health.Membership || p.Kind == health.QuorumDisk {
+			cluster = append(cluster, log.Printable(p.Text))
+		}
+	}
+	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster, NotReady: h.notReady()}
+}
+
+// notReady reports whether the node is a member that cannot run HA VMs now. Unlike Problems it
+// allows no grace period after a start.
+func (h *Host) notReady() bool {
+	if h.member == nil {
+		return false
+	}
+	leased := false
+	err := h.member.View(func(v agent.View) { leased = v.Leased })
+	return !leased && !errors.Is(err, member.ErrNone) || !h.member.Sound()
+}
+
+// Problems are those of memory, storage and cluster.
+func (h *Host) Problems() []health.Problem {
+	all := h.node.Problems()
+	if m := h.member; m != nil {
+		all = append(all, m.Problems()...)
+	}
+	return all
+}
+
+// Files lists the files of the bundle that VMs and volumes can be made of.
+func (h *Host) Files() (all []v1.File) {
+	b := h.node.Config.Bundle()
+	if b == nil {
+		return nil
+	}
+	for _, f := range b.Files() {
+		if f.Name != bundle.KeysName && f.Name != bundle.ConfigName {
+			all = append(all, v1.File{Name: f.Name, Size: uint64(len(f.Data))})
+		}
+	}
+	return all
+}
+
+// Disks lists the host disks. Text read from a disk is made printable.
+func (h *Host) Disks() (all []v1.Disk) {
+	for _, d := range h.node.Devices() {
+		x := v1.Disk{
+			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
+			Model: log.Printable(d.Info.Model), Serial: log.Printable(d.Info.Serial), Label: log.Printable(d.Label),
+		}
+		for _, p := range d.Paths {
+			x.Paths = append(x.Paths, v1.Path{Portal: p.Portal, State: p.State, Reason: log.Printable(p.Why)})
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// NICs lists the host's NICs.
+func (h *Host) NICs() (all []v1.NIC) {
+	users := map[string]string{}
+	for _, n := range h.node.Networks.List() {
+		for _, u := range n.Uplinks {
+			users[u] = n.Name
+		}
+	}
+	for _, c := range h.node.Networks.NICs() {
+		x := v1.NIC{Name: c.Name, MAC: c.MAC.String(), Up: c.Up(), Driver: c.Driver, Network: users[c.Name]}
+		for _, o := range h.node.Networks.Neighbours(c.Name) {
+			y := v1.Neighbour{Name: o.Name, Chassis: o.Chassis, Port: o.Port, PortText: o.PortText, About: o.Description, VLAN: int(o.VLAN)}
+			for _, a := range o.Addresses {
+				y.Addresses = append(y.Addresses, a.String())
+			}
+			x.Neighbours = append(x.Neighbours, y)
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// Networks lists the switches and their ports.
+func (h *Host) Networks() (all []v1.Network) {
+	for _, n := range h.node.Networks.List() {
+		x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Uplinks...), Outside: traffic(n.UplinkStats()), Ports: []v1.Port{}}
+		for _, a := range n.Addresses() {
+			x.Addresses = append(x.Addresses, a.String())
+		}
+		for _, p := range n.Ports() {
+			x.Ports = append(x.Ports, v1.Port{Name: p.Name(), Up: p.Up(), Traffic: traffic(p.Stats())})
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// Links are the heartbeat links to other members; none outside a cluster.
+func (h *Host) Links() (all []v1.Link) {
+	if h.member == nil {
+		return nil
+	}
+	for _, l := range h.member.Links() {
+		x := v1.Link{
+			Node: h.keys.Name, Peer: l.Peer, Address: l.Address, Network: l.Network, State: l.State.String(), Since: l.Since,
+			RoundTrip: milliseconds(l.RoundTrip), Jitter: milliseconds(l.Jitter), Loss: 100 * l.Loss,
+		}
+		if l.State == heartbeat.Lost {
+			x.Loss = 100
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+func traffic(s vswitch.Stats) v1.Traffic {
+	return v1.Traffic{
+		Sent: s.Sent.Frames, BytesSent: s.Sent.Bytes, Received: s.Received.Frames, BytesReceived: s.Received.Bytes,
+		Dropped: s.Sent.Dropped() + s.Received.Dropped(),
+	}
+}
+
+func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// WipeDisk destroys the pool or the config store on a disk that is not in use.
+func (h *Host) WipeDisk(name string) error { return h.node.WipeDisk(name) }

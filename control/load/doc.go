@@ -1,0 +1,4 @@
+// Package load samples what the VMs of a node use, and keeps two hours of history.
+//
+// Imports allowed: api/bundle, api/v1, control/event, memory/budget, node, storage/block.
+package load

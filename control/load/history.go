@@ -1,0 +1,191 @@
+package load
+
+import (
+	"encoding/json"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/memory/budget"
+)
+
+const (
+	// historyBytesPerVM is the heap that the history of one VM takes: a track in its size class,
+	// and a map entry with the name.
+	historyBytesPerVM = 9472 + 256
+	// maxHistories is for how many VMs there is a history: as many as a node can have. Those of
+	// VMs that are off or gone make room for new ones.
+	maxHistories = bundle.MaxVMs
+)
+
+// history keeps the last samples of the load: a ring buffer for each VM.
+type history struct {
+	samples int // ever; the newest is at (samples-1)%historySize
+	until   time.Time
+	node    *track
+	vms     map[string]*track
+	heap    *budget.Account // is charged for vms
+}
+
+// track is the history of one VM, or of all.
+type track struct {
+	first  int // first sample of the current run without gaps
+	last   int // latest sample with a value
+	values [historySize]point
+}
+
+type point struct{ cpu, memory, read, written, received, sent gauge }
+
+// gauge is a number in 16 bits: 6 of exponent and 10 of mantissa. From 2^-12 to 2^51 it is
+// within 0.05 %; less is 0.
+type gauge uint16
+
+const (
+	gaugeShift = 23 - 10          // bits of a float32's mantissa that are dropped
+	gaugeBias  = (127 - 13) << 10 // exponent 0 stands for 2^-13
+)
+
+func newGauge(x float64) gauge {
+	if x < 0x1p-12 {
+		return 0
+	}
+	rounded := (math.Float32bits(float32(x)) + 1<<(gaugeShift-1)) >> gaugeShift
+	return gauge(min(rounded-gaugeBias, math.MaxUint16))
+}
+
+func (g gauge) value() float32 {
+	if g == 0 {
+		return 0
+	}
+	return math.Float32frombits((uint32(g) + gaugeBias) << gaugeShift)
+}
+
+func (h *history) add(l v1.Loads) {
+	if h.vms == nil {
+		h.node, h.vms = &track{}, map[string]*track{}
+	}
+	h.samples++
+	h.until = l.Time
+	h.node.set(h.samples, l.Node)
+	for name, x := range l.VMs {
+		if h.vms[name] == nil {
+			h.vms[strings.Clone(name)] = &track{} // the name may be part of a larger text
+		}
+		h.vms[name].set(h.samples, x)
+	}
+	for name, t := range h.vms {
+		switch {
+		case t.last == h.samples:
+		case h.samples-t.last >= historySize:
+			delete(h.vms, name)
+		default:
+			t.values[h.samples%historySize] = point{}
+		}
+	}
+	if extra := len(h.vms) - maxHistories; extra > 0 {
+		oldestFirst := slices.SortedFunc(maps.Keys(h.vms), func(a, b string) int { return h.vms[a].last - h.vms[b].last })
+		for _, name := range oldestFirst[:extra] {
+			delete(h.vms, name)
+		}
+	}
+	charged := h.heap.Used()
+	h.heap.Force(uint64(len(h.vms)) * historyBytesPerVM)
+	h.heap.Give(charged)
+}
+
+func (t *track) set(sample int, l v1.Load) {
+	if t.last != sample-1 {
+		t.first = sample
+	}
+	t.last = sample
+	t.values[sample%historySize] = point{
+		newGauge(l.CPU), newGauge(float64(l.Memory)), newGauge(l.Read), newGauge(l.Written), newGauge(l.Received), newGauge(l.Sent),
+	}
+}
+
+// averageWindow is the period of a VM's average load.
+const averageWindow = 10 * time.Minute
+
+// Average is a VM's mean CPU load over averageWindow, as v1.Load.CPU; 0 if it is new.
+func (m *Meter) Average(name string) float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := &m.history
+	t := h.vms[name]
+	if t == nil || t.last != h.samples {
+		return 0
+	}
+	n := min(t.last-t.first+1, int(averageWindow/historyInterval), historySize)
+	all := 0.0
+	for i := range n {
+		all += float64(t.values[(t.last-i)%historySize].cpu.value())
+	}
+	return all / float64(n)
+}
+
+// series fills s with the samples of a track up to the one numbered newest. Those that the ring
+// has dropped since then are 0, and so are all if t is nil.
+func (h *history) series(s *v1.Series, t *track, newest int) {
+	n := min(newest, historySize)
+	pick := func(list *[]float32, f func(*point) gauge) {
+		*list = slices.Grow((*list)[:0], historySize)[:n]
+		clear(*list)
+		for sample := max(newest-n, h.samples-historySize) + 1; t != nil && sample <= newest; sample++ {
+			(*list)[sample-(newest-n)-1] = f(&t.values[sample%historySize]).value()
+		}
+	}
+	pick(&s.CPU, func(p *point) gauge { return p.cpu })
+	pick(&s.Memory, func(p *point) gauge { return p.memory })
+	pick(&s.Read, func(p *point) gauge { return p.read })
+	pick(&s.Written, func(p *point) gauge { return p.written })
+	pick(&s.Received, func(p *point) gauge { return p.received })
+	pick(&s.Sent, func(p *point) gauge { return p.sent })
+}
+
+// WriteHistory writes a v1.History as JSON. It holds one series at a time, and no lock while it
+// writes.
+func (m *Meter) WriteHistory(w io.Writer, wanted func(vm string) bool) (err error) {
+	var series v1.Series
+	h := &m.history
+	m.mu.Lock()
+	newest, until, names := h.samples, h.until, slices.Sorted(maps.Keys(h.vms))
+	h.series(&series, h.node, newest)
+	m.mu.Unlock()
+
+	encoder := json.NewEncoder(w)
+	put := func(before string, value any) {
+		if err == nil {
+			_, err = io.WriteString(w, before)
+		}
+		if err == nil {
+			err = encoder.Encode(value)
+		}
+	}
+	put(`{"step":`, historyInterval.Seconds())
+	put(`,"until":`, until)
+	put(`,"node":`, &series)
+	if err == nil {
+		_, err = io.WriteString(w, `,"vms":{`)
+	}
+	separator := ""
+	for _, name := range names {
+		if err != nil || !wanted(name) {
+			continue
+		}
+		m.mu.Lock()
+		h.series(&series, h.vms[name], newest)
+		m.mu.Unlock()
+		put(separator, name)
+		put(":", &series)
+		separator = ","
+	}
+	if err == nil {
+		_, err = io.WriteString(w, "}}\n")
+	}
+	return err
+}

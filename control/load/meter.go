@@ -1,0 +1,158 @@
+package load
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/event"
+	"ringo/node"
+	"ringo/node/admission"
+	"ringo/node/network"
+	"ringo/node/vm"
+	"ringo/storage/block"
+)
+
+const (
+	sampleInterval  = 2 * time.Second  // between samples
+	historyInterval = 10 * time.Second // between the samples of the history
+	historySize     = 720              // two hours
+)
+
+// Meter samples the load of a node's VMs.
+type Meter struct {
+	node   *node.Node
+	events *event.Feed
+
+	mu      sync.Mutex // guards what follows
+	loads   v1.Loads
+	history history
+}
+
+// NewMeter makes a meter that publishes its samples to events.
+func NewMeter(n *node.Node, events *event.Feed) *Meter {
+	return &Meter{node: n, events: events, history: history{heap: n.Memory.Account(admission.VMs)}}
+}
+
+// Counters are a VM's counters at one time.
+type Counters struct {
+	Starts                        uint64
+	Ticks                         uint64
+	Read, Written, Received, Sent uint64 // bytes
+	Memory                        uint64
+	Throttled                     vm.Throttled
+}
+
+// sampler derives loads from the differences between counters.
+type sampler struct {
+	at   time.Time
+	last map[string]Counters
+}
+
+// Run samples until ctx ends.
+func (m *Meter) Run(ctx context.Context) {
+	t := time.NewTicker(sampleInterval)
+	defer t.Stop()
+	var short, long sampler
+	m.sample(&short, &long, time.Now())
+	for {
+		select {
+		case now := <-t.C:
+			m.sample(&short, &long, now)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// sample measures once, and keeps some of it for the history.
+func (m *Meter) sample(short, long *sampler, now time.Time) {
+	defer m.node.Log.Recover("management API: the measuring of the load")
+	all := m.Counters()
+	hz := m.node.TSCHz()
+	loads := short.next(all, now, hz)
+	m.mu.Lock()
+	m.loads = loads
+	if now.Sub(long.at) >= historyInterval {
+		m.history.add(long.next(all, now, hz))
+	}
+	m.mu.Unlock()
+	m.events.Publish("load", v1.EventLoad, loads)
+}
+
+// Latest is the newest sample.
+func (m *Meter) Latest() v1.Loads {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.loads
+}
+
+// Counters reads the counters of all running and paused VMs.
+func (m *Meter) Counters() map[string]Counters {
+	n := m.node
+	all := map[string]Counters{}
+	for _, v := range n.VMs.List() {
+		s := v.Status()
+		if !vm.IsOn(s.State) {
+			continue
+		}
+		st := v.Machine().Stats()
+		c := Counters{Starts: s.Starts, Ticks: st.GuestTicks + st.HostTicks, Memory: st.Memory, Throttled: v.Backends().Throttled()}
+		for _, d := range v.Backends().DiskCounts(block.Read) {
+			c.Read += d.Bytes
+		}
+		for _, d := range v.Backends().DiskCounts(block.Write) {
+			c.Written += d.Bytes
+		}
+		all[v.Name()] = c
+	}
+	for _, w := range n.Networks.List() {
+		for _, p := range w.Ports() {
+			if c, ok := all[network.PortOwner(p.Name())]; ok {
+				s := p.Stats()
+				c.Sent += s.Sent.Bytes
+				c.Received += s.Received.Bytes
+				all[network.PortOwner(p.Name())] = c
+			}
+		}
+	}
+	return all
+}
+
+// next gives the load since the last time.
+func (s *sampler) next(all map[string]Counters, now time.Time, hz uint64) v1.Loads {
+	l := v1.Loads{Time: now, VMs: map[string]v1.Load{}}
+	seconds := now.Sub(s.at).Seconds()
+	for name, c := range all {
+		was := s.last[name]
+		if was.Starts != c.Starts {
+			was = Counters{}
+		}
+		x := v1.Load{Memory: c.Memory}
+		if !s.at.IsZero() && seconds > 0 {
+			x.CPU = 100 * rate(c.Ticks, was.Ticks, seconds) / float64(max(hz, 1))
+			x.Read, x.Written = rate(c.Read, was.Read, seconds), rate(c.Written, was.Written, seconds)
+			x.Received, x.Sent = rate(c.Received, was.Received, seconds), rate(c.Sent, was.Sent, seconds)
+		}
+		l.VMs[name] = x
+		l.Node = sum(l.Node, x)
+	}
+	s.at, s.last = now, all
+	return l
+}
+
+// rate is how much a counter grew in a second. A counter that went down was reset.
+func rate(now, was uint64, seconds float64) float64 {
+	if now < was {
+		was = 0
+	}
+	return float64(now-was) / seconds
+}
+
+func sum(a, b v1.Load) v1.Load {
+	return v1.Load{
+		CPU: a.CPU + b.CPU, Memory: a.Memory + b.Memory, Read: a.Read + b.Read, Written: a.Written + b.Written,
+		Received: a.Received + b.Received, Sent: a.Sent + b.Sent,
+	}
+}

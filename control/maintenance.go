@@ -1,0 +1,84 @@
+package control
+
+import (
+	"context"
+	"time"
+
+	"ringo/cluster/member"
+	"ringo/control/task"
+	"ringo/control/version"
+	"ringo/internal/wait"
+	"ringo/node/log"
+)
+
+const (
+	// evacuateTimeout is how long a node that powers off tries to migrate its HA VMs away.
+	evacuateTimeout = 10 * time.Minute
+	// replyDelay lets an answer reach its client before the node goes down, even if TCP has to
+	// retransmit it.
+	replyDelay = 500 * time.Millisecond
+)
+
+// Maintenance takes the node out of service: drain, power-off and restart.
+type Maintenance struct {
+	*env
+	overview   *Overview
+	migrations *Migrations
+}
+
+// StartDrain puts the node into maintenance mode, and migrates its HA VMs away in a task. With
+// check it only runs their prechecks.
+func (m *Maintenance) StartDrain(ctx context.Context, u User, check bool) (*task.Task, error) {
+	if _, err := m.membership(); err != nil {
+		return nil, err
+	}
+	what := "look whether " + m.keys.Name + " can be drained"
+	if !check {
+		what = "drain " + m.keys.Name
+		if err := m.setMode(ctx, true); err != nil {
+			return nil, err
+		}
+	}
+	return m.local.Tasks.ForceStart(u.Name, what, 0, func(ctx context.Context, t *task.Task) error { return m.drain(ctx, u, t.Progress, check) })
+}
+
+// Resume ends maintenance mode.
+func (m *Maintenance) Resume(ctx context.Context) error { return m.setMode(ctx, false) }
+
+func (m *Maintenance) setMode(ctx context.Context, on bool) error {
+	return m.commit(ctx, func(ctx context.Context, c *member.Member) error { return c.Away(ctx, c.Self(), on) })
+}
+
+// StartPowerOff evacuates the node and powers it off, in a task. That waits for the end of request,
+// so that the caller can answer first. pre applies to the node's version.
+func (m *Maintenance) StartPowerOff(request context.Context, u User, pre version.Precondition) (*task.Task, error) {
+	return m.startShutdown(request, u, pre, "poweroff", m.node.PowerOff)
+}
+
+// StartRestart is StartPowerOff for a restart.
+func (m *Maintenance) StartRestart(request context.Context, u User, pre version.Precondition) (*task.Task, error) {
+	return m.startShutdown(request, u, pre, "restart", m.node.Restart)
+}
+
+func (m *Maintenance) startShutdown(request context.Context, u User, pre version.Precondition, what string, shutdown func(context.Context) error) (*task.Task, error) {
+	if err := pre.Check(m.local.boot); err != nil {
+		return nil, err
+	}
+	return m.local.Tasks.ForceStart(u.Name, what+" of the node", 0, func(ctx context.Context, t *task.Task) error {
+		<-request.Done()
+		if !wait.Sleep(ctx, replyDelay) {
+			return ctx.Err()
+		}
+		m.evacuate(ctx, u, t.Progress)
+		return shutdown(ctx)
+	})
+}
+
+// evacuate drains a node that is about to go down. VMs that stay are shut down with it.
+func (m *Maintenance) evacuate(ctx context.Context, u User, progress func(done, total uint64)) {
+	ctx, cancel := context.WithTimeout(ctx, evacuateTimeout)
+	defer cancel()
+	if err := m.drain(ctx, u, progress, false); err != nil {
+		m.local.Log.Logf(log.LevelWarn, "not all VMs of the cluster have moved away, and the others are started anew there: %v", err)
+	}
+}

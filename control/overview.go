@@ -1,0 +1,139 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/control/fault"
+	"ringo/internal/oplock"
+)
+
+// overviewTTL is how long an overview is cached.
+const overviewTTL = time.Second
+
+// Overview collects the status of the whole cluster.
+type Overview struct {
+	*env
+	host  *Host
+	vms   *VMs
+	stale atomic.Bool
+
+	mu   oplock.Mutex // guards what follows
+	at   time.Time
+	last v1.Cluster
+}
+
+// Invalidate makes the next Get ask the nodes again.
+func (o *Overview) Invalidate() { o.stale.Store(true) }
+
+// Get asks all members for their status. The result is shared, and must not be changed.
+func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
+	m, err := o.membership()
+	if err != nil {
+		return v1.Cluster{}, err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL {
+		return o.last, nil
+	}
+	c := v1.Cluster{Self: m.Self(), Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
+	var protected []state.VM
+	err = m.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		c.Name = v.Name
+		for _, name := range v.Names() {
+			x := v.Members[name]
+			c.Members = append(c.Members, v1.Member{
+				Name: name, Addresses: append([]string{}, x.API...), Leads: v.Leader == name, Votes: slices.Contains(v.Voters, name),
+				Away: x.Away, Witness: x.Witness, CPUs: x.CPUs, Memory: v1.Memory{Total: x.Memory}, Health: v1.Health{Problems: []string{}},
+			})
+		}
+		for _, x := range v.VMs {
+			protected = append(protected, *x)
+		}
+	})
+	if err != nil {
+		return c, err
+	}
+	ctx = context.WithoutCancel(ctx) // other callers get the result too; peerTimeout bounds it
+	found, links, moves := make([][]v1.VM, len(c.Members)), make([][]v1.Link, len(c.Members)), make([][]v1.Moving, len(c.Members))
+	var all sync.WaitGroup
+	for i := range c.Members {
+		x := &c.Members[i]
+		if x.Witness {
+			continue
+		}
+		all.Go(func() {
+			n, vms, err := o.status(ctx, u, x.Name)
+			if x.Problem = fault.Summary(err); err == nil {
+				x.Software, x.Memory, x.Load, x.Health, found[i], links[i], moves[i] = n.Software, n.Memory, n.Load, n.Health, vms, n.Links, n.Moves
+			}
+		})
+	}
+	all.Wait()
+	c.VMs = mergeVMs(c.Members, found, protected)
+	c.Links = append(c.Links, slices.Concat(links...)...)
+	c.Moves = append(c.Moves, slices.Concat(moves...)...)
+	for i := range c.VMs {
+		if v := &c.VMs[i]; v.Protected && v.Node == "" {
+			v.Reason = cmp.Or(o.whyUnplaced(v.Name, c.Members), v.Reason)
+		}
+	}
+	compareProcessors(&c, m.Processors())
+	o.at, o.last = time.Now(), c
+	return c, nil
+}
+
+// status asks one member.
+func (o *Overview) status(ctx context.Context, u User, name string) (n v1.Node, vms []v1.VM, err error) {
+	if name == o.keys.Name {
+		return o.host.Status(), o.vms.List(), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	peer := o.peers.API(u, name)
+	if n, err = peer.Node(ctx); err == nil {
+		vms, err = peer.VMs(ctx)
+	}
+	return n, vms, err
+}
+
+// mergeVMs joins the VMs that each member reports with the HA VMs of the cluster's state.
+func mergeVMs(members []v1.Member, found [][]v1.VM, protected []state.VM) []v1.ClusterVM {
+	all := []v1.ClusterVM{}
+	for i, vms := range found {
+		for _, v := range vms {
+			owned := slices.ContainsFunc(protected, func(p state.VM) bool { return p.Name == v.Name && p.Owner == members[i].Name })
+			all = append(all, v1.ClusterVM{
+				Name: v.Name, Node: members[i].Name, Protected: owned, State: v.State, Reason: v.Reason, Uptime: v.Uptime,
+				VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred,
+			})
+		}
+	}
+	for _, p := range protected {
+		if slices.ContainsFunc(all, func(v v1.ClusterVM) bool { return v.Protected && v.Name == p.Name }) {
+			continue
+		}
+		x := v1.ClusterVM{Name: p.Name, Node: p.Owner, Protected: true, State: v1.StateStopped, VCPUs: p.CPUs, Memory: p.Memory}
+		i := slices.IndexFunc(members, func(m v1.Member) bool { return m.Name == p.Owner })
+		switch {
+		case i >= 0 && members[i].Problem != "":
+			x.State, x.Reason = v1.StateUnknown, "its node does not answer"
+		case p.On:
+			x.Reason = "about to start"
+		}
+		all = append(all, x)
+	}
+	slices.SortFunc(all, func(a, b v1.ClusterVM) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
+	return all
+}

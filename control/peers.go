@@ -1,0 +1,60 @@
+package control
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/member"
+	"ringo/node/migration"
+)
+
+// User is the one on whose behalf an operation runs, also on other nodes.
+type User struct {
+	Name, Role string
+	Expires    time.Time // of the credentials; zero if they do not expire
+}
+
+// Peers reaches other nodes. node is the name of a member, or the address of any node of the
+// installation. A refusal is a *v1.Error.
+type Peers interface {
+	// API is the management API of a node.
+	API(u User, node string) Peer
+	// MigrationDialer opens the connections of a live migration to a node.
+	MigrationDialer(u User, node string) migration.Dialer
+}
+
+// Peer is the part of another node's API that this node uses.
+type Peer interface {
+	Node(ctx context.Context) (v1.Node, error)
+	VMs(ctx context.Context) ([]v1.VM, error)
+	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
+	CheckQuorumDisk(ctx context.Context, lun string) error
+	Migrate(ctx context.Context, vm string, m v1.Move) (v1.Task, error)
+	Task(ctx context.Context, id string) (v1.Task, error)
+	CancelTask(ctx context.Context, id string) error
+}
+
+// peerTimeout is how long another node may take to report its status.
+const peerTimeout = 2 * time.Second
+
+// FindMember gives the name and the API addresses of a member, ignoring letter case; "" if there is
+// none, or if cluster is nil.
+func FindMember(cluster *member.Member, name string) (exact string, api []string) {
+	if cluster == nil {
+		return "", nil
+	}
+	_ = cluster.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		for _, m := range v.Members {
+			if m.Name == name || exact == "" && strings.EqualFold(m.Name, name) {
+				exact, api = m.Name, m.API
+			}
+		}
+	})
+	return exact, api
+}

@@ -1,0 +1,205 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/config/settings"
+	"ringo/control/version"
+	"ringo/node/store"
+)
+
+// Settings edits ringo.yaml and the definitions of VMs. Those of HA VMs are in the cluster's state.
+type Settings struct {
+	*env
+	vms *VMs
+}
+
+// Export gives ringo.yaml with all changes.
+func (s *Settings) Export() (v1.Settings, error) {
+	text, current, err := s.node.Config.Text()
+	return v1.Settings{Text: string(text), Version: s.keyed(current)}, err
+}
+
+// Apply replaces ringo.yaml. Its entries for HA VMs change these in the cluster.
+func (s *Settings) Apply(ctx context.Context, text []byte, pre version.Precondition) (v1.Settings, error) {
+	defer s.local.locks.Lock("settings")()
+	current, err := s.checked(pre)
+	if err != nil {
+		return v1.Settings{}, err
+	}
+	own, changed, err := s.splitHA(text)
+	if err != nil {
+		return v1.Settings{}, err
+	}
+	if err := s.node.Editor.Apply(own, current); err != nil {
+		return v1.Settings{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	for _, v := range changed {
+		if err := s.member.Define(ctx, v); err != nil {
+			return v1.Settings{}, fmt.Errorf("the node's own settings are changed, and the VM %s of the cluster is as it was: %w", v.Name, err)
+		}
+	}
+	return s.Export()
+}
+
+// Preview lists what Apply would change.
+func (s *Settings) Preview(text []byte, pre version.Precondition) (all []v1.SettingsChange, err error) {
+	current, err := s.checked(pre)
+	if err != nil {
+		return nil, err
+	}
+	own, changed, err := s.splitHA(text)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := s.node.Editor.Preview(own, current)
+	for _, c := range changes {
+		all = append(all, v1.SettingsChange(c))
+	}
+	for _, v := range changed {
+		all = append(all, v1.SettingsChange{Action: settings.Changed, Key: "vms", Name: v.Name})
+	}
+	return all, err
+}
+
+// checked gives the config store's version, if it meets the precondition.
+func (s *Settings) checked(pre version.Precondition) (string, error) {
+	_, current, err := s.node.Config.Text()
+	if err != nil {
+		return "", err
+	}
+	return current, pre.Check(s.keyed(current))
+}
+
+// splitHA removes the HA VMs from a ringo.yaml, and gives those whose definitions it changes.
+func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err error) {
+	t, err := settings.Read(text)
+	if err != nil || s.member == nil {
+		return text, nil, nil // the node says what is wrong with it
+	}
+	var names []string
+	_ = s.member.View(func(v agent.View) {
+		if v.State != nil {
+			for name := range v.VMs {
+				names = append(names, name)
+			}
+		}
+	})
+	slices.Sort(names)
+	found := false
+	for _, name := range names {
+		definition, err := t.Get("vms", name)
+		if err != nil {
+			return nil, nil, err
+		}
+		known := s.haVM(name)
+		if definition == nil || known == nil {
+			continue
+		}
+		found = t.Delete("vms", name)
+		if definition, err = s.node.Editor.WithMACs(name, []byte(known.Definition), definition); err != nil {
+			return nil, nil, err
+		}
+		was, err := s.node.VMs.Validate(name, []byte(known.Definition))
+		if err == nil {
+			if is, err := s.node.VMs.Validate(name, definition); err == nil && is.Same(was) {
+				continue
+			}
+		}
+		known.Definition = string(definition)
+		changed = append(changed, *known)
+	}
+	if !found {
+		return text, nil, nil
+	}
+	if len(changed) > 0 {
+		if err := s.node.Config.Validate(text); err != nil {
+			return nil, nil, err // with the line numbers of the whole text
+		}
+	}
+	own, err = t.Text()
+	return own, changed, err
+}
+
+// haVM gives the latest state of an HA VM; nil if the VM is not one.
+func (s *Settings) haVM(name string) *state.VM {
+	if s.member == nil {
+		return nil
+	}
+	if v, err := s.node.VMs.Find(name); err == nil && !v.IsHA() {
+		return nil
+	}
+	return s.member.Latest(name)
+}
+
+// VMText gives a VM's latest definition as YAML.
+func (s *Settings) VMText(name string) (v1.Settings, error) {
+	known := s.haVM(name)
+	x, err := s.vms.Find(name)
+	if err != nil {
+		return v1.Settings{}, err
+	}
+	if known != nil {
+		return v1.Settings{Text: known.Definition, Version: x.Version}, nil
+	}
+	text, _, err := s.node.VMs.Text(name)
+	return v1.Settings{Text: string(text), Version: x.Version}, err
+}
+
+// CreateVM defines a VM on this node.
+func (s *Settings) CreateVM(name string, text []byte) (v1.VM, error) {
+	if err := s.node.Editor.Define(name, text, ""); err != nil {
+		return v1.VM{}, err
+	}
+	return s.vms.Find(name)
+}
+
+// ChangeVM replaces a VM's definition. For an HA VM that is one entry of the cluster's log, which is
+// refused after a concurrent change.
+func (s *Settings) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
+	defer s.local.lockVM(name)()
+	known := s.haVM(name)
+	x, err := s.vms.Find(name)
+	if err == nil {
+		err = pre.Check(x.Version)
+	}
+	if err != nil {
+		return v1.VM{}, err
+	}
+	if known == nil {
+		err = s.node.Editor.Define(name, text, store.Any)
+	} else if text, err = s.node.Editor.WithMACs(name, []byte(known.Definition), text); err == nil {
+		ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+		defer cancel()
+		known.Definition = string(text)
+		err = s.member.Define(ctx, *known)
+	}
+	if err != nil {
+		return v1.VM{}, err
+	}
+	return s.vms.Find(name)
+}
+
+// DeleteVM deletes a stopped VM. Its volumes stay.
+func (s *Settings) DeleteVM(ctx context.Context, name string, pre version.Precondition) error {
+	defer s.local.lockVM(name)()
+	known := s.haVM(name)
+	if x, err := s.vms.unassigned(name); err == nil && known != nil {
+		if err := pre.Check(x.Version); err != nil {
+			return err
+		}
+		return s.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Delete(ctx, name, known.Version) })
+	}
+	if _, err := s.vms.checked(name, pre); err != nil {
+		return err
+	}
+	return s.node.Editor.Delete(name, store.Any)
+}

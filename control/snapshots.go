@@ -1,0 +1,91 @@
+package control
+
+import (
+	"context"
+	"fmt"
+
+	"ringo/api/v1"
+	"ringo/control/event"
+	"ringo/control/task"
+	"ringo/node"
+	"ringo/node/snapshot"
+)
+
+// Snapshots has the operations on snapshots and clones.
+type Snapshots struct {
+	node   *node.Node
+	events *event.Feed
+	tasks  *task.Manager
+}
+
+// List gives a VM's snapshots, the oldest first.
+func (s *Snapshots) List(vmName string) (all []v1.Snapshot, err error) {
+	list, err := s.node.Snapshots.List(vmName)
+	for _, x := range list {
+		all = append(all, v1.Snapshot{Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes})
+	}
+	return all, err
+}
+
+// Take makes a snapshot.
+func (s *Snapshots) Take(ctx context.Context, vmName string, n v1.NewSnapshot, progress func(done uint64)) error {
+	defer s.events.Changed("volumes")
+	return s.node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Progress: progress})
+}
+
+// StartTake is Take as a task.
+func (s *Snapshots) StartTake(u User, vmName string, n v1.NewSnapshot) (*task.Task, error) {
+	v, err := s.node.VMs.Find(vmName)
+	if err != nil {
+		return nil, err
+	}
+	total := v.Definition().Memory
+	return s.tasks.Start(u.Name, fmt.Sprintf("snapshot %s of VM %s", n.Name, vmName), total, func(ctx context.Context, t *task.Task) error {
+		return s.Take(ctx, vmName, n, func(done uint64) { t.Progress(done, max(done, total)) })
+	})
+}
+
+// Revert returns a VM to a snapshot.
+func (s *Snapshots) Revert(ctx context.Context, vmName, name string, progress func(done uint64)) error {
+	defer s.events.Changed("volumes")
+	return s.node.Snapshots.Revert(ctx, vmName, name, progress)
+}
+
+// StartRevert is Revert as a task.
+func (s *Snapshots) StartRevert(u User, vmName, name string) (*task.Task, error) {
+	if _, err := s.node.VMs.Find(vmName); err != nil {
+		return nil, err
+	}
+	return s.tasks.Start(u.Name, fmt.Sprintf("VM %s back to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
+		return s.Revert(ctx, vmName, name, func(done uint64) { t.Progress(done, done) })
+	})
+}
+
+// Adopt gives a VM the snapshots of earlier VMs of its name.
+func (s *Snapshots) Adopt(vmName string) error {
+	defer s.events.Changed("volumes")
+	return s.node.Snapshots.Adopt(vmName)
+}
+
+// Delete removes a snapshot.
+func (s *Snapshots) Delete(vmName, name string) error {
+	defer s.events.Changed("volumes")
+	return s.node.Snapshots.Delete(vmName, name)
+}
+
+// startClone copies a VM and its volumes in a task.
+func (s *Snapshots) startClone(u User, vmName, to string) (*task.Task, error) {
+	c, err := s.node.Snapshots.Clone(vmName, to)
+	if err != nil {
+		return nil, err
+	}
+	total := c.Size()
+	t, err := s.tasks.Start(u.Name, "clone "+vmName+" to "+to, total, func(ctx context.Context, t *task.Task) error {
+		defer s.events.Changed("volumes")
+		return c.Run(ctx, func(done uint64) { t.Progress(done, max(done, total)) })
+	})
+	if err != nil {
+		c.Close()
+	}
+	return t, err
+}

@@ -1,0 +1,123 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/event"
+	"ringo/control/fault"
+	"ringo/control/version"
+	"ringo/memory/budget"
+	"ringo/node/log"
+)
+
+const (
+	maxRunning = 64
+	maxEnded   = 64 // that are still listed
+	// taskBytes is the host memory charged for a task: the buffers of a copy.
+	taskBytes = 4 << 20
+)
+
+// Func is the work of a task. ctx ends when the task is canceled.
+type Func func(ctx context.Context, t *Task) error
+
+// Manager holds the tasks of a node. A task outlives the request that started it.
+type Manager struct {
+	events *event.Feed
+	heap   *budget.Account
+	log    *log.Source
+
+	mu  sync.Mutex // guards all, and the status of each task
+	all []*Task    // the oldest first
+}
+
+// NewManager makes a manager that charges its tasks to heap.
+func NewManager(events *event.Feed, heap *budget.Account, log *log.Source) *Manager {
+	return &Manager{events: events, heap: heap, log: log}
+}
+
+// Start runs a task for a user, if the node has memory for it.
+func (m *Manager) Start(user, what string, total uint64, do Func) (*Task, error) {
+	if err := fault.Reserve(m.heap, taskBytes, "another task"); err != nil {
+		return nil, err
+	}
+	return m.start(user, what, total, do)
+}
+
+// ForceStart is Start for work that frees memory: outgoing migration and power-off.
+func (m *Manager) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
+	m.heap.Force(taskBytes)
+	return m.start(user, what, total, do)
+}
+
+// start runs a task that is charged for.
+func (m *Manager) start(user, what string, total uint64, do Func) (*Task, error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	t := &Task{manager: m, cancel: cancel, v: v1.Task{
+		ID: version.NewID(), What: log.Printable(what), User: user, State: v1.TaskRunning, Total: total, Started: time.Now(),
+	}}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	running := 0
+	for _, x := range m.all {
+		if x.v.State == v1.TaskRunning {
+			running++
+		}
+	}
+	if running >= maxRunning {
+		cancel()
+		m.heap.Give(taskBytes)
+		return nil, fault.New(fault.TooMany, fmt.Sprintf("%d tasks are running already", running), "wait for the end of one, or cancel it")
+	}
+	m.all = append(m.all, t)
+	m.prune()
+	t.publish()
+	go t.run(ctx, do)
+	return t, nil
+}
+
+// prune forgets the oldest tasks that have ended.
+func (m *Manager) prune() {
+	surplus := -maxEnded
+	for _, x := range m.all {
+		if x.v.State != v1.TaskRunning {
+			surplus++
+		}
+	}
+	m.all = slices.DeleteFunc(m.all, func(x *Task) bool {
+		if surplus <= 0 || x.v.State == v1.TaskRunning {
+			return false
+		}
+		surplus--
+		m.events.Drop("task " + x.v.ID)
+		return true
+	})
+}
+
+// Find looks a task up by its ID.
+func (m *Manager) Find(id string) (*Task, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, x := range m.all {
+		if x.v.ID == id {
+			return x, nil
+		}
+	}
+	return nil, fault.New(fault.NotFound, "there is no such task, or it ended long ago", "look at the list of tasks")
+}
+
+// List gives the tasks, the newest first.
+func (m *Manager) List() (all []v1.Task) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, t := range m.all {
+		all = append(all, t.v)
+	}
+	slices.SortStableFunc(all, func(a, b v1.Task) int { return cmp.Compare(b.Started.UnixNano(), a.Started.UnixNano()) })
+	return all
+}

@@ -1,0 +1,121 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/storage/sparse"
+)
+
+// publishInterval is the least time between two events about a task's progress.
+const publishInterval = 500 * time.Millisecond
+
+// Task is one background operation. Any goroutine may use it.
+type Task struct {
+	manager *Manager
+	cancel  context.CancelFunc
+
+	v         v1.Task   // guarded by manager.mu
+	published time.Time // likewise
+}
+
+// ID identifies the task on its node.
+func (t *Task) ID() string { return t.v.ID }
+
+// Cancel asks the task to end, and does not wait for it.
+func (t *Task) Cancel() { t.cancel() }
+
+// Status is the task as it is now.
+func (t *Task) Status() v1.Task {
+	t.manager.mu.Lock()
+	defer t.manager.mu.Unlock()
+	return t.v
+}
+
+// Progress records how much is done.
+func (t *Task) Progress(done, total uint64) {
+	t.manager.mu.Lock()
+	defer t.manager.mu.Unlock()
+	t.v.Done, t.v.Total, t.v.Left = done, total, 0
+	if took := time.Since(t.v.Started).Seconds(); done > 0 && done < total {
+		t.v.Left = took * float64(total-done) / float64(done)
+	}
+	if time.Since(t.published) >= publishInterval {
+		t.publish()
+	}
+}
+
+// run does the work, and publishes the result.
+func (t *Task) run(ctx context.Context, do Func) {
+	err := t.guard(ctx, do)
+	t.manager.heap.Give(taskBytes)
+	t.manager.mu.Lock()
+	defer t.manager.mu.Unlock()
+	now := time.Now()
+	t.v.Ended, t.v.Left = &now, 0
+	switch {
+	case err == nil:
+		t.v.State = v1.TaskDone
+		t.v.Done = max(t.v.Done, t.v.Total)
+	case ctx.Err() != nil:
+		t.v.State = v1.TaskCanceled
+	default:
+		t.v.State, t.v.Error = v1.TaskFailed, fault.Describe(t.v.What, err)
+	}
+	t.cancel()
+	t.publish()
+}
+
+// guard turns a panic of do into an error.
+func (t *Task) guard(ctx context.Context, do Func) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
+			t.manager.log.Logf(log.LevelError, "%s: %v\t%s", t.v.What, err, debug.Stack())
+		}
+	}()
+	return do(ctx, t)
+}
+
+// publish sends an event. The caller holds manager.mu.
+func (t *Task) publish() {
+	t.published = time.Now()
+	t.manager.events.Publish("task "+t.v.ID, v1.EventTask, t.v)
+}
+
+// Track wraps readers so that they report progress, and fail when ctx ends.
+func (t *Task) Track(ctx context.Context) func(io.Reader) io.Reader {
+	return func(r io.Reader) io.Reader { return &trackedReader{r: r, ctx: ctx, task: t, total: t.Status().Total} }
+}
+
+type trackedReader struct {
+	r           io.Reader
+	ctx         context.Context
+	task        *Task
+	done, total uint64
+}
+
+// Read implements io.Reader.
+func (c *trackedReader) Read(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	n, err := c.r.Read(p)
+	c.done += uint64(n)
+	c.task.Progress(c.done, c.total)
+	return n, err
+}
+
+// SkipZeroes implements sparse.Skipper.
+func (c *trackedReader) SkipZeroes(unit uint64) uint64 {
+	n := sparse.SkipZeroes(c.r, unit)
+	c.done += n // the next Read reports it
+	return n
+}

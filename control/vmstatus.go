@@ -1,0 +1,86 @@
+package control
+
+import (
+	"ringo/api/v1"
+	"ringo/control/version"
+	"ringo/hv"
+	"ringo/hv/vcpu"
+	"ringo/node/log"
+	"ringo/node/vm"
+	"ringo/storage/block"
+)
+
+// describe converts a VM for the API.
+func (s *VMs) describe(v *vm.VM) v1.VM {
+	x := s.withoutLoad(v)
+	x.Load, x.Usual, x.Barred = s.meter.Latest().VMs[x.Name], s.meter.Average(x.Name), s.incompatibleNodes(v, s.processors().Offers)
+	return x
+}
+
+// withoutLoad is describe without load and incompatible nodes.
+func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
+	st := v.Status()
+	x := v1.VM{
+		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
+		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.IsHA(),
+		Waiting: log.Printable(v.Backends().Waiting()),
+	}
+	if st.State != hv.StateRunning {
+		x.Reason = log.Printable(st.Reason.String())
+	}
+	if !st.RestartAt.IsZero() {
+		x.RestartAt = &st.RestartAt
+	}
+	if next := v.Next(); next != nil {
+		d := definition(next)
+		x.Next = &d
+	}
+	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
+	return x
+}
+
+func (s *VMs) details(v *vm.VM) v1.VMDetails {
+	d := v1.VMDetails{VM: s.describe(v), Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: s.cpuTime(v)}
+	if st := v.Status(); st.State == hv.StateCrashed && st.Reason.Report != nil {
+		d.Report = log.Printable(st.Reason.Report.String())
+	}
+	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
+	for i := range v.Definition().Disks {
+		var t v1.DiskTraffic
+		if i < len(reads) && i < len(writes) {
+			t = v1.DiskTraffic{
+				Reads: reads[i].Requests, BytesRead: reads[i].Bytes,
+				Writes: writes[i].Requests, BytesWritten: writes[i].Bytes,
+			}
+		}
+		d.Disks = append(d.Disks, t)
+	}
+	for i := range v.Definition().NICs {
+		mac, st, _ := v.Backends().NICStats(i)
+		t := traffic(st)
+		d.NICs = append(d.NICs, v1.NICTraffic{
+			MAC: mac.String(), Sent: t.Sent, Received: t.Received, Dropped: t.Dropped,
+			BytesSent: t.BytesSent, BytesReceived: t.BytesReceived,
+		})
+	}
+	return d
+}
+
+// emptyDetails are the details of a VM that no node has.
+func emptyDetails(v v1.VM) v1.VMDetails {
+	return v1.VMDetails{
+		VM: v, Disks: make([]v1.DiskTraffic, len(v.Definition.Disks)), NICs: make([]v1.NICTraffic, len(v.Definition.NICs)),
+		CPU: v1.CPUTime{Exits: map[string]uint64{}},
+	}
+}
+
+func (s *VMs) cpuTime(v *vm.VM) v1.CPUTime {
+	st, hz := v.Machine().Stats(), float64(max(s.node.TSCHz(), 1))
+	t := v1.CPUTime{Guest: float64(st.GuestTicks) / hz, Host: float64(st.HostTicks) / hz, Exits: map[string]uint64{}}
+	for kind, n := range st.Exits {
+		if n > 0 {
+			t.Exits[vcpu.Kind(kind).String()] = n
+		}
+	}
+	return t
+}

@@ -1,0 +1,40 @@
+package volume
+
+import (
+	"ringo/api/v1"
+	"ringo/node/log"
+	"ringo/node/storage"
+)
+
+// Pools lists the pools.
+func (m *Manager) Pools() (all []v1.Pool) {
+	for _, p := range m.node.Pools.List() {
+		all = append(all, describePool(p))
+	}
+	return all
+}
+
+// CreatePool formats the device of a pool of ringo.yaml. erase allows it over existing data.
+func (m *Manager) CreatePool(name string, erase bool) (v1.Pool, error) {
+	p, err := m.node.Pools.Find(name)
+	if err != nil {
+		return v1.Pool{}, err
+	}
+	if err := p.Create(erase); err != nil {
+		return v1.Pool{}, err
+	}
+	m.events.Changed("pools")
+	return describePool(p), nil
+}
+
+func describePool(p *storage.Pool) v1.Pool {
+	x := v1.Pool{Name: p.Name, Device: p.Device}
+	open, err := p.Use()
+	if err != nil {
+		x.Problem = log.Printable(err.Error())
+		return x
+	}
+	x.Size, x.Free = open.Space()
+	x.Volumes, x.Warning = len(open.Volumes()), p.Shortage().Text
+	return x
+}

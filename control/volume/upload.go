@@ -1,0 +1,229 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/version"
+	"ringo/node/log"
+	"ringo/storage/block"
+	"ringo/storage/imagefile"
+	"ringo/storage/qcow2"
+	"ringo/storage/sparse"
+)
+
+const (
+	maxUploads = 16
+	// uploadIdle is how long an upload waits for its client to come back.
+	uploadIdle     = time.Hour
+	largestCluster = 2 << 20 // of qcow2
+)
+
+// Uploads are resumable transfers of disk images. The data goes through a pipe to a task, which
+// writes a volume that stays invisible until it is complete, and does not survive a restart before.
+type Uploads struct {
+	volumes *Manager
+
+	mu  sync.Mutex // guards all
+	all []*Upload
+}
+
+// Upload is one transfer.
+type Upload struct {
+	task   *task.Task
+	in     *io.PipeWriter // takes a sparse stream
+	idle   *time.Timer
+	sender sync.Mutex // held while a part arrives
+
+	mu sync.Mutex // guards v
+	v  v1.Upload
+}
+
+// NewUploads makes an empty set of uploads.
+func NewUploads(m *Manager) *Uploads { return &Uploads{volumes: m} }
+
+// Start begins an upload and its task.
+func (s *Uploads) Start(user string, file v1.NewUpload) (*Upload, error) {
+	full := file.Volume
+	if err := s.volumes.vacant(full); err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.all) >= maxUploads {
+		return nil, fault.New(fault.TooMany, fmt.Sprintf("%d uploads are open already", maxUploads), "end one, or give it up")
+	}
+	if slices.ContainsFunc(s.all, func(u *Upload) bool { return u.v.Volume == full }) {
+		return nil, fault.New(fault.Conflict, "there is an upload to "+full+" already", "go on with it, or give it up")
+	}
+	out, pipe := io.Pipe()
+	u := &Upload{in: pipe, v: v1.Upload{ID: version.NewID(), Volume: full, Size: file.Size, Sparse: true, Expires: time.Now().Add(uploadIdle)}}
+	t, err := s.volumes.tasks.Start(user, "upload "+full, file.Size, func(ctx context.Context, t *task.Task) error {
+		defer s.remove(u)
+		defer s.volumes.changed(full)
+		// A sender that is blocked on the pipe gets the reason.
+		stop := context.AfterFunc(ctx, func() { _ = out.CloseWithError(ctx.Err()) })
+		defer stop()
+		err := s.store(ctx, t, u, file, sparse.NewDecoder(out, file.Size))
+		_ = out.CloseWithError(err)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	u.task = t
+	u.v.Task = t.ID()
+	u.idle = time.AfterFunc(uploadIdle, t.Cancel)
+	s.all = append(s.all, u)
+	return u, nil
+}
+
+// List gives the uploads that are not complete.
+func (s *Uploads) List() []*Upload {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.all)
+}
+
+// Find looks an upload up by its ID.
+func (s *Uploads) Find(id string) (*Upload, error) {
+	for _, x := range s.List() {
+		if x.Status().ID == id {
+			return x, nil
+		}
+	}
+	return nil, fault.New(fault.NotFound, "there is no such upload, or not any more", "begin another")
+}
+
+func (s *Uploads) remove(gone *Upload) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all = slices.DeleteFunc(s.all, func(x *Upload) bool { return x == gone })
+	gone.idle.Stop()
+}
+
+// store writes the volume.
+func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.NewUpload, from io.Reader) error {
+	p, name, err := s.volumes.node.Pools.Volume(file.Volume)
+	if err != nil {
+		return err
+	}
+	r, isQcow2 := t.Track(ctx)(from), false
+	if file.Format != v1.FormatRaw {
+		if r, isQcow2, err = imagefile.Stream(r, file.Size, p.Sector()); err != nil {
+			return err
+		}
+	}
+	u.mu.Lock()
+	u.v.Format = "raw"
+	if isQcow2 {
+		u.v.Format = "qcow2"
+	}
+	u.mu.Unlock()
+	if !isQcow2 {
+		return p.Import(name, roundUp(file.Size, uint64(p.Sector())), r)
+	}
+	// The file may end within a cluster, which is read whole.
+	return p.Stage(name, roundUp(file.Size, largestCluster), r, func(d block.Disk) error { return s.unpack(ctx, t, file, d) })
+}
+
+// roundUp gives the next multiple of unit, or the last one that there is.
+func roundUp(n, unit uint64) uint64 { return (min(n, math.MaxUint64-unit) + unit - 1) / unit * unit }
+
+// unpack makes a volume of the qcow2 image on a disk.
+func (s *Uploads) unpack(ctx context.Context, t *task.Task, file v1.NewUpload, d block.Disk) error {
+	if err := qcow2.Check(block.Reader(d), file.Size, qcow2.CheckOptions{}); err != nil {
+		return err
+	}
+	image, err := qcow2.Open(d, qcow2.Options{ReadOnly: true, Backing: func(name, _ string) (block.Disk, error) {
+		return nil, fault.New(fault.Invalid, fmt.Sprintf("the image needs another, %q, as its backing file", name), "make one image of both with qemu-img convert")
+	}})
+	if err != nil {
+		return err
+	}
+	defer image.Close()
+	t.Progress(0, image.Info().Size)
+	return s.volumes.node.Pools.FillVolume(file.Volume, image, t.Track(ctx))
+}
+
+// Status is the upload as it is now.
+func (u *Upload) Status() v1.Upload {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.v
+}
+
+// Cancel aborts the upload.
+func (u *Upload) Cancel() { u.task.Cancel() }
+
+// Part is a piece of an upload's file.
+type Part struct {
+	Offset uint64
+	Length int64 // of Data; -1 if unknown
+	Sparse bool  // Data is a sparse stream
+	Data   io.Reader
+}
+
+// Receive appends a part to the file.
+func (u *Upload) Receive(p Part) error {
+	if !u.sender.TryLock() {
+		return fault.New(fault.Conflict, "another request brings a part at this moment", "send one part after the other")
+	}
+	defer u.sender.Unlock()
+	v := u.Status()
+	left := v.Size - v.Received
+	switch {
+	case p.Offset != v.Received:
+		return fault.New(fault.Conflict, fmt.Sprintf("the part begins at %d, and %d bytes have arrived", p.Offset, v.Received), "go on where the upload is")
+	case !p.Sparse && p.Length > 0 && uint64(p.Length) > left:
+		return fault.New(fault.Invalid, fmt.Sprintf("the part has %d bytes, and %d are missing", p.Length, left), "")
+	case left == 0:
+		return nil
+	}
+	u.idle.Stop()
+	var err error
+	if p.Sparse {
+		err = u.write(sparse.NewDecoder(p.Data, left))
+	} else {
+		err = u.write(io.LimitReader(p.Data, int64(left)))
+	}
+	if u.Status().Received < v.Size { // after that the client has nothing to send, however long the rest takes
+		u.idle.Reset(uploadIdle)
+	}
+	return err
+}
+
+// write passes data to the task, and counts what the task has accepted.
+func (u *Upload) write(from io.Reader) error {
+	var ended error // why the task takes no more
+	err := sparse.Copy(from, make([]byte, 64<<10), func(zeroes uint64, data []byte) error {
+		if ended = sparse.WriteRecord(u.in, zeroes, data); ended == nil {
+			u.mu.Lock()
+			defer u.mu.Unlock()
+			u.v.Received += zeroes + uint64(len(data))
+			u.v.Expires = time.Now().Add(uploadIdle)
+		}
+		return ended
+	})
+	switch v := u.Status(); {
+	case ended != nil:
+		return ended
+	case errors.Is(err, sparse.ErrRecord):
+		u.Cancel() // what came before it cannot be trusted either
+		return fault.New(fault.Invalid, err.Error(), "begin another upload")
+	case v.Received == v.Size:
+		return u.in.Close()
+	case err != nil:
+		return fault.New(fault.BadRequest, "the part has broken off: "+log.Printable(err.Error()), "go on where the upload is")
+	}
+	return nil
+}
