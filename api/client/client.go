@@ -146,8 +146,13 @@ func decode(a *http.Response, out any) error {
 
 // Get reads what is at a path.
 func Get[T any](ctx context.Context, c *Client, path string) (T, error) {
-	var out T
-	return out, c.get(ctx, path, &out)
+	return call[T](ctx, c, http.MethodGet, path, "", nil)
+}
+
+// call is Do with a typed answer.
+func call[T any](ctx context.Context, c *Client, method, path, version string, in any) (out T, err error) {
+	err = c.Do(ctx, method, path, version, in, &out)
+	return out, err
 }
 
 func (c *Client) get(ctx context.Context, path string, out any) error {

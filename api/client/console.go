@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"net/url"
 
 	"github.com/coder/websocket"
 )
@@ -18,5 +17,5 @@ func (c *Client) Console(ctx context.Context, vm string, lines int, watch bool) 
 	if watch {
 		query += "&watch=1"
 	}
-	return c.socket(ctx, "/v1/vms/"+url.PathEscape(vm)+"/console"+query)
+	return c.socket(ctx, vmPath(vm)+"/console"+query)
 }

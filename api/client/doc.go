@@ -1,5 +1,7 @@
-// Package client is the other end of the API, for programs in Go: ringoctl, tests, and
-// one day the nodes among themselves.
+// Package client is the Go client of the management API.
+//
+// The typed methods are grouped by resource: c.VMs().List(ctx), c.Cluster().Drain(ctx, d). Those that
+// return a v1.Task have only started it; Client.Wait waits for its end. Do and Get reach any route.
 //
 // Imports allowed: api/keys, api/v1.
 //

@@ -147,7 +147,7 @@ const lookTime = 300 * time.Millisecond
 
 func (c *Client) wait(ctx context.Context, id string, progress func(done, total uint64)) error {
 	for {
-		t, err := Get[v1.Task](ctx, c, "/v1/tasks/"+id)
+		t, err := c.Tasks().Get(ctx, id)
 		if err != nil {
 			return err
 		}

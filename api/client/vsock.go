@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 
 	"github.com/coder/websocket"
 )
@@ -23,7 +22,7 @@ type Stream struct {
 // Dial connects to a program in a VM that listens on a port of AF_VSOCK. The connection
 // ends with ctx.
 func (c *Client) Dial(ctx context.Context, vm string, port uint32) (*Stream, error) {
-	s, err := c.socket(ctx, "/v1/vms/"+url.PathEscape(vm)+fmt.Sprintf("/vsock/%d", port))
+	s, err := c.socket(ctx, vmPath(vm)+fmt.Sprintf("/vsock/%d", port))
 	if err != nil {
 		return nil, err
 	}

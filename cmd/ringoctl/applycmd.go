@@ -28,22 +28,20 @@ func (r *remote) applyCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		now, err := client.Get[v1.Settings](cmd.Context(), c, "/v1/settings")
+		now, err := c.Settings().Get(cmd.Context())
 		if err != nil {
 			return err
 		}
-		next := v1.NewSettings{Text: string(text)}
-		var changes []v1.SettingsChange
-		err = c.Do(cmd.Context(), http.MethodPost, "/v1/settings/check", now.Version, next, &changes)
+		changes, err := c.Settings().Check(cmd.Context(), now.Version, string(text))
 		if e := (*v1.Error)(nil); errors.As(err, &e) && e.Status == http.StatusNotFound && strings.Contains(e.Found, "nothing at this path") {
 			if dryRun {
 				fmt.Fprintln(cmd.ErrOrStderr(), "This node's version cannot check a file without applying it; these are the differences of the texts.")
 			}
-			changes, err = textChanges(now.Text, next.Text), nil
+			changes, err = textChanges(now.Text, string(text)), nil
 		}
 		if err == nil && !dryRun {
 			if err = confirmDeletions(cmd, changes); err == nil {
-				err = c.Do(cmd.Context(), http.MethodPut, "/v1/settings", now.Version, next, nil)
+				err = c.Settings().Apply(cmd.Context(), now.Version, string(text))
 			}
 		}
 		if err != nil {

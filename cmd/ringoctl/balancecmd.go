@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +15,7 @@ func (r *remote) balanceCommand() *cobra.Command {
 	balance := &cobra.Command{
 		Use: "balance", Args: exactly(0), Short: "say which running VMs should move, so that no node has much more load than the others; --apply moves them",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			b, err := client.Get[v1.Balance](cmd.Context(), c, "/v1/cluster/balance")
+			b, err := c.Cluster().ProposeBalance(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -28,8 +27,8 @@ func (r *remote) balanceCommand() *cobra.Command {
 			if err != nil || len(b.Moves) == 0 || !apply {
 				return err
 			}
-			var task v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/cluster/balance", b.Version, nil, &task); err != nil {
+			task, err := c.Cluster().Balance(cmd.Context(), b.Version)
+			if err != nil {
 				return err
 			}
 			if err := follow(cmd, c, &task); err != nil || r.output != "table" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -21,12 +20,12 @@ func (r *remote) cloneCommand() *cobra.Command {
 			"has its own hardware addresses; its disks in RAM begin as the first start finds them. What a\n" +
 			"paused guest has not written yet is missing in the copies, as after a power cut.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			v, err := client.Get[v1.VM](cmd.Context(), c, vmPath(args[0]))
+			v, err := c.VMs().Get(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			var task v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, vmPath(args[0])+"/clone", v.Version, v1.Clone{Name: args[1]}, &task); err != nil {
+			task, err := c.VMs().Clone(cmd.Context(), args[0], v.Version, args[1])
+			if err != nil {
 				return err
 			}
 			if err := follow(cmd, c, &task); err != nil {
@@ -48,7 +47,7 @@ func follow(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	err := c.Wait(cmd.Context(), task.ID, p.show)
 	p.end()
 	if cmd.Context().Err() != nil {
-		err = errors.Join(err, c.Do(context.WithoutCancel(cmd.Context()), http.MethodDelete, "/v1/tasks/"+task.ID, "", nil, nil))
+		err = errors.Join(err, c.Tasks().Cancel(context.WithoutCancel(cmd.Context()), task.ID))
 	}
 	return err
 }

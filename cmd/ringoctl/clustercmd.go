@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -24,7 +22,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 			if len(args) > 0 {
 				name = args[0]
 			}
-			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/cluster", "", v1.NewCluster{Name: name}, nil); err != nil {
+			if err := c.Cluster().Create(cmd.Context(), name); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: made; have other nodes join it: ringoctl --node OTHER node join ADDRESS\n", printable(name))
@@ -34,7 +32,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 	remove := &cobra.Command{
 		Use: "remove NODE", Args: exactly(1), ValidArgsFunction: r.memberNames(), Short: "take a node out that is gone for good; one that is there leaves by ringoctl node leave",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.Do(cmd.Context(), http.MethodDelete, "/v1/cluster/members/"+url.PathEscape(args[0]), "", nil, nil); err != nil {
+			if err := c.Cluster().Remove(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is no member any more\n", printable(args[0]))
@@ -63,7 +61,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 			Long: "Give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost.\n" +
 				"Both must reach the LUN by this name. It holds zeros, and nobody else uses it; a megabyte is enough.",
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				if err := c.Do(cmd.Context(), http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: args[0]}, nil); err != nil {
+				if err := c.Cluster().SetQuorumDisk(cmd.Context(), args[0]); err != nil {
 					return err
 				}
 				_, err := fmt.Fprintln(cmd.OutOrStdout(), "each node goes on without the other from now on")
@@ -73,7 +71,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 }
 
 func (r *remote) showCluster(cmd *cobra.Command, c *client.Client, _ []string) error {
-	x, err := client.Get[v1.Cluster](cmd.Context(), c, "/v1/cluster")
+	x, err := c.Cluster().Get(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -158,7 +156,7 @@ func (r *remote) memberNames() cobra.CompletionFunc {
 			return nil, err
 		}
 		defer c.Close()
-		x, err := client.Get[v1.Cluster](context.Background(), c, "/v1/cluster")
+		x, err := c.Cluster().Get(context.Background())
 		var names []string
 		for _, m := range x.Members {
 			names = append(names, m.Name)
@@ -173,8 +171,8 @@ func (r *remote) memberCommands() []*cobra.Command {
 	drain := &cobra.Command{
 		Use: "drain", Args: exactly(0), Short: "move the node's VMs of the cluster to others, and let it have none until node resume",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			var task v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/cluster/drain", "", d, &task); err != nil {
+			task, err := c.Cluster().Drain(cmd.Context(), d)
+			if err != nil {
 				return err
 			}
 			if err := follow(cmd, c, &task); err != nil {
@@ -184,7 +182,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 			if d.Check {
 				said = "all VMs of the cluster can move to other nodes"
 			}
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), said)
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), said)
 			return err
 		}),
 	}
@@ -192,7 +190,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 	leave := &cobra.Command{
 		Use: "leave", Args: exactly(0), Short: "have the node leave its cluster, which must have no VMs there",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/cluster/leave", "", l, nil); err != nil {
+			if err := c.Cluster().Leave(cmd.Context(), l); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "the node is in no cluster any more")
@@ -206,7 +204,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 		{
 			Use: "resume", Args: exactly(0), Short: "let the node have VMs of the cluster again",
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-				if err := c.Do(cmd.Context(), http.MethodPost, "/v1/cluster/resume", "", nil, nil); err != nil {
+				if err := c.Cluster().Resume(cmd.Context()); err != nil {
 					return err
 				}
 				_, err := fmt.Fprintln(cmd.OutOrStdout(), "the node takes VMs of the cluster again")
@@ -222,10 +220,10 @@ func (r *remote) memberCommands() []*cobra.Command {
 				if address, err := r.addressOf(to); err == nil {
 					to = address
 				}
-				if err := c.Do(cmd.Context(), http.MethodPost, "/v1/cluster/join", "", v1.JoinCluster{Member: to}, nil); err != nil {
+				if err := c.Cluster().Join(cmd.Context(), to); err != nil {
 					return err
 				}
-				x, err := client.Get[v1.Cluster](cmd.Context(), c, "/v1/cluster")
+				x, err := c.Cluster().Get(cmd.Context())
 				if err != nil {
 					return err
 				}
@@ -249,7 +247,7 @@ func (r *remote) protectCommands() []*cobra.Command {
 		Use: "protect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(),
 		Short: "give a VM that is off to the cluster, which starts it again if its node is lost",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.Do(cmd.Context(), http.MethodPost, vmPath(args[0])+"/protect", client.Any, p, nil); err != nil {
+			if err := c.VMs().Protect(cmd.Context(), args[0], client.Any, p); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: belongs to the cluster; turn it on with: ringoctl vm start %[1]s\n", printable(args[0]))
@@ -262,7 +260,7 @@ func (r *remote) protectCommands() []*cobra.Command {
 	unprotect := &cobra.Command{
 		Use: "unprotect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "make a VM of the cluster that is off this node's own",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.Do(cmd.Context(), http.MethodPost, vmPath(args[0])+"/unprotect", client.Any, nil, nil); err != nil {
+			if err := c.VMs().Unprotect(cmd.Context(), args[0], client.Any); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is the node's own\n", printable(args[0]))

@@ -35,7 +35,7 @@ func (r *remote) complete(names func() ([]string, error)) cobra.CompletionFunc {
 }
 
 // namesAt asks the node for a list and takes the names in it.
-func namesAt[T any](r *remote, path string, name func(T) string) func() ([]string, error) {
+func namesAt[API, T any](r *remote, api func(*client.Client) API, list func(API, context.Context) ([]T, error), name func(T) string) func() ([]string, error) {
 	return func() (names []string, err error) {
 		c, err := r.connect()
 		if err != nil {
@@ -43,7 +43,7 @@ func namesAt[T any](r *remote, path string, name func(T) string) func() ([]strin
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), completeTime)
 		defer cancel()
-		all, err := client.Get[[]T](ctx, c, path)
+		all, err := list(api(c), ctx)
 		for _, x := range all {
 			names = append(names, name(x))
 		}
@@ -52,9 +52,9 @@ func namesAt[T any](r *remote, path string, name func(T) string) func() ([]strin
 }
 
 func (r *remote) vmNames() cobra.CompletionFunc {
-	return r.complete(namesAt(r, "/v1/vms", func(v v1.VM) string { return v.Name }))
+	return r.complete(namesAt(r, (*client.Client).VMs, client.VMs.List, func(v v1.VM) string { return v.Name }))
 }
 
 func (r *remote) volumeNames() cobra.CompletionFunc {
-	return r.complete(namesAt(r, "/v1/volumes", func(v v1.Volume) string { return v.Name }))
+	return r.complete(namesAt(r, (*client.Client).Volumes, client.Volumes.List, func(v v1.Volume) string { return v.Name }))
 }

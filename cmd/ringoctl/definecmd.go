@@ -44,9 +44,9 @@ func (r *remote) defineCommands() []*cobra.Command {
 		Use: "delete NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(),
 		Short: "delete a VM that is off; its volumes stay",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			v, err := client.Get[v1.VM](cmd.Context(), c, vmPath(args[0]))
+			v, err := c.VMs().Get(cmd.Context(), args[0])
 			if err == nil {
-				err = c.Do(cmd.Context(), http.MethodDelete, vmPath(args[0]), v.Version, nil, nil)
+				err = c.VMs().Delete(cmd.Context(), args[0], v.Version)
 			}
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: deleted\n", printable(args[0]))
@@ -82,15 +82,15 @@ func (r *remote) moveCommand() *cobra.Command {
 			}
 			m.Limit = n
 		}
-		v, err := client.Get[v1.VM](cmd.Context(), c, vmPath(args[0]))
+		v, err := c.VMs().Get(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
 		if address, err := r.addressOf(m.To); err == nil && !v.Protected { // a cluster knows its nodes by name
 			m.To = address
 		}
-		var task v1.Task
-		if err := c.Do(cmd.Context(), http.MethodPost, vmPath(args[0])+"/move", v.Version, m, &task); err != nil {
+		task, err := c.VMs().Migrate(cmd.Context(), args[0], v.Version, m)
+		if err != nil {
 			return err
 		}
 		err = follow(cmd, c, &task)
@@ -112,7 +112,7 @@ func (r *remote) settingsCommands() []*cobra.Command {
 	export := &cobra.Command{
 		Use: "export", Args: exactly(0), Short: "print the node's ringo.yaml with all that was changed on it",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			now, err := client.Get[v1.Settings](cmd.Context(), c, "/v1/settings")
+			now, err := c.Settings().Get(cmd.Context())
 			if err == nil {
 				_, err = io.WriteString(cmd.OutOrStdout(), now.Text)
 			}
@@ -146,7 +146,7 @@ func define(cmd *cobra.Command, c *client.Client, text []byte) error {
 
 // changeSettings changes the node's ringo.yaml, unless somebody else was faster.
 func changeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.Tree) error, done string) error {
-	now, err := client.Get[v1.Settings](cmd.Context(), c, "/v1/settings")
+	now, err := c.Settings().Get(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func changeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.
 	}
 	text, err := t.Text()
 	if err == nil {
-		err = c.Do(cmd.Context(), http.MethodPut, "/v1/settings", now.Version, v1.NewSettings{Text: string(text)}, nil)
+		err = c.Settings().Apply(cmd.Context(), now.Version, string(text))
 	}
 	if err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), done)
@@ -169,7 +169,7 @@ func changeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.
 
 // editVM has the user change a definition. What the node refuses stays in the file.
 func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
-	now, err := client.Get[v1.Settings](cmd.Context(), c, "/v1/settings")
+	now, err := c.Settings().Get(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 	shared := "" // the version of a VM of the cluster, which ringo.yaml does not have
 	if text == nil {
-		x, err := client.Get[v1.Settings](cmd.Context(), c, vmPath(args[0])+"/text")
+		x, err := c.VMs().Text(cmd.Context(), args[0])
 		if err != nil && exitCode(err) != exitAbsent {
 			return err
 		}
@@ -216,7 +216,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 	if shared == "" {
 		err = changeSettings(cmd, c, func(t *settings.Tree) error { return t.Put("vms", args[0], changed) }, printable(args[0])+": changed")
-	} else if err = c.Do(cmd.Context(), http.MethodPut, vmPath(args[0])+"/text", shared, v1.NewSettings{Text: string(changed)}, nil); err == nil {
+	} else if err = c.VMs().SetText(cmd.Context(), args[0], shared, string(changed)); err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), printable(args[0])+": changed")
 	}
 	if err != nil {

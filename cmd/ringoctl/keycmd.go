@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strings"
 
@@ -169,14 +168,14 @@ func (r *remote) tokenCommand() *cobra.Command {
 	c.Flags().StringVar(&n.Role, "role", v1.RoleView, strings.Join(keys.Roles(), ", "))
 	c.Flags().IntVar(&n.Days, "days", 90, "how long it is good")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		var t v1.Token
-		if err := c.Do(cmd.Context(), http.MethodPost, "/v1/tokens", "", n, &t); err != nil {
+		t, err := c.Node().NewToken(cmd.Context(), n)
+		if err != nil {
 			return err
 		}
 		if r.output != "table" {
 			return r.show(cmd, t, nil)
 		}
-		_, err := fmt.Fprintln(cmd.OutOrStdout(), printable(t.Token))
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), printable(t.Token))
 		return err
 	})
 	return c

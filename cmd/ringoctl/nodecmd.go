@@ -2,12 +2,11 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
-	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -26,7 +25,7 @@ func (r *remote) nodeCommands() *cobra.Command {
 	log.Flags().StringVar(&level, "level", "info", "least important level: debug, info, warn or error")
 	_ = log.RegisterFlagCompletionFunc("level", cobra.FixedCompletions([]string{"debug", "info", "warn", "error"}, cobra.ShellCompDirectiveNoFileComp))
 	log.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		entries, err := client.Get[[]v1.LogEntry](cmd.Context(), c, "/v1/log?level="+url.QueryEscape(level))
+		entries, err := c.Node().Log(cmd.Context(), level)
 		if err != nil {
 			return err
 		}
@@ -54,7 +53,7 @@ func (r *remote) nodeCommands() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := c.Send(cmd.Context(), http.MethodPost, "/v1/node/update", f, i.Size(), nil); err != nil {
+			if err := c.Node().Update(cmd.Context(), f, i.Size()); err != nil {
 				return err
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), "the new image is started by: ringoctl node restart")
@@ -62,17 +61,20 @@ func (r *remote) nodeCommands() *cobra.Command {
 		}),
 	})
 	all.AddCommand(r.memberCommands()...)
-	for _, a := range []struct{ word, about string }{
-		{"poweroff", "turn the machine off, after its guests have shut down"},
-		{"restart", "restart the machine, after its guests have shut down"},
+	for _, a := range []struct {
+		word, about string
+		start       func(client.Node, context.Context, string) (v1.Task, error)
+	}{
+		{"poweroff", "turn the machine off, after its guests have shut down", client.Node.PowerOff},
+		{"restart", "restart the machine, after its guests have shut down", client.Node.Restart},
 	} {
 		all.AddCommand(&cobra.Command{Use: a.word, Short: a.about, Args: exactly(0), RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			n, err := client.Get[v1.Node](cmd.Context(), c, "/v1/node")
+			n, err := c.Node().Get(cmd.Context())
 			if err != nil {
 				return err
 			}
-			var t v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/node/"+a.word, n.Version, nil, &t); err != nil {
+			t, err := a.start(c.Node(), cmd.Context(), n.Version)
+			if err != nil {
 				return err
 			}
 			if r.output != "table" {
@@ -98,7 +100,7 @@ func printEntry(out io.Writer, e *v1.LogEntry) {
 }
 
 func (r *remote) showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
-	n, err := client.Get[v1.Node](cmd.Context(), c, "/v1/node")
+	n, err := c.Node().Get(cmd.Context())
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -13,13 +11,11 @@ import (
 	"ringo/api/v1"
 )
 
-func snapshotPath(vm string) string { return vmPath(vm) + "/snapshots" }
-
 // snapshotCommands keep what VMs are, and bring it back.
 func (r *remote) snapshotCommands() *cobra.Command {
 	list := &cobra.Command{Use: "list VM", Short: "list the snapshots of a VM, the oldest first", Args: exactly(1), ValidArgsFunction: r.vmNames(),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			all, err := client.Get[[]v1.Snapshot](cmd.Context(), c, snapshotPath(args[0]))
+			all, err := c.Snapshots().List(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -38,29 +34,29 @@ func (r *remote) snapshotCommands() *cobra.Command {
 	create := &cobra.Command{Use: "create VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(),
 		Short: "keep what a VM is now: its definition, its disks, and its memory if it is on",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			var task v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, snapshotPath(args[0]), client.Any, v1.NewSnapshot{Name: args[1], DisksOnly: disksOnly}, &task); err != nil {
+			task, err := c.Snapshots().Take(cmd.Context(), args[0], v1.NewSnapshot{Name: args[1], DisksOnly: disksOnly})
+			if err != nil {
 				return err
 			}
 			if err := follow(cmd, c, &task); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: snapshot %s was made\n", printable(args[0]), printable(args[1]))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: snapshot %s was made\n", printable(args[0]), printable(args[1]))
 			return err
 		})}
 	create.Flags().BoolVar(&disksOnly, "disks-only", false, "leave out the memory of a VM that is on")
 	revert := &cobra.Command{Use: "revert VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(),
 		Short: "make a VM what it was at a snapshot; what it is now is lost",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			var task v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, snapshotPath(args[0])+"/"+url.PathEscape(args[1])+"/revert", client.Any, nil, &task); err != nil {
+			task, err := c.Snapshots().Revert(cmd.Context(), args[0], args[1])
+			if err != nil {
 				return err
 			}
 			if err := follow(cmd, c, &task); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is what it was at %s\n", printable(args[0]), printable(args[1]))
-			all, _ := client.Get[[]v1.Snapshot](cmd.Context(), c, snapshotPath(args[0])) // the revert is done in any case
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: is what it was at %s\n", printable(args[0]), printable(args[1]))
+			all, _ := c.Snapshots().List(cmd.Context(), args[0]) // the revert is done in any case
 			if slices.ContainsFunc(all, func(s v1.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", printable(args[0]), v1.ClockAfterRevert)
 			}
@@ -68,11 +64,11 @@ func (r *remote) snapshotCommands() *cobra.Command {
 		})}
 	remove := &cobra.Command{Use: "delete VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(), Short: "forget a snapshot; the VM stays as it is",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return c.Do(cmd.Context(), http.MethodDelete, snapshotPath(args[0])+"/"+url.PathEscape(args[1]), client.Any, nil, nil)
+			return c.Snapshots().Delete(cmd.Context(), args[0], args[1])
 		})}
 	adopt := &cobra.Command{Use: "adopt VM", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "give a VM the snapshots of earlier VMs of its name",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return c.Do(cmd.Context(), http.MethodPost, snapshotPath(args[0])+"/adopt", client.Any, nil, nil)
+			return c.Snapshots().Adopt(cmd.Context(), args[0])
 		})}
 	return group("snapshot", "keep what VMs are, and bring it back", list, create, revert, remove, adopt)
 }

@@ -2,10 +2,10 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,9 +21,9 @@ import (
 )
 
 // listOf makes a command that prints a list of the node's.
-func listOf[T any](r *remote, path, about string, head []any, line func(*T) []any) *cobra.Command {
+func listOf[API, T any](r *remote, api func(*client.Client) API, list func(API, context.Context) ([]T, error), about string, head []any, line func(*T) []any) *cobra.Command {
 	return &cobra.Command{Use: "list", Short: about, Args: exactly(0), RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := client.Get[[]T](cmd.Context(), c, path)
+		all, err := list(api(c), cmd.Context())
 		if err != nil {
 			return err
 		}
@@ -48,10 +48,10 @@ func (r *remote) diskCommands() *cobra.Command {
 		Long: "Removes all persistent reservations from a LUN. Make sure that the VM which had it no longer runs:\n" +
 			"only VMs of this node and of its cluster are checked for.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return c.Do(cmd.Context(), http.MethodPost, "/v1/disks/release", "", v1.ReleaseLUN{LUN: args[0]}, nil)
+			return c.Node().ReleaseLUN(cmd.Context(), args[0])
 		}),
 	}
-	return group("disk", "look at the machine's disks", release, r.wipeCommand(), listOf(r, "/v1/disks", "list the machine's disks and their partitions",
+	return group("disk", "look at the machine's disks", release, r.wipeCommand(), listOf(r, (*client.Client).Node, client.Node.Disks, "list the machine's disks and their partitions",
 		[]any{"NAME", "SIZE", "DRIVER", "USED BY", "WHAT", "STABLE NAMES"}, func(d *v1.Disk) []any {
 			return []any{d.Name, size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+paths(d.Paths)), " "), strings.Join(d.Stable, " ")}
 		}))
@@ -67,7 +67,7 @@ func paths(list []v1.Path) string {
 }
 
 func (r *remote) nicCommands() *cobra.Command {
-	return group("nic", "look at the machine's network cards", listOf(r, "/v1/nics", "list the machine's network cards",
+	return group("nic", "look at the machine's network cards", listOf(r, (*client.Client).Node, client.Node.NICs, "list the machine's network cards",
 		[]any{"NAME", "ADDRESS", "LINK", "DRIVER", "NETWORK"}, func(n *v1.NIC) []any {
 			return []any{n.Name, n.MAC, upDown(n.Up), n.Driver, n.Network}
 		}), r.neighbours())
@@ -76,7 +76,7 @@ func (r *remote) nicCommands() *cobra.Command {
 func (r *remote) neighbours() *cobra.Command {
 	return &cobra.Command{Use: "neighbours", Short: "list the switches and ports that the cables lead to", Args: exactly(0),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := client.Get[[]v1.NIC](cmd.Context(), c, "/v1/nics")
+			all, err := c.Node().NICs(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -105,7 +105,7 @@ func upDown(up bool) string {
 func (r *remote) netCommands() *cobra.Command {
 	return group("net", "look at the networks", &cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := client.Get[[]v1.Network](cmd.Context(), c, "/v1/networks")
+			all, err := c.Node().Networks(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -122,12 +122,12 @@ func (r *remote) netCommands() *cobra.Command {
 }
 
 func (r *remote) fileCommands() *cobra.Command {
-	return group("file", "look at the bundle's files", listOf(r, "/v1/files", "list the files of the bundle that the node has booted with",
+	return group("file", "look at the bundle's files", listOf(r, (*client.Client).Node, client.Node.Files, "list the files of the bundle that the node has booted with",
 		[]any{"FILE", "SIZE"}, func(f *v1.File) []any { return []any{f.Name, human(f.Size)} }))
 }
 
 func (r *remote) taskCommands() *cobra.Command {
-	return group("task", "look at long works, and end them", listOf(r, "/v1/tasks", "list the tasks, the newest first",
+	return group("task", "look at long works, and end them", listOf(r, (*client.Client).Tasks, client.Tasks.List, "list the tasks, the newest first",
 		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED"}, func(t *v1.Task) []any {
 			done := ""
 			if t.Total > 0 {
@@ -136,7 +136,7 @@ func (r *remote) taskCommands() *cobra.Command {
 			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime)}
 		}),
 		&cobra.Command{Use: "cancel ID", Short: "end a task", Args: exactly(1), RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return c.Do(cmd.Context(), http.MethodDelete, "/v1/tasks/"+args[0], "", nil, nil)
+			return c.Tasks().Cancel(cmd.Context(), args[0])
 		})})
 }
 
@@ -145,9 +145,9 @@ func (r *remote) poolCommands() *cobra.Command {
 	create := &cobra.Command{Use: "create NAME", Short: "make a pool of ringo.yaml on its device", Args: exactly(1)}
 	create.Flags().BoolVar(&erase, "erase", false, "also where data lies, which is lost")
 	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return c.Do(cmd.Context(), http.MethodPost, "/v1/pools/"+args[0]+"/create", "", v1.NewPool{Erase: erase}, nil)
+		return c.Volumes().CreatePool(cmd.Context(), args[0], v1.NewPool{Erase: erase})
 	})
-	return group("pool", "look at the pools of volumes, and make them", create, listOf(r, "/v1/pools", "list the pools",
+	return group("pool", "look at the pools of volumes, and make them", create, listOf(r, (*client.Client).Volumes, client.Volumes.Pools, "list the pools",
 		[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK"}, func(p *v1.Pool) []any {
 			return []any{p.Name, p.Device, human(p.Size), human(p.Free), p.Volumes, p.Problem + p.Warning}
 		}))
@@ -159,7 +159,7 @@ func (r *remote) volumeCommands() *cobra.Command {
 	}
 	var format imageFormat
 	return group("volume", "make, fill, read and delete the disks of VMs that lie in pools",
-		listOf(r, "/v1/volumes", "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY"}, func(v *v1.Volume) []any {
+		listOf(r, (*client.Client).Volumes, client.Volumes.List, "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY"}, func(v *v1.Volume) []any {
 			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy.List(), ",")}
 		}),
 		change("create POOL/NAME SIZE", "make an empty volume; it takes space as it is written", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -167,14 +167,14 @@ func (r *remote) volumeCommands() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
-			return c.Do(cmd.Context(), http.MethodPost, "/v1/volumes", "", v1.NewVolume{Name: args[0], Size: n}, nil)
+			return c.Volumes().Create(cmd.Context(), args[0], n)
 		}),
 		asking(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
 		asking(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
 		r.trashCommand(), r.restoreCommand(),
 		format.flag(change("import POOL/NAME FILE", "make a volume of a disk image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
-			var t v1.Task
-			if err := c.Do(cmd.Context(), http.MethodPost, "/v1/imports", "", v1.Import{Volume: args[0], File: args[1], Format: format.asked()}, &t); err != nil {
+			t, err := c.Volumes().Import(cmd.Context(), v1.Import{Volume: args[0], File: args[1], Format: format.asked()})
+			if err != nil {
 				return err
 			}
 			p := newProgress(cmd.ErrOrStderr(), args[0])
@@ -191,30 +191,30 @@ func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
-	v, err := client.Get[v1.Volume](cmd.Context(), c, "/v1/volumes/"+args[0])
+	v, err := c.Volumes().Get(cmd.Context(), args[0])
 	if err == nil && n < v.Size {
 		err = confirmLoss(cmd, c, &v, fmt.Sprintf("All behind its first %s will be cut off.", size(n)), shrinkCaveat)
 	}
 	if err != nil {
 		return err
 	}
-	return c.Do(cmd.Context(), http.MethodPatch, "/v1/volumes/"+args[0], v.Version, v1.VolumeChange{Size: n}, nil)
+	return c.Volumes().Resize(cmd.Context(), args[0], v.Version, n)
 }
 
 func deleteVolume(cmd *cobra.Command, c *client.Client, args []string) error {
-	v, err := client.Get[v1.Volume](cmd.Context(), c, "/v1/volumes/"+args[0])
+	v, err := c.Volumes().Get(cmd.Context(), args[0])
 	if err == nil && !v.InUse { // the node refuses one that is
 		err = confirmLoss(cmd, c, &v, "It will be deleted.", "")
 	}
 	if err != nil {
 		return err
 	}
-	return c.Do(cmd.Context(), http.MethodDelete, "/v1/volumes/"+args[0], v.Version, nil, nil)
+	return c.Volumes().Delete(cmd.Context(), args[0], v.Version)
 }
 
 // volumeFor names a volume after its file, in the only pool that the node has.
 func volumeFor(cmd *cobra.Command, c *client.Client, file string) (string, error) {
-	pools, err := client.Get[[]v1.Pool](cmd.Context(), c, "/v1/pools")
+	pools, err := c.Volumes().Pools(cmd.Context())
 	if err != nil {
 		return "", err
 	}

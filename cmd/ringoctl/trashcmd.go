@@ -31,7 +31,7 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, cavea
 		fmt.Fprintln(out, "It is in use now.")
 	}
 	// An older node has no trash.
-	if _, err := client.Get[[]v1.Trashed](cmd.Context(), c, "/v1/trash"); err != nil || v.Snapshot {
+	if _, err := c.Volumes().Trash(cmd.Context()); err != nil || v.Snapshot {
 		fmt.Fprintln(out, "This cannot be undone.")
 	} else {
 		fmt.Fprintln(out, "ringoctl volume restore brings it back for a day, or until the pool needs the space."+caveat)
@@ -40,7 +40,7 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, cavea
 }
 
 func (r *remote) trashCommand() *cobra.Command {
-	c := listOf(r, "/v1/trash", "list the deleted and shrunk volumes that can be restored",
+	c := listOf(r, (*client.Client).Volumes, client.Volumes.Trash, "list the deleted and shrunk volumes that can be restored",
 		[]any{"VOLUME", "WAS", "SIZE", "TAKES", "KEPT UNTIL", "ID"}, func(x *v1.Trashed) []any {
 			was := "deleted"
 			if x.Shrunk {
@@ -61,7 +61,7 @@ func (r *remote) restoreCommand() *cobra.Command {
 
 // restore takes the newest volume of a name.
 func restore(cmd *cobra.Command, c *client.Client, args []string) error {
-	all, err := client.Get[[]v1.Trashed](cmd.Context(), c, "/v1/trash")
+	all, err := c.Volumes().Trash(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func restore(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 2 {
 		name = args[1]
 	}
-	if err := c.Do(cmd.Context(), http.MethodPost, "/v1/trash/"+all[i].ID+"/restore", "", v1.Restore{Name: name}, nil); err != nil {
+	if err := c.Volumes().Restore(cmd.Context(), all[i].ID, name); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), name)

@@ -261,15 +261,15 @@ func (r *room) gather(ctx context.Context) error {
 		if err := s.await(ctx); err != nil {
 			return fmt.Errorf("%s does not answer: %w; its console is in %s", s.name, err, s.machine.Log)
 		}
-		_, err := client.Get[v1.Cluster](ctx, s.client, "/v1/cluster")
+		_, err := s.client.Cluster().Get(ctx)
 		var none *v1.Error
 		if !errors.As(err, &none) || none.Status != http.StatusNotFound {
 			continue // it knows its cluster from the last time
 		}
 		if i == 0 {
-			err = s.client.Do(ctx, http.MethodPost, "/v1/cluster", "", v1.NewCluster{Name: demoVM}, nil)
+			err = s.client.Cluster().Create(ctx, demoVM)
 		} else {
-			err = s.client.Do(ctx, http.MethodPost, "/v1/cluster/join", "", v1.JoinCluster{Member: wireAddress(0)}, nil)
+			err = s.client.Cluster().Join(ctx, wireAddress(0))
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
@@ -277,23 +277,23 @@ func (r *room) gather(ctx context.Context) error {
 	}
 	c := r.seats[0].client
 	if len(r.seats) == 2 {
-		if err := c.Do(ctx, http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: demoTie}, nil); err != nil {
+		if err := c.Cluster().SetQuorumDisk(ctx, demoTie); err != nil {
 			return err
 		}
 	}
-	if _, err := client.Get[v1.VM](ctx, c, vmPath(demoVM)); err == nil {
+	if _, err := c.VMs().Get(ctx, demoVM); err == nil {
 		return nil
 	}
 	vm := v1.Definition{
 		Name: demoVM, Memory: 256 << 20, VCPUs: 2, Kernel: "vmlinuz-cloud", Initrd: "initramfs-demo.cpio", Cmdline: "console=ttyS0 quiet",
 		Disks: []v1.DefinedDisk{{SAN: "array/1"}}, NICs: []v1.DefinedNIC{{Network: "lan"}},
 	}
-	err := c.Do(ctx, http.MethodPost, "/v1/vms", "", vm, nil)
+	_, err := c.VMs().Create(ctx, vm)
 	if err == nil {
-		err = c.Do(ctx, http.MethodPost, vmPath(demoVM)+"/protect", client.Any, v1.Protect{}, nil)
+		err = c.VMs().Protect(ctx, demoVM, client.Any, v1.Protect{})
 	}
 	if err == nil {
-		err = c.Do(ctx, http.MethodPost, vmPath(demoVM)+"/start", client.Any, nil, nil)
+		_, err = c.VMs().Act(ctx, demoVM, client.Any, v1.ActionStart)
 	}
 	return err
 }
@@ -301,7 +301,7 @@ func (r *room) gather(ctx context.Context) error {
 // await waits until a node answers.
 func (s *seat) await(ctx context.Context) error {
 	for {
-		_, err := client.Get[v1.Node](ctx, s.client, "/v1/node")
+		_, err := s.client.Node().Get(ctx)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}

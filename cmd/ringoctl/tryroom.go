@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/client"
 	"ringo/api/v1"
 )
 
@@ -94,7 +93,7 @@ func (r *room) show(ctx context.Context) error {
 		}
 		short, cancel := context.WithTimeout(ctx, 5*time.Second)
 		var x v1.Cluster
-		x, err = client.Get[v1.Cluster](short, s.client, "/v1/cluster")
+		x, err = s.client.Cluster().Get(short)
 		cancel()
 		if err == nil {
 			return writeCluster(r.out, &x)

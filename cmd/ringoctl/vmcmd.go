@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -41,11 +39,11 @@ func (r *remote) vmCommands() *cobra.Command {
 		all.AddCommand(&cobra.Command{
 			Use: a.word + " NAME", Short: a.about, Args: exactly(1), ValidArgsFunction: r.vmNames(),
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				v, err := client.Get[v1.VM](cmd.Context(), c, vmPath(args[0]))
+				v, err := c.VMs().Get(cmd.Context(), args[0])
 				if err != nil {
 					return err
 				}
-				if err := c.Do(cmd.Context(), http.MethodPost, vmPath(args[0])+"/"+a.word, v.Version, nil, &v); err != nil {
+				if v, err = c.VMs().Act(cmd.Context(), args[0], v.Version, a.word); err != nil {
 					return err
 				}
 				if r.output != "table" {
@@ -59,10 +57,8 @@ func (r *remote) vmCommands() *cobra.Command {
 	return all
 }
 
-func vmPath(name string) string { return "/v1/vms/" + url.PathEscape(name) }
-
 func (r *remote) listVMs(cmd *cobra.Command, c *client.Client, _ []string) error {
-	vms, err := client.Get[[]v1.VM](cmd.Context(), c, "/v1/vms")
+	vms, err := c.VMs().List(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -100,7 +96,7 @@ func remark(v *v1.VM) string {
 }
 
 func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) error {
-	v, err := client.Get[v1.VMDetails](cmd.Context(), c, vmPath(args[0]))
+	v, err := c.VMs().Details(cmd.Context(), args[0])
 	if err != nil {
 		return err
 	}

@@ -2,15 +2,12 @@ package main
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
 )
 
 func (r *remote) wipeCommand() *cobra.Command {
@@ -22,7 +19,7 @@ func (r *remote) wipeCommand() *cobra.Command {
 			if err := confirmWipe(cmd, c, args[0]); err != nil {
 				return err
 			}
-			return c.Do(cmd.Context(), http.MethodPost, "/v1/disks/"+url.PathEscape(args[0])+"/wipe", "", nil, nil)
+			return c.Node().WipeDisk(cmd.Context(), args[0])
 		}),
 	})
 }
@@ -32,7 +29,7 @@ func confirmWipe(cmd *cobra.Command, c *client.Client, name string) error {
 	if !asks(cmd) {
 		return nil
 	}
-	all, err := client.Get[[]v1.Disk](cmd.Context(), c, "/v1/disks")
+	all, err := c.Node().Disks(cmd.Context())
 	if err != nil {
 		return err
 	}

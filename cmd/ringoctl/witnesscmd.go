@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -131,8 +130,8 @@ func (r *remote) enroll(cmd *cobra.Command, name, address, folder string) (*witn
 		return nil, err
 	}
 	defer c.Close()
-	var i v1.Invitation
-	if err := c.Do(cmd.Context(), http.MethodPost, "/v1/cluster/members", "", v1.NewMember{Name: name, Addresses: []string{address}, API: []string{}, Witness: true}, &i); err != nil {
+	i, err := c.Cluster().Invite(cmd.Context(), v1.NewMember{Name: name, Addresses: []string{address}, API: []string{}, Witness: true})
+	if err != nil {
 		return nil, err
 	}
 	id, err := strconv.ParseUint(i.Cluster, 16, 64)

@@ -1,0 +1,70 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"ringo/api/v1"
+)
+
+// Cluster has the requests about the node's cluster.
+type Cluster struct{ c *Client }
+
+// Cluster gives the typed methods for the cluster.
+func (c *Client) Cluster() Cluster { return Cluster{c} }
+
+// Get gives the members and their VMs.
+func (x Cluster) Get(ctx context.Context) (v1.Cluster, error) {
+	return Get[v1.Cluster](ctx, x.c, "/v1/cluster")
+}
+
+// Create makes a cluster of the node alone.
+func (x Cluster) Create(ctx context.Context, name string) error {
+	return x.c.Do(ctx, http.MethodPost, "/v1/cluster", "", v1.NewCluster{Name: name}, nil)
+}
+
+// Join has the node join the cluster of the member at an address.
+func (x Cluster) Join(ctx context.Context, address string) error {
+	return x.c.Do(ctx, http.MethodPost, "/v1/cluster/join", "", v1.JoinCluster{Member: address}, nil)
+}
+
+// Leave takes the node out of its cluster.
+func (x Cluster) Leave(ctx context.Context, l v1.LeaveCluster) error {
+	return x.c.Do(ctx, http.MethodPost, "/v1/cluster/leave", "", l, nil)
+}
+
+// Invite admits a node or a witness.
+func (x Cluster) Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error) {
+	return call[v1.Invitation](ctx, x.c, http.MethodPost, "/v1/cluster/members", "", m)
+}
+
+// Remove takes a member out that is gone for good.
+func (x Cluster) Remove(ctx context.Context, name string) error {
+	return x.c.Do(ctx, http.MethodDelete, "/v1/cluster/members/"+url.PathEscape(name), "", nil, nil)
+}
+
+// SetQuorumDisk makes a LUN the quorum disk of a pair.
+func (x Cluster) SetQuorumDisk(ctx context.Context, lun string) error {
+	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: lun}, nil)
+}
+
+// Drain puts the node into maintenance mode, and starts to migrate its HA VMs away.
+func (x Cluster) Drain(ctx context.Context, d v1.Drain) (v1.Task, error) {
+	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/drain", "", d)
+}
+
+// Resume ends the node's maintenance mode.
+func (x Cluster) Resume(ctx context.Context) error {
+	return x.c.Do(ctx, http.MethodPost, "/v1/cluster/resume", "", nil, nil)
+}
+
+// ProposeBalance lists the migrations that would even out the load.
+func (x Cluster) ProposeBalance(ctx context.Context) (v1.Balance, error) {
+	return Get[v1.Balance](ctx, x.c, "/v1/cluster/balance")
+}
+
+// Balance starts the migrations of the proposal with that version.
+func (x Cluster) Balance(ctx context.Context, version string) (v1.Task, error) {
+	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/balance", version, nil)
+}

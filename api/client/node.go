@@ -1,0 +1,76 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+
+	"ringo/api/v1"
+)
+
+// Node has the requests about the node itself and its hardware.
+type Node struct{ c *Client }
+
+// Node gives the typed methods for the node.
+func (c *Client) Node() Node { return Node{c} }
+
+// Get gives the node's status.
+func (n Node) Get(ctx context.Context) (v1.Node, error) {
+	return Get[v1.Node](ctx, n.c, "/v1/node")
+}
+
+// Log gives the log entries of a level and above.
+func (n Node) Log(ctx context.Context, level string) ([]v1.LogEntry, error) {
+	return Get[[]v1.LogEntry](ctx, n.c, "/v1/log?level="+url.QueryEscape(level))
+}
+
+// Files lists the files of the bundle.
+func (n Node) Files(ctx context.Context) ([]v1.File, error) {
+	return Get[[]v1.File](ctx, n.c, "/v1/files")
+}
+
+// NICs lists the host's NICs.
+func (n Node) NICs(ctx context.Context) ([]v1.NIC, error) {
+	return Get[[]v1.NIC](ctx, n.c, "/v1/nics")
+}
+
+// Networks lists the networks and their ports.
+func (n Node) Networks(ctx context.Context) ([]v1.Network, error) {
+	return Get[[]v1.Network](ctx, n.c, "/v1/networks")
+}
+
+// Disks lists the host's disks, partitions and LUNs.
+func (n Node) Disks(ctx context.Context) ([]v1.Disk, error) {
+	return Get[[]v1.Disk](ctx, n.c, "/v1/disks")
+}
+
+// WipeDisk destroys the pool or the config store on a disk that is not in use.
+func (n Node) WipeDisk(ctx context.Context, name string) error {
+	return n.c.Do(ctx, http.MethodPost, "/v1/disks/"+url.PathEscape(name)+"/wipe", "", nil, nil)
+}
+
+// ReleaseLUN removes the reservations from a LUN that no VM uses.
+func (n Node) ReleaseLUN(ctx context.Context, lun string) error {
+	return n.c.Do(ctx, http.MethodPost, "/v1/disks/release", "", v1.ReleaseLUN{LUN: lun}, nil)
+}
+
+// NewToken makes a token of the client's user.
+func (n Node) NewToken(ctx context.Context, t v1.NewToken) (v1.Token, error) {
+	return call[v1.Token](ctx, n.c, http.MethodPost, "/v1/tokens", "", t)
+}
+
+// PowerOff starts to drain the node and power it off.
+func (n Node) PowerOff(ctx context.Context, version string) (v1.Task, error) {
+	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/poweroff", version, nil)
+}
+
+// Restart starts to drain the node and restart it.
+func (n Node) Restart(ctx context.Context, version string) (v1.Task, error) {
+	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/restart", version, nil)
+}
+
+// Update installs an image of Ringo for the node's next start.
+func (n Node) Update(ctx context.Context, image io.Reader, size int64) error {
+	return n.c.Send(ctx, http.MethodPost, "/v1/node/update", image, size, nil)
+}

@@ -1,0 +1,29 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+)
+
+// Settings are the requests about ringo.yaml.
+type Settings struct{ c *Client }
+
+// Settings gives the typed methods for ringo.yaml.
+func (c *Client) Settings() Settings { return Settings{c} }
+
+// Get exports ringo.yaml.
+func (s Settings) Get(ctx context.Context) (v1.Settings, error) {
+	return Get[v1.Settings](ctx, s.c, "/v1/settings")
+}
+
+// Check lists what Apply would change.
+func (s Settings) Check(ctx context.Context, version, text string) ([]v1.SettingsChange, error) {
+	return call[[]v1.SettingsChange](ctx, s.c, http.MethodPost, "/v1/settings/check", version, v1.NewSettings{Text: text})
+}
+
+// Apply replaces ringo.yaml.
+func (s Settings) Apply(ctx context.Context, version, text string) error {
+	return s.c.Do(ctx, http.MethodPut, "/v1/settings", version, v1.NewSettings{Text: text}, nil)
+}

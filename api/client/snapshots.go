@@ -1,0 +1,42 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"ringo/api/v1"
+)
+
+// Snapshots are the requests about the snapshots of VMs.
+type Snapshots struct{ c *Client }
+
+// Snapshots gives the typed methods for snapshots.
+func (c *Client) Snapshots() Snapshots { return Snapshots{c} }
+
+// List gives a VM's snapshots, the oldest first.
+func (s Snapshots) List(ctx context.Context, vm string) ([]v1.Snapshot, error) {
+	return Get[[]v1.Snapshot](ctx, s.c, snapshotsPath(vm))
+}
+
+// Take starts to make a snapshot.
+func (s Snapshots) Take(ctx context.Context, vm string, n v1.NewSnapshot) (v1.Task, error) {
+	return call[v1.Task](ctx, s.c, http.MethodPost, snapshotsPath(vm), Any, n)
+}
+
+// Revert starts to return a VM to a snapshot.
+func (s Snapshots) Revert(ctx context.Context, vm, name string) (v1.Task, error) {
+	return call[v1.Task](ctx, s.c, http.MethodPost, snapshotsPath(vm)+"/"+url.PathEscape(name)+"/revert", Any, nil)
+}
+
+// Delete removes a snapshot.
+func (s Snapshots) Delete(ctx context.Context, vm, name string) error {
+	return s.c.Do(ctx, http.MethodDelete, snapshotsPath(vm)+"/"+url.PathEscape(name), Any, nil, nil)
+}
+
+// Adopt gives a VM the snapshots of earlier VMs of its name.
+func (s Snapshots) Adopt(ctx context.Context, vm string) error {
+	return s.c.Do(ctx, http.MethodPost, snapshotsPath(vm)+"/adopt", Any, nil, nil)
+}
+
+func snapshotsPath(vm string) string { return vmPath(vm) + "/snapshots" }

@@ -1,0 +1,30 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"ringo/api/v1"
+)
+
+// Tasks are the requests about background operations. Client.Wait waits for one.
+type Tasks struct{ c *Client }
+
+// Tasks gives the typed methods for tasks.
+func (c *Client) Tasks() Tasks { return Tasks{c} }
+
+// List gives the tasks, the newest first.
+func (t Tasks) List(ctx context.Context) ([]v1.Task, error) {
+	return Get[[]v1.Task](ctx, t.c, "/v1/tasks")
+}
+
+// Get gives one task.
+func (t Tasks) Get(ctx context.Context, id string) (v1.Task, error) {
+	return Get[v1.Task](ctx, t.c, "/v1/tasks/"+url.PathEscape(id))
+}
+
+// Cancel asks a task to end.
+func (t Tasks) Cancel(ctx context.Context, id string) error {
+	return t.c.Do(ctx, http.MethodDelete, "/v1/tasks/"+url.PathEscape(id), "", nil, nil)
+}

@@ -1,0 +1,77 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"ringo/api/v1"
+)
+
+// VMs are the requests about VMs. A change takes the version of the VM, or Any.
+type VMs struct{ c *Client }
+
+// VMs gives the typed methods for VMs.
+func (c *Client) VMs() VMs { return VMs{c} }
+
+// List gives the node's VMs.
+func (v VMs) List(ctx context.Context) ([]v1.VM, error) {
+	return Get[[]v1.VM](ctx, v.c, "/v1/vms")
+}
+
+// Get gives one VM.
+func (v VMs) Get(ctx context.Context, name string) (v1.VM, error) {
+	return Get[v1.VM](ctx, v.c, vmPath(name))
+}
+
+// Details is Get with the VM's counters.
+func (v VMs) Details(ctx context.Context, name string) (v1.VMDetails, error) {
+	return Get[v1.VMDetails](ctx, v.c, vmPath(name))
+}
+
+// Create defines a VM, and does not start it.
+func (v VMs) Create(ctx context.Context, d v1.Definition) (v1.VM, error) {
+	return call[v1.VM](ctx, v.c, http.MethodPost, "/v1/vms", "", d)
+}
+
+// Text gives a VM's definition as YAML.
+func (v VMs) Text(ctx context.Context, name string) (v1.Settings, error) {
+	return Get[v1.Settings](ctx, v.c, vmPath(name)+"/text")
+}
+
+// SetText replaces a VM's definition by YAML.
+func (v VMs) SetText(ctx context.Context, name, version, text string) error {
+	return v.c.Do(ctx, http.MethodPut, vmPath(name)+"/text", version, v1.NewSettings{Text: text}, nil)
+}
+
+// Delete deletes a stopped VM. Its volumes stay.
+func (v VMs) Delete(ctx context.Context, name, version string) error {
+	return v.c.Do(ctx, http.MethodDelete, vmPath(name), version, nil, nil)
+}
+
+// Act applies an action, such as v1.ActionStart.
+func (v VMs) Act(ctx context.Context, name, version, action string) (v1.VM, error) {
+	return call[v1.VM](ctx, v.c, http.MethodPost, vmPath(name)+"/"+url.PathEscape(action), version, nil)
+}
+
+// Clone starts to copy a stopped or paused VM.
+func (v VMs) Clone(ctx context.Context, name, version, to string) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/clone", version, v1.Clone{Name: to})
+}
+
+// Migrate starts a live migration, or its precheck.
+func (v VMs) Migrate(ctx context.Context, name, version string, m v1.Move) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/move", version, m)
+}
+
+// Protect makes a stopped VM an HA VM.
+func (v VMs) Protect(ctx context.Context, name, version string, p v1.Protect) error {
+	return v.c.Do(ctx, http.MethodPost, vmPath(name)+"/protect", version, p, nil)
+}
+
+// Unprotect makes a stopped HA VM the node's own.
+func (v VMs) Unprotect(ctx context.Context, name, version string) error {
+	return v.c.Do(ctx, http.MethodPost, vmPath(name)+"/unprotect", version, nil, nil)
+}
+
+func vmPath(name string) string { return "/v1/vms/" + url.PathEscape(name) }

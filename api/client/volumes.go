@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"ringo/api/v1"
+)
+
+// Volumes are the requests about pools and volumes. A volume's name is POOL/NAME.
+type Volumes struct{ c *Client }
+
+// Volumes gives the typed methods for pools and volumes.
+func (c *Client) Volumes() Volumes { return Volumes{c} }
+
+// Pools lists the pools.
+func (v Volumes) Pools(ctx context.Context) ([]v1.Pool, error) {
+	return Get[[]v1.Pool](ctx, v.c, "/v1/pools")
+}
+
+// CreatePool formats the device of a pool of ringo.yaml.
+func (v Volumes) CreatePool(ctx context.Context, name string, p v1.NewPool) error {
+	return v.c.Do(ctx, http.MethodPost, "/v1/pools/"+url.PathEscape(name)+"/create", "", p, nil)
+}
+
+// List gives the volumes of all pools.
+func (v Volumes) List(ctx context.Context) ([]v1.Volume, error) {
+	return Get[[]v1.Volume](ctx, v.c, "/v1/volumes")
+}
+
+// Get gives one volume.
+func (v Volumes) Get(ctx context.Context, name string) (v1.Volume, error) {
+	return Get[v1.Volume](ctx, v.c, "/v1/volumes/"+inPool(name))
+}
+
+// Create makes an empty volume.
+func (v Volumes) Create(ctx context.Context, name string, size uint64) error {
+	return v.c.Do(ctx, http.MethodPost, "/v1/volumes", "", v1.NewVolume{Name: name, Size: size}, nil)
+}
+
+// Resize changes a volume's size.
+func (v Volumes) Resize(ctx context.Context, name, version string, size uint64) error {
+	return v.c.Do(ctx, http.MethodPatch, "/v1/volumes/"+inPool(name), version, v1.VolumeChange{Size: size}, nil)
+}
+
+// Delete moves a volume to the trash.
+func (v Volumes) Delete(ctx context.Context, name, version string) error {
+	return v.c.Do(ctx, http.MethodDelete, "/v1/volumes/"+inPool(name), version, nil, nil)
+}
+
+// Import starts to make a volume of a file of the bundle.
+func (v Volumes) Import(ctx context.Context, i v1.Import) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/imports", "", i)
+}
+
+// Trash lists the volumes that can be restored.
+func (v Volumes) Trash(ctx context.Context) ([]v1.Trashed, error) {
+	return Get[[]v1.Trashed](ctx, v.c, "/v1/trash")
+}
+
+// Restore makes a volume of an entry of the trash.
+func (v Volumes) Restore(ctx context.Context, id, name string) error {
+	return v.c.Do(ctx, http.MethodPost, "/v1/trash/"+inPool(id)+"/restore", "", v1.Restore{Name: name}, nil)
+}
+
+// inPool escapes POOL/NAME for a path.
+func inPool(name string) string { return strings.Replace(url.PathEscape(name), "%2F", "/", 1) }
