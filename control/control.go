@@ -44,6 +44,7 @@ type Control struct {
 	Migrations  *Migrations
 	Balancer    *Balancer
 	Maintenance *Maintenance
+	Updater     *Updater
 }
 
 // New puts the parts together. It starts no goroutine.
@@ -59,6 +60,8 @@ func New(c Config) *Control {
 	x.VMs.ha = x.HA
 	x.Balancer = &Balancer{env: e, overview: x.Overview, migrations: x.Migrations}
 	x.Maintenance = &Maintenance{env: e, overview: x.Overview, migrations: x.Migrations}
+	x.Updater = &Updater{env: e, overview: x.Overview, maintenance: x.Maintenance}
+	x.Host.updater = x.Updater
 	return x
 }
 

@@ -5,6 +5,7 @@
 // cluster.
 //
 //	control/volume    pools, volumes, trash, imports and uploads
+//	control/rolling   the steps of a rolling update
 //	control/task      background operations
 //	control/event     the feed of change events
 //	control/load      the load meter and its history

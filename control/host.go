@@ -23,6 +23,7 @@ type Host struct {
 	*env
 	meter      *load.Meter
 	migrations *Migrations
+	updater    *Updater
 	software   string
 	machine    v1.Machine
 }
@@ -35,7 +36,7 @@ func (h *Host) Status() v1.Node {
 		Name: n.Config.Node().Name, Version: h.local.boot, Software: h.software, Slot: n.Slot(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine,
 		Memory: v1.Memory{Total: m.Total, Free: m.Free, Held: m.Held}, HostMemory: describeHostMemory(m.Heap),
-		Load: h.meter.Latest().Node, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(),
+		Load: h.meter.Latest().Node, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(), Update: h.updater.status(),
 	}
 }
 

@@ -60,18 +60,23 @@ func (m *Maintenance) StartRestart(request context.Context, u User, pre version.
 	return m.startShutdown(request, u, pre, "restart", m.node.Restart)
 }
 
-func (m *Maintenance) startShutdown(request context.Context, u User, pre version.Precondition, what string, shutdown func(context.Context) error) (*task.Task, error) {
+func (m *Maintenance) startShutdown(request context.Context, u User, pre version.Precondition, what string, last func(context.Context) error) (*task.Task, error) {
 	if err := pre.Check(m.local.boot); err != nil {
 		return nil, err
 	}
 	return m.local.Tasks.ForceStart(u.Name, what+" of the node", 0, func(ctx context.Context, t *task.Task) error {
 		<-request.Done()
-		if !wait.Sleep(ctx, replyDelay) {
-			return ctx.Err()
-		}
-		m.evacuate(ctx, u, t.Progress)
-		return shutdown(ctx)
+		return m.shutDown(ctx, u, t.Progress, last)
 	})
+}
+
+// shutDown evacuates the node, and calls last, which powers it off or restarts it.
+func (m *Maintenance) shutDown(ctx context.Context, u User, progress func(done, total uint64), last func(context.Context) error) error {
+	if !wait.Sleep(ctx, replyDelay) {
+		return ctx.Err()
+	}
+	m.evacuate(ctx, u, progress)
+	return last(ctx)
 }
 
 // evacuate drains a node that is about to go down. VMs that stay are shut down with it.

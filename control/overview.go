@@ -44,7 +44,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL {
 		return o.last, nil
 	}
-	c := v1.Cluster{Self: m.Self(), Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
+	c := v1.Cluster{Self: m.Self(), CanUpdate: true, Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
 	var protected []state.VM
 	err = m.View(func(v agent.View) {
 		if v.State == nil {
@@ -67,6 +67,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 	}
 	ctx = context.WithoutCancel(ctx) // other callers get the result too; peerTimeout bounds it
 	found, links, moves := make([][]v1.VM, len(c.Members)), make([][]v1.Link, len(c.Members)), make([][]v1.Moving, len(c.Members))
+	updates := make([]*v1.RollingUpdate, len(c.Members))
 	var all sync.WaitGroup
 	for i := range c.Members {
 		x := &c.Members[i]
@@ -77,10 +78,12 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 			n, vms, err := o.status(ctx, u, x.Name)
 			if x.Problem = fault.Summary(err); err == nil {
 				x.Software, x.Memory, x.Load, x.Health, found[i], links[i], moves[i] = n.Software, n.Memory, n.Load, n.Health, vms, n.Links, n.Moves
+				updates[i] = n.Update
 			}
 		})
 	}
 	all.Wait()
+	c.Update = cmp.Or(updates...)
 	c.VMs = mergeVMs(c.Members, found, protected)
 	c.Links = append(c.Links, slices.Concat(links...)...)
 	c.Moves = append(c.Moves, slices.Concat(moves...)...)
@@ -102,7 +105,7 @@ func (o *Overview) status(ctx context.Context, u User, name string) (n v1.Node, 
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	peer := o.peers.API(u, name)
-	if n, err = peer.Node(ctx); err == nil {
+	if n, err = peer.Status(ctx); err == nil {
 		vms, err = peer.VMs(ctx)
 	}
 	return n, vms, err

@@ -8,6 +8,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/member"
+	"ringo/control/rolling"
 	"ringo/node/migration"
 )
 
@@ -28,7 +29,7 @@ type Peers interface {
 
 // Peer is the part of another node's API that this node uses.
 type Peer interface {
-	Node(ctx context.Context) (v1.Node, error)
+	rolling.Node
 	VMs(ctx context.Context) ([]v1.VM, error)
 	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
 	CheckQuorumDisk(ctx context.Context, lun string) error

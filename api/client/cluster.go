@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/url"
 
@@ -67,4 +68,11 @@ func (x Cluster) ProposeBalance(ctx context.Context) (v1.Balance, error) {
 // Balance starts the migrations of the proposal with that version.
 func (x Cluster) Balance(ctx context.Context, version string) (v1.Task, error) {
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/balance", version, nil)
+}
+
+// StartUpdate has the node start a rolling update, if v1.Cluster.CanUpdate is set. The task is lost
+// when the node restarts, which it does last. Client.UpdateCluster also waits for the result.
+func (x Cluster) StartUpdate(ctx context.Context, image io.Reader, size int64) (t v1.Task, err error) {
+	err = x.c.Send(ctx, http.MethodPost, "/v1/cluster/update", image, size, &t)
+	return t, err
 }

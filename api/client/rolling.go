@@ -5,20 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"slices"
 	"time"
 
 	"ringo/api/v1"
-)
-
-const (
-	// restartTime is how long a node may take to move its VMs away and to answer again.
-	restartTime = 20 * time.Minute
-	// rejoinTime is how long the cluster may take to be whole again after that.
-	rejoinTime = 2 * time.Minute
-	// proofTime is a little longer than a node takes to trust a new image.
-	proofTime = 70 * time.Second
+	"ringo/control/rolling"
+	"ringo/internal/wait"
 )
 
 // On is a client for another node of the cluster, by way of this one.
@@ -28,140 +19,97 @@ func (c *Client) On(node string) *Client {
 	return &x
 }
 
-// UpdateCluster puts another image of Ringo on all nodes, one after the other. Each moves its
+// UpdateCluster puts another image of Ringo on all nodes, one after the other. Each migrates its
 // VMs away, restarts, and must run well for a minute, with its lease and its vote back, before
-// the next one follows. say is told how far it is. After an error the nodes that are left have their old image.
+// the next one follows. say is told each step. After an error, or the end of ctx, the remaining nodes
+// keep their old image.
+//
+// The connected node is the last. It coordinates the update if it can; otherwise this client does.
 func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(format string, args ...any)) error {
-	x, err := Get[v1.Cluster](ctx, c, "/v1/cluster")
+	x, err := c.Cluster().Get(ctx)
 	if err != nil {
 		return err
 	}
-	nodes := slices.DeleteFunc(slices.Clone(x.Members), func(m v1.Member) bool { return m.Witness })
-	for _, m := range nodes {
-		if m.Problem != "" {
-			return fmt.Errorf("node %s: %s; all nodes must be there, so that VMs can move", m.Name, m.Problem)
-		}
+	report := func(step string) { say("%s", step) }
+	plan, err := rolling.NewPlan(&x, report)
+	if err != nil {
+		return err
 	}
-	if why := unready(&x, 0); why != "" {
-		return fmt.Errorf("%s; a restart could take the cluster's quorum", why)
+	if x.CanUpdate && c.via == "" { // a released node in between would refuse so large a body
+		return c.delegateUpdate(ctx, plan, x.Self, image, report)
 	}
-	// The one that this client is connected to is the last.
-	slices.SortStableFunc(nodes, func(a, b v1.Member) int {
-		switch x.Self {
-		case a.Name:
-			return 1
-		case b.Name:
-			return -1
-		}
-		return 0
-	})
-	for _, m := range nodes {
-		n := c
-		if m.Name != x.Self {
-			n = c.On(m.Name)
-		}
-		if err := n.renew(ctx, image, func(text string) { say("%s: %s", m.Name, text) }); err != nil {
-			return fmt.Errorf("node %s: %w", m.Name, err)
-		}
-		// The node is asked itself: an older one does not pass on all that it reports.
-		if err := n.rejoined(ctx, voters(&x)); err != nil {
-			return fmt.Errorf("node %s runs the new image, and the cluster is not whole again: %w", m.Name, err)
-		}
-	}
-	return nil
-}
-
-// rejoined waits until the cluster can stand the restart of another node.
-func (c *Client) rejoined(ctx context.Context, votes int) error {
-	for end := time.Now().Add(rejoinTime); ; {
-		x, err := Get[v1.Cluster](ctx, c, "/v1/cluster")
-		if err == nil {
-			why := unready(&x, votes)
-			if why == "" {
-				return nil
-			}
-			err = errors.New(why)
-		}
-		if time.Now().After(end) {
+	for _, name := range plan.Others {
+		if err := plan.Update(ctx, name, updated{c.On(name)}, image); err != nil {
 			return err
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
+	return plan.Update(ctx, x.Self, updated{c}, image)
 }
 
-// unready says why a cluster that should have so many voters is not whole; empty if it is.
-func unready(x *v1.Cluster, votes int) string {
-	for _, m := range x.Members {
-		if problems := slices.DeleteFunc(append([]string{m.Problem}, m.Health.Cluster...), func(p string) bool { return p == "" }); len(problems) > 0 {
-			return "node " + m.Name + ": " + problems[0]
-		}
-	}
-	if n := voters(x); n < votes || len(x.Members) == 0 {
-		return fmt.Sprintf("%d nodes vote, and %d did before", n, votes)
-	}
-	return ""
-}
-
-func voters(x *v1.Cluster) (n int) {
-	for _, m := range x.Members {
-		if m.Votes {
-			n++
-		}
-	}
-	return n
-}
-
-// renew has one node run another image.
-func (c *Client) renew(ctx context.Context, image []byte, say func(string)) error {
-	before, err := Get[v1.Node](ctx, c, "/v1/node")
+// delegateUpdate has the node self coordinate. It cannot verify its own restart, so this client does.
+func (c *Client) delegateUpdate(ctx context.Context, plan *rolling.Plan, self string, image []byte, report func(string)) error {
+	before, err := c.Node().Get(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.Send(ctx, http.MethodPost, "/v1/node/update", bytes.NewReader(image), int64(len(image)), nil); err != nil {
-		return err
-	}
-	say("moves its VMs away and restarts")
-	if err := c.Do(ctx, http.MethodPost, "/v1/node/restart", before.Version, nil, nil); err != nil {
-		return err
-	}
-	now, err := c.next(ctx, before.Version)
+	t, err := c.Cluster().StartUpdate(ctx, bytes.NewReader(image), int64(len(image)))
 	if err != nil {
 		return err
 	}
-	if now.Slot == before.Slot {
-		return fmt.Errorf("it has started its old image again; its log says more")
+	if err := c.followUpdate(ctx, t.ID, self, &before, report); err != nil {
+		if ctx.Err() != nil {
+			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialTime)
+			defer cancel()
+			err = errors.Join(err, c.Tasks().Cancel(last, t.ID))
+		}
+		return err
 	}
-	say("runs the new image")
-	select {
-	case <-time.After(proofTime):
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if still, err := Get[v1.Node](ctx, c, "/v1/node"); err != nil || still.Version != now.Version {
-		return fmt.Errorf("the new image did not run well for a minute; the node goes back to its old one")
-	}
-	return nil
+	report(rolling.RestartStep(self))
+	return plan.Verify(ctx, self, updated{c}, &before)
 }
 
-// next waits for another start of the node.
-func (c *Client) next(ctx context.Context, last string) (v1.Node, error) {
-	ctx, cancel := context.WithTimeout(ctx, restartTime)
-	defer cancel()
-	for {
-		ask, end := context.WithTimeout(ctx, 5*time.Second)
-		n, err := Get[v1.Node](ask, c, "/v1/node")
-		end()
-		if err == nil && n.Version != last {
-			return n, nil
+// followUpdate reports the steps of the task id, until the coordinator self has got to its own restart.
+func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.Node, report func(string)) error {
+	for step, heard := "", time.Now(); wait.Sleep(ctx, rolling.PollInterval); {
+		n, err := rolling.Poll(ctx, updated{c})
+		switch {
+		case err != nil && time.Since(heard) > rolling.RestartTimeout:
+			return fmt.Errorf("node %s does not answer, and may still be updating the cluster: %w", self, err)
+		case err != nil:
+			continue
+		case n.Version != before.Version && n.Slot == before.Slot:
+			return fmt.Errorf("node %s has restarted with its old image, which has ended the update; its log says more", self)
+		case n.Version != before.Version:
+			return nil
+		case n.Update == nil || n.Update.Task != id:
+			return c.Wait(ctx, id, nil) // for its error
+		case n.Update.Step == rolling.RestartStep(self):
+			return nil
+		case n.Update.Step != step:
+			step = n.Update.Step
+			report(step)
 		}
-		select {
-		case <-ctx.Done():
-			return n, fmt.Errorf("it has not come back: %w", ctx.Err())
-		case <-time.After(300 * time.Millisecond):
-		}
+		heard = time.Now()
 	}
+	return ctx.Err()
+}
+
+// updated is a client as package rolling uses it.
+type updated struct{ c *Client }
+
+// Status implements rolling.Node.
+func (u updated) Status(ctx context.Context) (v1.Node, error) { return u.c.Node().Get(ctx) }
+
+// Cluster implements rolling.Node.
+func (u updated) Cluster(ctx context.Context) (v1.Cluster, error) { return u.c.Cluster().Get(ctx) }
+
+// Install implements rolling.Node.
+func (u updated) Install(ctx context.Context, image []byte) error {
+	return u.c.Node().Update(ctx, bytes.NewReader(image), int64(len(image)))
+}
+
+// Restart implements rolling.Node.
+func (u updated) Restart(ctx context.Context, version string) error {
+	_, err := u.c.Node().Restart(ctx, version)
+	return err
 }

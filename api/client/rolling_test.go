@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -72,6 +73,67 @@ func TestUpdateClusterWaitsForEachNode(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, nodes.restarted, 3)
 			require.Greater(t, nodes.restarted["c"].Sub(nodes.restarted["b"]), 2*time.Minute)
+		})
+	}
+}
+
+// coordinator plays a node that has POST /v1/cluster/update. After that request it answers with each
+// status of script in turn, and keeps the last; nil stands for no answer.
+type coordinator struct {
+	script  []*v1.Node
+	started bool
+}
+
+func (c *coordinator) RoundTrip(r *http.Request) (*http.Response, error) {
+	var answer any
+	switch r.URL.Path {
+	case "/v1/cluster":
+		answer = v1.Cluster{Self: "a", CanUpdate: true, Members: []v1.Member{{Name: "a"}, {Name: "b"}}}
+	case "/v1/cluster/update":
+		c.started, answer = true, v1.Task{ID: "t"}
+	case "/v1/node":
+		n := &v1.Node{Version: "1", Slot: "a"}
+		if c.started {
+			n, c.script = c.script[0], c.script[min(1, len(c.script)-1):]
+		}
+		if answer = n; n == nil {
+			return nil, errors.New("no route to host")
+		}
+	default:
+		return nil, errors.New("unexpected request")
+	}
+	w := httptest.NewRecorder()
+	err := json.NewEncoder(w).Encode(answer)
+	return w.Result(), err
+}
+
+func TestUpdateClusterFollowsTheCoordinator(t *testing.T) {
+	const bRestarts, aRestarts, aRuns = "b: moves its VMs away and restarts", "a: moves its VMs away and restarts", "a: runs the new image"
+	at := func(step string) *v1.Node {
+		return &v1.Node{Version: "1", Slot: "a", Update: &v1.RollingUpdate{Task: "t", Step: step}}
+	}
+	newImage, oldImage := &v1.Node{Version: "2", Slot: "b"}, &v1.Node{Version: "2", Slot: "a"}
+	for name, c := range map[string]struct {
+		script []*v1.Node
+		steps  []string
+		err    string
+	}{
+		"all steps":        {[]*v1.Node{at(""), at(bRestarts), nil, at(bRestarts), at(aRestarts), nil, newImage}, []string{bRestarts, aRestarts, aRuns}, ""},
+		"last step missed": {[]*v1.Node{at(bRestarts), nil, newImage}, []string{bRestarts, aRestarts, aRuns}, ""},
+		"crash":            {[]*v1.Node{at(bRestarts), nil, oldImage}, []string{bRestarts}, "has ended the update"},
+		"fallback":         {[]*v1.Node{at(aRestarts), nil, oldImage}, []string{aRestarts}, "its old image again"},
+		"lost":             {[]*v1.Node{nil}, nil, "node a does not answer"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var steps []string
+			client := &Client{host: "a", http: &http.Client{Transport: &coordinator{script: c.script}}}
+			err := client.UpdateCluster(t.Context(), []byte("image"), func(format string, args ...any) { steps = append(steps, fmt.Sprintf(format, args...)) })
+			require.Equal(t, c.steps, steps, name)
+			if c.err == "" {
+				require.NoError(t, err, name)
+			} else {
+				require.ErrorContains(t, err, c.err, name)
+			}
 		})
 	}
 }

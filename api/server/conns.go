@@ -17,12 +17,12 @@ import (
 	"ringo/memory/budget"
 )
 
-// Bounds of the connections. A stranger is one from which nobody has logged in yet.
+// Limits of connections. An anonymous one has had no authenticated request yet.
 const (
-	maxStrangers = 128 // who have said something in TLS, and as many who have not
-	maxKnown     = 2048
-	// fair is how many strangers an address may have before it makes room for others.
-	fair = maxStrangers / 4
+	maxAnonymous     = 128 // after a TLS hello, and as many before one
+	maxAuthenticated = 2048
+	// fairShare is how many anonymous connections an address may have before it is evicted first.
+	fairShare = maxAnonymous / 4
 )
 
 // connBytes is the host memory charged for a connection: TLS and HTTP buffers, and two goroutines.
@@ -32,27 +32,26 @@ const connBytes = 64 << 10
 // that an administrator can stop a VM.
 const rescueConns = 32
 
-// conns keeps count of connections. When there are too many strangers, the oldest one
-// goes, first of an address that has more than its fair share. Who says nothing does not
-// take the place of who has begun to talk, and everybody has as much time to log in as it
-// takes a hundred others to come.
+// conns limits connections. When there are too many anonymous ones, it evicts the oldest, first of
+// an address above fairShare. A silent connection never evicts one that has sent its hello, and each
+// has at least the time to log in that a hundred others take to arrive.
 type conns struct {
 	heap *budget.Account // is charged for each
 
-	mu        sync.Mutex
-	strangers [2][]*conn // silent ones and others, the oldest first
-	known     int
-	rescued   map[string]int // by role: the known ones that came while memory was short
+	mu            sync.Mutex
+	anonymous     [2][]*conn // before and after the hello, the oldest first
+	authenticated int
+	rescued       map[string]int // by role: authenticated ones that came while memory was short
 }
 
 // conn is a connection that is counted.
 type conn struct {
 	net.Conn
-	all   *conns
-	from  netip.Addr
-	since time.Time
-	talks int // 1 from its client's hello on; the lock of all guards it
-	known atomic.Bool
+	all           *conns
+	from          netip.Addr
+	since         time.Time
+	hello         int // 1 from its client's hello on; the lock of all guards it
+	authenticated atomic.Bool
 	// rescued is the role under which it counts in conns.rescued, or empty; the lock of all guards it.
 	rescued string
 	once    sync.Once
@@ -79,36 +78,36 @@ func (l guardedListener) Accept() (net.Conn, error) {
 
 func (c *conns) add(n *conn) {
 	c.mu.Lock()
-	gone := c.enter(n)
+	evicted := c.enter(n)
 	c.mu.Unlock()
-	if gone != nil {
-		gone.Close()
+	if evicted != nil {
+		evicted.Close()
 	}
 }
 
-// greet notes that the other side of a connection has sent its hello.
-func (c *conns) greet(raw net.Conn) {
+// noteHello records that a client has sent its TLS hello.
+func (c *conns) noteHello(raw net.Conn) {
 	n, ok := raw.(*conn)
 	if !ok {
 		return
 	}
 	c.mu.Lock()
-	var gone *conn
-	if c.forget(n) { // not if it was closed at this moment
-		n.talks = 1
-		gone = c.enter(n)
+	var evicted *conn
+	if c.forget(n) { // unless it was just closed
+		n.hello = 1
+		evicted = c.enter(n)
 	}
 	c.mu.Unlock()
-	if gone != nil {
-		gone.Close()
+	if evicted != nil {
+		evicted.Close()
 	}
 }
 
-// enter puts a stranger on its list, and gives the one that has to go for it, or nil.
+// enter lists an anonymous connection, and gives the one to evict, or nil.
 func (c *conns) enter(n *conn) *conn {
-	list := append(c.strangers[n.talks], n)
-	c.strangers[n.talks] = list
-	if len(list) <= maxStrangers {
+	list := append(c.anonymous[n.hello], n)
+	c.anonymous[n.hello] = list
+	if len(list) <= maxAnonymous {
 		return nil
 	}
 	count := map[netip.Addr]int{}
@@ -119,21 +118,21 @@ func (c *conns) enter(n *conn) *conn {
 		}
 	}
 	for _, n := range list {
-		if n.from == most || count[most] <= fair {
+		if n.from == most || count[most] <= fairShare {
 			return n
 		}
 	}
 	return nil
 }
 
-// Close ends the connection, and its place is free.
+// Close closes the connection and frees its slot.
 func (n *conn) Close() error {
 	n.once.Do(func() {
 		n.all.heap.Give(connBytes)
 		n.all.mu.Lock()
 		defer n.all.mu.Unlock()
-		if n.known.Load() {
-			if n.all.known--; n.rescued != "" {
+		if n.authenticated.Load() {
+			if n.all.authenticated--; n.rescued != "" {
 				n.all.rescued[n.rescued]--
 			}
 			return
@@ -143,34 +142,33 @@ func (n *conn) Close() error {
 	return n.Conn.Close()
 }
 
-// forget takes a connection off the list of strangers; false if it was not there.
+// forget takes a connection off the anonymous list; false if it was not there.
 func (c *conns) forget(n *conn) bool {
-	list := c.strangers[n.talks]
+	list := c.anonymous[n.hello]
 	i := slices.Index(list, n)
 	if i < 0 {
 		return false
 	}
-	c.strangers[n.talks] = slices.Delete(list, i, i+1)
+	c.anonymous[n.hello] = slices.Delete(list, i, i+1)
 	return true
 }
 
-// introduce says that somebody with a login uses the connection. It refuses if there are
-// too many of them.
-func (n *conn) introduce(role string) error {
-	if n.known.Load() {
+// admit counts the connection as authenticated, unless there are too many of those.
+func (n *conn) admit(role string) error {
+	if n.authenticated.Load() {
 		return nil
 	}
 	short := !n.all.heap.Take(0) // the connection is charged already
 	n.all.mu.Lock()
 	defer n.all.mu.Unlock()
 	switch {
-	case n.all.known >= maxKnown:
-		return fault.New(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxKnown), "close some")
+	case n.all.authenticated >= maxAuthenticated:
+		return fault.New(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxAuthenticated), "close some")
 	case short && n.all.rescued[role] >= rescueConns:
 		return fault.NoMemory("another connection")
-	case n.all.forget(n): // not if it was closed at this moment
-		n.all.known++
-		n.known.Store(true)
+	case n.all.forget(n): // unless it was just closed
+		n.all.authenticated++
+		n.authenticated.Store(true)
 		if short {
 			if n.all.rescued == nil {
 				n.all.rescued = map[string]int{}
@@ -183,7 +181,7 @@ func (n *conn) introduce(role string) error {
 }
 
 // overdue reports whether the connection has been open for idleTime without a login.
-func (n *conn) overdue() bool { return !n.known.Load() && time.Since(n.since) >= idleTime }
+func (n *conn) overdue() bool { return !n.authenticated.Load() && time.Since(n.since) >= idleTime }
 
 type connKey struct{}
 

@@ -9,13 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
+	"ringo/api/server"
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
 )
 
 // threeMembers makes a cluster of the nodes a, b and c.
-func threeMembers(t *testing.T, i *servertest.Installation) map[string]*site {
-	all := map[string]*site{"a": clustered(t, i, "a"), "b": clustered(t, i, "b"), "c": clustered(t, i, "c")}
+func threeMembers(t *testing.T, i *servertest.Installation, change ...func(*server.Config)) map[string]*site {
+	all := map[string]*site{}
+	for _, name := range []string{"a", "b", "c"} {
+		all[name] = clustered(t, i, name, change...)
+	}
 	require.NoError(t, all["a"].do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
 	for _, name := range []string{"b", "c"} {
 		require.NoError(t, all[name].do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: all["a"].Address}, nil))

@@ -64,7 +64,7 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
 		w.Header().Set("Connection", "close") // authenticated takes it back after a login
 	}
-	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath && r.Body != http.NoBody {
+	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath && path != clusterUpdatePath && r.Body != http.NoBody {
 		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	}
@@ -124,7 +124,7 @@ func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok {
-		if err := c.introduce(who.Role); err != nil {
+		if err := c.admit(who.Role); err != nil {
 			fail(w, r, err)
 			return
 		}

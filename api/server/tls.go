@@ -22,7 +22,7 @@ func (s *Server) tlsConfig() *tls.Config {
 		ClientAuth: tls.VerifyClientCertIfGiven,
 		ClientCAs:  users,
 		GetCertificate: func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
-			s.conns.greet(h.Conn)
+			s.conns.noteHello(h.Conn)
 			return s.certs.get(h)
 		},
 		SessionTicketsDisabled: true, // one thing less to parse

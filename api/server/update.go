@@ -9,10 +9,15 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/control/task"
 	"ringo/node/log"
 )
 
-const updatePath = "/v1/node/update"
+// The routes whose body is an image of Ringo.
+const (
+	updatePath        = "/v1/node/update"
+	clusterUpdatePath = "/v1/cluster/update"
+)
 
 // maxImage is the largest image of Ringo that is read.
 const maxImage = 64 << 20
@@ -22,20 +27,39 @@ func (s *Server) updateRoutes(r *routes) {
 	update.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
 	update.Responses = map[string]*huma.Response{"204": {Description: "it is there; restart the node"}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
 	r.stream(v1.RoleAdminister, update, s.update)
+
+	all := operation(http.MethodPost, clusterUpdatePath, "update-cluster", "Start a rolling update: each node gets the image, is drained and restarts. This node is the last, and its restart ends the task")
+	all.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
+	all.Responses = map[string]*huma.Response{"202": {Description: "started", Content: r.json(v1.Task{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
+	r.stream(v1.RoleAdminister, all, s.updateCluster)
 }
 
-// update takes an image of Ringo.
+// update answers POST /v1/node/update.
 func (s *Server) update(w http.ResponseWriter, r *http.Request) {
-	err := s.takeImage(w, r)
-	if err != nil {
+	if err := s.withImage(w, r, s.cfg.Node.Update); err != nil {
 		fail(w, r, err)
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// takeImage holds the image in memory, since it is checked whole before it is written.
-func (s *Server) takeImage(w http.ResponseWriter, r *http.Request) error {
+// updateCluster answers POST /v1/cluster/update.
+func (s *Server) updateCluster(w http.ResponseWriter, r *http.Request) {
+	var t *task.Task
+	u := userOf(r.Context())
+	if err := s.withImage(w, r, func(image []byte) (err error) {
+		t, err = s.control.Updater.Start(r.Context(), u, image)
+		return err
+	}); err != nil {
+		fail(w, r, err)
+		return
+	}
+	s.log.Logf(log.LevelInfo, "%s asked for %s: %s", u.Name, asked(r), http.StatusText(http.StatusAccepted))
+	reply(w, http.StatusAccepted, t.Status())
+}
+
+// withImage reads the body into memory, since an image is checked whole before it is written.
+func (s *Server) withImage(w http.ResponseWriter, r *http.Request, use func(image []byte) error) error {
 	tooLarge := fault.New(http.StatusRequestEntityTooLarge, "this is larger than any image of Ringo", "")
 	size := r.ContentLength
 	switch {
@@ -55,5 +79,5 @@ func (s *Server) takeImage(w http.ResponseWriter, r *http.Request) error {
 	if image.Len() > maxImage {
 		return tooLarge
 	}
-	return s.cfg.Node.Update(image.Bytes())
+	return use(image.Bytes())
 }

@@ -10,6 +10,16 @@ type Cluster struct {
 	Moves   []Moving    `json:"moves" doc:"VMs on their way from node to node; by node and name"`
 	// Processor is the cluster's baseline.
 	Processor *Processor `json:"processor,omitempty" doc:"what all nodes' processors have, which guests of the cluster see from their next start on; nothing: they see that of their node, since some node does not say what its own has"`
+
+	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
+	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
+}
+
+// RollingUpdate is a running POST /v1/cluster/update.
+type RollingUpdate struct {
+	Node string `json:"node" doc:"the coordinator, which is updated last"`
+	Task string `json:"task" doc:"on the coordinator; cancel it to stop the update"`
+	Step string `json:"step,omitempty" doc:"the node that is being updated, and what it does"`
 }
 
 // Processor is one that guests can see wherever they run.

@@ -18,6 +18,8 @@ type Node struct {
 	Moves    []Moving  `json:"moves,omitempty" doc:"VMs that leave it at this moment"`
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
+
+	Update *RollingUpdate `json:"update,omitempty" doc:"the rolling update that it coordinates now"`
 }
 
 // Machine is what the node runs on.

@@ -28,9 +28,24 @@ func (p *Proxy) API(u control.User, node string) control.Peer {
 	return peer{p, u, node}
 }
 
-// Node implements control.Peer.
-func (p peer) Node(ctx context.Context) (v1.Node, error) {
+// Status implements control.Peer.
+func (p peer) Status(ctx context.Context) (v1.Node, error) {
 	return call[v1.Node](ctx, p, http.MethodGet, "/v1/node", nil)
+}
+
+// Cluster implements control.Peer.
+func (p peer) Cluster(ctx context.Context) (v1.Cluster, error) {
+	return call[v1.Cluster](ctx, p, http.MethodGet, "/v1/cluster", nil)
+}
+
+// Install implements control.Peer.
+func (p peer) Install(ctx context.Context, image []byte) error {
+	return p.send(ctx, http.MethodPost, "/v1/node/update", http.Header{"Content-Type": {"application/octet-stream"}}, image, nil)
+}
+
+// Restart implements control.Peer.
+func (p peer) Restart(ctx context.Context, current string) error {
+	return p.send(ctx, http.MethodPost, "/v1/node/restart", http.Header{"If-Match": {`"` + current + `"`}}, nil, nil)
 }
 
 // VMs implements control.Peer.
@@ -68,25 +83,29 @@ func call[T any](ctx context.Context, p peer, method, path string, in any) (out 
 	return out, err
 }
 
-// do sends a request with JSON, and decodes the answer into out unless that is nil.
-func (p peer) do(ctx context.Context, method, path string, in, out any) error {
-	token, err := p.proxy.token(p.user)
-	if err != nil {
-		return err
-	}
+// do is send with JSON. The caller has checked the version of what it changes.
+func (p peer) do(ctx context.Context, method, path string, in, out any) (err error) {
 	var text []byte
 	if in != nil {
 		if text, err = json.Marshal(in); err != nil {
 			return err
 		}
 	}
-	r, err := http.NewRequestWithContext(ctx, method, "https://"+p.node+path, bytes.NewReader(text))
+	return p.send(ctx, method, path, http.Header{"Content-Type": {"application/json"}, "If-Match": {"*"}}, text, out)
+}
+
+// send makes a request, and decodes the answer into out unless that is nil.
+func (p peer) send(ctx context.Context, method, path string, header http.Header, body []byte, out any) error {
+	token, err := p.proxy.token(p.user)
 	if err != nil {
 		return err
 	}
+	r, err := http.NewRequestWithContext(ctx, method, "https://"+p.node+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	r.Header = header
 	r.Header.Set("Authorization", "Bearer "+token)
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("If-Match", "*") // the caller has checked the version
 	r.Header.Set(forwardedHeader, p.proxy.cfg.Keys.Name)
 	a, err := p.proxy.transport.RoundTrip(r)
 	if err != nil {

@@ -3,7 +3,7 @@
 // ann, who administers, oli, who operates, and vic, who views. With a Network, nodes and
 // clients connect in memory, so that a test can run under testing/synctest.
 //
-// Imports allowed: api, cluster/agent, cluster/core, control.
+// Imports allowed: api, cluster/agent, cluster/core, control, node, storage.
 //
 // Sources: none beside those of api/server and nodetest.
 package servertest

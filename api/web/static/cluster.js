@@ -9,6 +9,7 @@ import {clusterMap} from "./map.js"
 import {idle} from "./drag.js"
 import {condition, wires} from "./wires.js"
 import {ask, say} from "./talk.js"
+import {updateButton, updateStatus} from "./app/update.js"
 
 export function clusterView() {
 	const tables = h("div")
@@ -78,7 +79,8 @@ function nodes(c, load) {
 				: m.away ? button("Resume", () => call("POST", `/v1/nodes/${path(m.name)}/cluster/resume`).then(load, say))
 				: button("Drain", () => drain(m, load))),
 		]), "There are none."),
-		c.members.length > 1 && may("administer") && h("p", {class: "buttons"}, button("Balance", () => balance(load).catch(say))))
+		updateStatus(c, load),
+		may("administer") && h("p", {class: "buttons"}, c.members.length > 1 && button("Balance", () => balance(load).catch(say)), updateButton(c, load)))
 }
 
 async function remove(m, load) {

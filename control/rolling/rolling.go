@@ -1,0 +1,173 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/internal/wait"
+)
+
+const (
+	// RestartTimeout is how long a node may take to migrate its VMs away and to answer again.
+	RestartTimeout = 20 * time.Minute
+	// rejoinTimeout is how long the cluster may take to be healthy again after that.
+	rejoinTimeout = 2 * time.Minute
+	// trialTime is a little longer than a node takes to keep a new image.
+	trialTime = 70 * time.Second
+)
+
+// Node is the API of a node that is updated.
+type Node interface {
+	Status(ctx context.Context) (v1.Node, error)
+	Cluster(ctx context.Context) (v1.Cluster, error)
+	Install(ctx context.Context, image []byte) error
+	Restart(ctx context.Context, version string) error
+}
+
+// Plan is a rolling update of one cluster.
+type Plan struct {
+	// Others are updated first, in this order. The node that gave the overview is the last.
+	Others []string
+
+	voters int
+	report func(step string)
+}
+
+// NewPlan fails unless the cluster can stand the restart of a node. report is told each step.
+func NewPlan(c *v1.Cluster, report func(step string)) (*Plan, error) {
+	p := &Plan{voters: voters(c), report: report}
+	for _, m := range c.Members {
+		switch {
+		case m.Witness:
+		case m.Problem != "":
+			return nil, fmt.Errorf("node %s: %s; all nodes must be there, so that VMs can move", m.Name, m.Problem)
+		case m.Name != c.Self:
+			p.Others = append(p.Others, m.Name)
+		}
+	}
+	if why := unhealthy(c, 0); why != "" {
+		return nil, fmt.Errorf("%s; a restart could take the cluster's quorum", why)
+	}
+	return p, nil
+}
+
+// RestartStep is the step in which a node has the image, and drains and restarts.
+func RestartStep(name string) string { return name + ": moves its VMs away and restarts" }
+
+// Update installs the image on a node, restarts it, and calls Verify.
+func (p *Plan) Update(ctx context.Context, name string, n Node, image []byte) error {
+	before, err := n.Status(ctx)
+	if err == nil {
+		err = n.Install(ctx, image)
+	}
+	if err == nil {
+		p.report(RestartStep(name))
+		err = n.Restart(ctx, before.Version)
+	}
+	if err != nil {
+		return fmt.Errorf("node %s: %w", name, err)
+	}
+	return p.Verify(ctx, name, n, &before)
+}
+
+// Verify waits until a restarted node has kept the new image, and has its lease and its vote back.
+// before is its status with the old image.
+func (p *Plan) Verify(ctx context.Context, name string, n Node, before *v1.Node) error {
+	if err := p.awaitTrial(ctx, name, n, before); err != nil {
+		return fmt.Errorf("node %s: %w", name, err)
+	}
+	// The updated node is asked, since an older one drops fields of the others' health.
+	if err := p.awaitRejoin(ctx, n); err != nil {
+		return fmt.Errorf("node %s runs the new image, and the cluster is not whole again: %w", name, err)
+	}
+	return nil
+}
+
+func (p *Plan) awaitTrial(ctx context.Context, name string, n Node, before *v1.Node) error {
+	now, err := awaitBoot(ctx, n, before.Version)
+	if err != nil {
+		return err
+	}
+	if now.Slot == before.Slot {
+		return errors.New("it has started its old image again; its log says more")
+	}
+	p.report(name + ": runs the new image")
+	if !wait.Sleep(ctx, trialTime) {
+		return ctx.Err()
+	}
+	if still, err := n.Status(ctx); err != nil || still.Version != now.Version {
+		return errors.New("the new image did not run well for a minute; the node goes back to its old one")
+	}
+	return nil
+}
+
+// awaitBoot waits until a node answers with another version than last.
+func awaitBoot(ctx context.Context, n Node, last string) (v1.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, RestartTimeout)
+	defer cancel()
+	for {
+		now, err := Poll(ctx, n)
+		if err == nil && now.Version != last {
+			return now, nil
+		}
+		if !wait.Sleep(ctx, PollInterval) {
+			return now, fmt.Errorf("it has not come back: %w", ctx.Err())
+		}
+	}
+}
+
+// PollInterval is the pause between calls of Poll.
+const PollInterval = 300 * time.Millisecond
+
+// Poll asks a node that may be down for its status.
+func Poll(ctx context.Context, n Node) (v1.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return n.Status(ctx)
+}
+
+// awaitRejoin waits until the cluster can stand the restart of another node.
+func (p *Plan) awaitRejoin(ctx context.Context, n Node) error {
+	for end := time.Now().Add(rejoinTimeout); ; {
+		c, err := n.Cluster(ctx)
+		if err == nil {
+			why := unhealthy(&c, p.voters)
+			if why == "" {
+				return nil
+			}
+			err = errors.New(why)
+		}
+		if time.Now().After(end) {
+			return err
+		}
+		if !wait.Sleep(ctx, time.Second) {
+			return ctx.Err()
+		}
+	}
+}
+
+// unhealthy says what is wrong with a cluster that should have so many voters; empty if nothing is.
+func unhealthy(c *v1.Cluster, votes int) string {
+	for _, m := range c.Members {
+		if problems := slices.DeleteFunc(append([]string{m.Problem}, m.Health.Cluster...), func(p string) bool { return p == "" }); len(problems) > 0 {
+			return "node " + m.Name + ": " + problems[0]
+		}
+	}
+	if n := voters(c); n < votes || len(c.Members) == 0 {
+		return fmt.Sprintf("%d nodes vote, and %d did before", n, votes)
+	}
+	return ""
+}
+
+func voters(c *v1.Cluster) (n int) {
+	for _, m := range c.Members {
+		if m.Votes {
+			n++
+		}
+	}
+	return n
+}

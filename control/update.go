@@ -1,0 +1,121 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/rolling"
+	"ringo/control/task"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/storage/medium"
+)
+
+// Updater coordinates rolling updates.
+type Updater struct {
+	*env
+	overview    *Overview
+	maintenance *Maintenance
+
+	mu      sync.Mutex // guards running and what it points to
+	running *v1.RollingUpdate
+}
+
+// Start updates all members to an image in a task, one after the other. This node is the last, and
+// its restart ends the task. The caller has reserved the image's memory until Start returns.
+func (r *Updater) Start(ctx context.Context, u User, image []byte) (*task.Task, error) {
+	if err := medium.Check(image); err != nil {
+		return nil, err
+	}
+	r.overview.Invalidate()
+	c, err := r.overview.Get(ctx, u)
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if other := cmp.Or(r.running, c.Update); other != nil {
+		return nil, fault.New(fault.Conflict, "node "+other.Node+" runs a rolling update already", "wait for its end, or cancel the task "+other.Task+" on that node")
+	}
+	plan, err := rolling.NewPlan(&c, r.report)
+	if err != nil {
+		return nil, fault.New(fault.Conflict, err.Error(), "fix that first")
+	}
+	// A node that cannot take an image should say so before others have restarted.
+	if r.node.Slot() == "" {
+		return nil, node.ErrNoMedium
+	}
+	charge := uint64(cap(image))
+	r.local.Heap.Force(charge)
+	t, err := r.local.Tasks.Start(u.Name, "rolling update", uint64(len(image)*(len(plan.Others)+1)), func(ctx context.Context, t *task.Task) error {
+		defer r.local.Heap.Give(charge)
+		defer r.end()
+		return updateError(r.run(ctx, u, t, plan, image))
+	})
+	if err != nil {
+		r.local.Heap.Give(charge)
+		return nil, err
+	}
+	r.running = &v1.RollingUpdate{Node: r.keys.Name, Task: t.ID()}
+	r.overview.Invalidate()
+	return t, nil
+}
+
+func (r *Updater) run(ctx context.Context, u User, t *task.Task, plan *rolling.Plan, image []byte) error {
+	total := t.Status().Total
+	for i, name := range plan.Others {
+		if err := plan.Update(ctx, name, r.peers.API(u, name), image); err != nil {
+			return err
+		}
+		t.Progress(uint64((i+1)*len(image)), total)
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := r.node.Update(image); err != nil {
+		return fmt.Errorf("node %s: %w", r.keys.Name, err)
+	}
+	r.report(rolling.RestartStep(r.keys.Name))
+	return r.maintenance.shutDown(ctx, u, func(uint64, uint64) {}, r.node.Restart)
+}
+
+// updateError keeps the name of the node in front of that node's own refusal.
+func updateError(err error) error {
+	var refusal *v1.Error
+	if !errors.As(err, &refusal) {
+		return err
+	}
+	return fault.New(refusal.Status, strings.Replace(err.Error(), refusal.Error(), refusal.Found, 1), refusal.Do)
+}
+
+// report records and logs a step.
+func (r *Updater) report(step string) {
+	r.local.Log.Logf(log.LevelInfo, "rolling update: %s", step)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running.Step = step
+}
+
+func (r *Updater) end() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running = nil
+	r.overview.Invalidate()
+}
+
+// status is the update that this node coordinates, or nil.
+func (r *Updater) status() *v1.RollingUpdate {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.running == nil {
+		return nil
+	}
+	now := *r.running
+	return &now
+}
