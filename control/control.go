@@ -61,7 +61,8 @@ func New(c Config) *Control {
 	x.Balancer = &Balancer{env: e, overview: x.Overview, migrations: x.Migrations}
 	x.Maintenance = &Maintenance{env: e, overview: x.Overview, migrations: x.Migrations}
 	x.Updater = &Updater{env: e, overview: x.Overview, maintenance: x.Maintenance}
-	x.Host.updater = x.Updater
+	x.Host.updater, x.Maintenance.updater = x.Updater, x.Updater
+	e.node.OnClose(x.Updater.cancel)
 	return x
 }
 

@@ -24,6 +24,7 @@ type Maintenance struct {
 	*env
 	overview   *Overview
 	migrations *Migrations
+	updater    *Updater
 }
 
 // StartDrain puts the node into maintenance mode, and migrates its HA VMs away in a task. With
@@ -65,6 +66,7 @@ func (m *Maintenance) startShutdown(request context.Context, u User, pre version
 		return nil, err
 	}
 	return m.local.Tasks.ForceStart(u.Name, what+" of the node", 0, func(ctx context.Context, t *task.Task) error {
+		m.updater.cancel()
 		<-request.Done()
 		return m.shutDown(ctx, u, t.Progress, last)
 	})

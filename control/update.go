@@ -102,6 +102,15 @@ func (r *Updater) report(step string) {
 	r.running.Step = step
 }
 
+// cancel stops the update when this node goes down, so that no other node restarts meanwhile.
+func (r *Updater) cancel() {
+	if u := r.status(); u != nil {
+		if t, err := r.local.Tasks.Find(u.Task); err == nil {
+			t.Cancel()
+		}
+	}
+}
+
 func (r *Updater) end() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -82,6 +83,27 @@ func TestRollingUpdateWaitsForANode(t *testing.T) {
 		require.Equal(t, []bool{false, true, false}, []bool{a.logHas(installed), b.logHas(installed), c.logHas(installed)})
 		require.EqualValues(t, 1, r.restarts.Load())
 	})
+}
+
+func TestRollingUpdateEndsWithItsCoordinator(t *testing.T) {
+	t.Parallel()
+	for name, down := range map[string]func(*site) error{
+		"restart": func(s *site) error { return s.do(http.MethodPost, "/v1/node/restart", nil, nil) },
+		"close":   func(s *site) error { return s.Node.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onFakeClock(t, func(t *testing.T) {
+				a := newUpdateRig(t).nodes["a"]
+				started, err := a.startUpdate("ann", mediumtest.Image(7, 9000))
+				require.NoError(t, err)
+				require.NoError(t, down(a))
+				time.Sleep(100 * time.Millisecond) // before the restart closes the node
+				now, err := a.As("ann").Tasks().Get(t.Context(), started.ID)
+				require.NoError(t, err)
+				require.Equal(t, v1.TaskCanceled, now.State)
+			})
+		})
+	}
 }
 
 func TestRollingUpdateNamesTheNodeThatRefuses(t *testing.T) {
