@@ -1,7 +1,9 @@
-// Package client is the other end of the API, for programs in Go: ringoctl, tests, and
-// one day the nodes among themselves.
+// Package client is the Go client of the management API.
 //
-// Imports allowed: api/keys, api/v1.
+// The typed methods are grouped by resource: c.VMs().List(ctx), c.Cluster().Drain(ctx, d). Those that
+// return a v1.Task have only started it; Client.Wait waits for its end. Do and Get reach any route.
+//
+// Imports allowed: api/keys, api/v1, control/rolling, internal/wait, storage/sparse.
 //
 // Sources: docs/reference/api.md.
 package client

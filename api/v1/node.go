@@ -18,6 +18,8 @@ type Node struct {
 	Moves    []Moving  `json:"moves,omitempty" doc:"VMs that leave it at this moment"`
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
+
+	Update *RollingUpdate `json:"update,omitempty" doc:"the rolling update that it coordinates now"`
 }
 
 // Machine is what the node runs on.
@@ -74,6 +76,7 @@ type Health struct {
 	OK       bool     `json:"ok" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"one sentence each"`
 	Cluster  []string `json:"cluster,omitempty" doc:"those of the problems that concern the node's lease, vote or quorum disk"`
+	NotReady bool     `json:"not-ready,omitempty" doc:"the node is in a cluster and cannot run its VMs now, for example without a lease"`
 }
 
 // Load is how much of something was used over the last seconds.
