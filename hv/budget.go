@@ -1,8 +1,6 @@
 package hv
 
 import (
-	"cmp"
-
 	"ringo/machine"
 	"ringo/memory/budget"
 )
@@ -25,8 +23,9 @@ func (c *Config) HostMemory(disks, nics int) uint64 {
 // hostMemory is HostMemory in two parts: fixed is charged for as long as the VM is on, and
 // shared is left for its devices to borrow.
 func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
+	version, _ := c.version() // New refuses an unknown version, so such a VM takes nothing
 	fixed, shared = machine.Shape{
-		Version: cmp.Or(c.Machine, MachineRingo1), VCPUs: int(c.VCPUs), Disks: disks, NICs: nics,
+		Version: version, VCPUs: int(c.VCPUs), Disks: disks, NICs: nics,
 		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock,
 	}.HostMemory()
 	return fixed + boardBytes + uint64(c.VCPUs)*cpuBytes, shared

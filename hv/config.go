@@ -1,6 +1,7 @@
 package hv
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 
@@ -96,15 +97,21 @@ func uuid(name string) (u [16]byte) {
 	return u
 }
 
+// version is the descriptor of the VM's machine version.
+func (c *Config) version() (machine.Version, error) {
+	return machine.Lookup(cmp.Or(c.Machine, MachineRingo1))
+}
+
 func (c *Config) check() error {
+	version, unknown := c.version()
 	switch {
 	case c.Name == "":
 		return fmt.Errorf("%w: a VM needs a name", ErrConfig)
-	case machine.Known(c.Machine) != nil:
-		return fmt.Errorf("%w: VM %s: %w", ErrConfig, c.Name, machine.Known(c.Machine))
-	case c.VirtioConsole && c.Machine == MachineRingo1:
+	case unknown != nil:
+		return fmt.Errorf("%w: VM %s: %w", ErrConfig, c.Name, unknown)
+	case c.VirtioConsole && !version.Has(machine.VirtioConsole):
 		return fmt.Errorf("%w: VM %s asks for a virtio console, which %s has not", ErrConfig, c.Name, c.Machine)
-	case c.Vsock && c.Machine == MachineRingo1:
+	case c.Vsock && !version.Has(machine.Vsock):
 		return fmt.Errorf("%w: VM %s asks for vsock, which %s has not", ErrConfig, c.Name, c.Machine)
 	case c.VCPUs == 0 || c.VCPUs > vcpu.MaxVCPUs:
 		return fmt.Errorf("%w: VM %s asks for %d vCPUs; 1 to %d are possible", ErrConfig, c.Name, c.VCPUs, vcpu.MaxVCPUs)

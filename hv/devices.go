@@ -24,7 +24,7 @@ func (b *board) addDevices() (err error) {
 	b.addBudget()
 	b.addMeter()
 	b.machine, err = machine.New(machine.Config{
-		Version: cfg.Machine, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
+		Version: b.vm.version, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
 		Cards: b.cards, VirtioConsole: cfg.VirtioConsole, Vsock: cfg.Vsock, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,

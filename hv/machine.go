@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"ringo/boot/layout"
 	"ringo/devices"
 	"ringo/hv/vcpu"
 	"ringo/memory"
@@ -43,7 +42,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 // addMemory lays out the RAM. Frames come as they are touched.
 func (b *board) addMemory() (err error) {
 	host := b.vm.host
-	if b.layout, err = layout.New(b.vm.cfg.Memory); err != nil {
+	if b.layout, err = b.vm.version.Layout(b.vm.cfg.Memory); err != nil {
 		return err
 	}
 	if b.stage2, err = host.Backend.NewStage2(host.Frames); err != nil {

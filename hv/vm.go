@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/devices/virtio/vsock"
+	"ringo/machine"
 	"ringo/machine/diskboot"
 )
 
@@ -41,6 +42,8 @@ type VM struct {
 	since  time.Time
 	held   uint64 // see Held
 	lease  uint64 // TSC at which every run must stand still; 0: none
+
+	version machine.Version // the descriptor of cfg.Machine; never changes
 }
 
 // New defines a VM. It takes no memory before Start.
@@ -63,7 +66,8 @@ func New(h *Host, c Config) (*VM, error) {
 	if _, err := newPolicy(h, &c); err != nil {
 		return nil, err
 	}
-	return &VM{host: h, cfg: c, console: &Console{}, patience: restTimeout, ctl: newTurn()}, nil
+	version, _ := c.version() // check has found it
+	return &VM{host: h, cfg: c, version: version, console: &Console{}, patience: restTimeout, ctl: newTurn()}, nil
 }
 
 // Name is the VM's name.

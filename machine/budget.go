@@ -11,7 +11,7 @@ import (
 
 // Shape is what decides how much host memory a machine needs.
 type Shape struct {
-	Version              string
+	Version              Version
 	VCPUs, Disks, NICs   int
 	VirtioConsole, Vsock bool
 }
@@ -25,12 +25,18 @@ const (
 // HostMemory is the heap that the machine's devices need at worst. With fixed alone each of
 // them makes progress; shared is what they should find in Config.Budget to run at full speed.
 func (s Shape) HostMemory() (fixed, shared uint64) {
-	if s.Version == Ringo1 {
+	if !s.Version.Has(PCI) {
 		return pcBytes, 0
 	}
-	fixed = pcBytes + rng.HostMemory() + balloon.HostMemory() +
+	fixed = pcBytes +
 		uint64(s.Disks)*blk.HostMemory(min(s.VCPUs, blk.MaxQueues)) +
 		uint64(s.NICs)*net.HostMemory(min(s.VCPUs, net.MaxPairs))
+	if s.Version.Has(RNG) {
+		fixed += rng.HostMemory()
+	}
+	if s.Version.Has(Balloon) {
+		fixed += balloon.HostMemory()
+	}
 	if s.VirtioConsole {
 		fixed += console.HostMemory()
 	}

@@ -28,7 +28,7 @@ func (m *Machine) Boot(k *Kernel) (*boot.Entry, error) {
 	if m.pci != nil {
 		m.routePCI()
 	}
-	id := smbios.Config{Name: c.Name, UUID: c.UUID, VCPUs: vcpus, Version: c.Version}
+	id := smbios.Config{Name: c.Name, UUID: c.UUID, VCPUs: vcpus, Version: c.Version.Name}
 	if err := smbios.Install(c.Memory, c.Layout, id); err != nil {
 		return nil, fmt.Errorf("SMBIOS structures: %w", err)
 	}

@@ -1,10 +1,6 @@
 package machine
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-
 	"ringo/boot/layout"
 	"ringo/devices"
 	"ringo/devices/kvmclock"
@@ -16,26 +12,9 @@ import (
 	"ringo/memory/budget"
 )
 
-// The machine versions.
-const (
-	Ringo1 = layout.Machine // a PC without PCI
-	Ringo2 = "ringo-2"      // the same with PCI Express
-)
-
-// Versions are the machine versions that this build knows, oldest first.
-func Versions() []string { return []string{Ringo1, Ringo2} }
-
-// Known says whether there is such a version. The error names those there are.
-func Known(version string) error {
-	if slices.Contains(Versions(), version) {
-		return nil
-	}
-	return fmt.Errorf("machine %q is not known; this node knows %s", version, strings.Join(Versions(), ", "))
-}
-
 // Config is what a machine is made of, and what it needs of the VM around it.
 type Config struct {
-	Version string
+	Version Version
 	Name    string
 	UUID    [16]byte
 	// VirtioConsole adds a virtio device to the VM's console, beside the first serial
@@ -85,7 +64,7 @@ type Config struct {
 type Machine struct {
 	cfg Config
 	pc  pc
-	pci *pci.Root // nil in ringo-1
+	pci *pci.Root // nil in a version without PCI
 
 	serial Serial
 	vsock  *vsock.Vsock // nil without
@@ -95,14 +74,11 @@ type Machine struct {
 // New makes the devices and puts them on the buses. After an error nothing is
 // left to close.
 func New(c Config) (*Machine, error) {
-	if err := Known(c.Version); err != nil {
-		return nil, err
-	}
 	m := &Machine{cfg: c}
 	if err := m.addPC(); err != nil {
 		return nil, err
 	}
-	if c.Version == Ringo1 {
+	if !c.Version.Has(PCI) {
 		return m, nil
 	}
 	if err := m.addPCI(); err != nil {

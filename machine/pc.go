@@ -105,7 +105,7 @@ func (m *Machine) mapPC() error {
 		{pio, "acpi-pm", layout.PMBase, layout.PMSize, p.pm},
 		{mmio, "ioapic", uint64(layout.IOAPICBase), layout.IOAPICSize, p.ioapic},
 	}
-	if m.cfg.Version == Ringo1 {
+	if !m.cfg.Version.Has(PCI) { // else the root complex has the port
 		places = append(places, place{pio, "reset", layout.ResetPort, 1, p.pm.ResetPort()})
 	}
 	if p.exit != nil {

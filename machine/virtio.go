@@ -30,23 +30,30 @@ const (
 const guestCID = 3
 
 // addVirtio makes the virtio devices: one for each of the VM's cards, and those
-// that every VM has.
+// of its machine version.
 func (m *Machine) addVirtio() error {
 	c := &m.cfg
-	h := virtio.Host{Machine: c.Version, Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed}
+	h := virtio.Host{
+		Machine: c.Version.Name, Features: c.Version.Virtio,
+		Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed,
+	}
 	if err := m.addCards(h); err != nil {
 		return err
 	}
-	r, err := rng.New(h, "rng")
-	if err := m.addDevice(rngSlot, r, err); err != nil {
-		return err
+	if c.Version.Has(RNG) {
+		r, err := rng.New(h, "rng")
+		if err := m.addDevice(rngSlot, r, err); err != nil {
+			return err
+		}
 	}
-	b, err := balloon.New(h, "balloon")
-	if err != nil {
-		return err
-	}
-	if err := m.addDevice(balloonSlot, b.Device, nil); err != nil {
-		return err
+	if c.Version.Has(Balloon) {
+		b, err := balloon.New(h, "balloon")
+		if err != nil {
+			return err
+		}
+		if err := m.addDevice(balloonSlot, b.Device, nil); err != nil {
+			return err
+		}
 	}
 	if c.VirtioConsole {
 		v, err := console.New(h, "console")
@@ -61,6 +68,7 @@ func (m *Machine) addVirtio() error {
 	if !c.Vsock {
 		return nil
 	}
+	var err error
 	if m.vsock, err = vsock.New(h, "vsock", guestCID); err != nil {
 		return err
 	}

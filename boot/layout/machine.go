@@ -2,8 +2,8 @@ package layout
 
 import "ringo/memory"
 
-// Machine is the name of the machine version whose addresses these are. They
-// never change under this name: a saved guest has them in its own tables.
+// Machine names this layout after the first machine version that has it; SMBIOS gives it as
+// the system's version. The addresses never change: a saved guest has them in its own tables.
 const Machine = "ringo-1"
 
 // Memory-mapped devices, all inside the hole.

@@ -15,9 +15,10 @@ import (
 
 // Host is what a machine gives its virtio devices.
 type Host struct {
-	Machine string // the machine version, which freezes the features
-	Memory  *memory.Space
-	Clock   devices.Clock
+	Machine  string     // the machine version, for Features.Of
+	Features FeatureSet // of the machine version
+	Memory   *memory.Space
+	Clock    devices.Clock
 	// Budget is what queues borrow from beyond their HostMemory; nil is unlimited.
 	Budget *budget.Account
 	// Meter, if set, paces deferred turns and is charged for the work of drivers' threads.
@@ -103,9 +104,9 @@ const MaxQueues = notifySize / notifyMultiplier
 // New makes a device, which is off. Function is to be added to the root
 // complex.
 func New(name string, h Host, t Type, m Model) (*Device, error) {
-	bits, err := transport.Of(h.Machine)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	bits := h.Features.Transport & supported
+	if bits&FeatureVersion1 == 0 {
+		return nil, fmt.Errorf("%w: %s: the machine version has no virtio transport", ErrConfig, name)
 	}
 	if len(t.Queues) > MaxQueues {
 		return nil, fmt.Errorf("%w: %s: %d queues asked, at most %d", ErrConfig, name, len(t.Queues), MaxQueues)

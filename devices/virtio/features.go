@@ -17,15 +17,23 @@ const (
 // ErrConfig says that a device cannot be made as it is described.
 var ErrConfig = errors.New("virtio device")
 
-// Features are the feature bits of a device type by machine version. What a
-// version offers never changes, because a guest that has read it may move to
-// another build of Ringo.
-type Features map[string]uint64
+// TransportV1 is the first set of transport features. Like the FeaturesV1 of each device type it
+// never changes, because a guest that has read it may migrate to another build. A new feature
+// goes into a new set, for a new machine version.
+const TransportV1 = FeatureIndirect | FeatureEvent | FeatureVersion1 | FeaturePacked | FeatureRingReset
 
-// transport is what every device offers.
-var transport = Features{
-	"ringo-2": FeatureIndirect | FeatureEvent | FeatureVersion1 | FeaturePacked | FeatureRingReset,
+// supported are the transport features that this package implements.
+const supported = TransportV1
+
+// FeatureSet has the feature bits that a machine version lets its devices offer: those of the
+// transport, and those of each device type. A device offers the ones that it implements.
+type FeatureSet struct {
+	Transport                    uint64
+	Net, Balloon, Console, Vsock uint64
 }
+
+// Features are the feature bits of a device type by machine version. Only blk uses them.
+type Features map[string]uint64
 
 // Of is what a machine version offers.
 func (f Features) Of(machine string) (uint64, error) {

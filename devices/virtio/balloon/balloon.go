@@ -20,7 +20,11 @@ const (
 	featureReporting = 1 << 5
 )
 
-var offered = virtio.Features{"ringo-2": featureStats | featureDeflate | featureReporting}
+// FeaturesV1 is the first set of features, which never changes: see virtio.TransportV1.
+const FeaturesV1 = featureStats | featureDeflate | featureReporting
+
+// supported are the features that the device implements.
+const supported = FeaturesV1
 
 // Queues. The number of the last one depends on the driver: those that are not
 // used are counted by the standard and not by Linux up to version 6.10.
@@ -68,18 +72,15 @@ type model struct {
 
 // New makes an empty balloon.
 func New(h virtio.Host, name string) (*Balloon, error) {
-	f, err := offered.Of(h.Machine)
-	if err != nil {
-		return nil, err
-	}
 	b := &Balloon{model: model{memory: h.Memory}}
 	m := &b.model
 	sizes := make([]uint16, queues)
 	for i := range sizes {
 		sizes[i] = queueSize
 	}
+	var err error
 	b.Device, err = virtio.New(name, h, virtio.Type{
-		ID: 5, Class: 0x05_00_00, Features: f, Queues: sizes, Chain: chainMax, Config: configSize,
+		ID: 5, Class: 0x05_00_00, Features: h.Features.Balloon & supported, Queues: sizes, Chain: chainMax, Config: configSize,
 		Schema: snapshot.Schema{Name: "virtio-balloon", Version: 1},
 	}, m)
 	m.device = b.Device

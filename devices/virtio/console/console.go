@@ -25,7 +25,11 @@ const (
 	featureEmergency = 1 << 2
 )
 
-var offered = virtio.Features{"ringo-2": featureSize | featureEmergency}
+// FeaturesV1 is the first set of features, which never changes: see virtio.TransportV1.
+const FeaturesV1 = featureSize | featureEmergency
+
+// supported are the features that the device implements.
+const supported = FeaturesV1
 
 // The configuration (section 5.3.4 "Device configuration layout").
 const (
@@ -61,13 +65,10 @@ type model struct {
 
 // New makes a console of 80 by 25 characters.
 func New(h virtio.Host, name string) (*Console, error) {
-	f, err := offered.Of(h.Machine)
-	if err != nil {
-		return nil, err
-	}
 	c := &Console{model: model{columns: 80, rows: 25}}
+	var err error
 	c.Device, err = virtio.New(name, h, virtio.Type{
-		ID: 3, Class: 0x07_80_00, Features: f, Queues: []uint16{queueSize, queueSize}, Chain: chainMax,
+		ID: 3, Class: 0x07_80_00, Features: h.Features.Console & supported, Queues: []uint16{queueSize, queueSize}, Chain: chainMax,
 		Config: configSize, Schema: snapshot.Schema{Name: "virtio-console", Version: 1},
 	}, &c.model)
 	c.model.device = c.Device

@@ -1,7 +1,6 @@
 package net
 
 import (
-	"ringo/devices/virtio"
 	"ringo/network/ether"
 )
 
@@ -31,17 +30,17 @@ const (
 	guestOffloads = featureGuestChecksum | featureGuestTSO4 | featureGuestTSO6 | featureGuestUSO4 | featureGuestUSO6
 )
 
-// offered is what each machine version can offer. What the driver may leave to
-// others depends on the link.
-var offered = virtio.Features{
-	"ringo-2": featureChecksum | guestOffloads | featureGuestOffloads | featureMTU | featureMAC | featureHostTSO4 |
-		featureHostTSO6 | featureMerge | featureStatus | featureControl | featureControlRX | featureAnnounce |
-		featureMultiqueue | featureControlMAC | featureHostUSO,
-}
+// FeaturesV1 is the first set of features, which never changes: see virtio.TransportV1.
+const FeaturesV1 = featureChecksum | guestOffloads | featureGuestOffloads | featureMTU | featureMAC | featureHostTSO4 |
+	featureHostTSO6 | featureMerge | featureStatus | featureControl | featureControlRX | featureAnnounce |
+	featureMultiqueue | featureControlMAC | featureHostUSO
 
-// features are those of a device on a link.
-func features(machine string, link ether.Features) (uint64, error) {
-	f, err := offered.Of(machine)
+// supported are the features that the device implements.
+const supported = FeaturesV1
+
+// features are those of allowed that a device offers on a link. The transmit offloads depend on the link.
+func features(allowed uint64, link ether.Features) uint64 {
+	f := allowed & supported
 	for _, x := range []struct {
 		bit uint64
 		on  bool
@@ -53,7 +52,7 @@ func features(machine string, link ether.Features) (uint64, error) {
 			f &^= x.bit
 		}
 	}
-	return f, err
+	return f
 }
 
 // takes is what a driver takes that has these offloads on.

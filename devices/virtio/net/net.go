@@ -64,10 +64,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 			virtio.ErrConfig, c.Name, c.Pairs, c.MAC, MaxPairs)
 	}
 	takes := c.Link.Features()
-	f, err := features(h.Machine, takes)
-	if err != nil {
-		return nil, fmt.Errorf("network device %s: %w", c.Name, err)
-	}
+	f := features(h.Features.Net, takes)
 	m := &model{link: c.Link, mtu: takes.MTU, own: c.MAC, pairs: make([]pair, c.Pairs)}
 	sizes := make([]uint16, 2*c.Pairs+1)
 	for i := range sizes {
@@ -75,6 +72,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	}
 	sizes[2*c.Pairs] = controlSize
 	m.Reset()
+	var err error
 	m.device, err = virtio.New(c.Name, h, virtio.Type{
 		ID: 1, Class: 0x02_00_00, Features: f, Queues: sizes, Chain: chainMax, Head: headerSize, Config: configSize, Schema: schema,
 	}, m)

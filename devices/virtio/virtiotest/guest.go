@@ -59,7 +59,7 @@ func New(t T) *Guest {
 
 // Host is what the guest's devices are made with.
 func (g *Guest) Host() virtio.Host {
-	return virtio.Host{Machine: "ringo-2", Memory: g.Space, Clock: g.Clock, Log: func(format string, args ...any) {
+	return virtio.Host{Machine: "ringo-2", Features: AllFeatures(), Memory: g.Space, Clock: g.Clock, Log: func(format string, args ...any) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.logged = append(g.logged, fmt.Sprintf(format, args...))
@@ -119,4 +119,10 @@ func (g *Guest) must(err error) {
 	if err != nil {
 		g.t.Fatalf("guest: %v", err)
 	}
+}
+
+// AllFeatures lets each device offer every feature that it implements.
+func AllFeatures() virtio.FeatureSet {
+	const all = ^uint64(0)
+	return virtio.FeatureSet{Transport: all, Net: all, Balloon: all, Console: all, Vsock: all}
 }

@@ -30,7 +30,11 @@ const (
 	backlog     = 16       // connections that a Listener has not accepted
 )
 
-var offered = virtio.Features{"ringo-2": featureStream}
+// FeaturesV1 is the first set of features, which never changes: see virtio.TransportV1.
+const FeaturesV1 = featureStream
+
+// supported are the features that the device implements.
+const supported = FeaturesV1
 
 // Vsock is the device with its other side.
 type Vsock struct {
@@ -60,16 +64,13 @@ type model struct {
 
 // New makes a device for the guest that has the address cid, from 3 on.
 func New(h virtio.Host, name string, cid uint64) (*Vsock, error) {
-	f, err := offered.Of(h.Machine)
-	if err != nil {
-		return nil, fmt.Errorf("socket device %s: %w", name, err)
-	}
 	if cid <= HostCID || cid >= 1<<32-1 {
 		return nil, fmt.Errorf("%w: socket device %s: address %d asked: it takes %d to %d", virtio.ErrConfig, name, cid, HostCID+1, uint64(1<<32-2))
 	}
 	v := &Vsock{model: model{clock: h.Clock, cid: cid, conns: map[key]*Conn{}, listeners: map[uint32]*Listener{}, port: firstPort}}
+	var err error
 	v.Device, err = virtio.New(name, h, virtio.Type{
-		ID: 19, Class: 0x07_80_00, Features: f, Queues: []uint16{queueSize, queueSize, queueSize}, Chain: chainMax,
+		ID: 19, Class: 0x07_80_00, Features: h.Features.Vsock & supported, Queues: []uint16{queueSize, queueSize, queueSize}, Chain: chainMax,
 		Head: headerSize, Config: configSize, Schema: snapshot.Schema{Name: "virtio-vsock", Version: 1},
 	}, &v.model)
 	v.model.device = v.Device

@@ -1,0 +1,78 @@
+package machine
+
+import (
+	"fmt"
+	"strings"
+
+	"ringo/boot/layout"
+	"ringo/devices/virtio"
+	"ringo/devices/virtio/balloon"
+	"ringo/devices/virtio/console"
+	"ringo/devices/virtio/net"
+	"ringo/devices/virtio/vsock"
+)
+
+// The names of the machine versions.
+const (
+	Ringo1 = "ringo-1" // a PC without PCI
+	Ringo2 = "ringo-2" // the same with PCI Express
+)
+
+// Version describes a machine version. A released descriptor never changes: saved and migrating
+// guests depend on it.
+type Version struct {
+	Name string
+	// Layout gives the guest-physical memory map for so many bytes of RAM.
+	Layout func(ram uint64) (*layout.Layout, error)
+	// Devices are what the machine has besides the devices of a PC.
+	Devices DeviceSet
+	// Virtio are the features that its virtio devices offer.
+	Virtio virtio.FeatureSet
+}
+
+// DeviceSet is a set of the devices that only some machine versions have.
+type DeviceSet uint32
+
+// The members of a DeviceSet. All others need PCI.
+const (
+	PCI           DeviceSet = 1 << iota // the root complex, with the VM's disks and NICs
+	RNG                                 // virtio-rng
+	Balloon                             // virtio-balloon
+	VirtioConsole                       // present if Config.VirtioConsole asks for it
+	Vsock                               // present if Config.Vsock asks for it
+)
+
+// versions are the machine versions that this build knows, oldest first.
+var versions = []Version{
+	{Name: Ringo1, Layout: layout.New},
+	{
+		Name: Ringo2, Layout: layout.New,
+		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock,
+		Virtio: virtio.FeatureSet{
+			Transport: virtio.TransportV1, Net: net.FeaturesV1,
+			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1,
+		},
+	},
+}
+
+// Has tells whether the version has all of the devices.
+func (v Version) Has(d DeviceSet) bool { return v.Devices&d == d }
+
+// Versions are the names of the machine versions that this build knows, oldest first.
+func Versions() []string {
+	names := make([]string, len(versions))
+	for i, v := range versions {
+		names[i] = v.Name
+	}
+	return names
+}
+
+// Lookup finds a machine version by its name. The error lists the known names.
+func Lookup(name string) (Version, error) {
+	for _, v := range versions {
+		if v.Name == name {
+			return v, nil
+		}
+	}
+	return Version{}, fmt.Errorf("machine %q is not known; this node knows %s", name, strings.Join(Versions(), ", "))
+}
