@@ -38,20 +38,6 @@ func (s *Space) CompareAndSwap64(g GPA, old, new uint64) (swapped, ok bool) {
 	return swapped, true
 }
 
-// CompareAndSwap32 is CompareAndSwap64 for 4 bytes.
-func (s *Space) CompareAndSwap32(g GPA, old, new uint32) (swapped, ok bool) {
-	section := s.Enter()
-	defer s.Leave(section)
-	h, _, sl, ok := s.translate(g)
-	if !ok || sl.ReadOnly || g&3 != 0 {
-		return false, false
-	}
-	if swapped = s.word32(h).CompareAndSwap(old, new); swapped {
-		s.mark(g, 4)
-	}
-	return swapped, true
-}
-
 // View gives the n bytes at g where they are, to read only, if they are
 // present and lie in one frame. The caller is in a Section, and the bytes are
 // good until it ends. The guest may change them meanwhile: copy what is to be

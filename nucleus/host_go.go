@@ -58,9 +58,6 @@ func TSC() uint64 { return reg.ReadTSC() }
 // TSCFrequency is the host's TSC frequency in Hz.
 func TSCFrequency() uint64 { return tscHz }
 
-// CPUNumber is the number of the calling CPU; nucleus code only.
-func CPUNumber() uint32 { return thisCPU().number }
-
 // VendorWords are a backend's own words of a CPU, in the nucleus's record of it.
 type VendorWords [32]uint64
 

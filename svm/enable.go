@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"ringo/hv/vcpu/mitigation"
-	"ringo/memory"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/x86"
@@ -144,28 +143,4 @@ func enableThisCPU() {
 		p.tscRatio = reg.ReadMSR(x86.MSRTscRatio)
 	}
 	p.status = uint32(statusOn)
-}
-
-// DisableCPU turns SVM off on every CPU. No vCPU runs.
-func (b *Backend) DisableCPU() error {
-	b.lock.Lock()
-	defer b.lock.Unlock()
-	if !b.enabled {
-		return nil
-	}
-	nucleus.OnEachCPU(disableThisCPU)
-	for i := range uint32(nucleus.CPUs()) {
-		p := cpuRecord(nucleus.VendorOf(i))
-		freeContiguous(memory.HPA(p.hostSave), cpuPages)
-		*p = perCPU{}
-	}
-	b.enabled = false
-	return nil
-}
-
-// disableThisCPU runs in the nucleus on each CPU.
-func disableThisCPU() {
-	reg.WriteMSR(x86.MSREFER, reg.ReadMSR(x86.MSREFER)&^x86.EFERSVME)
-	reg.WriteMSR(x86.MSRVMHSavePA, 0)
-	cpuRecord(nucleus.VendorCPU()).status = uint32(statusOff)
 }

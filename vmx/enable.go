@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"ringo/hv/vcpu/mitigation"
-	"ringo/memory"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/x86"
@@ -173,28 +172,4 @@ func (p *perCPU) noteHost() {
 	if enabling.rdtscp {
 		p.tscAux = reg.ReadMSR(x86.MSRTSCAux)
 	}
-}
-
-// DisableCPU turns VMX off on every CPU. No vCPU exists any more.
-func (b *Backend) DisableCPU() error {
-	b.lock.Lock()
-	defer b.lock.Unlock()
-	if !b.enabled {
-		return nil
-	}
-	nucleus.OnEachCPU(disableThisCPU)
-	for i := range uint32(nucleus.CPUs()) {
-		p := cpuRecord(nucleus.VendorOf(i))
-		freeContiguous(memory.HPA(p.vmxonPA), pageSize)
-		*p = perCPU{}
-	}
-	b.enabled = false
-	return nil
-}
-
-// disableThisCPU runs in the nucleus on each CPU.
-func disableThisCPU() {
-	vmxoff()
-	reg.WriteCR4(reg.ReadCR4() &^ x86.CR4VMXE)
-	cpuRecord(nucleus.VendorCPU()).status = uint32(statusOff)
 }

@@ -28,8 +28,6 @@ func vmwriteAll(fields *Field, values *uint64, n int)
 //go:noescape
 func vmxon(pa *uint64) (status uint64)
 
-func vmxoff()
-
 // vmclear and vmptrld take the address of the VMCS's host-physical address.
 // Their status is 0 for success, 1 for VMfailInvalid and 2 for VMfailValid.
 //

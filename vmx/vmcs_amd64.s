@@ -67,11 +67,6 @@ TEXT ·vmxon(SB), NOSPLIT, $0-16
 	MOVQ AX, status+8(FP)
 	RET
 
-// func vmxoff()
-TEXT ·vmxoff(SB), NOSPLIT, $0-0
-	VMXOFF
-	RET
-
 // func vmclear(pa *uint64) (status uint64)
 TEXT ·vmclear(SB), NOSPLIT, $0-16
 	MOVQ pa+0(FP), DI

@@ -4,7 +4,6 @@
 
 #define VMLAUNCH      BYTE $0x0F; BYTE $0x01; BYTE $0xC2
 #define VMRESUME      BYTE $0x0F; BYTE $0x01; BYTE $0xC3
-#define VMXOFF        BYTE $0x0F; BYTE $0x01; BYTE $0xC4
 #define VMREAD_AX_CX  BYTE $0x0F; BYTE $0x78; BYTE $0xC1
 #define VMWRITE_AX_CX BYTE $0x0F; BYTE $0x79; BYTE $0xC1
 #define VMPTRLD_DI    BYTE $0x0F; BYTE $0xC7; BYTE $0x37

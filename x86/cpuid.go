@@ -65,29 +65,8 @@ func FindFeature(name string) (Feature, bool) {
 	return Feature{}, false
 }
 
-// FeatureNames lists the names of the bits set in v, the answer to CPUID in
-// one register; a bit that has no name is left out.
-func FeatureNames(leaf, subleaf uint32, r CPUIDRegister, v uint32) []string {
-	var names []string
-	for _, f := range Features {
-		if f.Leaf == leaf && f.Subleaf == subleaf && f.Register == r && v&f.Mask != 0 {
-			names = append(names, f.Name)
-		}
-	}
-	return names
-}
-
-// Signature packs family, model and stepping as CPUID leaf 1 EAX does (SDM
+// ParseSignature unpacks family, model and stepping from CPUID leaf 1 EAX (SDM
 // volume 2A, figure "Version Information Returned by CPUID in EAX").
-func Signature(family, model, stepping uint32) uint32 {
-	base, ext := family, uint32(0)
-	if family > 0xF {
-		base, ext = 0xF, family-0xF
-	}
-	return ext<<20 | model>>4&0xF<<16 | base<<8 | model&0xF<<4 | stepping&0xF
-}
-
-// ParseSignature is the inverse of Signature.
 func ParseSignature(eax uint32) (family, model, stepping uint32) {
 	family, model, stepping = eax>>8&0xF, eax>>4&0xF, eax&0xF
 	if family == 0x6 || family == 0xF {

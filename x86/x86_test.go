@@ -134,19 +134,19 @@ func TestFeaturesAreSound(t *testing.T) {
 	require.Equal(t, x86.Feature{Leaf: 1, Register: x86.ECX, Mask: 1 << 21, Name: "x2apic"}, f)
 	_, ok = x86.FindFeature("nonesuch")
 	require.False(t, ok)
-	require.Equal(t, []string{"pni", "hypervisor"}, x86.FeatureNames(1, 0, x86.ECX, 1<<31|1|1<<16))
 	require.Equal(t, "EDX", x86.EDX.String())
 }
 
-func TestSignature(t *testing.T) {
-	require.EqualValues(t, 0x00A00F11, x86.Signature(0x19, 0x01, 1))
-	require.EqualValues(t, 0x00050654, x86.Signature(6, 0x55, 4))
-	rapid.Check(t, func(t *rapid.T) {
-		family := rapid.SampledFrom([]uint32{6, 0xF, 0x17, 0x19, 0x1A}).Draw(t, "family")
-		model, stepping := rapid.Uint32Range(0, 255).Draw(t, "model"), rapid.Uint32Range(0, 15).Draw(t, "stepping")
-		f, m, s := x86.ParseSignature(x86.Signature(family, model, stepping))
-		require.Equal(t, []uint32{family, model, stepping}, []uint32{f, m, s})
-	})
+func TestParseSignature(t *testing.T) {
+	for eax, want := range map[uint32][]uint32{
+		0x00A00F11: {0x19, 0x01, 1},
+		0x00A10F11: {0x19, 0x11, 1},
+		0x00050654: {6, 0x55, 4},
+		0x00000F43: {0xF, 4, 3},
+	} {
+		f, m, s := x86.ParseSignature(eax)
+		require.Equal(t, want, []uint32{f, m, s}, "%#x", eax)
+	}
 }
 
 func TestModes(t *testing.T) {

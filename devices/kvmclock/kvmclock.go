@@ -143,15 +143,6 @@ func (c *Clock) agree() bool {
 	return true
 }
 
-// IsMSR says whether the clock serves that MSR.
-func IsMSR(msr uint32) bool {
-	switch msr {
-	case x86.MSRKVMWallClock, x86.MSRKVMSystemTime, x86.MSRKVMWallClockNew, x86.MSRKVMSystemTimeNew:
-		return true
-	}
-	return false
-}
-
 // ReadMSR is RDMSR on vCPU cpu; ok is false for an MSR that is not the
 // clock's.
 func (c *Clock) ReadMSR(cpu, msr uint32) (v uint64, ok bool) {

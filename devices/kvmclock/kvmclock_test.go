@@ -141,8 +141,6 @@ func TestRefused(t *testing.T) {
 	_, ok := f.ReadMSR(9, x86.MSRKVMSystemTime)
 	require.False(t, ok)
 	require.True(t, f.WriteMSR(0, x86.MSRKVMSystemTimeNew, 1<<40), "not enabled: not touched")
-	require.True(t, kvmclock.IsMSR(x86.MSRKVMWallClock))
-	require.False(t, kvmclock.IsMSR(0x10))
 }
 
 func TestPauseIsNotSeen(t *testing.T) {
@@ -249,7 +247,9 @@ func FuzzMSR(f *testing.F) {
 	f.Add(uint32(x86.MSRKVMSystemTimeNew), uint64(0x1001), uint32(0))
 	f.Fuzz(func(t *testing.T, msr uint32, v uint64, cpu uint32) {
 		x := newFixture(devtest.NewMemory(1<<13), 5)
-		require.Equal(t, false, x.WriteMSR(cpu, msr, v) && !kvmclock.IsMSR(msr))
+		if x.WriteMSR(cpu, msr, v) {
+			require.Contains(t, []uint32{x86.MSRKVMWallClock, x86.MSRKVMSystemTime, x86.MSRKVMWallClockNew, x86.MSRKVMSystemTimeNew}, msr)
+		}
 		x.ReadMSR(cpu, msr)
 		require.NoError(t, x.Resume())
 		devtest.RoundTrip(t, x, newFixture(devtest.NewMemory(1<<13), 9))

@@ -74,7 +74,6 @@ type Port struct {
 	space *sync.Cond // the transmitter has become empty
 	data  *sync.Cond // input has come
 	input []byte
-	lost  uint64
 	err   error
 	// writing is held by the one writer whose bytes are going out.
 	writing sync.Mutex
@@ -182,7 +181,6 @@ func absent(r registers) bool {
 
 func (p *Port) receive(b byte) {
 	if len(p.input) >= inputLimit {
-		p.lost++
 		return
 	}
 	p.input = append(p.input, b)
@@ -237,11 +235,4 @@ func (p *Port) waitEmpty() error {
 		p.space.Wait()
 	}
 	return p.err
-}
-
-// Lost is how many bytes of input were dropped because nobody read them.
-func (p *Port) Lost() uint64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.lost
 }

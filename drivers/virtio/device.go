@@ -223,6 +223,3 @@ func (v *Device) Read32(off uint32) uint32 { return v.config.regs.Load32(v.confi
 func (v *Device) Read64(off uint32) uint64 {
 	return uint64(v.Read32(off)) | uint64(v.Read32(off+4))<<32
 }
-
-// Write32 writes it.
-func (v *Device) Write32(off, value uint32) { v.config.regs.Store32(v.config.at+off, value) }

@@ -159,9 +159,6 @@ func (p *Policy) hostLeaf(leaf, subleaf uint32) registers {
 // another's, so that instructions which only the former has raise #UD.
 func (p *Policy) Foreign() bool { return p.foreign }
 
-// Frozen tells whether the policy was made of a Baseline.
-func (p *Policy) Frozen() bool { return p.frozen }
-
 // AMD tells whether the guest's processor follows AMD's manual.
 func (p *Policy) AMD() bool {
 	v := p.hostLeaf(x86.CPUIDVendor, 0)

@@ -23,11 +23,8 @@ const (
 // MaxVCPUs bounds the vCPUs of one VM.
 const MaxVCPUs = 256
 
-// Sizes of the tables in Area.
-const (
-	CPUIDEntries    = 100
-	DoorbellEntries = 64
-)
+// CPUIDEntries is the size of the CPUID table in Area.
+const CPUIDEntries = 100
 
 // CPUIDEntry is one answer to CPUID. A leaf whose answer depends on live
 // state (OSXSAVE, the APIC ID, XCR0's size) is marked Slow or patched by the
@@ -37,18 +34,6 @@ type CPUIDEntry struct {
 	Match              uint32 // 1: Subleaf matters; 0: any subleaf
 	Slow               uint32 // 1: take it to Go (KindCPUID)
 	EAX, EBX, ECX, EDX uint32
-}
-
-// Doorbell is an address whose write wakes a waiter instead of running a
-// device model.
-type Doorbell struct {
-	Addr  uint64 // GPA, or port number
-	Match uint64 // value that rings, when Exact
-	Exact uint8
-	Port  uint8 // 1: Addr is a port
-	Size  uint8
-	Used  uint8
-	Event uint32 // the nucleus's event to signal
 }
 
 // APIC register indices: the register's offset in the xAPIC page divided by
@@ -157,10 +142,8 @@ type Area struct {
 	// made to give it up (VT-x).
 	Moves, Recalls uint64
 
-	NumCPUID     uint32
-	NumDoorbells uint32
-	CPUID        [CPUIDEntries]CPUIDEntry
-	Doorbells    [DoorbellEntries]Doorbell
+	NumCPUID uint32
+	CPUID    [CPUIDEntries]CPUIDEntry
 
 	// TimerPaid is the host TSC up to which the one-shot and TSC-deadline timer
 	// has used up the interrupts that it may have: package apic.

@@ -22,9 +22,7 @@ type Backend interface {
 	Caps() Caps
 	// EnableCPU turns virtualization on, on every running CPU at once, because a
 	// goroutine does not stay on one. It does nothing if that is done already.
-	// DisableCPU turns it off everywhere; no vCPU exists any more.
 	EnableCPU() error
-	DisableCPU() error
 	NewStage2(memory.PageAllocator) (memory.Stage2, error)
 	// NewVM makes the memory that a VM's vCPUs share in the fast path.
 	NewVM(s2 memory.Stage2) (VM, error)

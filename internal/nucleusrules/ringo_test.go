@@ -64,7 +64,7 @@ func ringoRules(sizes map[string]int) *Rules {
 			"ringo/nucleus.bankRead":        {"ringo/nucleus/reg.ReadMSR"},
 			"ringo/nucleus.bankWrite":       {"ringo/nucleus/reg.WriteMSR"},
 			"ringo/nucleus.callFn": {
-				"ringo/svm.enableThisCPU", "ringo/svm.disableThisCPU", "ringo/vmx.enableThisCPU", "ringo/vmx.disableThisCPU",
+				"ringo/svm.enableThisCPU", "ringo/vmx.enableThisCPU",
 				"ringo/vmx.releaseThisCPU", "ringo/nucleus.PollErrors", "ringo/nucleus.PollSources",
 				"ringo/nucleus.checkAdjust", "ringo/nucleus.compareCounters", "ringo/nucleus.takeSample", "ringo/nucleus.changeClock",
 			},

@@ -18,7 +18,6 @@ func TestDisassembly(t *testing.T) {
 	}
 	for name, build := range map[string]func(a *asm.Asm){
 		"hello":        in64(hello),
-		"exit code":    exitWith(1),
 		"triple fault": tripleFault,
 		"spin":         spin,
 		"tickcheck":    in64(tickCheck(10)),

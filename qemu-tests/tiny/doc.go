@@ -8,7 +8,7 @@
 // goes back to real mode. A mistake in a program is a bug of this package, so
 // these functions panic with the assembler's errors and do not return them.
 //
-// Programs: Hello, ExitCode, TripleFault, Spin, TickCheck, Closed, SMP, Canary,
+// Programs: Hello, TripleFault, Spin, TickCheck, Closed, SMP, Canary,
 // Bench, Move, MoveSMP, Fill, Chaos, ChaosReal.
 //
 // It imports ringo/x86, ringo/x86/asm and the standard library.

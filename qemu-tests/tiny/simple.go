@@ -9,16 +9,6 @@ func Hello() []byte { return Long(hello) }
 
 func hello(g *Guest) { g.Print("hello from a tiny guest\n") }
 
-// ExitCode exits with a value, from the 32-bit entry and without a print.
-func ExitCode(value uint8) []byte { return PVH(exitWith(value)) }
-
-func exitWith(value uint8) func(a *Asm) {
-	return func(a *Asm) {
-		a.Mov(AL, Imm(value))
-		exitCode(a)
-	}
-}
-
 // TripleFault raises an exception with an empty IDT.
 func TripleFault() []byte { return PVH(tripleFault) }
 

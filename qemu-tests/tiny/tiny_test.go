@@ -40,11 +40,6 @@ func TestHello(t *testing.T) {
 	require.Equal(t, ExitOK, code)
 }
 
-func TestExitCode(t *testing.T) {
-	_, code := run(t, ExitCode(42))
-	require.Equal(t, 42, code)
-}
-
 func TestTripleFault(t *testing.T) {
 	_, code := run(t, TripleFault())
 	require.Equal(t, -1, code, "the emulator ends at the reset")

@@ -11,9 +11,6 @@ func (a *Asm) Or(dst, src Operand) { a.alu("or", 1, dst, src) }
 // Adc is dst += src + CF.
 func (a *Asm) Adc(dst, src Operand) { a.alu("adc", 2, dst, src) }
 
-// Sbb is dst -= src + CF.
-func (a *Asm) Sbb(dst, src Operand) { a.alu("sbb", 3, dst, src) }
-
 // And is dst &= src.
 func (a *Asm) And(dst, src Operand) { a.alu("and", 4, dst, src) }
 
@@ -81,14 +78,8 @@ func (a *Asm) Neg(dst Operand) { a.unary("neg", 0xf6, 3, dst) }
 // Mul is DX:AX = AX * src, unsigned, at the width of src.
 func (a *Asm) Mul(src Operand) { a.unary("mul", 0xf6, 4, src) }
 
-// IMul is DX:AX = AX * src, signed.
-func (a *Asm) IMul(src Operand) { a.unary("imul", 0xf6, 5, src) }
-
 // Div divides DX:AX by src: the quotient to AX, the remainder to DX.
 func (a *Asm) Div(src Operand) { a.unary("div", 0xf6, 6, src) }
-
-// IDiv is Div with signs.
-func (a *Asm) IDiv(src Operand) { a.unary("idiv", 0xf6, 7, src) }
 
 // Inc is dst++; CF stays.
 func (a *Asm) Inc(dst Operand) { a.unary("inc", 0xfe, 0, dst) }
@@ -109,17 +100,11 @@ func (a *Asm) unary(name string, op byte, ext Reg, rm Operand) {
 // Rol rotates left by count: an Imm or CL.
 func (a *Asm) Rol(dst, count Operand) { a.shift("rol", 0, dst, count) }
 
-// Ror rotates right.
-func (a *Asm) Ror(dst, count Operand) { a.shift("ror", 1, dst, count) }
-
 // Shl shifts left.
 func (a *Asm) Shl(dst, count Operand) { a.shift("shl", 4, dst, count) }
 
 // Shr shifts right, filling with zeros.
 func (a *Asm) Shr(dst, count Operand) { a.shift("shr", 5, dst, count) }
-
-// Sar shifts right, filling with the sign.
-func (a *Asm) Sar(dst, count Operand) { a.shift("sar", 7, dst, count) }
 
 func (a *Asm) shift(name string, ext Reg, dst, count Operand) {
 	size := a.opSize(name, dst)

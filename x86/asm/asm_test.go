@@ -39,8 +39,6 @@ func TestErrors(t *testing.T) {
 		"CR and 32 bits":       {Bits64, func(a *Asm) { a.Mov(CR0, EAX) }, ErrOperand},
 		"load of CS":           {Bits64, func(a *Asm) { a.Mov(CS, AX) }, ErrOperand},
 		"push of 32 bits":      {Bits64, func(a *Asm) { a.Push(EAX) }, ErrOperand},
-		"pusha":                {Bits64, func(a *Asm) { a.Pusha() }, ErrMode},
-		"swapgs":               {Bits32, func(a *Asm) { a.Swapgs() }, ErrMode},
 		"far jump":             {Bits64, func(a *Asm) { a.Label("x"); a.JmpFar(8, "x", 32) }, ErrMode},
 		"port":                 {Bits64, func(a *Asm) { a.In(AL, Imm(0x3f8)) }, ErrOperand},
 		"port data":            {Bits64, func(a *Asm) { a.In(BL, DX) }, ErrOperand},

@@ -77,11 +77,6 @@ func (a *Asm) Call(label string) {
 // Ret returns from a near call.
 func (a *Asm) Ret() { a.op(0xc3) }
 
-// RetPop returns and drops n bytes of arguments.
-func (a *Asm) RetPop(n uint16) {
-	a.emit(inst{name: "ret", op: []byte{0xc2}, imm: Imm(n), immLen: 16})
-}
-
 // JmpTo jumps to the address in a register or in memory.
 func (a *Asm) JmpTo(target Operand) { a.indirect("jmp", 4, target) }
 
@@ -107,11 +102,6 @@ func (a *Asm) indirect(name string, ext Reg, target Operand) {
 // in 64-bit mode, where only JmpFarTo exists).
 func (a *Asm) JmpFar(selector uint16, label string, size int) {
 	a.far("jmp", 0xea, selector, label, size)
-}
-
-// CallFar calls selector:label with an offset of size bits.
-func (a *Asm) CallFar(selector uint16, label string, size int) {
-	a.far("call", 0x9a, selector, label, size)
 }
 
 func (a *Asm) far(name string, op byte, selector uint16, label string, size int) {

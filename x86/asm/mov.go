@@ -115,9 +115,6 @@ func (a *Asm) Xchg(dst Operand, src Reg) { a.swap("xchg", []byte{0x86}, dst, src
 // Xadd adds src to dst and puts dst's old value in src.
 func (a *Asm) Xadd(dst Operand, src Reg) { a.swap("xadd", []byte{0x0f, 0xc0}, dst, src) }
 
-// Cmpxchg puts src in dst if dst equals AX, else dst in AX.
-func (a *Asm) Cmpxchg(dst Operand, src Reg) { a.swap("cmpxchg", []byte{0x0f, 0xb0}, dst, src) }
-
 func (a *Asm) swap(name string, op []byte, dst Operand, src Reg) {
 	size := a.opSize(name, dst, src)
 	if size == 0 {

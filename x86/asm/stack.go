@@ -95,20 +95,6 @@ func stackOperand(size int) int {
 	return size
 }
 
-// Pusha pushes all eight general registers (not in 64-bit mode).
-func (a *Asm) Pusha() {
-	if a.needLegacy("pusha") {
-		a.op(0x60)
-	}
-}
-
-// Popa pops all eight but SP.
-func (a *Asm) Popa() {
-	if a.needLegacy("popa") {
-		a.op(0x61)
-	}
-}
-
 // Pushf pushes the flags at the mode's width.
 func (a *Asm) Pushf() { a.op(0x9c) }
 

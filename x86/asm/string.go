@@ -6,9 +6,6 @@ package asm
 // Rep is the REP (and REPE) prefix.
 func (a *Asm) Rep() { a.prefixOp(0xf3) }
 
-// Repne is the REPNE prefix.
-func (a *Asm) Repne() { a.prefixOp(0xf2) }
-
 // Movs copies from [SI] to [DI].
 func (a *Asm) Movs(size int) { a.stringOp("movs", 0xa4, size) }
 

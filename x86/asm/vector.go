@@ -6,28 +6,6 @@ func (a *Asm) Movups(dst, src Operand) {
 	a.vector("movups", 0, []byte{0x0f, 0x10}, []byte{0x0f, 0x11}, dst, src)
 }
 
-// Movdqu is Movups in the integer domain.
-func (a *Asm) Movdqu(dst, src Operand) {
-	a.vector("movdqu", 0xf3, []byte{0x0f, 0x6f}, []byte{0x0f, 0x7f}, dst, src)
-}
-
-// Pcmpeqb compares 16 bytes: 0xff in dst where they are equal, else 0.
-func (a *Asm) Pcmpeqb(dst Reg, src Operand) {
-	a.vector("pcmpeqb", 0x66, []byte{0x0f, 0x74}, nil, dst, src)
-}
-
-// Pxor is dst ^= src.
-func (a *Asm) Pxor(dst Reg, src Operand) { a.vector("pxor", 0x66, []byte{0x0f, 0xef}, nil, dst, src) }
-
-// Pmovmskb puts the top bits of src's 16 bytes in dst, a 32-bit register.
-func (a *Asm) Pmovmskb(dst, src Reg) {
-	if dst.size() != 32 || src.class() != classXMM {
-		a.badOperands("pmovmskb")
-		return
-	}
-	a.emit(inst{name: "pmovmskb", prefix: 0x66, op: []byte{0x0f, 0xd7}, reg: dst, rm: src})
-}
-
 func (a *Asm) vector(name string, prefix byte, load, store []byte, dst, src Operand) {
 	if vectorOperand(dst, classXMM) && vectorOperand(src, classXMM) {
 		if d, ok := dst.(Reg); ok {
@@ -112,6 +90,3 @@ func (a *Asm) vex(name string, op byte, reg Reg, rm Operand) {
 		a.fixups[n].end = len(a.code)
 	}
 }
-
-// Vzeroupper clears the upper halves of all YMM registers.
-func (a *Asm) Vzeroupper() { a.op(0xc5, 0xf8, 0x77) }

@@ -91,18 +91,6 @@ func (c *Console) SetDrained(f func()) {
 	c.model.drained = f
 }
 
-// Resize tells the guest how large the terminal is.
-func (c *Console) Resize(columns, rows uint16) {
-	m := &c.model
-	m.mu.Lock()
-	changed := columns != m.columns || rows != m.rows
-	m.columns, m.rows = columns, rows
-	m.mu.Unlock()
-	if changed {
-		c.ConfigChanged()
-	}
-}
-
 // Input gives characters to the guest and returns how many were taken; the rest
 // must be given again when there is room. It does not wait.
 func (c *Console) Input(p []byte) int {

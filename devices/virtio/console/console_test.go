@@ -71,13 +71,8 @@ func TestInput(t *testing.T) {
 }
 
 func TestSize(t *testing.T) {
-	d, c := newConsole(t)
+	d, _ := newConsole(t)
 	require.EqualValues(t, 80|25<<16, d.Config(0, 4))
-	c.Resize(132, 50)
-	require.Equal(t, 1, d.ConfigInterrupts())
-	require.EqualValues(t, 132|50<<16, d.Config(0, 4))
-	c.Resize(132, 50)
-	require.Zero(t, d.ConfigInterrupts())
 }
 
 func TestSnapshot(t *testing.T) {
