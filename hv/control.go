@@ -11,17 +11,17 @@ import (
 // operate runs one operation alone. A panic inside it is a failure of this
 // VM only: the VM is crashed and what it held is not used again.
 func (vm *VM) operate(name string, f func() error) error {
-	vm.ctl.take(name)
-	defer vm.ctl.give()
+	vm.ctl.lock(name)
+	defer vm.ctl.unlock()
 	return vm.guard(name, f)
 }
 
 // turnOff is operate for what must not wait for ever.
 func (vm *VM) turnOff(name string, f func() error) error {
-	if holder, ok := vm.ctl.takeSoon(name, 3*vm.patience); !ok {
+	if holder, ok := vm.ctl.lockWithin(name, 3*vm.patience); !ok {
 		return fmt.Errorf("VM %s: cannot %s: %w: %s goes on", vm.cfg.Name, name, ErrTimeout, holder)
 	}
-	defer vm.ctl.give()
+	defer vm.ctl.unlock()
 	return vm.guard(name, f)
 }
 
@@ -102,7 +102,7 @@ func (vm *VM) become(s State, r Reason, b *board) {
 	vm.state, vm.reason, vm.board = s, r, b
 }
 
-// resume lets the paused VM run, unless its deadline has passed. The caller has the turn.
+// resume lets the paused VM run, unless its deadline has passed. The caller holds the operation lock.
 func (vm *VM) resume() error {
 	if vm.board.overdue() {
 		vm.holdOverdue()

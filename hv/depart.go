@@ -42,7 +42,7 @@ type Departure struct {
 	dirty memory.DirtyLog
 	ended bool
 
-	sweep *sweep // begun by Stay, or nil; belongs to the VM's turn
+	sweep *sweep // begun by Stay, or nil; guarded by the VM's operation lock
 }
 
 // leaving is a disk that goes with the VM.
@@ -281,7 +281,7 @@ func (d *Departure) Stay() error {
 	})
 }
 
-// here checks that the VM is still the one that began to move. The caller has the turn.
+// here checks that the VM is still the one that began to move. The caller holds the operation lock.
 func (d *Departure) here(want ...State) error {
 	if d.vm.board != d.board {
 		return fmt.Errorf("VM %s: move: %w: it was turned off meanwhile", d.vm.cfg.Name, ErrState)

@@ -230,7 +230,7 @@ func TestStopCutsShort(t *testing.T) {
 	<-inside
 	paused := make(chan error)
 	go func() { paused <- v.Pause(context.Background()) }()
-	require.Eventually(t, func() bool { return v.ctl.name() == "pause" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return v.ctl.holderName() == "pause" }, time.Minute, time.Millisecond)
 	v.patience = 20 * time.Millisecond
 	require.ErrorIs(t, v.Stop(), ErrTimeout, "the vCPU does not stop")
 	require.Error(t, <-paused)
@@ -244,7 +244,7 @@ func TestStopCutsShort(t *testing.T) {
 	r, w := io.Pipe()
 	saved := make(chan error)
 	go func() { saved <- v.Save(w, SaveOptions{}) }()
-	require.Eventually(t, func() bool { return v.ctl.name() == "save" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return v.ctl.holderName() == "save" }, time.Minute, time.Millisecond)
 	require.ErrorContains(t, v.Stop(), "save goes on")
 	go func() { _, _ = io.Copy(io.Discard, r) }()
 	<-saved

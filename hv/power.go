@@ -37,7 +37,7 @@ func (b *board) boot() error {
 			return fmt.Errorf("vCPU %d: %w", c.id, err)
 		}
 	}
-	ctx, done := b.vm.ctl.waiting(context.Background())
+	ctx, done := b.vm.ctl.cancellable(context.Background())
 	defer done()
 	k, err := b.kernel(ctx)
 	if err != nil {

@@ -100,7 +100,7 @@ func (vm *VM) reboot(b *board, m mode, reset func() error) error {
 // pause is board.pause, but for a guest that resets itself: it is loaded now and
 // waits before its first instruction.
 func (vm *VM) pause(ctx context.Context) error {
-	ctx, done := vm.ctl.waiting(ctx)
+	ctx, done := vm.ctl.cancellable(ctx)
 	defer done()
 	b, err := vm.board, error(nil)
 	if b.ending.Load() != endReset {

@@ -30,7 +30,7 @@ func (vm *VM) Save(w io.Writer, o SaveOptions) error {
 		if err := vm.in("save", StatePaused); err != nil {
 			return err
 		}
-		ctx, done := vm.ctl.waiting(context.Background())
+		ctx, done := vm.ctl.cancellable(context.Background())
 		defer done()
 		return vm.write(stream{ctx: ctx, w: w}, o)
 	})
@@ -62,7 +62,7 @@ func (vm *VM) Restore(r io.Reader) error {
 		if err != nil {
 			return err
 		}
-		ctx, done := vm.ctl.waiting(context.Background())
+		ctx, done := vm.ctl.cancellable(context.Background())
 		defer done()
 		if err := b.restore(stream{ctx: ctx, r: r}); err != nil {
 			return errors.Join(fmt.Errorf("VM %s: restore: %w", vm.cfg.Name, err), vm.release())

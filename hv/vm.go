@@ -29,8 +29,8 @@ type VM struct {
 	// patience is restTimeout, but in tests.
 	patience time.Duration
 
-	ctl    *turn // has the operation that changes the state
-	moving bool  // it is frozen on its way, or has not arrived yet; belongs to ctl
+	ctl    *operationLock // held by the operation that changes the state
+	moving bool           // it is frozen on its way, or has not arrived yet; belongs to ctl
 	// bootMemory is what the boot configuration on the VM's disk has saved; belongs to ctl.
 	bootMemory diskboot.Memory
 
@@ -67,7 +67,7 @@ func New(h *Host, c Config) (*VM, error) {
 		return nil, err
 	}
 	version, _ := c.version() // check has found it
-	return &VM{host: h, cfg: c, version: version, console: &Console{}, patience: restTimeout, ctl: newTurn()}, nil
+	return &VM{host: h, cfg: c, version: version, console: &Console{}, patience: restTimeout, ctl: newOperationLock()}, nil
 }
 
 // Name is the VM's name.

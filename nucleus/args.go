@@ -139,7 +139,7 @@ var options struct {
 	oneThread bool
 	// noInvariantTSC has the TSC count as one that is not steady.
 	noInvariantTSC bool
-	// report has the steps of the start printed (tell.go).
+	// report has the steps of the start printed (boottrace.go).
 	report bool
 }
 

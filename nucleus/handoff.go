@@ -74,7 +74,7 @@ var bootInfo struct {
 	ranges   [maxRanges]memRange
 	nRanges  int
 	initrd   memRange
-	kept     memRange // see keep.go
+	kept     memRange // see pstore.go
 	rsdp     phys
 	screen   ScreenInfo
 	cmdline  [4096]byte

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// room is a folder with all below it, unless that has a row of its own. A
-// package imports from its own room and from rooms of lower levels only.
-type room struct {
+// layer is a folder with all below it, unless that has a row of its own. A
+// package imports from its own layer and from layers of lower levels only.
+type layer struct {
 	path  string
 	level int
 }
 
-// rooms is the picture of docs/internals/architecture.md, from the top down.
-var rooms = []room{
+// layers is the picture of docs/internals/architecture.md, from the top down.
+var layers = []layer{
 	{"cmd", 14}, {"qemu-tests", 13}, {"internal", 13},
 	{"api", 12}, {"cluster", 11}, {"node", 10}, {"config", 9}, {"api/keys", 9},
 	{"cluster/agent", 8}, {"cluster/migrate", 8}, {"api/bundle", 8}, {"api/v1", 8},
@@ -27,10 +27,10 @@ var rooms = []room{
 	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/oplock", 1}, {"internal/wait", 1}, {"memory/budget", 1},
 }
 
-// roomOf finds the room with the longest path that holds the package.
-func roomOf(pkg string) (room, bool) {
-	var best room
-	for _, r := range rooms {
+// layerOf finds the layer with the longest path that holds the package.
+func layerOf(pkg string) (layer, bool) {
+	var best layer
+	for _, r := range layers {
 		if within(pkg, r.path) && len(r.path) > len(best.path) {
 			best = r
 		}
@@ -87,8 +87,8 @@ func Check(graph []Package) []string {
 		if !ok {
 			continue
 		}
-		if _, ok := roomOf(from); !ok {
-			wrong = append(wrong, fmt.Sprintf("%s is in no room; give it one in archtest and docs/internals/architecture.md", from))
+		if _, ok := layerOf(from); !ok {
+			wrong = append(wrong, fmt.Sprintf("%s is in no layer; give it one in archtest and docs/internals/architecture.md", from))
 			continue
 		}
 		for _, imported := range p.Imports {
@@ -114,10 +114,10 @@ func forbidden(from, imported string, standard bool) string {
 
 // forbiddenLocal judges an import between two packages of the project.
 func forbiddenLocal(from, to string) string {
-	a, _ := roomOf(from)
-	b, ok := roomOf(to)
+	a, _ := layerOf(from)
+	b, ok := layerOf(to)
 	if !ok {
-		return "it is in no room"
+		return "it is in no layer"
 	}
 	if allowed, leaf := leaves[a.path]; leaf && a != b && !slices.Contains(allowed, b.path) {
 		return fmt.Sprintf("%s may import only %q of the project", a.path, allowed)

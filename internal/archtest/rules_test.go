@@ -42,8 +42,8 @@ func TestForbiddenImports(t *testing.T) {
 		{"nucleus", "ringo/hv/vcpu", "the nucleus imports only"},
 		{"nucleus", "golang.org/x/sys/unix", "the nucleus imports only"},
 		{"nucleus", "ringo/memory/npt", "the nucleus imports only"},
-		{"attic", "sync", "is in no room"},
-		{"api", "ringo/attic", "is in no room"},
+		{"attic", "sync", "is in no layer"},
+		{"api", "ringo/attic", "is in no layer"},
 	} {
 		wrong := Check(edge(c.from, c.to))
 		require.Len(t, wrong, 1, "%s -> %s", c.from, c.to)

@@ -5,11 +5,11 @@ import (
 	"ringo/x86"
 )
 
-// With the option report the nucleus says on the serial port what it is about to do, so
-// that the last line names the step that a start has ended in. What the machine has follows
-// from Go, but for what may be wrong before that.
+// Boot trace: with the option report the nucleus prints each boot step on the serial port before
+// it begins, so the last line names the step in which a boot hung. Go prints the hardware
+// inventory later; only what can go wrong before Go runs is printed here.
 
-// tellMachine begins with the processor and the firmware's memory map.
+// tellMachine prints the processor's signature and the firmware's memory map.
 func tellMachine() {
 	if !options.report {
 		return
@@ -30,7 +30,7 @@ func tellMachine() {
 	}
 }
 
-// tell names what begins now.
+// tell prints the name of the boot step that begins.
 func tell(step string) {
 	if options.report {
 		earlyPrint("  ")

@@ -2,28 +2,27 @@ package nucleus
 
 import "ringo/nucleus/reg"
 
-// Guests that talk with each other on one CPU. One that has woken another by a packet
-// either waits for the answer next, or has more to send.
+// Directed yield between guests that exchange packets on one CPU. A guest that has woken another
+// by a packet either waits for the reply next, or has more to send.
 //
-// In the first case it lets the other run at once, and finds the answer when it is
-// back. If it went on, it would halt soon and be woken again, for which its kernel works
-// about as long as for a packet. It counts as such a case when the last packets were
-// answered before the next one was sent; and nobody goes first who has had clearly more.
+// A sender that waits for a reply yields to the receiver at once, and finds the reply when it runs
+// again. Otherwise it would soon halt and be woken, which costs its kernel about as much as a
+// packet. A sender counts as waiting if each of its last packets was answered before it sent the
+// next. It never yields to a vCPU whose virtual runtime is well ahead of its own.
 //
-// In the second case it goes on for a moment, though the other may have had less, so that
-// the other has more to do when it wakes up.
+// A sender with more to send runs on for a moment, even if the receiver's virtual runtime is
+// behind, so that the receiver finds a batch of packets when it wakes up.
 
 const (
 	// sureAnswers is how many packets in a row must have been answered.
 	sureAnswers = 4
-	// togetherMicros is how long a guest that has less must wait for the one that has
-	// woken it.
+	// togetherMicros is how long a woken guest with less virtual runtime waits for its waker.
 	togetherMicros = 100
 )
 
-// talk is what a vCPU's thread knows of that. Threads are named by their numbers: their
-// guests can end at any time. Others write here too, without a lock; what is lost so is a
-// guess about the next packet.
+// talk is the directed-yield state of a vCPU's thread. It names threads by number, since their
+// guests can end at any time. Other CPUs write it without a lock; a lost update only spoils the
+// prediction for the next packet.
 type talk struct {
 	asked    uint32 // thread of the guest that was woken last, until that one answers
 	answered uint32 // how many in a row did

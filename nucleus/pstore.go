@@ -4,10 +4,10 @@ import (
 	"unsafe"
 )
 
-// What outlives a restart: the last report and the last lines of the log lie in memory that
-// nobody else uses, at a place that depends on the machine's memory alone. Each start has one
-// of two halves, and reads the other one. Firmware leaves such memory alone when a machine is
-// reset; when it loses its power, there is nothing.
+// Persistent store (pstore): the last crash report and the tail of the log survive a restart in
+// reserved RAM, at an address that depends only on the machine's memory map. Each boot writes one
+// of two halves and reads the other. Firmware leaves that RAM alone on a reset; a power loss
+// clears it.
 
 const (
 	keptSize   = 64 << 10 // of a half

@@ -5,9 +5,9 @@ import (
 	"ringo/x86"
 )
 
-// Threads and guests go from one CPU to another at any time, and guests are told the
-// features of the first one. So a CPU that lacks one of them is not used: processors of
-// several steppings may be in one machine, or have got different microcode.
+// CPU feature check. Threads and guests migrate between CPUs at any time, and guests see the boot
+// CPU's features. A CPU that lacks one of them is therefore not used: a machine may mix steppings
+// or microcode revisions.
 
 // featureWord is a register of CPUID with a feature in each bit.
 type featureWord struct {
