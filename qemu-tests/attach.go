@@ -15,10 +15,10 @@ const (
 	endKey    = 'x'
 )
 
-// Attach runs a stanza's machine in Bochs with the serial port on in and out,
+// Attach runs a test case's machine in Bochs with the serial port on in and out,
 // for a person: without a script and a time limit. It returns when the guest
 // switches the machine off, Ctrl-A x is typed, or ctx ends.
-func (l Lab) Attach(ctx context.Context, s Stanza, in io.Reader, out io.Writer) error {
+func (l Lab) Attach(ctx context.Context, s Case, in io.Reader, out io.Writer) error {
 	s.Emulator = Bochs
 	m, err := l.prepare(s.normal(0))
 	if err != nil {

@@ -31,8 +31,8 @@ const Ryzen = "ryzen"
 // bochsIPS is the frequency of Bochs' processor: one instruction is one tick of the TSC.
 const bochsIPS = 400_000_000
 
-// isBochs says that the stanza's emulator is Bochs, which starts differently.
-func (s *Stanza) isBochs() bool { return filepath.Base(s.Emulator) == Bochs }
+// isBochs says that the test case's emulator is Bochs, which starts differently.
+func (s *Case) isBochs() bool { return filepath.Base(s.Emulator) == Bochs }
 
 // bochsConfig gives the text of the configuration file. A CPU that shuts down
 // stops the machine and does not reset it, MSRs that Bochs does not know read

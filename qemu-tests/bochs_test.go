@@ -36,20 +36,20 @@ func TestBochs(t *testing.T) {
 	off := "stderr [ACPI  ] ACPI control: soft power off;exit 1"
 	for _, c := range []struct {
 		name, script string
-		stanza       Stanza
+		testCase     Case
 		want         string // part of the reason, "" to pass
 	}{
-		{"power-off", "say one;read;" + off, Stanza{Script: []Step{{Expect: "one", Send: "two {seed}\n"}, {Expect: `got "two 5`}}}, ""},
-		{"ended by the runner", "say one;hang", Stanza{Script: Expect("one"), Exit: Killed}, ""},
-		{"fails", "say one;stderr some panic;exit 1", Stanza{Script: Expect("one")}, "expected code 0"},
-		{"step missing", "say one;" + off, Stanza{Script: Expect("two")}, "never appeared"},
-		{"never connects", "deaf", Stanza{Script: Expect("one")}, "ended with code 3"},
-		{"too slow", "say one;hang", Stanza{Script: Expect("two"), Timeout: 2 * time.Second}, "not finished within 2s"},
-		{"memory", "say one", Stanza{Script: Expect("one"), Memory: "1T"}, `memory "1T"`},
+		{"power-off", "say one;read;" + off, Case{Script: []Step{{Expect: "one", Send: "two {seed}\n"}, {Expect: `got "two 5`}}}, ""},
+		{"ended by the runner", "say one;hang", Case{Script: Expect("one"), Exit: Killed}, ""},
+		{"fails", "say one;stderr some panic;exit 1", Case{Script: Expect("one")}, "expected code 0"},
+		{"step missing", "say one;" + off, Case{Script: Expect("two")}, "never appeared"},
+		{"never connects", "deaf", Case{Script: Expect("one")}, "ended with code 3"},
+		{"too slow", "say one;hang", Case{Script: Expect("two"), Timeout: 2 * time.Second}, "not finished within 2s"},
+		{"memory", "say one", Case{Script: Expect("one"), Memory: "1T"}, `memory "1T"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			lab, program := fakeBochs(t)
-			s := c.stanza
+			s := c.testCase
 			s.Name, s.Emulator, s.Append = "bochs", program, c.script
 			r := lab.Run(context.Background(), s, 5)
 			if c.want == "" {
@@ -66,7 +66,7 @@ func TestBochs(t *testing.T) {
 }
 
 func TestBochsConfig(t *testing.T) {
-	m := machine{Stanza: Stanza{Emulator: Bochs, SMP: 2, Memory: "512M"}.normal(1), disc: "d.iso"}
+	m := machine{Case: Case{Emulator: Bochs, SMP: 2, Memory: "512M"}.normal(1), disc: "d.iso"}
 	text, err := m.bochsConfig(7, "log")
 	require.NoError(t, err)
 	for _, part := range []string{"model=corei7_skylake_x, count=2, ", "guest=512, host=512", `path="d.iso"`, "dev=127.0.0.1:7\n", `log: "log"`} {
@@ -79,7 +79,7 @@ func TestBochsConfig(t *testing.T) {
 func TestBochsDebugger(t *testing.T) {
 	lab, program := fakeBochs(t)
 	var screen bytes.Buffer
-	r := lab.Run(t.Context(), Stanza{
+	r := lab.Run(t.Context(), Case{
 		Name: "debug", Emulator: program, Append: "stderr traced;say one;hang", Script: Expect("one"), Exit: Killed,
 		Debugger: []string{"c", "trace on"}, Screen: &screen, Args: []string{"magic_break: enabled=1"},
 	}, 1)
@@ -95,7 +95,7 @@ func TestBochsDebugger(t *testing.T) {
 
 func TestMakeDiscRefuses(t *testing.T) {
 	lab, program := fakeBochs(t)
-	r := lab.Run(context.Background(), Stanza{Name: "x", Emulator: program, Append: "it's", Script: Expect("y")}, 1)
+	r := lab.Run(context.Background(), Case{Name: "x", Emulator: program, Append: "it's", Script: Expect("y")}, 1)
 	require.Equal(t, Fail, r.Verdict)
 	require.Contains(t, r.Reason, "no quote")
 }
@@ -104,7 +104,7 @@ func TestAttach(t *testing.T) {
 	lab, program := fakeBochs(t)
 	t.Setenv("PATH", filepath.Dir(program)+":"+os.Getenv("PATH"))
 	var out bytes.Buffer
-	s := Stanza{Name: "a", Append: "say hello;read;stderr ACPI control: soft power off;exit 1"}
+	s := Case{Name: "a", Append: "say hello;read;stderr ACPI control: soft power off;exit 1"}
 	require.NoError(t, lab.Attach(t.Context(), s, bytes.NewBufferString("typed\n"), &out))
 	require.Contains(t, out.String(), "hello\ngot \"typed\\n\"")
 

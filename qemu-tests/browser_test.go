@@ -40,7 +40,7 @@ func TestPageStaysLive(t *testing.T) {
 	require.NoError(t, err)
 	guest := nodetest.Kernel(t, "talk")
 
-	report(t, lab.Run(t.Context(), Stanza{
+	report(t, lab.Run(t.Context(), Case{
 		Name: t.Name(), Memory: "512M", Timeout: 15 * time.Minute, Exit: Killed, Idle: true,
 		Config: `
 node: {name: "{node}"}
@@ -53,7 +53,7 @@ vms:
 `,
 		Files:  map[string]Source{"talk": {Bytes: func() []byte { return guest }}},
 		Args:   []string{"-drive", "if=none,driver=null-co,size=64M,read-zeroes=on,snapshot=on,id=p", "-device", "nvme,drive=p,serial=pool"},
-		Unlike: func(_ int, s *Stanza) { s.Files[bundle.KeysName] = Source{Bytes: func() []byte { return encoded }} },
+		Unlike: func(_ int, s *Case) { s.Files[bundle.KeysName] = Source{Bytes: func() []byte { return encoded }} },
 		Manage: func(ctx context.Context, nodes []*Managed) error {
 			n := nodes[0]
 			config.Address, config.Node = n.machine.api, n.Name

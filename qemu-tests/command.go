@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 )
 
-// machine is a stanza with the files that it boots: all that makes the
+// machine is a test case with the files that it boots: all that makes the
 // emulator's command line.
 type machine struct {
-	Stanza
+	Case
 	kernel string
 	initrd string
-	disc   string // image of a CD or a USB stick with both, if the stanza boots from one
+	disc   string // image of a CD or a USB stick with both, if the test case boots from one
 	volume string // folder with both, if firmware starts them
 	flash  string // variables of the UEFI firmware
 	nvme   string // file of the NVMe disk

@@ -15,7 +15,7 @@ const (
 	diskBytes     = diskCylinders * diskHeads * diskSectors * 512
 )
 
-// diskOf is the file that is a stanza's second disk.
+// diskOf is the file that is a test case's second disk.
 func (l Lab) diskOf(name string) string { return filepath.Join(l.folder(), name+".disk") }
 
 // lockSuffix names the file by which Bochs marks a disk as in use. One that was

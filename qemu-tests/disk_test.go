@@ -50,9 +50,9 @@ func TestFirst(t *testing.T) {
 		{"first fails", "leave snapshot 7;say down", `"up"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := lab.Run(context.Background(), Stanza{
+			r := lab.Run(context.Background(), Case{
 				Name: "move", Emulator: self, Append: "find 10", Script: Expect(`found "snapshot 7"`),
-				First: &Stanza{Emulator: self, Append: c.first, Script: Expect("up")},
+				First: &Case{Emulator: self, Append: c.first, Script: Expect("up")},
 			}, 7)
 			if c.want == "" {
 				require.Equal(t, Pass, r.Verdict, r.String())
@@ -72,13 +72,13 @@ func TestDiskIsMade(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, diskBytes, info.Size())
 	require.Error(t, makeDisk(filepath.Join(path, "c")), "its folder is a file")
-	r := Lab{Build: path}.Run(context.Background(), Stanza{Name: "x", First: &Stanza{}}, 1)
+	r := Lab{Build: path}.Run(context.Background(), Case{Name: "x", First: &Case{}}, 1)
 	require.Equal(t, Fail, r.Verdict)
 }
 
 // TestDiskOfBochs: Bochs is told the geometry, and nothing without a disk.
 func TestDiskOfBochs(t *testing.T) {
-	m := machine{Stanza: Stanza{Emulator: Bochs}.normal(1), disc: "d.iso"}
+	m := machine{Case: Case{Emulator: Bochs}.normal(1), disc: "d.iso"}
 	text, err := m.bochsConfig(1, "log")
 	require.NoError(t, err)
 	require.NotContains(t, text, "ata0-slave")

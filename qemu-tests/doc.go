@@ -1,5 +1,5 @@
-// Package qemutests runs Ringo and its guests in emulated machines: one
-// Stanza per test says which machine, which bundle and which script of the
+// Package qemutests runs Ringo and its guests in emulated machines: each
+// Case says which machine, which bundle and which script of the
 // console, and Run carries it out and gives a verdict.
 //
 // QEMU plays machines with AMD-V, Bochs those with VT-x. Bochs has no way to

@@ -8,7 +8,7 @@ import (
 // TestStopOnScreen: a machine without a serial port shows why it cannot start Ringo, though
 // no driver has its screen yet.
 func TestStopOnScreen(t *testing.T) {
-	q, _ := prepared(t, Stanza{CPU: "qemu64", Append: "console=screen"}).power(t, "stdio", "-vga", "std")
+	q, _ := prepared(t, Case{CPU: "qemu64", Append: "console=screen"}).power(t, "stdio", "-vga", "std")
 	file := filepath.Join(t.TempDir(), "cells")
 	waitFor(t, []string{"RINGO STOPPED: boot: the processor lacks FSGSBASE", "halted"}, func() []byte { return q.file(file, "pmemsave 0xb8000 4000 ") }, inCells)
 }

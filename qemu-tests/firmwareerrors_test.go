@@ -61,7 +61,7 @@ func TestFirmwareErrors(t *testing.T) {
 		table("HEST", uint32(2), source(10, polled, timer, 100), register(answer), ^uint64(1), uint64(1), source(9, byNMI, nmi, 0))...)
 	args = append(args, "-object", "memory-backend-file,id=all,size=256M,share=on,mem-path="+memory.Name(), "-machine", "memory-backend=all")
 
-	q, out := prepared(t, Stanza{Memory: "256M", Config: "vms: []"}).power(t, "stdio", args...)
+	q, out := prepared(t, Case{Memory: "256M", Config: "vms: []"}).power(t, "stdio", args...)
 	const at = " hardware error reported by the firmware: memory at "
 	require.NotEmpty(t, out.until("before this start: fatal"+at+"0x12345678, DIMM_B2, node 0, card 1, module 2, multi-bit ECC"))
 	require.NotEmpty(t, out.until("ringo> "))

@@ -8,7 +8,7 @@ import (
 	"github.com/u-root/u-root/pkg/cpio"
 )
 
-// Ways of Linux to start another kernel, for Stanza.Kexec (qemu-tests/kexecinit).
+// Ways of Linux to start another kernel, for Case.Kexec (qemu-tests/kexecinit).
 const (
 	KexecFile  = "file"
 	KexecHigh  = "high"

@@ -60,7 +60,7 @@ func TestLateKeyboard(t *testing.T) {
 // Bochs has nobody who types.
 func TestSlowKeyboard(t *testing.T) {
 	schedule(t)
-	report(t, lab.Run(t.Context(), Stanza{
+	report(t, lab.Run(t.Context(), Case{
 		Name: t.Name(), Emulator: Bochs, Exit: Killed,
 		Args:   []string{`usb_xhci: enabled=1, port3=keyboard, options3="speed:low", port4=hub`},
 		Script: Expect(`USB keyboard at port 3 of .*"USB/PS2 Keyboard"`),
@@ -73,13 +73,13 @@ func usbMachine(t *testing.T, devices ...string) *monitor {
 	for _, d := range devices {
 		args = append(args, "-device", d)
 	}
-	q, _ := prepared(t, Stanza{Append: "console=screen"}).power(t, "stdio", args...)
+	q, _ := prepared(t, Case{Append: "console=screen"}).power(t, "stdio", args...)
 	return q
 }
 
 // TestScreenLogin: who has not logged in sees no log, and gives no command.
 func TestScreenLogin(t *testing.T) {
-	q, _ := prepared(t, Stanza{Append: "console=screen", Config: "node: {console: {login: true}}\n"}).power(t, "stdio", "-vga", "std")
+	q, _ := prepared(t, Case{Append: "console=screen", Config: "node: {console: {login: true}}\n"}).power(t, "stdio", "-vga", "std")
 	q.awaitText(t, "a hypervisor", "user: ", " ringo   0 of 0 VMs running")
 	q.press("root\rlog\r")
 	q.awaitText(t, "user: root", "password: ", "nobody can log in here: the bundle has no keys")

@@ -24,8 +24,8 @@ type Lab struct {
 // folder is where logs and bundles go.
 func (l Lab) folder() string { return filepath.Join(l.Build, "qemu-tests") }
 
-// prepare finds or makes the files that a stanza boots.
-func (l Lab) prepare(s Stanza) (*machine, error) {
+// prepare finds or makes the files that a test case boots.
+func (l Lab) prepare(s Case) (*machine, error) {
 	if s.Emulator == NewerQEMU {
 		s.Emulator = filepath.Join(l.Build, NewerQEMU)
 	}
@@ -35,7 +35,7 @@ func (l Lab) prepare(s Stanza) (*machine, error) {
 	if err := os.MkdirAll(l.folder(), 0o755); err != nil {
 		return nil, err
 	}
-	m := &machine{Stanza: s}
+	m := &machine{Case: s}
 	if err := errors.Join(l.files(m), l.need(s.NVMe, &m.nvme)); err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (l Lab) files(m *machine) error {
 	if err != nil {
 		return err
 	}
-	m.initrd, err = l.bundle(m.Stanza)
+	m.initrd, err = l.bundle(m.Case)
 	return err
 }
 
@@ -125,8 +125,8 @@ func (l Lab) need(name string, path *string) error {
 	return nil
 }
 
-// bundle writes the stanza's bundle and gives its path; "" if it has none.
-func (l Lab) bundle(s Stanza) (string, error) {
+// bundle writes the test case's bundle and gives its path; "" if it has none.
+func (l Lab) bundle(s Case) (string, error) {
 	data := s.Broken
 	if s.Config != "" {
 		made, err := l.makeBundle(s)
@@ -142,9 +142,9 @@ func (l Lab) bundle(s Stanza) (string, error) {
 	return path, os.WriteFile(path, data, 0o644)
 }
 
-// makeBundle archives ringo.yaml and the stanza's files, without a check: it
+// makeBundle archives ringo.yaml and the test case's files, without a check: it
 // is the node that shall find what is wrong.
-func (l Lab) makeBundle(s Stanza) ([]byte, error) {
+func (l Lab) makeBundle(s Case) ([]byte, error) {
 	files := []bundle.File{{Name: bundle.ConfigName, Data: []byte(s.Config)}}
 	for name, source := range s.Files {
 		data, err := l.read(source)

@@ -45,7 +45,7 @@ func TestLoaderSecureBoot(t *testing.T) {
 		"signed": {true, "ringo> "}, "unsigned": {false, "Access Denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := prepared(t, Stanza{UEFI: true, Secure: true, Volume: true})
+			m := prepared(t, Case{UEFI: true, Secure: true, Volume: true})
 			file := filepath.Join(m.volume, "EFI", "BOOT", "BOOTX64.EFI")
 			if c.sign {
 				sign(t, file)
@@ -59,7 +59,7 @@ func TestLoaderSecureBoot(t *testing.T) {
 // TestLoaderUnified: image, options and bundle are one signed file, made as the manual says.
 func TestLoaderUnified(t *testing.T) {
 	tier.SoakOnly(t)
-	m := prepared(t, greeting(Stanza{UEFI: true, Secure: true, Volume: true}))
+	m := prepared(t, greeting(Case{UEFI: true, Secure: true, Volume: true}))
 	folder, work := filepath.Join(m.volume, "EFI", "BOOT"), t.TempDir()
 	file := filepath.Join(folder, "BOOTX64.EFI")
 	command(t, 0, "mv", file, filepath.Join(work, "ringo"))
@@ -73,7 +73,7 @@ func TestLoaderUnified(t *testing.T) {
 
 // TestLoaderHandover: GRUB's linuxefi, which is what linux does in some distributions.
 func TestLoaderHandover(t *testing.T) {
-	m := prepared(t, greeting(Stanza{UEFI: true, Volume: true}))
+	m := prepared(t, greeting(Case{UEFI: true, Volume: true}))
 	file := filepath.Join(m.volume, "EFI", "BOOT", "BOOTX64.EFI")
 	require.NoError(t, os.Rename(file, filepath.Join(m.volume, "ringo")))
 	script := filepath.Join(t.TempDir(), "grub.cfg")
@@ -86,7 +86,7 @@ func TestLoaderHandover(t *testing.T) {
 // TestLoaderSystemd: the boot loader brings options and bundle.
 func TestLoaderSystemd(t *testing.T) {
 	tier.SoakOnly(t)
-	m := prepared(t, Stanza{UEFI: true, Volume: true, Broken: []byte("no archive")})
+	m := prepared(t, Case{UEFI: true, Volume: true, Broken: []byte("no archive")})
 	folder := filepath.Join(m.volume, "EFI", "BOOT")
 	require.NoError(t, os.Rename(filepath.Join(folder, "BOOTX64.EFI"), filepath.Join(m.volume, "ringo.efi")))
 	require.NoError(t, os.Rename(filepath.Join(folder, "ringo.bundle"), filepath.Join(m.volume, "my.bundle")))
@@ -103,7 +103,7 @@ func TestLoaderSystemd(t *testing.T) {
 // volume. Here its shell is who starts the file.
 func TestLoaderOptions(t *testing.T) {
 	tier.SoakOnly(t)
-	m := prepared(t, Stanza{UEFI: true, Volume: true, Broken: []byte("no archive")})
+	m := prepared(t, Case{UEFI: true, Volume: true, Broken: []byte("no archive")})
 	folder := filepath.Join(m.volume, "EFI", "BOOT")
 	require.NoError(t, os.Rename(filepath.Join(folder, "BOOTX64.EFI"), filepath.Join(m.volume, "ringo.efi")))
 	require.NoError(t, os.Rename(filepath.Join(folder, "ringo.bundle"), filepath.Join(folder, "my.bundle")))
@@ -118,7 +118,7 @@ func TestLoaderOptions(t *testing.T) {
 func TestLoaderKexec(t *testing.T) {
 	tier.SoakOnly(t)
 	t.Parallel()
-	for name, s := range map[string]Stanza{
+	for name, s := range map[string]Case{
 		"UEFI":         {UEFI: true, Kexec: KexecFile},
 		"high-5-level": {Kexec: KexecHigh, CPU: EPYC + ",+la57", Args: []string{"-machine", "pc,max-ram-below-4g=512M"}},
 		"split":        {Kexec: KexecSplit, Args: []string{"-machine", "pc,max-ram-below-4g=512M"}},

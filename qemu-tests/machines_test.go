@@ -23,7 +23,7 @@ import (
 
 // shape is a machine, and what its node must say of it.
 type shape struct {
-	Stanza
+	Case
 	vcpus int   // of its VM; 0: 1
 	nodes []int // CPUs of each NUMA node
 	often bool  // "make test-all" has it too
@@ -47,33 +47,33 @@ func sockets(cpus int, each string) []string {
 // begins with how Ringo is started.
 func shapes() []shape {
 	return []shape{
-		{Stanza: Stanza{Name: "kernel-1", SMP: 1, Memory: "512M"}},
-		{Stanza: Stanza{Name: "kernel-8", SMP: 8}, vcpus: 4},
-		{Stanza: Stanza{Name: "kernel-64", SMP: 64}, vcpus: 8, often: true},
-		{Stanza: Stanza{Name: "kernel-q35", SMP: 2, Args: []string{"-machine", "q35"}}},
-		{Stanza: Stanza{Name: "kernel-no-hpet", SMP: 2, Args: []string{"-no-hpet", "-machine", "q35"}}},
-		{Stanza: Stanza{Name: "kernel-no-serial", SMP: 2, NoSerial: true}},
-		{Stanza: Stanza{Name: "kernel-64G", SMP: 2, Memory: "64G", Args: memory("64G", "pc")}},
-		{Stanza: Stanza{Name: "kernel-hole", SMP: 2, Memory: "4G", Args: memory("4G", "pc,max-ram-below-4g=512M")}},
-		{Stanza: Stanza{Name: "kernel-sockets", SMP: 16, Memory: "8G", Args: sockets(16, "4G")}, vcpus: 4, nodes: []int{8, 8}},
+		{Case: Case{Name: "kernel-1", SMP: 1, Memory: "512M"}},
+		{Case: Case{Name: "kernel-8", SMP: 8}, vcpus: 4},
+		{Case: Case{Name: "kernel-64", SMP: 64}, vcpus: 8, often: true},
+		{Case: Case{Name: "kernel-q35", SMP: 2, Args: []string{"-machine", "q35"}}},
+		{Case: Case{Name: "kernel-no-hpet", SMP: 2, Args: []string{"-no-hpet", "-machine", "q35"}}},
+		{Case: Case{Name: "kernel-no-serial", SMP: 2, NoSerial: true}},
+		{Case: Case{Name: "kernel-64G", SMP: 2, Memory: "64G", Args: memory("64G", "pc")}},
+		{Case: Case{Name: "kernel-hole", SMP: 2, Memory: "4G", Args: memory("4G", "pc,max-ram-below-4g=512M")}},
+		{Case: Case{Name: "kernel-sockets", SMP: 16, Memory: "8G", Args: sockets(16, "4G")}, vcpus: 4, nodes: []int{8, 8}},
 
-		{Stanza: Stanza{Name: "uefi-64", SMP: 64, UEFI: true, Volume: true}},
-		{Stanza: Stanza{Name: "uefi-1", SMP: 1, Memory: "512M", UEFI: true, Volume: true}},
-		{Stanza: Stanza{Name: "uefi-sockets-64G", SMP: 8, Memory: "64G", UEFI: true, Volume: true, Args: sockets(8, "32G")}, nodes: []int{4, 4}, often: true},
-		{Stanza: Stanza{Name: "uefi-no-serial", SMP: 2, UEFI: true, Volume: true, NoSerial: true}},
-		{Stanza: Stanza{Name: "uefi-cd", SMP: 2, UEFI: true, CD: true}, often: true},
-		{Stanza: Stanza{Name: "uefi-pc", SMP: 2, UEFI: true, Volume: true, Args: []string{"-machine", "pc"}}},
-		{Stanza: Stanza{Name: "uefi-disk", SMP: 2, UEFI: true, Updatable: true}},
+		{Case: Case{Name: "uefi-64", SMP: 64, UEFI: true, Volume: true}},
+		{Case: Case{Name: "uefi-1", SMP: 1, Memory: "512M", UEFI: true, Volume: true}},
+		{Case: Case{Name: "uefi-sockets-64G", SMP: 8, Memory: "64G", UEFI: true, Volume: true, Args: sockets(8, "32G")}, nodes: []int{4, 4}, often: true},
+		{Case: Case{Name: "uefi-no-serial", SMP: 2, UEFI: true, Volume: true, NoSerial: true}},
+		{Case: Case{Name: "uefi-cd", SMP: 2, UEFI: true, CD: true}, often: true},
+		{Case: Case{Name: "uefi-pc", SMP: 2, UEFI: true, Volume: true, Args: []string{"-machine", "pc"}}},
+		{Case: Case{Name: "uefi-disk", SMP: 2, UEFI: true, Updatable: true}},
 
-		{Stanza: Stanza{Name: "grub-cd-64G", SMP: 8, Memory: "64G", CD: true, Args: memory("64G", "q35")}},
-		{Stanza: Stanza{Name: "grub-disk", SMP: 2, Updatable: true}},
-		{Stanza: Stanza{Name: "grub-stick-1", SMP: 1, Memory: "512M", Stick: true}},
+		{Case: Case{Name: "grub-cd-64G", SMP: 8, Memory: "64G", CD: true, Args: memory("64G", "q35")}},
+		{Case: Case{Name: "grub-disk", SMP: 2, Updatable: true}},
+		{Case: Case{Name: "grub-stick-1", SMP: 1, Memory: "512M", Stick: true}},
 
-		{Stanza: Stanza{Name: "kexec-16", SMP: 16, Kexec: KexecFile}},
-		{Stanza: Stanza{Name: "kexec-64G", SMP: 2, Memory: "64G", Kexec: KexecFile, Args: memory("64G", "q35")}},
+		{Case: Case{Name: "kexec-16", SMP: 16, Kexec: KexecFile}},
+		{Case: Case{Name: "kexec-64G", SMP: 2, Memory: "64G", Kexec: KexecFile, Args: memory("64G", "q35")}},
 
 		// Its processors have x2APIC, and the timer that waits for a value of the TSC.
-		{Stanza: Stanza{Name: "bochs-x2apic", SMP: 2, Memory: "512M", Emulator: Bochs}},
+		{Case: Case{Name: "bochs-x2apic", SMP: 2, Memory: "512M", Emulator: Bochs}},
 	}
 }
 
@@ -87,7 +87,7 @@ func TestMachines(t *testing.T) {
 				tier.SoakOnly(t)
 			}
 			schedule(t)
-			report(t, lab.Run(t.Context(), m.stanza(), uint64(rand.Uint32())))
+			report(t, lab.Run(t.Context(), m.testCase(), uint64(rand.Uint32())))
 		})
 	}
 }
@@ -102,7 +102,7 @@ func TestStartTime(t *testing.T) {
 				tier.SoakOnly(t)
 			}
 			schedule(t)
-			report(t, lab.Run(t.Context(), Stanza{
+			report(t, lab.Run(t.Context(), Case{
 				Name: fmt.Sprintf("start-time-%d", cpus), SMP: cpus, Icount: true, Timeout: 5 * time.Minute, Exit: Killed,
 				Script: Expect(fmt.Sprintf(", %d CPUs at ", cpus), `started +[12]?\d?\d ms after`), Forbid: []string{`started +([3-9]\d\d|\d{4,}) ms after`},
 			}, 1))
@@ -111,7 +111,7 @@ func TestStartTime(t *testing.T) {
 }
 
 // TestMachinesStress: the Go runtime under stress, with its collector, signals and shoot-downs,
-// on more processors than the stanzas have.
+// on more processors than the test cases have.
 func TestMachinesStress(t *testing.T) {
 	tier.SoakOnly(t)
 	schedule(t)
@@ -120,10 +120,10 @@ func TestMachinesStress(t *testing.T) {
 	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
 }
 
-// stanza gives the machine a VM, whose vCPUs send each other interrupts if it has several,
+// testCase gives the machine a VM, whose vCPUs send each other interrupts if it has several,
 // and an administrator.
-func (m *shape) stanza() Stanza {
-	s := m.Stanza
+func (m *shape) testCase() Case {
+	s := m.Case
 	s.Name = "machine-" + s.Name
 	s.Timeout, s.Exit, s.Manage = 5*time.Minute, Killed, m.inspect
 	s.Files = map[string]Source{"guest": {Bytes: tiny.Hello}}
@@ -190,7 +190,7 @@ const firmwareRAM = 64 << 20
 // is used, and a VM runs in it.
 func TestMachinesHoles(t *testing.T) {
 	tier.SoakOnly(t)
-	m := prepared(t, greeting(Stanza{CD: true}))
+	m := prepared(t, greeting(Case{CD: true}))
 	tree := t.TempDir()
 	folder := filepath.Join(tree, "boot", "grub")
 	require.NoError(t, os.MkdirAll(folder, 0o755))

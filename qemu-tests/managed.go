@@ -16,7 +16,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Managed is a node of a stanza as its administrator reaches it.
+// Managed is a node of a test case as its administrator reaches it.
 type Managed struct {
 	*client.Client
 	Name string
@@ -28,7 +28,7 @@ type Managed struct {
 	number  int
 }
 
-// reset ends the node at once and starts it again, as a power cut does. The stanza needs
+// reset ends the node at once and starts it again, as a power cut does. The test case needs
 // the arguments resettable.
 func (n *Managed) reset() error {
 	_, err := n.machine.monitor.Load().ask("system_reset")
@@ -80,7 +80,7 @@ func (l Lab) administer(ctx context.Context, machines []*machine, nodes []*Manag
 }
 
 // install prepares the machines and makes their keys.
-func (l Lab) install(s Stanza) (machines []*machine, nodes []*Managed, err error) {
+func (l Lab) install(s Case) (machines []*machine, nodes []*Managed, err error) {
 	dir, err := os.MkdirTemp("", "ringo-keys")
 	if err != nil {
 		return nil, nil, err
@@ -107,7 +107,7 @@ func (l Lab) install(s Stanza) (machines []*machine, nodes []*Managed, err error
 }
 
 // installNode prepares one of the machines.
-func (l Lab) installNode(s Stanza, i int, f *keys.Folder) (*machine, *Managed, error) {
+func (l Lab) installNode(s Case, i int, f *keys.Folder) (*machine, *Managed, error) {
 	n := &Managed{Name: fmt.Sprintf("node%d", i+1), number: i}
 	k, err := f.Node(n.Name)
 	if err != nil {
@@ -144,5 +144,5 @@ func (l Lab) installNode(s Stanza, i int, f *keys.Folder) (*machine, *Managed, e
 	return m, n, nil
 }
 
-// nodes is how many machines the stanza has.
-func (s *Stanza) nodes() int { return max(s.Nodes, 1) }
+// nodes is how many machines the test case has.
+func (s *Case) nodes() int { return max(s.Nodes, 1) }

@@ -28,7 +28,7 @@ func TestLoaderNetwork(t *testing.T) {
 	root := install(t)
 	for name, file := range map[string]string{"firmware": "ringo", "iPXE": "ringo.ipxe"} {
 		t.Run(name, func(t *testing.T) {
-			m := prepared(t, Stanza{UEFI: true, Volume: true, SMP: 3})
+			m := prepared(t, Case{UEFI: true, Volume: true, SMP: 3})
 			loader := filepath.Join(m.volume, "EFI", "BOOT", "BOOTX64.EFI")
 			if name == "iPXE" {
 				command(t, 0, "cp", "/boot/ipxe.efi", loader)
@@ -49,12 +49,12 @@ func TestLoaderNetwork(t *testing.T) {
 func TestLoaderHTTP(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		s    Stanza
+		s    Case
 		want string
 	}{
-		"file":  {Stanza{UEFI: true, Volume: true}, "hello from a tiny guest"},
-		"alone": {Stanza{UEFI: true, Volume: true}, "no bundle: "},
-		"CD":    {Stanza{UEFI: true, CD: true}, "hello from a tiny guest"},
+		"file":  {Case{UEFI: true, Volume: true}, "hello from a tiny guest"},
+		"alone": {Case{UEFI: true, Volume: true}, "no bundle: "},
+		"CD":    {Case{UEFI: true, CD: true}, "hello from a tiny guest"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name != "file" {
@@ -101,7 +101,7 @@ func TestLoaderURL(t *testing.T) {
 			if name != "found" {
 				tier.SoakOnly(t)
 			}
-			m := prepared(t, greeting(Stanza{UEFI: true}))
+			m := prepared(t, greeting(Case{UEFI: true}))
 			m.Append, m.initrd = "initrd="+serveFile(t, m.initrd)+c.suffix+" panic=halt", ""
 			_, out := m.power(t, "stdio", c.cards...)
 			out.expect(t, c.want)
@@ -138,7 +138,7 @@ func TestLoaderDnsmasq(t *testing.T) {
 		"PXELINUX":    {change: []string{"ringo.ipxe", "pxelinux.0"}}, // QEMU's cards have iPXE as their ROM
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := prepared(t, greeting(Stanza{UEFI: c.uefi}))
+			m := prepared(t, greeting(Case{UEFI: c.uefi}))
 			root := t.TempDir()
 			folder := filepath.Join(root, c.folder)
 			require.NoError(t, os.MkdirAll(filepath.Join(folder, "pxelinux.cfg"), 0o755))

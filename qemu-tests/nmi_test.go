@@ -8,7 +8,7 @@ import (
 
 // TestNMI presses the NMI button of a machine whose log is read, and which goes on.
 func TestNMI(t *testing.T) {
-	m := prepared(t, Stanza{SMP: 2, Image: "ringo-test", Append: "ringo test=errors rounds=1000000"})
+	m := prepared(t, Case{SMP: 2, Image: "ringo-test", Append: "ringo test=errors rounds=1000000"})
 	q, out := m.power(t, "stdio")
 	require.NotEmpty(t, out.until("test image: 2 CPUs"))
 	for range 2 {
@@ -23,7 +23,7 @@ func TestNMI(t *testing.T) {
 // each core is not used. One that has not turned them on would reset the machine.
 func TestMachineCheckWithoutSMT(t *testing.T) {
 	const begin, log = "test image: 2 CPUs", "log: uncorrected hardware error: CPU 0, bank 1"
-	m := prepared(t, Stanza{
+	m := prepared(t, Case{
 		SMP: 4, CPU: "Skylake-Client-v4", Args: []string{"-smp", "4,cores=2,threads=2"},
 		Image: "ringo-test", Append: "ringo smt=off test=errors rounds=1000000",
 	})

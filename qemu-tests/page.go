@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// servePage starts the web server that the stanza asks for, and tells the script its
+// servePage starts the web server that the test case asks for, and tells the script its
 // port. It answers until end is called.
-func (s *Stanza) servePage() (end func(), err error) {
+func (s *Case) servePage() (end func(), err error) {
 	if s.Page == "" {
 		return func() {}, nil
 	}
@@ -18,7 +18,7 @@ func (s *Stanza) servePage() (end func(), err error) {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(l.Addr().String())
-	for i := range s.Script { // a copy of the stanza's own
+	for i := range s.Script { // a copy of the test case's own
 		s.Script[i].Send = strings.ReplaceAll(s.Script[i].Send, "{port}", port)
 	}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

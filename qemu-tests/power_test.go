@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// prepared makes the files of a stanza whose machine the test itself watches.
-func prepared(t *testing.T, s Stanza) *machine {
+// prepared makes the files of a test case whose machine the test itself watches.
+func prepared(t *testing.T, s Case) *machine {
 	t.Helper()
 	schedule(t)
 	reserve(t, 1)

@@ -53,9 +53,9 @@ func (r Result) String() string {
 	return s
 }
 
-// Run carries out one stanza, and before it the one that it needs. A cancelled
+// Run carries out one test case, and before it the one that it needs. A cancelled
 // context ends it early.
-func (l Lab) Run(ctx context.Context, s Stanza, seed uint64) Result {
+func (l Lab) Run(ctx context.Context, s Case, seed uint64) Result {
 	var first Result
 	if s.First != nil {
 		s.Disk = l.diskOf(s.Name)
@@ -74,8 +74,8 @@ func (l Lab) Run(ctx context.Context, s Stanza, seed uint64) Result {
 	return r
 }
 
-// run carries out the stanza itself.
-func (l Lab) run(ctx context.Context, s Stanza, seed uint64) Result {
+// run carries out the test case itself.
+func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 	s = s.normal(seed)
 	r := Result{Name: s.Name, Seed: seed, Verdict: Fail}
 	if !s.Idle {
@@ -146,8 +146,8 @@ func (l Lab) run(ctx context.Context, s Stanza, seed uint64) Result {
 	return r
 }
 
-// machines prepares the one machine of most stanzas, or all that are managed.
-func (l Lab) machines(s Stanza) ([]*machine, []*Managed, error) {
+// machines prepares the one machine of most test cases, or all that are managed.
+func (l Lab) machines(s Case) ([]*machine, []*Managed, error) {
 	if s.Manage != nil {
 		return l.install(s)
 	}

@@ -106,8 +106,8 @@ func must(err error) {
 	}
 }
 
-// fake runs a stanza whose emulator is this program.
-func fake(t *testing.T, script string, s Stanza) (Result, string) {
+// fake runs a test case whose emulator is this program.
+func fake(t *testing.T, script string, s Case) (Result, string) {
 	t.Helper()
 	t.Setenv(fakeVariable, "1")
 	self, err := os.Executable()
@@ -127,7 +127,7 @@ func fake(t *testing.T, script string, s Stanza) (Result, string) {
 }
 
 func TestRunPasses(t *testing.T) {
-	r, log := fake(t, "say one;prompt name? ;read;say two;stderr warning;exit 3", Stanza{
+	r, log := fake(t, "say one;prompt name? ;read;say two;stderr warning;exit 3", Case{
 		Script: []Step{{Expect: "^one$"}, {Expect: `name\? $`, Send: "ringo {seed}\n"}, {Expect: `got "ringo 7\\n"`}, {Expect: "two"}},
 		Exit:   3,
 	})
@@ -138,33 +138,33 @@ func TestRunPasses(t *testing.T) {
 }
 
 func TestRunEndsTheEmulator(t *testing.T) {
-	r, _ := fake(t, "say up;hang", Stanza{Script: Expect("up"), Exit: Killed})
+	r, _ := fake(t, "say up;hang", Case{Script: Expect("up"), Exit: Killed})
 	require.Equal(t, Pass, r.Verdict, "a run that reaches its timeout fails: %s", r)
 }
 
 func TestRunFails(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
-		stanza       Stanza
+		testCase     Case
 		want         string
 	}{
-		{"step missing", "say one;exit 0", Stanza{Script: Expect("one", "two")}, `step 2 of 2 never appeared: "two"`},
-		{"wrong order", "say two;say one;exit 0", Stanza{Script: Expect("one", "two")}, `step 2 of 2 never appeared`},
-		{"one line is not two", "say ab;exit 0", Stanza{Script: Expect("ab", "b")}, "step 2 of 2"},
-		{"wrong code", "say one;exit 2", Stanza{Script: Expect("one")}, "expected code 0"},
-		{"dies before its end", "say one;exit 2", Stanza{Script: Expect("one", "two"), Exit: Killed}, "the emulator ended with code 2"},
-		{"forbidden", "say bad thing;hang", Stanza{Script: Expect("one"), Forbid: []string{"^bad"}}, `shows "bad thing"`},
-		{"forbidden without end of line", "prompt bad;exit 0", Stanza{Forbid: []string{"bad"}}, `shows "bad"`},
-		{"forbidden after the script", "say one;say bad;exit 0", Stanza{Script: Expect("one"), Forbid: []string{"bad"}}, `shows "bad"`},
-		{"host panic", "say panic: oh no;hang", Stanza{Script: Expect("one")}, "panic: oh no"},
-		{"too slow", "say one;hang", Stanza{Script: Expect("two"), Timeout: 300 * time.Millisecond}, "not finished within 300ms"},
-		{"too slow to end", "say one;hang", Stanza{Script: Expect("one"), Timeout: 300 * time.Millisecond}, "not finished within 300ms"},
-		{"bad expression", "exit 0", Stanza{Script: Expect("(")}, "missing closing"},
-		{"bad forbidden expression", "exit 0", Stanza{Forbid: []string{"("}}, "missing closing"},
-		{"long line", "flood;exit 0", Stanza{Script: Expect("y")}, "step 1 of 1"},
+		{"step missing", "say one;exit 0", Case{Script: Expect("one", "two")}, `step 2 of 2 never appeared: "two"`},
+		{"wrong order", "say two;say one;exit 0", Case{Script: Expect("one", "two")}, `step 2 of 2 never appeared`},
+		{"one line is not two", "say ab;exit 0", Case{Script: Expect("ab", "b")}, "step 2 of 2"},
+		{"wrong code", "say one;exit 2", Case{Script: Expect("one")}, "expected code 0"},
+		{"dies before its end", "say one;exit 2", Case{Script: Expect("one", "two"), Exit: Killed}, "the emulator ended with code 2"},
+		{"forbidden", "say bad thing;hang", Case{Script: Expect("one"), Forbid: []string{"^bad"}}, `shows "bad thing"`},
+		{"forbidden without end of line", "prompt bad;exit 0", Case{Forbid: []string{"bad"}}, `shows "bad"`},
+		{"forbidden after the script", "say one;say bad;exit 0", Case{Script: Expect("one"), Forbid: []string{"bad"}}, `shows "bad"`},
+		{"host panic", "say panic: oh no;hang", Case{Script: Expect("one")}, "panic: oh no"},
+		{"too slow", "say one;hang", Case{Script: Expect("two"), Timeout: 300 * time.Millisecond}, "not finished within 300ms"},
+		{"too slow to end", "say one;hang", Case{Script: Expect("one"), Timeout: 300 * time.Millisecond}, "not finished within 300ms"},
+		{"bad expression", "exit 0", Case{Script: Expect("(")}, "missing closing"},
+		{"bad forbidden expression", "exit 0", Case{Forbid: []string{"("}}, "missing closing"},
+		{"long line", "flood;exit 0", Case{Script: Expect("y")}, "step 1 of 1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r, _ := fake(t, c.script, c.stanza)
+			r, _ := fake(t, c.script, c.testCase)
 			require.Equal(t, Fail, r.Verdict, r.String())
 			require.Contains(t, r.Reason, c.want)
 			require.Less(t, len(r.Reason), 1000)
@@ -173,18 +173,18 @@ func TestRunFails(t *testing.T) {
 }
 
 func TestRunSkips(t *testing.T) {
-	r, _ := fake(t, "exit 0", Stanza{Kernel: "no-such-kernel"})
+	r, _ := fake(t, "exit 0", Case{Kernel: "no-such-kernel"})
 	require.Equal(t, Skip, r.Verdict)
 	require.Contains(t, r.Reason, "no-such-kernel")
 
 	lab := Lab{Build: t.TempDir()}
-	r = lab.Run(context.Background(), Stanza{Name: "x", Emulator: "no-such-emulator"}, 1)
+	r = lab.Run(context.Background(), Case{Name: "x", Emulator: "no-such-emulator"}, 1)
 	require.Equal(t, Skip, r.Verdict)
 	require.Contains(t, r.Reason, "no-such-emulator")
 }
 
 func TestRunEndsTheWholeGroup(t *testing.T) {
-	r, log := fake(t, "child;say up;hang", Stanza{Script: Expect("up"), Exit: Killed})
+	r, log := fake(t, "child;say up;hang", Case{Script: Expect("up"), Exit: Killed})
 	require.Equal(t, Pass, r.Verdict, r.String())
 	at := strings.Index(log, "child ")
 	require.Positive(t, at)
@@ -204,16 +204,16 @@ func TestCancel(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(lab.Build, "kernel"), nil, 0o644))
 	ctx, cancel := context.WithCancel(context.Background())
 	time.AfterFunc(200*time.Millisecond, cancel)
-	r := lab.Run(ctx, Stanza{Name: "c", Emulator: self, Kernel: "kernel", Append: "hang", Script: Expect("x")}, 1)
+	r := lab.Run(ctx, Case{Name: "c", Emulator: self, Kernel: "kernel", Append: "hang", Script: Expect("x")}, 1)
 	require.Equal(t, Fail, r.Verdict)
 	require.NotContains(t, r.Reason, "not finished within")
 }
 
-func TestBundleOfAStanza(t *testing.T) {
+func TestBundleOfACase(t *testing.T) {
 	lab := Lab{Build: t.TempDir()}
 	require.NoError(t, os.MkdirAll(lab.folder(), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(lab.Build, "k"), []byte("KERNEL"), 0o644))
-	path, err := lab.bundle(Stanza{
+	path, err := lab.bundle(Case{
 		Name:   "b",
 		Config: "vms: [{name: a, memory: 2M, kernel: one, initrd: two}]",
 		Files:  map[string]Source{"one": {Build: "k"}, "two": {Bytes: func() []byte { return []byte("RAM") }}},
@@ -226,22 +226,22 @@ func TestBundleOfAStanza(t *testing.T) {
 	one, _ := b.File("one")
 	require.Equal(t, "KERNEL", string(one))
 
-	_, err = lab.bundle(Stanza{Name: "b", Config: "x", Files: map[string]Source{"one": {Build: "absent"}}})
+	_, err = lab.bundle(Case{Name: "b", Config: "x", Files: map[string]Source{"one": {Build: "absent"}}})
 	require.ErrorIs(t, err, ErrAbsent)
 
-	path, err = lab.bundle(Stanza{Name: "raw", Broken: []byte("junk")})
+	path, err = lab.bundle(Case{Name: "raw", Broken: []byte("junk")})
 	require.NoError(t, err)
 	data, err = os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, "junk", string(data))
 
-	path, err = lab.bundle(Stanza{Name: "none"})
+	path, err = lab.bundle(Case{Name: "none"})
 	require.NoError(t, err)
 	require.Empty(t, path)
 }
 
 func TestCommandLine(t *testing.T) {
-	m := machine{Stanza: Stanza{SMP: 3, Memory: "2G", Append: "a b", Icount: true, Args: []string{"-S"}}.normal(1), kernel: "k", initrd: "i"}
+	m := machine{Case: Case{SMP: 3, Memory: "2G", Append: "a b", Icount: true, Args: []string{"-S"}}.normal(1), kernel: "k", initrd: "i"}
 	line := strings.Join(m.command(), " ")
 	m.disc = "d.iso"
 	require.Contains(t, strings.Join(m.command(), " "), "-no-reboot -cdrom d.iso -icount")
@@ -254,17 +254,17 @@ func TestCommandLine(t *testing.T) {
 // TestSeveralThatCount: QEMU starves one of several processors that count
 // instructions unless it is disturbed.
 func TestSeveralThatCount(t *testing.T) {
-	require.True(t, Stanza{Icount: true, SMP: 2}.normal(1).Disturbed)
-	require.False(t, Stanza{Icount: true}.normal(1).Disturbed)
-	require.False(t, Stanza{SMP: 2}.normal(1).Disturbed)
+	require.True(t, Case{Icount: true, SMP: 2}.normal(1).Disturbed)
+	require.False(t, Case{Icount: true}.normal(1).Disturbed)
+	require.False(t, Case{SMP: 2}.normal(1).Disturbed)
 }
 
-// TestStanzasAreSound checks the table itself: unique names, expressions that
+// TestCasesAreSound checks the table itself: unique names, expressions that
 // compile, bundles that parse where they should.
-func TestStanzasAreSound(t *testing.T) {
+func TestCasesAreSound(t *testing.T) {
 	seen := map[string]bool{}
 	filled := strings.NewReplacer("{node}", "node1", "{san1}", "1", "{san2}", "2", "{target}", "iqn.2026-01.org.example:a")
-	for _, s := range Stanzas() {
+	for _, s := range Cases() {
 		require.Regexp(t, `^[a-z0-9-]+$`, s.Name)
 		require.False(t, seen[s.Name], s.Name)
 		seen[s.Name] = true

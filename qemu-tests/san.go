@@ -12,9 +12,9 @@ import (
 	"ringo/storage/iscsi/iscsitest"
 )
 
-// serveSAN starts the SAN that the stanza asks for, and tells bundle and script the ports
+// serveSAN starts the SAN that the test case asks for, and tells bundle and script the ports
 // of its two portals. It is there until end is called.
-func (l Lab) serveSAN(s *Stanza) (end func(), err error) {
+func (l Lab) serveSAN(s *Case) (end func(), err error) {
 	if !s.SAN {
 		return func() {}, nil
 	}
@@ -52,7 +52,7 @@ func (l Lab) serveSAN(s *Stanza) (end func(), err error) {
 	}
 	replace := strings.NewReplacer(append(fill, "{target}", target.Name)...).Replace
 	s.Config = replace(s.Config)
-	for i := range s.Script { // a copy of the stanza's own
+	for i := range s.Script { // a copy of the test case's own
 		s.Script[i].Expect = replace(s.Script[i].Expect)
 	}
 	return end, nil

@@ -15,28 +15,28 @@ import (
 // must assert no wall-clock limit, and "make test" must stay within 15 minutes.
 var quickSuite = []string{
 	// The Go runtime at CPL 0, and both vendors' backends.
-	"TestStanzas/nucleus-2",
-	"TestStanzas/conformance-2",
-	"TestStanzas/bochs-conformance-1",
+	"TestCases/nucleus-2",
+	"TestCases/conformance-2",
+	"TestCases/bochs-conformance-1",
 	// Linux guests: vCPUs, a disk and NICs on AMD-V, and a disk on VT-x.
-	"TestStanzas/linux-cloud-2",
-	"TestStanzas/linux-disk-nvme",
-	"TestStanzas/linux-uplinks",
-	"TestStanzas/bochs-linux-disk",
+	"TestCases/linux-cloud-2",
+	"TestCases/linux-disk-nvme",
+	"TestCases/linux-uplinks",
+	"TestCases/bochs-linux-disk",
 	// The host's drivers, behind an IOMMU.
-	"TestStanzas/iommu-disks",
-	"TestStanzas/iommu-nics-virtio",
+	"TestCases/iommu-disks",
+	"TestCases/iommu-nics-virtio",
 	// Boot by UEFI and by BIOS, and the console on screen and keyboard.
-	"TestStanzas/uefi-volume",
-	"TestStanzas/stick",
+	"TestCases/uefi-volume",
+	"TestCases/stick",
 	"TestScreenLogin",
 	// API and web page.
-	"TestStanzas/api",
+	"TestCases/api",
 	"TestPageStaysLive",
 	// Live migration, a guest saved on one vendor and resumed on the other, and failover.
-	"TestStanzas/nodes-move",
-	"TestStanzas/move-svm-vmx-tiny",
-	"TestStanzas/nodes-cluster",
+	"TestCases/nodes-move",
+	"TestCases/move-svm-vmx-tiny",
+	"TestCases/nodes-cluster",
 	// The Debian package.
 	"TestInstalled",
 }

@@ -21,7 +21,7 @@ func TestScreen(t *testing.T) {
 	t.Parallel()
 	texts := []string{"a hypervisor", "no bundle: ", " ringo   0 of 0 VMs running"}
 	t.Run("graphics", func(t *testing.T) {
-		q, _ := prepared(t, Stanza{UEFI: true, Volume: true}).power(t, "none", "-vga", "std")
+		q, _ := prepared(t, Case{UEFI: true, Volume: true}).power(t, "none", "-vga", "std")
 		file := filepath.Join(t.TempDir(), "picture")
 		look := func() []byte { return q.file(file, "screendump ") }
 		waitFor(t, append(texts, "ringo> "), look, drawn)
@@ -29,7 +29,7 @@ func TestScreen(t *testing.T) {
 		waitFor(t, []string{"ringo> help", "poweroff"}, look, drawn)
 	})
 	t.Run("text", func(t *testing.T) {
-		q, _ := prepared(t, Stanza{Append: "console=screen"}).power(t, "stdio", "-vga", "std")
+		q, _ := prepared(t, Case{Append: "console=screen"}).power(t, "stdio", "-vga", "std")
 		file := filepath.Join(t.TempDir(), "cells")
 		waitFor(t, texts, func() []byte { return q.file(file, "pmemsave 0xb8000 4000 ") }, inCells)
 	})
@@ -134,7 +134,7 @@ func TestConsolePort(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			line := filepath.Join(t.TempDir(), "second")
-			_, first := prepared(t, Stanza{Append: c.append}).power(t, "stdio", append(c.arguments, "-serial", "file:"+line)...)
+			_, first := prepared(t, Case{Append: c.append}).power(t, "stdio", append(c.arguments, "-serial", "file:"+line)...)
 			if c.port == 1 {
 				require.NotEmpty(t, first.until("ringo> "))
 				return

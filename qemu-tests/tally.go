@@ -15,7 +15,7 @@ const (
 	machinePlain = "without Ringo"
 )
 
-// Tally counts the results of stanzas by the machines that played them. Its
+// Tally counts the results of test cases by the machines that played them. Its
 // methods may be called from several goroutines.
 type Tally struct {
 	lock   sync.Mutex
@@ -25,7 +25,7 @@ type Tally struct {
 }
 
 // machine is the kind of machine that plays s.
-func (s *Stanza) machine() string {
+func (s *Case) machine() string {
 	switch {
 	case s.First != nil:
 		return machineBoth
@@ -40,7 +40,7 @@ func (s *Stanza) machine() string {
 }
 
 // Add counts the result of s.
-func (y *Tally) Add(s *Stanza, v Verdict) {
+func (y *Tally) Add(s *Case, v Verdict) {
 	y.lock.Lock()
 	defer y.lock.Unlock()
 	switch v {

@@ -106,8 +106,8 @@ func awaitArmed(ctx context.Context, disk *iscsitest.Unit) error {
 	}
 }
 
-// releasedCluster schedules a test, and gives it a stanza of so many nodes of the last release.
-func releasedCluster(t *testing.T, name string, count int) Stanza {
+// releasedCluster schedules a test, and gives it a test case of so many nodes of the last release.
+func releasedCluster(t *testing.T, name string, count int) Case {
 	schedule(t)
 	if why, err := os.ReadFile(filepath.Join(lab.Build, releasedImage+".absent")); err == nil {
 		t.Skip(strings.TrimSpace(string(why)))
@@ -118,7 +118,7 @@ func releasedCluster(t *testing.T, name string, count int) Stanza {
 }
 
 // runUpgrade makes a cluster of the nodes, takes the steps, and has the guest verify its disk.
-func runUpgrade(t *testing.T, s Stanza, steps func(ctx context.Context, nodes []*Managed, released, current []byte) []upgradeStep) {
+func runUpgrade(t *testing.T, s Case, steps func(ctx context.Context, nodes []*Managed, released, current []byte) []upgradeStep) {
 	s.Manage = func(ctx context.Context, nodes []*Managed) error {
 		released, err := os.ReadFile(filepath.Join(lab.Build, releasedImage))
 		if err != nil {

@@ -149,8 +149,8 @@ func diskCostOf(console []byte, failure error) (diskCost, error) {
 }
 
 // diskRun boots a guest that reads its disk and turns itself off.
-func diskRun(d disk, depth, reads int) qemutests.Stanza {
-	return qemutests.Stanza{
+func diskRun(d disk, depth, reads int) qemutests.Case {
+	return qemutests.Case{
 		Name: fmt.Sprintf("bench-%s-%d-%d", d.name, depth, reads), About: "ticks of reads", Timeout: 3 * time.Minute,
 		Append: "metrics", Args: d.args,
 		Config: "vms:\n- name: linux\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  disks: [" + d.config + "]\n" +
@@ -162,8 +162,8 @@ func diskRun(d disk, depth, reads int) qemutests.Stanza {
 }
 
 // bareDiskRun boots the same kernel without Ringo, which has a driver for the disk.
-func bareDiskRun(d disk, depth, reads int) qemutests.Stanza {
-	return qemutests.Stanza{
+func bareDiskRun(d disk, depth, reads int) qemutests.Case {
+	return qemutests.Case{
 		Name: fmt.Sprintf("bench-%s-%d-bare", d.name, depth), About: "ticks of reads without Ringo", Memory: "256M", Timeout: 3 * time.Minute,
 		Kernel: kernelFile, Initrd: guestInitrd, Append: diskCmdline(depth, reads) + " ringo.disk=nvme0n1", Args: d.args,
 		Script: qemutests.Expect(fmt.Sprintf(`bench disk-busy-%d \d+`, depth)),

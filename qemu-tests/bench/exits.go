@@ -73,8 +73,8 @@ const tinyConfig = "vms:\n- name: tiny\n  memory: 16M\n  kernel: guest\n  boot-p
 
 // exitsRun boots the tiny benchmark in a VM. The console tells of the VM's end
 // after all that the guest has printed.
-func exitsRun(name, options string, port uint16) qemutests.Stanza {
-	return qemutests.Stanza{
+func exitsRun(name, options string, port uint16) qemutests.Case {
+	return qemutests.Case{
 		Name: name, About: "ticks per exit", Timeout: 2 * time.Minute,
 		Append: "metrics" + options, Config: tinyConfig,
 		Files:  map[string]qemutests.Source{"guest": {Bytes: func() []byte { return exitsGuest(port) }}},

@@ -60,13 +60,13 @@ func perVM(starts []metrics) float64 {
 
 // idleRun starts VMs that halt at once. Each has time to come to rest before
 // the next.
-func idleRun() qemutests.Stanza {
+func idleRun() qemutests.Case {
 	var vms strings.Builder
 	vms.WriteString("vms:\n")
 	for i := range idleVMs {
 		fmt.Fprintf(&vms, "- name: idle%d\n  memory: 16M\n  kernel: guest\n  boot-protocol: pvh\n  start-delay: 100ms\n", i)
 	}
-	return qemutests.Stanza{
+	return qemutests.Case{
 		Name: "bench-idle", About: "memory of idle VMs", Timeout: time.Minute,
 		Append: "metrics", Memory: fmt.Sprintf("%dM", hostRAM),
 		Config: vms.String(),

@@ -68,8 +68,8 @@ func heavyRows(name string, p trace.Path, budgets []budget) []Row {
 }
 
 // traceRun boots a guest that repeats a loop, after a warm-up, without end.
-func traceRun(loop loop) qemutests.Stanza {
-	return qemutests.Stanza{
+func traceRun(loop loop) qemutests.Case {
+	return qemutests.Case{
 		Name: "bench-trace-" + loop.name, About: "instructions per exit: " + loop.name, Timeout: time.Minute,
 		Config: tinyConfig,
 		Files: map[string]qemutests.Source{"guest": {Bytes: func() []byte {

@@ -142,10 +142,10 @@ const (
 
 // bootRun boots the Debian kernel in a VM, to a program that prints the time
 // stamp counter and turns the VM off.
-func bootRun() qemutests.Stanza {
+func bootRun() qemutests.Case {
 	// The guest's last words and the host's are of two goroutines: either comes first.
 	either := initLine.String() + "|" + metricsPattern(`"event":"end"`)
-	return qemutests.Stanza{
+	return qemutests.Case{
 		Name: "bench-boot", About: "ticks of a Linux boot in a VM", Timeout: 3 * time.Minute,
 		Append: "metrics",
 		Config: "vms:\n- name: linux\n  memory: 256M\n  kernel: vmlinuz\n  initrd: initramfs\n  cmdline: " + guestCmdline + "\n",
@@ -157,8 +157,8 @@ func bootRun() qemutests.Stanza {
 
 // bareRun boots a kernel without Ringo until it has printed the counter. The
 // kernel's name is the file's in the build folder.
-func (l *lab) bareRun(name, kernel, options string, line *regexp.Regexp) qemutests.Stanza {
-	return qemutests.Stanza{
+func (l *lab) bareRun(name, kernel, options string, line *regexp.Regexp) qemutests.Case {
+	return qemutests.Case{
 		Name: name, About: "ticks without Ringo", Memory: "256M", Timeout: 3 * time.Minute,
 		Kernel: kernel, Initrd: initrdFile, Append: guestCmdline + options, Args: l.bareArgs,
 		Script: qemutests.Expect(line.String()),

@@ -154,7 +154,7 @@ func choose(e emulator, quick bool, only string) ([]part, error) {
 	return some, nil
 }
 
-// lab runs stanzas with one image in one emulator.
+// lab runs test cases with one image in one emulator.
 type lab struct {
 	qemutests.Lab
 	emulator
@@ -178,8 +178,8 @@ func newLab(e emulator, build, image string) (*lab, error) {
 	return &lab{Lab: qemutests.Lab{Build: build}, emulator: e, image: name, path: image}, err
 }
 
-// run carries out a stanza and gives its console, as far as it came.
-func (l *lab) run(ctx context.Context, s qemutests.Stanza) ([]byte, error) {
+// run carries out a test case and gives its console, as far as it came.
+func (l *lab) run(ctx context.Context, s qemutests.Case) ([]byte, error) {
 	s.Emulator, s.Icount = l.program, true
 	s.Timeout *= time.Duration(l.patience)
 	if s.Kernel == "" && s.Image == "" {

@@ -39,22 +39,22 @@ func managedRows(console []byte, failure error) []Row {
 }
 
 // managedRun is a node with keys and an address on a network that nobody else is on.
-func managedRun() (qemutests.Stanza, error) {
+func managedRun() (qemutests.Case, error) {
 	dir, err := os.MkdirTemp("", "ringo-bench")
 	if err != nil {
-		return qemutests.Stanza{}, err
+		return qemutests.Case{}, err
 	}
 	defer os.RemoveAll(dir)
 	f, err := keys.Create(filepath.Join(dir, "keys"))
 	if err != nil {
-		return qemutests.Stanza{}, err
+		return qemutests.Case{}, err
 	}
 	n, err := f.Node("bench")
 	if err != nil {
-		return qemutests.Stanza{}, err
+		return qemutests.Case{}, err
 	}
 	own, err := n.Encode()
-	return qemutests.Stanza{
+	return qemutests.Case{
 		Name: "bench-managed", About: "a node that listens on the network", Timeout: time.Minute,
 		Append: "metrics", Memory: "1024M",
 		Config: "node: {name: bench}\nnetworks: [{name: lan, addresses: 192.0.2.1/24}]\n",

@@ -13,7 +13,7 @@ import (
 // migrations measures how long a VM stands still that goes to another node, and how well
 // the link is used.
 func (l *lab) migrations(ctx context.Context) []Row {
-	return migrationRows(l.run(ctx, qemutests.Stanza{
+	return migrationRows(l.run(ctx, qemutests.Case{
 		Name: "bench-migration", About: "downtime of a migration", Timeout: 3 * time.Minute, Memory: "1G",
 		Image: "ringo-test", Append: "seed=1 test=migration",
 		Script: qemutests.Expect("verdict: "), Exit: qemutests.Killed,

@@ -50,13 +50,13 @@ func networkCmdline(guest int) string {
 }
 
 // networkRun boots the two guests. The console is that of the first.
-func networkRun() qemutests.Stanza {
+func networkRun() qemutests.Case {
 	config := "networks: [{name: lan}]\nvms:\n"
 	for _, guest := range []int{2, 1} {
 		config += fmt.Sprintf("- name: guest%d\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  nics: [{network: lan}]\n  cmdline: %s\n",
 			guest, networkCmdline(guest))
 	}
-	return qemutests.Stanza{
+	return qemutests.Case{
 		Name: "bench-network", About: "ticks of packets from guest to guest", Timeout: 4 * time.Minute,
 		Config: config,
 		Files:  map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},

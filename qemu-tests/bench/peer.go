@@ -41,7 +41,7 @@ func (l *lab) measurePeer(ctx context.Context, chosen []part) (peerFigures, erro
 	if err := l.writePeer(ctx, w); err != nil {
 		return nil, err
 	}
-	console, err := l.run(ctx, qemutests.Stanza{
+	console, err := l.run(ctx, qemutests.Case{
 		Name: "bench-peer", About: "the same guests under KVM", Timeout: 4 * time.Minute,
 		Kernel: kernelFile, Initrd: peerInitrd, Append: guestCmdline + " mitigations=off", Args: l.bareArgs,
 		Script: qemutests.Expect(peer.Done),

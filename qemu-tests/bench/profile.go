@@ -19,7 +19,7 @@ import (
 
 // profiled is a guest that does one thing for long enough to be recorded.
 type profiled struct {
-	run   qemutests.Stanza
+	run   qemutests.Case
 	ready string        // what it prints before it begins
 	rest  time.Duration // how long it still takes then
 }

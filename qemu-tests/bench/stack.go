@@ -16,11 +16,11 @@ const stackInitrd = "cache/initramfs-stack.cpio"
 // ownStack measures the node's own TCP/IP stack, beside the same code on Linux, where the
 // kernel under it does nothing but what every process needs.
 func (l *lab) ownStack(ctx context.Context) []Row {
-	return stackRows(l.ownTCP(ctx, qemutests.Stanza{
+	return stackRows(l.ownTCP(ctx, qemutests.Case{
 		Name: "bench-stack", About: "throughput of the node's TCP/IP", Timeout: 3 * time.Minute, Memory: "512M",
 		Image: "ringo-test", Append: "seed=1 test=stack-speed",
 		Script: qemutests.Expect("verdict: "), Exit: qemutests.Killed,
-	}), l.ownTCP(ctx, qemutests.Stanza{
+	}), l.ownTCP(ctx, qemutests.Case{
 		Name: "bench-stack-bare", About: "throughput of the same TCP/IP on Linux", Timeout: 3 * time.Minute, Memory: "512M",
 		Kernel: kernelFile, Initrd: stackInitrd, Append: guestCmdline,
 		Script: qemutests.Expect(`bench own-tcp-mib \d+`), Exit: qemutests.Killed,
@@ -33,7 +33,7 @@ type figureOrError struct {
 	err   error
 }
 
-func (l *lab) ownTCP(ctx context.Context, s qemutests.Stanza) figureOrError {
+func (l *lab) ownTCP(ctx context.Context, s qemutests.Case) figureOrError {
 	console, failure := l.run(ctx, s)
 	all, err := exitRows(console)
 	i := slices.IndexFunc(all, func(r Row) bool { return r.Name == "own-tcp-mib" })

@@ -37,8 +37,8 @@ func startRow(console []byte, failure error) Row {
 	return newRow(name, unitMillis, float64(ms))
 }
 
-func startRun() qemutests.Stanza {
-	return qemutests.Stanza{
+func startRun() qemutests.Case {
+	return qemutests.Case{
 		Name: "bench-start", About: "the start of a machine with several processors", SMP: startCPUs, Timeout: time.Minute,
 		Script: qemutests.Expect(fmt.Sprintf(", %d CPUs at ", startCPUs), startedLine.String()),
 		Exit:   qemutests.Killed,

@@ -11,7 +11,7 @@ import (
 )
 
 // testPanic ends the program by a Go panic in a goroutine. What it prints, and
-// that the machine then stops as the command line says, is for the stanza to
+// that the machine then stops as the command line says, is for the test case to
 // check.
 func testPanic(_ *rand.Rand, _ int) error {
 	go func() { panic("planted in a goroutine") }()

@@ -19,13 +19,13 @@ func main() {
 	smp := flag.Int("smp", 1, "processors; they share one of this machine's")
 	memory := flag.String("memory", "1G", "the machine's memory")
 	flag.Parse()
-	if err := run(*bundle, qemutests.Stanza{Name: "terminal", Append: *options, SMP: *smp, Memory: *memory}); err != nil {
+	if err := run(*bundle, qemutests.Case{Name: "terminal", Append: *options, SMP: *smp, Memory: *memory}); err != nil {
 		fmt.Fprintln(os.Stderr, "terminal:", err)
 		os.Exit(1)
 	}
 }
 
-func run(bundle string, s qemutests.Stanza) error {
+func run(bundle string, s qemutests.Case) error {
 	if bundle != "" {
 		data, err := os.ReadFile(bundle)
 		if err != nil {

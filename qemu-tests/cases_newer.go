@@ -7,9 +7,9 @@ import (
 
 // newer are machines that only a newer QEMU plays: with network cards of the igb family, and
 // with local APICs in x2APIC mode on an AMD processor.
-func newer() []Stanza {
-	image := func(name, about, groups string, cpus int, args ...string) Stanza {
-		return Stanza{
+func newer() []Case {
+	image := func(name, about, groups string, cpus int, args ...string) Case {
+		return Case{
 			Name: name, About: about, Emulator: NewerQEMU, SMP: cpus, Timeout: 4 * time.Minute, Args: args,
 			Image: "ringo-test", Append: "ringo seed={seed} test=" + groups, Script: Expect("verdict: PASS"), Forbid: []string{"^FAIL "}, Soak: true,
 		}
@@ -18,7 +18,7 @@ func newer() []Stanza {
 	x2apic := image("conformance-x2apic", "the conformance suite on svm, with the host's APICs in x2APIC mode", "conformance cases=^([^e]|ex|event/([^r]|red))", forGuests(QEMU, 2))
 	x2apic.CPU = EPYC + ",+x2apic"
 	x2apic.Script = Expect(" CPUs, x2APIC, ", "verdict: PASS")
-	return []Stanza{
+	return []Case{
 		image("nics-igb", "two 82576 on a wire, of which one stops sending, and is pulled out in the end", "nics stop unplug", 2, wireIGB()...),
 		x2apic, uplinksIGB(),
 	}
@@ -34,9 +34,9 @@ func wireIGB() []string {
 }
 
 // uplinksIGB is linux-uplinks with these cards, on a machine in x2APIC mode.
-func uplinksIGB() Stanza {
+func uplinksIGB() Case {
 	all := cardGuests()
-	s := all[slices.IndexFunc(all, func(s Stanza) bool { return s.Name == "linux-uplinks" })]
+	s := all[slices.IndexFunc(all, func(s Case) bool { return s.Name == "linux-uplinks" })]
 	s.Name, s.About = "linux-uplinks-igb", "the same by two 82576, on a machine in x2APIC mode"
 	s.Emulator, s.CPU, s.Args = NewerQEMU, EPYC+",+x2apic", wireIGB()
 	return s

@@ -16,8 +16,8 @@ import (
 )
 
 // nodesCluster is three nodes that run a VM together, whichever of them loses its power.
-func nodesCluster(files map[string]Source, disks []string) Stanza {
-	return Stanza{
+func nodesCluster(files map[string]Source, disks []string) Case {
+	return Case{
 		Name: "nodes-cluster", About: "three nodes run a VM, and move it, and start it again when one of them loses its power or its network", SMP: 2, Memory: "512M",
 		Timeout: time.Duration(tier.Pick(16, 16, 180)) * time.Minute, Exit: Killed, Soak: true, Nodes: 3, LAN: true, SAN: true, Files: files, Args: slices.Concat(disks, resettable),
 		Config: `
@@ -30,7 +30,7 @@ pools:
 san:
   - {name: array, portals: ["10.0.2.2:{san1}", "10.0.2.2:{san2}"], target: "{target}"}
 `,
-		Unlike: func(i int, s *Stanza) { s.Config = strings.Replace(s.Config, wireAddress(0), wireAddress(i), 1) },
+		Unlike: func(i int, s *Case) { s.Config = strings.Replace(s.Config, wireAddress(0), wireAddress(i), 1) },
 		Manage: func(ctx context.Context, nodes []*Managed) error {
 			if err := gather(ctx, nodes); err != nil {
 				return err
@@ -47,7 +47,7 @@ san:
 }
 
 // updatableCluster is nodesCluster with nodes that start from a disk on which they can be updated.
-func updatableCluster(files map[string]Source, disks []string) Stanza {
+func updatableCluster(files map[string]Source, disks []string) Case {
 	s := nodesCluster(files, disks)
 	s.Updatable = true
 	s.Config = strings.NewReplacer("nvme0n1", "nvme1n1", "nvme1n1", "nvme2n1").Replace(s.Config) // they start from the first
@@ -55,7 +55,7 @@ func updatableCluster(files map[string]Source, disks []string) Stanza {
 }
 
 // nodesUpdate has a cluster replace Ringo on its nodes while a VM works.
-func nodesUpdate(files map[string]Source, disks []string) Stanza {
+func nodesUpdate(files map[string]Source, disks []string) Case {
 	s := updatableCluster(files, disks)
 	s.Name, s.About = "nodes-update", "all nodes of a cluster get another image, and their VM never ends"
 	s.Manage = func(ctx context.Context, nodes []*Managed) error {

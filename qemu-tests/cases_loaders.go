@@ -8,8 +8,8 @@ import (
 
 // loaders starts Ringo as machines with UEFI do, and from a USB stick. That there are two
 // CPUs shows that the ACPI tables were found.
-func loaders() []Stanza {
-	list := []Stanza{
+func loaders() []Case {
+	list := []Case{
 		{Name: "uefi-volume", About: "UEFI firmware starts the image, and the bundle lies beside it", UEFI: true, Volume: true},
 		{Name: "uefi-stick", About: "GRUB loads image and bundle from a USB stick under UEFI", UEFI: true, Stick: true},
 		{Name: "stick", About: "the same stick starts a PC with a BIOS", Stick: true},
@@ -25,7 +25,7 @@ func loaders() []Stanza {
 }
 
 // greeting gives the machine two CPUs and a bundle with a guest that says hello.
-func greeting(s Stanza) Stanza {
+func greeting(s Case) Case {
 	s.SMP, s.Timeout, s.Exit = 2, 3*time.Minute, Killed
 	s.Config = "vms:\n- name: small\n  memory: 16M\n  kernel: hello\n  boot-protocol: pvh\n  debug-exit: true\n"
 	s.Files = map[string]Source{"hello": {Bytes: tiny.Hello}}

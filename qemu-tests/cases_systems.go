@@ -3,8 +3,8 @@ package qemutests
 import "time"
 
 // otherSystems are guests that are no 64-bit Linux.
-func otherSystems() []Stanza {
-	return []Stanza{{
+func otherSystems() []Case {
+	return []Case{{
 		Name:    "linux-pae",
 		About:   "Debian's 32-bit kernel with PAE paging in a VM with 2 vCPUs",
 		SMP:     forGuests(QEMU, 2),
@@ -46,8 +46,8 @@ func otherSystems() []Stanza {
 }
 
 // pauses has Linux compare its date with the host's before and after a pause.
-func pauses() Stanza {
-	return Stanza{
+func pauses() Case {
+	return Case{
 		Name:    "linux-pause",
 		About:   "Linux has the host's clock by ptp_kvm, and its date is right after a pause",
 		SMP:     forGuests(QEMU, 2),
@@ -72,12 +72,12 @@ func pauses() Stanza {
 
 // reboots has Linux restart its machine in every way that it knows. Each boot that
 // follows shows that the one before has worked.
-func reboots() Stanza {
+func reboots() Case {
 	var script []Step
 	for _, way := range []string{"bios", "triple", "efi", "kbd", "pci", "acpi"} {
 		script = append(script, Step{Expect: `RINGO-REBOOT\?`, Send: way + "\n"})
 	}
-	return Stanza{
+	return Case{
 		Name:    "linux-reboot",
 		About:   "Linux restarts its VM in every way that it knows",
 		SMP:     forGuests(QEMU, 1),

@@ -6,7 +6,7 @@ import (
 )
 
 // cardGuests are Linux guests with disks and network cards.
-func cardGuests() []Stanza {
+func cardGuests() []Case {
 	files := map[string]Source{
 		"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"},
 	}
@@ -26,7 +26,7 @@ func cardGuests() []Stanza {
 		}
 		return Expect(append(checks, "RINGO-GUEST-DONE failed=0")...)
 	}
-	return []Stanza{
+	return []Case{
 		{
 			Name: "linux-disk-ram", About: "a guest's disk in RAM", SMP: 3, Memory: "1G", Timeout: 4 * time.Minute, Exit: Killed, Soak: true, Files: files,
 			Config: "vms:" + guest("a", "disk,serial", "disks: [{ram: 64M, serial: RINGO-1}]"),

@@ -13,15 +13,15 @@ import (
 )
 
 // updates replace Ringo on the disk that it starts from.
-func updates() []Stanza {
-	s := Stanza{
+func updates() []Case {
+	s := Case{
 		Name: "update", About: "a new image is tried once, and stays after it has run well", SMP: 2, Memory: "512M", Timeout: 6 * time.Minute, Exit: Killed,
 		Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
 		Files:  map[string]Source{}, Updatable: true, Args: []string{"-action", "reboot=reset"}, Manage: update,
 	}
 	uefi := s
 	uefi.Name, uefi.UEFI, uefi.Soak = "update-uefi", true, true
-	return []Stanza{s, uefi}
+	return []Case{s, uefi}
 }
 
 func update(ctx context.Context, nodes []*Managed) error {

@@ -4,15 +4,15 @@ import "time"
 
 // clocks are machines whose TSC counts as one that is not steady, with each timer that can
 // be the clock in its place.
-func clocks() []Stanza {
+func clocks() []Case {
 	const option = "without=invariant-tsc"
-	image := func(name, about, clock, groups string) Stanza {
-		return Stanza{
+	image := func(name, about, clock, groups string) Case {
+		return Case{
 			Name: name, About: about, SMP: 2, Timeout: 5 * time.Minute, Image: "ringo-test",
 			Append: "ringo seed={seed} " + option + " test=" + groups, Script: Expect(" clock "+clock+", ", "verdict: PASS"), Forbid: []string{"^FAIL "},
 		}
 	}
-	var list []Stanza
+	var list []Case
 	for _, c := range []struct {
 		name, clock string
 		args        []string
@@ -30,7 +30,7 @@ func clocks() []Stanza {
 	}
 	vmx := image("bochs-conformance-hpet", "guests' TSC on vmx where the HPET is the clock", "HPET", "conformance cases=tsc|timer|deadline")
 	vmx.Emulator, vmx.SMP = Bochs, 1
-	counters := Stanza{
+	counters := Case{
 		Name: "bochs-counters", About: "time stamp counters that somebody writes are set right", Emulator: Bochs, SMP: 2, Timeout: 4 * time.Minute,
 		Image: "ringo-test", Append: "seed={seed} test=counters,timer,clock", Script: Expect("verdict: PASS"), Forbid: []string{"^FAIL "},
 	}

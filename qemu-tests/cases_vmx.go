@@ -10,7 +10,7 @@ import (
 
 // vmxGuests show VT-x, in Bochs: the same suite and guests as on AMD-V, and
 // processors from which a control was taken away.
-func vmxGuests() []Stanza {
+func vmxGuests() []Case {
 	list := append(vmxImage(), vmxLinux()...)
 	list = append(list, vmxTiny()...)
 	return append(list, vmxWithout()...)
@@ -19,9 +19,9 @@ func vmxGuests() []Stanza {
 // vmxImage runs the groups of the test image that have guests. Those that
 // compare times with limits find in Bochs a clock that counts instructions, of
 // which a second has fewer than in QEMU: the limits are harder to keep.
-func vmxImage() []Stanza {
-	run := func(name, about, options string, smp int) Stanza {
-		return Stanza{
+func vmxImage() []Case {
+	run := func(name, about, options string, smp int) Case {
+		return Case{
 			Name: "bochs-" + name, About: about, Emulator: Bochs, SMP: smp, Timeout: 5 * time.Minute,
 			Image: "ringo-test", Append: "seed={seed} " + options,
 			Script: Expect("verdict: PASS"), Forbid: []string{"^FAIL "}, Soak: true,
@@ -30,7 +30,7 @@ func vmxImage() []Stanza {
 	// Skylake in Bochs has no SPEC_CTRL.
 	speculation := run("speculation", "a guest has a SPEC_CTRL of its own", "test=conformance cases=^msr/", 1)
 	speculation.CPU, speculation.Script = IceLake, Expect("PASS msr/spec-ctrl", "verdict: PASS")
-	return []Stanza{
+	return []Case{
 		speculation,
 		run("conformance-1", "the conformance suite on vmx, 1 CPU", "test=conformance", 1),
 		run("conformance-2", "the conformance suite on vmx, 2 CPUs", "test=conformance", 2),
@@ -56,8 +56,8 @@ const optional = "acknowledge-interrupt-on-exit,vpid,rdtscp,invpcid,wbinvd-exiti
 // vmxLinux boots Debian's cloud kernel, with as many and with more vCPUs than
 // CPUs. The kernel's own tests of its ciphers, half of its way to init, are
 // left out, and so are the guest's checks that take long in Bochs.
-func vmxLinux() []Stanza {
-	var list []Stanza
+func vmxLinux() []Case {
+	var list []Case
 	for _, n := range []struct {
 		vcpus, cpus    int
 		suffix, option string
@@ -68,7 +68,7 @@ func vmxLinux() []Stanza {
 		{vcpus: 4, cpus: 2},
 		{vcpus: 2, cpus: 1, suffix: "-xapic", option: "nox2apic "}, // stays in xAPIC mode
 	} {
-		list = append(list, Stanza{
+		list = append(list, Case{
 			Name:     fmt.Sprintf("bochs-linux-%d-on-%d%s", n.vcpus, n.cpus, n.suffix),
 			About:    fmt.Sprintf("Debian's cloud kernel in a VM with %d vCPUs on %d CPUs, VT-x", n.vcpus, n.cpus),
 			Emulator: Bochs, SMP: n.cpus, Memory: "1G", Timeout: 6 * time.Minute,
@@ -89,8 +89,8 @@ func vmxLinux() []Stanza {
 
 // vmxTiny runs the small programs of tinyGuests, but for those that disturb the
 // emulator, which is done by QEMU's monitor.
-func vmxTiny() []Stanza {
-	list := slices.DeleteFunc(tinyGuests(), func(s Stanza) bool { return s.Disturbed })
+func vmxTiny() []Case {
+	list := slices.DeleteFunc(tinyGuests(), func(s Case) bool { return s.Disturbed })
 	for i := range list {
 		s := &list[i]
 		s.Name, s.About = "bochs-"+s.Name, s.About+", on VT-x"
@@ -101,9 +101,9 @@ func vmxTiny() []Stanza {
 
 // vmxWithout takes a control away that is needed, and names one that is none:
 // the node says what is wrong, stays up, and serves its console.
-func vmxWithout() []Stanza {
-	without := func(name, about, word string, want ...string) Stanza {
-		s := Stanza{
+func vmxWithout() []Case {
+	without := func(name, about, word string, want ...string) Case {
+		s := Case{
 			Name: "bochs-without-" + name, About: about, Emulator: Bochs, SMP: 1, Timeout: 2 * time.Minute,
 			Append: "attach=no without=" + word,
 			Config: "vms:\n- name: tiny\n  memory: 16M\n  kernel: guest\n  boot-protocol: pvh\n",
@@ -113,7 +113,7 @@ func vmxWithout() []Stanza {
 		s.Script = append(s.Script, Step{Expect: "ringo> ", Send: "stats\r"}, Step{Expect: "^up for .* memory for VMs"})
 		return s
 	}
-	return []Stanza{
+	return []Case{
 		without("ept", "without EPT no VM runs; the node says so and stays up", "ept",
 			`VMs cannot run on this machine: VT-x: secondary processor-based VM-execution control "enable EPT" .*lacks a feature`),
 		without("nonsense", "a feature that does not exist is refused with the list of those that do", "ept,warp-drive",

@@ -7,8 +7,8 @@ import (
 
 // moves carry guests from one vendor's processor to the other's: the first
 // machine saves a guest under way, and the second one continues it.
-func moves() []Stanza {
-	var list []Stanza
+func moves() []Case {
+	var list []Case
 	for _, w := range []way{
 		{"svm-vmx", QEMU, Bochs, "amd"},
 		{"vmx-svm", Bochs, QEMU, "intel"},
@@ -48,8 +48,8 @@ func travellers() []traveller {
 	}
 }
 
-// move is the stanza of a guest that goes that way.
-func (w way) move(t traveller) Stanza {
+// move is the test case of a guest that goes that way.
+func (w way) move(t traveller) Case {
 	options := func(group string) string {
 		text := fmt.Sprintf("seed={seed} test=%s guest=%s vcpus=%d vendor=%s", group, t.guest, t.vcpus, w.vendor)
 		if t.cards {
@@ -57,7 +57,7 @@ func (w way) move(t traveller) Stanza {
 		}
 		return text
 	}
-	first := Stanza{
+	first := Case{
 		About: t.about + ": runs and is saved", Emulator: w.from, SMP: forGuests(w.from, t.cpus), Timeout: t.limit,
 		Image: "ringo-test", Append: options("save"),
 		Script: Expect(`saved at ".* \d+`, "verdict: PASS"), Forbid: []string{"^FAIL "},
@@ -70,7 +70,7 @@ func (w way) move(t traveller) Stanza {
 			"initramfs": {Build: "cache/initramfs-test.cpio"},
 		}
 	}
-	return Stanza{
+	return Case{
 		Name: "move-" + w.name + "-" + t.name, About: t.about + ": goes on on the other vendor's processor",
 		Emulator: w.to, SMP: forGuests(w.to, t.cpus), Timeout: t.limit, First: &first,
 		Image: "ringo-test", Append: options("continue"),

@@ -9,9 +9,9 @@ import (
 	"ringo/x86/microcode/microcodetest"
 )
 
-// Stanzas lists all tests on emulated machines.
-func Stanzas() []Stanza {
-	var all []Stanza
+// Cases lists all tests on emulated machines.
+func Cases() []Case {
+	var all []Case
 	all = append(all, baseline()...)
 	all = append(all, nucleus()...)
 	all = append(all, imageGuests()...)
@@ -56,10 +56,10 @@ func guestScript(cpus int) []Step {
 
 // baseline boots the guests' kernels without Ringo: if one of these fails,
 // the fault is not Ringo's.
-func baseline() []Stanza {
-	var list []Stanza
+func baseline() []Case {
+	var list []Case
 	for _, kernel := range []string{"cloud", "generic"} {
-		list = append(list, Stanza{
+		list = append(list, Case{
 			Name:   "bare-" + kernel,
 			About:  "Debian's " + kernel + " kernel with the test guest, without Ringo",
 			SMP:    2,
@@ -74,10 +74,10 @@ func baseline() []Stanza {
 
 // nucleus runs the test image: the Go runtime at CPL0 under stress, on 1, 2
 // and 4 CPUs.
-func nucleus() []Stanza {
-	var list []Stanza
+func nucleus() []Case {
+	var list []Case
 	for _, cpus := range []int{1, 2, 4} {
-		list = append(list, Stanza{
+		list = append(list, Case{
 			Name:    fmt.Sprintf("nucleus-%d", cpus),
 			About:   fmt.Sprintf("the runtime's stress tests at CPL0 on %d CPUs", cpus),
 			SMP:     cpus,
@@ -89,7 +89,7 @@ func nucleus() []Stanza {
 			Soak:    true,
 		})
 	}
-	return append(list, Stanza{
+	return append(list, Case{
 		Name: "smt-off", About: "one thread of each core starts", SMP: 4, Exit: Killed,
 		Args: []string{"-smp", "4,cores=2,threads=2"}, Append: "smt=off", Script: Expect(`^  processor .*, 2 CPUs at `),
 	})
@@ -97,31 +97,31 @@ func nucleus() []Stanza {
 
 // bundles gives the node bundles that it must refuse with a clear message,
 // and stay up.
-func bundles() []Stanza {
-	node := func(name, about string, s Stanza, want string) Stanza {
+func bundles() []Case {
+	node := func(name, about string, s Case, want string) Case {
 		s.Name, s.About, s.Exit = name, about, Killed
 		s.Script = []Step{{Expect: want}}
 		return s
 	}
-	return []Stanza{
-		node("bundle-none", "no bundle", Stanza{}, `(?i)no bundle`),
-		node("bundle-broken", "bytes that are no archive", Stanza{Broken: []byte("#!/bin/sh\nthis is no archive\n")}, "broken archive at byte 0"),
-		node("bundle-unknown-key", "a key that does not exist", Stanza{Config: "node:\n  nmae: x\n"},
+	return []Case{
+		node("bundle-none", "no bundle", Case{}, `(?i)no bundle`),
+		node("bundle-broken", "bytes that are no archive", Case{Broken: []byte("#!/bin/sh\nthis is no archive\n")}, "broken archive at byte 0"),
+		node("bundle-unknown-key", "a key that does not exist", Case{Config: "node:\n  nmae: x\n"},
 			`ringo\.yaml:2: node\.nmae: unknown key`),
 		node("bundle-file-absent", "a file that is named but absent",
-			Stanza{Config: "vms:\n- name: a\n  memory: 64M\n  kernel: vmlinuz\n"},
+			Case{Config: "vms:\n- name: a\n  memory: 64M\n  kernel: vmlinuz\n"},
 			`ringo\.yaml:4: vms\[0\]\.kernel: no such file`),
-		node("bundle-too-much-memory", "more memory than the host has", Stanza{
+		node("bundle-too-much-memory", "more memory than the host has", Case{
 			Config: "vms:\n- name: a\n  memory: 64G\n  kernel: hello\n",
 			Files:  map[string]Source{"hello": {Bytes: tiny.Hello}},
 		}, `ringo\.yaml:3: vms\[0\]\.memory: .*needs 65536 MiB`),
-		microcodes("bundle-microcode", Stanza{SMP: 2}, microcodetest.AMD(map[uint32]uint16{0x800f12: 1}, microcodetest.Patch{Revision: 0xfffffff, Number: 1, Size: 3200})),
-		microcodes("bochs-microcode", Stanza{Emulator: Bochs}, microcodetest.Intel(0xfffffff, 0x50654, 0xff, 4096)),
+		microcodes("bundle-microcode", Case{SMP: 2}, microcodetest.AMD(map[uint32]uint16{0x800f12: 1}, microcodetest.Patch{Revision: 0xfffffff, Number: 1, Size: 3200})),
+		microcodes("bochs-microcode", Case{Emulator: Bochs}, microcodetest.Intel(0xfffffff, 0x50654, 0xff, 4096)),
 	}
 }
 
 // microcodes gives the processor an update, beside a damaged file. No emulator takes one.
-func microcodes(name string, s Stanza, update []byte) Stanza {
+func microcodes(name string, s Case, update []byte) Case {
 	s.Name, s.About, s.Exit = name, "microcode for the emulated processor, and a file that is none", Killed
 	s.Config = "node:\n  name: updated\n"
 	s.Files = map[string]Source{
@@ -134,11 +134,11 @@ func microcodes(name string, s Stanza, update []byte) Stanza {
 
 // linuxGuests boot Debian's kernels to the test guest on 1, 2 and 4 vCPUs. They run the
 // kernel's cipher self-tests, which use the vector registers; most other cases skip them.
-func linuxGuests() []Stanza {
-	var list []Stanza
+func linuxGuests() []Case {
+	var list []Case
 	for _, kernel := range []string{"cloud", "generic"} {
 		for _, cpus := range []int{1, 2, 4} {
-			list = append(list, Stanza{
+			list = append(list, Case{
 				Name:    fmt.Sprintf("linux-%s-%d", kernel, cpus),
 				About:   fmt.Sprintf("Debian's %s kernel in a VM with %d vCPUs", kernel, cpus),
 				SMP:     min(forGuests(QEMU, cpus), 4),
@@ -159,8 +159,8 @@ func linuxGuests() []Stanza {
 	return append(list, onNodes(list[1]), withoutACPI(), grub())
 }
 
-// onNodes is a stanza on a machine with two sockets, each with memory of its own.
-func onNodes(s Stanza) Stanza {
+// onNodes is a test case on a machine with two sockets, each with memory of its own.
+func onNodes(s Case) Case {
 	s.Name, s.About, s.SMP, s.Soak = "numa", "a VM on a machine with two NUMA nodes", 4, false
 	s.Args = []string{
 		"-smp", "4,sockets=2", "-object", "memory-backend-ram,id=a,size=1G", "-object", "memory-backend-ram,id=b,size=1G",
@@ -172,8 +172,8 @@ func onNodes(s Stanza) Stanza {
 
 // grub boots GRUB as a guest. To turn its machine off it reads the ACPI tables from the
 // RSDT on.
-func grub() Stanza {
-	return Stanza{
+func grub() Case {
+	return Case{
 		Name:   "grub",
 		About:  "GRUB's own image starts by Multiboot, and its halt turns the VM off",
 		Config: "vms:\n- name: grub\n  memory: 64M\n  kernel: grub\n",
@@ -185,8 +185,8 @@ func grub() Stanza {
 
 // withoutACPI has Linux find its processors and interrupts as a system does that is
 // older than ACPI.
-func withoutACPI() Stanza {
-	return Stanza{
+func withoutACPI() Case {
+	return Case{
 		Name:    "linux-mp",
 		About:   "Linux without ACPI finds its vCPUs and interrupts in the MP tables",
 		SMP:     forGuests(QEMU, 2),
@@ -210,8 +210,8 @@ func withoutACPI() Stanza {
 }
 
 // discs boots Ringo as a PC with a BIOS does: from a CD, by GRUB.
-func discs() []Stanza {
-	return []Stanza{{
+func discs() []Case {
+	return []Case{{
 		Name:    "cd-linux",
 		About:   "GRUB loads the image and a bundle from a CD, and a Linux guest runs",
 		SMP:     2,
@@ -236,9 +236,9 @@ func discs() []Stanza {
 //
 // On two CPUs a signal costs more ticks of Bochs than pass until the runtime sends the
 // next: what it wants to stop there goes on because the nucleus leaves it time.
-func bochsNucleus() []Stanza {
-	run := func(cpus int) Stanza {
-		return Stanza{
+func bochsNucleus() []Case {
+	run := func(cpus int) Case {
+		return Case{
 			Name:     fmt.Sprintf("bochs-nucleus-%d", cpus),
 			About:    fmt.Sprintf("the runtime's stress tests at CPL0 on an Intel model with %d CPUs", cpus),
 			Emulator: Bochs,
@@ -250,14 +250,14 @@ func bochsNucleus() []Stanza {
 			Forbid:   []string{"^FAIL "},
 		}
 	}
-	return []Stanza{run(1), run(2)}
+	return []Case{run(1), run(2)}
 }
 
 // tinyGuests run small programs that test one thing each. What they print is
 // in their package; the node reports how a VM ended.
-func tinyGuests() []Stanza {
-	guest := func(name, about string, cpus int, program func() []byte, want ...string) Stanza {
-		return Stanza{
+func tinyGuests() []Case {
+	guest := func(name, about string, cpus int, program func() []byte, want ...string) Case {
+		return Case{
 			Name: "tiny-" + name, About: about, SMP: min(cpus, 4), Timeout: time.Minute,
 			Config: fmt.Sprintf("vms:\n- name: tiny\n  memory: 16M\n  vcpus: %d\n  kernel: guest\n  boot-protocol: pvh\n  debug-exit: true\n", cpus),
 			Files:  map[string]Source{"guest": {Bytes: program}},
@@ -266,7 +266,7 @@ func tinyGuests() []Stanza {
 			Exit:   Killed,
 		}
 	}
-	return []Stanza{
+	return []Case{
 		guest("hello", "a PVH kernel prints a line", 1, tiny.Hello, "hello from a tiny guest"),
 		guest("smp", "four vCPUs start and interrupt each other", 4, func() []byte { return tiny.SMP(4, 200) }, "processors: 4", `rounds: [2-9]\d\d`),
 		guest("ticks", "timer interrupts arrive, computing and halted", 1, func() []byte { return tiny.TickCheck(50) }, "ticks while busy", "ticks while halted"),
@@ -280,26 +280,26 @@ func tinyGuests() []Stanza {
 }
 
 // multiboot lets the node find out by itself how the kernel boots.
-func multiboot(s Stanza) Stanza {
+func multiboot(s Case) Case {
 	s.Config = strings.Replace(s.Config, "boot-protocol: pvh", "boot-protocol: auto", 1)
 	return s
 }
 
 // counted lets the machine's clock count instructions. The timer of such a
-// stanza is so fast that a slow machine would do nothing else than serve it.
-func counted(s Stanza) Stanza {
+// test case is so fast that a slow machine would do nothing else than serve it.
+func counted(s Case) Case {
 	s.Icount = true
 	return s
 }
 
-// disturbed marks a stanza in which QEMU's processors are disturbed.
-func disturbed(s Stanza) Stanza {
+// disturbed marks a test case in which QEMU's processors are disturbed.
+func disturbed(s Case) Case {
 	s.Disturbed = true
 	return s
 }
 
-// failing marks a stanza whose machine fails on purpose.
-func failing(s Stanza) Stanza {
+// failing marks a test case whose machine fails on purpose.
+func failing(s Case) Case {
 	s.Failing = true
 	return s
 }

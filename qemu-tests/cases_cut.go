@@ -16,8 +16,8 @@ import (
 )
 
 // nodesCut is two nodes that lose their power while a VM goes from one to the other.
-func nodesCut(node string, disks []string) Stanza {
-	return Stanza{
+func nodesCut(node string, disks []string) Case {
+	return Case{
 		Name: "nodes-cut", About: "power cuts while a VM goes from node to node: one of them has it", SMP: 1, Memory: "512M", Timeout: 5 * time.Minute, Exit: Killed, Soak: true,
 		Config: node, Files: map[string]Source{"guest": {Bytes: func() []byte { return tiny.Fill(24, 0) }}},
 		Args: slices.Concat(disks, resettable), Nodes: 2, Manage: cutWhileItMoves,

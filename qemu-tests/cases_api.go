@@ -21,7 +21,7 @@ import (
 )
 
 // managedNodes are nodes that an administrator manages over the network.
-func managedNodes() []Stanza {
+func managedNodes() []Case {
 	const node = `
 node: {name: "{node}", state: nvme0n1}
 networks:
@@ -30,11 +30,11 @@ pools:
   - {name: main, device: nvme1n1}
 `
 	files, disks := nodeFiles(), nodeDisks()
-	long := []Stanza(nil)
+	long := []Case(nil)
 	if tier.Soak() { // each node proves itself for a minute
 		long = append(long, nodesUpdate(files, disks))
 	}
-	return append(long, []Stanza{
+	return append(long, []Case{
 		nodesCut(node, disks), nodesCluster(files, disks), nodeHostile(files, disks),
 		{
 			Name: "api", About: "VMs on volumes, made and used over the network, one brought back to what it was", SMP: 3, Memory: "1G", Timeout: 5 * time.Minute, Exit: Killed,
@@ -76,7 +76,7 @@ pools:
 		{
 			Name: "nodes-move-vendors", About: "Linux goes from AMD-V to VT-x and back while it works", SMP: 2, Memory: "512M", Timeout: 20 * time.Minute, Exit: Killed,
 			Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
-			Files:  files, Nodes: 2, Unlike: func(i int, s *Stanza) {
+			Files:  files, Nodes: 2, Unlike: func(i int, s *Case) {
 				if i == 1 {
 					s.Emulator, s.CPU, s.CD, s.SMP = Bochs, SkylakeX, true, 1
 				}

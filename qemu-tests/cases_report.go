@@ -3,8 +3,8 @@ package qemutests
 import "time"
 
 // reports describe odd machines, while they start and afterwards.
-func reports() []Stanza {
-	return []Stanza{
+func reports() []Case {
+	return []Case{
 		{
 			Name: "report", About: "the machine is described while it starts, and at the console", Timeout: 3 * time.Minute, Exit: Killed, Append: "report",
 			Args: []string{

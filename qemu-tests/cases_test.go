@@ -13,14 +13,14 @@ import (
 // lab is this tree's build folder.
 var lab = Lab{Build: "../build"}
 
-// TestStanzas runs every stanza. RINGO_REQUIRE_QEMU=1 turns what would be
+// TestCases runs every test case. RINGO_REQUIRE_QEMU=1 turns what would be
 // skipped into a failure, and RINGO_DISTURBED=1 disturbs every emulated machine
 // of QEMU's.
-func TestStanzas(t *testing.T) {
+func TestCases(t *testing.T) {
 	t.Parallel()
 	var tally Tally
 	t.Cleanup(func() { t.Attr("summary", tally.String()) })
-	for _, s := range Stanzas() {
+	for _, s := range Cases() {
 		t.Run(s.Name, func(t *testing.T) {
 			schedule(t)
 			s.Disturbed = s.Disturbed || os.Getenv("RINGO_DISTURBED") == "1"
@@ -45,7 +45,7 @@ func report(t *testing.T, r Result) {
 	}
 }
 
-// TestSoak repeats the stress stanzas with new seeds until the time that
+// TestSoak repeats the stress test cases with new seeds until the time that
 // RINGO_SOAK names is over; the first failure ends it. Each round has an order of
 // its own, so that a short soak is not always about the same ones.
 func TestSoak(t *testing.T) {
@@ -58,7 +58,7 @@ func TestSoak(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
 	for round := 1; ctx.Err() == nil && !t.Failed(); round++ {
-		list := Stanzas()
+		list := Cases()
 		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 		for _, s := range list {
 			if !s.Soak || ctx.Err() != nil {

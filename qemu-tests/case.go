@@ -17,7 +17,7 @@ const QEMU = "qemu-system-x86_64"
 // cards of the igb family, and x2APIC mode.
 const NewerQEMU = "cache/qemu/qemu-system-x86_64"
 
-// Killed as a stanza's Exit: the emulator does not end by itself, the runner
+// Killed as a test case's Exit: the emulator does not end by itself, the runner
 // ends it when the script is through.
 const Killed = -1
 
@@ -25,9 +25,9 @@ const Killed = -1
 // emulation lacks and would warn of.
 const EPYC = "EPYC,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec"
 
-// Stanza is one test on an emulated machine. {seed} in Config, Append and
+// Case is one test on an emulated machine. {seed} in Config, Append and
 // Script stands for a number that is new in each run.
-type Stanza struct {
+type Case struct {
 	Name     string
 	About    string        // what it shows
 	Emulator string        // Bochs, NewerQEMU, or a program that takes QEMU's arguments; "": QEMU
@@ -71,7 +71,7 @@ type Stanza struct {
 
 	// First runs before, on a machine of its own. Both have the same second disk,
 	// which is empty at first: this one finds there what that has left.
-	First *Stanza
+	First *Case
 	Disk  string // file of the second disk; First makes one
 
 	// In QEMU: the file of the build folder that is an NVMe disk, and what this
@@ -83,7 +83,7 @@ type Stanza struct {
 	Web   func(ctx context.Context, server string)
 
 	// Manage is what an administrator does meanwhile through the API of Nodes machines (0: 1).
-	// The stanza is through when it returns, which must be without an error. {node} in
+	// The test case is through when it returns, which must be without an error. {node} in
 	// Config stands for node1, node2 and so on; each has the address 10.0.2.100, and
 	// reaches the others by Managed.Address. The script is that of the first.
 	Manage func(ctx context.Context, nodes []*Managed) error
@@ -92,7 +92,7 @@ type Stanza struct {
 	// gets: port lanPort of lanServer.
 	LAN bool
 	// Unlike changes the machine of node number i, from 0, where they are not all alike.
-	Unlike func(i int, s *Stanza)
+	Unlike func(i int, s *Case)
 
 	// Page is what a web server on this machine's loopback interface answers, and
 	// {port} in what is typed stands for its port.
@@ -150,7 +150,7 @@ var trouble = []string{
 }
 
 // firstName is the name under which First runs.
-func (s *Stanza) firstName() string { return s.Name + "-first" }
+func (s *Case) firstName() string { return s.Name + "-first" }
 
 // forGuests is how many processors a machine needs so that guests run on n of
 // them. The first of several in QEMU runs none (docs/internals/decisions/0005).
@@ -162,7 +162,7 @@ func forGuests(emulator string, n int) int {
 }
 
 // normal fills in the defaults and the seed.
-func (s Stanza) normal(seed uint64) Stanza {
+func (s Case) normal(seed uint64) Case {
 	if s.Emulator == "" {
 		s.Emulator = QEMU
 	}
@@ -194,7 +194,7 @@ func (s Stanza) normal(seed uint64) Stanza {
 	return s
 }
 
-// compiled is the part of a stanza that reads the console.
+// compiled is the part of a test case that reads the console.
 type compiled struct {
 	expect []*regexp.Regexp
 	send   []string
@@ -203,12 +203,12 @@ type compiled struct {
 }
 
 // compile translates the regular expressions.
-func (s *Stanza) compile() (*compiled, error) {
+func (s *Case) compile() (*compiled, error) {
 	c := &compiled{}
 	for _, step := range s.Script {
 		re, err := regexp.Compile(step.Expect)
 		if err != nil {
-			return nil, fmt.Errorf("stanza %s: %w", s.Name, err)
+			return nil, fmt.Errorf("test case %s: %w", s.Name, err)
 		}
 		c.expect, c.send, c.wait = append(c.expect, re), append(c.send, step.Send), append(c.wait, step.Wait)
 	}
@@ -219,7 +219,7 @@ func (s *Stanza) compile() (*compiled, error) {
 	for _, f := range forbid {
 		re, err := regexp.Compile(f)
 		if err != nil {
-			return nil, fmt.Errorf("stanza %s: %w", s.Name, err)
+			return nil, fmt.Errorf("test case %s: %w", s.Name, err)
 		}
 		c.forbid = append(c.forbid, re)
 	}

@@ -29,8 +29,8 @@ var hostileMAC = ether.MAC{2, 0, 0, 9, 2, 1}
 
 // nodeHostile has a guest abuse its virtio devices (testinit/hostile.go) for a minute, on the
 // CPU, the network and the pool of a cluster member that runs a protected VM.
-func nodeHostile(files map[string]Source, disks []string) Stanza {
-	return Stanza{
+func nodeHostile(files map[string]Source, disks []string) Case {
+	return Case{
 		Name: "node-hostile", About: "a guest abuses its devices while its neighbour serves HTTP and the node keeps its lease", SMP: 2, Memory: "1G",
 		Timeout: 15 * time.Minute, Exit: Killed, Soak: true, LAN: true, Files: files, Args: disks,
 		Config: `

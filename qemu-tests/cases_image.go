@@ -8,15 +8,15 @@ import (
 
 // imageGuests are the groups of the test image that run guests, and those that
 // end the machine on purpose.
-func imageGuests() []Stanza {
-	run := func(name, about, groups string, cpus int, icount bool) Stanza {
-		return Stanza{
+func imageGuests() []Case {
+	run := func(name, about, groups string, cpus int, icount bool) Case {
+		return Case{
 			Name: name, About: about, SMP: forGuests(QEMU, cpus), Icount: icount, Timeout: 4 * time.Minute,
 			Image: "ringo-test", Append: "ringo seed={seed} test=" + groups,
 			Script: Expect("verdict: PASS"), Forbid: []string{"^FAIL "}, Soak: true,
 		}
 	}
-	list := []Stanza{
+	list := []Case{
 		run("conformance-1", "the conformance suite on svm, 1 CPU", "conformance", 1, false),
 		run("conformance-2", "the conformance suite on svm, 2 CPUs", "conformance", 2, false),
 		run("latency", "wake-up and stop-the-world beside guests that spin, and requests to guests that rest, by the emulator's clock", "latency,pauses,ports,sleeper,capped,button", 1, true),
@@ -38,8 +38,8 @@ func imageGuests() []Stanza {
 
 // boots has three VMs with two vCPUs each boot again and again on two disturbed
 // processors. RINGO_BOOTS says how often.
-func boots() Stanza {
-	return Stanza{
+func boots() Case {
+	return Case{
 		Name: "boots", About: "Linux with 2 vCPUs boots each time, on a machine that is busy", SMP: forGuests(QEMU, 2), Memory: "4G",
 		Timeout: time.Hour, Disturbed: true, Image: "ringo-test",
 		Append: "ringo seed={seed} test=boots rounds=" + cmp.Or(os.Getenv("RINGO_BOOTS"), "6"),
@@ -53,9 +53,9 @@ func boots() Stanza {
 }
 
 // devices are the machine's own ones, with their drivers.
-func devices() []Stanza {
-	run := func(name, about, groups string, cpus int, args ...string) Stanza {
-		return Stanza{
+func devices() []Case {
+	run := func(name, about, groups string, cpus int, args ...string) Case {
+		return Case{
 			Name: name, About: about, SMP: cpus, Args: args, Image: "ringo-test", Append: "ringo seed={seed} test=" + groups,
 			Script: Expect("verdict: PASS"), Forbid: []string{"^FAIL "}, Soak: true,
 		}
@@ -71,7 +71,7 @@ func devices() []Stanza {
 	}
 	broken := run("iommu-broken", "a broken table of the firmware is a line in the log", "pci", 1, "-device", "edu", "-acpitable", "sig=DMAR,data=/dev/null")
 	broken.Script = Expect("^log: the IOMMU is not used: ACPI table DMAR has 36 bytes, at least 48 are needed", "verdict: PASS")
-	return []Stanza{
+	return []Case{
 		// Not unplugged, and no SATA disk with a bad sector: docs/internals/testing.md says what
 		// QEMU gets wrong there.
 		run("disks-nvme", "NVMe under load, reset in the middle", "disks", 2,
@@ -119,7 +119,7 @@ var (
 
 // behind puts an IOMMU before the machine's devices. With nothing but a verdict expected,
 // no device may do what it stops.
-func behind(iommu [2]string, s Stanza, want ...string) Stanza {
+func behind(iommu [2]string, s Case, want ...string) Case {
 	s.Timeout = 8 * time.Minute // each access is looked up
 	s.Args = append([]string{"-machine", "q35", "-device", iommu[1]}, s.Args...)
 	s.Script = Expect(append(append([]string{"^IOMMU: " + iommu[0]}, want...), "verdict: PASS")...)
@@ -143,9 +143,9 @@ func wire(card string) []string {
 // wrong: it does not load CR2, a triple fault of the guest is one of the host, a
 // single step of the guest is one too, and no interrupt of the host ends a guest that
 // computes.
-func ryzen() Stanza {
+func ryzen() Case {
 	const cases = "^(state/[^c]|exit/[^t]|memory/|event/(e|o|r|c|nmi/|nmi-[^l])|interrupt/|x2apic/|xapic/|kick/before)"
-	return Stanza{
+	return Case{
 		Name: "bochs-svm", About: "the conformance suite on svm, with NRIP save", Emulator: Bochs, CPU: Ryzen,
 		Timeout: 4 * time.Minute, Image: "ringo-test", Append: "seed={seed} test=conformance cases=" + cases,
 		Script: Expect("verdict: PASS"), Forbid: []string{"^FAIL "},
@@ -153,14 +153,14 @@ func ryzen() Stanza {
 }
 
 // failures end the machine on purpose and check what it says.
-func failures() []Stanza {
-	end := func(name, about, options string, want ...string) Stanza {
-		return Stanza{
+func failures() []Case {
+	end := func(name, about, options string, want ...string) Case {
+		return Case{
 			Name: name, About: about, SMP: 2, Timeout: time.Minute, Image: "ringo-test",
 			Append: "ringo seed={seed} " + options, Script: Expect(want...), Exit: Killed, Failing: true,
 		}
 	}
-	watchdog := func(name, about, how string, want []Step, args ...string) Stanza {
+	watchdog := func(name, about, how string, want []Step, args ...string) Case {
 		s := end("watchdog-"+name, about, "panic=halt test=watchdog stand="+how)
 		s.Script = append(Expect("^the machine has worked for 15s"), want...)
 		s.Timeout, s.Args = 3*time.Minute, append(args, resettable...)
@@ -168,7 +168,7 @@ func failures() []Stanza {
 	}
 	halted := watchdog("halt", "a machine that halts on purpose stays halted", "halt", []Step{{Expect: "^halted", Wait: 35 * time.Second}}, "-device", "i6300esb")
 	halted.Forbid, halted.Idle = []string{"^the watchdog "}, true
-	return []Stanza{
+	return []Case{
 		halted,
 		watchdog("esb", "the 6300ESB's watchdog resets a machine of which one CPU stands still, and no other", "cpu",
 			Expect(`^the watchdog i6300esb has reset the machine; its log: "the last words"`, "^verdict: PASS"), "-device", "i6300esb"),

@@ -16,8 +16,8 @@ const debianImage = "cache/debian.img"
 
 // debian is an ordinary Debian in a VM, its root file system on an NVMe disk of the
 // machine.
-func debian(name, about, options string) Stanza {
-	return Stanza{
+func debian(name, about, options string) Case {
+	return Case{
 		Name: name, About: about, SMP: 3, Memory: "2G", Timeout: 15 * time.Minute, Exit: Killed, NVMe: debianImage,
 		Config: `
 networks: [{name: lan, uplinks: [eth0]}]
@@ -66,7 +66,7 @@ exit
 
 // debianGuests boots it to its login, installs packages, and has its web server send a
 // file to this machine. The file has 100 MB.
-func debianGuests() []Stanza {
+func debianGuests() []Case {
 	s := debian("linux-debian", "Debian with systemd to its login, packages by apt-get, and a file from its web server to the outside", "")
 	s.Args = []string{"-snapshot"} // the image stays as it is
 	s.Config = strings.Replace(s.Config, "{device: nvme0n1}", "{device: nvme0n1}, {image: packages}", 1)
@@ -81,7 +81,7 @@ func debianGuests() []Stanza {
 		{Expect: `"GET /same HTTP/1.1"`},
 	}
 	s.Forbid = []string{`"GET /differs HTTP/1.1"`}
-	return []Stanza{s, cloudImage(), demonstration(), vmxDemonstration()}
+	return []Case{s, cloudImage(), demonstration(), vmxDemonstration()}
 }
 
 // another is a script for Debian that installs one more kernel, which is the newest by its
@@ -96,8 +96,8 @@ reboot
 
 // cloudImage boots Debian from a disk as images for clouds are, without a kernel in the
 // bundle. Another kernel that the guest installs runs after its reboot.
-func cloudImage() Stanza {
-	return Stanza{
+func cloudImage() Case {
+	return Case{
 		Name: "linux-installed", About: "Debian by the kernel on its disk, with cloud-init, and by another one that it installs", SMP: 3, Memory: "2G",
 		Timeout: 15 * time.Minute, Exit: Killed, NVMe: debianImage, Cloud: true,
 		Config: `
@@ -122,8 +122,8 @@ vms:
 
 // demonstration is the guest of "make run" with a network card: its shell answers,
 // and its web server has a page.
-func demonstration() Stanza {
-	return Stanza{
+func demonstration() Case {
+	return Case{
 		Name: "linux-demo", About: "the shell and the web server of the demonstration's guest", SMP: 3, Memory: "1G", Timeout: 4 * time.Minute, Exit: Killed,
 		Args: []string{"-netdev", "user,id=net,restrict=on", "-device", "virtio-net-pci,netdev=net"},
 		Config: `
@@ -147,7 +147,7 @@ vms:
 
 // vmxDemonstration is the same guest on VT-x: it gets an address from Bochs' network,
 // and a page from this machine.
-func vmxDemonstration() Stanza {
+func vmxDemonstration() Case {
 	s := demonstration()
 	s.Name, s.About, s.Emulator = "bochs-linux-network", "a guest on VT-x gets an address and a page from outside", Bochs
 	s.SMP, s.Timeout, s.Page = 1, 10*time.Minute, "Hello from outside"
