@@ -11,9 +11,9 @@ import (
 	"ringo/storage/block"
 )
 
-// Arrival is a VM that comes from another machine. It is a Content, which takes what a
-// Departure gives; then comes the state, and Activate lets the VM run. Until then it
-// shows as paused, and only Stop and Close can change it.
+// Arrival is the destination side of a live migration. As a Content it receives the memory and
+// disks that a Departure sends; then State restores the vCPUs and devices, and Activate commits.
+// Until then the VM shows as paused, and only Stop and Close can change it.
 type Arrival struct {
 	vm    *VM
 	board *board
@@ -21,8 +21,8 @@ type Arrival struct {
 
 var _ Content = (*Arrival)(nil)
 
-// Arrive makes a VM that is off ready to take another one's place. Its definition must
-// be that of the VM that comes.
+// Arrive prepares a VM that is off as the destination of a live migration. Its definition must
+// match the source's.
 func (vm *VM) Arrive() (*Arrival, error) {
 	a := &Arrival{vm: vm}
 	err := vm.operate("arrive", func() error {
@@ -67,7 +67,7 @@ func (a *Arrival) ZeroDisk(i int, at, n uint64) error {
 	return block.Do(d, &block.Request{Op: block.WriteZeroes, Offset: at, Length: n, Unmap: true})
 }
 
-// disk finds a disk by a number that came from outside.
+// disk finds a disk by an untrusted index from the migration stream.
 func (a *Arrival) disk(i int) (block.Disk, error) {
 	c := a.board.cards
 	if c == nil || i < 0 || i >= len(c.Disks) {
@@ -76,7 +76,7 @@ func (a *Arrival) disk(i int) (block.Disk, error) {
 	return c.Disks[i], nil
 }
 
-// State takes the state that Departure.State gave.
+// State restores the vCPU and device state from Departure.State.
 func (a *Arrival) State(p []byte) error {
 	return a.vm.operate("arrive", func() error {
 		if err := a.here(); err != nil {
@@ -99,7 +99,8 @@ func (a *Arrival) State(p []byte) error {
 	})
 }
 
-// Activate makes the VM this machine's: it runs, or it stays paused as it was.
+// Activate commits the migration on the destination. The VM runs if run is set, and else stays
+// paused.
 func (a *Arrival) Activate(run bool) error {
 	return a.vm.operate("arrive", func() error {
 		if err := a.here(); err != nil {
@@ -115,8 +116,8 @@ func (a *Arrival) Activate(run bool) error {
 	})
 }
 
-// Cancel gives back all that has arrived. It does nothing if somebody has turned the VM
-// off.
+// Cancel aborts the migration and frees what was received. It does nothing if the VM was powered
+// off meanwhile.
 func (a *Arrival) Cancel() error {
 	return a.vm.turnOff("arrive", func() error {
 		if a.vm.board != a.board || !a.vm.moving {

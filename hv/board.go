@@ -17,16 +17,15 @@ import (
 	"ringo/memory/budget"
 )
 
-// board is the hardware of one VM while it is on: memory, vCPUs and devices.
-// Its methods are called by the VM's owner, one at a time, unless they say
-// otherwise.
+// board is the hardware of one VM while it is on: memory, vCPUs and devices. Callers of its
+// methods hold the VM's operation lock, unless a method says otherwise.
 type board struct {
 	vm      *VM
 	policy  *cpuid.Policy
 	efer    uint64 // bits that the guest may set in EFER
 	cr4     uint64 // and in CR4
 	clock   Clock
-	budget  *budget.Account // what this run has of Config.Budget, or nil
+	budget  *budget.Account // this run's charge to Config.Budget, or nil
 	meter   *devices.Meter
 	gate    *gate
 	stage2  memory.Stage2
@@ -36,21 +35,21 @@ type board struct {
 	pio     *devices.Bus
 	mmio    *devices.Bus
 	cpus    []*cpu
-	machine *machine.Machine   // the devices, and what firmware does
-	files   *Files             // what it boots, or nil
-	cards   *machine.Cards     // what is behind its disks and network cards, or nil
+	machine *machine.Machine   // the devices and firmware tables
+	files   *Files             // the boot files, or nil
+	cards   *machine.Cards     // the backends of its disks and NICs, or nil
 	wire    *wire              // from the console to the first serial port
 	all     []devices.Device   // the devices in the order of their start
 	waker   func(a *vcpu.Area) // wake, as a value that is made only once
 
-	departure atomic.Pointer[Departure] // that was begun last, or nil
+	departure atomic.Pointer[Departure] // the latest outgoing migration, or nil
 
 	resets   resets        // that the guest asked for
 	reload   *time.Timer   // for a reset that has to wait, or nil
 	began    time.Time     // when vCPUs were started last
 	kept     bool          // close could not free its RAM
-	held     bool          // its RAM is in VM.held; belongs to VM.mu
-	freed    bool          // its RAM is free; belongs to VM.mu
+	held     bool          // its RAM is in VM.held; guarded by VM.mu
+	freed    bool          // its RAM is free; guarded by VM.mu
 	restored bool          // from a snapshot, and not yet resumed
 	stopTSC  atomic.Uint64 // host TSC at which the VM's time stands still; 0 while it runs
 	tscHz    uint64        // frequency of the guest's TSC
@@ -59,7 +58,7 @@ type board struct {
 	apicMoved atomic.Bool // a guest's attempt to move its local APIC is in the log
 
 	runs     atomic.Uint32 // how often vCPUs were started
-	ending   atomic.Uint32 // endNone, or how the VM ends by itself; the first to say so counts
+	ending   atomic.Uint32 // endNone, or how the VM ends by itself; the first writer wins
 	expired  atomic.Bool   // the run-until deadline was seen
 	poisoned atomic.Bool   // a device or vCPU failed halfway: use nothing again
 	starving atomic.Bool   // a vCPU had to wait for memory
@@ -107,13 +106,12 @@ func (b *board) stats() Stats {
 	return s
 }
 
-// close frees everything that can be freed; nothing acts for the board. After a
-// failure halfway somebody may still hold a lock or an Area for good: then only
-// guest RAM, which checks each access, is given back.
+// close frees a quiesced board. On a poisoned board a lock or an Area may be held for ever, so
+// only the device backends, the boot files and guest RAM, which checks each access, are freed.
 func (b *board) close() error {
 	defer b.repay()
 	if d := b.departure.Load(); d != nil {
-		_, _ = d.end() // nobody needs what it noted
+		_, _ = d.end() // the dirty log is not needed any more
 		d.sweep.stop()
 	}
 	if b.poisoned.Load() {
@@ -138,7 +136,7 @@ func (b *board) close() error {
 	return errors.Join(errs...)
 }
 
-// unplug takes the cables out of the network cards, for good.
+// unplug disconnects the NICs from their networks permanently.
 func (b *board) unplug() error {
 	if b.cards == nil {
 		return nil
@@ -146,8 +144,7 @@ func (b *board) unplug() error {
 	return b.cards.Unplug()
 }
 
-// closeCards gives back what is behind disks and network cards, once nothing of it
-// is under way.
+// closeCards closes the backends of disks and NICs, after their requests have completed.
 func (b *board) closeCards() error {
 	if b.cards == nil {
 		return nil
@@ -155,7 +152,7 @@ func (b *board) closeCards() error {
 	return b.cards.Close()
 }
 
-// closeFiles gives back what the VM was booted from.
+// closeFiles closes the boot files.
 func (b *board) closeFiles() error {
 	f := b.files
 	if f == nil {
@@ -165,8 +162,8 @@ func (b *board) closeFiles() error {
 	return f.Close()
 }
 
-// closeMemory frees RAM as soon as nobody has frames of it pinned: a disk can say
-// that it is closed a moment before its last request lets go.
+// closeMemory frees RAM as soon as no frame is pinned: a disk's Close can return a moment before
+// its last request unpins its frames.
 func (b *board) closeMemory() error {
 	if b.space == nil {
 		return nil

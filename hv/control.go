@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// operate runs one operation alone. A panic inside it is a failure of this
-// VM only: the VM is crashed and what it held is not used again.
+// operate runs f under the operation lock. A panic in f crashes this VM only, and poisons its
+// board.
 func (vm *VM) operate(name string, f func() error) error {
 	vm.ctl.lock(name)
 	defer vm.ctl.unlock()
 	return vm.guard(name, f)
 }
 
-// turnOff is operate for what must not wait for ever.
+// turnOff is operate for a power-off, which waits for the lock with a timeout.
 func (vm *VM) turnOff(name string, f func() error) error {
 	if holder, ok := vm.ctl.lockWithin(name, 3*vm.patience); !ok {
 		return fmt.Errorf("VM %s: cannot %s: %w: %s goes on", vm.cfg.Name, name, ErrTimeout, holder)
@@ -25,7 +25,7 @@ func (vm *VM) turnOff(name string, f func() error) error {
 	return vm.guard(name, f)
 }
 
-// guard turns a panic in an operation into an end of the VM.
+// guard turns a panic in an operation into a crash of the VM.
 func (vm *VM) guard(name string, f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -35,7 +35,7 @@ func (vm *VM) guard(name string, f func() error) (err error) {
 	return f()
 }
 
-// fail is the end of an operation that panicked.
+// fail crashes the VM after an operation has panicked.
 func (vm *VM) fail(name string, p any) error {
 	r := Reason{Cause: CauseHost, Detail: fmt.Sprintf("%s failed: %v", name, p)}
 	vm.host.Log("VM %s: %s\n%s", vm.cfg.Name, r, debug.Stack())
@@ -47,7 +47,7 @@ func (vm *VM) fail(name string, p any) error {
 	return fmt.Errorf("VM %s: %w: %s", vm.cfg.Name, ErrPoisoned, r.Detail)
 }
 
-// halt brings a board to rest that is kept as it is after a crash.
+// halt quiesces a board without freeing it, as after a crash.
 func (vm *VM) halt(b *board) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -59,7 +59,7 @@ func (vm *VM) halt(b *board) {
 	}
 }
 
-// in checks that the state is one of those wanted.
+// in checks that the VM is in one of the wanted states and that op is allowed now.
 func (vm *VM) in(op string, want ...State) error {
 	s := vm.State()
 	if slices.Contains(want, s) {
@@ -68,8 +68,8 @@ func (vm *VM) in(op string, want ...State) error {
 	return fmt.Errorf("VM %s: cannot %s: %w: it is %s, and must be one of %v", vm.cfg.Name, op, ErrState, s, want)
 }
 
-// going checks that a VM which is on does not come to an end by itself, unless
-// that is all the same to the operation.
+// going refuses op while the VM is frozen for a live migration, is stopping by itself, or waits
+// for a guest reset. Stop is always allowed.
 func (vm *VM) going(op string) error {
 	b := vm.board
 	if b == nil || vm.state == StateCrashed || op == "stop" {
@@ -90,8 +90,7 @@ func (vm *VM) going(op string) error {
 	return nil
 }
 
-// become enters a state. The caller holds ctl, so board may be read without
-// mu by whoever holds ctl.
+// become enters a state. The caller holds ctl, so any holder of ctl may read vm.board without mu.
 func (vm *VM) become(s State, r Reason, b *board) {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -115,18 +114,18 @@ func (vm *VM) resume() error {
 	return nil
 }
 
-// holdOverdue leaves paused a VM that would run but for its deadline. OnStop is told on
-// another goroutine, since it may wait for whoever has asked for this operation.
+// holdOverdue keeps a VM paused whose deadline has passed. OnStop runs on another goroutine, since
+// it may wait for the caller of this operation.
 func (vm *VM) holdOverdue() {
 	r := Reason{Cause: CauseDeadline}
 	vm.become(StatePaused, r, vm.board)
 	go vm.tell(r)
 }
 
-// build makes a new board in place of an old one. The VM has it from here on,
-// so that a failure on the way to its first run can release it.
+// build replaces the VM's board by a new one. The VM owns it at once, so that release can free it
+// if the start fails later.
 func (vm *VM) build() (*board, error) {
-	_ = vm.release() // it is logged, and the new board needs nothing of the old
+	_ = vm.release() // release logs its error, and the new board does not depend on the old
 	b, err := newBoard(vm)
 	if err != nil {
 		return nil, fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
@@ -142,7 +141,7 @@ func (vm *VM) finish(b *board, run uint32, r Reason) {
 	}
 }
 
-// tell calls OnStop. A failure there is not the VM's.
+// tell calls OnStop. A panic there is logged and does not crash the VM.
 func (vm *VM) tell(r Reason) {
 	if vm.cfg.OnStop == nil {
 		return
@@ -155,8 +154,8 @@ func (vm *VM) tell(r Reason) {
 	vm.cfg.OnStop(vm, r)
 }
 
-// settle brings a VM that ended by itself to rest, unless that run of its
-// vCPUs is over already and they run anew.
+// settle stops or crashes a VM that has ended by itself. It does nothing, and returns false, if
+// the vCPUs have been restarted since that run.
 func (vm *VM) settle(b *board, run uint32, r Reason) (mine bool) {
 	_ = vm.operate("stopping", func() error {
 		if vm.board != b || b.runs.Load() != run && !b.poisoned.Load() {
@@ -191,7 +190,7 @@ func (vm *VM) expire(b *board) {
 		defer cancel()
 		if err := b.pause(ctx); err != nil {
 			vm.host.Log("VM %s: its deadline has passed, but it does not pause yet: %v", vm.cfg.Name, err)
-			b.expired.Store(false) // the vCPUs come back here
+			b.expired.Store(false) // so that the vCPUs report the deadline again
 			return err
 		}
 		vm.become(StatePaused, r, b)

@@ -11,7 +11,7 @@ type copier struct {
 	n     uint64 // bytes that were read
 }
 
-// all gives every page that holds something.
+// all sends every populated page.
 func (c *copier) all() error {
 	for _, s := range c.space.Slots() {
 		for at := uint64(0); at < s.Size; {
@@ -27,7 +27,7 @@ func (c *copier) all() error {
 	return nil
 }
 
-// addPage puts a page into a list of ranges, none of which is longer than a piece.
+// addPage appends a page to a list of ranges of at most memoryPiece bytes each.
 func addPage(list []memory.Range, g memory.GPA) []memory.Range {
 	if last := len(list) - 1; last >= 0 && list[last].GPA+memory.GPA(list[last].Size) == g && list[last].Size < memoryPiece {
 		list[last].Size += uint64(memory.Page4K)
@@ -36,7 +36,7 @@ func addPage(list []memory.Range, g memory.GPA) []memory.Range {
 	return append(list, memory.Range{GPA: g, Size: uint64(memory.Page4K)})
 }
 
-// memory gives [g, g+n), which is no more than the buffer takes.
+// memory sends [g, g+n), which must fit in the buffer.
 func (c *copier) memory(g memory.GPA, n uint64) error {
 	p := c.buf[:n]
 	if err := c.space.ReadAt(p, g); err != nil {
@@ -46,13 +46,13 @@ func (c *copier) memory(g memory.GPA, n uint64) error {
 	return pieces(p, func(off uint64, p []byte) error { return c.to.Memory(g+memory.GPA(off), p) },
 		func(off, n uint64) error {
 			if !c.again {
-				return nil // the other side has zeros there
+				return nil // the destination's memory starts as zeros
 			}
 			return c.to.ZeroMemory(g+memory.GPA(off), n)
 		})
 }
 
-// pieces gives what holds something to data, and the rest to zeros.
+// pieces splits p into runs of nonzero pages, for data, and runs of zero pages, for zeros.
 func pieces(p []byte, data func(off uint64, p []byte) error, zeros func(off, n uint64) error) error {
 	at := 0
 	gap := func(to int) error {

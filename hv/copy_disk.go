@@ -18,7 +18,7 @@ const (
 // span is the bytes [from, to) of a disk.
 type span struct{ from, to uint64 }
 
-// disk gives a whole disk, or what has changed on it.
+// disk sends a whole disk in the first round, and its changed ranges in later ones.
 func (c *copier) disk(l *leaving) error {
 	if !c.again {
 		return c.spans(l, []span{{0, l.disk.Info().Size}})
@@ -41,14 +41,13 @@ func (c *copier) disk(l *leaving) error {
 	return c.spans(l, batch)
 }
 
-// spans gives ascending ranges of a disk without reading its holes. Holes are given as zeros:
-// the target's disk may hold anything.
+// spans sends ascending ranges of a disk without reading its holes. Holes are sent as ZeroDisk,
+// since the target's disk may hold anything.
 //
-// An answer of NextData serves for several ranges, since it may search far. All of them must
-// have been harvested before: only then does a write that the answer misses come again in the
-// next round.
+// One result of NextData serves several ranges, since the search can be long. All ranges must have
+// been harvested before it: only then is a write that the result misses sent in the next round.
 func (c *copier) spans(l *leaving, list []span) error {
-	var data span // the next that there is
+	var data span // the next extent with data
 	for _, s := range list {
 		for at := s.from; at < s.to; {
 			if at >= data.to {
@@ -72,8 +71,8 @@ func (c *copier) spans(l *leaving, list []span) error {
 	return nil
 }
 
-// nextData is block.NextData in whole units of holeAlign. Behind the end of the disk all is data,
-// so that a read tells if the disk has shrunk.
+// nextData is block.NextData, rounded outwards to holeAlign. Everything past the end of the disk
+// counts as data, so that a read fails if the disk has shrunk.
 func nextData(d block.Disk, at uint64) span {
 	start, length := block.NextData(d, at)
 	if length == 0 {
@@ -82,7 +81,7 @@ func nextData(d block.Disk, at uint64) span {
 	return span{start / holeAlign * holeAlign, (start + length + holeAlign - 1) / holeAlign * holeAlign}
 }
 
-// diskPiece reads p from a disk, and gives it.
+// diskPiece reads p from a disk and sends it.
 func (c *copier) diskPiece(l *leaving, at uint64, p []byte) error {
 	if err := block.ReadAt(l.disk, p, at); err != nil {
 		return err

@@ -12,11 +12,11 @@ import (
 	"ringo/storage/block"
 )
 
-// ErrMoving says that a VM is on its way to another machine or from one.
+// ErrMoving says that the VM is the source or the destination of a live migration.
 var ErrMoving = errors.New("the VM is being moved")
 
-// Content takes what a moving VM holds, in pieces of at most 2 MiB. A piece may come
-// again with other content, and the last one counts. Memory that never comes is zeros.
+// Content receives the memory and disks of a migrating VM, in chunks of at most 2 MiB. A range may
+// be sent again; the last copy counts. Memory that is never sent is zero.
 type Content interface {
 	Memory(at memory.GPA, p []byte) error
 	ZeroMemory(at memory.GPA, n uint64) error
@@ -25,35 +25,35 @@ type Content interface {
 	ZeroDisk(i int, at, n uint64) error
 }
 
-// Departure moves a VM to another machine while it runs. Its owner calls Copy until
-// little is left, then Freeze, Copy and State, tells the other side, and calls Leave or
-// Stay. Copy holds up no operation on the VM: it may be stopped, or paused, at any time,
-// and then Copy or what follows fails with ErrState or memory.ErrClosed.
+// Departure is the source side of a pre-copy live migration. Its owner calls Copy until little is
+// dirty, then Freeze, Copy and State, and finally Leave to commit or Stay to abort. Copy does not
+// take the operation lock: the VM may be stopped or paused at any time, and Copy or a later call
+// then fails with ErrState or memory.ErrClosed.
 type Departure struct {
 	vm    *VM
 	board *board
 	disks []leaving
 	again bool // the first round is over
 	ran   bool // it ran when it was frozen
-	// capped is what the vCPUs may have instead of what the definition says, or that.
+	// capped is the vCPUs' current CPU cap in percent: the definition's, or less after Slow.
 	capped uint32
 
-	mu    sync.Mutex // guards the log against the end of the memory that it watches
+	mu    sync.Mutex // guards dirty and ended: board.close may end the log during Copy
 	dirty memory.DirtyLog
 	ended bool
 
 	sweep *sweep // begun by Stay, or nil; guarded by the VM's operation lock
 }
 
-// leaving is a disk that goes with the VM.
+// leaving is a disk whose content migrates with the VM.
 type leaving struct {
 	number  int
 	disk    *block.Handle
 	changes *block.Changes
 }
 
-// Depart begins to move a VM that is on. disks says which of its disks go with it; the
-// others are there for both sides. It pauses the VM for a moment if there are any.
+// Depart starts dirty logging for a live migration of a VM that is on. disks are the indices of
+// the disks to copy; the others are on shared storage. If there are any, the VM is paused briefly.
 func (vm *VM) Depart(disks []int) (*Departure, error) {
 	d := &Departure{vm: vm, capped: vm.cfg.CapPercent}
 	err := vm.operate("move", func() error {
@@ -64,7 +64,7 @@ func (vm *VM) Depart(disks []int) (*Departure, error) {
 			return ErrMoving
 		}
 		if last := vm.board.departure.Load(); last != nil {
-			last.sweep.stop() // the end of the new log covers what it has left
+			last.sweep.stop() // the new log's sweep will cover the remaining pages
 		}
 		log, err := vm.board.space.NewDirtyLog("move")
 		if err == nil {
@@ -89,7 +89,7 @@ func (vm *VM) Depart(disks []int) (*Departure, error) {
 	return d, nil
 }
 
-// watch begins to note what is written to the disks, while nothing is under way.
+// watch starts change tracking on the disks. It pauses the VM, so that no request is in flight.
 func (d *Departure) watch(disks []int) error {
 	if len(disks) == 0 {
 		return nil
@@ -115,8 +115,8 @@ func (d *Departure) watch(disks []int) error {
 	return err
 }
 
-// Copy gives everything the first time, and then what has changed since the last call.
-// It says how many bytes that were.
+// Copy runs one pre-copy round: all memory and disks the first time, then what was dirtied since
+// the last call. It returns the number of bytes read.
 func (d *Departure) Copy(to Content) (n uint64, err error) {
 	buf := make([]byte, memoryPiece)
 	c := &copier{to: to, buf: buf, again: d.again, space: d.board.space}
@@ -134,7 +134,7 @@ func (d *Departure) Copy(to Content) (n uint64, err error) {
 	return c.n, err
 }
 
-// changed gives the pages that were written since the last round.
+// changed sends the pages that were dirtied since the last round.
 func (d *Departure) changed(c *copier) error {
 	var list []memory.Range
 	d.mu.Lock()
@@ -151,7 +151,7 @@ func (d *Departure) changed(c *copier) error {
 	return err
 }
 
-// Size is how many bytes the first Copy gives at most: memory that is in use, and disks.
+// Size is an upper bound for the bytes of the first Copy: populated memory and the copied disks.
 func (d *Departure) Size() uint64 {
 	n := d.board.space.Used()
 	for i := range d.disks {
@@ -160,8 +160,8 @@ func (d *Departure) Size() uint64 {
 	return n
 }
 
-// end stops the log, because the VM stays or its memory goes. Memory stays write-protected.
-// The result is nil if the log has ended before.
+// end stops dirty logging, after an abort or before the memory is freed. Memory stays
+// write-protected. The result is nil if logging has ended before.
 func (d *Departure) end() (*memory.Unprotector, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -172,9 +172,8 @@ func (d *Departure) end() (*memory.Unprotector, error) {
 	return d.dirty.End()
 }
 
-// Slow lets the VM run for only so many percent of its time from now on, so that it writes
-// less than the line to the other side carries. It pauses it for a moment. Stay gives it
-// back what it had.
+// Slow throttles the vCPUs to percent of their CPU cap (auto-converge), so that the guest dirties
+// memory more slowly than the link carries it. It pauses the VM briefly. Stay restores the cap.
 func (d *Departure) Slow(percent uint32) error {
 	return d.vm.operate("move", func() error {
 		if err := d.here(StateRunning, StatePaused); err != nil {
@@ -184,7 +183,7 @@ func (d *Departure) Slow(percent uint32) error {
 	})
 }
 
-// share sets what the VM may have of the CPUs, while it rests.
+// share sets the vCPUs' CPU cap, with the VM paused.
 func (d *Departure) share(capPercent uint32) error {
 	if d.capped == capPercent {
 		return nil
@@ -207,7 +206,8 @@ func (d *Departure) share(capPercent uint32) error {
 	return nil
 }
 
-// Freeze pauses the VM until Leave or Stay; only they and Stop can change it.
+// Freeze pauses the VM for the stop-and-copy phase. Afterwards only Leave, Stay and Stop can
+// change its state.
 func (d *Departure) Freeze(ctx context.Context) error {
 	vm := d.vm
 	return vm.operate("move", func() error {
@@ -225,7 +225,7 @@ func (d *Departure) Freeze(ctx context.Context) error {
 	})
 }
 
-// Ran tells whether the VM ran when it was frozen, and so shall run on the other side.
+// Ran tells whether the VM was running when it was frozen, and so must run on the destination.
 func (d *Departure) Ran() bool { return d.ran }
 
 // State gives the frozen VM's state without its memory, as a snapshot stream.
@@ -240,7 +240,7 @@ func (d *Departure) State() ([]byte, error) {
 	return p.Bytes(), err
 }
 
-// Leave ends the VM on this machine, because it runs on the other one.
+// Leave powers the source VM off after the destination, which where names, has taken over.
 func (d *Departure) Leave(where string) error {
 	return d.vm.turnOff("move", func() error {
 		if err := d.here(StatePaused); err != nil {
@@ -252,9 +252,9 @@ func (d *Departure) Leave(where string) error {
 	})
 }
 
-// Stay lets the VM go on here. It does nothing if somebody has turned the VM off. A VM whose
-// lease has run out meanwhile stays paused, with CauseDeadline. The write protection of its
-// memory is removed afterwards, in the background.
+// Stay aborts the migration and resumes the VM if Freeze paused it. It does nothing if the VM was
+// powered off meanwhile. A VM whose lease has expired stays paused, with CauseDeadline. The write
+// protection of its memory is removed afterwards, in the background.
 func (d *Departure) Stay() error {
 	return d.vm.operate("move", func() error {
 		if d.vm.board != d.board {
@@ -281,7 +281,8 @@ func (d *Departure) Stay() error {
 	})
 }
 
-// here checks that the VM is still the one that began to move. The caller holds the operation lock.
+// here checks that the VM was not powered off since Depart, and is in a wanted state. The caller
+// holds the operation lock.
 func (d *Departure) here(want ...State) error {
 	if d.vm.board != d.board {
 		return fmt.Errorf("VM %s: move: %w: it was turned off meanwhile", d.vm.cfg.Name, ErrState)

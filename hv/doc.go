@@ -1,15 +1,26 @@
-// Package hv runs virtual machines: their life from start to stop, one loop
-// per vCPU that serves the exits which need Go, and the machine that the
-// guest sees (version "ringo-1").
+// Package hv runs virtual machines: their lifecycle, one goroutine per vCPU that
+// handles the exits which need Go, snapshots, and both ends of a live migration.
 //
 // A VM knows its host only through Host, and its processor only through the
 // contract in hv/vcpu, so that all of it builds and tests on plain Linux with
 // the fake backend of hv/hvtest.
 //
-// What belongs where: hv/cpuid says what CPUID answers, hv/msr which
-// model-specific registers exist, x86/insn emulates an instruction, devices
-// holds the device models, boot puts a kernel into the guest's memory. This
-// package joins them.
+// A VM is a definition and a state; while it is powered on it has a board, with
+// memory, vCPUs (cpu) and devices. The files by topic:
+//   - lifecycle: vm, control, operation_lock, life, power, reset, end, gate;
+//   - building a board: machine, devices, board, files, budget;
+//   - exits: loop, exits, msr, control_registers, interrupt, hypercall;
+//   - instruction emulation: emulate, emulator, transfer, code, pager, foreign, fastcall;
+//   - snapshots: snapshot*;
+//   - live migration: depart, copy* and sweep on the source, arrive on the
+//     destination, traits for the precheck.
+//
+// Other packages do the rest: machine describes the machine versions, makes their
+// devices and loads the kernel; hv/cpuid says what CPUID answers, hv/msr which
+// model-specific registers exist; x86/insn decodes and executes an instruction.
+//
+// Locks, in their order: VM.ctl, the operation lock, is held for a whole operation;
+// VM.mu guards the state and the board pointer for readers that must not wait.
 //
 // Imports allowed: hv/vcpu and what is below it, hv/cpuid, hv/msr, x86/insn,
 // memory, machine, devices, boot, snapshot. Never nucleus, svm or vmx.

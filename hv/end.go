@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// release stops and frees the board, if there is one, and says when that takes
-// too long. The VM can go on without it in any case. The error is in the log
-// already.
+// release stops and frees the board, if there is one. It returns an error, which it has logged, if
+// that times out. The VM is detached from the board in either case.
 func (vm *VM) release() error {
 	b := vm.board
 	vm.moving = false
@@ -20,14 +19,14 @@ func (vm *VM) release() error {
 	last := b.stats()
 	last.Tables, last.Memory = 0, 0
 	vm.mu.Lock()
-	vm.board, vm.last = nil, last // from here on nobody asks what is about to be freed
+	vm.board, vm.last = nil, last // detach the board before it is freed
 	vm.mu.Unlock()
 	unplugged, freed := make(chan error, 1), make(chan error, 1)
 	go vm.bury(b, unplugged, freed)
 	if err == nil {
 		err = vm.await(freed)
 	} else {
-		_ = vm.await(unplugged) // else its next run does not get its addresses, and says so
+		_ = vm.await(unplugged) // free the MAC addresses; after a timeout the next start reports them as in use
 		err = fmt.Errorf("%w; its %d MiB of memory stay in use until it does", err, vm.cfg.Memory>>20)
 	}
 	vm.hold(b)
@@ -38,8 +37,8 @@ func (vm *VM) release() error {
 	return err
 }
 
-// await gives the result of bury, or an error if there is none in time. Freeing
-// takes longer the more there is: some 30 ms for each GiB in small pages.
+// await waits for a result of bury, with a timeout. Freeing RAM takes about 30 ms for each GiB in
+// small pages.
 func (vm *VM) await(freed <-chan error) error {
 	t := time.NewTimer(vm.patience + time.Duration(vm.cfg.Memory>>30)*time.Second)
 	defer t.Stop()
@@ -51,8 +50,8 @@ func (vm *VM) await(freed <-chan error) error {
 	}
 }
 
-// bury frees a board as soon as nothing acts for it any more. It waits for ever
-// if it must: what never ends keeps what it has, but for its places on networks.
+// bury disconnects the board's NICs at once, and frees the board when it has quiesced. It waits
+// without a timeout: a board that never quiesces keeps all other resources.
 func (vm *VM) bury(b *board, unplugged, freed chan<- error) {
 	var err error
 	defer func() {
@@ -77,7 +76,7 @@ func (vm *VM) bury(b *board, unplugged, freed chan<- error) {
 	}
 }
 
-// hold counts the memory of a board that is not freed yet.
+// hold adds the RAM of a board that is not freed yet to VM.held.
 func (vm *VM) hold(b *board) {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -87,7 +86,7 @@ func (vm *VM) hold(b *board) {
 	}
 }
 
-// unhold notes that a board's memory is free, and tells whether it was held.
+// unhold marks a board's RAM as freed, and tells whether VM.held counted it.
 func (vm *VM) unhold(b *board) bool {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()

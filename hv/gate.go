@@ -15,8 +15,8 @@ const (
 	modeQuit
 )
 
-// gate is where the vCPU goroutines of a VM meet its owner. A vCPU passes it
-// only after a kick, so that the run loop does not pay for it.
+// gate is where the vCPU goroutines of a VM park or quit on request. A vCPU passes it only after a
+// kick, so that the run loop does not pay for it.
 type gate struct {
 	mu     sync.Mutex
 	cond   sync.Cond
@@ -72,14 +72,14 @@ func (g *gate) set(m mode) {
 	g.cond.Broadcast()
 }
 
-// quitting says that the vCPUs have been told to leave for good.
+// quitting tells whether the vCPU goroutines have been told to end.
 func (g *gate) quitting() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.mode == modeQuit
 }
 
-// open makes the gate as new; no vCPU goroutine exists.
+// open sets the mode, also after modeQuit. No vCPU goroutine exists.
 func (g *gate) open(m mode) {
 	g.mu.Lock()
 	g.mode = m
@@ -106,7 +106,7 @@ func (g *gate) atRest(ctx context.Context) error {
 	return nil
 }
 
-// resting is true when nobody runs: in mode quit that means nobody is left.
+// resting tells whether all vCPU goroutines are parked or, in modeQuit, have ended.
 func (g *gate) resting() bool {
 	if g.mode == modeQuit {
 		return g.live == 0

@@ -11,8 +11,7 @@ import (
 	"ringo/hv/vcpu/apic"
 )
 
-// quit stops all that runs: every vCPU leaves the guest and its goroutine
-// ends, then what else acts for the VM comes to rest.
+// quit ends all vCPU goroutines, then quiesces console input, timers and devices.
 func (b *board) quit() error {
 	if b.reload != nil {
 		b.reload.Stop()
@@ -22,15 +21,15 @@ func (b *board) quit() error {
 	ctx, cancel := context.WithTimeout(context.Background(), b.vm.patience)
 	defer cancel()
 	err := b.rest(ctx)
-	if err != nil { // some of it goes on; nothing more shall begin
+	if err != nil { // something still runs; at least stop new input and timers
 		_ = b.vm.console.disconnect(ctx, b.wire)
 		_ = b.clock.Pause(ctx)
 	}
 	return err
 }
 
-// rest waits until nothing acts for the board: the gate has told the vCPUs what
-// to do. It may be called again, after an error too.
+// rest waits until the vCPUs have obeyed the gate, then quiesces the rest of the board. It may be
+// called again, also after an error.
 func (b *board) rest(ctx context.Context) error {
 	if err := b.gate.atRest(ctx); err != nil {
 		return err
@@ -38,8 +37,8 @@ func (b *board) rest(ctx context.Context) error {
 	return b.quiet(ctx, b.stopDevices)
 }
 
-// quiet brings to rest what acts for a VM besides its vCPUs: whoever types,
-// timers, devices. The devices of a poisoned board are left as they are.
+// quiet quiesces everything but the vCPUs: console input, timers and devices. It skips the devices
+// of a poisoned board.
 func (b *board) quiet(ctx context.Context, devices func(context.Context) error) error {
 	err := b.vm.console.disconnect(ctx, b.wire)
 	if err == nil {
@@ -70,7 +69,7 @@ func (b *board) spawn(m mode) {
 	}
 }
 
-// pause brings the board to rest, or lets it run on.
+// pause quiesces the board. After an error the board keeps running.
 func (b *board) pause(ctx context.Context) error {
 	b.gate.set(modePause)
 	b.kickAll()
@@ -82,14 +81,14 @@ func (b *board) pause(ctx context.Context) error {
 		if err = b.quiet(ctx, b.pauseDevices); err == nil {
 			return nil
 		}
-		b.runTime() // the devices have gone on at the moment where it stopped
+		b.runTime() // pauseDevices has resumed the devices, at the time at which the clock stopped
 		b.vm.console.connect(b.wire)
 	}
 	b.gate.set(modeRun)
 	return err
 }
 
-// pauseDevices pauses all devices or none. The time stands still.
+// pauseDevices pauses all devices or none. The VM's clock is stopped already.
 func (b *board) pauseDevices(ctx context.Context) error {
 	for i, d := range b.all {
 		if err := d.Pause(ctx); err != nil {
@@ -102,8 +101,8 @@ func (b *board) pauseDevices(ctx context.Context) error {
 	return nil
 }
 
-// stopDevices pauses all devices for good. One that does not come to rest keeps no
-// other going.
+// stopDevices pauses all devices before a power-off or reset. It continues past a device that
+// fails to pause.
 func (b *board) stopDevices(ctx context.Context) error {
 	var errs []error
 	for _, d := range b.all {
@@ -114,7 +113,7 @@ func (b *board) stopDevices(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// resume lets a paused board run on.
+// resume continues a paused board.
 func (b *board) resume() error {
 	if b.restored {
 		b.loadPDPTEs()
@@ -133,7 +132,7 @@ func (b *board) resume() error {
 	return nil
 }
 
-// kickAll makes every vCPU come to the gate. Any goroutine may call it.
+// kickAll forces every vCPU to exit to the gate. Any goroutine may call it.
 func (b *board) kickAll() {
 	for _, c := range b.cpus {
 		c.area.Request.Or(vcpu.RequestExit)
@@ -158,9 +157,8 @@ func (b *board) runUntil(at uint64) {
 	}
 }
 
-// end is the first word of anything that finds that the VM must stop. It may
-// be called from a vCPU or a device in the middle of an access: it only says
-// so, and a goroutine of its own does the rest.
+// end requests that the VM stop; the first request wins. It does not block, so a vCPU or a device
+// may call it in the middle of an access. VM.finish does the work on a new goroutine.
 func (b *board) end(r Reason) {
 	if !b.ending.CompareAndSwap(endNone, endStop) {
 		return
@@ -190,14 +188,14 @@ func (b *board) expire() {
 	go b.vm.expire(b)
 }
 
-// overdue tells whether the run-until deadline has passed. Somebody may have moved
-// it since a vCPU saw that it had.
+// overdue tells whether the run-until deadline has passed. The deadline may have been extended
+// since a vCPU saw it expire.
 func (b *board) overdue() bool {
 	at := b.backVM.Area().RunUntil.Load()
 	return at != 0 && b.vm.host.TSC() >= at
 }
 
-// goOn lets the vCPUs run that expire has called to the gate.
+// goOn undoes expire: it releases the vCPUs from the gate.
 func (b *board) goOn() {
 	b.expired.Store(false)
 	b.gate.set(modeRun)
@@ -206,7 +204,7 @@ func (b *board) goOn() {
 // poison marks the board as not to be used again.
 func (b *board) poison() { b.poisoned.Store(true) }
 
-// panicked ends the VM after a panic in something that acted for it.
+// panicked poisons the board and crashes the VM after a panic in a vCPU, device or timer.
 func (b *board) panicked(who string, p any, stack []byte, c *cpu) {
 	b.poison()
 	r := Reason{Cause: CauseHost, Detail: fmt.Sprintf("%s failed: %v", who, p)}

@@ -9,8 +9,8 @@ import (
 	"ringo/x86"
 )
 
-// powerOn brings a new board to the kernel's first instruction. Its time stands
-// still, there and after reset.
+// powerOn starts the devices of a new board and loads the kernel. The VM's clock stays stopped, as
+// it does after reset.
 func (b *board) powerOn() error {
 	for _, d := range b.all {
 		if err := d.Start(); err != nil {
@@ -20,8 +20,8 @@ func (b *board) powerOn() error {
 	return b.boot()
 }
 
-// reset brings a board at rest there again. RAM keeps what the loader does
-// not overwrite, as it does on a PC.
+// reset resets the devices of a quiesced board and reloads the kernel. RAM keeps what the loader
+// does not overwrite, as on a PC.
 func (b *board) reset() error {
 	for _, d := range b.all {
 		d.Reset()
@@ -53,8 +53,8 @@ func (b *board) boot() error {
 	return bsp.begin(entry.State)
 }
 
-// begin gives the bootstrap processor the state that the loader prepared. What
-// loaders do not speak of keeps its value after reset.
+// begin gives the bootstrap processor the state that the loader prepared. Registers that no boot
+// protocol defines keep their reset values.
 func (c *cpu) begin(s *x86.State) error {
 	const groups = x86.GroupGPR | x86.GroupIP | x86.GroupCR | x86.GroupSeg | x86.GroupTable | x86.GroupInterrupt
 	return c.v.Load(groups, s)
@@ -66,10 +66,9 @@ func (b *board) powerButton() { b.machine.PressPowerButton() }
 // timerPanicked ends the VM after a panic in a device's timer.
 func (b *board) timerPanicked(p any) { b.panicked("a device timer", p, debug.Stack(), nil) }
 
-// inputPanicked ends the VM after a panic in its serial port under what was
-// typed.
+// inputPanicked crashes the VM after a panic in its serial port during console input.
 func (b *board) inputPanicked(p any) { b.panicked("the serial port", p, debug.Stack(), nil) }
 
-// devicePanicked ends the VM after a panic in a device that somebody called who does
-// not act for this VM alone.
+// devicePanicked crashes the VM after a panic in a device that was called from a thread shared
+// with other VMs.
 func (b *board) devicePanicked(device string, p any, stack []byte) { b.panicked(device, p, stack, nil) }

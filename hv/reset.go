@@ -8,9 +8,8 @@ import (
 	"ringo/hv/vcpu"
 )
 
-// A guest may reset itself as often as it likes, and each time the host loads it
-// anew. The first resets are at once; one after the other slows down what goes
-// on like that, until a run has lasted.
+// A guest may reset itself without limit, and each reset reloads its kernel. The first quickResets
+// happen at once; later ones back off exponentially, until a run lasts calmRun.
 const (
 	quickResets     = 5
 	firstResetDelay = time.Second
@@ -18,11 +17,10 @@ const (
 	calmRun         = time.Minute
 )
 
-// resets counts those without a calm run in between.
+// resets counts the guest's resets since its last run of calmRun or longer.
 type resets int
 
-// next is how long the guest waits for the reset that it asks for after it has
-// run for so long.
+// next counts a reset after a run of length ran, and returns its delay.
 func (n *resets) next(ran time.Duration) time.Duration {
 	if ran >= calmRun {
 		*n = 0
@@ -34,8 +32,7 @@ func (n *resets) next(ran time.Duration) time.Duration {
 	return min(firstResetDelay<<min(*n-quickResets-1, 10), lastResetDelay)
 }
 
-// guestReset completes what board.restart began, or sees to it that it is done
-// when its time has come.
+// guestReset carries out the reset that board.restart requested, at once or after its delay.
 func (vm *VM) guestReset(b *board, run uint32) {
 	vm.resetBy(b, run, func() error {
 		delay := b.resets.next(time.Since(b.began))
@@ -53,8 +50,8 @@ func (vm *VM) guestReset(b *board, run uint32) {
 	})
 }
 
-// resetBy does a part of a reset that the guest asked for, unless somebody has
-// stopped or reset the VM meanwhile. Any goroutine may call it.
+// resetBy runs a step of a guest's reset under the operation lock, unless the VM was stopped or
+// reset meanwhile. Any goroutine may call it.
 func (vm *VM) resetBy(b *board, run uint32, f func() error) {
 	err := vm.operate("reset", func() error {
 		if vm.board != b || b.runs.Load() != run || vm.State() == StateCrashed {
@@ -68,7 +65,7 @@ func (vm *VM) resetBy(b *board, run uint32, f func() error) {
 	}
 }
 
-// reload is reboot at the guest's expense.
+// reload is reboot, with the CPU time charged to the guest.
 func (vm *VM) reload(b *board) error {
 	return vm.reboot(b, modeRun, func() error {
 		defer b.charge(b.hostTSC())
@@ -97,8 +94,8 @@ func (vm *VM) reboot(b *board, m mode, reset func() error) error {
 	return nil
 }
 
-// pause is board.pause, but for a guest that resets itself: it is loaded now and
-// waits before its first instruction.
+// pause is board.pause, except that a pending guest reset is carried out first; the VM is then
+// paused before its first instruction.
 func (vm *VM) pause(ctx context.Context) error {
 	ctx, done := vm.ctl.cancellable(ctx)
 	defer done()
@@ -112,8 +109,8 @@ func (vm *VM) pause(ctx context.Context) error {
 	return err
 }
 
-// charge books the host's work from a TSC on as time of the vCPUs, an equal part
-// for each: it is the VM's, not that of others. None of them runs.
+// charge accounts the host's CPU time since a TSC value to the VM's vCPUs, in equal parts. No vCPU
+// runs.
 func (b *board) charge(since uint64) {
 	part := (b.hostTSC() - since) / uint64(len(b.cpus))
 	for _, c := range b.cpus {

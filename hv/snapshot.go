@@ -12,8 +12,7 @@ import (
 
 // SaveOptions choose what Save writes.
 type SaveOptions struct {
-	// Memory writes guest RAM too, and the disks that lie in the machine's memory.
-	// Migration sends them by itself.
+	// Memory also writes guest RAM and the RAM disks. Live migration sends them separately.
 	Memory bool
 }
 
@@ -36,7 +35,7 @@ func (vm *VM) Save(w io.Writer, o SaveOptions) error {
 	})
 }
 
-// write makes a snapshot of a VM that is at rest.
+// write saves a paused VM as a snapshot stream.
 func (vm *VM) write(w io.Writer, o SaveOptions) error {
 	s, err := snapshot.NewWriter(w)
 	if err == nil {
@@ -73,8 +72,8 @@ func (vm *VM) Restore(r io.Reader) error {
 	})
 }
 
-// save writes the machine's header, the vCPUs, the devices, and memory. The
-// header and the vCPUs are first because devices take time from them.
+// save writes the machine's header, the vCPUs, the devices, and memory. The header and the vCPUs
+// come first because restored devices read the clock and the TSC.
 func (b *board) save(w *snapshot.Writer, o SaveOptions) error {
 	for _, part := range b.parties() {
 		if err := w.Save(part.name, part.s); err != nil {
@@ -105,7 +104,8 @@ func (b *board) restore(r io.Reader) error {
 	return b.restoreContent(s)
 }
 
-// prepare turns on a board that gets the state of another one.
+// prepare starts the devices and resets the vCPUs of a new board, before state is restored into
+// it.
 func (b *board) prepare() error {
 	for _, d := range b.all {
 		if err := d.Start(); err != nil {
@@ -120,7 +120,7 @@ func (b *board) prepare() error {
 	return nil
 }
 
-// restoreParties reads all but memory and disks.
+// restoreParties restores the header, the vCPUs and the devices.
 func (b *board) restoreParties(s *snapshot.Reader) error {
 	for _, part := range b.parties() {
 		sec, err := s.Next()
@@ -158,7 +158,7 @@ func (b *board) parties() []party {
 	return all
 }
 
-// activate makes the devices of a restored board own what is behind them.
+// activate lets the devices of a restored board take over their backends, all or none.
 func (b *board) activate() error {
 	ctx, cancel := context.WithTimeout(context.Background(), b.vm.patience)
 	defer cancel()

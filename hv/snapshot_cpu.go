@@ -12,7 +12,7 @@ import (
 
 var schemaCPU = snapshot.Schema{Name: "vcpu", Version: 1}
 
-// cpuState is a vCPU that saves itself. Its local APIC is a device.
+// cpuState is the snapshot.Snapshotter of a vCPU. The local APIC is saved as a device.
 type cpuState cpu
 
 // name is the instance's name in a snapshot.
@@ -46,9 +46,9 @@ func (c *cpuState) Save(e *snapshot.Encoder) error {
 	return e.Err()
 }
 
-// recallNMI makes an NMI whose delivery an exit cut short a request again, as it
-// was before: requests are saved with the local APIC, after the vCPU. The guest
-// has not seen it, so it blocks no others yet.
+// recallNMI turns an NMI whose injection an exit interrupted back into a pending request. Requests
+// are saved with the local APIC, after the vCPU. The guest has not seen the NMI, so NMIs are not
+// blocked yet.
 func (c *cpuState) recallNMI() {
 	if ev, _ := c.v.Pending(); ev.Type != vcpu.EventNMI {
 		return
@@ -58,10 +58,10 @@ func (c *cpuState) recallNMI() {
 	c.area.PostNMI()
 }
 
-// trim leaves out components of the XSAVE image that no XCR0 of this VM enables:
-// the host's processor may count them as in use, and a receiver may lack them. So
-// it does with what a guest can only bring into registers where an emulated
-// processor lets it, or AMD's keeps bits that mean nothing.
+// trim normalizes the state for saving. It drops the XSAVE components that this VM cannot enable:
+// the host's processor may mark them as in use, and the destination may lack them. It also clears
+// register bits that only an emulated processor lets a guest set, or that AMD's processors store
+// without effect.
 func (c *cpuState) trim(s *x86.State) {
 	if s.XCR0 &= c.board.policy.XCR0(); !x86.ValidXCR0(s.XCR0, c.board.policy.XCR0()) {
 		s.XCR0 = x86.XCR0X87
@@ -78,10 +78,9 @@ func (c *cpuState) trim(s *x86.State) {
 	x86.LimitMXCSR(&s.XSAVE, c.mxcsr())
 }
 
-// components are those that the guest may have state of. Some may be in use that
-// its XCR0 does not enable: they keep what they hold (SDM volume 1, section 13.3
-// "Enabling the XSAVE Feature Set and XSAVE-Enabled Features"), and some
-// processors count all as in use, even after RESET.
+// components are the XSAVE components in which the guest may have state. A component that XCR0
+// does not enable keeps its content (SDM volume 1, section 13.3 "Enabling the XSAVE Feature Set
+// and XSAVE-Enabled Features"), and some processors mark all as in use, even after RESET.
 func (c *cpuState) components() uint64 {
 	return c.board.policy.XCR0() | x86.XCR0X87 | x86.XCR0SSE
 }
@@ -127,7 +126,7 @@ func (c *cpuState) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 
 // enter gives the vCPU a state that was checked.
 func (c *cpuState) enter(s *x86.State, adjust uint64, ev vcpu.Event) error {
-	if ev.Type == vcpu.EventNMI { // of a build that did not recall it
+	if ev.Type == vcpu.EventNMI { // saved by a build without recallNMI
 		s.Interrupt.NMIBlocked = false
 	}
 	if err := c.v.Load(x86.GroupAll, s); err != nil {
@@ -141,8 +140,8 @@ func (c *cpuState) enter(s *x86.State, adjust uint64, ev vcpu.Event) error {
 	return c.v.Inject(ev)
 }
 
-// check refuses what a processor would not take back without harm to the host:
-// XRSTOR of a bad image faults in the host.
+// check refuses a state that would harm the host when loaded: XRSTOR of a bad image faults in the
+// host.
 func (c *cpuState) check(s *x86.State) error {
 	h := s.XSAVE[x86.XSaveHeader:x86.XSaveLegacy]
 	have := binary.LittleEndian.Uint64(h)
@@ -166,10 +165,10 @@ func (c *cpuState) check(s *x86.State) error {
 	return c.checkMSRs(s)
 }
 
-// checkMSRs refuses values that WRMSR would refuse the guest: a backend that
-// makes them live would fault on them in the host. Only 32 bits of SFMASK exist,
-// and on AMD's processors of the SYSENTER registers; what those may hold above
-// them means nothing, nor do bits of DEBUGCTL that AMD-V once took.
+// checkMSRs refuses MSR values for which WRMSR would fault, since the backend would fault in the
+// host when it loads them. It first clears bits without meaning: the upper half of SFMASK, the
+// noncanonical bits of the SYSENTER registers (32 bits wide on AMD), and the DEBUGCTL bits that
+// earlier builds accepted on AMD-V.
 func (c *cpuState) checkMSRs(s *x86.State) error {
 	s.SFMASK &= 0xFFFF_FFFF
 	s.DebugCtl = validDebugCtl((*cpu)(c), s.DebugCtl)

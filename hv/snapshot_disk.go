@@ -9,21 +9,20 @@ import (
 	"ringo/storage/block"
 )
 
-// schemaDisk is a part of a disk that lies in the machine's memory. Each such disk
-// has at least one, which may be empty.
+// schemaDisk is an extent of a RAM disk. Each RAM disk has at least one, which may be empty.
 var schemaDisk = snapshot.Schema{Name: "disk", Version: 1}
 
-// localDisk is a disk whose content goes with the VM.
+// localDisk is a RAM disk, whose content is part of a snapshot.
 type localDisk struct {
 	name string
 	disk block.Disk
 	size uint64
 	done uint64 // bytes that are restored
-	seen bool   // the stream has something of it
+	seen bool   // the stream had an extent of it
 }
 
-// localDisks are the VM's disks whose content goes with it. One that is only read is
-// in the bundle, which the other side has too.
+// localDisks are the VM's writable RAM disks. A read-only one comes from the bundle, which the
+// restoring node has too.
 func (b *board) localDisks() (all []*localDisk) {
 	if b.cards == nil {
 		return nil
@@ -36,7 +35,7 @@ func (b *board) localDisks() (all []*localDisk) {
 	return all
 }
 
-// saveDisks writes all pages of these disks that hold something, after the memory.
+// saveDisks writes the nonzero pages of the RAM disks. They follow guest memory in the stream.
 func (b *board) saveDisks(w *snapshot.Writer) error {
 	buf := make([]byte, memoryPiece)
 	for _, d := range b.localDisks() {
@@ -68,12 +67,12 @@ func (d *localDisk) save(w *snapshot.Writer, at uint64, p []byte) error {
 	return w.Section(&snapshot.Section{Schema: schemaDisk, Instance: d.name, Repeat: true, Payload: payload})
 }
 
-// diskRestorer writes disks as their parts arrive, each from its start to its end.
+// diskRestorer writes the extents of RAM disks, which must arrive in ascending order.
 type diskRestorer []*localDisk
 
 func (b *board) restoreDisks() diskRestorer { return b.localDisks() }
 
-// take writes one part.
+// take writes one extent.
 func (r diskRestorer) take(s *snapshot.Section) error {
 	dec := s.Decoder()
 	size, at, p := dec.Uint64("size"), dec.Uint64("offset"), dec.Bytes("content", int(memoryPiece))
@@ -112,9 +111,8 @@ func (r diskRestorer) end() error {
 	return nil
 }
 
-// write puts p at its place, and zeroes between it and what came before. A page that
-// has its content already, as the disk's image in the bundle gives it, takes no
-// memory.
+// write stores p at offset at, and zeroes the gap since the previous extent. It skips pages that
+// the disk's base image in the bundle has already, so that they take no memory.
 func (d *localDisk) write(at uint64, p []byte) error {
 	if at > d.done {
 		zeroes := &block.Request{Op: block.WriteZeroes, Offset: d.done, Length: at - d.done, Unmap: true}

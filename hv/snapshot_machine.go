@@ -10,7 +10,7 @@ import (
 	"ringo/x86"
 )
 
-// machineState is what belongs to no vCPU or device.
+// machineState is the snapshot's header: the state that belongs to no vCPU or device.
 type machineState board
 
 // Schema implements snapshot.Snapshotter.
@@ -86,8 +86,7 @@ func (m *machineState) Restore(from snapshot.Schema, d *snapshot.Decoder) error 
 	return nil
 }
 
-// accept refuses a guest that would meet another processor or another TSC than
-// it knows.
+// accept refuses a snapshot whose CPUID or TSC frequency this host cannot provide.
 func (m *machineState) accept(h *machineHeader) error {
 	follows, err := (*board)(m).followTSC(h.hz)
 	if err != nil {
@@ -111,7 +110,7 @@ func (m *machineState) accept(h *machineHeader) error {
 	return nil
 }
 
-// followCPUID hides from a guest what the build that saved it hid.
+// followCPUID hides the CPUID features that the saving build hid from the guest.
 func (b *board) followCPUID(seen []vcpu.CPUIDEntry) error {
 	p, err := b.policy.ForSnapshot(seen)
 	if err != nil || p == b.policy {
@@ -126,8 +125,8 @@ func (b *board) followCPUID(seen []vcpu.CPUIDEntry) error {
 	return nil
 }
 
-// followArchCapabilities has a guest read what it has read before, so that it can also go
-// back to where it came from.
+// followArchCapabilities keeps the value of ARCH_CAPABILITIES that the guest has seen, so that the
+// guest can also migrate back.
 func (b *board) followArchCapabilities(seen uint64) error {
 	if err := keepsImmunities(b.policy, seen); err != nil {
 		return fmt.Errorf("%w: %w", snapshot.ErrField, err)
@@ -136,10 +135,9 @@ func (b *board) followArchCapabilities(seen uint64) error {
 	return nil
 }
 
-// tscBound says what ties the guest to the frequency of its TSC, or "" if all
-// its clocks go on at their rate under another one: each vCPU reads the time
-// from the paravirtual clock, whose line is drawn anew, and its timers count
-// nanoseconds.
+// tscBound gives the reason why the guest depends on its TSC frequency. It returns "" if the guest
+// keeps time at any frequency: every vCPU reads kvmclock, whose scale is published anew, and its
+// APIC timer counts nanoseconds.
 func (b *board) tscBound() string {
 	if b.policy.Has("invtsc") {
 		return "the guest's CPUID shows an invariant TSC"

@@ -13,8 +13,7 @@ import (
 // memoryPiece is how many bytes of guest memory a section holds at most.
 const memoryPiece = uint64(memory.Page2M)
 
-// saveMemory writes all pages that hold something. A page that is not in the
-// stream reads as zeros.
+// saveMemory writes all nonzero pages. A page that is not in the stream reads as zeros.
 func (b *board) saveMemory(w *snapshot.Writer) error {
 	buf := make([]byte, memoryPiece)
 	for _, s := range b.space.Slots() {
@@ -59,8 +58,7 @@ func runs(p []byte, f func(at int, run []byte) error) error {
 	return nil
 }
 
-// nonzero is the number of bytes in pages at the start of p that hold
-// something.
+// nonzero is the length in bytes of the run of nonzero pages at the start of p.
 func nonzero(p []byte) int {
 	n := 0
 	for n < len(p) {

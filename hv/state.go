@@ -2,7 +2,7 @@ package hv
 
 import "fmt"
 
-// State is where a VM is in its life.
+// State is a VM's lifecycle state.
 type State uint8
 
 const (

@@ -8,14 +8,15 @@ import (
 	"ringo/memory"
 )
 
-// sweep is a goroutine that removes the write protection of a dirty log that has ended.
-// It holds no lock between its turns, so no operation on the VM waits for more than one.
+// sweep is a goroutine that removes the write protection of a dirty log that has ended. It works
+// in batches and holds no lock between them, so an operation on the VM waits for at most one
+// batch.
 type sweep struct {
 	stopped atomic.Bool
 	done    chan struct{}
 }
 
-// startSweep begins one. It must be stopped before the board's stage-2 table is closed.
+// startSweep starts a sweep. It must be stopped before the board's stage-2 table is closed.
 func (b *board) startSweep(u *memory.Unprotector) *sweep {
 	s := &sweep{done: make(chan struct{})}
 	go func() {
@@ -32,7 +33,7 @@ func (b *board) startSweep(u *memory.Unprotector) *sweep {
 	return s
 }
 
-// stop waits for the current turn, and drops the rest. s may be nil.
+// stop waits for the current batch, and drops the rest. s may be nil.
 func (s *sweep) stop() {
 	if s != nil {
 		s.stopped.Store(true)

@@ -7,8 +7,7 @@ import (
 	"ringo/hv/vcpu"
 )
 
-// Traits are what a guest has seen of its machine and counts on: a machine to which it
-// moves must have them too.
+// Traits are the guest-visible properties of a VM that a migration's destination must match.
 type Traits struct {
 	Machine   string
 	Memory    uint64
@@ -24,7 +23,7 @@ type Traits struct {
 	ArchCapabilities uint64 `json:",omitempty"`
 }
 
-// Traits are those of a VM that is on.
+// Traits returns the traits of a VM that is on.
 func (vm *VM) Traits() (t *Traits, err error) {
 	err = vm.operate("move", func() error {
 		if err := vm.in("move", StateRunning, StatePaused); err != nil {
@@ -42,7 +41,7 @@ func (vm *VM) Traits() (t *Traits, err error) {
 	return t, err
 }
 
-// Offer is what the processor of a host can present to guests that move.
+// Offer returns the CPU features that a host can offer to migratable guests.
 func Offer(h *Host) (cpuid.Baseline, error) {
 	caps := h.Backend.Caps()
 	return cpuid.OfferOf(h.CPUID, cpuid.Config{
@@ -50,9 +49,9 @@ func Offer(h *Host) (cpuid.Baseline, error) {
 	})
 }
 
-// Misses gives all that a VM lacks, defined as this one and on this machine, of what a
-// guest counts on. Some guests need the same TSC frequency for reasons that only their
-// state shows; then State of the Arrival says so.
+// Misses is the migration precheck on the destination: it lists each trait in t that this VM
+// cannot provide on this host. Some guests need the same TSC frequency for reasons that only their
+// saved state shows; Arrival.State reports those.
 func (vm *VM) Misses(t *Traits) []string {
 	var all []string
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
@@ -85,7 +84,8 @@ func (vm *VM) Misses(t *Traits) []string {
 	return all
 }
 
-// keepsImmunities refuses a guest that has read more in ARCH_CAPABILITIES than there is here.
+// keepsImmunities refuses a guest that has seen immunity bits in ARCH_CAPABILITIES which this host
+// lacks.
 func keepsImmunities(p *cpuid.Policy, seen uint64) error {
 	if p.Lost(seen) == 0 {
 		return nil
@@ -94,7 +94,7 @@ func keepsImmunities(p *cpuid.Policy, seen uint64) error {
 	return fmt.Errorf("the guest counts on ARCH_CAPABILITIES %#x, which is %#x here: a baseline would leave out what differs", seen, here)
 }
 
-// keepsTSC tells whether a guest's TSC can go on here at its rate.
+// keepsTSC tells whether this host can run a guest's TSC at hz, natively or by TSC scaling.
 func (vm *VM) keepsTSC(hz uint64) bool {
 	here := vm.host.TSCHz
 	return sameTSC(hz, here) || vcpu.TSCRatio(hz, here) != 0 && vm.host.Backend.Caps().TSCScaling

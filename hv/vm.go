@@ -13,35 +13,34 @@ import (
 	"ringo/machine/diskboot"
 )
 
-// restTimeout bounds how long Stop and Reset wait for vCPUs and devices. A
-// vCPU leaves the guest in microseconds; only one that is stuck inside a
-// failed device model takes longer.
+// restTimeout bounds how long Stop and Reset wait for vCPUs and devices to quiesce. A vCPU exits
+// the guest in microseconds; only one that is stuck in a failed device model takes longer.
 const restTimeout = 5 * time.Second
 
-// VM is one virtual machine: a definition, and while it is on a board with
-// the hardware that the guest sees. Its methods may be called from any
-// goroutine but not from a device model's call.
+// VM is one virtual machine: its definition and, while it is powered on, a board with the hardware
+// that the guest sees. Its methods may be called from any goroutine, but not from within a device
+// model.
 type VM struct {
 	host    *Host
 	cfg     Config
 	console *Console
 	vsock   atomic.Pointer[vsock.Vsock] // of the last start; nil before, and without one
-	// patience is restTimeout, but in tests.
+	// patience is restTimeout, except in tests.
 	patience time.Duration
 
 	ctl    *operationLock // held by the operation that changes the state
-	moving bool           // it is frozen on its way, or has not arrived yet; belongs to ctl
-	// bootMemory is what the boot configuration on the VM's disk has saved; belongs to ctl.
+	moving bool           // frozen as the source of a migration, or an uncommitted destination; guarded by ctl
+	// bootMemory holds the variables that the boot loader's configuration has saved; guarded by ctl.
 	bootMemory diskboot.Memory
 
 	mu     sync.Mutex // guards what follows
 	state  State
 	reason Reason
 	board  *board // nil while the VM holds nothing
-	last   Stats  // of the board that was released last, without what it held
+	last   Stats  // counters of the last released board, without its memory figures
 	since  time.Time
 	held   uint64 // see Held
-	lease  uint64 // TSC at which every run must stand still; 0: none
+	lease  uint64 // host TSC at which the lease expires; 0: none
 
 	version machine.Version // the descriptor of cfg.Machine; never changes
 }
@@ -79,7 +78,7 @@ func (vm *VM) Config() Config { return vm.cfg }
 // Console is the VM's serial console; it outlives resets and restarts.
 func (vm *VM) Console() *Console { return vm.console }
 
-// State is where the VM is in its life.
+// State is the VM's lifecycle state.
 func (vm *VM) State() State {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -103,17 +102,16 @@ func (vm *VM) Uptime() time.Duration {
 	return time.Since(vm.since)
 }
 
-// Held is how much memory, in bytes, the VM keeps though it is off: RAM of runs
-// that did not end within the time that Stop gives them, so that something may
-// still write to it. A node must not promise these bytes to anybody.
+// Held is the RAM, in bytes, of earlier runs that did not quiesce within Stop's timeout. It cannot
+// be freed while something may still write to it, so admission control must count it as used.
 func (vm *VM) Held() uint64 {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	return vm.held
 }
 
-// Start turns the VM on: it takes memory, loads the kernel and runs. If its lease is
-// over it is paused before its first instruction, with CauseDeadline.
+// Start powers the VM on: it builds the board, loads the kernel and runs it. If the lease has
+// expired, the VM is paused before its first instruction, with CauseDeadline.
 func (vm *VM) Start() error {
 	return vm.operate("start", func() error {
 		if err := vm.in("start", StateCreated, StateStopped, StateCrashed); err != nil {
@@ -141,9 +139,8 @@ func (vm *VM) Start() error {
 	})
 }
 
-// Stop turns the VM off at once, as by pulling the plug. After an error it is
-// off too, but something of it did not end in time and keeps its memory: see
-// Held.
+// Stop powers the VM off at once. After an error the VM is off too, but a vCPU or device did not
+// quiesce in time and the RAM is not freed yet: see Held.
 func (vm *VM) Stop() error {
 	return vm.turnOff("stop", func() error {
 		if err := vm.in("stop", StateRunning, StatePaused, StateCrashed); err != nil {
@@ -159,8 +156,8 @@ func (vm *VM) Stop() error {
 	})
 }
 
-// Pause brings all of the VM to rest, or fails when ctx ends first or the VM is
-// turned off; then the VM runs on.
+// Pause quiesces all vCPUs and devices. It fails if ctx ends or a power-off is requested first;
+// the VM then keeps running.
 func (vm *VM) Pause(ctx context.Context) error {
 	return vm.operate("pause", func() error {
 		if err := vm.in("pause", StateRunning); err != nil {
@@ -174,8 +171,7 @@ func (vm *VM) Pause(ctx context.Context) error {
 	})
 }
 
-// Resume lets a paused VM run on. One whose deadline has passed stays paused, with
-// CauseDeadline.
+// Resume continues a paused VM. If its deadline has passed it stays paused, with CauseDeadline.
 func (vm *VM) Resume() error {
 	return vm.operate("resume", func() error {
 		if err := vm.in("resume", StatePaused); err != nil {
@@ -215,8 +211,8 @@ func (vm *VM) NMI() error {
 	})
 }
 
-// PowerButton presses the ACPI power button, which asks the guest to shut
-// down. Whether and when it does is the guest's affair.
+// PowerButton presses the ACPI power button, which asks the guest to shut down. The guest may
+// ignore it.
 func (vm *VM) PowerButton() error {
 	return vm.operate("shutdown", func() error {
 		if err := vm.in("shutdown", StateRunning); err != nil {
@@ -235,9 +231,9 @@ func (vm *VM) Listens() bool {
 	return vm.board != nil && vm.board.machine.PowerButtonEnabled()
 }
 
-// RunUntil sets how long the VM may run from now without being told again; 0
-// removes the limit. When it has passed the VM is paused with CauseDeadline.
-// The limit holds even when all of Go stands still.
+// RunUntil sets the run-until deadline to d from now; 0 removes it. When the deadline passes, the
+// VM is paused with CauseDeadline. The backend enforces it, so it holds even if the Go runtime
+// stalls.
 func (vm *VM) RunUntil(d time.Duration) error {
 	return vm.operate("limit", func() error {
 		if err := vm.in("limit", StateRunning, StatePaused); err != nil {
@@ -254,9 +250,9 @@ func (vm *VM) RunUntil(d time.Duration) error {
 	})
 }
 
-// Lease is RunUntil for a moment, which holds for this run and for all later ones, from
-// their first instruction on and after resets, until it is moved. The zero time ends it.
-// It waits for nothing else that is done with the VM.
+// Lease sets an absolute run-until deadline that also applies to later starts and resets, from
+// their first instruction on, until it is changed. The zero time removes it. Lease does not take
+// the operation lock.
 func (vm *VM) Lease(t time.Time) {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -281,7 +277,7 @@ func (vm *VM) ticks(d time.Duration) uint64 {
 	return max(1, uint64(max(0, d).Seconds()*float64(vm.host.TSCHz)))
 }
 
-// sooner is the earlier of two moments, of which 0 is none.
+// sooner is the earlier of two deadlines; 0 means no deadline.
 func sooner(a, b uint64) uint64 {
 	if a == 0 || b != 0 && b < a {
 		return b
@@ -289,8 +285,7 @@ func sooner(a, b uint64) uint64 {
 	return a
 }
 
-// Close turns the VM off, if it is on, and gives back all that it holds; an
-// error is as that of Stop.
+// Close powers the VM off, if it is on, and frees its resources. Errors are those of Stop.
 func (vm *VM) Close() error {
 	return vm.turnOff("close", func() error {
 		err := vm.release()
