@@ -4,7 +4,7 @@
 // the address map that they share, boot/acpi and boot/smbios make the
 // firmware tables.
 //
-// Imports allowed: the packages below it but boot/entry, memory, x86.
+// Imports allowed: boot/image, boot/layout, boot/linux, boot/multiboot, boot/pvh, memory.
 //
 // Sources: IBM PC BIOS data area, as the Multiboot Specification and Linux
 // read it; the protocols' own are named in their packages.

@@ -7,5 +7,5 @@
 // no controller calls back. It is never held while a callback to the outside
 // runs (console output, power-off, reset), which may call the device again.
 //
-// Imports allowed: hv/vcpu, memory, snapshot, x86. Never hv, svm or vmx.
+// Imports allowed: snapshot.
 package devices

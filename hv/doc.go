@@ -22,8 +22,9 @@
 // Locks, in their order: VM.ctl, the operation lock, is held for a whole operation;
 // VM.mu guards the state and the board pointer for readers that must not wait.
 //
-// Imports allowed: hv/vcpu and what is below it, hv/cpuid, hv/msr, x86/insn,
-// memory, machine, devices, boot, snapshot. Never nucleus, svm or vmx.
+// Imports allowed: boot, boot/layout, devices, devices/clock, devices/lapic, devices/virtio/vsock,
+// hv/cpuid, hv/msr, hv/vcpu, hv/vcpu/apic, machine, machine/diskboot, memory, memory/budget,
+// snapshot, storage/block, x86, x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 10 "Multiple-Processor Management"
 // (INIT and start-up IPI), volume 3A chapter 6 "Interrupt and Exception

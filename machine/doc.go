@@ -7,6 +7,10 @@
 // features), and never changes under its name. What hv gives a machine is one
 // Config, so a machine can be built without a VM around it.
 //
-// Imports allowed: devices, boot, hv/vcpu, memory, storage/block,
-// network/ether, x86.
+// Imports allowed: boot, boot/acpi, boot/layout, boot/smbios, devices, devices/acpipm,
+// devices/debugcon, devices/debugexit, devices/i8042, devices/ioapic, devices/kvmclock,
+// devices/pci, devices/pic, devices/pit, devices/rtc, devices/uart, devices/virtio,
+// devices/virtio/balloon, devices/virtio/blk, devices/virtio/console, devices/virtio/net,
+// devices/virtio/rng, devices/virtio/vsock, hv/vcpu, hv/vcpu/apic, memory, memory/budget,
+// network/ether, storage/block.
 package machine

@@ -9,8 +9,10 @@
 //   - Arena, frames for tests and plain Linux;
 //   - Model, which finds missing TLB flushes in debug runs.
 //
-// Imports allowed: the standard library and x86, so that it builds and tests on
-// plain Linux; the image hands it the nucleus's frames as a PageAllocator.
+// The package builds and tests on plain Linux; the image hands it the nucleus's frames
+// as a PageAllocator.
+//
+// Imports allowed: none.
 //
 // Lock order: a dirty log, then a chunk, then Table.change, then Table.walkers.
 // No lock is held while the CPUs are flushed or a frame is waited for.

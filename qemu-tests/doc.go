@@ -14,5 +14,8 @@
 // with its reason; with RINGO_REQUIRE_QEMU=1, as make sets it, a missing emulator,
 // image or guest is a failure.
 //
-// Imports allowed: api/bundle, internal/tier, qemu-tests/tiny.
+// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/boottest, boot/entry,
+// internal/tier, network/ether, network/qemunet, network/stack, network/switch, qemu-tests/tiny,
+// storage/block, storage/file, storage/iscsi/iscsitest, storage/part, x86/asm,
+// x86/microcode/microcodetest.
 package qemutests

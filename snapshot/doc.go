@@ -3,5 +3,5 @@
 // Schema names it and its version, so that a newer node reads what an older
 // one wrote, and an unknown field or version is an error, never a guess.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package snapshot

@@ -10,8 +10,10 @@
 // rules of the fast path (no allocation, write barrier, map, interface,
 // defer, closure or VEX instruction).
 //
-// Imports allowed: nucleus, nucleus/reg, hv/vcpu, hv/vcpu/apic, memory,
-// memory/npt, x86, x86/insn. It is imported by cmd/ringo only.
+// Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/code, hv/vcpu/group, hv/vcpu/loop,
+// hv/vcpu/mitigation, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator, x86/insn.
+//
+// It is imported by cmd/ringo only.
 //
 // Sources: AMD64 Architecture Programmer's Manual volume 2 "System
 // Programming", chapter 15 "Secure Virtual Machine", appendix B "Layout of

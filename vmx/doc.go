@@ -16,8 +16,11 @@
 // copies of its guest fields with a note of which are valid and which have
 // changed; attach.go says on which CPU a VMCS is.
 //
-// Imports allowed: nucleus, nucleus/reg, hv/vcpu, hv/vcpu/apic, memory,
-// memory/ept, x86. It is imported by cmd/ringo and by the test image.
+// Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/code, hv/vcpu/group, hv/vcpu/loop,
+// hv/vcpu/mitigation, memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator, x86/insn,
+// x86/posted.
+//
+// It is imported by cmd/ringo and by the test image.
 //
 // Sources: Intel SDM volume 3C, chapters 24 "Introduction to Virtual Machine
 // Extensions", 25 "Virtual Machine Control Structures", 26 "VMX Non-Root

@@ -6,7 +6,7 @@
 // flattens them by virtual address and lets boot/entry put the boot protocol's
 // header and entry code in front. The file appears whole or not at all.
 //
-// It imports ringo/boot/entry and the standard library.
+// Imports allowed: boot/entry.
 //
 // Sources: the System V ABI's "Object Files" and "Program Loading" chapters;
 // boot/entry for the boot protocol.

@@ -11,5 +11,5 @@
 //	queued    a duration that the test waited for its turn; it is not counted as its time
 //	summary   a line for the end of the report
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package main

@@ -2,5 +2,5 @@
 // tables of a driver's own, and the bytes that somebody wants transferred, which
 // stay where they are.
 //
-// Imports allowed: nucleus, nucleus/reg.
+// Imports allowed: memory, nucleus, nucleus/reg.
 package dma

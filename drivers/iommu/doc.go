@@ -5,7 +5,7 @@
 // The page tables, addresses and windows of a domain are the same for every IOMMU. What
 // VT-d and AMD-Vi have of their own is in the files named for them.
 //
-// Imports allowed: drivers/dma, drivers/pci, drivers/iommu/firmware, nucleus.
+// Imports allowed: drivers/dma, drivers/iommu/firmware, drivers/pci, nucleus.
 //
 // Sources: the registers and bits as Linux has them, in its drivers/iommu/intel/iommu.h and
 // drivers/iommu/amd/amd_iommu_types.h. What they mean is said in Intel's "Virtualization

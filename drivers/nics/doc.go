@@ -1,6 +1,5 @@
 // Package nics is the table of drivers for network cards, and how the machine's
 // cards are called.
 //
-// Imports allowed: drivers/nicio, drivers/pci, the drivers,
-// network/ether.
+// Imports allowed: drivers/e1000, drivers/nicio, drivers/pci, drivers/virtio/net, network/ether.
 package nics

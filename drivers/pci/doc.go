@@ -5,7 +5,7 @@
 // What lies below is a Machine. The image has Host; drivers are tested on plain
 // Linux with the one of pcitest.
 //
-// Imports allowed: drivers/dma, nucleus, nucleus/reg.
+// Imports allowed: drivers/dma, memory, nucleus, nucleus/reg.
 //
 // Sources: PCI Local Bus Specification 3.0, chapter 6 "Configuration Space"; PCI
 // Express Base Specification 5.0, chapter 7 "Software Initialization and

@@ -2,7 +2,7 @@
 // firmware left, or in the text mode of a VGA. What is written may be rows, or what
 // programs send to a terminal.
 //
-// Imports allowed: nucleus, nucleus/reg, golang.org/x/image for a font.
+// Imports allowed: memory, nucleus, nucleus/reg.
 //
 // Sources: the Linux kernel's documentation, "The zero page" (struct screen_info); IBM's
 // "Personal System/2 Hardware Interface Technical Reference", "Video Subsystem" (VGA);

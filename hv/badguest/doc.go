@@ -11,4 +11,6 @@
 //
 // A seed fixes the guest's actions but not the order of threads. A new virtio device is one
 // line in the table in guest_test.go.
+//
+// Imports allowed: none.
 package badguest

@@ -8,8 +8,8 @@
 // looks at the exits, registers and memory that the contract in hv/vcpu
 // promises; none knows which backend it is given.
 //
-// Imports allowed: hv/vcpu and what is below it, memory/npt (the fake's
-// stage-2 format), x86/insn, x86/asm.
+// Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/loop, memory, memory/npt, x86, x86/asm,
+// x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 6 "Interrupt and Exception Handling";
 // AMD APM volume 2 chapter 8 "Exceptions and Interrupts".

@@ -3,7 +3,7 @@
 // value. A register that the table does not name does not exist: an access
 // raises #GP and is counted.
 //
-// Imports allowed: x86, snapshot.
+// Imports allowed: x86.
 //
 // Sources: Intel SDM volume 4 "Model-Specific Registers", section 2.1
 // "Architectural MSRs"; SDM volume 3A section 12.11 "Memory Type Range

@@ -6,5 +6,5 @@
 // The rules are functions over plain data, so that their own tests can show
 // that each of them fails when it should.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 package archtest

@@ -15,7 +15,7 @@
 // variable may hold, and which functions call a parameter. An indirect call
 // that is explained by neither is a failure itself.
 //
-// Imports allowed: x86/insn, golang.org/x/arch/x86/x86asm.
+// Imports allowed: x86, x86/insn.
 //
 // Sources: Intel SDM volume 2A chapter 2 "Instruction Format" (VEX and EVEX
 // prefixes), AMD APM volume 3 section 1.2.2 "XOP and VEX Instruction Formats",

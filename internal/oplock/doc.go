@@ -2,5 +2,5 @@
 // it. A goroutine that waits for a sync.Mutex keeps the clock of testing/synctest from
 // advancing, so its holder would never time out there.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package oplock

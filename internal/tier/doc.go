@@ -4,5 +4,5 @@
 //	make test-all                   every test; plain "go test" is this tier too
 //	make soak       RINGO_SOAK set  many seeds and rounds, and the rare configurations
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package tier

@@ -1,4 +1,4 @@
 // Package wait has two ways to wait: for a change that a Signal announces, and for a time.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package wait

@@ -5,5 +5,6 @@
 // It reads the disk and never writes to it. What it reads is the guest's; limits are those
 // of storage/ext4 and boot/loader/grub.
 //
-// Imports allowed: boot/image, boot/loader and below it, storage.
+// Imports allowed: boot/image, boot/loader, boot/loader/extlinux, boot/loader/grub, storage/block,
+// storage/ext4, storage/lvm, storage/part.
 package diskboot

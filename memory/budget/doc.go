@@ -5,5 +5,5 @@
 // decides, and gives them back when it drops its last reference. It counts what it keeps alive;
 // the garbage collector's headroom is the node's business.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package budget

@@ -6,7 +6,7 @@
 // call returns: the receiver copies it to where it is wanted, so a frame from
 // guest to guest is copied once and nothing is allocated for it.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 //
 // Source of the offload words: Virtual I/O Device (VIRTIO) Version 1.2, section
 // 5.1.6 "Device Operation".

@@ -9,7 +9,7 @@
 //
 // Users see only types of package net and net/netip.
 //
-// Imports allowed: network/dhcp, network/ether, network/packet, memory/budget; gVisor's pkg/tcpip and pkg/buffer.
+// Imports allowed: memory/budget, network/dhcp, network/ether, network/packet.
 //
 // Sources: RFC 791, RFC 8200, RFC 9293, RFC 768 (headers); RFC 4862 "IPv6 Stateless
 // Address Autoconfiguration"; RFC 8106 (DNS servers in router advertisements).

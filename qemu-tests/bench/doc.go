@@ -25,5 +25,6 @@
 //
 // --compare prints reports that --json has made side by side.
 //
-// Imports allowed: qemu-tests, its packages initramfs, peer and tiny, x86/asm.
+// Imports allowed: api/bundle, api/keys, qemu-tests, qemu-tests/bench/internal/trace,
+// qemu-tests/initramfs, qemu-tests/peer, qemu-tests/tiny, x86/asm.
 package main

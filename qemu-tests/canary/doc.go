@@ -2,5 +2,5 @@
 // interrupted and take turns: it fills them, spins, and compares. The test image
 // does so on the nucleus, the test guest on Linux in a VM.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 package canary

@@ -6,7 +6,9 @@
 //	ringo.kexec=high   kexec_load, with everything above 4 GiB
 //	ringo.kexec=split  the same, but image and bundle at the end of the memory below
 //
-// Imports allowed: boot/entry's file format by its documentation, nothing of the project.
+// It follows the documentation of boot/entry's file format.
+//
+// Imports allowed: none.
 //
 // Source: the Linux kernel's documentation, "The Linux/x86 Boot Protocol" and "The zero page".
 package main

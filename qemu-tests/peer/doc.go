@@ -7,5 +7,5 @@
 // process there, command peer/host, carries them out one after another and
 // prints what the guests print and a line with a Result for each.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 package peer

@@ -11,7 +11,7 @@
 // Programs: Hello, TripleFault, Spin, TickCheck, Closed, SMP, Canary,
 // Bench, Move, MoveSMP, Fill, Chaos, ChaosReal.
 //
-// It imports ringo/x86, ringo/x86/asm and the standard library.
+// Imports allowed: x86, x86/asm.
 //
 // Sources: Xen's "x86/HVM direct boot ABI" (PVH); Intel SDM volume 3A chapters
 // 6 "Interrupt and Exception Handling", 10 "Multiple-Processor Management" and

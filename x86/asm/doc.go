@@ -17,8 +17,9 @@
 // collected, and Bytes returns all of them.
 //
 // It encodes what Ringo's trampolines and test guests use, not the whole
-// instruction set; Raw is there for the rest. It imports only the standard
-// library.
+// instruction set; Raw is there for the rest.
+//
+// Imports allowed: none.
 //
 // Sources: AMD APM volume 3 "General-Purpose and System Instructions",
 // chapter 1 "Instruction Encoding" and appendix A "Opcode and Operand

@@ -5,7 +5,7 @@
 // but String allocates, and all else obeys the rules of the nucleus, which reads records
 // while it handles an NMI.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 //
 // Sources: UEFI specification 2.10, appendix N "Common Platform Error Record"; ACPI
 // specification 6.5, section 18.3.2.7.1 "Generic Error Data", for what surrounds them.

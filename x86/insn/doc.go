@@ -13,7 +13,7 @@
 // guest's page tables and the flags as the processor does, and gives faults
 // back as values. Guest input can make it fail, never panic or run on.
 //
-// Imports allowed: x86, golang.org/x/arch/x86/x86asm.
+// Imports allowed: x86.
 //
 // Sources: Intel SDM volume 2A chapter 2 "Instruction Format", volume 2D
 // appendix A "Opcode Map", volume 3A chapters 3 "Protected-Mode Memory

@@ -12,7 +12,7 @@
 // Choose allocates nothing and calls nothing of the Go runtime, because it runs before
 // that. Check says in words what is wrong with a file.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 //
 // Sources: Intel SDM volume 3A, section "Microcode Update Facilities"; the Linux kernel's
 // documentation, "The Linux Microcode Loader", for the archive. AMD describes its

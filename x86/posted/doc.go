@@ -5,7 +5,7 @@
 // Everything here obeys the rules of the nucleus's fast path, and may be called
 // on any CPU unless it says otherwise.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 //
 // Sources: Intel SDM volume 3C, section "Posted-Interrupt Processing" with the
 // table "Format of Posted-Interrupt Descriptor"; Intel Virtualization Technology

@@ -5,7 +5,7 @@
 // Everything that is encoded is the host's own and known when Ringo is built,
 // so an impossible name or value is a mistake in the program and panics.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 //
 // Sources: ACPI Specification 6.3, chapter 20 "ACPI Machine Language (AML)
 // Specification" and section 6.4 "Resource Data Types for ACPI".

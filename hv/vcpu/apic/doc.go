@@ -22,7 +22,7 @@
 // suppression, APIC ID equal to the vCPU's number and not writable, APIC page
 // at its default address only. A timer tick is 1 ns before the divider.
 //
-// Imports allowed: hv/vcpu, x86.
+// Imports allowed: hv/vcpu, x86, x86/posted.
 //
 // Sources: Intel SDM volume 3A, chapter 11 "Advanced Programmable Interrupt
 // Controller (APIC)": 11.4 "Local APIC", 11.5 "Handling Local Interrupts",

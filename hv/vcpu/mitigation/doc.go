@@ -7,5 +7,5 @@
 // Nothing here runs in the nucleus: slots are filled once, before the first
 // guest.
 //
-// Imports allowed: the standard library and x86.
+// Imports allowed: x86.
 package mitigation

@@ -1,5 +1,5 @@
 // Package microcodetest makes files with microcode for tests. What is in them is no
 // microcode: no processor would take it.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package microcodetest
