@@ -33,7 +33,7 @@ func (vm *VM) Arrive() (*Arrival, error) {
 		if err != nil {
 			return err
 		}
-		if err := b.prepare(); err != nil {
+		if err := (boardState{b}).prepare(); err != nil {
 			return errors.Join(fmt.Errorf("VM %s: arrive: %w", vm.cfg.Name, err), vm.release())
 		}
 		a.board, vm.moving = b, true
@@ -84,7 +84,7 @@ func (a *Arrival) State(p []byte) error {
 		}
 		s, err := snapshot.NewReader(bytes.NewReader(p))
 		if err == nil {
-			err = a.board.restoreParties(s)
+			err = boardState{a.board}.restoreParties(s)
 		}
 		if err == nil {
 			if _, next := s.Next(); !errors.Is(next, io.EOF) {

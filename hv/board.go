@@ -35,11 +35,11 @@ type board struct {
 	pio     *devices.Bus
 	mmio    *devices.Bus
 	cpus    []*cpu
-	machine *machine.Machine   // the devices and firmware tables
-	files   *Files             // the boot files, or nil
-	cards   *machine.Cards     // the backends of its disks and NICs, or nil
-	wire    *wire              // from the console to the first serial port
-	all     []devices.Device   // the devices in the order of their start
+	machine *machine.Machine // the devices and firmware tables
+	files   *Files           // the boot files, or nil
+	cards   *machine.Cards   // the backends of its disks and NICs, or nil
+	wire    *wire            // from the console to the first serial port
+	all     deviceList
 	waker   func(a *vcpu.Area) // wake, as a value that is made only once
 
 	departure atomic.Pointer[Departure] // the latest outgoing migration, or nil

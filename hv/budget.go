@@ -32,7 +32,7 @@ func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
 }
 
 // addBudget charges the fixed part, for the cards that the board has.
-func (b *board) addBudget() {
+func (b builder) addBudget() {
 	cfg := &b.vm.cfg
 	if cfg.Budget == nil {
 		return

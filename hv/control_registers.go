@@ -1,6 +1,7 @@
 package hv
 
 import (
+	"ringo/hv/cpuid"
 	"ringo/hv/vcpu/apic"
 	"ringo/x86"
 )
@@ -121,10 +122,10 @@ var cr4Features = []struct {
 
 // validCR4 is the set of bits that the guest may set in CR4. PCE is harmless:
 // RDPMC is refused anyway.
-func (b *board) validCR4() uint64 {
+func validCR4(policy *cpuid.Policy) uint64 {
 	v := uint64(x86.CR4PCE)
 	for _, f := range cr4Features {
-		if b.policy.Has(f.name) {
+		if policy.Has(f.name) {
 			v |= f.bits
 		}
 	}

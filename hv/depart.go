@@ -235,7 +235,7 @@ func (d *Departure) State() ([]byte, error) {
 		if err := d.here(StatePaused); err != nil {
 			return err
 		}
-		return d.vm.write(&p, SaveOptions{})
+		return boardState{d.board}.write(&p, SaveOptions{})
 	})
 	return p.Bytes(), err
 }

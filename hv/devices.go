@@ -11,7 +11,7 @@ import (
 )
 
 // addDevices makes the machine around the vCPUs.
-func (b *board) addDevices() (err error) {
+func (b builder) addDevices() (err error) {
 	cfg := &b.vm.cfg
 	if b.files, err = cfg.files(); err != nil {
 		return err
@@ -50,7 +50,7 @@ func (b *board) logf(format string, args ...any) {
 }
 
 // areas are the vCPUs' shared memory by number.
-func (b *board) areas() []*vcpu.Area {
+func (b builder) areas() []*vcpu.Area {
 	areas := make([]*vcpu.Area, len(b.cpus))
 	for i, c := range b.cpus {
 		areas[i] = c.area

@@ -8,7 +8,7 @@
 // A VM is a definition and a state; while it is powered on it has a board, with
 // memory, vCPUs (cpu) and devices. The files by topic:
 //   - lifecycle: vm, control, operation_lock, life, power, reset, end, gate;
-//   - building a board: machine, devices, board, files, budget;
+//   - building a board: machine, devices, device_list, board, files, budget;
 //   - exits: loop, exits, msr, control_registers, interrupt, hypercall;
 //   - instruction emulation: emulate, emulator, transfer, code, pager, foreign, fastcall;
 //   - snapshots: snapshot*;

@@ -22,14 +22,15 @@ func (vm *VM) release() error {
 	vm.board, vm.last = nil, last // detach the board before it is freed
 	vm.mu.Unlock()
 	unplugged, freed := make(chan error, 1), make(chan error, 1)
-	go vm.bury(b, unplugged, freed)
+	d := teardown{vm, b}
+	go d.bury(unplugged, freed)
 	if err == nil {
-		err = vm.await(freed)
+		err = d.await(freed)
 	} else {
-		_ = vm.await(unplugged) // free the MAC addresses; after a timeout the next start reports them as in use
+		_ = d.await(unplugged) // free the MAC addresses; after a timeout the next start reports them as in use
 		err = fmt.Errorf("%w; its %d MiB of memory stay in use until it does", err, vm.cfg.Memory>>20)
 	}
-	vm.hold(b)
+	d.hold()
 	if err != nil {
 		err = fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
 		vm.host.Log("%v", err)
@@ -37,22 +38,29 @@ func (vm *VM) release() error {
 	return err
 }
 
+// teardown frees a board that its VM has released, and keeps VM.held up to date meanwhile.
+type teardown struct {
+	vm    *VM
+	board *board
+}
+
 // await waits for a result of bury, with a timeout. Freeing RAM takes about 30 ms for each GiB in
 // small pages.
-func (vm *VM) await(freed <-chan error) error {
-	t := time.NewTimer(vm.patience + time.Duration(vm.cfg.Memory>>30)*time.Second)
+func (d teardown) await(freed <-chan error) error {
+	t := time.NewTimer(d.vm.patience + time.Duration(d.vm.cfg.Memory>>30)*time.Second)
 	defer t.Stop()
 	select {
 	case err := <-freed:
 		return err
 	case <-t.C:
-		return fmt.Errorf("%w: something is still at work in its %d MiB of memory", ErrTimeout, vm.cfg.Memory>>20)
+		return fmt.Errorf("%w: something is still at work in its %d MiB of memory", ErrTimeout, d.vm.cfg.Memory>>20)
 	}
 }
 
 // bury disconnects the board's NICs at once, and frees the board when it has quiesced. It waits
 // without a timeout: a board that never quiesces keeps all other resources.
-func (vm *VM) bury(b *board, unplugged, freed chan<- error) {
+func (d teardown) bury(unplugged, freed chan<- error) {
+	vm, b := d.vm, d.board
 	var err error
 	defer func() {
 		if p := recover(); p != nil {
@@ -68,7 +76,7 @@ func (vm *VM) bury(b *board, unplugged, freed chan<- error) {
 	if err = b.close(); b.kept {
 		return
 	}
-	if vm.unhold(b) {
+	if d.unhold() {
 		vm.host.Log("VM %s: what did not stop in time has ended; its %d MiB of memory are free again", vm.cfg.Name, vm.cfg.Memory>>20)
 		if err != nil {
 			vm.host.Log("VM %s: not all else of it is: %v", vm.cfg.Name, err)
@@ -77,7 +85,8 @@ func (vm *VM) bury(b *board, unplugged, freed chan<- error) {
 }
 
 // hold adds the RAM of a board that is not freed yet to VM.held.
-func (vm *VM) hold(b *board) {
+func (d teardown) hold() {
+	vm, b := d.vm, d.board
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	if !b.freed {
@@ -87,7 +96,8 @@ func (vm *VM) hold(b *board) {
 }
 
 // unhold marks a board's RAM as freed, and tells whether VM.held counted it.
-func (vm *VM) unhold(b *board) bool {
+func (d teardown) unhold() bool {
+	vm, b := d.vm, d.board
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	b.freed = true

@@ -36,12 +36,16 @@ func (c *Config) files() (*Files, error) {
 	return f, nil
 }
 
+// kernelSource finds the kernel of a board, in its boot files or on its first disk.
+type kernelSource struct{ board *board }
+
 // kernel is what the machine boots. A disk is read each time, because the guest may have
 // installed another one; ctx bounds that.
-func (b *board) kernel(ctx context.Context) (*machine.Kernel, error) {
+func (s kernelSource) kernel(ctx context.Context) (*machine.Kernel, error) {
+	b := s.board
 	c := &b.vm.cfg
 	if c.Installed {
-		return b.installed(ctx)
+		return s.installed(ctx)
 	}
 	k := &machine.Kernel{Image: b.files.Kernel, Initrd: b.files.Initrd, Cmdline: c.Cmdline, Protocol: c.Protocol, Name: c.KernelName}
 	for i, m := range c.Modules {
@@ -51,7 +55,8 @@ func (b *board) kernel(ctx context.Context) (*machine.Kernel, error) {
 }
 
 // installed is the kernel that the first disk starts.
-func (b *board) installed(ctx context.Context) (*machine.Kernel, error) {
+func (s kernelSource) installed(ctx context.Context) (*machine.Kernel, error) {
+	b := s.board
 	c := &b.vm.cfg
 	if b.cards == nil || len(b.cards.Disks) == 0 {
 		return nil, fmt.Errorf("%w: there is none", ErrDisk)

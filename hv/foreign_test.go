@@ -147,7 +147,7 @@ func TestForeignNeedsBackend(t *testing.T) {
 	require.NoError(t, err)
 	real := b.backVM
 	b.backVM = plainVM{real}
-	require.ErrorIs(t, b.actForeign(), ErrConfig)
+	require.ErrorIs(t, builder{b}.actForeign(), ErrConfig)
 	b.backVM = real
 	require.NoError(t, b.close())
 	v.close(t)
@@ -214,15 +214,15 @@ func TestRestoreRefusesTSC(t *testing.T) {
 	require.NoError(t, v.Start())
 	require.NoError(t, v.Pause(context.Background()))
 	b := v.board
-	require.Contains(t, b.tscBound(), "paravirtual clock on vCPU 0")
+	require.Contains(t, (*machineState)(b).tscBound(), "paravirtual clock on vCPU 0")
 	require.True(t, b.machine.Clock().WriteMSR(0, x86.MSRKVMSystemTimeNew, 0x5000|1))
-	require.Empty(t, b.tscBound(), "vCPU 1 waits for its start")
+	require.Empty(t, (*machineState)(b).tscBound(), "vCPU 1 waits for its start")
 	reg := b.cpus[0].area.APIC.Reg(vcpu.APICLVTTimer)
 	*reg |= lvtTimerDeadline
-	require.Contains(t, b.tscBound(), "TSC-deadline mode")
+	require.Contains(t, (*machineState)(b).tscBound(), "TSC-deadline mode")
 	*reg &^= lvtTimerDeadline
 	b.cpus[1].area.Activity = uint32(x86.ActivityRunning)
-	require.Contains(t, b.tscBound(), "paravirtual clock on vCPU 1")
+	require.Contains(t, (*machineState)(b).tscBound(), "paravirtual clock on vCPU 1")
 	b.cpus[1].area.Activity = uint32(x86.ActivityWaitSIPI)
 	var s bytes.Buffer
 	require.NoError(t, v.Save(&s, SaveOptions{}))

@@ -65,3 +65,14 @@ func (h *Host) check() error {
 	}
 	return nil
 }
+
+// ticks is a duration in ticks of the TSC, and at least 1.
+func (h *Host) ticks(d time.Duration) uint64 {
+	return max(1, uint64(max(0, d).Seconds()*float64(h.TSCHz)))
+}
+
+// keepsTSC tells whether this host can run a guest's TSC at hz, natively or by TSC scaling.
+func (h *Host) keepsTSC(hz uint64) bool {
+	here := h.TSCHz
+	return sameTSC(hz, here) || vcpu.TSCRatio(hz, here) != 0 && h.Backend.Caps().TSCScaling
+}

@@ -2,7 +2,6 @@ package hv
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -34,7 +33,7 @@ func (b *board) rest(ctx context.Context) error {
 	if err := b.gate.atRest(ctx); err != nil {
 		return err
 	}
-	return b.quiet(ctx, b.stopDevices)
+	return b.quiet(ctx, b.all.stop)
 }
 
 // quiet quiesces everything but the vCPUs: console input, timers and devices. It skips the devices
@@ -78,48 +77,24 @@ func (b *board) pause(ctx context.Context) error {
 		return fmt.Errorf("%w: it stopped by itself meanwhile", ErrState)
 	}
 	if err == nil {
-		if err = b.quiet(ctx, b.pauseDevices); err == nil {
+		if err = b.quiet(ctx, b.all.pause); err == nil {
 			return nil
 		}
-		b.runTime() // pauseDevices has resumed the devices, at the time at which the clock stopped
+		b.runTime() // deviceList.pause has resumed the devices, at the time at which the clock stopped
 		b.vm.console.connect(b.wire)
 	}
 	b.gate.set(modeRun)
 	return err
 }
 
-// pauseDevices pauses all devices or none. The VM's clock is stopped already.
-func (b *board) pauseDevices(ctx context.Context) error {
-	for i, d := range b.all {
-		if err := d.Pause(ctx); err != nil {
-			for _, r := range b.all[:i+1] {
-				err = errors.Join(err, r.Resume())
-			}
-			return fmt.Errorf("device %s: %w", d.Name(), err)
-		}
-	}
-	return nil
-}
-
-// stopDevices pauses all devices before a power-off or reset. It continues past a device that
-// fails to pause.
-func (b *board) stopDevices(ctx context.Context) error {
-	var errs []error
-	for _, d := range b.all {
-		if err := d.Pause(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("device %s: %w", d.Name(), err))
-		}
-	}
-	return errors.Join(errs...)
-}
-
 // resume continues a paused board.
 func (b *board) resume() error {
 	if b.restored {
 		b.loadPDPTEs()
-		if err := b.activate(); err != nil {
+		if err := b.all.activate(b.vm.patience); err != nil {
 			return err
 		}
+		b.restored = false
 	} else if !b.vm.cfg.StandStill {
 		b.catchUp()
 	}

@@ -9,10 +9,13 @@ import (
 	"ringo/memory"
 )
 
+// builder assembles a board. Only newBoard has one, so nothing adds to a board that is in use.
+type builder struct{ *board }
+
 // newBoard builds a machine: memory, vCPUs and devices, all in their state
 // before power-on. On an error nothing is left behind.
 func newBoard(vm *VM) (_ *board, err error) {
-	b := &board{vm: vm, gate: newGate(), pio: devices.NewPortBus(), mmio: devices.NewMMIOBus()}
+	b := builder{&board{vm: vm, gate: newGate(), pio: devices.NewPortBus(), mmio: devices.NewMMIOBus()}}
 	b.waker, b.tscHz = b.wake, vm.host.TSCHz
 	b.stopTSC.Store(b.hostTSC())
 	done := false
@@ -25,7 +28,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 	if b.policy, err = newPolicy(vm.host, &vm.cfg); err != nil {
 		return nil, err
 	}
-	b.efer, b.cr4 = b.validEFER(), b.validCR4()
+	b.efer, b.cr4 = validEFER(b.policy), validCR4(b.policy)
 	if err = b.addMemory(); err != nil {
 		return nil, err
 	}
@@ -36,11 +39,11 @@ func newBoard(vm *VM) (_ *board, err error) {
 		return nil, err
 	}
 	done = true
-	return b, nil
+	return b.board, nil
 }
 
 // addMemory lays out the RAM. Frames come as they are touched.
-func (b *board) addMemory() (err error) {
+func (b builder) addMemory() (err error) {
 	host := b.vm.host
 	if b.layout, err = b.vm.version.Layout(b.vm.cfg.Memory); err != nil {
 		return err
@@ -53,7 +56,7 @@ func (b *board) addMemory() (err error) {
 }
 
 // addCPUs makes the vCPUs with their local APICs.
-func (b *board) addCPUs() (err error) {
+func (b builder) addCPUs() (err error) {
 	if b.backVM, err = b.vm.host.Backend.NewVM(b.stage2); err != nil {
 		return fmt.Errorf("backend: %w", err)
 	}
@@ -62,7 +65,7 @@ func (b *board) addCPUs() (err error) {
 		return err
 	}
 	for id := range b.vm.cfg.VCPUs {
-		c, err := newCPU(b, id)
+		c, err := newCPU(b.board, id)
 		if err != nil {
 			return err
 		}
@@ -77,7 +80,7 @@ func (b *board) addCPUs() (err error) {
 
 // actForeign prepares the backend for a guest that expects the other vendor's
 // processor.
-func (b *board) actForeign() error {
+func (b builder) actForeign() error {
 	if !b.policy.Foreign() {
 		return nil
 	}

@@ -10,7 +10,7 @@ const deferredPercent = 50
 
 // addMeter has what timer and driver threads do for the VM counted as time of its vCPUs. They
 // are told by a timer, because a disk's driver may charge while the board is being closed.
-func (b *board) addMeter() {
+func (b builder) addMeter() {
 	cfg := &b.vm.cfg
 	settle := b.clock.NewTimer(b.settle)
 	b.meter = devices.NewMeter(b.vm.host.TSC, b.vm.host.TSCHz, min(deferredPercent, cfg.fullShare()*cfg.VCPUs),

@@ -1,6 +1,7 @@
 package hv
 
 import (
+	"ringo/hv/cpuid"
 	"ringo/hv/msr"
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
@@ -195,7 +196,7 @@ func (c *cpu) writeEFER(v uint64) msr.Result {
 }
 
 // validEFER is the set of bits that the guest may write to EFER.
-func (b *board) validEFER() uint64 {
+func validEFER(policy *cpuid.Policy) uint64 {
 	v := uint64(x86.EFERSCE)
 	for _, f := range []struct {
 		name string
@@ -206,7 +207,7 @@ func (b *board) validEFER() uint64 {
 		{"fxsr_opt", x86.EFERFFXSR},
 		{"autoibrs", x86.EFERIBRS},
 	} {
-		if b.policy.Has(f.name) {
+		if policy.Has(f.name) {
 			v |= f.bits
 		}
 	}

@@ -12,10 +12,8 @@ import (
 // powerOn starts the devices of a new board and loads the kernel. The VM's clock stays stopped, as
 // it does after reset.
 func (b *board) powerOn() error {
-	for _, d := range b.all {
-		if err := d.Start(); err != nil {
-			return fmt.Errorf("device %s: %w", d.Name(), err)
-		}
+	if err := b.all.start(); err != nil {
+		return err
 	}
 	return b.boot()
 }
@@ -39,7 +37,7 @@ func (b *board) boot() error {
 	}
 	ctx, done := b.vm.ctl.cancellable(context.Background())
 	defer done()
-	k, err := b.kernel(ctx)
+	k, err := kernelSource{b}.kernel(ctx)
 	if err != nil {
 		return err
 	}
@@ -59,9 +57,6 @@ func (c *cpu) begin(s *x86.State) error {
 	const groups = x86.GroupGPR | x86.GroupIP | x86.GroupCR | x86.GroupSeg | x86.GroupTable | x86.GroupInterrupt
 	return c.v.Load(groups, s)
 }
-
-// powerButton presses the ACPI power button.
-func (b *board) powerButton() { b.machine.PressPowerButton() }
 
 // timerPanicked ends the VM after a panic in a device's timer.
 func (b *board) timerPanicked(p any) { b.panicked("a device timer", p, debug.Stack(), nil) }

@@ -112,7 +112,7 @@ func (c *cpuState) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	}
 	for i := 0; i+1 < len(flat); i += 2 {
 		if flat[i] == x86.MSRArchCapabilities {
-			if err := c.board.followArchCapabilities(flat[i+1]); err != nil {
+			if err := (*machineState)(c.board).followArchCapabilities(flat[i+1]); err != nil {
 				return err
 			}
 			continue

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"ringo/machine"
 	"ringo/memory"
 	"ringo/snapshot"
 	"ringo/storage/block"
@@ -21,13 +22,16 @@ type localDisk struct {
 	seen bool   // the stream had an extent of it
 }
 
-// localDisks are the VM's writable RAM disks. A read-only one comes from the bundle, which the
+// ramDisks saves and restores the RAM disks of a VM.
+type ramDisks []*localDisk
+
+// ramDisksOf finds the VM's writable RAM disks. A read-only one comes from the bundle, which the
 // restoring node has too.
-func (b *board) localDisks() (all []*localDisk) {
-	if b.cards == nil {
+func ramDisksOf(cards *machine.Cards) (all ramDisks) {
+	if cards == nil {
 		return nil
 	}
-	for i, d := range b.cards.Disks {
+	for i, d := range cards.Disks {
 		if info := d.Info(); d.InMemory && !info.ReadOnly {
 			all = append(all, &localDisk{name: fmt.Sprintf("disk%d", i), disk: d.Disk, size: info.Size})
 		}
@@ -35,10 +39,10 @@ func (b *board) localDisks() (all []*localDisk) {
 	return all
 }
 
-// saveDisks writes the nonzero pages of the RAM disks. They follow guest memory in the stream.
-func (b *board) saveDisks(w *snapshot.Writer) error {
+// save writes the nonzero pages of the RAM disks. They follow guest memory in the stream.
+func (r ramDisks) save(w *snapshot.Writer) error {
 	buf := make([]byte, memoryPiece)
-	for _, d := range b.localDisks() {
+	for _, d := range r {
 		if err := d.save(w, 0, nil); err != nil {
 			return err
 		}
@@ -67,13 +71,8 @@ func (d *localDisk) save(w *snapshot.Writer, at uint64, p []byte) error {
 	return w.Section(&snapshot.Section{Schema: schemaDisk, Instance: d.name, Repeat: true, Payload: payload})
 }
 
-// diskRestorer writes the extents of RAM disks, which must arrive in ascending order.
-type diskRestorer []*localDisk
-
-func (b *board) restoreDisks() diskRestorer { return b.localDisks() }
-
-// take writes one extent.
-func (r diskRestorer) take(s *snapshot.Section) error {
+// take restores one extent. A disk's extents must arrive in ascending order.
+func (r ramDisks) take(s *snapshot.Section) error {
 	dec := s.Decoder()
 	size, at, p := dec.Uint64("size"), dec.Uint64("offset"), dec.Bytes("content", int(memoryPiece))
 	if err := dec.Done(); err != nil {
@@ -99,7 +98,7 @@ func (r diskRestorer) take(s *snapshot.Section) error {
 }
 
 // end completes the disks, once the stream has ended.
-func (r diskRestorer) end() error {
+func (r ramDisks) end() error {
 	for _, d := range r {
 		if !d.seen {
 			return fmt.Errorf("%w: %s lies in memory here, and the snapshot does not have its content", ErrConfig, d.name)

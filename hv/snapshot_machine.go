@@ -24,7 +24,7 @@ func (m *machineState) Save(e *snapshot.Encoder) error {
 	e.Bool("debug-exit", m.vm.cfg.DebugExit)
 	e.Uint64("tsc-hz", m.tscHz)
 	e.Int64("clock-ns", int64(m.clock.Now()))
-	e.String("tsc-bound", (*board)(m).tscBound())
+	e.String("tsc-bound", m.tscBound())
 	table, err := m.policy.Table(0)
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (m *machineState) accept(h *machineHeader) error {
 		return fmt.Errorf("the snapshot's TSC runs at %d Hz and this host's at %d Hz, there is no TSC scaling, and %s", h.hz, here, h.tscBound)
 	}
 	if h.cpuid != nil {
-		if err := (*board)(m).followCPUID(h.cpuid); err != nil {
+		if err := m.followCPUID(h.cpuid); err != nil {
 			return err
 		}
 		table, err := m.policy.Table(0)
@@ -111,13 +111,13 @@ func (m *machineState) accept(h *machineHeader) error {
 }
 
 // followCPUID hides the CPUID features that the saving build hid from the guest.
-func (b *board) followCPUID(seen []vcpu.CPUIDEntry) error {
-	p, err := b.policy.ForSnapshot(seen)
-	if err != nil || p == b.policy {
+func (m *machineState) followCPUID(seen []vcpu.CPUIDEntry) error {
+	p, err := m.policy.ForSnapshot(seen)
+	if err != nil || p == m.policy {
 		return err
 	}
-	b.policy = p
-	for _, c := range b.cpus {
+	m.policy = p
+	for _, c := range m.cpus {
 		if err := c.fillCPUID(); err != nil {
 			return err
 		}
@@ -127,26 +127,26 @@ func (b *board) followCPUID(seen []vcpu.CPUIDEntry) error {
 
 // followArchCapabilities keeps the value of ARCH_CAPABILITIES that the guest has seen, so that the
 // guest can also migrate back.
-func (b *board) followArchCapabilities(seen uint64) error {
-	if err := keepsImmunities(b.policy, seen); err != nil {
+func (m *machineState) followArchCapabilities(seen uint64) error {
+	if err := keepsImmunities(m.policy, seen); err != nil {
 		return fmt.Errorf("%w: %w", snapshot.ErrField, err)
 	}
-	b.policy = b.policy.WithArchCapabilities(seen)
+	m.policy = m.policy.WithArchCapabilities(seen)
 	return nil
 }
 
 // tscBound gives the reason why the guest depends on its TSC frequency. It returns "" if the guest
 // keeps time at any frequency: every vCPU reads kvmclock, whose scale is published anew, and its
 // APIC timer counts nanoseconds.
-func (b *board) tscBound() string {
-	if b.policy.Has("invtsc") {
+func (m *machineState) tscBound() string {
+	if m.policy.Has("invtsc") {
 		return "the guest's CPUID shows an invariant TSC"
 	}
-	for _, c := range b.cpus {
+	for _, c := range m.cpus {
 		if x86.Activity(c.area.Activity) == x86.ActivityWaitSIPI {
 			continue
 		}
-		if v, _ := b.machine.Clock().ReadMSR(c.id, x86.MSRKVMSystemTimeNew); v&1 == 0 {
+		if v, _ := m.machine.Clock().ReadMSR(c.id, x86.MSRKVMSystemTimeNew); v&1 == 0 {
 			return fmt.Sprintf("the guest does not use the paravirtual clock on vCPU %d", c.id)
 		}
 		if *c.area.APIC.Reg(vcpu.APICLVTTimer)&lvtTimerMode == lvtTimerDeadline {

@@ -2,9 +2,7 @@ package hv
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
 
 	"ringo/memory"
 	"ringo/snapshot"
@@ -13,14 +11,17 @@ import (
 // memoryPiece is how many bytes of guest memory a section holds at most.
 const memoryPiece = uint64(memory.Page2M)
 
-// saveMemory writes all nonzero pages. A page that is not in the stream reads as zeros.
-func (b *board) saveMemory(w *snapshot.Writer) error {
+// ramState saves and restores guest RAM.
+type ramState struct{ space *memory.Space }
+
+// save writes all nonzero pages. A page that is not in the stream reads as zeros.
+func (r ramState) save(w *snapshot.Writer) error {
 	buf := make([]byte, memoryPiece)
-	for _, s := range b.space.Slots() {
+	for _, s := range r.space.Slots() {
 		for at := uint64(0); at < s.Size; {
-			n, held := b.space.Stretch(s.GPA+memory.GPA(at), s.Size-at)
+			n, held := r.space.Stretch(s.GPA+memory.GPA(at), s.Size-at)
 			if held {
-				if err := b.savePiece(w, s.GPA+memory.GPA(at), buf[:n]); err != nil {
+				if err := r.savePiece(w, s.GPA+memory.GPA(at), buf[:n]); err != nil {
 					return err
 				}
 			}
@@ -32,8 +33,8 @@ func (b *board) saveMemory(w *snapshot.Writer) error {
 
 // savePiece writes the pages from g on that are not all zeros; p is the buffer
 // for all of them.
-func (b *board) savePiece(w *snapshot.Writer, g memory.GPA, p []byte) error {
-	if err := b.space.ReadAt(p, g); err != nil {
+func (r ramState) savePiece(w *snapshot.Writer, g memory.GPA, p []byte) error {
+	if err := r.space.ReadAt(p, g); err != nil {
 		return err
 	}
 	return runs(p, func(at int, run []byte) error { return saveRun(w, g+memory.GPA(at), run) })
@@ -82,30 +83,8 @@ func saveRun(w *snapshot.Writer, g memory.GPA, p []byte) error {
 	return w.Section(&snapshot.Section{Schema: schemaMemory, Instance: "ram", Repeat: true, Payload: payload})
 }
 
-// restoreContent reads memory and disks to the end of the stream.
-func (b *board) restoreContent(r *snapshot.Reader) error {
-	disks := b.restoreDisks()
-	for {
-		s, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return disks.end()
-		}
-		if err != nil {
-			return err
-		}
-		if s.Schema == schemaDisk {
-			err = disks.take(s)
-		} else {
-			err = b.restorePiece(s)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// restorePiece writes a part of guest memory.
-func (b *board) restorePiece(s *snapshot.Section) error {
+// restore writes a part of guest memory.
+func (r ramState) restore(s *snapshot.Section) error {
 	if err := s.Require(schemaMemory); err != nil {
 		return fmt.Errorf("after the devices: %w", err)
 	}
@@ -115,5 +94,5 @@ func (b *board) restorePiece(s *snapshot.Section) error {
 	if err := d.Done(); err != nil {
 		return err
 	}
-	return b.space.WriteAt(p, memory.GPA(g))
+	return r.space.WriteAt(p, memory.GPA(g))
 }

@@ -78,7 +78,7 @@ func (vm *VM) Misses(t *Traits) []string {
 	if err != nil {
 		say("%v", err)
 	}
-	if here := vm.host.TSCHz; t.Invariant && !vm.keepsTSC(t.TSCHz) {
+	if here := vm.host.TSCHz; t.Invariant && !vm.host.keepsTSC(t.TSCHz) {
 		say("the guest was promised a TSC of %d Hz; this machine's has %d Hz and cannot be scaled", t.TSCHz, here)
 	}
 	return all
@@ -92,10 +92,4 @@ func keepsImmunities(p *cpuid.Policy, seen uint64) error {
 	}
 	here, _ := p.ArchCapabilities()
 	return fmt.Errorf("the guest counts on ARCH_CAPABILITIES %#x, which is %#x here: a baseline would leave out what differs", seen, here)
-}
-
-// keepsTSC tells whether this host can run a guest's TSC at hz, natively or by TSC scaling.
-func (vm *VM) keepsTSC(hz uint64) bool {
-	here := vm.host.TSCHz
-	return sameTSC(hz, here) || vcpu.TSCRatio(hz, here) != 0 && vm.host.Backend.Caps().TSCScaling
 }

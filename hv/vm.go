@@ -218,7 +218,7 @@ func (vm *VM) PowerButton() error {
 		if err := vm.in("shutdown", StateRunning); err != nil {
 			return err
 		}
-		vm.board.powerButton()
+		vm.board.machine.PressPowerButton()
 		return nil
 	})
 }
@@ -241,7 +241,7 @@ func (vm *VM) RunUntil(d time.Duration) error {
 		}
 		at := uint64(0)
 		if d > 0 {
-			at = vm.host.TSC() + vm.ticks(d)
+			at = vm.host.TSC() + vm.host.ticks(d)
 		}
 		vm.mu.Lock()
 		defer vm.mu.Unlock()
@@ -261,7 +261,7 @@ func (vm *VM) Lease(t time.Time) {
 	if !t.IsZero() {
 		// The TSC is read first: a stall between the two readings then shortens the lease.
 		now := vm.host.TSC()
-		vm.lease = now + vm.ticks(time.Until(t))
+		vm.lease = now + vm.host.ticks(time.Until(t))
 	}
 	if b := vm.board; b != nil {
 		at := b.backVM.Area().RunUntil.Load()
@@ -270,11 +270,6 @@ func (vm *VM) Lease(t time.Time) {
 		}
 		b.runUntil(sooner(at, vm.lease))
 	}
-}
-
-// ticks is a duration in ticks of the TSC, and at least 1.
-func (vm *VM) ticks(d time.Duration) uint64 {
-	return max(1, uint64(max(0, d).Seconds()*float64(vm.host.TSCHz)))
 }
 
 // sooner is the earlier of two deadlines; 0 means no deadline.

@@ -327,8 +327,8 @@ func TestHiddenFeatures(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, p.Has("nx"))
 	b := &board{policy: p}
-	require.Zero(t, b.validEFER()&x86.EFERNXE)
-	require.NotZero(t, b.validEFER()&x86.EFERLME)
+	require.Zero(t, validEFER(b.policy)&x86.EFERNXE)
+	require.NotZero(t, validEFER(b.policy)&x86.EFERLME)
 	_, err = newPolicy(&h.Host, &Config{VCPUs: 1, HideCPUID: []string{"?"}})
 	require.ErrorIs(t, err, cpuid.ErrFeature)
 }
