@@ -11,7 +11,7 @@ import (
 )
 
 // addDevices makes the machine around the vCPUs.
-func (b *board) addDevices() (err error) {
+func (b builder) addDevices() (err error) {
 	cfg := &b.vm.cfg
 	if b.files, err = cfg.files(); err != nil {
 		return err
@@ -24,7 +24,7 @@ func (b *board) addDevices() (err error) {
 	b.addBudget()
 	b.addMeter()
 	b.machine, err = machine.New(machine.Config{
-		Version: cfg.Machine, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
+		Version: b.vm.version, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
 		Cards: b.cards, VirtioConsole: cfg.VirtioConsole, Vsock: cfg.Vsock, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
@@ -50,7 +50,7 @@ func (b *board) logf(format string, args ...any) {
 }
 
 // areas are the vCPUs' shared memory by number.
-func (b *board) areas() []*vcpu.Area {
+func (b builder) areas() []*vcpu.Area {
 	areas := make([]*vcpu.Area, len(b.cpus))
 	for i, c := range b.cpus {
 		areas[i] = c.area

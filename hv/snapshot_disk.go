@@ -4,31 +4,34 @@ import (
 	"bytes"
 	"fmt"
 
+	"ringo/machine"
 	"ringo/memory"
 	"ringo/snapshot"
 	"ringo/storage/block"
 )
 
-// schemaDisk is a part of a disk that lies in the machine's memory. Each such disk
-// has at least one, which may be empty.
+// schemaDisk is an extent of a RAM disk. Each RAM disk has at least one, which may be empty.
 var schemaDisk = snapshot.Schema{Name: "disk", Version: 1}
 
-// localDisk is a disk whose content goes with the VM.
+// localDisk is a RAM disk, whose content is part of a snapshot.
 type localDisk struct {
 	name string
 	disk block.Disk
 	size uint64
 	done uint64 // bytes that are restored
-	seen bool   // the stream has something of it
+	seen bool   // the stream had an extent of it
 }
 
-// localDisks are the VM's disks whose content goes with it. One that is only read is
-// in the bundle, which the other side has too.
-func (b *board) localDisks() (all []*localDisk) {
-	if b.cards == nil {
+// ramDisks saves and restores the RAM disks of a VM.
+type ramDisks []*localDisk
+
+// ramDisksOf finds the VM's writable RAM disks. A read-only one comes from the bundle, which the
+// restoring node has too.
+func ramDisksOf(cards *machine.Cards) (all ramDisks) {
+	if cards == nil {
 		return nil
 	}
-	for i, d := range b.cards.Disks {
+	for i, d := range cards.Disks {
 		if info := d.Info(); d.InMemory && !info.ReadOnly {
 			all = append(all, &localDisk{name: fmt.Sprintf("disk%d", i), disk: d.Disk, size: info.Size})
 		}
@@ -36,10 +39,10 @@ func (b *board) localDisks() (all []*localDisk) {
 	return all
 }
 
-// saveDisks writes all pages of these disks that hold something, after the memory.
-func (b *board) saveDisks(w *snapshot.Writer) error {
+// save writes the nonzero pages of the RAM disks. They follow guest memory in the stream.
+func (r ramDisks) save(w *snapshot.Writer) error {
 	buf := make([]byte, memoryPiece)
-	for _, d := range b.localDisks() {
+	for _, d := range r {
 		if err := d.save(w, 0, nil); err != nil {
 			return err
 		}
@@ -68,13 +71,8 @@ func (d *localDisk) save(w *snapshot.Writer, at uint64, p []byte) error {
 	return w.Section(&snapshot.Section{Schema: schemaDisk, Instance: d.name, Repeat: true, Payload: payload})
 }
 
-// diskRestorer writes disks as their parts arrive, each from its start to its end.
-type diskRestorer []*localDisk
-
-func (b *board) restoreDisks() diskRestorer { return b.localDisks() }
-
-// take writes one part.
-func (r diskRestorer) take(s *snapshot.Section) error {
+// take restores one extent. A disk's extents must arrive in ascending order.
+func (r ramDisks) take(s *snapshot.Section) error {
 	dec := s.Decoder()
 	size, at, p := dec.Uint64("size"), dec.Uint64("offset"), dec.Bytes("content", int(memoryPiece))
 	if err := dec.Done(); err != nil {
@@ -100,7 +98,7 @@ func (r diskRestorer) take(s *snapshot.Section) error {
 }
 
 // end completes the disks, once the stream has ended.
-func (r diskRestorer) end() error {
+func (r ramDisks) end() error {
 	for _, d := range r {
 		if !d.seen {
 			return fmt.Errorf("%w: %s lies in memory here, and the snapshot does not have its content", ErrConfig, d.name)
@@ -112,9 +110,8 @@ func (r diskRestorer) end() error {
 	return nil
 }
 
-// write puts p at its place, and zeroes between it and what came before. A page that
-// has its content already, as the disk's image in the bundle gives it, takes no
-// memory.
+// write stores p at offset at, and zeroes the gap since the previous extent. It skips pages that
+// the disk's base image in the bundle has already, so that they take no memory.
 func (d *localDisk) write(at uint64, p []byte) error {
 	if at > d.done {
 		zeroes := &block.Request{Op: block.WriteZeroes, Offset: d.done, Length: at - d.done, Unmap: true}

@@ -10,7 +10,7 @@ import (
 	"ringo/x86"
 )
 
-// machineState is what belongs to no vCPU or device.
+// machineState is the snapshot's header: the state that belongs to no vCPU or device.
 type machineState board
 
 // Schema implements snapshot.Snapshotter.
@@ -24,7 +24,7 @@ func (m *machineState) Save(e *snapshot.Encoder) error {
 	e.Bool("debug-exit", m.vm.cfg.DebugExit)
 	e.Uint64("tsc-hz", m.tscHz)
 	e.Int64("clock-ns", int64(m.clock.Now()))
-	e.String("tsc-bound", (*board)(m).tscBound())
+	e.String("tsc-bound", m.tscBound())
 	table, err := m.policy.Table(0)
 	if err != nil {
 		return err
@@ -86,8 +86,7 @@ func (m *machineState) Restore(from snapshot.Schema, d *snapshot.Decoder) error 
 	return nil
 }
 
-// accept refuses a guest that would meet another processor or another TSC than
-// it knows.
+// accept refuses a snapshot whose CPUID or TSC frequency this host cannot provide.
 func (m *machineState) accept(h *machineHeader) error {
 	follows, err := (*board)(m).followTSC(h.hz)
 	if err != nil {
@@ -97,7 +96,7 @@ func (m *machineState) accept(h *machineHeader) error {
 		return fmt.Errorf("the snapshot's TSC runs at %d Hz and this host's at %d Hz, there is no TSC scaling, and %s", h.hz, here, h.tscBound)
 	}
 	if h.cpuid != nil {
-		if err := (*board)(m).followCPUID(h.cpuid); err != nil {
+		if err := m.followCPUID(h.cpuid); err != nil {
 			return err
 		}
 		table, err := m.policy.Table(0)
@@ -111,14 +110,14 @@ func (m *machineState) accept(h *machineHeader) error {
 	return nil
 }
 
-// followCPUID hides from a guest what the build that saved it hid.
-func (b *board) followCPUID(seen []vcpu.CPUIDEntry) error {
-	p, err := b.policy.ForSnapshot(seen)
-	if err != nil || p == b.policy {
+// followCPUID hides the CPUID features that the saving build hid from the guest.
+func (m *machineState) followCPUID(seen []vcpu.CPUIDEntry) error {
+	p, err := m.policy.ForSnapshot(seen)
+	if err != nil || p == m.policy {
 		return err
 	}
-	b.policy = p
-	for _, c := range b.cpus {
+	m.policy = p
+	for _, c := range m.cpus {
 		if err := c.fillCPUID(); err != nil {
 			return err
 		}
@@ -126,29 +125,28 @@ func (b *board) followCPUID(seen []vcpu.CPUIDEntry) error {
 	return nil
 }
 
-// followArchCapabilities has a guest read what it has read before, so that it can also go
-// back to where it came from.
-func (b *board) followArchCapabilities(seen uint64) error {
-	if err := keepsImmunities(b.policy, seen); err != nil {
+// followArchCapabilities keeps the value of ARCH_CAPABILITIES that the guest has seen, so that the
+// guest can also migrate back.
+func (m *machineState) followArchCapabilities(seen uint64) error {
+	if err := keepsImmunities(m.policy, seen); err != nil {
 		return fmt.Errorf("%w: %w", snapshot.ErrField, err)
 	}
-	b.policy = b.policy.WithArchCapabilities(seen)
+	m.policy = m.policy.WithArchCapabilities(seen)
 	return nil
 }
 
-// tscBound says what ties the guest to the frequency of its TSC, or "" if all
-// its clocks go on at their rate under another one: each vCPU reads the time
-// from the paravirtual clock, whose line is drawn anew, and its timers count
-// nanoseconds.
-func (b *board) tscBound() string {
-	if b.policy.Has("invtsc") {
+// tscBound gives the reason why the guest depends on its TSC frequency. It returns "" if the guest
+// keeps time at any frequency: every vCPU reads kvmclock, whose scale is published anew, and its
+// APIC timer counts nanoseconds.
+func (m *machineState) tscBound() string {
+	if m.policy.Has("invtsc") {
 		return "the guest's CPUID shows an invariant TSC"
 	}
-	for _, c := range b.cpus {
+	for _, c := range m.cpus {
 		if x86.Activity(c.area.Activity) == x86.ActivityWaitSIPI {
 			continue
 		}
-		if v, _ := b.machine.Clock().ReadMSR(c.id, x86.MSRKVMSystemTimeNew); v&1 == 0 {
+		if v, _ := m.machine.Clock().ReadMSR(c.id, x86.MSRKVMSystemTimeNew); v&1 == 0 {
 			return fmt.Sprintf("the guest does not use the paravirtual clock on vCPU %d", c.id)
 		}
 		if *c.area.APIC.Reg(vcpu.APICLVTTimer)&lvtTimerMode == lvtTimerDeadline {

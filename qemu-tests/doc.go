@@ -1,5 +1,5 @@
-// Package qemutests runs Ringo and its guests in emulated machines: one
-// Stanza per test says which machine, which bundle and which script of the
+// Package qemutests runs Ringo and its guests in emulated machines: each
+// Case says which machine, which bundle and which script of the
 // console, and Run carries it out and gives a verdict.
 //
 // QEMU plays machines with AMD-V, Bochs those with VT-x. Bochs has no way to
@@ -14,5 +14,8 @@
 // with its reason; with RINGO_REQUIRE_QEMU=1, as make sets it, a missing emulator,
 // image or guest is a failure.
 //
-// Imports allowed: api/bundle, internal/tier, qemu-tests/tiny.
+// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/boottest, boot/entry,
+// internal/tier, network/ether, network/qemunet, network/stack, network/switch, qemu-tests/tiny,
+// storage/block, storage/file, storage/iscsi/iscsitest, storage/part, x86/asm,
+// x86/microcode/microcodetest.
 package qemutests
