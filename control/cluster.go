@@ -33,9 +33,9 @@ func (c *Cluster) Join(ctx context.Context, u User, to string) error {
 		return err
 	}
 	if m.View(func(agent.View) {}) == nil {
-		return member.ErrMember
+		return member.ErrAlreadyMember
 	}
-	at, own := m.Place(), m.Offer()
+	at, own := m.Endpoints(), m.Offer()
 	self := v1.NewMember{Name: m.Self(), Addresses: at.Addresses, API: at.API}
 	if own != nil {
 		self.Processor = &v1.Processor{Vendor: own.Vendor, AddressBits: int(own.PhysAddrBits), Features: own.Features}
@@ -67,7 +67,7 @@ func (c *Cluster) Invite(ctx context.Context, b v1.NewMember) (v1.Invitation, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	i, err := m.Invite(ctx, state.Member{Name: b.Name, Witness: b.Witness, Processor: offered(b.Processor), Place: state.Place{Addresses: b.Addresses, API: b.API}})
+	i, err := m.Invite(ctx, state.Member{Name: b.Name, Witness: b.Witness, Processor: offered(b.Processor), Endpoints: state.Endpoints{Addresses: b.Addresses, API: b.API}})
 	if err != nil {
 		return v1.Invitation{}, err
 	}
@@ -97,7 +97,7 @@ func (c *Cluster) ReleaseLUN(ctx context.Context, lun string) error {
 func (c *Cluster) SetQuorumDisk(ctx context.Context, u User, t v1.TieBreak) error {
 	m, err := c.membership()
 	if err == nil {
-		err = m.CheckTie(t.Unit)
+		err = m.CheckQuorumDisk(t.Unit)
 	}
 	if err != nil {
 		return fmt.Errorf("unit %s for the tie-break: %w", t.Unit, err)
@@ -120,5 +120,5 @@ func (c *Cluster) SetQuorumDisk(ctx context.Context, u User, t v1.TieBreak) erro
 			return fault.New(fault.Conflict, "node "+name+" cannot use it: "+fault.Summary(err), "both nodes must reach the unit, by the same name in ringo.yaml")
 		}
 	}
-	return m.BreakTies(ctx, t.Unit)
+	return m.SetQuorumDisk(ctx, t.Unit)
 }

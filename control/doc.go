@@ -12,6 +12,10 @@
 //	control/version   versions, preconditions and per-object locks
 //	control/fault     errors with a status and advice
 //
-// Imports allowed: api/bundle, api/keys, api/v1, cluster, config/settings, hv, internal/oplock,
-// internal/wait, memory/budget, network/switch, node, storage.
+// Imports allowed: api/bundle, api/keys, api/v1, cluster/agent, cluster/agent/heartbeat,
+// cluster/core, cluster/core/place, cluster/core/state, cluster/member, cluster/migrate,
+// config/settings, control/event, control/fault, control/load, control/rolling, control/task,
+// control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/oplock, internal/wait,
+// memory/budget, network/switch, node, node/admission, node/health, node/log, node/migration,
+// node/snapshot, node/store, node/vm, storage/block, storage/medium.
 package control

@@ -30,12 +30,12 @@ func TestDrainTargetsAreFullyUp(t *testing.T) {
 func TestPlaceOnTriesTheBestNodeFirst(t *testing.T) {
 	nodes := []*place.Node{
 		{Name: "full", Memory: 100, UsedMemory: 95},
-		{Name: "sibling", Memory: 100, Apart: map[string]int{"db": 1}},
+		{Name: "sibling", Memory: 100, AntiAffinity: map[string]int{"db": 1}},
 		{Name: "busy", Memory: 100, UsedMemory: 50},
 		{Name: "idle", Memory: 100, UsedMemory: 10},
 		{Name: "no-san", Memory: 100},
 	}
-	v := &place.VM{Name: "db2", Memory: 10, Apart: "db", Nodes: []string{"full", "sibling", "busy", "idle"}}
+	v := &place.VM{Name: "db2", Memory: 10, AntiAffinity: "db", Nodes: []string{"full", "sibling", "busy", "idle"}}
 	try := func(accepts string) (tried []string, err error) {
 		err = placeOn(t.Context(), nodes, v, func(to string) error {
 			if tried = append(tried, to); to != accepts {

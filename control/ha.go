@@ -58,7 +58,7 @@ func (h *HA) Protect(ctx context.Context, name string, p v1.Protect, pre version
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if err := m.Define(ctx, state.VM{Name: name, Definition: string(text), Priority: p.Priority, Apart: p.Apart}); err != nil {
+	if err := m.Define(ctx, state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart}); err != nil {
 		return v1.VM{}, err
 	}
 	if err := h.node.Editor.HandOver(name); err != nil {
@@ -108,7 +108,7 @@ func (h *HA) Unprotect(ctx context.Context, name string, pre version.Preconditio
 func (h *HA) setRunning(ctx context.Context, u User, name string, on bool) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if err := h.member.Turn(ctx, name, on); err != nil || !on {
+	if err := h.member.SetPower(ctx, name, on); err != nil || !on {
 		return err
 	}
 	for end := time.Now().Add(placementTimeout); ; time.Sleep(20 * time.Millisecond) {
@@ -128,7 +128,7 @@ func (e *env) whyUnplaced(name string, members []v1.Member) (why string) {
 		if v.State == nil || v.VMs[name] == nil || !v.VMs[name].On || v.VMs[name].Owner != "" {
 			return
 		}
-		why = core.Missing(v.State, v.VMs[name], func(node string) bool {
+		why = core.WhyUnschedulable(v.State, v.VMs[name], func(node string) bool {
 			return !slices.ContainsFunc(members, func(m v1.Member) bool { return m.Name == node && m.Problem != "" })
 		})
 	})

@@ -91,7 +91,7 @@ func (h *Host) notReady() bool {
 	}
 	leased := false
 	err := h.member.View(func(v agent.View) { leased = v.Leased })
-	return !leased && !errors.Is(err, member.ErrNone) || !h.member.Sound()
+	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy()
 }
 
 // Problems are those of memory, storage and cluster.

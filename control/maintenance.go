@@ -47,7 +47,7 @@ func (m *Maintenance) StartDrain(ctx context.Context, u User, check bool) (*task
 func (m *Maintenance) Resume(ctx context.Context) error { return m.setMode(ctx, false) }
 
 func (m *Maintenance) setMode(ctx context.Context, on bool) error {
-	return m.commit(ctx, func(ctx context.Context, c *member.Member) error { return c.Away(ctx, c.Self(), on) })
+	return m.commit(ctx, func(ctx context.Context, c *member.Member) error { return c.SetMaintenance(ctx, c.Self(), on) })
 }
 
 // StartPowerOff evacuates the node and powers it off, in a task. That waits for the end of request,

@@ -62,7 +62,7 @@ func (m *Migrations) Precheck(ctx context.Context, u User, name, to string) ([]s
 	ctx, cancel := context.WithTimeout(ctx, precheckTimeout)
 	defer cancel()
 	err = m.migrate(ctx, u, v, "", migration.Options{To: to, Check: true})
-	var found migrate.Obstacles
+	var found migrate.PrecheckError
 	if err == nil || errors.As(err, &found) {
 		return found, nil
 	}

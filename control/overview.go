@@ -55,7 +55,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 			x := v.Members[name]
 			c.Members = append(c.Members, v1.Member{
 				Name: name, Addresses: append([]string{}, x.API...), Leads: v.Leader == name, Votes: slices.Contains(v.Voters, name),
-				Away: x.Away, Witness: x.Witness, CPUs: x.CPUs, Memory: v1.Memory{Total: x.Memory}, Health: v1.Health{Problems: []string{}},
+				Away: x.Maintenance, Witness: x.Witness, CPUs: x.CPUs, Memory: v1.Memory{Total: x.Memory}, Health: v1.Health{Problems: []string{}},
 			})
 		}
 		for _, x := range v.VMs {

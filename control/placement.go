@@ -41,7 +41,7 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 			x.nodes[at].UsedCPUs += p.CPUs
 			continue
 		}
-		p.Priority, p.Apart = k.Priority, k.Apart
+		p.Priority, p.AntiAffinity = k.Priority, k.AntiAffinity
 		x.nodes[at].UsedMemory -= min(x.nodes[at].UsedMemory, p.Memory)
 		x.nodes[at].Add(p)
 		p.Nodes = slices.DeleteFunc(slices.Clone(names), func(name string) bool {

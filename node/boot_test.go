@@ -71,7 +71,7 @@ vms:
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		var o migrate.Obstacles
+		var o migrate.PrecheckError
 		err := first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
 		require.ErrorContains(t, err, "ringoctl volume upload FILE main/talk")

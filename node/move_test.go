@@ -195,7 +195,7 @@ vms:
 		require.ErrorIs(t, err, hv.ErrState, "it is off")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		var o migrate.Obstacles
+		var o migrate.PrecheckError
 		err = first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
 		require.ErrorContains(t, err, "lacks the file talk")

@@ -18,7 +18,9 @@
 // of the HTTP request, the two fields of a login and a token. The VMs do without this
 // package: whatever fails in it, fails a request.
 //
-// Imports allowed: api/keys, api/v1, cluster/member, control, hv, memory/budget, node, storage.
+// Imports allowed: api/keys, api/server/auth, api/server/proxy, api/v1, cluster/member, control,
+// control/fault, control/load, control/task, control/volume, hv, memory/budget, node, node/health,
+// node/log, node/vm, storage/block, storage/sparse.
 //
 // Sources: RFC 9110 sections 13.1.1 "If-Match" and 14 "Range Requests"; HTML Living Standard
 // section 9.2 "Server-sent events"; Prometheus documentation, "Exposition formats".

@@ -2,7 +2,7 @@
 // administrator: a filter that lets through what shows something, and what undoes the
 // rest. The node's own console and ringoctl's go through it.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 //
 // Sources: ECMA-48 5th edition chapter 8 "Control functions"; xterm Control Sequences,
 // "Functions using CSI" and "Operating System Commands".

@@ -7,7 +7,7 @@
 // ringo.yaml. Text that a guest or a user wrote is text: whoever shows it must not
 // interpret it.
 //
-// Imports allowed: nothing of the project, and only the standard library.
+// Imports allowed: none.
 //
 // Sources: docs/reference/api.md; docs/reference/bundle.md for the definitions.
 package v1

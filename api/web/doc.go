@@ -8,5 +8,5 @@
 // Without it the page has no trash and no consoles.
 // What guests and users wrote gets into the page as text nodes only (dom.js).
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 package web

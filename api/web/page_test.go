@@ -65,8 +65,8 @@ func site(t *testing.T) (n *node.Node, address, password string) {
 	done := make(chan error, 1)
 	cluster, err := member.New(member.Config{
 		Node: n, Keys: own, CPUs: 2,
-		Listen: func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") },
-		Place:  func() state.Place { return state.Place{API: []string{l.Addr().String()}} },
+		Listen:    func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") },
+		Endpoints: func() state.Endpoints { return state.Endpoints{API: []string{l.Addr().String()}} },
 	})
 	require.NoError(t, err)
 	s := server.New(server.Config{Node: n, Keys: own, Software: "test", Page: page, Cluster: cluster,

@@ -36,8 +36,8 @@ type Config struct {
 // tickInterval is the period of core.Core.Tick.
 const tickInterval = 100 * time.Millisecond
 
-// ErrEnded says that the agent has stopped.
-var ErrEnded = errors.New("this node takes no part in the cluster")
+// ErrStopped says that the agent has stopped.
+var ErrStopped = errors.New("this node takes no part in the cluster")
 
 // Agent runs the core of one node. Any goroutine may use it.
 type Agent struct {
@@ -103,7 +103,7 @@ func (a *Agent) post(do func(core.Time)) error {
 	case a.inputs <- do:
 		return nil
 	case <-a.ctx.Done():
-		return ErrEnded
+		return ErrStopped
 	}
 }
 
@@ -133,7 +133,7 @@ func (a *Agent) View(f func(View)) error {
 	case <-done:
 		return nil
 	case <-a.ctx.Done():
-		return ErrEnded
+		return ErrStopped
 	}
 }
 
@@ -182,7 +182,7 @@ func (a *Agent) await(ctx context.Context, f func(core.Time) (uint64, error)) er
 	case err := <-answer:
 		return err
 	case <-a.ctx.Done():
-		return ErrEnded
+		return ErrStopped
 	case <-ctx.Done():
 		_ = a.post(func(core.Time) { delete(a.waiters, id); a.core.Forget(id) })
 		return fmt.Errorf("the cluster has not answered; it may still do it: %w", ctx.Err())
@@ -278,7 +278,7 @@ func (a *Agent) writeLoop() {
 		if len(batch) == 0 {
 			continue
 		}
-		if err := a.persist(batch); errors.Is(err, ErrEnded) {
+		if err := a.persist(batch); errors.Is(err, ErrStopped) {
 			return
 		} else if err != nil {
 			a.c.Notice(core.Notice{Kind: core.Halted, Node: a.c.Core.Name, Text: fmt.Sprintf("takes no part in the cluster any more: %v", err)})
@@ -313,7 +313,7 @@ func (a *Agent) persist(batch []*core.Write) error {
 		select {
 		case <-time.After(pause):
 		case <-a.ctx.Done():
-			return ErrEnded
+			return ErrStopped
 		}
 		err = a.c.Journal.Retry()
 	}

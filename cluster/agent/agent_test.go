@@ -153,7 +153,7 @@ func TestCluster(t *testing.T) {
 		for i := range 6 {
 			require.Nil(t, r.owner(fmt.Sprint("vm", i)), "one of three nodes alone runs nothing")
 		}
-		require.ErrorIs(t, a.Propose(ctx, state.Change{}), ErrEnded)
+		require.ErrorIs(t, a.Propose(ctx, state.Change{}), ErrStopped)
 		c.stop()
 	})
 }

@@ -4,5 +4,5 @@
 // One goroutine owns the core. The journal, the connections and each VM have their own goroutines,
 // which post events to it.
 //
-// Imports allowed: cluster/core, storage/block.
+// Imports allowed: cluster/agent/journal, cluster/core, cluster/core/state.
 package agent

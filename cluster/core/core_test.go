@@ -147,7 +147,7 @@ func TestALeaderDoesNotResign(t *testing.T) {
 func TestMissing(t *testing.T) {
 	s := state.New(state.Member{Name: "a", Boot: 1, Memory: 4 << 30})
 	for _, m := range []state.Member{
-		{Name: "b", Boot: 1, Memory: 8 << 30}, {Name: "c", Boot: 1, Memory: 64 << 30, Away: true}, {Name: "d", Boot: 1, Memory: 64 << 30},
+		{Name: "b", Boot: 1, Memory: 8 << 30}, {Name: "c", Boot: 1, Memory: 64 << 30, Maintenance: true}, {Name: "d", Boot: 1, Memory: 64 << 30},
 		{Name: "e", Boot: 1, Memory: 64 << 30}, {Name: "f", Boot: 1, Memory: 64 << 30}, {Name: "new", Memory: 64 << 30}, {Name: "w", Boot: 1, Witness: true},
 	} {
 		s.Members[m.Name] = &m
@@ -155,9 +155,9 @@ func TestMissing(t *testing.T) {
 	s.VMs["other"] = &state.VM{Name: "other", Owner: "b", Memory: 5 << 30}
 	v := &state.VM{Name: "web", On: true, Memory: 6 << 30, Nodes: []string{"a", "b", "c", "d", "f"}, Refused: map[string]string{"f": "no such file"}}
 	up := func(name string) bool { return name != "d" }
-	require.Equal(t, "f cannot have it: no such file; it needs 6144 MiB of memory, and the most that a node has left is 4096 MiB on a; without its disks: e; away for maintenance: c; not up: d", Missing(s, v, up))
+	require.Equal(t, "f cannot have it: no such file; it needs 6144 MiB of memory, and the most that a node has left is 4096 MiB on a; without its disks: e; away for maintenance: c; not up: d", WhyUnschedulable(s, v, up))
 	v.Memory = 3 << 30
-	require.Empty(t, Missing(s, v, up))
+	require.Empty(t, WhyUnschedulable(s, v, up))
 }
 
 // TestRefuse: a VM that the only node cannot have comes back to it, each time later.

@@ -19,5 +19,5 @@
 //
 // Package state has the replicated state, package place chooses nodes.
 //
-// Imports allowed: cluster/core/state, cluster/core/place.
+// Imports allowed: cluster/core/place, cluster/core/state.
 package core

@@ -81,7 +81,7 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 		}
 		if ok == l.unschedulable[v.Name] {
 			if l.unschedulable[v.Name] = !ok; !ok {
-				why := Missing(c.state, v, func(name string) bool { return byName[name] != nil })
+				why := WhyUnschedulable(c.state, v, func(name string) bool { return byName[name] != nil })
 				c.notice(Notice{Kind: Unschedulable, VM: v.Name, Text: "has no node: " + cmp.Or(why, "others come first")})
 			}
 		}
@@ -95,7 +95,7 @@ func (l *leaderState) schedulableNodes(c *Core) ([]*place.Node, map[string]*plac
 	byName := map[string]*place.Node{}
 	for _, name := range c.state.Names() {
 		m, p := c.state.Members[name], l.peer(name)
-		if m.Witness || m.Away || m.Boot == 0 || p.lastHeard == 0 || p.suspect || p.registering || p.granted <= l.since {
+		if m.Witness || m.Maintenance || m.Boot == 0 || p.lastHeard == 0 || p.suspect || p.registering || p.granted <= l.since {
 			continue
 		}
 		n := &place.Node{Name: name, Memory: m.Memory, CPUs: m.CPUs}
@@ -105,5 +105,5 @@ func (l *leaderState) schedulableNodes(c *Core) ([]*place.Node, map[string]*plac
 }
 
 func placementOf(v *state.VM) *place.VM {
-	return &place.VM{Name: v.Name, Memory: v.Memory, CPUs: v.CPUs, Priority: v.Priority, Apart: v.Apart, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
+	return &place.VM{Name: v.Name, Memory: v.Memory, CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
 }

@@ -29,15 +29,15 @@ func (l *leaderState) inBackoff(c *Core, vm string) bool {
 	return l.refusals[vm] != nil && c.now < l.refusals[vm].next
 }
 
-// Missing explains why no node can run a VM, or returns "" if a node that is up could.
-func Missing(s *state.State, v *state.VM, up func(node string) bool) string {
+// WhyUnschedulable explains why no node can run a VM, or returns "" if a node that is up could.
+func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) string {
 	var all, gone, away, far []string
 	best, most := "", uint64(0)
 	for _, name := range s.Names() {
 		m := s.Members[name]
 		switch {
 		case m.Witness || m.Boot == 0:
-		case m.Away:
+		case m.Maintenance:
 			away = append(away, name)
 		case !up(name):
 			gone = append(gone, name)

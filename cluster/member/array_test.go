@@ -101,7 +101,7 @@ func (m *machine) protect(name, rest string) {
 // unprotect turns a VM off and takes it from the cluster.
 func (m *machine) unprotect(name string) {
 	t := m.rack.t
-	require.NoError(t, m.Turn(t.Context(), name, false))
+	require.NoError(t, m.SetPower(t.Context(), name, false))
 	require.NoError(t, m.Delete(t.Context(), name, m.Member.VM(name).Version))
 }
 

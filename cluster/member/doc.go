@@ -5,5 +5,9 @@
 // joins with it. The bootstrap config, from which a node finds its cluster again, is on its disk
 // (docs/internals/cluster.md).
 //
-// Imports allowed: api/keys, node, cluster/agent, cluster/core, hv, storage.
+// Imports allowed: api/bundle, api/keys, cluster/agent, cluster/agent/heartbeat,
+// cluster/agent/journal, cluster/agent/link, cluster/agent/shared, cluster/core,
+// cluster/core/state, hv/cpuid, internal/oplock, node, node/health, node/log, node/migration,
+// node/storage/san, node/vm, storage/block, storage/part, storage/pool, storage/qos,
+// storage/state.
 package member

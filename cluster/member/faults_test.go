@@ -213,10 +213,10 @@ func TestQuorumDiskIsErased(t *testing.T) {
 		defer cutAll(a, b)
 		gather(t, a, b)
 		require.NoError(t, a.Define(t.Context(), state.VM{Name: "web", Definition: web, On: true}))
-		require.NoError(t, a.BreakTies(t.Context(), "array/2"))
+		require.NoError(t, a.SetQuorumDisk(t.Context(), "array/2"))
 		time.Sleep(time.Minute)
-		require.ErrorContains(t, a.BreakTies(t.Context(), "array/3"), "the quorum disk is array/2")
-		require.NoError(t, a.BreakTies(t.Context(), "array/2"))
+		require.ErrorContains(t, a.SetQuorumDisk(t.Context(), "array/3"), "the quorum disk is array/2")
+		require.NoError(t, a.SetQuorumDisk(t.Context(), "array/2"))
 
 		for _, pair := range [][2]*machine{{a, b}, {b, a}, {a, b}} { // from the second on, a node has gone on alone before
 			lost, stays := pair[0], pair[1]
@@ -247,7 +247,7 @@ func TestOneOfAPairLeaves(t *testing.T) {
 			leaves, stays := r.add("a"), r.add("b")
 			defer cutAll(leaves, stays)
 			gather(t, leaves, stays)
-			require.NoError(t, stays.BreakTies(t.Context(), "array/2"))
+			require.NoError(t, stays.SetQuorumDisk(t.Context(), "array/2"))
 			time.Sleep(time.Minute)
 			require.NoError(t, stays.View(func(v agent.View) {
 				if (v.Leader == leaves.name) != leader {
@@ -313,7 +313,7 @@ func failOwnersLog(t *testing.T, pair, leads bool) {
 	defer cutAll(all...)
 	gather(t, all[0], all[1:]...)
 	if pair {
-		require.NoError(t, all[0].BreakTies(t.Context(), "array/2"))
+		require.NoError(t, all[0].SetQuorumDisk(t.Context(), "array/2"))
 	}
 	time.Sleep(10 * time.Second)
 	var sick *machine
@@ -354,7 +354,7 @@ func TestTurnedOffBeforeItLands(t *testing.T) {
 		require.NoError(t, a.Migrate(t.Context(), "web", "c", lineTo(c, -1), migration.Options{}))
 		time.Sleep(time.Second)
 		require.False(t, running(c, "web"))
-		require.NoError(t, a.Turn(t.Context(), "web", false))
+		require.NoError(t, a.SetPower(t.Context(), "web", false))
 		time.Sleep(time.Minute)
 		_, err := c.Node.VMs.Find("web")
 		require.ErrorIs(t, err, errdefs.ErrNoVM)

@@ -24,8 +24,8 @@ const (
 )
 
 var (
-	// ErrNoPlace says that the node has no disk for the log of a cluster.
-	ErrNoPlace = errors.New("the cluster's log has no place on this node")
+	// ErrNoLogVolume says that the node has no disk for the log of a cluster.
+	ErrNoLogVolume = errors.New("the cluster's log has no place on this node")
 	// ErrVolumeTaken says that a volume with other content has the name of the log volume.
 	ErrVolumeTaken = errors.New("it holds something else")
 )
@@ -122,7 +122,7 @@ func createLogVolume(n *node.Node) (*logVolume, error) {
 		}
 		return openLogVolume(open, state.Create)
 	}
-	return nil, fmt.Errorf("%w: it needs a pool with some MiB free: %w", ErrNoPlace, why)
+	return nil, fmt.Errorf("%w: it needs a pool with some MiB free: %w", ErrNoLogVolume, why)
 }
 
 func preallocate(p *pool.Pool, size uint64) error {

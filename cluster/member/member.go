@@ -34,8 +34,8 @@ type Config struct {
 	Listen func() (net.Listener, error)
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
 	// Packets opens the port for heartbeats. It may fail: then links are not measured.
-	Packets func() (heartbeat.Socket, error)
-	Place   func() state.Place // this node's current addresses
+	Packets   func() (heartbeat.Socket, error)
+	Endpoints func() state.Endpoints // this node's current addresses
 	// OpenLUN opens a LUN of a SAN.
 	OpenLUN func(name string) (d block.Shared, free func() error, err error)
 	// Drift is that of agent.Config.
@@ -43,12 +43,12 @@ type Config struct {
 }
 
 var (
-	// ErrNone says that the node is in no cluster.
-	ErrNone = errors.New("this node is in no cluster")
-	// ErrMember says that the node is in a cluster already.
-	ErrMember = errors.New("this node is in a cluster already")
-	// ErrSilent says that the cluster has not answered in time.
-	ErrSilent = errors.New("the cluster does not answer")
+	// ErrNoCluster says that the node is in no cluster.
+	ErrNoCluster = errors.New("this node is in no cluster")
+	// ErrAlreadyMember says that the node is in a cluster already.
+	ErrAlreadyMember = errors.New("this node is in a cluster already")
+	// ErrNoAnswer says that the cluster has not answered in time.
+	ErrNoAnswer = errors.New("the cluster does not answer")
 )
 
 // Member is a node's membership in a cluster, if it has one. Any goroutine may use it.
@@ -76,8 +76,8 @@ func New(c Config) (*Member, error) {
 	if c.Packets == nil {
 		c.Packets = func() (heartbeat.Socket, error) { return n.Networks.ListenPacket(bundle.RoleHeartbeat, Port) }
 	}
-	if c.Place == nil {
-		c.Place = func() (p state.Place) {
+	if c.Endpoints == nil {
+		c.Endpoints = func() (p state.Endpoints) {
 			for _, a := range n.Networks.Addresses(bundle.RoleHeartbeat) {
 				p.Addresses = append(p.Addresses, a.String())
 			}
@@ -162,7 +162,7 @@ func (m *Member) takeSession() *session {
 
 // self is this node as a new member.
 func (m *Member) self() state.Member {
-	return state.Member{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Processor: m.Offer(), Place: m.c.Place()}
+	return state.Member{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Processor: m.Offer(), Endpoints: m.c.Endpoints()}
 }
 
 // Create makes a cluster that has only this node.
@@ -170,7 +170,7 @@ func (m *Member) Create(name string) error {
 	m.change.Lock()
 	defer m.change.Unlock()
 	if m.session() != nil {
-		return ErrMember
+		return ErrAlreadyMember
 	}
 	first := state.New(m.self())
 	first.ID, first.Name = rand.Uint64()|1, name
@@ -178,7 +178,7 @@ func (m *Member) Create(name string) error {
 	if err != nil {
 		return err
 	}
-	k := &bootstrap{Cluster: first.ID, Name: name, Members: map[string][]string{m.c.Keys.Name: m.c.Place().Addresses}}
+	k := &bootstrap{Cluster: first.ID, Name: name, Members: map[string][]string{m.c.Keys.Name: m.c.Endpoints().Addresses}}
 	j, err := journal.Create(x.log)
 	if err == nil {
 		err = j.Append(core.CreateFrom(first).Write())
@@ -207,11 +207,11 @@ type Invitation struct {
 func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, error) {
 	s := m.session()
 	if s == nil {
-		return nil, ErrNone
+		return nil, ErrNoCluster
 	}
 	err := s.agent.Propose(ctx, state.Change{AddMember: &who})
 	if errors.Is(err, state.ErrExists) {
-		err = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: who.Name, Place: who.Place}})
+		err = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: who.Name, Endpoints: who.Endpoints}})
 	}
 	if err != nil {
 		return nil, err
@@ -235,7 +235,7 @@ func (m *Member) Join(ctx context.Context, i *Invitation) error {
 	m.change.Lock()
 	defer m.change.Unlock()
 	if m.session() != nil {
-		return ErrMember
+		return ErrAlreadyMember
 	}
 	x, err := createLogVolume(m.c.Node)
 	if err != nil {
@@ -272,7 +272,7 @@ func (m *Member) Leave(ctx context.Context, force bool) error {
 	defer m.change.Unlock()
 	s := m.session()
 	if s == nil {
-		return ErrNone
+		return ErrNoCluster
 	}
 	if err := s.leave(ctx); err != nil && !(force && errors.Is(err, context.DeadlineExceeded)) {
 		return err
@@ -287,10 +287,10 @@ func (m *Member) Leave(ctx context.Context, force bool) error {
 func (m *Member) Remove(ctx context.Context, name string) error {
 	s := m.session()
 	if s == nil {
-		return ErrNone
+		return ErrNoCluster
 	}
 	if name == m.c.Keys.Name {
-		return fmt.Errorf("%w: it leaves by itself", ErrMember)
+		return fmt.Errorf("%w: it leaves by itself", ErrAlreadyMember)
 	}
 	return s.removeMember(ctx, name)
 }

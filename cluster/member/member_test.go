@@ -102,7 +102,9 @@ func (m *machine) begin() {
 			}
 			return m.rack.udp.Listen(m.at()), nil
 		},
-		Place: func() state.Place { return state.Place{Addresses: []string{m.at().IP.String()}, API: []string{m.name}} },
+		Endpoints: func() state.Endpoints {
+			return state.Endpoints{Addresses: []string{m.at().IP.String()}, API: []string{m.name}}
+		},
 		OpenLUN: func(name string) (block.Shared, func() error, error) {
 			if m.rack.tie == nil || name != "array/2" {
 				return nil, nil, errdefs.ErrNoDevice
@@ -130,7 +132,7 @@ func (m *machine) boot() {
 
 // join has one member invite another node.
 func (m *machine) join(t *testing.T, by *machine) {
-	i, err := by.Invite(t.Context(), state.Member{Name: m.name, Processor: m.Offer(), Place: state.Place{Addresses: []string{m.at().IP.String()}}})
+	i, err := by.Invite(t.Context(), state.Member{Name: m.name, Processor: m.Offer(), Endpoints: state.Endpoints{Addresses: []string{m.at().IP.String()}}})
 	require.NoError(t, err)
 	require.NoError(t, m.Join(t.Context(), i))
 }
@@ -158,9 +160,9 @@ func TestCluster(t *testing.T) {
 		r := newRack(t)
 		a, b, c := r.add("a"), r.add("b"), r.add("c")
 		_, err := a.Invite(t.Context(), state.Member{Name: "b"})
-		require.ErrorIs(t, err, member.ErrNone)
+		require.ErrorIs(t, err, member.ErrNoCluster)
 		require.NoError(t, a.Create("office"))
-		require.ErrorIs(t, a.Create("again"), member.ErrMember)
+		require.ErrorIs(t, a.Create("again"), member.ErrAlreadyMember)
 		time.Sleep(5 * time.Second)
 		b.join(t, a)
 		c.join(t, b)
@@ -173,7 +175,7 @@ func TestCluster(t *testing.T) {
 
 		require.NoError(t, b.Define(t.Context(), state.VM{Name: "web", Definition: web}))
 		require.Nil(t, owner(t, "web", a, b, c))
-		require.NoError(t, c.Turn(t.Context(), "web", true))
+		require.NoError(t, c.SetPower(t.Context(), "web", true))
 		time.Sleep(time.Second)
 		first := owner(t, "web", a, b, c)
 		require.NotNil(t, first)
@@ -282,7 +284,7 @@ func TestMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRack(t)
 		a, b := r.add("a"), r.add("b")
-		require.ErrorIs(t, a.Leave(t.Context(), false), member.ErrNone)
+		require.ErrorIs(t, a.Leave(t.Context(), false), member.ErrNoCluster)
 		require.NoError(t, a.Create("office"))
 		time.Sleep(5 * time.Second)
 		for what, text := range map[string]string{
@@ -300,10 +302,10 @@ func TestMembers(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		require.NoError(t, a.Leave(t.Context(), false), "the only one that votes")
 		time.Sleep(5 * time.Second)
-		require.NoError(t, b.Turn(t.Context(), "web", true))
+		require.NoError(t, b.SetPower(t.Context(), "web", true))
 		time.Sleep(5 * time.Second)
 		require.Same(t, b, owner(t, "web", a, b))
-		require.ErrorIs(t, a.View(func(agent.View) {}), member.ErrNone)
+		require.ErrorIs(t, a.View(func(agent.View) {}), member.ErrNoCluster)
 		p, err := a.Node.Pools.Find("main")
 		require.NoError(t, err)
 		open, err := p.Use()
@@ -313,7 +315,7 @@ func TestMembers(t *testing.T) {
 
 		// One that was removed while it was there forgets the cluster when it is told to.
 		time.Sleep(5 * time.Second)
-		require.NoError(t, b.Turn(t.Context(), "web", false))
+		require.NoError(t, b.SetPower(t.Context(), "web", false))
 		require.NoError(t, b.Remove(t.Context(), "a"))
 		time.Sleep(10 * time.Second)
 		require.NoError(t, a.Leave(t.Context(), false))
@@ -329,14 +331,14 @@ func TestMembers(t *testing.T) {
 		b.boot()
 		time.Sleep(5 * time.Second)
 		a.join(t, b)
-		require.NoError(t, b.Turn(t.Context(), "web", true))
+		require.NoError(t, b.SetPower(t.Context(), "web", true))
 
 		b.cut()
 		time.Sleep(time.Minute)
 		b.boot()
 		time.Sleep(10 * time.Second)
 		require.NotNil(t, owner(t, "web", a, b), "both know of each other after a restart")
-		require.NoError(t, a.Turn(t.Context(), "web", false))
+		require.NoError(t, a.SetPower(t.Context(), "web", false))
 		now := a.Member.VM("web").Version
 		require.ErrorIs(t, a.Delete(t.Context(), "web", now-1), state.ErrStale, "somebody has changed it since")
 		require.NoError(t, a.Delete(t.Context(), "web", now))
@@ -353,18 +355,18 @@ func TestTwoNodes(t *testing.T) {
 		a, b := r.add("a"), r.add("b")
 		require.NoError(t, a.Create("office"))
 		time.Sleep(5 * time.Second)
-		require.ErrorIs(t, a.BreakTies(t.Context(), "array/2"), member.ErrPair)
+		require.ErrorIs(t, a.SetQuorumDisk(t.Context(), "array/2"), member.ErrNotTwoNodes)
 		b.join(t, a)
 		require.NoError(t, a.Define(t.Context(), state.VM{Name: "web", Definition: web, On: true}))
-		require.ErrorIs(t, b.CheckTie("array/2"), errdefs.ErrNoDevice)
+		require.ErrorIs(t, b.CheckQuorumDisk("array/2"), errdefs.ErrNoDevice)
 		r.tie = sharedtest.New()
 		copy(r.tie.Content, "somebody's data")
-		require.ErrorIs(t, b.CheckTie("array/2"), shared.ErrForeign)
+		require.ErrorIs(t, b.CheckQuorumDisk("array/2"), shared.ErrForeign)
 		clear(r.tie.Content)
 		for _, m := range []*machine{a, b} {
-			require.NoError(t, m.CheckTie("array/2"))
+			require.NoError(t, m.CheckQuorumDisk("array/2"))
 		}
-		require.NoError(t, b.BreakTies(t.Context(), "array/2"))
+		require.NoError(t, b.SetQuorumDisk(t.Context(), "array/2"))
 		time.Sleep(10 * time.Second)
 		require.NoError(t, a.View(func(v agent.View) { require.ElementsMatch(t, []string{"a", "b"}, v.Voters) }))
 		for _, lost := range []*machine{a, b, a, b} {

@@ -26,16 +26,16 @@ var ErrInDoubt = errors.New("the cluster has not decided yet where the VM goes o
 func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Dialer, o migration.Options) error {
 	s := m.session()
 	if s == nil {
-		return ErrNone
+		return ErrNoCluster
 	}
 	self, v := m.Self(), m.VM(name)
 	member := false
 	_ = m.View(func(v agent.View) { member = v.State != nil && v.Members[to] != nil && !v.Members[to].Witness })
 	switch {
 	case v == nil || v.Owner != self:
-		return fmt.Errorf("%w: VM %q on this node", state.ErrNone, name)
+		return fmt.Errorf("%w: VM %q on this node", state.ErrNotFound, name)
 	case !member:
-		return fmt.Errorf("%w: node %q", state.ErrNone, to)
+		return fmt.Errorf("%w: node %q", state.ErrNotFound, to)
 	case to == self:
 		return fmt.Errorf("VM %s: %w on %s", name, state.ErrExists, to)
 	}

@@ -96,8 +96,8 @@ func TestMigrate(t *testing.T) {
 		all, at := trio(t)
 		for range 5 {
 			to := other(all, at)
-			require.ErrorIs(t, to.Migrate(t.Context(), "web", at.name, nil, migration.Options{}), state.ErrNone, "it is not there")
-			require.ErrorIs(t, at.Migrate(t.Context(), "web", "nobody", nil, migration.Options{}), state.ErrNone)
+			require.ErrorIs(t, to.Migrate(t.Context(), "web", at.name, nil, migration.Options{}), state.ErrNotFound, "it is not there")
+			require.ErrorIs(t, at.Migrate(t.Context(), "web", "nobody", nil, migration.Options{}), state.ErrNotFound)
 			require.NoError(t, at.Migrate(t.Context(), "web", to.name, lineTo(to, -1), migration.Options{}))
 			time.Sleep(time.Second)
 			require.Same(t, to, owner(t, "web", all...))

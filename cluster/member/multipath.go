@@ -99,7 +99,7 @@ func (s *session) probe(lun, vm string) {
 		}
 		for _, m := range st.Members {
 			allowed := len(v.Nodes) == 0 || slices.Contains(v.Nodes, m.Name)
-			if m.Name != s.m.Self() && !m.Witness && !m.Away && allowed && used[m.Name]+v.Memory <= m.Memory {
+			if m.Name != s.m.Self() && !m.Witness && !m.Maintenance && allowed && used[m.Name]+v.Memory <= m.Memory {
 				peers = append(peers, m.Name)
 			}
 		}

@@ -67,8 +67,8 @@ func TestBaseline(t *testing.T) {
 		require.Contains(t, seen(a, "web").Features, "sse4_1", "it runs on with what it has seen")
 		require.ErrorContains(t, a.Migrate(t.Context(), "web", "b", lineTo(b, -1), migration.Options{}), "the processor lacks sse4_1; it can come after it was stopped and started")
 		restart := func() *machine {
-			require.NoError(t, a.Turn(t.Context(), "web", false))
-			require.NoError(t, a.Turn(t.Context(), "web", true))
+			require.NoError(t, a.SetPower(t.Context(), "web", false))
+			require.NoError(t, a.SetPower(t.Context(), "web", true))
 			time.Sleep(time.Second)
 			return owner(t, "web", a, b, c)
 		}

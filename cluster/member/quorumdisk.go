@@ -29,8 +29,8 @@ const quorumDiskRetry = 5 * time.Second
 
 var (
 	errNoQuorumDisk = errors.New("the disk for the tie-break is not there")
-	// ErrPair says that a quorum disk is for a cluster of two nodes.
-	ErrPair = errors.New("a tie-break is for a cluster of two nodes")
+	// ErrNotTwoNodes says that a quorum disk is for a cluster of two nodes.
+	ErrNotTwoNodes = errors.New("a tie-break is for a cluster of two nodes")
 )
 
 // openQuorumDisk opens the LUN that the cluster's policy names, unless it is open.
@@ -90,12 +90,12 @@ func (s *session) swapRecord(c *core.Swap) (_ core.Record, err error) {
 	return (&shared.QuorumDisk{Disk: d, Cluster: cluster}).Swap(c)
 }
 
-// CheckTie checks that this node can use a LUN as quorum disk. The LUN must be empty, or have a
+// CheckQuorumDisk checks that this node can use a LUN as quorum disk. The LUN must be empty, or have a
 // record of this cluster.
-func (m *Member) CheckTie(lun string) error {
+func (m *Member) CheckQuorumDisk(lun string) error {
 	s := m.session()
 	if s == nil {
-		return ErrNone
+		return ErrNoCluster
 	}
 	s.quorumDisk.mu.Lock()
 	open := s.quorumDisk.lun == lun && s.quorumDisk.disk != nil
@@ -137,9 +137,9 @@ func checkCompareAndWrite(d block.Shared) error {
 	return fmt.Errorf("the disk cannot be trusted with the tie-break, since it does not compare before it writes (COMPARE AND WRITE): %w", errors.Join(err, block.ErrUnsupported))
 }
 
-// BreakTies makes a dedicated LUN the quorum disk of a two-node cluster. Both nodes must reach it,
+// SetQuorumDisk makes a dedicated LUN the quorum disk of a two-node cluster. Both nodes must reach it,
 // so check it on each first.
-func (m *Member) BreakTies(ctx context.Context, lun string) error {
+func (m *Member) SetQuorumDisk(ctx context.Context, lun string) error {
 	var p state.Policy
 	members := 0
 	if err := m.View(func(v agent.View) {
@@ -150,7 +150,7 @@ func (m *Member) BreakTies(ctx context.Context, lun string) error {
 		return err
 	}
 	if members != 2 {
-		return fmt.Errorf("%w, and this one has %d", ErrPair, members)
+		return fmt.Errorf("%w, and this one has %d", ErrNotTwoNodes, members)
 	}
 	if p.TieBreak && p.QuorumDisk != lun {
 		// Until both nodes had heard of the change, each could win on another LUN.

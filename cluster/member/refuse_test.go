@@ -83,9 +83,9 @@ func TestAnotherNode(t *testing.T) {
 		require.Contains(t, a.Member.VM("web").Refused["a"]+a.Member.VM("web2").Refused["a"], "the node has 0 MiB free of 64 MiB")
 
 		// Nobody can have it.
-		require.NoError(t, a.Turn(t.Context(), "wired", false))
+		require.NoError(t, a.SetPower(t.Context(), "wired", false))
 		require.NoError(t, b.Node.Editor.Apply([]byte(b.config), store.Any))
-		require.NoError(t, a.Turn(t.Context(), "wired", true))
+		require.NoError(t, a.SetPower(t.Context(), "wired", true))
 		time.Sleep(10 * time.Second)
 		require.Nil(t, owner(t, "wired", a, b))
 		var log strings.Builder

@@ -58,7 +58,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	if err != nil {
 		return nil, err
 	}
-	s := &session{m: m, volume: x, bootstrap: k, leasedAt: time.Now(), armedAt: time.Now(), cpu: m.Offer(), book: link.NewBook(strconv.Itoa(Port), k.Members)}
+	s := &session{m: m, volume: x, bootstrap: k, leasedAt: time.Now(), armedAt: time.Now(), cpu: m.Offer(), book: link.NewAddressBook(strconv.Itoa(Port), k.Members)}
 	ready := make(chan struct{}) // closed when there is an agent
 	defer close(ready)
 	log := m.c.Node.Log
@@ -164,7 +164,7 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		case <-sessionCtx.Done():
 			return
 		}
-		now, own, member, lun := map[string][]string{}, state.Place{}, false, ""
+		now, own, member, lun := map[string][]string{}, state.Endpoints{}, false, ""
 		leased, disarmed := false, false
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {
@@ -175,7 +175,7 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 				now[m.Name] = m.Addresses
 			}
 			if m := v.Members[s.m.c.Keys.Name]; m != nil {
-				own, member = m.Place, true
+				own, member = m.Endpoints, true
 			}
 		})
 		if err != nil {
@@ -192,9 +192,9 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		allocatable = s.reportAllocatable(sessionCtx, allocatable)
 		s.syncDefinitions()
 		s.cancelStaleIncoming()
-		if at := s.m.c.Place(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {
+		if at := s.m.c.Endpoints(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {
 			ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
-			_ = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: s.m.c.Keys.Name, Place: at}}) // retried on the next tick
+			_ = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: s.m.c.Keys.Name, Endpoints: at}}) // retried on the next tick
 			cancel()
 		}
 	}
@@ -229,9 +229,9 @@ func (s *session) waitJoined(ctx context.Context) error {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if s.refused != "" {
-				return fmt.Errorf("%w this node its place: it %s", ErrSilent, s.refused)
+				return fmt.Errorf("%w this node its place: it %s", ErrNoAnswer, s.refused)
 			}
-			return fmt.Errorf("%w on port %d of any member", ErrSilent, Port)
+			return fmt.Errorf("%w on port %d of any member", ErrNoAnswer, Port)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

@@ -20,13 +20,13 @@ import (
 func (m *Member) View(f func(agent.View)) error {
 	s := m.session()
 	if s == nil {
-		return ErrNone
+		return ErrNoCluster
 	}
 	return s.agent.View(f)
 }
 
-// Place returns this node's addresses.
-func (m *Member) Place() state.Place { return m.c.Place() }
+// Endpoints returns this node's addresses.
+func (m *Member) Endpoints() state.Endpoints { return m.c.Endpoints() }
 
 // Self is the node's name in the cluster.
 func (m *Member) Self() string { return m.c.Keys.Name }
@@ -53,10 +53,10 @@ func (m *Member) find(name string) (*state.VM, error) {
 			return v, nil
 		}
 		if m.session() == nil {
-			return nil, ErrNone
+			return nil, ErrNoCluster
 		}
 		if time.Now().After(end) {
-			return nil, fmt.Errorf("%w: VM %q", state.ErrNone, name)
+			return nil, fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
 		}
 	}
 }
@@ -152,8 +152,8 @@ func (m *Member) Delete(ctx context.Context, name string, version uint64) error 
 // stopTimeout is how long a VM may take to stop.
 const stopTimeout = 10 * time.Second
 
-// Turn sets whether a VM should run. For a stop, it waits until the VM is off.
-func (m *Member) Turn(ctx context.Context, name string, on bool) error {
+// SetPower sets whether a VM should run. For a stop, it waits until the VM is off.
+func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 	for {
 		v, err := m.find(name)
 		if err != nil {
@@ -187,21 +187,21 @@ func (m *Member) waitStopped(ctx context.Context, name string, on bool) error {
 	return nil
 }
 
-// Away begins or ends the maintenance mode of a member, in which it gets no VMs.
-func (m *Member) Away(ctx context.Context, name string, away bool) error {
+// SetMaintenance begins or ends the maintenance mode of a member, in which it gets no VMs.
+func (m *Member) SetMaintenance(ctx context.Context, name string, away bool) error {
 	for {
 		var version uint64
 		found, same := false, false
 		err := m.View(func(v agent.View) {
 			if v.State != nil && v.Members[name] != nil {
-				found, same, version = true, v.Members[name].Away == away, v.Members[name].Version
+				found, same, version = true, v.Members[name].Maintenance == away, v.Members[name].Version
 			}
 		})
 		switch {
 		case err != nil:
 			return err
 		case !found:
-			return fmt.Errorf("%w: node %q", state.ErrNone, name)
+			return fmt.Errorf("%w: node %q", state.ErrNotFound, name)
 		case same:
 			return nil
 		}
@@ -215,7 +215,7 @@ func (m *Member) Away(ctx context.Context, name string, away bool) error {
 func (m *Member) propose(ctx context.Context, c state.Change) error {
 	s := m.session()
 	if s == nil {
-		return ErrNone
+		return ErrNoCluster
 	}
 	return s.agent.Propose(ctx, c)
 }

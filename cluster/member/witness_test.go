@@ -25,7 +25,7 @@ func TestWitness(t *testing.T) {
 		require.NoError(t, a.Create("office"))
 		time.Sleep(5 * time.Second)
 		b.join(t, a)
-		i, err := a.Invite(t.Context(), state.Member{Name: "w", Witness: true, Place: state.Place{Addresses: []string{"10.0.0.119"}}})
+		i, err := a.Invite(t.Context(), state.Member{Name: "w", Witness: true, Endpoints: state.Endpoints{Addresses: []string{"10.0.0.119"}}})
 		require.NoError(t, err)
 		own, err := r.keys.Node("w")
 		require.NoError(t, err)
@@ -35,7 +35,7 @@ func TestWitness(t *testing.T) {
 		none, err := witness.Read(folder)
 		require.NoError(t, err)
 		require.Nil(t, none)
-		require.NoError(t, (&witness.Known{Cluster: i.Cluster, Name: i.Name, Members: i.Members}).Save(folder))
+		require.NoError(t, (&witness.Bootstrap{Cluster: i.Cluster, Name: i.Name, Members: i.Members}).Save(folder))
 		begin := func() (end func()) {
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan error, 1)

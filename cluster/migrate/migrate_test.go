@@ -232,7 +232,7 @@ func TestCheck(t *testing.T) {
 		if obstacles == nil {
 			require.NoError(t, err)
 		} else {
-			require.Equal(t, Obstacles(obstacles), err)
+			require.Equal(t, PrecheckError(obstacles), err)
 		}
 	}
 }

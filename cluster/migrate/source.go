@@ -54,10 +54,10 @@ type question struct {
 	Node string `json:"node"`
 }
 
-// Obstacles lists all reasons why a VM cannot be migrated.
-type Obstacles []string
+// PrecheckError lists all reasons why a VM cannot be migrated.
+type PrecheckError []string
 
-func (o Obstacles) Error() string { return strings.Join(o, "; ") }
+func (o PrecheckError) Error() string { return strings.Join(o, "; ") }
 
 // Outgoing is a VM that can be sent: an hv.Departure.
 type Outgoing interface {
@@ -133,7 +133,7 @@ func handshake(l *stream, h Hello) (target string, err error) {
 	}
 	a, err := l.expectOK()
 	if err == nil && h.SharedImages && !a.SharedImages {
-		err = Obstacles{"the other node's version of Ringo would lose writes to the VM's qcow2 image on a LUN; update that node first, or shut the VM down"}
+		err = PrecheckError{"the other node's version of Ringo would lose writes to the VM's qcow2 image on a LUN; update that node first, or shut the VM down"}
 	}
 	return a.Node, err
 }
@@ -144,7 +144,7 @@ func (l *stream) expectOK() (a answer, err error) {
 		return a, err
 	}
 	if len(a.Obstacles) > 0 {
-		return a, Obstacles(a.Obstacles)
+		return a, PrecheckError(a.Obstacles)
 	}
 	return a, nil
 }
@@ -215,7 +215,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 			o.ReportDowntime(time.Since(frozenAt))
 		}
 		return nil
-	case errors.As(err, new(Obstacles)):
+	case errors.As(err, new(PrecheckError)):
 		return err // the destination has discarded the VM
 	default:
 		return fmt.Errorf("%w: %w", ErrInDoubt, err)

@@ -37,8 +37,8 @@ type Config struct {
 	Log     func(format string, args ...any)
 }
 
-// Known is the configuration from which a witness finds its cluster.
-type Known struct {
+// Bootstrap is the configuration from which a witness finds its cluster.
+type Bootstrap struct {
 	Format  int                 `json:"format"`
 	Cluster uint64              `json:"cluster,string"`
 	Name    string              `json:"name"`
@@ -53,12 +53,12 @@ const (
 )
 
 // Read loads the bootstrap config; nil if the witness never was in a cluster.
-func Read(folder string) (*Known, error) {
+func Read(folder string) (*Bootstrap, error) {
 	text, err := os.ReadFile(filepath.Join(folder, bootstrapFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	k := &Known{}
+	k := &Bootstrap{}
 	if err == nil {
 		err = json.Unmarshal(text, k)
 	}
@@ -72,7 +72,7 @@ func Read(folder string) (*Known, error) {
 }
 
 // Save stores the bootstrap config.
-func (k *Known) Save(folder string) error {
+func (k *Bootstrap) Save(folder string) error {
 	k.Format = format
 	text, err := json.MarshalIndent(k, "", "  ")
 	if err != nil {
@@ -91,7 +91,7 @@ func (k *Known) Save(folder string) error {
 }
 
 // Run votes until ctx ends.
-func Run(ctx context.Context, c Config, k *Known) error {
+func Run(ctx context.Context, c Config, k *Bootstrap) error {
 	disk, err := file.Open(filepath.Join(c.Folder, logFile), logSize)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func Run(ctx context.Context, c Config, k *Known) error {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		}
 	}
-	book := link.NewBook(strconv.Itoa(c.Port), k.Members)
+	book := link.NewAddressBook(strconv.Itoa(c.Port), k.Members)
 	var a *agent.Agent
 	to := link.Config{
 		Keys: c.Keys, Cluster: k.Cluster, Addresses: book.Addresses, SawAddress: book.SawAddress, Log: c.Log,
@@ -138,7 +138,7 @@ func Run(ctx context.Context, c Config, k *Known) error {
 }
 
 // trackMembers saves the members' addresses for the next start.
-func trackMembers(ctx context.Context, c Config, k *Known, a *agent.Agent, book *link.AddressBook) error {
+func trackMembers(ctx context.Context, c Config, k *Bootstrap, a *agent.Agent, book *link.AddressBook) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for in := false; ; {

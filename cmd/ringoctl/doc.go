@@ -10,5 +10,7 @@
 // It exits with 0 if all went well, 1 if what was asked cannot be done, and
 // 2 if it was called wrongly.
 //
-// Imports allowed: api, cmd/ringoctl/emulator.
+// Imports allowed: api/bundle, api/client, api/imagecheck, api/keys, api/tty, api/v1,
+// cluster/agent/link, cluster/witness, cmd/ringoctl/emulator, config/settings, hv/cpuid,
+// network/qemunet, storage/imagefile, storage/iscsi/iscsitest, x86/microcode.
 package main

@@ -88,7 +88,7 @@ func (r *remote) witnessCommand() *cobra.Command {
 func listenAs(addresses []string) (net.Listener, error) {
 	at := net.JoinHostPort("", strconv.Itoa(memberPort))
 	if len(addresses) > 0 {
-		at = link.NewBook(strconv.Itoa(memberPort), nil).Dialable(addresses[0])
+		at = link.NewAddressBook(strconv.Itoa(memberPort), nil).Dialable(addresses[0])
 	}
 	l, err := net.Listen("tcp", at)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
@@ -99,7 +99,7 @@ func listenAs(addresses []string) (net.Listener, error) {
 }
 
 // enroll makes keys for a witness, and has the cluster take it in.
-func (r *remote) enroll(cmd *cobra.Command, name, address, folder string) (*witness.Known, error) {
+func (r *remote) enroll(cmd *cobra.Command, name, address, folder string) (*witness.Bootstrap, error) {
 	if address == "" {
 		return nil, fmt.Errorf("%w: --address is missing, at which the nodes reach this PC", errUsage)
 	}
@@ -138,7 +138,7 @@ func (r *remote) enroll(cmd *cobra.Command, name, address, folder string) (*witn
 	if err != nil {
 		return nil, err
 	}
-	known := &witness.Known{Cluster: id, Name: i.Name, Members: i.Members}
+	known := &witness.Bootstrap{Cluster: id, Name: i.Name, Members: i.Members}
 	return known, known.Save(folder)
 }
 

@@ -10,5 +10,5 @@
 // The package knows lists of named definitions, and nothing of their keys: package bundle validates
 // the result.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 package settings

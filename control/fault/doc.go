@@ -1,4 +1,7 @@
 // Package fault turns errors into v1.Error: a status, what was found, and what helps.
 //
-// Imports allowed: api/bundle, api/v1, and the packages whose errors it classifies.
+// Imports allowed: api/bundle, api/v1, cluster/agent, cluster/agent/shared, cluster/core/state,
+// cluster/member, cluster/migrate, hv, memory/budget, node, node/admission, node/errdefs,
+// node/log, node/snapshot, node/storage, node/storage/hostdisk, node/store, node/vm,
+// storage/block, storage/imagefile, storage/medium, storage/pool, storage/qcow2.
 package fault

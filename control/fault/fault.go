@@ -44,7 +44,7 @@ func Describe(asked string, err error) *v1.Error {
 		return &e
 	}
 	e := &v1.Error{Status: Internal, Asked: asked, Found: log.Printable(err.Error()), Do: "the node's log may say more"}
-	var precheck migrate.Obstacles
+	var precheck migrate.PrecheckError
 	if errors.As(err, &precheck) {
 		e.Status, e.Do = Conflict, "clear that away, or choose another node"
 		return e

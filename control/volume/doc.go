@@ -4,5 +4,6 @@
 // A volume's full name is POOL/NAME.
 //
 // Imports allowed: api/v1, control/event, control/fault, control/task, control/version, node,
-// storage.
+// node/log, node/storage, storage/block, storage/imagefile, storage/pool, storage/qcow2,
+// storage/sparse.
 package volume

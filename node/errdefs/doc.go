@@ -1,4 +1,4 @@
 // Package errdefs has the errors that several parts of a node return.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package errdefs

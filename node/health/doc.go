@@ -1,4 +1,4 @@
 // Package health names the problems that a node reports in its health and its metrics.
 //
-// Imports allowed: none of the project.
+// Imports allowed: none.
 package health

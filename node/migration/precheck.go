@@ -31,7 +31,7 @@ func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
 	if h.Machine, err = json.Marshal(traits); err != nil {
 		return nil, err
 	}
-	var found migrate.Obstacles
+	var found migrate.PrecheckError
 	if !v.IsHA() {
 		found = m.checkLocal(v)
 	}
@@ -57,7 +57,7 @@ func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
 }
 
 // checkLocal finds what a VM of ringo.yaml would leave behind.
-func (m *Manager) checkLocal(v *vm.VM) (found migrate.Obstacles) {
+func (m *Manager) checkLocal(v *vm.VM) (found migrate.PrecheckError) {
 	if why := m.env.Config.WouldReturn(v.Name()); why != "" {
 		found = append(found, why)
 	}

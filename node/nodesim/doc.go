@@ -10,5 +10,5 @@
 //
 //	RINGO_SEED=17 go test -v -run TestSeeds ./node/nodesim
 //
-// Imports allowed: none outside its tests.
+// Imports allowed: none.
 package nodesim

@@ -109,8 +109,8 @@ func (m *machine) start() {
 		Listen:  func() (net.Listener, error) { return b.host.listen(member.Port), nil },
 		Dial:    func(ctx context.Context, address string) (net.Conn, error) { return b.host.dial(ctx, "tcp", address) },
 		Packets: func() (heartbeat.Socket, error) { return nil, errors.New("no heartbeats") }, // nothing depends on them
-		Place: func() state.Place {
-			return state.Place{Addresses: []string{m.address.String()}, API: []string{m.address.String()}}
+		Endpoints: func() state.Endpoints {
+			return state.Endpoints{Addresses: []string{m.address.String()}, API: []string{m.address.String()}}
 		},
 	})
 	var life context.Context

@@ -5,5 +5,5 @@
 // Requests are reused, so a layer allocates nothing per request, and they are submitted and
 // completed in batches, so that one doorbell or interrupt serves many.
 //
-// Imports allowed: nothing of the project.
+// Imports allowed: none.
 package block

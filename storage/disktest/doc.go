@@ -2,5 +2,5 @@
 // array of bytes, whatever requests come, one after the other or at once. It also makes
 // disks with files for other tests.
 //
-// Imports allowed: storage/block, internal/tier, and the libraries of tests.
+// Imports allowed: internal/tier, storage/block.
 package disktest

@@ -3,5 +3,5 @@
 // their end, and partition tables made for another sector size. What it does not recognise is a
 // raw disk.
 //
-// Imports allowed: storage/qcow2.
+// Imports allowed: storage/qcow2, storage/sparse.
 package imagefile

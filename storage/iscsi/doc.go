@@ -19,5 +19,5 @@
 //
 // Sources: RFC 7143, RFC 1994; SAM-5, SPC-4, SBC-3 (SCSI commands, sense data).
 //
-// Imports allowed: storage/block, and the packages below this one.
+// Imports allowed: storage/block, storage/iscsi/pdu.
 package iscsi

@@ -20,5 +20,6 @@
 // (the journal), Pool.mu (the state; never held during I/O). Reads and writes of mapped extents
 // take none of them, nor does the flush of a volume whose map is in the journal.
 //
-// Imports allowed: internal/oplock, memory/budget, storage/block, storage/layer, storage/part.
+// Imports allowed: internal/oplock, memory/budget, storage/block, storage/layer, storage/part,
+// storage/sparse.
 package pool

@@ -6,5 +6,5 @@
 //     content is discarded. It may lie over a file of the bundle, which it
 //     leaves as it is.
 //
-// Imports allowed: storage/block, memory, memory/budget.
+// Imports allowed: memory, memory/budget, storage/block.
 package ram

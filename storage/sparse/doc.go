@@ -9,4 +9,6 @@
 //
 // One of the two numbers may be 0. [SkipZeroes] lets the consumer of an io.Reader pass over holes
 // without reading them.
+//
+// Imports allowed: none.
 package sparse

@@ -55,7 +55,7 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 			Dial: func(ctx context.Context, address string) (net.Conn, error) {
 				return new(net.Dialer).DialContext(ctx, "tcp", address)
 			},
-			Place: func() state.Place { return state.Place{Addresses: []string{at}, API: []string{s.Address}} },
+			Endpoints: func() state.Endpoints { return state.Endpoints{Addresses: []string{at}, API: []string{s.Address}} },
 		})
 		require.NoError(i.t, err)
 	}))
@@ -72,7 +72,9 @@ func (i *Installation) addMemberInMemory(name string, change []func(*server.Conf
 			Listen:  func() (net.Listener, error) { return i.links.Listen(at.String()), nil },
 			Packets: func() (heartbeat.Socket, error) { return delayedSocket{i.packets.Listen(at)}, nil },
 			Dial:    i.links.Dial,
-			Place:   func() state.Place { return state.Place{Addresses: []string{at.String()}, API: []string{s.Address}} },
+			Endpoints: func() state.Endpoints {
+				return state.Endpoints{Addresses: []string{at.String()}, API: []string{s.Address}}
+			},
 		})
 		require.NoError(i.t, err)
 	}))

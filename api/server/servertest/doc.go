@@ -3,7 +3,9 @@
 // ann, who administers, oli, who operates, and vic, who views. With a Network, nodes and
 // clients connect in memory, so that a test can run under testing/synctest.
 //
-// Imports allowed: api, cluster/agent, cluster/core, control, node, storage.
+// Imports allowed: api/client, api/keys, api/server, api/v1, cluster/agent/heartbeat,
+// cluster/agent/link/linktest, cluster/core/state, cluster/member, control, node, node/nodetest,
+// node/storage/hostdisk, storage/medium/mediumtest, storage/ram.
 //
 // Sources: none beside those of api/server and nodetest.
 package servertest

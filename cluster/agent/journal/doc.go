@@ -4,5 +4,5 @@
 // A write is atomic across power cuts, and durable when Append returns. A journal that has lost
 // durable data is refused: the node must then rejoin, since it no longer knows its vote.
 //
-// Imports allowed: internal/oplock, cluster/core, storage/block.
+// Imports allowed: cluster/core, internal/oplock, storage/block.
 package journal

@@ -22,8 +22,8 @@ type AddressBook struct {
 	former map[string][]string
 }
 
-// NewBook starts from saved addresses. port is the default for addresses without one.
-func NewBook(port string, known map[string][]string) *AddressBook {
+// NewAddressBook starts from saved addresses. port is the default for addresses without one.
+func NewAddressBook(port string, known map[string][]string) *AddressBook {
 	return &AddressBook{port: port, known: known, seen: map[string]string{}, former: map[string][]string{}}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 func TestBook(t *testing.T) {
-	b := NewBook("7443", map[string][]string{"a": {"10.0.0.1", "10.1.0.1"}})
+	b := NewAddressBook("7443", map[string][]string{"a": {"10.0.0.1", "10.1.0.1"}})
 	require.Equal(t, []string{"10.0.0.1", "10.1.0.1"}, b.Addresses("a"))
 	require.Empty(t, b.Addresses("b"))
 	b.SawAddress("a", &net.TCPAddr{IP: net.IPv4(10, 1, 0, 1), Port: 3000})

@@ -95,7 +95,7 @@ func (b *balance) separate() bool {
 	for _, from := range b.nodes {
 		for _, v := range b.at[from] {
 			for _, to := range b.nodes {
-				if v.Apart == "" || to.AntiAffinity[v.Apart]+1 >= from.AntiAffinity[v.Apart] || !to.fits(v) || to.loadWith(v) > highest {
+				if v.AntiAffinity == "" || to.AntiAffinity[v.AntiAffinity]+1 >= from.AntiAffinity[v.AntiAffinity] || !to.fits(v) || to.loadWith(v) > highest {
 					continue
 				}
 				if best == nil || v.movesBefore(best.vm) || v == best.vm && to.better(best.to, v) {
@@ -141,7 +141,7 @@ func (b *balance) bestMove(from *Node) (best *step, load uint64) {
 	least := uint64(math.MaxUint64)
 	for _, v := range b.at[from] {
 		for _, to := range b.nodes {
-			if to == from || !to.fits(v) || v.Apart != "" && to.AntiAffinity[v.Apart]+1 > from.AntiAffinity[v.Apart] || to.currentLoad()+loadTolerance > from.currentLoad() {
+			if to == from || !to.fits(v) || v.AntiAffinity != "" && to.AntiAffinity[v.AntiAffinity]+1 > from.AntiAffinity[v.AntiAffinity] || to.currentLoad()+loadTolerance > from.currentLoad() {
 				continue
 			}
 			there := to.loadWith(v)
@@ -204,8 +204,8 @@ func (n *Node) Clone() *Node {
 func (n *Node) Remove(v *VM) {
 	n.UsedMemory -= v.Memory
 	n.UsedCPUs -= v.CPUs
-	if v.Apart != "" {
-		n.AntiAffinity[v.Apart]--
+	if v.AntiAffinity != "" {
+		n.AntiAffinity[v.AntiAffinity]--
 	}
 }
 

@@ -35,8 +35,8 @@ func TestBalance(t *testing.T) {
 		{"memory", "abc", []*VM{{Name: "x", Memory: 40, Last: "a"}, {Name: "y", Memory: 40, Last: "a"}}, []Move{{"x", "a", "b"}}, ""},
 		{"processors", "ab", []*VM{{Name: "x", Memory: 1, CPUs: 60, Last: "a"}, {Name: "y", Memory: 1, CPUs: 50, Last: "a"}}, []Move{{"x", "a", "b"}}, ""},
 		{"a low priority moves", "ab", []*VM{{Name: "x", Memory: 40, Last: "a", Priority: 1}, {Name: "y", Memory: 41, Last: "a"}}, []Move{{"y", "a", "b"}}, ""},
-		{"apart", "ab", []*VM{{Name: "x", Memory: 1, Last: "a", Apart: "db"}, {Name: "y", Memory: 2, Last: "a", Apart: "db"}}, []Move{{"x", "a", "b"}}, ""},
-		{"not together", "ab", []*VM{{Name: "x", Memory: 60, Last: "a", Apart: "db"}, {Name: "y", Memory: 2, Last: "b", Apart: "db"}, {Name: "z", Memory: 30, Last: "a"}}, []Move{{"z", "a", "b"}}, ""},
+		{"apart", "ab", []*VM{{Name: "x", Memory: 1, Last: "a", AntiAffinity: "db"}, {Name: "y", Memory: 2, Last: "a", AntiAffinity: "db"}}, []Move{{"x", "a", "b"}}, ""},
+		{"not together", "ab", []*VM{{Name: "x", Memory: 60, Last: "a", AntiAffinity: "db"}, {Name: "y", Memory: 2, Last: "b", AntiAffinity: "db"}, {Name: "z", Memory: 30, Last: "a"}}, []Move{{"z", "a", "b"}}, ""},
 		{"reach", "abc", []*VM{{Name: "x", Memory: 40, Last: "a", Nodes: []string{"a", "c"}}, {Name: "y", Memory: 40, Last: "a", Nodes: []string{"a"}}}, []Move{{"x", "a", "c"}}, ""},
 		{"alike", "ab", []*VM{{Name: "x", Memory: 5, Last: "a"}, {Name: "y", Memory: 4, Last: "a"}}, nil, "much the same load: 0% to 9%"},
 		{"one", "a", nil, nil, "fewer than two nodes"},
@@ -95,7 +95,7 @@ func TestBalanceMakesNothingWorse(t *testing.T) {
 		for i := range rapid.IntRange(0, 30).Draw(t, "vms") {
 			v := &VM{
 				Name: fmt.Sprint(i), Memory: rapid.Uint64Range(1, 50).Draw(t, "need"), CPUs: rapid.IntRange(0, 50).Draw(t, "use"),
-				Priority: rapid.IntRange(0, 2).Draw(t, "priority"), Apart: rapid.SampledFrom([]string{"", "", "x", "y"}).Draw(t, "apart"),
+				Priority: rapid.IntRange(0, 2).Draw(t, "priority"), AntiAffinity: rapid.SampledFrom([]string{"", "", "x", "y"}).Draw(t, "apart"),
 				Last: rapid.SampledFrom(names).Draw(t, "at"),
 			}
 			if rapid.IntRange(0, 3).Draw(t, "bound") == 0 {

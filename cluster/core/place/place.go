@@ -17,13 +17,13 @@ type Node struct {
 
 // VM is a VM to be placed.
 type VM struct {
-	Name     string
-	Memory   uint64
-	CPUs     int
-	Priority int
-	Apart    string
-	Nodes    []string // the allowed nodes; empty: all
-	Last     string   // its last node; only breaks ties
+	Name         string
+	Memory       uint64
+	CPUs         int
+	Priority     int
+	AntiAffinity string
+	Nodes        []string // the allowed nodes; empty: all
+	Last         string   // its last node; only breaks ties
 	// Refused are the nodes that refused the VM. They are chosen only if it fits nowhere else.
 	Refused map[string]string
 	// RefusalOrder orders those nodes by their last refusal. The earliest is tried first.
@@ -34,11 +34,11 @@ type VM struct {
 func (n *Node) Add(v *VM) {
 	n.UsedMemory += v.Memory
 	n.UsedCPUs += v.CPUs
-	if v.Apart != "" {
+	if v.AntiAffinity != "" {
 		if n.AntiAffinity == nil {
 			n.AntiAffinity = map[string]int{}
 		}
-		n.AntiAffinity[v.Apart]++
+		n.AntiAffinity[v.AntiAffinity]++
 	}
 }
 
@@ -78,8 +78,8 @@ func (n *Node) better(m *Node, v *VM) bool {
 	} else if a && v.RefusalOrder[n.Name] != v.RefusalOrder[m.Name] {
 		return v.RefusalOrder[n.Name] < v.RefusalOrder[m.Name]
 	}
-	if v.Apart != "" && n.AntiAffinity[v.Apart] != m.AntiAffinity[v.Apart] {
-		return n.AntiAffinity[v.Apart] < m.AntiAffinity[v.Apart]
+	if v.AntiAffinity != "" && n.AntiAffinity[v.AntiAffinity] != m.AntiAffinity[v.AntiAffinity] {
+		return n.AntiAffinity[v.AntiAffinity] < m.AntiAffinity[v.AntiAffinity]
 	}
 	a, b := n.loadWith(v), m.loadWith(v)
 	if a != b {

@@ -17,7 +17,7 @@ func TestChoose(t *testing.T) {
 	require.Equal(t, map[string]string{"x": "c"}, Choose(nodes(), []*VM{{Name: "x", Memory: g, Nodes: []string{"c"}}}), "the one that has its disk")
 	require.Equal(t, map[string]string{"high": "a"}, Choose(nodes(), []*VM{{Name: "big", Memory: 7 * g}, {Name: "high", Memory: 6 * g, Priority: 1}}),
 		"a high priority goes first, and what then has no room is left out")
-	apart := Choose(nodes(), []*VM{{Name: "x", Memory: g, Apart: "db"}, {Name: "y", Memory: g, Apart: "db"}, {Name: "z", Memory: g, Apart: "db"}})
+	apart := Choose(nodes(), []*VM{{Name: "x", Memory: g, AntiAffinity: "db"}, {Name: "y", Memory: g, AntiAffinity: "db"}, {Name: "z", Memory: g, AntiAffinity: "db"}})
 	require.Len(t, map[string]bool{apart["x"]: true, apart["y"]: true, apart["z"]: true}, 3)
 	require.Equal(t, map[string]string{"x": "b"}, Choose(nodes(), []*VM{{Name: "x", Memory: g, Refused: map[string]string{"a": "no disk"}}}))
 	require.Equal(t, map[string]string{"x": "a"}, Choose(nodes(), []*VM{{Name: "x", Memory: 5 * g, Refused: map[string]string{"a": "no disk"}}}), "no other one has room")

@@ -56,7 +56,7 @@ type SetMaintenance struct {
 // SetEndpoints changes the addresses of a member.
 type SetEndpoints struct {
 	Name string `json:"name"`
-	Place
+	Endpoints
 }
 
 // Delete removes a VM that is off.
@@ -105,8 +105,8 @@ var (
 	ErrFormat = errors.New("written by another version of Ringo")
 	// ErrStale says that a change is based on an outdated version, term or epoch.
 	ErrStale = errors.New("changed meanwhile")
-	// ErrNone says that there is no such member or VM.
-	ErrNone = errors.New("not in this cluster")
+	// ErrNotFound says that there is no such member or VM.
+	ErrNotFound = errors.New("not in this cluster")
 	// ErrInUse says that a member, a VM or a setting is still needed.
 	ErrInUse = errors.New("still in use")
 	// ErrExists says that a name is taken.
@@ -181,7 +181,7 @@ func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 func (s *State) member(name string, version uint64) (*Member, error) {
 	m := s.Members[name]
 	if m == nil {
-		return nil, fmt.Errorf("%w: node %q", ErrNone, name)
+		return nil, fmt.Errorf("%w: node %q", ErrNotFound, name)
 	}
 	return m, checkVersion(fmt.Sprintf("node %q", name), version, m.Version)
 }
@@ -190,7 +190,7 @@ func (s *State) member(name string, version uint64) (*Member, error) {
 func (s *State) vm(name string, version uint64) (*VM, error) {
 	v := s.VMs[name]
 	if v == nil {
-		return nil, fmt.Errorf("%w: VM %q", ErrNone, name)
+		return nil, fmt.Errorf("%w: VM %q", ErrNotFound, name)
 	}
 	return v, checkVersion(fmt.Sprintf("VM %q", name), version, v.Version)
 }
@@ -233,7 +233,7 @@ func (s *State) removeMember(d *RemoveMember) error {
 func (s *State) setMaintenance(a *SetMaintenance) error {
 	m, err := s.member(a.Name, a.Version)
 	if err == nil {
-		m.Away = a.Maintenance
+		m.Maintenance = a.Maintenance
 		m.Version++
 	}
 	return err
@@ -242,9 +242,9 @@ func (s *State) setMaintenance(a *SetMaintenance) error {
 func (s *State) setEndpoints(l *SetEndpoints) error {
 	m := s.Members[l.Name]
 	if m == nil {
-		return fmt.Errorf("%w: node %q", ErrNone, l.Name)
+		return fmt.Errorf("%w: node %q", ErrNotFound, l.Name)
 	}
-	m.Place = l.Place
+	m.Endpoints = l.Endpoints
 	return nil
 }
 
@@ -266,7 +266,7 @@ func (s *State) register(e *Register) ([]string, error) {
 	m := s.Members[e.Name]
 	switch {
 	case m == nil:
-		return nil, fmt.Errorf("%w: node %q", ErrNone, e.Name)
+		return nil, fmt.Errorf("%w: node %q", ErrNotFound, e.Name)
 	case e.ID != m.ID && e.ID != s.LastID+1:
 		return nil, fmt.Errorf("%w: the next node is %d, not %d", ErrStale, s.LastID+1, e.ID)
 	}
@@ -353,13 +353,13 @@ func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
 func (s *State) handover(h *Handover) error {
 	v := s.VMs[h.VM]
 	if v == nil {
-		return fmt.Errorf("%w: VM %q", ErrNone, h.VM)
+		return fmt.Errorf("%w: VM %q", ErrNotFound, h.VM)
 	}
 	if v.Epoch != h.Epoch || v.Owner != h.From {
 		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, h.VM, v.Owner, v.Epoch)
 	}
 	if h.To != "" && s.Members[h.To] == nil {
-		return fmt.Errorf("%w: node %q", ErrNone, h.To)
+		return fmt.Errorf("%w: node %q", ErrNotFound, h.To)
 	}
 	s.setOwner(v, h.To)
 	if h.Why != "" {

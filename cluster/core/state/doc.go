@@ -8,5 +8,5 @@
 // Each time a VM gets an owner it also gets an epoch, a number never used before in this cluster.
 // The epoch is the key by which the VM's LUNs are fenced.
 //
-// Imports allowed: the standard library.
+// Imports allowed: none.
 package state

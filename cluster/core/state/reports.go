@@ -22,7 +22,7 @@ type SetAllocatable struct {
 func (s *State) setProcessor(o *SetProcessor) error {
 	m := s.Members[o.Name]
 	if m == nil {
-		return fmt.Errorf("%w: node %q", ErrNone, o.Name)
+		return fmt.Errorf("%w: node %q", ErrNotFound, o.Name)
 	}
 	m.Processor = &o.Processor
 	return nil
@@ -31,7 +31,7 @@ func (s *State) setProcessor(o *SetProcessor) error {
 func (s *State) setAllocatable(l *SetAllocatable) error {
 	m := s.Members[l.Name]
 	if m == nil {
-		return fmt.Errorf("%w: node %q", ErrNone, l.Name)
+		return fmt.Errorf("%w: node %q", ErrNotFound, l.Name)
 	}
 	m.Memory = l.Memory
 	return nil

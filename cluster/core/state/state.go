@@ -39,16 +39,16 @@ type Member struct {
 	// its vote.
 	ID uint64 `json:"id,omitempty"`
 	// Boot is a random number that identifies the member's current start.
-	Boot    uint64 `json:"boot,omitempty"`
-	Witness bool   `json:"witness,omitempty"` // it votes, and runs no VMs
-	Away    bool   `json:"away,omitempty"`    // it gets no VMs
-	Memory  uint64 `json:"memory,omitempty"`  // bytes for guests
-	CPUs    int    `json:"cpus,omitempty"`
-	Version uint64 `json:"version,omitempty"` // counts the changes by users
+	Boot        uint64 `json:"boot,omitempty"`
+	Witness     bool   `json:"witness,omitempty"` // it votes, and runs no VMs
+	Maintenance bool   `json:"away,omitempty"`    // it gets no VMs
+	Memory      uint64 `json:"memory,omitempty"`  // bytes for guests
+	CPUs        int    `json:"cpus,omitempty"`
+	Version     uint64 `json:"version,omitempty"` // counts the changes by users
 	// Processor is the CPU model that it offers to migratable guests; nil if it has not reported
 	// one. Members of earlier versions report none, and drop the reports of others.
 	Processor *Processor `json:"processor,omitempty"`
-	Place
+	Endpoints
 }
 
 // Processor mirrors cpuid.Baseline. It is opaque to this package.
@@ -58,23 +58,23 @@ type Processor struct {
 	Features     []string `json:"features,omitempty"`
 }
 
-// Place are the addresses of a member.
-type Place struct {
+// Endpoints are the addresses of a member.
+type Endpoints struct {
 	Addresses []string `json:"addresses,omitempty"` // for other members
 	API       []string `json:"api,omitempty"`       // for API clients
 }
 
 // VM is an HA VM.
 type VM struct {
-	Name       string   `json:"name"`
-	Definition string   `json:"definition,omitempty"` // opaque to this package
-	Version    uint64   `json:"version"`              // counts the changes by users
-	On         bool     `json:"on,omitempty"`         // whether it should run
-	Memory     uint64   `json:"memory,omitempty"`
-	CPUs       int      `json:"cpus,omitempty"`
-	Priority   int      `json:"priority,omitempty"` // higher ones are placed first
-	Apart      string   `json:"apart,omitempty"`    // VMs of one anti-affinity group go to different nodes where possible
-	Nodes      []string `json:"nodes,omitempty"`    // the nodes that reach its disks; empty: all
+	Name         string   `json:"name"`
+	Definition   string   `json:"definition,omitempty"` // opaque to this package
+	Version      uint64   `json:"version"`              // counts the changes by users
+	On           bool     `json:"on,omitempty"`         // whether it should run
+	Memory       uint64   `json:"memory,omitempty"`
+	CPUs         int      `json:"cpus,omitempty"`
+	Priority     int      `json:"priority,omitempty"` // higher ones are placed first
+	AntiAffinity string   `json:"apart,omitempty"`    // VMs of one anti-affinity group go to different nodes where possible
+	Nodes        []string `json:"nodes,omitempty"`    // the nodes that reach its disks; empty: all
 
 	// Refused maps the nodes that refused the VM since it was last changed or turned on to their
 	// reasons. The map is never modified, only replaced. Earlier versions lack it.

@@ -41,7 +41,7 @@ func TestOwners(t *testing.T) {
 		return apply(Change{Handover: &Handover{Move: Move{"web", epoch, to}, From: from}}, 9)
 	}
 	require.ErrorIs(t, hand("b", 1, "b"), ErrStale, "not the owner")
-	require.ErrorIs(t, hand("a", 1, "c"), ErrNone)
+	require.ErrorIs(t, hand("a", 1, "c"), ErrNotFound)
 	require.NoError(t, hand("a", 1, "a"))
 	require.ErrorIs(t, hand("a", 1, "b"), ErrStale, "a commit that was given up")
 	require.NoError(t, hand("a", 2, "b"))
@@ -66,7 +66,7 @@ func TestUsers(t *testing.T) {
 		{Change{AddMember: &Member{}}, ErrInvalid},
 		{Change{SetMaintenance: &SetMaintenance{"b", true, 0}}, nil},
 		{Change{SetMaintenance: &SetMaintenance{"b", true, 0}}, ErrStale},
-		{Change{SetMaintenance: &SetMaintenance{"c", true, 0}}, ErrNone},
+		{Change{SetMaintenance: &SetMaintenance{"c", true, 0}}, ErrNotFound},
 		{Change{SetPower: &SetPower{"web", false, 1}}, nil},
 		{Change{SetPower: &SetPower{"web", true, 1}}, ErrStale},
 		{Change{Define: &VM{Name: "web", Version: 1}}, ErrStale},
@@ -74,13 +74,13 @@ func TestUsers(t *testing.T) {
 		{Change{Define: &VM{Name: "web"}}, ErrStale},
 		{Change{Delete: &Delete{"web", 2}}, ErrStale},
 		{Change{Delete: &Delete{"web", 3}}, nil},
-		{Change{Delete: &Delete{"web", 3}}, ErrNone},
+		{Change{Delete: &Delete{"web", 3}}, ErrNotFound},
 		{Change{RemoveMember: &RemoveMember{"b", 1}}, nil},
 		{Change{RemoveMember: &RemoveMember{"a", 0}}, ErrInUse},
 		{Change{SetProcessor: &SetProcessor{Name: "a"}}, nil},
-		{Change{SetProcessor: &SetProcessor{Name: "b"}}, ErrNone},
+		{Change{SetProcessor: &SetProcessor{Name: "b"}}, ErrNotFound},
 		{Change{SetAllocatable: &SetAllocatable{"a", 5}}, nil},
-		{Change{SetAllocatable: &SetAllocatable{"b", 5}}, ErrNone},
+		{Change{SetAllocatable: &SetAllocatable{"b", 5}}, ErrNotFound},
 		{Change{Policy: &Policy{TieBreak: true}}, nil},
 		{Change{Policy: &Policy{Version: 1}}, ErrInUse},
 	} {

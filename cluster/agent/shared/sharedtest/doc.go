@@ -1,4 +1,4 @@
 // Package sharedtest is an in-memory shared LUN for tests.
 //
-// Imports allowed: storage.
+// Imports allowed: storage/block, storage/ram.
 package sharedtest
