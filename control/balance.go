@@ -67,7 +67,7 @@ func (s *Balancer) Propose(ctx context.Context, u User) (v1.Balance, error) {
 		b.Version = version.Of(b.Moves)
 		return b, nil
 	}
-	return b, fault.New(fault.Conflict, "too much is in the way of VMs that should move: "+strings.Join(blockers, "; "), "clear that away")
+	return b, fault.New(fault.Conflict, "the precheck of the proposed migrations has failed: "+strings.Join(blockers, "; "), "fix that")
 }
 
 // precheck runs the prechecks of moves, and lists those that fail. It takes such a destination from
@@ -107,12 +107,12 @@ func (s *Balancer) Start(ctx context.Context, u User, pre version.Precondition) 
 		err = pre.Check(b.Version)
 	}
 	if err == nil && len(b.Moves) == 0 {
-		err = fault.New(fault.Conflict, "no move helps: "+b.Why, "")
+		err = fault.New(fault.Conflict, "no migration helps: "+b.Why, "")
 	}
 	if err != nil {
 		return nil, err
 	}
-	return s.local.Tasks.ForceStart(u.Name, fmt.Sprintf("balance the cluster: %d moves", len(b.Moves)), 0, func(ctx context.Context, t *task.Task) error {
+	return s.local.Tasks.ForceStart(u.Name, fmt.Sprintf("balance the cluster: %d migrations", len(b.Moves)), 0, func(ctx context.Context, t *task.Task) error {
 		return s.run(ctx, u, t, b.Moves)
 	})
 }
@@ -135,7 +135,7 @@ func (s *Balancer) run(ctx context.Context, u User, t *task.Task, moves []v1.Bal
 		t.Progress(done+whole, uint64(len(moves))*whole)
 	}
 	if len(stay) > 0 {
-		return fault.New(fault.Conflict, "not all VMs have moved: "+errors.Join(stay...).Error(), "look again what helps")
+		return fault.New(fault.Conflict, "not all VMs were migrated: "+errors.Join(stay...).Error(), "ask for a new proposal")
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func (c *Cluster) SetQuorumDisk(ctx context.Context, u User, t v1.TieBreak) erro
 		err = m.CheckQuorumDisk(t.Unit)
 	}
 	if err != nil {
-		return fmt.Errorf("unit %s for the tie-break: %w", t.Unit, err)
+		return fmt.Errorf("quorum disk %s: %w", t.Unit, err)
 	}
 	if t.Check {
 		return nil
@@ -117,7 +117,7 @@ func (c *Cluster) SetQuorumDisk(ctx context.Context, u User, t v1.TieBreak) erro
 	defer cancel()
 	for _, name := range others {
 		if err := c.peers.API(u, name).CheckQuorumDisk(ctx, t.Unit); err != nil {
-			return fault.New(fault.Conflict, "node "+name+" cannot use it: "+fault.Summary(err), "both nodes must reach the unit, by the same name in ringo.yaml")
+			return fault.New(fault.Conflict, "node "+name+" cannot use it: "+fault.Summary(err), "both nodes must reach the LUN, by the same name in ringo.yaml")
 		}
 	}
 	return m.SetQuorumDisk(ctx, t.Unit)

@@ -39,7 +39,7 @@ func (m *Maintenance) drain(ctx context.Context, u User, progress func(done, tot
 		progress(uint64(i+1), uint64(len(vms)))
 	}
 	if len(stay) > 0 {
-		return fault.New(fault.Conflict, errors.Join(stay...).Error(), "clear that away, or turn these VMs off")
+		return fault.New(fault.Conflict, errors.Join(stay...).Error(), "fix that, or stop these VMs")
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func (h *HA) Unprotect(ctx context.Context, name string, pre version.Preconditio
 	x, err := h.vms.unassigned(name)
 	if err != nil {
 		if v, no := h.node.VMs.Find(name); no == nil && v.IsHA() {
-			err = fault.New(fault.Conflict, "the VM "+name+" is on", "turn it off first")
+			err = fault.New(fault.Conflict, "the VM "+name+" is on", "stop it first")
 		}
 		return v1.VM{}, err
 	}

@@ -86,6 +86,6 @@ func (m *Maintenance) evacuate(ctx context.Context, u User, progress func(done, 
 	ctx, cancel := context.WithTimeout(ctx, evacuateTimeout)
 	defer cancel()
 	if err := m.drain(ctx, u, progress, false); err != nil {
-		m.local.Log.Logf(log.LevelWarn, "not all VMs of the cluster have moved away, and the others are started anew there: %v", err)
+		m.local.Log.Logf(log.LevelWarn, "some HA VMs could not be migrated, and are restarted on other nodes: %v", err)
 	}
 }

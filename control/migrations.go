@@ -39,7 +39,7 @@ func (m *Migrations) Start(u User, name string, move v1.Move, pre version.Precon
 	}
 	what := "move " + name + " to "
 	if move.Check {
-		what = "look whether " + name + " can move to "
+		what = "look whether " + name + " can migrate to "
 	}
 	return m.local.Tasks.ForceStart(u.Name, what+move.To, v.Definition().Memory, func(ctx context.Context, t *task.Task) error {
 		return m.migrate(ctx, u, v, t.ID(), migration.Options{

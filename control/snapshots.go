@@ -56,7 +56,7 @@ func (s *Snapshots) StartRevert(u User, vmName, name string) (*task.Task, error)
 	if _, err := s.node.VMs.Find(vmName); err != nil {
 		return nil, err
 	}
-	return s.tasks.Start(u.Name, fmt.Sprintf("VM %s back to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
+	return s.tasks.Start(u.Name, fmt.Sprintf("VM %s revert to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
 		return s.Revert(ctx, vmName, name, func(done uint64) { t.Progress(done, done) })
 	})
 }

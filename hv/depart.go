@@ -13,7 +13,7 @@ import (
 )
 
 // ErrMoving says that the VM is the source or the destination of a live migration.
-var ErrMoving = errors.New("the VM is being moved")
+var ErrMoving = errors.New("the VM is being migrated")
 
 // Content receives the memory and disks of a migrating VM, in chunks of at most 2 MiB. A range may
 // be sent again; the last copy counts. Memory that is never sent is zero.
@@ -84,7 +84,7 @@ func (vm *VM) Depart(disks []int) (*Departure, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("VM %s: move: %w", vm.cfg.Name, err)
+		return nil, fmt.Errorf("VM %s: migrate: %w", vm.cfg.Name, err)
 	}
 	return d, nil
 }
@@ -216,7 +216,7 @@ func (d *Departure) Freeze(ctx context.Context) error {
 		}
 		if d.ran = vm.State() == StateRunning; d.ran {
 			if err := vm.pause(ctx); err != nil {
-				return fmt.Errorf("VM %s: move: %w", vm.cfg.Name, err)
+				return fmt.Errorf("VM %s: migrate: %w", vm.cfg.Name, err)
 			}
 			vm.become(StatePaused, vm.reason, vm.board)
 		}
@@ -274,7 +274,7 @@ func (d *Departure) Stay() error {
 		d.vm.moving = false
 		if d.ran {
 			if err := d.vm.resume(); err != nil {
-				return fmt.Errorf("VM %s: move: %w", d.vm.cfg.Name, err)
+				return fmt.Errorf("VM %s: migrate: %w", d.vm.cfg.Name, err)
 			}
 		}
 		return err
@@ -285,7 +285,7 @@ func (d *Departure) Stay() error {
 // holds the operation lock.
 func (d *Departure) here(want ...State) error {
 	if d.vm.board != d.board {
-		return fmt.Errorf("VM %s: move: %w: it was turned off meanwhile", d.vm.cfg.Name, ErrState)
+		return fmt.Errorf("VM %s: migrate: %w: it was turned off meanwhile", d.vm.cfg.Name, ErrState)
 	}
 	return d.vm.in("move", want...)
 }

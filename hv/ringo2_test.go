@@ -88,6 +88,6 @@ func TestSnapshotWithCards(t *testing.T) {
 	w.close(t)
 
 	bare := newTestVM(t, func(c *Config) { c.Machine = MachineRingo2 }, counter)
-	require.ErrorContains(t, bare.Restore(bytes.NewReader(p)), "must have the disks and network cards")
+	require.ErrorContains(t, bare.Restore(bytes.NewReader(p)), "must have the disks and NICs")
 	bare.close(t)
 }

@@ -123,7 +123,7 @@ func TestMoveBetweenNodes(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, "def", text(w), "it goes on, and does not start anew")
 		require.EqualValues(t, 56*mib-48<<10, second.Memory.Usage().Free, "the disk for cloud-init takes 48K")
-		require.Contains(t, logged(second), "info VM web: has come from first")
+		require.Contains(t, logged(second), "info VM web: has migrated here from first")
 		require.NoError(t, w.Stop())
 		require.NoError(t, w.Start())
 		synctest.Wait()

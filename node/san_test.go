@@ -73,7 +73,7 @@ func TestSAN(t *testing.T) {
 	require.ErrorContains(t, db.Start(), "VM db cannot have again/1, because VM web has it")
 	require.Empty(t, web.Backends().DiskCounts(block.Write)[0])
 
-	require.ErrorContains(t, n.Snapshots.Take(t.Context(), "web", "now", snapshot.Options{}), "array/1 is a unit of a SAN")
+	require.ErrorContains(t, n.Snapshots.Take(t.Context(), "web", "now", snapshot.Options{}), "array/1 is a LUN")
 
 	require.NoError(t, web.Stop())
 	require.Len(t, n.Devices(), len(all)-1)

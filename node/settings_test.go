@@ -182,7 +182,7 @@ func TestAKeptVMWithoutItsKernel(t *testing.T) {
 		require.NoError(t, n.Editor.Define("web", []byte("name: web\nmemory: 8M\nkernel: deaf"), ""))
 		n, err := restart(t, m, n, keeps)
 		require.ErrorIs(t, err, bundle.ErrNoFile)
-		require.ErrorContains(t, err, "left out, until they are mended: web")
+		require.ErrorContains(t, err, "left out, until they are fixed: web")
 		require.Len(t, n.VMs.List(), 1)
 		require.NoError(t, n.Editor.Define("more", []byte("name: more\nmemory: 8M\nkernel: talk"), ""), "others can be changed")
 		n, err = restart(t, m, n, keeps+files)

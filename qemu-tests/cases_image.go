@@ -89,7 +89,7 @@ func devices() []Case {
 			"-device", "virtio-scsi-pci,id=s", "-blockdev", spoilt("c"), "-device", "scsi-hd,drive=c,bus=s.0"),
 		run("pci", "PCI by ports: registers, interrupts, DMA", "pci", 2, "-device", "edu", "-device", "pci-bridge,id=b,chassis_nr=1", "-device", "edu,bus=b,addr=3"),
 		run("pci-q35", "the same where the configuration space is memory", "pci", 2, "-machine", "q35", "-device", "edu"),
-		run("nics", "two network cards on a wire, each the uplink of a switch; one stops sending, and is pulled out in the end", "nics stop unplug", 2, wire("e1000")...),
+		run("nics", "two NICs on a wire, each the uplink of a switch; one stops sending, and is pulled out in the end", "nics stop unplug", 2, wire("e1000")...),
 		run("nics-q35", "the same with 82574L and MSI-X", "nics", 2, append(wire("e1000e"), "-machine", "q35")...),
 		behind(vtd, run("iommu", "a stray DMA is stopped and told of, also of a device behind a bridge", "pci", 2,
 			"-device", "edu", "-device", "pci-bridge,id=b,chassis_nr=1", "-device", "edu,bus=b,addr=3"), "^stopped: a stray DMA of 0000:01"),
@@ -98,7 +98,7 @@ func devices() []Case {
 			"-drive", drive("a"), "-device", "nvme,drive=a,serial=1", "-drive", drive("b"), "-device", "virtio-blk-pci,drive=b,serial=2,"+translated,
 			"-drive", drive("c"), "-device", "ide-hd,drive=c,bus=ide.0,serial=3", "-device", "virtio-scsi-pci,id=s,"+translated, "-drive", drive("d"), "-device", "scsi-hd,drive=d,bus=s.0",
 			"-drive", drive("e"), "-device", "virtio-blk-pci,drive=e,serial=5")), // this one goes around the IOMMU
-		behind(vtd, run("iommu-nics", "two network cards on a wire", "nics", 2, wire("e1000e")...)),
+		behind(vtd, run("iommu-nics", "two NICs on a wire", "nics", 2, wire("e1000e")...)),
 		behind(vtd, run("iommu-nics-virtio", "the same with virtio", "nics", 2, wire("virtio-net-pci,"+translated)...)),
 		behind(amdVi, run("iommu-amd", "a stray DMA is stopped", "pci silent", 2,
 			"-device", "edu", "-device", "pci-bridge,id=b,chassis_nr=1", "-device", "edu,bus=b,addr=3"), "^stopped: a stray DMA of 0000:01"),

@@ -47,7 +47,7 @@ func cardGuests() []Case {
 			Script: append(Expect("^  IOMMU +VT-d, 1 unit"), passes("disk", "serial")...), Forbid: []string{"was not given"},
 		},
 		{
-			Name: "linux-iommu-network", About: "two guests by network cards behind an IOMMU", SMP: 3, Memory: "1G", Timeout: 8 * time.Minute, Exit: Killed, Soak: true, Files: files,
+			Name: "linux-iommu-network", About: "two guests by NICs behind an IOMMU", SMP: 3, Memory: "1G", Timeout: 8 * time.Minute, Exit: Killed, Soak: true, Files: files,
 			Args: append([]string{"-machine", "q35", "-device", "intel-iommu,intremap=on"}, wire("e1000e")...),
 			Config: "networks: [{name: lan, uplinks: [eth0]}, {name: far, uplinks: [eth1]}]\nvms:" +
 				guest("a", "network ringo.net=10.0.0.1/24,10.0.0.2", "nics: [{network: lan}]") +

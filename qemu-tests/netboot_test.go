@@ -95,7 +95,7 @@ func TestLoaderURL(t *testing.T) {
 		"second-card": {"", append(elsewhere, near...), "hello from a tiny guest"},
 		"absent":      {".old", near, ".bundle.old was refused"},
 		"silent":      {"", elsewhere, ".bundle could not be asked for"},
-		"no-card":     {"", nil, ".bundle needs a network card"},
+		"no-card":     {"", nil, ".bundle needs a NIC"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name != "found" {

@@ -111,7 +111,7 @@ func (c *CloudInit) complete(v *VM, complain func(string, error, string, ...any)
 		return
 	}
 	if len(v.NICs) == 0 {
-		complain("cloud-init", ErrValue, "found an address, and the VM has no network card; give it one by nics")
+		complain("cloud-init", ErrValue, "found an address, and the VM has no NIC; give it one by nics")
 		return
 	}
 	allowed := v.NICs[0].Addresses

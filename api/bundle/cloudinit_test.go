@@ -93,7 +93,7 @@ func TestProblemsOfCloudInit(t *testing.T) {
 		"  cloud-init: {hostname: a_b}":                                             `found "a_b", expected a host name`,
 		"  cloud-init: {ssh-keys: [id.pub]}":                                        `ssh-keys[0]: bad value: found "id.pub", expected a public key`,
 		"  cloud-init: {ssh-keys: ['-----BEGIN OPENSSH PRIVATE KEY-----']}":         "found a private key",
-		"  cloud-init: {address: 10.0.0.1/24}":                                      "has no network card",
+		"  cloud-init: {address: 10.0.0.1/24}":                                      "has no NIC",
 		nic + "  cloud-init: {address: 10.0.0.1}":                                   "with the length of its network",
 		nic + "  cloud-init: {address: 10.0.1.1/24, gateway: 10.0.0.2}":             "found the gateway 10.0.0.2, which is in no network of address",
 		nic + "  cloud-init: {address: 10.0.0.1/24, gateway: [10.0.0.2, 10.0.0.3]}": "expected one gateway",

@@ -193,7 +193,7 @@ func (f field) nics() []NIC {
 	for _, e := range f.entries(MaxNICs) {
 		var n NIC
 		if lines := mapping(e, nicKeys, &n); lines != nil && lines["network"] == 0 {
-			e.problem(ErrMissing, "a network card needs network, the name of what it is plugged into")
+			e.problem(ErrMissing, "a NIC needs network, the name of what it is plugged into")
 		}
 		all = append(all, n)
 	}
@@ -224,7 +224,7 @@ func (f field) uplink() string {
 
 // mac reads a hardware address of one card, in any of the usual spellings.
 func (f field) mac() string {
-	const what = "the address of one card, such as 52:54:00:12:34:56"
+	const what = "the MAC address of one NIC, such as 52:54:00:12:34:56"
 	s, ok := f.scalar(what)
 	if !ok {
 		return ""
@@ -306,7 +306,7 @@ func (d *decoder) join(b *Bundle) {
 		for _, x := range v.Disks {
 			known("disks", x.Volume)
 			if name, _, _ := strings.Cut(x.SAN, "/"); name != "" && !slices.ContainsFunc(b.SANs, func(s SAN) bool { return s.Name == name }) {
-				complain("disks", ErrValue, "the unit %s is of a SAN that san does not define", quote(x.SAN))
+				complain("disks", ErrValue, "the LUN %s is of a SAN that san does not define", quote(x.SAN))
 			}
 		}
 		for _, x := range v.boots() {
@@ -347,6 +347,6 @@ func (d *decoder) chooseMachine(v *VM, complain func(string, error, string, ...a
 	case v.Machine == "":
 		v.Machine = Machines()[0]
 	case v.Machine == Machines()[0] && cards:
-		complain("machine", ErrValue, "%s has no disks, network cards, virtio console or vsock; use %s, or leave the key out", v.Machine, machineWithPCI)
+		complain("machine", ErrValue, "%s has no disks, NICs, virtio console or vsock; use %s, or leave the key out", v.Machine, machineWithPCI)
 	}
 }

@@ -139,7 +139,7 @@ func (f field) iscsiName() (lower, written string) {
 
 // unit reads the number of a unit with the name of its SAN.
 func (f field) unit() string {
-	const what = "a unit of a SAN as SAN/NUMBER, such as array/1"
+	const what = "a LUN as SAN/NUMBER, such as array/1"
 	s, ok := f.scalar(what)
 	name, number, both := strings.Cut(s, "/")
 	n, err := strconv.ParseUint(number, 10, 16)

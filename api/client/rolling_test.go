@@ -108,7 +108,7 @@ func (c *coordinator) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestUpdateClusterFollowsTheCoordinator(t *testing.T) {
-	const bRestarts, aRestarts, aRuns = "b: moves its VMs away and restarts", "a: moves its VMs away and restarts", "a: runs the new image"
+	const bRestarts, aRestarts, aRuns = "b: is drained and restarts", "a: is drained and restarts", "a: runs the new image"
 	at := func(step string) *v1.Node {
 		return &v1.Node{Version: "1", Slot: "a", Update: &v1.RollingUpdate{Task: "t", Step: step}}
 	}

@@ -49,7 +49,7 @@ func (k *Console) attach(v *vm.VM, from uint64) {
 	w := &view{vm: v, watch: t.Watch(), at: from, old: t.End(), ends: s.Ends}
 	if gone(s) {
 		w.nobody = true
-		w.notice = &notice{at: w.old, last: true, text: fmt.Sprintf("[%s %s; vm start %s turns it on]\n", v.Name(), absence(s), v.Name())}
+		w.notice = &notice{at: w.old, last: true, text: fmt.Sprintf("[%s %s; vm start %s starts it]\n", v.Name(), absence(s), v.Name())}
 	} else {
 		k.waiting = nil // somebody has chosen a guest
 		w.notice = &notice{at: t.Line(), text: k.greeting(v, s)}

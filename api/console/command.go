@@ -132,7 +132,7 @@ func (c *command) call(ctx context.Context, k *Console, args []string) (r result
 
 var helpCommand = command{
 	name: "help", args: []arg{{"COMMAND", argCommand}, {"SUBCOMMAND", argOther}},
-	help: "lists the commands, or says what one does",
+	help: "lists the commands, or describes one",
 	run: func(_ context.Context, k *Console, args []string) (result, error) {
 		if len(args) == 0 {
 			return result{text: k.help()}, nil

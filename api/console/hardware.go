@@ -16,7 +16,7 @@ import (
 // hardwareCommands are the commands about disks and networks.
 var hardwareCommands = []command{
 	{name: "disk list", help: "lists the machine's disks and their partitions", run: listDisks},
-	{name: "nic list", help: "lists the machine's network cards", run: listNICs},
+	{name: "nic list", help: "lists the machine's NICs", run: listNICs},
 	{name: "nic neighbours", help: "lists the switches and ports that the cables lead to", run: listNeighbours},
 	{name: "net list", help: "lists the networks and who is plugged into them", run: listNetworks},
 	{name: "pool list", help: "lists the storage pools", run: listPools},
@@ -77,7 +77,7 @@ func what(i *block.Info, label string) string {
 func listNICs(_ context.Context, k *Console, _ []string) (result, error) {
 	all := k.cfg.Node.Networks.NICs()
 	if len(all) == 0 {
-		return result{text: "no driver has found a network card in this machine\n"}, nil
+		return result{text: "no driver has found a NIC in this machine\n"}, nil
 	}
 	users := map[string]string{}
 	for _, n := range k.cfg.Node.Networks.List() {

@@ -16,9 +16,9 @@ var snapshotName = []arg{{"NAME", argVM}, {"WHICH", argOther}}
 var snapshotCommands = []command{
 	{name: "snapshot list", args: vmName, required: 1, help: "lists a VM's snapshots, the oldest first", run: listSnapshots},
 	{name: "snapshot create", args: snapshotName, required: 2, note: "this may take a while\n",
-		help: "keeps a VM's definition and disks, and its memory if it is on", run: takeSnapshot},
+		help: "takes a snapshot of a VM's definition and disks, and of its memory if it runs", run: takeSnapshot},
 	{name: "snapshot revert", args: snapshotName, required: 2, note: "this may take a while\n",
-		help: "makes a VM what it was; what it is now is lost", run: revert},
+		help: "reverts a VM to a snapshot; its current state is lost", run: revert},
 	{name: "snapshot delete", args: snapshotName, required: 2, help: "forgets a snapshot; the VM stays as it is", run: deleteSnapshot},
 }
 
@@ -53,7 +53,7 @@ func revert(ctx context.Context, k *Console, args []string) (result, error) {
 	if err := k.cfg.Control.Snapshots.Revert(ctx, args[0], args[1], func(uint64) {}); err != nil {
 		return result{}, err
 	}
-	text := fmt.Sprintf("%s: is what it was at %s\n", args[0], args[1])
+	text := fmt.Sprintf("%s: reverted to %s\n", args[0], args[1])
 	if s, ok := k.findSnapshot(args[0], args[1]); ok {
 		text += fmt.Sprintf("  all changes to its definition and volumes since %s are lost\n", made(s)) + finalLoss
 		if s.Memory {
@@ -66,7 +66,7 @@ func revert(ctx context.Context, k *Console, args []string) (result, error) {
 func deleteSnapshot(_ context.Context, k *Console, args []string) (result, error) {
 	text := fmt.Sprintf("%s: snapshot %s was deleted\n", args[0], args[1])
 	if s, ok := k.findSnapshot(args[0], args[1]); ok {
-		text += fmt.Sprintf("  the VM can no longer go back to what it was at %s\n", made(s))
+		text += fmt.Sprintf("  the VM can no longer be reverted to %s\n", made(s))
 	}
 	if err := k.cfg.Control.Snapshots.Delete(args[0], args[1]); err != nil {
 		return result{}, err

@@ -27,11 +27,11 @@ func TestSnapshotLosses(t *testing.T) {
 		require.Contains(t, run("snapshot create web first"), "web: snapshot first was made")
 		r.step("sleep 1m")
 		require.Contains(t, run("snapshot revert web first"), "since 2000-01-01 00:00:00 are lost"+final)
-		require.Contains(t, run("snapshot delete web first"), "what it was at 2000-01-01 00:00:00"+final)
+		require.Contains(t, run("snapshot delete web first"), "reverted to 2000-01-01 00:00:00"+final)
 		run("snapshot create web second")
 
 		for command, success := range map[string]string{
-			"snapshot revert web first": "is what it was", "snapshot delete web first": "was deleted", "snapshot create web second": "was made",
+			"snapshot revert web first": "reverted to", "snapshot delete web first": "was deleted", "snapshot create web second": "was made",
 		} {
 			out := run(command)
 			require.Regexp(t, "no such snapshot|already a volume", out)

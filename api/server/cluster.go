@@ -33,11 +33,11 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *Named) (*nothing, error) {
 			return nil, c.Cluster.Remove(ctx, in.Name)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/tie-break", "set-tie-break", "Have two nodes decide by a record on a SAN which one goes on without the other"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/tie-break", "set-tie-break", "Give a cluster of two nodes a quorum disk"),
 		func(ctx context.Context, in *struct{ Body v1.TieBreak }) (*nothing, error) {
 			return nil, c.Cluster.SetQuorumDisk(ctx, userOf(ctx), in.Body)
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Move this node's VMs of the cluster to others, and let it have none until it is resumed")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Enter maintenance mode: migrate this node's HA VMs away, and place none on it until it is resumed")),
 		func(ctx context.Context, in *struct{ Body v1.Drain }) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body.Check))
 		})
@@ -45,11 +45,11 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, _ *nothing) (*nothing, error) {
 			return nil, c.Maintenance.Resume(ctx)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/cluster/balance", "propose-balance", "Say which VMs of the cluster should move, so that no node has much more load than the others"),
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/cluster/balance", "propose-balance", "Propose live migrations of HA VMs that balance the load"),
 		func(ctx context.Context, _ *nothing) (*body[v1.Balance], error) {
 			return bodyOf(c.Balancer.Propose(ctx, userOf(ctx)))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/balance", "balance-cluster", "Move the VMs that should move, one after the other, while they run")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/balance", "balance-cluster", "Run the proposed live migrations, one after the other")),
 		func(ctx context.Context, in *struct{ Change }) (*body[v1.Task], error) {
 			return taskBody(c.Balancer.Start(ctx, userOf(ctx), in.check))
 		})

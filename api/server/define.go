@@ -13,7 +13,7 @@ import (
 )
 
 func defineRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/vms", "create-vm", "Define a VM; it is not turned on")),
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/vms", "create-vm", "Define a VM; it is not started")),
 		func(_ context.Context, in *newDefinition) (*body[v1.VM], error) {
 			text, err := in.text()
 			if err != nil {
@@ -21,7 +21,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			}
 			return bodyOf(c.Settings.CreateVM(in.Body.Name, text))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}", "change-vm", "Change a VM's definition; one that is on gets it when it is turned on the next time"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}", "change-vm", "Change a VM's definition; a running VM gets it at its next start"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change
@@ -36,7 +36,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			}
 			return bodyOf(c.Settings.ChangeVM(ctx, in.Name, text, in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/vms/{name}", "delete-vm", "Delete a VM that is off, with its disks in RAM; volumes stay"),
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/vms/{name}", "delete-vm", "Delete a VM that is off, with its RAM disks; volumes stay"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change
@@ -51,7 +51,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			}
 			return bodyOf(visibleText(ctx, text))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/text", "change-vm-text", "Change a VM's definition by a text as in ringo.yaml; one that is on gets it when it is turned on the next time"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/text", "change-vm-text", "Change a VM's definition by a text as in ringo.yaml; a running VM gets it at its next start"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

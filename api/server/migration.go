@@ -11,7 +11,7 @@ import (
 )
 
 func (s *Server) migrationRoutes(r *routes) {
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move", "move-vm", "Move a running VM to another node, with its definition, volumes and disks in RAM")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move", "move-vm", "Live-migrate a VM to another node, with its definition, volumes and RAM disks")),
 		func(ctx context.Context, in *struct {
 			Named
 			Change
@@ -19,7 +19,7 @@ func (s *Server) migrationRoutes(r *routes) {
 		}) (*body[v1.Task], error) {
 			return taskBody(s.control.Migrations.Start(userOf(ctx), in.Name, in.Body, in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vms/{name}/obstacles", "get-obstacles", "Show what keeps a running VM from moving to another node"),
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vms/{name}/obstacles", "get-obstacles", "Run the precheck of a live migration"),
 		func(ctx context.Context, in *struct {
 			Named
 			To string `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
@@ -28,14 +28,14 @@ func (s *Server) migrationRoutes(r *routes) {
 			return list(found), err
 		})
 	arrive := operation(http.MethodPost, "/v1/arrivals", "receive-vm", "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
-	arrive.Responses = map[string]*huma.Response{"101": {Description: "the connection is that of a move"}}
+	arrive.Responses = map[string]*huma.Response{"101": {Description: "the connection carries a live migration"}}
 	r.stream(v1.RoleAdminister, arrive, s.receiveMigration)
 }
 
 // receiveMigration is the destination of a live migration.
 func (s *Server) receiveMigration(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Upgrade") != proxy.MigrationProtocol {
-		refuse(w, r, http.StatusUpgradeRequired, "this path is for other nodes", "move a VM by POST /v1/vms/NAME/move")
+		refuse(w, r, http.StatusUpgradeRequired, "this path is for other nodes", "migrate a VM by POST /v1/vms/NAME/move")
 		return
 	}
 	conn, buffered, err := http.NewResponseController(w).Hijack()

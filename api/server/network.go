@@ -9,7 +9,7 @@ import (
 )
 
 func networkRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/nics", "list-nics", "List the machine's network cards"),
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/nics", "list-nics", "List the machine's NICs"),
 		func(_ context.Context, _ *nothing) (*body[[]v1.NIC], error) {
 			return list(c.Host.NICs()), nil
 		})

@@ -10,7 +10,7 @@ import (
 )
 
 func (s *Server) reportRoutes(r *routes) {
-	op := operation(http.MethodGet, "/v1/node/report", "get-report", "Describe the machine for those who look into a fault, as plain text without secrets")
+	op := operation(http.MethodGet, "/v1/node/report", "get-report", "Describe the machine for troubleshooting, as plain text without secrets")
 	op.Parameters = []*huma.Param{query("log", "1: with the first and the newest lines of the log, which name VMs, disks and addresses", huma.TypeString)}
 	op.Responses = map[string]*huma.Response{"200": {Description: "the report", Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}}}
 	r.stream(v1.RoleView, op, s.report)

@@ -22,14 +22,14 @@ func snapshotRoutes(r *routes, c *control.Control) {
 			found, err := c.Snapshots.List(in.Name)
 			return list(found), err
 		})
-	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, all, "take-snapshot", "Keep what a VM is now: its definition, its disks, and its memory if it is on")),
+	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, all, "take-snapshot", "Take a snapshot of a VM's definition and disks, and of its memory if it runs")),
 		func(ctx context.Context, in *struct {
 			Named
 			Body v1.NewSnapshot
 		}) (*body[v1.Task], error) {
 			return taskBody(c.Snapshots.StartTake(userOf(ctx), in.Name, in.Body))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Make a VM what it was at a snapshot; what it is now is lost")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),
 		func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {
 			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, in.Snapshot))
 		})

@@ -47,7 +47,7 @@ func sendSparse(w http.ResponseWriter, r *http.Request, d block.Disk, version st
 		return err
 	}
 	if match := r.Header.Get("If-Match"); match != "" && match != "*" && !strings.Contains(match, `"`+version+`"`) {
-		return fault.New(http.StatusPreconditionFailed, "the volume has changed since the download began", "download it anew")
+		return fault.New(http.StatusPreconditionFailed, "the volume has changed since the download began", "download it again")
 	}
 	if offset > size {
 		return fault.New(http.StatusRequestedRangeNotSatisfiable, fmt.Sprintf("offset is %d, and the volume has %d bytes", offset, size), "")

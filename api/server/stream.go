@@ -14,7 +14,7 @@ import (
 )
 
 func (s *Server) streamRoutes(r *routes) {
-	events := operation(http.MethodGet, "/v1/events", "watch-events", "Watch what happens, as server-sent events")
+	events := operation(http.MethodGet, "/v1/events", "watch-events", "Watch the node's events, as server-sent events")
 	events.Parameters = []*huma.Param{query("log", "how many of the last entries of the log come first", huma.TypeInteger)}
 	var kinds []*huma.Schema
 	for _, e := range []struct {

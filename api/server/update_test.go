@@ -66,7 +66,7 @@ func TestRollingUpdateWaitsForANode(t *testing.T) {
 			defer close(steps)
 			done <- a.As("ann").UpdateCluster(ctx, image, func(format string, args ...any) { steps <- fmt.Sprintf(format, args...) })
 		}()
-		require.Equal(t, "b: moves its VMs away and restarts", <-steps)
+		require.Equal(t, "b: is drained and restarts", <-steps)
 		eventually(t, "b restarts", func() bool { return r.restarts.Load() == 1 })
 		update := c.Cluster(t).Update
 		require.NotNil(t, update)

@@ -12,11 +12,11 @@ import (
 var actions = []struct {
 	name, summary string
 }{
-	{v1.ActionStart, "Turn a VM on"},
-	{v1.ActionShutdown, "Press a VM's power button: the guest turns itself off, if it listens"},
-	{v1.ActionStop, "Turn a VM off at once; the guest may lose data"},
+	{v1.ActionStart, "Start a VM"},
+	{v1.ActionShutdown, "Press a VM's power button: the guest shuts down, if it handles that"},
+	{v1.ActionStop, "Power a VM off at once; the guest may lose data"},
 	{v1.ActionReset, "Press a VM's reset button; the guest may lose data"},
-	{v1.ActionPause, "Let a VM stand still"},
+	{v1.ActionPause, "Pause a VM"},
 	{v1.ActionResume, "Let a paused VM run on"},
 	{v1.ActionNMI, "Send a non-maskable interrupt to every vCPU"},
 }
@@ -45,7 +45,7 @@ func vmRoutes(r *routes, c *control.Control) {
 				return bodyOf(c.VMs.Act(ctx, userOf(ctx), in.Name, a.name, in.check))
 			})
 	}
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Make a VM like one that is off or paused, with copies of its volumes; it is not turned on")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Clone a stopped or paused VM with its volumes; the clone is not started")),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

@@ -16,7 +16,7 @@ func TestConnectRefuses(t *testing.T) {
 		status   int
 		do       string
 	}{
-		{"oli", "demo", 22, http.StatusConflict, "set vsock: true in its definition, and start it anew"},
+		{"oli", "demo", 22, http.StatusConflict, "set vsock: true in its definition, and restart it"},
 		{"oli", "demo", 0, http.StatusBadRequest, ""},
 		{"oli", "none", 22, http.StatusNotFound, ""},
 		{"vic", "demo", 22, http.StatusForbidden, ""},

@@ -19,7 +19,7 @@ type Login struct {
 type Session struct {
 	User    string     `json:"user"`
 	Role    string     `json:"role" enum:"view,operate,administer"`
-	By      string     `json:"by" enum:"session,token,certificate" doc:"how he has shown who he is"`
+	By      string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
 	Expires *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
 }
 

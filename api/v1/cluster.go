@@ -5,11 +5,11 @@ type Cluster struct {
 	Name    string      `json:"name"`
 	Self    string      `json:"self" doc:"the node that answers"`
 	Members []Member    `json:"members" doc:"by name"`
-	VMs     []ClusterVM `json:"vms" doc:"those of the cluster, and those that nodes have for themselves; by name"`
+	VMs     []ClusterVM `json:"vms" doc:"HA VMs and the local VMs of all nodes, by name"`
 	Links   []Link      `json:"links" doc:"as all nodes that answer find them; by node, peer and address"`
 	Moves   []Moving    `json:"moves" doc:"VMs on their way from node to node; by node and name"`
 	// Processor is the cluster's baseline.
-	Processor *Processor `json:"processor,omitempty" doc:"what all nodes' processors have, which guests of the cluster see from their next start on; nothing: they see that of their node, since some node does not say what its own has"`
+	Processor *Processor `json:"processor,omitempty" doc:"the CPU baseline of HA VMs from their next start on; absent if a node does not report its CPU features, and then each VM sees its node's processor"`
 
 	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
@@ -33,19 +33,19 @@ type Processor struct {
 type Member struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses" doc:"of its API"`
-	Leads     bool     `json:"leads" doc:"it decides which node runs what"`
-	Votes     bool     `json:"votes" doc:"the cluster goes on as long as more than half of those that vote are there"`
+	Leads     bool     `json:"leads" doc:"it is the Raft leader, and places VMs"`
+	Votes     bool     `json:"votes" doc:"it is a voter; the cluster has quorum while a majority of the voters is up"`
 	Away      bool     `json:"away" doc:"it gets no VMs, for maintenance"`
 	Witness   bool     `json:"witness" doc:"it only votes"`
 	Problem   string   `json:"problem,omitempty" doc:"why it does not answer"`
 	Software  string   `json:"software,omitempty" doc:"version of Ringo"`
-	CPUs      int      `json:"cpus" doc:"those that run VMs"`
+	CPUs      int      `json:"cpus" doc:"the CPUs that run VMs"`
 	Memory    Memory   `json:"memory"`
 	Load      Load     `json:"load"`
 	Health    Health   `json:"health"`
 	// Processor is the node's offer.
-	Processor *Processor `json:"processor,omitempty" doc:"what its processor has that guests may see which move"`
-	Lacks     []string   `json:"lacks,omitempty" doc:"what the processors of all other nodes have, and its own has not"`
+	Processor *Processor `json:"processor,omitempty" doc:"CPU features offered to migratable guests"`
+	Lacks     []string   `json:"lacks,omitempty" doc:"CPU features that all other nodes have and this one lacks"`
 }
 
 // ClusterVM is a VM somewhere in a cluster.
@@ -55,13 +55,13 @@ type ClusterVM struct {
 	Protected bool    `json:"protected" doc:"the cluster decides where it runs, and starts it again if its node is lost"`
 	State     string  `json:"state" doc:"as that of a VM, or unknown"`
 	Reason    string  `json:"reason,omitempty" doc:"why it is off or paused"`
-	Uptime    float64 `json:"uptime" doc:"seconds since it was turned on"`
+	Uptime    float64 `json:"uptime" doc:"seconds since it was started"`
 	VCPUs     int     `json:"vcpus"`
 	Memory    uint64  `json:"memory" doc:"RAM in bytes"`
 	Load      Load    `json:"load"`
 	Usual     float64 `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
 	// Barred is that of VM.
-	Barred []string `json:"barred,omitempty" doc:"nodes to which it cannot go before it is stopped and started, since their processors lack what its guest has seen"`
+	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }
 
 // Moving is a VM on its way from a node to another one.
@@ -99,7 +99,7 @@ type NewMember struct {
 	API       []string `json:"api" maxItems:"16" doc:"where users reach it"`
 	Witness   bool     `json:"witness,omitempty" doc:"it only votes"`
 	// Processor is the node's offer, of which earlier versions do not know.
-	Processor *Processor `json:"processor,omitempty" doc:"what its processor has that guests may see which move"`
+	Processor *Processor `json:"processor,omitempty" doc:"CPU features offered to migratable guests"`
 }
 
 // Invitation is what a node has to know to join a cluster.
@@ -111,13 +111,13 @@ type Invitation struct {
 
 // TieBreak is the body of PUT /v1/cluster/tie-break.
 type TieBreak struct {
-	Unit  string `json:"unit" minLength:"1" maxLength:"127" doc:"a unit of a SAN that nobody else uses, as SAN/NUMBER; it holds zeros"`
+	Unit  string `json:"unit" minLength:"1" maxLength:"127" doc:"a LUN that nobody else uses, as SAN/NUMBER; it holds zeros"`
 	Check bool   `json:"check,omitempty" doc:"only look whether this node could use it"`
 }
 
 // Drain is the body of POST /v1/cluster/drain.
 type Drain struct {
-	Check bool `json:"check,omitempty" doc:"only look which VMs cannot move, and why"`
+	Check bool `json:"check,omitempty" doc:"only run the precheck of each migration"`
 }
 
 // Protect is the body of POST /v1/vms/NAME/protect.
@@ -128,10 +128,10 @@ type Protect struct {
 
 // Balance is a proposal which VMs of the cluster should move.
 type Balance struct {
-	Version string        `json:"version" doc:"for If-Match; another one when other moves are proposed"`
+	Version string        `json:"version" doc:"for If-Match; another one when other migrations are proposed"`
 	Moves   []BalanceMove `json:"moves" doc:"one after the other"`
-	Nodes   []BalanceNode `json:"nodes" doc:"those that answer and take VMs"`
-	Why     string        `json:"why,omitempty" doc:"why no move helps"`
+	Nodes   []BalanceNode `json:"nodes" doc:"the nodes that are up and not in maintenance mode"`
+	Why     string        `json:"why,omitempty" doc:"why no migration helps"`
 }
 
 // BalanceMove is a VM that should go to another node.
@@ -145,8 +145,8 @@ type BalanceMove struct {
 type BalanceNode struct {
 	Name         string  `json:"name"`
 	Memory       uint64  `json:"memory" doc:"for all VMs together, in bytes"`
-	CPUs         int     `json:"cpus" doc:"those that run VMs"`
-	MemoryBefore uint64  `json:"memory-before" doc:"promised to VMs now"`
+	CPUs         int     `json:"cpus" doc:"the CPUs that run VMs"`
+	MemoryBefore uint64  `json:"memory-before" doc:"reserved for VMs now"`
 	MemoryAfter  uint64  `json:"memory-after"`
 	CPUBefore    float64 `json:"cpu-before" doc:"percent of one CPU that its VMs used over the last ten minutes"`
 	CPUAfter     float64 `json:"cpu-after"`

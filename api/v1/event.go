@@ -21,7 +21,7 @@ type Gone struct {
 type Loads struct {
 	Time time.Time       `json:"time"`
 	Node Load            `json:"node" doc:"all VMs together"`
-	VMs  map[string]Load `json:"vms" doc:"those that are on, by name"`
+	VMs  map[string]Load `json:"vms" doc:"running and paused VMs, by name"`
 }
 
 // Changed says that a list should be fetched anew.

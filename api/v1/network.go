@@ -8,16 +8,16 @@ type NIC struct {
 	Driver  string `json:"driver"`
 	Network string `json:"network,omitempty" doc:"the network that it is an uplink of"`
 	// Neighbours is empty for a card that no network uses.
-	Neighbours []Neighbour `json:"neighbours,omitempty" doc:"what is at the other end of the cable, as it says itself (LLDP)"`
+	Neighbours []Neighbour `json:"neighbours,omitempty" doc:"its LLDP neighbours"`
 }
 
 // Neighbour is a switch or machine at the other end of a cable.
 type Neighbour struct {
 	Name      string   `json:"name,omitempty"`
-	Chassis   string   `json:"chassis" doc:"what it calls itself for machines: a MAC as a rule"`
+	Chassis   string   `json:"chassis" doc:"its chassis ID, usually a MAC address"`
 	Port      string   `json:"port" doc:"which of its ports the cable is in"`
-	PortText  string   `json:"port-text,omitempty" doc:"what its administrator has written at the port"`
-	About     string   `json:"about,omitempty" doc:"what kind of machine it is"`
+	PortText  string   `json:"port-text,omitempty" doc:"the description of its port"`
+	About     string   `json:"about,omitempty" doc:"its system description"`
 	Addresses []string `json:"addresses,omitempty" doc:"where it is managed"`
 	VLAN      int      `json:"vlan,omitempty" doc:"VLAN of frames without a tag at that port"`
 }
@@ -26,8 +26,8 @@ type Neighbour struct {
 type Network struct {
 	Name    string   `json:"name"`
 	MTU     int      `json:"mtu"`
-	Uplinks []string `json:"uplinks" doc:"network cards of the machine, the preferred one first"`
-	Outside Traffic  `json:"outside" doc:"what went through the uplinks"`
+	Uplinks []string `json:"uplinks" doc:"NICs of the machine, the preferred one first"`
+	Outside Traffic  `json:"outside" doc:"traffic of the uplinks"`
 	Ports   []Port   `json:"ports"`
 	// Addresses are those that the node has now, however it got them.
 	Addresses []string `json:"addresses,omitempty" doc:"the node's own, with their network's length"`
@@ -35,7 +35,7 @@ type Network struct {
 
 // Port is where something is plugged into a network.
 type Port struct {
-	Name    string  `json:"name" doc:"of a VM's card: VM/NUMBER"`
+	Name    string  `json:"name" doc:"of a VM's NIC: VM/NUMBER"`
 	Up      bool    `json:"up"`
 	Traffic Traffic `json:"traffic"`
 }

@@ -26,15 +26,15 @@ type Node struct {
 type Machine struct {
 	Processor string `json:"processor" doc:"the processor's name"`
 	CPUs      int    `json:"cpus" doc:"logical processors"`
-	GuestCPUs int    `json:"guest-cpus" doc:"those of them that run VMs"`
+	GuestCPUs int    `json:"guest-cpus" doc:"the CPUs that run VMs"`
 	MHz       int    `json:"mhz" doc:"frequency of the processor's clock"`
 	Memory    uint64 `json:"memory" doc:"all RAM, in bytes"`
 	Backend   string `json:"backend,omitempty" doc:"how VMs run, such as svm; nothing if they cannot"`
-	IOMMU     string `json:"iommu,omitempty" doc:"what keeps devices to the memory that their drivers gave them, or none"`
+	IOMMU     string `json:"iommu,omitempty" doc:"the kind of IOMMU in use, or none"`
 	// Microcode is what the processor runs.
 	Microcode *Microcode `json:"microcode,omitempty" doc:"the processor's microcode"`
 	// Mitigations are each a name, a colon and the reason.
-	Mitigations []string `json:"mitigations,omitempty" doc:"what is done against flaws of the processor, each with its reason"`
+	Mitigations []string `json:"mitigations,omitempty" doc:"active mitigations of processor flaws, each with its reason"`
 	// NUMA are parts of the machine; nothing if there is one.
 	NUMA []NUMANode `json:"numa,omitempty" doc:"parts of the machine, each with the memory that its processors reach soonest; nothing if there is only one"`
 }
@@ -55,7 +55,7 @@ type NUMANode struct {
 // Memory is how the memory for VMs is used, in bytes.
 type Memory struct {
 	Total uint64 `json:"total" doc:"for all VMs together"`
-	Free  uint64 `json:"free" doc:"promised to nobody"`
+	Free  uint64 `json:"free" doc:"not reserved"`
 	Held  uint64 `json:"held" doc:"kept by VMs that did not stop in time"`
 }
 
@@ -75,7 +75,7 @@ type HostMemory struct {
 type Health struct {
 	OK       bool     `json:"ok" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"one sentence each"`
-	Cluster  []string `json:"cluster,omitempty" doc:"those of the problems that concern the node's lease, vote or quorum disk"`
+	Cluster  []string `json:"cluster,omitempty" doc:"the problems that concern the node's lease, vote or quorum disk"`
 	NotReady bool     `json:"not-ready,omitempty" doc:"the node is in a cluster and cannot run its VMs now, for example without a lease"`
 }
 

@@ -6,7 +6,7 @@ import "time"
 type Snapshot struct {
 	Name   string    `json:"name"`
 	Made   time.Time `json:"made"`
-	Memory bool      `json:"memory" doc:"the VM was on, and goes on from there; else it is off after it was reverted"`
+	Memory bool      `json:"memory" doc:"it has the VM's memory, and a revert resumes the VM; else the VM is stopped after a revert"`
 	Takes  uint64    `json:"takes" doc:"bytes of memory and definition; the snapshots of its disks take more with each change of the disks"`
 }
 

@@ -4,7 +4,7 @@ import "time"
 
 // Disk is a disk of the machine, a partition of one, or a unit of a SAN that a VM has.
 type Disk struct {
-	Name     string   `json:"name" doc:"as Linux names such disks; SAN/NUMBER for a unit of a SAN"`
+	Name     string   `json:"name" doc:"as Linux names such disks; SAN/NUMBER for a LUN"`
 	Stable   []string `json:"stable-names,omitempty" doc:"names for ringo.yaml that do not depend on the other disks: by partition GUID, serial number and WWN"`
 	Size     uint64   `json:"size" doc:"bytes"`
 	Driver   string   `json:"driver,omitempty" doc:"nothing for a partition"`
@@ -13,7 +13,7 @@ type Disk struct {
 	Label    string   `json:"label,omitempty" doc:"of a partition; or why the partition table cannot be read"`
 	ReadOnly bool     `json:"read-only,omitempty"`
 	User     string   `json:"user,omitempty" doc:"who has it"`
-	Paths    []Path   `json:"paths,omitempty" doc:"to a unit of a SAN"`
+	Paths    []Path   `json:"paths,omitempty" doc:"to a LUN"`
 }
 
 // Path is a way to a unit of a SAN.
@@ -108,7 +108,7 @@ type Upload struct {
 	ID       string    `json:"id"`
 	Volume   string    `json:"volume"`
 	Size     uint64    `json:"size" doc:"bytes of the file"`
-	Received uint64    `json:"received" doc:"bytes that have arrived: where to go on after a break"`
+	Received uint64    `json:"received" doc:"bytes that have arrived: where to resume after a broken connection"`
 	Format   string    `json:"format,omitempty" enum:"raw,qcow2" doc:"what the first bytes say"`
 	Expires  time.Time `json:"expires" doc:"when it is given up if nothing more comes"`
 	Task     string    `json:"task,omitempty" doc:"once all has arrived: the task that makes the volume of it"`

@@ -29,16 +29,16 @@ type VM struct {
 	State      string      `json:"state" enum:"created,running,paused,stopped,crashed"`
 	Reason     string      `json:"reason,omitempty" doc:"why it is off or paused"`
 	Waiting    string      `json:"waiting,omitempty" doc:"which disk it waits for, and why"`
-	Uptime     float64     `json:"uptime" doc:"seconds since it was turned on; 0 while it is off"`
+	Uptime     float64     `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
 	Starts     uint64      `json:"starts" doc:"how often it was started"`
 	RestartAt  *time.Time  `json:"restart-at,omitempty" doc:"when it starts again by itself"`
 	Held       uint64      `json:"held,omitempty" doc:"bytes of memory that earlier runs keep, since they did not stop in time"`
 	Definition Definition  `json:"definition"`
-	Next       *Definition `json:"next,omitempty" doc:"a changed definition, which counts when the VM is turned on the next time"`
+	Next       *Definition `json:"next,omitempty" doc:"a changed definition, which takes effect at the VM's next start"`
 	Load       Load        `json:"load"`
 	Protected  bool        `json:"protected,omitempty" doc:"it belongs to the cluster, which decides where it runs"`
 	Usual      float64     `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
-	Barred     []string    `json:"barred,omitempty" doc:"nodes of the cluster to which it cannot go before it is stopped and started, since their processors lack what its guest has seen"`
+	Barred     []string    `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }
 
 // VMDetails is a VM with what only its own page needs.
@@ -65,9 +65,9 @@ type Clone struct {
 // Move is the body of POST /v1/vms/NAME/move.
 type Move struct {
 	To       string  `json:"to" maxLength:"255" doc:"address of the other node: HOST or HOST:PORT"`
-	Downtime float64 `json:"downtime,omitempty" minimum:"0" maximum:"3600" doc:"seconds that the guest may stand still; nothing: 0.1"`
+	Downtime float64 `json:"downtime,omitempty" minimum:"0" maximum:"3600" doc:"longest downtime in seconds; nothing: 0.1"`
 	Limit    uint64  `json:"limit,omitempty" doc:"bytes a second that may be sent while the guest runs; nothing: no limit"`
-	Check    bool    `json:"check,omitempty" doc:"only look for what is in the way"`
+	Check    bool    `json:"check,omitempty" doc:"only run the precheck"`
 }
 
 // DiskTraffic counts what the guest asked of a disk since the last start.
@@ -136,7 +136,7 @@ type CloudInit struct {
 	Hostname          string   `json:"hostname,omitempty" doc:"nothing: the VM's name"`
 	SSHKeys           []string `json:"ssh-keys,omitempty" doc:"public keys that may log in as the image's user"`
 	Password          string   `json:"password,omitempty" doc:"its hash, as openssl passwd -6 prints it"`
-	Address           []string `json:"address,omitempty" doc:"of the first network card, such as 192.168.1.7/24; nothing: DHCP"`
+	Address           []string `json:"address,omitempty" doc:"of the first NIC, such as 192.168.1.7/24; nothing: DHCP"`
 	Gateway           []string `json:"gateway,omitempty" doc:"at most one for IPv4 and one for IPv6"`
 	DNS               []string `json:"dns,omitempty" doc:"addresses of name servers"`
 }
@@ -149,7 +149,7 @@ type DefinedConsole struct {
 
 // DefinedCPUID is what a definition changes of the processor.
 type DefinedCPUID struct {
-	Baseline string   `json:"baseline,omitempty" enum:"host,x86-64-v2,x86-64-v3" doc:"the processor that the guest sees wherever it runs; host: that of its first node; nothing: the same, or for a VM of the cluster what all nodes have"`
+	Baseline string   `json:"baseline,omitempty" enum:"host,x86-64-v2,x86-64-v3" doc:"the processor that the guest sees wherever it runs; host: that of its first node; nothing: the same, or for an HA VM the cluster's baseline"`
 	Hide     []string `json:"hide,omitempty" doc:"features that the guest does not see"`
 }
 
@@ -159,8 +159,8 @@ type DefinedDisk struct {
 	Image    string `json:"image,omitempty" doc:"a file of the bundle; what the guest writes is kept in RAM"`
 	Device   string `json:"device,omitempty" doc:"a disk of the machine or a partition of one"`
 	Volume   string `json:"volume,omitempty" doc:"POOL/NAME"`
-	SAN      string `json:"san,omitempty" doc:"a unit of a SAN, as SAN/NUMBER"`
-	RAM      uint64 `json:"ram,omitempty" doc:"bytes of an empty disk in RAM"`
+	SAN      string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
+	RAM      uint64 `json:"ram,omitempty" doc:"bytes of an empty RAM disk"`
 	Format   string `json:"format,omitempty" enum:"auto,raw,qcow2"`
 	ReadOnly bool   `json:"read-only,omitempty"`
 	Serial   string `json:"serial,omitempty"`

@@ -146,7 +146,7 @@ func TestSlowMove(t *testing.T) {
 		p.Drag(vm, "[data-node=node3]", func() {
 			p.Wait(`document.querySelector("[data-node=node3].no.over .why").textContent === "it has no network lan"`)
 		})
-		p.See("vm-1-1 cannot move to node3: it has no network lan")
+		p.See("vm-1-1 cannot migrate to node3: it has no network lan")
 	}
 	p.Drag(vm, "[data-node=node2]", func() {
 		p.Wait(`document.querySelector("[data-node=node2].yes.over")`)
@@ -160,7 +160,7 @@ func TestSlowMove(t *testing.T) {
 		p.Eval("window.canceled = false")
 		drag(vm, "[data-node=node2]", func() { p.Wait(`document.querySelector("[data-node=node2].yes.over")`) })
 		p.Wait(`document.querySelector("[data-node=node2]").textContent.includes("45 %")`)
-		p.Click("Cancel the move of vm-1-1")
+		p.Click("Cancel the migration of vm-1-1")
 		p.Wait(`!document.querySelector(".arriving")`)
 		p.See("vm-1-1 stays where it is")
 	}
@@ -192,7 +192,7 @@ func TestOthersMoves(t *testing.T) {
 			return Promise.resolve(new Response("{}"))
 		}
 	})()`)
-	p.Click("Cancel the move of vm-1-1")
+	p.Click("Cancel the migration of vm-1-1")
 	p.Wait(`window.canceled === "/v1/nodes/node1/tasks/far"`)
 	p.Wait(`!document.querySelector(".arriving, .leaving")`)
 	require.Empty(t, p.Errors())
@@ -232,11 +232,11 @@ func TestBalance(t *testing.T) {
 	p.See("vm-2-1 from node2 to node1")
 	p.See("2 GiB → 1 GiB")
 	p.Picture("balance")
-	p.Click("Move them")
+	p.Click("Migrate them")
 	p.See("The cluster is balanced")
 	require.Equal(t, `/v1/vms/giant/stop "7"`, p.Eval(`asked.join(" ")`))
 	p.Click("Balance")
-	p.See("No VM should move: the nodes have much the same load")
+	p.See("No VM should migrate: the nodes have much the same load")
 	require.Empty(t, p.Errors())
 }
 

@@ -126,7 +126,7 @@ func TestPage(t *testing.T) {
 	p.See("Take a snapshot of shop")
 	p.Click("dialog .main")
 	p.See("The snapshot of shop is being made.")
-	p.Click("Go back")
+	p.Click("Revert")
 	p.See("All that was changed since then is lost")
 	p.Click("dialog .danger")
 	p.See("shop goes back to")

@@ -35,7 +35,7 @@ func TestRollingUpdate(t *testing.T) {
 	send(make([]byte, 9000))
 	p.See("send build/ringo")
 	send(mediumtest.Image(7, 9000))
-	p.See("Rolling update, coordinated by node1. node2: moves its VMs away and restarts")
+	p.See("Rolling update, coordinated by node1. node2: is drained and restarts")
 	p.Picture("update")
 	p.Click("Stop the update")
 	p.Wait(`!document.querySelector(".update")`)

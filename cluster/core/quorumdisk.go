@@ -182,7 +182,7 @@ func (c *Core) becomeSoleVoter(generation uint64) {
 			c.notice(Notice{Kind: Suspect, Node: c.nameOf(id), Text: "is not heard"})
 		}
 	}
-	c.notice(Notice{Kind: WonTieBreak, Text: "goes on alone: it has won the tie-break"})
+	c.notice(Notice{Kind: WonTieBreak, Text: "goes on alone: it has won the quorum disk"})
 	last, err := c.log.LastIndex()
 	must(err)
 	s := &Stored{ID: c.id, Generation: generation, Skip: last, Hard: c.hard(), Snapshot: c.snapshot()}

@@ -66,7 +66,7 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 	for _, x := range []struct {
 		names []string
 		is    string
-	}{{far, "without its disks"}, {away, "away for maintenance"}, {gone, "not up"}} {
+	}{{far, "without its disks"}, {away, "in maintenance mode"}, {gone, "not up"}} {
 		if len(x.names) > 0 {
 			all = append(all, x.is+": "+strings.Join(x.names, ", "))
 		}

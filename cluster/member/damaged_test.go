@@ -33,7 +33,7 @@ func TestADamagedLog(t *testing.T) {
 		for _, e := range b.Node.Log.Since(0) {
 			log = append(log, e.Text)
 		}
-		require.Contains(t, strings.Join(log, "\n"), "the node joins it anew")
+		require.Contains(t, strings.Join(log, "\n"), "the node joins it again")
 		for _, m := range []*machine{a, b, c} {
 			m.cut()
 		}

@@ -48,7 +48,7 @@ func (h *host) Fence(v *state.VM) error {
 		return err
 	default:
 		// Run restarts it, and if that fails too, it fails over.
-		h.node.Log.Errorf("VM %s: is turned off, because its disk cannot be taken: %v", v.Name, err)
+		h.node.Log.Errorf("VM %s: is turned off, because its LUN cannot be fenced: %v", v.Name, err)
 		if g.vm != nil {
 			h.node.HA.Destroy(g.vm)
 			h.forget(g)
@@ -137,7 +137,7 @@ func (m *Member) ReleaseLUN(ctx context.Context, lun string) error {
 	return m.c.Node.SAN.Release(ctx, lun, func(keys []uint64) error {
 		if s := m.session(); s != nil {
 			if vm := s.host.keyHolder(keys, ""); vm != "" {
-				return fmt.Errorf("LUN %s: %w by VM %s; turn it off first", lun, state.ErrInUse, vm)
+				return fmt.Errorf("LUN %s: %w by VM %s; stop it first", lun, state.ErrInUse, vm)
 			}
 		}
 		return nil

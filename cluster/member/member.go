@@ -108,7 +108,7 @@ func (m *Member) resume() error {
 	j, err := journal.Open(x.log)
 	if errors.Is(err, journal.ErrDamaged) || errors.Is(err, journal.ErrNone) {
 		// The node has lost its Raft vote, so it rejoins under a new ID.
-		m.c.Node.Log.Errorf("cluster %s: %v; the node joins it anew", k.Name, err)
+		m.c.Node.Log.Errorf("cluster %s: %v; the node joins it again", k.Name, err)
 		j, err = journal.Create(x.log)
 	}
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 
 // ErrInDoubt says that a migration is in doubt: the VM stays frozen until a quorum decides where it
 // runs.
-var ErrInDoubt = errors.New("the cluster has not decided yet where the VM goes on; it stands still until most members are there")
+var ErrInDoubt = errors.New("the cluster has not decided yet where the VM runs; it stays paused until there is quorum")
 
 // Migrate live-migrates a running HA VM from this node to another member.
 func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Dialer, o migration.Options) error {

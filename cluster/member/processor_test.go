@@ -65,7 +65,7 @@ func TestBaseline(t *testing.T) {
 		require.NotContains(t, common.Features, "sse4_1")
 		require.Equal(t, cpuid.AMD, common.Vendor)
 		require.Contains(t, seen(a, "web").Features, "sse4_1", "it runs on with what it has seen")
-		require.ErrorContains(t, a.Migrate(t.Context(), "web", "b", lineTo(b, -1), migration.Options{}), "the processor lacks sse4_1; it can come after it was stopped and started")
+		require.ErrorContains(t, a.Migrate(t.Context(), "web", "b", lineTo(b, -1), migration.Options{}), "the processor lacks sse4_1; it can migrate after it was stopped and started")
 		restart := func() *machine {
 			require.NoError(t, a.SetPower(t.Context(), "web", false))
 			require.NoError(t, a.SetPower(t.Context(), "web", true))

@@ -28,9 +28,9 @@ type quorumDiskHandle struct {
 const quorumDiskRetry = 5 * time.Second
 
 var (
-	errNoQuorumDisk = errors.New("the disk for the tie-break is not there")
+	errNoQuorumDisk = errors.New("the quorum disk is not there")
 	// ErrNotTwoNodes says that a quorum disk is for a cluster of two nodes.
-	ErrNotTwoNodes = errors.New("a tie-break is for a cluster of two nodes")
+	ErrNotTwoNodes = errors.New("a quorum disk is for a cluster of two nodes")
 )
 
 // openQuorumDisk opens the LUN that the cluster's policy names, unless it is open.
@@ -50,7 +50,7 @@ func (s *session) openQuorumDisk(lun string) {
 	if err != nil {
 		if text := err.Error(); text != t.logged {
 			t.logged = text
-			s.m.c.Node.Log.Warnf("cluster %s: no disk for the tie-break: %v", s.name(), err)
+			s.m.c.Node.Log.Warnf("cluster %s: no quorum disk: %v", s.name(), err)
 		}
 		return
 	}
@@ -134,7 +134,7 @@ func checkCompareAndWrite(d block.Shared) error {
 	if errors.Is(err, block.ErrMiscompare) {
 		return nil
 	}
-	return fmt.Errorf("the disk cannot be trusted with the tie-break, since it does not compare before it writes (COMPARE AND WRITE): %w", errors.Join(err, block.ErrUnsupported))
+	return fmt.Errorf("the LUN cannot be a quorum disk, since it does not compare before it writes (COMPARE AND WRITE): %w", errors.Join(err, block.ErrUnsupported))
 }
 
 // SetQuorumDisk makes a dedicated LUN the quorum disk of a two-node cluster. Both nodes must reach it,

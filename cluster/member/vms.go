@@ -83,7 +83,7 @@ func (m *Member) validate(v *state.VM) error {
 	for i := range d.Disks {
 		k := &d.Disks[i]
 		if k.Volume != "" || k.Device != "" {
-			return fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; a VM of the cluster has its disks on a SAN, in RAM, or as images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
+			return fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has LUNs, RAM disks, or images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
 		}
 		if k.MultiWriter {
 			return fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)

@@ -209,7 +209,7 @@ func TestRefusals(t *testing.T) {
 		"obstacles":          {place: place{vm: &copied{}, obstacles: []string{"no network lan", "too little memory"}}, want: "no network lan; too little memory"},
 		"it does not freeze": {place: place{vm: &copied{}}, source: guest{wrong: errors.New("stuck")}, o: Options{Downtime: time.Minute}, want: "stuck"},
 		"it does not go on":  {place: place{vm: &copied{guest: guest{wrong: errors.New("disk is gone")}}}, o: Options{Downtime: time.Minute}, want: "disk is gone"},
-		"it writes too much": {place: place{vm: &copied{}}, source: guest{busy: true}, o: Options{Downtime: time.Nanosecond}, want: "faster than the line"},
+		"it writes too much": {place: place{vm: &copied{}}, source: guest{busy: true}, o: Options{Downtime: time.Nanosecond}, want: "faster than the link"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.source.runs = true

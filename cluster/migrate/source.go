@@ -112,7 +112,7 @@ const (
 
 var (
 	// ErrNotConverging says that the guest dirties memory faster than the connection carries it.
-	ErrNotConverging = errors.New("the guest writes memory faster than the line to the other node carries it; allow a longer downtime, or move it when it has less to do")
+	ErrNotConverging = errors.New("the guest writes memory faster than the link to the destination carries it; allow a longer downtime, or migrate it when it has less to do")
 	// ErrInDoubt says that the connection broke after "go": only the destination knows whether the
 	// VM runs there. Ask resolves it.
 	ErrInDoubt = errors.New("the line broke when the other node was about to take the VM")

@@ -100,7 +100,7 @@ func Run(ctx context.Context, c Config, k *Bootstrap) error {
 	j, err := journal.Open(disk)
 	if errors.Is(err, journal.ErrNone) || errors.Is(err, journal.ErrDamaged) {
 		if errors.Is(err, journal.ErrDamaged) {
-			c.Log("%v; the witness joins anew", err)
+			c.Log("%v; the witness joins again", err)
 		}
 		j, err = journal.Create(disk)
 	}

@@ -136,6 +136,6 @@ const linkTime = 30 * time.Second
 func tellLinkless(n *node.Node) {
 	time.Sleep(linkTime)
 	for _, name := range n.Networks.Linkless() {
-		n.Log.Warnf("network %s reaches nobody outside: none of its network cards has a link. Look at the cable and the switch; nic list shows the cards", name)
+		n.Log.Warnf("network %s reaches nobody outside: none of its NICs has a link. Look at the cable and the switch; nic list shows them", name)
 	}
 }

@@ -85,6 +85,6 @@ func confirmDeletions(cmd *cobra.Command, changes []v1.SettingsChange) error {
 		return nil
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "The file does not have these VMs, so they are deleted: %s.\n"+
-		"Their definitions and disks in RAM are lost; their volumes stay.\n", strings.Join(vms, ", "))
+		"Their definitions and RAM disks are lost; their volumes stay.\n", strings.Join(vms, ", "))
 	return confirm(cmd)
 }

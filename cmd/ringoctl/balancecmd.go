@@ -13,7 +13,7 @@ import (
 func (r *remote) balanceCommand() *cobra.Command {
 	apply := false
 	balance := &cobra.Command{
-		Use: "balance", Args: exactly(0), Short: "say which running VMs should move, so that no node has much more load than the others; --apply moves them",
+		Use: "balance", Args: exactly(0), Short: "propose live migrations that balance the load; --apply runs them",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			b, err := c.Cluster().ProposeBalance(cmd.Context())
 			if err != nil {
@@ -34,11 +34,11 @@ func (r *remote) balanceCommand() *cobra.Command {
 			if err := follow(cmd, c, &task); err != nil || r.output != "table" {
 				return err
 			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "\nAll of them have moved.")
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "\nAll of them were migrated.")
 			return err
 		}),
 	}
-	balance.Flags().BoolVar(&apply, "apply", false, "do it: one VM after the other moves while it runs")
+	balance.Flags().BoolVar(&apply, "apply", false, "run the migrations, one after the other")
 	return balance
 }
 
@@ -46,7 +46,7 @@ func (r *remote) balanceCommand() *cobra.Command {
 func writeBalance(cmd *cobra.Command, b *v1.Balance) error {
 	out := cmd.OutOrStdout()
 	if len(b.Moves) == 0 {
-		fmt.Fprintf(out, "No move helps: %s\n\n", printable(b.Why))
+		fmt.Fprintf(out, "No migration helps: %s\n\n", printable(b.Why))
 	} else {
 		err := writeTable(out, func(row func(...any)) {
 			row("VM", "FROM", "TO")

@@ -31,5 +31,5 @@ b     0%      50%    0%   50%
 `, out.String())
 	out.Reset()
 	require.NoError(t, writeBalance(cmd, &v1.Balance{Why: "there is one\x1b node"}))
-	require.Equal(t, "No move helps: there is one? node\n\nNODE  MEMORY  AFTER  CPU  AFTER\n", out.String())
+	require.Equal(t, "No migration helps: there is one? node\n\nNODE  MEMORY  AFTER  CPU  AFTER\n", out.String())
 }

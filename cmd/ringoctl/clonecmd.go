@@ -15,9 +15,9 @@ import (
 func (r *remote) cloneCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "clone NAME NEW", Args: exactly(2), ValidArgsFunction: r.vmNames(),
-		Short: "make a VM like one that is off or paused, with copies of its volumes",
+		Short: "clone a stopped or paused VM with its volumes",
 		Long: "Make a VM like one that is off or paused, with copies of its volumes. The new one is off and\n" +
-			"has its own hardware addresses; its disks in RAM begin as the first start finds them. What a\n" +
+			"has its own hardware addresses; its RAM disks begin as the first start finds them. What a\n" +
 			"paused guest has not written yet is missing in the copies, as after a power cut.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			v, err := c.VMs().Get(cmd.Context(), args[0])
@@ -35,7 +35,7 @@ func (r *remote) cloneCommand() *cobra.Command {
 			if init := v.Definition.CloudInit; init != nil && len(init.Address) > 0 {
 				more = fmt.Sprintf("\n%s: has the addresses of %s; change them before it starts: ringoctl vm edit %[1]s", name, printable(args[0]))
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: cloned; turn it on with: ringoctl vm start %[1]s%s\n", name, more)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: cloned; start it with: ringoctl vm start %[1]s%s\n", name, more)
 			return err
 		}),
 	}

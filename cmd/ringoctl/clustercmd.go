@@ -40,7 +40,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 		}),
 	}
 	update := &cobra.Command{
-		Use: "update FILE", Args: exactly(1), Short: "put another image of Ringo on all nodes, one after the other; their VMs move meanwhile",
+		Use: "update FILE", Args: exactly(1), Short: "rolling update: install an image of Ringo on one node after the other, each drained first",
 		Long: "Put another image of Ringo on all nodes, one after the other. Each moves its VMs to others and\n" +
 			"restarts, and must run well for a minute before the next one follows.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -53,7 +53,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 			})
 		}),
 	}
-	return group("cluster", "nodes that run their VMs together, and start those of a lost one again", create,
+	return group("cluster", "manage the failover cluster", create,
 		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), remove, update,
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: exactly(1),
@@ -125,7 +125,7 @@ func memberRemark(m *v1.Member) string {
 		is   bool
 		text string
 	}{
-		{m.Leads, "leads"}, {m.Votes && !m.Leads, "votes"}, {m.Witness, "only votes"}, {m.Away, "away for maintenance"},
+		{m.Leads, "leads"}, {m.Votes && !m.Leads, "votes"}, {m.Witness, "only votes"}, {m.Away, "in maintenance mode"},
 		{m.Problem != "", m.Problem}, {!m.Health.OK && m.Problem == "" && !m.Witness, "needs a look: ringoctl node show"},
 	} {
 		if x.is {
@@ -146,7 +146,7 @@ func fragile(members []v1.Member) string {
 	if len(members) < 2 || len(votes) != 1 {
 		return ""
 	}
-	return fmt.Sprintf("Only %s votes: if it is lost, the VMs of the cluster stand still everywhere. A third node ends that, or a LUN that both reach: ringoctl cluster quorum-disk.", printable(votes[0]))
+	return fmt.Sprintf("Only %s votes: if it is lost, quorum is lost and all HA VMs are paused. A third node ends that, or a LUN that both reach: ringoctl cluster quorum-disk.", printable(votes[0]))
 }
 
 func (r *remote) memberNames() cobra.CompletionFunc {
@@ -169,7 +169,7 @@ func (r *remote) memberNames() cobra.CompletionFunc {
 func (r *remote) memberCommands() []*cobra.Command {
 	var d v1.Drain
 	drain := &cobra.Command{
-		Use: "drain", Args: exactly(0), Short: "move the node's VMs of the cluster to others, and let it have none until node resume",
+		Use: "drain", Args: exactly(0), Short: "enter maintenance mode: migrate the node's HA VMs away, and place none on it until node resume",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			task, err := c.Cluster().Drain(cmd.Context(), d)
 			if err != nil {
@@ -180,7 +180,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 			}
 			said := "the node has no VMs of the cluster, and gets none until: ringoctl node resume"
 			if d.Check {
-				said = "all VMs of the cluster can move to other nodes"
+				said = "all VMs of the cluster can migrate to other nodes"
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), said)
 			return err
@@ -198,11 +198,11 @@ func (r *remote) memberCommands() []*cobra.Command {
 		}),
 	}
 	leave.Flags().BoolVar(&l.Force, "force", false, "forget a cluster that does not answer")
-	drain.Flags().BoolVar(&d.Check, "check", false, "only say which VMs cannot move, and why")
+	drain.Flags().BoolVar(&d.Check, "check", false, "only run the precheck of each migration")
 	return []*cobra.Command{
 		drain,
 		{
-			Use: "resume", Args: exactly(0), Short: "let the node have VMs of the cluster again",
+			Use: "resume", Args: exactly(0), Short: "leave maintenance mode",
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 				if err := c.Cluster().Resume(cmd.Context()); err != nil {
 					return err
@@ -231,7 +231,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 				fmt.Fprintf(out, "%s: has joined the cluster %s\n", printable(x.Self), printable(x.Name))
 				writeArrival(out, &x)
 				if len(x.Members) == 2 {
-					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, the VMs of the cluster stand still on the other one too. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.")
+					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, quorum is lost and the HA VMs on the other one are paused too. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.")
 				}
 				return nil
 			}),
@@ -245,12 +245,12 @@ func (r *remote) protectCommands() []*cobra.Command {
 	var p v1.Protect
 	protect := &cobra.Command{
 		Use: "protect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(),
-		Short: "give a VM that is off to the cluster, which starts it again if its node is lost",
+		Short: "make a stopped VM an HA VM, which fails over when its node is lost",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.VMs().Protect(cmd.Context(), args[0], client.Any, p); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: belongs to the cluster; turn it on with: ringoctl vm start %[1]s\n", printable(args[0]))
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: belongs to the cluster; start it with: ringoctl vm start %[1]s\n", printable(args[0]))
 			return err
 		}),
 	}
@@ -258,7 +258,7 @@ func (r *remote) protectCommands() []*cobra.Command {
 	protect.Flags().StringVar(&p.Apart, "anti-affinity", "", "name of a group whose VMs run on different nodes where possible")
 	protect.Flags().StringVar(&p.Apart, "apart", "", "the same as --anti-affinity")
 	unprotect := &cobra.Command{
-		Use: "unprotect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "make a VM of the cluster that is off this node's own",
+		Use: "unprotect NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "make a stopped HA VM a local VM of this node",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.VMs().Unprotect(cmd.Context(), args[0], client.Any); err != nil {
 				return err

@@ -74,7 +74,7 @@ func TestClusterCommands(t *testing.T) {
 	if code == exitOK {
 		return // the VM is on the other one
 	}
-	require.Contains(t, errOut, "has VMs; move them or turn them off")
+	require.Contains(t, errOut, "has VMs; migrate or stop them")
 	require.Equal(t, "other: turned off\n", ok(t, "vm", "stop", "other"))
 	ok(t, "node", "leave")
 }

@@ -63,12 +63,12 @@ func (r *remote) moveCommand() *cobra.Command {
 	var limit string
 	move := &cobra.Command{
 		Use: "migrate NAME --to NODE", Aliases: []string{"move"}, Args: exactly(1), ValidArgsFunction: r.vmNames(),
-		Short: "move a running VM to another node of the installation",
+		Short: "live-migrate a VM to another node of the installation",
 	}
 	move.Flags().StringVar(&m.To, "to", "", "the other node: its name in the cluster or in ringoctl context list, or an address at which this node reaches it")
-	move.Flags().Float64Var(&m.Downtime, "downtime", 0, "seconds that the guest may stand still (0: 0.1)")
+	move.Flags().Float64Var(&m.Downtime, "downtime", 0, "longest downtime in seconds (0: 0.1)")
 	move.Flags().StringVar(&limit, "limit", "", "how much may be sent in a second while the guest runs, such as 50M (default: no limit)")
-	move.Flags().BoolVar(&m.Check, "check", false, "only say what is in the way")
+	move.Flags().BoolVar(&m.Check, "check", false, "only run the precheck")
 	_ = move.RegisterFlagCompletionFunc("to", r.complete(r.contextNames))
 	move.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if m.To == "" {
@@ -98,7 +98,7 @@ func (r *remote) moveCommand() *cobra.Command {
 		case err != nil:
 			return err
 		case m.Check:
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: nothing is in the way\n", printable(args[0]))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the precheck has passed\n", printable(args[0]))
 		default:
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: runs on %s\n", printable(args[0]), printable(m.To))
 		}
@@ -141,7 +141,7 @@ func define(cmd *cobra.Command, c *client.Client, text []byte) error {
 			return errors.Join(err, fmt.Errorf("there is a VM %s already; change it with: ringoctl vm edit %s", head.Name, head.Name))
 		}
 		return t.Put("vms", head.Name, text)
-	}, fmt.Sprintf("%s: defined; turn it on with: ringoctl vm start %s", printable(head.Name), printable(head.Name)))
+	}, fmt.Sprintf("%s: defined; start it with: ringoctl vm start %s", printable(head.Name), printable(head.Name)))
 }
 
 // changeSettings changes the node's ringo.yaml, unless somebody else was faster.

@@ -77,7 +77,7 @@ func TestMigrateCommand(t *testing.T) {
 	require.Equal(t, exitUsage, first(call("vm", "migrate", "guest")))
 	require.NotEqual(t, exitOK, first(call("vm", "migrate", "guest", "--to", "second")), "it is off")
 	ok(t, "vm", "start", "guest")
-	require.Contains(t, ok(t, "vm", "migrate", "guest", "--to", "second", "--check"), "nothing is in the way")
+	require.Contains(t, ok(t, "vm", "migrate", "guest", "--to", "second", "--check"), "the precheck has passed")
 	require.Contains(t, ok(t, "vm", "migrate", "guest", "--to", "second"), "runs on")
 	require.Equal(t, exitAbsent, first(call("vm", "show", "guest")))
 	require.Regexp(t, `guest +running`, ok(t, "vm", "list", "--node", "second"))

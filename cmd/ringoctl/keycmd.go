@@ -92,9 +92,9 @@ func (r *remote) withFolder(f func(*cobra.Command, *keys.Folder, []string) error
 const anew = "Nodes know it when they start with a bundle that is made from now on."
 
 func (r *remote) userCommands() *cobra.Command {
-	all := &cobra.Command{Use: "user", Short: "say who may come in, for bundles that are made from then on"}
+	all := &cobra.Command{Use: "user", Short: "manage users; nodes learn of changes by new bundles"}
 	role := v1.RoleView
-	add := &cobra.Command{Use: "add USER", Short: "let somebody in, and show the password", Args: exactly(1)}
+	add := &cobra.Command{Use: "add USER", Short: "add a user, and show the password", Args: exactly(1)}
 	add.Flags().StringVar(&role, "role", role, strings.Join(keys.Roles(), ", ")+": each may do what the ones before it may")
 	_ = add.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(keys.Roles(), cobra.ShellCompDirectiveNoFileComp))
 	add.RunE = r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
@@ -132,11 +132,11 @@ func (r *remote) userCommands() *cobra.Command {
 				}
 			})
 		})},
-		&cobra.Command{Use: "password USER", Short: "give a user another password; his tokens end", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
+		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's tokens", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 			password, err := f.NewPassword(args[0])
 			return tellPassword(cmd, args[0], password, err)
 		})},
-		&cobra.Command{Use: "remove USER", Short: "let somebody in no more", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
+		&cobra.Command{Use: "remove USER", Short: "remove a user", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 			if err := f.RemoveUser(args[0]); err != nil {
 				return err
 			}

@@ -19,7 +19,7 @@ import (
 )
 
 func (r *remote) nodeCommands() *cobra.Command {
-	all := &cobra.Command{Use: "node", Short: "look at a node, restart it, turn it off"}
+	all := &cobra.Command{Use: "node", Short: "show, drain, update, restart or power off a node"}
 	level := ""
 	log := &cobra.Command{Use: "log", Short: "print the node's log", Args: exactly(0)}
 	log.Flags().StringVar(&level, "level", "info", "least important level: debug, info, warn or error")
@@ -144,7 +144,7 @@ func (r *remote) showNode(cmd *cobra.Command, c *client.Client, _ []string) erro
 
 func (r *remote) eventsCommand() *cobra.Command {
 	lines := 10
-	c := &cobra.Command{Use: "events", Short: "print what happens, until Ctrl-C", Args: exactly(0)}
+	c := &cobra.Command{Use: "events", Short: "print the node's events, until Ctrl-C", Args: exactly(0)}
 	c.Flags().IntVar(&lines, "log", lines, "entries of the log that come first")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		out := cmd.OutOrStdout()
@@ -199,7 +199,7 @@ func printEvent(out io.Writer, e client.Event) error {
 
 func (r *remote) topCommand() *cobra.Command {
 	once := false
-	c := &cobra.Command{Use: "top", Short: "show what the VMs use, again and again, until Ctrl-C", Args: exactly(0)}
+	c := &cobra.Command{Use: "top", Short: "show the load of the VMs, until Ctrl-C", Args: exactly(0)}
 	c.Flags().BoolVar(&once, "once", false, "show it once")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		done := fmt.Errorf("shown")

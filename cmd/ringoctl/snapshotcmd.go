@@ -32,7 +32,7 @@ func (r *remote) snapshotCommands() *cobra.Command {
 		})}
 	var disksOnly bool
 	create := &cobra.Command{Use: "create VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(),
-		Short: "keep what a VM is now: its definition, its disks, and its memory if it is on",
+		Short: "take a snapshot of a VM's definition and disks, and of its memory if it runs",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			task, err := c.Snapshots().Take(cmd.Context(), args[0], v1.NewSnapshot{Name: args[1], DisksOnly: disksOnly})
 			if err != nil {
@@ -46,7 +46,7 @@ func (r *remote) snapshotCommands() *cobra.Command {
 		})}
 	create.Flags().BoolVar(&disksOnly, "disks-only", false, "leave out the memory of a VM that is on")
 	revert := &cobra.Command{Use: "revert VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(),
-		Short: "make a VM what it was at a snapshot; what it is now is lost",
+		Short: "revert a VM to a snapshot; its current state is lost",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			task, err := c.Snapshots().Revert(cmd.Context(), args[0], args[1])
 			if err != nil {
@@ -55,14 +55,14 @@ func (r *remote) snapshotCommands() *cobra.Command {
 			if err := follow(cmd, c, &task); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: is what it was at %s\n", printable(args[0]), printable(args[1]))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: reverted to %s\n", printable(args[0]), printable(args[1]))
 			all, _ := c.Snapshots().List(cmd.Context(), args[0]) // the revert is done in any case
 			if slices.ContainsFunc(all, func(s v1.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", printable(args[0]), v1.ClockAfterRevert)
 			}
 			return err
 		})}
-	remove := &cobra.Command{Use: "delete VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(), Short: "forget a snapshot; the VM stays as it is",
+	remove := &cobra.Command{Use: "delete VM NAME", Args: exactly(2), ValidArgsFunction: r.vmNames(), Short: "delete a snapshot; the VM stays as it is",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Snapshots().Delete(cmd.Context(), args[0], args[1])
 		})}
@@ -70,5 +70,5 @@ func (r *remote) snapshotCommands() *cobra.Command {
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Snapshots().Adopt(cmd.Context(), args[0])
 		})}
-	return group("snapshot", "keep what VMs are, and bring it back", list, create, revert, remove, adopt)
+	return group("snapshot", "take snapshots of VMs, and revert to them", list, create, revert, remove, adopt)
 }

@@ -17,7 +17,7 @@ func TestSnapshotCommands(t *testing.T) {
 	_, _, errOut := call("snapshot", "create", "web", "before")
 	require.Contains(t, errOut, "there is already a volume of this name")
 	_, out, errOut := call("snapshot", "revert", "web", "before")
-	require.Contains(t, out, "web: is what it was at before")
+	require.Contains(t, out, "web: reverted to before")
 	require.Contains(t, errOut, "the guest's clock is behind")
 	require.Contains(t, ok(t, "node", "log"), "the guest's clock is behind")
 	require.Regexp(t, `web +running`, ok(t, "vm", "list"))

@@ -51,7 +51,7 @@ func (r *remote) diskCommands() *cobra.Command {
 			return c.Node().ReleaseLUN(cmd.Context(), args[0])
 		}),
 	}
-	return group("disk", "look at the machine's disks", release, r.wipeCommand(), listOf(r, (*client.Client).Node, client.Node.Disks, "list the machine's disks and their partitions",
+	return group("disk", "list and wipe the host's disks, and release LUNs", release, r.wipeCommand(), listOf(r, (*client.Client).Node, client.Node.Disks, "list the machine's disks and their partitions",
 		[]any{"NAME", "SIZE", "DRIVER", "USED BY", "WHAT", "STABLE NAMES"}, func(d *v1.Disk) []any {
 			return []any{d.Name, size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+paths(d.Paths)), " "), strings.Join(d.Stable, " ")}
 		}))
@@ -67,7 +67,7 @@ func paths(list []v1.Path) string {
 }
 
 func (r *remote) nicCommands() *cobra.Command {
-	return group("nic", "look at the machine's network cards", listOf(r, (*client.Client).Node, client.Node.NICs, "list the machine's network cards",
+	return group("nic", "list the host's NICs and their neighbours", listOf(r, (*client.Client).Node, client.Node.NICs, "list the machine's NICs",
 		[]any{"NAME", "ADDRESS", "LINK", "DRIVER", "NETWORK"}, func(n *v1.NIC) []any {
 			return []any{n.Name, n.MAC, upDown(n.Up), n.Driver, n.Network}
 		}), r.neighbours())
@@ -103,7 +103,7 @@ func upDown(up bool) string {
 }
 
 func (r *remote) netCommands() *cobra.Command {
-	return group("net", "look at the networks", &cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
+	return group("net", "list the networks", &cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			all, err := c.Node().Networks(cmd.Context())
 			if err != nil {
@@ -122,12 +122,12 @@ func (r *remote) netCommands() *cobra.Command {
 }
 
 func (r *remote) fileCommands() *cobra.Command {
-	return group("file", "look at the bundle's files", listOf(r, (*client.Client).Node, client.Node.Files, "list the files of the bundle that the node has booted with",
+	return group("file", "list the bundle's files", listOf(r, (*client.Client).Node, client.Node.Files, "list the files of the bundle that the node has booted with",
 		[]any{"FILE", "SIZE"}, func(f *v1.File) []any { return []any{f.Name, human(f.Size)} }))
 }
 
 func (r *remote) taskCommands() *cobra.Command {
-	return group("task", "look at long works, and end them", listOf(r, (*client.Client).Tasks, client.Tasks.List, "list the tasks, the newest first",
+	return group("task", "list and cancel tasks", listOf(r, (*client.Client).Tasks, client.Tasks.List, "list the tasks, the newest first",
 		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED"}, func(t *v1.Task) []any {
 			done := ""
 			if t.Total > 0 {
@@ -147,7 +147,7 @@ func (r *remote) poolCommands() *cobra.Command {
 	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return c.Volumes().CreatePool(cmd.Context(), args[0], v1.NewPool{Erase: erase})
 	})
-	return group("pool", "look at the pools of volumes, and make them", create, listOf(r, (*client.Client).Volumes, client.Volumes.Pools, "list the pools",
+	return group("pool", "list and create pools", create, listOf(r, (*client.Client).Volumes, client.Volumes.Pools, "list the pools",
 		[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK"}, func(p *v1.Pool) []any {
 			return []any{p.Name, p.Device, human(p.Size), human(p.Free), p.Volumes, p.Problem + p.Warning}
 		}))

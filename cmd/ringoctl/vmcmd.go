@@ -16,17 +16,17 @@ import (
 
 // vmActions are the commands that do something to a VM.
 var vmActions = []struct{ word, about, done string }{
-	{v1.ActionStart, "turn a VM on", "started"},
-	{v1.ActionShutdown, "press the power button: the guest turns itself off", "the power button was pressed"},
-	{v1.ActionStop, "turn a VM off at once; the guest may lose data", "turned off"},
+	{v1.ActionStart, "start a VM", "started"},
+	{v1.ActionShutdown, "press the power button: the guest shuts down", "the power button was pressed"},
+	{v1.ActionStop, "power a VM off at once; the guest may lose data", "turned off"},
 	{v1.ActionReset, "press the reset button; the guest may lose data", "reset"},
-	{v1.ActionPause, "let a VM stand still", "paused"},
+	{v1.ActionPause, "pause a VM", "paused"},
 	{v1.ActionResume, "let a paused VM run on", "resumed"},
 	{v1.ActionNMI, "send a non-maskable interrupt to every vCPU", "an NMI was sent to every vCPU"},
 }
 
 func (r *remote) vmCommands() *cobra.Command {
-	all := &cobra.Command{Use: "vm", Short: "look at VMs, turn them on and off, use their consoles"}
+	all := &cobra.Command{Use: "vm", Short: "define, start, stop and migrate VMs, and use their consoles"}
 	all.AddCommand(
 		&cobra.Command{Use: "list", Short: "list the VMs", Args: exactly(0), RunE: r.on(r.listVMs)},
 		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: exactly(1), ValidArgsFunction: r.vmNames(), RunE: r.on(r.showVM)},

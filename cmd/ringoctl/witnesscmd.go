@@ -42,7 +42,7 @@ func (r *remote) witnessCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&address, "address", "", "address of this PC, at which the nodes reach it: HOST, which is its port "+strconv.Itoa(memberPort)+", or HOST:PORT")
 	f.StringVar(&name, "name", "witness", "its name in the cluster")
-	f.StringVar(&folder, "data", "", "folder of what it must not forget (default: one in the user's data folder)")
+	f.StringVar(&folder, "data", "", "folder for its state (default: one in the user's data folder)")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		if folder == "" {
 			dir, err := dataFolder("witness")

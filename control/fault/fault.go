@@ -46,12 +46,12 @@ func Describe(asked string, err error) *v1.Error {
 	e := &v1.Error{Status: Internal, Asked: asked, Found: log.Printable(err.Error()), Do: "the node's log may say more"}
 	var precheck migrate.PrecheckError
 	if errors.As(err, &precheck) {
-		e.Status, e.Do = Conflict, "clear that away, or choose another node"
+		e.Status, e.Do = Conflict, "fix that, or choose another node"
 		return e
 	}
 	var wrong bundle.Problems
 	if errors.As(err, &wrong) {
-		e.Status, e.Do = Invalid, "mend what it says; docs/reference/bundle.md has all keys"
+		e.Status, e.Do = Invalid, "fix the lines that it names; docs/reference/bundle.md has all keys"
 		return e
 	}
 	for _, k := range kinds {

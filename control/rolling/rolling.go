@@ -44,7 +44,7 @@ func NewPlan(c *v1.Cluster, report func(step string)) (*Plan, error) {
 		switch {
 		case m.Witness:
 		case m.Problem != "":
-			return nil, fmt.Errorf("node %s: %s; all nodes must be there, so that VMs can move", m.Name, m.Problem)
+			return nil, fmt.Errorf("node %s: %s; all nodes must be there, so that VMs can migrate", m.Name, m.Problem)
 		case m.Name != c.Self:
 			p.Others = append(p.Others, m.Name)
 		}
@@ -56,7 +56,7 @@ func NewPlan(c *v1.Cluster, report func(step string)) (*Plan, error) {
 }
 
 // RestartStep is the step in which a node has the image, and drains and restarts.
-func RestartStep(name string) string { return name + ": moves its VMs away and restarts" }
+func RestartStep(name string) string { return name + ": is drained and restarts" }
 
 // Update installs the image on a node, restarts it, and calls Verify.
 func (p *Plan) Update(ctx context.Context, name string, n Node, image []byte) error {

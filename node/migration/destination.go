@@ -61,7 +61,7 @@ func (d *destination) Prepare(h *migrate.Hello) (migrate.Incoming, error) {
 	if err := prepare(h, in); err != nil {
 		return nil, err
 	}
-	d.Log.Infof("VM %s: comes from %s", h.VM, h.From)
+	d.Log.Infof("VM %s: live migration from %s has begun", h.VM, h.From)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.active[h.ID] = in
@@ -147,14 +147,14 @@ func (d *destination) Ended(h *migrate.Hello, runs bool) {
 	delete(d.active, h.ID)
 	d.mu.Unlock()
 	if runs {
-		d.Log.Infof("VM %s: has come from %s", h.VM, h.From)
+		d.Log.Infof("VM %s: has migrated here from %s", h.VM, h.From)
 		return
 	}
 	if h.Epoch != 0 {
 		d.VMs.HA().Destroy(in.vm)
 	} else if err := d.discard(in); err != nil {
-		d.Log.Errorf("VM %s: it did not come, and something of it is left: %v", h.VM, err)
+		d.Log.Errorf("VM %s: its migration has failed, and the cleanup too: %v", h.VM, err)
 		return
 	}
-	d.Log.Infof("VM %s: did not come from %s", h.VM, h.From)
+	d.Log.Infof("VM %s: live migration from %s has failed", h.VM, h.From)
 }

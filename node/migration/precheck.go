@@ -38,11 +38,11 @@ func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
 	for i := range d.Disks {
 		switch k := &d.Disks[i]; {
 		case k.Device != "":
-			found = append(found, fmt.Sprintf("its disk %d is %s of this machine; disks that move are volumes, images, or lie in RAM", i, k.Device))
+			found = append(found, fmt.Sprintf("its disk %d is %s of this machine; a local VM migrates with volumes, images and RAM disks", i, k.Device))
 		case k.SAN != "" && v.IsHA(): // both nodes reach it, and the cluster fences it
 			h.SharedImages = h.SharedImages || vm.IsSharedImage(*k)
 		case k.SAN != "":
-			found = append(found, fmt.Sprintf("its disk %d is the unit %s of a SAN, which this node does not hand over; disks that move are volumes, images, or lie in RAM", i, k.SAN))
+			found = append(found, fmt.Sprintf("its disk %d is the LUN %s, with which only HA VMs migrate; a local VM migrates with volumes, images and RAM disks", i, k.SAN))
 		case !k.ReadOnly || k.Volume != "":
 			h.Disks[i] = v.Backends().DiskSize(i)
 		}
@@ -65,7 +65,7 @@ func (m *Manager) checkLocal(v *vm.VM) (found migrate.PrecheckError) {
 		found = append(found, fmt.Sprintf("it has %d snapshots, which would stay here; delete them first", n))
 	}
 	if v.Next() != nil {
-		found = append(found, "its definition was changed since it was turned on; start it anew, or change it back")
+		found = append(found, "its definition was changed since it was started; restart it, or change it back")
 	}
 	return found
 }
@@ -160,7 +160,7 @@ func (d *destination) checkBaseline(h *migrate.Hello, t *hv.Traits) []string {
 		return []string{err.Error()}
 	}
 	if why := own.Takes(*t.CPU); why != "" {
-		return []string{why + "; it can come after it was stopped and started"}
+		return []string{why + "; it can migrate after it was stopped and started"}
 	}
 	_, dry, err := d.VMs.DryRun(h.VM, []byte(h.Definition), t.CPU)
 	if err != nil {

@@ -116,7 +116,7 @@ func (m *Manager) Recover() {
 	for _, r := range m.records.Migrations(store.InDoubt) {
 		if v, err := m.env.VMs.Find(r.VM); err == nil {
 			m.env.VMs.MarkInDoubt(v)
-			m.env.Log.Warnf("VM %s: was about to move to %s when this node ended; it starts here when that node has said that it does not run there", r.VM, r.Address)
+			m.env.Log.Warnf("VM %s: its migration to %s is in doubt after this node's restart; it starts here when that node has said that it does not run there", r.VM, r.Address)
 		}
 	}
 }

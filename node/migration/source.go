@@ -31,7 +31,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		return err
 	}
 	if v.IsHA() {
-		return fmt.Errorf("VM %s: %w, which moves it by itself", name, vm.ErrHA)
+		return fmt.Errorf("VM %s: %w, which migrates it by itself", name, vm.ErrHA)
 	}
 	return m.begin(ctx, v, 0, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
 		r := &store.Migration{ID: h.ID, VM: name, Stage: store.InDoubt, Address: o.To}
@@ -45,11 +45,11 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 			return m.records.AddMigration(*r)
 		}
 		o.ReportDowntime = func(t time.Duration) {
-			v.Log().Logf(log.LevelInfo, "VM %s: stood still for %v on its way", name, t.Round(100*time.Microsecond))
+			v.Log().Logf(log.LevelInfo, "VM %s: downtime of its migration: %v", name, t.Round(100*time.Microsecond))
 		}
 		err := migrate.Send(ctx, conn, *h, out.Departure, o.Options)
 		if errors.Is(err, migrate.ErrInDoubt) {
-			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stands still until %s has said whether it runs there", name, err, o.To)
+			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stays paused until %s has said whether it runs there", name, err, o.To)
 			runs, unresolved := m.resolveInDoubt(v, dial, r)
 			if unresolved != nil {
 				return errors.Join(err, unresolved)
@@ -83,11 +83,11 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 			return commit(ctx, why)
 		}
 		o.ReportDowntime = func(t time.Duration) {
-			m.env.Log.Infof("VM %s: stood still for some %v until the cluster had it on %s", name, t.Round(100*time.Microsecond), o.To)
+			m.env.Log.Infof("VM %s: was paused for some %v until the cluster had committed its migration to %s", name, t.Round(100*time.Microsecond), o.To)
 		}
 		err := migrate.Send(ctx, conn, *h, out.AwaitCluster(), o.Options)
 		if err != nil {
-			v.Log().Logf(log.LevelWarn, "VM %s: does not move: %v", name, err)
+			v.Log().Logf(log.LevelWarn, "VM %s: live migration has failed: %v", name, err)
 		}
 		if err != nil && !proposed {
 			m.env.VMs.HA().Run(v)
@@ -105,7 +105,7 @@ func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer
 	h.Epoch = epoch
 	conn, err := dial(ctx)
 	if err != nil {
-		return fmt.Errorf("VM %s: move to %s: %w", v.Name(), o.To, err)
+		return fmt.Errorf("VM %s: migrate to %s: %w", v.Name(), o.To, err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -116,7 +116,7 @@ func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer
 	if err != nil {
 		return err
 	}
-	v.Log().Logf(log.LevelInfo, "VM %s: moves to %s", v.Name(), o.To)
+	v.Log().Logf(log.LevelInfo, "VM %s: migrates to %s", v.Name(), o.To)
 	return send(conn, h, out)
 }
 

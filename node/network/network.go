@@ -97,7 +97,7 @@ func findNIC(nics []NIC, name string) (*NIC, error) {
 		return found, nil
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: no driver has found a network card in this machine", errdefs.ErrNoDevice)
+		return nil, fmt.Errorf("%w: no driver has found a NIC in this machine", errdefs.ErrNoDevice)
 	}
 	return nil, fmt.Errorf("%w; there are %s", errdefs.ErrNoDevice, strings.Join(names, ", "))
 }

@@ -58,7 +58,7 @@ func (c *Clone) plan() error {
 	for i := range d.Disks {
 		k := &d.Disks[i]
 		if k.SAN != "" {
-			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a unit of a SAN, which only one VM can have; VM %s can be cloned when the disk is a volume", k.SAN, d.Name)
+			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a LUN, which only one VM can have; VM %s can be cloned when the disk is a volume", k.SAN, d.Name)
 		}
 		if k.Device != "" {
 			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, which only one VM can have; VM %s can be cloned when the disk is a volume", k.Device, d.Name)

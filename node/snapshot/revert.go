@@ -50,9 +50,9 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 		err = restoreMemory(ctx, v, f, progress)
 	}
 	if err != nil {
-		return fmt.Errorf("VM %s: back to snapshot %s: %w", vmName, name, err)
+		return fmt.Errorf("VM %s: revert to snapshot %s: %w", vmName, name, err)
 	}
-	v.Log().Logf(log.LevelInfo, "VM %s: is again what it was at snapshot %s", vmName, name)
+	v.Log().Logf(log.LevelInfo, "VM %s: was reverted to snapshot %s", vmName, name)
 	if f.About.Memory > 0 {
 		v.Log().Logf(log.LevelWarn, "VM %s: %s", vmName, v1.ClockAfterRevert)
 	}

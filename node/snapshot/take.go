@@ -93,7 +93,7 @@ func (t *taking) plan(name string) (home *storage.Pool, err error) {
 		case x.Device != "":
 			return nil, d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, of which there are no snapshots; take a volume", x.Device)
 		case x.SAN != "":
-			return nil, d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a unit of a SAN, of which this node makes no snapshots; take a volume", x.SAN)
+			return nil, d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a LUN, of which this node makes no snapshots; take a volume", x.SAN)
 		case x.Volume != "":
 			p, volume, err := env.Pools.Volume(x.Volume)
 			if err != nil {
@@ -175,7 +175,7 @@ func (t *taking) live(ctx context.Context, p *pool.Pool, volume string) error {
 			captures, err = t.capture()
 		}
 		err = errors.Join(err, resume())
-		v.Log().Logf(log.LevelInfo, "VM %s: stood still for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
+		v.Log().Logf(log.LevelInfo, "VM %s: was paused for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
 		if err == nil {
 			err = last.Flush()
 		}

@@ -17,7 +17,7 @@ type diskFrames struct {
 // Alloc gives a frame if the node has it to spare.
 func (f diskFrames) Alloc(s memory.PageSize) (memory.HPA, error) {
 	if !f.admission.ReserveFrames(uint64(s)) {
-		return 0, fmt.Errorf("a disk in RAM wants more than the node has free: %w", memory.ErrNoFrames)
+		return 0, fmt.Errorf("a RAM disk wants more than the node has free: %w", memory.ErrNoFrames)
 	}
 	a, err := f.PageAllocator.Alloc(s)
 	if err != nil {

@@ -151,5 +151,5 @@ func parseValid(b *bundle.Bundle, t *settings.Tree, text []byte) (valid *bundle.
 	if restErr != nil {
 		return nil, nil, errors.Join(err, restErr)
 	}
-	return valid, invalid, fmt.Errorf("left out, until they are mended: %s:\n%w", strings.Join(invalid, ", "), err)
+	return valid, invalid, fmt.Errorf("left out, until they are fixed: %s:\n%w", strings.Join(invalid, ", "), err)
 }

@@ -82,7 +82,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 		c.Disks = append(c.Disks, hw.Disk{Disk: disk, InMemory: true})
 	}
 	failed := func(p any, stack []byte) {
-		s.env.Log.Errorf("VM %s: a network card failed: %v\n%s", v.Name, p, stack)
+		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", v.Name, p, stack)
 	}
 	for i := range v.NICs {
 		nic, err := s.env.Networks.Plug(v, i, arriving, failed)

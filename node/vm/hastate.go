@@ -98,7 +98,7 @@ func resumeIncoming(in *Incoming) error {
 		err = in.activate(in.run)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("it has come, and cannot go on, so that it starts anew: %w", err), in.cancel())
+		return errors.Join(fmt.Errorf("it has migrated here and cannot resume, so it is restarted: %w", err), in.cancel())
 	}
 	return nil
 }

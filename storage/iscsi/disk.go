@@ -55,7 +55,7 @@ func Open(ctx context.Context, c Config) (*Disk, error) {
 		return nil, err
 	}
 	if c.LUN > maxLUN {
-		return nil, fmt.Errorf("iSCSI: unit %d, want one from 0 to %d", c.LUN, maxLUN)
+		return nil, fmt.Errorf("iSCSI: LUN %d, want one from 0 to %d", c.LUN, maxLUN)
 	}
 	d := &Disk{config: c, fencing: newLongMutex(), audits: make(chan struct{}, 1)}
 	d.idle.L = &d.mu
@@ -273,7 +273,7 @@ func (d *Disk) OnResize(f func()) {
 
 var (
 	errOtherLUN     = errors.New("this path leads to another disk than before; nothing is sent by it")
-	errNoDesignator = errors.New("the unit has no name of its own, so nobody knows whether this path leads to the same one; give only one portal")
+	errNoDesignator = errors.New("the LUN has no identifier in VPD page 83H, so its paths cannot be matched; give only one portal")
 )
 
 // checkIdentity checks that a path leads to the same LUN as before.

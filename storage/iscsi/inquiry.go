@@ -108,7 +108,7 @@ func (s *session) scan() error {
 // identify reads the properties that only an active path reports.
 func (s *session) identify(u *lunInfo) error {
 	if _, err := s.exec(cdb{0: testUnitReady}, nil); err != nil {
-		return fmt.Errorf("the unit is not ready: %w", err)
+		return fmt.Errorf("the LUN is not ready: %w", err)
 	}
 	if err := s.readModes(u); err != nil {
 		return err

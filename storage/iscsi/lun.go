@@ -69,11 +69,11 @@ func (s *session) reportLUNs(most int) ([]byte, error) {
 func (s *session) noDisk() error {
 	all, err := s.addresses()
 	if err != nil || len(all) == 0 {
-		return fmt.Errorf("%w: unit %d is no disk, and the target lists none for us", ErrNoLUN, s.d.config.LUN)
+		return fmt.Errorf("%w: LUN %d is no disk, and the target lists none for us", ErrNoLUN, s.d.config.LUN)
 	}
 	all = all[:min(len(all), 256)]
 	for i := range all {
 		all[i] &= maxLUN
 	}
-	return fmt.Errorf("%w: unit %d is no disk; the target lists %v", ErrNoLUN, s.d.config.LUN, all)
+	return fmt.Errorf("%w: LUN %d is no disk; the target lists %v", ErrNoLUN, s.d.config.LUN, all)
 }

@@ -72,10 +72,10 @@ func (s *session) readReservation() (f block.Fences, err error) {
 	read := func(action byte) ([]byte, error) {
 		n, err := s.exec(cdb{0: reserveIn, 1: action, 7: byte(len(b) >> 8), 8: byte(len(b))}, b)
 		if err != nil {
-			return nil, fmt.Errorf("the target does not tell who has the unit: %w", err)
+			return nil, fmt.Errorf("the target does not report the LUN's reservations: %w", err)
 		}
 		if n < 8 {
-			return nil, fmt.Errorf("%w: the target tells %d bytes about who has the unit", block.ErrMedium, n)
+			return nil, fmt.Errorf("%w: the target tells %d bytes of reservation data", block.ErrMedium, n)
 		}
 		return b[8:min(uint64(n), 8+uint64(binary.BigEndian.Uint32(b[4:])))], nil
 	}
@@ -188,10 +188,10 @@ func (s *session) fence(key uint64, out []uint64, registered *bool) error {
 			err = s.reserveOut(actReserve, key, 0)
 		}
 		if err != nil {
-			return fmt.Errorf("the target does not reserve the unit: %w", err)
+			return fmt.Errorf("the target does not reserve the LUN: %w", err)
 		}
 	}
-	return fmt.Errorf("%w: the target says each time that it has changed who has the unit, and has not", block.ErrFenced)
+	return fmt.Errorf("%w: the target acknowledges each change of the reservation, and does not make it", block.ErrFenced)
 }
 
 // preempt fences a node and aborts its commands. Where the target has no PREEMPT AND ABORT, a LUN

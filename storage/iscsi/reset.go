@@ -32,7 +32,7 @@ func (s *session) reset(ctx context.Context) error {
 	select {
 	case response := <-answer:
 		if response != 0 {
-			return fmt.Errorf("the target does not reset the unit: response %d", response)
+			return fmt.Errorf("the target does not reset the LUN: response %d", response)
 		}
 		return nil
 	case <-s.gone:

@@ -160,7 +160,7 @@ func (h *header) refuse() error {
 	case h.Snapshots != 0:
 		what = fmt.Sprintf("it has %d internal snapshots", h.Snapshots)
 	case unknown&featureCorrupt != 0:
-		return fmt.Errorf("%w: it is marked so; qemu-img check -r all may mend it", ErrCorrupt)
+		return fmt.Errorf("%w: it is marked so; qemu-img check -r all may repair it", ErrCorrupt)
 	case unknown&featureExternal != 0:
 		what = "its data is in an external file"
 	case unknown&featureCompression != 0:

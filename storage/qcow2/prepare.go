@@ -33,7 +33,7 @@ const maxCounts = 8 << 20
 // recount repairs the refcounts of a dirty image: one with lazy refcounts that was not closed.
 func (m *Image) recount() error {
 	if m.clusters() > maxCounts {
-		return fmt.Errorf("%w: it was not closed and is too large to be mended here; qemu-img check -r all does it", ErrUnsupported)
+		return fmt.Errorf("%w: it was not closed and is too large to be repaired here; qemu-img check -r all does it", ErrUnsupported)
 	}
 	bytes := 2*m.clusters() + 8*uint64(len(m.slots))
 	if err := m.charge(bytes); err != nil {

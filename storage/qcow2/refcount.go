@@ -182,7 +182,7 @@ func (m *Image) findFree() (uint64, error) {
 			m.refs.next++
 			if b.get(c%per, m.RefcountOrder) == 0 {
 				if m.reserved(c * m.cluster()) {
-					return 0, fmt.Errorf("%w: the cluster at %d is in use but counts as free; qemu-img check -r all may mend it", ErrCorrupt, c*m.cluster())
+					return 0, fmt.Errorf("%w: the cluster at %d is in use but counts as free; qemu-img check -r all may repair it", ErrCorrupt, c*m.cluster())
 				}
 				b.put(c%per, m.RefcountOrder, 1)
 				m.changed.Store(true)

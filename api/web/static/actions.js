@@ -46,8 +46,8 @@ export async function move(vm) {
 	const to = others.length ? h("select", null, others.map(m => h("option", {value: m.name}, `${m.name}, ${size(m.memory.free)} free`)))
 		: h("input", {required: true, maxlength: 255, placeholder: "address of the node", autocapitalize: "none", spellcheck: "false"})
 	if (!others.length) to.value = localStorage.getItem("moved to") ?? ""
-	const yes = await ask(`Move ${vm.name} to another node`, h("div", null, h("label", null, "To", to),
-		h("p", {class: "hint"}, vm.protected ? "It runs on meanwhile." : "It runs on meanwhile. Its volumes and its definition go with it.")), "Move", {result: async () => {
+	const yes = await ask(`Migrate ${vm.name} to another node`, h("div", null, h("label", null, "To", to),
+		h("p", {class: "hint"}, vm.protected ? "It runs on meanwhile." : "It runs on meanwhile. Its volumes and its definition go with it.")), "Migrate", {result: async () => {
 		const there = to.value.trim()
 		await finished((await call("POST", at(vm.node) + path("vms", vm.name, "move"), {to: there, check: true}, any)).id, at(vm.node))
 		if (!others.length) localStorage.setItem("moved to", there)
@@ -69,7 +69,7 @@ export async function clone(vm) {
 
 // remove deletes a VM that is off.
 export async function remove(vm) {
-	const yes = await ask(`Delete ${vm.name}?`, "Its definition and its disks in RAM are lost. Volumes and disks of the machine stay.", "Delete",
+	const yes = await ask(`Delete ${vm.name}?`, "Its definition and its RAM disks are lost. Volumes and disks of the machine stay.", "Delete",
 		{danger: true, result: () => call("DELETE", path("vms", vm.name), undefined, vm.version)})
 	if (yes) location.hash = "#/vms"
 }

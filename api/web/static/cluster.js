@@ -65,9 +65,9 @@ function begin(load) {
 
 function nodes(c, load) {
 	const voters = c.members.filter(m => m.votes)
-	const role = m => [m.leads && "leads", m.votes && !m.leads && "votes", m.witness && "only votes", m.away && "away for maintenance"].filter(Boolean).join(", ")
+	const role = m => [m.leads && "leads", m.votes && !m.leads && "votes", m.witness && "only votes", m.away && "in maintenance mode"].filter(Boolean).join(", ")
 	return h("section", null, h("h2", null, "Nodes"),
-		c.members.length > 1 && voters.length === 1 && h("p", {class: "wrong"}, `Only ${voters[0].name} votes: if it is lost, the VMs of the cluster stand still everywhere. A third node ends that, or a unit of a SAN that both reach: ringoctl cluster quorum-disk.`),
+		c.members.length > 1 && voters.length === 1 && h("p", {class: "wrong"}, `Only ${voters[0].name} votes: if it is lost, quorum is lost and all HA VMs are paused. A third node ends that, or a LUN that both reach: ringoctl cluster quorum-disk.`),
 		table(["Node", "State", "CPU", "Memory", "Part", ""], c.members.map(m => [
 			m.problem || m.witness ? m.name : button(m.name, () => visit(m.name, "#/node"), {class: "quiet", "aria-label": `Show ${m.name}`}),
 			m.problem ? h("span", {class: "wrong"}, m.problem) : m.health.problems.length ? h("span", {class: "wrong"}, m.health.problems.join("; ")) : "up",
@@ -90,12 +90,12 @@ async function remove(m, load) {
 // balance moves VMs so that no node has much more load than the others, after it has said which.
 async function balance(load) {
 	const b = await get("cluster/balance")
-	if (!b.moves.length) return say(`No VM should move: ${b.why}.`)
+	if (!b.moves.length) return say(`No VM should migrate: ${b.why}.`)
 	const change = (was, is) => was === is ? is : `${was} → ${is}`
-	const task = await ask("Balance the cluster?", h("div", null, h("p", null, "These VMs move, one after the other, while they run:"),
+	const task = await ask("Balance the cluster?", h("div", null, h("p", null, "These VMs are live-migrated, one after the other:"),
 		h("ul", null, b.moves.map(m => h("li", null, `${m.vm} from ${m.from} to ${m.to}`))),
 		table(["Node", "Memory in use", "CPU"], b.nodes.map(n => [n.name, change(size(n["memory-before"]), size(n["memory-after"])),
-			change(percent(n["cpu-before"] / Math.max(1, n.cpus)), percent(n["cpu-after"] / Math.max(1, n.cpus)))]))), "Move them", {result: () => call("POST", "cluster/balance", undefined, b.version)})
+			change(percent(n["cpu-before"] / Math.max(1, n.cpus)), percent(n["cpu-after"] / Math.max(1, n.cpus)))]))), "Migrate them", {result: () => call("POST", "cluster/balance", undefined, b.version)})
 	if (!task) return
 	load()
 	await finished(task.id)
@@ -124,7 +124,7 @@ function links(c) {
 // drain sends a node's VMs away, after all have been asked whether they can go.
 async function drain(m, load) {
 	const send = async check => finished((await call("POST", `/v1/nodes/${path(m.name)}/cluster/drain`, {check})).id, "/v1/")
-	const yes = await ask(`Drain ${m.name}?`, "Its VMs of the cluster move to other nodes while they run, and none come until it is resumed.", "Drain", {result: () => send(true)})
+	const yes = await ask(`Drain ${m.name}?`, "It enters maintenance mode: its HA VMs are live-migrated to other nodes, and none is placed on it until it is resumed.", "Drain", {result: () => send(true)})
 	if (!yes) return
 	say(`${m.name} is being drained.`)
 	await send(false).catch(say)
@@ -140,7 +140,7 @@ function machines(c, load) {
 		[h("span", {class: `state ${vm.state}`, title: vm.reason ?? ""}, words[vm.state] ?? vm.state), waits(vm) && h("div", {class: "hint"}, vm.reason)],
 		vm.node ?? "", vm.protected ? "protected" : "", vm.state === "running" ? percent(vm.load.cpu) : "", size(vm.memory), vm.uptime ? span(vm.uptime) : "",
 		h("span", {class: "buttons"},
-			vm.state === "running" && (vm.protected || vm.node === c.self) && c.members.length > 1 && may("administer") && button("Move", () => move(vm)),
+			vm.state === "running" && (vm.protected || vm.node === c.self) && c.members.length > 1 && may("administer") && button("Migrate", () => move(vm)),
 			vm.protected && off(vm) && !vm.reason && may("operate") && button("Start", () => act(vm, "start"), {class: "main"}),
 			waits(vm) && may("operate") && button("Do not start", () => act(vm, "stop")),
 			vm.protected && off(vm) && !vm.reason && may("administer") && button("Unprotect", () => act(vm, "unprotect")),

@@ -28,7 +28,7 @@ function bytes(value, least) {
 
 // diskRow is one disk of the form.
 function diskRow(disk, choice) {
-	const kinds = [["volume", "Volume that is there"], ["new", "New volume"], ["upload", "Image from this PC"], ["image", "Image of the bundle"], ["device", "Disk of the machine"], ["san", "Unit of a SAN"], ["ram", "Empty disk in RAM"]]
+	const kinds = [["volume", "Volume that is there"], ["new", "New volume"], ["upload", "Image from this PC"], ["image", "Image of the bundle"], ["device", "Disk of the machine"], ["san", "LUN"], ["ram", "Empty RAM disk"]]
 		.filter(([k]) => k === "volume" ? choice.volumes.length || disk.volume : k === "new" || k === "upload" ? choice.pools.length : k === "image" ? choice.files.length : k === "device" ? choice.disks.length || disk.device : k === "san" ? disk.san : true)
 	const kind = select(kinds, ["volume", "device", "san", "image", "ram"].find(k => disk[k]) ?? kinds[0][0], {"aria-label": "Kind of disk", onchange: () => draw()})
 	const more = h("span", {class: "fields"})
@@ -47,7 +47,7 @@ function diskRow(disk, choice) {
 				return [[s], () => ({device: s.value})]
 			},
 			san() {
-				const n = h("input", {value: disk.san, required: true, placeholder: "array/1", "aria-label": "SAN and number of the unit"})
+				const n = h("input", {value: disk.san, required: true, placeholder: "array/1", "aria-label": "SAN and LUN"})
 				return [[n], () => ({san: n.value})]
 			},
 			image() {
@@ -112,7 +112,7 @@ function list(title, add, make, items, changed = () => {}) {
 }
 
 export function vmForm(name) {
-	const title = name ? `Change ${name}` : "New VM"
+	const title = name ? `Edit ${name}` : "New VM"
 	const element = h("div", null, h("h1", null, title), h("p", null, "Loading..."))
 	make(name).then(form => fill(element, h("h1", null, title), form)).catch(e => {
 		fill(element, h("h1", null, title), h("p", {class: "wrong", role: "alert"}, e.message))
@@ -161,7 +161,7 @@ async function make(name) {
 	let drives = null
 	drives = list("Disks", "Add a disk", disk => diskRow(disk, choice), d.disks, () => adapt())
 	adapt()
-	const cards = list("Network cards", "Add a network card", nic => {
+	const cards = list("NICs", "Add a NIC", nic => {
 		const network = select(with_(networks.map(n => n.name), nic.network).map(n => [n, n]), nic.network, {"aria-label": "Network", required: true})
 		const row = {element: h("div", {class: "row"}, network, button("Remove", () => row.remove(), {class: "quiet"})), value: () => ({...nic, network: network.value})}
 		return row
@@ -183,7 +183,7 @@ async function make(name) {
 			}
 			if (name) {
 				await call("PUT", path("vms", name), next, old.version)
-				if (state.vms.get(name)?.state === "running") say("It is changed when the VM is turned on the next time.")
+				if (state.vms.get(name)?.state === "running") say("Changes take effect at the VM's next start.")
 			} else {
 				await call("POST", "vms", next)
 				if (now.checked) await call("POST", path("vms", next.name, "start"), undefined, "*").catch(say)

@@ -31,7 +31,7 @@ export function clusterMap(load) {
 	const plan = h("div", {class: "plan"}, picture, place)
 	const news = h("ul", {class: "troubles", role: "status"})
 	const peace = h("p", {class: "hint"})
-	const element = h("section", {class: "map", "aria-label": "Map"}, news, peace, plan, may("administer") && h("p", {class: "hint"}, "Drag a VM to another node to move it."))
+	const element = h("section", {class: "map", "aria-label": "Map"}, news, peace, plan, may("administer") && h("p", {class: "hint"}, "Drag a VM to another node to migrate it."))
 	let c = null
 	let all = []
 	let near = "" // the node under the pointer or with the focus
@@ -136,7 +136,7 @@ function card(c, m, map) {
 	const vms = c.vms.filter(vm => vm.node === m.name && !coming.some(x => x.vm === vm.name))
 	const kind = c.members.length < rings.length ? "ring" : c.members.length <= named ? "crowd" : "spots"
 	const on = vms.filter(vm => vm.state === "running").length
-	const state = m.problem ? "does not answer" : m.witness ? "only votes" : m.away ? "away for maintenance" : kind === "spots" ? `${on}/${vms.length} on` : `${on} of ${vms.length} on`
+	const state = m.problem ? "does not answer" : m.witness ? "only votes" : m.away ? "in maintenance mode" : kind === "spots" ? `${on}/${vms.length} on` : `${on} of ${vms.length} on`
 	const all = open.has(m.name)
 	const shown = all ? vms : vms.slice(0, most[kind])
 	const more = all ? "Less" : kind === "spots" && vms.length ? "…" : vms.length > shown.length ? `${vms.length - shown.length} more` : ""
@@ -152,15 +152,15 @@ function card(c, m, map) {
 }
 
 // arriving is a VM that is on its way to a node.
-const arriving = m => h("span", {class: "chip arriving", "data-move": key(m.vm, m.from)}, h("span", null, m.vm), h("progress", {max: 1, value: m.part, "aria-label": `${m.vm} moves to ${m.to}`}),
-	h("span", {class: "much"}, percent(100 * m.part)), m.task && may("administer") && button("×", () => cancel(m), {class: "quiet", "aria-label": `Cancel the move of ${m.vm}`}))
+const arriving = m => h("span", {class: "chip arriving", "data-move": key(m.vm, m.from)}, h("span", null, m.vm), h("progress", {max: 1, value: m.part, "aria-label": `${m.vm} migrates to ${m.to}`}),
+	h("span", {class: "much"}, percent(100 * m.part)), m.task && may("administer") && button("×", () => cancel(m), {class: "quiet", "aria-label": `Cancel the migration of ${m.vm}`}))
 
 function chip(c, vm, map, spot) {
 	const leaves = moves.has(key(vm.name, vm.node))
 	const movable = vm.state === "running" && (vm.protected || vm.node === c.self) && may("administer") && !leaves
 	const e = button(vm.name, () => visit(vm.node, to("vms", vm.name)), {
 		class: `chip state ${vm.state}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`, disabled: vm.state === "unknown",
-		title: `${vm.name}: ${words[vm.state] ?? vm.state}, ${size(vm.memory)}${movable ? "; drag it to another node to move it" : ""}`,
+		title: `${vm.name}: ${words[vm.state] ?? vm.state}, ${size(vm.memory)}${movable ? "; drag it to another node to migrate it" : ""}`,
 	})
 	if (movable) carry(e, c, vm, map)
 	return e
@@ -171,7 +171,7 @@ function obstacle(m, vm) {
 	if (m.name === vm.node) return "it is here"
 	if (m.problem) return "this node does not answer"
 	if (m.witness) return "this node only votes"
-	if (m.away) return "this node is away for maintenance"
+	if (m.away) return "this node is in maintenance mode"
 	if (m.memory.free < vm.memory) return `it needs ${size(vm.memory)} of memory, and ${size(m.memory.free)} are free`
 	return ""
 }
@@ -219,7 +219,7 @@ function carry(element, c, vm, map) {
 			const name = target.dataset.node
 			if (name === vm.node) return map.show()
 			const why = found.get(name)
-			if (why) say(new Error(`${vm.name} cannot move to ${name}: ${why}`))
+			if (why) say(new Error(`${vm.name} cannot migrate to ${name}: ${why}`))
 			else send(vm, name).catch(say)
 			map.show()
 		},

@@ -62,7 +62,7 @@ async function follow(m) {
 		}
 		if (task.state === "done") return say(`${m.vm} runs on ${m.to}.`)
 		if (task.state === "canceled") return say(`${m.vm} stays where it is.`)
-		if (task.state === "failed") throw new Error(`${m.vm} stays where it is: ${task.error?.found ?? "the move has failed"}`)
+		if (task.state === "failed") throw new Error(`${m.vm} stays where it is: ${task.error?.found ?? "the migration has failed"}`)
 		m.part = task.total ? task.done / task.total : 0
 		tell(false)
 	}

@@ -10,8 +10,8 @@ export function networkView() {
 		try {
 			const [networks, nics] = await Promise.all([get("networks"), get("nics")])
 			fill(place, networks.map(network), !networks.length && h("p", {class: "none"}, "No network is defined. Name one under networks in ringo.yaml."),
-				h("section", null, h("h2", null, "Network cards of the machine"), table(["Name", "Address", "Link", "Driver", "Uplink of", "Cable leads to"],
-					nics.map(n => [n.name, n.mac, n.up ? "up" : "down", n.driver, n.network ?? "", (n.neighbours ?? []).map(neighbour).join("; ")]), "No driver has found a network card in this machine.")))
+				h("section", null, h("h2", null, "NICs of the machine"), table(["Name", "Address", "Link", "Driver", "Uplink of", "Cable leads to"],
+					nics.map(n => [n.name, n.mac, n.up ? "up" : "down", n.driver, n.network ?? "", (n.neighbours ?? []).map(neighbour).join("; ")]), "No driver has found a NIC in this machine.")))
 		} catch (e) {
 			say(e)
 		}

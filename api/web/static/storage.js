@@ -40,7 +40,7 @@ function pool(p, volumes) {
 		p.problem ? h("p", {class: "wrong"}, p.problem) : [
 			h("div", {class: "used"}, h("meter", {min: 0, max: p.size, high: 0.85 * p.size, value: used, "aria-label": "Used"}), `${size(used)} of ${size(p.size)} used`),
 			p.warning && h("p", {class: "wrong"}, `The pool is ${p.warning}.`),
-			table(["Volume", "Size", "Takes", "", ""], volumes.map(v => [
+			table(["Volume", "Size", "Used", "", ""], volumes.map(v => [
 				v.name.slice(p.name.length + 1), size(v.size), size(v.used), [v["in-use"] && "in use", ...v["used-by"] ?? []].filter(Boolean).join(", "),
 				change ? h("span", {class: "buttons"}, !v.snapshot && button("Resize", () => resize(v)),
 					h("a", {class: "button", href: `${base("volumes")}${path("volumes", v.name)}/content`, download: v.name.replace("/", "-") + ".img"}, "Download"),

@@ -27,8 +27,8 @@ export function vmView(name, tab) {
 		if (kind === shown) return
 		shown = kind
 		fill(buttons, actions(vm),
-			may("administer") && !vm.protected && h("a", {class: "button", href: to("vms", name, "edit")}, "Change"),
-			may("administer") && isOn(vm) && button("Move", () => move(vm)),
+			may("administer") && !vm.protected && h("a", {class: "button", href: to("vms", name, "edit")}, "Edit"),
+			may("administer") && isOn(vm) && button("Migrate", () => move(vm)),
 			may("administer") && vm.state !== "running" && button("Clone", () => clone(vm)),
 			may("administer") && !vm.protected && !isOn(vm) && button("Delete", () => remove(vm)))
 		part?.changed?.(vm)
@@ -106,7 +106,7 @@ function overview(name) {
 	}
 }
 
-const behind = d => d.volume ? `volume ${d.volume}` : d.san ? `unit ${d.san} of a SAN` : d.device ? `disk ${d.device}` : d.image ? `image ${d.image}, changes in RAM` : `${size(d.ram)} of RAM`
+const behind = d => d.volume ? `volume ${d.volume}` : d.san ? `LUN ${d.san}` : d.device ? `disk ${d.device}` : d.image ? `image ${d.image}, changes in RAM` : `${size(d.ram)} of RAM`
 
 function describe(vm) {
 	const d = vm.definition
@@ -125,13 +125,13 @@ function describe(vm) {
 			["Starts so far", count(vm.starts)],
 			["Memory not given back", vm.held && size(vm.held)],
 		])),
-		h("section", null, h("h2", null, "Disks"), table(["Disk", "Behind it", "Read", "Written"], d.disks.map((disk, i) => {
+		h("section", null, h("h2", null, "Disks"), table(["Disk", "Source", "Read", "Written"], d.disks.map((disk, i) => {
 			const t = vm.disks[i]
 			return ["vd" + String.fromCharCode(97 + i), behind(disk) + (disk["read-only"] ? ", read-only" : ""), t ? size(t["bytes-read"]) : "", t ? size(t["bytes-written"]) : ""]
 		}), "It has no disks.")),
-		h("section", null, h("h2", null, "Network cards"), table(["Network", "Address", "Received", "Sent", "Lost"], d.nics.map((nic, i) => {
+		h("section", null, h("h2", null, "NICs"), table(["Network", "Address", "Received", "Sent", "Lost"], d.nics.map((nic, i) => {
 			const t = vm.nics[i] ?? {}
 			return [nic.network, t.mac ?? nic.mac ?? "", size(t["bytes-received"] ?? 0), size(t["bytes-sent"] ?? 0), count(t.dropped ?? 0)]
-		}), "It has no network cards.")),
+		}), "It has no NICs.")),
 	]
 }

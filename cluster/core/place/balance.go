@@ -179,7 +179,7 @@ func (b *balance) whyNoMoves() string {
 	}
 	what := fmt.Sprintf("%s has the highest load, %d%%, and ", most.Name, percent(most))
 	if len(b.at[most]) == 0 {
-		return what + "no VM that could move"
+		return what + "no VM that could migrate"
 	}
 	room := false
 	for _, v := range b.at[most] {

@@ -60,7 +60,7 @@ func TestBalance(t *testing.T) {
 	own := put("ab")
 	own[0].UsedMemory = 70
 	_, why := Balance(own, nil)
-	require.Contains(t, why, "no VM that could move")
+	require.Contains(t, why, "no VM that could migrate")
 }
 
 // crowd counts the pairs of VMs on one node that shall be apart.

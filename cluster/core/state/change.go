@@ -220,7 +220,7 @@ func (s *State) removeMember(d *RemoveMember) error {
 	}
 	for _, v := range s.VMs {
 		if v.Owner == d.Name {
-			return fmt.Errorf("%w: node %q has VMs; move them or turn them off", ErrInUse, d.Name)
+			return fmt.Errorf("%w: node %q has VMs; migrate or stop them", ErrInUse, d.Name)
 		}
 	}
 	if len(s.Members) == 1 {
@@ -253,7 +253,7 @@ func (s *State) setPolicy(p Policy) error {
 		return err
 	}
 	if s.Policy.TieBreak && !p.TieBreak {
-		return fmt.Errorf("%w: a member that has not heard of it might still go on alone by the tie-break", ErrInUse)
+		return fmt.Errorf("%w: a member that has not heard of it might still win the quorum disk", ErrInUse)
 	}
 	p.Version++
 	s.Policy = p
@@ -314,7 +314,7 @@ func (s *State) delete(d *Delete) error {
 	case err != nil:
 		return err
 	case v.On || v.Owner != "":
-		return fmt.Errorf("%w: VM %q is on; turn it off first", ErrInUse, d.VM)
+		return fmt.Errorf("%w: VM %q is on; stop it first", ErrInUse, d.VM)
 	}
 	delete(s.VMs, d.VM)
 	return nil

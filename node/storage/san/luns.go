@@ -78,7 +78,7 @@ func (m *Manager) open(ctx context.Context, full, user string) (*lun, error) {
 	}
 	s, number, ok := b.Unit(full)
 	if !ok {
-		return nil, fmt.Errorf("%w: ringo.yaml defines no SAN for the unit %s", errdefs.ErrNoDevice, full)
+		return nil, fmt.Errorf("%w: ringo.yaml defines no SAN for the LUN %s", errdefs.ErrNoDevice, full)
 	}
 	u := &lun{name: full, user: user, target: s.Target, number: number, released: make(chan struct{})}
 	u.initiator = cmp.Or(s.Initiator, initiator(b.Node.Name))
@@ -90,7 +90,7 @@ func (m *Manager) open(ctx context.Context, full, user string) (*lun, error) {
 	d, err := m.connect(ctx, s, u)
 	if err != nil {
 		m.release(u)
-		return nil, fmt.Errorf("%w: unit %s: %w", ErrUnavailable, full, err)
+		return nil, fmt.Errorf("%w: LUN %s: %w", ErrUnavailable, full, err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -79,7 +79,7 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 				err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, d.SAN)
 			}
 			r.end()
-			return nil, errors.Join(fmt.Errorf("unit %s: %w", d.SAN, err), m.close(u))
+			return nil, errors.Join(fmt.Errorf("LUN %s: %w", d.SAN, err), m.close(u))
 		}
 	}
 	m.mu.Lock()

@@ -38,7 +38,7 @@ function list(all: Trashed[]): Child {
 		may("administer") && button("Restore", () => restore(x)),
 	])
 	return [
-		table(["Volume", "Was", "Size", "Takes", "Kept until", ""], rows, "The trash is empty."),
+		table(["Volume", "Was", "Size", "Used", "Kept until", ""], rows, "The trash is empty."),
 		all.length > 0 && h("p", {class: "hint"}, "A volume goes earlier if its pool needs the space."),
 	]
 }
