@@ -78,7 +78,7 @@ func (t *Task) guard(ctx context.Context, do Func) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
-			t.manager.log.Logf(log.LevelError, "%s: %v\t%s", t.v.What, err, debug.Stack())
+			t.manager.log.Logf(log.LevelError, "%s: %v\n%s", t.v.What, err, debug.Stack())
 		}
 	}()
 	return do(ctx, t)
