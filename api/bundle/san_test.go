@@ -50,7 +50,7 @@ func TestSANProblems(t *testing.T) {
 		"{" + good + ", target-user: u, target-secret: hush}":                                   "san[0].target-user: bad value: a target proves itself only",
 		"{" + good + ", user: u, secret: hush, target-user: u, target-secret: hush}":            "san[0].target-secret: bad value: it is the same as secret",
 		"{" + good + "}, {" + good + "}":                                                        "san[1].name: given twice",
-		"{" + good + "}]\nvms: [{name: v, memory: 8M, kernel: x, disks: [{san: b/1}]}":          `vms[0].disks: bad value: the unit "b/1" is of a SAN that san does not define`,
+		"{" + good + "}]\nvms: [{name: v, memory: 8M, kernel: x, disks: [{san: b/1}]}":          `vms[0].disks: bad value: the LUN "b/1" is of a SAN that san does not define`,
 		"{" + good + "}]\nvms: [{name: v, memory: 8M, kernel: x, disks: [{san: a}]}":            `vms[0].disks[0].san: bad value: found "a", expected a LUN`,
 		"{" + good + "}]\nvms: [{name: v, memory: 8M, kernel: x, disks: [{san: a/16384}]}":      "expected a LUN",
 		"{" + good + "}]\nvms: [{name: v, memory: 8M, kernel: x, disks: [{san: a/1, ram: 4K}]}": "found san and ram; a disk has only one of them",
