@@ -87,7 +87,7 @@ func (f *Feed) publish(key string, e *Event) {
 	f.more = make(chan struct{})
 }
 
-// Drop removes the event key an object.
+// Drop removes the event about an object.
 func (f *Feed) Drop(key string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
