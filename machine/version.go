@@ -7,6 +7,7 @@ import (
 	"ringo/boot/layout"
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/balloon"
+	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/vsock"
@@ -49,7 +50,7 @@ var versions = []Version{
 		Name: Ringo2, Layout: layout.New,
 		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock,
 		Virtio: virtio.FeatureSet{
-			Transport: virtio.TransportV1, Net: net.FeaturesV1,
+			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
 			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1,
 		},
 	},

@@ -34,8 +34,8 @@ const guestCID = 3
 func (m *Machine) addVirtio() error {
 	c := &m.cfg
 	h := virtio.Host{
-		Machine: c.Version.Name, Features: c.Version.Virtio,
-		Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed,
+		Features: c.Version.Virtio,
+		Memory:   c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed,
 	}
 	if err := m.addCards(h); err != nil {
 		return err

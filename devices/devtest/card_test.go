@@ -78,7 +78,7 @@ func (c *card) build(plug func(*card, virtio.Host) (*virtio.Device, error)) erro
 	if c.space, err = memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: size}}, 0); err != nil {
 		return err
 	}
-	if c.device, err = plug(c, virtio.Host{Machine: "ringo-2", Features: virtiotest.AllFeatures(), Memory: c.space, Clock: c.clock}); err != nil {
+	if c.device, err = plug(c, virtio.Host{Features: virtiotest.AllFeatures(), Memory: c.space, Clock: c.clock}); err != nil {
 		return err
 	}
 	// A device defers what has no frame, and take gives the copy all frames.

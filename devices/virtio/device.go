@@ -15,7 +15,6 @@ import (
 
 // Host is what a machine gives its virtio devices.
 type Host struct {
-	Machine  string     // the machine version, for Features.Of
 	Features FeatureSet // of the machine version
 	Memory   *memory.Space
 	Clock    devices.Clock

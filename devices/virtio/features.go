@@ -1,9 +1,6 @@
 package virtio
 
-import (
-	"errors"
-	"fmt"
-)
+import "errors"
 
 // Feature bits that belong to no device type.
 const (
@@ -28,18 +25,6 @@ const supported = TransportV1
 // FeatureSet has the feature bits that a machine version lets its devices offer: those of the
 // transport, and those of each device type. A device offers the ones that it implements.
 type FeatureSet struct {
-	Transport                    uint64
-	Net, Balloon, Console, Vsock uint64
-}
-
-// Features are the feature bits of a device type by machine version. Only blk uses them.
-type Features map[string]uint64
-
-// Of is what a machine version offers.
-func (f Features) Of(machine string) (uint64, error) {
-	bits, ok := f[machine]
-	if !ok {
-		return 0, fmt.Errorf("%w: machine %q has none of this type", ErrConfig, machine)
-	}
-	return bits, nil
+	Transport                           uint64
+	Block, Net, Balloon, Console, Vsock uint64
 }

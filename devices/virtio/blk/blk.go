@@ -65,10 +65,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 		return nil, fmt.Errorf("%w: disk %s: %d queues, a serial of %d bytes and sectors of %d bytes asked; it takes 1 to %d, up to %d, and %d or more",
 			virtio.ErrConfig, c.Name, c.Queues, len(c.Serial), i.Sector, MaxQueues, idSize, sectorSize)
 	}
-	f, err := features(h.Machine, &i)
-	if err != nil {
-		return nil, fmt.Errorf("disk %s: %w", c.Name, err)
-	}
+	f := features(h.Features.Block, &i)
 	m := &model{disk: c.Disk, serial: c.Serial, hold: c.Hold, onHold: c.OnHold, meter: h.Meter, queues: make([]queue, c.Queues)}
 	if m.serial == "" {
 		m.serial = i.Serial
@@ -81,6 +78,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 		m.queues[i].model = m
 		m.queues[i].requests.Store(new([]*request))
 	}
+	var err error
 	m.device, err = virtio.New(c.Name, h, virtio.Type{
 		ID: 2, Class: 0x01_80_00, Features: f, Queues: sizes, Chain: segMax + 2, Head: headerSize, Config: configSize, Schema: schema,
 	}, m)

@@ -233,9 +233,9 @@ func TestNewRefuses(t *testing.T) {
 		_, err := blk.New(h, c)
 		require.ErrorIs(t, err, virtio.ErrConfig)
 	}
-	h.Machine = "ringo-1"
+	h.Features = virtio.FeatureSet{}
 	_, err := blk.New(h, blk.Config{Name: "d", Disk: newDisk(512), Queues: 1})
-	require.ErrorContains(t, err, `"ringo-1"`)
+	require.ErrorContains(t, err, "no virtio transport")
 }
 
 // TestHeldRequests: a disk that is away fails nothing of a VM that holds.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"ringo/devices/virtio"
 	"ringo/storage/block"
 )
 
@@ -22,16 +21,17 @@ const (
 	featureWriteZeroes = 1 << 14
 )
 
-// offered is what each machine version can offer; the disk decides on
-// read-only, discard and write zeroes.
-var offered = virtio.Features{
-	"ringo-2": featureSizeMax | featureSegMax | featureReadOnly | featureBlockSize | featureFlush | featureTopology |
-		featureConfigWCE | featureMultiqueue | featureDiscard | featureWriteZeroes,
-}
+// FeaturesV1 is the first set of features, which never changes: see virtio.TransportV1.
+const FeaturesV1 = featureSizeMax | featureSegMax | featureReadOnly | featureBlockSize | featureFlush | featureTopology |
+	featureConfigWCE | featureMultiqueue | featureDiscard | featureWriteZeroes
 
-// features are those of a disk.
-func features(machine string, i *block.Info) (uint64, error) {
-	f, err := offered.Of(machine)
+// supported are the features that the device implements.
+const supported = FeaturesV1
+
+// features are those of allowed that a device offers. The disk decides on read-only, discard and
+// write zeroes.
+func features(allowed uint64, i *block.Info) uint64 {
+	f := allowed & supported
 	for _, x := range []struct {
 		bit uint64
 		on  bool
@@ -43,7 +43,7 @@ func features(machine string, i *block.Info) (uint64, error) {
 			f &^= x.bit
 		}
 	}
-	return f, err
+	return f
 }
 
 // The configuration (section 5.2.4 "Device configuration layout").

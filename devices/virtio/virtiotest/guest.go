@@ -59,7 +59,7 @@ func New(t T) *Guest {
 
 // Host is what the guest's devices are made with.
 func (g *Guest) Host() virtio.Host {
-	return virtio.Host{Machine: "ringo-2", Features: AllFeatures(), Memory: g.Space, Clock: g.Clock, Log: func(format string, args ...any) {
+	return virtio.Host{Features: AllFeatures(), Memory: g.Space, Clock: g.Clock, Log: func(format string, args ...any) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.logged = append(g.logged, fmt.Sprintf(format, args...))
@@ -124,5 +124,5 @@ func (g *Guest) must(err error) {
 // AllFeatures lets each device offer every feature that it implements.
 func AllFeatures() virtio.FeatureSet {
 	const all = ^uint64(0)
-	return virtio.FeatureSet{Transport: all, Net: all, Balloon: all, Console: all, Vsock: all}
+	return virtio.FeatureSet{Transport: all, Block: all, Net: all, Balloon: all, Console: all, Vsock: all}
 }
