@@ -1,5 +1,7 @@
 package devices
 
+import "sync"
+
 // Lines is one interrupt wired to several controllers, as ISA interrupts go to
 // both the PIC and the I/O APIC.
 type Lines []Line
@@ -9,6 +11,24 @@ func (l Lines) Set(level bool) {
 	for _, x := range l {
 		x.Set(level)
 	}
+}
+
+// Share makes n lines, at most 64, that drive l together: it is asserted while any of them is.
+func Share(l Line, n int) []Line {
+	var mu sync.Mutex
+	var asserted uint64
+	inputs := make([]Line, n)
+	for i := range inputs {
+		inputs[i] = LineFunc(func(level bool) {
+			mu.Lock()
+			defer mu.Unlock()
+			if asserted &^= 1 << i; level {
+				asserted |= 1 << i
+			}
+			l.Set(asserted != 0)
+		})
+	}
+	return inputs
 }
 
 // LineFunc makes a Line of a function.

@@ -27,6 +27,9 @@ func (s *Space) ReadAt(p []byte, a GPA) error {
 	for len(p) > 0 {
 		n := s.readSome(p, a)
 		if n == 0 {
+			n = s.readSome(p, s.home(a))
+		}
+		if n == 0 {
 			return rangeError("read", a, uint64(len(p)), s.reason())
 		}
 		p, a = p[n:], a+GPA(n)
@@ -68,6 +71,12 @@ func (s *Space) WriteROM(p []byte, a GPA) error { return s.writeAt(p, a, true) }
 func (s *Space) writeAt(p []byte, a GPA, rom bool) error {
 	for len(p) > 0 {
 		n, err := s.writeSome(p, a, rom)
+		if err == ErrNotRAM {
+			if sl, home := s.aperture(a); sl != nil {
+				a = home
+				continue
+			}
+		}
 		if err != nil {
 			return rangeError("write", a, uint64(len(p)), err)
 		}

@@ -57,8 +57,8 @@ func (d *dirtyLog) Start() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.space.collectWrites() // of logs that run already
-	v := &logView{name: d.name, parts: d.parts(), batch: make([]dirtyChunk, 0, harvestBatch)}
-	if err := d.space.addLog(v); err != nil {
+	v := &logView{name: d.name, batch: make([]dirtyChunk, 0, harvestBatch)}
+	if err := d.space.addLog(v, d.parts); err != nil {
 		return err
 	}
 	d.view = v
@@ -69,7 +69,7 @@ func (d *dirtyLog) Start() error {
 		if !c.touched() {
 			return nil
 		}
-		return d.space.stage2.Protect(g, uint64(end-g), p.slot.prot()&^Write)
+		return p.slot.table.Protect(g, uint64(end-g), p.slot.prot()&^Write)
 	})
 	d.space.stage2.Flush()
 	if err != nil {
@@ -82,8 +82,7 @@ func (d *dirtyLog) Start() error {
 // parts cuts the ranges at the slots that the guest can write.
 func (d *dirtyLog) parts() []logPart {
 	var parts []logPart
-	for i := range d.space.slots {
-		sl := &d.space.slots[i]
+	for _, sl := range d.space.list() {
 		for _, r := range d.ranges {
 			g, end := max(r.GPA, sl.GPA), min(r.GPA+GPA(r.Size), sl.end())
 			if g < end && !sl.ReadOnly {
@@ -202,10 +201,11 @@ func (d *dirtyLog) end() *Unprotector {
 	return u
 }
 
-// addLog makes a log run.
-func (s *Space) addLog(v *logView) error {
+// addLog makes a log run. It calls parts while no slot can be added.
+func (s *Space) addLog(v *logView, parts func() []logPart) error {
 	s.logsMu.Lock()
 	defer s.logsMu.Unlock()
+	v.parts = parts()
 	var views []*logView
 	if old := s.logs.Load(); old != nil {
 		views = *old

@@ -85,7 +85,7 @@ func (r *reclaimer) chunk(sl *slot, g, end GPA) error {
 	touched := c.touched()
 	var err error
 	if touched {
-		err = r.locked(c, g, end)
+		err = r.locked(sl, c, g, end)
 	}
 	c.mu.Unlock()
 	if touched {
@@ -95,7 +95,7 @@ func (r *reclaimer) chunk(sl *slot, g, end GPA) error {
 }
 
 // locked is chunk where there is something to take and c is locked.
-func (r *reclaimer) locked(c *chunk, g, end GPA) error {
+func (r *reclaimer) locked(sl *slot, c *chunk, g, end GPA) error {
 	s := r.space
 	whole := c.whole.load()
 	switch {
@@ -108,14 +108,14 @@ func (r *reclaimer) locked(c *chunk, g, end GPA) error {
 			return nil
 		}
 	case whole.present():
-		if err := s.stage2.Unmap(g, uint64(Page2M)); err != nil {
+		if err := sl.table.Unmap(g, uint64(Page2M)); err != nil {
 			return err
 		}
 		c.whole.store(record(Zero))
 		r.freed = append(r.freed, frame{g, whole.frame(), Page2M})
 		return nil
 	}
-	return r.pages(c, g, end)
+	return r.pages(sl, c, g, end)
 }
 
 // breakWhole makes page records of a frame of 2 MiB, of which a part is to
@@ -136,8 +136,8 @@ func (r *reclaimer) breakWhole(c *chunk) bool {
 }
 
 // pages takes the frames of single pages.
-func (r *reclaimer) pages(c *chunk, g, end GPA) error {
-	s, p := r.space, c.pages.Load()
+func (r *reclaimer) pages(sl *slot, c *chunk, g, end GPA) error {
+	p := c.pages.Load()
 	var pinned error
 	for ; g < end; g += GPA(Page4K) {
 		cell := &p[pageIndex(g)]
@@ -150,7 +150,7 @@ func (r *reclaimer) pages(c *chunk, g, end GPA) error {
 			pinned = ErrPinned
 			continue
 		}
-		if err := s.stage2.Unmap(g, uint64(Page4K)); err != nil {
+		if err := sl.table.Unmap(g, uint64(Page4K)); err != nil {
 			return err
 		}
 		cell.store(record(Zero))

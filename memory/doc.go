@@ -5,6 +5,7 @@
 //     it the vendors' entry formats;
 //   - Space, a VM's slots with a record per frame: faults, access from Go,
 //     pins, quick ways for devices, and frames that are given back;
+//   - Movable, a slot that follows a PCI BAR;
 //   - the dirty logs of a Space;
 //   - Arena, frames for tests and plain Linux;
 //   - Model, which finds missing TLB flushes in debug runs.
@@ -14,7 +15,7 @@
 //
 // Imports allowed: none.
 //
-// Lock order: a dirty log, then a chunk, then Table.change, then Table.walkers.
+// Lock order: a dirty log, then a chunk, then a Movable, then Table.change, then Table.walkers.
 // No lock is held while the CPUs are flushed or a frame is waited for.
 //
 // Sources: AMD APM volume 2 section 15.25 "Nested Paging"; Intel SDM volume

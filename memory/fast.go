@@ -10,6 +10,9 @@ func (s *Space) Load64(g GPA) (uint64, bool) {
 	if h, _, _, ok := s.translate(g); ok && g&7 == 0 {
 		return s.word64(h).Load(), true
 	}
+	if sl, home := s.aperture(g); sl != nil {
+		return s.Load64(home)
+	}
 	return 0, false
 }
 
@@ -28,6 +31,7 @@ func (s *Space) Load32(g GPA) (uint32, bool) {
 func (s *Space) CompareAndSwap64(g GPA, old, new uint64) (swapped, ok bool) {
 	section := s.Enter()
 	defer s.Leave(section)
+	g = s.home(g)
 	h, _, sl, ok := s.translate(g)
 	if !ok || sl.ReadOnly || g&7 != 0 {
 		return false, false

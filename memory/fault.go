@@ -5,9 +5,19 @@ import "errors"
 // Fault makes the page at g present for access, as a stage-2 fault asks. The
 // error is ErrNotRAM, ErrReadOnly for a write to ROM, or ErrNoFrames: then
 // the caller waits and tries again, and nothing is lost. The same page may be
-// faulted by several vCPUs at once.
+// faulted by several vCPUs at once. A Movable is present in its aperture only.
 func (s *Space) Fault(g GPA, access Prot) error {
 	sl := s.find(g)
+	if sl == nil {
+		sl, g = s.aperture(g)
+	} else if _, home := sl.table.(apertureTable); home {
+		sl = nil
+	}
+	return s.fault(sl, g, access)
+}
+
+// fault is Fault in a slot, which may be nil, by the slot's own addresses.
+func (s *Space) fault(sl *slot, g GPA, access Prot) error {
 	if sl == nil {
 		return ErrNotRAM
 	}
@@ -88,17 +98,17 @@ func (s *Space) take(size PageSize) (HPA, error) {
 // are entered without the right to write, and get it one by one when they are
 // written. The chunk is locked.
 func (s *Space) enterFrame(sl *slot, f frame, g GPA, access Prot) error {
-	m, ok := s.stage2.Lookup(g)
+	m, ok := sl.table.Lookup(g)
 	if !ok {
 		m = Mapping{GPA: f.gpa, HPA: f.hpa, Size: f.size, Prot: sl.prot()}
 		if s.logged(f.gpa, uint64(f.size)) {
 			m.Prot &^= Write
 		}
-		if err := s.stage2.Map(m.GPA, m.HPA, m.Size, m.Prot, WriteBack); err != nil {
+		if err := sl.table.Map(m.GPA, m.HPA, m.Size, m.Prot, WriteBack); err != nil {
 			return err
 		}
 		if access&Exec != 0 { // which the table may not have given
-			m, _ = s.stage2.Lookup(g)
+			m, _ = sl.table.Lookup(g)
 		}
 	}
 	if access&^m.Prot == 0 {
@@ -109,14 +119,14 @@ func (s *Space) enterFrame(sl *slot, f frame, g GPA, access Prot) error {
 		// Only pages of 4 KiB may have it. This splits the large one, whose other parts then
 		// get the right too and cost no exit.
 		if access&^m.Prot&Exec != 0 {
-			if err := s.stage2.Protect(page, uint64(Page4K), sl.prot()); err != nil {
+			if err := sl.table.Protect(page, uint64(Page4K), sl.prot()); err != nil {
 				return err
 			}
 		}
-		return s.stage2.Protect(m.GPA, uint64(m.Size), sl.prot())
+		return sl.table.Protect(m.GPA, uint64(m.Size), sl.prot())
 	}
 	s.mark(page, uint64(Page4K))
-	return s.stage2.Protect(page, uint64(Page4K), sl.prot())
+	return sl.table.Protect(page, uint64(Page4K), sl.prot())
 }
 
 // Populate makes all of [g, g+n) present, for a VM that is allocated whole.
@@ -141,7 +151,7 @@ func (s *Space) Populate(g GPA, n uint64) error {
 // frame if the Space knows how.
 func (s *Space) demand(g GPA) error {
 	for {
-		err := s.Fault(g, Read)
+		err := s.fault(s.find(g), g, Read)
 		if err == nil || s.wait == nil || !errors.Is(err, ErrNoFrames) {
 			return err
 		}

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -10,6 +11,15 @@ type slot struct {
 	Slot
 	first  uint64 // number of the chunk that holds the slot's start
 	chunks []chunk
+	table  slotTable
+}
+
+// slotTable is the stage-2 table as a slot changes it, by the slot's own addresses.
+type slotTable interface {
+	Map(g GPA, h HPA, s PageSize, p Prot, t Type) error
+	Unmap(g GPA, n uint64) error
+	Protect(g GPA, n uint64, p Prot) error
+	Lookup(g GPA) (Mapping, bool)
 }
 
 // prot is what the guest may do in the slot.
@@ -32,30 +42,61 @@ func (s *slot) holds2M(g GPA) bool {
 	return start >= s.GPA && s.end()-start >= GPA(Page2M)
 }
 
-// newSlots checks and sorts the slots, and makes their records.
-func newSlots(in []Slot) ([]slot, error) {
-	in = slices.Clone(in)
-	slices.SortFunc(in, func(a, b Slot) int {
-		if a.GPA < b.GPA {
-			return -1
-		}
-		return 1
-	})
-	slots := make([]slot, 0, len(in))
-	for i, s := range in {
-		end := uint64(s.GPA) + s.Size
-		switch {
-		case s.Size == 0 || (uint64(s.GPA)|s.Size)&pageMask != 0:
-			return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: give whole pages of 4 KiB: %w",
-				s.Name, s.Size, uint64(s.GPA), ErrAlignment)
-		case end < s.Size || end > maxGPA:
-			return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: %w", s.Name, s.Size, uint64(s.GPA), ErrOutOfRange)
-		case i > 0 && slots[i-1].end() > s.GPA:
-			return nil, fmt.Errorf("slot %q at GPA %#x begins inside slot %q: %w",
-				s.Name, uint64(s.GPA), slots[i-1].Name, ErrOverlap)
-		}
-		first := uint64(s.GPA) >> largeShift
-		slots = append(slots, slot{s, first, make([]chunk, (end-1)>>largeShift-first+1)})
+// newSlot checks a slot and makes its records.
+func newSlot(s Slot, table slotTable) (*slot, error) {
+	end := uint64(s.GPA) + s.Size
+	switch {
+	case s.Size == 0 || (uint64(s.GPA)|s.Size)&pageMask != 0:
+		return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: give whole pages of 4 KiB: %w",
+			s.Name, s.Size, uint64(s.GPA), ErrAlignment)
+	case end < s.Size || end > maxGPA:
+		return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: %w", s.Name, s.Size, uint64(s.GPA), ErrOutOfRange)
 	}
-	return slots, nil
+	first := uint64(s.GPA) >> largeShift
+	return &slot{s, first, make([]chunk, (end-1)>>largeShift-first+1), table}, nil
+}
+
+// list gives the slots in ascending order. The list is replaced, never changed.
+func (s *Space) list() []*slot { return *s.slots.Load() }
+
+// AddSlot adds RAM or ROM while the memory is in use. It is ErrStarted while a dirty log runs,
+// which would miss the slot.
+func (s *Space) AddSlot(added Slot) error {
+	sl, err := newSlot(added, s.stage2)
+	if err != nil {
+		return err
+	}
+	return s.insert(sl)
+}
+
+func (s *Space) insert(sl *slot) error {
+	s.logsMu.Lock()
+	defer s.logsMu.Unlock()
+	if s.logs.Load() != nil {
+		return fmt.Errorf("add slot %q: %w", sl.Name, ErrStarted)
+	}
+	if err := s.vacant(sl, sl.GPA); err != nil {
+		return err
+	}
+	list := append(slices.Clone(s.list()), sl)
+	slices.SortFunc(list, func(a, b *slot) int { return cmp.Compare(a.GPA, b.GPA) })
+	s.slots.Store(&list)
+	return nil
+}
+
+// vacant checks that sl overlaps no slot and no other slot's aperture when it begins at g.
+// logsMu is held.
+func (s *Space) vacant(sl *slot, g GPA) error {
+	for _, other := range s.list() {
+		starts := []GPA{other.GPA}
+		if m, ok := other.table.(apertureTable); ok && other != sl {
+			starts = append(starts, GPA(m.at.Load()))
+		}
+		for _, start := range starts {
+			if start != nowhere && g < start+GPA(other.Size) && start < g+GPA(sl.Size) {
+				return fmt.Errorf("slot %q at GPA %#x overlaps slot %q: %w", sl.Name, uint64(g), other.Name, ErrOverlap)
+			}
+		}
+	}
+	return nil
 }

@@ -16,9 +16,8 @@ type Space struct {
 	alloc  PageAllocator
 	stage2 Stage2
 	writes WriteLogger // stage2, if it is one, or nil
-	slots  []slot
-	size   uint64 // bytes of RAM
-	large  bool   // the stage-2 table takes pages of 2 MiB
+	slots  atomic.Pointer[[]*slot]
+	large  bool // the stage-2 table takes pages of 2 MiB
 	quota  uint64
 	wait   func() error
 
@@ -28,7 +27,7 @@ type Space struct {
 	freed   atomic.Uint64 // how often frames were freed
 	readers readers
 
-	logsMu sync.Mutex
+	logsMu sync.Mutex                 // also serializes changes of the slots
 	logs   atomic.Pointer[[]*logView] // started dirty logs
 }
 
@@ -40,21 +39,18 @@ var _ Guest = (*Space)(nil)
 // a VM that no processor runs. The VM may hold quota bytes in frames, 0 for
 // no limit.
 func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*Space, error) {
-	made, err := newSlots(slots)
-	if err != nil {
-		return nil, err
-	}
 	if stage2 == nil {
 		stage2 = noStage2{}
 	}
-	s := &Space{alloc: alloc, stage2: stage2, slots: made, quota: quota, large: true}
+	s := &Space{alloc: alloc, stage2: stage2, quota: quota, large: true}
 	s.writes, _ = stage2.(WriteLogger)
 	if m, ok := stage2.(interface{ MaxPage() PageSize }); ok {
 		s.large = m.MaxPage() >= Page2M
 	}
-	for i := range made {
-		if !made[i].ReadOnly {
-			s.size += made[i].Size
+	s.slots.Store(new([]*slot))
+	for _, sl := range slots {
+		if err := s.AddSlot(sl); err != nil {
+			return nil, err
 		}
 	}
 	return s, nil
@@ -66,13 +62,19 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 func (s *Space) OnNoFrames(wait func() error) { s.wait = wait }
 
 // Size is the number of bytes of RAM.
-func (s *Space) Size() uint64 { return s.size }
+func (s *Space) Size() (n uint64) {
+	for _, sl := range s.list() {
+		if _, movable := sl.table.(apertureTable); !sl.ReadOnly && !movable {
+			n += sl.Size
+		}
+	}
+	return n
+}
 
-// Slots are the ranges that hold RAM or ROM, in ascending order.
-func (s *Space) Slots() []Slot {
-	out := make([]Slot, len(s.slots))
-	for i := range s.slots {
-		out[i] = s.slots[i].Slot
+// Slots are the ranges that hold RAM or ROM, in ascending order. A Movable is at its home.
+func (s *Space) Slots() (out []Slot) {
+	for _, sl := range s.list() {
+		out = append(out, sl.Slot)
 	}
 	return out
 }
@@ -83,8 +85,8 @@ func (s *Space) Used() uint64 { return s.used.Load() }
 // Overhead is the number of bytes of records.
 func (s *Space) Overhead() uint64 {
 	n := s.records.Load()
-	for i := range s.slots {
-		n += uint64(len(s.slots[i].chunks)) * chunkBytes
+	for _, sl := range s.list() {
+		n += uint64(len(sl.chunks)) * chunkBytes
 	}
 	return n
 }
@@ -104,8 +106,8 @@ func (s *Space) State(g GPA) (State, bool) {
 
 // find is the slot that holds g, or nil.
 func (s *Space) find(g GPA) *slot {
-	for i := range s.slots {
-		if sl := &s.slots[i]; uint64(g-sl.GPA) < sl.Size {
+	for _, sl := range s.list() {
+		if uint64(g-sl.GPA) < sl.Size {
 			return sl
 		}
 	}
@@ -136,17 +138,17 @@ func (s *Space) Close() error {
 	if s.closed.Swap(true) {
 		return nil
 	}
-	for i := range s.slots {
-		if n := s.slots[i].pins(); n > 0 {
+	for _, sl := range s.list() {
+		if n := sl.pins(); n > 0 {
 			s.closed.Store(false)
-			return fmt.Errorf("close memory %q: %d pins are held: release them first: %w", s.slots[i].Name, n, ErrPinned)
+			return fmt.Errorf("close memory %q: %d pins are held: release them first: %w", sl.Name, n, ErrPinned)
 		}
 	}
 	r := reclaimer{space: s}
-	for i := range s.slots {
-		if err := r.slot(&s.slots[i]); err != nil {
+	for _, sl := range s.list() {
+		if err := r.slot(sl); err != nil {
 			r.finish()
-			return fmt.Errorf("close memory %q: %w", s.slots[i].Name, err)
+			return fmt.Errorf("close memory %q: %w", sl.Name, err)
 		}
 	}
 	r.finish()

@@ -43,8 +43,8 @@ func (s *Space) unprotect(sl *slot, g, end GPA) {
 	switch whole := c.whole.load().present(); {
 	case !c.touched():
 	case whole && !s.logged(first, uint64(Page2M)):
-		_ = s.stage2.Unmap(first, uint64(Page2M)) // splits nothing, so it cannot fail
+		_ = sl.table.Unmap(first, uint64(Page2M)) // splits nothing, so it cannot fail
 	case !s.logged(g, uint64(end-g)):
-		_ = s.stage2.Protect(g, uint64(end-g), sl.prot()) // if no frame is free, the next write does it
+		_ = sl.table.Protect(g, uint64(end-g), sl.prot()) // if no frame is free, the next write does it
 	}
 }

@@ -4,7 +4,7 @@ package memory
 // that runs; endWriteLog ends it after the last. logsMu is held.
 func (s *Space) startWriteLog() {
 	if s.writes != nil {
-		s.writes.LogWrites(func(g GPA) { s.mark(g, uint64(Page4K)) })
+		s.writes.LogWrites(func(g GPA) { s.mark(s.home(g), uint64(Page4K)) })
 	}
 }
 
@@ -25,8 +25,11 @@ func (s *Space) collectWrites() {
 // may write, known to the logs: the processor notes it, or it faults. It takes
 // effect with the next flush.
 func (s *Space) expectWrites(sl *slot, g GPA, n uint64) error {
-	if s.writes != nil {
-		return s.writes.Clean(g, n)
+	if s.writes == nil {
+		return sl.table.Protect(g, n, sl.prot()&^Write)
 	}
-	return s.stage2.Protect(g, n, sl.prot()&^Write)
+	if m, ok := sl.table.(apertureTable); ok {
+		return m.inAperture(g, func(at GPA) error { return s.writes.Clean(at, n) })
+	}
+	return s.writes.Clean(g, n)
 }

@@ -48,6 +48,7 @@ const (
 // Bits of IAPCBootArch ("IA-PC Boot Architecture Flags").
 const (
 	bootLegacyDevices = 1 << 0
+	boot8042          = 1 << 1
 	bootNoVGA         = 1 << 2
 	bootNoASPM        = 1 << 4
 )
@@ -126,7 +127,12 @@ const (
 
 // newFADT makes the FADT that points at the FACS and DSDT, both below 4 GiB.
 func newFADT(facs, dsdt memory.GPA) ([]byte, error) {
-	return table("FACP", fadtMajor, fadt{
+	return table("FACP", fadtMajor, commonFADT(facs, dsdt))
+}
+
+// commonFADT has what all machine versions share.
+func commonFADT(facs, dsdt memory.GPA) fadt {
+	return fadt{
 		FirmwareCtrl: uint32(facs),
 		DSDT:         uint32(dsdt),
 		SCIInt:       layout.SCIIRQ,
@@ -150,7 +156,7 @@ func newFADT(facs, dsdt memory.GPA) ([]byte, error) {
 		XPM1aCntBlk:      ioRegister(layout.PM1CntPort, pm1CntLen, accessWord),
 		XPMTmrBlk:        ioRegister(layout.PMTimerPort, pmTmrLen, accessDWord),
 		HypervisorVendor: [8]byte([]byte("RINGO\x00\x00\x00")),
-	})
+	}
 }
 
 // facs is the Firmware ACPI Control Structure, which has no common header.

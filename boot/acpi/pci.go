@@ -3,6 +3,7 @@ package acpi
 import (
 	"ringo/boot/acpi/aml"
 	"ringo/boot/layout"
+	"ringo/memory"
 )
 
 // PCI describes the root complex, whose addresses and interrupts are those of
@@ -33,8 +34,8 @@ type mcfg struct {
 }
 
 // newMCFG says where the configuration space of bus 0 is.
-func newMCFG() ([]byte, error) {
-	return table("MCFG", mcfgRevision, mcfg{Base: uint64(layout.PCIConfigBase)})
+func newMCFG(base memory.GPA) ([]byte, error) {
+	return table("MCFG", mcfgRevision, mcfg{Base: uint64(base)})
 }
 
 // root is the root complex with the windows that it passes on.
@@ -47,20 +48,27 @@ func (p *PCI) root() aml.Term {
 	if p.High.Size != 0 {
 		windows = append(windows, aml.Window64(uint64(p.High.Start), p.High.Size))
 	}
-	return aml.Device("PCI0",
+	return aml.Device("PCI0", append(rootNames(windows), aml.Name("_PRT", p.routes(apicInput)))...)
+}
+
+// rootNames identify the root complex.
+func rootNames(windows []aml.Resource) []aml.Term {
+	return []aml.Term{
 		aml.Name("_HID", aml.EISAID("PNP0A08")),
 		aml.Name("_CID", aml.EISAID("PNP0A03")),
 		aml.Name("_UID", aml.Integer(0)),
 		aml.Name("_SEG", aml.Integer(0)),
 		aml.Name("_BBN", aml.Integer(0)),
 		aml.Name("_CRS", aml.Resources(windows...)),
-		aml.Name("_PRT", p.routes()),
-	)
+	}
 }
 
-// routes says which input of the I/O APIC each pin of each slot reaches (ACPI
+// apicInput is where an interrupt line reaches the I/O APIC.
+func apicInput(line int) int { return layout.PCIGSI + line }
+
+// routes says which input of a controller each pin of each slot reaches (ACPI
 // Specification, section 6.2.13 "_PRT (PCI Routing Table)").
-func (p *PCI) routes() aml.Term {
+func (p *PCI) routes(input func(line int) int) aml.Term {
 	const anyFunction = 0xFFFF
 	var list []aml.Term
 	for slot := 1; slot < pciSlots; slot++ {
@@ -69,7 +77,7 @@ func (p *PCI) routes() aml.Term {
 				aml.Integer(uint64(slot)<<16|anyFunction),
 				aml.Integer(uint64(pin)),
 				aml.Integer(0), // no link device: what follows is a GSI
-				aml.Integer(uint64(layout.PCIGSI+p.Line(slot, pin+1))),
+				aml.Integer(uint64(input(p.Line(slot, pin+1)))),
 			))
 		}
 	}

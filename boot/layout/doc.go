@@ -1,5 +1,5 @@
-// Package layout is the guest-physical address map of machine version
-// ringo-1: where RAM is, where the fixed devices answer, what a loader may
+// Package layout is the guest-physical address map of the machine
+// versions: where RAM is, where the fixed devices answer, what a loader may
 // use, and the memory map that a guest is told (e820).
 //
 // Imports allowed: memory.

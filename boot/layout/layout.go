@@ -10,8 +10,8 @@ import (
 // ErrSize says that a guest of that size cannot be laid out.
 var ErrSize = errors.New("guest memory size")
 
-// Fixed parts of the map. RAM is continuous from 0 to the hole, so the bytes
-// of the legacy video area are RAM too; the guest is not told of them.
+// Fixed parts of the map. Without a display adapter RAM is continuous from 0 to the hole, so
+// the bytes of the legacy video area are RAM too; the guest is not told of them.
 const (
 	EBDABase  memory.GPA = 0x9_FC00
 	LowEnd    memory.GPA = 0xA_0000 // end of conventional memory
@@ -56,15 +56,19 @@ type Layout struct {
 	// ACPI holds the tables and may be used by the guest once it has read
 	// them; NVS holds the FACS and may not.
 	ACPI, NVS Range
+	// VGA is the part of the first range of RAM that a display adapter decodes instead.
+	VGA Range
 }
 
 // New lays out ram bytes, a multiple of 4 KiB.
-func New(ram uint64) (*Layout, error) {
+func New(ram uint64) (*Layout, error) { return newLayout(ram, HoleStart) }
+
+func newLayout(ram uint64, hole memory.GPA) (*Layout, error) {
 	if ram < MinRAM || ram > MaxRAM || ram%uint64(memory.Page4K) != 0 {
 		return nil, fmt.Errorf("%w: %d bytes asked; give a multiple of 4 KiB from %d MiB to %d TiB",
 			ErrSize, ram, MinRAM>>20, uint64(MaxRAM)>>40)
 	}
-	low := min(ram, uint64(HoleStart))
+	low := min(ram, uint64(hole))
 	l := &Layout{RAM: []Range{{0, low}}}
 	if ram > low {
 		l.RAM = append(l.RAM, Range{HoleEnd, ram - low})
@@ -80,6 +84,11 @@ func (l *Layout) Slots() []memory.Slot {
 	s := make([]memory.Slot, len(l.RAM))
 	for i, r := range l.RAM {
 		s[i] = memory.Slot{Name: names[i], GPA: r.Start, Size: r.Size}
+	}
+	if l.VGA.Size != 0 {
+		below := memory.Slot{Name: "ram-base", Size: uint64(l.VGA.Start)}
+		s[0].GPA, s[0].Size = l.VGA.End(), s[0].Size-uint64(l.VGA.End())
+		s = append([]memory.Slot{below}, s...)
 	}
 	return s
 }

@@ -10,7 +10,7 @@ const Machine = "ringo-1"
 const (
 	IOAPICBase      memory.GPA = 0xFEC0_0000
 	IOAPICSize                 = 0x1000
-	HPETBase        memory.GPA = 0xFED0_0000 // reserved for a later HPET
+	HPETBase        memory.GPA = 0xFED0_0000 // from ringo-3 on
 	HPETSize                   = 0x1000
 	DebugWindowBase memory.GPA = 0xFEDE_0000 // memory-mapped twin of the debug-exit port
 	DebugWindowSize            = 0x1000

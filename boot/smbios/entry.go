@@ -54,13 +54,23 @@ type oldEntryPoint struct {
 	BCDRevision        uint8
 }
 
-// writeEntries writes the entry points to t at address at.
-func writeEntries(mem memory.Guest, t *table, at memory.GPA) error {
+// newEntryPoint makes the 64-bit entry point to t at address at.
+func newEntryPoint(t *table, at memory.GPA) ([]byte, error) {
 	e := entryPoint{
 		Anchor: [5]byte([]byte("_SM3_")), Major: versionMajor, Minor: versionMinor,
 		EntryPointRevision: entryRevision, StructureTableSize: uint32(len(t.b)), StructureTableStart: uint64(at),
 	}
 	e.Length = uint8(binary.Size(e))
+	b, err := binary.Append(nil, binary.LittleEndian, e)
+	if err != nil {
+		return nil, err
+	}
+	b[entrySum] = balance(b)
+	return b, nil
+}
+
+// writeEntries writes the entry points to t at address at.
+func writeEntries(mem memory.Guest, t *table, at memory.GPA) error {
 	old := oldEntryPoint{
 		Anchor: [4]byte([]byte("_SM_")), Major: versionMajor, Minor: versionMinor,
 		LargestStructure: uint16(t.largest), IntermediateAnchor: [5]byte([]byte("_DMI_")),
@@ -68,7 +78,7 @@ func writeEntries(mem memory.Guest, t *table, at memory.GPA) error {
 		BCDRevision: versionMajor<<4 | versionMinor,
 	}
 	old.Length = uint8(binary.Size(old))
-	first, err := binary.Append(nil, binary.LittleEndian, e)
+	first, err := newEntryPoint(t, at)
 	if err != nil {
 		return err
 	}
@@ -76,7 +86,6 @@ func writeEntries(mem memory.Guest, t *table, at memory.GPA) error {
 	if err != nil {
 		return err
 	}
-	first[entrySum] = balance(first)
 	second[oldMiddleSum] = balance(second[oldMiddle:])
 	second[oldSum] = balance(second)
 	if err := mem.WriteAt(first, layout.SMBIOSBase); err != nil {

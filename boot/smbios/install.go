@@ -1,6 +1,7 @@
 package smbios
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -20,6 +21,10 @@ type Config struct {
 	VCPUs int
 	// Version is Ringo's version.
 	Version string
+	// Machine is the system's version; empty means layout.Machine.
+	Machine string
+	// UEFI says that the firmware is one.
+	UEFI bool
 }
 
 const (
@@ -29,9 +34,6 @@ const (
 
 // Install writes the entry points and the structures into the BIOS area.
 func Install(mem memory.Guest, l *layout.Layout, c Config) error {
-	if c.VCPUs < 1 || c.VCPUs > 0xFFFF {
-		return fmt.Errorf("%w: %d processors asked; give 1 to 65535", ErrConfig, c.VCPUs)
-	}
 	t := build(l, c)
 	if t.err != nil {
 		return t.err
@@ -46,20 +48,38 @@ func Install(mem memory.Guest, l *layout.Layout, c Config) error {
 	return writeEntries(mem, t, at)
 }
 
+// Files gives the 64-bit entry point and the structures for firmware, which places both.
+func Files(l *layout.Layout, c Config) (anchor, structures []byte, err error) {
+	t := build(l, c)
+	if t.err != nil {
+		return nil, nil, t.err
+	}
+	anchor, err = newEntryPoint(t, 0)
+	return anchor, t.b, err
+}
+
 // build makes the structures.
 func build(l *layout.Layout, c Config) *table {
 	t := new(table)
+	if c.VCPUs < 1 || c.VCPUs > 0xFFFF {
+		t.err = fmt.Errorf("%w: %d processors asked; give 1 to 65535", ErrConfig, c.VCPUs)
+		return t
+	}
+	extension := uint8(biosExtVirtual)
+	if c.UEFI {
+		extension |= biosExtUEFI
+	}
 	t.add(typeBIOS, 0, bios{
 		Vendor: 1, Version: 2, ReleaseDate: 3,
 		StartingAddressSegment:   uint16(layout.BIOSBase >> 4),
 		Characteristics:          biosNotSupported,
-		CharacteristicsExtension: [2]uint8{0, biosExtVirtual},
+		CharacteristicsExtension: [2]uint8{0, extension},
 		ECMajorRelease:           ecNone, ECMinorRelease: ecNone,
 	}, manufacturer, c.Version, releaseDate)
 	t.add(typeSystem, 0, system{
 		Manufacturer: 1, ProductName: 2, Version: 3, SerialNumber: 4,
 		UUID: wireUUID(c.UUID), WakeUpType: wakePowerSwitch,
-	}, manufacturer, "Ringo virtual machine", layout.Machine, c.Name)
+	}, manufacturer, "Ringo virtual machine", cmp.Or(c.Machine, layout.Machine), c.Name)
 	t.add(typeChassis, 0, chassis{
 		Manufacturer: 1, Type: chassisOther, BootUpState: stateSafe,
 		PowerSupplyState: stateSafe, ThermalState: stateSafe, SecurityStatus: unknown,

@@ -20,6 +20,7 @@ type bios struct {
 
 const (
 	biosNotSupported = 1 << 3 // BIOS characteristics are not supported
+	biosExtUEFI      = 1 << 3
 	biosExtVirtual   = 1 << 4 // second extension byte: a virtual machine
 	ecNone           = 0xFF
 )

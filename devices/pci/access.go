@@ -3,9 +3,9 @@ package pci
 import "ringo/devices"
 
 // ECAMSize is how many bytes the configuration space of bus 0 takes.
-const ECAMSize = Slots * 8 * functionSize
+const ECAMSize = Slots * perSlot * functionSize
 
-// ECAM serves configuration space in memory: ECAMSize bytes.
+// ECAM serves configuration space in memory. All behind the first ECAMSize bytes reads as ones.
 func (r *Root) ECAM() Handler { return ecam{r} }
 
 type ecam struct{ r *Root }
@@ -27,10 +27,10 @@ func (e ecam) Write(off uint64, p []byte) {
 // find is the function whose register is at off of the ECAM window; nil if none
 // is there or the access crosses a register of 4 bytes, which no bus carries.
 func (r *Root) find(off uint64, n int) (f *Function, reg int) {
-	if off&3+uint64(n) > 4 || off/functionSize%8 != 0 {
+	if off&3+uint64(n) > 4 || off >= ECAMSize {
 		return nil, 0
 	}
-	return r.slots[off/functionSize/8%Slots], int(off % functionSize)
+	return r.functions[off/functionSize], int(off % functionSize)
 }
 
 // read gives up to 4 bytes of configuration space; ones where nothing is.
@@ -71,7 +71,7 @@ func (r *Root) write(off uint64, p []byte) {
 	}
 	was := f.Master()
 	if f.writeConfig(reg, p) {
-		if reg < regFree {
+		if reg < regFree || f.devfn == 0 {
 			r.remap()
 		}
 		f.follow()

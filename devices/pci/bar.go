@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+
+	"ringo/memory"
 )
 
 // buildBARs makes the BARs' flags, and the bits that show their size.
@@ -13,9 +15,17 @@ func (f *Function) buildBARs() error {
 		if b.Size == 0 {
 			continue
 		}
+		if b.IO {
+			if b.Size < 4 || b.Size > 256 || bits.OnesCount64(b.Size) != 1 || b.Wide || b.Handler == nil {
+				return fmt.Errorf("%w: BAR %d of %d ports: give a handler and a power of two from 4 to 256", ErrFunction, i, b.Size)
+			}
+			f.allow(regBAR0+4*i, ^uint32(b.Size-1))
+			f.put32(regBAR0+4*i, barIO)
+			continue
+		}
 		wide := b.Wide && (i+1 == len(f.BARs) || f.BARs[i+1].Size != 0)
-		if b.Size < 16 || bits.OnesCount64(b.Size) != 1 || wide || !b.Wide && b.Size > 1<<31 || b.Handler == nil {
-			return fmt.Errorf("%w: BAR %d of %#x bytes: give a handler, a power of two from 16 on, and a 64-bit one two places", ErrFunction, i, b.Size)
+		if b.Size < 16 || bits.OnesCount64(b.Size) != 1 || wide || !b.Wide && b.Size > 1<<31 || (b.Handler == nil) == (b.Memory == nil) {
+			return fmt.Errorf("%w: BAR %d of %#x bytes: give a handler or memory, a power of two from 16 on, and a 64-bit one two places", ErrFunction, i, b.Size)
 		}
 		reg := regBAR0 + 4*i
 		mask := ^(b.Size - 1)
@@ -34,10 +44,18 @@ func (f *Function) buildBARs() error {
 	return nil
 }
 
+// flags are the bits of the BAR's register that are no part of the address.
+func (b *BAR) flags() uint32 {
+	if b.IO {
+		return barIOFlags
+	}
+	return barFlags
+}
+
 // address is what the BAR's register says.
 func (f *Function) address(i int) uint64 {
 	reg := regBAR0 + 4*i
-	a := uint64(f.get32(reg) &^ barFlags)
+	a := uint64(f.get32(reg) &^ f.BARs[i].flags())
 	if f.BARs[i].Wide {
 		a |= uint64(f.get32(reg+4)) << 32
 	}
@@ -46,13 +64,13 @@ func (f *Function) address(i int) uint64 {
 
 func (f *Function) setAddress(i int, a uint64) {
 	reg := regBAR0 + 4*i
-	f.put32(reg, uint32(a)|f.get32(reg)&barFlags)
+	f.put32(reg, uint32(a)|f.get32(reg)&f.BARs[i].flags())
 	if f.BARs[i].Wide {
 		f.put32(reg+4, uint32(a>>32))
 	}
 }
 
-// Window is a range of guest-physical addresses for BARs.
+// Window is a range of guest-physical addresses, or of ports, for BARs.
 type Window struct{ Start, Size uint64 }
 
 // holds tells whether [a, a+n) is in the window.
@@ -70,9 +88,9 @@ type place struct {
 // so that nothing is lost to alignment between them.
 func (r *Root) assign() error {
 	var all []place
-	for _, f := range r.slots {
-		for i := range 6 {
-			if f != nil && f.BARs[i].Size != 0 {
+	for _, f := range r.present {
+		for i := range f.BARs {
+			if f.BARs[i].Size != 0 {
 				all = append(all, place{f, i})
 			}
 		}
@@ -80,18 +98,25 @@ func (r *Root) assign() error {
 	slices.SortStableFunc(all, func(a, b place) int {
 		return bits.Len64(b.f.BARs[b.i].Size) - bits.Len64(a.f.BARs[a.i].Size)
 	})
-	low, high := r.cfg.Low, r.cfg.High
+	low, high, ports := r.cfg.Low, r.cfg.High, r.cfg.Ports
+	if q := r.cfg.Q35; q != nil { // BARs go above ECAM, where firmware puts them too
+		above := q.ECAM + q35ECAMSize
+		low = Window{above, low.Start + low.Size - above}
+	}
 	for _, p := range all {
 		b := &p.f.BARs[p.i]
+		windows := []*Window{&low}
+		switch {
+		case b.IO:
+			windows = []*Window{&ports}
+		case b.Wide && b.Prefetch:
+			windows = []*Window{&high, &low}
+		case b.Wide:
+			windows = []*Window{&low, &high}
+		}
 		a, ok := uint64(0), false
-		if b.Wide && b.Prefetch {
-			a, ok = high.take(b.Size)
-		}
-		if !ok {
-			a, ok = low.take(b.Size)
-		}
-		if !ok && b.Wide {
-			a, ok = high.take(b.Size)
+		for i := 0; i < len(windows) && !ok; i++ {
+			a, ok = windows[i].take(b.Size)
 		}
 		if !ok {
 			return fmt.Errorf("%w: BAR %d of %s, %#x bytes: no room is left in the windows", ErrFunction, p.i, p.f.Name, b.Size)
@@ -112,32 +137,61 @@ func (w *Window) take(n uint64) (uint64, bool) {
 	return a, true
 }
 
-// remap puts the BARs on the MMIO bus where the registers say. A BAR outside
+// remap puts the BARs on their buses where the registers say. A BAR outside
 // of the windows, or on top of another, answers nowhere. mu is held.
 func (r *Root) remap() {
-	for _, f := range r.slots {
-		for i := 0; f != nil && i < len(f.bars); i++ {
+	for _, f := range r.present {
+		for i := range f.bars {
 			if at := &f.bars[i]; at.size != 0 && *at != r.wanted(f, i) {
-				_ = r.cfg.MMIO.Remove(at.start) // only remap adds and removes it
+				r.unmap(&f.BARs[i], at.start)
 				*at = window{}
 			}
 		}
 	}
-	for _, f := range r.slots {
-		for i := 0; f != nil && i < len(f.bars); i++ {
-			at, to := &f.bars[i], r.wanted(f, i)
-			if at.size == 0 && to.size != 0 && r.cfg.MMIO.Add(f.Name, to.start, to.size, f.BARs[i].Handler) == nil {
+	if r.cfg.Q35 != nil {
+		r.remapECAM()
+	}
+	for _, f := range r.present {
+		for i := range f.bars {
+			if at, to := &f.bars[i], r.wanted(f, i); at.size == 0 && to.size != 0 && r.mapAt(f, &f.BARs[i], to) == nil {
 				*at = to
 			}
 		}
 	}
 }
 
+func (r *Root) mapAt(f *Function, b *BAR, to window) error {
+	switch {
+	case b.Memory != nil:
+		return b.Memory.MoveTo(memory.GPA(to.start))
+	case b.IO:
+		return r.cfg.PIO.Add(f.Name, to.start, to.size, b.Handler)
+	}
+	return r.cfg.MMIO.Add(f.Name, to.start, to.size, b.Handler)
+}
+
+// unmap undoes mapAt. That cannot fail: only remap adds and removes the region, and an aperture
+// consists of whole entries of the stage-2 table.
+func (r *Root) unmap(b *BAR, start uint64) {
+	switch {
+	case b.Memory != nil:
+		_ = b.Memory.Hide()
+	case b.IO:
+		_ = r.cfg.PIO.Remove(start)
+	default:
+		_ = r.cfg.MMIO.Remove(start)
+	}
+}
+
 // wanted is where a BAR should answer.
 func (r *Root) wanted(f *Function, i int) window {
-	n, a := f.BARs[i].Size, f.address(i)
-	if n == 0 || f.get16(regCommand)&commandMemory == 0 || !r.cfg.Low.holds(a, n) && !r.cfg.High.holds(a, n) {
+	b, a, command := &f.BARs[i], f.address(i), f.get16(regCommand)
+	decoded := command&commandMemory != 0 && (r.cfg.Low.holds(a, b.Size) || r.cfg.High.holds(a, b.Size))
+	if b.IO {
+		decoded = command&commandIO != 0 && r.cfg.Ports.holds(a, b.Size)
+	}
+	if b.Size == 0 || !decoded {
 		return window{}
 	}
-	return window{a, n}
+	return window{a, b.Size}
 }

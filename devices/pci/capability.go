@@ -4,16 +4,20 @@ import "fmt"
 
 // Capabilities that this package makes itself.
 const (
+	capMSI     = 0x05
 	capMSIX    = 0x11
 	capExpress = 0x10
 )
 
 // buildCapabilities lays the list out from 40H on, each entry at a multiple of
-// 4: PCI Express, MSI-X, and the device's own.
-func (f *Function) buildCapabilities() error {
+// 4: PCI Express, MSI, MSI-X, and the device's own. It returns the end of the list.
+func (f *Function) buildCapabilities() (int, error) {
 	var list []Capability
-	if f.ID.Class != bridgeID.Class {
+	if !f.Conventional {
 		list = append(list, expressCapability())
+	}
+	if f.MSI {
+		list = append(list, msiCapability())
 	}
 	if f.Vectors > 0 {
 		list = append(list, f.msix.capability(f.VectorBAR))
@@ -26,7 +30,7 @@ func (f *Function) buildCapabilities() error {
 	for _, c := range list {
 		end := at + 2 + len(c.Body)
 		if end > configSize || len(c.Writable) > len(c.Body) {
-			return fmt.Errorf("%w: capability %#x of %d bytes at %#x does not fit", ErrFunction, c.ID, 2+len(c.Body), at)
+			return 0, fmt.Errorf("%w: capability %#x of %d bytes at %#x does not fit", ErrFunction, c.ID, 2+len(c.Body), at)
 		}
 		f.config[link] = uint8(at)
 		f.config[at] = c.ID
@@ -36,6 +40,8 @@ func (f *Function) buildCapabilities() error {
 			f.hooks = append(f.hooks, hook{at, at + 4, end, c.Handler})
 		}
 		switch c.ID {
+		case capMSI:
+			f.msi.at = at
 		case capMSIX:
 			f.msix.control = at + 2
 		case capExpress:
@@ -43,5 +49,5 @@ func (f *Function) buildCapabilities() error {
 		}
 		link, at = at+1, (end+3)&^3
 	}
-	return nil
+	return at, nil
 }

@@ -2,6 +2,8 @@ package pci
 
 import (
 	"encoding/binary"
+	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"ringo/devices"
@@ -21,6 +23,14 @@ type Function struct {
 	// the BAR VectorBAR, which must be free.
 	Vectors   int
 	VectorBAR int
+	// MSI adds the capability for one message-signalled interrupt: see SignalMSI.
+	MSI bool
+	// Conventional leaves the PCI Express capability out, and with it function-level reset.
+	Conventional bool
+	// LegacyIO says that the device has fixed ports, so that the guest can enable I/O space
+	// without an I/O BAR.
+	LegacyIO  bool
+	Registers []Register
 	// Pin is the interrupt pin for INTx: 1 to 4 for INTA# to INTD#, 0 for none.
 	Pin          int
 	Capabilities []Capability
@@ -30,12 +40,14 @@ type Function struct {
 	OnMaster func()
 
 	root     *Root
-	slot     int
+	devfn    int // slot and function, as in an address of configuration space
 	config   [configSize]byte
+	initial  [configSize]byte // config after a reset
 	writable [configSize]byte
 	bars     [6]window // where each BAR answers now
 	hooks    []hook
 	master   atomic.Bool
+	msi      msi
 	msix     msix
 	intx     intx
 }
@@ -84,6 +96,9 @@ func (f *Function) build() error {
 	f.put32(regRevisionID, f.ID.Class<<8|uint32(f.ID.Revision))
 	f.config[regInterruptPin] = uint8(f.Pin)
 	f.allow(regCommand, commandMask)
+	if f.LegacyIO || slices.ContainsFunc(f.BARs[:], func(b BAR) bool { return b.IO }) {
+		f.allow(regCommand, commandMask|commandIO)
+	}
 	f.allow(regInterruptLine, 0xFF)
 	if err := f.buildMSIX(); err != nil {
 		return err
@@ -91,7 +106,19 @@ func (f *Function) build() error {
 	if err := f.buildBARs(); err != nil {
 		return err
 	}
-	return f.buildCapabilities()
+	end, err := f.buildCapabilities()
+	if err != nil {
+		return err
+	}
+	for _, r := range f.Registers {
+		if r.Offset < end || r.Offset+len(r.Value) > configSize || len(r.Writable) > len(r.Value) {
+			return fmt.Errorf("%w: a register of %d bytes at %#x does not fit between %#x and the end", ErrFunction, len(r.Value), r.Offset, end)
+		}
+		copy(f.config[r.Offset:], r.Value)
+		copy(f.writable[r.Offset:], r.Writable)
+	}
+	f.initial = f.config
+	return nil
 }
 
 // readConfig gives what configuration space holds. Root.mu is held.

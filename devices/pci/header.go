@@ -1,5 +1,7 @@
 package pci
 
+import "ringo/memory"
+
 // Registers of configuration space that every function has.
 const (
 	regVendorID      = 0x00
@@ -20,6 +22,7 @@ const (
 
 // Command register.
 const (
+	commandIO          = 1 << 0
 	commandMemory      = 1 << 1
 	commandMaster      = 1 << 2
 	commandParity      = 1 << 6
@@ -27,6 +30,9 @@ const (
 	commandINTxDisable = 1 << 10
 	commandMask        = commandMemory | commandMaster | commandParity | commandSERR | commandINTxDisable
 )
+
+// headerMultiFunction is the bit of the header type by which function 0 tells of others.
+const headerMultiFunction = 1 << 7
 
 // Status register.
 const (
@@ -36,6 +42,8 @@ const (
 
 // Fields of a BAR.
 const (
+	barIO       = 1 << 0
+	barIOFlags  = 3
 	barWide     = 2 << 1 // 64-bit
 	barPrefetch = 1 << 3
 	barFlags    = 0xF
@@ -56,8 +64,26 @@ type ID struct {
 
 // BAR is a window into a function's registers or memory.
 type BAR struct {
-	Size     uint64 // a power of two from 16 bytes on; 0: there is none
+	Size     uint64 // a power of two from 16 bytes on, or 4 to 256 ports; 0: there is none
+	IO       bool   // in I/O space
 	Wide     bool   // 64-bit: the next BAR must be free
 	Prefetch bool   // reads have no side effect; goes above 4 GiB if it is wide
-	Handler  Handler
+	// One of these serves it.
+	Handler Handler
+	Memory  Aperture
+}
+
+// Aperture is memory that the guest reaches through a BAR without an exit: a memory.Movable.
+type Aperture interface {
+	MoveTo(memory.GPA) error
+	Hide() error
+}
+
+// Register is a device's own register in configuration space, from 40H on. It must not lie
+// where the capabilities are, which take the room from 40H on.
+type Register struct {
+	Offset int
+	// Value is that after a reset. Writable has a bit for each bit that the guest may change,
+	// and may be shorter.
+	Value, Writable []byte
 }

@@ -10,16 +10,16 @@ import (
 type pins struct {
 	mu    sync.Mutex
 	lines [4]devices.Output
-	users [4]uint32 // a bit for each slot that asserts the line
+	users [4]int // how many functions assert each line
 }
 
 // intx is one function's end of its line.
 type intx struct {
 	pins     *pins
-	line     int // of the four, after swizzling
-	slot     int
+	line     int  // of the four, after swizzling
+	asserted bool // it is one of the line's users
 	level    bool // what the device says
-	disabled bool // by the command register or by MSI-X
+	disabled bool // by the command register, MSI or MSI-X
 }
 
 // Swizzle is which of the four lines a device's pin, 1 to 4, is wired to; an
@@ -58,9 +58,11 @@ func (x *intx) disable(off bool) {
 // drive sets the line for all that share it. pins.mu is held.
 func (x *intx) drive() {
 	users := &x.pins.users[x.line]
-	*users &^= 1 << x.slot
-	if x.level && !x.disabled {
-		*users |= 1 << x.slot
+	if x.asserted {
+		*users--
+	}
+	if x.asserted = x.level && !x.disabled; x.asserted {
+		*users++
 	}
 	x.pins.lines[x.line].Set(*users != 0)
 }

@@ -3,6 +3,7 @@ package pci
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"ringo/devices"
@@ -14,13 +15,16 @@ var ErrFunction = errors.New("PCI function")
 // Slots is how many devices bus 0 has; the first is the host bridge.
 const Slots = 32
 
+// perSlot is how many functions a device can have.
+const perSlot = 8
+
 // Config is what a root complex is wired to.
 type Config struct {
-	// MMIO is the bus on which BARs answer.
-	MMIO *devices.Bus
+	// MMIO and PIO are the buses on which BARs answer. PIO may be nil if Ports is empty.
+	MMIO, PIO *devices.Bus
 	// MSI delivers a message-signalled interrupt. It must not call back.
 	MSI func(addr uint64, data uint32)
-	// INTx are the four interrupt lines, level-triggered; see Swizzle.
+	// INTx are the four interrupt lines, level-triggered; see Root.Line.
 	INTx [4]devices.Line
 	// IRQ is what firmware writes into the Interrupt Line registers, for a
 	// guest that reads no ACPI table.
@@ -28,16 +32,24 @@ type Config struct {
 	// Low and High are where BARs may be: below 4 GiB, and above all RAM. They
 	// hold nothing else. High may be empty.
 	Low, High Window
+	// Ports is where I/O BARs may be.
+	Ports Window
+	// Q35 makes the host bridge that of Intel's Q35, which puts ECAM on the MMIO bus itself.
+	Q35 *Q35
+	// Unconfigured leaves the assignment of BARs and interrupts to the guest's firmware.
+	Unconfigured bool
 }
 
 // Root is the root complex and bus 0.
 type Root struct {
 	devices.Passive
-	cfg   Config
-	pins  pins
-	mu    sync.Mutex
-	slots [Slots]*Function
-	index uint32 // CONFIG_ADDRESS
+	cfg       Config
+	pins      pins
+	mu        sync.Mutex
+	functions [Slots * perSlot]*Function // by devfn
+	present   []*Function                // the same without gaps
+	ecam      window                     // where a Q35 has it now
+	index     uint32                     // CONFIG_ADDRESS
 }
 
 // bridgeID is that of a host bridge to which no driver attaches quirks.
@@ -53,7 +65,11 @@ func New(c Config) *Root {
 		}
 		r.pins.lines[i] = devices.NewOutput(l)
 	}
-	if err := r.Add(0, &Function{Name: "host-bridge", ID: bridgeID}); err != nil {
+	bridge := &Function{Name: "host-bridge", ID: bridgeID, Conventional: true}
+	if c.Q35 != nil {
+		bridge.ID, bridge.Registers = q35ID, q35Registers
+	}
+	if err := r.Add(0, bridge); err != nil {
 		panic(err) // it is always the same
 	}
 	return r
@@ -62,32 +78,59 @@ func New(c Config) *Root {
 // Name is "pci".
 func (r *Root) Name() string { return "pci" }
 
-// Add puts a function into a slot, 1 to 31.
-func (r *Root) Add(slot int, f *Function) error {
+// Add makes f function 0 of a slot, 1 to 31.
+func (r *Root) Add(slot int, f *Function) error { return r.AddFunction(slot, 0, f) }
+
+// AddFunction makes f function n, 0 to 7, of a slot. Function 0 comes first.
+func (r *Root) AddFunction(slot, n int, f *Function) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	devfn := slot*perSlot + n
 	switch {
 	case slot < 0 || slot >= Slots:
 		return fmt.Errorf("%w: %s: slot %d asked: the bus has slots 1 to %d", ErrFunction, f.Name, slot, Slots-1)
-	case r.slots[slot] != nil:
-		return fmt.Errorf("%w: %s: slot %d holds %s", ErrFunction, f.Name, slot, r.slots[slot].Name)
+	case n < 0 || n >= perSlot || n > 0 && r.functions[slot*perSlot] == nil:
+		return fmt.Errorf("%w: %s: function %d asked: a slot has functions 0 to %d, and needs 0 first", ErrFunction, f.Name, n, perSlot-1)
+	case r.functions[devfn] != nil:
+		return fmt.Errorf("%w: %s: slot %d holds %s", ErrFunction, f.Name, slot, r.functions[devfn].Name)
 	case f.Pin < 0 || f.Pin > 4:
 		return fmt.Errorf("%w: %s: interrupt pin %d: give 1 to 4, or 0 for none", ErrFunction, f.Name, f.Pin)
 	}
-	f.root, f.slot = r, slot
+	f.root, f.devfn = r, devfn
 	f.msix.send = r.cfg.MSI
-	f.intx.pins, f.intx.slot = &r.pins, slot
+	f.intx.pins = &r.pins
 	if f.Pin != 0 {
-		f.intx.line = Swizzle(slot, f.Pin)
+		f.intx.line = r.Line(slot, f.Pin)
 	}
 	if err := f.build(); err != nil {
 		return fmt.Errorf("%s: %w", f.Name, err)
 	}
-	r.slots[slot] = f
+	if n > 0 {
+		r.functions[slot*perSlot].config[regHeaderType] |= headerMultiFunction
+	}
+	r.functions[devfn] = f
+	r.present = append(r.present, f)
+	slices.SortFunc(r.present, func(a, b *Function) int { return a.devfn - b.devfn })
 	return nil
 }
 
-// Start puts the BARs where firmware would.
+// Remove takes all functions out of a slot, 1 to 31. Their devices do nothing any more.
+func (r *Root) Remove(slot int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	gone := func(f *Function) bool { return f.devfn/perSlot == slot }
+	for _, f := range r.present {
+		if gone(f) {
+			f.clear()
+			f.SetINTx(false)
+			r.functions[f.devfn] = nil
+		}
+	}
+	r.follow()
+	r.present = slices.DeleteFunc(r.present, gone)
+}
+
+// Start puts the BARs where firmware would, unless they stay Unconfigured.
 func (r *Root) Start() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -102,29 +145,39 @@ func (r *Root) Reset() {
 	_ = r.powerOn() // the same BARs have found room at Start
 }
 
-// powerOn brings every function into the state in which firmware leaves it.
+// powerOn brings every function into its state after a reset.
 func (r *Root) powerOn() error {
 	r.index = 0
-	for _, f := range r.slots {
-		if f != nil {
-			f.clear()
-			f.put16(regCommand, commandMemory)
-			if f.Pin != 0 {
-				f.config[regInterruptLine] = r.cfg.IRQ[f.intx.line]
-			}
-		}
+	for _, f := range r.present {
+		f.clear()
 	}
-	if err := r.assign(); err != nil {
-		return err
+	if !r.cfg.Unconfigured {
+		if err := r.configure(); err != nil {
+			return err
+		}
 	}
 	r.follow()
 	return nil
 }
 
+// configure does firmware's part.
+func (r *Root) configure() error {
+	for _, f := range r.present {
+		f.put16(regCommand, (commandMemory|commandIO)&uint16(f.writable[regCommand]))
+		if f.Pin != 0 {
+			f.config[regInterruptLine] = r.cfg.IRQ[f.intx.line]
+		}
+	}
+	if r.cfg.Q35 != nil {
+		r.functions[0].put32(regPCIEXBAR, uint32(r.cfg.Q35.ECAM)|pciexbarEnable)
+	}
+	return r.assign()
+}
+
 // clear sets what a guest can write to its value after reset.
 func (f *Function) clear() {
 	for i, mask := range f.writable {
-		f.config[i] &^= mask
+		f.config[i] = f.config[i]&^mask | f.initial[i]&mask
 	}
 	f.msix.reset()
 }
@@ -132,10 +185,8 @@ func (f *Function) clear() {
 // follow makes everything do what the registers say. mu is held.
 func (r *Root) follow() {
 	r.remap()
-	for _, f := range r.slots {
-		if f != nil {
-			f.follow()
-		}
+	for _, f := range r.present {
+		f.follow()
 	}
 }
 
@@ -147,7 +198,10 @@ func (f *Function) follow() {
 		control = f.get16(f.msix.control)
 		f.msix.set(control, master)
 	}
-	f.intx.disable(command&commandINTxDisable != 0 || control&msixEnable != 0)
+	if f.MSI {
+		f.followMSI(master)
+	}
+	f.intx.disable(command&commandINTxDisable != 0 || control&msixEnable != 0 || f.MSIEnabled())
 }
 
 // resetFunction is a function-level reset: BARs and command go back to zero,

@@ -31,7 +31,7 @@ func (r *Root) Save(e *snapshot.Encoder) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e.Uint32("index", r.index)
-	for i, f := range r.slots {
+	for i, f := range r.functions {
 		if f != nil {
 			e.Begin(slotName(i))
 			f.save(e)
@@ -41,7 +41,12 @@ func (r *Root) Save(e *snapshot.Encoder) error {
 	return e.Err()
 }
 
-func slotName(i int) string { return fmt.Sprintf("slot%d", i) }
+func slotName(devfn int) string {
+	if devfn%perSlot == 0 {
+		return fmt.Sprintf("slot%d", devfn/perSlot)
+	}
+	return fmt.Sprintf("slot%d.%d", devfn/perSlot, devfn%perSlot)
+}
 
 func (f *Function) save(e *snapshot.Encoder) {
 	e.Bytes("config", f.config[:])
@@ -73,8 +78,8 @@ func (r *Root) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if index&^indexMask != 0 {
 		d.Refuse("index", "%#x has bits that the register has not", index)
 	}
-	var states [Slots]*state
-	for i, f := range r.slots {
+	var states [Slots * perSlot]*state
+	for i, f := range r.functions {
 		if f != nil {
 			d.Begin(slotName(i))
 			states[i] = f.load(d)
@@ -82,14 +87,14 @@ func (r *Root) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 		}
 	}
 	if err := d.Done(); err != nil {
-		return fmt.Errorf("%w: this VM must have the disks and network cards of the one that was saved", err)
+		return fmt.Errorf("%w: this VM must have the disks and NICs of the one that was saved", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.index = index
 	for i, s := range states {
 		if s != nil {
-			r.slots[i].take(s)
+			r.functions[i].take(s)
 		}
 	}
 	r.follow()

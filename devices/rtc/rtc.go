@@ -15,6 +15,7 @@ type RTC struct {
 	timer devices.Timer
 	irq   devices.Output
 	cmos  Memory
+	onSet func() // or nil
 
 	mu    sync.Mutex
 	state state
@@ -85,6 +86,24 @@ func (r *RTC) setTime(sec, nanos int64) {
 		s.offset, s.nanos = s.offset-1, s.nanos+secNanos
 	}
 	s.second = sec
+	if r.onSet != nil {
+		r.onSet()
+	}
+}
+
+// Keep starts the clock ahead of the wall time by offset, and calls changed, with a lock held,
+// whenever the guest sets it. It is called before the device is used.
+func (r *RTC) Keep(offset time.Duration, changed func()) {
+	r.state.offset, r.onSet = int64(offset/time.Second), changed
+	r.state.second = r.now().Unix()
+}
+
+// Offset is by how much the clock is ahead of the wall time, in whole seconds and within a century.
+func (r *RTC) Offset() time.Duration {
+	const century = 100 * 365 * 24 * 3600
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Duration(max(min(r.state.offset, century), -century)) * time.Second
 }
 
 // frequency is the periodic interrupt's rate in Hz; 0 is off.

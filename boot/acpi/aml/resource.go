@@ -50,6 +50,7 @@ func Memory32(a, n uint32) Resource {
 // What an address space descriptor is about.
 const (
 	spaceMemory = 0
+	spaceIO     = 1
 	spaceBus    = 2
 )
 
@@ -65,6 +66,16 @@ func window(tag byte, length uint16, space, specific byte) Resource {
 func BusNumbers(first, last uint8) Resource {
 	b := window(tagWordSpace, 13, spaceBus, 0)
 	for _, v := range [...]uint16{0, uint16(first), uint16(last), 0, uint16(last) - uint16(first) + 1} {
+		b = binary.LittleEndian.AppendUint16(b, v)
+	}
+	return b
+}
+
+// WindowIO is the ports from first to last that a bridge passes on.
+func WindowIO(first, last uint16) Resource {
+	const entireRange = 3
+	b := window(tagWordSpace, 13, spaceIO, entireRange)
+	for _, v := range [...]uint16{0, first, last, 0, last - first + 1} {
 		b = binary.LittleEndian.AppendUint16(b, v)
 	}
 	return b

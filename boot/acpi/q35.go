@@ -1,0 +1,92 @@
+package acpi
+
+import (
+	"fmt"
+
+	"ringo/boot/layout"
+	"ringo/memory"
+)
+
+// Q35 is what the tables of machine version ringo-3 depend on.
+type Q35 struct {
+	VCPUs int
+	PCI   PCI
+	// ECAM is where configuration space is, in the hole below 4 GiB.
+	ECAM memory.GPA
+	// HPET is the low half of its capabilities register.
+	HPET uint32
+}
+
+// Offsets of the pointers in the FADT and the RSDP, and of the first in the RSDT and XSDT.
+const (
+	fadtFACS   = 36
+	fadtDSDT   = 40
+	fadtXDSDT  = 140
+	rsdpRSDT   = 16
+	rsdpXSDT   = 24
+	headerSize = 36
+)
+
+// hpet is the HPET description table (IA-PC HPET Specification 1.0a, section 3.2.4).
+type hpet struct {
+	BlockID        uint32
+	Address        gas
+	Number         uint8
+	MinimumTick    uint16
+	PageProtection uint8
+}
+
+// waetPMTimerGood says in the Windows ACPI Emulated Devices Table that one read of the PM timer
+// is enough.
+const waetPMTimerGood uint32 = 1 << 1
+
+// Tables makes the machine's tables.
+func (q *Q35) Tables() (*Tables, error) {
+	if q.VCPUs < 1 || q.VCPUs > MaxVCPUs {
+		return nil, fmt.Errorf("%w: %d processors asked; give 1 to %d", ErrConfig, q.VCPUs, MaxVCPUs)
+	}
+	facs, err := newFACS()
+	if err != nil {
+		return nil, err
+	}
+	t := &Tables{files: map[string][]byte{FileFACS: facs}}
+	fadt := t.add(q.fadt(t.add(q.dsdt())))
+	t.link(fadt, fadtFACS, 4, FileFACS)
+	t.link(fadt, fadtDSDT, 4, FileTables)
+	t.link(fadt, fadtXDSDT, 8, FileTables)
+	const minimumTick = 10_000 // 100 µs
+	long := []memory.GPA{
+		fadt,
+		t.add(newMADT(q.VCPUs)),
+		t.add(newMCFG(q.ECAM)),
+		t.add(table("HPET", 1, hpet{BlockID: q.HPET, Address: gas{Address: uint64(layout.HPETBase)}, MinimumTick: minimumTick})),
+		t.add(table("WAET", 1, waetPMTimerGood)),
+	}
+	var short []uint32
+	for _, at := range long {
+		short = append(short, uint32(at))
+	}
+	rsdt, xsdt := t.add(table("RSDT", rsdtRevision, short)), t.add(table("XSDT", xsdtRevision, long))
+	for i := range long {
+		t.link(rsdt, headerSize+4*i, 4, FileTables)
+		t.link(xsdt, headerSize+8*i, 8, FileTables)
+	}
+	rsdp, err := newRSDP(rsdt, xsdt)
+	if err != nil {
+		return nil, err
+	}
+	rsdp[rsdpSum], rsdp[rsdpExtSum] = 0, 0
+	t.files[FileRSDP] = rsdp
+	t.pointers = append(t.pointers, pointer{FileRSDP, rsdpRSDT, 4, FileTables}, pointer{FileRSDP, rsdpXSDT, 8, FileTables})
+	t.sums = append(t.sums, sum{FileRSDP, rsdpSum, 0, rsdpV1Size}, sum{FileRSDP, rsdpExtSum, 0, rsdpSize})
+	return t, t.err
+}
+
+// fadt adds general-purpose events, a keyboard controller and VGA.
+func (q *Q35) fadt(dsdt memory.GPA) ([]byte, error) {
+	f := commonFADT(0, dsdt)
+	f.GPE0Blk, f.GPE0BlkLen = layout.GPEPort, layout.GPESize
+	f.XGPE0Blk = ioRegister(layout.GPEPort, layout.GPESize, accessByte)
+	f.IAPCBootArch = bootLegacyDevices | boot8042 | bootNoASPM
+	return table("FACP", fadtMajor, f)
+}
