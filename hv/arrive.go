@@ -84,7 +84,7 @@ func (a *Arrival) State(p []byte) error {
 		}
 		s, err := snapshot.NewReader(bytes.NewReader(p))
 		if err == nil {
-			err = boardState{a.board}.restoreParties(s)
+			err = boardState{a.board}.restoreParts(s)
 		}
 		if err == nil {
 			if _, next := s.Next(); !errors.Is(next, io.EOF) {

@@ -1,6 +1,9 @@
 package hv
 
-import "ringo/memory"
+import (
+	"ringo/hv/state"
+	"ringo/memory"
+)
 
 // copier reads a VM's memory and disks for a Departure.
 type copier struct {
@@ -27,9 +30,9 @@ func (c *copier) all() error {
 	return nil
 }
 
-// addPage appends a page to a list of ranges of at most memoryPiece bytes each.
+// addPage appends a page to a list of ranges of at most state.Piece bytes each.
 func addPage(list []memory.Range, g memory.GPA) []memory.Range {
-	if last := len(list) - 1; last >= 0 && list[last].GPA+memory.GPA(list[last].Size) == g && list[last].Size < memoryPiece {
+	if last := len(list) - 1; last >= 0 && list[last].GPA+memory.GPA(list[last].Size) == g && list[last].Size < state.Piece {
 		list[last].Size += uint64(memory.Page4K)
 		return list
 	}
@@ -61,7 +64,7 @@ func pieces(p []byte, data func(off uint64, p []byte) error, zeros func(off, n u
 		}
 		return zeros(uint64(at), uint64(to-at))
 	}
-	err := runs(p, func(off int, run []byte) error {
+	err := state.NonzeroRuns(p, func(off int, run []byte) error {
 		if err := gap(off); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package hv
 
 import (
+	"ringo/hv/state"
 	"ringo/memory"
 	"ringo/storage/block"
 )
@@ -59,7 +60,7 @@ func (c *copier) spans(l *leaving, list []span) error {
 				end = min(data.from, s.to, at+holePiece)
 				err = c.to.ZeroDisk(l.number, at, end-at)
 			} else {
-				end = min(data.to, s.to, at+memoryPiece)
+				end = min(data.to, s.to, at+state.Piece)
 				err = c.diskPiece(l, at, c.buf[:end-at])
 			}
 			if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/lapic"
+	"ringo/hv/emulate"
 	"ringo/hv/msr"
 	"ringo/hv/vcpu"
 	"ringo/memory"
@@ -27,19 +28,15 @@ type cpu struct {
 	board *board
 	id    uint32
 	space *memory.Space
-	mmio  devices.Cursor
 	lapic *lapic.LAPIC
 	msrs  *msr.File
-	pager vcpu.Pager
 	// notify makes the vCPU see what was delivered to its APIC.
 	notify func()
-	code   codeCache // instructions that access devices
-	emul   *emulator // finishes all other instructions
+	emul   *emulate.Emulator // finishes instructions in Go
 
 	owed *atomic.Uint64 // ticks that other threads have worked for it, and that are not booked yet
 
-	paging vcpu.Paging // scratch for the pager
-	state  x86.State   // scratch for Load and Store
+	regs vcpu.Registers
 }
 
 // newCPU makes vCPU number id of a board.
@@ -49,13 +46,12 @@ func newCPU(b *board, id uint32) (*cpu, error) {
 		return nil, fmt.Errorf("vCPU %d: %w", id, err)
 	}
 	c := &cpu{
-		v: v, area: v.Area(), pio: b.pio.Cursor(), board: b, id: id, space: b.space, mmio: b.mmio.Cursor(),
+		v: v, area: v.Area(), pio: b.pio.Cursor(), board: b, id: id, space: b.space,
 		msrs: msr.NewFile(b.policy.PhysAddrBits()), owed: new(atomic.Uint64),
 	}
 	c.lapic = lapic.New(b.backVM.Area(), c.area, lapic.Host{TSC: b.tsc, Wake: b.waker, EOI: b.endOfInterrupt})
-	c.emul = newEmulator(c, c.lapic)
-	c.code.space, c.code.paging = c.space, c.emul.insn.Paging
-	c.setPager()
+	c.regs.VCPU, c.regs.ID = v, id
+	c.emul = newEmulator(c)
 	c.notify = v.Kick
 	if n, ok := v.(vcpu.Notifier); ok {
 		c.notify = n.Notify
@@ -66,17 +62,26 @@ func newCPU(b *board, id uint32) (*cpu, error) {
 	return c, nil
 }
 
+// newEmulator connects an instruction emulator to the vCPU and its board.
+func newEmulator(c *cpu) *emulate.Emulator {
+	b := c.board
+	return emulate.New(emulate.Config{
+		Registers: &c.regs, LAPIC: c.lapic, Space: b.space, MMIO: b.mmio, PIO: b.pio, TSC: b.tsc,
+		PhysAddrBits: b.policy.PhysAddrBits(), Page1G: b.policy.Has("pdpe1gb"), CR4: b.cr4,
+	})
+}
+
 // reset gives the vCPU its state after RESET. vCPU 0 then takes the state
 // that the loader prepares; the others wait for a start-up IPI.
 func (c *cpu) reset() error {
 	c.exit = vcpu.Exit{}
 	c.msrs.Reset()
 	c.area.TSCAdjust = 0
-	c.state.Reset()
+	c.regs.State.Reset()
 	if c.id != 0 {
-		c.state.Activity = x86.ActivityWaitSIPI
+		c.regs.State.Activity = x86.ActivityWaitSIPI
 	}
-	return c.v.Load(x86.GroupAll, &c.state)
+	return c.v.Load(x86.GroupAll, &c.regs.State)
 }
 
 // fillCPUID puts the policy's answers where the fast path finds them.
@@ -103,35 +108,6 @@ func (c *cpu) port(e *vcpu.Exit) {
 	e.Data = binary.LittleEndian.Uint64(c.word[:])
 }
 
-// load and store move register groups through the scratch state. A backend
-// that refuses them cannot go on with this guest.
-func (c *cpu) load(g x86.Groups) {
-	if err := c.v.Load(g, &c.state); err != nil {
-		panic(fmt.Sprintf("vCPU %d: load of register groups %#x: %v", c.id, g, err))
-	}
-}
-
-func (c *cpu) store(g x86.Groups) *x86.State {
-	if err := c.v.Store(g, &c.state); err != nil {
-		panic(fmt.Sprintf("vCPU %d: store of register groups %#x: %v", c.id, g, err))
-	}
-	return &c.state
-}
-
-// raise makes the guest take an exception instead of finishing the
-// instruction of this exit.
-func (c *cpu) raise(e *vcpu.Exit, ev vcpu.Event) bool {
-	e.Emulated = true
-	if err := c.v.Inject(ev); err != nil {
-		return c.crash(CauseHost, fmt.Sprintf("cannot inject %s: %v", x86.VectorName(ev.Vector), err))
-	}
-	return true
-}
-
-func (c *cpu) raiseGP(e *vcpu.Exit) bool {
-	return c.raise(e, vcpu.Event{Type: vcpu.EventException, Vector: x86.VectorGP, HasError: true})
-}
-
-func (c *cpu) raiseUD(e *vcpu.Exit) bool {
-	return c.raise(e, vcpu.Event{Type: vcpu.EventException, Vector: x86.VectorUD})
-}
+// load and store move register groups through the scratch state.
+func (c *cpu) load(g x86.Groups)             { c.regs.Load(g) }
+func (c *cpu) store(g x86.Groups) *x86.State { return c.regs.Store(g) }

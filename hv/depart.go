@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	"ringo/hv/state"
 	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/storage/block"
@@ -118,7 +119,7 @@ func (d *Departure) watch(disks []int) error {
 // Copy runs one pre-copy round: all memory and disks the first time, then what was dirtied since
 // the last call. It returns the number of bytes read.
 func (d *Departure) Copy(to Content) (n uint64, err error) {
-	buf := make([]byte, memoryPiece)
+	buf := make([]byte, state.Piece)
 	c := &copier{to: to, buf: buf, again: d.again, space: d.board.space}
 	if d.again {
 		err = d.changed(c)

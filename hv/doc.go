@@ -9,22 +9,22 @@
 // memory, vCPUs (cpu) and devices. The files by topic:
 //   - lifecycle: vm, control, operation_lock, life, power, reset, end, gate;
 //   - building a board: machine, devices, device_list, board, files, budget;
-//   - exits: loop, exits, msr, control_registers, interrupt, hypercall;
-//   - instruction emulation: emulate, emulator, transfer, code, pager, foreign, fastcall;
-//   - snapshots: snapshot*;
+//   - exits: loop, exits, stage2, msr, interrupt, hypercall;
+//   - snapshots: snapshot*, which connect a board to hv/state;
 //   - live migration: depart, copy* and sweep on the source, arrive on the
 //     destination, traits for the precheck.
 //
 // Other packages do the rest: machine describes the machine versions, makes their
 // devices and loads the kernel; hv/cpuid says what CPUID answers, hv/msr which
-// model-specific registers exist; x86/insn decodes and executes an instruction.
+// model-specific registers exist; hv/emulate finishes instructions in Go, and
+// hv/state encodes snapshots.
 //
 // Locks, in their order: VM.ctl, the operation lock, is held for a whole operation;
 // VM.mu guards the state and the board pointer for readers that must not wait.
 //
 // Imports allowed: boot, boot/layout, devices, devices/clock, devices/lapic, devices/virtio/vsock,
-// hv/cpuid, hv/msr, hv/vcpu, hv/vcpu/apic, machine, machine/diskboot, memory, memory/budget,
-// snapshot, storage/block, x86, x86/insn.
+// hv/cpuid, hv/emulate, hv/msr, hv/state, hv/vcpu, hv/vcpu/apic, machine, machine/diskboot,
+// memory, memory/budget, snapshot, storage/block, x86, x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 10 "Multiple-Processor Management"
 // (INIT and start-up IPI), volume 3A chapter 6 "Interrupt and Exception

@@ -1,13 +1,17 @@
 package hv
 
-import "errors"
+import (
+	"errors"
+
+	"ringo/hv/state"
+)
 
 var (
 	// ErrState says that the VM is not in a state in which the operation
 	// makes sense; the message names both.
 	ErrState = errors.New("wrong state for this operation")
 	// ErrConfig says that a VM's definition cannot be met.
-	ErrConfig = errors.New("bad VM definition")
+	ErrConfig = state.ErrConfig
 	// ErrDisk says that a VM without a kernel cannot boot from its disk either.
 	ErrDisk = errors.New("cannot boot from the disk")
 	// ErrPoisoned says that a failure inside the VM left something of it in

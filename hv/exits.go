@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"ringo/hv/cpuid"
+	"ringo/hv/emulate"
 	"ringo/hv/vcpu"
 	"ringo/x86"
 )
@@ -40,10 +41,10 @@ func (c *cpu) pause(*vcpu.Exit) bool {
 func (c *cpu) xsetbv(e *vcpu.Exit) bool {
 	s := c.store(x86.GroupCR | x86.GroupSeg)
 	if s.CR4&x86.CR4OSXSAVE == 0 {
-		return c.raiseUD(e)
+		return c.survives(c.emul.RaiseUD(e))
 	}
 	if s.CPL != 0 || uint32(c.area.GPR[x86.RCX]) != 0 || !x86.ValidXCR0(e.Data, c.board.policy.XCR0()) {
-		return c.raiseGP(e)
+		return c.survives(c.emul.RaiseGP(e))
 	}
 	return true
 }
@@ -55,11 +56,11 @@ func (c *cpu) exception(e *vcpu.Exit) bool {
 	case e.Vector == x86.VectorMC:
 		return c.crash(CauseHost, "a machine check has hit the guest: memory or processor have failed, the node's log says which")
 	case e.Vector == x86.VectorUD && c.board.policy.Foreign():
-		return c.invalidOpcode(e)
+		return c.survives(c.emul.InvalidOpcode(e, c.board.policy, c.answer))
 	}
-	return c.raise(e, vcpu.Event{
+	return c.survives(c.emul.Raise(e, vcpu.Event{
 		Type: vcpu.EventException, Vector: e.Vector, HasError: e.HasError, ErrorCode: e.ErrorCode, CR2: uint64(e.Fault),
-	})
+	}))
 }
 
 // shutdown is a triple fault: a crash, unless the guest wants to restart by it.
@@ -76,8 +77,8 @@ func (c *cpu) shutdown(*vcpu.Exit) bool {
 // comes to it by mistake has an IDT, or another instruction.
 func (c *cpu) resetsByFault() bool {
 	const int3 = 0xCC
-	s := c.store(groupsUsed)
-	code := c.emul.peek(s, x86.CS, s.RIP, 1)
+	s := c.store(emulate.GroupsUsed)
+	code := c.emul.Peek(s, x86.CS, s.RIP, 1)
 	return s.IDTR.Limit == 0 && len(code) == 1 && code[0] == int3
 }
 
@@ -103,9 +104,9 @@ func (c *cpu) unknown(e *vcpu.Exit) bool {
 // unreadable is an exit whose instruction the processor has executed and nobody
 // here can read. Reading it once more tells why.
 func (c *cpu) unreadable(e *vcpu.Exit) bool {
-	s := c.store(groupsUsed)
+	s := c.store(emulate.GroupsUsed)
 	why := "it changes all the time"
-	if _, err := c.emul.insn.Fetch(c.emul, s, nil); err != nil {
+	if err := c.emul.FetchError(s); err != nil {
 		why = err.Error()
 	}
 	return c.crash(CauseGuest, fmt.Sprintf("cannot read the instruction at %#x, which caused %s: %s", s.RIP, c.nameOf(e), why))

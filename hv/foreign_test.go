@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv/cpuid"
+	"ringo/hv/state"
 	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/snapshot"
@@ -108,7 +109,11 @@ func TestForeignSysenterOfAProgram(t *testing.T) {
 	s := c.store(x86.GroupAll)
 	s.CR0, s.CR3, s.CR4 = s.CR0|x86.CR0PE|x86.CR0PG, 0x200000, x86.CR4PAE|x86.CR4SMAP|x86.CR4SMEP
 	s.EFER = x86.EFERLME | x86.EFERLMA
-	setFlat(s, 0x20, 3, false)
+	const flat = x86.AttrG | x86.AttrDB | 3<<x86.AttrDPLShift
+	const testESP, testEIP = 0xFFFF_8000_0000_3000, 0xFFFF_8000_0000_4000
+	s.Seg[x86.CS] = x86.Segment{Selector: 0x23, Attr: x86.AttrCode | flat, Limit: 0xFFFF_FFFF}
+	s.Seg[x86.SS] = x86.Segment{Selector: 0x2B, Attr: x86.AttrData | flat, Limit: 0xFFFF_FFFF}
+	s.CPL = 3
 	s.RIP, s.SysenterCS, s.SysenterESP, s.SysenterEIP = 0x5000, 0x10, testESP, testEIP
 	c.load(x86.GroupAll)
 	require.True(t, c.exception(&vcpu.Exit{Kind: vcpu.KindException, Vector: x86.VectorUD}))
@@ -117,24 +122,6 @@ func TestForeignSysenterOfAProgram(t *testing.T) {
 	require.True(t, s.Mode64())
 	require.Zero(t, s.CPL)
 	v.close(t)
-}
-
-// TestPresents: only what the shown vendor has is carried out.
-func TestPresents(t *testing.T) {
-	for _, c := range []struct {
-		vendor            cpuid.Vendor
-		syscall, sysenter bool
-	}{{cpuid.Intel, false, true}, {cpuid.AMD, true, false}} {
-		v := newTestVM(t, func(cfg *Config) { cfg.CPU = baseline(t, c.vendor) }, forever)
-		require.NoError(t, v.Start())
-		p := v.board.cpus[0]
-		require.Equal(t, c.syscall, p.presents(opSYSCALL))
-		require.Equal(t, c.syscall, p.presents(opSYSRET))
-		require.Equal(t, c.sysenter, p.presents(opSYSENTER))
-		require.Equal(t, c.sysenter, p.presents(opSYSEXIT))
-		require.True(t, p.presents(opHypercall))
-		v.close(t)
-	}
 }
 
 // plainVM lacks vcpu.Foreign.
@@ -241,7 +228,7 @@ func TestRestoreVersion1(t *testing.T) {
 	require.NoError(t, v.Pause(context.Background()))
 	m := (*machineState)(v.board)
 	old := func(hz uint64) *snapshot.Decoder {
-		e := snapshot.NewEncoder(schemaVM1)
+		e := snapshot.NewEncoder(state.SchemaVM1)
 		e.String("machine", MachineRingo1)
 		e.Uint64("memory", v.cfg.Memory)
 		e.Uint32("vcpus", v.cfg.VCPUs)
@@ -250,11 +237,11 @@ func TestRestoreVersion1(t *testing.T) {
 		e.Int64("clock-ns", 1)
 		p, err := e.Payload()
 		require.NoError(t, err)
-		return snapshot.NewDecoder(schemaVM1, p)
+		return snapshot.NewDecoder(state.SchemaVM1, p)
 	}
 	v.VM.host.Backend = unscaled{v.VM.host.Backend}
-	require.NoError(t, m.Restore(schemaVM1, old(v.VM.host.TSCHz)))
-	require.ErrorContains(t, m.Restore(schemaVM1, old(5)), "did not look")
+	require.NoError(t, m.Restore(state.SchemaVM1, old(v.VM.host.TSCHz)))
+	require.ErrorContains(t, m.Restore(state.SchemaVM1, old(5)), "did not look")
 	require.ErrorIs(t, m.Restore(snapshot.Schema{Name: "vm", Version: 3}, old(5)), snapshot.ErrSchema)
 	v.close(t)
 }

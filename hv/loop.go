@@ -1,10 +1,12 @@
 package hv
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 
+	"ringo/hv/emulate"
 	"ringo/hv/vcpu"
 )
 
@@ -17,7 +19,7 @@ func (c *cpu) main() {
 	defer c.board.gate.leave()
 	defer func() {
 		if p := recover(); p != nil {
-			c.code.abandon()
+			c.emul.Abandon()
 			c.board.panicked(fmt.Sprintf("vCPU %d", c.id), p, debug.Stack(), c)
 		}
 	}()
@@ -54,13 +56,13 @@ var handlers [vcpu.NumKinds]func(*cpu, *vcpu.Exit) bool
 func init() {
 	handlers = [vcpu.NumKinds]func(*cpu, *vcpu.Exit) bool{
 		vcpu.KindNone:       (*cpu).proceed,
-		vcpu.KindPIO:        (*cpu).stringPort,
+		vcpu.KindPIO:        emulated((*emulate.Emulator).StringPort),
 		vcpu.KindMMIO:       (*cpu).deviceMemory,
 		vcpu.KindStage2:     (*cpu).stage2,
 		vcpu.KindCPUID:      (*cpu).cpuid,
 		vcpu.KindRDMSR:      (*cpu).readMSR,
 		vcpu.KindWRMSR:      (*cpu).writeMSR,
-		vcpu.KindCR:         (*cpu).control,
+		vcpu.KindCR:         emulated((*emulate.Emulator).ControlRegister),
 		vcpu.KindHLT:        (*cpu).halt,
 		vcpu.KindPAUSE:      (*cpu).pause,
 		vcpu.KindXSETBV:     (*cpu).xsetbv,
@@ -75,11 +77,28 @@ func init() {
 		vcpu.KindSIPI:       (*cpu).startUp,
 		vcpu.KindKick:       (*cpu).kicked,
 		vcpu.KindDeadline:   (*cpu).deadline,
-		vcpu.KindInsn:       (*cpu).instruction,
+		vcpu.KindInsn:       emulated((*emulate.Emulator).Instruction),
 		vcpu.KindInvalid:    (*cpu).invalid,
 		vcpu.KindUnknown:    (*cpu).unknown,
 		vcpu.KindUnreadable: (*cpu).unreadable,
 	}
+}
+
+// emulated is the handler of an exit that the emulator serves alone.
+func emulated(serve func(*emulate.Emulator, *vcpu.Exit) error) func(*cpu, *vcpu.Exit) bool {
+	return func(c *cpu, e *vcpu.Exit) bool { return c.survives(serve(c.emul, e)) }
+}
+
+// survives ends the VM if the emulator has failed, and tells whether the vCPU goes on.
+func (c *cpu) survives(err error) bool {
+	if err == nil {
+		return true
+	}
+	cause := CauseHost
+	if errors.As(err, new(emulate.GuestError)) {
+		cause = CauseGuest
+	}
+	return c.crash(cause, err.Error())
 }
 
 // proceed is for exits that ask for nothing: the guest goes on.

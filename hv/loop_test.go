@@ -52,7 +52,8 @@ func scripted(t testing.TB, exit vcpu.Exit) (*cpu, *script) {
 	s := &script{VCPU: c.v, exit: exit, rip: 0x100200}
 	copied := *c // the real one stays at the gate
 	copied.v = s
-	copied.emul = newEmulator(&copied, c.lapic)
+	copied.regs.VCPU = s
+	copied.emul = newEmulator(&copied)
 	copied.board = &board{
 		vm: b.vm, policy: b.policy, gate: newGate(), space: b.space, mmio: b.mmio, pio: b.pio, machine: b.machine,
 		backVM: b.backVM,
@@ -94,19 +95,19 @@ func FuzzCPUState(f *testing.F) {
 	v := newTestVM(f, nil, forever)
 	require.NoError(f, v.Start())
 	require.NoError(f, v.Pause(context.Background()))
-	c := (*cpuState)(v.board.cpus[0])
-	e := snapshot.NewEncoder(schemaCPU)
+	c := cpuState(v.board.cpus[0])
+	e := snapshot.NewEncoder(c.Schema())
 	require.NoError(f, c.Save(e))
 	p, err := e.Payload()
 	require.NoError(f, err)
 	f.Add(p)
 	f.Add(p[:len(p)/3])
 	f.Fuzz(func(t *testing.T, p []byte) {
-		if c.Restore(schemaCPU, snapshot.NewDecoder(schemaCPU, p)) != nil {
+		if c.Restore(c.Schema(), snapshot.NewDecoder(c.Schema(), p)) != nil {
 			return
 		}
 		s := new(x86.State)
-		require.NoError(t, c.v.Store(x86.GroupAll, s))
-		require.NoError(t, c.check(s))
+		require.NoError(t, v.board.cpus[0].v.Store(x86.GroupAll, s))
+		require.NoError(t, c.Check(s))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringo/devices"
+	"ringo/hv/emulate"
 	"ringo/hv/vcpu"
 	"ringo/memory"
 )
@@ -28,7 +29,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 	if b.policy, err = newPolicy(vm.host, &vm.cfg); err != nil {
 		return nil, err
 	}
-	b.efer, b.cr4 = validEFER(b.policy), validCR4(b.policy)
+	b.efer, b.cr4 = validEFER(b.policy), emulate.ValidCR4(b.policy)
 	if err = b.addMemory(); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package hv
 import (
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
+	"ringo/hv/state"
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
 	"ringo/x86"
@@ -18,7 +19,7 @@ func (c *cpu) readMSR(e *vcpu.Exit) bool {
 	if r == msr.Unknown {
 		c.board.noteUnknown(c.id, e.MSR, false, 0)
 	}
-	return c.raiseGP(e)
+	return c.survives(c.emul.RaiseGP(e))
 }
 
 // writeMSR serves WRMSR; Run steps over it.
@@ -30,7 +31,7 @@ func (c *cpu) writeMSR(e *vcpu.Exit) bool {
 	if r == msr.Unknown {
 		c.board.noteUnknown(c.id, e.MSR, true, e.Data)
 	}
-	return c.raiseGP(e)
+	return c.survives(c.emul.RaiseGP(e))
 }
 
 // noteUnknown counts an access to a register that does not exist, and logs
@@ -67,15 +68,15 @@ func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
 	case x86.MSRVirtSpecCtrl:
 		return c.store(x86.GroupMSR).SpecCtrl & x86.SpecCtrlSSBD, msr.OK
 	case x86.MSRTSC:
-		return c.area.GuestTSC(c.tsc()), msr.OK
+		return c.area.GuestTSC(c.board.tsc()), msr.OK
 	case x86.MSRTSCAdjust:
 		return c.area.TSCAdjust, msr.OK
 	case x86.MSRAPICBase, x86.MSRTSCDeadline:
 		v, ok := c.lapic.ReadMSR(number)
 		return v, okOrFault(ok)
 	}
-	if s := findStateMSR(number); s != nil {
-		return *s.field(c.store(s.group)), msr.OK
+	if s := state.FindMSR(number); s != nil {
+		return *s.Field(c.store(s.Group)), msr.OK
 	}
 	v, ok := c.board.machine.Clock().ReadMSR(c.id, number)
 	return v, okOrFault(ok)
@@ -100,7 +101,7 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 	case x86.MSRVirtSpecCtrl:
 		return c.writeVirtSpecCtrl(v)
 	case x86.MSRTSC:
-		return okOrFault(c.moveTSC(v - c.area.GuestTSC(c.tsc())))
+		return okOrFault(c.moveTSC(v - c.area.GuestTSC(c.board.tsc())))
 	case x86.MSRTSCAdjust:
 		return okOrFault(c.moveTSC(v - c.area.TSCAdjust))
 	case x86.MSRAPICBase:
@@ -110,16 +111,19 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 	case x86.MSREFER:
 		return c.writeEFER(v)
 	}
-	if s := findStateMSR(number); s != nil {
-		if !s.takes(c, v) {
+	if s := state.FindMSR(number); s != nil {
+		if !s.Takes(c.board.model(), v) {
 			return msr.Fault
 		}
-		*s.field(c.store(s.group)) = v
-		c.load(s.group)
+		*s.Field(c.store(s.Group)) = v
+		c.load(s.Group)
 		return msr.OK
 	}
 	return okOrFault(c.board.machine.Clock().WriteMSR(c.id, number, v))
 }
+
+// model is the processor that the guest sees now; a restore may change the policy.
+func (b *board) model() state.Model { return state.Model{Policy: b.policy, CR4: b.cr4} }
 
 // has tells whether a register exists that only some guests have.
 func (b *board) has(number uint32) bool {
@@ -169,16 +173,13 @@ func okOrFault(ok bool) msr.Result {
 	return msr.Fault
 }
 
-// tsc reads the host's time stamp counter as the VM sees it.
-func (c *cpu) tsc() uint64 { return c.board.tsc() }
-
 // moveTSC moves the guest's TSC by delta, which IA32_TSC_ADJUST adds up (SDM
 // volume 3B, section 18.17.3 "Time-Stamp Counter Adjustment"). What counts by
 // the TSC follows.
 func (c *cpu) moveTSC(delta uint64) bool {
 	c.area.TSCAdjust += delta
 	c.area.TSCOffset += delta
-	apic.OffsetChanged(c.area, c.tsc())
+	apic.OffsetChanged(c.area, c.board.tsc())
 	return c.board.machine.Clock().Update(c.id) == nil
 }
 

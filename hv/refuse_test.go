@@ -30,7 +30,7 @@ func TestForeignInstructions(t *testing.T) {
 			c := v.board.cpus[0]
 			require.NoError(t, v.board.space.WriteAt(code, memory.GPA(c.area.RIP)))
 			e := &vcpu.Exit{Kind: vcpu.KindInsn}
-			require.True(t, c.instruction(e))
+			require.True(t, handlers[e.Kind](c, e))
 			require.True(t, e.Emulated)
 			ev, ok := c.v.Pending()
 			require.True(t, ok)

@@ -6,6 +6,7 @@ import (
 
 	"ringo/hv/vcpu"
 	"ringo/x86"
+	"ringo/x86/insn"
 )
 
 // Sizes of the excerpts in a Report, in bytes.
@@ -93,8 +94,8 @@ func (c *cpu) report(e *vcpu.Exit) *Report {
 		return nil
 	}
 	r := &Report{VCPU: c.id, Exit: e.Kind.String() + " exit: " + c.nameOf(e), State: s}
-	r.Code = c.emul.peek(s, x86.CS, s.RIP, codeBytes)
-	r.Stack = c.emul.peek(s, x86.SS, s.GPR[x86.RSP], stackBytes)
-	r.Insn = disassemble(r.Code, s)
+	r.Code = c.emul.Peek(s, x86.CS, s.RIP, codeBytes)
+	r.Stack = c.emul.Peek(s, x86.SS, s.GPR[x86.RSP], stackBytes)
+	r.Insn = insn.Text(r.Code, s.RIP, insn.ModeOf(s))
 	return r
 }

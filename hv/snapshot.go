@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-
-	"ringo/snapshot"
 )
 
 // SaveOptions choose what Save writes.
@@ -14,12 +12,6 @@ type SaveOptions struct {
 	// Memory also writes guest RAM and the RAM disks. Live migration sends them separately.
 	Memory bool
 }
-
-var (
-	schemaVM     = snapshot.Schema{Name: "vm", Version: 2}
-	schemaVM1    = snapshot.Schema{Name: "vm", Version: 1} // says nothing of the processor
-	schemaMemory = snapshot.Schema{Name: "memory", Version: 1}
-)
 
 // Save writes the state of a paused VM to w as a snapshot stream. The VM stays
 // paused and can be resumed.

@@ -1,10 +1,10 @@
 package hv
 
 import (
-	"errors"
 	"fmt"
 	"io"
 
+	"ringo/hv/state"
 	"ringo/snapshot"
 )
 
@@ -29,18 +29,10 @@ func (b boardState) write(w io.Writer, o SaveOptions) error {
 // save writes the machine's header, the vCPUs, the devices, and memory. The header and the vCPUs
 // come first because restored devices read the clock and the TSC.
 func (b boardState) save(w *snapshot.Writer, o SaveOptions) error {
-	for _, part := range b.parties() {
-		if err := w.Save(part.name, part.s); err != nil {
-			return err
-		}
-	}
-	if !o.Memory {
-		return nil
-	}
-	if err := (ramState{b.space}).save(w); err != nil {
+	if err := state.SaveParts(w, b.parts()); err != nil || !o.Memory {
 		return err
 	}
-	return ramDisksOf(b.cards).save(w)
+	return state.SaveContent(w, b.space, b.cards)
 }
 
 // restore reads a stream into a new board.
@@ -50,12 +42,12 @@ func (b boardState) restore(r io.Reader) error {
 		err = b.prepare()
 	}
 	if err == nil {
-		err = b.restoreParties(s)
+		err = b.restoreParts(s)
 	}
 	if err != nil {
 		return err
 	}
-	return b.restoreContent(s)
+	return state.RestoreContent(s, b.space, b.cards)
 }
 
 // prepare starts the devices and resets the vCPUs of a new board, before state is restored into
@@ -72,62 +64,27 @@ func (b boardState) prepare() error {
 	return nil
 }
 
-// restoreParties restores the header, the vCPUs and the devices.
-func (b boardState) restoreParties(s *snapshot.Reader) error {
-	for _, part := range b.parties() {
-		sec, err := s.Next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return fmt.Errorf("%w: it ends before the state of %s", snapshot.ErrCorrupt, part.name)
-		case err != nil:
-			return err
-		case sec.Instance != part.name:
-			return fmt.Errorf("%w: the state of %s was expected, found %q: is it a snapshot of a VM with another definition?",
-				snapshot.ErrCorrupt, part.name, sec.Instance)
-		}
-		if err := sec.Restore(part.s); err != nil {
-			return err
-		}
+// restoreParts restores the header, the vCPUs and the devices.
+func (b boardState) restoreParts(s *snapshot.Reader) error {
+	if err := state.RestoreParts(s, b.parts()); err != nil {
+		return err
 	}
 	b.restored = true
 	return nil
 }
 
-// restoreContent reads memory and disks to the end of the stream.
-func (b boardState) restoreContent(r *snapshot.Reader) error {
-	disks := ramDisksOf(b.cards)
-	for {
-		s, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return disks.end()
-		}
-		if err != nil {
-			return err
-		}
-		if s.Schema == schemaDisk {
-			err = disks.take(s)
-		} else {
-			err = ramState{b.space}.restore(s)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// party is one part of a snapshot, in the order in which save writes them.
-type party struct {
-	name string
-	s    snapshot.Snapshotter
-}
-
-func (b boardState) parties() []party {
-	all := []party{{b.vm.cfg.Machine, (*machineState)(b.board)}}
+// parts lists the header, the vCPUs and the devices in the order of the stream.
+func (b boardState) parts() []state.Part {
+	all := []state.Part{{Name: b.vm.cfg.Machine, State: (*machineState)(b.board)}}
 	for _, c := range b.cpus {
-		all = append(all, party{c.name(), (*cpuState)(c)})
+		s := cpuState(c)
+		all = append(all, state.Part{Name: s.Name(), State: s})
 	}
 	for _, d := range b.all {
-		all = append(all, party{d.Name(), d})
+		all = append(all, state.Part{Name: d.Name(), State: d})
 	}
 	return all
 }
+
+// cpuState is the snapshot.Snapshotter of a vCPU.
+func cpuState(c *cpu) *state.CPU { return state.NewCPU(&c.regs, c.msrs, (*machineState)(c.board)) }

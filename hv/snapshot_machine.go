@@ -2,108 +2,73 @@ package hv
 
 import (
 	"fmt"
-	"time"
 
 	"ringo/hv/cpuid"
+	"ringo/hv/state"
 	"ringo/hv/vcpu"
 	"ringo/snapshot"
 	"ringo/x86"
 )
 
-// machineState is the snapshot's header: the state that belongs to no vCPU or device.
+// machineState fills the snapshot's header from a board, and adapts a board to a restored header.
 type machineState board
 
 // Schema implements snapshot.Snapshotter.
-func (m *machineState) Schema() snapshot.Schema { return schemaVM }
+func (m *machineState) Schema() snapshot.Schema { return state.SchemaVM }
 
 // Save implements snapshot.Snapshotter.
 func (m *machineState) Save(e *snapshot.Encoder) error {
-	e.String("machine", m.vm.cfg.Machine)
-	e.Uint64("memory", m.vm.cfg.Memory)
-	e.Uint32("vcpus", m.vm.cfg.VCPUs)
-	e.Bool("debug-exit", m.vm.cfg.DebugExit)
-	e.Uint64("tsc-hz", m.tscHz)
-	e.Int64("clock-ns", int64(m.clock.Now()))
-	e.String("tsc-bound", m.tscBound())
 	table, err := m.policy.Table(0)
 	if err != nil {
 		return err
 	}
-	saveCPUID(e, table)
-	return e.Err()
-}
-
-// machineHeader is the decoded state; version 1 ends after the clock.
-type machineHeader struct {
-	machine  string
-	memory   uint64
-	vcpus    uint32
-	debug    bool
-	hz       uint64
-	now      int64
-	tscBound string            // why the guest needs the same TSC frequency, "" if it does not
-	cpuid    []vcpu.CPUIDEntry // of vCPU 0; nil in version 1
-}
-
-func readMachineHeader(from snapshot.Schema, d *snapshot.Decoder) (*machineHeader, error) {
-	const longName, longReason = 64, 256
-	h := &machineHeader{
-		machine: d.String("machine", longName), memory: d.Uint64("memory"), vcpus: d.Uint32("vcpus"),
-		debug: d.Bool("debug-exit"), hz: d.Uint64("tsc-hz"), now: d.Int64("clock-ns"),
+	cfg := &m.vm.cfg
+	h := state.Header{
+		Machine: cfg.Machine, Memory: cfg.Memory, VCPUs: cfg.VCPUs, DebugExit: cfg.DebugExit,
+		TSCHz: m.tscHz, Clock: m.clock.Now(), TSCBound: m.tscBound(), CPUID: table,
 	}
-	if from == schemaVM1 {
-		h.tscBound = "the snapshot is of a build that did not look at what the guest's clocks are made of"
-		return h, d.Done()
-	}
-	h.tscBound = d.String("tsc-bound", longReason)
-	h.cpuid = restoreCPUID(d)
-	return h, d.Done()
+	return h.Encode(e)
 }
 
 // Restore implements snapshot.Snapshotter.
 func (m *machineState) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
-	if from != schemaVM1 {
-		if err := from.Require(schemaVM); err != nil {
-			return err
-		}
-	}
-	h, err := readMachineHeader(from, d)
+	h, err := state.DecodeHeader(from, d)
 	if err != nil {
 		return err
 	}
 	cfg := &m.vm.cfg
-	if h.machine != cfg.Machine || h.memory != cfg.Memory || h.vcpus != cfg.VCPUs || h.debug != cfg.DebugExit {
+	if h.Machine != cfg.Machine || h.Memory != cfg.Memory || h.VCPUs != cfg.VCPUs || h.DebugExit != cfg.DebugExit {
 		return fmt.Errorf("%w: the snapshot is of a %s with %d MiB and %d vCPUs (debug-exit %v), this VM is a %s with %d MiB and %d vCPUs (debug-exit %v)",
-			ErrConfig, h.machine, h.memory>>20, h.vcpus, h.debug, cfg.Machine, cfg.Memory>>20, cfg.VCPUs, cfg.DebugExit)
+			ErrConfig, h.Machine, h.Memory>>20, h.VCPUs, h.DebugExit, cfg.Machine, cfg.Memory>>20, cfg.VCPUs, cfg.DebugExit)
 	}
 	if err := m.accept(h); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	if h.now < 0 {
+	if h.Clock < 0 {
 		return fmt.Errorf("%w: clock-ns is negative", snapshot.ErrField)
 	}
-	m.clock.Set(time.Duration(h.now))
+	m.clock.Set(h.Clock)
 	return nil
 }
 
 // accept refuses a snapshot whose CPUID or TSC frequency this host cannot provide.
-func (m *machineState) accept(h *machineHeader) error {
-	follows, err := (*board)(m).followTSC(h.hz)
+func (m *machineState) accept(h *state.Header) error {
+	follows, err := (*board)(m).followTSC(h.TSCHz)
 	if err != nil {
 		return err
 	}
-	if here := m.vm.host.TSCHz; !follows && h.tscBound != "" {
-		return fmt.Errorf("the snapshot's TSC runs at %d Hz and this host's at %d Hz, there is no TSC scaling, and %s", h.hz, here, h.tscBound)
+	if here := m.vm.host.TSCHz; !follows && h.TSCBound != "" {
+		return fmt.Errorf("the snapshot's TSC runs at %d Hz and this host's at %d Hz, there is no TSC scaling, and %s", h.TSCHz, here, h.TSCBound)
 	}
-	if h.cpuid != nil {
-		if err := m.followCPUID(h.cpuid); err != nil {
+	if h.CPUID != nil {
+		if err := m.followCPUID(h.CPUID); err != nil {
 			return err
 		}
 		table, err := m.policy.Table(0)
 		if err != nil {
 			return err
 		}
-		if err := cpuid.Compare(h.cpuid, table); err != nil {
+		if err := cpuid.Compare(h.CPUID, table); err != nil {
 			return err
 		}
 	}
@@ -125,9 +90,18 @@ func (m *machineState) followCPUID(seen []vcpu.CPUIDEntry) error {
 	return nil
 }
 
-// followArchCapabilities keeps the value of ARCH_CAPABILITIES that the guest has seen, so that the
+// Model implements state.Board.
+func (m *machineState) Model() state.Model { return (*board)(m).model() }
+
+// TSC implements state.Board.
+func (m *machineState) TSC() uint64 { return (*board)(m).tsc() }
+
+// MXCSR implements state.Board.
+func (m *machineState) MXCSR() uint32 { return m.vm.host.Backend.Caps().MXCSR }
+
+// FollowArchCapabilities keeps the value of ARCH_CAPABILITIES that the guest has seen, so that the
 // guest can also migrate back.
-func (m *machineState) followArchCapabilities(seen uint64) error {
+func (m *machineState) FollowArchCapabilities(seen uint64) error {
 	if err := keepsImmunities(m.policy, seen); err != nil {
 		return fmt.Errorf("%w: %w", snapshot.ErrField, err)
 	}
@@ -162,31 +136,3 @@ const (
 	lvtTimerMode     = 3 << 17
 	lvtTimerDeadline = 2 << 17
 )
-
-// cpuidWords is the number of words that an entry of CPUID's table is saved in.
-const cpuidWords = 7
-
-func saveCPUID(e *snapshot.Encoder, table []vcpu.CPUIDEntry) {
-	var words []uint32
-	for _, t := range table {
-		words = append(words, t.Leaf, t.Subleaf, t.Match, t.EAX, t.EBX, t.ECX, t.EDX)
-	}
-	e.Uint32("cpuid-entries", uint32(len(table)))
-	e.Uint32s("cpuid", words)
-}
-
-func restoreCPUID(d *snapshot.Decoder) []vcpu.CPUIDEntry {
-	n := d.Uint32("cpuid-entries")
-	if n > vcpu.CPUIDEntries {
-		d.Refuse("cpuid-entries", "%d; a vCPU has at most %d", n, vcpu.CPUIDEntries)
-		return nil
-	}
-	words := make([]uint32, cpuidWords*n)
-	d.Uint32s("cpuid", words)
-	table := make([]vcpu.CPUIDEntry, n)
-	for i := range table {
-		w := words[cpuidWords*i:]
-		table[i] = vcpu.CPUIDEntry{Leaf: w[0], Subleaf: w[1], Match: w[2], EAX: w[3], EBX: w[4], ECX: w[5], EDX: w[6]}
-	}
-	return table
-}

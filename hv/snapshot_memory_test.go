@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/hv/state"
 	"ringo/memory"
 	"ringo/snapshot"
 )
@@ -25,13 +26,13 @@ func saved4K(t *testing.T, stream io.Reader) map[memory.GPA]bool {
 			return pages
 		}
 		require.NoError(t, err)
-		if s.Schema != schemaMemory {
+		if s.Schema != state.SchemaMemory {
 			continue
 		}
 		d := s.Decoder()
-		g, p := memory.GPA(d.Uint64("gpa")), d.Bytes("content", int(memoryPiece))
+		g, p := memory.GPA(d.Uint64("gpa")), d.Bytes("content", int(state.Piece))
 		require.NoError(t, d.Done())
-		for at := 0; at < len(p); at += len(zeroPage) {
+		for at := 0; at < len(p); at += int(memory.Page4K) {
 			pages[g+memory.GPA(at)] = true
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv/msr"
+	"ringo/hv/state"
 	"ringo/hv/vcpu"
 	"ringo/x86"
 )
@@ -36,7 +37,7 @@ func (r loose) value() uint64 {
 // MXCSR and XCR0 what others refuse.
 func (r loose) state(c *cpu) *x86.State {
 	s := new(x86.State)
-	for _, w := range words(s) {
+	for _, w := range state.Words(s) {
 		*w = r.value()
 	}
 	s.XSS, s.TSC = 0, 0 // nobody has one; the TSC is written as an MSR

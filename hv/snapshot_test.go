@@ -148,38 +148,12 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 }
 
-// TestStateFields: every field of x86.State is saved.
-func TestStateFields(t *testing.T) {
-	s := new(x86.State)
-	for i, w := range words(s) {
-		*w = uint64(i) + 1
-	}
-	for i := range s.Seg {
-		s.Seg[i] = x86.Segment{Selector: uint16(i), Attr: uint32(i) + 7, Limit: uint32(i) + 9, Base: uint64(i) + 11}
-	}
-	s.GDTR.Limit, s.IDTR.Limit, s.CPL = 1, 2, 3
-	s.Interrupt = x86.Interruptibility{STIShadow: true, MovSSShadow: true, NMIBlocked: true}
-	s.Activity = x86.ActivityHalted
-	for i := range s.XSAVE {
-		s.XSAVE[i] = byte(i)
-	}
-	e := snapshot.NewEncoder(schemaCPU)
-	saveState(e, s)
-	p, err := e.Payload()
-	require.NoError(t, err)
-	got := new(x86.State)
-	d := snapshot.NewDecoder(schemaCPU, p)
-	restoreState(d, got)
-	require.NoError(t, d.Done())
-	require.Equal(t, s, got)
-}
-
 // TestHostileState: a state that would fault the host in XRSTOR is refused.
 func TestHostileState(t *testing.T) {
 	v := newTestVM(t, nil, counter)
 	require.NoError(t, v.Start())
 	require.NoError(t, v.Pause(context.Background()))
-	c := (*cpuState)(v.board.cpus[0])
+	c := cpuState(v.board.cpus[0])
 	for name, change := range map[string]func(*x86.State){
 		"XCR0":       func(s *x86.State) { s.XCR0 = x86.XCR0X87 | x86.XCR0AVX512 },
 		"no x87":     func(s *x86.State) { s.XCR0 = 0 },
@@ -197,13 +171,13 @@ func TestHostileState(t *testing.T) {
 		"unchanged!": nil,
 	} {
 		s := new(x86.State)
-		require.NoError(t, c.v.Store(x86.GroupAll, s))
+		require.NoError(t, v.board.cpus[0].v.Store(x86.GroupAll, s))
 		if change == nil {
-			require.NoError(t, c.check(s), name)
+			require.NoError(t, c.Check(s), name)
 			continue
 		}
 		change(s)
-		require.ErrorIs(t, c.check(s), snapshot.ErrField, name)
+		require.ErrorIs(t, c.Check(s), snapshot.ErrField, name)
 	}
 	v.close(t)
 }
@@ -294,7 +268,7 @@ func TestUnusedComponents(t *testing.T) {
 	w, err := moveTo(t, v, func(*testHost) {})
 	require.NoError(t, err)
 	require.NoError(t, w.board.cpus[0].v.Store(x86.GroupFPU, s))
-	require.EqualValues(t, all&(*cpuState)(c).components(), s.XSAVE[x86.XSaveHeader])
+	require.EqualValues(t, all&(c.board.policy.XCR0()|x86.XCR0X87|x86.XCR0SSE), s.XSAVE[x86.XSaveHeader])
 	v.close(t)
 	w.close(t)
 }

@@ -16,7 +16,7 @@ const frameWait = time.Millisecond
 // allow: RAM is made present and the guest tries again; what is not RAM is a
 // device; a write to ROM has no effect.
 func (c *cpu) stage2(e *vcpu.Exit) bool {
-	if c.transfer(e) {
+	if c.emul.Transfer(e) {
 		return true
 	}
 	err := c.space.Fault(e.GPA, accessOf(e))
@@ -24,11 +24,16 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 	case err == nil:
 		return true
 	case err == memory.ErrNotRAM, err == memory.ErrReadOnly:
-		return c.device(e)
+		return c.survives(c.emul.Device(e))
 	case errors.Is(err, memory.ErrNoFrames):
 		return c.awaitFrames()
 	}
 	return c.crash(CauseHost, fmt.Sprintf("memory at %#x: %v", uint64(e.GPA), err))
+}
+
+// deviceMemory serves an access to guest-physical memory that is not RAM.
+func (c *cpu) deviceMemory(e *vcpu.Exit) bool {
+	return c.emul.Transfer(e) || c.survives(c.emul.Device(e))
 }
 
 // accessOf is the right that the faulting access needs.

@@ -59,7 +59,7 @@ func (c *cpu) guestTicks() uint64 {
 		if since == 0 {
 			return ticks
 		}
-		now := c.tsc()
+		now := c.board.tsc()
 		if since == v.InsideSince() { // no exit has added this stay meanwhile
 			return ticks + max(now, since) - since
 		}

@@ -39,7 +39,7 @@ func (c *vcpuMem) exitNPF() (nucleus.Verdict, bool) {
 		return nucleus.VerdictExit, true
 	}
 	s.RAX, s.RSP = gpr[x86.RAX], gpr[x86.RSP]
-	c.count(vcpu.KindStage2)
+	c.area.CountFast(vcpu.KindStage2)
 	c.stepOver(p.RIP + e.Length())
 	if act != 0 && c.actAPIC(act) == loop.DoneEOI {
 		c.reason = reasonEOI

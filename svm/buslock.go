@@ -13,7 +13,7 @@ import (
 // cached. The access has not been made. The guest may make this one, after a moment's
 // rest, and not another: so it cannot make many of them.
 func (c *vcpuMem) exitBusLock() (nucleus.Verdict, bool) {
-	c.count(vcpu.KindInsn)
+	c.area.CountFast(vcpu.KindInsn)
 	c.vmcb.Control.BusLockThreshold = 1
 	c.guest.Slow(c.now)
 	return nucleus.VerdictPreempt, true

@@ -78,7 +78,7 @@ var rules = [...]rule{
 	{"N_CR3 has a bit beyond the maximum physical address", func(v *VMCB, l limits) bool {
 		return beyond(v.Control.NCR3, l)
 	}, showControl},
-	{"G_PAT has an illegal memory type", func(v *VMCB, _ limits) bool { return illegalPAT(v.Save.GPAT) }, showPAT},
+	{"G_PAT has an illegal memory type", func(v *VMCB, _ limits) bool { return !x86.ValidPAT(v.Save.GPAT) }, showPAT},
 }
 
 func longPaging(s *SaveArea) bool { return s.EFER&x86.EFERLME != 0 && s.CR0&x86.CR0PG != 0 }
@@ -104,17 +104,6 @@ func illegalEvent(e uint64) bool {
 		return eventVector(e) >= x86.NumExceptions || eventVector(e) == x86.VectorNMI
 	}
 	return true
-}
-
-// illegalPAT checks each of the eight memory types.
-func illegalPAT(pat uint64) bool {
-	for range 8 {
-		if t := pat & 0xFF; t > 7 || t == 2 || t == 3 {
-			return true
-		}
-		pat >>= 8
-	}
-	return false
 }
 
 // broken lists the rules that a VMCB breaks, with the values.

@@ -35,7 +35,7 @@ func (c *vcpuMem) exitTSC(withAux bool) (nucleus.Verdict, bool) {
 	if withAux {
 		c.area.GPR[x86.RCX] = uint64(uint32(c.tscAux))
 	}
-	c.count(vcpu.KindInsn)
+	c.area.CountFast(vcpu.KindInsn)
 	c.stepOver(next)
 	return 0, false
 }

@@ -25,7 +25,7 @@ func (c *vcpuMem) exitCPUID() (nucleus.Verdict, bool) {
 		return nucleus.VerdictExit, true
 	}
 	s.RAX = uint64(e.EAX)
-	c.count(vcpu.KindCPUID)
+	c.area.CountFast(vcpu.KindCPUID)
 	c.stepOver(next)
 	return 0, false
 }

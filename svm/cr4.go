@@ -27,7 +27,7 @@ func (c *vcpuMem) exitCR4() (nucleus.Verdict, bool) {
 	if !c.writeCR4(v) {
 		return nucleus.VerdictExit, true
 	}
-	c.count(vcpu.KindCR)
+	c.area.CountFast(vcpu.KindCR)
 	c.stepOver(c.vmcb.Control.NRIP)
 	return 0, false
 }

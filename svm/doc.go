@@ -11,7 +11,8 @@
 // defer, closure or VEX instruction).
 //
 // Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/code, hv/vcpu/group, hv/vcpu/loop,
-// hv/vcpu/mitigation, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator, x86/insn.
+// hv/vcpu/mitigation, hv/vcpu/stub, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator,
+// x86/insn.
 //
 // It is imported by cmd/ringo only.
 //

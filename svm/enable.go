@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"ringo/hv/vcpu/mitigation"
+	"ringo/hv/vcpu/stub"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/x86"
@@ -50,7 +51,7 @@ func (b *Backend) EnableCPU() error {
 	if b.enabled {
 		return nil
 	}
-	initHostImage()
+	hostImage = stub.HostImage()
 	hostASIDs, hostFeatures = b.cpu.asids, b.features
 	copy(hostRegisters[:], b.registers)
 	hostSSBD = b.cpu.ssbdBits()

@@ -114,7 +114,7 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 		fillMSR(c, e)
 	case vcpu.KindXSETBV:
 		e.Write, e.MSR = true, uint32(c.area.GPR[x86.RCX])
-		e.Data = c.edxEAX()
+		e.Data = c.area.EDXEAX()
 	case vcpu.KindStage2:
 		fillNPF(c, e)
 	case vcpu.KindCR:
@@ -137,10 +137,6 @@ func (v *VCPU) ExitName(e *vcpu.Exit) string {
 	return code.String()
 }
 
-func (c *vcpuMem) edxEAX() uint64 {
-	return uint64(uint32(c.area.GPR[x86.RAX])) | c.area.GPR[x86.RDX]<<32
-}
-
 func fillPIO(c *vcpuMem, e *vcpu.Exit) {
 	info := c.vmcb.Control.ExitInfo1
 	e.Write = info&ioTypeIN == 0
@@ -156,7 +152,7 @@ func fillPIO(c *vcpuMem, e *vcpu.Exit) {
 func fillMSR(c *vcpuMem, e *vcpu.Exit) {
 	e.MSR = uint32(c.area.GPR[x86.RCX])
 	if c.vmcb.Control.ExitInfo1&1 != 0 {
-		e.Kind, e.Write, e.Data = vcpu.KindWRMSR, true, c.edxEAX()
+		e.Kind, e.Write, e.Data = vcpu.KindWRMSR, true, c.area.EDXEAX()
 	}
 }
 

@@ -2,31 +2,14 @@ package svm
 
 // This file is part of the loop in the nucleus.
 
-import (
-	"unsafe"
-
-	"ringo/x86"
-)
+import "unsafe"
 
 // Offsets of fields in vcpu.Area for the stubs, which see constants of this
 // package only.
 const offsetGPR = int(unsafe.Offsetof(vcpuMem{}.area) + unsafe.Offsetof(vcpuMem{}.area.GPR))
 
-// hostImage is the extended state that host code gets after a guest's has been
-// saved: everything initial, MXCSR 1F80H. It is aligned to 64 bytes in
-// hostBuffer and never changes after initHostImage.
-var (
-	hostBuffer [x86.XSaveLegacy + 64]byte
-	hostImage  *byte
-)
-
-// initHostImage is called before the first vCPU runs.
-func initHostImage() {
-	p := uintptr(unsafe.Pointer(&hostBuffer))
-	image := hostBuffer[-p&63:]
-	x86.InitXSAVE(image)
-	hostImage = &image[0]
-}
+// hostImage is stub.HostImage, from before the first vCPU runs.
+var hostImage *byte
 
 // loadFPU puts the guest's extended state into the registers. The entry stub
 // loads XMM again from the same image: XSAVE wrote them there even where they

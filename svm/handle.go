@@ -27,10 +27,10 @@ func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
 	case ExitRDTSC, ExitRDTSCP:
 		return c.exitTSC(code == ExitRDTSCP)
 	case ExitVINTR:
-		c.count(vcpu.KindIntrWindow)
+		c.area.CountFast(vcpu.KindIntrWindow)
 		return 0, false
 	case ExitIRET:
-		c.count(vcpu.KindNMIWindow)
+		c.area.CountFast(vcpu.KindNMIWindow)
 		c.reachedIRET()
 		return 0, false
 	case ExitBusLock:
@@ -42,11 +42,11 @@ func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
 	case ExitWBINVD, ExitINVD:
 		return c.exitCache()
 	case ExitExcp + x86.VectorDB:
-		c.count(vcpu.KindException)
+		c.area.CountFast(vcpu.KindException)
 		c.raiseDebug()
 		return 0, false
 	case ExitExcp + x86.VectorAC:
-		c.count(vcpu.KindException)
+		c.area.CountFast(vcpu.KindException)
 		c.raise(x86.VectorAC, true, uint32(c.vmcb.Control.ExitInfo1))
 		return 0, false
 	}
@@ -57,21 +57,15 @@ func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
 		return c.exitCR4()
 	}
 	if code >= ExitDRRead && code < ExitExcp {
-		c.count(vcpu.KindCR)
+		c.area.CountFast(vcpu.KindCR)
 		c.loadDR()
 		return 0, false
 	}
 	if code == ExitExcp+x86.VectorMC && !nucleus.MachineCheck() {
-		c.count(vcpu.KindException)
+		c.area.CountFast(vcpu.KindException)
 		return 0, false
 	}
 	return nucleus.VerdictExit, true
-}
-
-// count counts an exit that needs no Go.
-func (c *vcpuMem) count(k vcpu.Kind) {
-	c.area.Exits[k]++
-	c.area.Fast[k]++
 }
 
 // needLength leaves an exit to Go until the instruction's length is known.
@@ -99,11 +93,11 @@ func (c *vcpuMem) exitMSR() (nucleus.Verdict, bool) {
 	case loop.ToGo:
 		return nucleus.VerdictExit, true
 	case loop.Fault:
-		c.count(kind)
+		c.area.CountFast(kind)
 		c.raise(x86.VectorGP, true, 0)
 		return 0, false
 	}
-	c.count(kind)
+	c.area.CountFast(kind)
 	c.stepOver(next)
 	if r == loop.DoneEOI {
 		c.reason = reasonEOI
@@ -124,7 +118,7 @@ func (c *vcpuMem) exitVMMCALL() (nucleus.Verdict, bool) {
 		return nucleus.VerdictExit, true
 	}
 	s.RAX = rax
-	c.count(vcpu.KindHypercall)
+	c.area.CountFast(vcpu.KindHypercall)
 	c.stepOver(next)
 	return 0, false
 }
@@ -135,7 +129,7 @@ func (c *vcpuMem) exitHLT() (nucleus.Verdict, bool) {
 	if !ok {
 		return c.needLength()
 	}
-	c.count(vcpu.KindHLT)
+	c.area.CountFast(vcpu.KindHLT)
 	c.stepOver(next)
 	c.area.Activity = uint32(x86.ActivityHalted)
 	c.busy = 1
@@ -149,7 +143,7 @@ func (c *vcpuMem) exitPAUSE() (nucleus.Verdict, bool) {
 	if !ok {
 		return c.needLength()
 	}
-	c.count(vcpu.KindPAUSE)
+	c.area.CountFast(vcpu.KindPAUSE)
 	c.stepOver(next)
 	return nucleus.VerdictYield, true
 }
@@ -161,7 +155,7 @@ func (c *vcpuMem) exitCache() (nucleus.Verdict, bool) {
 	if !ok {
 		return c.needLength()
 	}
-	c.count(vcpu.KindInsn)
+	c.area.CountFast(vcpu.KindInsn)
 	c.stepOver(next)
 	return 0, false
 }

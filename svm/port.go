@@ -12,7 +12,7 @@ import (
 // portAgain completes the plain port access in e, if that is what Run
 // returned last, and reports whether it was.
 func (v *VCPU) portAgain(e *vcpu.Exit) bool {
-	if v.last != vcpu.KindPIO || e.Kind != vcpu.KindPIO || e.String || e.Emulated || e.Cancel {
+	if v.last != vcpu.KindPIO || !e.PlainPort() {
 		return false
 	}
 	c := v.c

@@ -101,7 +101,7 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 		c.afterExit()
 		switch ExitCode(c.vmcb.Control.ExitCode) {
 		case ExitINTR, ExitNMI, ExitSMI, ExitINIT:
-			c.count(vcpu.KindExtInt)
+			c.area.CountFast(vcpu.KindExtInt)
 			nucleus.TakeInterrupts()
 			continue
 		case ExitIOIO: // the most frequent exit that needs Go

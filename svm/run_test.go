@@ -10,6 +10,7 @@ import (
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
 	"ringo/hv/vcpu/loop"
+	"ringo/hv/vcpu/stub"
 	"ringo/nucleus"
 	"ringo/x86"
 )
@@ -372,7 +373,7 @@ func TestStateRoundTrip(t *testing.T) {
 
 // TestHostileXSAVE checks that no image makes XRSTOR fault.
 func TestHostileXSAVE(t *testing.T) {
-	initHostImage()
+	hostImage = stub.HostImage()
 	r := newRig(t, 0)
 	mask := uint64(x86.XCR0X87 | x86.XCR0SSE)
 	r.c.saveMask = mask

@@ -63,11 +63,7 @@ var transfers = [...]transfer{
 func loadGPR(c *vcpuMem, s *x86.State)  { c.area.GPR = s.GPR }
 func storeGPR(c *vcpuMem, s *x86.State) { s.GPR = c.area.GPR }
 
-func loadIP(c *vcpuMem, s *x86.State) {
-	c.area.RIP = s.RIP
-	c.area.RFLAGS = s.RFLAGS&x86.FlagsValid | x86.FlagReserved1
-}
-
+func loadIP(c *vcpuMem, s *x86.State)  { c.area.LoadIP(s) }
 func storeIP(c *vcpuMem, s *x86.State) { s.RIP, s.RFLAGS = c.area.RIP, c.area.RFLAGS }
 
 // loadCR sets EFER.SVME beside the guest's bits: VMRUN wants it, and guests

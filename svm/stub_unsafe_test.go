@@ -12,6 +12,7 @@ import (
 	"golang.org/x/arch/x86/x86asm"
 
 	"ringo/hv/vcpu/mitigation"
+	"ringo/hv/vcpu/stub"
 	"ringo/x86"
 )
 
@@ -130,7 +131,7 @@ func TestEntryOffsets(t *testing.T) {
 func TestXSAVERoundTrip(t *testing.T) {
 	runtime.LockOSThread() // another has registers of its own
 	defer runtime.UnlockOSThread()
-	initHostImage()
+	hostImage = stub.HostImage()
 	require.Zero(t, uintptr(unsafe.Pointer(hostImage))%64)
 	buf := make([]byte, 2*x86.XSAVESize+64)
 	image := buf[-uintptr(unsafe.Pointer(&buf[0]))&63:][:x86.XSAVESize]

@@ -183,12 +183,12 @@ func (v *VCPU) resolveCR(e *vcpu.Exit) bool {
 		if !c.writeCR4(c.area.GPR[reg&0xF]) {
 			return true
 		}
-		c.count(vcpu.KindCR)
+		c.area.CountFast(vcpu.KindCR)
 		c.stepOver(next)
 		c.leaveState()
 		return false
 	}
-	c.count(vcpu.KindCR)
+	c.area.CountFast(vcpu.KindCR)
 	if c.writeCR8(reg) {
 		c.stepOver(next)
 		c.leaveState()

@@ -65,7 +65,7 @@ func (c *vcpuMem) moveAPIC(write bool) (nucleus.Verdict, bool) {
 	if write && c.virtual != 0 {
 		c.busy, c.statusDue = 1, statusAll // the processor does not know of it
 	}
-	c.count(vcpu.KindStage2)
+	c.area.CountFast(vcpu.KindStage2)
 	c.stepTo(p.RIP + e.Length())
 	if act != 0 && c.actAPIC(act) == loop.DoneEOI {
 		c.reason = reasonEOI

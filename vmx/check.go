@@ -65,7 +65,7 @@ var rules = [...]rule{
 	{"SYSENTER_ESP or SYSENTER_EIP is not canonical", func(c *vcpuMem, _ limits) bool {
 		return !c.canonical(c.regs[regSysenterESP]) || !c.canonical(c.regs[regSysenterEIP])
 	}, showSysenter},
-	{"PAT has an illegal memory type", func(c *vcpuMem, _ limits) bool { return illegalPAT(c.regs[regPAT]) }, showPAT},
+	{"PAT has an illegal memory type", func(c *vcpuMem, _ limits) bool { return !x86.ValidPAT(c.regs[regPAT]) }, showPAT},
 	{"EFER has a reserved bit", func(c *vcpuMem, _ limits) bool { return c.regs[regEFER]&eferMBZ != 0 }, showMode},
 	{"EFER.LMA and EFER.LME differ while CR0.PG is set", func(c *vcpuMem, _ limits) bool {
 		e := c.regs[regEFER]
@@ -173,17 +173,6 @@ func (c *vcpuMem) badShadow() bool {
 	bits := c.regs[regInterruptibility]
 	return bits&shadowBits == shadowBits || bits&^(shadowBits|BlockingNMI) != 0 ||
 		bits&BlockingSTI != 0 && c.regs[regRFLAGS]&x86.FlagIF == 0
-}
-
-// illegalPAT checks each of the eight memory types.
-func illegalPAT(pat uint64) bool {
-	for range 8 {
-		if t := pat & 0xFF; t > 7 || t == 2 || t == 3 {
-			return true
-		}
-		pat >>= 8
-	}
-	return false
 }
 
 // explain says why VM entry refused a guest.

@@ -25,7 +25,7 @@ func (c *vcpuMem) exitTSC(withAux bool) {
 	if withAux {
 		a.GPR[x86.RCX] = uint64(uint32(c.tscAux))
 	}
-	c.count(vcpu.KindInsn)
+	c.area.CountFast(vcpu.KindInsn)
 	c.stepOver()
 }
 

@@ -18,7 +18,7 @@ func (c *vcpuMem) exitCPUID() bool {
 		return false
 	}
 	*rax = uint64(e.EAX)
-	c.count(vcpu.KindCPUID)
+	c.area.CountFast(vcpu.KindCPUID)
 	c.stepOver()
 	return true
 }

@@ -17,8 +17,8 @@
 // changed; attach.go says on which CPU a VMCS is.
 //
 // Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/code, hv/vcpu/group, hv/vcpu/loop,
-// hv/vcpu/mitigation, memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator, x86/insn,
-// x86/posted.
+// hv/vcpu/mitigation, hv/vcpu/stub, memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator,
+// x86/insn, x86/posted.
 //
 // It is imported by cmd/ringo and by the test image.
 //

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"ringo/hv/vcpu/mitigation"
+	"ringo/hv/vcpu/stub"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/x86"
@@ -56,7 +57,7 @@ func (b *Backend) EnableCPU() error {
 	if b.enabled {
 		return nil
 	}
-	initHostImage()
+	hostImage = stub.HostImage()
 	enabling.cr0Fixed0, enabling.cr0Fixed1 = b.cpu.cr0Fixed0, b.cpu.cr0Fixed1
 	enabling.cr4Fixed0, enabling.cr4Fixed1 = b.cpu.cr4Fixed0, b.cpu.cr4Fixed1
 	enabling.rdtscp = b.features&featureRDTSCP != 0

@@ -163,9 +163,9 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 	case vcpu.KindRDMSR:
 		e.MSR = uint32(c.area.GPR[x86.RCX])
 	case vcpu.KindWRMSR:
-		e.MSR, e.Write, e.Data = uint32(c.area.GPR[x86.RCX]), true, c.edxEAX()
+		e.MSR, e.Write, e.Data = uint32(c.area.GPR[x86.RCX]), true, c.area.EDXEAX()
 	case vcpu.KindXSETBV:
-		e.MSR, e.Write, e.Data = uint32(c.area.GPR[x86.RCX]), true, c.edxEAX()
+		e.MSR, e.Write, e.Data = uint32(c.area.GPR[x86.RCX]), true, c.area.EDXEAX()
 	case vcpu.KindStage2:
 		if e.GPA = memory.GPA(x.gpa); c.basic() == ExitReasonAPICAccess {
 			fillAPICAccess(c, e)

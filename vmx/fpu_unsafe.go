@@ -20,21 +20,8 @@ const (
 	eferSCE         = x86.EFERSCE
 )
 
-// hostImage is the extended state that host code gets after a guest's has been
-// saved: everything initial, MXCSR 1F80H. It is aligned to 64 bytes in
-// hostBuffer and never changes after initHostImage.
-var (
-	hostBuffer [x86.XSaveLegacy + 64]byte
-	hostImage  *byte
-)
-
-// initHostImage is called before the first vCPU runs.
-func initHostImage() {
-	p := uintptr(unsafe.Pointer(&hostBuffer))
-	image := hostBuffer[-p&63:]
-	x86.InitXSAVE(image)
-	hostImage = &image[0]
-}
+// hostImage is stub.HostImage, from before the first vCPU runs.
+var hostImage *byte
 
 // setRevision begins a VMXON or VMCS region with the revision identifier.
 func setRevision(pa memory.HPA, revision uint32) {

@@ -74,7 +74,7 @@ func (c *vcpuMem) afterExit() (again bool) {
 		if r == ExitReasonPreemptionTimer {
 			c.stayOver()
 		}
-		c.count(vcpu.KindExtInt)
+		c.area.CountFast(vcpu.KindExtInt)
 		c.saveCR2()
 		c.takeInterrupt(r)
 		return true
@@ -94,7 +94,7 @@ func (c *vcpuMem) afterExit() (again bool) {
 		c.blockNMI(true) // IRET did not complete
 	}
 	if r == ExitReasonExceptionNMI && eventType(c.exit.interruption) == EventTypeNMI {
-		c.count(vcpu.KindExtInt)
+		c.area.CountFast(vcpu.KindExtInt)
 		c.saveCR2()
 		hostNMI()
 		return true
@@ -183,22 +183,22 @@ func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
 		c.exitWindow()
 		return 0, false
 	case ExitReasonNMIWindow:
-		c.count(vcpu.KindNMIWindow)
+		c.area.CountFast(vcpu.KindNMIWindow)
 		c.want(PrimaryNMIWindowExiting, false)
 		c.busy = 1
 		return 0, false
 	case ExitReasonPAUSE:
-		c.count(vcpu.KindPAUSE)
+		c.area.CountFast(vcpu.KindPAUSE)
 		c.stepOver()
 		return nucleus.VerdictYield, true
 	case ExitReasonVMCALL:
 		return c.exitVMCALL()
 	case ExitReasonBusLock: // lockedBus has done it
-		c.count(vcpu.KindInsn)
+		c.area.CountFast(vcpu.KindInsn)
 		return 0, false
 	case ExitReasonWBINVD, ExitReasonINVD:
 		// Guest memory is coherent write-back memory whatever the guest does.
-		c.count(vcpu.KindInsn)
+		c.area.CountFast(vcpu.KindInsn)
 		c.stepOver()
 		return 0, false
 	case ExitReasonVirtualizedEOI:
@@ -208,22 +208,16 @@ func (c *vcpuMem) handle() (v nucleus.Verdict, stop bool) {
 	case ExitReasonEPTViolation:
 		return c.exitEPT()
 	case ExitReasonMOVDR:
-		c.count(vcpu.KindCR)
+		c.area.CountFast(vcpu.KindCR)
 		c.loadDR()
 		return 0, false
 	case ExitReasonExceptionNMI:
 		return c.exitException()
 	case ExitReasonPageModificationFull:
-		c.count(vcpu.KindStage2)
+		c.area.CountFast(vcpu.KindStage2)
 		c.reason = reasonLogFull
 	}
 	return nucleus.VerdictExit, true
-}
-
-// count counts an exit that needs no Go.
-func (c *vcpuMem) count(k vcpu.Kind) {
-	c.area.Exits[k]++
-	c.area.Fast[k]++
 }
 
 func (c *vcpuMem) exitRDMSR() (nucleus.Verdict, bool) {
@@ -236,12 +230,7 @@ func (c *vcpuMem) exitRDMSR() (nucleus.Verdict, bool) {
 }
 
 func (c *vcpuMem) exitWRMSR() (nucleus.Verdict, bool) {
-	return c.endMSR(vcpu.KindWRMSR, c.fastWRMSR(uint32(c.area.GPR[x86.RCX]), c.edxEAX()))
-}
-
-// edxEAX is the operand of WRMSR and XSETBV.
-func (c *vcpuMem) edxEAX() uint64 {
-	return uint64(uint32(c.area.GPR[x86.RAX])) | c.area.GPR[x86.RDX]<<32
+	return c.endMSR(vcpu.KindWRMSR, c.fastWRMSR(uint32(c.area.GPR[x86.RCX]), c.area.EDXEAX()))
 }
 
 // endMSR ends an access to an MSR.
@@ -249,7 +238,7 @@ func (c *vcpuMem) endMSR(kind vcpu.Kind, r loop.Result) (nucleus.Verdict, bool) 
 	if r == loop.ToGo {
 		return nucleus.VerdictExit, true
 	}
-	c.count(kind)
+	c.area.CountFast(kind)
 	if r == loop.Fault {
 		c.raise(x86.VectorGP, true, 0)
 		return 0, false
@@ -270,20 +259,20 @@ func (c *vcpuMem) exitVMCALL() (nucleus.Verdict, bool) {
 		return nucleus.VerdictExit, true
 	}
 	c.area.GPR[x86.RAX] = rax
-	c.count(vcpu.KindHypercall)
+	c.area.CountFast(vcpu.KindHypercall)
 	c.stepOver()
 	return 0, false
 }
 
 // exitWindow has the next entry bring the interrupt that waited.
 func (c *vcpuMem) exitWindow() {
-	c.count(vcpu.KindIntrWindow)
+	c.area.CountFast(vcpu.KindIntrWindow)
 	c.busy = 1
 }
 
 // exitHLT halts the vCPU; prepare wakes it at once if something waits.
 func (c *vcpuMem) exitHLT() (nucleus.Verdict, bool) {
-	c.count(vcpu.KindHLT)
+	c.area.CountFast(vcpu.KindHLT)
 	c.stepOver()
 	c.area.Activity = uint32(x86.ActivityHalted)
 	c.busy = 1
@@ -295,7 +284,7 @@ func (c *vcpuMem) exitException() (nucleus.Verdict, bool) {
 	info := c.exit.interruption
 	switch eventVector(info) {
 	case x86.VectorDB:
-		c.count(vcpu.KindException)
+		c.area.CountFast(vcpu.KindException)
 		c.noteDebug(c.exit.qualification)
 		if eventType(info) == EventTypePrivSoft {
 			c.moveRIP(c.nextRIP()) // a trap behind INT1; the event alone would run it again
@@ -303,12 +292,12 @@ func (c *vcpuMem) exitException() (nucleus.Verdict, bool) {
 		c.raise(x86.VectorDB, false, 0)
 		return 0, false
 	case x86.VectorAC:
-		c.count(vcpu.KindException)
+		c.area.CountFast(vcpu.KindException)
 		c.raise(x86.VectorAC, true, c.exit.errCode)
 		return 0, false
 	case x86.VectorMC:
 		if !nucleus.MachineCheck() {
-			c.count(vcpu.KindException)
+			c.area.CountFast(vcpu.KindException)
 			return 0, false
 		}
 	}

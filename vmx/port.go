@@ -13,7 +13,7 @@ import (
 // returned last, and reports whether it was. A device has changed at most what
 // any CPU may change, so prepare need not look at everything.
 func (v *VCPU) portAgain(e *vcpu.Exit) bool {
-	if v.last != vcpu.KindPIO || e.Kind != vcpu.KindPIO || e.String || e.Emulated || e.Cancel {
+	if v.last != vcpu.KindPIO || !e.PlainPort() {
 		return false
 	}
 	c := v.c

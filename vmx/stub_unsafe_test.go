@@ -14,6 +14,7 @@ import (
 	"golang.org/x/arch/x86/x86asm"
 
 	"ringo/hv/vcpu/mitigation"
+	"ringo/hv/vcpu/stub"
 	"ringo/x86"
 )
 
@@ -126,7 +127,7 @@ func second(_, b []byte) []byte { return b }
 func TestLeaveVectors(t *testing.T) {
 	runtime.LockOSThread() // another has registers of its own
 	defer runtime.UnlockOSThread()
-	initHostImage()
+	hostImage = stub.HostImage()
 	require.Zero(t, uintptr(unsafe.Pointer(hostImage))%64)
 	buf := make([]byte, 2*x86.XSAVESize+64)
 	images := buf[-uintptr(unsafe.Pointer(&buf[0]))&63:][:2*x86.XSAVESize]

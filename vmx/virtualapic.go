@@ -239,11 +239,11 @@ func (c *vcpuMem) exitAPICWrite() (nucleus.Verdict, bool) {
 func (c *vcpuMem) written(r uint32) (nucleus.Verdict, bool) {
 	a := &c.area
 	if c.apicMode == modeX2APIC {
-		c.count(vcpu.KindWRMSR)
+		c.area.CountFast(vcpu.KindWRMSR)
 		c.x2APICWrite(x86.MSRx2APICBase+r, uint64(*a.APIC.Reg(r)))
 		return 0, false
 	}
-	c.count(vcpu.KindStage2)
+	c.area.CountFast(vcpu.KindStage2)
 	if act := apic.Written(a, r, c.now); act != 0 && c.actAPIC(act) == loop.DoneEOI {
 		c.reason = reasonEOI
 		return nucleus.VerdictExit, true

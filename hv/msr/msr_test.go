@@ -92,13 +92,6 @@ func TestMTRRs(t *testing.T) {
 	require.Zero(t, v)
 }
 
-func TestValidPAT(t *testing.T) {
-	require.True(t, ValidPAT(x86.PATDefault))
-	require.True(t, ValidPAT(0x0706050401000606))
-	require.False(t, ValidPAT(0x02))
-	require.False(t, ValidPAT(0x08<<56))
-}
-
 // TestValuesRoundTrip: what was accepted is listed, and a new file takes it.
 func TestValuesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -91,15 +91,3 @@ func validTypes(v uint64) bool {
 	}
 	return true
 }
-
-// ValidPAT tells whether WRMSR accepts v for IA32_PAT (SDM volume 3A, table
-// "Memory Types That Can Be Encoded With PAT").
-func ValidPAT(v uint64) bool {
-	const uncachedMinus = 7
-	for ; v != 0; v >>= 8 {
-		if t := v & 0xFF; !validType(t) && t != uncachedMinus {
-			return false
-		}
-	}
-	return true
-}

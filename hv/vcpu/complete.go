@@ -38,6 +38,9 @@ func (e *Exit) Complete(gpr *[x86.NumGPR]uint64) (step bool) {
 	return e.Kind.Steps()
 }
 
+// PlainPort tells whether the exit is an IN or OUT that the caller has left to Run to complete.
+func (e *Exit) PlainPort() bool { return e.Kind == KindPIO && !e.String && !e.Emulated && !e.Cancel }
+
 // PutIn merges the result of a plain IN into RAX. One of 32 bits clears the upper
 // half, as every 32-bit write does.
 func (e *Exit) PutIn(rax *uint64) {

@@ -1,13 +1,13 @@
-package hv
+package state
 
 import (
 	"ringo/snapshot"
 	"ringo/x86"
 )
 
-// words are the 64-bit registers of a state, in the order in which they are
+// Words are the 64-bit registers of a state, in the order in which they are
 // saved. It never changes under version 1.
-func words(s *x86.State) []*uint64 {
+func Words(s *x86.State) []*uint64 {
 	w := []*uint64{
 		&s.RIP, &s.RFLAGS, &s.CR0, &s.CR2, &s.CR3, &s.CR4, &s.CR8, &s.EFER,
 		&s.PDPTE[0], &s.PDPTE[1], &s.PDPTE[2], &s.PDPTE[3],
@@ -25,7 +25,7 @@ func words(s *x86.State) []*uint64 {
 
 func saveState(e *snapshot.Encoder, s *x86.State) {
 	var values []uint64
-	for _, w := range words(s) {
+	for _, w := range Words(s) {
 		values = append(values, *w)
 	}
 	e.Uint64s("registers", values)
@@ -49,7 +49,7 @@ func saveState(e *snapshot.Encoder, s *x86.State) {
 }
 
 func restoreState(d *snapshot.Decoder, s *x86.State) {
-	w := words(s)
+	w := Words(s)
 	values := make([]uint64, len(w))
 	d.Uint64s("registers", values)
 	for i := range w {

@@ -1,4 +1,4 @@
-package hv
+package emulate
 
 import (
 	"ringo/hv/cpuid"
@@ -10,8 +10,8 @@ import (
 // checks of SDM volume 2B, "MOV—Move to/from Control Registers", and of APM
 // volume 2, section 3.1 "System-Control Registers". It changes the State that
 // is being emulated; false is #GP(0).
-func (m *emulator) WriteCR(n uint8, v uint64) (ok bool, err error) {
-	s := &m.c.state
+func (m *machine) WriteCR(n uint8, v uint64) (ok bool, err error) {
+	s := &m.regs.State
 	switch n {
 	case 0:
 		return m.writeCR0(s, v), nil
@@ -23,14 +23,14 @@ func (m *emulator) WriteCR(n uint8, v uint64) (ok bool, err error) {
 		if v > x86.CR8Valid {
 			return false, nil
 		}
-		apic.SetTPR(m.c.area, uint8(v<<x86.CR8TPRShift))
+		apic.SetTPR(m.area, uint8(v<<x86.CR8TPRShift))
 		s.CR8 = v
 		return true, nil
 	}
 	return false, nil
 }
 
-func (m *emulator) writeCR0(s *x86.State, v uint64) bool {
+func (m *machine) writeCR0(s *x86.State, v uint64) bool {
 	if v>>32 != 0 || v&x86.CR0PG != 0 && v&x86.CR0PE == 0 || v&x86.CR0NW != 0 && v&x86.CR0CD == 0 {
 		return false
 	}
@@ -51,9 +51,9 @@ func (m *emulator) writeCR0(s *x86.State, v uint64) bool {
 	return m.setPaging(s, v, s.CR3, s.CR4, efer)
 }
 
-func (m *emulator) writeCR3(s *x86.State, v uint64) bool {
+func (m *machine) writeCR3(s *x86.State, v uint64) bool {
 	if s.LongMode() {
-		reserved := ^uint64(0) << m.c.board.policy.PhysAddrBits()
+		reserved := ^uint64(0) << m.insn.Paging.PhysBits
 		if s.CR4&x86.CR4PCIDE != 0 {
 			reserved &^= x86.CR3NoFlush
 		}
@@ -67,11 +67,11 @@ func (m *emulator) writeCR3(s *x86.State, v uint64) bool {
 	return m.setPaging(s, s.CR0, v, s.CR4, s.EFER)
 }
 
-func (m *emulator) writeCR4(s *x86.State, v uint64) bool {
+func (m *machine) writeCR4(s *x86.State, v uint64) bool {
 	long := s.LongMode()
 	changed := v ^ s.CR4
 	switch {
-	case v&^m.c.board.cr4 != 0:
+	case v&^m.cr4 != 0:
 		return false
 	case long && (v&x86.CR4PAE == 0 || changed&x86.CR4LA57 != 0):
 		return false
@@ -84,7 +84,7 @@ func (m *emulator) writeCR4(s *x86.State, v uint64) bool {
 // setPaging enters new control registers. PAE paging keeps its four top
 // entries in the processor, which a write loads (SDM volume 3A, section 4.4.1
 // "PDPTE Registers").
-func (m *emulator) setPaging(s *x86.State, cr0, cr3, cr4, efer uint64) bool {
+func (m *machine) setPaging(s *x86.State, cr0, cr3, cr4, efer uint64) bool {
 	if paePaging(cr0, cr4, efer) {
 		pdpte, ok := m.readPDPTEs(cr3)
 		if !ok {
@@ -120,9 +120,9 @@ var cr4Features = []struct {
 	{"pku", x86.CR4PKE},
 }
 
-// validCR4 is the set of bits that the guest may set in CR4. PCE is harmless:
+// ValidCR4 is the set of bits that the guest may set in CR4. PCE is harmless:
 // RDPMC is refused anyway.
-func validCR4(policy *cpuid.Policy) uint64 {
+func ValidCR4(policy *cpuid.Policy) uint64 {
 	v := uint64(x86.CR4PCE)
 	for _, f := range cr4Features {
 		if policy.Has(f.name) {

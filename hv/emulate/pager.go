@@ -1,4 +1,4 @@
-package hv
+package emulate
 
 import (
 	"ringo/hv/vcpu"
@@ -6,8 +6,8 @@ import (
 )
 
 // setPager finds out how the vCPU tells its Paging.
-func (c *cpu) setPager() {
-	if p, ok := c.v.(vcpu.Pager); ok {
+func (c *Emulator) setPager() {
+	if p, ok := c.regs.VCPU.(vcpu.Pager); ok {
 		c.pager = p
 		return
 	}
@@ -15,18 +15,18 @@ func (c *cpu) setPager() {
 }
 
 // look is the vCPU's Paging now.
-func (c *cpu) look() *vcpu.Paging {
+func (c *Emulator) look() *vcpu.Paging {
 	c.pager.Paging(&c.paging)
 	return &c.paging
 }
 
 // storePager is the Pager of a backend that is none.
-type storePager struct{ c *cpu }
+type storePager struct{ c *Emulator }
 
 // Paging implements vcpu.Pager.
 func (s storePager) Paging(p *vcpu.Paging) {
-	state := s.c.store(x86.GroupIP | x86.GroupCR | x86.GroupSeg | x86.GroupInterrupt)
+	state := s.c.regs.Store(x86.GroupIP | x86.GroupCR | x86.GroupSeg | x86.GroupInterrupt)
 	p.Set(state)
-	_, event := s.c.v.Pending()
+	_, event := s.c.regs.VCPU.Pending()
 	p.Plain = !event && !state.Interrupt.STIShadow && !state.Interrupt.MovSSShadow
 }

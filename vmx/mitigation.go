@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"ringo/hv/vcpu/mitigation"
+	"ringo/hv/vcpu/stub"
 	"ringo/x86"
 )
 
@@ -88,12 +89,6 @@ func (b *Backend) mitigate(o Options) error {
 	list := b.cpu.mitigations()
 	b.mitigations, b.missing = mitigation.Choose(option, list), mitigation.Missing(option, list, b.cpu.gaps())
 	b.features |= b.mitigations.Flags()
-	if o.PatchText == nil {
-		return nil
-	}
 	start, _, end := entryText()
-	text := unsafe.Slice(*(**byte)(unsafe.Pointer(&start)), end-start)
-	return b.mitigations.Fill(text, func(at int, code []byte) error {
-		return o.PatchText(start+uintptr(at), code)
-	})
+	return stub.Patch(o.PatchText).Edit(start, end, b.mitigations.Fill)
 }

@@ -1,26 +1,32 @@
-package hv
+package state
 
 import (
-	"ringo/hv/msr"
+	"ringo/hv/cpuid"
 	"ringo/x86"
 )
 
-// stateMSR is a register whose value is part of x86.State.
-type stateMSR struct {
-	number uint32
-	group  x86.Groups
-	field  func(*x86.State) *uint64
-	// limit gives a value that the register takes: v itself if it can be
-	// written. nil takes every value.
-	limit func(c *cpu, v uint64) uint64
+// Model is the processor that a guest sees, which limits the values of its registers.
+type Model struct {
+	Policy *cpuid.Policy
+	CR4    uint64 // bits that the guest may set
 }
 
-// takes tells whether WRMSR of v does not fault.
-func (m *stateMSR) takes(c *cpu, v uint64) bool { return m.limit == nil || m.limit(c, v) == v }
+// MSR is a register whose value is part of x86.State.
+type MSR struct {
+	number uint32
+	Group  x86.Groups
+	Field  func(*x86.State) *uint64
+	// limit gives a value that the register takes: v itself if it can be
+	// written. nil takes every value.
+	limit func(c Model, v uint64) uint64
+}
+
+// Takes tells whether WRMSR of v does not fault.
+func (m *MSR) Takes(c Model, v uint64) bool { return m.limit == nil || m.limit(c, v) == v }
 
 // stateMSRs are in the order of the numbers. Backends pass most of these
 // through; they are here for those that do not.
-var stateMSRs = []stateMSR{
+var stateMSRs = []MSR{
 	{x86.MSRSysenterCS, x86.GroupSysenter, func(s *x86.State) *uint64 { return &s.SysenterCS }, nil},
 	{x86.MSRSysenterESP, x86.GroupSysenter, func(s *x86.State) *uint64 { return &s.SysenterESP }, canonical},
 	{x86.MSRSysenterEIP, x86.GroupSysenter, func(s *x86.State) *uint64 { return &s.SysenterEIP }, canonical},
@@ -38,7 +44,8 @@ var stateMSRs = []stateMSR{
 	{x86.MSRTSCAux, x86.GroupMSR, func(s *x86.State) *uint64 { return &s.TSCAux }, low32},
 }
 
-func findStateMSR(number uint32) *stateMSR {
+// FindMSR returns the register with that number, or nil if it is not part of x86.State.
+func FindMSR(number uint32) *MSR {
 	for i := range stateMSRs {
 		if stateMSRs[i].number == number {
 			return &stateMSRs[i]
@@ -50,15 +57,15 @@ func findStateMSR(number uint32) *stateMSR {
 // canonical takes addresses of the width that the guest's processor has: with
 // 5-level paging that is the larger one whatever CR4 says (SDM volume 3A,
 // section 4.5.2).
-func canonical(c *cpu, v uint64) uint64 {
-	unused := 64 - c.board.linearBits()
+func canonical(c Model, v uint64) uint64 {
+	unused := 64 - c.linearBits()
 	return uint64(int64(v<<unused) >> unused)
 }
 
-func low32(_ *cpu, v uint64) uint64 { return v & 0xFFFF_FFFF }
+func low32(_ Model, v uint64) uint64 { return v & 0xFFFF_FFFF }
 
-func validPAT(_ *cpu, v uint64) uint64 {
-	if msr.ValidPAT(v) {
+func validPAT(_ Model, v uint64) uint64 {
+	if x86.ValidPAT(v) {
 		return v
 	}
 	return x86.PATDefault
@@ -66,11 +73,11 @@ func validPAT(_ *cpu, v uint64) uint64 {
 
 // validDebugCtl takes the bits that both vendors define: last branch and single
 // step on branches.
-func validDebugCtl(_ *cpu, v uint64) uint64 { return v & (x86.DebugCtlLBR | x86.DebugCtlBTF) }
+func validDebugCtl(_ Model, v uint64) uint64 { return v & (x86.DebugCtlLBR | x86.DebugCtlBTF) }
 
 // validSpecCtrl takes the bits that CPUID names, and that of VIRT_SPEC_CTRL.
-func validSpecCtrl(c *cpu, v uint64) uint64 {
-	p := c.board.policy
+func validSpecCtrl(c Model, v uint64) uint64 {
+	p := c.Policy
 	if p.HasVirtual() {
 		return v & (p.SpecCtrlBits() | x86.SpecCtrlSSBD)
 	}
@@ -78,8 +85,8 @@ func validSpecCtrl(c *cpu, v uint64) uint64 {
 }
 
 // linearBits is the widest linear address of the guest's processor.
-func (b *board) linearBits() uint {
-	if b.cr4&x86.CR4LA57 != 0 {
+func (c Model) linearBits() uint {
+	if c.CR4&x86.CR4LA57 != 0 {
 		return x86.LinearBits5
 	}
 	return x86.LinearBits4

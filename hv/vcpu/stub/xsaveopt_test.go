@@ -1,4 +1,4 @@
-package loop
+package stub
 
 import (
 	"errors"
@@ -11,7 +11,7 @@ import (
 
 func TestOptimizeXSAVE(t *testing.T) {
 	stub := []byte{0x90, 0x48, 0x0F, 0xAE, 0x27, 0xC3, 0x48, 0x0F, 0xAE, 0x27}
-	require.NoError(t, OptimizeXSAVE(stub, func(at int, code []byte) error {
+	require.NoError(t, replaceXSAVE(stub, func(at int, code []byte) error {
 		copy(stub[at:], code)
 		return nil
 	}))
@@ -21,7 +21,7 @@ func TestOptimizeXSAVE(t *testing.T) {
 		require.Equal(t, want, in.Op)
 		require.Equal(t, x86asm.RDI, in.Args[0].(x86asm.Mem).Base)
 	}
-	require.ErrorIs(t, OptimizeXSAVE(stub[:4], nil), ErrNoXSAVE)
+	require.ErrorIs(t, replaceXSAVE(stub[:4], nil), errNoXSAVE)
 	broken := errors.New("broken")
-	require.ErrorIs(t, OptimizeXSAVE(stub[2:], func(int, []byte) error { return broken }), broken)
+	require.ErrorIs(t, replaceXSAVE(stub[2:], func(int, []byte) error { return broken }), broken)
 }

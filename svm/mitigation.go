@@ -1,9 +1,8 @@
 package svm
 
 import (
-	"unsafe"
-
 	"ringo/hv/vcpu/mitigation"
+	"ringo/hv/vcpu/stub"
 	"ringo/x86"
 )
 
@@ -62,12 +61,6 @@ func (b *Backend) mitigate(o Options) error {
 	b.mitigations, b.missing = mitigation.Choose(option, list), mitigation.Missing(option, list, b.cpu.gaps())
 	b.features |= b.mitigations.Flags()
 	b.registers = append(b.cpu.errata(), b.mitigations.Registers()...)
-	if o.PatchText == nil {
-		return nil
-	}
 	start, end := entryText()
-	text := unsafe.Slice(*(**byte)(unsafe.Pointer(&start)), end-start)
-	return b.mitigations.Fill(text, func(at int, code []byte) error {
-		return o.PatchText(start+uintptr(at), code)
-	})
+	return stub.Patch(o.PatchText).Edit(start, end, b.mitigations.Fill)
 }

@@ -1,4 +1,4 @@
-package hv
+package emulate
 
 import (
 	"ringo/x86"

@@ -1,4 +1,4 @@
-package hv
+package emulate
 
 import (
 	"encoding/binary"
@@ -18,15 +18,15 @@ import (
 // check of alignment, or a change of RF.
 const unusualFlags = x86.FlagTF | x86.FlagRF | x86.FlagAC | x86.FlagVM
 
-// transfer serves the access if it is a plain one to a device. If it says
+// Transfer serves the access if it is a plain one to a device. If it says
 // false, nothing has happened.
-func (c *cpu) transfer(e *vcpu.Exit) bool {
+func (c *Emulator) Transfer(e *vcpu.Exit) bool {
 	gpa := uint64(e.GPA)
-	if e.Walk || e.Fetch || c.area.RFLAGS&unusualFlags != 0 {
+	if e.Walk || e.Fetch || c.machine.area.RFLAGS&unusualFlags != 0 {
 		return false
 	}
-	onAPIC := c.emul.onAPICPage(gpa)
-	r := c.mmio.Lookup(gpa)
+	onAPIC := c.machine.onAPICPage(gpa)
+	r := c.machine.mmio.Lookup(gpa)
 	if r == nil && !onAPIC {
 		return false
 	}
@@ -34,12 +34,12 @@ func (c *cpu) transfer(e *vcpu.Exit) bool {
 	if !p.Plain || !p.Flat {
 		return false
 	}
-	g := &c.area.GPR
-	t := c.code.at(c.area.RIP, p)
+	g := &c.machine.area.GPR
+	t := c.code.at(c.machine.area.RIP, p)
 	if t == nil || t.Write != e.Write {
 		return false
 	}
-	next := c.area.RIP + uint64(t.Len)
+	next := c.machine.area.RIP + uint64(t.Len)
 	if p.Mode != 64 {
 		next &= 0xFFFF_FFFF
 	}
@@ -51,29 +51,29 @@ func (c *cpu) transfer(e *vcpu.Exit) bool {
 	}
 	switch {
 	case onAPIC && t.Write:
-		c.lapic.Store(offset, t.Size, t.Value(g))
+		c.machine.lapic.Store(offset, t.Size, t.Value(g))
 	case onAPIC:
-		t.Put(g, c.lapic.Load(offset))
+		t.Put(g, c.machine.lapic.Load(offset))
 	case uint64(t.Size)-1 > r.Last-gpa:
 		return false
 	default:
 		c.moveRegion(t, r, gpa-r.Start)
 	}
-	c.area.RIP = next
+	c.machine.area.RIP = next
 	e.Emulated, e.Quiet = true, !onAPIC
 	return true
 }
 
 // moveRegion carries out a Transfer that lies in a region of the bus.
-func (c *cpu) moveRegion(t *insn.Transfer, r *devices.Region, off uint64) {
-	g, p := &c.area.GPR, c.word[:t.Size&15]
+func (c *Emulator) moveRegion(t *insn.Transfer, r *devices.Region, off uint64) {
+	g, p := &c.machine.area.GPR, c.machine.word[:t.Size&15]
 	if t.Write {
-		binary.LittleEndian.PutUint64(c.word[:], t.Value(g))
+		binary.LittleEndian.PutUint64(c.machine.word[:], t.Value(g))
 		r.Handler.Write(off, p)
 		return
 	}
 	r.Handler.Read(off, p)
-	t.Put(g, binary.LittleEndian.Uint64(c.word[:]))
+	t.Put(g, binary.LittleEndian.Uint64(c.machine.word[:]))
 }
 
 // reachable tells whether a linear address is canonical with 4-level paging,

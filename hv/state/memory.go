@@ -1,4 +1,4 @@
-package hv
+package state
 
 import (
 	"bytes"
@@ -8,15 +8,18 @@ import (
 	"ringo/snapshot"
 )
 
-// memoryPiece is how many bytes of guest memory a section holds at most.
-const memoryPiece = uint64(memory.Page2M)
+// Piece is how many bytes of guest memory a section holds at most.
+const Piece = uint64(memory.Page2M)
+
+// SchemaMemory is a run of nonzero pages of guest RAM.
+var SchemaMemory = snapshot.Schema{Name: "memory", Version: 1}
 
 // ramState saves and restores guest RAM.
 type ramState struct{ space *memory.Space }
 
 // save writes all nonzero pages. A page that is not in the stream reads as zeros.
 func (r ramState) save(w *snapshot.Writer) error {
-	buf := make([]byte, memoryPiece)
+	buf := make([]byte, Piece)
 	for _, s := range r.space.Slots() {
 		for at := uint64(0); at < s.Size; {
 			n, held := r.space.Stretch(s.GPA+memory.GPA(at), s.Size-at)
@@ -37,14 +40,14 @@ func (r ramState) savePiece(w *snapshot.Writer, g memory.GPA, p []byte) error {
 	if err := r.space.ReadAt(p, g); err != nil {
 		return err
 	}
-	return runs(p, func(at int, run []byte) error { return saveRun(w, g+memory.GPA(at), run) })
+	return NonzeroRuns(p, func(at int, run []byte) error { return saveRun(w, g+memory.GPA(at), run) })
 }
 
 var zeroPage [memory.Page4K]byte
 
-// runs calls f for all parts of p whose pages are not all zeros. The last page may
+// NonzeroRuns calls f for all parts of p whose pages are not all zeros. The last page may
 // be cut short.
-func runs(p []byte, f func(at int, run []byte) error) error {
+func NonzeroRuns(p []byte, f func(at int, run []byte) error) error {
 	for at := 0; at < len(p); {
 		n := nonzero(p[at:])
 		if n == 0 {
@@ -73,24 +76,24 @@ func nonzero(p []byte) int {
 }
 
 func saveRun(w *snapshot.Writer, g memory.GPA, p []byte) error {
-	e := snapshot.NewEncoder(schemaMemory)
+	e := snapshot.NewEncoder(SchemaMemory)
 	e.Uint64("gpa", uint64(g))
 	e.Bytes("content", p)
 	payload, err := e.Payload()
 	if err != nil {
 		return err
 	}
-	return w.Section(&snapshot.Section{Schema: schemaMemory, Instance: "ram", Repeat: true, Payload: payload})
+	return w.Section(&snapshot.Section{Schema: SchemaMemory, Instance: "ram", Repeat: true, Payload: payload})
 }
 
 // restore writes a part of guest memory.
 func (r ramState) restore(s *snapshot.Section) error {
-	if err := s.Require(schemaMemory); err != nil {
+	if err := s.Require(SchemaMemory); err != nil {
 		return fmt.Errorf("after the devices: %w", err)
 	}
 	d := s.Decoder()
 	g := d.Uint64("gpa")
-	p := d.Bytes("content", int(memoryPiece))
+	p := d.Bytes("content", int(Piece))
 	if err := d.Done(); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package hv
+package emulate
 
 import (
 	"math/rand/v2"
@@ -50,7 +50,7 @@ func TestTransferIsWhatTheEmulatorDoes(t *testing.T) {
 				continue
 			}
 			taken++
-			in := b.emul.insn.Inst()
+			in := b.machine.insn.Inst()
 			require.Equal(t, log, did, "%+v", in)
 			require.Equal(t, want, got, "%+v", in)
 		}
@@ -89,7 +89,7 @@ func TestTransferLeavesAlone(t *testing.T) {
 	b.load(s)
 	require.NoError(t, b.v.Inject(vcpu.Event{Type: vcpu.EventException, Vector: x86.VectorUD}))
 	e := plain
-	require.False(t, b.transfer(&e), "an event waits")
+	require.False(t, b.Transfer(&e), "an event waits")
 }
 
 // TestTransferNeedsFlatSegments: outside of 64-bit mode segments count.
@@ -210,7 +210,8 @@ func TestDeviceUsesTheProcessorsTranslation(t *testing.T) {
 	s.GPR[x86.RBX] = probeAt + 8
 	b.load(s)
 	e := vcpu.Exit{Kind: vcpu.KindStage2, GPA: probeAt + 8}
-	require.True(t, b.deviceMemory(&e))
+	require.False(t, b.Transfer(&e))
+	require.NoError(t, b.Device(&e))
 	require.True(t, e.Emulated)
 	require.Equal(t, []probed{{false, 8, 4, 0}}, b.probe.log)
 	require.EqualValues(t, codeAt+2, b.area.RIP)
@@ -247,9 +248,9 @@ func TestPagerOfAnyBackend(t *testing.T) {
 		b.load(r.state())
 		b.setPager()
 		want := *b.look()
-		b.v = plainVCPU{own}
+		b.regs.VCPU = plainVCPU{own}
 		b.setPager()
 		require.Equal(t, want, *b.look())
-		b.v = own
+		b.regs.VCPU = own
 	}
 }

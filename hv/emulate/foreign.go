@@ -1,6 +1,7 @@
-package hv
+package emulate
 
 import (
+	"ringo/hv/cpuid"
 	"ringo/hv/vcpu"
 	"ringo/x86"
 	"ringo/x86/insn"
@@ -21,15 +22,15 @@ import (
 const groupsForeign = x86.GroupGPR | x86.GroupIP | x86.GroupCR | x86.GroupSeg | x86.GroupInterrupt |
 	x86.GroupSyscall | x86.GroupSysenter
 
-// invalidOpcode serves #UD of such a guest.
-func (c *cpu) invalidOpcode(e *vcpu.Exit) bool {
-	s := c.store(groupsForeign)
-	call, ok := findForeignCall(c.emul.peek(s, x86.CS, s.RIP, maxInsnLen), s.Mode64())
-	if !ok || !c.presents(call.op) {
-		return c.raiseUD(e)
+// InvalidOpcode serves #UD of such a guest, whose CPUID is p. answer carries out a hypercall.
+func (c *Emulator) InvalidOpcode(e *vcpu.Exit, p *cpuid.Policy, answer func(gpr *[x86.NumGPR]uint64, cpl uint8, mode64 bool)) error {
+	s := c.regs.Store(groupsForeign)
+	call, ok := findForeignCall(c.machine.peek(s, x86.CS, s.RIP, maxInsnLen), s.Mode64())
+	if !ok || !presents(p, call.op) {
+		return c.RaiseUD(e)
 	}
 	if call.op == opHypercall { // the answer that the right instruction would have got
-		c.answer(&s.GPR, s.CPL, s.Mode64())
+		answer(&s.GPR, s.CPL, s.Mode64())
 	}
 	flags, shadow := s.RFLAGS, s.Interrupt
 	call.next = s.RIP + uint64(call.len)
@@ -44,18 +45,17 @@ func (c *cpu) invalidOpcode(e *vcpu.Exit) bool {
 	if s.Interrupt = endedShadow(shadow); s.Interrupt != shadow {
 		groups |= x86.GroupInterrupt
 	}
-	c.load(groups)
+	c.regs.Load(groups)
 	e.Emulated = true
 	if flags&s.RFLAGS&x86.FlagTF != 0 {
-		c.store(x86.GroupDR)
+		c.regs.Store(x86.GroupDR)
 		return c.raiseSingleStep(e)
 	}
-	return true
+	return nil
 }
 
 // presents tells whether the processor that the guest sees has the instruction.
-func (c *cpu) presents(op foreignOp) bool {
-	p := c.board.policy
+func presents(p *cpuid.Policy, op foreignOp) bool {
 	switch op {
 	case opSYSCALL, opSYSRET:
 		return p.AMD() && p.Has("syscall")
@@ -146,7 +146,7 @@ var foreignCalls = [...]func(*x86.State, *foreignCall) *insn.Fault{
 	opHypercall: foreignHypercall,
 }
 
-// foreignHypercall steps over a hypercall; c.answer is its result.
+// foreignHypercall steps over a hypercall, whose result is in RAX already.
 func foreignHypercall(s *x86.State, f *foreignCall) *insn.Fault {
 	s.RIP = f.next
 	return nil

@@ -1,4 +1,4 @@
-package hv
+package emulate
 
 import (
 	"encoding/binary"
@@ -6,41 +6,37 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/lapic"
+	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
 	"ringo/memory"
 	"ringo/x86"
 	"ringo/x86/insn"
 )
 
-// emulator finishes instructions of one vCPU in Go. It is the insn.Machine
-// through which they reach guest memory, device memory, ports and control
-// registers.
-type emulator struct {
-	c     *cpu
-	insn  insn.Emulator
-	space *memory.Space
-	mmio  *devices.Cursor
+// machine is the insn.Machine through which the instructions of one vCPU reach guest memory,
+// device memory, ports and control registers.
+type machine struct {
+	area  *vcpu.Area
+	mmio  devices.Cursor
 	lapic *lapic.LAPIC
-	word  [8]byte
+	word  [8]byte // data of a bus access
+	pio   devices.Cursor
+	space *memory.Space
+	regs  *vcpu.Registers
+	cr4   uint64 // bits that the guest may set
+	insn  insn.Emulator
 
 	fpuLoaded, fpuChanged bool
 }
 
-func newEmulator(c *cpu, l *lapic.LAPIC) *emulator {
-	m := &emulator{c: c, space: c.board.space, mmio: &c.mmio, lapic: l}
-	m.insn.Paging.PhysBits = c.board.policy.PhysAddrBits()
-	m.insn.Paging.NoPage1G = !c.board.policy.Has("pdpe1gb")
-	return m
-}
-
 // step executes the instruction at RIP of s.
-func (m *emulator) step(s *x86.State, code []byte) (insn.Result, error) {
+func (m *machine) step(s *x86.State, code []byte) (insn.Result, error) {
 	m.fpuLoaded, m.fpuChanged = false, false
 	return m.insn.Step(m, s, code)
 }
 
 // Load64 implements insn.Phys. RAM that was never touched is made present.
-func (m *emulator) Load64(gpa uint64) (uint64, bool) {
+func (m *machine) Load64(gpa uint64) (uint64, bool) {
 	if v, ok := m.space.Load64(memory.GPA(gpa)); ok {
 		return v, true
 	}
@@ -51,7 +47,7 @@ func (m *emulator) Load64(gpa uint64) (uint64, bool) {
 }
 
 // CompareAndSwap64 implements insn.Phys.
-func (m *emulator) CompareAndSwap64(gpa, old, new uint64) (swapped, ok bool) {
+func (m *machine) CompareAndSwap64(gpa, old, new uint64) (swapped, ok bool) {
 	if swapped, ok = m.space.CompareAndSwap64(memory.GPA(gpa), old, new); ok {
 		return swapped, true
 	}
@@ -62,12 +58,12 @@ func (m *emulator) CompareAndSwap64(gpa, old, new uint64) (swapped, ok bool) {
 }
 
 // onAPICPage tells whether the address is in this vCPU's xAPIC page.
-func (m *emulator) onAPICPage(gpa uint64) bool {
-	return gpa&^x86.PageOffset4K == x86.APICBaseDefault && apic.Enabled(m.c.area) && !apic.X2APIC(m.c.area)
+func (m *machine) onAPICPage(gpa uint64) bool {
+	return gpa&^x86.PageOffset4K == x86.APICBaseDefault && apic.Enabled(m.area) && !apic.X2APIC(m.area)
 }
 
 // Load implements insn.Machine.
-func (m *emulator) Load(gpa uint64, size uint8) (uint64, error) {
+func (m *machine) Load(gpa uint64, size uint8) (uint64, error) {
 	m.word = [8]byte{}
 	p := m.word[:size&15]
 	switch {
@@ -92,7 +88,7 @@ func (m *emulator) Load(gpa uint64, size uint8) (uint64, error) {
 }
 
 // Store implements insn.Machine. A write to ROM has no effect.
-func (m *emulator) Store(gpa uint64, size uint8, v uint64) error {
+func (m *machine) Store(gpa uint64, size uint8, v uint64) error {
 	binary.LittleEndian.PutUint64(m.word[:], v)
 	p := m.word[:size&15]
 	switch {
@@ -114,7 +110,7 @@ func (m *emulator) Store(gpa uint64, size uint8, v uint64) error {
 
 // CompareAndSwap implements insn.Machine: by the aligned 8 bytes around the
 // operand where it is in RAM and inside them, and else as a plain store.
-func (m *emulator) CompareAndSwap(gpa uint64, size uint8, old, v uint64) (bool, error) {
+func (m *machine) CompareAndSwap(gpa uint64, size uint8, old, v uint64) (bool, error) {
 	word, shift := gpa&^7, gpa&7*8
 	if m.onAPICPage(gpa) || m.mmio.Lookup(gpa) != nil || gpa&7+uint64(size) > 8 {
 		return true, m.Store(gpa, size, v)
@@ -137,7 +133,7 @@ func (m *emulator) CompareAndSwap(gpa uint64, size uint8, old, v uint64) (bool, 
 // CompareAndSwap16 implements insn.Machine. The halves change one after the
 // other: only an operand in device memory comes here, and no device has a
 // register of 16 bytes.
-func (m *emulator) CompareAndSwap16(gpa uint64, old, v [2]uint64) (bool, error) {
+func (m *machine) CompareAndSwap16(gpa uint64, old, v [2]uint64) (bool, error) {
 	for i := range old {
 		if cur, err := m.Load(gpa+8*uint64(i), 8); err != nil || cur != old[i] {
 			return false, err
@@ -152,33 +148,31 @@ func (m *emulator) CompareAndSwap16(gpa uint64, old, v [2]uint64) (bool, error) 
 }
 
 // In implements insn.Machine.
-func (m *emulator) In(port uint16, size uint8) (uint32, error) {
+func (m *machine) In(port uint16, size uint8) (uint32, error) {
 	m.word = [8]byte{}
-	m.c.pio.Read(uint64(port), m.word[:size&7])
+	m.pio.Read(uint64(port), m.word[:size&7])
 	return binary.LittleEndian.Uint32(m.word[:]), nil
 }
 
 // Out implements insn.Machine.
-func (m *emulator) Out(port uint16, size uint8, v uint32) error {
+func (m *machine) Out(port uint16, size uint8, v uint32) error {
 	binary.LittleEndian.PutUint32(m.word[:], v)
-	m.c.pio.Write(uint64(port), m.word[:size&7])
+	m.pio.Write(uint64(port), m.word[:size&7])
 	return nil
 }
 
 // FPU implements insn.Machine.
-func (m *emulator) FPU(write bool) error {
+func (m *machine) FPU(write bool) error {
 	if !m.fpuLoaded {
-		m.c.store(x86.GroupFPU)
+		m.regs.Store(x86.GroupFPU)
 		m.fpuLoaded = true
 	}
 	m.fpuChanged = m.fpuChanged || write
 	return nil
 }
 
-// peek reads up to n bytes of the guest's memory at an offset in a segment, as
-// the current privilege level may; of CS it fetches. It gives less, or nothing,
-// where that is not allowed or not there.
-func (m *emulator) peek(s *x86.State, seg int, offset uint64, n int) []byte {
+// peek implements Emulator.Peek.
+func (m *machine) peek(s *x86.State, seg int, offset uint64, n int) []byte {
 	var paging insn.PagingState
 	paging.Set(s)
 	var access insn.Access
@@ -208,9 +202,4 @@ func (m *emulator) peek(s *x86.State, seg int, offset uint64, n int) []byte {
 		offset += uint64(part)
 	}
 	return buf
-}
-
-// disassemble is the first instruction of code.
-func disassemble(code []byte, s *x86.State) string {
-	return insn.Text(code, s.RIP, insn.ModeOf(s))
 }

@@ -1,4 +1,4 @@
-package hv
+package state
 
 import (
 	"encoding/binary"
@@ -12,21 +12,44 @@ import (
 
 var schemaCPU = snapshot.Schema{Name: "vcpu", Version: 1}
 
-// cpuState is the snapshot.Snapshotter of a vCPU. The local APIC is saved as a device.
-type cpuState cpu
+// Board is what a CPU needs from the rest of its VM.
+type Board interface {
+	// Model may change during a restore: the header can hide features.
+	Model() Model
+	// TSC is the host's TSC as the VM sees it.
+	TSC() uint64
+	// MXCSR has the bits of MXCSR that this host's processor has.
+	MXCSR() uint32
+	// FollowArchCapabilities keeps the value of ARCH_CAPABILITIES that the guest has seen, or
+	// refuses it.
+	FollowArchCapabilities(seen uint64) error
+}
 
-// name is the instance's name in a snapshot.
-func (c *cpu) name() string { return fmt.Sprintf("vcpu%d", c.id) }
+// CPU is the snapshot.Snapshotter of a vCPU. The local APIC is saved as a device.
+type CPU struct {
+	regs  *vcpu.Registers
+	area  *vcpu.Area
+	msrs  *msr.File
+	board Board
+}
+
+// NewCPU returns the Snapshotter of the vCPU of regs, whose other MSRs are in msrs.
+func NewCPU(regs *vcpu.Registers, msrs *msr.File, b Board) *CPU {
+	return &CPU{regs: regs, area: regs.VCPU.Area(), msrs: msrs, board: b}
+}
+
+// Name is the instance's name in a snapshot.
+func (c *CPU) Name() string { return fmt.Sprintf("vcpu%d", c.regs.ID) }
 
 // Schema implements snapshot.Snapshotter.
-func (c *cpuState) Schema() snapshot.Schema { return schemaCPU }
+func (c *CPU) Schema() snapshot.Schema { return schemaCPU }
 
 // Save implements snapshot.Snapshotter.
-func (c *cpuState) Save(e *snapshot.Encoder) error {
-	c.state.PDPTE = [4]uint64{} // AMD-V keeps none: the receiver reads them
+func (c *CPU) Save(e *snapshot.Encoder) error {
+	c.regs.State.PDPTE = [4]uint64{} // AMD-V keeps none: the receiver reads them
 	c.recallNMI()
-	s := (*cpu)(c).store(x86.GroupAll)
-	s.TSC = c.area.GuestTSC(c.board.tsc())
+	s := c.regs.Store(x86.GroupAll)
+	s.TSC = c.area.GuestTSC(c.board.TSC())
 	c.trim(s)
 	saveState(e, s)
 	e.Uint64("tsc-adjust", c.area.TSCAdjust)
@@ -35,13 +58,13 @@ func (c *cpuState) Save(e *snapshot.Encoder) error {
 	for _, v := range values {
 		flat = append(flat, uint64(v.Number), v.Value)
 	}
-	if v, ok := c.board.policy.ArchCapabilities(); ok {
+	if v, ok := c.board.Model().Policy.ArchCapabilities(); ok {
 		values = append(values, msr.Value{Number: x86.MSRArchCapabilities, Value: v})
 		flat = append(flat, x86.MSRArchCapabilities, v)
 	}
 	e.Uint32("msrs", uint32(len(values)))
 	e.Uint64s("msr-values", flat)
-	ev, _ := c.v.Pending()
+	ev, _ := c.regs.VCPU.Pending()
 	saveEvent(e, &ev)
 	return e.Err()
 }
@@ -49,12 +72,12 @@ func (c *cpuState) Save(e *snapshot.Encoder) error {
 // recallNMI turns an NMI whose injection an exit interrupted back into a pending request. Requests
 // are saved with the local APIC, after the vCPU. The guest has not seen the NMI, so NMIs are not
 // blocked yet.
-func (c *cpuState) recallNMI() {
-	if ev, _ := c.v.Pending(); ev.Type != vcpu.EventNMI {
+func (c *CPU) recallNMI() {
+	if ev, _ := c.regs.VCPU.Pending(); ev.Type != vcpu.EventNMI {
 		return
 	}
-	(*cpu)(c).store(x86.GroupInterrupt).Interrupt.NMIBlocked = false
-	(*cpu)(c).load(x86.GroupInterrupt) // which forgets the event
+	c.regs.Store(x86.GroupInterrupt).Interrupt.NMIBlocked = false
+	c.regs.Load(x86.GroupInterrupt) // which forgets the event
 	c.area.PostNMI()
 }
 
@@ -62,34 +85,31 @@ func (c *cpuState) recallNMI() {
 // the host's processor may mark them as in use, and the destination may lack them. It also clears
 // register bits that only an emulated processor lets a guest set, or that AMD's processors store
 // without effect.
-func (c *cpuState) trim(s *x86.State) {
-	if s.XCR0 &= c.board.policy.XCR0(); !x86.ValidXCR0(s.XCR0, c.board.policy.XCR0()) {
+func (c *CPU) trim(s *x86.State) {
+	if s.XCR0 &= c.board.Model().Policy.XCR0(); !x86.ValidXCR0(s.XCR0, c.board.Model().Policy.XCR0()) {
 		s.XCR0 = x86.XCR0X87
 	}
 	s.SFMASK &= 0xFFFF_FFFF
 	for _, m := range stateMSRs {
-		if v := m.field(s); m.limit != nil {
-			*v = m.limit((*cpu)(c), *v)
+		if v := m.Field(s); m.limit != nil {
+			*v = m.limit(c.board.Model(), *v)
 		}
 	}
 	h := s.XSAVE[x86.XSaveHeader:]
 	have := binary.LittleEndian.Uint64(h)
 	binary.LittleEndian.PutUint64(h, have&c.components())
-	x86.LimitMXCSR(&s.XSAVE, c.mxcsr())
+	x86.LimitMXCSR(&s.XSAVE, c.board.MXCSR())
 }
 
 // components are the XSAVE components in which the guest may have state. A component that XCR0
 // does not enable keeps its content (SDM volume 1, section 13.3 "Enabling the XSAVE Feature Set
 // and XSAVE-Enabled Features"), and some processors mark all as in use, even after RESET.
-func (c *cpuState) components() uint64 {
-	return c.board.policy.XCR0() | x86.XCR0X87 | x86.XCR0SSE
+func (c *CPU) components() uint64 {
+	return c.board.Model().Policy.XCR0() | x86.XCR0X87 | x86.XCR0SSE
 }
 
-// mxcsr are the bits of MXCSR that this host's processor has.
-func (c *cpuState) mxcsr() uint32 { return c.board.vm.host.Backend.Caps().MXCSR }
-
 // Restore implements snapshot.Snapshotter.
-func (c *cpuState) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
+func (c *CPU) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if err := from.Require(schemaCPU); err != nil {
 		return err
 	}
@@ -107,12 +127,12 @@ func (c *cpuState) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if err := d.Done(); err != nil {
 		return err
 	}
-	if err := c.check(s); err != nil {
+	if err := c.Check(s); err != nil {
 		return err
 	}
 	for i := 0; i+1 < len(flat); i += 2 {
 		if flat[i] == x86.MSRArchCapabilities {
-			if err := (*machineState)(c.board).followArchCapabilities(flat[i+1]); err != nil {
+			if err := c.board.FollowArchCapabilities(flat[i+1]); err != nil {
 				return err
 			}
 			continue
@@ -125,35 +145,35 @@ func (c *cpuState) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 }
 
 // enter gives the vCPU a state that was checked.
-func (c *cpuState) enter(s *x86.State, adjust uint64, ev vcpu.Event) error {
+func (c *CPU) enter(s *x86.State, adjust uint64, ev vcpu.Event) error {
 	if ev.Type == vcpu.EventNMI { // saved by a build without recallNMI
 		s.Interrupt.NMIBlocked = false
 	}
-	if err := c.v.Load(x86.GroupAll, s); err != nil {
+	if err := c.regs.VCPU.Load(x86.GroupAll, s); err != nil {
 		return err
 	}
 	c.area.TSCAdjust = adjust
-	c.area.SetGuestTSC(s.TSC, c.board.tsc())
+	c.area.SetGuestTSC(s.TSC, c.board.TSC())
 	if ev.Type == vcpu.EventNone {
 		return nil
 	}
-	return c.v.Inject(ev)
+	return c.regs.VCPU.Inject(ev)
 }
 
-// check refuses a state that would harm the host when loaded: XRSTOR of a bad image faults in the
+// Check refuses a state that would harm the host when loaded: XRSTOR of a bad image faults in the
 // host.
-func (c *cpuState) check(s *x86.State) error {
+func (c *CPU) Check(s *x86.State) error {
 	h := s.XSAVE[x86.XSaveHeader:x86.XSaveLegacy]
 	have := binary.LittleEndian.Uint64(h)
 	mxcsr := binary.LittleEndian.Uint32(s.XSAVE[x86.XSaveMXCSR:])
 	switch {
-	case !x86.ValidXCR0(s.XCR0, c.board.policy.XCR0()), have&^c.components() != 0:
+	case !x86.ValidXCR0(s.XCR0, c.board.Model().Policy.XCR0()), have&^c.components() != 0:
 		return fmt.Errorf("%w: XCR0 %#x with XSTATE_BV %#x; this VM has components %#x",
 			snapshot.ErrField, s.XCR0, have, c.components())
-	case mxcsr&x86.MXCSRMM&^c.mxcsr() != 0:
+	case mxcsr&x86.MXCSRMM&^c.board.MXCSR() != 0:
 		return fmt.Errorf("%w: MXCSR %#x has bit 17 (misaligned SSE mode), which this host's processor lacks", snapshot.ErrField, mxcsr)
-	case mxcsr&^c.mxcsr() != 0:
-		return fmt.Errorf("%w: MXCSR %#x has bits that this host's processor lacks: %#x", snapshot.ErrField, mxcsr, mxcsr&^c.mxcsr())
+	case mxcsr&^c.board.MXCSR() != 0:
+		return fmt.Errorf("%w: MXCSR %#x has bits that this host's processor lacks: %#x", snapshot.ErrField, mxcsr, mxcsr&^c.board.MXCSR())
 	case s.Activity > x86.ActivityShutdown, s.CPL > 3, s.XSS != 0:
 		return fmt.Errorf("%w: activity %d, CPL %d, XSS %#x", snapshot.ErrField, s.Activity, s.CPL, s.XSS)
 	}
@@ -169,12 +189,12 @@ func (c *cpuState) check(s *x86.State) error {
 // host when it loads them. It first clears bits without meaning: the upper half of SFMASK, the
 // noncanonical bits of the SYSENTER registers (32 bits wide on AMD), and the DEBUGCTL bits that
 // earlier builds accepted on AMD-V.
-func (c *cpuState) checkMSRs(s *x86.State) error {
+func (c *CPU) checkMSRs(s *x86.State) error {
 	s.SFMASK &= 0xFFFF_FFFF
-	s.DebugCtl = validDebugCtl((*cpu)(c), s.DebugCtl)
-	s.SysenterESP, s.SysenterEIP = canonical((*cpu)(c), s.SysenterESP), canonical((*cpu)(c), s.SysenterEIP)
+	s.DebugCtl = validDebugCtl(c.board.Model(), s.DebugCtl)
+	s.SysenterESP, s.SysenterEIP = canonical(c.board.Model(), s.SysenterESP), canonical(c.board.Model(), s.SysenterEIP)
 	for _, m := range stateMSRs {
-		if v := *m.field(s); !m.takes((*cpu)(c), v) {
+		if v := *m.Field(s); !m.Takes(c.board.Model(), v) {
 			return fmt.Errorf("%w: MSR %s does not take %#x", snapshot.ErrField, msr.Name(m.number), v)
 		}
 	}

@@ -1,15 +1,19 @@
-package hv
+package emulate
 
 import (
-	"context"
 	"encoding/binary"
+	"errors"
 	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/boot/layout"
 	"ringo/devices"
+	"ringo/devices/lapic"
+	"ringo/hv/hvtest"
 	"ringo/hv/vcpu"
+	"ringo/hv/vcpu/apic"
 	"ringo/memory"
 	"ringo/x86"
 	"ringo/x86/insn"
@@ -36,20 +40,41 @@ func (p *probe) Write(off uint64, b []byte) {
 	p.log = append(p.log, probed{true, off, len(b), devices.Value(b)})
 }
 
-// rig is a vCPU at rest, with a probe in its VM's memory.
+// rig is the Emulator of a fake vCPU, with 8 MiB of RAM and a probe on the bus.
 type rig struct {
-	*cpu
+	*Emulator
+	v     vcpu.VCPU
+	area  *vcpu.Area
+	space *memory.Space
 	t     testing.TB
 	probe probe
 }
 
 func newRig(t testing.TB) *rig {
-	v := newTestVM(t, nil, forever)
-	t.Cleanup(func() { v.close(t) })
-	require.NoError(t, v.Start())
-	require.NoError(t, v.Pause(context.Background()))
-	b := &rig{cpu: v.board.cpus[0], t: t}
-	require.NoError(t, v.board.mmio.Add("probe", probeAt, probeSize, &b.probe))
+	arena, err := memory.NewArena(32 << 20)
+	require.NoError(t, err)
+	fake := hvtest.NewFake(arena)
+	stage2, err := fake.NewStage2(arena)
+	require.NoError(t, err)
+	l, err := layout.New(8 << 20)
+	require.NoError(t, err)
+	b := &rig{t: t}
+	b.space, err = memory.NewSpace(arena, stage2, l.Slots(), 0)
+	require.NoError(t, err)
+	vm, err := fake.NewVM(stage2)
+	require.NoError(t, err)
+	b.v, err = vm.NewVCPU(0)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, errors.Join(b.v.Close(), vm.Close(), b.space.Close(), stage2.Close())) })
+	b.area = b.v.Area()
+	local := lapic.New(vm.Area(), b.area, lapic.Host{TSC: fake.TSC, Wake: func(*vcpu.Area) {}})
+	apic.Reset(b.area)
+	mmio := devices.NewMMIOBus()
+	require.NoError(t, mmio.Add("probe", probeAt, probeSize, &b.probe))
+	b.Emulator = New(Config{
+		Registers: &vcpu.Registers{VCPU: b.v}, LAPIC: local, Space: b.space, MMIO: mmio, PIO: devices.NewPortBus(),
+		TSC: fake.TSC, PhysAddrBits: 40, Page1G: true,
+	})
 	b.tables()
 	return b
 }
@@ -113,12 +138,12 @@ func (b *rig) load(s *x86.State) {
 func (b *rig) slow(s *x86.State) (after *x86.State, log []probed, ok bool) {
 	b.load(s)
 	b.probe.log = nil
-	b.emul.insn.Known.Valid = false
-	r, err := b.emul.step(b.store(groupsUsed), nil)
+	b.machine.insn.Known.Valid = false
+	r, err := b.machine.step(b.regs.Store(GroupsUsed), nil)
 	if err != nil || r != (insn.Result{}) {
 		return nil, nil, false
 	}
-	b.cpu.load(groupsChanged | x86.GroupInterrupt)
+	b.regs.Load(groupsChanged | x86.GroupInterrupt)
 	return b.now(), b.probe.log, true
 }
 
@@ -126,7 +151,7 @@ func (b *rig) slow(s *x86.State) (after *x86.State, log []probed, ok bool) {
 func (b *rig) quick(s *x86.State, e vcpu.Exit) (after *x86.State, log []probed, ok bool) {
 	b.load(s)
 	b.probe.log = nil
-	ok = b.transfer(&e)
+	ok = b.Transfer(&e)
 	require.Equal(b.t, ok, e.Emulated)
 	require.Equal(b.t, ok && e.GPA != x86.APICBaseDefault+16*vcpu.APICTPR, e.Quiet)
 	return b.now(), b.probe.log, ok

@@ -1,7 +1,8 @@
-package hv
+package state
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"ringo/machine"
@@ -12,6 +13,9 @@ import (
 
 // schemaDisk is an extent of a RAM disk. Each RAM disk has at least one, which may be empty.
 var schemaDisk = snapshot.Schema{Name: "disk", Version: 1}
+
+// ErrConfig says that a snapshot does not fit the VM's definition. It is hv.ErrConfig.
+var ErrConfig = errors.New("bad VM definition")
 
 // localDisk is a RAM disk, whose content is part of a snapshot.
 type localDisk struct {
@@ -41,17 +45,17 @@ func ramDisksOf(cards *machine.Cards) (all ramDisks) {
 
 // save writes the nonzero pages of the RAM disks. They follow guest memory in the stream.
 func (r ramDisks) save(w *snapshot.Writer) error {
-	buf := make([]byte, memoryPiece)
+	buf := make([]byte, Piece)
 	for _, d := range r {
 		if err := d.save(w, 0, nil); err != nil {
 			return err
 		}
-		for at := uint64(0); at < d.size; at += memoryPiece {
-			p := buf[:min(memoryPiece, d.size-at)]
+		for at := uint64(0); at < d.size; at += Piece {
+			p := buf[:min(Piece, d.size-at)]
 			if err := block.ReadAt(d.disk, p, at); err != nil {
 				return fmt.Errorf("%s: %w", d.name, err)
 			}
-			if err := runs(p, func(off int, run []byte) error { return d.save(w, at+uint64(off), run) }); err != nil {
+			if err := NonzeroRuns(p, func(off int, run []byte) error { return d.save(w, at+uint64(off), run) }); err != nil {
 				return err
 			}
 		}
@@ -74,7 +78,7 @@ func (d *localDisk) save(w *snapshot.Writer, at uint64, p []byte) error {
 // take restores one extent. A disk's extents must arrive in ascending order.
 func (r ramDisks) take(s *snapshot.Section) error {
 	dec := s.Decoder()
-	size, at, p := dec.Uint64("size"), dec.Uint64("offset"), dec.Bytes("content", int(memoryPiece))
+	size, at, p := dec.Uint64("size"), dec.Uint64("offset"), dec.Bytes("content", int(Piece))
 	if err := dec.Done(); err != nil {
 		return err
 	}

@@ -1,0 +1,9 @@
+package vmx
+
+import "ringo/hv/vcpu/stub"
+
+// optimizeXSAVE gives exited and leaveVectors XSAVEOPT, where the processor has it.
+func optimizeXSAVE(cpuid cpuidFunc, patch stub.Patch) error {
+	_, exit, _ := entryText()
+	return stub.OptimizeXSAVE(cpuid, patch, exit, leaveText())
+}
