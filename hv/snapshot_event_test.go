@@ -40,7 +40,7 @@ func TestNMICutShort(t *testing.T) {
 	c := v.board.cpus[0]
 	c.store(x86.GroupInterrupt).Interrupt.NMIBlocked = true
 	c.load(x86.GroupInterrupt)
-	c.v = &cutShort{VCPU: c.v}
+	c.regs.VCPU = &cutShort{VCPU: c.v}
 	c.area.PostNMI()
 	for range 2 {
 		w, err := moveTo(t, v, func(*testHost) {})
