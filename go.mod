@@ -21,7 +21,13 @@ require (
 	pgregory.net/rapid v1.3.0
 )
 
-require github.com/google/pprof v0.0.0-20261207092506-5fc685c84086
+require (
+	github.com/chromedp/cdproto v0.160.1
+	github.com/chromedp/chromedp v0.24.0
+	github.com/google/pprof v0.0.0-20261207092506-5fc685c84086
+)
+
+require github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
 
 require (
 	github.com/dustin/go-humanize v1.0.1 // indirect

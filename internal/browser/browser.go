@@ -2,139 +2,139 @@ package browser
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"strings"
+	"os/exec"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/coder/websocket"
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/tier"
 )
 
-// patience is how long the page may take for anything, on a busy machine.
-const patience = 2 * time.Minute
+const (
+	program = "chromium"
+	// timeout limits each action and each wait. It allows for a busy machine.
+	timeout = 2 * time.Minute
+)
+
+// shared starts the browser that all pages use; nil outside Main.
+var shared func() (context.Context, error)
+
+// Main runs a package's tests with one browser for all their pages, started on first use.
+// Call it from TestMain. Without it, each page has a browser of its own.
+func Main(m *testing.M) {
+	stop := func() {}
+	shared = sync.OnceValues(func() (ctx context.Context, err error) {
+		ctx, stop, err = start()
+		return ctx, err
+	})
+	m.Run()
+	stop()
+}
+
+// start launches Chromium. chromedp's defaults turn background networking off, and the sandbox
+// only for root.
+func start() (ctx context.Context, stop func(), err error) {
+	ctx, stop = chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.ExecPath(program), chromedp.DisableGPU,
+		chromedp.IgnoreCertErrors, // each node under test has its own CA
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND , EXCLUDE 127.0.0.1"),
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("lang", "en"),
+	)...)
+	ctx, _ = chromedp.NewContext(ctx) // ends with the allocator
+	return ctx, stop, chromedp.Do(ctx)
+}
+
+// running returns a browser that runs at least until the test ends.
+func running(t testing.TB) context.Context {
+	t.Helper()
+	if _, err := exec.LookPath(program); err != nil {
+		tier.Missing(t, "there is no Chromium; make install fetches one")
+	}
+	if shared != nil {
+		ctx, err := shared()
+		require.NoError(t, err)
+		return ctx
+	}
+	ctx, stop, err := start()
+	t.Cleanup(stop)
+	require.NoError(t, err)
+	return ctx
+}
 
 // Page is a browser window that shares no state with others.
 type Page struct {
-	t      testing.TB
-	socket *websocket.Conn
-	ctx    context.Context
+	t   testing.TB
+	ctx context.Context
 
-	mu      sync.Mutex
-	last    int
-	answers map[int]chan answer
-	errors  []string // what scripts threw and wrote to the console as errors
-}
-
-type answer struct {
-	ID     int             `json:"id"`
-	Method string          `json:"method"`
-	Params json.RawMessage `json:"params"`
-	Result json.RawMessage `json:"result"`
-	Error  *struct {
-		Message string `json:"message"`
-	} `json:"error"`
+	mu     sync.Mutex // protects errors
+	errors []string
 }
 
 // Open goes to an address in a window with cookies and storage of its own. The window
 // closes with the test.
 func Open(t testing.TB, address string) *Page {
 	t.Helper()
-	url := devTools(t)
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := chromedp.NewContext(running(t), chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
-	p := &Page{t: t, ctx: ctx, answers: map[int]chan answer{}}
-	p.attach(url)
-	p.call("Page.enable", nil)
-	p.call("Runtime.enable", nil)
-	p.call("Emulation.setFocusEmulationEnabled", map[string]any{"enabled": true}) // whichever window is in front
+	p := &Page{t: t, ctx: ctx}
+	require.NoError(t, chromedp.Listen(ctx, p.recordError))
 	p.Size(1280, 800, false)
-	p.call("Page.navigate", map[string]any{"url": address})
+	p.do(
+		command(emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true}), // whichever window is in front
+		chromedp.Navigate(address),
+	)
 	return p
 }
 
-// attach opens a window in a new browser context and connects to it.
-func (p *Page) attach(url string) {
-	p.dial(url)
-	var made struct {
-		Context string `json:"browserContextId"`
-		Target  string `json:"targetId"`
-	}
-	require.NoError(p.t, json.Unmarshal(p.call("Target.createBrowserContext", map[string]any{"disposeOnDetach": true}), &made))
-	require.NoError(p.t, json.Unmarshal(p.call("Target.createTarget", map[string]any{"url": "about:blank", "browserContextId": made.Context}), &made))
-	host := strings.Split(strings.TrimPrefix(url, "ws://"), "/")[0]
-	p.dial("ws://" + host + "/devtools/page/" + made.Target)
-}
-
-func (p *Page) dial(url string) {
-	socket, _, err := websocket.Dial(p.ctx, url, nil)
-	require.NoError(p.t, err)
-	p.listen(socket)
-}
-
-// listen sends further commands to a socket, and takes what comes from it.
-func (p *Page) listen(socket *websocket.Conn) {
-	socket.SetReadLimit(1 << 28) // pictures are large
-	p.socket = socket
-	go func() {
-		for {
-			_, data, err := socket.Read(p.ctx)
-			if err != nil {
-				return
-			}
-			var a answer
-			if json.Unmarshal(data, &a) == nil {
-				p.take(a)
-			}
-		}
-	}()
-}
-
-func (p *Page) take(a answer) {
+func (p *Page) recordError(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c := p.answers[a.ID]; c != nil && a.Method == "" {
-		delete(p.answers, a.ID)
-		c <- a
-		return
-	}
-	if a.Method == "Runtime.exceptionThrown" {
-		p.errors = append(p.errors, string(a.Params))
+	switch e := event.(type) {
+	case *runtime.EventExceptionThrown:
+		p.errors = append(p.errors, (&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error())
+	case *runtime.EventConsoleAPICalled:
+		if e.Type == "error" {
+			text := "console.error:"
+			for _, arg := range e.Args {
+				text += " " + string(arg.Value) + arg.Description
+			}
+			p.errors = append(p.errors, text)
+		}
 	}
 }
 
-// call sends a command and gives its result.
-func (p *Page) call(method string, params map[string]any) json.RawMessage {
-	p.t.Helper()
-	c := make(chan answer, 1)
-	p.mu.Lock()
-	p.last++
-	id := p.last
-	p.answers[id] = c
-	p.mu.Unlock()
-	data, err := json.Marshal(map[string]any{"id": id, "method": method, "params": params})
-	require.NoError(p.t, err)
-	require.NoError(p.t, p.socket.Write(p.ctx, websocket.MessageText, data))
-	select {
-	case a := <-c:
-		if a.Error != nil && strings.Contains(a.Error.Message, "navigated") {
-			return nil // the page has been loaded anew meanwhile
-		}
-		if a.Error != nil {
-			require.Fail(p.t, method+": "+a.Error.Message)
-		}
-		return a.Result
-	case <-time.After(patience):
-		require.Fail(p.t, fmt.Sprintf("the browser has not answered %s", method))
-		return nil
-	}
-}
-
-// Errors are what the page's scripts threw and nobody caught.
+// Errors returns the uncaught exceptions and the console errors of the page's scripts.
 func (p *Page) Errors() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.errors
+	return slices.Clone(p.errors)
+}
+
+// run runs an action within the timeout.
+func run[T any](p *Page, a chromedp.Action[T]) (T, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
+	defer cancel()
+	return chromedp.Run(ctx, a)
+}
+
+// do runs actions, and fails the test if one fails.
+func (p *Page) do(steps ...chromedp.Action[chromedp.Void]) {
+	p.t.Helper()
+	_, err := run(p, chromedp.Steps(steps...))
+	require.NoError(p.t, err)
+}
+
+// command makes an action of a protocol command for which chromedp has none.
+func command[P, R any](cmd cdp.Command[P, R], params P) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, cmd, params)
+		return err
+	})
 }

@@ -1,9 +1,5 @@
-// Package browser drives a headless Chromium for tests of pages: real clicks and
-// keys at real places, and pictures of what a user sees. The browser reaches this
-// machine's own addresses only.
+// Package browser is a test helper on chromedp: it opens pages in a headless Chromium and acts on
+// them as a user does, with real clicks and keys. The browser reaches only 127.0.0.1.
 //
 // Imports allowed: internal/tier.
-//
-// Source: Chrome DevTools Protocol, domains Target, Page, Runtime, Input and
-// Emulation.
 package browser

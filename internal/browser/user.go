@@ -2,57 +2,49 @@ package browser
 
 import (
 	"cmp"
-	"encoding/base64"
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 )
 
-// Size is that of the window; mobile is a phone.
+// Size sets the size of the window; mobile emulates a phone.
 func (p *Page) Size(width, height int, mobile bool) {
-	p.call("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": mobile})
+	p.do(command(emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{
+		Width: int64(width), Height: int64(height), DeviceScaleFactor: 1, Mobile: mobile,
+	}))
 }
 
-// Dark has the page look as in the evening.
+// Dark selects the dark or the light colour scheme.
 func (p *Page) Dark(on bool) {
 	scheme := map[bool]string{true: "dark", false: "light"}[on]
-	p.call("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme", "value": scheme}}})
+	p.do(command(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
+	}))
 }
 
-// Reload loads the page again, and waits until the old document is gone.
+// Reload loads the page again, and waits until it has loaded.
 func (p *Page) Reload() {
 	p.t.Helper()
-	p.Eval("window.beforeReload = true")
-	p.call("Page.reload", nil)
-	p.Wait(`!window.beforeReload && document.readyState === "complete"`)
+	p.do(chromedp.Reload())
 }
 
-// Eval gives the value of an expression in the page, or nil if that is loaded anew meanwhile.
+// Eval returns the value of an expression in the page, or nil if the page navigates meanwhile.
 func (p *Page) Eval(expression string) any {
 	p.t.Helper()
-	var r struct {
-		Result struct {
-			Value any `json:"value"`
-		} `json:"result"`
-		Wrong *struct {
-			Text      string `json:"text"`
-			Exception struct {
-				Description string `json:"description"`
-			} `json:"exception"`
-		} `json:"exceptionDetails"`
-	}
-	data := p.call("Runtime.evaluate", map[string]any{"expression": expression, "returnByValue": true, "awaitPromise": true})
-	if data == nil {
+	value, err := run(p, chromedp.Evaluate[any](expression, chromedp.EvalAwaitPromise))
+	if err != nil && strings.Contains(err.Error(), "navigated") {
 		return nil
 	}
-	require.NoError(p.t, json.Unmarshal(data, &r))
-	if r.Wrong != nil {
-		require.Fail(p.t, expression+": "+r.Wrong.Exception.Description)
-	}
-	return r.Result.Value
+	require.NoError(p.t, err, expression)
+	return value
 }
 
 // find is the visible element that a user would name so: a button, link, label or
@@ -71,7 +63,7 @@ const find = `(name => {
 // Wait waits until an expression is true.
 func (p *Page) Wait(expression string) {
 	p.t.Helper()
-	for end := time.Now().Add(patience); p.Eval("!!("+expression+")") != true; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(timeout); p.Eval("!!("+expression+")") != true; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			p.Picture("failed")
 			require.Fail(p.t, "the page never came to: "+expression, "%v\n%v", p.Eval("document.body.innerText"), p.Errors())
@@ -113,48 +105,46 @@ func (p *Page) place(name, scroll string) (x, y float64) {
 func (p *Page) Click(name string) {
 	p.t.Helper()
 	x, y := p.place(name, "center")
-	for _, kind := range []string{"mouseMoved", "mousePressed", "mouseReleased"} {
-		p.call("Input.dispatchMouseEvent", map[string]any{"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1})
-	}
+	p.do(chromedp.MouseEvent(chromedp.MouseMoved, x, y), chromedp.MouseClickXY(x, y))
 }
 
 // Drag moves the mouse with its button held from what a user would name so to another one. What
 // is to be seen meanwhile is for the function, after which the button is let go.
 func (p *Page) Drag(from, to string, meanwhile func()) {
 	p.t.Helper()
-	event := func(kind string, x, y float64) {
-		p.call("Input.dispatchMouseEvent", map[string]any{"type": kind, "x": x, "y": y, "button": "left", "buttons": 1, "clickCount": 1})
+	event := func(kind input.DispatchMouseEventType, x, y float64) {
+		p.do(chromedp.MouseEvent(kind, x, y, chromedp.ButtonLeft, chromedp.ClickCount(1), func(e *input.DispatchMouseEventParams) { e.Buttons = 1 }))
 	}
 	x, y := p.place(from, "nearest")
-	event("mouseMoved", x, y)
-	event("mousePressed", x, y)
-	event("mouseMoved", x+10, y+10) // whatever makes room for the targets does so now
+	event(chromedp.MouseMoved, x, y)
+	event(chromedp.MousePressed, x, y)
+	event(chromedp.MouseMoved, x+10, y+10) // whatever makes room for the targets does so now
 	toX, toY := p.place(to, "nearest")
 	for i := range 10 {
 		part := float64(i+1) / 10
-		event("mouseMoved", x+(toX-x)*part, y+(toY-y)*part)
+		event(chromedp.MouseMoved, x+(toX-x)*part, y+(toY-y)*part)
 	}
 	meanwhile()
-	event("mouseReleased", toX, toY)
+	event(chromedp.MouseReleased, toX, toY)
 }
 
 // DragByFinger does the same on a touch screen, after a press that is long enough.
 func (p *Page) DragByFinger(from, to string, meanwhile func()) {
 	p.t.Helper()
-	event := func(kind string, points ...map[string]any) {
-		p.call("Input.dispatchTouchEvent", map[string]any{"type": kind, "touchPoints": append([]map[string]any{}, points...)})
+	event := func(kind input.DispatchTouchEventType, points ...*input.TouchPoint) {
+		p.do(command(input.DispatchTouchEvent, input.DispatchTouchEventParams{Type: kind, TouchPoints: append([]*input.TouchPoint{}, points...)}))
 	}
-	at := func(x, y float64) map[string]any { return map[string]any{"x": x, "y": y} }
+	at := func(x, y float64) *input.TouchPoint { return &input.TouchPoint{X: x, Y: y} }
 	x, y := p.place(from, "nearest")
-	event("touchStart", at(x, y))
+	event(input.DispatchTouchEventTypeTouchStart, at(x, y))
 	time.Sleep(time.Second)
 	toX, toY := p.place(to, "nearest")
 	for i := range 10 {
 		part := float64(i+1) / 10
-		event("touchMove", at(x+(toX-x)*part, y+(toY-y)*part))
+		event(input.DispatchTouchEventTypeTouchMove, at(x+(toX-x)*part, y+(toY-y)*part))
 	}
 	meanwhile()
-	event("touchEnd")
+	event(input.DispatchTouchEventTypeTouchEnd)
 }
 
 // Fill replaces what is in a field, as by keys.
@@ -182,34 +172,23 @@ func (p *Page) Choose(name, option string) {
 // Upload gives a file to a field.
 func (p *Page) Upload(selector, file string) {
 	p.t.Helper()
-	var r struct {
-		Result struct {
-			ID string `json:"objectId"`
-		} `json:"result"`
-	}
-	p.Wait("document.querySelector(" + quote(selector) + ")")
-	require.NoError(p.t, json.Unmarshal(p.call("Runtime.evaluate", map[string]any{"expression": "document.querySelector(" + quote(selector) + ")"}), &r))
-	p.call("DOM.setFileInputFiles", map[string]any{"files": []string{file}, "objectId": r.Result.ID})
+	p.do(chromedp.SetUploadFiles(chromedp.CSS(selector), []string{file}))
 }
 
-// Type types text where the keyboard is.
-func (p *Page) Type(text string) { p.call("Input.insertText", map[string]any{"text": text}) }
+// Type inserts text at the keyboard focus.
+func (p *Page) Type(text string) { p.do(command(input.InsertText, input.InsertTextParams{Text: text})) }
 
-// Key presses a key such as Enter, Tab or Escape.
+// Key presses Enter, Tab, Escape, or the key of a character.
 func (p *Page) Key(name string) {
-	codes := map[string]int{"Enter": 13, "Tab": 9, "Escape": 27}
-	text := map[string]string{"Enter": "\r"}[name]
-	p.call("Input.dispatchKeyEvent", map[string]any{"type": "keyDown", "key": name, "code": name, "windowsVirtualKeyCode": codes[name], "text": text})
-	p.call("Input.dispatchKeyEvent", map[string]any{"type": "keyUp", "key": name, "code": name, "windowsVirtualKeyCode": codes[name]})
+	p.t.Helper()
+	p.do(chromedp.KeyEvent(cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape}[name], name)))
 }
 
 // Picture takes one of the window, into build/pictures or the folder that RINGO_PICTURES
 // names from the tree's root.
 func (p *Page) Picture(name string) {
 	p.t.Helper()
-	var r struct{ Data string }
-	require.NoError(p.t, json.Unmarshal(p.call("Page.captureScreenshot", map[string]any{"format": "png"}), &r))
-	data, err := base64.StdEncoding.DecodeString(r.Data)
+	data, err := run(p, chromedp.CaptureScreenshot())
 	require.NoError(p.t, err)
 	dir := filepath.Join(p.root(), cmp.Or(os.Getenv("RINGO_PICTURES"), "build/pictures"))
 	require.NoError(p.t, os.MkdirAll(dir, 0o755))
