@@ -22,7 +22,7 @@ import (
 	"ringo/node/store"
 	"ringo/storage/block"
 	"ringo/storage/iscsi"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 )
 
 const withSAN = `
@@ -42,7 +42,7 @@ vms:
 `
 
 // join puts a SAN on the node's network.
-func join(t *testing.T, n *node.Node, target *iscsitest.Target) {
+func join(t *testing.T, n *node.Node, target *memtarget.Target) {
 	mac := ether.MAC{0x52, 0x54, 0, 0, 0, 2}
 	p, err := n.Networks.List()[0].Add(vswitch.PortConfig{Name: "san", MAC: mac})
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func join(t *testing.T, n *node.Node, target *iscsitest.Target) {
 
 func TestSAN(t *testing.T) {
 	_, n := load(t, 64*mib, withSAN)
-	target := &iscsitest.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: iscsitest.NewUnit(mib)}
+	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)}
 	join(t, n, target)
 	n.Autostart()
 	web, db := n.VMs.List()[0], n.VMs.List()[1]
@@ -86,7 +86,7 @@ func TestSAN(t *testing.T) {
 // TestSANNameWithCapitals reaches a target that compares its name exactly.
 func TestSANNameWithCapitals(t *testing.T) {
 	_, n := load(t, 64*mib, strings.ReplaceAll(withSAN, "example:disks", "example:Disks"))
-	join(t, n, &iscsitest.Target{Name: "iqn.2026-01.org.example:Disks", User: "node1", Secret: "nobody sees this", Unit: iscsitest.NewUnit(mib)})
+	join(t, n, &memtarget.Target{Name: "iqn.2026-01.org.example:Disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)})
 	web := n.VMs.List()[0]
 	require.NoError(t, web.Start())
 	require.NoError(t, web.Stop())
@@ -97,7 +97,7 @@ func TestSANComesLater(t *testing.T) {
 	t.Parallel()
 	config := strings.NewReplacer("example:disks", "example:disc", "again/1", "again/2", ", autostart: false", "").Replace(withSAN)
 	_, n := load(t, 64*mib, config)
-	target := &iscsitest.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: iscsitest.NewUnit(mib)}
+	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)}
 	join(t, n, target)
 	n.Autostart()
 	web := n.VMs.List()[0]

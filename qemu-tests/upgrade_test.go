@@ -18,7 +18,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/internal/tier"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 )
 
 // releasedImage is the image of the last release in the build folder; scripts/released.sh makes it.
@@ -58,7 +58,7 @@ func TestUpgrade(t *testing.T) {
 func TestUpgradePair(t *testing.T) {
 	s := releasedCluster(t, "nodes-upgrade-pair", 2)
 	// tgt has no COMPARE AND WRITE.
-	tie := &iscsitest.Target{Name: "iqn.2026-01.org.example:tie", Unit: iscsitest.NewUnit(1 << 20)}
+	tie := &memtarget.Target{Name: "iqn.2026-01.org.example:tie", Unit: memtarget.NewUnit(1 << 20)}
 	portal, err := tie.Listen()
 	require.NoError(t, err)
 	defer tie.Close()
@@ -86,7 +86,7 @@ func TestUpgradePair(t *testing.T) {
 }
 
 // awaitArmed waits until the record on a quorum disk lets either node go on alone.
-func awaitArmed(ctx context.Context, disk *iscsitest.Unit) error {
+func awaitArmed(ctx context.Context, disk *memtarget.Unit) error {
 	const count = 48 // offset of the number of nodes that may (docs/internals/cluster.md)
 	for {
 		err := disk.View(func(record []byte) error {

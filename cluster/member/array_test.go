@@ -15,7 +15,7 @@ import (
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
 )
@@ -38,8 +38,8 @@ func emptyImage(t *testing.T) []byte {
 type array struct {
 	t       *testing.T
 	a, b, c *machine
-	target  *iscsitest.Target
-	wires   [3]iscsitest.Network
+	target  *memtarget.Target
+	wires   [3]memtarget.Network
 	portals [3]int // the target's numbers of the nodes' portals
 	opened  int
 	badRead atomic.Pointer[int] // the portal at which the next READ fails
@@ -48,7 +48,7 @@ type array struct {
 // onArray runs a test on simulated time.
 func onArray(t *testing.T, content []byte, test func(*testing.T, *array)) {
 	synctest.Test(t, func(t *testing.T) {
-		x := &array{t: t, target: &iscsitest.Target{Name: "iqn.2026-01.org.example:disks", Unit: iscsitest.NewUnitOf(content)}}
+		x := &array{t: t, target: &memtarget.Target{Name: "iqn.2026-01.org.example:disks", Unit: memtarget.NewUnitOf(content)}}
 		x.target.Override = x.override
 		defer x.target.Close()
 		r := newRack(t)
@@ -68,10 +68,10 @@ func onArray(t *testing.T, content []byte, test func(*testing.T, *array)) {
 	})
 }
 
-func (x *array) override(portal int, cdb []byte) *iscsitest.Status {
+func (x *array) override(portal int, cdb []byte) *memtarget.Status {
 	const read10, read16, checkCondition, mediumError, unrecovered = 0x28, 0x88, 2, 3, 0x1100
 	if p := x.badRead.Load(); p != nil && *p == portal && (cdb[0] == read10 || cdb[0] == read16) && x.badRead.CompareAndSwap(p, nil) {
-		return &iscsitest.Status{Status: checkCondition, Key: mediumError, Code: unrecovered}
+		return &memtarget.Status{Status: checkCondition, Key: mediumError, Code: unrecovered}
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/imagecheck"
-	"ringo/api/keys"
+	"ringo/internal/workstation"
 )
 
 // bundleMake makes a bundle. It writes the file whole or not at all. The
@@ -32,7 +32,7 @@ func bundleMake(args []string, out io.Writer) error {
 		return fmt.Errorf("%w: -o FILE is missing", errUsage)
 	}
 	config := rest[0]
-	if isFolder(config) {
+	if workstation.IsFolder(config) {
 		config = filepath.Join(config, bundle.ConfigName)
 	}
 	text, err := os.ReadFile(config)
@@ -72,7 +72,7 @@ func bundleMake(args []string, out io.Writer) error {
 	if len(own) > 0 {
 		mode = 0o600
 	}
-	if err := writeWhole(*output, archive.Bytes(), mode); err != nil {
+	if err := workstation.WriteFile(*output, archive.Bytes(), mode); err != nil {
 		return err
 	}
 	tell(out, b)
@@ -95,35 +95,14 @@ func tell(out io.Writer, b *bundle.Bundle) {
 	}
 }
 
-// writeWhole writes a file so that nobody ever sees half of it.
-func writeWhole(name string, data []byte, mode fs.FileMode) error {
-	if isFolder(name) {
-		return fmt.Errorf("%s is a folder; name a file to write", name)
-	}
-	if err := keys.WriteFile(name, data, mode); err != nil {
-		return fmt.Errorf("%s cannot be written: %w", name, err)
-	}
-	return nil
-}
-
 // readBundle parses the one bundle that the arguments name.
 func readBundle(name string, args []string) (string, *bundle.Bundle, error) {
 	rest, err := arguments(flag.NewFlagSet(name, flag.ContinueOnError), args, 1)
 	if err != nil {
 		return "", nil, err
 	}
-	if isFolder(rest[0]) {
-		return "", nil, fmt.Errorf("%s is a folder; ringoctl bundle make -o FILE %s makes a bundle of it", rest[0], rest[0])
-	}
-	data, err := os.ReadFile(rest[0])
-	if err != nil {
-		return "", nil, err
-	}
-	b, err := bundle.Parse(data)
-	if err != nil {
-		return "", nil, fmt.Errorf("%s:\n%w", rest[0], err)
-	}
-	return rest[0], b, nil
+	b, err := workstation.ReadBundle(rest[0])
+	return rest[0], b, err
 }
 
 func bundleCheck(args []string, out io.Writer) error {

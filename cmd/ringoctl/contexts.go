@@ -1,61 +1,24 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringo/api/keys"
+	"ringo/internal/workstation"
 )
-
-// contexts are the nodes that this PC knows, in the folder of the keys.
-type contexts struct {
-	Current string            `json:"current"`
-	Nodes   map[string]string `json:"nodes"` // addresses by name
-}
-
-const contextsFile = "contexts.json"
-
-func readContexts(dir string) (*contexts, error) {
-	c := &contexts{Nodes: map[string]string{}}
-	text, err := os.ReadFile(filepath.Join(dir, contextsFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return c, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, c)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, contextsFile), err)
-	}
-	return c, nil
-}
-
-func (c *contexts) save(dir string) error {
-	text, err := json.MarshalIndent(c, "", "  ")
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	return keys.WriteFile(filepath.Join(dir, contextsFile), append(text, '\n'), 0o600)
-}
 
 // choose finds name and address of the node to talk to.
 func (r *remote) choose(dir string) (name, address string, err error) {
 	if name, address, ok := strings.Cut(r.node, "="); ok {
 		return name, address, nil
 	}
-	c, err := readContexts(dir)
+	c, err := workstation.ReadContexts(dir)
 	if err != nil {
 		return "", "", err
 	}
@@ -78,7 +41,7 @@ func (r *remote) addressOf(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	c, err := readContexts(dir)
+	c, err := workstation.ReadContexts(dir)
 	if err != nil {
 		return "", err
 	}
@@ -93,7 +56,7 @@ func (r *remote) contextNames() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := readContexts(dir)
+	c, err := workstation.ReadContexts(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -102,23 +65,23 @@ func (r *remote) contextNames() ([]string, error) {
 
 func (r *remote) contextCommands() *cobra.Command {
 	all := &cobra.Command{Use: "context", Short: "name the nodes that ringoctl talks to"}
-	edit := func(f func(*contexts, []string) error) func(*cobra.Command, []string) error {
+	edit := func(f func(*workstation.Contexts, []string) error) func(*cobra.Command, []string) error {
 		return func(_ *cobra.Command, args []string) error {
 			dir, err := configFolder(r.folder)
 			if err != nil {
 				return err
 			}
-			c, err := readContexts(dir)
+			c, err := workstation.ReadContexts(dir)
 			if err != nil {
 				return err
 			}
 			if err := f(c, args); err != nil {
 				return err
 			}
-			return c.save(dir)
+			return c.Save(dir)
 		}
 	}
-	known := func(c *contexts, name string) error {
+	known := func(c *workstation.Contexts, name string) error {
 		if c.Nodes[name] == "" {
 			return fmt.Errorf("found the node %q, there are %q", name, slices.Sorted(maps.Keys(c.Nodes)))
 		}
@@ -130,7 +93,7 @@ func (r *remote) contextCommands() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			c, err := readContexts(dir)
+			c, err := workstation.ReadContexts(dir)
 			if err != nil {
 				return err
 			}
@@ -141,18 +104,18 @@ func (r *remote) contextCommands() *cobra.Command {
 				}
 			})
 		}},
-		&cobra.Command{Use: "set NODE ADDRESS", Short: "give a node its address, and talk to it from now on", Args: exactly(2), RunE: edit(func(c *contexts, args []string) error {
+		&cobra.Command{Use: "set NODE ADDRESS", Short: "give a node its address, and talk to it from now on", Args: exactly(2), RunE: edit(func(c *workstation.Contexts, args []string) error {
 			if err := keys.CheckName(args[0]); err != nil {
 				return err
 			}
 			c.Nodes[args[0]], c.Current = args[1], args[0]
 			return nil
 		})},
-		&cobra.Command{Use: "use NODE", Short: "talk to another node from now on", Args: exactly(1), ValidArgsFunction: r.complete(r.contextNames), RunE: edit(func(c *contexts, args []string) error {
+		&cobra.Command{Use: "use NODE", Short: "talk to another node from now on", Args: exactly(1), ValidArgsFunction: r.complete(r.contextNames), RunE: edit(func(c *workstation.Contexts, args []string) error {
 			c.Current = args[0]
 			return known(c, args[0])
 		})},
-		&cobra.Command{Use: "remove NODE", Short: "forget a node", Args: exactly(1), ValidArgsFunction: r.complete(r.contextNames), RunE: edit(func(c *contexts, args []string) error {
+		&cobra.Command{Use: "remove NODE", Short: "forget a node", Args: exactly(1), ValidArgsFunction: r.complete(r.contextNames), RunE: edit(func(c *workstation.Contexts, args []string) error {
 			if err := known(c, args[0]); err != nil {
 				return err
 			}

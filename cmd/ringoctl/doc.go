@@ -11,6 +11,6 @@
 // 2 if it was called wrongly.
 //
 // Imports allowed: api/bundle, api/client, api/imagecheck, api/keys, api/tty, api/v1,
-// cluster/agent/link, cluster/witness, cmd/ringoctl/emulator, config/settings, hv/cpuid,
-// network/qemunet, storage/imagefile, storage/iscsi/iscsitest, x86/microcode.
+// cluster/agent/link, cluster/witness, config/settings, hv/cpuid, internal/try,
+// internal/try/emulator, internal/workstation, storage/imagefile, x86/microcode.
 package main

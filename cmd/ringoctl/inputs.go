@@ -65,8 +65,3 @@ func near(folder, name string) string {
 	}
 	return found
 }
-
-func isFolder(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}

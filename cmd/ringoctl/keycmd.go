@@ -11,6 +11,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/internal/workstation"
 )
 
 // initCommand makes the keys of an installation.
@@ -34,12 +35,12 @@ func (r *remote) initCommand() *cobra.Command {
 		if err := errors.Join(keys.CheckName(user), checkNode(args)); err != nil {
 			return err
 		}
-		login, err := makeKeys(dir, user)
+		login, err := workstation.CreateKeys(dir, user)
 		if err != nil {
 			return err
 		}
 		if len(args) == 2 {
-			if err := (&contexts{Current: args[0], Nodes: map[string]string{args[0]: args[1]}}).save(dir); err != nil {
+			if err := (&workstation.Contexts{Current: args[0], Nodes: map[string]string{args[0]: args[1]}}).Save(dir); err != nil {
 				return err
 			}
 		}
@@ -49,20 +50,6 @@ func (r *remote) initCommand() *cobra.Command {
 		return nil
 	}
 	return c
-}
-
-// makeKeys makes the keys of an installation with its first user, who may do everything,
-// and gives what he logs in with.
-func makeKeys(dir, user string) (login string, err error) {
-	f, err := keys.Create(dir)
-	if err != nil {
-		return "", err
-	}
-	password, err := f.AddUser(user, v1.RoleAdminister)
-	if err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("user      %s\npassword  %s\n", user, password), f.WriteUser(user, dir)
 }
 
 // checkNode judges the name of a node with an address, if there is one.

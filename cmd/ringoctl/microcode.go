@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/internal/workstation"
 	"ringo/x86/microcode"
 )
 
@@ -20,7 +21,7 @@ func (s *inputs) microcode() ([]func(*bundle.Bundle) (bundle.File, error), error
 	var list []func(*bundle.Bundle) (bundle.File, error)
 	var add func(name, from string, depth int) error
 	add = func(name, from string, depth int) error {
-		if !isFolder(from) {
+		if !workstation.IsFolder(from) {
 			list = append(list, func(*bundle.Bundle) (bundle.File, error) {
 				s.used = append(s.used, from)
 				data, err := os.ReadFile(from)
@@ -45,7 +46,7 @@ func (s *inputs) microcode() ([]func(*bundle.Bundle) (bundle.File, error), error
 			continue
 		}
 		from := filepath.Join(s.folder, filepath.FromSlash(found))
-		if !isFolder(from) { // all in one file
+		if !workstation.IsFolder(from) { // all in one file
 			name = path.Join(name, path.Base(name))
 		}
 		if err := add(name, from, 4); err != nil {

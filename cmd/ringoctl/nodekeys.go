@@ -5,6 +5,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
+	"ringo/internal/workstation"
 )
 
 // noKeys is the folder's name for a bundle that shall have none.
@@ -27,11 +28,6 @@ func nodeKeys(folder string) ([]func(*bundle.Bundle) (bundle.File, error), error
 		return nil, err
 	}
 	return []func(*bundle.Bundle) (bundle.File, error){func(b *bundle.Bundle) (bundle.File, error) {
-		n, err := f.Node(b.Node.Name)
-		if err != nil {
-			return bundle.File{}, err
-		}
-		text, err := n.Encode()
-		return bundle.File{Name: bundle.KeysName, Data: text}, err
+		return workstation.NodeKeys(f, b.Node.Name)
 	}}, nil
 }

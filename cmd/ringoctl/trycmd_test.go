@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
+	"ringo/internal/workstation"
 )
 
 // fakeQEMU is a program that prints its arguments.
@@ -38,11 +39,11 @@ func TestTry(t *testing.T) {
 	require.Regexp(t, `(?m)^Ringo's web page: https://127\.0\.0\.1:\d+/ .*\n  user      admin\n  password  [a-z2-7-]{23}\n`, out)
 	require.Regexp(t, `web server, once it is up: http://127\.0\.0\.1:\d+/`, out)
 	require.Regexp(t, `QEMU .*-m 3680M .*-kernel `+image+` .*-append attach=no `, out)
-	data, err := dataFolder("my")
+	data, err := workstation.DataFolder("my")
 	require.NoError(t, err)
 	require.Contains(t, ok(t, "context", "list", "--config", filepath.Join(data, "keys")), "web")
 
-	text, err := os.ReadFile(filepath.Join(data, bundleFile))
+	text, err := os.ReadFile(filepath.Join(data, "node.bundle"))
 	require.NoError(t, err)
 	b, err := bundle.Parse(text)
 	require.NoError(t, err)

@@ -17,6 +17,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/agent/link"
 	"ringo/cluster/witness"
+	"ringo/internal/workstation"
 )
 
 // memberPort is where members of a cluster talk to each other.
@@ -45,7 +46,7 @@ func (r *remote) witnessCommand() *cobra.Command {
 	f.StringVar(&folder, "data", "", "folder for its state (default: one in the user's data folder)")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		if folder == "" {
-			dir, err := dataFolder("witness")
+			dir, err := workstation.DataFolder("witness")
 			if err != nil {
 				return err
 			}

@@ -18,7 +18,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
 )
@@ -60,7 +60,7 @@ type world struct {
 	medium []byte // the disk that machines boot from
 
 	machines []*machine
-	targets  []*iscsitest.Target
+	targets  []*memtarget.Target
 	guests   []*guest
 	image    *guest
 	own      *guest
@@ -110,7 +110,7 @@ func (w *world) addArrays(persistent bool) {
 		if i == 1 {
 			require.NoError(w.t, qcow2.Create(ram.NewBytes(data, false), qcow2.New{Size: slots * slotSize, ClusterBits: 9}))
 		}
-		target := &iscsitest.Target{Name: fmt.Sprint("iqn.2026-01.org.example:", i), Unit: iscsitest.NewUnitOf(data), WithoutAPTPL: !persistent}
+		target := &memtarget.Target{Name: fmt.Sprint("iqn.2026-01.org.example:", i), Unit: memtarget.NewUnitOf(data), WithoutAPTPL: !persistent}
 		for fabric := range 2 {
 			target.Serve(w.net.powerOn(portal(fabric, i), 0).listen(3260))
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
 )
 
@@ -19,11 +19,11 @@ import (
 func TestLongWriteAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed atomic.Bool
-		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
+		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) memtarget.Fault {
 			if h.Op() == pdu.Response && armed.Swap(false) {
-				return iscsitest.Cut
+				return memtarget.Cut
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		c.timeouts.poll = time.Hour // no other answer is on its way
 		d := open(t, c)

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 )
 
 // refusals has the target end the next commands of one kind with another status.
@@ -22,11 +22,11 @@ type refusals struct {
 	mu     sync.Mutex
 	op     byte
 	left   int
-	status iscsitest.Status
+	status memtarget.Status
 }
 
-func (r *refusals) install(t *iscsitest.Target) {
-	t.Override = func(_ int, cdb []byte) *iscsitest.Status {
+func (r *refusals) install(t *memtarget.Target) {
+	t.Override = func(_ int, cdb []byte) *memtarget.Status {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if cdb[0] != r.op || r.left == 0 {
@@ -37,7 +37,7 @@ func (r *refusals) install(t *iscsitest.Target) {
 	}
 }
 
-func (r *refusals) next(n int, op byte, status iscsitest.Status) {
+func (r *refusals) next(n int, op byte, status memtarget.Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.left, r.op, r.status = n, op, status
@@ -57,14 +57,14 @@ func TestBusyOwnCommands(t *testing.T) {
 			target, c := newTarget(t, 1, refuse.install)
 			c.timeouts = defaultTimeouts
 			target.SetState(0, stateOptimized)
-			refuse.next(3, inquiry, iscsitest.Status{Status: status})
+			refuse.next(3, inquiry, memtarget.Status{Status: status})
 			d := open(t, c)
 			for _, op := range []byte{reserveIn, reserveOut} {
-				refuse.next(3, op, iscsitest.Status{Status: status})
+				refuse.next(3, op, memtarget.Status{Status: status})
 				require.NoError(t, d.Fence(t.Context(), 7))
 				require.Zero(t, refuse.remaining())
 			}
-			refuse.next(200, inquiry, iscsitest.Status{Status: status}) // longer than one command is retried
+			refuse.next(200, inquiry, memtarget.Status{Status: status}) // longer than one command is retried
 			time.Sleep(time.Minute)
 			require.Zero(t, refuse.remaining())
 			require.Equal(t, 1, target.Logins())
@@ -76,7 +76,7 @@ func TestBusyOwnCommands(t *testing.T) {
 func TestQueueDepth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const users, rounds, depth, latency = 32, 30, 16, time.Millisecond
-		_, c := newTarget(t, 1, func(target *iscsitest.Target) { target.Window, target.Depth, target.Latency = 128, depth, latency })
+		_, c := newTarget(t, 1, func(target *memtarget.Target) { target.Window, target.Depth, target.Latency = 128, depth, latency })
 		c.timeouts = defaultTimeouts
 		require.Less(t, readInParallel(t, open(t, c), users, rounds), 2*users*rounds/depth*latency)
 	})
@@ -87,10 +87,10 @@ func TestQueueDepth(t *testing.T) {
 func TestQueueDepthRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refuse refusals
-		_, c := newTarget(t, 1, refuse.install, func(target *iscsitest.Target) { target.Latency = time.Millisecond })
+		_, c := newTarget(t, 1, refuse.install, func(target *memtarget.Target) { target.Latency = time.Millisecond })
 		c.timeouts = defaultTimeouts
 		d := open(t, c)
-		refuse.next(1, read16, iscsitest.Status{Status: statusFull})
+		refuse.next(1, read16, memtarget.Status{Status: statusFull})
 		readInParallel(t, d, 1, 1)
 		require.Equal(t, 8*time.Millisecond, readInParallel(t, d, 8, 1), "one at a time")
 		readInParallel(t, d, 8, 64)
@@ -120,7 +120,7 @@ func TestAttentionAfterBusy(t *testing.T) {
 		target, c := newTarget(t, 1, refuse.install)
 		c.timeouts = defaultTimeouts
 		d := open(t, c)
-		refuse.next(2*maxTries, write16, iscsitest.Status{Status: statusBusy})
+		refuse.next(2*maxTries, write16, memtarget.Status{Status: statusBusy})
 		time.AfterFunc(time.Second, func() { target.Attention(codeCapacity) })
 		require.NoError(t, block.WriteAt(d, make([]byte, 512), 0))
 	})
@@ -130,7 +130,7 @@ func TestRecoveredError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refuse refusals
 		target, c := newTarget(t, 1, refuse.install)
-		recovered := iscsitest.Status{Status: statusCheck, Key: 1, Code: 0x1800, Done: true}
+		recovered := memtarget.Status{Status: statusCheck, Key: 1, Code: 0x1800, Done: true}
 		refuse.next(1, serviceIn16, recovered)
 		d := open(t, c)
 		refuse.next(1, write16, recovered)
@@ -142,7 +142,7 @@ func TestRecoveredError(t *testing.T) {
 		require.Equal(t, sectorOf(1), got)
 
 		// A deferred error is about an earlier command, and this one was not carried out.
-		refuse.next(1, write16, iscsitest.Status{Status: statusCheck, Key: 1, Code: 0x0c01, Deferred: true})
+		refuse.next(1, write16, memtarget.Status{Status: statusCheck, Key: 1, Code: 0x0c01, Deferred: true})
 		require.NoError(t, block.WriteAt(d, sectorOf(2), 0))
 		require.EqualValues(t, 2, firstByte(target))
 	})
@@ -152,7 +152,7 @@ func TestRecoveredError(t *testing.T) {
 func TestLUNAddress(t *testing.T) {
 	for _, x := range []struct{ lun, address uint16 }{{256, 0x0100}, {256, 0x4100}, {16383, 0x3fff}, {5, 0x0005}, {5, 0x4005}} {
 		simulate(t, fmt.Sprintf("%d at %#04x", x.lun, x.address), func(t *testing.T) {
-			target, c := newTarget(t, 1, func(target *iscsitest.Target) {
+			target, c := newTarget(t, 1, func(target *memtarget.Target) {
 				target.LUN = x.address
 				target.AlterData = afterOtherLUNs
 			})
@@ -178,7 +178,7 @@ func afterOtherLUNs(cdb, out []byte) []byte {
 
 func TestWithoutImmediateData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		target, c := newTarget(t, 1, func(target *iscsitest.Target) { target.WithoutImmediateData = true })
+		target, c := newTarget(t, 1, func(target *memtarget.Target) { target.WithoutImmediateData = true })
 		require.NoError(t, block.WriteAt(open(t, c), sectorOf(1), 0))
 		require.EqualValues(t, 1, firstByte(target))
 	})
@@ -191,7 +191,7 @@ func TestNamesWithCapitals(t *testing.T) {
 	for _, name := range []string{written, strings.ToLower(written)} {
 		for _, initiator := range []string{node, strings.ToLower(node)} {
 			simulate(t, name+" "+initiator, func(t *testing.T) {
-				target, c := newTarget(t, 1, func(target *iscsitest.Target) { target.Name, target.Initiator = name, initiator })
+				target, c := newTarget(t, 1, func(target *memtarget.Target) { target.Name, target.Initiator = name, initiator })
 				c.Target, c.Initiator = written, node
 				d := open(t, c)
 				target.Drop()

@@ -10,19 +10,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
 )
 
 // owner is a disk with two paths that has reserved its LUN with key 5.
 type owner struct {
 	*Disk
-	target *iscsitest.Target
+	target *memtarget.Target
 	config Config
 	lost   chan error // from OnFenced
 }
 
-func newOwner(t *testing.T, change ...func(*iscsitest.Target)) *owner {
+func newOwner(t *testing.T, change ...func(*memtarget.Target)) *owner {
 	o := &owner{lost: make(chan error, 9)}
 	o.target, o.config = newTarget(t, 2, append(change, groups)...)
 	o.config.timeouts = defaultTimeouts
@@ -41,7 +41,7 @@ func (o *owner) rival(t *testing.T) *Disk {
 	return open(t, c)
 }
 
-func withoutAPTPL(t *iscsitest.Target) { t.WithoutAPTPL = true }
+func withoutAPTPL(t *memtarget.Target) { t.WithoutAPTPL = true }
 
 // requireFenced checks that a write fails at once and does not land.
 func (o *owner) requireFenced(t *testing.T) {
@@ -76,8 +76,8 @@ func TestLoserKeepsAPTPL(t *testing.T) {
 func loseRace(t *testing.T, register func(*owner)) *owner {
 	var armed once
 	var two *Disk
-	o := newOwner(t, func(target *iscsitest.Target) {
-		target.Override = func(_ int, cdb []byte) *iscsitest.Status {
+	o := newOwner(t, func(target *memtarget.Target) {
+		target.Override = func(_ int, cdb []byte) *memtarget.Status {
 			if cdb[0] == reserveOut && armed.take() {
 				if err := two.Fence(t.Context(), 7, 5); err != nil {
 					t.Error(err)
@@ -123,10 +123,10 @@ func TestFailedFence(t *testing.T) {
 	})
 	simulate(t, "still the owner", func(t *testing.T) {
 		var countdown atomic.Int64
-		o := newOwner(t, func(target *iscsitest.Target) {
-			target.Override = func(_ int, cdb []byte) *iscsitest.Status {
+		o := newOwner(t, func(target *memtarget.Target) {
+			target.Override = func(_ int, cdb []byte) *memtarget.Status {
 				if cdb[0] == reserveIn && countdown.Add(-1) == 0 {
-					return &iscsitest.Status{Status: statusCheck, Key: 4, Code: 0x4400}
+					return &memtarget.Status{Status: statusCheck, Key: 4, Code: 0x4400}
 				}
 				return nil
 			}
@@ -214,11 +214,11 @@ func TestPreemptedAndFreed(t *testing.T) {
 func TestWriteUnderWayAtLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed once
-		o := newOwner(t, misbehave(func(h *pdu.Header) iscsitest.Fault {
+		o := newOwner(t, misbehave(func(h *pdu.Header) memtarget.Fault {
 			if isWrite(h) && armed.take() {
-				return iscsitest.Lose
+				return memtarget.Lose
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		armed.Store(true)
 		write := startWrite(o.Disk, 1)
@@ -249,7 +249,7 @@ func TestOnFenced(t *testing.T) {
 	})
 	simulate(t, "by a reservation of another type", func(t *testing.T) {
 		var exclusive atomic.Bool
-		o := newOwner(t, func(target *iscsitest.Target) {
+		o := newOwner(t, func(target *memtarget.Target) {
 			target.AlterData = func(cdb, out []byte) []byte {
 				if cdb[0] == reserveIn && cdb[1] == 1 && exclusive.Load() {
 					out[21] = 1
@@ -291,9 +291,9 @@ func TestConflictsWithoutEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refuse refusals
 		o := newOwner(t, refuse.install)
-		refuse.next(1, write16, iscsitest.Status{Status: statusConflict})
+		refuse.next(1, write16, memtarget.Status{Status: statusConflict})
 		require.NoError(t, block.WriteAt(o, sectorOf(1), 0), "one path had lost its registration")
-		refuse.next(1000, write16, iscsitest.Status{Status: statusConflict})
+		refuse.next(1000, write16, memtarget.Status{Status: statusConflict})
 		o.requireFenced(t)
 		require.Len(t, o.lost, 1)
 	})

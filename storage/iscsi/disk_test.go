@@ -15,7 +15,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/disktest"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
 )
 
@@ -38,7 +38,7 @@ var unhurried = timeouts{
 
 // san is the network of all tests with the fake target. No address is used twice.
 var (
-	san       iscsitest.Network
+	san       memtarget.Network
 	addresses atomic.Int64
 )
 
@@ -53,8 +53,8 @@ func simulate(t *testing.T, name string, f func(*testing.T)) {
 }
 
 // newTarget has a unit of 1 MiB at a number of portals. It may be changed before it listens.
-func newTarget(t testing.TB, portals int, change ...func(*iscsitest.Target)) (*iscsitest.Target, Config) {
-	target := &iscsitest.Target{Name: "iqn.2026-01.org.example:disks", Unit: iscsitest.NewUnit(unitBytes)}
+func newTarget(t testing.TB, portals int, change ...func(*memtarget.Target)) (*memtarget.Target, Config) {
+	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", Unit: memtarget.NewUnit(unitBytes)}
 	for _, f := range change {
 		f(target)
 	}
@@ -68,8 +68,8 @@ func newTarget(t testing.TB, portals int, change ...func(*iscsitest.Target)) (*i
 	return target, c
 }
 
-func misbehave(f func(*pdu.Header) iscsitest.Fault) func(*iscsitest.Target) {
-	return func(t *iscsitest.Target) { t.Misbehave = f }
+func misbehave(f func(*pdu.Header) memtarget.Fault) func(*memtarget.Target) {
+	return func(t *memtarget.Target) { t.Misbehave = f }
 }
 
 func open(t testing.TB, c Config) *Disk {
@@ -127,21 +127,21 @@ func TestModel(t *testing.T) {
 
 func TestStress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, c := newTarget(t, 1, func(target *iscsitest.Target) { target.Window = 3 })
+		_, c := newTarget(t, 1, func(target *memtarget.Target) { target.Window = 3 })
 		disktest.Stress(t, open(t, c), 300)
 	})
 }
 
 // TestFaults has a target do everything wrong, at any PDU. Nobody notices but by time.
 func TestFaults(t *testing.T) {
-	for name, fault := range map[string]iscsitest.Fault{
-		"cut": iscsitest.Cut, "stall": iscsitest.Stall, "corrupt": iscsitest.Corrupt, "lose": iscsitest.Lose,
+	for name, fault := range map[string]memtarget.Fault{
+		"cut": memtarget.Cut, "stall": memtarget.Stall, "corrupt": memtarget.Corrupt, "lose": memtarget.Lose,
 	} {
 		simulate(t, name, func(t *testing.T) {
 			var count, faults atomic.Int64
-			_, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
+			_, c := newTarget(t, 1, misbehave(func(h *pdu.Header) memtarget.Fault {
 				if n := count.Add(1); n < 60 || n%331 != 0 || h.Op() == pdu.LoginResp {
-					return iscsitest.None
+					return memtarget.None
 				}
 				faults.Add(1)
 				return fault
@@ -158,11 +158,11 @@ func TestSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		require.Less(t, defaultTimeouts.nopTimeout, 5*time.Second)
 		var silent atomic.Bool
-		_, c := newTarget(t, 1, misbehave(func(*pdu.Header) iscsitest.Fault {
+		_, c := newTarget(t, 1, misbehave(func(*pdu.Header) memtarget.Fault {
 			if silent.Swap(false) {
-				return iscsitest.Stall
+				return memtarget.Stall
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		d := open(t, c)
 		begin := time.Now()
@@ -193,7 +193,7 @@ func (a answers) Complete(r *block.Request, _ bool) { a <- r }
 func sectorOf(b byte) []byte { return bytes.Repeat([]byte{b}, 512) }
 
 // firstByte is what the LUN holds at its start.
-func firstByte(target *iscsitest.Target) (b byte) {
+func firstByte(target *memtarget.Target) (b byte) {
 	_ = target.Unit.View(func(data []byte) error { b = data[0]; return nil })
 	return b
 }
@@ -209,11 +209,11 @@ func startWrite(d *Disk, b byte) answers {
 func TestAbort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lose atomic.Bool
-		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
+		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) memtarget.Fault {
 			if h.Op() == pdu.Command && lose.Load() {
-				return iscsitest.Lose
+				return memtarget.Lose
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		c.timeouts.command = time.Hour
 		d := open(t, c)

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
 )
 
@@ -86,7 +86,7 @@ func FuzzUnit(f *testing.F) {
 	f.Add(byte(0xa0), byte(0), []byte{255, 255, 255, 255, 0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, op, second byte, lie []byte) {
 		synctest.Test(t, func(t *testing.T) {
-			_, c := newTarget(t, 1, func(target *iscsitest.Target) {
+			_, c := newTarget(t, 1, func(target *memtarget.Target) {
 				target.SetState(0, 0)
 				target.AlterData = func(cdb, out []byte) []byte {
 					if cdb[0] == op && (cdb[2] == second || cdb[1] == second) {

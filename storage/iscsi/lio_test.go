@@ -14,6 +14,7 @@ import (
 
 	"ringo/internal/tier"
 	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 )
 
 // array is a target with one empty LUN behind two portal groups, and its controls. The
@@ -73,8 +74,8 @@ func TestAttentionAtLogin(t *testing.T) {
 }
 
 func fakeArray(t *testing.T, lun uint16, attentionAtLogin bool) *array {
-	target, c := newTarget(t, 2, groups, func(target *iscsitest.Target) {
-		target.Name, target.LUN, target.Unit = arrayName, lun, iscsitest.NewUnit(arrayBytes)
+	target, c := newTarget(t, 2, groups, func(target *memtarget.Target) {
+		target.Name, target.LUN, target.Unit = arrayName, lun, memtarget.NewUnit(arrayBytes)
 		target.BlindCompare, target.AttentionAtLogin = true, attentionAtLogin
 		target.SetState(1, stateOptimized)
 	})

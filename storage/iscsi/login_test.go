@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 )
 
 func TestDiscover(t *testing.T) {
@@ -28,21 +28,21 @@ func TestAuth(t *testing.T) {
 	all := Auth{User: "node1", Secret: "our secret word", TargetUser: "disks", TargetSecret: "its secret word"}
 	for _, c := range []struct {
 		name   string
-		change func(*Auth, *iscsitest.Target)
+		change func(*Auth, *memtarget.Target)
 		want   string
 	}{
-		{"mutual", func(*Auth, *iscsitest.Target) {}, ""},
-		{"one way", func(a *Auth, _ *iscsitest.Target) { a.TargetUser, a.TargetSecret = "", "" }, ""},
-		{"wrong secret", func(a *Auth, _ *iscsitest.Target) { a.Secret = "another" }, "does not accept who we are"},
-		{"none", func(a *Auth, _ *iscsitest.Target) { *a = Auth{} }, "does not accept who we are"},
-		{"wrong target", func(_ *Auth, t *iscsitest.Target) { t.TargetSecret = "a guess" }, "has not proved"},
-		{"silent target", func(_ *Auth, t *iscsitest.Target) { t.TargetUser = "" }, "has not proved"},
-		{"open target", func(_ *Auth, t *iscsitest.Target) { t.User = "" }, "want CHAP"},
-		{"same secret", func(a *Auth, _ *iscsitest.Target) { a.TargetSecret = a.Secret }, "same as ours"},
+		{"mutual", func(*Auth, *memtarget.Target) {}, ""},
+		{"one way", func(a *Auth, _ *memtarget.Target) { a.TargetUser, a.TargetSecret = "", "" }, ""},
+		{"wrong secret", func(a *Auth, _ *memtarget.Target) { a.Secret = "another" }, "does not accept who we are"},
+		{"none", func(a *Auth, _ *memtarget.Target) { *a = Auth{} }, "does not accept who we are"},
+		{"wrong target", func(_ *Auth, t *memtarget.Target) { t.TargetSecret = "a guess" }, "has not proved"},
+		{"silent target", func(_ *Auth, t *memtarget.Target) { t.TargetUser = "" }, "has not proved"},
+		{"open target", func(_ *Auth, t *memtarget.Target) { t.User = "" }, "want CHAP"},
+		{"same secret", func(a *Auth, _ *memtarget.Target) { a.TargetSecret = a.Secret }, "same as ours"},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			auth := all
-			_, config := newTarget(t, 1, func(target *iscsitest.Target) {
+			_, config := newTarget(t, 1, func(target *memtarget.Target) {
 				target.User, target.Secret, target.TargetUser, target.TargetSecret = all.User, all.Secret, all.TargetUser, all.TargetSecret
 				c.change(&auth, target)
 			})
@@ -64,18 +64,18 @@ func TestRefusals(t *testing.T) {
 		change any
 		want   string
 	}{
-		{"digests", func(t *iscsitest.Target) { t.WithoutDigests = true }, "does not check data by CRC32C"},
+		{"digests", func(t *memtarget.Target) { t.WithoutDigests = true }, "does not check data by CRC32C"},
 		{"target", func(c *Config) { c.Target += "x" }, "no target of this name"},
 		{"no name", func(c *Config) { c.Target = "disks" }, "want one such as iqn."},
 		{"no portal", func(c *Config) { c.Portals = nil }, "no portal"},
 		{"bad portal", func(c *Config) { c.Portals = []string{"a b"} }, "want HOST or HOST:PORT"},
-		{"small sectors", func(t *iscsitest.Target) { t.Unit.Sector = 256 }, "sectors of 256 bytes"},
+		{"small sectors", func(t *memtarget.Target) { t.Unit.Sector = 256 }, "sectors of 256 bytes"},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
-			ofTarget, _ := c.change.(func(*iscsitest.Target))
+			ofTarget, _ := c.change.(func(*memtarget.Target))
 			ofConfig, _ := c.change.(func(*Config))
 			if ofTarget == nil {
-				ofTarget = func(*iscsitest.Target) {}
+				ofTarget = func(*memtarget.Target) {}
 			}
 			_, config := newTarget(t, 1, ofTarget)
 			if ofConfig != nil {
@@ -86,7 +86,7 @@ func TestRefusals(t *testing.T) {
 		})
 	}
 	simulate(t, "no digests at either end", func(t *testing.T) {
-		_, config := newTarget(t, 1, func(t *iscsitest.Target) { t.WithoutDigests = true })
+		_, config := newTarget(t, 1, func(t *memtarget.Target) { t.WithoutDigests = true })
 		config.WithoutDigests = true
 		require.NotZero(t, open(t, config).Info().Size)
 	})

@@ -13,7 +13,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/disktest"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
 )
 
@@ -33,17 +33,17 @@ func eventually(t *testing.T, d *Disk, want ...string) {
 	}
 }
 
-func groups(t *iscsitest.Target) { t.Groups = true }
+func groups(t *memtarget.Target) { t.Groups = true }
 
 // TestFaultsOfPaths has several paths fail in all ways while they are in use.
 func TestFaultsOfPaths(t *testing.T) {
-	for name, fault := range map[string]iscsitest.Fault{"cut": iscsitest.Cut, "stall": iscsitest.Stall, "late": iscsitest.Late} {
+	for name, fault := range map[string]memtarget.Fault{"cut": memtarget.Cut, "stall": memtarget.Stall, "late": memtarget.Late} {
 		for _, apart := range []bool{false, true} {
 			simulate(t, name+map[bool]string{true: " groups"}[apart], func(t *testing.T) {
 				var count atomic.Int64
-				target, c := newTarget(t, 3, func(target *iscsitest.Target) { target.Groups = apart }, misbehave(func(h *pdu.Header) iscsitest.Fault {
+				target, c := newTarget(t, 3, func(target *memtarget.Target) { target.Groups = apart }, misbehave(func(h *pdu.Header) memtarget.Fault {
 					if n := count.Add(1); n < 150 || n%331 != 0 || h.Op() != pdu.Command {
-						return iscsitest.None
+						return memtarget.None
 					}
 					return fault
 				}))
@@ -74,11 +74,11 @@ func TestLateWrite(t *testing.T) {
 	for name, apart := range map[string]bool{"one group": false, "two groups": true} {
 		simulate(t, name, func(t *testing.T) {
 			var armed atomic.Bool
-			target, c := newTarget(t, 2, func(target *iscsitest.Target) { target.Groups = apart }, misbehave(func(h *pdu.Header) iscsitest.Fault {
+			target, c := newTarget(t, 2, func(target *memtarget.Target) { target.Groups = apart }, misbehave(func(h *pdu.Header) memtarget.Fault {
 				if h.Op() == pdu.Command && h[32] == write16 && armed.Swap(false) {
-					return iscsitest.Late
+					return memtarget.Late
 				}
-				return iscsitest.None
+				return memtarget.None
 			}))
 			d := open(t, c)
 			eventually(t, d, "active", "active")
@@ -113,11 +113,11 @@ func TestDeadPath(t *testing.T) {
 func TestNoPath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mute atomic.Bool
-		target, c := newTarget(t, 1, misbehave(func(*pdu.Header) iscsitest.Fault {
+		target, c := newTarget(t, 1, misbehave(func(*pdu.Header) memtarget.Fault {
 			if mute.Load() {
-				return iscsitest.Cut
+				return memtarget.Cut
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		c.timeouts.noPath = 300 * time.Millisecond
 		d := open(t, c)
@@ -180,7 +180,7 @@ func TestStates(t *testing.T) {
 func TestOtherUnit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := newTarget(t, 1)
-		_, other := newTarget(t, 1, func(target *iscsitest.Target) { target.Unit.Serial = "memory-2" })
+		_, other := newTarget(t, 1, func(target *memtarget.Target) { target.Unit.Serial = "memory-2" })
 		c.Portals = append(c.Portals, other.Portals...)
 		d := open(t, c)
 		require.Eventually(t, func() bool { return d.Paths()[1].Why != "" }, 5*time.Second, 5*time.Millisecond)
@@ -221,11 +221,11 @@ func TestFirstPortalIsSilent(t *testing.T) {
 func TestAllPortsOnStandby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var writes atomic.Int64
-		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
+		target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) memtarget.Fault {
 			if h.Op() == pdu.Command && h[32] == write16 && writes.Add(1) > maxTries {
-				return iscsitest.Lose
+				return memtarget.Lose
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		target.SetState(0, stateOptimized)
 		d := open(t, c)

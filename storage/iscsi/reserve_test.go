@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
 )
 
@@ -108,18 +108,18 @@ func TestCompareAndWrite(t *testing.T) {
 func TestPreemptWithoutAbort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed once
-		o := newOwner(t, func(target *iscsitest.Target) {
-			target.Override = func(_ int, cdb []byte) *iscsitest.Status {
+		o := newOwner(t, func(target *memtarget.Target) {
+			target.Override = func(_ int, cdb []byte) *memtarget.Status {
 				if cdb[0] == reserveOut && cdb[1] == actPreemptAbort {
-					return &iscsitest.Status{Status: statusCheck, Key: 5, Code: 0x2400}
+					return &memtarget.Status{Status: statusCheck, Key: 5, Code: 0x2400}
 				}
 				return nil
 			}
-		}, misbehave(func(h *pdu.Header) iscsitest.Fault {
+		}, misbehave(func(h *pdu.Header) memtarget.Fault {
 			if h.Op() == pdu.TaskReq && armed.take() {
-				return iscsitest.Cut
+				return memtarget.Cut
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		armed.Store(true)
 		require.NoError(t, o.rival(t).Fence(t.Context(), 7, 5))
@@ -133,11 +133,11 @@ func TestRivalLeavesDuringFence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var o *owner
 		var armed once
-		o = newOwner(t, misbehave(func(h *pdu.Header) iscsitest.Fault {
+		o = newOwner(t, misbehave(func(h *pdu.Header) memtarget.Fault {
 			if h.Op() == pdu.Command && h[32] == reserveOut && h[33] == actPreemptAbort && armed.take() {
 				assert.NoError(t, o.Unfence(t.Context()))
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		rival := o.rival(t)
 		armed.Store(true)
@@ -150,7 +150,7 @@ func TestRivalLeavesDuringFence(t *testing.T) {
 func TestReservationsPassAFullQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const turn, requests = 50 * time.Millisecond, 2000
-		_, c := newTarget(t, 1, func(t *iscsitest.Target) { t.Latency, t.Window = turn, 2*slots })
+		_, c := newTarget(t, 1, func(t *memtarget.Target) { t.Latency, t.Window = turn, 2*slots })
 		d := open(t, c)
 		require.NoError(t, d.Fence(t.Context(), 7))
 		done, data := make(answers, requests), [][]byte{sectorOf(1)}

@@ -11,33 +11,33 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/iscsi/pdu"
 )
 
 func isWrite(h *pdu.Header) bool { return h.Op() == pdu.Command && h[32] == write16 }
 
 // lateThenDead has the controller that gets the next write keep it and stop answering.
-func lateThenDead(armed *once) func(*iscsitest.Target) {
+func lateThenDead(armed *once) func(*memtarget.Target) {
 	var dead atomic.Value
-	return func(target *iscsitest.Target) {
-		target.MisbehaveAt = func(portal int, h *pdu.Header) iscsitest.Fault {
+	return func(target *memtarget.Target) {
+		target.MisbehaveAt = func(portal int, h *pdu.Header) memtarget.Fault {
 			switch {
 			case dead.Load() == portal:
-				return iscsitest.Cut
+				return memtarget.Cut
 			case isWrite(h) && armed.take():
 				dead.Store(portal)
-				return iscsitest.Late
+				return memtarget.Late
 			}
-			return iscsitest.None
+			return memtarget.None
 		}
 	}
 }
 
-func controllers(t *iscsitest.Target) { t.Controllers = true }
+func controllers(t *memtarget.Target) { t.Controllers = true }
 
 // withoutPorts removes the designators of the target port from VPD page 83H.
-func withoutPorts(t *iscsitest.Target) {
+func withoutPorts(t *memtarget.Target) {
 	t.AlterData = func(cdb, out []byte) []byte {
 		if cdb[0] == inquiry && cdb[2] == pageID {
 			out[3] = 12
@@ -48,7 +48,7 @@ func withoutPorts(t *iscsitest.Target) {
 }
 
 // requireNoLateWrite writes a sector twice, the first time by a path that fails.
-func requireNoLateWrite(t *testing.T, target *iscsitest.Target, d *Disk, armed *once) {
+func requireNoLateWrite(t *testing.T, target *memtarget.Target, d *Disk, armed *once) {
 	armed.Store(true)
 	require.NoError(t, block.WriteAt(d, sectorOf(1), 0))
 	require.NoError(t, block.WriteAt(d, sectorOf(2), 0))
@@ -60,12 +60,12 @@ func requireNoLateWrite(t *testing.T, target *iscsitest.Target, d *Disk, armed *
 // ends a session at the other only if they are the same target port.
 func TestLateWriteAtOtherController(t *testing.T) {
 	for name, x := range map[string]struct {
-		kind   []func(*iscsitest.Target)
+		kind   []func(*memtarget.Target)
 		resets int
 	}{
 		"one port":                  {nil, 0},
-		"two controllers":           {[]func(*iscsitest.Target){controllers}, 1},
-		"that do not name the port": {[]func(*iscsitest.Target){controllers, withoutPorts}, 1},
+		"two controllers":           {[]func(*memtarget.Target){controllers}, 1},
+		"that do not name the port": {[]func(*memtarget.Target){controllers, withoutPorts}, 1},
 	} {
 		simulate(t, name, func(t *testing.T) {
 			var armed once
@@ -80,7 +80,7 @@ func TestLateWriteAtOtherController(t *testing.T) {
 
 // TestLateWriteBehindMovedAddress has the only portal's address move to another controller.
 func TestLateWriteBehindMovedAddress(t *testing.T) {
-	for name, kind := range map[string]func(*iscsitest.Target){"same tag": controllers, "other tag": groups} {
+	for name, kind := range map[string]func(*memtarget.Target){"same tag": controllers, "other tag": groups} {
 		simulate(t, name, func(t *testing.T) {
 			var armed once
 			target, c := newTarget(t, 2, kind, lateThenDead(&armed))
@@ -96,7 +96,7 @@ func TestLateWriteBehindMovedAddress(t *testing.T) {
 }
 
 // prefer makes one port the optimized one, and waits until the disk knows.
-func prefer(t *testing.T, target *iscsitest.Target, d *Disk, portal int) {
+func prefer(t *testing.T, target *memtarget.Target, d *Disk, portal int) {
 	want := make([]string, len(d.paths))
 	for i := range want {
 		if want[i] = "slower"; i == portal {
@@ -114,17 +114,17 @@ func prefer(t *testing.T, target *iscsitest.Target, d *Disk, portal int) {
 func TestResetReachesAllPaths(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var next atomic.Int64
-		target, c := newTarget(t, 3, groups, misbehave(func(h *pdu.Header) iscsitest.Fault {
+		target, c := newTarget(t, 3, groups, misbehave(func(h *pdu.Header) memtarget.Fault {
 			if isWrite(h) {
-				return iscsitest.Fault(next.Swap(int64(iscsitest.None)))
+				return memtarget.Fault(next.Swap(int64(memtarget.None)))
 			}
-			return iscsitest.None
+			return memtarget.None
 		}))
 		c.timeouts.command = time.Hour
 		target.SetState(0, stateOptimized)
 		d := open(t, c)
 		var done []answers
-		for portal, fault := range []iscsitest.Fault{iscsitest.Lose, iscsitest.Lose, iscsitest.Stall} {
+		for portal, fault := range []memtarget.Fault{memtarget.Lose, memtarget.Lose, memtarget.Stall} {
 			prefer(t, target, d, portal)
 			next.Store(int64(fault))
 			done = append(done, startWrite(d, 1))
@@ -144,11 +144,11 @@ func TestResetByAnotherInitiator(t *testing.T) {
 	for name, code := range map[string]uint16{"reset": 0x2903, "commands cleared": 0x2f00} {
 		simulate(t, name, func(t *testing.T) {
 			var armed once
-			target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) iscsitest.Fault {
+			target, c := newTarget(t, 1, misbehave(func(h *pdu.Header) memtarget.Fault {
 				if h.Op() == pdu.Command && h[32] != testUnitReady && armed.take() {
-					return iscsitest.Lose
+					return memtarget.Lose
 				}
-				return iscsitest.None
+				return memtarget.None
 			}))
 			c.timeouts = defaultTimeouts
 			d := open(t, c)
@@ -172,7 +172,7 @@ func TestCompareAndWriteLosesItsStatus(t *testing.T) {
 		var refuse refusals
 		_, c := newTarget(t, 1, refuse.install)
 		d := open(t, c)
-		refuse.next(1, compareAndWrite, iscsitest.Status{Status: statusAborted, Done: true})
+		refuse.next(1, compareAndWrite, memtarget.Status{Status: statusAborted, Done: true})
 		require.NoError(t, d.CompareAndWrite(t.Context(), 0, sectorOf(0), sectorOf(1)))
 	})
 }

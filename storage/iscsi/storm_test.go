@@ -15,7 +15,7 @@ import (
 	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 )
 
 // TestStorm has an owner use its LUN by three paths while the target restarts, is reset and
@@ -24,7 +24,7 @@ import (
 func TestStorm(t *testing.T) {
 	for seed := range uint64(tier.Pick(6, 60, 3000)) {
 		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
-			target, c := newTarget(t, 3, groups, func(target *iscsitest.Target) {
+			target, c := newTarget(t, 3, groups, func(target *memtarget.Target) {
 				target.Latency, target.Depth, target.WithoutAPTPL = 20*time.Millisecond, 3, seed%2 == 0
 			})
 			target.SetState(2, stateOptimized)
@@ -67,7 +67,7 @@ func fenceUntilDone(ctx context.Context, d *Disk, key uint64, out ...uint64) {
 }
 
 // storm makes trouble until calm is closed, and leaves all ports optimized.
-func storm(target *iscsitest.Target, random *rand.Rand, calm <-chan struct{}) {
+func storm(target *memtarget.Target, random *rand.Rand, calm <-chan struct{}) {
 	for {
 		select {
 		case <-calm:

@@ -1,4 +1,4 @@
-package main
+package try
 
 import (
 	"bytes"
@@ -17,15 +17,14 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/cmd/ringoctl/emulator"
+	"ringo/internal/try/emulator"
+	"ringo/internal/workstation"
 	"ringo/network/qemunet"
-	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/iscsi/memtarget"
 )
 
 // clusterConfig is ringo.yaml of a node of the demonstration: its name, its address on the
@@ -56,25 +55,28 @@ san:
     target: iqn.2026-01.local.ringo:tie
 `
 
+// MaxNodes is the size of the largest cluster.
+const MaxNodes = 7
+
 const (
-	mostNodes  = 7
 	nodeMemory = 1 << 30
 	demoVM     = "demo"
-	demoTie    = "tie/1"
+	quorumLUN  = "tie/1"
 	startTime  = 3 * time.Minute
 )
 
-// room is a cluster that somebody tries in QEMU.
-type room struct {
-	data, keys string
-	lan        *qemunet.LAN
-	targets    map[string]*iscsitest.Target // by the files that they keep
-	seats      []*seat
-	out        io.Writer
+// cluster is a cluster in QEMU.
+type cluster struct {
+	data, keys  string
+	lan         *qemunet.LAN
+	targets     map[string]*memtarget.Target // by the file of the LUN
+	nodes       []*node
+	out         io.Writer
+	printStatus func(io.Writer, *v1.Cluster) error
 }
 
-// seat is a node of it.
-type seat struct {
+// node is a node of the cluster.
+type node struct {
 	name    string
 	number  int
 	machine emulator.Machine
@@ -83,56 +85,50 @@ type seat struct {
 	ended   chan struct{}
 }
 
-// tryCluster runs the demonstration on several machines.
-func tryCluster(cmd *cobra.Command, t *trial, nodes int, args []string) error {
-	if nodes < 2 || nodes > mostNodes || len(args) > 0 {
-		return fmt.Errorf("%w: --nodes takes 2 to %d, and no bundle", errUsage, mostNodes)
-	}
-	r := &room{data: t.data, out: cmd.OutOrStdout()}
+// Cluster runs the demonstration on 2 to MaxNodes nodes, and reads commands from o.In until quit
+// or a signal. show prints the cluster's status.
+func Cluster(ctx context.Context, o Options, nodes int, show func(io.Writer, *v1.Cluster) error) error {
+	r := &cluster{data: o.Data, out: o.Out, printStatus: show}
 	if r.data == "" {
-		dir, err := dataFolder("cluster")
+		dir, err := workstation.DataFolder("cluster")
 		if err != nil {
 			return err
 		}
 		r.data = dir
 	}
-	r.keys = cmp.Or(t.keys, filepath.Join(r.data, "keys"))
-	if err := r.prepare(t, nodes); err != nil {
+	r.keys = cmp.Or(o.Keys, filepath.Join(r.data, "keys"))
+	if err := r.prepare(o.Machine, nodes); err != nil {
 		return errors.Join(err, r.close())
 	}
-	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	for _, s := range r.seats {
-		r.power(ctx, s)
+	for _, s := range r.nodes {
+		r.powerOn(ctx, s)
 	}
-	err := r.gather(ctx)
+	err := r.form(ctx)
 	if err == nil {
-		err = r.tell()
+		err = r.printAccess()
 	}
 	if err == nil {
-		err = r.obey(ctx, cmd.InOrStdin())
+		err = r.prompt(ctx, o.In)
 	}
 	if ctx.Err() != nil {
-		err = nil // somebody asked for the end
+		err = nil // interrupted by the user
 	}
 	return errors.Join(err, r.close())
 }
 
 // prepare makes what the machines boot with, and the SAN.
-func (r *room) prepare(t *trial, nodes int) error {
-	demo := &trial{machine: t.machine}
-	if err := demo.find(nil); err != nil {
+func (r *cluster) prepare(m emulator.Machine, nodes int) error {
+	demo := &single{Options: Options{Machine: m}}
+	if err := demo.find(); err != nil {
 		return err
 	}
-	login, err := makeKeys(r.keys, "admin")
-	if err == nil {
-		err = keys.WriteFile(filepath.Join(r.keys, loginFile), []byte(login), 0o600)
-	}
-	if err != nil && !errors.Is(err, keys.ErrThere) {
+	if err := ensureKeys(r.keys); err != nil {
 		return err
 	}
-	r.targets = map[string]*iscsitest.Target{}
-	disk, err := r.serveSAN("demo", filepath.Join(filepath.Dir(demo.source), strings.TrimSuffix(filepath.Base(demo.source), ".bundle")+templateEnd))
+	r.targets = map[string]*memtarget.Target{}
+	disk, err := r.serveSAN("demo", filepath.Join(filepath.Dir(demo.Source), strings.TrimSuffix(filepath.Base(demo.Source), ".bundle")+templateSuffix))
 	if err != nil {
 		return err
 	}
@@ -143,21 +139,21 @@ func (r *room) prepare(t *trial, nodes int) error {
 	if r.lan, err = qemunet.New(); err != nil {
 		return err
 	}
-	known := &contexts{Nodes: map[string]string{}}
+	known := &workstation.Contexts{Nodes: map[string]string{}}
 	for i := range nodes {
-		s, err := r.seat(demo, i, disk, tie)
+		s, err := r.newNode(demo, i, disk, tie)
 		if err != nil {
 			return err
 		}
-		r.seats = append(r.seats, s)
+		r.nodes = append(r.nodes, s)
 		known.Nodes[s.name] = fmt.Sprintf("127.0.0.1:%d", s.machine.Ports.Page)
 	}
-	known.Current = r.seats[0].name
-	return known.save(r.keys)
+	known.Current = r.nodes[0].name
+	return known.Save(r.keys)
 }
 
-// serveSAN offers a disk to the nodes. What they write is kept at the end.
-func (r *room) serveSAN(what, template string) (port string, err error) {
+// serveSAN serves a file as a LUN. close writes it back.
+func (r *cluster) serveSAN(what, template string) (port string, err error) {
 	name := filepath.Join(r.data, what+".img")
 	if err := emulator.Image(name, template); err != nil {
 		return "", err
@@ -166,7 +162,7 @@ func (r *room) serveSAN(what, template string) (port string, err error) {
 	if err != nil {
 		return "", err
 	}
-	t := &iscsitest.Target{Name: "iqn.2026-01.local.ringo:" + what, Unit: iscsitest.NewUnitOf(data)}
+	t := &memtarget.Target{Name: "iqn.2026-01.local.ringo:" + what, Unit: memtarget.NewUnitOf(data)}
 	r.targets[name] = t
 	at, err := t.Listen()
 	if err != nil {
@@ -175,9 +171,9 @@ func (r *room) serveSAN(what, template string) (port string, err error) {
 	return at[strings.LastIndexByte(at, ':')+1:], nil
 }
 
-// seat makes node number i.
-func (r *room) seat(demo *trial, i int, disk, tie string) (*seat, error) {
-	s := &seat{name: fmt.Sprintf("node%d", i+1), number: i, machine: demo.machine}
+// newNode prepares node number i.
+func (r *cluster) newNode(demo *single, i int, disk, tie string) (*node, error) {
+	s := &node{name: fmt.Sprintf("node%d", i+1), number: i, machine: demo.Machine}
 	m, dir := &s.machine, filepath.Join(r.data, s.name)
 	m.Disks = emulator.Disks{First: filepath.Join(dir, "disk.img"), State: filepath.Join(dir, "state.img"), Pool: filepath.Join(dir, "pool.img")}
 	if err := m.Disks.Make(""); err != nil {
@@ -187,16 +183,12 @@ func (r *room) seat(demo *trial, i int, disk, tie string) (*seat, error) {
 	if err != nil {
 		return nil, err
 	}
-	k, err := f.Node(s.name)
-	if err != nil {
-		return nil, err
-	}
-	own, err := k.Encode()
+	own, err := workstation.NodeKeys(f, s.name)
 	if err != nil {
 		return nil, err
 	}
 	files := []bundle.File{
-		{Name: bundle.ConfigName, Data: fmt.Appendf(nil, clusterConfig, s.name, wireAddress(i), disk, tie)}, {Name: bundle.KeysName, Data: own},
+		{Name: bundle.ConfigName, Data: fmt.Appendf(nil, clusterConfig, s.name, wireAddress(i), disk, tie)}, own,
 	}
 	for _, x := range demo.bundle.Files() {
 		if x.Name != bundle.ConfigName && x.Name != bundle.KeysName {
@@ -224,14 +216,14 @@ func (r *room) seat(demo *trial, i int, disk, tie string) (*seat, error) {
 	}
 	c.Address, c.Node = fmt.Sprintf("127.0.0.1:%d", m.Ports.Page), s.name
 	s.client = client.New(c)
-	return s, writeWhole(m.Bundle, archive.Bytes(), 0o600)
+	return s, workstation.WriteFile(m.Bundle, archive.Bytes(), 0o600)
 }
 
-// wireAddress is that of node number i on the wire between the nodes.
+// wireAddress returns the address of node number i on the cluster network.
 func wireAddress(i int) string { return fmt.Sprintf("10.9.0.%d", 11+i) }
 
-// power turns a machine on.
-func (r *room) power(ctx context.Context, s *seat) {
+// powerOn turns a machine on.
+func (r *cluster) powerOn(ctx context.Context, s *node) {
 	life, off := context.WithCancel(ctx)
 	s.off, s.ended = off, make(chan struct{})
 	go func() {
@@ -243,8 +235,8 @@ func (r *room) power(ctx context.Context, s *seat) {
 	}()
 }
 
-// cut turns it off at once.
-func (s *seat) cut() {
+// powerOff turns the machine off at once.
+func (s *node) powerOff() {
 	if s.off != nil {
 		s.off()
 		<-s.ended
@@ -252,19 +244,19 @@ func (s *seat) cut() {
 	}
 }
 
-// gather makes a cluster of the nodes the first time, with a VM.
-func (r *room) gather(ctx context.Context) error {
-	fmt.Fprintf(r.out, "%d nodes start.\n", len(r.seats))
+// form creates the cluster and its VM, unless an earlier run has.
+func (r *cluster) form(ctx context.Context) error {
+	fmt.Fprintf(r.out, "%d nodes start.\n", len(r.nodes))
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	for i, s := range r.seats {
+	for i, s := range r.nodes {
 		if err := s.await(ctx); err != nil {
 			return fmt.Errorf("%s does not answer: %w; its console is in %s", s.name, err, s.machine.Log)
 		}
 		_, err := s.client.Cluster().Get(ctx)
 		var none *v1.Error
 		if !errors.As(err, &none) || none.Status != http.StatusNotFound {
-			continue // it knows its cluster from the last time
+			continue // already a member
 		}
 		if i == 0 {
 			err = s.client.Cluster().Create(ctx, demoVM)
@@ -275,9 +267,9 @@ func (r *room) gather(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	c := r.seats[0].client
-	if len(r.seats) == 2 {
-		if err := c.Cluster().SetQuorumDisk(ctx, demoTie); err != nil {
+	c := r.nodes[0].client
+	if len(r.nodes) == 2 {
+		if err := c.Cluster().SetQuorumDisk(ctx, quorumLUN); err != nil {
 			return err
 		}
 	}
@@ -299,7 +291,7 @@ func (r *room) gather(ctx context.Context) error {
 }
 
 // await waits until a node answers.
-func (s *seat) await(ctx context.Context) error {
+func (s *node) await(ctx context.Context) error {
 	for {
 		_, err := s.client.Node().Get(ctx)
 		if err == nil || ctx.Err() != nil {
@@ -312,10 +304,10 @@ func (s *seat) await(ctx context.Context) error {
 	}
 }
 
-// tell says where everything is.
-func (r *room) tell() error {
+// printAccess prints the addresses and the login.
+func (r *cluster) printAccess() error {
 	fmt.Fprintln(r.out, "The cluster is up. Each node has a web page that shows all of it, under Cluster (the browser does not know the certificates yet):")
-	for _, s := range r.seats {
+	for _, s := range r.nodes {
 		fmt.Fprintf(r.out, "  %s  https://127.0.0.1:%d/\n", s.name, s.machine.Ports.Page)
 	}
 	login, err := os.ReadFile(filepath.Join(r.keys, loginFile))
@@ -325,15 +317,15 @@ func (r *room) tell() error {
 	for line := range strings.Lines(string(login)) {
 		fmt.Fprint(r.out, "  ", line)
 	}
-	fmt.Fprintf(r.out, "The same from another terminal: %s --config %s cluster show\n\n%s", word(os.Args[0]), word(r.keys), clusterWords)
+	fmt.Fprintf(r.out, "The same from another terminal: %s --config %s cluster show\n\n%s", shellQuote(os.Args[0]), shellQuote(r.keys), promptHelp)
 	return nil
 }
 
-// close ends all, and keeps what the VMs have written to the SAN.
-func (r *room) close() (err error) {
+// close stops the machines, and saves the LUNs to their files.
+func (r *cluster) close() (err error) {
 	var all sync.WaitGroup
-	for _, s := range r.seats {
-		all.Go(s.cut)
+	for _, s := range r.nodes {
+		all.Go(s.powerOff)
 	}
 	all.Wait()
 	if r.lan != nil {
@@ -341,7 +333,7 @@ func (r *room) close() (err error) {
 	}
 	for name, t := range r.targets {
 		t.Close()
-		err = errors.Join(err, t.Unit.View(func(data []byte) error { return writeWhole(name, data, 0o600) }))
+		err = errors.Join(err, t.Unit.View(func(data []byte) error { return workstation.WriteFile(name, data, 0o600) }))
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package main
+package try
 
 import (
 	"bufio"
@@ -14,13 +14,13 @@ import (
 	"ringo/api/v1"
 )
 
-const clusterWords = `Commands: off NODE    takes a node its power        on NODE     gives it back
+const promptHelp = `Commands: off NODE    takes a node its power        on NODE     gives it back
           pull NODE   pulls its network cable out   plug NODE   plugs it in
           show        the nodes and their VMs       quit        ends all
 `
 
-// obey does what is typed until the end is.
-func (r *room) obey(ctx context.Context, in io.Reader) error {
+// prompt reads and runs commands until quit.
+func (r *cluster) prompt(ctx context.Context, in io.Reader) error {
 	lines := make(chan string)
 	go func() {
 		defer close(lines)
@@ -37,7 +37,7 @@ func (r *room) obey(ctx context.Context, in io.Reader) error {
 		select {
 		case line, more := <-lines:
 			if !more {
-				<-ctx.Done() // nobody types: it runs until it is interrupted
+				<-ctx.Done() // no more input: run until interrupted
 				return nil
 			}
 			words := strings.Fields(line)
@@ -57,37 +57,37 @@ func (r *room) obey(ctx context.Context, in io.Reader) error {
 }
 
 // do carries out a command.
-func (r *room) do(ctx context.Context, words []string) error {
+func (r *cluster) do(ctx context.Context, words []string) error {
 	if words[0] == "show" {
 		return r.show(ctx)
 	}
-	var s *seat
+	var s *node
 	if len(words) == 2 {
-		i := slices.IndexFunc(r.seats, func(s *seat) bool { return s.name == words[1] || strconv.Itoa(s.number+1) == words[1] })
+		i := slices.IndexFunc(r.nodes, func(s *node) bool { return s.name == words[1] || strconv.Itoa(s.number+1) == words[1] })
 		if i < 0 {
-			return fmt.Errorf("found the node %q, there are node1 to node%d", words[1], len(r.seats))
+			return fmt.Errorf("found the node %q, there are node1 to node%d", words[1], len(r.nodes))
 		}
-		s = r.seats[i]
+		s = r.nodes[i]
 	}
 	switch {
 	case s != nil && words[0] == "off":
-		s.cut()
+		s.powerOff()
 	case s != nil && words[0] == "on":
 		if s.off == nil {
-			r.power(ctx, s)
+			r.powerOn(ctx, s)
 		}
 	case s != nil && (words[0] == "pull" || words[0] == "plug"):
 		r.lan.Pull(s.number, words[0] == "pull")
 	default:
-		return fmt.Errorf("%s", strings.TrimSpace(clusterWords))
+		return fmt.Errorf("%s", strings.TrimSpace(promptHelp))
 	}
 	return nil
 }
 
 // show asks the first node that answers.
-func (r *room) show(ctx context.Context) error {
+func (r *cluster) show(ctx context.Context) error {
 	err := errors.New("no node has power")
-	for _, s := range r.seats {
+	for _, s := range r.nodes {
 		if s.off == nil {
 			continue
 		}
@@ -96,7 +96,7 @@ func (r *room) show(ctx context.Context) error {
 		x, err = s.client.Cluster().Get(short)
 		cancel()
 		if err == nil {
-			return writeCluster(r.out, &x)
+			return r.printStatus(r.out, &x)
 		}
 	}
 	return err

@@ -1,4 +1,4 @@
-package main
+package workstation
 
 import (
 	"fmt"
@@ -7,8 +7,8 @@ import (
 	"runtime"
 )
 
-// dataFolder is where this PC keeps a user's larger files, here those about one thing.
-func dataFolder(name string) (string, error) {
+// DataFolder returns the folder for name in the user's data directory.
+func DataFolder(name string) (string, error) {
 	dir, err := userData()
 	if err != nil {
 		return "", fmt.Errorf("where to keep disks and keys is not known, name a folder by --data: %w", err)
@@ -19,7 +19,7 @@ func dataFolder(name string) (string, error) {
 func userData() (string, error) {
 	switch runtime.GOOS {
 	case "windows":
-		return os.UserCacheDir() // the one that stays on this PC
+		return os.UserCacheDir() // not the roaming profile
 	case "darwin":
 		return os.UserConfigDir()
 	}

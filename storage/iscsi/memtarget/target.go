@@ -1,4 +1,4 @@
-package iscsitest
+package memtarget
 
 import (
 	"net"
