@@ -61,14 +61,12 @@ type Core struct {
 	changed bool // the leader has to reconcile
 
 	raftState
-	leaseState
-	vms         map[string]*localVM
-	due         map[string]bool   // VMs that have yet to be reconciled
-	haltedEpoch map[string]uint64 // the epoch in which each VM was last halted here
-	requests    map[uint64]*request
-	join        joinState
-	lead        *leaderState // nil unless this node leads
-	quorumDisk  quorumDiskState
+	lease      leaseState
+	vms        localVMs
+	requests   requests
+	join       joinState
+	lead       *leaderState // nil unless this node leads
+	quorumDisk quorumDiskState
 }
 
 // Output is the work for the caller of a Core, in this order: persist Writes and report them by
@@ -86,8 +84,8 @@ type Output struct {
 // node is new or has lost its log.
 func New(now Time, o Options, stored *Stored) *Core {
 	c := &Core{
-		o: o.Defaults(), now: now,
-		names: map[uint64]string{}, vms: map[string]*localVM{}, due: map[string]bool{}, haltedEpoch: map[string]uint64{}, requests: map[uint64]*request{},
+		o: o.Defaults(), now: now, names: map[uint64]string{}, requests: requests{},
+		vms: localVMs{byName: map[string]*localVM{}, due: map[string]bool{}, haltedEpoch: map[string]uint64{}},
 	}
 	if stored != nil && stored.ID != 0 {
 		c.open(stored)
@@ -107,10 +105,10 @@ func (c *Core) Take() Output {
 func (c *Core) Tick(now Time) {
 	c.now = now
 	c.tickRaft()
-	c.renewLease()
-	c.retry()
-	c.requestJoin()
-	c.breakTie()
+	c.lease.renew(c)
+	c.requests.retry(c)
+	c.join.request(c)
+	c.quorumDisk.breakTie(c)
 	c.changed = true
 	c.advance()
 }

@@ -15,15 +15,15 @@ type joinState struct {
 	refusal string // why it was refused
 }
 
-// requestJoin asks the members for a Raft ID.
-func (c *Core) requestJoin() {
-	if c.id != 0 || c.node != nil || c.now < c.join.next {
+// request asks the members for a Raft ID.
+func (j *joinState) request(c *Core) {
+	if c.id != 0 || c.node != nil || c.now < j.next {
 		return
 	}
-	c.join.next = c.now + 5*tickInterval
+	j.next = c.now + 5*tickInterval
 	for _, peer := range c.o.Peers {
 		if peer != c.o.Name {
-			c.send(&Message{To: peer, Join: &Join{Boot: c.o.Boot, Not: c.join.oldID, Heard: c.join.heard, Memory: c.o.Memory, CPUs: c.o.CPUs}})
+			c.send(&Message{To: peer, Join: &Join{Boot: c.o.Boot, Not: j.oldID, Heard: j.heard, Memory: c.o.Memory, CPUs: c.o.CPUs}})
 		}
 	}
 }
@@ -37,24 +37,21 @@ func (c *Core) rejoin(why string) {
 	}
 	c.join = joinState{oldID: c.id, next: c.now}
 	c.raftState = raftState{}
-	c.lead, c.pendingGrant, c.leaderMark, c.quorumDisk = nil, nil, Mark{}, quorumDiskState{}
+	c.lead, c.lease.pendingGrant, c.lease.leaderMark, c.quorumDisk = nil, nil, Mark{}, quorumDiskState{}
 	c.out.Writes = append(c.out.Writes, &Write{Forget: true})
 }
 
 // handleJoin answers a request for a Raft ID, on the leader.
-func (c *Core) handleJoin(m *Message) {
-	if !c.leaderReady() {
-		return
-	}
+func (l *leaderState) handleJoin(c *Core, m *Message) {
 	j, member := m.Join, c.state.Members[m.From]
-	answer := &Welcome{Boot: j.Boot, Mark: c.lead.mark(c)}
+	answer := &Welcome{Boot: j.Boot, Mark: l.mark(c)}
 	switch {
 	case member == nil:
 		answer.Refused = fmt.Sprintf("is not taken: %s is no member of this cluster; let it join first", m.From)
 	case member.ID != 0 && member.Boot == j.Boot && member.ID != j.Not:
 		answer.ID = member.ID
 	case !c.o.follows(j.Heard, answer.Mark): // a node that does not hear the leader must not displace another
-	case c.lead.register(c, member, &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}):
+	case l.register(c, member, &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}):
 		return
 	default:
 		answer.Refused = fmt.Sprintf("waits: a node with the name %s is at work, or was until a moment ago", m.From)
@@ -63,27 +60,27 @@ func (c *Core) handleJoin(m *Message) {
 }
 
 // handleWelcome starts Raft with an empty log once the leader has assigned an ID.
-func (c *Core) handleWelcome(m *Message) {
+func (j *joinState) handleWelcome(c *Core, m *Message) {
 	w := m.Welcome
 	if w.Boot != c.o.Boot {
 		return
 	}
 	if c.id != 0 {
-		c.renewSent = 0 // this start is registered now, so the next tick asks for a lease
+		c.lease.renewSent = 0 // this start is registered now, so the next tick asks for a lease
 		return
 	}
 	if w.ID == 0 {
-		if !c.o.follows(c.join.heard, w.Mark) {
-			c.join.next = c.now // now that the leader has been heard
+		if !c.o.follows(j.heard, w.Mark) {
+			j.next = c.now // now that the leader has been heard
 		}
-		c.join.heard = w.Mark
-		if w.Refused != "" && c.join.refusal != w.Refused {
-			c.join.refusal = w.Refused
+		j.heard = w.Mark
+		if w.Refused != "" && j.refusal != w.Refused {
+			j.refusal = w.Refused
 			c.notice(Notice{Kind: Refused, Text: w.Refused})
 		}
 		return
 	}
-	if w.ID <= c.join.oldID {
+	if w.ID <= j.oldID {
 		return
 	}
 	c.id, c.generation = w.ID, m.Generation

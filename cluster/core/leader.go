@@ -101,11 +101,8 @@ func (l *leaderState) overdue(c *Core, p *peer) bool {
 }
 
 // handleRenew answers a lease request, on the leader.
-func (c *Core) handleRenew(from string, r *Renew) {
-	if !c.leaderReady() {
-		return
-	}
-	l, m := c.lead, c.state.Members[from]
+func (l *leaderState) handleRenew(c *Core, from string, r *Renew) {
+	m := c.state.Members[from]
 	answer := func(g Grant) {
 		g.Boot, g.Sent, g.Mark = r.Boot, r.Sent, l.mark(c)
 		c.send(&Message{To: from, Grant: &g})
@@ -210,7 +207,7 @@ func (l *leaderState) reconcile(c *Core) {
 	}
 	l.assignVMs(c)
 	l.reconcileVoters(c)
-	c.armQuorumDisk()
+	c.quorumDisk.arm(c)
 }
 
 // checkLiveness marks a member as suspect, lost or recovered.

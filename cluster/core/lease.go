@@ -4,7 +4,7 @@ import "time"
 
 // leaseState is this node's view of its lease.
 type leaseState struct {
-	leaseEnd     Time // the VMs may run until then
+	end          Time // the VMs may run until then
 	renewSent    Time // when the last request was sent
 	leaderMark   Mark // of the leader's last answer
 	pendingGrant *Grant
@@ -21,32 +21,32 @@ func (o *Options) maxMarkAge() time.Duration { return o.Lease / 3 }
 // follows reports whether n is of the same term as m, and at most maxMarkAge later.
 func (o *Options) follows(m, n Mark) bool { return m.Term == n.Term && n.At-m.At <= o.maxMarkAge() }
 
-// renewLease asks the leader to extend the lease. A removed node is sent no more of the log and may
+// renew asks the leader to extend the lease. A removed node is sent no more of the log and may
 // not know the leader, so it asks all members until one confirms that it is gone.
-func (c *Core) renewLease() {
+func (l *leaseState) renew(c *Core) {
 	switch {
-	case c.node == nil || c.now < c.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2:
+	case c.node == nil || c.now < l.renewSent+c.o.Lease/renewalsPerLease-tickInterval/2:
 	case c.pendingReady != nil && c.now-c.pendingSince > c.o.Lease:
 		// While its disk hangs or fails, a node cannot follow the log, and so cannot use a
 		// lease. As long as it asked for one, the leader would leave its VMs to it.
 	case c.state != nil && c.state.Members[c.o.Name] == nil && c.lead == nil:
 		for _, name := range c.state.Names() {
-			c.sendRenew(name)
+			l.sendRenew(c, name)
 		}
 	case c.leader != 0:
-		c.sendRenew(c.Leader())
+		l.sendRenew(c, c.Leader())
 	}
 }
 
-func (c *Core) sendRenew(to string) {
-	c.renewSent = c.now
+func (l *leaseState) sendRenew(c *Core, to string) {
+	l.renewSent = c.now
 	c.send(&Message{To: to, Renew: &Renew{
-		ID: c.id, Boot: c.o.Boot, Memory: c.o.Memory, CPUs: c.o.CPUs, Sent: c.now, Heard: c.leaderMark,
+		ID: c.id, Boot: c.o.Boot, Memory: c.o.Memory, CPUs: c.o.CPUs, Sent: c.now, Heard: l.leaderMark,
 	}})
 }
 
 // handleGrant handles the leader's answer to a lease request.
-func (c *Core) handleGrant(g *Grant) {
+func (l *leaseState) handleGrant(c *Core, g *Grant) {
 	if g.Boot != c.o.Boot || g.Sent > c.now {
 		return
 	}
@@ -57,38 +57,38 @@ func (c *Core) handleGrant(g *Grant) {
 		c.rejoin("its place was given to another start of this node")
 		return
 	}
-	again := !c.o.follows(c.leaderMark, g.Mark)
-	if g.Mark.Term > c.leaderMark.Term || g.Mark.At > c.leaderMark.At {
-		c.leaderMark = g.Mark
+	again := !c.o.follows(l.leaderMark, g.Mark)
+	if g.Mark.Term > l.leaderMark.Term || g.Mark.At > l.leaderMark.At {
+		l.leaderMark = g.Mark
 	}
 	if g.Lease == 0 {
 		if again {
-			c.sendRenew(c.Leader()) // now that the leader has been heard
+			l.sendRenew(c, c.Leader()) // now that the leader has been heard
 		}
 		return
 	}
-	if c.pendingGrant == nil || g.Sent > c.pendingGrant.Sent {
-		c.pendingGrant = g
+	if l.pendingGrant == nil || g.Sent > l.pendingGrant.Sent {
+		l.pendingGrant = g
 	}
-	c.useLease()
+	l.use(c)
 }
 
-// useLease extends the VMs' deadline once this node has applied all that the leader had when it
+// use extends the VMs' deadline once this node has applied all that the leader had when it
 // granted the lease: a VM may have another owner now.
-func (c *Core) useLease() {
-	g := c.pendingGrant
+func (l *leaseState) use(c *Core) {
+	g := l.pendingGrant
 	if g == nil || c.applied < g.Index {
 		return
 	}
-	c.pendingGrant = nil
+	l.pendingGrant = nil
 	until := g.Sent + g.Lease - c.o.Margin
-	if until <= c.leaseEnd || until <= c.now {
+	if until <= l.end || until <= c.now {
 		return
 	}
-	c.leaseEnd = until
+	l.end = until
 	c.command(Command{Kind: Extend, Until: until})
-	c.reconcileDue()
+	c.vms.reconcileDue(c)
 }
 
 // Leased reports whether this node holds a lease, and so may run VMs.
-func (c *Core) Leased() bool { return c.now < c.leaseEnd }
+func (c *Core) Leased() bool { return c.now < c.lease.end }

@@ -84,10 +84,12 @@ func (c *Core) send(m *Message) {
 func (c *Core) handle(m *Message) {
 	switch {
 	case m.Join != nil:
-		c.handleJoin(m)
+		if c.leaderReady() {
+			c.lead.handleJoin(c, m)
+		}
 		return
 	case m.Welcome != nil:
-		c.handleWelcome(m)
+		c.join.handleWelcome(c, m)
 		return
 	case c.id == 0:
 		return
@@ -105,10 +107,14 @@ func (c *Core) handle(m *Message) {
 	case m.Raft != nil:
 		c.step(m)
 	case m.Renew != nil:
-		c.handleRenew(m.From, m.Renew)
+		if c.leaderReady() {
+			c.lead.handleRenew(c, m.From, m.Renew)
+		}
 	case m.Grant != nil:
-		c.handleGrant(m.Grant)
+		c.lease.handleGrant(c, m.Grant)
 	case m.Ask != nil:
-		c.handleProposal(m.Ask)
+		if c.leaderReady() {
+			c.lead.handleProposal(c, m.Ask)
+		}
 	}
 }

@@ -53,16 +53,16 @@ func (c *Core) paired() bool {
 	return c.state != nil && c.state.Policy.TieBreak && len(v) == 2 && slices.Contains(v, c.id) && len(c.conf.GetVotersOutgoing()) == 0
 }
 
-func (c *Core) swapRecord(s *Swap) {
-	c.quorumDisk.busy, c.quorumDisk.next, c.quorumDisk.writing, c.quorumDisk.term = true, c.now+5*tickInterval, nil, c.term
+func (t *quorumDiskState) swap(c *Core, s *Swap) {
+	t.busy, t.next, t.writing, t.term = true, c.now+5*tickInterval, nil, c.term
 	if !s.Read {
-		c.quorumDisk.writing = &s.New
+		t.writing = &s.New
 	}
 	c.out.Record = s
 }
 
-// readRecord starts a read of the record.
-func (c *Core) readRecord() { c.swapRecord(&Swap{Read: true}) }
+// read starts a read of the record.
+func (t *quorumDiskState) read(c *Core) { t.swap(c, &Swap{Read: true}) }
 
 // Recorded answers Swap with the current record. If the disk did not answer, ok is false, and the
 // change may or may not have been made.
@@ -79,21 +79,20 @@ func (c *Core) Recorded(now Time, r Record, ok bool) {
 				c.lead.disarmed = true
 			}
 		}
-		c.breakTie()
+		c.quorumDisk.breakTie(c)
 	}
 	c.changed = true
 	c.advance()
 }
 
-// armQuorumDisk runs on the leader of a pair. Once both voters have the whole log, and neither can
+// arm runs on the leader of a pair. Once both voters have the whole log, and neither can
 // commit alone, it writes a record that lets either win the tie-break.
-func (c *Core) armQuorumDisk() {
-	t := &c.quorumDisk
+func (t *quorumDiskState) arm(c *Core) {
 	if !c.paired() || t.busy || c.lead.disarming || c.now < t.next {
 		return
 	}
 	if t.known == nil {
-		c.readRecord()
+		t.read(c)
 		return
 	}
 	want := slices.Sorted(slices.Values(c.conf.GetVoters()))
@@ -104,7 +103,7 @@ func (c *Core) armQuorumDisk() {
 	// No entry may be pending: it could add a third voter.
 	last, err := c.log.LastIndex()
 	must(err)
-	if c.pendingReady != nil || last != c.applied || !c.bothHeard() {
+	if c.pendingReady != nil || last != c.applied || !c.lead.bothHeard(c) {
 		return
 	}
 	status := c.node.Status()
@@ -113,25 +112,25 @@ func (c *Core) armQuorumDisk() {
 			return
 		}
 	}
-	c.swapRecord(&Swap{Old: *t.known, New: Record{t.known.Sequence + 1, c.generation, want, c.id}})
+	t.swap(c, &Swap{Old: *t.known, New: Record{t.known.Sequence + 1, c.generation, want, c.id}})
 }
 
 // bothHeard reports whether the leader of a pair has just heard both voters.
-func (c *Core) bothHeard() bool {
+func (l *leaderState) bothHeard(c *Core) bool {
 	return !slices.ContainsFunc(c.conf.GetVoters(), func(id uint64) bool {
-		return c.now-c.lead.peer(c.nameOf(id)).lastHeard > c.o.Lease/renewalsPerLease+tickInterval
+		return c.now-l.peer(c.nameOf(id)).lastHeard > c.o.Lease/renewalsPerLease+tickInterval
 	})
 }
 
 // mayChangeVoters is false while the quorum disk is being armed for the current voters.
-func (c *Core) mayChangeVoters() bool {
-	return !c.quorumDisk.busy || c.quorumDisk.writing == nil || c.lead.disarming
+func (t *quorumDiskState) mayChangeVoters(c *Core) bool {
+	return !t.busy || t.writing == nil || c.lead.disarming
 }
 
-// disarmQuorumDisk makes sure that no node wins the tie-break while the voters change. It reports
+// disarm makes sure that no node wins the tie-break while the voters change. It reports
 // whether that is done.
-func (c *Core) disarmQuorumDisk() bool {
-	t, l := &c.quorumDisk, c.lead
+func (t *quorumDiskState) disarm(c *Core) bool {
+	l := c.lead
 	if !c.paired() {
 		return true
 	}
@@ -139,20 +138,19 @@ func (c *Core) disarmQuorumDisk() bool {
 	switch {
 	case l.disarmed:
 		return true
-	case t.busy || c.now < t.next || !c.bothHeard():
+	case t.busy || c.now < t.next || !c.lead.bothHeard(c):
 		// Once disarmed, neither node can continue alone, so wait while the other may be failing.
 	case t.known == nil:
-		c.readRecord()
+		t.read(c)
 	case t.known.Generation <= c.generation:
 		// Even a disarmed record is rewritten: an earlier leader may be about to arm it.
-		c.swapRecord(&Swap{Old: *t.known, New: Record{t.known.Sequence + 1, c.generation, nil, c.id}})
+		t.swap(c, &Swap{Old: *t.known, New: Record{t.known.Sequence + 1, c.generation, nil, c.id}})
 	}
 	return false
 }
 
 // breakTie competes for the quorum disk when this node of a pair has lost quorum.
-func (c *Core) breakTie() {
-	t := &c.quorumDisk
+func (t *quorumDiskState) breakTie(c *Core) {
 	if c.node == nil || !c.paired() || c.pendingReady != nil {
 		return
 	}
@@ -168,10 +166,10 @@ func (c *Core) breakTie() {
 		return
 	}
 	if lost && may && k.Generation == c.generation {
-		c.swapRecord(&Swap{Old: *k, New: Record{k.Sequence + 1, k.Generation + 1, []uint64{c.id}, c.id}})
+		t.swap(c, &Swap{Old: *k, New: Record{k.Sequence + 1, k.Generation + 1, []uint64{c.id}, c.id}})
 		return
 	}
-	c.readRecord()
+	t.read(c)
 }
 
 // becomeSoleVoter makes the winner of the tie-break the only voter. It has all committed entries,
@@ -197,7 +195,7 @@ func (c *Core) becomeSoleVoter(generation uint64) {
 	c.open(s)
 }
 
-func (c *Core) hard() *raftpb.HardState {
-	s := c.node.BasicStatus()
+func (r *raftState) hard() *raftpb.HardState {
+	s := r.node.BasicStatus()
 	return &raftpb.HardState{Term: new(s.GetTerm()), Vote: new(s.GetVote()), Commit: new(s.GetCommit())}
 }

@@ -83,8 +83,8 @@ func must(err error) {
 }
 
 // soleVoter reports whether this node is the only voter.
-func (c *Core) soleVoter() bool {
-	return c.conf != nil && len(c.conf.GetVoters()) == 1 && c.conf.GetVoters()[0] == c.id && len(c.conf.GetVotersOutgoing()) == 0
+func (r *raftState) soleVoter() bool {
+	return r.conf != nil && len(r.conf.GetVoters()) == 1 && r.conf.GetVoters()[0] == r.id && len(r.conf.GetVotersOutgoing()) == 0
 }
 
 // resetElectionTimer picks a random election timeout, so that two nodes do not split the vote again
@@ -202,7 +202,7 @@ func (c *Core) finishReady(r *raft.Ready) {
 		c.lead.grantConfirmed(c, r.ReadStates)
 	}
 	c.node.Advance(*r)
-	c.useLease()
+	c.lease.use(c)
 	c.compact()
 }
 
@@ -298,15 +298,15 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 	c.state.AddToSum(e.GetData())
 	names, err := c.state.Apply(change, e.GetTerm())
 	if h := change.Handover; err == nil && h != nil && h.From == h.To {
-		c.resumeAfterAbort(h)
+		c.vms.resumeAfterAbort(c, h)
 	}
 	for _, name := range names {
-		c.reconcileVM(name)
+		c.vms.reconcile(c, name)
 	}
 	if c.lead != nil {
 		c.lead.applied(c, change)
 	}
-	c.completeRequest(change.Request, err)
+	c.requests.complete(c, change.Request, err)
 }
 
 // compact keeps the log short.

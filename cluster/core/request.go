@@ -14,6 +14,9 @@ type request struct {
 	sent   Time
 }
 
+// requests are the proposed changes that have no result yet, by request number.
+type requests map[uint64]*request
+
 // Done is the result of a proposed change.
 type Done struct {
 	Request uint64
@@ -34,7 +37,7 @@ func (c *Core) Propose(now Time, change state.Change) (uint64, error) {
 		return 0, ErrReserved
 	}
 	c.now = now
-	id := c.submit(&change)
+	id := c.requests.submit(c, &change)
 	c.advance()
 	return id, nil
 }
@@ -42,9 +45,9 @@ func (c *Core) Propose(now Time, change state.Change) (uint64, error) {
 // Forget stops resending a change. It may still be committed.
 func (c *Core) Forget(id uint64) { delete(c.requests, id) }
 
-func (c *Core) submit(change *state.Change) uint64 {
+func (q requests) submit(c *Core, change *state.Change) uint64 {
 	change.Request = c.o.Rand.Uint64() | 1
-	c.requests[change.Request] = &request{change, c.now}
+	q[change.Request] = &request{change, c.now}
 	c.propose(change)
 	return change.Request
 }
@@ -56,12 +59,12 @@ func (c *Core) propose(change *state.Change) {
 	}
 }
 
-func (c *Core) retry() {
-	if len(c.requests) == 0 || c.leader == 0 {
+func (q requests) retry(c *Core) {
+	if len(q) == 0 || c.leader == 0 {
 		return
 	}
-	for _, id := range slices.Sorted(maps.Keys(c.requests)) {
-		if r := c.requests[id]; c.now-r.sent >= resendInterval {
+	for _, id := range slices.Sorted(maps.Keys(q)) {
+		if r := q[id]; c.now-r.sent >= resendInterval {
 			r.sent = c.now
 			c.propose(r.change)
 		}
@@ -69,18 +72,15 @@ func (c *Core) retry() {
 }
 
 // handleProposal proposes a change that a member has sent, on the leader.
-func (c *Core) handleProposal(data []byte) {
-	if !c.leaderReady() {
-		return
-	}
+func (l *leaderState) handleProposal(c *Core, data []byte) {
 	change, err := state.DecodeChange(data)
 	if err != nil || change.Assign != nil || change.Register != nil {
 		return
 	}
-	if h := change.Handover; h != nil && h.To != h.From && c.lead.peers[h.To] != nil && c.lead.peers[h.To].lost {
+	if h := change.Handover; h != nil && h.To != h.From && l.peers[h.To] != nil && l.peers[h.To].lost {
 		return // the VM would fail over from that node at once, and lose its memory
 	}
-	if d := change.RemoveMember; d != nil && d.Name == c.o.Name && !c.hasSuccessor() {
+	if d := change.RemoveMember; d != nil && d.Name == c.o.Name && !l.hasSuccessor(c) {
 		return // a member that has yet to join again could not reach a leader that has left
 	}
 	_ = c.node.Propose(data) // if it is dropped, the member resends it
@@ -88,20 +88,20 @@ func (c *Core) handleProposal(data []byte) {
 
 // hasSuccessor reports whether the leader is the last member, or another one is heard and has a
 // log.
-func (c *Core) hasSuccessor() bool {
+func (l *leaderState) hasSuccessor(c *Core) bool {
 	progress := c.node.Status().Progress
 	for name, m := range c.state.Members {
-		if name != c.o.Name && progress[m.ID].Match > 0 && !c.lead.peer(name).suspect {
+		if name != c.o.Name && progress[m.ID].Match > 0 && !l.peer(name).suspect {
 			return true
 		}
 	}
 	return len(c.state.Members) == 1
 }
 
-// completeRequest reports the result of a change that this node proposed.
-func (c *Core) completeRequest(id uint64, err error) {
-	if r := c.requests[id]; r != nil {
-		delete(c.requests, id)
+// complete reports the result of a change that this node proposed.
+func (q requests) complete(c *Core, id uint64, err error) {
+	if r := q[id]; r != nil {
+		delete(q, id)
 		c.out.Done = append(c.out.Done, Done{id, err})
 	}
 }

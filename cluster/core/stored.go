@@ -98,5 +98,5 @@ func (c *Core) restore(s *raftpb.Snapshot) {
 		return
 	}
 	c.state, c.conf, c.applied, c.appliedTerm = read, meta.GetConfState(), meta.GetIndex(), meta.GetTerm()
-	c.reconcileVMs()
+	c.vms.reconcileAll(c)
 }

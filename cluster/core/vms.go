@@ -49,27 +49,34 @@ type localVM struct {
 	refused bool // in this epoch
 }
 
+// localVMs starts and stops the VMs of this node as the cluster state and the lease demand.
+type localVMs struct {
+	byName      map[string]*localVM
+	due         map[string]bool   // VMs that have yet to be reconciled
+	haltedEpoch map[string]uint64 // the epoch in which each VM was last halted here
+}
+
 func (c *Core) command(d Command) { c.out.Commands = append(c.out.Commands, d) }
 
 // shouldRun reports whether this node should run a VM.
 func (c *Core) shouldRun(v *state.VM) bool { return v != nil && v.On && v.Owner == c.o.Name }
 
-// reconcileVM brings a VM on this node in line with the cluster state.
-func (c *Core) reconcileVM(name string) {
+// reconcile brings a VM on this node in line with the cluster state.
+func (l *localVMs) reconcile(c *Core, name string) {
 	if c.state == nil {
 		return
 	}
-	v, g := c.state.VMs[name], c.vms[name]
+	v, g := c.state.VMs[name], l.byName[name]
 	switch {
 	case g == nil && c.shouldRun(v):
-		if !c.Leased() || c.haltedEpoch[name] == v.Epoch {
-			c.due[name] = true
+		if !c.Leased() || l.haltedEpoch[name] == v.Epoch {
+			l.due[name] = true
 			return
 		}
-		c.vms[name] = &localVM{epoch: v.Epoch, phase: fencing}
+		l.byName[name] = &localVM{epoch: v.Epoch, phase: fencing}
 		c.command(Command{Kind: Fence, VM: name, Epoch: v.Epoch})
 	case g == nil && v != nil && v.Owner == c.o.Name:
-		c.due[name] = true // turned off; its ownership has to be released
+		l.due[name] = true // turned off; its ownership has to be released
 	case g == nil || g.phase == halting:
 	case !c.shouldRun(v) || v.Epoch != g.epoch:
 		// In another epoch another node may have run it, so the memory here is stale.
@@ -77,39 +84,39 @@ func (c *Core) reconcileVM(name string) {
 		c.command(Command{Kind: Halt, VM: name, Epoch: g.epoch})
 	case g.phase != fenced && g.phase != unfenced:
 	case !c.Leased():
-		c.due[name] = true
+		l.due[name] = true
 	case g.phase == unfenced:
 		g.phase = fencing
 		c.command(Command{Kind: Fence, VM: name, Epoch: g.epoch})
 	default:
 		g.phase = running
-		c.command(Command{Kind: Run, VM: name, Epoch: g.epoch, Until: c.leaseEnd})
+		c.command(Command{Kind: Run, VM: name, Epoch: g.epoch, Until: c.lease.end})
 	}
 }
 
-// reconcileVMs is reconcileVM for every VM, after a snapshot was restored.
-func (c *Core) reconcileVMs() {
-	for _, name := range slices.Sorted(maps.Keys(c.vms)) {
-		c.reconcileVM(name)
+// reconcileAll is reconcile for every VM, after a snapshot was restored.
+func (l *localVMs) reconcileAll(c *Core) {
+	for _, name := range slices.Sorted(maps.Keys(l.byName)) {
+		l.reconcile(c, name)
 	}
 	for name, v := range c.state.VMs {
 		if v.Owner == c.o.Name {
-			c.due[name] = true
+			l.due[name] = true
 		}
 	}
 }
 
 // reconcileDue does the work that had to wait for a lease.
-func (c *Core) reconcileDue() {
-	if len(c.due) == 0 {
+func (l *localVMs) reconcileDue(c *Core) {
+	if len(l.due) == 0 {
 		return
 	}
-	due := slices.Sorted(maps.Keys(c.due))
-	clear(c.due)
+	due := slices.Sorted(maps.Keys(l.due))
+	clear(l.due)
 	for _, name := range due {
 		v := c.state.VMs[name]
-		if c.vms[name] != nil || v == nil || v.Owner != c.o.Name || v.On && c.haltedEpoch[name] != v.Epoch {
-			c.reconcileVM(name)
+		if l.byName[name] != nil || v == nil || v.Owner != c.o.Name || v.On && l.haltedEpoch[name] != v.Epoch {
+			l.reconcile(c, name)
 			continue
 		}
 		// Release the VM if it is off. A VM that was halted here starts in a new epoch, since a
@@ -118,15 +125,15 @@ func (c *Core) reconcileDue() {
 		if v.On {
 			to = c.o.Name
 		}
-		c.due[name] = true // until the log has it
+		l.due[name] = true // until the log has it
 		c.propose(&state.Change{Handover: &state.Handover{Move: state.Move{VM: name, Epoch: v.Epoch, To: to}, From: c.o.Name}})
 	}
 }
 
 // resumeAfterAbort handles an aborted live migration: the frozen VM resumes here with its memory,
 // in a new epoch.
-func (c *Core) resumeAfterAbort(h *state.Handover) {
-	if g := c.vms[h.VM]; h.To == c.o.Name && g != nil && g.epoch == h.Epoch && g.phase == running {
+func (l *localVMs) resumeAfterAbort(c *Core, h *state.Handover) {
+	if g := l.byName[h.VM]; h.To == c.o.Name && g != nil && g.epoch == h.Epoch && g.phase == running {
 		*g = localVM{epoch: c.state.VMs[h.VM].Epoch, phase: fencing}
 		c.command(Command{Kind: Fence, VM: h.VM, Epoch: g.epoch})
 	}
@@ -136,13 +143,13 @@ func (c *Core) resumeAfterAbort(h *state.Handover) {
 // failure Fence is repeated a little later.
 func (c *Core) Fenced(now Time, vm string, epoch uint64, ok bool) {
 	c.now = now
-	if g := c.vms[vm]; g != nil && g.epoch == epoch && g.phase == fencing {
+	if g := c.vms.byName[vm]; g != nil && g.epoch == epoch && g.phase == fencing {
 		if ok {
 			g.phase = fenced
-			c.reconcileVM(vm)
+			c.vms.reconcile(c, vm)
 		} else {
 			g.phase = unfenced
-			c.due[vm] = true
+			c.vms.due[vm] = true
 		}
 	}
 	c.advance()
@@ -151,12 +158,12 @@ func (c *Core) Fenced(now Time, vm string, epoch uint64, ok bool) {
 // Halted answers Halt.
 func (c *Core) Halted(now Time, vm string) {
 	c.now = now
-	if g := c.vms[vm]; g != nil && g.phase == halting {
-		delete(c.vms, vm)
-		c.haltedEpoch[vm] = g.epoch
-		c.reconcileVM(vm)
+	if g := c.vms.byName[vm]; g != nil && g.phase == halting {
+		delete(c.vms.byName, vm)
+		c.vms.haltedEpoch[vm] = g.epoch
+		c.vms.reconcile(c, vm)
 		if c.state != nil {
-			c.reconcileDue()
+			c.vms.reconcileDue(c)
 		}
 	}
 	c.advance()
@@ -165,8 +172,8 @@ func (c *Core) Halted(now Time, vm string) {
 // Ended reports that a guest has powered off. The VM then stays off.
 func (c *Core) Ended(now Time, vm string, epoch uint64) {
 	c.now = now
-	if g := c.vms[vm]; g != nil && g.epoch == epoch && g.phase == running {
-		c.submit(&state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Off: true}})
+	if g := c.vms.byName[vm]; g != nil && g.epoch == epoch && g.phase == running {
+		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Off: true}})
 	}
 	c.advance()
 }
@@ -175,9 +182,9 @@ func (c *Core) Ended(now Time, vm string, epoch uint64) {
 // node, or to this one again after a backoff if there is none.
 func (c *Core) Refuse(now Time, vm string, epoch uint64, why string) {
 	c.now = now
-	if g := c.vms[vm]; g != nil && g.epoch == epoch && g.phase == running && !g.refused {
+	if g := c.vms.byName[vm]; g != nil && g.epoch == epoch && g.phase == running && !g.refused {
 		g.refused = true
-		c.submit(&state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Why: why}})
+		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Why: why}})
 	}
 	c.advance()
 }
@@ -187,7 +194,7 @@ func (c *Core) Refuse(now Time, vm string, epoch uint64, why string) {
 // commit to this node itself. Done reports the result.
 func (c *Core) CommitMigration(now Time, vm string, epoch uint64, to string) uint64 {
 	c.now = now
-	id := c.submit(&state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch, To: to}, From: c.o.Name}})
+	id := c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch, To: to}, From: c.o.Name}})
 	c.advance()
 	return id
 }

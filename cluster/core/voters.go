@@ -29,15 +29,15 @@ func voterCount(members int, tie bool) int {
 }
 
 // isVoter reports whether a node votes, in either half of a joint configuration.
-func (c *Core) isVoter(id uint64) bool {
-	return slices.Contains(c.conf.GetVoters(), id) || slices.Contains(c.conf.GetVotersOutgoing(), id)
+func (r *raftState) isVoter(id uint64) bool {
+	return slices.Contains(r.conf.GetVoters(), id) || slices.Contains(r.conf.GetVotersOutgoing(), id)
 }
 
 // reconcileVoters chooses the voters: live members before silent ones, and only members that have
 // caught up with the log. The others are learners.
 func (l *leaderState) reconcileVoters(c *Core) {
 	conf := c.conf
-	if len(conf.GetVotersOutgoing()) > 0 || c.now < l.lastConfChange+confChangeInterval || !c.mayChangeVoters() {
+	if len(conf.GetVotersOutgoing()) > 0 || c.now < l.lastConfChange+confChangeInterval || !c.quorumDisk.mayChangeVoters(c) {
 		return
 	}
 	status := c.node.Status()
@@ -96,7 +96,7 @@ func (l *leaderState) reconcileVoters(c *Core) {
 	if !voting {
 		l.disarming, l.disarmed = false, false
 	}
-	if len(changes) == 0 || voting && !c.disarmQuorumDisk() {
+	if len(changes) == 0 || voting && !c.quorumDisk.disarm(c) {
 		return
 	}
 	l.lastConfChange = c.now
