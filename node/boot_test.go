@@ -1,12 +1,14 @@
 package node_test
 
 import (
+	"io"
 	"testing"
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/cluster/migrate"
+	"ringo/node"
 	"ringo/node/migration"
 	"ringo/node/nodetest"
 	"ringo/storage/pool"
@@ -37,7 +39,7 @@ vms:
 		require.ErrorContains(t, err, "volume main/talk: there is no volume of this name; bring it from a PC with: ringoctl volume upload FILE main/talk")
 		require.EqualValues(t, 64*mib, n.Memory.Usage().Free)
 
-		require.NoError(t, n.Images.Import("main/talk", "talk"))
+		importKernel(t, n)
 		for _, v := range vms[:2] {
 			require.NoError(t, v.Start())
 			synctest.Wait()
@@ -66,7 +68,7 @@ vms:
   - {name: web, memory: 8M, kernel: "volume:main/talk"}
   - {name: other, memory: 8M, kernel: talk}
 `)
-		require.NoError(t, first.Images.Import("main/talk", "talk"))
+		importKernel(t, first)
 		second := pooled(t, taker)
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
@@ -75,7 +77,7 @@ vms:
 		err := first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
 		require.ErrorContains(t, err, "ringoctl volume upload FILE main/talk")
-		require.NoError(t, second.Images.Import("main/talk", "talk"))
+		importKernel(t, second)
 		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{}))
 		w, err := second.VMs.Find("web")
 		require.NoError(t, err)
@@ -83,4 +85,13 @@ vms:
 		synctest.Wait()
 		require.Equal(t, "ready\r\n", text(w))
 	})
+}
+
+// importKernel copies the bundle's file talk to the volume main/talk.
+func importKernel(t *testing.T, n *node.Node) {
+	t.Helper()
+	image, err := n.Images.Open("talk")
+	require.NoError(t, err)
+	defer image.Close()
+	require.NoError(t, n.Pools.FillVolume("main/talk", image, func(r io.Reader) io.Reader { return r }))
 }

@@ -3,7 +3,6 @@ package storage
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"path"
 
 	"ringo/api/bundle"
@@ -24,17 +23,6 @@ type Images struct {
 // NewImages takes the host's frames, and the node's bundle, which may be nil.
 func NewImages(p *Pools, frames memory.PageAllocator, b func() *bundle.Bundle) *Images {
 	return &Images{p, diskFrames{frames, p.memory}, b}
-}
-
-// Import makes a volume of a file of the bundle. An image that is no raw one is
-// unpacked on the way.
-func (s *Images) Import(full, file string) error {
-	d, err := s.Open(file)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return s.pools.FillVolume(full, d, func(r io.Reader) io.Reader { return r })
 }
 
 // Open gives a file of the bundle as the disk that it is the image of. It refuses formats

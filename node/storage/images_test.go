@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -45,11 +46,19 @@ func TestImportsAreWholeOrRefused(t *testing.T) {
 	s := newBackends(t)
 	s.pools.all = []*Pool{{Name: "main", pool: p}}
 	images := NewImages(s.pools, s.frames, func() *bundle.Bundle { return b })
+	importFile := func(file string) error {
+		image, err := images.Open(file)
+		if err != nil {
+			return err
+		}
+		defer image.Close()
+		return s.pools.FillVolume("main/a", image, func(r io.Reader) io.Reader { return r })
+	}
 
-	require.ErrorIs(t, images.Import("main/a", "gpt"), imagefile.ErrSector)
-	require.ErrorIs(t, images.Import("main/a", "vmdk"), imagefile.ErrFormat)
-	require.ErrorIs(t, images.Import("main/a", "cut"), qcow2.ErrIncomplete)
+	require.ErrorIs(t, importFile("gpt"), imagefile.ErrSector)
+	require.ErrorIs(t, importFile("vmdk"), imagefile.ErrFormat)
+	require.ErrorIs(t, importFile("cut"), qcow2.ErrIncomplete)
 	require.Empty(t, p.Volumes())
-	require.NoError(t, images.Import("main/a", "initrd"))
+	require.NoError(t, importFile("initrd"))
 	require.EqualValues(t, 4096, p.Volumes()[0].Size)
 }
