@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Own is what the node itself has on a network. The zero value is nothing: the network
-// is for VMs.
+// Own is the node's own IP configuration on a network. With the zero value the network is only for
+// VMs.
 type Own struct {
 	Addresses []netip.Prefix // static ones, with the length of their network's prefix
 	DHCP      bool
@@ -18,7 +18,7 @@ type Own struct {
 	VLAN      int // of the node's frames; 0: untagged
 }
 
-// Any tells whether the node has an address there, or may get one.
+// Any reports whether the node has an address there, or may get one.
 func (o *Own) Any() bool { return len(o.Addresses) > 0 || o.DHCP || o.SLAAC }
 
 // Role is what a network is used for.
@@ -27,18 +27,18 @@ type Role string
 // Roles.
 const (
 	RoleManagement Role = "management" // API and web page
-	RoleMigration  Role = "migration"  // VMs on their way to other nodes
+	RoleMigration  Role = "migration"  // live migration
 	RoleStorage    Role = "storage"    // disks on a SAN
-	RoleHeartbeat  Role = "heartbeat"  // nodes tell each other that they are there
-	RoleGuests     Role = "guests"     // VMs have cards there
+	RoleHeartbeat  Role = "heartbeat"  // cluster heartbeats
+	RoleGuests     Role = "guests"     // VMs' NICs
 )
 
-// Roles are all that there are.
+// Roles lists all roles.
 func Roles() []Role {
 	return []Role{RoleManagement, RoleMigration, RoleStorage, RoleHeartbeat, RoleGuests}
 }
 
-// Has tells whether the network has a role.
+// Has reports whether the network has a role.
 func (n *Network) Has(r Role) bool {
 	if len(n.Roles) > 0 {
 		return slices.Contains(n.Roles, r)
@@ -60,8 +60,8 @@ var ownKeys = []key[Network]{
 			e.own(&n.Own)
 		}
 	}},
-	{"gateway", func(f field, n *Network) { n.Own.Gateways = f.machines(2) }},
-	{"dns", func(f field, n *Network) { n.Own.DNS = f.machines(maxOwn) }},
+	{"gateway", func(f field, n *Network) { n.Own.Gateways = f.unicastAddresses(2) }},
+	{"dns", func(f field, n *Network) { n.Own.DNS = f.unicastAddresses(maxOwn) }},
 	{"vlan", func(f field, n *Network) { n.Own.VLAN = f.integer(1, MaxVLAN) }},
 	{"roles", func(f field, n *Network) {
 		for _, e := range f.words(len(Roles())) {
@@ -70,7 +70,7 @@ var ownKeys = []key[Network]{
 	}},
 }
 
-// own reads an address of the node, or where it gets one from.
+// own reads an address of the node, or its method of autoconfiguration.
 func (f field) own(o *Own) {
 	const what = "dhcp, slaac, or an address with the length of its network's prefix, such as 192.168.1.5/24"
 	s, ok := f.scalar(what)
@@ -86,7 +86,7 @@ func (f field) own(o *Own) {
 		return
 	}
 	p, err := netip.ParsePrefix(s)
-	if err != nil || !single(p.Addr()) {
+	if err != nil || !isUnicast(p.Addr()) {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		return
 	}
@@ -97,8 +97,8 @@ func (f field) own(o *Own) {
 	o.Addresses = append(o.Addresses, p)
 }
 
-// single tells whether an address can be that of one machine.
-func single(a netip.Addr) bool {
+// isUnicast reports whether an address is a unicast address.
+func isUnicast(a netip.Addr) bool {
 	return a.IsValid() && !a.Is4In6() && a.Zone() == "" && !a.IsUnspecified() && !a.IsMulticast() && !a.IsLoopback()
 }
 
@@ -111,15 +111,15 @@ func last(p netip.Prefix) netip.Addr {
 	return netip.AddrFrom4(b)
 }
 
-// machines reads addresses of single machines.
-func (f field) machines(limit int) (all []netip.Addr) {
+// unicastAddresses reads a list of unicast addresses.
+func (f field) unicastAddresses(limit int) (all []netip.Addr) {
 	const what = "the IP address of a machine, such as 192.168.1.1"
 	for _, e := range f.words(limit) {
 		s, ok := e.scalar(what)
 		a, err := netip.ParseAddr(s)
 		switch {
 		case !ok:
-		case err != nil || !single(a):
+		case err != nil || !isUnicast(a):
 			e.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		default:
 			all = append(all, a)
@@ -128,8 +128,7 @@ func (f field) machines(limit int) (all []netip.Addr) {
 	return all
 }
 
-// checkOwn says what does not fit together in a network's keys. Its lines tell which
-// are there.
+// checkOwn reports conflicts among a network's keys. lines has the keys that are present.
 func (f field) checkOwn(n *Network, lines map[string]int) {
 	say := func(key string, format string, args ...any) {
 		p := &Problem{Line: lines[key], Key: joinKey(f.key, key), Err: ErrValue, Msg: fmt.Sprintf(format, args...)}
@@ -160,7 +159,7 @@ func (f field) checkOwn(n *Network, lines map[string]int) {
 	}
 }
 
-// onLink tells whether a gateway can be used with these addresses: it is in the network of
+// onLink reports whether a gateway can be used with these addresses: it is in the network of
 // one, or one has no network (/32, /128), as hosting providers assign them.
 func onLink(addresses []netip.Prefix, gateway netip.Addr) bool {
 	return slices.ContainsFunc(addresses, func(p netip.Prefix) bool {
@@ -172,8 +171,8 @@ func onLinkAdvice(gateway netip.Addr) string {
 	return fmt.Sprintf("if the gateway is on the link all the same, give the address the length /%d", gateway.BitLen())
 }
 
-// reaches tells whether a gateway is a neighbour by one of the static addresses, or may
-// be one by those that are still to come.
+// reaches reports whether a gateway is on-link by a static address, or may be by an autoconfigured
+// one.
 func (o *Own) reaches(a netip.Addr) bool {
 	return o.DHCP && a.Is4() || o.SLAAC && a.Is6() || onLink(o.Addresses, a)
 }
@@ -186,7 +185,7 @@ func (f field) hosts() (all []string) {
 		a, err := netip.ParseAddr(s)
 		switch {
 		case !ok:
-		case len(s) > 253 || !isWord(s) && (err != nil || !single(a)):
+		case len(s) > 253 || !isWord(s) && (err != nil || !isUnicast(a)):
 			e.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		default:
 			all = append(all, s)

@@ -98,7 +98,7 @@ func readArchive(data []byte) (*archive, error) {
 	}
 }
 
-// add takes one record in. The root directory itself has no name of use.
+// add adds one record. The root directory is skipped.
 func (a *archive) add(name string, e entry) error {
 	clean := cleanName(name)
 	if clean == "" {
@@ -126,8 +126,7 @@ func (a *archive) lookup(name string) (entry, bool) {
 	return e, ok
 }
 
-// near names the file that somebody may have meant by a name that is not there, for a
-// message.
+// near suggests a file with a similar name, for an error message.
 func (a *archive) near(name string) string {
 	var list []string
 	for have := range a.entries {
@@ -142,7 +141,7 @@ func (a *archive) near(name string) string {
 	return "; there is " + strings.Join(list, " and ")
 }
 
-// SameLetters tells whether two names of files differ only in letter case, in the
+// SameLetters reports whether two names of files differ only in letter case, in the
 // direction of slashes, or in characters that look alike.
 func SameLetters(a, b string) bool {
 	plain := func(s string) string { return strings.ReplaceAll(straight(unwrap(s)), `\`, "/") }

@@ -6,18 +6,17 @@ import (
 	"path"
 )
 
-// A qcow2 image may lie over another file, which has to be in the bundle too. The few
-// fields that name it are read here; package storage/qcow2 judges the rest.
+// A qcow2 image may have a backing file, which has to be in the bundle too. Only the fields that
+// name it are read here; package storage/qcow2 validates the rest.
 const (
 	qcow2Magic     = "QFI\xfb"
 	qcow2V2Header  = 72
 	qcow2Length    = 100        // where version 3 has the header's length
 	qcow2ExtFormat = 0xe2792aca // extension that names the backing file's format
-	mostBacking    = 16         // files one below the other
+	mostBacking    = 16         // length of a backing chain
 )
 
-// backing gives the name and the format of the file under an image; "" for both if there
-// is none.
+// backing returns the name and format of an image's backing file; "" for both if there is none.
 func backing(image []byte) (name, format string) {
 	if len(image) < 2*qcow2V2Header || string(image[:4]) != qcow2Magic {
 		return "", ""
@@ -44,14 +43,13 @@ func backing(image []byte) (name, format string) {
 	return string(image[at : at+size]), format
 }
 
-// places are the files that an image can mean by the name of its backing file: beside
-// itself, as qemu-img has it, below the bundle's root, or one that was elsewhere when the
-// image was made.
+// places lists the candidate paths of a backing file: relative to the image, as in qemu-img,
+// relative to the bundle's root, or moved since the image was made.
 func places(image, name string) []string {
 	return []string{cleanName(path.Join(path.Dir(image), name)), cleanName(name), path.Base(name)}
 }
 
-// Backing gives the file that an image of the bundle names as its backing file.
+// Backing returns the file that an image of the bundle names as its backing file.
 func (b *Bundle) Backing(image, name string) ([]byte, bool) {
 	for _, place := range places(image, name) {
 		if data, ok := b.File(place); ok {
@@ -61,7 +59,7 @@ func (b *Bundle) Backing(image, name string) ([]byte, bool) {
 	return nil, false
 }
 
-// readBacking reads the files below an image.
+// readBacking reads an image's backing chain.
 func readBacking(image string, data []byte, read func(string) ([]byte, error)) (files []File, err error) {
 	for range mostBacking {
 		name, format := backing(data)

@@ -9,19 +9,19 @@ import (
 // ConfigName is the file of a bundle that describes it.
 const ConfigName = "ringo.yaml"
 
-// KeysName is the file of a bundle with the node's keys, which are secret. Package
-// keys knows what is in it. No VM can have it.
+// KeysName is the file of a bundle with the node's secret keys, in the format of package keys. No
+// VM may refer to it.
 const KeysName = "ringo.keys"
 
-// Bundle is a parsed bundle: what the node shall be and run.
+// Bundle is a parsed bundle: the node's configuration, its VMs and their files.
 type Bundle struct {
 	Node     Node
 	Networks []Network
 	Pools    []Pool
 	SANs     []SAN
 	VMs      []VM // in the order of ringo.yaml
-	// Notes tell what was taken in another way than it stands in ringo.yaml, or will
-	// probably not work as meant.
+	// Notes are warnings: values of ringo.yaml that were adjusted, or will probably not work as
+	// meant.
 	Notes Problems
 
 	files  *archive
@@ -71,7 +71,7 @@ func (b *Bundle) With(config []byte) (*Bundle, error) {
 // FilesOnly gives a bundle of the same files that defines nothing.
 func (b *Bundle) FilesOnly() *Bundle { return &Bundle{files: b.files} }
 
-// File gives the contents of a file by the name that ringo.yaml uses for it.
+// File returns the contents of a file by the name that ringo.yaml uses for it.
 // They are a slice of the archive and must not be written. The node's keys are none
 // of these files.
 func (b *Bundle) File(name string) ([]byte, bool) {
@@ -96,7 +96,7 @@ func (b *Bundle) file(name string) ([]byte, bool) {
 	return e.data, true
 }
 
-// Files gives the names and contents of the files in the archive, sorted by
+// Files returns the names and contents of the files in the archive, sorted by
 // name.
 func (b *Bundle) Files() []File {
 	var list []File
@@ -121,7 +121,7 @@ func (b *Bundle) MemoryNeeded() uint64 {
 	return sum
 }
 
-// StartOrder gives the indices into VMs of those that start by themselves,
+// StartOrder returns the indices into VMs of those that start by themselves,
 // in the order in which they start: by start-order, then as in ringo.yaml.
 func (b *Bundle) StartOrder() []int {
 	var order []int

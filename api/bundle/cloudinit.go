@@ -9,16 +9,16 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// CloudInit is what a guest's cloud-init is told, by its data source NoCloud.
+// CloudInit is the configuration of a guest's cloud-init, passed by the NoCloud data source.
 type CloudInit struct {
-	// UserData, MetaData and NetworkConfig are the guest's as they are. Those that are
-	// empty are made of what follows.
+	// UserData, MetaData and NetworkConfig are passed verbatim. Empty ones are generated from the
+	// fields below.
 	UserData, MetaData, NetworkConfig Document
 
 	Hostname  string
-	SSHKeys   []string       // who may log in as the image's user, one line each
+	SSHKeys   []string       // authorized keys of the image's default user, one line each
 	Password  string         // of that user, as crypt(3) has it
-	Addresses []netip.Prefix // of the first network card; none: DHCP
+	Addresses []netip.Prefix // of the first NIC; none: DHCP
 	Gateways  []netip.Addr   // at most one of IPv4 and one of IPv6
 	DNS       []netip.Addr
 }
@@ -26,13 +26,13 @@ type CloudInit struct {
 // Document is a text of ringo.yaml or a file of the bundle.
 type Document struct{ Text, File string }
 
-// Empty tells whether nothing was given.
+// Empty reports whether nothing was given.
 func (d Document) Empty() bool { return d == Document{} }
 
 const (
 	maxSSHKeys    = 64
 	maxAddresses  = 8
-	cloudInitFile = "-file" // ends a key that names a file in the place of a text
+	cloudInitFile = "-file" // suffix of a key that names a file instead of a text
 )
 
 var cloudInitKeys = []key[CloudInit]{
@@ -64,8 +64,8 @@ var cloudInitKeys = []key[CloudInit]{
 	{"dns", func(f field, c *CloudInit) { c.DNS = f.addresses(maxAddresses) }},
 }
 
-// cloudInitSays has the keys that go into each document if it is not given.
-var cloudInitSays = []struct {
+// documentKeys has the keys from which each document is generated if it is not given.
+var documentKeys = []struct {
 	document string
 	keys     []string
 }{
@@ -74,14 +74,14 @@ var cloudInitSays = []struct {
 	{"network-config", []string{"address", "gateway", "dns"}},
 }
 
-// cloudInit reads what cloud-init is told of a VM.
+// cloudInit reads a VM's cloud-init section.
 func (f field) cloudInit() *CloudInit {
 	c := &CloudInit{}
 	if f.absent() {
 		return c
 	}
 	lines := mapping(f, cloudInitKeys, c)
-	for _, s := range cloudInitSays {
+	for _, s := range documentKeys {
 		given := slices.DeleteFunc([]string{s.document, s.document + cloudInitFile}, func(k string) bool { return lines[k] == 0 })
 		if len(given) == 2 {
 			f.problem(ErrValue, "found %s; give one of them", strings.Join(given, " and "))
@@ -98,8 +98,7 @@ func (f field) cloudInit() *CloudInit {
 // HostName is the name that a guest has by default.
 func HostName(vm string) string { return strings.Trim(strings.ReplaceAll(vm, "_", "-"), "-.") }
 
-// complete gives the guest a name if nothing does, and compares the rest with the VM's
-// network cards.
+// complete sets the default host name, and checks the network settings against the VM's NICs.
 func (c *CloudInit) complete(v *VM, complain func(string, error, string, ...any)) {
 	if c.Hostname == "" && c.MetaData.Empty() {
 		c.Hostname = HostName(v.Name)
@@ -176,7 +175,8 @@ func (f field) sshKeys() []string {
 	return all
 }
 
-// passwordHash has the kinds that every version of cloud-init knows from a password.
+// passwordHash matches the hash formats that every version of cloud-init tells from a plain
+// password.
 var passwordHash = regexp.MustCompile(`^\$[56]\$[^:$\s]+(\$[^:$\s]+)+$`)
 
 func (f field) hash() string {

@@ -29,9 +29,8 @@ func (f field) cmdline() string {
 	return s
 }
 
-// typed gives a command line as it was typed, before an editor or a web page made it
-// prettier: curly quotes, dashes and spaces of other kinds mean nothing to a kernel.
-// In straight quotes they stay. Both is told.
+// typed undoes an editor's typography in a command line: a kernel does not understand curly quotes,
+// dashes and special spaces. Within straight quotes they stay. Both cases get a note.
 func (f field) typed(s string) string {
 	what := odd(s)
 	if what == "" {
@@ -44,7 +43,7 @@ func (f field) typed(s string) string {
 	words := strings.FieldsFunc(unwrap(s), func(r rune) bool { ascii, _ := lookalike(r); return r == ' ' || ascii == " " })
 	for i, w := range words {
 		if ascii := straight(w); ascii == "-" && ascii != w {
-			words[i] = "--" // what editors make a dash of
+			words[i] = "--" // editors turn these into a dash
 		} else {
 			words[i] = ascii
 		}

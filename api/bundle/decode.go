@@ -8,12 +8,11 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// decoder turns YAML nodes into the types of this package and collects what
-// is wrong on the way.
+// decoder turns YAML nodes into the types of this package and collects the problems.
 type decoder struct {
 	files    *archive // nil: whether files are there is not checked
 	problems Problems
-	notes    Problems // what is no mistake but should be known
+	notes    Problems // warnings
 }
 
 // field is a YAML node and the key that leads to it.
@@ -23,7 +22,7 @@ type field struct {
 	node *yaml.Node
 }
 
-// key binds a key of a mapping to what reads its value.
+// key binds a key of a mapping to the function that reads its value.
 type key[T any] struct {
 	name string
 	read func(f field, to *T)
@@ -35,12 +34,12 @@ func (f field) problem(err error, format string, args ...any) {
 	})
 }
 
-// note tells something about a value that is taken.
+// note adds a warning about an accepted value.
 func (f field) note(format string, args ...any) {
 	f.d.notes = append(f.d.notes, &Problem{Line: f.node.Line, Key: f.key, Err: ErrNote, Msg: fmt.Sprintf(format, args...)})
 }
 
-// absent says whether a key stands there without a value.
+// absent reports whether a key stands there without a value.
 func (f field) absent() bool { return f.node.Kind == yaml.ScalarNode && f.node.ShortTag() == "!!null" }
 
 // maxDepth bounds the nesting of the YAML; the schema needs 4.
@@ -66,7 +65,7 @@ func (limits) CheckAlias(aliases, _ int) error {
 	return nil
 }
 
-// parse gives the top node of the text, or nil after reporting a problem.
+// parse returns the top node of the text, or nil after reporting a problem.
 func (d *decoder) parse(text []byte) *yaml.Node {
 	var doc yaml.Node
 	text = plainText(text)
@@ -86,7 +85,7 @@ func (d *decoder) parse(text []byte) *yaml.Node {
 // with a dot too: cpuid.hide is hide in cpuid.
 var inner = []string{"node", "console", "cpuid", "cloud-init"}
 
-// unfold makes such mappings of the keys with a dot.
+// unfold turns dotted keys into nested mappings.
 func unfold[T any](content []*yaml.Node, keys []key[T]) []*yaml.Node {
 	for _, name := range inner {
 		var rest, dotted []*yaml.Node
@@ -159,7 +158,7 @@ func find[T any](keys []key[T], name string) *key[T] {
 	return nil
 }
 
-// meant is the key that somebody has written in other letters, for a message.
+// meant suggests the key that a misspelt one stands for.
 func meant[T any](name string, keys []key[T]) string {
 	plain := strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(straight(name)))
 	for _, k := range keys {
@@ -208,7 +207,7 @@ func (f field) words(limit int) []field {
 	return f.list(limit)
 }
 
-// list gives the elements of a sequence, at most limit.
+// list returns the elements of a sequence, at most limit.
 func (f field) list(limit int) []field {
 	if f.node.Kind != yaml.SequenceNode {
 		f.problem(ErrType, "found %s, expected a list, in which each entry begins with -", describe(f.node))
@@ -227,7 +226,7 @@ func (f field) list(limit int) []field {
 
 func joinKey(prefix, name string) string {
 	if len(name) > 40 {
-		name = name[:40] + "..." // not more of a damaged file than a message bears
+		name = name[:40] + "..." // keep the message short for a damaged file
 	}
 	if prefix == "" {
 		return name
@@ -251,8 +250,7 @@ func describe(n *yaml.Node) string {
 	return "an alias"
 }
 
-// quote shows a value, cut to a length that a message bears, and names what in it only
-// looks right.
+// quote quotes a value for a message, truncates it, and names any lookalike characters in it.
 func quote(s string) string {
 	what := odd(s)
 	if what != "" {

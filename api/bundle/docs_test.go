@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// listed gives the keys of a table as docs/reference/bundle.md writes them.
+// listed returns the keys of a table as docs/reference/bundle.md writes them.
 func listed[T any](prefix string, keys []key[T]) []string {
 	var list []string
 	for _, k := range keys {

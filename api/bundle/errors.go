@@ -24,8 +24,7 @@ var (
 // ErrNote marks what Bundle.Notes tells, which is no error.
 var ErrNote = errors.New("note")
 
-// maxProblems bounds a report: who has made this many mistakes reads the
-// first ones and tries again.
+// maxProblems limits the number of problems reported.
 const maxProblems = 50
 
 // Problem is one thing that is wrong in ringo.yaml.
@@ -50,13 +49,13 @@ func (p *Problem) Error() string {
 	return s.String()
 }
 
-// Unwrap gives the kind of the problem.
+// Unwrap returns the kind of the problem.
 func (p *Problem) Unwrap() error { return p.Err }
 
 // Problems is everything that is wrong in ringo.yaml.
 type Problems []*Problem
 
-// Error gives one line for each problem.
+// Error returns one line for each problem.
 func (ps Problems) Error() string {
 	lines := make([]string, len(ps))
 	for i, p := range ps {
@@ -74,7 +73,7 @@ func (ps Problems) Unwrap() []error {
 	return list
 }
 
-// VMs gives the places in vms of the definitions that have a problem.
+// VMs returns the indices in vms of the definitions that have a problem.
 func (ps Problems) VMs() []int {
 	var list []int
 	for _, p := range ps {

@@ -8,13 +8,12 @@ import (
 	"time"
 )
 
-// Disk is a disk of a VM. Exactly one of Image, Device, Volume, SAN and RAM says
-// what is behind it.
+// Disk is a disk of a VM. Exactly one of Image, Device, Volume, SAN and RAM names its backend.
 type Disk struct {
 	Image  string // a file of the bundle; what the guest writes is kept in RAM only
 	Device string // a disk of the machine, or a partition of one
 	Volume string // a volume, as POOL/NAME
-	SAN    string // a unit of a SAN, as SAN/NUMBER
+	SAN    string // a LUN, as SAN/NUMBER
 	RAM    uint64 // bytes of an empty disk in RAM
 
 	Format   DiskFormat
@@ -31,7 +30,7 @@ type Disk struct {
 	Burst time.Duration
 }
 
-// Source says what is behind the disk, such as "volume main/web".
+// Source describes the disk's backend, such as "volume main/web".
 func (d *Disk) Source() string {
 	switch {
 	case d.Image != "":
@@ -46,7 +45,7 @@ func (d *Disk) Source() string {
 	return FormatSize(d.RAM) + " in RAM"
 }
 
-// DiskFormat is how the guest's disk lies in what is behind it.
+// DiskFormat is the image format of a disk's backend.
 type DiskFormat string
 
 // Disk formats.
@@ -65,21 +64,21 @@ const (
 	ErrorHold   ErrorPolicy = "hold"   // nothing: the request waits until the disk is back
 )
 
-// NIC is a network card of a VM.
+// NIC is a network interface of a VM.
 type NIC struct {
 	Network string
 	MAC     string // empty: one made of the VM's name
 	VLAN    int    // 0: untagged
 	// Addresses are the only IP addresses that the guest may use; none is any.
 	Addresses []netip.Prefix
-	Isolated  bool   // it reaches uplinks and cards that are not isolated, only
+	Isolated  bool   // it reaches only uplinks and NICs that are not isolated
 	Rate      uint64 // bytes a second each way; 0: no limit
 }
 
-// Network is a switch that joins VMs with each other and with the outside.
+// Network is a virtual switch that connects VMs to each other and to its uplinks.
 type Network struct {
 	Name    string
-	Uplinks []string // network cards of the machine, the preferred one first
+	Uplinks []string // NICs of the machine, the preferred one first
 	MTU     int
 	Own     Own
 	Roles   []Role // what it is used for; none given: see Has
@@ -101,9 +100,9 @@ const (
 	MinMTU      = 1280
 	MaxMTU      = 9000
 	MaxVLAN     = 4094
-	MaxSerial   = 20 // bytes; what virtio has room for
+	MaxSerial   = 20 // bytes; virtio's limit
 
-	MaxAddresses = 64       // of a network card
+	MaxAddresses = 64       // of a NIC
 	MinRate      = 64 << 10 // bytes a second
 
 	MaxIOPS      = 10_000_000
@@ -115,7 +114,7 @@ var diskKeys = []key[Disk]{
 	{"image", func(f field, d *Disk) { d.Image = f.file() }},
 	{"device", func(f field, d *Disk) { d.Device = f.device() }},
 	{"volume", func(f field, d *Disk) { d.Volume = f.volume() }},
-	{"san", func(f field, d *Disk) { d.SAN = f.unit() }},
+	{"san", func(f field, d *Disk) { d.SAN = f.lun() }},
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
 	{"format", func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
 	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
@@ -127,7 +126,7 @@ var diskKeys = []key[Disk]{
 	{"burst", func(f field, d *Disk) { d.Burst = f.durationFrom(DefaultBurst, MaxBurst) }},
 }
 
-// diskSources are the keys that say what is behind a disk.
+// diskSources are the keys that name a disk's backend.
 var diskSources = []string{"image", "device", "volume", "san", "ram"}
 
 var nicKeys = []key[NIC]{
@@ -187,7 +186,7 @@ func (f field) disk() Disk {
 	return d
 }
 
-// nics reads the network cards of a VM.
+// nics reads the NICs of a VM.
 func (f field) nics() []NIC {
 	var all []NIC
 	for _, e := range f.entries(MaxNICs) {
@@ -211,7 +210,7 @@ func (f field) volume() string {
 	return s
 }
 
-// device reads the name of a disk or partition. A stable one has room for a serial number.
+// device reads the name of a disk or partition. A stable name may contain a serial number.
 func (f field) device() string { return f.word(127) }
 
 // uplink reads the name or the MAC address of one of the machine's NICs.
@@ -222,7 +221,7 @@ func (f field) uplink() string {
 	return f.word(63)
 }
 
-// mac reads a hardware address of one card, in any of the usual spellings.
+// mac reads a unicast MAC address in any common notation.
 func (f field) mac() string {
 	const what = "the MAC address of one NIC, such as 52:54:00:12:34:56"
 	s, ok := f.scalar(what)
@@ -254,9 +253,8 @@ func (f field) prefix() netip.Prefix {
 	return p.Masked()
 }
 
-// unique reads a list of things that each need the keys of required, the first of
-// which is a unique name. What the keys say together is for check, which may be nil and
-// gets the lines of those that are there.
+// unique reads a list of mappings that need the keys of required, the first of which is a unique
+// name. check, if not nil, validates each one, and gets the lines of its keys.
 func unique[T any](f field, limit int, keys []key[T], blank T, required []string, name func(*T) string, check func(field, *T, map[string]int)) []T {
 	var all []T
 	first := map[string]int{}
@@ -289,7 +287,7 @@ func (f field) pools() []Pool {
 	return unique(f, MaxPools, poolKeys, Pool{}, []string{"name", "device"}, func(p *Pool) string { return p.Name }, nil)
 }
 
-// join checks what definitions say of each other, once all are read.
+// join checks the references between definitions, once all are read.
 func (d *decoder) join(b *Bundle) {
 	macs := map[string]string{}
 	for i := range b.VMs {
@@ -335,18 +333,18 @@ func (d *decoder) join(b *Bundle) {
 	}
 }
 
-// HasCards tells whether the guest has disks or network cards.
+// HasCards reports whether the guest has disks or NICs.
 func (v *VM) HasCards() bool { return len(v.Disks)+len(v.NICs) > 0 || v.CloudInit != nil }
 
-// chooseMachine gives a VM with virtio devices a machine that has room for them.
+// chooseMachine gives a VM with virtio devices a machine version that supports them.
 func (d *decoder) chooseMachine(v *VM, complain func(string, error, string, ...any)) {
-	cards := v.HasCards() || v.Console.Device == ConsoleVirtio || v.Vsock
+	virtio := v.HasCards() || v.Console.Device == ConsoleVirtio || v.Vsock
 	switch {
-	case v.Machine == "" && cards:
+	case v.Machine == "" && virtio:
 		v.Machine = machineWithPCI
 	case v.Machine == "":
 		v.Machine = Machines()[0]
-	case v.Machine == Machines()[0] && cards:
+	case v.Machine == Machines()[0] && virtio:
 		complain("machine", ErrValue, "%s has no disks, NICs, virtio console or vsock; use %s, or leave the key out", v.Machine, machineWithPCI)
 	}
 }

@@ -10,23 +10,22 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// SAN is an iSCSI target: a machine elsewhere whose units VMs have as disks.
+// SAN is an iSCSI target whose LUNs are disks of VMs.
 type SAN struct {
 	Name      string
 	Portals   []string // HOST:PORT, each a path to it
-	Target    string   // the name that it has itself
-	Initiator string   // the node's name for it; "": one made of the node's
+	Target    string   // the target's iSCSI name
+	Initiator string   // the node's iSCSI name; "": derived from the node's name
 	// Target and Initiator are in lower case. These are the names as they are written, if
 	// that differs: some targets compare them exactly.
 	TargetAsWritten, InitiatorAsWritten string
-	// CHAP: who the node is, and if that is there, who the target is.
+	// CHAP credentials of the initiator and, for mutual CHAP, of the target.
 	User, Secret             string
 	TargetUser, TargetSecret string
-	Digests                  bool // data are checked on their way
+	Digests                  bool // CRC32C digests
 }
 
-// HiddenSecret stands in the place of a secret wherever people may read. Who gives it back
-// means the one that is there.
+// HiddenSecret replaces a secret in output. In input it means that the stored secret stays.
 const HiddenSecret = "(hidden)"
 
 // SecretKeys are the keys of san whose values are secrets.
@@ -60,7 +59,7 @@ func (f field) sans() []SAN {
 	return unique(f, MaxSANs, sanKeys, SAN{Digests: true}, []string{"name", "portals", "target"}, func(s *SAN) string { return s.Name }, field.checkSAN)
 }
 
-// checkSAN says what does not fit together.
+// checkSAN reports conflicts among the keys of a SAN.
 func (f field) checkSAN(s *SAN, lines map[string]int) {
 	say := func(key, msg string) {
 		line := lines[key]
@@ -82,7 +81,7 @@ func (f field) checkSAN(s *SAN, lines map[string]int) {
 	}
 }
 
-// secret reads a text that no message repeats, or the user's name that belongs to one.
+// secret reads a secret or its user name. Messages never quote the value.
 func (f field) secret(hidden bool) string {
 	const what = "a text of 1 to 255 characters"
 	if f.node.Kind != yaml.ScalarNode || f.absent() {
@@ -112,7 +111,7 @@ func (f field) portal() string {
 	}
 	a, err := netip.ParseAddr(host)
 	n, portErr := strconv.ParseUint(port, 10, 16)
-	if portErr != nil || n == 0 || err == nil && !single(a) || err != nil && (len(host) > 253 || !isWord(host)) {
+	if portErr != nil || n == 0 || err == nil && !isUnicast(a) || err != nil && (len(host) > 253 || !isWord(host)) {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		return ""
 	}
@@ -137,8 +136,8 @@ func (f field) iscsiName() (lower, written string) {
 	return lower, written
 }
 
-// unit reads the number of a unit with the name of its SAN.
-func (f field) unit() string {
+// lun reads a LUN as SAN/NUMBER.
+func (f field) lun() string {
 	const what = "a LUN as SAN/NUMBER, such as array/1"
 	s, ok := f.scalar(what)
 	name, number, both := strings.Cut(s, "/")
@@ -150,7 +149,7 @@ func (f field) unit() string {
 	return name + "/" + strconv.FormatUint(n, 10)
 }
 
-// Unit takes apart what Disk.SAN has.
+// Unit splits Disk.SAN into the SAN's name and the LUN.
 func (b *Bundle) Unit(full string) (s *SAN, number uint16, ok bool) {
 	name, text, _ := strings.Cut(full, "/")
 	i := slices.IndexFunc(b.SANs, func(s SAN) bool { return s.Name == name })

@@ -12,7 +12,7 @@ import (
 // The functions of this file read one scalar. After a problem they give the
 // zero value; the bundle is refused anyway.
 
-// text gives the text of a scalar that is there.
+// text returns the text of a scalar that must have a value.
 func (f field) text(what string) string {
 	if f.absent() {
 		f.problem(ErrType, "found nothing, expected %s, or no such key", what)
@@ -25,7 +25,7 @@ func (f field) text(what string) string {
 	return f.node.Value
 }
 
-// scalar is text without what surrounds a copied value.
+// scalar is text, trimmed by unwrap.
 func (f field) scalar(what string) (string, bool) {
 	if f.node.Kind != yaml.ScalarNode || f.absent() {
 		f.text(what)
@@ -34,7 +34,7 @@ func (f field) scalar(what string) (string, bool) {
 	return unwrap(f.node.Value), true
 }
 
-// boolean reads what YAML 1.1 takes for one.
+// boolean reads a YAML 1.1 boolean.
 func (f field) boolean() bool {
 	s, ok := f.scalar("true or false")
 	switch strings.ToLower(s) {

@@ -38,7 +38,7 @@ func ParseSize(s string) (uint64, error) {
 	return fail("a whole number of bytes")
 }
 
-// shiftOf gives the power of two of a unit.
+// shiftOf returns the power of two of a unit.
 func shiftOf(unit string) (int, bool) {
 	if unit == "" || unit == "B" {
 		return 0, true

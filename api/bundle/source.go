@@ -6,14 +6,14 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// onVolume begins the name of a volume where that of a file of the bundle can stand.
+// onVolume is the prefix that names a volume instead of a file of the bundle.
 const onVolume = "volume:"
 
-// VolumeOf gives the volume, as POOL/NAME, on which a kernel, initial RAM disk or module
-// lies. It says no for a file of the bundle.
+// VolumeOf returns the volume, as POOL/NAME, that holds a kernel, initial RAM disk or module. It
+// returns false for a file of the bundle.
 func VolumeOf(source string) (volume string, ok bool) { return strings.CutPrefix(source, onVolume) }
 
-// source reads where a file lies that the VM boots.
+// source reads the location of a boot file.
 func (f field) source() string {
 	if f.node.Kind != yaml.ScalarNode || !strings.HasPrefix(f.node.Value, onVolume) {
 		return f.file()
@@ -23,7 +23,7 @@ func (f field) source() string {
 	return onVolume + field{f.d, f.key, &n}.volume()
 }
 
-// boots lists what the VM boots: its kernel, and what goes with that.
+// boots lists the VM's boot files: kernel, initial RAM disk and modules.
 func (v *VM) boots() []named {
 	var list []named
 	if v.Kernel != "" {
@@ -38,7 +38,7 @@ func (v *VM) boots() []named {
 	return list
 }
 
-// BootVolumes gives the volumes that the VM boots from.
+// BootVolumes returns the volumes that the VM boots from.
 func (v *VM) BootVolumes() (list []string) {
 	for _, f := range v.boots() {
 		if name, ok := VolumeOf(f.name); ok {

@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// refused says why a text is no YAML, in which line, and what to do about it.
+// refused explains a YAML syntax error: its line, its cause and the fix.
 func refused(text []byte, err error) *Problem {
 	if p := notText(text); p != nil {
 		return p
@@ -21,7 +21,7 @@ func refused(text []byte, err error) *Problem {
 	if errors.As(err, &le) {
 		p.Line, p.Msg = max(le.Mark.Line, le.ContextMark.Line), strings.TrimSpace(le.ContextMsg+" "+le.Message)
 		if strings.Contains(le.Message, "end of stream") {
-			p.Line = le.ContextMark.Line // where begins what has no end
+			p.Line = le.ContextMark.Line // start of the unterminated construct
 		}
 	}
 	lines := strings.Split(string(text), "\n")
@@ -55,7 +55,7 @@ func second(lines []string) int {
 	return 0
 }
 
-// mistakes are what people write where YAML has something else, and what to do.
+// mistakes are common YAML syntax errors, with their fixes.
 var mistakes = []struct {
 	pattern *regexp.Regexp
 	advice  string
@@ -69,8 +69,8 @@ var mistakes = []struct {
 	{regexp.MustCompile(`^\s*(- +)?[\w.-]+: +([@%*&!|>{\[` + "`]|[^\"'].*: )"), "put the value in quotes"},
 }
 
-// suspect looks for the cause of an error in its line and in the one before, where the
-// parser often has gone wrong already.
+// suspect looks for the cause of an error in its line and in the previous one, since the parser
+// often reports it late.
 func suspect(lines []string, at int) (line int, why string) {
 	for n := min(at, len(lines)); n >= max(1, at-2); n-- {
 		l := lines[n-1]

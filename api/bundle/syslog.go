@@ -37,7 +37,7 @@ func (f field) syslog() Syslog {
 	n, portErr := strconv.ParseUint(port, 10, 16)
 	switch {
 	case server.Network != "udp" && server.Network != "tcp", portErr != nil, n == 0,
-		err == nil && !single(a), err != nil && (len(host) > 253 || !isWord(host)):
+		err == nil && !isUnicast(a), err != nil && (len(host) > 253 || !isWord(host)):
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		return Syslog{}
 	}

@@ -50,7 +50,7 @@ func fromUTF16(text []byte) []byte {
 // Unicode.
 var high = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
 
-// notText finds the first thing that no text in UTF-8 has, and says what to do.
+// notText finds the first byte sequence that is not UTF-8 text, and suggests a fix.
 func notText(text []byte) *Problem {
 	line, column := 1, 1
 	for i := 0; i < len(text); column++ {
@@ -77,8 +77,8 @@ func notText(text []byte) *Problem {
 	return nil
 }
 
-// lookalike tells which ASCII text a character stands for that editors, web pages
-// and keyboards put in its place, and what it is. "" for both: none.
+// lookalike returns the ASCII text that a typographic character replaces, and the character's name;
+// "" for both if it is none.
 func lookalike(r rune) (ascii, name string) {
 	switch {
 	case r < 0x80:
@@ -104,7 +104,7 @@ func lookalike(r rune) (ascii, name string) {
 	return "", ""
 }
 
-// odd names the first character of s that is not what it looks like, or nothing.
+// odd names the first lookalike character of s, if any.
 func odd(s string) string {
 	n := 0
 	for _, r := range s {

@@ -12,16 +12,16 @@ type Node struct {
 	OnPanic    PanicPolicy
 	GOMAXPROCS int // threads that run Go at once; 0: one per CPU
 	Console    NodeConsole
-	State      string   // the disk or partition that keeps what is changed on the node; "": none
+	State      string   // the disk or partition of the config store; "": none
 	NTP        []string // time servers, the preferred one first; none: those that DHCP tells of
-	Syslog     Syslog   // who gets the log
-	LLDP       bool     // the node tells the switches outside who it is
+	Syslog     Syslog   // the remote syslog server
+	LLDP       bool     // the node announces itself to the physical switches
 }
 
 // NodeConsole is Ringo's own console on the host's serial line.
 type NodeConsole struct {
 	Escape byte // the control character that leads from a guest to Ringo
-	Login  bool // it asks for a user and his password first
+	Login  bool // it asks for a login first
 }
 
 // VM is one virtual machine as ringo.yaml defines it, with the defaults
@@ -56,14 +56,14 @@ type VM struct {
 	at position
 }
 
-// Same tells whether two definitions say the same, wherever they stand.
+// Same reports whether two definitions are equal, ignoring their position in ringo.yaml.
 func (v *VM) Same(other *VM) bool {
 	a, b := *v, *other
 	a.at, b.at = position{}, position{}
 	return reflect.DeepEqual(a, b)
 }
 
-// Module is a file that the kernel gets beside itself.
+// Module is a boot module, loaded beside the kernel.
 type Module struct {
 	File    string // of the bundle, or a volume; see VolumeOf
 	Cmdline string
@@ -93,9 +93,8 @@ const (
 
 // CPUID changes what the guest sees of the processor.
 type CPUID struct {
-	// Baseline is the name of a processor that the guest sees wherever it runs, or
-	// BaselineHost. If nothing is said, a VM of a cluster sees what all nodes have, and any
-	// other one what BaselineHost means.
+	// Baseline names a CPU model that the guest sees on any node, or is BaselineHost. By default an
+	// HA VM sees the features common to all nodes, and any other VM those of BaselineHost.
 	Baseline string
 	Hide     []string // names of features that the guest does not see
 }
@@ -137,7 +136,7 @@ type CrashPolicy string
 
 // Crash policies.
 const (
-	CrashStop    CrashPolicy = "stop"    // give everything back
+	CrashStop    CrashPolicy = "stop"    // release all resources
 	CrashRestart CrashPolicy = "restart" // start again
 	CrashKeep    CrashPolicy = "keep"    // keep it as it is, for inspection
 )
@@ -154,13 +153,13 @@ const (
 // ClockBase is what the guest's clock chip shows.
 type ClockBase string
 
-// ClockPause is what becomes of a VM's clocks in a pause.
+// ClockPause is how a VM's clocks behave during a pause.
 type ClockPause string
 
-// What becomes of them.
+// Values of ClockPause.
 const (
 	ClockCatchUp    ClockPause = "catch-up"    // they show the right time afterwards
-	ClockStandStill ClockPause = "stand-still" // they go on where they stood
+	ClockStandStill ClockPause = "stand-still" // they resume where they stopped
 )
 
 // ClockUTC is the only clock base: the chip shows UTC.
@@ -183,7 +182,7 @@ const (
 // Machines lists the machine versions that this Ringo can run.
 func Machines() []string { return []string{"ringo-1", machineWithPCI} }
 
-// machineWithPCI is the first machine version with disks and network cards.
+// machineWithPCI is the first machine version with disks and NICs.
 const machineWithPCI = "ringo-2"
 
 // defaultNode is a node that ringo.yaml says nothing about.

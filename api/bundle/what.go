@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// IsArchive tells whether a file begins as a bundle does.
+// IsArchive reports whether a file begins as a bundle does.
 func IsArchive(data []byte) bool { return bytes.HasPrefix(data, []byte(newcMagic)) }
 
 const (
@@ -13,7 +13,7 @@ const (
 	remake = "; make a bundle of it with: ringoctl bundle make"
 )
 
-// known are files that people take for a bundle, by their first bytes.
+// known lists the magic numbers of files that are mistaken for a bundle.
 var known = []struct{ magic, what string }{
 	{"\x1f\x8b", packed + "gunzip"},
 	{"\x28\xb5\x2f\xfd", packed + "unzstd"},
@@ -29,7 +29,7 @@ var known = []struct{ magic, what string }{
 	{"MZ", "; it is a program or a kernel, which goes into a bundle by the key kernel"},
 }
 
-// whatIs says what a file is that is no bundle, for a message.
+// whatIs names the type of a file that is no bundle, for a message.
 func whatIs(data []byte) string {
 	for _, k := range known {
 		if bytes.HasPrefix(data, []byte(k.magic)) && !IsArchive(data) {

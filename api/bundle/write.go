@@ -87,10 +87,9 @@ func (o *recordWriter) flush() error {
 	return o.w.Flush()
 }
 
-// Make builds a bundle from the text of ringo.yaml. It reads the files that
-// the text names by read, which gets names as they stand in ringo.yaml, and
-// checks the result as Parse does. What more gives, for the bundle that the text
-// describes, comes last.
+// Make builds a bundle from the text of ringo.yaml. It calls read for each file that the text
+// names, and checks the result as Parse does. The files that more returns for the parsed bundle
+// come last.
 func Make(w io.Writer, config []byte, read func(name string) ([]byte, error), more ...func(*Bundle) (File, error)) error {
 	d := decoder{}
 	b := d.bundle(config)
@@ -142,7 +141,7 @@ type named struct {
 	image     bool // it may be a qcow2 image, which may need other files
 }
 
-// Files gives the names of the files of the bundle that the VM needs.
+// Files returns the names of the files of the bundle that the VM needs.
 func (v *VM) Files() []string {
 	var list []string
 	for _, f := range v.files() {

@@ -7,18 +7,16 @@ import (
 )
 
 const (
-	// keyGap is between two keys that somebody presses; what a terminal sends
-	// as one sequence comes without it.
+	// keyGap is the least time between two human key presses; the bytes of one control sequence
+	// arrive faster.
 	keyGap = 50 * time.Millisecond
-	// answerGap is a silence that no answer has in the middle.
+	// answerGap is longer than any pause within a terminal's reply.
 	answerGap = 300 * time.Millisecond
 )
 
-// answers takes out of the input what no key sends: the strings (DCS, OSC,
-// SOS, PM, APC) by which a terminal answers a program. Their text may be a
-// guest's choice, Return included, and they may come after the guest has lost
-// the terminal. Answers that are control sequences have no text; the keyboard
-// ignores them.
+// answers filters terminal replies (DCS, OSC, SOS, PM and APC strings) out of the input. A guest
+// can choose their text, Return included, and they may arrive after it has been detached. Replies
+// that are control sequences have no text; the keyboard ignores them.
 type answers struct {
 	state answerState
 	need  int  // continuation bytes that a character still lacks
@@ -38,7 +36,7 @@ const (
 	answerText               // in a string
 )
 
-// follow takes input that goes to a guest.
+// follow tracks input that goes to a guest, without filtering it.
 func (a *answers) follow(p []byte, now time.Time) {
 	silence := now.Sub(a.last)
 	if silence >= answerGap || silence >= keyGap && a.state == answerEscape {
@@ -47,9 +45,8 @@ func (a *answers) follow(p []byte, now time.Time) {
 	a.take(p, now)
 }
 
-// drop gives what is left of input for Ringo: keys, with 8-bit controls as
-// their sequences. An answer that does not end lasts until somebody presses
-// Return or another control character after a silence; it counts as Ctrl-C.
+// drop removes replies from input for Ringo, and expands 8-bit controls to their sequences. An
+// unterminated reply ends at a control character that follows a pause, which counts as Ctrl-C.
 func (a *answers) drop(p []byte, now time.Time) []byte {
 	stuck := a.state == answerText && now.Sub(a.last) >= answerGap
 	if stuck && len(p) > 0 && p[0] < ' ' && p[0] != esc {
@@ -108,7 +105,7 @@ func (a *answers) text(b byte) {
 	}
 }
 
-// introduce is what ESC b, or the 8-bit control for it, begins.
+// introduce handles ESC b, or the equivalent 8-bit control.
 func (a *answers) introduce(lead, b byte) {
 	a.need = 0
 	switch b {
@@ -121,7 +118,7 @@ func (a *answers) introduce(lead, b byte) {
 	}
 }
 
-// ends says whether a byte of a string is its last one.
+// ends reports whether a byte of a string is its last one.
 func (a *answers) ends(b byte) bool {
 	switch {
 	case b == bel:

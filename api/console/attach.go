@@ -18,8 +18,8 @@ type view struct {
 	watch *wait.Watch
 	at    uint64 // position in its output
 	old   uint64 // output before this position is old: see tty.Filter
-	ends  uint64 // its ends that were told, or are in notice
-	// notice is what Ringo has to say when the output has come to a position.
+	ends  uint64 // how many of its stops were reported, or are in notice
+	// notice is printed when the output reaches its position.
 	notice *notice
 	nobody bool // the VM was off from the start: keys are Ringo's
 	filter tty.Filter
@@ -41,9 +41,9 @@ func (w *view) ready() <-chan struct{} {
 	return w.watch.C
 }
 
-// attach shows a VM's console: its output from a position on, then who it is, then
-// the line that the guest is printing and all that follows. Of a VM that is
-// off it shows what it has left, and then the prompt.
+// attach shows a VM's console: its output from a position on, the greeting, then the guest's
+// current line and all further output. For a stopped VM it shows the scrollback and then the
+// prompt.
 func (k *Console) attach(v *vm.VM, from uint64) {
 	t, s := v.Terminal(), v.Status()
 	w := &view{vm: v, watch: t.Watch(), at: from, old: t.End(), ends: s.Ends}
@@ -51,15 +51,14 @@ func (k *Console) attach(v *vm.VM, from uint64) {
 		w.nobody = true
 		w.notice = &notice{at: w.old, last: true, text: fmt.Sprintf("[%s %s; vm start %s starts it]\n", v.Name(), absence(s), v.Name())}
 	} else {
-		k.waiting = nil // somebody has chosen a guest
+		k.waiting = nil // the user has chosen a guest
 		w.notice = &notice{at: t.Line(), text: k.greeting(v, s)}
 	}
 	k.view = w
 	k.guestAhead()
 }
 
-// attachAtBoot is attach for a VM that was just started: who it is comes
-// before anything that the guest has printed so far.
+// attachAtBoot is attach for a VM that was just started: the greeting precedes all of its output.
 func (k *Console) attachAtBoot(v *vm.VM) {
 	k.attach(v, v.Terminal().Tail(attachLines))
 	if w := k.view; !w.nobody {
@@ -67,9 +66,8 @@ func (k *Console) attachAtBoot(v *vm.VM) {
 	}
 }
 
-// attachFirst attaches to the VM that Config.Attach waits for, once it has started
-// and the prompt is free. A Return that somebody has pressed while the node boots is
-// no reason to keep the guest away; a command, or a line that has begun, is.
+// attachFirst attaches to the VM that Config.Attach waits for, once it has started and the prompt
+// is idle. A bare Return during boot does not prevent that; a command or a partly typed line does.
 func (k *Console) attachFirst() {
 	v := k.waiting
 	if v == nil || k.view != nil || k.job != nil || k.strays.wait != nil || v.Status().Starts == 0 {
@@ -84,10 +82,10 @@ func (k *Console) attachFirst() {
 	k.attachAtBoot(v)
 }
 
-// gone says whether a VM is off and stays so.
+// gone reports whether a VM is stopped and will not restart.
 func gone(s vm.Status) bool { return !isOn(s) && s.RestartAt.IsZero() }
 
-// greeting says who has the screen.
+// greeting names the attached VM.
 func (k *Console) greeting(v *vm.VM, s vm.Status) string {
 	return fmt.Sprintf("[attached to %s%s; %s returns to Ringo]\n", v.Name(), condition(s), k.escapeName())
 }
@@ -103,7 +101,7 @@ func condition(s vm.Status) string {
 	return ""
 }
 
-// absence says why a VM is not there to attach to.
+// absence explains why a VM cannot be attached to.
 func absence(s vm.Status) string {
 	switch s.State {
 	case hv.StateCreated:
@@ -114,7 +112,7 @@ func absence(s vm.Status) string {
 	return "is off: " + s.Reason.String()
 }
 
-// pump shows the next piece of the VM's output, or what Ringo says after it.
+// pump shows the next chunk of the VM's output, or the notice that follows it.
 func (k *Console) pump(w *view) {
 	until := w.vm.Terminal().End()
 	if w.notice != nil {
@@ -165,8 +163,7 @@ func (k *Console) tell(w *view) {
 	k.checkView()
 }
 
-// checkView looks whether the VM that is shown has come to an end. That is
-// told after all of its output.
+// checkView detects that the attached VM has stopped, which is reported after all of its output.
 func (k *Console) checkView() {
 	w := k.view
 	s := w.vm.Status()
@@ -179,11 +176,11 @@ func (k *Console) checkView() {
 		text: fmt.Sprintf("[%s: %s]\n", w.vm.Name(), ending(s)),
 	}
 	if w.notice.last {
-		w.old = w.notice.at // nobody is there to read what the terminal answers
+		w.old = w.notice.at // no guest is left to read the terminal's replies
 	}
 }
 
-// ending says how a VM ended, and whether it comes back.
+// ending says how a VM stopped, and whether it restarts.
 func ending(s vm.Status) string {
 	text := s.Reason.String()
 	switch {
@@ -201,14 +198,14 @@ func ending(s vm.Status) string {
 // detach goes back to the prompt at once, whatever is still to be shown.
 func (k *Console) detach() {
 	w := k.view
-	k.strays.last = time.Time{} // whoever presses the escape key is done with the guest
+	k.strays.last = time.Time{} // the escape key ends input for the guest
 	k.out.cut()
 	k.out.raw(w.filter.Restore())
 	k.out.text(fmt.Sprintf("\n[left %s; attach %s returns to it]\n", w.vm.Name(), w.vm.Name()))
 	k.leave()
 }
 
-// leave gives the screen back to the prompt.
+// leave returns to the prompt.
 func (k *Console) leave() {
 	k.view.watch.Close()
 	k.view = nil

@@ -14,14 +14,14 @@ import (
 type command struct {
 	name     string // "vm start"
 	args     []arg
-	required int // so many of args must be given
+	required int // number of required args
 	help     string
-	// note is shown at once when a command starts that takes its time.
+	// note is shown at once when a slow command starts.
 	note string
 	run  func(context.Context, *Console, []string) (result, error)
 }
 
-// arg is an argument: how usage names it, and what it may be.
+// arg describes an argument: its name in the usage, and its kind.
 type arg struct {
 	name string
 	kind argKind
@@ -40,7 +40,7 @@ const (
 	argFile    // of the bundle
 )
 
-// result is what a command leaves behind.
+// result is the outcome of a command.
 type result struct {
 	text   string // shown as it is; ends with a line feed
 	attach *vm.VM // the VM whose console is to be shown, or nil
@@ -72,8 +72,8 @@ func (c *command) usage() string {
 	return s
 }
 
-// asked turns a line with -h, --help or ? into the help for what stands before it. No VM
-// has such a name.
+// asked turns a line with -h, --help or ? into a help command for the words before it. These are
+// not valid VM names.
 func asked(words []string) []string {
 	i := slices.IndexFunc(words, func(w string) bool { return w == "-h" || w == "--help" || w == "?" })
 	if i < 0 {
@@ -82,7 +82,7 @@ func asked(words []string) []string {
 	return append([]string{"help"}, words[:min(i, 2)]...)
 }
 
-// find gives the command that a line calls, and its arguments.
+// find returns the command that a line calls, and its arguments.
 func find(words []string) (*command, []string, error) {
 	for i := range commands {
 		name := strings.Fields(commands[i].name)
@@ -102,7 +102,7 @@ func find(words []string) (*command, []string, error) {
 	return nil, nil, fmt.Errorf("unknown command %q; help lists all commands", words[0])
 }
 
-// check says whether the number of arguments is right.
+// check reports whether the number of arguments is right.
 func (c *command) check(args []string) error {
 	if len(args) < c.required || len(args) > len(c.args) {
 		return c.misused()
@@ -110,12 +110,12 @@ func (c *command) check(args []string) error {
 	return nil
 }
 
-// misused is the error for arguments that the command does not take.
+// misused returns the error for invalid arguments.
 func (c *command) misused() error {
 	return fmt.Errorf("usage: %s\n       %s", c.usage(), c.help)
 }
 
-// call runs the command. A panic in it is the command's failure alone.
+// call runs the command. A panic fails only the command.
 func (c *command) call(ctx context.Context, k *Console, args []string) (r result, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// complete says how the last word of a line may go on: the text to insert, or
-// all choices if nothing is common to them.
+// complete completes the last word of a line. It returns the text to insert, or all candidates if
+// they have no common prefix.
 func (k *Console) complete(line string) (insert string, choices []string) {
 	words := strings.Fields(line)
 	last := ""
@@ -49,7 +49,7 @@ func (k *Console) candidates(words []string) (next []string) {
 	return next
 }
 
-// values are all that an argument may be.
+// values returns the possible values of an argument.
 func (k *Console) values(kind argKind) (all []string) {
 	switch kind {
 	case argVM:
@@ -83,7 +83,7 @@ func (k *Console) values(kind argKind) (all []string) {
 	return all
 }
 
-// commonPrefix is what all of some words start with.
+// commonPrefix returns the longest common prefix of the words.
 func commonPrefix(words []string) string {
 	p := words[0]
 	for _, w := range words[1:] {

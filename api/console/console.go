@@ -27,9 +27,8 @@ type Config struct {
 	Control *control.Local
 	// Banner is shown first. Its lines end with \n.
 	Banner string
-	// Attach shows the console of the VM that starts first by itself as soon
-	// as it has started. Who is at work at the prompt by then keeps it, and is
-	// told how to get there.
+	// Attach attaches to the first autostarted VM as soon as it runs. A user who is busy at the
+	// prompt keeps it, and is told how to attach.
 	Attach bool
 	// Escape is the control character that leads from a guest to the prompt;
 	// 0 means Ctrl-].
@@ -38,7 +37,7 @@ type Config struct {
 	leave bool // a Gate takes over after "logout"
 }
 
-// Console is one terminal. Only New and Run are for others.
+// Console serves one terminal.
 type Console struct {
 	cfg     Config
 	out     screen
@@ -47,17 +46,17 @@ type Console struct {
 	editor  editor
 	seen    uint64           // number of the first log entry that was not looked at
 	recent  int              // lines of the log that were shown since the last rest
-	rest    <-chan time.Time // until it fires the log is not shown by itself
+	rest    <-chan time.Time // new log lines are held back until it fires
 
 	view    *view  // nil at the prompt
 	waiting *vm.VM // to attach to once it has started
-	used    bool   // somebody has given a command
+	used    bool   // the user has entered a command
 	cr      bool   // the last key was Return: a line feed after it belongs to it
 	ahead   []byte // typed while a command ran or its output was shown
 
 	job  *job // the command that runs, or nil
 	over bool // its user has logged out
-	left int  // commands that go on though the prompt is back
+	left int  // commands that still run in the background
 	done chan finished
 }
 
@@ -69,14 +68,13 @@ func New(c Config) *Console {
 	if c.Control == nil {
 		c.Control = control.NewLocal(c.Node)
 	}
-	k := &Console{cfg: c, done: make(chan finished, maxLeft+1)}
+	k := &Console{cfg: c, done: make(chan finished, maxBackground+1)}
 	k.editor.complete = k.complete
 	return k
 }
 
-// Run serves the terminal until ctx ends, In ends (which is no error), or Out
-// fails. A read of In or a write to Out that is under way then stays until it
-// returns; what the read gives is lost.
+// Run serves the terminal until ctx ends, In ends (which is no error), or Out fails. A pending read
+// of In or write to Out is not interrupted; the data of that read is lost.
 func (k *Console) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -93,32 +91,32 @@ func (k *Console) Run(ctx context.Context) error {
 		if k.over && !k.out.busy() {
 			return errLogout
 		}
-		if over, err := k.turn(ctx, &e); over {
+		if over, err := k.handleEvent(ctx, &e); over {
 			return err
 		}
 	}
 	return fmt.Errorf("console: %w", k.out.err)
 }
 
-// events are what a console waits for, beside its own affairs.
+// events are the external events that a console waits for.
 type events struct {
 	keys            <-chan []byte
 	broken          <-chan error
 	changed, logged *wait.Watch
 }
 
-// turn waits for one event and serves it, without waiting for anything else.
-// A panic in that costs what the screen showed, and nothing more.
-func (k *Console) turn(ctx context.Context, e *events) (over bool, err error) {
+// handleEvent waits for one event and handles it without blocking. A panic resets only the screen's
+// state.
+func (k *Console) handleEvent(ctx context.Context, e *events) (over bool, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			k.panicked("screen", p)
-			k.startAnew()
+			k.reset()
 		}
 	}()
 	logged := e.logged.C
 	if len(k.out.waiting) > 0 || k.rest != nil {
-		logged = nil // it comes when there is room for it
+		logged = nil // it is shown once the terminal is free
 	}
 	select {
 	case <-ctx.Done():
@@ -138,9 +136,9 @@ func (k *Console) turn(ctx context.Context, e *events) (over bool, err error) {
 	case <-k.strays.wait:
 		k.promptAfterGuest()
 	case <-k.due():
-		k.goOn(ctx)
+		k.resume(ctx)
 	case <-k.late():
-		k.leaveJob()
+		k.backgroundJob()
 	case f := <-k.done:
 		k.finish(f)
 	}
@@ -154,8 +152,7 @@ var always = func() <-chan struct{} {
 	return c
 }()
 
-// due fires when the terminal is free and there is more to show, or keys that
-// waited for that.
+// due fires when the terminal is free and output or buffered keys are pending.
 func (k *Console) due() <-chan struct{} {
 	switch {
 	case k.out.busy():
@@ -168,8 +165,8 @@ func (k *Console) due() <-chan struct{} {
 	return nil
 }
 
-// goOn does the next piece of what is due.
-func (k *Console) goOn(ctx context.Context) {
+// resume processes the next piece of pending output or input.
+func (k *Console) resume(ctx context.Context) {
 	if k.view != nil {
 		k.pump(k.view)
 		return
@@ -190,7 +187,7 @@ func (k *Console) begin() {
 	}
 }
 
-// end leaves nothing behind.
+// end releases the console's resources.
 func (k *Console) end() {
 	if k.view != nil {
 		k.view.watch.Close()
@@ -208,8 +205,8 @@ func (k *Console) panicked(part string, p any) {
 	k.cfg.Node.Log.Errorf("console: %s: %v\n%s", part, p, debug.Stack())
 }
 
-// startAnew gives a prompt, whatever the state was.
-func (k *Console) startAnew() {
+// reset returns to the prompt from any state.
+func (k *Console) reset() {
 	if k.view != nil {
 		k.view.watch.Close()
 	}
@@ -232,28 +229,28 @@ func (k *Console) prompt() {
 	k.out.raw(k.editor.flush())
 }
 
-// aside shows text above the prompt. If it is much, there is a rest before the
-// next, so that a log that never ends leaves somebody time to type.
+// aside shows text above the prompt. A large burst is followed by a pause, so that an endless log
+// leaves time to type.
 func (k *Console) aside(text string) {
 	if text == "" {
 		return
 	}
 	if k.recent += strings.Count(text, "\n"); k.recent >= maxBurst {
-		k.recent, k.rest = 0, time.After(burstRest)
+		k.recent, k.rest = 0, time.After(burstPause)
 	}
 	k.out.raw("\r" + eraseRight)
 	k.out.text(text)
 	k.prompt()
 }
 
-// bell tells that a key was not taken.
+// bell signals a rejected key.
 func (k *Console) bell() {
 	if !k.out.busy() {
 		k.out.raw(bell)
 	}
 }
 
-// vmChanged looks at what VMs do.
+// vmChanged handles a change of a VM's state.
 func (k *Console) vmChanged() {
 	k.attachFirst()
 	if k.view != nil {

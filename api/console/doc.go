@@ -2,11 +2,10 @@
 // machine's screen and keyboard: an administrator types commands, looks at VMs, and
 // attaches to the console of one.
 //
-// One goroutine owns the screen. It waits for keys, for output of the VM that
-// it is attached to, for changes of VMs and for lines of the log, and for
-// nothing else: another one writes to the terminal, and commands run beside
-// it, so that both can be interrupted. What waits is bounded everywhere: a
-// guest that prints without end loses its own oldest output, and nothing else.
+// One goroutine owns the screen. It waits only for keys, output of the attached VM, changes of VMs
+// and log lines. Writes to the terminal and commands run on other goroutines, so both can be
+// interrupted. All buffers are bounded: a guest that prints endlessly loses only its own oldest
+// output.
 //
 // A guest's output goes through tty.Filter, keys for Ringo through answers.
 //

@@ -17,7 +17,7 @@ const (
 	eraseAll   = "\x1b[H\x1b[2J"
 )
 
-// editor edits one line. What the terminal must show for it goes to out.
+// editor is a line editor. Its terminal output accumulates in out.
 type editor struct {
 	keys     keyboard
 	line     []byte
@@ -160,7 +160,7 @@ func (e *editor) replace(line string) {
 	e.draw()
 }
 
-// tab completes the word before the cursor, or lists how it may go on.
+// tab completes the word before the cursor, or lists the candidates.
 func (e *editor) tab() {
 	insert, choices := e.complete(string(e.line[:e.at]))
 	switch {

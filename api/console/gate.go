@@ -12,7 +12,7 @@ import (
 // Gate serves the console of a node that asks for a login first.
 type Gate struct {
 	Config
-	// Login checks a user and his password.
+	// Login checks a user's password.
 	Login func(user, password string) error
 }
 
@@ -26,7 +26,7 @@ const (
 // errLogout ends a console whose user has logged out.
 var errLogout = errors.New("logged out")
 
-// Run lets users in, one after the other. It ends as Console.Run does.
+// Run serves one login after the other. It ends as Console.Run does.
 func (g *Gate) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -56,10 +56,10 @@ func (g *Gate) Run(ctx context.Context) error {
 	}
 }
 
-// admit asks until somebody may come in.
+// admit prompts until a login succeeds.
 func (g *Gate) admit(line *typed) (user string, err error) {
 	for pause := loginPause; ; pause = min(2*pause, maxLoginPause) {
-		for user == "" { // Return alone is no try
+		for user == "" { // an empty line is no attempt
 			if user, err = g.ask(line, "user: ", true); err != nil {
 				return "", err
 			}
@@ -127,8 +127,8 @@ func (g *Gate) ask(line *typed, question string, show bool) (string, error) {
 	}
 }
 
-// typed is what comes from the keyboard, for one user after the other: no key is lost
-// because the console of the one before still waited for it.
+// typed is the keyboard input shared by successive sessions, so that no key is lost to a pending
+// read of the previous one.
 type typed struct {
 	ctx    context.Context
 	keys   <-chan []byte

@@ -55,7 +55,7 @@ func listDisks(_ context.Context, k *Console, _ []string) (result, error) {
 	})}, nil
 }
 
-// paths tells how a unit of a SAN is reached.
+// paths describes the multipath state of a LUN.
 func paths(list []iscsi.Path) string {
 	words := make([]string, len(list))
 	for i, p := range list {
@@ -64,8 +64,7 @@ func paths(list []iscsi.Path) string {
 	return strings.Join(words, ", ")
 }
 
-// what is the model and serial number of a disk, or the label of a partition. Both
-// are written by strangers.
+// what is the model and serial number of a disk, or the label of a partition. Both are untrusted.
 func what(i *block.Info, label string) string {
 	words := []string{i.Model, i.Serial, label}
 	if i.ReadOnly {

@@ -3,7 +3,7 @@ package console
 // historySize bounds the lines that are kept.
 const historySize = 100
 
-// history is the lines typed before, and a place among them.
+// history holds the earlier command lines, and a position among them.
 type history struct {
 	lines []string
 	at    int    // len(lines): the line that is being typed
@@ -22,7 +22,7 @@ func (h *history) add(line string) {
 	h.at, h.draft = len(h.lines), ""
 }
 
-// older gives the line before the one shown, which is current.
+// older returns the line before the one shown, which is current.
 func (h *history) older(current string) (string, bool) {
 	if h.at == 0 {
 		return "", false
@@ -34,7 +34,7 @@ func (h *history) older(current string) (string, bool) {
 	return h.lines[h.at], true
 }
 
-// newer gives the line after the one shown; the last is the draft.
+// newer returns the line after the one shown; the last is the draft.
 func (h *history) newer() (string, bool) {
 	if h.at == len(h.lines) {
 		return "", false

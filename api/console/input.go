@@ -58,7 +58,7 @@ func read(r io.Reader) (p []byte, err error) {
 	return p[:n], err
 }
 
-// input gives keys to who listens at the moment, which any key may change.
+// input dispatches keys to the guest or the prompt. Any key may change the receiver.
 func (k *Console) input(ctx context.Context, p []byte) {
 	for len(p) > 0 {
 		if k.view != nil && !k.view.nobody {
@@ -80,8 +80,8 @@ func (k *Console) input(ctx context.Context, p []byte) {
 	}
 }
 
-// key takes a key for Ringo. While something else is to be done or shown
-// first, only those are obeyed at once that put an end to it.
+// key handles a key for Ringo. While a command or output is pending, only interrupt keys act at
+// once.
 func (k *Console) key(ctx context.Context, b byte) {
 	switch {
 	case b == k.cfg.Escape && k.view != nil:
@@ -125,7 +125,7 @@ func (k *Console) promptInput(ctx context.Context, b byte) {
 	}
 }
 
-// strayFeed says whether b is the line feed that some terminals send after
+// strayFeed reports whether b is the line feed that some terminals send after
 // Return, which was taken already.
 func (k *Console) strayFeed(b byte) bool {
 	cr := k.cr
@@ -133,8 +133,8 @@ func (k *Console) strayFeed(b byte) bool {
 	return cr && b == byte(keyLineFeed)
 }
 
-// guestInput types for the guest that is shown, up to the escape key, and says
-// how much of p is done with.
+// guestInput sends input to the attached guest, up to the escape key, and returns how many bytes of
+// p it consumed.
 func (k *Console) guestInput(p []byte) int {
 	if k.strayFeed(p[0]) {
 		return 1
@@ -155,8 +155,8 @@ func (k *Console) guestInput(p []byte) int {
 	return n + 1
 }
 
-// guestAhead gives a guest what was typed before it had the screen. If it is not
-// there, nobody gets that.
+// guestAhead sends a guest the input typed before it was attached. If it is not running, the input
+// is dropped.
 func (k *Console) guestAhead() {
 	for len(k.ahead) > 0 && k.view != nil && !k.view.nobody {
 		k.ahead = k.ahead[k.guestInput(k.ahead):]

@@ -8,16 +8,15 @@ import (
 	"ringo/storage/block"
 )
 
-// traffic is what went through a VM's disks or network cards since the VM was
-// started last.
+// traffic holds the I/O counters of a VM's disks or NICs since its last start.
 type traffic struct {
 	name                    string
-	disk, nic               bool // what it is about; the other columns stay empty
+	disk, nic               bool // the row's label; the other columns stay empty
 	reads, writes           block.Count
 	sent, received, dropped uint64 // frames
 }
 
-// add takes over what went through another card.
+// add adds another device's counters.
 func (t *traffic) add(o *traffic) {
 	t.disk, t.nic = t.disk || o.disk, t.nic || o.nic
 	t.reads = block.Count{Requests: t.reads.Requests + o.reads.Requests, Bytes: t.reads.Bytes + o.reads.Bytes}
@@ -25,8 +24,7 @@ func (t *traffic) add(o *traffic) {
 	t.sent, t.received, t.dropped = t.sent+o.sent, t.received+o.received, t.dropped+o.dropped
 }
 
-// trafficOf has an entry for each disk and network card of a VM. A card that is in
-// no network, because the VM is off, has none.
+// trafficOf returns an entry for each disk and NIC of a VM. The NICs of a stopped VM have none.
 func trafficOf(v *vm.VM) (all []traffic) {
 	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
 	for i := range min(len(reads), len(writes)) {
@@ -41,7 +39,7 @@ func trafficOf(v *vm.VM) (all []traffic) {
 	return all
 }
 
-// nodeIO has a line for each VM whose disks or network cards were in use.
+// nodeIO has a line for each VM whose disks or NICs were in use.
 func nodeIO(vms []*vm.VM) string {
 	var all []traffic
 	for _, v := range vms {

@@ -11,23 +11,23 @@ import (
 )
 
 const (
-	// patience is how long a command may take to heed Ctrl-C before it is left
-	// to itself.
-	patience = 100 * time.Millisecond
-	// maxLeft bounds the commands that were left so.
-	maxLeft = 16
+	// cancelTimeout is how long a command may take to end after Ctrl-C, before it is left to run in
+	// the background.
+	cancelTimeout = 100 * time.Millisecond
+	// maxBackground limits the number of such commands.
+	maxBackground = 16
 )
 
-// job is a command that runs beside the screen.
+// job is a command that runs on its own goroutine.
 type job struct {
 	line   string
 	cancel context.CancelFunc
-	long   bool             // it takes its time: show the log meanwhile
+	long   bool             // a slow command: show the log meanwhile
 	attach bool             // what is typed after it is for a guest
 	late   <-chan time.Time // fires when it has not heeded Ctrl-C
 }
 
-// finished is how a command ended.
+// finished is the outcome of a job.
 type finished struct {
 	job *job
 	result
@@ -49,7 +49,7 @@ func (k *Console) start(ctx context.Context, words []string) {
 	if err == nil {
 		err = c.check(args)
 	}
-	if err == nil && k.left == maxLeft {
+	if err == nil && k.left == maxBackground {
 		err = errors.New("too many commands still run that were left; wait for one of them")
 	}
 	if err != nil {
@@ -67,7 +67,7 @@ func (k *Console) start(ctx context.Context, words []string) {
 	}()
 }
 
-// late fires when the command that runs is to be left.
+// late fires when the running command has exceeded cancelTimeout.
 func (k *Console) late() <-chan time.Time {
 	if k.job == nil {
 		return nil
@@ -80,12 +80,12 @@ func (k *Console) cancelJob() {
 	k.ahead = nil
 	k.job.cancel()
 	if k.job.late == nil {
-		k.job.late = time.After(patience)
+		k.job.late = time.After(cancelTimeout)
 	}
 }
 
-// leaveJob gives the prompt back though the command goes on.
-func (k *Console) leaveJob() {
+// backgroundJob returns to the prompt while the command keeps running.
+func (k *Console) backgroundJob() {
 	k.out.text(fmt.Sprintf("%s cannot be interrupted and goes on; the log will tell how it ends\n", k.job.line))
 	k.job = nil
 	k.left++
@@ -93,7 +93,7 @@ func (k *Console) leaveJob() {
 	k.attachFirst()
 }
 
-// finish shows what a command has given. What was typed meanwhile comes next.
+// finish shows a command's result. Input typed meanwhile is handled next.
 func (k *Console) finish(f finished) {
 	f.job.cancel()
 	if f.job != k.job {
@@ -121,7 +121,7 @@ func (k *Console) finish(f finished) {
 	k.promptAfterGuest()
 }
 
-// logResult tells of a command that was left.
+// logResult logs the result of a background command.
 func (k *Console) logResult(f finished) {
 	if f.err != nil {
 		k.cfg.Node.Log.Errorf("console: %s: %v", f.job.line, f.err)

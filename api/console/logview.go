@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// maxBurst bounds the lines of the log that come by themselves at once.
+	// maxBurst limits how many log lines are shown unasked at once.
 	maxBurst = 50
-	// burstRest is the time after so many in which none come.
-	burstRest = time.Second
+	// burstPause is the pause after such a burst.
+	burstPause = time.Second
 )
 
-// logLine is an entry for people; the time, in UTC, is in the layout given.
+// logLine formats an entry; the time, in UTC, is in the layout given.
 func logLine(e *log.Entry, layout string) string {
 	text := strings.ReplaceAll(e.Text, "\n", "\n    ")
 	if e.Repeats > 0 {
@@ -28,7 +28,7 @@ func logLine(e *log.Entry, layout string) string {
 	return fmt.Sprintf("%s %-5s %s\n", e.Time.UTC().Format(layout), e.Level, text)
 }
 
-// news gives the lines of the log since the last call, from a level on.
+// news returns the log lines since the last call, at or above a level.
 func (k *Console) news(least log.Level) string {
 	var lines []string
 	for _, e := range k.cfg.Node.Log.Since(k.seen) {

@@ -10,7 +10,7 @@ import (
 	"ringo/node/vm"
 )
 
-// logLines is how much log shows by itself.
+// logLines is how many lines "log" shows by default.
 const logLines = 100
 
 // nodeCommands are the commands about the node.
@@ -60,7 +60,7 @@ func logOut(_ context.Context, k *Console, _ []string) (result, error) {
 	return result{over: true}, nil
 }
 
-// powerOff is "poweroff". It comes back only if the machine stays on.
+// powerOff is "poweroff". It returns only if the machine stays on.
 func powerOff(ctx context.Context, k *Console, _ []string) (result, error) {
 	err := k.cfg.Node.PowerOff(ctx)
 	if errors.Is(err, context.Canceled) {

@@ -24,7 +24,7 @@ func (s *slowScreen) Write(p []byte) (int, error) {
 	return s.screenBuffer.Write(p)
 }
 
-// has tells whether the text was shown since the last reset.
+// has reports whether the text was shown since the last reset.
 func (s *screenBuffer) has(text string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

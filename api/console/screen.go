@@ -9,12 +9,12 @@ import (
 	"ringo/node/log"
 )
 
-// pieceSize is how much goes to the terminal at once: 22 ms of a line of
-// 115,200 bits a second. What a key leads to comes right after it.
+// pieceSize is the size of one write to the terminal: 22 ms at 115,200 bit/s. That bounds the delay
+// of a key's echo.
 const pieceSize = 256
 
-// screen writes to the terminal on a goroutine of its own, so that whoever
-// shows something never waits for the line. It keeps the first error.
+// screen writes to the terminal on its own goroutine, so that callers never block on a slow serial
+// line. It keeps the first error.
 type screen struct {
 	waiting []byte      // not handed over yet
 	pieces  chan []byte // to the writer
@@ -48,13 +48,13 @@ func write(w io.Writer, p []byte) (err error) {
 // raw shows bytes as they are.
 func (s *screen) raw(t string) { s.waiting = append(s.waiting, t...) }
 
-// text shows words, whoever they come from: controls in them do nothing. The
-// terminal is raw, so a line feed needs a carriage return.
+// text shows untrusted text with its control characters disabled. The terminal is raw, so a line
+// feed needs a carriage return.
 func (s *screen) text(t string) {
 	s.raw(strings.ReplaceAll(log.Printable(t), "\n", "\r\n"))
 }
 
-// busy says whether the terminal has something to do.
+// busy reports whether output is pending.
 func (s *screen) busy() bool { return s.writing || len(s.waiting) > 0 }
 
 // flush hands over the next piece if the writer is free.
@@ -71,7 +71,7 @@ func (s *screen) flush() {
 	}
 }
 
-// done takes the writer's word about a piece.
+// done records the result of a write.
 func (s *screen) done(err error) {
 	s.writing = false
 	if s.err == nil {
@@ -87,5 +87,5 @@ func (s *screen) cut() {
 	}
 }
 
-// close lets the writer end, once it has written what it has.
+// close ends the writer after its current write.
 func (s *screen) close() { close(s.pieces) }

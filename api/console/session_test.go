@@ -56,7 +56,7 @@ func TestSessions(t *testing.T) {
 	}
 }
 
-// replay gives the session with the outputs that come now.
+// replay returns the session with the outputs that come now.
 func replay(t *testing.T, text string) string {
 	config, steps, ok := strings.Cut(text, "---\n")
 	require.True(t, ok, "a session needs a line ---")

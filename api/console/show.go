@@ -43,7 +43,7 @@ func table(f func(*tabwriter.Writer)) string {
 	return strings.Join(lines, "\n")
 }
 
-// remark says why a VM is off, whether it stays so, and what it still holds.
+// remark says why a VM is stopped, whether it will restart, and which resources it still holds.
 func remark(s vm.Status) string {
 	var all []string
 	if r := s.Reason.String(); r != "" && s.State != hv.StateRunning {
@@ -58,7 +58,7 @@ func remark(s vm.Status) string {
 	return strings.Join(all, "; ")
 }
 
-// uptime is how long a VM has been on.
+// uptime is how long a VM has been running.
 func uptime(s vm.Status) string {
 	if !isOn(s) {
 		return "-"
@@ -66,13 +66,13 @@ func uptime(s vm.Status) string {
 	return seconds(s.Uptime)
 }
 
-// isOn says whether the VM is on, at work or paused.
+// isOn reports whether the VM is running or paused.
 func isOn(s vm.Status) bool { return s.State == hv.StateRunning || s.State == hv.StatePaused }
 
 // seconds is a duration in whole seconds.
 func seconds(d time.Duration) string { return d.Round(time.Second).String() }
 
-// size is a number of bytes for people.
+// size formats a number of bytes.
 func size(n uint64) string { return bundle.FormatSize(n) }
 
 // showVM is "vm show".
@@ -114,7 +114,7 @@ func showVM(_ *Console, v *vm.VM) string {
 			line("vsock", "%v", d.Vsock)
 		}
 		line("debug-exit", "%v", d.DebugExit)
-		showCards(v, line)
+		showDevices(v, line)
 	})
 	if s.State == hv.StateCrashed && s.Reason.Report != nil {
 		text += s.Reason.Report.String()

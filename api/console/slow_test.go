@@ -172,10 +172,10 @@ func TestCommandThatHangs(t *testing.T) {
 			return result{}, errors.New("it was stuck")
 		}})
 		r := newStuckRig(t, talker)
-		for range maxLeft {
+		for range maxBackground {
 			r.enter("hang\r")
 			r.enter("not run\r\x03")
-			time.Sleep(patience)
+			time.Sleep(cancelTimeout)
 			synctest.Wait()
 			require.Contains(t, r.screen.take(), "hang cannot be interrupted and goes on; the log will tell how it ends\r\n\r"+prompt)
 		}

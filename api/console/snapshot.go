@@ -12,7 +12,7 @@ import (
 
 var snapshotName = []arg{{"NAME", argVM}, {"WHICH", argOther}}
 
-// snapshotCommands keep what VMs are, and bring it back.
+// snapshotCommands are the commands about snapshots.
 var snapshotCommands = []command{
 	{name: "snapshot list", args: vmName, required: 1, help: "lists a VM's snapshots, the oldest first", run: listSnapshots},
 	{name: "snapshot create", args: snapshotName, required: 2, note: "this may take a while\n",

@@ -87,7 +87,7 @@ func ticks(n, hz uint64) string {
 	return time.Duration(float64(n) / float64(hz) * float64(time.Second)).Round(time.Millisecond).String()
 }
 
-// share is how much of the time for a VM was the host's.
+// share is the fraction of a VM's CPU time spent in the host.
 func share(host, guest uint64) string {
 	if host+guest == 0 {
 		return ""

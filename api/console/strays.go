@@ -5,13 +5,12 @@ import (
 	"time"
 )
 
-// calm is a silence that neither somebody who types nor a program that sends text makes
-// in the middle of it.
-const calm = 500 * time.Millisecond
+// strayTimeout is longer than any pause within typed or pasted text.
+const strayTimeout = 500 * time.Millisecond
 
-// strays are keys for a guest that has ended meanwhile, at a moment that it may choose,
-// or that was not there when somebody attached to it. None of them is a command: they
-// are dropped, and the prompt comes when no more have come for a while.
+// strays tracks input meant for a guest that has stopped, at a moment it can choose, or that was
+// not running at attach. Such input must not run as a command, so it is dropped until there is a
+// pause.
 type strays struct {
 	last time.Time        // when the last key for a guest came
 	wait <-chan time.Time // fires when the prompt may be due; nil: keys are Ringo's
@@ -20,7 +19,7 @@ type strays struct {
 // promptAfterGuest gives the prompt back once what was typed for a guest has ended.
 func (k *Console) promptAfterGuest() {
 	k.strays.wait = nil
-	if left := calm - time.Since(k.strays.last); left > 0 {
+	if left := strayTimeout - time.Since(k.strays.last); left > 0 {
 		k.ahead = nil
 		k.strays.wait = time.After(left)
 		return
@@ -29,14 +28,14 @@ func (k *Console) promptAfterGuest() {
 	k.attachFirst()
 }
 
-// drop takes keys that are nobody's.
+// drop discards stray input.
 func (k *Console) drop() {
 	k.strays.last = time.Now()
 	k.bell()
 }
 
-// dropStrays drops keys up to the escape key, which brings the prompt at once, and says
-// how much of p is done with.
+// dropStrays drops input up to the escape key, which shows the prompt at once, and returns how many
+// bytes of p it consumed.
 func (k *Console) dropStrays(p []byte) int {
 	n := bytes.IndexByte(p, k.cfg.Escape)
 	if n < 0 {

@@ -10,7 +10,7 @@ import (
 	"ringo/node/vm"
 )
 
-// attachLines is how much of the scrollback attach shows by itself.
+// attachLines is how many lines of scrollback attach shows by default.
 const attachLines = 100
 
 // vmName is the argument of most commands.
@@ -35,7 +35,7 @@ var vmCommands = []command{
 		help: "shows a VM's console, with up to LINES of its scrollback (100)", run: attachVM},
 }
 
-// forVM makes a command of a function that says something about one VM.
+// forVM makes a command of a function on one VM.
 func forVM(f func(*Console, *vm.VM) string) func(context.Context, *Console, []string) (result, error) {
 	return func(_ context.Context, k *Console, args []string) (result, error) {
 		v, err := k.cfg.Node.VMs.Find(args[0])
@@ -56,7 +56,7 @@ func act(action, done string) func(context.Context, *Console, []string) (result,
 	}
 }
 
-// shutdownVM says whether the guest can have heard it.
+// shutdownVM requests a shutdown, and says whether the guest can have received it.
 func shutdownVM(ctx context.Context, k *Console, args []string) (result, error) {
 	r, err := act(v1.ActionShutdown, "the power button was pressed")(ctx, k, args)
 	if err != nil {

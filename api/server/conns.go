@@ -64,7 +64,7 @@ type guardedListener struct {
 
 func (c *conns) guard(l net.Listener) net.Listener { return guardedListener{l, c} }
 
-// Accept gives the next connection.
+// Accept returns the next connection.
 func (l guardedListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// maxTyped bounds a message with what is typed, in bytes.
+	// maxTyped limits an input message, in bytes.
 	maxTyped = 64 << 10
 	// pieceSize is how much output goes into one message.
 	pieceSize = 16 << 10
@@ -62,7 +62,7 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	}
 	socket, err := accept(w, r)
 	if err != nil {
-		return // it has answered
+		return // it has sent the error response
 	}
 	defer socket.CloseNow()
 	who := auth.From(r.Context())
@@ -84,7 +84,7 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	c.show(ctx)
 }
 
-// listen takes what the client types, until it goes away.
+// listen reads the client's input until it disconnects.
 func (c *screen) listen(ctx context.Context) {
 	for {
 		kind, p, err := c.socket.Read(ctx)
@@ -99,7 +99,7 @@ func (c *screen) listen(ctx context.Context) {
 			continue
 		}
 		if !c.server.writers.take(c.vm.Name(), c.viewer, false) {
-			continue // what a mere viewer types is for nobody
+			continue // input of a read-only viewer is dropped
 		}
 		if !c.typed(ctx, p) {
 			return
@@ -107,7 +107,7 @@ func (c *screen) listen(ctx context.Context) {
 	}
 }
 
-// typed gives text to the guest as fast as that reads; false if ctx ends.
+// typed passes input to the guest as fast as the guest reads; false if ctx ends.
 func (c *screen) typed(ctx context.Context, p []byte) bool {
 	for end := time.Now().Add(typeTime); ; {
 		p = p[c.vm.Terminal().Type(p):]
@@ -123,7 +123,7 @@ func (c *screen) typed(ctx context.Context, p []byte) bool {
 	}
 }
 
-// show sends what the guest prints and how things are.
+// show sends the guest's output and status changes.
 func (c *screen) show(ctx context.Context) {
 	printed, changed := c.vm.Terminal().Watch(), c.server.cfg.Node.VMs.Watch()
 	defer printed.Close()
@@ -148,8 +148,8 @@ func (c *screen) show(ctx context.Context) {
 	}
 }
 
-// alive asks the client whether it is still there. A pong cannot overtake typed text that
-// waits for the guest, so such text counts as one.
+// alive pings the client. A pong cannot overtake input that waits for the guest, so such input
+// counts as a pong.
 func (c *screen) alive(ctx context.Context) bool {
 	if c.backlog.Swap(false) {
 		return true
@@ -159,7 +159,7 @@ func (c *screen) alive(ctx context.Context) bool {
 	return c.socket.Ping(ctx) == nil || c.backlog.Swap(false)
 }
 
-// catchUp sends all that there is; false if the client has gone.
+// catchUp sends all pending output; false if the client has disconnected.
 func (c *screen) catchUp(ctx context.Context) bool {
 	t := c.vm.Terminal()
 	buf := make([]byte, pieceSize)
@@ -180,8 +180,8 @@ func (c *screen) catchUp(ctx context.Context) bool {
 	}
 }
 
-// status tells how things are, if that has changed. That the VM is off comes after all
-// of its output.
+// status sends the console's status if it has changed. A VM's stop is reported after all of its
+// output.
 func (c *screen) status(ctx context.Context, lost uint64) bool {
 	m := v1.ConsoleMessage{At: c.at, Live: c.live, Lost: lost, State: c.sent.State, Reason: c.sent.Reason}
 	m.Keyboard, m.Typist = c.server.writers.who(c.vm.Name(), c.viewer)

@@ -15,7 +15,7 @@ type consoleWriters struct {
 type viewer struct {
 	user     string
 	mayWrite bool // its role lets it type
-	writing  bool // it has the keyboard
+	writing  bool // it is the console writer
 	changed  chan struct{}
 }
 
@@ -44,8 +44,8 @@ func (t *consoleWriters) leave(vm string, v *viewer) {
 	t.notify(vm)
 }
 
-// take gives a viewer the keyboard, if nobody has it or with force. It reports whether the
-// viewer has it then.
+// take makes a viewer the console writer, if there is none or with force. It reports whether the
+// viewer is the writer afterwards.
 func (t *consoleWriters) take(vm string, v *viewer, force bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -80,7 +80,7 @@ func (t *consoleWriters) notify(vm string) {
 	}
 }
 
-// who says whether a viewer has the keyboard, and else who has it.
+// who reports whether a viewer is the console writer, and otherwise which user is.
 func (t *consoleWriters) who(vm string, v *viewer) (has bool, user string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

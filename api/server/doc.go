@@ -14,9 +14,8 @@
 //
 // The handlers only translate: the operations are in package control.
 //
-// Before auth has found a user, nothing of a request is parsed but TLS, the head
-// of the HTTP request, the two fields of a login and a token. The VMs do without this
-// package: whatever fails in it, fails a request.
+// Before authentication only TLS, the HTTP header, the two fields of a login and a token are
+// parsed. VMs do not depend on this package: a failure in it fails only a request.
 //
 // Imports allowed: api/keys, api/server/auth, api/server/proxy, api/v1, cluster/member, control,
 // control/fault, control/load, control/task, control/volume, hv, memory/budget, node, node/health,

@@ -79,7 +79,7 @@ func (st *eventStream) flush() (more <-chan struct{}, err error) {
 	return more, http.NewResponseController(st.to).Flush()
 }
 
-// entry sends an entry of the log. Its id is what a client sends when it comes back.
+// entry sends a log entry. A client resumes from its id after a reconnect.
 func (st *eventStream) entry(e log.Entry) error {
 	text, err := json.Marshal(entry(e))
 	if err == nil {

@@ -13,10 +13,10 @@ import (
 	"ringo/node/log"
 )
 
-// maxBody bounds the body of a request, in bytes. Uploads have their own way.
+// maxBody limits a request body, in bytes. Uploads are exempt.
 const maxBody = 256 << 10
 
-// answer notes whether something was answered yet.
+// answer records whether the response has begun.
 type answer struct {
 	http.ResponseWriter
 	begun bool
@@ -28,7 +28,7 @@ func (a *answer) WriteHeader(status int) {
 	a.ResponseWriter.WriteHeader(status)
 }
 
-// Write goes on with the answer.
+// Write writes to the response body.
 func (a *answer) Write(p []byte) (int, error) {
 	a.begun = true
 	return a.ResponseWriter.Write(p)
@@ -62,7 +62,7 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	setDeadlines(w, r)
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
-		w.Header().Set("Connection", "close") // authenticated takes it back after a login
+		w.Header().Set("Connection", "close") // authenticated removes it after a login
 	}
 	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath && path != clusterUpdatePath && r.Body != http.NoBody {
 		r = r.WithContext(r.Context())
@@ -71,8 +71,7 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	return r
 }
 
-// header has the browser interpret nothing that is not the page's own, and show it in
-// no other page.
+// header sets the security headers: no foreign content, no MIME sniffing, no framing.
 func header(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -80,14 +79,14 @@ func header(h http.Header) {
 	h.Set("Cache-Control", "no-store")
 }
 
-// recover ends a panic with an answer to this request alone.
+// recover turns a panic into an error response.
 func (s *Server) recover(a *answer, r *http.Request) {
 	p := recover()
 	if p == nil {
 		return
 	}
 	if p == http.ErrAbortHandler {
-		panic(p) // it closes the connection, and says nothing
+		panic(p) // net/http closes the connection silently
 	}
 	s.log.Logf(log.LevelError, "management API: %s %s failed inside Ringo: %v\n%s", r.Method, r.URL.Path, p, debug.Stack())
 	if a.begun {
@@ -101,7 +100,7 @@ func refuse(w http.ResponseWriter, r *http.Request, status int, found, do string
 	reply(w, status, &v1.Error{Status: status, Asked: asked(r), Found: log.Printable(found), Do: do})
 }
 
-// asked is what a request wants, as errors and the log say it.
+// asked describes a request for errors and the log.
 func asked(r *http.Request) string {
 	const long = 200
 	text := r.Method + " " + r.URL.Path
@@ -112,7 +111,7 @@ func asked(r *http.Request) string {
 func reply(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // who does not read it has gone
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
 // authenticated authenticates a request, and forwards or dispatches it.

@@ -71,7 +71,7 @@ func testDashboard(t *testing.T) {
 	}
 }
 
-// given tells whether a page of metrics has a value with such labels. That of the node
+// given reports whether a page of metrics has a value with such labels. That of the node
 // comes from Prometheus, and what the user chooses is any value.
 func given(page, metric, labels string) bool {
 	return slices.ContainsFunc(strings.Split(page, "\n"), func(line string) bool {

@@ -13,12 +13,12 @@ import (
 // exposition is a page of metrics in Prometheus's text format.
 type exposition struct{ strings.Builder }
 
-// metric begins one; its values follow.
+// metric writes the header of a metric; its samples follow.
 func (e *exposition) metric(name, kind, help string) {
 	fmt.Fprintf(e, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
 }
 
-// labels escapes what stands between quotes there.
+// labels escapes label values.
 var labels = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // value adds a value with labels, given as pairs of name and text.

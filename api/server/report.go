@@ -19,5 +19,5 @@ func (s *Server) reportRoutes(r *routes) {
 // report answers GET /v1/node/report.
 func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = io.WriteString(w, s.cfg.Node.Report(r.URL.Query().Get("log") == "1")) // who does not read it has gone
+	_, _ = io.WriteString(w, s.cfg.Node.Report(r.URL.Query().Get("log") == "1")) // fails only if the client has disconnected
 }

@@ -96,7 +96,7 @@ func (s *Server) description(w http.ResponseWriter) {
 	_, _ = w.Write(s.api().text())
 }
 
-// operation is what the description says of a request.
+// operation is the OpenAPI description of a route.
 func operation(method, path, id, summary string) huma.Operation {
 	return huma.Operation{Method: method, Path: path, OperationID: id, Summary: summary}
 }
@@ -167,7 +167,7 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 	})
 }
 
-// allowed refuses those whose role is too small.
+// allowed refuses users without the required role.
 func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operation) bool {
 	who, role := auth.From(q.Context()), op.Metadata[roleKey].(string)
 	if keys.Allows(who.Role, role) {
@@ -177,7 +177,7 @@ func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operat
 	return false
 }
 
-// Handle is for huma: it takes over an operation. The answer is sent when it is whole.
+// Handle registers an operation for huma. The response is buffered until it is complete.
 func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
 		if !r.allowed(w, q, op) {
@@ -191,7 +191,7 @@ func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 		}
 		w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
 		w.WriteHeader(b.status)
-		_, _ = w.Write(b.body.Bytes()) // who does not read it has gone
+		_, _ = w.Write(b.body.Bytes()) // fails only if the client has disconnected
 	})
 }
 

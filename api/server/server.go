@@ -23,7 +23,7 @@ import (
 	"ringo/node/vm"
 )
 
-// Config is what a server is made of.
+// Config configures a server.
 type Config struct {
 	Node *node.Node
 	Keys *keys.Node
@@ -42,7 +42,7 @@ type Config struct {
 	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialGuest connects to a vsock port of a VM; nil is the VM's own Dial.
 	DialGuest func(v *vm.VM, ctx context.Context, port uint32) (hv.Stream, error)
-	// Cluster is the node's part in its cluster; nil: it can have none.
+	// Cluster is the node's cluster membership; nil if it cannot join one.
 	Cluster *member.Member
 }
 
@@ -112,7 +112,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		ConnContext:       withConn,
 		Protocols:         new(http.Protocols),
 	}
-	h.Protocols.SetHTTP1(true) // the parser of HTTP/2 is for nobody here
+	h.Protocols.SetHTTP1(true) // HTTP/2 is disabled
 	stop := context.AfterFunc(ctx, func() { h.Close() })
 	defer stop()
 	err := h.ServeTLS(s.conns.guard(l), "", "")

@@ -96,7 +96,7 @@ func accept(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
 	return socket, err
 }
 
-// number reads a number of the query; without one, it is other.
+// number parses a numeric query parameter, with other as its default.
 func number(r *http.Request, name string, other uint64) (uint64, error) {
 	text := r.URL.Query().Get(name)
 	if text == "" {

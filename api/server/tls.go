@@ -12,8 +12,8 @@ import (
 	"ringo/api/keys"
 )
 
-// tlsConfig takes those who have a certificate of the installation, and those who
-// have none: they can log in.
+// tlsConfig accepts clients with a certificate of the installation, and clients without one, which
+// can log in.
 func (s *Server) tlsConfig() *tls.Config {
 	users := x509.NewCertPool()
 	users.AddCert(s.cfg.Keys.Authority)
@@ -30,7 +30,7 @@ func (s *Server) tlsConfig() *tls.Config {
 	}
 }
 
-// certificates are those that the node has signed for its own addresses.
+// certificates caches the certificates that the node has signed for its own addresses.
 type certificates struct {
 	keys *keys.Node
 
@@ -39,9 +39,9 @@ type certificates struct {
 }
 
 const (
-	// certificateTime is how long one is good. Browsers take none for more than 825 days.
+	// certificateTime is their validity. Browsers accept at most 825 days.
 	certificateTime = 365 * 24 * time.Hour
-	// pastTime is for clients whose clocks are behind.
+	// pastTime backdates them, for clients whose clocks are behind.
 	pastTime        = 30 * 24 * time.Hour
 	maxCertificates = 64
 )
@@ -67,8 +67,8 @@ func (c *certificates) get(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return made, nil
 }
 
-// sign makes one for the node's name, an address, and the PC itself, from which a
-// port may be forwarded to the node.
+// sign issues a certificate for the node's name, an address, and localhost, from which a port may
+// be forwarded to the node.
 func (c *certificates) sign(ip netip.Addr, now time.Time) (*tls.Certificate, error) {
 	from := now.Add(-pastTime)
 	if made := c.keys.Pair.Certificate.NotBefore; from.Before(made) {

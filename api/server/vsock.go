@@ -41,7 +41,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	defer guest.Close()
 	socket, err := accept(w, r)
 	if err != nil {
-		return // it has answered
+		return // it has sent the error response
 	}
 	defer socket.CloseNow()
 	s.carry(r.Context(), socket, guest, auth.From(r.Context()))
@@ -68,7 +68,7 @@ func (s *Server) carry(ctx context.Context, socket *websocket.Conn, guest hv.Str
 	_ = socket.Close(websocket.StatusNormalClosure, "")
 }
 
-// fromClient passes on what the client sends, until it has gone.
+// fromClient copies from the client to the guest until the client disconnects.
 func fromClient(ctx context.Context, socket *websocket.Conn, guest hv.Stream) {
 	for {
 		kind, p, err := socket.Read(ctx)
@@ -86,7 +86,7 @@ func fromClient(ctx context.Context, socket *websocket.Conn, guest hv.Stream) {
 	}
 }
 
-// fromGuest passes on what the guest sends, until that has said all.
+// fromGuest copies from the guest to the client until EOF.
 func fromGuest(ctx context.Context, socket *websocket.Conn, guest hv.Stream) error {
 	buf := make([]byte, pieceSize)
 	for {

@@ -12,7 +12,7 @@ import (
 	"ringo/nucleus/reg"
 )
 
-// banner tells what the machine has.
+// banner describes the machine's hardware.
 func banner(b vcpu.Backend, why error, iommu string) string {
 	var s strings.Builder
 	m := nucleus.Memory()

@@ -12,9 +12,9 @@ import (
 	"ringo/drivers/uart"
 )
 
-// runConsole serves a terminal until it turns out that the machine has none. The VMs do
-// without it, so a failure is logged, and the terminal opened anew. A machine without any
-// is managed over the network.
+// runConsole serves a terminal until it turns out that the machine has none. VMs do not depend on
+// it, so a failure is logged and the terminal reopened. A machine without one is managed over the
+// network.
 func runConsole(c console.Config, open func() (io.ReadWriter, error)) {
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 		terminal, err := open()
@@ -44,7 +44,7 @@ type local struct {
 	rest  string // typed and not read yet
 }
 
-// Read waits for a key, or for what the terminal answers a program.
+// Read waits for a key, or for the terminal's reply to a query.
 func (l *local) Read(p []byte) (int, error) {
 	for l.rest == "" {
 		select {

@@ -23,7 +23,7 @@ func (e *earlyLog) errorf(line string) {
 	e.log.Errorf("%s", line)
 }
 
-// open passes on what there was, and all that comes.
+// open forwards the buffered lines and all later ones.
 func (e *earlyLog) open(log *log.Log) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

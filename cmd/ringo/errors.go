@@ -9,18 +9,17 @@ import (
 )
 
 const (
-	// errorsEvery is how often the hardware is asked for errors that it has corrected, and
-	// its clocks are compared.
-	errorsEvery = time.Minute
+	// errorPollInterval is how often corrected hardware errors are polled and the clocks compared.
+	errorPollInterval = time.Minute
 	// correctedLines is how many corrected errors are logged in that time; the rest is
 	// counted. bootLines is how many errors from before the start are logged.
 	correctedLines = 10
 	bootLines      = 20
 )
 
-// tellBootErrors logs the errors of the hardware that the firmware has kept, such as the one
-// that has reset the machine, and gives how often to ask the firmware for others; 0 is never.
-func tellBootErrors(log *log.Log) time.Duration {
+// logBootErrors logs the hardware errors that the firmware has recorded, such as the cause of a
+// reset. It returns the firmware's poll interval; 0 is never.
+func logBootErrors(log *log.Log) time.Duration {
 	all, every, err := nucleus.OpenFirmwareErrors()
 	if err != nil {
 		log.Warnf("not all errors of the hardware that the firmware tells of can be read: %v", err)
@@ -38,11 +37,11 @@ func tellBootErrors(log *log.Log) time.Duration {
 	return every
 }
 
-// watchErrors logs what the machine's processors, memory and firmware report, the firmware
-// being asked so often if it is at all, and what is wrong with the time.
+// watchErrors logs the errors that processors, memory and firmware report, and clock problems. It
+// polls the firmware at the given interval, if any.
 func watchErrors(log *log.Log, every time.Duration) {
-	if every == 0 || every > errorsEvery {
-		every = errorsEvery
+	if every == 0 || every > errorPollInterval {
+		every = errorPollInterval
 	}
 	nucleus.RefineWall()
 	corrected := 0
@@ -51,7 +50,7 @@ func watchErrors(log *log.Log, every time.Duration) {
 		if time.Now().Before(next) {
 			continue
 		}
-		next = time.Now().Add(errorsEvery)
+		next = time.Now().Add(errorPollInterval)
 		if corrected > correctedLines {
 			log.Warnf("%d more corrected hardware errors in the last minute", corrected-correctedLines)
 		}
@@ -66,8 +65,8 @@ func watchErrors(log *log.Log, every time.Duration) {
 	}
 }
 
-// logErrors logs errors, but no more than correctedLines of the corrected ones, of which
-// there were some already. It gives how many there are then.
+// logErrors logs errors, up to correctedLines of the corrected ones. It takes and returns the count
+// of corrected errors so far.
 func logErrors(log *log.Log, all []nucleus.HardwareError, corrected int) int {
 	for _, e := range all {
 		switch {

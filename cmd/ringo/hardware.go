@@ -19,23 +19,23 @@ import (
 	"ringo/nucleus"
 )
 
-// hardware is what the machine has and Ringo drives.
+// hardware holds the devices that Ringo drives.
 type hardware struct {
 	devices []*pci.Device
-	idle    []string     // disks and network cards, by the kind, that no driver is for
+	idle    []string     // storage controllers and NICs without a driver, by kind
 	disks   []disks.Disk // each is a block.Disk
 	nics    []nics.Card  // each is an ether.Link
 	iommu   string       // what it is, or none
-	early   earlyLog     // of what happens before there is a node
+	early   earlyLog     // for messages from before the node exists
 	plugged plugged
 
 	watchdog   *watchdog.Watchdog
 	noWatchdog error // why there is none
 }
 
-// findHardware starts the drivers of all devices found. Devices whose drivers fail
-// stay silent, and the error says why. An IOMMU is used if there is one, unless it is
-// not wanted. Before a driver takes a device, step hears of it.
+// findHardware starts the drivers of all devices found. A device whose driver fails stays unused,
+// and the error says why. An IOMMU is used unless it is disabled. step is called before each driver
+// starts.
 func findHardware(withIOMMU bool, step func(what, with string)) (*hardware, error) {
 	var disks disks.List
 	var nics nics.List
@@ -58,7 +58,7 @@ func findHardware(withIOMMU bool, step func(what, with string)) (*hardware, erro
 	return h, errors.Join(unconfined, err)
 }
 
-// hostDisks are the disks as the node takes them.
+// hostDisks returns the disks for the node's configuration.
 func (h *hardware) hostDisks() []hostdisk.Disk {
 	var all []hostdisk.Disk
 	for _, d := range h.disks {
@@ -67,7 +67,7 @@ func (h *hardware) hostDisks() []hostdisk.Disk {
 	return all
 }
 
-// report logs what was found, and why some of it is silent.
+// report logs the devices found, and why some are unused.
 func (h *hardware) report(log *log.Log, silent error) {
 	h.early.open(log)
 	for _, d := range h.disks {
@@ -92,7 +92,7 @@ func (h *hardware) report(log *log.Log, silent error) {
 	}
 }
 
-// hostNICs are the network cards as the node knows them.
+// hostNICs returns the NICs for the node's configuration.
 func (h *hardware) hostNICs() []network.NIC {
 	var list []network.NIC
 	for _, c := range h.nics {
@@ -101,7 +101,7 @@ func (h *hardware) hostNICs() []network.NIC {
 	return list
 }
 
-// closeTime is how long the disks have to write down what they must keep.
+// closeTime is how long the disks may take to flush their caches.
 const closeTime = 10 * time.Second
 
 // powerOff closes the disks and switches the machine off.
@@ -110,7 +110,7 @@ func (h *hardware) powerOff() {
 	nucleus.PowerOff()
 }
 
-// restart is powerOff for a machine that comes back.
+// restart closes the disks and reboots the machine.
 func (h *hardware) restart() {
 	h.closeDisks()
 	nucleus.Reboot()
@@ -129,11 +129,11 @@ func (h *hardware) closeDisks() {
 	}
 }
 
-// linkTime is how long network cards and switches may take to agree after a start.
+// linkTime is how long link negotiation may take after a start.
 const linkTime = 30 * time.Second
 
-// tellLinkless warns of networks that reach nobody outside, if there are any after that.
-func tellLinkless(n *node.Node) {
+// warnLinkDown warns of networks none of whose uplinks has a link after linkTime.
+func warnLinkDown(n *node.Node) {
 	time.Sleep(linkTime)
 	for _, name := range n.Networks.Linkless() {
 		n.Log.Warnf("network %s reaches nobody outside: none of its NICs has a link. Look at the cable and the switch; nic list shows them", name)

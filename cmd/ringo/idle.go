@@ -15,7 +15,7 @@ var wanted = map[uint32]string{
 	0x0200: "network card", 0x0207: "InfiniBand card", 0x0280: "network card", 0x0c04: "Fibre Channel adapter", 0x0c06: "InfiniBand card",
 }
 
-// without names the devices of these classes that no row of the table is for.
+// without names the devices of these classes that no driver supports.
 func without(devices []*pci.Device, table []pci.Driver) (all []string) {
 	for _, d := range devices {
 		kind := wanted[d.Class>>8]

@@ -14,13 +14,13 @@ import (
 	"ringo/node/log"
 )
 
-// maxTyped bounds the keys that nobody has read yet.
+// maxTyped limits the unread keys.
 const maxTyped = 1024
 
-// keyboards are all that the machine has, and will have: what they type comes together.
+// keyboards merges the input of all keyboards, including hot-plugged ones.
 type keyboards struct {
 	log   *log.Log
-	usb   *log.Source // devices cause its lines
+	usb   *log.Source // rate-limited, since devices cause its lines
 	found *plugged
 	typed chan string
 	once  sync.Once
@@ -48,18 +48,18 @@ func findKeyboards(log *log.Log, machine *hardware) *keyboards {
 	return k
 }
 
-// add says that there is a keyboard.
+// add records that a keyboard exists.
 func (k *keyboards) add() { k.once.Do(func() { close(k.some) }) }
 
-// press takes what a key types.
+// press queues the bytes of a key.
 func (k *keyboards) press(s string) {
 	select {
 	case k.typed <- s:
-	default: // nobody listens
+	default: // the queue is full
 	}
 }
 
-// servePS2 passes on what a keyboard types, and opens it anew when it has failed.
+// servePS2 forwards the input of a PS/2 keyboard, and reopens it after a failure.
 func (k *keyboards) servePS2(b *ps2.Keyboard) {
 	defer k.log.Recover("the PS/2 keyboard")
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
@@ -76,7 +76,7 @@ func (k *keyboards) servePS2(b *ps2.Keyboard) {
 	}
 }
 
-// startUSB takes over a controller, and looks after what is plugged in there.
+// startUSB takes over a USB controller, and serves the devices plugged into it.
 func (k *keyboards) startUSB(d *pci.Device) error {
 	c, err := xhci.Open(d)
 	if err != nil {
@@ -116,7 +116,7 @@ func (k *keyboards) serveController(d *pci.Device, c *xhci.Controller) {
 // place names a port of a controller, or of a hub there.
 func place(d *pci.Device, where string) string { return d.Address.String() + "/" + where }
 
-// serveUSB passes on what a device types, if it is a keyboard.
+// serveUSB forwards the input of a device, if it is a keyboard.
 func (k *keyboards) serveUSB(d *pci.Device, device *usb.Device) error {
 	b, err := hid.Open(device)
 	about := fmt.Sprintf("%04x:%04x", device.Vendor, device.Product)

@@ -37,9 +37,9 @@ func main() {
 		fmt.Println("ringo:", err)
 		os.Exit(1)
 	}
-	tellLastStart(n.Log, machine.fired())
-	every := tellBootErrors(n.Log)
-	go keepLog(n.Log)
+	logLastBoot(n.Log, machine.fired())
+	every := logBootErrors(n.Log)
+	go persistLog(n.Log)
 	machine.startWatchdog(n.Log, opt.watchdog)
 	for _, p := range problems {
 		n.Log.Errorf("%v", p)
@@ -56,11 +56,11 @@ func main() {
 		m = startMetrics(n)
 	}
 	if loaded {
-		go tellLinkless(n)
+		go warnLinkDown(n)
 	}
 	ctl := control.NewLocal(n)
 	go manage(n, ctl, backend, machine.iommu, m, func() {
-		if loaded { // not before: a VM that the cluster has must not start as the node's own
+		if loaded { // not earlier: an HA VM must not start as a local one
 			go n.Autostart()
 		}
 	})

@@ -24,8 +24,8 @@ import (
 // managementPort is that of HTTPS.
 const managementPort = 443
 
-// manage serves the API for as long as the machine is on. The VMs do without it, so a
-// failure is logged, and it is tried again.
+// manage serves the API for as long as the machine runs. VMs do not depend on it, so a failure is
+// logged and retried.
 //
 // joined is called as soon as the node knows its cluster, or that it has none.
 func manage(n *node.Node, ctl *control.Local, b vcpu.Backend, iommu string, m *meter, joined func()) {
@@ -43,21 +43,21 @@ func manage(n *node.Node, ctl *control.Local, b vcpu.Backend, iommu string, m *m
 		return
 	}
 	if s == nil {
-		go prove(n, cluster)
+		go confirmUpdate(n, cluster)
 		n.Log.Warnf("nothing listens on the network, since the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
 		return
 	}
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 		l, err := n.Networks.Listen(bundle.RoleManagement, managementPort)
 		if errors.Is(err, network.ErrNoAddress) {
-			go prove(n, cluster)
+			go confirmUpdate(n, cluster)
 			n.Log.Warnf("nothing listens on the network: %v", err)
 			return
 		}
 		if err == nil {
-			tellWhere(n)
+			logURL(n)
 			m.print("api", nil)
-			go prove(n, cluster)
+			go confirmUpdate(n, cluster)
 			err = s.Serve(context.Background(), l)
 		}
 		n.Log.Errorf("the management API has ended and is tried again in %s: %v", wait, err)
@@ -65,16 +65,16 @@ func manage(n *node.Node, ctl *control.Local, b vcpu.Backend, iommu string, m *m
 	}
 }
 
-// prove lets this image be the one that the node starts with, if it came by an update and
-// does what the bundle asks for.
-func prove(n *node.Node, cluster *member.Member) {
+// confirmUpdate makes this image the default boot slot, if it came by an update and provides what
+// the bundle configures.
+func confirmUpdate(n *node.Node, cluster *member.Member) {
 	if n.Config.Bundle() != nil {
 		n.Prove(func() bool { return cluster == nil || cluster.Healthy() })
 	}
 }
 
-// joinCluster resumes the node's part in its cluster, with the keys of the bundle; nothing if
-// that has none.
+// joinCluster resumes the node's cluster membership with the keys of the bundle. Without keys it
+// does nothing.
 func joinCluster(n *node.Node) (*keys.Node, *member.Member, error) {
 	with := n.Config.Bundle()
 	if with == nil || with.Keys() == nil {
@@ -129,8 +129,8 @@ func consoleLogin(n *node.Node) func(user, password string) error {
 	}
 }
 
-// tellWhere logs the address for browsers.
-func tellWhere(n *node.Node) {
+// logURL logs the address of the web page.
+func logURL(n *node.Node) {
 	all := n.Networks.Addresses(bundle.RoleManagement)
 	if len(all) == 0 {
 		n.Log.Infof("the web page and the API answer at port %d as soon as the node has an address", managementPort)
@@ -143,7 +143,7 @@ func tellWhere(n *node.Node) {
 	n.Log.Infof("the web page and the API are at https://%s/", host)
 }
 
-// machine is what the API says of this one.
+// machine describes this machine for the API.
 func machine(b vcpu.Backend, iommu string) v1.Machine {
 	m := v1.Machine{
 		Processor: brand(), CPUs: nucleus.CPUs(), GuestCPUs: nucleus.GuestCPUs(),

@@ -18,8 +18,8 @@ type metrics struct {
 	// listens on the network.
 	Event string `json:"event"`
 	Ticks uint64 `json:"ticks"` // since the image's first instruction
-	Idle  uint64 `json:"idle"`  // of those, without anything to do, over all CPUs
-	Free  uint64 `json:"free"`  // memory in use for nothing
+	Idle  uint64 `json:"idle"`  // idle ticks, summed over all CPUs
+	Free  uint64 `json:"free"`  // free memory
 	// Memory and Tables are RAM and stage-2 tables in use by all VMs.
 	Memory uint64 `json:"memory"`
 	Tables uint64 `json:"tables"`
@@ -53,7 +53,7 @@ func startMetrics(n *node.Node) *meter {
 	return m
 }
 
-// look prints what has happened since the last time.
+// look prints the starts and stops since the last call.
 func (m *meter) look() {
 	for _, v := range m.node.VMs.List() {
 		s := v.Status()

@@ -10,14 +10,14 @@ import (
 	"ringo/x86/microcode"
 )
 
-// runningMicrocode is what the API and the banner say of it.
+// runningMicrocode describes the loaded microcode for the API and the banner.
 func runningMicrocode() *v1.Microcode {
 	m := nucleus.MicrocodeState()
 	return &v1.Microcode{Revision: fmt.Sprintf("0x%x", m.Revision), Note: m.Note}
 }
 
-// checkMicrocode names the bundle's files that the nucleus could not use. It has chosen
-// before anything could be said.
+// checkMicrocode reports the bundle's microcode files that the nucleus could not use. The nucleus
+// loads them before there is a log.
 func checkMicrocode(n *node.Node, b *bundle.Bundle) {
 	for _, f := range b.Files() {
 		if !microcode.IsFile(f.Name) {

@@ -26,7 +26,7 @@ type options struct {
 // consoles are the values of console=.
 var consoles = []string{"com1", "com2", "com3", "com4", "spcr", "screen"}
 
-// optionNames are the options that somebody may set.
+// optionNames are the options that users may set.
 var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "iommu", "attach", "watchdog", "report", "metrics", "with", "without"}
 
 // optionName is what comes before the value of a word, or "..." if that is no name.
@@ -40,8 +40,8 @@ func optionName(word string) string {
 	return name
 }
 
-// publicOptions are the words as a report may have them. Those that are no options of Ringo
-// may be addresses with a password in them: boot loaders write there what they have loaded.
+// publicOptions redacts the command line for a report. Words that are no options of Ringo may be
+// URLs with a password, added by a boot loader.
 func publicOptions(words []string) (all []string) {
 	for _, w := range words {
 		if name := optionName(w); !slices.Contains(optionNames, name) {
@@ -52,8 +52,8 @@ func publicOptions(words []string) (all []string) {
 	return all
 }
 
-// parseOptions reads the words. What it does not understand is an error each,
-// and the defaults hold.
+// parseOptions parses the command line. Each invalid word is an error, and leaves the default in
+// place.
 func parseOptions(words []string) (options, []error) {
 	opt := options{mitigations: "auto", attach: true, iommu: true, watchdog: watchdogLimit}
 	var problems []error

@@ -88,8 +88,8 @@ func TestOptionsWatchdog(t *testing.T) {
 }
 
 func TestHowAStartEnded(t *testing.T) {
-	require.Equal(t, "it broke", howEnded("it broke", false))
-	require.Contains(t, howEnded("", false), "there is no report")
-	require.Contains(t, howEnded("", true), "the watchdog has reset it, because")
-	require.Equal(t, "the watchdog has reset it after this: it broke", howEnded("it broke", true))
+	require.Equal(t, "it broke", describeCrash("it broke", false))
+	require.Contains(t, describeCrash("", false), "there is no report")
+	require.Contains(t, describeCrash("", true), "the watchdog has reset it, because")
+	require.Equal(t, "the watchdog has reset it after this: it broke", describeCrash("it broke", true))
 }

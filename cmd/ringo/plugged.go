@@ -8,11 +8,11 @@ import (
 	"ringo/drivers/inventory"
 )
 
-// maxPlugged bounds the places that are remembered: a hub can pretend to have any number.
+// maxPlugged limits the ports that are remembered: a hub can claim any number.
 const maxPlugged = 256
 
-// plugged is what was found last at each place for a keyboard, for the report. Any goroutine
-// may use it.
+// plugged records the last device found at each keyboard port, for the report. Any goroutine may
+// use it.
 type plugged struct {
 	mu sync.Mutex
 	at map[string]string

@@ -21,8 +21,8 @@ import (
 // reportVersion changes when a program that reads reports would have to change.
 const reportVersion = 1
 
-// report is what a user sends when something does not work (docs/reference/hardware.md). It tells
-// nothing by which somebody could know the machine again, or what runs on it.
+// report is the hardware report for support (docs/reference/hardware.md). It contains nothing that
+// identifies the machine or its workloads.
 type report struct {
 	words    []string // of the command line
 	problems []error  // with them
@@ -46,8 +46,8 @@ func (r *report) text() string {
 	return s.String()
 }
 
-// print prints the report while the machine starts: what is known before each step, so
-// that the last lines say where a start has ended.
+// print prints the report during boot, before each step, so that the last lines show where a boot
+// hangs.
 func (r *report) print() {
 	r.printed = inventory.NewText(startOutput())
 	r.begin(r.printed)
@@ -55,22 +55,21 @@ func (r *report) print() {
 	r.printed.Section("starting")
 }
 
-// printStep names what is about to be started, if that is to be printed.
+// printStep names the next step, if the report is being printed.
 func (r *report) printStep(what, with string) {
 	if r.printed != nil {
 		r.printed.Line(what, "%s", with)
 	}
 }
 
-// printEnd prints what has come of it.
+// printEnd prints the results.
 func (r *report) printEnd() {
 	if r.printed != nil {
 		r.end(r.printed)
 	}
 }
 
-// begin has what is known before anything of the machine is started, up to the head of the
-// list of devices.
+// begin writes the part known before any driver starts, up to the heading of the device list.
 func (r *report) begin(t *inventory.Text) {
 	t.Title("Ringo report %d", reportVersion)
 	t.Line("Ringo", "%s", version())
@@ -105,7 +104,7 @@ func (r *report) begin(t *inventory.Text) {
 	t.Section("PCI")
 }
 
-// clocks writes where time and interrupts come from.
+// clocks writes the clock and interrupt sources.
 func (r *report) clocks(t *inventory.Text) {
 	t.Section("clock and interrupts")
 	t.Line("clock", "%s", nucleus.Clock())
@@ -117,7 +116,7 @@ func (r *report) clocks(t *inventory.Text) {
 	t.Line("screen", "%s", screen.About())
 }
 
-// milliseconds are how long so many ticks take. They may be those of years.
+// milliseconds converts ticks, without overflow for years of them.
 func milliseconds(ticks, hz uint64) uint64 { return ticks / (hz / 1000) }
 
 // pins writes the I/O APICs.
@@ -136,7 +135,7 @@ func pins(t *inventory.Text) {
 	}
 }
 
-// end has what became of the devices and of the rest.
+// end writes the state of the devices and of the node.
 func (r *report) end(t *inventory.Text) {
 	t.Section("started")
 	if r.backend != nil {
@@ -158,7 +157,7 @@ func (r *report) end(t *inventory.Text) {
 		t.Line("disk "+d.Name, "%q, %d MiB, sectors of %d bytes, driver %s, at %v", i.Model, i.Size>>20, i.Sector, d.Driver, d.Device.Address)
 	}
 	for _, c := range h.nics {
-		t.Line("network card "+c.Name, "address %s, link %s, driver %s, at %v", makerOf(c.MAC), choose(c.Up(), "up", "down"), c.Driver, c.Device.Address)
+		t.Line("network card "+c.Name, "address %s, link %s, driver %s, at %v", oui(c.MAC), choose(c.Up(), "up", "down"), c.Driver, c.Device.Address)
 	}
 
 	t.Section("failed")
@@ -171,7 +170,7 @@ func (r *report) end(t *inventory.Text) {
 	}
 }
 
-// failures are what could not be started, and why.
+// failures lists the components that failed to start, with the cause.
 func (r *report) failures() (all []string) {
 	add := func(what string, err error) {
 		if err != nil {
@@ -215,8 +214,8 @@ func firmwareMap() (all []inventory.Memory) {
 	return all
 }
 
-// makerOf is the part of a card's address that all cards of its maker have.
-func makerOf(m ether.MAC) string { return m.String()[:8] + ":..." }
+// oui returns the vendor part of a MAC address.
+func oui(m ether.MAC) string { return m.String()[:8] + ":..." }
 
 func serialPort() string {
 	p := nucleus.Console()

@@ -13,7 +13,7 @@ import (
 )
 
 func TestMakerOf(t *testing.T) {
-	require.Equal(t, "52:54:00:...", makerOf(ether.MAC{0x52, 0x54, 0, 0xAA, 0xBB, 0xCC}))
+	require.Equal(t, "52:54:00:...", oui(ether.MAC{0x52, 0x54, 0, 0xAA, 0xBB, 0xCC}))
 }
 
 func TestMilliseconds(t *testing.T) {

@@ -19,7 +19,7 @@ type onScreen struct {
 func startOutput() io.Writer {
 	s, err := screen.Open()
 	if err != nil {
-		return os.Stdout // the log tells of it later
+		return os.Stdout // logged later
 	}
 	return io.MultiWriter(os.Stdout, &onScreen{s, s.Terminal()})
 }

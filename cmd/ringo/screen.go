@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	// screenRest is how long a picture of the log stays at least. Framebuffers are slow
-	// to write, and guests can cause much log.
-	screenRest = 200 * time.Millisecond
-	// typingRest is the same for a terminal, and screenShare a bound for the time that
-	// goes into drawing: one part of so many.
-	typingRest  = 10 * time.Millisecond
-	screenShare = 4
+	// logRedrawInterval is the least time between two redraws of the log. Framebuffers are slow to
+	// write, and guests can cause many log lines.
+	logRedrawInterval = 200 * time.Millisecond
+	// terminalRedrawInterval is the same for a terminal. Drawing takes at most 1/screenShare of the
+	// time.
+	terminalRedrawInterval = 10 * time.Millisecond
+	screenShare            = 4
 )
 
 // showScreen uses the machine's screen, if it has one, for as long as the machine is on: it
@@ -51,16 +51,16 @@ func showScreen(c console.Config, machine *hardware) {
 	showTerminal(c.Node, s, t)
 }
 
-// clearAll takes away what the user before has left on the screen.
+// clearAll erases the previous user's output.
 const clearAll = "\x1b[H\x1b[2J\x1b[3J"
 
-// showTerminal shows what has changed of a terminal, again and again.
+// showTerminal redraws the changes of a terminal, in a loop.
 func showTerminal(n *node.Node, s *screen.Screen, t *screen.Terminal) {
 	changed := n.VMs.Watch()
 	for {
 		start := time.Now()
 		s.ShowTerminal(t, screen.Row{Text: " " + statusLine(n), Style: screen.Status})
-		time.Sleep(max(typingRest, (screenShare-1)*time.Since(start)))
+		time.Sleep(max(terminalRedrawInterval, (screenShare-1)*time.Since(start)))
 		select {
 		case <-t.Changed():
 		case <-changed.C:
@@ -80,10 +80,10 @@ func showLog(n *node.Node, s *screen.Screen, banner string, keyboard <-chan stru
 		}
 		log := n.Log.Since(0)
 		if n.Config.Node().Console.Login {
-			log = nil // it is for who has logged in
+			log = nil // the log needs a login
 		}
 		s.Show(picture(columns, rows, banner, log, statusLine(n)))
-		time.Sleep(screenRest)
+		time.Sleep(logRedrawInterval)
 		select {
 		case <-logged.C:
 		case <-changed.C:
@@ -92,8 +92,8 @@ func showLog(n *node.Node, s *screen.Screen, banner string, keyboard <-chan stru
 	}
 }
 
-// picture arranges what the screen shows: the banner at the top, the status at the bottom,
-// and between them the end of the log.
+// picture lays out the screen: the banner at the top, the status at the bottom, and the end of the
+// log between them.
 func picture(columns, rows int, banner string, log []log.Entry, status string) []screen.Row {
 	var all []screen.Row
 	for i, l := range strings.Split(strings.TrimSpace(banner), "\n") {
@@ -104,12 +104,12 @@ func picture(columns, rows int, banner string, log []log.Entry, status string) [
 		all = append(all, r)
 	}
 	all = append(all, screen.Row{})
-	room := max(0, rows-len(all)-1)
+	freeRows := max(0, rows-len(all)-1)
 	var lines []screen.Row
-	for i := len(log) - 1; i >= 0 && len(lines) < room; i-- {
+	for i := len(log) - 1; i >= 0 && len(lines) < freeRows; i-- {
 		lines = append(logRows(&log[i], columns), lines...)
 	}
-	lines = lines[max(0, len(lines)-room):]
+	lines = lines[max(0, len(lines)-freeRows):]
 	all = append(all, lines...)
 	for len(all) < rows-1 {
 		all = append(all, screen.Row{})
@@ -140,7 +140,7 @@ func logRows(e *log.Entry, columns int) []screen.Row {
 	return rows
 }
 
-// statusLine tells in a line who the node is, where its page is, and what runs.
+// statusLine shows the node's name, the address of its web page, and its VMs.
 func statusLine(n *node.Node) string {
 	parts := []string{n.Config.Node().Name}
 	for _, a := range n.Networks.Addresses(bundle.RoleManagement) {

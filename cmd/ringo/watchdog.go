@@ -11,8 +11,8 @@ import (
 	"ringo/node/log"
 )
 
-// watchdogLimit is how long a node may stand still. Nothing that is merely slow takes so
-// long to serve an interrupt, and to stop Go's goroutines.
+// watchdogLimit is how long a node may hang. Even a slow node serves an interrupt, and stops the
+// world, sooner.
 const watchdogLimit = time.Minute
 
 // parseWatchdog reads the value of watchdog=; 0 means off.
@@ -28,10 +28,10 @@ func parseWatchdog(value string) (time.Duration, error) {
 	return limit, nil
 }
 
-// fired says whether the machine's watchdog has ended the last start.
+// fired reports whether the watchdog caused the last reset.
 func (h *hardware) fired() bool { return h.watchdog != nil && h.watchdog.Fired }
 
-// startWatchdog has the machine reset itself when it stands still for the limit.
+// startWatchdog arms the watchdog, which resets the machine if it hangs for the limit.
 func (h *hardware) startWatchdog(log *log.Log, limit time.Duration) {
 	if w := h.watchdog; w != nil && w.Locked && limit == 0 {
 		log.Warnf("the firmware has started the watchdog %s for good, so watchdog=off means nothing here", w.Name)

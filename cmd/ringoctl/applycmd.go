@@ -17,7 +17,7 @@ import (
 func (r *remote) applyCommand() *cobra.Command {
 	var file string
 	var dryRun bool
-	apply := asking(&cobra.Command{
+	apply := addYesFlag(&cobra.Command{
 		Use: "apply -f FILE", Args: exactly(0),
 		Short: "make a ringo.yaml the node's, and print the changes; VMs that it does not have are deleted",
 	})
@@ -59,8 +59,8 @@ func (r *remote) applyCommand() *cobra.Command {
 	return apply
 }
 
-// textChanges compares two ringo.yaml for a node that cannot. That node says what is wrong
-// with a text.
+// textChanges compares two ringo.yaml locally, for a node that cannot. Validation is left to the
+// node.
 func textChanges(last, next string) []v1.SettingsChange {
 	all := []v1.SettingsChange{}
 	a, lastErr := settings.Read([]byte(last))

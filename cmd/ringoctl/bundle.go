@@ -65,7 +65,7 @@ func bundleMake(args []string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("%s:\n%w", config, err)
 	}
-	if err := in.spare(*output); err != nil {
+	if err := in.checkOutput(*output); err != nil {
 		return err
 	}
 	mode := fs.FileMode(0o644)
@@ -75,12 +75,12 @@ func bundleMake(args []string, out io.Writer) error {
 	if err := workstation.WriteFile(*output, archive.Bytes(), mode); err != nil {
 		return err
 	}
-	tell(out, b)
+	printNotes(out, b)
 	fmt.Fprintf(out, "%s: %d bytes\n", *output, archive.Len())
 	return nil
 }
 
-// checkFiles judges the content of a bundle's files.
+// checkFiles validates the content of a bundle's files.
 func checkFiles(b *bundle.Bundle) error {
 	if problems := imagecheck.Verify(b); len(problems) > 0 {
 		return problems
@@ -88,8 +88,8 @@ func checkFiles(b *bundle.Bundle) error {
 	return checkMicrocode(b)
 }
 
-// tell prints what was taken in another way than it stands in ringo.yaml.
-func tell(out io.Writer, b *bundle.Bundle) {
+// printNotes prints the warnings about ringo.yaml.
+func printNotes(out io.Writer, b *bundle.Bundle) {
 	if len(b.Notes) > 0 {
 		fmt.Fprintln(out, b.Notes)
 	}
@@ -113,7 +113,7 @@ func bundleCheck(args []string, out io.Writer) error {
 	if err := checkFiles(b); err != nil {
 		return fmt.Errorf("%s:\n%w", name, err)
 	}
-	tell(out, b)
+	printNotes(out, b)
 	fmt.Fprintf(out, "%s: sound; node %s, %d VMs, %s of memory for those that start by themselves\n",
 		name, b.Node.Name, len(b.VMs), bundle.FormatSize(b.MemoryNeeded()))
 	return nil

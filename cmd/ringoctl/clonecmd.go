@@ -11,7 +11,7 @@ import (
 	"ringo/api/v1"
 )
 
-// cloneCommand makes a VM like another one.
+// cloneCommand clones a VM.
 func (r *remote) cloneCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "clone NAME NEW", Args: exactly(2), ValidArgsFunction: r.vmNames(),
@@ -41,7 +41,7 @@ func (r *remote) cloneCommand() *cobra.Command {
 	}
 }
 
-// follow shows how far a task is until its end. Ctrl-C cancels it.
+// follow shows a task's progress until it ends. Ctrl-C cancels it.
 func follow(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	p := newProgress(cmd.ErrOrStderr(), task.What)
 	err := c.Wait(cmd.Context(), task.ID, p.show)

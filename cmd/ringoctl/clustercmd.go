@@ -135,7 +135,7 @@ func memberRemark(m *v1.Member) string {
 	return strings.Join(all, ", ")
 }
 
-// fragile says whose loss would stop all VMs of a cluster.
+// fragile names a single point of failure: a node whose loss costs the cluster its quorum.
 func fragile(members []v1.Member) string {
 	var votes []string
 	for _, m := range members {
@@ -165,7 +165,7 @@ func (r *remote) memberNames() cobra.CompletionFunc {
 	})
 }
 
-// memberCommands have a node join a cluster, work for it or not, and leave it.
+// memberCommands join a node to a cluster, control its maintenance mode, and remove it.
 func (r *remote) memberCommands() []*cobra.Command {
 	var d v1.Drain
 	drain := &cobra.Command{
@@ -240,7 +240,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 	}
 }
 
-// protectCommands give VMs to the cluster, and take them back.
+// protectCommands turn high availability on and off for a VM.
 func (r *remote) protectCommands() []*cobra.Command {
 	var p v1.Protect
 	protect := &cobra.Command{

@@ -9,9 +9,8 @@ import (
 	"ringo/api/v1"
 )
 
-// mostLinks is how many links are printed one by one. Of more, only those are with which
-// something is wrong.
-const mostLinks = 60
+// maxLinks is how many links are all printed. If there are more, only the unhealthy ones are.
+const maxLinks = 60
 
 // writeLinks prints how the nodes of a cluster reach each other.
 func writeLinks(out io.Writer, all []v1.Link, now time.Time) error {
@@ -19,7 +18,7 @@ func writeLinks(out io.Writer, all []v1.Link, now time.Time) error {
 		return nil
 	}
 	shown, good := all, 0
-	if len(all) > mostLinks {
+	if len(all) > maxLinks {
 		shown = slices.DeleteFunc(slices.Clone(all), func(l v1.Link) bool { return l.State == v1.LinkUp && l.Loss == 0 })
 		good = len(all) - len(shown)
 	}

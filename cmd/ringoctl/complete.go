@@ -14,7 +14,7 @@ import (
 // completeTime is how long a shell waits for names from a node.
 const completeTime = 2 * time.Second
 
-// complete gives the names for a first argument. Without them the shell completes
+// complete returns the names for a first argument. Without them the shell completes
 // nothing.
 func (r *remote) complete(names func() ([]string, error)) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {

@@ -14,8 +14,8 @@ import (
 // errDeclined says that the user has not confirmed a command.
 var errDeclined = errors.New("nothing was changed")
 
-// asking gives a command the flag that answers its question.
-func asking(c *cobra.Command) *cobra.Command {
+// addYesFlag adds --yes to a command.
+func addYesFlag(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolP("yes", "y", false, "do not ask; without a terminal nothing is asked anyway")
 	return c
 }
@@ -25,7 +25,7 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// asks tells whether there is a person at a terminal who has not answered by --yes.
+// asks reports whether to prompt: the input is a terminal, and --yes is not given.
 func asks(cmd *cobra.Command) bool {
 	yes, _ := cmd.Flags().GetBool("yes")
 	return !yes && isTerminal(cmd.InOrStdin()) && isTerminal(cmd.ErrOrStderr())

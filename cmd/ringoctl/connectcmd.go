@@ -54,7 +54,7 @@ type stream interface {
 	CloseWrite() error
 }
 
-// join sends what comes in, and gives out what the program sends until that has said all.
+// join copies the input to the program, and the program's output back until EOF.
 func join(s stream, in io.Reader, out io.Writer) error {
 	go func() {
 		if _, err := io.Copy(s, in); err == nil {

@@ -21,8 +21,8 @@ import (
 
 const (
 	escape = 0x1D // Ctrl-]
-	// lateTime is how long a terminal's answers to a guest may come after it has gone.
-	// They are not for the shell.
+	// lateTime is how long a terminal's replies to a guest are discarded after detaching, so that
+	// the shell does not read them.
 	lateTime = 300 * time.Millisecond
 )
 
@@ -76,7 +76,7 @@ func (a *attached) run(ctx context.Context) error {
 			return err
 		}
 		defer func() { _ = term.Restore(int(f.Fd()), was) }()
-		defer time.Sleep(lateTime) // keys of this time go to nobody, see type
+		defer time.Sleep(lateTime) // keys typed meanwhile are dropped, see typeKeys
 	}
 	go a.typeKeys(ctx, cancel)
 	err := a.show(ctx)
@@ -108,7 +108,7 @@ func (a *attached) typeKeys(ctx context.Context, cancel context.CancelCauseFunc)
 	}
 }
 
-// show prints what comes.
+// show prints the guest's output.
 func (a *attached) show(ctx context.Context) error {
 	for {
 		kind, p, err := a.socket.Read(ctx)
@@ -137,7 +137,7 @@ func (a *attached) show(ctx context.Context) error {
 	}
 }
 
-// note says how things are, if that is news.
+// note prints the console's status if it has changed.
 func (a *attached) note(m v1.ConsoleMessage) {
 	was := a.now
 	a.now, a.at = m, m.At

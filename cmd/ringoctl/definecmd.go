@@ -19,7 +19,7 @@ import (
 	"ringo/config/settings"
 )
 
-// defineCommands make, change, clone, delete and move VMs.
+// defineCommands create, edit, clone, delete and migrate VMs.
 func (r *remote) defineCommands() []*cobra.Command {
 	var file string
 	create := &cobra.Command{
@@ -57,7 +57,7 @@ func (r *remote) defineCommands() []*cobra.Command {
 	return []*cobra.Command{create, edit, r.cloneCommand(), remove, r.moveCommand()}
 }
 
-// moveCommand sends a VM to another node.
+// moveCommand live-migrates a VM to another node.
 func (r *remote) moveCommand() *cobra.Command {
 	var m v1.Move
 	var limit string
@@ -144,7 +144,7 @@ func define(cmd *cobra.Command, c *client.Client, text []byte) error {
 	}, fmt.Sprintf("%s: defined; start it with: ringoctl vm start %s", printable(head.Name), printable(head.Name)))
 }
 
-// changeSettings changes the node's ringo.yaml, unless somebody else was faster.
+// changeSettings changes the node's ringo.yaml, unless it was changed concurrently.
 func changeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.Tree) error, done string) error {
 	now, err := c.Settings().Get(cmd.Context())
 	if err != nil {
@@ -167,7 +167,7 @@ func changeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.
 	return err
 }
 
-// editVM has the user change a definition. What the node refuses stays in the file.
+// editVM opens a definition in the user's editor. If the node refuses the result, the file is kept.
 func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	now, err := c.Settings().Get(cmd.Context())
 	if err != nil {
@@ -181,7 +181,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
-	shared := "" // the version of a VM of the cluster, which ringo.yaml does not have
+	shared := "" // the version of an HA VM, which ringo.yaml does not have
 	if text == nil {
 		x, err := c.VMs().Text(cmd.Context(), args[0])
 		if err != nil && exitCode(err) != exitAbsent {

@@ -17,7 +17,7 @@ type inputs struct {
 	used   []string // paths of those that were read
 }
 
-// read gives the file that ringo.yaml names so.
+// read reads a file by its name in ringo.yaml.
 func (s *inputs) read(name string) ([]byte, error) {
 	path := filepath.Join(s.folder, filepath.FromSlash(name))
 	data, err := os.ReadFile(path)
@@ -30,8 +30,8 @@ func (s *inputs) read(name string) ([]byte, error) {
 	return data, err
 }
 
-// spare refuses to write over a file that was read.
-func (s *inputs) spare(output string) error {
+// checkOutput refuses to overwrite an input file.
+func (s *inputs) checkOutput(output string) error {
 	info, err := os.Stat(output)
 	if err != nil {
 		return nil
@@ -44,7 +44,7 @@ func (s *inputs) spare(output string) error {
 	return nil
 }
 
-// near finds a file whose name looks like one that is not there.
+// near finds a file whose name resembles a missing one.
 func near(folder, name string) string {
 	found := ""
 	for part := range strings.SplitSeq(strings.ReplaceAll(name, `\`, "/"), "/") {

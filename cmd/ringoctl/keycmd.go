@@ -52,7 +52,7 @@ func (r *remote) initCommand() *cobra.Command {
 	return c
 }
 
-// checkNode judges the name of a node with an address, if there is one.
+// checkNode validates the node's name, if one is given.
 func checkNode(args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -75,8 +75,8 @@ func (r *remote) withFolder(f func(*cobra.Command, *keys.Folder, []string) error
 	}
 }
 
-// anew reminds of what makes a change known.
-const anew = "Nodes know it when they start with a bundle that is made from now on."
+// newBundleHint says when a change of users takes effect.
+const newBundleHint = "Nodes know it when they start with a bundle that is made from now on."
 
 func (r *remote) userCommands() *cobra.Command {
 	all := &cobra.Command{Use: "user", Short: "manage users; nodes learn of changes by new bundles"}
@@ -86,7 +86,7 @@ func (r *remote) userCommands() *cobra.Command {
 	_ = add.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(keys.Roles(), cobra.ShellCompDirectiveNoFileComp))
 	add.RunE = r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 		password, err := f.AddUser(args[0], role)
-		return tellPassword(cmd, args[0], password, err)
+		return printPassword(cmd, args[0], password, err)
 	})
 	names := r.complete(func() (names []string, err error) {
 		dir, err := configFolder(r.folder)
@@ -121,13 +121,13 @@ func (r *remote) userCommands() *cobra.Command {
 		})},
 		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's tokens", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 			password, err := f.NewPassword(args[0])
-			return tellPassword(cmd, args[0], password, err)
+			return printPassword(cmd, args[0], password, err)
 		})},
 		&cobra.Command{Use: "remove USER", Short: "remove a user", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 			if err := f.RemoveUser(args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), anew)
+			fmt.Fprintln(cmd.ErrOrStderr(), newBundleHint)
 			return nil
 		})},
 		&cobra.Command{Use: "export USER DIR", Short: "write what a user needs for ringoctl on another PC: a folder for its --config", Args: exactly(2), ValidArgsFunction: names, RunE: r.withFolder(func(_ *cobra.Command, f *keys.Folder, args []string) error {
@@ -140,12 +140,12 @@ func (r *remote) userCommands() *cobra.Command {
 	return all
 }
 
-func tellPassword(cmd *cobra.Command, user, password string, err error) error {
+func printPassword(cmd *cobra.Command, user, password string, err error) error {
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "user      %s\npassword  %s\n", user, password)
-	fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now. "+anew)
+	fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now. "+newBundleHint)
 	return nil
 }
 

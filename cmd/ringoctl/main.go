@@ -81,8 +81,8 @@ func isHelp(arg string) bool {
 	return arg == "help" || arg == "-h" || arg == "-help" || arg == "--help"
 }
 
-// noCommand is for words that select nothing: a question for help, the beginning of
-// some commands, or a mistake.
+// noCommand handles words that select no command: a request for help, a prefix of commands, or a
+// mistake.
 func noCommand(args []string, out, errOut io.Writer) int {
 	if i := slices.IndexFunc(args, isHelp); i >= 0 {
 		return runHelp(args[:i], out, errOut)

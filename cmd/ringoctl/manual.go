@@ -16,8 +16,8 @@ func manualCommand(root *cobra.Command) *cobra.Command {
 	}}
 }
 
-// surroundings are the manual's parts that are not about single commands.
-const surroundings = `.SH EXIT STATUS
+// generalSections are the manual's sections that are not about single commands.
+const generalSections = `.SH EXIT STATUS
 0 done, 1 failed, 2 the command was not understood, 3 nobody answers, 4 not allowed,
 5 there is no such thing, 6 not in this state or somebody else was faster.
 .SH ENVIRONMENT
@@ -47,7 +47,7 @@ func writeManual(w io.Writer, root *cobra.Command) error {
 	}
 	b.WriteString(".SH OPTIONS OF ALL COMMANDS\n")
 	verbatim(&b, root.PersistentFlags().FlagUsages())
-	b.WriteString(surroundings)
+	b.WriteString(generalSections)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

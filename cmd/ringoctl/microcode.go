@@ -13,10 +13,10 @@ import (
 	"ringo/x86/microcode"
 )
 
-// microcodeFolders are where a bundle's files for processors lie beside ringo.yaml.
+// microcodeFolders are the folders beside ringo.yaml that hold microcode updates.
 var microcodeFolders = []string{strings.TrimSuffix(microcode.Folder, "/"), "kernel/x86/microcode"}
 
-// microcode gives what puts these files into the bundle.
+// microcode returns the functions that add these files to the bundle.
 func (s *inputs) microcode() ([]func(*bundle.Bundle) (bundle.File, error), error) {
 	var list []func(*bundle.Bundle) (bundle.File, error)
 	var add func(name, from string, depth int) error
@@ -56,13 +56,13 @@ func (s *inputs) microcode() ([]func(*bundle.Bundle) (bundle.File, error), error
 	return list, nil
 }
 
-// besideMicrocode tells of the texts and signatures that distributions' folders have too.
+// besideMicrocode recognizes the text and signature files in distributions' microcode folders.
 func besideMicrocode(name string) bool {
 	upper := strings.ToUpper(name)
 	return strings.HasPrefix(name, ".") || strings.HasPrefix(upper, "README") || strings.HasPrefix(upper, "LICENSE") || strings.HasSuffix(upper, ".ASC")
 }
 
-// checkMicrocode refuses a bundle with files for processors that none would take.
+// checkMicrocode refuses a bundle with invalid microcode files.
 func checkMicrocode(b *bundle.Bundle) error {
 	var all error
 	for _, f := range b.Files() {

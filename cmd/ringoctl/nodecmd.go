@@ -156,7 +156,7 @@ func (r *remote) eventsCommand() *cobra.Command {
 			return printEvent(out, e)
 		})
 		if cmd.Context().Err() != nil {
-			return nil // somebody has seen enough
+			return nil // interrupted by the user
 		}
 		return cmp.Or(err, io.ErrUnexpectedEOF)
 	})
@@ -227,7 +227,7 @@ func (r *remote) topCommand() *cobra.Command {
 	return c
 }
 
-// loadRows has the VM that uses most of the processors first.
+// loadRows lists the VMs by CPU use, highest first.
 func loadRows(l *v1.Loads, row func(...any)) {
 	row("NAME", "CPU", "MEMORY", "READ/S", "WRITTEN/S", "RECEIVED/S", "SENT/S")
 	line := func(name string, x v1.Load) {

@@ -11,14 +11,14 @@ import (
 // noKeys is the folder's name for a bundle that shall have none.
 const noKeys = "none"
 
-// nodeKeys gives what puts a node's keys into its bundle: nothing if this PC has none.
+// nodeKeys returns the function that adds a node's keys to its bundle; none if this PC has no keys.
 func nodeKeys(folder string) ([]func(*bundle.Bundle) (bundle.File, error), error) {
 	if folder == noKeys {
 		return nil, nil
 	}
 	dir, err := configFolder(folder)
 	if err != nil {
-		return nil, nil // a PC without a place for them has none
+		return nil, nil // no configuration folder, so no keys
 	}
 	f, err := keys.Open(dir)
 	if errors.Is(err, keys.ErrNone) && folder == "" {

@@ -72,7 +72,7 @@ func writeTable(out io.Writer, table func(row func(cells ...any))) error {
 	return nil
 }
 
-// printable is a text of which a terminal shows everything and obeys nothing.
+// printable makes a text's control characters harmless for a terminal.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -87,7 +87,7 @@ func printable(s string) string {
 
 func size(n uint64) string { return bundle.FormatSize(n) }
 
-// human is a size with one digit after the point, for what changes all the time.
+// human formats a size with one decimal place.
 func human[T float64 | uint64](n T) string {
 	v := float64(n)
 	for _, unit := range []string{"B", "K", "M", "G"} {
@@ -99,7 +99,7 @@ func human[T float64 | uint64](n T) string {
 	return fmt.Sprintf("%.3gT", v)
 }
 
-// span is a time in whole seconds; none while something is off.
+// span formats a duration in whole seconds; a stopped VM has none.
 func span(seconds float64) string {
 	if seconds == 0 {
 		return ""

@@ -10,8 +10,8 @@ import (
 	"ringo/hv/cpuid"
 )
 
-// writeProcessors says what guests of a cluster see of the processors, and which nodes have
-// less than the others.
+// writeProcessors prints the cluster's CPU baseline, and which nodes lack features that others
+// have.
 func writeProcessors(out io.Writer, x *v1.Cluster) {
 	if p := x.Processor; p != nil {
 		fmt.Fprintf(out, "\nVMs of the cluster see: %s\n", printable(describeProcessor(p)))
@@ -25,7 +25,7 @@ func writeProcessors(out io.Writer, x *v1.Cluster) {
 	}
 }
 
-// writeArrival says what the processor of a node that has joined means for the cluster.
+// writeArrival prints how a new member's CPU affects the cluster's baseline.
 func writeArrival(out io.Writer, x *v1.Cluster) {
 	if silent := silentNodes(x.Members); len(silent) > 0 {
 		fmt.Fprintln(out, tooOld(silent))
@@ -48,7 +48,7 @@ func writeArrival(out io.Writer, x *v1.Cluster) {
 
 func words(list []string) string { return printable(strings.Join(list, ", ")) }
 
-// silentNodes do not say what their processors have.
+// silentNodes returns the nodes that have not reported their CPU features.
 func silentNodes(members []v1.Member) (names []string) {
 	for i := range members {
 		if m := &members[i]; m.Processor == nil && !m.Witness {
@@ -62,7 +62,7 @@ func tooOld(nodes []string) string {
 	return "VMs of the cluster see the processor of their node, and can only go where it is the same, until these nodes are updated and say what theirs have: " + words(nodes)
 }
 
-// describeProcessor names the best level that a processor has, and what it has beside that.
+// describeProcessor names the highest level that a CPU supports, and its further features.
 func describeProcessor(p *v1.Processor) string {
 	text, rest := fmt.Sprintf("%s, %d address bits", p.Vendor, p.AddressBits), p.Features
 	for _, name := range []string{"x86-64-v3", "x86-64-v2"} {

@@ -44,7 +44,7 @@ func (p *progress) show(done, total uint64) {
 		strings.Repeat("=", filled), strings.Repeat(" ", barWidth-filled), 100*part, human(done), human(total), human(speed), left(done, total, speed))
 }
 
-// left says how long the rest takes at that speed, if it is worth saying.
+// left estimates the remaining time, unless it is negligible.
 func left(done, total uint64, speed float64) string {
 	if done == 0 || done >= total {
 		return ""

@@ -22,10 +22,10 @@ import (
 
 // Exit codes of the commands that talk to a node, beside those of all others.
 const (
-	exitUnreachable = iota + exitUsage + 1 // nobody answers, or it is another node
+	exitUnreachable = iota + exitUsage + 1 // the node is unreachable, or is another node
 	exitForbidden                          // not logged in, or the role is too small
-	exitAbsent                             // there is no such thing
-	exitConflict                           // not in this state, or somebody else was faster
+	exitAbsent                             // not found
+	exitConflict                           // wrong state, or a concurrent change
 )
 
 // remote is what the commands that talk to nodes share.
@@ -55,7 +55,7 @@ func remoteCommands() *cobra.Command {
 		r.tokenCommand(), r.tryCommand(), manualCommand(root),
 	)
 	root.AddCommand(r.settingsCommands()...)
-	// What main knows by itself is here to be completed.
+	// main's own commands are listed here for shell completion.
 	groups := map[string]*cobra.Command{}
 	for i := range commands {
 		c, parent := &commands[i], root
@@ -91,7 +91,7 @@ func allCommands(c *cobra.Command) []*cobra.Command {
 	return all
 }
 
-// isRemote says whether a command line is one for runRemote.
+// isRemote reports whether a command line is one for runRemote.
 func isRemote(args []string) bool {
 	if len(args) == 0 {
 		return false
@@ -158,7 +158,7 @@ func exitCode(err error) int {
 	return exitFailed
 }
 
-// exactly is for commands that take so many arguments.
+// exactly requires a fixed number of arguments.
 func exactly(n int) cobra.PositionalArgs { return atMost(n, n) }
 
 // atMost is for a command that takes from least to most arguments.

@@ -38,7 +38,7 @@ func (r *remote) reportCommand() *cobra.Command {
 	return c
 }
 
-// writeLines writes a text of which a terminal shows everything and obeys nothing.
+// writeLines writes lines with their control characters made harmless.
 func writeLines(to io.Writer, text string) error {
 	var safe strings.Builder
 	for line := range strings.Lines(text) {

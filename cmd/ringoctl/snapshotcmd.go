@@ -11,7 +11,7 @@ import (
 	"ringo/api/v1"
 )
 
-// snapshotCommands keep what VMs are, and bring it back.
+// snapshotCommands are the commands about snapshots.
 func (r *remote) snapshotCommands() *cobra.Command {
 	list := &cobra.Command{Use: "list VM", Short: "list the snapshots of a VM, the oldest first", Args: exactly(1), ValidArgsFunction: r.vmNames(),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -57,7 +57,7 @@ func (r *remote) diskCommands() *cobra.Command {
 		}))
 }
 
-// paths tells how a unit of a SAN is reached.
+// paths describes the multipath state of a LUN.
 func paths(list []v1.Path) string {
 	words := make([]string, len(list))
 	for i, p := range list {
@@ -169,8 +169,8 @@ func (r *remote) volumeCommands() *cobra.Command {
 			}
 			return c.Volumes().Create(cmd.Context(), args[0], n)
 		}),
-		asking(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
-		asking(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
+		addYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
+		addYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
 		r.trashCommand(), r.restoreCommand(),
 		format.flag(change("import POOL/NAME FILE", "make a volume of a disk image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Volumes().Import(cmd.Context(), v1.Import{Volume: args[0], File: args[1], Format: format.asked()})
@@ -229,7 +229,7 @@ func volumeFor(cmd *cobra.Command, c *client.Client, file string) (string, error
 	return pools[0].Name + "/" + name, nil
 }
 
-// notInNames is what names of volumes do not have.
+// notInNames matches the characters that volume names must not contain.
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
 // imageFormat is the flag that says how a file is read.
@@ -294,7 +294,7 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 	return err
 }
 
-// download leaves no half of a file behind.
+// download writes a volume to a file, and leaves no partial file behind.
 func download(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 	f, err := os.OpenFile(args[1], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -77,7 +77,7 @@ func percent(v *v1.VM) string {
 	return fmt.Sprintf("%.0f%%", v.Load.CPU)
 }
 
-// remark says why a VM is off, and whether it stays so.
+// remark says why a VM is stopped, and whether it will restart.
 func remark(v *v1.VM) string {
 	var all []string
 	if v.Waiting != "" {
@@ -140,7 +140,7 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 	return nil
 }
 
-// diskSource is what is behind a disk.
+// diskSource describes a disk's backend.
 func diskSource(d *v1.DefinedDisk) string {
 	text := size(d.RAM) + " in RAM"
 	for _, s := range []struct{ kind, name string }{{"image", d.Image}, {"device", d.Device}, {"volume", d.Volume}, {"unit", d.SAN}} {

@@ -11,7 +11,7 @@ import (
 )
 
 func (r *remote) wipeCommand() *cobra.Command {
-	return asking(&cobra.Command{
+	return addYesFlag(&cobra.Command{
 		Use: "wipe NAME", Args: exactly(1), Short: "destroy an old pool or old settings on a disk or partition, so that a VM can have it",
 		Long: "Overwrites the headers of Ringo's pools and settings on a disk or partition that neither the node nor a VM uses.\n" +
 			"This cannot be undone. It is no secure erase: a VM that gets the disk can read the old data.",

@@ -30,7 +30,7 @@ const (
 	witnessAuthority = "authority.pem"
 )
 
-// witnessCommand runs a vote for a cluster.
+// witnessCommand runs a witness: a cluster member that only votes.
 func (r *remote) witnessCommand() *cobra.Command {
 	var name, address, folder string
 	c := &cobra.Command{
@@ -84,8 +84,8 @@ func (r *remote) witnessCommand() *cobra.Command {
 	return c
 }
 
-// listenAs listens at the address by which the members know this PC, or at its port of all
-// addresses if a router stands before that.
+// listenAs listens at the address by which the members know this PC or, behind NAT, at that port on
+// all addresses.
 func listenAs(addresses []string) (net.Listener, error) {
 	at := net.JoinHostPort("", strconv.Itoa(memberPort))
 	if len(addresses) > 0 {
@@ -99,7 +99,7 @@ func listenAs(addresses []string) (net.Listener, error) {
 	return l, err
 }
 
-// enroll makes keys for a witness, and has the cluster take it in.
+// enroll creates keys for a witness, and adds it to the cluster.
 func (r *remote) enroll(cmd *cobra.Command, name, address, folder string) (*witness.Bootstrap, error) {
 	if address == "" {
 		return nil, fmt.Errorf("%w: --address is missing, at which the nodes reach this PC", errUsage)

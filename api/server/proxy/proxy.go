@@ -29,7 +29,7 @@ const (
 	maxReply = 256 << 10
 )
 
-// Config is what a proxy is made of.
+// Config configures a proxy.
 type Config struct {
 	Keys   *keys.Node
 	Member *member.Member // nil if the node cannot be in a cluster

@@ -8,8 +8,8 @@ import (
 	"ringo/storage/block"
 )
 
-// showCards is the part of "vm show" about disks and network cards.
-func showCards(v *vm.VM, line func(key, format string, args ...any)) {
+// showDevices is the part of "vm show" about disks and NICs.
+func showDevices(v *vm.VM, line func(key, format string, args ...any)) {
 	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
 	for i := range v.Definition().Disks {
 		counts := ""
@@ -28,7 +28,7 @@ func showCards(v *vm.VM, line func(key, format string, args ...any)) {
 	}
 }
 
-// source is what is behind a disk.
+// source describes a disk's backend.
 func source(d *bundle.Disk) string {
 	text := d.Source()
 	if d.ReadOnly {
