@@ -82,7 +82,7 @@ func (r *Root) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 		}
 	}
 	if err := d.Done(); err != nil {
-		return fmt.Errorf("%w: this VM must have the disks and network cards of the one that was saved", err)
+		return fmt.Errorf("%w: this VM must have the disks and NICs of the one that was saved", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -56,7 +56,7 @@ func TestTgt(t *testing.T) {
 
 	c.LUN = 5
 	_, err = Open(context.Background(), c)
-	require.ErrorContains(t, err, "unit 5 is no disk; the target lists [0 1]")
+	require.ErrorContains(t, err, "LUN 5 is no disk; the target lists [0 1]")
 }
 
 func TestTgtAuth(t *testing.T) {
