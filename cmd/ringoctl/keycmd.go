@@ -11,6 +11,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/internal/workstation"
 )
 
 // initCommand makes the keys of an installation.
@@ -34,12 +35,12 @@ func (r *remote) initCommand() *cobra.Command {
 		if err := errors.Join(keys.CheckName(user), checkNode(args)); err != nil {
 			return err
 		}
-		login, err := makeKeys(dir, user)
+		login, err := workstation.CreateKeys(dir, user)
 		if err != nil {
 			return err
 		}
 		if len(args) == 2 {
-			if err := (&contexts{Current: args[0], Nodes: map[string]string{args[0]: args[1]}}).save(dir); err != nil {
+			if err := (&workstation.Contexts{Current: args[0], Nodes: map[string]string{args[0]: args[1]}}).Save(dir); err != nil {
 				return err
 			}
 		}
@@ -51,21 +52,7 @@ func (r *remote) initCommand() *cobra.Command {
 	return c
 }
 
-// makeKeys makes the keys of an installation with its first user, who may do everything,
-// and gives what he logs in with.
-func makeKeys(dir, user string) (login string, err error) {
-	f, err := keys.Create(dir)
-	if err != nil {
-		return "", err
-	}
-	password, err := f.AddUser(user, v1.RoleAdminister)
-	if err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("user      %s\npassword  %s\n", user, password), f.WriteUser(user, dir)
-}
-
-// checkNode judges the name of a node with an address, if there is one.
+// checkNode validates the node's name, if one is given.
 func checkNode(args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -88,8 +75,8 @@ func (r *remote) withFolder(f func(*cobra.Command, *keys.Folder, []string) error
 	}
 }
 
-// anew reminds of what makes a change known.
-const anew = "Nodes know it when they start with a bundle that is made from now on."
+// newBundleHint says when a change of users takes effect.
+const newBundleHint = "Nodes know it when they start with a bundle that is made from now on."
 
 func (r *remote) userCommands() *cobra.Command {
 	all := &cobra.Command{Use: "user", Short: "manage users; nodes learn of changes by new bundles"}
@@ -99,7 +86,7 @@ func (r *remote) userCommands() *cobra.Command {
 	_ = add.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(keys.Roles(), cobra.ShellCompDirectiveNoFileComp))
 	add.RunE = r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 		password, err := f.AddUser(args[0], role)
-		return tellPassword(cmd, args[0], password, err)
+		return printPassword(cmd, args[0], password, err)
 	})
 	names := r.complete(func() (names []string, err error) {
 		dir, err := configFolder(r.folder)
@@ -134,13 +121,13 @@ func (r *remote) userCommands() *cobra.Command {
 		})},
 		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's tokens", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 			password, err := f.NewPassword(args[0])
-			return tellPassword(cmd, args[0], password, err)
+			return printPassword(cmd, args[0], password, err)
 		})},
 		&cobra.Command{Use: "remove USER", Short: "remove a user", Args: exactly(1), ValidArgsFunction: names, RunE: r.withFolder(func(cmd *cobra.Command, f *keys.Folder, args []string) error {
 			if err := f.RemoveUser(args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), anew)
+			fmt.Fprintln(cmd.ErrOrStderr(), newBundleHint)
 			return nil
 		})},
 		&cobra.Command{Use: "export USER DIR", Short: "write what a user needs for ringoctl on another PC: a folder for its --config", Args: exactly(2), ValidArgsFunction: names, RunE: r.withFolder(func(_ *cobra.Command, f *keys.Folder, args []string) error {
@@ -153,12 +140,12 @@ func (r *remote) userCommands() *cobra.Command {
 	return all
 }
 
-func tellPassword(cmd *cobra.Command, user, password string, err error) error {
+func printPassword(cmd *cobra.Command, user, password string, err error) error {
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "user      %s\npassword  %s\n", user, password)
-	fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now. "+anew)
+	fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now. "+newBundleHint)
 	return nil
 }
 
