@@ -95,7 +95,7 @@ page: need-page need-typescript # what api/web embeds and git does not have
 	rm -rf api/web/static/app
 	$(TSC)
 
-image: page tools ## build build/ringo
+image: page need-firmware tools ## build build/ringo
 	go build $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
 	build/bin/mkimage -o build/ringo build/ringo.elf
 

@@ -17,8 +17,17 @@ func definition(d *bundle.VM) v1.Definition {
 		OnCrash: string(d.OnCrash), OnPoweroff: string(d.OnPoweroff),
 		Console: v1.DefinedConsole{Scrollback: d.Console.Scrollback, Device: string(d.Console.Device)},
 		Clock:   string(d.Clock), ClockPause: string(d.ClockPause), CPUID: v1.DefinedCPUID{Baseline: d.CPUID.Baseline, Hide: d.CPUID.Hide}, DebugExit: d.DebugExit,
-		Vsock: d.Vsock,
+		Vsock: d.Vsock, UUID: d.UUID, OS: string(d.OS), Firmware: string(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder,
 		Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{},
+	}
+	if d.ClockOffset != 0 {
+		x.ClockOffset = d.ClockOffset.String()
+	}
+	if d.HyperV || d.OS == bundle.OSWindows {
+		x.HyperV = new(d.HyperV)
+	}
+	for _, c := range d.CDROMs {
+		x.CDROMs = append(x.CDROMs, v1.DefinedCDROM(c))
 	}
 	if c := d.CloudInit; c != nil {
 		x.CloudInit = &v1.CloudInit{
@@ -35,7 +44,7 @@ func definition(d *bundle.VM) v1.Definition {
 	for _, k := range d.Disks {
 		disk := v1.DefinedDisk{
 			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM,
-			Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
+			Bus: string(k.Bus), Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
 			MultiWriter: k.MultiWriter, IOPS: k.IOPS, Rate: k.Rate,
 		}
 		if k.Burst != 0 {
@@ -44,7 +53,7 @@ func definition(d *bundle.VM) v1.Definition {
 		x.Disks = append(x.Disks, disk)
 	}
 	for _, n := range d.NICs {
-		c := v1.DefinedNIC{Network: n.Network, MAC: n.MAC, VLAN: n.VLAN, Isolated: n.Isolated, Rate: n.Rate, Addresses: texts(n.Addresses)}
+		c := v1.DefinedNIC{Network: n.Network, Model: string(n.Model), MAC: n.MAC, VLAN: n.VLAN, Isolated: n.Isolated, Rate: n.Rate, Addresses: texts(n.Addresses)}
 		x.NICs = append(x.NICs, c)
 	}
 	return x

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"ringo/machine"
 	"ringo/memory"
 	"ringo/snapshot"
 	"ringo/storage/block"
@@ -44,7 +45,7 @@ func (vm *VM) Arrive() (*Arrival, error) {
 }
 
 // Memory implements Content.
-func (a *Arrival) Memory(at memory.GPA, p []byte) error { return a.board.space.WriteAt(p, at) }
+func (a *Arrival) Memory(at memory.GPA, p []byte) error { return a.board.space.WriteROM(p, at) }
 
 // ZeroMemory implements Content.
 func (a *Arrival) ZeroMemory(at memory.GPA, n uint64) error { return a.board.space.Discard(at, n) }
@@ -99,6 +100,16 @@ func (a *Arrival) State(p []byte) error {
 	})
 }
 
+// NewGeneration gives the guest another generation ID, after State: it is reverted, not migrated.
+func (a *Arrival) NewGeneration() error {
+	return a.vm.operate("arrive", func() error {
+		if err := a.here(); err != nil {
+			return err
+		}
+		return a.board.machine.NewGeneration()
+	})
+}
+
 // Activate commits the migration on the destination. The VM runs if run is set, and else stays
 // paused.
 func (a *Arrival) Activate(run bool) error {
@@ -110,6 +121,9 @@ func (a *Arrival) Activate(run bool) error {
 			if err := a.vm.resume(); err != nil {
 				return fmt.Errorf("VM %s: arrive: %w", a.vm.cfg.Name, err)
 			}
+		}
+		if a.vm.version.Has(machine.Q35) {
+			a.vm.nvram.attach(a.board.machine)
 		}
 		a.vm.moving = false
 		return nil

@@ -23,12 +23,19 @@ func (c *Config) HostMemory(disks, nics int) uint64 {
 // hostMemory is HostMemory in two parts: fixed is charged for as long as the VM is on, and
 // shared is left for its devices to borrow.
 func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
-	version, _ := c.version() // New refuses an unknown version, so such a VM takes nothing
-	fixed, shared = machine.Shape{
-		Version: version, VCPUs: int(c.VCPUs), Disks: disks, NICs: nics,
-		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock,
-	}.HostMemory()
+	fixed, shared = c.shape(disks, nics).HostMemory()
 	return fixed + boardBytes + uint64(c.VCPUs)*cpuBytes, shared
+}
+
+// DeviceMemory is the guest memory that a VM of this definition takes besides Memory.
+func (c *Config) DeviceMemory() uint64 { return c.shape(0, 0).DeviceMemory() }
+
+func (c *Config) shape(disks, nics int) machine.Shape {
+	version, _ := c.version() // New refuses an unknown version, so such a VM takes nothing
+	return machine.Shape{
+		Version: version, VCPUs: int(c.VCPUs), Disks: disks, NICs: nics,
+		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock, Firmware: c.Firmware.Kind,
+	}
 }
 
 // addBudget charges the fixed part, for the cards that the board has.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/fnv"
+	"time"
 
 	"ringo/hv/cpuid"
 	"ringo/hv/vcpu"
@@ -16,6 +17,7 @@ import (
 const (
 	MachineRingo1 = machine.Ringo1
 	MachineRingo2 = machine.Ringo2
+	MachineRingo3 = machine.Ringo3
 )
 
 // Module is a file that a PVH or Multiboot kernel gets beside itself.
@@ -36,6 +38,15 @@ type Config struct {
 	// Weight is the share of CPU time against other VMs, 100 if 0;
 	// CapPercent limits each vCPU to that part of one CPU, 0 is no limit.
 	Weight, CapPercent uint32
+
+	// Firmware boots the VM, if it has a Kind, in the place of any kernel.
+	Firmware machine.Firmware
+	// LocalClock and ClockOffset are those of machine.Config.
+	LocalClock  bool
+	ClockOffset time.Duration
+	// OnNVRAM, if set, is called when the VM's NVRAM may have changed, also thousands of times in
+	// a row. It must neither wait nor call the VM.
+	OnNVRAM func()
 
 	// Kernel, Initrd, Cmdline and Protocol are what boot.Load takes. The
 	// bytes are read again at every reset and must not change.
@@ -113,11 +124,13 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: VM %s asks for a virtio console, which %s has not", ErrConfig, c.Name, c.Machine)
 	case c.Vsock && !version.Has(machine.Vsock):
 		return fmt.Errorf("%w: VM %s asks for vsock, which %s has not", ErrConfig, c.Name, c.Machine)
+	case (c.Firmware.Kind != machine.NoFirmware || c.LocalClock) && !version.Has(machine.Q35):
+		return fmt.Errorf("%w: VM %s asks for firmware or a local clock, which %s has not", ErrConfig, c.Name, c.Machine)
 	case c.VCPUs == 0 || c.VCPUs > vcpu.MaxVCPUs:
 		return fmt.Errorf("%w: VM %s asks for %d vCPUs; 1 to %d are possible", ErrConfig, c.Name, c.VCPUs, vcpu.MaxVCPUs)
 	case c.Memory == 0 || c.Memory%uint64(memory.Page2M) != 0:
 		return fmt.Errorf("%w: VM %s asks for %d bytes of memory; it must be a multiple of 2 MiB", ErrConfig, c.Name, c.Memory)
-	case len(c.Kernel) == 0 && c.Files == nil && !c.Installed:
+	case len(c.Kernel) == 0 && c.Files == nil && !c.Installed && c.Firmware.Kind == machine.NoFirmware:
 		return fmt.Errorf("%w: VM %s has no kernel", ErrConfig, c.Name)
 	}
 	return nil

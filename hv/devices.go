@@ -21,10 +21,16 @@ func (b builder) addDevices() (err error) {
 			return err
 		}
 	}
+	kept, err := b.vm.nvram.record()
+	if err != nil {
+		return err
+	}
 	b.addBudget()
 	b.addMeter()
 	b.machine, err = machine.New(machine.Config{
 		Version: b.vm.version, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
+		Firmware: cfg.Firmware, OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
+		LocalClock: cfg.LocalClock, ClockOffset: cfg.ClockOffset,
 		Cards: b.cards, VirtioConsole: cfg.VirtioConsole, Vsock: cfg.Vsock, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,

@@ -24,7 +24,7 @@
 //
 // Imports allowed: boot, boot/layout, devices, devices/clock, devices/lapic, devices/virtio/vsock,
 // hv/cpuid, hv/emulate, hv/msr, hv/state, hv/vcpu, hv/vcpu/apic, machine, machine/diskboot,
-// memory, memory/budget, snapshot, storage/block, x86, x86/insn.
+// machine/nvram, memory, memory/budget, snapshot, storage/block, x86, x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 10 "Multiple-Processor Management"
 // (INIT and start-up IPI), volume 3A chapter 6 "Interrupt and Exception

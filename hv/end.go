@@ -16,6 +16,9 @@ func (vm *VM) release() error {
 		return nil
 	}
 	err := b.quit()
+	if err := vm.nvram.detach(); err != nil {
+		b.logf("its last changes of NVRAM are lost: %v", err)
+	}
 	last := b.stats()
 	last.Tables, last.Memory = 0, 0
 	vm.mu.Lock()

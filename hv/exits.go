@@ -8,6 +8,7 @@ import (
 	"ringo/hv/cpuid"
 	"ringo/hv/emulate"
 	"ringo/hv/vcpu"
+	"ringo/machine"
 	"ringo/x86"
 )
 
@@ -63,9 +64,14 @@ func (c *cpu) exception(e *vcpu.Exit) bool {
 	}))
 }
 
-// shutdown is a triple fault: a crash, unless the guest wants to restart by it.
+// shutdown is a triple fault: it resets a Q35, as it does a PC. Other machines crash, unless the
+// guest wants to restart by it.
 func (c *cpu) shutdown(*vcpu.Exit) bool {
-	if c.resetsByFault() {
+	wanted := c.resetsByFault()
+	if wanted || c.board.vm.version.Has(machine.Q35) {
+		if !wanted {
+			c.board.logf("triple fault on vCPU %d at %#x", c.id, c.area.RIP)
+		}
 		c.board.restart()
 		return c.board.gate.pass()
 	}

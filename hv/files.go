@@ -20,7 +20,7 @@ type Files struct {
 
 // files opens what the VM boots, for one run.
 func (c *Config) files() (*Files, error) {
-	if c.Installed {
+	if c.Installed || c.Firmware.Kind != machine.NoFirmware {
 		return nil, nil
 	}
 	if c.Files != nil {

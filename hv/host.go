@@ -3,6 +3,7 @@ package hv
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"ringo/devices"
@@ -26,6 +27,8 @@ type Host struct {
 	TSC func() uint64
 	// CPUID executes CPUID on the host.
 	CPUID func(leaf, subleaf uint32) (eax, ebx, ecx, edx uint32)
+	// Firmware reads a file of boot/firmware. Nil means that VMs cannot have firmware.
+	Firmware func(name string) (io.Reader, error)
 	// Log takes one line for the node's log.
 	Log func(format string, args ...any)
 }

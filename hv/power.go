@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"ringo/boot"
 	"ringo/hv/vcpu/apic"
+	"ringo/machine"
 	"ringo/x86"
 )
 
@@ -35,13 +37,7 @@ func (b *board) boot() error {
 			return fmt.Errorf("vCPU %d: %w", c.id, err)
 		}
 	}
-	ctx, done := b.vm.ctl.cancellable(context.Background())
-	defer done()
-	k, err := kernelSource{b}.kernel(ctx)
-	if err != nil {
-		return err
-	}
-	entry, err := b.machine.Boot(k)
+	entry, err := b.load()
 	if err != nil {
 		return err
 	}
@@ -49,6 +45,20 @@ func (b *board) boot() error {
 	apic.VirtualWire(bsp.area)
 	b.setTSC(0)
 	return bsp.begin(entry.State)
+}
+
+// load prepares the firmware, or loads the kernel.
+func (b *board) load() (*boot.Entry, error) {
+	if b.vm.cfg.Firmware.Kind != machine.NoFirmware {
+		return b.machine.BootFirmware()
+	}
+	ctx, done := b.vm.ctl.cancellable(context.Background())
+	defer done()
+	k, err := kernelSource{b}.kernel(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return b.machine.Boot(k)
 }
 
 // begin gives the bootstrap processor the state that the loader prepared. Registers that no boot

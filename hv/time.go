@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"ringo/hv/vcpu"
+	"ringo/machine"
 )
 
 // A VM's time has two sources. From the host's TSC come the guest's TSC, the
@@ -50,6 +51,9 @@ func (b *board) startTime() error {
 			}
 			return err
 		}
+	}
+	if b.vm.version.Has(machine.Q35) {
+		b.vm.nvram.attach(b.machine)
 	}
 	b.runTime()
 	return nil

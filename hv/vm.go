@@ -24,6 +24,7 @@ type VM struct {
 	host    *Host
 	cfg     Config
 	console *Console
+	nvram   NVRAM
 	vsock   atomic.Pointer[vsock.Vsock] // of the last start; nil before, and without one
 	// patience is restTimeout, except in tests.
 	patience time.Duration
@@ -65,8 +66,15 @@ func New(h *Host, c Config) (*VM, error) {
 	if _, err := newPolicy(h, &c); err != nil {
 		return nil, err
 	}
+	if c.Firmware.Kind != machine.NoFirmware && h.Firmware == nil {
+		return nil, fmt.Errorf("%w: VM %s asks for firmware, and this host has none", ErrConfig, c.Name)
+	}
 	version, _ := c.version() // check has found it
-	return &VM{host: h, cfg: c, version: version, console: &Console{}, patience: restTimeout, ctl: newOperationLock()}, nil
+	vm := &VM{host: h, cfg: c, version: version, console: &Console{}, patience: restTimeout, ctl: newOperationLock()}
+	if vm.nvram.changed = c.OnNVRAM; c.OnNVRAM == nil {
+		vm.nvram.changed = func() {}
+	}
+	return vm, nil
 }
 
 // Name is the VM's name.

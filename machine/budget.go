@@ -1,12 +1,14 @@
 package machine
 
 import (
+	"ringo/boot/layout"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/rng"
 	"ringo/devices/virtio/vsock"
+	"ringo/memory"
 )
 
 // Shape is what decides how much host memory a machine needs.
@@ -14,10 +16,14 @@ type Shape struct {
 	Version              Version
 	VCPUs, Disks, NICs   int
 	VirtioConsole, Vsock bool
+	Firmware             FirmwareKind
 }
 
 const (
 	pcBytes = 32 << 10 // the devices of a PC, the buses and the root complex
+	// q35Bytes are the files of fw_cfg, the stored UEFI variables, and their copy and compressor
+	// while they are stored again.
+	q35Bytes = 2 << 20
 	// requestBytes is what the queues of all devices share for pins and buffer lists.
 	requestBytes = 512 << 10
 )
@@ -31,6 +37,9 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	fixed = pcBytes +
 		uint64(s.Disks)*blk.HostMemory(min(s.VCPUs, blk.MaxQueues)) +
 		uint64(s.NICs)*net.HostMemory(min(s.VCPUs, net.MaxPairs))
+	if s.Version.Has(Q35) {
+		fixed += q35Bytes
+	}
 	if s.Version.Has(RNG) {
 		fixed += rng.HostMemory()
 	}
@@ -46,4 +55,13 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	// One full backlog for every four receive queues.
 	backlogs := s.NICs * (min(s.VCPUs, net.MaxPairs) + 3) / 4
 	return fixed, uint64(min(s.Disks+s.NICs, 1))*requestBytes + uint64(max(backlogs, s.NICs))*net.BacklogSize
+}
+
+// DeviceMemory is what the machine takes of guest memory besides its RAM: ROM and framebuffer.
+func (s Shape) DeviceMemory() uint64 {
+	if !s.Version.Has(Q35) {
+		return 0
+	}
+	const step = uint64(memory.Page2M)
+	return (s.Firmware.romSize()+uint64(memory.Page4K)+step-1)/step*step + layout.VideoSize
 }

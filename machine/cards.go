@@ -13,7 +13,26 @@ type Cards struct {
 	NICs  []NIC
 }
 
-// Disk is a virtio disk.
+// Bus is the controller through which the guest sees a disk. All but virtio need a Q35.
+type Bus string
+
+// The buses. Empty means BusVirtio.
+const (
+	BusVirtio Bus = "virtio"
+	BusSATA   Bus = "sata"
+	BusNVMe   Bus = "nvme"
+)
+
+// Model is the device that the guest sees as a NIC. All but virtio need a Q35.
+type Model string
+
+// The models. Empty means ModelVirtio.
+const (
+	ModelVirtio Model = "virtio"
+	ModelE1000e Model = "e1000e"
+)
+
+// Disk is a disk of the guest.
 type Disk struct {
 	block.Disk
 	// Limited is Disk under the guest's limits, or nil if there are none. Only the guest's device
@@ -22,6 +41,7 @@ type Disk struct {
 
 	Name   string // of what is behind it, for people
 	Serial string
+	Bus    Bus
 	// Hold keeps requests that failed until the disk is back; else the guest gets
 	// the error.
 	Hold bool
@@ -40,10 +60,11 @@ func (d *Disk) forGuest() block.Disk {
 	return d.Disk
 }
 
-// NIC is a virtio network card.
+// NIC is a NIC of the guest.
 type NIC struct {
 	ether.Link
-	MAC ether.MAC
+	MAC   ether.MAC
+	Model Model
 }
 
 // Unplug gives back what is behind the network cards: no more frames reach the guest,

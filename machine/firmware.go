@@ -2,43 +2,168 @@ package machine
 
 import (
 	"fmt"
+	"io"
 
 	"ringo/boot"
-	"ringo/boot/acpi"
-	"ringo/boot/smbios"
+	"ringo/boot/firmware"
+	"ringo/boot/layout"
+	"ringo/devices/flash"
+	"ringo/devices/fwcfg"
+	"ringo/machine/nvram"
+	"ringo/memory"
+	"ringo/x86"
 )
 
-// Kernel is what a machine boots.
-type Kernel struct {
-	Image, Initrd boot.File // Initrd may be nil
-	Cmdline       string
-	Protocol      string // a boot.Protocol; empty means auto
-	Name          string // of the kernel's file
-	Modules       []boot.Module
+// FirmwareKind says what a machine runs first.
+type FirmwareKind string
+
+// The kinds of firmware.
+const (
+	NoFirmware FirmwareKind = "" // the host loads a kernel
+	UEFI       FirmwareKind = "uefi"
+	BIOS       FirmwareKind = "bios"
+)
+
+// Firmware is the firmware of a machine with a Q35.
+type Firmware struct {
+	Kind FirmwareKind
+	// SecureBoot gives UEFI its first variables with Microsoft's keys enrolled.
+	SecureBoot bool
+	// BootOrder names the devices that firmware tries: disk0, cdrom1, nic0, or all of one kind as
+	// disk, cdrom or nic. Empty means the disks and then the CD drives.
+	BootOrder []string
 }
 
-// Boot does firmware's part: it writes the tables and loads the kernel. It gives
-// the first state of the bootstrap processor.
-func (m *Machine) Boot(k *Kernel) (*boot.Entry, error) {
+// biosSize is that of the BIOS's ROM, and of its copy below 1 MiB.
+const biosSize = 256 << 10
+
+// romSize is that of the firmware's ROM, which ends at 4 GiB.
+func (k FirmwareKind) romSize() uint64 {
+	switch k {
+	case UEFI:
+		return layout.FlashSize
+	case BIOS:
+		return biosSize
+	}
+	return 0
+}
+
+// rom is the firmware's memory and the devices through which it works.
+type rom struct {
+	base  memory.GPA
+	fwcfg *fwcfg.Device
+	flash *flash.Flash // nil unless it is UEFI
+}
+
+// addFirmware adds an empty ROM: a machine that is restored keeps the firmware that it ran with.
+func (m *Machine) addFirmware() error {
+	c, r := &m.cfg, &m.rom
+	size := c.Firmware.Kind.romSize()
+	r.base = layout.HoleEnd - memory.GPA(size)
+	if err := c.Memory.AddSlot(memory.Slot{Name: "firmware", GPA: r.base, Size: size, ReadOnly: true}); err != nil {
+		return err
+	}
+	r.fwcfg = fwcfg.New(fwcfg.Config{Memory: c.Memory, VCPUs: len(c.Areas), Late: m.finalTables, LateNames: tableFiles})
+	m.all = append(m.all, r.fwcfg)
+	places := []place{{c.PIO, "fw-cfg", layout.FWConfigPort, layout.FWConfigSize, r.fwcfg}}
+	if c.Firmware.Kind == UEFI {
+		r.flash = flash.New(c.Memory, r.base, nvram.VariablesSize, c.NVRAMChanged)
+		m.all = append(m.all, r.flash)
+		places = append(places, place{c.MMIO, "flash", uint64(r.base), nvram.VariablesSize, r.flash})
+	}
+	if m.pc.con != nil {
+		const seaBIOSLogPort = 0x402
+		places = append(places, place{c.PIO, "firmware-log", seaBIOSLogPort, 1, m.pc.con})
+	}
+	return mapAll(places)
+}
+
+// BootFirmware prepares the firmware, and gives the bootstrap processor's state at its reset vector.
+func (m *Machine) BootFirmware() (*boot.Entry, error) {
+	if err := m.loadROM(); err != nil {
+		return nil, fmt.Errorf("firmware: %w", err)
+	}
+	files, err := m.firmwareFiles()
+	if err != nil {
+		return nil, fmt.Errorf("firmware: %w", err)
+	}
+	m.rom.fwcfg.Load(files)
+	if m.cfg.Firmware.Kind == BIOS {
+		if err := m.shadowBIOS(); err != nil {
+			return nil, fmt.Errorf("firmware: %w", err)
+		}
+	}
+	s := new(x86.State)
+	s.Reset()
+	return &boot.Entry{State: s}, nil
+}
+
+// loadROM fills the ROM at power-on. After a reset it is as it was.
+func (m *Machine) loadROM() error {
+	c, r := &m.cfg, &m.rom
+	if _, held := c.Memory.Stretch(layout.HoleEnd-memory.GPA(memory.Page4K), uint64(memory.Page4K)); held {
+		return nil
+	}
+	if c.Firmware.Kind == BIOS {
+		return m.copyToROM(firmware.BIOS, r.base)
+	}
+	if err := m.copyToROM(firmware.UEFICode, r.base+nvram.VariablesSize); err != nil {
+		return err
+	}
+	variables, err := m.firstVariables()
+	if err != nil {
+		return err
+	}
+	return r.flash.Load(variables)
+}
+
+// firstVariables are those of the NVRAM, or of the template that the definition asks for.
+func (m *Machine) firstVariables() ([]byte, error) {
 	c := &m.cfg
-	vcpus := len(c.Areas)
-	if _, err := acpi.Install(c.Memory, c.Layout, acpi.Config{VCPUs: vcpus, PCI: m.tables()}); err != nil {
-		return nil, fmt.Errorf("ACPI tables: %w", err)
+	if stored := &c.NVRAM; stored.Variables != nil {
+		if stored.SecureBoot == c.Firmware.SecureBoot {
+			return stored.Variables, nil
+		}
+		c.Log("secure-boot was changed, so its UEFI variables begin anew, without their boot entries")
 	}
-	if m.pci != nil {
-		m.routePCI()
+	if c.Firmware.SecureBoot {
+		return m.readFirmware(firmware.SecureBootVariables)
 	}
-	id := smbios.Config{Name: c.Name, UUID: c.UUID, VCPUs: vcpus, Version: c.Version.Name}
-	if err := smbios.Install(c.Memory, c.Layout, id); err != nil {
-		return nil, fmt.Errorf("SMBIOS structures: %w", err)
+	return m.readFirmware(firmware.UEFIVariables)
+}
+
+func (m *Machine) readFirmware(name string) ([]byte, error) {
+	f, err := m.cfg.OpenFirmware(name)
+	if err != nil {
+		return nil, err
 	}
-	r := &boot.Request{
-		Memory: c.Memory, Layout: c.Layout, Kernel: k.Image, Initrd: k.Initrd,
-		Cmdline: k.Cmdline, Name: k.Name, Modules: k.Modules,
+	return io.ReadAll(f)
+}
+
+// copyToROM copies a file that fills the ROM from an address to its end.
+func (m *Machine) copyToROM(name string, at memory.GPA) error {
+	f, err := m.cfg.OpenFirmware(name)
+	if err != nil {
+		return err
 	}
-	e, err := boot.Protocol(k.Protocol).Load(r)
-	if err == nil && e.Remark != "" {
-		c.Log("%s", e.Remark)
+	buf := make([]byte, 64<<10)
+	for ; at < layout.HoleEnd; at += memory.GPA(len(buf)) {
+		buf = buf[:min(len(buf), int(layout.HoleEnd-at))]
+		if _, err := io.ReadFull(f, buf); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		if err := m.cfg.Memory.WriteROM(buf, at); err != nil {
+			return err
+		}
 	}
-	return e, err
+	return nil
+}
+
+// shadowBIOS copies the BIOS to the RAM below 1 MiB, where it runs and keeps its variables.
+func (m *Machine) shadowBIOS() error {
+	bios := make([]byte, biosSize)
+	if err := m.cfg.Memory.ReadAt(bios, m.rom.base); err != nil {
+		return err
+	}
+	return m.cfg.Memory.WriteAt(bios, layout.HighBase-biosSize)
 }

@@ -1,13 +1,18 @@
 package machine
 
 import (
+	"io"
+	"time"
+
 	"ringo/boot/layout"
 	"ringo/devices"
 	"ringo/devices/kvmclock"
 	"ringo/devices/pci"
 	"ringo/devices/virtio/vsock"
+	"ringo/devices/vmgenid"
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
+	"ringo/machine/nvram"
 	"ringo/memory"
 	"ringo/memory/budget"
 )
@@ -24,6 +29,18 @@ type Config struct {
 	Vsock bool
 	// DebugExit adds the debug console and the port by which test guests end.
 	DebugExit bool
+
+	// The following need a Q35. OpenFirmware reads a file of boot/firmware.
+	Firmware     Firmware
+	OpenFirmware func(name string) (io.Reader, error)
+	// NVRAM is what the machine has kept. NVRAMChanged is called when Machine.NVRAM may have
+	// changed, also thousands of times in a row; it must not wait.
+	NVRAM        nvram.Record
+	NVRAMChanged func()
+	// LocalClock keeps the time that the guest sets in the RTC over a power-off. Until it has set
+	// one, the RTC is ClockOffset ahead of UTC.
+	LocalClock  bool
+	ClockOffset time.Duration
 
 	// Cards belong to the caller, who closes them after the devices.
 	Cards *Cards
@@ -66,6 +83,12 @@ type Machine struct {
 	pc  pc
 	pci *pci.Root // nil in a version without PCI
 
+	// These are unused in a version without a Q35.
+	q35         q35
+	rom         rom
+	generation  *vmgenid.Device
+	bootDevices bootDevices
+
 	serial Serial
 	vsock  *vsock.Vsock // nil without
 	all    []devices.Device
@@ -75,14 +98,20 @@ type Machine struct {
 // left to close.
 func New(c Config) (*Machine, error) {
 	m := &Machine{cfg: c}
-	if err := m.addPC(); err != nil {
-		return nil, err
+	steps := []func() error{m.addPC}
+	switch {
+	case c.Version.Has(Q35):
+		steps = append(steps, m.addQ35, m.addNVRAM, m.addVirtio)
+	case c.Version.Has(PCI):
+		steps = append(steps, m.addPCI, m.addVirtio)
 	}
-	if !c.Version.Has(PCI) {
-		return m, nil
+	if c.Firmware.Kind != NoFirmware {
+		steps = append(steps, m.addFirmware)
 	}
-	if err := m.addPCI(); err != nil {
-		return nil, err
+	for _, add := range steps {
+		if err := add(); err != nil {
+			return nil, err
+		}
 	}
 	return m, nil
 }

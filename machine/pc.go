@@ -31,10 +31,8 @@ type pc struct {
 
 // Ports of a PC that no table tells the guest about.
 const (
-	keyboardDataPort    = 0x60
-	systemControlBPort  = 0x61 // the PIT's gate and the speaker
-	keyboardCommandPort = 0x64
-	systemControlAPort  = 0x92
+	systemControlBPort = 0x61 // the PIT's gate and the speaker
+	systemControlAPort = 0x92
 )
 
 // addPC makes the devices of a PC and puts them on the buses.
@@ -42,20 +40,25 @@ func (m *Machine) addPC() error {
 	p, c := &m.pc, &m.cfg
 	p.ioapic = ioapic.New(layout.IOAPICID, c.Clock, c.Deliver)
 	p.pic = pic.New(c.LINT0)
-	p.pit = pit.New(c.Clock, m.isa(layout.PITIRQ, layout.PITGSI))
-	p.rtc = rtc.New(c.Clock, m.isa(layout.RTCIRQ, layout.RTCIRQ), m.cmos())
+	m.all = append(m.all, p.ioapic, p.pic)
+	lines := legacyLines{m.isa(layout.PITIRQ, layout.PITGSI), m.isa(layout.RTCIRQ, layout.RTCIRQ), m.isa(layout.SCIIRQ, layout.SCIIRQ)}
+	if c.Version.Has(Q35) {
+		lines = m.addTimersAndEvents(lines)
+	}
+	p.pit = pit.New(c.Clock, lines.pit)
+	p.rtc = rtc.New(c.Clock, lines.rtc, m.cmos())
 	p.com1 = uart.New("com1", m.isa(layout.COM1IRQ, layout.COM1IRQ))
 	p.com1.SetOutput(c.Print)
 	m.serial = p.com1
 	p.pm = acpipm.New(acpipm.Config{
-		Clock: c.Clock, SCI: m.isa(layout.SCIIRQ, layout.SCIIRQ), S5: layout.S5SleepType,
+		Clock: c.Clock, SCI: lines.sci, S5: layout.S5SleepType,
 		OnPowerOff: c.PowerOff, OnReset: c.Reset,
 	})
 	p.i8042 = i8042.New(c.Reset)
 	p.clock = kvmclock.New(kvmclock.Config{
 		Clock: c.Clock, Memory: c.Memory, TSC: c.TSC, Hz: c.TSCHz, Areas: c.Areas,
 	})
-	m.all = append(m.all, p.ioapic, p.pic, p.pit, p.rtc, p.com1, p.pm, p.i8042, p.clock)
+	m.all = append(m.all, p.pit, p.rtc, p.com1, p.pm, p.i8042, p.clock)
 	if c.DebugExit {
 		p.exit = debugexit.New(c.Exit)
 		p.con = debugcon.New()
@@ -94,9 +97,9 @@ func (m *Machine) mapPC() error {
 	places := []place{
 		{pio, "pic-master", layout.PIC1Port, 2, p.pic.Master()},
 		{pio, "pit", layout.PITPort, 4, p.pit.Handler()},
-		{pio, "i8042-data", keyboardDataPort, 1, p.i8042.Data()},
+		{pio, "i8042-data", layout.KeyboardDataPort, 1, p.i8042.Data()},
 		{pio, "pit-gate", systemControlBPort, 1, p.pit.Port61()},
-		{pio, "i8042-command", keyboardCommandPort, 1, p.i8042.Command()},
+		{pio, "i8042-command", layout.KeyboardCommandPort, 1, p.i8042.Command()},
 		{pio, "rtc", layout.RTCPort, 2, p.rtc.Handler()},
 		{pio, "port-92", systemControlAPort, 1, p.i8042.Port92()},
 		{pio, "pic-slave", layout.PIC2Port, 2, p.pic.Slave()},
@@ -114,6 +117,11 @@ func (m *Machine) mapPC() error {
 			place{pio, "debug-exit", layout.DebugExitPort, debugexit.Ports, p.exit.Port()},
 			place{mmio, "debug-window", uint64(layout.DebugWindowBase), layout.DebugWindowSize, p.exit.Window()})
 	}
+	return mapAll(places)
+}
+
+// mapAll puts handlers on their buses.
+func mapAll(places []place) error {
 	for _, r := range places {
 		if err := r.bus.Add(r.name, r.start, r.size, r.h); err != nil {
 			return err

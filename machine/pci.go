@@ -23,10 +23,7 @@ func (m *Machine) addPCI() error {
 	if err := c.PIO.Add("pci", layout.PCIPort, pci.PortsSize, r.Ports(m.pc.pm.ResetPort())); err != nil {
 		return err
 	}
-	if err := c.MMIO.Add("pci-config", uint64(layout.PCIConfigBase), pci.ECAMSize, r.ECAM()); err != nil {
-		return err
-	}
-	return m.addVirtio()
+	return c.MMIO.Add("pci-config", uint64(layout.PCIConfigBase), pci.ECAMSize, r.ECAM())
 }
 
 // pciLines wires each interrupt line to an input of the I/O APIC, and to one of
@@ -39,9 +36,9 @@ func (m *Machine) pciLines() (lines [4]devices.Line) {
 }
 
 // routePCI makes the PIC's inputs for PCI level-triggered, as firmware does.
-func (m *Machine) routePCI() {
+func (m *Machine) routePCI(irqs [4]uint8) {
 	var edge [2]byte
-	for _, irq := range layout.PCIIRQ {
+	for _, irq := range irqs {
 		edge[irq/8] |= 1 << (irq % 8)
 	}
 	elcr := m.pc.pic.ELCR()

@@ -17,6 +17,7 @@ import (
 const (
 	Ringo1 = "ringo-1" // a PC without PCI
 	Ringo2 = "ringo-2" // the same with PCI Express
+	Ringo3 = "ringo-3" // a Q35, with firmware and a screen
 )
 
 // Version describes a machine version. A released descriptor never changes: saved and migrating
@@ -41,6 +42,7 @@ const (
 	Balloon                             // virtio-balloon
 	VirtioConsole                       // present if Config.VirtioConsole asks for it
 	Vsock                               // present if Config.Vsock asks for it
+	Q35                                 // the chip set that firmware runs on, with NVRAM; a triple fault resets it
 )
 
 // versions are the machine versions that this build knows, oldest first.
@@ -49,6 +51,14 @@ var versions = []Version{
 	{
 		Name: Ringo2, Layout: layout.New,
 		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock,
+		Virtio: virtio.FeatureSet{
+			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
+			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1,
+		},
+	},
+	{
+		Name: Ringo3, Layout: layout.NewQ35,
+		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock | Q35,
 		Virtio: virtio.FeatureSet{
 			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
 			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1,

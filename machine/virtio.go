@@ -89,6 +89,7 @@ func (m *Machine) addCards(h virtio.Host) error {
 		if err := m.addDevice(firstDisk+i, v, err); err != nil {
 			return err
 		}
+		m.bootDevices.add(bootDisk, i, "scsi@%x/disk@0,0", firstDisk+i)
 	}
 	for i, n := range c.Cards.NICs {
 		v, err := net.New(h, net.Config{
@@ -98,6 +99,7 @@ func (m *Machine) addCards(h virtio.Host) error {
 		if err := m.addDevice(firstNIC+i, v, err); err != nil {
 			return err
 		}
+		m.bootDevices.add(bootNIC, i, "ethernet@%x/ethernet-phy@0", firstNIC+i)
 	}
 	return nil
 }

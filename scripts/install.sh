@@ -20,6 +20,7 @@
 #
 #   go           a Go toolchain as new as go.mod asks, if the machine's is not
 #   page         the terminal of the node's page, by npm, into api/web/static/xterm
+#   firmware     OVMF and SeaBIOS for guests, from Debian's packages, into boot/firmware/images
 #   typescript   the compiler of the node's page, by npm, into build/typescript, as
 #                api/web/package-lock.json pins it
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
@@ -45,6 +46,7 @@ TOOLCHAIN=go1.26.8
 STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
+FIRMWARE="ovmf=2022.11-6+deb12u2 seabios=1.16.2-1"
 
 say() { echo "install: $*"; }
 die() { echo "install: error: $*" >&2; exit 1; }
@@ -95,7 +97,7 @@ packages_of() {
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
-	go | page | typescript | kernel | lio | qemu | tgt | staticcheck | generator) ;;
+	go | page | firmware | typescript | kernel | lio | qemu | tgt | staticcheck | generator) ;;
 	*) return 1 ;;
 	esac
 }
@@ -369,6 +371,37 @@ step_tgt() {
 	rm -r "$tmp"
 }
 
+# The image embeds the firmware, so it must be the very files of SHA256SUMS. On another system than
+# Debian 12, put the two packages into build/cache/debs.
+step_firmware() {
+	to=boot/firmware/images
+	! cmp -s $to/SHA256SUMS $to/fetched || return 0
+	tmp=$(mktemp -d)
+	if ! cp build/cache/debs/ovmf_*.deb build/cache/debs/seabios_*.deb "$tmp" 2>/dev/null; then
+		is_debian || die "this is not Debian; put its packages $FIRMWARE into build/cache/debs"
+		say "fetching $FIRMWARE (they are unpacked, not installed)"
+		# shellcheck disable=SC2086 # a list
+		fetch() { (cd "$tmp" && apt-get -q -o APT::Sandbox::User=root download $FIRMWARE); }
+		fetch || { as_root apt-get update -q && fetch; } ||
+			die "could not download $FIRMWARE; Debian's snapshot archive keeps old versions: put them into build/cache/debs"
+	fi
+	for deb in "$tmp"/*.deb; do
+		if command -v dpkg-deb >/dev/null; then dpkg-deb -x "$deb" "$tmp"; else ar p "$deb" data.tar.xz | tar -xJ -C "$tmp"; fi
+	done
+	share=$tmp/usr/share
+	for file in $(cut -d ' ' -f 3 $to/SHA256SUMS); do
+		find "$share/OVMF" "$share/seabios" -name "$file" -exec cp {} "$tmp" \;
+		gzip -9n <"$tmp/$file" >"$to/$file.gz"
+	done
+	(cd "$tmp" && sha256sum --quiet -c "$ROOT/$to/SHA256SUMS") || { rm $to/*.gz; die "the firmware is not that of $to/SHA256SUMS"; }
+	for package in $FIRMWARE; do
+		echo "==== Debian's package $package, unmodified; its source: apt-get source $package"
+		cat "$share/doc/${package%=*}/copyright"
+	done | cat - /usr/share/common-licenses/LGPL-3 /usr/share/common-licenses/GPL-3 | gzip -9n >$to/LICENCES.gz
+	cp $to/SHA256SUMS $to/fetched
+	rm -r "$tmp"
+}
+
 step_staticcheck() { install_tool honnef.co/go/tools/cmd/staticcheck "$STATICCHECK"; }
 
 step_generator() { install_tool github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen "$GENERATOR"; }
@@ -432,7 +465,7 @@ step_page() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels lio qemu tgt staticcheck generator page typescript
+[ $# -gt 0 ] || set -- packages go kernels lio qemu tgt staticcheck generator page firmware typescript
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

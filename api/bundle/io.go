@@ -16,6 +16,7 @@ type Disk struct {
 	SAN    string // a LUN, as SAN/NUMBER
 	RAM    uint64 // bytes of an empty disk in RAM
 
+	Bus      DiskBus
 	Format   DiskFormat
 	ReadOnly bool
 	Serial   string
@@ -67,6 +68,7 @@ const (
 // NIC is a network interface of a VM.
 type NIC struct {
 	Network string
+	Model   NICModel
 	MAC     string // empty: one made of the VM's name
 	VLAN    int    // 0: untagged
 	// Addresses are the only IP addresses that the guest may use; none is any.
@@ -116,6 +118,7 @@ var diskKeys = []key[Disk]{
 	{"volume", func(f field, d *Disk) { d.Volume = f.volume() }},
 	{"san", func(f field, d *Disk) { d.SAN = f.lun() }},
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
+	{"bus", func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe) }},
 	{"format", func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
 	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
 	{"multi-writer", func(f field, d *Disk) { d.MultiWriter = f.boolean() }},
@@ -131,6 +134,7 @@ var diskSources = []string{"image", "device", "volume", "san", "ram"}
 
 var nicKeys = []key[NIC]{
 	{"network", func(f field, n *NIC) { n.Network = f.word(63) }},
+	{"model", func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e) }},
 	{"mac", func(f field, n *NIC) { n.MAC = f.mac() }},
 	{"vlan", func(f field, n *NIC) { n.VLAN = f.integer(1, MaxVLAN) }},
 	{"addresses", func(f field, n *NIC) {
@@ -301,11 +305,17 @@ func (d *decoder) join(b *Bundle) {
 				complain(key, ErrValue, "the volume %s is in a pool that pools does not define", quote(volume))
 			}
 		}
-		for _, x := range v.Disks {
-			known("disks", x.Volume)
-			if name, _, _ := strings.Cut(x.SAN, "/"); name != "" && !slices.ContainsFunc(b.SANs, func(s SAN) bool { return s.Name == name }) {
-				complain("disks", ErrValue, "the LUN %s is of a SAN that san does not define", quote(x.SAN))
+		defined := func(key, volume, lun string) {
+			known(key, volume)
+			if name, _, _ := strings.Cut(lun, "/"); name != "" && !slices.ContainsFunc(b.SANs, func(s SAN) bool { return s.Name == name }) {
+				complain(key, ErrValue, "the LUN %s is of a SAN that san does not define", quote(lun))
 			}
+		}
+		for _, x := range v.Disks {
+			defined("disks", x.Volume, x.SAN)
+		}
+		for _, x := range v.CDROMs {
+			defined("cdroms", x.Volume, x.SAN)
 		}
 		for _, x := range v.boots() {
 			if volume, ok := VolumeOf(x.name); ok {
@@ -334,12 +344,16 @@ func (d *decoder) join(b *Bundle) {
 }
 
 // HasCards reports whether the guest has disks or NICs.
-func (v *VM) HasCards() bool { return len(v.Disks)+len(v.NICs) > 0 || v.CloudInit != nil }
+func (v *VM) HasCards() bool { return len(v.Disks)+len(v.CDROMs)+len(v.NICs) > 0 || v.CloudInit != nil }
 
-// chooseMachine gives a VM with virtio devices a machine version that supports them.
+// chooseMachine gives a VM the oldest machine version that has all its devices.
 func (d *decoder) chooseMachine(v *VM, complain func(string, error, string, ...any)) {
 	virtio := v.HasCards() || v.Console.Device == ConsoleVirtio || v.Vsock
-	switch {
+	switch need := v.needsChipset(); {
+	case v.Machine == "" && need != "":
+		v.Machine = machineWithFirmware
+	case need != "" && slices.Index(Machines(), v.Machine) < slices.Index(Machines(), machineWithFirmware):
+		complain("machine", ErrValue, "%s has no %s; use %s, or leave the key out", v.Machine, need, machineWithFirmware)
 	case v.Machine == "" && virtio:
 		v.Machine = machineWithPCI
 	case v.Machine == "":

@@ -38,10 +38,15 @@ var nodeConsoleKeys = []key[NodeConsole]{
 var vmKeys = []key[VM]{
 	{"name", func(f field, v *VM) { v.Name = f.word(63) }},
 	{"machine", func(f field, v *VM) { v.Machine = choice(f, Machines()...) }},
+	{"uuid", func(f field, v *VM) { v.UUID = f.uuid() }},
+	{"os", func(f field, v *VM) { v.OS = choice(f, OSLinux, OSWindows) }},
 	{"memory", func(f field, v *VM) { v.Memory = f.size(MinMemory, MaxMemory, MemoryStep) }},
 	{"vcpus", func(f field, v *VM) { v.VCPUs = f.integer(1, MaxVCPUs) }},
 	{"cpu-weight", func(f field, v *VM) { v.CPUWeight = f.integer(1, MaxWeight) }},
 	{"cpu-cap", func(f field, v *VM) { v.CPUCap = f.percent(1, 100*MaxVCPUs) }},
+	{"firmware", func(f field, v *VM) { v.Firmware = choice(f, FirmwareUEFI, FirmwareBIOS) }},
+	{"secure-boot", func(f field, v *VM) { v.SecureBoot = f.boolean() }},
+	{"boot-order", func(f field, v *VM) { v.BootOrder = f.bootOrder() }},
 	{"kernel", func(f field, v *VM) { v.Kernel = f.source() }},
 	{"initrd", func(f field, v *VM) { v.Initrd = f.source() }},
 	{"cmdline", func(f field, v *VM) { v.Cmdline = f.cmdline() }},
@@ -53,17 +58,20 @@ var vmKeys = []key[VM]{
 	{"on-crash", func(f field, v *VM) { v.OnCrash = choice(f, CrashStop, CrashRestart, CrashKeep) }},
 	{"on-poweroff", func(f field, v *VM) { v.OnPoweroff = choice(f, PoweroffStop, PoweroffRestart) }},
 	{"console", func(f field, v *VM) { nested(f, vmConsoleKeys, &v.Console) }},
-	{"clock", func(f field, v *VM) { v.Clock = choice(f, ClockUTC) }},
+	{"clock", func(f field, v *VM) { v.Clock = choice(f, ClockUTC, ClockLocal) }},
+	{"clock-offset", func(f field, v *VM) { v.ClockOffset = f.durationFrom(-14*time.Hour, 14*time.Hour) }},
 	{"clock-pause", func(f field, v *VM) { v.ClockPause = choice(f, ClockCatchUp, ClockStandStill) }},
 	{"disks", func(f field, v *VM) {
 		for _, e := range f.entries(MaxDisks) {
 			v.Disks = append(v.Disks, e.disk())
 		}
 	}},
+	{"cdroms", func(f field, v *VM) { v.CDROMs = f.cdroms() }},
 	{"nics", func(f field, v *VM) { v.NICs = f.nics() }},
 	{"cloud-init", func(f field, v *VM) { v.CloudInit = f.cloudInit() }},
 	{"vsock", func(f field, v *VM) { v.Vsock = f.boolean() }},
 	{"cpuid", func(f field, v *VM) { nested(f, cpuidKeys, &v.CPUID) }},
+	{"hyper-v", func(f field, v *VM) { v.HyperV = f.boolean() }},
 	{"debug-exit", func(f field, v *VM) { v.DebugExit = f.boolean() }},
 }
 
@@ -86,8 +94,8 @@ var cpuidKeys = []key[CPUID]{
 	}},
 }
 
-// requiredKeys are the keys of a VM that have no default. One with a disk can do without a
-// kernel: it boots what is installed there.
+// requiredKeys are the keys of a VM that have no default. One with a disk or with firmware can do
+// without a kernel: it boots what is installed there.
 var requiredKeys = []string{"name", "memory", "kernel"}
 
 // bundle reads the whole text of ringo.yaml.
@@ -124,13 +132,19 @@ func (f field) vm() VM {
 	if f.node.Kind != yaml.MappingNode {
 		return v
 	}
+	if v.OS == OSWindows {
+		v.windowsDefaults(lines)
+	}
+	v.checkFirmware(lines, func(key string, err error, format string, args ...any) {
+		f.d.problems = append(f.d.problems, v.Problem(key, err, format, args...))
+	})
 	for _, name := range requiredKeys {
-		if lines[name] == 0 && (name != "kernel" || len(v.Disks) == 0) {
+		if lines[name] == 0 && (name != "kernel" || len(v.Disks) == 0 && v.Firmware == "") {
 			field{f.d, joinKey(f.key, name), f.node}.problem(ErrMissing, "every VM needs %s", strings.Join(requiredKeys, ", "))
 		}
 	}
 	for _, name := range []string{"initrd", "modules"} {
-		if lines["kernel"] == 0 && len(v.Disks) > 0 && lines[name] != 0 {
+		if lines["kernel"] == 0 && len(v.Disks) > 0 && v.Firmware == "" && lines[name] != 0 {
 			f.d.problems = append(f.d.problems, v.Problem(name, ErrValue, "it goes with a kernel, and the VM has none; name the kernel too, or leave both to the disk"))
 		}
 	}

@@ -28,8 +28,15 @@ type NodeConsole struct {
 // filled in.
 type VM struct {
 	Name         string
-	Machine      string // machine version, one of Machines()
+	Machine      string   // machine version, one of Machines()
+	UUID         string   // in lower case; "": one made of the name
+	OS           OS       // "": OSLinux
+	Firmware     Firmware // "": the node loads the kernel
+	SecureBoot   bool
+	BootOrder    []string // such as cdrom0 or disk; none: the disks, then the CD drives
+	HyperV       bool     // the guest sees Hyper-V's interface
 	Disks        []Disk
+	CDROMs       []CDROM
 	NICs         []NIC
 	Memory       uint64 // RAM in bytes, a multiple of 2 MiB
 	VCPUs        int    // 1 to MaxVCPUs
@@ -47,6 +54,7 @@ type VM struct {
 	OnPoweroff   PoweroffPolicy
 	Console      VMConsole
 	Clock        ClockBase
+	ClockOffset  time.Duration // of a local clock from UTC, until the guest sets it
 	ClockPause   ClockPause
 	CloudInit    *CloudInit // nil: the guest has no such disk
 	Vsock        bool       // the guest has sockets to the node
@@ -162,8 +170,11 @@ const (
 	ClockStandStill ClockPause = "stand-still" // they resume where they stopped
 )
 
-// ClockUTC is the only clock base: the chip shows UTC.
-const ClockUTC ClockBase = "utc"
+// Clock bases.
+const (
+	ClockUTC   ClockBase = "utc"   // the chip shows UTC at each start
+	ClockLocal ClockBase = "local" // it keeps the time that the guest has set
+)
 
 // Limits of the schema.
 const (
@@ -180,7 +191,7 @@ const (
 )
 
 // Machines lists the machine versions that this Ringo can run.
-func Machines() []string { return []string{"ringo-1", machineWithPCI} }
+func Machines() []string { return []string{"ringo-1", machineWithPCI, machineWithFirmware} }
 
 // machineWithPCI is the first machine version with disks and NICs.
 const machineWithPCI = "ringo-2"

@@ -158,6 +158,11 @@ func (v *VM) files() []named {
 			list = append(list, named{"disks", d.Image, d.Format != FormatRaw})
 		}
 	}
+	for _, c := range v.CDROMs {
+		if c.Image != "" {
+			list = append(list, named{key: "cdroms", name: c.Image})
+		}
+	}
 	if c := v.CloudInit; c != nil {
 		for _, d := range []Document{c.UserData, c.MetaData, c.NetworkConfig} {
 			if d.File != "" {

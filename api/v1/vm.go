@@ -93,10 +93,15 @@ type NICTraffic struct {
 type Definition struct {
 	Name         string          `json:"name" maxLength:"63"`
 	Machine      string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
+	UUID         string          `json:"uuid,omitempty" doc:"what SMBIOS tells the guest; nothing: a new one for machine ringo-3, else one made of the name"`
+	OS           string          `json:"os,omitempty" enum:"linux,windows" doc:"windows chooses UEFI, NVMe, e1000e, a local clock and Hyper-V's interface where nothing else is said"`
 	Memory       uint64          `json:"memory" doc:"RAM in bytes, a multiple of 2 MiB"`
 	VCPUs        int             `json:"vcpus,omitempty" minimum:"1" doc:"processors"`
 	CPUWeight    int             `json:"cpu-weight,omitempty" doc:"share against other VMs, when CPUs are short"`
 	CPUCap       int             `json:"cpu-cap,omitempty" doc:"most that it may use, in percent of one CPU; 0: no limit"`
+	Firmware     string          `json:"firmware,omitempty" enum:"uefi,bios" doc:"nothing: the node loads the kernel"`
+	SecureBoot   bool            `json:"secure-boot,omitempty" doc:"UEFI starts only what Microsoft's keys have signed"`
+	BootOrder    []string        `json:"boot-order,omitempty" doc:"devices such as cdrom0, or all of a kind as disk, cdrom or nic; nothing: the disks, then the CD drives"`
 	Kernel       string          `json:"kernel,omitempty" doc:"a file of the bundle, or volume:POOL/NAME; nothing: what is installed on the first disk"`
 	Initrd       string          `json:"initrd,omitempty" doc:"a file of the bundle, or volume:POOL/NAME"`
 	Cmdline      string          `json:"cmdline,omitempty" doc:"the kernel's command line; without a kernel it is added to that of the disk"`
@@ -108,13 +113,16 @@ type Definition struct {
 	OnCrash      string          `json:"on-crash,omitempty" enum:"stop,restart,keep"`
 	OnPoweroff   string          `json:"on-poweroff,omitempty" enum:"stop,restart"`
 	Console      DefinedConsole  `json:"console" required:"false"`
-	Clock        string          `json:"clock,omitempty" enum:"utc"`
+	Clock        string          `json:"clock,omitempty" enum:"utc,local"`
+	ClockOffset  string          `json:"clock-offset,omitempty" doc:"of a local clock from UTC until the guest sets it, such as 2h or -5h"`
 	ClockPause   string          `json:"clock-pause,omitempty" enum:"catch-up,stand-still" doc:"what becomes of the guest's clocks in a pause"`
 	CloudInit    *CloudInit      `json:"cloud-init,omitempty" doc:"what the guest's cloud-init is told, by one more disk; nothing: there is none"`
 	Vsock        bool            `json:"vsock,omitempty" doc:"the guest has sockets to the node"`
 	CPUID        DefinedCPUID    `json:"cpuid" required:"false"`
+	HyperV       *bool           `json:"hyper-v,omitempty" doc:"the guest sees Hyper-V's interface; nothing: true for Windows"`
 	DebugExit    bool            `json:"debug-exit,omitempty"`
 	Disks        []DefinedDisk   `json:"disks" required:"false"`
+	CDROMs       []DefinedCDROM  `json:"cdroms,omitempty"`
 	NICs         []DefinedNIC    `json:"nics" required:"false"`
 }
 
@@ -161,6 +169,7 @@ type DefinedDisk struct {
 	Volume   string `json:"volume,omitempty" doc:"POOL/NAME"`
 	SAN      string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
 	RAM      uint64 `json:"ram,omitempty" doc:"bytes of an empty RAM disk"`
+	Bus      string `json:"bus,omitempty" enum:"virtio,sata,nvme"`
 	Format   string `json:"format,omitempty" enum:"auto,raw,qcow2"`
 	ReadOnly bool   `json:"read-only,omitempty"`
 	Serial   string `json:"serial,omitempty"`
@@ -173,9 +182,18 @@ type DefinedDisk struct {
 	Burst string `json:"burst,omitempty" doc:"how far a disk that was idle may run ahead of iops and rate, such as 30s; nothing: 100ms"`
 }
 
+// DefinedCDROM is a CD drive of a definition. At most one field says which medium it holds.
+type DefinedCDROM struct {
+	Image  string `json:"image,omitempty" doc:"a file of the bundle"`
+	Device string `json:"device,omitempty" doc:"a disk of the machine or a partition of one"`
+	Volume string `json:"volume,omitempty" doc:"POOL/NAME"`
+	SAN    string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
+}
+
 // DefinedNIC is a network card of a definition.
 type DefinedNIC struct {
 	Network   string   `json:"network"`
+	Model     string   `json:"model,omitempty" enum:"virtio,e1000e"`
 	MAC       string   `json:"mac,omitempty" doc:"nothing: one made of the VM's name"`
 	VLAN      int      `json:"vlan,omitempty"`
 	Addresses []string `json:"addresses,omitempty" doc:"the only IP addresses or ranges that the guest may use"`

@@ -10,6 +10,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/console"
 	"ringo/api/imagecheck"
+	"ringo/boot/firmware"
 	"ringo/control"
 	"ringo/devices/clock"
 	"ringo/drivers/alarm"
@@ -90,7 +91,7 @@ func newNode(r *report, slot string) (*node.Node, error) {
 	return node.New(node.Host{
 		HV: hv.Host{
 			Backend: r.backend, Frames: nucleus.Frames(), CPUID: reg.CPUID,
-			TSC: nucleus.TSC, TSCHz: nucleus.TSCFrequency(),
+			TSC: nucleus.TSC, TSCHz: nucleus.TSCFrequency(), Firmware: firmware.Open,
 			NewClock: func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) },
 		},
 		Memory:     admission.Allocatable(nucleus.Memory().Free),

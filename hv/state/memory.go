@@ -97,5 +97,5 @@ func (r ramState) restore(s *snapshot.Section) error {
 	if err := d.Done(); err != nil {
 		return err
 	}
-	return r.space.WriteAt(p, memory.GPA(g))
+	return r.space.WriteROM(p, memory.GPA(g))
 }

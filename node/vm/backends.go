@@ -67,7 +67,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 		}
 		disks = append(disks, disk)
 		c.Disks = append(c.Disks, hw.Disk{
-			Disk: disk, Name: d.Source(), Serial: d.Serial, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
+			Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
 			OnHold: func(why error) { s.onHold(d.Source(), why) },
 		})
 		if l := limiter(disk, d); l != nil {
@@ -89,6 +89,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 		if err != nil {
 			return c, v.Problem(fmt.Sprintf("nics[%d]", i), bundle.ErrValue, "%v", err)
 		}
+		nic.Model = hw.Model(v.NICs[i].Model)
 		c.NICs = append(c.NICs, nic)
 	}
 	s.mu.Lock()

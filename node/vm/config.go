@@ -4,6 +4,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	hw "ringo/machine"
 	"ringo/node/storage"
 )
 
@@ -14,6 +15,7 @@ func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Ba
 		Name: d.Name, Machine: d.Machine, Memory: d.Memory, VCPUs: uint32(d.VCPUs),
 		Weight: uint32(d.CPUWeight), CapPercent: perVCPU(d.CPUCap, d.VCPUs),
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
+		UUID: d.UUIDBytes(), Firmware: firmwareOf(d), LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
 		HideCPUID: d.CPUID.Hide, DebugExit: d.DebugExit,
 		StandStill:    d.ClockPause == bundle.ClockStandStill,
 		VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock,
@@ -27,10 +29,20 @@ func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Ba
 	for _, m := range d.Modules {
 		c.Modules = append(c.Modules, hv.Module{Name: fileName(m.File), Cmdline: m.Cmdline})
 	}
-	if c.Installed = d.Kernel == ""; !c.Installed {
+	if c.Installed = d.Kernel == "" && d.Firmware == ""; d.Kernel != "" {
 		c.Files = func() (*hv.Files, error) { return s.BootFiles(b, d) }
 	}
 	return c
+}
+
+func firmwareOf(d *bundle.VM) hw.Firmware {
+	return hw.Firmware{Kind: hw.FirmwareKind(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder}
+}
+
+// ramOf is the guest memory that a VM takes: its RAM, ROM and framebuffer.
+func ramOf(d *bundle.VM) uint64 {
+	c := hv.Config{Machine: d.Machine, Firmware: firmwareOf(d)}
+	return d.Memory + c.DeviceMemory()
 }
 
 // fileName is the name of a file for a Multiboot kernel.

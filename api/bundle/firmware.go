@@ -1,0 +1,187 @@
+package bundle
+
+import (
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Firmware is what a VM runs first. Without any, the node loads its kernel.
+type Firmware string
+
+// Kinds of firmware.
+const (
+	FirmwareUEFI Firmware = "uefi"
+	FirmwareBIOS Firmware = "bios"
+)
+
+// OS is the kind of a guest, which chooses defaults for its devices.
+type OS string
+
+// Kinds of guests.
+const (
+	OSLinux   OS = "linux"
+	OSWindows OS = "windows"
+)
+
+// DiskBus is the controller through which a guest sees a disk. Empty means BusVirtio.
+type DiskBus string
+
+// Disk buses.
+const (
+	BusVirtio DiskBus = "virtio"
+	BusSATA   DiskBus = "sata"
+	BusNVMe   DiskBus = "nvme"
+)
+
+// NICModel is the device that a guest sees as a NIC. Empty means ModelVirtio.
+type NICModel string
+
+// NIC models.
+const (
+	ModelVirtio NICModel = "virtio"
+	ModelE1000e NICModel = "e1000e"
+)
+
+// machineWithFirmware is the first machine version with firmware, a screen and emulated devices.
+const machineWithFirmware = "ringo-3"
+
+// MaxCDROMs is how many CD drives a VM can have.
+const MaxCDROMs = 4
+
+// CDROM is a CD drive of a VM. At most one field says which medium it holds, as in a Disk.
+type CDROM struct{ Image, Device, Volume, SAN string }
+
+// Disk is the medium as a disk; nil for an empty drive.
+func (c CDROM) Disk() *Disk {
+	if c == (CDROM{}) {
+		return nil
+	}
+	return &Disk{Image: c.Image, Device: c.Device, Volume: c.Volume, SAN: c.SAN, Format: FormatRaw, ReadOnly: true, OnError: ErrorReport}
+}
+
+var cdromKeys = []key[CDROM]{
+	{"image", func(f field, c *CDROM) { c.Image = f.file() }},
+	{"device", func(f field, c *CDROM) { c.Device = f.device() }},
+	{"volume", func(f field, c *CDROM) { c.Volume = f.volume() }},
+	{"san", func(f field, c *CDROM) { c.SAN = f.lun() }},
+}
+
+func (f field) cdroms() (all []CDROM) {
+	for _, e := range f.entries(MaxCDROMs) {
+		var c CDROM
+		if len(mapping(e, cdromKeys, &c)) > 1 {
+			e.problem(ErrValue, "a CD drive has only one of %s, or {} if it is empty", names(cdromKeys))
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+var bootEntry = regexp.MustCompile(`^(disk|cdrom|nic)(0|[1-9][0-9]?)?$`)
+
+func (f field) bootOrder() (all []string) {
+	const what = "disk, cdrom or nic, alone or with a number from 0 on, such as cdrom0"
+	for _, e := range f.words(MaxDisks + MaxCDROMs + MaxNICs) {
+		s, ok := e.scalar(what)
+		if s = strings.ToLower(s); ok && !bootEntry.MatchString(s) {
+			e.problem(ErrValue, "found %s, expected %s", quote(s), what)
+		} else if ok {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+var uuidText = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+func (f field) uuid() string {
+	const what = "a UUID such as 6f1c0e52-8d3b-4a7e-9c41-2b5d7e90a3f8"
+	s, ok := f.scalar(what)
+	if s = strings.ToLower(s); ok && (!uuidText.MatchString(s) || strings.Trim(s, "0-") == "") {
+		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
+		return ""
+	}
+	return s
+}
+
+// UUIDBytes is the VM's UUID in the order in which it is written; zero if it has none.
+func (v *VM) UUIDBytes() (u [16]byte) {
+	b, _ := hex.DecodeString(strings.ReplaceAll(v.UUID, "-", ""))
+	copy(u[:], b)
+	return u
+}
+
+// windowsDefaults chooses what Windows has drivers for, where the definition says nothing.
+func (v *VM) windowsDefaults(lines map[string]int) {
+	if lines["firmware"] == 0 && lines["kernel"] == 0 {
+		v.Firmware = FirmwareUEFI
+	}
+	if lines["clock"] == 0 {
+		v.Clock = ClockLocal
+	}
+	if lines["hyper-v"] == 0 {
+		v.HyperV = true
+	}
+	for i := range v.Disks {
+		if d := &v.Disks[i]; d.Bus == "" {
+			d.Bus = BusNVMe
+		}
+	}
+	for i := range v.NICs {
+		if n := &v.NICs[i]; n.Model == "" {
+			n.Model = ModelE1000e
+		}
+	}
+}
+
+// checkFirmware finds the keys of a VM that do not go together with its way to boot.
+func (v *VM) checkFirmware(lines map[string]int, complain func(key string, err error, format string, args ...any)) {
+	for _, name := range []string{"kernel", "initrd", "cmdline", "modules", "boot-protocol"} {
+		said := lines[name] != 0 && (name != "boot-protocol" || v.BootProtocol != BootAuto)
+		if v.Firmware != "" && said {
+			complain(name, ErrValue, "it is for a kernel that the node loads, and this VM boots by %s firmware; leave one of them out", v.Firmware)
+		}
+	}
+	if v.SecureBoot && v.Firmware != FirmwareUEFI {
+		complain("secure-boot", ErrValue, "it needs firmware: uefi")
+	}
+	if len(v.BootOrder) > 0 && v.Firmware == "" {
+		complain("boot-order", ErrValue, "it needs firmware: uefi or bios")
+	}
+	if v.ClockOffset != 0 && v.Clock != ClockLocal {
+		complain("clock-offset", ErrValue, "it needs clock: local")
+	}
+	have := map[string]int{"disk": len(v.Disks), "cdrom": len(v.CDROMs), "nic": len(v.NICs)}
+	for _, name := range v.BootOrder {
+		m := bootEntry.FindStringSubmatch(name)
+		if n, err := strconv.Atoi(m[2]); err == nil && n >= have[m[1]] {
+			complain("boot-order", ErrValue, "the VM has no %s: it has %d in %ss, numbered from 0", name, have[m[1]], m[1])
+		}
+	}
+}
+
+// needsChipset names the first thing in a definition that only machineWithFirmware has; "" if
+// there is none.
+func (v *VM) needsChipset() string {
+	emulatedDisk := slices.IndexFunc(v.Disks, func(d Disk) bool { return d.Bus != "" && d.Bus != BusVirtio })
+	emulatedNIC := slices.IndexFunc(v.NICs, func(n NIC) bool { return n.Model != "" && n.Model != ModelVirtio })
+	switch {
+	case v.Firmware != "":
+		return "firmware"
+	case len(v.CDROMs) > 0:
+		return "CD drives"
+	case emulatedDisk >= 0:
+		return fmt.Sprintf("bus %s", v.Disks[emulatedDisk].Bus)
+	case emulatedNIC >= 0:
+		return fmt.Sprintf("model %s", v.NICs[emulatedNIC].Model)
+	case v.Clock == ClockLocal:
+		return "local clock"
+	case v.HyperV:
+		return "Hyper-V interface"
+	}
+	return ""
+}

@@ -1,0 +1,70 @@
+package hv
+
+import (
+	"sync"
+
+	"ringo/machine"
+	"ringo/machine/nvram"
+)
+
+// NVRAM is what a VM keeps while it is off, as an encoded nvram.Record. It is empty for a machine
+// version without a Q35. Any goroutine may use it.
+type NVRAM struct {
+	changed func()
+
+	mu      sync.Mutex
+	stored  []byte
+	machine *machine.Machine // has the current content while it is not nil
+}
+
+// NVRAM is the VM's.
+func (vm *VM) NVRAM() *NVRAM { return &vm.nvram }
+
+// Get gives the current content, which must not be changed.
+func (n *NVRAM) Get() ([]byte, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.machine == nil {
+		return n.stored, nil
+	}
+	r, err := n.machine.NVRAM()
+	if err != nil {
+		return nil, err
+	}
+	return r.Encode()
+}
+
+// Set gives a VM that is off the content for its next start, which fails if that is damaged.
+func (n *NVRAM) Set(stored []byte) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stored = stored
+}
+
+func (n *NVRAM) record() (nvram.Record, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return nvram.Decode(n.stored)
+}
+
+// attach makes a machine that has booted, or is about to resume, the holder of the content.
+func (n *NVRAM) attach(m *machine.Machine) {
+	n.mu.Lock()
+	was := n.machine
+	n.machine = m
+	n.mu.Unlock()
+	if was != m {
+		n.changed()
+	}
+}
+
+// detach takes the content out of a machine that is about to be freed.
+func (n *NVRAM) detach() error {
+	last, err := n.Get()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.machine = nil; err == nil {
+		n.stored = last
+	}
+	return err
+}

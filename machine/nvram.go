@@ -1,0 +1,60 @@
+package machine
+
+import (
+	"crypto/rand"
+
+	"ringo/boot/layout"
+	"ringo/devices/vmgenid"
+	"ringo/machine/nvram"
+)
+
+// addNVRAM connects the generation ID and the RTC with what the machine has kept.
+func (m *Machine) addNVRAM() (err error) {
+	c := &m.cfg
+	if c.LocalClock {
+		offset := c.ClockOffset
+		if c.NVRAM.ClockSet {
+			offset = c.NVRAM.ClockOffset
+		}
+		m.pc.rtc.Keep(offset, c.NVRAMChanged)
+	}
+	id := c.NVRAM.Generation
+	if id == (vmgenid.ID{}) {
+		id = newGeneration()
+	}
+	m.generation, err = vmgenid.New(c.Memory, layout.GenerationIDBase, id, func() { m.q35.gpe.Raise(layout.GenerationIDGPE) })
+	if err == nil {
+		m.all = append(m.all, m.generation)
+	}
+	return err
+}
+
+func newGeneration() (id vmgenid.ID) {
+	rand.Read(id[:])
+	return id
+}
+
+// NewGeneration tells the guest that it was reverted or cloned. It does nothing on a machine
+// without a Q35. No vCPU runs.
+func (m *Machine) NewGeneration() error {
+	if m.generation == nil {
+		return nil
+	}
+	return m.generation.Change(newGeneration())
+}
+
+// NVRAM is what a machine with a Q35 has to keep when it is powered off. Any goroutine may call
+// it once the machine has booted or was restored.
+func (m *Machine) NVRAM() (r nvram.Record, err error) {
+	c := &m.cfg
+	r = c.NVRAM // with the variables of UEFI, should the VM get that again
+	r.Generation, r.ClockSet, r.ClockOffset = m.generation.ID(), false, 0
+	if offset := m.pc.rtc.Offset(); c.LocalClock && offset != c.ClockOffset {
+		r.ClockSet, r.ClockOffset = true, offset
+	}
+	if m.rom.flash != nil {
+		r.SecureBoot = c.Firmware.SecureBoot
+		r.Variables, err = m.rom.flash.Content()
+	}
+	return r, err
+}

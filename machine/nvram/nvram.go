@@ -1,0 +1,106 @@
+package nvram
+
+import (
+	"bytes"
+	"compress/flate"
+	"fmt"
+	"io"
+	"time"
+
+	"ringo/snapshot"
+)
+
+// VariablesSize is that of the flash with the UEFI variables.
+const VariablesSize = 0x84000
+
+// Record is the content of a machine's NVRAM. The zero Record is that of a new VM.
+type Record struct {
+	// Generation is the VM generation ID; zero means that the next power-on makes one.
+	Generation [16]byte
+	// ClockOffset is how far the RTC is ahead of UTC, if the guest has set it.
+	ClockOffset time.Duration
+	ClockSet    bool
+	// Variables is an image of the flash, or nil before the first start with UEFI. SecureBoot says
+	// that it began as the template with enrolled keys.
+	Variables  []byte
+	SecureBoot bool
+}
+
+var schema = snapshot.Schema{Name: "nvram", Version: 1}
+
+// Encode gives the record as it is stored. The variables are compressed: to a few KiB, unless
+// the guest has filled them.
+func (r *Record) Encode() ([]byte, error) {
+	var packed, out bytes.Buffer
+	if r.Variables != nil {
+		z, _ := flate.NewWriter(&packed, flate.BestSpeed) // the level exists
+		_, _ = z.Write(r.Variables)                       // into memory
+		_ = z.Close()
+	}
+	e := snapshot.NewEncoder(schema)
+	e.Bytes("generation", r.Generation[:])
+	e.Int64("clock-offset-s", int64(r.ClockOffset/time.Second))
+	e.Bool("clock-set", r.ClockSet)
+	e.Bool("secure-boot", r.SecureBoot)
+	e.Bytes("variables", packed.Bytes())
+	payload, err := e.Payload()
+	if err != nil {
+		return nil, err
+	}
+	w, err := snapshot.NewWriter(&out)
+	if err == nil {
+		err = w.Section(&snapshot.Section{Schema: schema, Instance: schema.Name, Payload: payload})
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	return out.Bytes(), err
+}
+
+// Decode reads what Encode gave. Nothing is the zero Record.
+func Decode(stored []byte) (r Record, err error) {
+	if len(stored) == 0 {
+		return r, nil
+	}
+	if err = r.decode(stored); err != nil {
+		return Record{}, fmt.Errorf("NVRAM: %w", err)
+	}
+	return r, nil
+}
+
+func (r *Record) decode(stored []byte) error {
+	stream, err := snapshot.NewReader(bytes.NewReader(stored))
+	if err != nil {
+		return err
+	}
+	s, err := stream.Next()
+	if err == nil {
+		err = s.Require(schema)
+	}
+	if err != nil {
+		return err
+	}
+	d := s.Decoder()
+	copy(r.Generation[:], d.Bytes("generation", len(r.Generation)))
+	r.ClockOffset = time.Duration(d.Int64("clock-offset-s")) * time.Second
+	r.ClockSet, r.SecureBoot = d.Bool("clock-set"), d.Bool("secure-boot")
+	packed := d.Bytes("variables", 2*VariablesSize)
+	if err := d.Done(); err != nil || len(packed) == 0 {
+		return err
+	}
+	r.Variables = make([]byte, VariablesSize)
+	if _, err := io.ReadFull(flate.NewReader(bytes.NewReader(packed)), r.Variables); err != nil {
+		return fmt.Errorf("%w: UEFI variables: %w", snapshot.ErrCorrupt, err)
+	}
+	return nil
+}
+
+// NewGeneration gives a stored record without its generation ID, for a clone or a revert.
+func NewGeneration(stored []byte) ([]byte, error) {
+	r, err := Decode(stored)
+	if err != nil || len(stored) == 0 {
+		return nil, err
+	}
+	r.Generation = [16]byte{}
+	return r.Encode()
+}
