@@ -21,6 +21,7 @@ func Cases() []Case {
 	all = append(all, linuxGuests()...)
 	all = append(all, clocks()...)
 	all = append(all, otherSystems()...)
+	all = append(all, firmwareGuests()...)
 	all = append(all, cardGuests()...)
 	all = append(all, newer()...)
 	all = append(all, debianGuests()...)

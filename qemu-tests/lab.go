@@ -162,6 +162,9 @@ func (l Lab) read(s Source) ([]byte, error) {
 	if s.Bytes != nil {
 		return s.Bytes(), nil
 	}
+	if s.Medium != nil {
+		return l.makeMedium(s.Medium)
+	}
 	var path string
 	if err := l.need(s.Build, &path); err != nil {
 		return nil, err
