@@ -14,7 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/imagecheck"
-	"ringo/api/keys"
+	"ringo/internal/workstation"
 )
 
 // bundleMake makes a bundle. It writes the file whole or not at all. The
@@ -32,7 +32,7 @@ func bundleMake(args []string, out io.Writer) error {
 		return fmt.Errorf("%w: -o FILE is missing", errUsage)
 	}
 	config := rest[0]
-	if isFolder(config) {
+	if workstation.IsFolder(config) {
 		config = filepath.Join(config, bundle.ConfigName)
 	}
 	text, err := os.ReadFile(config)
@@ -65,22 +65,22 @@ func bundleMake(args []string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("%s:\n%w", config, err)
 	}
-	if err := in.spare(*output); err != nil {
+	if err := in.checkOutput(*output); err != nil {
 		return err
 	}
 	mode := fs.FileMode(0o644)
 	if len(own) > 0 {
 		mode = 0o600
 	}
-	if err := writeWhole(*output, archive.Bytes(), mode); err != nil {
+	if err := workstation.WriteFile(*output, archive.Bytes(), mode); err != nil {
 		return err
 	}
-	tell(out, b)
+	printNotes(out, b)
 	fmt.Fprintf(out, "%s: %d bytes\n", *output, archive.Len())
 	return nil
 }
 
-// checkFiles judges the content of a bundle's files.
+// checkFiles validates the content of a bundle's files.
 func checkFiles(b *bundle.Bundle) error {
 	if problems := imagecheck.Verify(b); len(problems) > 0 {
 		return problems
@@ -88,22 +88,11 @@ func checkFiles(b *bundle.Bundle) error {
 	return checkMicrocode(b)
 }
 
-// tell prints what was taken in another way than it stands in ringo.yaml.
-func tell(out io.Writer, b *bundle.Bundle) {
+// printNotes prints the warnings about ringo.yaml.
+func printNotes(out io.Writer, b *bundle.Bundle) {
 	if len(b.Notes) > 0 {
 		fmt.Fprintln(out, b.Notes)
 	}
-}
-
-// writeWhole writes a file so that nobody ever sees half of it.
-func writeWhole(name string, data []byte, mode fs.FileMode) error {
-	if isFolder(name) {
-		return fmt.Errorf("%s is a folder; name a file to write", name)
-	}
-	if err := keys.WriteFile(name, data, mode); err != nil {
-		return fmt.Errorf("%s cannot be written: %w", name, err)
-	}
-	return nil
 }
 
 // readBundle parses the one bundle that the arguments name.
@@ -112,18 +101,8 @@ func readBundle(name string, args []string) (string, *bundle.Bundle, error) {
 	if err != nil {
 		return "", nil, err
 	}
-	if isFolder(rest[0]) {
-		return "", nil, fmt.Errorf("%s is a folder; ringoctl bundle make -o FILE %s makes a bundle of it", rest[0], rest[0])
-	}
-	data, err := os.ReadFile(rest[0])
-	if err != nil {
-		return "", nil, err
-	}
-	b, err := bundle.Parse(data)
-	if err != nil {
-		return "", nil, fmt.Errorf("%s:\n%w", rest[0], err)
-	}
-	return rest[0], b, nil
+	b, err := workstation.ReadBundle(rest[0])
+	return rest[0], b, err
 }
 
 func bundleCheck(args []string, out io.Writer) error {
@@ -134,7 +113,7 @@ func bundleCheck(args []string, out io.Writer) error {
 	if err := checkFiles(b); err != nil {
 		return fmt.Errorf("%s:\n%w", name, err)
 	}
-	tell(out, b)
+	printNotes(out, b)
 	fmt.Fprintf(out, "%s: sound; node %s, %d VMs, %s of memory for those that start by themselves\n",
 		name, b.Node.Name, len(b.VMs), bundle.FormatSize(b.MemoryNeeded()))
 	return nil

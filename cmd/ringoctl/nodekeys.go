@@ -5,19 +5,20 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
+	"ringo/internal/workstation"
 )
 
 // noKeys is the folder's name for a bundle that shall have none.
 const noKeys = "none"
 
-// nodeKeys gives what puts a node's keys into its bundle: nothing if this PC has none.
+// nodeKeys returns the function that adds a node's keys to its bundle; none if this PC has no keys.
 func nodeKeys(folder string) ([]func(*bundle.Bundle) (bundle.File, error), error) {
 	if folder == noKeys {
 		return nil, nil
 	}
 	dir, err := configFolder(folder)
 	if err != nil {
-		return nil, nil // a PC without a place for them has none
+		return nil, nil // no configuration folder, so no keys
 	}
 	f, err := keys.Open(dir)
 	if errors.Is(err, keys.ErrNone) && folder == "" {
@@ -27,11 +28,6 @@ func nodeKeys(folder string) ([]func(*bundle.Bundle) (bundle.File, error), error
 		return nil, err
 	}
 	return []func(*bundle.Bundle) (bundle.File, error){func(b *bundle.Bundle) (bundle.File, error) {
-		n, err := f.Node(b.Node.Name)
-		if err != nil {
-			return bundle.File{}, err
-		}
-		text, err := n.Encode()
-		return bundle.File{Name: bundle.KeysName, Data: text}, err
+		return workstation.NodeKeys(f, b.Node.Name)
 	}}, nil
 }
