@@ -86,6 +86,7 @@ type Machine struct {
 	// These are unused in a version without a Q35.
 	q35         q35
 	rom         rom
+	input       *Input
 	generation  *vmgenid.Device
 	bootDevices bootDevices
 
@@ -101,7 +102,7 @@ func New(c Config) (*Machine, error) {
 	steps := []func() error{m.addPC}
 	switch {
 	case c.Version.Has(Q35):
-		steps = append(steps, m.addQ35, m.addNVRAM, m.addVirtio)
+		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addVirtio)
 	case c.Version.Has(PCI):
 		steps = append(steps, m.addPCI, m.addVirtio)
 	}

@@ -55,6 +55,7 @@ type Controller struct {
 
 	mu    sync.Mutex
 	state state
+	ports *ports // nil unless it is connected
 }
 
 // state is version 1 of the saved state.
@@ -82,6 +83,9 @@ func (c *Controller) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.state = state{status: statusSystem | statusUnlock, a20: true}
+	if c.ports != nil {
+		c.ports.reset(&c.state)
+	}
 }
 
 // A20 says whether the guest has the gate open.
@@ -104,6 +108,9 @@ func (c *Controller) Port92() devices.Handler { return devices.Bytes(port92{c}) 
 func (c *Controller) with(f func(*state) (reset bool)) {
 	c.mu.Lock()
 	reset := f(&c.state)
+	if c.ports != nil {
+		c.ports.update(&c.state)
+	}
 	c.mu.Unlock()
 	if reset {
 		c.onReset()
@@ -115,14 +122,14 @@ type data struct{ c *Controller }
 func (h data) ReadReg(uint64) (v uint8) {
 	h.c.with(func(s *state) bool {
 		v = s.output
-		s.status &^= statusOutput
+		s.status &^= statusOutput | statusMouse
 		return false
 	})
 	return v
 }
 
 func (h data) WriteReg(_ uint64, v uint8) {
-	h.c.with(func(s *state) bool { return s.data(v) })
+	h.c.with(func(s *state) bool { return s.data(h.c.ports, v) })
 }
 
 type command struct{ c *Controller }
@@ -136,7 +143,7 @@ func (h command) ReadReg(uint64) (v uint8) {
 }
 
 func (h command) WriteReg(_ uint64, v uint8) {
-	h.c.with(func(s *state) bool { return s.command(v) })
+	h.c.with(func(s *state) bool { return s.command(h.c.ports, v) })
 }
 
 type port92 struct{ c *Controller }
@@ -160,7 +167,7 @@ func (h port92) WriteReg(_ uint64, v uint8) {
 
 func (s *state) answer(v uint8) {
 	s.output = v
-	s.status |= statusOutput
+	s.status = s.status&^statusMouse | statusOutput
 }
 
 // outputPort is the output port as command D0H reads it.
@@ -172,10 +179,11 @@ func (s *state) outputPort() uint8 {
 	return v
 }
 
-func (s *state) command(v uint8) (reset bool) {
+func (s *state) command(p *ports, v uint8) (reset bool) {
 	s.status |= statusLast
 	s.pending = 0
 	switch {
+	case p != nil && p.command(s, v):
 	case v >= cmdPulse:
 		return v&outNoReset == 0
 	case v&0xE0 == cmdReadRAM:
@@ -196,9 +204,9 @@ func (s *state) command(v uint8) (reset bool) {
 	return false
 }
 
-// data is a write of port 60H: the data byte of a command, or a byte for a
-// keyboard that is not there.
-func (s *state) data(v uint8) (reset bool) {
+// data is a write of port 60H: the data byte of a command, or a byte for the
+// keyboard.
+func (s *state) data(p *ports, v uint8) (reset bool) {
 	s.status &^= statusLast
 	cmd := s.pending
 	s.pending = 0
@@ -208,6 +216,8 @@ func (s *state) data(v uint8) (reset bool) {
 		return v&outNoReset == 0
 	case cmd&0xE0 == cmdWriteRAM:
 		s.ram[cmd&31] = v
+	case p != nil:
+		p.data(s, cmd, v)
 	}
 	return false
 }

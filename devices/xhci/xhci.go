@@ -1,0 +1,119 @@
+package xhci
+
+import (
+	"sync"
+
+	"ringo/devices"
+	"ringo/devices/pci"
+	"ringo/memory"
+)
+
+// Controller is the device.
+type Controller struct {
+	devices.Passive
+	function pci.Function
+	memory   memory.Guest
+	clock    devices.Clock
+	timer    devices.Timer // delivers the tablet's reports
+
+	mu sync.Mutex
+	state
+}
+
+// state is all that a reset of the controller clears.
+type state struct {
+	command, status, notify, config uint32
+	contexts                        uint64 // DCBAAP
+	commands                        ring
+	commandsRun                     bool
+	ports                           [ports]uint32 // PORTSC
+	interrupter
+	slots  [slots]slot
+	tablet tablet
+}
+
+const (
+	slots = 8
+	// The first port is of USB 2 and has the tablet. The second is of USB 3 and empty.
+	ports      = 2
+	tabletPort = 1
+)
+
+// New makes a halted controller.
+func New(mem memory.Guest, clock devices.Clock) *Controller {
+	const serialBusRelease, usb3 = 0x60, 0x30
+	c := &Controller{memory: mem, clock: clock}
+	c.function = pci.Function{
+		Name: "xhci", Pin: 1, MSI: true, Conventional: true,
+		ID:        pci.ID{Vendor: 0x1B36, Device: 0x000D, SubVendor: 0x1AF4, Subsystem: 0x1100, Class: 0x0C_03_30, Revision: 1},
+		Registers: []pci.Register{{Offset: serialBusRelease, Value: []byte{usb3}}},
+	}
+	c.function.BARs[0] = pci.BAR{Size: barSize, Wide: true, Handler: registers{c}}
+	c.timer = clock.NewTimer(func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if id := c.polling(); id != 0 {
+			c.transfer(id, reportEndpoint)
+		}
+	})
+	c.Reset()
+	return c
+}
+
+// Name is "xhci".
+func (c *Controller) Name() string { return "xhci" }
+
+// Function is the controller on its bus.
+func (c *Controller) Function() *pci.Function { return &c.function }
+
+// Reset halts the controller and forgets all that the driver has set up.
+func (c *Controller) Reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reset()
+}
+
+func (c *Controller) reset() {
+	c.state = state{status: statusHalted}
+	c.ports[0] = portPower | portConnected | portConnectChanged | linkPolling<<portLinkShift | fullSpeed<<portSpeedShift
+	c.ports[1] = portPower | linkRxDetect<<portLinkShift
+	c.driveINTx()
+}
+
+// Close stops the timer for good.
+func (c *Controller) Close() error {
+	c.timer.Stop()
+	return nil
+}
+
+// running tells whether the controller may use memory.
+func (c *Controller) running() bool {
+	return c.status&(statusHalted|statusError) == 0 && c.function.Master()
+}
+
+// fail is a host controller error.
+func (c *Controller) fail() { c.status |= statusError }
+
+// polling is the slot by which a driver reads the tablet's reports; 0 if none does.
+func (c *Controller) polling() uint8 {
+	for i := range c.slots {
+		if e := c.slots[i].endpoint(reportEndpoint); c.running() && e.state == endpointRunning && e.rung {
+			return uint8(i + 1)
+		}
+	}
+	return 0
+}
+
+// Point queues a position, each coordinate from 0 to Extent, the buttons and steps of the wheel.
+// It tells whether a driver reads the tablet; if not, nothing is queued. Any goroutine may call it
+// at any time: reports reach the guest by a timer, and so not while it is paused.
+func (c *Controller) Point(x, y uint16, buttons uint8, wheel int8) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.polling() == 0 {
+		return false
+	}
+	c.tablet.queue(report{buttons & 7, min(x, Extent), min(y, Extent), wheel})
+	c.timer.Reset(0)
+	return true
+}
