@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/boot/firmware/firmwaretest"
 	"ringo/boot/layout"
 	"ringo/hv/hvtest"
 	"ringo/memory"
@@ -32,7 +33,7 @@ func newTestHost(t testing.TB) *testHost {
 	require.NoError(t, err)
 	h := &testHost{arena: arena, fake: hvtest.NewFake(arena)}
 	h.Host = Host{
-		Backend: h.fake, Frames: arena, TSCHz: hvtest.FakeTSCHz, TSC: h.fake.TSC, CPUID: hostCPUID,
+		Backend: h.fake, Frames: arena, TSCHz: hvtest.FakeTSCHz, TSC: h.fake.TSC, CPUID: hostCPUID, Firmware: firmwaretest.Open,
 		Log: func(format string, args ...any) {
 			h.mu.Lock()
 			defer h.mu.Unlock()

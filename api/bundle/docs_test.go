@@ -21,7 +21,7 @@ func listed[T any](prefix string, keys []key[T]) []string {
 func TestDocsNameEveryKey(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/bundle.md")
 	require.NoError(t, err)
-	nested := map[string]bool{"console": true, "cpuid": true, "cloud-init": true, "disks": true, "nics": true, "modules": true}
+	nested := map[string]bool{"console": true, "cpuid": true, "cloud-init": true, "disks": true, "cdroms": true, "nics": true, "modules": true}
 	all := append(listed("", nodeKeys), listed("", vmKeys)...)
 	all = append(all, listed("console.", nodeConsoleKeys)...)
 	all = append(all, listed("console.", vmConsoleKeys)...)
@@ -29,6 +29,7 @@ func TestDocsNameEveryKey(t *testing.T) {
 	all = append(all, listed("cloud-init.", cloudInitKeys)...)
 	all = append(all, listed("modules[].", moduleKeys)...)
 	all = append(all, listed("disks[].", diskKeys)...)
+	all = append(all, listed("cdroms[].", cdromKeys)...)
 	all = append(all, listed("nics[].", nicKeys)...)
 	all = append(all, listed("networks[].", networkKeys)...)
 	all = append(all, listed("pools[].", poolKeys)...)
@@ -39,7 +40,7 @@ func TestDocsNameEveryKey(t *testing.T) {
 		}
 	}
 	rows := strings.Count(string(page), "\n| `")
-	require.Equal(t, len(all)-len([]string{"node.console", "vm.console", "vm.cpuid", "vm.cloud-init", "vm.disks", "vm.nics", "vm.modules"}), rows, "docs/reference/bundle.md has a row of a key that is not there")
+	require.Equal(t, len(all)-len([]string{"node.console", "vm.console", "vm.cpuid", "vm.cloud-init", "vm.disks", "vm.cdroms", "vm.nics", "vm.modules"}), rows, "docs/reference/bundle.md has a row of a key that is not there")
 }
 
 func TestTheDemonstrationsAreSound(t *testing.T) {

@@ -123,6 +123,23 @@ vms:
       user-data-file: initrd
       meta-data-file: initrd
       network-config-file: initrd
+  - name: desk
+    uuid: 6f1c0e52-8d3b-4a7e-9c41-2b5d7e90a3f8
+    os: windows
+    memory: 4M
+    firmware: uefi
+    secure-boot: true
+    boot-order: [cdrom0, disk]
+    clock-offset: 2h
+    hyper-v: false
+    disks:
+      - ram: 2G
+        bus: sata
+    cdroms:
+      - volume: main/setup
+    nics:
+      - network: lan
+        model: virtio
 `
 
 func TestEveryKeyIsThere(t *testing.T) {

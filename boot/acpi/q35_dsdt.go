@@ -153,7 +153,7 @@ func hpetDevice() aml.Term {
 // generationID is the device of Microsoft's "Virtual Machine Generation ID".
 func generationID() aml.Term {
 	return aml.Device("VGEN",
-		aml.Name("_HID", aml.String("VMGENCTR")),
+		aml.Name("_HID", aml.String("RNGO0001")),
 		aml.Name("_CID", aml.String("VM_Gen_Counter")),
 		aml.Name("_DDN", aml.String("VM_Gen_Counter")),
 		aml.Method("ADDR", 0, aml.Return(aml.Package(aml.Integer(uint64(layout.GenerationIDBase)), aml.Integer(0)))),

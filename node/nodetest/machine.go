@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/boot/firmware/firmwaretest"
 	"ringo/hv"
 	"ringo/hv/hvtest"
 	"ringo/memory"
@@ -77,7 +78,7 @@ func NewMachine(t testing.TB, ram uint64) *Machine {
 	m := &Machine{Arena: arena}
 	m.Host = node.Host{
 		HV: hv.Host{
-			Backend: fake, Frames: arena, TSCHz: hvtest.FakeTSCHz, TSC: fake.TSC, CPUID: cpuid,
+			Backend: fake, Frames: arena, TSCHz: hvtest.FakeTSCHz, TSC: fake.TSC, CPUID: cpuid, Firmware: firmwaretest.Open,
 		},
 		Memory:   ram,
 		PowerOff: m.powerOff,
