@@ -33,7 +33,7 @@ func (p *Proxy) Route(r *http.Request) (to, path string) {
 		if name != p.cfg.Keys.Name {
 			return name, "/v1/" + rest
 		}
-		r.URL.Path, r.URL.RawPath = "/v1/"+rest, ""
+		r.URL.Path, r.URL.RawPath = "/v1/"+rest, LocalPath(r.URL.RawPath)
 		return "", ""
 	}
 	if id, ok := strings.CutPrefix(r.URL.Path, "/v1/tasks/"); ok {
@@ -78,7 +78,7 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who control.User
 		Transport: p.transport, FlushInterval: -1, ErrorLog: p.cfg.ErrorLog,
 		Rewrite: func(q *httputil.ProxyRequest) {
 			u := q.Out.URL
-			u.Scheme, u.Host, u.Path, u.RawPath, q.Out.Host = "https", name, path, "", ""
+			u.Scheme, u.Host, u.Path, u.RawPath, q.Out.Host = "https", name, path, LocalPath(u.RawPath), ""
 			// This node has authenticated the user; the browser's credentials stay here.
 			for _, h := range []string{"Cookie", "Origin", "Sec-Fetch-Site", "Sec-Fetch-Mode", "Sec-Fetch-Dest"} {
 				q.Out.Header.Del(h)
