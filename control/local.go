@@ -61,7 +61,7 @@ var actions = map[string]func(*vm.VM) error{
 	v1.ActionNMI:      (*vm.VM).NMI,
 }
 
-// pause cannot be canceled: within pauseTimeoutout the VM is paused or keeps running.
+// pause cannot be canceled: within pauseTimeout the VM is paused or keeps running.
 func pause(v *vm.VM) error {
 	ctx, cancel := context.WithTimeout(context.Background(), pauseTimeout)
 	defer cancel()

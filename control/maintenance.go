@@ -78,6 +78,9 @@ func (m *Maintenance) shutDown(ctx context.Context, u User, progress func(done, 
 		return ctx.Err()
 	}
 	m.evacuate(ctx, u, progress)
+	if err := ctx.Err(); err != nil {
+		return err // last would shut down the VMs that are left
+	}
 	return last(ctx)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
@@ -41,7 +42,7 @@ func (r *Updater) Start(ctx context.Context, u User, image []byte) (*task.Task, 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if other := cmp.Or(r.running, c.Update); other != nil {
-		return nil, fault.New(fault.Conflict, "node "+other.Node+" runs a rolling update already", "wait for its end, or cancel the task "+other.Task+" on that node")
+		return nil, rolling.Busy(other)
 	}
 	plan, err := rolling.NewPlan(&c, r.report)
 	if err != nil {
@@ -52,30 +53,23 @@ func (r *Updater) Start(ctx context.Context, u User, image []byte) (*task.Task, 
 		return nil, node.ErrNoMedium
 	}
 	charge := uint64(cap(image))
-	r.local.Heap.Force(charge)
 	t, err := r.local.Tasks.Start(u.Name, "rolling update", uint64(len(image)*(len(plan.Others)+1)), func(ctx context.Context, t *task.Task) error {
+		r.status() // waits until Start has charged the image and announced the update
 		defer r.local.Heap.Give(charge)
 		defer r.end()
 		return updateError(r.run(ctx, u, t, plan, image))
 	})
 	if err != nil {
-		r.local.Heap.Give(charge)
 		return nil, err
 	}
+	r.local.Heap.Force(charge) // only now, so that the task's reservation does not find the image charged twice
 	r.running = &v1.RollingUpdate{Node: r.keys.Name, Task: t.ID()}
 	r.overview.Invalidate()
 	return t, nil
 }
 
 func (r *Updater) run(ctx context.Context, u User, t *task.Task, plan *rolling.Plan, image []byte) error {
-	total := t.Status().Total
-	for i, name := range plan.Others {
-		if err := plan.Update(ctx, name, r.peers.API(u, name), image); err != nil {
-			return err
-		}
-		t.Progress(uint64((i+1)*len(image)), total)
-	}
-	if err := ctx.Err(); err != nil {
+	if err := r.updateOthers(ctx, u, t, plan, image); err != nil {
 		return err
 	}
 	if err := r.node.Update(image); err != nil {
@@ -83,6 +77,38 @@ func (r *Updater) run(ctx context.Context, u User, t *task.Task, plan *rolling.P
 	}
 	r.report(rolling.RestartStep(r.keys.Name))
 	return r.maintenance.shutDown(ctx, u, func(uint64, uint64) {}, r.node.Restart)
+}
+
+// updateOthers updates all nodes but this one, for as long as the user's credentials are valid.
+func (r *Updater) updateOthers(ctx context.Context, u User, t *task.Task, plan *rolling.Plan, image []byte) (err error) {
+	if !u.Expires.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, u.Expires)
+		defer cancel()
+		defer func() {
+			if !time.Now().Before(u.Expires) {
+				err = fault.New(fault.Conflict, "the session or token that started the update has expired", "log in, and start the update again")
+			}
+		}()
+	}
+	// Of two nodes that start at once, at least one sees the other here, since each has announced its update.
+	for _, name := range plan.Others {
+		n, err := rolling.Poll(ctx, r.peers.API(u, name))
+		if err != nil {
+			return fmt.Errorf("node %s: %w", name, err)
+		}
+		if n.Update != nil {
+			return rolling.Busy(n.Update)
+		}
+	}
+	total := t.Status().Total
+	for i, name := range plan.Others {
+		if err := plan.Update(ctx, name, r.peers.API(u, name), image); err != nil {
+			return err
+		}
+		t.Progress(uint64((i+1)*len(image)), total)
+	}
+	return ctx.Err()
 }
 
 // updateError keeps the name of the node in front of that node's own refusal.

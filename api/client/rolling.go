@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"ringo/api/v1"
@@ -64,27 +65,33 @@ func (c *Client) delegateUpdate(ctx context.Context, plan *rolling.Plan, self st
 		}
 		return err
 	}
-	report(rolling.RestartStep(self))
 	return plan.Verify(ctx, self, updated{c}, &before)
 }
 
-// followUpdate reports the steps of the task id, until the coordinator self has got to its own restart.
+// followUpdate reports the steps of the task id, until the coordinator self has restarted.
 func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.Node, report func(string)) error {
+	last := rolling.RestartStep(self)
 	for step, heard := "", time.Now(); wait.Sleep(ctx, rolling.PollInterval); {
 		n, err := rolling.Poll(ctx, updated{c})
+		var refusal *v1.Error
 		switch {
-		case err != nil && time.Since(heard) > rolling.RestartTimeout:
-			return fmt.Errorf("node %s does not answer, and may still be updating the cluster: %w", self, err)
-		case err != nil:
+		case errors.As(err, &refusal) && refusal.Status == http.StatusUnauthorized:
+			return err
+		case err != nil && time.Since(heard) <= rolling.RestartTimeout:
 			continue
+		case err != nil && step == last:
+			return fmt.Errorf("node %s: it has not come back: %w", self, err)
+		case err != nil:
+			return fmt.Errorf("node %s does not answer, and may still be updating the cluster: %w", self, err)
+		case n.Version != before.Version && step == last:
+			return nil
 		case n.Version != before.Version && n.Slot == before.Slot:
 			return fmt.Errorf("node %s has restarted with its old image, which has ended the update; its log says more", self)
 		case n.Version != before.Version:
+			report(last)
 			return nil
 		case n.Update == nil || n.Update.Task != id:
 			return c.Wait(ctx, id, nil) // for its error
-		case n.Update.Step == rolling.RestartStep(self):
-			return nil
 		case n.Update.Step != step:
 			step = n.Update.Step
 			report(step)

@@ -84,6 +84,9 @@ type coordinator struct {
 	started bool
 }
 
+// unauthorized in a script stands for the answer to a token that has expired.
+var unauthorized = &v1.Node{}
+
 func (c *coordinator) RoundTrip(r *http.Request) (*http.Response, error) {
 	var answer any
 	switch r.URL.Path {
@@ -91,6 +94,8 @@ func (c *coordinator) RoundTrip(r *http.Request) (*http.Response, error) {
 		answer = v1.Cluster{Self: "a", CanUpdate: true, Members: []v1.Member{{Name: "a"}, {Name: "b"}}}
 	case "/v1/cluster/update":
 		c.started, answer = true, v1.Task{ID: "t"}
+	case "/v1/tasks/t":
+		answer = v1.Task{What: "rolling update", State: v1.TaskCanceled}
 	case "/v1/node":
 		n := &v1.Node{Version: "1", Slot: "a"}
 		if c.started {
@@ -98,6 +103,9 @@ func (c *coordinator) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		if answer = n; n == nil {
 			return nil, errors.New("no route to host")
+		}
+		if n == unauthorized {
+			return &http.Response{StatusCode: http.StatusUnauthorized, Status: "401 Unauthorized", Body: http.NoBody}, nil
 		}
 	default:
 		return nil, errors.New("unexpected request")
@@ -118,11 +126,13 @@ func TestUpdateClusterFollowsTheCoordinator(t *testing.T) {
 		steps  []string
 		err    string
 	}{
-		"all steps":        {[]*v1.Node{at(""), at(bRestarts), nil, at(bRestarts), at(aRestarts), nil, newImage}, []string{bRestarts, aRestarts, aRuns}, ""},
-		"last step missed": {[]*v1.Node{at(bRestarts), nil, newImage}, []string{bRestarts, aRestarts, aRuns}, ""},
-		"crash":            {[]*v1.Node{at(bRestarts), nil, oldImage}, []string{bRestarts}, "has ended the update"},
-		"fallback":         {[]*v1.Node{at(aRestarts), nil, oldImage}, []string{aRestarts}, "its old image again"},
-		"lost":             {[]*v1.Node{nil}, nil, "node a does not answer"},
+		"all steps":                  {[]*v1.Node{at(""), at(bRestarts), nil, at(bRestarts), at(aRestarts), nil, newImage}, []string{bRestarts, aRestarts, aRuns}, ""},
+		"last step missed":           {[]*v1.Node{at(bRestarts), nil, newImage}, []string{bRestarts, aRestarts, aRuns}, ""},
+		"crash":                      {[]*v1.Node{at(bRestarts), nil, oldImage}, []string{bRestarts}, "has ended the update"},
+		"fallback":                   {[]*v1.Node{at(aRestarts), nil, oldImage}, []string{aRestarts}, "its old image again"},
+		"canceled in the last drain": {[]*v1.Node{at(aRestarts), {Version: "1", Slot: "a"}}, []string{aRestarts}, "it was canceled"},
+		"token expires":              {[]*v1.Node{at(bRestarts), unauthorized, at(aRestarts)}, []string{bRestarts}, "401"},
+		"lost":                       {[]*v1.Node{nil}, nil, "node a does not answer"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var steps []string

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control"
 	"ringo/node/log"
+	"ringo/node/migration"
 	"ringo/storage/medium/mediumtest"
 )
 
@@ -75,6 +77,7 @@ func TestRollingUpdateWaitsForANode(t *testing.T) {
 			_, err = s.startUpdate("ann", image)
 			require.Contains(t, refused(t, http.StatusConflict, err).Found, "node a runs a rolling update")
 		}
+		require.ErrorContains(t, a.As("ann").On("c").UpdateCluster(t.Context(), image, t.Logf), "node a runs a rolling update")
 
 		cancel()
 		require.ErrorIs(t, <-done, context.Canceled)
@@ -135,6 +138,17 @@ type rebootingCluster struct {
 	control.Peers // nil likewise
 	mu            sync.Mutex
 	history       []string
+	rival         bool   // c starts an update of its own right after its first answer
+	asked         bool   // c has given that answer
+	migrating     func() // is called when a migration begins, which never ends
+}
+
+func (c *rebootingCluster) MigrationDialer(control.User, string) migration.Dialer {
+	return func(ctx context.Context) (io.ReadWriteCloser, error) {
+		c.migrating()
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 }
 
 func (c *rebootingCluster) API(_ control.User, name string) control.Peer {
@@ -156,29 +170,86 @@ func (r rebooting) Status(context.Context) (v1.Node, error) {
 	r.cluster.mu.Lock()
 	defer r.cluster.mu.Unlock()
 	restarted := fmt.Sprint(slices.Contains(r.cluster.history, "restart "+r.name))
-	return v1.Node{Version: restarted, Slot: restarted}, nil
+	n := v1.Node{Version: restarted, Slot: restarted}
+	if r.name == "c" && r.cluster.rival {
+		if r.cluster.asked {
+			n.Update = &v1.RollingUpdate{Node: "c", Task: "t"}
+		}
+		r.cluster.asked = true
+	}
+	return n, nil
 }
 
 func (r rebooting) Cluster(context.Context) (v1.Cluster, error) {
 	return v1.Cluster{Members: []v1.Member{{Votes: true}, {Votes: true}, {Votes: true}}}, r.cluster.note("rejoin " + r.name)
 }
 
+// coordinator gives the node b of three, and a control layer of it that sees the others through peers.
+func coordinator(t *testing.T, peers *rebootingCluster, restart func()) (*site, *control.Control) {
+	i := install(t)
+	i.WithBootDisk(t, restart)
+	var config *server.Config
+	b := threeMembers(t, i, func(c *server.Config) {
+		if c.Keys.Name == "b" {
+			config = c
+		}
+	})["b"]
+	return b, control.New(control.Config{Local: b.Control, Keys: config.Keys, Member: config.Cluster, Peers: peers})
+}
+
 func TestCoordinatorIsUpdatedLast(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
-		peers, i := &rebootingCluster{}, install(t)
-		restarted := make(chan struct{})
-		i.WithBootDisk(t, func() { close(restarted) })
-		var config *server.Config
-		b := threeMembers(t, i, func(c *server.Config) {
-			if c.Keys.Name == "b" {
-				config = c
-			}
-		})["b"]
-		c := control.New(control.Config{Local: b.Control, Keys: config.Keys, Member: config.Cluster, Peers: peers})
+		peers, restarted := &rebootingCluster{}, make(chan struct{})
+		b, c := coordinator(t, peers, func() { close(restarted) })
 		_, err := c.Updater.Start(t.Context(), control.User{Name: "ann"}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
 		<-restarted
 		require.Equal(t, []string{"install a", "restart a", "rejoin a", "install c", "restart c", "rejoin c"}, peers.history)
 		require.True(t, b.logHas(installed))
+	})
+}
+
+// TestSimultaneousRollingUpdates: two coordinators would restart two nodes at once.
+func TestSimultaneousRollingUpdates(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		peers := &rebootingCluster{rival: true}
+		b, c := coordinator(t, peers, func() {})
+		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		require.NoError(t, err)
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "node c runs a rolling update")
+		require.Empty(t, peers.history)
+	})
+}
+
+func TestRollingUpdateEndsWithItsCredentials(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		peers := &rebootingCluster{}
+		b, c := coordinator(t, peers, func() {})
+		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann", Expires: time.Now().Add(30 * time.Second)}, mediumtest.Image(7, 4096))
+		require.NoError(t, err)
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "has expired")
+		require.Equal(t, []string{"install a", "restart a"}, peers.history)
+	})
+}
+
+// TestCanceledRestartLeavesVMsRunning: the task is canceled while the node is drained.
+func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		draining := make(chan struct{})
+		b, c := coordinator(t, &rebootingCluster{migrating: func() { close(draining) }}, func() { t.Error("b has restarted") })
+		for _, name := range []string{"ha1", "ha2", "ha3"} { // one for each node
+			require.NoError(t, b.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 8 * mib, Kernel: "talk"}, nil))
+			require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{Apart: "all"}, nil))
+			require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
+			eventually(t, "it runs", func() bool { return b.vm(name).State == v1.StateRunning })
+		}
+		answered, answer := context.WithCancel(t.Context())
+		answer()
+		restart, err := c.Maintenance.StartRestart(answered, control.User{Name: "ann"}, nil)
+		require.NoError(t, err)
+		<-draining
+		restart.Cancel()
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), restart.ID(), nil), "canceled")
+		require.False(t, b.logHas("is asked to shut down"))
 	})
 }

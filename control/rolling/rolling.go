@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -37,8 +38,19 @@ type Plan struct {
 	report func(step string)
 }
 
+// Busy refuses a rolling update because of another one.
+func Busy(other *v1.RollingUpdate) *v1.Error {
+	return &v1.Error{
+		Status: http.StatusConflict, Asked: "rolling update", Found: "node " + other.Node + " runs a rolling update already",
+		Do: "wait for its end, or cancel the task " + other.Task + " on that node",
+	}
+}
+
 // NewPlan fails unless the cluster can stand the restart of a node. report is told each step.
 func NewPlan(c *v1.Cluster, report func(step string)) (*Plan, error) {
+	if c.Update != nil {
+		return nil, Busy(c.Update)
+	}
 	p := &Plan{voters: voters(c), report: report}
 	for _, m := range c.Members {
 		switch {
