@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak page image ringoctl tools iso usb pxe dist test-image released guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak pictures page image ringoctl tools iso usb pxe dist test-image released guests lint install clean
 .DELETE_ON_ERROR:
 # apt-get cannot run twice at once, and go uses all cores by itself.
 .NOTPARALLEL:
@@ -90,6 +90,9 @@ soak: need-packages need-netboot need-kernels need-qemu need-tgt image test-imag
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./node/nodesim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest
 	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime|TestUpgrade$$' ./qemu-tests
+
+pictures: need-packages image ringoctl build/demo.bundle build/demo.img.gz # docs/pictures, from an emulated cluster
+	RINGO_PICTURES=docs/pictures go test -timeout 20m -count 1 -run TestPictures ./api/web
 
 page: need-page need-typescript # what api/web embeds and git does not have
 	rm -rf api/web/static/app
