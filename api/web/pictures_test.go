@@ -68,6 +68,8 @@ func TestPictures(t *testing.T) {
 	p.Click("New VM")
 	p.Fill("Name", "shop")
 	p.Click("Add a disk")
+	p.Fill("Name of the volume", "shop-disk")
+	p.Eval("scrollTo(0, 0)")
 	p.Picture("new")
 
 	p.Dark(true)
@@ -81,7 +83,7 @@ func TestPictures(t *testing.T) {
 	p.Click("demo")
 	p.Click("Console")
 	awaitConsole(t, p, "feed.log")
-	run("uname -srm", "x86_64")
+	run("uname -a", "x86_64")
 	run("ls -l /data", "index.html")
 	run("uptime", "load average")
 	p.Picture("console")
