@@ -56,9 +56,13 @@ func (h *HA) Protect(ctx context.Context, name string, p v1.Protect, pre version
 	if err != nil {
 		return v1.VM{}, err
 	}
+	x := state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart}
+	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
+		return v1.VM{}, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if err := m.Define(ctx, state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart}); err != nil {
+	if err := m.Define(ctx, x); err != nil {
 		return v1.VM{}, err
 	}
 	if err := h.node.Editor.HandOver(name); err != nil {
@@ -93,7 +97,7 @@ func (h *HA) Unprotect(ctx context.Context, name string, pre version.Preconditio
 	if err := m.Delete(ctx, name, v.Version); err != nil {
 		return v1.VM{}, err
 	}
-	if err := h.node.Editor.TakeOver(name, []byte(v.Definition)); err != nil {
+	if err := h.node.Editor.TakeOver(name, []byte(v.Definition), v.NVRAM.Content); err != nil {
 		v.Version = 0
 		return v1.VM{}, errors.Join(err, m.Define(ctx, *v)) // it stays the cluster's
 	}

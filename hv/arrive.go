@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 
-	"ringo/machine"
 	"ringo/memory"
 	"ringo/snapshot"
 	"ringo/storage/block"
@@ -95,6 +94,7 @@ func (a *Arrival) State(p []byte) error {
 		if err != nil {
 			return fmt.Errorf("VM %s: arrive: %w", a.vm.cfg.Name, err)
 		}
+		a.board.attachNVRAM()
 		a.board.spawn(modePause)
 		return nil
 	})
@@ -106,6 +106,7 @@ func (a *Arrival) NewGeneration() error {
 		if err := a.here(); err != nil {
 			return err
 		}
+		defer a.vm.nvram.changed()
 		return a.board.machine.NewGeneration()
 	})
 }
@@ -121,9 +122,6 @@ func (a *Arrival) Activate(run bool) error {
 			if err := a.vm.resume(); err != nil {
 				return fmt.Errorf("VM %s: arrive: %w", a.vm.cfg.Name, err)
 			}
-		}
-		if a.vm.version.Has(machine.Q35) {
-			a.vm.nvram.attach(a.board.machine)
 		}
 		a.vm.moving = false
 		return nil

@@ -47,13 +47,12 @@ func (n *NVRAM) record() (nvram.Record, error) {
 	return nvram.Decode(n.stored)
 }
 
-// attach makes a machine that has booted, or is about to resume, the holder of the content.
-func (n *NVRAM) attach(m *machine.Machine) {
-	n.mu.Lock()
-	was := n.machine
-	n.machine = m
-	n.mu.Unlock()
-	if was != m {
+// attachNVRAM makes a machine that has booted or was restored the holder of the content.
+func (b *board) attachNVRAM() {
+	if n := &b.vm.nvram; b.vm.version.Has(machine.Q35) {
+		n.mu.Lock()
+		n.machine = b.machine
+		n.mu.Unlock()
 		n.changed()
 	}
 }

@@ -17,7 +17,11 @@ func (b *board) powerOn() error {
 	if err := b.all.start(); err != nil {
 		return err
 	}
-	return b.boot()
+	if err := b.boot(); err != nil {
+		return err
+	}
+	b.attachNVRAM()
+	return nil
 }
 
 // reset resets the devices of a quiesced board and reloads the kernel. RAM keeps what the loader

@@ -116,7 +116,6 @@ func TestFirmwareMigrates(t *testing.T) {
 		require.NoError(t, err)
 		v.program('X') // after its page was copied
 		send(t, d, a)
-		require.Zero(t, w.changes.Load(), "nothing is stored before the commit")
 		if revert {
 			require.NoError(t, a.NewGeneration())
 		}

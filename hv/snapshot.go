@@ -42,6 +42,7 @@ func (vm *VM) Restore(r io.Reader) error {
 		if err := (boardState{b}).restore(stream{ctx: ctx, r: r}); err != nil {
 			return errors.Join(fmt.Errorf("VM %s: restore: %w", vm.cfg.Name, err), vm.release())
 		}
+		b.attachNVRAM()
 		vm.become(StatePaused, Reason{}, b)
 		b.spawn(modePause)
 		return nil

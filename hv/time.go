@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"ringo/hv/vcpu"
-	"ringo/machine"
 )
 
 // A VM's time has two sources. From the host's TSC come the guest's TSC, the
@@ -51,9 +50,6 @@ func (b *board) startTime() error {
 			}
 			return err
 		}
-	}
-	if b.vm.version.Has(machine.Q35) {
-		b.vm.nvram.attach(b.machine)
 	}
 	b.runTime()
 	return nil

@@ -23,6 +23,7 @@ type raftState struct {
 	applied     uint64
 	appliedTerm uint64
 	compacted   uint64
+	logged      int // bytes of the changes since the last compaction
 	applying    bool
 
 	pendingReady *raft.Ready // waits for pendingWrite
@@ -296,6 +297,7 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 		return
 	}
 	c.state.AddToSum(e.GetData())
+	c.logged += len(e.GetData())
 	names, err := c.state.Apply(change, e.GetTerm())
 	if h := change.Handover; err == nil && h != nil && h.From == h.To {
 		c.vms.resumeAfterAbort(c, h)
@@ -309,13 +311,20 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 	c.requests.complete(c, change.Request, err)
 }
 
+// maxLogged is how many bytes of changes are applied at most between two compactions. Guests
+// cause large ones, by their NVRAM.
+const maxLogged = 8 << 20
+
 // compact keeps the log short.
 func (c *Core) compact() {
-	if c.node == nil || c.state == nil || c.applied < c.compacted+2*c.o.Keep {
+	if c.node == nil || c.state == nil || c.applied < c.compacted+2*c.o.Keep && c.logged <= maxLogged {
 		return
 	}
 	c.write(&Write{Snapshot: c.snapshot()})
-	c.compacted = c.applied - c.o.Keep
+	if c.compacted = c.applied; c.logged <= maxLogged {
+		c.compacted -= c.o.Keep
+	}
+	c.logged = 0
 	must(c.log.Compact(c.compacted))
 }
 

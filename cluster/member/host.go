@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -24,11 +25,13 @@ type host struct {
 	release func(vm string, epoch uint64, why error) // the guest has powered off, or cannot be started
 	view    func(func(*state.State))                 // skips the function if the node has no cluster state
 	self    string
+	propose func(context.Context, state.Change) error
 	cpu     func() *cpuid.Baseline
 
-	mu      sync.Mutex // protects the maps, and the fields of haVM that say so
-	vms     map[string]*haVM
-	refused map[string]*refusal
+	mu          sync.Mutex // protects the maps, and the fields of haVM that say so
+	vms         map[string]*haVM
+	refused     map[string]*refusal
+	nvramSerial uint64
 }
 
 var _ agent.Host = (*host)(nil)
@@ -105,6 +108,7 @@ func (h *host) run(g *haVM, v *state.VM) {
 			h.refuse(v.Name, g, err)
 			return
 		}
+		vm.NVRAM().Attach(v.NVRAM.Content, func(content []byte) error { return h.storeNVRAM(v.Name, g, content) })
 		h.mu.Lock()
 		g.vm = vm
 		h.node.HA.Lease(vm, g.until)
@@ -128,6 +132,7 @@ func (h *host) ended(name string, g *haVM, why error) {
 		h.refuse(name, g, why)
 		return
 	}
+	h.flushNVRAM(g)
 	h.releaseIfStopped(name, g, nil)
 }
 

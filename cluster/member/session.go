@@ -80,6 +80,10 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		<-ready
 		return s.processors().Common
 	})
+	s.host.propose = func(ctx context.Context, c state.Change) error {
+		<-ready
+		return s.agent.Propose(ctx, c)
+	}
 	var sessionCtx context.Context
 	sessionCtx, s.cancel = context.WithCancel(context.Background())
 	s.startHeartbeats()

@@ -78,6 +78,12 @@ func (t *Tree) Put(list, name string, definition []byte) error {
 	return nil
 }
 
+// Set sets a key of a definition, which must exist.
+func (t *Tree) Set(list, name, key, text string) {
+	_, d := findByName(value(t.top, list), name)
+	set(d, key, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text})
+}
+
 // SetIn sets a key in an entry of a list that a definition has, such as the mac of one of a
 // VM's nics. The entry must exist.
 func (t *Tree) SetIn(list, name, inner string, entry int, key, text string) {

@@ -19,9 +19,10 @@ const (
 	QuorumDisk      Kind = "quorum-disk"
 	Membership      Kind = "membership"
 	HostMemory      Kind = "host-memory"
+	NVRAM           Kind = "nvram"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
-	return []Kind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, HostMemory}
+	return []Kind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, HostMemory, NVRAM}
 }

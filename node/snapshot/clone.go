@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/pool"
 )
@@ -105,8 +106,8 @@ func (c *Clone) copyName(volume string) (string, error) {
 	}
 }
 
-// rename makes the clone's definition from the original's. Its NICs lose their MAC addresses, so
-// that they get new ones.
+// rename makes the clone's definition from the original's. It loses its UUID and its MAC addresses, so
+// that it gets new ones.
 func (c *Clone) rename(text []byte) ([]byte, error) {
 	var doc yaml.Node
 	if err := yaml.Load(text, &doc); err != nil {
@@ -125,6 +126,8 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		switch key {
 		case "name":
 			value.Value = c.name
+		case "uuid":
+			return false
 		case "nics":
 			for _, nic := range value.Content {
 				each(nic, func(key string, _ *yaml.Node) bool { return key != "mac" })
@@ -201,6 +204,21 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 	if err := c.env.Editor.Define(c.name, c.definition, ""); err != nil {
 		return err
 	}
+	if err := c.copyNVRAM(); err != nil {
+		return errors.Join(err, c.env.Editor.Delete(c.name, store.Any))
+	}
 	c.env.Log.Infof("VM %s: cloned from %s", c.name, c.of.Name())
 	return nil
+}
+
+func (c *Clone) copyNVRAM() error {
+	content, err := c.of.NVRAM().Get()
+	if err != nil {
+		return err
+	}
+	clone, err := c.env.VMs.Find(c.name)
+	if err != nil {
+		return err
+	}
+	return clone.NVRAM().SetCopy(content)
 }

@@ -95,7 +95,7 @@ func (m *Manager) checkRevert(a *checkpoint.About) error {
 	return nil
 }
 
-// revertDisks stops the VM, and reverts its definition and its volumes.
+// revertDisks stops the VM, and reverts its definition, its volumes and its NVRAM.
 func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
 	if s := v.Machine().State(); vm.IsOn(s) || s == hv.StateCrashed {
 		if err := v.Stop(); err != nil && vm.IsOn(v.Machine().State()) {
@@ -126,7 +126,7 @@ func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
 			return err
 		}
 	}
-	return nil
+	return v.NVRAM().SetCopy(a.NVRAM)
 }
 
 // restoreMemory resumes the VM from a checkpoint. After an error the VM is stopped.
@@ -141,6 +141,9 @@ func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress f
 	})
 	if err == nil {
 		err = in.State(state)
+	}
+	if err == nil {
+		err = in.NewGeneration()
 	}
 	if err == nil {
 		err = in.Activate(f.Ran)

@@ -128,6 +128,10 @@ func (t *taking) stopped(p *pool.Pool, volume string) error {
 	defer release()
 	t.about.Disks = nil
 	return t.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
+		var err error
+		if f.NVRAM, err = t.vm.NVRAM().Get(); err != nil {
+			return nil, err
+		}
 		captures, err := t.capture()
 		return nil, t.commit(captures, err)
 	})
@@ -149,7 +153,11 @@ func (t *taking) live(ctx context.Context, p *pool.Pool, volume string) error {
 	defer out.End()
 	resume := sync.OnceValue(out.Resume)
 	err = t.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
-		if err := t.precopy(ctx, out, f); err != nil {
+		err := t.precopy(ctx, out, f)
+		if err == nil {
+			f.NVRAM, err = v.NVRAM().Get() // outside the pause; the state has it too
+		}
+		if err != nil {
 			return nil, err
 		}
 		size := 0
@@ -164,7 +172,6 @@ func (t *taking) live(ctx context.Context, p *pool.Pool, volume string) error {
 		}
 		f.Ran = out.Ran()
 		var state []byte
-		var err error
 		if !disksOnly {
 			if _, err = out.Copy(last); err == nil {
 				state, err = out.State()

@@ -35,6 +35,7 @@ type record struct {
 	Seal       string              `yaml:"seal,omitempty"` // see sealOf
 	Inventory  inventory.Inventory `yaml:"inventory,omitempty"`
 	Identities Identities          `yaml:"identities,omitempty"`
+	NVRAM      nvrams              `yaml:"nvram,omitempty"`
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -52,6 +53,7 @@ type Store struct {
 	migrations []Migration
 	inventory  inventory.Inventory
 	identities Identities // replaced only within a Tx
+	nvram      nvrams     // replaced, never changed
 }
 
 // Err says why the store cannot be written; nil if it can.
@@ -64,8 +66,9 @@ func (s *Store) Err() error {
 // Device is the name in node.state with which the node was started.
 func (s *Store) Device() string { return s.bundle.Node.State }
 
-// save stores ringo.yaml, from which some VMs were deleted.
-func (s *Store) save(text []byte, deleted []string, ids Identities) error {
+// save stores ringo.yaml, from which some VMs were deleted. stays tells which were there
+// before and still are.
+func (s *Store) save(text []byte, deleted []string, stays func(vm string) bool, ids Identities) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
@@ -79,10 +82,10 @@ func (s *Store) save(text []byte, deleted []string, ids Identities) error {
 	migrations := slices.DeleteFunc(slices.Clone(s.migrations), func(m Migration) bool {
 		return m.Stage == InDoubt && slices.Contains(deleted, m.VM)
 	})
-	last := s.identities
-	s.identities = ids
+	last, lastNVRAM := s.identities, s.nvram
+	s.identities, s.nvram = ids, s.nvram.only(stays)
 	if err := s.write(text, migrations); err != nil {
-		s.identities = last
+		s.identities, s.nvram = last, lastNVRAM
 		return err
 	}
 	s.text, s.migrations = text, migrations
@@ -96,7 +99,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	}
 	data, err := yaml.Dump(record{
 		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
-		Seal: s.seal, Inventory: s.inventory, Identities: s.identities,
+		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, NVRAM: s.nvram,
 	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
@@ -149,7 +152,7 @@ func (s *Store) read() (*record, error) {
 	if r.Format != formatVersion {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
-	s.migrations, s.identities = r.Migrations, r.Identities
+	s.migrations, s.identities, s.nvram = r.Migrations, r.Identities, r.NVRAM
 	t, err := settings.Read([]byte(r.Node))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)

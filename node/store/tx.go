@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -176,7 +177,12 @@ func (tx Tx) Identities() Identities {
 
 // Commit stores a draft and puts it into effect. deleted are the VMs that it removes.
 func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
-	if err := tx.c.store.save(d.text, deleted, ids); err != nil {
+	had := map[string]bool{}
+	for _, v := range tx.DiskUsers() {
+		had[v.Name] = true
+	}
+	stays := func(vm string) bool { return had[vm] && !slices.Contains(deleted, vm) }
+	if err := tx.c.store.save(d.text, deleted, stays, ids); err != nil {
 		return err
 	}
 	tx.c.tree = d.Tree
@@ -190,5 +196,5 @@ func (tx Tx) SetIdentities(ids Identities) error {
 	if err != nil {
 		return err
 	}
-	return tx.c.store.save(text, nil, ids)
+	return tx.c.store.save(text, nil, func(string) bool { return true }, ids)
 }

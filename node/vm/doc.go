@@ -9,9 +9,9 @@
 // control's, Manager.mu.
 //
 // Imports allowed: api/bundle, config/settings, hv, hv/cpuid, internal/oplock, internal/wait,
-// machine, memory/budget, network/ether, network/switch, node/admission, node/errdefs, node/log,
-// node/network, node/storage, node/storage/san, node/store, node/terminal, storage/block,
-// storage/qos.
+// machine, machine/nvram, memory/budget, network/ether, network/switch, node/admission,
+// node/errdefs, node/log, node/network, node/storage, node/storage/san, node/store, node/terminal,
+// storage/block, storage/qos.
 //
 // Sources: ACPI Specification section 4.8.2.2.1 "Power Button".
 package vm

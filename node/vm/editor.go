@@ -41,9 +41,20 @@ func (e *Editor) Restore(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, keepMACs)
 }
 
-// TakeOver defines a VM that was an HA VM. It keeps its MAC addresses and its snapshots.
-func (e *Editor) TakeOver(name string, definition []byte) error {
-	return e.define(name, definition, "", keepMACs|keepIdentity)
+// TakeOver defines a VM that was an HA VM. It keeps its MAC addresses, its NVRAM and its
+// snapshots.
+func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
+	if err := e.define(name, definition, "", keepMACs|keepIdentity); err != nil {
+		return err
+	}
+	v, err := e.VMs.Find(name)
+	if err == nil {
+		err = v.nvram.Set(nvram)
+	}
+	if err != nil {
+		return errors.Join(err, e.HandOver(name))
+	}
+	return nil
 }
 
 // Delete removes a stopped VM with its RAM disks. Its other disks stay.
@@ -124,13 +135,19 @@ func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	return tx.Diff(d), nil
 }
 
-// draft is the validated result of a change, with MAC addresses for new NICs.
+// draft is the validated result of a change, with MAC addresses for new NICs and UUIDs for new VMs.
 func draft(tx store.Tx, mode editMode, change store.Change) (*store.Draft, error) {
 	d, err := tx.Draft(change)
-	if err == nil && mode&keepMACs == 0 && network.AssignMACs(d.Tree, tx.Bundle().VMs, d.Bundle.VMs) {
+	if err == nil && mode&keepMACs == 0 && assignIDs(d.Tree, tx.Bundle().VMs, d.Bundle.VMs) {
 		err = tx.Reparse(d)
 	}
 	return d, err
+}
+
+// assignIDs completes the definitions of a changed ringo.yaml, and tells whether that changed it.
+func assignIDs(t *settings.Tree, last, next []bundle.VM) bool {
+	macs, uuids := network.AssignMACs(t, last, next), assignUUIDs(t, last, next)
+	return macs || uuids
 }
 
 func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
@@ -190,7 +207,7 @@ func (e *Editor) WithMACs(name string, last, next []byte) ([]byte, error) {
 	if err == nil {
 		err = t.Put("vms", name, next)
 	}
-	if err != nil || !network.AssignMACs(t, []bundle.VM{*was}, []bundle.VM{*is}) {
+	if err != nil || !assignIDs(t, []bundle.VM{*was}, []bundle.VM{*is}) {
 		return next, err
 	}
 	return t.Get("vms", name)

@@ -44,6 +44,7 @@ type machine interface {
 	Lease(time.Time)
 	Close() error
 	Held() uint64
+	NVRAM() *hv.NVRAM
 	Depart(disks []int) (*hv.Departure, error)
 	Arrive() (*hv.Arrival, error)
 }
@@ -73,6 +74,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	if d.HasCards() {
 		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, d) }
 	}
+	c.OnNVRAM = v.nvram.changed
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.onStop(r) }
 	h := env.HV
 	h.Log = func(format string, args ...any) { v.log.Logf(log.LevelInfo, format, args...) }
@@ -156,6 +158,8 @@ func (v *VM) applyNext() {
 	v.releaseIfOff()
 	_ = last.machine.Close() // it is off, and hv has logged what it keeps
 	v.manager.env.Storage.MoveRAMDisks(last.def, next.def)
+	kept, _ := last.machine.NVRAM().Get() // only a machine that is on can fail
+	next.machine.NVRAM().Set(kept)
 	v.instances.advance()
 	v.terminal.Attach(next.console, next.def.Console.Scrollback)
 	v.backends.forget()

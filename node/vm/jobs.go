@@ -141,7 +141,11 @@ func (in *Incoming) State(p []byte) error {
 	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return d.SAN == "" })); err != nil {
 		return err
 	}
-	return in.Arrival.State(p)
+	if err := in.Arrival.State(p); err != nil {
+		return err
+	}
+	in.vm.nvram.Flush() // the source's copy is about to be deleted
+	return nil
 }
 
 // Activate makes it a running or paused VM, and ends the job.

@@ -67,6 +67,7 @@ func (m *Manager) Load(b *bundle.Bundle) (err error) {
 	for i := range b.VMs {
 		v, failed := newVM(m, b, &b.VMs[i], nil)
 		if err = errors.Join(err, failed); failed == nil {
+			v.nvram.attachLocal(m.env.Config.Store().NVRAM(v.Name()))
 			byIndex[i], all = v, append(all, v)
 		}
 	}

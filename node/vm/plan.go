@@ -51,6 +51,7 @@ func (p *plan) add(b *bundle.Bundle, d *bundle.VM) (err error) {
 		if v, err = newVM(p.manager, b, d, nil); err != nil {
 			return err
 		}
+		v.nvram.attachLocal(nil)
 		p.added = append(p.added, v)
 	case v.IsHA():
 		return fmt.Errorf("VM %s: %w: %w", d.Name, ErrExists, ErrHA)

@@ -163,6 +163,9 @@ func (v *VM) close() error {
 	return v.operate(func() error {
 		err := v.machine().Close()
 		v.releaseIfOff()
+		if !v.IsHA() {
+			v.nvram.Flush()
+		}
 		return err
 	})
 }

@@ -24,6 +24,7 @@ type VM struct {
 	manager   *Manager
 	instances instances
 	backends  Backends
+	nvram     NVRAM
 	terminal  *terminal.Terminal
 	heap      *budget.Account
 	log       *log.Source
@@ -42,6 +43,7 @@ type VM struct {
 func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error) {
 	v := &VM{manager: m, ha: ha, heap: m.env.Memory.Account(admission.VMs), log: m.env.Log.Source()}
 	v.backends.init(v, d.Name)
+	v.nvram.vm = v
 	if ha != nil {
 		ha.vm = v
 	}

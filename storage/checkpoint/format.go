@@ -37,9 +37,10 @@ type About struct {
 	VM         string            `json:"vm"`
 	Identity   string            `json:"identity,omitempty"` // tells the VM from others that have had its name
 	Made       time.Time         `json:"made"`
-	Definition string            `json:"definition"` // its entry in ringo.yaml
-	Files      map[string]string `json:"files"`      // of the bundle that it uses, with their checksums
-	Volumes    map[string]string `json:"volumes"`    // each with the snapshot of it
+	Definition string            `json:"definition"`      // its entry in ringo.yaml
+	Files      map[string]string `json:"files"`           // of the bundle that it uses, with their checksums
+	Volumes    map[string]string `json:"volumes"`         // each with the snapshot of it
+	NVRAM      []byte            `json:"nvram,omitempty"` // of a machine that has any
 	// Memory is 0 if only disks were kept. Then there is no state either.
 	Memory uint64         `json:"memory"`
 	Ran    bool           `json:"ran"`

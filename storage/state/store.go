@@ -117,6 +117,9 @@ func (s *Store) Text() []byte {
 	return s.text
 }
 
+// Capacity is the length of the longest text that Save takes.
+func (s *Store) Capacity() uint64 { return slotSize(s.disk) - unit }
+
 // Generation counts the changes. Of two copies of a store, the one that is in use has more.
 func (s *Store) Generation() uint64 {
 	s.mu.Lock()

@@ -26,6 +26,7 @@ type Change struct {
 	Define   *VM       `json:"define,omitempty"` // a VM, or its new definition
 	Delete   *Delete   `json:"delete,omitempty"`
 	SetPower *SetPower `json:"turn,omitempty"`
+	SetNVRAM *SetNVRAM `json:"nvram,omitempty"`
 
 	Assign   *Assign   `json:"assign,omitempty"`
 	Handover *Handover `json:"hand,omitempty"`
@@ -169,6 +170,8 @@ func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 		return []string{c.Delete.VM}, s.delete(c.Delete)
 	case c.SetPower != nil:
 		return []string{c.SetPower.VM}, s.setPower(c.SetPower)
+	case c.SetNVRAM != nil:
+		return nil, s.setNVRAM(c.SetNVRAM)
 	case c.Assign != nil:
 		return s.assign(c.Assign, term)
 	case c.Handover != nil:
@@ -301,7 +304,7 @@ func (s *State) define(v VM) error {
 	}
 	v.Version++
 	if old.Version > 0 {
-		v.On = old.On
+		v.On, v.NVRAM = old.On, old.NVRAM
 	}
 	v.Owner, v.Epoch, v.Previous, v.Refused = old.Owner, old.Epoch, old.Previous, nil
 	s.VMs[v.Name] = &v

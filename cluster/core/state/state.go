@@ -76,6 +76,8 @@ type VM struct {
 	AntiAffinity string   `json:"apart,omitempty"`    // VMs of one anti-affinity group go to different nodes where possible
 	Nodes        []string `json:"nodes,omitempty"`    // the nodes that reach its disks; empty: all
 
+	NVRAM NVRAM `json:"nvram,omitzero"` // a definition sets it only for a new VM
+
 	// Refused maps the nodes that refused the VM since it was last changed or turned on to their
 	// reasons. The map is never modified, only replaced. Earlier versions lack it.
 	Refused map[string]string `json:"refused,omitempty"`

@@ -1,0 +1,144 @@
+package node_test
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/machine/nvram"
+	"ringo/node"
+	"ringo/node/health"
+	"ringo/node/migration"
+	"ringo/node/store"
+	"ringo/node/vm"
+)
+
+const uefi = "{name: desk, memory: 8M, firmware: uefi}"
+
+func find(t *testing.T, n *node.Node, name string) *vm.VM {
+	v, err := n.VMs.Find(name)
+	require.NoError(t, err)
+	return v
+}
+
+// stored is what a VM would start with after a power cut of its node.
+func stored(t *testing.T, n *node.Node, name string) nvram.Record {
+	r, err := nvram.Decode(n.Config.Store().NVRAM(name))
+	require.NoError(t, err)
+	return r
+}
+
+// setVariables gives a stopped VM variables that begin with text.
+func setVariables(t *testing.T, v *vm.VM, text []byte) {
+	r := nvram.Record{Variables: bytes.Repeat([]byte{0xFF}, nvram.VariablesSize)}
+	copy(r.Variables, text)
+	content, err := r.Encode()
+	require.NoError(t, err)
+	require.NoError(t, v.NVRAM().Set(content))
+}
+
+func TestNVRAMOutlivesTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, n := load(t, 64*mib, keeps)
+		require.NoError(t, n.Editor.Define("desk", []byte(uefi), ""))
+		v := find(t, n, "desk")
+		uuid, free := v.Definition().UUID, n.Memory.Usage().Free
+		require.Len(t, uuid, 36)
+		setVariables(t, v, []byte("Boot0001"))
+		require.NoError(t, v.Start())
+		require.EqualValues(t, (8+6+16)*mib, free-n.Memory.Usage().Free, "RAM, ROM and framebuffer")
+		time.Sleep(2 * time.Second)
+		first := stored(t, n, "desk")
+		require.NotZero(t, first.Generation)
+
+		require.NoError(t, n.Editor.Define("desk", []byte("{name: desk, memory: 10M, firmware: uefi}"), store.Any))
+		require.NoError(t, v.Stop())
+		require.NoError(t, v.Start())
+		n, err := restart(t, m, n, keeps)
+		require.NoError(t, err)
+		v = find(t, n, "desk")
+		require.NoError(t, v.Start())
+		time.Sleep(2 * time.Second)
+		require.Equal(t, first, stored(t, n, "desk"))
+		require.Equal(t, "Boot0001", string(first.Variables[:8]))
+		require.Equal(t, uuid, v.Definition().UUID, "a definition without it keeps it")
+
+		require.NoError(t, v.Stop())
+		require.NoError(t, n.Editor.Delete("desk", store.Any))
+		require.NoError(t, n.Editor.Define("desk", []byte(uefi), ""))
+		require.Empty(t, n.Config.Store().NVRAM("desk"))
+		require.NotEqual(t, uuid, find(t, n, "desk").Definition().UUID)
+	})
+}
+
+func TestNVRAMFollowsTheVM(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, other := pooled(t, mover, "web"), pooled(t, taker)
+		require.NoError(t, n.Editor.Define("desk", []byte(uefi), ""))
+		v := find(t, n, "desk")
+		setVariables(t, v, []byte("old"))
+		require.NoError(t, take(t, n, "desk", "off", true))
+		require.NoError(t, v.Start())
+		require.NoError(t, take(t, n, "desk", "on", false))
+		time.Sleep(2 * time.Second)
+		generations := map[[16]byte]bool{stored(t, n, "desk").Generation: true}
+		newGeneration := func(name string) {
+			time.Sleep(2 * time.Second)
+			r := stored(t, n, name)
+			require.Equal(t, "old", string(r.Variables[:3]))
+			require.False(t, generations[r.Generation])
+			generations[r.Generation] = true
+		}
+		for _, snapshot := range []string{"off", "on"} {
+			require.NoError(t, v.Stop())
+			setVariables(t, v, []byte("new"))
+			require.NoError(t, revert(t, n, "desk", snapshot))
+			if snapshot == "off" {
+				require.NoError(t, v.Start())
+			}
+			newGeneration("desk")
+		}
+
+		require.NoError(t, v.Stop())
+		require.NoError(t, clone(t, n, "desk", "copy"))
+		c := find(t, n, "copy")
+		require.NoError(t, c.Start())
+		newGeneration("copy")
+		require.Len(t, c.Definition().UUID, 36)
+		require.NotEqual(t, v.Definition().UUID, c.Definition().UUID)
+
+		before := stored(t, n, "copy")
+		require.NoError(t, n.Migrations.Migrate(t.Context(), "copy", lineTo(other, nil), migration.Options{To: "second"}))
+		require.Equal(t, before, stored(t, other, "copy"), "as soon as the source has deleted its own")
+		require.Empty(t, n.Config.Store().NVRAM("copy"))
+		require.Equal(t, c.Definition().UUID, find(t, other, "copy").Definition().UUID)
+	})
+}
+
+func TestGuestsCannotFillTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pooled(t, taker) // half of its store's slot is 254 KiB
+		noise := make([]byte, 100<<10)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+		for i, size := range []int{100 << 10, 50 << 10, 50 << 10, 50 << 10, 50 << 10} {
+			name := string(rune('a' + i))
+			require.NoError(t, n.Editor.Define(name, []byte("{name: "+name+", memory: 8M, firmware: uefi}"), ""))
+			setVariables(t, find(t, n, name), noise[:size])
+		}
+		problems := n.Problems()
+		require.Len(t, problems, 2)
+		require.Equal(t, health.NVRAM, problems[0].Kind)
+		require.Contains(t, problems[0].Text, "the VM a has UEFI variables that are not stored: they take 10")
+		require.Contains(t, problems[1].Text, "may take 254 KiB of node.state")
+
+		require.NoError(t, n.Editor.Delete("a", store.Any))
+		require.NoError(t, n.Editor.Delete("b", store.Any))
+		time.Sleep(20 * time.Second)
+		require.Empty(t, n.Problems())
+		require.NotEmpty(t, n.Config.Store().NVRAM("e"))
+	})
+}
