@@ -81,6 +81,8 @@ func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 		VCPUs: c.VCPUs, Hide: slices.Concat(caps.HideCPUID, c.HideCPUID), TSCHz: h.TSCHz, APICHz: apicTimerHz,
 		PhysAddrBits: caps.PhysAddrBits, Add: caps.AddCPUID, ArchCapabilities: caps.ArchCapabilities,
 	}
+	config.HyperV, config.NoKVM = c.HyperV, slices.Contains(config.Hide, HideKVM)
+	config.Hide = slices.DeleteFunc(config.Hide, func(name string) bool { return name == HideKVM })
 	var p *cpuid.Policy
 	var err error
 	if c.CPU != nil {

@@ -20,6 +20,9 @@ const (
 	MachineRingo3 = machine.Ringo3
 )
 
+// HideKVM in Config.HideCPUID hides the leaves of KVM's paravirtual interface.
+const HideKVM = "kvm"
+
 // Module is a file that a PVH or Multiboot kernel gets beside itself.
 type Module struct {
 	Data          []byte
@@ -78,7 +81,9 @@ type Config struct {
 	// they catch up.
 	StandStill bool
 
-	// HideCPUID names CPUID features that the guest must not see.
+	// HyperV shows the guest Hyper-V's paravirtual interface, before KVM's.
+	HyperV bool
+	// HideCPUID names CPUID features that the guest must not see, or HideKVM.
 	HideCPUID []string
 	// CPU freezes what the guest sees of the processor, so that it can move to
 	// hosts with another one, of the other vendor too. Nil shows the host's.
@@ -124,8 +129,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: VM %s asks for a virtio console, which %s has not", ErrConfig, c.Name, c.Machine)
 	case c.Vsock && !version.Has(machine.Vsock):
 		return fmt.Errorf("%w: VM %s asks for vsock, which %s has not", ErrConfig, c.Name, c.Machine)
-	case (c.Firmware.Kind != machine.NoFirmware || c.LocalClock) && !version.Has(machine.Q35):
-		return fmt.Errorf("%w: VM %s asks for firmware or a local clock, which %s has not", ErrConfig, c.Name, c.Machine)
+	case (c.Firmware.Kind != machine.NoFirmware || c.LocalClock || c.HyperV) && !version.Has(machine.Q35):
+		return fmt.Errorf("%w: VM %s asks for firmware, a local clock or Hyper-V's interface, which %s has not", ErrConfig, c.Name, c.Machine)
 	case c.VCPUs == 0 || c.VCPUs > vcpu.MaxVCPUs:
 		return fmt.Errorf("%w: VM %s asks for %d vCPUs; 1 to %d are possible", ErrConfig, c.Name, c.VCPUs, vcpu.MaxVCPUs)
 	case c.Memory == 0 || c.Memory%uint64(memory.Page2M) != 0:

@@ -1,6 +1,7 @@
 package hv
 
 import (
+	"ringo/devices/hyperv"
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
 	"ringo/hv/state"
@@ -52,6 +53,10 @@ func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
 		v, ok := c.lapic.ReadMSR(number)
 		return v, okOrFault(ok)
 	}
+	if h := c.board.machine.HyperV(); h != nil && hyperv.Has(number) {
+		v, ok := h.ReadMSR(c.id, number)
+		return v, okOrFault(ok)
+	}
 	v, r := c.msrs.Read(number)
 	if r != msr.IsLive {
 		return v, r
@@ -85,6 +90,9 @@ func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
 func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 	if msr.IsX2APIC(number) {
 		return okOrFault(c.lapic.WriteMSR(number, v))
+	}
+	if h := c.board.machine.HyperV(); h != nil && hyperv.Has(number) {
+		return okOrFault(h.WriteMSR(c.id, number, v))
 	}
 	if r := c.msrs.Write(number, v); r != msr.IsLive {
 		return r
@@ -180,6 +188,9 @@ func (c *cpu) moveTSC(delta uint64) bool {
 	c.area.TSCAdjust += delta
 	c.area.TSCOffset += delta
 	apic.OffsetChanged(c.area, c.board.tsc())
+	if h := c.board.machine.HyperV(); h != nil {
+		h.TSCMoved(c.id)
+	}
 	return c.board.machine.Clock().Update(c.id) == nil
 }
 

@@ -116,11 +116,12 @@ func (m *machineState) tscBound() string {
 	if m.policy.Has("invtsc") {
 		return "the guest's CPUID shows an invariant TSC"
 	}
+	tscPage := m.machine.HyperV() != nil && m.machine.HyperV().UsesTSCPage()
 	for _, c := range m.cpus {
 		if x86.Activity(c.area.Activity) == x86.ActivityWaitSIPI {
 			continue
 		}
-		if v, _ := m.machine.Clock().ReadMSR(c.id, x86.MSRKVMSystemTimeNew); v&1 == 0 {
+		if v, _ := m.machine.Clock().ReadMSR(c.id, x86.MSRKVMSystemTimeNew); v&1 == 0 && !tscPage {
 			return fmt.Sprintf("the guest does not use the paravirtual clock on vCPU %d", c.id)
 		}
 		if *c.area.APIC.Reg(vcpu.APICLVTTimer)&lvtTimerMode == lvtTimerDeadline {

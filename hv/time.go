@@ -112,6 +112,9 @@ func (b *board) followTSC(hz uint64) (bool, error) {
 	b.tscHz = hz
 	b.backVM.Area().TSCRatio = ratio
 	b.machine.Clock().SetTSCHz(hz)
+	if h := b.machine.HyperV(); h != nil {
+		h.SetTSCHz(hz)
+	}
 	b.policy = b.policy.WithTSC(hz)
 	for _, c := range b.cpus {
 		if err := c.fillCPUID(); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/devices"
+	"ringo/devices/hyperv"
 	"ringo/devices/kvmclock"
 	"ringo/devices/pci"
 	"ringo/devices/virtio/vsock"
@@ -41,6 +42,8 @@ type Config struct {
 	// one, the RTC is ClockOffset ahead of UTC.
 	LocalClock  bool
 	ClockOffset time.Duration
+	// HyperV adds Hyper-V's paravirtual interface.
+	HyperV bool
 
 	// Cards belong to the caller, who closes them after the devices.
 	Cards *Cards
@@ -54,6 +57,7 @@ type Config struct {
 	AddressBits uint
 	TSC         func() uint64
 	TSCHz       uint64
+	APICHz      uint64 // of the local APICs' timers
 
 	// Budget is what devices borrow heap from, and Meter counts the CPU time that drivers'
 	// threads spend on them. Either may be nil.
@@ -89,6 +93,7 @@ type Machine struct {
 	input       *Input
 	generation  *vmgenid.Device
 	bootDevices bootDevices
+	hyperV      *hyperv.Interface
 
 	serial Serial
 	vsock  *vsock.Vsock // nil without
@@ -108,6 +113,9 @@ func New(c Config) (*Machine, error) {
 	}
 	if c.Firmware.Kind != NoFirmware {
 		steps = append(steps, m.addFirmware)
+	}
+	if c.HyperV {
+		steps = append(steps, m.addHyperV)
 	}
 	for _, add := range steps {
 		if err := add(); err != nil {

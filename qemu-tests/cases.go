@@ -276,6 +276,7 @@ func tinyGuests() []Case {
 		}, `canaries alive after \d+ interrupts`)),
 		multiboot(guest("multiboot", "a Multiboot 1 kernel starts and is told the memory", 1, tiny.Multiboot, `multiboot: 1[45]\d{3} KiB above 1 MiB`)),
 		disturbed(guest("closed", "interrupts come only where IF is set", 1, func() []byte { return tiny.Closed(1000) }, "interrupts only where IF was set")),
+		guest("tasks", "hardware task switches", 1, tiny.Tasks, "double fault in a task", "returned from a task", "jumped to a task"),
 		failing(guest("triplefault", "a triple fault stops the VM with a report", 1, tiny.TripleFault, `(?i)triple fault`)),
 	}
 }

@@ -2,6 +2,7 @@ package qemutests
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -10,7 +11,7 @@ var testLinux = map[string]Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "in
 
 // firmwareGuests run on machine ringo-3.
 func firmwareGuests() []Case {
-	return []Case{q35Kernel(), firmwareLinux("uefi", QEMU), firmwareLinux("bios", QEMU)}
+	return []Case{q35Kernel(), hyperV(), firmwareLinux("uefi", QEMU), firmwareLinux("bios", QEMU)}
 }
 
 func q35Kernel() Case {
@@ -20,6 +21,17 @@ func q35Kernel() Case {
 			"  cmdline: console=ttyS0 panic=-1 cryptomgr.notests " + checks + "\n",
 		Files: testLinux, Script: guestScript(2), Forbid: acpiTrouble,
 	}
+}
+
+// hyperV has Linux keep time as Windows would.
+func hyperV() Case {
+	s := q35Kernel()
+	s.Name, s.About = "hyper-v", "Linux without KVM's leaves takes Hyper-V's TSC page as its clock, and its synthetic timers"
+	s.Config = strings.Replace(s.Config, checks, "ringo.test=timer,clock,cpus,hyper-v", 1) + "  hyper-v: true\n  cpuid: {hide: [kvm]}\n"
+	s.Script = Expect("Hypervisor detected: Microsoft Hyper-V", "RINGO-GUEST-UP cpus=2 .* clocksource=hyperv_clocksource_tsc_page",
+		"RINGO-CHECK hyper-v PASS", "RINGO-GUEST-DONE failed=0")
+	s.Forbid = append(s.Forbid, "unchecked MSR access")
+	return s
 }
 
 // acpiTrouble is how Linux complains of tables and of resources.

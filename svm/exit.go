@@ -34,36 +34,37 @@ const (
 
 // kindTable has the kinds of the codes below 100H in the manual's order. A
 // code that is not listed is one that no intercept asks for, or that stops the
-// VM, such as VMEXIT_TASK_SWITCH: KindNone here, KindUnknown from kindOf.
+// VM: KindNone here, KindUnknown from kindOf.
 var kindTable = [0x100]vcpu.Kind{
-	ExitINTR:      vcpu.KindExtInt,
-	ExitNMI:       vcpu.KindExtInt,
-	ExitVINTR:     vcpu.KindIntrWindow,
-	ExitRDPMC:     vcpu.KindInsn,
-	ExitCPUID:     vcpu.KindCPUID,
-	ExitRSM:       vcpu.KindInsn,
-	ExitIRET:      vcpu.KindNMIWindow,
-	ExitINVD:      vcpu.KindInsn,
-	ExitPAUSE:     vcpu.KindPAUSE,
-	ExitHLT:       vcpu.KindHLT,
-	ExitINVLPGA:   vcpu.KindInsn,
-	ExitIOIO:      vcpu.KindPIO,
-	ExitMSR:       vcpu.KindRDMSR, // or KindWRMSR
-	ExitShutdown:  vcpu.KindShutdown,
-	ExitVMRUN:     vcpu.KindInsn,
-	ExitVMMCALL:   vcpu.KindHypercall,
-	ExitVMLOAD:    vcpu.KindInsn,
-	ExitVMSAVE:    vcpu.KindInsn,
-	ExitSTGI:      vcpu.KindInsn,
-	ExitCLGI:      vcpu.KindInsn,
-	ExitSKINIT:    vcpu.KindInsn,
-	ExitWBINVD:    vcpu.KindInsn,
-	ExitMONITOR:   vcpu.KindInsn,
-	ExitMWAIT:     vcpu.KindInsn,
-	ExitMWAITCond: vcpu.KindInsn,
-	ExitXSETBV:    vcpu.KindXSETBV,
-	ExitRDPRU:     vcpu.KindInsn,
-	ExitMCOMMIT:   vcpu.KindInsn,
+	ExitINTR:       vcpu.KindExtInt,
+	ExitNMI:        vcpu.KindExtInt,
+	ExitVINTR:      vcpu.KindIntrWindow,
+	ExitRDPMC:      vcpu.KindInsn,
+	ExitCPUID:      vcpu.KindCPUID,
+	ExitRSM:        vcpu.KindInsn,
+	ExitIRET:       vcpu.KindNMIWindow,
+	ExitINVD:       vcpu.KindInsn,
+	ExitPAUSE:      vcpu.KindPAUSE,
+	ExitHLT:        vcpu.KindHLT,
+	ExitINVLPGA:    vcpu.KindInsn,
+	ExitIOIO:       vcpu.KindPIO,
+	ExitMSR:        vcpu.KindRDMSR, // or KindWRMSR
+	ExitTaskSwitch: vcpu.KindInsn,
+	ExitShutdown:   vcpu.KindShutdown,
+	ExitVMRUN:      vcpu.KindInsn,
+	ExitVMMCALL:    vcpu.KindHypercall,
+	ExitVMLOAD:     vcpu.KindInsn,
+	ExitVMSAVE:     vcpu.KindInsn,
+	ExitSTGI:       vcpu.KindInsn,
+	ExitCLGI:       vcpu.KindInsn,
+	ExitSKINIT:     vcpu.KindInsn,
+	ExitWBINVD:     vcpu.KindInsn,
+	ExitMONITOR:    vcpu.KindInsn,
+	ExitMWAIT:      vcpu.KindInsn,
+	ExitMWAITCond:  vcpu.KindInsn,
+	ExitXSETBV:     vcpu.KindXSETBV,
+	ExitRDPRU:      vcpu.KindInsn,
+	ExitMCOMMIT:    vcpu.KindInsn,
 }
 
 // kindOf is the vendor-neutral kind of an exit code.
@@ -119,6 +120,10 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 		fillNPF(c, e)
 	case vcpu.KindCR:
 		fillCR(c, e, code)
+	case vcpu.KindInsn:
+		if code == ExitTaskSwitch {
+			fillTask(c, e)
+		}
 	case vcpu.KindException:
 		e.Vector = uint8(code - ExitExcp)
 		e.HasError = x86.HasErrorCode(e.Vector)
@@ -174,5 +179,17 @@ func fillCR(c *vcpuMem, e *vcpu.Exit, code ExitCode) {
 	e.Write = code >= ExitCRWrite
 	if info := c.vmcb.Control.ExitInfo1; info&crMOV != 0 && c.features&featureDecode != 0 {
 		e.Reg = uint8(info & crRegMask)
+	}
+}
+
+// fillTask reads VMEXIT_TASK_SWITCH (APM volume 2, section 15.14.1 "Task Switch Intercept").
+func fillTask(c *vcpuMem, e *vcpu.Exit) {
+	const byIRET, byJMP = 1 << 36, 1 << 38
+	ctl := &c.vmcb.Control
+	e.Data, e.Task = ctl.ExitInfo1&0xFFFF, vcpu.TaskCall
+	if ctl.ExitInfo2&byIRET != 0 {
+		e.Task = vcpu.TaskReturn
+	} else if ctl.ExitInfo2&byJMP != 0 {
+		e.Task = vcpu.TaskJump
 	}
 }

@@ -106,7 +106,7 @@ const interceptMisc1 = InterceptINTR | // physical interrupts belong to the host
 	InterceptINVLPGA | // would touch other ASIDs
 	InterceptIOIOProt | // with an all-ones IOPM: no port is the guest's
 	InterceptMSRProt | // with the MSRPM of permission.go
-	InterceptTaskSwitch | // hardware task switches are not emulated
+	InterceptTaskSwitch | // a nested page fault in the middle of one could not be restarted
 	InterceptFERRFreeze | // the legacy FERR# wait would freeze the CPU
 	InterceptShutdown // a triple fault ends the VM, not the machine
 

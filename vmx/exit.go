@@ -53,8 +53,8 @@ const (
 )
 
 // kindTable has the kinds of the reasons in the manual's order. A reason that
-// is not listed is one that no control asks for, or that stops the VM, such as
-// a task switch: KindNone here, KindUnknown from kindOf.
+// is not listed is one that no control asks for, or that stops the VM:
+// KindNone here, KindUnknown from kindOf.
 var kindTable = [len(reasonNames)]vcpu.Kind{
 	ExitReasonExceptionNMI:      vcpu.KindException,
 	ExitReasonExternalInterrupt: vcpu.KindExtInt,
@@ -62,6 +62,7 @@ var kindTable = [len(reasonNames)]vcpu.Kind{
 	ExitReasonINIT:              vcpu.KindExtInt,
 	ExitReasonInterruptWindow:   vcpu.KindIntrWindow,
 	ExitReasonNMIWindow:         vcpu.KindNMIWindow,
+	ExitReasonTaskSwitch:        vcpu.KindInsn,
 	ExitReasonCPUID:             vcpu.KindCPUID,
 	ExitReasonGETSEC:            vcpu.KindInsn,
 	ExitReasonHLT:               vcpu.KindHLT,
@@ -174,12 +175,19 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 		}
 	case vcpu.KindCR:
 		fillCR(c, e)
+	case vcpu.KindInsn:
+		if c.basic() == ExitReasonTaskSwitch {
+			e.Data, e.Task = x.qualification&0xFFFF, taskCauses[x.qualification>>30&3]
+		}
 	case vcpu.KindException:
 		e.Vector = eventVector(x.interruption)
 		e.HasError, e.ErrorCode = x.interruption&EventErrorCode != 0, x.errCode
 		e.Fault = memory.GVA(x.qualification)
 	}
 }
+
+// taskCauses are those of a task switch's qualification: CALL, IRET, JMP, and a gate in the IDT.
+var taskCauses = [4]vcpu.TaskCause{vcpu.TaskCall, vcpu.TaskReturn, vcpu.TaskJump, vcpu.TaskCall}
 
 func fillPIO(c *vcpuMem, e *vcpu.Exit) {
 	q := c.exit.qualification

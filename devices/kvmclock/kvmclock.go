@@ -86,6 +86,13 @@ func (c *Clock) now() int64 {
 	return c.baseTime + int64(c.scale.nanos(a.GuestTSC(c.cfg.TSC())-a.GuestTSC(c.baseTSC)))
 }
 
+// Nanos is the VM's time.
+func (c *Clock) Nanos() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.now()
+}
+
 // Pause stops the time.
 func (c *Clock) Pause(context.Context) error {
 	c.mu.Lock()

@@ -1,6 +1,9 @@
 package cpuid
 
-import "ringo/x86"
+import (
+	"ringo/hv/vcpu"
+	"ringo/x86"
+)
 
 // Signature "KVMKVMKVM\0\0\0" in EBX, ECX, EDX: guests that find it use the
 // paravirtual clock.
@@ -18,12 +21,44 @@ const kvmFeatures = x86.KVMFeatureClockSource | x86.KVMFeatureClockSource2 |
 // hypervisorLeaves leave out the frequencies in a frozen policy: they are the
 // host's, and a guest on the paravirtual clock does not need them.
 func (p *Policy) hypervisorLeaves(t *table) {
-	if p.frozen {
-		t.any(x86.CPUIDKVMSignature, registers{x86.CPUIDKVMFeatures, signatureEBX, signatureECX, signatureEDX})
-		t.any(x86.CPUIDKVMFeatures, registers{kvmFeatures, 0, 0, 0})
+	var shift uint32
+	if p.cfg.HyperV {
+		hyperVLeaves(t)
+		shift = 0x100
+	}
+	if p.cfg.NoKVM {
+		return
+	}
+	if p.frozen || p.cfg.HyperV {
+		t.any(x86.CPUIDKVMSignature+shift, registers{x86.CPUIDKVMFeatures + shift, signatureEBX, signatureECX, signatureEDX})
+		t.any(x86.CPUIDKVMFeatures+shift, registers{kvmFeatures, 0, 0, 0})
 		return
 	}
 	t.any(x86.CPUIDKVMSignature, registers{x86.CPUIDHypervisorTimes, signatureEBX, signatureECX, signatureEDX})
 	t.any(x86.CPUIDKVMFeatures, registers{kvmFeatures, 0, 0, 0})
 	t.any(x86.CPUIDHypervisorTimes, registers{uint32(p.cfg.TSCHz / 1000), uint32(p.cfg.APICHz / 1000), 0, 0})
+}
+
+// hyperVLeaves tell of what devices/hyperv has (Hypervisor Top Level Functional Specification,
+// section 2.4 "Hypervisor CPUID Leaves").
+func hyperVLeaves(t *table) {
+	const (
+		first = 0x4000_0000
+		// Privileges: reference counter, SynIC, synthetic timers, hypercall page, VP index,
+		// TSC page, frequencies.
+		privileges = 1<<1 | 1<<2 | 1<<3 | 1<<5 | 1<<6 | 1<<9 | 1<<11
+		features   = 1<<8 | 1<<10 | 1<<19 // frequencies, crash MSRs, timers in direct mode
+		advice     = 1<<5 | 1<<9          // no watchdogs, no automatic EOI
+		never      = 0xFFFF_FFFF          // spins after which a lock tells the hypervisor
+	)
+	for i, r := range []registers{
+		{first + 5, 0x7263_694D, 0x666F_736F, 0x7648_2074}, // "Microsoft Hv"
+		{0x3123_7648},     // "Hv#1"
+		{14393, 10 << 16}, // build and version: those of Server 2016
+		{privileges, 0, 0, features},
+		{advice, never},
+		{vcpu.MaxVCPUs, vcpu.MaxVCPUs},
+	} {
+		t.any(first+uint32(i), r)
+	}
 }

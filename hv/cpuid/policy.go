@@ -28,6 +28,8 @@ type Config struct {
 	Add []string
 	// ArchCapabilities is what the host has in ARCH_CAPABILITIES, 0 without it.
 	ArchCapabilities uint64
+	// HyperV adds the leaves of Hyper-V, behind which KVM's then come. NoKVM leaves those out.
+	HyperV, NoKVM bool
 }
 
 // registers are the four results of CPUID, indexed by x86.CPUIDRegister.

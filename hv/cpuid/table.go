@@ -132,6 +132,11 @@ func (p *Policy) extendedFeatures(t *table) {
 	// What is hidden in leaf 1 is hidden in its repetition too.
 	edx &= p.features(x86.CPUIDVersion, 0, x86.EDX) | ^uint32(commonEDX)
 	ecx := p.features(x86.CPUIDExtFeatures, 0, x86.ECX)
+	if p.cfg.HyperV {
+		// Windows demands PREFETCHW, which every processor with nested paging executes.
+		f, _ := x86.FindFeature("3dnowprefetch")
+		ecx |= f.Mask
+	}
 	eax := uint32(0)
 	if p.AMD() {
 		eax = r[x86.EAX]

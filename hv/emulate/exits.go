@@ -52,6 +52,9 @@ func (c *Emulator) ControlRegister(e *vcpu.Exit) error {
 
 // Instruction emulates or refuses an intercepted instruction of another kind.
 func (c *Emulator) Instruction(e *vcpu.Exit) error {
+	if e.Task != vcpu.NoTask {
+		return c.switchTask(e)
+	}
 	return c.emulate(e, GroupsUsed)
 }
 

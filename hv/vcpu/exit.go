@@ -43,7 +43,7 @@ const (
 	KindSIPI     // Data is the start-up vector
 	KindKick     // Area.Request had RequestExit
 	KindDeadline // the VM's run-until deadline has passed
-	KindInsn     // an intercepted instruction to emulate or refuse; Raw says which
+	KindInsn     // an intercepted instruction to emulate or refuse, or a task switch; Raw says which
 	KindInvalid  // the processor refused the guest state: the VM must stop
 	KindUnknown  // a reason that this code does not know: the VM must stop
 	// KindUnreadable: the exit that Raw names needs the length of its
@@ -70,6 +70,8 @@ type Exit struct {
 	// Len is the instruction's length in bytes, 0 where the processor does
 	// not say: Run then decodes it when it has to step over.
 	Len uint8
+	// Task says that a KindInsn is a task switch; Data then is the new task's selector.
+	Task TaskCause
 
 	// PIO, MMIO and MSR. Size is in bytes. Write is a guest's write (OUT, a
 	// store, WRMSR). Data is the value written, or the value to complete a
@@ -102,6 +104,16 @@ type Exit struct {
 	// words of information in the manual's order. Namer has its name.
 	Raw [4]uint64
 }
+
+// TaskCause is what causes a hardware task switch.
+type TaskCause uint8
+
+const (
+	NoTask   TaskCause = iota
+	TaskCall           // CALL, or a task gate in the IDT: Pending has its event, unless that is the instruction's
+	TaskJump
+	TaskReturn
+)
 
 // EventType is how an event enters the guest.
 type EventType uint8

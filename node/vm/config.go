@@ -16,7 +16,7 @@ func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Ba
 		Weight: uint32(d.CPUWeight), CapPercent: perVCPU(d.CPUCap, d.VCPUs),
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
 		UUID: d.UUIDBytes(), Firmware: firmwareOf(d), LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
-		HideCPUID: d.CPUID.Hide, DebugExit: d.DebugExit,
+		HyperV: d.HyperV, HideCPUID: d.CPUID.Hide, DebugExit: d.DebugExit,
 		StandStill:    d.ClockPause == bundle.ClockStandStill,
 		VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock,
 	}

@@ -28,6 +28,7 @@ type check struct {
 // checks lists all of them; the name goes on the kernel's command line.
 var checks = []check{
 	{"timer", "sleeping takes the time asked for", checkTimer},
+	{"hyper-v", "every CPU has a synthetic timer of Hyper-V, and gets its interrupts", checkHyperV},
 	{"clock", "the clock never goes back, on all CPUs at once", checkClock},
 	{"cpus", "every CPU computes the same thing", checkCPUs},
 	{"registers", "threads that take turns on each CPU keep their registers", checkRegisters},

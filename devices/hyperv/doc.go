@@ -1,0 +1,13 @@
+// Package hyperv is the paravirtual interface of Hyper-V, as far as it spares Windows its
+// watchdogs and its emulated timers: the synthetic MSRs, the reference time with its TSC page,
+// crash reports, and the synthetic interrupt controller (SynIC) with its timers.
+//
+// The pages that the specification overlays are written into the guest's RAM. There is no
+// hypercall, and no automatic EOI, which CPUID advises against.
+//
+// Imports allowed: devices, hv/vcpu, hv/vcpu/apic, memory, snapshot.
+//
+// Source: Microsoft, Hypervisor Top Level Functional Specification 6.0b, chapters 2 "Feature and
+// Interface Discovery", 3 "Hypercall Interface", 11 "Inter-Partition Communication", 12 "Timers",
+// and section 4.2 "Partition Crash Enlightenment".
+package hyperv

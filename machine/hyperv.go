@@ -1,0 +1,18 @@
+package machine
+
+import "ringo/devices/hyperv"
+
+// addHyperV adds Hyper-V's interface. It comes after the paravirtual clock, whose time it reads
+// when both resume.
+func (m *Machine) addHyperV() error {
+	c := &m.cfg
+	m.hyperV = hyperv.New(hyperv.Config{
+		Clock: c.Clock, Memory: c.Memory, Areas: c.Areas, TSC: c.TSC, TSCHz: c.TSCHz, APICHz: c.APICHz,
+		Uptime: m.pc.clock.Nanos, Deliver: c.Deliver, Log: c.Log,
+	})
+	m.all = append(m.all, m.hyperV)
+	return nil
+}
+
+// HyperV is nil unless Config asks for it.
+func (m *Machine) HyperV() *hyperv.Interface { return m.hyperV }
