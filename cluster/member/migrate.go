@@ -22,6 +22,9 @@ const (
 // runs.
 var ErrInDoubt = errors.New("the cluster has not decided yet where the VM runs; it stays paused until there is quorum")
 
+// ErrSameNode says that the destination of a migration is its source.
+var ErrSameNode = errors.New("it runs on that node already")
+
 // Migrate live-migrates a running HA VM from this node to another member.
 func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Dialer, o migration.Options) error {
 	s := m.session()
@@ -37,7 +40,7 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 	case !member:
 		return fmt.Errorf("%w: node %q", state.ErrNotFound, to)
 	case to == self:
-		return fmt.Errorf("VM %s: %w on %s", name, state.ErrExists, to)
+		return fmt.Errorf("VM %s: %w: %s", name, ErrSameNode, to)
 	}
 	o.To = to
 	return m.c.Node.Migrations.MigrateHA(ctx, name, v.Epoch, open, o, func(ctx context.Context, why error) error { return s.commitMigration(ctx, v, to, why) })

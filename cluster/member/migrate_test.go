@@ -221,3 +221,28 @@ func TestMigrateWithoutMost(t *testing.T) {
 		}
 	})
 }
+
+// TestShutdownReachesAVMThatStays: the node begins to power off while the VM is frozen.
+func TestShutdownReachesAVMThatStays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, at := trio(t)
+		to, took := other(all, at), make(chan time.Duration, 1)
+		require.ErrorIs(t, at.Migrate(t.Context(), "web", at.name, nil, migration.Options{}), member.ErrSameNode)
+		dial := func(ctx context.Context) (io.ReadWriteCloser, error) {
+			c, err := lineTo(to, -1)(ctx)
+			return &beforeHold{c, func() {
+				go func(begin time.Time) {
+					_ = at.Node.VMs.ShutDown(t.Context())
+					took <- time.Since(begin)
+				}(time.Now())
+				time.Sleep(time.Second)
+				_ = c.Close()
+			}}, err
+		}
+		require.Error(t, at.Migrate(t.Context(), "web", to.name, dial, migration.Options{}))
+		require.Less(t, <-took, 10*time.Second, "the guest was asked, and not turned off after a minute")
+		for _, m := range all {
+			m.cut()
+		}
+	})
+}

@@ -36,6 +36,7 @@ var kinds = []struct {
 	{member.ErrNoLogVolume, Conflict, "define a pool in ringo.yaml, and make it with ringoctl pool create"},
 	{member.ErrNotTwoNodes, Conflict, ""},
 	{shared.ErrForeign, Conflict, "take another LUN, or write zeros over it"},
+	{member.ErrSameNode, Conflict, ""},
 	{member.ErrLocal, Conflict, ""},
 	{member.ErrNoAnswer, Timeout, "look at the networks with the role heartbeat, and at the log of the other node"},
 	{state.ErrExists, Conflict, "choose another name"},

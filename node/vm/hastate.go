@@ -71,9 +71,11 @@ func (s *haState) ensureRunning() {
 // finishMigration lets a VM that was migrating in or out go on on this node.
 func (s *haState) finishMigration() {
 	v := s.vm
+	var out *Outgoing
 	err := v.operate(func() error {
 		v.mu.Lock()
-		out, in := s.outgoing, s.incoming
+		in := s.incoming
+		out = s.outgoing
 		s.outgoing, s.incoming = nil, nil
 		v.mu.Unlock()
 		switch {
@@ -84,6 +86,9 @@ func (s *haState) finishMigration() {
 		}
 		return nil
 	})
+	if err == nil && out != nil {
+		err = out.ShutDownIfClosing()
+	}
 	if err != nil {
 		v.log.Logf(log.LevelError, "VM %s: %v", v.Name(), err)
 	}

@@ -38,7 +38,8 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 	w := m.Watch()
 	defer w.Close()
 	for _, v := range m.List() {
-		if err := askToShutDown(v); err != nil {
+		// A VM that is frozen for a migration is asked when it stays.
+		if err := askToShutDown(v); err != nil && !errors.Is(err, hv.ErrMoving) {
 			v.log.Logf(log.LevelError, "%v", err)
 		}
 	}
