@@ -11,6 +11,7 @@ import (
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/member"
 	"ringo/control/load"
+	"ringo/control/volume"
 	"ringo/hv"
 	vswitch "ringo/network/switch"
 	"ringo/node/admission"
@@ -37,6 +38,7 @@ func (h *Host) Status() v1.Node {
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine,
 		Memory: v1.Memory{Total: m.Total, Free: m.Free, Held: m.Held}, HostMemory: describeHostMemory(m.Heap),
 		Load: h.meter.Latest().Node, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(), Update: h.updater.status(),
+		UploadFormats: v1.NamesOf(volume.UploadFormats()...),
 	}
 }
 

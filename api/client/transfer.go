@@ -19,9 +19,9 @@ const (
 	retries = 10
 )
 
-// Upload makes a volume of a disk image, raw or qcow2, and waits until it is whole. It
-// goes on after breaks of the connection. Zeroes are not sent to a node that can do without
-// them, and the holes of an *os.File are not read. progress may be nil.
+// Upload makes a volume of a disk image, raw, qcow2 or in one of the node's UploadFormats, and
+// waits until it is whole. It goes on after breaks of the connection. Zeroes are not sent to a node
+// that can do without them, and the holes of an *os.File are not read. progress may be nil.
 func (c *Client) Upload(ctx context.Context, volume string, file io.ReaderAt, size int64, progress func(done, total uint64)) error {
 	return c.UploadAs(ctx, volume, "", file, size, progress)
 }

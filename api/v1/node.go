@@ -18,6 +18,8 @@ type Node struct {
 	Moves    []Moving  `json:"moves,omitempty" doc:"VMs that leave it at this moment"`
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
+	// UploadFormats is left out by a node that takes only raw and qcow2 files.
+	UploadFormats Names `json:"upload-formats,omitempty" doc:"the image formats and compressions that it converts in an upload; nothing: raw and qcow2 only"`
 
 	Update *RollingUpdate `json:"update,omitempty" doc:"the rolling update that it coordinates now"`
 }

@@ -85,7 +85,7 @@ type VolumeChange struct {
 
 // How the file of an upload or an import is read.
 const (
-	FormatAuto = "auto" // raw or qcow2, by its content; other formats are refused
+	FormatAuto = "auto" // by its content
 	FormatRaw  = "raw"  // byte for byte, whatever it holds
 )
 
@@ -100,7 +100,7 @@ type Import struct {
 type NewUpload struct {
 	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME, which must not be there yet"`
 	Size   uint64 `json:"size" minimum:"1" doc:"bytes of the file"`
-	Format string `json:"format,omitempty" enum:"auto,raw" doc:"auto, the default: raw or qcow2 by the content, and other formats are refused; raw: byte for byte, whatever the file holds"`
+	Format string `json:"format,omitempty" enum:"auto,raw" doc:"auto, the default: raw or one of the node's upload-formats by the content, and other formats are refused; raw: byte for byte, whatever the file holds"`
 }
 
 // Upload is a disk image on its way to a new volume.
@@ -109,7 +109,7 @@ type Upload struct {
 	Volume   string    `json:"volume"`
 	Size     uint64    `json:"size" doc:"bytes of the file"`
 	Received uint64    `json:"received" doc:"bytes that have arrived: where to resume after a broken connection"`
-	Format   string    `json:"format,omitempty" enum:"raw,qcow2" doc:"what the first bytes say"`
+	Format   string    `json:"format,omitempty" enum:"raw,qcow2,vmdk,vhd,vhdx,vdi" doc:"what the first bytes say, after decompression; a fixed VHD begins as raw"`
 	Expires  time.Time `json:"expires" doc:"when it is given up if nothing more comes"`
 	Task     string    `json:"task,omitempty" doc:"once all has arrived: the task that makes the volume of it"`
 	Sparse   bool      `json:"sparse,omitempty" doc:"parts may be sent as application/vnd.ringo.sparse; a node that does not say so would store the records as data"`

@@ -19,6 +19,7 @@ import (
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
+	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 	"ringo/storage/medium"
 	"ringo/storage/pool"
@@ -79,6 +80,9 @@ var kinds = []struct {
 	{imagefile.ErrFormat, Invalid, "do that, or take the file as it is with ringoctl's --format raw"},
 	{imagefile.ErrTruncated, Invalid, "download or copy the image again, or take the file as it is with ringoctl's --format raw"},
 	{imagefile.ErrSector, Invalid, "do that, or take a raw file as it is with ringoctl's --format raw"},
+	{diskimage.ErrIncomplete, Invalid, "download or copy the image again"},
+	{diskimage.ErrCorrupt, Invalid, "download or copy the image again, or check it with qemu-img check"},
+	{diskimage.ErrUnsupported, Invalid, "do that, and upload the result"},
 	{qcow2.ErrIncomplete, Invalid, "download or copy the image again"},
 	{qcow2.ErrCorrupt, Invalid, "check the image with qemu-img check"},
 	{qcow2.ErrUnsupported, Invalid, "convert the image with qemu-img convert -O raw"},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,24 +13,22 @@ import (
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/version"
+	"ringo/memory/budget"
 	"ringo/node/log"
-	"ringo/storage/block"
-	"ringo/storage/imagefile"
-	"ringo/storage/qcow2"
 	"ringo/storage/sparse"
 )
 
 const (
 	maxUploads = 16
 	// uploadIdle is how long an upload waits for its client to come back.
-	uploadIdle     = time.Hour
-	largestCluster = 2 << 20 // of qcow2
+	uploadIdle = time.Hour
 )
 
 // Uploads are resumable transfers of disk images. The data goes through a pipe to a task, which
 // writes a volume that stays invisible until it is complete, and does not survive a restart before.
 type Uploads struct {
 	volumes *Manager
+	heap    *budget.Account // for decompressors and converters
 
 	mu  sync.Mutex // guards all
 	all []*Upload
@@ -49,7 +46,7 @@ type Upload struct {
 }
 
 // NewUploads makes an empty set of uploads.
-func NewUploads(m *Manager) *Uploads { return &Uploads{volumes: m} }
+func NewUploads(m *Manager, heap *budget.Account) *Uploads { return &Uploads{volumes: m, heap: heap} }
 
 // Start begins an upload and its task.
 func (s *Uploads) Start(user string, file v1.NewUpload) (*Upload, error) {
@@ -111,55 +108,17 @@ func (s *Uploads) remove(gone *Upload) {
 	gone.idle.Stop()
 }
 
-// store writes the volume.
-func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.NewUpload, from io.Reader) error {
-	p, name, err := s.volumes.node.Pools.Volume(file.Volume)
-	if err != nil {
-		return err
-	}
-	r, isQcow2 := t.Track(ctx)(from), false
-	if file.Format != v1.FormatRaw {
-		if r, isQcow2, err = imagefile.Stream(r, file.Size, p.Sector()); err != nil {
-			return err
-		}
-	}
-	u.mu.Lock()
-	u.v.Format = "raw"
-	if isQcow2 {
-		u.v.Format = "qcow2"
-	}
-	u.mu.Unlock()
-	if !isQcow2 {
-		return p.Import(name, roundUp(file.Size, uint64(p.Sector())), r)
-	}
-	// The file may end within a cluster, which is read whole.
-	return p.Stage(name, roundUp(file.Size, largestCluster), r, func(d block.Disk) error { return s.unpack(ctx, t, file, d) })
-}
-
-// roundUp gives the next multiple of unit, or the last one that there is.
-func roundUp(n, unit uint64) uint64 { return (min(n, math.MaxUint64-unit) + unit - 1) / unit * unit }
-
-// unpack makes a volume of the qcow2 image on a disk.
-func (s *Uploads) unpack(ctx context.Context, t *task.Task, file v1.NewUpload, d block.Disk) error {
-	if err := qcow2.Check(block.Reader(d), file.Size, qcow2.CheckOptions{}); err != nil {
-		return err
-	}
-	image, err := qcow2.Open(d, qcow2.Options{ReadOnly: true, Backing: func(name, _ string) (block.Disk, error) {
-		return nil, fault.New(fault.Invalid, fmt.Sprintf("the image needs another, %q, as its backing file", name), "make one image of both with qemu-img convert")
-	}})
-	if err != nil {
-		return err
-	}
-	defer image.Close()
-	t.Progress(0, image.Info().Size)
-	return s.volumes.node.Pools.FillVolume(file.Volume, image, t.Track(ctx))
-}
-
 // Status is the upload as it is now.
 func (u *Upload) Status() v1.Upload {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.v
+}
+
+func (u *Upload) setFormat(format string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.v.Format = format
 }
 
 // Cancel aborts the upload.

@@ -1,7 +1,7 @@
 // Package imagefile tells by its content whether a file can serve as a disk: it recognises the
-// formats that Ringo cannot read, so that they are not taken for raw disks, images that lack
-// their end, and partition tables made for another sector size. What it does not recognise is a
-// raw disk.
+// formats that are no raw disks, images that lack their end, and partition tables made for
+// another sector size. What it does not recognise is a raw disk. A [Stream] decompresses an
+// upload, and says whether package diskimage has to convert it.
 //
 // Imports allowed: storage/qcow2, storage/sparse.
 package imagefile

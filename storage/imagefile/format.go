@@ -5,18 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"ringo/storage/diskimage"
 )
 
 // ErrFormat says that a file is neither a raw disk nor a qcow2 image.
 var ErrFormat = errors.New("the file is no raw or qcow2 disk image")
 
-// format is a kind of file that cannot be used as a disk.
+// format is a kind of file that cannot be used as a disk as it is.
 type format struct {
 	name   string
 	remedy string
 	match  func(head []byte) bool
 	// unpack gives the first bytes of what is compressed; nil for other formats.
 	unpack func(head []byte) []byte
+	// An upload is decompressed by codec, or converted from image, if the format has one.
+	codec *codec
+	image diskimage.Format
 }
 
 func (f *format) refusal() error { return fmt.Errorf("%w: it is %s; %s", ErrFormat, f.name, f.remedy) }
@@ -35,26 +40,30 @@ func at(offset int, signatures ...string) func([]byte) bool {
 var (
 	isQcow2 = at(0, "QFI\xfb")
 	// A VHD ends with a footer; a dynamic one also begins with a copy of it.
-	vhd = format{name: "a VHD image", remedy: convert("vpc"), match: at(0, "conectix")}
+	vhd = format{name: "a VHD image", remedy: convert("vpc"), match: at(0, "conectix"), image: diskimage.VHD}
+
+	isDescriptor = at(0, "# Disk DescriptorFile")
 )
 
 var formats = []format{
 	vhd,
-	{name: "a VMDK image", remedy: convert("vmdk"), match: at(0, "KDMV", "COWD")},
-	{name: "the descriptor of a VMDK image", remedy: convert("vmdk"), match: at(0, "# Disk DescriptorFile")},
-	{name: "a VHDX image", remedy: convert("vhdx"), match: at(0, "vhdxfile")},
-	{name: "a VDI image", remedy: convert("vdi"), match: at(64, "\x7f\x10\xda\xbe")},
+	{name: "a VMDK image", remedy: convert("vmdk"), match: at(0, "KDMV"), image: diskimage.VMDK},
+	{name: "a differencing VMDK image, such as a snapshot", remedy: "merge it with its parent, by the descriptor: qemu-img convert -O qcow2 FILE disk.qcow2", match: at(0, "COWD", "\xbe\xba\xfe\xca\x00\x00\x00\x00")},
+	{name: "the descriptor of a VMDK image", remedy: convert("vmdk"), match: isDescriptor},
+	{name: "a tar archive with a VMDK image", remedy: "unpack it with: tar -xf FILE", match: isPackedVMDK, image: diskimage.VMDK},
+	{name: "a VHDX image", remedy: convert("vhdx"), match: at(0, "vhdxfile"), image: diskimage.VHDX},
+	{name: "a VDI image", remedy: convert("vdi"), match: at(64, "\x7f\x10\xda\xbe"), image: diskimage.VDI},
 	{name: "a QED image", remedy: convert("qed"), match: at(0, "QED\x00")},
 	{name: "a qcow image of version 1", remedy: convert("qcow"), match: at(0, "QFI\xfb\x00\x00\x00\x01")},
 	{name: "a Parallels image", remedy: convert("parallels"), match: at(0, "WithoutFreeSpace", "WithouFreSpacExt")},
-	{name: "an OVA archive", remedy: "unpack it with: tar -xf FILE, and convert its disk with: qemu-img convert -O qcow2 DISK.vmdk disk.qcow2", match: isOVA},
+	{name: "an OVA archive", remedy: "make a VM of it with: ringoctl vm import FILE, or unpack it with: tar -xf FILE, and convert its disk with: qemu-img convert -O qcow2 DISK.vmdk disk.qcow2", match: isOVA},
 	{name: "a tar archive", remedy: "unpack it with: tar -xf FILE", match: isTar},
 	{name: "a zip archive", remedy: "unpack it with: unzip FILE", match: at(0, "PK\x03\x04")},
 	{name: "a 7z archive", remedy: "unpack it with: 7z x FILE", match: at(0, "7z\xbc\xaf\x27\x1c")},
-	{name: "compressed by gzip", remedy: "unpack it with: gzip -dc FILE >disk.img", match: at(0, "\x1f\x8b\x08"), unpack: unpackGzip},
-	{name: "compressed by xz", remedy: "unpack it with: xz -dc FILE >disk.img", match: at(0, "\xfd7zXZ\x00"), unpack: unpackXZ},
-	{name: "compressed by bzip2", remedy: "unpack it with: bzip2 -dc FILE >disk.img", match: isBzip2, unpack: unpackBzip2},
-	{name: "compressed by zstd", remedy: "unpack it with: zstd -dc FILE >disk.img", match: isZstd, unpack: unpackZstd},
+	{name: "compressed by gzip", remedy: "unpack it with: gzip -dc FILE >disk.img", match: at(0, "\x1f\x8b\x08"), unpack: unpackGzip, codec: &gzipCodec},
+	{name: "compressed by xz", remedy: "unpack it with: xz -dc FILE >disk.img", match: at(0, "\xfd7zXZ\x00"), unpack: unpackXZ, codec: &xzCodec},
+	{name: "compressed by bzip2", remedy: "unpack it with: bzip2 -dc FILE >disk.img", match: isBzip2, unpack: unpackBzip2, codec: &bzip2Codec},
+	{name: "compressed by zstd", remedy: "unpack it with: zstd -dc FILE >disk.img", match: isZstd, unpack: unpackZstd, codec: &zstdCodec},
 	{name: "an HTML page", remedy: downloadAgain, match: markup("<!doctype html", "<html", "<head", "<body", "<title", "<!--")},
 	{name: "an XML document", remedy: downloadAgain, match: markup("<?xml", "<error")},
 }
@@ -70,14 +79,11 @@ func recognise(head []byte) *format {
 }
 
 // tailSize is the size of a VHD's footer.
-const tailSize = 512
+const tailSize = diskimage.VHDFooterSize
 
-// checkTail refuses a fixed VHD by the last bytes of the file. Old footers are one byte shorter.
-func checkTail(tail []byte) error {
-	if len(tail) == tailSize && (vhd.match(tail) || vhd.match(tail[1:])) {
-		return vhd.refusal()
-	}
-	return nil
+// isVHDFooter tells a fixed VHD by the last bytes of the file. Old footers are one byte shorter.
+func isVHDFooter(tail []byte) bool {
+	return len(tail) == tailSize && (vhd.match(tail) || vhd.match(tail[1:]))
 }
 
 var isTar = at(257, "ustar\x0000", "ustar  \x00")
@@ -86,6 +92,9 @@ var isTar = at(257, "ustar\x0000", "ustar  \x00")
 func isOVA(head []byte) bool {
 	return isTar(head) && bytes.HasSuffix(bytes.TrimRight(head[:100], "\x00"), []byte(".ovf"))
 }
+
+// isPackedVMDK matches a tar archive whose first member is a VMDK descriptor.
+func isPackedVMDK(head []byte) bool { return isTar(head) && isDescriptor(head[min(512, len(head)):]) }
 
 func isBzip2(head []byte) bool { return at(0, "BZh")(head) && at(4, "1AY&SY")(head) }
 

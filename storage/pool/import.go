@@ -19,6 +19,46 @@ func (p *Pool) Import(name string, size uint64, r io.Reader) error {
 	return p.fillNew("import", name, size, 0, func(d *Disk) error { return d.fill(r, size) })
 }
 
+// ImportTrimmed is Import for a stream whose end may be no part of the volume. When all of it is
+// read, keep gives the number of bytes that are, or an error that discards the volume.
+func (p *Pool) ImportTrimmed(name string, size uint64, r io.Reader, keep func() (uint64, error)) error {
+	return p.fillNew("import", name, size, 0, func(d *Disk) error {
+		if err := d.fill(r, size); err != nil {
+			return err
+		}
+		n, err := keep()
+		if err != nil {
+			return err
+		}
+		sector := uint64(d.info.Sector)
+		whole := (n + sector - 1) / sector * sector
+		if err := p.checkSize(whole); err != nil {
+			return err
+		}
+		if err := d.clearTail(n, whole); err != nil || whole == d.size.Load() {
+			return err
+		}
+		return d.resize(whole)
+	})
+}
+
+// clearTail zeroes the bytes between from and the end of their sector.
+func (d *Disk) clearTail(from, end uint64) error {
+	if from == end {
+		return nil
+	}
+	buf := make([]byte, d.info.Sector)
+	at := end - uint64(len(buf))
+	if err := block.ReadAt(d, buf, at); err != nil {
+		return err
+	}
+	if tail := buf[from-at:]; len(bytes.Trim(tail, "\x00")) > 0 {
+		clear(tail)
+		return block.WriteAt(d, buf, at)
+	}
+	return nil
+}
+
 // Keep makes a read-only volume, like a snapshot, with the content that fill writes. It appears
 // once fill has ended without an error.
 func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error {
@@ -32,8 +72,8 @@ func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error
 }
 
 // Stage calls use with a temporary volume of a size that holds the content of r, from which the
-// volume name is to be made. No other user can open it, and it is gone when Stage returns or the
-// power is cut.
+// volume name is to be made. The size is that of Import. No other user can open the volume, and it
+// is gone when Stage returns or the power is cut.
 func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
 	if err := p.checkNameFree(name); err != nil {
 		return fmt.Errorf("create volume: %w", err)

@@ -37,7 +37,7 @@ func Check(file io.ReaderAt, length uint64, o CheckOptions) error {
 		return err
 	}
 	var err error
-	if c.header, err = parseHeader(block.Info{Size: math.MaxInt64, Sector: 512}, c.readStart); err != nil {
+	if c.header, err = parseHeader(block.Info{Size: math.MaxInt64, Sector: 512}, featuresKnown, c.readStart); err != nil {
 		return err
 	}
 	for _, step := range []func() error{c.refcounts, c.tables, c.lastCompressed, c.backing} {
@@ -71,8 +71,8 @@ func (c *fileCheck) readStart(p []byte) error {
 }
 
 // aligned refuses an offset that is not cluster-aligned.
-func (c *fileCheck) aligned(what string, at uint64) error {
-	if at%c.cluster() != 0 {
+func (h *header) aligned(what string, at uint64) error {
+	if at%h.cluster() != 0 {
 		return fmt.Errorf("%w: %s at byte %d, where no cluster begins", ErrCorrupt, what, at)
 	}
 	return nil

@@ -2,8 +2,8 @@
 //
 // It reads all that qemu-img writes, except for features that it refuses by name: encryption,
 // internal snapshots, external data files, extended L2 entries, compression other than deflate.
-// Images are untrusted: each offset is checked before it is used, and an image can harm only its
-// own user.
+// A [Layout] lets a converter read the last two. Images are untrusted: each offset is checked before
+// it is used, and an image can harm only its own user.
 //
 // The order of writes keeps an image valid wherever the power is cut. First the data, refcounts,
 // and new tables that are not referenced yet; a flush; then the refcount table's entries for new

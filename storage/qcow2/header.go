@@ -25,6 +25,8 @@ const (
 	extNames      = 0x6803f857
 )
 
+const compressionZstd = 1
+
 // Offsets of the mutable fields of the header.
 const (
 	atRefcounts    = 48 // place of the table and its clusters
@@ -68,17 +70,27 @@ type header struct {
 	fields
 	backingName, backingFormat string
 	names                      map[uint8]string // of incompatible features
+	compression                uint8
 }
 
 func (h *header) cluster() uint64 { return 1 << h.ClusterBits }
 
-// readHeader reads the first cluster, and refuses an image that cannot be used.
-func readHeader(d block.Disk) (*header, error) {
-	return parseHeader(d.Info(), func(p []byte) error { return block.ReadAt(d, p, 0) })
+// entrySize is the size of an L2 entry.
+func (h *header) entrySize() uint64 {
+	if h.Incompatible&featureExtended != 0 {
+		return 16
+	}
+	return 8
 }
 
-// parseHeader is readHeader for a disk whose beginning a function reads.
-func parseHeader(info block.Info, read func([]byte) error) (*header, error) {
+// readHeader reads the first cluster, and refuses an image that cannot be used.
+func readHeader(d block.Disk) (*header, error) {
+	return parseHeader(d.Info(), featuresKnown, func(p []byte) error { return block.ReadAt(d, p, 0) })
+}
+
+// parseHeader is readHeader for a disk whose beginning a function reads. known are the
+// incompatible features that the caller handles.
+func parseHeader(info block.Info, known uint64, read func([]byte) error) (*header, error) {
 	first := make([]byte, min(info.Size, max(uint64(info.Sector), 512)))
 	if len(first) < 512 {
 		return nil, ErrNoImage
@@ -109,7 +121,7 @@ func parseHeader(info block.Info, read func([]byte) error) (*header, error) {
 	if err := h.readExtensions(all); err != nil {
 		return nil, err
 	}
-	if err := h.refuse(); err != nil {
+	if err := h.refuse(known); err != nil {
 		return nil, err
 	}
 	return h, h.check(info)
@@ -125,6 +137,9 @@ func (h *header) readExtensions(b []byte) error {
 			return fmt.Errorf("%w: the backing file's name has %d bytes at %d", ErrCorrupt, h.BackingSize, h.BackingOffset)
 		}
 		h.backingName = string(b[h.BackingOffset:][:h.BackingSize])
+	}
+	if h.Length > lengthV3 {
+		h.compression = b[lengthV3]
 	}
 	h.names = map[uint8]string{}
 	for rest := b[h.Length:]; len(rest) >= 8; {
@@ -152,9 +167,9 @@ func (h *header) readExtensions(b []byte) error {
 }
 
 // refuse fails for an image that needs an unsupported feature.
-func (h *header) refuse() error {
+func (h *header) refuse(known uint64) error {
 	what := ""
-	switch unknown := h.Incompatible &^ featuresKnown; {
+	switch unknown := h.Incompatible &^ known; {
 	case h.Encryption != 0:
 		what = "it is encrypted"
 	case h.Snapshots != 0:
@@ -183,7 +198,7 @@ func (h *header) refuse() error {
 // check validates the offsets and sizes.
 func (h *header) check(info block.Info) error {
 	disk := info.Size
-	covered := h.cluster() * (h.cluster() / 8) // by an L1 entry
+	covered := h.cluster() * (h.cluster() / h.entrySize()) // by an L1 entry
 	inside := func(at, size uint64) bool { return at%h.cluster() == 0 && at != 0 && at < disk && size <= disk-at }
 	need := h.Size / covered
 	if h.Size%covered != 0 {

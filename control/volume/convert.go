@@ -1,0 +1,93 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"math"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/storage/block"
+	"ringo/storage/diskimage"
+	"ringo/storage/imagefile"
+	"ringo/storage/pool"
+)
+
+// UploadFormats names the image formats and compressions that an upload may have.
+func UploadFormats() []string { return imagefile.UploadFormats() }
+
+// store writes the volume. A raw disk goes straight into it. An image needs random access, so it
+// goes into a temporary volume first.
+func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.NewUpload, from io.Reader) error {
+	p, name, err := s.volumes.node.Pools.Volume(file.Volume)
+	if err != nil {
+		return err
+	}
+	from = t.Track(ctx)(from)
+	if file.Format == v1.FormatRaw {
+		u.setFormat(v1.FormatRaw)
+		return p.Import(name, wholeSectors(p, file.Size), from)
+	}
+	content, err := imagefile.NewStream(from, file.Size, p.Sector(), s.heap)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	u.setFormat(cmp.Or(string(content.Format), v1.FormatRaw))
+	if content.Format == "" {
+		return p.ImportTrimmed(name, wholeSectors(p, content.Size), content, content.End)
+	}
+	// It is taken now, so that a shortage does not show only after the transfer.
+	if err := fault.Reserve(s.heap, diskimage.HeapBytes, "the conversion of an image"); err != nil {
+		return err
+	}
+	defer s.heap.Give(diskimage.HeapBytes)
+	return p.Stage(name, wholeSectors(p, content.Size), content, func(d block.Disk) error {
+		length, err := content.End()
+		if err != nil {
+			return err
+		}
+		content.Close()
+		image, err := diskimage.Open(diskimage.NewFile(stagedFile{ctx, d}, length), content.Format)
+		if err != nil {
+			return err
+		}
+		return convert(ctx, t, image, p, name)
+	})
+}
+
+// convert makes a volume of an image.
+func convert(ctx context.Context, t *task.Task, image *diskimage.Image, p *pool.Pool, name string) error {
+	r := image.Reader()
+	defer r.Close()
+	t.Progress(0, image.Size)
+	disk, err := imagefile.CheckImageSector(image, t.Track(ctx)(r), p.Sector())
+	if err != nil {
+		return err
+	}
+	return p.Import(name, wholeSectors(p, image.Size), disk)
+}
+
+// wholeSectors rounds up to the pool's sector size, or gives the last multiple that there is.
+func wholeSectors(p *pool.Pool, n uint64) uint64 {
+	unit := uint64(p.Sector())
+	return (min(n, math.MaxUint64-unit) + unit - 1) / unit * unit
+}
+
+// stagedFile reads a temporary volume until its task is canceled.
+type stagedFile struct {
+	ctx  context.Context
+	disk block.Disk
+}
+
+func (f stagedFile) ReadAt(p []byte, off int64) (int, error) {
+	if err := f.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return block.Reader(f.disk).ReadAt(p, off)
+}
+
+// NextData implements sparse.Mapped.
+func (f stagedFile) NextData(at uint64) (start, length uint64) { return block.NextData(f.disk, at) }

@@ -1,0 +1,13 @@
+// Package diskimage reads the disk that an image file stands for, once and from its beginning to
+// its end, for a conversion: VMDK, VHD, VHDX, VDI and qcow2. It refuses by name what it cannot
+// read whole, such as a differencing image.
+//
+// Files are untrusted. Tables are read in pieces, so that no field decides how much memory is
+// used, and an image whose tables take more bytes than its file has is refused, so that the work
+// on them follows the file's length.
+//
+// Imports allowed: storage/qcow2, storage/sparse.
+//
+// Sources: VMware, Virtual Disk Format 5.0; Microsoft, Virtual Hard Disk Image Format
+// Specification, and [MS-VHDX]; QEMU, docs/interop/qcow2.txt.
+package diskimage

@@ -1,0 +1,191 @@
+package diskimage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+)
+
+// Errors of an image, which are wrapped with details.
+var (
+	ErrIncomplete  = errors.New("the disk image is incomplete")
+	ErrCorrupt     = errors.New("the disk image is corrupt")
+	ErrUnsupported = errors.New("cannot read this disk image")
+)
+
+func incomplete(format string, args ...any) error  { return wrap(ErrIncomplete, format, args) }
+func corrupt(format string, args ...any) error     { return wrap(ErrCorrupt, format, args) }
+func unsupported(format string, args ...any) error { return wrap(ErrUnsupported, format, args) }
+
+func wrap(kind error, format string, args []any) error {
+	return fmt.Errorf("%w: %s", kind, fmt.Sprintf(format, args...))
+}
+
+// Format is a kind of image file.
+type Format string
+
+// The formats.
+const (
+	Qcow2 Format = "qcow2"
+	VMDK  Format = "vmdk" // a sparse extent with its descriptor inside, or what Pack makes
+	VHD   Format = "vhd"
+	VHDX  Format = "vhdx"
+	VDI   Format = "vdi"
+)
+
+var readers = map[Format]func(File) (*Image, error){Qcow2: openQcow2, VMDK: openVMDK, VHD: openVHD, VHDX: openVHDX, VDI: openVDI}
+
+const (
+	// HeapBytes is the most memory that Open and a Reader keep: a cluster of 2 MiB, the window of
+	// its decompressor, and pieces of tables.
+	HeapBytes = 10 << 20
+
+	sector = 512
+	// maxSize is far beyond any volume, and keeps sums of offsets from overflowing.
+	maxSize = 1 << 56
+)
+
+// Image is a disk in an image file.
+type Image struct {
+	Size uint64 // of the disk, in bytes
+	// Sector is the logical sector size that the image records; 0 if the format has none.
+	Sector uint32
+
+	stored uint64 // bytes of its files
+	// walk reports the data of the disk in ascending order.
+	walk func(*walker) error
+}
+
+// Open reads the headers of an image, and checks that its tables name only what the file has.
+// Compressed data is checked when it is read.
+func Open(f File, format Format) (*Image, error) {
+	open := readers[format]
+	if open == nil {
+		return nil, unsupported("unknown format %q", format)
+	}
+	m, err := open(f)
+	if err != nil {
+		return nil, err
+	}
+	if m.Size == 0 || m.Size > maxSize {
+		return nil, corrupt("a disk of %d bytes", m.Size)
+	}
+	m.stored = f.size
+	if err := m.extents(func(extent) error { return nil }); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// extent is a range of the disk that has data.
+type extent struct {
+	at, length uint64
+	// open gives at least length bytes. They are valid until the next extent is opened.
+	open func() (io.Reader, error)
+}
+
+func (m *Image) extents(emit func(extent) error) error {
+	return m.walk(&walker{emit: emit, size: m.Size, room: m.stored})
+}
+
+// walker is one pass over the tables of an image.
+type walker struct {
+	emit func(extent) error
+	// The part of the disk that the tables describe: all of it, or an extent of a VMDK.
+	base, size uint64
+	room       uint64 // bytes of the file that nothing has claimed yet
+}
+
+// claim is File.section for bytes that belong to one table or block alone.
+func (w *walker) claim(f File, what string, at, n uint64) (File, error) {
+	s, err := f.section(what, at, n)
+	if err != nil {
+		return s, err
+	}
+	if n > w.room {
+		return s, corrupt("its tables and blocks overlap, and take more bytes than the file has")
+	}
+	w.room -= n
+	return s, nil
+}
+
+// table calls visit for each of the count entries of a table.
+func (w *walker) table(f File, what string, at, count, entrySize uint64, visit func(i uint64, entry []byte) error) error {
+	s, err := w.claim(f, what, at, count*entrySize)
+	if err != nil {
+		return err
+	}
+	r, buf := s.Reader(), make([]byte, min(s.size, 64<<10))
+	for i := uint64(0); i < count; {
+		piece := buf[:min(uint64(len(buf)), (count-i)*entrySize)]
+		if _, err := io.ReadFull(r, piece); err != nil {
+			return err
+		}
+		for ; len(piece) > 0; piece, i = piece[entrySize:], i+1 {
+			if err := visit(i, piece[:entrySize]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// clamp cuts a range at the end of the disk.
+func (w *walker) clamp(at, length uint64) uint64 { return min(length, w.size-min(at, w.size)) }
+
+// block reports a range of the disk that the file has at offset.
+func (w *walker) block(f File, what string, offset, at, length uint64) error {
+	s, err := w.claim(f, what, offset, w.clamp(at, length))
+	if err != nil {
+		return err
+	}
+	return w.plain(at, s)
+}
+
+// plain reports that the disk has the content of s at an offset.
+func (w *walker) plain(at uint64, s File) error {
+	return w.data(at, s.size, func() (io.Reader, error) { return s.Reader(), nil })
+}
+
+func (w *walker) data(at, length uint64, open func() (io.Reader, error)) error {
+	if length = w.clamp(at, length); length == 0 {
+		return nil
+	}
+	return w.emit(extent{w.base + at, length, open})
+}
+
+// runs calls visit for each run of the numbers below n that are set.
+func runs(n uint64, set func(i uint64) bool, visit func(first, count uint64) error) error {
+	for i := uint64(0); i < n; i++ {
+		first := i
+		for i < n && set(i) {
+			i++
+		}
+		if i > first {
+			if err := visit(first, i-first); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// units is how many units n bytes take.
+func units(n, unit uint64) uint64 { return n/unit + min(n%unit, 1) }
+
+// validBlock tells whether n is a power of two between two bounds.
+func validBlock(n, least, most uint64) bool { return n >= least && n <= most && n&(n-1) == 0 }
+
+// errorTrap keeps the error of a file apart from those of the decompressor that reads it.
+type errorTrap struct {
+	r   io.Reader
+	err error
+}
+
+func (t *errorTrap) Read(p []byte) (int, error) {
+	n, err := t.r.Read(p)
+	if err != nil && err != io.EOF {
+		t.err = err
+	}
+	return n, err
+}

@@ -1,0 +1,79 @@
+package diskimage
+
+import "fmt"
+
+// openVMDK reads an image of VMware that is one sparse extent, or an archive that Pack has made.
+func openVMDK(f File) (*Image, error) {
+	magic, err := f.read("its VMDK header", 0, 4)
+	if err != nil {
+		return nil, err
+	}
+	if string(magic) != sparseMagic {
+		return openPacked(f)
+	}
+	s, err := openSparseExtent(f)
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.descriptor()
+	if err != nil {
+		return nil, err
+	}
+	if len(d) != 1 {
+		return nil, unsupported("it is one extent of a split VMDK image; give its descriptor, the small .vmdk file, with all extents beside it")
+	}
+	if d[0].size > s.capacity {
+		return nil, corrupt("the VMDK descriptor has a disk of %d bytes, and the header one of %d", d[0].size, s.capacity)
+	}
+	return &Image{Size: s.capacity, walk: s.walk}, nil
+}
+
+// openPacked reads a descriptor and its extents.
+func openPacked(f File) (*Image, error) {
+	archive, err := ReadArchive(f)
+	if err != nil {
+		return nil, err
+	}
+	d, err := readDescriptor(archive[0].File)
+	if err != nil {
+		return nil, err
+	}
+	m := &Image{}
+	for _, e := range d {
+		if m.Size += e.size; m.Size > maxSize {
+			return nil, corrupt("the VMDK extents have more than %d bytes", uint64(maxSize))
+		}
+	}
+	m.walk = func(w *walker) error {
+		for _, e := range d {
+			w.size = e.size
+			if err := e.walk(w, archive[1:]); err != nil {
+				return fmt.Errorf("extent %q: %w", e.name, err)
+			}
+			w.base += e.size
+		}
+		return nil
+	}
+	return m, nil
+}
+
+func (e *vmdkExtent) walk(w *walker, files Archive) error {
+	if e.kind == extentZero {
+		return nil
+	}
+	f, ok := files.Find(e.name)
+	if !ok {
+		return incomplete("the descriptor names this file, and it is missing")
+	}
+	if e.kind == extentFlat {
+		return w.block(f, "its data", e.offset, 0, e.size)
+	}
+	s, err := openSparseExtent(f)
+	if err != nil {
+		return err
+	}
+	if s.capacity < e.size {
+		return corrupt("it has %d bytes, and the descriptor says %d", s.capacity, e.size)
+	}
+	return s.walk(w)
+}

@@ -1,0 +1,116 @@
+package diskimage
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+const (
+	maxDescriptor = 1 << 20 // bytes
+	maxExtents    = 4000
+)
+
+type extentKind int
+
+const (
+	extentSparse extentKind = iota
+	extentFlat
+	extentZero
+)
+
+// vmdkExtent is a line of a descriptor.
+type vmdkExtent struct {
+	kind         extentKind
+	name         string // of its file
+	size, offset uint64 // bytes; offset is where a flat one begins in its file
+}
+
+func errVMDKDelta() error {
+	return unsupported("it is a differencing VMDK image, such as a snapshot, which needs its parent; delete the snapshots of its VM, or merge them with: qemu-img convert -O qcow2 FILE disk.qcow2")
+}
+
+// readDescriptor reads a descriptor that is a file of its own.
+func readDescriptor(f File) ([]vmdkExtent, error) {
+	if f.size > maxDescriptor {
+		return nil, corrupt("a VMDK descriptor of %d bytes", f.size)
+	}
+	text, err := f.read("its descriptor", 0, f.size)
+	if err != nil {
+		return nil, err
+	}
+	all, err := parseDescriptor(string(text))
+	if err != nil {
+		return nil, err
+	}
+	if len(all) == 0 {
+		return nil, incomplete("the VMDK descriptor names no extent")
+	}
+	for _, e := range all {
+		if strings.ContainsAny(e.name, `/\`) {
+			return nil, unsupported("the VMDK extent %.80q does not lie beside the descriptor; put it there and correct the descriptor", e.name)
+		}
+	}
+	// Every writer puts the disk database behind the extents, so without it some may be missing.
+	if !strings.Contains(string(text), "ddb.") && !strings.Contains(string(text), "#DDB") && all[len(all)-1].split() {
+		return nil, incomplete("the descriptor of a split VMDK image ends before its disk database")
+	}
+	return all, nil
+}
+
+var splitName = regexp.MustCompile(`-[sf]\d{3,}\.vmdk$`)
+
+// split tells whether the extent is named as one of a series.
+func (e *vmdkExtent) split() bool { return splitName.MatchString(e.name) }
+
+// parseDescriptor gives the extents of a disk that needs nothing else.
+func parseDescriptor(text string) (all []vmdkExtent, err error) {
+	text, _, _ = strings.Cut(text, "\x00")
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		key, value, isSetting := strings.Cut(strings.ToLower(line), "=")
+		key, value = strings.TrimSpace(key), strings.Trim(value, " \t\"")
+		switch {
+		case line == "" || line[0] == '#':
+		case key == "parentcid" && value != "ffffffff", key == "parentfilenamehint" && value != "":
+			return nil, errVMDKDelta()
+		case strings.HasPrefix(key, "encryption."):
+			return nil, unsupported("it is an encrypted VMDK image; decrypt its VM in VMware first")
+		case isSetting && !strings.ContainsAny(key, " \t"):
+		case len(all) == maxExtents:
+			return nil, unsupported("the VMDK image has more than %d extents; merge them with: qemu-img convert -O qcow2 FILE disk.qcow2", maxExtents)
+		default:
+			e, err := parseExtent(line)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, e)
+		}
+	}
+	return all, nil
+}
+
+// extentLine has the access, the sectors, the type, the file and the offset in sectors.
+var extentLine = regexp.MustCompile(`^(RW|RDONLY|NOACCESS)\s+(\d{1,14})\s+(\w+)(?:\s+"([^"]+)"(?:\s+(\d{1,14}))?)?$`)
+
+func parseExtent(line string) (vmdkExtent, error) {
+	m := extentLine.FindStringSubmatch(line)
+	if m == nil || m[4] == "" && m[3] != "ZERO" {
+		return vmdkExtent{}, corrupt("the VMDK descriptor has the line %.80q", line)
+	}
+	sectors, _ := strconv.ParseUint(m[2], 10, 64)
+	offset, _ := strconv.ParseUint(m[5], 10, 64) // 0 if there is none
+	e := vmdkExtent{name: m[4], size: sectors * sector, offset: offset * sector}
+	switch m[3] {
+	case "SPARSE":
+	case "FLAT", "VMFS":
+		e.kind = extentFlat
+	case "ZERO":
+		e.kind = extentZero
+	case "VMFSSPARSE", "SESPARSE":
+		return e, errVMDKDelta()
+	default:
+		return e, unsupported("the VMDK image has an extent of type %.20s; clone it to an ordinary disk with: vmkfstools -i FILE disk.vmdk -d thin", m[3])
+	}
+	return e, nil
+}

@@ -1,0 +1,69 @@
+package imagefile
+
+import (
+	"fmt"
+	"io"
+
+	"ringo/storage/diskimage"
+)
+
+// UploadFormats names what a Stream and package diskimage make a raw disk of.
+func UploadFormats() []string {
+	return []string{
+		string(diskimage.Qcow2), string(diskimage.VMDK), string(diskimage.VHD), string(diskimage.VHDX), string(diskimage.VDI),
+		gzipCodec.name, xzCodec.name, zstdCodec.name, bzip2Codec.name,
+	}
+}
+
+// PrepareUpload gives the file to send to a node that converts: f itself, or for a VMDK descriptor
+// an archive with the extents, which open gives by name. It refuses what the node would refuse only
+// after the transfer, as far as that shows without decompressing anything.
+func PrepareUpload(f diskimage.File, open func(name string) (diskimage.File, error)) (diskimage.File, error) {
+	head, err := readAt(f, 0, min(f.Size(), headSize))
+	if err != nil {
+		return f, err
+	}
+	if kind := recognise(head); kind != nil && kind.codec != nil {
+		return f, nil
+	}
+	format := diskimage.VMDK
+	if isDescriptor(head) {
+		f, err = diskimage.Pack(f, open)
+	} else {
+		format, err = imageFormat(head)
+	}
+	switch {
+	case err != nil:
+	case format == "":
+		err = checkRaw(f, head)
+	default:
+		_, err = diskimage.Open(f, format)
+	}
+	return f, err
+}
+
+// checkRaw judges a raw disk or a fixed VHD.
+func checkRaw(f diskimage.File, head []byte) error {
+	size := f.Size()
+	tail, err := readTail(f, size)
+	if err == nil && isVHDFooter(tail) {
+		size, err = diskimage.FixedVHDSize(tail, size)
+	}
+	if err != nil {
+		return err
+	}
+	return checkLength(head, size)
+}
+
+// CheckImageSector is CheckSector for an image, whose disk r yields. It gives a reader of all of
+// the disk.
+func CheckImageSector(m *diskimage.Image, r io.Reader, sector uint32) (io.Reader, error) {
+	if m.Sector > sector {
+		return nil, fmt.Errorf("%w: it has sectors of %d bytes, and the volumes of this pool have sectors of %d, as its disk has; take a pool on a disk with sectors of %[2]d bytes", ErrSector, m.Sector, sector)
+	}
+	head, all, err := peek(r, headSize)
+	if err != nil {
+		return nil, err
+	}
+	return all, checkSector(head, m.Size, sector)
+}
