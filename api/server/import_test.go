@@ -56,10 +56,14 @@ func TestUploadsAreWholeOrRefused(t *testing.T) {
 		says string
 	}{
 		{whole[:100], "incomplete"}, {whole[:3<<16+8], "incomplete"}, {whole[:len(whole)-30000], "incomplete"}, {whole[:len(whole)-20], "incomplete"},
-		{append([]byte("KDMV"), make([]byte, 4*mib)...), "qemu-img convert -f vmdk"},
+		{append([]byte("KDMV"), make([]byte, 4*mib)...), "VMDK image of version 0"},
+		{[]byte("QED\x00"), "qemu-img convert -f qed"},
 		{cutISO, "its ISO 9660 volume descriptor describes"},
-		{fixedVHD, "qemu-img convert -f vpc"},
-		{gzipped(t, make([]byte, mib)), "gzip -dc"},
+		{fixedVHD, "checksum of the VHD footer"},
+		{gzipped(t, cluster)[:50000], "ends within its gzip stream"},
+		{gzipped(t, whole)[:50000], "ends within its gzip stream"},
+		{gzipped(t, whole[:len(whole)-20]), "incomplete"},
+		{gzipped(t, cutISO), "its ISO 9660 volume descriptor describes"},
 		{[]byte("<html>Not found"), "--format raw"},
 	} {
 		err := upload(x.file, "")
@@ -79,7 +83,7 @@ func TestUploadsAreWholeOrRefused(t *testing.T) {
 	for _, x := range []struct {
 		file, want []byte
 		format     string
-	}{{whole, cluster, ""}, {initrd, initrd, v1.FormatAuto}, {fixedVHD, fixedVHD, v1.FormatRaw}, {whole, whole, v1.FormatRaw}, {cutISO, cutISO, v1.FormatRaw}} {
+	}{{whole, cluster, ""}, {gzipped(t, whole), cluster, ""}, {gzipped(t, cluster), cluster, ""}, {initrd, initrd, v1.FormatAuto}, {fixedVHD, fixedVHD, v1.FormatRaw}, {whole, whole, v1.FormatRaw}, {cutISO, cutISO, v1.FormatRaw}} {
 		require.NoError(t, upload(x.file, x.format))
 		require.True(t, bytes.HasPrefix(content(t, c, "main/x"), x.want))
 		require.NoError(t, c.Do(t.Context(), http.MethodDelete, "/v1/volumes/main/x", client.Any, nil, nil))
@@ -92,7 +96,7 @@ func TestImageOfAnotherSectorSize(t *testing.T) {
 	c := newSite(t).As("ann")
 	disk := make([]byte, 64<<10)
 	copy(disk[4096:], "EFI PART")
-	for name, file := range map[string][]byte{"main/raw": disk, "main/qcow2": deflated(t, disk)} {
+	for name, file := range map[string][]byte{"main/raw": disk, "main/gzip": gzipped(t, disk), "main/qcow2": deflated(t, disk)} {
 		err := c.Upload(t.Context(), name, bytes.NewReader(file), int64(len(file)), nil)
 		refused(t, http.StatusUnprocessableEntity, err)
 		require.ErrorContains(t, err, "sectors of 4096 bytes")

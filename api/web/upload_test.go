@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,4 +59,36 @@ func TestCostOfRequests(t *testing.T) {
 	_, err = block.Reader(d).ReadAt(got, 0)
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(image, got))
+}
+
+// TestUploadOfAVMDKInSeveralFiles, of which one has a name that is too long for a tar header.
+func TestUploadOfAVMDKInSeveralFiles(t *testing.T) {
+	t.Parallel()
+	s, c := siteWithVolume(t)
+	dir, long := t.TempDir(), strings.Repeat("é", 60)+".vmdk"
+	first, second := strings.Repeat("a", 1024), strings.Repeat("b", 512)
+	var files []string
+	for _, f := range [][2]string{
+		{"web-flat.vmdk", first}, {long, second},
+		{"web.vmdk", "# Disk DescriptorFile\nRW 2 FLAT \"web-flat.vmdk\" 0\nRW 1 FLAT \"" + long + "\" 0\n"},
+	} {
+		files = append(files, filepath.Join(dir, f[0]))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, f[0]), []byte(f[1]), 0o600))
+	}
+	p := logIn(t, s)
+	p.See("other")
+	p.Click("Storage")
+	upload := func(says string, files ...string) {
+		p.Click("Upload an image")
+		p.Upload("dialog[open] input[type=file]", files...)
+		p.Wait(`[...document.querySelectorAll("dialog[open] input")].some(i => i.value.startsWith("web"))`)
+		p.Click("Upload")
+		p.See(says)
+	}
+	upload("one VMDK descriptor with its extents", files[:2]...)
+	upload("it is missing", files[0], files[2])
+	upload("main/web is there", files...)
+	var got strings.Builder
+	require.NoError(t, c.Download(t.Context(), "main/web", &got, nil))
+	require.Equal(t, first+second, got.String())
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -54,7 +55,7 @@ func (r *remote) defineCommands() []*cobra.Command {
 			return err
 		}),
 	}
-	return []*cobra.Command{create, edit, r.cloneCommand(), remove, r.moveCommand()}
+	return []*cobra.Command{create, r.importCommand(), edit, r.cloneCommand(), remove, r.moveCommand()}
 }
 
 // moveCommand live-migrates a VM to another node.
@@ -136,35 +137,46 @@ func define(cmd *cobra.Command, c *client.Client, text []byte) error {
 	if err := yaml.Load(text, &head); err != nil || head.Name == "" {
 		return fmt.Errorf("%w: the definition has no name; found %d bytes", errUsage, len(text))
 	}
-	return changeSettings(cmd, c, func(t *settings.Tree) error {
-		if old, err := t.Get("vms", head.Name); err != nil || old != nil {
-			return errors.Join(err, fmt.Errorf("there is a VM %s already; change it with: ringoctl vm edit %s", head.Name, head.Name))
+	return changeSettings(cmd, c, addVM(head.Name, text), fmt.Sprintf("%s: defined; start it with: ringoctl vm start %[1]s", printable(head.Name)))
+}
+
+// addVM is the change that adds a definition.
+func addVM(name string, text []byte) func(*settings.Tree) error {
+	return func(t *settings.Tree) error {
+		if old, err := t.Get("vms", name); err != nil || old != nil {
+			return errors.Join(err, fmt.Errorf("there is a VM %s already; change it with: ringoctl vm edit %[1]s", name))
 		}
-		return t.Put("vms", head.Name, text)
-	}, fmt.Sprintf("%s: defined; start it with: ringoctl vm start %s", printable(head.Name), printable(head.Name)))
+		return t.Put("vms", name, text)
+	}
 }
 
 // changeSettings changes the node's ringo.yaml, unless it was changed concurrently.
 func changeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.Tree) error, done string) error {
-	now, err := c.Settings().Get(cmd.Context())
+	version, text, err := changedSettings(cmd.Context(), c, change)
+	if err == nil {
+		err = c.Settings().Apply(cmd.Context(), version, text)
+	}
+	if err == nil {
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), done)
+	}
+	return err
+}
+
+// changedSettings gives the node's ringo.yaml with a change, and the version that it was made of.
+func changedSettings(ctx context.Context, c *client.Client, change func(*settings.Tree) error) (version, text string, err error) {
+	now, err := c.Settings().Get(ctx)
 	if err != nil {
-		return err
+		return "", "", err
 	}
 	t, err := settings.Read([]byte(now.Text))
 	if err == nil {
 		err = change(t)
 	}
 	if err != nil {
-		return err
+		return "", "", err
 	}
-	text, err := t.Text()
-	if err == nil {
-		err = c.Settings().Apply(cmd.Context(), now.Version, string(text))
-	}
-	if err == nil {
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), done)
-	}
-	return err
+	changed, err := t.Text()
+	return now.Version, string(changed), err
 }
 
 // editVM opens a definition in the user's editor. If the node refuses the result, the file is kept.

@@ -11,6 +11,7 @@
 // 2 if it was called wrongly.
 //
 // Imports allowed: api/bundle, api/client, api/imagecheck, api/keys, api/tty, api/v1,
-// cluster/agent/link, cluster/witness, config/settings, hv/cpuid, internal/try,
-// internal/try/emulator, internal/workstation, storage/imagefile, x86/microcode.
+// cluster/agent/link, cluster/witness, config/ovf, config/settings, hv/cpuid, internal/try,
+// internal/try/emulator, internal/workstation, storage/diskimage, storage/imagefile,
+// x86/microcode.
 package main

@@ -3,9 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,10 +16,10 @@ import (
 func TestUploadOfAForeignFormat(t *testing.T) {
 	at(t, servertest.New(t), "ann")
 	file := filepath.Join(t.TempDir(), "disk.img")
-	require.NoError(t, os.WriteFile(file, []byte("vhdxfile"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("QED\x00"), 0o600))
 	code, _, errOut := call("volume", "upload", file)
 	require.Equal(t, exitFailed, code)
-	require.Regexp(t, `disk.img: .* VHDX .*qemu-img convert -f vhdx .*--format raw`, errOut)
+	require.Regexp(t, `disk.img: .* QED .*qemu-img convert -f qed .*--format raw`, errOut)
 	require.Equal(t, exitUsage, first(call("volume", "upload", "--format", "vhdx", file)))
 	require.Equal(t, "main/disk\n", ok(t, "volume", "upload", "--format", "raw", file))
 	ok(t, "volume", "import", "--format", "raw", "main/talk", "talk")
@@ -54,20 +52,13 @@ func TestBundleWithAForeignImage(t *testing.T) {
 	}
 }
 
-// TestBundleCheckAgreesWithUpload on images of qemu-img. An upload takes no backing file.
+// TestBundleCheckAgreesWithUpload on images of qemu-img. An upload takes no backing file, and
+// converts what a node cannot use in place.
 func TestBundleCheckAgreesWithUpload(t *testing.T) {
-	if _, err := exec.LookPath("qemu-img"); err != nil && os.Getenv("RINGO_REQUIRE_QEMU") == "" {
-		t.Skip("qemu-img is not installed")
-	}
+	dir, run := imageTools(t)
 	at(t, servertest.New(t), "ann")
-	dir := t.TempDir()
 	disk, base := filepath.Join(dir, "disk"), filepath.Join(dir, "base")
-	qemu := func(command string) {
-		c := exec.Command("qemu-img", strings.Fields(command)...)
-		c.Dir = dir
-		out, err := c.CombinedOutput()
-		require.NoError(t, err, "%s", out)
-	}
+	qemu := func(command string) { run("qemu-img " + command) }
 	refuses := func(says string, args ...string) {
 		code, _, errOut := call(args...)
 		require.Equal(t, exitFailed, code, says)
@@ -82,7 +73,7 @@ func TestBundleCheckAgreesWithUpload(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "raw"), bytes.Repeat([]byte("content "), 32<<10), 0o600))
 
 	qemu("convert -O qcow2 -o extended_l2=on raw disk")
-	bothRefuse("extended L2 entries; qemu-img convert")
+	refuses("extended L2 entries; qemu-img convert", pack...)
 	qemu("convert -O qcow2 raw disk")
 	qemu("snapshot -c one disk")
 	bothRefuse("internal snapshots; qemu-img convert")

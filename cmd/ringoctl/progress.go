@@ -21,6 +21,7 @@ type progress struct {
 	out         io.Writer
 	what        string
 	begun, last time.Time
+	done        uint64
 }
 
 func newProgress(out io.Writer, what string) *progress {
@@ -33,6 +34,10 @@ func newProgress(out io.Writer, what string) *progress {
 // show draws how much is done.
 func (p *progress) show(done, total uint64) {
 	now := time.Now()
+	if done < p.done { // a second phase, such as the conversion after an upload
+		p.begun = now
+	}
+	p.done = done
 	if p.out == nil || total == 0 || done < total && now.Sub(p.last) < drawTime {
 		return
 	}

@@ -3,12 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -17,7 +13,6 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/storage/imagefile"
 )
 
 // listOf makes a command that prints a list of the node's.
@@ -172,7 +167,7 @@ func (r *remote) volumeCommands() *cobra.Command {
 		addYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
 		addYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
 		r.trashCommand(), r.restoreCommand(),
-		format.flag(change("import POOL/NAME FILE", "make a volume of a disk image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		format.flag(change("import POOL/NAME FILE", "make a volume of a raw or qcow2 image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Volumes().Import(cmd.Context(), v1.Import{Volume: args[0], File: args[1], Format: format.asked()})
 			if err != nil {
 				return err
@@ -181,7 +176,7 @@ func (r *remote) volumeCommands() *cobra.Command {
 			defer p.end()
 			return c.Wait(cmd.Context(), t.ID, p.show)
 		})),
-		format.flag(&cobra.Command{Use: "upload FILE [POOL/NAME]", Short: "make a volume of a disk image on this PC, raw or qcow2; without a name it gets that of the file", Args: atMost(1, 2), RunE: r.on(format.upload)}),
+		r.uploadCommand(),
 		change("download POOL/NAME FILE", "write a volume's content into a file on this PC", 2, download),
 	)
 }
@@ -210,88 +205,6 @@ func deleteVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	return c.Volumes().Delete(cmd.Context(), args[0], v.Version)
-}
-
-// volumeFor names a volume after its file, in the only pool that the node has.
-func volumeFor(cmd *cobra.Command, c *client.Client, file string) (string, error) {
-	pools, err := c.Volumes().Pools(cmd.Context())
-	if err != nil {
-		return "", err
-	}
-	if len(pools) != 1 {
-		return "", fmt.Errorf("%w: the node has %d pools; say where the volume goes, as POOL/NAME", errUsage, len(pools))
-	}
-	name := strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
-	name = strings.TrimLeft(notInNames.ReplaceAllString(name, "-"), "._-")
-	if name == "" {
-		return "", fmt.Errorf("%w: no volume can be named after %q; give its name, as %s/NAME", errUsage, file, pools[0].Name)
-	}
-	return pools[0].Name + "/" + name, nil
-}
-
-// notInNames matches the characters that volume names must not contain.
-var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
-
-// imageFormat is the flag that says how a file is read.
-type imageFormat struct{ raw bool }
-
-func (format *imageFormat) flag(c *cobra.Command) *cobra.Command {
-	c.Flags().Var(format, "format", "auto: raw or qcow2 by the content, and other formats are refused; raw: any file as it is")
-	return c
-}
-
-func (format *imageFormat) Type() string { return "string" }
-
-func (format *imageFormat) String() string { return cmp.Or(format.asked(), v1.FormatAuto) }
-
-func (format *imageFormat) Set(s string) error {
-	if s != v1.FormatAuto && s != v1.FormatRaw {
-		return fmt.Errorf("expected %s or %s", v1.FormatAuto, v1.FormatRaw)
-	}
-	format.raw = s == v1.FormatRaw
-	return nil
-}
-
-// asked leaves the default out, since older nodes refuse the field.
-func (format *imageFormat) asked() string {
-	if format.raw {
-		return v1.FormatRaw
-	}
-	return ""
-}
-
-func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []string) error {
-	f, err := os.Open(args[0])
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	length, err := f.Seek(0, io.SeekEnd)
-	if err != nil {
-		return err
-	}
-	if !format.raw {
-		// The node does the same, but sees the end of a file only when all of it was sent.
-		switch err := imagefile.CheckVolume(f, uint64(length)); {
-		case errors.Is(err, imagefile.ErrFormat), errors.Is(err, imagefile.ErrTruncated):
-			return fmt.Errorf("%s: %w; --format raw takes the file as it is", args[0], err)
-		case err != nil:
-			return fmt.Errorf("%s: %w", args[0], err)
-		}
-	}
-	var name string
-	if len(args) == 2 {
-		name = args[1]
-	} else if name, err = volumeFor(cmd, c, args[0]); err != nil {
-		return err
-	}
-	p := newProgress(cmd.ErrOrStderr(), name)
-	defer p.end()
-	if err := c.UploadAs(cmd.Context(), name, format.asked(), f, length, p.show); err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(cmd.OutOrStdout(), name)
-	return err
 }
 
 // download writes a volume to a file, and leaves no partial file behind.

@@ -169,10 +169,10 @@ func (p *Page) Choose(name, option string) {
 	})()`)
 }
 
-// Upload gives a file to a field.
-func (p *Page) Upload(selector, file string) {
+// Upload gives files to a field.
+func (p *Page) Upload(selector string, files ...string) {
 	p.t.Helper()
-	p.do(chromedp.SetUploadFiles(chromedp.CSS(selector), []string{file}))
+	p.do(chromedp.SetUploadFiles(chromedp.CSS(selector), files))
 }
 
 // Type inserts text at the keyboard focus.

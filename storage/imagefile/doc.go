@@ -3,5 +3,5 @@
 // another sector size. What it does not recognise is a raw disk. A [Stream] decompresses an
 // upload, and says whether package diskimage has to convert it.
 //
-// Imports allowed: storage/qcow2, storage/sparse.
+// Imports allowed: memory/budget, storage/diskimage, storage/qcow2, storage/sparse.
 package imagefile

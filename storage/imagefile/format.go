@@ -9,8 +9,8 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// ErrFormat says that a file is neither a raw disk nor a qcow2 image.
-var ErrFormat = errors.New("the file is no raw or qcow2 disk image")
+// ErrFormat says that a file is no raw disk, and has no format that is read here.
+var ErrFormat = errors.New("the file cannot be used as a disk")
 
 // format is a kind of file that cannot be used as a disk as it is.
 type format struct {

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
@@ -22,18 +21,19 @@ import (
 	"ringo/storage/qcow2"
 )
 
-// judge gives the verdict on a file for a volume, on which both ways to read it must agree.
+// judge gives the verdict on a file for a volume. A Stream must leave a file that is accepted as it
+// is, and must not take one that is refused for a raw disk.
 func judge(t *testing.T, file []byte) error {
 	t.Helper()
-	want := CheckVolume(bytes.NewReader(file), uint64(len(file)))
-	r, _, err := Stream(iotest.HalfReader(bytes.NewReader(file)), uint64(len(file)), 512)
-	if err == nil {
-		var got []byte
-		got, err = io.ReadAll(r)
-		require.True(t, bytes.Equal(file, got))
+	verdict := CheckVolume(bytes.NewReader(file), uint64(len(file)))
+	got, format, err := streamed(file, nil)
+	if verdict == nil {
+		require.NoError(t, err)
 	}
-	require.Equal(t, want, err)
-	return err
+	if err == nil && (verdict == nil || format == "") {
+		require.Equal(t, verdict == nil, bytes.Equal(file, got))
+	}
+	return verdict
 }
 
 func requireRefused(t *testing.T, file []byte, words ...string) {
@@ -184,8 +184,8 @@ func TestSectorSizes(t *testing.T) {
 	} {
 		for _, sector := range []uint32{512, 4096} {
 			err := CheckSector(bytes.NewReader(c.head), size, sector)
-			_, _, streamed := Stream(bytes.NewReader(c.head), size, sector)
-			require.Equal(t, err, streamed)
+			_, early := NewStream(bytes.NewReader(c.head), size, sector, nil)
+			require.Equal(t, err, early)
 			if sector == c.refused {
 				require.ErrorIs(t, err, ErrSector, name)
 			} else {

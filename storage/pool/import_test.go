@@ -62,3 +62,18 @@ func TestStagedFilesNeverStay(t *testing.T) {
 		require.Equal(t, before, p.unused())
 	}
 }
+
+// TestImportTrimmed: what is cut off is gone, also from the last sector and after a later resize.
+func TestImportTrimmed(t *testing.T) {
+	p := create(t, ram.NewBytes(make([]byte, small), false))
+	file := fill(1, minExtent+1024)
+	before, refusal := p.unused(), errors.New("refused")
+	require.ErrorIs(t, p.ImportTrimmed("a", 0, bytes.NewReader(file), func() (uint64, error) { return 0, refusal }), refusal)
+	require.Equal(t, before, p.unused())
+	const keep = minExtent - 700
+	require.NoError(t, p.ImportTrimmed("a", 0, bytes.NewReader(file), func() (uint64, error) { return keep, nil }))
+	clear(file[keep:])
+	require.Equal(t, content{"a": file[:minExtent-512]}, read(t, reopened(t, p)))
+	require.NoError(t, p.Resize("a", uint64(len(file))))
+	require.Equal(t, content{"a": file}, read(t, p))
+}

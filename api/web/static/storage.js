@@ -4,6 +4,7 @@ import {base, call, get, path} from "./api.js"
 import {listen, may} from "./state.js"
 import {size} from "./format.js"
 import {ask, say} from "./talk.js"
+import {volumeName} from "./app/images.js"
 import {upload} from "./upload.js"
 
 const GiB = 2 ** 30
@@ -66,11 +67,10 @@ function create(p) {
 
 async function send(p) {
 	const name = nameField()
-	const file = h("input", {type: "file", required: true, onchange: () => {
-		name.value ||= file.files[0]?.name.replace(/\.[^.]*$/, "").replace(/[^A-Za-z0-9._-]/g, "-").replace(/^[^A-Za-z0-9]+/, "") ?? ""
-	}})
-	const go = await ask(`Upload a disk image to ${p.name}`, h("div", null, h("label", null, "Image, raw or qcow2", file), h("label", null, "Name of the volume", name)), "Upload")
-	if (go) upload(file.files[0], `${p.name}/${name.value}`).then(v => say(`${v} is there.`), say)
+	const file = h("input", {type: "file", required: true, multiple: true, onchange: () => { name.value ||= volumeName(file.files) }})
+	const hint = h("p", {class: "hint"}, "ISO, raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed. For a VMDK of several files, choose them all.")
+	const go = await ask(`Upload a disk image to ${p.name}`, h("div", null, h("label", null, "Image", file), hint, h("label", null, "Name of the volume", name)), "Upload")
+	if (go) upload(file.files, `${p.name}/${name.value}`).then(v => say(`${v} is there.`), say)
 }
 
 // aftermath says whom a deletion or a shrink affects, and how it is undone.

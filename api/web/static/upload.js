@@ -1,13 +1,15 @@
 // Disk images from this PC to a pool. After a break an upload goes on where it was.
 import {call, get, path, Refused} from "./api.js"
+import {imageOf} from "./app/images.js"
 import {encode} from "./app/sparse.js"
 import {progress} from "./tasks.js"
 
 const slice = 8 * 2 ** 20
 const tries = 20
 
-// upload sends a file and gives the name of the volume when that can be used.
-export async function upload(file, volume) {
+// upload sends a file, or the files of a VMDK, and gives the name of the volume when that can be used.
+export async function upload(files, volume) {
+	const file = await imageOf(files instanceof Blob ? [files] : files)
 	const begun = await call("POST", "uploads", {volume, size: file.size})
 	const at = path("uploads", begun.id)
 	let canceled = false
@@ -32,6 +34,7 @@ export async function upload(file, volume) {
 			}
 			shown.step(u.received, file.size)
 		}
+		shown.end() // the node's task shows the conversion
 		await finished(u.task)
 		return volume
 	} finally {

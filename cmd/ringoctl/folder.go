@@ -1,0 +1,41 @@
+package main
+
+import (
+	"fmt"
+	"os"
+
+	"ringo/storage/diskimage"
+)
+
+// folder opens the files that an untrusted descriptor names. No name or link leads out of it.
+type folder struct {
+	path  string
+	files []*os.File
+}
+
+func (d *folder) open(name string) (diskimage.File, error) {
+	root, err := os.OpenRoot(d.path)
+	if err != nil {
+		return diskimage.File{}, err
+	}
+	defer root.Close()
+	info, err := root.Stat(name)
+	if err != nil {
+		return diskimage.File{}, err
+	}
+	if !info.Mode().IsRegular() {
+		return diskimage.File{}, fmt.Errorf("%q is no regular file", name)
+	}
+	f, err := root.Open(name)
+	if err != nil {
+		return diskimage.File{}, err
+	}
+	d.files = append(d.files, f)
+	return diskimage.NewFile(f, uint64(info.Size())), nil
+}
+
+func (d *folder) close() {
+	for _, f := range d.files {
+		f.Close()
+	}
+}

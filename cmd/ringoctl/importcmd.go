@@ -1,0 +1,195 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/config/ovf"
+)
+
+// undoTime limits the removal of what a failed import has made.
+const undoTime = time.Minute
+
+// importOptions are the flags of vm import.
+type importOptions struct {
+	pool     string
+	networks []string
+	dryRun   bool
+}
+
+// importCommand makes a VM of an appliance.
+func (r *remote) importCommand() *cobra.Command {
+	var o importOptions
+	c := &cobra.Command{
+		Use: "import FILE.ova|FILE.ovf [NAME]", Args: atMost(1, 2), RunE: r.on(o.run),
+		Short: "make a VM and its volumes of an OVA or OVF appliance on this PC",
+		Long: "Checks the appliance against its manifest, uploads its disks to the volumes NAME-disk0 and so on,\n" +
+			"and defines the VM, which is not started. Without NAME it gets the appliance's name.",
+		Example: "  ringoctl vm import router.ova --network 'VM Network=lan' --network DMZ=none",
+	}
+	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the node's only one)")
+	c.Flags().StringArrayVar(&o.networks, "network", nil, "THEIRS=NETWORK maps a network of the appliance, NETWORK alone all others; none leaves the NICs out")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check the appliance and print the definition")
+	return c
+}
+
+func (o *importOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
+	// The file that the user names may be a link; those that the descriptor names stay in its folder.
+	file, err := filepath.EvalSymlinks(args[0])
+	if err != nil {
+		return err
+	}
+	files := &folder{path: filepath.Dir(file)}
+	defer files.close()
+	a, err := ovf.Read(filepath.Base(file), files.open)
+	if err != nil {
+		return fmt.Errorf("%s: %w", args[0], err)
+	}
+	plan, err := o.plan(cmd.Context(), c, a, append(args, "")[1])
+	if err != nil {
+		return err
+	}
+	if err := plan.check(cmd.Context(), c); err != nil {
+		return err
+	}
+	p := newProgress(cmd.ErrOrStderr(), "checksums")
+	err = a.Verify(cmd.Context(), p.show)
+	p.end()
+	if err != nil {
+		return fmt.Errorf("%s: %w", args[0], err)
+	}
+	for _, note := range a.Notes {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", args[0], note)
+	}
+	if o.dryRun {
+		_, err = cmd.OutOrStdout().Write(plan.definition)
+		return err
+	}
+	return plan.apply(cmd, c)
+}
+
+// plan asks the node what it has.
+func (o *importOptions) plan(ctx context.Context, c *client.Client, a *ovf.Appliance, name string) (*importPlan, error) {
+	node, err := c.Node().Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if node.UploadFormats == "" {
+		return nil, fmt.Errorf("node %s runs version %s, which cannot import an appliance; update it first", printable(node.Name), printable(node.Software))
+	}
+	pool := o.pool
+	if pool == "" {
+		pools, err := c.Volumes().Pools(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if len(pools) != 1 {
+			return nil, fmt.Errorf("%w: the node has %d pools; say where the volumes go, with --pool", errUsage, len(pools))
+		}
+		pool = pools[0].Name
+	}
+	all, err := c.Node().Networks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	networks := networkMap{given: parseNetworks(o.networks)}
+	for _, n := range all {
+		networks.known = append(networks.known, n.Name)
+	}
+	return planImport(a, name, pool, networks)
+}
+
+// check has the node judge the definition and the names, before anything is sent.
+func (p *importPlan) check(ctx context.Context, c *client.Client) error {
+	vms, err := c.VMs().List(ctx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(vms, func(v v1.VM) bool { return v.Name == p.name }) {
+		return nameTaken("VM", p.name)
+	}
+	volumes, err := c.Volumes().List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, v := range p.volumes {
+		if slices.ContainsFunc(volumes, func(x v1.Volume) bool { return x.Name == v.name }) {
+			return nameTaken("volume", v.name)
+		}
+	}
+	version, text, err := changedSettings(ctx, c, addVM(p.name, p.definition))
+	if err == nil {
+		_, err = c.Settings().Check(ctx, version, text)
+	}
+	return err
+}
+
+func nameTaken(kind, name string) error {
+	return &v1.Error{Status: http.StatusConflict, Asked: "import", Found: fmt.Sprintf("there is a %s %s already", kind, name), Do: "give the new VM another NAME"}
+}
+
+// apply makes the volumes and then the VM, or nothing.
+func (p *importPlan) apply(cmd *cobra.Command, c *client.Client) error {
+	var made []string
+	for _, v := range p.volumes {
+		err := v.create(cmd, c)
+		// The node may finish it in spite of Ctrl-C or a broken connection. In a conflict it is another user's.
+		if exitCode(err) != exitConflict {
+			made = append(made, v.name)
+		}
+		if err != nil {
+			return errors.Join(err, undoImport(cmd.Context(), c, made))
+		}
+	}
+	done := fmt.Sprintf("%s: imported; start it with: ringoctl vm start %[1]s", printable(p.name))
+	if err := changeSettings(cmd, c, addVM(p.name, p.definition), done); err != nil {
+		return errors.Join(err, undoImport(cmd.Context(), c, made))
+	}
+	return nil
+}
+
+func (v *importedVolume) create(cmd *cobra.Command, c *client.Client) error {
+	if v.Name == "" {
+		const largestSector = 4096
+		return c.Volumes().Create(cmd.Context(), v.name, (v.Size+largestSector-1)/largestSector*largestSector)
+	}
+	p := newProgress(cmd.ErrOrStderr(), v.name)
+	defer p.end()
+	return c.Upload(cmd.Context(), v.name, v.File, int64(v.File.Size()), p.show)
+}
+
+// undoImport ends the uploads to these volumes, and deletes those that no VM names: the definition
+// may have arrived although its answer did not.
+func undoImport(ctx context.Context, c *client.Client, volumes []string) error {
+	if len(volumes) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)
+	defer cancel()
+	uploads, err := client.Get[[]v1.Upload](ctx, c, "/v1/uploads")
+	for _, u := range uploads {
+		if slices.Contains(volumes, u.Volume) {
+			_ = c.Tasks().Cancel(ctx, u.Task) // it may have ended
+			_ = c.Wait(ctx, u.Task, nil)
+		}
+	}
+	all, listed := c.Volumes().List(ctx)
+	for _, v := range all {
+		if slices.Contains(volumes, v.Name) && v.UsedBy == "" {
+			err = errors.Join(err, c.Volumes().Delete(ctx, v.Name, v.Version))
+		}
+	}
+	if err = errors.Join(err, listed); err != nil {
+		return fmt.Errorf("the volumes %q may be left; remove them with ringoctl volume delete: %w", volumes, err)
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/storage/diskimage"
+	"ringo/storage/imagefile"
+)
+
+func (r *remote) uploadCommand() *cobra.Command {
+	var format imageFormat
+	return format.flag(&cobra.Command{
+		Use: "upload FILE [POOL/NAME]", Args: atMost(1, 2), RunE: r.on(format.upload),
+		Short: "make a volume of a disk image or an ISO on this PC; without a name it gets that of the file",
+		Long: "Makes a volume of a raw disk, an ISO, or a qcow2, VMDK, VHD, VHDX or VDI image, each also compressed\n" +
+			"by gzip, xz, zstd or bzip2. For a VMDK of several files, give its descriptor.",
+	})
+}
+
+func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []string) error {
+	f, err := os.Open(args[0])
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	length, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	extents := &folder{path: filepath.Dir(args[0])}
+	defer extents.close()
+	content, converted := io.ReaderAt(f), false
+	if !format.raw {
+		// The node checks too, but sees the end of a file only when all of it was sent.
+		err := imagefile.CheckVolume(f, uint64(length))
+		if converted = err != nil && converts(cmd.Context(), c); converted {
+			var file diskimage.File
+			if file, err = imagefile.PrepareUpload(diskimage.NewFile(f, uint64(length)), extents.open); file.Size() != uint64(length) {
+				content, length = file, int64(file.Size())
+			}
+		}
+		if errors.Is(err, imagefile.ErrFormat) || errors.Is(err, imagefile.ErrTruncated) {
+			return fmt.Errorf("%s: %w; --format raw takes the file as it is", args[0], err)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", args[0], err)
+		}
+	}
+	var name string
+	if len(args) == 2 {
+		name = args[1]
+	} else if name, err = volumeFor(cmd, c, args[0], converted); err != nil {
+		return err
+	}
+	p := newProgress(cmd.ErrOrStderr(), name)
+	defer p.end()
+	if err := c.UploadAs(cmd.Context(), name, format.asked(), content, length, p.show); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), name)
+	return err
+}
+
+// converts tells whether the node is known to convert images. An older one may store them as raw disks.
+func converts(ctx context.Context, c *client.Client) bool {
+	n, err := c.Node().Get(ctx)
+	return err == nil && n.UploadFormats != ""
+}
+
+// volumeFor names a volume after its file, in the only pool that the node has.
+func volumeFor(cmd *cobra.Command, c *client.Client, file string, decompressed bool) (string, error) {
+	pools, err := c.Volumes().Pools(cmd.Context())
+	if err != nil {
+		return "", err
+	}
+	if len(pools) != 1 {
+		return "", fmt.Errorf("%w: the node has %d pools; say where the volume goes, as POOL/NAME", errUsage, len(pools))
+	}
+	base := filepath.Base(file)
+	if inner := compressedImage.FindStringSubmatch(base); inner != nil && decompressed {
+		base = inner[1]
+	}
+	name := nameFrom(strings.TrimSuffix(base, filepath.Ext(base)))
+	if name == "" {
+		return "", fmt.Errorf("%w: no volume can be named after %q; give its name, as %s/NAME", errUsage, file, pools[0].Name)
+	}
+	return pools[0].Name + "/" + name, nil
+}
+
+// compressedImage matches a file name that has two extensions to drop.
+var compressedImage = regexp.MustCompile(`(?i)^(.*\.(?:raw|img|iso|qcow2|vmdk|vhdx?|vdi))\.(?:gz|xz|zst|bz2)$`)
+
+// nameFrom makes a name of any text; "" if nothing is left of it.
+func nameFrom(text string) string {
+	return strings.TrimLeft(notInNames.ReplaceAllString(text, "-"), "._-")
+}
+
+// notInNames matches the characters that volume names must not contain.
+var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+
+// imageFormat is the flag that says how a file is read.
+type imageFormat struct{ raw bool }
+
+func (format *imageFormat) flag(c *cobra.Command) *cobra.Command {
+	c.Flags().Var(format, "format", "auto: by the content, and unknown image formats are refused; raw: any file as it is")
+	return c
+}
+
+func (format *imageFormat) Type() string { return "string" }
+
+func (format *imageFormat) String() string { return cmp.Or(format.asked(), v1.FormatAuto) }
+
+func (format *imageFormat) Set(s string) error {
+	if s != v1.FormatAuto && s != v1.FormatRaw {
+		return fmt.Errorf("expected %s or %s", v1.FormatAuto, v1.FormatRaw)
+	}
+	format.raw = s == v1.FormatRaw
+	return nil
+}
+
+// asked leaves the default out, since older nodes refuse the field.
+func (format *imageFormat) asked() string {
+	if format.raw {
+		return v1.FormatRaw
+	}
+	return ""
+}

@@ -1,0 +1,107 @@
+package ovf
+
+import (
+	"context"
+	"crypto/sha1"
+	"crypto/sha256"
+	"crypto/sha512"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ringo/storage/diskimage"
+)
+
+// ErrChecksum says that a file is not what the manifest describes.
+var ErrChecksum = errors.New("the checksum differs from the manifest's")
+
+var (
+	manifestLine = regexp.MustCompile(`^(\w+) ?\((.+)\) ?= ?([0-9A-Fa-f]+)$`)
+	algorithms   = map[string]func() hash.Hash{"SHA1": sha1.New, "SHA256": sha256.New, "SHA512": sha512.New}
+)
+
+// checksum is a line of the manifest.
+type checksum struct {
+	name string
+	hash func() hash.Hash
+	sum  string
+}
+
+// Verify compares the files that were opened with the manifest, and notes what that does not cover.
+func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64)) error {
+	manifest := strings.TrimSuffix(a.descriptor, path.Ext(a.descriptor)) + ".mf"
+	f, err := a.open(manifest)
+	if errors.Is(err, fs.ErrNotExist) {
+		a.note("there is no manifest, so no checksum was checked")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	sums, err := readManifest(f)
+	if err != nil {
+		return fmt.Errorf("manifest %.80q: %w", manifest, err)
+	}
+	m := meter{ctx: ctx, progress: progress}
+	files := make([]diskimage.File, len(a.used))
+	for i, name := range a.used {
+		if files[i], err = a.open(name); err != nil {
+			return err
+		}
+		m.total += files[i].Size()
+	}
+	for i, name := range a.used {
+		n := slices.IndexFunc(sums, func(c checksum) bool { return c.name == name })
+		if n < 0 {
+			a.note("the manifest has no checksum for %.80q", name)
+			m.total -= files[i].Size()
+			continue
+		}
+		h := sums[n].hash()
+		if _, err := io.CopyBuffer(io.MultiWriter(h, &m), files[i].Reader(), make([]byte, 1<<20)); err != nil {
+			return err
+		}
+		if !strings.EqualFold(hex.EncodeToString(h.Sum(nil)), sums[n].sum) {
+			return fmt.Errorf("%.80q: %w; download or copy the appliance again", name, ErrChecksum)
+		}
+	}
+	return nil
+}
+
+func readManifest(f diskimage.File) (all []checksum, err error) {
+	text, err := io.ReadAll(io.LimitReader(f.Reader(), maxText))
+	if err != nil {
+		return nil, err
+	}
+	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
+		if line = strings.Trim(line, " \t\r\n\x00"); line == "" {
+			continue
+		}
+		m := manifestLine.FindStringSubmatch(strings.Replace(line, "SHA2-", "SHA", 1)) // as OpenSSL 3 prints it
+		if m == nil || algorithms[strings.ToUpper(m[1])] == nil {
+			return nil, fmt.Errorf("found %.80q, expected SHA1, SHA256 or SHA512(FILE)= CHECKSUM", line)
+		}
+		all = append(all, checksum{path.Clean(m[2]), algorithms[strings.ToUpper(m[1])], m[3]})
+	}
+	return all, nil
+}
+
+// meter reports the bytes that are written to it, and fails when ctx ends.
+type meter struct {
+	ctx         context.Context
+	progress    func(done, total uint64)
+	done, total uint64
+}
+
+func (m *meter) Write(p []byte) (int, error) {
+	m.done += uint64(len(p))
+	m.progress(m.done, m.total)
+	return len(p), m.ctx.Err()
+}
