@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -124,4 +125,55 @@ func TestAnswerToTheLastPartIsLost(t *testing.T) {
 		require.NoError(t, c.Upload(t.Context(), "main/x", noticed{bytes.NewReader(data), &lose}, 512, nil))
 		require.Equal(t, data, content(t, c, "main/x"))
 	})
+}
+
+// TestCancelWhileDecompressing, after all of the file has arrived. No temporary volume stays, and
+// the memory is given back.
+func TestCancelWhileDecompressing(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		disk := &heldWrites{release: make(chan struct{})}
+		r := newRig(t, false, func(h *node.Host) { disk.Disk, h.Disks[0].Disk = h.Disks[0].Disk, disk })
+		c := r.As("ann")
+		heap := func() uint64 {
+			n, err := c.Node().Get(t.Context())
+			require.NoError(t, err)
+			return n.HostMemory.API
+		}
+		for _, start := range []string{"a raw disk", "vhdxfile"} {
+			before := heap()
+			file := gzipped(t, append([]byte(start), bytes.Repeat([]byte{1}, 4*mib)...))
+			disk.release = make(chan struct{})
+			disk.written.Store(0)
+			var u v1.Upload
+			require.NoError(t, r.do(http.MethodPost, "/v1/uploads", v1.NewUpload{Volume: "main/x", Size: uint64(len(file))}, &u))
+			require.NoError(t, c.Send(t.Context(), http.MethodPatch, "/v1/uploads/"+u.ID+"?offset=0", bytes.NewReader(file), int64(len(file)), nil))
+			synctest.Wait()
+			require.Greater(t, heap(), before+8*mib)
+			require.NoError(t, c.Tasks().Cancel(t.Context(), u.Task))
+			close(disk.release)
+			require.Error(t, c.Wait(t.Context(), u.Task, nil))
+			require.Less(t, disk.written.Load(), uint64(3*mib))
+			require.Less(t, heap(), before+mib)
+			all, err := c.Volumes().List(t.Context())
+			require.NoError(t, err)
+			require.Empty(t, all)
+		}
+	})
+}
+
+// heldWrites is a disk on which writes of data that ends with ones are counted, and wait for release.
+type heldWrites struct {
+	block.Disk
+	written atomic.Uint64
+	release chan struct{}
+}
+
+func (h *heldWrites) Submit(queue int, batch []*block.Request) {
+	for _, r := range batch {
+		if r.Op == block.Write && bytes.HasSuffix(r.Pieces[0], bytes.Repeat([]byte{1}, 64)) {
+			h.written.Add(r.Length)
+			<-h.release
+		}
+	}
+	h.Disk.Submit(queue, batch)
 }

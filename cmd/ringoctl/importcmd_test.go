@@ -2,7 +2,9 @@ package main
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,6 +13,7 @@ import (
 
 	"ringo/api/server/servertest"
 	"ringo/config/ovf"
+	"ringo/node"
 	"ringo/storage/iso9660"
 )
 
@@ -30,7 +33,11 @@ const descriptor = `<Envelope>
 
 func TestImport(t *testing.T) {
 	dir, run := imageTools(t)
-	s := servertest.New(t)
+	i := servertest.Install(t)
+	i.Customize = func(h *node.Host) {
+		h.HV.Firmware = func(string) (io.Reader, error) { return nil, errors.New("no VM is started") }
+	}
+	s := i.Add(servertest.Name)
 	at(t, s, "ann")
 	disk, iso := rawDisk(t, dir), iso9660.Make("label", []iso9660.File{{Name: "a", Data: []byte("a")}})
 	in := func(name string) string { return filepath.Join(dir, name) }

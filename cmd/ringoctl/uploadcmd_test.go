@@ -2,12 +2,17 @@ package main
 
 import (
 	"bytes"
+	"crypto/tls"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/server/servertest"
@@ -87,4 +92,34 @@ func TestUploadConverts(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(dir, "c-s001.vmdk"), outside))
 	require.NoError(t, os.Symlink(outside, filepath.Join(dir, "c-s001.vmdk")))
 	refuses("c.vmdk", `c-s001.vmdk.*escapes`)
+}
+
+// TestNodeThatDoesNotConvert gets no image that it would store as a raw disk.
+func TestNodeThatDoesNotConvert(t *testing.T) {
+	s := servertest.New(t)
+	own, err := s.Keys.Node(servertest.Name)
+	require.NoError(t, err)
+	certificate, err := own.Certificate()
+	require.NoError(t, err)
+	old := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, "GET /v1/node", r.Method+" "+r.URL.Path)
+		_, _ = io.WriteString(w, `{"name": "web", "software": "d24fb62"}`)
+	}))
+	old.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+	old.StartTLS()
+	defer old.Close()
+	s.Address = old.Listener.Addr().String()
+	at(t, s, "ann")
+
+	dir, run := imageTools(t)
+	run("qemu-img create -f vdi disk 1M")
+	code, _, errOut := call("volume", "upload", filepath.Join(dir, "disk"), "main/x")
+	require.Equal(t, exitFailed, code)
+	require.Contains(t, errOut, "qemu-img convert -f vdi")
+
+	const minimal = "<Envelope><VirtualSystem><VirtualHardwareSection><Item><ResourceType>4</ResourceType><VirtualQuantity>8</VirtualQuantity></Item></VirtualHardwareSection></VirtualSystem></Envelope>"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.ovf"), []byte(minimal), 0o600))
+	code, _, errOut = call("vm", "import", filepath.Join(dir, "a.ovf"))
+	require.Equal(t, exitFailed, code)
+	require.Contains(t, errOut, "version d24fb62, which cannot import")
 }

@@ -36,15 +36,16 @@ func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.Ne
 	}
 	defer content.Close()
 	u.setFormat(cmp.Or(string(content.Format), v1.FormatRaw))
+	r := cancelable{ctx, content}
 	if content.Format == "" {
-		return p.ImportTrimmed(name, wholeSectors(p, content.Size), content, content.End)
+		return p.ImportTrimmed(name, wholeSectors(p, content.Size), r, content.End)
 	}
 	// It is taken now, so that a shortage does not show only after the transfer.
 	if err := fault.Reserve(s.heap, diskimage.HeapBytes, "the conversion of an image"); err != nil {
 		return err
 	}
 	defer s.heap.Give(diskimage.HeapBytes)
-	return p.Stage(name, wholeSectors(p, content.Size), content, func(d block.Disk) error {
+	return p.Stage(name, wholeSectors(p, content.Size), r, func(d block.Disk) error {
 		length, err := content.End()
 		if err != nil {
 			return err
@@ -74,6 +75,20 @@ func convert(ctx context.Context, t *task.Task, image *diskimage.Image, p *pool.
 func wholeSectors(p *pool.Pool, n uint64) uint64 {
 	unit := uint64(p.Sector())
 	return (min(n, math.MaxUint64-unit) + unit - 1) / unit * unit
+}
+
+// cancelable reads content until its task is canceled. A few compressed bytes can stand for hours
+// of it.
+type cancelable struct {
+	ctx context.Context
+	*imagefile.Stream
+}
+
+func (c cancelable) Read(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.Stream.Read(p)
 }
 
 // stagedFile reads a temporary volume until its task is canceled.

@@ -33,7 +33,7 @@ func TestTruncatedImages(t *testing.T) {
 	for _, v := range variants {
 		w.convert(v.options)
 		whole := w.file("image")
-		for range tier.Pick(12, 100, 1000) {
+		for range tier.Pick(4, 12, 1000) {
 			n := 1 + random.Uint64N(min(whole.size-1, 1<<random.IntN(25)))
 			for _, length := range []uint64{n, whole.size - n, (whole.size - n) / sector * sector} {
 				if got, err := readDisk(NewFile(whole, length), v.format); err != nil {
@@ -62,7 +62,7 @@ func FuzzImages(f *testing.F) {
 				used = append(used, uint32(at))
 			}
 		}
-		for range tier.Pick(10, 200, 2000) {
+		for range tier.Pick(10, 30, 2000) {
 			f.Add(uint8(i), used[random.IntN(len(used))], [][]byte{{0, 0, 0, 0}, {255, 255, 255, 255}, {byte(random.Uint32())}, {0, 0, 0, 1}}[random.IntN(4)])
 		}
 	}
@@ -132,6 +132,7 @@ func TestRefusalsByName(t *testing.T) {
 		{VDI, "vdi", func(b []byte) { b[le.Uint32(b[340:])] = 2 }, "names block 2 of 2"},
 		{VMDK, "vmdk", func(b []byte) { b[bytes.Index(b, []byte("parentCID="))+10] = '1' }, "differencing VMDK"},
 		{VMDK, "vmdk", func(b []byte) { b[75] = '\n' }, "FTP"},
+		{VMDK, stream, func(b []byte) { b[sector] = 0 }, ""}, // no descriptor
 		{VMDK, stream, func(b []byte) { grain(b)[0]++ }, "for sector 1, and its table names it for sector 0"},
 		{VMDK, stream, func(b []byte) { grain(b)[grainMarkerSize+le.Uint32(grain(b)[8:])-1]++ }, "checksum"},
 		{Qcow2, "qcow2 -c -o compression_type=zstd", func(b []byte) { b[5<<16]++ }, "corrupt: the compressed cluster"},

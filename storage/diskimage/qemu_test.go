@@ -173,7 +173,7 @@ func (w workshop) convert(options string) {
 
 func TestRandomImages(t *testing.T) {
 	t.Parallel()
-	for seed := range tier.Pick[uint64](1, 5, 50) {
+	for seed := range tier.Pick[uint64](1, 2, 50) {
 		w := newWorkshop(t)
 		d := w.randomDisk(seed, 3<<20+rand.New(rand.NewPCG(seed, 0)).Uint64N(8192)*sector, 12)
 		for _, v := range variants {

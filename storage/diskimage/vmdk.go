@@ -19,10 +19,10 @@ func openVMDK(f File) (*Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(d) != 1 {
+	if len(d) > 1 || len(d) == 0 && s.flags&flagCompressed == 0 { // a stream is never split
 		return nil, unsupported("it is one extent of a split VMDK image; give its descriptor, the small .vmdk file, with all extents beside it")
 	}
-	if d[0].size > s.capacity {
+	if len(d) == 1 && d[0].size > s.capacity {
 		return nil, corrupt("the VMDK descriptor has a disk of %d bytes, and the header one of %d", d[0].size, s.capacity)
 	}
 	return &Image{Size: s.capacity, walk: s.walk}, nil

@@ -47,7 +47,7 @@ func readDescriptor(f File) ([]vmdkExtent, error) {
 		return nil, incomplete("the VMDK descriptor names no extent")
 	}
 	for _, e := range all {
-		if strings.ContainsAny(e.name, `/\`) {
+		if strings.ContainsAny(e.name, `/\`) || e.name == "" && e.kind != extentZero {
 			return nil, unsupported("the VMDK extent %.80q does not lie beside the descriptor; put it there and correct the descriptor", e.name)
 		}
 	}
@@ -91,11 +91,11 @@ func parseDescriptor(text string) (all []vmdkExtent, err error) {
 }
 
 // extentLine has the access, the sectors, the type, the file and the offset in sectors.
-var extentLine = regexp.MustCompile(`^(RW|RDONLY|NOACCESS)\s+(\d{1,14})\s+(\w+)(?:\s+"([^"]+)"(?:\s+(\d{1,14}))?)?$`)
+var extentLine = regexp.MustCompile(`^(RW|RDONLY|NOACCESS)\s+(\d{1,14})\s+(\w+)(?:\s+"([^"]*)"(?:\s+(\d{1,14}))?)?$`)
 
 func parseExtent(line string) (vmdkExtent, error) {
 	m := extentLine.FindStringSubmatch(line)
-	if m == nil || m[4] == "" && m[3] != "ZERO" {
+	if m == nil {
 		return vmdkExtent{}, corrupt("the VMDK descriptor has the line %.80q", line)
 	}
 	sectors, _ := strconv.ParseUint(m[2], 10, 64)
