@@ -46,7 +46,7 @@ func (b builder) addBudget() {
 	}
 	var disks, nics int
 	if b.cards != nil {
-		disks, nics = len(b.cards.Disks), len(b.cards.NICs)
+		disks, nics = len(b.cards.Disks)+len(b.cards.CDROMs), len(b.cards.NICs)
 	}
 	fixed, _ := cfg.hostMemory(disks, nics)
 	b.budget = budget.From(cfg.Budget)

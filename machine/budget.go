@@ -2,6 +2,7 @@ package machine
 
 import (
 	"ringo/boot/layout"
+	"ringo/devices/ahci"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
@@ -35,7 +36,7 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 		return pcBytes, 0
 	}
 	fixed = pcBytes +
-		uint64(s.Disks)*blk.HostMemory(min(s.VCPUs, blk.MaxQueues)) +
+		uint64(s.Disks)*s.diskMemory() +
 		uint64(s.NICs)*net.HostMemory(min(s.VCPUs, net.MaxPairs))
 	if s.Version.Has(Q35) {
 		fixed += q35Bytes
@@ -55,6 +56,15 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	// One full backlog for every four receive queues.
 	backlogs := s.NICs * (min(s.VCPUs, net.MaxPairs) + 3) / 4
 	return fixed, uint64(min(s.Disks+s.NICs, 1))*requestBytes + uint64(max(backlogs, s.NICs))*net.BacklogSize
+}
+
+// diskMemory is what a disk needs on the bus where that is most. A CD drive counts as a disk.
+func (s Shape) diskMemory() uint64 {
+	n := blk.HostMemory(min(s.VCPUs, blk.MaxQueues))
+	if s.Version.Has(Q35) {
+		n = max(n, ahci.HostMemory())
+	}
+	return n
 }
 
 // DeviceMemory is what the machine takes of guest memory besides its RAM: ROM and framebuffer.

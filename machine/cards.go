@@ -11,6 +11,16 @@ import (
 type Cards struct {
 	Disks []Disk
 	NICs  []NIC
+
+	CDROMs []CDROM // they need a Q35
+}
+
+// CDROM is a CD drive of the guest.
+type CDROM struct {
+	Medium block.Disk // nil if it is empty
+	// OnEject is called when the guest has ejected the medium, and again at each resume until the
+	// medium is changed. It must not wait, and may be nil.
+	OnEject func()
 }
 
 // Bus is the controller through which the guest sees a disk. All but virtio need a Q35.
@@ -87,6 +97,11 @@ func (c *Cards) Close() error {
 			errs = append(errs, d.Limited.Close())
 		}
 		errs = append(errs, d.Close())
+	}
+	for _, d := range c.CDROMs {
+		if d.Medium != nil {
+			errs = append(errs, d.Medium.Close())
+		}
 	}
 	*c = Cards{}
 	return errors.Join(errs...)

@@ -87,6 +87,7 @@ type Machine struct {
 	q35         q35
 	rom         rom
 	input       *Input
+	sata        sata
 	generation  *vmgenid.Device
 	bootDevices bootDevices
 
@@ -102,7 +103,7 @@ func New(c Config) (*Machine, error) {
 	steps := []func() error{m.addPC}
 	switch {
 	case c.Version.Has(Q35):
-		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addVirtio)
+		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addEmulatedDisks, m.addVirtio)
 	case c.Version.Has(PCI):
 		steps = append(steps, m.addPCI, m.addVirtio)
 	}

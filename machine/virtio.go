@@ -82,6 +82,9 @@ func (m *Machine) addCards(h virtio.Host) error {
 		return nil
 	}
 	for i, d := range c.Cards.Disks {
+		if d.Bus != "" && d.Bus != BusVirtio && c.Version.Has(Q35) {
+			continue
+		}
 		v, err := blk.New(h, blk.Config{
 			Name: fmt.Sprintf("disk%d", i), Disk: d.forGuest(), Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold,
 			Queues: min(len(c.Areas), blk.MaxQueues),

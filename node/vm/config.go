@@ -56,7 +56,7 @@ func fileName(source string) string {
 // overheadOf is the host memory that the devices of a VM need at worst.
 func overheadOf(d *bundle.VM) uint64 {
 	c := hv.Config{Machine: d.Machine, VCPUs: uint32(d.VCPUs), VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock}
-	disks := len(d.Disks)
+	disks := len(d.Disks) + len(d.CDROMs)
 	if d.CloudInit != nil {
 		disks++
 	}

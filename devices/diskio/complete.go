@@ -1,0 +1,135 @@
+package diskio
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"ringo/memory"
+	"ringo/storage/block"
+)
+
+const (
+	// retryEvery is how long a request that is held waits for the next try.
+	retryEvery = time.Second
+	// sampleEvery is how many completions one that is timed stands for, on average.
+	sampleEvery = 32
+)
+
+// completer is a Queue as its disk sees it.
+type completer Queue
+
+// Guarded implements block.Guard.
+func (k *completer) Guarded(f func()) {
+	defer k.engine.Guard()
+	f()
+}
+
+// Complete is called by the disk, on any thread.
+func (k *completer) Complete(r *block.Request, more bool) {
+	q := (*Queue)(k)
+	defer q.engine.Guard()
+	if q.skip.Add(-1) > 0 {
+		q.complete(q.commands[r.Tag], more)
+		return
+	}
+	q.skip.Store(1 + rand.Int32N(2*sampleEvery-1)) // so that a guest cannot tell which one is next
+	meter := q.engine.host.Meter
+	start := meter.Now()
+	if inTurn := q.complete(q.commands[r.Tag], more); !inTurn { // the thread of a turn is charged anyway
+		meter.Charge(start, sampleEvery)
+	}
+}
+
+func (q *Queue) complete(c *Command, more bool) (inTurn bool) {
+	c.unpin()
+	held := c.Err != nil && q.holds(c.Err)
+	q.mu.Lock()
+	defer q.land()
+	c.flying = false
+	switch {
+	case c.stale:
+		c.stale, q.stale, q.freed = false, q.stale-1, append(q.freed, c)
+	case held:
+		q.keep(c, retryEvery)
+	case c.Err != nil:
+		c.Failure, q.done = failureOf(c.Err), append(q.done, c)
+	case c.Step != 0:
+		c.Progress, c.Cursor, q.again = c.Progress+c.Step, c.NextCursor, append(q.again, c)
+		q.Later()
+	default:
+		q.done = append(q.done, c)
+	}
+	// Where this is the last request, no other follows, whatever more says.
+	if !q.inTurn && (!more || q.flying.Load() == 1) {
+		q.post()
+		q.unblock()
+	}
+	return q.inTurn
+}
+
+// land ends a completion, also one that has panicked, and releases mu.
+func (q *Queue) land() {
+	last := q.flying.Add(-1) == 0
+	q.mu.Unlock()
+	if last && !q.engine.running.Load() {
+		select {
+		case q.engine.landed <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// holds tells whether a request with that error is tried again. One that is wrong stays wrong.
+func (q *Queue) holds(err error) bool {
+	if errors.Is(err, block.ErrAborted) {
+		return true
+	}
+	held := q.hold && failureOf(err) == IOError
+	if held && q.onHold != nil {
+		q.onHold(err)
+	}
+	return held
+}
+
+// post offers the finished commands to the Model. mu is held.
+func (q *Queue) post() {
+	if len(q.done) == 0 || q.engine.broken.Load() {
+		return
+	}
+	n := q.model.Post(&q.writer, q.done)
+	q.freed = append(q.freed, q.done[:n]...)
+	if q.done = slices.Delete(q.done, 0, n); q.writer.missed {
+		q.Later()
+	}
+}
+
+// unblock schedules the turn that has waited for the end of a command. mu is held.
+func (q *Queue) unblock() {
+	if q.blocked {
+		q.blocked = false
+		q.Later()
+	}
+}
+
+// Writer writes to guest memory that is present.
+type Writer struct {
+	space  *memory.Space
+	recent *memory.Recent
+	missed bool
+	page   memory.GPA
+}
+
+// Write writes p, which lies in one page and has 4 bytes or more. The guest sees its last 4 bytes
+// after all others. False says that nothing was written.
+func (w *Writer) Write(p []byte, a memory.GPA) bool {
+	n := len(p) - 4
+	section := w.space.Enter()
+	ok := (n == 0 || w.recent.Poke(p[:n], a)) && w.recent.Poke(p[n:], a+memory.GPA(n))
+	w.space.Leave(section)
+	if !ok {
+		w.missed, w.page = true, a
+	}
+	return ok
+}

@@ -1,0 +1,132 @@
+package diskio
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"ringo/devices"
+	"ringo/memory"
+	"ringo/memory/budget"
+)
+
+// Host is what a machine gives its disk controllers.
+type Host struct {
+	Memory *memory.Space
+	Clock  devices.Clock
+	// Budget is what queues borrow from beyond their HostMemory; nil is unlimited.
+	Budget *budget.Account
+	// Meter, if set, paces deferred turns and is charged for the work of drivers' threads.
+	Meter *devices.Meter
+	// Log, if set, is told once what a driver did wrong.
+	Log func(format string, args ...any)
+	// Failed, if set, is told of a panic on a thread that also works for others. It ends the VM.
+	Failed func(device string, reason any, stack []byte)
+}
+
+// Engine is the queues of one controller, which embeds it for its life as a devices.Device.
+type Engine struct {
+	devices.Passive
+	name    string
+	host    Host
+	queues  []*Queue
+	running atomic.Bool
+	broken  atomic.Bool   // by a panic
+	told    atomic.Bool   // Log was called
+	landed  chan struct{} // has a token after a queue's last request came back during a pause
+}
+
+// NewEngine makes a paused engine without queues.
+func NewEngine(name string, h Host) *Engine {
+	return &Engine{name: name, host: h, landed: make(chan struct{}, 1)}
+}
+
+// Name is the name given to NewEngine.
+func (e *Engine) Name() string { return e.name }
+
+// Complain logs the first rule that the guest's driver has broken.
+func (e *Engine) Complain(err error) {
+	if e.host.Log != nil && !e.told.Swap(true) {
+		e.host.Log("%s: the guest's driver gave an address that is not RAM, the controller waits for a reset: %v", e.name, err)
+	}
+}
+
+// ServeAll serves every queue.
+func (e *Engine) ServeAll() {
+	for _, q := range e.queues {
+		q.Serve()
+	}
+}
+
+// CancelAll cancels the commands of every queue.
+func (e *Engine) CancelAll() {
+	for _, q := range e.queues {
+		q.Cancel()
+	}
+}
+
+// Busy tells whether a disk has a request.
+func (e *Engine) Busy() bool { return slices.ContainsFunc(e.queues, (*Queue).Busy) }
+
+// patience is how long Pause waits for requests before it aborts them.
+const patience = 500 * time.Millisecond
+
+// Pause returns when no disk has a request. Those that take long are aborted, and kept.
+func (e *Engine) Pause(ctx context.Context) error {
+	e.running.Store(false)
+	for _, q := range e.queues {
+		q.recall()
+	}
+	late := time.NewTimer(patience)
+	defer late.Stop()
+	for e.Busy() {
+		select {
+		case <-e.landed:
+		case <-late.C:
+			for _, q := range e.queues {
+				q.abort(q.Disk())
+			}
+			late.Reset(patience) // an abort misses a request that is between two layers of a disk
+		case <-ctx.Done():
+			return fmt.Errorf("requests are still in flight: %w", ctx.Err())
+		}
+	}
+	return nil
+}
+
+// Resume goes on, with the commands that were kept first.
+func (e *Engine) Resume() error {
+	e.running.Store(true)
+	for _, q := range e.queues {
+		q.replay()
+		q.Serve()
+	}
+	return nil
+}
+
+// Close stops the timers of a paused engine.
+func (e *Engine) Close() error {
+	for _, q := range e.queues {
+		q.task.Stop()
+		q.retry.Stop()
+		q.trimmer.Stop()
+	}
+	return nil
+}
+
+// Guard is deferred by what a disk's driver calls. A panic then ends the VM and not the caller,
+// and the controller touches nothing any more.
+func (e *Engine) Guard() {
+	p := recover()
+	if p == nil {
+		return
+	}
+	if e.host.Failed == nil {
+		panic(p)
+	}
+	e.broken.Store(true)
+	e.host.Failed(e.name, p, debug.Stack())
+}
