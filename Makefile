@@ -44,7 +44,7 @@ INITRAMFS := $(wildcard $(CACHE)/virtio qemu-tests/initramfs/*.go qemu-tests/ini
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; EMULATOR=bochs: VT-x
+run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian or installer; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; EMULATOR=bochs: VT-x
 
 run-qemu: need-emulator image ringoctl build/$(GUEST).bundle build/$(GUEST).img
 	@build/ringoctl try --data build --disk build/$(GUEST).img --page $(PAGE) --web $(PORT) --options "$(OPTIONS)" build/$(GUEST).bundle || \
@@ -74,7 +74,7 @@ test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an
 	$(RUN_TESTS)
 
 # need-lio may fetch a newer kernel, so it comes before the guests are built.
-test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/debian.img ## the same with more seeds, and every case in emulators
+test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
 	$(RUN_TESTS)
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
@@ -188,3 +188,13 @@ build/debian.bundle: demo/debian/ringo.yaml $(CACHE)/debian.img | ringoctl
 
 build/debian.img: | $(CACHE)/debian.img
 	cp --sparse=always $(CACHE)/debian.img $@
+
+$(CACHE)/installer.iso: scripts/installer.sh demo/installer/init | need-systems
+	scripts/installer.sh $(CACHE)
+
+build/installer.bundle: demo/installer/ringo.yaml $(CACHE)/installer.iso | ringoctl
+	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/installer
+
+build/installer.img:
+	@mkdir -p build
+	truncate -s 512M $@

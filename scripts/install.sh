@@ -28,6 +28,8 @@
 #                benchmark's peer)
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
 #   kernels      "kernel", Debian's kernels for PCs and 32-bit PCs, Xen, and GRUB
+#   systems      boot loaders, small systems and the parts of an installer, for guests with
+#                firmware, into build/cache
 #   qemu         a newer QEMU than Debian 12's, from its backports, into build/cache; it
 #                is unpacked beside the installed one, for tests that ask for it
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
@@ -97,6 +99,7 @@ packages_of() {
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
+	systems) echo "$(packages_of iso) cpio kmod" ;;
 	go | page | firmware | typescript | kernel | lio | qemu | tgt | staticcheck | generator) ;;
 	*) return 1 ;;
 	esac
@@ -399,6 +402,26 @@ step_firmware() {
 		cat "$share/doc/${package%=*}/copyright"
 	done | cat - /usr/share/common-licenses/LGPL-3 /usr/share/common-licenses/GPL-3 | gzip -9n >$to/LICENCES.gz
 	cp $to/SHA256SUMS $to/fetched
+	rm -r "$tmp"
+}
+
+step_systems() {
+	[ ! -d build/cache/systems ] || return 0
+	is_debian || die "this is not Debian; unpack the packages of step_systems into build/cache/systems"
+	mkdir -p build/cache
+	tmp=$(mktemp -d "$ROOT/build/cache/systems.XXXXXX")
+	fetch() {
+		# shellcheck disable=SC2046 # it may be none yet
+		(cd "$tmp" && apt-get -q -o APT::Sandbox::User=root download $(package_behind linux-image-amd64 amd64) \
+			shim-signed grub-efi-amd64-signed memtest86+ ipxe isolinux syslinux-common gnumach-image-1.8-486 \
+			busybox-static grub2-common efibootmgr libpopt0 dosfstools fdisk libfdisk1 libreadline8 xfsprogs libinih1 liburcu8)
+	}
+	say "fetching systems for guests (they are unpacked, not installed)"
+	fetch || { as_root apt-get update -q && fetch; } || { rm -r "$tmp"; die "could not download the systems for guests"; }
+	for deb in "$tmp"/*.deb; do
+		dpkg -x "$deb" "$tmp/unpacked"
+	done
+	mv "$tmp/unpacked" build/cache/systems
 	rm -r "$tmp"
 }
 
