@@ -84,7 +84,7 @@ func TestHolesOfAQcow2ImageAreNotRead(t *testing.T) {
 // TestFormatsAreRecognisedAcrossHoles: a fixed VHD is known by the last 512 bytes alone.
 func TestFormatsAreRecognisedAcrossHoles(t *testing.T) {
 	c := newSite(t).As("ann")
-	require.ErrorContains(t, c.Upload(t.Context(), "main/vhd", hollow{huge - 512, "conectix"}, huge, nil), "a VHD image")
+	require.ErrorContains(t, c.Upload(t.Context(), "main/vhd", hollow{huge - 512, "conectix"}, huge, nil), "the VHD footer")
 	require.ErrorContains(t, c.Upload(t.Context(), "main/vmdk", hollow{0, "KDMV"}, huge, nil), "a VMDK image")
 	require.NoError(t, c.Upload(t.Context(), "main/raw", hollow{huge/2 - 512, "conectix"}, huge, nil))
 }
