@@ -17,8 +17,8 @@ const sataFunction = 2
 
 // sata is the AHCI controller. Its ports have the SATA disks in their order, then the CD drives.
 type sata struct {
-	controller *ahci.Controller // nil if there is neither
-	firstCD    int
+	controller   *ahci.Controller // nil if there is neither
+	firstCD, cds int
 }
 
 // addEmulatedDisks adds the controllers of the CD drives and of the disks that are not virtio.
@@ -40,7 +40,7 @@ func (m *Machine) addEmulatedDisks() error {
 			plug(bootDisk, i, ahci.Drive{Backend: backend, Serial: cmp.Or(d.Serial, serialOf(id))})
 		}
 	}
-	m.sata.firstCD = len(drives)
+	m.sata.firstCD, m.sata.cds = len(drives), len(c.Cards.CDROMs)
 	for i, d := range c.Cards.CDROMs {
 		plug(bootCDROM, i, ahci.Drive{Backend: diskio.Backend{Disk: d.Medium}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
 	}
@@ -80,6 +80,4 @@ func (m *Machine) Ejected(drive int) bool {
 	return m.hasCDROM(drive) && m.sata.controller.Ejected(m.sata.firstCD+drive)
 }
 
-func (m *Machine) hasCDROM(drive int) bool {
-	return m.sata.controller != nil && drive >= 0 && drive < len(m.cfg.Cards.CDROMs)
-}
+func (m *Machine) hasCDROM(drive int) bool { return drive >= 0 && drive < m.sata.cds }

@@ -32,8 +32,8 @@ func (n *Node) trackDevices(tx store.Tx) {
 	b := tx.Bundle()
 	names := hostdisk.Names{State: n.Config.Store().Device(), Pools: b.Pools, Complete: tx.Complete()}
 	add := func(d *bundle.VM) {
-		for i := range d.Disks {
-			names.OfVMs = append(names.OfVMs, d.Disks[i].Device)
+		for _, k := range d.DisksAndMedia() {
+			names.OfVMs = append(names.OfVMs, k.Device)
 		}
 	}
 	for i := range b.VMs {

@@ -71,7 +71,7 @@ func New(h Host) (*Node, error) {
 	n.SAN = san.NewManager(san.Env{Life: life, Log: n.Log, Bundle: n.Config.Bundle, Dial: dial})
 	n.VMs = vm.NewManager(vm.Env{
 		HV: h.HV, Log: n.Log, Memory: n.Memory, Storage: backends, SAN: n.SAN, Networks: n.Networks, Config: n.Config,
-		Life: life, EndLife: end,
+		Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
 	n.HA = n.VMs.HA()
 	n.Editor = &vm.Editor{VMs: n.VMs, Extend: n.extend, Applied: n.trackDevices}

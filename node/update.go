@@ -81,8 +81,8 @@ func (n *Node) medium() (found *medium.Medium, disk string, err error) {
 	}
 	guests := map[string]bool{} // what is on their disks is theirs, whatever it looks like
 	for _, v := range n.VMs.List() {
-		for i := range v.Definition().Disks {
-			if name := v.Definition().Disks[i].Device; name != "" {
+		for _, d := range v.Definition().DisksAndMedia() {
+			if name := d.Device; name != "" {
 				if l, err := n.Disks.Find(name); err == nil {
 					guests[l.String()] = true
 				}

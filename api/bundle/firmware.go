@@ -63,6 +63,42 @@ func (c CDROM) Disk() *Disk {
 	return &Disk{Image: c.Image, Device: c.Device, Volume: c.Volume, SAN: c.SAN, Format: FormatRaw, ReadOnly: true, OnError: ErrorReport}
 }
 
+// Source describes the medium, for people.
+func (c CDROM) Source() string {
+	if d := c.Disk(); d != nil {
+		return d.Source()
+	}
+	return "empty"
+}
+
+// ParseCDROM reads a medium as commands take it: image:, device:, san: or volume: and its name.
+// Any other text names a volume.
+func ParseCDROM(text string) CDROM {
+	switch kind, name, _ := strings.Cut(text, ":"); {
+	case name == "":
+	case kind == "image":
+		return CDROM{Image: name}
+	case kind == "device":
+		return CDROM{Device: name}
+	case kind == "san":
+		return CDROM{SAN: name}
+	case kind == "volume":
+		return CDROM{Volume: name}
+	}
+	return CDROM{Volume: text}
+}
+
+// DisksAndMedia returns the VM's disks, followed by the media in its CD drives.
+func (v *VM) DisksAndMedia() []Disk {
+	all := slices.Clip(v.Disks)
+	for _, c := range v.CDROMs {
+		if d := c.Disk(); d != nil {
+			all = append(all, *d)
+		}
+	}
+	return all
+}
+
 var cdromKeys = []key[CDROM]{
 	{"image", func(f field, c *CDROM) { c.Image = f.file() }},
 	{"device", func(f field, c *CDROM) { c.Device = f.device() }},

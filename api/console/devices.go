@@ -18,6 +18,9 @@ func showDevices(v *vm.VM, line func(key, format string, args ...any)) {
 		}
 		line(fmt.Sprintf("disk %d", i), "%s%s", source(&v.Definition().Disks[i]), counts)
 	}
+	for i, c := range v.Definition().CDROMs {
+		line(fmt.Sprintf("cdrom %d", i), "%s", c.Source())
+	}
 	for i, d := range v.Definition().NICs {
 		mac, s, ok := v.Backends().NICStats(i)
 		counts := ""

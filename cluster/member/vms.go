@@ -73,6 +73,25 @@ func (m *Member) Define(ctx context.Context, v state.VM) error {
 	return err
 }
 
+// amendTimeout is how long the cluster may take to commit an Amend.
+const amendTimeout = 10 * time.Second
+
+// Amend implements vm.Cluster.
+func (s *session) Amend(name string, change func([]byte) ([]byte, error)) error {
+	v := s.m.Latest(name)
+	if v == nil {
+		return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
+	}
+	text, err := change([]byte(v.Definition))
+	if err != nil || string(text) == v.Definition {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
+	defer cancel()
+	v.Definition = string(text)
+	return s.m.Define(ctx, *v)
+}
+
 // validate checks that a VM can be an HA VM, and fills in the fields that follow from its
 // definition.
 func (m *Member) validate(v *state.VM) error {
@@ -87,6 +106,11 @@ func (m *Member) validate(v *state.VM) error {
 		}
 		if k.MultiWriter {
 			return fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)
+		}
+	}
+	for i, c := range d.CDROMs {
+		if c.Device != "" {
+			return fmt.Errorf("VM %s: %w: its CD drive %d has %s, which only this node reaches; eject it", v.Name, ErrLocal, i, c.Device)
 		}
 	}
 	if names := d.BootVolumes(); len(names) > 0 {

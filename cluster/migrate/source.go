@@ -28,6 +28,8 @@ type Hello struct {
 	Disks map[int]uint64 `json:"disks,omitempty"`
 	// Files are checksums of the files that the definition names.
 	Files map[string]string `json:"files,omitempty"`
+	// Media are fingerprints of the volumes and LUNs in the CD drives, by drive.
+	Media map[int]string `json:"media,omitempty"`
 	// Epoch is the epoch in which the source owns an HA VM; 0 for a local VM.
 	Epoch uint64 `json:"epoch,omitempty"`
 	// SharedImages says that the VM writes to qcow2 images which both nodes reach, and that the

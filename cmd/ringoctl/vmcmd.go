@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
 )
@@ -32,6 +33,7 @@ func (r *remote) vmCommands() *cobra.Command {
 		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: exactly(1), ValidArgsFunction: r.vmNames(), RunE: r.on(r.showVM)},
 		r.consoleCommand(),
 		r.connectCommand(),
+		r.cdromCommands(),
 	)
 	all.AddCommand(r.defineCommands()...)
 	all.AddCommand(r.protectCommands()...)
@@ -121,6 +123,9 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 		}
 		if c := d.CloudInit; c != nil {
 			row("cloud-init", strings.Join(append([]string{"a disk behind these, for " + cmp.Or(c.Hostname, "the guest")}, c.Address...), ", "))
+		}
+		for i, c := range d.CDROMs {
+			row(fmt.Sprintf("cdrom %d", i), bundle.CDROM(c).Source())
 		}
 		for i, n := range d.NICs {
 			t := v.NICs[i]

@@ -59,6 +59,7 @@ var kinds = []struct {
 	{bundle.ErrNoFile, NotFound, "look at the list of files"},
 	{vm.ErrHA, Conflict, "stop it, and make it a local VM with ringoctl vm unprotect"},
 	{vm.ErrExists, Conflict, "choose another name"},
+	{vm.ErrNoDrive, NotFound, "add a drive to cdroms in its definition, such as {}, and restart it"},
 	{vm.ErrRunning, Conflict, ""},
 	{vm.ErrCopying, Conflict, ""},
 	{store.ErrChanged, Stale, "look at it again"},

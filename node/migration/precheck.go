@@ -47,7 +47,7 @@ func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
 			h.Disks[i] = v.Backends().DiskSize(i)
 		}
 	}
-	if len(found) > 0 {
+	if found = append(found, m.describeMedia(h, d)...); len(found) > 0 {
 		return nil, found
 	}
 	for _, name := range d.Files() {
@@ -118,7 +118,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	} else {
 		found = append(found, d.checkBaseline(h, &t)...)
 	}
-	return append(found, d.checkDisks(h, def)...)
+	return slices.Concat(found, d.checkDisks(h, def), d.checkMedia(h, def))
 }
 
 // staleTime is how long a migration waits for an earlier instance of its HA VM to go: a node that

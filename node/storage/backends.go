@@ -23,6 +23,7 @@ type Backends struct {
 	pools   *Pools
 	frames  memory.PageAllocator
 	kernels kernels
+	media   media
 
 	mu       sync.Mutex
 	ramDisks map[*bundle.Disk]block.Disk

@@ -57,11 +57,11 @@ func (tx Tx) DiskUsers() (all []*bundle.VM) {
 // disksIn reads the devices and volumes out of a definition that is not valid as a whole.
 func disksIn(name string, definition []byte) *bundle.VM {
 	var d struct {
-		Disks []struct{ Device, Volume string }
+		Disks, CDROMs []struct{ Device, Volume string }
 	}
 	_ = yaml.Load(definition, &d) // what could be read counts
 	v := &bundle.VM{Name: name}
-	for _, k := range d.Disks {
+	for _, k := range append(d.Disks, d.CDROMs...) {
 		v.Disks = append(v.Disks, bundle.Disk{Device: strings.TrimSpace(k.Device), Volume: strings.TrimSpace(k.Volume)})
 	}
 	return v

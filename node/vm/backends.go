@@ -63,7 +63,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 			disk, err = s.openDisk(b, v, d, arriving)
 		}
 		if err != nil {
-			return c, diskProblem(v, i, err)
+			return c, backendProblem(v, "disks", i, err)
 		}
 		disks = append(disks, disk)
 		c.Disks = append(c.Disks, hw.Disk{
@@ -80,6 +80,9 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 			return c, v.Problem("cloud-init", bundle.ErrValue, "%v", err)
 		}
 		c.Disks = append(c.Disks, hw.Disk{Disk: disk, InMemory: true})
+	}
+	if err := s.openCDROMs(c); err != nil {
+		return c, err
 	}
 	failed := func(p any, stack []byte) {
 		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", v.Name, p, stack)
@@ -121,8 +124,8 @@ func (s *Backends) openCloudInit(b *bundle.Bundle, v *bundle.VM) (*block.Handle,
 	return s.env.Storage.CloudInit(b, v, mac)
 }
 
-func diskProblem(v *bundle.VM, i int, err error) error {
-	key := fmt.Sprintf("disks[%d]", i)
+func backendProblem(v *bundle.VM, list string, i int, err error) error {
+	key := fmt.Sprintf("%s[%d]", list, i)
 	if errors.Is(err, san.ErrUnavailable) {
 		return v.Problem(key, san.ErrUnavailable, "%s", strings.TrimPrefix(err.Error(), san.ErrUnavailable.Error()+": "))
 	}

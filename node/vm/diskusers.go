@@ -23,7 +23,7 @@ func (m *Manager) VolumeUsers() map[string][]string {
 	users := map[string][]string{}
 	for _, v := range m.DiskUsers(tx) {
 		volumes := slices.Clone(v.BootVolumes())
-		for _, d := range v.Disks {
+		for _, d := range v.DisksAndMedia() {
 			volumes = append(volumes, d.Volume)
 		}
 		for _, name := range volumes {

@@ -20,6 +20,8 @@ type Cluster interface {
 	// Decided waits until a VM has left an epoch, and reports whether it passed from there
 	// directly to this node, to run.
 	Decided(vm string, epoch uint64) bool
+	// Amend changes the definition of a VM of the cluster.
+	Amend(vm string, change func(definition []byte) ([]byte, error)) error
 }
 
 // HA has the VMs that the cluster has placed on this node. The cluster keeps their definitions

@@ -14,6 +14,7 @@ import (
 	"ringo/memory/budget"
 	"ringo/node/log"
 	"ringo/node/terminal"
+	"ringo/storage/block"
 )
 
 // Machine is the read-only part of an hv.VM.
@@ -39,6 +40,8 @@ type machine interface {
 	Pause(context.Context) error
 	Resume() error
 	NMI() error
+	ChangeMedium(drive int, medium block.Disk) error
+	Ejected(drive int) bool
 	Dial(ctx context.Context, port uint32) (hv.Stream, error)
 	PowerButton() error
 	Lease(time.Time)
@@ -140,11 +143,13 @@ func (s *instances) held() uint64 {
 	return sum
 }
 
-// redefine gives the VM another instance: now if it is stopped, else for its next start.
+// redefine gives the VM another instance: now if it is stopped, else for its next start,
+// but for the media of its CD drives.
 func (v *VM) redefine(next *instance) {
 	_ = v.operate(func() error {
 		v.instances.next.Store(next)
 		v.applyNext()
+		v.applyMedia()
 		return nil
 	})
 }

@@ -31,6 +31,8 @@ type Env struct {
 	SAN      *san.Manager
 	Networks *network.Manager
 	Config   *store.Config
+	// StoreEject is Editor.StoreEject.
+	StoreEject func(v *VM, drive int) error
 	// Life ends by EndLife, when the node begins to power off.
 	Life    context.Context
 	EndLife context.CancelFunc

@@ -111,7 +111,7 @@ func (v *VM) autostart(sanDown bool) error {
 		if v.state().starts > 0 {
 			return nil
 		}
-		if sanDown && slices.ContainsFunc(v.Definition().Disks, func(d bundle.Disk) bool { return d.SAN != "" }) {
+		if sanDown && slices.ContainsFunc(v.Definition().DisksAndMedia(), func(d bundle.Disk) bool { return d.SAN != "" }) {
 			v.scheduleRestart(why)
 			return nil
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -29,6 +30,8 @@ type VM struct {
 	heap      *budget.Account
 	log       *log.Source
 	ha        *haState // nil for a VM of ringo.yaml
+
+	ejecting [bundle.MaxCDROMs]atomic.Bool // storeEject runs for that drive
 
 	op      oplock.Mutex // held by each operation; guards backoff and button
 	backoff backoff

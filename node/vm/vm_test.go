@@ -13,6 +13,7 @@ import (
 	"ringo/node/admission"
 	"ringo/node/log"
 	"ringo/node/terminal"
+	"ringo/storage/block"
 )
 
 // fakeMachine is an hv.VM that a test makes fail.
@@ -45,6 +46,8 @@ func (m *fakeMachine) Stop() error                         { m.held += m.keeps; 
 func (m *fakeMachine) Reset() error                        { return m.do(hv.StateRunning) }
 func (m *fakeMachine) Pause(context.Context) error         { return m.do(hv.StatePaused) }
 func (m *fakeMachine) Resume() error                       { return m.do(hv.StateRunning) }
+func (m *fakeMachine) ChangeMedium(int, block.Disk) error  { return m.do(m.state) }
+func (m *fakeMachine) Ejected(int) bool                    { return false }
 func (m *fakeMachine) NMI() error                          { return m.do(m.state) }
 func (m *fakeMachine) PowerButton() error                  { return m.do(m.state) }
 func (m *fakeMachine) Listens() bool                       { return true }

@@ -87,7 +87,7 @@ func (s *Disks) idleUser(l Location, pools []bundle.Pool, vms []*bundle.VM) stri
 		}
 	}
 	for _, v := range vms {
-		for _, d := range v.Disks {
+		for _, d := range v.DisksAndMedia() {
 			if d.Device == "" {
 				continue
 			}

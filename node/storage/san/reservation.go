@@ -88,6 +88,15 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 	return block.NewHandle(u.disk, false, r.close), nil
 }
 
+// OpenReadOnly opens a LUN without a reservation.
+func (m *Manager) OpenReadOnly(name, user string) (*block.Handle, error) {
+	u, err := m.open(m.env.Life, name, user)
+	if err != nil {
+		return nil, err
+	}
+	return block.NewHandle(u.disk, true, func() error { return m.close(u) }), nil
+}
+
 // reserve takes the reservation for the start of a VM. One that an own VM of this node has left
 // in a crash is removed: this node has the LUN open only once, so that VM does not run.
 func (r *reservation) reserve(ctx context.Context) error {

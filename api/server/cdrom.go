@@ -1,0 +1,39 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/fault"
+)
+
+// Drive is the input of a request that changes a VM's CD drive.
+type Drive struct {
+	Named
+	Change
+	Number int `path:"drive" minimum:"0" doc:"the drive's place in cdroms, from 0"`
+}
+
+func cdromRoutes(r *routes, c *control.Control) {
+	const path = "/v1/vms/{name}/cdroms/{drive}"
+	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "insert-medium", "Put a medium into a VM's CD drive, also while it runs"),
+		func(_ context.Context, in *struct {
+			Drive
+			Body v1.DefinedCDROM
+		}) (*body[v1.VM], error) {
+			named := 0
+			for _, source := range []string{in.Body.Image, in.Body.Device, in.Body.Volume, in.Body.SAN} {
+				named += min(len(source), 1)
+			}
+			if named != 1 {
+				return nil, fault.New(fault.Invalid, "the body does not name one medium", "give one of volume, image, device and san")
+			}
+			return bodyOf(c.VMs.ChangeMedium(in.Name, in.Number, in.Body, in.check))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, path, "eject-medium", "Empty a VM's CD drive, also if its guest has locked it"),
+		func(_ context.Context, in *Drive) (*body[v1.VM], error) {
+			return bodyOf(c.VMs.ChangeMedium(in.Name, in.Number, v1.DefinedCDROM{}, in.check))
+		})
+}

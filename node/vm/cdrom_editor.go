@@ -1,0 +1,123 @@
+package vm
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/node/errdefs"
+	"ringo/node/store"
+)
+
+// ErrNoDrive says that a VM has no CD drive of a number.
+var ErrNoDrive = errors.New("no such CD drive")
+
+// ChangeMedium stores the medium of a CD drive in a VM's definition, local or HA. A VM that is on
+// has it at once, even if its guest has locked the tray. The zero value empties the drive.
+func (e *Editor) ChangeMedium(name string, drive int, c bundle.CDROM) error {
+	v, err := e.VMs.Find(name)
+	if cluster := e.VMs.ha.member(); err != nil && cluster != nil && cluster.Has(name) {
+		return cluster.Amend(name, func(text []byte) ([]byte, error) { return withMedium(text, drive, c) })
+	}
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(checkDrive(v, drive), errBusy(v, v.state().job)); err != nil {
+		return err
+	}
+	// It is opened first to refuse what is not there, and so that nobody waits for that under a lock.
+	medium, err := e.VMs.OpenMedium(name, c)
+	if err != nil {
+		return fmt.Errorf("VM %s: CD drive %d: %w", name, drive, err)
+	}
+	if medium != nil {
+		defer medium.Close()
+	}
+	err = v.operate(func() error { // the guest may have ejected this very medium
+		if d := v.Definition(); medium == nil || !IsOn(v.machine().State()) || drive >= len(d.CDROMs) || d.CDROMs[drive] != c {
+			return nil
+		}
+		return v.load(drive, c)
+	})
+	if err != nil {
+		return err
+	}
+	return e.storeMedium(v, drive, c, func() bool { return true })
+}
+
+func checkDrive(v *VM, drive int) error {
+	n := len(v.Latest().CDROMs)
+	if IsOn(v.machine().State()) {
+		n = min(n, len(v.Definition().CDROMs))
+	}
+	if drive < 0 || drive >= n {
+		return fmt.Errorf("VM %s: %w: %d; it has %d, numbered from 0", v.Name(), ErrNoDrive, drive, n)
+	}
+	return nil
+}
+
+// StoreEject empties a CD drive in the definition if the guest has ejected its medium.
+func (e *Editor) StoreEject(v *VM, drive int) error {
+	if err := errBusy(v, v.state().job); err != nil {
+		return err
+	}
+	return e.storeMedium(v, drive, bundle.CDROM{}, func() bool { return v.machine().Ejected(drive) })
+}
+
+// applyTime is how long a change that the cluster has committed may take to reach the VM.
+const applyTime = 5 * time.Second
+
+// storeMedium changes the definition, if the change is still wanted when that has been read.
+func (e *Editor) storeMedium(v *VM, drive int, c bundle.CDROM, wanted func() bool) error {
+	name := v.Name()
+	change := func(text []byte) ([]byte, error) {
+		if !wanted() {
+			return text, nil
+		}
+		return withMedium(text, drive, c)
+	}
+	if !v.IsHA() {
+		return e.edit(name, store.Any, keepMACs, func(t *settings.Tree) error {
+			text, err := t.Get("vms", name)
+			if err == nil {
+				text, err = change(text)
+			}
+			if err != nil {
+				return err
+			}
+			return t.Put("vms", name, text)
+		})
+	}
+	cluster := e.VMs.ha.member()
+	if cluster == nil {
+		return fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
+	}
+	w := e.VMs.Watch()
+	defer w.Close()
+	if err := cluster.Amend(name, change); err != nil {
+		return err
+	}
+	for late := time.After(applyTime); ; {
+		if all := v.Latest().CDROMs; drive >= len(all) || all[drive] == c || !wanted() {
+			return v.operate(func() error { return nil }) // the end of redefine
+		}
+		select {
+		case <-w.C:
+		case <-late:
+			return nil
+		}
+	}
+}
+
+// withMedium gives a definition in which a CD drive has another medium.
+func withMedium(definition []byte, drive int, c bundle.CDROM) ([]byte, error) {
+	text, ok, err := settings.ReplaceEntry(definition, "cdroms", drive, [][2]string{
+		{"image", c.Image}, {"device", c.Device}, {"volume", c.Volume}, {"san", c.SAN},
+	})
+	if err == nil && !ok {
+		err = fmt.Errorf("%w: %d", ErrNoDrive, drive)
+	}
+	return text, err
+}
