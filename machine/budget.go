@@ -3,6 +3,7 @@ package machine
 import (
 	"ringo/boot/layout"
 	"ringo/devices/ahci"
+	"ringo/devices/nvme"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
@@ -62,7 +63,7 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 func (s Shape) diskMemory() uint64 {
 	n := blk.HostMemory(min(s.VCPUs, blk.MaxQueues))
 	if s.Version.Has(Q35) {
-		n = max(n, ahci.HostMemory())
+		n = max(n, ahci.HostMemory(), nvme.HostMemory(s.VCPUs))
 	}
 	return n
 }

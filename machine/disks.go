@@ -9,6 +9,7 @@ import (
 	"ringo/boot/layout"
 	"ringo/devices/ahci"
 	"ringo/devices/diskio"
+	"ringo/devices/nvme"
 	"ringo/storage/block"
 )
 
@@ -36,8 +37,18 @@ func (m *Machine) addEmulatedDisks() error {
 	for i, d := range c.Cards.Disks {
 		backend := diskio.Backend{Disk: d.forGuest(), Hold: d.Hold, OnHold: d.OnHold}
 		id := m.driveID(bootDisk, i)
-		if d.Bus == BusSATA {
-			plug(bootDisk, i, ahci.Drive{Backend: backend, Serial: cmp.Or(d.Serial, serialOf(id))})
+		serial := cmp.Or(d.Serial, serialOf(id))
+		switch d.Bus {
+		case BusSATA:
+			plug(bootDisk, i, ahci.Drive{Backend: backend, Serial: serial})
+		case BusNVMe:
+			controller := nvme.New(h, nvme.Config{Name: fmt.Sprintf("disk%d", i), Backend: backend, Serial: serial, NGUID: id, VCPUs: len(c.Areas)})
+			if err := m.pci.Add(firstDisk+i, controller.Function()); err != nil {
+				return err
+			}
+			m.all = append(m.all, controller)
+			// OVMF knows an NVMe controller only by this name, whatever its IDs are.
+			m.bootDevices.add(bootDisk, i, "pci8086,5845@%x/namespace@1,0", firstDisk+i)
 		}
 	}
 	m.sata.firstCD, m.sata.cds = len(drives), len(c.Cards.CDROMs)

@@ -48,6 +48,7 @@ func (m *fakeMachine) Pause(context.Context) error         { return m.do(hv.Stat
 func (m *fakeMachine) Resume() error                       { return m.do(hv.StateRunning) }
 func (m *fakeMachine) ChangeMedium(int, block.Disk) error  { return m.do(m.state) }
 func (m *fakeMachine) Ejected(int) bool                    { return false }
+func (m *fakeMachine) NVRAM() *hv.NVRAM                    { return &hv.NVRAM{} }
 func (m *fakeMachine) NMI() error                          { return m.do(m.state) }
 func (m *fakeMachine) PowerButton() error                  { return m.do(m.state) }
 func (m *fakeMachine) Listens() bool                       { return true }
