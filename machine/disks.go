@@ -9,6 +9,7 @@ import (
 	"ringo/boot/layout"
 	"ringo/devices/ahci"
 	"ringo/devices/diskio"
+	"ringo/devices/nvme"
 	"ringo/storage/block"
 )
 
@@ -17,8 +18,8 @@ const sataFunction = 2
 
 // sata is the AHCI controller. Its ports have the SATA disks in their order, then the CD drives.
 type sata struct {
-	controller *ahci.Controller // nil if there is neither
-	firstCD    int
+	controller   *ahci.Controller // nil if there is neither
+	firstCD, cds int
 }
 
 // addEmulatedDisks adds the controllers of the CD drives and of the disks that are not virtio.
@@ -36,11 +37,21 @@ func (m *Machine) addEmulatedDisks() error {
 	for i, d := range c.Cards.Disks {
 		backend := diskio.Backend{Disk: d.forGuest(), Hold: d.Hold, OnHold: d.OnHold}
 		id := m.driveID(bootDisk, i)
-		if d.Bus == BusSATA {
-			plug(bootDisk, i, ahci.Drive{Backend: backend, Serial: cmp.Or(d.Serial, serialOf(id))})
+		serial := cmp.Or(d.Serial, serialOf(id))
+		switch d.Bus {
+		case BusSATA:
+			plug(bootDisk, i, ahci.Drive{Backend: backend, Serial: serial})
+		case BusNVMe:
+			controller := nvme.New(h, nvme.Config{Name: fmt.Sprintf("disk%d", i), Backend: backend, Serial: serial, NGUID: id, VCPUs: len(c.Areas)})
+			if err := m.pci.Add(firstDisk+i, controller.Function()); err != nil {
+				return err
+			}
+			m.all = append(m.all, controller)
+			// OVMF knows an NVMe controller only by this name, whatever its IDs are.
+			m.bootDevices.add(bootDisk, i, "pci8086,5845@%x/namespace@1,0", firstDisk+i)
 		}
 	}
-	m.sata.firstCD = len(drives)
+	m.sata.firstCD, m.sata.cds = len(drives), len(c.Cards.CDROMs)
 	for i, d := range c.Cards.CDROMs {
 		plug(bootCDROM, i, ahci.Drive{Backend: diskio.Backend{Disk: d.Medium}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
 	}
@@ -80,6 +91,4 @@ func (m *Machine) Ejected(drive int) bool {
 	return m.hasCDROM(drive) && m.sata.controller.Ejected(m.sata.firstCD+drive)
 }
 
-func (m *Machine) hasCDROM(drive int) bool {
-	return m.sata.controller != nil && drive >= 0 && drive < len(m.cfg.Cards.CDROMs)
-}
+func (m *Machine) hasCDROM(drive int) bool { return drive >= 0 && drive < m.sata.cds }
