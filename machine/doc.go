@@ -10,8 +10,8 @@
 // Imports allowed: boot, boot/acpi, boot/firmware, boot/layout, boot/smbios, devices,
 // devices/acpigpe, devices/acpipm, devices/debugcon, devices/debugexit, devices/flash,
 // devices/fwcfg, devices/hpet, devices/i8042, devices/ioapic, devices/kvmclock, devices/pci,
-// devices/pic, devices/pit, devices/rtc, devices/uart, devices/virtio, devices/virtio/balloon,
-// devices/virtio/blk, devices/virtio/console, devices/virtio/net, devices/virtio/rng,
-// devices/virtio/vsock, devices/vmgenid, devices/xhci, hv/vcpu, hv/vcpu/apic, machine/nvram,
-// memory, memory/budget, network/ether, storage/block, x86.
+// devices/pic, devices/pit, devices/rtc, devices/uart, devices/vga, devices/virtio,
+// devices/virtio/balloon, devices/virtio/blk, devices/virtio/console, devices/virtio/net,
+// devices/virtio/rng, devices/virtio/vsock, devices/vmgenid, devices/xhci, hv/vcpu, hv/vcpu/apic,
+// machine/nvram, memory, memory/budget, network/ether, storage/block, x86.
 package machine

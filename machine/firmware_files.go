@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"ringo/boot/acpi"
+	"ringo/boot/firmware"
 	"ringo/boot/layout"
 	"ringo/boot/smbios"
 	"ringo/devices/fwcfg"
@@ -32,6 +33,11 @@ func (m *Machine) firmwareFiles() (fwcfg.Files, error) {
 		"etc/smbios/smbios-tables": structures,
 		"etc/show-boot-menu":       {0, 0}, // SeaBIOS would wait 2.5 s for a key
 		"bootorder":                m.bootDevices.order(c.Firmware.BootOrder),
+	}
+	if c.Firmware.Kind == BIOS {
+		if files[vgaBIOSFile], err = m.readFirmware(firmware.VGABIOS); err != nil {
+			return nil, err
+		}
 	}
 	maps.Copy(files, tables.Files())
 	const growth = 256 // room for more windows of the root complex in finalTables

@@ -8,6 +8,7 @@ import (
 	"ringo/devices"
 	"ringo/devices/kvmclock"
 	"ringo/devices/pci"
+	"ringo/devices/vga"
 	"ringo/devices/virtio/vsock"
 	"ringo/devices/vmgenid"
 	"ringo/hv/vcpu"
@@ -89,6 +90,7 @@ type Machine struct {
 	input       *Input
 	generation  *vmgenid.Device
 	bootDevices bootDevices
+	display     *vga.VGA
 
 	serial Serial
 	vsock  *vsock.Vsock // nil without
@@ -102,7 +104,7 @@ func New(c Config) (*Machine, error) {
 	steps := []func() error{m.addPC}
 	switch {
 	case c.Version.Has(Q35):
-		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addVirtio)
+		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addDisplay, m.addVirtio)
 	case c.Version.Has(PCI):
 		steps = append(steps, m.addPCI, m.addVirtio)
 	}
