@@ -26,6 +26,7 @@ type Managed struct {
 	machine *machine
 	lan     *lan
 	number  int
+	folder  string // of the logs
 }
 
 // reset ends the node at once and starts it again, as a power cut does. The test case needs
@@ -108,7 +109,7 @@ func (l Lab) install(s Case) (machines []*machine, nodes []*Managed, err error) 
 
 // installNode prepares one of the machines.
 func (l Lab) installNode(s Case, i int, f *keys.Folder) (*machine, *Managed, error) {
-	n := &Managed{Name: fmt.Sprintf("node%d", i+1), number: i}
+	n := &Managed{Name: fmt.Sprintf("node%d", i+1), number: i, folder: l.folder()}
 	k, err := f.Node(n.Name)
 	if err != nil {
 		return nil, nil, err

@@ -17,9 +17,9 @@
 // Before authentication only TLS, the HTTP header, the two fields of a login and a token are
 // parsed. VMs do not depend on this package: a failure in it fails only a request.
 //
-// Imports allowed: api/keys, api/server/auth, api/server/proxy, api/v1, cluster/member, control,
-// control/fault, control/load, control/task, control/volume, hv, memory/budget, node, node/health,
-// node/log, node/vm, storage/block, storage/sparse.
+// Imports allowed: api/keys, api/rfb, api/screen, api/server/auth, api/server/proxy, api/v1,
+// cluster/member, control, control/fault, control/load, control/task, control/volume, hv,
+// memory/budget, node, node/health, node/log, node/vm, storage/block, storage/sparse.
 //
 // Sources: RFC 9110 sections 13.1.1 "If-Match" and 14 "Range Requests"; HTML Living Standard
 // section 9.2 "Server-sent events"; Prometheus documentation, "Exposition formats".

@@ -74,7 +74,7 @@ func (s *Server) newRoutes() *routes {
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
 	}, r)
-	for _, add := range []func(*routes){s.accessRoutes, s.nodeRoutes, s.updateRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes} {
+	for _, add := range []func(*routes){s.accessRoutes, s.nodeRoutes, s.updateRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes} {
 		add(r)
 	}
 	for _, add := range []func(*routes, *control.Control){vmRoutes, defineRoutes, snapshotRoutes, storageRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes} {

@@ -2,6 +2,7 @@ package badguest
 
 import (
 	"bytes"
+	"cmp"
 	"math/rand/v2"
 	"runtime"
 	"sync"
@@ -95,7 +96,7 @@ func (w *world) newVM(alloc memory.PageAllocator, c hv.Config, unit uint32, mac 
 	for _, word := range []uint32{0x1BADB002, 1 << 16, 1<<32 - 0x1BADB002 - 1<<16, mib, mib, 0, 0, mib + 32, 0xF4} {
 		c.Kernel = le.AppendUint32(c.Kernel, word)
 	}
-	c.Machine = hv.MachineRingo2
+	c.Machine = cmp.Or(c.Machine, hv.MachineRingo2)
 	c.Budget = budget.Fixed(c.HostMemory(1, 1))
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { w.broken("VM %s has stopped: %v", c.Name, r) }
 	c.Cards = func() (*machine.Cards, error) {

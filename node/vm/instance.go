@@ -40,6 +40,7 @@ type machine interface {
 	Resume() error
 	NMI() error
 	Dial(ctx context.Context, port uint32) (hv.Stream, error)
+	Screen() (hv.Screen, error)
 	PowerButton() error
 	Lease(time.Time)
 	Close() error

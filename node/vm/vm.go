@@ -126,6 +126,9 @@ func (v *VM) Dial(ctx context.Context, port uint32) (hv.Stream, error) {
 	return v.machine().Dial(ctx, port)
 }
 
+// Screen is the display and the input devices of the VM's current run.
+func (v *VM) Screen() (hv.Screen, error) { return v.machine().Screen() }
+
 // state is a copy of the state machine.
 func (v *VM) state() lifecycle {
 	v.mu.Lock()

@@ -4,8 +4,8 @@
 // clients connect in memory, so that a test can run under testing/synctest.
 //
 // Imports allowed: api/client, api/keys, api/server, api/v1, cluster/agent/heartbeat,
-// cluster/agent/link/linktest, cluster/core/state, cluster/member, control, node, node/nodetest,
-// node/storage/hostdisk, storage/medium/mediumtest, storage/ram.
+// cluster/agent/link/linktest, cluster/core/state, cluster/member, control, devices/vga/vgatest,
+// hv, node, node/nodetest, node/storage/hostdisk, node/vm, storage/medium/mediumtest, storage/ram.
 //
 // Sources: none beside those of api/server and nodetest.
 package servertest

@@ -6,6 +6,7 @@ import {count, size, span} from "./format.js"
 import {actions, clone, move, remove} from "./actions.js"
 import {charts} from "./charts.js"
 import {terminal} from "./console.js"
+import {hasScreen, Screen} from "./app/screen.js"
 import {status} from "./vms.js"
 import {say} from "./talk.js"
 import {snapshots} from "./snapshots.js"
@@ -26,6 +27,7 @@ export function vmView(name, tab) {
 		const kind = vm.state + vm.version
 		if (kind === shown) return
 		shown = kind
+		tabs.querySelector("[data-tab=screen]").hidden = !hasScreen(vm.definition.machine)
 		fill(buttons, actions(vm),
 			may("administer") && !vm.protected && h("a", {class: "button", href: to("vms", name, "edit")}, "Edit"),
 			may("administer") && isOn(vm) && button("Migrate", () => move(vm)),
@@ -35,21 +37,23 @@ export function vmView(name, tab) {
 	}
 	const open = tab => {
 		part?.close?.()
-		part = tab === "console" ? terminal(name) : overview(name)
+		part = tab === "screen" ? new Screen(name, deleted) : tab === "console" ? terminal(name) : overview(name)
 		fill(content, part.element)
 		part.shown?.()
 		for (const a of tabs.children) a.toggleAttribute("aria-current", a.dataset.tab === (tab ?? "overview"))
 	}
-	const tabs = h("div", {class: "tabs"}, [["overview", "Overview"], ["console", "Console"]].map(([id, label]) => {
+	const tabs = h("div", {class: "tabs"}, [["overview", "Overview"], ["screen", "Screen"], ["console", "Console"]].map(([id, label]) => {
 		const a = id === "overview" ? link(label, "vms", name) : link(label, "vms", name, id)
 		a.dataset.tab = id
+		a.hidden = id === "screen"
 		return a
 	}))
+	const deleted = () => {
+		say(`${name} was deleted.`)
+		location.hash = "#/vms"
+	}
 	const end = listen((kind, data) => {
-		if (kind === "gone" && data.vm === name) {
-			say(`${name} was deleted.`)
-			location.hash = "#/vms"
-		}
+		if (kind === "gone" && data.vm === name && !part.follows) deleted()
 		if (kind === "load" || kind === "vm" && data.name === name) draw() // load: the uptime advances
 	})
 	open(tab)
@@ -116,7 +120,8 @@ function describe(vm) {
 			["Processors", `${d.vcpus ?? 1}${d["cpu-cap"] ? `, at most ${d["cpu-cap"]} % of one CPU` : ""}`],
 			["Memory", size(d.memory)],
 			["Share of the CPUs", d["cpu-weight"]],
-			["Kernel", d.kernel ?? "installed on the first disk"], ["RAM disk", d.initrd], ["Command line", d.cmdline],
+			["Operating system", d.os], ["Firmware", d.firmware && d.firmware.toUpperCase() + (d["secure-boot"] ? " with Secure Boot" : "")],
+			["Kernel", !d.firmware && (d.kernel ?? "installed on the first disk")], ["RAM disk", d.initrd], ["Command line", d.cmdline],
 			["cloud-init", d["cloud-init"] && [d["cloud-init"].hostname ?? "as it is told", ...d["cloud-init"].address ?? []].join(", ")],
 			["Starts with the node", d.autostart ? "yes" : "no"],
 			["After a crash", d["on-crash"]],

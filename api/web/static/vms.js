@@ -64,7 +64,7 @@ function row(vm) {
 			const kind = vm.state + vm.version
 			if (kind === shown) return // the buttons keep the keyboard's focus
 			shown = kind
-			fill(buttons, actions(vm, 2), link("Console", "vms", name, "console"))
+			fill(buttons, actions(vm, 2), vm.definition.firmware ? link("Screen", "vms", name, "screen") : link("Console", "vms", name, "console"))
 		},
 	}
 }

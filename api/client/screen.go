@@ -1,0 +1,39 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+
+	"github.com/coder/websocket"
+)
+
+// Screen opens the screen of a VM. The connection carries RFB 3.8 without a password, as package
+// api/rfb speaks it, and ends with ctx or when the VM leaves its node. It must be read from all
+// the time, since that answers the node's pings. With watch the node ignores its input.
+func (c *Client) Screen(ctx context.Context, vm string, watch bool) (net.Conn, error) {
+	path := vmPath(vm) + "/screen"
+	if watch {
+		path += "?watch=1"
+	}
+	s, err := c.socket(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	return websocket.NetConn(ctx, s, websocket.MessageBinary), nil
+}
+
+// Screenshot gives the screen of a VM as a PNG file.
+func (v VMs) Screenshot(ctx context.Context, name string) ([]byte, error) {
+	r, err := v.c.request(ctx, http.MethodGet, vmPath(name)+"/screenshot", nil)
+	if err != nil {
+		return nil, err
+	}
+	a, err := v.c.send(r)
+	if err != nil {
+		return nil, err
+	}
+	defer a.Body.Close()
+	return io.ReadAll(io.LimitReader(a.Body, maxAnswer))
+}
