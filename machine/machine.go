@@ -9,6 +9,7 @@ import (
 	"ringo/devices/hyperv"
 	"ringo/devices/kvmclock"
 	"ringo/devices/pci"
+	"ringo/devices/vga"
 	"ringo/devices/virtio/vsock"
 	"ringo/devices/vmgenid"
 	"ringo/hv/vcpu"
@@ -95,6 +96,7 @@ type Machine struct {
 	generation  *vmgenid.Device
 	bootDevices bootDevices
 	hyperV      *hyperv.Interface
+	display     *vga.VGA
 
 	serial Serial
 	vsock  *vsock.Vsock // nil without
@@ -108,7 +110,7 @@ func New(c Config) (*Machine, error) {
 	steps := []func() error{m.addPC}
 	switch {
 	case c.Version.Has(Q35):
-		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addEmulatedDisks, m.addVirtio)
+		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addDisplay, m.addEmulatedDisks, m.addVirtio)
 	case c.Version.Has(PCI):
 		steps = append(steps, m.addPCI, m.addVirtio)
 	}

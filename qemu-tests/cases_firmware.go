@@ -2,6 +2,7 @@ package qemutests
 
 import (
 	"fmt"
+	"image"
 	"strings"
 	"time"
 )
@@ -11,7 +12,10 @@ var testLinux = map[string]Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "in
 
 // firmwareGuests run on machine ringo-3.
 func firmwareGuests() []Case {
-	return []Case{q35Kernel(), hyperV(), firmwareLinux("uefi", QEMU), firmwareLinux("bios", QEMU)}
+	return []Case{
+		q35Kernel(), hyperV(), firmwareLinux("uefi", QEMU), firmwareLinux("bios", QEMU),
+		firmwareScreen("bios", image.Pt(720, 400), 0x0000AA), firmwareScreen("uefi", image.Pt(1280, 800), 0x000098),
+	}
 }
 
 func q35Kernel() Case {

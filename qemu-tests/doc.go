@@ -14,7 +14,7 @@
 // with its reason; with RINGO_REQUIRE_QEMU=1, as make sets it, a missing emulator,
 // image or guest is a failure.
 //
-// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/boottest, boot/entry,
+// Imports allowed: api/bundle, api/client, api/keys, api/rfb, api/v1, boot/boottest, boot/entry,
 // internal/tier, network/ether, network/qemunet, network/stack, network/switch, qemu-tests/tiny,
 // storage/block, storage/file, storage/iscsi/iscsitest, storage/part, x86/asm,
 // x86/microcode/microcodetest.

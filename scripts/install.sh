@@ -19,7 +19,7 @@
 # Into this tree, where git ignores it, and Go's module cache:
 #
 #   go           a Go toolchain as new as go.mod asks, if the machine's is not
-#   page         the terminal of the node's page, by npm, into api/web/static/xterm
+#   page         xterm.js and noVNC for the node's page, by npm, into api/web/static
 #   firmware     OVMF and SeaBIOS for guests, from Debian's packages, into boot/firmware/images
 #   typescript   the compiler of the node's page, by npm, into build/typescript, as
 #                api/web/package-lock.json pins it
@@ -48,6 +48,7 @@ TOOLCHAIN=go1.26.8
 STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
+NOVNC=@novnc/novnc@1.7.0
 FIRMWARE="ovmf=2022.11-6+deb12u2 seabios=1.16.2-1"
 
 say() { echo "install: $*"; }
@@ -465,8 +466,34 @@ step_typescript() {
 	cp api/web/package-lock.json $to/installed.json
 }
 
-# xterm.js goes into the image compressed, as browsers take it.
+# The page's libraries go into the image compressed, as browsers take them.
 step_page() {
+	fetch_xterm
+	fetch_novnc
+}
+
+# noVNC's sources stay as they are, which its licence asks to make available.
+fetch_novnc() {
+	to=api/web/static/novnc
+	if [ -s $to/core/rfb.js.gz ] && [ "$(cat $to/VERSION 2>/dev/null)" = "$NOVNC" ]; then
+		return
+	fi
+	require_npm
+	say "fetching $NOVNC by npm"
+	tmp=$(mktemp -d)
+	(cd "$tmp" && npm pack --silent $NOVNC >/dev/null) || { rm -r "$tmp"; die "npm could not fetch $NOVNC; is its registry reachable?"; }
+	tar -xzf "$tmp"/*.tgz -C "$tmp"
+	rm -rf $to
+	mkdir -p $to/vendor/pako
+	cp -r "$tmp/package/core" $to
+	cp -r "$tmp/package/vendor/pako/lib" $to/vendor/pako
+	find $to -name '*.js' -exec gzip -9n {} +
+	(cd "$tmp/package" && cat LICENSE.txt AUTHORS docs/LICENSE.MPL-2.0 vendor/pako/LICENSE && sed '/\*\/$/q' core/crypto/des.js) >$to/LICENSE
+	echo "$NOVNC" >$to/VERSION
+	rm -r "$tmp"
+}
+
+fetch_xterm() {
 	to=api/web/static/xterm
 	if [ -s $to/xterm.mjs.gz ] && [ "$(cat $to/VERSION 2>/dev/null)" = "$XTERM" ]; then
 		return

@@ -28,8 +28,8 @@ const (
 	typeTime = 10 * time.Second
 )
 
-// screen is one client at the console of a VM.
-type screen struct {
+// consoleClient is one client at the console of a VM.
+type consoleClient struct {
 	server *Server
 	vm     *vm.VM
 	who    *auth.Identity
@@ -66,7 +66,7 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	}
 	defer socket.CloseNow()
 	who := auth.From(r.Context())
-	c := &screen{
+	c := &consoleClient{
 		server: s, vm: v, who: who, socket: socket, at: min(from, t.End()), live: t.End(),
 		viewer: &viewer{user: who.Name, mayWrite: keys.Allows(who.Role, v1.RoleOperate), changed: make(chan struct{}, 1)},
 	}
@@ -85,7 +85,7 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 }
 
 // listen reads the client's input until it disconnects.
-func (c *screen) listen(ctx context.Context) {
+func (c *consoleClient) listen(ctx context.Context) {
 	for {
 		kind, p, err := c.socket.Read(ctx)
 		if err != nil {
@@ -108,7 +108,7 @@ func (c *screen) listen(ctx context.Context) {
 }
 
 // typed passes input to the guest as fast as the guest reads; false if ctx ends.
-func (c *screen) typed(ctx context.Context, p []byte) bool {
+func (c *consoleClient) typed(ctx context.Context, p []byte) bool {
 	for end := time.Now().Add(typeTime); ; {
 		p = p[c.vm.Terminal().Type(p):]
 		if len(p) == 0 || time.Now().After(end) {
@@ -124,7 +124,7 @@ func (c *screen) typed(ctx context.Context, p []byte) bool {
 }
 
 // show sends the guest's output and status changes.
-func (c *screen) show(ctx context.Context) {
+func (c *consoleClient) show(ctx context.Context) {
 	printed, changed := c.vm.Terminal().Watch(), c.server.cfg.Node.VMs.Watch()
 	defer printed.Close()
 	defer changed.Close()
@@ -150,7 +150,7 @@ func (c *screen) show(ctx context.Context) {
 
 // alive pings the client. A pong cannot overtake input that waits for the guest, so such input
 // counts as a pong.
-func (c *screen) alive(ctx context.Context) bool {
+func (c *consoleClient) alive(ctx context.Context) bool {
 	if c.backlog.Swap(false) {
 		return true
 	}
@@ -160,7 +160,7 @@ func (c *screen) alive(ctx context.Context) bool {
 }
 
 // catchUp sends all pending output; false if the client has disconnected.
-func (c *screen) catchUp(ctx context.Context) bool {
+func (c *consoleClient) catchUp(ctx context.Context) bool {
 	t := c.vm.Terminal()
 	buf := make([]byte, pieceSize)
 	for {
@@ -182,7 +182,7 @@ func (c *screen) catchUp(ctx context.Context) bool {
 
 // status sends the console's status if it has changed. A VM's stop is reported after all of its
 // output.
-func (c *screen) status(ctx context.Context, lost uint64) bool {
+func (c *consoleClient) status(ctx context.Context, lost uint64) bool {
 	m := v1.ConsoleMessage{At: c.at, Live: c.live, Lost: lost, State: c.sent.State, Reason: c.sent.Reason}
 	m.Keyboard, m.Typist = c.server.writers.who(c.vm.Name(), c.viewer)
 	if st := c.vm.Status(); m.State == "" || c.at == c.vm.Terminal().End() {
@@ -201,7 +201,7 @@ func (c *screen) status(ctx context.Context, lost uint64) bool {
 	return err == nil && c.send(ctx, websocket.MessageText, text)
 }
 
-func (c *screen) send(ctx context.Context, kind websocket.MessageType, p []byte) bool {
+func (c *consoleClient) send(ctx context.Context, kind websocket.MessageType, p []byte) bool {
 	ctx, cancel := context.WithTimeout(ctx, stallTime)
 	defer cancel()
 	return c.socket.Write(ctx, kind, p) == nil

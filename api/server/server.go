@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringo/api/keys"
+	"ringo/api/screen"
 	"ringo/api/server/auth"
 	"ringo/api/server/proxy"
 	"ringo/api/v1"
@@ -56,6 +57,7 @@ type Server struct {
 	conns   conns
 	certs   certificates
 	writers consoleWriters
+	viewers screen.Limiter
 	api     func() *routes // made on first use
 }
 
@@ -74,7 +76,7 @@ func New(c Config) *Server {
 		c.Control = control.NewLocal(c.Node)
 	}
 	s := &Server{cfg: c, log: c.Control.Log}
-	s.conns.heap = c.Control.Heap
+	s.conns.heap, s.viewers.Heap = c.Control.Heap, c.Control.Heap
 	s.certs.keys = c.Keys
 	s.auth = auth.New(c.Keys, s.log)
 	s.proxy = proxy.New(proxy.Config{

@@ -67,7 +67,6 @@ func TestPictures(t *testing.T) {
 
 	p.Click("New VM")
 	p.Fill("Name", "shop")
-	p.Click("Add a disk")
 	p.Fill("Name of the volume", "shop-disk")
 	p.Eval("scrollTo(0, 0)")
 	p.Picture("new")

@@ -32,6 +32,8 @@ func (r *remote) vmCommands() *cobra.Command {
 		&cobra.Command{Use: "list", Short: "list the VMs", Args: exactly(0), RunE: r.on(r.listVMs)},
 		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: exactly(1), ValidArgsFunction: r.vmNames(), RunE: r.on(r.showVM)},
 		r.consoleCommand(),
+		r.vncCommand(),
+		r.screenshotCommand(),
 		r.connectCommand(),
 		r.cdromCommands(),
 	)

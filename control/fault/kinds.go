@@ -47,6 +47,7 @@ var kinds = []struct {
 	{agent.ErrStopped, Unavailable, "the node's log says why"},
 	{context.DeadlineExceeded, Timeout, "the cluster needs quorum for this"},
 	{hv.ErrNoVsock, Conflict, "set vsock: true in its definition, and restart it"},
+	{hv.ErrNoScreen, Conflict, "use its serial console, or set machine: ringo-3 in its definition and restart it"},
 	{hv.ErrRefused, Conflict, "start the program in the guest; it must listen on AF_VSOCK"},
 	{hv.ErrReset, Conflict, "the guest's system has just started or ended; try again when it is up"},
 	{hv.ErrConnections, TooMany, "end some"},

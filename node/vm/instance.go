@@ -43,6 +43,7 @@ type machine interface {
 	ChangeMedium(drive int, medium block.Disk) error
 	Ejected(drive int) bool
 	Dial(ctx context.Context, port uint32) (hv.Stream, error)
+	Screen() (hv.Screen, error)
 	PowerButton() error
 	Lease(time.Time)
 	Close() error
