@@ -6,7 +6,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -143,24 +145,31 @@ func TestLogicalPartitions(t *testing.T) {
 	}
 }
 
-// silent is a disk that answers only when its requests are given back.
+// silent is a disk that completes a request only when it is aborted. Two goroutines may abort at once.
 type silent struct {
 	block.Disk
 	asked   chan struct{}
+	mu      sync.Mutex
 	waiting []*block.Request
 }
 
 func (s *silent) Submit(_ int, batch []*block.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.waiting = append(s.waiting, batch...)
 	close(s.asked)
 }
 
 func (s *silent) Abort(mine func(*block.Request) bool) {
-	for _, r := range s.waiting {
-		if mine(r) {
-			r.Finish(block.ErrAborted, false)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = slices.DeleteFunc(s.waiting, func(r *block.Request) bool {
+		if !mine(r) {
+			return false
 		}
-	}
+		r.Finish(block.ErrAborted, false)
+		return true
+	})
 }
 
 // TestDisksThatFail: the error is the disk's, and somebody who has enough is not held up.
