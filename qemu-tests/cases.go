@@ -22,6 +22,8 @@ func Cases() []Case {
 	all = append(all, clocks()...)
 	all = append(all, otherSystems()...)
 	all = append(all, firmwareGuests()...)
+	all = append(all, bootLoaders()...)
+	all = append(all, installers()...)
 	all = append(all, cardGuests()...)
 	all = append(all, newer()...)
 	all = append(all, debianGuests()...)

@@ -109,7 +109,8 @@ var (
 	emulatorFiles = regexp.MustCompile(`^(tcg|bochs)[_.]`)
 	// forProcessors run on them. Disk images have a format of QEMU's.
 	forProcessors = []string{"nucleus", "svm", "vmx", "hv", "memory", "x86", "machine", "devices", "drivers", "boot", "cmd/ringo"}
-	namesThem     = []string{"x86/emulator", "hv/hvtest"}
+	// namesThem may name them: fw_cfg and the VGA follow specifications of QEMU and Bochs.
+	namesThem = []string{"x86/emulator", "hv/hvtest", "devices/fwcfg", "devices/vga", "boot/acpi/q35_dsdt.go"}
 )
 
 // StrayEmulators gives the files for processors that name an emulator and are not named
@@ -117,7 +118,7 @@ var (
 func (t Tree) StrayEmulators() []string {
 	var wrong []string
 	for _, name := range t.names() {
-		is := func(folder string) bool { return within(path.Dir(name), folder) }
+		is := func(folder string) bool { return within(name, folder) }
 		if !slices.Contains([]string{".go", ".s", ".h"}, path.Ext(name)) || strings.HasSuffix(name, "_test.go") ||
 			!slices.ContainsFunc(forProcessors, is) || slices.ContainsFunc(namesThem, is) || emulatorFiles.MatchString(path.Base(name)) {
 			continue

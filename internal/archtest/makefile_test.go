@@ -26,6 +26,7 @@ func newMakeTree(t *testing.T) makeTree {
 	m := makeTree{t, filepath.Join(t.TempDir(), "my ringo")}
 	m.script("build/toolchain/bin/go", "")
 	m.script("scripts/install.sh", "")
+	m.script("scripts/installer.sh", "")
 	m.script("build/bin/tsc", "")
 	for _, name := range []string{"Makefile", "demo"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))

@@ -1,0 +1,179 @@
+package qemutests
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"ringo/api/client"
+	"ringo/api/rfb"
+	"ringo/api/v1"
+)
+
+// installerISO is what scripts/installer.sh makes.
+const installerISO = "cache/installer.iso"
+
+func installers() []Case {
+	return []Case{installer("uefi", "nvme", "/dev/nvme0n1p3"), installer("bios", "sata", "/dev/sda3"), installedMigrates()}
+}
+
+// installer does what a new user does: it uploads an ISO, makes a VM with an empty volume, and
+// installs on its screen.
+func installer(firmware, bus, root string) Case {
+	return Case{
+		Name: "installer-" + firmware, About: "an ISO installs a system with XFS by keyboard, which then boots from its disk and gets the pointer",
+		SMP: 2, Memory: "1G", Timeout: 20 * time.Minute, Exit: Killed, Args: nodeDisks(),
+		Config: `
+node: {name: "{node}", state: nvme0n1}
+networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]
+pools: [{name: main, device: nvme1n1}]
+`,
+		Manage: func(ctx context.Context, nodes []*Managed) error {
+			n := nodes[0]
+			vm := v1.Definition{
+				Name: "desk", Memory: 384 << 20, Firmware: firmware,
+				Disks: []v1.DefinedDisk{{Volume: "main/desk", Bus: bus}}, CDROMs: []v1.DefinedCDROM{{Volume: "main/installer"}},
+			}
+			return steps(
+				func() error { return n.ready(ctx) },
+				func() error { return n.Volumes().CreatePool(ctx, "main", v1.NewPool{}) },
+				func() error { return n.uploadFile(ctx, "main/installer", installerISO) },
+				func() error { return n.Volumes().Create(ctx, "main/desk", 400<<20) },
+				func() error { return n.installFromISO(ctx, vm, root) },
+				func() error { return n.pointerArrives(ctx, vm.Name) },
+			)
+		},
+	}
+}
+
+// installedMigrates installs on a RAM disk, since Bochs has no disk that Ringo drives.
+func installedMigrates() Case {
+	return Case{
+		Name: "installer-vendors", About: "an installed system is migrated from AMD-V to VT-x, and boots there by its UEFI variables",
+		SMP: 2, Memory: "1G", Timeout: 60 * time.Minute, Exit: Killed, Nodes: 2,
+		Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
+		Files:  map[string]Source{"installer.iso": {Build: installerISO}},
+		Unlike: func(i int, s *Case) {
+			if i == 1 {
+				s.Emulator, s.CPU, s.CD, s.SMP = Bochs, SkylakeX, true, 1
+			}
+		},
+		Manage: func(ctx context.Context, nodes []*Managed) error {
+			from, to := nodes[0], nodes[1]
+			vm := v1.Definition{
+				Name: "desk", Memory: 256 << 20, Firmware: "uefi", CPUID: v1.DefinedCPUID{Baseline: "x86-64-v2"},
+				Disks: []v1.DefinedDisk{{RAM: 400 << 20, Bus: "sata"}}, CDROMs: []v1.DefinedCDROM{{Image: "installer.iso"}},
+			}
+			return steps(
+				func() error { return errors.Join(from.ready(ctx), to.ready(ctx)) },
+				func() error { return from.installFromISO(ctx, vm, "/dev/sda3") },
+				func() error {
+					t, err := from.VMs().Migrate(ctx, vm.Name, client.Any, v1.Move{To: to.Address, Downtime: 5 * emulatedDowntime})
+					if err != nil {
+						return err
+					}
+					return from.Wait(ctx, t.ID, nil)
+				},
+				func() error { return to.shell(ctx, vm.Name, "echo migrated-$((6*7)); reboot -f", "migrated-42") },
+				func() error { return to.read(ctx, vm.Name, `(?s)migrated-42.*starting Boot\w+ "demo"`) },
+			)
+		},
+	}
+}
+
+// steps runs functions until one fails.
+func steps(all ...func() error) error {
+	for _, step := range all {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// uploadFile makes a volume of a file of the build folder.
+func (n *Managed) uploadFile(ctx context.Context, volume, name string) error {
+	f, err := os.Open(filepath.Join(n.folder, "..", name))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	return n.Upload(ctx, volume, f, info.Size(), nil)
+}
+
+// installFromISO makes a VM that boots the installer, and waits until its disk has booted. It is
+// powered off in between, which UEFI's boot entry must outlast.
+func (n *Managed) installFromISO(ctx context.Context, vm v1.Definition, root string) error {
+	act := func(action string) func() error {
+		return func() error {
+			_, err := n.VMs().Act(ctx, vm.Name, client.Any, action)
+			return err
+		}
+	}
+	// await fails at once when the installer does.
+	await := func(pattern string) func() error {
+		return func() error {
+			found, err := n.find(ctx, vm.Name, pattern+`|(?s)RINGO-INSTALLER failed.*\n`)
+			if err == nil && strings.Contains(found, "failed") {
+				err = errors.New(found)
+			}
+			return err
+		}
+	}
+	if _, err := n.VMs().Create(ctx, vm); err != nil {
+		return err
+	}
+	return steps(
+		act("start"),
+		await("RINGO-INSTALLER erases"),
+		func() error { return n.typeOnScreen(ctx, vm.Name, "yes"+keyEnter) },
+		await("RINGO-INSTALLER done"),
+		func() error {
+			_, err := n.screenshot(ctx, vm.Name, "installing")
+			return err
+		},
+		act("stop"),
+		act("start"),
+		await("RINGO-INSTALLED root="+root+" xfs"),
+	)
+}
+
+// shell types a command on a VM's serial console, and waits for output that matches.
+func (n *Managed) shell(ctx context.Context, vm, command, pattern string) error {
+	c, err := n.Console(ctx, vm, 0, false)
+	if err != nil {
+		return err
+	}
+	defer c.CloseNow()
+	if err := c.Write(ctx, websocket.MessageBinary, []byte(command+"\r")); err != nil {
+		return err
+	}
+	return n.read(ctx, vm, pattern)
+}
+
+// pointerArrives has Linux's own drivers read the tablet: a click at the top right must be an
+// event of the left button, and one of the X axis near its end.
+func (n *Managed) pointerArrives(ctx context.Context, vm string) error {
+	const listen = `until f=$(grep -l Tablet /sys/class/input/event*/device/name); do sleep 1; done; ` +
+		`exec 3</dev/input/$(echo $f | cut -d/ -f5); echo listens-$((6*7)); ` +
+		`head -c 72 <&3 | hexdump -e '16/1 "" " event" 4/2 " %04x" "\n"'`
+	return steps(
+		func() error { return n.shell(ctx, vm, listen, "listens-42") },
+		func() error {
+			return n.withScreen(ctx, vm, func(viewer *rfb.Client) error {
+				width, _ := viewer.Picture.Size()
+				return viewer.Pointer(width-1, 0, 1, 0)
+			})
+		},
+		func() error { return n.read(ctx, vm, `(?s)event 0001 0110 0001.*event 0003 0000 7f[de]`) },
+	)
+}
