@@ -10,15 +10,8 @@
 // It exits with 0 if all went well, 1 if what was asked cannot be done, and
 // 2 if it was called wrongly.
 //
-<<<<<<< HEAD
-//
 // Imports allowed: api/bundle, api/client, api/imagecheck, api/keys, api/rfb, api/tty, api/v1,
 // cluster/agent/link, cluster/witness, config/ovf, config/settings, hv/cpuid, internal/try,
 // internal/try/emulator, internal/workstation, storage/diskimage, storage/imagefile,
 // x86/microcode.
-=======
-// Imports allowed: api/bundle, api/client, api/imagecheck, api/keys, api/rfb, api/tty, api/v1,
-// cluster/agent/link, cluster/witness, config/settings, hv/cpuid, internal/try,
-// internal/try/emulator, internal/workstation, storage/imagefile, x86/microcode.
->>>>>>> screen
 package main
