@@ -319,7 +319,7 @@ func (n *Managed) find(ctx context.Context, vm, pattern string) (string, error) 
 	for {
 		kind, data, err := c.Read(ctx)
 		if err != nil {
-			return "", fmt.Errorf("no %q came from %s on %s: %w; the last output: %q", pattern, vm, n.Name, err, clip(string(seen)))
+			return "", fmt.Errorf("no %q came from %s on %s: %w; the last output: %q", pattern, vm, n.Name, err, seen[max(0, len(seen)-400):])
 		}
 		if kind != websocket.MessageBinary {
 			continue

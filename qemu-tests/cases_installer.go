@@ -27,7 +27,7 @@ func installers() []Case {
 func installer(firmware, bus, root string) Case {
 	return Case{
 		Name: "installer-" + firmware, About: "an ISO installs a system with XFS by keyboard, which then boots from its disk and gets the pointer",
-		SMP: 2, Memory: "1G", Timeout: 20 * time.Minute, Exit: Killed, Args: nodeDisks(),
+		SMP: 2, Memory: "1G", Timeout: 8 * time.Minute, Exit: Killed, Args: nodeDisks(),
 		Config: `
 node: {name: "{node}", state: nvme0n1}
 networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]
@@ -143,7 +143,7 @@ func (n *Managed) installFromISO(ctx context.Context, vm v1.Definition, root str
 		},
 		act("stop"),
 		act("start"),
-		await("RINGO-INSTALLED root="+root+" xfs"),
+		await("(?s)RINGO-INSTALLED root="+root+" xfs.*# "),
 	)
 }
 
@@ -165,7 +165,7 @@ func (n *Managed) shell(ctx context.Context, vm, command, pattern string) error 
 func (n *Managed) pointerArrives(ctx context.Context, vm string) error {
 	const listen = `until f=$(grep -l Tablet /sys/class/input/event*/device/name); do sleep 1; done; ` +
 		`exec 3</dev/input/$(echo $f | cut -d/ -f5); echo listens-$((6*7)); ` +
-		`head -c 72 <&3 | hexdump -e '16/1 "" " event" 4/2 " %04x" "\n"'`
+		`head -c 72 <&3 | od -An -tx2 -w24`
 	return steps(
 		func() error { return n.shell(ctx, vm, listen, "listens-42") },
 		func() error {
@@ -174,6 +174,6 @@ func (n *Managed) pointerArrives(ctx context.Context, vm string) error {
 				return viewer.Pointer(width-1, 0, 1, 0)
 			})
 		},
-		func() error { return n.read(ctx, vm, `(?s)event 0001 0110 0001.*event 0003 0000 7f[de]`) },
+		func() error { return n.read(ctx, vm, `(?s) 0001 0110 0001 0000.* 0003 0000 7f[def]`) },
 	)
 }

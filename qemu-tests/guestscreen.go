@@ -78,11 +78,12 @@ func (n *Managed) typeOnScreen(ctx context.Context, vm, text string) error {
 	})
 }
 
-// share is the part of a picture, from 0 to 1, that has the colour 0xRRGGBB.
+// share is the part of a picture, from 0 to 1, that has the colour 0xRRGGBB. The lowest bits
+// do not count, since GRUB's blending rounds down.
 func share(picture image.Image, rgb uint32) float64 {
 	size, n := picture.Bounds().Size(), 0
 	for i := range size.X * size.Y {
-		if r, g, b, _ := picture.At(i%size.X, i/size.X).RGBA(); r>>8<<16|g>>8<<8|b>>8 == rgb {
+		if r, g, b, _ := picture.At(i%size.X, i/size.X).RGBA(); (r>>8<<16|g>>8<<8|b>>8)&0xFEFEFE == rgb&0xFEFEFE {
 			n++
 		}
 	}

@@ -147,7 +147,7 @@ func (l Lab) bundle(s Case) (string, error) {
 func (l Lab) makeBundle(s Case) ([]byte, error) {
 	files := []bundle.File{{Name: bundle.ConfigName, Data: []byte(s.Config)}}
 	for name, source := range s.Files {
-		data, err := l.read(source)
+		data, err := l.Read(source)
 		if err != nil {
 			return nil, err
 		}
@@ -158,7 +158,8 @@ func (l Lab) makeBundle(s Case) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-func (l Lab) read(s Source) ([]byte, error) {
+// Read gives the contents of a file.
+func (l Lab) Read(s Source) ([]byte, error) {
 	if s.Bytes != nil {
 		return s.Bytes(), nil
 	}

@@ -119,8 +119,9 @@ func (l Lab) installNode(s Case, i int, f *keys.Folder) (*machine, *Managed, err
 		return nil, nil, err
 	}
 	s.Config = strings.ReplaceAll(s.Config, "{node}", n.Name)
-	s.Files = maps.Clone(s.Files)
-	s.Files[bundle.KeysName] = Source{Bytes: func() []byte { return own }}
+	files := map[string]Source{bundle.KeysName: {Bytes: func() []byte { return own }}}
+	maps.Copy(files, s.Files)
+	s.Files = files
 	if i > 0 {
 		s.Name, s.Script = fmt.Sprintf("%s-%d", s.Name, i+1), nil
 	}

@@ -38,7 +38,7 @@ func (l Lab) makeMedium(m *Medium) ([]byte, error) {
 	defer os.RemoveAll(dir)
 	for name, s := range m.Files {
 		path := filepath.Join(dir, "files", name)
-		data, err := l.read(s)
+		data, err := l.Read(s)
 		if err == nil {
 			err = os.MkdirAll(filepath.Dir(path), 0o755)
 		}

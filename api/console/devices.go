@@ -27,13 +27,21 @@ func showDevices(v *vm.VM, line func(key, format string, args ...any)) {
 		if ok {
 			counts = fmt.Sprintf("; %d frames sent, %d received, %d dropped", s.Sent.Frames, s.Received.Frames, s.Sent.Dropped()+s.Received.Dropped())
 		}
-		line(fmt.Sprintf("nic %d", i), "network %s, %s%s", d.Network, mac, counts)
+		line(fmt.Sprintf("nic %d", i), "network %s, %s%s%s", d.Network, mac, unlessVirtio(string(d.Model)), counts)
 	}
+}
+
+// unlessVirtio names a disk's bus or a NIC's model, behind a comma, if it is not the default.
+func unlessVirtio(kind string) string {
+	if kind == "" || kind == "virtio" {
+		return ""
+	}
+	return ", " + kind
 }
 
 // source describes a disk's backend.
 func source(d *bundle.Disk) string {
-	text := d.Source()
+	text := d.Source() + unlessVirtio(string(d.Bus))
 	if d.ReadOnly {
 		text += ", read-only"
 	}

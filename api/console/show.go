@@ -92,9 +92,16 @@ func showVM(_ *Console, v *vm.VM) string {
 		line("vcpus", "%d", d.VCPUs)
 		line("cpu-weight", "%d", d.CPUWeight)
 		line("cpu-cap", "%s", limit(d.CPUCap))
-		line("kernel", "%s (boot-protocol %s)", cmp.Or(d.Kernel, "installed on disk 0"), d.BootProtocol)
-		line("initrd", "%s", orNone(d.Initrd))
-		line("cmdline", "%s", orNone(d.Cmdline))
+		if d.Firmware != "" {
+			line("firmware", "%s", d.Firmware)
+			line("secure-boot", "%v", d.SecureBoot)
+			line("boot-order", "%s", cmp.Or(strings.Join(d.BootOrder, ", "), "disk, cdrom"))
+			line("uuid", "%s", orNone(d.UUID))
+		} else {
+			line("kernel", "%s (boot-protocol %s)", cmp.Or(d.Kernel, "installed on disk 0"), d.BootProtocol)
+			line("initrd", "%s", orNone(d.Initrd))
+			line("cmdline", "%s", orNone(d.Cmdline))
+		}
 		for _, m := range d.Modules {
 			line("module", "%s", strings.TrimSpace(m.File+" "+m.Cmdline))
 		}

@@ -1,14 +1,12 @@
 package web_test
 
 import (
-	"bufio"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -89,36 +87,16 @@ func TestPictures(t *testing.T) {
 	require.Empty(t, p.Errors())
 }
 
-// awaitConsole waits for a text on the guest's console, longer than Page.Wait, since the guest may be booting.
+// awaitConsole waits for a text on the guest's console.
 func awaitConsole(t *testing.T, p *browser.Page, text string) {
-	shown := fmt.Sprintf(`document.querySelector(".xterm-rows")?.textContent.includes(%q)`, text)
-	for end := time.Now().Add(6 * time.Minute); p.Eval(shown) != true; time.Sleep(time.Second) {
-		require.True(t, time.Now().Before(end), "the console does not show %q", text)
-	}
+	await(t, p, fmt.Sprintf(`document.querySelector(".xterm-rows")?.textContent.includes(%q)`, text))
 }
 
-// emulatedCluster runs ringoctl try --nodes 3 until the test ends. printed has the second word of each
-// line of its output by the first: the page of each node, "user" and "password".
+// emulatedCluster runs ringoctl try --nodes 3 until the test ends. printed has the page of each
+// node, "user" and "password".
 func emulatedCluster(t *testing.T) (c *client.Client, printed map[string]string) {
 	data := t.TempDir()
-	try := exec.Command("../../build/ringoctl", "try", "--nodes", "3", "--data", data)
-	try.Stderr = os.Stderr
-	in, err := try.StdinPipe()
-	require.NoError(t, err)
-	out, err := try.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, try.Start())
-	t.Cleanup(func() {
-		fmt.Fprintln(in, "quit")
-		require.NoError(t, try.Wait())
-	})
-	printed = map[string]string{}
-	for lines := bufio.NewScanner(out); printed["password"] == "" && lines.Scan(); {
-		if words := strings.Fields(lines.Text()); len(words) == 2 {
-			printed[words[0]] = words[1]
-		}
-	}
-	require.Contains(t, printed, "password")
+	printed = try(t, "quit\n", "password", "--nodes", "3", "--data", data)
 	config, err := client.Keys(filepath.Join(data, "keys"))
 	require.NoError(t, err)
 	config.Node, config.Address = "node1", strings.Trim(strings.TrimPrefix(printed["node1"], "https:"), "/")

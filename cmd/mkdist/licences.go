@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"ringo/boot/firmware"
 )
 
 // linux tells about the part of the demonstration that is not built from Go.
@@ -42,6 +44,14 @@ func licences() ([]byte, error) {
 		if err := add(f[0], f[1]); err != nil {
 			return nil, err
 		}
+	}
+	fmt.Fprintf(&b, "\n%s\nFirmware for guests\n\n", strings.Repeat("=", 80))
+	ofFirmware, err := firmware.Open(firmware.Licences)
+	if err == nil {
+		_, err = b.ReadFrom(ofFirmware)
+	}
+	if err != nil {
+		return nil, err
 	}
 	all, err := modules()
 	if err != nil {

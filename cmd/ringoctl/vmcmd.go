@@ -114,9 +114,16 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 		row("machine", d.Machine)
 		row("memory", size(d.Memory)+", "+size(v.Load.Memory)+" in use")
 		row("vcpus", d.VCPUs)
-		row("kernel", cmp.Or(d.Kernel, "installed on disk 0"))
-		row("initrd", d.Initrd)
-		row("cmdline", d.Cmdline)
+		if d.Firmware != "" {
+			row("firmware", d.Firmware)
+			row("secure-boot", yesNo(d.SecureBoot))
+			row("boot-order", cmp.Or(strings.Join(d.BootOrder, ", "), "disk, cdrom"))
+			row("uuid", d.UUID)
+		} else {
+			row("kernel", cmp.Or(d.Kernel, "installed on disk 0"))
+			row("initrd", d.Initrd)
+			row("cmdline", d.Cmdline)
+		}
 		row("autostart", yesNo(d.Autostart))
 		row("on-crash", d.OnCrash)
 		row("on-poweroff", d.OnPoweroff)
@@ -131,7 +138,7 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 		}
 		for i, n := range d.NICs {
 			t := v.NICs[i]
-			row(fmt.Sprintf("nic %d", i), fmt.Sprintf("network %s, %s; %d frames sent, %d received, %d dropped", n.Network, t.MAC, t.Sent, t.Received, t.Dropped))
+			row(fmt.Sprintf("nic %d", i), fmt.Sprintf("network %s, %s%s; %d frames sent, %d received, %d dropped", n.Network, t.MAC, unlessVirtio(n.Model), t.Sent, t.Received, t.Dropped))
 		}
 		row("cpu time", fmt.Sprintf("%.3gs in the guest, %.3gs for it", v.CPU.Guest, v.CPU.Host))
 		for _, kind := range slices.Sorted(maps.Keys(v.CPU.Exits)) {
@@ -147,6 +154,14 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 	return nil
 }
 
+// unlessVirtio names a disk's bus or a NIC's model, behind a comma, if it is not the default.
+func unlessVirtio(kind string) string {
+	if kind == "" || kind == "virtio" {
+		return ""
+	}
+	return ", " + kind
+}
+
 // diskSource describes a disk's backend.
 func diskSource(d *v1.DefinedDisk) string {
 	text := size(d.RAM) + " in RAM"
@@ -155,6 +170,7 @@ func diskSource(d *v1.DefinedDisk) string {
 			text = s.kind + " " + s.name
 		}
 	}
+	text += unlessVirtio(d.Bus)
 	if d.ReadOnly {
 		text += ", read-only"
 	}

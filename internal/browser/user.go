@@ -108,6 +108,16 @@ func (p *Page) Click(name string) {
 	p.do(chromedp.MouseEvent(chromedp.MouseMoved, x, y), chromedp.MouseClickXY(x, y))
 }
 
+// ClickAt presses the mouse within an element, at parts of its width and height.
+func (p *Page) ClickAt(name string, across, down float64) {
+	p.t.Helper()
+	x, y := p.place(name, "center")
+	element := find + "(" + quote(name) + ")"
+	x += (across - 0.5) * p.Eval(element+".clientWidth").(float64)
+	y += (down - 0.5) * p.Eval(element+".clientHeight").(float64)
+	p.do(chromedp.MouseEvent(chromedp.MouseMoved, x, y), chromedp.MouseClickXY(x, y))
+}
+
 // Drag moves the mouse with its button held from what a user would name so to another one. What
 // is to be seen meanwhile is for the function, after which the button is let go.
 func (p *Page) Drag(from, to string, meanwhile func()) {
@@ -178,10 +188,10 @@ func (p *Page) Upload(selector string, files ...string) {
 // Type inserts text at the keyboard focus.
 func (p *Page) Type(text string) { p.do(command(input.InsertText, input.InsertTextParams{Text: text})) }
 
-// Key presses Enter, Tab, Escape, or the key of a character.
+// Key presses Enter, Tab, Escape, ArrowDown, or the key of a character.
 func (p *Page) Key(name string) {
 	p.t.Helper()
-	p.do(chromedp.KeyEvent(cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape}[name], name)))
+	p.do(chromedp.KeyEvent(cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown}[name], name)))
 }
 
 // Picture takes one of the window, into build/pictures or the folder that RINGO_PICTURES

@@ -13,6 +13,7 @@
 //     the emulator's log (internal/trace);
 //   - ticks, exits and the host's share from a Linux kernel's entry to the
 //     first instruction of its init, in a VM and bare;
+//   - ticks from power-on to a boot loader, by UEFI and by BIOS, in QEMU;
 //   - reads of a guest's disk, and packets between two guests, in QEMU;
 //   - the time to the first guest, and what image and host take of memory.
 //
@@ -25,6 +26,7 @@
 //
 // --compare prints reports that --json has made side by side.
 //
-// Imports allowed: api/bundle, api/keys, qemu-tests, qemu-tests/bench/internal/trace,
-// qemu-tests/initramfs, qemu-tests/peer, qemu-tests/tiny, x86/asm.
+// Imports allowed: api/bundle, api/keys, boot/firmware, qemu-tests,
+// qemu-tests/bench/internal/trace, qemu-tests/initramfs, qemu-tests/peer, qemu-tests/tiny,
+// x86/asm.
 package main

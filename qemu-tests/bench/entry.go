@@ -60,7 +60,7 @@ func stopwatch(kernel []byte) ([]byte, error) {
 	if sects == 0 {
 		sects = defaultSects
 	}
-	code, err := stopwatchCode()
+	code, err := stopwatchCode(asm.New(asm.Bits32, 0))
 	if err != nil {
 		return nil, err
 	}
@@ -76,13 +76,14 @@ func stopwatch(kernel []byte) ([]byte, error) {
 // stopwatchStack is in low memory, which nothing needs any more.
 const stopwatchStack = 0x7c00
 
-// stopwatchCode is 32-bit code that runs at any address.
-func stopwatchCode() ([]byte, error) {
-	a := asm.New(asm.Bits32, 0)
+// stopwatchCode appends code that runs at any address, in a's mode.
+func stopwatchCode(a *asm.Asm) ([]byte, error) {
 	a.Rdtsc()
 	a.Mov(asm.EDI, asm.EAX)
 	a.Mov(asm.ESI, asm.EDX)
-	a.Mov(asm.ESP, asm.Imm(stopwatchStack))
+	if a.Mode() != asm.Bits64 { // UEFI gives a stack
+		a.Mov(asm.ESP, asm.Imm(stopwatchStack))
+	}
 	for _, c := range []byte("\nfirmware tsc=") {
 		a.Mov(asm.AL, asm.Imm(int64(c)))
 		a.Call("putc")

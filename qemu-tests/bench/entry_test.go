@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"ringo/x86/asm"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -22,7 +24,7 @@ func TestStopwatch(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, bzImage(), kernel, "the original stays")
 	require.Len(t, patched, len(kernel))
-	code, err := stopwatchCode()
+	code, err := stopwatchCode(asm.New(asm.Bits32, 0))
 	require.NoError(t, err)
 	require.Equal(t, []byte{0x0f, 0x31}, code[:2], "RDTSC comes first")
 	const entry = 3 * sectorSize

@@ -122,6 +122,7 @@ var parts = []part{
 	{"heavy", always, (*lab).heavy},
 	{"mitigations", unlessQuick, (*lab).mitigations},
 	{"linux", unlessQuick, (*lab).linux},
+	{"firmware", unlessQuickSVM, (*lab).guestFirmware},
 	{"disks", unlessQuickSVM, (*lab).disks},
 	{"networks", unlessQuickSVM, (*lab).networks},
 	{"migration", unlessQuickSVM, (*lab).migrations},

@@ -38,18 +38,28 @@ func (l *lab) measurePeer(ctx context.Context, chosen []part) (peerFigures, erro
 	if w == (wanted{}) {
 		return nil, nil
 	}
-	if err := l.writePeer(ctx, w); err != nil {
+	jobs, files, err := l.peerJobs(w)
+	if err != nil {
+		return nil, err
+	}
+	parts, err := l.runPeer(ctx, "bench-peer", jobs, files)
+	figures, missing := figuresOf(parts, w)
+	return figures, errors.Join(missing, err)
+}
+
+// runPeer boots the peer with jobs and the files that they need.
+func (l *lab) runPeer(ctx context.Context, name string, jobs []peer.Job, files map[string][]byte) (map[string]peer.Part, error) {
+	if err := l.writePeer(ctx, jobs, files); err != nil {
 		return nil, err
 	}
 	console, err := l.run(ctx, qemutests.Case{
-		Name: "bench-peer", About: "the same guests under KVM", Timeout: 4 * time.Minute,
+		Name: name, About: "the same guests under KVM", Timeout: 4 * time.Minute,
 		Kernel: kernelFile, Initrd: peerInitrd, Append: guestCmdline + " mitigations=off", Args: l.bareArgs,
 		Script: qemutests.Expect(peer.Done),
 		Exit:   qemutests.Killed,
 	})
 	parts, failure := peer.Parts(console)
-	figures, missing := figuresOf(parts, w)
-	return figures, errors.Join(missing, failure, err)
+	return parts, errors.Join(failure, err)
 }
 
 // wanted says which of the parts have rows of the peer.
@@ -67,8 +77,8 @@ func wantedOf(chosen []part) (w wanted) {
 	return w
 }
 
-// writePeer makes the RAM disk with the jobs and their guests.
-func (l *lab) writePeer(ctx context.Context, w wanted) error {
+// peerJobs are the wanted jobs, and their guests.
+func (l *lab) peerJobs(w wanted) ([]peer.Job, map[string][]byte, error) {
 	var jobs []peer.Job
 	files := map[string][]byte{}
 	if w.exits {
@@ -77,19 +87,24 @@ func (l *lab) writePeer(ctx context.Context, w wanted) error {
 	if w.linux {
 		kernel, err := os.ReadFile(filepath.Join(l.Build, kernelFile))
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		initrd, err := os.ReadFile(filepath.Join(l.Build, initrdFile))
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		entry, err := stopwatch(kernel)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		files["entry"], files["vmlinuz"], files["initrd"] = entry, kernel, initrd
 		jobs = append(jobs, bootJob(jobEntry, "entry", firmwareLine.String()), bootJob(jobBoot, "vmlinuz", initLine.String()))
 	}
+	return jobs, files, nil
+}
+
+// writePeer makes the RAM disk with the jobs and their files.
+func (l *lab) writePeer(ctx context.Context, jobs []peer.Job, files map[string][]byte) error {
 	var err error
 	if files[peer.JobsFile], err = json.Marshal(jobs); err != nil {
 		return err
