@@ -32,6 +32,7 @@ func (m *Machine) firmwareFiles() (fwcfg.Files, error) {
 		"etc/smbios/smbios-anchor": anchor,
 		"etc/smbios/smbios-tables": structures,
 		"etc/show-boot-menu":       {0, 0}, // SeaBIOS would wait 2.5 s for a key
+		"etc/usb-time-sigatt":      {0, 0}, // and 100 ms for devices on empty USB ports
 		"bootorder":                m.bootDevices.order(c.Firmware.BootOrder),
 	}
 	if c.Firmware.Kind == BIOS {

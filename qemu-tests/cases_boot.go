@@ -49,13 +49,17 @@ func bootLoaders() []Case {
 		Expect(`iPXE \S+ .*Open Source Network Boot Firmware`, `net0: 10\.0\.2\.\d+/`)...)
 	withNIC.Config += "networks: [{name: lan, uplinks: [eth0]}]\n"
 	withNIC.Args = []string{"-netdev", "user,id=n,restrict=on", "-device", "virtio-net-pci,romfile=,netdev=n"}
+	memtest := bootsCD("boot-memtest", "ISOLINUX starts memtest86+, which passes its first tests", "firmware: bios", isolinux,
+		Expect(`ISOLINUX 6\.04`, `Memtest86\+ v6`, `#2 +\[Address test`)...)
+	onIntel := memtest
+	onIntel.Name, onIntel.Emulator, onIntel.CPU, onIntel.SMP, onIntel.Timeout = "bochs-memtest", Bochs, SkylakeX, 1, 15*time.Minute
+	onIntel.Script = onIntel.Script[:2]
 	return []Case{
+		memtest, onIntel,
 		bootsCD("boot-secure", "shim, Debian's signed GRUB and Linux start under Secure Boot", secure, signed,
 			Expect("Secure boot enabled", "RINGO-GUEST-DONE failed=0")...),
 		bootsCD("boot-unsigned", "Secure Boot refuses an unsigned GRUB, and the EFI shell answers", secure, grubCD("halt", nil),
 			Step{Expect: "failed to load Boot.*Access Denied"}, Step{Expect: "Shell> ", Send: "map -r\r"}, Step{Expect: "CDROM"}),
-		bootsCD("boot-memtest", "ISOLINUX starts memtest86+, which passes its first tests", "firmware: bios", isolinux,
-			Expect(`ISOLINUX 6\.04`, `Memtest86\+ v6`, `#2 +\[Address test`)...),
 		bootsCD("boot-mach", "GNU Mach finds its machine, and then misses its servers", "firmware: bios", mach,
 			Expect("GNU Mach 1.8", "No bootstrap code loaded")...),
 		withNIC,

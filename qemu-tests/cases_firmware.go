@@ -13,7 +13,7 @@ var testLinux = map[string]Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "in
 // firmwareGuests run on machine ringo-3.
 func firmwareGuests() []Case {
 	return []Case{
-		q35Kernel(), hyperV(), firmwareLinux("uefi", QEMU), firmwareLinux("bios", QEMU),
+		q35Kernel(), hyperV(), firmwareLinux("uefi"), firmwareLinux("bios"),
 		firmwareScreen("bios", image.Pt(720, 400), 0x0000AA), firmwareScreen("uefi", image.Pt(1280, 800), 0x000098),
 	}
 }
@@ -42,11 +42,11 @@ func hyperV() Case {
 var acpiTrouble = []string{`ACPI (BIOS )?(Error|Warning|Exception)`, `\[Firmware (Bug|Warn)\]`, `can't claim`, `no space for`, `nobody cared`}
 
 // firmwareLinux has firmware boot GRUB from a disk, and that Linux.
-func firmwareLinux(firmware, emulator string) Case {
+func firmwareLinux(firmware string) Case {
 	return Case{
-		Name: "firmware-" + firmware, About: "firmware starts GRUB from a disk, and that Linux", Emulator: emulator,
-		SMP: forGuests(emulator, 2), Timeout: 6 * time.Minute, Exit: Killed,
-		Config: fmt.Sprintf("vms:\n- name: linux\n  firmware: %s\n  debug-exit: true\n  memory: 384M\n  vcpus: 2\n  disks: [{image: cd}]\n", firmware),
+		Name: "firmware-" + firmware, About: "firmware starts GRUB from a disk, and that Linux",
+		SMP: forGuests(QEMU, 2), Timeout: 6 * time.Minute, Exit: Killed,
+		Config: fmt.Sprintf("vms:\n- name: linux\n  firmware: %s\n  memory: 384M\n  vcpus: 2\n  disks: [{image: cd}]\n", firmware),
 		Files: map[string]Source{
 			"cd": grubCD("linux /vmlinuz console=ttyS0 panic=-1 cryptomgr.notests "+checks+"\ninitrd /initramfs\nboot", testLinux),
 		},

@@ -25,6 +25,7 @@ set color_normal=white/black
 echo "A linear framebuffer. 0123456789 ABCDEFGHIJKLMNOPQRSTUVWXYZ abcdefghijklmnopqrstuvwxyz"
 read word
 background_color '#602040'
+echo "GRUB repaints with its next output."
 read word`
 
 // firmwareScreen has GRUB draw in text and graphics modes, and types to it. Its console has the

@@ -23,6 +23,8 @@ var quickSuite = []string{
 	"TestCases/linux-disk-nvme",
 	"TestCases/linux-uplinks",
 	"TestCases/bochs-linux-disk",
+	// Firmware for guests, with screen and keyboard.
+	"TestCases/screen-uefi",
 	// The host's drivers, behind an IOMMU.
 	"TestCases/iommu-disks",
 	"TestCases/iommu-nics-virtio",
