@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ringo/devices"
+	"ringo/devices/hyperv"
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
 	"ringo/machine"
@@ -77,4 +78,11 @@ func (vm *VM) Buses() (space *memory.Space, pio, mmio *devices.Bus) {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	return vm.board.space, vm.board.pio, vm.board.mmio
+}
+
+// HyperV is the same for the MSRs of Hyper-V's interface; nil if the VM has none.
+func (vm *VM) HyperV() *hyperv.Interface {
+	vm.mu.Lock()
+	defer vm.mu.Unlock()
+	return vm.board.machine.HyperV()
 }

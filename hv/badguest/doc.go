@@ -10,7 +10,8 @@
 //   - the neighbour gets its frames and its data.
 //
 // A seed fixes the guest's actions but not the order of threads. A new virtio device is one
-// line in the table in guest_test.go.
+// line in the table in guest_test.go, and one of ringo-3's chip set an action in chipset_test.go,
+// whose guest is also live-migrated.
 //
 // Imports allowed: none.
 package badguest

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/boot/firmware/firmwaretest"
 	"ringo/devices/clock"
 	"ringo/hv"
 	"ringo/hv/hvtest"
@@ -103,7 +104,7 @@ func (w *world) newHost(alloc memory.PageAllocator, jobs []chan func()) *hv.Host
 		return time.AfterFunc(d, func() { w.call("a timer", f) })
 	}
 	return &hv.Host{
-		Backend: backend{fake, jobs}, Frames: alloc, TSCHz: hvtest.FakeTSCHz, TSC: fake.TSC, CPUID: cpuid,
+		Backend: backend{fake, jobs}, Frames: alloc, TSCHz: hvtest.FakeTSCHz, TSC: fake.TSC, CPUID: cpuid, Firmware: firmwaretest.Open,
 		NewClock: func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) },
 		Log: func(format string, args ...any) {
 			if line := fmt.Sprintf(format, args...); strings.Contains(line, "goroutine ") {

@@ -91,10 +91,21 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-// newVM starts a VM with a disk and a NIC. Its kernel, a Multiboot header, never runs.
+// newVM starts a VM with a disk and a NIC.
 func (w *world) newVM(alloc memory.PageAllocator, c hv.Config, unit uint32, mac ether.MAC) *vm {
+	v := w.defineVM(alloc, c, unit, mac)
+	w.must(v.Start())
+	v.space, v.pio, v.mmio = v.Buses()
+	return v
+}
+
+// defineVM makes one that is off. Its firmware or its kernel, a Multiboot header, never runs.
+func (w *world) defineVM(alloc memory.PageAllocator, c hv.Config, unit uint32, mac ether.MAC) *vm {
 	for _, word := range []uint32{0x1BADB002, 1 << 16, 1<<32 - 0x1BADB002 - 1<<16, mib, mib, 0, 0, mib + 32, 0xF4} {
 		c.Kernel = le.AppendUint32(c.Kernel, word)
+	}
+	if c.Firmware.Kind != machine.NoFirmware {
+		c.Kernel = nil
 	}
 	c.Machine = cmp.Or(c.Machine, hv.MachineRingo2)
 	c.Budget = budget.Fixed(c.HostMemory(1, 1))
@@ -111,8 +122,6 @@ func (w *world) newVM(alloc memory.PageAllocator, c hv.Config, unit uint32, mac 
 	var err error
 	v.VM, err = hv.New(w.newHost(alloc, v.jobs), c)
 	w.must(err)
-	w.must(v.Start())
-	v.space, v.pio, v.mmio = v.Buses()
 	return v
 }
 

@@ -1,6 +1,8 @@
 package servertest
 
 import (
+	"time"
+
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices/vga/vgatest"
@@ -50,6 +52,7 @@ func (d Desktop) ScanCodes() (codes []byte) {
 	_, ports, _ := d.Machine().(*hv.VM).Buses()
 	for {
 		var status, data [1]byte
+		time.Sleep(10 * time.Millisecond) // the keyboard sends at the pace of a cable
 		if ports.Read(0x64, status[:]); status[0]&outputFull == 0 {
 			return codes
 		}
