@@ -111,6 +111,10 @@ func (g *chipsetGuest) usb() {
 	for i := range n {
 		g.store(ring+16*i, pick(r, input, g.address(), g.value()), control(first+r.Uint64N(kinds), r.Uint64()&r.Uint64()&0x3_0236)|pick[uint64](r, 0, 8, 0x1_FFFF))
 	}
+	if bell[1] == 1 && n >= 3 && r.IntN(2) == 0 { // a control transfer comes first
+		request := pick[uint64](r, 0x0680, 0x0680, 0x01A1, 0x0900, r.Uint64N(1<<16)) | pick[uint64](r, 0x100, 0x200, 0x302, 0x2200, r.Uint64N(1<<16))<<16
+		g.store(ring, request|r.Uint64()<<48, control(2, 0), g.address(), control(3, 1<<16)|r.Uint64N(300), 0, control(4, 1<<5))
+	}
 	g.store(ring+16*n, pick(r, ring, ring+16*n, g.address()), pick(r, 0, control(link, 0)))
 	write(g.mmio, bell[0], 4, bell[1])
 	if r.IntN(4) == 0 {
