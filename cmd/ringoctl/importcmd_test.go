@@ -19,7 +19,7 @@ import (
 
 const descriptor = `<Envelope>
 <References><File id="a" href="a.vmdk"/><File id="b" href="b.vmdk.gz" compression="gzip"/><File id="c" href="c.iso"/></References>
-<DiskSection><Disk diskId="a" fileRef="a"/><Disk diskId="b" fileRef="b"/><Disk diskId="e" capacity="3" capacityAllocationUnits="byte * 2^20"/></DiskSection>
+<DiskSection><Disk diskId="a" fileRef="a" capacity="1" capacityAllocationUnits="byte * 2^20"/><Disk diskId="b" fileRef="b"/><Disk diskId="e" capacity="3" capacityAllocationUnits="byte * 2^20"/></DiskSection>
 <VirtualSystem id="vm"><Name>Mail (old)</Name><OperatingSystemSection osType="windows9_64Guest"/><VirtualHardwareSection>
 <Item><ResourceType>3</ResourceType><VirtualQuantity>2</VirtualQuantity></Item>
 <Item><ResourceType>4</ResourceType><VirtualQuantity>15</VirtualQuantity></Item>
@@ -71,6 +71,8 @@ func TestImport(t *testing.T) {
 	require.NotContains(t, ok(t, "task", "list"), "upload", "all that was known before a transfer")
 	require.NoError(t, os.Remove(in("m.mf")))
 	refuses(exitFailed, "(?s)no manifest.*ends within its gzip stream", in("m.ovf"))
+	write("a.vmdk", []byte("a VMDK whose header is destroyed"))
+	refuses(exitFailed, `"a.vmdk": .*has 32 bytes.* 1048576`, in("m.ovf"))
 
 	require.YAMLEq(t, `{name: Mail-old, os: windows, firmware: uefi, secure-boot: true, vcpus: 2, memory: 16M,
   disks: [{volume: main/Mail-old-disk0, bus: sata}, {volume: main/Mail-old-disk1, bus: sata}, {volume: main/Mail-old-disk2, bus: sata}],

@@ -92,7 +92,10 @@ func (p *importPlan) addVolumes(a *ovf.Appliance, prefix string, disks []ovf.Dis
 	for i, d := range disks {
 		if d.Name != "" {
 			extent := func(name string) (diskimage.File, error) { return a.Open(path.Join(path.Dir(d.Name), name)) }
-			if d.File, err = imagefile.PrepareUpload(d.File, extent); err != nil {
+			if d.File, err = imagefile.PrepareUpload(d.File, extent); err == nil {
+				err = imagefile.CheckCapacity(d.File, d.Capacity)
+			}
+			if err != nil {
 				return nil, fmt.Errorf("%q: %w", d.Name, err)
 			}
 		}

@@ -32,6 +32,8 @@ type Disk struct {
 	Name string // of its file; "" for an empty disk
 	File diskimage.File
 	Size uint64 // of an empty disk
+	// Capacity is what the descriptor says of a disk with a file; 0 if it says nothing.
+	Capacity uint64
 }
 
 // NIC is a network adapter.
@@ -195,6 +197,9 @@ func (a *Appliance) medium(e *envelope, resource string) (d Disk, err error) {
 			return d, err
 		default:
 			id = x.File
+			if n, err := parseBytes(x.Capacity, cmp.Or(x.Units, "byte")); err == nil {
+				d.Capacity = n
+			}
 		}
 	}
 	n := slices.IndexFunc(e.Files, func(f fileElement) bool { return f.ID == id })

@@ -42,6 +42,16 @@ func PrepareUpload(f diskimage.File, open func(name string) (diskimage.File, err
 	return f, err
 }
 
+// CheckCapacity refuses a file that would be taken for a raw disk and is shorter than its disk is
+// known to be: it is truncated, or an image that has lost its header.
+func CheckCapacity(f diskimage.File, capacity uint64) error {
+	head, err := readAt(f, 0, min(f.Size(), headSize))
+	if err == nil && f.Size() < capacity && recognise(head) == nil && !isQcow2(head) {
+		return fmt.Errorf("%w: the file has the header of no image format, and has %d bytes for a disk of %d", diskimage.ErrIncomplete, f.Size(), capacity)
+	}
+	return err
+}
+
 // checkRaw judges a raw disk or a fixed VHD.
 func checkRaw(f diskimage.File, head []byte) error {
 	size := f.Size()
