@@ -236,6 +236,9 @@ func (d *Departure) State() ([]byte, error) {
 		if err := d.here(StatePaused); err != nil {
 			return err
 		}
+		if input := d.board.machine.Input(); input != nil {
+			input.Release()
+		}
 		return boardState{d.board}.write(&p, SaveOptions{})
 	})
 	return p.Bytes(), err

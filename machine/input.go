@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"sync"
 
 	"ringo/boot/layout"
@@ -17,9 +18,12 @@ type Input struct {
 	ps2 *i8042.Controller
 	usb *xhci.Controller
 
-	mu    sync.Mutex
-	x, y  int  // the pointer's last position
-	known bool // there is one
+	mu            sync.Mutex
+	x, y          int  // the pointer's last position
+	known         bool // there is one
+	width, height int  // of the screen then
+	buttons       uint8
+	held          []uint16 // keys, in the order in which they were pressed
 }
 
 // addInput connects a PS/2 keyboard and mouse, and adds a USB tablet.
@@ -36,7 +40,28 @@ func (m *Machine) Input() *Input { return m.input }
 
 // Key presses or releases a key. code is a scan code of set 1, with 0xE000 added for an extended
 // one; Pause is 0xE11D. Up to ps2.MaxKeys events wait until the guest reads them.
-func (in *Input) Key(code uint16, down bool) { in.ps2.Key(code, down) }
+func (in *Input) Key(code uint16, down bool) {
+	const maxHeld = 128
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.held = slices.DeleteFunc(in.held, func(c uint16) bool { return c == code }); down && len(in.held) < maxHeld {
+		in.held = append(in.held, code)
+	}
+	in.ps2.Key(code, down)
+}
+
+// Release lets go of all keys and buttons, before the state is saved: no viewer would release them
+// where it is restored.
+func (in *Input) Release() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, code := range slices.Backward(in.held) {
+		in.ps2.Key(code, false)
+	}
+	if in.held = nil; in.buttons != 0 {
+		in.point(in.x, in.y, 0, 0)
+	}
+}
 
 // Pointer puts the pointer at a position on a screen of that size. buttons has 1 for the left one,
 // 2 for the right and 4 for the middle; the wheel turns upwards. A guest that does not read the
@@ -47,10 +72,15 @@ func (in *Input) Pointer(x, y, width, height int, buttons uint8, wheel int) {
 	if !in.known {
 		in.x, in.y, in.known = x, y, true
 	}
-	if !in.usb.Point(scale(x, width), scale(y, height), buttons, int8(max(min(wheel, 127), -127))) {
+	in.width, in.height = width, height
+	in.point(x, y, buttons, wheel)
+}
+
+func (in *Input) point(x, y int, buttons uint8, wheel int) {
+	if !in.usb.Point(scale(x, in.width), scale(y, in.height), buttons, int8(max(min(wheel, 127), -127))) {
 		in.ps2.Move(x-in.x, y-in.y, wheel, buttons)
 	}
-	in.x, in.y = x, y
+	in.x, in.y, in.buttons = x, y, buttons
 }
 
 // scale gives the tablet's coordinate of a pixel's centre.

@@ -2,12 +2,12 @@ package server_test
 
 import (
 	"bytes"
-	"context"
 	"image"
 	"image/color"
 	"image/png"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -148,19 +148,48 @@ func TestScreenOfMigratedVM(t *testing.T) {
 		require.NoError(t, b.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: a.Address}, nil))
 		a.AddDesktop("desk").VGA().Fill(10, 10, 1, 1, 0x123456)
 		_, viewer := openScreen(t, a.As("oli"), false)
+		press(t, viewer, 0x2A)
+		require.Equal(t, []byte{0x2A}, a.Desktop("desk").ScanCodes())
 		began := time.Now()
 		require.NoError(t, a.do(http.MethodPost, "/v1/vms/desk/move", v1.Move{To: "b"}, nil))
 		for viewer.Update(false) == nil {
 			require.Less(t, time.Since(began), time.Hour)
 		}
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		conn, err := a.As("oli").On("b").Screen(ctx, "desk", false)
-		require.NoError(t, err)
-		viewer, err = rfb.NewClient(conn)
-		require.NoError(t, err)
+		_, viewer = openScreen(t, a.As("oli").On("b"), false)
 		press(t, viewer, 0x1E)
 		require.EqualValues(t, 0x123456, viewer.Picture.At(10, 10))
-		require.Equal(t, []byte{0x1E}, b.Desktop("desk").ScanCodes())
+		require.Equal(t, []byte{0xAA, 0x1E}, b.Desktop("desk").ScanCodes(), "the key that was held is released")
+	})
+}
+
+// A viewer that stalls in the handshake or in an update, or sends nonsense, holds up neither the VM
+// nor another viewer, and loses its place.
+func TestScreenOutlastsBadViewers(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("web"), t}
+		d, c := s.AddDesktop("desk"), s.As("oli")
+		const hello, all = "RFB 003.008\n\x01\x01", "\x03\x00\x00\x00\x00\x00\xFF\xFF\xFF\xFF"
+		for _, says := range []string{
+			"", "GET / HTTP/1.1\r\n", hello + "\x07", hello + "\x06\x00\x00\x00\x00\xFF\xFF\xFF", hello + "\x02\x00\xFF\xFF",
+			hello + "\x00" + strings.Repeat("\xFF", 19), hello + all,
+		} {
+			d.VGA().SetVBEMode(2560, 1600, 32)
+			conn, err := c.Screen(t.Context(), "desk", false)
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = conn.Close() })
+			_, err = conn.Write([]byte(says))
+			require.NoError(t, err)
+		}
+		time.Sleep(time.Second)
+		require.NoError(t, d.Reset())
+		require.NoError(t, d.Stop())
+		require.NoError(t, d.Start())
+		d.VGA().SetVBEMode(64, 48, 32)
+		d.VGA().Fill(10, 10, 1, 1, 7)
+		conn, viewer := openScreen(t, c, false)
+		sees(t, viewer, 64, 7)
+		require.NoError(t, conn.Close())
+		time.Sleep(2 * time.Minute)
+		require.Less(t, s.Control.Heap.Used(), uint64(limits.ViewerMemory))
 	})
 }
