@@ -36,7 +36,7 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 			continue
 		}
 		k := known[v.Name]
-		p := &place.VM{Name: v.Name, Memory: v.Memory, CPUs: milliCPUs(v.Usual), Last: v.Node}
+		p := &place.VM{Name: v.Name, Memory: v.Memory + k.DeviceMemory, CPUs: milliCPUs(v.Usual), Last: v.Node}
 		if !v.Protected || k.Owner != v.Node {
 			x.nodes[at].UsedCPUs += p.CPUs
 			continue

@@ -3,18 +3,22 @@ package node_test
 import (
 	"bytes"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/hv"
 	"ringo/machine/nvram"
 	"ringo/node"
 	"ringo/node/health"
 	"ringo/node/migration"
+	"ringo/node/nodetest"
 	"ringo/node/store"
 	"ringo/node/vm"
+	"ringo/storage/block"
 )
 
 const uefi = "{name: desk, memory: 8M, firmware: uefi}"
@@ -140,5 +144,95 @@ func TestGuestsCannotFillTheStore(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		require.Empty(t, n.Problems())
 		require.NotEmpty(t, n.Config.Store().NVRAM("e"))
+	})
+}
+
+// slowDisk counts its flushes, which take a while, and fails the one with the number failAt.
+type slowDisk struct {
+	block.Disk
+	flushes, failAt atomic.Int32
+}
+
+func (d *slowDisk) Submit(queue int, batch []*block.Request) {
+	for _, r := range batch {
+		if r.Op == block.Flush {
+			if time.Sleep(10 * time.Millisecond); d.flushes.Add(1) == d.failAt.Load() {
+				r.Finish(block.ErrGone, false)
+				continue
+			}
+		}
+		d.Disk.Submit(queue, []*block.Request{r})
+	}
+}
+
+func withSlowStore(t *testing.T) (*nodetest.Machine, *node.Node, *slowDisk) {
+	m := nodetest.NewMachine(t, 512*mib)
+	d := &slowDisk{Disk: m.Host.Disks[0].Disk}
+	m.Host.Disks[0].Disk = d
+	n, err := m.NewNode(t, keeps)
+	require.NoError(t, err)
+	return m, n, d
+}
+
+func TestGuestsCannotKeepTheStoreBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n, disk := withSlowStore(t)
+		var all []*vm.VM
+		for i := range 12 {
+			name := string(rune('a' + i))
+			require.NoError(t, n.Editor.Define(name, []byte("{name: "+name+", memory: 8M, kernel: talk, clock: local}"), ""))
+			all = append(all, find(t, n, name))
+			require.NoError(t, all[i].Start())
+		}
+		setClocks := func(d time.Duration) {
+			for end := time.Now().Add(d); time.Now().Before(end); {
+				for _, v := range all {
+					_, ports, _ := v.Machine().(*hv.VM).Buses()
+					ports.Write(0x70, []byte{9, 0x10 + byte(rand.N(8)<<4|rand.N(10))}) // the year
+					time.Sleep(50 * time.Millisecond)
+				}
+			}
+		}
+		setClocks(30 * time.Second)
+		disk.flushes.Store(0)
+		setClocks(time.Minute)
+		require.LessOrEqual(t, disk.flushes.Load(), int32(5*2*2), "two writes at most in 15 s, of two flushes")
+
+		for _, wait := range []time.Duration{time.Minute, 2 * time.Second} { // after a rest it is prompt again
+			setClocks(time.Millisecond)
+			time.Sleep(wait)
+			for _, v := range all {
+				content, err := v.NVRAM().Get()
+				require.NoError(t, err)
+				require.Equal(t, content, n.Config.Store().NVRAM(v.Name()))
+			}
+		}
+	})
+}
+
+func TestNVRAMAfterAFailedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, n, disk := withSlowStore(t)
+		require.NoError(t, n.Editor.Define("desk", []byte(uefi), ""))
+		v := find(t, n, "desk")
+		setVariables(t, v, []byte("kept"))
+		disk.failAt.Store(disk.flushes.Load() + 2) // the write has reached the disk all the same
+		setVariables(t, v, []byte("undone"))
+		require.Len(t, n.Problems(), 1)
+		setVariables(t, v, []byte("kept"))
+		require.Empty(t, n.Problems())
+		n, err := restart(t, m, n, keeps)
+		require.NoError(t, err)
+		require.Equal(t, "kept", string(stored(t, n, "desk").Variables[:4]))
+	})
+}
+
+func TestNoTakeOverWithoutItsNVRAM(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n, disk := withSlowStore(t)
+		disk.failAt.Store(disk.flushes.Load() + 3) // after the definition
+		require.ErrorContains(t, n.Editor.TakeOver("desk", []byte(uefi), []byte("of the cluster")), "UEFI variables")
+		_, err := n.VMs.Find("desk")
+		require.Error(t, err)
 	})
 }

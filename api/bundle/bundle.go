@@ -109,13 +109,13 @@ func (b *Bundle) Files() []File {
 	return list
 }
 
-// MemoryNeeded is the RAM in bytes of all VMs that start by themselves. It
+// MemoryNeeded is the TotalMemory of all VMs that start by themselves. It
 // cannot wrap round: the number of VMs and the RAM of each are limited.
 func (b *Bundle) MemoryNeeded() uint64 {
 	var sum uint64
 	for i := range b.VMs {
 		if b.VMs[i].Autostart {
-			sum += b.VMs[i].Memory
+			sum += b.VMs[i].TotalMemory()
 		}
 	}
 	return sum

@@ -49,6 +49,24 @@ const (
 // machineWithFirmware is the first machine version with firmware, a screen and emulated devices.
 const machineWithFirmware = "ringo-3"
 
+// HasChipset tells whether the VM's machine version has a screen and NVRAM, and can have firmware.
+func (v *VM) HasChipset() bool {
+	return slices.Index(Machines(), v.Machine) >= slices.Index(Machines(), machineWithFirmware)
+}
+
+// TotalMemory is the bytes that the VM takes of a node's memory for VMs: its RAM, its video memory
+// and its ROMs.
+func (v *VM) TotalMemory() uint64 {
+	const video, smallROMs, uefi = 16 << 20, 2 << 20, 4 << 20
+	switch {
+	case !v.HasChipset():
+		return v.Memory
+	case v.Firmware == FirmwareUEFI:
+		return v.Memory + video + smallROMs + uefi
+	}
+	return v.Memory + video + smallROMs
+}
+
 // MaxCDROMs is how many CD drives a VM can have.
 const MaxCDROMs = 4
 

@@ -105,5 +105,5 @@ func (l *leaderState) schedulableNodes(c *Core) ([]*place.Node, map[string]*plac
 }
 
 func placementOf(v *state.VM) *place.VM {
-	return &place.VM{Name: v.Name, Memory: v.Memory, CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
+	return &place.VM{Name: v.Name, Memory: v.TotalMemory(), CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
 }

@@ -23,8 +23,10 @@ type raftState struct {
 	applied     uint64
 	appliedTerm uint64
 	compacted   uint64
-	logged      int // bytes of the changes since the last compaction
 	applying    bool
+
+	// Bytes of the changes with NVRAM since the last compaction, and of the state's NVRAM then.
+	nvramLogged, nvramAllowed int
 
 	pendingReady *raft.Ready // waits for pendingWrite
 	pendingWrite *Write      // not yet durable
@@ -183,7 +185,7 @@ func (c *Core) written(w *Write) {
 func (c *Core) finishReady(r *raft.Ready) {
 	if !raft.IsEmptySnap(r.Snapshot) {
 		must(c.log.ApplySnapshot(r.Snapshot))
-		c.compacted = r.Snapshot.GetMetadata().GetIndex()
+		c.compacted, c.nvramLogged = r.Snapshot.GetMetadata().GetIndex(), 0
 		c.restore(r.Snapshot)
 		if c.node == nil {
 			return // a snapshot of another version
@@ -297,7 +299,9 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 		return
 	}
 	c.state.AddToSum(e.GetData())
-	c.logged += len(e.GetData())
+	if change.SetNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
+		c.nvramLogged += len(e.GetData())
+	}
 	names, err := c.state.Apply(change, e.GetTerm())
 	if h := change.Handover; err == nil && h != nil && h.From == h.To {
 		c.vms.resumeAfterAbort(c, h)
@@ -311,20 +315,24 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 	c.requests.complete(c, change.Request, err)
 }
 
-// maxLogged is how many bytes of changes are applied at most between two compactions. Guests
-// cause large ones, by their NVRAM.
-const maxLogged = 8 << 20
+// leastNVRAMLogged is how many bytes of changes with NVRAM the log may always have.
+const leastNVRAMLogged = 16 << 10
 
-// compact keeps the log short.
+// compact keeps the log short. Guests cause large changes, by their NVRAM, and these never take
+// much more room than the state has for it.
 func (c *Core) compact() {
-	if c.node == nil || c.state == nil || c.applied < c.compacted+2*c.o.Keep && c.logged <= maxLogged {
+	if c.node == nil || c.state == nil {
+		return
+	}
+	large := c.nvramLogged > leastNVRAMLogged && c.nvramLogged > c.nvramAllowed
+	if !large && c.applied < c.compacted+2*c.o.Keep {
 		return
 	}
 	c.write(&Write{Snapshot: c.snapshot()})
-	if c.compacted = c.applied; c.logged <= maxLogged {
+	if c.compacted = c.applied; !large {
 		c.compacted -= c.o.Keep
 	}
-	c.logged = 0
+	c.nvramLogged, c.nvramAllowed = 0, c.state.NVRAMBytes()
 	must(c.log.Compact(c.compacted))
 }
 

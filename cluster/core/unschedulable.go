@@ -49,10 +49,10 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 			free := m.Memory
 			for _, o := range s.VMs {
 				if o.Owner == name && o != v {
-					free -= min(free, o.Memory)
+					free -= min(free, o.TotalMemory())
 				}
 			}
-			if free >= v.Memory {
+			if free >= v.TotalMemory() {
 				return ""
 			}
 			if best == "" || free > most {
@@ -61,7 +61,7 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 		}
 	}
 	if best != "" {
-		all = append(all, fmt.Sprintf("it needs %d MiB of memory, and the most that a node has left is %d MiB on %s", v.Memory>>20, most>>20, best))
+		all = append(all, fmt.Sprintf("it needs %d MiB of memory, and the most that a node has left is %d MiB on %s", v.TotalMemory()>>20, most>>20, best))
 	}
 	for _, x := range []struct {
 		names []string

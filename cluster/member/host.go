@@ -25,8 +25,9 @@ type host struct {
 	release func(vm string, epoch uint64, why error) // the guest has powered off, or cannot be started
 	view    func(func(*state.State))                 // skips the function if the node has no cluster state
 	self    string
-	propose func(context.Context, state.Change) error
 	cpu     func() *cpuid.Baseline
+
+	proposeNVRAM func(context.Context, *state.SetNVRAM) error
 
 	mu          sync.Mutex // protects the maps, and the fields of haVM that say so
 	vms         map[string]*haVM
@@ -201,6 +202,9 @@ func (h *host) Halt(name string) {
 	defer g.op.Unlock()
 	g.halted = true
 	if g.vm != nil {
+		if g.vm.Definition().HasChipset() && h.turnedOff(name, g) {
+			h.flushNVRAM(g)
+		}
 		h.node.HA.Destroy(g.vm)
 	}
 	h.node.HA.CancelIncoming(name, g.epoch) // a migration that was committed, and halted before the VM ran

@@ -95,11 +95,11 @@ func (s *session) probe(lun, vm string) {
 		}
 		used := map[string]uint64{}
 		for _, o := range st.VMs {
-			used[o.Owner] += o.Memory
+			used[o.Owner] += o.TotalMemory()
 		}
 		for _, m := range st.Members {
 			allowed := len(v.Nodes) == 0 || slices.Contains(v.Nodes, m.Name)
-			if m.Name != s.m.Self() && !m.Witness && !m.Maintenance && allowed && used[m.Name]+v.Memory <= m.Memory {
+			if m.Name != s.m.Self() && !m.Witness && !m.Maintenance && allowed && used[m.Name]+v.TotalMemory() <= m.Memory {
 				peers = append(peers, m.Name)
 			}
 		}

@@ -1,14 +1,59 @@
 package member
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"ringo/cluster/core/state"
+	"ringo/node/vm"
 )
 
-// nvramTimeout is how long the cluster may take to store a VM's NVRAM.
-const nvramTimeout = 5 * time.Second
+const (
+	// nvramTimeout is how long the cluster may take to store a VM's NVRAM.
+	nvramTimeout = 5 * time.Second
+	// nvramShare is the part of the log volume that all NVRAM may take. Each half of the log has it
+	// in the state, in changes since, and in changes under way, all in base64.
+	nvramShare = 10
+)
+
+// ErrEarlierVersion says that a member has to be updated first.
+var ErrEarlierVersion = errors.New("an earlier version of Ringo")
+
+// checkUpgraded fails while a member is known that would drop NVRAM from its state, and let it
+// fill its log.
+func (s *session) checkUpgraded() error {
+	var names []string
+	s.host.view(func(st *state.State) { names = st.Names() })
+	names = slices.DeleteFunc(names, func(name string) bool { return !s.links.DropsNVRAM(name) })
+	if len(names) > 0 {
+		return fmt.Errorf("%w runs on %s, and does not keep the NVRAM of HA VMs", ErrEarlierVersion, strings.Join(names, ", "))
+	}
+	return nil
+}
+
+// proposeNVRAM proposes a change that gives a VM this NVRAM, if the members can keep it. The check
+// is no part of the change, since their logs differ in size.
+func (s *session) proposeNVRAM(ctx context.Context, name string, content []byte, c state.Change) error {
+	select {
+	case s.nvramTurn <- struct{}{}:
+		defer func() { <-s.nvramTurn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	err := cmp.Or(vm.CheckNVRAM(content), s.checkUpgraded())
+	s.host.view(func(st *state.State) {
+		err = cmp.Or(err, st.CheckNVRAMRoom(name, len(content), int(s.volume.log.Info().Size/nvramShare)))
+	})
+	if err != nil {
+		return err
+	}
+	return s.agent.Propose(ctx, c)
+}
 
 // storeNVRAM has the cluster store the NVRAM of a VM that this node owns.
 func (h *host) storeNVRAM(name string, g *haVM, content []byte) error {
@@ -18,10 +63,20 @@ func (h *host) storeNVRAM(name string, g *haVM, content []byte) error {
 	h.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), nvramTimeout)
 	defer cancel()
-	return h.propose(ctx, state.Change{SetNVRAM: &state.SetNVRAM{VM: name, NVRAM: n}})
+	return h.proposeNVRAM(ctx, &state.SetNVRAM{VM: name, NVRAM: n})
 }
 
-// flushNVRAM stores the last changes of a guest that has powered off, while this node still owns it.
+// turnedOff tells whether a VM is to be halted because a user has turned it off. This node then
+// owns it until it is halted. The caller holds op.
+func (h *host) turnedOff(name string, g *haVM) (off bool) {
+	h.view(func(st *state.State) {
+		v := st.VMs[name]
+		off = v != nil && !v.On && v.Epoch == g.epoch
+	})
+	return off
+}
+
+// flushNVRAM stores the last changes of a guest that runs no more, while this node still owns it.
 func (h *host) flushNVRAM(g *haVM) {
 	h.mu.Lock()
 	vm := g.vm

@@ -1,13 +1,22 @@
 package member_test
 
 import (
+	"bytes"
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/boot/layout"
+	"ringo/cluster/agent"
+	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/hv"
 	"ringo/machine/nvram"
 )
 
@@ -43,5 +52,142 @@ func TestNVRAMFailsOver(t *testing.T) {
 		for _, m := range []*machine{a, b, c} {
 			m.cut()
 		}
+	})
+}
+
+const desk = "{name: desk, memory: 8M, firmware: uefi}"
+
+// single is a cluster of one node, with a log volume of less than 4 MiB.
+func single(t *testing.T) *machine {
+	a := newRack(t).add("a")
+	require.NoError(t, a.Create("office"))
+	t.Cleanup(a.cut)
+	time.Sleep(5 * time.Second)
+	return a
+}
+
+// program is the guest of desk, which writes n random bytes to its flash. It gives its NVRAM then.
+func program(t *testing.T, m *machine, n uint64) []byte {
+	v, err := m.Node.VMs.Find("desk")
+	require.NoError(t, err)
+	_, _, mmio := v.Machine().(*hv.VM).Buses()
+	for at := uint64(layout.FlashBase); at < uint64(layout.FlashBase)+n; at += 8 {
+		mmio.Write(at, []byte{0x10})
+		mmio.Write(at, binary.LittleEndian.AppendUint64(nil, rand.Uint64()))
+	}
+	content, err := v.NVRAM().Get()
+	require.NoError(t, err)
+	return content
+}
+
+func startDesk(t *testing.T, m *machine) {
+	require.NoError(t, m.Define(t.Context(), state.VM{Name: "desk", Definition: desk, On: true}))
+	time.Sleep(3 * time.Second)
+}
+
+func TestNVRAMOutlastsAStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t)
+		startDesk(t, a)
+		content := program(t, a, 8)
+		require.NoError(t, a.SetPower(t.Context(), "desk", false))
+		time.Sleep(3 * time.Second)
+		require.Empty(t, a.VM("desk").Owner)
+		require.Equal(t, content, a.VM("desk").NVRAM.Content)
+	})
+}
+
+func TestGuestCannotFillTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t)
+		startDesk(t, a)
+		content := program(t, a, 50<<10)
+		for range 30 {
+			time.Sleep(20 * time.Second)
+			require.Empty(t, a.Problems())
+			require.NotNil(t, a.VM("desk"), "the node has left its cluster")
+			require.True(t, bytes.Equal(content, a.VM("desk").NVRAM.Content))
+			content = program(t, a, 8)
+		}
+	})
+}
+
+func TestProtectedVMsCannotFillTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t)
+		define := func(name string, size int) error {
+			return a.Define(t.Context(), state.VM{
+				Name: name, Definition: "{name: " + name + ", memory: 8M, firmware: uefi}", NVRAM: state.NVRAM{Content: make([]byte, size)},
+			})
+		}
+		require.ErrorContains(t, define("large", 65<<10), "at most 64")
+		var err error
+		for i := 0; i < 10 && err == nil; i++ {
+			err = define(fmt.Sprint("vm", i), 40<<10)
+		}
+		require.ErrorIs(t, err, state.ErrFull)
+		startDesk(t, a)
+		program(t, a, 50<<10)
+		time.Sleep(2 * time.Second)
+		require.Contains(t, a.Node.Problems()[0].Text, "the NVRAM of all HA VMs may take")
+		for range 30 { // an edit does not repeat the NVRAM
+			require.NoError(t, a.Define(t.Context(), *a.VM("vm0")))
+		}
+		require.Len(t, a.VM("vm0").NVRAM.Content, 40<<10)
+	})
+}
+
+// An earlier version would drop the NVRAM from its state, and let it fill its log.
+func TestNVRAMWaitsForAnUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t)
+		b, c := a.rack.add("b"), a.rack.add("c")
+		b.join(t, a)
+		c.join(t, a)
+		time.Sleep(5 * time.Second)
+		require.NoError(t, a.Define(t.Context(), state.VM{Name: "desk", Definition: desk, On: true, Nodes: []string{"a"}}))
+		time.Sleep(3 * time.Second)
+		c.cut()
+		own, err := a.rack.keys.Node("c")
+		require.NoError(t, err)
+		certificate, err := own.Certificate()
+		require.NoError(t, err)
+		conn, err := a.rack.net.Dial(t.Context(), a.at().String())
+		require.NoError(t, err)
+		require.NoError(t, tls.Client(conn, &tls.Config{
+			InsecureSkipVerify: true, Certificates: []tls.Certificate{certificate}, NextProtos: []string{"ringo-cluster-1-heartbeat", "ringo-cluster-1"},
+		}).Handshake())
+		require.NoError(t, conn.Close())
+
+		content := program(t, a, 8)
+		time.Sleep(2 * time.Second)
+		require.NotEqual(t, content, a.VM("desk").NVRAM.Content)
+		require.Contains(t, fmt.Sprint(a.Node.Problems()), "an earlier version of Ringo runs on c")
+		other := state.VM{Name: "other", Definition: "{name: other, memory: 8M, firmware: bios}"}
+		require.ErrorContains(t, a.Define(t.Context(), other), "an earlier version of Ringo runs on c")
+		require.NoError(t, a.Define(t.Context(), state.VM{Name: "web", Definition: web}))
+		require.NoError(t, a.Define(t.Context(), *a.VM("desk")))
+
+		c.boot()
+		time.Sleep(20 * time.Second)
+		require.Equal(t, content, c.VM("desk").NVRAM.Content)
+		require.NoError(t, a.Define(t.Context(), other))
+		b.cut()
+		c.cut()
+	})
+}
+
+func TestPlacementCountsDeviceMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t) // with 56 MiB for HA VMs
+		startDesk(t, a)
+		require.NoError(t, a.Define(t.Context(), state.VM{Name: "late", Definition: "{name: late, memory: 10M, firmware: bios}", On: true}))
+		time.Sleep(3 * time.Second)
+		require.Zero(t, a.VM("late").Epoch, "no node was asked in vain")
+		var why string
+		require.NoError(t, a.View(func(v agent.View) {
+			why = core.WhyUnschedulable(v.State, v.VMs["late"], func(string) bool { return true })
+		}))
+		require.Contains(t, why, "it needs 28 MiB of memory, and the most that a node has left is 26 MiB")
 	})
 }

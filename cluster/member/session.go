@@ -34,7 +34,8 @@ type session struct {
 	cancel     context.CancelFunc
 	work       sync.WaitGroup
 
-	redefining oplock.Mutex // so that a VM does not get an older definition after a newer one
+	redefining oplock.Mutex  // so that a VM does not get an older definition after a newer one
+	nvramTurn  chan struct{} // holds a token while NVRAM is proposed
 
 	mu        sync.Mutex // protects the fields up to quorumDiskErr
 	bootstrap *bootstrap
@@ -80,9 +81,10 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		<-ready
 		return s.processors().Common
 	})
-	s.host.propose = func(ctx context.Context, c state.Change) error {
+	s.nvramTurn = make(chan struct{}, 1)
+	s.host.proposeNVRAM = func(ctx context.Context, n *state.SetNVRAM) error {
 		<-ready
-		return s.agent.Propose(ctx, c)
+		return s.proposeNVRAM(ctx, n.VM, n.Content, state.Change{SetNVRAM: n})
 	}
 	var sessionCtx context.Context
 	sessionCtx, s.cancel = context.WithCancel(context.Background())

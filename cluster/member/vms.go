@@ -63,10 +63,19 @@ func (m *Member) find(name string) (*state.VM, error) {
 
 // Define adds an HA VM or changes its definition. A running VM gets the new one at its next start.
 func (m *Member) Define(ctx context.Context, v state.VM) error {
-	if err := m.validate(&v); err != nil {
+	d, err := m.validate(&v)
+	if err != nil {
 		return err
 	}
-	err := m.propose(ctx, state.Change{Define: &v})
+	if v.Version > 0 {
+		v.NVRAM = state.NVRAM{} // it keeps what it has
+	}
+	change, s, last := state.Change{Define: &v}, m.session(), m.VM(v.Name)
+	if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); s == nil || !gains && len(v.NVRAM.Content) == 0 {
+		err = m.propose(ctx, change)
+	} else if err = s.proposeNVRAM(ctx, v.Name, v.NVRAM.Content, change); err != nil {
+		err = fmt.Errorf("VM %s, which has UEFI variables or other NVRAM: %w", v.Name, err)
+	}
 	if err == nil {
 		m.Latest(v.Name)
 	}
@@ -94,37 +103,37 @@ func (s *session) Amend(name string, change func([]byte) ([]byte, error)) error 
 
 // validate checks that a VM can be an HA VM, and fills in the fields that follow from its
 // definition.
-func (m *Member) validate(v *state.VM) error {
+func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
 	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for i := range d.Disks {
 		k := &d.Disks[i]
 		if k.Volume != "" || k.Device != "" {
-			return fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has LUNs, RAM disks, or images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
+			return nil, fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has LUNs, RAM disks, or images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
 		}
 		if k.MultiWriter {
-			return fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)
+			return nil, fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)
 		}
 	}
 	for i, c := range d.CDROMs {
 		if c.Device != "" {
-			return fmt.Errorf("VM %s: %w: its CD drive %d has %s, which only this node reaches; eject it", v.Name, ErrLocal, i, c.Device)
+			return nil, fmt.Errorf("VM %s: %w: its CD drive %d has %s, which only this node reaches; eject it", v.Name, ErrLocal, i, c.Device)
 		}
 	}
 	if names := d.BootVolumes(); len(names) > 0 {
-		return fmt.Errorf("VM %s: %w: it boots from %v, which only this node reaches; put that into the bundles of all nodes", v.Name, ErrLocal, names)
+		return nil, fmt.Errorf("VM %s: %w: it boots from %v, which only this node reaches; put that into the bundles of all nodes", v.Name, ErrLocal, names)
 	}
-	v.Memory, v.CPUs = d.Memory, d.VCPUs
+	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
 	for i := range d.Disks {
 		if k := &d.Disks[i]; k.SAN != "" && !k.ReadOnly {
 			if user := m.writerOf(k.SAN, v.Name); user != "" {
-				return fmt.Errorf("VM %s: its disk %d, LUN %s, is %w by %s", v.Name, i, k.SAN, state.ErrInUse, user)
+				return nil, fmt.Errorf("VM %s: its disk %d, LUN %s, is %w by %s", v.Name, i, k.SAN, state.ErrInUse, user)
 			}
 		}
 	}
-	return nil
+	return d, nil
 }
 
 // writerOf names a writer of a LUN, under any of its names, other than the VM except. Two

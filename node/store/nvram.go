@@ -1,10 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"sync"
 
+	"ringo/internal/oplock"
 	"ringo/storage/state"
 )
 
@@ -36,25 +39,74 @@ func (s *Store) NVRAM(vm string) []byte {
 	return content
 }
 
+// nvramChange is a call of SetNVRAM.
+type nvramChange struct {
+	vm, text string
+	err      error
+}
+
+// nvramQueue lets the changes that come during a write share the next one.
+type nvramQueue struct {
+	turn oplock.Mutex // held during a write, so that other users of the store wait for one at most
+
+	mu      sync.Mutex
+	waiting []*nvramChange
+}
+
+func (q *nvramQueue) add(c *nvramChange) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting = append(q.waiting, c)
+}
+
+func (q *nvramQueue) take() (all []*nvramChange) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	all, q.waiting = q.waiting, nil
+	return all
+}
+
 // SetNVRAM stores the record of a VM. Guests decide on these, so together they get at most half of
 // the store: the settings can always be changed.
 func (s *Store) SetNVRAM(vm string, content []byte) error {
+	c, q := &nvramChange{vm: vm, text: base64.StdEncoding.EncodeToString(content)}, &s.nvramQueue
+	q.add(c)
+	q.turn.Lock()
+	defer q.turn.Unlock()
+	if changes := q.take(); len(changes) > 0 {
+		err := s.writeNVRAMs(changes)
+		for _, c := range changes {
+			c.err = cmp.Or(c.err, err)
+		}
+	}
+	return c.err
+}
+
+// writeNVRAMs stores the changes that fit, and gives the others their error.
+func (s *Store) writeNVRAMs(changes []*nvramChange) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
 		return s.err
 	}
-	last, next := s.nvram, nvrams{}
-	maps.Copy(next, last)
-	if next[vm] = base64.StdEncoding.EncodeToString(content); len(content) == 0 {
-		delete(next, vm)
-	}
 	limit := uint64(maxNVRAMs)
 	if s.disk != nil {
 		limit = min(limit, s.disk.Capacity()/2)
 	}
-	if next.size() > max(limit, last.size()) {
-		return fmt.Errorf("%w: those of all VMs may take %d KiB of node.state", state.ErrTooMuch, limit>>10)
+	last, next, size, fits := s.nvram, nvrams{}, s.nvram.size(), false
+	maps.Copy(next, last)
+	for _, c := range changes {
+		grown := size - uint64(len(next[c.vm])) + uint64(len(c.text))
+		if grown > max(limit, size) {
+			c.err = fmt.Errorf("%w: those of all VMs may take %d KiB of node.state", state.ErrTooMuch, limit>>10)
+			continue
+		}
+		if next[c.vm], size, fits = c.text, grown, true; c.text == "" {
+			delete(next, c.vm)
+		}
+	}
+	if !fits {
+		return nil
 	}
 	s.nvram = next
 	err := s.write(s.text, s.migrations)

@@ -46,6 +46,8 @@ type Store struct {
 	disk   *state.Store // nil without node.state
 	device block.Disk   // under disk
 
+	nvramQueue nvramQueue
+
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written
 	warned     bool         // that nothing is stored

@@ -11,6 +11,9 @@ import (
 	"ringo/storage/block"
 )
 
+// retryDelay is the wait after an eject could not be stored.
+const retryDelay = 10 * time.Second
+
 // OpenMedium opens the medium of a CD drive for a VM; nil if the drive is empty. The caller closes
 // it.
 func (m *Manager) OpenMedium(vm string, c bundle.CDROM) (block.Disk, error) {

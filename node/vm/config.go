@@ -39,12 +39,6 @@ func firmwareOf(d *bundle.VM) hw.Firmware {
 	return hw.Firmware{Kind: hw.FirmwareKind(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder}
 }
 
-// ramOf is the guest memory that a VM takes: its RAM, ROM and framebuffer.
-func ramOf(d *bundle.VM) uint64 {
-	c := hv.Config{Machine: d.Machine, Firmware: firmwareOf(d)}
-	return d.Memory + c.DeviceMemory()
-}
-
 // fileName is the name of a file for a Multiboot kernel.
 func fileName(source string) string {
 	if volume, ok := bundle.VolumeOf(source); ok {

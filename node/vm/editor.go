@@ -51,6 +51,9 @@ func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
 	if err == nil {
 		err = v.nvram.Set(nvram)
 	}
+	if err == nil && v.nvram.Problem() != nil {
+		err = fmt.Errorf("VM %s %w", name, v.nvram.Problem())
+	}
 	if err != nil {
 		return errors.Join(err, e.HandOver(name))
 	}

@@ -19,7 +19,7 @@ func (v *VM) reserve() error {
 		return nil
 	}
 	i := v.instances.current.Load()
-	if err := v.manager.env.Memory.Reserve(ramOf(i.def), i.overhead, v.heap); err != nil {
+	if err := v.manager.env.Memory.Reserve(i.def.TotalMemory(), i.overhead, v.heap); err != nil {
 		return i.def.Problem("memory", admission.ErrNoMemory, "VM %s %s", i.def.Name, whyRefused(err))
 	}
 	v.reserved = true
@@ -44,7 +44,7 @@ func (v *VM) releaseIfOff() {
 	defer v.mu.Unlock()
 	if i := v.instances.current.Load(); v.reserved {
 		v.reserved = false
-		v.manager.env.Memory.Release(ramOf(i.def), i.overhead, v.heap)
+		v.manager.env.Memory.Release(i.def.TotalMemory(), i.overhead, v.heap)
 	}
 }
 
@@ -64,7 +64,7 @@ func (v *VM) discardCrash() {
 
 // Fits says why admission control would refuse a VM now.
 func (m *Manager) Fits(d *bundle.VM) error {
-	if err := m.env.Memory.Fits(ramOf(d), overheadOf(d)); err != nil {
+	if err := m.env.Memory.Fits(d.TotalMemory(), overheadOf(d)); err != nil {
 		return fmt.Errorf("%w: it %s", admission.ErrNoMemory, whyRefused(err))
 	}
 	return nil
@@ -89,9 +89,9 @@ func (h *HA) Allocatable() uint64 {
 		v.mu.Unlock()
 		switch {
 		case v.IsHA() && reserved:
-			left += ramOf(v.Definition())
+			left += v.Definition().TotalMemory()
 		case !v.IsHA() && !reserved:
-			left -= min(left, ramOf(v.Definition()))
+			left -= min(left, v.Definition().TotalMemory())
 		}
 	}
 	return left &^ (step - 1)

@@ -2,11 +2,12 @@ package vm
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"ringo/internal/oplock"
 	"ringo/machine/nvram"
 	"ringo/node/log"
 )
@@ -17,21 +18,31 @@ const (
 	maxNVRAM = 64 << 10
 	// storeDelay is how long after a change the NVRAM is stored. Firmware writes in bursts.
 	storeDelay = time.Second
-	// storeRate bounds, in bytes a second, what a guest can make the node write.
-	storeRate = 8 << 10
-	// retryDelay is the wait after a failure.
-	retryDelay = 10 * time.Second
+	// After storeBurst writes in a row, and after a failure, there is one in each storePeriod.
+	storeBurst  = 16
+	storePeriod = 15 * time.Second
 )
+
+// ErrNVRAMSize says that a guest has filled its flash with more than is stored.
+var ErrNVRAMSize = errors.New("delete some in the guest")
+
+// CheckNVRAM refuses content that is too large to be stored.
+func CheckNVRAM(content []byte) error {
+	if len(content) > maxNVRAM {
+		return fmt.Errorf("they take %d KiB, and at most %d are kept; %w", (len(content)+1023)>>10, maxNVRAM>>10, ErrNVRAMSize)
+	}
+	return nil
+}
 
 // NVRAM stores a VM's UEFI variables, clock offset and generation ID, shortly after each change: in
 // the config store, or for an HA VM in the cluster. Any goroutine may use it.
 type NVRAM struct {
 	vm      *VM
-	dirty   atomic.Bool  // and a timer runs
-	delay   atomic.Int64 // added to storeDelay after the last write
-	problem atomic.Pointer[string]
+	dirty   atomic.Bool // and a timer runs
+	repaid  time.Time   // when a whole burst is allowed again; it belongs to whoever has set dirty
+	problem atomic.Pointer[error]
 
-	mu     sync.Mutex // one write at a time; guards what follows
+	mu     oplock.Mutex // one write at a time; guards what follows
 	stored []byte
 	store  func([]byte) error // nil for an HA VM until the cluster has adopted it
 }
@@ -81,10 +92,24 @@ func (n *NVRAM) changed() {
 	if n.dirty.Swap(true) {
 		return
 	}
-	time.AfterFunc(storeDelay+time.Duration(n.delay.Load()), func() {
+	time.AfterFunc(n.nextDelay(), func() {
 		n.dirty.Store(false)
 		_ = n.vm.guard(func() error { n.Flush(); return nil }) // it logs a panic
 	})
+}
+
+// nextDelay bounds how often a guest can make the node write. The periods of all VMs end together,
+// so that they share a write.
+func (n *NVRAM) nextDelay() time.Duration {
+	now := time.Now()
+	debt := max(n.repaid.Sub(now), 0)
+	if debt >= storeBurst*storePeriod {
+		n.repaid = now.Add((storeBurst + 2) * storePeriod) // until the guest rests for two periods
+	} else if n.problem.Load() == nil {
+		n.repaid = now.Add(debt + storePeriod)
+		return storeDelay
+	}
+	return storeDelay + now.Truncate(storePeriod).Add(storePeriod).Sub(now)
 }
 
 // Flush stores the content now, if it has changed. A failure is a Problem, and it is tried again.
@@ -95,34 +120,32 @@ func (n *NVRAM) Flush() {
 		return
 	}
 	content, err := n.Get()
-	switch {
-	case err != nil || bytes.Equal(content, n.stored):
-	case len(content) > maxNVRAM:
-		err = fmt.Errorf("they take %d KiB, and at most %d are kept; delete some in the guest", len(content)>>10, maxNVRAM>>10)
-	default:
-		err = n.store(content)
+	// A write that has failed may have taken effect.
+	if err == nil && (n.problem.Load() != nil || !bytes.Equal(content, n.stored)) {
+		if err = CheckNVRAM(content); err == nil {
+			err = n.store(content)
+		}
 	}
 	if err == nil {
 		n.stored = content
-		n.delay.Store(int64(len(content)) * int64(time.Second) / storeRate)
 		n.problem.Store(nil)
 		return
 	}
-	problem := "has UEFI variables that are not stored: " + err.Error()
-	if n.problem.Swap(&problem) == nil {
-		n.vm.log.Logf(log.LevelWarn, "VM %s: %s", n.vm.Name(), problem)
+	err = fmt.Errorf("has UEFI variables that are not stored: %w", err)
+	if n.problem.Swap(&err) == nil {
+		n.vm.log.Logf(log.LevelWarn, "VM %s: %v", n.vm.Name(), err)
 	}
-	if n.delay.Store(int64(retryDelay)); n.vm.manager.Open() == nil {
+	if !errors.Is(err, ErrNVRAMSize) && n.vm.manager.Open() == nil {
 		n.changed()
 	}
 }
 
-// Problem says why the content is not stored; empty if it is.
-func (n *NVRAM) Problem() string {
+// Problem says why the content is not stored; nil if it is. Its text follows the VM's name.
+func (n *NVRAM) Problem() error {
 	if p := n.problem.Load(); p != nil {
 		return *p
 	}
-	return ""
+	return nil
 }
 
 // attachLocal has the config store keep the content of a VM of ringo.yaml.

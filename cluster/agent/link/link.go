@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -65,6 +66,7 @@ type Links struct {
 	reconnects       map[string]chan struct{} // closed to make the senders to a member reconnect
 	handshakesByHost map[string]int           // unauthenticated connections
 	handshakes       int                      // their total
+	dropsNVRAM       map[string]bool          // by member, from its last connection
 }
 
 // endpoint is an address of a member.
@@ -86,6 +88,7 @@ func New(c Config) *Links {
 		c.SawAddress = func(string, net.Addr) {}
 	}
 	l := &Links{c: c, peers: map[endpoint]chan []byte{}, handshakesByHost: map[string]int{}, inbound: map[path]*inboundConn{}, reconnects: map[string]chan struct{}{}}
+	l.dropsNVRAM = map[string]bool{}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
@@ -109,6 +112,21 @@ func (l *Links) Send(m *core.Message) {
 // Connect opens connections to a member if there are none, so that both ends get a secret
 // (Config.Connected). Followers talk to the leader, and may have no messages for each other.
 func (l *Links) Connect(member string) { l.queue(member, nil) }
+
+// DropsNVRAM tells whether a member was last seen with a version that does not keep VMs' NVRAM.
+func (l *Links) DropsNVRAM(member string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.dropsNVRAM[member]
+}
+
+// connected takes note of an authenticated connection.
+func (l *Links) connected(conn *tls.Conn, member string, opened bool) error {
+	l.mu.Lock()
+	l.dropsNVRAM[member] = !strings.HasSuffix(conn.ConnectionState().NegotiatedProtocol, keepsNVRAM)
+	l.mu.Unlock()
+	return l.c.exportSecret(conn, member, opened)
+}
 
 func (l *Links) queue(to string, b []byte) {
 	addresses := l.c.Addresses(to)
@@ -198,7 +216,7 @@ func (l *Links) dialAndSend(to endpoint, b []byte, queue <-chan []byte) error {
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return err
 	}
-	if err := l.c.exportSecret(conn, to.to, true); err != nil {
+	if err := l.connected(conn, to.to, true); err != nil {
 		return err
 	}
 	// The peer never writes. The read detects a close before the next send.
@@ -308,7 +326,7 @@ func (l *Links) receiveLoop(raw net.Conn, at net.Addr) error {
 	}
 	from := conn.ConnectionState().PeerCertificates[0].DNSNames[0]
 	l.c.SawAddress(from, at)
-	if err := l.c.exportSecret(conn, from, false); err != nil {
+	if err := l.connected(conn, from, false); err != nil {
 		return err
 	}
 	end := l.trackInbound(path{from, hostOf(at), fmt.Sprint(raw.LocalAddr())})

@@ -7,14 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
 // ALPN protocols. Both sides must agree on one, so that no browser or other program connects by
-// mistake. They differ only in the support for heartbeats.
+// mistake. They differ only in what a node says that it supports.
 const (
 	protocol       = "ringo-cluster-1"
 	withHeartbeats = "ringo-cluster-1-heartbeat"
+	// keepsNVRAM follows either. Versions without it drop the NVRAM of VMs from the cluster's state.
+	keepsNVRAM = "-nvram"
 )
 
 // secretLabel and secretSize define the secret exported from a connection (RFC 8446, section 7.5).
@@ -38,9 +41,9 @@ var ErrUntrusted = errors.New("not a node of this installation")
 
 // tlsConfig returns the configuration for dialing a node, or for accepting if to is empty.
 func (c *Config) tlsConfig(to string) *tls.Config {
-	k, protocols := &c.Keys, []string{protocol}
+	k, protocols := &c.Keys, []string{protocol + keepsNVRAM, protocol}
 	if c.Connected != nil {
-		protocols = []string{withHeartbeats, protocol}
+		protocols = []string{withHeartbeats + keepsNVRAM, protocol + keepsNVRAM, withHeartbeats, protocol}
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(k.Authority)
@@ -69,7 +72,7 @@ func (c *Config) exportSecret(conn *tls.Conn, member string, opened bool) error 
 		return nil
 	}
 	s := conn.ConnectionState()
-	if s.NegotiatedProtocol != withHeartbeats {
+	if !strings.HasPrefix(s.NegotiatedProtocol, withHeartbeats) {
 		c.Connected(member, nil, opened)
 		return nil
 	}

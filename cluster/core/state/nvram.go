@@ -35,14 +35,28 @@ func (s *State) setNVRAM(n *SetNVRAM) error {
 	case n.Epoch != v.Epoch || n.Epoch == v.NVRAM.Epoch && n.Serial <= v.NVRAM.Serial:
 		return fmt.Errorf("%w: VM %q is in epoch %d", ErrStale, n.VM, v.Epoch)
 	}
-	if growth := len(n.Content) - len(v.NVRAM.Content); growth > 0 {
-		for _, other := range s.VMs {
-			growth += len(other.NVRAM.Content)
-		}
-		if growth > maxNVRAMs {
-			return fmt.Errorf("%w: the NVRAM of all HA VMs may take %d MiB", ErrFull, maxNVRAMs>>20)
-		}
+	if err := s.CheckNVRAMRoom(n.VM, len(n.Content), maxNVRAMs); err != nil {
+		return err
 	}
 	v.NVRAM = n.NVRAM
+	return nil
+}
+
+// NVRAMBytes is the size of all VMs' NVRAM.
+func (s *State) NVRAMBytes() (n int) {
+	for _, v := range s.VMs {
+		n += len(v.NVRAM.Content)
+	}
+	return n
+}
+
+// CheckNVRAMRoom refuses a size for a VM's NVRAM by which NVRAMBytes would grow beyond limit.
+func (s *State) CheckNVRAMRoom(vm string, size, limit int) error {
+	if v := s.VMs[vm]; v != nil {
+		size -= len(v.NVRAM.Content)
+	}
+	if size > 0 && s.NVRAMBytes()+size > limit {
+		return fmt.Errorf("%w: the NVRAM of all HA VMs may take %d KiB", ErrFull, limit>>10)
+	}
 	return nil
 }

@@ -76,6 +76,9 @@ type VM struct {
 	AntiAffinity string   `json:"apart,omitempty"`    // VMs of one anti-affinity group go to different nodes where possible
 	Nodes        []string `json:"nodes,omitempty"`    // the nodes that reach its disks; empty: all
 
+	// DeviceMemory is what it takes of a node besides Memory. Earlier versions lack it, and such VMs.
+	DeviceMemory uint64 `json:"deviceMemory,omitempty"`
+
 	NVRAM NVRAM `json:"nvram,omitzero"` // a definition sets it only for a new VM
 
 	// Refused maps the nodes that refused the VM since it was last changed or turned on to their
@@ -87,6 +90,9 @@ type VM struct {
 	// Previous is the epoch before that change. It is 0 in a snapshot from an earlier version.
 	Previous uint64 `json:"previous,omitempty"`
 }
+
+// TotalMemory is what the VM takes of a member's Memory.
+func (v *VM) TotalMemory() uint64 { return v.Memory + v.DeviceMemory }
 
 // New is the state of a cluster that has only its first member.
 func New(first Member) *State {
