@@ -45,7 +45,7 @@ func try(t *testing.T, quit, ready string, args ...string) (printed map[string]s
 // await waits for an expression longer than Page.Wait does, since an emulated guest is slow.
 func await(t *testing.T, p *browser.Page, expression string) {
 	t.Helper()
-	for end := time.Now().Add(6 * time.Minute); p.Eval(expression) != true; time.Sleep(time.Second) {
+	for end := time.Now().Add(12 * time.Minute); p.Eval(expression) != true; time.Sleep(time.Second) {
 		if time.Now().After(end) {
 			p.Picture("failed")
 			require.Fail(t, "the page never came to: "+expression)
