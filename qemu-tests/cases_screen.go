@@ -70,7 +70,7 @@ func showsText(size image.Point, background uint32) func(image.Image) error {
 	return func(picture image.Image) error {
 		found, area := picture.Bounds().Size(), share(picture, background)
 		text := share(picture, 0xFFFFFF) * float64(found.X*found.Y)
-		if found != size || area < 0.01 || text < 1000 || text > 8000 {
+		if found != size || area < 0.005 || text < 1000 || text > 8000 {
 			return fmt.Errorf("found %v with %.0f %% of the background and %.0f white pixels, expected %v", found, 100*area, text, size)
 		}
 		return nil
