@@ -37,6 +37,8 @@ type Controller struct {
 	control uint32 // GHC
 	pending uint32 // IS: the ports that have an enabled cause of an interrupt
 	intx    bool
+	// resetting says that no command was fetched since a reset, which lasts while a disk has a request.
+	resetting bool
 }
 
 // New makes a controller with one port for each drive.
@@ -54,7 +56,7 @@ func New(h diskio.Host, drives []Drive) (*Controller, error) {
 		p := &port{c: c, number: i, serial: d.Serial, onEject: d.OnEject, recent: h.Memory.NewRecent()}
 		depth := slots + 1 // one more, to find that no command is left
 		if d.CDROM {
-			p.cd, depth = &cdrom{}, 2
+			p.cd, depth = &cdrom{}, 1 // see port.padded, and diskio.Queue.SetDisk
 			p.cd.load(d.Disk)
 		} else {
 			p.disk, p.sector = d.Disk, uint64(d.Disk.Info().Sector)
@@ -68,7 +70,7 @@ func New(h diskio.Host, drives []Drive) (*Controller, error) {
 
 // HostMemory is the heap that one port needs to make progress.
 func HostMemory() uint64 {
-	const portBytes = 48 << 10 // with a CD drive's copy of a list of pieces
+	const portBytes = 52 << 10 // with a CD drive's copy of a list of pieces
 	// A part has a piece for each page, and two more for each region that is not aligned.
 	return portBytes + diskio.HostMemory(slots+1, partMax>>12+2*partRegions)
 }

@@ -184,18 +184,21 @@ func (p *port) prepareTransfer(c *diskio.Command, t transfer) diskio.Outcome {
 	return diskio.Submit
 }
 
-// prepareTrim discards the next run of adjacent ranges. Progress counts the bytes of their list,
-// which has one block.
+// trimBlocks is how many blocks of ranges a TRIM may have. Linux fills a logical sector.
+const trimBlocks = 8
+
+// prepareTrim discards the next run of adjacent ranges. Progress counts the bytes of their list.
 func (p *port) prepareTrim(c *diskio.Command) diskio.Outcome {
 	const trim, entrySize = 1, 8
-	f, list := fisOf(c), p.buffer[c.Progress:]
-	if f.features()&trim == 0 || f.count() != 1 || !p.disk.Info().Discard {
+	f := fisOf(c)
+	if f.features()&trim == 0 || f.count() == 0 || f.count() > trimBlocks || !p.disk.Info().Discard {
 		return refuse(c, errorAborted)
 	}
+	list := p.ranges[c.Progress : f.count()*512]
 	if n, _ := p.copyData(c, list, c.Progress, p.c.memory.ReadAt); n != len(list) {
 		return refuse(c, errorAborted)
 	}
-	c.Op, c.Value = block.Discard, uint32(len(p.buffer))
+	c.Op, c.Value = block.Discard, uint32(f.count()*512)
 	for at := 0; at < len(list); at += entrySize {
 		entry := le.Uint64(list[at:])
 		switch offset, n := entry&(1<<48-1)*p.sector, entry>>48*p.sector; {

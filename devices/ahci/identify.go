@@ -97,7 +97,7 @@ func (p *port) identifyDisk() []byte {
 	id.set(106, sizes)
 	id.set(209, valid) // the first logical sector begins a physical one
 	if info.Discard && !info.ReadOnly {
-		id.set(105, 1) // block of ranges
+		id.set(105, trimBlocks)
 		id.set(169, 1) // TRIM
 	}
 	id.set(217, 1) // it does not rotate

@@ -21,8 +21,9 @@ type port struct {
 	// These are used during a turn.
 	recent *memory.Recent
 	buffer [512]byte // the data of a command that the drive answers itself
-	waste  []byte    // see pad
-	padded [][]byte
+	ranges [trimBlocks * 512]byte
+	waste  []byte   // see pad
+	padded [][]byte // the pieces of a CD drive's only request
 
 	// These are guarded by the controller's lock.
 	portRegisters
@@ -162,7 +163,7 @@ func (p *port) Fetch(c *diskio.Command) bool {
 		return false
 	}
 	p.slot = (p.slot + uint8(bits.TrailingZeros32(bits.RotateLeft32(p.issued, -int(p.slot))))) % slots
-	c.Raw[rawSlot] = p.slot
+	c.Raw[rawSlot], p.c.resetting = p.slot, false
 	err := p.recent.ReadAt(c.Raw[rawHeader:rawFIS], memory.GPA(p.commandList+uint64(p.slot)*headerSize))
 	if err == nil {
 		err = p.recent.ReadAt(c.Raw[rawFIS:rawPacket], table(c))

@@ -98,6 +98,9 @@ func (c *Controller) read(off uint64) uint32 {
 	case regCAP:
 		return capabilities | uint32(len(c.ports)-1)
 	case regGHC:
+		if c.resetting && c.Busy() {
+			return controlReset | controlAHCI
+		}
 		return c.control | controlAHCI
 	case regIS:
 		return c.pending
@@ -178,6 +181,7 @@ func (c *Controller) write(off uint64, v uint32) followUp {
 	switch {
 	case off == regGHC && v&controlReset != 0:
 		c.reset()
+		c.resetting = true
 		return cancel
 	case off == regGHC:
 		was := c.control

@@ -100,7 +100,7 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.control, c.intx, c.pending = control, intx, 0
+	c.control, c.intx, c.pending, c.resetting = control, intx, 0, false
 	for i, p := range c.ports {
 		s := &states[i]
 		if p.portRegisters, p.settings = s.portRegisters, s.settings; p.causes&p.enabled != 0 {

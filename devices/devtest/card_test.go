@@ -38,6 +38,7 @@ type card struct {
 	*subject
 	device *virtio.Device
 	root   *pci.Root
+	mmio   *devices.Bus
 	space  *memory.Space
 	disk   *array
 	shape  string // for each queue what its buffers are: 'r'ead by the driver, 'w'ritten, or 'b'oth
@@ -64,10 +65,22 @@ func newCard(shape string, plug func(c *card, h virtio.Host) (*virtio.Device, er
 }
 
 func (c *card) build(plug func(*card, virtio.Host) (*virtio.Device, error)) error {
-	size := uint64(len(c.shape)) * queueRoom
+	err := c.newMachine(uint64(len(c.shape)) * queueRoom)
+	if err != nil {
+		return err
+	}
+	if c.device, err = plug(c, virtio.Host{Features: virtiotest.AllFeatures(), Memory: c.space, Clock: c.clock}); err != nil {
+		return err
+	}
+	return errors.Join(c.root.Add(1, c.device.Function()), c.root.Start())
+}
+
+// newMachine makes the buses and the memory.
+func (c *card) newMachine(size uint64) error {
+	c.mmio = devices.NewMMIOBus()
 	arena := memory.NewArenaOver(make([]byte, memory.Page2M))
 	config := pci.Config{
-		MMIO: devices.NewMMIOBus(), MSI: func(a uint64, d uint32) { c.tell(a, uint64(d)) },
+		MMIO: c.mmio, MSI: func(a uint64, d uint32) { c.tell(a, uint64(d)) },
 		Low: pci.Window{Start: 0xC000_0000, Size: 1 << 28},
 	}
 	for i := range config.INTx {
@@ -78,11 +91,8 @@ func (c *card) build(plug func(*card, virtio.Host) (*virtio.Device, error)) erro
 	if c.space, err = memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: size}}, 0); err != nil {
 		return err
 	}
-	if c.device, err = plug(c, virtio.Host{Features: virtiotest.AllFeatures(), Memory: c.space, Clock: c.clock}); err != nil {
-		return err
-	}
 	// A device defers what has no frame, and take gives the copy all frames.
-	return errors.Join(c.space.Populate(0, size), c.root.Add(1, c.device.Function()), c.root.Start())
+	return c.space.Populate(0, size)
 }
 
 // take is what other parts of a snapshot hold, and the disk.

@@ -43,15 +43,14 @@ func (k *completer) Complete(r *block.Request, more bool) {
 }
 
 func (q *Queue) complete(c *Command, more bool) (inTurn bool) {
-	c.unpin()
-	held := c.Err != nil && q.holds(c.Err)
 	q.mu.Lock()
 	defer q.land()
+	c.unpin()
 	c.flying = false
 	switch {
 	case c.stale:
 		c.stale, q.stale, q.freed = false, q.stale-1, append(q.freed, c)
-	case held:
+	case c.Err != nil && q.holds(c.Err):
 		q.keep(c, retryEvery)
 	case c.Err != nil:
 		c.Failure, q.done = failureOf(c.Err), append(q.done, c)
@@ -72,6 +71,7 @@ func (q *Queue) complete(c *Command, more bool) (inTurn bool) {
 // land ends a completion, also one that has panicked, and releases mu.
 func (q *Queue) land() {
 	last := q.flying.Add(-1) == 0
+	q.former = nil
 	q.mu.Unlock()
 	if last && !q.engine.running.Load() {
 		select {

@@ -87,7 +87,7 @@ func (e *Engine) Pause(ctx context.Context) error {
 		case <-e.landed:
 		case <-late.C:
 			for _, q := range e.queues {
-				q.abort(q.Disk())
+				q.abort()
 			}
 			late.Reset(patience) // an abort misses a request that is between two layers of a disk
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package diskio
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -54,6 +55,7 @@ type Queue struct {
 
 	mu                       sync.Mutex
 	disk                     block.Disk // written under both locks
+	former                   block.Disk // a replaced one that still has a request
 	freed, again, kept, done []*Command // unused; for the next turn; for a retry; to be posted
 	stale                    int        // cancelled requests that the disk still has
 	inTurn                   bool       // the end of the turn posts
@@ -79,24 +81,19 @@ func (e *Engine) NewQueue(m Model, b Backend, number, depth int) *Queue {
 	return q
 }
 
-// Disk is the queue's disk, or nil.
-func (q *Queue) Disk() block.Disk {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.disk
-}
-
-// SetDisk replaces the disk, and calls changed before the next turn. Requests that the old disk
-// has are aborted and prepared again; it gets no more.
+// SetDisk replaces the disk of a queue of depth 1, and calls changed before the next turn. A
+// request that the old disk has is aborted and prepared again; it gets no more.
 func (q *Queue) SetDisk(d block.Disk, changed func()) {
 	q.serving.Lock()
 	defer q.serving.Unlock()
 	q.mu.Lock()
-	old := q.disk
+	if q.former == nil && q.Busy() {
+		q.former = q.disk
+	}
 	q.disk = d
 	q.mu.Unlock()
 	changed()
-	q.abort(old)
+	q.abort()
 }
 
 // Busy tells whether the disk has a request, and so may access guest memory.
@@ -118,14 +115,16 @@ func (q *Queue) Cancel() {
 			q.spare = append(q.spare, c)
 		}
 	}
-	disk := q.disk
 	q.mu.Unlock()
-	q.abort(disk)
+	q.abort()
 }
 
 func (q *Queue) owns(r *block.Request) bool { return r.Done == (*completer)(q) }
 
-func (q *Queue) abort(d block.Disk) {
+func (q *Queue) abort() {
+	q.mu.Lock()
+	d := cmp.Or(q.former, q.disk)
+	q.mu.Unlock()
 	if a, ok := d.(block.Aborter); ok && q.Busy() {
 		a.Abort(q.owns)
 	}

@@ -25,6 +25,7 @@ type savedPair struct {
 	submission submissionRing // size is 0 if there is none
 	head, tail uint32
 	completion completionRing
+	asserting  bool
 	counters
 }
 
@@ -67,6 +68,7 @@ func (p *savedPair) fields(f diskio.Fields) {
 	f.Visit("cq-vector", &p.completion.vector)
 	f.Visit("cq-interrupts", &p.completion.interrupts)
 	f.Visit("cq-phase", &p.completion.phase)
+	f.Visit("cq-asserting", &p.asserting)
 	f.Visit("reads", &p.reads)
 	f.Visit("writes", &p.writes)
 	f.Visit("blocks-read", &p.blocksRead)
@@ -84,7 +86,7 @@ func (c *Controller) Save(e *snapshot.Encoder) error {
 	for i := range c.submissions {
 		sq, cq := &c.submissions[i], &c.completions[i]
 		cq.mu.Lock()
-		p := savedPair{head: sq.head.Load(), tail: sq.tail.Load(), completion: cq.completionRing, counters: cq.counters}
+		p := savedPair{head: sq.head.Load(), tail: sq.tail.Load(), completion: cq.completionRing, asserting: cq.asserting, counters: cq.counters}
 		cq.mu.Unlock()
 		if r := sq.ring.Load(); r != nil {
 			p.submission = *r
@@ -121,6 +123,7 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if err := d.Done(); err != nil {
 		return err
 	}
+	asserting := 0
 	for i, p := range s.pairs {
 		sq, cq := &c.submissions[i], &c.completions[i]
 		commands[i]()
@@ -129,15 +132,20 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 		}
 		sq.head.Store(p.head)
 		sq.tail.Store(p.tail)
-		cq.set(c, p.completion)
-		cq.counters = p.counters
+		cq.mu.Lock()
+		if cq.completionRing, cq.asserting, cq.counters = p.completion, p.asserting, p.counters; p.asserting {
+			asserting++
+		}
+		cq.mu.Unlock()
 	}
+	c.pinMu.Lock()
+	c.mask, c.asserting = s.mask, asserting // the pin's level is in the state of the bus
+	c.pinMu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.state = s.state
 	c.resized = c.resized || s.size != c.cfg.Disk.Info().Size
 	c.fatal.Store(s.fatal)
 	c.writeThrough.Store(s.features[featureWriteCache] == 0)
-	c.setMask(s.mask, ^uint32(0))
 	return nil
 }

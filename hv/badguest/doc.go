@@ -1,5 +1,5 @@
 // Package badguest has only tests. They drive all devices of a whole VM with seeded random
-// input that knows the structure of virtio, beside a well-behaved VM on the same switch and the
+// input that knows the structure of their queues, beside a well-behaved VM on the same switch and the
 // same disk controller, and check what the host promises whatever a guest does:
 //
 //   - every call of a vCPU, a timer or a foreign thread takes bounded CPU time;

@@ -43,6 +43,8 @@ type world struct {
 	good      *vm
 	disk, nic *virtiotest.Driver // the neighbour's
 
+	cards func() (*machine.Cards, error) // if set, up to three drives for the next VM, in the place of virtio
+
 	heap       uint64 // before the bad VM began
 	goroutines int
 }
@@ -118,6 +120,9 @@ func (w *world) defineVM(alloc memory.PageAllocator, c hv.Config, unit uint32, m
 	v := &vm{}
 	for range c.VCPUs {
 		v.jobs = append(v.jobs, make(chan func()))
+	}
+	if w.cards != nil {
+		c.Cards, c.Budget = w.cards, budget.Fixed(c.HostMemory(3, 0))
 	}
 	var err error
 	v.VM, err = hv.New(w.newHost(alloc, v.jobs), c)
