@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 
 	"ringo/api/v1"
 	"ringo/control"
@@ -29,6 +31,9 @@ func cdromRoutes(r *routes, c *control.Control) {
 			}
 			if named != 1 {
 				return nil, fault.New(fault.Invalid, "the body does not name one medium", "give one of volume, image, device and san")
+			}
+			if full := in.Body.Volume + in.Body.SAN; full != "" && !strings.Contains(full, "/") {
+				return nil, fault.New(fault.Invalid, fmt.Sprintf("%q is no volume or LUN", full), "give volume as POOL/NAME, or san as SAN/NUMBER")
 			}
 			return bodyOf(c.VMs.ChangeMedium(in.Name, in.Number, in.Body, in.check))
 		})

@@ -1,7 +1,9 @@
 package vm
 
 import (
+	"cmp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -10,6 +12,12 @@ import (
 	"ringo/node/log"
 	"ringo/storage/block"
 )
+
+// cdDrive is where a CD drive differs from the definition that the VM runs with.
+type cdDrive struct {
+	lacking atomic.Bool                  // the medium could not be opened at the start
+	ejected atomic.Pointer[bundle.CDROM] // by the guest, until that is stored
+}
 
 // retryDelay is the wait after an eject could not be stored.
 const retryDelay = 10 * time.Second
@@ -33,13 +41,13 @@ func (s *Backends) openCDROMs(c *hw.Cards) error {
 	v, d := s.vm, s.vm.Definition()
 	for i, source := range d.CDROMs {
 		medium, err := v.manager.OpenMedium(d.Name, source)
-		switch {
+		switch v.drives[i].lacking.Store(err != nil); {
 		case err != nil && !v.IsHA():
 			return backendProblem(d, "cdroms", i, err)
 		case err != nil:
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d stays empty: %v", d.Name, i, err)
 		}
-		c.CDROMs = append(c.CDROMs, hw.CDROM{Medium: medium, OnEject: func() { go v.storeEject(i) }})
+		c.CDROMs = append(c.CDROMs, hw.CDROM{Medium: medium, OnEject: func() { v.onEject(i) }})
 	}
 	return nil
 }
@@ -50,15 +58,25 @@ func (v *VM) load(drive int, c bundle.CDROM) error {
 	if err != nil {
 		return err
 	}
+	v.drives[drive].lacking.Store(false)
 	return v.machine().ChangeMedium(drive, medium)
 }
 
+// reload puts the medium of the definition into a drive that does not have it. The caller holds op.
+func (v *VM) reload(drive int) error {
+	if m := v.machine(); IsOn(m.State()) && drive < len(v.Definition().CDROMs) && (m.Ejected(drive) || v.drives[drive].lacking.Load()) {
+		return v.load(drive, v.Definition().CDROMs[drive])
+	}
+	return nil
+}
+
 // applyMedia gives a VM that is on the media of its next definition at once. If nothing else
-// differs, no change stays pending. The caller holds op and the config store's lock.
-func (v *VM) applyMedia() {
+// differs, no change stays pending. It returns why a drive keeps its medium, by drive. The caller
+// holds op and the config store's lock.
+func (v *VM) applyMedia() (failed [bundle.MaxCDROMs]error) {
 	last, next := v.instances.current.Load(), v.instances.next.Load()
-	if next == nil || !IsOn(last.machine.State()) || v.state().job != noJob {
-		return
+	if next == nil || !IsOn(last.machine.State()) {
+		return failed
 	}
 	now, changed := *last, false
 	now.def = new(*last.def) // with the same Disks, by whose addresses RAM disks are found
@@ -68,17 +86,17 @@ func (v *VM) applyMedia() {
 			continue
 		}
 		text, err := withMedium(now.text, i, c)
-		if err == nil {
+		if err = cmp.Or(err, errBusy(v, v.state().job)); err == nil {
 			err = v.load(i, c)
 		}
-		if err != nil {
+		if failed[i] = err; err != nil {
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d gets its new medium at the next start: %v", v.Name(), i, err)
 			continue
 		}
 		now.def.CDROMs[i], now.text, changed = c, text, true
 	}
 	if !changed {
-		return
+		return failed
 	}
 	same := now.def.Same(next.def)
 	if same {
@@ -88,26 +106,41 @@ func (v *VM) applyMedia() {
 		v.instances.next.Store(nil)
 		_ = next.machine.Close() // it has never run
 	}
+	return failed
 }
 
-// storeEject empties a drive in the definition, since the guest has ejected its medium. The drive
+// onEject has a drive emptied in the definition, since the guest has ejected its medium. The drive
 // itself holds that over a reboot or a live migration; this holds it over a power-off or failover.
-func (v *VM) storeEject(drive int) {
-	if v.ejecting[drive].Swap(true) {
-		return
+func (v *VM) onEject(drive int) {
+	if all := v.Definition().CDROMs; drive < len(all) && v.drives[drive].ejected.Swap(&all[drive]) == nil {
+		go v.storeEject(drive)
 	}
+}
+
+// storeEject tries until that is stored, or is no longer wanted.
+func (v *VM) storeEject(drive int) {
+	ejected := &v.drives[drive].ejected
 	_ = v.guard(func() error { // it logs a panic
-		for told := false; v.machine().Ejected(drive) && v.manager.Open() == nil; told = true {
-			if err := v.manager.env.StoreEject(v, drive); err != nil && !told {
+		for told := false; !v.state().deleted && v.manager.Open() == nil; told = true {
+			medium := ejected.Load()
+			if medium == nil {
+				break
+			}
+			err := v.manager.env.StoreEject(v, drive)
+			if err == nil && ejected.CompareAndSwap(medium, nil) {
+				break
+			}
+			if err != nil && !told {
 				v.log.Logf(log.LevelWarn, "VM %s: the guest has ejected CD drive %d, which is not stored yet: %v", v.Name(), drive, err)
 			}
-			if v.machine().Ejected(drive) {
-				wait.Sleep(v.manager.env.Life, retryDelay)
-			}
+			wait.Sleep(v.manager.env.Life, retryDelay)
 		}
 		return nil
 	})
-	if v.ejecting[drive].Store(false); v.machine().Ejected(drive) && v.manager.Open() == nil {
-		time.AfterFunc(retryDelay, func() { v.storeEject(drive) }) // it was ejected again just now
-	}
+}
+
+// ejectDue tells whether the stored definition has a medium that the guest has ejected.
+func (v *VM) ejectDue(drive int) bool {
+	medium, all, m := v.drives[drive].ejected.Load(), v.Latest().CDROMs, v.machine()
+	return medium != nil && drive < len(all) && all[drive] == *medium && (m.Ejected(drive) || !IsOn(m.State()))
 }

@@ -35,16 +35,23 @@ func (e *Editor) ChangeMedium(name string, drive int, c bundle.CDROM) error {
 	if medium != nil {
 		defer medium.Close()
 	}
-	err = v.operate(func() error { // the guest may have ejected this very medium
-		if d := v.Definition(); medium == nil || !IsOn(v.machine().State()) || drive >= len(d.CDROMs) || d.CDROMs[drive] != c {
-			return nil
-		}
-		return v.load(drive, c)
-	})
-	if err != nil {
+	v.drives[drive].ejected.Store(nil)
+	if err := e.storeMedium(v, drive, c, func() bool { return true }); err != nil {
 		return err
 	}
-	return e.storeMedium(v, drive, c, func() bool { return true })
+	// A definition that had this medium already has not changed, and the drive may still lack it.
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	return v.operate(func() error {
+		err := v.applyMedia()[drive]
+		if err == nil {
+			err = v.reload(drive)
+		}
+		if err != nil {
+			return fmt.Errorf("VM %s: CD drive %d gets the medium at the next start: %w", name, drive, err)
+		}
+		return nil
+	})
 }
 
 func checkDrive(v *VM, drive int) error {
@@ -63,7 +70,7 @@ func (e *Editor) StoreEject(v *VM, drive int) error {
 	if err := errBusy(v, v.state().job); err != nil {
 		return err
 	}
-	return e.storeMedium(v, drive, bundle.CDROM{}, func() bool { return v.machine().Ejected(drive) })
+	return e.storeMedium(v, drive, bundle.CDROM{}, func() bool { return v.ejectDue(drive) })
 }
 
 // applyTime is how long a change that the cluster has committed may take to reach the VM.

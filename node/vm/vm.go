@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -31,7 +30,7 @@ type VM struct {
 	log       *log.Source
 	ha        *haState // nil for a VM of ringo.yaml
 
-	ejecting [bundle.MaxCDROMs]atomic.Bool // storeEject runs for that drive
+	drives [bundle.MaxCDROMs]cdDrive
 
 	op      oplock.Mutex // held by each operation; guards backoff and button
 	backoff backoff

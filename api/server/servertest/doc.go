@@ -3,9 +3,10 @@
 // ann, who administers, oli, who operates, and vic, who views. With a Network, nodes and
 // clients connect in memory, so that a test can run under testing/synctest.
 //
-// Imports allowed: api/client, api/keys, api/server, api/v1, cluster/agent/heartbeat,
-// cluster/agent/link/linktest, cluster/core/state, cluster/member, control, devices/vga/vgatest,
-// hv, node, node/nodetest, node/storage/hostdisk, node/vm, storage/medium/mediumtest, storage/ram.
+// Imports allowed: api/client, api/keys, api/server, api/v1, boot/layout, cluster/agent/heartbeat,
+// cluster/agent/link/linktest, cluster/core/state, cluster/member, control, devices/ahci/ahcitest,
+// devices/diskio/diskiotest, devices/vga/vgatest, hv, node, node/nodetest, node/storage/hostdisk,
+// node/vm, storage/block, storage/medium/mediumtest, storage/ram.
 //
 // Sources: none beside those of api/server and nodetest.
 package servertest

@@ -1,0 +1,63 @@
+package servertest
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/boot/layout"
+	"ringo/devices/ahci/ahcitest"
+	"ringo/devices/diskio/diskiotest"
+	"ringo/hv"
+	"ringo/storage/block"
+)
+
+// AddISO makes a volume of the pool main that begins with a label.
+func (s *Site) AddISO(name, label string) {
+	s.t.Helper()
+	p, name, err := s.Node.Pools.Volume("main/" + name)
+	require.NoError(s.t, err)
+	require.NoError(s.t, p.Create(name, 1<<20))
+	d, err := p.Volume(name)
+	require.NoError(s.t, err)
+	require.NoError(s.t, block.WriteAt(d, append([]byte(label), make([]byte, 4096-len(label))...), 0))
+	require.NoError(s.t, d.Close())
+}
+
+// Drive is the guest's driver for a CD drive of a VM that has no SATA disk.
+type Drive struct {
+	port ahcitest.Port
+	t    require.TestingT
+}
+
+// Drive is that of the current run of a VM.
+func (s *Site) Drive(vm string, number int) Drive {
+	s.t.Helper()
+	space, _, mmio := s.Desktop(vm).Machine().(*hv.VM).Buses()
+	f := diskiotest.Function{Memory: space, MMIO: mmio, Config: uint64(layout.Q35ECAMBase) + layout.LPCSlot<<15 + 2<<12}
+	return Drive{ahcitest.Port{Function: f, Number: number, Base: 4 << 20}, s.t}
+}
+
+const driveBuffer = 5 << 20
+
+// Command sends a packet command, and tells whether it has succeeded.
+func (d Drive) Command(cdb ...byte) bool {
+	d.port.SetMaster(true)
+	d.port.Start()
+	d.port.Issue(0, ahcitest.Packet(cdb, ahcitest.Region{At: driveBuffer, Size: 2048}))
+	require.Eventually(d.t, func() bool { return d.port.Reg(ahcitest.PxIS) != 0 }, time.Minute, time.Millisecond)
+	return d.port.Outstanding() == 0
+}
+
+// Label reads that of the medium; it is empty without one.
+func (d Drive) Label() string {
+	if d.Command(0x00); !d.Command(0x28, 0, 0, 0, 0, 0, 0, 0, 1) { // the first takes a unit attention
+		return ""
+	}
+	label, _, _ := bytes.Cut(d.port.Get(driveBuffer, 2048), []byte{0})
+	return string(label)
+}
+
+// Eject is what an installer does at its end.
+func (d Drive) Eject() { require.True(d.t, d.Command(0x1B, 0, 0, 0, 2)) }
