@@ -4,6 +4,7 @@ export class Refused extends Error {
 	status: number
 }
 
+export const any: string
 export function call<Answer = unknown>(method: "POST" | "PUT" | "PATCH" | "DELETE", path: string, body?: unknown, version?: string): Promise<Answer>
 export function get<Answer>(path: string): Promise<Answer>
 export function path(...names: string[]): string

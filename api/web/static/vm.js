@@ -6,6 +6,7 @@ import {count, size, span} from "./format.js"
 import {actions, clone, move, remove} from "./actions.js"
 import {charts} from "./charts.js"
 import {terminal} from "./console.js"
+import {cdromSection} from "./app/cdroms.js"
 import {hasScreen, Screen} from "./app/screen.js"
 import {status} from "./vms.js"
 import {say} from "./talk.js"
@@ -112,6 +113,12 @@ function overview(name) {
 
 const behind = d => d.volume ? `volume ${d.volume}` : d.san ? `LUN ${d.san}` : d.device ? `disk ${d.device}` : d.image ? `image ${d.image}, changes in RAM` : `${size(d.ram)} of RAM`
 
+// diskName is what Linux calls a virtio disk; a disk on another bus has its number and the bus.
+function diskName(d, i) {
+	const isVirtio = disk => (disk.bus ?? "virtio") === "virtio"
+	return isVirtio(d.disks[i]) ? "vd" + String.fromCharCode(97 + d.disks.slice(0, i).filter(isVirtio).length) : `${i}, ${d.disks[i].bus === "nvme" ? "NVMe" : "SATA"}`
+}
+
 function describe(vm) {
 	const d = vm.definition
 	return [
@@ -132,8 +139,9 @@ function describe(vm) {
 		])),
 		h("section", null, h("h2", null, "Disks"), table(["Disk", "Source", "Read", "Written"], d.disks.map((disk, i) => {
 			const t = vm.disks[i]
-			return ["vd" + String.fromCharCode(97 + i), behind(disk) + (disk["read-only"] ? ", read-only" : ""), t ? size(t["bytes-read"]) : "", t ? size(t["bytes-written"]) : ""]
+			return [diskName(d, i), behind(disk) + (disk["read-only"] ? ", read-only" : ""), t ? size(t["bytes-read"]) : "", t ? size(t["bytes-written"]) : ""]
 		}), "It has no disks.")),
+		cdromSection(vm),
 		h("section", null, h("h2", null, "NICs"), table(["Network", "Address", "Received", "Sent", "Lost"], d.nics.map((nic, i) => {
 			const t = vm.nics[i] ?? {}
 			return [nic.network, t.mac ?? nic.mac ?? "", size(t["bytes-received"] ?? 0), size(t["bytes-sent"] ?? 0), count(t.dropped ?? 0)]

@@ -5,7 +5,7 @@ import {field, fileFor, named, select, volumeName} from "./fields.js"
 import {hasScreen} from "./screen.js"
 
 // CDROM is an item of a definition's cdroms. At most one key is set.
-type CDROM = Partial<Record<"volume" | "image" | "device" | "san", string>>
+export type CDROM = Partial<Record<"volume" | "image" | "device" | "san", string>>
 
 // Definition is what these fields know of a VM's.
 interface Definition {
@@ -61,20 +61,20 @@ export function firmwareFields(d: Definition, changed: () => void) {
 }
 
 // Media is what a CD drive can hold. A volume may be in use: one ISO serves many VMs.
-interface Media {
+export interface Media {
 	allVolumes: string[]
 	pools: string[]
 	files: string[]
 }
 
-// cdromRow is one CD drive of the form.
-export function cdromRow(drive: CDROM, media: Media) {
+// mediumChoice has the fields that choose a medium. value uploads it if it is on this PC.
+export function mediumChoice(drive: CDROM, media: Media, mayBeEmpty: boolean) {
 	const choose = (key: keyof CDROM, names: string[]): [Child, () => CDROM] => {
 		const s = select(named(names, drive[key]), drive[key], {"aria-label": "ISO"})
 		return [s, () => ({[key]: s.value})]
 	}
 	const kinds: {id: string, label: string, offered: unknown, make(): [Child, () => CDROM | Promise<CDROM>]}[] = [
-		{id: "", label: "Empty", offered: true, make: () => [null, () => ({})]},
+		{id: "", label: "Empty", offered: mayBeEmpty, make: () => [null, () => ({})]},
 		{id: "volume", label: "ISO in a pool", offered: media.allVolumes.length || drive.volume, make: () => choose("volume", media.allVolumes)},
 		{id: "upload", label: "ISO from this PC", offered: media.pools.length, make() {
 			const pool = select(named(media.pools), null, {"aria-label": "Pool"})
@@ -89,16 +89,23 @@ export function cdromRow(drive: CDROM, media: Media) {
 	const offered = kinds.filter(k => k.offered)
 	const kind = select(offered.map(k => [k.id, k.label]), Object.keys(drive)[0], {"aria-label": "Medium", onchange: () => draw()})
 	const more = h("span", {class: "fields"})
-	const row = {
-		element: h("div", {class: "row"}, kind, more, button("Remove", () => row.remove(), {class: "quiet"})) as HTMLElement,
-		remove() {},
-		value: (): CDROM | Promise<CDROM> => drive,
-	}
+	const choice = {fields: [kind, more], value: (): CDROM | Promise<CDROM> => drive}
 	const draw = () => {
 		const [fields, value] = offered[kind.selectedIndex]!.make()
 		fill(more, fields)
-		row.value = value
+		choice.value = value
 	}
 	draw()
+	return choice
+}
+
+// cdromRow is one CD drive of the form.
+export function cdromRow(drive: CDROM, media: Media) {
+	const choice = mediumChoice(drive, media, true)
+	const row = {
+		element: h("div", {class: "row"}, choice.fields, button("Remove", () => row.remove(), {class: "quiet"})) as HTMLElement,
+		remove() {},
+		value: () => choice.value(),
+	}
 	return row
 }
