@@ -14,7 +14,7 @@
 //   - ticks, exits and the host's share from a Linux kernel's entry to the
 //     first instruction of its init, in a VM and bare;
 //   - ticks from power-on to a boot loader, by UEFI and by BIOS, in QEMU;
-//   - reads of a guest's disk, and packets between two guests, in QEMU;
+//   - reads of a guest's disk on each bus, and packets between two guests, in QEMU;
 //   - the time to the first guest, and what image and host take of memory.
 //
 // The peer's column is Linux KVM with QEMU in the same emulated machine, which

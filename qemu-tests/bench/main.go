@@ -95,7 +95,7 @@ func measure(ctx context.Context, e emulator, build, image string, chosen []part
 	if err != nil {
 		r.Rows = append(r.Rows, failed(err, "the peer")...)
 	}
-	hold(r.Rows, e.budgets, peer)
+	hold(r.Rows, slices.Concat(e.budgets, peer.controllerBudgets()), peer)
 	return r, nil
 }
 
@@ -124,6 +124,7 @@ var parts = []part{
 	{"linux", unlessQuick, (*lab).linux},
 	{"firmware", unlessQuickSVM, (*lab).guestFirmware},
 	{"disks", unlessQuickSVM, (*lab).disks},
+	{"controllers", unlessQuickSVM, (*lab).controllers},
 	{"networks", unlessQuickSVM, (*lab).networks},
 	{"migration", unlessQuickSVM, (*lab).migrations},
 	{"stack", unlessQuickSVM, (*lab).ownStack},

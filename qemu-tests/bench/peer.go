@@ -63,7 +63,7 @@ func (l *lab) runPeer(ctx context.Context, name string, jobs []peer.Job, files m
 }
 
 // wanted says which of the parts have rows of the peer.
-type wanted struct{ exits, linux bool }
+type wanted struct{ exits, linux, controllers bool }
 
 func wantedOf(chosen []part) (w wanted) {
 	for _, p := range chosen {
@@ -72,6 +72,8 @@ func wantedOf(chosen []part) (w wanted) {
 			w.exits = true
 		case "linux":
 			w.linux = true
+		case "controllers":
+			w.controllers = true
 		}
 	}
 	return w
@@ -99,6 +101,9 @@ func (l *lab) peerJobs(w wanted) ([]peer.Job, map[string][]byte, error) {
 		}
 		files["entry"], files["vmlinuz"], files["initrd"] = entry, kernel, initrd
 		jobs = append(jobs, bootJob(jobEntry, "entry", firmwareLine.String()), bootJob(jobBoot, "vmlinuz", initLine.String()))
+	}
+	if w.controllers {
+		jobs = append(jobs, controllerJobs(files)...)
 	}
 	return jobs, files, nil
 }
@@ -156,6 +161,10 @@ func figuresOf(parts map[string]peer.Part, w wanted) (peerFigures, error) {
 	}
 	if w.linux {
 		problems = append(problems, figures.boot(need(jobEntry), need(jobBoot)))
+	}
+	if w.controllers {
+		err := figures.controllers(need)
+		problems = append(problems, err)
 	}
 	return figures, errors.Join(problems...)
 }

@@ -15,6 +15,7 @@ import (
 
 	qemutests "ringo/qemu-tests"
 	"ringo/qemu-tests/bench/internal/trace"
+	"ringo/qemu-tests/tiny"
 )
 
 // profiled is a guest that does one thing for long enough to be recorded.
@@ -32,6 +33,9 @@ func profiles() map[string]profiled {
 	all := work()
 	for _, loop := range loops {
 		all[loop.name] = profiled{run: traceRun(loop), ready: traceReady}
+	}
+	for _, c := range controllers {
+		all[c.row] = profiled{c.run(ever), tiny.DiskReady, time.Second}
 	}
 	return all
 }

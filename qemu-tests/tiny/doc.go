@@ -9,7 +9,7 @@
 // these functions panic with the assembler's errors and do not return them.
 //
 // Programs: Hello, TripleFault, Spin, TickCheck, Closed, SMP, Canary,
-// Bench, Move, MoveSMP, Fill, Chaos, ChaosReal.
+// Bench, NVMeBench, AHCIBench, Move, MoveSMP, Fill, Chaos, ChaosReal.
 //
 // Imports allowed: x86, x86/asm.
 //
