@@ -159,6 +159,10 @@ func saveAndRestore(t *testing.T, seed uint64, subject func() *subject) {
 		require.Equal(t, a.signals, b.signals, "after %+v", x)
 		a.log, b.log = nil, nil
 	}
+	if a.refresh != nil {
+		a.refresh()
+		b.refresh()
+	}
 	require.NoError(t, a.device.Pause(t.Context()))
 	require.NoError(t, b.device.Pause(t.Context()))
 	require.Equal(t, devtest.State(t, a.device), devtest.State(t, b.device), "in the end")

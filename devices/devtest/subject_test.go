@@ -34,6 +34,7 @@ type subject struct {
 	log     []uint64 // what it gave to the outside
 	tells   bool     // it tells its driver that it was restored
 	burst   int      // how often a guest does the same that tries to wear it out
+	refresh func()   // updates what it computes only when asked, or nil
 
 	// What is in other parts of a snapshot.
 	clock *leapClock
