@@ -3,6 +3,8 @@ package machine
 import (
 	"ringo/boot/layout"
 	"ringo/devices/ahci"
+	"ringo/devices/backlog"
+	"ringo/devices/e1000e"
 	"ringo/devices/nvme"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
@@ -38,7 +40,7 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	}
 	fixed = pcBytes +
 		uint64(s.Disks)*s.diskMemory() +
-		uint64(s.NICs)*net.HostMemory(min(s.VCPUs, net.MaxPairs))
+		uint64(s.NICs)*s.nicMemory()
 	if s.Version.Has(Q35) {
 		fixed += q35Bytes
 	}
@@ -56,7 +58,7 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	}
 	// One full backlog for every four receive queues.
 	backlogs := s.NICs * (min(s.VCPUs, net.MaxPairs) + 3) / 4
-	return fixed, uint64(min(s.Disks+s.NICs, 1))*requestBytes + uint64(max(backlogs, s.NICs))*net.BacklogSize
+	return fixed, uint64(min(s.Disks+s.NICs, 1))*requestBytes + uint64(max(backlogs, s.NICs))*backlog.Size
 }
 
 // diskMemory is what a disk needs on the bus where that is most. A CD drive counts as a disk.
@@ -64,6 +66,15 @@ func (s Shape) diskMemory() uint64 {
 	n := blk.HostMemory(min(s.VCPUs, blk.MaxQueues))
 	if s.Version.Has(Q35) {
 		n = max(n, ahci.HostMemory(), nvme.HostMemory(s.VCPUs))
+	}
+	return n
+}
+
+// nicMemory is what a NIC needs as the model where that is most.
+func (s Shape) nicMemory() uint64 {
+	n := net.HostMemory(min(s.VCPUs, net.MaxPairs))
+	if s.Version.Has(Q35) {
+		n = max(n, e1000e.HostMemory)
 	}
 	return n
 }

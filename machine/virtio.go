@@ -9,7 +9,6 @@ import (
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
-	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/rng"
 	"ringo/devices/virtio/vsock"
 )
@@ -95,11 +94,7 @@ func (m *Machine) addCards(h virtio.Host) error {
 		m.bootDevices.add(bootDisk, i, "scsi@%x/disk@0,0", firstDisk+i)
 	}
 	for i, n := range c.Cards.NICs {
-		v, err := net.New(h, net.Config{
-			Name: fmt.Sprintf("nic%d", i), Link: n.Link, MAC: n.MAC,
-			Pairs: min(len(c.Areas), net.MaxPairs),
-		})
-		if err := m.addDevice(firstNIC+i, v, err); err != nil {
+		if err := m.addNIC(h, i, n); err != nil {
 			return err
 		}
 		m.bootDevices.add(bootNIC, i, "ethernet@%x/ethernet-phy@0", firstNIC+i)

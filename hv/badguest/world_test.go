@@ -38,6 +38,7 @@ type world struct {
 	disks   *diskio.Controller
 	network *vswitch.Switch
 	uplink  *vswitch.Uplink
+	model   machine.Model // of the next VM's NIC
 
 	bad       *badGuest
 	good      *vm
@@ -102,7 +103,7 @@ func (w *world) newVM(alloc memory.PageAllocator, c hv.Config, unit uint32, mac 
 	c.Cards = func() (*machine.Cards, error) {
 		disk := w.disks.NewDisk(c.Name, unit, block.Info{Size: 1 << 30, Sector: 512, Physical: 512, Cache: true, Discard: true, Zeroes: true}, nil)
 		port, err := w.network.Add(vswitch.PortConfig{Name: c.Name, MAC: mac})
-		return &machine.Cards{Disks: []machine.Disk{{Disk: disk}}, NICs: []machine.NIC{{Link: port, MAC: mac}}}, err
+		return &machine.Cards{Disks: []machine.Disk{{Disk: disk}}, NICs: []machine.NIC{{Link: port, MAC: mac, Model: w.model}}}, err
 	}
 	v := &vm{}
 	for range c.VCPUs {

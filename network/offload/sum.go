@@ -12,6 +12,16 @@ type sum struct {
 	odd   bool // the next byte is the second one of its word
 }
 
+// Sum is the ones' complement sum of the pieces and of one more word, as it stands in a header.
+func Sum(word uint16, pieces ...[]byte) uint16 {
+	var s sum
+	for _, p := range pieces {
+		s.add(p)
+	}
+	s.word(word)
+	return s.total()
+}
+
 // add goes on with these bytes.
 func (s *sum) add(b []byte) {
 	part := fold(words(b))

@@ -5,7 +5,7 @@
 // that is the only copy. Where the receiver has no buffers, frames wait in a
 // backlog that has an end.
 //
-// Imports allowed: devices/virtio, memory, memory/budget, network/ether, snapshot.
+// Imports allowed: devices/backlog, devices/virtio, memory, network/ether, snapshot.
 //
 // Source: Virtual I/O Device (VIRTIO) Version 1.2, section 5.1 "Network Device".
 package net

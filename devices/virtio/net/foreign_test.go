@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/devices/backlog"
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/virtiotest"
@@ -94,14 +95,14 @@ func TestSenderLeavesAnAbsentTable(t *testing.T) {
 }
 
 func TestSenderDoesNotWaitForTheGuest(t *testing.T) {
-	account := budget.Fixed(net.BacklogSize)
+	account := budget.Fixed(backlog.Size)
 	c, send := onSwitch(t, all, func(h *virtio.Host) { h.Budget = account })
 	c.offer(1, 100)
 	q := c.device.Queue(0)
 	require.True(t, q.Begin())
 	send("meanwhile")
 	q.End()
-	require.EqualValues(t, net.BacklogSize, account.Used())
+	require.EqualValues(t, backlog.Size, account.Used())
 	c.Clock.Advance(0)
 	c.expect(t, "meanwhile")
 	require.Zero(t, account.Used())

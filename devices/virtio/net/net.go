@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/devices/backlog"
 	"ringo/devices/virtio"
 	"ringo/memory"
 	"ringo/network/ether"
@@ -78,7 +79,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	}, m)
 	for i := range m.pairs {
 		m.pairs[i].receive.device = m.device
-		m.pairs[i].receive.backlog.budget = h.Budget
+		m.pairs[i].receive.backlog.Budget = h.Budget
 	}
 	return m.device, err
 }
@@ -188,5 +189,5 @@ func HostMemory(pairs int) uint64 {
 		{Chains: queueSize, Buffers: chainMax},
 		{Chains: sendBatch, Buffers: chainMax, Request: 384, Slices: pins * 3 / 2},
 	}, pairs)
-	return virtio.HostMemory(append(queues, virtio.Load{Chains: 1, Buffers: chainMax})...) + uint64(pairs)*smallStoreSize
+	return virtio.HostMemory(append(queues, virtio.Load{Chains: 1, Buffers: chainMax})...) + uint64(pairs)*backlog.SmallSize
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"ringo/devices/backlog"
 	"ringo/devices/virtio"
 	"ringo/memory"
 	"ringo/network/ether"
@@ -73,15 +74,15 @@ func (d *delivery) begin(r *receiver, q *virtio.Queue) bool {
 // take gives the driver a frame, or lets it wait.
 func (d *delivery) take(f *ether.Frame) bool {
 	r := d.to
-	if !r.backlog.empty() { // a notification or a deferred turn is due for it
-		return r.backlog.push(f)
+	if !r.backlog.Empty() { // a notification or a deferred turn is due for it
+		return r.backlog.Push(f)
 	}
 	if !d.turn {
 		d.queue.Later()
-		return r.backlog.push(f)
+		return r.backlog.Push(f)
 	}
 	d.queue.Allow(frameWork + f.Len/bytesPerWork)
-	return r.deliver(d.queue, f, cheapBuffers) || r.backlog.push(f)
+	return r.deliver(d.queue, f, cheapBuffers) || r.backlog.Push(f)
 }
 
 // end frees the locks, also after a panic.
@@ -111,7 +112,7 @@ type receiver struct {
 
 	// mu is held by senders, and by the guest's threads only while they touch no guest memory.
 	mu      sync.Mutex
-	backlog backlog
+	backlog backlog.Queue
 }
 
 // drain gives the driver what waits, as far as it has buffers now. Senders only append, so the
@@ -127,19 +128,19 @@ func (r *receiver) next(done bool) *ether.Frame {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if done {
-		r.backlog.pop()
+		r.backlog.Pop()
 	}
-	if r.backlog.empty() {
+	if r.backlog.Empty() {
 		return nil
 	}
-	return r.backlog.front()
+	return r.backlog.Front()
 }
 
 // forget drops the backlog. No thread of the guest serves the queue.
 func (r *receiver) forget() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.backlog.drop()
+	r.backlog.Drop()
 }
 
 // deliver copies a frame into as many buffers as it takes. If there are too few,

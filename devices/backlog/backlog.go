@@ -1,4 +1,4 @@
-package net
+package backlog
 
 import (
 	"sync"
@@ -10,16 +10,16 @@ import (
 // Bounds of a backlog. TCP then finds its window and not a loss where a guest is
 // slow to take its frames.
 const (
-	backlogBytes  = 512 << 10
-	backlogFrames = 512
+	maxBytes  = 512 << 10
+	maxFrames = 512
 )
 
 // Heap that a backlog takes, rounded up.
 const (
-	// BacklogSize is borrowed from the VM's budget while frames wait in a queue.
-	BacklogSize = backlogBytes + 20<<10
-	// smallStoreSize is what a queue has if the budget refuses that.
-	smallStoreSize = 74 << 10
+	// Size is borrowed from the VM's budget while frames wait in a queue.
+	Size = maxBytes + 20<<10
+	// SmallSize is what a queue has if the budget refuses that.
+	SmallSize = 74 << 10
 )
 
 // waiting is a frame in the backlog.
@@ -39,26 +39,27 @@ func storePool(frames, bytes int) *sync.Pool {
 	return &sync.Pool{New: func() any { return &store{make([]waiting, frames), make([]byte, bytes)} }}
 }
 
-var stores, smallStores = storePool(backlogFrames, backlogBytes), storePool(32, 72<<10)
+var stores, smallStores = storePool(maxFrames, maxBytes), storePool(32, 72<<10)
 
-// backlog holds copies of frames in order.
-type backlog struct {
-	budget *budget.Account
+// Queue holds copies of frames in order. Its owner guards it.
+type Queue struct {
+	Budget *budget.Account // nil is unlimited
 	*store
 	first, n int // of frames
 	end      int // of the last frame's bytes
 
-	frame ether.Frame // what front gives
+	frame ether.Frame // what Front gives
 	piece [1][]byte
 }
 
-func (b *backlog) empty() bool { return b.n == 0 }
+// Empty tells whether no frame waits.
+func (b *Queue) Empty() bool { return b.n == 0 }
 
-// push copies a frame; false if there is no room.
-func (b *backlog) push(f *ether.Frame) bool {
+// Push copies a frame; false if there is no room.
+func (b *Queue) Push(f *ether.Frame) bool {
 	if b.store == nil {
 		from := smallStores
-		if b.budget.Take(BacklogSize) {
+		if b.Budget.Take(Size) {
 			from = stores
 		}
 		b.store = from.Get().(*store)
@@ -79,7 +80,7 @@ func (b *backlog) push(f *ether.Frame) bool {
 }
 
 // room finds a place for n bytes behind the last frame, or at the start.
-func (b *backlog) room(n int) (start int, ok bool) {
+func (b *Queue) room(n int) (start int, ok bool) {
 	if b.n == 0 {
 		return 0, n <= len(b.bytes)
 	}
@@ -96,31 +97,31 @@ func (b *backlog) room(n int) (start int, ok bool) {
 	return 0, n < first
 }
 
-// front is the first frame, good until the next front, pop or drop.
-func (b *backlog) front() *ether.Frame {
+// Front is the first frame, good until the next Front, Pop or Drop.
+func (b *Queue) Front() *ether.Frame {
 	w := &b.frames[b.first]
 	b.piece[0] = b.bytes[w.start : w.start+w.size]
 	b.frame = ether.Frame{Pieces: b.piece[:], Len: w.size, Offload: w.Offload}
 	return &b.frame
 }
 
-// pop drops the first frame.
-func (b *backlog) pop() {
+// Pop drops the first frame.
+func (b *Queue) Pop() {
 	b.first = (b.first + 1) % len(b.frames)
 	if b.n--; b.n == 0 {
-		b.drop()
+		b.Drop()
 	}
 }
 
-// drop forgets all frames and gives the memory back.
-func (b *backlog) drop() {
+// Drop forgets all frames and gives the memory back.
+func (b *Queue) Drop() {
 	switch {
 	case b.store == nil:
-	case len(b.bytes) == backlogBytes:
+	case len(b.bytes) == maxBytes:
 		stores.Put(b.store)
-		b.budget.Give(BacklogSize)
+		b.Budget.Give(Size)
 	default:
 		smallStores.Put(b.store)
 	}
-	*b = backlog{budget: b.budget}
+	*b = Queue{Budget: b.Budget}
 }

@@ -1,0 +1,107 @@
+package e1000e
+
+import (
+	"cmp"
+
+	"ringo/network/ether"
+	"ringo/network/offload"
+	"ringo/network/packet"
+)
+
+// checkIP and checkTransport are bits of RXCSUM.
+const checkIP, checkTransport = 1 << 8, 1 << 9
+
+// parser opens frames that lie in one piece.
+type parser struct {
+	packet.Packet
+	piece [1][]byte
+}
+
+// open is false unless the frame has an IP packet.
+func (p *parser) open(frame []byte) (packet.Transport, bool) {
+	p.piece[0] = frame
+	if p.Open(&ether.Frame{Pieces: p.piece[:], Len: len(frame)}) != nil {
+		return packet.Transport{}, false
+	}
+	return p.Transport()
+}
+
+// verify gives the status bits for the checksums of a received frame (section 7.1.10 "Receive
+// Packet Checksum Off Loading").
+func (p *parser) verify(frame []byte, control uint32) (status uint32) {
+	t, ok := p.open(frame)
+	if !ok {
+		return 0
+	}
+	ip := frame[p.Network:]
+	end, addresses := p.Network+int(be.Uint16(ip[2:])), ip[12:packet.IPv4Size]
+	if p.Type == packet.TypeIPv6 {
+		if t.At != p.Network+packet.IPv6Size {
+			return 0 // an extension header may hold the addresses that count
+		}
+		end, addresses = t.At+int(be.Uint16(ip[4:])), ip[8:packet.IPv6Size]
+	} else if control&checkIP != 0 {
+		if status = rxIPChecked; offload.Sum(0, frame[p.Network:t.At]) != 0xFFFF {
+			status |= rxIPError
+		}
+	}
+	size := end - t.At
+	switch {
+	case control&checkTransport == 0 || t.Fragment || end > len(frame):
+		return status
+	case t.Protocol == packet.ProtocolTCP && size >= packet.TCPSize:
+		status |= rxTransportChecked
+	case t.Protocol == packet.ProtocolUDP && size >= packet.UDPSize && be.Uint16(frame[t.At+6:]) != 0:
+		status |= rxTransportChecked | rxUDPChecked
+	default:
+		return status
+	}
+	if offload.Sum(uint16(size), addresses, []byte{0, t.Protocol}, frame[t.At:end]) != 0xFFFF {
+		status |= rxTransportError
+	}
+	return status
+}
+
+// insertChecksum sums a frame from start to last, or to its end for 0, and puts the checksum at a
+// place. With seeded, what is there is part of the sum.
+func insertChecksum(frame []byte, start, at, last int, seeded bool) {
+	end := len(frame)
+	if last != 0 {
+		end = min(end, last+1)
+	}
+	if start >= end || at+2 > len(frame) {
+		return
+	}
+	if !seeded {
+		be.PutUint16(frame[at:], 0)
+	}
+	sum := ^offload.Sum(0, frame[start:end])
+	if seeded {
+		sum = cmp.Or(sum, 0xFFFF) // in UDP, 0 says that there is none
+	}
+	be.PutUint16(frame[at:], sum)
+}
+
+// segmentation turns the prototype header of TCP segmentation, which has no lengths, into that of
+// one large packet, as the link takes it (section 7.3 "TCP Segmentation").
+func (p *parser) segmentation(frame []byte, mss uint16) (o ether.Offload, ok bool) {
+	const checksumAt = 16
+	t, ok := p.open(frame)
+	if !ok || t.Protocol != packet.ProtocolTCP || t.At+packet.TCPSize > len(frame) || mss == 0 || len(frame)-p.Network > 0xFFFF {
+		return o, false
+	}
+	ip, tcp := frame[p.Network:], frame[t.At:]
+	o = ether.Offload{
+		Checksum: true, CsumStart: uint16(t.At), CsumOffset: checksumAt,
+		Segment: ether.TCP4, HeaderLen: uint16(t.At) + uint16(tcp[12]>>4)*4, SegmentSize: mss,
+	}
+	if p.Type == packet.TypeIPv6 {
+		o.Segment = ether.TCP6
+		be.PutUint16(ip[4:], uint16(len(ip)-packet.IPv6Size))
+	} else {
+		be.PutUint16(ip[2:], uint16(len(ip)))
+		insertChecksum(frame, p.Network, p.Network+10, t.At-1, false)
+	}
+	be.PutUint16(tcp[checksumAt:], offload.Sum(uint16(len(tcp)), tcp[checksumAt:][:2]))
+	return o, int(o.HeaderLen) <= len(frame)
+}

@@ -1,0 +1,189 @@
+package e1000e
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"ringo/devices"
+	"ringo/devices/backlog"
+	"ringo/devices/pci"
+	"ringo/memory"
+	"ringo/memory/budget"
+	"ringo/network/ether"
+)
+
+// HostMemory is the heap that a NIC needs to make progress: itself, a state while that is restored,
+// and the smallest backlog.
+const HostMemory = 256<<10 + backlog.SmallSize
+
+const vendorID, deviceID = 0x8086, 0x10D3
+
+// A turn ends after this much. The frame that passes a limit is finished, and the rest deferred.
+const (
+	turnWork   = 1024     // a descriptor, a KiB, and four segments of a frame cost 1 each
+	turnFrames = 32 << 20 // that the VM gains, and that have to be zeroed
+)
+
+// Config describes a NIC and what it is wired to.
+type Config struct {
+	Name string
+	Link ether.Link // stays the caller's, who closes it after the NIC
+	MAC  ether.MAC
+
+	Memory *memory.Space
+	Clock  devices.Clock
+	Budget *budget.Account                  // lends the backlog; nil is unlimited
+	Meter  *devices.Meter                   // paces deferred turns, or nil
+	Log    func(format string, args ...any) // is told once what a driver did wrong, or nil
+}
+
+// NIC is the device.
+type NIC struct {
+	devices.Passive
+	cfg      Config
+	function pci.Function
+	eeprom   eeprom
+	task     devices.Timer // runs a deferred turn
+
+	turn sync.Mutex
+	tx   transmitter
+
+	mu sync.Mutex
+	state
+	rx      receiver
+	intx    devices.Output
+	running bool
+	told    bool // Log was called
+}
+
+// New makes a paused NIC.
+func New(c Config) (*NIC, error) {
+	if c.MAC.IsGroup() || c.MAC == (ether.MAC{}) {
+		return nil, fmt.Errorf("NIC %s: %s is not a unicast address", c.Name, c.MAC)
+	}
+	if f := c.Link.Features(); !f.Checksum || !f.TCP4 || !f.TCP6 {
+		return nil, fmt.Errorf("NIC %s: its link must offer TCP segmentation", c.Name)
+	}
+	n := &NIC{cfg: c, eeprom: newEEPROM(c.MAC)}
+	n.function = pci.Function{
+		Name: c.Name, Pin: 1, MSI: true, Vectors: vectors, VectorBAR: 3, OnReset: n.Reset, OnMaster: n.later,
+		ID:           pci.ID{Vendor: vendorID, Device: deviceID, SubVendor: vendorID, Class: 0x02_00_00},
+		Capabilities: []pci.Capability{powerManagement()},
+	}
+	n.function.BARs[0] = pci.BAR{Size: barSize, Handler: dwords{n.read, n.write}}
+	n.function.BARs[2] = pci.BAR{Size: portsSize, IO: true, Handler: dwords{n.readPort, n.writePort}}
+	n.intx = devices.NewOutput(devices.LineFunc(n.function.SetINTx))
+	n.rx.backlog.Budget = c.Budget
+	n.task = c.Clock.NewTimer(func() {
+		if wait := c.Meter.Pace(n.deferred); wait != 0 {
+			n.task.Reset(wait)
+		}
+	})
+	n.Reset()
+	return n, nil
+}
+
+// powerManagement is a capability whose power state is kept and has no effect.
+func powerManagement() pci.Capability {
+	const id, version, noSoftReset, powerState = 1, 3, 8, 3
+	return pci.Capability{ID: id, Body: []byte{version, 0, noSoftReset, 0, 0, 0}, Writable: []byte{0, 0, powerState}}
+}
+
+// Name is that of the Config.
+func (n *NIC) Name() string { return n.cfg.Name }
+
+// Function is the NIC on its bus.
+func (n *NIC) Function() *pci.Function { return &n.function }
+
+// Reset is that of the machine or of the PCI function.
+func (n *NIC) Reset() { n.reset(true) }
+
+// reset is a software reset, which leaves the PHY alone, or that of everything.
+func (n *NIC) reset(all bool) {
+	n.turn.Lock()
+	defer n.turn.Unlock()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if all {
+		n.phy.reset()
+		n.ioAddress = 0
+	}
+	n.regs.reset(n.cfg.MAC)
+	n.context, n.halted = offloadContext{}, false
+	n.rx.causes = 0
+	n.rx.backlog.Drop()
+	n.intx.Set(false)
+}
+
+// Resume takes frames from the link, and goes on with what was left.
+func (n *NIC) Resume() error {
+	n.setRunning(true)
+	n.cfg.Link.OnChange(n.followLink)
+	n.followLink()
+	n.cfg.Link.Connect((*port)(n))
+	n.later()
+	return nil
+}
+
+// Pause leaves the link, and waits for the end of a turn.
+func (n *NIC) Pause(context.Context) error {
+	n.cfg.Link.Connect(nil)
+	n.cfg.Link.OnChange(nil)
+	n.setRunning(false)
+	return nil
+}
+
+func (n *NIC) setRunning(on bool) {
+	n.turn.Lock()
+	defer n.turn.Unlock()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.running = on
+}
+
+// Close stops the timer of a paused NIC, and gives the backlog's memory back.
+func (n *NIC) Close() error {
+	n.task.Stop()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.rx.backlog.Drop()
+	return nil
+}
+
+// followLink tells the driver if the link is not as it knows it.
+func (n *NIC) followLink() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if up := n.cfg.Link.Up(); n.running && up != n.plugged {
+		n.plugged = up
+		n.raise(causeLSC)
+	}
+}
+
+func (n *NIC) linkUp() bool { return n.plugged && n.phy.powered() }
+
+// mayDMA tells whether the NIC may use guest memory. mu is held.
+func (n *NIC) mayDMA() bool {
+	return n.running && !n.halted && n.function.Master() && n.regs[regCTRL]&ctrlMasterDisable == 0
+}
+
+// later schedules a deferred turn. Any thread may call it, with any lock held.
+func (n *NIC) later() { n.task.Reset(0) }
+
+func (n *NIC) deferred() {
+	n.transmit()
+	n.drain(true)
+}
+
+// halt stops DMA until a reset.
+func (n *NIC) halt(err error) {
+	n.mu.Lock()
+	tell := !n.told && n.cfg.Log != nil
+	n.halted, n.told = true, true
+	n.rx.backlog.Drop()
+	n.mu.Unlock()
+	if tell {
+		n.cfg.Log("%s: the guest's driver gave an address that is not RAM, the NIC waits for a reset: %v", n.cfg.Name, err)
+	}
+}

@@ -1,0 +1,89 @@
+package e1000e
+
+import "ringo/memory"
+
+// Status and errors of a receive descriptor, where the extended format has them.
+const (
+	rxDone             = 1 << 0
+	rxEnd              = 1 << 1
+	rxTagged           = 1 << 3
+	rxUDPChecked       = 1 << 4
+	rxTransportChecked = 1 << 5
+	rxIPChecked        = 1 << 6
+	rxTransportError   = 1 << 29
+	rxIPError          = 1 << 30
+)
+
+const (
+	rfctlExtended = 1 << 15
+	splitBuffers  = 4
+	// maxReceiveDescriptors hold the longest frame in the smallest buffers.
+	maxReceiveDescriptors = (maxLongFrame + fcsSize) / 256
+)
+
+// format is that of receive descriptors (sections 7.1.3 to 7.1.5).
+type format int
+
+const (
+	legacy format = iota
+	extended
+	split // its buffers are filled one after the other, as for a protocol that the chip does not know
+)
+
+// receiveLayout is what the registers say about receive descriptors.
+type receiveLayout struct {
+	format format
+	step   int               // places in the ring that one takes
+	sizes  [splitBuffers]int // of its buffers
+}
+
+func (r *registers) receiveLayout() receiveLayout {
+	control, l := r[regRCTL], receiveLayout{step: 1}
+	if control&rctlSplit != 0 {
+		v := int(r[regPSRCTL])
+		return receiveLayout{split, 2, [...]int{v & 0x7F << 7, v >> 8 & 0x3F << 10, v >> 16 & 0x3F << 10, v >> 24 & 0x3F << 10}}
+	}
+	if r[regRFCTL]&rfctlExtended != 0 {
+		l.format = extended
+	}
+	switch flexible, code := int(control>>27&15), control>>16&3; {
+	case flexible != 0:
+		l.sizes[0] = flexible << 10
+	case control&rctlLargeBuffers != 0 && code != 0:
+		l.sizes[0] = 32 << 10 >> code
+	default:
+		l.sizes[0] = 2 << 10 >> code
+	}
+	return l
+}
+
+// completion is what a descriptor says besides lengths.
+type completion struct {
+	status uint32
+	tag    uint16
+}
+
+// writeBack completes the descriptor at the head. The byte with rxDone comes last. The page has just
+// been read, so a write fails only if it is ROM or the guest has discarded it.
+func (l *receiveLayout) writeBack(space *memory.Space, q *ring, c completion, lengths *[splitBuffers]uint16) {
+	var d [descriptorSize]byte
+	if l.format == split {
+		for i, n := range lengths[1:] {
+			le.PutUint16(d[2+2*i:], n)
+		}
+		space.TryWrite(d[:], q.at(1))
+		clear(d[:])
+	}
+	at, statusAt := q.at(0), memory.GPA(8)
+	le.PutUint16(d[14:], c.tag)
+	if l.format == legacy {
+		le.PutUint16(d[8:], lengths[0])
+		d[13], statusAt = byte(c.status>>24), 12
+		space.TryWrite(d[8:], at+8) // the address stays
+	} else {
+		le.PutUint32(d[8:], c.status&^0xFF)
+		le.PutUint16(d[12:], lengths[0])
+		space.TryWrite(d[:], at)
+	}
+	space.TryWrite([]byte{byte(c.status)}, at+statusAt)
+}
