@@ -17,6 +17,7 @@ func (m *Machine) addNVRAM() (err error) {
 			offset = c.NVRAM.ClockOffset
 		}
 		m.pc.rtc.Keep(offset, c.NVRAMChanged)
+		m.pc.rtc.CatchUp() // a local clock is Windows', which counts the interrupts
 	}
 	id := c.NVRAM.Generation
 	if id == (vmgenid.ID{}) {

@@ -60,6 +60,7 @@ func (r *RTC) readC() uint8 {
 	if s.b&s.c&cFlags != 0 {
 		v |= cIRQF
 	}
+	r.acknowledged()
 	s.c = 0
 	r.update()
 	return v
@@ -70,7 +71,9 @@ func (r *RTC) write(loc, v uint8) {
 	r.sync()
 	switch loc {
 	case locA:
+		before := r.frequency()
 		r.writeA(v)
+		s.lost.rescale(before, r.frequency())
 	case locB:
 		r.writeB(v)
 	case locC, locD: // read-only

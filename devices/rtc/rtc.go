@@ -11,11 +11,12 @@ import (
 // RTC is the clock and its CMOS memory.
 type RTC struct {
 	devices.Passive
-	clock devices.Clock
-	timer devices.Timer
-	irq   devices.Output
-	cmos  Memory
-	onSet func() // or nil
+	clock   devices.Clock
+	timer   devices.Timer
+	irq     devices.Output
+	cmos    Memory
+	onSet   func() // or nil
+	catchUp bool   // lost periodic interrupts are made up
 
 	mu    sync.Mutex
 	state state
@@ -26,12 +27,13 @@ type state struct {
 	index   uint8
 	b, c    uint8 // registers; C without IRQF
 	mem     [numLocations]uint8
-	offset  int64    // seconds that the guest's time is ahead of wall time
-	nanos   int64    // and nanoseconds, 0 to a second
-	stopped bool     // B.SET or the divider holds the clock:
-	edit    calendar // then this is the time
-	second  int64    // the second that flags UF and AF know of
-	periods uint64   // periods since the clock's start that PF knows of
+	offset  int64     // seconds that the guest's time is ahead of wall time
+	nanos   int64     // and nanoseconds, 0 to a second
+	stopped bool      // B.SET or the divider holds the clock:
+	edit    calendar  // then this is the time
+	second  int64     // the second that flags UF and AF know of
+	periods uint64    // periods since the clock's start that PF knows of
+	lost    lostTicks // not saved
 }
 
 // New makes a clock that shows the wall time. irq is IRQ 8.
@@ -128,10 +130,13 @@ func (r *RTC) period() uint64 {
 // sync sets the flags of what has happened since it was called last.
 func (r *RTC) sync() {
 	s := &r.state
-	if n := r.period(); n != s.periods {
+	n := r.period()
+	r.countLost(n)
+	if n != s.periods {
 		s.periods = n
 		s.c |= cPF
 	}
+	r.makeUp()
 	if s.stopped {
 		return
 	}
@@ -163,6 +168,9 @@ func (r *RTC) update() {
 		hi, lo := bits.Mul64(s.periods+1, secNanos)
 		at, _ := bits.Div64(hi, lo, f) // no overflow: periods is Now*f/secNanos
 		sooner(time.Duration(at+1) - r.clock.Now())
+		if s.lost.ticks != 0 {
+			sooner(max(s.lost.next-r.clock.Now(), 0))
+		}
 	}
 	if !s.stopped {
 		left := time.Duration(secNanos - r.now().Nanosecond())
