@@ -21,7 +21,7 @@ const (
 
 	queueCauses = causeRxQ0 | causeRxQ1 | causeTxQ0 | causeTxQ1
 	otherCauses = causeLSC | causeRXO | causeMDAC | 7<<16 // which causeOther stands for
-	allCauses   = causeTXDW | causeTXQE | causeRXDMT0 | causeRXT0 | 1<<15 | otherCauses | queueCauses | causeOther
+	allCauses   = causeOther<<1 - 1                       // with reserved ones: Linux tests MSI by bit 3
 	asserted    = 1 << 31
 
 	ivarValid          = 8

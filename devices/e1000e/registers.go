@@ -14,7 +14,7 @@ const barSize, portsSize = 128 << 10, 32
 
 // Registers, by the number of their dword (section 10.2 "Configuration and Status Registers").
 const (
-	regCTRL     = 0x0000 / 4
+	regCTRL     = 0
 	regCTRLCopy = 0x0004 / 4
 	regSTATUS   = 0x0008 / 4
 	regEEC      = 0x0010 / 4

@@ -120,6 +120,9 @@ func TestMSI(t *testing.T) {
 	require.Len(t, d.interrupts(), 1)
 	d.set(ICR, TXDW)
 	require.Len(t, d.interrupts(), 1, "for the cause that is left")
+	d.set(IMS, 8)
+	d.set(ICS, 8)
+	require.Len(t, d.interrupts(), 1, "Linux falls back to INTx without it")
 	require.Zero(t, d.line.Rises())
 }
 
