@@ -23,6 +23,7 @@ func Cases() []Case {
 	all = append(all, otherSystems()...)
 	all = append(all, firmwareGuests()...)
 	all = append(all, bootLoaders()...)
+	all = append(all, guestE1000e())
 	all = append(all, installers()...)
 	all = append(all, cardGuests()...)
 	all = append(all, newer()...)

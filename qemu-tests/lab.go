@@ -119,6 +119,9 @@ func (l Lab) need(name string, path *string) error {
 		return nil
 	}
 	*path = filepath.Join(l.Build, name)
+	if found, _ := filepath.Glob(*path); len(found) == 1 { // a * stands for a version
+		*path = found[0]
+	}
 	if _, err := os.Stat(*path); err != nil {
 		return fmt.Errorf("%w: %s (make install image guests)", ErrAbsent, *path)
 	}
