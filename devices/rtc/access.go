@@ -62,6 +62,7 @@ func (r *RTC) readC() uint8 {
 	}
 	r.acknowledged()
 	s.c = 0
+	r.irq.Set(false) // update may find the next interrupt due, which needs an edge
 	r.update()
 	return v
 }

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/devices/clock"
+	"ringo/devices/rtc"
 )
 
 func TestLostInterrupts(t *testing.T) {
@@ -44,5 +47,36 @@ func TestLostInterrupts(t *testing.T) {
 			}
 			require.Equal(t, c.want, ticks)
 		})
+	}
+}
+
+// slowClock is that of a thread that is preempted: time passes between any two readings.
+type slowClock struct {
+	*clock.Fake
+	step, ahead time.Duration
+}
+
+func (c *slowClock) Now() time.Duration {
+	c.ahead += c.step
+	return c.Fake.Now() + c.ahead
+}
+
+// IRQ 8 is edge-triggered: without a new edge the guest would never read register C again.
+func TestInterruptDuringAcknowledgeHasAnEdge(t *testing.T) {
+	const period = time.Second / 64
+	for catchUp, step := range map[bool]time.Duration{false: period, true: period / 4} {
+		f := &fixture{clock: clock.NewFake(epoch)}
+		slow := &slowClock{Fake: f.clock}
+		f.RTC = rtc.New(slow, &f.irq, rtc.Memory{})
+		if f.h = f.Handler(); catchUp {
+			f.CatchUp()
+		}
+		f.out(0x0A, 0x2A)
+		f.out(0x0B, 0x42)
+		f.clock.Advance(time.Second)
+		slow.step = step
+		require.EqualValues(t, 0xC0, f.in(0x0C)&0xC0)
+		require.True(t, f.irq.Level())
+		require.Equal(t, 2, f.irq.Rises(), "catch-up: %v", catchUp)
 	}
 }
