@@ -51,7 +51,7 @@ func (p *parser) verify(frame []byte, control uint32) (status uint32) {
 		return status
 	case t.Protocol == packet.ProtocolTCP && size >= packet.TCPSize:
 		status |= rxTransportChecked
-	case t.Protocol == packet.ProtocolUDP && size >= packet.UDPSize && be.Uint16(frame[t.At+6:]) != 0:
+	case t.Protocol == packet.ProtocolUDP && size >= packet.UDPSize && be.Uint16(frame[t.At+udpChecksumAt:]) != 0:
 		status |= rxTransportChecked | rxUDPChecked
 	default:
 		return status
@@ -82,17 +82,38 @@ func insertChecksum(frame []byte, start, at, last int, seeded bool) {
 	be.PutUint16(frame[at:], sum)
 }
 
+// Where the headers have their checksums.
+const ipChecksumAt, tcpChecksumAt, udpChecksumAt = 10, 16, 6
+
+// checksumContext has the offsets of the checksums that a frame has.
+func (p *parser) checksumContext(frame []byte) (c offloadContext) {
+	t, ok := p.open(frame)
+	if !ok {
+		return c
+	}
+	if p.Type == packet.TypeIPv4 {
+		c.ip = uint32(p.Network | (p.Network+ipChecksumAt)<<8 | (t.At-1)<<16)
+	}
+	switch {
+	case t.Fragment:
+	case t.Protocol == packet.ProtocolTCP:
+		c.transport = uint32(t.At | (t.At+tcpChecksumAt)<<8)
+	case t.Protocol == packet.ProtocolUDP:
+		c.transport = uint32(t.At | (t.At+udpChecksumAt)<<8)
+	}
+	return c
+}
+
 // segmentation turns the prototype header of TCP segmentation, which has no lengths, into that of
 // one large packet, as the link takes it (section 7.3 "TCP Segmentation").
 func (p *parser) segmentation(frame []byte, mss uint16) (o ether.Offload, ok bool) {
-	const checksumAt = 16
 	t, ok := p.open(frame)
 	if !ok || t.Protocol != packet.ProtocolTCP || t.At+packet.TCPSize > len(frame) || mss == 0 || len(frame)-p.Network > 0xFFFF {
 		return o, false
 	}
 	ip, tcp := frame[p.Network:], frame[t.At:]
 	o = ether.Offload{
-		Checksum: true, CsumStart: uint16(t.At), CsumOffset: checksumAt,
+		Checksum: true, CsumStart: uint16(t.At), CsumOffset: tcpChecksumAt,
 		Segment: ether.TCP4, HeaderLen: uint16(t.At) + uint16(tcp[12]>>4)*4, SegmentSize: mss,
 	}
 	if p.Type == packet.TypeIPv6 {
@@ -100,8 +121,8 @@ func (p *parser) segmentation(frame []byte, mss uint16) (o ether.Offload, ok boo
 		be.PutUint16(ip[4:], uint16(len(ip)-packet.IPv6Size))
 	} else {
 		be.PutUint16(ip[2:], uint16(len(ip)))
-		insertChecksum(frame, p.Network, p.Network+10, t.At-1, false)
+		insertChecksum(frame, p.Network, p.Network+ipChecksumAt, t.At-1, false)
 	}
-	be.PutUint16(tcp[checksumAt:], offload.Sum(uint16(len(tcp)), tcp[checksumAt:][:2]))
+	be.PutUint16(tcp[tcpChecksumAt:], offload.Sum(uint16(len(tcp)), tcp[tcpChecksumAt:][:2]))
 	return o, int(o.HeaderLen) <= len(frame)
 }

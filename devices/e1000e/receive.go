@@ -32,6 +32,7 @@ const (
 	consumed   outcome = iota // it is delivered, or lost
 	noBuffers                 // it waits for the driver
 	pageAbsent                // it waits for a deferred turn
+	tooCostly                 // so does one that takes more descriptors than its sender may read
 )
 
 // port is the NIC as its link sees it.
@@ -61,10 +62,10 @@ func (n *NIC) take(f *ether.Frame, frames int) bool {
 		return true
 	}
 	if n.rx.backlog.Empty() { // else a write to the tail or a deferred turn is due
-		switch o, _ := n.deliver(f); o {
+		switch o, _ := n.deliver(f, f.Len/smallestBuffer+2); o {
 		case consumed:
 			return true
-		case pageAbsent:
+		case pageAbsent, tooCostly:
 			n.later()
 		}
 	}
@@ -131,7 +132,7 @@ func (n *NIC) deliverFirst() (o outcome, absent memory.GPA, work int) {
 		return noBuffers, 0, 0
 	}
 	f := n.rx.backlog.Front()
-	o, work = n.deliver(f)
+	o, work = n.deliver(f, maxReceiveDescriptors)
 	work += 1 + f.Len>>10
 	if o == consumed {
 		n.rx.backlog.Pop()
@@ -139,18 +140,21 @@ func (n *NIC) deliverFirst() (o outcome, absent memory.GPA, work int) {
 	return o, n.rx.absent, work
 }
 
-// deliver copies a frame into as many descriptors as it takes, and says how many it has read. Unless
-// the frame is consumed, the driver sees nothing of it. mu is held.
-func (n *NIC) deliver(f *ether.Frame) (o outcome, used int) {
+// deliver copies a frame into as many descriptors as it takes, up to limit, and says how many it has
+// read. Unless the frame is consumed, the driver sees nothing of it. mu is held.
+func (n *NIC) deliver(f *ether.Frame, limit int) (o outcome, used int) {
 	q, layout := n.regs.ring(regRxRing), n.regs.receiveLayout()
 	if q.owned() < layout.step {
 		return noBuffers, 0
 	}
 	data, last := n.prepare(f)
 	for ; len(data) > 0; used++ {
-		if used == maxReceiveDescriptors {
+		if used == maxReceiveDescriptors || (used+1)*layout.step >= q.size { // it could wait for ever
 			n.regs.add(regMPC, 1)
 			return consumed, used
+		}
+		if used == limit {
+			return tooCostly, used
 		}
 		if q.owned() < (used+1)*layout.step {
 			return noBuffers, used

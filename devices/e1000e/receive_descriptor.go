@@ -15,10 +15,11 @@ const (
 )
 
 const (
-	rfctlExtended = 1 << 15
-	splitBuffers  = 4
+	rfctlExtended  = 1 << 15
+	splitBuffers   = 4
+	smallestBuffer = 256
 	// maxReceiveDescriptors hold the longest frame in the smallest buffers.
-	maxReceiveDescriptors = (maxLongFrame + fcsSize) / 256
+	maxReceiveDescriptors = (maxLongFrame + fcsSize) / smallestBuffer
 )
 
 // format is that of receive descriptors (sections 7.1.3 to 7.1.5).

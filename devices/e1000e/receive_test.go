@@ -227,3 +227,23 @@ func TestNoDMAWhileStopped(t *testing.T) {
 		})
 	}
 }
+
+func TestSenderLeavesEmptyDescriptorsToTheGuest(t *testing.T) {
+	d := newDriver(t)
+	d.offer(ringSize - 1)
+	d.put(rxRing, make([]byte, 16*(ringSize-2)))
+	d.arrive(plain(own, other, 60))
+	require.Zero(t, d.get(RDH))
+	d.clock.Advance(0)
+	require.Equal(t, plain(own, other, 60), d.take().data)
+}
+
+func TestFrameLargerThanTheRingIsDropped(t *testing.T) {
+	d := newDriver(t)
+	d.set(RCTL, EN|LPE|SECRC|3<<16) // buffers of 256 bytes
+	d.offer(ringSize - 1)
+	largest := plain(own, other, 256*(ringSize-1))
+	d.arrive(plain(own, other, len(largest)+1), largest)
+	require.Equal(t, largest, d.take().data)
+	require.EqualValues(t, 1, d.get(MPC))
+}

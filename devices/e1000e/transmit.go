@@ -48,11 +48,14 @@ type offloadContext struct {
 	mss           uint16
 }
 
+// load takes a context descriptor. Drivers disagree on whether one for TSO replaces the checksum
+// context, so after it there are no offsets, and each frame's own headers count.
 func (c *offloadContext) load(d *descriptor) {
-	c.ip, c.transport = le.Uint32(d[0:]), le.Uint32(d[4:])
 	if d.is(txSegment) {
-		c.mss = le.Uint16(d[14:])
+		*c = offloadContext{mss: le.Uint16(d[14:])}
+		return
 	}
+	c.ip, c.transport = le.Uint32(d[0:]), le.Uint32(d[4:])
 }
 
 // transmitter is what a NIC needs to transmit. NIC.turn guards it, and it holds nothing between turns.
@@ -196,7 +199,11 @@ func (n *NIC) assemble(list []descriptor) error {
 	frame := room[packet.TagSize:end]
 	segment := first.is(txExtended) && first.is(txSegment)
 	if !segment {
-		n.context.insertChecksums(frame, first, last)
+		c := n.context
+		if c.ip|c.transport == 0 && first.is(txExtended) {
+			c = t.parser.checksumContext(frame)
+		}
+		c.insertChecksums(frame, first, last)
 	}
 	if tagged != nil {
 		frame = room[:end]
@@ -225,10 +232,10 @@ func (c *offloadContext) insertChecksums(frame []byte, first, last *descriptor) 
 		}
 		return
 	}
-	if first[13]&txIPChecksum != 0 {
+	if first[13]&txIPChecksum != 0 && c.ip != 0 {
 		insertChecksum(frame, int(byte(c.ip)), int(byte(c.ip>>8)), int(c.ip>>16), false)
 	}
-	if first[13]&txTransportChecksum != 0 {
+	if first[13]&txTransportChecksum != 0 && c.transport != 0 {
 		insertChecksum(frame, int(byte(c.transport)), int(byte(c.transport>>8)), int(c.transport>>16), true)
 	}
 }

@@ -113,3 +113,20 @@ func TestTurnsAreBounded(t *testing.T) {
 		require.Len(t, d.sent(), 8192*int(command))
 	}
 }
+
+// FreeBSD keeps its checksum context across TSO. A driver may also use the TSO context for plain TCP.
+func TestChecksumsAfterSegmentationContext(t *testing.T) {
+	d := newDriver(t)
+	udp4, at4 := ipFrame(other, own, ipv4, nettest.UDP, pattern(101))
+	tcp4, _ := ipFrame(other, own, ipv4, nettest.TCP, pattern(101))
+	udp6, at6 := ipFrame(other, own, ipv6, nettest.UDP, pattern(101))
+	want := [][]byte{finished(udp4, at4, 6), finished(tcp4, at4, 16), finished(udp6, at6, 6), udp6[:at6+7]}
+	clear(tcp4[24:26])
+	d.queue(uint64(at4)<<32|uint64(at4+6)<<40, DEXT<<24, 0)
+	d.context(at4, TSE, 1000)
+	d.send(udp4, data, TXSM<<8)
+	d.send(tcp4, data, (IXSM|TXSM)<<8)
+	d.send(udp6, data, TXSM<<8)
+	d.send(udp6[:at6+7], data, (IXSM|TXSM)<<8)
+	require.Equal(t, want, d.sent())
+}
