@@ -5,8 +5,7 @@ import "ringo/memory"
 // The map of machine version ringo-3, whose firmware expects a Q35. All that is not named here
 // is as in ringo-2.
 const (
-	VGABase memory.GPA = 0xA_0000
-	VGASize            = 0x2_0000
+	VGABase, VGASize = memory.GPA(0xA_0000), 0x2_0000
 
 	Q35HoleStart memory.GPA = 0x8000_0000 // ECAM must not lie in RAM
 	Q35ECAMBase  memory.GPA = 0xB000_0000 // where firmware puts it

@@ -216,7 +216,8 @@ func TestDAC(t *testing.T) {
 
 func TestMonochromePortsAndRetrace(t *testing.T) {
 	r := newRig(t, vgatest.Text80x25)
-	require.EqualValues(t, 9, r.In(0x3DA)^r.In(0x3DA))
+	status := r.In(0x3DA)
+	require.EqualValues(t, 9, status^r.In(0x3DA))
 	r.Out(0x3D4, 1)
 	require.Equal(t, []byte{79, 0xFF}, []byte{r.In(0x3D5), r.In(0x3B5)})
 	r.Out(0x3C2, 0x66)
