@@ -44,7 +44,11 @@ pools: [{name: main, device: nvme1n1}]
 				func() error { return n.Volumes().CreatePool(ctx, "main", v1.NewPool{}) },
 				func() error { return n.uploadFile(ctx, "main/installer", installerISO) },
 				func() error { return n.Volumes().Create(ctx, "main/desk", 400<<20) },
-				func() error { return n.installFromISO(ctx, vm, root) },
+				func() error { return n.installFromISO(ctx, vm) },
+				// UEFI's boot entry must outlast this.
+				func() error { return n.power(ctx, vm.Name, v1.ActionStop) },
+				func() error { return n.power(ctx, vm.Name, v1.ActionStart) },
+				func() error { return n.awaitInstaller(ctx, vm.Name, installed(root)) },
 				func() error { return n.pointerArrives(ctx, vm.Name) },
 			)
 		},
@@ -66,12 +70,13 @@ func installedMigrates() Case {
 		Manage: func(ctx context.Context, nodes []*Managed) error {
 			from, to := nodes[0], nodes[1]
 			vm := v1.Definition{
-				Name: "desk", Memory: 256 << 20, Firmware: "uefi", CPUID: v1.DefinedCPUID{Baseline: "x86-64-v2"},
+				Name: "desk", Memory: 384 << 20, Firmware: "uefi", CPUID: v1.DefinedCPUID{Baseline: "x86-64-v2"},
 				Disks: []v1.DefinedDisk{{RAM: 400 << 20, Bus: "sata"}}, CDROMs: []v1.DefinedCDROM{{Image: "installer.iso"}},
 			}
 			return steps(
 				func() error { return errors.Join(from.ready(ctx), to.ready(ctx)) },
-				func() error { return from.installFromISO(ctx, vm, "/dev/sda3") },
+				func() error { return from.installFromISO(ctx, vm) },
+				func() error { return from.awaitInstaller(ctx, vm.Name, installed("/dev/sda3")) },
 				func() error {
 					t, err := from.VMs().Migrate(ctx, vm.Name, client.Any, v1.Move{To: to.Address, Downtime: 5 * emulatedDowntime})
 					if err != nil {
@@ -110,42 +115,36 @@ func (n *Managed) uploadFile(ctx context.Context, volume, name string) error {
 	return n.Upload(ctx, volume, f, info.Size(), nil)
 }
 
-// installFromISO makes a VM that boots the installer, and waits until its disk has booted. It is
-// powered off in between, which UEFI's boot entry must outlast.
-func (n *Managed) installFromISO(ctx context.Context, vm v1.Definition, root string) error {
-	act := func(action string) func() error {
-		return func() error {
-			_, err := n.VMs().Act(ctx, vm.Name, client.Any, action)
-			return err
-		}
-	}
-	// await fails at once when the installer does.
-	await := func(pattern string) func() error {
-		return func() error {
-			found, err := n.find(ctx, vm.Name, pattern+`|(?s)RINGO-INSTALLER failed.*\n`)
-			if err == nil && strings.Contains(found, "failed") {
-				err = errors.New(found)
-			}
-			return err
-		}
-	}
+// installFromISO makes a VM that boots the installer, and waits until that restarts it.
+func (n *Managed) installFromISO(ctx context.Context, vm v1.Definition) error {
 	if _, err := n.VMs().Create(ctx, vm); err != nil {
 		return err
 	}
 	return steps(
-		act("start"),
-		await("RINGO-INSTALLER erases"),
+		func() error { return n.power(ctx, vm.Name, v1.ActionStart) },
+		func() error { return n.awaitInstaller(ctx, vm.Name, "RINGO-INSTALLER erases") },
 		func() error { return n.typeOnScreen(ctx, vm.Name, "yes"+keyEnter) },
-		await("RINGO-INSTALLER done"),
-		func() error {
-			_, err := n.screenshot(ctx, vm.Name, "installing")
-			return err
-		},
-		act("stop"),
-		act("start"),
-		await("(?s)RINGO-INSTALLED root="+root+" xfs.*# "),
+		func() error { return n.awaitInstaller(ctx, vm.Name, "RINGO-INSTALLER done") },
 	)
 }
+
+func (n *Managed) power(ctx context.Context, vm, action string) error {
+	_, err := n.VMs().Act(ctx, vm, client.Any, action)
+	return err
+}
+
+// awaitInstaller waits for output that matches, and fails at once when the installer does.
+func (n *Managed) awaitInstaller(ctx context.Context, vm, pattern string) error {
+	const failed = "RINGO-INSTALLER failed"
+	found, err := n.find(ctx, vm, pattern+"|(?s)"+failed+`.*\n`)
+	if strings.HasPrefix(found, failed) {
+		return errors.New(found)
+	}
+	return err
+}
+
+// installed matches the first prompt of the installed system.
+func installed(root string) string { return "(?s)RINGO-INSTALLED root=" + root + " xfs.*# " }
 
 // shell types a command on a VM's serial console, and waits for output that matches.
 func (n *Managed) shell(ctx context.Context, vm, command, pattern string) error {
