@@ -58,15 +58,12 @@ func act(action, done string) func(context.Context, *Console, []string) (result,
 
 // shutdownVM requests a shutdown, and says whether the guest can have received it.
 func shutdownVM(ctx context.Context, k *Console, args []string) (result, error) {
-	r, err := act(v1.ActionShutdown, "the power button was pressed")(ctx, k, args)
-	if err != nil {
-		return r, err
-	}
+	done := "the power button was pressed"
+	// This comes first, since a guest that has shut down does not listen either.
 	if v, err := k.cfg.Node.VMs.Find(args[0]); err == nil && v.Status().State == hv.StateRunning && !v.Machine().Listens() {
-		r.text = fmt.Sprintf("%s: the guest does not listen yet; its power button is pressed again for %s\n",
-			v.Name(), vm.ShutdownTimeout)
+		done = fmt.Sprintf("the guest does not listen yet; its power button is pressed again for %s", vm.ShutdownTimeout)
 	}
-	return r, nil
+	return act(v1.ActionShutdown, done)(ctx, k, args)
 }
 
 func attachVM(_ context.Context, k *Console, args []string) (result, error) {
