@@ -65,6 +65,7 @@ func installedMigrates() Case {
 		Unlike: func(i int, s *Case) {
 			if i == 1 {
 				s.Emulator, s.CPU, s.CD, s.SMP = Bochs, SkylakeX, true, 1
+				delete(s.Files, "installer.iso")
 			}
 		},
 		Manage: func(ctx context.Context, nodes []*Managed) error {
@@ -77,6 +78,10 @@ func installedMigrates() Case {
 				func() error { return errors.Join(from.ready(ctx), to.ready(ctx)) },
 				func() error { return from.installFromISO(ctx, vm) },
 				func() error { return from.awaitInstaller(ctx, vm.Name, installed("/dev/sda3")) },
+				func() error {
+					_, err := from.VMs().Eject(ctx, vm.Name, client.Any, 0)
+					return err
+				},
 				func() error {
 					t, err := from.VMs().Migrate(ctx, vm.Name, client.Any, v1.Move{To: to.Address, Downtime: 5 * emulatedDowntime})
 					if err != nil {

@@ -69,7 +69,7 @@ func TestKinds(t *testing.T) {
 		require.NotEqual(t, vcpu.KindNone, kindOf(code), "%v", code)
 		require.NotPanics(t, func() { _ = code.String() })
 	}
-	require.Equal(t, vcpu.KindUnknown, kindOf(ExitTaskSwitch))
+	require.Equal(t, vcpu.KindInsn, kindOf(ExitTaskSwitch))
 	require.Equal(t, vcpu.KindUnknown, kindOf(ExitBusy))
 	require.Equal(t, vcpu.KindStage2, kindOf(ExitNPF))
 	require.Equal(t, vcpu.KindException, kindOf(ExitExcp+x86.VectorMC))

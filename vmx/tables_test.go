@@ -78,7 +78,7 @@ func TestExitReasonNames(t *testing.T) {
 
 func TestKinds(t *testing.T) {
 	require.Equal(t, vcpu.KindInvalid, kindOf(entryFailure|33))
-	require.Equal(t, vcpu.KindUnknown, kindOf(uint32(ExitReasonTaskSwitch)))
+	require.Equal(t, vcpu.KindInsn, kindOf(uint32(ExitReasonTaskSwitch)))
 	require.Equal(t, vcpu.KindUnknown, kindOf(uint32(ExitReasonEPTMisconfiguration)))
 	require.Equal(t, vcpu.KindUnknown, kindOf(0xFFFF))
 	require.Equal(t, vcpu.KindShutdown, kindOf(2))
