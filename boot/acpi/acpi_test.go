@@ -14,6 +14,7 @@ import (
 	"ringo/boot/acpi"
 	"ringo/boot/boottest"
 	"ringo/boot/layout"
+	"ringo/internal/tier"
 	"ringo/memory"
 )
 
@@ -272,7 +273,7 @@ func TestPCI(t *testing.T) {
 func TestDisassembles(t *testing.T) {
 	iasl, err := exec.LookPath("iasl")
 	if err != nil {
-		t.Skip("iasl is not installed (Debian package acpica-tools)")
+		tier.Missing(t, "iasl is not installed (Debian package acpica-tools)")
 	}
 	tables := install(t, 300, 5<<30).tables()
 	for name, table := range pciTables(t) {

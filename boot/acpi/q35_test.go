@@ -14,6 +14,7 @@ import (
 	"ringo/boot/acpi"
 	"ringo/boot/boottest"
 	"ringo/boot/layout"
+	"ringo/internal/tier"
 	"ringo/memory"
 )
 
@@ -61,7 +62,7 @@ func TestLoaderScript(t *testing.T) {
 // TestACPICA has iasl take each table apart and compile it again, and acpiexec run the methods.
 func TestACPICA(t *testing.T) {
 	if _, err := exec.LookPath("acpiexec"); err != nil {
-		t.Skip("acpiexec is not installed (Debian package acpica-tools)")
+		tier.Missing(t, "acpiexec is not installed (Debian package acpica-tools)")
 	}
 	g, tables := q35Guest(t)
 	require.NoError(t, tables.Install(g.m, g.l))

@@ -16,12 +16,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/server/servertest"
+	"ringo/internal/tier"
 )
 
 // imageTools gives a folder, and a function that runs a command such as qemu-img in it.
 func imageTools(t *testing.T) (dir string, run func(command string)) {
-	if _, err := exec.LookPath("qemu-img"); err != nil && os.Getenv("RINGO_REQUIRE_QEMU") == "" {
-		t.Skip("qemu-img is not installed")
+	if _, err := exec.LookPath("qemu-img"); err != nil {
+		tier.Missing(t, "qemu-img is not installed")
 	}
 	dir = t.TempDir()
 	return dir, func(command string) {

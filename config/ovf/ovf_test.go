@@ -131,7 +131,7 @@ func TestManifest(t *testing.T) {
 		sha1.Sum([]byte(f["a.ovf"])), sha256.Sum256([]byte("one")), sha512.Sum512([]byte("nd")))
 	notes, err := verify()
 	require.NoError(t, err)
-	require.Equal(t, []string{"the guest does not get the appliance's 1 properties", `the manifest has no checksum for "disk2.vmdk.000000000"`}, notes)
+	require.Equal(t, []string{"the guest does not get the appliance's OVF properties", `the manifest has no checksum for "disk2.vmdk.000000000"`}, notes)
 	for _, name := range []string{"a.ovf", "disk 1.vmdk", "disk2.vmdk.000000001"} {
 		f[name] += " "
 		_, err = verify()

@@ -74,7 +74,7 @@ func (a *Appliance) readSystem(e *envelope) error {
 		return errors.New("it has no item for the memory")
 	}
 	if len(v.Properties) > 0 {
-		a.note("the guest does not get the appliance's %d properties", len(v.Properties))
+		a.note("the guest does not get the appliance's OVF properties")
 	}
 	return nil
 }

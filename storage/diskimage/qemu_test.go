@@ -23,8 +23,8 @@ type workshop struct {
 }
 
 func newWorkshop(t testing.TB) workshop {
-	if _, err := exec.LookPath("qemu-img"); err != nil && os.Getenv("RINGO_REQUIRE_QEMU") == "" {
-		t.Skip("qemu-img is not installed")
+	if _, err := exec.LookPath("qemu-img"); err != nil {
+		tier.Missing(t, "qemu-img is not installed")
 	}
 	return workshop{t, t.TempDir()}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/ulikunitz/xz"
 
+	"ringo/internal/tier"
 	"ringo/storage/qcow2"
 )
 
@@ -54,8 +55,8 @@ func noise(n int) []byte {
 
 // TestImagesOfQEMU also runs the command that each refusal names.
 func TestImagesOfQEMU(t *testing.T) {
-	if _, err := exec.LookPath("qemu-img"); err != nil && os.Getenv("RINGO_REQUIRE_QEMU") == "" {
-		t.Skip("qemu-img is not installed")
+	if _, err := exec.LookPath("qemu-img"); err != nil {
+		tier.Missing(t, "qemu-img is not installed")
 	}
 	dir := t.TempDir()
 	run := func(command, result string) []byte {

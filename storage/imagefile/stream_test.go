@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/tier"
 	"ringo/memory/budget"
 	"ringo/storage/diskimage"
 )
@@ -36,7 +37,7 @@ func streamed(file []byte, heap *budget.Account) ([]byte, diskimage.Format, erro
 func compressed(t *testing.T, command string, content []byte) []byte {
 	words := strings.Fields(command)
 	if _, err := exec.LookPath(words[0]); err != nil {
-		t.Skipf("%s is not installed", words[0])
+		tier.Missing(t, words[0], "is not installed")
 	}
 	c := exec.Command(words[0], words[1:]...)
 	c.Stdin = bytes.NewReader(content)
