@@ -127,7 +127,7 @@ async function make(name) {
 	// A new VM begins as one that works.
 	const like = old?.definition ?? vms()[0]?.definition ?? {}
 	const d = old?.next ?? old?.definition ?? {
-		memory: 2 * GiB, vcpus: 1, firmware: "uefi", kernel: like.kernel, initrd: like.initrd, cmdline: like.cmdline, autostart: true,
+		memory: GiB, vcpus: 1, firmware: "uefi", kernel: like.kernel, initrd: like.initrd, cmdline: like.cmdline, autostart: true,
 		disks: pools.some(p => !p.problem) ? [{new: true}] : [], cdroms: [{}], nics: networks.length ? [{network: networks[0].name}] : [],
 	}
 	const names = files.map(f => f.name)
