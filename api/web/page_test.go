@@ -214,7 +214,7 @@ func TestClusterPage(t *testing.T) {
 	p.Click("main .main")
 	p.Wait(`document.querySelector("main .state.running")`)
 	p.Click("shop")
-	p.See("the cluster's")
+	p.See("HA VM")
 	p.Click("Turn off")
 	p.Click("dialog .danger")
 	p.Click("Cluster")

@@ -82,7 +82,7 @@ func TestPictures(t *testing.T) {
 	awaitConsole(t, p, "feed.log")
 	run("uname -a", "x86_64")
 	run("ls -l /data", "index.html")
-	run("uptime", "load average")
+	run("uptime", "loadaverage")
 	p.Picture("console")
 	require.Empty(t, p.Errors())
 }

@@ -24,7 +24,7 @@ export function vmView(name, tab) {
 		const vm = state.vms.get(name)
 		if (!vm) return
 		now.update(vm)
-		fill(why, isOn(vm) ? `up ${span(uptime(vm))}` : vm.reason, vm.waiting && ` · ${vm.waiting}`, vm.protected && " · the cluster's")
+		fill(why, isOn(vm) ? `up ${span(uptime(vm))}` : vm.reason, vm.waiting && ` · ${vm.waiting}`, vm.protected && " · HA VM")
 		const kind = vm.state + vm.version
 		if (kind === shown) return
 		shown = kind
