@@ -24,9 +24,10 @@ var (
 type Registry interface {
 	Disk
 	// Register gives a key to each path that is up, in the place of the last one, and reserves the
-	// LUN if nobody has. From then on requests go by these connections only, and by none that is
-	// made later. No request may be in flight. It fails if no path takes the key; a LUN with a
-	// reservation of another type gives ErrFenced, one without reservations ErrUnsupported.
+	// LUN if nobody has. From then on writes and flushes go by these connections only, and by none
+	// that is made later; reads go by any. No request may be in flight. It fails if no path takes the
+	// key; a LUN with a reservation of another type gives ErrFenced, one without reservations
+	// ErrUnsupported.
 	Register(ctx context.Context, key uint64) error
 	// Fences returns the current reservation and registrations.
 	Fences(ctx context.Context) (Fences, error)
@@ -42,6 +43,16 @@ type Registry interface {
 	State() RegistryState
 	// OnChange calls f after each change of State or Info, on any goroutine; f must not block.
 	OnChange(f func())
+}
+
+// UncheckedWriter is a Registry that can show whether the target itself refuses a preempted key. A
+// Registry needs it if it may learn of the preemption before a write meets the conflict: that write
+// fails with ErrNotSent, which proves nothing.
+type UncheckedWriter interface {
+	// WriteUnchecked writes one sector by each connection that took the key of the last Register,
+	// even if the key is known to be gone. It returns nil as soon as the target accepts a write, and
+	// ErrFenced only if the target has answered each with a reservation conflict.
+	WriteUnchecked(ctx context.Context, sector []byte, offset uint64) error
 }
 
 // RegistryState counts the paths of a Registry.

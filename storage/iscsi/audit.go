@@ -12,7 +12,7 @@ import (
 
 // auditor checks the reservation when there is a sign of a change, and from time to time,
 // as some targets give none. It runs until the context ends.
-func (d *Disk) auditor(ctx context.Context) {
+func (d failover) auditor(ctx context.Context) {
 	for {
 		d.mu.Lock()
 		wait := d.config.timeouts.poll

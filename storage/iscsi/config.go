@@ -23,7 +23,10 @@ type Config struct {
 	Auth      Auth
 	// WithoutDigests turns the CRC32C header and data digests off.
 	WithoutDigests bool
-	Log            func(format string, args ...any) // may be nil
+	// Instance selects a set of ISIDs. Disks of one initiator with different instances have
+	// independent sessions and registrations at the same LUN.
+	Instance int
+	Log      func(format string, args ...any) // may be nil
 
 	timeouts timeouts
 }
@@ -44,6 +47,7 @@ type timeouts struct {
 	nopTimeout  time.Duration // silence until the connection is dropped
 	command     time.Duration // for one command, while the target is responsive
 	retry       time.Duration // longest time between two attempts to connect
+	dial        time.Duration // for the TCP connection, which then counts towards retry; 0: as connect
 	poll        time.Duration // between two polls for unit attentions
 	closing     time.Duration // for requests in flight when the disk is closed
 	noPath      time.Duration // for requests without a usable path, and for writes while the reservation is forgotten

@@ -13,6 +13,7 @@ import (
 // Disk is a LUN of a target.
 type Disk struct {
 	config Config
+	policy policy
 	paths  []*path
 	stop   context.CancelFunc
 	work   sync.WaitGroup // the goroutines of the paths
@@ -48,6 +49,19 @@ var (
 
 // Open logs in and returns the LUN as a disk. ctx bounds only the opening.
 func Open(ctx context.Context, c Config) (*Disk, error) {
+	d, err := newDisk(c)
+	if err != nil {
+		return nil, err
+	}
+	d.policy = failover{d}
+	if err := d.start(ctx); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// newDisk makes a disk that has no policy yet, and is not started.
+func newDisk(c Config) (*Disk, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
@@ -62,9 +76,6 @@ func Open(ctx context.Context, c Config) (*Disk, error) {
 	for i, portal := range c.Portals {
 		d.paths = append(d.paths, &path{d: d, portal: portal, isid: newISID(&c, i)})
 	}
-	if err := d.start(ctx); err != nil {
-		return nil, err
-	}
 	return d, nil
 }
 
@@ -76,7 +87,7 @@ func (d *Disk) start(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(always, cancel)
 	found, tell := context.WithCancel(ctx)
-	d.work.Go(func() { d.auditor(always) })
+	d.work.Go(func() { d.policy.auditor(always) })
 	results := make(chan error, len(d.paths))
 	d.work.Go(func() {
 		for _, p := range d.paths {
@@ -163,10 +174,7 @@ func (d *Disk) begin(r *block.Request) (*task, error) {
 	}
 	*t = task{request: r}
 	more := t.prepare(&d.lun)
-	err := d.refusal(r)
-	if err == nil && d.noPathExpired && more && (d.best == rankUnavailable || t.write) {
-		err = d.noPath()
-	}
+	err := d.policy.accept(t, more)
 	if !more || err != nil {
 		d.unused.push(t)
 		return nil, err

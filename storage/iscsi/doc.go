@@ -14,6 +14,9 @@
 // key and then found the reservation in place. Any sign of a change stops writes until that has
 // been done again.
 //
+// A Registry is a LUN that many nodes write to at once. It has the same sessions under another
+// policy: it holds no request, moves none to another path, and registers only when it is told to.
+//
 // Targets are untrusted: no length, offset or tag from a target is used before it was checked
 // against the request.
 //

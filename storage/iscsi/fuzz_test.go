@@ -45,6 +45,7 @@ func FuzzSession(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			ours, theirs := net.Pipe()
 			d := &Disk{config: Config{timeouts: quick}, lun: lunInfo{info: block.Info{Size: 1 << 20, Sector: 512}, transfer: 1 << 20}}
+			d.policy = failover{d}
 			d.idle.L = &d.mu
 			s := newSession(d, &link{Conn: ours, in: pdu.Reader{From: ours, Max: maxReceive}, maxSend: 512, burst: 2048, maxCmdSN: 5})
 			s.open = true

@@ -16,6 +16,7 @@ import (
 type lunInfo struct {
 	info            block.Info
 	id              string // the same on each path to it
+	name            string // its best designator in VPD page 83H, in hexadecimal
 	transfer        uint64 // most bytes of a READ or WRITE
 	unmap           uint64 // most bytes of an UNMAP; 0: not supported
 	writeSame       uint64 // most bytes of a WRITE SAME; 0: not supported
@@ -152,11 +153,11 @@ func (s *session) readPages(u *lunInfo) (port uint16, err error) {
 		pages[number] = b
 	}
 	u.info.Serial = text(pages[pageSerial])
-	u.id, port = designators(pages[pageID])
+	u.name, port = designators(pages[pageID])
 	s.d.mu.Lock()
 	s.port = targetPort{s.group, portName(pages[pageID])}
 	s.d.mu.Unlock()
-	u.id = strings.TrimSpace(u.id + " " + u.info.Serial)
+	u.id = strings.TrimSpace(u.name + " " + u.info.Serial)
 	limits := append(slices.Clip(pages[pageLimits]), make([]byte, 64)...)
 	u.transfer = uint64(binary.BigEndian.Uint32(limits[4:]))
 	u.unmap = uint64(binary.BigEndian.Uint32(limits[16:]))

@@ -82,6 +82,7 @@ func (p player) event(name string, args []string) {
 func (p player) connect(who string) {
 	portal := int(who[1] - '0')
 	d := &Disk{config: p.array.node(int(who[0]-'a') + 1), closed: true}
+	d.policy = failover{d}
 	l, err := connect(p.t.Context(), &d.config, d.config.Portals[portal], newISID(&d.config, portal))
 	require.NoError(p.t, err)
 	s := newSession(d, l)

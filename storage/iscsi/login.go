@@ -2,6 +2,7 @@ package iscsi
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,7 +95,9 @@ func loginWithRedirects(ctx context.Context, c *Config, portal string, isid [6]b
 func loginAt(ctx context.Context, c *Config, portal string, isid [6]byte) (l *link, next string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeouts.connect)
 	defer cancel()
-	conn, err := c.Dial(ctx, "tcp", portal)
+	dialing, dialed := context.WithTimeout(ctx, cmp.Or(c.timeouts.dial, c.timeouts.connect))
+	defer dialed()
+	conn, err := c.Dial(dialing, "tcp", portal)
 	if err != nil {
 		return nil, "", err
 	}

@@ -11,8 +11,7 @@ import (
 // ErrNoPath says that all paths to the target were down for too long.
 var ErrNoPath = errors.New("no path to the target")
 
-// updatePaths recomputes which paths take requests, and starts or stops the no-path timer. The disk
-// is locked.
+// updatePaths recomputes which paths take requests. The disk is locked.
 func (d *Disk) updatePaths() {
 	d.best, d.stalePaths = rankUnavailable, 0
 	for _, p := range d.paths {
@@ -23,6 +22,12 @@ func (d *Disk) updatePaths() {
 			d.best = min(d.best, p.session.rank)
 		}
 	}
+	d.policy.pathsChanged()
+	d.wake()
+}
+
+// pathsChanged starts or stops the no-path timer.
+func (d failover) pathsChanged() {
 	switch able := d.best < rankUnavailable && d.stalePaths == 0; {
 	case able || d.closed:
 		d.blockedSince, d.noPathExpired = time.Time{}, false
@@ -33,7 +38,6 @@ func (d *Disk) updatePaths() {
 		d.blockedSince = time.Now()
 		d.noPathTimer = time.AfterFunc(d.config.timeouts.noPath, d.failNoPath)
 	}
-	d.wake()
 }
 
 // failNoPath fails all waiting requests when the no-path timeout expires. Later requests fail at

@@ -33,6 +33,9 @@ func newISID(c *Config, path int) (id [6]byte) {
 	const random = 0x80
 	h := fnv.New32a()
 	fmt.Fprintf(h, "%s %s %d", strings.ToLower(c.Initiator), strings.ToLower(c.Target), c.LUN)
+	if c.Instance != 0 {
+		fmt.Fprintf(h, " %d", c.Instance) // LIO compares only the first four bytes with the holder's
+	}
 	sum := h.Sum(nil)
 	return [6]byte{random, sum[0], sum[1], sum[2], sum[3], byte(path)}
 }
@@ -55,10 +58,7 @@ func (p *path) open(ctx context.Context) (*session, error) {
 		err = s.scan()
 	}
 	if err == nil {
-		err = p.endStaleByNewSession(ctx, s)
-	}
-	if err == nil {
-		err = s.admit()
+		err = p.d.policy.loggedIn(ctx, p, s)
 	}
 	if err != nil {
 		s.end(err)
@@ -68,32 +68,15 @@ func (p *path) open(ctx context.Context) (*session, error) {
 	return s, nil
 }
 
-// admit opens the session for requests, once it is enrolled in the reservation.
+// admit opens the session for requests. The disk is locked.
 func (s *session) admit() error {
-	s.d.mu.Lock()
-	s.ready = s.err == nil
-	s.d.mu.Unlock()
-	if !s.d.fencing.lock(s.gone) { // a Fence that holds it may be waiting for the next session
-		return s.err
-	}
-	defer s.d.fencing.unlock()
-	if err := s.enroll(); err != nil {
-		return err
-	}
-	s.d.mu.Lock()
-	defer s.d.mu.Unlock()
 	if s.err != nil {
 		return s.err
 	}
-	if s.open = true; s.rescanDue {
+	if s.ready, s.open = true, true; s.rescanDue {
 		s.rescan()
 	}
 	s.d.updatePaths()
-	for _, p := range s.d.paths {
-		if p.session == nil && p.staleWrites && p.reconnectNow != nil {
-			p.reconnectNow() // this session can end that path's old one
-		}
-	}
 	return nil
 }
 
@@ -129,6 +112,7 @@ func (p *path) logout() {
 func (s *session) unitAttention(code uint16, cmdSN uint32) {
 	const modes, inquiries, states, failed = 0x2a01, 0x3f03, codeALUA, 0x2a07
 	const restarted, cleared = 0x29, 0x2f // power on or a reset; commands cleared
+	aborted := false
 	switch {
 	case code == codeCapacity || code == modes || code == inquiries || code == states || code == failed:
 		s.rescan()
@@ -139,8 +123,9 @@ func (s *session) unitAttention(code uint16, cmdSN uint32) {
 		return
 	case code>>8 == restarted || code>>8 == cleared:
 		s.abortBefore(cmdSN)
+		aborted = true
 	}
-	s.d.revalidate()
+	s.d.policy.attention(s, aborted)
 }
 
 // rescan starts a new scan of the LUN and of the path's ALUA state. The disk is locked.
@@ -224,6 +209,7 @@ func (p *path) maintain(ctx context.Context, s *session) {
 			lost = time.Now()
 		}
 		var err error
+		attempt := time.Now().Add(wait)
 		s, err = p.reconnect(ctx, wait)
 		began = time.Now()
 		switch {
@@ -247,6 +233,9 @@ func (p *path) maintain(ctx context.Context, s *session) {
 			logged = text
 		}
 		wait = min(max(2*wait, 10*time.Millisecond), limits.retry)
+		if limits.dial != 0 {
+			wait = max(wait-time.Since(attempt), 0)
+		}
 	}
 }
 
@@ -254,15 +243,14 @@ func (p *path) log(format string, args ...any) {
 	p.d.config.Log("iSCSI: "+p.d.config.Target+": "+format, args...)
 }
 
-// reconnect opens a new session after a wait. Before that it has the target end the old one, if
-// another path is up. reconnectNow cancels the attempt when such a path appears.
+// reconnect opens a new session after a wait. reconnectNow cancels the attempt.
 func (p *path) reconnect(ctx context.Context, wait time.Duration) (*session, error) {
 	ctx, reconnectNow := context.WithCancel(ctx)
 	defer reconnectNow()
 	p.d.mu.Lock()
 	p.reconnectNow = reconnectNow
 	p.d.mu.Unlock()
-	p.endStaleByOtherPath(ctx)
+	p.d.policy.reconnecting(ctx, p)
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()

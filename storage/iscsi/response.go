@@ -142,7 +142,7 @@ func (s *session) handleTaskResponse(tag uint32, response byte) (*task, error) {
 		t.err = errTaskAborted
 		return t, nil
 	}
-	return s.d.requeue(t), nil
+	return s.d.policy.resend(s, t), nil
 }
 
 // transferred reports whether all data has been transferred.
@@ -156,6 +156,9 @@ func (s *session) complete(t *task, status byte, why sense) *task {
 	s.release(t)
 	if status == statusCheck && why.key == keyRecovered && !why.deferred {
 		status = statusGood
+	}
+	if status == statusBusy || status == statusFull || why.key == keyAttention || why.portUnavailable() {
+		t.effects--
 	}
 	switch {
 	case status == statusGood:
@@ -180,7 +183,7 @@ func (s *session) complete(t *task, status byte, why sense) *task {
 		}
 		return t
 	}
-	return s.d.requeue(t)
+	return s.d.policy.resend(s, t)
 }
 
 // shouldRetry reports whether a failed command is to be sent again.
@@ -203,26 +206,13 @@ func (s *session) shouldRetry(t *task, status byte, why sense) bool {
 	t.tries, t.since = t.tries+1, time.Time{}
 	switch {
 	case status == statusConflict:
-		return s.handleConflict(t)
+		return s.d.policy.conflict(s, t)
 	case status == statusGood || status == statusAborted:
 	case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
 	default:
 		return false
 	}
 	return t.tries < maxTries
-}
-
-// handleConflict handles a RESERVATION CONFLICT, and reports whether the request waits for the
-// check of the reservation. Only this path's registration may be gone, or the command may be older
-// than the last Fence.
-func (s *session) handleConflict(t *task) bool {
-	d := s.d
-	if t.tries >= maxTries {
-		d.setFenced(fmt.Errorf("%w: the target names this node as the owner, and refuses its writes", block.ErrFenced))
-		return false
-	}
-	d.revalidate()
-	return t.request.Op != block.Read && (d.key != 0 || d.fenced != nil)
 }
 
 // errBusy is the status BUSY or TASK SET FULL.

@@ -29,6 +29,7 @@ type session struct {
 	out          []byte // to be sent next
 	head         pdu.Header
 	internal     list // the initiator's own commands, which go first
+	again        list // a Registry's requests that have begun on this session, and go on there
 	solicited    list // writes with an outstanding R2T
 	tasks        [slots]*task
 	used         int
@@ -48,7 +49,7 @@ type session struct {
 	port     targetPort // at which the session ends
 	depth    int        // queue depth
 	streak   int        // commands that have succeeded since depth changed
-	enrolled uint64     // the key that it has registered, and verified since the last revalidate
+	enrolled uint64     // the key that it has registered, and verified since the last revalidate or Register
 }
 
 var (
@@ -151,19 +152,10 @@ func (s *session) fill() bool {
 
 // nextTask returns the next task that may be sent, or nil.
 func (s *session) nextTask() *task {
-	if s.used >= s.depth || int32(s.maxCmdSN-s.cmdSN) < 0 {
+	if s.used == slots || int32(s.maxCmdSN-s.cmdSN) < 0 {
 		return nil
 	}
-	if t := s.internal.pop(); t != nil || !s.open || s.pause || s.rank != s.d.best || s.rank == rankUnavailable {
-		return t
-	}
-	switch {
-	case !s.mayWrite():
-		return s.d.waiting.popFirst(func(t *task) bool { return t.request.Op == block.Read })
-	case s.d.stalePaths > 0:
-		return s.d.waiting.popFirst(func(t *task) bool { return !t.write })
-	}
-	return s.d.waiting.pop()
+	return s.d.policy.next(s)
 }
 
 // newTag makes a task tag that names a slot.
@@ -180,6 +172,7 @@ func (s *session) sendCommand(t *task) {
 	}
 	t.tag, t.cmdSN, t.sent, t.abortSent = s.newTag(slot), s.cmdSN, time.Now(), false
 	s.tasks[slot], s.used, s.cmdSN = t, s.used+1, s.cmdSN+1
+	t.effects++
 	const simple, reads, writes = 1, 0x40, 0x20
 	h := &s.head
 	*h = pdu.Header{0: byte(pdu.Command), 1: pdu.Final | simple}
@@ -270,6 +263,7 @@ func (s *session) watchdog() {
 			}
 			next = s.lastReceived.Add(limits.nopTimeout)
 		}
+		s.d.policy.tick(s, now)
 		s.d.mu.Unlock()
 		timer.Reset(min(next.Sub(now), limits.nopInterval))
 	}
@@ -339,6 +333,10 @@ func (s *session) reclaimTasks() (over list, staleWrites bool) {
 		t.err = s.err
 		over.push(t)
 	}
+	for t := s.again.pop(); t != nil; t = s.again.pop() {
+		t.err = t.undelivered()
+		over.push(t)
+	}
 	for s.used > 0 {
 		var last *task
 		for _, t := range s.tasks {
@@ -351,7 +349,7 @@ func (s *session) reclaimTasks() (over list, staleWrites bool) {
 		if last.request == nil {
 			last.err = s.err
 			over.push(last)
-		} else if s.d.requeue(last) != nil {
+		} else if s.d.policy.resend(s, last) != nil {
 			over.push(last)
 		}
 	}

@@ -14,14 +14,16 @@ type task struct {
 	request *block.Request // nil: an internal command, whose sender waits on reply
 	reply   chan struct{}
 
-	cdb    cdb
-	write  bool     // data go to the target
-	pieces [][]byte // the data
-	from   uint64   // first byte of this command in pieces
-	n      uint32   // bytes of this command's data
-	covers uint64   // bytes of the request that this command does
-	done   uint64   // bytes of the request that are done
-	sync   bool     // the request ends with a SYNCHRONIZE CACHE, which this command is
+	cdb     cdb
+	write   bool     // data go to the target
+	pieces  [][]byte // the data
+	from    uint64   // first byte of this command in pieces
+	n       uint32   // bytes of this command's data
+	covers  uint64   // bytes of the request that this command does
+	done    uint64   // bytes of the request that are done
+	sync    bool     // the request ends with a SYNCHRONIZE CACHE, which this command is
+	cached  bool     // a command of the request has written without the FUA bit
+	effects int      // commands of the request that the target may have carried out
 
 	// While a session has it:
 	tag, cmdSN uint32
@@ -101,14 +103,14 @@ func (t *task) prepare(u *lunInfo) bool {
 	r := t.request
 	sector := uint64(u.info.Sector)
 	at, rest := (r.Offset+t.done)/sector, r.Length-t.done
-	*t = task{request: r, done: t.done, pieces: nil, tries: t.tries, sync: t.sync, aborted: t.aborted}
+	*t = task{request: r, done: t.done, pieces: nil, tries: t.tries, sync: t.sync, cached: t.cached, effects: t.effects, aborted: t.aborted}
 	switch {
 	case t.sync:
 		return false
 	case r.Op == block.Flush || rest == 0:
 		t.sync = true
 		t.cdb = blocks(syncCache16, 0, 0)
-		return u.info.Cache && (r.Op == block.Flush || r.FUA && (r.Op == block.WriteZeroes || r.Op == block.Write && !u.fua))
+		return u.info.Cache && (r.Op == block.Flush || r.FUA && (r.Op == block.WriteZeroes || t.cached))
 	case r.Op <= block.Write:
 		t.covers = min(rest, u.transfer)
 		t.cdb = blocks(read16, at, uint32(t.covers/sector))
@@ -118,6 +120,8 @@ func (t *task) prepare(u *lunInfo) bool {
 		}
 		if r.FUA && u.fua && t.write {
 			t.cdb[1] = 1 << 3
+		} else if t.write {
+			t.cached = true
 		}
 	case r.Op == block.Discard && u.unmap != 0:
 		t.covers = min(rest, u.unmap)
@@ -189,6 +193,14 @@ func (t *task) finish(d *Disk) {
 	}
 	t.request.Finish(t.err, false)
 	d.recycle(t)
+}
+
+// undelivered is the error for a Registry's request whose session cannot go on with it.
+func (t *task) undelivered() error {
+	if t.effects > 0 {
+		return block.ErrUnanswered
+	}
+	return block.ErrNotSent
 }
 
 // shortTransfer is the error for a command that has ended with GOOD status and incomplete data.

@@ -67,6 +67,8 @@ func (c *conn) reserveOut(w *command) (out []byte, status byte, why []byte) {
 	switch {
 	case action == actIgnore && aptpl && c.t.WithoutAPTPL:
 		return nil, check, sense(5, 0x2600)
+	case action == actPreemptAbort && c.t.WithoutPreemptAbort:
+		return nil, check, sense(5, 0x2400)
 	case action == actIgnore:
 		r.register(c.nexus, other, aptpl)
 	case r.keys[c.nexus] == 0 && action <= actClear && r.holder == "":

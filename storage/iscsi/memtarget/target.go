@@ -40,6 +40,12 @@ type Target struct {
 	WithoutImmediateData bool
 	// WithoutAPTPL refuses registrations that ask to persist, as tgt does.
 	WithoutAPTPL bool
+	// WithoutPreemptAbort refuses PREEMPT AND ABORT, as tgt does.
+	WithoutPreemptAbort bool
+	// WithoutReservations refuses PERSISTENT RESERVE IN and OUT as unknown commands.
+	WithoutReservations bool
+	// IgnoresReservations keeps and reports reservations, and lets anybody write all the same.
+	IgnoresReservations bool
 	// AttentionAtLogin gives each new session the unit attention POWER ON OR RESET, as tgt does.
 	AttentionAtLogin bool
 	// BlindCompare has a fault of LIO in Linux 6.1: a COMPARE AND WRITE that is refused for a

@@ -1,0 +1,223 @@
+package iscsi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/storage/block"
+)
+
+// errIgnored says that the target's reservations do not follow its own answers.
+var errIgnored = errors.New("the target acknowledges changes of the reservation, and does not make them")
+
+// Register implements block.Registry.
+func (r *Registry) Register(ctx context.Context, key uint64) error {
+	d := r.d
+	if key == 0 {
+		return errors.New("iSCSI: the reservation key is 0")
+	}
+	if !d.fencing.lock(ctx.Done()) {
+		return ctx.Err()
+	}
+	defer d.fencing.unlock()
+	d.mu.Lock()
+	r.key = 0
+	r.registers++
+	for _, p := range d.paths {
+		if p.session != nil {
+			p.session.enrolled = 0
+		}
+	}
+	d.updatePaths()
+	d.mu.Unlock()
+
+	if _, err := r.Fences(ctx); err != nil { // a LUN that is reserved in another way is left as it is
+		return err
+	}
+	all := r.sessions((*session).up)
+	errs := make([]error, len(all))
+	var work sync.WaitGroup
+	for i, s := range all {
+		work.Go(func() {
+			if errs[i] = r.supersede(ctx, s); errs[i] == nil {
+				errs[i] = s.repeatAborted(ctx, func(s *session) error { return s.register(key) })
+			}
+		})
+	}
+	work.Wait()
+	var took []*session
+	for i, s := range all {
+		if errs[i] == nil {
+			took = append(took, s)
+		} else if s.lost() {
+			errs[i] = fmt.Errorf("%w: %w", block.ErrUnanswered, errs[i])
+		}
+	}
+	if len(took) == 0 {
+		return cmp.Or(errors.Join(errs...), block.ErrNotSent)
+	}
+	d.mu.Lock()
+	doubts := r.doubts
+	d.mu.Unlock()
+	if err := onAny(ctx, took, func(s *session) error { return s.ensureReserved(key) }); err != nil {
+		return err
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range took {
+		s.enrolled = key
+		s.rescan() // some targets tell a registrant more
+	}
+	if r.key, r.checked = key, doubts; doubts != r.doubts {
+		d.auditSoon()
+	}
+	if d.updatePaths(); r.state.Registered == 0 {
+		return block.ErrUnanswered
+	}
+	return nil
+}
+
+// supersede ends the lost connections that may still carry writes, before a session registers: LIO
+// extends a registration to all connections of the initiator in the portal group. It logs in with
+// their ISIDs at the session's portal.
+func (r *Registry) supersede(ctx context.Context, s *session) error {
+	d := r.d
+	for _, p := range d.paths {
+		d.mu.Lock()
+		due := p.staleWrites && p.session == nil && (p.stalePort.tag <= 0 || p.stalePort.tag == s.group)
+		by := slices.IndexFunc(d.paths, func(p *path) bool { return p.session == s })
+		d.mu.Unlock()
+		if by < 0 {
+			return block.ErrNotSent
+		}
+		if !due {
+			continue
+		}
+		l, err := connect(ctx, &d.config, d.paths[by].portal, p.isid)
+		if err != nil {
+			return fmt.Errorf("the lost session by %s may still write: %w", p.portal, err)
+		}
+		_ = l.Close()
+	}
+	return nil
+}
+
+// ensureReserved reserves the LUN unless it is reserved, and checks that a key is registered.
+func (s *session) ensureReserved(key uint64) error {
+	for range 3 {
+		f, err := s.readReservation()
+		switch {
+		case err != nil:
+			return err
+		case !slices.Contains(f.Keys, key):
+			return fmt.Errorf("%w: the target has acknowledged key %#x, and does not list it", block.ErrFenced, key)
+		case f.Owner != 0:
+			return nil
+		}
+		// A conflict says that another node was faster, or has preempted the key.
+		if err := s.reserveOut(actReserve, key, 0); err != nil && !errors.Is(err, block.ErrFenced) {
+			return fmt.Errorf("the target does not reserve the LUN: %w", err)
+		}
+	}
+	return errIgnored
+}
+
+// Fences implements block.Registry.
+func (r *Registry) Fences(ctx context.Context) (f block.Fences, err error) {
+	err = onAny(ctx, r.sessions((*session).up), func(s *session) error {
+		f, err = s.readReservation()
+		return err
+	})
+	return f, err
+}
+
+// auditor checks the key and the reservation after each unit attention, and from time to time, as
+// some targets give none.
+func (r *Registry) auditor(ctx context.Context) {
+	d := r.d
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-d.audits:
+		case <-time.After(d.config.timeouts.poll):
+		}
+		d.mu.Lock()
+		key, registers, doubts := r.key, r.registers, r.doubts
+		d.mu.Unlock()
+		if key == 0 {
+			continue
+		}
+		f, err := r.Fences(ctx)
+		d.mu.Lock()
+		switch {
+		case registers != r.registers || ctx.Err() != nil:
+		case errors.Is(err, block.ErrFenced), err != nil && r.checked != doubts:
+			r.loseKey(err.Error())
+		case err != nil: // nothing points to a change
+		case !slices.Contains(f.Keys, key):
+			r.loseKey("the target does not list it")
+		case f.Owner == 0:
+			r.loseKey("the reservation is gone")
+		default:
+			r.checked = doubts
+			d.wake()
+		}
+		d.mu.Unlock()
+	}
+}
+
+// loseKey stops all writes until the next Register. The disk is locked.
+func (r *Registry) loseKey(why string) {
+	if r.key != 0 {
+		r.d.config.Log("iSCSI: %s: key %#x is lost: %s", r.d.config.Target, r.key, why)
+		r.key = 0
+		r.d.updatePaths()
+	}
+}
+
+// sessions returns the sessions that match, best rank first; of equal ones, that which the target
+// has answered last. match is called with the disk locked.
+func (r *Registry) sessions(match func(*session) bool) []*session {
+	all := r.d.sessions()
+	r.d.mu.Lock()
+	defer r.d.mu.Unlock()
+	all = slices.DeleteFunc(all, func(s *session) bool { return !match(s) })
+	slices.SortStableFunc(all, func(a, b *session) int {
+		return cmp.Or(int(a.rank-b.rank), b.lastReceived.Compare(a.lastReceived))
+	})
+	return all
+}
+
+// onAny runs f on one session after the other, until one lasts and its port takes the commands. It
+// waits for no new session.
+func onAny(ctx context.Context, sessions []*session, f func(*session) error) error {
+	failure := block.ErrNotSent
+	for _, s := range sessions {
+		err := s.repeatAborted(ctx, f)
+		if err == nil || !s.lost() && !isPortUnavailable(err) {
+			return err
+		}
+		failure = fmt.Errorf("%w: %v", block.ErrUnanswered, err)
+	}
+	return failure
+}
+
+// repeatAborted runs f, and again if a reset has aborted one of its commands.
+func (s *session) repeatAborted(ctx context.Context, f func(*session) error) (err error) {
+	for range maxTries {
+		if err = ctx.Err(); err == nil {
+			err = f(s)
+		}
+		if !errors.Is(err, errTaskAborted) {
+			break
+		}
+	}
+	return err
+}
