@@ -13,6 +13,7 @@ import (
 // SAN is an iSCSI target whose LUNs are disks of VMs.
 type SAN struct {
 	Name      string
+	Site      string   // where the target stands; "": not stated
 	Portals   []string // HOST:PORT, each a path to it
 	Target    string   // the target's iSCSI name
 	Initiator string   // the node's iSCSI name; "": derived from the node's name
@@ -41,6 +42,7 @@ const (
 
 var sanKeys = []key[SAN]{
 	{"name", func(f field, s *SAN) { s.Name = f.word(63) }},
+	{"site", func(f field, s *SAN) { s.Site = f.word(63) }},
 	{"portals", func(f field, s *SAN) {
 		for _, e := range f.words(MaxPortals) {
 			s.Portals = append(s.Portals, e.portal())

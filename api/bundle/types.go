@@ -8,6 +8,7 @@ import (
 // Node is the part of ringo.yaml about the machine itself.
 type Node struct {
 	Name       string
+	Site       string // where the node stands; "": not stated
 	LogLevel   LogLevel
 	OnPanic    PanicPolicy
 	GOMAXPROCS int // threads that run Go at once; 0: one per CPU

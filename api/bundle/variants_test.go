@@ -26,6 +26,7 @@ node:
   ntp: [pool.ntp.org, 192.168.1.1]
   syslog: tcp://192.168.1.9
   lldp: false
+  site: east
 
 networks:
   - name: lan
@@ -49,6 +50,7 @@ san:
     user: node1
     secret: ours
     target-user: disks
+    site: west
     target-secret: its own
     digests: no
 
