@@ -307,8 +307,10 @@ func (d *decoder) join(b *Bundle) {
 		}
 		defined := func(key, volume, lun string) {
 			known(key, volume)
-			if name, _, _ := strings.Cut(lun, "/"); name != "" && !slices.ContainsFunc(b.SANs, func(s SAN) bool { return s.Name == name }) {
+			if s, number, ok := b.Unit(lun); lun != "" && !ok {
 				complain(key, ErrValue, "the LUN %s is of a SAN that san does not define", quote(lun))
+			} else if ok && s.NVMe() && number == 0 {
+				complain(key, ErrValue, "found %s, but the IDs of NVMe namespaces begin at 1", quote(lun))
 			}
 		}
 		for _, x := range v.Disks {

@@ -10,21 +10,26 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// SAN is an iSCSI target whose LUNs are disks of VMs.
+// SAN is an iSCSI target with its LUNs, or an NVMe/TCP subsystem with its namespaces.
 type SAN struct {
 	Name      string
 	Site      string   // where the target stands; "": not stated
 	Portals   []string // HOST:PORT, each a path to it
-	Target    string   // the target's iSCSI name
-	Initiator string   // the node's iSCSI name; "": derived from the node's name
-	// Target and Initiator are in lower case. These are the names as they are written, if
-	// that differs: some targets compare them exactly.
+	Target    string   // the target's iSCSI name or NQN
+	Initiator string   // the node's iSCSI name or NQN; "": derived from the node's name
+	// iSCSI names are in lower case. These are the names as they are written, if that differs:
+	// some targets compare them exactly.
 	TargetAsWritten, InitiatorAsWritten string
 	// CHAP credentials of the initiator and, for mutual CHAP, of the target.
 	User, Secret             string
 	TargetUser, TargetSecret string
 	Digests                  bool // CRC32C digests
 }
+
+// NVMe reports whether the SAN speaks NVMe/TCP.
+func (s *SAN) NVMe() bool { return isNQN(s.Target) }
+
+func isNQN(name string) bool { return strings.HasPrefix(name, "nqn.") }
 
 // HiddenSecret replaces a secret in output. In input it means that the stored secret stays.
 const HiddenSecret = "(hidden)"
@@ -48,8 +53,8 @@ var sanKeys = []key[SAN]{
 			s.Portals = append(s.Portals, e.portal())
 		}
 	}},
-	{"target", func(f field, s *SAN) { s.Target, s.TargetAsWritten = f.iscsiName() }},
-	{"initiator", func(f field, s *SAN) { s.Initiator, s.InitiatorAsWritten = f.iscsiName() }},
+	{"target", func(f field, s *SAN) { s.Target, s.TargetAsWritten = f.sanName() }},
+	{"initiator", func(f field, s *SAN) { s.Initiator, s.InitiatorAsWritten = f.sanName() }},
 	{"user", func(f field, s *SAN) { s.User = f.secret(false) }},
 	{"secret", func(f field, s *SAN) { s.Secret = f.secret(true) }},
 	{"target-user", func(f field, s *SAN) { s.TargetUser = f.secret(false) }},
@@ -61,8 +66,17 @@ func (f field) sans() []SAN {
 	return unique(f, MaxSANs, sanKeys, SAN{Digests: true}, []string{"name", "portals", "target"}, func(s *SAN) string { return s.Name }, field.checkSAN)
 }
 
-// checkSAN reports conflicts among the keys of a SAN.
+// checkSAN gives portals the default port, and reports conflicts among the keys of a SAN.
 func (f field) checkSAN(s *SAN, lines map[string]int) {
+	port := "3260"
+	if s.NVMe() {
+		port = "4420"
+	}
+	for i, p := range s.Portals {
+		if strings.HasSuffix(p, ":") {
+			s.Portals[i] += port
+		}
+	}
 	say := func(key, msg string) {
 		line := lines[key]
 		if line == 0 {
@@ -71,7 +85,12 @@ func (f field) checkSAN(s *SAN, lines map[string]int) {
 		f.d.problems = append(f.d.problems, &Problem{Line: line, Key: joinKey(f.key, key), Err: ErrValue, Msg: msg})
 	}
 	has := func(key string) bool { return lines[key] != 0 }
+	chap := slices.DeleteFunc([]string{"user", "secret", "target-user", "target-secret"}, func(key string) bool { return !has(key) })
 	switch {
+	case s.NVMe() && len(chap) > 0:
+		say(chap[0], "CHAP is for iSCSI, and Ringo has no authentication for NVMe/TCP; remove "+strings.Join(chap, ", "))
+	case s.Target != "" && s.Initiator != "" && s.NVMe() != isNQN(s.Initiator):
+		say("initiator", "target and initiator are both NQNs, for NVMe/TCP, or both iSCSI names")
 	case has("user") != has("secret"):
 		say("user", "user and secret belong together; give both, or neither")
 	case has("target-user") != has("target-secret"):
@@ -100,7 +119,7 @@ func (f field) secret(hidden bool) string {
 	return s
 }
 
-// portal reads the address of a target's portal.
+// portal reads the address of a target's portal. Without a port it ends in a colon.
 func (f field) portal() string {
 	const what = "the name or IP address of a SAN's portal, such as 192.168.50.10 or 192.168.50.10:3260"
 	s, ok := f.scalar(what)
@@ -108,34 +127,35 @@ func (f field) portal() string {
 		return ""
 	}
 	host, port, err := net.SplitHostPort(s)
+	n, portErr := strconv.ParseUint(port, 10, 16)
+	badPort := err == nil && (portErr != nil || n == 0)
 	if err != nil { // there is no port
-		host, port = strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"), "3260"
+		host = strings.TrimSuffix(strings.TrimPrefix(s, "["), "]")
 	}
 	a, err := netip.ParseAddr(host)
-	n, portErr := strconv.ParseUint(port, 10, 16)
-	if portErr != nil || n == 0 || err == nil && !isUnicast(a) || err != nil && (len(host) > 253 || !isWord(host)) {
+	if badPort || err == nil && !isUnicast(a) || err != nil && (len(host) > 253 || !isWord(host)) {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		return ""
 	}
 	return net.JoinHostPort(host, port)
 }
 
-// iscsiName reads the name of a target or an initiator. It returns it in lower case, and as
-// it is written if that has capitals.
-func (f field) iscsiName() (lower, written string) {
-	const what = "an iSCSI name such as iqn.2026-01.org.example:disks"
+// sanName reads the name of a target or an initiator. It returns an iSCSI name in lower case, and
+// as it is written if that has capitals. An NQN stays as it is.
+func (f field) sanName() (name, written string) {
+	const what = "an iSCSI name such as iqn.2026-01.org.example:disks, or an NQN, which begins with nqn."
 	s, ok := f.scalar(what)
 	if !ok {
 		return "", ""
 	}
-	if lower = strings.ToLower(s); lower != s {
+	if lower := strings.ToLower(s); lower != s && !isNQN(s) {
 		s, written = lower, s
 	}
-	known := slices.ContainsFunc([]string{"iqn.", "eui.", "naa."}, func(p string) bool { return strings.HasPrefix(s, p) && s != p })
+	known := slices.ContainsFunc([]string{"iqn.", "eui.", "naa.", "nqn."}, func(p string) bool { return strings.HasPrefix(s, p) && s != p })
 	if !known || len(s) > 223 || strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == '=' || r == ',' || r >= 0x7f }) {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 	}
-	return lower, written
+	return s, written
 }
 
 // lun reads a LUN as SAN/NUMBER.

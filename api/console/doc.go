@@ -13,7 +13,7 @@
 // ECMA-48 (any VT100 does) and to be 80 columns wide.
 //
 // Imports allowed: api/bundle, api/tty, api/v1, control, hv, hv/vcpu, internal/wait, node,
-// node/log, node/storage, node/storage/hostdisk, node/vm, storage/block, storage/iscsi,
+// node/log, node/storage, node/storage/hostdisk, node/vm, storage/block,
 // storage/pool.
 //
 // Sources: ECMA-48 "Control Functions for Coded Character Sets", sections 5.4

@@ -10,7 +10,6 @@ import (
 
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
-	"ringo/storage/iscsi"
 )
 
 // hardwareCommands are the commands about disks and networks.
@@ -56,7 +55,7 @@ func listDisks(_ context.Context, k *Console, _ []string) (result, error) {
 }
 
 // paths describes the multipath state of a LUN.
-func paths(list []iscsi.Path) string {
+func paths(list []block.Path) string {
 	words := make([]string, len(list))
 	for i, p := range list {
 		words[i] = p.Portal + " " + p.State

@@ -65,11 +65,7 @@ func (d *Disk) noPath() error {
 }
 
 // Path is the status of one path to a LUN.
-type Path struct {
-	Portal string
-	State  string // active, slower, standby, or down
-	Why    string // why it is down
-}
+type Path = block.Path
 
 // Paths returns the multipath status.
 func (d *Disk) Paths() (all []Path) {

@@ -9,7 +9,6 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
 	"ringo/storage/block"
-	"ringo/storage/iscsi"
 	"ringo/storage/part"
 	"ringo/storage/qos"
 )
@@ -108,7 +107,7 @@ type Device struct {
 	Info   block.Info
 	Label  string       // of a partition
 	User   string       // who has it, or empty
-	Paths  []iscsi.Path // to a LUN
+	Paths  []block.Path // to a LUN
 }
 
 // Devices lists the disks with their partitions. An error in reading a partition table is in Label.

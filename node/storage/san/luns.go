@@ -1,7 +1,6 @@
 package san
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +16,6 @@ import (
 	"ringo/node/log"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
-	"ringo/storage/iscsi"
 )
 
 // ErrUnavailable says that a LUN cannot be opened now.
@@ -56,22 +54,23 @@ type Owner struct {
 // lun is one that is open, or being opened.
 type lun struct {
 	name, user string // array/1, VM web
-	target     string
-	initiator  string // in lower case
+	san        *bundle.SAN
+	initiator  string // the node's name there
 	number     uint16
 	released   chan struct{}
 
 	// Manager.mu guards the rest.
-	disk   *iscsi.Disk // nil while it is being opened
-	writer *Owner      // that writes to it, under a reservation; nil if nobody does
-	lost   error       // why it lacks that reservation now
+	device device // nil while it is being opened
+	disk   disk   // the same, unless it is open as a block.Registry
+	writer *Owner // that writes to it, under a reservation; nil if nobody does
+	lost   error  // why it lacks that reservation now
 }
 
 // prober is the user of a LUN that is opened for a moment. Other users wait for it.
 const prober = "a check of the LUN"
 
-// open opens a LUN for one user, who has it alone until close.
-func (m *Manager) open(ctx context.Context, full, user string) (*lun, error) {
+// find looks a LUN up in ringo.yaml.
+func (m *Manager) find(full, user string) (*lun, error) {
 	b := m.env.Bundle()
 	if b == nil {
 		return nil, errdefs.ErrNoSettings
@@ -80,27 +79,34 @@ func (m *Manager) open(ctx context.Context, full, user string) (*lun, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: ringo.yaml defines no SAN for the LUN %s", errdefs.ErrNoDevice, full)
 	}
-	u := &lun{name: full, user: user, target: s.Target, number: number, released: make(chan struct{})}
-	u.initiator = cmp.Or(s.Initiator, initiator(b.Node.Name))
+	return &lun{name: full, user: user, san: s, initiator: initiator(s, b.Node.Name), number: number, released: make(chan struct{})}, nil
+}
+
+// open opens a LUN for one user, who has it alone until close.
+func (m *Manager) open(ctx context.Context, full, user string) (*lun, error) {
+	u, err := m.find(full, user)
+	if err != nil {
+		return nil, err
+	}
 	if err := m.claim(u); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	d, err := m.connect(ctx, s, u)
+	d, err := m.connect(ctx, u)
 	if err != nil {
 		m.release(u)
 		return nil, fmt.Errorf("%w: LUN %s: %w", ErrUnavailable, full, err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	u.disk = d
+	u.device, u.disk = d, d
 	return u, nil
 }
 
 func (m *Manager) close(u *lun) error {
 	defer m.release(u)
-	return u.disk.Close()
+	return u.device.Close()
 }
 
 // OpenShared opens the quorum disk.
@@ -112,6 +118,27 @@ func (m *Manager) OpenShared(unit string) (d block.Shared, free func() error, er
 	return u.disk, sync.OnceValue(func() error { return m.close(u) }), nil
 }
 
+// OpenRegistry makes one attempt to open a LUN that many nodes write to. Instance 0 claims it for
+// user. Any other instance is an independent connection, as for a fencing probe, and claims nothing.
+func (m *Manager) OpenRegistry(ctx context.Context, name, user string, instance int) (r block.Registry, free func() error, err error) {
+	u, err := m.find(name, user)
+	if err == nil && instance == 0 {
+		err = m.claim(u)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	g, err := m.openRegistry(ctx, u, instance)
+	if err != nil {
+		m.release(u)
+		return nil, nil, fmt.Errorf("%w: LUN %s: %w", ErrUnavailable, name, err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	u.device = g
+	return g, sync.OnceValue(func() error { return m.close(u) }), nil
+}
+
 // Reaches reports whether this node has a working path to a LUN that it does not use.
 func (m *Manager) Reaches(ctx context.Context, name string) bool {
 	u, err := m.open(ctx, name, prober)
@@ -119,11 +146,11 @@ func (m *Manager) Reaches(ctx context.Context, name string) bool {
 		return false
 	}
 	defer m.close(u)
-	return usablePaths(u.disk.Paths()) > 0
+	return usablePaths(u.device.Paths()) > 0
 }
 
 // usablePaths counts the paths that take reads and writes.
-func usablePaths(paths []iscsi.Path) (n int) {
+func usablePaths(paths []block.Path) (n int) {
 	for _, p := range paths {
 		if p.State == "active" || p.State == "slower" {
 			n++
@@ -135,8 +162,8 @@ func usablePaths(paths []iscsi.Path) (n int) {
 // Status describes a LUN that is in use.
 type Status struct {
 	Name   string // as SAN/NUMBER
-	VM     string // empty for the quorum disk
-	Paths  []iscsi.Path
+	VM     string // empty if no VM has it as a disk
+	Paths  []block.Path
 	Usable int   // how many of the paths take reads and writes
 	Lost   error // why its reservation is gone; nil if it is not
 }
@@ -146,8 +173,8 @@ func (m *Manager) List() (all []Status) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.all {
-		if u.disk != nil && u.user != prober {
-			s := Status{Name: u.name, Paths: u.disk.Paths(), Lost: u.lost}
+		if u.device != nil && u.user != prober {
+			s := Status{Name: u.name, Paths: u.device.Paths(), Lost: u.lost}
 			if vm, ok := strings.CutPrefix(u.user, hostdisk.VMUser("")); ok {
 				s.VM = vm
 			}
@@ -157,35 +184,6 @@ func (m *Manager) List() (all []Status) {
 	}
 	slices.SortFunc(all, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
 	return all
-}
-
-// connect logs in, and retries until ctx ends.
-func (m *Manager) connect(ctx context.Context, s *bundle.SAN, u *lun) (*iscsi.Disk, error) {
-	c := iscsi.Config{
-		Dial:      m.env.Dial,
-		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
-		Portals: s.Portals, LUN: u.number, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
-		Auth: iscsi.Auth{User: s.User, Secret: s.Secret, TargetUser: s.TargetUser, TargetSecret: s.TargetSecret},
-	}
-	for last := error(nil); ; {
-		d, err := iscsi.Open(ctx, c)
-		if err == nil || !iscsi.Transient(err) {
-			return d, err
-		}
-		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less
-			last = err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, last
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
-}
-
-// initiator is the node's initiator name if ringo.yaml gives none.
-func initiator(node string) string {
-	return "iqn.2026-01.local.ringo:" + strings.ReplaceAll(strings.ToLower(node), "_", "-")
 }
 
 // claim refuses a LUN that has a user, by whatever name.
@@ -207,7 +205,7 @@ func (m *Manager) add(u *lun) *lun {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, o := range m.all {
-		if strings.EqualFold(o.target, u.target) && o.number == u.number {
+		if strings.EqualFold(o.san.Target, u.san.Target) && o.number == u.number {
 			return o
 		}
 	}
@@ -228,7 +226,7 @@ func (m *Manager) WithoutPath(vm string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.all {
-		if u.user == user && u.disk != nil && usablePaths(u.disk.Paths()) == 0 {
+		if u.user == user && u.device != nil && usablePaths(u.device.Paths()) == 0 {
 			return u.name
 		}
 	}
@@ -240,8 +238,8 @@ func (m *Manager) Devices() (all []hostdisk.Device) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.all {
-		if u.disk != nil {
-			all = append(all, hostdisk.Device{Name: u.name, Driver: "iscsi", Info: u.disk.Info(), User: u.user, Paths: u.disk.Paths()})
+		if u.device != nil {
+			all = append(all, hostdisk.Device{Name: u.name, Driver: u.driver(), Info: u.device.Info(), User: u.user, Paths: u.device.Paths()})
 			if u.lost != nil {
 				all[len(all)-1].Label = "reservation lost"
 			}

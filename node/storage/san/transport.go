@@ -1,0 +1,101 @@
+package san
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/storage/block"
+	"ringo/storage/iscsi"
+	"ringo/storage/nvmetcp"
+)
+
+// device is an open LUN, of either transport.
+type device interface {
+	block.Disk
+	Paths() []block.Path
+}
+
+// disk is a LUN with one writer.
+type disk interface {
+	device
+	block.Shared
+	ClearReservations(ctx context.Context, key uint64) error
+}
+
+// registry is a LUN with many writers.
+type registry interface {
+	device
+	block.Registry
+}
+
+// initiator is a node's name at a SAN.
+func initiator(s *bundle.SAN, node string) string {
+	kind := "iqn"
+	if s.NVMe() {
+		kind = "nqn"
+	}
+	return cmp.Or(s.Initiator, kind+".2026-01.local.ringo:"+strings.ReplaceAll(strings.ToLower(node), "_", "-"))
+}
+
+func (u *lun) driver() string {
+	if u.san.NVMe() {
+		return "nvme-tcp"
+	}
+	return "iscsi"
+}
+
+func (m *Manager) iscsiConfig(u *lun, instance int) iscsi.Config {
+	s := u.san
+	return iscsi.Config{
+		Dial:      m.env.Dial,
+		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
+		Portals: s.Portals, LUN: u.number, Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
+		Auth: iscsi.Auth{User: s.User, Secret: s.Secret, TargetUser: s.TargetUser, TargetSecret: s.TargetSecret},
+	}
+}
+
+func (m *Manager) nvmeConfig(u *lun, instance int) nvmetcp.Config {
+	s := u.san
+	return nvmetcp.Config{
+		Dial: m.env.Dial, Host: u.initiator, Subsystem: s.Target,
+		Portals: s.Portals, Namespace: uint32(u.number), Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
+	}
+}
+
+func (m *Manager) openRegistry(ctx context.Context, u *lun, instance int) (registry, error) {
+	if u.san.NVMe() {
+		return nvmetcp.OpenRegistry(ctx, m.nvmeConfig(u, instance))
+	}
+	return iscsi.OpenRegistry(ctx, m.iscsiConfig(u, instance))
+}
+
+// openDisk makes one attempt. again says that another one may succeed.
+func (m *Manager) openDisk(ctx context.Context, u *lun) (d disk, again bool, err error) {
+	if u.san.NVMe() {
+		d, err = nvmetcp.Open(ctx, m.nvmeConfig(u, 0))
+		return d, err != nil && nvmetcp.Transient(err), err
+	}
+	d, err = iscsi.Open(ctx, m.iscsiConfig(u, 0))
+	return d, err != nil && iscsi.Transient(err), err
+}
+
+// connect opens a disk, and retries until ctx ends.
+func (m *Manager) connect(ctx context.Context, u *lun) (disk, error) {
+	for last := error(nil); ; {
+		d, again, err := m.openDisk(ctx, u)
+		if !again {
+			return d, err
+		}
+		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, last
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+}

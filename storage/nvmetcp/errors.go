@@ -1,0 +1,93 @@
+package nvmetcp
+
+import (
+	"errors"
+	"fmt"
+
+	"ringo/storage/block"
+)
+
+// Errors of Open and OpenRegistry that another attempt does not cure.
+var (
+	ErrRefused     = errors.New("the target refuses the connection")
+	ErrNoNamespace = errors.New("the subsystem has no such namespace for this host")
+	ErrUnusable    = errors.New("the target cannot be used")
+)
+
+// ErrNoPath says that all paths to the target were down for too long.
+var ErrNoPath = errors.New("no path to the target")
+
+var (
+	errProtocol       = errors.New("the target breaks the protocol")
+	errDigest         = errors.New("a digest is wrong")
+	errOtherNamespace = errors.New("this path leads to another namespace than before; nothing is sent by it")
+	errNoIdentifier   = errors.New("the namespace has no NGUID, UUID or EUI-64, so its paths cannot be matched; give only one portal")
+)
+
+// Transient reports whether another attempt to open may succeed.
+func Transient(err error) bool {
+	return !errors.Is(err, ErrRefused) && !errors.Is(err, ErrNoNamespace) && !errors.Is(err, ErrUnusable)
+}
+
+func violation(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", errProtocol, fmt.Sprintf(format, args...))
+}
+
+// status is the status code type of a completion in the high byte, and its code in the low one.
+type status uint16
+
+const (
+	statusInvalidOpcode  status = 0x001
+	statusInvalidField   status = 0x002
+	statusQueueDeleted   status = 0x008
+	statusInvalidNS      status = 0x00b
+	statusPreempted      status = 0x01b
+	statusWriteProtected status = 0x020
+	statusInterrupted    status = 0x021
+	statusTransport      status = 0x022
+	statusRange          status = 0x080
+	statusCapacity       status = 0x081
+	statusNotReady       status = 0x082
+	statusConflict       status = 0x083
+	statusConnectInvalid status = 0x182
+	statusConnectHost    status = 0x184
+	statusANALoss        status = 0x301
+	statusANATransition  status = 0x303
+)
+
+func (s status) Error() string {
+	return fmt.Sprintf("%v (NVMe status %03XH)", s.Unwrap(), uint16(s))
+}
+
+// Unwrap gives the error of package block that the status stands for.
+func (s status) Unwrap() error {
+	switch s {
+	case statusInvalidOpcode, statusInvalidField:
+		return block.ErrUnsupported
+	case statusConflict, statusPreempted:
+		return block.ErrFenced
+	case statusWriteProtected:
+		return block.ErrReadOnly
+	case statusRange:
+		return block.ErrRange
+	case statusCapacity:
+		return block.ErrNoSpace
+	}
+	if s.inaccessible() {
+		return block.ErrNotSent
+	}
+	return block.ErrMedium
+}
+
+// inaccessible says that the controller did not reach the namespace, and another one may.
+func (s status) inaccessible() bool {
+	return s >= statusANALoss && s <= statusANATransition || s == statusInvalidNS
+}
+
+// pathError says that the controller has failed, and leaves open what became of the command.
+func (s status) pathError() bool { return s>>8 == 3 && !s.inaccessible() || s == statusQueueDeleted }
+
+// passing says that the same command may succeed a little later.
+func (s status) passing() bool {
+	return s == statusInterrupted || s == statusTransport || s == statusNotReady
+}

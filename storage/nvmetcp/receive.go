@@ -1,0 +1,186 @@
+package nvmetcp
+
+import (
+	"bufio"
+	"fmt"
+	"hash/crc32"
+	"io"
+)
+
+const receiveBuffer = 64 << 10
+
+// receiver reads the PDUs of a queue.
+type receiver struct {
+	*queue
+	in     *bufio.Reader
+	header [shortHeader]byte
+	digest [digestBytes]byte
+}
+
+// receive handles PDUs until the connection fails or the target breaks the protocol.
+func (q *queue) receive() error {
+	r := &receiver{queue: q, in: bufio.NewReaderSize(q.conn, receiveBuffer)}
+	for {
+		if err := r.pdu(); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *receiver) pdu() error {
+	h := r.header[:]
+	if _, err := io.ReadFull(r.in, h); err != nil {
+		return err
+	}
+	kind, flags, total := h[0], h[1], le.Uint32(h[4:])
+	if kind == pduC2HTerm {
+		return fmt.Errorf("the target ends the connection with the fatal error status %d", le.Uint16(h[8:]))
+	}
+	if h[2] != shortHeader || (flags&flagHeaderDigest != 0) != r.digests {
+		return violation("a PDU begins with % x", h[:commonHeader])
+	}
+	length := uint32(shortHeader)
+	if r.digests {
+		length += digestBytes
+		if err := r.verify(crc32.Checksum(h, castagnoli)); err != nil {
+			return err
+		}
+	}
+	switch {
+	case kind == pduC2HData:
+		return r.data(length, total)
+	case kind == pduResponse && total == length:
+		const doNotRetry = 1 << 15
+		field := le.Uint16(h[22:])
+		return r.answer(le.Uint16(h[20:]), status(field>>1&0x7ff), field&doNotRetry == 0, le.Uint64(h[8:]))
+	case kind == pduR2T && total == length:
+		return r.ready(le.Uint16(h[8:]), le.Uint16(h[10:]), le.Uint32(h[12:]), le.Uint32(h[16:]))
+	}
+	return violation("a PDU of type %d has %d bytes", kind, total)
+}
+
+// verify reads a digest and compares it.
+func (r *receiver) verify(sum uint32) error {
+	if _, err := io.ReadFull(r.in, r.digest[:]); err != nil {
+		return err
+	}
+	if le.Uint32(r.digest[:]) != sum {
+		return errDigest
+	}
+	return nil
+}
+
+// find returns the command in flight that has an identifier. The queue is locked.
+func (q *queue) find(id uint16) (*command, error) {
+	if slot := int(byte(id)); slot < len(q.slots) && q.slots[slot] != nil && q.slots[slot].id == id {
+		return q.slots[slot], nil
+	}
+	return nil, violation("no command has the identifier %#x", id)
+}
+
+// answer takes the completion of a command.
+func (q *queue) answer(id uint16, s status, retry bool, result uint64) error {
+	q.mu.Lock()
+	c, err := q.find(id)
+	switch {
+	case err != nil:
+	case s == 0 && c.moved != c.length:
+		err = violation("a command succeeds after %d of %d bytes", c.moved, c.length)
+	case s.pathError():
+		err = fmt.Errorf("the controller reports the path error %03XH", uint16(s))
+	}
+	if err != nil {
+		q.mu.Unlock()
+		return err
+	}
+	c.answered, c.again, c.result, c.err = true, retry && s.passing(), result, nil
+	if s != 0 {
+		c.err = s
+	}
+	q.slots[byte(id)], q.free = nil, append(q.free, id+0x100)
+	if q.waiting.first != nil {
+		q.work.Signal()
+	}
+	over := q.settle(c)
+	q.mu.Unlock()
+	if over {
+		c.owner.ended()
+	}
+	return nil
+}
+
+// ready takes an R2T.
+func (q *queue) ready(id, tag uint16, offset, n uint32) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	c, err := q.find(id)
+	if err != nil {
+		return err
+	}
+	if !c.out || c.asked != 0 || offset != c.moved || n == 0 || n > c.length-c.moved {
+		return violation("an R2T asks for %d bytes at %d, after %d of %d", n, offset, c.moved, c.length)
+	}
+	c.asked, c.tag = n, tag
+	c.uses++
+	q.asked.push(c)
+	q.work.Signal()
+	return nil
+}
+
+// data takes a C2HData PDU of total bytes, of which it has read some.
+func (r *receiver) data(read, total uint32) error {
+	h := r.header[:]
+	flags, start, id, offset, n := h[1], uint32(h[3]), le.Uint16(h[8:]), le.Uint32(h[12:]), le.Uint32(h[16:])
+	want := uint64(start) + uint64(n)
+	if r.digests {
+		want += digestBytes
+	}
+	if start < read || uint64(total) != want || (flags&flagDataDigest != 0) != r.digests || flags&(flagLast|flagSuccess) == flagSuccess {
+		return violation("a C2HData PDU has the header % x", h)
+	}
+	r.mu.Lock()
+	c, err := r.find(id)
+	if err == nil && (c.out || offset != c.moved || n == 0 || n > c.length-c.moved) {
+		err = violation("it sends %d bytes at %d, after %d of %d", n, offset, c.moved, c.length)
+	}
+	if err == nil {
+		c.moved += n
+	}
+	r.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	if _, err := r.in.Discard(int(start - read)); err != nil {
+		return err
+	}
+	if err := r.fill(&c.rest, int(n)); err != nil || flags&flagSuccess == 0 {
+		return err
+	}
+	return r.answer(id, 0, false, 0)
+}
+
+// fill reads data into pieces. The digest is that of the buffer, as a guest may change the pieces.
+func (r *receiver) fill(to *cursor, n int) error {
+	var sum uint32
+	for n > 0 {
+		if !r.digests {
+			got, err := io.ReadFull(r.in, to.take(n))
+			if n -= got; err != nil {
+				return err
+			}
+			continue
+		}
+		if _, err := r.in.Peek(1); err != nil {
+			return err
+		}
+		p := to.take(min(n, r.in.Buffered()))
+		b, _ := r.in.Peek(len(p)) // they are buffered
+		sum = crc32.Update(sum, castagnoli, b)
+		n -= copy(p, b)
+		_, _ = r.in.Discard(len(p))
+	}
+	if !r.digests {
+		return nil
+	}
+	return r.verify(sum)
+}

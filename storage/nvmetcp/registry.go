@@ -1,0 +1,236 @@
+package nvmetcp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/internal/oplock"
+	"ringo/storage/block"
+)
+
+// Registry is a namespace that many nodes write to.
+type Registry struct {
+	multipath
+	keying oplock.Mutex // held during Register; taken before mu
+
+	// mu protects the rest.
+	key      uint64        // of the last Register
+	enrolled []*controller // those that took it
+	onChange func()
+}
+
+var (
+	_ block.Registry        = (*Registry)(nil)
+	_ block.UncheckedWriter = (*Registry)(nil)
+)
+
+// OpenRegistry connects to a namespace. ctx bounds only the opening.
+func OpenRegistry(ctx context.Context, c Config) (*Registry, error) {
+	g := new(Registry)
+	if err := g.open(ctx, c, g); err != nil {
+		return nil, err
+	}
+	return g, nil
+}
+
+// Submit implements block.Disk.
+func (g *Registry) Submit(_ int, batch []*block.Request) {
+	for _, r := range batch {
+		g.submit(r)
+	}
+}
+
+// Close implements block.Disk. The key stays registered.
+func (g *Registry) Close() error {
+	g.close()
+	return nil
+}
+
+// Register implements block.Registry. A registration covers all controllers of a host identifier,
+// lost ones too. So each key has an identifier of its own, under which the paths connect anew.
+func (g *Registry) Register(ctx context.Context, key uint64) error {
+	if key == 0 {
+		return errors.New("key 0 cannot be registered")
+	}
+	defer g.changed()
+	g.keying.Lock()
+	defer g.keying.Unlock()
+	g.mu.Lock()
+	// A key with an unanswered write is left to Evict, which may have to wait for the target.
+	last, settled := g.key, g.quiet.IsZero()
+	g.key, g.host, g.enrolled = key, g.config.hostID(key), nil
+	g.setKeyed(false)
+	g.mu.Unlock()
+
+	present := g.renew(ctx)
+	err := g.reserving(ctx, func(r reserver) error {
+		p, err := r.report()
+		if err == nil {
+			err = p.foreign()
+		}
+		if err == nil {
+			err = r.register(p.own, key)
+		}
+		if err != nil {
+			return err
+		}
+		if last != key && settled {
+			_, err = r.evict(key, among([]uint64{last}, p.Keys))
+		} else {
+			_, err = r.ensure(key)
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("NVMe/TCP: %s: registering key %#x: %w", g.config.Subsystem, key, err)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.enrolled = present
+	for _, c := range present {
+		c.keyed = true
+	}
+	if last != key {
+		g.quiet = time.Time{}
+	}
+	return nil
+}
+
+// renew connects the paths that are up under the current host identifier, and returns the
+// controllers that have it.
+func (g *Registry) renew(ctx context.Context) (all []*controller) {
+	var paths sync.WaitGroup
+	for _, p := range g.paths {
+		if old := g.current(p); old != nil && old.host != g.host {
+			paths.Go(func() {
+				if err := g.reconnect(ctx, p); err != nil {
+					old.fail(err)
+				}
+			})
+		}
+	}
+	paths.Wait()
+	for _, p := range g.paths {
+		if c := g.current(p); c != nil && c.host == g.host {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// Fences implements block.Registry.
+func (g *Registry) Fences(ctx context.Context) (f block.Fences, err error) {
+	err = g.reserving(ctx, func(r reserver) error {
+		f, err = r.fences()
+		return err
+	})
+	return f, err
+}
+
+// Evict implements block.Registry by Preempt and Abort. NVMe has no LUN reset, and needs none here:
+// a Registry removes keys in no other way, so the commands of a missing key were aborted.
+func (g *Registry) Evict(ctx context.Context, keys ...uint64) error {
+	g.mu.Lock()
+	key := g.key
+	g.mu.Unlock()
+	if key == 0 {
+		return fmt.Errorf("%w: this node has registered no key", block.ErrFenced)
+	}
+	err := g.reserving(ctx, func(r reserver) error {
+		_, err := r.evict(key, keys)
+		return err
+	})
+	if errors.Is(err, block.ErrFenced) {
+		g.unkey(key)
+	}
+	return err
+}
+
+// Sweep implements block.Registry.
+func (g *Registry) Sweep(ctx context.Context, keys ...uint64) error { return g.Evict(ctx, keys...) }
+
+// WriteUnchecked implements block.UncheckedWriter.
+func (g *Registry) WriteUnchecked(ctx context.Context, sector []byte, offset uint64) error {
+	g.mu.Lock()
+	info := g.ns.info
+	live := slices.DeleteFunc(slices.Clone(g.enrolled), func(c *controller) bool { return !c.usable() })
+	g.mu.Unlock()
+	if len(sector) != int(info.Sector) || offset%uint64(info.Sector) != 0 || offset >= info.Size {
+		return block.ErrRange
+	}
+	first, result := offset/uint64(info.Sector), block.ErrNotSent
+	for i, c := range live {
+		_, err := c.io.exec(ctx, newEntry(opWrite, g.config.Namespace, uint32(first), uint32(first>>32)), slices.Clone(sector))
+		if err == nil {
+			return nil
+		}
+		if i == 0 || !errors.Is(err, block.ErrFenced) {
+			result = err
+		}
+	}
+	return result
+}
+
+// Disconnect implements block.Registry.
+func (g *Registry) Disconnect() {
+	g.disconnect(errors.New("it was dropped with requests in flight"), anyRequest)
+}
+
+// State implements block.Registry.
+func (g *Registry) State() (s block.RegistryState) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, p := range g.paths {
+		if c := p.controller; c.usable() {
+			if s.Up++; c.keyed {
+				s.Registered++
+			}
+		}
+	}
+	return s
+}
+
+// OnChange implements block.Registry.
+func (g *Registry) OnChange(f func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.onChange = f
+}
+
+func (g *Registry) changed() {
+	g.mu.Lock()
+	f := g.onChange
+	g.mu.Unlock()
+	if f != nil {
+		f()
+	}
+}
+
+func (*Registry) needsKey(op block.Op) bool { return op != block.Read }
+
+func (g *Registry) audit(c *controller) {
+	g.mu.Lock()
+	key, keyed := g.key, c.keyed
+	g.mu.Unlock()
+	r, err := g.reserver(c.life, c)
+	if err != nil || !keyed {
+		return
+	}
+	if p, err := r.report(); err == nil && (p.own != key || p.kind != registrantsOnly) {
+		g.unkey(key)
+	}
+}
+
+// unkey notes that a key or the reservation is gone.
+func (g *Registry) unkey(key uint64) {
+	g.mu.Lock()
+	if g.key == key {
+		g.setKeyed(false)
+	}
+	g.mu.Unlock()
+	g.changed()
+}
