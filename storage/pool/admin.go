@@ -24,7 +24,7 @@ func (p *Pool) Volumes() []Info {
 	defer p.mu.Unlock()
 	var list []Info
 	for _, v := range p.state.sorted() {
-		list = append(list, Info{v.name, v.size, uint64(v.used) * p.extent, v.disk != nil, v.flags&flagSnapshot != 0})
+		list = append(list, Info{v.name, v.size, uint64(v.used-v.zeroes) * p.extent, v.disk != nil, v.flags&flagSnapshot != 0})
 	}
 	return list
 }
@@ -41,6 +41,9 @@ func (p *Pool) Create(name string, size uint64) error {
 
 // Delete removes a volume and frees its extents.
 func (p *Pool) Delete(name string) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	v, err := p.findUnused("delete", name)
@@ -53,6 +56,9 @@ func (p *Pool) Delete(name string) error {
 
 // Rename gives a volume another name, also while it is in use.
 func (p *Pool) Rename(name, next string) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	v := p.state.byName(name)
@@ -77,6 +83,9 @@ func (p *Pool) Resize(name string, size uint64) error { return p.resize(name, si
 func (p *Pool) ResizeKeeping(name string, size uint64) error { return p.resize(name, size, true) }
 
 func (p *Pool) resize(name string, size uint64, keep bool) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	v := p.state.byName(name)
@@ -115,11 +124,17 @@ func (d *Disk) resize(size uint64) (err error) {
 	d.change.Lock()
 	defer d.change.Unlock()
 	p, v := d.pool, d.volume
+	before := v.extents(p.extent)
 	if size >= v.size {
 		// An earlier, larger size may have left data in the last extent.
 		d.gate.Wait()
 		clearRest := func() error { return d.clear(v.size, min(size, uint64(v.extents(p.extent))*p.extent)) }
-		if err := p.allocators.run(clearRest); err != nil {
+		if p.elastic != nil {
+			err = d.prepareGrowth(size)
+		} else {
+			err = p.allocators.run(clearRest)
+		}
+		if err != nil {
 			return err
 		}
 	} else {
@@ -134,6 +149,7 @@ func (d *Disk) resize(size uint64) (err error) {
 		}
 		p.state.resize(v, size, &gone)
 		p.recordVolume(v)
+		p.hideBase(v, before)
 	})
 	d.size.Store(v.size)
 	d.deferFree(gone)
@@ -142,13 +158,16 @@ func (d *Disk) resize(size uint64) (err error) {
 
 // add enters a new volume.
 func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error) {
+	if err := p.writable(); err != nil {
+		return nil, err
+	}
 	if err := p.checkNameFree(name); err != nil {
 		return nil, fmt.Errorf("create volume: %w", err)
 	}
 	if err := p.checkSize(size); err != nil {
 		return nil, fmt.Errorf("create volume %q: %w", name, err)
 	}
-	if !p.admits(1, 0) {
+	if !p.admits(1, p.markRuns(size)) {
 		return nil, fragmented(fmt.Sprintf("create volume %q", name))
 	}
 	p.record(nil, func(*pendingChanges) {
@@ -156,6 +175,9 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 		if err = p.state.define(nil, id, size, flags, name); err == nil {
 			v = p.state.volumes[id]
 			p.recordVolume(v)
+			if flags&flagImport != 0 {
+				p.hideBase(v, 0)
+			}
 		}
 	})
 	if err != nil {

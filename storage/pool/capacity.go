@@ -32,6 +32,9 @@ func (l *layout) holds(d demand) bool {
 // admits reports whether the worst case fits with the given number of additional volumes and
 // snapshot runs. If so, it evicts from the trash as far as needed. The caller holds p.admin.
 func (p *Pool) admits(volumes, runs int) bool {
+	if p.elastic != nil {
+		return p.growJournal(volumes, runs, p.repeats)
+	}
 	d := p.demand(p.repeats)
 	d.volumes, d.runs = d.volumes+volumes, d.runs+runs
 	if d.repeats > 0 && !p.holds(d) {
@@ -47,12 +50,15 @@ func (p *Pool) admits(volumes, runs int) bool {
 
 // admitsSnapshots is admits for a number of snapshots and their total of runs.
 func (p *Pool) admitsSnapshots(snapshots, runs int) bool {
-	return p.fitsPlain(2*runs) && p.admits(snapshots, runs)
+	return (p.elastic != nil || p.fitsPlain(2*runs)) && p.admits(snapshots, runs)
 }
 
 // admitsRepeats tells whether the worst case fits after a revert, or with a volume restored from
-// the trash. The caller holds p.admin.
-func (p *Pool) admitsRepeats(repeats int, restored *volume) bool {
+// the trash. runs are those of the snapshots to revert to. The caller holds p.admin.
+func (p *Pool) admitsRepeats(repeats, runs int, restored *volume) bool {
+	if p.elastic != nil {
+		return p.growJournal(0, runs, repeats)
+	}
 	d := p.demand(repeats)
 	if restored != nil {
 		d.volumes++
@@ -98,9 +104,14 @@ func (p *Pool) demand(repeats int) demand {
 // snapshots, and with one restored from the trash. Nothing else raises it. The caller holds p.admin
 // or has exclusive use of the pool.
 func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
+	p.mu.Lock()
 	seen := make([]uint64, len(p.state.all.taken))
+	p.mu.Unlock()
 	count := func(v *volume) {
 		v.each(0, v.extents(p.extent), func(_, e uint32) {
+			if int(e/64) >= len(seen) { // a zero mark, or allocated meanwhile
+				return
+			}
 			n += int(seen[e/64] >> (e % 64) & 1)
 			seen[e/64] |= 1 << (e % 64)
 		})

@@ -22,8 +22,13 @@ func (s *state) claim(v *volume, first, extent, count uint32, mayShare bool) err
 	if err := v.within(s, first, count); err != nil {
 		return err
 	}
-	if count > s.count || extent > s.count-count {
+	switch {
+	case s.elastic && extent == storedMark:
+		extent = zeroMark + first
+	case count > s.count || extent > s.count-count:
 		return fmt.Errorf("volume %q has extents %d to %d of %d", v.name, extent, uint64(extent)+uint64(count), s.count)
+	case s.elastic:
+		s.cover(extent + count)
 	}
 	for count > 0 {
 		n := min(count, leafSize-first%leafSize)
@@ -42,15 +47,15 @@ func (s *state) claimIn(v *volume, first, extent, count uint32, mayShare bool) e
 		s.seal()
 	}
 	for i := range count {
-		if v.slot(first+i) != 0 || !mayShare && s.all.has(extent+i) {
+		if v.slot(first+i) != 0 || !mayShare && !isMark(extent) && s.all.has(extent+i) {
 			return fmt.Errorf("extent %d of volume %q or %d of the pool is given twice", first+i, v.name, extent+i)
 		}
 	}
-	if mayShare && v.leaves()[first/leafSize].Load() == nil && s.all.has(extent) {
+	if mayShare && v.leaves()[first/leafSize].Load() == nil && (isMark(extent) || s.all.has(extent)) {
 		s.stage(v, first/leafSize)
 		staged = true
 	}
-	for i := uint32(0); i < count && !staged; i++ {
+	for i := uint32(0); i < count && !staged && !isMark(extent); i++ {
 		s.sharing = s.sharing || s.all.has(extent+i)
 		s.refer(extent + i)
 	}

@@ -10,8 +10,16 @@ var errInconsistent = errors.New("the storage pool takes no changes after an int
 
 // commit makes all earlier writes and changes stable.
 func (p *Pool) commit() error {
+	if p.elastic != nil {
+		return p.commitElastic(nil)
+	}
 	p.commits.Lock()
 	defer p.commits.Unlock()
+	return p.writeChanges()
+}
+
+// writeChanges is commit for a caller that holds p.commits.
+func (p *Pool) writeChanges() error {
 	var freed pendingFree
 	defer p.endCommit(&freed)
 	c, number, err := p.takeChange(&freed)
@@ -20,10 +28,7 @@ func (p *Pool) commit() error {
 	}
 	whole := p.rewriteJournal
 	p.rewriteJournal = whole || c.length() > 0 // until it is known to be written
-	// The content of extents first, so that the journal names nothing that a
-	// power cut could take back.
-	err = block.Sync(p.below)
-	switch {
+	switch err = p.flushContent(); {
 	case err != nil:
 	case whole:
 		err = p.restart(c)
@@ -39,6 +44,18 @@ func (p *Pool) commit() error {
 		p.locked(func() { more = p.state.releaseSome(&freed) })
 	}
 	return nil
+}
+
+// flushContent precedes a write of the journal, so that it names nothing that a power cut could take
+// back. An elastic pool has written its new extents with FUA, and flushes only for a change of a
+// volume as a whole, such as a snapshot.
+func (p *Pool) flushContent() error {
+	if p.elastic != nil && !p.needsFlush {
+		return nil
+	}
+	err := block.Sync(p.below)
+	p.needsFlush = err != nil
+	return err
 }
 
 // takeChange returns the changes that the journal lacks and the number of this commit, and adds to
@@ -62,6 +79,7 @@ func (p *Pool) takeChange(freed *pendingFree) (c change, number uint64, err erro
 			p.largest = p.state.hasLargest()
 		}
 		p.needsNewest = p.largest
+		p.needsFlush, p.barrier = p.needsFlush || p.barrier, false
 	}
 	if p.locked(take); err == nil && w == nil {
 		p.rewriteJournal = true // unless the pending changes, which are nowhere else now, can be encoded and fit
@@ -73,6 +91,9 @@ func (p *Pool) takeChange(freed *pendingFree) (c change, number uint64, err erro
 	}
 	if err != nil {
 		return nil, 0, err
+	}
+	if p.elastic != nil {
+		return newStream(w.packed), number, nil
 	}
 	if c = newStream(w.plain); c.length() > p.stateBlocks() && p.version >= versionSnapshots {
 		c = newStream(w.packed)
@@ -131,7 +152,7 @@ func (p *Pool) allocExtent() (uint32, error) {
 }
 
 // free returns the number of unreferenced extents. The caller holds p.mu.
-func (p *Pool) free() uint32 { return p.extents - p.state.all.used + p.trimmer.busy }
+func (p *Pool) free() uint32 { return p.capacity() - p.state.all.used + p.trimmer.busy }
 
 // freeExtents frees extents that were allocated and never mapped.
 func (p *Pool) freeExtents(list []uint32) {
@@ -171,6 +192,9 @@ func (p *Pool) recordVolume(v *volume) {
 	v.changed.Store(p.commitNumber)
 	p.largest = p.largest || p.state.isLargest(v)
 	p.pending.volume(v)
+	if p.elastic != nil {
+		p.barrier, p.elastic.admitted = true, 0
+	}
 }
 
 // unstable tells whether the journal lacks a change of a volume.

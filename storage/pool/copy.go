@@ -47,9 +47,11 @@ func (p *Pool) source(name string, resting bool) (d *Disk, done func(), err erro
 func (d *Disk) copy(from *Disk, progress func(uint64) error) error {
 	buf, blank := make([]byte, d.pool.extent), make([]byte, d.pool.extent)
 	for at := uint64(0); at < d.size.Load(); at += d.pool.extent {
-		if _, ok := from.volume.find(uint32(at / d.pool.extent)); !ok {
-			continue
+		start, length := from.NextData(at)
+		if length == 0 {
+			break
 		}
+		at = start / d.pool.extent * d.pool.extent
 		p := buf[:min(d.pool.extent, d.size.Load()-at)]
 		if err := block.ReadAt(from, p, at); err != nil {
 			return fmt.Errorf("volume %q: %w", from.volume.name, err)

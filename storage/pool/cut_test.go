@@ -188,10 +188,13 @@ func between(got, before, after content) error {
 // TestPowerCut cuts at every write. What is then found is the state before a
 // change or after it, and the pool can be used.
 func TestPowerCut(t *testing.T) {
-	empty := make([]byte, small)
-	copy(empty, fill(0xee, small))
+	empty := fill(0xee, small)
 	require.NoError(t, Create(ram.NewBytes(empty, false), minExtent))
-	list, restarts := steps(), 0
+	cutAtEachWrite(t, empty, Open, steps())
+}
+
+func cutAtEachWrite(t *testing.T, empty []byte, open func(block.Disk) (*Pool, error), list []step) {
+	restarts := 0
 	const never = 1 << 30
 	every := 1
 	if testing.Short() {
@@ -200,7 +203,7 @@ func TestPowerCut(t *testing.T) {
 	for cut := 1; ; cut += every {
 		d := faulty.New(empty, faulty.Options{CutAt: cut, Seed: uint64(cut), Late: cut%2 == 0})
 		before, after := content{}, content{}
-		p, err := Open(d)
+		p, err := open(d)
 		for i := 0; i < len(list) && err == nil; i++ {
 			before = maps.Clone(after)
 			err = list[i](p, after)
@@ -232,10 +235,11 @@ func TestPowerCut(t *testing.T) {
 		for range 4 {
 			// The power goes again while the pool is opened.
 			second := faulty.New(d.AfterCut(), faulty.Options{CutAt: 1 + cut%9, Seed: uint64(cut)})
-			if p, err := Open(second); err == nil {
+			if p, err := open(second); err == nil {
+				_ = p.commit() // the first write of an elastic pool
 				p.trimmed()
 			}
-			p, err := Open(ram.NewBytes(second.AfterCut(), false))
+			p, err := open(ram.NewBytes(second.AfterCut(), false))
 			require.NoError(t, err, "cut at %d", cut)
 			require.NoError(t, between(read(t, p), before, after), "cut at %d", cut)
 			p.check(t)

@@ -64,6 +64,14 @@ func packing(t testing.TB) []byte {
 	return data
 }
 
+func writeGolden(t *testing.T, name string, data []byte) {
+	var b bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression)
+	_, _ = w.Write(data)
+	require.NoError(t, w.Close())
+	require.NoError(t, os.WriteFile(name, b.Bytes(), 0o644))
+}
+
 func golden(t *testing.T, name string) []byte {
 	f, err := os.Open(name)
 	require.NoError(t, err)
@@ -78,11 +86,7 @@ func golden(t *testing.T, name string) []byte {
 // TestGolden reads pools that earlier builds made.
 func TestGolden(t *testing.T) {
 	if *update {
-		var b bytes.Buffer
-		w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression)
-		_, _ = w.Write(packing(t))
-		require.NoError(t, w.Close())
-		require.NoError(t, os.WriteFile("testdata/pool-3.gz", b.Bytes(), 0o644))
+		writeGolden(t, "testdata/pool-3.gz", packing(t))
 	}
 	checkExample(t, golden(t, "testdata/pool-1.gz"))
 

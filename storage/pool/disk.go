@@ -5,7 +5,6 @@ import (
 	"math/bits"
 	"sync/atomic"
 
-	"ringo/internal/oplock"
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
@@ -18,11 +17,18 @@ type Disk struct {
 	size   atomic.Uint64
 	closed atomic.Bool
 	gate   layer.Gate
-	worker *layer.Worker
-	change oplock.Mutex // serializes changes of the map
-	bytes  int64        // of heap
+	worker slowPath
+	change layer.RangeLock // serializes changes of the map
+	bytes  int64           // of heap
 
 	resized atomic.Pointer[func()]
+}
+
+// slowPath carries out the requests that Submit cannot forward: a layer.Worker one after the other,
+// or the tasks of an elastic pool in parallel.
+type slowPath interface {
+	Add(*block.Request)
+	Close() bool
 }
 
 // Volume gives a volume as a disk, to one user at a time.
@@ -66,9 +72,13 @@ func (p *Pool) attach(v *volume, writer bool) *Disk {
 	d := &Disk{pool: p, volume: v, info: p.below.Info(), bytes: p.diskBytes(v)}
 	d.info.Cache, d.info.Discard, d.info.Zeroes = true, true, true
 	d.info.Model, d.info.Serial = "Ringo volume", v.name
-	d.info.ReadOnly = v.flags&flagSnapshot != 0
+	d.info.ReadOnly = v.flags&flagSnapshot != 0 || p.elastic != nil && p.elastic.ReadOnly
 	d.size.Store(v.size)
-	d.worker = layer.NewWorker(d.slow, func() { d.closed.Store(true) })
+	if p.elastic != nil {
+		d.worker = newTasks(d)
+	} else {
+		d.worker = layer.NewWorker(d.slow, func() { d.closed.Store(true) })
+	}
 	v.disk, v.writer = d, writer
 	p.state.heap += d.bytes
 	p.state.reserve(v)
@@ -97,6 +107,9 @@ func (d *Disk) NextData(at uint64) (start, length uint64) {
 	if at >= size {
 		return size, 0
 	}
+	if d.pool.elastic != nil {
+		return d.nextDataOver(at, size)
+	}
 	first, count := d.volume.nextMapped(uint32(at / extent))
 	start = max(at, uint64(first)*extent)
 	if count == 0 || start >= size {
@@ -105,9 +118,15 @@ func (d *Disk) NextData(at uint64) (start, length uint64) {
 	return start, min(uint64(first+count)*extent, size) - start
 }
 
-// Abort implements block.Aborter, if the disk below does, for requests that change no
-// map.
-func (d *Disk) Abort(mine func(*block.Request) bool) { d.gate.Abort(d.pool.below, mine) }
+// Abort implements block.Aborter, if the disk below does. In a pool of a fixed size it leaves out
+// the requests that change a map.
+func (d *Disk) Abort(mine func(*block.Request) bool) {
+	if t, ok := d.worker.(*tasks); ok {
+		t.abort(mine)
+		return
+	}
+	d.gate.Abort(d.pool.below, mine)
+}
 
 // Close ends the use of the volume.
 func (d *Disk) Close() error {
@@ -158,7 +177,7 @@ func (d *Disk) send(b *layer.Batch, r *block.Request) bool {
 // or of the journal, or if the disk is closed: the worker then handles the request.
 func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 	switch {
-	case d.closed.Load() || r.Op > block.Flush:
+	case d.closed.Load() || r.Op > block.Flush || d.pool.elastic != nil && !d.pool.elastic.flow.passes(r.Op):
 		return false
 	case r.Op == block.Flush:
 		if d.pool.unstable(d.volume) {
@@ -167,6 +186,12 @@ func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 		j.To(d.pool.below, 0, 0)
 		return true
 	}
+	// A FUA write needs a stable map.
+	return d.mapTransfer(j, r) && (r.Op == block.Read || !r.FUA || !d.pool.unstable(d.volume))
+}
+
+// mapTransfer maps a read, or a write if all of it can be written in place.
+func (d *Disk) mapTransfer(j *layer.Job, r *block.Request) bool {
 	shift, mask := bits.TrailingZeros64(d.pool.extent), d.pool.extent-1
 	for j.Done() < r.Length {
 		at := r.Offset + j.Done()
@@ -174,7 +199,7 @@ func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 		e, usable := uint32(0), false
 		if r.Op == block.Read {
 			e = d.volume.slot(uint32(at >> shift))
-			usable = e != 0
+			usable = e != 0 && !isMark(e)
 		} else {
 			e, usable = d.volume.lookup(uint32(at >> shift))
 		}
@@ -182,11 +207,10 @@ func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 		case usable:
 			j.To(d.pool.below, d.pool.at(e-1)+at&mask, n)
 		case r.Op == block.Read:
-			j.Zeroes(n)
+			d.pool.mapHole(j, e, at, n)
 		default:
 			return false
 		}
 	}
-	// A FUA write needs a stable map.
-	return r.Op == block.Read || !r.FUA || !d.pool.unstable(d.volume)
+	return true
 }

@@ -16,6 +16,10 @@
 // A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a trash,
 // which is evicted whenever its space is needed (trash.go).
 //
+// An elastic pool lies on a disk that grows (groups.go, grow.go). It writes new extents and the
+// journal with FUA in the place of the flushes, and in parallel (task.go, padded.go). It can have a
+// base (base.go), and be handed over to another node (freeze.go, follow.go).
+//
 // Locks, outermost first: Pool.admin, Disk.change (one volume's map), Pool.allocators, Pool.commits
 // (the journal), Pool.mu (the state; never held during I/O). Reads and writes of mapped extents
 // take none of them, nor does the flush of a volume whose map is in the journal.

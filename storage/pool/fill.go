@@ -7,7 +7,7 @@ import (
 
 // slow carries out the requests that change the map or the journal.
 func (d *Disk) slow(r *block.Request) error {
-	if d.worker.Forward(&d.gate, d.mapRequest) { // it was mapped while it waited
+	if d.worker.(*layer.Worker).Forward(&d.gate, d.mapRequest) { // it was mapped while it waited
 		return nil
 	}
 	err := d.apply(r)
@@ -56,7 +56,7 @@ func (d *Disk) write(r *block.Request) error {
 	}
 	err := d.unshare(part...)
 	if err == nil {
-		err = d.allocMissing(fresh, first)
+		err = d.allocMissing(fresh, first, d.pool.allocExtent)
 	}
 	if err == nil && fresh[0] != 0 {
 		err = layer.Clear(d.pool.below, d.pool.at(fresh[0]-1), r.Offset%size)
@@ -82,7 +82,7 @@ func (d *Disk) installExtents(first uint32, fresh []uint32) {
 		return
 	}
 	var gone pendingFree
-	d.pool.record(d.volume, func(pending *pendingChanges) { d.mapExtents(pending, first, fresh, &gone) })
+	d.pool.record(d.volume, func(*pendingChanges) { d.mapExtents(first, fresh, &gone) })
 	d.deferFree(gone)
 }
 
@@ -97,30 +97,35 @@ func (d *Disk) deferFree(gone pendingFree) {
 
 // mapExtents writes new extents into the map, and records them in runs. The extents that they
 // replace go to gone.
-func (d *Disk) mapExtents(pending *pendingChanges, first uint32, fresh []uint32, gone *pendingFree) {
+func (d *Disk) mapExtents(first uint32, fresh []uint32, gone *pendingFree) {
 	for i := 0; i < len(fresh); {
 		n := 1
 		for fresh[i] != 0 && i+n < len(fresh) && fresh[i+n] == fresh[i]+uint32(n) {
 			n++
 		}
 		if fresh[i] != 0 {
-			at, before := first+uint32(i), gone.size()
-			if d.pool.state.assign(d.volume, at, fresh[i]-1, uint32(n), gone); gone.size() > before {
-				pending.unmapped(d.volume.id, at, uint32(n))
-			}
-			pending.mapped(recordMap, d.volume.id, at, fresh[i]-1, uint32(n))
+			d.pool.mapRun(d.volume, first+uint32(i), fresh[i]-1, uint32(n), gone)
 		}
 		i += n
 	}
 }
 
+// mapRun maps one run and records it. The caller holds p.mu.
+func (p *Pool) mapRun(v *volume, first, extent, count uint32, gone *pendingFree) {
+	before := v.used
+	if p.state.assign(v, first, extent, count, gone); v.used-before < int(count) {
+		p.pending.unmapped(v.id, first, count)
+	}
+	p.pending.mapped(recordMap, v.id, first, extent, count)
+}
+
 // allocMissing allocates an extent for each that is unmapped or shared.
-func (d *Disk) allocMissing(fresh []uint32, first uint32) error {
+func (d *Disk) allocMissing(fresh []uint32, first uint32, alloc func() (uint32, error)) error {
 	for i := range fresh {
 		if d.owns(first + uint32(i)) {
 			continue
 		}
-		if e, err := d.pool.allocExtent(); err == nil {
+		if e, err := alloc(); err == nil {
 			fresh[i] = e + 1
 		} else if !d.owns(first + uint32(i)) { // it may have shared the extent with the trash
 			return err
@@ -203,15 +208,19 @@ func (d *Disk) unmapRange(first, count uint32) {
 	p, v := d.pool, d.volume
 	for end := first + count; first < end; {
 		var gone pendingFree
-		next := first
+		next, changed := first, false
 		for next < end && gone.size() < maxPendingFree {
 			n := min(end-next, leafSize-next%leafSize)
 			if v.leaf(next) != nil {
-				p.locked(func() { p.state.unassign(v, next, n, &gone) })
+				p.locked(func() {
+					before := v.used
+					p.state.unassign(v, next, n, &gone)
+					changed = changed || v.used < before
+				})
 			}
 			next += n
 		}
-		if gone.size() > 0 {
+		if changed {
 			p.record(v, func(pending *pendingChanges) { pending.unmapped(v.id, first, next-first) })
 			d.deferFree(gone)
 			p.commitIfBacklogged()

@@ -9,13 +9,14 @@ import (
 	"ringo/storage/block"
 )
 
-// Version is the newest format that this package writes and reads. A pool has the oldest
-// one that can hold it, so that older versions of Ringo can use it.
+// Version is the newest format of a pool of a fixed size. Such a pool has the oldest one that can
+// hold it, so that older versions of Ringo can use it.
 const Version = versionPacked
 
 const (
 	versionSnapshots = 2 // from the first snapshot on
 	versionPacked    = 3 // while the state fits into the journal only in packed records, or a volume has maxExtents
+	versionElastic   = 4 // of elastic pools only
 )
 
 const (
@@ -44,14 +45,15 @@ type layout struct {
 	extents uint32
 	area    uint32 // blocks of a journal area
 	first   uint64 // byte of the first extent
+	group   uint32 // extents of a group; 0 unless the pool is elastic (groups.go)
 }
 
 // plan divides a disk. The areas have room for the worst-case state, and a quarter more for
 // changes.
 func plan(size, extent uint64, id [16]byte) (layout, error) {
 	l := layout{version: 1, id: id, size: size / unit * unit, extent: extent}
-	if extent < minExtent || extent > maxExtent || extent&(extent-1) != 0 {
-		return l, fmt.Errorf("extents of %d bytes: the size must be a power of two from %d to %d", extent, minExtent, maxExtent)
+	if err := checkExtent(extent); err != nil {
+		return l, err
 	}
 	count := l.size / extent
 	if count >= maxExtents {
@@ -68,6 +70,13 @@ func plan(size, extent uint64, id [16]byte) (layout, error) {
 	return l, nil
 }
 
+func checkExtent(extent uint64) error {
+	if extent < minExtent || extent > maxExtent || extent&(extent-1) != 0 {
+		return fmt.Errorf("extents of %d bytes: the size must be a power of two from %d to %d", extent, minExtent, maxExtent)
+	}
+	return nil
+}
+
 // areaOffset is the first byte of an area. Side 0 has the copies at the start of the
 // disk, side 1 those at its end.
 func (l *layout) areaOffset(area, side int) uint64 {
@@ -78,7 +87,12 @@ func (l *layout) areaOffset(area, side int) uint64 {
 }
 
 // at is where an extent begins.
-func (l *layout) at(extent uint32) uint64 { return l.first + uint64(extent)*l.extent }
+func (l *layout) at(extent uint32) uint64 {
+	if l.group != 0 {
+		return uint64(extent/l.group+1)*groupHead + uint64(extent)*l.extent
+	}
+	return l.first + uint64(extent)*l.extent
+}
 
 func (l *layout) format() []byte {
 	b := make([]byte, unit)
@@ -90,24 +104,33 @@ func (l *layout) format() []byte {
 	binary.LittleEndian.PutUint32(b[48:], l.extents)
 	binary.LittleEndian.PutUint32(b[52:], l.area)
 	binary.LittleEndian.PutUint64(b[56:], l.first)
+	binary.LittleEndian.PutUint32(b[64:], l.group)
 	binary.LittleEndian.PutUint32(b[8:], crc32.Checksum(b[12:], castagnoli))
 	return b
 }
 
-// parse reads the layout of a disk of the given size.
-func parse(b []byte, size uint64) (layout, error) {
-	var l layout
+// parseVersion checks a superblock, and returns its version, which is at most newest.
+func parseVersion(b []byte, newest uint32) (uint32, error) {
 	if string(b[:8]) != magic {
-		return l, ErrNoPool
+		return 0, ErrNoPool
 	}
 	if sum := crc32.Checksum(b[12:], castagnoli); sum != binary.LittleEndian.Uint32(b[8:]) {
-		return l, fmt.Errorf("%w: the checksum of its first block is %08x, not %08x", ErrDamaged, sum, binary.LittleEndian.Uint32(b[8:]))
+		return 0, fmt.Errorf("%w: the checksum of its first block is %08x, not %08x", ErrDamaged, sum, binary.LittleEndian.Uint32(b[8:]))
 	}
 	v := binary.LittleEndian.Uint32(b[12:])
-	if v == 0 || v > Version {
-		return l, fmt.Errorf("%w: its format has version %d, this Ringo knows %d; start the newer Ringo", ErrNewer, v, Version)
+	if v == 0 || v > newest {
+		return 0, fmt.Errorf("%w: its format has version %d, this Ringo knows %d; start the newer Ringo", ErrNewer, v, newest)
 	}
-	l = layout{
+	return v, nil
+}
+
+// parse reads the layout of a disk of the given size.
+func parse(b []byte, size uint64) (layout, error) {
+	v, err := parseVersion(b, Version)
+	if err != nil {
+		return layout{}, err
+	}
+	l := layout{
 		version: v, id: [16]byte(b[16:32]), size: binary.LittleEndian.Uint64(b[32:]), extent: binary.LittleEndian.Uint64(b[40:]),
 		extents: binary.LittleEndian.Uint32(b[48:]), area: binary.LittleEndian.Uint32(b[52:]), first: binary.LittleEndian.Uint64(b[56:]),
 	}
@@ -123,7 +146,7 @@ func parse(b []byte, size uint64) (layout, error) {
 // valid reports whether all parts fit on the disk without overlap.
 func (l *layout) valid() bool {
 	head := unit + 2*uint64(l.area)*unit
-	return l.extent >= minExtent && l.extent <= maxExtent && l.extent&(l.extent-1) == 0 &&
+	return checkExtent(l.extent) == nil &&
 		l.extents > 0 && l.extents < maxExtents && l.area > 0 && (l.size|l.first)%unit == 0 &&
 		l.first >= head && l.first <= l.size && head+uint64(l.extents)*l.extent <= l.size-l.first
 }

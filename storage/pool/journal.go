@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"ringo/memory/budget"
 	"ringo/storage/block"
 )
 
@@ -22,6 +23,9 @@ type journal struct {
 	generation uint64
 	area       int
 	next       uint32 // block of the area
+
+	account *budget.Account // of an elastic pool, for its buffers
+	base    uint32          // blocks of the state with which the area begins
 }
 
 // blockHead is the header of a journal block.
@@ -64,10 +68,16 @@ func (l *layout) parseBlock(b []byte, number uint32) (blockHead, bool) {
 	return h, ok
 }
 
-// append writes a change behind the last one, twice, and makes it stable. It writes at most
-// ahead blocks at a time, so that other requests to the disk do not queue behind a large one.
+// append writes a change behind the last one, twice, and makes it stable. It writes a batch
+// of blocks at a time, so that other requests to the disk do not queue behind a large one.
 func (j *journal) append(c change) (err error) {
-	data := make([]byte, 0, min(c.length(), ioBatch)*unit)
+	batch := ioBatch
+	if j.group != 0 {
+		batch = elasticBatch
+	}
+	data := make([]byte, 0, min(c.length(), batch)*unit)
+	j.account.Force(uint64(cap(data)))
+	defer j.account.Give(uint64(cap(data)))
 	next, end := j.next, j.next+uint32(c.length())
 	c.each(func(records []byte) {
 		if next++; err != nil || next > end {
@@ -76,15 +86,13 @@ func (j *journal) append(c change) (err error) {
 		if data = j.format(data, records, next-1, c.length()); len(data) < cap(data) && next < end {
 			return
 		}
-		for side := 0; side < 2 && err == nil; side++ {
-			err = block.WriteAt(j.below, data, j.areaOffset(j.area, side)+uint64(next)*unit-uint64(len(data)))
-		}
+		err = j.write(next-uint32(len(data)/unit), data)
 		data = data[:0]
 	})
 	if err == nil && next != end {
 		err = fmt.Errorf("a change of %d blocks has become one of %d", c.length(), next-j.next)
 	}
-	if err == nil {
+	if err == nil && j.group == 0 {
 		err = block.Sync(j.below)
 	}
 	if err != nil {
@@ -92,6 +100,17 @@ func (j *journal) append(c change) (err error) {
 	}
 	j.next = end
 	return nil
+}
+
+// write writes both copies of blocks of the area. An elastic pool writes them at once, with FUA.
+func (j *journal) write(first uint32, data []byte) (err error) {
+	if j.group != 0 {
+		return doAll(j.below, j.requests(block.Write, j.area, first, data, data))
+	}
+	for side := 0; side < 2 && err == nil; side++ {
+		err = block.WriteAt(j.below, data, j.areaOffset(j.area, side)+uint64(first)*unit)
+	}
+	return err
 }
 
 // fits says whether a change has room in the area.
@@ -122,10 +141,20 @@ func (j *journal) restart(state change) error {
 	if err := next.append(state); err != nil {
 		return err
 	}
-	for side := range 2 {
-		// If this is lost, a later start finds the older generation and knows it.
-		_ = block.WriteAt(j.below, make([]byte, unit), j.areaOffset(j.area, side))
-	}
+	j.invalidate()
+	next.base = next.next
 	*j = next
 	return nil
+}
+
+// invalidate clears the first block of the area. If that is lost, a later start finds the older
+// generation and knows it.
+func (j *journal) invalidate() {
+	if j.group != 0 {
+		_ = j.write(0, blank[:unit])
+		return
+	}
+	for side := range 2 {
+		_ = block.WriteAt(j.below, blank[:unit], j.areaOffset(j.area, side))
+	}
 }

@@ -16,6 +16,12 @@ const (
 // shared marks an extent that other leaves may name too, so that it is not written in place.
 const shared = 1 << 31
 
+// zeroMark plus n is the extent to which extent n of a volume is mapped if it reads as zeroes in
+// spite of a base. Marks form runs as other extents do, but have no place and no references.
+const zeroMark = 1 << 30
+
+func isMark(extent uint32) bool { return extent&zeroMark != 0 }
+
 // table has a leaf wherever a volume has extents.
 type table []atomic.Pointer[leaf]
 
@@ -31,7 +37,7 @@ type leaf struct {
 // each goes through the extents that a leaf names.
 func (l *leaf) each(f func(extent uint32)) {
 	for i := range l.slots {
-		if e := l.slots[i].Load(); e != 0 {
+		if e := l.slots[i].Load(); e != 0 && !isMark(e) {
 			f(e&^shared - 1)
 		}
 	}
@@ -66,7 +72,7 @@ func (s *state) own(v *volume, i uint32) *leaf {
 // markShared sets or clears the bit shared in each slot of a private leaf.
 func (s *state) markShared(l *leaf) {
 	for i := range l.slots {
-		if e := l.slots[i].Load(); e != 0 && s.all.shared(e&^shared-1) != (e&shared != 0) {
+		if e := l.slots[i].Load(); e != 0 && !isMark(e) && s.all.shared(e&^shared-1) != (e&shared != 0) {
 			l.slots[i].Store(e ^ shared)
 		}
 	}
@@ -114,7 +120,7 @@ func (s *state) share(v, from *volume) {
 		}
 	}
 	s.reserve(from)
-	v.size, v.used, v.joins, v.private = from.size, from.used, from.joins, 0
+	v.size, v.used, v.zeroes, v.joins, v.private = from.size, from.used, from.zeroes, from.joins, 0
 	s.heap += tableBytes(len(t))
 	v.table.Store(&t)
 }
@@ -129,12 +135,17 @@ func (s *state) assign(v *volume, first, extent, count uint32, gone *pendingFree
 		if l == nil || n%leafSize == 0 {
 			l = s.own(v, n/leafSize)
 		}
-		if old := l.slots[n%leafSize].Swap(extent + i + 1); old != 0 {
-			gone.extents = append(gone.extents, old&^shared-1)
-		} else {
+		if old := l.slots[n%leafSize].Swap(extent + i + 1); old == 0 {
 			l.used++
 			v.used++
+		} else if isMark(old) {
+			v.zeroes--
+		} else {
+			gone.extents = append(gone.extents, old&^shared-1)
 		}
+	}
+	if isMark(extent) {
+		v.zeroes += int(count)
 	}
 	v.joins += v.joinsAround(first, count)
 }
@@ -153,7 +164,11 @@ func (s *state) unassign(v *volume, first, count uint32, gone *pendingFree) {
 // unassignIn is unassign for a range of one leaf.
 func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *pendingFree) {
 	mapped := int32(0)
-	v.each(first, count, func(_, _ uint32) { mapped++ })
+	v.each(first, count, func(_, extent uint32) {
+		if mapped++; isMark(extent) {
+			v.zeroes--
+		}
+	})
 	if mapped == 0 {
 		return
 	}
@@ -164,7 +179,9 @@ func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *pendin
 	} else {
 		l = s.own(v, first/leafSize)
 		v.each(first, count, func(n, extent uint32) {
-			gone.extents = append(gone.extents, extent)
+			if !isMark(extent) {
+				gone.extents = append(gone.extents, extent)
+			}
 			l.slots[n%leafSize].Store(0)
 		})
 		if l.used -= mapped; l.used > 0 {

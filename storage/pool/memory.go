@@ -17,14 +17,21 @@ const (
 	diskBytes   = 1024 // an open one, besides
 	// journalBytes are the buffers to read or write the journal, and the changes that wait for it.
 	journalBytes = (2*ioBatch + maxPendingBlocks) * unit
+	elasticBytes = 2 * unit // an elastic pool, with a block of changes
 )
 
 func tableBytes(leaves int) int64 { return 8 * int64(leaves) }
 
-// fixedBytes is the heap of a pool without volumes: three bitmaps, two tables of pages, buffers.
+// bitmapBytes is the heap of three bitmaps and two tables of pages.
+func bitmapBytes(extents uint32) int64 { return 3*int64(extents/8) + 2*8*int64(extents/pageCounts) }
+
+// fixedBytes is the heap of a pool without volumes. An elastic one charges for its bitmaps and
+// buffers while it has them.
 func (l *layout) fixedBytes() int64 {
-	n := int64(l.extents)
-	return 3*(n/8) + 2*8*(n/pageCounts) + journalBytes + copyBuffers*int64(l.copyBuffer())
+	if l.group != 0 {
+		return elasticBytes
+	}
+	return bitmapBytes(l.extents) + journalBytes + copyBuffers*int64(l.copyBuffer())
 }
 
 // charge is the heap of a pool, and the amount charged to its account.
@@ -77,8 +84,11 @@ func (s *state) reserve(v *volume) {
 }
 
 // reservation returns the heap to reserve for a table with the given length and number of private
-// leaves. No leaf is empty.
+// leaves. No leaf is empty. An elastic pool reserves nothing.
 func (s *state) reservation(length, private int) int64 {
+	if s.elastic {
+		return 0
+	}
 	return leafBytes * int64(max(min(length, int(s.count))-private, 0))
 }
 

@@ -23,7 +23,8 @@ var (
 // at once.
 type Pool struct {
 	layout
-	below block.Disk
+	below   block.Disk
+	elastic *elastic // nil if the pool has a fixed size
 
 	admin   oplock.Mutex // serializes creation, deletion and changes of volumes
 	repeats int          // at least demand.repeats; under admin
@@ -31,10 +32,11 @@ type Pool struct {
 	allocators allocators
 	buffers    chan []byte // for copies on write; nil until one is needed
 
-	commits        oplock.Mutex // protects journal, rewriteJournal and needsNewest
+	commits        oplock.Mutex // protects journal, rewriteJournal, needsNewest and needsFlush
 	journal        journal
 	rewriteJournal bool          // the journal's end is unknown: begin a new one
 	needsNewest    bool          // largest, as of the commit under way
+	needsFlush     bool          // barrier, likewise
 	stable         atomic.Uint64 // the number of the last commit that was written
 
 	mu           sync.Mutex // protects the fields below
@@ -44,6 +46,7 @@ type Pool struct {
 	changed      atomic.Bool // there is something for a commit to do
 	commitNumber uint64      // of the next one
 	largest      bool        // a volume may have maxExtents
+	barrier      bool        // an elastic pool's next commit begins with a flush
 	evictions    int         // from the trash, so far
 	trimmer      trimmer
 }
@@ -100,26 +103,16 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Pool{
-		layout: l, below: d, journal: journal{layout: l, below: d}, pending: new(pendingChanges), rewriteJournal: true, commitNumber: 1,
-		buffers: make(chan []byte, copyBuffers),
+	j := journal{layout: l, below: d}
+	s, err := j.recover(account)
+	if err != nil {
+		return nil, err
 	}
-	p.trimmer.done.L = &p.mu
+	p := newPool(j, s)
+	p.buffers = make(chan []byte, copyBuffers)
 	for range copyBuffers {
 		p.buffers <- nil
 	}
-	if p.state, err = p.journal.recover(account); err != nil {
-		return nil, err
-	}
-	if d.Info().Discard {
-		p.state.stale = make([]uint64, len(p.state.all.taken))
-	}
-	for _, v := range p.state.sorted() {
-		if v.flags&flagImport != 0 {
-			p.remove(v)
-		}
-	}
-	p.gatherTrash()
 	if p.state.sharing {
 		p.repeats = p.countRepeats(nil, nil)
 	}
@@ -130,6 +123,22 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 	return p, nil
 }
 
+// newPool makes a pool of a replayed journal, without its unfinished imports.
+func newPool(j journal, s *state) *Pool {
+	p := &Pool{layout: j.layout, below: j.below, journal: j, state: s, pending: new(pendingChanges), rewriteJournal: true, commitNumber: 1}
+	p.trimmer.done.L = &p.mu
+	if p.below.Info().Discard {
+		s.stale = make([]uint64, len(s.all.taken))
+	}
+	for _, v := range s.sorted() {
+		if v.flags&flagImport != 0 {
+			p.remove(v)
+		}
+	}
+	p.gatherTrash()
+	return p
+}
+
 // Close makes everything stable, in the oldest format that can hold it. The disk below stays open.
 func (p *Pool) Close() error {
 	p.admin.Lock()
@@ -138,6 +147,9 @@ func (p *Pool) Close() error {
 		if v.disk != nil {
 			return fmt.Errorf("closing the storage pool: %w: %s", ErrInUse, v.name)
 		}
+	}
+	if p.elastic != nil {
+		return p.closeElastic()
 	}
 	p.expire()
 	p.commits.Lock()
@@ -156,7 +168,16 @@ func (p *Pool) Close() error {
 func (p *Pool) Space() (all, free uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return uint64(p.extents) * p.extent, uint64(p.extents-p.state.kept.used) * p.extent
+	n := p.capacity()
+	return uint64(n) * p.extent, uint64(n-min(n, p.state.kept.used)) * p.extent
+}
+
+// capacity is the number of extents that the disk has now.
+func (p *Pool) capacity() uint32 {
+	if p.elastic != nil {
+		return p.extentsIn(p.below.Info().Size)
+	}
+	return p.extents
 }
 
 // Sector is the sector size of the volumes, which is that of the disk.

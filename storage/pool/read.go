@@ -17,11 +17,12 @@ import (
 type areaReader struct {
 	*journal
 	area       int
-	generation uint64    // of the first block
-	current    [2]bool   // the copy begins with that generation
-	failed     error     // the last read error
-	chunks     [2][]byte // read-ahead of each copy
-	from       [2]uint32 // its first block
+	generation uint64      // of the first block
+	current    [2]bool     // the copy begins with that generation
+	failed     error       // the last read error
+	chunks     [2][]byte   // read-ahead of each copy
+	from       [2]uint32   // its first block
+	cache      *blockCache // of an elastic pool, in the place of chunks
 }
 
 const ioBatch = 64 // blocks
@@ -92,6 +93,9 @@ func (a *areaReader) block(n uint32) (*blockCopy, error) {
 }
 
 func (a *areaReader) read(side int, n uint32) ([]byte, error) {
+	if a.cache != nil {
+		return a.cache.block(a.area, side, n)
+	}
 	have := uint32(len(a.chunks[side]) / unit)
 	if n < a.from[side] || n >= a.from[side]+have {
 		count := min(ioBatch, a.layout.area-n)
@@ -112,73 +116,98 @@ func (a *areaReader) read(side int, n uint32) ([]byte, error) {
 
 // recover replays the newest state, and positions the journal after it.
 func (j *journal) recover(account *budget.Account) (*state, error) {
-	var areas [2]*areaReader
-	var there [2]bool
-	for i := range areas {
-		areas[i] = &areaReader{journal: j, area: i}
-		var err error
-		if there[i], err = areas[i].begin(); err != nil {
-			return nil, err
-		}
+	s, _, err := j.load(account, nil, func(a *areaReader, end uint32) error { return a.checkEnd(end, j.layout.area) })
+	if err == nil {
+		s.endReplay()
 	}
-	newest := 0
-	if areas[1].generation > areas[0].generation {
-		newest = 1
-	}
-	for _, i := range []int{newest, 1 - newest} {
-		if !there[i] {
-			continue
-		}
-		s, err := newState(&j.layout, account)
-		if err != nil {
-			return nil, err
-		}
-		whole, err := areas[i].replay(s)
-		if whole {
-			j.area, j.generation = i, areas[newest].generation
-			return s, nil
-		}
-		if s.refund(); err != nil {
-			return nil, err
-		}
-	}
-	return nil, cmp.Or(areas[0].failed, areas[1].failed, fmt.Errorf("%w: neither area of its journal has a whole state", ErrDamaged))
+	return s, err
 }
 
-// replay applies the changes of an area. It returns false if the first one, the state, was never
-// completely written.
-func (a *areaReader) replay(s *state) (bool, error) {
-	next := uint32(0)
+// beginAreas returns readers of the areas that have a first block, the newest first. If there is
+// none, the error says why.
+func (j *journal) beginAreas(cache *blockCache) (areas []*areaReader, err error) {
+	var failed error
+	for i := range 2 {
+		a := &areaReader{journal: j, area: i, cache: cache}
+		there, err := a.begin()
+		if err != nil {
+			return nil, err
+		}
+		if failed = cmp.Or(failed, a.failed); there {
+			areas = append(areas, a)
+		}
+	}
+	if len(areas) == 0 {
+		return nil, cmp.Or(failed, errNoState)
+	}
+	slices.SortStableFunc(areas, func(a, b *areaReader) int { return cmp.Compare(b.generation, a.generation) })
+	areas[0].failed = cmp.Or(areas[0].failed, failed)
+	return areas, nil
+}
+
+var errNoState = fmt.Errorf("%w: neither area of its journal has a whole state", ErrDamaged)
+
+// load replays the newest area whose first change, the state, was completely written. check gets
+// the end of each area that is tried. The journal takes the newest generation that was begun.
+func (j *journal) load(account *budget.Account, cache *blockCache, check func(*areaReader, uint32) error) (*state, *areaReader, error) {
+	areas, err := j.beginAreas(cache)
+	if err != nil {
+		return nil, nil, err
+	}
+	var failed error
+	for _, a := range areas {
+		s, err := newState(&j.layout, account)
+		if err != nil {
+			return nil, nil, err
+		}
+		end, err := a.replay(s, 0)
+		if err == nil {
+			err = check(a, end)
+		}
+		if err == nil && end > 0 {
+			j.area, j.generation, j.next = a.area, areas[0].generation, end
+			return s, a, nil
+		}
+		if s.refund(); err != nil {
+			return nil, nil, err
+		}
+		failed = cmp.Or(failed, a.failed)
+	}
+	return nil, nil, cmp.Or(failed, errNoState)
+}
+
+// replay applies the whole changes from block next on, and returns the block after them.
+func (a *areaReader) replay(s *state, next uint32) (uint32, error) {
 	for next < a.layout.area {
 		count, err := a.whole(next)
-		if err != nil {
-			return false, err
-		}
 		if count == 0 {
-			break
+			return next, err
+		}
+		if next == 0 {
+			a.base = count
 		}
 		for end := next + count; next < end; next++ {
 			if err := a.apply(s, next); err != nil {
-				return false, err
+				return 0, err
 			}
 		}
 	}
-	// A change is written when the one before it is stable. So one that is cut
-	// short is the last.
-	for n := next; n < a.layout.area; n++ {
+	return next, nil
+}
+
+// checkEnd looks for later changes between the end of the journal and limit. A change is written
+// when the one before it is stable, so one that is cut short is the last.
+func (a *areaReader) checkEnd(end, limit uint32) error {
+	for n := end; n < min(limit, a.layout.area); n++ {
 		b, err := a.block(n)
 		if err != nil {
-			return false, err
+			return err
 		}
-		if b != nil && b.head.first > next {
-			return false, cmp.Or(a.failed, fmt.Errorf("%w: block %d of its journal is lost in both copies, but not those behind it", ErrDamaged, next))
+		if b != nil && b.head.first > end {
+			return cmp.Or(a.failed, fmt.Errorf("%w: block %d of its journal is lost in both copies, but not those behind it", ErrDamaged, end))
 		}
 	}
-	if next == 0 {
-		return false, nil
-	}
-	s.endReplay()
-	return true, nil
+	return nil
 }
 
 // apply replays a block that whole has found. It may have to be read again.

@@ -39,6 +39,16 @@ const (
 	runsPerBlock = (payload - runsHead) / runSize
 )
 
+// storedMark is the first extent of a run of zero marks in a record, in version 4. No pool has it.
+const storedMark = maxExtents - 1
+
+func stored(extent uint32) uint32 {
+	if isMark(extent) {
+		return storedMark
+	}
+	return extent
+}
+
 // records are encoded changes, cut into payloads of blocks: no record lies
 // across two.
 type records struct {
@@ -87,7 +97,7 @@ func (r *records) deleted(id uint32) {
 func (r *records) mapped(kind byte, id, first, extent, count uint32) {
 	b := r.add(mapSize)
 	b[0] = kind
-	for i, n := range []uint32{id, first, extent, count} {
+	for i, n := range []uint32{id, first, stored(extent), count} {
 		binary.LittleEndian.PutUint32(b[1+4*i:], n)
 	}
 }
@@ -108,7 +118,7 @@ func (r *records) run(id, first, extent, count uint32) {
 			clear(r.head[5:])
 		}
 		binary.LittleEndian.PutUint16(r.head[5:], binary.LittleEndian.Uint16(r.head[5:])+1)
-		binary.LittleEndian.PutUint64(b, uint64(first)|uint64(extent)<<extentBits|uint64(n-1)<<(2*extentBits))
+		binary.LittleEndian.PutUint64(b, uint64(first)|uint64(stored(extent))<<extentBits|uint64(n-1)<<(2*extentBits))
 		first, extent, count = first+n, extent+n, count-n
 	}
 }

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"math"
+	"math/bits"
 )
 
 // refs counts the references to each extent: the first one in a bitmap, the others in pages that
@@ -27,6 +28,28 @@ type countPage struct {
 
 func newRefs(extents uint32) refs {
 	return refs{taken: make([]uint64, (extents+63)/64), others: make([]*countPage, extents/pageCounts+1)}
+}
+
+// extend makes room for more extents.
+func (r *refs) extend(extents uint32) {
+	r.taken, r.others = extended(r.taken, int(extents+63)/64), extended(r.others, int(extents/pageCounts+1))
+}
+
+// extended returns a longer copy of a slice, without spare capacity.
+func extended[T any](s []T, length int) []T {
+	longer := make([]T, length)
+	copy(longer, s)
+	return longer
+}
+
+// end returns the number of extents up to the last one that has a reference.
+func (r *refs) end() uint32 {
+	for word := len(r.taken) - 1; word >= 0; word-- {
+		if r.taken[word] != 0 {
+			return uint32(word*64 + bits.Len64(r.taken[word]))
+		}
+	}
+	return 0
 }
 
 func (r *refs) has(e uint32) bool { return r.taken[e/64]>>(e%64)&1 != 0 }

@@ -6,7 +6,7 @@ import "ringo/storage/block"
 // other references to it are gone.
 func (d *Disk) owns(n uint32) (sole bool) {
 	e, writable := d.volume.lookup(n)
-	if e == 0 || writable {
+	if e == 0 || isMark(e) || writable {
 		return writable
 	}
 	d.pool.locked(func() {

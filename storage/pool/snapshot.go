@@ -81,6 +81,9 @@ func (s *state) copyOf(v *volume) (*volume, error) {
 func (c *Capture) Commit() error {
 	defer c.Drop()
 	p := c.pool
+	if err := p.writable(); err != nil {
+		return err
+	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	runs, names := 0, map[string]bool{}
@@ -137,11 +140,14 @@ func (c *Capture) Drop() {
 // Revert gives unused volumes the content and size of their snapshots, all or none. The snapshots
 // stay.
 func (p *Pool) Revert(list ...Pair) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	to, from := make([]*volume, len(list)), make([]*volume, len(list))
 	reverted := map[*volume]*volume{}
-	growth := int64(0)
+	growth, runs := int64(0), 0
 	for i, x := range list {
 		var err error
 		if to[i], err = p.findUnused("revert", x.Volume); err != nil {
@@ -154,10 +160,11 @@ func (p *Pool) Revert(list ...Pair) error {
 			return fmt.Errorf("revert volume %q to %q: %w", x.Volume, x.Snapshot, ErrAbsent)
 		}
 		reverted[to[i]] = from[i]
+		runs += from[i].packedRuns()
 		growth += tableBytes(len(from[i].leaves()) - len(to[i].leaves()))
 	}
 	before, after := p.repeats, p.countRepeats(reverted, nil)
-	if !p.admitsRepeats(after, nil) {
+	if !p.admitsRepeats(after, runs, nil) {
 		return fragmented("revert")
 	}
 	var err error

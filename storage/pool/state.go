@@ -14,12 +14,13 @@ type state struct {
 	charge
 	extent  uint64 // bytes
 	count   uint32 // extents of the pool
+	elastic bool   // count is only a limit, and the bitmaps grow with the extents in use
 	volumes map[uint32]*volume
 	trash   []*volume // the oldest first; they are not in volumes
 
 	all  refs   // by leaves, pending frees and requests
 	kept refs   // the same without the references of the trash
-	hint uint32 // where to look for a free extent
+	hint uint32 // where to look for a free extent; in an elastic pool none is below it
 
 	stale  []uint64 // a bit for each extent that was freed and not trimmed; nil if nothing is trimmed
 	stales int
@@ -35,11 +36,14 @@ func newState(l *layout, account *budget.Account) (*state, error) {
 	s := &state{
 		charge: charge{account: account, heap: l.fixedBytes()},
 		extent: l.extent, count: l.extents, volumes: map[uint32]*volume{}, sharing: l.version >= versionSnapshots,
+		elastic: l.group != 0,
 	}
 	if err := s.chargeFor(0); err != nil {
 		return nil, err
 	}
-	s.all, s.kept = newRefs(l.extents), newRefs(l.extents)
+	if !s.elastic {
+		s.all, s.kept = newRefs(l.extents), newRefs(l.extents)
+	}
 	return s, nil
 }
 
@@ -135,10 +139,44 @@ func (s *state) release(e uint32) {
 
 // unrefer drops a reference that is not counted as kept.
 func (s *state) unrefer(e uint32) {
-	if s.all.drop(e) && s.stale != nil && s.stale[e/64]>>(e%64)&1 == 0 {
+	if s.drop(e) && s.stale != nil && s.stale[e/64]>>(e%64)&1 == 0 {
 		s.stale[e/64] |= 1 << (e % 64)
 		s.stales++
 	}
+}
+
+// drop drops a reference, and tells whether it was the last one.
+func (s *state) drop(e uint32) bool {
+	last := s.all.drop(e)
+	if last && s.elastic {
+		s.hint = min(s.hint, e)
+	}
+	return last
+}
+
+// cover extends the bitmaps of an elastic pool to a number of extents at least.
+func (s *state) cover(extents uint32) {
+	have := uint32(len(s.all.taken)) * 64
+	if extents <= have {
+		return
+	}
+	extents = (min(max(extents, have+have/4), maxExtents) + 63) / 64 * 64
+	s.all.extend(extents)
+	s.kept.extend(extents)
+	if s.stale != nil {
+		s.stale = extended(s.stale, len(s.all.taken))
+	}
+	s.heap += bitmapBytes(extents) - bitmapBytes(have)
+}
+
+// lowestFree returns the lowest free extent of an elastic pool, which the disk may not have yet.
+func (s *state) lowestFree() uint32 {
+	for word := s.hint / 64; int(word) < len(s.all.taken); word++ {
+		if s.hint = word*64 + uint32(bits.TrailingZeros64(^s.all.taken[word])); s.hint/64 == word {
+			break
+		}
+	}
+	return s.hint
 }
 
 // find allocates a free extent, the next after the last one if it can.

@@ -59,6 +59,10 @@ func (p *Pool) check(t require.TestingT) {
 	require.NoError(t, p.commit())
 	p.trimmed()
 	heap := p.fixedBytes() + p.state.check(t)
+	if p.elastic != nil {
+		heap += bitmapBytes(uint32(len(p.state.all.taken)) * 64)
+	}
+	require.Empty(t, p.checkMaps())
 	require.Equal(t, heap, p.state.heap)
 	require.Equal(t, p.state.needs(), p.state.charged)
 }
@@ -81,6 +85,9 @@ func (s *state) check(t require.TestingT) (heap int64) {
 			}
 		}
 		require.Equal(t, []int{used, runs, private}, []int{v.used, v.runs(), v.private}, v.name)
+		zeroes := 0
+		v.each(0, v.extents(s.extent), func(_, e uint32) { zeroes += int(e / zeroMark) })
+		require.Equal(t, zeroes, v.zeroes, v.name)
 		heap += volumeBytes + tableBytes(len(v.leaves()))
 		if v.disk != nil {
 			heap += diskBytes
@@ -89,10 +96,15 @@ func (s *state) check(t require.TestingT) (heap int64) {
 			heap += s.reservation(len(v.leaves()), private)
 		}
 	}
-	all, kept := newRefs(s.count), newRefs(s.count)
+	var all, kept refs
+	if n := min(s.count, uint32(len(s.all.taken))*64); n > 0 {
+		all, kept = newRefs(n), newRefs(n)
+	}
 	for l, n := range users {
 		used := int32(0)
-		l.each(func(uint32) { used++ })
+		for i := range l.slots {
+			used += int32(min(l.slots[i].Load(), 1))
+		}
 		require.Equal(t, []int32{n, keepers[l], used}, []int32{l.users, l.keepers, l.used})
 		require.True(t, used > 0 && (n == 1 || l.frozen.Load()))
 		if l.each(all.add); keepers[l] > 0 {
@@ -103,7 +115,7 @@ func (s *state) check(t require.TestingT) (heap int64) {
 	require.Equal(t, kept, s.kept)
 	for l := range users {
 		for i := range l.slots {
-			if e := l.slots[i].Load(); e != 0 && e&shared == 0 && !l.frozen.Load() && all.shared(e-1) {
+			if e := l.slots[i].Load(); e != 0 && e&(shared|zeroMark) == 0 && !l.frozen.Load() && all.shared(e-1) {
 				require.Fail(t, "a shared extent can be written", "extent %d", e-1)
 			}
 		}

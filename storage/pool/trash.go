@@ -36,7 +36,7 @@ func (p *Pool) trashed(v *volume) Trashed {
 	name, rest, _ := strings.Cut(v.name, "@")
 	_, stamp, _ := strings.Cut(rest, "+")
 	seconds, _ := strconv.ParseInt(stamp, 36, 64) // without one it has expired
-	return Trashed{v.name, name, v.size, uint64(v.used) * p.extent, time.Unix(seconds, 0), strings.Contains(v.name, markShrunk)}
+	return Trashed{v.name, name, v.size, uint64(v.used-v.zeroes) * p.extent, time.Unix(seconds, 0), strings.Contains(v.name, markShrunk)}
 }
 
 // Trash lists the volumes that can be restored, the oldest first.
@@ -53,6 +53,9 @@ func (p *Pool) Trash() []Trashed {
 
 // MoveToTrash deletes a volume so that it can be restored. A snapshot is deleted for good.
 func (p *Pool) MoveToTrash(name string) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	v, err := p.findUnused("delete", name)
@@ -115,6 +118,9 @@ func (p *Pool) trashCopy(d *Disk) error {
 
 // Restore takes a volume out of the trash, under a name that is free.
 func (p *Pool) Restore(id, name string) error {
+	if err := p.writable(); err != nil {
+		return err
+	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	if err := p.checkNameFree(name); err != nil {
@@ -128,7 +134,7 @@ func (p *Pool) Restore(id, name string) error {
 	if v == nil {
 		return absent
 	}
-	if !p.admitsRepeats(p.countRepeats(nil, v), v) {
+	if !p.admitsRepeats(p.countRepeats(nil, v), 0, v) {
 		return fragmented("restore")
 	}
 	var err error
@@ -178,6 +184,9 @@ func (p *Pool) gatherTrash() {
 // expire evicts the volumes that are past Retention. Nothing depends on that, since the trash is
 // evicted on demand anyway, so it is done whenever the trash is used.
 func (p *Pool) expire() {
+	if p.elastic != nil && p.elastic.flow.mode.Load() != running {
+		return
+	}
 	p.mu.Lock()
 	before := p.evictions
 	for _, v := range slices.Clone(p.state.trash) {

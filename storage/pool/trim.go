@@ -12,6 +12,7 @@ import (
 // can be used again before its turn. Its fields are under Pool.mu.
 type trimmer struct {
 	running bool
+	paused  bool
 	busy    uint32    // extents of the request under way; they have a reference meanwhile
 	next    int       // word of state.stale to look at
 	done    sync.Cond // a request has ended
@@ -22,7 +23,7 @@ const maxTrim = 1 << 30
 
 // startTrim has the stale extents discarded. The caller holds p.mu.
 func (p *Pool) startTrim() {
-	if p.state.stales > 0 && !p.trimmer.running {
+	if p.state.stales > 0 && !p.trimmer.running && !p.trimmer.paused {
 		p.trimmer.running = true
 		go p.trim()
 	}
@@ -32,9 +33,13 @@ func (p *Pool) trim() {
 	t, s := &p.trimmer, p.state
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for s.stales > 0 {
+	for s.stales > 0 && !t.paused {
 		first := p.nextStale()
-		for e := first; e < s.count && uint64(t.busy)*p.extent < maxTrim && s.unstale(e) && !s.all.has(e); e++ {
+		end := min(s.count, uint32(len(s.stale))*64)
+		if p.group != 0 { // metadata lies between groups
+			end = min(end, (first/p.group+1)*p.group)
+		}
+		for e := first; e < end && uint64(t.busy)*p.extent < maxTrim && s.unstale(e) && !s.all.has(e); e++ {
 			s.all.add(e)
 			t.busy++
 		}
@@ -45,7 +50,7 @@ func (p *Pool) trim() {
 		}
 		p.mu.Lock()
 		for ; t.busy > 0; t.busy-- {
-			s.all.drop(first + t.busy - 1)
+			s.drop(first + t.busy - 1)
 		}
 		t.done.Broadcast()
 	}
@@ -76,6 +81,12 @@ func (s *state) unstale(e uint32) bool {
 func (p *Pool) stopTrim() {
 	clear(p.state.stale)
 	p.state.stales = 0
+	p.pauseTrim()
+}
+
+// pauseTrim starts no more discards, and waits for the one in flight. The caller holds p.mu.
+func (p *Pool) pauseTrim() {
+	p.trimmer.paused = true
 	for p.trimmer.running {
 		p.trimmer.done.Wait()
 	}

@@ -23,6 +23,10 @@ func (p *Pool) upgrade() error {
 // restart begins a new journal with the whole state. The pool has version 3 only while that
 // is packed or has a volume of the largest size. The caller holds p.commits.
 func (p *Pool) restart(state change) error {
+	if p.elastic != nil {
+		p.journal.layout.area = p.areaBlocks(p.below.Info().Size) - 1
+		return p.journal.restart(state)
+	}
 	newest := state.isPacked() || p.needsNewest
 	if newest {
 		// Also if it has this version: a change back may have failed halfway.

@@ -24,6 +24,7 @@ type volume struct {
 
 	// Under Pool.mu.
 	used     int   // extents
+	zeroes   int   // those of them that are zero marks
 	joins    int   // extents that are contiguous with the one before them
 	private  int   // leaves that are not frozen
 	writer   bool  // its disk may be written
@@ -87,7 +88,7 @@ func (v *volume) lookup(n uint32) (slot uint32, writable bool) {
 		return 0, false
 	}
 	e := l.slots[n%leafSize].Load()
-	return e &^ shared, e != 0 && e&shared == 0 && !l.frozen.Load()
+	return e &^ shared, e != 0 && e&(shared|zeroMark) == 0 && !l.frozen.Load()
 }
 
 // find returns the pool extent to which an extent is mapped.

@@ -1,0 +1,121 @@
+package pool
+
+import (
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
+// In a pool with a base, an unmapped extent reads from the base, and one with a zero mark does not.
+
+// baseSize is 0 without a base.
+func (p *Pool) baseSize() uint64 {
+	if p.elastic == nil {
+		return 0
+	}
+	return p.elastic.baseSize
+}
+
+// baseExtents is how many extents of a volume lie over the base.
+func (p *Pool) baseExtents() uint32 {
+	return uint32(min((p.baseSize()+p.extent-1)/p.extent, maxExtents))
+}
+
+// mapHole maps n bytes of a read, within an extent whose slot is 0 or a zero mark.
+func (p *Pool) mapHole(j *layer.Job, slot uint32, at, n uint64) {
+	if size := p.baseSize(); slot == 0 && at < size {
+		part := min(n, size-at)
+		j.To(p.elastic.Base, at, part)
+		n -= part
+	}
+	j.Zeroes(n)
+}
+
+// mapRead maps a read, which may reach beyond the volume to the end of its last extent.
+func (d *Disk) mapRead(j *layer.Job, r *block.Request) { d.mapTransfer(j, r) }
+
+// isBlank tells whether the map says that an extent reads as zeroes from an offset on.
+func (d *Disk) isBlank(at uint64) bool {
+	slot := d.volume.slot(uint32(at / d.pool.extent))
+	return isMark(slot) || slot == 0 && at >= d.pool.baseSize()
+}
+
+// nextDataOver is NextData for a map that may have a base and zero marks.
+func (d *Disk) nextDataOver(at, size uint64) (start, length uint64) {
+	p, sector := d.pool, uint64(d.info.Sector)
+	for at < size {
+		slot, next := d.volume.stretch(uint32(at / p.extent))
+		end := min(uint64(next)*p.extent, size)
+		if slot != 0 && !isMark(slot) {
+			return at, end - at
+		}
+		if slot == 0 && at < p.baseSize() {
+			if start, length := block.NextData(p.elastic.Base, at); length > 0 && start < end {
+				from, to := max(at, start/sector*sector), min((start+length+sector-1)/sector*sector, end)
+				return from, to - from
+			}
+		}
+		at = end
+	}
+	return size, 0
+}
+
+// stretch returns the slot of extent n, and the next extent that is of another kind (unmapped,
+// marked or mapped) or in another leaf.
+func (v *volume) stretch(n uint32) (slot, next uint32) {
+	l, end := v.leaf(n), n-n%leafSize+leafSize
+	if l == nil {
+		return 0, end
+	}
+	slot = l.slots[n%leafSize].Load()
+	for next = n + 1; next < end; next++ {
+		if s := l.slots[next%leafSize].Load(); (s == 0) != (slot == 0) || isMark(s) != isMark(slot) {
+			break
+		}
+	}
+	return slot, next
+}
+
+// mark gives zero marks to the extents from first up to end, a leaf at a time. If the journal has no
+// room for more runs, the disk grows if needed is set; else the rest stays as it is.
+func (t *task) mark(first, end uint32, needed bool) error {
+	d, p, v := t.disk, t.disk.pool, t.disk.volume
+	for first < end {
+		next := min(end, first-first%leafSize+leafSize)
+		if slot, same := v.stretch(first); isMark(slot) && same >= next {
+			first = next
+			continue
+		}
+		var gone pendingFree
+		var size uint64
+		p.record(v, func(*pendingChanges) {
+			if size = p.worstCase(0, 2); size <= p.below.Info().Size {
+				p.mapRun(v, first, zeroMark+first, next-first, &gone)
+				first = next
+			}
+		})
+		d.deferFree(gone)
+		p.commitIfBacklogged()
+		if first < next && !needed {
+			return nil
+		}
+		if first < next {
+			if err := t.grow(size); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// markRuns is how many packed runs hideBase adds to a volume of a size, at most.
+func (p *Pool) markRuns(size uint64) int {
+	return int((min(size, p.baseSize())/p.extent + maxRun) / maxRun * min(p.baseSize(), 1))
+}
+
+// hideBase gives zero marks to the unmapped end of a volume from an extent on, which is new space or
+// that of an import. The caller holds p.mu.
+func (p *Pool) hideBase(v *volume, first uint32) {
+	if end := min(v.extents(p.extent), p.baseExtents()); first < end {
+		p.mapRun(v, first, zeroMark+first, end-first, nil)
+	}
+}

@@ -1,0 +1,101 @@
+package pool
+
+import (
+	"bytes"
+	"fmt"
+
+	"ringo/storage/block"
+)
+
+// Check returns the inconsistencies of the state and the damaged copies of metadata. It only reads.
+func (p *Pool) Check() []string {
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	p.commits.Lock()
+	defer p.commits.Unlock()
+	found := append(p.checkLayout(), p.checkJournal()...)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return append(found, p.checkMaps()...)
+}
+
+func (p *Pool) checkLayout() (found []string) {
+	places, l := [2]uint64{0, p.size - unit}, p.layout
+	if p.elastic != nil {
+		places, l.area = superblocks, shareBlocks
+	}
+	b := make([]byte, unit)
+	for side, at := range places {
+		if err := block.ReadAt(p.below, b, at); err != nil {
+			found = append(found, fmt.Sprintf("copy %d of the layout is unreadable: %v", side+1, err))
+		} else if !bytes.Equal(b, l.format()) {
+			found = append(found, fmt.Sprintf("copy %d of the layout is damaged", side+1))
+		}
+	}
+	return found
+}
+
+// checkJournal reads both copies of each block. The last change of an earlier writer may lack a
+// copy, as after a power cut.
+func (p *Pool) checkJournal() (found []string) {
+	j := p.journal
+	j.layout.area = j.next
+	a := &areaReader{journal: &j, area: j.area}
+	if p.elastic != nil {
+		a.cache = newBlockCache(&j)
+		defer a.cache.drop()
+	}
+	if _, err := a.begin(); err != nil {
+		return []string{err.Error()}
+	}
+	for n := range j.next {
+		c, _ := a.copies(n) // each copy has its error
+		for side, b := range c {
+			other := c[1-side]
+			cut := p.rewriteJournal && other.whole && other.head.first+other.head.count == j.next && !b.damaged
+			if b.err != nil {
+				found = append(found, fmt.Sprintf("copy %d of %v", side+1, b.err))
+			} else if (!b.whole || b.head.generation != a.generation) && !cut {
+				found = append(found, fmt.Sprintf("copy %d of block %d of the journal is damaged", side+1, n))
+			}
+		}
+	}
+	return found
+}
+
+// checkMaps compares the maps with the reference counts, which requests and pending frees add to.
+func (p *Pool) checkMaps() (found []string) {
+	s, capacity := p.state, p.capacity()
+	if s.inconsistent {
+		return []string{errInconsistent.Error()}
+	}
+	named, seen := newRefs(uint32(len(s.all.taken))*64), map[*leaf]bool{}
+	volumes := append(s.sorted(), s.trash...)
+	for _, v := range volumes {
+		for _, l := range v.leafList() {
+			if l != nil && !seen[l] {
+				seen[l] = true
+				l.each(named.add)
+			}
+		}
+	}
+	for _, v := range volumes {
+		var problem string
+		v.each(0, v.extents(p.extent), func(n, e uint32) {
+			_, writable := v.lookup(n)
+			switch {
+			case problem != "" || isMark(e):
+			case e >= capacity:
+				problem = fmt.Sprintf("extent %d lies beyond the disk", n)
+			case !s.all.has(e) || named.shared(e) && !s.all.shared(e):
+				problem = fmt.Sprintf("extent %d has too few references", n)
+			case writable && named.shared(e):
+				problem = fmt.Sprintf("extent %d is shared, but would be written in place", n)
+			}
+		})
+		if problem != "" {
+			found = append(found, fmt.Sprintf("volume %q: %s", v.name, problem))
+		}
+	}
+	return found
+}

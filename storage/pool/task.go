@@ -1,0 +1,276 @@
+package pool
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync"
+
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
+// tasks is the slow path of a volume of an elastic pool. Each request has a goroutine, so one that
+// waits for space holds up only those for the same extents.
+type tasks struct {
+	disk *Disk
+
+	mu      sync.Mutex // protects the fields below
+	running map[*task]struct{}
+	closed  bool
+	closing chan struct{} // closed with it
+	idle    sync.Cond     // nothing runs
+}
+
+// task is a request on the slow path, or the I/O of an administrator's operation.
+type task struct {
+	disk    *Disk
+	request *block.Request // under tasks.mu; nil once it may be completed
+	stop
+	cancelled bool // under tasks.mu
+	entered   bool // the pool's flow counts it
+}
+
+// stop ends waits. Its channels may be nil.
+type stop struct {
+	cancel  chan struct{} // closed by Abort: ends all waits
+	closing chan struct{} // closed by Close: ends the waits for space and for Thaw
+}
+
+func newTasks(d *Disk) *tasks {
+	ts := &tasks{disk: d, running: map[*task]struct{}{}, closing: make(chan struct{})}
+	ts.idle.L = &ts.mu
+	return ts
+}
+
+// Add implements slowPath.
+func (ts *tasks) Add(r *block.Request) {
+	t := &task{disk: ts.disk, request: r, stop: stop{make(chan struct{}), ts.closing}}
+	ts.mu.Lock()
+	closed := ts.closed
+	if !closed {
+		ts.running[t] = struct{}{}
+	}
+	ts.mu.Unlock()
+	if closed {
+		r.Finish(block.ErrGone, false)
+		return
+	}
+	go ts.run(t, r)
+}
+
+func (ts *tasks) run(t *task, r *block.Request) {
+	err := contain(func() error { return t.serve(r) })
+	if errors.Is(err, errPanic) {
+		ts.disk.closed.Store(true)
+	}
+	ts.mu.Lock()
+	t.request = nil
+	ts.mu.Unlock()
+	if contain(func() error { r.Finish(err, false); return nil }) != nil {
+		ts.disk.closed.Store(true)
+	}
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if delete(ts.running, t); len(ts.running) == 0 {
+		ts.idle.Broadcast()
+	}
+}
+
+var errPanic = fmt.Errorf("%w: internal error", block.ErrGone)
+
+// contain turns a panic into an error.
+func contain(f func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("%w: %v", errPanic, cause)
+		}
+	}()
+	return f()
+}
+
+// abort aborts requests wherever they wait: here, on the disk, or on the base.
+func (ts *tasks) abort(mine func(*block.Request) bool) {
+	ts.mu.Lock()
+	for t := range ts.running {
+		if t.request != nil && !t.cancelled && mine(t.request) {
+			t.cancelled = true
+			close(t.cancel)
+		}
+	}
+	ts.mu.Unlock()
+	selected := func(r *block.Request) bool {
+		if s, ok := r.Done.(*taskIO); ok {
+			return s.task.err() != nil
+		}
+		return mine(r)
+	}
+	d := ts.disk
+	d.gate.Abort(d.pool.below, selected)
+	d.gate.Abort(d.pool.elastic.Base, selected)
+}
+
+// Close implements slowPath. Requests that wait for space or for Thaw fail.
+func (ts *tasks) Close() bool {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	open := !ts.closed
+	if ts.closed = true; open {
+		close(ts.closing)
+	}
+	for len(ts.running) > 0 {
+		ts.idle.Wait()
+	}
+	return open
+}
+
+// err is block.ErrAborted once the task is cancelled.
+func (t *task) err() error {
+	select {
+	case <-t.cancel:
+		return block.ErrAborted
+	default:
+		return nil
+	}
+}
+
+// enter waits until the task may use the disk.
+func (t *task) enter() error {
+	err := t.disk.pool.elastic.flow.enter(t.stop)
+	t.entered = err == nil
+	return err
+}
+
+func (t *task) leave() {
+	if t.entered {
+		t.entered = false
+		t.disk.pool.elastic.flow.leave()
+	}
+}
+
+// grow waits for space. The pool can be frozen meanwhile.
+func (t *task) grow(size uint64) error {
+	t.leave()
+	err := t.disk.pool.grow(size, t.stop)
+	return cmp.Or(t.enter(), err)
+}
+
+// serve carries out a request.
+func (t *task) serve(r *block.Request) error {
+	d, p := t.disk, t.disk.pool
+	defer t.leave()
+	switch {
+	case d.closed.Load():
+		return block.ErrGone
+	case r.Op == block.Flush:
+		return t.flush()
+	case r.Op == block.Read:
+		if err := t.enter(); err != nil {
+			return err
+		}
+		return t.do(&block.Request{Op: r.Op, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, Priority: r.Priority}, d.mapRead)
+	case r.Length == 0:
+		return p.writable()
+	}
+	if err := t.settle(); err != nil {
+		return err
+	}
+	if err := t.change(r); err != nil {
+		return err
+	}
+	if r.FUA && p.unstable(d.volume) {
+		return t.await(background(d.commit))
+	}
+	p.commitIfBacklogged()
+	return nil
+}
+
+// settle begins the first generation of the journal since the pool was opened.
+func (t *task) settle() error {
+	p := t.disk.pool
+	needed := func() bool { return !p.elastic.flow.settled.Load() }
+	if !needed() {
+		return nil
+	}
+	if err := t.enter(); err != nil {
+		return err
+	}
+	defer t.leave()
+	return t.await(background(func() error { return p.commitElastic(needed) }))
+}
+
+// commit writes the journal if it lacks a change of the volume.
+func (d *Disk) commit() error {
+	return d.pool.commitElastic(func() bool { return d.pool.unstable(d.volume) })
+}
+
+// flush flushes the disk and commits the map in one round trip.
+func (t *task) flush() error {
+	d := t.disk
+	if err := t.enter(); err != nil {
+		return err
+	}
+	committed := background(func() error {
+		if !d.pool.unstable(d.volume) {
+			return nil
+		}
+		return d.commit()
+	})
+	err := t.do(&block.Request{Op: block.Flush}, func(j *layer.Job, _ *block.Request) { j.To(d.pool.below, 0, 0) })
+	return cmp.Or(err, t.await(committed))
+}
+
+// background runs a commit, which serves other requests too and is never aborted.
+func background(f func() error) <-chan error {
+	done := make(chan error, 1)
+	go func() { done <- contain(f) }()
+	return done
+}
+
+// await waits for background, unless the task is cancelled.
+func (t *task) await(done <-chan error) error {
+	select {
+	case err := <-done:
+		return err
+	case <-t.cancel:
+		return block.ErrAborted
+	}
+}
+
+// taskIO is the Completer of requests that a task waits for.
+type taskIO struct {
+	completions
+	task *task
+}
+
+// do carries out a request whose parts place makes.
+func (t *task) do(r *block.Request, place func(*layer.Job, *block.Request)) error {
+	return t.start(place, r)()
+}
+
+// start submits requests, and returns a function that waits for them.
+func (t *task) start(place func(*layer.Job, *block.Request), list ...*block.Request) (wait func() error) {
+	if err := t.err(); err != nil {
+		return func() error { return err }
+	}
+	io := &taskIO{make(completions, len(list)), t}
+	b := layer.Begin(&t.disk.gate, 0)
+	var open *layer.Job
+	defer func() {
+		if open != nil { // place has panicked
+			open.Drop()
+		}
+	}()
+	for _, r := range list {
+		r.Done, open = io, b.Job(r)
+		place(open, r)
+		j := open
+		open = nil
+		b.Add(j)
+	}
+	b.End()
+	if t.err() != nil { // the abort may have come before the disk had them
+		t.disk.Abort(func(*block.Request) bool { return false })
+	}
+	return func() error { return io.wait(len(list)) }
+}
