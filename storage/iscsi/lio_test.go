@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -58,7 +59,9 @@ func arrayTimes() timeouts {
 	return limits
 }
 
-func allArrayCases() []arrayCase { return append(transcriptCases(), initiatorCases...) }
+func allArrayCases() []arrayCase {
+	return slices.Concat(transcriptCases(), initiatorCases, registryCases)
+}
 
 func TestFakeAsLIO(t *testing.T) {
 	for _, c := range allArrayCases() {

@@ -2,7 +2,9 @@ package iscsi
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -169,4 +171,152 @@ func TestRegistryEvict(t *testing.T) {
 			awaitState(t, holder, 2, 0)
 		})
 	}
+}
+
+func TestRegistrySweep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 1, func(t *memtarget.Target) { t.WithoutPreemptAbort = true })
+		joinNode(t, c, 1)
+		r := joinNode(t, c, 2)
+		require.Error(t, r.Sweep(t.Context(), 2))
+		require.NoError(t, r.Sweep(t.Context(), 1, 9))
+		requireFences(t, r, 2, 2)
+		require.Zero(t, target.Resets())
+	})
+}
+
+// TestRegistryRepeatsNothing loses a write on one of two paths.
+func TestRegistryRepeatsNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault      memtarget.Fault
+		disconnect bool
+		after      time.Duration
+	}{
+		"cut":        {memtarget.Cut, false, 0},
+		"silence":    {memtarget.Stall, false, 3 * time.Second},
+		"Disconnect": {memtarget.Stall, true, 0},
+	} {
+		simulate(t, name, func(t *testing.T) {
+			var fault atomic.Int32
+			target, config := newTarget(t, 2, nextWrite(&fault))
+			r := joinNode(t, config, 1)
+			synctest.Wait()
+			fault.Store(int32(c.fault))
+			began, done := time.Now(), startOn(r, block.Write, 0, 1)
+			if synctest.Wait(); c.disconnect {
+				r.Disconnect()
+			}
+			require.ErrorIs(t, <-done, block.ErrUnanswered)
+			require.Equal(t, c.after, time.Since(began))
+			awaitState(t, r, 2, 1)
+			require.Zero(t, target.Unit.Commands(write16)+target.Resets())
+			require.NoError(t, putSector(r, 0, 2))
+		})
+	}
+}
+
+// TestRegistrySurvivesReset has another node's reset abort a full queue without a status.
+func TestRegistrySurvivesReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 1, func(t *memtarget.Target) { t.Latency, t.Window = 10*time.Millisecond, 128 })
+		c.Dial = (&proxy{dial: c.Dial}).Dial
+		r, other := joinNode(t, c, 1), joinNode(t, c, 2)
+		began := time.Now()
+		var all []answerTo
+		for i := range 2 * slots {
+			all = append(all, startOn(r, block.Write, i, 1))
+		}
+		synctest.Wait()
+		require.NoError(t, other.Evict(t.Context(), 9))
+		for _, done := range all {
+			require.NoError(t, <-done)
+		}
+		require.Less(t, time.Since(began), 3*time.Second)
+		require.Equal(t, block.RegistryState{Up: 1, Registered: 1}, r.State())
+		require.Equal(t, []int{1, 2}, []int{target.Resets(), target.Logins()})
+	})
+}
+
+func TestRegistryNoticesLoss(t *testing.T) {
+	for _, attention := range []bool{false, true} {
+		simulate(t, fmt.Sprint("attention ", attention), func(t *testing.T) {
+			target, c := newTarget(t, 2)
+			r := joinNode(t, c, 1)
+			synctest.Wait()
+			changed := make(chan struct{}, 8)
+			r.OnChange(func() { changed <- struct{}{} })
+			began := time.Now()
+			if target.Unit.ForgetFences(); attention {
+				target.Attention(0x2903)
+				require.ErrorIs(t, putSector(r, 0, 1), block.ErrNotSent, "the LUN would take it")
+			}
+			<-changed
+			require.LessOrEqual(t, time.Since(began), 10*time.Second)
+			require.Equal(t, block.RegistryState{Up: 2}, r.State())
+			require.Zero(t, sectorFill(t, r, 0))
+		})
+	}
+}
+
+func TestRegistryReconnectsEachSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 1)
+		var silent atomic.Bool
+		var attempts atomic.Int32
+		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if silent.Load() {
+				attempts.Add(1)
+				<-ctx.Done()
+			}
+			return san.Dial(ctx, network, address)
+		}
+		r := joinNode(t, c, 1)
+		silent.Store(true)
+		target.Drop()
+		time.Sleep(time.Minute)
+		require.GreaterOrEqual(t, attempts.Load(), int32(60))
+		require.ErrorIs(t, <-startOn(r, block.Read, 0, 0), block.ErrNotSent)
+		require.ErrorIs(t, r.Register(t.Context(), 2), block.ErrNotSent)
+	})
+}
+
+// TestRegistrySupersedes leaves a write on a lost connection, whose portal stays closed.
+func TestRegistrySupersedes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lost atomic.Int32
+		target, c := newTarget(t, 2, func(target *memtarget.Target) {
+			target.MisbehaveAt = func(portal int, h *pdu.Header) memtarget.Fault {
+				if h.Op() == pdu.Command && h[32] == write16 && lost.CompareAndSwap(0, int32(portal+1)) {
+					return memtarget.Late
+				}
+				return memtarget.None
+			}
+		})
+		r := joinNode(t, c, 1)
+		done := startOn(r, block.Write, 0, 1)
+		synctest.Wait()
+		target.Shut(int(lost.Load() - 1))
+		require.ErrorIs(t, <-done, block.ErrUnanswered)
+		require.NoError(t, r.Register(t.Context(), 2))
+		require.Zero(t, target.ExecuteLate())
+	})
+}
+
+func TestRegistryFUA(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		target, c := newTarget(t, 1)
+		target.Unit.Volatile()
+		r := openNode(t, c, 1)
+		for _, step := range []struct {
+			op   block.Op
+			fua  bool
+			want byte
+		}{{block.Write, false, 0}, {block.Write, true, 1}, {block.WriteZeroes, false, 1}, {block.WriteZeroes, true, 0}} {
+			require.NoError(t, r.Register(t.Context(), 1))
+			require.NoError(t, block.Do(r, &block.Request{Op: step.op, Length: 512, Pieces: [][]byte{sectorOf(1)}, FUA: step.fua}))
+			target.Restart()
+			awaitState(t, r, 1, 0)
+			require.Equal(t, step.want, sectorFill(t, r, 0), "%+v", step)
+		}
+	})
 }

@@ -20,9 +20,10 @@ type Tgt struct {
 	Name   string // the target's
 	Portal string // HOST:PORT
 
-	bin  string
-	env  []string
-	kill func()
+	bin   string
+	image string
+	env   []string
+	kill  func()
 }
 
 // tgtFolder is where tgtd and tgtadm are: on this machine, or in the build folder, where
@@ -52,15 +53,29 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 		return nil, err
 	}
 	g := &Tgt{Name: "iqn.2026-01.org.example:tgt", Portal: portals[0], bin: bin}
-	image := filepath.Join(dir, "disk")
-	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, size)); err != nil {
+	g.image = filepath.Join(dir, "disk")
+	if err := errors.Join(os.WriteFile(g.image, nil, 0o600), os.Truncate(g.image, size)); err != nil {
 		return nil, err
 	}
 	g.env = append(env, "TGT_IPC_SOCKET="+filepath.Join(dir, "control"))
+	if err := g.start(); err != nil {
+		return nil, err
+	}
+	return g, nil
+}
+
+// Restart kills the target and starts it again. The data stay; reservations and what Run has set
+// are lost.
+func (g *Tgt) Restart() error {
+	g.kill()
+	return g.start()
+}
+
+func (g *Tgt) start() (err error) {
 	cmd := exec.Command(g.bin+"/tgtd", "-f", "-C", "7", "--iscsi", "portal="+g.Portal)
 	cmd.Env = g.env
 	if g.kill, err = startChild(cmd); err != nil {
-		return nil, err
+		return err
 	}
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		if err = g.Run("--op show --mode target"); err == nil || time.Now().After(end) {
@@ -69,7 +84,7 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	}
 	for _, args := range []string{
 		"--op new --mode target --tid 1 -T " + g.Name,
-		"--op new --mode logicalunit --tid 1 --lun 1 -b " + image,
+		"--op new --mode logicalunit --tid 1 --lun 1 -b " + g.image,
 		"--op update --mode logicalunit --tid 1 --lun 1 --params thin_provisioning=1",
 		"--op update --mode target --tid 1 -n HeaderDigest -v CRC32C,None",
 		"--op update --mode target --tid 1 -n DataDigest -v CRC32C,None",
@@ -81,9 +96,8 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	}
 	if err != nil {
 		g.Close()
-		return nil, err
 	}
-	return g, nil
+	return err
 }
 
 // Run gives arguments to tgtadm.

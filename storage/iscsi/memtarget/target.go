@@ -226,6 +226,7 @@ func (t *Target) restart(withMetadata bool) {
 	defer t.Unit.mu.Unlock()
 	t.Unit.reserved.aptpl = t.Unit.reserved.aptpl && withMetadata
 	t.Unit.reserved.powerCycle()
+	t.Unit.cache.lose(t.Unit.data)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.late = nil

@@ -17,6 +17,7 @@ type Unit struct {
 	data     []byte
 	commands map[byte]int
 	reserved reservations
+	cache    cache // nil: each write is stable at once
 }
 
 // NewUnit makes a thin disk with sectors of 512 bytes.
@@ -122,7 +123,10 @@ func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 		return nil, conflict, nil
 	}
 	switch op {
-	case 0x00, 0x91:
+	case 0x00:
+		return nil, good, nil
+	case 0x91:
+		clear(u.cache)
 		return nil, good, nil
 	case 0x12:
 		return u.inquiry(w.cdb, groups, byte(c.port()))
@@ -214,6 +218,9 @@ func (u *Unit) transfer(w *command) ([]byte, byte, []byte) {
 		return nil, check, sense(5, 0x2100)
 	}
 	part := u.data[int(at)*u.Sector:][:int(n)*u.Sector]
+	if u.cache != nil && w.cdb[0] != 0x88 {
+		u.cache.written(w.cdb, part, u.Sector)
+	}
 	switch {
 	case w.cdb[0] == 0x88:
 		return append([]byte(nil), part...), good, nil
