@@ -47,6 +47,7 @@ func (r *Registry) preempt(ctx context.Context, e *eviction) error {
 	err := onAny(ctx, r.sessions(r.registered), func(s *session) error { return e.run(ctx, s) })
 	if errors.Is(err, block.ErrFenced) {
 		d.mu.Lock()
+		r.refused = e.own
 		r.loseKey(err.Error())
 		d.mu.Unlock()
 	}

@@ -36,7 +36,8 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 	d.updatePaths()
 	d.mu.Unlock()
 
-	if _, err := r.Fences(ctx); err != nil { // a LUN that is reserved in another way is left as it is
+	before, err := r.Fences(ctx)
+	if err != nil { // a LUN that is reserved in another way is left as it is
 		return err
 	}
 	all := r.sessions((*session).up)
@@ -62,8 +63,13 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 		return cmp.Or(errors.Join(errs...), block.ErrNotSent)
 	}
 	d.mu.Lock()
-	doubts := r.doubts
+	doubts, barred := r.doubts, slices.Contains(before.Keys, r.refused)
 	d.mu.Unlock()
+	if barred {
+		took = slices.DeleteFunc(took, func(s *session) bool {
+			return s.repeatAborted(ctx, func(s *session) error { return s.renew(key) }) != nil
+		})
+	}
 	if err := onAny(ctx, took, func(s *session) error { return s.ensureReserved(key) }); err != nil {
 		return err
 	}
@@ -74,7 +80,7 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 		s.enrolled = key
 		s.rescan() // some targets tell a registrant more
 	}
-	if r.key, r.checked = key, doubts; doubts != r.doubts {
+	if r.key, r.checked, r.refused = key, doubts, 0; doubts != r.doubts {
 		d.auditSoon()
 	}
 	if d.updatePaths(); r.state.Registered == 0 {
@@ -106,6 +112,19 @@ func (r *Registry) supersede(ctx context.Context, s *session) error {
 		_ = l.Close()
 	}
 	return nil
+}
+
+// renew removes and adds the registration of a session that is not the holder, so the reservation
+// stays. It is for a target that has refused a key which it lists: when LIO removes a registration, it
+// refuses all sessions of that initiator in the portal group until it adds one. A new key is not enough.
+func (s *session) renew(key uint64) error {
+	if err := s.reserveOut(actReserve, key, 0); !errors.Is(err, block.ErrFenced) {
+		return err // nil for the holder
+	}
+	if err := s.register(0); err != nil {
+		return err
+	}
+	return s.register(key)
 }
 
 // ensureReserved reserves the LUN unless it is reserved, and checks that a key is registered.

@@ -17,6 +17,7 @@ type Registry struct {
 	registers int    // counts the calls of Register
 	doubts    int    // counts the signs that the reservation may have changed
 	checked   int    // doubts before the last check; writes wait while it is behind
+	refused   uint64 // the last key that has met a reservation conflict
 	bestWrite rank   // the best rank among the registered sessions
 	state     block.RegistryState
 	info      block.Info // as onChange was last told
@@ -161,6 +162,7 @@ func (r *Registry) resend(s *session, t *task) *task {
 }
 
 func (r *Registry) conflict(*session, *task) bool {
+	r.refused = cmp.Or(r.key, r.refused)
 	r.loseKey("the target reports a reservation conflict")
 	return false
 }
