@@ -22,20 +22,21 @@ var (
 // of one node, and scratch is the byte offset of a sector that Run changes and restores. Afterwards
 // keyA is registered and holds the reservation, and keyB is not registered.
 //
-// Each connection writes while it is the holder: LIO refuses the other sessions of the holder's
-// initiator, even registered ones.
+// b may be refused even while it is registered. LIO treats all other sessions of the holder's
+// initiator so, and no write gets past a fence by that.
 func Run(ctx context.Context, a, b block.Registry, keyA, keyB uint64, scratch uint64) error {
 	if keyA == 0 || keyB == 0 || keyA == keyB {
 		return fmt.Errorf("keys %#x and %#x: want two different ones that are not 0", keyA, keyB)
 	}
-	p := &probe{a: a, b: b, keyA: keyA, keyB: keyB, at: scratch, old: make([]byte, a.Info().Sector)}
-	if err := block.ReadAt(a, p.old, scratch); err != nil {
+	p := &probe{a: a, b: b, keyA: keyA, keyB: keyB, at: scratch}
+	var err error
+	if p.old, err = p.read(); err != nil {
 		return err
 	}
 	if err := p.register(ctx); err != nil {
 		return err
 	}
-	return errors.Join(p.fence(ctx), p.restore())
+	return errors.Join(p.fence(ctx), p.restore(ctx))
 }
 
 type probe struct {
@@ -45,30 +46,31 @@ type probe struct {
 	old        []byte // the sector's content before the probe
 }
 
-// register registers both keys, with b as the holder.
+// register registers both keys, with a as the holder.
 func (p *probe) register(ctx context.Context) error {
-	if err := join(ctx, p.b, p.keyB); err != nil {
-		return err
-	}
 	if err := join(ctx, p.a, p.keyA); err != nil {
 		return err
 	}
 	f, err := p.a.Fences(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case !slices.Contains(f.Keys, p.keyB):
-		return fmt.Errorf("%w: the second registration has replaced the first", ErrNotEnforced)
-	case f.Owner == p.keyB:
-		return nil
-	case f.Owner != p.keyA:
+	}
+	if f.Owner != p.keyA {
 		return fmt.Errorf("%w, with key %#x", ErrInUse, f.Owner)
 	}
-	// a holds it since an earlier probe.
-	if err := evict(ctx, p.b, p.keyB, p.keyA); err != nil {
+	if err := join(ctx, p.b, p.keyB); err != nil {
 		return err
 	}
-	return join(ctx, p.a, p.keyA)
+	return p.expect(ctx, "two registrations", true)
+}
+
+// expect checks that a is the holder, and whether b is registered.
+func (p *probe) expect(ctx context.Context, after string, withB bool) error {
+	f, err := p.a.Fences(ctx)
+	if err == nil && (f.Owner != p.keyA || slices.Contains(f.Keys, p.keyB) != withB) {
+		return fmt.Errorf("%w: after %s the holder is %#x, and the keys are %#x", ErrNotEnforced, after, f.Owner, f.Keys)
+	}
+	return err
 }
 
 func join(ctx context.Context, r block.Registry, key uint64) error {
@@ -85,35 +87,29 @@ func join(ctx context.Context, r block.Registry, key uint64) error {
 	return err
 }
 
-// evict preempts the holder, and checks that own has taken its place.
-func evict(ctx context.Context, r block.Registry, own, holder uint64) error {
-	if err := r.Evict(ctx, holder); err != nil {
-		return fmt.Errorf("one node cannot take the LUN from another: %w", err)
-	}
-	f, err := r.Fences(ctx)
-	if err == nil && (f.Owner != own || slices.Contains(f.Keys, holder)) {
-		return fmt.Errorf("%w: after key %#x has preempted %#x, the holder is %#x and the keys are %#x", ErrNotEnforced, own, holder, f.Owner, f.Keys)
-	}
-	return err
-}
-
 // fence lets b write, preempts it, and lets both write.
 func (p *probe) fence(ctx context.Context) error {
-	if err := p.write(p.b, p.pattern(1)); err != nil {
+	err := p.write(p.b, p.pattern(1))
+	if errors.Is(err, block.ErrFenced) {
+		err = join(ctx, p.b, p.keyB)
+	}
+	if err != nil {
 		return err
 	}
-	if err := evict(ctx, p.a, p.keyA, p.keyB); err != nil {
+	if err := p.a.Evict(ctx, p.keyB); err != nil {
+		return fmt.Errorf("one node cannot fence another: %w", err)
+	}
+	if err := p.expect(ctx, "a preemption", false); err != nil {
 		return err
 	}
-	last := p.pattern(2)
-	if err := p.write(p.a, last); err != nil {
+	last, err := p.read()
+	if err != nil {
 		return err
 	}
-	var err error
 	if u, ok := p.b.(block.UncheckedWriter); ok {
-		err = u.WriteUnchecked(ctx, p.pattern(3), p.at)
+		err = u.WriteUnchecked(ctx, p.pattern(2), p.at)
 	} else {
-		err = block.WriteAt(p.b, p.pattern(3), p.at)
+		err = block.WriteAt(p.b, p.pattern(2), p.at)
 	}
 	if err == nil {
 		return fmt.Errorf("%w: it has accepted the write of a preempted node", ErrNotEnforced)
@@ -121,11 +117,14 @@ func (p *probe) fence(ctx context.Context) error {
 	if !errors.Is(err, block.ErrFenced) {
 		return fmt.Errorf("the write of a preempted node has met no reservation conflict, so fencing is not proven: %w", err)
 	}
-	same, err := p.holds(last)
-	if err == nil && !same {
+	now, err := p.read()
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(now, last) {
 		return fmt.Errorf("%w: it has refused the write of a preempted node, and carried it out", ErrNotEnforced)
 	}
-	return err
+	return p.writeByA(ctx, p.pattern(3))
 }
 
 // pattern returns a sector that differs in each byte from the old one, and from other patterns.
@@ -137,33 +136,44 @@ func (p *probe) pattern(n byte) []byte {
 	return data
 }
 
-// write writes the sector by the holder, and reads it back by a.
-func (p *probe) write(holder block.Registry, data []byte) error {
-	err := block.Do(holder, &block.Request{Op: block.Write, Offset: p.at, Length: uint64(len(data)), Pieces: [][]byte{data}, FUA: true})
-	if errors.Is(err, block.ErrFenced) {
-		return fmt.Errorf("%w (%w)", ErrRefused, err)
-	}
+// write writes the sector, and reads it back by a.
+func (p *probe) write(by block.Registry, data []byte) error {
+	err := block.Do(by, &block.Request{Op: block.Write, Offset: p.at, Length: uint64(len(data)), Pieces: [][]byte{data}, FUA: true})
 	if err != nil {
 		return err
 	}
-	same, err := p.holds(data)
-	if err == nil && !same {
+	now, err := p.read()
+	if err == nil && !bytes.Equal(now, data) {
 		return errors.New("the target does not return what was written: two connections may lead to different LUNs")
 	}
 	return err
 }
 
-// holds reports whether the sector has this content.
-func (p *probe) holds(want []byte) (bool, error) {
-	got := make([]byte, len(want))
-	err := block.ReadAt(p.a, got, p.at)
-	return bytes.Equal(got, want), err
+// writeByA registers a again if it is refused, as it may be by LIO when b has lost its key.
+func (p *probe) writeByA(ctx context.Context, data []byte) error {
+	err := p.write(p.a, data)
+	if errors.Is(err, block.ErrFenced) {
+		if err = join(ctx, p.a, p.keyA); err == nil {
+			err = p.write(p.a, data)
+		}
+	}
+	if errors.Is(err, block.ErrFenced) {
+		return fmt.Errorf("%w (%w)", ErrRefused, err)
+	}
+	return err
 }
 
-// restore writes the old content back, by whichever connection can.
-func (p *probe) restore() error {
-	err := p.write(p.a, p.old)
-	if err != nil && p.write(p.b, p.old) != nil {
+func (p *probe) read() ([]byte, error) {
+	data := make([]byte, p.a.Info().Sector)
+	return data, block.ReadAt(p.a, data, p.at)
+}
+
+// restore writes the old content back.
+func (p *probe) restore(ctx context.Context) error {
+	if now, err := p.read(); err == nil && bytes.Equal(now, p.old) {
+		return nil
+	}
+	if err := p.writeByA(ctx, p.old); err != nil {
 		return fmt.Errorf("the sector at %d is not restored: %w", p.at, err)
 	}
 	return nil

@@ -29,7 +29,7 @@ func TestRun(t *testing.T) {
 	writes := 0
 	refuseAndWrite := func(_ int, cdb []byte) *memtarget.Status {
 		if cdb[0] == write16 {
-			if writes++; writes == 3 || writes == 4 { // the first meets a unit attention
+			if writes++; writes == 2 || writes == 3 { // the first meets a unit attention
 				return &memtarget.Status{Status: conflict, Done: true}
 			}
 		}
@@ -42,6 +42,7 @@ func TestRun(t *testing.T) {
 	}{
 		"sound":                 {target: &memtarget.Target{}},
 		"only PREEMPT":          {target: &memtarget.Target{WithoutPreemptAbort: true, WithoutAPTPL: true, AttentionAtLogin: true}},
+		"LIO":                   {target: &memtarget.Target{ByInitiator: true}},
 		"no reservations":       {target: &memtarget.Target{WithoutReservations: true}, want: fenceprobe.ErrNoReservations},
 		"not enforced":          {target: &memtarget.Target{IgnoresReservations: true}, want: fenceprobe.ErrNotEnforced},
 		"not stored":            {target: &memtarget.Target{Override: always(reserveOut, 0)}, want: fenceprobe.ErrNotEnforced},
@@ -62,7 +63,7 @@ func TestRun(t *testing.T) {
 				if c.checked {
 					b = checked{b}
 				}
-				for key := uint64(1); key < 5; key += 2 { // the second run finds a as the holder
+				for key := uint64(1); key < 5; key += 2 {
 					require.ErrorIs(t, fenceprobe.Run(t.Context(), a, b, key, key+1, 1024), c.want)
 					_ = target.Unit.View(func(data []byte) error {
 						require.Equal(t, content, data)

@@ -80,6 +80,7 @@ func fakeArray(t *testing.T, lun uint16, attentionAtLogin bool) *array {
 	target, c := newTarget(t, 2, groups, func(target *memtarget.Target) {
 		target.Name, target.LUN, target.Unit = arrayName, lun, memtarget.NewUnit(arrayBytes)
 		target.BlindCompare, target.AttentionAtLogin = true, attentionAtLogin
+		target.ByInitiator = true
 		target.SetState(1, stateOptimized)
 	})
 	c.LUN, c.timeouts = lun, arrayTimes()

@@ -153,7 +153,24 @@ func fencingProbe(t *testing.T, a *array) {
 	require.NoError(t, b.Close())
 	require.NoError(t, putSector(joinNode(t, a.config, 2), 0, 2))
 	require.NoError(t, r.Register(t.Context(), 1))
-	requireEachPathWrites(t, r)
+	requireWritesAgain(t, r, 1)
+}
+
+// requireWritesAgain allows one conflict, which LIO gives after it has removed another registration
+// of the same initiator. Register has to end that, and to keep the reservation.
+func requireWritesAgain(t *testing.T, r *Registry, key uint64) {
+	t.Helper()
+	before, err := r.Fences(t.Context())
+	require.NoError(t, err)
+	for i := 0; i < 100 && err == nil; i++ {
+		err = putSector(r, 0, 1)
+	}
+	if err != nil {
+		require.ErrorIs(t, err, block.ErrFenced)
+		require.NoError(t, r.Register(t.Context(), key))
+		requireEachPathWrites(t, r)
+	}
+	requireFences(t, r, before.Owner, before.Keys...)
 }
 
 func requireEachPathWrites(t *testing.T, r *Registry) {
@@ -185,7 +202,7 @@ func lostPath(t *testing.T, a *array) {
 	require.NoError(t, r.Register(t.Context(), 11))
 	require.NoError(t, r.Evict(t.Context(), 1))
 	requireFences(t, holder, 2, 2, 11)
-	requireEachPathWrites(t, r)
+	requireWritesAgain(t, r, 11)
 
 	p.links.Wait()
 	p.gate.Store(nil)

@@ -1,6 +1,9 @@
 package memtarget
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"strings"
+)
 
 // reservations are the persistent ones of a unit, of the type write exclusive,
 // registrants only.
@@ -11,16 +14,49 @@ type reservations struct {
 	count  uint32
 	aptpl  bool // as the last registration has set it, whoever sent that
 
+	// barred has the initiators and portal groups whose last change of a registration was a removal.
+	barred map[string]bool
+
 	attentions attentions
 }
 
 // allow reports whether a nexus may run a command. LIO lets any nexus flush.
-func (r *reservations) allow(nexus string, op byte) bool {
-	switch op {
-	case 0x8a, 0x89, 0x93, 0x42:
-		return r.holder == "" || r.keys[nexus] != 0
+func (r *reservations) allow(nexus string, op byte, byInitiator bool) bool {
+	if writes := op == 0x8a || op == 0x89 || op == 0x93 || op == 0x42; !writes || r.holder == "" {
+		return true
 	}
-	return true
+	if !byInitiator {
+		return r.keys[nexus] != 0
+	}
+	acl, isid := splitNexus(nexus)
+	if holder, held := splitNexus(r.holder); holder == acl {
+		return isid == held
+	}
+	barred, known := r.barred[acl]
+	return known && !barred
+}
+
+// splitNexus returns the initiator with its portal group, and the four bytes of the ISID that LIO
+// compares.
+func splitNexus(nexus string) (acl, isid string) {
+	parts := strings.Split(nexus, ",")
+	if len(parts) != 3 {
+		return nexus, ""
+	}
+	return parts[0] + "," + parts[2], parts[1][:8]
+}
+
+// setKey adds or changes a registration; 0 removes it.
+func (r *reservations) setKey(nexus string, key uint64) {
+	if r.keys == nil {
+		r.keys, r.barred = map[string]uint64{}, map[string]bool{}
+	}
+	if acl, _ := splitNexus(nexus); (key == 0) != (r.keys[nexus] == 0) {
+		r.barred[acl] = key == 0
+	}
+	if r.keys[nexus] = key; key == 0 {
+		delete(r.keys, nexus)
+	}
 }
 
 // report lists the keys (0) or the reservation (1).
@@ -110,13 +146,8 @@ func (r *reservations) register(nexus string, key uint64, aptpl bool) {
 	r.aptpl = aptpl
 	if key == 0 {
 		r.release(nexus)
-		delete(r.keys, nexus)
-		return
 	}
-	if r.keys == nil {
-		r.keys = map[string]uint64{}
-	}
-	r.keys[nexus] = key
+	r.setKey(nexus, key)
 }
 
 // release ends the reservation if this nexus holds it.
@@ -134,7 +165,7 @@ func (r *reservations) preempt(nexus string, key uint64) map[string]bool {
 	for n, k := range r.keys {
 		if k == key && n != nexus {
 			gone[n] = true
-			delete(r.keys, n)
+			r.setKey(n, 0)
 			r.attentions.raise(n, registrationsPreempted)
 		}
 	}

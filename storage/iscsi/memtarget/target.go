@@ -42,6 +42,8 @@ type Target struct {
 	WithoutAPTPL bool
 	// WithoutPreemptAbort refuses PREEMPT AND ABORT, as tgt does.
 	WithoutPreemptAbort bool
+	// ByInitiator enforces reservations as LIO does: by initiator and portal group, not by session.
+	ByInitiator bool
 	// WithoutReservations refuses PERSISTENT RESERVE IN and OUT as unknown commands.
 	WithoutReservations bool
 	// IgnoresReservations keeps and reports reservations, and lets anybody write all the same.

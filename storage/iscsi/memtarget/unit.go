@@ -119,7 +119,7 @@ func (c *conn) execute(w *command) (out []byte, status byte, why []byte) {
 	if c.t.WithoutReservations && (op == 0x5e || op == 0x5f) {
 		return nil, check, sense(5, 0x2000)
 	}
-	if !c.t.IgnoresReservations && !u.reserved.allow(c.nexus, op) {
+	if !c.t.IgnoresReservations && !u.reserved.allow(c.nexus, op, c.t.ByInitiator) {
 		return nil, conflict, nil
 	}
 	switch op {
