@@ -1,6 +1,9 @@
 package pool
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // view is the state at one moment, to be written to the journal while volumes keep changing. It has
 // their leaves, and a copy of each that has changed since.
@@ -103,9 +106,10 @@ func eachRun(leaves []*leaf, read func(*leaf) *leaf, f func(run)) {
 		}
 		l = read(l)
 		frozen := l.frozen.Load()
-		for j := range l.slots {
+		for j := 0; j < leafSize; {
 			slot := l.slots[j].Load()
 			if slot == 0 {
+				j++
 				continue
 			}
 			n, e := uint32(i*leafSize+j), slot&^shared-1
@@ -115,11 +119,23 @@ func eachRun(leaves []*leaf, read func(*leaf) *leaf, f func(run)) {
 				}
 				x = run{first: n, extent: e}
 			}
-			x.count++
+			count := consecutive(l.slots[j:])
+			j, x.count = j+count, x.count+uint32(count)
 			x.shared = x.shared || frozen || slot&shared != 0
 		}
 	}
 	if x.count > 0 {
 		f(x)
 	}
+}
+
+// consecutive returns how many slots count up from the first one.
+func consecutive(slots []atomic.Uint32) int {
+	first := slots[0].Load()
+	for i := range slots {
+		if slots[i].Load() != first+uint32(i) {
+			return i
+		}
+	}
+	return len(slots)
 }

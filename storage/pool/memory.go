@@ -17,7 +17,7 @@ const (
 	diskBytes   = 1024 // an open one, besides
 	// journalBytes are the buffers to read or write the journal, and the changes that wait for it.
 	journalBytes = (2*ioBatch + maxPendingBlocks) * unit
-	elasticBytes = 2 * unit // an elastic pool, with a block of changes
+	elasticBytes = unit // an elastic pool
 )
 
 func tableBytes(leaves int) int64 { return 8 * int64(leaves) }

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -121,4 +122,25 @@ func TestLargestVolume(t *testing.T) {
 	require.NoError(t, p.Resize("a", size-512))
 	require.NoError(t, p.Close())
 	require.EqualValues(t, versionSnapshots, g.format())
+}
+
+// TestIdleElasticPoolsAreSmall, on a disk of 64 TiB.
+func TestIdleElasticPoolsAreSmall(t *testing.T) {
+	if disktest.Race {
+		t.Skip("the race detector allocates")
+	}
+	const count = 100
+	d := sequential(t, mib, 1<<30)
+	account, base := unlimited(), liveHeap()
+	var disks []*Disk
+	for range count {
+		p, err := OpenElastic(d, Elastic{Account: account})
+		require.NoError(t, err)
+		require.NoError(t, p.Resize("a", 100<<30))
+		disks = append(disks, use(t, p, "a"))
+	}
+	live := (liveHeap() - base) / count
+	require.Less(t, live, int64(24<<10))
+	require.InDelta(t, live, account.Used()/count, 8<<10)
+	runtime.KeepAlive(disks)
 }

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"bytes"
 	"fmt"
 	"runtime"
 	"runtime/metrics"
@@ -166,5 +167,65 @@ func BenchmarkScaleDelete(b *testing.B) {
 		b.StopTimer()
 		require.NoError(b, p.Close())
 		b.StartTimer()
+	}
+}
+
+// headsOnly is a disk of any size that keeps only the metadata of its elastic pool.
+type headsOnly struct {
+	layout
+	blocks map[uint64][]byte
+}
+
+func (d *headsOnly) Info() block.Info {
+	return block.Info{Size: 64 << 40, Sector: 512, Physical: 512, Queues: 1}
+}
+
+func (d *headsOnly) Close() error { return nil }
+
+func (d *headsOnly) Submit(_ int, batch []*block.Request) {
+	for _, r := range batch {
+		for at := uint64(0); r.Op <= block.Write && r.Offset%d.groupBytes() < groupHead && at < r.Length; at += unit {
+			if data := r.Pieces[0][at:][:unit]; r.Op == block.Write {
+				d.blocks[r.Offset+at] = bytes.Clone(data)
+			} else {
+				copy(data, d.blocks[r.Offset+at])
+			}
+		}
+		r.Finish(nil, false)
+	}
+}
+
+// sequential returns a disk with an elastic pool, whose volume a was written from start to end.
+func sequential(t testing.TB, extent, size uint64) block.Disk {
+	l, err := planElastic(extent, [16]byte{})
+	require.NoError(t, err)
+	d := &headsOnly{l, map[uint64][]byte{}}
+	require.NoError(t, CreateElastic(d, extent))
+	p, err := OpenElastic(d, Elastic{})
+	require.NoError(t, err)
+	require.NoError(t, p.Create("a", size))
+	p.record(nil, func(pending *pendingChanges) {
+		v, n := p.state.byName("a"), uint32(size/extent)
+		require.NoError(t, p.state.claim(v, 0, 0, n, false))
+		pending.mapped(recordMap, v.id, 0, 0, n)
+	})
+	require.NoError(t, p.Close())
+	return d
+}
+
+// BenchmarkScaleElasticSnapshot is a whole snapshot of 1 TiB, with its commit.
+func BenchmarkScaleElasticSnapshot(b *testing.B) {
+	for _, extent := range []uint64{64 << 10, mib} {
+		b.Run(fmt.Sprint(extent>>10, "KiB"), func(b *testing.B) {
+			p, err := OpenElastic(sequential(b, extent, 1<<40), Elastic{})
+			require.NoError(b, err)
+			require.NoError(b, p.commit())
+			for b.Loop() {
+				require.NoError(b, p.Snapshot(Pair{"a", "a@1"}))
+				b.StopTimer()
+				require.NoError(b, p.Delete("a@1"))
+				b.StartTimer()
+			}
+		})
 	}
 }
