@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,7 @@ type Config struct {
 	// there is no quorum disk.
 	Record func(*core.Swap) (core.Record, error)
 	Notice func(core.Notice)
+	Site   string // where this node stands; may be empty
 	// Drift is the fraction by which the clock of leases runs faster than Go's. Simulations set
 	// it, in which all nodes share Go's clock.
 	Drift float64
@@ -49,15 +51,17 @@ type Agent struct {
 
 	inputs   chan func(core.Time)
 	logFails atomic.Bool
+	storage  storageLog
 
 	mu      sync.Mutex    // protects writes
 	writes  []*core.Write // not yet passed to the journal
 	toWrite chan struct{} // signals that writes is not empty
 
 	// The remaining fields belong to the goroutine that owns the core.
-	core    *core.Core
-	waiters map[uint64]chan<- error
-	vms     map[string]*vmQueue
+	core       *core.Core
+	waiters    map[uint64]chan<- error
+	vms        map[string]*vmQueue
+	describing uint64 // the request that announces this node's features, while it has no result
 }
 
 // New starts an agent from the content of its journal.
@@ -72,6 +76,7 @@ func New(c Config) *Agent {
 	o := c.Core
 	o.Boot = binary.LittleEndian.Uint64(seed[:]) | 1
 	o.Rand = rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[8:]), binary.LittleEndian.Uint64(seed[16:])))
+	a.storage.init(a, o.Boot)
 	stored := *c.Journal.Stored()
 	a.core = core.New(a.now(), o, &stored)
 	a.work.Go(a.writeLoop)
@@ -215,6 +220,7 @@ func (a *Agent) run() {
 			do(a.now())
 		case <-tick.C:
 			a.core.Tick(a.now())
+			a.describe()
 		case <-a.ctx.Done():
 			return
 		}
@@ -225,6 +231,7 @@ func (a *Agent) run() {
 // dispatch carries out the core's output.
 func (a *Agent) dispatch() {
 	out := a.core.Take()
+	a.storage.publish() // before a command or a result lets anybody look
 	if len(out.Writes) > 0 {
 		a.mu.Lock()
 		a.writes = append(a.writes, out.Writes...)
@@ -241,6 +248,9 @@ func (a *Agent) dispatch() {
 		a.c.Send(m)
 	}
 	for _, d := range out.Done {
+		if d.Request == a.describing {
+			a.describing = 0
+		}
 		if answer := a.waiters[d.Request]; answer != nil {
 			delete(a.waiters, d.Request)
 			answer <- d.Err
@@ -252,6 +262,16 @@ func (a *Agent) dispatch() {
 	if s := out.Record; s != nil {
 		a.work.Go(func() { a.swapRecord(s) })
 	}
+}
+
+// describe announces this node's features and site, unless the cluster knows them. A snapshot from
+// a member of an earlier version lacks them.
+func (a *Agent) describe() {
+	m := a.core.Registered()
+	if m == nil || a.describing != 0 || m.Site == a.c.Site && slices.Equal(m.Features, state.Features()) {
+		return
+	}
+	a.describing, _ = a.core.Propose(a.now(), state.Change{Describe: &state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: state.Features()}})
 }
 
 func (a *Agent) swapRecord(s *core.Swap) {

@@ -155,6 +155,14 @@ func (c *Core) Applied() uint64 { return c.applied }
 // Leader is the name of the leader, or "".
 func (c *Core) Leader() string { return c.nameOf(c.leader) }
 
+// Registered returns this node's member, if the cluster knows its current start; otherwise nil.
+func (c *Core) Registered() *state.Member {
+	if c.state == nil || c.state.Members[c.o.Name] == nil || c.state.Members[c.o.Name].Boot != c.o.Boot {
+		return nil
+	}
+	return c.state.Members[c.o.Name]
+}
+
 // ID returns this node's Raft ID, 0 while it has none.
 func (c *Core) ID() uint64 { return c.id }
 

@@ -30,11 +30,12 @@ func (l *leaderState) assignVMs(c *Core) {
 	if len(unplaced) > 0 {
 		moves = append(moves, l.placeVMs(c, unplaced)...)
 	}
-	if len(moves) == 0 {
+	lost := slices.DeleteFunc(c.state.Names(), func(name string) bool { return !l.peer(name).lost || !c.state.Storage.Awaits(name) })
+	if len(moves) == 0 && len(lost) == 0 {
 		return
 	}
 	slices.SortFunc(moves, func(a, b state.Move) int { return cmp.Compare(a.VM, b.VM) })
-	if c.node.Propose((&state.Change{Assign: &state.Assign{Term: l.term, Moves: moves}}).Encode()) != nil {
+	if c.node.Propose((&state.Change{Assign: &state.Assign{Term: l.term, Moves: moves, Lost: lost}}).Encode()) != nil {
 		return
 	}
 	l.assigning = true

@@ -23,7 +23,7 @@ var layers = []layer{
 	{"devices", 5}, {"boot", 5}, {"storage", 5}, {"network", 5}, {"drivers", 5},
 	{"hv/vcpu", 4}, {"snapshot", 4}, {"storage/iscsi", 4}, {"storage/nvmetcp", 4}, {"network/offload", 4},
 	{"nucleus", 3}, {"memory/ept", 3}, {"memory/npt", 3}, {"network/packet", 3},
-	{"memory", 2}, {"x86/insn", 2}, {"x86/asm", 2}, {"x86/posted", 2}, {"x86/emulator", 2}, {"x86/microcode", 2}, {"x86/cper", 2}, {"storage/block", 2}, {"network/ether", 2},
+	{"memory", 2}, {"x86/insn", 2}, {"x86/asm", 2}, {"x86/posted", 2}, {"x86/emulator", 2}, {"x86/microcode", 2}, {"x86/cper", 2}, {"storage/block", 2}, {"storage/catalog", 2}, {"network/ether", 2},
 	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/oplock", 1}, {"internal/wait", 1}, {"memory/budget", 1},
 }
 
@@ -69,8 +69,9 @@ var leaves = map[string][]string{
 	"api/bundle":    {},
 	"api/v1":        {},
 
-	"cluster/core":    {},
+	"cluster/core":    {"storage/catalog"},
 	"storage/block":   {},
+	"storage/catalog": {},
 	"storage/iscsi":   {"storage/block"},
 	"storage/nvmetcp": {"internal/oplock", "storage/block"},
 	"network/ether":   {},

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc64"
 	"slices"
+
+	"ringo/storage/catalog"
 )
 
 // Change is one log entry: exactly one of its operations is set. A user's change carries the
@@ -21,6 +23,7 @@ type Change struct {
 	SetEndpoints   *SetEndpoints   `json:"locate,omitempty"`
 	SetProcessor   *SetProcessor   `json:"offer,omitempty"`
 	SetAllocatable *SetAllocatable `json:"lend,omitempty"`
+	Describe       *Describe       `json:"describe,omitempty"`
 	Policy         *Policy         `json:"policy,omitempty"`
 
 	Define   *VM       `json:"define,omitempty"` // a VM, or its new definition
@@ -30,6 +33,8 @@ type Change struct {
 
 	Assign   *Assign   `json:"assign,omitempty"`
 	Handover *Handover `json:"hand,omitempty"`
+
+	Storage *catalog.Change `json:"storage,omitempty"`
 }
 
 // Register records that a member has started.
@@ -79,6 +84,8 @@ type SetPower struct {
 type Assign struct {
 	Term  uint64 `json:"term"`
 	Moves []Move `json:"moves"`
+	// Lost are nodes whose tasks hold cluster volumes.
+	Lost []string `json:"lost,omitempty"`
 }
 
 // Move names the new owner of a VM, provided that the VM is still in Epoch.
@@ -98,8 +105,16 @@ type Handover struct {
 	Why  string `json:"why,omitempty"` // why the node refuses the VM
 }
 
-// format begins each change and each state.
-const format = 1
+// A format begins each change and each state. A member that does not know it halts, where it would
+// skip an unknown field and go on with another state than the others.
+const (
+	formatBase    = 1
+	formatStorage = 2 // with cluster pools
+)
+
+func knownFormat(data []byte) bool {
+	return len(data) > 0 && (data[0] == formatBase || data[0] == formatStorage)
+}
 
 var (
 	// ErrFormat says that a change or state is of another version of Ringo.
@@ -116,20 +131,23 @@ var (
 	ErrInvalid = errors.New("not a change")
 )
 
-func encode(v any) []byte {
+func encode(v any, storage bool) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {
 		panic(err) // these types always marshal
 	}
-	return append([]byte{format}, data...)
+	if storage {
+		return append([]byte{formatStorage}, data...)
+	}
+	return append([]byte{formatBase}, data...)
 }
 
 // Encode returns the change as a log entry.
-func (c *Change) Encode() []byte { return encode(c) }
+func (c *Change) Encode() []byte { return encode(c, c.Storage != nil) }
 
 // DecodeChange is the inverse of Change.Encode.
 func DecodeChange(data []byte) (*Change, error) {
-	if len(data) == 0 || data[0] != format {
+	if !knownFormat(data) {
 		return nil, fmt.Errorf("%w: a change", ErrFormat)
 	}
 	c := &Change{}
@@ -162,6 +180,10 @@ func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 		return nil, s.setProcessor(c.SetProcessor)
 	case c.SetAllocatable != nil:
 		return nil, s.setAllocatable(c.SetAllocatable)
+	case c.Describe != nil:
+		return nil, s.describe(c.Describe)
+	case c.Storage != nil:
+		return nil, s.applyStorage(c.Storage)
 	case c.Policy != nil:
 		return nil, s.setPolicy(*c.Policy)
 	case c.Define != nil:
@@ -230,6 +252,7 @@ func (s *State) removeMember(d *RemoveMember) error {
 		return fmt.Errorf("%w: node %q is the last one", ErrInUse, d.Name)
 	}
 	delete(s.Members, d.Name)
+	s.Storage.Reset(d.Name)
 	return nil
 }
 
@@ -286,6 +309,8 @@ func (s *State) register(e *Register) ([]string, error) {
 		for _, name := range owned {
 			s.setOwner(s.VMs[name], e.Name)
 		}
+		s.Storage.Reset(e.Name)
+		m.Features = nil // it may run another version now
 	}
 	m.ID, m.Boot, m.Memory, m.CPUs = e.ID, e.Boot, e.Memory, e.CPUs
 	return owned, nil
@@ -342,13 +367,18 @@ func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
 	if a.Term != term {
 		return nil, fmt.Errorf("%w: decided in term %d, and it is term %d", ErrStale, a.Term, term)
 	}
+	moved := map[string]string{}
 	for _, m := range a.Moves {
 		v := s.VMs[m.VM]
 		if v == nil || v.Epoch != m.Epoch || m.To != "" && s.Members[m.To] == nil {
 			continue
 		}
 		s.setOwner(v, m.To)
-		names = append(names, m.VM)
+		names, moved[m.VM] = append(names, m.VM), m.To
+	}
+	s.Storage.MoveVMs(moved, false)
+	for _, node := range a.Lost {
+		s.Storage.Lose(node)
 	}
 	return names, nil
 }
@@ -365,6 +395,9 @@ func (s *State) handover(h *Handover) error {
 		return fmt.Errorf("%w: node %q", ErrNotFound, h.To)
 	}
 	s.setOwner(v, h.To)
+	if h.To != h.From { // the source of a live migration has frozen the VM's volumes
+		s.Storage.MoveVMs(map[string]string{h.VM: h.To}, h.To != "")
+	}
 	if h.Why != "" {
 		v.setRefusal(h.From, h.Why)
 	}

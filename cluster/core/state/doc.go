@@ -1,5 +1,5 @@
 // Package state is the replicated state of a cluster: its members, its HA VMs, and the owner and
-// epoch of each VM.
+// epoch of each VM. Package storage/catalog has its cluster pools.
 //
 // It changes only by a Change from the Raft log, in log order, so it is the same on every node. A
 // change names the version that it is based on and is refused if that is stale; a duplicate or late
@@ -8,5 +8,5 @@
 // Each time a VM gets an owner it also gets an epoch, a number never used before in this cluster.
 // The epoch is the key by which the VM's LUNs are fenced.
 //
-// Imports allowed: none.
+// Imports allowed: storage/catalog.
 package state

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"ringo/storage/catalog"
 )
 
 // State is the replicated state of a cluster.
@@ -16,6 +18,7 @@ type State struct {
 	Members map[string]*Member `json:"members"`
 	VMs     map[string]*VM     `json:"vms"`
 	Policy  Policy             `json:"policy"`
+	Storage *catalog.State     `json:"storage,omitempty"` // nil until the first cluster pool
 
 	LastID    uint64 `json:"lastID"`    // the last Raft ID assigned
 	LastEpoch uint64 `json:"lastEpoch"` // the last epoch assigned
@@ -48,6 +51,9 @@ type Member struct {
 	// Processor is the CPU model that it offers to migratable guests; nil if it has not reported
 	// one. Members of earlier versions report none, and drop the reports of others.
 	Processor *Processor `json:"processor,omitempty"`
+	// Features are those of its current start, and Site is where it stands; see Describe.
+	Features []string `json:"features,omitempty"`
+	Site     string   `json:"site,omitempty"`
 	Endpoints
 }
 
@@ -79,6 +85,9 @@ type VM struct {
 	// DeviceMemory is what it takes of a node besides Memory. Earlier versions lack it, and such VMs.
 	DeviceMemory uint64 `json:"deviceMemory,omitempty"`
 
+	// Volumes are the cluster volumes that its definition names, as POOL/NAME.
+	Volumes []string `json:"volumes,omitempty"`
+
 	NVRAM NVRAM `json:"nvram,omitzero"` // a definition sets it only for a new VM
 
 	// Refused maps the nodes that refused the VM since it was last changed or turned on to their
@@ -103,7 +112,7 @@ func New(first Member) *State {
 // Decode is the inverse of State.Encode.
 func Decode(data []byte) (*State, error) {
 	s := &State{}
-	if len(data) == 0 || data[0] != format {
+	if !knownFormat(data) {
 		return nil, fmt.Errorf("%w: the state of the cluster", ErrFormat)
 	}
 	if err := json.Unmarshal(data[1:], s); err != nil {
@@ -119,7 +128,7 @@ func Decode(data []byte) (*State, error) {
 }
 
 // Encode serializes the state. Equal states give equal bytes.
-func (s *State) Encode() []byte { return encode(s) }
+func (s *State) Encode() []byte { return encode(s, s.Storage != nil) }
 
 // Member finds a member by its Raft ID; nil if there is none.
 func (s *State) Member(id uint64) *Member {

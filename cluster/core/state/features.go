@@ -1,0 +1,50 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+)
+
+// FeatureClusterPools is known to members that apply Change.Storage.
+const FeatureClusterPools = "cluster-pools"
+
+// Features lists the optional parts of the state that this version knows.
+func Features() []string { return []string{FeatureClusterPools} }
+
+// Describe announces the features and the site of a member's current start. Earlier versions skip
+// this change and drop its result from their snapshots, so Apply never depends on either: whoever
+// proposes a change that needs a feature asks Lacking first.
+type Describe struct {
+	Name     string   `json:"name"`
+	Boot     uint64   `json:"boot"`
+	Site     string   `json:"site,omitempty"`
+	Features []string `json:"features"`
+}
+
+func (s *State) describe(d *Describe) error {
+	m, err := s.started(d.Name, d.Boot)
+	if err == nil {
+		m.Site, m.Features = d.Site, d.Features
+	}
+	return err
+}
+
+// started finds a member, provided that boot is its current start.
+func (s *State) started(name string, boot uint64) (*Member, error) {
+	switch m := s.Members[name]; {
+	case m == nil:
+		return nil, fmt.Errorf("%w: node %q", ErrNotFound, name)
+	case m.Boot != boot:
+		return nil, fmt.Errorf("%w: the cluster knows another start of node %q", ErrStale, name)
+	default:
+		return m, nil
+	}
+}
+
+// Lacking names the members that have joined and not announced a feature.
+func (s *State) Lacking(feature string) []string {
+	return slices.DeleteFunc(s.Names(), func(name string) bool {
+		m := s.Members[name]
+		return m.ID == 0 || slices.Contains(m.Features, feature)
+	})
+}

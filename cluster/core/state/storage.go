@@ -1,0 +1,24 @@
+package state
+
+import (
+	"fmt"
+
+	"ringo/storage/catalog"
+)
+
+// applyStorage applies a change of the cluster pools. One from an earlier start of its proposer is
+// void, and only the owner of an HA VM acquires volumes for it.
+func (s *State) applyStorage(c *catalog.Change) error {
+	if _, err := s.started(c.From, c.Boot); err != nil {
+		return err
+	}
+	if a := c.Acquire; a != nil && a.Holder.Kind == catalog.HAVM {
+		if v := s.VMs[a.Holder.Name]; v == nil || v.Owner != c.From {
+			return fmt.Errorf("%w: node %q does not have VM %q", ErrStale, c.From, a.Holder.Name)
+		}
+	}
+	if s.Storage == nil {
+		s.Storage = catalog.New()
+	}
+	return s.Storage.Apply(c)
+}

@@ -1,0 +1,179 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Leg is one copy of a volume: a list of slabs on the LUNs of one domain.
+type Leg struct {
+	Number uint32   `json:"number"` // in its volume, from 1; never used again
+	Domain string   `json:"domain"`
+	State  LegState `json:"state"`
+	Runs   []Run    `json:"runs"`
+	// Fence is when its last writer lost it with writes in flight. Nobody uses it before the routes
+	// that were retired by then are closed.
+	Fence uint64 `json:"fence,omitempty"`
+	// Torn says that it has lost slabs with a LUN, so the positions of the others are unknown.
+	Torn bool `json:"torn,omitempty"`
+}
+
+// LegState says what a leg holds.
+type LegState string
+
+// The states.
+const (
+	Current LegState = "current" // every write that was answered
+	Stale   LegState = "stale"   // the same, except in the marked regions
+	Empty   LegState = "empty"   // nothing yet
+	Removed LegState = "removed" // its slabs wait to be freed
+)
+
+// Run is consecutive slabs of a LUN.
+type Run struct {
+	LUN ID `json:"lun"`
+	Span
+}
+
+// Length counts the slabs of a leg.
+func (g *Leg) Length() (n uint32) {
+	for _, r := range g.Runs {
+		n += r.Count
+	}
+	return n
+}
+
+// LUNs lists the LUNs of a leg, each once.
+func (g *Leg) LUNs() (ids []ID) {
+	for _, r := range g.Runs {
+		if !slices.Contains(ids, r.LUN) {
+			ids = append(ids, r.LUN)
+		}
+	}
+	return ids
+}
+
+// Leg finds a leg by its number. The volume and the result may be nil.
+func (v *Volume) Leg(number uint32) *Leg {
+	if v == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(v.Legs, func(g Leg) bool { return g.Number == number }); i >= 0 {
+		return &v.Legs[i]
+	}
+	return nil
+}
+
+// Count counts the legs that are in one of the states.
+func (v *Volume) Count(states ...LegState) (n int) {
+	for _, g := range v.Legs {
+		if slices.Contains(states, g.State) {
+			n++
+		}
+	}
+	return n
+}
+
+// LegRef names a leg as its owner knows it. It is outdated when the volume has another epoch or the
+// leg another fence.
+type LegRef struct {
+	Volume ID     `json:"volume"`
+	Epoch  uint64 `json:"epoch"`
+	Leg    uint32 `json:"leg"`
+	Fence  uint64 `json:"fence"`
+}
+
+func (s *State) valid(from string, r *LegRef) bool {
+	v := s.Volumes[r.Volume]
+	g := v.Leg(r.Leg)
+	return v.OwnedBy(from, r.Epoch) && g != nil && g.Fence == r.Fence && g.State != Removed
+}
+
+// drop makes legs stale, except the last current one of a volume. For a leg that is not current it
+// voids a Join that is still in flight. The owner finds the outcome in the state.
+func (s *State) drop(from string, legs []LegRef) {
+	for _, r := range legs {
+		if !s.valid(from, &r) {
+			continue
+		}
+		if v := s.Volumes[r.Volume]; v.Leg(r.Leg).State == Current && v.Count(Current) == 1 {
+			continue
+		}
+		g := s.editVolume(r.Volume).Leg(r.Leg)
+		if s.fenceLeg(g, from); g.State == Current {
+			g.State = Stale
+		}
+	}
+}
+
+// join makes a leg current after its resync.
+func (s *State) join(from string, r *LegRef) error {
+	if !s.valid(from, r) || s.Volumes[r.Volume].Leg(r.Leg).Length() != s.Volumes[r.Volume].Length {
+		return fmt.Errorf("the leg: %w", ErrStale)
+	}
+	s.editVolume(r.Volume).Leg(r.Leg).State = Current
+	return nil
+}
+
+// updateLegs takes the step of an Update that changes legs. v is the caller's copy.
+func (s *State) updateLegs(v *Volume, u *Update) error {
+	switch {
+	case u.Grant != nil:
+		return s.grant(v, u.Grant)
+	case u.Shorten != 0:
+		s.shorten(v, u.Shorten)
+	case u.AddLeg != nil:
+		if v.Deleting || !s.addLeg(v, Empty, "", *u.AddLeg) {
+			return fmt.Errorf("another copy of volume %s: %w", v.FullName(), ErrNoSpace)
+		}
+	case u.RemoveLeg != 0:
+		g := v.Leg(u.RemoveLeg)
+		if g == nil || g.State == Current && v.Count(Current) == 1 {
+			return fmt.Errorf("the leg: %w", ErrStale)
+		}
+		s.fenceLeg(g, v.Owner)
+		g.State = Removed
+	case u.FreeLeg != 0:
+		g := v.Leg(u.FreeLeg)
+		if g == nil || g.State != Removed || !s.Fenced(g) || len(v.Readers) > 0 {
+			return fmt.Errorf("the leg: %w", ErrInUse)
+		}
+		s.cut(g, 0)
+		v.Legs = slices.DeleteFunc(v.Legs, func(g Leg) bool { return g.Number == u.FreeLeg })
+	}
+	return nil
+}
+
+func (s *State) grant(v *Volume, want *Grant) error {
+	length := max(want.Most, want.Least, v.Length)
+	for _, g := range v.Legs {
+		if g.State == Current {
+			length = min(length, g.Length()+s.FreeIn(v.Pool, g.Domain))
+		}
+	}
+	if length < want.Least {
+		return fmt.Errorf("volume %s: %w", v.FullName(), ErrNoSpace)
+	}
+	v.Length = length
+	for i := range v.Legs {
+		if g := &v.Legs[i]; g.State != Removed && g.Length() < length && length-g.Length() <= s.FreeIn(v.Pool, g.Domain) {
+			s.extend(v.Pool, g, length-g.Length())
+		}
+	}
+	return nil
+}
+
+// shorten frees the ends of legs. One that is not fenced yet keeps its slabs for now.
+func (s *State) shorten(v *Volume, length uint32) {
+	for i := range v.Legs {
+		if v.Legs[i].State != Removed && !s.Fenced(&v.Legs[i]) {
+			return
+		}
+	}
+	v.Length = min(v.Length, length)
+	for i := range v.Legs {
+		if g := &v.Legs[i]; g.State != Removed {
+			s.cut(g, v.Length)
+		}
+	}
+}

@@ -1,0 +1,233 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Acquire makes the proposer the owner of a volume that is still in Epoch.
+type Acquire struct {
+	Volume ID     `json:"volume"`
+	Epoch  uint64 `json:"epoch"`
+	Holder Holder `json:"holder"`
+}
+
+func (s *State) acquire(from string, a *Acquire) error {
+	v, repair := s.Volumes[a.Volume], a.Holder.Kind == Repair
+	switch {
+	case v == nil || !repair && !v.Listed():
+		return fmt.Errorf("the volume: %w", ErrNotFound)
+	case v.Epoch != a.Epoch || repair && v.Owner != "":
+		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
+	case !repair && v.User() != "":
+		return fmt.Errorf("volume %s: %w by %s", v.FullName(), ErrInUse, v.User())
+	case v.Sealed && (a.Holder.Kind == HAVM || a.Holder.Kind == LocalVM):
+		return fmt.Errorf("%w: volume %s is a template; give the VM a linked clone of it, or make the disk read-only", ErrInvalid, v.FullName())
+	}
+	s.takeOver(s.editVolume(v.ID), from, a.Holder)
+	return nil
+}
+
+// takeOver gives a volume a new owner, or none, without the consent of the last one.
+func (s *State) takeOver(v *Volume, to string, h Holder) {
+	if v.Owner != "" {
+		for i := range v.Legs {
+			s.fenceLeg(&v.Legs[i], v.Owner)
+		}
+		// A repair writes to a current leg only what another one has.
+		v.Unequal = v.Unequal || v.Holder.Kind != Repair && v.Count(Current) > 1
+	}
+	s.handOver(v, to, h)
+}
+
+// handOver gives a volume a new owner, or none. The last one has no write in flight.
+func (s *State) handOver(v *Volume, to string, h Holder) {
+	v.Owner, v.Holder, v.Epoch, v.Serial = to, h, s.Clock, 0
+	if to == "" {
+		v.Holder = Holder{}
+	}
+	if v.Incomplete {
+		v.condemn()
+	}
+}
+
+// Update is a change by the owner of a volume. Serial rises with each, so that a later one voids all
+// that are still in flight. Its steps are taken in the order of its fields.
+type Update struct {
+	Volume ID     `json:"volume"`
+	Epoch  uint64 `json:"epoch"`
+	Serial uint64 `json:"serial"`
+
+	// Grant lengthens the legs to between Least and Most slabs. A leg that is not current gets them
+	// only if it has room.
+	Grant *Grant `json:"grant,omitempty"`
+	// Shorten frees the slabs from this position on. No write to them may be in flight.
+	Shorten uint32 `json:"shorten,omitempty"`
+	// AddLeg adds an empty leg outside the domains that it lists.
+	AddLeg    *[]string `json:"addLeg,omitempty"`
+	RemoveLeg uint32    `json:"removeLeg,omitempty"`
+	FreeLeg   uint32    `json:"freeLeg,omitempty"` // a removed one, whose label is erased
+
+	Content *Content `json:"content,omitempty"` // also completes the volume
+	Seal    bool     `json:"seal,omitempty"`
+	Equal   bool     `json:"equal,omitempty"` // ends Unequal
+	Release Release  `json:"release,omitempty"`
+}
+
+// Grant is a request for slabs.
+type Grant struct{ Least, Most uint32 }
+
+// Content is what only the owner of a volume knows.
+type Content struct {
+	// Size replaces the volume's size if that is still Was, and otherwise can only raise it.
+	Size      uint64     `json:"size"`
+	Was       uint64     `json:"was"`
+	Used      uint64     `json:"used"`
+	Snapshots []Snapshot `json:"snapshots,omitempty"`
+}
+
+// Release is the way in which an owner gives a volume up.
+type Release string
+
+// The ways.
+const (
+	Drained   Release = "drained"   // every write has been answered
+	Undrained Release = "undrained" // the next owner has to fence this one
+)
+
+func (s *State) update(from string, u *Update) error {
+	v := s.Volumes[u.Volume]
+	if !v.OwnedBy(from, u.Epoch) || u.Serial <= v.Serial {
+		return fmt.Errorf("%w: node %s does not have the volume in epoch %d", ErrStale, from, u.Epoch)
+	}
+	v = v.clone()
+	if err := s.updateLegs(v, u); err != nil {
+		return err
+	}
+	v.Serial = u.Serial
+	if c := u.Content; c != nil {
+		if v.Size == c.Was || v.Size < c.Size {
+			v.Size = c.Size
+		}
+		v.Used, v.Snapshots, v.Incomplete = c.Used, c.Snapshots, false
+	}
+	v.Sealed, v.Unequal = v.Sealed || u.Seal, v.Unequal && !u.Equal
+	switch u.Release {
+	case Drained:
+		s.handOver(v, "", Holder{})
+	case Undrained:
+		s.takeOver(v, "", Holder{})
+	}
+	if s.Volumes[v.ID] = v; v.Deleting && len(v.Legs) == 0 {
+		delete(s.Volumes, v.ID)
+	}
+	return nil
+}
+
+// Share adds the proposer to the readers of a volume, or with End removes it. A node's tokens rise.
+type Share struct {
+	Volume ID     `json:"volume"`
+	Token  uint64 `json:"token"`
+	End    bool   `json:"end,omitempty"`
+}
+
+func (s *State) share(from string, h *Share) error {
+	v := s.Volumes[h.Volume]
+	switch {
+	case v == nil || !h.End && (v.Deleting || v.Incomplete):
+		return fmt.Errorf("the volume: %w", ErrNotFound)
+	case h.Token < v.Readers[from]:
+		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
+	case h.End:
+		s.editVolume(v.ID).Readers = without(v.Readers, from)
+	case v.Owner != "" && v.Holder.Kind != Repair:
+		return fmt.Errorf("volume %s: %w by %s", v.FullName(), ErrInUse, v.User())
+	default:
+		s.editVolume(v.ID).Readers = with(v.Readers, from, h.Token)
+	}
+	return nil
+}
+
+// each calls f with a copy of each volume that is selected, in the order of their IDs.
+func (s *State) each(selected func(*Volume) bool, f func(*Volume)) {
+	var ids []ID
+	for id, v := range s.Volumes {
+		if selected(v) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range ids {
+		f(s.editVolume(id))
+	}
+}
+
+// MoveVMs lets volumes follow their HA VMs. to has the new owner of each VM, which may be none.
+// drained says that the last owners have no write in flight, as at the end of a live migration.
+func (s *State) MoveVMs(to map[string]string, drained bool) {
+	if s == nil {
+		return
+	}
+	s.Clock++
+	s.each(func(v *Volume) bool {
+		_, moves := to[v.Holder.Name]
+		return moves && v.Holder.Kind == HAVM
+	}, func(v *Volume) {
+		if drained {
+			s.handOver(v, to[v.Holder.Name], v.Holder)
+		} else {
+			s.takeOver(v, to[v.Holder.Name], v.Holder)
+		}
+	})
+}
+
+// hasTask reports whether a node holds a volume for itself, and not for a VM.
+func hasTask(v *Volume, node string) bool {
+	return v.Owner == node && (v.Holder.Kind == Task || v.Holder.Kind == Repair)
+}
+
+// Awaits reports whether Lose would change anything.
+func (s *State) Awaits(node string) bool {
+	if s == nil {
+		return false
+	}
+	for _, v := range s.Volumes {
+		if hasTask(v, node) {
+			return true
+		}
+	}
+	return false
+}
+
+// Lose frees the volumes that a node whose lease has expired holds for tasks.
+func (s *State) Lose(node string) {
+	if s == nil {
+		return
+	}
+	s.Clock++
+	s.each(func(v *Volume) bool { return hasTask(v, node) }, func(v *Volume) { s.takeOver(v, "", Holder{}) })
+}
+
+// Reset ends all that an earlier start of a node has held, when the node has restarted or was removed.
+// It keeps the volumes of its HA VMs, in a new epoch.
+func (s *State) Reset(node string) {
+	if s == nil {
+		return
+	}
+	s.Clock++
+	for _, id := range slices.Sorted(maps.Keys(s.LUNs)) {
+		if s.retire(id, node); s.LUNs[id].Adder == node {
+			delete(s.LUNs, id)
+		}
+	}
+	s.each(func(v *Volume) bool { return v.Owner == node || v.Readers[node] != 0 }, func(v *Volume) {
+		switch v.Readers = without(v.Readers, node); {
+		case v.Owner != node:
+		case v.Holder.Kind == HAVM:
+			s.takeOver(v, node, v.Holder)
+		default:
+			s.takeOver(v, "", Holder{})
+		}
+	})
+}

@@ -1,0 +1,244 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Volume is a volume of a cluster pool, with its snapshots.
+type Volume struct {
+	ID   ID     `json:"id"`
+	Pool string `json:"pool"`
+	Description
+	Used      uint64     `json:"used,omitempty"` // bytes, when its owner last said so
+	Snapshots []Snapshot `json:"snapshots,omitempty"`
+
+	Incomplete bool  `json:"incomplete,omitempty"` // it is being made, and is deleted if that fails
+	Trashed    int64 `json:"trashed,omitempty"`    // when it was moved to the trash, in Unix time
+	Deleting   bool  `json:"deleting,omitempty"`   // it is gone when its legs are freed
+
+	Length  uint32 `json:"length"` // slabs of each current leg
+	Legs    []Leg  `json:"legs"`
+	LastLeg uint32 `json:"lastLeg"`
+	// Unequal says that an owner has stopped with writes in flight, so the current legs may differ in
+	// the marked regions.
+	Unequal bool `json:"unequal,omitempty"`
+
+	Owner  string `json:"owner,omitempty"` // the only node that may write
+	Holder Holder `json:"holder,omitzero"`
+	Epoch  uint64 `json:"epoch"`            // of the last change of the owner
+	Serial uint64 `json:"serial,omitempty"` // of the owner's last Update
+	// Readers are the nodes that have it open for reading, with their tokens. It has no writer then.
+	Readers map[string]uint64 `json:"readers,omitempty"`
+}
+
+// Description is what the header of each leg repeats.
+type Description struct {
+	Name   string `json:"name"`
+	Size   uint64 `json:"size"`
+	Copies int    `json:"copies"`
+	Base   ID     `json:"base,omitempty"`   // the template of a linked clone
+	Sealed bool   `json:"sealed,omitempty"` // it is never written again
+}
+
+// Snapshot describes one of a volume.
+type Snapshot struct {
+	Name string `json:"name"`
+	Size uint64 `json:"size"`
+	Used uint64 `json:"used,omitempty"`
+}
+
+// Holder says for what the owner has a volume.
+type Holder struct {
+	Kind HolderKind `json:"kind"`
+	Name string     `json:"name,omitempty"` // of the VM
+}
+
+// HolderKind decides what happens to a volume when its owner is lost.
+type HolderKind string
+
+// The kinds.
+const (
+	HAVM    HolderKind = "ha"    // the volume goes wherever the VM does
+	LocalVM HolderKind = "local" // it stays until the node restarts or is removed
+	Task    HolderKind = "task"  // it is free when the node's lease has expired
+	// Repair is a resync, or another task that changes no content. Any other holder may take the
+	// volume from it, and readers are not in its way.
+	Repair HolderKind = "repair"
+)
+
+// FullName is POOL/NAME.
+func (v *Volume) FullName() string { return v.Pool + "/" + v.Name }
+
+// Listed reports whether a volume has its name: it is neither in the trash nor deleted.
+func (v *Volume) Listed() bool { return v.Trashed == 0 && !v.Deleting }
+
+// OwnedBy reports whether a node has the volume in an epoch. The volume may be nil.
+func (v *Volume) OwnedBy(node string, epoch uint64) bool {
+	return v != nil && v.Owner == node && v.Epoch == epoch
+}
+
+// User says who keeps others from writing to a volume; empty if nobody does.
+func (v *Volume) User() string {
+	switch {
+	case v.Holder.Kind == HAVM || v.Holder.Kind == LocalVM:
+		return fmt.Sprintf("VM %s on node %s", v.Holder.Name, v.Owner)
+	case v.Holder.Kind == Task:
+		return "a task of node " + v.Owner
+	case len(v.Readers) > 0:
+		return "readers on " + strings.Join(slices.Sorted(maps.Keys(v.Readers)), ", ")
+	}
+	return ""
+}
+
+func (v *Volume) clone() *Volume {
+	next := *v
+	next.Legs = slices.Clone(v.Legs)
+	return &next
+}
+
+// condemn begins the deletion of a volume.
+func (v *Volume) condemn() {
+	v.Deleting, v.Unequal = true, false
+	for i := range v.Legs {
+		v.Legs[i].State = Removed
+	}
+}
+
+// Create makes an incomplete volume with one slab in each leg, which the proposer holds as a Task.
+type Create struct {
+	ID   ID     `json:"id"`
+	Pool string `json:"pool"`
+	Description
+	Avoid []string `json:"avoid,omitempty"` // domains that the proposer does not reach
+}
+
+func (s *State) create(from string, c *Create) error {
+	p := s.Pools[c.Pool]
+	switch base := s.Volumes[c.Base]; {
+	case p == nil:
+		return fmt.Errorf("pool %s: %w", c.Pool, ErrNotFound)
+	case p.Adopting:
+		return fmt.Errorf("pool %s: %w: its adoption is not complete", p.Name, ErrInUse)
+	case c.ID == 0 || s.Volumes[c.ID] != nil || s.Find(c.Pool, c.Name) != nil:
+		return fmt.Errorf("volume %s/%s: %w", c.Pool, c.Name, ErrExists)
+	case c.Base != 0 && (base == nil || !base.Listed() || !base.Sealed || base.Base != 0):
+		return fmt.Errorf("%w: the base of a linked clone must be a template that is no linked clone itself", ErrInvalid)
+	}
+	if err := s.checkCopies(c.Pool, c.Copies); err != nil {
+		return err
+	}
+	v := &Volume{ID: c.ID, Pool: c.Pool, Description: c.Description, Incomplete: true, Length: 1, Owner: from, Holder: Holder{Kind: Task}, Epoch: s.Clock}
+	for range c.Copies {
+		if !s.addLeg(v, Current, from, c.Avoid) {
+			break // the owner of the day adds the others when there is room
+		}
+	}
+	if len(v.Legs) == 0 {
+		return fmt.Errorf("volume %s: %w, or none of its LUNs is reachable", v.FullName(), ErrNoSpace)
+	}
+	s.Volumes[v.ID] = v
+	s.raiseBase(v)
+	return nil
+}
+
+// checkCopies refuses more copies than a pool has domains.
+func (s *State) checkCopies(pool string, copies int) error {
+	if copies < 1 || copies > MaxCopies {
+		return fmt.Errorf("%w: copies: want 1 to %d, not %d", ErrInvalid, MaxCopies, copies)
+	}
+	if n := len(s.Domains(pool)); copies > n {
+		return fmt.Errorf("%w: copies: %d need as many SANs or nodes with disks, and pool %s has %d", ErrInvalid, copies, pool, n)
+	}
+	return nil
+}
+
+// raiseBase gives a template at least as many copies as its clone, which needs it.
+func (s *State) raiseBase(clone *Volume) {
+	if base := s.Volumes[clone.Base]; base != nil && base.Copies < clone.Copies {
+		s.editVolume(base.ID).Copies = clone.Copies
+	}
+}
+
+// Edit is a user's change of a volume, through any node. One of its fields after Epoch is set.
+type Edit struct {
+	Volume ID     `json:"volume"`
+	Epoch  uint64 `json:"epoch"` // for those that need an unused volume
+
+	Grow    uint64 `json:"grow,omitempty"` // to this size; the owner follows
+	Copies  int    `json:"copies,omitempty"`
+	Trash   int64  `json:"trash,omitempty"`   // the time
+	Restore string `json:"restore,omitempty"` // under this name
+	Delete  bool   `json:"delete,omitempty"`
+}
+
+func (s *State) edit(e *Edit) error {
+	v := s.Volumes[e.Volume]
+	switch {
+	case v == nil || v.Deleting:
+		return fmt.Errorf("the volume: %w", ErrNotFound)
+	case e.Grow != 0 && v.Sealed:
+		return fmt.Errorf("%w: volume %s is a template, which never changes", ErrInvalid, v.FullName())
+	case e.Grow != 0:
+		s.editVolume(v.ID).Size = max(v.Size, e.Grow)
+		return nil
+	case e.Copies != 0:
+		return s.setCopies(v, e.Copies)
+	case v.User() != "":
+		return fmt.Errorf("volume %s: %w by %s", v.FullName(), ErrInUse, v.User())
+	case v.Epoch != e.Epoch:
+		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
+	case e.Restore != "" && s.Find(v.Pool, e.Restore) != nil:
+		return fmt.Errorf("volume %s/%s: %w", v.Pool, e.Restore, ErrExists)
+	}
+	if e.Restore == "" {
+		if err := s.checkNoClones(v, e.Delete); err != nil {
+			return err
+		}
+	} else if base := s.Volumes[v.Base]; base != nil && !base.Listed() {
+		return fmt.Errorf("%w: restore its template %s first", ErrInvalid, base.FullName())
+	}
+	v = s.editVolume(v.ID)
+	s.takeOver(v, "", Holder{})
+	switch {
+	case e.Restore != "":
+		v.Name, v.Trashed = e.Restore, 0
+	case e.Delete:
+		v.condemn()
+	default:
+		v.Trashed = e.Trash
+	}
+	return nil
+}
+
+// checkNoClones refuses to take a template from its clones. Those in the trash count only if it is
+// to go for good.
+func (s *State) checkNoClones(v *Volume, forGood bool) error {
+	var names []string
+	for _, c := range s.VolumesOf(v.Pool) {
+		if c.Base == v.ID && (c.Listed() || forGood && !c.Deleting) {
+			names = append(names, c.Name)
+		}
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("volume %s: %w as the template of %d linked clones, such as %s", v.FullName(), ErrInUse, len(names), names[0])
+	}
+	return nil
+}
+
+func (s *State) setCopies(v *Volume, copies int) error {
+	if err := s.checkCopies(v.Pool, copies); err != nil {
+		return err
+	}
+	for _, c := range s.VolumesOf(v.Pool) {
+		if c.Base == v.ID && c.Listed() && c.Copies > copies {
+			return fmt.Errorf("%w: copies: its linked clone %s has %d, and needs its template", ErrInvalid, c.Name, c.Copies)
+		}
+	}
+	v = s.editVolume(v.ID)
+	v.Copies = copies
+	s.raiseBase(v)
+	return nil
+}
