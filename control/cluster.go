@@ -84,6 +84,11 @@ func (c *Cluster) Remove(ctx context.Context, name string) error {
 	return c.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Remove(ctx, name) })
 }
 
+// PreferSite names the site that has the leader; "" names none.
+func (c *Cluster) PreferSite(ctx context.Context, site string) error {
+	return c.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.PreferSite(ctx, site) })
+}
+
 // ReleaseLUN removes the reservations from a LUN that no VM uses.
 func (c *Cluster) ReleaseLUN(ctx context.Context, lun string) error {
 	m, err := c.membership()

@@ -69,7 +69,7 @@ func (m *Maintenance) evacuees(c *v1.Cluster, known map[string]state.VM) (all []
 	for _, v := range m.node.VMs.List() {
 		if k := known[v.Name()]; v.IsHA() {
 			all = append(all, evacuee{v, &place.VM{
-				Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Priority: k.Priority, AntiAffinity: k.AntiAffinity, Nodes: k.Nodes,
+				Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Priority: k.Priority, AntiAffinity: k.AntiAffinity, Site: k.Site, Nodes: k.Nodes,
 			}})
 		}
 	}

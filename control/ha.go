@@ -56,7 +56,7 @@ func (h *HA) Protect(ctx context.Context, name string, p v1.Protect, pre version
 	if err != nil {
 		return v1.VM{}, err
 	}
-	x := state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart}
+	x := state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart, Site: p.Site}
 	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
 		return v1.VM{}, err
 	}

@@ -50,12 +50,12 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 		if v.State == nil {
 			return
 		}
-		c.Name = v.Name
+		c.Name, c.PreferredSite = v.Name, v.Policy.PreferredSite
 		for _, name := range v.Names() {
 			x := v.Members[name]
 			c.Members = append(c.Members, v1.Member{
 				Name: name, Addresses: append([]string{}, x.API...), Leads: v.Leader == name, Votes: slices.Contains(v.Voters, name),
-				Away: x.Maintenance, Witness: x.Witness, CPUs: x.CPUs, Memory: v1.Memory{Total: x.Memory}, Health: v1.Health{Problems: []string{}},
+				Site: x.Site, Away: x.Maintenance, Witness: x.Witness, CPUs: x.CPUs, Memory: v1.Memory{Total: x.Memory}, Health: v1.Health{Problems: []string{}},
 			})
 		}
 		for _, x := range v.VMs {
@@ -124,10 +124,11 @@ func mergeVMs(members []v1.Member, found [][]v1.VM, protected []state.VM) []v1.C
 		}
 	}
 	for _, p := range protected {
-		if slices.ContainsFunc(all, func(v v1.ClusterVM) bool { return v.Protected && v.Name == p.Name }) {
+		if i := slices.IndexFunc(all, func(v v1.ClusterVM) bool { return v.Protected && v.Name == p.Name }); i >= 0 {
+			all[i].Site = p.Site
 			continue
 		}
-		x := v1.ClusterVM{Name: p.Name, Node: p.Owner, Protected: true, State: v1.StateStopped, VCPUs: p.CPUs, Memory: p.Memory}
+		x := v1.ClusterVM{Name: p.Name, Site: p.Site, Node: p.Owner, Protected: true, State: v1.StateStopped, VCPUs: p.CPUs, Memory: p.Memory}
 		i := slices.IndexFunc(members, func(m v1.Member) bool { return m.Name == p.Owner })
 		switch {
 		case i >= 0 && members[i].Problem != "":

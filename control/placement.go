@@ -26,7 +26,7 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 		if m.Witness || m.Away || m.Problem != "" {
 			continue
 		}
-		x.nodes = append(x.nodes, &place.Node{Name: m.Name, Memory: m.Memory.Total, CPUs: 1000 * m.CPUs, UsedMemory: m.Memory.Total - min(m.Memory.Free, m.Memory.Total)})
+		x.nodes = append(x.nodes, &place.Node{Name: m.Name, Site: m.Site, Memory: m.Memory.Total, CPUs: 1000 * m.CPUs, UsedMemory: m.Memory.Total - min(m.Memory.Free, m.Memory.Total)})
 		x.free[m.Name], names = m.Memory.Free, append(names, m.Name)
 	}
 	for i := range c.VMs {
@@ -41,7 +41,7 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 			x.nodes[at].UsedCPUs += p.CPUs
 			continue
 		}
-		p.Priority, p.AntiAffinity = k.Priority, k.AntiAffinity
+		p.Priority, p.AntiAffinity, p.Site = k.Priority, k.AntiAffinity, k.Site
 		x.nodes[at].UsedMemory -= min(x.nodes[at].UsedMemory, p.Memory)
 		x.nodes[at].Add(p)
 		p.Nodes = slices.DeleteFunc(slices.Clone(names), func(name string) bool {

@@ -47,7 +47,7 @@ const (
 
 var sanKeys = []key[SAN]{
 	{"name", func(f field, s *SAN) { s.Name = f.word(63) }},
-	{"site", func(f field, s *SAN) { s.Site = f.word(63) }},
+	{"site", func(f field, s *SAN) { s.Site = f.word(maxSite) }},
 	{"portals", func(f field, s *SAN) {
 		for _, e := range f.words(MaxPortals) {
 			s.Portals = append(s.Portals, e.portal())

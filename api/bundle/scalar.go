@@ -154,6 +154,12 @@ func (f field) word(limit int) string {
 	return s
 }
 
+// maxSite is the length of the longest site name.
+const maxSite = 63
+
+// IsSite reports whether a text is a valid name of a site.
+func IsSite(s string) bool { return len(s) <= maxSite && isWord(s) }
+
 func isWord(s string) bool {
 	for i, c := range []byte(s) {
 		alnum := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'

@@ -20,7 +20,7 @@ var topKeys = []key[Bundle]{
 
 var nodeKeys = []key[Node]{
 	{"name", func(f field, n *Node) { n.Name = f.word(63) }},
-	{"site", func(f field, n *Node) { n.Site = f.word(63) }},
+	{"site", func(f field, n *Node) { n.Site = f.word(maxSite) }},
 	{"loglevel", func(f field, n *Node) { n.LogLevel = choice(f, LogDebug, LogInfo, LogWarn, LogError) }},
 	{"onpanic", func(f field, n *Node) { n.OnPanic = choice(f, PanicHalt, PanicReboot) }},
 	{"gomaxprocs", func(f field, n *Node) { n.GOMAXPROCS = f.integer(0, 512) }},

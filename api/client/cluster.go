@@ -50,6 +50,11 @@ func (x Cluster) SetQuorumDisk(ctx context.Context, lun string) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: lun}, nil)
 }
 
+// PreferSite names the site that has the leader; "" names none.
+func (x Cluster) PreferSite(ctx context.Context, site string) error {
+	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/preferred-site", "", v1.PreferredSite{Site: site}, nil)
+}
+
 // Drain puts the node into maintenance mode, and starts to migrate its HA VMs away.
 func (x Cluster) Drain(ctx context.Context, d v1.Drain) (v1.Task, error) {
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/drain", "", d)

@@ -11,6 +11,8 @@ type Cluster struct {
 	// Processor is the cluster's baseline.
 	Processor *Processor `json:"processor,omitempty" doc:"the CPU baseline of HA VMs from their next start on; absent if a node does not report its CPU features, and then each VM sees its node's processor"`
 
+	PreferredSite string `json:"preferred-site,omitempty" doc:"the site that has the leader, and goes on when the link between the sites is cut"`
+
 	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
 }
@@ -33,6 +35,7 @@ type Processor struct {
 type Member struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses" doc:"of its API"`
+	Site      string   `json:"site,omitempty" doc:"where it stands"`
 	Leads     bool     `json:"leads" doc:"it is the Raft leader, and places VMs"`
 	Votes     bool     `json:"votes" doc:"it is a voter; the cluster has quorum while a majority of the voters is up"`
 	Away      bool     `json:"away" doc:"it gets no VMs, for maintenance"`
@@ -53,6 +56,7 @@ type ClusterVM struct {
 	Name      string  `json:"name"`
 	Node      string  `json:"node,omitempty" doc:"where it is; nothing: it is off and belongs to no node"`
 	Protected bool    `json:"protected" doc:"the cluster decides where it runs, and starts it again if its node is lost"`
+	Site      string  `json:"site,omitempty" doc:"the site that it prefers"`
 	State     string  `json:"state" doc:"as that of a VM, or unknown"`
 	Reason    string  `json:"reason,omitempty" doc:"why it is off or paused"`
 	Uptime    float64 `json:"uptime" doc:"seconds since it was started"`
@@ -115,6 +119,11 @@ type TieBreak struct {
 	Check bool   `json:"check,omitempty" doc:"only look whether this node could use it"`
 }
 
+// PreferredSite is the body of PUT /v1/cluster/preferred-site.
+type PreferredSite struct {
+	Site string `json:"site" maxLength:"63" doc:"as in node.site; empty: none is preferred"`
+}
+
 // Drain is the body of POST /v1/cluster/drain.
 type Drain struct {
 	Check bool `json:"check,omitempty" doc:"only run the precheck of each migration"`
@@ -124,6 +133,7 @@ type Drain struct {
 type Protect struct {
 	Priority int    `json:"priority,omitempty" minimum:"-1000" maximum:"1000" doc:"VMs with a higher one are started first when a node is lost"`
 	Apart    string `json:"apart,omitempty" maxLength:"63" doc:"VMs with the same word run on different nodes where possible"`
+	Site     string `json:"site,omitempty" maxLength:"63" doc:"the VM runs in this site if a node there has room"`
 }
 
 // Balance is a proposal which VMs of the cluster should move.

@@ -13,6 +13,7 @@
 //     which the VMs must stop by themselves. So a node that loses quorum stops its VMs.
 //   - The leader confirms with a quorum that it still leads (ReadIndex) between receiving a request
 //     and granting it. So no lease granted by an earlier leader began after its election.
+//     That holds too when a leader hands over, since its successor is elected like any other.
 //   - The leader fails over the VMs of a node only when that node's lease, plus a margin, has
 //     expired by the leader's clock. Until that decision is applied, it grants the node no lease;
 //     and a grant names the log index that the node must have applied.

@@ -99,12 +99,12 @@ func (l *leaderState) schedulableNodes(c *Core) ([]*place.Node, map[string]*plac
 		if m.Witness || m.Maintenance || m.Boot == 0 || p.lastHeard == 0 || p.suspect || p.registering || p.granted <= l.since {
 			continue
 		}
-		n := &place.Node{Name: name, Memory: m.Memory, CPUs: m.CPUs}
+		n := &place.Node{Name: name, Site: m.Site, Memory: m.Memory, CPUs: m.CPUs}
 		nodes, byName[name] = append(nodes, n), n
 	}
 	return nodes, byName
 }
 
 func placementOf(v *state.VM) *place.VM {
-	return &place.VM{Name: v.Name, Memory: v.TotalMemory(), CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
+	return &place.VM{Name: v.Name, Memory: v.TotalMemory(), CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Site: v.Site, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
 }

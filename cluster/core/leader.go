@@ -26,6 +26,7 @@ type leaderState struct {
 	confirming, queued []renewal
 
 	lastConfChange Time // when the voters were last changed
+	lastTransfer   Time // when leadership was last offered to another member
 	disarming      bool // the quorum disk, because the voters have to change
 	disarmed       bool // so the voters may change
 	unschedulable  map[string]bool
@@ -49,6 +50,7 @@ type peer struct {
 	pendingStart *state.Register // a new start that waits for the old one's lease to expire
 	pendingAt    Time            // when that start last asked
 	suspect      bool
+	recovered    Time // when it last ceased to be suspect
 	lost         bool
 }
 
@@ -207,6 +209,7 @@ func (l *leaderState) reconcile(c *Core) {
 	}
 	l.assignVMs(c)
 	l.reconcileVoters(c)
+	l.transferLeadership(c)
 	c.quorumDisk.arm(c)
 }
 
@@ -222,6 +225,8 @@ func (l *leaderState) checkLiveness(c *Core, name string) {
 		kind, text := Recovered, "is heard again"
 		if suspect {
 			kind, text = Suspect, "is not heard"
+		} else {
+			p.recovered = c.now
 		}
 		c.notice(Notice{Kind: kind, Node: name, Text: text})
 	}

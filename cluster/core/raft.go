@@ -93,7 +93,7 @@ func (r *raftState) soleVoter() bool {
 // resetElectionTimer picks a random election timeout, so that two nodes do not split the vote again
 // and again.
 func (c *Core) resetElectionTimer() {
-	c.campaignAt = c.now + electionTicks*tickInterval + Time(c.o.Rand.Int64N(int64(electionTicks*tickInterval)))
+	c.campaignAt = c.now + c.campaignDelay() + electionTicks*tickInterval + Time(c.o.Rand.Int64N(int64(electionTicks*tickInterval)))
 }
 
 // tickRaft drives Raft's clock; a leader that has lost quorum steps down in it (CheckQuorum).
@@ -131,11 +131,11 @@ func (c *Core) step(m *Message) {
 		return
 	}
 	switch r.GetType() {
-	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
+	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap, raftpb.MsgTimeoutNow:
 		if r.GetTerm() >= c.term {
 			c.resetElectionTimer()
 		}
-	case raftpb.MsgProp, raftpb.MsgReadIndex, raftpb.MsgReadIndexResp, raftpb.MsgTimeoutNow, raftpb.MsgTransferLeader, raftpb.MsgForgetLeader:
+	case raftpb.MsgProp, raftpb.MsgReadIndex, raftpb.MsgReadIndexResp, raftpb.MsgTransferLeader, raftpb.MsgForgetLeader:
 		return // the core does not use these between nodes
 	}
 	_ = c.node.Step(r) // a rejected message counts as lost

@@ -33,8 +33,8 @@ func (r *raftState) isVoter(id uint64) bool {
 	return slices.Contains(r.conf.GetVoters(), id) || slices.Contains(r.conf.GetVotersOutgoing(), id)
 }
 
-// reconcileVoters chooses the voters: live members before silent ones, and only members that have
-// caught up with the log. The others are learners.
+// reconcileVoters chooses the voters: live members before silent ones, spread over the sites, and only
+// members that have caught up with the log. The others are learners.
 func (l *leaderState) reconcileVoters(c *Core) {
 	conf := c.conf
 	if len(conf.GetVotersOutgoing()) > 0 || c.now < l.lastConfChange+confChangeInterval || !c.quorumDisk.mayChangeVoters(c) {
@@ -73,6 +73,12 @@ func (l *leaderState) reconcileVoters(c *Core) {
 		return // a leader that leaves stays until another member can vote
 	}
 	seats := voterCount(len(members), c.state.Policy.TieBreak)
+	if perSite := siteVotes(c.state); perSite != nil {
+		seats = spreadVoters(c.state, perSite, members, func(id uint64) bool { return rank(id) < 3 })
+		if !l.majorityHeard(c, slices.DeleteFunc(slices.Clone(members[:seats]), func(id uint64) bool { return rank(id) == 4 })) {
+			return
+		}
+	}
 	var changes []*raftpb.ConfChangeSingle
 	voting := false // whether the set of voters changes
 	change := func(t raftpb.ConfChangeType, id uint64) {

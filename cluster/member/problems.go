@@ -27,6 +27,9 @@ func (m *Member) Problems() (all []health.Problem) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for _, text := range s.siteProblems {
+		all = append(all, health.Problem{Kind: health.Sites, Text: text})
+	}
 	if time.Since(s.leasedAt) >= graceTime {
 		all = append(all, health.Problem{Kind: health.Membership, Text: "this node has no lease, and runs no VM of the cluster: it is cut off, or the cluster has no quorum"})
 	}

@@ -44,7 +44,8 @@ type session struct {
 	leasedAt      time.Time // when the node last had a lease
 	armedAt       time.Time // when the quorum disk was last armed, or not needed
 	disarmed      string    // the problem, once it has been unarmed for too long
-	quorumDiskErr error     // of the last access to it
+	siteProblems  []string
+	quorumDiskErr error // of the last access to it
 
 	quorumDisk quorumDiskHandle
 	paths      pathWatch
@@ -111,6 +112,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.agent = agent.New(agent.Config{
 		Core:    core.Options{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members))},
 		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
+		Site: m.c.Node.Config.Node().Site,
 	})
 	m.c.Node.HA.SetCluster(s)
 	s.work.Go(func() { _ = s.links.Serve(listener) })
@@ -172,11 +174,13 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		}
 		now, own, member, lun := map[string][]string{}, state.Endpoints{}, false, ""
 		leased, disarmed := false, false
+		links, sites := s.m.Links(), []string(nil)
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {
 				return
 			}
 			lun, leased, disarmed = v.Policy.QuorumDisk, v.Leased, v.Disarmed
+			sites = siteProblems(v, s.m.Self(), links)
 			for _, m := range v.Members {
 				now[m.Name] = m.Addresses
 			}
@@ -188,6 +192,9 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 			return
 		}
 		s.observe(leased, lun, disarmed)
+		s.mu.Lock()
+		s.siteProblems = sites
+		s.mu.Unlock()
 		if !member {
 			continue
 		}

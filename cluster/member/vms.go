@@ -67,6 +67,11 @@ func (m *Member) Define(ctx context.Context, v state.VM) error {
 	if err != nil {
 		return err
 	}
+	if last := m.VM(v.Name); last == nil || last.Site != v.Site {
+		if err := m.checkSite(v.Site); err != nil {
+			return err
+		}
+	}
 	if v.Version > 0 {
 		v.NVRAM = state.NVRAM{} // it keeps what it has
 	}

@@ -35,7 +35,7 @@ func TestWitness(t *testing.T) {
 		none, err := witness.Read(folder)
 		require.NoError(t, err)
 		require.Nil(t, none)
-		require.NoError(t, (&witness.Bootstrap{Cluster: i.Cluster, Name: i.Name, Members: i.Members}).Save(folder))
+		require.NoError(t, (&witness.Bootstrap{Cluster: i.Cluster, Name: i.Name, Members: i.Members, Site: "third"}).Save(folder))
 		begin := func() (end func()) {
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan error, 1)
@@ -56,6 +56,7 @@ func TestWitness(t *testing.T) {
 		require.NoError(t, a.Define(t.Context(), state.VM{Name: "web", Definition: web, On: true}))
 		time.Sleep(10 * time.Second)
 		require.NoError(t, b.View(func(v agent.View) { require.ElementsMatch(t, []string{"a", "b", "w"}, v.Voters) }))
+		require.NoError(t, b.View(func(v agent.View) { require.Equal(t, "third", v.Members["w"].Site) }))
 		for _, m := range []*machine{a, b} {
 			require.Len(t, m.Links(), 2)
 			require.Equal(t, "w", m.Links()[1].Peer)

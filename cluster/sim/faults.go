@@ -157,7 +157,11 @@ func (s *Sim) migrate(from, to *node) {
 	if !from.up || s.now < from.stalled || s.VMs == 0 {
 		return
 	}
-	name := s.check.name(s.rand.IntN(s.VMs))
+	s.handOver(from, s.check.name(s.rand.IntN(s.VMs)), to)
+}
+
+// handOver migrates one VM, if it runs on from.
+func (s *Sim) handOver(from *node, name string, to *node) {
 	g := from.guests[name]
 	if g == nil || !from.running(g) {
 		return

@@ -32,6 +32,9 @@ func (w *network) send(s *Sim, from *node, m *core.Message) {
 		if w.bad && s.chance(0.005) {
 			d = s.between(time.Second, 8*time.Second)
 		}
+		if s.Sites != nil && s.find(m.To).site() != from.site() {
+			d += s.RoundTrip / 2
+		}
 		era := w.era
 		s.after(d, func() {
 			if w.cut[[2]string{m.From, m.To}] || w.era != era {

@@ -17,6 +17,7 @@ type node struct {
 	memory      uint64
 	allocatable uint64 // the part of memory for HA VMs now
 	ticks       int
+	describing  uint64 // the request that announces its site
 	lastReport  uint64 // the request that reports it
 
 	rate   float64       // of its clock
@@ -95,6 +96,7 @@ func (n *node) tick(boot uint64) {
 			n.post(boot, n.core.Tick)
 			if n.ticks++; n.ticks%10 == 0 {
 				n.reportAllocatable()
+				n.describe()
 			}
 			n.tick(boot)
 		}
@@ -110,6 +112,27 @@ func (n *node) reportAllocatable() {
 		}
 		n.core.Forget(n.lastReport)
 		n.lastReport, _ = n.core.Propose(now, state.Change{SetAllocatable: &state.SetAllocatable{Name: n.name, Memory: n.allocatable}})
+	})
+}
+
+// site is where the node stands; "" in a cluster without sites.
+func (n *node) site() string {
+	if n.sim.Sites == nil {
+		return ""
+	}
+	return n.sim.Sites[n.index]
+}
+
+// describe announces the node's site and features after a start.
+func (n *node) describe() {
+	if n.sim.Sites == nil {
+		return
+	}
+	n.post(n.boot, func(now core.Time) {
+		if m := n.core.Registered(); m != nil && m.Features == nil {
+			n.core.Forget(n.describing)
+			n.describing, _ = n.core.Propose(now, state.Change{Describe: &state.Describe{Name: n.name, Boot: n.boot, Site: n.site(), Features: state.Features()}})
+		}
 	})
 }
 

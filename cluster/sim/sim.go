@@ -21,12 +21,15 @@ type Options struct {
 	Pair    bool // two nodes with a quorum disk
 	Late    bool // the last node becomes a member only during the faults
 	Twin    bool // the last node has an empty disk and the keys of the one before it
-	Lease   time.Duration
-	Margin  time.Duration
-	Drift   float64 // clocks run faster or slower by up to this fraction
-	Keep    uint64
-	Trace   io.Writer          // nil: no trace
-	Prepare func(*state.State) // changes the initial state
+	// Sites has the site of each node, of which the first is preferred; nil: there are none.
+	Sites     []string
+	RoundTrip time.Duration // between sites
+	Lease     time.Duration
+	Margin    time.Duration
+	Drift     float64 // clocks run faster or slower by up to this fraction
+	Keep      uint64
+	Trace     io.Writer          // nil: no trace
+	Prepare   func(*state.State) // changes the initial state
 
 	// Broken breaks the invariants on purpose.
 	Broken Broken
@@ -103,6 +106,9 @@ func New(seed uint64, o Options) *Sim {
 			}
 			s.nodes = append(s.nodes, n)
 			break
+		}
+		if o.Sites != nil {
+			m.Site, m.Features, first.Policy.PreferredSite = n.site(), state.Features(), o.Sites[0]
 		}
 		m.ID = uint64(i + 1)
 		first.LastID = m.ID

@@ -43,6 +43,7 @@ type Bootstrap struct {
 	Cluster uint64              `json:"cluster,string"`
 	Name    string              `json:"name"`
 	Members map[string][]string `json:"members"`
+	Site    string              `json:"site,omitempty"` // where the witness stands
 }
 
 const (
@@ -130,7 +131,7 @@ func Run(ctx context.Context, c Config, k *Bootstrap) error {
 	defer links.Close()
 	a = agent.New(agent.Config{
 		Core:    core.Options{Name: c.Keys.Name, Peers: slices.Sorted(maps.Keys(k.Members))},
-		Journal: j, Host: host{}, Send: links.Send, Notice: func(n core.Notice) { c.Log("%v", n) },
+		Journal: j, Host: host{}, Site: k.Site, Send: links.Send, Notice: func(n core.Notice) { c.Log("%v", n) },
 	})
 	defer a.Close()
 	go func() { _ = links.Serve(c.Listen) }() // it ends with links

@@ -54,7 +54,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 		}),
 	}
 	return group("cluster", "manage the failover cluster", create,
-		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), remove, update,
+		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), r.preferSiteCommand(), remove, update,
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: exactly(1),
 			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",
@@ -106,6 +106,9 @@ func writeCluster(out io.Writer, x *v1.Cluster) error {
 				row(v.Name, v.State, v.Node, yesNo(v.Protected), v.VCPUs, size(v.Memory), span(v.Uptime), remark)
 			}
 		})
+	}
+	if err == nil {
+		err = writeSites(out, x)
 	}
 	if err == nil {
 		writeProcessors(out, x)
@@ -255,6 +258,7 @@ func (r *remote) protectCommands() []*cobra.Command {
 		}),
 	}
 	protect.Flags().IntVar(&p.Priority, "priority", 0, "VMs with a higher one are started first when a node is lost")
+	protect.Flags().StringVar(&p.Site, "site", "", "the site in which the VM runs if a node there has room")
 	protect.Flags().StringVar(&p.Apart, "anti-affinity", "", "name of a group whose VMs run on different nodes where possible")
 	protect.Flags().StringVar(&p.Apart, "apart", "", "the same as --anti-affinity")
 	unprotect := &cobra.Command{

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/bundle"
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/agent/link"
@@ -32,7 +33,7 @@ const (
 
 // witnessCommand runs a witness: a cluster member that only votes.
 func (r *remote) witnessCommand() *cobra.Command {
-	var name, address, folder string
+	var name, address, folder, site string
 	c := &cobra.Command{
 		Use: "witness [--address ADDRESS]", Args: exactly(0), Short: "vote in the cluster of a node, so that either of two nodes can be lost; until Ctrl-C",
 		Long: "Vote in the cluster of a node, without running VMs: with it either of two nodes can be lost.\n" +
@@ -43,8 +44,12 @@ func (r *remote) witnessCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&address, "address", "", "address of this PC, at which the nodes reach it: HOST, which is its port "+strconv.Itoa(memberPort)+", or HOST:PORT")
 	f.StringVar(&name, "name", "witness", "its name in the cluster")
+	f.StringVar(&site, "site", "", "the site in which this PC stands, kept for later runs (default: apart from all nodes)")
 	f.StringVar(&folder, "data", "", "folder for its state (default: one in the user's data folder)")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		if site != "" && !bundle.IsSite(site) {
+			return fmt.Errorf("%w: --site %q: want a name as in node.site", errUsage, site)
+		}
 		if folder == "" {
 			dir, err := workstation.DataFolder("witness")
 			if err != nil {
@@ -55,6 +60,10 @@ func (r *remote) witnessCommand() *cobra.Command {
 		k, err := witness.Read(folder)
 		if err == nil && k == nil {
 			k, err = r.enroll(cmd, name, address, folder)
+		}
+		if err == nil && f.Changed("site") {
+			k.Site = site
+			err = k.Save(folder)
 		}
 		if err != nil {
 			return err

@@ -35,6 +35,7 @@ var kinds = []struct {
 	{member.ErrNoCluster, NotFound, "make a cluster with ringoctl cluster create, or join one with ringoctl node join"},
 	{member.ErrAlreadyMember, Conflict, "leave it first, with ringoctl node leave"},
 	{member.ErrNoLogVolume, Conflict, "define a pool in ringo.yaml, and make it with ringoctl pool create"},
+	{member.ErrSite, Conflict, ""},
 	{member.ErrNotTwoNodes, Conflict, ""},
 	{shared.ErrForeign, Conflict, "take another LUN, or write zeros over it"},
 	{member.ErrSameNode, Conflict, ""},

@@ -18,11 +18,12 @@ const (
 	ReservationLost Kind = "reservation-lost"
 	QuorumDisk      Kind = "quorum-disk"
 	Membership      Kind = "membership"
+	Sites           Kind = "sites"
 	HostMemory      Kind = "host-memory"
 	NVRAM           Kind = "nvram"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
-	return []Kind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, HostMemory, NVRAM}
+	return []Kind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites, HostMemory, NVRAM}
 }

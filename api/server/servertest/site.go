@@ -45,6 +45,7 @@ type Installation struct {
 	Passwords map[string]string // by user
 	Customize func(*node.Host)  // changes the machines that are added, if it is there
 	CPUs      int               // of members of clusters; 0: 2
+	Sites     map[string]string // node.site, by node
 	Stateless bool              // members of clusters get no disk for their settings
 	// Network, if set before nodes are added, connects them and their clients in memory
 	// instead of by loopback TCP. Tests under testing/synctest need it.
@@ -104,6 +105,9 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 		i.Customize(&m.Host)
 	}
 	settings := "name: " + name
+	if site := i.Sites[name]; site != "" {
+		settings += ", site: " + site
+	}
 	if stateful {
 		m.AddDisk(1 << 20)
 		settings += ", state: " + m.Host.Disks[len(m.Host.Disks)-1].Name

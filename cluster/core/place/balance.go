@@ -21,8 +21,9 @@ type Move struct {
 }
 
 // Balance proposes a sequence of migrations for VMs that run on their Last node, and updates nodes.
-// It resolves anti-affinity violations first, and then unloads the busiest nodes. No move raises
-// the highest load or the number of violations. If there are no moves, it says why.
+// It resolves anti-affinity violations first, then returns VMs to their preferred sites, and then
+// unloads the busiest nodes. No move raises the number of violations, and only a return raises the
+// highest load. If there are no moves, it says why.
 func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 	b := &balance{nodes: slices.Clone(nodes), at: map[*Node][]*VM{}}
 	slices.SortFunc(b.nodes, func(a, b *Node) int { return cmp.Compare(a.Name, b.Name) })
@@ -32,6 +33,8 @@ func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 		}
 	}
 	for b.separate() {
+	}
+	for b.returnToSite() {
 	}
 	done := map[*Node]bool{}
 	for {
@@ -110,6 +113,32 @@ func (b *balance) separate() bool {
 	return best != nil
 }
 
+// returnToSite moves one VM to its preferred site, if it can.
+func (b *balance) returnToSite() bool {
+	var best *step
+	for _, from := range b.nodes {
+		for _, v := range b.at[from] {
+			for _, to := range b.nodes {
+				if from.suits(v) || !to.suits(v) || !to.fits(v) || v.crowds(from, to) {
+					continue
+				}
+				if best == nil || v.Priority > best.vm.Priority || v == best.vm && to.better(best.to, v) {
+					best = &step{v, from, to}
+				}
+			}
+		}
+	}
+	if best != nil {
+		b.do(*best)
+	}
+	return best != nil
+}
+
+// crowds reports whether a move would add to the anti-affinity violations.
+func (v *VM) crowds(from, to *Node) bool {
+	return v.AntiAffinity != "" && to.AntiAffinity[v.AntiAffinity]+1 > from.AntiAffinity[v.AntiAffinity]
+}
+
 // movesBefore orders the candidates for a move: lower priority first, then less memory.
 func (v *VM) movesBefore(w *VM) bool {
 	return cmp.Or(cmp.Compare(v.Priority, w.Priority), cmp.Compare(v.Memory, w.Memory), cmp.Compare(v.Name, w.Name)) < 0
@@ -141,7 +170,7 @@ func (b *balance) bestMove(from *Node) (best *step, load uint64) {
 	least := uint64(math.MaxUint64)
 	for _, v := range b.at[from] {
 		for _, to := range b.nodes {
-			if to == from || !to.fits(v) || v.AntiAffinity != "" && to.AntiAffinity[v.AntiAffinity]+1 > from.AntiAffinity[v.AntiAffinity] || to.currentLoad()+loadTolerance > from.currentLoad() {
+			if to == from || !to.fits(v) || v.crowds(from, to) || from.suits(v) && !to.suits(v) || to.currentLoad()+loadTolerance > from.currentLoad() {
 				continue
 			}
 			there := to.loadWith(v)

@@ -8,6 +8,7 @@ import (
 // Node is a node that takes VMs.
 type Node struct {
 	Name         string
+	Site         string
 	Memory       uint64 // for guests, in bytes
 	CPUs         int
 	UsedMemory   uint64
@@ -22,6 +23,7 @@ type VM struct {
 	CPUs         int
 	Priority     int
 	AntiAffinity string
+	Site         string   // the preferred site; empty: none
 	Nodes        []string // the allowed nodes; empty: all
 	Last         string   // its last node; only breaks ties
 	// Refused are the nodes that refused the VM. They are chosen only if it fits nowhere else.
@@ -71,6 +73,9 @@ func (n *Node) fits(v *VM) bool {
 		(len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name))
 }
 
+// suits reports whether the node is in the VM's preferred site, if that has one.
+func (n *Node) suits(v *VM) bool { return v.Site == "" || v.Site == n.Site }
+
 // better ranks two nodes on which the VM fits.
 func (n *Node) better(m *Node, v *VM) bool {
 	if a, b := v.Refused[n.Name] != "", v.Refused[m.Name] != ""; a != b {
@@ -80,6 +85,9 @@ func (n *Node) better(m *Node, v *VM) bool {
 	}
 	if v.AntiAffinity != "" && n.AntiAffinity[v.AntiAffinity] != m.AntiAffinity[v.AntiAffinity] {
 		return n.AntiAffinity[v.AntiAffinity] < m.AntiAffinity[v.AntiAffinity]
+	}
+	if n.suits(v) != m.suits(v) {
+		return n.suits(v)
 	}
 	a, b := n.loadWith(v), m.loadWith(v)
 	if a != b {

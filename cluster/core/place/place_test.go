@@ -56,3 +56,20 @@ func TestChooseNeverFillsMoreThanThereIs(t *testing.T) {
 		}
 	})
 }
+
+func TestPreferredSite(t *testing.T) {
+	nodes := func() []*Node {
+		return []*Node{{Name: "a", Site: "east", Memory: 100, CPUs: 8}, {Name: "b", Site: "west", Memory: 10, CPUs: 8}}
+	}
+	x, y := &VM{Name: "x", Memory: 6, Site: "west", Last: "a"}, &VM{Name: "y", Memory: 6, Site: "west", Last: "a"}
+	require.Equal(t, map[string]string{"x": "b", "y": "a"}, Choose(nodes(), []*VM{x, y}), "until the site is full")
+
+	all := nodes()
+	all[0].Add(x)
+	all[0].Add(y)
+	moves, _ := Balance(all, []*VM{x, y})
+	require.Equal(t, []Move{{"x", "a", "b"}}, moves)
+	x.Last = "b"
+	moves, _ = Balance(all, []*VM{x, y})
+	require.Empty(t, moves, "load takes no VM out of its site")
+}

@@ -8,8 +8,12 @@ import (
 // FeatureClusterPools is known to members that apply Change.Storage.
 const FeatureClusterPools = "cluster-pools"
 
+// FeatureSites is known to members that keep Policy.PreferredSite and VM.Site, and take over from a
+// leader that asks them to.
+const FeatureSites = "sites"
+
 // Features lists the optional parts of the state that this version knows.
-func Features() []string { return []string{FeatureClusterPools} }
+func Features() []string { return []string{FeatureClusterPools, FeatureSites} }
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip
 // this change and drop its result from their snapshots, so Apply never depends on either: whoever

@@ -33,6 +33,9 @@ type Policy struct {
 	TieBreak   bool   `json:"tieBreak,omitempty"`
 	QuorumDisk string `json:"unit,omitempty"`    // the name of its LUN
 	Version    uint64 `json:"version,omitempty"` // counts the changes by users
+
+	// PreferredSite has the leader, and the majority of two sites. It needs FeatureSites.
+	PreferredSite string `json:"preferredSite,omitempty"`
 }
 
 // Member is a node of the cluster, or a witness.
@@ -81,6 +84,9 @@ type VM struct {
 	Priority     int      `json:"priority,omitempty"` // higher ones are placed first
 	AntiAffinity string   `json:"apart,omitempty"`    // VMs of one anti-affinity group go to different nodes where possible
 	Nodes        []string `json:"nodes,omitempty"`    // the nodes that reach its disks; empty: all
+
+	// Site is where it runs if a node there has room. It needs FeatureSites.
+	Site string `json:"site,omitempty"`
 
 	// DeviceMemory is what it takes of a node besides Memory. Earlier versions lack it, and such VMs.
 	DeviceMemory uint64 `json:"deviceMemory,omitempty"`
