@@ -74,7 +74,7 @@ test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an
 	$(RUN_TESTS)
 
 # need-lio may fetch a newer kernel, so it comes before the guests are built.
-test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
+test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
 	$(RUN_TESTS)
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
@@ -158,8 +158,11 @@ $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 $(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
 	build/bin/mkdemo -o $(CACHE) test test32 kexec bench
 
-$(CACHE)/initramfs-lio.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/lioinit/*.go) | need-lio tools
+$(CACHE)/initramfs-lio.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/targetinit/*.go) | need-lio tools
 	build/bin/mkdemo -o $(CACHE) lio
+
+$(CACHE)/initramfs-nvmet.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/targetinit/*.go) | need-nvmet tools
+	build/bin/mkdemo -o $(CACHE) nvmet
 
 $(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/stackspeed/*.go network/*/*.go) | tools
 	build/bin/mkdemo -o $(CACHE) stack

@@ -27,6 +27,8 @@
 #                modules for virtio devices, the host's clock, CDs, and KVM (the
 #                benchmark's peer)
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
+#   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
+#                reservations since Linux 6.13
 #   kernels      "kernel", Debian's kernels for PCs and 32-bit PCs, Xen, and GRUB
 #   systems      boot loaders, small systems and the parts of an installer, for guests with
 #                firmware, into build/cache
@@ -100,6 +102,7 @@ packages_of() {
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
+	nvmet) echo xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	go | page | firmware | typescript | kernel | lio | qemu | tgt | staticcheck | generator) ;;
 	*) return 1 ;;
@@ -296,6 +299,48 @@ step_kernels() {
 	require_kernel grub grub-coreboot-bin amd64
 }
 
+# write_sources lists suites of this machine's Debian mirror in build/$1/sources.list.
+write_sources() {
+	# shellcheck disable=SC2016 # the words are apt's
+	mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' | head -n 1)
+	[ -n "$mirror" ] || { say "apt has no lists of Debian 12; run apt-get update"; return 1; }
+	mkdir -p "build/$1"
+	list=build/$1/sources.list
+	shift
+	for suite in "$@"; do
+		echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main"
+	done >"$list"
+}
+
+# apt_next runs an apt command with the backports of Debian 13.
+apt_next() {
+	apt_apart apt-next "$@" -o "Dir::Etc::SourceList=$ROOT/build/apt-next/sources.list" -o Dir::Etc::SourceParts=/dev/null
+}
+
+step_nvmet() {
+	[ ! -s build/cache/vmlinuz-nvmet ] || return 0
+	is_debian || die "this is not Debian; put Linux 6.13 or later into build/cache/vmlinuz-nvmet, and its modules into build/cache/nvmet"
+	{ write_sources apt-next trixie-backports && apt_next apt-get -q --error-on=any update; } || die "the backports of Debian 13 cannot be reached"
+	image=$(apt_next apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: \(linux-image-[0-9].*\)/\1/p')
+	parts=$(apt_next apt-cache depends "$image" | sed -n 's/.*Depends: \(linux-\(binary\|modules\)-.*\)/\1/p')
+	say "fetching $image for its NVMe/TCP target (it is unpacked, not installed)"
+	mkdir -p build/cache
+	tmp=$(mktemp -d "$ROOT/build/cache/nvmet.XXXXXX")
+	# shellcheck disable=SC2086 # a list
+	(cd "$tmp" && apt_next apt-get -q download "$image" $parts) || { rm -r "$tmp"; die "could not download $image"; }
+	for deb in "$tmp"/*.deb; do
+		dpkg -x "$deb" "$tmp/unpacked"
+	done
+	mkdir "$tmp/nvmet"
+	for module in failover net_failover virtio_net configfs loop nvmet nvmet-tcp; do
+		xz -dc "$(find "$tmp/unpacked" -name "$module.ko.xz")" >"$tmp/nvmet/$module.ko"
+	done
+	rm -rf build/cache/nvmet
+	mv "$tmp/nvmet" build/cache
+	mv "$(find "$tmp/unpacked" -type f -name 'vmlinuz*' | head -n 1)" build/cache/vmlinuz-nvmet
+	rm -r "$tmp"
+}
+
 # apt_newer is apt-get with Debian 12 and its backports, which come first.
 apt_newer() {
 	apt_apart apt-backports apt-get -q -o "Dir::Etc::SourceList=$ROOT/build/apt-backports/sources.list" \
@@ -305,13 +350,7 @@ apt_newer() {
 # fetch_qemu unpacks the newer QEMU into folder $1, with its firmware and those libraries
 # that the machine lacks.
 fetch_qemu() {
-	# shellcheck disable=SC2016 # the words are apt's
-	mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' | head -n 1)
-	[ -n "$mirror" ] || { say "apt has no lists of Debian 12; run apt-get update"; return 1; }
-	mkdir -p build/apt-backports
-	for suite in bookworm bookworm-backports; do
-		echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main"
-	done >build/apt-backports/sources.list
+	write_sources apt-backports bookworm bookworm-backports || return 1
 	apt_newer --error-on=any update || return 1
 	libraries=$(apt_newer -s --no-install-recommends install qemu-system-x86 | sed -n 's/^Inst \([^ ]*\) (.*/\1/p')
 	# shellcheck disable=SC2086 # a list
@@ -515,7 +554,7 @@ fetch_xterm() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels lio qemu tgt staticcheck generator page firmware typescript
+[ $# -gt 0 ] || set -- packages go kernels lio nvmet qemu tgt staticcheck generator page firmware typescript
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

@@ -8,7 +8,7 @@
 //   - test: one static program, qemu-tests/testinit, that reports what it
 //     finds, runs checks and powers off;
 //   - test32: the same program as 32-bit code, without drivers;
-//   - lio: qemu-tests/lioinit and the modules of Linux's iSCSI target;
+//   - lio, nvmet: qemu-tests/targetinit and the modules of Linux's iSCSI or NVMe/TCP target;
 //   - bench: one page of machine code that prints the time stamp counter of
 //     its first instruction and powers off.
 //

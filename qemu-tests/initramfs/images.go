@@ -10,7 +10,7 @@ import (
 
 // Image is one kind of initial RAM disk.
 type Image struct {
-	Name  string // demo, test, test32, stack, kexec, lio or bench
+	Name  string // demo, test, test32, stack, kexec, lio, nvmet or bench
 	about string
 	files func(ctx context.Context, root string) ([]cpio.Record, error)
 }
@@ -24,6 +24,7 @@ func Images() []Image {
 		{"stack", "measures the node's own TCP/IP on Linux", stackFiles},
 		{"kexec", "starts Ringo by kexec", kexecFiles},
 		{"lio", "serves a LUN by Linux's iSCSI target", lioFiles},
+		{"nvmet", "serves a namespace by Linux's NVMe/TCP target", nvmetFiles},
 		{"bench", "prints the time of its first instruction", benchFiles},
 	}
 }

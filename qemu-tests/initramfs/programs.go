@@ -88,14 +88,24 @@ func lioFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range modules.LIO() {
-		data, err := os.ReadFile(filepath.Join(root, "build/cache/lio", name+".ko"))
+	return targetFiles(ctx, root, "lio", modules.LIO(), records)
+}
+
+// nvmetFiles has the init of the NVMe/TCP target, with its modules.
+func nvmetFiles(ctx context.Context, root string) ([]cpio.Record, error) {
+	return targetFiles(ctx, root, "nvmet", modules.NVMet(), []cpio.Record{cpio.Directory(modules.Dir[1:], 0o755)})
+}
+
+// targetFiles adds a target's modules and its init to records.
+func targetFiles(ctx context.Context, root, target string, names []string, records []cpio.Record) ([]cpio.Record, error) {
+	for _, name := range names {
+		data, err := os.ReadFile(filepath.Join(root, "build/cache", target, name+".ko"))
 		if err != nil {
-			return nil, fmt.Errorf("%w (scripts/install.sh lio installs it)", err)
+			return nil, fmt.Errorf("%w (scripts/install.sh %s installs it)", err, target)
 		}
 		records = append(records, cpio.StaticFile(path.Join(modules.Dir[1:], name+".ko"), string(data), 0o644))
 	}
-	data, err := program(ctx, root, "amd64", "./qemu-tests/lioinit")
+	data, err := program(ctx, root, "amd64", "./qemu-tests/targetinit")
 	return append(records, cpio.StaticFile("init", string(data), 0o755)), err
 }
 

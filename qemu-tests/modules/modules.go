@@ -28,6 +28,12 @@ func LIO() []string {
 	return []string{"configfs", "scsi_common", "target_core_mod", "target_core_file", "iscsi_target_mod"}
 }
 
+// NVMet are the modules of the NVMe/TCP target and of its NIC, likewise, in the newer kernel that
+// has them.
+func NVMet() []string {
+	return []string{"failover", "net_failover", "virtio_net", "configfs", "loop", "nvmet", "nvmet-tcp"}
+}
+
 // Load loads the modules from a folder. A kernel that has them already, or that the
 // modules are not for, stays as it is.
 func Load(dir string) error {

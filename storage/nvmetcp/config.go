@@ -29,22 +29,23 @@ type Config struct {
 
 // timeouts are the initiator's time limits.
 type timeouts struct {
-	connect time.Duration // until a new controller can be used
-	tick    time.Duration // between two Keep Alive commands
-	silence time.Duration // for the answer to one
-	kato    time.Duration // the controller's keep-alive timeout
-	command time.Duration // for one command, while the controller answers Keep Alive
-	retry   time.Duration // longest time between two attempts to connect
-	poll    time.Duration // between two checks of namespace and reservation
-	abort   time.Duration // for aborted requests, before their controller is dropped
-	closing time.Duration // for requests in flight at Close
-	noPath  time.Duration // for requests that a Disk holds
+	connect  time.Duration // until a new controller can be used
+	tick     time.Duration // between two Keep Alive commands
+	silence  time.Duration // for the answer to one
+	kato     time.Duration // the controller's keep-alive timeout
+	command  time.Duration // for one command, while the controller answers Keep Alive
+	retry    time.Duration // longest time between two attempts to connect
+	poll     time.Duration // between two checks of namespace and reservation
+	abort    time.Duration // for aborted requests, before their controller is dropped
+	teardown time.Duration // for the target to free a controller that we have dropped
+	closing  time.Duration // for requests in flight at Close
+	noPath   time.Duration // for requests that a Disk holds
 }
 
 var defaultTimeouts = timeouts{
 	connect: 3 * time.Second, tick: time.Second, silence: 2 * time.Second, kato: 3 * time.Second,
 	command: 30 * time.Second, retry: 3 * time.Second, poll: 10 * time.Second, abort: 2 * time.Second,
-	closing: 10 * time.Second, noPath: 2 * time.Minute,
+	teardown: 500 * time.Millisecond, closing: 10 * time.Second, noPath: 2 * time.Minute,
 }
 
 // check validates a configuration and fills in defaults.

@@ -32,15 +32,16 @@ type multipath struct {
 	stop   context.CancelFunc
 	work   sync.WaitGroup // the goroutines of the paths
 
-	mu     sync.Mutex // protects the fields below, the paths, and their controllers' state
-	host   hostID     // of new controllers
-	ns     namespace
-	turn   int       // the path that took the last request
-	unused []*task   // free list
-	active int       // requests that have not completed
-	idle   sync.Cond // active is 0
-	quiet  time.Time // from when no lost controller can execute an unanswered write
-	closed bool
+	mu      sync.Mutex // protects the fields below, the paths, and their controllers' state
+	host    hostID     // of new controllers
+	ns      namespace
+	turn    int       // the path that took the last request
+	unused  []*task   // free list
+	active  int       // requests that have not completed
+	idle    sync.Cond // active is 0
+	quiet   time.Time // from when no lost controller can execute an unanswered write
+	dropped time.Time // when a path last lost or replaced a controller
+	closed  bool
 }
 
 // path is one portal.
@@ -146,7 +147,9 @@ func (m *multipath) reconnect(ctx context.Context, p *path) error {
 	case old != nil && old.host == host && old.life.Err() == nil: // another attempt was faster
 	default:
 		if err = m.adopt(c, ns); err == nil {
-			p.controller, spare = c, old
+			if p.controller, spare = c, old; old != nil {
+				m.dropped = time.Now()
+			}
 		}
 	}
 	p.why = err
@@ -211,7 +214,7 @@ func (m *multipath) remove(p *path, c *controller) {
 	m.mu.Lock()
 	down := p.controller == c
 	if down {
-		p.controller, p.why = nil, why
+		p.controller, p.why, m.dropped = nil, why, time.Now()
 	}
 	m.mu.Unlock()
 	if down && m.life.Err() == nil {

@@ -60,7 +60,7 @@ func (g *Registry) Register(ctx context.Context, key uint64) error {
 	g.keying.Lock()
 	defer g.keying.Unlock()
 	g.mu.Lock()
-	// A key with an unanswered write is left to Evict, which may have to wait for the target.
+	// A key with an unanswered write is left to Evict.
 	last, settled := g.key, g.quiet.IsZero()
 	g.key, g.host, g.enrolled = key, g.config.hostID(key), nil
 	g.setKeyed(false)
@@ -79,7 +79,7 @@ func (g *Registry) Register(ctx context.Context, key uint64) error {
 			return err
 		}
 		if last != key && settled {
-			_, err = r.evict(key, among([]uint64{last}, p.Keys))
+			_, err = r.evict(actPreempt, key, among([]uint64{last}, p.Keys))
 		} else {
 			_, err = r.ensure(key)
 		}
@@ -132,8 +132,24 @@ func (g *Registry) Fences(ctx context.Context) (f block.Fences, err error) {
 }
 
 // Evict implements block.Registry by Preempt and Abort. NVMe has no LUN reset, and needs none here:
-// a Registry removes keys in no other way, so the commands of a missing key were aborted.
+// a Registry removes a key without an abort only if it has no commands.
 func (g *Registry) Evict(ctx context.Context, keys ...uint64) error {
+	// Linux's target crashes if it frees a controller while it aborts that host's commands.
+	g.mu.Lock()
+	freed := g.dropped.Add(g.config.timeouts.teardown)
+	g.mu.Unlock()
+	if !sleep(ctx, time.Until(freed)) {
+		return ctx.Err()
+	}
+	return g.removeKeys(ctx, actPreemptAbort, keys)
+}
+
+// Sweep implements block.Registry.
+func (g *Registry) Sweep(ctx context.Context, keys ...uint64) error {
+	return g.removeKeys(ctx, actPreempt, keys)
+}
+
+func (g *Registry) removeKeys(ctx context.Context, action uint32, keys []uint64) error {
 	g.mu.Lock()
 	key := g.key
 	g.mu.Unlock()
@@ -141,7 +157,7 @@ func (g *Registry) Evict(ctx context.Context, keys ...uint64) error {
 		return fmt.Errorf("%w: this node has registered no key", block.ErrFenced)
 	}
 	err := g.reserving(ctx, func(r reserver) error {
-		_, err := r.evict(key, keys)
+		_, err := r.evict(action, key, keys)
 		return err
 	})
 	if errors.Is(err, block.ErrFenced) {
@@ -149,9 +165,6 @@ func (g *Registry) Evict(ctx context.Context, keys ...uint64) error {
 	}
 	return err
 }
-
-// Sweep implements block.Registry.
-func (g *Registry) Sweep(ctx context.Context, keys ...uint64) error { return g.Evict(ctx, keys...) }
 
 // WriteUnchecked implements block.UncheckedWriter.
 func (g *Registry) WriteUnchecked(ctx context.Context, sector []byte, offset uint64) error {

@@ -14,9 +14,9 @@ const registrantsOnly = 3
 
 // Actions of Reservation Register, Acquire and Release.
 const (
-	actRegister, actUnregister, actReplace = 0, 1, 2
-	actAcquire, actPreemptAbort            = 0, 2
-	actRelease, actClear                   = 0, 1
+	actRegister, actUnregister, actReplace  = 0, 1, 2
+	actAcquire, actPreempt, actPreemptAbort = 0, 1, 2
+	actClear                                = 1
 )
 
 var errNoReservations = fmt.Errorf("%w: the namespace has no reservations of the type write exclusive, registrants only", block.ErrUnsupported)
@@ -157,19 +157,19 @@ func (r reserver) ensure(key uint64) (report, error) {
 	return p, p.foreign()
 }
 
-// preempt sends Preempt and Abort for each victim. A conflict may only say that one is missing.
-func (r reserver) preempt(key uint64, victims []uint64) error {
+// preempt sends Preempt, or Preempt and Abort, for each victim. A conflict may only say that one is missing.
+func (r reserver) preempt(action uint32, key uint64, victims []uint64) error {
 	for _, v := range victims {
-		if err := r.send(opAcquire, actPreemptAbort|registrantsOnly<<8, key, v); err != nil && !errors.Is(err, statusConflict) {
+		if err := r.send(opAcquire, action|registrantsOnly<<8, key, v); err != nil && !errors.Is(err, statusConflict) {
 			return err
 		}
 	}
 	return nil
 }
 
-// evict preempts keys and aborts their commands, and checks that they are gone. It names missing
-// keys too: on Linux that waits for an abort that another host has begun.
-func (r reserver) evict(key uint64, victims []uint64) (report, error) {
+// evict preempts keys, and checks that they are gone. It names missing keys too: on Linux that waits
+// for an abort that another host has begun.
+func (r reserver) evict(action uint32, key uint64, victims []uint64) (report, error) {
 	if slices.Contains(victims, key) || slices.Contains(victims, 0) {
 		return report{}, fmt.Errorf("the keys to preempt, %#x, include 0 or this node's own", victims)
 	}
@@ -179,9 +179,9 @@ func (r reserver) evict(key uint64, victims []uint64) (report, error) {
 		case attempt == 3:
 			return p, fmt.Errorf("%w: the target does not preempt the keys %#x", block.ErrMedium, victims)
 		case attempt > 0 && p.holds:
-			err = r.preemptAsOther(key, victims)
+			err = r.preemptAsOther(action, key, victims)
 		default:
-			err = r.preempt(key, victims)
+			err = r.preempt(action, key, victims)
 		}
 		if err == nil {
 			p, err = r.ensure(key)
@@ -199,7 +199,7 @@ func among(keys, list []uint64) []uint64 {
 // preemptAsOther preempts under a second host identifier, because Linux's target lets the holder's
 // Preempt succeed without removing anybody. That host sends no writes, and registers our key, so
 // that whoever preempts us removes it too.
-func (r reserver) preemptAsOther(key uint64, victims []uint64) error {
+func (r reserver) preemptAsOther(action uint32, key uint64, victims []uint64) error {
 	c := r.controller
 	host := c.host
 	host[len(host)-1] ^= 1
@@ -217,7 +217,7 @@ func (r reserver) preemptAsOther(key uint64, victims []uint64) error {
 		err = r.register(p.own, key)
 	}
 	if err == nil {
-		err = r.preempt(key, victims)
+		err = r.preempt(action, key, victims)
 	}
 	if err == nil {
 		p, err = r.report()

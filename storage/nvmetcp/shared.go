@@ -95,7 +95,7 @@ func (r reserver) fence(last, key uint64, out []uint64) error {
 	}
 	p, err := r.report() // of two nodes that register at once, one at least sees the other
 	if err = check(p, err); err == nil {
-		p, err = r.evict(key, among(out, p.Keys))
+		p, err = r.evict(actPreemptAbort, key, among(out, p.Keys))
 	}
 	if err == nil && len(p.Keys) != 1 {
 		err = fmt.Errorf("%w: the keys %#x are registered", block.ErrFenced, p.Keys)

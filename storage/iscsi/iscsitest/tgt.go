@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"ringo/storage/targettest"
 )
 
 // ErrNoTgt says that tgt is not there.
@@ -48,7 +50,7 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	if err != nil {
 		return nil, err
 	}
-	portals, err := freeAddresses(1)
+	portals, err := targettest.FreeAddresses(1)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +76,7 @@ func (g *Tgt) Restart() error {
 func (g *Tgt) start() (err error) {
 	cmd := exec.Command(g.bin+"/tgtd", "-f", "-C", "7", "--iscsi", "portal="+g.Portal)
 	cmd.Env = g.env
-	if g.kill, err = startChild(cmd); err != nil {
+	if g.kill, err = targettest.StartChild(cmd); err != nil {
 		return err
 	}
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {

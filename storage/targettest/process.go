@@ -1,6 +1,6 @@
 //go:build linux
 
-package iscsitest
+package targettest
 
 import (
 	"net"
@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// startChild starts a process that ends with this program, however that ends. kill ends it
+// StartChild starts a process that ends with this program, however that ends. kill ends it
 // earlier, and waits for that.
-func startChild(cmd *exec.Cmd) (kill func(), err error) {
+func StartChild(cmd *exec.Cmd) (kill func(), err error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	started, ended := make(chan error), make(chan struct{})
 	go func() {
@@ -33,8 +33,8 @@ func startChild(cmd *exec.Cmd) (kill func(), err error) {
 	}, nil
 }
 
-// freeAddresses returns n different addresses on loopback at which nobody listens.
-func freeAddresses(n int) (all []string, err error) {
+// FreeAddresses returns n different addresses on loopback at which nobody listens.
+func FreeAddresses(n int) (all []string, err error) {
 	for range n {
 		l, err := net.Listen("tcp4", "127.0.0.1:0")
 		if err != nil {

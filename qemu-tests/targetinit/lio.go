@@ -7,19 +7,17 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
+
+	"ringo/qemu-tests/modules"
 )
 
 const (
-	portals = 2
-
-	fabricDir   = "/sys/kernel/config/target/iscsi"
-	hbaDir      = "/sys/kernel/config/target/core/fileio_0"
-	deviceDir   = hbaDir + "/disk"
-	backingFile = "/tmp/disk"
-	serial      = "11223344"
+	fabricDir = "/sys/kernel/config/target/iscsi"
+	hbaDir    = "/sys/kernel/config/target/core/fileio_0"
+	deviceDir = hbaDir + "/disk"
+	serial    = "11223344"
 
 	metadataDir  = "/var/target/pr"
 	metadataFile = metadataDir + "/aptpl_" + serial
@@ -31,22 +29,46 @@ type layout struct {
 	initiators       []string
 }
 
-// target is LIO's configuration in configfs.
-type target struct {
+// lio is LIO's configuration in configfs.
+type lio struct {
 	layout
-	made []string // folders and links, in the order of their creation
-	up   [portals]bool
-	err  error // the first error of build
+	tree
+	up [portals]bool
 }
 
 func aluaDir(portal int) string { return fmt.Sprintf("%s/alua/group%d", deviceDir, portal+1) }
 
-func (t *target) groupDir(portal int) string {
+func (t *lio) groupDir(portal int) string {
 	return fmt.Sprintf("%s/%s/tpgt_%d", fabricDir, t.name, portal+1)
 }
 
+func (*lio) modules() []string { return append(modules.Names(), modules.LIO()...) }
+
+func (*lio) start() error {
+	return errors.Join(os.MkdirAll(metadataDir, 0o755), os.Mkdir(fabricDir, 0o755))
+}
+
+func (t *lio) command(words []string) error {
+	switch {
+	case len(words) > 4 && words[0] == "create":
+		return t.create(layout{name: words[1], lun: words[2], bytes: words[3], initiators: words[4:]})
+	case is(words, "restart", 0), is(words, "forget", 0):
+		return t.restart(words[0] == "restart")
+	case is(words, "state", 2), is(words, "down", 1), is(words, "up", 1):
+		portal, err := parsePortal(words[1])
+		if err != nil {
+			return err
+		}
+		if words[0] == "state" {
+			return set(aluaDir(portal), "alua_access_state", words[2])
+		}
+		return t.setPortal(portal, words[0] == "up")
+	}
+	return fmt.Errorf("unknown command %q", words)
+}
+
 // create replaces the target by one with an empty LUN and no reservations.
-func (t *target) create(l layout) error {
+func (t *lio) create(l layout) error {
 	if err := errors.Join(t.remove(), os.RemoveAll(backingFile), os.RemoveAll(metadataFile)); err != nil {
 		return err
 	}
@@ -55,7 +77,7 @@ func (t *target) create(l layout) error {
 }
 
 // restart rebuilds the target. The LUN's data stays.
-func (t *target) restart(withMetadata bool) error {
+func (t *lio) restart(withMetadata bool) error {
 	err := t.remove()
 	if err == nil && !withMetadata {
 		err = os.RemoveAll(metadataFile)
@@ -67,20 +89,16 @@ func (t *target) restart(withMetadata bool) error {
 }
 
 // remove ends all sessions and takes the configuration apart.
-func (t *target) remove() error {
+func (t *lio) remove() error {
 	var errs []error
 	for portal := range portals {
 		errs = append(errs, t.setPortal(portal, false))
 	}
-	for _, name := range slices.Backward(t.made) {
-		errs = append(errs, os.Remove(name))
-	}
-	t.made = nil
-	return errors.Join(errs...)
+	return errors.Join(append(errs, t.tree.remove())...)
 }
 
 // build configures the device and the portal groups, and only then opens the portals.
-func (t *target) build() error {
+func (t *lio) build() error {
 	t.err = nil
 	t.mkdir(hbaDir)
 	t.mkdir(deviceDir, "control", "fd_dev_name="+backingFile+",fd_buffered_io=1,fd_dev_size="+t.bytes,
@@ -98,7 +116,7 @@ func (t *target) build() error {
 
 // buildGroup exports the device by a portal group. Each initiator has an ACL, since LIO
 // restores a registration only when the LUN is mapped into one.
-func (t *target) buildGroup(portal int) {
+func (t *lio) buildGroup(portal int) {
 	const implicit = "1"
 	group, alua := t.groupDir(portal), aluaDir(portal)
 	lun := group + "/lun/lun_" + t.lun
@@ -117,7 +135,7 @@ func (t *target) buildGroup(portal int) {
 }
 
 // setPortal opens a portal, or closes it and ends its sessions.
-func (t *target) setPortal(portal int, up bool) error {
+func (t *lio) setPortal(portal int, up bool) error {
 	if t.up[portal] == up {
 		return nil
 	}
@@ -149,37 +167,4 @@ func restoreReservations() error {
 		}
 	}
 	return err
-}
-
-// do runs a step of build, unless one has failed.
-func (t *target) do(step func() error) {
-	if t.err == nil {
-		t.err = step()
-	}
-}
-
-// mkdir makes an object and sets its attributes, given as pairs of name and value.
-func (t *target) mkdir(dir string, attributes ...string) {
-	t.do(func() error { return t.record(dir, os.Mkdir(dir, 0o755)) })
-	for pair := range slices.Chunk(attributes, 2) {
-		t.do(func() error { return set(dir, pair[0], pair[1]) })
-	}
-}
-
-// link maps an object into a folder.
-func (t *target) link(object, dir string) {
-	name := dir + "/link"
-	t.do(func() error { return t.record(name, os.Symlink(object, name)) })
-}
-
-// record notes a name for remove, if it was made.
-func (t *target) record(name string, err error) error {
-	if err == nil {
-		t.made = append(t.made, name)
-	}
-	return err
-}
-
-func set(dir, attribute, value string) error {
-	return os.WriteFile(dir+"/"+attribute, []byte(value), 0o644)
 }

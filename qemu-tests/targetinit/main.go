@@ -16,8 +16,20 @@ import (
 	"ringo/qemu-tests/modules"
 )
 
+const (
+	portals     = 2
+	backingFile = "/tmp/disk"
+)
+
+// target is one of the kernel's targets.
+type target interface {
+	modules() []string // with those of the NIC
+	start() error      // after configfs is mounted
+	command(words []string) error
+}
+
 func main() {
-	fmt.Println("lioinit:", run())
+	fmt.Println("targetinit:", run())
 	_ = unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF)
 }
 
@@ -30,8 +42,11 @@ func run() error {
 		return err
 	}
 	defer port.Close()
-	answer(port, boot())
-	var t target
+	var t target = new(lio)
+	if os.Getenv("target") == "nvmet" {
+		t = new(nvmet)
+	}
+	answer(port, boot(t))
 	lines := bufio.NewScanner(port)
 	for lines.Scan() {
 		answer(port, t.command(strings.Fields(lines.Text())))
@@ -41,23 +56,23 @@ func run() error {
 
 func answer(to io.Writer, err error) {
 	if err != nil {
-		fmt.Fprintln(to, "lio: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
+		fmt.Fprintln(to, "target: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
 		return
 	}
-	fmt.Fprintln(to, "lio: ok")
+	fmt.Fprintln(to, "target: ok")
 }
 
-// boot loads the drivers, mounts what LIO needs and brings the NIC up.
-func boot() error {
-	errs := []error{os.MkdirAll(metadataDir, 0o755), modules.Load(modules.Dir)}
-	for _, name := range modules.LIO() {
+// boot loads the drivers, mounts what the target needs and brings the NIC up.
+func boot(t target) error {
+	var errs []error
+	for _, name := range t.modules() {
 		errs = append(errs, modules.LoadOne(modules.Dir, name))
 	}
 	return errors.Join(append(errs,
 		unix.Mount("tmp", "/tmp", "tmpfs", 0, ""), // which can punch holes, for UNMAP
 		unix.Mount("sys", "/sys", "sysfs", 0, ""),
 		unix.Mount("config", "/sys/kernel/config", "configfs", 0, ""),
-		os.Mkdir(fabricDir, 0o755),
+		t.start(),
 		startNIC(),
 	)...)
 }
@@ -80,23 +95,15 @@ func startNIC() error {
 	return unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, r)
 }
 
-// command carries out one line.
-func (t *target) command(words []string) error {
-	is := func(name string, arguments int) bool { return len(words) == 1+arguments && words[0] == name }
-	switch {
-	case len(words) > 4 && words[0] == "create":
-		return t.create(layout{name: words[1], lun: words[2], bytes: words[3], initiators: words[4:]})
-	case is("restart", 0), is("forget", 0):
-		return t.restart(words[0] == "restart")
-	case is("state", 2), is("down", 1), is("up", 1):
-		portal, err := strconv.Atoi(words[1])
-		if err != nil || portal < 0 || portal >= portals {
-			return fmt.Errorf("portal %q: want 0 to %d", words[1], portals-1)
-		}
-		if words[0] == "state" {
-			return set(aluaDir(portal), "alua_access_state", words[2])
-		}
-		return t.setPortal(portal, words[0] == "up")
+// is reports whether a command has this name and so many arguments.
+func is(words []string, name string, arguments int) bool {
+	return len(words) == 1+arguments && words[0] == name
+}
+
+func parsePortal(word string) (int, error) {
+	portal, err := strconv.Atoi(word)
+	if err != nil || portal < 0 || portal >= portals {
+		return 0, fmt.Errorf("portal %q: want 0 to %d", word, portals-1)
 	}
-	return fmt.Errorf("unknown command %q", words)
+	return portal, nil
 }

@@ -1,0 +1,28 @@
+// Command targetinit is the only process of a Linux VM that serves one LUN by two portals: by LIO,
+// the kernel's iSCSI target, or by nvmet, its NVMe/TCP target. The kernel's command line selects one
+// with target=lio or target=nvmet. targettest.StartVM boots it.
+//
+// It takes one command a line on the second serial port, and answers each, and its own start, with
+// a line "target: ok" or "target: error: REASON".
+//
+// LIO listens on the ports 3260 and 3261, each in a target portal group and an ALUA group of its own:
+//
+//	create TARGET LUN BYTES INITIATOR...  replace the target by one with an empty LUN
+//	restart                               rebuild the target, with its APTPL metadata
+//	forget                                rebuild the target without it
+//	state PORTAL STATE                    set the ALUA state, a number of SPC-4
+//	down PORTAL, up PORTAL                close a portal with its sessions; open it
+//
+// nvmet listens on the ports 4420 and 4421:
+//
+//	create NQN BYTES                      replace the subsystem by one with an empty namespace 1
+//	forget                                rebuild it, which loses the reservations
+//	resize BYTES                          change the namespace's size
+//	state PORTAL STATE                    set the ANA state, such as non-optimized
+//	down PORTAL, up PORTAL                close a port with its controllers; open it
+//
+// Imports allowed: qemu-tests/modules.
+//
+// Source: Linux's drivers/target and drivers/nvme/target, for the files in configfs and the APTPL
+// metadata.
+package main
