@@ -85,11 +85,12 @@ bench: need-packages image test-image guests $(CACHE)/initramfs-stack.cpio ## me
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)
 
-soak: need-packages need-netboot need-kernels need-qemu need-tgt image test-image guests dist released $(CACHE)/debian.img $(CACHE)/netboot.iso ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
+soak: need-packages need-ceph need-netboot need-kernels need-qemu need-tgt image test-image guests dist released $(CACHE)/debian.img $(CACHE)/netboot.iso ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./node/nodesim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest
 	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime|TestUpgrade$$' ./qemu-tests
+	RINGO_SOAK=$(SOAK) go test -timeout 30m -count 1 -run TestCeph ./storage/cephtest
 	RINGO_NETBOOT_ISO="$$PWD/$(CACHE)/netboot.iso" go test -timeout 30m -count 1 -run TestGraphicalInstaller ./api/web
 
 pictures: need-packages image ringoctl build/demo.bundle build/demo.img.gz # docs/pictures, from an emulated cluster

@@ -103,6 +103,8 @@ type Case struct {
 	// its portals, which a machine with a network card finds at 10.0.2.2. The first is cut
 	// for 8 seconds when a MiB has gone by both.
 	SAN bool
+	// NVMeTCP makes that an NVMe/TCP subsystem, the fake one, with a namespace 1.
+	NVMeTCP bool
 
 	Script []Step   // what must appear, in this order, and what to answer
 	Forbid []string // regular expressions that no line may match

@@ -73,6 +73,22 @@ vms:` + guest("a", "disk ringo.end=stay", "disks: [{san: array/1}]"),
 			},
 		},
 		{
+			Name: "linux-disk-nvme-tcp", About: "a guest's disk on NVMe/TCP, with one of two paths cut for a while", SMP: 3, Memory: "1G", Timeout: 4 * time.Minute, Exit: Killed, Soak: true, Files: files,
+			SAN: true, NVMeTCP: true, Args: []string{"-netdev", "user,id=san", "-device", "virtio-net-pci,netdev=san"},
+			Config: `
+networks: [{name: storage, uplinks: [eth0], addresses: 10.0.2.100/24}]
+san: [{name: array, portals: ["10.0.2.2:{san1}", "10.0.2.2:{san2}"], target: "{target}"}]
+vms:` + guest("a", "disk ringo.end=stay", "disks: [{san: array/1}]"),
+			Script: []Step{
+				{Expect: "RINGO-CHECK disk PASS"},
+				{Expect: "RINGO-GUEST-DONE failed=0", Send: "\x1d"},
+				{Expect: "ringo>", Send: "log\r"},
+				{Expect: `the path by 10\.0\.2\.2:{san1} is down`},
+				{Expect: "ringo>", Send: "disk list\r"},
+				{Expect: `^array/1 +2M +nvme-tcp +VM a .*10\.0\.2\.2:{san2} active`},
+			},
+		},
+		{
 			Name: "linux-cloud-init", About: "the disk for a guest's cloud-init", SMP: 3, Memory: "1G", Timeout: 4 * time.Minute, Exit: Killed, Files: files,
 			Config: "networks: [{name: lan}]\nvms:" + guest("a", "cloud-init", "disks: [{ram: 1M}]\n  nics: [{network: lan}]\n  "+
 				`cloud-init: {user-data: "#!/bin/sh\necho 'from Ringo'\n", address: 10.0.0.7/24}`),

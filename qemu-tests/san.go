@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/storage/iscsi/iscsitest"
+	"ringo/storage/nvmetcp/memtarget"
 )
 
 // serveSAN starts the SAN that the test case asks for, and tells bundle and script the ports
@@ -18,30 +19,25 @@ func (l Lab) serveSAN(s *Case) (end func(), err error) {
 	if !s.SAN {
 		return func() {}, nil
 	}
-	dir, err := os.MkdirTemp("", "ringo-san") // whose name is short enough for a socket
+	start := l.startISCSI
+	if s.NVMeTCP {
+		start = startNVMe
+	}
+	target, portal, stop, err := start()
 	if err != nil {
 		return nil, err
 	}
-	all := []func(){func() { _ = os.RemoveAll(dir) }}
+	all := []func(){stop}
 	end = func() {
 		for i := len(all) - 1; i >= 0; i-- {
 			all[i]()
 		}
 	}
-	target, err := iscsitest.StartTgt(l.Build, dir, 2<<20)
-	if err != nil {
-		end()
-		if errors.Is(err, iscsitest.ErrNoTgt) {
-			err = errors.Join(ErrAbsent, err)
-		}
-		return nil, err
-	}
-	all = append(all, target.Close)
 	var fill []string
 	var left atomic.Int64
 	left.Store(1 << 20)
 	for i, name := range []string{"{san1}", "{san2}"} {
-		w := &wireToSAN{to: target.Portal, left: &left, breaks: i == 0}
+		w := &wireToSAN{to: portal, left: &left, breaks: i == 0}
 		port, err := w.open()
 		if err != nil {
 			end()
@@ -50,12 +46,42 @@ func (l Lab) serveSAN(s *Case) (end func(), err error) {
 		all = append(all, w.close)
 		fill = append(fill, name, port)
 	}
-	replace := strings.NewReplacer(append(fill, "{target}", target.Name)...).Replace
+	replace := strings.NewReplacer(append(fill, "{target}", target)...).Replace
 	s.Config = replace(s.Config)
 	for i := range s.Script { // a copy of the test case's own
 		s.Script[i].Expect = replace(s.Script[i].Expect)
 	}
 	return end, nil
+}
+
+const sanBytes = 2 << 20
+
+func (l Lab) startISCSI() (name, portal string, stop func(), err error) {
+	dir, err := os.MkdirTemp("", "ringo-san") // whose name is short enough for a socket
+	if err != nil {
+		return "", "", nil, err
+	}
+	target, err := iscsitest.StartTgt(l.Build, dir, sanBytes)
+	if err != nil {
+		if errors.Is(err, iscsitest.ErrNoTgt) {
+			err = errors.Join(ErrAbsent, err)
+		}
+		return "", "", nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	return target.Name, target.Portal, func() {
+		target.Close()
+		_ = os.RemoveAll(dir)
+	}, nil
+}
+
+func startNVMe() (name, portal string, stop func(), err error) {
+	listener, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		return "", "", nil, err
+	}
+	target := &memtarget.Target{Name: "nqn.2026-01.org.example:fake", Size: sanBytes, NGUID: [16]byte{1}, MDTS: 5, Capsule: 8192}
+	target.Serve(listener)
+	return target.Name, listener.Addr().String(), target.Close, nil
 }
 
 // silence is how long a cut wire stays so. Those who wait at its ends give up before.

@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian and netboot
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot and ceph
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -36,6 +36,7 @@
 #                is unpacked beside the installed one, for tests that ask for it
 #   tgt          an iSCSI target for the tests of storage, into build/cache; it is
 #                unpacked, not installed, as Debian would start it on all addresses
+#   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
 #   staticcheck  the linter, into build/bin
 #   generator    makes a client of the API for a test, into build/bin
 #
@@ -102,6 +103,7 @@ packages_of() {
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
+	ceph) echo python3 ;;
 	nvmet) echo xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	go | page | firmware | typescript | kernel | lio | qemu | tgt | staticcheck | generator) ;;
@@ -394,10 +396,26 @@ step_qemu() {
 step_tgt() {
 	[ ! -s build/cache/tgt/usr/sbin/tgtd ] || return 0
 	is_debian || { say "this is not Debian: install tgt yourself, or its tests are skipped"; return 0; }
-	packages="tgt libaio1 libibverbs1 librdmacm1 libnl-3-200 libnl-route-3-200"
+	unpack_debian tgt "tgt libaio1 libibverbs1 librdmacm1 libnl-3-200 libnl-route-3-200"
+}
+
+step_ceph() {
+	[ ! -s build/cache/ceph/usr/bin/ceph-osd ] || return 0
+	is_debian || die "this is not Debian; unpack its packages of Ceph and tgt-rbd into build/cache/ceph"
+	wanted="ceph-base ceph-common ceph-mon ceph-osd tgt tgt-rbd"
+	# shellcheck disable=SC2086 # a list
+	lacking=$(apt-get -s --no-install-recommends install $wanted | sed -n 's/^Inst \([^ ]*\) .*/\1/p')
+	unpack_debian ceph "$wanted $lacking"
+	# tgtd has the folder of its modules compiled in. A relative name of the same length replaces it.
+	LC_ALL=C sed -i 's,/usr/lib/tgt/backing-store,usr/lib/tgt//backing-store,g' build/cache/ceph/usr/sbin/tgtd
+}
+
+# unpack_debian unpacks the packages $2 into build/cache/$1.
+unpack_debian() {
+	packages=$(echo "$2" | xargs -n 1 | sort -u | xargs)
 	say "fetching $packages (they are unpacked, not installed)"
 	mkdir -p build/cache
-	tmp=$(mktemp -d "$ROOT/build/cache/tgt.XXXXXX")
+	tmp=$(mktemp -d "$ROOT/build/cache/$1.XXXXXX")
 	# shellcheck disable=SC2086 # a list
 	if ! (cd "$tmp" && apt-get -q -o APT::Sandbox::User=root download $packages); then
 		as_root apt-get update -q
@@ -409,8 +427,8 @@ step_tgt() {
 	for deb in "$tmp"/*.deb; do
 		dpkg -x "$deb" "$tmp/unpacked"
 	done
-	rm -rf build/cache/tgt
-	mv "$tmp/unpacked" build/cache/tgt
+	rm -rf "build/cache/$1"
+	mv "$tmp/unpacked" "build/cache/$1"
 	rm -r "$tmp"
 }
 

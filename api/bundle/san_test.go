@@ -1,10 +1,26 @@
 package bundle
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
+
+func TestNVMeSAN(t *testing.T) {
+	const text = `
+san: [{name: flash, portals: [10.0.0.2, "10.0.0.3:8009"], target: "nqn.2026-01.org.example:Flash", initiator: nqn.Host}]
+vms: [{name: web, memory: 8M, kernel: x, disks: [{san: flash/1}]}]
+`
+	d := decoder{}
+	b := d.bundle([]byte(text))
+	require.Empty(t, d.problems)
+	require.Equal(t, []SAN{{
+		Name: "flash", Portals: []string{"10.0.0.2:4420", "10.0.0.3:8009"}, Target: "nqn.2026-01.org.example:Flash", Initiator: "nqn.Host", Digests: true,
+	}}, b.SANs)
+	d.bundle([]byte(strings.Replace(text, "flash/1", "flash/0", 1)))
+	require.ErrorContains(t, d.problems, "the IDs of NVMe namespaces begin at 1")
+}
 
 func TestSAN(t *testing.T) {
 	d := decoder{}

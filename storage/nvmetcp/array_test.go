@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/targettest"
 	"ringo/internal/tier"
 	"ringo/storage/block"
 	iscsitarget "ringo/storage/iscsi/memtarget"
 	"ringo/storage/nvmetcp/memtarget"
-	"ringo/storage/targettest"
 )
 
 const (
@@ -96,7 +96,7 @@ func linuxArray(t *testing.T, vm *targettest.VM) *array {
 	run("create %s %d", subsystem, arrayBytes)
 	limits := defaultTimeouts // for an emulator on a busy machine; a missed event outlasts await
 	limits.connect, limits.silence, limits.kato, limits.poll = 20*time.Second, 5*time.Second, 6*time.Second, time.Hour
-	limits.teardown = 3 * time.Second
+	limits.stagger, limits.teardown = limits.connect, 3*time.Second
 	return &array{
 		config: Config{Dial: new(net.Dialer).DialContext, Subsystem: subsystem, Portals: vm.Portals, Namespace: 1, Log: t.Logf, timeouts: limits},
 		setState: func(port int, state byte) {

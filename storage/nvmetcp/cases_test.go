@@ -12,6 +12,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/disktest"
+	"ringo/storage/fenceprobe"
 	"ringo/storage/nvmetcp/memtarget"
 )
 
@@ -35,6 +36,7 @@ var arrayCases = []struct {
 	{"forgotten reservation", testForgotten},
 	{"foreign reservation", testForeign},
 	{"keys", testKeys},
+	{"fencing probe", testProbe},
 	{"holder evicts late write", func(t *testing.T, a *array) { testEvict(t, a, true) }},
 	{"holder with late write is evicted", func(t *testing.T, a *array) { testEvict(t, a, false) }},
 	{"new key leaves old connections out", testOldConnections},
@@ -250,6 +252,14 @@ func testKeys(t *testing.T, a *array) {
 	require.ErrorIs(t, two.WriteUnchecked(t.Context(), make([]byte, two.Info().Sector), 0), block.ErrFenced)
 	require.ErrorIs(t, two.Evict(t.Context(), 11), block.ErrFenced)
 	requireContent(t, two, 2)
+}
+
+func testProbe(t *testing.T, a *array) {
+	first, _ := a.registry(t, 1, 0)
+	a.config.Instance = 1
+	second, _ := a.registry(t, 1, 0)
+	require.NoError(t, fenceprobe.Run(t.Context(), first, second, 10, 20, 4096))
+	requireFences(t, first, 10, 10)
 }
 
 // testEvict keeps a write in the network until after its key's eviction.

@@ -30,6 +30,7 @@ type Config struct {
 // timeouts are the initiator's time limits.
 type timeouts struct {
 	connect  time.Duration // until a new controller can be used
+	stagger  time.Duration // for the other paths, when one has connected
 	tick     time.Duration // between two Keep Alive commands
 	silence  time.Duration // for the answer to one
 	kato     time.Duration // the controller's keep-alive timeout
@@ -43,7 +44,7 @@ type timeouts struct {
 }
 
 var defaultTimeouts = timeouts{
-	connect: 3 * time.Second, tick: time.Second, silence: 2 * time.Second, kato: 3 * time.Second,
+	connect: 3 * time.Second, stagger: time.Second, tick: time.Second, silence: 2 * time.Second, kato: 3 * time.Second,
 	command: 30 * time.Second, retry: 3 * time.Second, poll: 10 * time.Second, abort: 2 * time.Second,
 	teardown: 500 * time.Millisecond, closing: 10 * time.Second, noPath: 2 * time.Minute,
 }

@@ -157,7 +157,7 @@ func (c *controller) join(q *queue, number, id uint16) (uint16, error) {
 	case s == statusConnectInvalid && number == 0:
 		return 0, fmt.Errorf("%w: it has no such subsystem, or rejects another parameter of Connect", ErrRefused)
 	case s != 0:
-		return 0, fmt.Errorf("Connect fails with the status %03XH", uint16(s))
+		return 0, fmt.Errorf("the Connect command fails with the status %03XH", uint16(s))
 	case err == nil && result&needsAuthentication != 0:
 		return 0, fmt.Errorf("%w: it demands in-band authentication, which Ringo lacks", ErrRefused)
 	}

@@ -57,7 +57,7 @@ func (c *controller) readLog(page uint32, n int) ([]byte, error) {
 func (c *controller) identify(capabilities uint64) (a abilities, err error) {
 	b, err := c.readIdentify(identifyController, 0)
 	if err != nil {
-		return a, fmt.Errorf("Identify Controller: %w", err)
+		return a, fmt.Errorf("identifying the controller: %w", err)
 	}
 	const namespaceNotices, anaNotices = 1 << 8, 1 << 11
 	pageShift := 12 + uint(capabilities>>48&0xf)
@@ -149,7 +149,7 @@ func (c *controller) readNamespace() (ns namespace, err error) {
 	if errors.Is(err, statusInvalidNS) || err == nil && le.Uint64(b) == 0 {
 		return ns, fmt.Errorf("%w: %d", ErrNoNamespace, id)
 	} else if err != nil {
-		return ns, fmt.Errorf("Identify Namespace: %w", err)
+		return ns, fmt.Errorf("identifying the namespace: %w", err)
 	}
 	format := b[128+4*int(b[26]&0xf|b[26]>>1&0x30):]
 	blocks, metadata, shift := le.Uint64(b), le.Uint16(format), format[2]

@@ -51,7 +51,7 @@ type path struct {
 	why        error       // it is down
 }
 
-// open connects all paths. It returns when each was tried once, or a tick after the first is up.
+// open connects all paths. It returns when each was tried once, or soon after the first is up.
 func (m *multipath) open(ctx context.Context, c Config, mode mode) error {
 	if err := c.check(); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (m *multipath) open(ctx context.Context, c Config, mode mode) error {
 			if err != nil {
 				failures = append(failures, err)
 			} else if enough == nil {
-				enough = time.After(c.timeouts.tick)
+				enough = time.After(c.timeouts.stagger)
 			}
 		case <-enough:
 			return nil

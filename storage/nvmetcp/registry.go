@@ -101,14 +101,18 @@ func (g *Registry) Register(ctx context.Context, key uint64) error {
 }
 
 // renew connects the paths that are up under the current host identifier, and returns the
-// controllers that have it.
+// controllers that have it. When one is there, a silent path is not waited for long.
 func (g *Registry) renew(ctx context.Context) (all []*controller) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var paths sync.WaitGroup
 	for _, p := range g.paths {
 		if old := g.current(p); old != nil && old.host != g.host {
 			paths.Go(func() {
 				if err := g.reconnect(ctx, p); err != nil {
 					old.fail(err)
+				} else {
+					time.AfterFunc(g.config.timeouts.stagger, cancel)
 				}
 			})
 		}

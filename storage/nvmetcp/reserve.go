@@ -101,7 +101,7 @@ func (r reserver) report() (p report, err error) {
 			return p, fmt.Errorf("%w: the reservation report has %d bytes", block.ErrMedium, need)
 		}
 		if b, err = c.io.read(r.ctx, newEntry(opReport, c.config.Namespace, uint32(need/4-1), extended), need); err != nil {
-			return p, fmt.Errorf("Reservation Report: %w", err)
+			return p, fmt.Errorf("reading the reservations: %w", err)
 		}
 	}
 	p.kind = b[4]
@@ -211,21 +211,25 @@ func (r reserver) preemptAsOther(action uint32, key uint64, victims []uint64) er
 	if ns.info.WWN != r.paths.Info().WWN {
 		return errOtherNamespace
 	}
-	r.controller = other
-	p, err := r.report()
+	second := r
+	second.controller = other
+	p, err := second.report()
 	if err == nil {
-		err = r.register(p.own, key)
-	}
-	if err == nil {
-		err = r.preempt(action, key, victims)
+		err = second.register(p.own, key)
 	}
 	if err == nil {
 		p, err = r.report()
 	}
+	if err == nil && p.own == key { // else we were preempted before it had registered
+		err = second.preempt(action, key, victims)
+	}
+	if err == nil {
+		p, err = second.report()
+	}
 	if err != nil || p.holds { // a holder that unregisters would open the namespace to all
 		return err
 	}
-	return r.register(p.own, 0)
+	return second.register(p.own, 0)
 }
 
 func (r reserver) fences() (block.Fences, error) {

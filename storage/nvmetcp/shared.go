@@ -101,6 +101,9 @@ func (r reserver) fence(last, key uint64, out []uint64) error {
 		err = fmt.Errorf("%w: the keys %#x are registered", block.ErrFenced, p.Keys)
 	}
 	if err != nil {
+		var cancel func()
+		r.ctx, cancel = context.WithTimeout(context.WithoutCancel(r.ctx), r.controller.config.timeouts.tick)
+		defer cancel()
 		_ = r.register(key, before.own) // it fails if this node was preempted meanwhile
 	}
 	return err

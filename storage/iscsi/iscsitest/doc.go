@@ -1,4 +1,4 @@
 // Package iscsitest runs real iSCSI targets for tests: tgt as a process, and LIO in a VM.
 //
-// Imports allowed: storage/targettest.
+// Imports allowed: internal/targettest.
 package iscsitest

@@ -8,10 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
-	"ringo/storage/targettest"
+	"ringo/internal/targettest"
 )
 
 // ErrNoTgt says that tgt is not there.
@@ -23,6 +24,8 @@ type Tgt struct {
 	Portal string // HOST:PORT
 
 	bin   string
+	home  string // its working directory
+	store string // the type of its backing store
 	image string
 	env   []string
 	kill  func()
@@ -50,16 +53,27 @@ func StartTgt(build, dir string, size int64) (*Tgt, error) {
 	if err != nil {
 		return nil, err
 	}
+	g := &Tgt{bin: bin, env: env, store: "rdwr", image: filepath.Join(dir, "disk")}
+	if err := errors.Join(os.WriteFile(g.image, nil, 0o600), os.Truncate(g.image, size)); err != nil {
+		return nil, err
+	}
+	return g.serve(dir)
+}
+
+// StartTgtOnRBD serves an RBD image likewise. root has the unpacked packages of tgt-rbd, and env
+// leads to their libraries and to the cluster.
+func StartTgtOnRBD(root, dir, image string, env []string) (*Tgt, error) {
+	g := &Tgt{bin: root + "/usr/sbin", home: root, env: slices.Clone(env), store: "rbd", image: image}
+	return g.serve(dir)
+}
+
+func (g *Tgt) serve(dir string) (*Tgt, error) {
 	portals, err := targettest.FreeAddresses(1)
 	if err != nil {
 		return nil, err
 	}
-	g := &Tgt{Name: "iqn.2026-01.org.example:tgt", Portal: portals[0], bin: bin}
-	g.image = filepath.Join(dir, "disk")
-	if err := errors.Join(os.WriteFile(g.image, nil, 0o600), os.Truncate(g.image, size)); err != nil {
-		return nil, err
-	}
-	g.env = append(env, "TGT_IPC_SOCKET="+filepath.Join(dir, "control"))
+	g.Name, g.Portal = "iqn.2026-01.org.example:tgt", portals[0]
+	g.env = append(g.env, "TGT_IPC_SOCKET="+filepath.Join(dir, "control"))
 	if err := g.start(); err != nil {
 		return nil, err
 	}
@@ -75,7 +89,7 @@ func (g *Tgt) Restart() error {
 
 func (g *Tgt) start() (err error) {
 	cmd := exec.Command(g.bin+"/tgtd", "-f", "-C", "7", "--iscsi", "portal="+g.Portal)
-	cmd.Env = g.env
+	cmd.Env, cmd.Dir = g.env, g.home
 	if g.kill, err = targettest.StartChild(cmd); err != nil {
 		return err
 	}
@@ -86,7 +100,7 @@ func (g *Tgt) start() (err error) {
 	}
 	for _, args := range []string{
 		"--op new --mode target --tid 1 -T " + g.Name,
-		"--op new --mode logicalunit --tid 1 --lun 1 -b " + g.image,
+		"--op new --mode logicalunit --tid 1 --lun 1 --bstype " + g.store + " -b " + g.image,
 		"--op update --mode logicalunit --tid 1 --lun 1 --params thin_provisioning=1",
 		"--op update --mode target --tid 1 -n HeaderDigest -v CRC32C,None",
 		"--op update --mode target --tid 1 -n DataDigest -v CRC32C,None",
