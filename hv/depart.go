@@ -95,25 +95,16 @@ func (d *Departure) watch(disks []int) error {
 	if len(disks) == 0 {
 		return nil
 	}
-	ran := d.vm.State() == StateRunning
-	if ran {
-		if err := d.vm.pause(context.Background()); err != nil {
-			return err
+	return d.vm.quiesced(context.Background(), func() error {
+		for _, i := range disks {
+			h, ok := d.board.cards.Disks[i].Disk.(*block.Handle)
+			if !ok {
+				return fmt.Errorf("%w: disk %d cannot be copied while it is in use", ErrConfig, i)
+			}
+			d.disks = append(d.disks, leaving{i, h, h.Watch()})
 		}
-	}
-	var err error
-	for _, i := range disks {
-		h, ok := d.board.cards.Disks[i].Disk.(*block.Handle)
-		if !ok {
-			err = fmt.Errorf("%w: disk %d cannot be copied while it is in use", ErrConfig, i)
-			break
-		}
-		d.disks = append(d.disks, leaving{i, h, h.Watch()})
-	}
-	if ran {
-		err = errors.Join(err, d.board.resume())
-	}
-	return err
+		return nil
+	})
 }
 
 // Copy runs one pre-copy round: all memory and disks the first time, then what was dirtied since

@@ -179,6 +179,26 @@ func (vm *VM) Pause(ctx context.Context) error {
 	})
 }
 
+// Quiesce calls f while no vCPU runs and no disk has a request. The VM keeps its state.
+func (vm *VM) Quiesce(ctx context.Context, f func() error) error {
+	return vm.operate("quiesce", func() error {
+		if err := vm.in("quiesce", StateRunning, StatePaused); err != nil {
+			return err
+		}
+		return vm.quiesced(ctx, f)
+	})
+}
+
+func (vm *VM) quiesced(ctx context.Context, f func() error) error {
+	if vm.State() != StateRunning {
+		return f()
+	}
+	if err := vm.pause(ctx); err != nil {
+		return err
+	}
+	return errors.Join(f(), vm.board.resume())
+}
+
 // Resume continues a paused VM. If its deadline has passed it stays paused, with CauseDeadline.
 func (vm *VM) Resume() error {
 	return vm.operate("resume", func() error {

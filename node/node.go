@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/node/admission"
+	"ringo/node/diskmove"
 	"ringo/node/inventory"
 	"ringo/node/log"
 	"ringo/node/migration"
@@ -37,6 +38,7 @@ type Node struct {
 	Editor     *vm.Editor
 	Snapshots  *snapshot.Manager
 	Migrations *migration.Manager
+	DiskMoves  *diskmove.Manager
 
 	host      Host
 	started   time.Time
@@ -81,6 +83,9 @@ func New(h Host) (*Node, error) {
 		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: backends,
 		Snapshots: n.Snapshots.Count,
 	})
+	n.DiskMoves = &diskmove.Manager{
+		Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Disks: n.Disks, Snapshots: n.Snapshots.Count,
+	}
 	return n, nil
 }
 

@@ -181,3 +181,10 @@ func (b *Bundle) Unit(full string) (s *SAN, number uint16, ok bool) {
 	}
 	return &b.SANs[i], uint16(n), true
 }
+
+// SameUnit reports whether two names, as SAN/NUMBER, mean the same LUN.
+func (b *Bundle) SameUnit(x, y string) bool {
+	s, m, ok := b.Unit(x)
+	t, n, also := b.Unit(y)
+	return ok && also && m == n && strings.EqualFold(s.Target, t.Target)
+}

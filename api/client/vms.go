@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"ringo/api/v1"
 )
@@ -57,6 +58,11 @@ func (v VMs) Act(ctx context.Context, name, version, action string) (v1.VM, erro
 // Clone starts to copy a stopped or paused VM.
 func (v VMs) Clone(ctx context.Context, name, version, to string) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/clone", version, v1.Clone{Name: to})
+}
+
+// MoveDisk starts to move a disk of a VM, which may run, to another backend.
+func (v VMs) MoveDisk(ctx context.Context, name, version string, disk int, to v1.DiskMove) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/disks/"+strconv.Itoa(disk)+"/move", version, to)
 }
 
 // Migrate starts a live migration, or its precheck.

@@ -53,4 +53,13 @@ func vmRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Task], error) {
 			return taskBody(c.VMs.StartClone(userOf(ctx), in.Name, in.Body.Name, in.check))
 		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/disks/{disk}/move", "move-disk", "Move a VM's disk to a new volume, a LUN or a device, also while it runs")),
+		func(ctx context.Context, in *struct {
+			Named
+			Change
+			Disk int `path:"disk" minimum:"0" doc:"the disk's place in disks, from 0"`
+			Body v1.DiskMove
+		}) (*body[v1.Task], error) {
+			return taskBody(c.VMs.StartDiskMove(userOf(ctx), in.Name, in.Disk, in.Body, in.check))
+		})
 }

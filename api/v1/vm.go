@@ -62,6 +62,15 @@ type Clone struct {
 	Name string `json:"name" maxLength:"63" doc:"of the new VM"`
 }
 
+// DiskMove is the body of POST /v1/vms/NAME/disks/N/move. It has one of Volume, SAN and Device.
+type DiskMove struct {
+	Volume       string `json:"volume,omitempty" maxLength:"255" doc:"POOL/NAME of a volume to create"`
+	SAN          string `json:"san,omitempty" maxLength:"255" doc:"a LUN, as SAN/NUMBER"`
+	Device       string `json:"device,omitempty" maxLength:"255" doc:"a disk of the machine, or a partition"`
+	Erase        bool   `json:"erase,omitempty" doc:"the LUN or device may hold data, which is lost"`
+	DeleteSource bool   `json:"delete-source,omitempty" doc:"move the source volume to the trash afterwards"`
+}
+
 // Move is the body of POST /v1/vms/NAME/move.
 type Move struct {
 	To       string  `json:"to" maxLength:"255" doc:"address of the other node: HOST or HOST:PORT"`

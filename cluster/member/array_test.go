@@ -39,6 +39,7 @@ type array struct {
 	t       *testing.T
 	a, b, c *machine
 	target  *memtarget.Target
+	second  *memtarget.Target // has the LUN second/1
 	wires   [3]memtarget.Network
 	portals [3]int // the target's numbers of the nodes' portals
 	opened  int
@@ -51,13 +52,17 @@ func onArray(t *testing.T, content []byte, test func(*testing.T, *array)) {
 		x := &array{t: t, target: &memtarget.Target{Name: "iqn.2026-01.org.example:disks", Unit: memtarget.NewUnitOf(content)}}
 		x.target.Override = x.override
 		defer x.target.Close()
+		x.second = &memtarget.Target{Name: "iqn.2026-01.org.example:second", Unit: memtarget.NewUnit(8 * mib)}
+		defer x.second.Close()
 		r := newRack(t)
-		r.more = fmt.Sprintf("san: [{name: array, portals: 10.1.0.2, target: %[1]q}, {name: alias, portals: 10.1.0.2, target: %[1]q}]\n", x.target.Name)
+		r.more = fmt.Sprintf("san: [{name: array, portals: 10.1.0.2, target: %[1]q}, {name: alias, portals: 10.1.0.2, target: %[1]q},\n"+
+			"  {name: second, portals: 10.1.0.3, target: %[2]q}]\n", x.target.Name, x.second.Name)
 		for i, m := range []**machine{&x.a, &x.b, &x.c} {
 			r.customize = func(h *node.Host) { h.DialSAN = x.wires[i].Dial }
 			*m = r.add(string(rune('a' + i)))
 			defer func() { (*m).cut() }()
 			x.connect(i)
+			x.second.Serve(x.wires[i].Listen("10.1.0.3:3260"))
 		}
 		require.NoError(t, x.a.Create("office"))
 		time.Sleep(5 * time.Second)

@@ -7,12 +7,12 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/node/vm"
 )
 
 // View calls f with this node's view of its cluster, which f must not keep or change. It fails if
@@ -62,7 +62,10 @@ func (m *Member) find(name string) (*state.VM, error) {
 }
 
 // Define adds an HA VM or changes its definition. A running VM gets the new one at its next start.
-func (m *Member) Define(ctx context.Context, v state.VM) error {
+func (m *Member) Define(ctx context.Context, v state.VM) error { return m.define(ctx, v, 0) }
+
+// define is Define, only in an epoch of the VM unless that is 0.
+func (m *Member) define(ctx context.Context, v state.VM, epoch uint64) error {
 	d, err := m.validate(&v)
 	if err != nil {
 		return err
@@ -75,14 +78,17 @@ func (m *Member) Define(ctx context.Context, v state.VM) error {
 	if v.Version > 0 {
 		v.NVRAM = state.NVRAM{} // it keeps what it has
 	}
-	change, s, last := state.Change{Define: &v}, m.session(), m.VM(v.Name)
+	change, s, last := state.Change{Define: &v, InEpoch: epoch}, m.session(), m.VM(v.Name)
 	if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); s == nil || !gains && len(v.NVRAM.Content) == 0 {
 		err = m.propose(ctx, change)
 	} else if err = s.proposeNVRAM(ctx, v.Name, v.NVRAM.Content, change); err != nil {
 		err = fmt.Errorf("VM %s, which has UEFI variables or other NVRAM: %w", v.Name, err)
 	}
-	if err == nil {
+	switch {
+	case err == nil:
 		m.Latest(v.Name)
+	case !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrFull) && !errors.Is(err, ErrEarlierVersion):
+		err = vm.InDoubt(err)
 	}
 	return err
 }
@@ -92,6 +98,28 @@ const amendTimeout = 10 * time.Second
 
 // Amend implements vm.Cluster.
 func (s *session) Amend(name string, change func([]byte) ([]byte, error)) error {
+	return s.amend(name, 0, change)
+}
+
+// AmendOwned implements vm.Cluster.
+func (s *session) AmendOwned(name string, change func([]byte) ([]byte, error)) error {
+	epoch, _ := s.host.lease(name)
+	if epoch == 0 {
+		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, name)
+	}
+	return s.amend(name, epoch, change)
+}
+
+// Check implements vm.Cluster.
+func (s *session) Check(name string, definition []byte) error {
+	_, err := s.m.validate(&state.VM{Name: name, Definition: string(definition)})
+	return err
+}
+
+// WriterOf implements vm.Cluster.
+func (s *session) WriterOf(lun string) string { return s.m.writerOf(lun, "") }
+
+func (s *session) amend(name string, epoch uint64, change func([]byte) ([]byte, error)) error {
 	v := s.m.Latest(name)
 	if v == nil {
 		return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
@@ -103,7 +131,7 @@ func (s *session) Amend(name string, change func([]byte) ([]byte, error)) error 
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
 	v.Definition = string(text)
-	return s.m.Define(ctx, *v)
+	return s.m.define(ctx, *v, epoch)
 }
 
 // validate checks that a VM can be an HA VM, and fills in the fields that follow from its
@@ -145,14 +173,11 @@ func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
 // concurrent definitions both pass; the reservation then keeps the second VM off.
 func (m *Member) writerOf(lun, except string) string {
 	b := m.c.Node.Config.Bundle()
-	san, number, ok := b.Unit(lun)
+	_, number, ok := b.Unit(lun)
 	if !ok {
 		return ""
 	}
-	same := func(other string) bool {
-		s, n, ok := b.Unit(other)
-		return ok && n == number && strings.EqualFold(s.Target, san.Target)
-	}
+	same := func(other string) bool { return b.SameUnit(lun, other) }
 	mentions := regexp.MustCompile(fmt.Sprintf(`/0*%d\b`, number)) // saves parsing thousands of definitions
 	quorumDisk, candidates := "", map[string]string{}
 	_ = m.View(func(v agent.View) {

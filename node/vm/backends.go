@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 	"ringo/node/storage/san"
 	"ringo/storage/block"
 	"ringo/storage/qos"
+	"ringo/storage/relocate"
 )
 
 // Backends are the disks and switch ports behind a VM's devices.
@@ -30,6 +32,7 @@ type Backends struct {
 
 	mu       sync.Mutex      // guards what follows, which is of the last start
 	disks    []*block.Handle // in the order of the definition
+	cards    *hw.Cards
 	limiters []*qos.Limiter  // of the disks that have limits
 	pending  []*pendingImage // the disks that wait for the end of a live migration
 }
@@ -65,10 +68,13 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 		if err != nil {
 			return c, backendProblem(v, "disks", i, err)
 		}
+		if arriving { // the guest may have started with another backend
+			disk = relocate.Emulate(disk)
+		}
 		disks = append(disks, disk)
 		c.Disks = append(c.Disks, hw.Disk{
 			Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
-			OnHold: func(why error) { s.onHold(d.Source(), why) },
+			OnHold: func(why error) { s.onHold(i, why) },
 		})
 		if l := limiter(disk, d); l != nil {
 			c.Disks[i].Limited, limiters = l, append(limiters, l)
@@ -97,7 +103,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.disks, s.limiters, s.pending = disks, limiters, pending
+	s.cards, s.disks, s.limiters, s.pending = c, disks, limiters, pending
 	return c, nil
 }
 
@@ -144,7 +150,14 @@ func limiter(disk block.Disk, d *bundle.Disk) *qos.Limiter {
 func (s *Backends) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.disks = nil
+	s.cards, s.disks = nil, nil
+}
+
+// moved notes that a disk of the running VM has left the node's memory, if it was there.
+func (s *Backends) moved(i int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cards.Disks[i].InMemory = false
 }
 
 // handles are the disks of the last start for which the definition has a property.
@@ -221,7 +234,11 @@ type heldRequest struct {
 	text string
 }
 
-func (s *Backends) onHold(disk string, why error) {
+func (s *Backends) onHold(index int, why error) {
+	disk := strconv.Itoa(index)
+	if all := s.vm.Definition().Disks; index < len(all) {
+		disk = all[index].Source()
+	}
 	now := &heldRequest{time.Now(), fmt.Sprintf("waits for its disk %s: %v", disk, why)}
 	if last := s.lastHeld.Swap(now); last == nil || now.at.Sub(last.at) > heldTime {
 		s.vm.log.Logf(log.LevelWarn, "VM %s: %s", s.vm.Name(), now.text)

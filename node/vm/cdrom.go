@@ -95,16 +95,8 @@ func (v *VM) applyMedia() (failed [bundle.MaxCDROMs]error) {
 		}
 		now.def.CDROMs[i], now.text, changed = c, text, true
 	}
-	if !changed {
-		return failed
-	}
-	same := now.def.Same(next.def)
-	if same {
-		now.text = next.text
-	}
-	if v.instances.current.Store(&now); same {
-		v.instances.next.Store(nil)
-		_ = next.machine.Close() // it has never run
+	if changed {
+		v.instances.amend(&now)
 	}
 	return failed
 }

@@ -7,8 +7,6 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
-	"ringo/node/errdefs"
-	"ringo/node/store"
 )
 
 // ErrNoDrive says that a VM has no CD drive of a number.
@@ -78,32 +76,15 @@ const applyTime = 5 * time.Second
 
 // storeMedium changes the definition, if the change is still wanted when that has been read.
 func (e *Editor) storeMedium(v *VM, drive int, c bundle.CDROM, wanted func() bool) error {
-	name := v.Name()
 	change := func(text []byte) ([]byte, error) {
 		if !wanted() {
 			return text, nil
 		}
 		return withMedium(text, drive, c)
 	}
-	if !v.IsHA() {
-		return e.edit(name, store.Any, keepMACs, func(t *settings.Tree) error {
-			text, err := t.Get("vms", name)
-			if err == nil {
-				text, err = change(text)
-			}
-			if err != nil {
-				return err
-			}
-			return t.Put("vms", name, text)
-		})
-	}
-	cluster := e.VMs.ha.member()
-	if cluster == nil {
-		return fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
-	}
 	w := e.VMs.Watch()
 	defer w.Close()
-	if err := cluster.Amend(name, change); err != nil {
+	if err := e.amend(v, false, change); err != nil || !v.IsHA() {
 		return err
 	}
 	for late := time.After(applyTime); ; {

@@ -6,6 +6,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
+	"ringo/node/errdefs"
 	"ringo/node/network"
 	"ringo/node/store"
 )
@@ -106,6 +107,30 @@ func (e *Editor) edit(name, seen string, mode editMode, change store.Change) err
 	return e.commit(tx, mode, change)
 }
 
+// amend changes the text of a VM's definition, local or HA. If owned is set, the change of an HA VM
+// takes effect only while this node has it.
+func (e *Editor) amend(v *VM, owned bool, change func([]byte) ([]byte, error)) error {
+	name, cluster := v.Name(), e.VMs.ha.member()
+	switch {
+	case v.IsHA() && cluster == nil:
+		return fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
+	case v.IsHA() && owned:
+		return cluster.AmendOwned(name, change)
+	case v.IsHA():
+		return cluster.Amend(name, change)
+	}
+	return e.edit(name, store.Any, keepMACs, func(t *settings.Tree) error {
+		text, err := t.Get("vms", name)
+		if err == nil {
+			text, err = change(text)
+		}
+		if err != nil {
+			return err
+		}
+		return t.Put("vms", name, text)
+	})
+}
+
 // Apply replaces ringo.yaml. seen is the version that it replaces, or store.Any. Secrets that
 // read as hidden stay as they are.
 func (e *Editor) Apply(text []byte, seen string) error {
@@ -174,7 +199,7 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	}
 	if err := tx.Commit(d, p.deleted(), ids); err != nil {
 		p.abort()
-		return fmt.Errorf("the change is not made, since it cannot be kept: %w", err)
+		return InDoubt(fmt.Errorf("the change is not made, since it cannot be kept: %w", err))
 	}
 	e.Extend(last, d.Bundle)
 	p.apply()

@@ -22,6 +22,13 @@ type Cluster interface {
 	Decided(vm string, epoch uint64) bool
 	// Amend changes the definition of a VM of the cluster.
 	Amend(vm string, change func(definition []byte) ([]byte, error)) error
+	// AmendOwned is Amend for a VM on this node, and has no effect once the VM has left its present
+	// epoch. Its error is ErrInDoubt if the change may still be committed.
+	AmendOwned(vm string, change func(definition []byte) ([]byte, error)) error
+	// Check says why a VM of the cluster cannot have a definition.
+	Check(vm string, definition []byte) error
+	// WriterOf names who in the cluster is defined to write to a LUN; empty if nobody is.
+	WriterOf(lun string) string
 }
 
 // HA has the VMs that the cluster has placed on this node. The cluster keeps their definitions

@@ -39,6 +39,7 @@ type machine interface {
 	Reset() error
 	Pause(context.Context) error
 	Resume() error
+	Quiesce(ctx context.Context, f func() error) error
 	NMI() error
 	ChangeMedium(drive int, medium block.Disk) error
 	Ejected(drive int) bool
@@ -76,7 +77,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	c := configOf(env.Storage, b, d, cpu)
 	c.Budget = budget.Fixed(overheadOf(d))
 	if d.HasCards() {
-		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, d) }
+		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, v.Definition()) } // a disk may have moved
 	}
 	c.OnNVRAM = v.nvram.changed
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.onStop(r) }
@@ -118,6 +119,20 @@ func (s *instances) advance() {
 	}
 	if last.machine.Held() > 0 {
 		s.stuck.Store(new(append(slices.Clone(s.stuckMachines()), last.machine)))
+	}
+}
+
+// amend replaces the current instance by a copy that has taken over a part of the next definition.
+// If that was all, no change stays pending.
+func (s *instances) amend(now *instance) {
+	next := s.next.Load()
+	same := next != nil && now.def.Same(next.def)
+	if same {
+		now.text = next.text
+	}
+	if s.current.Store(now); same {
+		s.next.Store(nil)
+		_ = next.machine.Close() // it has never run
 	}
 }
 

@@ -2,6 +2,7 @@ package vm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"ringo/api/bundle"
@@ -23,7 +24,9 @@ func (v *VM) Hold() (release func(), err error) {
 		if v.machine().State() == hv.StateRunning {
 			return fmt.Errorf("clone VM %s: %w; shut it down or pause it first", v.Name(), ErrRunning)
 		}
-		if v.beginJob(copying) != nil {
+		if err := v.beginJob(copying); errors.Is(err, ErrMovingDisk) {
+			return err
+		} else if err != nil {
 			return fmt.Errorf("clone VM %s: %w", v.Name(), hv.ErrMoving)
 		}
 		return nil

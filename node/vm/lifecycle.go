@@ -38,11 +38,12 @@ var transitions = map[phase]map[event]phase{
 type job uint8
 
 const (
-	noJob    job = iota
-	copying      // its disks are cloned, snapshotted or reverted; several of these may overlap
-	outgoing     // it is the source of a live migration, or of a snapshot while it runs
-	incoming     // it is the destination of a live migration, or of a revert with memory
-	inDoubt      // the node has restarted during a live migration, whose outcome it does not know yet
+	noJob      job = iota
+	copying        // its disks are cloned, snapshotted or reverted; several of these may overlap
+	outgoing       // it is the source of a live migration, or of a snapshot while it runs
+	incoming       // it is the destination of a live migration, or of a revert with memory
+	inDoubt        // the node has restarted during a live migration, whose outcome it does not know yet
+	movingDisk     // one of its disks moves to another backend
 )
 
 // lifecycle is the state machine of a VM. VM.mu guards it.

@@ -58,7 +58,7 @@ func (v *VM) start() error {
 func errDeleted(v *VM) error { return fmt.Errorf("%w: %q; it was deleted", errdefs.ErrNoVM, v.Name()) }
 
 func errCannotStart(v *VM, j job) error {
-	if j == noJob || j == copying {
+	if j == noJob || j == copying || j == movingDisk {
 		return errBusy(v, j)
 	}
 	return fmt.Errorf("VM %s: cannot start: %w; it is not certain yet on which node it runs", v.Name(), hv.ErrMoving)
@@ -71,6 +71,8 @@ func errBusy(v *VM, j job) error {
 		return nil
 	case copying:
 		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrCopying)
+	case movingDisk:
+		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrMovingDisk)
 	}
 	return fmt.Errorf("VM %s: %w", v.Name(), hv.ErrMoving)
 }

@@ -10,13 +10,24 @@ import (
 // Handle is one user's reference to a disk. It may be read-only, and closing it only releases the
 // disk.
 type Handle struct {
-	disk     Disk
+	backend  atomic.Pointer[backend]
 	readOnly bool
 	once     sync.Once
-	release  func() error
 	counts   [WriteZeroes + 1]struct{ requests, bytes atomic.Uint64 }
 	watch    atomic.Pointer[Changes] // nil unless the disk is being copied
+
+	mu      sync.Mutex // protects the fields below, and serializes changes of backend
+	closed  bool
+	resized func()
 }
+
+// backend is the disk behind a handle. release may be nil.
+type backend struct {
+	disk    Disk
+	release func() error
+}
+
+func (h *Handle) disk() Disk { return h.backend.Load().disk }
 
 // Count holds the totals of one operation.
 type Count struct{ Requests, Bytes uint64 }
@@ -29,22 +40,55 @@ func (h *Handle) Count(o Op) Count {
 
 // NewHandle returns a handle of a disk. Close calls release once; it may be nil.
 func NewHandle(d Disk, readOnly bool, release func() error) *Handle {
-	return &Handle{disk: d, readOnly: readOnly, release: release}
+	h := &Handle{readOnly: readOnly}
+	h.backend.Store(&backend{d, release})
+	return h
 }
 
 // Interpose puts a layer between the handle and its disk, before the handle is used. Close closes
 // the layer first.
 func (h *Handle) Interpose(wrap func(Disk) Disk) {
-	layer, release := wrap(h.disk), h.release
-	h.disk, h.release = layer, layer.Close
-	if release != nil {
-		h.release = func() error { return errors.Join(layer.Close(), release()) }
+	last := h.backend.Load()
+	layer := wrap(last.disk)
+	next := &backend{layer, layer.Close}
+	if last.release != nil {
+		next.release = func() error { return errors.Join(layer.Close(), last.release()) }
+	}
+	h.backend.Store(next)
+}
+
+// Replace gives the handle another disk while it is in use, unless it is closed. next gets a handle
+// of the old disk, which it has to close or keep. Requests in flight stay with the old disk.
+func (h *Handle) Replace(next func(old *Handle) Disk) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		return false
+	}
+	last := h.backend.Load()
+	old := NewHandle(last.disk, h.readOnly, last.release)
+	old.OnResize(nil)
+	d := next(old)
+	h.backend.Store(&backend{d, d.Close})
+	if r, ok := d.(Resizer); ok {
+		r.OnResize(h.resized)
+	}
+	return true
+}
+
+// Resized tells the user that Replace has changed the size.
+func (h *Handle) Resized() {
+	h.mu.Lock()
+	f := h.resized
+	h.mu.Unlock()
+	if f != nil {
+		f()
 	}
 }
 
 // Info returns the disk's Info, read-only if the handle is.
 func (h *Handle) Info() Info {
-	i := h.disk.Info()
+	i := h.disk().Info()
 	i.ReadOnly = i.ReadOnly || h.readOnly
 	return i
 }
@@ -61,7 +105,7 @@ func (h *Handle) Submit(queue int, batch []*Request) {
 		batch = c.track(batch)
 	}
 	if !h.readOnly || !slices.ContainsFunc(batch, (*Request).changes) {
-		h.disk.Submit(queue, batch)
+		h.disk().Submit(queue, batch)
 		return
 	}
 	for i, r := range batch {
@@ -69,7 +113,7 @@ func (h *Handle) Submit(queue int, batch []*Request) {
 			r.Finish(ErrReadOnly, false)
 			continue
 		}
-		h.disk.Submit(queue, batch[i:i+1])
+		h.disk().Submit(queue, batch[i:i+1])
 	}
 }
 
@@ -78,17 +122,20 @@ func (r *Request) changes() bool { return r.Op != Read && r.Op != Flush }
 
 // Abort forwards to the disk, if that is an Aborter.
 func (h *Handle) Abort(mine func(*Request) bool) {
-	if a, ok := h.disk.(Aborter); ok {
+	if a, ok := h.disk().(Aborter); ok {
 		a.Abort(func(r *Request) bool { return mine(original(r)) })
 	}
 }
 
 // NextData implements Sparse.
-func (h *Handle) NextData(at uint64) (start, length uint64) { return NextData(h.disk, at) }
+func (h *Handle) NextData(at uint64) (start, length uint64) { return NextData(h.disk(), at) }
 
 // OnResize forwards to the disk, if that is a Resizer.
 func (h *Handle) OnResize(f func()) {
-	if r, ok := h.disk.(Resizer); ok {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.resized = f
+	if r, ok := h.disk().(Resizer); ok {
 		r.OnResize(f)
 	}
 }
@@ -96,8 +143,11 @@ func (h *Handle) OnResize(f func()) {
 // Close releases the disk.
 func (h *Handle) Close() (err error) {
 	h.once.Do(func() {
-		if h.release != nil {
-			err = h.release()
+		h.mu.Lock()
+		h.closed = true
+		h.mu.Unlock()
+		if release := h.backend.Load().release; release != nil {
+			err = release()
 		}
 	})
 	return err

@@ -67,6 +67,18 @@ export async function clone(vm) {
 	if (yes) say(`${name.value} is being made.`)
 }
 
+// moveDisk gives a disk of a VM another backend, also while the VM runs.
+export async function moveDisk(vm, disk) {
+	const kind = h("select", null, [["volume", "New volume (POOL/NAME)"], ["san", "LUN (SAN/NUMBER)"], ["device", "Disk of the machine"]].map(([value, label]) => h("option", {value}, label)))
+	const name = h("input", {required: true, maxlength: 255, autocapitalize: "none", spellcheck: "false"})
+	const erase = h("input", {type: "checkbox"}), trash = h("input", {type: "checkbox"})
+	const yes = await ask(`Move disk ${disk} of ${vm.name}`, h("div", null, h("label", null, "To", kind), h("label", null, "Name", name),
+		h("label", {class: "check"}, erase, "Erase what the LUN or disk holds"),
+		vm.definition.disks[disk].volume && h("label", {class: "check"}, trash, "Move the old volume to the trash")), "Move",
+	{result: () => call("POST", path("vms", vm.name, "disks", String(disk), "move"), {[kind.value]: name.value.trim(), erase: erase.checked, "delete-source": trash.checked}, any)})
+	if (yes) say(`Disk ${disk} of ${vm.name} is being moved.`)
+}
+
 // remove deletes a VM that is off.
 export async function remove(vm) {
 	const yes = await ask(`Delete ${vm.name}?`, "Its definition and its RAM disks are lost. Volumes and disks of the machine stay.", "Delete",

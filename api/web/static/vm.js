@@ -3,7 +3,7 @@ import {button, facts, fill, h, link, table, to} from "./dom.js"
 import {get, path} from "./api.js"
 import {isOn, listen, may, state, uptime} from "./state.js"
 import {count, size, span} from "./format.js"
-import {actions, clone, move, remove} from "./actions.js"
+import {actions, clone, move, moveDisk, remove} from "./actions.js"
 import {charts} from "./charts.js"
 import {terminal} from "./console.js"
 import {cdromSection} from "./app/cdroms.js"
@@ -137,9 +137,10 @@ function describe(vm) {
 			["Starts so far", count(vm.starts)],
 			["Memory not given back", vm.held && size(vm.held)],
 		])),
-		h("section", null, h("h2", null, "Disks"), table(["Disk", "Source", "Read", "Written"], d.disks.map((disk, i) => {
+		h("section", null, h("h2", null, "Disks"), table(["Disk", "Source", "Read", "Written", ""], d.disks.map((disk, i) => {
 			const t = vm.disks[i]
-			return [diskName(d, i), behind(disk) + (disk["read-only"] ? ", read-only" : ""), t ? size(t["bytes-read"]) : "", t ? size(t["bytes-written"]) : ""]
+			return [diskName(d, i), behind(disk) + (disk["read-only"] ? ", read-only" : ""), t ? size(t["bytes-read"]) : "", t ? size(t["bytes-written"]) : "",
+				may("administer") && button("Move", () => moveDisk(vm, i))]
 		}), "It has no disks.")),
 		cdromSection(vm),
 		h("section", null, h("h2", null, "NICs"), table(["Network", "Address", "Received", "Sent", "Lost"], d.nics.map((nic, i) => {

@@ -26,7 +26,8 @@ type Change struct {
 	Describe       *Describe       `json:"describe,omitempty"`
 	Policy         *Policy         `json:"policy,omitempty"`
 
-	Define   *VM       `json:"define,omitempty"` // a VM, or its new definition
+	Define   *VM       `json:"define,omitempty"`   // a VM, or its new definition
+	InEpoch  uint64    `json:"in-epoch,omitempty"` // if not 0, Define fails unless the VM has this epoch
 	Delete   *Delete   `json:"delete,omitempty"`
 	SetPower *SetPower `json:"turn,omitempty"`
 	SetNVRAM *SetNVRAM `json:"nvram,omitempty"`
@@ -187,7 +188,7 @@ func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 	case c.Policy != nil:
 		return nil, s.setPolicy(*c.Policy)
 	case c.Define != nil:
-		return []string{c.Define.Name}, s.define(*c.Define)
+		return []string{c.Define.Name}, s.define(*c.Define, c.InEpoch)
 	case c.Delete != nil:
 		return []string{c.Delete.VM}, s.delete(c.Delete)
 	case c.SetPower != nil:
@@ -316,7 +317,7 @@ func (s *State) register(e *Register) ([]string, error) {
 	return owned, nil
 }
 
-func (s *State) define(v VM) error {
+func (s *State) define(v VM, epoch uint64) error {
 	if v.Name == "" {
 		return fmt.Errorf("%w: a VM without a name", ErrInvalid)
 	}
@@ -326,6 +327,9 @@ func (s *State) define(v VM) error {
 	}
 	if err := checkVersion(fmt.Sprintf("VM %q", v.Name), v.Version, old.Version); err != nil {
 		return err
+	}
+	if epoch != 0 && old.Epoch != epoch {
+		return fmt.Errorf("%w: VM %q has epoch %d, not %d", ErrStale, v.Name, old.Epoch, epoch)
 	}
 	v.Version++
 	if old.Version > 0 {

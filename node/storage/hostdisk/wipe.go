@@ -46,6 +46,20 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM) (string
 	return s.Describe(l), nil
 }
 
+// CheckUnused refuses a device that a pool or a VM has in ringo.yaml, open or not.
+func (s *Disks) CheckUnused(name string, pools []bundle.Pool, vms []*bundle.VM) error {
+	l, err := s.Find(name)
+	if err != nil {
+		return err
+	}
+	for _, at := range s.pathsTo(l) {
+		if user := s.idleUser(at, pools, vms); user != "" {
+			return fmt.Errorf("%w: %s has %s in ringo.yaml", errdefs.ErrInUse, user, name)
+		}
+	}
+	return nil
+}
+
 // pathsTo gives a location and those that may be other paths to it: their disks have its serial
 // number or WWN, and they have the same headers.
 func (s *Disks) pathsTo(l Location) []Location {

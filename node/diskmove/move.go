@@ -1,0 +1,172 @@
+package diskmove
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/node/errdefs"
+	"ringo/node/log"
+	"ringo/node/storage"
+	"ringo/node/storage/hostdisk"
+	"ringo/node/store"
+	"ringo/node/vm"
+	"ringo/storage/block"
+	"ringo/storage/pool"
+)
+
+// Manager moves the disks of a node's VMs. Any goroutine may use it.
+type Manager struct {
+	Log    *log.Log
+	Config *store.Config
+	VMs    *vm.Manager
+	Editor *vm.Editor
+	Pools  *storage.Pools
+	Disks  *hostdisk.Disks
+	// Snapshots counts those of a VM.
+	Snapshots func(vm string) int
+}
+
+// Options say where a disk goes: to one of Volume, SAN and Device.
+type Options struct {
+	Volume       string // POOL/NAME, which is created
+	SAN          string // SAN/NUMBER
+	Device       string
+	Erase        bool // the LUN or device may hold data
+	DeleteSource bool // the source volume goes to the trash afterwards
+}
+
+// Move is a move that is planned. Run makes it, and Close gives it up.
+type Move struct {
+	*vm.DiskMove
+	manager *Manager
+	name    string // of the VM
+	options Options
+}
+
+// Plan checks a move, and keeps other jobs from the VM until its end.
+func (m *Manager) Plan(name string, disk int, o Options) (*Move, error) {
+	v, err := m.VMs.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	job, err := m.Editor.MoveDisk(v, disk, bundle.Disk{Volume: o.Volume, SAN: o.SAN, Device: o.Device})
+	if err != nil {
+		return nil, err
+	}
+	move := &Move{job, m, name, o}
+	if err = move.checkSource(); err == nil {
+		err = move.checkDestination()
+	}
+	if err != nil {
+		job.Close()
+		return nil, fmt.Errorf("VM %s: disk %d: %w", name, disk, err)
+	}
+	return move, nil
+}
+
+// hasVolume tells whether the pool of POOL/NAME has a volume whose name matches NAME.
+func (m *Move) hasVolume(full string, matches func(other, name string) bool) (bool, error) {
+	p, name, err := m.manager.Pools.Volume(full)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return matches(v.Name, name) }), nil
+}
+
+func (m *Move) checkSource() (err error) {
+	from := m.From
+	snapshots := from.SAN == "" && from.Device == "" && m.manager.Snapshots(m.name) > 0
+	if from.Volume != "" && snapshots {
+		snapshots, err = m.hasVolume(from.Volume, func(other, name string) bool { return strings.HasPrefix(other, name+"@") })
+	}
+	switch {
+	case snapshots:
+		return fmt.Errorf("%w: it has snapshots, which cannot move with it, and a revert would take the VM back to %s; delete them first", vm.ErrCannotMove, from.Source())
+	case !m.options.DeleteSource:
+	case from.SAN != "" || from.Device != "":
+		return fmt.Errorf("%w: delete-source: only a volume can go to the trash, and this is %s", vm.ErrCannotMove, from.Source())
+	case from.Volume != "" && len(m.manager.VMs.VolumeUsers()[from.Volume]) > 1:
+		return fmt.Errorf("delete-source: volume %s is %w by another VM", from.Volume, errdefs.ErrInUse)
+	}
+	return err
+}
+
+// checkDestination refuses what a definition names, also that of a VM that is off.
+func (m *Move) checkDestination() error {
+	if m.To.Volume != "" {
+		exists, err := m.hasVolume(m.To.Volume, func(other, name string) bool { return other == name })
+		if exists {
+			err = fmt.Errorf("volume %s: %w", m.To.Volume, pool.ErrExists)
+		}
+		if users := m.manager.VMs.VolumeUsers()[m.To.Volume]; err == nil && len(users) > 0 {
+			err = fmt.Errorf("volume %s is %w by VM %s", m.To.Volume, errdefs.ErrInUse, users[0])
+		}
+		return err
+	}
+	tx := m.manager.Config.Lock()
+	defer tx.Unlock()
+	b, users := tx.Bundle(), m.manager.VMs.DiskUsers(tx)
+	if m.To.Device != "" {
+		return m.manager.Disks.CheckUnused(m.To.Device, b.Pools, users)
+	}
+	for _, v := range users {
+		for _, d := range v.DisksAndMedia() {
+			if b.SameUnit(d.SAN, m.To.SAN) {
+				return fmt.Errorf("LUN %s is %w by VM %s", m.To.SAN, errdefs.ErrInUse, v.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// Run moves the disk. After an error, or when ctx ends first, the VM has its source and the new
+// volume is gone; but see vm.ErrInDoubt.
+func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error {
+	defer m.Close()
+	pools := m.manager.Pools
+	if m.To.Volume != "" {
+		p, name, err := pools.Volume(m.To.Volume)
+		if err == nil {
+			// A size that the pool takes; other sectors are refused when both disks are open.
+			sector := uint64(p.Sector())
+			err = p.Create(name, (m.Info().Size+sector-1)/sector*sector)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	switch err := m.DiskMove.Run(ctx, m.checkEmpty, progress); {
+	case errors.Is(err, vm.ErrInDoubt):
+		return fmt.Errorf("VM %s has %s or %s, which are equal; its definition will tell: %w", m.name, m.From.Source(), m.To.Source(), err)
+	case err != nil && m.To.Volume != "" && len(m.manager.VMs.VolumeUsers()[m.To.Volume]) == 0:
+		return errors.Join(err, pools.DeleteVolumes([]string{m.To.Volume}))
+	case err != nil:
+		return err
+	}
+	m.manager.Log.Infof("VM %s: its disk has moved from %s to %s", m.name, m.From.Source(), m.To.Source())
+	if !m.options.DeleteSource || m.From.Volume == "" {
+		return nil
+	}
+	p, name, err := pools.Volume(m.From.Volume)
+	if err == nil {
+		err = p.MoveToTrash(name)
+	}
+	if err != nil {
+		return fmt.Errorf("the disk has moved, but volume %s is still there: %w", m.From.Volume, err)
+	}
+	return nil
+}
+
+func (m *Move) checkEmpty(d block.Disk) error {
+	if m.options.Erase || m.To.Volume != "" {
+		return nil
+	}
+	if err := hostdisk.CheckEmpty(d); err != nil {
+		return fmt.Errorf("%s: %w", m.To.Source(), err)
+	}
+	return nil
+}
