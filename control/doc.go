@@ -16,6 +16,6 @@
 // cluster/core, cluster/core/place, cluster/core/state, cluster/member, cluster/migrate,
 // config/settings, control/event, control/fault, control/load, control/rolling, control/task,
 // control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/oplock, internal/wait,
-// memory/budget, network/switch, node, node/admission, node/diskmove, node/health, node/log, node/migration,
-// node/snapshot, node/store, node/vm, storage/block, storage/medium.
+// memory/budget, network/switch, node, node/admission, node/diskmove, node/errdefs, node/health,
+// node/log, node/migration, node/snapshot, node/store, node/vm, storage/block, storage/medium.
 package control

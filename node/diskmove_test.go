@@ -18,6 +18,7 @@ import (
 	"ringo/node/nodetest"
 	"ringo/node/snapshot"
 	"ringo/node/storage/hostdisk"
+	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/pool"
@@ -264,7 +265,6 @@ func TestMoveDiskPowerCut(t *testing.T) {
 			found[v.Definition().Disks[0].Volume]++
 		})
 	}
-	t.Log(found)
 	require.Len(t, found, 2)
 }
 
@@ -298,5 +298,20 @@ func TestMoveDiskInDoubt(t *testing.T) {
 		broken.Store(false)
 		require.NoError(t, <-done)
 		require.Equal(t, "sdc", v.Definition().Disks[0].Device)
+	})
+}
+
+func TestMoveReadOnlyDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n, v := moving(t, nil)
+		mark(t, n, "main/web", 5)
+		require.NoError(t, n.Editor.Define("web", []byte("{name: web, memory: 8M, kernel: talk, disks: [{volume: main/web, read-only: true}]}"), store.Any))
+		require.NoError(t, v.Start())
+		synctest.Wait()
+		require.NoError(t, moveDisk(t.Context(), n, 0, diskmove.Options{Volume: "main/new"}))
+		require.Nil(t, v.Next())
+		require.ErrorIs(t, block.WriteAt(v.Backends().Disk(0), make([]byte, 512), 0), block.ErrReadOnly)
+		require.NoError(t, v.Stop())
+		require.EqualValues(t, 5, mark(t, n, "main/new", 0))
 	})
 }

@@ -13,7 +13,7 @@
 //
 // Observers poll after a watch fires. Watches carry no data, so a slow reader holds nobody up.
 //
-// Imports allowed: api/bundle, hv, internal/wait, node/admission, node/diskmove, node/health, node/inventory,
-// node/log, node/migration, node/network, node/snapshot, node/storage, node/storage/hostdisk,
-// node/storage/san, node/store, node/vm, storage/medium.
+// Imports allowed: api/bundle, hv, internal/wait, node/admission, node/diskmove, node/health,
+// node/inventory, node/log, node/migration, node/network, node/snapshot, node/storage,
+// node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/medium.
 package node

@@ -74,7 +74,6 @@ func TestMoveDiskWithoutQuorum(t *testing.T) {
 			x.c.boot()
 			time.Sleep(time.Minute)
 			next := x.owner("web")
-			t.Log(next.name, next.vm("web").Definition().Disks[0].SAN, len(done))
 			require.Equal(t, "aaaa", next.read("web", 0))
 			require.Nil(t, next.vm("web").Next())
 			require.True(t, ownerDies || len(done) == 1)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestMoveDiskCommand(t *testing.T) {
-	at(t, servertest.New(t), "ann")
+	at(t, servertest.Install(t).AddMember(servertest.Name), "ann")
 	ok(t, "volume", "create", "main/web", "1M")
 	ok(t, "vm", "create", "-f", write(t, "name: web\nmemory: 8M\nkernel: talk\ndisks: [{volume: main/web}]"))
 	ok(t, "vm", "start", "web")

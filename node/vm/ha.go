@@ -25,7 +25,7 @@ type Cluster interface {
 	// AmendOwned is Amend for a VM on this node, and has no effect once the VM has left its present
 	// epoch. Its error is ErrInDoubt if the change may still be committed.
 	AmendOwned(vm string, change func(definition []byte) ([]byte, error)) error
-	// Check says why a VM of the cluster cannot have a definition.
+	// Check says why AmendOwned cannot give a VM a definition.
 	Check(vm string, definition []byte) error
 	// WriterOf names who in the cluster is defined to write to a LUN; empty if nobody is.
 	WriterOf(lun string) string

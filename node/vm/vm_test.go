@@ -181,3 +181,5 @@ func TestTotalMemoryIsTheMachines(t *testing.T) {
 		}
 	}
 }
+
+func (m *fakeMachine) Quiesce(_ context.Context, f func() error) error { return f() }

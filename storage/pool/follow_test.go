@@ -181,3 +181,37 @@ func TestElasticGolden(t *testing.T) {
 	_, err = OpenElastic(ram.NewBytes(golden(t, "testdata/pool-3.gz"), false), Elastic{})
 	require.ErrorIs(t, err, ErrNoPool)
 }
+
+// stuck is a disk whose requests end only by Abort.
+type stuck struct {
+	block.Disk
+	requests chan *block.Request
+}
+
+func (d stuck) Submit(_ int, batch []*block.Request) {
+	for _, r := range batch {
+		d.requests <- r
+	}
+}
+
+func (d stuck) Abort(mine func(*block.Request) bool) {
+	for range len(d.requests) {
+		if r := <-d.requests; mine(r) {
+			r.Finish(block.ErrAborted, false)
+		}
+	}
+}
+
+func TestAbortReachesTheBase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := oldSlabs(t, mib, minExtent).open(t, Elastic{Base: &stuck{exampleBase(), make(chan *block.Request, 4)}})
+		d := withVolume(t, p, mib)
+		read, write := async(d, transfer(block.Read, make([]byte, 512), 0)), async(d, writeOf(1, 0, 512))
+		synctest.Wait()
+		d.Abort(func(*block.Request) bool { return true })
+		require.ErrorIs(t, <-read, block.ErrAborted)
+		require.ErrorIs(t, <-write, block.ErrAborted)
+		require.NoError(t, d.Close())
+		p.check(t)
+	})
+}

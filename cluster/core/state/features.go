@@ -12,8 +12,11 @@ const FeatureClusterPools = "cluster-pools"
 // leader that asks them to.
 const FeatureSites = "sites"
 
+// FeatureInEpoch is known to members that heed Change.InEpoch.
+const FeatureInEpoch = "in-epoch"
+
 // Features lists the optional parts of the state that this version knows.
-func Features() []string { return []string{FeatureClusterPools, FeatureSites} }
+func Features() []string { return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch} }
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip
 // this change and drop its result from their snapshots, so Apply never depends on either: whoever

@@ -37,6 +37,8 @@ func TestOwners(t *testing.T) {
 	require.NoError(t, assign(0, 4, "b"))
 	require.Equal(t, "a", s.VMs["web"].Owner, "an old epoch moves nothing")
 
+	require.ErrorIs(t, apply(Change{Define: &VM{Name: "web", Version: 1}, InEpoch: 2}, 4), ErrStale)
+
 	hand := func(from string, epoch uint64, to string) error {
 		return apply(Change{Handover: &Handover{Move: Move{"web", epoch, to}, From: from}}, 9)
 	}
