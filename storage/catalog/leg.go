@@ -43,6 +43,16 @@ func (g *Leg) Length() (n uint32) {
 	return n
 }
 
+// FirstRuns returns the runs of the leg's first slabs.
+func (g *Leg) FirstRuns(length uint32) (runs []Run) {
+	for _, r := range g.Runs {
+		if r.Count = min(r.Count, length); r.Count > 0 {
+			runs, length = append(runs, r), length-r.Count
+		}
+	}
+	return runs
+}
+
 // LUNs lists the LUNs of a leg, each once.
 func (g *Leg) LUNs() (ids []ID) {
 	for _, r := range g.Runs {

@@ -154,13 +154,10 @@ func (s *State) nextSpan(pool string, g *Leg) (*LUN, Span) {
 
 // cut frees the slabs of a leg from a position on.
 func (s *State) cut(g *Leg, length uint32) {
-	var kept []Run
+	kept := g.FirstRuns(length)
 	for _, r := range g.Runs {
 		keep := min(r.Count, length)
-		if length -= keep; keep > 0 {
-			kept = append(kept, Run{r.LUN, Span{r.First, keep}})
-		}
-		if keep < r.Count {
+		if length -= keep; keep < r.Count {
 			l := s.editLUN(r.LUN)
 			l.Free = addSpan(l.Free, Span{r.First + keep, r.Count - keep})
 		}

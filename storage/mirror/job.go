@@ -1,0 +1,188 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"sync"
+
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
+// maxChunk is the most of a write that is copied at a time.
+const maxChunk = 1 << 20
+
+// job is a request that is not passed through.
+type job struct {
+	mirror *Mirror
+	// Mirror.mu protects request and aborted. copying is held too while request is taken away, and
+	// while a write reads its pieces.
+	request *block.Request // nil once it is completed
+	aborted bool
+	copying sync.Mutex
+
+	op             block.Op
+	offset, length uint64
+	read           block.Request // as it is sent to a leg
+	self           [1]*block.Request
+	leg            *Leg // that has the read
+}
+
+func (m *Mirror) begin(queue int, r *block.Request) {
+	j := &job{mirror: m, request: r, op: r.Op, offset: r.Offset, length: r.Length}
+	m.mu.Lock()
+	m.active[j] = struct{}{}
+	m.mu.Unlock()
+	switch {
+	case r.Op == block.Flush || m.legs.Load().current == 0:
+		j.end(errNoLeg)
+	case r.Length == 0:
+		j.end(nil)
+	case r.Op != block.Read:
+		lock := m.locks.enqueue(r.Offset, r.Length)
+		go func() {
+			lock.wait()
+			err := j.write()
+			m.locks.unlock(lock)
+			j.end(err)
+		}()
+	default:
+		j.read, j.self[0] = *r, &j.read
+		j.read.Layer, j.read.Done = nil, j
+		if j.leg = m.nearest(nil); j.leg == nil || m.unequal.overlaps(m.regions(r.Offset, r.Length)) {
+			go func() { j.end(j.readSlowly(nil, nil)) }()
+			return
+		}
+		j.leg.Data.Submit(queue, j.self[:])
+	}
+}
+
+// take returns the request if it is not completed yet. The caller completes it.
+func (j *job) take() *block.Request {
+	j.copying.Lock()
+	defer j.copying.Unlock()
+	j.mirror.mu.Lock()
+	defer j.mirror.mu.Unlock()
+	r := j.request
+	j.request = nil
+	return r
+}
+
+func (j *job) end(err error) {
+	r, m := j.take(), j.mirror
+	m.mu.Lock()
+	if delete(m.active, j); len(m.active) == 0 {
+		m.drained.Broadcast()
+	}
+	m.mu.Unlock()
+	if r != nil {
+		r.Finish(err, false)
+	}
+}
+
+// giveBack completes an aborted write. A read has the request's pieces until its leg gives it back.
+func (j *job) giveBack() {
+	if j.op == block.Read {
+		return
+	}
+	if r := j.take(); r != nil {
+		r.Finish(block.ErrAborted, false)
+	}
+}
+
+// write carries out a write or a discard, whose range is locked.
+func (j *job) write() error {
+	m := j.mirror
+	if j.op == block.Discard { // the content is undefined afterwards, so legs may differ
+		return m.writeAll(block.Request{Op: block.Discard, Offset: j.offset, Length: j.length}, dataOf, nil)
+	}
+	if err := m.bitmap.mark(m.regions(j.offset, j.length)); err != nil {
+		return err
+	}
+	for done := uint64(0); done < j.length; done += maxChunk {
+		if err := j.writeChunk(done, min(j.length-done, maxChunk)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *job) writeChunk(from, n uint64) error {
+	m := j.mirror
+	m.buffers.take(n)
+	defer m.buffers.give(n)
+	b := layer.NewBuffer(n)
+	defer b.Free()
+	if !j.copy(b.Bytes, from) {
+		return block.ErrAborted
+	}
+	err := m.writeAll(block.Request{Op: block.Write, Offset: j.offset + from, Length: n, Pieces: [][]byte{b.Bytes}}, dataOf, nil)
+	if err != nil && len(m.legs.Load().all) > 1 {
+		for first, end := m.regions(j.offset+from, n); first < end; first++ {
+			m.unequal.add(first)
+		}
+	}
+	return err
+}
+
+// copy takes data from the request, unless that was given back. The guest may change it meanwhile.
+func (j *job) copy(to []byte, from uint64) bool {
+	j.copying.Lock()
+	defer j.copying.Unlock()
+	if j.request == nil {
+		return false
+	}
+	var few [4][]byte
+	for _, p := range layer.Slice(few[:0], j.request.Pieces, from, uint64(len(to))) {
+		to = to[copy(to, p):]
+	}
+	return true
+}
+
+// Complete implements block.Completer for the first attempt of a read.
+func (j *job) Complete(r *block.Request, _ bool) {
+	if r.Err == nil {
+		j.end(nil)
+		return
+	}
+	go func() { j.end(j.readSlowly(j.leg, r.Err)) }()
+}
+
+// readSlowly reads regions that have to be equalized first, or tries the other legs after one has
+// failed. A leg with a medium error gets the range rewritten.
+func (j *job) readSlowly(failed *Leg, cause error) error {
+	m := j.mirror
+	for first, end := m.regions(j.offset, j.length); first < end && failed == nil; first++ {
+		if err := m.equalize(first); err != nil {
+			return err
+		}
+	}
+	var tried []*Leg
+	if failed != nil {
+		tried = append(tried, failed)
+	}
+	for err := cause; ; {
+		m.mu.Lock()
+		aborted := j.aborted
+		m.mu.Unlock()
+		l := m.nearest(tried)
+		switch {
+		case aborted:
+			return block.ErrAborted
+		case l == nil && errors.Is(err, block.ErrAborted): // by Recall
+			tried, err = nil, nil
+			continue
+		case l == nil:
+			return cmp.Or(err, errNoLeg)
+		}
+		again := j.read
+		if err = block.Do(l.Data, &again); err == nil {
+			break
+		}
+		tried = append(tried, l)
+	}
+	if errors.Is(cause, block.ErrMedium) {
+		m.repair(failed, j.offset, j.length, cause)
+	}
+	return nil
+}

@@ -1,0 +1,274 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
+// Config describes a mirror.
+type Config struct {
+	ID     uint64 // goes into the checksums of the bitmap
+	Sector uint32
+	Region uint64 // bytes for each bit of the bitmap
+	// BitmapBytes is the size of each leg's Bitmap, a multiple of 4096.
+	BitmapBytes uint64
+	// Drop is called when a write has failed on a leg and succeeded on a current one. It returns nil
+	// when the leg is detached for good, and an error if the write has to fail instead.
+	Drop func(l *Leg, cause error) error
+	// Repaired is called when a range that a leg could not read was rewritten from another.
+	Repaired func(l *Leg, offset, length uint64, cause error)
+}
+
+// Leg is one copy.
+type Leg struct {
+	Data, Bitmap block.Disk
+	// Distance ranks the legs for reads, the lowest first. It must be cheap.
+	Distance func() int
+}
+
+// legs are the attached ones at one time. The current ones come first; the others are being resynced.
+type legs struct {
+	all     []*Leg
+	current int
+}
+
+// Mirror is a disk. Any goroutine may use it.
+type Mirror struct {
+	c         Config
+	size      atomic.Uint64
+	legs      atomic.Pointer[legs]
+	tracking  atomic.Bool // writes are marked, and have FUA
+	unflushed atomic.Bool // a write from before that may be in the cache of the first leg
+	direct    layer.Gate  // of the requests that are passed through
+
+	locks   rangeLocks
+	bitmap  bitmap
+	unequal regionSet // where current legs may differ, so that a read has to wait
+	buffers quota
+
+	mu      sync.Mutex // protects active, and serializes the changes of legs
+	active  map[*job]struct{}
+	drained sync.Cond // active is empty
+}
+
+var errNoLeg = errors.New("the mirror has no current leg")
+
+// New returns a mirror without legs, and of size 0.
+func New(c Config) *Mirror {
+	m := &Mirror{c: c, active: map[*job]struct{}{}}
+	m.legs.Store(&legs{})
+	m.bitmap.init(m)
+	m.drained.L = &m.mu
+	return m
+}
+
+// Attach adds a leg. One that is not current gets all writes from now on, and no reads.
+func (m *Mirror) Attach(l *Leg, current bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := m.without(l)
+	if current {
+		m.legs.Store(&legs{slices.Insert(now.all, now.current, l), now.current + 1})
+	} else {
+		m.legs.Store(&legs{append(now.all, l), now.current})
+	}
+}
+
+// Detach removes a leg. Requests may still be in flight on it.
+func (m *Mirror) Detach(l *Leg) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.legs.Store(m.without(l))
+}
+
+// without returns a copy of the legs that lacks one.
+func (m *Mirror) without(l *Leg) *legs {
+	now := m.legs.Load()
+	next := &legs{slices.Clone(now.all), now.current}
+	if i := slices.Index(next.all, l); i >= 0 {
+		if next.all = slices.Delete(next.all, i, i+1); i < next.current {
+			next.current--
+		}
+	}
+	return next
+}
+
+// SetSize sets how much of the legs is used. All attached legs have that size.
+func (m *Mirror) SetSize(size uint64) { m.size.Store(size) }
+
+// Track begins to mark writes, for a mirror that is about to get a second leg. All earlier writes are
+// stable when it returns nil.
+func (m *Mirror) Track() error {
+	if !m.tracking.Load() {
+		m.unflushed.Store(true)
+		m.tracking.Store(true)
+	}
+	if !m.unflushed.Load() {
+		return nil
+	}
+	m.direct.Wait()
+	err := block.Sync(m)
+	m.unflushed.Store(err != nil)
+	return err
+}
+
+// Load reads the bitmaps of the attached legs for a size, and begins to track. With unequal, their
+// last writer has stopped with writes in flight. It is called before the first write.
+func (m *Mirror) Load(size uint64, unequal bool) error {
+	if err := m.bitmap.load(size); err != nil {
+		return err
+	}
+	m.tracking.Store(true)
+	if unequal && m.legs.Load().current > 1 {
+		m.eachMarked(size, m.unequal.add)
+	}
+	return nil
+}
+
+// Info implements block.Disk.
+func (m *Mirror) Info() block.Info {
+	return block.Info{Size: m.size.Load(), Sector: m.c.Sector, Physical: m.c.Sector, Queues: 1, Cache: true, Discard: true}
+}
+
+// Submit implements block.Disk.
+func (m *Mirror) Submit(queue int, batch []*block.Request) {
+	info := m.Info()
+	b := layer.Begin(&m.direct, queue)
+	for _, r := range batch {
+		err := info.Check(r)
+		if err == nil && r.Op == block.WriteZeroes {
+			err = block.ErrUnsupported
+		}
+		if err != nil {
+			r.Finish(err, false)
+		} else if !m.passThrough(b, r) {
+			m.begin(queue, r)
+		}
+	}
+	b.End()
+}
+
+// passThrough sends a request to the only leg, if nothing else has to be done for it.
+func (m *Mirror) passThrough(b *layer.Batch, r *block.Request) bool {
+	j := b.Job(r)
+	legs, tracking := m.legs.Load(), m.tracking.Load()
+	switch {
+	case r.Op == block.Flush && tracking && !m.unflushed.Load():
+		b.Add(j)
+	case legs.current == 1 && (!tracking || r.Op == block.Flush):
+		j.To(legs.all[0].Data, r.Offset, r.Length)
+		b.Add(j)
+	default:
+		j.Drop()
+		return false
+	}
+	return true
+}
+
+// Abort implements block.Aborter. A write that it ends still goes to all legs, from the mirror's copy
+// of its data, and later ones wait for it.
+func (m *Mirror) Abort(mine func(*block.Request) bool) {
+	m.mu.Lock()
+	var jobs []*job
+	for j := range m.active {
+		if j.request != nil && mine(j.request) {
+			j.aborted, jobs = true, append(jobs, j)
+		}
+	}
+	m.mu.Unlock()
+	for _, j := range jobs {
+		j.giveBack()
+	}
+	for _, l := range m.legs.Load().all {
+		m.direct.Abort(l.Data, mine)
+		abort(l, func(r *block.Request) bool {
+			j, ok := r.Done.(*job)
+			return ok && slices.Contains(jobs, j)
+		})
+	}
+}
+
+// Recall takes the reads back that wait for a leg, so that they try another.
+func (m *Mirror) Recall(l *Leg) {
+	abort(l, func(r *block.Request) bool { return r.Op == block.Read })
+}
+
+func abort(l *Leg, mine func(*block.Request) bool) {
+	if a, ok := l.Data.(block.Aborter); ok {
+		a.Abort(mine)
+	}
+}
+
+// Drain waits until the requests that are in flight, or were aborted, have ended.
+func (m *Mirror) Drain() {
+	m.direct.Wait()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for len(m.active) > 0 {
+		m.drained.Wait()
+	}
+}
+
+// Close implements block.Disk. The legs stay open.
+func (m *Mirror) Close() error {
+	m.Drain()
+	return nil
+}
+
+// writeAll sends a write or a discard to the attached legs, except one that has the data already.
+// Unless it fails on all current legs, those on which it fails are dropped.
+func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *Leg) error {
+	legs := m.legs.Load()
+	errs, reached := make([]error, len(legs.all)), false
+	requests := make([]block.Request, len(legs.all))
+	var done waiter
+	for i, l := range legs.all {
+		if l != except {
+			requests[i] = r
+			requests[i].FUA, requests[i].Done = r.Op == block.Write, &done
+			done.Add(1)
+			disk(l).Submit(0, []*block.Request{&requests[i]})
+		}
+	}
+	done.Wait()
+	for i := range legs.all {
+		errs[i] = requests[i].Err
+		reached = reached || i < legs.current && errs[i] == nil
+	}
+	if !reached {
+		return cmp.Or(errors.Join(errs[:legs.current]...), errNoLeg)
+	}
+	for i, err := range errs {
+		if err != nil {
+			if err := m.c.Drop(legs.all[i], err); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func dataOf(l *Leg) block.Disk   { return l.Data }
+func bitmapOf(l *Leg) block.Disk { return l.Bitmap }
+
+// waiter counts completions.
+type waiter struct{ sync.WaitGroup }
+
+func (w *waiter) Complete(*block.Request, bool) { w.Done() }
+
+// nearest returns the current leg for a read, except those that were tried; nil if there is none.
+func (m *Mirror) nearest(tried []*Leg) (best *Leg) {
+	legs, least := m.legs.Load(), 0
+	for _, l := range legs.all[:legs.current] {
+		if d := l.Distance(); (best == nil || d < least) && !slices.Contains(tried, l) {
+			best, least = l, d
+		}
+	}
+	return best
+}

@@ -1,0 +1,215 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"ringo/storage/block"
+	"ringo/storage/layer"
+)
+
+// ErrDetached says that a leg was dropped during its resync.
+var ErrDetached = errors.New("the leg has failed again")
+
+// regions returns the first region of a range, and the one after its last.
+func (m *Mirror) regions(offset, length uint64) (first, end uint64) {
+	return offset / m.c.Region, (offset + length + m.c.Region - 1) / m.c.Region
+}
+
+func (m *Mirror) eachMarked(size uint64, f func(region uint64)) {
+	for region, end := m.regions(0, size); region < end; region++ {
+		if m.bitmap.isMarked(region) {
+			f(region)
+		}
+	}
+}
+
+// Pace is called before each region that is copied, with its size and the bytes that are left. It may
+// wait, and ends the copy by an error.
+type Pace func(bytes, left uint64) error
+
+// Resync brings a leg that is attached and not current up to date: the marked regions of a size, or
+// all of them. Afterwards it has what the current legs have, and their bitmap.
+func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
+	var due []uint64
+	for region, end := m.regions(0, size); region < end; region++ {
+		if all || m.bitmap.isMarked(region) {
+			due = append(due, region)
+		}
+	}
+	for i, region := range due {
+		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {
+			return err
+		}
+		if err := m.resyncRegion(l, region, size); err != nil {
+			return err
+		}
+	}
+	if err := m.bitmap.rewrite(size); err != nil {
+		return err
+	}
+	if !slices.Contains(m.legs.Load().all, l) {
+		return ErrDetached
+	}
+	return nil
+}
+
+func (m *Mirror) resyncRegion(l *Leg, region, size uint64) error {
+	if err := m.equalize(region); err != nil {
+		return err
+	}
+	offset := region * m.c.Region
+	return m.copyRange(offset, min(m.c.Region, size-offset), nil, func(r block.Request, _ *Leg) error {
+		r.FUA = true
+		return block.Do(l.Data, &r)
+	})
+}
+
+// copyRange reads a range from a current leg other than except, and passes it to write as requests.
+// Guests' writes to each chunk wait meanwhile.
+func (m *Mirror) copyRange(offset, length uint64, except *Leg, write func(r block.Request, from *Leg) error) error {
+	for end := offset + length; offset < end; offset += maxChunk {
+		n := min(end-offset, maxChunk)
+		lock := m.locks.enqueue(offset, n)
+		lock.wait()
+		err := m.copyChunk(offset, n, except, write)
+		if m.locks.unlock(lock); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *Mirror) copyChunk(offset, n uint64, except *Leg, write func(r block.Request, from *Leg) error) error {
+	m.buffers.take(n)
+	defer m.buffers.give(n)
+	b := layer.NewBuffer(n)
+	defer b.Free()
+	var err error
+	for tried := []*Leg{except}; ; {
+		from := m.nearest(tried)
+		if from == nil {
+			return cmp.Or(err, errNoLeg)
+		}
+		if err = block.ReadAt(from.Data, b.Bytes, offset); err == nil {
+			return write(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{b.Bytes}}, from)
+		}
+		tried = append(tried, from)
+	}
+}
+
+// equalize makes all legs agree in a region, if they may differ there. No write was answered where
+// they do, so the content of any current leg is right.
+func (m *Mirror) equalize(region uint64) error {
+	for {
+		version, unequal := m.unequal.get(region)
+		if !unequal {
+			return nil
+		}
+		offset, size := region*m.c.Region, m.legs.Load().size()
+		err := m.copyRange(offset, min(m.c.Region, size-min(size, offset)), nil, func(r block.Request, from *Leg) error {
+			return m.writeAll(r, dataOf, from)
+		})
+		if err != nil {
+			return err
+		}
+		m.unequal.remove(region, version)
+	}
+}
+
+// size is that of the shortest leg.
+func (l *legs) size() (size uint64) {
+	for i, leg := range l.all {
+		if n := leg.Data.Info().Size; i == 0 || n < size {
+			size = n
+		}
+	}
+	return size
+}
+
+// Unequal reports whether current legs may differ where no write is in flight.
+func (m *Mirror) Unequal() bool { return m.unequal.count.Load() > 0 }
+
+// Equalize ends that.
+func (m *Mirror) Equalize(pace Pace) error {
+	due := m.unequal.list()
+	for i, region := range due {
+		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {
+			return err
+		}
+		if err := m.equalize(region); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// repair rewrites a range that a leg cannot read, which lets its disk remap the sectors.
+func (m *Mirror) repair(l *Leg, offset, length uint64, cause error) {
+	if m.c.Repaired == nil {
+		return
+	}
+	err := m.copyRange(offset, length, l, func(r block.Request, _ *Leg) error {
+		r.FUA = true
+		return block.Do(l.Data, &r)
+	})
+	if err == nil {
+		m.c.Repaired(l, offset, length, cause)
+	}
+}
+
+// regionSet is a set of regions that is empty as a rule.
+type regionSet struct {
+	count atomic.Int64
+
+	mu       sync.Mutex        // protects the fields below
+	versions map[uint64]uint64 // when each was last added
+	clock    uint64
+}
+
+func (s *regionSet) add(region uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.versions == nil {
+		s.versions = map[uint64]uint64{}
+	}
+	s.clock++
+	s.versions[region] = s.clock
+	s.count.Store(int64(len(s.versions)))
+}
+
+func (s *regionSet) get(region uint64) (version uint64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	version, ok = s.versions[region]
+	return version, ok
+}
+
+// remove removes a region, unless it was added again since get.
+func (s *regionSet) remove(region, version uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.versions[region] == version {
+		delete(s.versions, region)
+	}
+	s.count.Store(int64(len(s.versions)))
+}
+
+func (s *regionSet) overlaps(first, end uint64) bool {
+	for ; first < end && s.count.Load() > 0; first++ {
+		if _, ok := s.get(first); ok {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *regionSet) list() []uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Sorted(maps.Keys(s.versions))
+}

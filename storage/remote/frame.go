@@ -1,0 +1,126 @@
+package remote
+
+import (
+	"bufio"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"ringo/storage/block"
+)
+
+const (
+	headerSize = 24
+	// maxPart is the most data in one frame. A ping waits for at most one.
+	maxPart = 256 << 10
+	// maxWindow and maxParts bound what a server holds for one connection.
+	maxWindow = 4 << 20
+	maxParts  = 256
+	// maxGreeting bounds the JSON with which each side begins.
+	maxGreeting = 4096
+	bufferSize  = 16 << 10 // one TLS record
+)
+
+// ping is the operation of a frame that only asks for an answer, which has the size of the disk.
+const ping block.Op = 0xff
+
+var errProtocol = errors.New("the peer does not follow the protocol of redirected I/O")
+
+// frame is a request or its answer. The data of a write, or of a successful read, follows it.
+type frame struct {
+	op             block.Op
+	fua, unmap     bool
+	status         uint8 // index into statuses
+	tag            uint32
+	offset, length uint64
+}
+
+// statuses are the results that an answer can have. Any other error ends the connection.
+var statuses = []error{nil, block.ErrRange, block.ErrReadOnly, block.ErrUnsupported, block.ErrNoSpace, block.ErrMedium}
+
+func statusOf(err error) (uint8, bool) {
+	i := slices.IndexFunc(statuses, func(known error) bool { return errors.Is(err, known) })
+	return uint8(i), i >= 0
+}
+
+func (f *frame) write(w *bufio.Writer) error {
+	b := append(w.AvailableBuffer(), byte(f.op), flag(f.fua), flag(f.unmap), f.status)
+	b = binary.LittleEndian.AppendUint32(b, f.tag)
+	b = binary.LittleEndian.AppendUint64(b, f.offset)
+	_, err := w.Write(binary.LittleEndian.AppendUint64(b, f.length))
+	return err
+}
+
+func flag(on bool) byte {
+	if on {
+		return 1
+	}
+	return 0
+}
+
+func readFrame(r *bufio.Reader) (frame, error) {
+	b, err := r.Peek(headerSize)
+	if err != nil {
+		return frame{}, err
+	}
+	f := frame{
+		op: block.Op(b[0]), fua: b[1] != 0, unmap: b[2] != 0, status: b[3], tag: binary.LittleEndian.Uint32(b[4:]),
+		offset: binary.LittleEndian.Uint64(b[8:]), length: binary.LittleEndian.Uint64(b[16:]),
+	}
+	_, _ = r.Discard(headerSize) // they are buffered
+	if int(f.status) >= len(statuses) || f.op > block.WriteZeroes && f.op != ping || f.dataBytes() > maxPart {
+		return f, errProtocol
+	}
+	return f, nil
+}
+
+// dataBytes is how much data a request moves.
+func (f *frame) dataBytes() uint64 {
+	if f.op <= block.Write {
+		return f.length
+	}
+	return 0
+}
+
+// Hello names the route for which a client connects.
+type Hello struct {
+	LUN    uint64 `json:"lun"`
+	Number uint32 `json:"number"`
+}
+
+// welcome answers Hello.
+type welcome struct {
+	Refused string `json:"refused,omitempty"`
+	Size    uint64 `json:"size"`
+	Sector  uint32 `json:"sector"`
+	Discard bool   `json:"discard,omitempty"`
+}
+
+func writeGreeting(w io.Writer, v any) error {
+	text, err := json.Marshal(v)
+	if err == nil {
+		_, err = w.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(text))), text...))
+	}
+	return err
+}
+
+func readGreeting(r io.Reader, v any) error {
+	var length uint32
+	if err := binary.Read(r, binary.LittleEndian, &length); err != nil {
+		return err
+	}
+	if length > maxGreeting {
+		return errProtocol
+	}
+	text := make([]byte, length)
+	if _, err := io.ReadFull(r, text); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, v); err != nil {
+		return fmt.Errorf("%w: %w", errProtocol, err)
+	}
+	return nil
+}

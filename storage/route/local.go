@@ -1,0 +1,90 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"ringo/storage/block"
+)
+
+// Local is a node's own disk as a block.Registry. Only that node reaches it, and no request outlives
+// the node's start, so there is nothing to register or to preempt: a router drains it before each
+// change of the route.
+type Local struct {
+	block.Disk
+	gone    atomic.Bool
+	changed atomic.Pointer[func()]
+}
+
+// localRequest wraps a request, to notice the loss of the disk.
+type localRequest struct {
+	block.Request
+	original *block.Request
+	disk     *Local
+	self     [1]*block.Request
+}
+
+var localRequests = sync.Pool{New: func() any { return new(localRequest) }}
+
+// Submit implements block.Disk.
+func (d *Local) Submit(queue int, batch []*block.Request) {
+	for _, r := range batch {
+		w := localRequests.Get().(*localRequest)
+		w.Request, w.original, w.disk = *r, r, d
+		w.Layer, w.Done, w.self[0] = nil, w, &w.Request
+		d.Disk.Submit(queue, w.self[:])
+	}
+}
+
+// Complete implements block.Completer.
+func (w *localRequest) Complete(*block.Request, bool) {
+	r, d, err := w.original, w.disk, w.Err
+	*w = localRequest{}
+	localRequests.Put(w)
+	switch {
+	case err == nil:
+	case errors.Is(err, block.ErrAborted):
+		err = block.ErrUnanswered
+	case errors.Is(err, block.ErrGone):
+		d.gone.Store(true)
+		if f := d.changed.Load(); f != nil {
+			(*f)()
+		}
+	}
+	r.Finish(err, false)
+}
+
+// Register implements block.Registry.
+func (d *Local) Register(context.Context, uint64) error { return nil }
+
+// Fences implements block.Registry.
+func (d *Local) Fences(context.Context) (block.Fences, error) { return block.Fences{}, nil }
+
+// Evict implements block.Registry.
+func (d *Local) Evict(context.Context, ...uint64) error { return nil }
+
+// Sweep implements block.Registry.
+func (d *Local) Sweep(context.Context, ...uint64) error { return nil }
+
+// Disconnect implements block.Registry.
+func (d *Local) Disconnect() {
+	if a, ok := d.Disk.(block.Aborter); ok {
+		a.Abort(func(r *block.Request) bool {
+			w, ok := r.Done.(*localRequest)
+			return ok && w.disk == d
+		})
+	}
+}
+
+// State implements block.Registry.
+func (d *Local) State() block.RegistryState {
+	if d.gone.Load() {
+		return block.RegistryState{}
+	}
+	return block.RegistryState{Up: 1, Registered: 1}
+}
+
+// OnChange implements block.Registry.
+func (d *Local) OnChange(f func()) { d.changed.Store(&f) }

@@ -1,0 +1,283 @@
+package route
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+)
+
+// Errors of requests.
+var (
+	ErrRevoked     = fmt.Errorf("%w: this node does not have the volume, or this copy of it, any more", block.ErrFenced)
+	ErrUnreachable = fmt.Errorf("%w: neither this node nor a peer has a route to the LUN", block.ErrGone)
+)
+
+// transport carries the requests of one route.
+type transport interface {
+	block.Disk
+	// Disconnect fails the requests in flight.
+	Disconnect()
+}
+
+// queue passes the requests of a LUN's ports to the current route, and holds them while there is none.
+type queue struct {
+	log    catalog.Log
+	notify func() // the route is broken, or the last request in flight has ended; it does not block
+
+	mu      sync.Mutex // protects the fields below, and those of the ports
+	through transport  // nil while requests are held
+	number  uint32     // of the route that through belongs to, or last belonged to
+	info    block.Info // of the last transport
+	refusal error      // with which requests fail instead of being held
+	ports   []*Port
+	held    []*request
+	flying  int
+	// doubt is the number of the route by which a write was sent and not answered; 0 if there is none.
+	// Nothing is sent before that route is closed.
+	doubt     uint32
+	heldSince time.Time
+	progress  time.Time // when a request last ended, or began to fly alone
+	bytes     uint64    // read and written so far
+}
+
+// Port is one user's access to a LUN. It implements block.Disk and block.Aborter.
+type Port struct {
+	queue   *queue
+	allowed func(*catalog.State) bool
+	serves  catalog.Route // of the peer whose requests it forwards
+	err     error         // why it takes no requests
+	flying  int
+}
+
+// request wraps one of a port, so that its failure can be hidden.
+type request struct {
+	block.Request
+	original *block.Request
+	port     *Port
+	self     [1]*block.Request
+}
+
+var requests = sync.Pool{New: func() any { return new(request) }}
+
+// open returns a port that works for as long as the catalog allows it.
+func (q *queue) open(allowed func(*catalog.State) bool, serves catalog.Route) *Port {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p := &Port{queue: q, allowed: allowed, serves: serves, err: ErrRevoked}
+	// The state is read under the lock: it is at least as new as the current route.
+	if s, _ := q.log.State(); allowed(s) {
+		p.err, q.ports = nil, append(q.ports, p)
+	}
+	return p
+}
+
+// Info implements block.Disk. It is zero before the first route.
+func (p *Port) Info() block.Info {
+	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
+	return p.queue.info
+}
+
+// Submit implements block.Disk.
+func (p *Port) Submit(queue int, batch []*block.Request) {
+	for _, r := range batch {
+		w := requests.Get().(*request)
+		w.Request, w.original, w.port = *r, r, p
+		w.Layer, w.Done, w.self[0] = nil, w, &w.Request
+		p.queue.send(queue, w)
+	}
+}
+
+// send passes a request on, holds it or fails it. One beyond the end waits until the transport has
+// noticed that the LUN has grown.
+func (q *queue) send(queue int, w *request) {
+	q.mu.Lock()
+	through, err := q.through, w.port.err
+	switch {
+	case err != nil:
+	case through != nil && w.Offset+w.Length <= q.info.Size:
+		if q.flying == 0 {
+			q.progress = time.Now()
+		}
+		q.flying++
+		w.port.flying++
+		q.mu.Unlock()
+		through.Submit(queue, w.self[:])
+		return
+	case q.refusal != nil:
+		err = q.refusal
+	default:
+		q.held = append(q.held, w)
+	}
+	q.mu.Unlock()
+	if err != nil {
+		w.finish(err)
+	}
+}
+
+// Complete implements block.Completer.
+func (w *request) Complete(*block.Request, bool) {
+	q, err := w.port.queue, w.Err
+	lost := err != nil && (errors.Is(err, block.ErrUnanswered) || errors.Is(err, block.ErrGone))
+	broken := lost || err != nil && (errors.Is(err, block.ErrNotSent) || errors.Is(err, block.ErrFenced))
+	q.mu.Lock()
+	q.flying--
+	w.port.flying--
+	if lost && w.Op != block.Read && w.Op != block.Flush {
+		q.doubt = q.number
+	}
+	if broken {
+		q.holdLocked()
+	} else if q.flying > 0 {
+		q.progress = time.Now()
+	}
+	if err == nil && w.Op <= block.Write {
+		q.bytes += w.Length
+	}
+	awaited := q.through == nil || w.port.err != nil
+	q.mu.Unlock()
+	if awaited {
+		q.notify()
+	}
+	if broken {
+		w.Err = nil
+		q.send(0, w)
+		return
+	}
+	w.finish(err)
+}
+
+// Guarded implements block.Guard.
+func (w *request) Guarded(f func()) { block.Guarded(w.original, f) }
+
+func (w *request) finish(err error) {
+	r := w.original
+	*w = request{}
+	requests.Put(w)
+	r.Finish(err, false)
+}
+
+// Abort implements block.Aborter for the requests that are held. One of them may be in doubt, but no
+// later one is sent before its route is closed.
+func (p *Port) Abort(mine func(*block.Request) bool) {
+	p.queue.failHeld(func(w *request) error {
+		if w.port == p && mine(w.original) {
+			return block.ErrAborted
+		}
+		return nil
+	})
+}
+
+// Close fails the held requests and all later ones. It does not wait for those in flight.
+func (p *Port) Close() error {
+	p.queue.mu.Lock()
+	p.err = ErrRevoked
+	p.queue.mu.Unlock()
+	p.queue.revoke()
+	return nil
+}
+
+// failHeld fails the held requests for which why gives an error.
+func (q *queue) failHeld(why func(*request) error) {
+	var failed []*request
+	q.mu.Lock()
+	q.held = slices.DeleteFunc(q.held, func(w *request) bool {
+		if w.Err = why(w); w.Err != nil {
+			failed = append(failed, w)
+		}
+		return w.Err != nil
+	})
+	q.mu.Unlock()
+	for _, w := range failed {
+		w.finish(w.Err)
+	}
+}
+
+// revoke closes the ports that the catalog no longer allows.
+func (q *queue) revoke() {
+	q.mu.Lock()
+	q.revokeLocked()
+	q.mu.Unlock()
+	q.failHeld(func(w *request) error { return w.port.err })
+}
+
+func (q *queue) revokeLocked() {
+	s, _ := q.log.State()
+	q.ports = slices.DeleteFunc(q.ports, func(p *Port) bool {
+		if p.err == nil && !p.allowed(s) {
+			p.err = ErrRevoked
+		}
+		return p.err != nil && p.flying == 0
+	})
+}
+
+// hold stops the sending of requests.
+func (q *queue) hold() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.holdLocked()
+}
+
+func (q *queue) holdLocked() {
+	if q.through != nil {
+		q.through, q.heldSince = nil, time.Now()
+	}
+}
+
+// refuse fails the held requests, and all others until resume.
+func (q *queue) refuse(err error) {
+	q.mu.Lock()
+	q.refusal = err
+	q.mu.Unlock()
+	q.failHeld(func(*request) error { return err })
+}
+
+// resume sends requests by a new route, which this node's catalog has. No write is in doubt any more.
+func (q *queue) resume(t transport, number uint32) {
+	q.mu.Lock()
+	q.revokeLocked()
+	q.through, q.number, q.doubt, q.refusal = t, number, 0, nil
+	q.mu.Unlock()
+	q.resize(t.Info())
+}
+
+// resize takes the transport's size, and sends the held requests that it can.
+func (q *queue) resize(info block.Info) {
+	q.mu.Lock()
+	held := q.held
+	q.info, q.held = info, nil
+	q.mu.Unlock()
+	for _, w := range held {
+		q.send(0, w)
+	}
+}
+
+// queueState is a queue at one moment.
+type queueState struct {
+	sending   bool
+	flying    int
+	doubt     uint32
+	heldSince time.Time
+	progress  time.Time
+	info      block.Info
+	bytes     uint64
+}
+
+func (q *queue) state() queueState {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return queueState{q.through != nil, q.flying, q.doubt, q.heldSince, q.progress, q.info, q.bytes}
+}
+
+// drained reports whether no write that was forwarded for a retired route can land any more.
+func (q *queue) drained(route catalog.Route) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.revokeLocked()
+	return q.doubt == 0 && !slices.ContainsFunc(q.ports, func(p *Port) bool { return p.serves.Same(route) })
+}

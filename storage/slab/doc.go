@@ -1,0 +1,9 @@
+// Package slab is the format of a cluster pool on its LUNs: the header of a LUN, the labels that say
+// which volume has each slab, and the header with which each leg begins. From these alone Rebuild
+// finds the volumes again. A Leg is a list of slabs as a disk.
+//
+// Every block has one writer, and all of them are written with FUA. docs/internals/cluster-pools.md
+// has the layout.
+//
+// Imports allowed: storage/block, storage/catalog, storage/layer.
+package slab

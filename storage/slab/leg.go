@@ -1,0 +1,196 @@
+package slab
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"sync/atomic"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/layer"
+)
+
+// Leg maps the bytes of one copy of a volume to its slabs.
+type Leg struct {
+	volume catalog.ID
+	number uint32
+	size   Size
+	sector uint32
+	table  atomic.Pointer[table]
+	gate   layer.Gate
+	header record
+}
+
+// table is a leg's list of slabs at one time.
+type table struct {
+	runs   []run
+	luns   []block.Disk // each once
+	length uint32
+}
+
+type run struct {
+	catalog.Run
+	position uint32 // of its first slab
+	disk     block.Disk
+}
+
+// NewLeg returns a leg without slabs.
+func NewLeg(p *catalog.Pool, volume catalog.ID, number uint32) *Leg {
+	l := &Leg{volume: volume, number: number, size: Size(p.Slab), sector: p.Sector}
+	l.table.Store(&table{})
+	l.header = record{disk: l.From(0), magic: "RINGOLEG"}
+	binary.LittleEndian.PutUint64(l.header.owner[:], uint64(volume))
+	binary.LittleEndian.PutUint32(l.header.owner[8:], number)
+	return l
+}
+
+// SetRuns gives the leg its slabs. lun returns the same disk whenever it is asked for a LUN.
+func (l *Leg) SetRuns(runs []catalog.Run, lun func(catalog.ID) block.Disk) {
+	t := &table{}
+	for _, r := range runs {
+		d := lun(r.LUN)
+		if t.runs, t.length = append(t.runs, run{r, t.length, d}), t.length+r.Count; !slices.Contains(t.luns, d) {
+			t.luns = append(t.luns, d)
+		}
+	}
+	l.table.Store(t)
+}
+
+// Length counts the leg's slabs.
+func (l *Leg) Length() uint32 { return l.table.Load().length }
+
+// Label labels the slabs from one position up to another.
+func (l *Leg) Label(from, to uint32, era uint32, clock uint64) error {
+	t := l.table.Load()
+	if to > t.length {
+		return block.ErrRange
+	}
+	for _, r := range t.runs {
+		if first, end := max(from, r.position), min(to, r.position+r.Count); first < end {
+			part := catalog.Run{LUN: r.LUN, Span: catalog.Span{First: r.First + first - r.position, Count: end - first}}
+			if err := l.size.writeLabels(r.disk, part, Label{l.volume, l.number, first, era, clock}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Unlabel blanks the label of the leg's first slab, so that no rebuild finds the leg.
+func (l *Leg) Unlabel(era uint32, clock uint64) error {
+	t := l.table.Load()
+	if len(t.runs) == 0 {
+		return nil
+	}
+	first := t.runs[0]
+	first.Count = 1
+	return l.size.writeLabels(first.disk, first.Run, Label{Era: era, Clock: clock})
+}
+
+// LegHeader describes a volume, as its owner knew it when it last wrote to the leg's header.
+type LegHeader struct {
+	catalog.Description
+	Incomplete bool       `json:"incomplete,omitempty"`
+	Generation Generation `json:"generation"`
+	// Current are the numbers of the current legs. In the header of a current leg they are never
+	// fewer than the catalog has.
+	Current []uint32 `json:"current"`
+	// Definition is that of the VM that last had the volume, if it fits.
+	Definition string `json:"definition,omitempty"`
+}
+
+// MaxDefinition is the longest Definition that fits whatever its characters are.
+const MaxDefinition = (slotSize - unit) / 2
+
+// Generation orders the headers of a volume's legs.
+type Generation struct {
+	Era   uint32 `json:"era,omitempty"`
+	Epoch uint64 `json:"epoch"`
+	Count uint64 `json:"count"` // within the epoch
+}
+
+// Compare orders two generations.
+func (g Generation) Compare(o Generation) int {
+	return cmp.Or(cmp.Compare(g.Era, o.Era), cmp.Compare(g.Epoch, o.Epoch), cmp.Compare(g.Count, o.Count))
+}
+
+// ReadHeader reads the leg's header. It is called before the first WriteHeader, and not at the same
+// time as one.
+func (l *Leg) ReadHeader() (*LegHeader, error) {
+	h := &LegHeader{}
+	if err := l.header.read(h); err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+// WriteHeader replaces the leg's header.
+func (l *Leg) WriteHeader(h *LegHeader) error { return l.header.write(h) }
+
+// From returns the leg from an offset on as a disk, which is also a block.Aborter.
+func (l *Leg) From(offset uint64) block.Disk { return &view{l, offset} }
+
+type view struct {
+	leg   *Leg
+	start uint64
+}
+
+// Info implements block.Disk.
+func (v *view) Info() block.Info { return v.info(v.leg.table.Load()) }
+
+func (v *view) info(t *table) block.Info {
+	l := v.leg
+	size := max(uint64(t.length)*uint64(l.size), v.start) - v.start
+	return block.Info{Size: size, Sector: l.sector, Physical: l.sector, Queues: 1, Cache: true, Discard: true}
+}
+
+// Submit implements block.Disk.
+func (v *view) Submit(queue int, batch []*block.Request) {
+	t := v.leg.table.Load()
+	info := v.info(t)
+	b := layer.Begin(&v.leg.gate, queue)
+	for _, r := range batch {
+		if err := info.Check(r); err != nil {
+			r.Finish(err, false)
+			continue
+		}
+		j := b.Job(r)
+		v.place(t, j, r)
+		b.Add(j)
+	}
+	b.End()
+}
+
+func (v *view) place(t *table, j *layer.Job, r *block.Request) {
+	if r.Op == block.Flush {
+		for _, d := range t.luns {
+			j.To(d, 0, 0)
+		}
+		return
+	}
+	size := uint64(v.leg.size)
+	for j.Done() < r.Length {
+		at := v.start + r.Offset + j.Done()
+		position, n := uint32(at/size), min(r.Length-j.Done(), size-at%size)
+		i, exact := slices.BinarySearchFunc(t.runs, position, func(r run, p uint32) int { return cmp.Compare(r.position, p) })
+		if !exact {
+			i--
+		}
+		if in := &t.runs[i]; r.Op != block.Discard || in.disk.Info().Discard {
+			j.To(in.disk, v.leg.size.Offset(in.First+position-in.position)+at%size, n)
+		} else {
+			j.Zeroes(n) // it only counts the bytes
+		}
+	}
+}
+
+// Abort implements block.Aborter.
+func (v *view) Abort(mine func(*block.Request) bool) {
+	for _, d := range v.leg.table.Load().luns {
+		v.leg.gate.Abort(d, mine)
+	}
+}
+
+// Close implements block.Disk. The LUNs stay open.
+func (v *view) Close() error { return nil }
