@@ -14,8 +14,16 @@ type Leg struct {
 	// Fence is when its last writer lost it with writes in flight. Nobody uses it before the routes
 	// that were retired by then are closed.
 	Fence uint64 `json:"fence,omitempty"`
-	// Torn says that it has lost slabs with a LUN, so the positions of the others are unknown.
-	Torn bool `json:"torn,omitempty"`
+	// Resync is set from the first write of a resync until the leg is current. Meanwhile it is not
+	// even an old copy of the volume.
+	Resync *Resync `json:"resync,omitempty"`
+}
+
+// Resync is the progress of one, in bytes.
+type Resync struct {
+	Leg   uint32 `json:"leg"`
+	Total uint64 `json:"total,omitempty"`
+	Left  uint64 `json:"left,omitempty"`
 }
 
 // LegState says what a leg holds.
@@ -121,7 +129,8 @@ func (s *State) join(from string, r *LegRef) error {
 	if !s.valid(from, r) || s.Volumes[r.Volume].Leg(r.Leg).Length() != s.Volumes[r.Volume].Length {
 		return fmt.Errorf("the leg: %w", ErrStale)
 	}
-	s.editVolume(r.Volume).Leg(r.Leg).State = Current
+	g := s.editVolume(r.Volume).Leg(r.Leg)
+	g.State, g.Resync = Current, nil
 	return nil
 }
 
@@ -143,6 +152,10 @@ func (s *State) updateLegs(v *Volume, u *Update) error {
 		}
 		s.fenceLeg(g, v.Owner)
 		g.State = Removed
+	case u.Resync != nil:
+		if g := v.Leg(u.Resync.Leg); g != nil && g.State != Current {
+			g.Resync = u.Resync
+		}
 	case u.FreeLeg != 0:
 		g := v.Leg(u.FreeLeg)
 		if g == nil || g.State != Removed || !s.Fenced(g) || len(v.Readers) > 0 {
@@ -180,7 +193,7 @@ func (s *State) shorten(v *Volume, length uint32) {
 			return
 		}
 	}
-	v.Length = min(v.Length, length)
+	v.Length, v.Labelled = min(v.Length, length), min(v.Labelled, length)
 	for i := range v.Legs {
 		if g := &v.Legs[i]; g.State != Removed {
 			s.cut(g, v.Length)

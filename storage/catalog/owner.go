@@ -39,11 +39,12 @@ func (s *State) takeOver(v *Volume, to string, h Holder) {
 		v.Unequal = v.Unequal || v.Holder.Kind != Repair && v.Count(Current) > 1
 	}
 	s.handOver(v, to, h)
+	v.Handed = false
 }
 
 // handOver gives a volume a new owner, or none. The last one has no write in flight.
 func (s *State) handOver(v *Volume, to string, h Holder) {
-	v.Owner, v.Holder, v.Epoch, v.Serial = to, h, s.Clock, 0
+	v.Owner, v.Holder, v.Epoch, v.Serial, v.Handed = to, h, s.Clock, 0, true
 	if to == "" {
 		v.Holder = Holder{}
 	}
@@ -59,6 +60,7 @@ type Update struct {
 	Epoch  uint64 `json:"epoch"`
 	Serial uint64 `json:"serial"`
 
+	Labelled uint32 `json:"labelled,omitempty"` // can only raise the volume's
 	// Grant lengthens the legs to between Least and Most slabs. A leg that is not current gets them
 	// only if it has room.
 	Grant *Grant `json:"grant,omitempty"`
@@ -68,6 +70,7 @@ type Update struct {
 	AddLeg    *[]string `json:"addLeg,omitempty"`
 	RemoveLeg uint32    `json:"removeLeg,omitempty"`
 	FreeLeg   uint32    `json:"freeLeg,omitempty"` // a removed one, whose label is erased
+	Resync    *Resync   `json:"resync,omitempty"`
 
 	Content *Content `json:"content,omitempty"` // also completes the volume
 	Seal    bool     `json:"seal,omitempty"`
@@ -102,6 +105,7 @@ func (s *State) update(from string, u *Update) error {
 		return fmt.Errorf("%w: node %s does not have the volume in epoch %d", ErrStale, from, u.Epoch)
 	}
 	v = v.clone()
+	v.Labelled = min(max(v.Labelled, u.Labelled), v.Length)
 	if err := s.updateLegs(v, u); err != nil {
 		return err
 	}

@@ -145,7 +145,6 @@ func (s *State) removeLUN(id ID) error {
 				s.fenceLeg(g, v.Owner)
 				g.State = Removed
 				g.Runs = slices.DeleteFunc(slices.Clone(g.Runs), func(r Run) bool { return r.LUN == id })
-				g.Torn = true
 			}
 		}
 		if v.Count(Current) == 0 {

@@ -19,16 +19,20 @@ type Volume struct {
 	Trashed    int64 `json:"trashed,omitempty"`    // when it was moved to the trash, in Unix time
 	Deleting   bool  `json:"deleting,omitempty"`   // it is gone when its legs are freed
 
-	Length  uint32 `json:"length"` // slabs of each current leg
-	Legs    []Leg  `json:"legs"`
-	LastLeg uint32 `json:"lastLeg"`
+	Length uint32 `json:"length"` // slabs of each current leg
+	// Labelled is how many of them are known to have their labels.
+	Labelled uint32 `json:"labelled,omitempty"`
+	Legs     []Leg  `json:"legs"`
+	LastLeg  uint32 `json:"lastLeg"`
 	// Unequal says that an owner has stopped with writes in flight, so the current legs may differ in
 	// the marked regions.
 	Unequal bool `json:"unequal,omitempty"`
 
 	Owner  string `json:"owner,omitempty"` // the only node that may write
 	Holder Holder `json:"holder,omitzero"`
-	Epoch  uint64 `json:"epoch"`            // of the last change of the owner
+	Epoch  uint64 `json:"epoch"` // of the last change of the owner
+	// Handed says that the last owner had no write in flight at that change.
+	Handed bool   `json:"handed,omitempty"`
 	Serial uint64 `json:"serial,omitempty"` // of the owner's last Update
 	// Readers are the nodes that have it open for reading, with their tokens. It has no writer then.
 	Readers map[string]uint64 `json:"readers,omitempty"`
@@ -39,6 +43,7 @@ type Description struct {
 	Name   string `json:"name"`
 	Size   uint64 `json:"size"`
 	Copies int    `json:"copies"`
+	Extent uint64 `json:"extent"`           // the unit in which it takes space within its slabs
 	Base   ID     `json:"base,omitempty"`   // the template of a linked clone
 	Sealed bool   `json:"sealed,omitempty"` // it is never written again
 }
@@ -181,6 +186,8 @@ func (s *State) edit(e *Edit) error {
 		return fmt.Errorf("the volume: %w", ErrNotFound)
 	case e.Grow != 0 && v.Sealed:
 		return fmt.Errorf("%w: volume %s is a template, which never changes", ErrInvalid, v.FullName())
+	case e.Grow != 0 && len(v.Readers) > 0:
+		return fmt.Errorf("volume %s: %w by %s", v.FullName(), ErrInUse, v.User())
 	case e.Grow != 0:
 		s.editVolume(v.ID).Size = max(v.Size, e.Grow)
 		return nil

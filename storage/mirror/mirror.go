@@ -21,8 +21,9 @@ type Config struct {
 	// Drop is called when a write has failed on a leg and succeeded on a current one. It returns nil
 	// when the leg is detached for good, and an error if the write has to fail instead.
 	Drop func(l *Leg, cause error) error
-	// Repaired is called when a range that a leg could not read was rewritten from another.
-	Repaired func(l *Leg, offset, length uint64, cause error)
+	// Repair is called when a leg has had a medium error, and another was read. It says whether the
+	// range is to be rewritten.
+	Repair func(l *Leg, cause error) bool
 }
 
 // Leg is one copy.
@@ -98,6 +99,9 @@ func (m *Mirror) without(l *Leg) *legs {
 	}
 	return next
 }
+
+// Size returns how much of the legs is used.
+func (m *Mirror) Size() uint64 { return m.size.Load() }
 
 // SetSize sets how much of the legs is used. All attached legs have that size.
 func (m *Mirror) SetSize(size uint64) { m.size.Store(size) }

@@ -63,10 +63,7 @@ func (m *Mirror) resyncRegion(l *Leg, region, size uint64) error {
 		return err
 	}
 	offset := region * m.c.Region
-	return m.copyRange(offset, min(m.c.Region, size-offset), nil, func(r block.Request, _ *Leg) error {
-		r.FUA = true
-		return block.Do(l.Data, &r)
-	})
+	return m.copyRange(offset, min(m.c.Region, size-offset), nil, l.write)
 }
 
 // copyRange reads a range from a current leg other than except, and passes it to write as requests.
@@ -150,16 +147,15 @@ func (m *Mirror) Equalize(pace Pace) error {
 
 // repair rewrites a range that a leg cannot read, which lets its disk remap the sectors.
 func (m *Mirror) repair(l *Leg, offset, length uint64, cause error) {
-	if m.c.Repaired == nil {
-		return
+	if m.c.Repair(l, cause) {
+		_ = m.copyRange(offset, length, l, l.write) // the next read tries again
 	}
-	err := m.copyRange(offset, length, l, func(r block.Request, _ *Leg) error {
-		r.FUA = true
-		return block.Do(l.Data, &r)
-	})
-	if err == nil {
-		m.c.Repaired(l, offset, length, cause)
-	}
+}
+
+// write writes to one leg alone.
+func (l *Leg) write(r block.Request, _ *Leg) error {
+	r.FUA = true
+	return block.Do(l.Data, &r)
 }
 
 // regionSet is a set of regions that is empty as a rule.

@@ -207,7 +207,7 @@ func (p *Pool) findUnused(what, name string) (*volume, error) {
 
 // checkNameFree checks that a name is valid and not taken.
 func (p *Pool) checkNameFree(name string) error {
-	if err := checkName(name); err != nil {
+	if err := CheckName(name); err != nil {
 		return err
 	}
 	p.mu.Lock()

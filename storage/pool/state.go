@@ -69,7 +69,7 @@ func (s *state) sorted() []*volume {
 
 // define makes a volume or changes v.
 func (s *state) define(v *volume, id uint32, size uint64, flags uint8, name string) error {
-	if err := checkName(name); err != nil {
+	if err := CheckName(name); err != nil {
 		return err
 	}
 	if other := s.byName(name); other != nil && other != v {

@@ -35,7 +35,11 @@ type volume struct {
 // names matches VOLUME and VOLUME@SNAPSHOT.
 var names = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(@[A-Za-z0-9][A-Za-z0-9._+-]*)?$`)
 
-func checkName(name string) error {
+// MaxSize is the size of the largest volume in a pool with such extents.
+func MaxSize(extent uint64) uint64 { return maxExtents * extent }
+
+// CheckName says why a name cannot be that of a volume or a snapshot.
+func CheckName(name string) error {
 	if len(name) > maxName || !names.MatchString(name) {
 		return fmt.Errorf("%q cannot name a volume: a name has at most %d letters, digits, dots, dashes and underscores, and begins with a letter or digit", name, maxName)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 )
@@ -27,7 +28,7 @@ type transport interface {
 // queue passes the requests of a LUN's ports to the current route, and holds them while there is none.
 type queue struct {
 	log    catalog.Log
-	notify func() // the route is broken, or the last request in flight has ended; it does not block
+	events *wait.Signal // fires when the route is broken, or a request has ended that somebody waits for
 
 	mu      sync.Mutex // protects the fields below, and those of the ports
 	through transport  // nil while requests are held
@@ -43,15 +44,6 @@ type queue struct {
 	heldSince time.Time
 	progress  time.Time // when a request last ended, or began to fly alone
 	bytes     uint64    // read and written so far
-}
-
-// Port is one user's access to a LUN. It implements block.Disk and block.Aborter.
-type Port struct {
-	queue   *queue
-	allowed func(*catalog.State) bool
-	serves  catalog.Route // of the peer whose requests it forwards
-	err     error         // why it takes no requests
-	flying  int
 }
 
 // request wraps one of a port, so that its failure can be hidden.
@@ -76,23 +68,6 @@ func (q *queue) open(allowed func(*catalog.State) bool, serves catalog.Route) *P
 	return p
 }
 
-// Info implements block.Disk. It is zero before the first route.
-func (p *Port) Info() block.Info {
-	p.queue.mu.Lock()
-	defer p.queue.mu.Unlock()
-	return p.queue.info
-}
-
-// Submit implements block.Disk.
-func (p *Port) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		w := requests.Get().(*request)
-		w.Request, w.original, w.port = *r, r, p
-		w.Layer, w.Done, w.self[0] = nil, w, &w.Request
-		p.queue.send(queue, w)
-	}
-}
-
 // send passes a request on, holds it or fails it. One beyond the end waits until the transport has
 // noticed that the LUN has grown.
 func (q *queue) send(queue int, w *request) {
@@ -100,7 +75,7 @@ func (q *queue) send(queue int, w *request) {
 	through, err := q.through, w.port.err
 	switch {
 	case err != nil:
-	case through != nil && w.Offset+w.Length <= q.info.Size:
+	case through != nil && w.Offset+w.Length <= q.info.Size && (!w.port.frozen || w.Op == block.Read):
 		if q.flying == 0 {
 			q.progress = time.Now()
 		}
@@ -139,10 +114,10 @@ func (w *request) Complete(*block.Request, bool) {
 	if err == nil && w.Op <= block.Write {
 		q.bytes += w.Length
 	}
-	awaited := q.through == nil || w.port.err != nil
+	awaited := q.through == nil || w.port.err != nil || w.port.frozen
 	q.mu.Unlock()
 	if awaited {
-		q.notify()
+		q.events.Notify()
 	}
 	if broken {
 		w.Err = nil
@@ -160,26 +135,6 @@ func (w *request) finish(err error) {
 	*w = request{}
 	requests.Put(w)
 	r.Finish(err, false)
-}
-
-// Abort implements block.Aborter for the requests that are held. One of them may be in doubt, but no
-// later one is sent before its route is closed.
-func (p *Port) Abort(mine func(*block.Request) bool) {
-	p.queue.failHeld(func(w *request) error {
-		if w.port == p && mine(w.original) {
-			return block.ErrAborted
-		}
-		return nil
-	})
-}
-
-// Close fails the held requests and all later ones. It does not wait for those in flight.
-func (p *Port) Close() error {
-	p.queue.mu.Lock()
-	p.err = ErrRevoked
-	p.queue.mu.Unlock()
-	p.queue.revoke()
-	return nil
 }
 
 // failHeld fails the held requests for which why gives an error.
@@ -239,18 +194,28 @@ func (q *queue) refuse(err error) {
 
 // resume sends requests by a new route, which this node's catalog has. No write is in doubt any more.
 func (q *queue) resume(t transport, number uint32) {
+	info := t.Info()
 	q.mu.Lock()
 	q.revokeLocked()
-	q.through, q.number, q.doubt, q.refusal = t, number, 0, nil
+	q.through, q.number, q.doubt, q.refusal, q.info = t, number, 0, nil, info
 	q.mu.Unlock()
-	q.resize(t.Info())
+	q.retry()
+	q.events.Notify()
 }
 
-// resize takes the transport's size, and sends the held requests that it can.
+// resize takes the transport's size.
 func (q *queue) resize(info block.Info) {
 	q.mu.Lock()
+	q.info = info
+	q.mu.Unlock()
+	q.retry()
+}
+
+// retry sends the held requests that it can.
+func (q *queue) retry() {
+	q.mu.Lock()
 	held := q.held
-	q.info, q.held = info, nil
+	q.held = nil
 	q.mu.Unlock()
 	for _, w := range held {
 		q.send(0, w)

@@ -8,6 +8,7 @@ import (
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/remote"
 )
 
 const (
@@ -48,7 +49,7 @@ type Router struct {
 func newRouter(m *Manager, l *catalog.LUN) *Router {
 	r := &Router{manager: m, env: &m.env, id: l.ID, name: l.String(), local: l.Node != ""}
 	r.life, r.end = context.WithCancel(m.life)
-	r.queue.log, r.queue.notify, r.queue.heldSince = m.env.Log, r.events.Notify, time.Now()
+	r.queue.log, r.queue.events, r.queue.heldSince = m.env.Log, &r.events, time.Now()
 	r.paths.router = r
 	return r
 }
@@ -127,6 +128,15 @@ func (r *Router) setRoute(route catalog.Route) {
 // catalog; from the first time that it is not, they fail with ErrRevoked.
 func (r *Router) Open(allowed func(*catalog.State) bool) *Port {
 	return r.queue.open(allowed, catalog.Route{})
+}
+
+// Ready reports whether requests are sent, and whether they go through a peer.
+func (r *Router) Ready() (ready, redirected bool) {
+	q := &r.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	_, redirected = q.through.(*remote.Client)
+	return q.through != nil, redirected
 }
 
 // Status describes a router.

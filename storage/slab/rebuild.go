@@ -15,6 +15,7 @@ import (
 type Found struct {
 	catalog.Volume
 	Definition string
+	Era        uint32 // of its newest header
 	// Missing are the legs that its newest header calls current, and that were not found. One of them
 	// may have gone on alone.
 	Missing []uint32
@@ -116,7 +117,7 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 	case newest == nil || newest.Incomplete:
 		return nil, nil
 	}
-	f.Description, f.Definition = newest.Description, newest.Definition
+	f.Description, f.Definition, f.Era = newest.Description, newest.Definition, newest.Generation.Era
 	for _, number := range newest.Current {
 		f.LastLeg = max(f.LastLeg, number)
 		g := f.Leg(number)
@@ -134,6 +135,6 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 	for i := range f.Legs {
 		f.Legs[i].Runs = f.Legs[i].FirstRuns(f.Length)
 	}
-	f.Unequal = f.Count(catalog.Current) > 1
+	f.Labelled, f.Unequal = f.Length, f.Count(catalog.Current) > 1
 	return f, nil
 }

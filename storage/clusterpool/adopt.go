@@ -1,0 +1,159 @@
+package clusterpool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+	"ringo/storage/slab"
+)
+
+// ErrIncomplete says that an adoption would lose or outdate volumes, so a person has to decide.
+var ErrIncomplete = errors.New("not all of the pool was found")
+
+// AdoptLUN takes a LUN of a pool from the cluster that has it, which is fenced if it still lives. The
+// pool gets the name here. When all its LUNs are taken, Adopt finds its volumes.
+func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
+	if err := checkPoolName(name); err != nil {
+		return err
+	}
+	n.Erase = false
+	c, err := m.openCandidate(ctx, name, n)
+	if err != nil {
+		return err
+	}
+	if err := c.enterPool(ctx); err != nil {
+		return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
+	}
+	h := c.header
+	h.Era++
+	return c.add(ctx, h, func() error {
+		// The header comes first: a node that registers after the keys were read then finds it.
+		if err := c.registry.Register(ctx, c.key(1)); err != nil {
+			return err
+		}
+		if err := h.Write(c.registry); err != nil {
+			return err
+		}
+		if err := c.evict(ctx, func(uint64) bool { return true }); err != nil {
+			return err
+		}
+		// A key that is missing makes the LUN reset, in case the last cluster died within a fence.
+		return errors.Join(c.registry.Evict(ctx, c.key(2)), c.probe(ctx))
+	})
+}
+
+// enterPool enters the pool that the LUN's header names into the catalog, unless it is there.
+func (c *candidate) enterPool(ctx context.Context) error {
+	h, s := c.header, c.manager.State()
+	if h == nil {
+		return fmt.Errorf("%w: %w", catalog.ErrInvalid, slab.ErrNone)
+	}
+	if original := s.LUNs[h.LUN]; original != nil {
+		return fmt.Errorf("%w: it is %s of pool %s, or a clone of it", catalog.ErrExists, original, original.Pool)
+	}
+	for _, p := range s.Pools {
+		switch {
+		case p.ID == h.Pool && p.Name == c.Pool && p.Adopting:
+			return nil
+		case p.ID == h.Pool:
+			return fmt.Errorf("%w: its pool is %s here; erase it and add it", catalog.ErrExists, p.Name)
+		case p.Name == c.Pool:
+			return fmt.Errorf("%w: it belongs to pool %q, and %s is another", catalog.ErrExists, h.PoolName, p.Name)
+		}
+	}
+	return c.manager.propose(ctx, &catalog.Change{CreatePool: &catalog.Pool{ID: h.Pool, Name: c.Pool, Copies: h.Copies, Era: h.Era + 1, Adopting: true}})
+}
+
+// Adoption is the result of Adopt.
+type Adoption struct {
+	Volumes int
+	// Definitions are those of the VMs that last had the volumes, each once.
+	Definitions []string
+	Warnings    []string
+}
+
+// Adopt reads the volumes of a pool from its LUNs. If a current copy of one is on a LUN that is missing,
+// that may have gone on alone: only force goes on then, and also leaves out volumes that are damaged.
+func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption, error) {
+	p := m.State().Pools[name]
+	if p == nil || !p.Adopting {
+		return nil, fmt.Errorf("pool %s: %w, or its adoption is complete", name, catalog.ErrNotFound)
+	}
+	found, err := m.rebuild(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	change, a := &catalog.Adopt{Pool: *p}, &Adoption{}
+	for _, f := range found {
+		base := slices.IndexFunc(found, func(o slab.Found) bool { return o.ID == f.Base && o.Damage == nil })
+		if f.Damage == nil && f.Base != 0 && base < 0 {
+			f.Damage = errors.New("its template was not found")
+		}
+		if f.Damage != nil {
+			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s cannot be used: %v", f.Name, f.Damage))
+			continue
+		}
+		if len(f.Missing) > 0 {
+			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s has a current copy on a LUN that is missing, which may be newer", f.Name))
+		}
+		if f.Definition != "" && !slices.Contains(a.Definitions, f.Definition) {
+			a.Definitions = append(a.Definitions, f.Definition)
+		}
+		change.Pool.Era, change.Volumes = max(change.Pool.Era, f.Era+1), append(change.Volumes, f.Volume)
+	}
+	if len(a.Warnings) > 0 && !force {
+		return nil, fmt.Errorf("%w: %s; adopt its other LUNs too, or force it", ErrIncomplete, strings.Join(a.Warnings[:min(len(a.Warnings), 3)], "; "))
+	}
+	a.Warnings = append(a.Warnings, renameTwins(change.Volumes)...)
+	if err := m.propose(ctx, &catalog.Change{Adopt: change}); err != nil {
+		return nil, err
+	}
+	for _, v := range change.Volumes { // the catalog learns their use and their snapshots
+		if err := (&Pool{m, name}).withVolume(&v, catalog.Update{}, func(*pool.Pool) error { return nil }); err != nil {
+			a.Warnings = append(a.Warnings, err.Error())
+		}
+	}
+	a.Volumes = len(change.Volumes)
+	return a, nil
+}
+
+// renameTwins gives unique names to volumes that have the same. One of them was in the trash, which
+// the LUNs do not record.
+func renameTwins(volumes []catalog.Volume) (warnings []string) {
+	counts := map[string]int{}
+	for _, v := range volumes {
+		counts[v.Name]++
+	}
+	for i := range volumes {
+		if v := &volumes[i]; counts[v.Name] > 1 {
+			name := fmt.Sprintf("%.50s-%08x", v.Name, uint32(v.ID))
+			warnings = append(warnings, fmt.Sprintf("several volumes were called %s, so one is %s now; the others may have been deleted ones", v.Name, name))
+			v.Name = name
+		}
+	}
+	return warnings
+}
+
+// rebuild reads the volumes of a pool from all its LUNs.
+func (m *Manager) rebuild(ctx context.Context, p *catalog.Pool) ([]slab.Found, error) {
+	(&Pool{m, p.Name}).awaitRoutes()
+	luns := slices.DeleteFunc(m.State().LUNsOf(p.Name), func(l *catalog.LUN) bool { return l.Adder != "" })
+	ports := map[catalog.ID]block.Disk{}
+	for _, l := range luns {
+		r := m.routes.Router(l.ID)
+		if r == nil || !r.Status().Ready {
+			return nil, fmt.Errorf("%w: there is no route to %s", ErrUnavailable, l)
+		}
+		port := r.Open(func(*catalog.State) bool { return true })
+		defer port.Close()
+		defer context.AfterFunc(ctx, func() { _ = port.Close() })()
+		ports[l.ID] = port
+	}
+	return slab.Rebuild(p, luns, func(id catalog.ID) block.Disk { return ports[id] })
+}

@@ -1,0 +1,205 @@
+package clusterpool
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+	"ringo/storage/slab"
+)
+
+// Report is the result of a check.
+type Report struct {
+	Volumes  int      // whose labels and headers were checked
+	Busy     []string // whose maps and data were not, since they are in use
+	Compared uint64   // bytes that are equal on all current legs
+	Problems []string
+}
+
+// Check proves a pool while it is in use: that no slab has two owners, that the LUNs alone give the
+// volumes of the catalog, and that the map of each unused volume is sound. With data it also reads all
+// current legs of these, and compares them.
+func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, error) {
+	before := m.State()
+	p := before.Pools[name]
+	if p == nil || p.Adopting {
+		return nil, fmt.Errorf("pool %s: %w, or its adoption is not complete", name, catalog.ErrNotFound)
+	}
+	found, err := m.rebuild(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	after, r := m.State(), &Report{Problems: before.Check(name)}
+	byID := map[catalog.ID]*slab.Found{}
+	for i, f := range found {
+		if byID[f.ID] = &found[i]; before.Volumes[f.ID] == nil && after.Volumes[f.ID] == nil {
+			r.Problems = append(r.Problems, fmt.Sprintf("the LUNs have a volume %s that the cluster does not know", f.Name))
+		}
+	}
+	for _, v := range before.VolumesOf(name) {
+		if v.Incomplete || v.Deleting {
+			continue
+		}
+		var problems []string
+		if r.Volumes++; v == after.Volumes[v.ID] { // else the LUNs may be older or newer than it
+			problems = compareLabels(v, byID[v.ID])
+		}
+		err := m.repair(v.ID, func(o *owned) error {
+			more, err := o.check(ctx, data, &r.Compared)
+			if _, _, lost := o.legs.owner(); lost != nil {
+				return catalog.ErrStale
+			}
+			problems = append(problems, more...)
+			return err
+		})
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case errors.Is(err, catalog.ErrStale):
+			r.Busy = append(r.Busy, v.Name)
+		case err != nil:
+			problems = append(problems, err.Error())
+		}
+		for _, problem := range problems {
+			r.Problems = append(r.Problems, fmt.Sprintf("volume %s: %s", v.Name, problem))
+		}
+	}
+	return r, nil
+}
+
+// compareLabels says how a volume, as the LUNs have it, differs from the catalog.
+func compareLabels(v *catalog.Volume, f *slab.Found) (problems []string) {
+	switch {
+	case f == nil:
+		return []string{"it has no label or no header on the LUNs"}
+	case f.Damage != nil:
+		return []string{f.Damage.Error()}
+	}
+	for _, g := range v.Legs {
+		switch x := f.Leg(g.Number); {
+		case g.State != catalog.Current:
+		case x == nil || x.State != catalog.Current:
+			problems = append(problems, fmt.Sprintf("the headers do not name its current copy on %s", g.Domain))
+		case !slices.Equal(x.FirstRuns(v.Labelled), g.FirstRuns(v.Labelled)):
+			problems = append(problems, fmt.Sprintf("the labels of its copy on %s name other slabs than the cluster does", g.Domain))
+		}
+	}
+	return problems
+}
+
+// openLegAlone opens the private pool on one leg, for reading.
+func (m *Manager) openLegAlone(v *catalog.Volume, l *leg) (*content, error) {
+	c, err := m.newContent(v)
+	if err != nil {
+		return nil, err
+	}
+	if c.pool, err = pool.OpenElastic(l.mirror.Data, pool.Elastic{Account: m.env.Account, Base: c.baseDisk(), ReadOnly: true}); err != nil {
+		c.close()
+		return nil, fmt.Errorf("its copy on %s: %w", l.domain, err)
+	}
+	return c, nil
+}
+
+// check opens each current leg by itself, and with data compares it with the first.
+func (o *owned) check(ctx context.Context, data bool, compared *uint64) (problems []string, err error) {
+	_, v, err := o.legs.owner()
+	if err != nil {
+		return nil, err
+	}
+	own := *v
+	own.Base = 0 // its template is checked by itself
+	var copies []*content
+	legs := o.legs.list()
+	for _, l := range legs {
+		c, err := o.manager.openLegAlone(&own, l)
+		if err != nil {
+			return problems, err
+		}
+		defer c.close()
+		for _, problem := range c.pool.Check() {
+			problems = append(problems, fmt.Sprintf("its copy on %s: %s", l.domain, problem))
+		}
+		if copies = append(copies, c); !slices.Equal(c.pool.Volumes(), copies[0].pool.Volumes()) {
+			return append(problems, fmt.Sprintf("its copies on %s and %s have different maps", legs[0].domain, l.domain)), nil
+		}
+	}
+	if !data {
+		return problems, nil
+	}
+	for _, inner := range copies[0].pool.Volumes() {
+		if err := compareData(ctx, legs, copies, inner.Name, compared); err != nil {
+			return problems, err
+		}
+	}
+	return problems, nil
+}
+
+// compareData reads a disk of the private pool from all legs.
+func compareData(ctx context.Context, legs []*leg, copies []*content, name string, compared *uint64) error {
+	var disks []block.Disk
+	for _, c := range copies {
+		d, err := c.pool.Volume(name)
+		if err != nil {
+			return err
+		}
+		defer d.Close()
+		disks = append(disks, d)
+	}
+	other := make([]byte, 1<<20)
+	return eachData(disks[0], func(offset uint64, data []byte) error {
+		for i := 1; i < len(disks); i++ {
+			if err := block.ReadAt(disks[i], other[:len(data)], offset); err != nil {
+				return fmt.Errorf("its copy on %s: %w", legs[i].domain, err)
+			}
+			if !bytes.Equal(data, other[:len(data)]) {
+				return fmt.Errorf("its copies on %s and %s differ in the %d bytes from %d of %s", legs[0].domain, legs[i].domain, len(data), offset, name)
+			}
+		}
+		*compared += uint64(len(data))
+		return ctx.Err()
+	})
+}
+
+// Salvage copies a stale leg of a volume into a new one, for the day on which its current legs are lost
+// for good. The copy is the volume as it was when that leg was dropped, as after a power cut.
+func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
+	m := p.manager
+	v, err := p.findVolume(from)
+	if err != nil {
+		return err
+	}
+	consistent := func(g *catalog.Leg) bool { return g != nil && g.State == catalog.Stale && g.Resync == nil }
+	var best *catalog.Leg
+	s := m.State()
+	for i := range v.Legs {
+		if g := &v.Legs[i]; consistent(g) && m.reachable(g) && s.Fenced(g) && (best == nil || g.Fence > best.Fence) {
+			best = g
+		}
+	}
+	if best == nil {
+		return fmt.Errorf("%w: volume %s has no stale copy that is reachable and that no resync has begun to overwrite", catalog.ErrInvalid, v.FullName())
+	}
+	set := m.newLegSet(s, v)
+	defer set.close()
+	c, err := m.openLegAlone(v, set.add(s, best))
+	if err != nil {
+		return fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	defer c.close()
+	source, err := c.open("", reading, func() {})
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return p.copyDisk(source, to, v.Copies, progress, func() error {
+		if !consistent(m.State().Volumes[v.ID].Leg(best.Number)) {
+			return fmt.Errorf("volume %s: a current copy is back, and its resync has begun", v.FullName())
+		}
+		return nil
+	})
+}

@@ -1,0 +1,194 @@
+package clusterpool
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+)
+
+// make creates a volume, whose private pool fill gives its content. It is listed only afterwards, and
+// is deleted if that fails or the node is lost meanwhile.
+func (p *Pool) make(d catalog.Description, fill func(*owned) error) error {
+	m := p.manager
+	id, err := p.reserve(d)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if v := m.State().Volumes[id]; v != nil && v.Deleting {
+			_ = m.repair(id, nil) // else the housekeeping frees it
+		}
+	}()
+	o, err := m.hold(id, task, "")
+	if err != nil {
+		return err
+	}
+	defer o.release()
+	return fill(o)
+}
+
+// reserve enters an incomplete volume into the catalog.
+func (p *Pool) reserve(d catalog.Description) (catalog.ID, error) {
+	m, record := p.manager, p.record()
+	if d.Size%uint64(p.Sector()) != 0 {
+		return 0, fmt.Errorf("%w: size: want a multiple of %d bytes, not %d", catalog.ErrInvalid, p.Sector(), d.Size)
+	}
+	if most := pool.MaxSize(maxExtent); d.Size > most {
+		return 0, fmt.Errorf("%w: size: want at most %d bytes, not %d", catalog.ErrInvalid, most, d.Size)
+	}
+	capacity, _ := p.Space()
+	d.Extent = cmp.Or(d.Extent, min(pool.DefaultExtent(cmp.Or(d.Size, capacity)), maxExtent))
+	d.Copies = cmp.Or(d.Copies, record.Copies)
+	p.awaitRoutes()
+	for {
+		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: m.unreachableDomains(m.State(), p.name)}
+		if err := m.propose(m.life, &catalog.Change{Create: c}); !errors.Is(err, catalog.ErrNoSpace) || !m.evictTrash(p.name) {
+			return c.ID, translate(err)
+		}
+	}
+}
+
+// maxExtent is the largest extent of a cluster volume, which makes its largest size 64 TiB.
+const maxExtent = 1 << 20
+
+// complete gives a new volume its content, and lists it.
+func complete(seal bool, fill func(*pool.Pool) error) func(*owned) error {
+	return func(o *owned) error {
+		// The update is never empty, so it is sent even if the content is as the volume was created.
+		return o.change(catalog.Update{Seal: seal, Labelled: 1}, fill)
+	}
+}
+
+// Create makes an empty volume with the pool's number of copies.
+func (p *Pool) Create(name string, size uint64) error { return p.CreateWith(name, size, 0) }
+
+// CreateWith makes an empty volume with a number of copies; 0 takes the pool's.
+func (p *Pool) CreateWith(name string, size uint64, copies int) error {
+	if err := checkPlainName(name); err != nil {
+		return err
+	}
+	d := catalog.Description{Name: name, Size: size, Copies: copies}
+	return p.make(d, complete(false, func(inner *pool.Pool) error { return inner.Create(mainName, size) }))
+}
+
+// Import is pool.Pool.Import.
+func (p *Pool) Import(name string, size uint64, r io.Reader) error {
+	if err := checkPlainName(name); err != nil {
+		return err
+	}
+	return p.make(catalog.Description{Name: name, Size: size}, complete(false, func(inner *pool.Pool) error { return inner.Import(mainName, size, r) }))
+}
+
+// ImportTrimmed is pool.Pool.ImportTrimmed.
+func (p *Pool) ImportTrimmed(name string, size uint64, r io.Reader, keep func() (uint64, error)) error {
+	if err := checkPlainName(name); err != nil {
+		return err
+	}
+	return p.make(catalog.Description{Name: name, Size: size}, complete(false, func(inner *pool.Pool) error {
+		return inner.ImportTrimmed(mainName, size, r, keep)
+	}))
+}
+
+// Keep is pool.Pool.Keep.
+func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error {
+	if err := pool.CheckName(name); err != nil {
+		return err
+	}
+	return p.make(catalog.Description{Name: name, Size: size}, complete(true, func(inner *pool.Pool) error { return inner.Keep(mainName, size, fill) }))
+}
+
+// Stage is pool.Pool.Stage. The temporary volume has one copy.
+func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
+	d := catalog.Description{Name: fmt.Sprintf("%s.upload-%x", name, uint32(newID())), Size: size, Copies: 1}
+	return p.make(d, func(o *owned) error { return o.content.pool.Stage(mainName, size, r, use) })
+}
+
+// Copy makes a volume with the content of another, or of a snapshot. Of a template it makes a linked
+// clone, which takes no time and no space.
+func (p *Pool) Copy(from, to string, o pool.CopyOptions) error {
+	v, snapshot, err := p.Find(from)
+	if err != nil {
+		return err
+	}
+	if !v.Sealed || snapshot != "" || v.Base != 0 {
+		return p.CopyWhole(from, to, o)
+	}
+	if err := checkPlainName(to); err != nil {
+		return err
+	}
+	d := catalog.Description{Name: to, Size: v.Size, Extent: v.Extent, Base: v.ID}
+	return p.make(d, complete(false, func(inner *pool.Pool) error { return inner.Create(mainName, v.Size) }))
+}
+
+// CopyWhole is Copy, but never makes a linked clone.
+func (p *Pool) CopyWhole(from, to string, o pool.CopyOptions) error {
+	v, snapshot, err := p.Find(from)
+	if err != nil {
+		return err
+	}
+	how := reading
+	if o.Resting {
+		how = resting
+	}
+	source, err := p.open(v, snapshot, how)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return p.copyDisk(source, to, v.Copies, o.Progress, func() error { return nil })
+}
+
+// copyDisk makes a volume of a disk. valid is asked before it is listed.
+func (p *Pool) copyDisk(source block.Disk, to string, copies int, progress func(uint64) error, valid func() error) error {
+	if err := checkPlainName(to); err != nil {
+		return err
+	}
+	size := source.Info().Size
+	return p.make(catalog.Description{Name: to, Size: size, Copies: copies}, complete(false, func(inner *pool.Pool) error {
+		if err := inner.Create(mainName, size); err != nil {
+			return err
+		}
+		d, err := inner.Volume(mainName)
+		if err != nil {
+			return err
+		}
+		defer d.Close()
+		err = eachData(source, func(offset uint64, data []byte) error {
+			if slices.ContainsFunc(data, func(b byte) bool { return b != 0 }) {
+				if err := block.WriteAt(d, data, offset); err != nil {
+					return err
+				}
+			}
+			if progress == nil {
+				return nil
+			}
+			return progress(uint64(len(data)))
+		})
+		if err != nil {
+			return err
+		}
+		return errors.Join(block.Sync(d), valid())
+	}))
+}
+
+// eachData reads all of a disk but its holes.
+func eachData(d block.Disk, f func(offset uint64, data []byte) error) error {
+	buffer := make([]byte, 1<<20)
+	for at, n := block.NextData(d, 0); n > 0; at, n = block.NextData(d, at) {
+		data := buffer[:min(n, uint64(len(buffer)))]
+		if err := block.ReadAt(d, data, at); err != nil {
+			return err
+		}
+		if err := f(at, data); err != nil {
+			return err
+		}
+		at += uint64(len(data))
+	}
+	return nil
+}

@@ -1,0 +1,219 @@
+package clusterpool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+	"ringo/storage/slab"
+)
+
+const (
+	choreInterval = 3 * time.Second
+	// orphanTime is how long this node may own a volume that it does not have open, as it does between
+	// a failover and the start of the VM.
+	orphanTime = time.Minute
+)
+
+// housekeeper looks after the volumes and LUNs that no open volume does. Every node has one; the
+// catalog settles their races.
+type housekeeper struct {
+	*Manager
+	orphans   map[catalog.ID]time.Time // since when
+	failed    map[catalog.ID]time.Time // when a repair last failed
+	repairing chan struct{}            // is closed when the current repair has ended
+}
+
+func (h *housekeeper) run() {
+	chores := h.chores.Watch()
+	defer chores.Close()
+	h.failed, h.repairing = map[catalog.ID]time.Time{}, make(chan struct{})
+	close(h.repairing)
+	for {
+		select {
+		case <-time.After(choreInterval/2 + rand.N(choreInterval)):
+		case <-chores.C:
+		case <-h.life.Done():
+			return
+		}
+		s := h.State()
+		h.growLUNs(s)
+		h.tidy(s)
+		select {
+		case <-h.repairing:
+			h.repairing = make(chan struct{})
+			h.work.Go(func() {
+				defer close(h.repairing)
+				h.repairIdle()
+			})
+		default:
+		}
+	}
+}
+
+// growLUNs gives the pools the slabs of LUNs that have grown.
+func (h *housekeeper) growLUNs(s *catalog.State) {
+	for _, id := range slices.Sorted(maps.Keys(s.LUNs)) {
+		l := s.LUNs[id]
+		if slabs := slab.Size(s.Pools[l.Pool].Slab).Count(h.Route(id).Size); slabs > l.Slabs {
+			if h.propose(h.life, &catalog.Change{SizeLUN: &catalog.SizeLUN{LUN: id, Slabs: slabs}}) == nil {
+				h.env.Infof("pool %s: %s has grown to %d slabs", l.Pool, l, slabs)
+			}
+		}
+	}
+}
+
+// tidy gives up what the catalog has for this node although it is not open, and empties the trash.
+func (h *housekeeper) tidy(s *catalog.State) {
+	orphans := map[catalog.ID]time.Time{}
+	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool {
+		return v.Owner == h.env.Node || v.Readers[h.env.Node] != 0 || v.Trashed != 0
+	}) {
+		if v.Trashed != 0 && !v.Deleting && time.Since(time.Unix(v.Trashed, 0)) >= pool.Retention {
+			_ = h.propose(h.life, &catalog.Change{Edit: &catalog.Edit{Volume: v.ID, Epoch: v.Epoch, Delete: true}}) // it may have clones
+		}
+		h.ifIdle(v.ID, func(v *catalog.Volume, owned, shared bool) {
+			if v.Readers[h.env.Node] != 0 && !shared {
+				h.unshare(v.ID)
+			}
+			if v.Owner != h.env.Node || owned {
+				return
+			}
+			if orphans[v.ID] = cmp.Or(h.orphans[v.ID], time.Now()); h.isSpent(v) || time.Since(orphans[v.ID]) >= orphanTime {
+				_ = h.abandon(h.life, v) // the next round tries again
+			}
+		})
+	}
+	h.orphans = orphans
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.spent, func(id catalog.ID, epoch uint64) bool {
+		return s.Volumes[id] == nil && epoch <= s.Clock || s.Volumes[id] != nil && s.Volumes[id].Epoch > epoch
+	})
+}
+
+// selectVolumes returns volumes in the order of their IDs.
+func selectVolumes(s *catalog.State, which func(*catalog.Volume) bool) (some []*catalog.Volume) {
+	for _, v := range s.Volumes {
+		if which(v) {
+			some = append(some, v)
+		}
+	}
+	slices.SortFunc(some, func(a, b *catalog.Volume) int { return cmp.Compare(a.ID, b.ID) })
+	return some
+}
+
+// ifIdle calls f under a volume's lock, unless it is being opened or closed, and says how this node has
+// it open.
+func (m *Manager) ifIdle(id catalog.ID, f func(v *catalog.Volume, owned, shared bool)) {
+	m.mu.Lock()
+	busy := m.locks[id] != nil
+	m.mu.Unlock()
+	if busy {
+		return
+	}
+	defer m.lock(id)()
+	m.mu.Lock()
+	shared, v := m.shared[id] != nil, m.State().Volumes[id]
+	owned := v != nil && slices.ContainsFunc(m.sets, func(s *legSet) bool { return s.id == id && s.epoch.Load() == v.Epoch })
+	m.mu.Unlock()
+	if v != nil {
+		f(v, owned, shared)
+	}
+}
+
+// repairIdle repairs the volumes without an owner, one after the other.
+func (h *housekeeper) repairIdle() {
+	maps.DeleteFunc(h.failed, func(_ catalog.ID, at time.Time) bool { return time.Since(at) > time.Minute })
+	s := h.State()
+	anyLost := slices.ContainsFunc(slices.Collect(maps.Keys(s.LUNs)), func(id catalog.ID) bool { return h.Route(id).Failed })
+	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool { return v.Owner == "" && (anyLost || !whole(v)) }) {
+		s := h.State()
+		if v = s.Volumes[v.ID]; v == nil || v.Owner != "" || !h.failed[v.ID].IsZero() || !h.needsRepair(s, v) {
+			continue
+		}
+		if err := h.repair(v.ID, nil); err != nil && !errors.Is(err, catalog.ErrStale) {
+			h.failed[v.ID] = time.Now()
+		}
+	}
+}
+
+// needsRepair reports whether an owner on this node could do something for a volume now.
+func (m *Manager) needsRepair(s *catalog.State, v *catalog.Volume) bool {
+	usable := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
+	return (usable || v.Deleting) && (v.Unequal || m.plan(s, v) != repairStep{})
+}
+
+// repair takes a volume without an owner, takes all steps of repair that are possible, and then calls
+// f if that is not nil. Any other user may take the volume from it meanwhile.
+func (m *Manager) repair(id catalog.ID, f func(*owned) error) error {
+	o, err := m.holdForRepair(id)
+	if err != nil {
+		return err
+	}
+	defer o.close()
+	r := repairer{owned: o}
+	for r.step(o.legs.life) {
+	}
+	if s, v, lost := o.legs.owner(); lost == nil && m.needsRepair(s, v) {
+		return ErrUnavailable
+	}
+	if f == nil {
+		return nil
+	}
+	return f(o)
+}
+
+func (m *Manager) holdForRepair(id catalog.ID) (*owned, error) {
+	ctx, cancel := context.WithTimeout(m.life, openTimeout)
+	defer cancel()
+	holder := catalog.Holder{Kind: catalog.Repair}
+	unlock := m.lock(id)
+	s := m.State()
+	v := s.Volumes[id]
+	err := catalog.ErrStale
+	if v != nil && v.Owner == "" {
+		s, v, err = m.acquire(ctx, id, holder)
+	}
+	if err != nil {
+		unlock()
+		return nil, err
+	}
+	o := m.newOwned(m.newLegSet(s, v), holder)
+	o.legs.epoch.Store(v.Epoch)
+	if unlock(); v.Deleting {
+		return o, nil
+	}
+	if err = o.ownLegs(ctx, v, ""); err == nil {
+		err = o.space.label(v.Length)
+	}
+	if err != nil {
+		o.close()
+		return nil, err
+	}
+	return o, nil
+}
+
+// purge deletes a volume for good, and frees its slabs now where they are reachable.
+func (m *Manager) purge(v *catalog.Volume) error {
+	if err := m.propose(m.life, &catalog.Change{Edit: &catalog.Edit{Volume: v.ID, Epoch: v.Epoch, Delete: true}}); err != nil {
+		return translate(err)
+	}
+	_ = m.repair(v.ID, nil) // else the housekeeping does it
+	return nil
+}
+
+// evictTrash purges the oldest volume in the trash of a pool, and reports whether there was one.
+func (m *Manager) evictTrash(pool string) bool {
+	s := m.State()
+	trash := selectVolumes(s, func(v *catalog.Volume) bool {
+		return v.Pool == pool && v.Trashed != 0 && !v.Deleting && len(s.ClonesOf(v.ID)) == 0
+	})
+	return len(trash) > 0 && m.purge(slices.MinFunc(trash, func(a, b *catalog.Volume) int { return cmp.Compare(a.Trashed, b.Trashed) })) == nil
+}

@@ -1,0 +1,118 @@
+package clusterpool
+
+import (
+	"context"
+	"time"
+
+	"ringo/storage/catalog"
+)
+
+const (
+	// sweepInterval is the least time for which a region is idle before its bit is cleared.
+	sweepInterval = 30 * time.Second
+	// reportInterval is how often a volume that is written tells the catalog how much it uses.
+	reportInterval = time.Minute
+)
+
+// maintain starts the upkeep of an open volume. Each part waits for other things, so each has its
+// own goroutine.
+func (o *owned) maintain() {
+	var ctx context.Context
+	ctx, o.stop = context.WithCancel(o.legs.life)
+	o.work.Go(func() { o.followCatalog(ctx) })
+	o.work.Go(func() { o.keepSpace(ctx) })
+	o.work.Go(func() { o.keepRepaired(ctx) })
+}
+
+// followCatalog stamps the headers and lets the volume grow when the catalog changes. It ends the
+// volume's I/O when this node has lost it.
+func (o *owned) followCatalog(ctx context.Context) {
+	for last := (*catalog.Volume)(nil); ; {
+		_, newer := o.manager.env.Log.State()
+		_, v, err := o.legs.owner()
+		if err != nil {
+			o.sever()
+			return
+		}
+		var retry <-chan time.Time
+		if v != last {
+			if last = v; o.legs.stamper.stamp() != nil || o.growIfAsked() != nil {
+				last, retry = nil, time.After(time.Second)
+			}
+		}
+		select {
+		case <-newer:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// growIfAsked applies a size that a user has given the volume since it was last reported.
+func (o *owned) growIfAsked() error {
+	o.updating.Lock()
+	_, v, err := o.legs.owner()
+	asked := err == nil && v.Size != o.reported.Size
+	o.updating.Unlock()
+	if !asked {
+		return err
+	}
+	if err := o.followSize(v); err != nil {
+		return err
+	}
+	o.updating.Lock()
+	defer o.updating.Unlock()
+	o.reported.Size = v.Size
+	return nil
+}
+
+// keepSpace refills and returns the reserve, clears the bitmap and reports the volume's use.
+func (o *owned) keepSpace(ctx context.Context) {
+	review, sweep, report := time.NewTicker(time.Second), time.NewTicker(sweepInterval), time.NewTimer(0)
+	defer review.Stop()
+	defer sweep.Stop()
+	defer report.Stop()
+	for {
+		select {
+		case <-o.space.due:
+			o.space.refill()
+		case <-review.C:
+			o.space.giveBack(ctx)
+		case <-sweep.C:
+			_ = o.sweep() // the bits stay for now
+		case <-report.C:
+			o.updating.Lock()
+			if _, v, err := o.legs.owner(); err == nil && !v.Incomplete {
+				_ = o.report(catalog.Update{}) // it is repeated
+			}
+			o.updating.Unlock()
+			report.Reset(reportInterval)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// keepRepaired takes each step of repair that becomes possible.
+func (o *owned) keepRepaired(ctx context.Context) {
+	r := repairer{owned: o}
+	for {
+		s, newer := o.manager.env.Log.State()
+		var later <-chan time.Time
+		if v := s.Volumes[o.legs.id]; v != nil && (!whole(v) || o.legs.mirror.Unequal()) {
+			if r.step(ctx) {
+				continue
+			}
+			later = time.After(time.Second)
+		} else {
+			later = time.After(sweepInterval)
+		}
+		select {
+		case <-newer:
+		case <-later:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

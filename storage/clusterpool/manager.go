@@ -1,0 +1,187 @@
+package clusterpool
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/internal/oplock"
+	"ringo/internal/wait"
+	"ringo/memory/budget"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/route"
+	"ringo/storage/slab"
+)
+
+const (
+	commitTimeout = 5 * time.Second
+	// openTimeout is how long an open waits for the cluster and for the LUNs.
+	openTimeout = 15 * time.Second
+)
+
+// Env is what cluster pools need of their node.
+type Env struct {
+	Node, Site string
+	Cluster    uint64
+	Log        catalog.Log
+	// Open connects to a LUN of a SAN, or opens one of this node's disks as a route.Local. A disk is
+	// found by its header, or by its name if it has no ID yet. Instance 1 is a second connection to a
+	// LUN, for the fencing probe.
+	Open func(ctx context.Context, l *catalog.LUN, instance int) (r block.Registry, free func() error, err error)
+	// Dial opens an authenticated connection to a peer, which passes it to Manager.Serve.
+	Dial func(ctx context.Context, peer string) (net.Conn, error)
+	// CheckEmpty says why a disk may hold somebody's data.
+	CheckEmpty func(block.Disk) error
+	// ResyncRate is how many bytes a second all resyncs of this node may copy together.
+	ResyncRate   func() uint64
+	Account      *budget.Account
+	Infof, Warnf func(format string, args ...any)
+}
+
+// Manager has the cluster volumes that a node uses. Any goroutine may use it.
+type Manager struct {
+	env    Env
+	routes *route.Manager
+	life   context.Context
+	end    context.CancelFunc
+	work   sync.WaitGroup
+	serial atomic.Uint64 // of updates and of shares
+	pacer  pacer
+
+	failures wait.Signal // a write has failed on a leg
+	chores   wait.Signal // somebody waits for the housekeeping
+
+	mu     sync.Mutex // protects the maps
+	locks  map[catalog.ID]*volumeLock
+	owned  map[catalog.ID]*owned
+	shared map[catalog.ID]*shared
+	sets   []*legSet
+	// spent has the epoch in which this node last gave each volume up, while the catalog may not know.
+	spent map[catalog.ID]uint64
+}
+
+// volumeLock serializes the opening and closing of one volume.
+type volumeLock struct {
+	oplock.Mutex
+	users int // Manager.mu protects it
+}
+
+// NewManager begins to follow the catalog.
+func NewManager(env Env) *Manager {
+	m := &Manager{
+		env: env, locks: map[catalog.ID]*volumeLock{}, owned: map[catalog.ID]*owned{}, shared: map[catalog.ID]*shared{},
+		spent: map[catalog.ID]uint64{}, pacer: pacer{rate: env.ResyncRate, turns: make(chan struct{}, parallelResyncs)},
+	}
+	m.life, m.end = context.WithCancel(context.Background())
+	m.routes = route.NewManager(route.Env{
+		Node: env.Node, Cluster: env.Cluster, Log: env.Log, Dial: env.Dial, Infof: env.Infof, Warnf: env.Warnf,
+		Open: func(ctx context.Context, l *catalog.LUN) (block.Registry, func() error, error) {
+			return env.Open(ctx, l, 0)
+		},
+		Verify: func(d block.Disk, l *catalog.LUN) error { return slab.Verify(d, env.Cluster, l) },
+	})
+	m.work.Go(m.monitor)
+	m.work.Go((&housekeeper{Manager: m}).run)
+	return m
+}
+
+// Close ends all I/O. Volumes that are still open fail their requests.
+func (m *Manager) Close() {
+	m.end()
+	m.routes.Close()
+	m.work.Wait()
+}
+
+// Serve forwards the requests of a peer until its connection ends.
+func (m *Manager) Serve(peer string, conn net.Conn) error { return m.routes.Serve(peer, conn) }
+
+// State returns the latest catalog.
+func (m *Manager) State() *catalog.State {
+	s, _ := m.env.Log.State()
+	return s
+}
+
+// Route returns the status of this node's route to a LUN.
+func (m *Manager) Route(lun catalog.ID) route.Status {
+	if r := m.routes.Router(lun); r != nil {
+		return r.Status()
+	}
+	return route.Status{}
+}
+
+func (m *Manager) propose(ctx context.Context, c *catalog.Change) error {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	err := m.env.Log.Propose(ctx, c)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return err
+}
+
+// await calls done after each change of the catalog or of a route, until it is true or fails.
+func (m *Manager) await(ctx context.Context, done func(*catalog.State) (bool, error)) error {
+	routes := m.routes.Watch()
+	defer routes.Close()
+	for {
+		s, newer := m.env.Log.State()
+		if ok, err := done(s); ok || err != nil {
+			return err
+		}
+		select {
+		case <-newer:
+		case <-routes.C:
+		case <-ctx.Done():
+			return ErrUnavailable
+		}
+	}
+}
+
+// lock takes a volume's lock, and returns the function that frees it.
+func (m *Manager) lock(id catalog.ID) (unlock func()) {
+	m.mu.Lock()
+	l := m.locks[id]
+	if l == nil {
+		l = &volumeLock{}
+		m.locks[id] = l
+	}
+	l.users++
+	m.mu.Unlock()
+	l.Lock()
+	return func() {
+		l.Unlock()
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if l.users--; l.users == 0 {
+			delete(m.locks, id)
+		}
+	}
+}
+
+func newID() catalog.ID { return catalog.ID(rand.Uint64() | 1) }
+
+// reachable reports whether requests to all LUNs of a leg are sent.
+func (m *Manager) reachable(g *catalog.Leg) bool {
+	for _, id := range g.LUNs() {
+		if s := m.Route(id); !s.Ready || s.Failed {
+			return false
+		}
+	}
+	return true
+}
+
+// unreachableDomains lists the domains of a pool that have a LUN without a route.
+func (m *Manager) unreachableDomains(s *catalog.State, pool string) []string {
+	domains := []string{}
+	for _, l := range s.LUNsOf(pool) {
+		if r := m.Route(l.ID); l.Adder == "" && (!r.Ready || r.Failed) {
+			domains = append(domains, l.Domain())
+		}
+	}
+	return domains
+}

@@ -1,0 +1,104 @@
+package clusterpool
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"ringo/storage/catalog"
+)
+
+const (
+	// The monitor looks at the legs seldom while all routes work, and often while one does not.
+	idleReview = 2 * time.Second
+	busyReview = 100 * time.Millisecond
+	// fenceLimit is how long a new owner waits for the fence of a leg before it goes on without it.
+	fenceLimit = 8 * time.Second
+)
+
+var errNotFenced = errors.New("its last owner cannot be fenced there")
+
+// monitor drops the legs that have failed, those of all volumes in one entry of the log. It takes no
+// lock of a volume: whoever holds one may be waiting for such a leg.
+func (m *Manager) monitor() {
+	routes, failures := m.routes.Watch(), m.failures.Watch()
+	defer routes.Close()
+	defer failures.Close()
+	for {
+		pause := idleReview
+		if m.review() {
+			pause = busyReview
+		}
+		t := time.NewTimer(pause)
+		select {
+		case <-t.C:
+		case <-routes.C:
+		case <-failures.C:
+		case <-m.life.Done():
+			return
+		}
+		t.Stop()
+	}
+}
+
+// review looks at all open legs, and reports whether one is in trouble.
+func (m *Manager) review() (busy bool) {
+	m.mu.Lock()
+	sets := m.sets
+	m.mu.Unlock()
+	var drop []catalog.LegRef
+	reasons, counts := map[string]error{}, map[string]int{}
+	for _, set := range sets {
+		for _, l := range set.list() {
+			if l.ready() && l.failure() == nil && time.Since(l.opened) > fenceLimit+idleReview {
+				continue
+			}
+			busy = busy || !l.ready() || l.failure() != nil
+			if why := set.review(l); why != nil {
+				drop = append(drop, set.ref(l))
+				reasons[l.domain] = why
+				counts[l.domain]++
+			}
+		}
+	}
+	if len(drop) > 0 && m.propose(m.life, &catalog.Change{Drop: drop}) == nil {
+		for _, domain := range slices.Sorted(maps.Keys(counts)) {
+			m.env.Warnf("%d mirrored volumes go on without their copies on %s: %v", counts[domain], domain, reasons[domain])
+		}
+	}
+	return busy
+}
+
+func (s *legSet) ref(l *leg) catalog.LegRef {
+	return catalog.LegRef{Volume: s.id, Epoch: s.epoch.Load(), Leg: l.number, Fence: l.fence}
+}
+
+// review says why a leg is to be dropped; nil if it stays. A current leg does until another is usable.
+// A reader cannot drop one, and only takes its reads back from it.
+func (s *legSet) review(l *leg) (why error) {
+	if s.epoch.Load() == 0 {
+		if l.unreachable(s.manager.State()) != nil && s.find((*leg).ready) != nil {
+			s.mirror.Recall(&l.mirror)
+		}
+		return nil
+	}
+	state, v, err := s.owner()
+	if err != nil || l.in(v) == nil {
+		return nil
+	}
+	if why = l.failure(); why == nil {
+		why = l.unreachable(state)
+	}
+	if why == nil && time.Since(l.opened) > fenceLimit && !state.Fenced(l.in(v)) {
+		why = errNotFenced
+	}
+	survivor := func(o *leg) bool {
+		g := o.in(v)
+		return o != l && g != nil && g.State == catalog.Current && o.ready() && state.Fenced(g)
+	}
+	if why == nil || l.in(v).State == catalog.Current && s.find(survivor) == nil {
+		return nil
+	}
+	return why
+}

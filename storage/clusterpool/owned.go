@@ -1,0 +1,201 @@
+package clusterpool
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/internal/oplock"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+)
+
+// mainName is the volume's name in its private pool. Its snapshots are mainName@SNAPSHOT.
+const mainName = "disk"
+
+// closeTimeout is how long a volume may take to write what it has, before it is given up undrained.
+const closeTimeout = 10 * time.Second
+
+// owned is a volume that this node has open as its owner.
+type owned struct {
+	manager *Manager
+	legs    *legSet
+	holder  catalog.Holder
+	content *content // nil for a repair
+	space   space
+	freezer freezer
+	work    sync.WaitGroup // what maintain has started
+	stop    context.CancelFunc
+
+	// updating is held during each update of the catalog and what has to go with it. It protects
+	// reported.
+	updating oplock.Mutex
+	reported catalog.Content
+	// equal says that the catalog may count the legs as equal.
+	equal atomic.Bool
+
+	users int // the volume's lock protects it
+}
+
+func (m *Manager) newOwned(legs *legSet, holder catalog.Holder) *owned {
+	o := &owned{manager: m, legs: legs, holder: holder, users: 1, stop: func() {}}
+	o.space = space{owned: o, due: make(chan struct{}, 1)}
+	return o
+}
+
+// open opens the legs and the private pool, which it creates for a new volume. It gives up when
+// ctx has ended and no leg is reachable.
+func (o *owned) open(ctx context.Context, v *catalog.Volume, definition string) (err error) {
+	defer context.AfterFunc(ctx, o.legs.closeIfUnreachable)()
+	if err := o.ownLegs(ctx, v, definition); err != nil {
+		return err
+	}
+	if v.Incomplete {
+		if err := errors.Join(o.space.label(v.Length), pool.CreateElastic(o.legs.mirror, v.Extent)); err != nil {
+			return err
+		}
+	}
+	if o.content, err = o.manager.newContent(v); err != nil {
+		return err
+	}
+	if o.content.pool, err = pool.OpenElastic(o.legs.mirror, o.elastic()); err != nil {
+		return err
+	}
+	return o.begin(v)
+}
+
+func (o *owned) ownLegs(ctx context.Context, v *catalog.Volume, definition string) error {
+	o.equal.Store(!v.Unequal)
+	o.space.labelled = v.Labelled
+	return o.legs.own(ctx, v.Epoch, definition)
+}
+
+func (o *owned) elastic() pool.Elastic {
+	return pool.Elastic{Account: o.manager.env.Account, Grow: o.space.grow, Used: o.space.used, Base: o.content.baseDisk()}
+}
+
+// begin ends the opening, once the private pool is open.
+func (o *owned) begin(v *catalog.Volume) error {
+	o.reported = catalog.Content{Size: v.Size, Used: v.Used, Snapshots: v.Snapshots}
+	if err := o.space.begin(o.content.pool.Needs()); err != nil || v.Incomplete {
+		return err
+	}
+	return o.followSize(v)
+}
+
+// followSize lets the volume grow to the size that the catalog has.
+func (o *owned) followSize(v *catalog.Volume) error {
+	if v.Incomplete || v.Size <= o.content.describe().Size {
+		return nil
+	}
+	return o.content.pool.Resize(mainName, v.Size)
+}
+
+// update commits a change as the owner. The caller holds updating.
+func (o *owned) update(u catalog.Update) error {
+	m := o.manager
+	u.Volume, u.Epoch, u.Serial, u.Labelled = o.legs.id, o.legs.epoch.Load(), m.serial.Add(1), o.space.labels()
+	return m.propose(m.life, &catalog.Change{Update: &u})
+}
+
+// commit is update for a caller that does not hold updating.
+func (o *owned) commit(u catalog.Update) error {
+	o.updating.Lock()
+	defer o.updating.Unlock()
+	return o.update(u)
+}
+
+// report tells the catalog the volume's size, use and snapshots if they have changed, with more changes.
+// The caller holds updating.
+func (o *owned) report(u catalog.Update) error {
+	now := o.content.describe()
+	if reflect.DeepEqual(now, o.reported) && u == (catalog.Update{}) {
+		return nil
+	}
+	u.Content = new(now)
+	u.Content.Was = o.reported.Size
+	err := o.update(u)
+	if err == nil {
+		o.reported = now
+	}
+	return err
+}
+
+// change runs an operation on the private pool, and reports its result.
+func (o *owned) change(u catalog.Update, f func(*pool.Pool) error) error {
+	if err := f(o.content.pool); err != nil {
+		return err
+	}
+	o.updating.Lock()
+	err := o.report(u)
+	o.updating.Unlock()
+	if err != nil {
+		return err
+	}
+	return o.legs.stamper.stamp()
+}
+
+// sever ends all I/O at once. Requests in flight may still land, until the next owner has fenced them.
+func (o *owned) sever() {
+	o.legs.close()
+	if o.content != nil && o.content.pool != nil {
+		o.content.pool.Abandon()
+	}
+}
+
+// close writes what the volume has, and gives it up. If the cluster does not answer, the housekeeping
+// does that later.
+func (o *owned) close() {
+	ctx, cancel := context.WithTimeout(o.manager.life, closeTimeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, o.sever)()
+	o.stop()
+	_, v, err := o.legs.owner()
+	if err != nil || o.legs.isFrozen() {
+		o.sever()
+	}
+	u := o.drain(ctx, v)
+	o.sever()
+	o.content.close()
+	o.manager.setSpent(o.legs.id, o.legs.epoch.Load())
+	if err == nil {
+		_ = o.commit(u)
+	}
+}
+
+// drain brings the volume to rest, and returns the update that releases it. v is nil if this node does
+// not own it any more.
+func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
+	u := catalog.Update{Release: catalog.Drained}
+	var err error
+	if c := o.content; c != nil && c.pool != nil {
+		now := c.describe()
+		now.Was = o.reported.Size
+		if err = c.closePool(); v != nil && !v.Incomplete {
+			u.Content, u.Shorten = &now, o.legs.size.Slabs(c.pool.Needs())
+		}
+	}
+	o.work.Wait()
+	o.legs.mirror.Drain()
+	err = errors.Join(err, o.sweep(), o.sweep())
+	o.legs.setFrozen(true)
+	if err != nil || o.legs.settleWrites(ctx) != nil || o.hidesUnequal() {
+		return catalog.Update{Release: catalog.Undrained}
+	}
+	return u
+}
+
+// hidesUnequal reports whether the legs may differ although the catalog may not say so.
+func (o *owned) hidesUnequal() bool { return o.legs.mirror.Unequal() && o.equal.Load() }
+
+// sweep clears the bits of idle regions, unless a leg is out that needs them.
+func (o *owned) sweep() error {
+	_, v, err := o.legs.owner()
+	if err != nil || v.Count(catalog.Stale) > 0 || len(o.legs.list()) != v.Count(catalog.Current) {
+		return err
+	}
+	return o.legs.mirror.Sweep()
+}

@@ -1,0 +1,301 @@
+package clusterpool
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+)
+
+// Pool is a cluster pool as this node uses it. Its methods are those of pool.Pool where that has them,
+// with the same errors. A snapshot is VOLUME@SNAPSHOT, and lies in the slabs of its volume.
+type Pool struct {
+	manager *Manager
+	name    string
+}
+
+// Pool returns the pool of a name; nil if the cluster has none.
+func (m *Manager) Pool(name string) *Pool {
+	if m.State().Pools[name] == nil {
+		return nil
+	}
+	return &Pool{m, name}
+}
+
+func (p *Pool) record() catalog.Pool {
+	if now := p.manager.State().Pools[p.name]; now != nil {
+		return *now
+	}
+	return catalog.Pool{Name: p.name}
+}
+
+// Sector is the sector size of the volumes.
+func (p *Pool) Sector() uint32 { return cmp.Or(p.record().Sector, 512) }
+
+// Space returns the capacity for volumes with the pool's number of copies, and how much of it is free.
+// What only the trash has counts as free.
+func (p *Pool) Space() (all, free uint64) {
+	s, record := p.manager.State(), p.record()
+	trash := map[string]uint32{}
+	for _, v := range s.Volumes {
+		for _, g := range v.Legs {
+			if v.Pool == p.name && !v.Listed() {
+				trash[g.Domain] += g.Length()
+			}
+		}
+	}
+	var sizes, rests []uint64
+	for _, d := range s.Domains(p.name) {
+		sizes, rests = append(sizes, uint64(d.Slabs)), append(rests, uint64(d.Free+trash[d.Name]))
+	}
+	return mirrored(sizes, record.Copies) * record.Slab, mirrored(rests, record.Copies) * record.Slab
+}
+
+// mirrored is how many slabs can have so many copies, each in another domain. A domain that is larger
+// than that holds one copy of everything, and the others share the rest.
+func mirrored(domains []uint64, copies int) uint64 {
+	slices.Sort(domains)
+	for copies = min(copies, len(domains)); copies > 0; copies-- {
+		sum := uint64(0)
+		for _, n := range domains {
+			sum += n
+		}
+		if each := sum / uint64(copies); domains[len(domains)-1] <= each {
+			return each
+		}
+		domains = domains[:len(domains)-1]
+	}
+	return 0
+}
+
+// Volumes lists the volumes and their snapshots by name.
+func (p *Pool) Volumes() (all []pool.Info) {
+	for _, v := range p.manager.State().VolumesOf(p.name) {
+		if !v.Listed() || v.Incomplete {
+			continue
+		}
+		all = append(all, pool.Info{Name: v.Name, Size: v.Size, Used: v.Used, InUse: v.User() != "", Snapshot: strings.Contains(v.Name, "@")})
+		for _, x := range v.Snapshots {
+			all = append(all, pool.Info{Name: v.Name + "@" + x.Name, Size: x.Size, Used: x.Used, Snapshot: true})
+		}
+	}
+	slices.SortFunc(all, func(a, b pool.Info) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Find returns the record of a volume, and the snapshot if the name is that of one.
+func (p *Pool) Find(name string) (v *catalog.Volume, snapshot string, err error) {
+	s := p.manager.State()
+	if v = s.Find(p.name, name); v == nil {
+		volume, rest, _ := strings.Cut(name, "@")
+		if v, snapshot = s.Find(p.name, volume), rest; v != nil && !slices.ContainsFunc(v.Snapshots, func(x catalog.Snapshot) bool { return x.Name == rest }) {
+			v = nil
+		}
+	}
+	if v == nil || v.Incomplete {
+		return nil, "", fmt.Errorf("%w: %s/%s", pool.ErrAbsent, p.name, name)
+	}
+	return v, snapshot, nil
+}
+
+// findVolume is Find for a name that must not be a snapshot's.
+func (p *Pool) findVolume(name string) (*catalog.Volume, error) {
+	v, snapshot, err := p.Find(name)
+	if err == nil && snapshot != "" {
+		return nil, fmt.Errorf("volume %s/%s: %w: it is a snapshot", p.name, name, block.ErrReadOnly)
+	}
+	return v, err
+}
+
+func (p *Pool) findWritable(name string) (*catalog.Volume, error) {
+	v, err := p.findVolume(name)
+	if err == nil && v.Sealed {
+		return nil, fmt.Errorf("volume %s: %w: it is a template; use a linked clone of it", v.FullName(), block.ErrReadOnly)
+	}
+	return v, err
+}
+
+var task = catalog.Holder{Kind: catalog.Task}
+
+// Volume opens a volume for a task. It is read-only if it is a snapshot or a template, or has readers.
+func (p *Pool) Volume(name string) (block.Disk, error) {
+	v, snapshot, err := p.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	how := writing
+	if snapshot != "" || v.Sealed || len(v.Readers) > 0 {
+		how = reading
+	}
+	return disk(p.open(v, snapshot, how))
+}
+
+// OpenReadOnly opens a volume or a snapshot that any number of VMs on any nodes may read. Nobody
+// writes to the volume meanwhile, unless this node does and it is a snapshot that is opened.
+func (p *Pool) OpenReadOnly(name string) (block.Disk, error) {
+	v, snapshot, err := p.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	return disk(p.open(v, snapshot, reading))
+}
+
+func disk(h *block.Handle, err error) (block.Disk, error) {
+	if err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+func (p *Pool) open(v *catalog.Volume, snapshot string, how access) (*block.Handle, error) {
+	m := p.manager
+	if how != writing && m.lookup(v.ID) == nil {
+		return m.openShared(v.ID, snapshot)
+	}
+	o, err := m.hold(v.ID, task, "")
+	if err != nil {
+		return nil, err
+	}
+	h, err := o.content.open(snapshot, how, o.release)
+	if err != nil {
+		o.release()
+		return nil, fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	return h, nil
+}
+
+// withVolume runs an operation on the private pool of a volume, as its owner.
+func (p *Pool) withVolume(v *catalog.Volume, u catalog.Update, f func(*pool.Pool) error) error {
+	o, err := p.manager.hold(v.ID, task, "")
+	if err != nil {
+		return err
+	}
+	defer o.release()
+	return o.change(u, f)
+}
+
+func (p *Pool) edit(v *catalog.Volume, e catalog.Edit) error {
+	e.Volume, e.Epoch = v.ID, v.Epoch
+	return translate(p.manager.propose(p.manager.life, &catalog.Change{Edit: &e}))
+}
+
+// ResizeKeeping lets a volume grow, also while a VM on any node uses it. It does not shrink one.
+func (p *Pool) ResizeKeeping(name string, size uint64) error {
+	v, err := p.findWritable(name)
+	switch {
+	case err != nil || size == v.Size:
+		return err
+	case size < v.Size:
+		return fmt.Errorf("%w: size: volume %s has %d bytes, and a volume of a cluster pool does not shrink", catalog.ErrInvalid, v.FullName(), v.Size)
+	case size%uint64(p.Sector()) != 0 || size > pool.MaxSize(v.Extent):
+		return fmt.Errorf("%w: size: want a multiple of %d bytes up to %d for volume %s", catalog.ErrInvalid, p.Sector(), pool.MaxSize(v.Extent), v.FullName())
+	}
+	if err := p.edit(v, catalog.Edit{Grow: size}); err != nil || v.Owner != "" {
+		return err
+	}
+	// Its next owner would do the same, but a reader would not.
+	return p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil })
+}
+
+// SetCopies sets how many copies a volume has. They are added or removed in the background.
+func (p *Pool) SetCopies(name string, copies int) error {
+	v, err := p.findVolume(name)
+	if err != nil {
+		return err
+	}
+	if copies < 1 {
+		return fmt.Errorf("%w: copies: want 1 to %d, not %d", catalog.ErrInvalid, catalog.MaxCopies, copies)
+	}
+	defer p.manager.chores.Notify()
+	return p.edit(v, catalog.Edit{Copies: copies})
+}
+
+// Seal makes a template of an unused volume: it never changes again, and can have linked clones.
+func (p *Pool) Seal(name string) error {
+	v, err := p.findVolume(name)
+	switch {
+	case err != nil || v.Sealed:
+		return err
+	case v.Base != 0:
+		return fmt.Errorf("%w: volume %s is a linked clone; make a template of a full copy of it", catalog.ErrInvalid, v.FullName())
+	}
+	o, err := p.manager.hold(v.ID, task, "")
+	if err != nil {
+		return err
+	}
+	defer o.release()
+	h, err := o.content.open("", writing, func() {})
+	if err != nil || o.holder != task {
+		if err == nil {
+			_ = h.Close()
+		}
+		return inUse(p.manager.State().Volumes[v.ID])
+	}
+	defer h.Close()
+	return o.change(catalog.Update{Seal: true}, func(*pool.Pool) error { return block.Sync(h) })
+}
+
+// Delete removes a volume or a snapshot for good.
+func (p *Pool) Delete(name string) error {
+	v, snapshot, err := p.Find(name)
+	switch {
+	case err != nil:
+		return err
+	case snapshot == "":
+		return p.manager.purge(v)
+	}
+	return p.withVolume(v, catalog.Update{}, func(inner *pool.Pool) error { return inner.Delete(innerName(snapshot)) })
+}
+
+// MoveToTrash deletes a volume so that it can be restored, with its snapshots. A snapshot is deleted
+// for good.
+func (p *Pool) MoveToTrash(name string) error {
+	v, _, err := p.Find(name)
+	switch {
+	case err != nil:
+		return err
+	case strings.Contains(name, "@"):
+		return p.Delete(name)
+	}
+	return p.edit(v, catalog.Edit{Trash: max(time.Now().Unix(), 1)})
+}
+
+// Trash lists the volumes that can be restored, the oldest first.
+func (p *Pool) Trash() (all []pool.Trashed) {
+	for _, v := range p.manager.State().VolumesOf(p.name) {
+		if v.Trashed != 0 && !v.Deleting {
+			all = append(all, pool.Trashed{ID: trashID(v), Name: v.Name, Size: v.Size, Used: v.Used, Since: time.Unix(v.Trashed, 0)})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b pool.Trashed) int { return a.Since.Compare(b.Since) })
+	return all
+}
+
+func trashID(v *catalog.Volume) string { return strconv.FormatUint(uint64(v.ID), 36) }
+
+// Restore takes a volume out of the trash, under a name that is free.
+func (p *Pool) Restore(id, name string) error {
+	if err := checkPlainName(name); err != nil {
+		return err
+	}
+	for _, v := range p.manager.State().VolumesOf(p.name) {
+		if v.Trashed != 0 && trashID(v) == id {
+			return p.edit(v, catalog.Edit{Restore: name})
+		}
+	}
+	return fmt.Errorf("%w in the trash: %s/%s", pool.ErrAbsent, p.name, id)
+}
+
+// checkPlainName refuses what cannot name a volume that a user makes.
+func checkPlainName(name string) error {
+	if strings.Contains(name, "@") {
+		return fmt.Errorf("%w: %q cannot name a volume of a cluster pool: VOLUME@NAME is a snapshot", catalog.ErrInvalid, name)
+	}
+	return pool.CheckName(name)
+}

@@ -1,0 +1,267 @@
+package clusterpool
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/storage/catalog"
+	"ringo/storage/mirror"
+)
+
+const (
+	parallelResyncs = 2 // on one node
+	// replaceAfter is how long a node's disk is missing before its legs are made anew elsewhere.
+	replaceAfter = 10 * time.Minute
+	// A step that has failed is tried again after a pause that doubles.
+	firstBackoff = 2 * time.Second
+	lastBackoff  = 10 * time.Minute
+	// progressInterval is the time between two reports of a resync to the catalog.
+	progressInterval = 2 * time.Second
+)
+
+// whole reports whether a volume has the legs that it should, and nothing else.
+func whole(v *catalog.Volume) bool {
+	return !v.Unequal && !v.Deleting && len(v.Legs) == v.Copies && v.Count(catalog.Current) == v.Copies
+}
+
+// repairStep is what the owner of a volume does next. At most one field is set.
+type repairStep struct {
+	free, resync, remove *catalog.Leg
+	add                  bool
+}
+
+// plan chooses the next step that is possible now.
+func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
+	current, live := v.Count(catalog.Current), 0
+	for i := range v.Legs {
+		g := &v.Legs[i]
+		usable := m.reachable(g) && s.Fenced(g)
+		switch {
+		case g.State == catalog.Removed:
+			if usable && len(v.Readers) == 0 {
+				return repairStep{free: g}
+			}
+			continue
+		case g.State == catalog.Current:
+		case current >= v.Copies:
+			return repairStep{remove: g}
+		case usable && g.Length()+s.FreeIn(v.Pool, g.Domain) >= v.Length:
+			step.resync = g
+		}
+		if !m.lost(s, g) {
+			live++
+		}
+	}
+	switch {
+	case step.resync != nil || v.Deleting:
+	case current > v.Copies:
+		step.remove = m.surplus(s, v)
+	case live < v.Copies:
+		_, step.add = s.NextDomain(v, "", m.unreachableDomains(s, v.Pool))
+	}
+	return step
+}
+
+// lost reports whether a leg is on a node's disk that has been missing for long.
+func (m *Manager) lost(s *catalog.State, g *catalog.Leg) bool {
+	return slices.ContainsFunc(g.LUNs(), func(id catalog.ID) bool {
+		r := m.Route(id)
+		return s.LUNs[id].Node != "" && r.Failed && !r.Ready && time.Since(r.Since) >= replaceAfter
+	})
+}
+
+// surplus chooses the current leg that a volume needs least: one that is unreachable, or shares its
+// site with another, or else the newest.
+func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.Leg) {
+	sites, most := map[string]int{}, -1
+	for i := range v.Legs {
+		g := &v.Legs[i]
+		if g.State != catalog.Current {
+			continue
+		}
+		site := s.LUNs[g.Runs[0].LUN].Site
+		score := sites[site]
+		if sites[site]++; !m.reachable(g) {
+			score = catalog.MaxCopies + 1
+		}
+		if score >= most {
+			worst, most = g, score
+		}
+	}
+	return worst
+}
+
+// repairer brings an owned volume back to the legs that it should have.
+type repairer struct {
+	*owned
+	backoff time.Duration
+	failed  time.Time
+}
+
+// step takes the next step, and reports whether there was one and it has succeeded. A leg that fails
+// again soon after its resync waits longer each time.
+func (r *repairer) step(ctx context.Context) bool {
+	s, v, err := r.legs.owner()
+	if err != nil || ctx.Err() != nil || time.Since(r.failed) < r.backoff {
+		return false
+	}
+	step := r.manager.plan(s, v)
+	switch {
+	case !v.Deleting && (v.Unequal || r.legs.mirror.Unequal()):
+		err = r.equalize(ctx)
+	case step.free != nil:
+		err = r.free(s, step.free)
+	case step.remove != nil:
+		err = errors.Join(r.commit(catalog.Update{RemoveLeg: step.remove.Number}), r.legs.stamper.stamp())
+	case step.add:
+		err = r.commit(catalog.Update{AddLeg: new(r.manager.unreachableDomains(s, v.Pool))})
+	case step.resync != nil:
+		err = r.resync(ctx, step.resync.Number)
+	default:
+		return false
+	}
+	if err != nil || step.resync != nil && v.Count(catalog.Current)+1 == v.Copies {
+		if time.Since(r.failed) > r.backoff+time.Minute {
+			r.backoff = 0
+		}
+		r.failed, r.backoff = time.Now(), min(max(2*r.backoff, firstBackoff), lastBackoff)
+	}
+	if _, _, lost := r.legs.owner(); err != nil && lost == nil && ctx.Err() == nil {
+		r.manager.env.Warnf("volume %s: its repair is tried again in %v: %v", r.legs.name, r.backoff, err)
+	}
+	return err == nil
+}
+
+func (r *repairer) equalize(ctx context.Context) error {
+	err := r.legs.mirror.Equalize(func(bytes, _ uint64) error { return r.manager.pacer.pace(ctx, bytes) })
+	if _, v, lost := r.legs.owner(); err != nil || lost != nil || !v.Unequal {
+		return errors.Join(err, lost)
+	}
+	r.equal.Store(true)
+	return r.commit(catalog.Update{Equal: true})
+}
+
+// free erases the label of a removed leg, and frees its slabs.
+func (r *repairer) free(s *catalog.State, g *catalog.Leg) error {
+	l := r.legs.add(s, g)
+	defer r.legs.remove(l)
+	if err := l.slabs.Unlabel(r.legs.pool.Era, s.Clock); err != nil {
+		return err
+	}
+	return r.commit(catalog.Update{FreeLeg: g.Number})
+}
+
+// resync makes a leg current. After a failure it is dropped, which fences the writes to it.
+func (r *repairer) resync(ctx context.Context, number uint32) error {
+	select {
+	case r.manager.pacer.turns <- struct{}{}:
+		defer func() { <-r.manager.pacer.turns }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	began := time.Now()
+	l, empty, err := r.attach(number)
+	if l == nil {
+		return err
+	}
+	total := uint64(0)
+	if err == nil {
+		err = r.legs.mirror.Resync(&l.mirror, r.legs.mirror.Size(), empty, r.pace(ctx, number, &total))
+	}
+	if err == nil {
+		err = r.join(l)
+	}
+	switch {
+	case err == nil:
+		r.manager.env.Infof("volume %s: its copy on %s is current, after a resync of %d MiB in %v", r.legs.name, l.domain, total>>20, time.Since(began).Round(time.Millisecond))
+	case ctx.Err() == nil: // else the volume is being closed
+		err = errors.Join(err, r.legs.drop(l, err))
+	}
+	return err
+}
+
+// attach lets a leg that is not current take the volume's writes. It gets its slabs and labels first.
+func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
+	if err := errors.Join(r.legs.stamper.stamp(), r.legs.mirror.Track()); err != nil {
+		return nil, false, err
+	}
+	if last := r.legs.byNumber(number); last != nil { // the cluster did not answer when it failed
+		return nil, false, r.legs.drop(last, mirror.ErrDetached)
+	}
+	r.updating.Lock()
+	defer r.updating.Unlock()
+	if err := errors.Join(r.update(catalog.Update{Grant: &catalog.Grant{}}), r.update(catalog.Update{Resync: &catalog.Resync{Leg: number}})); err != nil {
+		return nil, false, err
+	}
+	s, v, err := r.legs.owner()
+	if err != nil {
+		return nil, false, err
+	}
+	g := v.Leg(number)
+	if g == nil || !s.Fenced(g) || g.Length() < v.Length {
+		return nil, false, catalog.ErrStale
+	}
+	l = r.legs.add(s, g)
+	if _, err = readHeader(l); err == nil {
+		err = l.slabs.Label(0, r.space.labels(), r.legs.pool.Era, s.Clock)
+	}
+	if err == nil {
+		r.legs.attach(l, false)
+	}
+	return l, g.State == catalog.Empty, err
+}
+
+// pace limits the rate of a resync, and reports its progress.
+func (r *repairer) pace(ctx context.Context, number uint32, total *uint64) mirror.Pace {
+	var reported time.Time
+	return func(bytes, left uint64) error {
+		if *total = max(*total, left); time.Since(reported) >= progressInterval {
+			reported = time.Now()
+			_ = r.commit(catalog.Update{Resync: &catalog.Resync{Leg: number, Total: *total, Left: left}}) // it only informs
+		}
+		return r.manager.pacer.pace(ctx, bytes)
+	}
+}
+
+// join makes a resynced leg current: in the headers first, so that they never name fewer legs than
+// the catalog.
+func (r *repairer) join(l *leg) error {
+	if err := r.legs.stamper.join(l); err != nil {
+		return err
+	}
+	for {
+		err := r.manager.propose(r.legs.life, &catalog.Change{Join: new(r.legs.ref(l))})
+		_, v, lost := r.legs.owner()
+		switch {
+		case lost != nil:
+			return lost
+		case l.in(v) != nil && l.in(v).State == catalog.Current:
+			r.legs.attach(l, true)
+			return nil
+		case !errors.Is(err, ErrUnavailable):
+			return errors.Join(mirror.ErrDetached, err)
+		}
+	}
+}
+
+// pacer limits the rate of all resyncs of a node.
+type pacer struct {
+	rate  func() uint64
+	turns chan struct{} // has an entry for each resync
+
+	mu   sync.Mutex // protects next
+	next time.Time
+}
+
+func (p *pacer) pace(ctx context.Context, bytes uint64) error {
+	p.mu.Lock()
+	delay := max(time.Until(p.next), 0)
+	p.next = time.Now().Add(delay + time.Duration(bytes*uint64(time.Second)/max(p.rate(), 1)))
+	p.mu.Unlock()
+	wait.Sleep(ctx, delay)
+	return ctx.Err()
+}

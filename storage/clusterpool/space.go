@@ -1,0 +1,194 @@
+package clusterpool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/layer"
+)
+
+const (
+	// A volume that grows keeps a reserve of slabs: the most of leastReserve, an eighth of what it has,
+	// and what it has taken in growthWindow, which is two leases. It asks for more at half of that.
+	leastReserve = 4
+	growthWindow = 6 * time.Second
+	// fullWait is how long a write in a full pool waits for the trash and for other volumes' reserves.
+	fullWait = 3 * time.Second
+	// grantTimeout is how long it waits for the cluster.
+	grantTimeout = 2 * time.Minute
+)
+
+// space takes and returns the slabs of an owned volume. Its private pool sees only those that it has
+// asked for, so the reserve beyond them can go back at any time.
+type space struct {
+	*owned
+	due chan struct{} // signals that the pool has grown
+
+	mu       sync.Mutex // protects the fields below, and the size of the mirror
+	labelled uint32     // slabs that are certain to be the volume's, and have their labels
+	recent   []time.Time
+}
+
+func (p *space) labels() uint32 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.labelled
+}
+
+// begin hides the reserve that the last owner has left.
+func (p *space) begin(needs uint64) error {
+	used := p.legs.size.Slabs(needs)
+	if err := p.label(used); err != nil {
+		return err
+	}
+	p.legs.mirror.SetSize(p.legs.size.Data(used))
+	return nil
+}
+
+// used implements pool.Elastic.Used.
+func (p *space) used(uint64) {
+	select {
+	case p.due <- struct{}{}:
+	default:
+	}
+}
+
+// reveal lets the private pool see so many slabs, if the volume has them.
+func (p *space) reveal(slabs uint32) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if slabs > p.labelled {
+		return false
+	}
+	for n := p.visible(); n < slabs; n++ {
+		p.recent = append(p.recent, time.Now())
+		p.legs.mirror.SetSize(p.legs.size.Data(n + 1))
+	}
+	return true
+}
+
+func (p *space) visible() uint32 { return p.legs.size.Slabs(p.legs.mirror.Size()) }
+
+// grow implements pool.Elastic.Grow.
+func (p *space) grow(size uint64) error {
+	slabs, began := p.legs.size.Slabs(size), time.Now()
+	for !p.reveal(slabs) {
+		err := p.take(slabs, slabs+p.reserve())
+		if err == nil {
+			continue
+		}
+		limit := grantTimeout
+		if errors.Is(err, catalog.ErrNoSpace) {
+			if limit = fullWait; p.manager.evictTrash(p.legs.pool.Name) {
+				began = time.Now()
+			}
+		} else if !errors.Is(err, ErrUnavailable) {
+			return err
+		}
+		if time.Since(began) >= limit || !wait.Sleep(p.legs.life, fullWait/10) {
+			return fmt.Errorf("%w: %v", block.ErrNoSpace, err)
+		}
+	}
+	return nil
+}
+
+// reserve is how many slabs the volume should have ahead of its pool. In a pool that is short of
+// space, it is none.
+func (p *space) reserve() uint32 {
+	s, v, err := p.legs.owner()
+	if err != nil || short(s, v) {
+		return 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(p.recent) > 0 && time.Since(p.recent[0]) > growthWindow {
+		p.recent = p.recent[1:]
+	}
+	return max(leastReserve, p.visible()/8, uint32(len(p.recent)))
+}
+
+// short reports whether a domain of a volume's current legs has less than a sixteenth of its slabs free.
+func short(s *catalog.State, v *catalog.Volume) bool {
+	for _, d := range s.Domains(v.Pool) {
+		for _, g := range v.Legs {
+			if g.Domain == d.Name && g.State == catalog.Current && d.Free <= d.Slabs/16 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// refill asks for slabs when half of the reserve is used.
+func (p *space) refill() {
+	visible, reserve := p.visible(), p.reserve()
+	if p.labels() < visible+reserve/2 {
+		_ = p.take(0, visible+reserve) // grow asks again
+	}
+}
+
+// take lengthens the legs. The grant also voids a return of slabs that is still in flight.
+func (p *space) take(least, most uint32) error {
+	p.updating.Lock()
+	defer p.updating.Unlock()
+	if have := p.labels(); have >= least && (least != 0 || have >= most) {
+		return nil
+	}
+	if err := p.update(catalog.Update{Grant: &catalog.Grant{Least: least, Most: most}}); err != nil {
+		return err
+	}
+	_, v, err := p.legs.owner()
+	if err != nil {
+		return err
+	}
+	return p.label(v.Length)
+}
+
+// label labels the slabs up to a length, on all open legs. The caller holds updating, or is opening
+// the volume.
+func (p *space) label(length uint32) error {
+	from := p.labels()
+	if length <= from {
+		return nil
+	}
+	p.legs.follow()
+	legs, clock := p.legs.list(), p.manager.State().Clock
+	errs := layer.Parallel(len(legs), func(i int) error { return legs[i].slabs.Label(from, length, p.legs.pool.Era, clock) })
+	for i, err := range errs {
+		if err != nil {
+			if err := p.legs.drop(legs[i], err); err != nil {
+				return err
+			}
+		}
+	}
+	if from > 0 { // the first bitmap is written when the legs are opened
+		if err := p.legs.mirror.Prepare(p.legs.size.Data(length)); err != nil {
+			return err
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.labelled = length
+	return nil
+}
+
+// giveBack returns the reserve if the pool is short of space.
+func (p *space) giveBack(ctx context.Context) {
+	p.updating.Lock()
+	defer p.updating.Unlock()
+	s, v, err := p.legs.owner()
+	if err != nil || v.Length <= p.visible() || !short(s, v) || !p.legs.settled() || ctx.Err() != nil {
+		return
+	}
+	p.mu.Lock()
+	keep := p.visible()
+	p.labelled = keep
+	p.mu.Unlock()
+	_ = p.update(catalog.Update{Shorten: keep}) // the next review tries again
+}

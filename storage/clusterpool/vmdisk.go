@@ -1,0 +1,270 @@
+package clusterpool
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+	"ringo/storage/route"
+)
+
+// catchUpInterval is how often the destination of a live migration reads the journal's tail.
+const catchUpInterval = 250 * time.Millisecond
+
+// Disk is a volume that a VM writes to. At the destination of a live migration it holds its requests
+// until it has taken the volume over.
+type Disk struct {
+	manager *Manager
+	owned   *owned
+	info    block.Info
+	handle  atomic.Pointer[block.Handle] // nil until it is active
+	arrival *arrival                     // nil unless it came by live migration
+
+	mu      sync.Mutex // protects the fields below
+	held    []*block.Request
+	err     error // why it will never be active
+	resized func()
+}
+
+// arrival follows a volume that the source of a live migration still writes.
+type arrival struct {
+	follower *pool.Follower
+	arrived  context.CancelFunc
+	done     chan struct{} // closed when the volume is active, or never will be
+}
+
+// OpenForVM opens a volume as its owner. definition is that of the VM, for the day on which the pool is
+// adopted.
+func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition string) (*Disk, error) {
+	v, err := p.findWritable(name)
+	if err != nil {
+		return nil, err
+	}
+	o, err := p.manager.hold(v.ID, holder, definition)
+	if err != nil {
+		return nil, err
+	}
+	h, err := o.content.open("", writing, o.release)
+	if err != nil {
+		o.release()
+		return nil, fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	d := &Disk{manager: p.manager, owned: o, info: diskInfo(p.Sector(), v)}
+	d.handle.Store(h)
+	return d, nil
+}
+
+func diskInfo(sector uint32, v *catalog.Volume) block.Info {
+	return block.Info{
+		Size: v.Size, Sector: sector, Physical: sector, Queues: 1, Cache: true, Discard: true, Zeroes: true, Model: "Ringo volume", Serial: v.Name,
+	}
+}
+
+// OpenArriving opens a volume of an HA VM that migrates to this node. It reads the volume's map now
+// and its changes from then on, so that Arrived has little to do.
+func (p *Pool) OpenArriving(name, vm, definition string) (*Disk, error) {
+	m := p.manager
+	v, err := p.findWritable(name)
+	if err != nil {
+		return nil, err
+	}
+	o := m.newOwned(m.newLegSet(m.State(), v), catalog.Holder{Kind: catalog.HAVM, Name: vm})
+	a := &arrival{done: make(chan struct{})}
+	if a.follower, err = o.follow(v); err != nil {
+		o.legs.close()
+		o.content.close()
+		return nil, fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	d := &Disk{manager: m, owned: o, info: diskInfo(p.Sector(), v), arrival: a}
+	var following context.Context
+	following, a.arrived = context.WithCancel(o.legs.life)
+	go func() {
+		defer close(a.done)
+		for wait.Sleep(following, catchUpInterval) {
+			o.legs.followAsReader()
+			_ = a.follower.CatchUp() // the takeover reads what is missing
+		}
+		d.activate(d.takeOver(definition))
+	}()
+	return d, nil
+}
+
+// follow reads the private pool of a volume that another node owns.
+func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
+	ctx, cancel := context.WithTimeout(o.manager.life, openTimeout)
+	defer cancel()
+	if err := o.manager.await(ctx, func(*catalog.State) (bool, error) { return o.legs.followAsReader(), nil }); err != nil {
+		return nil, fmt.Errorf("%w: %s", err, o.legs.whyUnusable())
+	}
+	if o.content, err = o.manager.newContent(v); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, o.legs.closeIfUnreachable)()
+	return pool.Follow(o.legs.mirror, o.elastic())
+}
+
+// takeOver makes this node the writer of a volume that the source has handed over drained. It waits
+// for its LUNs as a request would.
+func (d *Disk) takeOver(definition string) (*block.Handle, error) {
+	m, o, follower := d.manager, d.owned, d.arrival.follower
+	defer m.lock(o.legs.id)()
+	for {
+		v := m.State().Volumes[o.legs.id]
+		if o.legs.life.Err() != nil || v == nil || v.Owner != m.env.Node || v.Holder != o.holder || !v.Handed || m.isSpent(v) {
+			follower.Close()
+			o.legs.close()
+			o.content.close()
+			return nil, route.ErrRevoked
+		}
+		err := o.ownLegs(o.legs.life, v, definition)
+		if err == nil && o.content.pool == nil {
+			o.content.pool, err = follower.Activate()
+		}
+		if err == nil {
+			err = o.begin(v)
+		}
+		var h *block.Handle
+		if err == nil {
+			h, err = o.content.open("", writing, o.release)
+		}
+		if err == nil {
+			m.publish(o)
+			return h, nil
+		}
+		if o.legs.life.Err() == nil {
+			m.env.Warnf("volume %s: its VM has arrived, and waits for it: %v", o.legs.name, err)
+		}
+		wait.Sleep(o.legs.life, time.Second)
+	}
+}
+
+// activate passes the held requests on, or fails them.
+func (d *Disk) activate(h *block.Handle, err error) {
+	d.mu.Lock()
+	held, resized := d.held, d.resized
+	if d.held, d.err = nil, err; err == nil {
+		h.OnResize(resized)
+		d.handle.Store(h)
+	}
+	d.mu.Unlock()
+	if err == nil && resized != nil && h.Info().Size != d.info.Size {
+		resized()
+	}
+	d.Submit(0, held)
+}
+
+// Arrived begins the takeover. The cluster has given the VM to this node.
+func (d *Disk) Arrived() {
+	if d.arrival != nil {
+		d.arrival.arrived()
+	}
+}
+
+// Info implements block.Disk.
+func (d *Disk) Info() block.Info {
+	info := d.info
+	if h := d.handle.Load(); h != nil {
+		info.Size = h.Info().Size
+	}
+	return info
+}
+
+// Submit implements block.Disk.
+func (d *Disk) Submit(queue int, batch []*block.Request) {
+	h := d.handle.Load()
+	if h == nil {
+		d.mu.Lock()
+		err := d.err
+		if h = d.handle.Load(); h == nil && err == nil {
+			d.held = append(d.held, batch...)
+		}
+		d.mu.Unlock()
+		for i := 0; err != nil && i < len(batch); i++ {
+			batch[i].Finish(err, false)
+		}
+	}
+	if h != nil {
+		h.Submit(queue, batch)
+	}
+}
+
+// Abort implements block.Aborter.
+func (d *Disk) Abort(mine func(*block.Request) bool) {
+	var aborted []*block.Request
+	d.mu.Lock()
+	d.held = slices.DeleteFunc(d.held, func(r *block.Request) bool {
+		if !mine(r) {
+			return false
+		}
+		aborted = append(aborted, r)
+		return true
+	})
+	d.mu.Unlock()
+	for _, r := range aborted {
+		r.Finish(block.ErrAborted, false)
+	}
+	if h := d.handle.Load(); h != nil {
+		h.Abort(mine)
+	}
+}
+
+// NextData implements block.Sparse.
+func (d *Disk) NextData(at uint64) (start, length uint64) {
+	if h := d.handle.Load(); h != nil {
+		return h.NextData(at)
+	}
+	start = min(at, d.info.Size)
+	return start, d.info.Size - start
+}
+
+// OnResize implements block.Resizer.
+func (d *Disk) OnResize(f func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.resized = f
+	if h := d.handle.Load(); h != nil {
+		h.OnResize(f)
+	}
+}
+
+// Waiting says why the volume's requests wait; nil if they do not.
+func (d *Disk) Waiting() error {
+	legs, s := d.owned.legs, d.manager.State()
+	for _, l := range legs.list() {
+		if err := l.unreachable(s); err != nil && l.in(s.Volumes[legs.id]) != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Sever fails the volume's requests if they cannot be served now, so that its VM can be destroyed.
+func (d *Disk) Sever() {
+	legs := d.owned.legs
+	if _, _, err := legs.owner(); err != nil || legs.isFrozen() || legs.find(func(l *leg) bool { return !l.ready() }) != nil {
+		legs.close()
+	}
+}
+
+// Close implements block.Disk.
+func (d *Disk) Close() error {
+	if a := d.arrival; a != nil {
+		if d.handle.Load() == nil {
+			d.owned.legs.close()
+		}
+		<-a.done
+	}
+	if h := d.handle.Load(); h != nil {
+		defer time.AfterFunc(closeTimeout, d.owned.sever).Stop()
+		d.Sever()
+		return h.Close()
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package route
+
+import (
+	"context"
+
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+)
+
+// Port is one user's access to a LUN. It implements block.Disk and block.Aborter.
+type Port struct {
+	queue   *queue
+	allowed func(*catalog.State) bool
+	serves  catalog.Route // of the peer whose requests it forwards
+	err     error         // why it takes no requests
+	flying  int
+	frozen  bool // it holds all requests but reads
+}
+
+// Info implements block.Disk. It is zero before the first route.
+func (p *Port) Info() block.Info {
+	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
+	return p.queue.info
+}
+
+// Submit implements block.Disk.
+func (p *Port) Submit(queue int, batch []*block.Request) {
+	for _, r := range batch {
+		w := requests.Get().(*request)
+		w.Request, w.original, w.port = *r, r, p
+		w.Layer, w.Done, w.self[0] = nil, w, &w.Request
+		p.queue.send(queue, w)
+	}
+}
+
+// Abort implements block.Aborter for the requests that are held. One of them may be in doubt, but no
+// later one is sent before its route is closed.
+func (p *Port) Abort(mine func(*block.Request) bool) {
+	p.queue.failHeld(func(w *request) error {
+		if w.port == p && mine(w.original) {
+			return block.ErrAborted
+		}
+		return nil
+	})
+}
+
+// Close fails the held requests and all later ones. It does not wait for those in flight.
+func (p *Port) Close() error {
+	p.queue.mu.Lock()
+	p.err = ErrRevoked
+	p.queue.mu.Unlock()
+	p.queue.revoke()
+	return nil
+}
+
+// Freeze holds all requests but reads, until Thaw.
+func (p *Port) Freeze() {
+	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
+	p.frozen = true
+}
+
+// Thaw ends Freeze.
+func (p *Port) Thaw() {
+	p.queue.mu.Lock()
+	p.frozen = false
+	p.queue.mu.Unlock()
+	p.queue.retry()
+}
+
+// Settle returns when no write of a port that is frozen or closed can land any more.
+func (p *Port) Settle(ctx context.Context) error {
+	q := p.queue
+	events := q.events.Watch()
+	defer events.Close()
+	for {
+		q.mu.Lock()
+		settled := p.flying == 0 && q.doubt == 0
+		q.mu.Unlock()
+		if settled {
+			return nil
+		}
+		select {
+		case <-events.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
