@@ -75,6 +75,7 @@ func TestLateWrite(t *testing.T) {
 		"closed": func(t *testing.T, a *array, d *Disk, lost result) *Disk {
 			require.NoError(t, d.Close())
 			require.ErrorIs(t, <-lost, block.ErrGone)
+			a.setState(1, memtarget.Optimized)
 			d, _ = a.disk(t, 1)
 			return d
 		},
@@ -82,7 +83,9 @@ func TestLateWrite(t *testing.T) {
 		simulate(t, name, func(t *testing.T) {
 			a := newFake(t, slowTimer)
 			d, w := a.disk(t, 1)
-			w.hold(allWires)
+			a.setState(1, memtarget.NonOptimized)
+			a.awaitPaths(t, &d.multipath, "active", "slower")
+			w.hold(func(x *wire) bool { return x.portal == a.config.Portals[0] })
 			d = lose(t, a, d, begin(d, 1))
 			require.NoError(t, write(d, 2))
 			w.deliver()
