@@ -215,3 +215,19 @@ func TestAbortReachesTheBase(t *testing.T) {
 		p.check(t)
 	})
 }
+
+// TestLostCacheExposesNothing: the journal is written before any flush has reached the disk.
+func TestLostCacheExposesNothing(t *testing.T) {
+	below := faulty.New(fill(0xee, small), faulty.Options{})
+	require.NoError(t, CreateElastic(below, minExtent))
+	p, err := OpenElastic(below, Elastic{})
+	require.NoError(t, err)
+	d := withVolume(t, p, 16384)
+	require.NoError(t, block.Do(d, writeOf(1, 512, 8192)))
+	require.NoError(t, d.commit())
+	for range 10 {
+		after, err := OpenElastic(ram.NewBytes(below.AfterCut(), false), Elastic{})
+		require.NoError(t, err)
+		require.Equal(t, contentOf(t, d), read(t, after)["a"])
+	}
+}
