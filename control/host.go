@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/member"
@@ -85,15 +85,15 @@ func (h *Host) health() v1.Health {
 	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster, NotReady: h.notReady()}
 }
 
-// notReady reports whether the node is a member that cannot run HA VMs now. Unlike Problems it
-// allows no grace period after a start.
+// notReady reports whether the node is a member that cannot run HA VMs now, or whose disks are being
+// resynced. Unlike Problems it allows no grace period after a start.
 func (h *Host) notReady() bool {
 	if h.member == nil {
 		return false
 	}
 	leased := false
 	err := h.member.View(func(v agent.View) { leased = v.Leased })
-	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy()
+	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy() || h.member.Resyncing()
 }
 
 // Problems are those of memory, storage and cluster.

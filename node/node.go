@@ -64,6 +64,7 @@ func New(h Host) (*Node, error) {
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
 	n.Disks = hostdisk.New(h.Disks, &n.inventory)
 	n.Pools = storage.NewPools(n.Disks, n.Memory)
+	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil }
 	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)
 	backends := storage.NewBackends(n.Pools, h.HV.Frames)
 	dial := h.DialSAN

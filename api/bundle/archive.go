@@ -75,6 +75,8 @@ type entry struct {
 type archive struct {
 	entries map[string]entry // by cleaned name
 	linked  map[inode][]byte // contents of files with hard links
+	// otherPool reports whether a pool exists that ringo.yaml does not define. It may be nil.
+	otherPool func(name string) bool
 }
 
 // readArchive walks a newc archive to its trailer.

@@ -68,6 +68,14 @@ func (b *Bundle) With(config []byte) (*Bundle, error) {
 	return b.files.bundle(config)
 }
 
+// AllowPools gives the same bundle, but the VMs that With reads may also have volumes in the pools that
+// known reports: those of a cluster, which no ringo.yaml defines.
+func (b *Bundle) AllowPools(known func(name string) bool) *Bundle {
+	next, files := *b, *b.files
+	next.files, files.otherPool = &files, known
+	return &next
+}
+
 // FilesOnly gives a bundle of the same files that defines nothing.
 func (b *Bundle) FilesOnly() *Bundle { return &Bundle{files: b.files} }
 

@@ -301,7 +301,8 @@ func (d *decoder) join(b *Bundle) {
 		}
 		known := func(key, volume string) {
 			pool, _, _ := strings.Cut(volume, "/")
-			if pool != "" && !slices.ContainsFunc(b.Pools, func(p Pool) bool { return p.Name == pool }) {
+			defined := slices.ContainsFunc(b.Pools, func(p Pool) bool { return p.Name == pool })
+			if pool != "" && !defined && (d.files == nil || d.files.otherPool == nil || !d.files.otherPool(pool)) {
 				complain(key, ErrValue, "the volume %s is in a pool that pools does not define", quote(volume))
 			}
 		}

@@ -29,6 +29,7 @@ var nodeKeys = []key[Node]{
 	{"ntp", func(f field, n *Node) { n.NTP = f.hosts() }},
 	{"syslog", func(f field, n *Node) { n.Syslog = f.syslog() }},
 	{"lldp", func(f field, n *Node) { n.LLDP = f.boolean() }},
+	{"resync-rate", func(f field, n *Node) { n.ResyncRate = f.size(1<<20, MaxMemory, 1) }},
 }
 
 var nodeConsoleKeys = []key[NodeConsole]{

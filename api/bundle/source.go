@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -46,4 +47,20 @@ func (v *VM) BootVolumes() (list []string) {
 		}
 	}
 	return list
+}
+
+// Volumes lists the volumes of a VM's disks, CD drives and boot files, as POOL/NAME, each once.
+func (v *VM) Volumes() (all []string) {
+	add := func(volume string) {
+		if volume != "" && !slices.Contains(all, volume) {
+			all = append(all, volume)
+		}
+	}
+	for _, d := range v.DisksAndMedia() {
+		add(d.Volume)
+	}
+	for _, volume := range v.BootVolumes() {
+		add(volume)
+	}
+	return all
 }

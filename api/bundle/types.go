@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"reflect"
 	"time"
 )
@@ -17,7 +18,14 @@ type Node struct {
 	NTP        []string // time servers, the preferred one first; none: those that DHCP tells of
 	Syslog     Syslog   // the remote syslog server
 	LLDP       bool     // the node announces itself to the physical switches
+	ResyncRate uint64   // bytes a second for the resync of mirrors; 0: DefaultResyncRate
 }
+
+// DefaultResyncRate is the default of node.resync-rate.
+const DefaultResyncRate = 100 << 20
+
+// ResyncBytes is how many bytes a second the node's resyncs may copy.
+func (n Node) ResyncBytes() uint64 { return cmp.Or(n.ResyncRate, DefaultResyncRate) }
 
 // NodeConsole is Ringo's own console on the host's serial line.
 type NodeConsole struct {

@@ -57,8 +57,12 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 		}
 	}
 	var needs []*place.VM
+	hosts := c.state.Storage.Hosts()
 	for _, v := range vms {
 		n := placementOf(v)
+		for _, volume := range v.Volumes {
+			n.Near = append(n.Near, hosts[volume]...)
+		}
 		if r := l.refusals[v.Name]; r != nil {
 			n.RefusalOrder = r.order
 		}

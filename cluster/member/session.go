@@ -19,6 +19,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
+	"ringo/storage/clusterpool"
 )
 
 // session is a running membership, from start or join until Close or Leave.
@@ -30,6 +31,7 @@ type session struct {
 	heartbeats *heartbeat.Service // nil if links are not measured
 	book       *link.AddressBook
 	host       *host
+	pools      *clusterpool.Manager
 	cpu        *state.Processor // the model that this node offers
 	cancel     context.CancelFunc
 	work       sync.WaitGroup
@@ -103,7 +105,8 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 			}
 			s.agent.Receive(x)
 		},
-		Log: func(format string, args ...any) { log.Warnf("cluster "+k.Name+": "+format, args...) },
+		Stream: s.servePeer,
+		Log:    func(format string, args ...any) { log.Warnf("cluster "+k.Name+": "+format, args...) },
 	}
 	if s.heartbeats != nil {
 		c.Connected = s.heartbeats.Connected
@@ -114,6 +117,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
 		Site: m.c.Node.Config.Node().Site,
 	})
+	s.startPools(k.Cluster)
 	m.c.Node.HA.SetCluster(s)
 	s.work.Go(func() { _ = s.links.Serve(listener) })
 	s.work.Go(func() { s.syncLoop(sessionCtx) })
@@ -132,6 +136,7 @@ func (s *session) close() {
 		s.heartbeats.Close()
 	}
 	s.host.close()
+	s.closePools()
 	s.quorumDisk.close()
 }
 
@@ -271,6 +276,8 @@ func (s *session) leave(ctx context.Context) error {
 	case err != nil || out:
 		return nil // it is out of the cluster already
 	case dismissed:
+	case !alone && s.checkNoStorage() != nil:
+		return s.checkNoStorage()
 	case alone && used > 0:
 		return fmt.Errorf("%w: this is the last node, and the cluster has %d VMs; make them the node's own first", state.ErrInUse, used)
 	case alone:

@@ -149,8 +149,8 @@ func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
 	}
 	for i := range d.Disks {
 		k := &d.Disks[i]
-		if k.Volume != "" || k.Device != "" {
-			return nil, fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has LUNs, RAM disks, or images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
+		if k.Volume != "" && !m.c.Node.VMs.InClusterPool(*k) || k.Device != "" {
+			return nil, fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has volumes of cluster pools, LUNs, RAM disks, or images of the bundle", v.Name, ErrLocal, i, k.Volume+k.Device)
 		}
 		if k.MultiWriter {
 			return nil, fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)
@@ -161,9 +161,11 @@ func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
 			return nil, fmt.Errorf("VM %s: %w: its CD drive %d has %s, which only this node reaches; eject it", v.Name, ErrLocal, i, c.Device)
 		}
 	}
-	if names := d.BootVolumes(); len(names) > 0 {
-		return nil, fmt.Errorf("VM %s: %w: it boots from %v, which only this node reaches; put that into the bundles of all nodes", v.Name, ErrLocal, names)
+	shared := func(volume string) bool { return m.c.Node.Pools.ClusterPool(volume) != nil }
+	if names := slices.DeleteFunc(slices.Clone(d.BootVolumes()), shared); len(names) > 0 {
+		return nil, fmt.Errorf("VM %s: %w: it boots from %v, which only this node reaches; put that into a cluster pool, or into the bundles of all nodes", v.Name, ErrLocal, names)
 	}
+	v.Volumes = slices.DeleteFunc(d.Volumes(), func(volume string) bool { return !shared(volume) })
 	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
 	for i := range d.Disks {
 		if k := &d.Disks[i]; k.SAN != "" && !k.ReadOnly {
@@ -182,6 +184,9 @@ func (m *Member) writerOf(lun, except string) string {
 	_, number, ok := b.Unit(lun)
 	if !ok {
 		return ""
+	}
+	if pool := m.poolOf(lun); pool != "" {
+		return "pool " + pool
 	}
 	same := func(other string) bool { return b.SameUnit(lun, other) }
 	mentions := regexp.MustCompile(fmt.Sprintf(`/0*%d\b`, number)) // saves parsing thousands of definitions

@@ -19,6 +19,8 @@ import (
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 	"ringo/storage/medium"
@@ -48,6 +50,13 @@ var kinds = []struct {
 	{state.ErrInUse, Conflict, ""},
 	{state.ErrNotFound, NotFound, ""},
 	{state.ErrStale, Conflict, "look at it again"},
+	{clusterpool.ErrForeign, Conflict, ""},
+	{clusterpool.ErrIncomplete, Conflict, ""},
+	{catalog.ErrInvalid, Invalid, ""},
+	{catalog.ErrExists, Conflict, ""},
+	{catalog.ErrInUse, Conflict, ""},
+	{catalog.ErrNotFound, NotFound, ""},
+	{catalog.ErrStale, Conflict, "look at it again"},
 	{agent.ErrStopped, Unavailable, "the node's log says why"},
 	{context.DeadlineExceeded, Timeout, "the cluster needs quorum for this"},
 	{hv.ErrNoVsock, Conflict, "set vsock: true in its definition, and restart it"},
@@ -60,7 +69,8 @@ var kinds = []struct {
 	{node.ErrNoMedium, Conflict, ""},
 	{medium.ErrNotRingo, Invalid, "send build/ringo, or the file ringo of a package"},
 	{medium.ErrTooLarge, Invalid, ""},
-	{storage.ErrNoPool, NotFound, "define it in ringo.yaml"},
+	{storage.ErrNoPool, NotFound, "define it in ringo.yaml, or make a cluster pool"},
+	{clusterpool.ErrUnavailable, Unavailable, "look at ringoctl pool show, and at the cluster's quorum"},
 	{errdefs.ErrNoDevice, NotFound, ""},
 	{pool.ErrAbsent, NotFound, "look at the list of volumes"},
 	{bundle.ErrNoFile, NotFound, "look at the list of files"},

@@ -6,13 +6,13 @@ import (
 	"io"
 	"math"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
-	"ringo/storage/pool"
 )
 
 // UploadFormats names the image formats and compressions that an upload may have.
@@ -60,7 +60,7 @@ func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.Ne
 }
 
 // convert makes a volume of an image.
-func convert(ctx context.Context, t *task.Task, image *diskimage.Image, p *pool.Pool, name string) error {
+func convert(ctx context.Context, t *task.Task, image *diskimage.Image, p storage.Store, name string) error {
 	r := image.Reader()
 	defer r.Close()
 	t.Progress(0, image.Size)
@@ -72,7 +72,7 @@ func convert(ctx context.Context, t *task.Task, image *diskimage.Image, p *pool.
 }
 
 // wholeSectors rounds up to the pool's sector size, or gives the last multiple that there is.
-func wholeSectors(p *pool.Pool, n uint64) uint64 {
+func wholeSectors(p storage.Store, n uint64) uint64 {
 	unit := uint64(p.Sector())
 	return (min(n, math.MaxUint64-unit) + unit - 1) / unit * unit
 }

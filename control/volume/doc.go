@@ -4,6 +4,6 @@
 // A volume's full name is POOL/NAME.
 //
 // Imports allowed: api/v1, control/event, control/fault, control/task, control/version,
-// memory/budget, node, node/log, node/storage, storage/block, storage/diskimage,
-// storage/imagefile, storage/pool, storage/sparse.
+// memory/budget, node, node/log, node/storage, storage/block, storage/diskimage, storage/imagefile,
+// storage/pool, storage/sparse.
 package volume

@@ -4,13 +4,14 @@ import (
 	"slices"
 	"sync"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/node"
 	"ringo/node/log"
+	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/pool"
 )
@@ -35,12 +36,8 @@ func NewManager(n *node.Node, boot string, events *event.Feed, tasks *task.Manag
 // List gives the volumes of all pools.
 func (m *Manager) List() (all []v1.Volume) {
 	users := m.node.VMs.VolumeUsers()
-	for _, p := range m.node.Pools.List() {
-		open, err := p.Use()
-		if err != nil {
-			continue
-		}
-		for _, v := range open.Volumes() {
+	for _, p := range m.node.Pools.Stores() {
+		for _, v := range p.Volumes() {
 			all = append(all, m.describe(p.Name+"/"+v.Name, v, users))
 		}
 	}
@@ -91,21 +88,21 @@ func (m *Manager) Open(full string) (block.Disk, v1.Volume, error) {
 
 // Create makes an empty thin volume.
 func (m *Manager) Create(full string, size uint64) error {
-	return m.change(full, nil, func(p *pool.Pool, name string) error { return p.Create(name, size) })
+	return m.change(full, nil, func(p storage.Store, name string) error { return p.Create(name, size) })
 }
 
 // Resize changes a volume's size. A shrink leaves a copy in the trash.
 func (m *Manager) Resize(full string, size uint64, pre version.Precondition) error {
-	return m.change(full, pre, func(p *pool.Pool, name string) error { return p.ResizeKeeping(name, size) })
+	return m.change(full, pre, func(p storage.Store, name string) error { return p.ResizeKeeping(name, size) })
 }
 
 // Delete moves a volume to the trash.
 func (m *Manager) Delete(full string, pre version.Precondition) error {
-	return m.change(full, pre, (*pool.Pool).MoveToTrash)
+	return m.change(full, pre, storage.Store.MoveToTrash)
 }
 
 // change runs do under the volume's lock.
-func (m *Manager) change(full string, pre version.Precondition, do func(p *pool.Pool, name string) error) error {
+func (m *Manager) change(full string, pre version.Precondition, do func(p storage.Store, name string) error) error {
 	defer m.locks.Lock(full)()
 	p, name, err := m.node.Pools.Volume(full)
 	if err != nil {

@@ -3,19 +3,16 @@ package volume
 import (
 	"strings"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/node/storage"
 	"ringo/storage/pool"
 )
 
 // Trash lists what can be restored, the oldest of each pool first.
 func (m *Manager) Trash() (all []v1.Trashed) {
-	for _, p := range m.node.Pools.List() {
-		open, err := p.Use()
-		if err != nil {
-			continue
-		}
-		for _, x := range open.Trash() {
+	for _, p := range m.node.Pools.Stores() {
+		for _, x := range p.Trash() {
 			all = append(all, v1.Trashed{
 				ID: p.Name + "/" + x.ID, Name: p.Name + "/" + x.Name, Size: x.Size, Used: x.Used,
 				Shrunk: x.Shrunk, Since: x.Since, Expires: x.Since.Add(pool.Retention),
@@ -31,7 +28,7 @@ func (m *Manager) Restore(entry, full string) error {
 	if err != nil {
 		return err
 	}
-	return m.change(full, nil, func(to *pool.Pool, name string) error {
+	return m.change(full, nil, func(to storage.Store, name string) error {
 		if err := m.vacant(full); err != nil {
 			return err
 		}

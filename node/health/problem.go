@@ -13,6 +13,9 @@ type Kind string
 const (
 	PoolAlmostFull  Kind = "pool-almost-full"
 	PoolFull        Kind = "pool-full"
+	PoolUnreachable Kind = "pool-unreachable"
+	Redirected      Kind = "redirected"
+	MirrorDegraded  Kind = "mirror-degraded"
 	DiskWait        Kind = "disk-wait"
 	PathLost        Kind = "path-lost"
 	ReservationLost Kind = "reservation-lost"
@@ -25,5 +28,5 @@ const (
 
 // Kinds lists all of them.
 func Kinds() []Kind {
-	return []Kind{PoolAlmostFull, PoolFull, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites, HostMemory, NVRAM}
+	return []Kind{PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites, HostMemory, NVRAM}
 }

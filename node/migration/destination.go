@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"ringo/cluster/migrate"
@@ -85,7 +86,7 @@ func (d *destination) prepareLocal(h *migrate.Hello, in *incoming) (err error) {
 	}
 	r := store.Migration{ID: h.ID, VM: h.VM, Stage: store.Receiving, Node: h.From}
 	for i := range def.Disks {
-		if name := def.Disks[i].Volume; name != "" {
+		if name := def.Disks[i].Volume; name != "" && !d.VMs.InClusterPool(def.Disks[i]) {
 			r.Volumes = append(r.Volumes, name)
 		}
 	}
@@ -99,7 +100,7 @@ func (d *destination) prepareLocal(h *migrate.Hello, in *incoming) (err error) {
 	}()
 	for i := range def.Disks {
 		name := def.Disks[i].Volume
-		if name == "" {
+		if !slices.Contains(r.Volumes, name) {
 			continue
 		}
 		p, volume, err := d.Pools.Volume(name)

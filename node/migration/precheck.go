@@ -39,6 +39,9 @@ func (m *Manager) hello(v *vm.VM) (*migrate.Hello, error) {
 		switch k := &d.Disks[i]; {
 		case k.Device != "":
 			found = append(found, fmt.Sprintf("its disk %d is %s of this machine; a local VM migrates with volumes, images and RAM disks", i, k.Device))
+		case m.env.VMs.InClusterPool(*k) && (v.IsHA() || k.ReadOnly): // both nodes reach it
+		case m.env.VMs.InClusterPool(*k):
+			found = append(found, fmt.Sprintf("its disk %d is %s of a cluster pool, with which only HA VMs migrate; stop it and protect it", i, k.Volume))
 		case k.SAN != "" && v.IsHA(): // both nodes reach it, and the cluster fences it
 			h.SharedImages = h.SharedImages || vm.IsSharedImage(*k)
 		case k.SAN != "":
@@ -184,8 +187,13 @@ func (d *destination) checkDisks(h *migrate.Hello, def *bundle.VM) (found findin
 		if name == "" {
 			continue
 		}
+		_, copied := h.Disks[i]
 		if p, volume, err := d.Pools.Volume(name); err != nil {
 			found.add("%v", err)
+		} else if shared := d.VMs.InClusterPool(def.Disks[i]); shared == copied {
+			found.add("the pool of its volume %s is a cluster pool on one of the two nodes only", name)
+		} else if shared {
+			continue
 		} else if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == volume }) {
 			found.add("this node has a volume %s already", name)
 		} else if _, free := p.Space(); h.Disks[i] > free {

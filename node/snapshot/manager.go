@@ -69,9 +69,12 @@ func (m *Manager) Count(vm string) int {
 
 // MayExist reports whether any VM of a name has snapshots, or a pool cannot tell.
 func (m *Manager) MayExist(vm string) bool {
-	return slices.ContainsFunc(m.env.Pools.List(), func(p *storage.Pool) bool {
-		open, err := p.Use()
-		return err != nil || slices.ContainsFunc(open.Volumes(), func(v pool.Info) bool {
+	unusable := slices.ContainsFunc(m.env.Pools.List(), func(p *storage.Pool) bool {
+		_, err := p.Use()
+		return err != nil
+	})
+	return unusable || slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool {
+		return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {
 			_, ok := nameIn(vm, v)
 			return ok
 		})
@@ -109,15 +112,11 @@ func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 	}
 	var all []Snapshot
 	id := m.env.Config.Store().Identity(vm)
-	for _, p := range m.env.Pools.List() {
-		open, err := p.Use()
-		if err != nil {
-			continue
-		}
-		for _, v := range open.Volumes() {
+	for _, p := range m.env.Pools.Stores() {
+		for _, v := range p.Volumes() {
 			if name, ok := nameIn(vm, v); ok {
 				s := Snapshot{Name: name, Takes: v.Used, volume: p.Name + "/" + v.Name}
-				if a, err := m.header(open, s.volume, v.Name); err == nil {
+				if a, err := m.header(p, s.volume, v.Name); err == nil {
 					s.Made, s.Memory, s.foreign = a.Made, a.Memory > 0, id != "" && a.Identity != id
 				} else {
 					s.foreign = id != "" // its owner cannot be read
@@ -131,7 +130,7 @@ func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 }
 
 // header reads the description in a checkpoint, once.
-func (m *Manager) header(p *pool.Pool, full, volume string) (*checkpoint.About, error) {
+func (m *Manager) header(p storage.Store, full, volume string) (*checkpoint.About, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if a := m.headers[full]; a != nil {

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"strings"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/node/errdefs"
 	"ringo/node/log"
+	"ringo/node/storage"
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/checkpoint"
@@ -72,11 +73,9 @@ func (m *Manager) checkRevert(a *checkpoint.About) error {
 		return err
 	}
 	have := map[string]bool{}
-	for _, p := range m.env.Pools.List() {
-		if open, err := p.Use(); err == nil {
-			for _, v := range open.Volumes() {
-				have[p.Name+"/"+v.Name] = true
-			}
+	for _, p := range m.env.Pools.Stores() {
+		for _, v := range p.Volumes() {
+			have[p.Name+"/"+v.Name] = true
 		}
 	}
 	users := m.env.VMs.VolumeUsers()
@@ -112,7 +111,7 @@ func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
 		return err
 	}
 	defer release()
-	pairs := map[*pool.Pool][]pool.Pair{}
+	pairs := map[storage.Store][]pool.Pair{}
 	for volume, snapshot := range a.Volumes {
 		p, name, err := m.env.Pools.Volume(volume)
 		if err != nil {

@@ -33,7 +33,7 @@ type taking struct {
 	vm       *vm.VM
 	options  Options
 	about    checkpoint.About
-	pairs    map[*pool.Pool][]pool.Pair
+	pairs    map[storage.Store][]pool.Pair
 	ramDisks []int
 	made     bool // the snapshots of the volumes exist
 }
@@ -47,20 +47,16 @@ func (m *Manager) Take(ctx context.Context, vmName, name string, o Options) erro
 	if s, err := m.find(vmName, name); err == nil && s.foreign {
 		return errForeign(vmName, name)
 	}
-	t := &taking{manager: m, vm: v, options: o, pairs: map[*pool.Pool][]pool.Pair{}}
+	t := &taking{manager: m, vm: v, options: o, pairs: map[storage.Store][]pool.Pair{}}
 	home, err := t.plan(name)
 	if err != nil {
 		return err
 	}
 	volume := vmName + "@" + name + suffix
-	open, err := home.Use()
-	if err != nil {
-		return err
-	}
 	if vm.IsOn(v.Machine().State()) {
-		err = t.live(ctx, open, volume)
+		err = t.live(ctx, home, volume)
 	} else {
-		err = t.stopped(open, volume)
+		err = t.stopped(home, volume)
 	}
 	if err != nil {
 		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
@@ -71,7 +67,7 @@ func (m *Manager) Take(ctx context.Context, vmName, name string, o Options) erro
 }
 
 // plan lists what the snapshot holds, and chooses the pool for its checkpoint.
-func (t *taking) plan(name string) (home *storage.Pool, err error) {
+func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	env, d := &t.manager.env, t.vm.Definition()
 	if len(name) == 0 || len(d.Name)+len(name) > 58 || strings.ContainsAny(name, "@+/") {
 		return nil, fmt.Errorf("%q cannot name a snapshot: take letters, digits, dots and dashes, at most %d", name, max(58-len(d.Name), 0))
@@ -103,15 +99,15 @@ func (t *taking) plan(name string) (home *storage.Pool, err error) {
 			t.about.Volumes[x.Volume] = x.Volume + "@" + name
 			if home == nil {
 				in, _, _ := strings.Cut(x.Volume, "/")
-				home, _ = env.Pools.Find(in) // it was found just now
+				home = &storage.NamedStore{Name: in, Store: p}
 			}
 		default:
 			t.ramDisks = append(t.ramDisks, i)
 			t.about.Disks[i] = t.vm.Backends().DiskSize(i)
 		}
 	}
-	if all := env.Pools.List(); home == nil && len(all) > 0 {
-		home = all[0]
+	if all := env.Pools.Stores(); home == nil && len(all) > 0 {
+		home = &all[0]
 	}
 	if home == nil {
 		return nil, fmt.Errorf("VM %s: %w: a snapshot lies in one; name a disk for it in ringo.yaml: pools", d.Name, storage.ErrNoPool)
@@ -120,7 +116,7 @@ func (t *taking) plan(name string) (home *storage.Pool, err error) {
 }
 
 // stopped snapshots the definition and the volumes of a stopped VM.
-func (t *taking) stopped(p *pool.Pool, volume string) error {
+func (t *taking) stopped(p storage.Store, volume string) error {
 	release, err := t.vm.Hold()
 	if err != nil {
 		return err
@@ -138,7 +134,7 @@ func (t *taking) stopped(p *pool.Pool, volume string) error {
 }
 
 // live snapshots a VM that is on. It pre-copies the memory, and pauses the VM for the last round.
-func (t *taking) live(ctx context.Context, p *pool.Pool, volume string) error {
+func (t *taking) live(ctx context.Context, p storage.Store, volume string) error {
 	v, disksOnly := t.vm, t.options.DisksOnly
 	var ramDisks []int
 	if disksOnly {
@@ -177,7 +173,7 @@ func (t *taking) live(ctx context.Context, p *pool.Pool, volume string) error {
 				state, err = out.State()
 			}
 		}
-		var captures map[*pool.Pool]*pool.Capture
+		var captures map[storage.Store]storage.Capture
 		if err == nil {
 			captures, err = t.capture()
 		}
@@ -216,7 +212,7 @@ func (t *taking) precopy(ctx context.Context, out *vm.Outgoing, f *checkpoint.Fi
 }
 
 // write creates the checkpoint's volume. fill returns the state of vCPUs and devices.
-func (t *taking) write(p *pool.Pool, volume string, fill func(*checkpoint.File) ([]byte, error)) error {
+func (t *taking) write(p storage.Store, volume string, fill func(*checkpoint.File) ([]byte, error)) error {
 	err := p.Keep(volume, t.about.Size(), func(d block.Disk) error {
 		f := checkpoint.New(d, t.about)
 		state, err := fill(f)
@@ -233,8 +229,8 @@ func (t *taking) write(p *pool.Pool, volume string, fill func(*checkpoint.File) 
 
 // capture fixes the content of the VM's volumes while nobody writes to them. Also after an error
 // its result goes to commit.
-func (t *taking) capture() (map[*pool.Pool]*pool.Capture, error) {
-	captures := map[*pool.Pool]*pool.Capture{}
+func (t *taking) capture() (map[storage.Store]storage.Capture, error) {
+	captures := map[storage.Store]storage.Capture{}
 	for p, list := range t.pairs {
 		c, err := p.Capture(list...)
 		if err != nil {
@@ -246,8 +242,8 @@ func (t *taking) capture() (map[*pool.Pool]*pool.Capture, error) {
 }
 
 // commit makes the snapshots of all captures, or of none if there is an error. The VM may run.
-func (t *taking) commit(captures map[*pool.Pool]*pool.Capture, err error) error {
-	var made []*pool.Pool
+func (t *taking) commit(captures map[storage.Store]storage.Capture, err error) error {
+	var made []storage.Store
 	for p, c := range captures {
 		if err != nil {
 			c.Drop()

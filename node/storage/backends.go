@@ -62,17 +62,34 @@ func (s *Backends) volume(d *bundle.Disk, user string) (*block.Handle, error) {
 	}
 	v, err := p.Volume(name)
 	if errors.Is(err, pool.ErrAbsent) {
-		return nil, fmt.Errorf("volume %s: %w; make it with: volume create %s SIZE", d.Volume, err, d.Volume)
+		return nil, ExplainAbsent(d.Volume, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", d.Volume, err)
 	}
 	h := block.NewHandle(v, d.ReadOnly, v.Close)
-	in, _, _ := strings.Cut(d.Volume, "/")
-	home, _ := s.pools.Find(in) // it is open, so home.on is set for good
-	s.pools.disks.Share(h, home.on, user)
+	s.share(h, d.Volume, user)
 	return h, nil
 }
+
+// share charges the requests to an open volume to a user's share of the host disk, if it lies on one.
+func (s *Backends) share(h *block.Handle, volume, user string) {
+	in, _, _ := strings.Cut(volume, "/")
+	if home, err := s.pools.Find(in); err == nil { // it is open, so home.on is set for good
+		s.pools.disks.Share(h, home.on, user)
+	}
+}
+
+// ExplainAbsent adds advice to the error for a VM's volume that does not exist.
+func ExplainAbsent(volume string, err error) error {
+	if !errors.Is(err, pool.ErrAbsent) {
+		return err
+	}
+	return fmt.Errorf("volume %s: %w; make it with: volume create %[1]s SIZE", volume, pool.ErrAbsent)
+}
+
+// Pools are those in which the volumes lie.
+func (s *Backends) Pools() *Pools { return s.pools }
 
 // inRAM gives a disk whose content lives as long as the node, over an image of the
 // bundle or over nothing.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 
 	"ringo/api/bundle"
@@ -33,6 +34,14 @@ func (f *volumeFile) Size() int64 { return int64(f.disk.Info().Size) }
 
 // volumeFile opens a volume to read what boots. The caller closes it.
 func (s *Backends) volumeFile(full string) (*volumeFile, error) {
+	if p := s.pools.ClusterPool(full); p != nil { // it has readers of its own
+		_, name, _ := strings.Cut(full, "/")
+		d, err := p.OpenReadOnly(name)
+		if err != nil {
+			return nil, explainNoFile(full, err)
+		}
+		return &volumeFile{ReaderAt: block.Reader(d), disk: d, close: d.Close}, nil
+	}
 	l := &s.kernels
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -45,11 +54,8 @@ func (s *Backends) volumeFile(full string) (*volumeFile, error) {
 		return nil, fmt.Errorf("volume %s: %w", full, err)
 	}
 	d, err := p.Volume(name)
-	if errors.Is(err, pool.ErrAbsent) {
-		return nil, fmt.Errorf("volume %s: %w; bring it from a PC with: ringoctl volume upload FILE %[1]s", full, pool.ErrAbsent)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("volume %s: %w", full, err)
+		return nil, explainNoFile(full, err)
 	}
 	f := &volumeFile{ReaderAt: block.Reader(d), disk: d, users: 1}
 	f.close = func() error {
@@ -66,6 +72,13 @@ func (s *Backends) volumeFile(full string) (*volumeFile, error) {
 	}
 	l.files[full] = f
 	return f, nil
+}
+
+func explainNoFile(full string, err error) error {
+	if errors.Is(err, pool.ErrAbsent) {
+		return fmt.Errorf("volume %s: %w; bring it from a PC with: ringoctl volume upload FILE %[1]s", full, pool.ErrAbsent)
+	}
+	return fmt.Errorf("volume %s: %w", full, err)
 }
 
 // BootFiles opens a VM's kernel, initrd and modules.

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 
 	"ringo/api/bundle"
@@ -89,9 +88,7 @@ func (s *Backends) OpenMedium(b *bundle.Bundle, vm string, c bundle.CDROM, openL
 			return nil, err
 		}
 		h := block.NewHandle(f.disk, true, f.close)
-		in, _, _ := strings.Cut(c.Volume, "/")
-		home, _ := s.pools.Find(in) // it is open, so home.on is set for good
-		s.pools.disks.Share(h, home.on, hostdisk.VMUser(vm))
+		s.share(h, c.Volume, hostdisk.VMUser(vm))
 		return h, nil
 	}
 	data, err := fileOf(b, c.Image)

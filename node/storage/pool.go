@@ -101,7 +101,11 @@ func (p *Pool) Shortage() health.Problem {
 	if err != nil {
 		return health.Problem{}
 	}
-	switch size, free := open.Space(); {
+	return shortage(open.Space())
+}
+
+func shortage(size, free uint64) health.Problem {
+	switch {
 	case free == 0:
 		return health.Problem{Kind: health.PoolFull, Text: "full: writes to new parts of its volumes fail or wait; delete volumes or snapshots"}
 	case (size-free)*100 > size*almostFull:

@@ -12,6 +12,7 @@ import (
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool"
 	"ringo/storage/imagefile"
 	"ringo/storage/pool"
 )
@@ -21,8 +22,10 @@ type Pools struct {
 	disks  *hostdisk.Disks
 	memory *admission.Controller
 
-	mu  sync.Mutex
-	all []*Pool // none is ever removed
+	mu            sync.Mutex
+	all           []*Pool // none is ever removed
+	cluster       *clusterpool.Manager
+	clusterStores map[string]clusterStore // so that the stores of a pool are equal
 }
 
 // NewPools makes an empty list.
@@ -51,33 +54,49 @@ func (s *Pools) List() []*Pool {
 	return s.all
 }
 
-// Find gives the pool of a name.
+// Find gives the pool of a name in ringo.yaml.
 func (s *Pools) Find(name string) (*Pool, error) {
-	var names []string
 	for _, p := range s.List() {
 		if p.Name == name {
 			return p, nil
 		}
-		names = append(names, p.Name)
 	}
-	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: %q; ringo.yaml defines none", ErrNoPool, name)
+	return nil, s.noPool(name)
+}
+
+// Stores lists the pools that can be used: those of ringo.yaml, then those of the cluster.
+func (s *Pools) Stores() (all []NamedStore) {
+	for _, p := range s.List() {
+		if open, err := p.Use(); err == nil {
+			all = append(all, NamedStore{p.Name, localStore{open}})
+		}
 	}
-	return nil, fmt.Errorf("%w: %q; there are: %s", ErrNoPool, name, strings.Join(names, ", "))
+	for _, name := range s.clusterPools() {
+		if p := s.ClusterPool(name); p != nil {
+			all = append(all, NamedStore{name, clusterStore{p}})
+		}
+	}
+	return all
 }
 
 // Volume splits POOL/NAME into the open pool and the name.
-func (s *Pools) Volume(full string) (*pool.Pool, string, error) {
+func (s *Pools) Volume(full string) (Store, string, error) {
 	name, volume, ok := strings.Cut(full, "/")
 	if !ok {
 		return nil, "", fmt.Errorf("%q is no volume; give POOL/NAME", full)
+	}
+	if p := s.ClusterPool(name); p != nil {
+		return clusterStore{p}, volume, nil
 	}
 	p, err := s.Find(name)
 	if err != nil {
 		return nil, "", err
 	}
 	open, err := p.Use()
-	return open, volume, err
+	if err != nil {
+		return nil, volume, err
+	}
+	return localStore{open}, volume, nil
 }
 
 // DeleteVolumes deletes volumes for good. Some may be gone already.

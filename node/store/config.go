@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"ringo/api/bundle"
@@ -34,6 +35,9 @@ var secrets = settings.Secrets{List: "san", Keys: bundle.SecretKeys(), Mark: bun
 
 // Config is a node's configuration. Any goroutine may use it.
 type Config struct {
+	// HasClusterPool reports whether the node's cluster has a pool. It is set before Load.
+	HasClusterPool func(name string) bool
+
 	store   Store
 	current atomic.Pointer[bundle.Bundle] // nil before Load
 
@@ -44,6 +48,18 @@ type Config struct {
 
 // New makes the configuration of a node that has no bundle yet.
 func New(l *log.Log) *Config { return &Config{store: Store{log: l}} }
+
+// knowsPool reports whether VMs may name a pool that ringo.yaml does not define. Those that were stored
+// or are in effect keep theirs, since the node does not know its cluster at once, and may leave it.
+func (c *Config) knowsPool(name string) bool {
+	b := c.Bundle()
+	if b == nil || c.HasClusterPool != nil && c.HasClusterPool(name) {
+		return true
+	}
+	inPool := func(volume string) bool { return strings.HasPrefix(volume, name+"/") }
+	return !slices.ContainsFunc(b.Pools, func(p bundle.Pool) bool { return p.Name == name }) &&
+		slices.ContainsFunc(b.VMs, func(v bundle.VM) bool { return slices.ContainsFunc(v.Volumes(), inPool) })
+}
 
 // Store is what the node keeps on its disk.
 func (c *Config) Store() *Store { return &c.store }

@@ -23,6 +23,7 @@ import (
 func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Current) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	b = b.AllowPools(c.knowsPool)
 	s, merged := &c.store, b
 	defer func() { c.current.Store(merged) }()
 	s.open(b, disks)

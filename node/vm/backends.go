@@ -19,6 +19,7 @@ import (
 	"ringo/node/storage"
 	"ringo/node/storage/san"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool"
 	"ringo/storage/qos"
 	"ringo/storage/relocate"
 )
@@ -28,6 +29,7 @@ type Backends struct {
 	vm       *VM
 	env      *Env
 	owner    san.Owner
+	volumes  clusterVolumes
 	lastHeld atomic.Pointer[heldRequest]
 
 	mu       sync.Mutex      // guards what follows, which is of the last start
@@ -108,6 +110,12 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 }
 
 func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	if p := s.env.Storage.Pools().ClusterPool(d.Volume); p != nil {
+		return s.openClusterVolume(p, b, d, arriving)
+	}
+	if d.Volume != "" && s.owner.HA {
+		return nil, fmt.Errorf("volume %s: this node knows no such cluster pool, or its ringo.yaml has a pool of the same name", d.Volume)
+	}
 	if d.SAN == "" {
 		return s.env.Storage.Open(b, v, d, s.vm.heap)
 	}
@@ -134,6 +142,9 @@ func backendProblem(v *bundle.VM, list string, i int, err error) error {
 	key := fmt.Sprintf("%s[%d]", list, i)
 	if errors.Is(err, san.ErrUnavailable) {
 		return v.Problem(key, san.ErrUnavailable, "%s", strings.TrimPrefix(err.Error(), san.ErrUnavailable.Error()+": "))
+	}
+	if errors.Is(err, clusterpool.ErrUnavailable) {
+		return v.Problem(key, clusterpool.ErrUnavailable, "%s", strings.Replace(err.Error(), clusterpool.ErrUnavailable.Error()+": ", "", 1))
 	}
 	return v.Problem(key, bundle.ErrValue, "%v", err)
 }
@@ -256,7 +267,13 @@ func (s *Backends) Waiting() string {
 	if lun := s.env.SAN.WithoutPath(s.vm.Name()); lun != "" {
 		return "waits for its disk " + lun + ": there is no path to the LUN"
 	}
-	return ""
+	return s.volumes.waiting()
+}
+
+// sever fails the requests that cannot be served now, so that the VM can be destroyed.
+func (s *Backends) sever() {
+	s.env.SAN.Sever(&s.owner)
+	s.volumes.each((*clusterpool.Disk).Sever)
 }
 
 // flush makes the writes to disks stable.

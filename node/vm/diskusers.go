@@ -22,12 +22,8 @@ func (m *Manager) VolumeUsers() map[string][]string {
 	defer tx.Unlock()
 	users := map[string][]string{}
 	for _, v := range m.DiskUsers(tx) {
-		volumes := slices.Clone(v.BootVolumes())
-		for _, d := range v.DisksAndMedia() {
-			volumes = append(volumes, d.Volume)
-		}
-		for _, name := range volumes {
-			if name != "" && !slices.Contains(users[name], v.Name) {
+		for _, name := range v.Volumes() {
+			if !slices.Contains(users[name], v.Name) {
 				users[name] = append(users[name], v.Name)
 			}
 		}

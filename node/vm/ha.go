@@ -177,10 +177,10 @@ func (h *HA) Run(v *VM) {
 func (h *HA) Destroy(v *VM) {
 	m := h.manager
 	v.update(func(l *lifecycle) { l.deleted = true })
-	m.env.SAN.Sever(&v.backends.owner) // a qcow2 image would wait minutes to write its tables
+	v.backends.sever() // a qcow2 image would wait minutes to write its tables
 	v.destroy()
 	for v.instances.held() > 0 { // what did not stop in time may still write to a disk
-		m.env.SAN.Sever(&v.backends.owner)
+		v.backends.sever()
 		time.Sleep(50 * time.Millisecond)
 	}
 	m.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"ringo/hv/cpuid"
 	"ringo/node/errdefs"
 	"ringo/node/log"
+	"ringo/storage/clusterpool"
 )
 
 // haState is the part of a VM that only an HA VM has.
@@ -34,6 +35,13 @@ func (s *haState) adopt(from uint64, onStop func(error)) bool {
 	}
 	s.onStop = onStop
 	return true
+}
+
+// migratesIn reports whether the VM is the destination of a live migration that is not committed yet.
+func (s *haState) migratesIn() bool {
+	s.vm.mu.Lock()
+	defer s.vm.mu.Unlock()
+	return s.onStop == nil
 }
 
 // abandon marks an incoming VM as deleted, unless the cluster has adopted it.
@@ -80,6 +88,7 @@ func (s *haState) finishMigration() {
 		v.mu.Unlock()
 		switch {
 		case out != nil:
+			v.backends.volumes.each((*clusterpool.Disk).Thaw)
 			return out.stay()
 		case in != nil:
 			return resumeIncoming(in)
@@ -98,6 +107,7 @@ func (s *haState) finishMigration() {
 // started anew. The caller holds op.
 func resumeIncoming(in *Incoming) error {
 	defer in.End()
+	in.vm.backends.volumes.each((*clusterpool.Disk).Arrived)
 	err := in.vm.backends.loadPending()
 	if err == nil {
 		err = in.activate(in.run)
@@ -149,12 +159,16 @@ func (o *Outgoing) AwaitCluster() Handover {
 	return Handover{o}
 }
 
-// Freeze pauses the VM and flushes the images that the destination reads.
+// Freeze pauses the VM, and brings the images and cluster volumes to rest that the destination takes
+// over.
 func (h Handover) Freeze(ctx context.Context) error {
 	if err := h.Outgoing.Freeze(ctx); err != nil {
 		return err
 	}
-	return h.vm.backends.flushSharedImages(ctx)
+	if err := h.vm.backends.flushSharedImages(ctx); err != nil {
+		return err
+	}
+	return h.vm.backends.volumes.freeze(ctx)
 }
 
 // Ran is also true of a VM that is paused only because this node's lease has run out.

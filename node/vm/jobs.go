@@ -138,10 +138,10 @@ func (v *VM) Arrive() (*Incoming, error) {
 	return in, nil
 }
 
-// State takes the state of vCPUs and devices, once the disks' content is stable. LUNs still
-// belong to the source.
+// State takes the state of vCPUs and devices, once the disks' content is stable. LUNs and cluster
+// volumes still belong to the source.
 func (in *Incoming) State(p []byte) error {
-	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return d.SAN == "" })); err != nil {
+	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return d.SAN == "" && !in.vm.manager.InClusterPool(d) })); err != nil {
 		return err
 	}
 	if err := in.Arrival.State(p); err != nil {

@@ -9,6 +9,7 @@ import (
 	"ringo/hv"
 	"ringo/node/log"
 	"ringo/node/storage/san"
+	"ringo/storage/clusterpool"
 )
 
 // onStop is called by hv when the VM has stopped by itself, or was paused at the end of its lease.
@@ -116,7 +117,7 @@ func (v *VM) autostart(sanDown bool) error {
 			return nil
 		}
 		err := v.start()
-		if errors.Is(err, san.ErrUnavailable) {
+		if errors.Is(err, san.ErrUnavailable) || errors.Is(err, clusterpool.ErrUnavailable) {
 			v.scheduleRestart(why)
 		}
 		return err

@@ -130,3 +130,19 @@ func without[K comparable, V any](m map[K]V, key K) map[K]V {
 	delete(next, key)
 	return next
 }
+
+// Hosts returns the nodes whose own disks have a current leg of each volume, by POOL/NAME.
+func (s *State) Hosts() map[string][]string {
+	if s == nil {
+		return nil
+	}
+	hosts := map[string][]string{}
+	for _, v := range s.Volumes {
+		for _, g := range v.Legs {
+			if g.State == Current && v.Listed() && s.LUNs[g.Runs[0].LUN].Node != "" {
+				hosts[v.FullName()] = append(hosts[v.FullName()], s.LUNs[g.Runs[0].LUN].Node)
+			}
+		}
+	}
+	return hosts
+}

@@ -8,8 +8,11 @@ import (
 	"ringo/storage/catalog"
 )
 
-// Magic begins both slots of a LUN's header.
-const Magic = "RINGOLUN"
+// Magic begins both slots of a LUN's header: at its start, and at SecondHeader.
+const (
+	Magic        = "RINGOLUN"
+	SecondHeader = slotSize
+)
 
 // Header says to whom a LUN belongs.
 type Header struct {

@@ -33,6 +33,9 @@ type Config struct {
 	// Receive is called for each message, with the authenticated name of the sender in From. It is
 	// called from several goroutines, and should return soon.
 	Receive func(*core.Message)
+	// Stream is given each connection that a node opens by OpenStream, on a goroutine of its own, and
+	// closes it. It may be nil.
+	Stream func(member string, conn net.Conn)
 	// Log reports errors; a repeated one only once.
 	Log func(format string, args ...any)
 }
@@ -314,17 +317,22 @@ func hostOf(a net.Addr) string {
 
 // receiveLoop authenticates an accepted connection and reads its messages.
 func (l *Links) receiveLoop(raw net.Conn, at net.Addr) error {
-	defer raw.Close()
-	defer context.AfterFunc(l.ctx, func() { _ = raw.Close() })()
 	conn := tls.Server(raw, l.c.tlsConfig(""))
 	ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
 	err := conn.HandshakeContext(ctx)
 	cancel()
 	l.endHandshake(hostOf(at))
 	if err != nil {
+		_ = raw.Close()
 		return err
 	}
 	from := conn.ConnectionState().PeerCertificates[0].DNSNames[0]
+	if conn.ConnectionState().NegotiatedProtocol == streamProtocol {
+		go l.c.Stream(from, stream{conn, raw})
+		return io.EOF
+	}
+	defer raw.Close()
+	defer context.AfterFunc(l.ctx, func() { _ = raw.Close() })()
 	l.c.SawAddress(from, at)
 	if err := l.connected(conn, from, false); err != nil {
 		return err

@@ -41,11 +41,18 @@ var ErrUntrusted = errors.New("not a node of this installation")
 
 // tlsConfig returns the configuration for dialing a node, or for accepting if to is empty.
 func (c *Config) tlsConfig(to string) *tls.Config {
-	k, protocols := &c.Keys, []string{protocol + keepsNVRAM, protocol}
+	protocols := []string{protocol + keepsNVRAM, protocol}
 	if c.Connected != nil {
 		protocols = []string{withHeartbeats + keepsNVRAM, protocol + keepsNVRAM, withHeartbeats, protocol}
 	}
-	roots := x509.NewCertPool()
+	if to == "" && c.Stream != nil {
+		protocols = append(protocols, streamProtocol)
+	}
+	return c.tlsConfigFor(to, protocols)
+}
+
+func (c *Config) tlsConfigFor(to string, protocols []string) *tls.Config {
+	k, roots := &c.Keys, x509.NewCertPool()
 	roots.AddCert(k.Authority)
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{k.Certificate},

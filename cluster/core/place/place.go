@@ -25,6 +25,7 @@ type VM struct {
 	AntiAffinity string
 	Site         string   // the preferred site; empty: none
 	Nodes        []string // the allowed nodes; empty: all
+	Near         []string // the nodes whose disks have a copy of one of its volumes
 	Last         string   // its last node; only breaks ties
 	// Refused are the nodes that refused the VM. They are chosen only if it fits nowhere else.
 	Refused map[string]string
@@ -76,6 +77,14 @@ func (n *Node) fits(v *VM) bool {
 // suits reports whether the node is in the VM's preferred site, if that has one.
 func (n *Node) suits(v *VM) bool { return v.Site == "" || v.Site == n.Site }
 
+// crowded is the load, in thousandths, above which a VM had better read over the network.
+const crowded = 850
+
+// near reports whether the VM would read from the node's own disks, and the node is not crowded.
+func (n *Node) near(v *VM) bool {
+	return slices.Contains(v.Near, n.Name) && permille(n.UsedMemory+v.Memory, n.Memory) <= crowded
+}
+
 // better ranks two nodes on which the VM fits.
 func (n *Node) better(m *Node, v *VM) bool {
 	if a, b := v.Refused[n.Name] != "", v.Refused[m.Name] != ""; a != b {
@@ -88,6 +97,9 @@ func (n *Node) better(m *Node, v *VM) bool {
 	}
 	if n.suits(v) != m.suits(v) {
 		return n.suits(v)
+	}
+	if n.near(v) != m.near(v) {
+		return n.near(v)
 	}
 	a, b := n.loadWith(v), m.loadWith(v)
 	if a != b {

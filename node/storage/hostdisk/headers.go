@@ -11,6 +11,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/pool"
+	"ringo/storage/slab"
 	"ringo/storage/state"
 )
 
@@ -23,6 +24,7 @@ type Header struct {
 	At       Location
 	pool     bool
 	poolID   string
+	lunID    uint64 // of a disk of a cluster pool
 	Settings bool
 }
 
@@ -38,6 +40,17 @@ func readHeader(l Location, d block.Disk) (h Header, err error) {
 	h.At = l
 	if h.pool, h.poolID, err = pool.Probe(d); err == nil {
 		h.Settings, _, err = state.Probe(d)
+	}
+	if err != nil || h.pool || h.Settings {
+		return h, err
+	}
+	switch lun, failed := slab.ReadHeader(d); {
+	case failed == nil:
+		h.pool, h.lunID = true, uint64(lun.LUN)
+	case errors.Is(failed, slab.ErrDamaged) || errors.Is(failed, slab.ErrNewer):
+		h.pool = true
+	case !errors.Is(failed, slab.ErrNone):
+		err = failed
 	}
 	return h, err
 }
@@ -158,14 +171,44 @@ func (s *Disks) FindPool(name, device string) (Location, error) {
 func (s *Disks) NotePool(name, device string, l Location, d block.Disk) {
 	_, id, _ := pool.Probe(d) // the pool has just been read
 	s.inventory.Update(func(v *inventory.Inventory) {
-		v.Guests = slices.DeleteFunc(v.Guests, func(guest string) bool {
-			at, err := s.Find(guest)
-			return err == nil && at.overlaps(l)
-		})
+		s.forgetGuests(v, l)
 		if r := (inventory.Pool{Name: name, Device: device, ID: id}); id != "" && !slices.Contains(v.Pools, r) {
 			v.Pools = append(slices.DeleteFunc(v.Pools, func(o inventory.Pool) bool { return o.Name == name }), r)
 		}
 	})
+}
+
+// forgetGuests notes that a location is no guest's any more.
+func (s *Disks) forgetGuests(v *inventory.Inventory, l Location) {
+	v.Guests = slices.DeleteFunc(v.Guests, func(guest string) bool {
+		at, err := s.Find(guest)
+		return err == nil && at.overlaps(l)
+	})
+}
+
+// OpenForClusterPool opens the disk or partition whose header has a LUN's random ID, whatever its name
+// is by now. Without an ID it opens the one of a name.
+func (s *Disks) OpenForClusterPool(name string, id uint64, user string) (*block.Handle, error) {
+	l, err := s.Find(name)
+	if id != 0 {
+		same := slices.DeleteFunc(s.Headers(), func(h Header) bool { return h.lunID != id })
+		switch named := err == nil && slices.ContainsFunc(same, func(h Header) bool { return h.At.overlaps(l) }); {
+		case len(same) == 0:
+			return nil, fmt.Errorf("%w: no disk has the header that %s had", errdefs.ErrNoDevice, name)
+		case len(same) > 1 && !(named && IsStable(name)):
+			return nil, fmt.Errorf("%w: %s and %s both have its header, and one may be an outdated clone; remove or wipe that", errdefs.ErrInUse, same[0].At, same[1].At)
+		case len(same) == 1:
+			l, err = same[0].At, nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.Open(l, user, false)
+	if err == nil && id != 0 {
+		s.inventory.Update(func(v *inventory.Inventory) { s.forgetGuests(v, l) })
+	}
+	return d, err
 }
 
 // emptyEdge is how many bytes at each end of an empty device are zero.

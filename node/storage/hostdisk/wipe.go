@@ -10,6 +10,7 @@ import (
 	"ringo/node/errdefs"
 	"ringo/storage/block"
 	"ringo/storage/part"
+	"ringo/storage/slab"
 )
 
 // ErrNothingToWipe says that a device holds neither a pool nor a node's settings.
@@ -140,10 +141,13 @@ func wipe(l Location) (err error) {
 	edge := min(emptyEdge, size)
 	h, err := readHeader(l, d)
 	if err == nil && h.pool {
-		err = clearHeader(d, size/headerBytes*headerBytes-headerBytes, headerBytes)
+		err = clearHeader(d, size/headerBytes*headerBytes-headerBytes, headerBytes, headerMagic)
+	}
+	if err == nil && h.pool {
+		err = clearHeader(d, slab.SecondHeader, headerBytes, slab.Magic)
 	}
 	if err == nil && h.Settings {
-		err = clearHeader(d, size/2/headerBytes*headerBytes, headerBytes)
+		err = clearHeader(d, size/2/headerBytes*headerBytes, headerBytes, headerMagic)
 	}
 	if err == nil {
 		h, err = readHeader(l, d)
@@ -152,7 +156,7 @@ func wipe(l Location) (err error) {
 		return err
 	}
 	if _, err := part.Read(d); l.partition == 0 && !errors.Is(err, part.ErrNone) {
-		return clearHeader(d, 0, bootCodeBytes)
+		return clearHeader(d, 0, bootCodeBytes, headerMagic)
 	}
 	if err := block.WriteAt(d, make([]byte, edge), size-edge); err != nil {
 		return err
@@ -161,9 +165,9 @@ func wipe(l Location) (err error) {
 }
 
 // clearHeader zeroes the first n bytes of a header, unless other data has replaced it.
-func clearHeader(d block.Disk, at uint64, n int) error {
+func clearHeader(d block.Disk, at uint64, n int, magic string) error {
 	b := make([]byte, headerBytes)
-	if err := block.ReadAt(d, b, at); err != nil || !bytes.HasPrefix(b, []byte(headerMagic)) {
+	if err := block.ReadAt(d, b, at); err != nil || !bytes.HasPrefix(b, []byte(magic)) {
 		return err
 	}
 	clear(b[:n])

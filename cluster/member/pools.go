@@ -1,0 +1,148 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/cluster/core/state"
+	"ringo/node/admission"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/route"
+)
+
+// startPools gives the node the pools of its cluster.
+func (s *session) startPools(cluster uint64) {
+	n := s.m.c.Node
+	s.pools = clusterpool.NewManager(clusterpool.Env{
+		Node: s.m.Self(), Site: n.Config.Node().Site, Cluster: cluster, Log: poolLog{s.agent.Storage(), s},
+		Open: s.openPoolLUN, Dial: s.links.OpenStream, CheckEmpty: hostdisk.CheckEmpty,
+		ResyncRate: func() uint64 { return n.Config.Node().ResyncBytes() },
+		Account:    n.Memory.Account(admission.Pools), Infof: n.Log.Infof, Warnf: n.Log.Warnf,
+	})
+	n.Pools.SetCluster(s.pools)
+}
+
+func (s *session) closePools() {
+	s.m.c.Node.Pools.SetCluster(nil)
+	s.pools.Close()
+}
+
+// servePeer forwards the block requests of another member.
+func (s *session) servePeer(peer string, conn net.Conn) {
+	if s.pools.State().Nodes[peer] == 0 {
+		_ = conn.Close()
+		return
+	}
+	if err := s.pools.Serve(peer, conn); err != nil {
+		s.m.c.Node.Log.Debugf("the block requests of node %s end: %v", peer, err)
+	}
+}
+
+// poolLog is the agent's log, which makes no pool while a member could not follow.
+type poolLog struct {
+	catalog.Log
+	session *session
+}
+
+// Propose implements catalog.Log.
+func (l poolLog) Propose(ctx context.Context, c *catalog.Change) error {
+	if c.CreatePool != nil {
+		var old []string
+		l.session.host.view(func(s *state.State) { old = s.Lacking(state.FeatureClusterPools) })
+		if len(old) > 0 {
+			return fmt.Errorf("%w runs on %s, or did when that was last up, and knows no cluster pools", ErrEarlierVersion, strings.Join(old, ", "))
+		}
+	}
+	return l.Log.Propose(ctx, c)
+}
+
+// openPoolLUN implements clusterpool.Env.Open.
+func (s *session) openPoolLUN(ctx context.Context, l *catalog.LUN, instance int) (block.Registry, func() error, error) {
+	n, user := s.m.c.Node, "pool "+l.Pool
+	if l.Node == "" {
+		return n.SAN.OpenRegistry(ctx, l.Name, user, instance)
+	}
+	d, err := n.Disks.OpenForClusterPool(l.Name, uint64(l.ID), user)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &route.Local{Disk: d}, d.Close, nil
+}
+
+// NewLUN checks that nothing that this node or its cluster defines has a LUN, as SAN/NUMBER, or a disk
+// of this node, and describes it for a cluster pool.
+func (m *Member) NewLUN(name string, erase bool) (clusterpool.NewLUN, error) {
+	n := m.c.Node
+	b, tx := n.Config.Bundle(), n.Config.Lock()
+	vms := n.VMs.DiskUsers(tx)
+	tx.Unlock()
+	if !strings.Contains(name, "/") {
+		return clusterpool.NewLUN{Name: name, Local: true, Site: b.Node.Site, Erase: erase}, n.Disks.CheckUnused(name, b.Pools, vms)
+	}
+	san, number, ok := b.Unit(name)
+	if !ok {
+		return clusterpool.NewLUN{}, fmt.Errorf("%w: lun: %q is not SAN/NUMBER with a SAN that ringo.yaml defines", catalog.ErrInvalid, name)
+	}
+	user := m.writerOf(name, "")
+	for _, v := range vms {
+		if slices.ContainsFunc(v.DisksAndMedia(), func(d bundle.Disk) bool { return b.SameUnit(name, d.SAN) }) {
+			user = "VM " + v.Name
+		}
+	}
+	if user != "" {
+		return clusterpool.NewLUN{}, fmt.Errorf("LUN %s is %w by %s", name, state.ErrInUse, user)
+	}
+	return clusterpool.NewLUN{Name: fmt.Sprintf("%s/%d", san.Name, number), Site: san.Site, Erase: erase}, nil
+}
+
+// poolOf names the cluster pool that has a LUN, under any of its names; empty if none has.
+func (m *Member) poolOf(lun string) string {
+	if s := m.session(); s != nil {
+		for _, l := range s.pools.State().LUNs {
+			if l.Node == "" && m.c.Node.Config.Bundle().SameUnit(lun, l.Name) {
+				return l.Pool
+			}
+		}
+	}
+	return ""
+}
+
+// checkNoStorage refuses that a node leaves whose disks are in a cluster pool, or whose local VMs have
+// volumes there.
+func (s *session) checkNoStorage() error {
+	self, now := s.m.Self(), s.pools.State()
+	for _, l := range now.LUNs {
+		if l.Node == self {
+			return fmt.Errorf("%w: its disk %s is in pool %s; take it out with: ringoctl pool remove %[3]s %[4]s", state.ErrInUse, l.Name, l.Pool, l)
+		}
+	}
+	for _, v := range now.Volumes {
+		if v.Owner == self && v.Holder.Kind == catalog.LocalVM {
+			return fmt.Errorf("%w: its VM %s has the volume %s of a cluster pool; stop it first", state.ErrInUse, v.Holder.Name, v.FullName())
+		}
+	}
+	return nil
+}
+
+// Resyncing reports whether a disk of this node has a copy that is not current again yet. Another node
+// must not restart meanwhile: it may have the only current one.
+func (m *Member) Resyncing() bool {
+	s := m.session()
+	if s == nil {
+		return false
+	}
+	domain := (&catalog.LUN{Node: m.Self()}).Domain()
+	for _, v := range s.pools.State().Volumes {
+		if slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.Domain == domain && g.State == catalog.Stale }) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,126 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringo/node/health"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+)
+
+// SetCluster gives the node the pools of its cluster; nil takes them away.
+func (s *Pools) SetCluster(m *clusterpool.Manager) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cluster, s.clusterStores = m, map[string]clusterStore{}
+}
+
+// Cluster returns the pools of the node's cluster; nil if it is in none.
+func (s *Pools) Cluster() *clusterpool.Manager {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cluster
+}
+
+// ClusterPool returns the cluster pool of a name, or of a volume's POOL/NAME; nil if there is none. A
+// pool of ringo.yaml hides one of the same name.
+func (s *Pools) ClusterPool(name string) *clusterpool.Pool {
+	name, _, _ = strings.Cut(name, "/")
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cluster == nil || slices.ContainsFunc(s.all, func(p *Pool) bool { return p.Name == name }) {
+		return nil
+	}
+	p := s.cluster.Pool(name)
+	if p == nil {
+		delete(s.clusterStores, name)
+	} else if s.clusterStores[name].Pool == nil {
+		s.clusterStores[name] = clusterStore{p}
+	}
+	return s.clusterStores[name].Pool
+}
+
+// clusterPools names the pools of the cluster.
+func (s *Pools) clusterPools() []string {
+	m := s.Cluster()
+	if m == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(m.State().Pools))
+}
+
+// noPool is the error for a name that no pool has. A member that has just started does not know the
+// pools of its cluster yet.
+func (s *Pools) noPool(name string) error {
+	names := s.clusterPools()
+	for _, p := range s.List() {
+		names = append(names, p.Name)
+	}
+	err := fmt.Errorf("%w: %q; there are: %s", ErrNoPool, name, strings.Join(names, ", "))
+	if len(names) == 0 {
+		err = fmt.Errorf("%w: %q; ringo.yaml defines none", ErrNoPool, name)
+	}
+	if m := s.Cluster(); m != nil && m.State().Clock == 0 {
+		return unknownYet{err}
+	}
+	return err
+}
+
+// unknownYet is an ErrNoPool that may pass.
+type unknownYet struct{ error }
+
+func (e unknownYet) Unwrap() []error { return []error{e.error, clusterpool.ErrUnavailable} }
+
+var errSilent = errors.New("it does not answer")
+
+// ClusterProblems lists what is wrong with the cluster pools, as this node sees them.
+func (s *Pools) ClusterProblems() (all []health.Problem) {
+	m := s.Cluster()
+	if m == nil {
+		return nil
+	}
+	add := func(kind health.Kind, format string, args ...any) {
+		all = append(all, health.Problem{Kind: kind, Text: fmt.Sprintf(format, args...)})
+	}
+	state := m.State()
+	for _, name := range s.clusterPools() {
+		p := s.ClusterPool(name)
+		if p == nil {
+			add(health.PoolUnreachable, "the cluster pool %s is hidden by a pool of that name in this node's ringo.yaml", name)
+			continue
+		}
+		if state.Pools[name].Adopting {
+			add(health.PoolUnreachable, "the adoption of the cluster pool %s is not complete", name)
+		} else if size, free := p.Space(); size > 0 {
+			if problem := shortage(size, free); problem.Kind != "" {
+				add(problem.Kind, "the pool %s is %s", name, problem.Text)
+			}
+		}
+		for _, l := range state.LUNsOf(name) {
+			switch r := m.Route(l.ID); {
+			case r.Failed && l.Node != "":
+				add(health.PoolUnreachable, "the disk %s of pool %s is unreachable", l, name)
+			case r.Failed:
+				add(health.PoolUnreachable, "the LUN %s of pool %s is unreachable, also through other nodes: %v", l, name, cmp.Or(r.Why, errSilent))
+			case r.Ready && r.Via != "" && l.Node == "":
+				add(health.Redirected, "I/O to the LUN %s of pool %s is redirected through node %s: %v", l, name, r.Via, r.Why)
+			}
+		}
+		if degraded := Degraded(state, name); len(degraded) > 0 {
+			add(health.MirrorDegraded, "%d volumes of pool %s have fewer current copies than they should, such as %s", len(degraded), name, degraded[0].Name)
+		}
+	}
+	return all
+}
+
+// Degraded returns the volumes of a pool that lack a current copy.
+func Degraded(s *catalog.State, pool string) []*catalog.Volume {
+	return slices.DeleteFunc(s.VolumesOf(pool), func(v *catalog.Volume) bool {
+		return !v.Listed() || v.Incomplete || v.Count(catalog.Current) >= v.Copies
+	})
+}

@@ -1,0 +1,74 @@
+package storage
+
+import (
+	"io"
+
+	"ringo/storage/block"
+	"ringo/storage/clusterpool"
+	"ringo/storage/pool"
+)
+
+// Store has the volumes of a pool: one of this node's own, or a cluster pool. pool.Pool describes the
+// methods.
+type Store interface {
+	Sector() uint32
+	Space() (all, free uint64)
+	Volumes() []pool.Info
+	Volume(name string) (block.Disk, error)
+
+	Create(name string, size uint64) error
+	Import(name string, size uint64, r io.Reader) error
+	ImportTrimmed(name string, size uint64, r io.Reader, keep func() (uint64, error)) error
+	Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error
+	Keep(name string, size uint64, fill func(block.Disk) error) error
+	Copy(from, to string, o pool.CopyOptions) error
+	ResizeKeeping(name string, size uint64) error
+
+	Capture(list ...pool.Pair) (Capture, error)
+	Revert(list ...pool.Pair) error
+
+	Delete(name string) error
+	MoveToTrash(name string) error
+	Trash() []pool.Trashed
+	Restore(id, name string) error
+}
+
+// Capture is a snapshot that is not stable yet; see pool.Capture.
+type Capture interface {
+	Commit() error
+	Drop()
+}
+
+// NamedStore is a pool that can be used. Stores of one pool are equal.
+type NamedStore struct {
+	Name string
+	Store
+}
+
+type localStore struct{ *pool.Pool }
+
+func (s localStore) Volume(name string) (block.Disk, error) {
+	d, err := s.Pool.Volume(name)
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (s localStore) Capture(list ...pool.Pair) (Capture, error) {
+	c, err := s.Pool.Capture(list...)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+type clusterStore struct{ *clusterpool.Pool }
+
+func (s clusterStore) Capture(list ...pool.Pair) (Capture, error) {
+	c, err := s.Pool.Capture(list...)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}

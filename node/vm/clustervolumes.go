@@ -1,0 +1,109 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"ringo/api/bundle"
+	"ringo/node/storage"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+)
+
+// clusterVolumes are the volumes of cluster pools that a VM has open for writing. They stay where they
+// are during a live migration: the source freezes them, and the entry of the cluster log that commits
+// the migration hands them over.
+type clusterVolumes struct {
+	mu   sync.Mutex // protects open
+	open []clusterVolume
+}
+
+type clusterVolume struct {
+	name string // POOL/NAME
+	*clusterpool.Disk
+}
+
+func (c *clusterVolumes) list() []clusterVolume {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.open
+}
+
+func (c *clusterVolumes) each(f func(*clusterpool.Disk)) {
+	for _, v := range c.list() {
+		f(v.Disk)
+	}
+}
+
+// add lists a volume until the handle is closed.
+func (c *clusterVolumes) add(v clusterVolume) *block.Handle {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.open = append(slices.Clip(c.open), v)
+	return block.NewHandle(v.Disk, false, func() error {
+		err := v.Close()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.open = slices.DeleteFunc(slices.Clone(c.open), func(o clusterVolume) bool { return o == v })
+		return err
+	})
+}
+
+func (c *clusterVolumes) freeze(ctx context.Context) error {
+	var disks []*clusterpool.Disk
+	c.each(func(d *clusterpool.Disk) { disks = append(disks, d) })
+	return clusterpool.Freeze(ctx, disks)
+}
+
+// waiting says which volume holds its requests, and why; empty if none does.
+func (c *clusterVolumes) waiting() string {
+	for _, v := range c.list() {
+		if why := v.Waiting(); why != nil {
+			return fmt.Sprintf("waits for its disk %s: %v", v.name, why)
+		}
+	}
+	return ""
+}
+
+// InClusterPool reports whether a disk is a volume of a cluster pool.
+func (m *Manager) InClusterPool(d bundle.Disk) bool {
+	return d.Volume != "" && m.env.Storage.Pools().ClusterPool(d.Volume) != nil
+}
+
+// openClusterVolume opens a volume of a cluster pool for the VM.
+func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	_, name, _ := strings.Cut(d.Volume, "/")
+	if d.ReadOnly {
+		disk, err := p.OpenReadOnly(name)
+		if err != nil {
+			return nil, err
+		}
+		h := block.NewHandle(disk, true, disk.Close)
+		if d.Format == bundle.FormatQcow2 {
+			return storage.OpenQcow2(b, d, h, s.vm.heap)
+		}
+		return h, nil
+	}
+	if d.Format == bundle.FormatQcow2 {
+		return nil, fmt.Errorf("volume %s: a volume of a cluster pool is written as a raw disk only; upload the image without --format raw, which converts it", d.Volume)
+	}
+	var disk *clusterpool.Disk
+	var err error
+	holder, definition := catalog.Holder{Kind: catalog.LocalVM, Name: s.owner.VM}, ""
+	if s.owner.HA {
+		holder.Kind, definition = catalog.HAVM, string(s.vm.instances.current.Load().text)
+	}
+	if arriving && s.owner.HA && s.vm.ha.migratesIn() {
+		disk, err = p.OpenArriving(name, holder.Name, definition)
+	} else {
+		disk, err = p.OpenForVM(name, holder, definition)
+	}
+	if err != nil {
+		return nil, storage.ExplainAbsent(d.Volume, err)
+	}
+	return s.volumes.add(clusterVolume{d.Volume, disk}), nil
+}
