@@ -37,6 +37,7 @@ var arrayCases = []struct {
 	{"foreign reservation", testForeign},
 	{"keys", testKeys},
 	{"fencing probe", testProbe},
+	{"cluster pool", testPool},
 	{"holder evicts late write", func(t *testing.T, a *array) { testEvict(t, a, true) }},
 	{"holder with late write is evicted", func(t *testing.T, a *array) { testEvict(t, a, false) }},
 	{"new key leaves old connections out", testOldConnections},
