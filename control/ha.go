@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
@@ -56,7 +56,7 @@ func (h *HA) Protect(ctx context.Context, name string, p v1.Protect, pre version
 	if err != nil {
 		return v1.VM{}, err
 	}
-	x := state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart, Site: p.Site}
+	x := state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart, Site: p.Site, Identity: h.node.Config.Store().Identity(name)}
 	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
 		return v1.VM{}, err
 	}
@@ -102,6 +102,9 @@ func (h *HA) Unprotect(ctx context.Context, name string, pre version.Preconditio
 		return v1.VM{}, errors.Join(err, m.Define(ctx, *v)) // it stays the cluster's
 	}
 	own, err := h.node.VMs.Find(name)
+	if err == nil {
+		err = h.node.VMs.SetIdentity(name, v.Identity)
+	}
 	if err != nil {
 		return v1.VM{}, err
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/control/task"
 	"ringo/node"
@@ -35,11 +35,13 @@ func (s *Snapshots) Take(ctx context.Context, vmName string, n v1.NewSnapshot, p
 
 // StartTake is Take as a task.
 func (s *Snapshots) StartTake(u User, vmName string, n v1.NewSnapshot) (*task.Task, error) {
-	v, err := s.node.VMs.Find(vmName)
-	if err != nil {
+	if _, err := s.node.VMs.Identity(vmName); err != nil {
 		return nil, err
 	}
-	total := v.Definition().Memory
+	total := uint64(0)
+	if v, err := s.node.VMs.Find(vmName); err == nil { // else it is a stopped HA VM
+		total = v.Definition().Memory
+	}
 	return s.tasks.Start(u.Name, fmt.Sprintf("snapshot %s of VM %s", n.Name, vmName), total, func(ctx context.Context, t *task.Task) error {
 		return s.Take(ctx, vmName, n, func(done uint64) { t.Progress(done, max(done, total)) })
 	})
@@ -53,7 +55,7 @@ func (s *Snapshots) Revert(ctx context.Context, vmName, name string, progress fu
 
 // StartRevert is Revert as a task.
 func (s *Snapshots) StartRevert(u User, vmName, name string) (*task.Task, error) {
-	if _, err := s.node.VMs.Find(vmName); err != nil {
+	if _, err := s.node.VMs.Identity(vmName); err != nil {
 		return nil, err
 	}
 	return s.tasks.Start(u.Name, fmt.Sprintf("VM %s revert to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {

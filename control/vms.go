@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/task"
@@ -90,7 +90,11 @@ func (s *VMs) actUnassigned(ctx context.Context, u User, name, action string, pr
 
 // StartClone copies a stopped or paused VM in a task.
 func (s *VMs) StartClone(u User, name, to string, pre version.Precondition) (*task.Task, error) {
-	if _, err := s.checked(name, pre); err != nil {
+	v, err := s.Find(name)
+	if err == nil {
+		err = pre.Check(v.Version)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return s.local.Snapshots.startClone(u, name, to)

@@ -26,6 +26,7 @@ node:
   ntp: [pool.ntp.org, 192.168.1.1]
   syslog: tcp://192.168.1.9
   lldp: false
+  resync-rate: 200M
   site: east
 
 networks:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v4"
 
@@ -21,6 +22,7 @@ type Clone struct {
 	env        *Env
 	of         *vm.VM
 	release    func()
+	end        func() error // of the visit
 	name       string
 	definition []byte
 	volumes    []copied
@@ -31,18 +33,18 @@ type copied struct{ from, to string }
 
 // Clone plans the copy of a VM, which must be stopped or paused until the end.
 func (m *Manager) Clone(of, name string) (*Clone, error) {
-	v, err := m.env.VMs.Find(of)
+	if _, err := m.env.VMs.Identity(name); err == nil {
+		return nil, fmt.Errorf("VM %s: %w", name, vm.ErrExists)
+	}
+	v, end, err := m.env.VMs.Visit(of)
 	if err != nil {
 		return nil, err
-	}
-	if _, err := m.env.VMs.Find(name); err == nil {
-		return nil, fmt.Errorf("VM %s: %w", name, vm.ErrExists)
 	}
 	release, err := v.Hold()
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, end())
 	}
-	c := &Clone{env: &m.env, of: v, release: release, name: name}
+	c := &Clone{env: &m.env, of: v, release: release, end: sync.OnceValue(end), name: name}
 	if err := c.plan(); err != nil {
 		c.Close()
 		return nil, err
@@ -51,11 +53,17 @@ func (m *Manager) Clone(of, name string) (*Clone, error) {
 }
 
 // Close lets the original run again.
-func (c *Clone) Close() { c.release() }
+func (c *Clone) Close() {
+	c.release()
+	_ = c.end() // Run has reported it
+}
 
 // plan names the clone's volumes and validates its definition.
 func (c *Clone) plan() error {
 	d := c.of.Latest()
+	if c.of.IsHA() {
+		d = c.of.Definition() // as TextInEffect has it
+	}
 	for i := range d.Disks {
 		k := &d.Disks[i]
 		if k.SAN != "" {
@@ -74,6 +82,9 @@ func (c *Clone) plan() error {
 		c.volumes = append(c.volumes, copied{k.Volume, to})
 	}
 	text, _, err := c.env.VMs.Text(d.Name)
+	if c.of.IsHA() {
+		text, err = c.env.VMs.TextInEffect(c.of)
+	}
 	if err == nil {
 		c.definition, err = c.rename(text)
 	}
@@ -201,21 +212,21 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 		}
 		made = append(made, x)
 	}
+	nvram, err := c.of.NVRAM().Get()
+	if err = errors.Join(err, c.end()); err != nil {
+		return err
+	}
 	if err := c.env.Editor.Define(c.name, c.definition, ""); err != nil {
 		return err
 	}
-	if err := c.copyNVRAM(); err != nil {
+	if err := c.setNVRAM(nvram); err != nil {
 		return errors.Join(err, c.env.Editor.Delete(c.name, store.Any))
 	}
 	c.env.Log.Infof("VM %s: cloned from %s", c.name, c.of.Name())
 	return nil
 }
 
-func (c *Clone) copyNVRAM() error {
-	content, err := c.of.NVRAM().Get()
-	if err != nil {
-		return err
-	}
+func (c *Clone) setNVRAM(content []byte) error {
 	clone, err := c.env.VMs.Find(c.name)
 	if err != nil {
 		return err

@@ -2,5 +2,5 @@
 // volumes of pools; docs/internals/storage.md has their names and format.
 //
 // Imports allowed: api/bundle, api/v1, hv, internal/oplock, node/errdefs, node/log, node/storage,
-// node/store, node/vm, storage/block, storage/checkpoint, storage/pool.
+// node/store, node/vm, storage/block, storage/catalog, storage/checkpoint, storage/pool.
 package snapshot

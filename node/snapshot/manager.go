@@ -14,6 +14,7 @@ import (
 	"ringo/node/storage"
 	"ringo/node/store"
 	"ringo/node/vm"
+	"ringo/storage/catalog"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
@@ -49,11 +50,17 @@ type Manager struct {
 	env Env
 
 	mu      oplock.Mutex
-	headers map[string]*checkpoint.About // a cache by POOL/NAME
+	headers map[string]header // a cache by POOL/NAME
+}
+
+// header is the description in a checkpoint, with the ID of its volume if that is in a cluster pool.
+type header struct {
+	volume catalog.ID
+	about  *checkpoint.About
 }
 
 // New makes the manager of a node.
-func New(env Env) *Manager { return &Manager{env: env, headers: map[string]*checkpoint.About{}} }
+func New(env Env) *Manager { return &Manager{env: env, headers: map[string]header{}} }
 
 // List gives the snapshots of a VM, the oldest first.
 func (m *Manager) List(vm string) ([]Snapshot, error) {
@@ -90,14 +97,7 @@ func nameIn(vm string, v pool.Info) (string, bool) {
 
 // Adopt gives a VM the snapshots of earlier VMs of its name.
 func (m *Manager) Adopt(vm string) error {
-	if _, err := m.env.VMs.Find(vm); err != nil {
-		return err
-	}
-	tx := m.env.Config.Lock()
-	defer tx.Unlock()
-	ids := tx.Identities()
-	delete(ids, vm)
-	return tx.SetIdentities(ids)
+	return m.env.VMs.SetIdentity(vm, "")
 }
 
 func errForeign(vm, name string) error {
@@ -107,11 +107,11 @@ func errForeign(vm, name string) error {
 
 // listByName lists the snapshots of all VMs that have had a name.
 func (m *Manager) listByName(vm string) ([]Snapshot, error) {
-	if _, err := m.env.VMs.Find(vm); err != nil {
+	id, err := m.env.VMs.Identity(vm)
+	if err != nil {
 		return nil, err
 	}
 	var all []Snapshot
-	id := m.env.Config.Store().Identity(vm)
 	for _, p := range m.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
 			if name, ok := nameIn(vm, v); ok {
@@ -131,10 +131,18 @@ func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 
 // header reads the description in a checkpoint, once.
 func (m *Manager) header(p storage.Store, full, volume string) (*checkpoint.About, error) {
+	id := catalog.ID(0) // another node may have replaced a cluster volume
+	if shared := m.env.Pools.ClusterPool(full); shared != nil {
+		v, _, err := shared.Find(volume)
+		if err != nil {
+			return nil, err
+		}
+		id = v.ID
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if a := m.headers[full]; a != nil {
-		return a, nil
+	if h, ok := m.headers[full]; ok && h.volume == id {
+		return h.about, nil
 	}
 	d, err := p.Volume(volume)
 	if err != nil {
@@ -145,7 +153,7 @@ func (m *Manager) header(p storage.Store, full, volume string) (*checkpoint.Abou
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", full, err)
 	}
-	m.headers[full] = &f.About
+	m.headers[full] = header{id, &f.About}
 	return &f.About, nil
 }
 

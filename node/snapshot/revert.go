@@ -11,7 +11,6 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/log"
 	"ringo/node/storage"
-	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
@@ -20,10 +19,6 @@ import (
 // Revert gives a VM the definition, the disks and, if it has that, the memory of a snapshot. The
 // VM's current state is lost, and the snapshot stays.
 func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func(n uint64)) error {
-	v, err := m.env.VMs.Find(vmName)
-	if err != nil {
-		return err
-	}
 	s, err := m.find(vmName, name)
 	if err != nil {
 		return err
@@ -44,8 +39,13 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	if err == nil {
 		err = m.checkRevert(&f.About)
 	}
+	var v *vm.VM
 	if err == nil {
-		err = m.revertDisks(v, &f.About)
+		var unpin func()
+		if v, unpin, err = m.env.VMs.Pin(vmName); err == nil {
+			defer unpin()
+			err = m.revertDisks(v, &f.About)
+		}
 	}
 	if err == nil && f.About.Memory > 0 {
 		err = restoreMemory(ctx, v, f, progress)
@@ -101,8 +101,8 @@ func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
 			return err
 		}
 	}
-	if text, _, err := m.env.VMs.Text(a.VM); err != nil || string(text) != a.Definition {
-		if err := m.env.Editor.Restore(a.VM, []byte(a.Definition), store.Any); err != nil {
+	if text, _, err := m.env.VMs.Text(a.VM); err != nil || string(text) != a.Definition || v.IsHA() {
+		if err := m.env.Editor.Revert(v, []byte(a.Definition)); err != nil {
 			return err
 		}
 	}

@@ -40,10 +40,19 @@ type taking struct {
 
 // Take makes a snapshot. A running VM is paused for a moment.
 func (m *Manager) Take(ctx context.Context, vmName, name string, o Options) error {
-	v, err := m.env.VMs.Find(vmName)
+	v, end, err := m.env.VMs.Visit(vmName)
 	if err != nil {
 		return err
 	}
+	err = m.take(ctx, v, name, o)
+	if started := end(); err == nil && started != nil {
+		return errors.Join(started, m.Delete(vmName, name))
+	}
+	return err
+}
+
+func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) error {
+	vmName := v.Name()
 	if s, err := m.find(vmName, name); err == nil && s.foreign {
 		return errForeign(vmName, name)
 	}
@@ -76,8 +85,12 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	if err != nil {
 		return nil, err
 	}
+	id, err := env.VMs.Identity(d.Name)
+	if err != nil {
+		return nil, err
+	}
 	t.about = checkpoint.About{
-		VM: d.Name, Identity: env.Config.Store().Identity(d.Name), Made: time.Now(), Definition: string(text),
+		VM: d.Name, Identity: id, Made: time.Now(), Definition: string(text),
 		Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
 	}
 	for _, f := range d.Files() {
@@ -107,7 +120,9 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 		}
 	}
 	if all := env.Pools.Stores(); home == nil && len(all) > 0 {
-		home = &all[0]
+		// That of an HA VM is of more use where all nodes read it.
+		shared := slices.IndexFunc(all, func(p storage.NamedStore) bool { return t.vm.IsHA() && env.Pools.ClusterPool(p.Name) != nil })
+		home = &all[max(shared, 0)]
 	}
 	if home == nil {
 		return nil, fmt.Errorf("VM %s: %w: a snapshot lies in one; name a disk for it in ringo.yaml: pools", d.Name, storage.ErrNoPool)

@@ -97,7 +97,7 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 	if s.owner.HA {
 		holder.Kind, definition = catalog.HAVM, string(s.vm.instances.current.Load().text)
 	}
-	if arriving && s.owner.HA && s.vm.ha.migratesIn() {
+	if arriving && s.owner.HA && !s.vm.ha.adopted() {
 		disk, err = p.OpenArriving(name, holder.Name, definition)
 	} else {
 		disk, err = p.OpenForVM(name, holder, definition)

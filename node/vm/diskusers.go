@@ -16,11 +16,17 @@ func (m *Manager) DiskUsers(tx store.Tx) (all []*bundle.VM) {
 	return append(all, tx.DiskUsers()...)
 }
 
-// VolumeUsers gives for each POOL/NAME the VMs of DiskUsers that have it.
+// VolumeUsers gives for each POOL/NAME the VMs of DiskUsers that have it, and the HA VMs on any node.
 func (m *Manager) VolumeUsers() map[string][]string {
+	users := map[string][]string{}
+	if c := m.ha.member(); c != nil {
+		users = c.VolumeUsers()
+	}
+	for _, names := range users {
+		slices.Sort(names)
+	}
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
-	users := map[string][]string{}
 	for _, v := range m.DiskUsers(tx) {
 		for _, name := range v.Volumes() {
 			if !slices.Contains(users[name], v.Name) {

@@ -42,6 +42,14 @@ func (e *Editor) Restore(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, keepMACs)
 }
 
+// Revert is Restore for a VM that exists, local or HA.
+func (e *Editor) Revert(v *VM, definition []byte) error {
+	if !v.IsHA() {
+		return e.Restore(v.Name(), definition, store.Any)
+	}
+	return e.amend(v, true, func([]byte) ([]byte, error) { return definition, nil })
+}
+
 // TakeOver defines a VM that was an HA VM. It keeps its MAC addresses, its NVRAM and its
 // snapshots.
 func (e *Editor) TakeOver(name string, definition, nvram []byte) error {

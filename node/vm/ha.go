@@ -29,6 +29,14 @@ type Cluster interface {
 	Check(vm string, definition []byte) error
 	// WriterOf names who in the cluster is defined to write to a LUN; empty if nobody is.
 	WriterOf(lun string) string
+	// VolumeUsers names the VMs that are defined to have each volume of a cluster pool.
+	VolumeUsers() map[string][]string
+	// Lookup returns a VM of the cluster, and SetIdentity changes its Identity.
+	Lookup(vm string) (ClusterVM, bool)
+	SetIdentity(vm, id string) error
+	// Claim turns a VM on that is still off in an epoch, on this node. Unclaim turns it off.
+	Claim(vm string, epoch uint64) error
+	Unclaim(vm string) error
 }
 
 // HA has the VMs that the cluster has placed on this node. The cluster keeps their definitions
@@ -37,7 +45,8 @@ type HA struct {
 	manager *Manager
 
 	mu      sync.Mutex
-	cluster Cluster // nil unless the node is a member of one
+	cluster Cluster  // nil unless the node is a member of one
+	pinned  []string // see Manager.Pin
 }
 
 // SetCluster makes the node a member of a cluster; nil ends that.

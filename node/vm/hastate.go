@@ -37,11 +37,11 @@ func (s *haState) adopt(from uint64, onStop func(error)) bool {
 	return true
 }
 
-// migratesIn reports whether the VM is the destination of a live migration that is not committed yet.
-func (s *haState) migratesIn() bool {
+// adopted is false for the destination of a live migration that is not committed yet.
+func (s *haState) adopted() bool {
 	s.vm.mu.Lock()
 	defer s.vm.mu.Unlock()
-	return s.onStop == nil
+	return s.onStop != nil
 }
 
 // abandon marks an incoming VM as deleted, unless the cluster has adopted it.
@@ -69,6 +69,7 @@ func (s *haState) ensureRunning() {
 			if err := v.machine().Resume(); err != nil && !errors.Is(err, hv.ErrMoving) {
 				v.log.Logf(log.LevelError, "%v", err)
 			}
+		case v.manager.ha.isPinned(v.Name()):
 		case l.phase != restarting && !IsOn(state) && state != hv.StateCrashed:
 			v.startOrRetry("the cluster wants it to run here")
 		}
@@ -120,14 +121,19 @@ func resumeIncoming(in *Incoming) error {
 
 // reportStopped tells the cluster, once for each run, that the VM is stopped and will not restart
 // by itself. The caller holds op.
-func (s *haState) reportStopped() {
+func (s *haState) reportStopped() { s.report(false) }
+
+// reportOff is reportStopped also for a VM that has never run here.
+func (s *haState) reportOff() { s.report(true) }
+
+func (s *haState) report(always bool) {
 	v := s.vm
-	if state := v.machine().State(); IsOn(state) || state == hv.StateCrashed || v.manager.Open() != nil {
+	if state := v.machine().State(); IsOn(state) || state == hv.StateCrashed || v.manager.Open() != nil || v.manager.ha.isPinned(v.Name()) {
 		return
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if l := &v.life; s.onStop != nil && !l.deleted && l.phase == stopped && l.starts != s.reported {
+	if l := &v.life; s.onStop != nil && !l.deleted && l.phase == stopped && (always || l.starts != s.reported) {
 		s.reported, s.idle = l.starts, true
 		go s.onStop(nil)
 	}

@@ -34,6 +34,7 @@ type Change struct {
 
 	Assign   *Assign   `json:"assign,omitempty"`
 	Handover *Handover `json:"hand,omitempty"`
+	Claim    *Move     `json:"claim,omitempty"` // turns a VM on, on the node that proposes it
 
 	Storage *catalog.Change `json:"storage,omitempty"`
 }
@@ -144,7 +145,7 @@ func encode(v any, storage bool) []byte {
 }
 
 // Encode returns the change as a log entry.
-func (c *Change) Encode() []byte { return encode(c, c.Storage != nil) }
+func (c *Change) Encode() []byte { return encode(c, c.Storage != nil || c.Claim != nil) }
 
 // DecodeChange is the inverse of Change.Encode.
 func DecodeChange(data []byte) (*Change, error) {
@@ -197,6 +198,8 @@ func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 		return nil, s.setNVRAM(c.SetNVRAM)
 	case c.Assign != nil:
 		return s.assign(c.Assign, term)
+	case c.Claim != nil:
+		return []string{c.Claim.VM}, s.claim(c.Claim)
 	case c.Handover != nil:
 		return []string{c.Handover.VM}, s.handover(c.Handover)
 	}
@@ -359,54 +362,4 @@ func (s *State) setPower(t *SetPower) error {
 		v.Version++
 	}
 	return err
-}
-
-// setOwner is the only place where a VM changes its owner.
-func (s *State) setOwner(v *VM, owner string) {
-	s.LastEpoch++
-	v.Owner, v.Previous, v.Epoch = owner, v.Epoch, s.LastEpoch
-}
-
-func (s *State) assign(a *Assign, term uint64) (names []string, err error) {
-	if a.Term != term {
-		return nil, fmt.Errorf("%w: decided in term %d, and it is term %d", ErrStale, a.Term, term)
-	}
-	moved := map[string]string{}
-	for _, m := range a.Moves {
-		v := s.VMs[m.VM]
-		if v == nil || v.Epoch != m.Epoch || m.To != "" && s.Members[m.To] == nil {
-			continue
-		}
-		s.setOwner(v, m.To)
-		names, moved[m.VM] = append(names, m.VM), m.To
-	}
-	s.Storage.MoveVMs(moved, false)
-	for _, node := range a.Lost {
-		s.Storage.Lose(node)
-	}
-	return names, nil
-}
-
-func (s *State) handover(h *Handover) error {
-	v := s.VMs[h.VM]
-	if v == nil {
-		return fmt.Errorf("%w: VM %q", ErrNotFound, h.VM)
-	}
-	if v.Epoch != h.Epoch || v.Owner != h.From {
-		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, h.VM, v.Owner, v.Epoch)
-	}
-	if h.To != "" && s.Members[h.To] == nil {
-		return fmt.Errorf("%w: node %q", ErrNotFound, h.To)
-	}
-	s.setOwner(v, h.To)
-	if h.To != h.From { // the source of a live migration has frozen the VM's volumes
-		s.Storage.MoveVMs(map[string]string{h.VM: h.To}, h.To != "")
-	}
-	if h.Why != "" {
-		v.setRefusal(h.From, h.Why)
-	}
-	if h.Off {
-		v.On = false
-	}
-	return nil
 }

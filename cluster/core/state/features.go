@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// FeatureClusterPools is known to members that apply Change.Storage.
+// FeatureClusterPools is known to members that apply Change.Storage and Change.Claim.
 const FeatureClusterPools = "cluster-pools"
 
 // FeatureSites is known to members that keep Policy.PreferredSite and VM.Site, and take over from a

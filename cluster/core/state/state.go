@@ -91,6 +91,8 @@ type VM struct {
 	// DeviceMemory is what it takes of a node besides Memory. Earlier versions lack it, and such VMs.
 	DeviceMemory uint64 `json:"deviceMemory,omitempty"`
 
+	// Identity tells it from earlier VMs of its name, for the sake of their snapshots.
+	Identity string `json:"identity,omitempty"`
 	// Volumes are the cluster volumes that its definition names, as POOL/NAME.
 	Volumes []string `json:"volumes,omitempty"`
 

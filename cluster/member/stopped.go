@@ -1,0 +1,64 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"ringo/cluster/core/state"
+	"ringo/node/vm"
+)
+
+// Lookup implements vm.Cluster.
+func (s *session) Lookup(name string) (x vm.ClusterVM, ok bool) {
+	s.host.view(func(st *state.State) {
+		if v := st.VMs[name]; v != nil {
+			x, ok = vm.ClusterVM{Definition: []byte(v.Definition), NVRAM: v.NVRAM.Content, Identity: v.Identity, Owner: v.Owner, On: v.On, Epoch: v.Epoch}, true
+		}
+	})
+	return x, ok
+}
+
+// VolumeUsers implements vm.Cluster.
+func (s *session) VolumeUsers() map[string][]string {
+	users := map[string][]string{}
+	s.host.view(func(st *state.State) {
+		for name, v := range st.VMs {
+			for _, volume := range v.Volumes {
+				users[volume] = append(users[volume], name)
+			}
+		}
+	})
+	return users
+}
+
+// SetIdentity implements vm.Cluster.
+func (s *session) SetIdentity(name, id string) error {
+	v := s.m.Latest(name)
+	if v == nil {
+		return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
+	defer cancel()
+	v.Identity = id
+	return s.m.Define(ctx, *v)
+}
+
+// Claim implements vm.Cluster.
+func (s *session) Claim(name string, epoch uint64) error {
+	var old []string
+	s.host.view(func(st *state.State) { old = st.Lacking(state.FeatureClusterPools) })
+	if len(old) > 0 {
+		return fmt.Errorf("%w runs on %s, and cannot revert an HA VM that is off; start it first", ErrEarlierVersion, strings.Join(old, ", "))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
+	defer cancel()
+	return s.agent.Propose(ctx, state.Change{Claim: &state.Move{VM: name, Epoch: epoch, To: s.m.Self()}})
+}
+
+// Unclaim implements vm.Cluster.
+func (s *session) Unclaim(name string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
+	defer cancel()
+	return s.m.SetPower(ctx, name, false)
+}

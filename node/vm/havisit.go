@@ -1,0 +1,169 @@
+package vm
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/hv"
+	"ringo/node/errdefs"
+)
+
+// A stopped HA VM is on no node. For a snapshot or a clone any node makes a stand-in of it (Visit). For
+// a revert, which changes it and may resume it, a node has the cluster assign it there (Pin).
+
+// ClusterVM is an HA VM as the cluster has it.
+type ClusterVM struct {
+	Definition, NVRAM []byte
+	Identity          string // see store.Identities
+	Owner             string // empty while no node has it
+	On                bool
+	Epoch             uint64
+}
+
+// Lookup returns an HA VM as the cluster has it, wherever it is.
+func (h *HA) Lookup(name string) (ClusterVM, bool) {
+	if c := h.member(); c != nil {
+		return c.Lookup(name)
+	}
+	return ClusterVM{}, false
+}
+
+// Identity tells a VM from earlier ones of its name; see store.Identities. It fails if neither this
+// node nor its cluster has such a VM.
+func (m *Manager) Identity(name string) (string, error) {
+	v, err := m.Find(name)
+	if err == nil && !v.IsHA() {
+		return m.env.Config.Store().Identity(name), nil
+	}
+	if x, ok := m.ha.Lookup(name); ok {
+		return x.Identity, nil
+	}
+	return "", err
+}
+
+// SetIdentity changes that.
+func (m *Manager) SetIdentity(name, id string) error {
+	v, err := m.Find(name)
+	if _, ok := m.ha.Lookup(name); ok && (err != nil || v.IsHA()) {
+		return m.ha.member().SetIdentity(name, id)
+	}
+	if err != nil || m.env.Config.Store().Identity(name) == id {
+		return err
+	}
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	ids := tx.Identities()
+	if ids[name] = id; id == "" {
+		delete(ids, name)
+	}
+	return tx.SetIdentities(ids)
+}
+
+// errElsewhere is for an HA VM that another node has, or is about to get.
+func errElsewhere(name string) error {
+	return fmt.Errorf("VM %s: %w: the cluster is starting it, or has it on another node; try again", name, hv.ErrState)
+}
+
+// Visit gives a VM of this node, or a stand-in for a stopped HA VM, which never runs. end is called
+// afterwards. It fails if the HA VM was started meanwhile.
+func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
+	if v, err = m.Find(name); err == nil {
+		return v, func() error { return nil }, nil
+	}
+	x, ok := m.ha.Lookup(name)
+	switch {
+	case !ok:
+		return nil, nil, err
+	case x.On || x.Owner != "":
+		return nil, nil, errElsewhere(name)
+	}
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	b, d, err := tx.ParseVM(name, x.Definition)
+	if err == nil {
+		v, err = newVM(m, b, d, &haState{})
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	v.instances.current.Load().text = x.Definition
+	v.machine().NVRAM().Set(x.NVRAM)
+	return v, func() error {
+		_ = v.machine().Close() // it has never run
+		if now, _ := m.ha.Lookup(name); now.Epoch != x.Epoch {
+			return fmt.Errorf("VM %s: %w: it was started meanwhile", name, hv.ErrState)
+		}
+		return nil
+	}, nil
+}
+
+// claimTimeout is how long a VM that the cluster has assigned to this node may take to appear here.
+const claimTimeout = 10 * time.Second
+
+// Pin gives a VM of this node, or has the cluster assign a stopped HA VM to it. Until unpin is called,
+// the cluster neither starts an HA VM nor hears that it has stopped; then it stays as it is.
+func (m *Manager) Pin(name string) (v *VM, unpin func(), err error) {
+	h := &m.ha
+	v, err = m.Find(name)
+	x, ok := h.Lookup(name)
+	if !ok || err == nil && !v.IsHA() {
+		return v, func() {}, err
+	}
+	if !h.setPinned(name, true) {
+		return nil, nil, fmt.Errorf("VM %s: %w", name, ErrCopying)
+	}
+	if err != nil {
+		v, err = h.claim(name, x)
+	}
+	unpin = func() {
+		h.setPinned(name, false)
+		if v := m.lookup(name); v != nil && v.IsHA() {
+			_ = v.operate(func() error { v.ha.reportOff(); return nil })
+		}
+	}
+	if err != nil {
+		unpin()
+		return nil, nil, err
+	}
+	return v, unpin, nil
+}
+
+func (h *HA) claim(name string, x ClusterVM) (*VM, error) {
+	if x.On || x.Owner != "" {
+		return nil, errElsewhere(name)
+	}
+	w := h.manager.Watch()
+	defer w.Close()
+	if err := h.member().Claim(name, x.Epoch); err != nil {
+		return nil, err
+	}
+	for timeout := time.After(claimTimeout); ; {
+		if v := h.manager.lookup(name); v != nil && v.IsHA() && v.ha.adopted() {
+			return v, nil
+		}
+		select {
+		case <-w.C:
+		case <-timeout:
+			return nil, errors.Join(fmt.Errorf("%w: %q has not come to this node", errdefs.ErrNoVM, name), h.member().Unclaim(name))
+		}
+	}
+}
+
+// setPinned reports whether that was a change.
+func (h *HA) setPinned(name string, pinned bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	was := slices.Contains(h.pinned, name)
+	if h.pinned = slices.DeleteFunc(h.pinned, func(o string) bool { return o == name }); pinned {
+		h.pinned = append(h.pinned, name)
+	}
+	return was != pinned
+}
+
+func (h *HA) isPinned(name string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Contains(h.pinned, name)
+}
