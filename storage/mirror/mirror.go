@@ -110,7 +110,7 @@ func (m *Mirror) SetSize(size uint64) { m.size.Store(size) }
 // stable when it returns nil.
 func (m *Mirror) Track() error {
 	if !m.tracking.Load() {
-		m.unflushed.Store(true)
+		m.unflushed.Store(m.legs.Load().current == 1) // only then are writes passed through, without FUA
 		m.tracking.Store(true)
 	}
 	if !m.unflushed.Load() {
