@@ -40,6 +40,7 @@ type Control struct {
 	Settings    *Settings
 	HA          *HA
 	Cluster     *Cluster
+	Pools       *Pools
 	Overview    *Overview
 	Migrations  *Migrations
 	Balancer    *Balancer
@@ -58,6 +59,10 @@ func New(c Config) *Control {
 	x.Overview = &Overview{env: e, host: x.Host, vms: x.VMs}
 	x.HA = &HA{env: e, vms: x.VMs, overview: x.Overview}
 	x.VMs.ha = x.HA
+	x.Pools = &Pools{e}
+	if e.member != nil {
+		c.Local.Volumes.SetCluster(x.Pools)
+	}
 	x.Balancer = &Balancer{env: e, overview: x.Overview, migrations: x.Migrations}
 	x.Maintenance = &Maintenance{env: e, overview: x.Overview, migrations: x.Migrations}
 	x.Updater = &Updater{env: e, overview: x.Overview, maintenance: x.Maintenance}
@@ -66,12 +71,13 @@ func New(c Config) *Control {
 	return x
 }
 
-// Start samples the load and publishes the changes of VMs until ctx ends; wait waits for that. It
-// also lets the node resolve in-doubt migrations.
+// Start samples the load and publishes the changes of VMs and cluster pools until ctx ends; wait
+// waits for that. It also lets the node resolve in-doubt migrations.
 func (c *Control) Start(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
 	running.Go(func() { c.Load.Run(ctx) })
 	running.Go(func() { c.VMs.watch(ctx) })
+	running.Go(func() { c.Volumes.Watch(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)
 	return running.Wait
 }

@@ -82,7 +82,7 @@ func (h *Host) health() v1.Health {
 			cluster = append(cluster, log.Printable(p.Text))
 		}
 	}
-	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster, NotReady: h.notReady()}
+	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster, NotReady: h.notReady(), Resync: h.local.Volumes.Resync(h.keys.Name)}
 }
 
 // notReady reports whether the node is a member that cannot run HA VMs now, or whose disks are being
@@ -126,9 +126,7 @@ func (h *Host) Disks() (all []v1.Disk) {
 			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
 			Model: log.Printable(d.Info.Model), Serial: log.Printable(d.Info.Serial), Label: log.Printable(d.Label),
 		}
-		for _, p := range d.Paths {
-			x.Paths = append(x.Paths, v1.Path{Portal: p.Portal, State: p.State, Reason: log.Printable(p.Why)})
-		}
+		x.Paths = volume.DescribePaths(d.Paths)
 		all = append(all, x)
 	}
 	return all

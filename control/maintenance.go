@@ -2,9 +2,13 @@ package control
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
+	"ringo/api/v1"
 	"ringo/cluster/member"
+	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/internal/wait"
@@ -28,19 +32,46 @@ type Maintenance struct {
 }
 
 // StartDrain puts the node into maintenance mode, and migrates its HA VMs away in a task. With
-// check it only runs their prechecks.
-func (m *Maintenance) StartDrain(ctx context.Context, u User, check bool) (*task.Task, error) {
+// Check it only runs their prechecks, and checkCopies unless Force is set.
+func (m *Maintenance) StartDrain(ctx context.Context, u User, d v1.Drain) (*task.Task, error) {
 	if _, err := m.membership(); err != nil {
 		return nil, err
 	}
 	what := "look whether " + m.keys.Name + " can be drained"
-	if !check {
+	if !d.Check {
 		what = "drain " + m.keys.Name
 		if err := m.setMode(ctx, true); err != nil {
 			return nil, err
 		}
 	}
-	return m.local.Tasks.ForceStart(u.Name, what, 0, func(ctx context.Context, t *task.Task) error { return m.drain(ctx, u, t.Progress, check) })
+	return m.local.Tasks.ForceStart(u.Name, what, 0, func(ctx context.Context, t *task.Task) error {
+		err := m.drain(ctx, u, t.Progress, d.Check)
+		switch sole := m.checkCopies(); {
+		case sole == nil:
+		case !d.Check || d.Force:
+			t.SetResult("warning: " + fault.Summary(sole))
+		case err == nil:
+			err = sole
+		default:
+			err = fault.New(fault.Conflict, fault.Summary(err)+"\n"+fault.Summary(sole), "")
+		}
+		return err
+	})
+}
+
+// checkCopies fails if volumes of cluster pools would be unavailable while this node is down.
+func (m *Maintenance) checkCopies() error {
+	const shown = 5
+	names := m.local.Volumes.OnlyOn(m.keys.Name)
+	if len(names) == 0 {
+		return nil
+	}
+	if more := len(names) - shown; more > 0 {
+		names = append(names[:shown], fmt.Sprintf("and %d more", more))
+	}
+	return fault.New(fault.Conflict,
+		fmt.Sprintf("a disk of node %s has the only current copy of %s; VMs cannot use that while the node is down", m.keys.Name, strings.Join(names, ", ")),
+		"wait for the resync, add a copy with ringoctl volume copies, or force it")
 }
 
 // Resume ends maintenance mode.
@@ -51,18 +82,21 @@ func (m *Maintenance) setMode(ctx context.Context, on bool) error {
 }
 
 // StartPowerOff evacuates the node and powers it off, in a task. That waits for the end of request,
-// so that the caller can answer first. pre applies to the node's version.
-func (m *Maintenance) StartPowerOff(request context.Context, u User, pre version.Precondition) (*task.Task, error) {
-	return m.startShutdown(request, u, pre, "poweroff", m.node.PowerOff)
+// so that the caller can answer first. pre applies to the node's version. force skips checkCopies.
+func (m *Maintenance) StartPowerOff(request context.Context, u User, force bool, pre version.Precondition) (*task.Task, error) {
+	return m.startShutdown(request, u, force, pre, "poweroff", m.node.PowerOff)
 }
 
 // StartRestart is StartPowerOff for a restart.
-func (m *Maintenance) StartRestart(request context.Context, u User, pre version.Precondition) (*task.Task, error) {
-	return m.startShutdown(request, u, pre, "restart", m.node.Restart)
+func (m *Maintenance) StartRestart(request context.Context, u User, force bool, pre version.Precondition) (*task.Task, error) {
+	return m.startShutdown(request, u, force, pre, "restart", m.node.Restart)
 }
 
-func (m *Maintenance) startShutdown(request context.Context, u User, pre version.Precondition, what string, last func(context.Context) error) (*task.Task, error) {
+func (m *Maintenance) startShutdown(request context.Context, u User, force bool, pre version.Precondition, what string, last func(context.Context) error) (*task.Task, error) {
 	if err := pre.Check(m.local.boot); err != nil {
+		return nil, err
+	}
+	if err := m.checkCopies(); err != nil && !force {
 		return nil, err
 	}
 	return m.local.Tasks.ForceStart(u.Name, what+" of the node", 0, func(ctx context.Context, t *task.Task) error {

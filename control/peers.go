@@ -33,6 +33,8 @@ type Peer interface {
 	VMs(ctx context.Context) ([]v1.VM, error)
 	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
 	CheckQuorumDisk(ctx context.Context, lun string) error
+	Pools(ctx context.Context) ([]v1.Pool, error)
+	AddLUN(ctx context.Context, pool string, l v1.AddLUN) error
 	Migrate(ctx context.Context, vm string, m v1.Move) (v1.Task, error)
 	Task(ctx context.Context, id string) (v1.Task, error)
 	CancelTask(ctx context.Context, id string) error

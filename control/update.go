@@ -72,7 +72,11 @@ func (r *Updater) run(ctx context.Context, u User, t *task.Task, plan *rolling.P
 	if err := r.updateOthers(ctx, u, t, plan, image); err != nil {
 		return err
 	}
-	if err := r.node.Update(image); err != nil {
+	err := r.maintenance.checkCopies()
+	if err == nil {
+		err = r.node.Update(image)
+	}
+	if err != nil {
 		return fmt.Errorf("node %s: %w", r.keys.Name, err)
 	}
 	r.report(rolling.RestartStep(r.keys.Name))

@@ -70,6 +70,16 @@ func (n Node) Restart(ctx context.Context, version string) (v1.Task, error) {
 	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/restart", version, nil)
 }
 
+// ForcePowerOff is PowerOff although a disk of the node has the only current copy of a volume.
+func (n Node) ForcePowerOff(ctx context.Context, version string) (v1.Task, error) {
+	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/poweroff?force=true", version, nil)
+}
+
+// ForceRestart is the same for Restart.
+func (n Node) ForceRestart(ctx context.Context, version string) (v1.Task, error) {
+	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/restart?force=true", version, nil)
+}
+
 // Update installs an image of Ringo for the node's next start.
 func (n Node) Update(ctx context.Context, image io.Reader, size int64) error {
 	return n.c.Send(ctx, http.MethodPost, "/v1/node/update", image, size, nil)

@@ -37,7 +37,37 @@ func (v Volumes) Get(ctx context.Context, name string) (v1.Volume, error) {
 
 // Create makes an empty volume.
 func (v Volumes) Create(ctx context.Context, name string, size uint64) error {
-	return v.c.Do(ctx, http.MethodPost, "/v1/volumes", "", v1.NewVolume{Name: name, Size: size}, nil)
+	return v.CreateWith(ctx, v1.NewVolume{Name: name, Size: size})
+}
+
+// CreateWith is Create with all options.
+func (v Volumes) CreateWith(ctx context.Context, n v1.NewVolume) error {
+	return v.c.Do(ctx, http.MethodPost, "/v1/volumes", "", n, nil)
+}
+
+// Details gives a volume with its copies, snapshots and linked clones.
+func (v Volumes) Details(ctx context.Context, name string) (v1.VolumeDetails, error) {
+	return Get[v1.VolumeDetails](ctx, v.c, "/v1/volumes/"+inPool(name)+"/details")
+}
+
+// SetCopies sets how many copies a volume of a cluster pool has.
+func (v Volumes) SetCopies(ctx context.Context, name, version string, copies int) error {
+	return v.c.Do(ctx, http.MethodPut, "/v1/volumes/"+inPool(name)+"/copies", version, v1.Copies{Copies: copies}, nil)
+}
+
+// MakeTemplate makes a volume of a cluster pool a template, for good.
+func (v Volumes) MakeTemplate(ctx context.Context, name, version string) error {
+	return v.c.Do(ctx, http.MethodPost, "/v1/volumes/"+inPool(name)+"/template", version, nil, nil)
+}
+
+// Clone starts to copy a volume, or to make a linked clone of a template.
+func (v Volumes) Clone(ctx context.Context, name string, to v1.VolumeClone) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/volumes/"+inPool(name)+"/clone", "", to)
+}
+
+// Salvage starts to make the volume to of a stale copy.
+func (v Volumes) Salvage(ctx context.Context, name, to string) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/volumes/"+inPool(name)+"/salvage", "", v1.Salvage{Name: to})
 }
 
 // Resize changes a volume's size.

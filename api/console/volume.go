@@ -78,7 +78,7 @@ func createVolume(_ context.Context, k *Console, args []string) (result, error) 
 	if err != nil {
 		return result{}, err
 	}
-	return onVolume(k, args[0], "created", func() error { return k.cfg.Control.Volumes.Create(args[0], n) })
+	return onVolume(k, args[0], "created", func() error { return k.cfg.Control.Volumes.Create(args[0], n, 0) })
 }
 
 func resizeVolume(_ context.Context, k *Console, args []string) (result, error) {

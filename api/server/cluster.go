@@ -43,7 +43,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Enter maintenance mode: migrate this node's HA VMs away, and place none on it until it is resumed")),
 		func(ctx context.Context, in *struct{ Body v1.Drain }) (*body[v1.Task], error) {
-			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body.Check))
+			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "End this node's maintenance"),
 		func(ctx context.Context, _ *nothing) (*nothing, error) {

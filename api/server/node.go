@@ -8,6 +8,12 @@ import (
 	"ringo/node/log"
 )
 
+// shutdown is the input of a power-off and of a restart.
+type shutdown struct {
+	Change
+	Force bool `query:"force" doc:"although a disk of the node has the only current copy of a volume"`
+}
+
 func (s *Server) nodeRoutes(r *routes) {
 	c := s.control
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/node", "get-node", "Show the node, its machine and its health"),
@@ -21,12 +27,12 @@ func (s *Server) nodeRoutes(r *routes) {
 			return list(c.Host.Files()), nil
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/poweroff", "poweroff-node", "Turn the machine off, after its guests")),
-		func(ctx context.Context, in *struct{ Change }) (*body[v1.Task], error) {
-			return taskBody(c.Maintenance.StartPowerOff(ctx, userOf(ctx), in.check))
+		func(ctx context.Context, in *shutdown) (*body[v1.Task], error) {
+			return taskBody(c.Maintenance.StartPowerOff(ctx, userOf(ctx), in.Force, in.check))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/restart", "restart-node", "Restart the machine, after its guests have shut down")),
-		func(ctx context.Context, in *struct{ Change }) (*body[v1.Task], error) {
-			return taskBody(c.Maintenance.StartRestart(ctx, userOf(ctx), in.check))
+		func(ctx context.Context, in *shutdown) (*body[v1.Task], error) {
+			return taskBody(c.Maintenance.StartRestart(ctx, userOf(ctx), in.Force, in.check))
 		})
 }
 

@@ -245,7 +245,7 @@ func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
 		}
 		answered, answer := context.WithCancel(t.Context())
 		answer()
-		restart, err := c.Maintenance.StartRestart(answered, control.User{Name: "ann"}, nil)
+		restart, err := c.Maintenance.StartRestart(answered, control.User{Name: "ann"}, false, nil)
 		require.NoError(t, err)
 		<-draining
 		restart.Cancel()

@@ -36,7 +36,7 @@ func volumeRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/volumes", "create-volume", "Make an empty volume, which takes space as it is written")),
 		func(_ context.Context, in *struct{ Body v1.NewVolume }) (*body[v1.Volume], error) {
-			return after(in.Body.Name, c.Volumes.Create(in.Body.Name, in.Body.Size))
+			return after(in.Body.Name, c.Volumes.Create(in.Body.Name, in.Body.Size, in.Body.Copies))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, volumePath, "resize-volume", "Change the size of a volume"),
 		func(_ context.Context, in *struct {
@@ -52,6 +52,39 @@ func volumeRoutes(r *routes, c *control.Control) {
 			Change
 		}) (*nothing, error) {
 			return nil, c.Volumes.Delete(in.full(), in.check)
+		})
+	add(r, v1.RoleView, operation(http.MethodGet, volumePath+"/details", "get-volume-details", "Show a volume with its copies, snapshots and linked clones"),
+		func(_ context.Context, in *VolumeName) (*body[v1.VolumeDetails], error) {
+			return bodyOf(c.Volumes.Details(in.full()))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, volumePath+"/copies", "set-volume-copies", "Set how many copies a volume of a cluster pool has"),
+		func(_ context.Context, in *struct {
+			VolumeName
+			Change
+			Body v1.Copies
+		}) (*body[v1.Volume], error) {
+			return after(in.full(), c.Volumes.SetCopies(in.full(), in.Body.Copies, in.check))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, volumePath+"/template", "make-template", "Make a volume of a cluster pool a template, which never changes again"),
+		func(_ context.Context, in *struct {
+			VolumeName
+			Change
+		}) (*body[v1.Volume], error) {
+			return after(in.full(), c.Volumes.MakeTemplate(in.full(), in.check))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/clone", "clone-volume", "Copy a volume, or make a linked clone of a template")),
+		func(ctx context.Context, in *struct {
+			VolumeName
+			Body v1.VolumeClone
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Volumes.StartClone(userOf(ctx).Name, in.full(), in.Body))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/salvage", "salvage-volume", "Make a volume of a stale copy of one whose current copies are lost")),
+		func(ctx context.Context, in *struct {
+			VolumeName
+			Body v1.Salvage
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Volumes.StartSalvage(userOf(ctx).Name, in.full(), in.Body.Name))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/imports", "import-volume", "Make a volume of a disk image of the bundle")),
 		func(ctx context.Context, in *struct{ Body v1.Import }) (*body[v1.Task], error) {

@@ -127,6 +127,7 @@ type PreferredSite struct {
 // Drain is the body of POST /v1/cluster/drain.
 type Drain struct {
 	Check bool `json:"check,omitempty" doc:"only run the precheck of each migration"`
+	Force bool `json:"force,omitempty" doc:"let the check pass although a disk of the node has the only current copy of a volume"`
 }
 
 // Protect is the body of POST /v1/vms/NAME/protect.

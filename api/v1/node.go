@@ -79,6 +79,13 @@ type Health struct {
 	Problems []string `json:"problems" doc:"one sentence each"`
 	Cluster  []string `json:"cluster,omitempty" doc:"the problems that concern the node's lease, vote or quorum disk"`
 	NotReady bool     `json:"not-ready,omitempty" doc:"the node is in a cluster and cannot run its VMs now, for example without a lease"`
+	Resync   *Resync  `json:"resync,omitempty" doc:"the node's disks have copies of volumes that are not current again yet"`
+}
+
+// Resync is what is left until the copies on a node's disks are current.
+type Resync struct {
+	Copies int    `json:"copies" doc:"how many are stale"`
+	Left   uint64 `json:"left" doc:"bytes, of the resyncs that have begun"`
 }
 
 // Load is how much of something was used over the last seconds.

@@ -23,15 +23,20 @@ type Path struct {
 	Reason string `json:"reason,omitempty" doc:"why it is down"`
 }
 
-// Pool is a disk or partition of the machine that holds volumes.
+// Pool holds volumes: on a disk or partition of the machine, or on the LUNs of a cluster pool.
 type Pool struct {
 	Name    string `json:"name"`
-	Device  string `json:"device"`
+	Device  string `json:"device" doc:"of a cluster pool: its LUNs, with commas between them"`
 	Size    uint64 `json:"size" doc:"bytes"`
 	Free    uint64 `json:"free" doc:"bytes"`
 	Volumes int    `json:"volumes" doc:"how many"`
 	Problem string `json:"problem,omitempty" doc:"why it cannot be used"`
 	Warning string `json:"warning,omitempty" doc:"that it is full, or almost"`
+
+	Cluster         bool   `json:"cluster,omitempty" doc:"it is a cluster pool, which all nodes use"`
+	Copies          int    `json:"copies,omitempty" doc:"of new volumes of a cluster pool; size and free are for so many"`
+	DegradedVolumes int    `json:"degraded-volumes,omitempty" doc:"how many lack a current copy"`
+	ResyncLeft      uint64 `json:"resync-left,omitempty" doc:"bytes that the running resyncs have yet to copy"`
 }
 
 // ReleaseLUN is the body of POST /v1/disks/release.
@@ -54,6 +59,12 @@ type Volume struct {
 	// Snapshot is left out for others.
 	Snapshot bool  `json:"snapshot,omitempty" doc:"it stays as it is, and belongs to a snapshot of a VM"`
 	UsedBy   Names `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
+
+	Copies        int    `json:"copies,omitempty" doc:"how many it should have; only in a cluster pool"`
+	CurrentCopies int    `json:"current-copies,omitempty" doc:"how many have all its writes"`
+	Template      bool   `json:"template,omitempty" doc:"it never changes, and can have linked clones"`
+	Base          string `json:"base,omitempty" doc:"the template of a linked clone"`
+	Owner         string `json:"owner,omitempty" doc:"the node that may write to it now"`
 }
 
 // Trashed is a deleted volume, or a volume as it was before a shrink, that can be restored.
@@ -74,8 +85,9 @@ type Restore struct {
 
 // NewVolume is the body of POST /v1/volumes.
 type NewVolume struct {
-	Name string `json:"name" maxLength:"127" doc:"POOL/NAME"`
-	Size uint64 `json:"size" minimum:"1" doc:"bytes, a multiple of the disk's sector"`
+	Name   string `json:"name" maxLength:"127" doc:"POOL/NAME"`
+	Size   uint64 `json:"size" minimum:"1" doc:"bytes, a multiple of the disk's sector"`
+	Copies int    `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"in a cluster pool; by default the pool's"`
 }
 
 // VolumeChange is the body of PATCH /v1/volumes/POOL/NAME.

@@ -25,6 +25,7 @@ type Task struct {
 	Started time.Time  `json:"started"`
 	Ended   *time.Time `json:"ended,omitempty"`
 	Error   *Error     `json:"error,omitempty" doc:"why it failed"`
+	Result  string     `json:"result,omitempty" doc:"what it has found or done, in lines of text"`
 }
 
 // End tells whether the task is over, and with which error.

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -50,4 +52,14 @@ func follow(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 		err = errors.Join(err, c.Tasks().Cancel(context.WithoutCancel(cmd.Context()), task.ID))
 	}
 	return err
+}
+
+// followResult is follow, and prints the task's result, also after a failure.
+func followResult(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
+	err := follow(cmd, c, task)
+	ended, unread := c.Tasks().Get(cmd.Context(), task.ID)
+	for line := range strings.Lines(ended.Result) {
+		fmt.Fprintln(cmd.OutOrStdout(), printable(strings.TrimSuffix(line, "\n")))
+	}
+	return cmp.Or(err, unread)
 }

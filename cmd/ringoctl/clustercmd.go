@@ -178,7 +178,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := follow(cmd, c, &task); err != nil {
+			if err := followResult(cmd, c, &task); err != nil {
 				return err
 			}
 			said := "the node has no VMs of the cluster, and gets none until: ringoctl node resume"
@@ -202,6 +202,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 	}
 	leave.Flags().BoolVar(&l.Force, "force", false, "forget a cluster that does not answer")
 	drain.Flags().BoolVar(&d.Check, "check", false, "only run the precheck of each migration")
+	drain.Flags().BoolVar(&d.Force, "force", false, "let --check pass although a disk of the node has the only current copy of a volume")
 	return []*cobra.Command{
 		drain,
 		{

@@ -58,3 +58,7 @@ func (r *remote) vmNames() cobra.CompletionFunc {
 func (r *remote) volumeNames() cobra.CompletionFunc {
 	return r.complete(namesAt(r, (*client.Client).Volumes, client.Volumes.List, func(v v1.Volume) string { return v.Name }))
 }
+
+func (r *remote) poolNames() cobra.CompletionFunc {
+	return r.complete(namesAt(r, (*client.Client).Volumes, client.Volumes.Pools, func(p v1.Pool) string { return p.Name }))
+}

@@ -62,18 +62,23 @@ func (r *remote) nodeCommands() *cobra.Command {
 	})
 	all.AddCommand(r.memberCommands()...)
 	for _, a := range []struct {
-		word, about string
-		start       func(client.Node, context.Context, string) (v1.Task, error)
+		word, about  string
+		start, force func(client.Node, context.Context, string) (v1.Task, error)
 	}{
-		{"poweroff", "turn the machine off, after its guests have shut down", client.Node.PowerOff},
-		{"restart", "restart the machine, after its guests have shut down", client.Node.Restart},
+		{"poweroff", "turn the machine off, after its guests have shut down", client.Node.PowerOff, client.Node.ForcePowerOff},
+		{"restart", "restart the machine, after its guests have shut down", client.Node.Restart, client.Node.ForceRestart},
 	} {
-		all.AddCommand(&cobra.Command{Use: a.word, Short: a.about, Args: exactly(0), RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		force := false
+		down := &cobra.Command{Use: a.word, Short: a.about, Args: exactly(0), RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			n, err := c.Node().Get(cmd.Context())
 			if err != nil {
 				return err
 			}
-			t, err := a.start(c.Node(), cmd.Context(), n.Version)
+			start := a.start
+			if force {
+				start = a.force
+			}
+			t, err := start(c.Node(), cmd.Context(), n.Version)
 			if err != nil {
 				return err
 			}
@@ -82,7 +87,9 @@ func (r *remote) nodeCommands() *cobra.Command {
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the guests are asked to shut down; ringoctl task cancel %s keeps the node on\n", printable(n.Name), printable(t.ID))
 			return err
-		})})
+		})}
+		down.Flags().BoolVar(&force, "force", false, "although a disk of the node has the only current copy of a volume")
+		all.AddCommand(down)
 	}
 	return all
 }

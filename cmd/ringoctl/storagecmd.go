@@ -135,35 +135,20 @@ func (r *remote) taskCommands() *cobra.Command {
 		})})
 }
 
-func (r *remote) poolCommands() *cobra.Command {
-	erase := false
-	create := &cobra.Command{Use: "create NAME", Short: "make a pool of ringo.yaml on its device", Args: exactly(1)}
-	create.Flags().BoolVar(&erase, "erase", false, "also where data lies, which is lost")
-	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return c.Volumes().CreatePool(cmd.Context(), args[0], v1.NewPool{Erase: erase})
-	})
-	return group("pool", "list and create pools", create, listOf(r, (*client.Client).Volumes, client.Volumes.Pools, "list the pools",
-		[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK"}, func(p *v1.Pool) []any {
-			return []any{p.Name, p.Device, human(p.Size), human(p.Free), p.Volumes, p.Problem + p.Warning}
-		}))
-}
-
 func (r *remote) volumeCommands() *cobra.Command {
 	change := func(use, about string, n int, f func(*cobra.Command, *client.Client, []string) error) *cobra.Command {
 		return &cobra.Command{Use: use, Short: about, Args: exactly(n), ValidArgsFunction: r.volumeNames(), RunE: r.on(f)}
 	}
 	var format imageFormat
 	return group("volume", "make, fill, read and delete the disks of VMs that lie in pools",
-		listOf(r, (*client.Client).Volumes, client.Volumes.List, "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY"}, func(v *v1.Volume) []any {
-			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy.List(), ",")}
+		listOf(r, (*client.Client).Volumes, client.Volumes.List, "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
+			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), copiesOf(v), kindOf(v)}
 		}),
-		change("create POOL/NAME SIZE", "make an empty volume; it takes space as it is written", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
-			n, err := bundle.ParseSize(args[1])
-			if err != nil {
-				return fmt.Errorf("%w: %w", errUsage, err)
-			}
-			return c.Volumes().Create(cmd.Context(), args[0], n)
-		}),
+		r.createVolumeCommand(), r.cloneVolumeCommand(),
+		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, r.showVolume),
+		change("copies POOL/NAME N", "set how many copies a volume of a cluster pool has", 2, setCopies),
+		addYesFlag(change("template POOL/NAME", "make a volume of a cluster pool a template for linked clones, for good", 1, makeTemplate)),
+		change("salvage FROM TO", "make a volume of a stale copy of one whose current copies are lost", 2, salvage),
 		addYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
 		addYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
 		r.trashCommand(), r.restoreCommand(),

@@ -39,7 +39,7 @@ func onTerminal(t *testing.T, typed string, args ...string) (code int, shown str
 func TestDestructiveCommandsAsk(t *testing.T) {
 	at(t, servertest.New(t), "ann")
 	ok(t, "volume", "create", "main/data", "2M")
-	require.Regexp(t, `(?m)IN USE +USED BY\nmain/data +2M .* no +demo$`, ok(t, "volume", "list"))
+	require.Regexp(t, `(?m)IN USE +USED BY .*\nmain/data +2M .* no +demo `, ok(t, "volume", "list"))
 	for _, args := range [][]string{{"volume", "delete", "main/data"}, {"volume", "resize", "main/data", "10240"}} {
 		code, shown := onTerminal(t, "\n", args...)
 		require.Equal(t, exitFailed, code)

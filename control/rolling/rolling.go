@@ -15,7 +15,8 @@ import (
 const (
 	// RestartTimeout is how long a node may take to migrate its VMs away and to answer again.
 	RestartTimeout = 20 * time.Minute
-	// rejoinTimeout is how long the cluster may take to be healthy again after that.
+	// rejoinTimeout is how long the cluster may take to be healthy again after that, and how long a
+	// resync may make no progress.
 	rejoinTimeout = 2 * time.Minute
 	// trialTime is a little longer than a node takes to keep a new image.
 	trialTime = 70 * time.Second
@@ -62,7 +63,7 @@ func NewPlan(c *v1.Cluster, report func(step string)) (*Plan, error) {
 		}
 	}
 	if why := unhealthy(c, 0); why != "" {
-		return nil, fmt.Errorf("%s; a restart could take the cluster's quorum", why)
+		return nil, fmt.Errorf("%s; a restart could take the cluster's quorum or a volume's last copy", why)
 	}
 	return p, nil
 }
@@ -144,9 +145,16 @@ func Poll(ctx context.Context, n Node) (v1.Node, error) {
 
 // awaitRejoin waits until the cluster can stand the restart of another node.
 func (p *Plan) awaitRejoin(ctx context.Context, n Node) error {
+	var last v1.Resync
 	for end := time.Now().Add(rejoinTimeout); ; {
 		c, err := n.Cluster(ctx)
 		if err == nil {
+			if now := resyncs(&c); now != last {
+				if last.Copies == 0 {
+					p.report("waits for the resync of the volumes")
+				}
+				last, end = now, time.Now().Add(rejoinTimeout)
+			}
 			why := unhealthy(&c, p.voters)
 			if why == "" {
 				return nil
@@ -168,11 +176,24 @@ func unhealthy(c *v1.Cluster, votes int) string {
 		if problems := slices.DeleteFunc(append([]string{m.Problem}, m.Health.Cluster...), func(p string) bool { return p == "" }); len(problems) > 0 {
 			return "node " + m.Name + ": " + problems[0]
 		}
+		if r := m.Health.Resync; r != nil {
+			return fmt.Sprintf("node %s: %d copies of volumes on its disks are not current", m.Name, r.Copies)
+		}
 	}
 	if n := voters(c); n < votes || len(c.Members) == 0 {
 		return fmt.Sprintf("%d nodes vote, and %d did before", n, votes)
 	}
 	return ""
+}
+
+// resyncs sums those of all members.
+func resyncs(c *v1.Cluster) (sum v1.Resync) {
+	for _, m := range c.Members {
+		if r := m.Health.Resync; r != nil {
+			sum.Copies, sum.Left = sum.Copies+r.Copies, sum.Left+r.Left
+		}
+	}
+	return sum
 }
 
 func voters(c *v1.Cluster) (n int) {

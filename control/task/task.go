@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"ringo/api/v1"
@@ -50,6 +51,13 @@ func (t *Task) Progress(done, total uint64) {
 	if time.Since(t.published) >= publishInterval {
 		t.publish()
 	}
+}
+
+// SetResult records what the task has found or done.
+func (t *Task) SetResult(lines ...string) {
+	t.manager.mu.Lock()
+	defer t.manager.mu.Unlock()
+	t.v.Result = log.Printable(strings.Join(lines, "\n"))
 }
 
 // run does the work, and publishes the result.

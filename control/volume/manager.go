@@ -13,6 +13,7 @@ import (
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
 )
 
@@ -24,52 +25,14 @@ type Manager struct {
 	tasks  *task.Manager
 	locks  version.Locks // by full name
 
-	mu          sync.Mutex        // guards generations
+	mu          sync.Mutex        // guards what follows
+	cluster     Cluster           // nil if the node cannot be in one
 	generations map[string]uint64 // how often each volume was created or changed
 }
 
 // NewManager makes a manager. boot identifies this run of the node in versions.
 func NewManager(n *node.Node, boot string, events *event.Feed, tasks *task.Manager) *Manager {
 	return &Manager{node: n, boot: boot, events: events, tasks: tasks, generations: map[string]uint64{}}
-}
-
-// List gives the volumes of all pools.
-func (m *Manager) List() (all []v1.Volume) {
-	users := m.node.VMs.VolumeUsers()
-	for _, p := range m.node.Pools.Stores() {
-		for _, v := range p.Volumes() {
-			all = append(all, m.describe(p.Name+"/"+v.Name, v, users))
-		}
-	}
-	return all
-}
-
-// describe gives a volume's version too. That changes with the volume, and whenever a VM that
-// uses it is started.
-func (m *Manager) describe(full string, v pool.Info, users map[string][]string) v1.Volume {
-	values := []any{m.boot, full, v.Size, m.generation(full)}
-	for _, vm := range m.node.VMs.List() {
-		for _, d := range vm.Definition().Disks {
-			if d.Volume == full {
-				values = append(values, vm.Name(), vm.Status().Starts)
-			}
-		}
-	}
-	return v1.Volume{Name: full, Version: version.Of(values...), Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users[full]...)}
-}
-
-// Find looks a volume up.
-func (m *Manager) Find(full string) (v1.Volume, error) {
-	p, name, err := m.node.Pools.Volume(full)
-	if err != nil {
-		return v1.Volume{}, err
-	}
-	all := p.Volumes()
-	i := slices.IndexFunc(all, func(v pool.Info) bool { return v.Name == name })
-	if i < 0 {
-		return v1.Volume{}, fault.New(fault.NotFound, pool.ErrAbsent.Error()+": "+full, "look at the list of volumes")
-	}
-	return m.describe(full, all[i], m.node.VMs.VolumeUsers()), nil
 }
 
 // Open gives a volume as a disk. It is in use until that is closed.
@@ -86,8 +49,12 @@ func (m *Manager) Open(full string) (block.Disk, v1.Volume, error) {
 	return d, v, err
 }
 
-// Create makes an empty thin volume.
-func (m *Manager) Create(full string, size uint64) error {
+// Create makes an empty thin volume. Only one of a cluster pool has a number of copies; 0 takes the
+// pool's.
+func (m *Manager) Create(full string, size uint64, copies int) error {
+	if copies != 0 {
+		return m.changeShared(full, "copies", nil, func(p *clusterpool.Pool, name string) error { return p.CreateWith(name, size, copies) })
+	}
 	return m.change(full, nil, func(p storage.Store, name string) error { return p.Create(name, size) })
 }
 
@@ -99,6 +66,37 @@ func (m *Manager) Resize(full string, size uint64, pre version.Precondition) err
 // Delete moves a volume to the trash.
 func (m *Manager) Delete(full string, pre version.Precondition) error {
 	return m.change(full, pre, storage.Store.MoveToTrash)
+}
+
+// SetCopies sets how many copies a volume of a cluster pool has.
+func (m *Manager) SetCopies(full string, copies int, pre version.Precondition) error {
+	return m.changeShared(full, "copies", pre, func(p *clusterpool.Pool, name string) error { return p.SetCopies(name, copies) })
+}
+
+// MakeTemplate seals a volume of a cluster pool for good.
+func (m *Manager) MakeTemplate(full string, pre version.Precondition) error {
+	return m.changeShared(full, "templates", pre, (*clusterpool.Pool).Seal)
+}
+
+// changeShared is change for a feature that only cluster pools have.
+func (m *Manager) changeShared(full, feature string, pre version.Precondition, do func(p *clusterpool.Pool, name string) error) error {
+	p, err := m.clusterPool(full, feature)
+	if err != nil {
+		return err
+	}
+	return m.change(full, pre, func(_ storage.Store, name string) error { return do(p, name) })
+}
+
+// clusterPool finds the pool of a volume that needs a feature of cluster pools.
+func (m *Manager) clusterPool(full, feature string) (*clusterpool.Pool, error) {
+	if _, _, err := m.node.Pools.Volume(full); err != nil {
+		return nil, err
+	}
+	p := m.node.Pools.ClusterPool(full)
+	if p == nil {
+		return nil, fault.New(fault.Invalid, feature+": only cluster pools have them, and "+full+" is in a pool of ringo.yaml", "")
+	}
+	return p, nil
 }
 
 // change runs do under the volume's lock.

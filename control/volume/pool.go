@@ -1,7 +1,11 @@
 package volume
 
 import (
+	"maps"
+	"slices"
+
 	"ringo/api/v1"
+	"ringo/control/fault"
 	"ringo/node/log"
 	"ringo/node/storage"
 )
@@ -11,11 +15,20 @@ func (m *Manager) Pools() (all []v1.Pool) {
 	for _, p := range m.node.Pools.List() {
 		all = append(all, describePool(p))
 	}
+	s := m.catalog()
+	for _, name := range slices.Sorted(maps.Keys(s.Pools)) {
+		if p := m.node.Pools.ClusterPool(name); p != nil {
+			all = append(all, describeClusterPool(s, name, p))
+		}
+	}
 	return all
 }
 
 // CreatePool formats the device of a pool of ringo.yaml. erase allows it over existing data.
 func (m *Manager) CreatePool(name string, erase bool) (v1.Pool, error) {
+	if m.node.Pools.ClusterPool(name) != nil {
+		return v1.Pool{}, fault.New(fault.Conflict, name+" is a cluster pool already", "give it more LUNs with ringoctl pool add")
+	}
 	p, err := m.node.Pools.Find(name)
 	if err != nil {
 		return v1.Pool{}, err

@@ -97,7 +97,7 @@ func (s *Pools) ClusterProblems() (all []health.Problem) {
 		if state.Pools[name].Adopting {
 			add(health.PoolUnreachable, "the adoption of the cluster pool %s is not complete", name)
 		} else if size, free := p.Space(); size > 0 {
-			if problem := shortage(size, free); problem.Kind != "" {
+			if problem := Shortage(size, free); problem.Kind != "" {
 				add(problem.Kind, "the pool %s is %s", name, problem.Text)
 			}
 		}

@@ -101,10 +101,11 @@ func (p *Pool) Shortage() health.Problem {
 	if err != nil {
 		return health.Problem{}
 	}
-	return shortage(open.Space())
+	return Shortage(open.Space())
 }
 
-func shortage(size, free uint64) health.Problem {
+// Shortage says that a pool of a size is full, or almost; it is empty otherwise.
+func Shortage(size, free uint64) health.Problem {
 	switch {
 	case free == 0:
 		return health.Problem{Kind: health.PoolFull, Text: "full: writes to new parts of its volumes fail or wait; delete volumes or snapshots"}

@@ -25,7 +25,11 @@ func (s *State) acquire(from string, a *Acquire) error {
 	case v.Sealed && (a.Holder.Kind == HAVM || a.Holder.Kind == LocalVM):
 		return fmt.Errorf("%w: volume %s is a template; give the VM a linked clone of it, or make the disk read-only", ErrInvalid, v.FullName())
 	}
-	s.takeOver(s.editVolume(v.ID), from, a.Holder)
+	v = s.editVolume(v.ID)
+	if a.Holder.Kind == HAVM || a.Holder.Kind == LocalVM {
+		v.Starts++
+	}
+	s.takeOver(v, from, a.Holder)
 	return nil
 }
 

@@ -31,6 +31,8 @@ type Volume struct {
 	Owner  string `json:"owner,omitempty"` // the only node that may write
 	Holder Holder `json:"holder,omitzero"`
 	Epoch  uint64 `json:"epoch"` // of the last change of the owner
+	// Starts counts how often a VM has acquired it.
+	Starts uint64 `json:"starts,omitempty"`
 	// Handed says that the last owner had no write in flight at that change.
 	Handed bool   `json:"handed,omitempty"`
 	Serial uint64 `json:"serial,omitempty"` // of the owner's last Update

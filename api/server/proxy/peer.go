@@ -63,6 +63,16 @@ func (p peer) CheckQuorumDisk(ctx context.Context, lun string) error {
 	return p.do(ctx, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: lun, Check: true}, nil)
 }
 
+// Pools implements control.Peer.
+func (p peer) Pools(ctx context.Context) ([]v1.Pool, error) {
+	return call[[]v1.Pool](ctx, p, http.MethodGet, "/v1/pools", nil)
+}
+
+// AddLUN implements control.Peer.
+func (p peer) AddLUN(ctx context.Context, pool string, l v1.AddLUN) error {
+	return p.do(ctx, http.MethodPost, "/v1/pools/"+url.PathEscape(pool)+"/add", l, nil)
+}
+
 // Migrate implements control.Peer.
 func (p peer) Migrate(ctx context.Context, name string, m v1.Move) (v1.Task, error) {
 	return call[v1.Task](ctx, p, http.MethodPost, "/v1/vms/"+url.PathEscape(name)+"/move", m)

@@ -46,6 +46,7 @@ type Installation struct {
 	Customize func(*node.Host)  // changes the machines that are added, if it is there
 	CPUs      int               // of members of clusters; 0: 2
 	Sites     map[string]string // node.site, by node
+	More      string            // is appended to the ringo.yaml of the nodes that are added
 	Stateless bool              // members of clusters get no disk for their settings
 	// Network, if set before nodes are added, connects them and their clients in memory
 	// instead of by loopback TCP. Tests under testing/synctest need it.
@@ -112,7 +113,7 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 		m.AddDisk(1 << 20)
 		settings += ", state: " + m.Host.Disks[len(m.Host.Disks)-1].Name
 	}
-	s.Node, err = m.NewNode(t, strings.Replace(config, "name: web", settings, 1))
+	s.Node, err = m.NewNode(t, strings.Replace(config, "name: web", settings, 1)+i.More)
 	require.ErrorContains(t, err, "pool create main")
 	p, err := s.Node.Pools.Find("main")
 	require.NoError(t, err)

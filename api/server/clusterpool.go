@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+	"ringo/control"
+)
+
+const poolPath = "/v1/pools/{name}"
+
+func clusterPoolRoutes(r *routes, c *control.Control) {
+	// after answers with a pool, unless its change has failed.
+	after := func(name string, err error) (*body[v1.PoolDetails], error) {
+		if err != nil {
+			return nil, err
+		}
+		return bodyOf(c.Volumes.Pool(name))
+	}
+	add(r, v1.RoleView, operation(http.MethodGet, poolPath, "get-pool", "Show a pool; a cluster pool with its LUNs, their routes and its degraded volumes"),
+		func(_ context.Context, in *Named) (*body[v1.PoolDetails], error) {
+			return after(in.Name, nil)
+		})
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/pools", "create-cluster-pool", "Make a cluster pool of LUNs and of disks of the nodes")),
+		func(ctx context.Context, in *struct{ Body v1.NewClusterPool }) (*body[v1.PoolDetails], error) {
+			return after(in.Body.Name, c.Pools.Create(ctx, userOf(ctx), in.Body))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, poolPath, "delete-pool", "Delete a cluster pool that has no volumes, with its trash"),
+		func(ctx context.Context, in *Named) (*nothing, error) {
+			return nil, c.Pools.Delete(ctx, in.Name)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/add", "add-lun", "Give a cluster pool another LUN"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.AddLUN
+		}) (*nothing, error) {
+			return nil, c.Pools.Add(ctx, userOf(ctx), in.Name, in.Body)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/remove", "remove-lun", "Take a LUN out of a cluster pool; volumes lose their copies on it"),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.RemoveLUN
+		}) (*nothing, error) {
+			return nil, c.Pools.Remove(ctx, in.Name, in.Body.LUN)
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, poolPath+"/check", "check-pool", "Check a cluster pool; the task fails if it finds problems")),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.PoolCheck `required:"false"`
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Volumes.StartCheck(userOf(ctx).Name, in.Name, in.Body.Data))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, poolPath+"/adopt", "adopt-pool", "Take over the pool of a cluster that is gone, with its volumes and HA VMs")),
+		func(ctx context.Context, in *struct {
+			Named
+			Body v1.Adopt
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Pools.StartAdopt(ctx, userOf(ctx), in.Name, in.Body))
+		})
+}

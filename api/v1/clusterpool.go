@@ -1,0 +1,132 @@
+package v1
+
+import "strings"
+
+// NewClusterPool is the body of POST /v1/pools.
+type NewClusterPool struct {
+	Name   string   `json:"name" maxLength:"63"`
+	LUNs   []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER, or NODE:DISK for a node's own disk or partition"`
+	Copies int      `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"of new volumes; by default 1 if all LUNs are of one SAN or node, else 2"`
+	Erase  bool     `json:"erase,omitempty" doc:"the LUNs may hold data, which is lost"`
+}
+
+// AddLUN is the body of POST /v1/pools/NAME/add.
+type AddLUN struct {
+	LUN   string `json:"lun" maxLength:"320" doc:"SAN/NUMBER, or NODE:DISK for a node's own disk or partition"`
+	Erase bool   `json:"erase,omitempty" doc:"it may hold data, which is lost"`
+	Adopt bool   `json:"adopt,omitempty" doc:"for other nodes: take it with its content, as a step of an adoption"`
+}
+
+// RemoveLUN is the body of POST /v1/pools/NAME/remove.
+type RemoveLUN struct {
+	LUN string `json:"lun" maxLength:"320" doc:"its name in the pool"`
+}
+
+// PoolCheck is the body of POST /v1/pools/NAME/check.
+type PoolCheck struct {
+	Data bool `json:"data,omitempty" doc:"also read and compare the current copies of unused volumes"`
+}
+
+// Adopt is the body of POST /v1/pools/NAME/adopt.
+type Adopt struct {
+	LUNs  []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER or NODE:DISK; those of an earlier attempt may be left out"`
+	Force bool     `json:"force,omitempty" doc:"go on although a current copy is missing or a volume is damaged"`
+}
+
+// PoolDetails is a pool with its LUNs. The lists are empty for a pool of ringo.yaml.
+type PoolDetails struct {
+	Pool
+	Node     string          `json:"node,omitempty" doc:"that has answered; only its routes have paths and reasons"`
+	Slab     uint64          `json:"slab,omitempty" doc:"bytes in which volumes take space from the LUNs"`
+	LUNs     []PoolLUN       `json:"luns"`
+	Degraded []VolumeDetails `json:"degraded" doc:"the first 100 volumes that lack a current copy, those in a resync first"`
+}
+
+// PoolLUN is a LUN of a cluster pool, or a node's own disk.
+type PoolLUN struct {
+	Name   string  `json:"name" doc:"SAN/NUMBER or NODE:DISK"`
+	Site   string  `json:"site,omitempty"`
+	Size   uint64  `json:"size" doc:"bytes; 0 while it is being added"`
+	Free   uint64  `json:"free" doc:"bytes"`
+	Routes []Route `json:"routes" doc:"one for each node"`
+}
+
+// States of a route.
+const (
+	RouteDirect     = "direct"
+	RouteRedirected = "redirected"
+	RouteNone       = "none"
+)
+
+// Route is the way of a node's I/O to a LUN.
+type Route struct {
+	Node       string `json:"node"`
+	Site       string `json:"site,omitempty" doc:"of the node"`
+	State      string `json:"state" enum:"direct,redirected,none"`
+	Via        string `json:"via,omitempty" doc:"the node that forwards its I/O"`
+	Outdated   bool   `json:"outdated,omitempty" doc:"the node does not answer; this was its last route"`
+	Reason     string `json:"reason,omitempty" doc:"why it is not direct"`
+	Paths      []Path `json:"paths,omitempty"`
+	Redirected uint64 `json:"redirected,omitempty" doc:"bytes that went through other nodes"`
+}
+
+// String describes the route in one line.
+func (r Route) String() string {
+	text := r.State
+	if r.Via != "" {
+		text = "via " + r.Via
+	}
+	if r.Outdated {
+		text += " (outdated: the node does not answer)"
+	}
+	if r.Reason != "" {
+		text += ": " + r.Reason
+	}
+	var paths []string
+	for _, p := range r.Paths {
+		paths = append(paths, p.Portal+" "+p.State)
+	}
+	if len(paths) > 0 {
+		text += "; paths: " + strings.Join(paths, ", ")
+	}
+	return text
+}
+
+// VolumeDetails is a volume with its copies.
+type VolumeDetails struct {
+	Volume
+	Legs      []Copy   `json:"legs" doc:"its copies; none in a pool of ringo.yaml"`
+	Snapshots []string `json:"snapshots" doc:"as POOL/NAME"`
+	Clones    []string `json:"clones" doc:"the linked clones of a template, those in the trash included"`
+}
+
+// Copy is one copy of a volume of a cluster pool.
+type Copy struct {
+	LUNs  []string `json:"luns"`
+	Site  string   `json:"site,omitempty"`
+	State string   `json:"state" enum:"current,stale,empty,resyncing" doc:"stale: it has missed writes; empty: it has nothing yet"`
+	Total uint64   `json:"total,omitempty" doc:"bytes that its resync has to copy"`
+	Left  uint64   `json:"left,omitempty" doc:"how many of them are left"`
+}
+
+// Percent is how far its resync is.
+func (c Copy) Percent() int { return int(100 * (c.Total - min(c.Left, c.Total)) / max(c.Total, 1)) }
+
+// CopyResyncing is the state of a copy that is being made current.
+const CopyResyncing = "resyncing"
+
+// Copies is the body of PUT /v1/volumes/POOL/NAME/copies.
+type Copies struct {
+	Copies int `json:"copies" minimum:"1" maximum:"3"`
+}
+
+// VolumeClone is the body of POST /v1/volumes/POOL/NAME/clone.
+type VolumeClone struct {
+	Name string `json:"name" maxLength:"127" doc:"POOL/NAME, which must not be there yet"`
+	Full bool   `json:"full,omitempty" doc:"copy the data of a template too; a clone in another pool is always full"`
+}
+
+// Salvage is the body of POST /v1/volumes/POOL/NAME/salvage.
+type Salvage struct {
+	Name string `json:"name" maxLength:"127" doc:"POOL/NAME in the same pool, which must not be there yet"`
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+const (
+	maxLUNs = 64 // of one command
+	lunHelp = "A LUN is SAN/NUMBER, or NODE:DISK for a node's own disk or partition."
+)
+
+func (r *remote) poolCommands() *cobra.Command {
+	command := func(use, about string, args cobra.PositionalArgs, f func(*cobra.Command, *client.Client, []string) error) *cobra.Command {
+		return &cobra.Command{Use: use, Short: about, Args: args, ValidArgsFunction: r.poolNames(), RunE: r.on(f)}
+	}
+
+	var lun v1.AddLUN
+	add := command("add NAME LUN...", "give a cluster pool more LUNs", atMost(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		for _, lun.LUN = range args[1:] {
+			if err := c.Pools().Add(cmd.Context(), args[0], lun); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: has %s now\n", printable(args[0]), printable(lun.LUN))
+		}
+		return nil
+	})
+	add.Long = "Give a cluster pool more LUNs, one after the other.\n" + lunHelp
+	add.Flags().BoolVar(&lun.Erase, "erase", false, "also where data lies, which is lost")
+
+	var options v1.PoolCheck
+	check := command("check NAME", "check a cluster pool while it is in use", exactly(1), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		t, err := c.Pools().Check(cmd.Context(), args[0], options)
+		if err != nil {
+			return err
+		}
+		return followResult(cmd, c, &t)
+	})
+	check.Flags().BoolVar(&options.Data, "data", false, "also read and compare the current copies of unused volumes")
+
+	var adoption v1.Adopt
+	adopt := command("adopt NAME LUN...", "take over the pool of a cluster that is gone", atMost(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		adoption.LUNs = args[1:]
+		t, err := c.Pools().Adopt(cmd.Context(), args[0], adoption)
+		if err != nil {
+			return err
+		}
+		return followResult(cmd, c, &t)
+	})
+	adopt.Long = "Take over the pool of a cluster that is gone, and fence that cluster if it still runs. Its HA VMs are\n" +
+		"defined here, stopped. If a LUN is missing, repeat the command with that.\n" + lunHelp
+	adopt.Flags().BoolVar(&adoption.Force, "force", false, "go on although a current copy is missing or a volume is damaged")
+
+	return group("pool", "make, show, change and check pools", r.createPoolCommand(), add, check, adopt,
+		command("remove NAME LUN", "take a LUN out of a cluster pool; volumes lose their copies on it", exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return c.Pools().Remove(cmd.Context(), args[0], args[1])
+		}),
+		addYesFlag(command("delete NAME", "delete a cluster pool that has no volumes, with its trash", exactly(1), deletePool)),
+		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", exactly(1), r.showPool),
+		listOf(r, (*client.Client).Volumes, client.Volumes.Pools, "list the pools",
+			[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
+				line := []any{p.Name, p.Device, human(p.Size), human(p.Free), p.Volumes, p.Problem + p.Warning}
+				if !p.Cluster {
+					return append(line, "local", "", "")
+				}
+				return append(line, "cluster", p.Copies, p.DegradedVolumes)
+			}))
+}
+
+func (r *remote) createPoolCommand() *cobra.Command {
+	var n v1.NewClusterPool
+	create := &cobra.Command{
+		Use: "create NAME [LUN...]", Short: "make a pool of ringo.yaml on its device, or a cluster pool of LUNs", Args: atMost(1, 1+maxLUNs),
+		Long: "Without LUNs, make a pool of ringo.yaml on its device. With LUNs, make a cluster pool, which all nodes use.\n" + lunHelp,
+	}
+	create.Flags().BoolVar(&n.Erase, "erase", false, "also where data lies, which is lost")
+	create.Flags().IntVar(&n.Copies, "copies", 0, "of new volumes of a cluster pool: 1 to 3; by default 1 with one SAN, else 2")
+	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if err := checkCopiesFlag(cmd, n.Copies); err != nil {
+			return err
+		}
+		if n.Name, n.LUNs = args[0], args[1:]; len(n.LUNs) == 0 {
+			if n.Copies != 0 {
+				return fmt.Errorf("%w: --copies is for a cluster pool; name its LUNs", errUsage)
+			}
+			return c.Volumes().CreatePool(cmd.Context(), n.Name, v1.NewPool{Erase: n.Erase})
+		}
+		p, err := c.Pools().Create(cmd.Context(), n)
+		if err != nil {
+			return err
+		}
+		return r.show(cmd, p, func(row func(...any)) {
+			row(fmt.Sprintf("%s: a cluster pool of %s; copies of new volumes: %d", p.Name, human(p.Size), p.Copies))
+		})
+	})
+	return create
+}
+
+func deletePool(cmd *cobra.Command, c *client.Client, args []string) error {
+	p, err := c.Pools().Get(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	if p.Cluster && p.Volumes == 0 && asks(cmd) { // the node refuses others
+		fmt.Fprintf(cmd.ErrOrStderr(), "The pool %s on %s will be deleted, with the volumes in its trash.\n", printable(p.Name), printable(p.Device))
+		if err := confirm(cmd); err != nil {
+			return err
+		}
+	}
+	return c.Pools().Delete(cmd.Context(), args[0])
+}
+
+func (r *remote) showPool(cmd *cobra.Command, c *client.Client, args []string) error {
+	p, err := c.Pools().Get(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	return r.show(cmd, p, func(row func(...any)) {
+		row("name", p.Name)
+		row("size", fmt.Sprintf("%s, %s free", human(p.Size), human(p.Free)))
+		row("volumes", p.Volumes)
+		if remark := p.Problem + p.Warning; remark != "" {
+			row("remark", remark)
+		}
+		if !p.Cluster {
+			row("device", p.Device)
+			return
+		}
+		row("copies", p.Copies)
+		row("slab", size(p.Slab))
+		for _, l := range p.LUNs {
+			row("LUN "+l.Name, fmt.Sprintf("%s, %s free%s", human(l.Size), human(l.Free), inSite(l.Site)))
+			for _, route := range l.Routes {
+				row("  from "+route.Node, route.String())
+			}
+		}
+		for _, v := range p.Degraded {
+			row("degraded "+v.Name, copiesOf(&v.Volume)+" copies are current")
+			copyRows(row, "  ", v.Legs)
+		}
+		if more := p.DegradedVolumes - len(p.Degraded); more > 0 {
+			row("degraded", fmt.Sprintf("%d more; ringoctl volume list has all", more))
+		}
+	})
+}
+
+func copyRows(row func(...any), indent string, copies []v1.Copy) {
+	for _, c := range copies {
+		state := c.State
+		if c.Total > 0 {
+			state += fmt.Sprintf(" %d%%, %s left", c.Percent(), human(c.Left))
+		}
+		row(indent+"copy on "+strings.Join(c.LUNs, ","), state+inSite(c.Site))
+	}
+}
+
+func inSite(site string) string {
+	if site == "" {
+		return ""
+	}
+	return ", site " + site
+}

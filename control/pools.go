@@ -1,0 +1,249 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/member"
+	"ringo/control/fault"
+	"ringo/control/volume"
+	"ringo/internal/wait"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+)
+
+// replicationLag is how long this node may take to apply a change that another has made.
+const replicationLag = 2 * time.Second
+
+// Pools makes and changes the pools of the cluster. A LUN is SAN/NUMBER, or NODE:DISK for a node's own
+// disk, which that node adds.
+type Pools struct{ *env }
+
+func (p *Pools) manager() (*clusterpool.Manager, error) {
+	if _, err := p.membership(); err != nil {
+		return nil, err
+	}
+	if m := p.node.Pools.Cluster(); m != nil {
+		return m, nil
+	}
+	return nil, member.ErrNoCluster
+}
+
+// existing is manager for an operation on a pool, which may just have been made through another node.
+func (p *Pools) existing(ctx context.Context, name string) (*clusterpool.Manager, error) {
+	m, err := p.manager()
+	if err == nil && catchUp(ctx, func() bool { return m.Pool(name) != nil }) {
+		return m, nil
+	}
+	if _, unknown := p.node.Pools.Find(name); unknown != nil {
+		return nil, unknown
+	}
+	return nil, fault.New(fault.Invalid, name+" is a pool of ringo.yaml, and this needs a cluster pool", "")
+}
+
+// catchUp waits up to replicationLag for a condition.
+func catchUp(ctx context.Context, done func() bool) bool {
+	for end := time.Now().Add(replicationLag); !done(); {
+		if time.Now().After(end) || !wait.Sleep(ctx, 20*time.Millisecond) {
+			return false
+		}
+	}
+	return true
+}
+
+// Create makes a cluster pool of LUNs. If one of them fails, the pool is deleted again.
+func (p *Pools) Create(ctx context.Context, u User, n v1.NewClusterPool) error {
+	m, err := p.manager()
+	if err != nil {
+		return err
+	}
+	luns, err := p.parseLUNs(n.LUNs)
+	if err != nil {
+		return err
+	}
+	domains := map[string]bool{}
+	for _, l := range luns {
+		domains[l.Domain()] = true
+	}
+	copies := cmp.Or(n.Copies, min(len(domains), 2))
+	if copies > len(domains) {
+		return fault.New(fault.Invalid, fmt.Sprintf("copies: each of %d needs a SAN or a node of its own, and the LUNs are in %d", copies, len(domains)), "")
+	}
+	if err := p.checkName(ctx, u, n.Name); err != nil {
+		return err
+	}
+	if err := m.CreatePool(ctx, n.Name, copies); err != nil {
+		return err
+	}
+	for i, l := range luns {
+		if err := p.add(ctx, u, m, n.Name, l, v1.AddLUN{Erase: n.Erase}); err != nil {
+			return abandon(context.WithoutCancel(ctx), m, n.Name, n.LUNs[:i], err)
+		}
+	}
+	return nil
+}
+
+// abandon deletes a pool whose creation has failed after some LUNs were formatted.
+func abandon(ctx context.Context, m *clusterpool.Manager, name string, formatted []string, cause error) error {
+	e := fault.Describe("", cause)
+	if err := m.DeletePool(ctx, name); err != nil {
+		e.Found += fmt.Sprintf("; the pool %s stays without it: %s", name, fault.Summary(err))
+	} else if len(formatted) > 0 {
+		e.Found += "; the pool was not made, but another attempt has to erase " + strings.Join(formatted, ", ")
+	}
+	return e
+}
+
+// checkName refuses the name of a pool in the ringo.yaml of a member that answers.
+func (p *Pools) checkName(ctx context.Context, u User, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	nodes := p.Nodes()
+	taken := make([]error, len(nodes))
+	var all sync.WaitGroup
+	for i, n := range nodes {
+		all.Go(func() {
+			var pools []v1.Pool
+			if n.Self {
+				pools = p.local.Volumes.Pools()
+			} else {
+				pools, _ = p.peers.API(u, n.Name).Pools(ctx) // one that is down reports the clash later, as a problem
+			}
+			if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == name && !x.Cluster }) {
+				taken[i] = fault.New(fault.Conflict, "name: the ringo.yaml of node "+n.Name+" has a pool "+name, "choose another name")
+			}
+		})
+	}
+	all.Wait()
+	return cmp.Or(taken...)
+}
+
+// parseLUNs fills in Name and Node of each LUN.
+func (p *Pools) parseLUNs(names []string) (all []*catalog.LUN, err error) {
+	for i, name := range names {
+		l := &catalog.LUN{Name: name}
+		node, disk, own := strings.Cut(name, ":")
+		switch {
+		case slices.Contains(names[:i], name):
+			return nil, fault.New(fault.Invalid, "lun: "+name+" is named twice", "")
+		case own && (disk == "" || strings.Contains(disk, "/")), !own && !strings.Contains(name, "/"):
+			return nil, fault.New(fault.Invalid, fmt.Sprintf("lun: %q is neither SAN/NUMBER nor NODE:DISK", name), "")
+		case own:
+			nodes := p.Nodes()
+			n := slices.IndexFunc(nodes, func(n volume.Node) bool { return strings.EqualFold(n.Name, node) })
+			if n < 0 {
+				return nil, fault.New(fault.NotFound, fmt.Sprintf("lun: %s: the cluster has no node %q", name, node), "ringoctl cluster show lists them")
+			}
+			l.Node, l.Name = nodes[n].Name, disk
+		}
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+// Add gives a pool another LUN.
+func (p *Pools) Add(ctx context.Context, u User, pool string, a v1.AddLUN) error {
+	m, err := p.manager()
+	if !a.Adopt {
+		m, err = p.existing(ctx, pool)
+	}
+	if err != nil {
+		return err
+	}
+	luns, err := p.parseLUNs([]string{a.LUN})
+	if err != nil {
+		return err
+	}
+	return p.add(ctx, u, m, pool, luns[0], a)
+}
+
+// add adds or adopts a LUN with the options of a, and returns when this node's catalog has it.
+func (p *Pools) add(ctx context.Context, u User, m *clusterpool.Manager, pool string, l *catalog.LUN, a v1.AddLUN) error {
+	if a.LUN = l.String(); l.Node != "" && l.Node != p.keys.Name {
+		if err := p.peers.API(u, l.Node).AddLUN(ctx, pool, a); err != nil {
+			e := fault.Describe("", err)
+			if !errors.As(err, new(*v1.Error)) {
+				e.Status, e.Do = fault.PeerFailed, "look at that node, or at the network between the nodes"
+			}
+			e.Found = a.LUN + ": " + strings.TrimPrefix(e.Found, a.LUN+": ")
+			return e
+		}
+		catchUp(ctx, func() bool { return hasLUN(m, pool, l) })
+		return nil
+	}
+	n, err := p.member.NewLUN(l.Name, a.Erase)
+	switch {
+	case err != nil:
+		return err
+	case a.Adopt:
+		return m.AdoptLUN(ctx, pool, n)
+	}
+	return m.AddLUN(ctx, pool, n)
+}
+
+func hasLUN(m *clusterpool.Manager, pool string, l *catalog.LUN) bool {
+	return slices.ContainsFunc(m.State().LUNsOf(pool), func(o *catalog.LUN) bool { return o.String() == l.String() && o.Adder == "" })
+}
+
+// Remove takes a LUN out of a pool.
+func (p *Pools) Remove(ctx context.Context, pool, lun string) error {
+	m, err := p.existing(ctx, pool)
+	if err != nil {
+		return err
+	}
+	return m.RemoveLUN(ctx, pool, lun)
+}
+
+// Delete deletes a pool that has no volumes, with its trash.
+func (p *Pools) Delete(ctx context.Context, pool string) error {
+	m, err := p.existing(ctx, pool)
+	if err != nil {
+		return err
+	}
+	return m.DeletePool(ctx, pool)
+}
+
+// Nodes implements volume.Cluster.
+func (p *Pools) Nodes() (all []volume.Node) {
+	_ = p.member.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		for _, name := range v.Names() {
+			if m := v.Members[name]; !m.Witness {
+				all = append(all, volume.Node{Name: name, Site: m.Site, Self: name == p.keys.Name})
+			}
+		}
+	})
+	heard := map[string]bool{} // lacks the nodes whose links are not measured
+	for _, l := range p.member.Links() {
+		heard[l.Peer] = heard[l.Peer] || l.State != heartbeat.Lost
+	}
+	for i, n := range all {
+		up, measured := heard[n.Name]
+		all[i].Silent = measured && !up
+	}
+	return all
+}
+
+// VolumesOfVMs implements volume.Cluster.
+func (p *Pools) VolumesOfVMs() map[string][]string {
+	all := map[string][]string{}
+	_ = p.member.View(func(v agent.View) {
+		if v.State != nil {
+			for name, vm := range v.VMs {
+				all[name] = slices.Clone(vm.Volumes)
+			}
+		}
+	})
+	return all
+}

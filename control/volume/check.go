@@ -1,0 +1,57 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/storage/clusterpool"
+)
+
+// Check checks a cluster pool, with data also the copies of its volumes. It returns its report, and
+// fails if that has problems.
+func (m *Manager) Check(ctx context.Context, name string, data bool) (report []string, err error) {
+	pools, err := m.checkable(name)
+	if err != nil {
+		return nil, err
+	}
+	r, err := pools.Check(ctx, name, data)
+	if err != nil {
+		return nil, err
+	}
+	report = []string{fmt.Sprintf("%s: %d volumes checked, %d problems", name, r.Volumes, len(r.Problems))}
+	if data {
+		report = append(report, fmt.Sprintf("%d MiB are equal in all current copies", r.Compared>>20))
+	}
+	if len(r.Busy) > 0 {
+		report = append(report, "in use, so only their labels and headers were checked: "+strings.Join(r.Busy, ", "))
+	}
+	if len(r.Problems) > 0 {
+		err = fault.New(fault.Conflict, fmt.Sprintf("the pool has %d problems, such as: %s", len(r.Problems), r.Problems[0]), "")
+	}
+	return append(report, r.Problems...), err
+}
+
+// StartCheck is Check as a task, whose result is the report.
+func (m *Manager) StartCheck(user, name string, data bool) (*task.Task, error) {
+	if _, err := m.checkable(name); err != nil {
+		return nil, err
+	}
+	return m.tasks.Start(user, "check pool "+name, 0, func(ctx context.Context, t *task.Task) error {
+		report, err := m.Check(ctx, name, data)
+		t.SetResult(report...)
+		return err
+	})
+}
+
+func (m *Manager) checkable(name string) (*clusterpool.Manager, error) {
+	if pools := m.node.Pools.Cluster(); pools != nil && m.node.Pools.ClusterPool(name) != nil {
+		return pools, nil
+	}
+	if _, err := m.node.Pools.Find(name); err != nil {
+		return nil, err
+	}
+	return nil, fault.New(fault.Invalid, name+" is a pool of ringo.yaml, and this needs a cluster pool", "")
+}

@@ -1,0 +1,104 @@
+package volume
+
+import (
+	"context"
+	"io"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/storage/pool"
+)
+
+// Clone copies a volume. In its own pool a template gets a linked clone, unless to.Full is set.
+func (m *Manager) Clone(ctx context.Context, from string, to v1.VolumeClone) error {
+	if _, err := m.checkCopy(from, to.Name); err != nil {
+		return err
+	}
+	return m.clone(from, to, func(uint64) error { return ctx.Err() })
+}
+
+// StartClone is Clone as a task.
+func (m *Manager) StartClone(user, from string, to v1.VolumeClone) (*task.Task, error) {
+	return m.startCopy(user, "clone", from, to.Name, func(progress func(uint64) error) error { return m.clone(from, to, progress) })
+}
+
+func (m *Manager) clone(from string, to v1.VolumeClone, progress func(uint64) error) error {
+	defer m.changed(to.Name)
+	source, name, err := m.node.Pools.Volume(from)
+	if err != nil {
+		return err
+	}
+	target, clone, err := m.node.Pools.Volume(to.Name)
+	switch shared := m.node.Pools.ClusterPool(from); {
+	case err != nil:
+		return err
+	case source == target && shared != nil && to.Full:
+		return shared.CopyWhole(name, clone, pool.CopyOptions{Progress: progress})
+	case source == target:
+		return source.Copy(name, clone, pool.CopyOptions{Progress: progress})
+	}
+	d, err := source.Volume(name)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	return m.node.Pools.FillVolume(to.Name, d, func(r io.Reader) io.Reader { return countedReader{r, progress} })
+}
+
+// countedReader reports the bytes that it reads, and fails if the report does.
+type countedReader struct {
+	io.Reader
+	progress func(uint64) error
+}
+
+// Read implements io.Reader.
+func (c countedReader) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	if stop := c.progress(uint64(n)); stop != nil {
+		return 0, stop
+	}
+	return n, err
+}
+
+// StartSalvage makes the volume to of a stale copy of a volume of a cluster pool, in a task.
+func (m *Manager) StartSalvage(user, from, to string) (*task.Task, error) {
+	p, err := m.clusterPool(from, "stale copies")
+	if err != nil {
+		return nil, err
+	}
+	poolName, name, _ := strings.Cut(from, "/")
+	saved, ok := strings.CutPrefix(to, poolName+"/")
+	if !ok {
+		return nil, fault.New(fault.Invalid, "name: a volume is salvaged in its own pool", "give a name that begins with "+poolName+"/")
+	}
+	return m.startCopy(user, "salvage", from, to, func(progress func(uint64) error) error { return p.Salvage(name, saved, progress) })
+}
+
+// checkCopy returns the source of a copy, unless the name of the new volume is taken.
+func (m *Manager) checkCopy(from, to string) (v1.Volume, error) {
+	v, err := m.Find(from)
+	if err != nil {
+		return v, err
+	}
+	return v, m.vacant(to)
+}
+
+// startCopy runs a copy as a task. It reports the bytes of each step to progress.
+func (m *Manager) startCopy(user, verb, from, to string, run func(progress func(uint64) error) error) (*task.Task, error) {
+	v, err := m.checkCopy(from, to)
+	if err != nil {
+		return nil, err
+	}
+	return m.tasks.Start(user, verb+" "+from+" to "+to, v.Used, func(ctx context.Context, t *task.Task) error {
+		done, total := uint64(0), v.Used
+		return run(func(n uint64) error {
+			if done += n; done > total { // holes are read too, or the data of a template
+				total = max(v.Size, done)
+			}
+			t.Progress(done, total)
+			return ctx.Err()
+		})
+	})
+}

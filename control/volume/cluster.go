@@ -1,0 +1,225 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/version"
+	"ringo/internal/wait"
+	"ringo/node/log"
+	"ringo/node/storage"
+	"ringo/storage/block"
+	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
+	"ringo/storage/pool"
+)
+
+const (
+	// maxDegraded is how many degraded volumes the details of a pool list.
+	maxDegraded = 100
+	// watchInterval is the least time between two events about cluster pools.
+	watchInterval = 500 * time.Millisecond
+)
+
+// Cluster is what the catalog does not say about a cluster.
+type Cluster interface {
+	// Nodes lists the members that run VMs, by name.
+	Nodes() []Node
+	// VolumesOfVMs gives the volumes that the definition of each HA VM names.
+	VolumesOfVMs() map[string][]string
+}
+
+// Node is a member of the cluster.
+type Node struct {
+	Name, Site string
+	Self       bool
+	Silent     bool // this node gets no heartbeats from it
+}
+
+// SetCluster tells the manager of a node that can be in a cluster about it.
+func (m *Manager) SetCluster(c Cluster) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cluster = c
+}
+
+func (m *Manager) membership() Cluster {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.cluster
+}
+
+// catalog is the latest one; an empty one outside a cluster.
+func (m *Manager) catalog() *catalog.State {
+	if c := m.node.Pools.Cluster(); c != nil {
+		return c.State()
+	}
+	return catalog.New()
+}
+
+func describeClusterPool(s *catalog.State, name string, p *clusterpool.Pool) v1.Pool {
+	x := v1.Pool{Name: name, Cluster: true, Copies: s.Pools[name].Copies, Volumes: len(p.Volumes())}
+	var luns []string
+	for _, l := range s.LUNsOf(name) {
+		luns = append(luns, l.String())
+	}
+	x.Device = strings.Join(luns, ",")
+	switch x.Size, x.Free = p.Space(); {
+	case s.Pools[name].Adopting:
+		x.Free, x.Problem = 0, "its adoption is not complete"
+	case x.Size == 0:
+		x.Problem = "it has no LUN"
+	default:
+		x.Warning = storage.Shortage(x.Size, x.Free).Text
+	}
+	for _, v := range storage.Degraded(s, name) {
+		x.DegradedVolumes, x.ResyncLeft = x.DegradedVolumes+1, x.ResyncLeft+resyncLeft(v)
+	}
+	return x
+}
+
+func resyncLeft(v *catalog.Volume) (n uint64) {
+	for _, g := range v.Legs {
+		if g.Resync != nil {
+			n += g.Resync.Left
+		}
+	}
+	return n
+}
+
+// Pool describes a pool; one of the cluster with its LUNs, their routes and its degraded volumes.
+func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
+	d := v1.PoolDetails{LUNs: []v1.PoolLUN{}, Degraded: []v1.VolumeDetails{}}
+	p, x := m.node.Pools.ClusterPool(name), m.newIndex()
+	s := x.catalog
+	if p == nil || s.Pools[name] == nil {
+		local, err := m.node.Pools.Find(name)
+		if err == nil {
+			d.Pool = describePool(local)
+		}
+		return d, err
+	}
+	d.Pool, d.Node, d.Slab = describeClusterPool(s, name, p), m.node.Config.Node().Name, s.Pools[name].Slab
+	d.LUNs = append(d.LUNs, m.LUNs(name)...)
+	degraded := storage.Degraded(s, name)
+	slices.SortStableFunc(degraded, func(a, b *catalog.Volume) int { return cmp.Compare(min(resyncLeft(b), 1), min(resyncLeft(a), 1)) })
+	all := p.Volumes()
+	for _, v := range degraded[:min(len(degraded), maxDegraded)] {
+		d.Degraded = append(d.Degraded, x.details(v.FullName(), pool.Info{Name: v.Name, Size: v.Size, Used: v.Used, InUse: v.User() != ""}, all))
+	}
+	return d, nil
+}
+
+// LUNs describes those of a cluster pool, with the route of each node.
+func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
+	pools, c := m.node.Pools.Cluster(), m.membership()
+	if pools == nil || c == nil {
+		return nil
+	}
+	s, nodes, paths := pools.State(), c.Nodes(), map[string][]v1.Path{}
+	for _, l := range m.node.SAN.List() {
+		paths[l.Name] = DescribePaths(l.Paths)
+	}
+	for _, l := range s.LUNsOf(pool) {
+		slab := s.Pools[pool].Slab
+		x := v1.PoolLUN{Name: l.String(), Site: l.Site, Size: uint64(l.Slabs) * slab, Free: uint64(l.FreeSlabs()) * slab, Routes: []v1.Route{}}
+		for _, n := range nodes {
+			r := v1.Route{Node: n.Name, Site: n.Site, Outdated: n.Silent}
+			last, ok := l.Routes[n.Name]
+			if n.Self {
+				now := pools.Route(l.ID)
+				last.Via, ok, r.Redirected, r.Paths = now.Via, now.Ready && !now.Failed, now.Redirected, paths[x.Name]
+				if now.Why != nil && (!ok || now.Via != "" && l.Node == "") {
+					r.Reason = log.Printable(now.Why.Error())
+				}
+			}
+			switch {
+			case !ok:
+				r.State = v1.RouteNone
+			case last.Via == "":
+				r.State = v1.RouteDirect
+			default:
+				r.State, r.Via = v1.RouteRedirected, last.Via
+			}
+			x.Routes = append(x.Routes, r)
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// DescribePaths converts the paths to a LUN for the API.
+func DescribePaths(paths []block.Path) (all []v1.Path) {
+	for _, p := range paths {
+		all = append(all, v1.Path{Portal: p.Portal, State: p.State, Reason: log.Printable(p.Why)})
+	}
+	return all
+}
+
+// OnlyOn lists the volumes whose only current copy is on a disk of a node.
+func (m *Manager) OnlyOn(node string) (names []string) {
+	domain := (&catalog.LUN{Node: node}).Domain()
+	for _, v := range m.catalog().Volumes {
+		there := func(g catalog.Leg) bool { return g.State == catalog.Current && g.Domain == domain }
+		if v.Listed() && !v.Incomplete && v.Count(catalog.Current) == 1 && slices.ContainsFunc(v.Legs, there) {
+			names = append(names, v.FullName())
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Resync describes the stale copies on the disks of a node; nil if there are none.
+func (m *Manager) Resync(node string) *v1.Resync {
+	domain, r := (&catalog.LUN{Node: node}).Domain(), v1.Resync{}
+	for _, v := range m.catalog().Volumes {
+		if v.Listed() && slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Stale && g.Domain == domain }) {
+			r.Copies, r.Left = r.Copies+1, r.Left+resyncLeft(v)
+		}
+	}
+	if r.Copies == 0 {
+		return nil
+	}
+	return &r
+}
+
+// Watch publishes the changes of the catalog, of routes and of paths until ctx ends.
+func (m *Manager) Watch(ctx context.Context) {
+	var clock uint64
+	var routes string
+	for wait.Sleep(ctx, watchInterval) {
+		s := m.catalog()
+		now := m.routesVersion(s)
+		if s.Clock != clock {
+			m.events.Changed("volumes")
+		}
+		if s.Clock != clock || now != routes {
+			m.events.Changed("pools")
+		}
+		clock, routes = s.Clock, now
+	}
+}
+
+// routesVersion changes with the state of any route or path; it is empty without cluster pools.
+func (m *Manager) routesVersion(s *catalog.State) string {
+	if len(s.Pools) == 0 {
+		return ""
+	}
+	states := map[string]string{}
+	for name := range s.Pools {
+		for _, l := range m.LUNs(name) {
+			for _, r := range l.Routes {
+				states[l.Name] += fmt.Sprintln(r.Node, r.State, r.Via, r.Outdated)
+				for _, p := range r.Paths {
+					states[l.Name] += p.State
+				}
+			}
+		}
+	}
+	return version.Of(states)
+}

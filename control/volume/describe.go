@@ -1,0 +1,141 @@
+package volume
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/version"
+	"ringo/storage/catalog"
+	"ringo/storage/pool"
+)
+
+// List gives the volumes of all pools.
+func (m *Manager) List() (all []v1.Volume) {
+	x := m.newIndex()
+	for _, p := range m.node.Pools.Stores() {
+		for _, v := range p.Volumes() {
+			all = append(all, x.describe(p.Name+"/"+v.Name, v))
+		}
+	}
+	return all
+}
+
+// Find looks a volume up.
+func (m *Manager) Find(full string) (v1.Volume, error) {
+	d, err := m.Details(full)
+	return d.Volume, err
+}
+
+// Details is Find with the volume's copies, snapshots and linked clones.
+func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
+	p, name, err := m.node.Pools.Volume(full)
+	if err != nil {
+		return v1.VolumeDetails{}, err
+	}
+	all := p.Volumes()
+	i := slices.IndexFunc(all, func(v pool.Info) bool { return v.Name == name })
+	if i < 0 {
+		return v1.VolumeDetails{}, fault.New(fault.NotFound, pool.ErrAbsent.Error()+": "+full, "look at the list of volumes")
+	}
+	return m.newIndex().details(full, all[i], all), nil
+}
+
+// index has what describes volumes by their full names, so that a list takes linear time.
+type index struct {
+	manager *Manager
+	catalog *catalog.State
+	records map[string]*catalog.Volume
+	users   map[string][]string // VMs, in any order and with repeats
+	starts  map[string][]any    // the name and the count of starts of each VM of this node that has it
+}
+
+func (m *Manager) newIndex() *index {
+	x := &index{manager: m, catalog: m.catalog(), records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
+	for _, vm := range m.node.VMs.List() {
+		for _, d := range vm.Definition().Disks {
+			if d.Volume != "" {
+				x.starts[d.Volume] = append(x.starts[d.Volume], vm.Name(), vm.Status().Starts)
+			}
+		}
+	}
+	visible := map[string]bool{}
+	for name := range x.catalog.Pools {
+		visible[name] = m.node.Pools.ClusterPool(name) != nil
+	}
+	for _, v := range x.catalog.Volumes {
+		if visible[v.Pool] && v.Listed() && !v.Incomplete {
+			x.records[v.FullName()] = v
+			if v.Holder.Name != "" {
+				x.users[v.FullName()] = append(x.users[v.FullName()], v.Holder.Name)
+			}
+		}
+	}
+	if c := m.membership(); c != nil {
+		for vm, volumes := range c.VolumesOfVMs() {
+			for _, full := range volumes {
+				x.users[full] = append(x.users[full], vm)
+			}
+		}
+	}
+	return x
+}
+
+// describe gives a volume's version too. That changes with the volume, and whenever a VM that uses it
+// is started. In a cluster pool it depends only on the catalog, so all nodes agree on it.
+func (x *index) describe(full string, v pool.Info) v1.Volume {
+	users := slices.Compact(slices.Sorted(slices.Values(x.users[full])))
+	d := v1.Volume{Name: full, Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
+	origin, _, _ := strings.Cut(full, "@")
+	r := cmp.Or(x.records[full], x.records[origin])
+	if r == nil {
+		d.Version = version.Of(x.manager.boot, full, v.Size, x.manager.generation(full), x.starts[full])
+		return d
+	}
+	d.Version = version.Of(r.ID, full, v.Size, r.Copies, r.Sealed, r.Starts)
+	d.Copies, d.CurrentCopies = r.Copies, r.Count(catalog.Current)
+	if !v.Snapshot {
+		d.Template, d.Owner = r.Sealed, r.Owner
+		if base := x.catalog.Volumes[r.Base]; base != nil {
+			d.Base = base.FullName()
+		}
+	}
+	return d
+}
+
+// details describes a volume. Its snapshots are among siblings.
+func (x *index) details(full string, v pool.Info, siblings []pool.Info) v1.VolumeDetails {
+	d := v1.VolumeDetails{Volume: x.describe(full, v), Legs: []v1.Copy{}, Snapshots: []string{}, Clones: []string{}}
+	prefix := strings.TrimSuffix(full, v.Name)
+	for _, s := range siblings {
+		if s.Snapshot && strings.HasPrefix(s.Name, v.Name+"@") {
+			d.Snapshots = append(d.Snapshots, prefix+s.Name)
+		}
+	}
+	r := x.records[full]
+	if r == nil {
+		return d
+	}
+	for _, name := range x.catalog.ClonesOf(r.ID) {
+		d.Clones = append(d.Clones, prefix+name)
+	}
+	for _, g := range r.Legs {
+		if g.State != catalog.Removed {
+			d.Legs = append(d.Legs, describeCopy(x.catalog, &g))
+		}
+	}
+	return d
+}
+
+func describeCopy(s *catalog.State, g *catalog.Leg) v1.Copy {
+	c := v1.Copy{State: string(g.State), LUNs: []string{}}
+	for _, id := range g.LUNs() {
+		c.LUNs, c.Site = append(c.LUNs, s.LUNs[id].String()), s.LUNs[id].Site
+	}
+	if r := g.Resync; r != nil {
+		c.State, c.Total, c.Left = v1.CopyResyncing, r.Total, r.Left
+	}
+	return c
+}
