@@ -86,7 +86,7 @@ func TestKnownFaultsAreFound(t *testing.T) {
 		t.Run(f.name, func(t *testing.T) {
 			s := build(t, f.edits...)
 			var found sync.Once
-			eachSeed(1, number(t, "RINGO_NODE_SEEDS", 5000), func(seed uint64) bool {
+			deterministic.EachSeed(1, deterministic.Number(t, "RINGO_NODE_SEEDS", 5000), func(seed uint64) bool {
 				history, _ := s.run(seed)
 				line := finding.FindString(history)
 				if line == "" {

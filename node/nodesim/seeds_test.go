@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
-	"strconv"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/cryptotest"
@@ -31,7 +28,7 @@ const mediumFile = "medium"
 // prints its history. Each seed has a process of its own, in which this test is the simulation.
 func TestSeeds(t *testing.T) {
 	if deterministic.Active() {
-		seed := number(t, "RINGO_SEED", 0)
+		seed := deterministic.Number(t, "RINGO_SEED", 0)
 		medium, err := os.ReadFile(filepath.Join("..", mediumFile))
 		require.NoError(t, err)
 		cryptotest.SetGlobalRandom(t, seed)
@@ -39,7 +36,7 @@ func TestSeeds(t *testing.T) {
 		return
 	}
 	s := build(t)
-	if seed := number(t, "RINGO_SEED", 0); seed != 0 {
+	if seed := deterministic.Number(t, "RINGO_SEED", 0); seed != 0 {
 		history, err := s.run(seed)
 		t.Log("\n" + history)
 		require.NoError(t, err)
@@ -50,7 +47,7 @@ func TestSeeds(t *testing.T) {
 		last = 10
 	}
 	var failures atomic.Int32
-	eachSeed(number(t, "RINGO_FIRST_SEED", 1), number(t, "RINGO_NODE_SEEDS", last), func(seed uint64) bool {
+	deterministic.EachSeed(deterministic.Number(t, "RINGO_FIRST_SEED", 1), deterministic.Number(t, "RINGO_NODE_SEEDS", last), func(seed uint64) bool {
 		passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			history, err := s.run(seed)
 			if err != nil {
@@ -85,33 +82,4 @@ func (s simulation) run(seed uint64) (string, error) {
 	defer cancel()
 	history, err := s.binary.Run(ctx, "TestSeeds", fmt.Sprint("RINGO_SEED=", seed))
 	return string(history), err
-}
-
-// eachSeed calls f for the seeds in order, on all processors, until it returns false.
-func eachSeed(first, last uint64, f func(seed uint64) bool) {
-	var taken atomic.Uint64
-	var stop atomic.Bool
-	var workers sync.WaitGroup
-	for range runtime.GOMAXPROCS(0) {
-		workers.Go(func() {
-			for !stop.Load() {
-				if seed := first + taken.Add(1) - 1; seed > last {
-					return
-				} else if !f(seed) {
-					stop.Store(true)
-				}
-			}
-		})
-	}
-	workers.Wait()
-}
-
-func number(t *testing.T, variable string, otherwise uint64) uint64 {
-	text := os.Getenv(variable)
-	if text == "" {
-		return otherwise
-	}
-	n, err := strconv.ParseUint(text, 10, 64)
-	require.NoError(t, err, variable)
-	return n
 }

@@ -99,6 +99,8 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s cannot be used: %v", f.Name, f.Damage))
 			continue
 		}
+		// The catalog seals a template before its headers do.
+		f.Sealed = f.Sealed || slices.ContainsFunc(found, func(o slab.Found) bool { return o.Base == f.ID })
 		if len(f.Missing) > 0 {
 			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s has a current copy on a LUN that is missing, which may be newer", f.Name))
 		}

@@ -9,6 +9,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/layer"
 	"ringo/storage/pool"
 	"ringo/storage/slab"
 )
@@ -150,7 +151,9 @@ func compareData(ctx context.Context, legs []*leg, copies []*content, name strin
 		defer d.Close()
 		disks = append(disks, d)
 	}
-	other := make([]byte, 1<<20)
+	buffer := layer.NewBuffer(1 << 20)
+	defer buffer.Free()
+	other := buffer.Bytes
 	return eachData(disks[0], func(offset uint64, data []byte) error {
 		for i := 1; i < len(disks); i++ {
 			if err := block.ReadAt(disks[i], other[:len(data)], offset); err != nil {

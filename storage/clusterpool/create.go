@@ -9,6 +9,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/layer"
 	"ringo/storage/pool"
 )
 
@@ -60,8 +61,11 @@ const maxExtent = 1 << 20
 // complete gives a new volume its content, and lists it.
 func complete(seal bool, fill func(*pool.Pool) error) func(*owned) error {
 	return func(o *owned) error {
+		if err := fill(o.content.pool); err != nil {
+			return err
+		}
 		// The update is never empty, so it is sent even if the content is as the volume was created.
-		return o.change(catalog.Update{Seal: seal, Labelled: 1}, fill)
+		return o.change(catalog.Update{Seal: seal, Labelled: 1}, func(*pool.Pool) error { return o.legs.stamper.complete() })
 	}
 }
 
@@ -179,9 +183,10 @@ func (p *Pool) copyDisk(source block.Disk, to string, copies int, progress func(
 
 // eachData reads all of a disk but its holes.
 func eachData(d block.Disk, f func(offset uint64, data []byte) error) error {
-	buffer := make([]byte, 1<<20)
+	buffer := layer.NewBuffer(1 << 20)
+	defer buffer.Free()
 	for at, n := block.NextData(d, 0); n > 0; at, n = block.NextData(d, at) {
-		data := buffer[:min(n, uint64(len(buffer)))]
+		data := buffer.Bytes[:min(n, uint64(len(buffer.Bytes)))]
 		if err := block.ReadAt(d, data, at); err != nil {
 			return err
 		}

@@ -27,6 +27,9 @@ type leg struct {
 	mirror mirror.Leg
 	opened time.Time
 	luns   atomic.Pointer[[]legLUN]
+	// spare says that it takes no reads: it is being resynced or freed. The catalog may call it current
+	// a moment before that ends.
+	spare atomic.Bool
 
 	mu     sync.Mutex // protects the fields below, and serializes the changes of luns
 	failed error      // why a write to it has failed
@@ -45,6 +48,7 @@ type legLUN struct {
 func newLeg(set *legSet, s *catalog.State, g *catalog.Leg) *leg {
 	l := &leg{set: set, number: g.Number, fence: g.Fence, domain: g.Domain, slabs: slab.NewLeg(&set.pool, set.id, g.Number), opened: time.Now()}
 	l.luns.Store(&[]legLUN{})
+	l.spare.Store(g.State != catalog.Current)
 	l.mirror = mirror.Leg{Data: l.slabs.From(slab.DataOffset), Bitmap: l.slabs.From(slab.BitmapOffset), Distance: l.distance}
 	l.follow(s, g)
 	return l

@@ -234,6 +234,7 @@ func (s *legSet) attach(l *leg, current bool) {
 	defer s.mu.Unlock()
 	if slices.Contains(s.legs, l) {
 		s.mirror.Attach(&l.mirror, current)
+		l.spare.Store(!current)
 	}
 }
 

@@ -84,7 +84,7 @@ func (s *legSet) review(l *leg) (why error) {
 		return nil
 	}
 	state, v, err := s.owner()
-	if err != nil || l.in(v) == nil {
+	if err != nil || l.in(v) == nil || l.in(v).State == catalog.Removed {
 		return nil
 	}
 	if why = l.failure(); why == nil {
@@ -95,7 +95,7 @@ func (s *legSet) review(l *leg) (why error) {
 	}
 	survivor := func(o *leg) bool {
 		g := o.in(v)
-		return o != l && g != nil && g.State == catalog.Current && o.ready() && state.Fenced(g)
+		return o != l && g != nil && g.State == catalog.Current && !o.spare.Load() && o.ready() && state.Fenced(g)
 	}
 	if why == nil || l.in(v).State == catalog.Current && s.find(survivor) == nil {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -150,7 +151,7 @@ func (p *space) take(least, most uint32) error {
 	return p.label(v.Length)
 }
 
-// label labels the slabs up to a length, on all open legs. The caller holds updating, or is opening
+// label labels the slabs up to a length, on all open legs that stay. The caller holds updating, or is opening
 // the volume.
 func (p *space) label(length uint32) error {
 	from := p.labels()
@@ -158,8 +159,13 @@ func (p *space) label(length uint32) error {
 		return nil
 	}
 	p.legs.follow()
-	legs, clock := p.legs.list(), p.manager.State().Clock
-	errs := layer.Parallel(len(legs), func(i int) error { return legs[i].slabs.Label(from, length, p.legs.pool.Era, clock) })
+	legs := p.legs.list()
+	s, v, err := p.legs.owner()
+	if err != nil {
+		return err
+	}
+	legs = slices.DeleteFunc(slices.Clone(legs), func(l *leg) bool { return l.in(v) != nil && l.in(v).State == catalog.Removed })
+	errs := layer.Parallel(len(legs), func(i int) error { return legs[i].slabs.Label(from, length, p.legs.pool.Era, s.Clock) })
 	for i, err := range errs {
 		if err != nil {
 			if err := p.legs.drop(legs[i], err); err != nil {

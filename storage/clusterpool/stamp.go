@@ -26,6 +26,7 @@ type stamper struct {
 	last       *slab.LegHeader
 	definition string
 	joining    *leg // resynced, and named in the headers before the catalog has it
+	completed  bool // a new volume has its content, which the headers say before the catalog does
 	count      uint64
 }
 
@@ -82,6 +83,14 @@ func (t *stamper) join(l *leg) error {
 	return t.stamp()
 }
 
+// complete has the headers say that a new volume has its content. A rebuild finds it from then on.
+func (t *stamper) complete() error {
+	t.mu.Lock()
+	t.completed = true
+	t.mu.Unlock()
+	return t.stamp()
+}
+
 // stamp writes the headers if the catalog has changed, and then removes the dropped legs.
 func (t *stamper) stamp() error {
 	t.mu.Lock()
@@ -93,7 +102,7 @@ func (t *stamper) stamp() error {
 		if err != nil {
 			return err
 		}
-		h := &slab.LegHeader{Description: v.Description, Incomplete: v.Incomplete, Definition: t.definition}
+		h := &slab.LegHeader{Description: v.Description, Incomplete: v.Incomplete && !t.completed, Definition: t.definition}
 		var current, dropped []*leg
 		for _, l := range open {
 			if g := l.in(v); g == nil {

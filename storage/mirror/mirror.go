@@ -18,8 +18,8 @@ type Config struct {
 	Region uint64 // bytes for each bit of the bitmap
 	// BitmapBytes is the size of each leg's Bitmap, a multiple of 4096.
 	BitmapBytes uint64
-	// Drop is called when a write has failed on a leg and succeeded on a current one. It returns nil
-	// when the leg is detached for good, and an error if the write has to fail instead.
+	// Drop is called when a write has failed on a leg and succeeded on another. It returns nil when the
+	// leg is detached for good, and an error if the write has to fail instead, as on the last current one.
 	Drop func(l *Leg, cause error) error
 	// Repair is called when a leg has had a medium error, and another was read. It says whether the
 	// range is to be rewritten.
@@ -226,7 +226,8 @@ func (m *Mirror) Close() error {
 }
 
 // writeAll sends a write or a discard to the attached legs, except one that has the data already.
-// Unless it fails on all current legs, those on which it fails are dropped.
+// Unless it fails on all, those on which it fails are dropped: a leg that was being resynced at first
+// may be the only current one by then.
 func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *Leg) error {
 	legs := m.legs.Load()
 	errs, reached := make([]error, len(legs.all)), false
@@ -243,10 +244,10 @@ func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *L
 	done.Wait()
 	for i := range legs.all {
 		errs[i] = requests[i].Err
-		reached = reached || i < legs.current && errs[i] == nil
+		reached = reached || errs[i] == nil
 	}
 	if !reached {
-		return cmp.Or(errors.Join(errs[:legs.current]...), errNoLeg)
+		return cmp.Or(errors.Join(errs...), errNoLeg)
 	}
 	for i, err := range errs {
 		if err != nil {

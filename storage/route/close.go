@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 )
@@ -23,9 +24,12 @@ const (
 // closer is the goroutine that closes retired routes, while this node has a direct one.
 type closer struct {
 	*Router
-	seen   map[catalog.Route]time.Time // when each was first found retired
-	swept  uint32                      // the route after which leftover keys were last removed
-	logged string
+	seen map[catalog.Route]time.Time // when each was first found retired
+	// evicted are the keys of retired routes that this node has evicted. Doing that again while the log
+	// does not answer would reset the LUN each time.
+	evicted []uint64
+	swept   uint32 // the route after which leftover keys were last removed
+	logged  string
 }
 
 func (c *closer) run() {
@@ -36,7 +40,11 @@ func (c *closer) run() {
 		s, l := c.lun()
 		c.note(l)
 		if registry := c.direct(l); registry != nil {
-			if c.report(c.close(registry, s, l)); len(l.Retired) > 0 {
+			err := c.close(registry, s, l)
+			if c.report(err); err != nil {
+				wait.Sleep(c.life, closeStagger) // the failure itself is an event
+			}
+			if len(l.Retired) > 0 {
 				pause = closeStagger / 2
 			} else if c.queue.state().sending {
 				c.sweep(registry, s, l)
@@ -50,7 +58,7 @@ func (c *closer) run() {
 
 func (c *closer) note(l *catalog.LUN) {
 	if len(l.Retired) == 0 {
-		c.seen = nil
+		c.seen, c.evicted = nil, nil
 		return
 	}
 	seen := map[catalog.Route]time.Time{}
@@ -62,7 +70,7 @@ func (c *closer) note(l *catalog.LUN) {
 	c.seen = seen
 }
 
-// direct returns the registry if this node's route is direct and current.
+// direct returns the registry if this node's route is direct, current and registered.
 func (c *closer) direct(l *catalog.LUN) block.Registry {
 	c.mu.Lock()
 	route := c.route
@@ -70,8 +78,10 @@ func (c *closer) direct(l *catalog.LUN) block.Registry {
 	if route.Number == 0 || route.Via != "" || !l.Routes[route.Node].Same(route) {
 		return nil
 	}
-	registry, _ := c.paths.get()
-	return registry
+	if registry, _ := c.paths.get(); registry != nil && registry.State().Registered > 0 {
+		return registry
+	}
+	return nil
 }
 
 // close takes the next step for each retired route.
@@ -82,18 +92,24 @@ func (c *closer) close(registry block.Registry, s *catalog.State, l *catalog.LUN
 	for _, r := range l.Retired {
 		switch peer := l.Routes[r.Via]; {
 		case r.Via == "" && due:
-			closed, keys = append(closed, r), append(keys, Key(c.env.Cluster, s.Nodes[r.Node], r.Number))
+			closed = append(closed, r)
+			if key := Key(c.env.Cluster, s.Nodes[r.Node], r.Number); !slices.Contains(c.evicted, key) {
+				keys = append(keys, key)
+			}
 		case r.Via == c.env.Node && c.queue.drained(r):
 			closed = append(closed, r)
 		case r.Via != "" && peer.Number != 0 && peer.Via == "" && peer.Since < r.Until && time.Since(c.seen[r]) >= peerTimeout:
 			silent = append(silent, peer)
 		}
 	}
-	var err error
 	if len(keys) > 0 {
-		err = c.fence(func(ctx context.Context) error { return registry.Evict(ctx, keys...) })
+		if err := c.fence(func(ctx context.Context) error { return registry.Evict(ctx, keys...) }); err != nil {
+			return err
+		}
+		c.evicted = append(c.evicted, keys...)
 	}
-	if err == nil && len(closed) > 0 {
+	var err error
+	if len(closed) > 0 {
 		err = c.manager.propose(c.life, &catalog.Change{Closed: &catalog.RouteList{LUN: c.id, Routes: closed}})
 	}
 	if err == nil && len(silent) > 0 {

@@ -48,17 +48,22 @@ func span(offset, length uint64, data page) []patch {
 
 // gather copies the data of a write.
 func gather(offset, length uint64, pieces [][]byte) []patch {
-	data := pieces[0]
-	if len(pieces) > 1 {
-		data = bytes.Join(pieces, nil)
-	}
 	all := span(offset, length, zeroes)
+	var from []byte
 	for i, p := range all {
-		if n := p.to - p.from; !bytes.Equal(data[:n], zeroes[:n]) {
-			all[i].data = new([pageSize]byte)
-			copy(all[i].data[p.from:], data[:n])
+		for at := p.from; at < p.to; {
+			if len(from) == 0 {
+				from, pieces = pieces[0], pieces[1:]
+			}
+			n := min(p.to-at, uint64(len(from)))
+			if !bytes.Equal(from[:n], zeroes[:n]) {
+				if all[i].data == zeroes {
+					all[i].data = new([pageSize]byte)
+				}
+				copy(all[i].data[at:], from[:n])
+			}
+			from, at = from[n:], at+n
 		}
-		data = data[p.to-p.from:]
 	}
 	return all
 }

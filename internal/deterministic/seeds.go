@@ -1,0 +1,41 @@
+package deterministic
+
+import (
+	"os"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+)
+
+// EachSeed calls f for the seeds in order, on all processors, until it returns false.
+func EachSeed(first, last uint64, f func(seed uint64) bool) {
+	var taken atomic.Uint64
+	var stop atomic.Bool
+	var workers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for !stop.Load() {
+				if seed := first + taken.Add(1) - 1; seed > last {
+					return
+				} else if !f(seed) {
+					stop.Store(true)
+				}
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// Number returns the number in an environment variable, such as a seed. Any other text fails the test.
+func Number(t interface{ Fatalf(string, ...any) }, variable string, otherwise uint64) uint64 {
+	text := os.Getenv(variable)
+	if text == "" {
+		return otherwise
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("%s: %v", variable, err)
+	}
+	return n
+}
