@@ -58,13 +58,17 @@ func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
 	return set
 }
 
-// close fails all requests. Those in flight may still land.
+// close fails all requests. Those in flight may still land, so the volume is not opened again in this
+// epoch.
 func (s *legSet) close() {
+	m := s.manager
+	if epoch := s.epoch.Load(); epoch != 0 {
+		m.setSpent(s.id, epoch)
+	}
 	s.end()
 	for _, l := range s.list() {
 		l.close()
 	}
-	m := s.manager
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.sets = slices.DeleteFunc(slices.Clone(m.sets), func(o *legSet) bool { return o == s })
@@ -198,6 +202,11 @@ func (s *legSet) own(ctx context.Context, epoch uint64, definition string) error
 	}
 	if v.Incomplete {
 		return errors.Join(s.mirror.Track(), s.mirror.Prepare(s.mirror.Size()))
+	}
+	if v.Count(catalog.Current, catalog.Stale) == 1 { // the last owner may have written without FUA
+		if err := s.mirror.Track(); err != nil {
+			return err
+		}
 	}
 	return s.mirror.Load(s.mirror.Size(), v.Unequal)
 }

@@ -51,18 +51,18 @@ func (o *owned) followCatalog(ctx context.Context) {
 
 // growIfAsked applies a size that a user has given the volume since it was last reported.
 func (o *owned) growIfAsked() error {
-	o.updating.Lock()
+	o.reporting.Lock()
 	_, v, err := o.legs.owner()
 	asked := err == nil && v.Size != o.reported.Size
-	o.updating.Unlock()
+	o.reporting.Unlock()
 	if !asked {
 		return err
 	}
 	if err := o.followSize(v); err != nil {
 		return err
 	}
-	o.updating.Lock()
-	defer o.updating.Unlock()
+	o.reporting.Lock()
+	defer o.reporting.Unlock()
 	o.reported.Size = v.Size
 	return nil
 }
@@ -82,11 +82,9 @@ func (o *owned) keepSpace(ctx context.Context) {
 		case <-sweep.C:
 			_ = o.sweep() // the bits stay for now
 		case <-report.C:
-			o.updating.Lock()
 			if _, v, err := o.legs.owner(); err == nil && !v.Incomplete {
 				_ = o.report(catalog.Update{}) // it is repeated
 			}
-			o.updating.Unlock()
 			report.Reset(reportInterval)
 		case <-ctx.Done():
 			return

@@ -30,10 +30,12 @@ type owned struct {
 	work    sync.WaitGroup // what maintain has started
 	stop    context.CancelFunc
 
-	// updating is held during each update of the catalog and what has to go with it. It protects
-	// reported.
+	// updating is held during each update of the catalog and what has to go with it. A write that needs
+	// space waits for it, so its holder must not wait for the private pool.
 	updating oplock.Mutex
-	reported catalog.Content
+	// reporting protects reported, and keeps the reports in order. It is taken before updating.
+	reporting oplock.Mutex
+	reported  catalog.Content
 	// equal says that the catalog may count the legs as equal.
 	equal atomic.Bool
 
@@ -109,15 +111,16 @@ func (o *owned) commit(u catalog.Update) error {
 }
 
 // report tells the catalog the volume's size, use and snapshots if they have changed, with more changes.
-// The caller holds updating.
 func (o *owned) report(u catalog.Update) error {
+	o.reporting.Lock()
+	defer o.reporting.Unlock()
 	now := o.content.describe()
 	if reflect.DeepEqual(now, o.reported) && u == (catalog.Update{}) {
 		return nil
 	}
 	u.Content = new(now)
 	u.Content.Was = o.reported.Size
-	err := o.update(u)
+	err := o.commit(u)
 	if err == nil {
 		o.reported = now
 	}
@@ -129,10 +132,7 @@ func (o *owned) change(u catalog.Update, f func(*pool.Pool) error) error {
 	if err := f(o.content.pool); err != nil {
 		return err
 	}
-	o.updating.Lock()
-	err := o.report(u)
-	o.updating.Unlock()
-	if err != nil {
+	if err := o.report(u); err != nil {
 		return err
 	}
 	return o.legs.stamper.stamp()
@@ -160,7 +160,6 @@ func (o *owned) close() {
 	u := o.drain(ctx, v)
 	o.sever()
 	o.content.close()
-	o.manager.setSpent(o.legs.id, o.legs.epoch.Load())
 	if err == nil {
 		_ = o.commit(u)
 	}
@@ -172,8 +171,10 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 	u := catalog.Update{Release: catalog.Drained}
 	var err error
 	if c := o.content; c != nil && c.pool != nil {
+		o.reporting.Lock()
 		now := c.describe()
 		now.Was = o.reported.Size
+		o.reporting.Unlock()
 		if err = c.closePool(); v != nil && !v.Incomplete {
 			u.Content, u.Shorten = &now, o.legs.size.Slabs(c.pool.Needs())
 		}

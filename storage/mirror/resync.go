@@ -100,14 +100,15 @@ func (m *Mirror) copyChunk(offset, n uint64, except *Leg, write func(r block.Req
 }
 
 // equalize makes all legs agree in a region, if they may differ there. No write was answered where
-// they do, so the content of any current leg is right.
+// they do, so the content of any current leg is right. It stays within the mirror's size: the owner may
+// free what the legs have beyond that.
 func (m *Mirror) equalize(region uint64) error {
 	for {
 		version, unequal := m.unequal.get(region)
 		if !unequal {
 			return nil
 		}
-		offset, size := region*m.c.Region, m.legs.Load().size()
+		offset, size := region*m.c.Region, m.Size()
 		err := m.copyRange(offset, min(m.c.Region, size-min(size, offset)), nil, func(r block.Request, from *Leg) error {
 			return m.writeAll(r, dataOf, from)
 		})
@@ -116,16 +117,6 @@ func (m *Mirror) equalize(region uint64) error {
 		}
 		m.unequal.remove(region, version)
 	}
-}
-
-// size is that of the shortest leg.
-func (l *legs) size() (size uint64) {
-	for i, leg := range l.all {
-		if n := leg.Data.Info().Size; i == 0 || n < size {
-			size = n
-		}
-	}
-	return size
 }
 
 // Unequal reports whether current legs may differ where no write is in flight.

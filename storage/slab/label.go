@@ -68,7 +68,7 @@ func (s Size) writeLabels(d block.Disk, r catalog.Run, l Label) error {
 // ReadLabels calls f for each of the first count slabs of a LUN that has a label. One unreadable
 // copy does no harm.
 func (s Size) ReadLabels(d block.Disk, lun catalog.ID, count uint32, f func(slab uint32, l Label)) error {
-	sides := [2][]byte{make([]byte, labelBatch*unit), make([]byte, labelBatch*unit)}
+	sides := [2][]byte{make([]byte, min(count, labelBatch)*unit), make([]byte, min(count, labelBatch)*unit)}
 	for first := uint32(0); first < count; first += labelBatch {
 		n := min(count-first, labelBatch)
 		errs := layer.Parallel(2, func(side int) error { return block.ReadAt(d, sides[side][:n*unit], s.labelOffset(first, side)) })

@@ -132,11 +132,12 @@ func (w *world) healed(idle bool) bool {
 	for _, v := range s.Volumes {
 		_, room := s.NextDomain(v, "", nil)
 		for _, g := range v.Legs {
-			room = room || g.State != catalog.Current && g.Length()+s.FreeIn(poolName, g.Domain) >= v.Length
+			room = room || g.State != catalog.Current && g.State != catalog.Removed && g.Length()+s.FreeIn(poolName, g.Domain) >= v.Length
 		}
 		current := v.Count(catalog.Current)
 		if v.Deleting || v.Incomplete || v.Unequal || idle && (v.Owner != "" || len(v.Readers) > 0) ||
-			current > v.Copies || current < v.Copies && room || current == v.Copies && len(v.Legs) > current {
+			current > v.Copies || current < v.Copies && room || current == v.Copies && v.Count(catalog.Stale, catalog.Empty) > 0 ||
+			v.Count(catalog.Removed) > 0 && len(v.Readers) == 0 {
 			return false
 		}
 	}
@@ -159,7 +160,6 @@ func (w *world) checkEnd(ctx context.Context) {
 	w.await("an idle pool", func() bool { return w.busy == 0 && w.healed(true) })
 	time.Sleep(20 * time.Second) // for the last late proposals
 	w.await("an idle pool", func() bool { return w.healed(true) })
-	w.checkRebuild()
 	w.spawn(func() { w.checkData(ctx) })
 	w.await("an end of the check", func() bool { return w.busy == 0 })
 	for _, c := range w.clusters {

@@ -125,7 +125,7 @@ func newWorld(seed uint64) *world {
 	}
 	w.names = pick(w, []string{"x/1"}, []string{"x/1", "x/2"}, []string{"x/1", "y/1"}, []string{"x/1", "x/2", "y/1"},
 		[]string{"x/1", "y/1", "z/1"}, disks, disks, []string{"x/1", "a:disk"})
-	size, kinds := pick[uint64](w, 13<<20, 24<<20, 64<<20, 64<<20, 64<<20), map[byte]pooltest.Kind{}
+	size, kinds := pick[uint64](w, 13<<20, 24<<20, 48<<20, 48<<20, 48<<20, 48<<20, 520<<20), map[byte]pooltest.Kind{}
 	for _, name := range w.names {
 		if _, ok := kinds[name[0]]; !ok {
 			kinds[name[0]] = pick(w, pooltest.Standard, pooltest.Tgt, pooltest.Tgt, pooltest.LIO)

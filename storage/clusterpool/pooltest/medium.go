@@ -56,7 +56,9 @@ func gather(offset, length uint64, pieces [][]byte) []patch {
 				from, pieces = pieces[0], pieces[1:]
 			}
 			n := min(p.to-at, uint64(len(from)))
-			if !bytes.Equal(from[:n], zeroes[:n]) {
+			if bytes.Equal(from[:n], discarded[:]) {
+				all[i].data = discarded
+			} else if !bytes.Equal(from[:n], zeroes[:n]) {
 				if all[i].data == zeroes {
 					all[i].data = new([pageSize]byte)
 				}
