@@ -54,7 +54,7 @@ run-bochs: need-bochs image build/alone.bundle
 	@echo "Bochs is slow: Ringo comes up in about a minute. To end it: Ctrl-A, then x."
 	go run ./qemu-tests/terminal -options "$(OPTIONS)" -bundle build/alone.bundle
 
-cluster: need-emulator image ringoctl build/demo.bundle build/demo.img.gz ## boot three nodes and a SAN on this PC: move their VM, take a node the power, and see the VM come back
+cluster: need-emulator image ringoctl build/demo.bundle build/demo.img.gz ## boot three nodes and two arrays on this PC: migrate their VM, cut a node's power or storage link, turn an array off
 	@build/ringoctl try --nodes 3 --data build/cluster
 
 # Unit tests, the race run, then emulated machines, which want both cores.
@@ -80,10 +80,11 @@ test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
 
-bench: need-packages image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages need-tgt image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)
+	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 
 soak: need-packages need-ceph need-netboot need-kernels need-qemu need-tgt image test-image guests dist released $(CACHE)/debian.img $(CACHE)/netboot.iso ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim

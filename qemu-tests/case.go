@@ -105,6 +105,9 @@ type Case struct {
 	SAN bool
 	// NVMeTCP makes that an NVMe/TCP subsystem, the fake one, with a namespace 1.
 	NVMeTCP bool
+	// Arrays are real targets, Tgt or LIO, for managed nodes: array1/1, array2/1 and so on, which are
+	// added to Config. Manage can cut each node's cables to them.
+	Arrays []string
 
 	Script []Step   // what must appear, in this order, and what to answer
 	Forbid []string // regular expressions that no line may match

@@ -30,7 +30,7 @@ pools:
   - {name: main, device: nvme1n1}
 `
 	files, disks := nodeFiles(), nodeDisks()
-	long := []Case(nil)
+	long := poolCases(files, disks)
 	if tier.Soak() { // each node proves itself for a minute
 		long = append(long, nodesUpdate(files, disks))
 	}

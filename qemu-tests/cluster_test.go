@@ -57,10 +57,13 @@ func TestTryCluster(t *testing.T) {
 		}
 		until(`^Commands: `, "")
 		node := until(`^demo +running +(node\d)`, "show")
+		until(`^array2/1: .*`+node+` via node`, "cut "+node+"\nshow")
+		until(`^array2/1: .*`+node+` direct`, "mend "+node+"\nshow")
 		_, err = fmt.Fprintf(keyboard, "off %s\n", node)
 		require.NoError(t, err)
 		others := map[string]string{"node1": "[23]", "node2": "[13]", "node3": "[12]"}[node]
 		until(`^demo +running +node`+others, "show")
+		until(`^shared/demo on array1/1: stale`, "off array1\nshow")
 		_, err = fmt.Fprintf(keyboard, "on %s\nquit\n", node)
 		require.NoError(t, err)
 		go func() { _, _ = io.Copy(io.Discard, out) }()

@@ -13,7 +13,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 )
 
 // Managed is a node of a test case as its administrator reaches it.
@@ -25,6 +25,7 @@ type Managed struct {
 	config  client.Config
 	machine *machine
 	lan     *lan
+	arrays  []*array
 	number  int
 	folder  string // of the logs
 }

@@ -89,7 +89,12 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 		return r
 	}
 	defer end()
+	var arrays []*array
 	endSAN, err := l.serveSAN(&s)
+	if err == nil {
+		defer endSAN()
+		arrays, endSAN, err = l.serveArrays(&s)
+	}
 	if err != nil {
 		if errors.Is(err, ErrAbsent) {
 			r.Verdict = Skip
@@ -110,6 +115,9 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 		}
 		r.Reason = err.Error()
 		return r
+	}
+	for _, n := range nodes {
+		n.arrays = arrays
 	}
 	if s.LAN {
 		l, err := newLAN()

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -20,15 +19,14 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/try/emulator"
 	"ringo/internal/workstation"
 	"ringo/network/qemunet"
-	"ringo/storage/iscsi/memtarget"
 )
 
 // clusterConfig is ringo.yaml of a node of the demonstration: its name, its address on the
-// wire between the nodes, and the ports of the SAN on this PC.
+// wire between the nodes, and its SANs.
 const clusterConfig = `node:
   name: %s
   state: nvme1n1
@@ -47,13 +45,7 @@ pools:
   - name: main
     device: nvme2n1
 san:
-  - name: array
-    portals: 10.0.2.2:%s
-    target: iqn.2026-01.local.ringo:demo
-  - name: tie
-    portals: 10.0.2.2:%s
-    target: iqn.2026-01.local.ringo:tie
-`
+%s`
 
 // MaxNodes is the size of the largest cluster.
 const MaxNodes = 7
@@ -61,6 +53,8 @@ const MaxNodes = 7
 const (
 	nodeMemory = 1 << 30
 	demoVM     = "demo"
+	demoPool   = "shared"
+	demoVolume = demoPool + "/" + demoVM
 	quorumLUN  = "tie/1"
 	startTime  = 3 * time.Minute
 )
@@ -69,7 +63,8 @@ const (
 type cluster struct {
 	data, keys  string
 	lan         *qemunet.LAN
-	targets     map[string]*memtarget.Target // by the file of the LUN
+	arrays      arrays
+	template    string // file of the VM's disk
 	nodes       []*node
 	out         io.Writer
 	printStatus func(io.Writer, *v1.Cluster) error
@@ -118,7 +113,7 @@ func Cluster(ctx context.Context, o Options, nodes int, show func(io.Writer, *v1
 	return errors.Join(err, r.close())
 }
 
-// prepare makes what the machines boot with, and the SAN.
+// prepare makes what the machines boot with, and the arrays.
 func (r *cluster) prepare(m emulator.Machine, nodes int) error {
 	demo := &single{Options: Options{Machine: m}}
 	if err := demo.find(); err != nil {
@@ -127,12 +122,8 @@ func (r *cluster) prepare(m emulator.Machine, nodes int) error {
 	if err := ensureKeys(r.keys); err != nil {
 		return err
 	}
-	r.targets = map[string]*memtarget.Target{}
-	disk, err := r.serveSAN("demo", filepath.Join(filepath.Dir(demo.Source), strings.TrimSuffix(filepath.Base(demo.Source), ".bundle")+templateSuffix))
-	if err != nil {
-		return err
-	}
-	tie, err := r.serveSAN("tie", "")
+	r.template = strings.TrimSuffix(demo.Source, ".bundle") + templateSuffix
+	err := r.arrays.start(r.data, nodes)
 	if err != nil {
 		return err
 	}
@@ -141,7 +132,7 @@ func (r *cluster) prepare(m emulator.Machine, nodes int) error {
 	}
 	known := &workstation.Contexts{Nodes: map[string]string{}}
 	for i := range nodes {
-		s, err := r.newNode(demo, i, disk, tie)
+		s, err := r.newNode(demo, i)
 		if err != nil {
 			return err
 		}
@@ -152,27 +143,8 @@ func (r *cluster) prepare(m emulator.Machine, nodes int) error {
 	return known.Save(r.keys)
 }
 
-// serveSAN serves a file as a LUN. close writes it back.
-func (r *cluster) serveSAN(what, template string) (port string, err error) {
-	name := filepath.Join(r.data, what+".img")
-	if err := emulator.Image(name, template); err != nil {
-		return "", err
-	}
-	data, err := os.ReadFile(name)
-	if err != nil {
-		return "", err
-	}
-	t := &memtarget.Target{Name: "iqn.2026-01.local.ringo:" + what, Unit: memtarget.NewUnitOf(data)}
-	r.targets[name] = t
-	at, err := t.Listen()
-	if err != nil {
-		return "", err
-	}
-	return at[strings.LastIndexByte(at, ':')+1:], nil
-}
-
 // newNode prepares node number i.
-func (r *cluster) newNode(demo *single, i int, disk, tie string) (*node, error) {
+func (r *cluster) newNode(demo *single, i int) (*node, error) {
 	s := &node{name: fmt.Sprintf("node%d", i+1), number: i, machine: demo.Machine}
 	m, dir := &s.machine, filepath.Join(r.data, s.name)
 	m.Disks = emulator.Disks{First: filepath.Join(dir, "disk.img"), State: filepath.Join(dir, "state.img"), Pool: filepath.Join(dir, "pool.img")}
@@ -188,7 +160,7 @@ func (r *cluster) newNode(demo *single, i int, disk, tie string) (*node, error) 
 		return nil, err
 	}
 	files := []bundle.File{
-		{Name: bundle.ConfigName, Data: fmt.Appendf(nil, clusterConfig, s.name, wireAddress(i), disk, tie)}, own,
+		{Name: bundle.ConfigName, Data: fmt.Appendf(nil, clusterConfig, s.name, wireAddress(i), r.arrays.settings(i))}, own,
 	}
 	for _, x := range demo.bundle.Files() {
 		if x.Name != bundle.ConfigName && x.Name != bundle.KeysName {
@@ -244,66 +216,6 @@ func (s *node) powerOff() {
 	}
 }
 
-// form creates the cluster and its VM, unless an earlier run has.
-func (r *cluster) form(ctx context.Context) error {
-	fmt.Fprintf(r.out, "%d nodes start.\n", len(r.nodes))
-	ctx, cancel := context.WithTimeout(ctx, startTime)
-	defer cancel()
-	for i, s := range r.nodes {
-		if err := s.await(ctx); err != nil {
-			return fmt.Errorf("%s does not answer: %w; its console is in %s", s.name, err, s.machine.Log)
-		}
-		_, err := s.client.Cluster().Get(ctx)
-		var none *v1.Error
-		if !errors.As(err, &none) || none.Status != http.StatusNotFound {
-			continue // already a member
-		}
-		if i == 0 {
-			err = s.client.Cluster().Create(ctx, demoVM)
-		} else {
-			err = s.client.Cluster().Join(ctx, wireAddress(0))
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
-		}
-	}
-	c := r.nodes[0].client
-	if len(r.nodes) == 2 {
-		if err := c.Cluster().SetQuorumDisk(ctx, quorumLUN); err != nil {
-			return err
-		}
-	}
-	if _, err := c.VMs().Get(ctx, demoVM); err == nil {
-		return nil
-	}
-	vm := v1.Definition{
-		Name: demoVM, Memory: 256 << 20, VCPUs: 2, Kernel: "vmlinuz-cloud", Initrd: "initramfs-demo.cpio", Cmdline: "console=ttyS0 quiet",
-		Disks: []v1.DefinedDisk{{SAN: "array/1"}}, NICs: []v1.DefinedNIC{{Network: "lan"}},
-	}
-	_, err := c.VMs().Create(ctx, vm)
-	if err == nil {
-		err = c.VMs().Protect(ctx, demoVM, client.Any, v1.Protect{})
-	}
-	if err == nil {
-		_, err = c.VMs().Act(ctx, demoVM, client.Any, v1.ActionStart)
-	}
-	return err
-}
-
-// await waits until a node answers.
-func (s *node) await(ctx context.Context) error {
-	for {
-		_, err := s.client.Node().Get(ctx)
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(300 * time.Millisecond):
-		}
-	}
-}
-
 // printAccess prints the addresses and the login.
 func (r *cluster) printAccess() error {
 	fmt.Fprintln(r.out, "The cluster is up. Each node has a web page that shows all of it, under Cluster (the browser does not know the certificates yet):")
@@ -331,9 +243,5 @@ func (r *cluster) close() (err error) {
 	if r.lan != nil {
 		err = r.lan.Close()
 	}
-	for name, t := range r.targets {
-		t.Close()
-		err = errors.Join(err, t.Unit.View(func(data []byte) error { return workstation.WriteFile(name, data, 0o600) }))
-	}
-	return err
+	return errors.Join(err, r.arrays.close())
 }

@@ -11,12 +11,14 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 )
 
 const promptHelp = `Commands: off NODE    takes a node its power        on NODE     gives it back
           pull NODE   pulls its network cable out   plug NODE   plugs it in
-          show        the nodes and their VMs       quit        ends all
+          cut NODE    cuts its storage link         mend NODE   makes it whole
+          off ARRAY   turns array1 or array2 off    on ARRAY    turns it on
+          show        nodes, VMs and the pool       quit        ends all
 `
 
 // prompt reads and runs commands until quit.
@@ -61,6 +63,9 @@ func (r *cluster) do(ctx context.Context, words []string) error {
 	if words[0] == "show" {
 		return r.show(ctx)
 	}
+	if len(words) == 2 && (words[0] == "off" || words[0] == "on") && r.arrays.setPower(words[1], words[0] == "on") {
+		return nil
+	}
 	var s *node
 	if len(words) == 2 {
 		i := slices.IndexFunc(r.nodes, func(s *node) bool { return s.name == words[1] || strconv.Itoa(s.number+1) == words[1] })
@@ -78,6 +83,8 @@ func (r *cluster) do(ctx context.Context, words []string) error {
 		}
 	case s != nil && (words[0] == "pull" || words[0] == "plug"):
 		r.lan.Pull(s.number, words[0] == "pull")
+	case s != nil && (words[0] == "cut" || words[0] == "mend"):
+		r.arrays.setCut(s.number, words[0] == "cut")
 	default:
 		return fmt.Errorf("%s", strings.TrimSpace(promptHelp))
 	}
@@ -96,7 +103,27 @@ func (r *cluster) show(ctx context.Context) error {
 		x, err = s.client.Cluster().Get(short)
 		cancel()
 		if err == nil {
-			return r.printStatus(r.out, &x)
+			return errors.Join(r.printStatus(r.out, &x), r.showPool(ctx, s))
+		}
+	}
+	return err
+}
+
+// showPool prints the routes of the cluster pool, and the copies that are not current.
+func (r *cluster) showPool(ctx context.Context, s *node) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	p, err := s.client.Pools().Get(ctx, demoPool)
+	for _, l := range p.LUNs {
+		var routes []string
+		for _, x := range l.Routes {
+			routes = append(routes, x.Node+" "+v1.Route{State: x.State, Via: x.Via, Outdated: x.Outdated}.String())
+		}
+		fmt.Fprintf(r.out, "%s: %s\n", l.Name, strings.Join(routes, ", "))
+	}
+	for _, v := range p.Degraded {
+		for _, c := range v.Legs {
+			fmt.Fprintf(r.out, "%s on %s: %s\n", v.Name, strings.Join(c.LUNs, ", "), c.State)
 		}
 	}
 	return err

@@ -98,8 +98,9 @@ func (s *State) addLUN(from string, a *AddLUN) error {
 	case p.Sector != 0 && p.Sector != a.Sector:
 		return fmt.Errorf("%w: %s has sectors of %d bytes, and pool %s has %d", ErrInvalid, &l, a.Sector, p.Name, p.Sector)
 	}
+	// Two targets may give their LUNs the same name, as tgt does. Once one has its header, that tells them apart.
 	for _, o := range s.LUNs {
-		if o.ID == l.ID || l.Node == "" && o.Node == "" && (o.Name == l.Name || o.WWN == l.WWN) {
+		if o.ID == l.ID || l.Node == "" && o.Node == "" && (o.Name == l.Name || o.WWN == l.WWN && o.Adder != "") {
 			return fmt.Errorf("%s: %w, in pool %s", &l, ErrExists, o.Pool)
 		}
 	}

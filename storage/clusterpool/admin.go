@@ -116,8 +116,8 @@ func (m *Manager) AddLUN(ctx context.Context, pool string, n NewLUN) error {
 	if err != nil {
 		return err
 	}
-	if !n.Erase {
-		if err := c.checkEmpty(); err != nil {
+	if !n.Erase || c.header != nil {
+		if err := c.checkEmpty(); err != nil && !(n.Erase && errors.Is(err, ErrForeign)) {
 			return errors.Join(fmt.Errorf("%s: %w", c, err), c.free())
 		}
 	}

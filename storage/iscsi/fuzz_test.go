@@ -127,7 +127,7 @@ func FuzzLogin(f *testing.F) {
 				_, _ = theirs.Write(input)
 				_ = theirs.Close()
 			}()
-			c := Config{Initiator: ourName, Target: tgtName, WithoutDigests: true, timeouts: quick}
+			c := Config{Initiator: ourName, Target: "iqn.2026-01.org.example:any", WithoutDigests: true, timeouts: quick}
 			if auth {
 				c.Auth = Auth{User: "a", Secret: "b", TargetUser: "c", TargetSecret: "d"}
 			}

@@ -20,7 +20,6 @@ import (
 	"ringo/storage/iscsi/iscsitest"
 )
 
-const tgtName = "iqn.2026-01.org.example:tgt"
 
 // startTgt has a thin unit of 64 MiB. It ends with the test.
 func startTgt(t *testing.T) (*iscsitest.Tgt, Config) {

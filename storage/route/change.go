@@ -186,6 +186,8 @@ func (c *changer) connect(s *catalog.State, l *catalog.LUN) (t transport, via st
 		}
 		if registry.State().Up > 0 {
 			c.directAt = time.Now().Add(time.Second)
+		} else {
+			err = errNoPath
 		}
 	} else if registry != nil {
 		err = c.Status().Why

@@ -15,7 +15,6 @@ const (
 	firstSize = 256 << 20
 	stateSize = 16 << 20
 	poolSize  = 16 << 30
-	smallSize = 1 << 20
 )
 
 // Disks are the files of a machine's disks. The node sees them as nvme0n1, nvme1n1 and
@@ -36,21 +35,26 @@ func (d *Disks) Make(template string) error {
 	)
 }
 
-// Image makes the file of one more disk, if it is not there, from a template if there is one,
-// else a small one.
-func Image(name, template string) error {
-	size := int64(firstSize)
-	if template == "" {
-		size = smallSize
-	}
-	return disk(name, size, func(f *os.File) error { return unpack(f, template) })
+// Image makes the empty file of one more disk, if it is not there.
+func Image(name string, size int64) error {
+	return disk(name, size, func(*os.File) error { return nil })
 }
 
-// disk makes the file of a disk, whole or not at all. It takes space as it is written.
+// Save replaces the file of a disk.
+func Save(name string, data []byte) error {
+	return replace(name, int64(len(data)), func(f *os.File) error { return writeSparse(f, bytes.NewReader(data)) })
+}
+
+// disk makes the file of a disk, unless it is there.
 func disk(name string, size int64, fill func(*os.File) error) error {
 	if isThere(name) {
 		return nil
 	}
+	return replace(name, size, fill)
+}
+
+// replace makes the file of a disk, whole or not at all. It takes space as it is written.
+func replace(name string, size int64, fill func(*os.File) error) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
@@ -68,7 +72,7 @@ func disk(name string, size int64, fill func(*os.File) error) error {
 	return os.Rename(f.Name(), name)
 }
 
-// unpack writes a compressed image but for its zeros.
+// unpack writes a compressed image.
 func unpack(f *os.File, template string) error {
 	t, err := os.Open(template)
 	if errors.Is(err, fs.ErrNotExist) || template == "" {
@@ -82,9 +86,17 @@ func unpack(f *os.File, template string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", template, err)
 	}
+	if err := writeSparse(f, z); err != nil {
+		return fmt.Errorf("%s: %w", template, err)
+	}
+	return nil
+}
+
+// writeSparse writes a stream but for its zeros.
+func writeSparse(f *os.File, from io.Reader) error {
 	block, zero := make([]byte, 64<<10), make([]byte, 64<<10)
 	for at := int64(0); ; {
-		n, err := z.Read(block)
+		n, err := from.Read(block)
 		if !bytes.Equal(block[:n], zero[:n]) {
 			if _, err := f.WriteAt(block[:n], at); err != nil {
 				return err
@@ -95,7 +107,7 @@ func unpack(f *os.File, template string) error {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", template, err)
+			return err
 		}
 	}
 }

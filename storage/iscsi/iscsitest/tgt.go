@@ -72,7 +72,8 @@ func (g *Tgt) serve(dir string) (*Tgt, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.Name, g.Portal = "iqn.2026-01.org.example:tgt", portals[0]
+	_, port, _ := strings.Cut(portals[0], ":") // no two targets have the same name
+	g.Name, g.Portal = "iqn.2026-01.org.example:tgt-"+port, portals[0]
 	g.env = append(g.env, "TGT_IPC_SOCKET="+filepath.Join(dir, "control"))
 	if err := g.start(); err != nil {
 		return nil, err
