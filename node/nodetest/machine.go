@@ -57,6 +57,12 @@ func (d plugged) Submit(queue int, batch []*block.Request) {
 	}
 }
 
+func (d plugged) Abort(mine func(*block.Request) bool) {
+	if a, ok := d.Disk.(block.Aborter); ok && !d.out.Load() {
+		a.Abort(mine)
+	}
+}
+
 // Close leaves the disk to the next node.
 func (d plugged) Close() error { return nil }
 

@@ -69,10 +69,13 @@ func (c *changer) run() {
 	}
 }
 
-// reviewInterval is how soon the mere passing of time can make a route improvable.
+// reviewInterval is how soon the mere passing of time can make a route improvable, or a disk hung.
 func (c *changer) reviewInterval() time.Duration {
 	if registry, _ := c.paths.up(); registry != nil && (c.current != registry || registry.State().Up > registry.State().Registered) {
 		return time.Second
+	}
+	if c.local {
+		return diskStallLimit / 10
 	}
 	return time.Hour
 }
@@ -88,7 +91,15 @@ func (c *changer) valid() bool {
 	return c.current.(block.Registry).State().Registered > 0
 }
 
-func (c *changer) works() bool { return c.queue.state().sending && c.valid() }
+func (c *changer) works() bool { return c.queue.state().sending && c.valid() && !c.diskHangs() }
+
+// diskHangs reports whether this node's own disk has stopped answering. Unlike a SAN it has no connection
+// that would time out, so only giving up the route takes its requests back.
+func (c *changer) diskHangs() bool {
+	_, own := c.current.(*Local)
+	q := c.queue.state()
+	return own && q.flying > 0 && time.Since(q.progress) >= diskStallLimit
+}
 
 // improvable reports whether a new route would be direct, or have more paths.
 func (c *changer) improvable() bool {
@@ -114,7 +125,7 @@ func (c *changer) giveUp() {
 		lost = peer.Err() != nil
 		defer peer.Close()
 	} else {
-		lost = c.current.(block.Registry).State().Up == 0
+		lost = c.current.(block.Registry).State().Up == 0 || c.diskHangs()
 	}
 	c.strand(lost)
 	for limit := time.Now().Add(drainTime); c.queue.state().flying > 0; {

@@ -20,6 +20,8 @@ const (
 	changeLimit = 10 * time.Second
 	// stallLimit is the same for a LUN that keeps its connections and answers no request.
 	stallLimit = 20 * time.Second
+	// diskStallLimit is how long a node's disk may answer no request before its route is given up.
+	diskStallLimit = 10 * time.Second
 	// holdLimit is how long requests wait for a route before they fail.
 	holdLimit = 2 * time.Minute
 )
