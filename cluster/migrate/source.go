@@ -75,7 +75,8 @@ type Outgoing interface {
 
 // Options of a migration.
 type Options struct {
-	// Downtime is how long the VM may be frozen; DefaultDowntime if 0.
+	// Downtime is how long the VM may be frozen. With 0 it is DefaultDowntime, to which the latency of
+	// a long link is added.
 	Downtime time.Duration
 	// Limit is the bandwidth in bytes a second while the VM runs; 0 is unlimited. It does not apply
 	// once the VM is frozen.
@@ -262,6 +263,13 @@ func precopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error {
 		// limit.
 		took := time.Since(begun) - (l.throttle.slept - rested)
 		shrinks := took <= last*(100-minShrink)/100
+		if round == 1 && took > limit && o.Downtime == 0 { // no throttling shortens the round trip
+			roundTrip, err := l.roundTrip()
+			if err != nil {
+				return err
+			}
+			limit += roundTrip
+		}
 		if round > 0 && took <= limit && (!shrinks || took <= limit/negligibleDivisor) {
 			return nil
 		}
@@ -274,6 +282,16 @@ func precopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error {
 		last = took
 	}
 	return ErrNotConverging
+}
+
+// roundTrip times an empty round.
+func (l *stream) roundTrip() (time.Duration, error) {
+	begun, rested := time.Now(), l.throttle.slept
+	err := l.sendNow(kindRound)
+	if err == nil {
+		err = l.awaitRoundAck()
+	}
+	return time.Since(begun) - (l.throttle.slept - rested), err
 }
 
 // awaitRoundAck waits until the destination has processed a round.
