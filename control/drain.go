@@ -66,10 +66,15 @@ func (m *Maintenance) evacuees(c *v1.Cluster, known map[string]state.VM) (all []
 			average[v.Name] = v.Usual
 		}
 	}
+	var hosts map[string][]string
+	if pools := m.node.Pools.Cluster(); pools != nil {
+		hosts = pools.State().Hosts()
+	}
 	for _, v := range m.node.VMs.List() {
 		if k := known[v.Name()]; v.IsHA() {
 			all = append(all, evacuee{v, &place.VM{
 				Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Priority: k.Priority, AntiAffinity: k.AntiAffinity, Site: k.Site, Nodes: k.Nodes,
+				Near: k.Near(hosts),
 			}})
 		}
 	}

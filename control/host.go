@@ -85,15 +85,15 @@ func (h *Host) health() v1.Health {
 	return v1.Health{OK: len(problems) == 0, Problems: problems, Cluster: cluster, NotReady: h.notReady(), Resync: h.local.Volumes.Resync(h.keys.Name)}
 }
 
-// notReady reports whether the node is a member that cannot run HA VMs now, or whose disks are being
-// resynced. Unlike Problems it allows no grace period after a start.
+// notReady reports whether the node is a member that cannot run HA VMs now. Unlike Problems it
+// allows no grace period after a start.
 func (h *Host) notReady() bool {
 	if h.member == nil {
 		return false
 	}
 	leased := false
 	err := h.member.View(func(v agent.View) { leased = v.Leased })
-	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy() || h.member.Resyncing()
+	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy()
 }
 
 // Problems are those of memory, storage and cluster.

@@ -60,9 +60,7 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 	hosts := c.state.Storage.Hosts()
 	for _, v := range vms {
 		n := placementOf(v)
-		for _, volume := range v.Volumes {
-			n.Near = append(n.Near, hosts[volume]...)
-		}
+		n.Near = v.Near(hosts)
 		if r := l.refusals[v.Name]; r != nil {
 			n.RefusalOrder = r.order
 		}

@@ -130,19 +130,3 @@ func (s *session) checkNoStorage() error {
 	}
 	return nil
 }
-
-// Resyncing reports whether a disk of this node has a copy that is not current again yet. Another node
-// must not restart meanwhile: it may have the only current one.
-func (m *Member) Resyncing() bool {
-	s := m.session()
-	if s == nil {
-		return false
-	}
-	domain := (&catalog.LUN{Node: m.Self()}).Domain()
-	for _, v := range s.pools.State().Volumes {
-		if slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.Domain == domain && g.State == catalog.Stale }) {
-			return true
-		}
-	}
-	return false
-}

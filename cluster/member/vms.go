@@ -168,9 +168,16 @@ func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
 	v.Volumes = slices.DeleteFunc(d.Volumes(), func(volume string) bool { return !shared(volume) })
 	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
 	for i := range d.Disks {
-		if k := &d.Disks[i]; k.SAN != "" && !k.ReadOnly {
+		switch k := &d.Disks[i]; {
+		case k.ReadOnly:
+		case k.SAN != "":
 			if user := m.writerOf(k.SAN, v.Name); user != "" {
 				return nil, fmt.Errorf("VM %s: its disk %d, LUN %s, is %w by %s", v.Name, i, k.SAN, state.ErrInUse, user)
+			}
+		case k.Volume != "":
+			has := func(x *state.VM) bool { return x.Name != v.Name && slices.Contains(x.Volumes, k.Volume) }
+			if user := m.firstWriter(has, nil, func(o bundle.Disk) bool { return o.Volume == k.Volume }); user != "" {
+				return nil, fmt.Errorf("VM %s: its disk %d, volume %s, is %w by %s", v.Name, i, k.Volume, state.ErrInUse, user)
 			}
 		}
 	}
@@ -189,26 +196,39 @@ func (m *Member) writerOf(lun, except string) string {
 		return "pool " + pool
 	}
 	same := func(other string) bool { return b.SameUnit(lun, other) }
-	mentions := regexp.MustCompile(fmt.Sprintf(`/0*%d\b`, number)) // saves parsing thousands of definitions
-	quorumDisk, candidates := "", map[string]string{}
+	quorumDisk := ""
 	_ = m.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
-		quorumDisk = v.Policy.QuorumDisk
-		for name, x := range v.VMs {
-			candidates[name] = x.Definition
+		if v.State != nil {
+			quorumDisk = v.Policy.QuorumDisk
 		}
 	})
 	if same(quorumDisk) {
 		return "the cluster as its quorum disk"
 	}
+	mentions := regexp.MustCompile(fmt.Sprintf(`/0*%d\b`, number))
+	return m.firstWriter(func(x *state.VM) bool { return x.Name != except }, mentions, func(k bundle.Disk) bool { return same(k.SAN) })
+}
+
+// firstWriter names the first of some HA VMs that is defined to write to a disk. mentions, unless it is
+// nil, saves parsing thousands of definitions.
+func (m *Member) firstWriter(among func(*state.VM) bool, mentions *regexp.Regexp, is func(bundle.Disk) bool) string {
+	candidates := map[string]string{}
+	_ = m.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		for name, x := range v.VMs {
+			if among(x) {
+				candidates[name] = x.Definition
+			}
+		}
+	})
 	for _, name := range slices.Sorted(maps.Keys(candidates)) {
-		if name == except || !mentions.MatchString(candidates[name]) {
+		if mentions != nil && !mentions.MatchString(candidates[name]) {
 			continue
 		}
 		d, err := m.c.Node.VMs.Validate(name, []byte(candidates[name]))
-		if err == nil && slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && same(k.SAN) }) {
+		if err == nil && slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && is(k) }) {
 			return "VM " + name
 		}
 	}

@@ -22,3 +22,11 @@ func (s *State) applyStorage(c *catalog.Change) error {
 	}
 	return s.Storage.Apply(c)
 }
+
+// Near returns the nodes whose disks have a copy of one of the VM's volumes. hosts is catalog.State.Hosts.
+func (v *VM) Near(hosts map[string][]string) (nodes []string) {
+	for _, volume := range v.Volumes {
+		nodes = append(nodes, hosts[volume]...)
+	}
+	return nodes
+}
