@@ -16,10 +16,15 @@ const updateTime = 8 * time.Minute
 // admin is the administrator. Requests may fail in any way while there are faults.
 type admin struct {
 	*world
-	ownBusy   chan struct{}      // held during an action on the own VM
-	snapshots map[string]content // of the own VM, guarded by ownBusy
-	ownHome   *machine           // likewise; nil after a migration that may have left it anywhere, or on a stateless node
-	count     int
+	ownSnapshots *snapshots
+	// ownHome is where the own VM is, and ownSnapshots guards it. It is nil after a migration that may
+	// have left the VM anywhere, or on a stateless node.
+	ownHome *machine
+	count   int
+}
+
+func (w *world) newAdmin() *admin {
+	return &admin{world: w, ownSnapshots: newSnapshots(w.own), ownHome: w.machines[len(w.machines)-1]}
 }
 
 // place is the machine on which a VM runs; any if there is none.
@@ -52,7 +57,7 @@ func (a *admin) act() []*machine {
 	case 7:
 		action = func() { do(at, "/v1/cluster/drain", v1.Drain{}); time.Sleep(pause); do(at, "/v1/cluster/resume", nil) }
 	case 8:
-		action = func() { do(at, "/v1/node/restart", nil) }
+		action = func() { do(at, "/v1/node/restart?force=true", nil) }
 		if a.rand.IntN(8) == 0 {
 			action = func() { _ = a.update(other) }
 		}
@@ -71,10 +76,10 @@ func (a *admin) act() []*machine {
 }
 
 func (a *admin) edit(m *machine, g *guest, cmdline string) {
-	d := v1.Definition{Name: g.name, Memory: 2 * mib, Kernel: "talk", Autostart: true, Cmdline: cmdline, Disks: []v1.DefinedDisk{{SAN: g.name + "/1"}, {RAM: 64 << 10}}}
-	switch g.name {
-	case imageVM:
-		d.Disks[0].Format = "qcow2"
+	d := definition(g.name, g.disk, guestMemory)
+	switch d.Cmdline = cmdline; g.name {
+	case movingVM: // nobody knows for sure where its disk is
+		return
 	case disklessVM:
 		d.Disks = nil
 	}
@@ -91,53 +96,27 @@ func (a *admin) update(through *machine) error {
 	return err
 }
 
-// twin tries to protect and start a VM on the LUN of the VM with the image.
+// twin tries to protect and start a VM on the LUN of the VM with the image, or on the mirrored volume.
 func (a *admin) twin(m *machine, name string) {
-	d := v1.Definition{Name: name, Memory: 2 * mib, Kernel: "talk", Disks: []v1.DefinedDisk{{SAN: "image/1"}}}
+	d := v1.Definition{Name: name, Memory: 2 * mib, Kernel: "talk", Disks: []v1.DefinedDisk{{SAN: a.image.disk.SAN, Volume: a.image.disk.Volume}}}
 	if a.ask(m, http.MethodPost, "/v1/vms", d) == nil && a.ask(m, http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{}) == nil {
 		_ = a.ask(m, http.MethodPost, "/v1/vms/"+name+"/start", nil)
 	}
 }
 
-// actOnOwn chooses an action on the own VM. It is left out if another is under way.
+// actOnOwn chooses an action on the own VM.
 func (a *admin) actOnOwn(at, other *machine) func() {
-	const path = "/v1/vms/" + ownVM
 	kind, name := a.rand.IntN(4), fmt.Sprint("s", a.rand.IntN(2))
-	return func() {
-		select {
-		case a.ownBusy <- struct{}{}:
-			defer func() { <-a.ownBusy }()
-		default:
-			return
-		}
-		switch kind {
-		case 0:
-			if at == other {
-				return
-			}
-			if a.ownHome = other; a.ask(at, http.MethodPost, path+"/move", v1.Move{To: other.address.String()}) != nil || other.stateless() {
+	return a.ownSnapshots.alone(func() {
+		switch {
+		case kind != 0:
+			a.ownSnapshots.act(kind, at, name)
+		case at != other:
+			if a.ownHome = other; a.ask(at, http.MethodPost, "/v1/vms/"+ownVM+"/move", v1.Move{To: other.address.String()}) != nil || other.stateless() {
 				a.ownHome = nil
 			}
-		case 1:
-			a.own.rest(func(c *content) {
-				if a.ask(at, http.MethodPost, path+"/snapshots", v1.NewSnapshot{Name: name}) == nil {
-					a.snapshots[name] = *c
-				}
-			})
-		case 2:
-			if then, ok := a.snapshots[name]; ok {
-				a.own.rest(func(c *content) {
-					if *c = then; a.ask(at, http.MethodPost, path+"/snapshots/"+name+"/revert", nil) != nil {
-						*c = content{}
-						time.Sleep(2 * askTime) // the task may go on
-					}
-				})
-			}
-		case 3:
-			delete(a.snapshots, name)
-			_ = a.ask(at, http.MethodDelete, path+"/snapshots/"+name, nil)
 		}
-	}
+	})
 }
 
 // maintain does what an administrator does only while all is well. It must succeed, and the
@@ -151,17 +130,17 @@ func (a *admin) maintain() {
 	}
 	switch a.rand.IntN(4) {
 	case 0: // a protected VM is a node's own for a while
-		const path = "/v1/vms/" + imageVM
+		path := "/v1/vms/" + a.image.name
 		must(other, path+"/stop", nil)
 		time.Sleep(2 * time.Second)
 		must(m, path+"/unprotect", nil)
 		must(m, path+"/start", nil)
-		a.mustWrite(5*time.Second, a.image)
+		a.mustWrite(5*time.Second+100*a.layout.roundTrip, a.image)
 		must(m, path+"/stop", nil)
 		must(m, path+"/protect", v1.Protect{})
 		must(m, path+"/start", nil)
 	case 1:
-		if m != other {
+		if m != other && a.layout.kind != ownDisks {
 			must(m, "/v1/cluster/drain", v1.Drain{})
 			must(m, "/v1/cluster/leave", v1.LeaveCluster{})
 			a.mustWrite(30*time.Second, a.protected()...)
@@ -171,7 +150,7 @@ func (a *admin) maintain() {
 		_ = a.ask(m, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: "spare/1"}) // it may be refused
 	case 3:
 		if a.rand.IntN(8) == 0 {
-			if err := a.update(m); err != nil {
+			if err := a.update(m); err != nil && a.layout.kind != ownDisks { // see poolAdmin.maintain
 				a.failf("without a fault: %v", err)
 			}
 		}

@@ -50,7 +50,7 @@ func (c *conn) update(f func()) {
 
 func (c *conn) send(data []byte) {
 	to := c.peer
-	latency := min(c.host.latency, to.host.latency)
+	latency := max(min(c.host.latency, to.host.latency), c.host.net.distance(c.host.address, to.host.address))
 	to.update(func() {
 		if !to.closed {
 			to.queue = append(to.queue, segment{data, time.Now().Add(latency)})

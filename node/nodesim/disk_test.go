@@ -3,6 +3,7 @@ package nodesim
 import (
 	"bytes"
 	"math/rand/v2"
+	"slices"
 	"sync"
 
 	"ringo/storage/block"
@@ -117,4 +118,23 @@ func (d *disk) fail(chance func(*block.Request) float64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fails = chance
+}
+
+// abortableDisk gives its waiting requests back when it is asked to, as the drivers do by a reset.
+type abortableDisk struct{ *disk }
+
+func (d abortableDisk) Abort(mine func(*block.Request) bool) {
+	var aborted []*block.Request
+	d.mu.Lock()
+	d.waiting = slices.DeleteFunc(d.waiting, func(r *block.Request) bool {
+		if !mine(r) {
+			return false
+		}
+		aborted = append(aborted, r)
+		return true
+	})
+	d.mu.Unlock()
+	for _, r := range aborted {
+		r.Finish(block.ErrAborted, false)
+	}
 }

@@ -12,11 +12,15 @@ type fault func(*machine) (end func())
 
 // randomFault injects any fault for a short, a middling or a long time.
 func (w *world) randomFault(m *machine) {
-	lasts := pick(w, []time.Duration{w.between(time.Millisecond, 2*time.Second), w.between(2*time.Second, 8*time.Second), w.between(8*time.Second, 40*time.Second)})
+	lasts := w.faultTime()
 	w.inject(pick(w, []fault{
 		w.powerLoss, w.powerLoss, w.powerLoss, w.isolation, w.isolation, w.oneLink, w.onePath, w.bothPaths, w.blackout,
 		w.arrayRestart, w.hungDisk, w.failingDisk, w.bootWithFailingDisk,
 	}), m, lasts)
+}
+
+func (w *world) faultTime() time.Duration {
+	return pick(w, []time.Duration{w.between(time.Millisecond, 2*time.Second), w.between(2*time.Second, 8*time.Second), w.between(8*time.Second, 40*time.Second)})
 }
 
 func (w *world) inject(f fault, m *machine, lasts time.Duration) {
@@ -27,7 +31,14 @@ func (w *world) inject(f fault, m *machine, lasts time.Duration) {
 	})
 }
 
-func (w *world) isolation(m *machine) func() { return w.partition(m, w.machines) }
+func (w *world) isolation(m *machine) func() {
+	end := w.partition(m, w.machines)
+	if w.witness == nil {
+		return end
+	}
+	return w.all(m.name+" is cut from the witness", append(w.cutBothWays(m.address, witnessAddress), end))
+}
+
 func (w *world) oneLink(m *machine) func()   { return w.partition(m, []*machine{w.another(m)}) }
 func (w *world) onePath(m *machine) func()   { return w.pathLoss([]*machine{m}, w.rand.IntN(2)) }
 func (w *world) bothPaths(m *machine) func() { return w.pathLoss([]*machine{m}, 0, 1) }

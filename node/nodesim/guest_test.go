@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/v1"
 	"ringo/hv"
 	"ringo/node/vm"
 	"ringo/storage/block"
@@ -29,15 +30,20 @@ const (
 type guest struct {
 	w    *world
 	name string
-	seen []instance // at the last change
+	disk v1.DefinedDisk // the first, as it was defined
+	seen []instance     // at the last change
+	// flushAfter is the time between every other write and its flush, in which a cache can be lost.
+	flushAfter time.Duration
 
-	mu      sync.Mutex
-	content content
-	last    uint64               // number of the last write that was begun
-	flushed uint64               // and of the last that was flushed
-	stored  uint64               // and of the last that it has noted in its memory
-	runs    map[instance]*runner // all that ever ran
-	resting bool                 // it does nothing, for a snapshot or a revert
+	mu        sync.Mutex
+	content   content
+	last      uint64 // number of the last write that was begun
+	flushed   uint64 // and of the last that was flushed
+	stored    uint64 // and of the last that it has noted in its memory
+	flushedAt time.Time
+	stall     time.Duration        // the longest time between two flushes
+	runs      map[instance]*runner // all that ever ran
+	resting   bool                 // it does nothing, for a snapshot or a revert
 }
 
 // content says which numbers each slot may hold: that of the last flushed write, and those of
@@ -158,7 +164,13 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	if discards && (block.Do(disk, &block.Request{Op: block.Discard, Offset: slot * slotSize, Length: slotSize}) != nil || !i.runs()) {
 		return 0, false
 	}
-	if block.WriteAt(disk, g.encode(n), slot*slotSize) != nil || !i.runs() || block.Sync(disk) != nil || !i.runs() {
+	if block.WriteAt(disk, g.encode(n), slot*slotSize) != nil {
+		return 0, false
+	}
+	if n%2 == 1 && g.flushAfter > 0 {
+		time.Sleep(g.flushAfter)
+	}
+	if !i.runs() || block.Sync(disk) != nil || !i.runs() {
 		return 0, false
 	}
 	stored := memory != nil && block.WriteAt(memory, g.encode(n), 0) == nil && i.runs()
@@ -167,6 +179,7 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	if g.content[slot], g.flushed = []uint64{n}, n; stored {
 		g.stored = n
 	}
+	g.stall, g.flushedAt = max(g.stall, time.Since(g.flushedAt)), time.Now()
 	return n, true
 }
 
@@ -235,6 +248,15 @@ func (g *guest) writes() uint64 {
 	return g.flushed
 }
 
+// longestStall gives the longest time without a flushed write since the last call.
+func (g *guest) longestStall() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	longest := max(g.stall, time.Since(g.flushedAt))
+	g.stall, g.flushedAt = 0, time.Now()
+	return longest
+}
+
 // rest keeps the guest from its disk while f runs, which may change what the disk must hold.
 func (g *guest) rest(f func(c *content)) {
 	g.mu.Lock()
@@ -247,7 +269,7 @@ func (g *guest) rest(f func(c *content)) {
 	f(&c)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.content, g.resting = c, false
+	g.content, g.resting, g.stored = c, false, 0 // a revert takes its memory back too
 	for _, r := range g.runs {
 		r.checked = false
 	}

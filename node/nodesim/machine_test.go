@@ -2,6 +2,7 @@ package nodesim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ type machine struct {
 	config   string
 	hardware *nodetest.Machine
 	drift    float64
-	disks    []*disk    // of the pool and of the settings
+	disks    []*disk    // of the pool, of the settings, and in some worlds of the cluster pool
 	medium   block.Disk // that it boots from
 	api      *client.Client
 
@@ -66,7 +67,7 @@ type boot struct {
 func (w *world) newMachine(i int, config string) *machine {
 	m := &machine{
 		w: w, name: string(rune('a' + i)), address: netip.AddrFrom4([4]byte{10, 0, 0, byte(1 + i)}),
-		hardware: nodetest.NewMachine(w.t, 64*mib), power: make(chan struct{}, 1),
+		hardware: nodetest.NewMachine(w.t, cmp.Or(w.layout.memory, 64*mib)), power: make(chan struct{}, 1),
 	}
 	m.config = fmt.Sprintf(config, m.name)
 	m.drift = pick(w, []float64{-maxDrift, 0, maxDrift})

@@ -16,7 +16,7 @@ const slowCopy = 4 << 10
 // migrateSlowly moves the VM with the qcow2 image, without a fault, while the image still grows.
 func (a *admin) migrateSlowly() {
 	from := a.place(a.image)
-	if err := a.ask(from, http.MethodPost, "/v1/vms/"+imageVM+"/move", v1.Move{To: a.another(from).name, Limit: slowCopy}); err != nil {
+	if err := a.ask(from, http.MethodPost, "/v1/vms/"+a.image.name+"/move", v1.Move{To: a.another(from).name, Limit: slowCopy}); err != nil {
 		a.failf("without a fault: %v", err)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"ringo/internal/wait"
 )
 
 // network connects hosts in memory as TCP does. A link that is cut delivers nothing and tells
@@ -19,7 +21,9 @@ type network struct {
 	hosts     map[netip.Addr]*host // those that have power
 	resets    map[route]uint16     // connections up to this port of the client are reset
 	writes    map[route]int        // towards the client
-	port      uint16               // the last that a client was given
+	sites     map[netip.Addr]string
+	far       time.Duration // from one site to another; like sites, it is set before the first connection
+	port      uint16        // the last that a client was given
 	ended     bool
 }
 
@@ -39,7 +43,7 @@ type host struct {
 func newNetwork() *network {
 	return &network{
 		changed: make(chan struct{}), cuts: map[[2]netip.Addr]int{}, listeners: map[netip.AddrPort]*listener{},
-		hosts: map[netip.Addr]*host{}, resets: map[route]uint16{}, writes: map[route]int{},
+		hosts: map[netip.Addr]*host{}, resets: map[route]uint16{}, writes: map[route]int{}, sites: map[netip.Addr]string{},
 	}
 }
 
@@ -109,6 +113,14 @@ func (n *network) await(cancel <-chan struct{}, condition func() bool) bool {
 	}
 }
 
+// distance is the delay of the link between the sites of two machines; 0 within a site.
+func (n *network) distance(a, b netip.Addr) time.Duration {
+	if from, to := n.sites[a], n.sites[b]; from == to || from == "" || to == "" {
+		return 0
+	}
+	return n.far
+}
+
 // open reports whether packets get from one machine to another. The lock is held.
 func (n *network) open(from, to netip.Addr) bool {
 	return n.hosts[from] != nil && n.hosts[to] != nil && n.cuts[[2]netip.Addr{from, to}] == 0
@@ -128,6 +140,9 @@ func (h *host) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	n := h.net
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+	if handshake := 2 * n.distance(h.address, to.Addr()); handshake > 0 {
+		wait.Sleep(ctx, handshake)
+	}
 	var l *listener
 	var from netip.AddrPort
 	reached := n.await(ctx.Done(), func() bool {

@@ -24,15 +24,25 @@ const hangTime = 5 * time.Minute
 // mediumFile holds the disk that machines boot from, beside the directories of the seeds.
 const mediumFile = "medium"
 
-// TestSeeds runs the seeds from 1 on; RINGO_NODE_SEEDS says how many. RINGO_SEED runs one, and
-// prints its history. Each seed has a process of its own, in which this test is the simulation.
+// poolSeeds is the seed above which worlds have a cluster pool.
+const poolSeeds = 1_000_000
+
+// TestSeeds runs the first seeds of both kinds, or those from RINGO_FIRST_SEED to RINGO_NODE_SEEDS.
+// RINGO_SEED runs one, and prints its history. Each seed has a process of its own, in which this test
+// is the simulation.
 func TestSeeds(t *testing.T) {
 	if deterministic.Active() {
 		seed := deterministic.Number(t, "RINGO_SEED", 0)
 		medium, err := os.ReadFile(filepath.Join("..", mediumFile))
 		require.NoError(t, err)
 		cryptotest.SetGlobalRandom(t, seed)
-		synctest.Test(t, func(t *testing.T) { run(newWorld(t, seed, medium), seed) })
+		synctest.Test(t, func(t *testing.T) {
+			if seed > poolSeeds {
+				runWithPool(newRoom(t, seed, medium), seed)
+			} else {
+				run(newWorld(t, seed, medium), seed)
+			}
+		})
 		return
 	}
 	s := build(t)
@@ -42,12 +52,21 @@ func TestSeeds(t *testing.T) {
 		require.NoError(t, err)
 		return
 	}
-	last := tier.Pick[uint64](200, 500, 100_000)
-	if testing.Short() {
-		last = 10
+	if last := deterministic.Number(t, "RINGO_NODE_SEEDS", 0); last != 0 {
+		s.runSeeds(t, deterministic.Number(t, "RINGO_FIRST_SEED", 1), last)
+		return
 	}
+	withLUNs, withPool := tier.Pick[uint64](100, 400, 80_000), tier.Pick[uint64](40, 150, 20_000)
+	if testing.Short() {
+		withLUNs, withPool = 6, 4
+	}
+	s.runSeeds(t, 1, withLUNs)
+	s.runSeeds(t, poolSeeds+1, poolSeeds+withPool)
+}
+
+func (s simulation) runSeeds(t *testing.T, first, last uint64) {
 	var failures atomic.Int32
-	deterministic.EachSeed(deterministic.Number(t, "RINGO_FIRST_SEED", 1), deterministic.Number(t, "RINGO_NODE_SEEDS", last), func(seed uint64) bool {
+	deterministic.EachSeed(first, last, func(seed uint64) bool {
 		passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			history, err := s.run(seed)
 			if err != nil {

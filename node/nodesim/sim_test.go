@@ -22,7 +22,23 @@ const (
 func run(w *world, seed uint64) {
 	defer w.end()
 	w.install()
-	a := &admin{world: w, ownBusy: make(chan struct{}, 1), ownHome: w.machines[len(w.machines)-1], snapshots: map[string]content{}}
+	a := w.newAdmin()
+	a.disturb(seed, a.act, a.randomFault)
+	w.inTurn(a.recover, a.maintain, a.loseOne)
+}
+
+// inTurn runs the phases of a seed until one fails.
+func (w *world) inTurn(phases ...func()) {
+	for _, phase := range phases {
+		if !w.failed.Load() {
+			phase()
+		}
+	}
+}
+
+// disturb mixes actions and faults.
+func (a *admin) disturb(seed uint64, act func() []*machine, fault func(*machine)) {
+	w := a.world
 	switch seed % 5 {
 	case 0:
 		a.migrateSlowly()
@@ -38,19 +54,14 @@ func run(w *world, seed uint64) {
 		// A fault often hits a machine within the milliseconds that an action takes.
 		concerned := w.machines
 		if w.rand.IntN(4) > 0 {
-			concerned = a.act()
+			concerned = act()
 			time.Sleep(w.between(0, 40*time.Millisecond))
 		}
 		for w.rand.IntN(2) == 0 {
-			w.randomFault(pick(w, concerned))
+			fault(pick(w, concerned))
 			time.Sleep(w.between(0, 20*time.Millisecond))
 		}
 		time.Sleep(w.between(0, 6*time.Second))
-	}
-	for _, phase := range []func(){a.recover, a.maintain, a.loseOne} {
-		if !w.failed.Load() {
-			phase()
-		}
 	}
 }
 
@@ -87,7 +98,7 @@ func (a *admin) settled() bool {
 		for _, m := range a.machines {
 			b, sound := m.up.Load(), false
 			if b != nil {
-				_ = b.member.View(func(v agent.View) { sound = v.Leased && !v.Disarmed && len(v.Voters) >= min(len(a.machines), 3) })
+				_ = b.member.View(func(v agent.View) { sound = v.Leased && !v.Disarmed && len(v.Voters) >= min(a.members(), 3) })
 			}
 			if !sound {
 				return false

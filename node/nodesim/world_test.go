@@ -18,6 +18,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/internal/deterministic"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
@@ -59,10 +60,12 @@ type world struct {
 	admin  client.Config
 	medium []byte // the disk that machines boot from
 
+	layout   layout // of the cluster pool, if the world has one
 	machines []*machine
+	witness  *witnessPC // nil in most worlds
 	targets  []*memtarget.Target
 	guests   []*guest
-	image    *guest
+	image    *guest // in a world with a cluster pool, the one on a mirrored volume
 	own      *guest
 
 	work    sync.WaitGroup // faults and actions that are under way
@@ -74,7 +77,8 @@ type world struct {
 	trace []string
 }
 
-func newWorld(t *testing.T, seed uint64, medium []byte) *world {
+// newRoom makes a world that has only its administrator.
+func newRoom(t *testing.T, seed uint64, medium []byte) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), start: time.Now(), net: newNetwork(), medium: medium}
 	var err error
 	w.keys, err = keys.Create("keys")
@@ -85,7 +89,12 @@ func newWorld(t *testing.T, seed uint64, medium []byte) *world {
 	w.admin, err = client.Keys(w.keys.Path)
 	require.NoError(t, err)
 	w.admin.Dial = client.DialWith(w.net.powerOn(netip.MustParseAddr("10.0.0.100"), latency).dial)
+	return w
+}
 
+// newWorld makes a world whose VMs have whole LUNs.
+func newWorld(t *testing.T, seed uint64, medium []byte) *world {
+	w := newRoom(t, seed, medium)
 	w.addArrays(w.rand.IntN(2) == 0)
 	stateless := w.rand.IntN(8) == 0
 	for i := range pick(w, []int{2, 2, 3, 3, 4, 5}) {
@@ -110,48 +119,83 @@ func (w *world) addArrays(persistent bool) {
 		if i == 1 {
 			require.NoError(w.t, qcow2.Create(ram.NewBytes(data, false), qcow2.New{Size: slots * slotSize, ClusterBits: 9}))
 		}
-		target := &memtarget.Target{Name: fmt.Sprint("iqn.2026-01.org.example:", i), Unit: memtarget.NewUnitOf(data), WithoutAPTPL: !persistent}
-		for fabric := range 2 {
-			target.Serve(w.net.powerOn(portal(fabric, i), 0).listen(3260))
-		}
-		w.targets = append(w.targets, target)
+		w.addArray(&memtarget.Target{Unit: memtarget.NewUnitOf(data), WithoutAPTPL: !persistent}, "")
 	}
+}
+
+func (w *world) addArray(target *memtarget.Target, site string) {
+	i := len(w.targets)
+	target.Name, target.Unit.Serial = fmt.Sprint("iqn.2026-01.org.example:", i), fmt.Sprint("memory-", i)
+	for fabric := range 2 {
+		w.net.sites[portal(fabric, i)] = site
+		target.Serve(w.net.powerOn(portal(fabric, i), 0).listen(3260))
+	}
+	w.targets = append(w.targets, target)
 }
 
 func portal(fabric, target int) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, byte(1 + fabric), 0, byte(1 + target)})
 }
 
-// install makes the cluster and starts the VMs, as an administrator does.
-func (w *world) install() {
-	first, last := w.machines[0], w.machines[len(w.machines)-1]
-	must := func(m *machine, method, path string, body any) { require.NoError(w.t, w.ask(m, method, path, body)) }
+// must is ask for a request that cannot fail.
+func (w *world) must(m *machine, method, path string, body any) {
+	require.NoError(w.t, w.ask(m, method, path, body))
+}
+
+// makeCluster boots the machines and joins them, as an administrator does.
+func (w *world) makeCluster() {
+	first := w.machines[0]
 	for _, m := range w.machines {
 		m.start()
 	}
-	must(first, http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"})
+	w.must(first, http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"})
 	for _, m := range w.machines[1:] {
-		must(m, http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: first.address.String()})
+		w.must(m, http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: first.address.String()})
 	}
-	if len(w.machines) == 2 {
-		must(first, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: "quorum/1"})
+	if w.witness != nil {
+		w.witness.join()
+	} else if len(w.machines) == 2 {
+		w.must(first, http.MethodPut, "/v1/cluster/tie-break", v1.TieBreak{Unit: "quorum/1"})
 	}
-	vm := func(name string, disks ...v1.DefinedDisk) v1.Definition {
-		return v1.Definition{Name: name, Memory: 2 * mib, Kernel: "talk", Autostart: true, Disks: disks}
-	}
-	must(last, http.MethodPost, "/v1/vms", vm(imageVM, v1.DefinedDisk{SAN: "image/1", Format: "qcow2"}, v1.DefinedDisk{RAM: 64 << 10}))
-	must(last, http.MethodPost, "/v1/vms/image/protect", v1.Protect{})
+}
+
+func definition(name string, disks ...v1.DefinedDisk) v1.Definition {
+	return v1.Definition{Name: name, Memory: 2 * mib, Kernel: "talk", Autostart: true, Disks: disks}
+}
+
+// guestMemory is the second disk of a protected VM.
+var guestMemory = v1.DefinedDisk{RAM: 64 << 10}
+
+// install makes the cluster and starts the VMs.
+func (w *world) install() {
+	first, last := w.machines[0], w.machines[len(w.machines)-1]
+	w.makeCluster()
+	w.must(last, http.MethodPost, "/v1/vms", definition(imageVM, v1.DefinedDisk{SAN: "image/1", Format: "qcow2"}, guestMemory))
+	w.must(last, http.MethodPost, "/v1/vms/image/protect", v1.Protect{})
 	for _, name := range []string{rawVM, disklessVM} {
 		_ = w.ask(first, http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{}) // refused without node.state
-		must(first, http.MethodPost, "/v1/vms/"+name+"/start", nil)
+		w.must(first, http.MethodPost, "/v1/vms/"+name+"/start", nil)
 		w.newGuest(name)
 	}
-	must(last, http.MethodPost, "/v1/volumes", v1.NewVolume{Name: "main/own", Size: slots * slotSize})
-	must(last, http.MethodPost, "/v1/vms", vm(ownVM, v1.DefinedDisk{Volume: "main/own"}))
 	w.image = w.newGuest(imageVM)
+	w.guests[0].disk, w.image.disk = v1.DefinedDisk{SAN: "raw/1"}, v1.DefinedDisk{SAN: "image/1", Format: "qcow2"}
+	w.defineOwn()
+	w.must(last, http.MethodPost, "/v1/vms/image/start", nil)
+	w.must(last, http.MethodPost, "/v1/vms/own/start", nil)
+	w.runGuests()
+	time.Sleep(8 * time.Second)
+}
+
+// defineOwn gives the last machine a VM of its own, which is the last guest.
+func (w *world) defineOwn() {
+	last := w.machines[len(w.machines)-1]
+	w.must(last, http.MethodPost, "/v1/volumes", v1.NewVolume{Name: "main/own", Size: slots * slotSize})
+	w.must(last, http.MethodPost, "/v1/vms", definition(ownVM, v1.DefinedDisk{Volume: "main/own"}))
 	w.own = w.newGuest(ownVM)
-	must(last, http.MethodPost, "/v1/vms/image/start", nil)
-	must(last, http.MethodPost, "/v1/vms/own/start", nil)
+}
+
+// runGuests lets the guests write until the world ends.
+func (w *world) runGuests() {
 	w.cleanup.Go(func() {
 		for time.Sleep(writeEvery); !w.ended.Load(); time.Sleep(writeEvery) {
 			for _, g := range w.guests {
@@ -159,7 +203,6 @@ func (w *world) install() {
 			}
 		}
 	})
-	time.Sleep(8 * time.Second)
 }
 
 // askTime is how long the administrator waits for a request and its task.
@@ -192,7 +235,12 @@ func (w *world) background(f func()) {
 func (w *world) end() {
 	w.work.Wait()
 	w.ended.Store(true)
-	fmt.Println(strings.Join(w.history(), "\n"))
+	if deterministic.Active() || w.t.Failed() {
+		fmt.Println(strings.Join(w.history(), "\n"))
+	}
+	if w.witness != nil {
+		w.witness.stop()
+	}
 	for _, m := range w.machines {
 		m.cutPower()
 		m.api.Close()
