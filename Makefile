@@ -89,6 +89,7 @@ bench: need-packages need-tgt image test-image guests $(CACHE)/initramfs-stack.c
 soak: need-packages need-ceph need-netboot need-kernels need-qemu need-tgt image test-image guests dist released $(CACHE)/debian.img $(CACHE)/netboot.iso ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./node/nodesim
+	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./storage/clusterpool/...
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest
 	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime|TestUpgrade$$' ./qemu-tests
 	RINGO_SOAK=$(SOAK) go test -timeout 30m -count 1 -run TestCeph ./storage/cephtest

@@ -14,6 +14,8 @@ type Leg struct {
 	// Fence is when its last writer lost it with writes in flight. Nobody uses it before the routes
 	// that were retired by then are closed.
 	Fence uint64 `json:"fence,omitempty"`
+	// Dropped is when it last became stale.
+	Dropped uint64 `json:"dropped,omitempty"`
 	// Resync is set from the first write of a resync until the leg is current. Meanwhile it is not
 	// even an old copy of the volume.
 	Resync *Resync `json:"resync,omitempty"`
@@ -119,7 +121,7 @@ func (s *State) drop(from string, legs []LegRef) {
 		}
 		g := s.editVolume(r.Volume).Leg(r.Leg)
 		if s.fenceLeg(g, from); g.State == Current {
-			g.State = Stale
+			g.State, g.Dropped = Stale, s.Clock
 		}
 	}
 }

@@ -2,8 +2,11 @@ package clusterpool_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,6 +23,7 @@ const (
 	lunSize    = 48 << 20
 	volumeSize = 8 << 20
 	blockSize  = 4096
+	never      = time.Hour
 )
 
 // bed is the nodes a, b and c with the pool p, for a scripted test. Each volume has a VM of its name.
@@ -34,6 +38,7 @@ type bed struct {
 // inBed runs a test in simulated time, on model LUNs.
 func inBed(t *testing.T, kind pooltest.Kind, copies int, names []string, f func(*bed)) {
 	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(2 * never) }) // what was held back ends
 		luns := pooltest.Storage{}
 		for _, name := range names {
 			if luns[name] = pooltest.NewLUN(kind, name, lunSize); strings.Contains(name, ":") {
@@ -42,6 +47,9 @@ func inBed(t *testing.T, kind pooltest.Kind, copies int, names []string, f func(
 		}
 		b := newBed(t, pooltest.Config{Open: luns.Open}, "a", "b", "c")
 		b.luns = luns
+		for _, name := range names {
+			b.setRules(name)
+		}
 		b.makePool(copies, names...)
 		f(b)
 	})
@@ -60,7 +68,6 @@ func newBed(t *testing.T, c pooltest.Config, nodes ...string) *bed {
 		for _, d := range b.disks {
 			_ = d.Close()
 		}
-		time.Sleep(time.Minute) // connections time out
 	})
 	return b
 }
@@ -146,4 +153,123 @@ func (b *bed) check(node string) *clusterpool.Report {
 	require.Empty(b, r.Problems)
 	require.Empty(b, r.Busy)
 	return r
+}
+
+// start runs f in the background.
+func start(f func() error) <-chan error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	return done
+}
+
+func startWrite(d block.Disk, offset uint64, fill byte) <-chan error {
+	done := start(func() error { return write(d, offset, fill) })
+	time.Sleep(10 * time.Millisecond)
+	return done
+}
+
+// rule gives the commands that it selects a timing.
+type rule func(*pooltest.Command) (pooltest.Timing, bool)
+
+func (b *bed) setRules(lun string, rules ...rule) {
+	b.luns[lun].SetTiming(func(c *pooltest.Command) pooltest.Timing {
+		for _, r := range rules {
+			if t, ok := r(c); ok {
+				return t
+			}
+		}
+		return pooltest.Timing{Run: 100 * time.Microsecond}
+	})
+}
+
+// firstWrite selects the first write that begins with a text.
+func firstWrite(head []byte, t pooltest.Timing) rule {
+	var seen atomic.Bool
+	return func(c *pooltest.Command) (pooltest.Timing, bool) {
+		return t, c.Op == block.Write && bytes.HasPrefix(c.Head(), head) && !seen.Swap(true)
+	}
+}
+
+func fillHead(fill byte) []byte { return filled(fill)[:16] }
+
+// steps selects the commands about reservations of one kind, by some nodes or else by all.
+func steps(name string, t pooltest.Timing, nodes ...string) rule {
+	return func(c *pooltest.Command) (pooltest.Timing, bool) {
+		return t, c.Step == name && (nodes == nil || slices.Contains(nodes, c.Node))
+	}
+}
+
+func (b *bed) powerCut(node string) {
+	b.luns.PowerCut(node)
+	b.nodes[node].Stop()
+}
+
+// isolate cuts a node off from the log and from its peers, or ends that.
+func (b *bed) isolate(node string, cut bool) {
+	b.Cluster.Log.SetCut(node, cut)
+	for peer := range b.nodes {
+		b.Network.SetCut(node, peer, cut)
+	}
+}
+
+// move gives the VM v to a node, and waits until that knows.
+func (b *bed) move(to string, drained bool) {
+	b.Cluster.Log.MoveVMs(map[string]string{"v": to}, drained)
+	for s, newer := b.nodes[to].View.State(); s.Find("p", "v").Owner != to; s, newer = b.nodes[to].View.State() {
+		<-newer
+	}
+}
+
+func (b *bed) failOver(to string) *clusterpool.Disk {
+	b.Helper()
+	b.move(to, false)
+	return b.open(to, "v")
+}
+
+func (b *bed) arrive(node string) *clusterpool.Disk {
+	b.Helper()
+	d, err := b.pool(node).OpenArriving("v", "v", "name: v")
+	require.NoError(b, err)
+	b.disks = append(b.disks, d)
+	return d
+}
+
+func (b *bed) handOver(from, to *clusterpool.Disk, node string) {
+	b.Helper()
+	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
+	defer cancel()
+	require.NoError(b, clusterpool.Freeze(ctx, []*clusterpool.Disk{from}))
+	b.move(node, true)
+	to.Arrived()
+}
+
+func (b *bed) lun(name string) *catalog.LUN {
+	all := b.state().LUNsOf("p")
+	return all[slices.IndexFunc(all, func(l *catalog.LUN) bool { return l.String() == name })]
+}
+
+// redirect cuts a node's paths to a LUN, and returns the peer that it uses then.
+func (b *bed) redirect(node, lun string) string {
+	b.luns[lun].SetCut(node, true)
+	b.await("a peer", 10*time.Second, func() bool { return b.lun(lun).Routes[node].Via != "" && len(b.lun(lun).Retired) == 0 })
+	return b.lun(lun).Routes[node].Via
+}
+
+func (b *bed) awaitCopies(n int) {
+	b.Helper()
+	b.await(fmt.Sprint(n, " current copies"), 2*time.Minute, func() bool { return b.volume("v").Count(catalog.Current) == n })
+}
+
+// adopt has a new cluster with the node n adopt the pool.
+func (b *bed) adopt(luns ...string) *bed {
+	b.Helper()
+	next := newBed(b.T, pooltest.Config{ID: 0xc4, Open: b.luns.Open}, "n")
+	next.luns = b.luns
+	for _, name := range luns {
+		require.NoError(b, next.nodes["n"].AdoptLUN(b.Context(), "p", clusterpool.NewLUN{Name: name}))
+	}
+	a, err := next.nodes["n"].Adopt(b.Context(), "p", false)
+	require.NoError(b, err)
+	require.Empty(b, a.Warnings)
+	return next
 }

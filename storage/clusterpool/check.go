@@ -178,12 +178,18 @@ func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
 	}
 	consistent := func(g *catalog.Leg) bool { return g != nil && g.State == catalog.Stale && g.Resync == nil }
 	var best *catalog.Leg
-	s := m.State()
-	for i := range v.Legs {
-		if g := &v.Legs[i]; consistent(g) && m.reachable(g) && s.Fenced(g) && (best == nil || g.Fence > best.Fence) {
-			best = g
+	var s *catalog.State
+	ctx, cancel := context.WithTimeout(m.life, routeWait)
+	defer cancel()
+	_ = m.await(ctx, func(now *catalog.State) (bool, error) { // each failed start of its VM fences the legs anew
+		s, best = now, nil
+		for _, old := range v.Legs {
+			if g := s.Volumes[v.ID].Leg(old.Number); consistent(g) && m.reachable(g) && s.Fenced(g) && (best == nil || g.Dropped > best.Dropped) {
+				best = g
+			}
 		}
-	}
+		return best != nil && !slices.ContainsFunc(s.Volumes[v.ID].Legs, func(g catalog.Leg) bool { return consistent(&g) && g.Dropped > best.Dropped }), nil
+	})
 	if best == nil {
 		return fmt.Errorf("%w: volume %s has no stale copy that is reachable and that no resync has begun to overwrite", catalog.ErrInvalid, v.FullName())
 	}

@@ -160,7 +160,7 @@ func (o *owned) close() {
 	u := o.drain(ctx, v)
 	o.sever()
 	o.content.close()
-	if err == nil {
+	if m := o.manager; m.State().Volumes[o.legs.id].OwnedBy(m.env.Node, o.legs.epoch.Load()) {
 		_ = o.commit(u)
 	}
 }

@@ -176,13 +176,23 @@ func (j *job) readSlowly(failed *Leg, cause error) error {
 			return cmp.Or(err, errNoLeg)
 		}
 		again := j.read
-		if err = block.Do(l.Data, &again); err == nil {
+		next := block.Do(l.Data, &again)
+		if next == nil {
 			break
 		}
-		tried = append(tried, l)
+		tried, err = append(tried, l), readError(err, next)
 	}
 	if errors.Is(cause, block.ErrMedium) {
 		m.repair(failed, j.offset, j.length, cause)
 	}
 	return nil
+}
+
+// readError chooses between the errors of two legs. A bad block says more than the error of a leg that
+// was dropped meanwhile; a leg whose read was recalled is asked again.
+func readError(first, next error) error {
+	if errors.Is(first, block.ErrMedium) && !errors.Is(next, block.ErrAborted) {
+		return first
+	}
+	return next
 }

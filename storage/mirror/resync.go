@@ -92,10 +92,11 @@ func (m *Mirror) copyChunk(offset, n uint64, except *Leg, write func(r block.Req
 		if from == nil {
 			return cmp.Or(err, errNoLeg)
 		}
-		if err = block.ReadAt(from.Data, b.Bytes, offset); err == nil {
+		next := block.ReadAt(from.Data, b.Bytes, offset)
+		if next == nil {
 			return write(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{b.Bytes}}, from)
 		}
-		tried = append(tried, from)
+		tried, err = append(tried, from), readError(err, next)
 	}
 }
 

@@ -94,12 +94,13 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 	f := &Found{Volume: catalog.Volume{ID: id, Pool: p.Name, Legs: legs, LastLeg: legs[len(legs)-1].Number}}
 	var newest *LegHeader
 	var damage error
-	headers := map[uint32]*LegHeader{}
+	headers, blank := map[uint32]*LegHeader{}, map[uint32]bool{}
 	for _, g := range legs {
 		l := NewLeg(p, id, g.Number)
 		l.SetRuns(g.Runs, disk)
 		switch h, err := l.ReadHeader(); {
 		case errors.Is(err, ErrNone):
+			blank[g.Number] = true
 		case errors.Is(err, ErrDamaged):
 			damage = err
 		case err != nil:
@@ -122,7 +123,9 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 		f.LastLeg = max(f.LastLeg, number)
 		g := f.Leg(number)
 		if headers[number] == nil {
-			f.Missing = append(f.Missing, number)
+			if !blank[number] { // else its first header was cut short, so it has not gone on alone
+				f.Missing = append(f.Missing, number)
+			}
 			continue
 		}
 		if g.State = catalog.Current; f.Length == 0 || g.Length() < f.Length {

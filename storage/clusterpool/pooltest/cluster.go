@@ -53,6 +53,7 @@ func New(c Config) *Cluster {
 func (c *Cluster) Start(name, site string) *Node {
 	n := &Node{Name: name, View: c.Log.Enter(name), Account: budget.Fixed(1 << 40), host: &host{network: c.Network, name: name}}
 	logf := func(format string, args ...any) { c.config.Logf(name+": "+format, args...) }
+	c.Network.change(func() { c.Network.hosts[name] = n.host })
 	n.Manager = clusterpool.NewManager(clusterpool.Env{
 		Node: name, Site: site, Cluster: c.config.ID, Log: n.View, Dial: n.host.dial, Account: n.Account, Infof: logf, Warnf: logf,
 		Open: func(ctx context.Context, l *catalog.LUN, instance int) (block.Registry, func() error, error) {
@@ -62,7 +63,6 @@ func (c *Cluster) Start(name, site string) *Node {
 		ResyncRate: func() uint64 { return c.config.ResyncRate },
 	})
 	c.Network.change(func() {
-		c.Network.hosts[name] = n.host
 		n.host.serve = func(peer string, conn net.Conn) { _ = n.Serve(peer, conn) } // every connection ends with an error
 	})
 	c.mu.Lock()

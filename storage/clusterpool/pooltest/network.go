@@ -49,6 +49,52 @@ func (n *Network) SetRoundTrip(a, b string, d time.Duration) {
 	n.change(func() { n.latency[link(a, b)] = d / 2 })
 }
 
+// Listen adds a host that is no node, such as a portal of a target.
+func (n *Network) Listen(name string) net.Listener {
+	l := &listener{name: name, conns: make(chan net.Conn), closed: make(chan struct{})}
+	n.change(func() { n.hosts[name] = &host{network: n, name: name, serve: l.offer} })
+	return l
+}
+
+// Dial connects a node's current start to a host.
+func (n *Network) Dial(ctx context.Context, node, to string) (net.Conn, error) {
+	n.mu.Lock()
+	h := n.hosts[node]
+	n.mu.Unlock()
+	return h.dial(ctx, to)
+}
+
+type listener struct {
+	name   string
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+func (l *listener) offer(_ string, c net.Conn) {
+	select {
+	case l.conns <- c:
+	case <-l.closed:
+		_ = c.Close()
+	}
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case c := <-l.conns:
+		return c, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *listener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+func (l *listener) Addr() net.Addr { return &net.UnixAddr{Name: l.name} }
+
 // dial waits until the peer is reachable, and then for the round trips of TCP and TLS.
 func (h *host) dial(ctx context.Context, peer string) (net.Conn, error) {
 	n := h.network

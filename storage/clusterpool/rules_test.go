@@ -1,0 +1,95 @@
+package clusterpool_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/internal/deterministic"
+	"ringo/internal/tier"
+)
+
+// without is an edit of a file below storage, for a build in any of its packages.
+func without(file, old, new string) deterministic.Edit {
+	return deterministic.Edit{File: "../" + file, Old: old, New: new}
+}
+
+const evict = "return registry.Evict(ctx, keys...)"
+
+// rules are those of the interleavings, as edits that take them out, and the tests that must fail then.
+var rules = []struct {
+	name  string
+	edit  deterministic.Edit
+	tests []string // PACKAGE/TEST
+}{
+	{"a key is preempted before the next owner reads", without("route/close.go", evict, "return nil"),
+		[]string{"clusterpool/TestHungNodeWakesWithWritesQueued"}},
+	{"no write before the route is committed", without("route/change.go", "c.current, c.began = t, time.Now()\n", "c.current, c.began = t, time.Now()\nc.queue.resume(t, c.number)\n"),
+		[]string{"clusterpool/TestFencedNodeReconnectsAndRegisters", "clusterpool/TestTargetRestartsAndForgetsReservations"}},
+	{"nothing is repeated before its route is closed", without("route/change.go", "q.doubt == 0 ||", "true ||"),
+		[]string{"clusterpool/TestWriteOnDeadPathLandsAfterNewerOne"}},
+	{"lost connections are superseded before REGISTER", without("iscsi/register.go", "if !due {", "if !due || true {"),
+		[]string{"iscsi/TestRegistrySupersedes"}},
+	{"a missing key proves nothing", without("route/close.go", evict, "if f, _ := registry.Fences(ctx); !slices.Contains(f.Keys, keys[0]) { return nil }\n"+evict),
+		[]string{"clusterpool/TestFencingNodeDiesBetweenPreemptAndReset"}},
+	{"a key is never used again", without("route/key.go", "| uint64(number)", "| uint64(min(number, 1))"),
+		[]string{"clusterpool/TestStaleNodePreemptsLate"}},
+	{"nobody unregisters", without("iscsi/registry.go", "{ return r.d.Close() }", "{\nfor _, s := range r.sessions((*session).up) { _ = s.register(0) }\nreturn r.d.Close() }"),
+		[]string{"clusterpool/TestHolderOfReservationLeaves"}},
+	{"commands that a reset has aborted are sent again", without("iscsi/registry.go", "s.again.push(t)\n\t\treturn nil", "t.err = block.ErrUnanswered"),
+		[]string{"clusterpool/TestResetAbortsOtherNodesCommands"}},
+	{"forwarded writes are repeated only when the peer's key is closed", without("catalog/route.go", "return p.Node == r.Via &&", "return false &&"),
+		[]string{"clusterpool/TestPeerDiesWithForwardedWrites"}},
+	{"a failover waits until the peer has drained", without("route/close.go", " && c.queue.drained(r)", ""),
+		[]string{"clusterpool/TestRedirectedNodeDiesAndPeerHoldsWrites"}},
+	{"a handover waits for writes in doubt", without("route/port.go", " && q.doubt == 0", ""),
+		[]string{"clusterpool/TestMigrationWithWriteUnanswered"}},
+	{"a volume with writes in doubt is released undrained", without("clusterpool/owned.go", "return catalog.Update{Release: catalog.Undrained}", "return u"),
+		[]string{"clusterpool/TestDeletionWithWriteUnanswered"}},
+	{"the next owner labels", without("clusterpool/owned.go", "o.space.labelled = v.Labelled", "if !v.Incomplete { o.space.labelled = v.Length }"),
+		[]string{"clusterpool/TestCrashBetweenGrantAndLabel"}},
+	{"a marked region is equalized", without("mirror/mirror.go", "if unequal && ", "if false && "),
+		[]string{"clusterpool/TestOwnerDiesWithWriteOnOneLeg"}},
+	{"mirrored writes have FUA", without("mirror/mirror.go", "r.Op == block.Write, &done", "false, &done"),
+		[]string{"clusterpool/TestLegLosesItsCache"}},
+	{"a resync locks its range", without("mirror/resync.go", "m.locks.enqueue(offset, n)", "m.locks.enqueue(1<<60, n)"),
+		[]string{"clusterpool/TestResyncOvertakesGuestsWrite"}},
+	{"only the owner of the epoch drops a leg", without("catalog/leg.go", "v.OwnedBy(from, r.Epoch) && g != nil && g.Fence == r.Fence", "g != nil"),
+		[]string{"clusterpool/TestTwoSitesEachDropTheOthersLeg"}},
+	{"a dropped leg is stale", without("catalog/leg.go", "= Stale, s.Clock", "= Current, s.Clock"),
+		[]string{"clusterpool/TestLastCurrentLegDiesAndStaleOneReturns"}},
+	{"a node that registers reads the header", without("slab/header.go", "case h.Cluster != cluster:", "case false:"),
+		[]string{"clusterpool/TestOldClusterLivesDuringAdoption"}},
+}
+
+func TestRulesFitTheSource(t *testing.T) {
+	for _, r := range rules {
+		text, err := os.ReadFile(r.edit.File)
+		require.NoError(t, err, r.name)
+		_, err = r.edit.Apply(string(text))
+		require.NoError(t, err, r.name)
+	}
+}
+
+// TestEachRuleIsNeeded tests the tests: each must fail without its rule.
+func TestEachRuleIsNeeded(t *testing.T) {
+	tier.SoakOnly(t)
+	for _, r := range rules {
+		t.Run(r.name, func(t *testing.T) {
+			t.Chdir("../" + filepath.Dir(r.tests[0]))
+			binary, err := deterministic.Build(t.Context(), t.TempDir(), r.edit)
+			require.NoError(t, err)
+			for _, test := range r.tests {
+				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				out, _ := binary.Run(ctx, filepath.Base(test))
+				cancel()
+				require.Contains(t, string(out), "--- FAIL: "+filepath.Base(test))
+				t.Logf("%.1500s", out)
+			}
+		})
+	}
+}
