@@ -64,9 +64,15 @@ func (c *changer) run() {
 		c.giveUp()
 		if err := c.change(); err != nil {
 			c.report(err)
-			wait.Sleep(c.life, retryPause)
+			wait.Sleep(c.life, c.pause())
 		}
 	}
+}
+
+// pause is the time between two attempts to find a route. It grows during a long outage, in which every
+// node keeps dialling its peers.
+func (c *changer) pause() time.Duration {
+	return min(max(time.Since(c.queue.state().heldSince)/10, retryPause), 4*retryPause)
 }
 
 // reviewInterval is how soon the mere passing of time can make a route improvable, or a disk hung.

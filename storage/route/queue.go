@@ -29,6 +29,9 @@ type transport interface {
 type queue struct {
 	log    catalog.Log
 	events *wait.Signal // fires when the route is broken, or a request has ended that somebody waits for
+	// writeThrough is for the disk of another node. A restart of that node loses the disk's cache while
+	// the writer lives, whose next flush would succeed without its writes.
+	writeThrough bool
 
 	mu      sync.Mutex // protects the fields below, and those of the ports
 	through transport  // nil while requests are held
@@ -82,6 +85,7 @@ func (q *queue) send(queue int, w *request) {
 		q.flying++
 		w.port.flying++
 		q.mu.Unlock()
+		w.FUA = w.FUA || q.writeThrough && w.Op == block.Write
 		through.Submit(queue, w.self[:])
 		return
 	case q.refusal != nil:

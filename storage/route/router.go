@@ -52,6 +52,7 @@ func newRouter(m *Manager, l *catalog.LUN) *Router {
 	r := &Router{manager: m, env: &m.env, id: l.ID, name: l.String(), local: l.Node != ""}
 	r.life, r.end = context.WithCancel(m.life)
 	r.queue.log, r.queue.events, r.queue.heldSince = m.env.Log, &r.events, time.Now()
+	r.queue.writeThrough = r.local && l.Node != m.env.Node
 	r.paths.router = r
 	return r
 }
