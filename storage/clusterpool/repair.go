@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/internal/wait"
+	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/mirror"
 )
@@ -187,6 +188,10 @@ func (r *repairer) resync(ctx context.Context, number uint32) error {
 // attach lets a leg that is not current take the volume's writes. It gets its slabs and labels first.
 func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 	if err := errors.Join(r.legs.stamper.stamp(), r.legs.mirror.Track()); err != nil {
+		return nil, false, err
+	}
+	// A stale leg can be salvaged until its resync begins, so that waits until a current one answers.
+	if err := block.ReadAt(r.legs.mirror, make([]byte, r.legs.pool.Sector), 0); err != nil {
 		return nil, false, err
 	}
 	if last := r.legs.byNumber(number); last != nil { // the cluster did not answer when it failed
