@@ -51,7 +51,7 @@ func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition string) 
 	if err != nil {
 		return nil, err
 	}
-	h, err := o.content.open("", writing, o.release)
+	h, err := o.content.open("", writing, o.releaseSoon)
 	if err != nil {
 		o.release()
 		return nil, fmt.Errorf("volume %s: %w", v.FullName(), err)
@@ -132,7 +132,7 @@ func (d *Disk) takeOver(definition string) (*block.Handle, error) {
 		}
 		var h *block.Handle
 		if err == nil {
-			h, err = o.content.open("", writing, o.release)
+			h, err = o.content.open("", writing, o.releaseSoon)
 		}
 		if err == nil {
 			m.publish(o)
@@ -263,8 +263,33 @@ func (d *Disk) Close() error {
 	}
 	if h := d.handle.Load(); h != nil {
 		defer time.AfterFunc(closeTimeout, d.owned.sever).Stop()
+		closing, closed := context.WithCancel(context.Background())
+		var severing sync.WaitGroup
+		defer severing.Wait()
+		defer closed()
 		d.Sever()
+		severing.Go(func() { // the routes may break only now
+			for wait.Sleep(closing, busyReview) {
+				d.Sever()
+			}
+		})
 		return h.Close()
 	}
 	return nil
+}
+
+// releaseWait is how long a VM that stops waits until its volume is given up.
+const releaseWait = 2 * time.Second
+
+// releaseSoon is release for a VM, whose disk is closed. Without quorum it ends in the background.
+func (o *owned) releaseSoon() {
+	released := make(chan struct{})
+	go func() {
+		defer close(released)
+		o.release()
+	}()
+	select {
+	case <-released:
+	case <-time.After(releaseWait):
+	}
 }
