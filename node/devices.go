@@ -19,7 +19,7 @@ func (n *Node) WipeDisk(name string) error {
 	if b := tx.Bundle(); b != nil {
 		pools = b.Pools
 	}
-	wiped, err := n.Disks.Wipe(name, pools, n.VMs.DiskUsers(tx))
+	wiped, err := n.Disks.Wipe(name, pools, n.VMs.DiskUsers(tx), n.Pools.ClusterHas)
 	if err == nil {
 		n.Log.Warnf("disk %s: wiped", wiped)
 	}

@@ -114,18 +114,20 @@ func (m *Member) poolOf(lun string) string {
 	return ""
 }
 
-// checkNoStorage refuses that a node leaves whose disks are in a cluster pool, or whose local VMs have
-// volumes there.
-func (s *session) checkNoStorage() error {
-	self, now := s.m.Self(), s.pools.State()
-	for _, l := range now.LUNs {
-		if l.Node == self {
+// checkNoStorage refuses that a node leaves whose local VMs have volumes of cluster pools, or whose disks
+// are in a pool that other nodes keep.
+func (s *session) checkNoStorage(alone bool) error {
+	n := s.m.c.Node
+	for _, l := range s.pools.State().LUNs {
+		if l.Node == s.m.Self() && !alone {
 			return fmt.Errorf("%w: its disk %s is in pool %s; take it out with: ringoctl pool remove %[3]s %[4]s", state.ErrInUse, l.Name, l.Pool, l)
 		}
 	}
-	for _, v := range now.Volumes {
-		if v.Owner == self && v.Holder.Kind == catalog.LocalVM {
-			return fmt.Errorf("%w: its VM %s has the volume %s of a cluster pool; stop it first", state.ErrInUse, v.Holder.Name, v.FullName())
+	for _, v := range n.VMs.List() {
+		for _, volume := range slices.Concat(v.Definition().Volumes(), v.Latest().Volumes()) {
+			if !v.IsHA() && n.Pools.ClusterPool(volume) != nil {
+				return fmt.Errorf("%w: its VM %s has the volume %s of a cluster pool; move that disk, or protect or delete the VM", state.ErrInUse, v.Name(), volume)
+			}
 		}
 	}
 	return nil

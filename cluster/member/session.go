@@ -272,12 +272,12 @@ func (s *session) leave(ctx context.Context) error {
 		defer s.mu.Unlock()
 		out = s.refused != ""
 	})
-	switch {
+	switch needed := s.checkNoStorage(alone); {
 	case err != nil || out:
 		return nil // it is out of the cluster already
 	case dismissed:
-	case !alone && s.checkNoStorage() != nil:
-		return s.checkNoStorage()
+	case needed != nil:
+		return needed
 	case alone && used > 0:
 		return fmt.Errorf("%w: this is the last node, and the cluster has %d VMs; make them the node's own first", state.ErrInUse, used)
 	case alone:

@@ -11,6 +11,7 @@ import (
 	"ringo/node/health"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
+	"ringo/storage/slab"
 )
 
 // SetCluster gives the node the pools of its cluster; nil takes them away.
@@ -43,6 +44,12 @@ func (s *Pools) ClusterPool(name string) *clusterpool.Pool {
 		s.clusterStores[name] = clusterStore{p}
 	}
 	return s.clusterStores[name].Pool
+}
+
+// ClusterHas reports whether the node's cluster may have the disk with a header in a pool.
+func (s *Pools) ClusterHas(h *slab.Header) bool {
+	m := s.Cluster()
+	return m != nil && m.MayHave(h)
 }
 
 // clusterPools names the pools of the cluster.

@@ -230,3 +230,10 @@ func (p *Pool) awaitRoutes() {
 		}), nil
 	})
 }
+
+// MayHave reports whether a disk with a header is in a pool of this cluster, or this node cannot tell
+// since it has not heard from the cluster yet.
+func (m *Manager) MayHave(h *slab.Header) bool {
+	s := m.State()
+	return h.Cluster == m.env.Cluster && (s.Clock == 0 || s.LUNs[h.LUN] != nil)
+}

@@ -20,7 +20,6 @@ import (
 	"ringo/storage/iscsi/iscsitest"
 )
 
-
 // startTgt has a thin unit of 64 MiB. It ends with the test.
 func startTgt(t *testing.T) (*iscsitest.Tgt, Config) {
 	g, err := iscsitest.StartTgt("../../build", t.TempDir(), 64<<20)

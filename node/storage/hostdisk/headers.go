@@ -24,7 +24,7 @@ type Header struct {
 	At       Location
 	pool     bool
 	poolID   string
-	lunID    uint64 // of a disk of a cluster pool
+	lun      slab.Header // of a disk of a cluster pool
 	Settings bool
 }
 
@@ -46,7 +46,7 @@ func readHeader(l Location, d block.Disk) (h Header, err error) {
 	}
 	switch lun, failed := slab.ReadHeader(d); {
 	case failed == nil:
-		h.pool, h.lunID = true, uint64(lun.LUN)
+		h.pool, h.lun = true, *lun
 	case errors.Is(failed, slab.ErrDamaged) || errors.Is(failed, slab.ErrNewer):
 		h.pool = true
 	case !errors.Is(failed, slab.ErrNone):
@@ -191,7 +191,7 @@ func (s *Disks) forgetGuests(v *inventory.Inventory, l Location) {
 func (s *Disks) OpenForClusterPool(name string, id uint64, user string) (*block.Handle, error) {
 	l, err := s.Find(name)
 	if id != 0 {
-		same := slices.DeleteFunc(s.Headers(), func(h Header) bool { return h.lunID != id })
+		same := s.withLUN(id)
 		switch named := err == nil && slices.ContainsFunc(same, func(h Header) bool { return h.At.overlaps(l) }); {
 		case len(same) == 0:
 			return nil, fmt.Errorf("%w: no disk has the header that %s had", errdefs.ErrNoDevice, name)
@@ -209,6 +209,11 @@ func (s *Disks) OpenForClusterPool(name string, id uint64, user string) (*block.
 		s.inventory.Update(func(v *inventory.Inventory) { s.forgetGuests(v, l) })
 	}
 	return d, err
+}
+
+// withLUN finds the headers that have the ID of a cluster pool's LUN.
+func (s *Disks) withLUN(id uint64) []Header {
+	return slices.DeleteFunc(s.Headers(), func(h Header) bool { return uint64(h.lun.LUN) != id })
 }
 
 // emptyEdge is how many bytes at each end of an empty device are zero.

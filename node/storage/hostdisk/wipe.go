@@ -17,8 +17,8 @@ import (
 var ErrNothingToWipe = errors.New("it holds neither a pool nor a node's settings")
 
 // Wipe destroys the pools and settings on a disk or partition that is not open and that none of
-// pools and vms has. It returns a description of the device.
-func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM) (string, error) {
+// pools, vms and the cluster has. It returns a description of the device.
+func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, clusterHas func(*slab.Header) bool) (string, error) {
 	l, err := s.Find(name)
 	if err != nil {
 		return "", err
@@ -36,6 +36,11 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM) (string
 	found, err := headersIn(l)
 	if err == nil && len(found) == 0 {
 		err = ErrNothingToWipe
+	}
+	for _, h := range found {
+		if h.lun.LUN != 0 && clusterHas(&h.lun) && len(s.withLUN(uint64(h.lun.LUN))) == 1 { // one of two clones may go
+			return "", fmt.Errorf("%w: %s is not wiped, because it is in the cluster pool %s; take it out with: ringoctl pool remove", errdefs.ErrInUse, name, h.lun.PoolName)
+		}
 	}
 	// Partitions first: the end of the last one may be the end of the disk.
 	for _, h := range slices.Backward(found) {
