@@ -50,9 +50,10 @@ type machine struct {
 	medium   block.Disk // that it boots from
 	api      *client.Client
 
-	up    atomic.Pointer[boot] // nil without power
-	power chan struct{}        // held while it boots or loses the power
-	boots []*boot
+	up        atomic.Pointer[boot] // nil without power
+	power     chan struct{}        // held while it boots or loses the power
+	boots     []*boot
+	installed bool // its own pool was created
 }
 
 // boot is what a machine runs from one start to the next.
@@ -99,7 +100,8 @@ func (m *machine) start() {
 	m.hardware.Host.DialSAN = b.host.dial
 	m.hardware.Host.Restart = func() { w.background(func() { m.restart(b) }) }
 	b.node, _ = m.hardware.NewNode(w.t, m.config) // it logs what it lacks
-	first := len(m.boots) == 0
+	first := !m.installed
+	m.installed = true
 	if first {
 		require.NoError(w.t, b.node.Pools.List()[0].Create(true))
 	}

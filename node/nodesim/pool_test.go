@@ -49,7 +49,7 @@ type layout struct {
 	roundTrip time.Duration // between the sites; 0: there are none
 	lunSize   int           // 0: 96 MiB
 	memory    uint64        // of a node; 0: 64 MiB
-	node      string        // more keys of node in ringo.yaml
+	latency   time.Duration // of a read or write at an array
 }
 
 // siteNames are those of the two arrays, and of the vote that decides between them.
@@ -103,13 +103,13 @@ func (w *world) build(l layout) {
 	var luns []string
 	for i := 0; i < l.copies() && l.kind != ownDisks; i++ {
 		n, likeTGT := firstPoolArray+i, w.rand.IntN(2) == 0
-		w.addArray(&memtarget.Target{Unit: memtarget.NewUnit(size), WithoutAPTPL: !persistent, WithoutPreemptAbort: likeTGT, AttentionAtLogin: likeTGT}, l.site(i, 2))
+		w.addArray(&memtarget.Target{Unit: memtarget.NewUnit(size), WithoutAPTPL: !persistent, WithoutPreemptAbort: likeTGT, AttentionAtLogin: likeTGT, Latency: l.latency}, l.site(i, 2))
 		sans += fmt.Sprintf("  - {name: %s, portals: [%v, %v], target: %q%s}\n", siteNames[i], portal(0, n), portal(1, n), w.targets[n].Name, siteKey(l.site(i, 2)))
 		luns = append(luns, siteNames[i]+"/1")
 	}
 	for i := range l.nodes {
 		site := l.site(i, l.nodes)
-		m := w.newMachine(i, strings.NewReplacer("state: sdb", "state: sdb"+siteKey(site)+l.node, "san:\n", "san:\n"+sans).Replace(settings))
+		m := w.newMachine(i, strings.NewReplacer("state: sdb", "state: sdb"+siteKey(site), "san:\n", "san:\n"+sans).Replace(settings))
 		w.net.sites[m.address], w.machines = site, append(w.machines, m)
 		if l.kind == ownDisks {
 			m.disks = append(m.disks, newDisk(size, w.rand.Uint64()))
