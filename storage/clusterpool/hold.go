@@ -28,9 +28,10 @@ func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition string) 
 	}
 	o := m.newOwned(m.newLegSet(s, v), holder)
 	if err := o.open(ctx, v, definition); err != nil {
-		if o.close(); ctx.Err() != nil && !errors.Is(err, ErrUnavailable) {
+		if ctx.Err() != nil && !errors.Is(err, ErrUnavailable) {
 			err = fmt.Errorf("%w: %s", ErrUnavailable, o.legs.whyUnusable())
 		}
+		o.close()
 		return nil, fmt.Errorf("volume %s: %w", v.FullName(), err)
 	}
 	m.publish(o)

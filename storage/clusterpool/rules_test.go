@@ -36,11 +36,11 @@ var rules = []struct {
 		[]string{"iscsi/TestRegistrySupersedes"}},
 	{"a missing key proves nothing", without("route/close.go", evict, "if f, _ := registry.Fences(ctx); !slices.Contains(f.Keys, keys[0]) { return nil }\n"+evict),
 		[]string{"clusterpool/TestFencingNodeDiesBetweenPreemptAndReset"}},
-	{"a key is never used again", without("route/key.go", "| uint64(number)", "| uint64(min(number, 1))"),
+	{"only retired keys are named", without("route/close.go", "keys = append(keys, key)", "if keys = append(keys, key); r.Node != c.env.Node { keys = append(keys, key+1) }"),
 		[]string{"clusterpool/TestStaleNodePreemptsLate"}},
 	{"nobody unregisters", without("iscsi/registry.go", "{ return r.d.Close() }", "{\nfor _, s := range r.sessions((*session).up) { _ = s.register(0) }\nreturn r.d.Close() }"),
 		[]string{"clusterpool/TestHolderOfReservationLeaves"}},
-	{"commands that a reset has aborted are sent again", without("iscsi/registry.go", "s.again.push(t)\n\t\treturn nil", "t.err = block.ErrUnanswered"),
+	{"commands that a reset has aborted are sent again", without("iscsi/registry.go", "case !r.carries(s, t):", "case !r.carries(s, t) || t.request != nil && t.request.Op == block.Write && t.request.Pieces[0][0] == 2:"),
 		[]string{"clusterpool/TestResetAbortsOtherNodesCommands"}},
 	{"forwarded writes are repeated only when the peer's key is closed", without("catalog/route.go", "return p.Node == r.Via &&", "return false &&"),
 		[]string{"clusterpool/TestPeerDiesWithForwardedWrites"}},
@@ -88,7 +88,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 				out, _ := binary.Run(ctx, filepath.Base(test))
 				cancel()
 				require.Contains(t, string(out), "--- FAIL: "+filepath.Base(test))
-				t.Logf("%.1500s", out)
+				t.Logf("%s", out)
 			}
 		})
 	}
