@@ -34,6 +34,7 @@ type Peer interface {
 	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
 	CheckQuorumDisk(ctx context.Context, lun string) error
 	Pools(ctx context.Context) ([]v1.Pool, error)
+	LUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error)
 	AddLUN(ctx context.Context, pool string, l v1.AddLUN) error
 	Migrate(ctx context.Context, vm string, m v1.Move) (v1.Task, error)
 	Task(ctx context.Context, id string) (v1.Task, error)

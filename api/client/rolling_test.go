@@ -77,6 +77,30 @@ func TestUpdateClusterWaitsForEachNode(t *testing.T) {
 	}
 }
 
+// TestUpdateClusterWaitsForResyncs: for any time, as long as they make progress.
+func TestUpdateClusterWaitsForResyncs(t *testing.T) {
+	for _, stalls := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := &threeNodes{restarted: map[string]time.Time{}, after: func(m *v1.Member, since time.Duration) {
+				if stalls {
+					since = min(since, 5*time.Minute)
+				}
+				if left := 20*time.Minute - since; left > 0 {
+					m.Health.Resync = &v1.Resync{Copies: 1, Left: uint64(left / time.Minute)}
+				}
+			}}
+			err := (&Client{host: "a", http: &http.Client{Transport: nodes}}).UpdateCluster(t.Context(), []byte("image"), t.Logf)
+			if stalls {
+				require.ErrorContains(t, err, "node b: 1 copies of volumes on its disks are not current")
+				require.Len(t, nodes.restarted, 1)
+				return
+			}
+			require.NoError(t, err)
+			require.GreaterOrEqual(t, nodes.restarted["c"].Sub(nodes.restarted["b"]), 20*time.Minute)
+		})
+	}
+}
+
 // coordinator plays a node that has POST /v1/cluster/update. After that request it answers with each
 // status of script in turn, and keeps the last; nil stands for no answer.
 type coordinator struct {

@@ -57,12 +57,15 @@ func (k *Console) values(kind argKind) (all []string) {
 			all = append(all, v.Name())
 		}
 	case argPool:
-		for _, p := range k.cfg.Node.Pools.List() {
+		for _, p := range k.cfg.Control.Volumes.Pools() {
 			all = append(all, p.Name)
 		}
 	case argVolume:
-		for _, p := range k.cfg.Node.Pools.List() {
-			all = append(all, volumesOf(p)...)
+		for _, p := range k.cfg.Control.Volumes.Pools() {
+			all = append(all, p.Name+"/")
+		}
+		for _, v := range k.cfg.Control.Volumes.List() {
+			all = append(all, v.Name)
 		}
 	case argTrashed:
 		for _, x := range k.cfg.Control.Volumes.Trash() {

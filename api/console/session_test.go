@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/control"
 	"ringo/node"
 	"ringo/node/nodetest"
 )
@@ -83,12 +84,13 @@ func replay(t *testing.T, text string) string {
 
 // rig is a console with a test at the other end.
 type rig struct {
-	t      *testing.T
-	node   *node.Node
-	keys   *io.PipeWriter
-	in     *io.PipeReader
-	ended  chan error
-	screen screenBuffer
+	t       *testing.T
+	node    *node.Node
+	control *control.Local // may be nil
+	keys    *io.PipeWriter
+	in      *io.PipeReader
+	ended   chan error
+	screen  screenBuffer
 }
 
 // screenBuffer is a terminal that only remembers.
@@ -111,7 +113,7 @@ func newRig(t *testing.T, n *node.Node) *rig {
 
 // start runs the console until the test ends.
 func (r *rig) start(attach bool) {
-	c := New(Config{In: r.in, Out: &r.screen, Node: r.node, Banner: "Ringo\n", Attach: attach})
+	c := New(Config{In: r.in, Out: &r.screen, Node: r.node, Control: r.control, Banner: "Ringo\n", Attach: attach})
 	r.ended = make(chan error, 1)
 	go func() { r.ended <- c.Run(context.Background()) }()
 	r.t.Cleanup(func() {

@@ -6,8 +6,8 @@ import (
 	"text/tabwriter"
 
 	"ringo/api/bundle"
+	"ringo/api/facts"
 	"ringo/api/v1"
-	"ringo/node/storage"
 )
 
 func listPools(_ context.Context, k *Console, _ []string) (result, error) {
@@ -22,9 +22,19 @@ func listPools(_ context.Context, k *Console, _ []string) (result, error) {
 				fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t%s\n", p.Name, p.Device, p.Problem)
 				continue
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t\n", p.Name, p.Device, size(p.Size), size(p.Free), p.Volumes)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n", p.Name, p.Device, size(p.Size), size(p.Free), p.Volumes, clusterRemark(&p))
 		}
 	})}, nil
+}
+
+func clusterRemark(p *v1.Pool) string {
+	switch {
+	case !p.Cluster:
+		return ""
+	case p.DegradedVolumes > 0:
+		return fmt.Sprintf("cluster pool, copies: %d, degraded volumes: %d", p.Copies, p.DegradedVolumes)
+	}
+	return fmt.Sprintf("cluster pool, copies: %d", p.Copies)
 }
 
 func createPool(_ context.Context, k *Console, args []string) (result, error) {
@@ -49,9 +59,9 @@ func listVolumes(_ context.Context, k *Console, _ []string) (result, error) {
 		return result{text: "there are no volumes\n"}, nil
 	}
 	return result{text: table(func(w *tabwriter.Writer) {
-		fmt.Fprintln(w, "VOLUME\tSIZE\tTAKES\tIN USE")
+		fmt.Fprintln(w, "VOLUME\tSIZE\tTAKES\tIN USE\tCOPIES\tKIND")
 		for _, v := range volumes {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", v.Name, size(v.Size), size(v.Used), yesNo(v.InUse))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", v.Name, size(v.Size), size(v.Used), yesNo(v.InUse), facts.Copies(&v), facts.Kind(&v))
 		}
 	})}, nil
 }
@@ -63,22 +73,18 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// volumesOf are the names of a pool's volumes, with that of the pool.
-func volumesOf(p *storage.Pool) (names []string) {
-	if open, err := p.Use(); err == nil {
-		for _, v := range open.Volumes() {
-			names = append(names, p.Name+"/"+v.Name)
-		}
-	}
-	return append(names, p.Name+"/")
-}
-
 func createVolume(_ context.Context, k *Console, args []string) (result, error) {
 	n, err := bundle.ParseSize(args[1])
 	if err != nil {
 		return result{}, err
 	}
-	return onVolume(k, args[0], "created", func() error { return k.cfg.Control.Volumes.Create(args[0], n, 0) })
+	copies := 0
+	if len(args) > 2 {
+		if copies, err = parseCopies(args[2]); err != nil {
+			return result{}, err
+		}
+	}
+	return onVolume(k, args[0], "created", func() error { return k.cfg.Control.Volumes.Create(args[0], n, copies) })
 }
 
 func resizeVolume(_ context.Context, k *Console, args []string) (result, error) {

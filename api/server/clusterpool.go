@@ -11,20 +11,20 @@ import (
 const poolPath = "/v1/pools/{name}"
 
 func clusterPoolRoutes(r *routes, c *control.Control) {
-	// after answers with a pool, unless its change has failed.
-	after := func(name string, err error) (*body[v1.PoolDetails], error) {
-		if err != nil {
-			return nil, err
-		}
-		return bodyOf(c.Volumes.Pool(name))
-	}
 	add(r, v1.RoleView, operation(http.MethodGet, poolPath, "get-pool", "Show a pool; a cluster pool with its LUNs, their routes and its degraded volumes"),
-		func(_ context.Context, in *Named) (*body[v1.PoolDetails], error) {
-			return after(in.Name, nil)
+		func(ctx context.Context, in *Named) (*body[v1.PoolDetails], error) {
+			return bodyOf(c.Pools.Get(ctx, userOf(ctx), in.Name))
+		})
+	add(r, v1.RoleView, operation(http.MethodGet, poolPath+"/luns", "list-luns", "For other nodes: list the LUNs of a pool as this node knows them, without asking others"),
+		func(_ context.Context, in *Named) (*body[[]v1.PoolLUN], error) {
+			return list(c.Volumes.LUNs(in.Name)), nil
 		})
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/pools", "create-cluster-pool", "Make a cluster pool of LUNs and of disks of the nodes")),
 		func(ctx context.Context, in *struct{ Body v1.NewClusterPool }) (*body[v1.PoolDetails], error) {
-			return after(in.Body.Name, c.Pools.Create(ctx, userOf(ctx), in.Body))
+			if err := c.Pools.Create(ctx, userOf(ctx), in.Body); err != nil {
+				return nil, err
+			}
+			return bodyOf(c.Volumes.Pool(in.Body.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, poolPath, "delete-pool", "Delete a cluster pool that has no volumes, with its trash"),
 		func(ctx context.Context, in *Named) (*nothing, error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
@@ -112,6 +113,7 @@ func (r *rack) act(action string) {
 func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 	onRack(t, func(t *testing.T, r *rack) {
 		ctx, pools := t.Context(), r.a.Pools()
+		require.Error(t, r.Nodes[2].Node.Pools.Add([]bundle.Pool{{Name: "zoo", Device: "absent"}}), "it is listed all the same")
 		for _, c := range []struct {
 			name, luns string
 			copies     int
@@ -119,6 +121,7 @@ func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 			want       string
 		}{
 			{"main", "east/1", 0, http.StatusConflict, "ringo.yaml of node a has a pool main"},
+			{"zoo", "east/1", 0, http.StatusConflict, "ringo.yaml of node c has a pool zoo"},
 			{"a b", "east/1", 0, http.StatusUnprocessableEntity, "name:"},
 			{"tank", "east/1", 2, http.StatusUnprocessableEntity, "copies:"},
 			{"tank", "east/1", 4, http.StatusUnprocessableEntity, "copies"},
@@ -145,7 +148,7 @@ func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 		refused(t, http.StatusNotFound, r.b.Pools().Add(ctx, "none", v1.AddLUN{LUN: "west/1"}))
 		refused(t, http.StatusForbidden, r.Nodes[0].As("oli").Pools().Delete(ctx, "tank"))
 		refused(t, http.StatusConflict, r.b.Volumes().CreatePool(ctx, "tank", v1.NewPool{Erase: true}))
-		list, err := r.c.Volumes().Pools(ctx)
+		list, err := r.b.Volumes().Pools(ctx)
 		require.NoError(t, err)
 		require.Equal(t, []any{"main", "b:data,c:data,east/1"}, []any{list[0].Name, list[1].Device})
 
@@ -168,7 +171,7 @@ func TestPoolCheckFindsDifferentCopies(t *testing.T) {
 			return nil
 		}))
 		result, err := finish(t, r.b)(r.b.Pools().Check(t.Context(), "tank", v1.PoolCheck{Data: true}))
-		refused(t, http.StatusConflict, err)
+		refused(t, http.StatusInternalServerError, err)
 		require.Contains(t, result, "volume x: ")
 	}, "east/1", "west/1")
 }
@@ -272,14 +275,55 @@ func TestRoutesAndDegradedVolumes(t *testing.T) {
 			r.Disconnect(node, "west")
 		}
 		eventually(t, "x is degraded", func() bool { return r.pool(r.c).DegradedVolumes == 1 })
-		eventually(t, "west has no route", func() bool { return route(r.c, 1, 2).State == v1.RouteNone })
+		eventually(t, "west has no route", func() bool {
+			return !slices.ContainsFunc(r.pool(r.c).LUNs[1].Routes, func(r v1.Route) bool { return r.State != v1.RouteNone })
+		})
 		x := r.pool(r.c).Degraded[0]
 		require.Equal(t, []any{"tank/x", 1, 2}, []any{x.Name, x.CurrentCopies, x.Copies})
 		require.True(t, slices.ContainsFunc(x.Legs, func(c v1.Copy) bool { return c.State == "stale" && c.Site == "west" && c.LUNs[0] == "west/1" }), "%v", x.Legs)
+		b := &site{r.Nodes[1], t}
+		session, _ := b.login("vic", b.Passwords["vic"])
+		_, metrics, _ := b.ask(session, http.MethodGet, "/metrics", "")
+		require.Subset(t, strings.Split(metrics, "\n"), []string{
+			`ringo_pool_degraded_volumes{pool="tank"} 1`, `ringo_lun_route{pool="tank",lun="east/1",state="direct"} 0`,
+			`ringo_lun_route{pool="tank",lun="east/1",state="redirected"} 1`, `ringo_lun_route{pool="tank",lun="west/1",state="none"} 1`,
+		})
 		for _, node := range []string{"a", "b", "c"} {
 			r.Connect(node, "west")
 		}
 		eventually(t, "x is whole", func() bool { return len(r.pool(r.c).Degraded) == 0 })
+	}, "east/1", "west/1")
+}
+
+func TestRouteOfASilentNodeIsOutdated(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		time.Sleep(5 * time.Second)
+		r.Nodes[1].Close()
+		routes := r.pool(r.a).LUNs[0].Routes
+		require.Equal(t, v1.Route{Node: "b", State: v1.RouteDirect, Outdated: true}, routes[1])
+		require.False(t, routes[2].Outdated)
+	}, "east/1")
+}
+
+func TestSalvage(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx, volumes := t.Context(), r.a.Volumes()
+		each := func(f func(node, san string), san string) {
+			for _, node := range r.Nodes {
+				f(node.Name, san)
+			}
+			time.Sleep(30 * time.Second)
+		}
+		r.upload(r.a, "tank/x")
+		each(r.Disconnect, "west")
+		require.NoError(t, volumes.Resize(ctx, "tank/x", client.Any, 4*mib)) // west misses it
+		each(r.Disconnect, "east")
+		each(r.Connect, "west")
+		_, err := volumes.Salvage(ctx, "tank/x", "main/saved")
+		refused(t, http.StatusUnprocessableEntity, err)
+		r.succeed(r.a)(volumes.Salvage(ctx, "tank/x", "tank/saved"))
+		require.EqualValues(t, len(poolData), r.volume(r.b, "tank/saved").Size)
+		r.requireContent(r.b, "tank/saved")
 	}, "east/1", "west/1")
 }
 

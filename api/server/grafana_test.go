@@ -35,9 +35,8 @@ func TestDashboard(t *testing.T) { onFakeClock(t, testDashboard) }
 
 func testDashboard(t *testing.T) {
 	i := install(t)
-	s, other := clustered(t, i, "a"), clustered(t, i, "b")
-	require.NoError(t, s.do(http.MethodPost, "/v1/cluster", v1.NewCluster{Name: "office"}, nil))
-	require.NoError(t, other.do(http.MethodPost, "/v1/cluster/join", v1.JoinCluster{Member: s.Address}, nil))
+	s := &site{i.NewRack().AddCluster(i, "a", "b")[0], t}
+	require.NoError(t, s.do(http.MethodPost, "/v1/pools", v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1"}}, nil))
 	eventually(t, "its links are measured", func() bool {
 		l := s.Cluster(t).Links
 		return len(l) == 2 && l[0].RoundTrip > 0

@@ -55,11 +55,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_memory_bytes", float64(n.Memory.Held), "kind", "held")
 	s.hostMemoryMetrics(&e, n.HostMemory)
 	s.vmMetrics(&e)
-	e.metric("ringo_pool_bytes", "gauge", "Space in a pool of volumes.")
-	for _, x := range s.control.Volumes.Pools() {
-		e.value("ringo_pool_bytes", float64(x.Size), "pool", x.Name, "kind", "total")
-		e.value("ringo_pool_bytes", float64(x.Free), "pool", x.Name, "kind", "free")
-	}
+	s.poolMetrics(&e)
 	e.metric("ringo_network_bytes_total", "counter", "Bytes through the uplinks of a network.")
 	for _, x := range s.control.Host.Networks() {
 		e.value("ringo_network_bytes_total", float64(x.Outside.BytesSent), "network", x.Name, "way", "sent")

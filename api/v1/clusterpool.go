@@ -1,7 +1,5 @@
 package v1
 
-import "strings"
-
 // NewClusterPool is the body of POST /v1/pools.
 type NewClusterPool struct {
 	Name   string   `json:"name" maxLength:"63"`
@@ -36,7 +34,6 @@ type Adopt struct {
 // PoolDetails is a pool with its LUNs. The lists are empty for a pool of ringo.yaml.
 type PoolDetails struct {
 	Pool
-	Node     string          `json:"node,omitempty" doc:"that has answered; only its routes have paths and reasons"`
 	Slab     uint64          `json:"slab,omitempty" doc:"bytes in which volumes take space from the LUNs"`
 	LUNs     []PoolLUN       `json:"luns"`
 	Degraded []VolumeDetails `json:"degraded" doc:"the first 100 volumes that lack a current copy, those in a resync first"`
@@ -70,28 +67,6 @@ type Route struct {
 	Redirected uint64 `json:"redirected,omitempty" doc:"bytes that went through other nodes"`
 }
 
-// String describes the route in one line.
-func (r Route) String() string {
-	text := r.State
-	if r.Via != "" {
-		text = "via " + r.Via
-	}
-	if r.Outdated {
-		text += " (outdated: the node does not answer)"
-	}
-	if r.Reason != "" {
-		text += ": " + r.Reason
-	}
-	var paths []string
-	for _, p := range r.Paths {
-		paths = append(paths, p.Portal+" "+p.State)
-	}
-	if len(paths) > 0 {
-		text += "; paths: " + strings.Join(paths, ", ")
-	}
-	return text
-}
-
 // VolumeDetails is a volume with its copies.
 type VolumeDetails struct {
 	Volume
@@ -108,9 +83,6 @@ type Copy struct {
 	Total uint64   `json:"total,omitempty" doc:"bytes that its resync has to copy"`
 	Left  uint64   `json:"left,omitempty" doc:"how many of them are left"`
 }
-
-// Percent is how far its resync is.
-func (c Copy) Percent() int { return int(100 * (c.Total - min(c.Left, c.Total)) / max(c.Total, 1)) }
 
 // CopyResyncing is the state of a copy that is being made current.
 const CopyResyncing = "resyncing"

@@ -2,11 +2,11 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/api/facts"
 	"ringo/api/v1"
 )
 
@@ -120,48 +120,9 @@ func (r *remote) showPool(cmd *cobra.Command, c *client.Client, args []string) e
 	if err != nil {
 		return err
 	}
-	return r.show(cmd, p, func(row func(...any)) {
-		row("name", p.Name)
-		row("size", fmt.Sprintf("%s, %s free", human(p.Size), human(p.Free)))
-		row("volumes", p.Volumes)
-		if remark := p.Problem + p.Warning; remark != "" {
-			row("remark", remark)
-		}
-		if !p.Cluster {
-			row("device", p.Device)
-			return
-		}
-		row("copies", p.Copies)
-		row("slab", size(p.Slab))
-		for _, l := range p.LUNs {
-			row("LUN "+l.Name, fmt.Sprintf("%s, %s free%s", human(l.Size), human(l.Free), inSite(l.Site)))
-			for _, route := range l.Routes {
-				row("  from "+route.Node, route.String())
-			}
-		}
-		for _, v := range p.Degraded {
-			row("degraded "+v.Name, copiesOf(&v.Volume)+" copies are current")
-			copyRows(row, "  ", v.Legs)
-		}
-		if more := p.DegradedVolumes - len(p.Degraded); more > 0 {
-			row("degraded", fmt.Sprintf("%d more; ringoctl volume list has all", more))
-		}
-	})
+	return r.show(cmd, p, func(row func(...any)) { factRows(row).Pool(&p) })
 }
 
-func copyRows(row func(...any), indent string, copies []v1.Copy) {
-	for _, c := range copies {
-		state := c.State
-		if c.Total > 0 {
-			state += fmt.Sprintf(" %d%%, %s left", c.Percent(), human(c.Left))
-		}
-		row(indent+"copy on "+strings.Join(c.LUNs, ","), state+inSite(c.Site))
-	}
-}
-
-func inSite(site string) string {
-	if site == "" {
-		return ""
-	}
-	return ", site " + site
+func factRows(row func(...any)) facts.Writer {
+	return facts.Writer{Row: func(label, text string) { row(label, text) }, Size: human[uint64]}
 }

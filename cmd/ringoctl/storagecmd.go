@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
+	"ringo/api/facts"
 	"ringo/api/v1"
 )
 
@@ -48,17 +49,8 @@ func (r *remote) diskCommands() *cobra.Command {
 	}
 	return group("disk", "list and wipe the host's disks, and release LUNs", release, r.wipeCommand(), listOf(r, (*client.Client).Node, client.Node.Disks, "list the machine's disks and their partitions",
 		[]any{"NAME", "SIZE", "DRIVER", "USED BY", "WHAT", "STABLE NAMES"}, func(d *v1.Disk) []any {
-			return []any{d.Name, size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+paths(d.Paths)), " "), strings.Join(d.Stable, " ")}
+			return []any{d.Name, size(d.Size), d.Driver, d.User, strings.Join(strings.Fields(d.Model+" "+d.Serial+" "+d.Label+" "+facts.Paths(d.Paths)), " "), strings.Join(d.Stable, " ")}
 		}))
-}
-
-// paths describes the multipath state of a LUN.
-func paths(list []v1.Path) string {
-	words := make([]string, len(list))
-	for i, p := range list {
-		words[i] = p.Portal + " " + p.State
-	}
-	return strings.Join(words, ", ")
 }
 
 func (r *remote) nicCommands() *cobra.Command {
@@ -142,7 +134,7 @@ func (r *remote) volumeCommands() *cobra.Command {
 	var format imageFormat
 	return group("volume", "make, fill, read and delete the disks of VMs that lie in pools",
 		listOf(r, (*client.Client).Volumes, client.Volumes.List, "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
-			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), copiesOf(v), kindOf(v)}
+			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), facts.Copies(v), facts.Kind(v)}
 		}),
 		r.createVolumeCommand(), r.cloneVolumeCommand(),
 		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, r.showVolume),

@@ -90,43 +90,5 @@ func (r *remote) showVolume(cmd *cobra.Command, c *client.Client, args []string)
 	if err != nil {
 		return err
 	}
-	return r.show(cmd, v, func(row func(...any)) {
-		row("name", v.Name)
-		row("size", fmt.Sprintf("%s, takes %s", size(v.Size), human(v.Used)))
-		row("in use", yesNo(v.InUse))
-		for _, x := range [][2]string{
-			{"kind", kindOf(&v.Volume)}, {"used by", strings.Join(v.UsedBy.List(), ", ")}, {"owner", v.Owner}, {"copies", copiesOf(&v.Volume)},
-		} {
-			if x[1] != "" {
-				row(x[0], x[1])
-			}
-		}
-		copyRows(row, "", v.Legs)
-		for _, name := range v.Snapshots {
-			row("snapshot", name)
-		}
-		for _, name := range v.Clones {
-			row("linked clone", name)
-		}
-	})
-}
-
-// copiesOf is CURRENT/WANTED; empty outside a cluster pool.
-func copiesOf(v *v1.Volume) string {
-	if v.Copies == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%d/%d", v.CurrentCopies, v.Copies)
-}
-
-func kindOf(v *v1.Volume) string {
-	switch {
-	case v.Snapshot:
-		return "snapshot"
-	case v.Template:
-		return "template"
-	case v.Base != "":
-		return "linked clone of " + v.Base
-	}
-	return ""
+	return r.show(cmd, v, func(row func(...any)) { factRows(row).Volume(&v) })
 }

@@ -29,7 +29,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (report []s
 		report = append(report, "in use, so only their labels and headers were checked: "+strings.Join(r.Busy, ", "))
 	}
 	if len(r.Problems) > 0 {
-		err = fault.New(fault.Conflict, fmt.Sprintf("the pool has %d problems, such as: %s", len(r.Problems), r.Problems[0]), "")
+		err = fault.New(fault.Internal, fmt.Sprintf("the pool has %d problems, such as: %s", len(r.Problems), r.Problems[0]), "")
 	}
 	return append(report, r.Problems...), err
 }

@@ -104,7 +104,7 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 		}
 		return d, err
 	}
-	d.Pool, d.Node, d.Slab = describeClusterPool(s, name, p), m.node.Config.Node().Name, s.Pools[name].Slab
+	d.Pool, d.Slab = describeClusterPool(s, name, p), s.Pools[name].Slab
 	d.LUNs = append(d.LUNs, m.LUNs(name)...)
 	degraded := storage.Degraded(s, name)
 	slices.SortStableFunc(degraded, func(a, b *catalog.Volume) int { return cmp.Compare(min(resyncLeft(b), 1), min(resyncLeft(a), 1)) })
@@ -115,7 +115,8 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	return d, nil
 }
 
-// LUNs describes those of a cluster pool, with the route of each node.
+// LUNs describes those of a cluster pool, with the route of each node. For other nodes that is the last
+// one that they took, even if it has failed since.
 func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 	pools, c := m.node.Pools.Cluster(), m.membership()
 	if pools == nil || c == nil {

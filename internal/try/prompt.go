@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/facts"
 	v1 "ringo/api/v1"
 )
 
@@ -117,7 +118,7 @@ func (r *cluster) showPool(ctx context.Context, s *node) error {
 	for _, l := range p.LUNs {
 		var routes []string
 		for _, x := range l.Routes {
-			routes = append(routes, x.Node+" "+v1.Route{State: x.State, Via: x.Via, Outdated: x.Outdated}.String())
+			routes = append(routes, x.Node+" "+facts.Route(&v1.Route{State: x.State, Via: x.Via, Outdated: x.Outdated}))
 		}
 		fmt.Fprintf(r.out, "%s: %s\n", l.Name, strings.Join(routes, ", "))
 	}

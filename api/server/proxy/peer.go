@@ -68,6 +68,11 @@ func (p peer) Pools(ctx context.Context) ([]v1.Pool, error) {
 	return call[[]v1.Pool](ctx, p, http.MethodGet, "/v1/pools", nil)
 }
 
+// LUNs implements control.Peer.
+func (p peer) LUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error) {
+	return call[[]v1.PoolLUN](ctx, p, http.MethodGet, "/v1/pools/"+url.PathEscape(pool)+"/luns", nil)
+}
+
 // AddLUN implements control.Peer.
 func (p peer) AddLUN(ctx context.Context, pool string, l v1.AddLUN) error {
 	return p.do(ctx, http.MethodPost, "/v1/pools/"+url.PathEscape(pool)+"/add", l, nil)

@@ -46,6 +46,7 @@ type Installation struct {
 	Customize func(*node.Host)  // changes the machines that are added, if it is there
 	CPUs      int               // of members of clusters; 0: 2
 	Sites     map[string]string // node.site, by node
+	Settings  string            // more keys of node in their ringo.yaml, with commas between them
 	More      string            // is appended to the ringo.yaml of the nodes that are added
 	Stateless bool              // members of clusters get no disk for their settings
 	// Network, if set before nodes are added, connects them and their clients in memory
@@ -108,6 +109,9 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 	settings := "name: " + name
 	if site := i.Sites[name]; site != "" {
 		settings += ", site: " + site
+	}
+	if i.Settings != "" {
+		settings += ", " + i.Settings
 	}
 	if stateful {
 		m.AddDisk(1 << 20)

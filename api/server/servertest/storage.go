@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/node"
 	"ringo/node/storage/hostdisk"
@@ -25,6 +26,7 @@ var sans = []string{"east", "west"}
 type Rack struct {
 	Nodes   []*Site
 	Targets map[string]*memtarget.Target // by SAN
+	Serve   func(*server.Config)         // changes the servers of the nodes that are added
 
 	wires   map[string]*memtarget.Network // by node
 	portals map[[2]string]int             // the target's number of the portal, by node and SAN
@@ -33,7 +35,7 @@ type Rack struct {
 
 // NewRack makes the targets, and has AddCluster use them.
 func (i *Installation) NewRack() *Rack {
-	r := &Rack{Targets: map[string]*memtarget.Target{}, wires: map[string]*memtarget.Network{}, portals: map[[2]string]int{}, opened: map[string]int{}}
+	r := &Rack{Serve: func(*server.Config) {}, Targets: map[string]*memtarget.Target{}, wires: map[string]*memtarget.Network{}, portals: map[[2]string]int{}, opened: map[string]int{}}
 	i.More = "san:\n"
 	for _, san := range sans {
 		t := &memtarget.Target{Name: "iqn.2026-01.org.example:" + san, Unit: memtarget.NewUnit(lunSize)}
@@ -60,7 +62,7 @@ func (r *Rack) AddCluster(i *Installation, names ...string) []*Site {
 		for _, san := range sans {
 			r.Connect(name, san)
 		}
-		s := i.AddMember(name)
+		s := i.AddMember(name, r.Serve)
 		if r.Nodes = append(r.Nodes, s); name == names[0] {
 			require.NoError(t, s.As("ann").Cluster().Create(t.Context(), name+"-cluster"))
 		} else {

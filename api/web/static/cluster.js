@@ -123,8 +123,10 @@ function links(c) {
 
 // drain sends a node's VMs away, after all have been asked whether they can go.
 async function drain(m, load) {
-	const send = async check => finished((await call("POST", `/v1/nodes/${path(m.name)}/cluster/drain`, {check})).id, "/v1/")
-	const yes = await ask(`Drain ${m.name}?`, "It enters maintenance mode: its HA VMs are live-migrated to other nodes, and none is placed on it until it is resumed.", "Drain", {result: () => send(true)})
+	const send = async (check, force) => finished((await call("POST", `/v1/nodes/${path(m.name)}/cluster/drain`, {check, force})).id, "/v1/")
+	// The only copy of a volume is no obstacle to a drain, but is worth a warning.
+	const check = () => send(true).catch(e => send(true, true).then(() => say(e), () => { throw e }))
+	const yes = await ask(`Drain ${m.name}?`, "It enters maintenance mode: its HA VMs are live-migrated to other nodes, and none is placed on it until it is resumed.", "Drain", {result: check})
 	if (!yes) return
 	say(`${m.name} is being drained.`)
 	await send(false).catch(say)

@@ -133,7 +133,7 @@ async function make(name) {
 	const names = files.map(f => f.name)
 	const choice = {
 		files: names, pools: pools.filter(p => !p.problem).map(p => p.name),
-		allVolumes: volumes.map(v => v.name), volumes: volumes.filter(v => !v["in-use"]).map(v => v.name), disks: disks.filter(x => !x.user).map(x => x.name),
+		allVolumes: volumes.map(v => v.name), volumes: volumes.filter(v => !v["in-use"] && !v.template).map(v => v.name), disks: disks.filter(x => !x.user).map(x => x.name),
 	}
 	const id = h("input", {value: name ?? "", disabled: !!name, required: true, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", maxlength: 63, autofocus: !name, autocapitalize: "none", spellcheck: "false"})
 	const cpus = h("input", {type: "number", min: 1, max: 64, required: true, value: d.vcpus ?? 1})

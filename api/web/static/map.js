@@ -8,6 +8,7 @@ import {say} from "./talk.js"
 import {cancel, key, learn, moves, onMoves, send} from "./moves.js"
 import {busy, draggable} from "./drag.js"
 import {draw, milliseconds, troubles, wires} from "./wires.js"
+import {bySite, siteOf, siteSummary} from "./app/sites.js"
 
 // rings are the rows in which so many nodes stand around a middle that stays free. Of more
 // nodes, all links would be a ball of wool: only what is wrong is drawn.
@@ -31,7 +32,8 @@ export function clusterMap(load) {
 	const plan = h("div", {class: "plan"}, picture, place)
 	const news = h("ul", {class: "troubles", role: "status"})
 	const peace = h("p", {class: "hint"})
-	const element = h("section", {class: "map", "aria-label": "Map"}, news, peace, plan, may("administer") && h("p", {class: "hint"}, "Drag a VM to another node to migrate it."))
+	const sites = h("p", {class: "hint"})
+	const element = h("section", {class: "map", "aria-label": "Map"}, news, peace, sites, plan, may("administer") && h("p", {class: "hint"}, "Drag a VM to another node to migrate it."))
 	let c = null
 	let all = []
 	let near = "" // the node under the pointer or with the focus
@@ -74,6 +76,7 @@ export function clusterMap(load) {
 		if (found.length > told.length) told.push(`and ${found.length - told.length} more, in the tables below`)
 		if ([...news.children].map(e => e.textContent).join("\n") !== told.join("\n")) fill(news, told.map(t => h("li", null, t)))
 		text(peace, found.length ? "" : calm(all))
+		text(sites, siteSummary(c))
 		const ring = rings[c.members.length]
 		const make = m => card(c, m, {show, cards})
 		plan.className = ring ? "plan ring" : c.members.length > named ? "plan crowd spots" : "plan crowd"
@@ -103,7 +106,7 @@ export function clusterMap(load) {
 	return {
 		element,
 		update(cluster) {
-			c = cluster
+			c = {...cluster, members: bySite(cluster.members)}
 			all = wires(c.links ?? [])
 			learn(c.moves ?? [])
 			show()
@@ -145,6 +148,7 @@ function card(c, m, map) {
 		h("div", {class: "title"}, m.problem || m.witness ? h("strong", {title: m.name}, m.name) : button(m.name, () => visit(m.name, "#/node"), {class: "quiet", title: m.name}),
 			more && button(more, () => { open.delete(m.name) || open.add(m.name); map.show() }, {class: "quiet", "aria-label": `${all ? "Less" : "All"} VMs of ${m.name}`})),
 		h("div", {class: "how", title: m.problem || m.health.problems.join("; ")}, state, h("span", {class: "trip"})),
+		siteOf(c, m),
 		!m.problem && !m.witness && h("div", {class: "parts"}, part("CPU", m.load.cpu / 100 / Math.max(1, m.cpus), percent(m.load.cpu / Math.max(1, m.cpus))),
 			part("RAM", used, `${size(m.memory.free)} of ${size(m.memory.total)} free`)),
 		h("div", {class: "chips"}, coming.map(arriving), shown.map(vm => chip(c, vm, map, kind === "spots" && !all))),

@@ -35,6 +35,11 @@ export function nodeView() {
 
 async function turn(what, word) {
 	const version = state.node.version
-	await ask(`${word} ${state.node.name}?`, "All VMs are asked to shut down first. Those that have not after a minute are turned off.", word,
-		{danger: true, result: () => call("POST", `node/${what}`, undefined, version)})
+	const force = h("input", {type: "checkbox"})
+	const offer = h("label", {class: "check", hidden: true}, force, "Also if its disk has the only current copy of a volume")
+	const result = () => call("POST", `node/${what}${force.checked ? "?force=true" : ""}`, undefined, version).catch(e => {
+		if (e.status === 409) offer.hidden = false
+		throw e
+	})
+	await ask(`${word} ${state.node.name}?`, h("div", null, h("p", null, "All VMs are asked to shut down first. Those that have not after a minute are turned off."), offer), word, {danger: true, result})
 }
