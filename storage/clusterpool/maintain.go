@@ -79,6 +79,7 @@ func (o *owned) keepSpace(ctx context.Context) {
 			o.space.refill()
 		case <-review.C:
 			o.space.giveBack(ctx)
+			review.Reset(time.Second) // others get their turn after one that has timed out
 		case <-sweep.C:
 			_ = o.sweep() // the bits stay for now
 		case <-report.C:

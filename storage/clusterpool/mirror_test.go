@@ -121,3 +121,30 @@ func TestLostDiskIsReplaced(t *testing.T) {
 		b.expect(d, 0, 2)
 	})
 }
+
+func TestResyncAfterReturnOfSlabsWasLost(t *testing.T) {
+	inBed(t, pooltest.Tgt, 2, mirrored, func(b *bed) {
+		d := b.create("a", "v")
+		b.luns[y].SetPower(false)
+		returned := false // the resync begins only afterwards
+		b.Cluster.Log.SetFate(func(c *catalog.Change) pooltest.Fate {
+			u := c.Update
+			if u == nil || c.From != "a" {
+				return prompt(c)
+			}
+			returned = returned || u.Shorten != 0
+			return pooltest.Fate{Lost: u.Shorten != 0 || u.Resync != nil && !returned}
+		})
+		time.Sleep(10 * time.Second)
+		b.put(d, 0, 1)
+		time.Sleep(2 * time.Minute)
+		require.Greater(b, b.volume("v").Labelled, uint32(1))
+		require.NoError(b, b.pool("b").CreateWith("big", 1<<30, 1))
+		_, _ = fill(b.open("b", "big"))
+		b.luns[y].SetPower(true)
+		b.awaitCopies(2)
+		r, err := b.nodes["c"].Check(b.Context(), "p", false)
+		require.NoError(b, err)
+		require.Empty(b, r.Problems)
+	})
+}

@@ -50,7 +50,6 @@ func TestResizeWhileWriteWaitsForSlabs(t *testing.T) {
 		require.NoError(b, b.pool("a").Create("v", 1<<30))
 		d := b.open("a", "v")
 		end, _ := fill(d)
-		time.Sleep(time.Until(time.Now().Truncate(time.Second)) + time.Second)
 		for i := range uint64(30) { // one of them meets the report of each minute
 			waiting := startWrite(d, end, 1)
 			require.NoError(b, b.pool("b").ResizeKeeping("v", (i+2)<<30))

@@ -212,7 +212,7 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 	}
 	l = r.legs.add(s, g)
 	if _, err = readHeader(l); err == nil {
-		// The catalog counts more labels than the owner does after a return of slabs that it has refused.
+		// The catalog counts more labels than the owner does after a return of slabs that was lost.
 		err = l.slabs.Label(0, max(r.space.labels(), v.Labelled), r.legs.pool.Era, s.Clock)
 	}
 	if err == nil {

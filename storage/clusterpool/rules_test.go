@@ -64,6 +64,12 @@ var rules = []struct {
 		[]string{"clusterpool/TestLastCurrentLegDiesAndStaleOneReturns"}},
 	{"a node that registers reads the header", without("slab/header.go", "case h.Cluster != cluster:", "case false:"),
 		[]string{"clusterpool/TestOldClusterLivesDuringAdoption"}},
+
+	// The simulation has found these two.
+	{"a resync labels all that the catalog counts", without("clusterpool/repair.go", "max(r.space.labels(), v.Labelled)", "r.space.labels()"),
+		[]string{"clusterpool/TestResyncAfterReturnOfSlabsWasLost"}},
+	{"a report does not keep slabs from a write", without("clusterpool/owned.go", "now := o.content.describe()\n", "o.updating.Lock()\nnow := o.content.describe()\no.updating.Unlock()\n"),
+		[]string{"clusterpool/TestResizeWhileWriteWaitsForSlabs"}},
 }
 
 func TestRulesFitTheSource(t *testing.T) {

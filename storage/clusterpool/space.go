@@ -192,6 +192,9 @@ func (p *space) giveBack(ctx context.Context) {
 	if err != nil || v.Length <= p.visible() || !short(s, v) || !p.legs.settled() || ctx.Err() != nil {
 		return
 	}
+	if slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State != catalog.Removed && !s.Fenced(&g) }) {
+		return // the catalog would refuse it, each second for as long as a LUN is away
+	}
 	p.mu.Lock()
 	keep := p.visible()
 	p.labelled = keep
