@@ -20,48 +20,52 @@ func without(file, old, new string) deterministic.Edit {
 // knownFaults are the worst faults that the cluster has had, as edits that take their fixes out.
 var knownFaults = []struct {
 	name  string
+	after uint64 // the seeds that can show it
 	edits []deterministic.Edit
 }{
-	{"a live migration loses writes to a qcow2 image", []deterministic.Edit{
+	{"a live migration loses writes to a qcow2 image", 0, []deterministic.Edit{
 		without("node/vm/sharedimage.go", `return d.SAN != "" && d.Format`, `return false && d.Format`),
 	}},
-	{"a protected VM returns from the bundle", []deterministic.Edit{
+	{"a protected VM returns from the bundle", 0, []deterministic.Edit{
 		without("control/ha.go", `WouldReturn(name); why != ""`, `WouldReturn(name); why == "never"`),
 		without("node/vm/ha.go", `!v.IsHA() && c != nil &&`, `false && c != nil &&`),
 	}},
-	{"the cluster adopts a VM that has arrived in part", []deterministic.Edit{
+	{"the cluster adopts a VM that has arrived in part", 0, []deterministic.Edit{
 		without("node/vm/hastate.go", ` || s.incoming == nil ||`, ` ||`),
 	}},
-	{"a reservation that an array has dropped stays lost", []deterministic.Edit{
+	{"a reservation that an array has dropped stays lost", 0, []deterministic.Edit{
 		without("node/storage/san/reservation.go", "\tu.disk.OnFenced(r.lost)\n", ""),
 	}},
-	{"two VMs use one LUN", []deterministic.Edit{
+	{"two VMs use one LUN", 0, []deterministic.Edit{
 		without("cluster/member/vms.go", `v.Name); user != ""`, `v.Name); user == "never"`),
 		without("cluster/member/fence.go", `vm); other != ""`, `vm); other == "never"`),
 	}},
-	{"a read error counts as the end of a pool's journal", []deterministic.Edit{
+	{"a read error counts as the end of a pool's journal", 0, []deterministic.Edit{
 		without("storage/pool/read.go", "\t\t\tc[side].err = a.failed\n", "\t\t\ta.failed = nil\n"),
 	}},
-	{"the memory of an abandoned migration is resumed", []deterministic.Edit{
+	{"the memory of an abandoned migration is resumed", 0, []deterministic.Edit{
 		without("node/vm/hastate.go", ` || s.from != from`, ``),
 		without("cluster/member/migrate.go", ` && x.Previous == epoch`, ``),
 	}},
-	{"a node without paths keeps its VMs", []deterministic.Edit{
+	{"a node without paths keeps its VMs", 0, []deterministic.Edit{
 		without("cluster/member/session.go", "\ts.work.Go(func() { s.watchPaths(sessionCtx) })\n", ""),
 	}},
-	{"a migrated VM never releases its reservation", []deterministic.Edit{
+	{"a migrated VM never releases its reservation", 0, []deterministic.Edit{
 		without("node/storage/san/reservation.go", "\treturn block.NewHandle(u.disk, false, r.close), nil",
 			"\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n\treturn block.NewHandle(u.disk, false, r.close), nil"),
 	}},
-	{"a second quorum disk disarms the tie-break", []deterministic.Edit{
+	{"a second quorum disk disarms the tie-break", 0, []deterministic.Edit{
 		without("cluster/member/quorumdisk.go", `p.TieBreak && p.QuorumDisk != lun`, `false`),
 		without("cluster/core/quorumdisk.go", `const recheckInterval = 50 * tickInterval`, `const recheckInterval = 5000000 * tickInterval`),
 	}},
+	{"a VM that a failover resumes from a migration loses its cluster volume", poolSeeds, []deterministic.Edit{
+		without("storage/clusterpool/vmdisk.go", `Err() != nil || v == nil {`, `Err() != nil || v == nil || !v.Handed {`),
+	}},
 	// These two were never in a release. They show that fencing and clock drift are tested.
-	{"LUNs are not fenced", []deterministic.Edit{
+	{"LUNs are not fenced", 0, []deterministic.Edit{
 		without("cluster/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),
 	}},
-	{"a lease has no margin for clock drift", []deterministic.Edit{
+	{"a lease has no margin for clock drift", 0, []deterministic.Edit{
 		without("cluster/core/core.go", "o.Margin = o.Lease / 30", "o.Margin = 1"),
 	}},
 }
@@ -86,7 +90,7 @@ func TestKnownFaultsAreFound(t *testing.T) {
 		t.Run(f.name, func(t *testing.T) {
 			s := build(t, f.edits...)
 			var found sync.Once
-			deterministic.EachSeed(1, deterministic.Number(t, "RINGO_NODE_SEEDS", 5000), func(seed uint64) bool {
+			deterministic.EachSeed(f.after+1, f.after+deterministic.Number(t, "RINGO_NODE_SEEDS", 5000), func(seed uint64) bool {
 				history, _ := s.run(seed)
 				line := finding.FindString(history)
 				if line == "" {

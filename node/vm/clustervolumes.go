@@ -2,6 +2,7 @@ package vm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,6 +58,11 @@ func (c *clusterVolumes) freeze(ctx context.Context) error {
 	var disks []*clusterpool.Disk
 	c.each(func(d *clusterpool.Disk) { disks = append(disks, d) })
 	return clusterpool.Freeze(ctx, disks)
+}
+
+func (c *clusterVolumes) arrived() (err error) {
+	c.each(func(d *clusterpool.Disk) { err = errors.Join(err, d.Arrived()) })
+	return err
 }
 
 // waiting says which volume holds its requests, and why; empty if none does.

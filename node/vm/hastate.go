@@ -108,8 +108,10 @@ func (s *haState) finishMigration() {
 // started anew. The caller holds op.
 func resumeIncoming(in *Incoming) error {
 	defer in.End()
-	in.vm.backends.volumes.each((*clusterpool.Disk).Arrived)
-	err := in.vm.backends.loadPending()
+	err := in.vm.backends.volumes.arrived()
+	if err == nil {
+		err = in.vm.backends.loadPending()
+	}
 	if err == nil {
 		err = in.activate(in.run)
 	}

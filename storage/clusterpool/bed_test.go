@@ -240,7 +240,7 @@ func (b *bed) handOver(from, to *clusterpool.Disk, node string) {
 	defer cancel()
 	require.NoError(b, clusterpool.Freeze(ctx, []*clusterpool.Disk{from}))
 	b.move(node, true)
-	to.Arrived()
+	require.NoError(b.T, to.Arrived())
 }
 
 func (b *bed) lun(name string) *catalog.LUN {

@@ -110,22 +110,27 @@ func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
 	return pool.Follow(o.legs.mirror, o.elastic())
 }
 
-// takeOver makes this node the writer of a volume that the source has handed over drained. It waits
-// for its LUNs as a request would.
+// takeOver makes this node the writer of a volume that the source has frozen. It waits for its LUNs
+// as a request would.
 func (d *Disk) takeOver(definition string) (*block.Handle, error) {
 	m, o, follower := d.manager, d.owned, d.arrival.follower
 	defer m.lock(o.legs.id)()
 	for {
-		v := m.State().Volumes[o.legs.id]
-		if o.legs.life.Err() != nil || v == nil || v.Owner != m.env.Node || v.Holder != o.holder || !v.Handed || m.isSpent(v) {
+		v := d.assigned()
+		if o.legs.life.Err() != nil || v == nil {
 			follower.Close()
 			o.legs.close()
 			o.content.close()
 			return nil, route.ErrRevoked
 		}
 		err := o.ownLegs(o.legs.life, v, definition)
-		if err == nil && o.content.pool == nil {
+		switch {
+		case err != nil || o.content.pool != nil:
+		case v.Handed:
 			o.content.pool, err = follower.Activate()
+		default: // the source was lost before the commit, and a failover has chosen this node
+			follower.Close()
+			o.content.pool, err = pool.OpenElastic(o.legs.mirror, o.elastic())
 		}
 		if err == nil {
 			err = o.begin(v)
@@ -160,11 +165,27 @@ func (d *Disk) activate(h *block.Handle, err error) {
 	d.Submit(0, held)
 }
 
-// Arrived begins the takeover. The cluster has given the VM to this node.
-func (d *Disk) Arrived() {
-	if d.arrival != nil {
-		d.arrival.arrived()
+// assigned returns the volume if the catalog has it for this VM on this node, and otherwise nil.
+func (d *Disk) assigned() *catalog.Volume {
+	m := d.manager
+	v := m.State().Volumes[d.owned.legs.id]
+	if v == nil || v.Owner != m.env.Node || v.Holder != d.owned.holder || m.isSpent(v) {
+		return nil
 	}
+	return v
+}
+
+// Arrived begins the takeover. The cluster has given the VM to this node. It fails if the volume has not
+// come with the VM, whose memory may not match it then.
+func (d *Disk) Arrived() error {
+	if d.arrival == nil {
+		return nil
+	}
+	defer d.arrival.arrived()
+	if d.assigned() == nil {
+		return fmt.Errorf("volume %s was released meanwhile", d.owned.legs.name)
+	}
+	return nil
 }
 
 // Info implements block.Disk.

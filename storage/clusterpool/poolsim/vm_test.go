@@ -180,7 +180,7 @@ func (v *vm) migrate(m *machine) {
 	})
 	arrived := v.catchUp(n)
 	if next := v.newGuest(m, n, d); arrived {
-		d.Arrived()
+		_ = d.Arrived() // its requests fail then
 	} else {
 		next.doomed = true
 	}
