@@ -85,6 +85,7 @@ bench: need-packages need-tgt image test-image guests $(CACHE)/initramfs-stack.c
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
+	$(if $(ARGS),,go test -count 1 -v -run TestFigure ./node/nodesim)
 
 soak: need-packages need-ceph need-netboot need-kernels need-qemu need-tgt image test-image guests dist released $(CACHE)/debian.img $(CACHE)/netboot.iso ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim

@@ -35,3 +35,8 @@ func (c closer) Close() { c.close() }
 func (m *Member) DefineUnchecked(ctx context.Context, v state.VM) error {
 	return m.propose(ctx, state.Change{Define: &v})
 }
+
+// ForgetFeatures has a node take another for one of an earlier version, which announces none.
+func ForgetFeatures(m *Member, name string) {
+	_ = m.View(func(v agent.View) { v.Members[name].Features = nil })
+}

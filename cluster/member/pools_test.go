@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/node/migration"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool"
@@ -68,5 +70,23 @@ func TestHAVMOnMirroredVolume(t *testing.T) {
 		require.NotNil(t, next)
 		require.Equal(t, "aaaabbbbccccdddd", all(next))
 		require.Empty(t, next.Node.Pools.ClusterProblems())
+	})
+}
+
+func TestEarlierVersionKeepsPoolsOff(t *testing.T) {
+	onArray(t, make([]byte, 8*mib), func(t *testing.T, x *array) {
+		member.ForgetFeatures(x.a.Member, "c")
+		err := x.a.Node.Pools.Cluster().CreatePool(t.Context(), "shared", 1)
+		require.ErrorIs(t, err, member.ErrEarlierVersion)
+		require.ErrorContains(t, err, "runs on c")
+		require.Nil(t, x.b.pool())
+	})
+}
+
+func TestOneHAVMWritesToAVolume(t *testing.T) {
+	onPool(t, func(t *testing.T, x *array) {
+		require.NoError(t, x.a.Define(t.Context(), state.VM{Name: "web", Definition: "name: web\n" + onVolume}))
+		err := x.a.Define(t.Context(), state.VM{Name: "twin", Definition: "name: twin\n" + onVolume})
+		require.ErrorContains(t, err, "volume shared/web, is still in use by VM web")
 	})
 }

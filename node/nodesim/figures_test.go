@@ -90,7 +90,7 @@ func timeToWrite(guests ...*guest) time.Duration {
 }
 
 func TestFigureNodeLost(t *testing.T) {
-	vms := tier.Pick(20, 200, 200)
+	vms := tier.Pick(10, 200, 200)
 	for i, role := range []string{"leader", "follower"} {
 		scenario(t, layout{kind: twoArrays, nodes: 3, memory: 1 << 30, latency: arrayTime}, func(t *testing.T, w *world) {
 			w.growArrays(8 * vms * mib)

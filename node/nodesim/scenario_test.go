@@ -328,3 +328,24 @@ func TestHostDiskOfClusterPool(t *testing.T) {
 		a.addLUN("sdx") // it is empty
 	})
 }
+
+func TestCloneOfHAVM(t *testing.T) {
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a, b := w.machines[0], w.machines[1]
+		g := w.protectedGuest(a, mirroredVM, 2)
+		require.ErrorContains(t, w.ask(b, http.MethodPost, "/v1/vms/mirrored/clone", v1.Clone{Name: "copy"}), "it is on")
+		var last uint64
+		g.rest(func(*content) {
+			last = g.writes()
+			w.must(b, http.MethodPost, "/v1/vms/mirrored/stop", nil)
+		})
+		w.must(b, http.MethodPost, "/v1/vms/mirrored/clone", v1.Clone{Name: "copy"})
+		w.must(b, http.MethodPost, "/v1/vms/copy/protect", v1.Protect{})
+		w.must(b, http.MethodPost, "/v1/vms/copy/start", nil)
+		w.must(b, http.MethodPost, "/v1/vms/mirrored/start", nil)
+		w.mustWrite(failoverTime, g)
+		got := make([]byte, blockSize)
+		require.NoError(t, block.ReadAt((&guest{w: w, name: "copy"}).await(latency).vm.Backends().Disk(0), got, last%slots*slotSize))
+		require.Equal(t, g.encode(last), got)
+	})
+}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"ringo/storage/catalog"
 )
 
 func cluster(t *testing.T) *State {
@@ -192,4 +194,18 @@ func TestRefused(t *testing.T) {
 	changed := *s.VMs["web"]
 	apply(Change{Define: &changed})
 	require.Empty(t, s.VMs["web"].Refused)
+}
+
+// TestEarlierVersionHalts: a version without cluster pools knows only the format 1, and halts at another.
+// It would skip what it does not know, so all that has to do with pools needs another.
+func TestEarlierVersionHalts(t *testing.T) {
+	s := New(Member{Name: "a"})
+	require.EqualValues(t, 1, s.Encode()[0])
+	require.EqualValues(t, 1, (&Change{Describe: &Describe{}}).Encode()[0])
+	create := &Change{Storage: &catalog.Change{From: "a", CreatePool: &catalog.Pool{ID: 1, Name: "shared", Copies: 1}}}
+	_, err := s.Apply(create, 1)
+	require.NoError(t, err)
+	for _, data := range [][]byte{s.Encode(), create.Encode(), (&Change{Claim: &Move{}}).Encode()} {
+		require.EqualValues(t, 2, data[0])
+	}
 }
