@@ -50,7 +50,9 @@ func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
 		case g.State == catalog.Current:
 		case current >= v.Copies:
 			return repairStep{remove: g}
-		case usable && g.Length()+s.FreeIn(v.Pool, g.Domain) >= v.Length:
+		case g.Length()+s.FreeIn(v.Pool, g.Domain) < v.Length:
+			continue // it has no room to catch up, so another domain may take its place
+		case usable:
 			step.resync = g
 		}
 		if !m.lost(s, g) {

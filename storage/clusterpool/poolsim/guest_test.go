@@ -164,7 +164,9 @@ func (c *content) verify(d block.Disk) (failed, wrong error) {
 	data := make([]byte, extentSectors*sectorSize)
 	for _, extent := range slices.Sorted(maps.Keys(extents)) {
 		done := c.read(extent * extentSectors)
-		if err := block.ReadAt(d, data, extent*extentSectors*sectorSize); err != nil {
+		if at := extent * extentSectors * sectorSize; at >= d.Info().Size {
+			clear(data) // a growth that a crash has cut short is left to the next owner
+		} else if err := block.ReadAt(d, data, at); err != nil {
 			return err, nil
 		}
 		if err := done(data, false); err != nil {
