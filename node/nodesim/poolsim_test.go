@@ -40,7 +40,8 @@ func runWithPool(w *world, seed uint64) {
 func (a *poolAdmin) act() []*machine {
 	kind, through := a.rand.IntN(12), pick(a.world, a.machines)
 	a.count++
-	g, action := a.snapshots.guest, func() {}
+	g := a.snapshots.guest
+	var action func()
 	switch kind {
 	case 0, 1, 2:
 		action = a.snapshotAction(through)
