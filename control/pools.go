@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/member"
@@ -232,18 +232,5 @@ func (p *Pools) Nodes() (all []volume.Node) {
 		up, measured := heard[n.Name]
 		all[i].Silent = measured && !up
 	}
-	return all
-}
-
-// VolumesOfVMs implements volume.Cluster.
-func (p *Pools) VolumesOfVMs() map[string][]string {
-	all := map[string][]string{}
-	_ = p.member.View(func(v agent.View) {
-		if v.State != nil {
-			for name, vm := range v.VMs {
-				all[name] = slices.Clone(vm.Volumes)
-			}
-		}
-	})
 	return all
 }

@@ -105,11 +105,7 @@ func (r *poolRun) until(what string, done func() bool) error {
 // begin makes the pool and the VM. On nodes' disks the VM begins as a local one, on a volume of its node.
 func (r *poolRun) begin(luns []string) error {
 	n := r.nodes[0]
-	var err error
-	if _ = r.until("the pool is made", func() bool { // the members announce their features a moment after they have joined
-		_, err = n.Pools().Create(r.ctx, v1.NewClusterPool{Name: poolName, LUNs: luns})
-		return err == nil || !strings.Contains(err.Error(), "earlier version")
-	}); err != nil {
+	if _, err := n.Pools().Create(r.ctx, v1.NewClusterPool{Name: poolName, LUNs: luns}); err != nil {
 		return err
 	}
 	volume := poolVolume

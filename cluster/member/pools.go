@@ -54,10 +54,8 @@ type poolLog struct {
 // Propose implements catalog.Log.
 func (l poolLog) Propose(ctx context.Context, c *catalog.Change) error {
 	if c.CreatePool != nil {
-		var old []string
-		l.session.host.view(func(s *state.State) { old = s.Lacking(state.FeatureClusterPools) })
-		if len(old) > 0 {
-			return fmt.Errorf("%w runs on %s, or did when that was last up, and knows no cluster pools", ErrEarlierVersion, strings.Join(old, ", "))
+		if err := l.session.require(state.FeatureClusterPools, "knows no cluster pools"); err != nil {
+			return err
 		}
 	}
 	return l.Log.Propose(ctx, c)

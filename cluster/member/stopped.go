@@ -3,7 +3,6 @@ package member
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"ringo/cluster/core/state"
 	"ringo/node/vm"
@@ -46,10 +45,8 @@ func (s *session) SetIdentity(name, id string) error {
 
 // Claim implements vm.Cluster.
 func (s *session) Claim(name string, epoch uint64) error {
-	var old []string
-	s.host.view(func(st *state.State) { old = st.Lacking(state.FeatureClusterPools) })
-	if len(old) > 0 {
-		return fmt.Errorf("%w runs on %s, and cannot revert an HA VM that is off; start it first", ErrEarlierVersion, strings.Join(old, ", "))
+	if err := s.require(state.FeatureClusterPools, "cannot revert an HA VM that is off; start it first"); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()

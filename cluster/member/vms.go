@@ -7,7 +7,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -113,10 +112,8 @@ func (s *session) AmendOwned(name string, change func([]byte) ([]byte, error)) e
 
 // Check implements vm.Cluster.
 func (s *session) Check(name string, definition []byte) error {
-	var old []string
-	s.host.view(func(st *state.State) { old = st.Lacking(state.FeatureInEpoch) })
-	if len(old) > 0 {
-		return fmt.Errorf("%w runs on %s, and cannot move the disk of an HA VM", ErrEarlierVersion, strings.Join(old, ", "))
+	if err := s.require(state.FeatureInEpoch, "cannot move the disk of an HA VM"); err != nil {
+		return err
 	}
 	_, err := s.m.validate(&state.VM{Name: name, Definition: string(definition)})
 	return err

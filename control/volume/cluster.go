@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/version"
 	"ringo/internal/wait"
 	"ringo/node/log"
@@ -30,8 +30,6 @@ const (
 type Cluster interface {
 	// Nodes lists the members that run VMs, by name.
 	Nodes() []Node
-	// VolumesOfVMs gives the volumes that the definition of each HA VM names.
-	VolumesOfVMs() map[string][]string
 }
 
 // Node is a member of the cluster.

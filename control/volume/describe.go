@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/storage/catalog"
@@ -70,13 +70,6 @@ func (m *Manager) newIndex() *index {
 			x.records[v.FullName()] = v
 			if v.Holder.Name != "" {
 				x.users[v.FullName()] = append(x.users[v.FullName()], v.Holder.Name)
-			}
-		}
-	}
-	if c := m.membership(); c != nil {
-		for vm, volumes := range c.VolumesOfVMs() {
-			for _, full := range volumes {
-				x.users[full] = append(x.users[full], vm)
 			}
 		}
 	}
