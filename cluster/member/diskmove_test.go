@@ -1,6 +1,8 @@
 package member_test
 
 import (
+	"context"
+	"io"
 	"testing"
 	"time"
 
@@ -79,4 +81,22 @@ func TestMoveDiskWithoutQuorum(t *testing.T) {
 			require.True(t, ownerDies || len(done) == 1)
 		})
 	}
+}
+
+// TestMoveDiskWhileAMigrationConnects: the destination must not get the VM with its old LUN.
+func TestMoveDiskWhileAMigrationConnects(t *testing.T) {
+	onArray(t, make([]byte, 8*mib), func(t *testing.T, x *array) {
+		x.a.protect("web", onLUN)
+		move, err := x.a.Node.DiskMoves.Plan("web", 0, toSecond)
+		require.NoError(t, err)
+		dial := func(ctx context.Context) (io.ReadWriteCloser, error) {
+			require.NoError(t, move.Run(ctx, func(_, _ uint64) {}))
+			return lineTo(x.b, -1)(ctx)
+		}
+		require.ErrorContains(t, x.a.Migrate(t.Context(), "web", "b", dial, migration.Options{}), "definition has changed")
+		require.NoError(t, x.a.write("web", 0, 'a'))
+		require.NoError(t, x.a.Migrate(t.Context(), "web", "b", lineTo(x.b, -1), migration.Options{}))
+		time.Sleep(time.Second)
+		require.Equal(t, "aaaa", x.b.read("web", 0))
+	})
 }

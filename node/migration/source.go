@@ -98,6 +98,7 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 
 // begin connects, and then runs either the precheck or send.
 func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer, o Options, send func(io.ReadWriter, *migrate.Hello, *vm.Outgoing) error) error {
+	described := v.Definition()
 	h, err := m.hello(v)
 	if err != nil {
 		return err
@@ -115,6 +116,10 @@ func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer
 	out, err := v.Depart(slices.Sorted(maps.Keys(h.Disks)))
 	if err != nil {
 		return err
+	}
+	if v.Definition() != described { // the destination would open a disk that the VM has left
+		err := fmt.Errorf("VM %s: its definition has changed while its migration began; try again", v.Name())
+		return errors.Join(err, out.Stay(), out.ShutDownIfClosing())
 	}
 	v.Log().Logf(log.LevelInfo, "VM %s: migrates to %s", v.Name(), o.To)
 	return send(conn, h, out)
