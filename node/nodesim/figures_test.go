@@ -93,7 +93,7 @@ func TestFigureNodeLost(t *testing.T) {
 	vms := tier.Pick(10, 200, 200)
 	for i, role := range []string{"leader", "follower"} {
 		scenario(t, layout{kind: twoArrays, nodes: 3, memory: 1 << 30, latency: arrayTime}, func(t *testing.T, w *world) {
-			w.growArrays(8 * vms * mib)
+			w.growArrays((128 + 8*vms) * mib)
 			var guests []*guest
 			for n := range vms {
 				guests = append(guests, w.startOn(w.machines[i], fmt.Sprint("vm", n), 8*mib))
