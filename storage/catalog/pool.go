@@ -131,11 +131,10 @@ func (s *State) removeLUN(id ID) error {
 	on := func(g Leg) bool { return slices.Contains(g.LUNs(), id) }
 	volumes := slices.DeleteFunc(s.VolumesOf(l.Pool), func(v *Volume) bool { return !slices.ContainsFunc(v.Legs, on) })
 	for _, v := range volumes {
-		g := v.Legs[slices.IndexFunc(v.Legs, on)]
-		switch {
-		case g.State == Current && v.Count(Current) == 1 && (v.Listed() || len(s.ClonesOf(v.ID)) > 0):
+		switch current := slices.ContainsFunc(v.Legs, func(g Leg) bool { return g.State == Current && on(g) }); {
+		case current && v.Count(Current) == 1 && (v.Listed() || len(s.ClonesOf(v.ID)) > 0):
 			return fmt.Errorf("%s: %w: it has the only current copy of volume %s", l, ErrInUse, v.Name)
-		case g.State == Current && (v.Owner != "" || len(v.Readers) > 0):
+		case current && (v.Owner != "" || len(v.Readers) > 0):
 			return fmt.Errorf("%s: %w: volume %s is open, and has a current copy there", l, ErrInUse, v.Name)
 		}
 	}

@@ -144,20 +144,28 @@ func (s *State) create(from string, c *Create) error {
 		}
 	}
 	if len(v.Legs) == 0 {
-		return fmt.Errorf("volume %s: %w, or none of its LUNs is reachable", v.FullName(), ErrNoSpace)
+		return fmt.Errorf("volume %s: %w", v.FullName(), ErrNoSpace)
 	}
 	s.Volumes[v.ID] = v
 	s.raiseBase(v)
 	return nil
 }
 
-// checkCopies refuses more copies than a pool has domains.
+// MostCopies is how many a volume may ask for: one for each domain, or the pool's number if it has lost
+// a domain. The volume is degraded then.
+func (s *State) MostCopies(pool string) int {
+	if p := s.Pools[pool]; p != nil {
+		return max(p.Copies, len(s.Domains(pool)))
+	}
+	return 0
+}
+
 func (s *State) checkCopies(pool string, copies int) error {
 	if copies < 1 || copies > MaxCopies {
 		return fmt.Errorf("%w: copies: want 1 to %d, not %d", ErrInvalid, MaxCopies, copies)
 	}
-	if n := len(s.Domains(pool)); copies > n {
-		return fmt.Errorf("%w: copies: %d need as many SANs or nodes with disks, and pool %s has %d", ErrInvalid, copies, pool, n)
+	if copies > s.MostCopies(pool) {
+		return fmt.Errorf("%w: copies: %d need as many SANs or nodes with disks, and pool %s has %d", ErrInvalid, copies, pool, len(s.Domains(pool)))
 	}
 	return nil
 }
@@ -214,6 +222,7 @@ func (s *State) edit(e *Edit) error {
 	switch {
 	case e.Restore != "":
 		v.Name, v.Trashed = e.Restore, 0
+		s.raiseBase(v)
 	case e.Delete:
 		v.condemn()
 	default:

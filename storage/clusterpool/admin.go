@@ -50,13 +50,14 @@ func (m *Manager) DeletePool(ctx context.Context, name string) error {
 }
 
 // RemoveLUN takes a LUN out of its pool, by its name there. Volumes lose the copies that they have on it.
+// A disk may have got the name of one that it replaces: then the one without a route is meant.
 func (m *Manager) RemoveLUN(ctx context.Context, pool, name string) error {
-	for _, l := range m.State().LUNsOf(pool) {
-		if l.String() == name {
-			return m.propose(ctx, &catalog.Change{RemoveLUN: l.ID})
-		}
+	named := slices.DeleteFunc(m.State().LUNsOf(pool), func(l *catalog.LUN) bool { return l.String() != name })
+	if len(named) == 0 {
+		return fmt.Errorf("%s: %w, in pool %s", name, catalog.ErrNotFound, pool)
 	}
-	return fmt.Errorf("%s: %w, in pool %s", name, catalog.ErrNotFound, pool)
+	dead := slices.IndexFunc(named, func(l *catalog.LUN) bool { return !m.Route(l.ID).Ready })
+	return m.propose(ctx, &catalog.Change{RemoveLUN: named[max(dead, 0)].ID})
 }
 
 // NewLUN names a LUN of a SAN, or a disk of this node.

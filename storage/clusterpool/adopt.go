@@ -57,12 +57,17 @@ func (c *candidate) enterPool(ctx context.Context) error {
 	if original := s.LUNs[h.LUN]; original != nil {
 		return fmt.Errorf("%w: it is %s of pool %s, or a clone of it", catalog.ErrExists, original, original.Pool)
 	}
+	if p := s.Pools[c.Pool]; p != nil && p.ID == h.Pool && p.Adopting {
+		return nil
+	}
 	for _, p := range s.Pools {
 		switch {
-		case p.ID == h.Pool && p.Name == c.Pool && p.Adopting:
-			return nil
-		case p.ID == h.Pool:
+		case p.ID == h.Pool && p.Adopting:
+			return fmt.Errorf("%w: its pool is being adopted as %s", catalog.ErrExists, p.Name)
+		case p.ID == h.Pool && h.Cluster == c.manager.env.Cluster:
 			return fmt.Errorf("%w: its pool is %s here; erase it and add it", catalog.ErrExists, p.Name)
+		case p.ID == h.Pool && p.Name == c.Pool:
+			return fmt.Errorf("%w: pool %s was adopted without it; adopt it under another name to keep the volumes that only it has, or erase it and add it", catalog.ErrExists, p.Name)
 		case p.Name == c.Pool:
 			return fmt.Errorf("%w: it belongs to pool %q, and %s is another", catalog.ErrExists, h.PoolName, p.Name)
 		}
@@ -85,14 +90,21 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	if p == nil || !p.Adopting {
 		return nil, fmt.Errorf("pool %s: %w, or its adoption is complete", name, catalog.ErrNotFound)
 	}
-	found, err := m.rebuild(ctx, p)
+	found, err := m.rebuild(ctx, p, m.opens)
 	if err != nil {
 		return nil, err
 	}
 	change, a := &catalog.Adopt{Pool: *p}, &Adoption{}
+	sound, templates := map[catalog.ID]bool{}, map[catalog.ID]bool{}
+	for i := range found {
+		f := &found[i]
+		if twin := m.State().Volumes[f.ID]; twin != nil {
+			f.Damage = fmt.Errorf("it is in pool %s already", twin.Pool)
+		}
+		sound[f.ID], templates[f.Base] = f.Damage == nil, true
+	}
 	for _, f := range found {
-		base := slices.IndexFunc(found, func(o slab.Found) bool { return o.ID == f.Base && o.Damage == nil })
-		if f.Damage == nil && f.Base != 0 && base < 0 {
+		if f.Damage == nil && f.Base != 0 && !sound[f.Base] {
 			f.Damage = errors.New("its template was not found")
 		}
 		if f.Damage != nil {
@@ -100,9 +112,9 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 			continue
 		}
 		// The catalog seals a template before its headers do.
-		f.Sealed = f.Sealed || slices.ContainsFunc(found, func(o slab.Found) bool { return o.Base == f.ID })
+		f.Sealed = f.Sealed || templates[f.ID]
 		if len(f.Missing) > 0 {
-			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s has a current copy on a LUN that is missing, which may be newer", f.Name))
+			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s has a current copy on a LUN that is missing, or a damaged one, which may be newer", f.Name))
 		}
 		if f.Definition != "" && !slices.Contains(a.Definitions, f.Definition) {
 			a.Definitions = append(a.Definitions, f.Definition)
@@ -143,7 +155,7 @@ func renameTwins(volumes []catalog.Volume) (warnings []string) {
 }
 
 // rebuild reads the volumes of a pool from all its LUNs.
-func (m *Manager) rebuild(ctx context.Context, p *catalog.Pool) ([]slab.Found, error) {
+func (m *Manager) rebuild(ctx context.Context, p *catalog.Pool, whole slab.Whole) ([]slab.Found, error) {
 	(&Pool{m, p.Name}).awaitRoutes()
 	luns := slices.DeleteFunc(m.State().LUNsOf(p.Name), func(l *catalog.LUN) bool { return l.Adder != "" })
 	ports := map[catalog.ID]block.Disk{}
@@ -157,5 +169,17 @@ func (m *Manager) rebuild(ctx context.Context, p *catalog.Pool) ([]slab.Found, e
 		defer context.AfterFunc(ctx, func() { _ = port.Close() })()
 		ports[l.ID] = port
 	}
-	return slab.Rebuild(p, luns, func(id catalog.ID) block.Disk { return ports[id] })
+	return slab.Rebuild(p, luns, func(id catalog.ID) block.Disk { return ports[id] }, whole)
+}
+
+// opens implements slab.Whole.
+func (m *Manager) opens(data block.Disk) (bool, error) {
+	inner, err := pool.OpenElastic(data, pool.Elastic{Account: m.env.Account, ReadOnly: true})
+	switch {
+	case errors.Is(err, pool.ErrDamaged), errors.Is(err, pool.ErrNoPool), errors.Is(err, block.ErrMedium):
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+	return true, inner.Close()
 }

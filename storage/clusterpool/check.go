@@ -31,7 +31,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 	if p == nil || p.Adopting {
 		return nil, fmt.Errorf("pool %s: %w, or its adoption is not complete", name, catalog.ErrNotFound)
 	}
-	found, err := m.rebuild(ctx, p)
+	found, err := m.rebuild(ctx, p, nil)
 	if err != nil {
 		return nil, err
 	}

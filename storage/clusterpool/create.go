@@ -31,7 +31,7 @@ func (p *Pool) make(d catalog.Description, fill func(*owned) error) error {
 		return err
 	}
 	defer o.release()
-	return fill(o)
+	return o.rename(fill(o))
 }
 
 // reserve enters an incomplete volume into the catalog.
@@ -49,9 +49,15 @@ func (p *Pool) reserve(d catalog.Description) (catalog.ID, error) {
 	p.awaitRoutes()
 	for {
 		c := &catalog.Create{ID: newID(), Pool: p.name, Description: d, Avoid: m.unreachableDomains(m.State(), p.name)}
-		if err := m.propose(m.life, &catalog.Change{Create: c}); !errors.Is(err, catalog.ErrNoSpace) || !m.evictTrash(p.name) {
-			return c.ID, translate(err)
+		err := m.propose(m.life, &catalog.Change{Create: c})
+		switch {
+		case !errors.Is(err, catalog.ErrNoSpace):
+		case m.evictTrash(p.name, func(domain string) bool { return !slices.Contains(c.Avoid, domain) }):
+			continue
+		case slices.ContainsFunc(m.State().Domains(p.name), func(d catalog.Domain) bool { return d.Free > 0 && slices.Contains(c.Avoid, d.Name) }):
+			err = fmt.Errorf("volume %s/%s: %w: there is no route to a LUN that has room", p.name, d.Name, ErrUnavailable)
 		}
+		return c.ID, translate(err)
 	}
 }
 
@@ -76,6 +82,9 @@ func (p *Pool) Create(name string, size uint64) error { return p.CreateWith(name
 func (p *Pool) CreateWith(name string, size uint64, copies int) error {
 	if err := checkPlainName(name); err != nil {
 		return err
+	}
+	if size == 0 {
+		return fmt.Errorf("%w: size: want at least %d bytes", catalog.ErrInvalid, p.Sector())
 	}
 	d := catalog.Description{Name: name, Size: size, Copies: copies}
 	return p.make(d, complete(false, func(inner *pool.Pool) error { return inner.Create(mainName, size) }))
@@ -153,7 +162,7 @@ func (p *Pool) copyDisk(source block.Disk, to string, copies int, progress func(
 	if err := checkPlainName(to); err != nil {
 		return err
 	}
-	size := source.Info().Size
+	size, copies := source.Info().Size, min(copies, p.manager.State().MostCopies(p.name))
 	return p.make(catalog.Description{Name: to, Size: size, Copies: copies}, complete(false, func(inner *pool.Pool) error {
 		if err := inner.Create(mainName, size); err != nil {
 			return err

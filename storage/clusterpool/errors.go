@@ -3,6 +3,7 @@ package clusterpool
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -39,3 +40,21 @@ type alias struct {
 }
 
 func (a alias) Unwrap() []error { return []error{a.error, a.also} }
+
+// rename gives an error of the private pool the names that users know.
+func (o *owned) rename(err error) error {
+	if err == nil {
+		return nil
+	}
+	names := strings.NewReplacer(`"`+mainName+`"`, `"`+o.legs.name+`"`, `"`+mainName+`@`, `"`+o.legs.name+`@`)
+	return reworded{err, names.Replace(err.Error())}
+}
+
+// reworded is an error with another text.
+type reworded struct {
+	cause error
+	text  string
+}
+
+func (r reworded) Error() string { return r.text }
+func (r reworded) Unwrap() error { return r.cause }

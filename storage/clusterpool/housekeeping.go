@@ -209,11 +209,16 @@ func (m *Manager) purge(v *catalog.Volume) error {
 	return nil
 }
 
-// evictTrash purges the oldest volume in the trash of a pool, and reports whether there was one.
-func (m *Manager) evictTrash(pool string) bool {
-	s := m.State()
+// evictTrash purges the oldest volume in the trash of a pool that frees slabs now in a domain that
+// needs them, and reports whether there was one.
+func (m *Manager) evictTrash(pool string, needs func(domain string) bool) bool {
+	s, templates := m.State(), map[catalog.ID]bool{}
+	for _, v := range s.Volumes {
+		templates[v.Base] = templates[v.Base] || !v.Deleting
+	}
+	helps := func(g catalog.Leg) bool { return needs(g.Domain) && m.reachable(&g) }
 	trash := selectVolumes(s, func(v *catalog.Volume) bool {
-		return v.Pool == pool && v.Trashed != 0 && !v.Deleting && len(s.ClonesOf(v.ID)) == 0
+		return v.Pool == pool && v.Trashed != 0 && !v.Deleting && !templates[v.ID] && slices.ContainsFunc(v.Legs, helps)
 	})
 	return len(trash) > 0 && m.purge(slices.MinFunc(trash, func(a, b *catalog.Volume) int { return cmp.Compare(a.Trashed, b.Trashed) })) == nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/internal/oplock"
+	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/pool"
 )
@@ -85,7 +86,11 @@ func (o *owned) begin(v *catalog.Volume) error {
 	if err := o.space.begin(o.content.pool.Needs()); err != nil || v.Incomplete {
 		return err
 	}
-	return o.followSize(v)
+	err := o.followSize(v)
+	if errors.Is(err, block.ErrNoSpace) && o.holder != task { // its VM runs with the old size until there is room
+		o.reported.Size, err = o.content.describe().Size, nil
+	}
+	return o.rename(err)
 }
 
 // followSize lets the volume grow to the size that the catalog has.
@@ -130,7 +135,7 @@ func (o *owned) report(u catalog.Update) error {
 // change runs an operation on the private pool, and reports its result.
 func (o *owned) change(u catalog.Update, f func(*pool.Pool) error) error {
 	if err := f(o.content.pool); err != nil {
-		return err
+		return o.rename(err)
 	}
 	if err := o.report(u); err != nil {
 		return err

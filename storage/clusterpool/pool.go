@@ -115,10 +115,35 @@ func (p *Pool) findVolume(name string) (*catalog.Volume, error) {
 
 func (p *Pool) findWritable(name string) (*catalog.Volume, error) {
 	v, err := p.findVolume(name)
-	if err == nil && v.Sealed {
-		return nil, fmt.Errorf("volume %s: %w: it is a template; use a linked clone of it", v.FullName(), block.ErrReadOnly)
+	if err != nil {
+		return nil, err
 	}
-	return v, err
+	return v, checkWritable(v)
+}
+
+func checkWritable(v *catalog.Volume) error {
+	if v.Sealed {
+		return fmt.Errorf("volume %s: %w: it is a template; use a linked clone of it", v.FullName(), block.ErrReadOnly)
+	}
+	return nil
+}
+
+// holdToWrite is hold for a task that changes a volume, which may have become a template since it was
+// found.
+func (m *Manager) holdToWrite(id catalog.ID) (*owned, error) {
+	o, err := m.hold(id, task, "")
+	if err != nil {
+		return nil, err
+	}
+	_, v, err := o.legs.owner()
+	if err == nil {
+		err = checkWritable(v)
+	}
+	if err != nil {
+		o.release()
+		return nil, err
+	}
+	return o, nil
 }
 
 var task = catalog.Holder{Kind: catalog.Task}
@@ -155,10 +180,16 @@ func disk(h *block.Handle, err error) (block.Disk, error) {
 
 func (p *Pool) open(v *catalog.Volume, snapshot string, how access) (*block.Handle, error) {
 	m := p.manager
-	if how != writing && m.lookup(v.ID) == nil {
+	var o *owned
+	var err error
+	switch {
+	case how == writing:
+		o, err = m.holdToWrite(v.ID)
+	case m.lookup(v.ID) == nil:
 		return m.openShared(v.ID, snapshot)
+	default:
+		o, err = m.hold(v.ID, task, "")
 	}
-	o, err := m.hold(v.ID, task, "")
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +227,7 @@ func (p *Pool) ResizeKeeping(name string, size uint64) error {
 	case size%uint64(p.Sector()) != 0 || size > pool.MaxSize(v.Extent):
 		return fmt.Errorf("%w: size: want a multiple of %d bytes up to %d for volume %s", catalog.ErrInvalid, p.Sector(), pool.MaxSize(v.Extent), v.FullName())
 	}
-	if err := p.edit(v, catalog.Edit{Grow: size}); err != nil || v.Owner != "" {
+	if err := p.edit(v, catalog.Edit{Grow: size}); err != nil || v.User() != "" {
 		return err
 	}
 	// Its next owner would do the same, but a reader would not.

@@ -28,7 +28,7 @@ func (p *Pool) holdPair(x pool.Pair) (*owned, pool.Pair, error) {
 	if err != nil {
 		return nil, x, err
 	}
-	o, err := p.manager.hold(v.ID, task, "")
+	o, err := p.manager.holdToWrite(v.ID)
 	return o, pool.Pair{Volume: mainName, Snapshot: innerName(snapshot)}, err
 }
 

@@ -86,7 +86,7 @@ func (p *space) grow(size uint64) error {
 		}
 		limit := grantTimeout
 		if errors.Is(err, catalog.ErrNoSpace) {
-			if limit = fullWait; p.manager.evictTrash(p.legs.pool.Name) {
+			if limit = fullWait; p.evictTrash(slabs) {
 				began = time.Now()
 			}
 		} else if !errors.Is(err, ErrUnavailable) {
@@ -97,6 +97,21 @@ func (p *space) grow(size uint64) error {
 		}
 	}
 	return nil
+}
+
+// evictTrash makes room in a domain in which a current leg cannot get so long.
+func (p *space) evictTrash(slabs uint32) bool {
+	s, v, err := p.legs.owner()
+	if err != nil {
+		return false
+	}
+	full := map[string]bool{}
+	for _, g := range v.Legs {
+		if g.State == catalog.Current && g.Length()+s.FreeIn(v.Pool, g.Domain) < slabs {
+			full[g.Domain] = true
+		}
+	}
+	return p.manager.evictTrash(v.Pool, func(domain string) bool { return full[domain] })
 }
 
 // reserve is how many slabs the volume should have ahead of its pool. In a pool that is short of

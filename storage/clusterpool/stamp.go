@@ -52,7 +52,7 @@ func (t *stamper) begin(definition string) error {
 	}
 	t.mu.Lock()
 	first := headers[0]
-	if len(definition) <= slab.MaxDefinition {
+	if slab.Fits(definition) {
 		t.definition = definition
 	}
 	if first != nil && definition == "" {

@@ -49,7 +49,7 @@ func (h *Header) Write(d block.Disk) error {
 	if err := r.read(new(Header)); err != nil && !errors.Is(err, ErrNone) && !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer) {
 		return err
 	}
-	return errors.Join(r.write(h), r.write(h))
+	return r.write(h)
 }
 
 // Erase zeroes the start of a LUN, with its header or any other.

@@ -3,6 +3,7 @@ package slab
 import (
 	"cmp"
 	"encoding/binary"
+	"encoding/json"
 	"slices"
 	"sync/atomic"
 
@@ -100,8 +101,14 @@ type LegHeader struct {
 	Definition string `json:"definition,omitempty"`
 }
 
-// MaxDefinition is the longest Definition that fits whatever its characters are.
+// MaxDefinition is the longest Definition.
 const MaxDefinition = (slotSize - unit) / 2
+
+// Fits reports whether a header has room for a Definition. JSON takes up to six bytes for one of its.
+func Fits(definition string) bool {
+	text, _ := json.Marshal(definition) // a string never fails
+	return len(definition) <= MaxDefinition && len(text) <= slotSize-unit/2
+}
 
 // Generation orders the headers of a volume's legs.
 type Generation struct {
@@ -125,7 +132,7 @@ func (l *Leg) ReadHeader() (*LegHeader, error) {
 	return h, nil
 }
 
-// WriteHeader replaces the leg's header.
+// WriteHeader replaces the leg's header in both slots.
 func (l *Leg) WriteHeader(h *LegHeader) error { return l.header.write(h) }
 
 // From returns the leg from an offset on as a disk, which is also a block.Aborter.

@@ -16,8 +16,8 @@ type Found struct {
 	catalog.Volume
 	Definition string
 	Era        uint32 // of its newest header
-	// Missing are the legs that its newest header calls current, and that were not found. One of them
-	// may have gone on alone.
+	// Missing are the legs that its newest header calls current, and that were not found whole. One of
+	// them may have gone on alone.
 	Missing []uint32
 	// Damage says why it cannot be used; it has no current leg then.
 	Damage error
@@ -36,8 +36,12 @@ type place struct {
 	slab uint32
 }
 
-// Rebuild finds the volumes of a pool from its LUNs alone. It writes nothing.
-func Rebuild(p *catalog.Pool, luns []*catalog.LUN, disk func(catalog.ID) block.Disk) ([]Found, error) {
+// Whole reports whether the data of a leg has all that its volume needs. The labels cannot tell: a leg
+// whose end is on a LUN that is missing looks like a shorter one.
+type Whole func(data block.Disk) (bool, error)
+
+// Rebuild finds the volumes of a pool from its LUNs alone. It writes nothing. whole may be nil.
+func Rebuild(p *catalog.Pool, luns []*catalog.LUN, disk func(catalog.ID) block.Disk, whole Whole) ([]Found, error) {
 	labels := map[legID]map[uint32]place{}
 	for _, l := range luns {
 		err := Size(p.Slab).ReadLabels(disk(l.ID), l.ID, l.Slabs, func(slab uint32, label Label) {
@@ -61,7 +65,7 @@ func Rebuild(p *catalog.Pool, luns []*catalog.LUN, disk func(catalog.ID) block.D
 	}
 	var all []Found
 	for _, id := range slices.Sorted(maps.Keys(legs)) {
-		f, err := describe(p, id, legs[id], disk)
+		f, err := describe(p, id, legs[id], disk, whole)
 		if err != nil {
 			return nil, err
 		}
@@ -90,11 +94,11 @@ func assemble(number uint32, places map[uint32]place) catalog.Leg {
 
 // describe reads the headers of a volume's legs. The one of the highest generation names the current
 // legs; the others will be copied anew. The result is nil for a volume that was never complete.
-func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(catalog.ID) block.Disk) (*Found, error) {
+func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(catalog.ID) block.Disk, whole Whole) (*Found, error) {
 	f := &Found{Volume: catalog.Volume{ID: id, Pool: p.Name, Legs: legs, LastLeg: legs[len(legs)-1].Number}}
 	var newest *LegHeader
 	var damage error
-	headers, blank := map[uint32]*LegHeader{}, map[uint32]bool{}
+	headed, blank := map[uint32]*Leg{}, map[uint32]bool{}
 	for _, g := range legs {
 		l := NewLeg(p, id, g.Number)
 		l.SetRuns(g.Runs, disk)
@@ -106,7 +110,7 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 		case err != nil:
 			return nil, fmt.Errorf("leg %d of volume %016x: %w", g.Number, id, err)
 		default:
-			if headers[g.Number] = h; newest == nil || h.Generation.Compare(newest.Generation) > 0 {
+			if headed[g.Number] = l; newest == nil || h.Generation.Compare(newest.Generation) > 0 {
 				newest = h
 			}
 		}
@@ -122,7 +126,14 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 	for _, number := range newest.Current {
 		f.LastLeg = max(f.LastLeg, number)
 		g := f.Leg(number)
-		if headers[number] == nil {
+		found := headed[number] != nil
+		if found && whole != nil {
+			var err error
+			if found, err = whole(headed[number].From(DataOffset)); err != nil {
+				return nil, fmt.Errorf("volume %s: %w", f.Name, err)
+			}
+		}
+		if !found {
 			if !blank[number] { // else its first header was cut short, so it has not gone on alone
 				f.Missing = append(f.Missing, number)
 			}
@@ -133,7 +144,7 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 		}
 	}
 	if f.Length == 0 {
-		f.Damage = errors.New("none of its current legs was found")
+		f.Damage = errors.New("none of its current copies was found whole")
 	}
 	for i := range f.Legs {
 		f.Legs[i].Runs = f.Legs[i].FirstRuns(f.Length)

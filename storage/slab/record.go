@@ -28,14 +28,14 @@ var (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// record is a JSON text in two slots at the start of a disk. A change is written to the slot that
-// does not have the newest one, so a power cut leaves the old text or the new one.
+// record is a JSON text in two slots at the start of a disk. A change is first written to the slot
+// that does not have the newest one, so a power cut leaves the old text or the new one. Then it goes to
+// the other, so damage to one slot does not bring the old text back.
 type record struct {
 	disk     block.Disk
 	magic    string
 	owner    [16]byte // what earlier users of the same blocks have left does not have it
 	sequence uint64   // of the newest text; its lowest bit is its slot
-	damaged  bool     // the other slot has something that is not valid
 }
 
 // sum checks a block, or a record, that begins with a magic of 8 bytes and the checksum of the rest.
@@ -55,14 +55,16 @@ func (r *record) write(v any) error {
 	copy(b, r.magic)
 	binary.LittleEndian.PutUint32(b[12:], Version)
 	copy(b[16:], r.owner[:])
-	binary.LittleEndian.PutUint64(b[32:], r.sequence+1)
 	binary.LittleEndian.PutUint32(b[40:], uint32(len(text)))
 	copy(b[recordHead:], text)
-	binary.LittleEndian.PutUint32(b[8:], sum(b))
-	if err := writeStable(r.disk, b, (r.sequence+1)%2*slotSize); err != nil {
-		return err
+	for range 2 {
+		binary.LittleEndian.PutUint64(b[32:], r.sequence+1)
+		binary.LittleEndian.PutUint32(b[8:], sum(b))
+		if err := writeStable(r.disk, b, (r.sequence+1)%2*slotSize); err != nil {
+			return err
+		}
+		r.sequence++
 	}
-	r.sequence++
 	return nil
 }
 
@@ -78,7 +80,7 @@ func (r *record) read(v any) error {
 	for i, err := range errs {
 		switch {
 		case errors.Is(err, ErrDamaged):
-			failure, r.damaged = ErrDamaged, true
+			failure = ErrDamaged
 		case errors.Is(err, ErrNone):
 		case err != nil:
 			return err

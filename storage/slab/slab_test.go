@@ -37,7 +37,7 @@ func example(t *testing.T) (data []byte, rebuild func() []Found, l *Leg, h *LegH
 	require.NoError(t, l.Label(0, 2, 1, 19))
 	require.NoError(t, l.WriteHeader(h))
 	return data, func() []Found {
-		found, err := Rebuild(examplePool, []*catalog.LUN{{ID: 5, Name: "x/1", Slabs: 4}}, lun)
+		found, err := Rebuild(examplePool, []*catalog.LUN{{ID: 5, Name: "x/1", Slabs: 4}}, lun, nil)
 		require.NoError(t, err)
 		return found
 	}, l, h
@@ -72,7 +72,7 @@ func TestRebuildAfterDamage(t *testing.T) {
 	require.Equal(t, []uint32{3}, rebuild()[0].Missing)
 
 	data[small.Offset(3)+100]++
-	require.Empty(t, rebuild()[0].Missing, "a torn header leaves the one before")
+	require.Equal(t, []uint32{3}, rebuild()[0].Missing, "one slot of a header is enough")
 	data[small.Offset(3)+slotSize+100]++
 	require.ErrorIs(t, rebuild()[0].Damage, ErrDamaged)
 	require.NoError(t, l.Unlabel(1, 21))

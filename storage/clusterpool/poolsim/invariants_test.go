@@ -99,7 +99,7 @@ func (w *world) checkLanding(lun string, c *pooltest.Command) {
 func (w *world) checkRebuild() {
 	synctest.Wait()
 	s := w.cluster.Log.State()
-	found, err := slab.Rebuild(s.Pools[poolName], s.LUNsOf(poolName), func(id catalog.ID) block.Disk { return w.luns[s.LUNs[id].String()].Inspect() })
+	found, err := slab.Rebuild(s.Pools[poolName], s.LUNsOf(poolName), func(id catalog.ID) block.Disk { return w.luns[s.LUNs[id].String()].Inspect() }, nil)
 	w.must(err)
 	for _, v := range w.vms {
 		x := s.Find(poolName, v.volume)
