@@ -144,7 +144,8 @@ func TestFreeList(t *testing.T) {
 				}
 			}
 			var ok bool
-			list, ok = cutSpan(list, p)
+			rest, refused := subtract(list, []claim{{Span: p}})
+			list, ok = rest, len(refused) == 0
 			if require.Equal(t, n == p.Count, ok); n == 0 {
 				list = addSpan(list, p)
 			}

@@ -10,19 +10,11 @@ import (
 // volume has a current leg of its full length.
 func (s *State) Check(pool string) (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
-	unclaimed := map[ID][]Span{}
-	claim := func(lun ID, p Span, by string) {
-		var ok bool
-		if unclaimed[lun], ok = cutSpan(unclaimed[lun], p); !ok {
-			add("%s has %d slabs from %d on LUN %016x, which are not all its own", by, p.Count, p.First, lun)
-		}
-	}
+	all, claims := map[ID][]Span{}, map[ID][]claim{}
 	for _, l := range s.LUNsOf(pool) {
-		if l.Slabs > 0 {
-			unclaimed[l.ID] = []Span{{0, l.Slabs}}
-		}
+		all[l.ID], claims[l.ID] = []Span{{0, l.Slabs}}, nil
 		for _, p := range l.Free {
-			claim(l.ID, p, "the free list")
+			claims[l.ID] = append(claims[l.ID], claim{p, "the free list"})
 		}
 	}
 	for _, v := range s.VolumesOf(pool) {
@@ -36,14 +28,16 @@ func (s *State) Check(pool string) (problems []string) {
 			if g.State == Current && g.Length() != v.Length {
 				add("leg %d of volume %s has %d slabs, not %d", g.Number, v.Name, g.Length(), v.Length)
 			}
-			for _, r := range g.Runs {
-				claim(r.LUN, r.Span, "volume "+v.Name)
-			}
 		}
+		v.addClaims(claims)
 	}
-	for _, id := range slices.Sorted(maps.Keys(unclaimed)) {
-		if len(unclaimed[id]) > 0 {
-			add("%s has slabs that are neither free nor in a leg: %v", s.LUNs[id], unclaimed[id])
+	for _, id := range slices.Sorted(maps.Keys(claims)) {
+		unclaimed, refused := subtract(all[id], claims[id])
+		for _, c := range refused {
+			add("%s has %d slabs from %d on LUN %016x, which are not all its own", c.by, c.Count, c.First, id)
+		}
+		if len(unclaimed) > 0 {
+			add("%s has slabs that are neither free nor in a leg: %v", s.LUNs[id], unclaimed)
 		}
 	}
 	return problems

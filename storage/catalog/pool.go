@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -166,19 +167,20 @@ func (s *State) adopt(a *Adopt) error {
 	if p == nil || p.ID != a.Pool.ID || !p.Adopting {
 		return fmt.Errorf("%w: pool %s is not being adopted", ErrStale, a.Pool.Name)
 	}
-	free := map[ID][]Span{}
+	claims, free := map[ID][]claim{}, map[ID][]Span{}
+	for _, v := range a.Volumes {
+		if s.Volumes[v.ID] != nil {
+			return fmt.Errorf("volume %s: %w", v.Name, ErrExists)
+		}
+		v.addClaims(claims)
+	}
 	for _, l := range s.LUNsOf(p.Name) {
 		free[l.ID] = l.Free
 	}
-	for _, v := range a.Volumes {
-		for _, g := range v.Legs {
-			for _, r := range g.Runs {
-				rest, ok := cutSpan(free[r.LUN], r.Span)
-				if !ok || s.Volumes[v.ID] != nil {
-					return fmt.Errorf("%w: volume %s has slabs that are not free", ErrInvalid, v.Name)
-				}
-				free[r.LUN] = rest
-			}
+	for _, id := range slices.Sorted(maps.Keys(claims)) {
+		var refused []claim
+		if free[id], refused = subtract(free[id], claims[id]); len(refused) > 0 {
+			return fmt.Errorf("%w: %s has slabs that are not free", ErrInvalid, refused[0].by)
 		}
 	}
 	for id, spans := range free {

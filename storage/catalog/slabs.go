@@ -26,14 +26,39 @@ func addSpan(list []Span, p Span) []Span {
 	return slices.Concat(before, []Span{p}, after)
 }
 
-// cutSpan returns a free list without some slabs, if it has them all.
-func cutSpan(list []Span, p Span) ([]Span, bool) {
-	i := slices.IndexFunc(list, func(f Span) bool { return f.First <= p.First && p.First < p.end() && p.end() <= f.end() })
-	if i < 0 {
-		return list, false
+// claim is slabs that somebody has.
+type claim struct {
+	Span
+	by string
+}
+
+// subtract returns a free list without the slabs of many claims, and those claims whose slabs it does
+// not have. It sorts the claims.
+func subtract(list []Span, claims []claim) (rest []Span, refused []claim) {
+	slices.SortStableFunc(claims, func(a, b claim) int { return cmp.Compare(a.First, b.First) })
+	list = slices.Clone(list)
+	for _, c := range claims {
+		for len(list) > 0 && list[0].end() <= c.First {
+			rest, list = append(rest, list[0]), list[1:]
+		}
+		if len(list) == 0 || c.First < list[0].First || c.end() <= c.First || c.end() > list[0].end() {
+			refused = append(refused, c)
+			continue
+		}
+		rest = append(rest, Span{list[0].First, c.First - list[0].First})
+		list[0] = Span{c.end(), list[0].end() - c.end()}
 	}
-	rest := slices.DeleteFunc([]Span{{list[i].First, p.First - list[i].First}, {p.end(), list[i].end() - p.end()}}, func(f Span) bool { return f.Count == 0 })
-	return slices.Concat(list[:i], rest, list[i+1:]), true
+	return slices.DeleteFunc(append(rest, list...), func(p Span) bool { return p.Count == 0 }), refused
+}
+
+// addClaims notes the slabs of a volume, by LUN.
+func (v *Volume) addClaims(claims map[ID][]claim) {
+	by := "volume " + v.Name
+	for _, g := range v.Legs {
+		for _, r := range g.Runs {
+			claims[r.LUN] = append(claims[r.LUN], claim{r.Span, by})
+		}
+	}
 }
 
 // FreeSlabs counts the free slabs of a LUN.
@@ -120,7 +145,7 @@ func (s *State) extend(pool string, g *Leg, n uint32) {
 		l, p := s.nextSpan(pool, g)
 		p.Count = min(p.Count, n)
 		l = s.editLUN(l.ID)
-		l.Free, _ = cutSpan(l.Free, p)
+		l.Free, _ = subtract(l.Free, []claim{{Span: p}})
 		if last := len(g.Runs) - 1; last >= 0 && g.Runs[last].LUN == l.ID && g.Runs[last].end() == p.First {
 			g.Runs[last].Count += p.Count
 		} else {

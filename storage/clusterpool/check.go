@@ -206,7 +206,10 @@ func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
 	}
 	defer source.Close()
 	return p.copyDisk(source, to, v.Copies, progress, func() error {
-		if !consistent(m.State().Volumes[v.ID].Leg(best.Number)) {
+		switch g := m.State().Volumes[v.ID].Leg(best.Number); {
+		case g == nil || g.State == catalog.Removed:
+			return fmt.Errorf("volume %s: its stale copy was deleted meanwhile", v.FullName())
+		case !consistent(g) || g.Dropped != best.Dropped:
 			return fmt.Errorf("volume %s: a current copy is back, and its resync has begun", v.FullName())
 		}
 		return nil

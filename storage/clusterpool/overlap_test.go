@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -209,4 +210,55 @@ func TestRemovalTakesDeadDiskBeforeItsSuccessor(t *testing.T) {
 			require.NotEqual(b, dead, b.lun("a:d").ID)
 		})
 	}
+}
+
+func TestMirrorGoesOnWithoutLUNThatHasShrunk(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, []string{"x/1", "y/1"}, func(b *bed) {
+		d := b.create("a", "v")
+		b.put(d, 0, 1)
+		b.luns["y/1"].Grow(2 << 20)
+		time.Sleep(time.Second)
+		select {
+		case err := <-startWrite(d, 0, 2):
+			require.NoError(b, err)
+		case <-time.After(5 * time.Minute):
+			require.Fail(b, "the write hangs")
+		}
+	})
+}
+
+// strand leaves the volume v with a stale copy on y/1, and its current one on x/1, which is off.
+func (b *bed) strand(d block.Disk) {
+	b.put(d, 0, 1)
+	b.luns["y/1"].SetPower(false)
+	b.put(d, 0, 2)
+	b.luns["x/1"].SetPower(false)
+	time.Sleep(10 * time.Second)
+	b.luns["y/1"].SetPower(true)
+	time.Sleep(10 * time.Second)
+}
+
+func TestFewerCopiesKeepTheOneThatCanBeSalvaged(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, []string{"x/1", "y/1"}, func(b *bed) {
+		b.strand(b.create("a", "v"))
+		require.NoError(b, b.pool("a").SetCopies("v", 1))
+		time.Sleep(10 * time.Minute)
+		require.NoError(b, b.pool("a").Salvage("v", "saved", nil))
+		b.expect(b.open("a", "saved"), 0, 1)
+	})
+}
+
+func TestSalvageFailsIfItsCopyWasResyncedMeanwhile(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, []string{"x/1", "y/1"}, func(b *bed) {
+		d := b.create("a", "v")
+		b.strand(d)
+		again := sync.OnceFunc(func() {
+			b.luns["x/1"].SetPower(true)
+			b.awaitCopies(2)
+			b.luns["y/1"].SetBroken(true)
+			b.put(d, 0, 3)
+			b.luns["y/1"].SetBroken(false)
+		})
+		require.ErrorContains(b, b.pool("a").Salvage("v", "saved", func(uint64) error { again(); return nil }), "resync")
+	})
 }

@@ -38,6 +38,8 @@ type repairStep struct {
 // plan chooses the next step that is possible now.
 func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
 	current, live := v.Count(catalog.Current), 0
+	// A stale leg stays while it may be all that is left to salvage.
+	served := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
 	for i := range v.Legs {
 		g := &v.Legs[i]
 		usable := m.reachable(g) && s.Fenced(g)
@@ -49,7 +51,9 @@ func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
 			continue
 		case g.State == catalog.Current:
 		case current >= v.Copies:
-			return repairStep{remove: g}
+			if served {
+				return repairStep{remove: g}
+			}
 		case g.Length()+s.FreeIn(v.Pool, g.Domain) < v.Length:
 			continue // it has no room to catch up, so another domain may take its place
 		case usable:

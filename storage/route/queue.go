@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -54,6 +55,7 @@ type request struct {
 	block.Request
 	original *block.Request
 	port     *Port
+	beyond   time.Time // when it was first held since it lies beyond the end
 	self     [1]*block.Request
 }
 
@@ -72,7 +74,7 @@ func (q *queue) open(allowed func(*catalog.State) bool, serves catalog.Route) *P
 }
 
 // send passes a request on, holds it or fails it. One beyond the end waits until the transport has
-// noticed that the LUN has grown.
+// noticed that the LUN has grown, at most for growthLimit.
 func (q *queue) send(queue int, w *request) {
 	q.mu.Lock()
 	through, err := q.through, w.port.err
@@ -91,12 +93,29 @@ func (q *queue) send(queue int, w *request) {
 	case q.refusal != nil:
 		err = q.refusal
 	default:
-		q.held = append(q.held, w)
+		if q.held = append(q.held, w); q.isBeyond(w) {
+			w.beyond = cmp.Or(w.beyond, time.Now())
+			time.AfterFunc(growthLimit-time.Since(w.beyond), q.failBeyond)
+		}
 	}
 	q.mu.Unlock()
 	if err != nil {
 		w.finish(err)
 	}
+}
+
+// isBeyond reports whether only the size of the LUN holds a request. The caller holds mu.
+func (q *queue) isBeyond(w *request) bool {
+	return q.through != nil && w.Offset+w.Length > q.info.Size
+}
+
+func (q *queue) failBeyond() {
+	q.failHeld(func(w *request) error {
+		if !q.isBeyond(w) || w.beyond.IsZero() || time.Since(w.beyond) < growthLimit {
+			return nil
+		}
+		return fmt.Errorf("%w: the LUN has only %d bytes; has it shrunk?", block.ErrRange, q.info.Size)
+	})
 }
 
 // Complete implements block.Completer.

@@ -22,6 +22,9 @@ const (
 	stallLimit = 20 * time.Second
 	// diskStallLimit is how long a node's disk may answer no request before its route is given up.
 	diskStallLimit = 10 * time.Second
+	// growthLimit is how long a request waits for a size that another node has seen. Transports poll it
+	// every 10 s.
+	growthLimit = 30 * time.Second
 	// holdLimit is how long requests wait for a route before they fail.
 	holdLimit = 2 * time.Minute
 )
