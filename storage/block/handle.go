@@ -12,13 +12,13 @@ import (
 type Handle struct {
 	backend  atomic.Pointer[backend]
 	readOnly bool
-	once     sync.Once
 	counts   [WriteZeroes + 1]struct{ requests, bytes atomic.Uint64 }
 	watch    atomic.Pointer[Changes] // nil unless the disk is being copied
 
-	mu      sync.Mutex // protects the fields below, and serializes changes of backend
-	closed  bool
-	resized func()
+	mu       sync.Mutex // protects the fields below, and serializes changes of backend
+	closed   bool
+	released chan struct{} // closed when the first Close has returned
+	resized  func()
 }
 
 // backend is the disk behind a handle. release may be nil.
@@ -141,14 +141,20 @@ func (h *Handle) OnResize(f func()) {
 }
 
 // Close releases the disk.
-func (h *Handle) Close() (err error) {
-	h.once.Do(func() {
-		h.mu.Lock()
-		h.closed = true
-		h.mu.Unlock()
-		if release := h.backend.Load().release; release != nil {
-			err = release()
-		}
-	})
-	return err
+func (h *Handle) Close() error {
+	h.mu.Lock()
+	first := !h.closed
+	if first {
+		h.closed, h.released = true, make(chan struct{})
+	}
+	h.mu.Unlock()
+	if !first {
+		<-h.released // a channel, since a release may wait for timers under testing/synctest
+		return nil
+	}
+	defer close(h.released)
+	if release := h.backend.Load().release; release != nil {
+		return release()
+	}
+	return nil
 }
