@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +24,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/iscsi"
 	"ringo/storage/iscsi/memtarget"
+	"ringo/storage/iscsi/pdu"
 )
 
 const withSAN = `
@@ -155,4 +157,22 @@ func TestSANErrorOutlastsTheTimeout(t *testing.T) {
 		require.NoError(t, err)
 		require.ErrorContains(t, n.VMs.List()[0].Start(), "connection refused")
 	})
+}
+
+// The release of the reservation finds a path that still counts as usable.
+func TestStopWhenTheArrayHasJustFailed(t *testing.T) {
+	_, n := load(t, 64*mib, withSAN)
+	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)}
+	var silent atomic.Bool
+	target.Misbehave = func(*pdu.Header) (f memtarget.Fault) {
+		if silent.Load() {
+			return memtarget.Lose
+		}
+		return f
+	}
+	join(t, n, target)
+	web := n.VMs.List()[0]
+	require.NoError(t, web.Start())
+	silent.Store(true)
+	require.NoError(t, web.Stop())
 }

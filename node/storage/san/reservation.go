@@ -16,8 +16,10 @@ import (
 )
 
 const (
-	// reserveTime bounds one attempt to take or release a reservation.
+	// reserveTime bounds one attempt to take or clear a reservation.
 	reserveTime = 5 * time.Second
+	// releaseTime bounds the release at a VM's end, which must not run into the timeout of its stop.
+	releaseTime = 2 * time.Second
 	// restorePause is between two attempts to take a lost reservation again.
 	restorePause = 500 * time.Millisecond
 	// OwnKey is set in the reservation keys of a node's own VMs. The keys of the cluster's
@@ -206,7 +208,7 @@ func (r *reservation) close() error {
 	r.end()
 	r.op.Lock()
 	defer r.op.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), reserveTime)
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTime)
 	defer cancel()
 	if usablePaths(r.lun.disk.Paths()) == 0 {
 		cancel() // the VM's end does not wait for a path
