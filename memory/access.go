@@ -22,35 +22,39 @@ func (s *Space) translate(g GPA) (h HPA, left uint64, sl *slot, ok bool) {
 }
 
 // ReadAt fills p from guest memory at a. A page that was never touched reads
-// as zeros and gets no frame.
+// as zeros and gets no frame, nor does a whole page that is compressed or in swap.
 func (s *Space) ReadAt(p []byte, a GPA) error {
 	for len(p) > 0 {
-		n := s.readSome(p, a)
-		if n == 0 {
-			n = s.readSome(p, s.home(a))
+		at := a
+		n, sl := s.readSome(p, at)
+		if sl == nil {
+			at = s.home(a)
+			n, sl = s.readSome(p, at)
+		}
+		if sl == nil {
+			return rangeError("read", a, uint64(len(p)), s.reason())
 		}
 		if n == 0 {
-			return rangeError("read", a, uint64(len(p)), s.reason())
+			s.gap(gapMissed)
+			var err error
+			if n, err = s.readMissing(sl, p, at); err != nil {
+				return rangeError("read", a, uint64(len(p)), err)
+			}
 		}
 		p, a = p[n:], a+GPA(n)
 	}
 	return nil
 }
 
-// readSome reads up to the end of one frame; 0 if a is not RAM.
-func (s *Space) readSome(p []byte, a GPA) int {
+// readSome reads up to the end of one frame; 0 if there is none. The slot is nil if a is not RAM.
+func (s *Space) readSome(p []byte, a GPA) (int, *slot) {
 	section := s.Enter()
 	defer s.Leave(section)
 	h, left, sl, ok := s.translate(a)
-	switch {
-	case ok:
-		return copy(p, s.bytes(h, min(left, uint64(len(p)))))
-	case sl == nil || s.closed.Load():
-		return 0
+	if !ok {
+		return 0, sl
 	}
-	n := min(uint64(len(p)), uint64(Page4K)-uint64(a)&pageMask)
-	clear(p[:n])
-	return int(n)
+	return copy(p, s.bytes(h, min(left, uint64(len(p))))), sl
 }
 
 // reason is why an address is no RAM.
@@ -65,8 +69,13 @@ func (s *Space) reason() error {
 // ErrReadOnly.
 func (s *Space) WriteAt(p []byte, a GPA) error { return s.writeAt(p, a, false) }
 
-// WriteROM is WriteAt for the VM's owner, who fills ROM too.
-func (s *Space) WriteROM(p []byte, a GPA) error { return s.writeAt(p, a, true) }
+// WriteROM is WriteAt for the VM's owner, who fills ROM too, and plugs what it writes to.
+func (s *Space) WriteROM(p []byte, a GPA) error {
+	if err := s.plugOwned(a, uint64(len(p))); err != nil {
+		return err
+	}
+	return s.writeAt(p, a, true)
+}
 
 func (s *Space) writeAt(p []byte, a GPA, rom bool) error {
 	for len(p) > 0 {

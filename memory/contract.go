@@ -118,6 +118,17 @@ type WriteLogger interface {
 	Collect()
 }
 
+// AccessTracker is a further ability of a Stage2: it tells which pages the guest accesses.
+type AccessTracker interface {
+	// TracksAccess is false if the processor sets no accessed bits.
+	TracksAccess() bool
+	// Accessed gives the pages of the 2 MiB at g whose accessed bits are set: all of them for a large
+	// page. After a reset the processor sets a bit again once Flush has returned.
+	Accessed(g GPA, reset bool) PageSet
+	// Split maps the 2 MiB at g, if they are mapped, in pages of 4 KiB. The error is ErrNoFrames.
+	Split(g GPA) error
+}
+
 // Guest is a VM's physical memory as device models and loaders see it. Every
 // access is checked; writes mark pages dirty; an access may wait for a frame.
 type Guest interface {
@@ -138,6 +149,7 @@ type Slot struct {
 	GPA      GPA
 	Size     uint64
 	ReadOnly bool // guest writes are dropped (ROM)
+	Hotplug  bool // its chunks of 2 MiB are RAM only while they are plugged
 }
 
 // Pinned is a list of host-virtual pieces in guest order, held until Release.

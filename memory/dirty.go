@@ -36,7 +36,7 @@ type logPart struct {
 // dirtyChunk is the dirty pages of the chunk at gpa.
 type dirtyChunk struct {
 	gpa   GPA
-	pages [wordsPerChunk]uint64
+	pages PageSet
 }
 
 func newLogPart(sl *slot, g, end GPA) logPart {
@@ -135,27 +135,7 @@ func (v *logView) each(f func(p *logPart, g, end GPA) error) error {
 
 // each calls f for every page of the chunk that is set, in ascending order.
 func (d *dirtyChunk) each(f func(GPA)) {
-	for i, word := range d.pages {
-		for ; word != 0; word &= word - 1 {
-			f(d.gpa + GPA(i*64+bits.TrailingZeros64(word))<<pageShift)
-		}
+	for i := range d.pages.all() {
+		f(pageAt(d.gpa, i))
 	}
-}
-
-// runs calls f for every run of pages that are set.
-func (d *dirtyChunk) runs(f func(g GPA, n uint64) error) error {
-	isSet := func(i int) bool { return i < entryCount && d.pages[i/64]>>(i%64)&1 != 0 }
-	for i := 0; i < entryCount; i++ {
-		start := i
-		for isSet(i) {
-			i++
-		}
-		if i == start {
-			continue
-		}
-		if err := f(d.gpa+GPA(start)<<pageShift, uint64(i-start)<<pageShift); err != nil {
-			return err
-		}
-	}
-	return nil
 }

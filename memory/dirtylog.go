@@ -136,7 +136,7 @@ func (d *dirtyLog) take(p *logPart, g GPA) error {
 	for i := range words {
 		dirty.pages[i] = words[i].Swap(0)
 	}
-	err := dirty.runs(func(g GPA, n uint64) error {
+	err := dirty.pages.runs(dirty.gpa, func(g GPA, n uint64) error {
 		return d.space.expectWrites(p.slot, g, n)
 	})
 	if err != nil {

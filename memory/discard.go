@@ -11,63 +11,74 @@ type Splitter interface{ Split(HPA) bool }
 // Pinned frames stay, and are reported as ErrPinned after the rest is done.
 // The caller holds no lock that an exit needs.
 func (s *Space) Discard(g GPA, n uint64) error {
+	d := s.NewDiscarder()
+	defer d.Finish()
+	return d.Add(g, n)
+}
+
+// Discarder is Discard for many ranges, which share TLB flushes.
+type Discarder struct {
+	space *Space
+	freed []frame // out of use, and perhaps still reachable
+}
+
+// NewDiscarder makes one. Finish must follow the last Add.
+func (s *Space) NewDiscarder() Discarder { return Discarder{space: s} }
+
+// discardBatch is how many frames wait for one flush.
+const discardBatch = 1024
+
+// Add is Discard, except that a CPU may reach the frames until Finish.
+func (d *Discarder) Add(g GPA, n uint64) error {
+	s := d.space
 	if (uint64(g)|n)&pageMask != 0 {
 		return rangeError("discard", g, n, ErrAlignment)
 	}
 	if err := s.contains(g, n, true); err != nil {
 		return rangeError("discard", g, n, err)
 	}
-	r := reclaimer{space: s}
 	var pinned bool
 	for at, end := g, g+GPA(n); at < end; {
 		sl := s.find(at)
 		next := min(end, sl.end(), at&^largeMask+GPA(Page2M))
-		err := r.chunk(sl, at, next)
+		err := d.chunk(sl, at, next)
 		if err != nil && !errors.Is(err, ErrPinned) {
-			r.finish()
 			return rangeError("discard", at, uint64(next-at), err)
 		}
 		pinned = pinned || err != nil
 		at = next
 	}
-	r.finish()
 	if pinned {
 		return rangeError("discard", g, n, ErrPinned)
 	}
 	return nil
 }
 
-// reclaimer collects frames that went out of use and frees them when nobody
-// can reach them any more.
-type reclaimer struct {
-	space *Space
-	freed []frame
-}
-
-// reclaimBatch is how many frames wait for one flush.
-const reclaimBatch = 1024
-
-// finish flushes and frees what was collected. No lock is held.
-func (r *reclaimer) finish() {
-	if len(r.freed) == 0 {
+// Finish flushes, and frees the frames. No lock is held.
+func (d *Discarder) Finish() {
+	if len(d.freed) == 0 {
 		return
 	}
-	s := r.space
+	d.space.quiesce()
+	for _, f := range d.freed {
+		d.space.give(f.hpa, f.size)
+	}
+	d.freed = d.freed[:0]
+	d.space.Wake() // for those who wait for a page that was Loading
+}
+
+// quiesce returns when neither a CPU nor a Section can use a frame that was not Present at the call.
+func (s *Space) quiesce() {
 	s.stage2.Flush()
 	s.freed.Add(1) // before the wait: see Generation
 	s.readers.wait()
-	for _, f := range r.freed {
-		s.alloc.Free(f.hpa, f.size)
-		s.used.Add(-uint64(f.size))
-	}
-	r.freed = r.freed[:0]
 }
 
 // slot takes every frame of a slot.
-func (r *reclaimer) slot(sl *slot) error {
+func (d *Discarder) slot(sl *slot) error {
 	for g := sl.GPA; g < sl.end(); {
 		next := min(sl.end(), g&^largeMask+GPA(Page2M))
-		if err := r.chunk(sl, g, next); err != nil {
+		if err := d.chunk(sl, g, next); err != nil {
 			return err
 		}
 		g = next
@@ -76,33 +87,33 @@ func (r *reclaimer) slot(sl *slot) error {
 }
 
 // chunk takes the frames of [g, end), which lies in one chunk.
-func (r *reclaimer) chunk(sl *slot, g, end GPA) error {
-	if len(r.freed) >= reclaimBatch {
-		r.finish()
+func (d *Discarder) chunk(sl *slot, g, end GPA) error {
+	if len(d.freed) >= discardBatch {
+		d.Finish()
 	}
 	c := sl.chunk(g)
 	c.mu.Lock()
 	touched := c.touched()
 	var err error
 	if touched {
-		err = r.locked(sl, c, g, end)
+		err = d.locked(sl, c, g, end)
 	}
 	c.mu.Unlock()
 	if touched {
-		r.space.mark(g, uint64(end-g))
+		d.space.mark(g, uint64(end-g))
 	}
 	return err
 }
 
 // locked is chunk where there is something to take and c is locked.
-func (r *reclaimer) locked(sl *slot, c *chunk, g, end GPA) error {
-	s := r.space
+func (d *Discarder) locked(sl *slot, c *chunk, g, end GPA) error {
+	s := d.space
 	whole := c.whole.load()
 	switch {
 	case whole.pins() > 0:
 		return ErrPinned
 	case whole.present() && end-g < GPA(Page2M):
-		if !r.breakWhole(c) {
+		if !s.breakWhole(c, whole.frame()) {
 			h := whole.frame() + HPA(g&largeMask)
 			clear(s.bytes(h, uint64(end-g)))
 			return nil
@@ -112,63 +123,68 @@ func (r *reclaimer) locked(sl *slot, c *chunk, g, end GPA) error {
 			return err
 		}
 		c.whole.store(record(Zero))
-		r.freed = append(r.freed, frame{g, whole.frame(), Page2M})
+		d.freed = append(d.freed, frame{g, whole.frame(), Page2M})
 		return nil
 	}
-	return r.pages(sl, c, g, end)
+	return d.pages(sl, c, g, end)
 }
 
-// breakWhole makes page records of a frame of 2 MiB, of which a part is to
-// go, if the allocator can split it. If not the part is cleared and stays.
-func (r *reclaimer) breakWhole(c *chunk) bool {
-	h := c.whole.load().frame()
-	if split, ok := r.space.alloc.(Splitter); !ok || !split.Split(h) {
+// breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
+func (s *Space) breakWhole(c *chunk, h HPA) bool {
+	if split, ok := s.alloc.(Splitter); !ok || !split.Split(h) {
 		return false
 	}
 	p := new([entryCount]cell)
 	for i := range p {
 		p[i].store(presentRecord(h + HPA(i)<<pageShift))
 	}
-	r.space.records.Add(pagesBytes)
+	s.records.Add(pagesBytes)
 	c.pages.Store(p)
 	c.whole.store(0)
 	return true
 }
 
-// pages takes the frames of single pages.
-func (r *reclaimer) pages(sl *slot, c *chunk, g, end GPA) error {
-	p := c.pages.Load()
+// pages takes single pages, wherever they are.
+func (d *Discarder) pages(sl *slot, c *chunk, g, end GPA) error {
+	cells, base := c.pages.Load(), g&^largeMask
+	var pages PageSet
 	var pinned error
 	for ; g < end; g += GPA(Page4K) {
-		cell := &p[pageIndex(g)]
-		old := cell.load()
-		if !old.present() {
-			cell.store(record(Zero))
-			continue
-		}
-		if old.pins() > 0 {
+		if cells[pageIndex(g)].load().pins() > 0 {
 			pinned = ErrPinned
-			continue
+		} else {
+			pages.add(pageIndex(g))
 		}
-		if err := sl.table.Unmap(g, uint64(Page4K)); err != nil {
+	}
+	err := pages.runs(base, func(g GPA, n uint64) error {
+		if err := sl.table.Unmap(g, n); err != nil {
 			return err
 		}
-		cell.store(record(Zero))
-		r.freed = append(r.freed, frame{g, old.frame(), Page4K})
+		for end := g + GPA(n); g < end; g += GPA(Page4K) {
+			d.page(c, g)
+		}
+		return nil
+	})
+	d.space.tidy(c, base)
+	if err != nil {
+		return err
 	}
-	r.merge(c, p)
 	return pinned
 }
 
-// merge drops the page records when no page is left and all are alike, so
-// that the chunk can have a frame of 2 MiB again.
-func (r *reclaimer) merge(c *chunk, p *[entryCount]cell) {
-	for i := range p {
-		if p[i].load() != record(Zero) {
-			return
-		}
+// page takes one page that is neither mapped nor pinned.
+func (d *Discarder) page(c *chunk, g GPA) {
+	s, i := d.space, pageIndex(g)
+	switch r := c.pages.Load()[i].load(); r.state() {
+	case Present, Evicting, Loading:
+		d.freed = append(d.freed, frame{g, r.frame(), Page4K})
+	case Compressed:
+		s.backing.Store.Free(r.handle())
+	case Remote:
+		defer s.Wake()
 	}
-	c.whole.store(record(Zero))
-	c.pages.Store(nil)
-	r.space.records.Add(^uint64(pagesBytes - 1))
+	s.set(c, i, record(Zero))
+	if c.paging != nil {
+		c.paging.ages.expirePage(i)
+	}
 }

@@ -5,6 +5,8 @@
 //     it the vendors' entry formats;
 //   - Space, a VM's slots with a record per frame: faults, access from Go,
 //     pins, quick ways for devices, and frames that are given back;
+//   - paging of a dynamic Space, by its Backing: working sets, eviction, loads, large
+//     pages, hot-add; and the Remote pages of a post-copy migration;
 //   - Movable, a slot that follows a PCI BAR;
 //   - the dirty logs of a Space;
 //   - Arena, frames for tests and plain Linux;
@@ -15,8 +17,8 @@
 //
 // Imports allowed: none.
 //
-// Lock order: a dirty log, then a chunk, then a Movable, then Table.change, then Table.walkers.
-// No lock is held while the CPUs are flushed or a frame is waited for.
+// Lock order: a dirty log, plugMu or reclaim.mu; then a chunk; then a Movable, or the locks of a
+// Backing; then Table.change, then Table.walkers. No chunk is locked while the CPUs are flushed or a frame is waited for.
 //
 // Sources: AMD APM volume 2 section 15.25 "Nested Paging"; Intel SDM volume
 // 3C section 29.3 "The Extended Page Table Mechanism (EPT)".

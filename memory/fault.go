@@ -3,14 +3,14 @@ package memory
 import "errors"
 
 // Fault makes the page at g present for access, as a stage-2 fault asks. The
-// error is ErrNotRAM, ErrReadOnly for a write to ROM, or ErrNoFrames: then
-// the caller waits and tries again, and nothing is lost. The same page may be
+// error is ErrNotRAM, ErrReadOnly for a write to ROM, ErrLost, or ErrNoFrames: then
+// the caller waits and tries again, and nothing is lost. Fault itself never waits. The same page may be
 // faulted by several vCPUs at once. A Movable is present in its aperture only.
 func (s *Space) Fault(g GPA, access Prot) error {
 	sl := s.find(g)
 	if sl == nil {
 		sl, g = s.aperture(g)
-	} else if _, home := sl.table.(apertureTable); home {
+	} else if sl.movable() {
 		sl = nil
 	}
 	return s.fault(sl, g, access)
@@ -26,38 +26,77 @@ func (s *Space) fault(sl *slot, g GPA, access Prot) error {
 	}
 	c := sl.chunk(g)
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	f, err := s.populate(sl, c, g)
-	if err != nil {
-		return err
+	f, l, err := s.populate(sl, c, g)
+	if err == nil {
+		err = s.enterFrame(sl, f, g, access)
 	}
-	return s.enterFrame(sl, f, g, access)
+	c.mu.Unlock()
+	if l != nil {
+		l.start()
+	} else if err != nil && errors.Is(err, ErrLost) {
+		s.lost(err)
+	}
+	return err
 }
 
-// populate finds or makes the frame behind g. c is locked.
-func (s *Space) populate(sl *slot, c *chunk, g GPA) (frame, error) {
+// populate finds or makes the frame behind g, as it is to be mapped. c is locked. The load is as
+// that of pageIn.
+func (s *Space) populate(sl *slot, c *chunk, g GPA) (frame, *load, error) {
 	if s.closed.Load() {
-		return frame{}, ErrClosed
+		return frame{}, nil, ErrClosed
 	}
-	if f, ok := c.frameOf(g); ok {
-		return f, nil
+	f, ok := c.frameOf(g)
+	if !ok {
+		if l, err := s.allocate(sl, c, g); err != nil {
+			return frame{}, l, err
+		}
+		f, _ = c.frameOf(g)
+	}
+	switch p := c.paging; {
+	case p == nil:
+	case p.large:
+		p.touchAll(allPages)
+		f = frame{g &^ largeMask, f.hpa &^ largeMask, Page2M}
+	default:
+		p.touch(pageIndex(g))
+	}
+	return f, nil, nil
+}
+
+// allocate makes the page at g Present. c is locked.
+func (s *Space) allocate(sl *slot, c *chunk, g GPA) (*load, error) {
+	if c.unplugged() {
+		return nil, ErrNotRAM
 	}
 	if s.large && c.pages.Load() == nil && sl.holds2M(g) {
 		h, err := s.take(Page2M)
 		if err == nil {
-			c.whole.store(presentRecord(h))
-			return frame{g &^ largeMask, h, Page2M}, nil
+			s.install(sl, c, h)
+			return nil, nil
 		}
 		if !errors.Is(err, ErrNoFrames) {
-			return frame{}, err
+			return nil, err
 		}
 	}
-	h, err := s.take(Page4K)
-	if err != nil {
-		return frame{}, err
+	if s.pageable(sl) || c.paging != nil {
+		s.pagingOf(c)
+		return s.pageIn(c, g)
 	}
-	s.pagesOf(c)[pageIndex(g)].store(presentRecord(h))
-	return frame{g &^ pageMask, h, Page4K}, nil
+	h, err := s.take(Page4K)
+	if err == nil {
+		s.pagesOf(c)[pageIndex(g)].store(presentRecord(h))
+	}
+	return nil, err
+}
+
+// install gives an untouched chunk a frame of 2 MiB. One that can be evicted has page records at once.
+func (s *Space) install(sl *slot, c *chunk, h HPA) {
+	if !s.pageable(sl) || !s.breakWhole(c, h) {
+		c.whole.store(presentRecord(h))
+		return
+	}
+	p := s.pagingOf(c)
+	p.large, s.freshIn(p)[0] = true, allPages
 }
 
 // pagesOf makes the page records of c if there are none. c is locked and has
@@ -88,10 +127,19 @@ func (s *Space) take(size PageSize) (HPA, error) {
 		}
 	}
 	h, err := s.alloc.Alloc(size)
+	if err != nil && size == Page4K && s.backing != nil && s.waitMode() == WaitUrgently {
+		h, err = s.backing.Frames.Overdraw()
+	}
 	if err != nil {
 		s.used.Add(-uint64(size))
 	}
 	return h, err
+}
+
+// give frees a frame that nobody can reach.
+func (s *Space) give(h HPA, size PageSize) {
+	s.alloc.Free(h, size)
+	s.used.Add(-uint64(size))
 }
 
 // enterFrame gives the guest access to g in f. Where a dirty log runs, pages
@@ -145,18 +193,4 @@ func (s *Space) Populate(g GPA, n uint64) error {
 		g, n = g+GPA(step), n-step
 	}
 	return nil
-}
-
-// demand makes the page at g present for an access from Go, and waits for a
-// frame if the Space knows how.
-func (s *Space) demand(g GPA) error {
-	for {
-		err := s.fault(s.find(g), g, Read)
-		if err == nil || s.wait == nil || !errors.Is(err, ErrNoFrames) {
-			return err
-		}
-		if err := s.wait(); err != nil {
-			return err
-		}
-	}
 }

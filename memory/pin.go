@@ -66,6 +66,9 @@ func (s *Space) tryPin(c *chunk, g GPA, n uint64) ([]byte, error) {
 		return nil, fmt.Errorf("frame at GPA %#x has %d pins: %w", uint64(f.gpa), recordMaxPins, ErrPinned)
 	}
 	cell.store(r + recordPin)
+	if c.paging != nil {
+		c.paging.touch(pageIndex(g))
+	}
 	off := uint64(g - f.gpa)
 	return s.bytes(f.hpa+HPA(off), min(n, uint64(f.size)-off)), nil
 }

@@ -60,7 +60,9 @@ func (s *Space) pinPresent(c *chunk, g GPA, n uint64) ([]byte, *cell) {
 	if !r.present() {
 		if pages := c.pages.Load(); pages != nil {
 			cell, off, size = &pages[pageIndex(g)], uint64(g)&pageMask, uint64(Page4K)
-			r = cell.load()
+			if r = cell.load(); r.present() && c.paging != nil {
+				c.paging.touch(pageIndex(g))
+			}
 		}
 	}
 	ok := r.present() && n <= size-off && r.pins() < recordMaxPins && !s.closed.Load()

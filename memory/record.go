@@ -9,34 +9,49 @@ import (
 type State uint8
 
 const (
-	Absent  State = iota // never touched: reads as zeros, has no frame
-	Zero                 // given back by Discard: reads as zeros, has no frame
-	Present              // in a frame
+	Absent     State = iota // never touched: reads as zeros, has no frame
+	Zero                    // given back by Discard: reads as zeros, has no frame
+	Present                 // in a frame
+	Unplugged               // of a whole chunk in a Hotplug slot: no RAM
+	Evicting                // in a frame that is unmapped; an access takes it back
+	Compressed              // in the Store
+	Swapped                 // in swap
+	Loading                 // in swap, and being read into its frame
+	Remote                  // at the source of a post-copy migration
+	Lost                    // unreadable
+	numStates
 )
 
 // record is what a Space knows of one frame, or of a page that has none. The
 // Space that holds the record owns the frame, and nobody else refers to it.
 //
-//	bits 2:0    state
-//	bits 23:8   pins
-//	bits 63:24  number of the frame's first 4 KiB, when present
+//	bits 3:0    state
+//	bit  4      a Remote page was requested
+//	bits 23:8   pins, when Present
+//	bits 63:24  number of the frame's first 4 KiB, or the Handle when Compressed
 type record uint64
 
 const (
-	recordStateMask = 7
+	recordStateMask = 15
+	recordRequested = 1 << 4
 	recordPin       = 1 << 8
 	recordMaxPins   = 1<<16 - 1
 	recordFrame     = 24
 )
 
-func presentRecord(h HPA) record {
-	return record(h)>>pageShift<<recordFrame | record(Present)
-}
+func frameRecord(s State, h HPA) record { return record(h)>>pageShift<<recordFrame | record(s) }
+func presentRecord(h HPA) record        { return frameRecord(Present, h) }
+func handleRecord(h Handle) record      { return record(h)<<recordFrame | record(Compressed) }
 
-func (r record) state() State  { return State(r & recordStateMask) }
-func (r record) present() bool { return r.state() == Present }
-func (r record) pins() uint64  { return uint64(r) / recordPin & recordMaxPins }
-func (r record) frame() HPA    { return HPA(r >> recordFrame << pageShift) }
+func (r record) state() State   { return State(r & recordStateMask) }
+func (r record) present() bool  { return r.state() == Present }
+func (r record) pins() uint64   { return uint64(r) / recordPin & recordMaxPins }
+func (r record) frame() HPA     { return HPA(r >> recordFrame << pageShift) }
+func (r record) handle() Handle { return Handle(r >> recordFrame) }
+func (r record) inSwap() bool   { return r.state() == Swapped || r.state() == Loading }
+
+// holds tells whether the record's page has a content of its own.
+func (r record) holds() bool { return r.present() || r.state() >= Evicting }
 
 // cell holds a record. It changes only under its chunk's lock, and may be
 // read by anyone in a Section.
@@ -51,11 +66,13 @@ type chunk struct {
 	mu    sync.Mutex
 	whole cell
 	pages atomic.Pointer[[entryCount]cell]
+	// paging is nil unless pages may be away: in a dynamic Space, and after a post-copy migration.
+	paging *paging
 }
 
 // chunkBytes and pagesBytes are what a chunk and its page records take.
 const (
-	chunkBytes = 24
+	chunkBytes = 32
 	pagesBytes = entryCount * 8
 )
 
@@ -80,9 +97,13 @@ type frame struct {
 	size PageSize
 }
 
-// frameOf is the frame behind g. It needs no lock: page records are there
-// before whole is cleared, and are taken away only when no page is left, so a
-// page in memory is never missed.
+// mapsLarge tells whether the chunk, which is locked, is one frame of 2 MiB to the guest.
+func (c *chunk) mapsLarge() bool {
+	return c.whole.load().present() || c.paging != nil && c.paging.large
+}
+
+// frameOf is the frame behind g. It needs no lock, but may then miss a page that is
+// becoming Present: only the lock tells where a page without a frame is.
 func (c *chunk) frameOf(g GPA) (frame, bool) {
 	if r := c.whole.load(); r.present() {
 		return frame{g &^ largeMask, r.frame(), Page2M}, true

@@ -30,6 +30,12 @@ func (s *slot) prot() Prot {
 	return RWX
 }
 
+// movable tells whether the slot is the home of a Movable.
+func (s *slot) movable() bool {
+	_, ok := s.table.(apertureTable)
+	return ok
+}
+
 // end is the address after the slot.
 func (s *slot) end() GPA { return s.GPA + GPA(s.Size) }
 
@@ -49,11 +55,18 @@ func newSlot(s Slot, table slotTable) (*slot, error) {
 	case s.Size == 0 || (uint64(s.GPA)|s.Size)&pageMask != 0:
 		return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: give whole pages of 4 KiB: %w",
 			s.Name, s.Size, uint64(s.GPA), ErrAlignment)
+	case s.Hotplug && (uint64(s.GPA)|s.Size)&largeMask != 0:
+		return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: give whole chunks of 2 MiB: %w",
+			s.Name, s.Size, uint64(s.GPA), ErrAlignment)
 	case end < s.Size || end > maxGPA:
 		return nil, fmt.Errorf("slot %q: %#x bytes at GPA %#x: %w", s.Name, s.Size, uint64(s.GPA), ErrOutOfRange)
 	}
 	first := uint64(s.GPA) >> largeShift
-	return &slot{s, first, make([]chunk, (end-1)>>largeShift-first+1), table}, nil
+	chunks := make([]chunk, (end-1)>>largeShift-first+1)
+	for i := 0; s.Hotplug && i < len(chunks); i++ {
+		chunks[i].whole.store(record(Unplugged))
+	}
+	return &slot{s, first, chunks, table}, nil
 }
 
 // list gives the slots in ascending order. The list is replaced, never changed.

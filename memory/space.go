@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Space is a VM's physical memory. It implements Guest.
@@ -19,7 +20,20 @@ type Space struct {
 	slots  atomic.Pointer[[]*slot]
 	large  bool // the stage-2 table takes pages of 2 MiB
 	quota  uint64
-	wait   func() error
+	made   time.Time
+
+	backing  *Backing      // nil unless it is dynamic
+	tracker  AccessTracker // stage2, if the Space is dynamic and the processor sets accessed bits
+	onLost   func(error)
+	onGap    func(gapKind)
+	remote   atomic.Pointer[func(GPA)]
+	waiters  waitQueue
+	reclaim  reclaim
+	counters counters
+	pinQuota atomic.Uint64
+
+	plugMu  sync.Mutex // serializes Plug and Unplug
+	plugged atomic.Uint64
 
 	used    atomic.Uint64 // bytes in frames
 	records atomic.Uint64 // bytes in page records
@@ -42,29 +56,32 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 	if stage2 == nil {
 		stage2 = noStage2{}
 	}
-	s := &Space{alloc: alloc, stage2: stage2, quota: quota, large: true}
+	s := &Space{alloc: alloc, stage2: stage2, quota: quota, large: true, made: time.Now()}
 	s.writes, _ = stage2.(WriteLogger)
 	if m, ok := stage2.(interface{ MaxPage() PageSize }); ok {
 		s.large = m.MaxPage() >= Page2M
 	}
 	s.slots.Store(new([]*slot))
-	for _, sl := range slots {
-		if err := s.AddSlot(sl); err != nil {
-			return nil, err
-		}
+	if err := s.addSlots(slots); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
 
-// OnNoFrames sets what an access from Go calls when there is no frame: wait
-// returns nil when it is worth another try. Without it such an access fails
-// with ErrNoFrames. It is set before the memory is used.
-func (s *Space) OnNoFrames(wait func() error) { s.wait = wait }
+func (s *Space) addSlots(slots []Slot) error {
+	for _, sl := range slots {
+		if err := s.AddSlot(sl); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
-// Size is the number of bytes of RAM.
-func (s *Space) Size() (n uint64) {
+// Size is the number of bytes of RAM, with what is plugged.
+func (s *Space) Size() uint64 {
+	n := s.plugged.Load()
 	for _, sl := range s.list() {
-		if _, movable := sl.table.(apertureTable); !sl.ReadOnly && !movable {
+		if !sl.ReadOnly && !sl.movable() && !sl.Hotplug {
 			n += sl.Size
 		}
 	}
@@ -144,14 +161,16 @@ func (s *Space) Close() error {
 			return fmt.Errorf("close memory %q: %d pins are held: release them first: %w", sl.Name, n, ErrPinned)
 		}
 	}
-	r := reclaimer{space: s}
+	s.Wake()
+	s.reclaim.mu.Lock() // no scan or eviction uses the stage-2 table afterwards
+	defer s.reclaim.mu.Unlock()
+	d := s.NewDiscarder()
+	defer d.Finish()
 	for _, sl := range s.list() {
-		if err := r.slot(sl); err != nil {
-			r.finish()
+		if err := d.slot(sl); err != nil {
 			return fmt.Errorf("close memory %q: %w", sl.Name, err)
 		}
 	}
-	r.finish()
 	return nil
 }
 

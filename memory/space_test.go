@@ -85,28 +85,6 @@ func TestFaultWithoutFramesLosesNothing(t *testing.T) {
 	}
 }
 
-func TestAccessWaitsForAFrame(t *testing.T) {
-	m := newMachine(t, 2*mib, 0, ram(0, 4*mib))
-	defer m.end(t)
-	var g memory.GPA
-	for m.Fault(g, memory.Write) == nil {
-		g += 4096
-	}
-	waits := 0
-	m.OnNoFrames(func() error {
-		waits++
-		return m.Discard(memory.GPA(waits-1)*4096, 4096)
-	})
-	require.NoError(t, m.WriteAt([]byte("late"), g))
-	require.Equal(t, 1, waits)
-	p, err := m.Pin(g+4096, 8, true)
-	require.NoError(t, err)
-	require.Equal(t, 2, waits)
-	p.Release()
-	m.OnNoFrames(func() error { return memory.ErrClosed })
-	require.ErrorIs(t, m.WriteAt([]byte("never"), g+8192), memory.ErrClosed)
-}
-
 func TestQuota(t *testing.T) {
 	m := newMachine(t, 16*mib, 2*mib+8192, ram(0, 8*mib))
 	defer m.end(t)

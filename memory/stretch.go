@@ -25,9 +25,3 @@ func (s *Space) Stretch(g GPA, n uint64) (size uint64, held bool) {
 	}
 	return min(size, n), held
 }
-
-// holds tells whether the record's page has a content of its own.
-func (r record) holds() bool {
-	st := r.state()
-	return st != Absent && st != Zero
-}

@@ -9,7 +9,7 @@ import (
 // Table is a stage-2 table of four levels in a vendor's Format. It implements
 // Stage2.
 //
-// Map, Lookup and Harvest run at the same time as each other and as the
+// Map, Lookup and Accessed run at the same time as each other and as the
 // processor; Unmap and Protect wait for one another only. A table whose last
 // entry went is first frozen (every entry takes a value that Map refuses),
 // then cut off, and freed by the next Flush, when neither a CPU nor a walker

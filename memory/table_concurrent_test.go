@@ -46,9 +46,8 @@ func TestTableConcurrently(t *testing.T) {
 		go func() {
 			defer others.Done()
 			for !done.Load() {
-				_, err := table.Harvest(0, 4*gib, func(memory.Mapping) {})
-				if err != nil {
-					t.Error(err)
+				for g := memory.GPA(0); g < 4*gib; g += 2 * mib {
+					table.Accessed(g, true)
 				}
 			}
 		}()

@@ -226,7 +226,7 @@ func TestTablesAreFreedByFlushOnly(t *testing.T) {
 	})
 }
 
-func TestHarvest(t *testing.T) {
+func TestAccessed(t *testing.T) {
 	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
 		require.NoError(t, table.Map(0, 0, memory.Page2M, memory.RWX, memory.WriteBack))
 		for g := memory.GPA(2 * mib); g < 4*mib; g += 4096 {
@@ -238,25 +238,32 @@ func TestHarvest(t *testing.T) {
 		c.access(4*mib-4096, false)
 		c.access(gib+5, true)
 
-		harvest := func() (pages []memory.GPA, dirty []bool) {
-			before := table.Generation()
-			found, err := table.Harvest(0, 1<<48, func(m memory.Mapping) {
-				pages, dirty = append(pages, m.GPA), append(dirty, m.Dirty)
-			})
-			require.NoError(t, err)
-			require.Equal(t, found, len(pages) > 0)
-			require.Equal(t, found, table.Generation() > before)
-			return pages, dirty
+		count := func(g memory.GPA, reset bool) (n int) {
+			pages := table.Accessed(g, reset)
+			for i := range uint64(512) {
+				if pages.Has(i) {
+					n++
+				}
+			}
+			return n
 		}
-		pages, dirty := harvest()
-		require.Equal(t, []memory.GPA{0, 2*mib + 4096, 4*mib - 4096, gib}, pages)
-		require.Equal(t, []bool{false, true, false, true}, dirty)
-		pages, _ = harvest()
-		require.Empty(t, pages)
+		before := table.Generation()
+		require.Equal(t, []int{512, 2, 0, 512}, []int{count(0, false), count(2*mib, false), count(4*mib, false), count(gib+2*mib, false)})
+		require.Equal(t, before, table.Generation())
+		for _, g := range []memory.GPA{0, 2 * mib} {
+			require.NotZero(t, count(g, true))
+			require.Greater(t, table.Generation(), before, "a cached translation would set no bit")
+			before = table.Generation()
+			require.Zero(t, count(g, true))
+		}
+		m, _ := table.Lookup(2*mib + 4096)
+		require.True(t, m.Dirty, "the dirty bit is the write log's")
 
-		_, err := table.Harvest(0, 1, nil)
-		require.ErrorIs(t, err, memory.ErrAlignment)
-		_, err = table.Harvest(4096, ^uint64(4095), nil)
-		require.ErrorIs(t, err, memory.ErrOutOfRange)
+		require.NoError(t, table.Split(0))
+		require.NoError(t, table.Split(4*mib), "nothing is mapped there")
+		require.Greater(t, table.Generation(), before)
+		h, _ := c.access(8192, false)
+		require.Equal(t, memory.HPA(8192), h)
+		require.Equal(t, 1, count(0, false))
 	})
 }

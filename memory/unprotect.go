@@ -40,7 +40,7 @@ func (s *Space) unprotect(sl *slot, g, end GPA) {
 	c, first := sl.chunk(g), g&^largeMask
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch whole := c.whole.load().present(); {
+	switch whole := c.mapsLarge(); {
 	case !c.touched():
 	case whole && !s.logged(first, uint64(Page2M)):
 		_ = sl.table.Unmap(first, uint64(Page2M)) // splits nothing, so it cannot fail

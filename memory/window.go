@@ -75,6 +75,10 @@ const openRounds = 4
 // find looks the pages up again, because a frame was freed since.
 func (w *Windows) find(section Section) (Section, error) {
 	s := w.space
+	if s.Dynamic() && !w.refresh() {
+		s.Leave(section)
+		return w.findPinned()
+	}
 	for round := 0; !w.refresh(); round++ {
 		s.Leave(section)
 		if round == openRounds {
@@ -85,6 +89,20 @@ func (w *Windows) find(section Section) (Section, error) {
 		}
 		section = s.Enter()
 	}
+	return section, nil
+}
+
+// findPinned is find where pages may be evicted: the first must stay while the last is loaded.
+func (w *Windows) findPinned() (Section, error) {
+	var pins Pins
+	defer pins.Release()
+	for _, x := range w.list {
+		if err := pins.Add(w.space, x.gpa, x.size, false); err != nil {
+			return 0, err
+		}
+	}
+	section := w.space.Enter()
+	w.refresh()
 	return section, nil
 }
 

@@ -120,7 +120,9 @@ func (b *Backend) Mitigations() []string {
 
 // NewStage2 makes an empty extended page table.
 func (b *Backend) NewStage2(a memory.PageAllocator) (memory.Stage2, error) {
-	t, err := ept.New(a, ept.Options{IgnorePAT: true, MaxPage: b.cpu.maxPage(), SmallCode: b.features&featureSmallCode != 0})
+	t, err := ept.New(a, ept.Options{
+		IgnorePAT: true, MaxPage: b.cpu.maxPage(), SmallCode: b.features&featureSmallCode != 0, NoAccessed: b.cpu.eptVPID&eptAccessed == 0,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("extended page table: %w", err)
 	}

@@ -27,6 +27,8 @@ type Options struct {
 	// erratum "machine check error on page size change" a guest could otherwise stop
 	// the machine.
 	SmallCode bool
+	// NoAccessed is for processors that set no accessed flags.
+	NoAccessed bool
 }
 
 // New makes an empty extended page table.
@@ -61,6 +63,9 @@ func Format(o Options) memory.Format {
 		Dirty:       DirtyFlag,
 		AddressBits: 52,
 		MaxPage:     o.MaxPage,
+	}
+	if o.NoAccessed {
+		f.Accessed = 0
 	}
 	if o.SmallCode {
 		f.NeverLarge = Execute

@@ -152,7 +152,7 @@ func (m *model) Serve(q *virtio.Queue) {
 // What freeing costs of a turn.
 const (
 	listWork     = 4         // to read 256 page numbers
-	discardWork  = 1         // for each range, which may take a TLB flush,
+	discardWork  = 1         // for each range,
 	bytesPerWork = 256 << 10 // and 1 more for so many of its bytes
 	reportStep   = 64 << 20  // of a reported buffer is freed at a time
 )
@@ -161,6 +161,8 @@ const (
 // the turn ends first.
 func (m *model) inflate(c *virtio.Chain) bool {
 	q, size := c.Queue(), virtio.Len(c.Out)&^3
+	d := m.memory.NewDiscarder()
+	defer d.Finish()
 	var run memory.Range
 	for more := true; more && c.Progress < size; {
 		p := m.pages[:min(size-c.Progress, uint64(len(m.pages)))]
@@ -177,24 +179,24 @@ func (m *model) inflate(c *virtio.Chain) bool {
 			case run.Size != 0 && g+pageSize == run.GPA:
 				run = memory.Range{GPA: g, Size: run.Size + pageSize}
 			default:
-				m.free(q, run)
+				free(&d, q, run)
 				run = memory.Range{GPA: g, Size: pageSize}
 			}
 		}
 		more = q.Spend(listWork)
 	}
-	m.free(q, run)
+	free(&d, q, run)
 	return c.Progress == size
 }
 
 // free gives back the frames of whole pages. What is pinned stays, and what is no
 // RAM is the driver's mistake, which harms nobody.
-func (m *model) free(q *virtio.Queue, r memory.Range) {
+func free(d *memory.Discarder, q *virtio.Queue, r memory.Range) {
 	q.Spend(discardWork + int(r.Size/bytesPerWork))
 	end := (uint64(r.GPA) + r.Size) &^ (pageSize - 1)
 	start := (uint64(r.GPA) + pageSize - 1) &^ (pageSize - 1)
 	if start < end {
-		_ = m.memory.Discard(memory.GPA(start), end-start)
+		_ = d.Add(memory.GPA(start), end-start)
 	}
 }
 
@@ -203,6 +205,8 @@ func (m *model) free(q *virtio.Queue, r memory.Range) {
 // zeros. It says false if the turn ends first.
 func (m *model) reported(c *virtio.Chain) bool {
 	q, skip, first := c.Queue(), c.Progress, true
+	d := m.memory.NewDiscarder()
+	defer d.Finish()
 	for _, b := range c.In {
 		size := min(b.Len, m.memory.Size(), ^uint64(b.GPA)) // it must not wrap round to address 0
 		at := min(skip, size)
@@ -212,7 +216,7 @@ func (m *model) reported(c *virtio.Chain) bool {
 			}
 			g := b.GPA + memory.GPA(at)
 			n := min(size-at, reportStep-uint64(g)%reportStep)
-			m.free(q, memory.Range{GPA: g, Size: n})
+			free(&d, q, memory.Range{GPA: g, Size: n})
 			at, c.Progress = at+n, c.Progress+n
 		}
 	}

@@ -1,0 +1,68 @@
+package memory
+
+// Age counts the scans since a page was last accessed, up to MaxAge.
+type Age uint8
+
+const (
+	// WarmAge is the age below which a page justifies a large mapping.
+	WarmAge Age = 3
+	// ColdAge is the age from which a page is outside the working set.
+	ColdAge Age = 12
+	// MaxAge is also the age of a page without content.
+	MaxAge Age = 1<<ageBits - 1
+
+	ageBits = 4
+)
+
+// ages are those of a chunk's pages. Each set holds one bit of all 512, so that a scan of a
+// chunk takes a few word operations.
+type ages [ageBits]PageSet
+
+var oldest = ages{allPages, allPages, allPages, allPages}
+
+// advance adds one to each age below MaxAge.
+func (a *ages) advance() {
+	for w := range wordsPerChunk {
+		carry := ^(a[0][w] & a[1][w] & a[2][w] & a[3][w])
+		for b := range a {
+			a[b][w], carry = a[b][w]^carry, a[b][w]&carry
+		}
+	}
+}
+
+func (a *ages) reset(pages PageSet) {
+	for b := range a {
+		a[b] = a[b].without(pages)
+	}
+}
+
+func (a *ages) resetPage(i uint64) {
+	for b := range a {
+		a[b].remove(i)
+	}
+}
+
+func (a *ages) expirePage(i uint64) {
+	for b := range a {
+		a[b].add(i)
+	}
+}
+
+// atLeast gives the pages of that age or more.
+func (a *ages) atLeast(age Age) (pages PageSet) {
+	for w := range pages {
+		word := ^uint64(0) // compares from the lowest bit upwards
+		for b := range a {
+			if age>>b&1 != 0 {
+				word &= a[b][w]
+			} else {
+				word |= a[b][w]
+			}
+		}
+		pages[w] = word
+	}
+	return pages
+}
+
+// below counts the pages that are younger.
+func (a *ages) below(age Age) int { return entryCount - a.atLeast(age).count() }

@@ -1,0 +1,17 @@
+package memory
+
+// Gap is a gapKind.
+type Gap = gapKind
+
+const (
+	GapUnmapped = gapUnmapped
+	GapCopied   = gapCopied
+	GapMissed   = gapMissed
+	GapSwapRead = gapSwapRead
+)
+
+// OnGap sets what runs wherever an operation holds no lock.
+func (s *Space) OnGap(f func(Gap)) { s.onGap = f }
+
+// ForgetFresh acts as if a second had passed.
+func (s *Space) ForgetFresh() { s.made = s.made.Add(-2 * freshPeriod) }

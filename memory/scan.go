@@ -1,0 +1,84 @@
+package memory
+
+// One hot page makes a large mapping look hot. So under pressure each scan maps one in probeShare of
+// them in small pages, for probeScans scans.
+const (
+	probeShare = 16
+	probeScans = uint8(WarmAge) + 1
+	// warmPages of a chunk justify a large mapping.
+	warmPages = entryCount / 4
+)
+
+// Scan ages the pages of a dynamic Space, and measures its working set. pressure says that the node
+// is short of memory. It costs one TLB flush. The caller holds no lock that an exit needs.
+func (s *Space) Scan(pressure bool) {
+	s.reclaim.mu.Lock()
+	defer s.reclaim.mu.Unlock()
+	if s.closed.Load() {
+		return
+	}
+	s.reclaim.scans++
+	var active, large int
+	s.eachChunkFrom(0, func(sl *slot, c *chunk, base GPA) bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		p := c.paging
+		if p == nil {
+			return true
+		}
+		s.age(sl, p, base)
+		if p.probe > 0 {
+			p.probe--
+		}
+		switch {
+		case p.large && pressure && (uint64(base)>>largeShift+s.reclaim.scans)%probeShare == 0:
+			if s.tracker == nil || s.tracker.Split(base) == nil {
+				p.large, p.probe = false, probeScans
+			}
+		case !p.large && p.probe == 0 && s.wantsLarge(sl, p, base) && contiguous(c):
+			p.large = sl.table.Unmap(base, uint64(Page2M)) == nil // the next fault maps it in one piece
+		}
+		n := p.ages.below(ColdAge)
+		if active += n; p.large {
+			large += n
+		}
+		return true
+	})
+	s.stage2.Flush()
+	s.counters.active.Store(int64(active))
+	s.counters.large.Store(int64(large))
+}
+
+// age advances the ages of a locked chunk. Without accessed bits it unmaps the chunk, and faults
+// tell what is accessed.
+func (s *Space) age(sl *slot, p *paging, base GPA) {
+	p.ages.advance()
+	switch {
+	case p.resident.empty():
+	case s.tracker != nil:
+		p.touchAll(s.tracker.Accessed(base, true).and(p.resident))
+	default:
+		start := max(base, sl.GPA)
+		_ = sl.table.Unmap(start, uint64(min(base+GPA(Page2M), sl.end())-start)) // splits nothing, so it cannot fail
+	}
+}
+
+// wantsLarge tells whether a locked chunk is used enough for a large mapping.
+func (s *Space) wantsLarge(sl *slot, p *paging, base GPA) bool {
+	return s.large && !p.busy && sl.holds2M(base) && p.ages.below(WarmAge) >= warmPages
+}
+
+// contiguous tells whether the pages of a locked chunk are the frames of one aligned 2 MiB.
+func contiguous(c *chunk) bool {
+	cells := c.pages.Load()
+	first := cells[0].load().frame()
+	if c.paging.resident != allPages || first&largeMask != 0 {
+		return false
+	}
+	for i := range cells {
+		if cells[i].load().frame() != first+HPA(i)<<pageShift {
+			return false
+		}
+	}
+	return true
+}

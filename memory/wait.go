@@ -1,0 +1,131 @@
+package memory
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// WaitMode says how accesses from Go wait for pages and frames.
+type WaitMode uint32
+
+const (
+	// WaitNormally waits for as long as it takes.
+	WaitNormally WaitMode = iota
+	// WaitUrgently overdraws the VM's frames, so that it can be paused while the node has none.
+	WaitUrgently
+	// WaitNever fails with ErrAborted, so that the VM can be stopped while swap is stalled.
+	WaitNever
+)
+
+// waitRound bounds one sleep. A vCPU then takes its interrupts and checks its lease.
+const waitRound = 250 * time.Millisecond
+
+// waitQueue holds the goroutines that wait for a frame or a page of one Space.
+type waitQueue struct {
+	mode atomic.Uint32
+
+	mu    sync.Mutex    // guards woken
+	woken chan struct{} // closed by the next Wake; nil while nobody waits
+}
+
+func (q *waitQueue) join() <-chan struct{} {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.woken == nil {
+		q.woken = make(chan struct{})
+	}
+	return q.woken
+}
+
+// Wake makes all accesses that wait try again.
+func (s *Space) Wake() {
+	q := &s.waiters
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.woken != nil {
+		close(q.woken)
+		q.woken = nil
+	}
+}
+
+// SetWaitMode also applies to the accesses that are waiting.
+func (s *Space) SetWaitMode(m WaitMode) {
+	s.waiters.mode.Store(uint32(m))
+	s.Wake()
+}
+
+func (s *Space) waitMode() WaitMode { return WaitMode(s.waiters.mode.Load()) }
+
+// Await repeats a Fault that was ErrNoFrames. It gives up with that error when cancel is closed,
+// and after a quarter of a second.
+func (s *Space) Await(g GPA, access Prot, cancel <-chan struct{}) error {
+	return s.round(func() error { return s.Fault(g, access) }, cancel)
+}
+
+// round repeats try after each Wake while it is ErrNoFrames, for one waitRound.
+func (s *Space) round(try func() error, cancel <-chan struct{}) error {
+	woken := s.waiters.join()
+	err := try()
+	if !errors.Is(err, ErrNoFrames) {
+		return err
+	}
+	began, timer := time.Now(), time.NewTimer(waitRound)
+	defer func() {
+		timer.Stop()
+		s.counters.stalled.Add(int64(time.Since(began)))
+	}()
+	for errors.Is(err, ErrNoFrames) {
+		select {
+		case <-woken:
+		case <-cancel:
+			return err
+		case <-timer.C:
+			return err
+		}
+		woken = s.waiters.join()
+		err = try()
+	}
+	return err
+}
+
+// waitFor repeats try until it is not ErrNoFrames, or the wait is aborted.
+func (s *Space) waitFor(try func() error) error {
+	guarded := func() error {
+		err := try()
+		switch {
+		case !errors.Is(err, ErrNoFrames):
+			return err
+		case s.closed.Load():
+			return ErrClosed
+		case s.waitMode() == WaitNever:
+			return ErrAborted
+		}
+		return err
+	}
+	for {
+		if err := s.round(guarded, nil); !errors.Is(err, ErrNoFrames) {
+			return err
+		}
+	}
+}
+
+// Demand is Fault for an access from Go: it waits until the page is present. Only a Space that is
+// not dynamic fails with ErrNoFrames, since nobody would reclaim a frame for it.
+func (s *Space) Demand(g GPA, access Prot) error {
+	return s.insist(func() error { return s.Fault(g, access) })
+}
+
+// demand is Demand by the slots' own addresses.
+func (s *Space) demand(g GPA) error {
+	return s.insist(func() error { return s.fault(s.find(g), g, Read) })
+}
+
+func (s *Space) insist(try func() error) error {
+	err := try()
+	if err == ErrPaging || s.backing != nil && errors.Is(err, ErrNoFrames) {
+		return s.waitFor(try)
+	}
+	return err
+}
