@@ -31,6 +31,8 @@ type board struct {
 	stage2  memory.Stage2
 	layout  *layout.Layout
 	space   *memory.Space
+	pager   Pager // nil unless the VM is dynamic
+	waits   memoryWaits
 	backVM  vcpu.VM
 	pio     *devices.Bus
 	mmio    *devices.Bus
@@ -61,7 +63,6 @@ type board struct {
 	ending   atomic.Uint32 // endNone, or how the VM ends by itself; the first writer wins
 	expired  atomic.Bool   // the run-until deadline was seen
 	poisoned atomic.Bool   // a device or vCPU failed halfway: use nothing again
-	starving atomic.Bool   // a vCPU had to wait for memory
 }
 
 // Values of board.ending.
@@ -167,6 +168,9 @@ func (b *board) closeFiles() error {
 // closeMemory frees RAM as soon as no frame is pinned: a disk's Close can return a moment before
 // its last request unpins its frames.
 func (b *board) closeMemory() error {
+	if b.pager != nil {
+		defer b.pager.Close()
+	}
 	if b.space == nil {
 		return nil
 	}

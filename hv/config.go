@@ -38,6 +38,9 @@ type Config struct {
 	Memory  uint64 // bytes of RAM, a multiple of 2 MiB
 	VCPUs   uint32 // 1 to vcpu.MaxVCPUs
 
+	// Pager makes the VM dynamic. It is called each time that the VM is turned on, and may refuse.
+	Pager func() (Pager, error)
+
 	// Weight is the share of CPU time against other VMs, 100 if 0;
 	// CapPercent limits each vCPU to that part of one CPU, 0 is no limit.
 	Weight, CapPercent uint32

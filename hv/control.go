@@ -18,7 +18,13 @@ func (vm *VM) operate(name string, f func() error) error {
 
 // turnOff is operate for a power-off, which waits for the lock with a timeout.
 func (vm *VM) turnOff(name string, f func() error) error {
-	if holder, ok := vm.ctl.lockWithin(name, 3*vm.patience); !ok {
+	holder, ok := vm.ctl.lockWithin(name, 2*vm.patience)
+	if !ok {
+		endAbort := vm.abortMemoryWaits()
+		holder, ok = vm.ctl.lockWithin(name, vm.patience)
+		endAbort()
+	}
+	if !ok {
 		return fmt.Errorf("VM %s: cannot %s: %w: %s goes on", vm.cfg.Name, name, ErrTimeout, holder)
 	}
 	defer vm.ctl.unlock()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"ringo/hv/state"
 	"ringo/hv/vcpu"
@@ -39,9 +40,9 @@ type Departure struct {
 	// capped is the vCPUs' current CPU cap in percent: the definition's, or less after Slow.
 	capped uint32
 
-	mu    sync.Mutex // guards dirty and ended: board.close may end the log during Copy
+	mu    sync.Mutex // guards dirty and changes of ended: board.close may end the log during Copy
 	dirty memory.DirtyLog
-	ended bool
+	ended atomic.Bool
 
 	sweep *sweep // begun by Stay, or nil; guarded by the VM's operation lock
 }
@@ -131,7 +132,7 @@ func (d *Departure) changed(c *copier) error {
 	var list []memory.Range
 	d.mu.Lock()
 	err := memory.ErrClosed
-	if !d.ended {
+	if !d.ended.Load() {
 		err = d.dirty.Harvest(func(g memory.GPA) { list = addPage(list, g) })
 	}
 	d.mu.Unlock()
@@ -145,11 +146,17 @@ func (d *Departure) changed(c *copier) error {
 
 // Size is an upper bound for the bytes of the first Copy: populated memory and the copied disks.
 func (d *Departure) Size() uint64 {
-	n := d.board.space.Used()
+	u := d.board.space.Usage()
+	n := u.Resident + u.Compressed + u.Swapped
 	for i := range d.disks {
 		n += d.disks[i].disk.Info().Size
 	}
 	return n
+}
+
+// underWay tells whether d, which may be nil, still copies.
+func (d *Departure) underWay() bool {
+	return d != nil && !d.ended.Load()
 }
 
 // end stops dirty logging, after an abort or before the memory is freed. Memory stays
@@ -157,10 +164,9 @@ func (d *Departure) Size() uint64 {
 func (d *Departure) end() (*memory.Unprotector, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.ended {
+	if d.ended.Swap(true) {
 		return nil, nil
 	}
-	d.ended = true
 	return d.dirty.End()
 }
 

@@ -48,6 +48,7 @@ func (b builder) addDevices() (err error) {
 	b.wire = newWire(b.machine.Serial(), b.inputPanicked)
 	b.all = append(b.all, b.machine.Devices()...)
 	b.vm.vsock.Store(b.machine.Vsock())
+	b.watchMemory()
 	return nil
 }
 

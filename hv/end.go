@@ -94,7 +94,7 @@ func (d teardown) hold() {
 	defer vm.mu.Unlock()
 	if !b.freed {
 		b.held = true
-		vm.held += vm.cfg.Memory
+		vm.held += vm.cfg.heldMemory()
 	}
 }
 
@@ -105,7 +105,15 @@ func (d teardown) unhold() bool {
 	defer vm.mu.Unlock()
 	b.freed = true
 	if b.held {
-		vm.held -= vm.cfg.Memory
+		vm.held -= vm.cfg.heldMemory()
 	}
 	return b.held
+}
+
+// heldMemory is what a board adds to VM.held. That of a dynamic VM stays on its Pager's account.
+func (c *Config) heldMemory() uint64 {
+	if c.Pager != nil {
+		return 0
+	}
+	return c.Memory
 }

@@ -95,7 +95,7 @@ func TestStarvation(t *testing.T) {
 	var hoard []func()
 	v.Console().SetOutput(func([]byte) { hoard = v.host.takeAll() })
 	require.NoError(t, v.Start())
-	require.Eventually(t, func() bool { return v.host.logged("waits for memory") }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return v.Memory().Stalled > 0 }, time.Minute, time.Millisecond)
 	require.NoError(t, v.Pause(t.Context()))
 	require.NoError(t, v.Resume())
 	for _, free := range hoard {

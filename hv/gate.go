@@ -21,12 +21,13 @@ type gate struct {
 	mu     sync.Mutex
 	cond   sync.Cond
 	mode   mode
-	live   int // vCPU goroutines that exist
-	parked int // of these, those that wait in pass
+	closed chan struct{} // closed while the mode is not modeRun
+	live   int           // vCPU goroutines that exist
+	parked int           // of these, those that wait in pass
 }
 
 func newGate() *gate {
-	g := &gate{}
+	g := &gate{closed: make(chan struct{})}
 	g.cond.L = &g.mu
 	return g
 }
@@ -66,7 +67,7 @@ func (g *gate) pass() bool {
 func (g *gate) set(m mode) {
 	g.mu.Lock()
 	if g.mode != modeQuit {
-		g.mode = m
+		g.change(m)
 	}
 	g.mu.Unlock()
 	g.cond.Broadcast()
@@ -82,8 +83,26 @@ func (g *gate) quitting() bool {
 // open sets the mode, also after modeQuit. No vCPU goroutine exists.
 func (g *gate) open(m mode) {
 	g.mu.Lock()
-	g.mode = m
+	g.change(m)
 	g.mu.Unlock()
+}
+
+// change sets the mode. mu is held.
+func (g *gate) change(m mode) {
+	switch {
+	case g.mode == modeRun && m != modeRun:
+		close(g.closed)
+	case g.mode != modeRun && m == modeRun:
+		g.closed = make(chan struct{})
+	}
+	g.mode = m
+}
+
+// closing gives a channel that is closed when the vCPUs are to pause or quit.
+func (g *gate) closing() <-chan struct{} {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.closed
 }
 
 // atRest waits until every vCPU goroutine is parked or gone.

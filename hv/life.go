@@ -8,6 +8,7 @@ import (
 	"ringo/devices"
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
+	"ringo/memory"
 )
 
 // quit ends all vCPU goroutines, then quiesces console input, timers and devices.
@@ -17,14 +18,17 @@ func (b *board) quit() error {
 	}
 	b.gate.set(modeQuit)
 	b.kickAll()
+	endAbort := b.waits.want(memory.WaitNever)
 	ctx, cancel := context.WithTimeout(context.Background(), b.vm.patience)
 	defer cancel()
 	err := b.rest(ctx)
 	if err != nil { // something still runs; at least stop new input and timers
 		_ = b.vm.console.disconnect(ctx, b.wire)
 		_ = b.clock.Pause(ctx)
+		return err
 	}
-	return err
+	endAbort()
+	return nil
 }
 
 // rest waits until the vCPUs have obeyed the gate, then quiesces the rest of the board. It may be
@@ -72,6 +76,7 @@ func (b *board) spawn(m mode) {
 func (b *board) pause(ctx context.Context) error {
 	b.gate.set(modePause)
 	b.kickAll()
+	defer b.waits.want(memory.WaitUrgently)()
 	err := b.gate.atRest(ctx)
 	if err == nil && b.gate.quitting() {
 		return fmt.Errorf("%w: it stopped by itself meanwhile", ErrState)

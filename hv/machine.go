@@ -7,7 +7,6 @@ import (
 	"ringo/devices"
 	"ringo/hv/emulate"
 	"ringo/hv/vcpu"
-	"ringo/memory"
 )
 
 // builder assembles a board. Only newBoard has one, so nothing adds to a board that is in use.
@@ -52,8 +51,7 @@ func (b builder) addMemory() (err error) {
 	if b.stage2, err = host.Backend.NewStage2(host.Frames); err != nil {
 		return fmt.Errorf("stage-2 tables: %w", err)
 	}
-	b.space, err = memory.NewSpace(host.Frames, b.stage2, b.layout.Slots(), 0)
-	return err
+	return b.newSpace()
 }
 
 // addCPUs makes the vCPUs with their local APICs.

@@ -30,6 +30,17 @@ func (l *operationLock) lock(name string) {
 	l.setHolder(name)
 }
 
+// tryLock is lock that fails instead of waiting.
+func (l *operationLock) tryLock(name string) bool {
+	select {
+	case l.token <- struct{}{}:
+		l.setHolder(name)
+		return true
+	default:
+		return false
+	}
+}
+
 // lockWithin is lock with the timeout d, during which the waits of other operations are cancelled.
 // After a timeout it returns the holder's name.
 func (l *operationLock) lockWithin(name string, d time.Duration) (holder string, ok bool) {

@@ -3,14 +3,10 @@ package hv
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"ringo/hv/vcpu"
 	"ringo/memory"
 )
-
-// frameWait is how long a vCPU waits for a frame before it asks again.
-const frameWait = time.Millisecond
 
 // stage2 serves an access to guest-physical memory that stage 2 does not
 // allow: RAM is made present and the guest tries again; what is not RAM is a
@@ -20,13 +16,16 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 		return true
 	}
 	err := c.space.Fault(e.GPA, accessOf(e))
+	if err != nil && errors.Is(err, memory.ErrNoFrames) {
+		err = c.space.Await(e.GPA, accessOf(e), c.board.gate.closing())
+	}
 	switch {
 	case err == nil:
 		return true
 	case err == memory.ErrNotRAM, err == memory.ErrReadOnly:
 		return c.survives(c.emul.Device(e))
 	case errors.Is(err, memory.ErrNoFrames):
-		return c.awaitFrames()
+		return c.board.gate.pass() // a vCPU never fails for lack of memory: it faults again
 	}
 	return c.crash(CauseHost, fmt.Sprintf("memory at %#x: %v", uint64(e.GPA), err))
 }
@@ -45,14 +44,4 @@ func accessOf(e *vcpu.Exit) memory.Prot {
 		return memory.Read | memory.Exec
 	}
 	return memory.Read
-}
-
-// awaitFrames waits until the host may have memory again. The vCPU never
-// fails for lack of it, and stays open to Pause and Stop meanwhile.
-func (c *cpu) awaitFrames() bool {
-	if c.board.starving.CompareAndSwap(false, true) {
-		c.board.vm.host.Log("VM %s: waits for memory: no frame is free", c.board.vm.cfg.Name)
-	}
-	time.Sleep(frameWait)
-	return c.board.gate.pass()
 }

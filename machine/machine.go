@@ -10,6 +10,7 @@ import (
 	"ringo/devices/kvmclock"
 	"ringo/devices/pci"
 	"ringo/devices/vga"
+	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/vsock"
 	"ringo/devices/vmgenid"
 	"ringo/hv/vcpu"
@@ -98,9 +99,10 @@ type Machine struct {
 	hyperV      *hyperv.Interface
 	display     *vga.VGA
 
-	serial Serial
-	vsock  *vsock.Vsock // nil without
-	all    []devices.Device
+	serial  Serial
+	vsock   *vsock.Vsock     // nil without
+	balloon *balloon.Balloon // nil without
+	all     []devices.Device
 }
 
 // New makes the devices and puts them on the buses. After an error nothing is
@@ -144,6 +146,9 @@ type Serial interface {
 
 // Vsock is the node's side of the guest's sockets, or nil.
 func (m *Machine) Vsock() *vsock.Vsock { return m.vsock }
+
+// Balloon is nil if the machine version has none.
+func (m *Machine) Balloon() *balloon.Balloon { return m.balloon }
 
 // Clock is the paravirtual clock.
 func (m *Machine) Clock() *kvmclock.Clock { return m.pc.clock }

@@ -50,6 +50,7 @@ func (m *Machine) addVirtio() error {
 		if err != nil {
 			return err
 		}
+		m.balloon = b
 		if err := m.addDevice(balloonSlot, b.Device, nil); err != nil {
 			return err
 		}

@@ -35,26 +35,27 @@ func (m *machine) step(s *x86.State, code []byte) (insn.Result, error) {
 	return m.insn.Step(m, s, code)
 }
 
-// Load64 implements insn.Phys. RAM that was never touched is made present.
+// Load64 implements insn.Phys. RAM that is not present is waited for.
 func (m *machine) Load64(gpa uint64) (uint64, bool) {
-	if v, ok := m.space.Load64(memory.GPA(gpa)); ok {
-		return v, true
+	for {
+		if v, ok := m.space.Load64(memory.GPA(gpa)); ok || !m.demand(gpa, memory.Read) {
+			return v, ok
+		}
 	}
-	if m.space.Fault(memory.GPA(gpa), memory.Read) != nil {
-		return 0, false
-	}
-	return m.space.Load64(memory.GPA(gpa))
 }
 
 // CompareAndSwap64 implements insn.Phys.
 func (m *machine) CompareAndSwap64(gpa, old, new uint64) (swapped, ok bool) {
-	if swapped, ok = m.space.CompareAndSwap64(memory.GPA(gpa), old, new); ok {
-		return swapped, true
+	for {
+		if swapped, ok = m.space.CompareAndSwap64(memory.GPA(gpa), old, new); ok || !m.demand(gpa, memory.Read|memory.Write) {
+			return swapped, ok
+		}
 	}
-	if m.space.Fault(memory.GPA(gpa), memory.Read|memory.Write) != nil {
-		return false, false
-	}
-	return m.space.CompareAndSwap64(memory.GPA(gpa), old, new)
+}
+
+// demand makes an aligned word present. It may be evicted or discarded again before it is used.
+func (m *machine) demand(gpa uint64, access memory.Prot) bool {
+	return gpa%8 == 0 && m.space.Demand(memory.GPA(gpa), access) == nil
 }
 
 // onAPICPage tells whether the address is in this vCPU's xAPIC page.

@@ -63,11 +63,12 @@ type model struct {
 
 	target, actual atomic.Uint32 // pages
 
-	mu    sync.Mutex
-	every time.Duration // between statistics; 0 is never
-	stats Stats
-	held  *virtio.Chain // the buffer with which the driver waits to be asked
-	pages [1024]byte    // of page numbers; serving of inflateQueue guards it
+	mu      sync.Mutex
+	every   time.Duration // between statistics; 0 is never
+	stats   Stats
+	reports uint64
+	held    *virtio.Chain // the buffer with which the driver waits to be asked
+	pages   [1024]byte    // of page numbers; serving of inflateQueue guards it
 }
 
 // New makes an empty balloon.
@@ -116,8 +117,10 @@ func (m *model) WriteConfig(off uint64, p []byte) {
 // Ready does nothing: the driver begins.
 func (m *model) Ready() {}
 
-// Reset forgets what the driver gave: its successor has all memory.
+// Reset forgets what the driver gave: its successor has all memory, and is not asked for any
+// before it has sent statistics.
 func (m *model) Reset() {
+	m.target.Store(0)
 	m.actual.Store(0)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -105,7 +105,7 @@ func TestStats(t *testing.T) {
 	q := d.Queues[2]
 	q.Add([]virtio.Buffer{figures(100)}, nil)
 	q.Kick()
-	require.Equal(t, balloon.Stats{Free: 100, Total: 9}, b.Stats())
+	require.Equal(t, balloon.Stats{Free: 100, Total: 9}, b.Status().Stats)
 	_, _, asked := q.Used()
 	require.False(t, asked)
 	b.Every(time.Second)
@@ -114,7 +114,7 @@ func TestStats(t *testing.T) {
 	require.True(t, asked)
 	q.Add([]virtio.Buffer{figures(200)}, nil)
 	q.Kick()
-	require.EqualValues(t, 200, b.Stats().Free)
+	require.EqualValues(t, 200, b.Status().Stats.Free)
 
 	// The buffer moves with the VM.
 	require.NoError(t, b.Pause(t.Context()))
@@ -134,5 +134,5 @@ func TestStats(t *testing.T) {
 	q.Add([]virtio.Buffer{figures(300)}, nil)
 	q.Kick()
 	require.True(t, d.Reset(), "a reset does not wait for the buffer")
-	require.Zero(t, b.Stats())
+	require.Zero(t, b.Status().Stats)
 }

@@ -33,11 +33,25 @@ const (
 	statsMax = 32
 )
 
-// Stats are what the guest told last.
-func (b *Balloon) Stats() Stats {
-	b.model.mu.Lock()
-	defer b.model.mu.Unlock()
-	return b.model.stats
+// Status is the state of a balloon, with what the guest has told last. None of that can be trusted.
+type Status struct {
+	Target, Actual uint64 // bytes
+	Stats          Stats
+	// Reports counts the statistics that have arrived.
+	Reports uint64
+	// Deflates says that a driver runs which takes pages back before its guest kills a process.
+	Deflates bool
+}
+
+// Status may be called at any time.
+func (b *Balloon) Status() Status {
+	m := &b.model
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return Status{
+		Target: uint64(m.target.Load()) << pageShift, Actual: b.Actual(), Stats: m.stats, Reports: m.reports,
+		Deflates: b.Running() && b.Features()&featureDeflate != 0,
+	}
 }
 
 // Every has the guest asked for statistics in that interval; 0 ends it.
@@ -70,6 +84,7 @@ func (m *model) takeStats(q *virtio.Queue) {
 		}
 		m.mu.Lock()
 		m.stats = s
+		m.reports++
 		m.giveBack()
 		m.held = c
 		m.mu.Unlock()

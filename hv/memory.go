@@ -1,0 +1,72 @@
+package hv
+
+import (
+	"time"
+
+	"ringo/devices/virtio/balloon"
+	"ringo/memory"
+)
+
+// statsInterval is how often the guest of a dynamic VM is asked for its memory statistics.
+const statsInterval = time.Second
+
+// MemoryStatus is what is known of the memory of a VM that is on.
+type MemoryStatus struct {
+	memory.Usage
+	Size    uint64 // of its RAM, with what is hot-added
+	Balloon balloon.Status
+	// Requested is the size that the guest was asked to have by hot-add, and CanHotAdd says that it
+	// has a driver for that.
+	Requested uint64
+	CanHotAdd bool
+}
+
+// MemoryTargets are what a guest is asked for, in bytes.
+type MemoryTargets struct {
+	Balloon uint64
+	// Size is the RAM with what is hot-added, from Config.Memory to Config.MemoryMax. 0 leaves it.
+	Size uint64
+}
+
+// Memory is the zero value while the VM is off.
+func (vm *VM) Memory() MemoryStatus {
+	vm.mu.Lock()
+	defer vm.mu.Unlock()
+	b := vm.board
+	if b == nil {
+		return MemoryStatus{}
+	}
+	s := MemoryStatus{Usage: b.space.Usage(), Requested: vm.cfg.Memory}
+	s.Size = vm.cfg.Memory + s.Plugged
+	if d := b.machine.Balloon(); d != nil {
+		s.Balloon = d.Status()
+	}
+	return s
+}
+
+// SetMemoryTargets never waits. It does nothing, and returns false, unless the VM runs and neither
+// an operation nor a live migration is under way.
+func (vm *VM) SetMemoryTargets(t MemoryTargets) (set bool) {
+	if !vm.ctl.tryLock("resize") {
+		return false
+	}
+	defer vm.ctl.unlock()
+	_ = vm.guard("resize", func() error {
+		if vm.in("resize", StateRunning) != nil || vm.board.departure.Load().underWay() {
+			return nil
+		}
+		if d := vm.board.machine.Balloon(); d != nil {
+			d.SetTarget(t.Balloon)
+		}
+		set = true
+		return nil
+	})
+	return set
+}
+
+// watchMemory has the guest of a dynamic VM report its statistics.
+func (b builder) watchMemory() {
+	if d := b.machine.Balloon(); d != nil && b.pager != nil {
+		d.Every(statsInterval)
+	}
+}
