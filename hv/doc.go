@@ -23,9 +23,9 @@
 // VM.mu guards the state and the board pointer for readers that must not wait.
 //
 // Imports allowed: boot, boot/layout, devices, devices/clock, devices/hyperv, devices/lapic,
-// devices/vga, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr, hv/state, hv/vcpu,
-// hv/vcpu/apic, machine, machine/diskboot, machine/nvram, memory, memory/budget, snapshot,
-// storage/block, x86, x86/insn.
+// devices/vga, devices/virtio/balloon, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
+// hv/state, hv/vcpu, hv/vcpu/apic, machine, machine/diskboot, machine/nvram, memory, memory/budget,
+// snapshot, storage/block, x86, x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 10 "Multiple-Processor Management"
 // (INIT and start-up IPI), volume 3A chapter 6 "Interrupt and Exception

@@ -107,7 +107,7 @@ func TestPauseOverdrawsForAnEmulatedAccess(t *testing.T) {
 	v, p := newDynamicVM(t, func(a *asm.Asm) {
 		a.Mov(asm.DX, asm.Imm(layout.COM1Port))
 		a.Mov(asm.EDI, asm.Imm(0x400000))
-		a.Ins(1)
+		a.Ins(8)
 		exit(a, 1)
 	})
 	p.parts.Frames.SetLimit(4 << 20) // the loader fills the first and the last 2 MiB
