@@ -11,6 +11,7 @@ import (
 func definition(d *bundle.VM) v1.Definition {
 	x := v1.Definition{
 		Name: d.Name, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
+		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
 		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
 		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),
 		Autostart: d.Autostart, StartOrder: d.StartOrder, StartDelay: d.StartDelay.Seconds(),
@@ -19,6 +20,13 @@ func definition(d *bundle.VM) v1.Definition {
 		Clock:   string(d.Clock), ClockPause: string(d.ClockPause), CPUID: v1.DefinedCPUID{Baseline: d.CPUID.Baseline, Hide: d.CPUID.Hide}, DebugExit: d.DebugExit,
 		Vsock: d.Vsock, UUID: d.UUID, OS: string(d.OS), Firmware: string(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder,
 		Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{},
+	}
+	// Defaults are left out, so that a client can make the VM static by removing its limits alone.
+	if d.MemoryBuffer != bundle.DefaultMemoryBuffer {
+		x.MemoryBuffer = new(d.MemoryBuffer)
+	}
+	if d.MemoryWeight != bundle.DefaultMemoryWeight {
+		x.MemoryWeight = d.MemoryWeight
 	}
 	if d.ClockOffset != 0 {
 		x.ClockOffset = d.ClockOffset.String()

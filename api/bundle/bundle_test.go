@@ -73,7 +73,7 @@ func TestParse(t *testing.T) {
 	web := b.VMs[0]
 	web.at = position{}
 	require.Equal(t, VM{
-		Name: "web", Machine: "ringo-1", Memory: 512 << 20, VCPUs: 2, CPUWeight: 200, CPUCap: 150,
+		Name: "web", Machine: "ringo-1", Memory: 512 << 20, VCPUs: 2, MemoryBuffer: 20, MemoryWeight: 100, CPUWeight: 200, CPUCap: 150,
 		Kernel: "boot/vmlinuz", Initrd: "initrd", Cmdline: "console=ttyS0 quiet",
 		BootProtocol: BootLinux, Autostart: true, StartOrder: 10, StartDelay: 1500 * time.Millisecond,
 		OnCrash: CrashKeep, OnPoweroff: PoweroffRestart, Console: VMConsole{Scrollback: 64 << 10, Device: ConsoleSerial},

@@ -13,6 +13,7 @@ type decoder struct {
 	files    *archive // nil: whether files are there is not checked
 	problems Problems
 	notes    Problems // warnings
+	swapAt   Problem  // the line and key that name the backend of node.swap
 }
 
 // field is a YAML node and the key that leads to it.
@@ -83,7 +84,7 @@ func (d *decoder) parse(text []byte) *yaml.Node {
 
 // inner are the keys whose values are mappings of their own. Each of those can be given
 // with a dot too: cpuid.hide is hide in cpuid.
-var inner = []string{"node", "console", "cpuid", "cloud-init"}
+var inner = []string{"node", "console", "cpuid", "cloud-init", "swap"}
 
 // unfold turns dotted keys into nested mappings.
 func unfold[T any](content []*yaml.Node, keys []key[T]) []*yaml.Node {

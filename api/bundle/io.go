@@ -352,16 +352,19 @@ func (v *VM) HasCards() bool { return len(v.Disks)+len(v.CDROMs)+len(v.NICs) > 0
 // chooseMachine gives a VM the oldest machine version that has all its devices.
 func (d *decoder) chooseMachine(v *VM, complain func(string, error, string, ...any)) {
 	virtio := v.HasCards() || v.Console.Device == ConsoleVirtio || v.Vsock
+	hotAdd := v.Memory != 0 && v.MemoryMax > v.Memory
 	switch need := v.needsChipset(); {
 	case v.Machine == "" && need != "":
 		v.Machine = machineWithFirmware
 	case need != "" && slices.Index(Machines(), v.Machine) < slices.Index(Machines(), machineWithFirmware):
 		complain("machine", ErrValue, "%s has no %s; use %s, or leave the key out", v.Machine, need, machineWithFirmware)
-	case v.Machine == "" && virtio:
+	case v.Machine == "" && (virtio || hotAdd):
 		v.Machine = machineWithPCI
 	case v.Machine == "":
 		v.Machine = Machines()[0]
 	case v.Machine == Machines()[0] && virtio:
 		complain("machine", ErrValue, "%s has no disks, NICs, virtio console or vsock; use %s, or leave the key out", v.Machine, machineWithPCI)
+	case v.Machine == Machines()[0] && hotAdd:
+		complain("memory-max", ErrValue, "%s has no PCI bus, which hot-add needs; use machine %s, or leave that key out", v.Machine, machineWithPCI)
 	}
 }

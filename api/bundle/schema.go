@@ -30,6 +30,8 @@ var nodeKeys = []key[Node]{
 	{"syslog", func(f field, n *Node) { n.Syslog = f.syslog() }},
 	{"lldp", func(f field, n *Node) { n.LLDP = f.boolean() }},
 	{"resync-rate", func(f field, n *Node) { n.ResyncRate = f.size(1<<20, MaxMemory, 1) }},
+	{"swap", func(f field, n *Node) { n.Swap = f.swap() }},
+	{"memory-unbacked", func(f field, n *Node) { n.MemoryUnbacked = f.size(0, MaxMemory, 1) }},
 }
 
 var nodeConsoleKeys = []key[NodeConsole]{
@@ -43,6 +45,11 @@ var vmKeys = []key[VM]{
 	{"uuid", func(f field, v *VM) { v.UUID = f.uuid() }},
 	{"os", func(f field, v *VM) { v.OS = choice(f, OSLinux, OSWindows) }},
 	{"memory", func(f field, v *VM) { v.Memory = f.size(MinMemory, MaxMemory, MemoryStep) }},
+	{"memory-min", func(f field, v *VM) { v.MemoryMin = f.size(MinMemory, MaxMemory, MemoryStep) }},
+	{"memory-max", func(f field, v *VM) { v.MemoryMax = f.size(MinMemory, MaxMemory, MemoryStep) }},
+	{"memory-buffer", func(f field, v *VM) { v.MemoryBuffer = f.percent(0, MaxMemoryBuffer) }},
+	{"memory-weight", func(f field, v *VM) { v.MemoryWeight = f.integer(1, MaxWeight) }},
+	{"memory-group", func(f field, v *VM) { v.MemoryGroup = f.word(63) }},
 	{"vcpus", func(f field, v *VM) { v.VCPUs = f.integer(1, MaxVCPUs) }},
 	{"cpu-weight", func(f field, v *VM) { v.CPUWeight = f.integer(1, MaxWeight) }},
 	{"cpu-cap", func(f field, v *VM) { v.CPUCap = f.percent(1, 100*MaxVCPUs) }},
@@ -106,6 +113,7 @@ func (d *decoder) bundle(text []byte) *Bundle {
 	if top := d.parse(text); top != nil {
 		mapping(field{d, "", top}, topKeys, b)
 		d.join(b)
+		d.joinSwap(b)
 	}
 	return b
 }
@@ -137,9 +145,11 @@ func (f field) vm() VM {
 	if v.OS == OSWindows {
 		v.windowsDefaults(lines)
 	}
-	v.checkFirmware(lines, func(key string, err error, format string, args ...any) {
+	complain := func(key string, err error, format string, args ...any) {
 		f.d.problems = append(f.d.problems, v.Problem(key, err, format, args...))
-	})
+	}
+	v.checkFirmware(lines, complain)
+	v.checkMemory(lines, complain)
 	for _, name := range requiredKeys {
 		if lines[name] == 0 && (name != "kernel" || len(v.Disks) == 0 && v.Firmware == "") {
 			field{f.d, joinKey(f.key, name), f.node}.problem(ErrMissing, "every VM needs %s", strings.Join(requiredKeys, ", "))

@@ -19,6 +19,9 @@ type Node struct {
 	Syslog     Syslog   // the remote syslog server
 	LLDP       bool     // the node announces itself to the physical switches
 	ResyncRate uint64   // bytes a second for the resync of mirrors; 0: DefaultResyncRate
+
+	Swap           *Swap  // nil: none
+	MemoryUnbacked uint64 // bytes of dynamic VMs that may be admitted with neither RAM nor swap behind them
 }
 
 // DefaultResyncRate is the default of node.resync-rate.
@@ -48,6 +51,11 @@ type VM struct {
 	CDROMs       []CDROM
 	NICs         []NIC
 	Memory       uint64 // RAM in bytes, a multiple of 2 MiB
+	MemoryMin    uint64 // 0: not given; see MinMemory
+	MemoryMax    uint64 // 0: not given; see MaxMemory
+	MemoryBuffer int    // headroom above the guest's demand, in percent
+	MemoryWeight int    // share of the node's RAM against other VMs
+	MemoryGroup  string // VMs among which pages are deduplicated; "": none
 	VCPUs        int    // 1 to MaxVCPUs
 	CPUWeight    int    // share of the CPUs against other VMs
 	CPUCap       int    // upper limit in percent of one CPU; 0: none
@@ -219,6 +227,8 @@ func defaultNode() Node {
 // defaultVM is a VM before its keys are read.
 func defaultVM() VM {
 	return VM{
+		MemoryBuffer: DefaultMemoryBuffer,
+		MemoryWeight: DefaultMemoryWeight,
 		VCPUs:        1,
 		CPUWeight:    100,
 		BootProtocol: BootAuto,

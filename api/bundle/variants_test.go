@@ -28,6 +28,10 @@ node:
   lldp: false
   resync-rate: 200M
   site: east
+  swap:
+    volume: main/swap
+    size: 8G
+  memory-unbacked: 1G
 
 networks:
   - name: lan
@@ -59,6 +63,11 @@ vms:
   - name: web
     machine: ringo-2
     memory: 512M
+    memory-min: 128M
+    memory-max: 2G
+    memory-buffer: 30
+    memory-weight: 50
+    memory-group: shop
     vcpus: 2
     cpu-weight: 200
     cpu-cap: 150

@@ -89,6 +89,13 @@ func showVM(_ *Console, v *vm.VM) string {
 		line("starts", "%d", s.Starts)
 		line("machine", "%s", d.Machine)
 		line("memory", "%s", size(d.Memory))
+		if d.Dynamic() {
+			line("memory-min", "%s", size(d.MinMemory()))
+			line("memory-max", "%s", size(d.MaxMemory()))
+			line("memory-buffer", "%d%%", d.MemoryBuffer)
+			line("memory-weight", "%d", d.MemoryWeight)
+			line("memory-group", "%s", orNone(d.MemoryGroup))
+		}
 		line("vcpus", "%d", d.VCPUs)
 		line("cpu-weight", "%d", d.CPUWeight)
 		line("cpu-cap", "%s", limit(d.CPUCap))

@@ -105,6 +105,11 @@ type Definition struct {
 	UUID         string          `json:"uuid,omitempty" doc:"what SMBIOS tells the guest; nothing: a new one for machine ringo-3, else one made of the name"`
 	OS           string          `json:"os,omitempty" enum:"linux,windows" doc:"windows chooses UEFI, NVMe, e1000e, a local clock and Hyper-V's interface where nothing else is said"`
 	Memory       uint64          `json:"memory" doc:"RAM in bytes, a multiple of 2 MiB"`
+	MemoryMin    uint64          `json:"memory-min,omitempty" doc:"bytes that the node never reclaims; nothing: memory"`
+	MemoryMax    uint64          `json:"memory-max,omitempty" doc:"limit of hot-add in bytes; nothing: memory"`
+	MemoryBuffer *int            `json:"memory-buffer,omitempty" doc:"of a dynamic VM: headroom above its demand, in percent; nothing: 20"`
+	MemoryWeight int             `json:"memory-weight,omitempty" doc:"of a dynamic VM: share against other VMs, when RAM is short; nothing: 100"`
+	MemoryGroup  string          `json:"memory-group,omitempty" doc:"of a dynamic VM: the VMs among which compressed pages are deduplicated"`
 	VCPUs        int             `json:"vcpus,omitempty" minimum:"1" doc:"processors"`
 	CPUWeight    int             `json:"cpu-weight,omitempty" doc:"share against other VMs, when CPUs are short"`
 	CPUCap       int             `json:"cpu-cap,omitempty" doc:"most that it may use, in percent of one CPU; 0: no limit"`
