@@ -31,6 +31,9 @@ func (n *Node) WipeDisk(name string) error {
 func (n *Node) trackDevices(tx store.Tx) {
 	b := tx.Bundle()
 	names := hostdisk.Names{State: n.Config.Store().Device(), Pools: b.Pools, Complete: tx.Complete()}
+	if s := b.Node.Swap; s != nil {
+		names.Swap = s.Device
+	}
 	add := func(d *bundle.VM) {
 		for _, k := range d.DisksAndMedia() {
 			names.OfVMs = append(names.OfVMs, k.Device)

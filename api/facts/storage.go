@@ -124,6 +124,8 @@ func Kind(v *v1.Volume) string {
 	switch {
 	case v.Snapshot:
 		return "snapshot"
+	case v.Swap:
+		return "swap"
 	case v.Template:
 		return "template"
 	case v.Base != "":

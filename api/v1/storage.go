@@ -59,6 +59,7 @@ type Volume struct {
 	// Snapshot is left out for others.
 	Snapshot bool  `json:"snapshot,omitempty" doc:"it stays as it is, and belongs to a snapshot of a VM"`
 	UsedBy   Names `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
+	Swap     bool  `json:"swap,omitempty" doc:"it is the node's swap"`
 
 	Copies        int    `json:"copies,omitempty" doc:"how many it should have; only in a cluster pool"`
 	CurrentCopies int    `json:"current-copies,omitempty" doc:"how many have all its writes"`

@@ -84,6 +84,7 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 	origin, _, _ := strings.Cut(full, "@")
 	r := cmp.Or(x.records[full], x.records[origin])
 	if r == nil {
+		d.Swap = x.manager.node.Pools.IsSwap(full)
 		d.Version = version.Of(x.manager.boot, full, v.Size, x.manager.generation(full), x.starts[full])
 		return d
 	}

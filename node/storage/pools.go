@@ -21,6 +21,7 @@ import (
 type Pools struct {
 	disks  *hostdisk.Disks
 	memory *admission.Controller
+	swaps  sync.Map // the names of the volumes that are open as swap
 
 	mu            sync.Mutex
 	all           []*Pool // none is ever removed

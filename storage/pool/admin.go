@@ -95,7 +95,7 @@ func (p *Pool) resize(name string, size uint64, keep bool) error {
 	if err := p.checkSize(size); err != nil {
 		return fmt.Errorf("resize volume %q: %w", name, err)
 	}
-	if v.flags&flagImport != 0 {
+	if v.flags&flagImport != 0 || v.disk != nil && v.disk.thick.Load() {
 		return fmt.Errorf("resize volume %q: %w", name, ErrInUse)
 	}
 	if v.flags&flagSnapshot != 0 {

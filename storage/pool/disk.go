@@ -16,6 +16,7 @@ type Disk struct {
 	info   block.Info // but for the size
 	size   atomic.Uint64
 	closed atomic.Bool
+	thick  atomic.Bool // all extents stay allocated; see Pool.Thick
 	gate   layer.Gate
 	worker slowPath
 	change layer.RangeLock // serializes changes of the map

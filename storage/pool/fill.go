@@ -165,7 +165,7 @@ func (d *Disk) erase(r *block.Request) error {
 	if end == d.size.Load() {
 		last = (end + size - 1) / size
 	}
-	whole := first < last && (r.Op == block.Discard || r.Unmap)
+	whole := first < last && (r.Op == block.Discard || r.Unmap) && !d.thick.Load()
 	if whole {
 		d.unmapRange(uint32(first), uint32(last-first))
 	}

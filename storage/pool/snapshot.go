@@ -53,7 +53,9 @@ func (p *Pool) capture(name string) (s *volume, err error) {
 		p.locked(func() {
 			if v := p.state.byName(name); v == nil || v.flags&flagImport != 0 {
 				err = ErrAbsent
-			} else if d = v.disk; d == held {
+			} else if d = v.disk; d != nil && d.thick.Load() {
+				err = ErrInUse
+			} else if d == held {
 				s, err = p.state.copyOf(v)
 			}
 		})

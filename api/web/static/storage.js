@@ -83,7 +83,7 @@ function pool(p, volumes, usable) {
 		!p.problem && table(["Volume", "Size", "Used", ...copies("Copies"), "", ""], volumes.map(v => [
 			v.name.slice(p.name.length + 1), size(v.size), size(v.used), ...copies(copiesOf(v)),
 			[kindOf(v), v["in-use"] && (v.owner ? `in use on ${v.owner}` : "in use"), ...v["used-by"] ?? []].filter(Boolean).join(", "),
-			change ? h("span", {class: "buttons"}, !v.snapshot && !v.template && button("Resize", () => resize(v)),
+			change ? h("span", {class: "buttons"}, !v.snapshot && !v.template && !v.swap && button("Resize", () => resize(v)),
 				h("a", {class: "button", href: `${base("volumes")}${path("volumes", v.name)}/content`, download: v.name.replace("/", "-") + ".img"}, "Download"),
 				volumeButtons(v, usable), !v["in-use"] && button("Delete", () => remove(v))) : "",
 		]), "It has no volumes yet."))

@@ -42,6 +42,9 @@ func (s *Disks) List() []Disk {
 	return s.host
 }
 
+// SwapUser is what the node's swap is called as the user of a device.
+const SwapUser = "swap"
+
 // VMUser is what a VM is called as the user of a device.
 func VMUser(vm string) string { return "VM " + vm }
 

@@ -92,15 +92,7 @@ func (s *Disks) Headers() (all []Header) {
 
 // OpenForGuest opens a device for a VM, unless it holds a pool or settings.
 func (s *Disks) OpenForGuest(name, user string, readOnly bool) (*block.Handle, error) {
-	if s.inventory.Lost && !IsStable(name) {
-		return nil, fmt.Errorf("%w: %s may mean another disk than it did, since the settings in node.state, which remember that, cannot be read; "+
-			"repair node.state, or write a stable name from disk list in ringo.yaml", errdefs.ErrNoDevice, name)
-	}
-	l, err := s.Find(name)
-	if err != nil {
-		return nil, err
-	}
-	d, err := s.Open(l, user, readOnly)
+	l, d, err := s.openNamed(name, user, readOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +108,34 @@ func (s *Disks) OpenForGuest(name, user string, readOnly bool) (*block.Handle, e
 	return d, nil
 }
 
+// openNamed opens a device whose content cannot show that it is the right one.
+func (s *Disks) openNamed(name, user string, readOnly bool) (l Location, d *block.Handle, err error) {
+	if s.inventory.Lost && !IsStable(name) {
+		return l, nil, fmt.Errorf("%w: %s may mean another disk than it did, since the settings in node.state, which remember that, cannot be read; "+
+			"repair node.state, or write a stable name from disk list in ringo.yaml", errdefs.ErrNoDevice, name)
+	}
+	if l, err = s.Find(name); err == nil {
+		d, err = s.Open(l, user, readOnly)
+	}
+	return l, d, err
+}
+
+// OpenForSwap opens a device as the node's swap, unless it holds a pool or settings.
+func (s *Disks) OpenForSwap(name string) (*block.Handle, error) {
+	l, d, err := s.openNamed(name, SwapUser, false)
+	if err != nil {
+		return nil, err
+	}
+	found, err := headersIn(l)
+	if len(found) > 0 {
+		err = s.occupied(found[0], "it cannot be swap")
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
 // checkForGuest refuses a device with a header, unless a guest has written that.
 func (s *Disks) checkForGuest(name string, l Location) error {
 	v := s.inventory.Get()
@@ -128,14 +148,19 @@ func (s *Disks) checkForGuest(name string, l Location) error {
 		if given && !slices.ContainsFunc(v.Pools, func(r inventory.Pool) bool { return r.ID == h.poolID }) {
 			continue
 		}
-		what := "a node's settings"
-		if h.pool {
-			what = "a storage pool"
-		}
-		return fmt.Errorf("%w: %s holds %s, so no VM gets it; name another device from disk list, or, if that may be lost, clear it with: ringoctl disk wipe %s",
-			errdefs.ErrInUse, describe(s.List(), h.At), what, h.At)
+		return s.occupied(h, "no VM gets it")
 	}
 	return nil
+}
+
+// occupied is the refusal of a device with a header.
+func (s *Disks) occupied(h Header, so string) error {
+	what := "a node's settings"
+	if h.pool {
+		what = "a storage pool"
+	}
+	return fmt.Errorf("%w: %s holds %s, so %s; name another device from disk list, or, if that may be lost, clear it with: ringoctl disk wipe %s",
+		errdefs.ErrInUse, describe(s.List(), h.At), what, so, h.At)
 }
 
 // FindPool gives the device of a pool: the one with the header that the pool had last time,

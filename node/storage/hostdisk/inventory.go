@@ -122,13 +122,14 @@ func (s *Disks) Remembers(v inventory.Inventory, name string, at Location) bool 
 type Names struct {
 	OfVMs    []string
 	State    string
+	Swap     string
 	Pools    []bundle.Pool
 	Complete bool // no VM is left out
 }
 
 // Track records which disks the enumerated names mean, and forgets all other names.
 func (s *Disks) Track(v *inventory.Inventory, n Names) {
-	names := append(slices.Clone(n.OfVMs), n.State)
+	names := append(slices.Clone(n.OfVMs), n.State, n.Swap)
 	for _, p := range n.Pools {
 		names = append(names, p.Device)
 	}

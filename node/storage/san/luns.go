@@ -162,6 +162,7 @@ func usablePaths(paths []block.Path) (n int) {
 // Status describes a LUN that is in use.
 type Status struct {
 	Name   string // as SAN/NUMBER
+	User   string // such as VM web
 	VM     string // empty if no VM has it as a disk
 	Paths  []block.Path
 	Usable int   // how many of the paths take reads and writes
@@ -174,7 +175,7 @@ func (m *Manager) List() (all []Status) {
 	defer m.mu.Unlock()
 	for _, u := range m.all {
 		if u.device != nil && u.user != prober {
-			s := Status{Name: u.name, Paths: u.device.Paths(), Lost: u.lost}
+			s := Status{Name: u.name, User: u.user, Paths: u.device.Paths(), Lost: u.lost}
 			if vm, ok := strings.CutPrefix(u.user, hostdisk.VMUser("")); ok {
 				s.VM = vm
 			}
@@ -261,7 +262,7 @@ func (m *Manager) Problems() (all []health.Problem) {
 			}
 		}
 		if s.Lost != nil {
-			add(health.ReservationLost, "the VM %s has lost its reservation on LUN %s: %v", s.VM, s.Name, s.Lost)
+			add(health.ReservationLost, "the %s has lost its reservation on LUN %s: %v", s.User, s.Name, s.Lost)
 		}
 	}
 	return all

@@ -55,7 +55,7 @@ func (m *Manager) guardOf(v *Owner, u *lun) Guard {
 	if v.HA && m.guard != nil {
 		return m.guard
 	}
-	return ownGuard{m.env.Log, u.ownKey()}
+	return m.ownGuard(u)
 }
 
 // OpenForVM opens the LUN of a disk, reserved unless it is read-only or multi-writer. While the
@@ -70,24 +70,51 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 	if d.ReadOnly || d.MultiWriter {
 		return block.NewHandle(u.disk, d.ReadOnly, func() error { return m.close(u) }), nil
 	}
-	r := &reservation{manager: m, lun: u, vm: name, guard: m.guardOf(v, u)}
-	r.life, r.end = context.WithCancel(context.Background())
-	u.disk.OnFenced(r.lost)
+	r := m.newReservation(u, name, m.guardOf(v, u))
 	if !arriving {
-		ctx, cancel := context.WithTimeout(m.env.Life, openTimeout)
-		defer cancel()
-		if err := r.reserve(ctx); err != nil {
-			if errors.Is(err, block.ErrFenced) {
-				err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, d.SAN)
-			}
-			r.end()
-			return nil, errors.Join(fmt.Errorf("LUN %s: %w", d.SAN, err), m.close(u))
+		if err := r.take(m.env.Life); err != nil {
+			return nil, err
 		}
 	}
 	m.mu.Lock()
 	u.writer = v
 	m.mu.Unlock()
 	return block.NewHandle(u.disk, false, r.close), nil
+}
+
+// OpenReserved opens a LUN for the node itself, reserved as those of its own VMs are.
+func (m *Manager) OpenReserved(ctx context.Context, name, user string) (*block.Handle, error) {
+	u, err := m.open(ctx, name, user)
+	if err != nil {
+		return nil, err
+	}
+	r := m.newReservation(u, "", m.ownGuard(u))
+	if err := r.take(ctx); err != nil {
+		return nil, err
+	}
+	return block.NewHandle(u.disk, false, r.close), nil
+}
+
+func (m *Manager) newReservation(u *lun, vm string, g Guard) *reservation {
+	r := &reservation{manager: m, lun: u, vm: vm, guard: g}
+	r.life, r.end = context.WithCancel(context.Background())
+	u.disk.OnFenced(r.lost)
+	return r
+}
+
+// take reserves the LUN, or closes it.
+func (r *reservation) take(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	err := r.reserve(ctx)
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, block.ErrFenced) {
+		err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, r.lun.name)
+	}
+	r.end()
+	return errors.Join(fmt.Errorf("LUN %s: %w", r.lun.name, err), r.manager.close(r.lun))
 }
 
 // OpenReadOnly opens a LUN without a reservation.
@@ -144,11 +171,11 @@ func (m *Manager) Sever(v *Owner) {
 	}
 }
 
-// reservation is that of one VM on one LUN.
+// reservation is that of one user on one LUN.
 type reservation struct {
 	manager *Manager
 	lun     *lun
-	vm      string
+	vm      string // empty for the node itself
 	guard   Guard
 	life    context.Context // ends when the VM closes the LUN
 	end     context.CancelFunc
@@ -158,7 +185,7 @@ type reservation struct {
 // lost is called when the target no longer has the reservation.
 func (r *reservation) lost(why error) {
 	r.setLost(why)
-	r.manager.env.Log.Warnf("VM %s: has lost its reservation on %s: %v", r.vm, r.lun.name, why)
+	r.manager.env.Log.Warnf("%s: has lost its reservation on %s: %v", r.lun.user, r.lun.name, why)
 	go r.restore()
 }
 
@@ -177,11 +204,11 @@ func (r *reservation) restore() {
 			return
 		case err == nil:
 			r.setLost(nil)
-			r.manager.env.Log.Infof("VM %s: has its reservation on %s again", r.vm, r.lun.name)
+			r.manager.env.Log.Infof("%s: has its reservation on %s again", r.lun.user, r.lun.name)
 			return
 		case errors.Is(err, block.ErrFenced):
 			r.setLost(err)
-			r.manager.env.Log.Errorf("VM %s: cannot write to %s any more: %v", r.vm, r.lun.name, err)
+			r.manager.env.Log.Errorf("%s: cannot write to %s any more: %v", r.lun.user, r.lun.name, err)
 			r.guard.Lost(r.vm, fmt.Errorf("%s: %w", r.lun.name, err))
 			return
 		}
@@ -217,12 +244,15 @@ func (r *reservation) close() error {
 	return r.manager.close(r.lun)
 }
 
-// ownGuard reserves the LUNs of a node's own VMs. It never preempts: nothing says that the
-// holder of a reservation has stopped.
+// ownGuard reserves the LUNs of a node's own VMs and swap. It never preempts: nothing says that
+// the holder of a reservation has stopped.
 type ownGuard struct {
-	log *log.Log
-	key uint64
+	log  *log.Log
+	key  uint64
+	user string
 }
+
+func (m *Manager) ownGuard(u *lun) Guard { return ownGuard{m.env.Log, u.ownKey(), u.user} }
 
 // ownKey is the reservation key of the node's own VMs. It comes from the initiator name, which
 // no other node has and a restart keeps, so that the node finds its own reservation again.
@@ -233,10 +263,10 @@ func (u *lun) ownKey() uint64 {
 }
 
 // Reserve implements Guard. A VM also starts on a target without persistent reservations.
-func (g ownGuard) Reserve(ctx context.Context, vm string, d block.Shared) error {
+func (g ownGuard) Reserve(ctx context.Context, _ string, d block.Shared) error {
 	err := d.Fence(ctx, g.key)
 	if err != nil && !errors.Is(err, block.ErrFenced) {
-		g.log.Warnf("VM %s: its LUN is not reserved, so nothing keeps other nodes from writing to it: %v", vm, err)
+		g.log.Warnf("%s: its LUN is not reserved, so nothing keeps other nodes from writing to it: %v", g.user, err)
 		return nil
 	}
 	return err
@@ -255,9 +285,9 @@ func (g ownGuard) Restore(ctx context.Context, _ string, d block.Shared) error {
 func (ownGuard) Lost(string, error) {}
 
 // Release implements Guard.
-func (g ownGuard) Release(ctx context.Context, vm string, d block.Shared) {
+func (g ownGuard) Release(ctx context.Context, _ string, d block.Shared) {
 	if err := d.Unfence(ctx); err != nil {
-		g.log.Warnf("VM %s: its LUN stays reserved for this node: %v", vm, err)
+		g.log.Warnf("%s: its LUN stays reserved for this node: %v", g.user, err)
 	}
 }
 

@@ -1,0 +1,41 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"ringo/api/bundle"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+)
+
+// OpenSwap opens the backend of node.swap, which nothing else can use until it is closed. A volume
+// is created or grown, and fully allocated, which takes long on a disk that cannot zero ranges
+// itself. A LUN is reserved for this node; the error wraps san.ErrUnavailable if it may be there
+// later. The content is neither checked nor changed. The caller must not hold the lock of Config.
+func (n *Node) OpenSwap(ctx context.Context, s bundle.Swap) (block.Disk, error) {
+	var d *block.Handle
+	var err error
+	switch {
+	case s.Volume != "":
+		d, err = n.Pools.OpenSwap(ctx, s.Volume, s.Size)
+	case s.SAN != "":
+		d, err = n.SAN.OpenReserved(ctx, s.SAN, hostdisk.SwapUser)
+	default:
+		d, err = n.openSwapDevice(s.Device)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("node.swap: %w", err)
+	}
+	return d, nil
+}
+
+// openSwapDevice also refuses what a stopped VM or a closed pool has under another name.
+func (n *Node) openSwapDevice(name string) (*block.Handle, error) {
+	tx := n.Config.Lock()
+	defer tx.Unlock()
+	if err := n.Disks.CheckUnused(name, tx.Bundle().Pools, n.VMs.DiskUsers(tx)); err != nil {
+		return nil, err
+	}
+	return n.Disks.OpenForSwap(name)
+}
