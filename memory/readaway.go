@@ -5,6 +5,12 @@ import (
 	"sync"
 )
 
+// awayBuffer takes pages from the Backing. If ReadAt passed its caller's buffer on, each small one
+// of a device would have to be on the heap.
+type awayBuffer [SwapReadPages << pageShift]byte
+
+var awayBuffers = sync.Pool{New: func() any { return new(awayBuffer) }}
+
 // readMissing reads from a page that had no frame a moment ago, and perhaps from those behind it.
 // Whole pages are read from where they are and stay there, so live migration and snapshots need no
 // frame. 0 means try again.
@@ -31,10 +37,12 @@ func (s *Space) readMissing(sl *slot, p []byte, a GPA) (int, error) {
 		return copy(page, s.bytes(r.frame()+HPA(off), uint64(len(page)))), nil
 	case st == Compressed && whole:
 		defer c.mu.Unlock()
-		if err := s.backing.Store.Get(r.handle(), page); err != nil {
+		buf := awayBuffers.Get().(*awayBuffer)
+		defer awayBuffers.Put(buf)
+		if err := s.backing.Store.Get(r.handle(), buf[:Page4K]); err != nil {
 			return 0, fmt.Errorf("%w: %w", lostAt(a), err)
 		}
-		return len(page), nil
+		return copy(page, buf[:]), nil
 	case st == Lost && whole:
 		c.mu.Unlock()
 		return 0, lostAt(a)
@@ -56,7 +64,9 @@ func (s *Space) readSwapped(c *chunk, p []byte, a GPA) (int, error) {
 	state, writes := c.paging, c.paging.writes
 	c.mu.Unlock()
 
-	r := &swapRead{space: s, into: p[:n<<pageShift]}
+	buf := awayBuffers.Get().(*awayBuffer)
+	defer awayBuffers.Put(buf)
+	r := &swapRead{space: s, into: buf[:n<<pageShift]}
 	s.backing.Swap.Read(a, int(n), r.done)
 	if err := s.waitFor(r.pending); err != nil {
 		r.abandon()
@@ -72,10 +82,10 @@ func (s *Space) readSwapped(c *chunk, p []byte, a GPA) (int, error) {
 	case r.err != nil:
 		return 0, fmt.Errorf("%w: swap: %w", lostAt(a), r.err)
 	}
-	return int(n << pageShift), nil
+	return copy(p, buf[:n<<pageShift]), nil
 }
 
-// swapRead is a read from swap into a caller's buffer, which the caller may abandon.
+// swapRead is a read from swap into a buffer that the caller may abandon.
 type swapRead struct {
 	space *Space
 
