@@ -17,6 +17,7 @@ type Meter struct {
 
 	owed  atomic.Uint64
 	busy  atomic.Bool   // a deferred turn runs
+	began atomic.Uint64 // TSC at its start
 	until atomic.Uint64 // TSC up to which past turns have used the VM's part of a CPU
 }
 
@@ -25,6 +26,8 @@ const (
 	longestWork = 20
 	// burst is by how many ms deferred turns may be ahead of their part.
 	burst = 10
+	// longestRetry is the longest that a turn waits before it looks whether another has ended, in ms.
+	longestRetry = 100
 )
 
 // NewMeter makes a meter that gives deferred work percent of one CPU. It calls due, which must
@@ -71,8 +74,11 @@ func (m *Meter) Pace(turn func()) time.Duration {
 		return time.Duration(ahead-burst) * time.Millisecond
 	}
 	if m.busy.Swap(true) {
-		return time.Millisecond
+		// That turn may wait for swap for minutes: the longer it takes, the rarer the next try.
+		taken := int64(start-m.began.Load()) / int64(m.ms)
+		return time.Duration(min(max(taken/8, 1), longestRetry)) * time.Millisecond
 	}
+	m.began.Store(start)
 	defer m.busy.Store(false)
 	turn()
 	m.until.Store(max(m.until.Load(), start) + m.since(start)*100/m.percent)

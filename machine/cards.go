@@ -3,6 +3,7 @@ package machine
 import (
 	"errors"
 
+	"ringo/devices/dma"
 	"ringo/network/ether"
 	"ringo/storage/block"
 )
@@ -105,4 +106,8 @@ func (c *Cards) Close() error {
 	}
 	*c = Cards{}
 	return errors.Join(errs...)
+}
+
+func (c *Config) dmaHost() dma.Host {
+	return dma.Host{Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed}
 }

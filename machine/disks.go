@@ -28,7 +28,7 @@ func (m *Machine) addEmulatedDisks() error {
 	if c.Cards == nil {
 		return nil
 	}
-	h := diskio.Host{Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed}
+	h := c.dmaHost()
 	var drives []ahci.Drive
 	plug := func(kind string, number int, d ahci.Drive) {
 		m.bootDevices.add(kind, number, "pci8086,2922@%x,%x/drive@%x/disk@0", layout.LPCSlot, sataFunction, len(drives))

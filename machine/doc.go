@@ -9,9 +9,9 @@
 //
 // Imports allowed: boot, boot/acpi, boot/firmware, boot/layout, boot/smbios, devices,
 // devices/acpigpe, devices/acpipm, devices/ahci, devices/backlog, devices/debugcon,
-// devices/debugexit, devices/diskio, devices/e1000e, devices/flash, devices/fwcfg, devices/hpet,
-// devices/hyperv, devices/i8042, devices/ioapic, devices/kvmclock, devices/nvme, devices/pci,
-// devices/pic, devices/pit, devices/rtc, devices/uart, devices/vga, devices/virtio,
+// devices/debugexit, devices/diskio, devices/dma, devices/e1000e, devices/flash, devices/fwcfg,
+// devices/hpet, devices/hyperv, devices/i8042, devices/ioapic, devices/kvmclock, devices/nvme,
+// devices/pci, devices/pic, devices/pit, devices/rtc, devices/uart, devices/vga, devices/virtio,
 // devices/virtio/balloon, devices/virtio/blk, devices/virtio/console, devices/virtio/net,
 // devices/virtio/rng, devices/virtio/vsock, devices/vmgenid, devices/xhci, hv/vcpu, hv/vcpu/apic,
 // machine/nvram, memory, memory/budget, network/ether, storage/block, x86.

@@ -32,10 +32,7 @@ const guestCID = 3
 // of its machine version.
 func (m *Machine) addVirtio() error {
 	c := &m.cfg
-	h := virtio.Host{
-		Features: c.Version.Virtio,
-		Memory:   c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log, Failed: c.Failed,
-	}
+	h := virtio.Host{Host: c.dmaHost(), Features: c.Version.Virtio}
 	if err := m.addCards(h); err != nil {
 		return err
 	}

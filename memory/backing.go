@@ -27,7 +27,7 @@ type Backing struct {
 	// Resize is asked before the hot-added memory grows to so many bytes, and may refuse. It is
 	// also told when that has shrunk. Nil allows all.
 	Resize func(plugged uint64) error
-	// PinQuota is the limit of TakePinQuota.
+	// PinQuota is how many bytes the requests of all devices may pin together; see Pins.Reserve.
 	PinQuota uint64
 }
 
@@ -103,28 +103,3 @@ func (s *Space) Dynamic() bool { return s.backing != nil }
 
 // pageable tells whether pages of the slot may be evicted.
 func (s *Space) pageable(sl *slot) bool { return s.backing != nil && !sl.ReadOnly && !sl.movable() }
-
-// TakePinQuota must succeed before a device pins n bytes for a request, so that requests which wait
-// for frames cannot pin all that the VM is guaranteed. A request that is refused is left for later,
-// when another has called GivePinQuota. One request alone always succeeds.
-func (s *Space) TakePinQuota(n uint64) bool {
-	if s.backing == nil {
-		return true
-	}
-	for {
-		taken := s.pinQuota.Load()
-		if taken != 0 && taken+n > s.backing.PinQuota {
-			return false
-		}
-		if s.pinQuota.CompareAndSwap(taken, taken+n) {
-			return true
-		}
-	}
-}
-
-// GivePinQuota undoes TakePinQuota.
-func (s *Space) GivePinQuota(n uint64) {
-	if s.backing != nil {
-		s.pinQuota.Add(-n)
-	}
-}

@@ -17,7 +17,6 @@ var (
 	ErrFormat     = errors.New("the table format cannot say this")
 	ErrQuota      = fmt.Errorf("memory quota of the VM is used up: %w", ErrNoFrames)
 	ErrPinned     = errors.New("guest memory is pinned")
-	ErrDiscarded  = errors.New("guest memory is discarded again and again while it is in use")
 	ErrClosed     = errors.New("guest memory is closed")
 	ErrStarted    = errors.New("dirty log runs already")
 	ErrStopped    = errors.New("dirty log does not run")

@@ -54,6 +54,27 @@ func (s *Space) View(g GPA, n uint64) ([]byte, bool) {
 	return s.bytes(h, n), true
 }
 
+// Spot is a few bytes of writable RAM. It is good until the Section ends in which it was found, even
+// if its page begins to be evicted.
+type Spot struct {
+	Bytes []byte // to read
+	gpa   GPA
+}
+
+// Locate is View for bytes that may be written with Put.
+func (s *Space) Locate(g GPA, n uint64) (Spot, bool) {
+	h, left, sl, ok := s.translate(g)
+	if !ok || n > left || sl.ReadOnly {
+		return Spot{}, false
+	}
+	return Spot{s.bytes(h, n), g}, true
+}
+
+// Put writes p to a Spot, off bytes behind its start.
+func (s *Space) Put(to Spot, off int, p []byte) {
+	s.mark(to.gpa+GPA(off), uint64(copy(to.Bytes[off:], p)))
+}
+
 // Generation changes when frames are freed. What View gave in a Section is
 // good in a later one too if Generation is the same in both, because frames
 // are freed only after it has changed and the Sections open then have ended.

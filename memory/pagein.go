@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -89,6 +90,16 @@ func (l *load) done(p []byte, err error) {
 // OnLost sets what is called when a vCPU or device needs a page that is Lost. f must not block.
 // It is set before the memory is used.
 func (s *Space) OnLost(f func(error)) { s.onLost = f }
+
+// Excuses tells whether a device's access has failed through no fault of the guest, because the VM
+// ends. A page that was lost is reported to OnLost.
+func (s *Space) Excuses(err error) bool {
+	if errors.Is(err, ErrLost) {
+		s.lost(err)
+		return true
+	}
+	return errors.Is(err, ErrAborted)
+}
 
 func (s *Space) lost(err error) {
 	if s.onLost != nil {

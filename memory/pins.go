@@ -4,9 +4,10 @@ package memory
 // Release, and are then used for the next: after the first few requests, none
 // allocates. One goroutine at a time uses them.
 type Pins struct {
-	space  *Space
-	ranges []pinRange
-	pieces [][]byte
+	space    *Space
+	ranges   []pinRange
+	pieces   [][]byte
+	reserved uint64 // of the pin quota
 }
 
 // pinRange is a piece that is pinned, and the record that counts it. That stays
@@ -93,6 +94,9 @@ func (p *Pins) Release() {
 		r.chunk.mu.Unlock()
 	}
 	p.ranges, p.pieces = p.ranges[:0], p.pieces[:0]
+	if p.reserved != 0 {
+		p.unreserve()
+	}
 }
 
 // Bytes of heap for a piece.

@@ -142,12 +142,20 @@ func TestPinQuota(t *testing.T) {
 	b.PinQuota = mib
 	s, err := memory.NewDynamicSpace(b, nil, nil)
 	require.NoError(t, err)
-	require.True(t, s.TakePinQuota(2*mib), "one request alone")
-	require.False(t, s.TakePinQuota(1))
-	s.GivePinQuota(2 * mib)
-	require.True(t, s.TakePinQuota(mib/2) && s.TakePinQuota(mib/2))
-	require.False(t, s.TakePinQuota(1))
+	var a, c, d memory.Pins
+	var q deferrer
+	require.True(t, a.Reserve(s, 2*mib, 0, &q), "one request alone")
+	require.False(t, c.Reserve(s, 1, 0, &q) || c.Reserve(s, 1, 0, &q))
+	a.Release()
+	require.EqualValues(t, 1, q, "told once")
+	require.True(t, a.Reserve(s, mib/2, 0, &q) && c.Reserve(s, mib/4, 64, &q))
+	require.False(t, d.Reserve(s, 1, 0, &q), "each buffer counts as a page")
+	require.EqualValues(t, mib, s.PinPart(2*mib))
 }
+
+type deferrer int
+
+func (d *deferrer) Later() { *d++ }
 
 func TestFreshPagesStayForAWhileOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

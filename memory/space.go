@@ -30,7 +30,7 @@ type Space struct {
 	waiters  waitQueue
 	reclaim  reclaim
 	counters counters
-	pinQuota atomic.Uint64
+	pinQuota pinQuota
 
 	plugMu  sync.Mutex // serializes Plug and Unplug
 	plugged atomic.Uint64

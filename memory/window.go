@@ -58,50 +58,30 @@ func (w *Windows) TryOpen() (Section, bool) {
 	return 0, false
 }
 
-// Populate gives all windows their frames. Unlike the other methods it may be called while
-// another goroutine uses them.
-func (w *Windows) Populate() error {
+// Pin adds all windows to pins. Unlike the other methods it may be called while another goroutine
+// uses them.
+func (w *Windows) Pin(pins *Pins) error {
 	for i := range w.list {
-		if err := w.space.Populate(w.list[i].gpa, w.list[i].size); err != nil {
+		if err := pins.Add(w.space, w.list[i].gpa, w.list[i].size, false); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// openRounds is how often Open gives the windows frames that the guest then discards.
-const openRounds = 4
-
-// find looks the pages up again, because a frame was freed since.
+// find looks the pages up again, because a frame was freed since. Missing ones are pinned, so that
+// the first stays while the last is loaded.
 func (w *Windows) find(section Section) (Section, error) {
-	s := w.space
-	if s.Dynamic() && !w.refresh() {
-		s.Leave(section)
-		return w.findPinned()
+	if w.refresh() {
+		return section, nil
 	}
-	for round := 0; !w.refresh(); round++ {
-		s.Leave(section)
-		if round == openRounds {
-			return 0, ErrDiscarded
-		}
-		if err := w.Populate(); err != nil {
-			return 0, err
-		}
-		section = s.Enter()
-	}
-	return section, nil
-}
-
-// findPinned is find where pages may be evicted: the first must stay while the last is loaded.
-func (w *Windows) findPinned() (Section, error) {
+	w.space.Leave(section)
 	var pins Pins
 	defer pins.Release()
-	for _, x := range w.list {
-		if err := pins.Add(w.space, x.gpa, x.size, false); err != nil {
-			return 0, err
-		}
+	if err := w.Pin(&pins); err != nil {
+		return 0, err
 	}
-	section := w.space.Enter()
+	section = w.space.Enter()
 	w.refresh()
 	return section, nil
 }

@@ -20,7 +20,7 @@ func (a *hookedArena) Alloc(s memory.PageSize) (memory.HPA, error) {
 }
 
 // The guest discards one window each time that the other gets its frame.
-func TestOpenGivesUp(t *testing.T) {
+func TestOpenKeepsWhatItHasFaultedIn(t *testing.T) {
 	const large = 2 << 20
 	arena, err := memory.NewArena(4 * large)
 	require.NoError(t, err)
@@ -31,13 +31,15 @@ func TestOpenGivesUp(t *testing.T) {
 	frames.before = func() {
 		faults++
 		require.Less(t, faults, 20)
-		require.NoError(t, s.Discard(memory.GPA(faults%2*large), large))
+		_ = s.Discard(memory.GPA(faults%2*large), large) // refused for a pinned page
 	}
 	w, err := s.NewWindows(memory.Range{GPA: 0, Size: 64}, memory.Range{GPA: large, Size: 64})
 	require.NoError(t, err)
 	_, ok := w.TryOpen()
 	require.False(t, ok)
 	require.Zero(t, faults)
-	_, err = w.Open()
-	require.ErrorIs(t, err, memory.ErrDiscarded)
+	section, err := w.Open()
+	require.NoError(t, err)
+	s.Leave(section)
+	require.Equal(t, 2, faults)
 }

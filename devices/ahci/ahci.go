@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"ringo/devices/diskio"
+	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/memory"
 )
@@ -42,7 +43,7 @@ type Controller struct {
 }
 
 // New makes a controller with one port for each drive.
-func New(h diskio.Host, drives []Drive) (*Controller, error) {
+func New(h dma.Host, drives []Drive) (*Controller, error) {
 	if len(drives) == 0 || len(drives) > MaxPorts {
 		return nil, fmt.Errorf("ahci: %d drives asked; it takes 1 to %d", len(drives), MaxPorts)
 	}
@@ -53,7 +54,7 @@ func New(h diskio.Host, drives []Drive) (*Controller, error) {
 	}
 	c.function.BARs[5] = pci.BAR{Size: barSize, Handler: registers{c}}
 	for i, d := range drives {
-		p := &port{c: c, number: i, serial: d.Serial, onEject: d.OnEject, recent: h.Memory.NewRecent()}
+		p := &port{c: c, number: i, serial: d.Serial, onEject: d.OnEject, recent: h.Memory.NewRecent(), part: h.Memory.PinPart(partMax)}
 		depth := slots + 1 // one more, to find that no command is left
 		if d.CDROM {
 			p.cd, depth = &cdrom{}, 1 // see port.padded, and diskio.Queue.SetDisk

@@ -165,7 +165,7 @@ func (p *port) prepareTransfer(c *diskio.Command, t transfer) diskio.Outcome {
 	c.Offset = lba * p.sector
 	total := count * p.sector
 	// The disk sees only parts, and must change nothing for a command that is wrong.
-	if (t&verifies != 0 || count > 1 && le.Uint16(c.Raw[rawHeader+2:]) > partRegions || total > partMax) && c.Offset+total > p.disk.Info().Size {
+	if (t&verifies != 0 || count > 1 && le.Uint16(c.Raw[rawHeader+2:]) > partRegions || total > p.part) && c.Offset+total > p.disk.Info().Size {
 		return refuse(c, errorNotFound)
 	}
 	switch {
@@ -177,6 +177,9 @@ func (p *port) prepareTransfer(c *diskio.Command, t transfer) diskio.Outcome {
 		p.c.mu.Lock()
 		c.Op, c.FUA = block.Write, p.writeThrough || t&fua != 0 || t&queued != 0 && f[fisDevice]&deviceFUA != 0
 		p.c.mu.Unlock()
+	}
+	if !p.reserve(c, total) {
+		return diskio.NoQuota
 	}
 	if !p.pin(c, total, p.sector) {
 		return refuse(c, errorAborted)

@@ -146,7 +146,11 @@ func (p *port) preparePacket(c *diskio.Command) diskio.Outcome {
 		return p.answer(c, r.data)
 	}
 	c.Offset = uint64(r.first) * blockSize
-	if total := uint64(r.count) * blockSize; total >= 1<<32 || !p.pin(c, total, blockSize) {
+	total := uint64(r.count) * blockSize
+	if !p.reserve(c, total) {
+		return diskio.NoQuota
+	}
+	if total >= 1<<32 || !p.pin(c, total, blockSize) {
 		p.c.mu.Lock()
 		defer p.c.mu.Unlock()
 		return p.cd.check(c, senseDataPhaseError)

@@ -17,6 +17,7 @@ type port struct {
 	onEject func()
 	disk    block.Disk // nil for a CD drive
 	sector  uint64     // of disk
+	part    uint64     // bytes of a transfer that are pinned at a time
 
 	// These are used during a turn.
 	recent *memory.Recent
@@ -164,12 +165,15 @@ func (p *port) Fetch(c *diskio.Command) bool {
 	}
 	p.slot = (p.slot + uint8(bits.TrailingZeros32(bits.RotateLeft32(p.issued, -int(p.slot))))) % slots
 	c.Raw[rawSlot], p.c.resetting = p.slot, false
-	err := p.recent.ReadAt(c.Raw[rawHeader:rawFIS], memory.GPA(p.commandList+uint64(p.slot)*headerSize))
+	err := p.load(c.Raw[rawHeader:rawFIS], memory.GPA(p.commandList+uint64(p.slot)*headerSize))
 	if err == nil {
-		err = p.recent.ReadAt(c.Raw[rawFIS:rawPacket], table(c))
+		err = p.load(c.Raw[rawFIS:rawPacket], table(c))
 	}
 	if err == nil && p.cd != nil {
-		err = p.recent.ReadAt(c.Raw[rawPacket:rawSlot], table(c)+packetAt)
+		err = p.load(c.Raw[rawPacket:rawSlot], table(c)+packetAt)
+	}
+	if !p.running() || p.issued&(1<<c.Raw[rawSlot]) == 0 { // the port has stopped during a load
+		return false
 	}
 	if err != nil {
 		p.fail(err)
@@ -181,6 +185,17 @@ func (p *port) Fetch(c *diskio.Command) bool {
 		p.executing, p.taskFile = true, statusBusy|statusReady
 	}
 	return true
+}
+
+// load reads guest memory. The controller's lock is held. Post needs it, so it is released while
+// the read may wait.
+func (p *port) load(b []byte, a memory.GPA) error {
+	if p.recent.TryRead(b, a) {
+		return nil
+	}
+	p.c.mu.Unlock()
+	defer p.c.mu.Lock()
+	return p.recent.ReadAt(b, a)
 }
 
 // table is the address of the command table.

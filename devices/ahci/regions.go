@@ -22,12 +22,17 @@ func (p *port) region(c *diskio.Command, i uint64) (a memory.GPA, n uint64, ok b
 	return memory.GPA(le.Uint64(entry[:])), uint64(le.Uint32(entry[12:])&(1<<22-1)) + 1, true
 }
 
+// reserve takes pin quota for the next part of a transfer of total bytes.
+func (p *port) reserve(c *diskio.Command, total uint64) bool {
+	return c.Reserve(min(total-c.Progress, p.part), min(int(le.Uint16(c.Raw[rawHeader+2:])), partRegions))
+}
+
 // pin pins the next part of a transfer of total bytes, a multiple of unit. It is false if the
 // regions are not RAM, too few, or too small to make up a unit. Cursor has the number of a region
 // at or before Progress in its low 16 bits, and above them where in the transfer that starts.
 func (p *port) pin(c *diskio.Command, total, unit uint64) bool {
 	i, start := c.Cursor&0xFFFF, c.Cursor>>16
-	end, next := min(total, c.Progress+partMax), c.Cursor
+	end, next := min(total, c.Progress+p.part), c.Cursor
 	for limit := i + partRegions; i < limit && start < end; i++ {
 		a, n, ok := p.region(c, i)
 		if !ok {

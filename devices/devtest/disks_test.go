@@ -8,6 +8,7 @@ import (
 	"ringo/devices/ahci/ahcitest"
 	"ringo/devices/diskio"
 	"ringo/devices/diskio/diskiotest"
+	"ringo/devices/dma"
 	"ringo/devices/nvme"
 	"ringo/devices/nvme/nvmetest"
 	"ringo/memory"
@@ -19,11 +20,11 @@ func init() { subjects["ahci"], subjects["nvme"] = newAHCI, newNVMe }
 const structuresAt, controllerRAM = 0x1000, 0xD000
 
 // newController gives a card whose device is made by build, and its driver's view of it.
-func newController(build func(diskio.Host, diskio.Backend) diskiotest.Controller) (*card, diskiotest.Function) {
+func newController(build func(dma.Host, diskio.Backend) diskiotest.Controller) (*card, diskiotest.Function) {
 	const ecam = 0xB000_0000
 	c := &card{subject: newSubject(), disk: &array{diskiotest.Pattern(1, 0, 8192)}}
 	c.must(c.newMachine(controllerRAM))
-	d := build(diskio.Host{Memory: c.space, Clock: c.clock}, diskio.Backend{Disk: c.disk})
+	d := build(dma.Host{Memory: c.space, Clock: c.clock}, diskio.Backend{Disk: c.disk})
 	c.must(errors.Join(c.mmio.Add("ecam", ecam, 1<<20, c.root.ECAM()), c.root.Add(1, d.Function()), c.root.Start()))
 	c.subject.device, c.subject.card, c.burst = d, c, 10
 	f := diskiotest.Function{Memory: c.space, MMIO: c.mmio, Config: ecam + 1<<15}
@@ -42,7 +43,7 @@ func field[T any](v uint64, n int, values ...T) T { return values[int(v>>(8*n)&0
 
 func newAHCI() *subject {
 	var controller *ahci.Controller
-	c, f := newController(func(h diskio.Host, b diskio.Backend) diskiotest.Controller {
+	c, f := newController(func(h dma.Host, b diskio.Backend) diskiotest.Controller {
 		controller, _ = ahci.New(h, []ahci.Drive{{Backend: b}, {Backend: b, CDROM: true}})
 		return controller
 	})
@@ -74,7 +75,7 @@ func newAHCI() *subject {
 
 func newNVMe() *subject {
 	var controller *nvme.Controller
-	c, f := newController(func(h diskio.Host, b diskio.Backend) diskiotest.Controller {
+	c, f := newController(func(h dma.Host, b diskio.Backend) diskiotest.Controller {
 		controller = nvme.New(h, nvme.Config{Backend: b, VCPUs: 1})
 		return controller
 	})

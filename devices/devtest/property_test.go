@@ -100,7 +100,7 @@ var seeds = flag.Uint64("seeds", 100, "random sequences for each device")
 
 // TestEveryDevice: no package of a device model lacks a subject.
 func TestEveryDevice(t *testing.T) {
-	others := []string{"backlog", "clock", "devtest", "diskio", "virtio", "virtio/virtiotest"}
+	others := []string{"backlog", "dma", "clock", "devtest", "diskio", "virtio", "virtio/virtiotest"}
 	for _, under := range []string{"", "virtio/"} {
 		list, err := os.ReadDir("../" + under)
 		require.NoError(t, err)

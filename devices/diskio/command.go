@@ -64,11 +64,17 @@ type Outcome int
 
 // The outcomes.
 const (
-	Submit Outcome = iota // the Request goes to the disk
-	Done                  // the result is to be posted
-	Wait                  // it is prepared again in a moment
-	Forget                // nothing is posted
+	Submit  Outcome = iota // the Request goes to the disk
+	Done                   // the result is to be posted
+	Wait                   // it is prepared again in a moment
+	NoQuota                // Reserve was false; it is prepared again before all others
+	Forget                 // nothing is posted
 )
+
+// Reserve takes pin quota for data of n bytes in so many buffers. It is called by Prepare.
+func (c *Command) Reserve(n uint64, buffers int) bool {
+	return c.pins.Reserve(c.queue.engine.host.Memory, n, buffers, c.queue)
+}
 
 // Pin adds guest memory to the request's data, for the direction that Op says. It may fault memory
 // in, and is called by Prepare.

@@ -3,35 +3,19 @@ package diskio
 import (
 	"context"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"ringo/devices"
-	"ringo/memory"
-	"ringo/memory/budget"
+	"ringo/devices/dma"
 )
-
-// Host is what a machine gives its disk controllers.
-type Host struct {
-	Memory *memory.Space
-	Clock  devices.Clock
-	// Budget is what queues borrow from beyond their HostMemory; nil is unlimited.
-	Budget *budget.Account
-	// Meter, if set, paces deferred turns and is charged for the work of drivers' threads.
-	Meter *devices.Meter
-	// Log, if set, is told once what a driver did wrong.
-	Log func(format string, args ...any)
-	// Failed, if set, is told of a panic on a thread that also works for others. It ends the VM.
-	Failed func(device string, reason any, stack []byte)
-}
 
 // Engine is the queues of one controller, which embeds it for its life as a devices.Device.
 type Engine struct {
 	devices.Passive
 	name    string
-	host    Host
+	host    dma.Host
 	queues  []*Queue
 	running atomic.Bool
 	broken  atomic.Bool   // by a panic
@@ -40,7 +24,7 @@ type Engine struct {
 }
 
 // NewEngine makes a paused engine without queues.
-func NewEngine(name string, h Host) *Engine {
+func NewEngine(name string, h dma.Host) *Engine {
 	return &Engine{name: name, host: h, landed: make(chan struct{}, 1)}
 }
 
@@ -49,7 +33,7 @@ func (e *Engine) Name() string { return e.name }
 
 // Complain logs the first rule that the guest's driver has broken.
 func (e *Engine) Complain(err error) {
-	if e.host.Log != nil && !e.told.Swap(true) {
+	if !e.host.Memory.Excuses(err) && e.host.Log != nil && !e.told.Swap(true) {
 		e.host.Log("%s: the guest's driver gave an address that is not RAM, the controller waits for a reset: %v", e.name, err)
 	}
 }
@@ -112,7 +96,7 @@ func (e *Engine) Close() error {
 	for _, q := range e.queues {
 		q.task.Stop()
 		q.retry.Stop()
-		q.trimmer.Stop()
+		q.loan.Close()
 	}
 	return nil
 }
@@ -120,13 +104,8 @@ func (e *Engine) Close() error {
 // Guard is deferred by what a disk's driver calls. A panic then ends the VM and not the caller,
 // and the controller touches nothing any more.
 func (e *Engine) Guard() {
-	p := recover()
-	if p == nil {
-		return
+	if p := recover(); p != nil {
+		e.broken.Store(true)
+		e.host.Panicked(e.name, p)
 	}
-	if e.host.Failed == nil {
-		panic(p)
-	}
-	e.broken.Store(true)
-	e.host.Failed(e.name, p, debug.Stack())
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/devices"
+	"ringo/devices/dma"
 	"ringo/storage/block"
 )
 
@@ -38,20 +39,20 @@ type Backend struct {
 
 // Queue is a source of commands: a port, or a submission queue.
 type Queue struct {
-	engine               *Engine
-	model                Model
-	number               int // of the disk's queue
-	hold                 bool
-	onHold               func(error)
-	task, retry, trimmer devices.Timer
-	flying               atomic.Int32 // requests that the disk has
+	engine      *Engine
+	model       Model
+	number      int // of the disk's queue
+	hold        bool
+	onHold      func(error)
+	task, retry devices.Timer
+	flying      atomic.Int32 // requests that the disk has
 
-	serving        sync.Mutex
-	commands       []*Command // by Tag, made when needed; never resized
-	made           int
-	spare, ready   []*Command // unused; to be prepared again
-	batch          []*block.Request
-	debt, borrowed int // see borrow.go
+	serving      sync.Mutex
+	commands     []*Command // by Tag, made when needed; never resized
+	made         int
+	spare, ready []*Command // unused; to be prepared again
+	batch        []*block.Request
+	loan         dma.Loan // for the pins
 
 	mu                       sync.Mutex
 	disk                     block.Disk // written under both locks
@@ -68,11 +69,11 @@ type Queue struct {
 func (e *Engine) NewQueue(m Model, b Backend, number, depth int) *Queue {
 	q := &Queue{
 		engine: e, model: m, number: number, disk: b.Disk, hold: b.Hold, onHold: b.OnHold,
-		commands: make([]*Command, depth), debt: -allowance,
-		writer: Writer{space: e.host.Memory, recent: e.host.Memory.NewRecent()},
+		commands: make([]*Command, depth),
+		writer:   Writer{space: e.host.Memory, recent: e.host.Memory.NewRecent()},
 	}
 	q.skip.Store(1 + rand.Int32N(sampleEvery))
-	q.task, q.trimmer = e.host.Clock.NewTimer(q.deferred), e.host.Clock.NewTimer(q.trim)
+	q.task, q.loan = e.host.Clock.NewTimer(q.deferred), e.host.NewLoan(q.trim)
 	q.retry = e.host.Clock.NewTimer(func() {
 		q.replay()
 		q.Later()

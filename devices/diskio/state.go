@@ -45,7 +45,7 @@ func (q *Queue) Restore(d *snapshot.Decoder) (apply func()) {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.made, q.spare, q.ready, q.freed, q.again, q.kept, q.done = 0, nil, nil, nil, nil, nil, nil
-		q.debt = -allowance - q.borrowed
+		q.loan.Clear()
 		for i := range all {
 			c := q.newCommand()
 			if c.Saved = all[i]; done[i] {

@@ -38,7 +38,11 @@ func (q *Queue) Serve() {
 		if c, blocked = q.next(); c == nil {
 			break
 		}
-		if work += 4; q.prepare(c) {
+		outcome := q.prepare(c)
+		if outcome == NoQuota {
+			break
+		}
+		if work += 4; outcome == Submit {
 			batch = append(batch, &c.Request)
 			work, bytes = work+len(c.Pieces)/4, bytes+c.Length
 		}
@@ -71,7 +75,7 @@ func (q *Queue) end(blocked bool) {
 	defer q.mu.Unlock()
 	q.inTurn, q.blocked = false, blocked
 	q.post()
-	if blocked && (len(q.freed) != 0 || q.debt > 0 && !q.Busy()) {
+	if blocked && (len(q.freed) != 0 || q.loan.Owes() && !q.Busy()) {
 		q.unblock()
 	}
 }
@@ -79,7 +83,7 @@ func (q *Queue) end(blocked bool) {
 // next is a command to prepare, or nil. blocked says that one may be there, but has to wait for
 // the end of another.
 func (q *Queue) next() (c *Command, blocked bool) {
-	if q.debt > 0 && !q.afford() {
+	if q.loan.Owes() && !q.afford() {
 		return nil, true
 	}
 	if len(q.ready) != 0 {
@@ -110,14 +114,14 @@ func (q *Queue) newCommand() *Command {
 	return c
 }
 
-// prepare tells whether the command goes to the disk.
-func (q *Queue) prepare(c *Command) bool {
+// prepare has the Model prepare a command, and puts it where its outcome says.
+func (q *Queue) prepare(c *Command) Outcome {
 	c.Op, c.Offset, c.Length, c.FUA, c.Unmap, c.Step = block.Read, 0, 0, false, false, 0
 	outcome := q.model.Prepare(c)
 	q.charge(c)
 	if outcome == Submit {
 		c.flying = true
-		return true
+		return outcome
 	}
 	c.unpin()
 	q.mu.Lock()
@@ -127,10 +131,12 @@ func (q *Queue) prepare(c *Command) bool {
 		q.done = append(q.done, c)
 	case Wait:
 		q.keep(c, waitTime)
+	case NoQuota:
+		q.ready = slices.Insert(q.ready, 0, c)
 	default:
 		q.freed = append(q.freed, c)
 	}
-	return false
+	return outcome
 }
 
 // Later schedules a turn on a goroutine of the VM. Any thread may call it, with any lock held.
@@ -147,7 +153,7 @@ func (q *Queue) deferred() {
 	}
 }
 
-// populate faults in the page that Post has missed.
+// populate waits for the page that Post has missed. If that is evicted again, Post misses it again.
 func (q *Queue) populate() {
 	q.mu.Lock()
 	page, missed := q.writer.page, q.writer.missed
@@ -156,7 +162,7 @@ func (q *Queue) populate() {
 	if !missed {
 		return
 	}
-	if err := q.engine.host.Memory.Fault(page, memory.Read|memory.Write); err != nil {
+	if err := q.engine.host.Memory.Demand(page, memory.Read|memory.Write); err != nil {
 		q.model.Fail(err)
 	}
 }

@@ -70,11 +70,19 @@ type driver struct {
 }
 
 func newDriver(t testing.TB) *driver {
-	d := &driver{t: t, clock: clock.NewFake(time.Time{}), budget: budget.Fixed(1 << 20), step: 1}
 	arena, err := memory.NewArena(2 * ramSize)
 	require.NoError(t, err)
-	d.space, err = memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: ramSize}}, 0)
+	space, err := memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: ramSize}}, 0)
 	require.NoError(t, err)
+	t.Cleanup(func() {
+		require.NoError(t, space.Close())
+		require.NoError(t, arena.Close())
+	})
+	return newDriverOn(t, space)
+}
+
+func newDriverOn(t testing.TB, space *memory.Space) *driver {
+	d := &driver{t: t, space: space, clock: clock.NewFake(time.Time{}), budget: budget.Fixed(1 << 20), step: 1}
 	require.NoError(t, d.space.Populate(0, absent))
 	sw, err := vswitch.New(vswitch.Config{MTU: 9000})
 	require.NoError(t, err)
@@ -100,8 +108,6 @@ func newDriver(t testing.TB) *driver {
 	t.Cleanup(func() {
 		require.NoError(t, d.Close())
 		require.Zero(t, d.budget.Used())
-		require.NoError(t, d.space.Close())
-		require.NoError(t, arena.Close())
 	})
 	d.configure(4, 7)
 	d.start()

@@ -183,7 +183,7 @@ func (n *NIC) halt(err error) {
 	n.halted, n.told = true, true
 	n.rx.backlog.Drop()
 	n.mu.Unlock()
-	if tell {
+	if !n.cfg.Memory.Excuses(err) && tell {
 		n.cfg.Log("%s: the guest's driver gave an address that is not RAM, the NIC waits for a reset: %v", n.cfg.Name, err)
 	}
 }

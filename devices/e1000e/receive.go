@@ -12,7 +12,7 @@ import (
 	"ringo/network/packet"
 )
 
-// retryTime is when a page is faulted again for which the host had no frame.
+// retryTime is when a reserved VM tries again after the host had no frame.
 const retryTime = 5 * time.Millisecond
 
 // receiver is what a NIC needs to receive. NIC.mu guards it.
@@ -21,6 +21,7 @@ type receiver struct {
 	parser  parser
 	frame   [maxLongFrame + fcsSize]byte
 	filled  [maxReceiveDescriptors][splitBuffers]uint16 // bytes in each buffer
+	places  [maxReceiveDescriptors][2]memory.Spot       // of each descriptor in the ring, during deliver
 	absent  memory.GPA                                  // for outcome pageAbsent
 	causes  uint32                                      // that are not raised yet
 }
@@ -86,7 +87,8 @@ func (n *NIC) reportReceived() {
 	}
 }
 
-// drain gives the driver what waits, for one turn. Only a deferred turn faults memory in.
+// drain gives the driver what waits, for one turn. Only a deferred turn faults memory in. It
+// pins those pages until their frame is delivered, so that none is evicted while the next is loaded.
 func (n *NIC) drain(deferred bool) {
 	if deferred { // Pause waits for it, as the VM's owner does for vCPUs
 		n.turn.Lock()
@@ -94,7 +96,9 @@ func (n *NIC) drain(deferred bool) {
 	}
 	defer n.reportReceived()
 	space := n.cfg.Memory
-	frames, faulted := space.Used(), ^memory.GPA(0)
+	var loaded memory.Pins
+	defer loaded.Release()
+	frames := space.Used()
 	for work := 0; work < turnWork && int64(space.Used()-frames) <= turnFrames; {
 		o, page, cost := n.deliverFirst()
 		work += cost
@@ -102,21 +106,18 @@ func (n *NIC) drain(deferred bool) {
 			return
 		}
 		if o == consumed {
-			faulted = ^memory.GPA(0)
+			loaded.Release()
 			continue
 		}
 		if !deferred {
 			break
 		}
-		err := space.Fault(page, memory.Read|memory.Write)
+		err := loaded.Add(space, page, 1, true)
 		if errors.Is(err, memory.ErrNoFrames) {
 			n.task.Reset(retryTime)
 			return
 		}
-		if err == nil && page == faulted { // it is device memory, or the guest discards it
-			err = memory.ErrNotRAM
-		}
-		if faulted = page; err != nil {
+		if err != nil {
 			n.halt(fmt.Errorf("receive at %#x: %w", page, err))
 			return
 		}
@@ -148,6 +149,8 @@ func (n *NIC) deliver(f *ether.Frame, limit int) (o outcome, used int) {
 		return noBuffers, 0
 	}
 	data, last := n.prepare(f)
+	space := n.cfg.Memory
+	defer space.Leave(space.Enter()) // the descriptors stay until they are written back
 	for ; len(data) > 0; used++ {
 		if used == maxReceiveDescriptors || (used+1)*layout.step >= q.size { // it could wait for ever
 			n.regs.add(regMPC, 1)
@@ -169,7 +172,7 @@ func (n *NIC) deliver(f *ether.Frame, limit int) (o outcome, used int) {
 		if i == used-1 {
 			c = last
 		}
-		layout.writeBack(n.cfg.Memory, &q, c, &n.rx.filled[i])
+		layout.writeBack(space, &n.rx.places[i], c, &n.rx.filled[i])
 		q.advance(layout.step)
 	}
 	n.regs[regRxRing+ringHead] = uint32(q.head)
@@ -208,10 +211,13 @@ func (n *NIC) fill(q *ring, layout *receiveLayout, i int, data []byte) ([]byte, 
 	var d [2 * descriptorSize]byte
 	for half := range layout.step {
 		at := q.at(i*layout.step + half)
-		if !n.cfg.Memory.TryRead(d[half*descriptorSize:][:descriptorSize], at) {
+		place, ok := n.cfg.Memory.Locate(at, descriptorSize)
+		if !ok {
 			n.rx.absent = at
 			return nil, false
 		}
+		n.rx.places[i][half] = place
+		copy(d[half*descriptorSize:], place.Bytes)
 	}
 	for b, size := range layout.sizes {
 		at := memory.GPA(le.Uint64(d[8*b:]))

@@ -64,27 +64,26 @@ type completion struct {
 	tag    uint16
 }
 
-// writeBack completes the descriptor at the head. The byte with rxDone comes last. The page has just
-// been read, so a write fails only if it is ROM or the guest has discarded it.
-func (l *receiveLayout) writeBack(space *memory.Space, q *ring, c completion, lengths *[splitBuffers]uint16) {
+// writeBack completes a descriptor. The byte with rxDone comes last.
+func (l *receiveLayout) writeBack(space *memory.Space, places *[2]memory.Spot, c completion, lengths *[splitBuffers]uint16) {
 	var d [descriptorSize]byte
 	if l.format == split {
 		for i, n := range lengths[1:] {
 			le.PutUint16(d[2+2*i:], n)
 		}
-		space.TryWrite(d[:], q.at(1))
+		space.Put(places[1], 0, d[:])
 		clear(d[:])
 	}
-	at, statusAt := q.at(0), memory.GPA(8)
+	at, statusAt := places[0], 8
 	le.PutUint16(d[14:], c.tag)
 	if l.format == legacy {
 		le.PutUint16(d[8:], lengths[0])
 		d[13], statusAt = byte(c.status>>24), 12
-		space.TryWrite(d[8:], at+8) // the address stays
+		space.Put(at, 8, d[8:]) // the address stays
 	} else {
 		le.PutUint32(d[8:], c.status&^0xFF)
 		le.PutUint16(d[12:], lengths[0])
-		space.TryWrite(d[:], at)
+		space.Put(at, 0, d[:])
 	}
-	space.TryWrite([]byte{byte(c.status)}, at+statusAt)
+	space.Put(at, statusAt, []byte{byte(c.status)})
 }

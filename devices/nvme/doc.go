@@ -4,7 +4,8 @@
 // Locks, in their order: Controller.switching, held while the controller is enabled or disabled;
 // those of diskio, the admin queue's first; Controller.mu; completionQueue.mu; Controller.pinMu.
 //
-// Imports allowed: devices, devices/diskio, devices/pci, memory, snapshot, storage/block.
+// Imports allowed: devices, devices/diskio, devices/dma, devices/pci, memory, snapshot,
+// storage/block.
 //
 // Source: NVM Express Base Specification, Revision 1.4.
 package nvme

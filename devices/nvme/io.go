@@ -50,6 +50,8 @@ func (s *submissionQueue) Prepare(c *diskio.Command) diskio.Outcome {
 	c.Offset, c.FUA = s.c.offset(c.Raw[40:]), op != opRead && (dword(c, 12)&flagFUA != 0 || s.c.writeThrough.Load())
 	if op == opWriteZeroes {
 		c.Length = n
+	} else if !c.Reserve(min(n, maxPages*pageSize), 1) {
+		return diskio.NoQuota
 	} else if status := s.pin(c, n); status != success {
 		return finish(c, status)
 	}

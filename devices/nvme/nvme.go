@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ringo/devices/diskio"
+	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/storage/block"
 )
@@ -75,7 +76,7 @@ type session struct {
 }
 
 // New makes a controller that is disabled.
-func New(h diskio.Host, cfg Config) *Controller {
+func New(h dma.Host, cfg Config) *Controller {
 	n := 1 + ioQueues(cfg.VCPUs)
 	c := &Controller{
 		Engine: diskio.NewEngine(cfg.Name, h), cfg: cfg, shift: bits.TrailingZeros32(cfg.Disk.Info().Sector),

@@ -185,7 +185,7 @@ func (c *Chain) WriteAt(p []byte, off uint64) error {
 
 // WriteNow is WriteAt within the bounds of the turn, for which the caller is between Begin
 // and End. The error is ErrLater if memory is not present and this turn may not fault it in,
-// and memory.ErrNoFrames if the host has none.
+// and memory.ErrNoFrames if the host has none for a reserved VM.
 func (c *Chain) WriteNow(p []byte, off uint64) error {
 	s := span{c.In, off, uint64(len(p))}
 	for len(p) > 0 {
@@ -218,7 +218,7 @@ func (c *Chain) Fill(head []byte, pieces [][]byte, n int) bool {
 	return ok
 }
 
-// writeNow writes page by page, each with one fault at most.
+// writeNow writes page by page, so that the turn can end between two faults.
 func (q *Queue) writeNow(p []byte, a memory.GPA) error {
 	if a+memory.GPA(len(p)) < a {
 		return errWraps
@@ -232,16 +232,19 @@ func (q *Queue) writeNow(p []byte, a memory.GPA) error {
 				q.Leave()
 				return ErrLater
 			}
-			if err := m.Fault(a, memory.Read|memory.Write); err != nil {
+			if err := m.WriteAt(p[:n], a); err != nil {
 				return err
-			}
-			if !m.TryWrite(p[:n], a) {
-				return memory.ErrDiscarded
 			}
 		}
 		p, a = p[n:], a+memory.GPA(n)
 	}
 	return nil
+}
+
+// Reserve takes pin quota for n bytes of the chain. If it is false, the Model puts the chain back
+// with Unpop, and the queue is served again when there may be quota.
+func (c *Chain) Reserve(pins *memory.Pins, n uint64) bool {
+	return pins.Reserve(c.queue.device.host.Memory, n, len(c.Out)+len(c.In), c.queue)
 }
 
 // Pin adds n bytes of the chain to pins, from off behind the start of Out, or of

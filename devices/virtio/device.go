@@ -2,31 +2,19 @@ package virtio
 
 import (
 	"fmt"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
 	"ringo/devices"
+	"ringo/devices/dma"
 	"ringo/devices/pci"
-	"ringo/memory"
-	"ringo/memory/budget"
 	"ringo/snapshot"
 )
 
 // Host is what a machine gives its virtio devices.
 type Host struct {
+	dma.Host
 	Features FeatureSet // of the machine version
-	Memory   *memory.Space
-	Clock    devices.Clock
-	// Budget is what queues borrow from beyond their HostMemory; nil is unlimited.
-	Budget *budget.Account
-	// Meter, if set, paces deferred turns and is charged for the work of drivers' threads.
-	Meter *devices.Meter
-	// Log, if set, is told once what a driver did wrong.
-	Log func(format string, args ...any)
-	// Failed, if set, is told of a panic in a device that somebody called who does not
-	// act for this guest alone. It ends the VM.
-	Failed func(device string, reason any, stack []byte)
 }
 
 // Type is what makes a device type.
@@ -71,6 +59,7 @@ type Device struct {
 	kind     Type
 	offered  uint64
 	model    Model
+	follower Follower // the model, or nil
 	function pci.Function
 	access   configAccess
 	queues   []Queue
@@ -119,9 +108,10 @@ func New(name string, h Host, t Type, m Model) (*Device, error) {
 		q.Index, q.device, q.max = i, d, t.Queues[i]
 		q.near, q.far = h.Memory.NewRecent(), h.Memory.NewRecent()
 		d.tasks[i] = h.Clock.NewTimer(q.task)
-		q.debt, q.trimmer = -queueAllowance, h.Clock.NewTimer(q.trim)
+		q.loan = h.NewLoan(q.trim)
 		q.lazy.reminder = h.Clock.NewTimer(q.remind)
 	}
+	d.follower, _ = m.(Follower)
 	d.describe()
 	d.clear()
 	return d, nil
@@ -162,6 +152,9 @@ func (d *Device) fail(err error) {
 		return
 	}
 	d.running.Store(false)
+	if d.host.Memory.Excuses(err) {
+		return
+	}
 	if d.host.Log != nil && !d.told.Swap(true) {
 		d.host.Log("%s: the guest's driver broke a rule of virtio, the device waits for a reset: %v", d.name, err)
 	}
@@ -185,13 +178,8 @@ func (d *Device) tellChange() {
 // Guard is deferred by what a Model has others call, such as a disk's driver. A panic
 // then ends the VM and not its caller, and the device touches nothing any more.
 func (d *Device) Guard() {
-	p := recover()
-	if p == nil {
-		return
+	if p := recover(); p != nil {
+		d.broken.Store(true)
+		d.host.Panicked(d.name, p)
 	}
-	if d.host.Failed == nil {
-		panic(p)
-	}
-	d.broken.Store(true)
-	d.host.Failed(d.name, p, debug.Stack())
 }

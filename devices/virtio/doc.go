@@ -16,7 +16,7 @@
 // is done in deferred turns (turn.go). Slices whose size the driver decides are charged to the
 // VM's budget (borrow.go).
 //
-// Imports allowed: devices, devices/pci, memory, memory/budget, snapshot.
+// Imports allowed: devices, devices/dma, devices/pci, memory, snapshot.
 //
 // Source: Virtual I/O Device (VIRTIO) Version 1.2, chapters 2 "Basic Facilities
 // of a Virtio Device", 3 "General Initialization And Device Operation", 4.1

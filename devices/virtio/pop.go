@@ -14,7 +14,7 @@ func (q *Queue) Pop() *Chain {
 		q.over = true
 		return nil
 	}
-	if q.debt > 0 && !q.afford() {
+	if q.loan.Owes() && !q.afford() {
 		return nil
 	}
 	if len(q.again) > 0 {

@@ -97,7 +97,8 @@ func (q *Queue) finishLate() {
 	q.late = nil
 	q.mu.Unlock()
 	if waits {
-		if err := rings.Populate(); err != nil {
+		var pins memory.Pins
+		if err := rings.Pin(&pins); err != nil {
 			q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
 		}
 		if q.mu.Lock(); q.quiet {
@@ -105,6 +106,7 @@ func (q *Queue) finishLate() {
 		} else {
 			q.flushAny()
 		}
+		pins.Release()
 	}
 	for _, c := range late {
 		c.finish()

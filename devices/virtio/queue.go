@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"ringo/devices"
+	"ringo/devices/dma"
 	"ringo/memory"
 )
 
@@ -40,10 +40,7 @@ type Queue struct {
 	spare   *Chain
 	again   []*Chain // those that Pop gives first, from the end
 	table   []byte   // copy of an indirect table
-
-	debt     int // bytes of the chains' slices, less the allowance and what is borrowed
-	borrowed int
-	trimmer  devices.Timer
+	loan    dma.Loan // for the slices of the chains
 
 	mu      sync.Mutex
 	live    bool // the queue is enabled; changes only under both locks

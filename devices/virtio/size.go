@@ -1,15 +1,13 @@
 package virtio
 
+import "ringo/devices/dma"
+
 // Heap that the transport takes, in bytes and rounded up.
 const (
 	deviceBytes = 4 << 10 // registers, PCI function, MSI-X table
 	queueBytes  = 3 << 10 // a Queue with its timers and windows
 	chainBytes  = 224     // a Chain without its buffers, and its places in the queue's lists
 	bufferBytes = 16      // a Buffer, or a descriptor of an indirect table
-
-	// queueAllowance is what the buffer lists and requests of a queue may take before the
-	// queue borrows from the VM's budget.
-	queueAllowance = 16 << 10
 )
 
 // Load is the most that a Model has of one queue.
@@ -28,7 +26,7 @@ func HostMemory(queues ...Load) uint64 {
 		// The last chain may pass the allowance. Both of its lists may have grown to twice
 		// their length, and the queue has a copy of its indirect table.
 		last := 5*uint64(l.Buffers)*bufferBytes + l.Slices
-		n += queueBytes + queueAllowance + last + uint64(l.Chains+1)*(chainBytes+l.Request)
+		n += queueBytes + dma.Allowance + last + uint64(l.Chains+1)*(chainBytes+l.Request)
 	}
 	return n
 }

@@ -76,8 +76,17 @@ func (q *Queue) settle() {
 // serve has the Model take what is available.
 func (q *Queue) serve() {
 	if q.Begin() {
-		defer q.End()
+		defer q.endServe()
 		q.device.model.Serve(q)
+	}
+}
+
+// Follower is a Model that is told when a turn of Serve has ended, so that TryBegin may succeed.
+type Follower interface{ Served(q *Queue) }
+
+func (q *Queue) endServe() {
+	if q.End(); q.device.follower != nil {
+		q.device.follower.Served(q)
 	}
 }
 

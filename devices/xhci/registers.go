@@ -71,15 +71,15 @@ const (
 type registers struct{ *Controller }
 
 func (r registers) Read(off uint64, p []byte) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.lock()
+	defer r.unlock()
 	word := off &^ 3
 	devices.PutValue(p, (uint64(r.load(word+4))<<32|uint64(r.load(word)))>>(8*(off&3)))
 }
 
 func (r registers) Write(off uint64, p []byte) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.lock()
+	defer r.unlock()
 	for ; len(p) >= 4 && off&3 == 0; p, off = p[4:], off+4 {
 		r.store(off, uint32(devices.Value(p[:4])))
 	}

@@ -9,8 +9,8 @@ func (c *Controller) Schema() snapshot.Schema { return schema }
 
 // Save writes the registers, the slots and the tablet. No transfer is ever in flight.
 func (c *Controller) Save(e *snapshot.Encoder) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.lock()
+	defer c.unlock()
 	c.state.fields(
 		func(name string, v *uint64) { e.Uint64(name, *v) }, func(name string, v *uint32) { e.Uint32(name, *v) },
 		func(name string, v *uint8) { e.Uint8(name, *v) }, func(name string, v *bool) { e.Bool(name, *v) })
@@ -41,8 +41,8 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if err := d.Done(); err != nil {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.lock()
+	defer c.unlock()
 	c.state = s
 	c.timer.Reset(0)
 	return nil

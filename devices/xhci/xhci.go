@@ -16,7 +16,9 @@ type Controller struct {
 	clock    devices.Clock
 	timer    devices.Timer // delivers the tablet's reports
 
-	mu sync.Mutex
+	pointer pointer
+
+	mu sync.Mutex // guards state; held during DMA, which may wait. See lock.
 	state
 }
 
@@ -50,9 +52,9 @@ func New(mem memory.Guest, clock devices.Clock) *Controller {
 	}
 	c.function.BARs[0] = pci.BAR{Size: barSize, Wide: true, Handler: registers{c}}
 	c.timer = clock.NewTimer(func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if id := c.polling(); id != 0 {
+		c.lock()
+		defer c.unlock()
+		if id := c.polling(); id != 0 && c.running() {
 			c.transfer(id, reportEndpoint)
 		}
 	})
@@ -68,8 +70,8 @@ func (c *Controller) Function() *pci.Function { return &c.function }
 
 // Reset halts the controller and forgets all that the driver has set up.
 func (c *Controller) Reset() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.lock()
+	defer c.unlock()
 	c.reset()
 }
 
@@ -88,8 +90,10 @@ func (c *Controller) Close() error {
 
 // running tells whether the controller may use memory.
 func (c *Controller) running() bool {
-	return c.status&(statusHalted|statusError) == 0 && c.function.Master()
+	return c.started() && c.function.Master()
 }
+
+func (c *Controller) started() bool { return c.status&(statusHalted|statusError) == 0 }
 
 // fail is a host controller error.
 func (c *Controller) fail() { c.status |= statusError }
@@ -97,23 +101,9 @@ func (c *Controller) fail() { c.status |= statusError }
 // polling is the slot by which a driver reads the tablet's reports; 0 if none does.
 func (c *Controller) polling() uint8 {
 	for i := range c.slots {
-		if e := c.slots[i].endpoint(reportEndpoint); c.running() && e.state == endpointRunning && e.rung {
+		if e := c.slots[i].endpoint(reportEndpoint); c.started() && e.state == endpointRunning && e.rung {
 			return uint8(i + 1)
 		}
 	}
 	return 0
-}
-
-// Point queues a position, each coordinate from 0 to Extent, the buttons and steps of the wheel.
-// It tells whether a driver reads the tablet; if not, nothing is queued. Any goroutine may call it
-// at any time: reports reach the guest by a timer, and so not while it is paused.
-func (c *Controller) Point(x, y uint16, buttons uint8, wheel int8) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.polling() == 0 {
-		return false
-	}
-	c.tablet.queue(report{buttons & 7, min(x, Extent), min(y, Extent), wheel})
-	c.timer.Reset(0)
-	return true
 }

@@ -45,11 +45,25 @@ type driver struct {
 	op, runtime, doorbell uint64
 	produced              map[uint64]int // TRBs, links included, by ring
 	consumed              int
+	beforeRead            func()
+}
+
+// slowMemory calls a function, if there is one, before the controller reads.
+type slowMemory struct {
+	*devtest.Memory
+	before *func()
+}
+
+func (m slowMemory) ReadAt(p []byte, a memory.GPA) error {
+	if *m.before != nil {
+		(*m.before)()
+	}
+	return m.Memory.ReadAt(p, a)
 }
 
 func newDriver(t testing.TB, mem *devtest.Memory) *driver {
 	d := &driver{t: t, memory: mem, clock: clock.NewFake(time.Time{}), produced: map[uint64]int{}}
-	d.Controller = xhci.New(mem, d.clock)
+	d.Controller = xhci.New(slowMemory{mem, &d.beforeRead}, d.clock)
 	d.root = pci.New(pci.Config{MMIO: devices.NewMMIOBus(), INTx: [4]devices.Line{1: &d.line}, Low: pci.Window{Start: 1 << 31, Size: 1 << 20}})
 	require.NoError(t, d.root.Add(1, d.Function()))
 	require.NoError(t, d.root.Start())
@@ -213,6 +227,20 @@ func TestReports(t *testing.T) {
 	}
 	require.EqualValues(t, 1, other.command(15, 0, 3<<16))
 	require.False(t, other.Point(1, 1, 0, 0), "the driver has stopped the endpoint")
+}
+
+func TestPointWhileTheControllerWaitsForMemory(t *testing.T) {
+	d := enumerate(t)
+	d.poll()
+	require.True(t, d.Point(1, 1, 1, 0))
+	d.beforeRead = func() {
+		d.beforeRead = nil
+		require.True(t, d.Point(2, 2, 0, 0))
+	}
+	d.clock.Advance(0)
+	require.Len(t, d.take(), 1)
+	d.poll()
+	require.Equal(t, []byte{0, 2, 0, 2, 0, 0}, d.bytes(buffer, 6))
 }
 
 func TestEndlessRingsAreAnError(t *testing.T) {

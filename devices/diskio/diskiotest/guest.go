@@ -8,7 +8,7 @@ import (
 	"ringo/devices"
 	"ringo/devices/clock"
 	"ringo/devices/devtest"
-	"ringo/devices/diskio"
+	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/memory"
 	"ringo/snapshot"
@@ -32,7 +32,7 @@ const Size = 16 << 20
 // Guest is a machine with one controller, for one goroutine.
 type Guest struct {
 	Function
-	Host     diskio.Host
+	Host     dma.Host
 	Clock    *clock.Fake
 	Pin      devtest.Line
 	Messages []uint32 // the data of each MSI
@@ -44,7 +44,6 @@ type Guest struct {
 
 // NewGuest makes one with an empty bus.
 func NewGuest(t T) *Guest {
-	const ecam, slot = 0xB000_0000, 1
 	arena, err := memory.NewArena(2 * Size)
 	must(err)
 	space, err := memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: Size}}, 0)
@@ -54,8 +53,14 @@ func NewGuest(t T) *Guest {
 			must(arena.Close())
 		}
 	})
+	return NewGuestOn(t, space)
+}
+
+// NewGuestOn is NewGuest with a Space that has Size bytes of RAM.
+func NewGuestOn(t T, space *memory.Space) *Guest {
+	const ecam, slot = 0xB000_0000, 1
 	g := &Guest{Function: Function{space, devices.NewMMIOBus(), ecam + slot<<15}, Clock: clock.NewFake(time.Unix(1e9, 0)), t: t}
-	g.Host = diskio.Host{Memory: space, Clock: g.Clock, Log: func(format string, args ...any) {
+	g.Host = dma.Host{Memory: space, Clock: g.Clock, Log: func(format string, args ...any) {
 		g.Logged = append(g.Logged, fmt.Sprintf(format, args...))
 	}}
 	config := pci.Config{

@@ -39,6 +39,7 @@ type model struct {
 	device    *virtio.Device
 	disk      block.Disk
 	serial    string
+	part      uint64 // bytes of a request that are pinned at a time
 	hold      bool
 	onHold    func(error)
 	writeback atomic.Bool
@@ -70,6 +71,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	if m.serial == "" {
 		m.serial = i.Serial
 	}
+	m.part = h.Memory.PinPart(partMax)
 	m.writeback.Store(true)
 	m.retry = h.Clock.NewTimer(m.again)
 	sizes := make([]uint16, c.Queues)
@@ -169,6 +171,6 @@ func (m *model) Restore(d *snapshot.Decoder) func() {
 // HostMemory is the heap that a disk with that many queues needs; see virtio.HostMemory.
 func HostMemory(queues int) uint64 {
 	// A part has a piece for each page, and two more for each buffer that is not aligned.
-	load := virtio.Load{Chains: queueSize, Buffers: segMax + 2, Request: 304, Slices: memory.PinsSize(partMax>>12 + 2*(segMax+2))}
+	load := virtio.Load{Chains: queueSize, Buffers: segMax + 2, Request: 320, Slices: memory.PinsSize(partMax>>12 + 2*(segMax+2))}
 	return virtio.HostMemory(slices.Repeat([]virtio.Load{load}, queues)...)
 }

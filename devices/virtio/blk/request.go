@@ -27,6 +27,8 @@ const (
 	statusOK          = 0
 	statusIOError     = 1
 	statusUnsupported = 2
+
+	statusNoQuota = 0xFF // not for the driver: the request is prepared again later
 )
 
 const (
@@ -73,6 +75,10 @@ func (m *model) Serve(q *virtio.Queue) {
 	for c := q.Pop(); c != nil; c = q.Pop() {
 		r := own.requestOf(c)
 		status, down := r.prepare()
+		if status == statusNoQuota {
+			q.Unpop([]*virtio.Chain{c})
+			break
+		}
 		if cap(r.pins.Pieces()) > 1 { // HostMemory counts one for each request
 			c.Charge(r.pins.Size())
 		}
@@ -145,14 +151,17 @@ func (r *request) data(off, n uint64, write bool) (status uint8, down bool) {
 	if n > segMax*sizeMax {
 		return statusIOError, false
 	}
-	if n > partMax {
+	if n > r.model.part {
 		// The disk sees only parts, and must change nothing for a request that is wrong.
 		if i := r.model.disk.Info(); r.Offset > i.Size || n > i.Size-r.Offset || n%uint64(i.Sector) != 0 {
 			return statusIOError, false
 		}
 		done := r.chain.Progress
-		part := min(n-done, partMax)
+		part := min(n-done, r.model.part)
 		r.Offset, r.rest, off, n = r.Offset+done, n-done-part, off+done, part
+	}
+	if !r.chain.Reserve(&r.pins, n) {
+		return statusNoQuota, false
 	}
 	if err := r.chain.Pin(&r.pins, off, n, write); err != nil {
 		r.pins.Release()

@@ -18,12 +18,15 @@ import (
 
 // onSwitch makes a NIC, and a function that sends it a frame from outside.
 func onSwitch(t *testing.T, features uint64, change func(*virtio.Host)) (*card, func(payload string)) {
+	return guestOnSwitch(t, virtiotest.New(t), features, change)
+}
+
+func guestOnSwitch(t *testing.T, g *virtiotest.Guest, features uint64, change func(*virtio.Host)) (*card, func(payload string)) {
 	sw, err := vswitch.New(vswitch.Config{})
 	require.NoError(t, err)
 	port, err := sw.Add(vswitch.PortConfig{Name: "guest", MAC: addresses[0], Failed: func(any, []byte) {}})
 	require.NoError(t, err)
 	uplink := sw.AddUplink(&end{takes: everything})
-	g := virtiotest.New(t)
 	h := g.Host()
 	if change != nil {
 		change(&h)

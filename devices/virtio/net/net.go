@@ -36,6 +36,7 @@ type model struct {
 	device *virtio.Device
 	link   ether.Link
 	mtu    int
+	batch  int       // frames that are sent together
 	own    ether.MAC // as configured
 	pairs  []pair
 
@@ -66,7 +67,10 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	}
 	takes := c.Link.Features()
 	f := features(h.Features.Net, takes)
-	m := &model{link: c.Link, mtu: takes.MTU, own: c.MAC, pairs: make([]pair, c.Pairs)}
+	m := &model{link: c.Link, mtu: takes.MTU, batch: sendBatch, own: c.MAC, pairs: make([]pair, c.Pairs)}
+	if h.Memory.Dynamic() {
+		m.batch = dynamicBatch
+	}
 	sizes := make([]uint16, 2*c.Pairs+1)
 	for i := range sizes {
 		sizes[i] = queueSize

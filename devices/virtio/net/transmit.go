@@ -11,6 +11,9 @@ import (
 // sendBatch is how many frames go out together.
 const sendBatch = 64
 
+// dynamicBatch is how many frames a dynamic VM pins together, since the next one may wait for memory.
+const dynamicBatch = 16
+
 // Bounds of a frame. The first piece has addresses, a tag and the type, as far as
 // the frame has them.
 const (
@@ -48,7 +51,7 @@ const copyMax = 128
 func (s *sender) serve(m *model, q *virtio.Queue, pair int) {
 	for more := true; more; {
 		s.frames, s.chains = s.frames[:0], s.chains[:0]
-		for len(s.frames) < sendBatch {
+		for len(s.frames) < m.batch {
 			c := q.Pop()
 			if more = c != nil; !more {
 				break

@@ -2,5 +2,5 @@
 // and a driver that finds the device there as a kernel does, and speaks both
 // queue formats.
 //
-// Imports allowed: devices, devices/clock, devices/pci, devices/virtio, memory.
+// Imports allowed: devices, devices/clock, devices/dma, devices/pci, devices/virtio, memory.
 package virtiotest

@@ -7,6 +7,7 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/clock"
+	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/devices/virtio"
 	"ringo/memory"
@@ -49,6 +50,11 @@ func New(t T) *Guest {
 	if err != nil {
 		t.Fatalf("guest: %v", err)
 	}
+	return NewOn(t, space)
+}
+
+// NewOn is New with a Space that has Size bytes of RAM.
+func NewOn(t T, space *memory.Space) *Guest {
 	g := &Guest{
 		Space: space, MMIO: devices.NewMMIOBus(), Clock: clock.NewFake(time.Unix(1e9, 0)), t: t, free: 0x1000,
 		interrupts: map[uint32]int{},
@@ -59,11 +65,13 @@ func New(t T) *Guest {
 
 // Host is what the guest's devices are made with.
 func (g *Guest) Host() virtio.Host {
-	return virtio.Host{Features: AllFeatures(), Memory: g.Space, Clock: g.Clock, Log: func(format string, args ...any) {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.logged = append(g.logged, fmt.Sprintf(format, args...))
-	}}
+	return virtio.Host{Features: AllFeatures(), Host: dma.Host{Memory: g.Space, Clock: g.Clock, Log: g.log}}
+}
+
+func (g *Guest) log(format string, args ...any) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.logged = append(g.logged, fmt.Sprintf(format, args...))
 }
 
 func (g *Guest) message(_ uint64, data uint32) {

@@ -209,7 +209,11 @@ func (r *Ring) Used() (n int, written uint32, ok bool) {
 			r.used, r.uwrap = r.used-r.size, !r.uwrap
 		}
 	} else {
-		if index, _ := r.owner.Load32(r.device); uint16(index>>16) == uint16(r.used) {
+		index, present := r.owner.Load32(r.device)
+		if !present && r.owner.Dynamic() {
+			index = uint32(r.load(r.device, 4))
+		}
+		if uint16(index>>16) == uint16(r.used) {
 			return 0, 0, false
 		}
 		e := r.load(r.device+4+memory.GPA(8*(r.used%r.size)), 8)

@@ -138,30 +138,21 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 // writeSome sends what fits into one of the guest's buffers. If none is there, it
 // waits for a change.
 func (c *Conn) writeSome(p []byte) (int, error) {
-	m, q := c.model, c.model.device.Queue(receiveQueue)
+	m := c.model
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	for {
 		if err := c.writable(); err != nil {
-			m.mu.Unlock()
 			return 0, err
 		}
 		if c.credit() != 0 {
-			break
+			if n := c.transmit(p); n != 0 {
+				return n, nil
+			}
+			m.starved = true
 		}
 		c.awaitGuest()
 	}
-	// It is set before the queue is looked at: when that is served, it is cleared.
-	m.starved = true
-	m.mu.Unlock()
-	if n := c.transmit(q, p); n != 0 {
-		return n, nil
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for m.starved && c.writable() == nil {
-		c.awaitGuest()
-	}
-	return 0, nil
 }
 
 // awaitGuest waits for a change, and for stallTime at most since data was last taken. The
@@ -200,32 +191,34 @@ func (c *Conn) giveUp() {
 	c.stalled = false
 }
 
-// transmit copies data into one buffer, behind all answers. It gives how much.
-func (c *Conn) transmit(q *virtio.Queue, p []byte) int {
-	if !q.Begin() {
+// transmit copies data into one buffer, behind all answers. It gives how much. The model's mu is held.
+func (c *Conn) transmit(p []byte) int {
+	m := c.model
+	q, ok := m.tryBegin()
+	if !ok {
 		return 0
 	}
 	defer q.End()
-	m := c.model
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.answer(q); len(m.answers) != 0 || c.writable() != nil {
+	if m.answer(q, deliverAnswer); len(m.answers) != 0 {
 		return 0
 	}
 	chain := q.Pop()
 	if chain == nil {
 		return 0
 	}
-	m.starved = false
 	room := virtio.Len(chain.In)
 	if room <= headerSize {
 		chain.Fail(errHeader)
 		q.Push(chain, 0, false)
 		return 0
 	}
-	n := min(uint64(len(p)), uint64(c.credit()), room-headerSize)
+	n := min(uint64(len(p)), uint64(c.credit()), room-headerSize, packetMax)
+	told := c.told
 	h := m.header(c, opData)
-	deliver(q, chain, &h, p[:n])
+	if !deliver(q, chain, &h, p[:n]) {
+		c.told = told
+		return 0
+	}
 	c.sent += uint32(n)
 	c.progress()
 	return int(n)

@@ -8,7 +8,7 @@
 // Locks: a queue's serving, then model.mu. That is never held while a queue's
 // serving is waited for.
 //
-// Imports allowed: devices, devices/virtio, snapshot.
+// Imports allowed: devices, devices/virtio, memory, snapshot.
 //
 // Source: Virtual I/O Device (VIRTIO) Version 1.2, section 5.10 "Socket Device".
 package vsock

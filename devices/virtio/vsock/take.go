@@ -26,21 +26,23 @@ func (m *model) take(q *virtio.Queue) {
 		if len(c.Head) != headerSize {
 			c.Fail(errHeader)
 		} else {
-			h := decode(c.Head)
-			m.handle(&h, c)
+			m.takePacket(c)
 		}
 		q.Push(c, 0, false)
 	}
 }
 
-// flush sends the answers, if the guest has buffers for them.
-func (m *model) flush() {
-	if q := m.device.Queue(receiveQueue); q.Begin() {
-		defer q.End()
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.answer(q)
+// takePacket pins a packet's data first, so that nobody waits for guest memory under mu.
+func (m *model) takePacket(c *virtio.Chain) {
+	h := decode(c.Head)
+	defer m.taken.Release()
+	if n := uint64(h.size); h.op == opData && n <= min(window, virtio.Len(c.Out)-headerSize) {
+		if err := c.Pin(&m.taken, headerSize, n, false); err != nil {
+			c.Fail(err)
+			return
+		}
 	}
+	m.handle(&h, c)
 }
 
 // handle does what a packet says.
@@ -134,36 +136,4 @@ func (m *model) header(c *Conn, op operation) header {
 		fromCID: HostCID, toCID: m.cid, from: c.key.host, to: c.key.guest, kind: typeStream, op: op,
 		alloc: window, forwarded: c.forwarded,
 	}
-}
-
-// answer sends what has no data. The queue's serving and mu are held.
-func (m *model) answer(q *virtio.Queue) {
-	n := 0
-	for ; n < len(m.answers); n++ {
-		chain := q.Pop()
-		if chain == nil {
-			break
-		}
-		deliver(q, chain, &m.answers[n], nil)
-	}
-	m.answers = append(m.answers[:0], m.answers[n:]...)
-	if m.stalled && len(m.answers) < answers {
-		m.stalled = false
-		m.device.Queue(transmitQueue).Later()
-	}
-}
-
-// deliver gives the guest a packet.
-func deliver(q *virtio.Queue, chain *virtio.Chain, h *header, data []byte) {
-	var p [headerSize]byte
-	h.size = uint32(len(data))
-	h.encode(&p)
-	err := chain.WriteAt(p[:], 0)
-	if err == nil {
-		err = chain.WriteAt(data, headerSize)
-	}
-	if err != nil {
-		chain.Fail(err)
-	}
-	q.Push(chain, uint32(headerSize+len(data)), false)
 }

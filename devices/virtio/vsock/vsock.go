@@ -4,9 +4,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"ringo/devices"
 	"ringo/devices/virtio"
+	"ringo/memory"
 	"ringo/snapshot"
 )
 
@@ -26,6 +28,7 @@ const (
 const (
 	connections = 64
 	window      = 32 << 10 // bytes that wait in a connection
+	packetMax   = 64 << 10 // bytes of data in a packet to the guest
 	answers     = 128      // packets without data that wait for a buffer
 	backlog     = 16       // connections that a Listener has not accepted
 )
@@ -50,15 +53,18 @@ type model struct {
 	device *virtio.Device
 	clock  devices.Clock
 	cid    uint64
+	moved  atomic.Bool // the guest does not know yet that its connections are gone
 
-	mu        sync.Mutex
+	// The serving of the transmit queue guards taken, that of the receive queue loaded.
+	taken, loaded memory.Pins
+
+	mu        sync.Mutex // guards what follows; never held while guest memory is waited for
 	conns     map[key]*Conn
 	listeners map[uint32]*Listener
 	answers   []header // to send before all data
 	port      uint32   // the last that Dial took
-	starved   bool     // the guest gave no buffer to receive
+	starved   bool     // a writer waits for a buffer
 	stalled   bool     // its packets wait until there is room for answers
-	moved     bool     // it does not know yet that its connections are gone
 	closed    bool
 }
 
@@ -91,7 +97,7 @@ func (m *model) Reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.drop()
-	m.moved = false
+	m.moved.Store(false)
 }
 
 // drop ends all connections on this side. mu is held.
@@ -122,7 +128,7 @@ func (m *model) Restore(*snapshot.Decoder) func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.drop()
-		m.moved = true
+		m.moved.Store(true)
 	}
 }
 
@@ -130,13 +136,7 @@ func (m *model) Restore(*snapshot.Decoder) func() {
 func (m *model) Serve(q *virtio.Queue) {
 	switch q.Index {
 	case receiveQueue:
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.answer(q)
-		m.starved = false
-		for _, c := range m.conns {
-			c.change.Broadcast()
-		}
+		m.serveReceive(q)
 	case transmitQueue:
 		m.take(q)
 	case eventQueue:
@@ -147,13 +147,11 @@ func (m *model) Serve(q *virtio.Queue) {
 // tellMove sends the event "transport reset" to a guest that has moved. Its value
 // is 0.
 func (m *model) tellMove(q *virtio.Queue) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !m.moved {
+	if !m.moved.Load() {
 		return
 	}
 	if c := q.Pop(); c != nil {
-		m.moved = false
+		m.moved.Store(false)
 		if err := c.WriteAt(make([]byte, 4), 0); err != nil {
 			c.Fail(err)
 		}
@@ -166,5 +164,6 @@ func (m *model) tellMove(q *virtio.Queue) {
 func HostMemory() uint64 {
 	const connBytes, headerBytes = 1 << 10, 48
 	load := virtio.Load{Chains: 1, Buffers: chainMax}
-	return virtio.HostMemory(load, load, load) + connections*(window+connBytes) + 4*answers*headerBytes
+	pins := 2 * memory.PinsSize(2*chainMax+packetMax>>12)
+	return virtio.HostMemory(load, load, load) + pins + connections*(window+connBytes) + 4*answers*headerBytes
 }

@@ -36,8 +36,9 @@ type guest struct {
 	window uint32
 }
 
-func newGuest(t virtiotest.T, buffers int) *guest {
-	m := virtiotest.New(t)
+func newGuest(t virtiotest.T, buffers int) *guest { return plug(t, virtiotest.New(t), buffers) }
+
+func plug(t virtiotest.T, m *virtiotest.Guest, buffers int) *guest {
 	v, err := vsock.New(m.Host(), "vsock0", cid)
 	if err != nil {
 		t.Fatalf("%v", err)

@@ -1,0 +1,64 @@
+package memory
+
+import (
+	"slices"
+	"sync"
+)
+
+// Deferrer is a device's queue that can be served again later.
+type Deferrer interface {
+	// Later must not wait, and may be called with any lock held.
+	Later()
+}
+
+// pinQuota bounds what the devices of a dynamic Space pin, so that requests which wait for frames
+// cannot hold all that the VM is guaranteed.
+type pinQuota struct {
+	mu      sync.Mutex // guards what follows
+	taken   uint64
+	refused []Deferrer
+}
+
+// Reserve takes pin quota for a request of n bytes in so many buffers, until Release. If it is
+// false, q is told when another request has ended. One request alone always succeeds.
+func (p *Pins) Reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
+	return s.backing == nil || p.reserve(s, n, buffers, q)
+}
+
+func (p *Pins) reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
+	n += uint64(buffers) * uint64(Page4K) // whole pages are pinned
+	quota := &s.pinQuota
+	quota.mu.Lock()
+	defer quota.mu.Unlock()
+	if quota.taken != 0 && quota.taken+n > s.backing.PinQuota {
+		if !slices.Contains(quota.refused, q) {
+			quota.refused = append(quota.refused, q)
+		}
+		return false
+	}
+	quota.taken += n
+	p.space, p.reserved = s, p.reserved+n
+	return true
+}
+
+func (p *Pins) unreserve() {
+	quota := &p.space.pinQuota
+	quota.mu.Lock()
+	defer quota.mu.Unlock()
+	quota.taken, p.reserved = quota.taken-p.reserved, 0
+	for _, q := range quota.refused {
+		q.Later()
+	}
+	quota.refused = quota.refused[:0]
+}
+
+// partUnit is a multiple of every sector size.
+const partUnit = 64 << 10
+
+// PinPart is how many bytes of a large request are pinned at a time: most, or what fits the quota.
+func (s *Space) PinPart(most uint64) uint64 {
+	if s.backing == nil {
+		return most
+	}
+	return min(most, max(s.backing.PinQuota&^(partUnit-1), partUnit))
+}
