@@ -34,7 +34,7 @@ func (c *Config) shape(disks, nics int) machine.Shape {
 	version, _ := c.version() // New refuses an unknown version, so such a VM takes nothing
 	return machine.Shape{
 		Version: version, VCPUs: int(c.VCPUs), Disks: disks, NICs: nics,
-		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock, Firmware: c.Firmware.Kind,
+		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock, HotAdd: c.hotAdd() != 0, Firmware: c.Firmware.Kind,
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"time"
 
+	"ringo/boot/layout"
 	"ringo/hv/cpuid"
 	"ringo/hv/vcpu"
 	"ringo/machine"
@@ -38,6 +39,8 @@ type Config struct {
 	Memory  uint64 // bytes of RAM, a multiple of 2 MiB
 	VCPUs   uint32 // 1 to vcpu.MaxVCPUs
 
+	// MemoryMax is the limit of hot-add, a multiple of 2 MiB; 0 is Memory. More needs PCI.
+	MemoryMax uint64
 	// Pager makes the VM dynamic. It is called each time that the VM is turned on, and may refuse.
 	Pager func() (Pager, error)
 
@@ -138,10 +141,23 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: VM %s asks for %d vCPUs; 1 to %d are possible", ErrConfig, c.Name, c.VCPUs, vcpu.MaxVCPUs)
 	case c.Memory == 0 || c.Memory%uint64(memory.Page2M) != 0:
 		return fmt.Errorf("%w: VM %s asks for %d bytes of memory; it must be a multiple of 2 MiB", ErrConfig, c.Name, c.Memory)
+	case c.MemoryMax != 0 && (c.MemoryMax < c.Memory || c.MemoryMax%uint64(memory.Page2M) != 0):
+		return fmt.Errorf("%w: VM %s asks for a memory-max of %d bytes; it must be a multiple of 2 MiB, and at least its memory", ErrConfig, c.Name, c.MemoryMax)
+	case c.hotAdd() != 0 && !version.Has(machine.PCI):
+		return fmt.Errorf("%w: VM %s asks for a memory-max, and %s has no hot-add", ErrConfig, c.Name, c.Machine)
 	case len(c.Kernel) == 0 && c.Files == nil && !c.Installed && c.Firmware.Kind == machine.NoFirmware:
 		return fmt.Errorf("%w: VM %s has no kernel", ErrConfig, c.Name)
 	}
 	return nil
+}
+
+// hotAdd is how many bytes can be added to Memory.
+func (c *Config) hotAdd() uint64 { return max(c.MemoryMax, c.Memory) - c.Memory }
+
+// layout is the guest's address map with a CPUID policy.
+func (c *Config) layout(p *cpuid.Policy) (*layout.Layout, error) {
+	version, _ := c.version() // check has found it
+	return version.LayoutWith(c.Memory, c.hotAdd(), c.Firmware.Kind, uint(p.PhysAddrBits()))
 }
 
 // fullShare is what each vCPU may have of a CPU, in percent.

@@ -154,6 +154,9 @@ func (d *Departure) Size() uint64 {
 	return n
 }
 
+// HotplugEnd is the address after the region of hot-added memory; 0 if there is none.
+func (d *Departure) HotplugEnd() uint64 { return uint64(d.board.layout.Hotplug.End()) }
+
 // underWay tells whether d, which may be nil, still copies.
 func (d *Departure) underWay() bool {
 	return d != nil && !d.ended.Load()

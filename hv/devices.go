@@ -31,7 +31,7 @@ func (b builder) addDevices() (err error) {
 	b.machine, err = machine.New(machine.Config{
 		Version: b.vm.version, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
 		Firmware: cfg.Firmware, OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
-		LocalClock: cfg.LocalClock, ClockOffset: cfg.ClockOffset, HyperV: cfg.HyperV, APICHz: apicTimerHz,
+		LocalClock: cfg.LocalClock, ClockOffset: cfg.ClockOffset, HyperV: cfg.HyperV, APICHz: apicTimerHz, HotAdd: cfg.hotAdd(),
 		Cards: b.cards, VirtioConsole: cfg.VirtioConsole, Vsock: cfg.Vsock, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,

@@ -45,7 +45,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 // addMemory lays out the RAM. Frames come as they are touched.
 func (b builder) addMemory() (err error) {
 	host := b.vm.host
-	if b.layout, err = b.vm.version.Layout(b.vm.cfg.Memory); err != nil {
+	if b.layout, err = b.vm.cfg.layout(b.policy); err != nil {
 		return err
 	}
 	if b.stage2, err = host.Backend.NewStage2(host.Frames); err != nil {

@@ -16,7 +16,7 @@ type MemoryStatus struct {
 	Size    uint64 // of its RAM, with what is hot-added
 	Balloon balloon.Status
 	// Requested is the size that the guest was asked to have by hot-add, and CanHotAdd says that it
-	// has a driver for that.
+	// has a driver for that. A reset unplugs all, and Requested is Config.Memory again.
 	Requested uint64
 	CanHotAdd bool
 }
@@ -41,6 +41,9 @@ func (vm *VM) Memory() MemoryStatus {
 	if d := b.machine.Balloon(); d != nil {
 		s.Balloon = d.Status()
 	}
+	if d := b.machine.Mem(); d != nil {
+		s.Requested, s.CanHotAdd = vm.cfg.Memory+d.Requested(), d.Running()
+	}
 	return s
 }
 
@@ -57,6 +60,9 @@ func (vm *VM) SetMemoryTargets(t MemoryTargets) (set bool) {
 		}
 		if d := vm.board.machine.Balloon(); d != nil {
 			d.SetTarget(t.Balloon)
+		}
+		if d := vm.board.machine.Mem(); d != nil && t.Size != 0 {
+			d.Request(max(t.Size, vm.cfg.Memory) - vm.cfg.Memory)
 		}
 		set = true
 		return nil

@@ -25,7 +25,7 @@ func (b *board) powerOn() error {
 }
 
 // reset resets the devices of a quiesced board and reloads the kernel. RAM keeps what the loader
-// does not overwrite, as on a PC.
+// does not overwrite, as on a PC, except that hot-added memory is unplugged.
 func (b *board) reset() error {
 	for _, d := range b.all {
 		d.Reset()
@@ -40,6 +40,9 @@ func (b *board) boot() error {
 		if err := c.reset(); err != nil {
 			return fmt.Errorf("vCPU %d: %w", c.id, err)
 		}
+	}
+	if d := b.machine.Mem(); d != nil {
+		d.UnplugAll()
 	}
 	entry, err := b.load()
 	if err != nil {

@@ -76,6 +76,9 @@ func (b boardState) restoreParts(s *snapshot.Reader) error {
 // parts lists the header, the vCPUs and the devices in the order of the stream.
 func (b boardState) parts() []state.Part {
 	all := []state.Part{{Name: b.vm.cfg.Machine, State: (*machineState)(b.board)}}
+	if d := b.machine.Mem(); d != nil { // what follows may refer to hot-added memory
+		all = append(all, state.Part{Name: "hot-added memory", State: d.Blocks()})
+	}
 	for _, c := range b.cpus {
 		s := cpuState(c)
 		all = append(all, state.Part{Name: s.Name(), State: s})

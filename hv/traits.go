@@ -11,6 +11,7 @@ import (
 type Traits struct {
 	Machine   string
 	Memory    uint64
+	HotAdd    uint64 `json:",omitempty"` // bytes that can be added to Memory
 	VCPUs     uint32
 	DebugExit bool
 	TSCHz     uint64
@@ -31,7 +32,7 @@ func (vm *VM) Traits() (t *Traits, err error) {
 		}
 		b := vm.board
 		t = &Traits{
-			Machine: vm.cfg.Machine, Memory: vm.cfg.Memory, VCPUs: vm.cfg.VCPUs, DebugExit: vm.cfg.DebugExit,
+			Machine: vm.cfg.Machine, Memory: vm.cfg.Memory, HotAdd: vm.cfg.hotAdd(), VCPUs: vm.cfg.VCPUs, DebugExit: vm.cfg.DebugExit,
 			TSCHz: b.tscHz, CPU: vm.cfg.CPU, Invariant: b.policy.Has("invtsc"),
 		}
 		t.ArchCapabilities, _ = b.policy.ArchCapabilities()
@@ -59,6 +60,9 @@ func (vm *VM) Misses(t *Traits) []string {
 	if t.Machine != c.Machine || t.Memory != c.Memory || t.VCPUs != c.VCPUs || t.DebugExit != c.DebugExit {
 		say("the guest has a %s with %d MiB and %d vCPUs (debug-exit %v), this VM is a %s with %d MiB and %d vCPUs (debug-exit %v)",
 			t.Machine, t.Memory>>20, t.VCPUs, t.DebugExit, c.Machine, c.Memory>>20, c.VCPUs, c.DebugExit)
+	}
+	if t.HotAdd != c.hotAdd() {
+		say("the guest has a memory-max of %d MiB, this VM of %d MiB", (t.Memory+t.HotAdd)>>20, (c.Memory+c.hotAdd())>>20)
 	}
 	policy, err := newPolicy(vm.host, c)
 	if err != nil {

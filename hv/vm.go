@@ -63,8 +63,12 @@ func New(h *Host, c Config) (*VM, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	if _, err := newPolicy(h, &c); err != nil {
+	policy, err := newPolicy(h, &c)
+	if err != nil {
 		return nil, err
+	}
+	if _, err := c.layout(policy); err != nil && c.hotAdd() != 0 {
+		return nil, fmt.Errorf("%w: VM %s: %w", ErrConfig, c.Name, err)
 	}
 	if c.Firmware.Kind != machine.NoFirmware && h.Firmware == nil {
 		return nil, fmt.Errorf("%w: VM %s asks for firmware, and this host has none", ErrConfig, c.Name)

@@ -9,6 +9,7 @@ import (
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
+	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/rng"
 	"ringo/devices/virtio/vsock"
@@ -20,6 +21,7 @@ type Shape struct {
 	Version              Version
 	VCPUs, Disks, NICs   int
 	VirtioConsole, Vsock bool
+	HotAdd               bool
 	Firmware             FirmwareKind
 }
 
@@ -55,6 +57,9 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	}
 	if s.Vsock {
 		fixed += vsock.HostMemory()
+	}
+	if s.HotAdd {
+		fixed += mem.HostMemory()
 	}
 	// One full backlog for every four receive queues.
 	backlogs := s.NICs * (min(s.VCPUs, net.MaxPairs) + 3) / 4

@@ -40,6 +40,9 @@ func (m *Machine) firmwareFiles() (fwcfg.Files, error) {
 			return nil, err
 		}
 	}
+	if c.HotAdd != 0 { // firmware puts 64-bit BARs above this
+		files["etc/reserved-memory-end"] = binary.LittleEndian.AppendUint64(nil, uint64(c.Layout.Top()))
+	}
 	maps.Copy(files, tables.Files())
 	const growth = 256 // room for more windows of the root complex in finalTables
 	files[acpi.FileTables] = append(files[acpi.FileTables], make([]byte, growth)...)
@@ -69,7 +72,7 @@ func (m *Machine) finalTables() fwcfg.Files {
 func (m *Machine) q35Tables() (*acpi.Tables, error) {
 	c := &m.cfg
 	q := acpi.Q35{
-		VCPUs: len(c.Areas), ECAM: layout.Q35ECAMBase, HPET: hpet.ID,
+		VCPUs: len(c.Areas), ECAM: layout.Q35ECAMBase, HPET: hpet.ID, Layout: c.Layout,
 		PCI: acpi.PCI{High: c.Layout.PCIHigh(c.AddressBits), Line: m.pci.Line},
 	}
 	if base, ok := m.pci.ECAMBase(); ok {

@@ -11,6 +11,7 @@ import (
 	"ringo/devices/pci"
 	"ringo/devices/vga"
 	"ringo/devices/virtio/balloon"
+	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/vsock"
 	"ringo/devices/vmgenid"
 	"ringo/hv/vcpu"
@@ -30,6 +31,8 @@ type Config struct {
 	VirtioConsole bool
 	// Vsock adds sockets between the guest and the node.
 	Vsock bool
+	// HotAdd is how many bytes virtio-mem can add in Layout.Hotplug; 0 leaves the device out.
+	HotAdd uint64
 	// DebugExit adds the debug console and the port by which test guests end.
 	DebugExit bool
 
@@ -102,6 +105,7 @@ type Machine struct {
 	serial  Serial
 	vsock   *vsock.Vsock     // nil without
 	balloon *balloon.Balloon // nil without
+	mem     *mem.Mem         // nil without
 	all     []devices.Device
 }
 

@@ -64,7 +64,7 @@ func (m *Machine) highWindow() pci.Window {
 		high := c.Layout.PCIHigh(c.AddressBits)
 		return pci.Window{Start: uint64(high.Start), Size: high.Size}
 	}
-	start := uint64(max(c.Layout.RAM[len(c.Layout.RAM)-1].End(), layout.HoleEnd))
+	start := uint64(c.Layout.Top())
 	return pci.Window{Start: start, Size: max(1<<c.AddressBits, start) - start}
 }
 

@@ -9,6 +9,7 @@ import (
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
+	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/vsock"
 )
@@ -53,7 +54,7 @@ var versions = []Version{
 		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock,
 		Virtio: virtio.FeatureSet{
 			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
-			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1,
+			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1, Mem: mem.FeaturesV1,
 		},
 	},
 	{
@@ -61,7 +62,7 @@ var versions = []Version{
 		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock | Q35,
 		Virtio: virtio.FeatureSet{
 			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
-			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1,
+			Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1, Mem: mem.FeaturesV1,
 		},
 	},
 }

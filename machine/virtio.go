@@ -52,6 +52,9 @@ func (m *Machine) addVirtio() error {
 			return err
 		}
 	}
+	if err := m.addMem(h); err != nil {
+		return err
+	}
 	if c.VirtioConsole {
 		v, err := console.New(h, "console")
 		if err != nil {

@@ -15,5 +15,6 @@
 //
 // Imports allowed: api/bundle, hv, internal/wait, node/admission, node/diskmove, node/health,
 // node/inventory, node/log, node/migration, node/network, node/snapshot, node/storage,
-// node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/medium.
+// node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/medium,
+// storage/block.
 package node

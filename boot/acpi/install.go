@@ -46,6 +46,10 @@ func Install(mem memory.Guest, l *layout.Layout, c Config) (memory.GPA, error) {
 		mcfg := w.add(newMCFG(layout.PCIConfigBase))
 		short, long = append(short, uint32(mcfg)), append(long, uint64(mcfg))
 	}
+	if l.Hotplug.Size != 0 {
+		srat := w.add(newSRAT(c.VCPUs, l))
+		short, long = append(short, uint32(srat)), append(long, uint64(srat))
+	}
 	rsdt := w.add(table("RSDT", rsdtRevision, short))
 	xsdt := w.add(table("XSDT", xsdtRevision, long))
 	w.put(l.NVS.Start, facs)

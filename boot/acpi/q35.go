@@ -15,6 +15,8 @@ type Q35 struct {
 	ECAM memory.GPA
 	// HPET is the low half of its capabilities register.
 	HPET uint32
+	// Layout is needed only if it has a region for hot-add.
+	Layout *layout.Layout
 }
 
 // Offsets of the pointers in the FADT and the RSDP, and of the first in the RSDT and XSDT.
@@ -61,6 +63,9 @@ func (q *Q35) Tables() (*Tables, error) {
 		t.add(newMCFG(q.ECAM)),
 		t.add(table("HPET", 1, hpet{BlockID: q.HPET, Address: gas{Address: uint64(layout.HPETBase)}, MinimumTick: minimumTick})),
 		t.add(table("WAET", 1, waetPMTimerGood)),
+	}
+	if q.Layout != nil && q.Layout.Hotplug.Size != 0 {
+		long = append(long, t.add(newSRAT(q.VCPUs, q.Layout)))
 	}
 	var short []uint32
 	for _, at := range long {

@@ -37,7 +37,7 @@ type Request struct {
 	Layout *layout.Layout
 	Kernel File
 	Initrd File // nil for none
-	// Cmdline is passed as it is. It may not hold a NUL.
+	// Cmdline is passed as it is, but see ForLinux. It may not hold a NUL.
 	Cmdline string
 
 	// Name is the name of the kernel's file, which Multiboot tells the kernel.

@@ -58,6 +58,8 @@ type Layout struct {
 	ACPI, NVS Range
 	// VGA is the part of the first range of RAM that a display adapter decodes instead.
 	VGA Range
+	// Hotplug is where RAM may be hot-added; empty if nowhere. It is not in the E820 map.
+	Hotplug Range
 }
 
 // New lays out ram bytes, a multiple of 4 KiB.
@@ -89,6 +91,9 @@ func (l *Layout) Slots() []memory.Slot {
 		below := memory.Slot{Name: "ram-base", Size: uint64(l.VGA.Start)}
 		s[0].GPA, s[0].Size = l.VGA.End(), s[0].Size-uint64(l.VGA.End())
 		s = append([]memory.Slot{below}, s...)
+	}
+	if h := l.Hotplug; h.Size != 0 {
+		s = append(s, memory.Slot{Name: "ram-hotplug", GPA: h.Start, Size: h.Size, Hotplug: true})
 	}
 	return s
 }

@@ -23,8 +23,7 @@ var PCIIRQ = [4]uint8{5, 10, 11, 12}
 // PCIHigh is the window above all RAM for a guest whose physical addresses have
 // that many bits. It is empty if there is no room: devices then share the low one.
 func (l *Layout) PCIHigh(addressBits uint) Range {
-	end := max(l.RAM[len(l.RAM)-1].End(), HoleEnd)
-	start := (uint64(end) + pciHighSize - 1) / pciHighSize * pciHighSize
+	start := (uint64(l.Top()) + pciHighSize - 1) / pciHighSize * pciHighSize
 	if addressBits >= 64 || start+pciHighSize <= 1<<addressBits {
 		return Range{memory.GPA(start), pciHighSize}
 	}

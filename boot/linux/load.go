@@ -38,7 +38,7 @@ func Load(r *image.Request) (*image.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmdline, err := r.PlaceCmdline(plan, uint64(k.header.CmdlineSize))
+	cmdline, err := r.ForLinux().PlaceCmdline(plan, uint64(k.header.CmdlineSize))
 	if err != nil {
 		return nil, err
 	}

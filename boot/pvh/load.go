@@ -9,10 +9,11 @@ import (
 	"ringo/x86"
 )
 
-// The note that holds the entry point.
+// The notes that name the kernel and hold its entry point.
 const (
-	noteName   = "Xen"
-	notePhys32 = 18 // XEN_ELFNOTE_PHYS32_ENTRY
+	noteName    = "Xen"
+	noteGuestOS = 6  // XEN_ELFNOTE_GUEST_OS
+	notePhys32  = 18 // XEN_ELFNOTE_PHYS32_ENTRY
 )
 
 // ErrNoNote says that an ELF file has no PVH entry point.
@@ -27,6 +28,9 @@ func Load(r *image.Request) (*image.Entry, error) {
 	entry, err := entryPoint(elf)
 	if err != nil {
 		return nil, err
+	}
+	if os, _ := elf.Note(noteName, noteGuestOS); string(os) == "linux\x00" { // entryPoint has read the notes
+		r = r.ForLinux()
 	}
 	plan := image.NewPlan(r.Layout)
 	if err := elf.Load(r.Memory, plan); err != nil {

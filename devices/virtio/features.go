@@ -25,6 +25,6 @@ const supported = TransportV1
 // FeatureSet has the feature bits that a machine version lets its devices offer: those of the
 // transport, and those of each device type. A device offers the ones that it implements.
 type FeatureSet struct {
-	Transport                           uint64
-	Block, Net, Balloon, Console, Vsock uint64
+	Transport                                uint64
+	Block, Net, Balloon, Console, Vsock, Mem uint64
 }

@@ -162,6 +162,9 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		return err
 	}
 	defer out.End()
+	if !disksOnly {
+		t.about.MemoryEnd = out.HotplugEnd()
+	}
 	resume := sync.OnceValue(out.Resume)
 	err = t.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
 		err := t.precopy(ctx, out, f)

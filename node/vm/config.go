@@ -12,7 +12,7 @@ import (
 // nil is the host's processor.
 func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.Config {
 	c := hv.Config{
-		Name: d.Name, Machine: d.Machine, Memory: d.Memory, VCPUs: uint32(d.VCPUs),
+		Name: d.Name, Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: uint32(d.VCPUs),
 		Weight: uint32(d.CPUWeight), CapPercent: perVCPU(d.CPUCap, d.VCPUs),
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
 		UUID: d.UUIDBytes(), Firmware: firmwareOf(d), LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
@@ -49,7 +49,10 @@ func fileName(source string) string {
 
 // overheadOf is the host memory that the devices of a VM need at worst.
 func overheadOf(d *bundle.VM) uint64 {
-	c := hv.Config{Machine: d.Machine, VCPUs: uint32(d.VCPUs), VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock}
+	c := hv.Config{
+		Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: uint32(d.VCPUs),
+		VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock,
+	}
 	disks := len(d.Disks) + len(d.CDROMs)
 	if d.CloudInit != nil {
 		disks++

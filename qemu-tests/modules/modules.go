@@ -14,7 +14,7 @@ const Dir = "/modules"
 func Names() []string {
 	return []string{
 		"virtio_ring", "virtio", "virtio_pci_legacy_dev", "virtio_pci_modern_dev", "virtio_pci",
-		"virtio_blk", "failover", "net_failover", "virtio_net",
+		"virtio_blk", "failover", "net_failover", "virtio_net", "virtio_mem",
 	}
 }
 

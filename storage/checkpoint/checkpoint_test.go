@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
+	"os"
 	"testing"
 	"time"
 
@@ -83,6 +84,32 @@ func TestRoundTrip(t *testing.T) {
 	require.NotZero(t, last)
 }
 
+func TestHotAddedMemory(t *testing.T) {
+	plain, err := about.format()
+	require.NoError(t, err)
+	require.EqualValues(t, 1, plain[12], "older versions read it")
+
+	a := about
+	a.MemoryEnd = 6 << 30
+	b, err := a.format()
+	require.NoError(t, err)
+	golden, err := os.ReadFile("testdata/header-2")
+	require.NoError(t, err)
+	require.Equal(t, golden, b)
+
+	d := disk(t, &a)
+	f := New(d, a)
+	require.NoError(t, f.Memory(6<<30-page, page1(1)))
+	require.NoError(t, f.Disk(1, 0, page1(2)))
+	require.NoError(t, f.Finish(nil))
+	f, err = Open(d)
+	require.NoError(t, err)
+	got := &taken{map[memory.GPA][]byte{}, make([]byte, 3<<20)}
+	_, err = f.Restore(got, func(uint64) error { return nil })
+	require.NoError(t, err)
+	require.Equal(t, map[memory.GPA][]byte{6<<30 - page: page1(1)}, got.memory)
+}
+
 // TestDamaged: each byte of the header and of the description is watched.
 func TestDamaged(t *testing.T) {
 	a := About{VM: "web", Definition: "name: web\n"}
@@ -109,7 +136,7 @@ func FuzzOpen(f *testing.F) {
 			return
 		}
 		data := make([]byte, stateAt)
-		copy(data, header(text))
+		copy(data, header(Version, text))
 		copy(data[head:], text)
 		_, _ = Open(ram.NewBytes(data, false))
 	})

@@ -34,7 +34,7 @@ func Open(d block.Disk) (*File, error) {
 
 // Memory takes a piece of the VM's memory.
 func (f *File) Memory(at memory.GPA, p []byte) error {
-	if end := uint64(at) + uint64(len(p)); end < uint64(at) || end > f.About.Memory+memoryGap {
+	if end := uint64(at) + uint64(len(p)); end < uint64(at) || end > f.memoryEnd() {
 		return fmt.Errorf("memory at %#x: %w", uint64(at), block.ErrRange)
 	}
 	return block.WriteAt(f.disk, p, memoryAt+uint64(at))
@@ -143,9 +143,6 @@ func (f *File) Restore(to Content, progress func(done uint64) error) (state []by
 	err = block.ReadAt(f.disk, state, stateAt)
 	return state[:f.State], err
 }
-
-// memoryEnd is the highest address that memory can reach.
-func (f *File) memoryEnd() uint64 { return f.About.Memory + memoryGap }
 
 const page = 4096
 

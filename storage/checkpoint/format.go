@@ -11,8 +11,9 @@ import (
 	"ringo/storage/block"
 )
 
-// Version is the format that this package writes and reads.
-const Version = 1
+// Version is the newest format, which adds About.MemoryEnd. A checkpoint without that has version 1,
+// so that older versions of Ringo can read it.
+const Version = 2
 
 const (
 	magic    = "RINGOCHK"
@@ -46,6 +47,18 @@ type About struct {
 	Ran    bool           `json:"ran"`
 	Disks  map[int]uint64 `json:"disks"` // the sizes of its RAM disks, by number
 	State  uint64         `json:"state"` // bytes
+	// MemoryEnd is the address after the region of hot-added memory; 0 if the VM has none.
+	MemoryEnd uint64 `json:"memory-end,omitempty"`
+}
+
+// memoryEnd is the highest address that memory can reach.
+func (a *About) memoryEnd() uint64 { return max(a.Memory+memoryGap, a.MemoryEnd) }
+
+func (a *About) version() uint32 {
+	if a.MemoryEnd == 0 {
+		return 1
+	}
+	return Version
 }
 
 // Size is the disk size that the checkpoint needs. A thin volume allocates less.
@@ -59,7 +72,7 @@ func (a *About) Size() uint64 {
 
 // diskOffsets says where each disk begins, and where the last one ends.
 func (a *About) diskOffsets() (at map[int]uint64, end uint64) {
-	at, end = map[int]uint64{}, memoryAt+a.Memory+memoryGap
+	at, end = map[int]uint64{}, memoryAt+a.memoryEnd()
 	for i := range 256 {
 		if size, ok := a.Disks[i]; ok {
 			at[i] = end
@@ -78,15 +91,15 @@ func (a *About) format() ([]byte, error) {
 	if len(text) > stateAt-head {
 		return nil, fmt.Errorf("the VM's definition is too long to be kept: %d bytes", len(text))
 	}
-	b := append(header(text), text...)
+	b := append(header(a.version(), text), text...)
 	return append(b, make([]byte, -len(b)&4095)...), nil
 }
 
 // header is the first block.
-func header(text []byte) []byte {
+func header(version uint32, text []byte) []byte {
 	b := make([]byte, head)
 	copy(b, magic)
-	binary.LittleEndian.PutUint32(b[12:], Version)
+	binary.LittleEndian.PutUint32(b[12:], version)
 	binary.LittleEndian.PutUint32(b[16:], uint32(len(text)))
 	binary.LittleEndian.PutUint32(b[20:], crc32.Checksum(text, castagnoli))
 	binary.LittleEndian.PutUint32(b[8:], crc32.Checksum(b[12:], castagnoli))
@@ -110,7 +123,7 @@ func read(d block.Disk) (*About, error) {
 	if crc32.Checksum(b[12:], castagnoli) != binary.LittleEndian.Uint32(b[8:]) {
 		return nil, fmt.Errorf("%w: its first block has another checksum", ErrDamaged)
 	}
-	if v := binary.LittleEndian.Uint32(b[12:]); v != Version {
+	if v := binary.LittleEndian.Uint32(b[12:]); v == 0 || v > Version {
 		return nil, fmt.Errorf("%w: its format has version %d, and this one knows %d", ErrNewer, v, Version)
 	}
 	n := binary.LittleEndian.Uint32(b[16:])
@@ -129,7 +142,7 @@ func read(d block.Disk) (*About, error) {
 	if err := json.Unmarshal(text, a); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	if a.State > memoryAt-stateAt || a.Memory > 1<<50 || a.Size() > d.Info().Size {
+	if a.State > memoryAt-stateAt || max(a.Memory, a.MemoryEnd) > 1<<50 || a.Size() > d.Info().Size {
 		return nil, fmt.Errorf("%w: it does not fit into its disk", ErrDamaged)
 	}
 	return a, nil

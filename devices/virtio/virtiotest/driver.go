@@ -55,7 +55,7 @@ func (g *Guest) Plug(slot int, d *virtio.Device) *Driver {
 // Attach is the driver of the device in a slot of a machine that others have made and
 // started. It takes the RAM from free on.
 func Attach(t T, space *memory.Space, mmio *devices.Bus, root *pci.Root, slot int, free memory.GPA) *Driver {
-	return &Driver{Guest: &Guest{Space: space, MMIO: mmio, PCI: root, t: t, free: free}, slot: slot}
+	return &Driver{Guest: &Guest{Space: space, MMIO: mmio, PCI: root, t: t, free: free, base: free &^ (Size - 1)}, slot: slot}
 }
 
 // AttachECAM is Attach for a machine whose configuration space is on its MMIO bus.

@@ -27,6 +27,7 @@ type Guest struct {
 	Clock *clock.Fake
 	t     T
 	free  memory.GPA
+	base  memory.GPA // of the Size bytes that Alloc takes from
 
 	mu         sync.Mutex
 	interrupts map[uint32]int // by MSI data
@@ -99,7 +100,7 @@ func (g *Guest) Logged() []string {
 // Alloc takes n bytes of RAM for good, at a multiple of 64.
 func (g *Guest) Alloc(n int) memory.GPA {
 	a := g.free
-	if g.free += memory.GPA(n+63) &^ 63; g.free > Size {
+	if g.free += memory.GPA(n+63) &^ 63; g.free > g.base+Size {
 		g.t.Fatalf("the guest has no %d bytes left", n)
 	}
 	return a
@@ -132,5 +133,5 @@ func (g *Guest) must(err error) {
 // AllFeatures lets each device offer every feature that it implements.
 func AllFeatures() virtio.FeatureSet {
 	const all = ^uint64(0)
-	return virtio.FeatureSet{Transport: all, Block: all, Net: all, Balloon: all, Console: all, Vsock: all}
+	return virtio.FeatureSet{Transport: all, Block: all, Net: all, Balloon: all, Console: all, Vsock: all, Mem: all}
 }
