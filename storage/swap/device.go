@@ -1,0 +1,140 @@
+package swap
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"ringo/memory"
+	"ringo/storage/block"
+)
+
+const (
+	pageSize = int(memory.Page4K)
+	// ExtentSize is the unit in which VMs take swap.
+	ExtentSize = uint64(memory.Page2M)
+	// BufferBytes is the heap that a Device takes.
+	BufferBytes = 9 << 20
+
+	writeBuffers, writePages = 16, 64
+	pageBuffers, runBuffers  = 256, 16
+
+	retryTime = time.Second
+	// pauseTime is how long no write begins after one that the disk has refused.
+	pauseTime = 10 * time.Second
+	// stallTime is how long requests may go without a success before that is a problem.
+	stallTime = 10 * time.Second
+)
+
+var errBusy = errors.New("swap takes no write now")
+
+// Device is the swap of one node. Any goroutine may use it.
+type Device struct {
+	disk  block.Disk
+	total uint32 // extents
+
+	mu      sync.Mutex // guards what follows, and the areas with their extents
+	fresh   uint32     // extents from this one on were never given out
+	free    []uint32
+	writes  []*write  // idle
+	pages   readers   // for reads of one page
+	runs    readers   // for longer ones
+	pending int       // reads and writes that were submitted and have not ended
+	moved   time.Time // when one last succeeded, or the first became pending
+	failure error     // the last, until a request succeeds
+	paused  time.Time // no write begins before
+}
+
+// Open takes a disk that is blank or this node's swap. The caller closes the disk after all areas.
+func Open(disk block.Disk, node string) (*Device, error) {
+	info := disk.Info()
+	switch {
+	case info.ReadOnly:
+		return nil, block.ErrReadOnly
+	case info.Size < 2*ExtentSize:
+		return nil, fmt.Errorf("it has %d bytes, and swap needs 4 MiB at least", info.Size)
+	}
+	d := &Device{disk: disk, total: uint32(min(info.Size/ExtentSize-1, 1<<31))}
+	// Each buffer begins at a page, for DMA, and has a further one behind it, for a tag.
+	room := make([]byte, (writeBuffers*(writePages+1)+pageBuffers*2+runBuffers*(memory.SwapReadPages+1))*pageSize)
+	if err := claim(disk, node, room); err != nil {
+		return nil, err
+	}
+	cut := func(pages int) (buf []byte) {
+		buf, room = room[:(pages+1)*pageSize], room[(pages+1)*pageSize:]
+		return buf
+	}
+	for range writeBuffers {
+		d.writes = append(d.writes, &write{buf: cut(writePages)})
+	}
+	for range pageBuffers {
+		d.pages.idle = append(d.pages.idle, &reader{device: d, pool: &d.pages, buf: cut(1)})
+	}
+	for range runBuffers {
+		d.runs.idle = append(d.runs.idle, &reader{device: d, pool: &d.runs, buf: cut(memory.SwapReadPages)})
+	}
+	return d, nil
+}
+
+// Size is the bytes of all extents.
+func (d *Device) Size() uint64 { return uint64(d.total) * ExtentSize }
+
+// Problem says why the disk fails or does not answer.
+func (d *Device) Problem() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.failure == nil && d.pending > 0 && time.Since(d.moved) >= stallTime {
+		return errors.New("it does not answer")
+	}
+	return d.failure
+}
+
+// takeExtent is false if all are in use. mu is held.
+func (d *Device) takeExtent() (n uint32, ok bool) {
+	if last := len(d.free) - 1; last >= 0 {
+		n, d.free = d.free[last], d.free[:last]
+		return n, true
+	}
+	if d.fresh == d.total {
+		return 0, false
+	}
+	d.fresh++
+	return d.fresh - 1, true
+}
+
+// began and ended count a read or write, and noted records the result of one attempt. mu is held.
+func (d *Device) began(e *extent) {
+	if e.users++; d.pending == 0 {
+		d.moved = time.Now()
+	}
+	d.pending++
+}
+
+func (d *Device) ended(e *extent) {
+	d.pending--
+	d.drop(e)
+}
+
+func (d *Device) noted(err error) {
+	if d.failure = err; err == nil {
+		d.moved = time.Now()
+	}
+}
+
+// drop ends one use of an extent. After the last, no request can reach it and another VM may have it.
+func (d *Device) drop(e *extent) {
+	if e.users--; e.users == 0 {
+		d.free = append(d.free, e.number)
+	}
+}
+
+// transient tells whether the same request may succeed later.
+func transient(err error) bool {
+	for _, final := range []error{block.ErrMedium, block.ErrNoSpace, block.ErrReadOnly, block.ErrRange, block.ErrUnsupported} {
+		if errors.Is(err, final) {
+			return false
+		}
+	}
+	return err != nil
+}
