@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"ringo/memory/budget"
 )
@@ -29,11 +30,13 @@ type Controller struct {
 	held    func() uint64 // guest memory of VMs that did not stop in time
 	heap    heapGauge
 	owners  [numOwners]*budget.Account
+	lent    atomic.Int64
 
 	mu       sync.Mutex // makes a check and its charge one step; guards what follows
 	reserved uint64     // guest memory
 	lastHeld uint64     // what held said last
-	limit    uint64     // that the runtime was given last
+	lending  bool
+	limit    uint64 // that the runtime was given last
 }
 
 // New makes a controller for so much guest memory, which Allocatable has given. held is what
@@ -80,7 +83,7 @@ func (c *Controller) Release(ram, overhead uint64, a *budget.Account) {
 func (c *Controller) ReserveFrames(n uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n > c.lastUsage().Free && n > c.usage().Free {
+	if n > c.unlent(c.lastUsage()) && n > c.unlent(c.usage()) {
 		return false
 	}
 	c.reserved += n
@@ -140,7 +143,11 @@ func (c *Controller) borrowed(live uint64) uint64 {
 // setLimit lets the heap grow into all memory that no guest can claim. The caller holds mu.
 func (c *Controller) setLimit() {
 	const step = 1 << 20
-	limit := (c.reserve + c.total - min(c.reserved+c.lastHeld, c.total)) &^ (step - 1)
+	spare := c.total - min(c.reserved+c.lastHeld, c.total)
+	if c.lending {
+		spare = min(spare, c.borrowed(c.heap.used()))
+	}
+	limit := (c.reserve + spare) &^ (step - 1)
 	if r := c.heap.runtime; r != nil && limit != c.limit {
 		c.limit = limit
 		r.SetLimit(limit)

@@ -1,8 +1,8 @@
 // Package admission is a node's admission control for memory. It keeps two accounts that
 // together never exceed the machine's RAM.
 //
-// Guest memory: a VM's RAM is reserved in full when it starts, and the frames of RAM disks as
-// they are written.
+// Guest memory: a VM's RAM, or a dynamic VM's minimum, is reserved when it starts, and the frames
+// of RAM disks as they are written. Package overcommit lends the rest to dynamic VMs.
 //
 // Host memory, the Go heap: every owner (a VM, a pool, the network stacks, the API) charges
 // its account before it allocates. The heap has a reserve of its own. What the owners need

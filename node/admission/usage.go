@@ -40,10 +40,8 @@ func (c *Controller) Usage() Usage {
 
 // usage is by the last measurement. The caller holds mu.
 func (c *Controller) usage() Usage {
-	if held := c.held(); held != c.lastHeld {
-		c.lastHeld = held
-		c.setLimit()
-	}
+	c.lastHeld = c.held()
+	c.setLimit()
 	return c.lastUsage()
 }
 

@@ -24,9 +24,15 @@ const (
 	Sites           Kind = "sites"
 	HostMemory      Kind = "host-memory"
 	NVRAM           Kind = "nvram"
+	MemoryShort     Kind = "memory-short"
+	MemoryWait      Kind = "memory-wait"
+	Swap            Kind = "swap"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
-	return []Kind{PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites, HostMemory, NVRAM}
+	return []Kind{
+		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites,
+		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap,
+	}
 }

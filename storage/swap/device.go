@@ -23,6 +23,8 @@ const (
 	retryTime = time.Second
 	// pauseTime is how long no write begins after one that the disk has refused.
 	pauseTime = 10 * time.Second
+	// busyTime is how long writes may go without a success before nobody should wait for them.
+	busyTime = 200 * time.Millisecond
 	// stallTime is how long requests may go without a success before that is a problem.
 	stallTime = 10 * time.Second
 )
@@ -33,6 +35,7 @@ var errBusy = errors.New("swap takes no write now")
 type Device struct {
 	disk  block.Disk
 	total uint32 // extents
+	fua   bool
 
 	mu      sync.Mutex // guards what follows, and the areas with their extents
 	fresh   uint32     // extents from this one on were never given out
@@ -47,7 +50,8 @@ type Device struct {
 }
 
 // Open takes a disk that is blank or this node's swap. The caller closes the disk after all areas.
-func Open(disk block.Disk, node string) (*Device, error) {
+// fua is for a disk that can lose its write cache while the node runs, such as an array's LUN.
+func Open(disk block.Disk, node string, fua bool) (*Device, error) {
 	info := disk.Info()
 	switch {
 	case info.ReadOnly:
@@ -55,7 +59,7 @@ func Open(disk block.Disk, node string) (*Device, error) {
 	case info.Size < 2*ExtentSize:
 		return nil, fmt.Errorf("it has %d bytes, and swap needs 4 MiB at least", info.Size)
 	}
-	d := &Device{disk: disk, total: uint32(min(info.Size/ExtentSize-1, 1<<31))}
+	d := &Device{disk: disk, fua: fua, total: uint32(min(info.Size/ExtentSize-1, 1<<31))}
 	// Each buffer begins at a page, for DMA, and has a further one behind it, for a tag.
 	room := make([]byte, (writeBuffers*(writePages+1)+pageBuffers*2+runBuffers*(memory.SwapReadPages+1))*pageSize)
 	if err := claim(disk, node, room); err != nil {
@@ -79,6 +83,13 @@ func Open(disk block.Disk, node string) (*Device, error) {
 
 // Size is the bytes of all extents.
 func (d *Device) Size() uint64 { return uint64(d.total) * ExtentSize }
+
+// Busy tells whether all buffers for writes are in use, and one is likely to be free soon.
+func (d *Device) Busy() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.writes) == 0 && d.failure == nil && time.Since(d.moved) < busyTime
+}
 
 // Problem says why the disk fails or does not answer.
 func (d *Device) Problem() error {

@@ -67,7 +67,7 @@ func (w *write) Add(g memory.GPA, page []byte) {
 	n, offset := len(w.batch), w.extent.offset(g)
 	if n == 0 || w.batch[n-1].Offset+w.batch[n-1].Length != offset {
 		w.pieces[n] = at[:0]
-		w.requests[n] = block.Request{Op: block.Write, Offset: offset, Pieces: w.pieces[n : n+1], Done: w}
+		w.requests[n] = block.Request{Op: block.Write, Offset: offset, Pieces: w.pieces[n : n+1], FUA: w.area.device.fua, Done: w}
 		w.batch, n = append(w.batch, &w.requests[n]), n+1
 	}
 	w.batch[n-1].Length += uint64(pageSize)

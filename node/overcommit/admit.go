@@ -1,0 +1,132 @@
+package overcommit
+
+import (
+	"errors"
+	"fmt"
+
+	"ringo/node/admission"
+	"ringo/storage/swap"
+)
+
+// Spec is a dynamic VM's definition, in bytes.
+type Spec struct {
+	Name           string
+	Size, Min, Max uint64 // Size is the RAM at boot
+	Device         uint64 // video memory and ROMs, which are never evicted
+	Buffer, Weight uint64
+	Group          string
+}
+
+// grant is how a VM is backed.
+type grant struct {
+	ram, swap, unbacked uint64
+	overhead            uint64 // host memory for tables, records and tags
+}
+
+// overheadShare of a VM's size is its overhead.
+const overheadShare = 100
+
+// back gives each page of a VM of that size a home. Swap takes whole chunks, so the chunks that it
+// cannot take need RAM beside the minimum, unless they may stay unbacked.
+func back(s *Spec, size uint64, free grant) grant {
+	g := grant{swap: min(size, free.swap&^(swap.ExtentSize-1)), overhead: size / overheadShare}
+	if g.swap < size && g.swap <= s.Min {
+		g.swap = 0 // it would save no RAM
+	}
+	g.ram = min(size, s.Min+size-g.swap)
+	g.unbacked = min(free.unbacked, g.ram-s.Min)
+	g.ram += s.Device - g.unbacked
+	return g
+}
+
+// promised adds up the grants of all guests but one.
+func (m *Manager) promised(but *Guest) (sum grant) {
+	for _, g := range m.list() {
+		if g != but {
+			x := g.granted()
+			sum.ram, sum.swap, sum.unbacked = sum.ram+x.ram, sum.swap+x.swap, sum.unbacked+x.unbacked
+		}
+	}
+	return sum
+}
+
+// available is the swap and the unbacked memory that a guest, or a new one, can have.
+func (m *Manager) available(g *Guest) grant {
+	others, size, unbacked := m.promised(g), m.swap.size(), m.env.Settings().Unbacked
+	return grant{swap: size - min(size, others.swap), unbacked: unbacked - min(unbacked, others.unbacked)}
+}
+
+// Fits says why Admit would refuse now. overhead is the host memory of the VM's devices.
+func (m *Manager) Fits(s Spec, overhead uint64) error {
+	m.OpenSwap()
+	g := back(&s, s.Size, m.available(nil))
+	return m.explain(&s, s.Size, g, m.env.Memory.Fits(g.ram, g.overhead+overhead))
+}
+
+// Admit backs one run of a VM, or refuses with an admission.ErrNoMemory whose text goes on from the
+// VM's name. AwaitReservations follows.
+func (m *Manager) Admit(s Spec, machine Machine) (*Guest, error) {
+	m.OpenSwap()
+	m.admitting.Lock()
+	defer m.admitting.Unlock()
+	g := &Guest{manager: m, machine: machine, spec: s, size: s.Size}
+	g.account = account{PageAllocator: m.env.Frames, pool: &m.pool}
+	if d := m.swap.get(); d != nil {
+		g.area = d.NewArea()
+	}
+	if err := g.regrant(s, s.Size); err != nil {
+		return nil, err
+	}
+	g.store = m.store.NewClient(s.Group)
+	m.add(g)
+	return g, nil
+}
+
+// regrant backs the guest anew, or changes nothing. The caller holds admitting.
+func (g *Guest) regrant(s Spec, size uint64) error {
+	m, old := g.manager, g.granted()
+	free := m.available(g)
+	if g.area == nil {
+		free.swap = 0
+	}
+	free.unbacked = max(free.unbacked, old.unbacked) // the setting may have been lowered
+	now := back(&s, size, free)
+	now.swap = max(now.swap, min(old.swap, size)) // its extents stay
+	moreRAM, moreHeap := now.ram-min(now.ram, old.ram), now.overhead-min(now.overhead, old.overhead)
+	if moreRAM+moreHeap > 0 {
+		if err := m.env.Memory.Reserve(moreRAM, moreHeap, m.heap); err != nil {
+			return m.explain(&s, size, now, err)
+		}
+	}
+	g.setGrant(s, size, now)
+	m.env.Memory.Release(old.ram+moreRAM-now.ram, old.overhead+moreHeap-now.overhead, m.heap)
+	m.refresh()
+	return nil
+}
+
+// Refusal says that a dynamic VM cannot be backed. It is an admission.ErrNoMemory.
+type Refusal struct{ text string }
+
+// Error goes on from the VM's name.
+func (r *Refusal) Error() string { return r.text }
+func (r *Refusal) Unwrap() error { return admission.ErrNoMemory }
+
+// explain adds to a refusal of admission control how the amount comes about, and what would help.
+func (m *Manager) explain(s *Spec, size uint64, g grant, err error) error {
+	r, ok := errors.AsType[*admission.Refusal](err)
+	if !ok {
+		return err
+	}
+	unswapped := g.ram - s.Device - s.Min
+	if unswapped == 0 {
+		return &Refusal{r.Error() + "; lower its memory-min, or that of other VMs"}
+	}
+	why := fmt.Sprintf("swap has %s left for its %s", mib(m.available(nil).swap), mib(size))
+	if problem := m.swap.problem(); problem != nil && m.swap.get() == nil {
+		why = problem.Error()
+	} else if m.swap.get() == nil {
+		why = "the node has no swap"
+	}
+	return &Refusal{fmt.Sprintf("%v; that is %s more than its memory-min, because %s; add %s to node.swap or %s to node.memory-unbacked",
+		r, mib(unswapped), why, mib(size-min(size, max(g.swap, m.available(nil).swap))), mib(unswapped))}
+}

@@ -1,0 +1,93 @@
+package overcommit
+
+import (
+	"context"
+	"time"
+
+	"ringo/hv"
+	"ringo/internal/wait"
+	"ringo/node/overcommit/balance"
+)
+
+const (
+	balanceTime = time.Second
+	// statsLife is how long a guest's statistics count as fresh.
+	statsLife = 5 * time.Second
+)
+
+// balance runs the balancer until ctx ends.
+func (m *Manager) balance(ctx context.Context) {
+	began := time.Now()
+	for last := began; wait.Sleep(ctx, balanceTime); {
+		m.refresh()
+		guests, now := m.attached(), time.Now()
+		vms := make([]balance.VM, len(guests))
+		for i, g := range guests {
+			vms[i] = g.observe(now, now.Sub(last))
+		}
+		n := balance.Node{
+			Now: now.Sub(began), Pool: uint64(m.pool.capacity.Load()), Free: uint64(max(m.pool.free(), 0)), Reclaiming: m.reclaiming.Swap(false),
+		}
+		n.Reclaiming = n.Reclaiming || m.pool.free() < m.pool.mark(2*highPercent) // so that balloons come before host paging
+		for i, p := range balance.Balance(n, vms) {
+			guests[i].apply(p, vms[i].Requested)
+		}
+		last = now
+	}
+}
+
+// observe gives the balancer's view of a guest, and notes whether it has mostly waited for memory
+// since the last time.
+func (g *Guest) observe(now time.Time, elapsed time.Duration) balance.VM {
+	s := g.machine.Memory()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	w := &g.watch
+	if s.Balloon.Reports != w.reports {
+		w.reports, w.reportedAt = s.Balloon.Reports, now
+	}
+	if waiting := s.Stalled-w.stalled > elapsed/2; waiting != w.waiting {
+		w.waiting = waiting
+		g.manager.env.Changed()
+	}
+	w.stalled = s.Stalled
+	stats := s.Balloon.Stats
+	return balance.VM{
+		Reserved: g.grant.ram - min(g.grant.ram, g.spec.Device), Size: s.Size, Max: g.spec.Max, Buffer: g.spec.Buffer, Weight: g.spec.Weight,
+		Resident: s.Resident, Active: s.Active, Swapped: s.Swapped, Refaulted: s.Refaulted,
+		Fresh: stats.Total != 0 && now.Sub(w.reportedAt) < statsLife, Available: max(stats.Available, stats.Free), SwapIn: stats.SwapIn,
+		Balloon: s.Balloon.Actual, Deflates: s.Balloon.Deflates, CanHotAdd: s.CanHotAdd, Requested: s.Requested,
+		Last: g.lastPlan(s),
+	}
+}
+
+// lastPlan has the balloon that the device has: a reset, a migration or a pause may have changed or kept it.
+func (g *Guest) lastPlan(s hv.MemoryStatus) balance.Plan {
+	p := g.plan
+	p.Balloon = s.Balloon.Target
+	return p
+}
+
+// apply carries a plan out. requested is the size that the plan was made for.
+func (g *Guest) apply(p balance.Plan, requested uint64) {
+	t := hv.MemoryTargets{Balloon: p.Balloon}
+	var refusal error
+	if p.Size > requested {
+		if refusal = g.canGrow(p.Size); refusal == nil {
+			t.Size = p.Size
+		}
+	}
+	g.mu.Lock()
+	if refusal != nil && !g.watch.refused {
+		g.manager.env.Log.Warnf("VM %s gets no more memory by hot-add: it %v", g.spec.Name, refusal)
+	}
+	g.plan, g.watch.refused = p, refusal != nil
+	g.account.target.Store(int64(p.Target + g.spec.Device))
+	g.mu.Unlock()
+
+	g.steering.Lock()
+	defer g.steering.Unlock()
+	if s := g.machine.Memory(); s.Requested == requested && (t.Size != 0 || t.Balloon != s.Balloon.Target) {
+		g.machine.SetMemoryTargets(t)
+	}
+}

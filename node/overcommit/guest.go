@@ -1,0 +1,147 @@
+package overcommit
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"ringo/hv"
+	"ringo/memory"
+	"ringo/memory/zpool"
+	"ringo/node/overcommit/balance"
+	"ringo/storage/swap"
+)
+
+// Machine is what a Guest needs of an hv.VM.
+type Machine interface {
+	Memory() hv.MemoryStatus
+	SetMemoryTargets(hv.MemoryTargets) bool
+}
+
+// Guest is one run of a dynamic VM, and its hv.Pager.
+type Guest struct {
+	manager *Manager
+	machine Machine
+	account account
+	store   *zpool.Client
+	area    *swap.Area // nil if the node had no swap when it started
+
+	steering sync.Mutex // makes reading the machine and setting its targets one step
+
+	mu    sync.Mutex // guards what follows
+	spec  Spec
+	size  uint64 // with what is hot-added
+	grant grant
+	plan  balance.Plan
+	watch watch
+}
+
+var _ hv.Pager = (*Guest)(nil)
+
+// watch is what the balancer has seen of a guest's counters.
+type watch struct {
+	reports    uint64
+	reportedAt time.Time
+	stalled    time.Duration
+	waiting    bool
+	refused    bool // hot-add has no backing
+}
+
+// Backing implements hv.Pager.
+func (g *Guest) Backing() memory.Backing {
+	b := memory.Backing{Frames: &g.account, Store: g.store, Resize: g.plugged, PinQuota: g.definition().Min / 2}
+	if g.area != nil {
+		b.Swap = g.area
+	}
+	return b
+}
+
+// Attach implements hv.Pager.
+func (g *Guest) Attach(s *memory.Space) { g.account.space.Store(s) }
+
+func (g *Guest) space() *memory.Space { return g.account.space.Load() }
+
+// Close implements hv.Pager.
+func (g *Guest) Close() {
+	m, old := g.manager, g.granted()
+	g.setGrant(g.definition(), 0, grant{})
+	m.remove(g)
+	g.store.Close()
+	if g.area != nil {
+		g.area.Close()
+	}
+	m.env.Memory.Release(old.ram, old.overhead, m.heap)
+	m.refresh()
+}
+
+func (g *Guest) granted() grant {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.grant
+}
+
+func (g *Guest) definition() Spec {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.spec
+}
+
+func (g *Guest) setGrant(s Spec, size uint64, now grant) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.account.change(0, int64(now.ram)-int64(g.grant.ram))
+	if g.area != nil {
+		g.area.SetQuota(now.swap)
+	}
+	g.spec, g.size, g.grant = s, size, now
+}
+
+// Update applies a changed minimum, buffer and weight. It fails as Admit does.
+func (g *Guest) Update(min, buffer, weight uint64) error {
+	g.manager.admitting.Lock()
+	defer g.manager.admitting.Unlock()
+	g.mu.Lock()
+	s, size := g.spec, g.size
+	g.mu.Unlock()
+	if size == 0 {
+		return nil // it has ended
+	}
+	s.Min, s.Buffer, s.Weight = min, buffer, weight
+	return g.regrant(s, size)
+}
+
+// plugged backs hot-added memory.
+func (g *Guest) plugged(n uint64) error {
+	g.manager.admitting.Lock()
+	defer g.manager.admitting.Unlock()
+	s := g.definition()
+	if err := g.regrant(s, s.Size+n); err != nil {
+		return fmt.Errorf("VM %s %w", s.Name, err)
+	}
+	return nil
+}
+
+// canGrow says why the guest could not be backed at that size.
+func (g *Guest) canGrow(size uint64) error {
+	m, s, old := g.manager, g.definition(), g.granted()
+	free := m.available(g)
+	if g.area == nil {
+		free.swap = 0
+	}
+	now := back(&s, size, free)
+	if now.ram <= old.ram && now.overhead <= old.overhead {
+		return nil
+	}
+	return m.explain(&s, size, now, m.env.Memory.Fits(now.ram-min(now.ram, old.ram), now.overhead-min(now.overhead, old.overhead)))
+}
+
+// Resize asks the guest to have so much RAM, by hot-add or by unplugging. The balancer may add more
+// later. It is false if the VM does not run or is busy.
+func (g *Guest) Resize(size uint64) (bool, error) {
+	if err := g.canGrow(size); err != nil {
+		return false, err
+	}
+	g.steering.Lock()
+	defer g.steering.Unlock()
+	return g.machine.SetMemoryTargets(hv.MemoryTargets{Balloon: g.machine.Memory().Balloon.Target, Size: size}), nil
+}

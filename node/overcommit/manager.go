@@ -1,0 +1,164 @@
+package overcommit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/internal/oplock"
+	"ringo/internal/wait"
+	"ringo/memory"
+	"ringo/memory/budget"
+	"ringo/memory/zpool"
+	"ringo/node/admission"
+	"ringo/node/log"
+	"ringo/storage/block"
+)
+
+// Env is what the manager needs of its node.
+type Env struct {
+	Life   context.Context
+	Log    *log.Log
+	Memory *admission.Controller
+	Frames memory.PageAllocator
+	// FreeFrames is the free memory of the machine, in bytes; nil unless the node is all of its program.
+	FreeFrames func() uint64
+	Settings   func() Settings
+	// OpenSwap opens what Settings names.
+	OpenSwap func(context.Context) (block.Disk, error)
+	// Changed is called when a VM begins or ends to wait for memory. It must not block.
+	Changed func()
+	// RandomEviction evicts random pages of all dynamic VMs all the time, to find faults.
+	RandomEviction bool
+}
+
+// Settings are those of the node.
+type Settings struct {
+	Node     string
+	Swap     string // describes the swap; "" for none
+	SwapSAN  bool   // its write cache can be lost while the node runs
+	Unbacked uint64
+}
+
+// Manager has the dynamic VMs of a node. Any goroutine may use it.
+type Manager struct {
+	env   Env
+	pool  pool
+	store *zpool.Pool
+	swap  swapDevice
+	heap  *budget.Account
+
+	reclaiming atomic.Bool // memory was reclaimed since the balancer last looked
+	blind      atomic.Bool // pages of the youngest age were reclaimed since the last scan
+
+	admitting oplock.Mutex // makes a check and its grant one step
+
+	mu     sync.Mutex         // guards what follows
+	guests []*Guest           // replaced, never changed in place
+	stop   context.CancelFunc // ends the goroutines, which run while there are guests
+}
+
+// storeShare of the memory for VMs may hold compressed pages.
+const storeShare = 4
+
+// New makes a manager without VMs.
+func New(env Env) *Manager {
+	m := &Manager{env: env, heap: env.Memory.Account(admission.VMs)}
+	m.pool = pool{frames: env.Frames, physical: env.FreeFrames, lent: env.Memory.Lent(), short: make(chan struct{}, 1)}
+	m.store = zpool.New(storeFrames{env.Frames, &m.pool}, env.Memory.Total()/storeShare)
+	m.swap.env, m.swap.heap = &m.env, m.heap
+	return m
+}
+
+// list gives the guests, of which some may have no Space yet.
+func (m *Manager) list() []*Guest {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.guests
+}
+
+// attached gives the guests that have a Space.
+func (m *Manager) attached() []*Guest {
+	return slices.DeleteFunc(slices.Clone(m.list()), func(g *Guest) bool { return g.space() == nil })
+}
+
+func (m *Manager) add(g *Guest) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.guests = append(slices.Clone(m.guests), g); m.stop != nil {
+		return
+	}
+	m.env.Memory.SetLending(true)
+	ctx, stop := context.WithCancel(context.Background()) // guests need their pages until they have shut down
+	m.stop = stop
+	go m.reclaim(ctx)
+	go m.balance(ctx)
+	go m.scan(ctx)
+	if m.env.RandomEviction {
+		go m.evictRandomly(ctx)
+	}
+}
+
+func (m *Manager) remove(g *Guest) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.guests = slices.DeleteFunc(slices.Clone(m.guests), func(x *Guest) bool { return x == g }); len(m.guests) == 0 {
+		m.stop()
+		m.stop = nil
+		m.env.Memory.SetLending(false)
+	}
+}
+
+// refresh takes the pool's size from admission control.
+func (m *Manager) refresh() { m.pool.resize(int64(m.env.Memory.Usage().Free), 0) }
+
+// reclaimTime is how long a start waits while no memory comes back.
+const reclaimTime = 30 * time.Second
+
+// AwaitReservations returns when dynamic VMs have given back all memory that is reserved for others.
+// A VM waits for that between its admission and its start.
+func (m *Manager) AwaitReservations() error {
+	if m.pool.lent.Load() == 0 {
+		return nil
+	}
+	least, since := int64(1<<62), time.Now()
+	for {
+		m.refresh()
+		owed := m.pool.lent.Load() - m.pool.capacity.Load()
+		switch {
+		case owed <= 0:
+			return nil
+		case owed < least-1<<20:
+			least, since = owed, time.Now()
+		case time.Since(since) >= reclaimTime:
+			why := "their unbacked memory has nowhere to go; add swap or stop one of them"
+			if err := m.swap.problem(); err != nil {
+				why = err.Error()
+			}
+			return fmt.Errorf("%w: dynamic VMs still hold %s of its reservation: %s", admission.ErrNoMemory, mib(uint64(owed)), why)
+		}
+		if !wait.Sleep(m.env.Life, 20*time.Millisecond) {
+			return context.Cause(m.env.Life)
+		}
+	}
+}
+
+// OpenSwap opens the swap ahead of the first dynamic VM, so that its problems show at once.
+func (m *Manager) OpenSwap() {
+	m.admitting.Lock()
+	defer m.admitting.Unlock()
+	m.swap.open(m.env.Settings(), m.promised(nil).swap > 0)
+}
+
+// Close closes the swap, after all VMs.
+func (m *Manager) Close() {
+	m.admitting.Lock()
+	defer m.admitting.Unlock()
+	m.swap.close()
+}
+
+// mib is a size for people, rounded up.
+func mib(n uint64) string { return fmt.Sprintf("%d MiB", (n+1<<20-1)>>20) }

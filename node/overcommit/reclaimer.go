@@ -1,0 +1,191 @@
+package overcommit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/memory"
+)
+
+const (
+	// batchPages are taken from one VM before the next is chosen.
+	batchPages = 512
+	// After a round without progress the reclaimer rests: briefly while swap is written, longer
+	// while pages are only fresh or pinned.
+	writeRest = 2 * time.Millisecond
+	idleRest  = 100 * time.Millisecond
+)
+
+// A step evicts pages of at least an age to a tier.
+type step struct {
+	to  memory.Tier
+	age memory.Age
+}
+
+// coldSteps are taken in turn, each with all VMs.
+var coldSteps = []step{
+	{memory.DropZeros, memory.ColdAge},
+	{memory.Compress, memory.ColdAge},
+	{memory.SwapIncompressible, memory.ColdAge},
+	{memory.SwapCompressed, memory.ColdAge},
+	{memory.SwapResident, memory.ColdAge},
+}
+
+// warmSteps are taken with one VM after the other. Compressed pages go to swap after resident ones of
+// the same age were compressed, since a refault from swap costs most.
+var warmSteps = func() (steps []step) {
+	steps = append(steps, step{memory.DropZeros, 0})
+	for _, age := range []memory.Age{memory.ColdAge / 2, memory.WarmAge, 1, 0} {
+		for to := memory.Compress; to <= memory.SwapResident; to++ {
+			steps = append(steps, step{to, age})
+		}
+	}
+	return steps
+}()
+
+// reclaim keeps the pool's free memory between its marks until ctx ends.
+func (m *Manager) reclaim(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.pool.short:
+		}
+		for ctx.Err() == nil {
+			r := m.newRound()
+			if r.done() {
+				break
+			}
+			m.reclaiming.Store(true)
+			if r.run(); r.taken > 0 {
+				continue
+			}
+			rest := idleRest
+			if r.writing() > 0 && m.swap.problem() == nil {
+				rest = writeRest
+			}
+			wait.Sleep(ctx, rest)
+		}
+	}
+}
+
+// round is one pass over the steps.
+type round struct {
+	*Manager
+	guests []*Guest
+	taken  int // pages
+}
+
+func (m *Manager) newRound() *round { return &round{Manager: m, guests: m.attached()} }
+
+// writing is the memory that will be free when its writes to swap have completed.
+func (r *round) writing() (n int64) {
+	for _, g := range r.guests {
+		n += int64(g.space().Usage().Writing)
+	}
+	return n
+}
+
+// lack is what is missing up to the high mark. A VM that waits needs some in any case.
+func (r *round) lack() int64 {
+	lack := r.pool.mark(highPercent) - r.pool.free()
+	if r.pool.waiting.Load() {
+		return max(lack, 64<<10)
+	}
+	return lack
+}
+
+func (r *round) done() bool { return r.lack() <= 0 }
+
+// run takes memory in the order of its cost, until there is enough.
+func (r *round) run() {
+	for _, s := range coldSteps {
+		r.takeFrom(reservation, s)
+	}
+	r.takeFrom(target, warmSteps...)
+	r.takeFrom(reservation, warmSteps...)
+	// If the pool has nothing to give, a VM with swap makes room within its own reservation.
+	for _, g := range r.guests {
+		if r.taken == 0 && r.writing() == 0 && g.account.starving.Load() {
+			r.evictOldest(g)
+		}
+	}
+}
+
+// An excess is how much of the pool a step may take from a VM.
+type excess func(g *Guest, s step) int64
+
+// reservation leaves a VM what is reserved for it.
+func reservation(g *Guest, s step) int64 {
+	if s.to == memory.SwapCompressed {
+		return int64(g.space().Usage().Compressed)
+	}
+	return g.account.debt() - int64(g.space().Usage().Writing)
+}
+
+// target also leaves it its share. Its compressed pages count against that.
+func target(g *Guest, s step) int64 {
+	return min(reservation(g, s), g.overTarget())
+}
+
+func (g *Guest) overTarget() int64 {
+	u := g.space().Usage()
+	return int64(u.Resident-min(u.Resident, u.Writing)+g.store.Bytes()) - g.account.target.Load()
+}
+
+// takeFrom takes batches from the VM that is furthest above its target for its weight, each by the first
+// step that yields.
+func (r *round) takeFrom(allowed excess, steps ...step) {
+	type candidate struct {
+		*Guest
+		steps []step // that are left
+		over  int64
+	}
+	rate := func(c *candidate) { c.over = c.overTarget() / int64(c.definition().Weight) }
+	all := make([]candidate, len(r.guests))
+	for i, g := range r.guests {
+		all[i] = candidate{Guest: g, steps: steps}
+		rate(&all[i])
+	}
+	for len(all) > 0 && !r.done() {
+		slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(b.over, a.over) })
+		c := &all[0]
+		for len(c.steps) > 0 && r.evict(c.Guest, c.steps[0], allowed(c.Guest, c.steps[0])) == 0 {
+			if c.steps[0].to >= memory.SwapIncompressible && r.swap.busy() {
+				return // for its buffers, rather than going on to warmer pages
+			}
+			c.steps = c.steps[1:]
+		}
+		if rate(c); len(c.steps) == 0 {
+			all = all[1:]
+		}
+	}
+}
+
+// evict takes one batch of at most so many bytes, and returns the number of pages.
+func (r *round) evict(g *Guest, s step, most int64) int {
+	pages := int(min(most, r.lack()+1<<20) / int64(memory.Page4K))
+	if pages <= 0 {
+		return 0
+	}
+	before := r.pool.lent.Load()
+	n := g.space().Evict(s.to, s.age, min(pages, batchPages))
+	if r.taken += n; n > 0 {
+		r.pool.resize(r.pool.capacity.Load(), max(before-r.pool.lent.Load(), int64(n)<<10))
+		if s.age == 0 && s.to != memory.DropZeros {
+			r.blind.Store(true)
+		}
+	}
+	return n
+}
+
+func (r *round) evictOldest(g *Guest) {
+	for _, age := range []memory.Age{memory.ColdAge, memory.WarmAge, 0} {
+		if r.evict(g, step{memory.SwapResident, age}, 1<<20) > 0 {
+			return
+		}
+	}
+}

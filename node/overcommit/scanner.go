@@ -1,0 +1,45 @@
+package overcommit
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/memory"
+)
+
+const (
+	// scanTime is the unit of a page's age. While the reclaimer has to take pages of the youngest age,
+	// scans follow each other after quickScanTime, so that it can tell them apart.
+	scanTime      = 10 * time.Second
+	quickScanTime = 2 * time.Second
+	// collapseChunks is how many large pages a VM may regain after a scan.
+	collapseChunks = 32
+)
+
+// scan ages the pages of all guests until ctx ends, and restores large pages while there is room.
+func (m *Manager) scan(ctx context.Context) {
+	for last := time.Now(); wait.Sleep(ctx, quickScanTime); {
+		if !m.blind.Swap(false) && time.Since(last) < scanTime {
+			continue
+		}
+		last = time.Now()
+		pressure := m.pool.free() < m.pool.mark(2*highPercent)
+		for _, g := range m.attached() {
+			g.space().Scan(pressure)
+			if !pressure {
+				g.space().Collapse(collapseChunks)
+			}
+		}
+	}
+}
+
+// evictRandomly is Env.RandomEviction.
+func (m *Manager) evictRandomly(ctx context.Context) {
+	for wait.Sleep(ctx, 50*time.Millisecond) {
+		for _, g := range m.attached() {
+			g.space().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 1+rand.N(64))
+		}
+	}
+}
