@@ -14,7 +14,7 @@
 // Observers poll after a watch fires. Watches carry no data, so a slow reader holds nobody up.
 //
 // Imports allowed: api/bundle, hv, internal/wait, node/admission, node/diskmove, node/health,
-// node/inventory, node/log, node/migration, node/network, node/snapshot, node/storage,
-// node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/medium,
-// storage/block.
+// node/inventory, node/log, node/migration, node/network, node/overcommit, node/snapshot,
+// node/storage, node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/block,
+// storage/medium.
 package node

@@ -26,6 +26,10 @@ type Host struct {
 	// Runtime is measured and limited by admission control; nil unless the node is all of
 	// its program.
 	Runtime admission.Runtime
+	// FreeFrames is the machine's free memory, in bytes; nil like Runtime.
+	FreeFrames func() uint64
+	// RandomEviction evicts pages of dynamic VMs without need, to find faults.
+	RandomEviction bool
 	// PowerOff turns the machine off. It returns only if that failed.
 	PowerOff func()
 	// Restart does so and turns it on again. A machine may lack it.

@@ -15,6 +15,7 @@ import (
 	"ringo/node/log"
 	"ringo/node/migration"
 	"ringo/node/network"
+	"ringo/node/overcommit"
 	"ringo/node/snapshot"
 	"ringo/node/storage"
 	"ringo/node/storage/hostdisk"
@@ -27,6 +28,7 @@ import (
 type Node struct {
 	Log        *log.Log
 	Memory     *admission.Controller
+	Overcommit *overcommit.Manager
 	Config     *store.Config
 	Disks      *hostdisk.Disks
 	Pools      *storage.Pools
@@ -72,8 +74,12 @@ func New(h Host) (*Node, error) {
 		dial = n.dialer(bundle.RoleStorage)
 	}
 	n.SAN = san.NewManager(san.Env{Life: life, Log: n.Log, Bundle: n.Config.Bundle, Dial: dial})
+	n.Overcommit = overcommit.New(overcommit.Env{
+		Life: life, Log: n.Log, Memory: n.Memory, Frames: h.HV.Frames, FreeFrames: h.FreeFrames, Settings: n.memorySettings,
+		Changed: func() { n.VMs.Notify() }, RandomEviction: h.RandomEviction,
+	})
 	n.VMs = vm.NewManager(vm.Env{
-		HV: h.HV, Log: n.Log, Memory: n.Memory, Storage: backends, SAN: n.SAN, Networks: n.Networks, Config: n.Config,
+		HV: h.HV, Log: n.Log, Memory: n.Memory, Overcommit: n.Overcommit, Storage: backends, SAN: n.SAN, Networks: n.Networks, Config: n.Config,
 		Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
 	n.HA = n.VMs.HA()
@@ -115,6 +121,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	}
 	n.startSyslog()
 	go n.watchProblems()
+	go n.Overcommit.KeepSwap()
 	n.VMs.Notify()
 	return err
 }

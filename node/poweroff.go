@@ -54,6 +54,7 @@ func (n *Node) closeStorage() {
 	for _, f := range closers {
 		f()
 	}
+	n.Overcommit.Close()
 	if err := n.Pools.Close(); err != nil {
 		n.Log.Errorf("%v", err)
 	}

@@ -11,7 +11,7 @@ import (
 // checkTime is between two looks for problems.
 const checkTime = 5 * time.Second
 
-// Problems lists what is wrong with host memory, pools, LUNs and the disks of VMs now.
+// Problems lists what is wrong with memory, pools, LUNs and the disks of VMs now.
 func (n *Node) Problems() (all []health.Problem) {
 	if n.Memory.Usage().Shortage() != nil {
 		all = append(all, health.Problem{Kind: health.HostMemory, Text: "Ringo's own memory is near its limit, so the node takes no new work; stop a VM or migrate one away"})
@@ -21,7 +21,7 @@ func (n *Node) Problems() (all []health.Problem) {
 			all = append(all, health.Problem{Kind: problem.Kind, Text: "the pool " + p.Name + " is " + problem.Text})
 		}
 	}
-	all = slices.Concat(all, n.Pools.ClusterProblems(), n.SAN.Problems())
+	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.SAN.Problems())
 	for _, v := range n.VMs.List() {
 		if why := v.Backends().Waiting(); why != "" {
 			all = append(all, health.Problem{Kind: health.DiskWait, Text: "the VM " + v.Name() + " " + why})
@@ -49,6 +49,7 @@ func (n *Node) watchProblems() {
 			n.Log.Errorf("%v", err)
 		}
 		if now := n.Problems(); !slices.Equal(now, last) {
+			n.logMemoryProblems(last, now)
 			last = now
 			n.VMs.Notify()
 		}
@@ -62,6 +63,15 @@ func (n *Node) watchProblems() {
 				n.Log.Warnf("pool %s: is %s", p.Name, now.Text)
 				pools[p.Name] = now.Kind
 			}
+		}
+	}
+}
+
+// logMemoryProblems logs those of dynamic memory that are new.
+func (n *Node) logMemoryProblems(last, now []health.Problem) {
+	for _, p := range now {
+		if (p.Kind == health.MemoryShort || p.Kind == health.Swap) && !slices.Contains(last, p) {
+			n.Log.Warnf("%s", p.Text)
 		}
 	}
 }

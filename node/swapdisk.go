@@ -3,11 +3,30 @@ package node
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"ringo/api/bundle"
+	"ringo/node/overcommit"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 )
+
+// sanSwapTime bounds the opening of a LUN as swap, which the start of a VM may wait for.
+const sanSwapTime = 20 * time.Second
+
+// memorySettings is overcommit.Env.Settings.
+func (n *Node) memorySettings() overcommit.Settings {
+	c := n.Config.Node()
+	s := overcommit.Settings{Node: c.Name, Unbacked: c.MemoryUnbacked}
+	if c.Swap == nil {
+		return s
+	}
+	if s.Swap, s.SwapSAN = c.Swap.Source(), c.Swap.SAN != ""; c.Swap.Size != 0 {
+		s.Swap += " of " + bundle.FormatSize(c.Swap.Size)
+	}
+	s.OpenSwap = func() (block.Disk, error) { return n.OpenSwap(n.life, *c.Swap) }
+	return s
+}
 
 // OpenSwap opens the backend of node.swap, which nothing else can use until it is closed. A volume
 // is created or grown, and fully allocated, which takes long on a disk that cannot zero ranges
@@ -20,6 +39,8 @@ func (n *Node) OpenSwap(ctx context.Context, s bundle.Swap) (block.Disk, error) 
 	case s.Volume != "":
 		d, err = n.Pools.OpenSwap(ctx, s.Volume, s.Size)
 	case s.SAN != "":
+		ctx, cancel := context.WithTimeout(ctx, sanSwapTime)
+		defer cancel()
 		d, err = n.SAN.OpenReserved(ctx, s.SAN, hostdisk.SwapUser)
 	default:
 		d, err = n.openSwapDevice(s.Device)

@@ -117,13 +117,13 @@ func (b *Bundle) Files() []File {
 	return list
 }
 
-// MemoryNeeded is the TotalMemory of all VMs that start by themselves. It
+// MemoryNeeded is the LeastMemory of all VMs that start by themselves. It
 // cannot wrap round: the number of VMs and the RAM of each are limited.
 func (b *Bundle) MemoryNeeded() uint64 {
 	var sum uint64
 	for i := range b.VMs {
 		if b.VMs[i].Autostart {
-			sum += b.VMs[i].TotalMemory()
+			sum += b.VMs[i].LeastMemory()
 		}
 	}
 	return sum

@@ -33,7 +33,7 @@ func main() {
 	machine, silent := findHardware(opt.iommu, r.printStep)
 	r.backend, r.why, r.machine, r.silent = backend, why, machine, silent
 	r.printEnd()
-	n, err := newNode(r, opt.slot)
+	n, err := newNode(r, opt)
 	if err != nil {
 		fmt.Println("ringo:", err)
 		os.Exit(1)
@@ -81,7 +81,7 @@ func main() {
 
 // newNode makes the node over this machine. Device models get timers that are
 // exact to the interrupt.
-func newNode(r *report, slot string) (*node.Node, error) {
+func newNode(r *report, opt options) (*node.Node, error) {
 	machine := r.machine
 	timers, err := alarm.New()
 	if err != nil {
@@ -96,7 +96,8 @@ func newNode(r *report, slot string) (*node.Node, error) {
 		},
 		Memory:     admission.Allocatable(nucleus.Memory().Free),
 		Runtime:    admission.GoRuntime(),
-		Slot:       slot,
+		FreeFrames: func() uint64 { return nucleus.Memory().Free },
+		Slot:       opt.slot, RandomEviction: opt.evict,
 		SteerClock: nucleus.SteerWall,
 		NICs:       machine.hostNICs(),
 		PowerOff:   machine.powerOff, Restart: machine.restart,

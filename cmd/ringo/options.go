@@ -19,6 +19,7 @@ type options struct {
 	report      bool   // print what the machine has while it starts
 	slot        string // of the image, on a disk with two
 	watchdog    time.Duration
+	evict       bool     // random pages of dynamic VMs, to find faults
 	without     []string // VT-x features that count as absent
 	with        []string // VT-x features that are not used by default
 }
@@ -27,7 +28,7 @@ type options struct {
 var consoles = []string{"com1", "com2", "com3", "com4", "spcr", "screen"}
 
 // optionNames are the options that users may set.
-var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "iommu", "attach", "watchdog", "report", "metrics", "with", "without"}
+var optionNames = []string{"panic", "maxcpus", "smt", "console", "mitigations", "iommu", "attach", "watchdog", "report", "metrics", "with", "without", "evict"}
 
 // optionName is what comes before the value of a word, or "..." if that is no name.
 func optionName(word string) string {
@@ -101,6 +102,10 @@ func parseOptions(words []string) (options, []error) {
 				opt.iommu = value == "on"
 			default:
 				problems = append(problems, fmt.Errorf("option %s: iommu takes on or off", w))
+			}
+		case "evict":
+			if opt.evict = value == "random"; !opt.evict {
+				problems = append(problems, fmt.Errorf("option %s: evict takes random", w))
 			}
 		case "without":
 			names, err := vmx.ParseWithout(value)

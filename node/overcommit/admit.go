@@ -58,7 +58,7 @@ func (m *Manager) available(g *Guest) grant {
 
 // Fits says why Admit would refuse now. overhead is the host memory of the VM's devices.
 func (m *Manager) Fits(s Spec, overhead uint64) error {
-	m.OpenSwap()
+	m.swap.await()
 	g := back(&s, s.Size, m.available(nil))
 	return m.explain(&s, s.Size, g, m.env.Memory.Fits(g.ram, g.overhead+overhead))
 }
@@ -66,15 +66,14 @@ func (m *Manager) Fits(s Spec, overhead uint64) error {
 // Admit backs one run of a VM, or refuses with an admission.ErrNoMemory whose text goes on from the
 // VM's name. AwaitReservations follows.
 func (m *Manager) Admit(s Spec, machine Machine) (*Guest, error) {
-	m.OpenSwap()
+	m.swap.await()
 	m.admitting.Lock()
 	defer m.admitting.Unlock()
 	g := &Guest{manager: m, machine: machine, spec: s, size: s.Size}
 	g.account = account{PageAllocator: m.env.Frames, pool: &m.pool}
-	if d := m.swap.get(); d != nil {
-		g.area = d.NewArea()
-	}
+	g.area = m.swap.newArea()
 	if err := g.regrant(s, s.Size); err != nil {
+		m.swap.closeArea(g.area)
 		return nil, err
 	}
 	g.store = m.store.NewClient(s.Group)
@@ -82,17 +81,27 @@ func (m *Manager) Admit(s Spec, machine Machine) (*Guest, error) {
 	return g, nil
 }
 
-// regrant backs the guest anew, or changes nothing. The caller holds admitting.
-func (g *Guest) regrant(s Spec, size uint64) error {
-	m, old := g.manager, g.granted()
-	free := m.available(g)
+// backed is the grant that the guest would have at a size.
+func (g *Guest) backed(s *Spec, size uint64) grant {
+	old, free := g.granted(), g.manager.available(g)
 	if g.area == nil {
 		free.swap = 0
 	}
 	free.unbacked = max(free.unbacked, old.unbacked) // the setting may have been lowered
-	now := back(&s, size, free)
+	now := back(s, size, free)
 	now.swap = max(now.swap, min(old.swap, size)) // its extents stay
-	moreRAM, moreHeap := now.ram-min(now.ram, old.ram), now.overhead-min(now.overhead, old.overhead)
+	return now
+}
+
+// beyond is what a grant needs more of admission control than an old one.
+func (g grant) beyond(old grant) (ram, overhead uint64) {
+	return g.ram - min(g.ram, old.ram), g.overhead - min(g.overhead, old.overhead)
+}
+
+// regrant backs the guest anew, or changes nothing. The caller holds admitting.
+func (g *Guest) regrant(s Spec, size uint64) error {
+	m, old, now := g.manager, g.granted(), g.backed(&s, size)
+	moreRAM, moreHeap := now.beyond(old)
 	if moreRAM+moreHeap > 0 {
 		if err := m.env.Memory.Reserve(moreRAM, moreHeap, m.heap); err != nil {
 			return m.explain(&s, size, now, err)
@@ -124,6 +133,8 @@ func (m *Manager) explain(s *Spec, size uint64, g grant, err error) error {
 	why := fmt.Sprintf("swap has %s left for its %s", mib(m.available(nil).swap), mib(size))
 	if problem := m.swap.problem(); problem != nil && m.swap.get() == nil {
 		why = problem.Error()
+	} else if m.swap.get() == nil && m.env.Settings().Swap != "" {
+		why = "the node's swap is not open yet"
 	} else if m.swap.get() == nil {
 		why = "the node has no swap"
 	}

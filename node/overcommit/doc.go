@@ -4,8 +4,8 @@
 // nobody has reserved. Every page that may not fit has a home in swap. A balancer gives each VM a
 // target, and a reclaimer keeps part of the pool free by evicting pages, the cheapest first.
 //
-// Lock order: Manager.admitting, then Manager.mu; a Space's chunk, then an account, then the pool.
+// Lock order: Manager.admitting, then Manager.mu, then a Guest; a Space's chunk, then an account, then the pool.
 //
-// Imports allowed: hv, internal/oplock, internal/wait, memory, memory/budget, memory/zpool, node/admission,
-// node/health, node/log, node/overcommit/balance, storage/block, storage/swap.
+// Imports allowed: hv, internal/oplock, internal/wait, memory, memory/budget, memory/zpool,
+// node/admission, node/health, node/log, node/overcommit/balance, storage/block, storage/swap.
 package overcommit

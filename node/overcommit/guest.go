@@ -63,13 +63,14 @@ func (g *Guest) space() *memory.Space { return g.account.space.Load() }
 
 // Close implements hv.Pager.
 func (g *Guest) Close() {
-	m, old := g.manager, g.granted()
+	m := g.manager
+	m.admitting.Lock()
+	defer m.admitting.Unlock()
+	old := g.granted()
 	g.setGrant(g.definition(), 0, grant{})
 	m.remove(g)
 	g.store.Close()
-	if g.area != nil {
-		g.area.Close()
-	}
+	m.swap.closeArea(g.area)
 	m.env.Memory.Release(old.ram, old.overhead, m.heap)
 	m.refresh()
 }
@@ -115,6 +116,9 @@ func (g *Guest) plugged(n uint64) error {
 	g.manager.admitting.Lock()
 	defer g.manager.admitting.Unlock()
 	s := g.definition()
+	if g.granted().ram == 0 {
+		return memory.ErrClosed
+	}
 	if err := g.regrant(s, s.Size+n); err != nil {
 		return fmt.Errorf("VM %s %w", s.Name, err)
 	}
@@ -123,16 +127,13 @@ func (g *Guest) plugged(n uint64) error {
 
 // canGrow says why the guest could not be backed at that size.
 func (g *Guest) canGrow(size uint64) error {
-	m, s, old := g.manager, g.definition(), g.granted()
-	free := m.available(g)
-	if g.area == nil {
-		free.swap = 0
-	}
-	now := back(&s, size, free)
-	if now.ram <= old.ram && now.overhead <= old.overhead {
+	s := g.definition()
+	now := g.backed(&s, size)
+	ram, overhead := now.beyond(g.granted())
+	if ram+overhead == 0 {
 		return nil
 	}
-	return m.explain(&s, size, now, m.env.Memory.Fits(now.ram-min(now.ram, old.ram), now.overhead-min(now.overhead, old.overhead)))
+	return g.manager.explain(&s, size, now, g.manager.env.Memory.Fits(ram, overhead))
 }
 
 // Resize asks the guest to have so much RAM, by hot-add or by unplugging. The balancer may add more

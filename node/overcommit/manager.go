@@ -27,8 +27,6 @@ type Env struct {
 	// FreeFrames is the free memory of the machine, in bytes; nil unless the node is all of its program.
 	FreeFrames func() uint64
 	Settings   func() Settings
-	// OpenSwap opens what Settings names.
-	OpenSwap func(context.Context) (block.Disk, error)
 	// Changed is called when a VM begins or ends to wait for memory. It must not block.
 	Changed func()
 	// RandomEviction evicts random pages of all dynamic VMs all the time, to find faults.
@@ -40,6 +38,7 @@ type Settings struct {
 	Node     string
 	Swap     string // describes the swap; "" for none
 	SwapSAN  bool   // its write cache can be lost while the node runs
+	OpenSwap func() (block.Disk, error)
 	Unbacked uint64
 }
 
@@ -146,19 +145,16 @@ func (m *Manager) AwaitReservations() error {
 	}
 }
 
-// OpenSwap opens the swap ahead of the first dynamic VM, so that its problems show at once.
-func (m *Manager) OpenSwap() {
-	m.admitting.Lock()
-	defer m.admitting.Unlock()
-	m.swap.open(m.env.Settings(), m.promised(nil).swap > 0)
+// KeepSwap opens the swap, tries again while that fails, and follows the settings, until the node's
+// life ends.
+func (m *Manager) KeepSwap() {
+	for m.swap.open(); wait.Sleep(m.env.Life, swapCheckTime); {
+		m.swap.open()
+	}
 }
 
 // Close closes the swap, after all VMs.
-func (m *Manager) Close() {
-	m.admitting.Lock()
-	defer m.admitting.Unlock()
-	m.swap.close()
-}
+func (m *Manager) Close() { m.swap.close() }
 
 // mib is a size for people, rounded up.
 func mib(n uint64) string { return fmt.Sprintf("%d MiB", (n+1<<20-1)>>20) }

@@ -14,9 +14,10 @@ const (
 	// batchPages are taken from one VM before the next is chosen.
 	batchPages = 512
 	// After a round without progress the reclaimer rests: briefly while swap is written, longer
-	// while pages are only fresh or pinned.
-	writeRest = 2 * time.Millisecond
-	idleRest  = 100 * time.Millisecond
+	// while a VM waits for pages that are fresh or pinned, longest while none waits.
+	writeRest  = 2 * time.Millisecond
+	waiterRest = 50 * time.Millisecond
+	idleRest   = 250 * time.Millisecond
 )
 
 // A step evicts pages of at least an age to a tier.
@@ -66,6 +67,8 @@ func (m *Manager) reclaim(ctx context.Context) {
 			rest := idleRest
 			if r.writing() > 0 && m.swap.problem() == nil {
 				rest = writeRest
+			} else if m.pool.waiting.Load() {
+				rest = waiterRest
 			}
 			wait.Sleep(ctx, rest)
 		}
@@ -168,7 +171,7 @@ func (r *round) takeFrom(allowed excess, steps ...step) {
 // evict takes one batch of at most so many bytes, and returns the number of pages.
 func (r *round) evict(g *Guest, s step, most int64) int {
 	pages := int(min(most, r.lack()+1<<20) / int64(memory.Page4K))
-	if pages <= 0 {
+	if pages <= 0 || s.to == memory.Compress && r.store.Full() {
 		return 0
 	}
 	before := r.pool.lent.Load()

@@ -1,76 +1,135 @@
 package overcommit
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"time"
 
+	"ringo/internal/oplock"
+	"ringo/internal/wait"
 	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/swap"
 )
 
-// openTime bounds the opening of the swap, which a start may wait for.
-const openTime = 20 * time.Second
+const (
+	swapCheckTime = 2 * time.Second
+	// swapRetryTime passes between two attempts to open the same swap.
+	swapRetryTime = 10 * time.Second
+	// swapWaitTime is how long the admission of a VM waits for the first attempt.
+	swapWaitTime = 30 * time.Second
+)
 
-// swapDevice is the node's swap. Only the holder of Manager.admitting opens and closes it.
+// swapDevice is the node's swap.
 type swapDevice struct {
 	env  *Env
 	heap *budget.Account
+
+	opening oplock.Mutex // held to open or close it; guards tried
+	tried   time.Time
 
 	mu     sync.Mutex // guards what follows
 	name   string     // of the last attempt
 	disk   block.Disk
 	device *swap.Device // nil unless it is open
 	err    error        // why it is not
+	areas  int
 }
 
 // open follows the settings, unless VMs depend on what is open.
-func (s *swapDevice) open(want Settings, inUse bool) {
-	s.mu.Lock()
-	done := s.device != nil && (inUse || s.name == want.Swap)
-	s.mu.Unlock()
-	if done {
+func (s *swapDevice) open() {
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	want := s.env.Settings()
+	switch settled := s.settled(want); {
+	case s.env.Life.Err() != nil, settled && time.Since(s.tried) < swapRetryTime:
+		return
+	case !s.detach(func() bool { return !settled && s.areas == 0 }):
 		return
 	}
-	s.close()
 	var disk block.Disk
 	var device *swap.Device
 	var err error
 	if want.Swap != "" {
 		disk, device, err = s.attach(want)
 	}
+	s.tried = time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.name, s.disk, s.device, s.err = want.Swap, disk, device, err
 }
 
+// settled tells whether the settings were tried, or cannot be applied yet.
+func (s *swapDevice) settled(want Settings) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.name == want.Swap || s.areas > 0
+}
+
+// await waits until new settings were tried. It does not open the swap itself: that takes the lock of
+// the node's settings, whose holder may wait for the VM that is being started.
+func (s *swapDevice) await() {
+	for end := time.Now().Add(swapWaitTime); !s.settled(s.env.Settings()) && time.Now().Before(end); {
+		if !wait.Sleep(s.env.Life, 20*time.Millisecond) {
+			return
+		}
+	}
+}
+
 func (s *swapDevice) attach(want Settings) (block.Disk, *swap.Device, error) {
-	ctx, cancel := context.WithTimeout(s.env.Life, openTime)
-	defer cancel()
-	disk, err := s.env.OpenSwap(ctx)
+	disk, err := want.OpenSwap()
 	if err != nil {
 		return nil, nil, err
 	}
 	device, err := swap.Open(disk, want.Node, want.SwapSAN)
 	if err != nil {
 		_ = disk.Close() // nothing was written that matters
-		return nil, nil, err
+		return nil, nil, fmt.Errorf("node.swap: %s cannot be used: %w", want.Swap, err)
 	}
 	s.heap.Force(swap.BufferBytes)
 	s.env.Log.Infof("swap: %s on %s", mib(device.Size()), want.Swap)
 	return disk, device, nil
 }
 
-func (s *swapDevice) close() {
+// detach closes the swap if may, which is called with mu held, allows it. It tells whether the swap is closed.
+func (s *swapDevice) detach(may func() bool) bool {
 	s.mu.Lock()
 	disk := s.disk
+	if disk == nil || !may() {
+		s.mu.Unlock()
+		return disk == nil
+	}
 	s.disk, s.device = nil, nil
 	s.mu.Unlock()
-	if disk != nil {
-		_ = disk.Close() // its content is of no use any more
-		s.heap.Give(swap.BufferBytes)
+	_ = disk.Close() // its content is of no use any more
+	s.heap.Give(swap.BufferBytes)
+	return true
+}
+
+func (s *swapDevice) close() {
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	s.detach(func() bool { return true })
+}
+
+// newArea is nil unless the swap is open.
+func (s *swapDevice) newArea() *swap.Area {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.device == nil {
+		return nil
+	}
+	s.areas++
+	return s.device.NewArea()
+}
+
+// closeArea takes a result of newArea.
+func (s *swapDevice) closeArea(a *swap.Area) {
+	if a != nil {
+		a.Close()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.areas--
 	}
 }
 
@@ -98,11 +157,8 @@ func (s *swapDevice) size() uint64 {
 func (s *swapDevice) problem() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case s.err != nil:
-		return fmt.Errorf("node.swap: %s cannot be used: %w", s.name, s.err)
-	case s.device == nil:
-		return nil
+	if s.device == nil {
+		return s.err
 	}
 	if err := s.device.Problem(); err != nil {
 		return fmt.Errorf("node.swap: %s fails: %w", s.name, err)

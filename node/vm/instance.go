@@ -27,6 +27,7 @@ type Machine interface {
 	// Listens reports whether the guest has enabled its power button.
 	Listens() bool
 	Traits() (*hv.Traits, error)
+	Memory() hv.MemoryStatus
 }
 
 // machine is what a VM needs of an hv.VM.
@@ -49,6 +50,7 @@ type machine interface {
 	Lease(time.Time)
 	Close() error
 	Held() uint64
+	SetMemoryTargets(hv.MemoryTargets) bool
 	NVRAM() *hv.NVRAM
 	Depart(disks []int) (*hv.Departure, error)
 	Arrive() (*hv.Arrival, error)
@@ -78,6 +80,9 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	c.Budget = budget.Fixed(overheadOf(d))
 	if d.HasCards() {
 		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, v.Definition()) } // a disk may have moved
+	}
+	if d.Dynamic() {
+		c.Pager = v.openPager
 	}
 	c.OnNVRAM = v.nvram.changed
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.onStop(r) }

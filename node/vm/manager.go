@@ -17,6 +17,7 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/log"
 	"ringo/node/network"
+	"ringo/node/overcommit"
 	"ringo/node/storage"
 	"ringo/node/storage/san"
 	"ringo/node/store"
@@ -24,13 +25,14 @@ import (
 
 // Env is what VMs need of their node.
 type Env struct {
-	HV       hv.Host
-	Log      *log.Log
-	Memory   *admission.Controller
-	Storage  *storage.Backends
-	SAN      *san.Manager
-	Networks *network.Manager
-	Config   *store.Config
+	HV         hv.Host
+	Log        *log.Log
+	Memory     *admission.Controller
+	Overcommit *overcommit.Manager
+	Storage    *storage.Backends
+	SAN        *san.Manager
+	Networks   *network.Manager
+	Config     *store.Config
 	// StoreEject is Editor.StoreEject.
 	StoreEject func(v *VM, drive int) error
 	// Life ends by EndLife, when the node begins to power off.

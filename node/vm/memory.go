@@ -8,28 +8,49 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/admission"
+	"ringo/node/overcommit"
 )
 
 // reserve admits the VM, unless it has its reservation: it is on, or was kept after a crash.
 // The caller holds op.
 func (v *VM) reserve() error {
+	i, env := v.instances.current.Load(), &v.manager.env
 	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.reserved {
+	var err error
+	had := v.reserved
+	if !had {
+		err = env.Memory.Reserve(fixedMemory(i.def), i.overhead, v.heap)
+		v.reserved = err == nil
+	}
+	v.mu.Unlock()
+	if err == nil && !had && !i.def.Dynamic() {
+		if err = env.Overcommit.AwaitReservations(); err != nil {
+			v.releaseIfOff()
+		}
+	}
+	return refusal(i.def, err)
+}
+
+// fixedMemory is what reserve takes. The RAM of a dynamic VM is on its pager's account instead.
+func fixedMemory(d *bundle.VM) uint64 {
+	if d.Dynamic() {
+		return 0
+	}
+	return d.TotalMemory()
+}
+
+// refusal names the definition's line in an error of admission control, which may be nil.
+func refusal(d *bundle.VM, err error) error {
+	if err == nil {
 		return nil
 	}
-	i := v.instances.current.Load()
-	if err := v.manager.env.Memory.Reserve(i.def.TotalMemory(), i.overhead, v.heap); err != nil {
-		return i.def.Problem("memory", admission.ErrNoMemory, "VM %s %s", i.def.Name, whyRefused(err))
-	}
-	v.reserved = true
-	return nil
+	return d.Problem("memory", admission.ErrNoMemory, "VM %s %s", d.Name, whyRefused(err))
 }
 
 // whyRefused is what follows the name of a VM that admission control has refused.
 func whyRefused(err error) string {
-	if r, ok := errors.AsType[*admission.Refusal](err); ok {
-		return r.Error()
+	if errors.As(err, new(*admission.Refusal)) || errors.As(err, new(*overcommit.Refusal)) {
+		return err.Error()
 	}
 	return "cannot start: " + strings.TrimPrefix(err.Error(), admission.ErrNoMemory.Error()+": ")
 }
@@ -44,7 +65,7 @@ func (v *VM) releaseIfOff() {
 	defer v.mu.Unlock()
 	if i := v.instances.current.Load(); v.reserved {
 		v.reserved = false
-		v.manager.env.Memory.Release(i.def.TotalMemory(), i.overhead, v.heap)
+		v.manager.env.Memory.Release(fixedMemory(i.def), i.overhead, v.heap)
 	}
 }
 
@@ -64,7 +85,13 @@ func (v *VM) discardCrash() {
 
 // Fits says why admission control would refuse a VM now.
 func (m *Manager) Fits(d *bundle.VM) error {
-	if err := m.env.Memory.Fits(d.TotalMemory(), overheadOf(d)); err != nil {
+	var err error
+	if d.Dynamic() {
+		err = m.env.Overcommit.Fits(specOf(d), overheadOf(d))
+	} else {
+		err = m.env.Memory.Fits(d.TotalMemory(), overheadOf(d))
+	}
+	if err != nil {
 		return fmt.Errorf("%w: it %s", admission.ErrNoMemory, whyRefused(err))
 	}
 	return nil
@@ -89,9 +116,9 @@ func (h *HA) Allocatable() uint64 {
 		v.mu.Unlock()
 		switch {
 		case v.IsHA() && reserved:
-			left += v.Definition().TotalMemory()
+			left += v.reservedMemory()
 		case !v.IsHA() && !reserved:
-			left -= min(left, v.Definition().TotalMemory())
+			left -= min(left, v.Definition().LeastMemory())
 		}
 	}
 	return left &^ (step - 1)

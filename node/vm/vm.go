@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -16,6 +17,7 @@ import (
 	"ringo/node/admission"
 	"ringo/node/errdefs"
 	"ringo/node/log"
+	"ringo/node/overcommit"
 	"ringo/node/terminal"
 )
 
@@ -28,7 +30,8 @@ type VM struct {
 	terminal  *terminal.Terminal
 	heap      *budget.Account
 	log       *log.Source
-	ha        *haState // nil for a VM of ringo.yaml
+	pager     atomic.Pointer[overcommit.Guest] // of its last dynamic run, or nil
+	ha        *haState                         // nil for a VM of ringo.yaml
 
 	drives [bundle.MaxCDROMs]cdDrive
 

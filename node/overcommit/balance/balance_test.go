@@ -186,7 +186,7 @@ func TestHotAddFollowsUseAndNeverShrinks(t *testing.T) {
 		require.Greater(t, g.Size, g.uses)
 		require.Less(t, g.Size, max(512*mib, g.uses*6/5)+2*hotAddStep)
 	}
-	grown := g.Size
+	grown := g.Last.Size
 	g.uses = 100 * mib
 	w.run(time.Hour)
 	require.Equal(t, grown, g.Last.Size)

@@ -1,0 +1,69 @@
+package node_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/node/admission"
+	"ringo/node/health"
+	"ringo/node/nodetest"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/ram"
+)
+
+const overcommitted = `node: {swap: {device: sdb}}
+vms:
+- {name: a, kernel: talk, memory: 256M, memory-min: 64M}
+- {name: b, kernel: talk, memory: 256M, memory-min: 64M}
+- name: c
+  kernel: talk
+  memory: 256M
+  memory-min: 64M
+`
+
+func TestDynamicVMsAreAdmittedBySwap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := nodetest.NewMachine(t, 200*mib)
+		swap, err := ram.NewSparse(514*mib, nil, m.Arena)
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, swap.Close()) })
+		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Driver: "ram", Disk: swap})
+		m.Host.RandomEviction = true
+		n, err := m.NewNode(t, overcommitted)
+		require.NoError(t, err)
+		vms := n.VMs.List()
+		require.NoError(t, vms[0].Start())
+		require.NoError(t, vms[1].Start())
+		require.EqualValues(t, 72*mib, n.Memory.Usage().Free)
+
+		err = vms[2].Start()
+		require.ErrorIs(t, err, admission.ErrNoMemory)
+		require.ErrorContains(t, err, "line 7")
+		require.ErrorContains(t, err, "add 256 MiB to node.swap")
+		require.ErrorIs(t, n.VMs.Fits(vms[2].Definition()), admission.ErrNoMemory)
+
+		time.Sleep(time.Minute)
+		s, on := vms[0].DynamicMemory()
+		require.True(t, on)
+		require.NotZero(t, s.Swapped)
+		require.NoError(t, vms[0].Shutdown(t.Context()), "it gets its pages back")
+		_, on = vms[0].DynamicMemory()
+		require.False(t, on)
+		require.NoError(t, vms[2].Start())
+	})
+}
+
+func TestSwapThatIsNotBlankIsAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, data := nodetest.NewMachine(t, 200*mib), make([]byte, 8*mib)
+		data[70000] = 1
+		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Driver: "ram", Disk: ram.NewBytes(data, false)})
+		n, err := m.NewNode(t, overcommitted)
+		require.NoError(t, err)
+		require.ErrorContains(t, n.VMs.List()[0].Start(), "because node.swap: device sdb cannot be used: it is not blank")
+		require.Equal(t, health.Swap, n.Problems()[0].Kind)
+	})
+}
