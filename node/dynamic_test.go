@@ -41,7 +41,7 @@ func TestDynamicVMsAreAdmittedBySwap(t *testing.T) {
 
 		err = vms[2].Start()
 		require.ErrorIs(t, err, admission.ErrNoMemory)
-		require.ErrorContains(t, err, "line 7")
+		require.ErrorContains(t, err, "ringo.yaml:7: vms[2].memory")
 		require.ErrorContains(t, err, "add 256 MiB to node.swap")
 		require.ErrorIs(t, n.VMs.Fits(vms[2].Definition()), admission.ErrNoMemory)
 
@@ -49,7 +49,8 @@ func TestDynamicVMsAreAdmittedBySwap(t *testing.T) {
 		s, on := vms[0].DynamicMemory()
 		require.True(t, on)
 		require.NotZero(t, s.Swapped)
-		require.NoError(t, vms[0].Shutdown(t.Context()), "it gets its pages back")
+		require.NoError(t, vms[0].Shutdown())
+		time.Sleep(10 * time.Second) // its guest gets its pages back, and powers off
 		_, on = vms[0].DynamicMemory()
 		require.False(t, on)
 		require.NoError(t, vms[2].Start())

@@ -240,7 +240,7 @@ func TestWeightsDivideThePool(t *testing.T) {
 		}
 		time.Sleep(time.Until(end))
 		require.InDelta(t, 8*mibs, light.Status().Target, mibs)
-		require.InDelta(t, 20*mibs, heavy.Status().Target, mibs)
+		require.InDelta(t, 19*mibs, heavy.Status().Target, mibs)
 		require.Greater(t, heavy.Status().Assigned, light.Status().Assigned*3/2)
 	})
 }

@@ -109,13 +109,29 @@ func (r *round) run() {
 		r.takeFrom(reservation, s)
 	}
 	r.takeFrom(target, warmSteps...)
-	r.takeFrom(reservation, warmSteps...)
+	if r.mayUndercut() {
+		r.takeFrom(reservation, warmSteps...)
+	}
 	// If the pool has nothing to give, a VM with swap makes room within its own reservation.
 	for _, g := range r.guests {
 		if r.taken == 0 && r.writing() == 0 && g.account.starving.Load() {
 			r.evictOldest(g)
 		}
 	}
+}
+
+// mayUndercut tells whether VMs may lose warm pages within their targets. They must not for one that is
+// beyond its own, and only faults faster than its pages can be evicted.
+func (r *round) mayUndercut() bool {
+	beyond := false
+	for _, g := range r.guests {
+		over := g.overTarget() >= int64(memory.Page4K)
+		if !over && g.account.starving.Load() {
+			return true
+		}
+		beyond = beyond || over && g.account.debt() > 0
+	}
+	return !beyond
 }
 
 // An excess is how much of the pool a step may take from a VM.

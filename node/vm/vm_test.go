@@ -12,6 +12,7 @@ import (
 	"ringo/hv"
 	"ringo/node/admission"
 	"ringo/node/log"
+	"ringo/node/overcommit"
 	"ringo/node/terminal"
 	"ringo/storage/block"
 )
@@ -74,6 +75,7 @@ func (mutePort) Input([]byte) int       { return 0 }
 func newFake(t *testing.T, crash bundle.CrashPolicy) (*VM, *fakeMachine) {
 	vms := NewManager(Env{Log: log.New()})
 	vms.env.Memory = admission.New(100, vms.Held, nil)
+	vms.env.Overcommit = overcommit.New(overcommit.Env{Memory: vms.env.Memory})
 	m := &fakeMachine{}
 	v := &VM{manager: vms, log: vms.env.Log.Source(), terminal: terminal.New(mutePort{}, 10, nil)}
 	v.instances.current.Store(&instance{def: &bundle.VM{Name: "a", Memory: 60, OnCrash: crash}, machine: m})
