@@ -44,7 +44,7 @@ INITRAMFS := $(wildcard $(CACHE)/virtio qemu-tests/initramfs/*.go qemu-tests/ini
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian or installer; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; EMULATOR=bochs: VT-x
+run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian, installer or many; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; EMULATOR=bochs: VT-x
 
 run-qemu: need-emulator image ringoctl build/$(GUEST).bundle build/$(GUEST).img
 	@build/ringoctl try --data build --disk build/$(GUEST).img --page $(PAGE) --web $(PORT) --options "$(OPTIONS)" build/$(GUEST).bundle || \
@@ -187,6 +187,13 @@ build/demo.img.gz: | need-e2fsprogs
 	E2FSPROGS_FAKE_TIME=1600000000 mke2fs -q -t ext4 -L data -U $(DISK) -E hash_seed=$(DISK) build/demo.new 256M
 	gzip -9nc build/demo.new > $@
 	rm build/demo.new
+
+build/many.bundle: demo/many/ringo.yaml $(CACHE)/initramfs-demo.cpio | ringoctl
+	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/many
+
+build/many.img:
+	@mkdir -p build
+	truncate -s 7G $@
 
 $(CACHE)/debian.img: | need-debian
 	scripts/debian.sh $(CACHE)

@@ -17,7 +17,8 @@ const (
 	LIO = "lio"
 )
 
-const arrayBytes = 256 << 20
+// Sizes of the LUNs. That of LIO takes RAM.
+const tgtBytes, lioBytes = 1 << 30, 256 << 20
 
 // array is a real iSCSI target with a LUN 1, to which each node has two cables.
 type array struct {
@@ -83,7 +84,7 @@ func (l Lab) startArray(kind string, nodes int) (*array, error) {
 }
 
 func (a *array) startTgt(build, dir string, _ int) (stop func(), err error) {
-	t, err := iscsitest.StartTgt(build, dir, arrayBytes)
+	t, err := iscsitest.StartTgt(build, dir, tgtBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +98,7 @@ func (a *array) startLIO(build, dir string, nodes int) (stop func(), err error) 
 		return nil, err
 	}
 	a.name, a.portals, a.restart = "iqn.2026-01.org.example:lio", vm.Portals, func() error { return vm.Run("restart") }
-	create := fmt.Sprintf("create %s 1 %d", a.name, arrayBytes)
+	create := fmt.Sprintf("create %s 1 %d", a.name, lioBytes)
 	for i := range nodes {
 		create += fmt.Sprint(" iqn.2026-01.local.ringo:node", i+1)
 	}

@@ -29,6 +29,7 @@ func Cases() []Case {
 	all = append(all, newer()...)
 	all = append(all, debianGuests()...)
 	all = append(all, managedNodes()...)
+	all = append(all, pagingCases()...)
 	all = append(all, discs()...)
 	all = append(all, loaders()...)
 	all = append(all, updates()...)

@@ -40,6 +40,7 @@ var checks = []check{
 	{"travel", "clocks, a 32-bit program and a disk go on until a line is typed, wherever the guest is", checkTravel},
 	{"travel-vendors", "the same without the 32-bit program", checkTravelVendors},
 	{"durable", "the first disk keeps numbered blocks over all starts, until a line is typed", checkDurable},
+	{"stamps", "every page keeps what was last written to it, also by DMA", checkStamps},
 	{"disk", "the first disk holds what is written to it", checkDisk},
 	{"disk-speed", "what a read of the first disk takes", checkDiskSpeed},
 	{"serial", "the first disk has the serial number RINGO-1", checkSerial},

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -55,16 +54,13 @@ func checkNetwork() error {
 
 // netAddresses reads the command line.
 func netAddresses() (own netip.Prefix, peer netip.Addr, err error) {
-	cmdline, _ := os.ReadFile("/proc/cmdline")
-	for _, w := range strings.Fields(string(cmdline)) {
-		if v, ok := strings.CutPrefix(w, "ringo.net="); ok {
-			a, b, _ := strings.Cut(v, ",")
-			own, err1 := netip.ParsePrefix(a)
-			peer, err2 := netip.ParseAddr(b)
-			return own, peer, errors.Join(err1, err2)
-		}
+	a, b, ok := strings.Cut(cmdlineValue("ringo.net"), ",")
+	if !ok {
+		return own, peer, errors.New("the command line has no ringo.net=OWN/BITS,PEER")
 	}
-	return own, peer, errors.New("the command line has no ringo.net=OWN/BITS,PEER")
+	own, err1 := netip.ParsePrefix(a)
+	peer, err2 := netip.ParseAddr(b)
+	return own, peer, errors.Join(err1, err2)
 }
 
 // configure gives a network card its address and turns it on.

@@ -1,0 +1,214 @@
+package qemutests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"ringo/api/client"
+	v1 "ringo/api/v1"
+	"ringo/internal/tier"
+)
+
+// pagingCases are dynamic VMs whose Linux stamps and verifies its pages while the node evicts them at random.
+func pagingCases() []Case {
+	const vm = `
+vms:
+  - name: a
+    memory: 128M
+    memory-min: 64M
+    kernel: vmlinuz
+    initrd: initramfs
+    cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=stamps ringo.stamps=24,24,4
+    disks: [{ram: 4M}]
+`
+	files, script := nodeFiles(), Expect("RINGO-CHECK stamps PASS")
+	return []Case{
+		{
+			Name: "linux-paging", About: "a guest's pages are compressed and swapped at random while it uses them", SMP: 3, Memory: "512M",
+			Timeout: 10 * time.Minute, Exit: Killed, Soak: true, Append: "evict=random", Files: files, Script: script,
+			Config: "node: {swap: {device: nvme0n1}}" + strings.Replace(vm, "    kernel:", "    vcpus: 2\n    kernel:", 1),
+			Args:   []string{"-drive", "if=none,driver=null-co,size=256M,read-zeroes=on,snapshot=on,id=swap", "-device", "nvme,drive=swap,serial=swap"},
+		},
+		{
+			Name: "bochs-linux-paging", About: "a guest's pages are compressed at random on VT-x", Emulator: Bochs, SMP: 1,
+			Timeout: 30 * time.Minute, Exit: Killed, Append: "evict=random", Files: files, Script: script,
+			Config: "node: {memory-unbacked: 64M}" + strings.Replace(vm, "24,24,4", "8,8,3", 1),
+		},
+		nodesMemory(),
+	}
+}
+
+// The guests of nodesMemory stamp calmMiB, and in a burst more than the node has together.
+const calmMiB, burstMiB = 16, 112
+
+// nodesMemory has three guests on a node whose swap is on a SAN. The first is protected.
+func nodesMemory() Case {
+	s := nodesCluster(nodeFiles(), nodeDisks())
+	s.Name, s.About = "nodes-memory", "three guests in too little RAM burst, lose the swap's paths, are snapshotted and migrate"
+	s.Nodes, s.SAN, s.Arrays, s.Append, s.Timeout = 2, false, []string{Tgt, Tgt}, "evict=random", time.Duration(tier.Pick(40, 40, 180))*time.Minute
+	s.Config = s.Config[:strings.Index(s.Config, "san:")]
+	address := s.Unlike
+	s.Unlike = func(i int, s *Case) {
+		address(i, s)
+		s.Config = strings.Replace(s.Config, "state: nvme0n1", fmt.Sprintf("state: nvme0n1, swap: {san: array%d/1}", i+1), 1)
+	}
+	s.Manage = func(ctx context.Context, nodes []*Managed) error {
+		r := &memoryRun{ctx: ctx, nodes: nodes, at: map[string]*Managed{}}
+		for _, step := range []func() error{r.begin, r.burst, r.cutSwap, r.snapshot, r.migrate, r.finish} {
+			if err := step(); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return s
+}
+
+var stampers = []string{"a", "b", "c"}
+
+// memoryRun is the course of nodesMemory.
+type memoryRun struct {
+	ctx   context.Context
+	nodes []*Managed
+	at    map[string]*Managed
+}
+
+func (r *memoryRun) begin() error {
+	n := r.nodes[0]
+	if err := gather(r.ctx, r.nodes); err != nil {
+		return err
+	}
+	for i, name := range stampers {
+		d := guestOn(name, v1.DefinedDisk{Volume: "main/" + name}, fmt.Sprintf("stamps ringo.stamps=%d,%d,0", calmMiB, burstMiB))
+		d.Memory, d.MemoryMin, d.MemoryGroup, d.NICs[0].Network = 224<<20, 64<<20, "stampers", "wire"
+		var err error
+		if name != "b" { // a reverted guest would find its connection gone
+			d.Cmdline += fmt.Sprintf(" ringo.net=10.9.0.%d/24,%s", i+2, lanServer)
+		}
+		if name == "a" {
+			d.Disks, d.Cmdline = []v1.DefinedDisk{}, d.Cmdline+" ringo.disk=none"
+		} else {
+			err = n.Volumes().Create(r.ctx, "main/"+name, 4<<20)
+		}
+		if err == nil {
+			_, err = n.VMs().Create(r.ctx, d)
+		}
+		if err == nil && name == "a" {
+			err = n.VMs().Protect(r.ctx, name, client.Any, v1.Protect{})
+		}
+		if err == nil {
+			_, err = n.VMs().Act(r.ctx, name, client.Any, v1.ActionStart)
+		}
+		if err == nil {
+			r.at[name], err = whereabouts(r.ctx, r.nodes, name, "")
+		}
+		if err == nil && r.at[name] != n {
+			err = migrateTo(r.ctx, r.at[name], n, name)
+		}
+		if r.at[name] = n; err != nil {
+			return fmt.Errorf("VM %s: %w", name, err)
+		}
+	}
+	return r.rounds(calmMiB)
+}
+
+var stampRound = regexp.MustCompile(`RINGO-STEP (\d+) of (\d+) MiB\.[^R]*$`)
+
+// rounds waits until each guest has finished a round of that size.
+func (r *memoryRun) rounds(size int) error {
+	for _, name := range stampers {
+		for first := -1; ; time.Sleep(time.Second) {
+			text, err := r.at[name].find(r.ctx, name, `(?s).*RINGO-STEP \d+ of \d+ MiB\.`)
+			if err != nil {
+				return err
+			}
+			m := stampRound.FindStringSubmatch(text)
+			round, _ := strconv.Atoi(m[1])
+			if first < 0 {
+				first = round
+			} else if round != first && m[2] == strconv.Itoa(size) {
+				break
+			}
+		}
+	}
+	return nil
+}
+
+// order types a line to all guests, and waits for a round of a size.
+func (r *memoryRun) order(line string, size int) error {
+	for _, name := range stampers {
+		c, err := r.at[name].Console(r.ctx, name, 0, false)
+		if err != nil {
+			return err
+		}
+		defer c.CloseNow()
+		if err := c.Write(r.ctx, websocket.MessageBinary, []byte(line+"\r")); err != nil {
+			return err
+		}
+	}
+	return r.rounds(size)
+}
+
+func (r *memoryRun) burst() error { return r.order("burst", burstMiB) }
+
+// cutSwap cuts the paths until the node reports it, and that a VM waits.
+func (r *memoryRun) cutSwap() error {
+	n := r.nodes[0]
+	n.cutStorage(true)
+	for said := ""; !strings.Contains(said, "node.swap") || !strings.Contains(said, "waiting for memory"); time.Sleep(time.Second) {
+		node, err := n.Node().Get(r.ctx)
+		if err != nil {
+			return fmt.Errorf("without its swap the node has said %q: %w", said, err)
+		}
+		said = strings.Join(node.Health.Problems, "; ")
+	}
+	n.cutStorage(false)
+	return r.order("calm", calmMiB)
+}
+
+func (r *memoryRun) snapshot() error {
+	n := r.nodes[0]
+	wait := func(t v1.Task, err error) error {
+		if err != nil {
+			return err
+		}
+		return n.Wait(r.ctx, t.ID, nil)
+	}
+	if err := wait(n.Snapshots().Take(r.ctx, "b", v1.NewSnapshot{Name: "paged"})); err != nil {
+		return err
+	}
+	return wait(n.Snapshots().Revert(r.ctx, "b", "paged"))
+}
+
+func (r *memoryRun) migrate() (err error) {
+	if r.at["c"], err = migrate(r.ctx, r.nodes, r.at["c"], "c"); err != nil {
+		return err
+	}
+	return r.rounds(calmMiB)
+}
+
+// finish has the guests verify all that they have ever stamped. The protected one must not have been paused.
+func (r *memoryRun) finish() error {
+	var log []v1.LogEntry
+	if err := r.nodes[0].Do(r.ctx, http.MethodGet, "/v1/log", "", nil, &log); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(log, func(e v1.LogEntry) bool { return strings.Contains(e.Text, "run-until deadline") }) {
+		return errors.New("the node has lost its lease")
+	}
+	for _, name := range stampers {
+		if err := r.at[name].finish(r.ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
