@@ -32,12 +32,14 @@ type Host struct {
 // Status describes the node.
 func (h *Host) Status() v1.Node {
 	n := h.node
-	m := n.Memory.Usage()
+	memory, dynamic := load.NodeMemory(n)
+	used := h.meter.Latest().Node
+	used.Dynamic = dynamic
 	return v1.Node{
 		Name: n.Config.Node().Name, Version: h.local.boot, Software: h.software, Slot: n.Slot(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine,
-		Memory: v1.Memory{Total: m.Total, Free: m.Free, Held: m.Held}, HostMemory: describeHostMemory(m.Heap),
-		Load: h.meter.Latest().Node, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(), Update: h.updater.status(),
+		Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
+		Load: used, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(), Update: h.updater.status(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...),
 	}
 }

@@ -118,7 +118,7 @@ func mergeVMs(members []v1.Member, found [][]v1.VM, protected []state.VM) []v1.C
 		for _, v := range vms {
 			owned := slices.ContainsFunc(protected, func(p state.VM) bool { return p.Name == v.Name && p.Owner == members[i].Name })
 			all = append(all, v1.ClusterVM{
-				Name: v.Name, Node: members[i].Name, Protected: owned, State: v.State, Reason: v.Reason, Uptime: v.Uptime,
+				Name: v.Name, Node: members[i].Name, Protected: owned, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
 				VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred,
 			})
 		}

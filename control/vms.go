@@ -21,10 +21,10 @@ type VMs struct {
 
 // List gives the VMs on this node.
 func (s *VMs) List() (all []v1.VM) {
-	loads, offers := s.meter.Latest().VMs, s.processors().Offers
+	offers := s.processors().Offers
 	for _, v := range s.node.VMs.List() {
 		x := s.withoutLoad(v)
-		x.Load, x.Usual, x.Barred = loads[x.Name], s.meter.Average(x.Name), s.incompatibleNodes(v, offers)
+		x.Load, x.Usual, x.Barred = s.meter.Of(v), s.meter.Average(x.Name), s.incompatibleNodes(v, offers)
 		all = append(all, x)
 	}
 	return all

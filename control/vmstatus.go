@@ -13,7 +13,7 @@ import (
 // describe converts a VM for the API.
 func (s *VMs) describe(v *vm.VM) v1.VM {
 	x := s.withoutLoad(v)
-	x.Load, x.Usual, x.Barred = s.meter.Latest().VMs[x.Name], s.meter.Average(x.Name), s.incompatibleNodes(v, s.processors().Offers)
+	x.Load, x.Usual, x.Barred = s.meter.Of(v), s.meter.Average(x.Name), s.incompatibleNodes(v, s.processors().Offers)
 	return x
 }
 
@@ -23,7 +23,7 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.IsHA(),
-		Waiting: log.Printable(v.Backends().Waiting()),
+		Waiting: log.Printable(v.Waiting()),
 	}
 	if st.State != hv.StateRunning {
 		x.Reason = log.Printable(st.Reason.String())

@@ -12,8 +12,8 @@
 // The terminal at the other end is assumed to know the control sequences of
 // ECMA-48 (any VT100 does) and to be 80 columns wide.
 //
-// Imports allowed: api/bundle, api/facts, api/tty, api/v1, control, hv, hv/vcpu, internal/wait, node,
-// node/log, node/storage, node/storage/hostdisk, node/vm, storage/block,
+// Imports allowed: api/bundle, api/facts, api/tty, api/v1, control, control/load, hv, hv/vcpu,
+// internal/wait, node, node/log, node/storage, node/storage/hostdisk, node/vm, storage/block,
 // storage/pool.
 //
 // Sources: ECMA-48 "Control Functions for Coded Character Sets", sections 5.4

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/control/load"
 	"ringo/hv"
 	"ringo/node/vm"
 )
@@ -24,7 +25,7 @@ func listVMs(_ context.Context, k *Console, _ []string) (result, error) {
 		for _, v := range vms {
 			d, s := v.Definition(), v.Status()
 			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\n",
-				d.Name, s.State, d.VCPUs, size(d.Memory), uptime(s), remark(s))
+				d.Name, s.State, d.VCPUs, size(d.Memory), uptime(s), cmp.Or(remark(s), v.Waiting()))
 		}
 	})
 	return result{text: text}, nil
@@ -83,7 +84,7 @@ func showVM(_ *Console, v *vm.VM) string {
 			fmt.Fprintf(w, "%s\t%s\n", key, fmt.Sprintf(format, args...))
 		}
 		line("name", "%s", d.Name)
-		line("state", "%s", s.State)
+		line("state", "%s", strings.TrimSuffix(s.State.String()+", "+v.Waiting(), ", "))
 		line("uptime", "%s", uptime(s))
 		line("last end", "%s", orNone(remark(s)))
 		line("starts", "%d", s.Starts)
@@ -95,6 +96,7 @@ func showVM(_ *Console, v *vm.VM) string {
 			line("memory-buffer", "%d%%", d.MemoryBuffer)
 			line("memory-weight", "%d", d.MemoryWeight)
 			line("memory-group", "%s", orNone(d.MemoryGroup))
+			memoryFacts(w).DynamicMemory(load.DynamicMemory(v))
 		}
 		line("vcpus", "%d", d.VCPUs)
 		line("cpu-weight", "%d", d.CPUWeight)

@@ -27,10 +27,11 @@ func stats(ctx context.Context, k *Console, args []string) (result, error) {
 		text += fmt.Sprintf(", %d MiB taken by Ringo itself", m.Heap.Borrowed>>20)
 	}
 	text += "\n"
-	if vms := n.VMs.List(); len(vms) > 0 {
+	vms := n.VMs.List()
+	if len(vms) > 0 {
 		text += nodeStats(n, vms) + nodeIO(vms)
 	}
-	return result{text: text}, nil
+	return result{text: text + nodeMemory(n, vms)}, nil
 }
 
 // nodeStats has a line for each VM.

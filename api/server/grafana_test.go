@@ -44,8 +44,8 @@ func testDashboard(t *testing.T) {
 	v, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)
 	require.NoError(t, v.Start())
-	b, _ := s.login("vic", s.Passwords["vic"])
-	_, page, _ := s.ask(b, http.MethodGet, "/metrics", "")
+	dynamic, _ := dynamicSite(t)
+	page := s.metricsPage() + dynamic.metricsPage()
 
 	text, err := os.ReadFile("../../docs/reference/grafana.json")
 	require.NoError(t, err)

@@ -53,6 +53,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_memory_bytes", float64(n.Memory.Total), "kind", "total")
 	e.value("ringo_memory_bytes", float64(n.Memory.Free), "kind", "free")
 	e.value("ringo_memory_bytes", float64(n.Memory.Held), "kind", "held")
+	overcommitMetrics(&e, &n)
 	s.hostMemoryMetrics(&e, n.HostMemory)
 	s.vmMetrics(&e)
 	s.poolMetrics(&e)
@@ -81,6 +82,7 @@ func (s *Server) vmMetrics(e *exposition) {
 	for _, v := range all {
 		e.value("ringo_vm_running", oneIf(v.State == v1.StateRunning), "vm", v.Name)
 	}
+	dynamicVMMetrics(e, all)
 	for _, m := range []struct {
 		name, kind, help string
 		value            func(load.Counters) float64

@@ -59,6 +59,7 @@ type ClusterVM struct {
 	Site      string  `json:"site,omitempty" doc:"the site that it prefers"`
 	State     string  `json:"state" doc:"as that of a VM, or unknown"`
 	Reason    string  `json:"reason,omitempty" doc:"why it is off or paused"`
+	Waiting   string  `json:"waiting,omitempty" doc:"as that of a VM"`
 	Uptime    float64 `json:"uptime" doc:"seconds since it was started"`
 	VCPUs     int     `json:"vcpus"`
 	Memory    uint64  `json:"memory" doc:"RAM in bytes"`

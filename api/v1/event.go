@@ -22,6 +22,8 @@ type Loads struct {
 	Time time.Time       `json:"time"`
 	Node Load            `json:"node" doc:"all VMs together"`
 	VMs  map[string]Load `json:"vms" doc:"running and paused VMs, by name"`
+
+	Warnings []string `json:"warnings,omitempty" doc:"those of the node's problems that say that it is short of memory, or that its swap fails"`
 }
 
 // Changed says that a list should be fetched anew.

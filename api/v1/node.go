@@ -59,6 +59,8 @@ type Memory struct {
 	Total uint64 `json:"total" doc:"for all VMs together"`
 	Free  uint64 `json:"free" doc:"not reserved"`
 	Held  uint64 `json:"held" doc:"kept by VMs that did not stop in time"`
+
+	Overcommit *Overcommit `json:"overcommit,omitempty" doc:"nothing: the node has no swap, no memory-unbacked and no dynamic VM that is on"`
 }
 
 // HostMemory is the memory that Ringo itself uses, by its owners, in bytes.
@@ -96,6 +98,8 @@ type Load struct {
 	Written  float64 `json:"written" doc:"bytes a second to disks"`
 	Received float64 `json:"received" doc:"bytes a second from networks"`
 	Sent     float64 `json:"sent" doc:"bytes a second to networks"`
+
+	Dynamic *DynamicMemory `json:"dynamic,omitempty" doc:"of a dynamic VM that is on, or of all those of a node"`
 }
 
 // History is the load of the past, for plots. All lists are equally long, the
@@ -115,6 +119,8 @@ type Series struct {
 	Written  []float32 `json:"written" doc:"bytes a second to disks"`
 	Received []float32 `json:"received" doc:"bytes a second from networks"`
 	Sent     []float32 `json:"sent" doc:"bytes a second to networks"`
+
+	Dynamic *DynamicSeries `json:"dynamic,omitempty" doc:"nothing: no sample had dynamic memory"`
 }
 
 // LogEntry is a line of the node's log, or a report of several lines.

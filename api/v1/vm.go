@@ -28,7 +28,7 @@ type VM struct {
 	Version    string      `json:"version" doc:"for If-Match; another one when the definition or the state has changed"`
 	State      string      `json:"state" enum:"created,running,paused,stopped,crashed"`
 	Reason     string      `json:"reason,omitempty" doc:"why it is off or paused"`
-	Waiting    string      `json:"waiting,omitempty" doc:"which disk it waits for, and why"`
+	Waiting    string      `json:"waiting,omitempty" doc:"which disk it waits for, and why; or: waiting for memory"`
 	Uptime     float64     `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
 	Starts     uint64      `json:"starts" doc:"how often it was started"`
 	RestartAt  *time.Time  `json:"restart-at,omitempty" doc:"when it starts again by itself"`

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -99,7 +100,7 @@ func writeCluster(out io.Writer, x *v1.Cluster) error {
 		err = writeTable(out, func(row func(...any)) {
 			row("VM", "STATE", "NODE", "PROTECTED", "VCPUS", "MEMORY", "UPTIME", "REMARK")
 			for _, v := range x.VMs {
-				remark := v.Reason
+				remark := cmp.Or(v.Reason, v.Waiting)
 				if len(v.Barred) > 0 {
 					remark = strings.TrimPrefix(remark+", until its next start not to "+strings.Join(v.Barred, ", "), ", ")
 				}

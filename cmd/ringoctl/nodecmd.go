@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/api/facts"
 	"ringo/api/v1"
 )
 
@@ -137,6 +138,7 @@ func (r *remote) showNode(cmd *cobra.Command, c *client.Client, _ []string) erro
 			row("for Ringo", fmt.Sprintf("%s of %s at most: VMs %s, pools %s, network %s, API %s, other %s",
 				human(h.Used), human(h.Limit), human(h.VMs), human(h.Pools), human(h.Network), human(h.API), human(h.Other)))
 		}
+		factRows(row).Overcommit(n.Memory, n.Load.Dynamic)
 		row("uptime", span(n.Uptime))
 		row("clock", n.Time.Local().Format(time.DateTime))
 		row("load", fmt.Sprintf("%.0f%% of one CPU", n.Load.CPU))
@@ -221,6 +223,11 @@ func (r *remote) topCommand() *cobra.Command {
 			if !once && r.output == "table" {
 				fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[J")
 			}
+			if r.output == "table" {
+				for _, text := range l.Warnings {
+					fmt.Fprintf(cmd.OutOrStdout(), "warning: %s\n", printable(text))
+				}
+			}
 			if err := r.show(cmd, l, func(row func(...any)) { loadRows(&l, row) }); err != nil || !once {
 				return err
 			}
@@ -234,11 +241,18 @@ func (r *remote) topCommand() *cobra.Command {
 	return c
 }
 
-// loadRows lists the VMs by CPU use, highest first.
+// loadRows lists the VMs by CPU use, highest first. More columns follow if one of them is dynamic.
 func loadRows(l *v1.Loads, row func(...any)) {
-	row("NAME", "CPU", "MEMORY", "READ/S", "WRITTEN/S", "RECEIVED/S", "SENT/S")
+	extended := func(more []string, cells ...any) {
+		for i := 0; l.Node.Dynamic != nil && i < len(more); i++ {
+			cells = append(cells, more[i])
+		}
+		row(cells...)
+	}
+	extended(facts.MemoryColumns(), "NAME", "CPU", "MEMORY", "READ/S", "WRITTEN/S", "RECEIVED/S", "SENT/S")
 	line := func(name string, x v1.Load) {
-		row(name, fmt.Sprintf("%.0f%%", x.CPU), human(x.Memory), human(x.Read), human(x.Written), human(x.Received), human(x.Sent))
+		extended(facts.MemoryCells(x.Dynamic, human[uint64]),
+			name, fmt.Sprintf("%.0f%%", x.CPU), human(x.Memory), human(x.Read), human(x.Written), human(x.Received), human(x.Sent))
 	}
 	names := slices.Sorted(maps.Keys(l.VMs))
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(l.VMs[b].CPU, l.VMs[a].CPU) })

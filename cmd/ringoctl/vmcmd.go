@@ -107,12 +107,17 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 	d := &v.Definition
 	err = r.show(cmd, v, func(row func(...any)) {
 		row("name", v.Name)
-		row("state", v.State)
+		state, rest := v.State, v.VM
+		if v.Waiting == v1.WaitingForMemory {
+			state, rest.Waiting = state+", "+v.Waiting, ""
+		}
+		row("state", state)
 		row("uptime", span(v.Uptime))
-		row("last end", remark(&v.VM))
+		row("last end", remark(&rest))
 		row("starts", v.Starts)
 		row("machine", d.Machine)
 		row("memory", size(d.Memory)+", "+size(v.Load.Memory)+" in use")
+		factRows(row).DynamicMemory(v.Load.Dynamic)
 		row("vcpus", d.VCPUs)
 		if d.Firmware != "" {
 			row("firmware", d.Firmware)

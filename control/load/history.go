@@ -18,6 +18,8 @@ const (
 	// historyBytesPerVM is the heap that the history of one VM takes: a track in its size class,
 	// and a map entry with the name.
 	historyBytesPerVM = 9472 + 256
+	// historyBytesPerDynamicVM come on top of that for a VM that was dynamic.
+	historyBytesPerDynamicVM = 10240
 	// maxHistories is for how many VMs there is a history: as many as a node can have. Those of
 	// VMs that are off or gone make room for new ones.
 	maxHistories = bundle.MaxVMs
@@ -34,12 +36,15 @@ type history struct {
 
 // track is the history of one VM, or of all.
 type track struct {
-	first  int // first sample of the current run without gaps
-	last   int // latest sample with a value
-	values [historySize]point
+	first   int // first sample of the current run without gaps
+	last    int // latest sample with a value
+	values  [historySize]point
+	dynamic *[historySize]dynamicPoint // nil until a sample has dynamic memory
 }
 
 type point struct{ cpu, memory, read, written, received, sent gauge }
+
+type dynamicPoint struct{ size, demand, assigned, ballooned, compressed, shared, swapped gauge }
 
 // gauge is a number in 16 bits: 6 of exponent and 10 of mantissa. From 2^-12 to 2^51 it is
 // within 0.05 %; less is 0.
@@ -84,7 +89,7 @@ func (h *history) add(l v1.Loads) {
 		case h.samples-t.last >= historySize:
 			delete(h.vms, name)
 		default:
-			t.values[h.samples%historySize] = point{}
+			t.store(h.samples, v1.Load{})
 		}
 	}
 	if extra := len(h.vms) - maxHistories; extra > 0 {
@@ -93,8 +98,13 @@ func (h *history) add(l v1.Loads) {
 			delete(h.vms, name)
 		}
 	}
-	charged := h.heap.Used()
-	h.heap.Force(uint64(len(h.vms)) * historyBytesPerVM)
+	charged, needed := h.heap.Used(), uint64(len(h.vms))*historyBytesPerVM
+	for _, t := range h.vms {
+		if t.dynamic != nil {
+			needed += historyBytesPerDynamicVM
+		}
+	}
+	h.heap.Force(needed)
 	h.heap.Give(charged)
 }
 
@@ -103,8 +113,22 @@ func (t *track) set(sample int, l v1.Load) {
 		t.first = sample
 	}
 	t.last = sample
+	t.store(sample, l)
+}
+
+func (t *track) store(sample int, l v1.Load) {
 	t.values[sample%historySize] = point{
 		newGauge(l.CPU), newGauge(float64(l.Memory)), newGauge(l.Read), newGauge(l.Written), newGauge(l.Received), newGauge(l.Sent),
+	}
+	switch d := l.Dynamic; {
+	case d != nil:
+		if t.dynamic == nil {
+			t.dynamic = new([historySize]dynamicPoint)
+		}
+		g := func(bytes uint64) gauge { return newGauge(float64(bytes)) }
+		t.dynamic[sample%historySize] = dynamicPoint{g(d.Size), g(d.Demand), g(d.Assigned), g(d.Ballooned), g(d.Compressed), g(d.Shared), g(d.Swapped)}
+	case t.dynamic != nil:
+		t.dynamic[sample%historySize] = dynamicPoint{}
 	}
 }
 
@@ -132,19 +156,33 @@ func (m *Meter) Average(name string) float64 {
 // has dropped since then are 0, and so are all if t is nil.
 func (h *history) series(s *v1.Series, t *track, newest int) {
 	n := min(newest, historySize)
-	pick := func(list *[]float32, f func(*point) gauge) {
+	pick := func(list *[]float32, f func(i int) gauge) {
 		*list = slices.Grow((*list)[:0], historySize)[:n]
 		clear(*list)
 		for sample := max(newest-n, h.samples-historySize) + 1; t != nil && sample <= newest; sample++ {
-			(*list)[sample-(newest-n)-1] = f(&t.values[sample%historySize]).value()
+			(*list)[sample-(newest-n)-1] = f(sample % historySize).value()
 		}
 	}
-	pick(&s.CPU, func(p *point) gauge { return p.cpu })
-	pick(&s.Memory, func(p *point) gauge { return p.memory })
-	pick(&s.Read, func(p *point) gauge { return p.read })
-	pick(&s.Written, func(p *point) gauge { return p.written })
-	pick(&s.Received, func(p *point) gauge { return p.received })
-	pick(&s.Sent, func(p *point) gauge { return p.sent })
+	pick(&s.CPU, func(i int) gauge { return t.values[i].cpu })
+	pick(&s.Memory, func(i int) gauge { return t.values[i].memory })
+	pick(&s.Read, func(i int) gauge { return t.values[i].read })
+	pick(&s.Written, func(i int) gauge { return t.values[i].written })
+	pick(&s.Received, func(i int) gauge { return t.values[i].received })
+	pick(&s.Sent, func(i int) gauge { return t.values[i].sent })
+	if t == nil || t.dynamic == nil {
+		s.Dynamic = nil
+		return
+	}
+	if s.Dynamic == nil {
+		s.Dynamic = &v1.DynamicSeries{}
+	}
+	pick(&s.Dynamic.Size, func(i int) gauge { return t.dynamic[i].size })
+	pick(&s.Dynamic.Demand, func(i int) gauge { return t.dynamic[i].demand })
+	pick(&s.Dynamic.Assigned, func(i int) gauge { return t.dynamic[i].assigned })
+	pick(&s.Dynamic.Ballooned, func(i int) gauge { return t.dynamic[i].ballooned })
+	pick(&s.Dynamic.Compressed, func(i int) gauge { return t.dynamic[i].compressed })
+	pick(&s.Dynamic.Shared, func(i int) gauge { return t.dynamic[i].shared })
+	pick(&s.Dynamic.Swapped, func(i int) gauge { return t.dynamic[i].swapped })
 }
 
 // WriteHistory writes a v1.History as JSON. It holds one series at a time, and no lock while it

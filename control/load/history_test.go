@@ -112,3 +112,22 @@ func TestPrecisionOfGauges(t *testing.T) {
 	}
 	require.EqualValues(t, math.MaxUint16, newGauge(math.MaxUint64))
 }
+
+func TestOnlyDynamicVMsHaveAHistoryOfPages(t *testing.T) {
+	class := cap(append([]byte(nil), make([]byte, reflect.TypeFor[[historySize]dynamicPoint]().Size())...))
+	require.Equal(t, historyBytesPerDynamicVM, class)
+	m := Meter{history: history{heap: budget.Fixed(0)}}
+	l := sampleOf(1, "fixed")
+	l.VMs["dynamic"] = v1.Load{Dynamic: &v1.DynamicMemory{Size: 1, Demand: 2, Assigned: 3, Ballooned: 4, Compressed: 5, Shared: 6, Swapped: 7}}
+	for range historySize {
+		m.history.add(l)
+	}
+	m.history.add(sampleOf(1, "fixed")) // it is off
+	require.EqualValues(t, 2*historyBytesPerVM+historyBytesPerDynamicVM, m.history.heap.Used())
+	h := historyOf(t, &m, everyVM, func([]byte) {})
+	require.Nil(t, h.VMs["fixed"].Dynamic)
+	d := h.VMs["dynamic"].Dynamic
+	for i, list := range [][]float32{d.Size, d.Demand, d.Assigned, d.Ballooned, d.Compressed, d.Shared, d.Swapped} {
+		require.Equal(t, []float32{float32(i + 1), 0}, list[historySize-2:])
+	}
+}

@@ -42,6 +42,7 @@ type Counters struct {
 	Read, Written, Received, Sent uint64 // bytes
 	Memory                        uint64
 	Throttled                     vm.Throttled
+	Dynamic                       *v1.DynamicMemory
 }
 
 // sampler derives loads from the differences between counters.
@@ -72,10 +73,13 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 	all := m.Counters()
 	hz := m.node.TSCHz()
 	loads := short.next(all, now, hz)
+	loads.Node.Dynamic, loads.Warnings = describeDynamic(m.node.Overcommit.Status().VMs), Warnings(m.node)
 	m.mu.Lock()
 	m.loads = loads
 	if now.Sub(long.at) >= historyInterval {
-		m.history.add(long.next(all, now, hz))
+		past := long.next(all, now, hz)
+		past.Node.Dynamic = loads.Node.Dynamic
+		m.history.add(past)
 	}
 	m.mu.Unlock()
 	m.events.Publish("load", v1.EventLoad, loads)
@@ -88,6 +92,14 @@ func (m *Meter) Latest() v1.Loads {
 	return m.loads
 }
 
+// Of is a VM's newest sample, with its dynamic memory of this moment: placement needs that as soon
+// as the VM has started.
+func (m *Meter) Of(v *vm.VM) v1.Load {
+	l := m.Latest().VMs[v.Name()]
+	l.Dynamic = DynamicMemory(v)
+	return l
+}
+
 // Counters reads the counters of all running and paused VMs.
 func (m *Meter) Counters() map[string]Counters {
 	n := m.node
@@ -98,7 +110,7 @@ func (m *Meter) Counters() map[string]Counters {
 			continue
 		}
 		st := v.Machine().Stats()
-		c := Counters{Starts: s.Starts, Ticks: st.GuestTicks + st.HostTicks, Memory: st.Memory, Throttled: v.Backends().Throttled()}
+		c := Counters{Starts: s.Starts, Ticks: st.GuestTicks + st.HostTicks, Memory: st.Memory, Throttled: v.Backends().Throttled(), Dynamic: DynamicMemory(v)}
 		for _, d := range v.Backends().DiskCounts(block.Read) {
 			c.Read += d.Bytes
 		}
@@ -129,7 +141,7 @@ func (s *sampler) next(all map[string]Counters, now time.Time, hz uint64) v1.Loa
 		if was.Starts != c.Starts {
 			was = Counters{}
 		}
-		x := v1.Load{Memory: c.Memory}
+		x := v1.Load{Memory: c.Memory, Dynamic: c.Dynamic}
 		if !s.at.IsZero() && seconds > 0 {
 			x.CPU = 100 * rate(c.Ticks, was.Ticks, seconds) / float64(max(hz, 1))
 			x.Read, x.Written = rate(c.Read, was.Read, seconds), rate(c.Written, was.Written, seconds)

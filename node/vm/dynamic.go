@@ -77,3 +77,14 @@ func (v *VM) ResizeMemory(size uint64) error {
 		return refusal(d, err)
 	})
 }
+
+// Waiting says what a VM that is on waits for, a disk or memory; empty if nothing.
+func (v *VM) Waiting() string {
+	if why := v.backends.Waiting(); why != "" {
+		return why
+	}
+	if s, _ := v.DynamicMemory(); s.Waiting {
+		return "waiting for memory"
+	}
+	return ""
+}

@@ -8,3 +8,5 @@ export function h<Tag extends keyof HTMLElementTagNameMap>(tag: Tag, props?: Pro
 export function fill<E extends Element>(e: E, ...children: Child[]): E
 export function button(label: string, onclick: (event: Event) => void, props?: Props): HTMLButtonElement
 export function table(head: string[], body: Child[][], none: string): HTMLElement
+export function text(e: Element, value: string): void
+export function facts(list: [string, Child][]): HTMLElement

@@ -2,3 +2,4 @@
 
 export function size(bytes: number): string
 export function percent(n: number): string
+export function clock(time: string | number): string

@@ -1,9 +1,10 @@
-// The four plots of a VM or of the node, which go on by the events.
+// The plots of a VM or of the node, which go on by the events.
 import {h} from "./dom.js"
 import {get} from "./api.js"
 import {listen} from "./state.js"
 import {percent, rate, size} from "./format.js"
 import {plot} from "./plot.js"
+import {MemoryPlot} from "./app/memoryplot.js"
 
 const keys = ["cpu", "memory", "read", "written", "received", "sent"]
 const most = 720
@@ -17,6 +18,7 @@ export function charts(name, cpus, memory) {
 		[plot("Disks", ["read", "written"], rate, 1024), ["read", "written"]],
 		[plot("Network", ["received", "sent"], rate, 1024), ["received", "sent"]],
 	]
+	const stack = new MemoryPlot(name == null ? memory : null)
 	let past = Object.fromEntries(keys.map(k => [k, []]))
 	let step = 10
 	let newest = 0
@@ -30,6 +32,7 @@ export function charts(name, cpus, memory) {
 		past = Object.fromEntries(keys.map(k => [k, [...series[k]]]))
 		step = all.step
 		newest = Date.parse(all.until)
+		stack.load(series, newest, step)
 		draw()
 	}
 	load()
@@ -40,11 +43,12 @@ export function charts(name, cpus, memory) {
 		if (time - newest < step * 1000) return
 		newest = time
 		const now = name == null ? loads.node : loads.vms[name]
+		stack.add(now, time)
 		for (const k of keys) {
 			past[k].push(now?.[k] ?? 0)
 			if (past[k].length > most) past[k].shift()
 		}
 		draw()
 	})
-	return {element: h("div", {class: "plots"}, plots.map(([p]) => p.element)), close}
+	return {element: h("div", {class: "plots"}, stack.element, plots.map(([p]) => p.element)), close}
 }

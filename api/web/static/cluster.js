@@ -9,6 +9,7 @@ import {clusterMap} from "./map.js"
 import {idle} from "./drag.js"
 import {condition, wires} from "./wires.js"
 import {ask, say} from "./talk.js"
+import {waitsForMemory} from "./app/memory.js"
 import {updateButton, updateStatus} from "./app/update.js"
 
 export function clusterView() {
@@ -139,7 +140,7 @@ function machines(c, load) {
 	const waits = vm => vm.protected && !vm.node && vm.reason // it shall run, and has no node
 	return h("section", null, h("h2", null, "VMs"), table(["Name", "State", "Node", "", "CPU", "Memory", "Up", ""], c.vms.map(vm => [
 		vm.node && vm.state !== "unknown" ? button(vm.name, () => visit(vm.node, to("vms", vm.name)), {class: "quiet", "aria-label": `Show ${vm.name}`}) : vm.name,
-		[h("span", {class: `state ${vm.state}`, title: vm.reason ?? ""}, words[vm.state] ?? vm.state), waits(vm) && h("div", {class: "hint"}, vm.reason)],
+		[waitsForMemory(vm) ? h("span", {class: "state waiting"}, vm.waiting) : h("span", {class: `state ${vm.state}`, title: vm.reason ?? ""}, words[vm.state] ?? vm.state), waits(vm) && h("div", {class: "hint"}, vm.reason)],
 		vm.node ?? "", vm.protected ? "protected" : "", vm.state === "running" ? percent(vm.load.cpu) : "", size(vm.memory), vm.uptime ? span(vm.uptime) : "",
 		h("span", {class: "buttons"},
 			vm.state === "running" && (vm.protected || vm.node === c.self) && c.members.length > 1 && may("administer") && button("Migrate", () => move(vm)),

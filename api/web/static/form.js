@@ -3,23 +3,13 @@ import {button, fill, h, to} from "./dom.js"
 import {call, get, path} from "./api.js"
 import {state, vms} from "./state.js"
 import {say} from "./talk.js"
-import {field, fileFor, named, select, volumeName} from "./app/fields.js"
+import {bytes, field, fileFor, named, select, volumeName} from "./app/fields.js"
 import {cdromRow, firmwareFields} from "./app/firmware.js"
+import {isDynamic, memoryFields} from "./app/memory.js"
 import {upload} from "./upload.js"
 
 const MiB = 2 ** 20
 const GiB = 2 ** 30
-
-// bytes is a number with its unit.
-function bytes(value, least) {
-	const unit = select([[MiB, "MiB"], [GiB, "GiB"]], value % GiB ? MiB : GiB, {"aria-label": "Unit"})
-	const number = h("input", {type: "number", min: 0, step: "any", required: true, value: value / unit.value})
-	return {element: h("span", {class: "bytes"}, number, unit), get value() {
-		return Math.max(least, Math.round(number.value * unit.value / least) * least)
-	}, raise(gibibytes) {
-		if (this.value < gibibytes * GiB) [number.value, unit.value] = [gibibytes, GiB]
-	}}
-}
 
 // diskRow is one disk of the form. The disk {new: true} proposes a new volume.
 function diskRow(disk, choice) {
@@ -138,6 +128,7 @@ async function make(name) {
 	const id = h("input", {value: name ?? "", disabled: !!name, required: true, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", maxlength: 63, autofocus: !name, autocapitalize: "none", spellcheck: "false"})
 	const cpus = h("input", {type: "number", min: 1, max: 64, required: true, value: d.vcpus ?? 1})
 	const memory = bytes(d.memory, 2 * MiB)
+	const dynamic = memoryFields(d, () => memory.value)
 	const boots = [...names, ...volumes.map(v => "volume:" + v.name)]
 	const kernel = select([["", "Installed on the first disk"], ...named(boots, d.kernel)], d.kernel)
 	const initrd = select([["", "none"], ...named(boots, d.initrd)], d.initrd ?? "")
@@ -201,10 +192,10 @@ async function make(name) {
 			// The empty drive that a new VM begins with is of no use without firmware.
 			if (!name && !system.hasFirmware()) next.cdroms = next.cdroms.filter(drive => Object.keys(drive).length)
 			if (name) {
-				await call("PUT", path("vms", name), system.apply(next), old.version)
-				if (state.vms.get(name)?.state === "running") say("Changes take effect at the VM's next start.")
+				await call("PUT", path("vms", name), system.apply(dynamic.apply(next)), old.version)
+				if (state.vms.get(name)?.state === "running") say(`${isDynamic(old.definition) ? "Minimum, buffer and weight apply at once. Other changes" : "Changes"} take effect at the VM's next start.`)
 			} else {
-				await call("POST", "vms", system.apply(next))
+				await call("POST", "vms", system.apply(dynamic.apply(next)))
 				if (now.checked) await call("POST", path("vms", next.name, "start"), undefined, "*").catch(say)
 			}
 			location.hash = !name && system.hasFirmware() ? to("vms", next.name, "screen") : to("vms", next.name)
@@ -215,7 +206,7 @@ async function make(name) {
 			save.disabled = false
 		}
 	}},
-	field("Name", id), field("Processors", cpus), field("Memory", memory.element),
+	field("Name", id), field("Processors", cpus), field("Memory", memory.element), dynamic.element,
 	system.elements, loaded, drives.element, cdroms.element, cards.element,
 	h("label", {class: "check"}, autostart, "Start with the node"), !name && h("label", {class: "check"}, now, "Start now"),
 	wrong, h("div", {class: "buttons"}, h("a", {class: "button", href: name ? to("vms", name) : to("vms")}, "Cancel"), save))

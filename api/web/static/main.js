@@ -56,8 +56,11 @@ function frame() {
 	get("cluster").then(c => fill(others, c.members.length > 1 && nodes(c.members))).catch(() => {}) // it is in none
 	const load = h("span", {class: "load"})
 	const lost = h("p", {class: "lost", role: "status", hidden: true}, "No connection to the node. This page goes on by itself when it answers.")
+	const short = h("p", {class: "lost", role: "status", hidden: true})
 	const update = kind => {
 		if (kind === "connection") lost.hidden = state.connected
+		text(short, (state.loads?.warnings ?? []).map(w => `Warning: ${w}.`).join(" "))
+		short.hidden = !state.connected || !short.textContent
 		const l = state.loads?.node
 		if (l) text(load, `CPU ${percent(l.cpu / Math.max(1, state.node.machine["guest-cpus"]))} · RAM ${size(l.memory)} of ${size(state.node.memory.total)}`)
 	}
@@ -73,7 +76,7 @@ function frame() {
 			a.dataset.view = id
 			return a
 		})),
-		lost, errorList(), main, tray())
+		lost, short, errorList(), main, tray())
 	update("connection")
 	lost.hidden = true
 }

@@ -4,6 +4,7 @@ import {base, call, get} from "./api.js"
 import {may, state} from "./state.js"
 import {clock, size, span} from "./format.js"
 import {charts} from "./charts.js"
+import {nodeMemory} from "./app/memory.js"
 import {ask, say} from "./talk.js"
 
 export function nodeView() {
@@ -13,6 +14,7 @@ export function nodeView() {
 		const n = state.node = await get("node")
 		fill(place,
 			h("section", null, h("h2", null, "Health"), n.health.ok ? h("p", {class: "good"}, "Nothing needs a look.") : h("ul", {class: "wrong"}, n.health.problems.map(p => h("li", null, p)))),
+			nodeMemory(n),
 			h("section", null, h("h2", null, "Machine"), facts([
 				["Processor", n.machine.processor], ["Processors", n.machine.cpus], ["Memory", size(n.machine.memory)],
 				["Memory for VMs", `${size(n.memory.total)}, ${size(n.memory.free)} free`], ["Held by VMs that did not stop in time", n.memory.held ? size(n.memory.held) : null],

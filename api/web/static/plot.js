@@ -2,7 +2,7 @@
 import {h, text} from "./dom.js"
 import {clock} from "./format.js"
 
-const svg = (tag, props) => {
+export const svg = (tag, props) => {
 	const e = document.createElementNS("http://www.w3.org/2000/svg", tag)
 	for (const [k, v] of Object.entries(props)) e.setAttribute(k, v)
 	return e
@@ -17,7 +17,6 @@ export function plot(title, names, write, least) {
 	const now = h("span", {class: "now"})
 	const picture = svg("svg", {viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none", role: "img", "aria-label": title})
 	const areas = names.map((_, i) => picture.appendChild(svg("path", {class: `series${i}`})))
-	const mark = picture.appendChild(svg("line", {class: "mark", y1: 0, y2: height, visibility: "hidden"}))
 	let data = null
 	let at = null
 	const label = () => {
@@ -26,19 +25,8 @@ export function plot(title, names, write, least) {
 		const when = at == null ? "" : clock(data.until - (data.lists[0].length - 1 - i) * data.step * 1000) + "  "
 		text(now, when + names.map((n, s) => `${n} ${write(data.lists[s][i])}`.trim()).join("  "))
 	}
-	picture.addEventListener("pointermove", e => {
-		if (!data?.lists[0].length) return
-		const box = picture.getBoundingClientRect()
-		const n = data.lists[0].length
-		at = Math.min(n - 1, Math.max(0, Math.round((e.clientX - box.left) / box.width * (n - 1))))
-		mark.setAttribute("visibility", "visible")
-		mark.setAttribute("x1", at / Math.max(1, n - 1) * width)
-		mark.setAttribute("x2", at / Math.max(1, n - 1) * width)
-		label()
-	})
-	picture.addEventListener("pointerleave", () => {
-		at = null
-		mark.setAttribute("visibility", "hidden")
+	pointAt(picture, () => data?.lists[0].length ?? 0, i => {
+		at = i
 		label()
 	})
 	return {
@@ -53,6 +41,25 @@ export function plot(title, names, write, least) {
 			label()
 		},
 	}
+}
+
+// pointAt marks the sample of a picture under the pointer, and tells pointed which; null is none.
+export function pointAt(picture, samples, pointed) {
+	const mark = picture.appendChild(svg("line", {class: "mark", y1: 0, y2: height, visibility: "hidden"}))
+	picture.addEventListener("pointermove", e => {
+		const n = samples()
+		if (!n) return
+		const box = picture.getBoundingClientRect()
+		const at = Math.min(n - 1, Math.max(0, Math.round((e.clientX - box.left) / box.width * (n - 1))))
+		mark.setAttribute("visibility", "visible")
+		mark.setAttribute("x1", at / Math.max(1, n - 1) * width)
+		mark.setAttribute("x2", at / Math.max(1, n - 1) * width)
+		pointed(at)
+	})
+	picture.addEventListener("pointerleave", () => {
+		mark.setAttribute("visibility", "hidden")
+		pointed(null)
+	})
 }
 
 function area(list, most) {

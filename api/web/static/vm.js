@@ -7,6 +7,7 @@ import {actions, clone, move, moveDisk, remove} from "./actions.js"
 import {charts} from "./charts.js"
 import {terminal} from "./console.js"
 import {cdromSection} from "./app/cdroms.js"
+import {vmMemory, waitsForMemory} from "./app/memory.js"
 import {hasScreen, Screen} from "./app/screen.js"
 import {status} from "./vms.js"
 import {say} from "./talk.js"
@@ -24,7 +25,7 @@ export function vmView(name, tab) {
 		const vm = state.vms.get(name)
 		if (!vm) return
 		now.update(vm)
-		fill(why, isOn(vm) ? `up ${span(uptime(vm))}` : vm.reason, vm.waiting && ` · ${vm.waiting}`, vm.protected && " · HA VM")
+		fill(why, isOn(vm) ? `up ${span(uptime(vm))}` : vm.reason, vm.waiting && !waitsForMemory(vm) && ` · ${vm.waiting}`, vm.protected && " · HA VM")
 		const kind = vm.state + vm.version
 		if (kind === shown) return
 		shown = kind
@@ -137,6 +138,7 @@ function describe(vm) {
 			["Starts so far", count(vm.starts)],
 			["Memory not given back", vm.held && size(vm.held)],
 		])),
+		vmMemory(vm),
 		h("section", null, h("h2", null, "Disks"), table(["Disk", "Source", "Read", "Written", ""], d.disks.map((disk, i) => {
 			const t = vm.disks[i]
 			return [diskName(d, i), behind(disk) + (disk["read-only"] ? ", read-only" : ""), t ? size(t["bytes-read"]) : "", t ? size(t["bytes-written"]) : "",

@@ -3,6 +3,7 @@ import {fill, h, link, rows, text, to} from "./dom.js"
 import {isOn, listen, may, uptime, vms} from "./state.js"
 import {percent, rate, size, span, words} from "./format.js"
 import {actions} from "./actions.js"
+import {waitsForMemory} from "./app/memory.js"
 
 export function vmList() {
 	const body = h("tbody")
@@ -36,8 +37,9 @@ export function vmList() {
 export function status() {
 	const e = h("span")
 	return {element: e, update: vm => {
-		e.className = `state ${vm.state}`
-		text(e, words[vm.state] + (vm["restart-at"] ? ", starts again" : ""))
+		const waits = waitsForMemory(vm)
+		e.className = `state ${waits ? "waiting" : vm.state}`
+		text(e, (waits ? vm.waiting : words[vm.state]) + (vm["restart-at"] ? ", starts again" : ""))
 		e.title = vm.reason ?? ""
 	}}
 }
@@ -57,7 +59,7 @@ function row(vm) {
 			const on = isOn(vm)
 			const l = vm.load
 			text(cpu, on ? percent(l.cpu) : "")
-			text(memory, on ? `${size(l.memory)} of ${size(vm.definition.memory)}` : size(vm.definition.memory))
+			text(memory, on ? `${size(l.memory)} of ${size(l.dynamic?.size ?? vm.definition.memory)}${l.dynamic ? `, needs ${size(l.dynamic.demand)}` : ""}` : size(vm.definition.memory))
 			text(disks, on ? rate(l.read + l.written) : "")
 			text(network, on ? rate(l.received + l.sent) : "")
 			text(up, on ? span(uptime(vm)) : "")

@@ -28,3 +28,17 @@ export function fileFor(name: HTMLInputElement, label: string): HTMLInputElement
 	}})
 	return file
 }
+
+const MiB = 2 ** 20
+const GiB = 2 ** 30
+
+// bytes is a number with its unit. Its value is a multiple of least.
+export function bytes(value: number, least: number): {element: HTMLElement, readonly value: number, raise(gibibytes: number): void} {
+	const unit = select([[`${MiB}`, "MiB"], [`${GiB}`, "GiB"]], `${value % GiB ? MiB : GiB}`, {"aria-label": "Unit"})
+	const number = h("input", {type: "number", min: 0, step: "any", required: true, value: value / +unit.value})
+	return {element: h("span", {class: "bytes"}, number, unit), get value() {
+		return Math.max(least, Math.round(+number.value * +unit.value / least) * least)
+	}, raise(gibibytes) {
+		if (this.value < gibibytes * GiB) [number.value, unit.value] = [`${gibibytes}`, `${GiB}`]
+	}}
+}

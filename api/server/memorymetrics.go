@@ -1,0 +1,62 @@
+package server
+
+import "ringo/api/v1"
+
+// amount is a value of a metric with the label kind.
+type amount struct {
+	kind  string
+	bytes uint64
+}
+
+func amounts(d *v1.DynamicMemory) []amount {
+	return []amount{
+		{"size", d.Size}, {"demand", d.Demand}, {"target", d.Target}, {"active", d.Active},
+		{"assigned", d.Assigned}, {"ballooned", d.Ballooned}, {"compressed", d.Compressed}, {"shared", d.Shared}, {"swapped", d.Swapped},
+		{"stored", d.Stored}, {"reserved", d.Reserved}, {"swap-backing", d.SwapBacking}, {"unbacked", d.Unbacked},
+	}
+}
+
+// overcommitMetrics adds what the node has for dynamic VMs, and their sum.
+func overcommitMetrics(e *exposition, n *v1.Node) {
+	e.metric("ringo_overcommit_bytes", "gauge", "What the node has for dynamic VMs beside their reservations.")
+	if o := n.Memory.Overcommit; o != nil {
+		for _, a := range []amount{{"lent", o.Lent}, {"wanted", o.Wanted}, {"swap", o.Swap}, {"unbacked-limit", o.UnbackedLimit}} {
+			e.value("ringo_overcommit_bytes", float64(a.bytes), "kind", a.kind)
+		}
+	}
+	e.metric("ringo_dynamic_memory_bytes", "gauge", "Memory of all dynamic VMs.")
+	if d := n.Load.Dynamic; d != nil {
+		for _, a := range amounts(d) {
+			e.value("ringo_dynamic_memory_bytes", float64(a.bytes), "kind", a.kind)
+		}
+	}
+}
+
+// dynamicVMMetrics adds the dynamic VMs that are on.
+func dynamicVMMetrics(e *exposition, all []v1.VM) {
+	each := func(f func(vm string, d *v1.DynamicMemory)) {
+		for i := range all {
+			if d := all[i].Load.Dynamic; d != nil {
+				f(all[i].Name, d)
+			}
+		}
+	}
+	e.metric("ringo_vm_dynamic_memory_bytes", "gauge", "Memory of a dynamic VM.")
+	each(func(vm string, d *v1.DynamicMemory) {
+		for _, a := range amounts(d) {
+			e.value("ringo_vm_dynamic_memory_bytes", float64(a.bytes), "vm", vm, "kind", a.kind)
+		}
+	})
+	for _, m := range []struct {
+		name, kind, help string
+		value            func(*v1.DynamicMemory) float64
+	}{
+		{"ringo_vm_memory_evicted_bytes_total", "counter", "Memory of a VM that has left RAM.", func(d *v1.DynamicMemory) float64 { return float64(d.Evicted) }},
+		{"ringo_vm_memory_refaulted_bytes_total", "counter", "Memory of a VM that was fetched back.", func(d *v1.DynamicMemory) float64 { return float64(d.Refaulted) }},
+		{"ringo_vm_memory_stall_seconds_total", "counter", "Time for which a VM's accesses have waited for memory.", func(d *v1.DynamicMemory) float64 { return d.Stalled }},
+		{"ringo_vm_memory_waiting", "gauge", "1 if the VM is waiting for memory.", func(d *v1.DynamicMemory) float64 { return oneIf(d.Waiting) }},
+	} {
+		e.metric(m.name, m.kind, m.help)
+		each(func(vm string, d *v1.DynamicMemory) { e.value(m.name, m.value(d), "vm", vm) })
+	}
+}

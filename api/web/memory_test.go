@@ -1,0 +1,113 @@
+package web_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/server"
+	"ringo/api/server/servertest"
+	"ringo/api/v1"
+	"ringo/api/web"
+	"ringo/internal/browser"
+)
+
+// squeezed is a made-up hour in which guests of that size fill the RAM and are then paged.
+func squeezed(size, fixed float64) (s v1.Series) {
+	s.Dynamic = &v1.DynamicSeries{}
+	for i := range 360 {
+		late := min(1, max(0, float64(i-90)/180))
+		assigned := min(0.05+float64(i)/300, 0.3) + 0.01*math.Sin(float64(i)/9)
+		for list, share := range map[*[]float32]float64{
+			&s.CPU: 0, &s.Read: 0, &s.Written: 0, &s.Received: 0, &s.Sent: 0, &s.Memory: assigned + fixed/size,
+			&s.Dynamic.Size: 1, &s.Dynamic.Demand: assigned * 0.9, &s.Dynamic.Assigned: assigned, &s.Dynamic.Ballooned: late / 4,
+			&s.Dynamic.Compressed: late / 8, &s.Dynamic.Shared: late / 16, &s.Dynamic.Swapped: late * late / 5,
+		} {
+			*list = append(*list, float32(share*size))
+		}
+	}
+	return s
+}
+
+func bothSchemes(p *browser.Page, name string) {
+	p.Picture(name)
+	p.Dark(true)
+	p.Picture(name + "-dark")
+	p.Dark(false)
+}
+
+func TestDynamicMemory(t *testing.T) {
+	t.Parallel()
+	const mib = 1 << 20
+	i := servertest.Install(t)
+	i.WithSwap(1024*mib, 4098*mib, false)
+	for n := range 12 {
+		i.More += servertest.DynamicVM(fmt.Sprint("web", n))
+	}
+	page, err := web.Handler()
+	require.NoError(t, err)
+	s := i.Add("office", func(c *server.Config) { c.Page = page })
+	for _, v := range s.Node.VMs.List()[1:] {
+		require.NoError(t, v.Start())
+	}
+	p := logIn(t, s)
+	p.See("of 256 MiB, needs")
+
+	// What the node says when it is short. Its stream would replace that.
+	p.Eval(`import("./state.js").then(s => {
+		s.disconnect()
+		s.state.connected = true
+		s.state.vms.get("web3").waiting = "` + v1.WaitingForMemory + `"
+		s.state.loads.warnings = ["dynamic VMs need over 90 % of the memory that they share"]
+		s.changed("load", s.state.loads)
+	})`)
+	p.See("Warning: dynamic VMs need over 90 %")
+	p.Wait(`document.querySelector(".state.waiting").textContent === "waiting for memory"`)
+	bothSchemes(p, "memory-vms")
+
+	history, err := json.Marshal(v1.History{Step: 10, Until: time.Now(), Node: squeezed(12*256*mib, 64*mib), VMs: map[string]v1.Series{"web3": squeezed(256*mib, 0)}})
+	require.NoError(t, err)
+	p.Eval(`(() => {
+		const original = window.fetch
+		window.fetch = (path, ...rest) => String(path).includes("/history") ? Promise.resolve(Response.json(` + string(history) + `)) : original(path, ...rest)
+	})()`)
+	p.Click("web3")
+	p.See("64 MiB reserved, 256 MiB of swap")
+	p.See("compressed 32 MiB")
+	p.Wait(`(() => { // each layer lies on the one before
+		const tops = ["assigned", "compressed", "shared", "swapped", "ballooned"].map(l => document.querySelector("path[data-part=" + l + "]").getBBox().y)
+		return tops.every((y, i) => !i || y < tops[i - 1])
+	})()`)
+	bothSchemes(p, "memory-vm")
+	p.Click("Node")
+	p.See("4 GiB, 1 GiB free")
+	p.See("reserved VMs 64 MiB")
+	bothSchemes(p, "memory-node")
+	p.Eval(`location.hash = "#/vms/other"`)
+	p.See("Starts so far")
+	p.Wait(`document.querySelector(".stack").hidden`)
+
+	v, err := s.Node.VMs.Find("demo")
+	require.NoError(t, err)
+	p.Eval(`location.hash = "#/vms/demo/edit"`)
+	p.Fill(".bytes input", "512")
+	p.Click("Dynamic memory")
+	p.Fill("Minimum", "96")
+	p.Fill("Weight", "300")
+	p.Fill("Group", "shop")
+	bothSchemes(p, "memory-form")
+	p.Click("Save")
+	p.See("96 MiB to 512 MiB")
+	d := v.Definition()
+	require.Equal(t, []any{uint64(96 * mib), uint64(0), 300, "shop"}, []any{d.MemoryMin, d.MemoryMax, d.MemoryWeight, d.MemoryGroup})
+	p.Eval(`location.hash = "#/vms/demo/edit"`)
+	p.Click("Dynamic memory")
+	p.Click("Save")
+	p.See("Starts so far")
+	require.False(t, v.Definition().Dynamic())
+	require.Empty(t, p.Errors())
+}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/server/servertest"
+	"ringo/api/v1"
+)
+
+func TestDynamicMemoryIsShown(t *testing.T) {
+	i := servertest.Install(t)
+	i.WithSwap(200<<20, 514<<20, false)
+	i.More = servertest.DynamicVM("dyn")
+	at(t, i.Add(servertest.Name), "oli")
+	ok(t, "vm", "start", "dyn")
+	require.Regexp(t, `(?s)guest memory +256M\n.*swapped +0B\ndemand .*backing +64M reserved, 256M of swap, 0B unbacked`, ok(t, "vm", "show", "dyn"))
+	require.NotContains(t, ok(t, "vm", "show", "other"), "demand")
+	require.Regexp(t, `(?s)dynamic VMs +have .*\nswap +512M, 256M free`, ok(t, "node", "show"))
+}
+
+func TestTopHasMoreColumnsOnlyForDynamicVMs(t *testing.T) {
+	l := v1.Loads{VMs: map[string]v1.Load{"fixed": {}}}
+	top := func() string {
+		var b strings.Builder
+		require.NoError(t, writeTable(&b, func(row func(...any)) { loadRows(&l, row) }))
+		return b.String()
+	}
+	require.Contains(t, top(), "SENT/S\n")
+	l.Node.Dynamic = &v1.DynamicMemory{Assigned: 1, Demand: 2, Ballooned: 3, Compressed: 4, Shared: 5, Swapped: 6}
+	require.Regexp(t, `SENT/S +ASSIGNED +DEMAND +BALLOONED +COMPRESSED +SHARED +SWAPPED\nfixed.* -\nall.* 1B +2B +3B +4B +5B +6B\n`, top())
+}
