@@ -47,7 +47,7 @@ func (vm *VM) Arrive() (*Arrival, error) {
 func (a *Arrival) Memory(at memory.GPA, p []byte) error { return a.board.space.WriteROM(p, at) }
 
 // ZeroMemory implements Content.
-func (a *Arrival) ZeroMemory(at memory.GPA, n uint64) error { return a.board.space.Discard(at, n) }
+func (a *Arrival) ZeroMemory(at memory.GPA, n uint64) error { return a.board.space.Clear(at, n) }
 
 // Disk implements Content.
 func (a *Arrival) Disk(i int, at uint64, p []byte) error {

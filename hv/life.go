@@ -100,6 +100,7 @@ func (b *board) resume() error {
 			return err
 		}
 		b.restored = false
+		b.emptyBalloon()
 	} else if !b.vm.cfg.StandStill {
 		b.catchUp()
 	}

@@ -76,3 +76,10 @@ func (b builder) watchMemory() {
 		d.Every(statsInterval)
 	}
 }
+
+// emptyBalloon is for a reserved VM whose state was saved while it was dynamic: nobody would deflate it.
+func (b *board) emptyBalloon() {
+	if d := b.machine.Balloon(); d != nil && b.pager == nil {
+		d.SetTarget(0)
+	}
+}

@@ -16,10 +16,18 @@ func (s *Space) Discard(g GPA, n uint64) error {
 	return d.Add(g, n)
 }
 
+// Clear is Discard, except that a part of a large frame is zeroed in place, so that the frame stays large.
+func (s *Space) Clear(g GPA, n uint64) error {
+	d := Discarder{space: s, keepLarge: true}
+	defer d.Finish()
+	return d.Add(g, n)
+}
+
 // Discarder is Discard for many ranges, which share TLB flushes.
 type Discarder struct {
-	space *Space
-	freed []frame // out of use, and perhaps still reachable
+	space     *Space
+	keepLarge bool
+	freed     []frame // out of use, and perhaps still reachable
 }
 
 // NewDiscarder makes one. Finish must follow the last Add.
@@ -113,7 +121,7 @@ func (d *Discarder) locked(sl *slot, c *chunk, g, end GPA) error {
 	case whole.pins() > 0:
 		return ErrPinned
 	case whole.present() && end-g < GPA(Page2M):
-		if !s.breakWhole(c, whole.frame()) {
+		if d.keepLarge || !s.breakWhole(c, whole.frame()) {
 			h := whole.frame() + HPA(g&largeMask)
 			clear(s.bytes(h, uint64(end-g)))
 			return nil

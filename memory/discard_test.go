@@ -177,3 +177,14 @@ func (m *machine) randomAccess(random *rand.Rand, g memory.GPA) error {
 	}
 	return err
 }
+
+func TestClearKeepsALargeFrame(t *testing.T) {
+	m := newMachine(t, 8*mib, 0, ram(0, 4*mib))
+	defer m.end(t)
+	require.NoError(t, m.WriteAt([]byte{1, 1}, 4095))
+	require.NoError(t, m.Clear(4096, 4096))
+	got := make([]byte, 2)
+	require.NoError(t, m.ReadAt(got, 4095))
+	require.Equal(t, []byte{1, 0}, got)
+	require.EqualValues(t, 2*mib, m.Used())
+}
