@@ -41,3 +41,19 @@ func changeEntry(definition []byte, list string, entry int, pairs [][2]string, k
 	text, err = (&Tree{top}).Text()
 	return text, true, err
 }
+
+// SetKeys gives keys of a definition plain values, and removes those whose value is empty.
+func SetKeys(definition []byte, pairs [][2]string) ([]byte, error) {
+	top, err := read(definition)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range pairs {
+		if p[1] != "" {
+			set(top, p[0], &yaml.Node{Kind: yaml.ScalarNode, Value: p[1]})
+		} else if i := slices.Index(top.Content, value(top, p[0])); i > 0 {
+			top.Content = slices.Delete(top.Content, i-1, i+1)
+		}
+	}
+	return write(top)
+}

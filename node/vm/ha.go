@@ -163,6 +163,7 @@ func (h *HA) Redefine(v *VM, definition []byte) error {
 	}
 	next.text = definition
 	v.redefine(next)
+	v.tuneMemory()
 	return nil
 }
 

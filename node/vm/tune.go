@@ -1,0 +1,64 @@
+package vm
+
+import (
+	"cmp"
+	"strconv"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/node/log"
+)
+
+// tuneMemory gives a dynamic VM that is on the memory-min, memory-buffer and memory-weight of its
+// next definition at once. If nothing else differs, no change stays pending. The caller holds the
+// config store's lock.
+func (v *VM) tuneMemory() {
+	_ = v.operate(func() error {
+		v.applyTuning()
+		return nil
+	})
+}
+
+func (v *VM) applyTuning() {
+	last, next := v.instances.current.Load(), v.instances.next.Load()
+	if next == nil || !IsOn(last.machine.State()) {
+		return
+	}
+	d, changed := tuned(last.def, next.def)
+	if !changed {
+		return
+	}
+	text, err := withTuning(last.text, d)
+	if err = cmp.Or(err, errBusy(v, v.state().job)); err == nil {
+		err = v.updateMemory(d)
+	}
+	if err != nil {
+		v.log.Logf(log.LevelWarn, "VM %s: gets its new memory settings at the next start: %v", v.Name(), err)
+		return
+	}
+	now := *last
+	now.def, now.text = d, text
+	v.instances.amend(&now)
+}
+
+// tuned is a running VM's definition with those settings of the next one that need no restart. A VM
+// neither becomes dynamic nor ceases to be while it runs.
+func tuned(last, next *bundle.VM) (d *bundle.VM, changed bool) {
+	d = new(*last) // with the same Disks, by whose addresses RAM disks are found
+	d.MemoryBuffer, d.MemoryWeight = next.MemoryBuffer, next.MemoryWeight
+	if next.Memory == last.Memory { // a minimum is valid only beside its memory
+		d.MemoryMin = next.MemoryMin
+	}
+	return d, last.Dynamic() && next.Dynamic() && d.Dynamic() && !d.Same(last)
+}
+
+// withTuning gives the text of a definition the settings that tuned changes.
+func withTuning(definition []byte, d *bundle.VM) ([]byte, error) {
+	least := ""
+	if d.MemoryMin != 0 {
+		least = bundle.FormatSize(d.MemoryMin)
+	}
+	return settings.SetKeys(definition, [][2]string{
+		{"memory-min", least}, {"memory-buffer", strconv.Itoa(d.MemoryBuffer)}, {"memory-weight", strconv.Itoa(d.MemoryWeight)},
+	})
+}
