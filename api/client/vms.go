@@ -81,3 +81,8 @@ func (v VMs) Unprotect(ctx context.Context, name, version string) error {
 }
 
 func vmPath(name string) string { return "/v1/vms/" + url.PathEscape(name) }
+
+// ResizeMemory asks a running guest to have size bytes of RAM. It does not wait for the guest.
+func (v VMs) ResizeMemory(ctx context.Context, name, version string, size uint64) (v1.VM, error) {
+	return call[v1.VM](ctx, v.c, http.MethodPut, vmPath(name)+"/memory", version, v1.MemorySize{Size: size})
+}

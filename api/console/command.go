@@ -56,7 +56,7 @@ var commands []command
 
 // Filled in here because help reads the list.
 func init() {
-	commands = slices.Concat([]command{helpCommand}, vmCommands, []command{diskMoveCommand}, cdromCommands, snapshotCommands, hardwareCommands, nodeCommands)
+	commands = slices.Concat([]command{helpCommand}, vmCommands, []command{resizeMemoryCommand, diskMoveCommand}, cdromCommands, snapshotCommands, hardwareCommands, nodeCommands)
 }
 
 // usage is how the command is called.

@@ -45,6 +45,14 @@ func vmRoutes(r *routes, c *control.Control) {
 				return bodyOf(c.VMs.Act(ctx, userOf(ctx), in.Name, a.name, in.check))
 			})
 	}
+	add(r, v1.RoleOperate, operation(http.MethodPut, "/v1/vms/{name}/memory", "resize-memory", "Ask a running guest to have more or less RAM, by hot-add"),
+		func(_ context.Context, in *struct {
+			Named
+			Change
+			Body v1.MemorySize
+		}) (*body[v1.VM], error) {
+			return bodyOf(c.VMs.ResizeMemory(in.Name, in.Body.Size, in.check))
+		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Clone a stopped or paused VM with its volumes; the clone is not started")),
 		func(ctx context.Context, in *struct {
 			Named

@@ -196,6 +196,11 @@ type DefinedDisk struct {
 	Burst string `json:"burst,omitempty" doc:"how far a disk that was idle may run ahead of iops and rate, such as 30s; nothing: 100ms"`
 }
 
+// MemorySize is the body of PUT /v1/vms/NAME/memory.
+type MemorySize struct {
+	Size uint64 `json:"size" doc:"bytes of RAM that the guest is asked to have: a multiple of 2 MiB, from memory to memory-max"`
+}
+
 // DefinedCDROM is a CD drive of a definition. At most one field says which medium it holds.
 type DefinedCDROM struct {
 	Image  string `json:"image,omitempty" doc:"a file of the bundle"`

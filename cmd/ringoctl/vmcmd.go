@@ -36,6 +36,7 @@ func (r *remote) vmCommands() *cobra.Command {
 		r.screenshotCommand(),
 		r.connectCommand(),
 		r.cdromCommands(),
+		r.resizeMemoryCommand(),
 	)
 	all.AddCommand(r.defineCommands()...)
 	all.AddCommand(r.protectCommands()...)
