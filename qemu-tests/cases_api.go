@@ -30,7 +30,7 @@ pools:
   - {name: main, device: nvme1n1}
 `
 	files, disks := nodeFiles(), nodeDisks()
-	long := poolCases(files, disks)
+	long := append(poolCases(files, disks), hotAdds(node, disks)...)
 	if tier.Soak() { // each node proves itself for a minute
 		long = append(long, nodesUpdate(files, disks))
 	}
@@ -157,20 +157,13 @@ func makeAndUse(ctx context.Context, nodes []*Managed) error {
 // must then hold what its memory says.
 func (n *Managed) goBack(ctx context.Context, vm v1.Definition) error {
 	path := "/v1/vms/" + vm.Name
-	task := func(path string, body any) error {
-		var t v1.Task
-		if err := n.Do(ctx, http.MethodPost, path, client.Any, body, &t); err != nil {
-			return err
-		}
-		return n.Wait(ctx, t.ID, nil)
-	}
 	for i, f := range []func() error{
 		func() error { return n.Do(ctx, http.MethodPost, "/v1/vms", "", vm, nil) },
 		func() error { return n.Do(ctx, http.MethodPost, path+"/start", client.Any, nil, nil) },
 		func() error { return n.read(ctx, vm.Name, `RINGO-STEP`) },
-		func() error { return task(path+"/snapshots", v1.NewSnapshot{Name: "before"}) },
+		func() error { return n.task(ctx, path+"/snapshots", v1.NewSnapshot{Name: "before"}) },
 		func() error { return n.read(ctx, vm.Name, `RINGO-STEP`) },
-		func() error { return task(path+"/snapshots/before/revert", nil) },
+		func() error { return n.task(ctx, path+"/snapshots/before/revert", nil) },
 		func() error { return n.finish(ctx, vm.Name) },
 	} {
 		if err := f(); err != nil {

@@ -34,6 +34,7 @@ var checks = []check{
 	{"registers", "threads that take turns on each CPU keep their registers", checkRegisters},
 	{"churn", "garbage collection with goroutines on all CPUs", checkChurn},
 	{"memory", "half of the free memory keeps what is written to it", checkMemory},
+	{"hot-add", "memory that is added holds what is written to it, and some is taken back", checkHotAdd},
 	{"interrupts", "the timer interrupts every CPU", checkInterrupts},
 	{"move", "clocks and a 32-bit program go on while the guest is moved", checkMove},
 	{"move-cards", "a disk and a network card in use work on while the guest is moved", checkMoveCards},
