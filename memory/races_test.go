@@ -125,6 +125,19 @@ func TestDiscardCancelsALoad(t *testing.T) {
 	require.Empty(t, p.lost)
 }
 
+func TestTheLastLoadLeavesTheExtentToAWrite(t *testing.T) {
+	p := newSmallPager(t)
+	defer p.end(t)
+	p.put(t, 0, 1)
+	p.evictAll(memory.SwapResident)
+	p.put(t, pageSize, 2)
+	p.Swap.Hold(true)
+	require.ErrorIs(t, p.Fault(0, memory.Read), memory.ErrPaging)
+	p.evictAll(memory.SwapResident)
+	p.Swap.Hold(false)
+	p.has(t, pageSize, 2)
+}
+
 func TestPinnedPagesStay(t *testing.T) {
 	p := newPager(t, ram(0, 2*mib))
 	defer p.end(t)

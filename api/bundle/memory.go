@@ -4,7 +4,7 @@ import "cmp"
 
 // Limits and defaults of dynamic memory.
 const (
-	MinReservation      = 64 << 20 // the least memory-min that is below memory
+	MinReservation      = 32 << 20 // the least memory-min that is below memory
 	MaxMemoryBuffer     = 1000     // percent
 	DefaultMemoryBuffer = 20
 	DefaultMemoryWeight = 100

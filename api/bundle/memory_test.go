@@ -56,7 +56,7 @@ func withSwap(line, disk string) string {
 func TestMemoryProblems(t *testing.T) {
 	for text, want := range map[string]string{
 		ofOneG + "memory-min: 2G":                          ":5: vms[0].memory-min: bad value: found 2G, expected at most memory, which is 1G",
-		ofOneG + "memory-min: 62M":                         ":5: vms[0].memory-min: bad value: found 62M, expected at least 64M",
+		ofOneG + "memory-min: 30M":                         ":5: vms[0].memory-min: bad value: found 30M, expected at least 32M",
 		ofOneG + "memory-min: 65M\n  memory-weight: 5":     ":5: vms[0].memory-min: bad value: found \"65M\", expected a multiple of 2M",
 		ofOneG + "memory-max: 512M":                        ":5: vms[0].memory-max: bad value: found 512M, expected at least memory",
 		ofOneG + "memory-max: 2G\n  machine: ringo-1":      ":5: vms[0].memory-max: bad value: ringo-1 has no PCI bus",
