@@ -18,6 +18,11 @@ import (
 // drain migrates this node's HA VMs to where the cluster's placement would start them. The error
 // names each VM that stays, and why.
 func (m *Maintenance) drain(ctx context.Context, u User, progress func(done, total uint64), check bool) error {
+	if !check {
+		if err := m.node.VMs.AwaitPostCopy(ctx); err != nil {
+			return err
+		}
+	}
 	m.overview.Invalidate()
 	c, err := m.overview.Get(ctx, u)
 	if err != nil {

@@ -46,6 +46,9 @@ func (vm *VM) Arrive() (*Arrival, error) {
 // Memory implements Content.
 func (a *Arrival) Memory(at memory.GPA, p []byte) error { return a.board.space.WriteROM(p, at) }
 
+// MayWait tells whether Memory may wait for frames, for as long as the node has none.
+func (a *Arrival) MayWait() bool { return a.board.space.Dynamic() }
+
 // ZeroMemory implements Content.
 func (a *Arrival) ZeroMemory(at memory.GPA, n uint64) error { return a.board.space.Clear(at, n) }
 
@@ -144,6 +147,9 @@ func (a *Arrival) Cancel() error {
 func (a *Arrival) here() error {
 	if a.vm.board != a.board {
 		return fmt.Errorf("VM %s: arrive: %w: it was turned off meanwhile", a.vm.cfg.Name, ErrState)
+	}
+	if m := a.board.missing; m != nil && m.lost.Load() {
+		return fmt.Errorf("VM %s: arrive: %w: %s", a.vm.cfg.Name, ErrState, CauseSourceLost)
 	}
 	return nil
 }

@@ -45,6 +45,8 @@ type board struct {
 	waker   func(a *vcpu.Area) // wake, as a value that is made only once
 
 	departure atomic.Pointer[Departure] // the latest outgoing migration, or nil
+	missing   *Missing                  // of the post-copy migration by which it came, or nil
+	collapser collapser
 
 	resets   resets        // that the guest asked for
 	reload   *time.Timer   // for a reset that has to wait, or nil
@@ -113,6 +115,10 @@ func (b *board) stats() Stats {
 // only the device backends, the boot files and guest RAM, which checks each access, are freed.
 func (b *board) close() error {
 	defer b.repay()
+	b.collapser.stop()
+	if b.missing != nil {
+		b.missing.Finish()
+	}
 	if d := b.departure.Load(); d != nil {
 		_, _ = d.end() // the dirty log is not needed any more
 		d.sweep.stop()

@@ -27,22 +27,25 @@ type Content interface {
 	ZeroDisk(i int, at, n uint64) error
 }
 
-// Departure is the source side of a pre-copy live migration. Its owner calls Copy until little is
+// Departure is the source side of a live migration. Its owner calls Copy until little is
 // dirty, then Freeze, Copy and State, and finally Leave to commit or Stay to abort. Copy does not
 // take the operation lock: the VM may be stopped or paused at any time, and Copy or a later call
 // then fails with ErrState or memory.ErrClosed.
 type Departure struct {
-	vm    *VM
-	board *board
-	disks []leaving
-	again bool // the first round is over
-	ran   bool // it ran when it was frozen
+	vm     *VM
+	board  *board
+	disks  []leaving
+	again  bool // the first round is over
+	ran    bool // it ran when it was frozen
+	frozen bool
 	// capped is the vCPUs' current CPU cap in percent: the definition's, or less after Slow.
 	capped uint32
 
 	mu    sync.Mutex // guards dirty and changes of ended: board.close may end the log during Copy
 	dirty memory.DirtyLog
 	ended atomic.Bool
+
+	remainder atomic.Pointer[Remainder] // nil unless Postpone was called
 
 	sweep *sweep // begun by Stay, or nil; guarded by the VM's operation lock
 }
@@ -111,6 +114,9 @@ func (d *Departure) watch(disks []int) error {
 // Copy runs one pre-copy round: all memory and disks the first time, then what was dirtied since
 // the last call. It returns the number of bytes read.
 func (d *Departure) Copy(to Content) (n uint64, err error) {
+	if err := d.board.whole(); err != nil {
+		return 0, err
+	}
 	buf := make([]byte, state.Piece)
 	c := &copier{to: to, buf: buf, again: d.again, space: d.board.space}
 	if d.again {
@@ -129,6 +135,13 @@ func (d *Departure) Copy(to Content) (n uint64, err error) {
 
 // changed sends the pages that were dirtied since the last round.
 func (d *Departure) changed(c *copier) error {
+	send := c.memory
+	if r := d.remainder.Load(); r != nil {
+		if !d.frozen {
+			return nil
+		}
+		send = func(g memory.GPA, n uint64) error { return r.add(c, g, n) }
+	}
 	var list []memory.Range
 	d.mu.Lock()
 	err := memory.ErrClosed
@@ -138,7 +151,7 @@ func (d *Departure) changed(c *copier) error {
 	d.mu.Unlock()
 	for _, r := range list {
 		if err == nil {
-			err = c.memory(r.GPA, r.Size)
+			err = send(r.GPA, r.Size)
 		}
 	}
 	return err
@@ -221,7 +234,7 @@ func (d *Departure) Freeze(ctx context.Context) error {
 			}
 			vm.become(StatePaused, vm.reason, vm.board)
 		}
-		vm.moving = true
+		vm.moving, d.frozen = true, true
 		return nil
 	})
 }
@@ -263,6 +276,9 @@ func (d *Departure) Stay() error {
 	return d.vm.operate("move", func() error {
 		if d.vm.board != d.board {
 			return nil
+		}
+		if d.remainder.Load().Committed() {
+			return fmt.Errorf("VM %s: cannot resume: %w: it belongs to another node", d.vm.cfg.Name, ErrState)
 		}
 		protection, err := d.end()
 		if protection != nil {

@@ -74,7 +74,7 @@ func TestEvictedVMMigratesWithoutFrames(t *testing.T) {
 		a, err := w.Arrive()
 		require.NoError(t, err)
 		send(t, d, a)
-		require.Zero(t, p.space.Used())
+		require.LessOrEqual(t, p.space.Used(), pageSize, "the pause may overdraw for the vCPU's fault")
 		last := inOrder(t, v.printed(), 0)
 		require.NoError(t, a.Activate(true))
 		printsMore(t, w)

@@ -20,6 +20,9 @@ func (vm *VM) Save(w io.Writer, o SaveOptions) error {
 		if err := vm.in("save", StatePaused); err != nil {
 			return err
 		}
+		if err := vm.board.whole(); err != nil && o.Memory {
+			return err
+		}
 		ctx, done := vm.ctl.cancellable(context.Background())
 		defer done()
 		return boardState{vm.board}.write(stream{ctx: ctx, w: w}, o)

@@ -27,20 +27,21 @@ func (s State) String() string {
 type Cause uint8
 
 const (
-	CauseNone      Cause = iota
-	CauseStop            // the administrator
-	CausePowerOff        // the guest, by ACPI
-	CauseDebugExit       // the guest, by the debug-exit port; Code is what it wrote
-	CauseShutdown        // triple fault
-	CauseGuest           // the guest did what cannot be carried out
-	CauseDeadline        // the run-until deadline has passed
-	CauseHost            // a failure of this hypervisor while it served the VM
-	CauseMoved           // it runs on another machine, which Detail names
+	CauseNone       Cause = iota
+	CauseStop             // the administrator
+	CausePowerOff         // the guest, by ACPI
+	CauseDebugExit        // the guest, by the debug-exit port; Code is what it wrote
+	CauseShutdown         // triple fault
+	CauseGuest            // the guest did what cannot be carried out
+	CauseDeadline         // the run-until deadline has passed
+	CauseHost             // a failure of this hypervisor while it served the VM
+	CauseMoved            // it runs on another machine, which Detail names
+	CauseSourceLost       // part of its memory has not arrived
 )
 
 var causeNames = [...]string{
 	"", "stopped", "powered off", "debug exit", "triple fault",
-	"guest error", "run-until deadline passed", "host error", "moved",
+	"guest error", "run-until deadline passed", "host error", "moved", "the source of its post-copy migration is gone",
 }
 
 // String is the cause in the words of the console.

@@ -21,11 +21,7 @@ func (b *board) startSweep(u *memory.Unprotector) *sweep {
 	s := &sweep{done: make(chan struct{})}
 	go func() {
 		defer close(s.done)
-		defer func() {
-			if p := recover(); p != nil {
-				b.panicked("the removal of write protection", p, debug.Stack(), nil)
-			}
-		}()
+		defer b.survive("the removal of write protection")
 		for !s.stopped.Load() && u.Turn() {
 			runtime.Gosched()
 		}
@@ -38,5 +34,12 @@ func (s *sweep) stop() {
 	if s != nil {
 		s.stopped.Store(true)
 		<-s.done
+	}
+}
+
+// survive is deferred by a goroutine of the board: a panic crashes only the VM.
+func (b *board) survive(what string) {
+	if p := recover(); p != nil {
+		b.panicked(what, p, debug.Stack(), nil)
 	}
 }

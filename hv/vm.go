@@ -158,6 +158,9 @@ func (vm *VM) Stop() error {
 		if err := vm.in("stop", StateRunning, StatePaused, StateCrashed); err != nil {
 			return err
 		}
+		if err := vm.board.needed(); err != nil {
+			return err
+		}
 		r := vm.Reason()
 		if vm.State() != StateCrashed {
 			r = Reason{Cause: CauseStop}

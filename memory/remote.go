@@ -22,6 +22,10 @@ func (s *Space) SetRemote(request func(GPA)) {
 func (s *Space) MarkRemote(ranges ...Range) error {
 	d := s.NewDiscarder()
 	for _, r := range ranges {
+		if !s.MayBeRemote(r.GPA) {
+			d.Finish()
+			return rangeError("mark as remote", r.GPA, r.Size, ErrNotRAM)
+		}
 		if err := errors.Join(s.plugOwned(r.GPA, r.Size), d.Add(r.GPA, r.Size)); err != nil {
 			d.Finish()
 			return err
@@ -48,6 +52,23 @@ func (s *Space) markRemote(g GPA) error {
 	s.pagingOf(c)
 	s.set(c, pageIndex(g), record(Remote))
 	return nil
+}
+
+// MayBeRemote tells whether g is in RAM that only the VM's own threads access, and so may wait for:
+// not in ROM or in a Movable.
+func (s *Space) MayBeRemote(g GPA) bool {
+	sl := s.find(g)
+	return sl != nil && !sl.ReadOnly && !sl.movable()
+}
+
+// IsRemote tells whether the page at g is Remote. It takes no lock.
+func (s *Space) IsRemote(g GPA) bool {
+	sl := s.find(g)
+	if sl == nil {
+		return false
+	}
+	cells := sl.chunk(g).pages.Load()
+	return cells != nil && cells[pageIndex(g)].load().state() == Remote
 }
 
 // request asks the source for a Remote page. c is locked.

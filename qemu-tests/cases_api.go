@@ -30,6 +30,29 @@ pools:
   - {name: main, device: nvme1n1}
 `
 	files, disks := nodeFiles(), nodeDisks()
+	moving := func(name, about string, moves int, how v1.Move) Case {
+		return Case{
+			Name: name, About: about, SMP: 2, Memory: "1G", Timeout: 15 * time.Minute, Exit: Killed, Soak: !how.PostCopy,
+			Config: strings.Replace(node, "pools:", "  - {name: wire, uplinks: [eth1]}\npools:", 1), Files: files, Args: disks,
+			Nodes: 2, LAN: true, Manage: func(ctx context.Context, nodes []*Managed) error {
+				for _, n := range nodes {
+					if err := n.ready(ctx); err != nil {
+						return err
+					}
+					if err := n.Do(ctx, http.MethodPost, "/v1/pools/main/create", client.Any, struct{}{}, nil); err != nil {
+						return err
+					}
+				}
+				err := nodes[0].Do(ctx, http.MethodPost, "/v1/volumes", "", v1.NewVolume{Name: "main/web", Size: 8 << 20}, nil)
+				if err != nil {
+					return err
+				}
+				vm := guestOn("web", v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net=10.9.0.2/24,"+lanServer)
+				vm.NICs[0].Network = "wire"
+				return travel(ctx, nodes, vm, moves, how)
+			},
+		}
+	}
 	long := append(poolCases(files, disks), hotAdds(node, disks)...)
 	if tier.Soak() { // each node proves itself for a minute
 		long = append(long, nodesUpdate(files, disks))
@@ -52,27 +75,8 @@ pools:
 				)
 			},
 		},
-		{
-			Name: "nodes-move", About: "Linux goes from node to node while it works", SMP: 2, Memory: "1G", Timeout: 15 * time.Minute, Exit: Killed, Soak: true,
-			Config: strings.Replace(node, "pools:", "  - {name: wire, uplinks: [eth1]}\npools:", 1), Files: files, Args: disks,
-			Nodes: 2, LAN: true, Manage: func(ctx context.Context, nodes []*Managed) error {
-				for _, n := range nodes {
-					if err := n.ready(ctx); err != nil {
-						return err
-					}
-					if err := n.Do(ctx, http.MethodPost, "/v1/pools/main/create", client.Any, struct{}{}, nil); err != nil {
-						return err
-					}
-				}
-				err := nodes[0].Do(ctx, http.MethodPost, "/v1/volumes", "", v1.NewVolume{Name: "main/web", Size: 8 << 20}, nil)
-				if err != nil {
-					return err
-				}
-				vm := guestOn("web", v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net=10.9.0.2/24,"+lanServer)
-				vm.NICs[0].Network = "wire"
-				return travel(ctx, nodes, vm, tier.Pick(2, 13, 50))
-			},
-		},
+		moving("nodes-move", "Linux goes from node to node while it works", tier.Pick(2, 13, 50), v1.Move{Downtime: emulatedDowntime}),
+		moving("nodes-post-copy", "the same, with too little downtime for pre-copy", 3, v1.Move{Downtime: postCopyDowntime, PostCopy: true}),
 		{
 			Name: "nodes-move-vendors", About: "Linux goes from AMD-V to VT-x and back while it works", SMP: 2, Memory: "512M", Timeout: 20 * time.Minute, Exit: Killed,
 			Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
@@ -84,7 +88,7 @@ pools:
 			Manage: func(ctx context.Context, nodes []*Managed) error {
 				vm := guestOn("web", v1.DefinedDisk{RAM: 1 << 20}, "travel-vendors")
 				vm.CPUID.Baseline = "x86-64-v3"
-				return errors.Join(nodes[0].ready(ctx), nodes[1].ready(ctx), travel(ctx, nodes, vm, 2))
+				return errors.Join(nodes[0].ready(ctx), nodes[1].ready(ctx), travel(ctx, nodes, vm, 2, v1.Move{Downtime: emulatedDowntime}))
 			},
 		},
 	}...)
@@ -196,8 +200,11 @@ func (n *Managed) hasAddress(ctx context.Context, pattern string) error {
 // so that a working guest would be slowed down for long to be moved within less.
 const emulatedDowntime = 1
 
+// postCopyDowntime is shorter than any round on that link.
+const postCopyDowntime = 0.001
+
 // travel moves a VM between two nodes, so many times, and lets it say how it was.
-func travel(ctx context.Context, nodes []*Managed, vm v1.Definition, moves int) error {
+func travel(ctx context.Context, nodes []*Managed, vm v1.Definition, moves int, how v1.Move) error {
 	here, there, path := nodes[0], nodes[1], "/v1/vms/"+vm.Name
 	err := here.Do(ctx, http.MethodPost, "/v1/vms", "", vm, nil)
 	if err == nil {
@@ -208,11 +215,14 @@ func travel(ctx context.Context, nodes []*Managed, vm v1.Definition, moves int) 
 			err = here.read(ctx, vm.Name, `RINGO-STEP`)
 		}
 		var t v1.Task
-		if err == nil {
-			err = here.Do(ctx, http.MethodPost, path+"/move", client.Any, v1.Move{To: there.Address, Downtime: emulatedDowntime}, &t)
+		if how.To = there.Address; err == nil {
+			err = here.Do(ctx, http.MethodPost, path+"/move", client.Any, how, &t)
 		}
 		if err == nil {
 			err = here.Wait(ctx, t.ID, nil)
+		}
+		if err == nil && how.PostCopy {
+			err = here.logs(ctx, `its memory has followed it`)
 		}
 		if err != nil {
 			return fmt.Errorf("move %d, to %s: %w", i+1, there.Name, err)

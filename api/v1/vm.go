@@ -77,6 +77,7 @@ type Move struct {
 	Downtime float64 `json:"downtime,omitempty" minimum:"0" maximum:"3600" doc:"longest downtime in seconds; nothing: 0.1"`
 	Limit    uint64  `json:"limit,omitempty" doc:"bytes a second that may be sent while the guest runs; nothing: no limit"`
 	Check    bool    `json:"check,omitempty" doc:"only run the precheck"`
+	PostCopy bool    `json:"post-copy,omitempty" doc:"if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM"`
 }
 
 // DiskTraffic counts what the guest asked of a disk since the last start.

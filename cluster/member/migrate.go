@@ -43,6 +43,10 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 		return fmt.Errorf("VM %s: %w: %s", name, ErrSameNode, to)
 	}
 	o.To = to
+	o.Abandoned = func() bool {
+		now := m.VM(name)
+		return now != nil && now.Epoch > v.Epoch && (now.Owner != to || !now.On)
+	}
 	return m.c.Node.Migrations.MigrateHA(ctx, name, v.Epoch, open, o, func(ctx context.Context, why error) error { return s.commitMigration(ctx, v, to, why) })
 }
 

@@ -15,6 +15,10 @@ import (
 // Incoming is a VM that can be received: an hv.Arrival.
 type Incoming interface {
 	hv.Content
+	// MayWait tells whether Memory may wait for frames. Cancel ends that.
+	MayWait() bool
+	// Postpone marks the pages that post-copy will bring, before State.
+	Postpone([]memory.Range) (*hv.Missing, error)
 	State([]byte) error
 	// Activate commits the migration: it durably makes the VM this node's, and resumes it. After an
 	// error it is not committed, except that ErrUnrecorded leaves that open.
@@ -48,8 +52,9 @@ const refusalExpiry = 24 * time.Hour
 type Destination struct {
 	Host Host
 
-	mu       sync.Mutex // protects outcomes
+	mu       sync.Mutex // protects the maps, which are by the ID of the migration
 	outcomes map[string]*outcome
+	fetchers map[string]*fetcher
 }
 
 // ErrUnrecorded says that the destination could not record the commit, so only its restart shows
@@ -142,7 +147,7 @@ func (t *Destination) Serve(c io.ReadWriter) error {
 		return err
 	}
 	switch k {
-	case kindAsk, kindForget:
+	case kindAsk, kindForget, kindChannel:
 		return t.reply(l, k, p)
 	case kindHello:
 		var h Hello
@@ -163,6 +168,9 @@ func (t *Destination) reply(l *stream, k kind, p []byte) error {
 	if name := t.Host.Name(); q.Node != name {
 		return l.refuse(fmt.Errorf("this is node %s, and the question is for %s", name, q.Node))
 	}
+	if k == kindChannel {
+		return t.serveChannel(l, q)
+	}
 	if k == kindAsk {
 		runs, err := t.resolve(q.ID)
 		if err != nil {
@@ -179,18 +187,25 @@ func (t *Destination) reply(l *stream, k kind, p []byte) error {
 // receive runs the destination side of a migration. Every failure here is reported to the source.
 func (t *Destination) receive(l *stream, h *Hello) (err error) {
 	obstacles := t.Host.Obstacles(h)
-	if h.Version != Version {
+	if h.Version != h.version() {
 		obstacles = append(obstacles, fmt.Sprintf("this node speaks version %d of the protocol, the other one %d; update the older one", Version, h.Version))
 	}
+	a := answer{Obstacles: obstacles, SharedImages: h.SharedImages, PostCopy: h.PostCopy}
 	if len(obstacles) > 0 || h.Check {
-		return l.sendJSON(kindAnswer, answer{Obstacles: obstacles, SharedImages: h.SharedImages})
+		return l.sendJSON(kindAnswer, a)
 	}
 	vm, err := t.Host.Prepare(h)
 	if err != nil {
-		return errors.Join(err, l.refuse(err))
+		a.Obstacles = []string{err.Error()}
+		return errors.Join(err, l.sendJSON(kindAnswer, a))
+	}
+	var pages *fetcher
+	if h.PostCopy {
+		pages = t.newFetcher(h.ID)
 	}
 	runs := false
 	defer func() {
+		pages.decided(runs)
 		if !runs {
 			_, open := t.resolve(h.ID)
 			err = errors.Join(err, vm.Cancel())
@@ -200,10 +215,11 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 		}
 		t.Host.Ended(h, runs)
 	}()
-	if err := l.sendJSON(kindAnswer, answer{Node: t.Host.Name(), SharedImages: h.SharedImages}); err != nil {
+	a.Node, a.Heartbeats = t.Host.Name(), h.Heartbeats && vm.MayWait()
+	if err := l.sendJSON(kindAnswer, a); err != nil {
 		return err
 	}
-	if err := l.receiveVM(vm); err != nil {
+	if err := l.receiveVM(vm, pages, a.Heartbeats); err != nil {
 		return err
 	}
 	k, p, err := l.receive(nil)
@@ -247,7 +263,11 @@ func (l *stream) refuse(err error) error {
 }
 
 // receiveVM applies content until the VM's state has arrived and is loaded.
-func (l *stream) receiveVM(vm Incoming) error {
+func (l *stream) receiveVM(vm Incoming, pages *fetcher, heartbeats bool) error {
+	var content hv.Content = vm
+	if heartbeats {
+		content = patient{vm, l}
+	}
 	buf, plain := make([]byte, maxMessage), []byte(nil)
 	for {
 		k, p, err := l.receive(buf)
@@ -257,8 +277,13 @@ func (l *stream) receiveVM(vm Incoming) error {
 		switch k {
 		case kindRound:
 			err = l.sendNow(kindRound)
+		case kindPostponed:
+			err = pages.announced(p)
 		case kindState:
-			if err = vm.State(p); err != nil {
+			if err = pages.start(vm); err == nil {
+				err = vm.State(p)
+			}
+			if err != nil {
 				return errors.Join(err, l.refuse(err))
 			}
 			return l.sendJSON(kindAnswer, answer{})
@@ -266,7 +291,7 @@ func (l *stream) receiveVM(vm Incoming) error {
 			if k == kindCompressed && plain == nil {
 				plain = make([]byte, maxChunk)
 			}
-			if err = applyContent(vm, k, p, plain); err != nil {
+			if err = applyContent(content, k, p, plain); err != nil {
 				return err
 			}
 		}

@@ -18,7 +18,11 @@
 // For an HA VM the source sends "hold" in the place of "go". The cluster log then commits or aborts
 // the migration, whatever happens to the connection.
 //
+// With post-copy, the memory of a guest that does not converge stays behind at the switchover. The
+// destination fetches it (fetcher) from the source (PageServer) on two further connections, which
+// have no part in the commit.
+//
 // The caller must authenticate and encrypt the connection.
 //
-// Imports allowed: hv, memory.
+// Imports allowed: hv, internal/wait, memory.
 package migrate

@@ -28,6 +28,14 @@ const (
 	kindHold       kind = 'c' // the same, but the cluster log commits; answered
 	kindAsk        kind = 'q' // question as JSON; answered
 	kindForget     kind = 'f' // question as JSON: the source will not ask again; answered
+	kindAlive      kind = 'l' // a heartbeat of a side that waits for memory
+
+	// Post-copy.
+	kindPostponed kind = 'o' // ranges (address 8, length 8) that are fetched after the switchover
+	kindChannel   kind = 'n' // question as JSON: the connection is for fetching pages; answered
+	kindFetch     kind = 'w' // ranges; answered by pages, or by a refusal
+	kindPages     kind = 'x' // the content of those ranges
+	kindFetched   kind = 'e' // the destination needs no more pages
 )
 
 const (
@@ -50,6 +58,7 @@ type stream struct {
 	throttle       *throttle // nil: no limit
 	compressor     compressor
 	flushed        time.Time // by ZeroDisk
+	listener       *listener // reads r, or nil
 }
 
 // flushInterval is how long zeroes of a disk may wait in the buffer.
@@ -131,6 +140,13 @@ func (l *stream) sendJSON(k kind, v any) error {
 
 // receive reads a message into buf, or into a new buffer if buf is too small.
 func (l *stream) receive(buf []byte) (kind, []byte, error) {
+	if l.listener != nil {
+		return l.listener.next()
+	}
+	return l.read(buf)
+}
+
+func (l *stream) read(buf []byte) (kind, []byte, error) {
 	var head [5]byte
 	if _, err := io.ReadFull(l.r, head[:]); err != nil {
 		return 0, nil, err

@@ -180,3 +180,10 @@ func ask(t *testing.T, target *Destination) bool {
 	require.NoError(t, err)
 	return runs
 }
+
+func (g *guest) Postpone() *hv.Remainder { panic("this guest has no post-copy") }
+
+func (c *copied) MayWait() bool { return false }
+func (c *copied) Postpone([]memory.Range) (*hv.Missing, error) {
+	return nil, errors.New("this guest has no post-copy")
+}

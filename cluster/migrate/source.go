@@ -15,6 +15,10 @@ import (
 // Version is that of the protocol.
 const Version = 3
 
+// postCopyVersion is in the Hello of a migration that may use post-copy, so that a destination without
+// it refuses before it prepares anything.
+const postCopyVersion = 4
+
 // Hello describes the VM to the destination.
 type Hello struct {
 	Version    int    `json:"version"`
@@ -36,6 +40,10 @@ type Hello struct {
 	// source flushes them once it is frozen. The destination must confirm that it reads their
 	// tables only after that; earlier versions do neither.
 	SharedImages bool `json:"sharedImages,omitempty"`
+	// PostCopy says that the source may switch to post-copy.
+	PostCopy bool `json:"postCopy,omitempty"`
+	// Heartbeats says that the source takes heartbeats from a destination that waits for frames.
+	Heartbeats bool `json:"heartbeats,omitempty"`
 	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
@@ -47,6 +55,9 @@ type answer struct {
 	Runs      bool     `json:"runs,omitempty"`
 	// SharedImages confirms Hello.SharedImages.
 	SharedImages bool `json:"sharedImages,omitempty"`
+	// PostCopy confirms Hello.PostCopy, and Heartbeats says that some may come.
+	PostCopy   bool `json:"postCopy,omitempty"`
+	Heartbeats bool `json:"heartbeats,omitempty"`
 }
 
 // question is about one migration, and names its destination: the address may belong to another
@@ -54,6 +65,8 @@ type answer struct {
 type question struct {
 	ID   string `json:"id"`
 	Node string `json:"node"`
+	// Urgent marks the channel of post-copy that is for the pages which the VM waits for.
+	Urgent bool `json:"urgent,omitempty"`
 }
 
 // PrecheckError lists all reasons why a VM cannot be migrated.
@@ -68,6 +81,8 @@ type Outgoing interface {
 	Copy(hv.Content) (uint64, error)
 	// Slow throttles the VM to the given percentage of its time.
 	Slow(percent uint32) error
+	// Postpone switches to post-copy.
+	Postpone() *hv.Remainder
 	Freeze(context.Context) error
 	Ran() bool
 	State() ([]byte, error)
@@ -81,6 +96,8 @@ type Options struct {
 	// Limit is the bandwidth in bytes a second while the VM runs; 0 is unlimited. It does not apply
 	// once the VM is frozen.
 	Limit uint64
+	// PostCopy, if set, serves the memory of a guest that does not converge, after the switchover.
+	PostCopy *PageServer
 	// Progress is called now and then with the bytes sent and a lower bound of the total.
 	Progress func(sent, total uint64)
 	// ReportDowntime is called with the time for which the VM was frozen, once it runs on the
@@ -99,16 +116,6 @@ type Options struct {
 const (
 	// DefaultDowntime is short enough that no network connection of the guest notices.
 	DefaultDowntime = 100 * time.Millisecond
-	// maxRounds is the number of rounds after which pre-copy counts as not converging, however much
-	// the guest is throttled.
-	maxRounds = 30
-	// minShrink is how much shorter a round must be than the one before, in percent. Otherwise the
-	// guest's CPU time is halved (auto-converge).
-	minShrink = 30
-	// negligibleDivisor gives the fraction of the downtime that is not worth another round. Above
-	// it, rounds continue while they shrink, so that most guests are frozen for much less than
-	// allowed.
-	negligibleDivisor = 20
 	// freezeTimeout is how long freezing the VM may take.
 	freezeTimeout = 10 * time.Second
 )
@@ -128,17 +135,27 @@ func Check(c io.ReadWriter, h Hello) error {
 	return err
 }
 
-// handshake sends Hello and returns the destination's name.
-func handshake(l *stream, h Hello) (target string, err error) {
-	h.Version = Version
+// handshake sends Hello and returns the destination's answer.
+func handshake(l *stream, h Hello) (answer, error) {
+	h.Version, h.Heartbeats = h.version(), true
 	if err := l.sendJSON(kindHello, h); err != nil {
-		return "", err
+		return answer{}, err
 	}
 	a, err := l.expectOK()
+	if h.PostCopy && !a.PostCopy && errors.As(err, new(PrecheckError)) {
+		return a, PrecheckError{"the other node's version of Ringo has no post-copy migration; update that node first, or migrate without post-copy"}
+	}
 	if err == nil && h.SharedImages && !a.SharedImages {
 		err = PrecheckError{"the other node's version of Ringo would lose writes to the VM's qcow2 image on a LUN; update that node first, or shut the VM down"}
 	}
-	return a.Node, err
+	return a, err
+}
+
+func (h *Hello) version() int {
+	if h.PostCopy {
+		return postCopyVersion
+	}
+	return Version
 }
 
 // expectOK reads an answer, and returns a refusal as an error.
@@ -154,7 +171,8 @@ func (l *stream) expectOK() (a answer, err error) {
 
 // Send migrates a VM. If it returns nil, the VM runs on the destination and must not run here any
 // more. After ErrInDoubt it stays frozen until Ask has said where it runs. After any other error it
-// still belongs to the source.
+// still belongs to the source. After a switch to post-copy the destination needs the VM's memory
+// until PageServer.Wait returns.
 func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options) error {
 	l := newStream(c)
 	l.progress = func(sent uint64) {
@@ -162,38 +180,28 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 			o.Progress(sent, max(sent, vm.Size()))
 		}
 	}
-	target, err := handshake(l, h)
+	h.PostCopy = o.PostCopy != nil
+	a, err := handshake(l, h)
 	if err != nil {
 		return err
 	}
-	if err := precopy(ctx, l, vm, &o); err != nil {
+	if a.Heartbeats {
+		defer l.listen(c)()
+	}
+	var postpone func() error
+	if h.PostCopy {
+		postpone = func() error { return o.PostCopy.start(ctx, vm.Postpone(), question{ID: h.ID, Node: a.Node}) }
+	}
+	if err := precopy(ctx, l, vm, &o, postpone); err != nil {
 		return err
 	}
 	if o.BeforeFreeze != nil {
-		if err := o.BeforeFreeze(target); err != nil {
+		if err := o.BeforeFreeze(a.Node); err != nil {
 			return err
 		}
 	}
-	frozen, cancel := context.WithTimeout(ctx, freezeTimeout)
-	defer cancel()
 	frozenAt := time.Now()
-	if err := vm.Freeze(frozen); err != nil {
-		return err
-	}
-	if _, err := vm.Copy(l); err != nil {
-		return err
-	}
-	state, err := vm.State()
-	if err == nil {
-		err = l.sendNow(kindState, state)
-	}
-	if err == nil {
-		_, err = l.expectOK()
-	}
-	if err == nil {
-		err = ctx.Err() // the last moment to cancel it
-	}
-	if err != nil {
+	if err := stopAndCopy(ctx, l, vm, &o); err != nil {
 		return err
 	}
 	run := byte(0)
@@ -225,6 +233,39 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	}
 }
 
+// stopAndCopy freezes the VM, and sends the last round and its state.
+func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error {
+	frozen, cancel := context.WithTimeout(ctx, freezeTimeout)
+	defer cancel()
+	if err := vm.Freeze(frozen); err != nil {
+		return err
+	}
+	if l.listener != nil {
+		l.listener.deadline.Store(new(time.Now().Add(max(freezeTimeout, o.Downtime))))
+	}
+	_, err := vm.Copy(l)
+	if err == nil && o.PostCopy.Remainder() != nil {
+		err = o.PostCopy.announce(l, o.Progress)
+	}
+	var state []byte
+	if err == nil {
+		state, err = vm.State()
+	}
+	if err == nil {
+		err = l.sendNow(kindState, state)
+	}
+	if err == nil {
+		_, err = l.expectOK()
+	}
+	switch {
+	case l.listener != nil && l.listener.starved.Load():
+		return errStarved
+	case err != nil:
+		return err
+	}
+	return ctx.Err() // the last moment to cancel it
+}
+
 // commitByCluster sends "hold", and has the cluster log commit or abort.
 func (l *stream) commitByCluster(ctx context.Context, run byte, commit func(context.Context, error) error) error {
 	err := l.sendNow(kindHold, []byte{run})
@@ -232,75 +273,6 @@ func (l *stream) commitByCluster(ctx context.Context, run byte, commit func(cont
 		_, err = l.expectOK()
 	}
 	return commit(ctx, err)
-}
-
-// precopy sends rounds until the next one fits into the downtime and they no longer shrink. A guest
-// that dirties memory as fast as it is sent is throttled.
-func precopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error {
-	limit := o.Downtime
-	if limit == 0 {
-		limit = DefaultDowntime
-	}
-	speed, last := uint32(100), time.Duration(0)
-	l.throttle = &throttle{ctx: ctx, limit: o.Limit}
-	defer func() { l.throttle = nil }()
-	for round := range maxRounds {
-		begun, rested := time.Now(), l.throttle.slept
-		_, err := vm.Copy(l)
-		if err == nil {
-			err = l.sendNow(kindRound)
-		}
-		if err == nil {
-			err = l.awaitRoundAck()
-		}
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
-			return err
-		}
-		// The data dirtied during this round takes at most about as long, and has no bandwidth
-		// limit.
-		took := time.Since(begun) - (l.throttle.slept - rested)
-		shrinks := took <= last*(100-minShrink)/100
-		if round == 1 && took > limit && o.Downtime == 0 { // no throttling shortens the round trip
-			roundTrip, err := l.roundTrip()
-			if err != nil {
-				return err
-			}
-			limit += roundTrip
-		}
-		if round > 0 && took <= limit && (!shrinks || took <= limit/negligibleDivisor) {
-			return nil
-		}
-		if round > 1 && took > limit && !shrinks && speed > 1 {
-			speed /= 2
-			if err := vm.Slow(speed); err != nil {
-				return err
-			}
-		}
-		last = took
-	}
-	return ErrNotConverging
-}
-
-// roundTrip times an empty round.
-func (l *stream) roundTrip() (time.Duration, error) {
-	begun, rested := time.Now(), l.throttle.slept
-	err := l.sendNow(kindRound)
-	if err == nil {
-		err = l.awaitRoundAck()
-	}
-	return time.Since(begun) - (l.throttle.slept - rested), err
-}
-
-// awaitRoundAck waits until the destination has processed a round.
-func (l *stream) awaitRoundAck() error {
-	k, _, err := l.receive(nil)
-	if err == nil && k != kindRound {
-		err = fmt.Errorf("%w: %q in the place of the end of a round", ErrProtocol, k)
-	}
-	return err
 }
 
 // Ask resolves an in-doubt migration by asking the destination. It fails if another node answers.
@@ -318,7 +290,7 @@ func Forget(c io.ReadWriter, id, target string) error {
 
 func query(c io.ReadWriter, k kind, id, target string) (answer, error) {
 	l := newStream(c)
-	if err := l.sendJSON(k, question{id, target}); err != nil {
+	if err := l.sendJSON(k, question{ID: id, Node: target}); err != nil {
 		return answer{}, err
 	}
 	return l.expectOK()

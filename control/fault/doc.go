@@ -2,7 +2,7 @@
 //
 // Imports allowed: api/bundle, api/v1, cluster/agent, cluster/agent/shared, cluster/core/state,
 // cluster/member, cluster/migrate, hv, memory/budget, node, node/admission, node/errdefs, node/log,
-// node/snapshot, node/storage, node/storage/hostdisk, node/store, node/vm, storage/block,
-// storage/catalog, storage/clusterpool, storage/diskimage, storage/imagefile, storage/medium,
-// storage/pool, storage/qcow2.
+// node/migration, node/snapshot, node/storage, node/storage/hostdisk, node/store, node/vm,
+// storage/block, storage/catalog, storage/clusterpool, storage/diskimage, storage/imagefile,
+// storage/medium, storage/pool, storage/qcow2.
 package fault

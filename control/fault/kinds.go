@@ -13,6 +13,7 @@ import (
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/node/errdefs"
+	"ringo/node/migration"
 	"ringo/node/snapshot"
 	"ringo/node/storage"
 	"ringo/node/storage/hostdisk"
@@ -85,6 +86,7 @@ var kinds = []struct {
 	{store.ErrChanged, Stale, "look at it again"},
 	{errdefs.ErrNoSettings, Unavailable, "start the node with a sound bundle"},
 	{store.ErrUnusable, Unavailable, "the node's log says what is wrong with the disk of the settings"},
+	{migration.ErrPostCopy, Conflict, "look at the VM on the destination, and start it there if it has crashed"},
 	{hv.ErrMoving, Conflict, "cancel the migration first"},
 	{hv.ErrState, Conflict, "look at the VM's state"},
 	{admission.ErrNoMemory, Conflict, "stop another VM, or give this one less memory"},

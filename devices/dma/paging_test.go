@@ -30,9 +30,10 @@ type controller struct {
 	*pagingtest.VM
 	disk *diskiotest.Disk
 	// start issues request number tag. ended counts the requests that have succeeded so far.
-	start  func(tag int, write bool, offset uint64, at memory.GPA, n int)
-	ended  func() int
-	settle func() // runs the deferred turns
+	start     func(tag int, write bool, offset uint64, at memory.GPA, n int)
+	ended     func() int
+	settle    func()     // runs the deferred turns
+	setMaster func(bool) // only of AHCI
 }
 
 var controllers = map[string]func(*testing.T, *controller){"virtio": plugVirtio, "ahci": plugAHCI, "nvme": plugNVMe}
@@ -98,7 +99,7 @@ func plugAHCI(t *testing.T, c *controller) {
 		}
 		return n
 	}
-	c.settle = g.Settle
+	c.settle, c.setMaster = g.Settle, g.SetMaster
 }
 
 func plugNVMe(t *testing.T, c *controller) {
@@ -161,6 +162,28 @@ func TestCompletionNeverWaitsForSwap(t *testing.T) {
 			c.expect(t, data, diskiotest.Pattern(0, 0, 3*page))
 		})
 	}
+}
+
+// The same for a command that was in swap before the controller has fetched it.
+func TestAHCIFetchesWithoutItsLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &controller{VM: pagingtest.NewVM(t, ram, noQuota), disk: diskiotest.NewDisk(1<<30, 512)}
+		plugAHCI(t, c)
+		c.disk.Stall = true
+		c.start(0, false, 0, data, page)
+		c.setMaster(false)
+		c.start(1, false, page, data+page, page)
+		c.SwapOut()
+		go c.setMaster(true)
+		synctest.Wait()
+		require.Equal(t, 1, c.Swap.Pending())
+		require.Equal(t, 1, c.disk.Release())
+		c.Swap.Hold(false)
+		synctest.Wait()
+		c.disk.Release()
+		c.settle()
+		require.Equal(t, 2, c.ended())
+	})
 }
 
 // The completion finds its pages in swap, and the deferred turn has to wait for them.

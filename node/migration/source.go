@@ -20,11 +20,15 @@ type Options struct {
 	migrate.Options
 	To    string // address of the destination
 	Check bool   // only run the precheck
+	// AllowPostCopy lets a migration that does not converge switch to post-copy.
+	AllowPostCopy bool
+	// Abandoned tells, after the commit, whether the VM has ended on the destination. It may be nil.
+	Abandoned func() bool
 }
 
 // Migrate sends a running local VM to another node, with its definition and its local disks. An
 // error of the type migrate.Obstacles has all that the precheck has found. After any error but
-// errdefs.ErrClosing the VM is here as before.
+// errdefs.ErrClosing and ErrPostCopy the VM is here as before.
 func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Options) error {
 	v, err := m.env.VMs.Find(name)
 	if err != nil {
@@ -33,6 +37,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 	if v.IsHA() {
 		return fmt.Errorf("VM %s: %w, which migrates it by itself", name, vm.ErrHA)
 	}
+	defer o.preparePostCopy(dial).Close()
 	return m.begin(ctx, v, 0, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
 		r := &store.Migration{ID: h.ID, VM: name, Stage: store.InDoubt, Address: o.To}
 		for _, i := range slices.Sorted(maps.Keys(h.Disks)) {
@@ -47,7 +52,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		o.ReportDowntime = func(t time.Duration) {
 			v.Log().Logf(log.LevelInfo, "VM %s: downtime of its migration: %v", name, t.Round(100*time.Microsecond))
 		}
-		err := migrate.Send(ctx, conn, *h, out.Departure, o.Options)
+		err := migrate.Send(ctx, conn, *h, out, o.Options)
 		if errors.Is(err, migrate.ErrInDoubt) {
 			v.Log().Logf(log.LevelWarn, "VM %s: %v; it stays paused until %s has said whether it runs there", name, err, o.To)
 			runs, unresolved := m.resolveInDoubt(v, dial, r)
@@ -61,7 +66,11 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		if err != nil {
 			return errors.Join(err, m.abort(v, out, r, err))
 		}
-		return m.cleanupSource(v, out, dial, r)
+		if o.PostCopy.Remainder() != nil {
+			_, _ = m.records.SetStage(r.ID, store.Committed) // cleanupSource repeats it, and reports an error
+			err = m.servePages(v, &o)
+		}
+		return errors.Join(err, m.cleanupSource(v, out, dial, r))
 	})
 }
 
@@ -76,6 +85,7 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 	if !v.IsHA() {
 		return fmt.Errorf("VM %s: the cluster does not have it", name)
 	}
+	defer o.preparePostCopy(dial).Close()
 	return m.begin(ctx, v, epoch, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
 		proposed := false
 		o.Commit = func(ctx context.Context, why error) error {
@@ -92,18 +102,30 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 		if err != nil && !proposed {
 			m.env.VMs.HA().Run(v)
 		}
+		if o.PostCopy.Remainder() == nil || !proposed {
+			return err
+		}
+		if err == nil {
+			return m.servePages(v, &o)
+		}
+		_ = o.PostCopy.Wait(o.Abandoned) // a commit that is in doubt may still be applied
 		return err
 	})
 }
 
 // begin connects, and then runs either the precheck or send.
 func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer, o Options, send func(io.ReadWriter, *migrate.Hello, *vm.Outgoing) error) error {
+	if !o.Check {
+		if err := v.AwaitMemory(ctx); err != nil {
+			return err
+		}
+	}
 	described := v.Definition()
 	h, err := m.hello(v)
 	if err != nil {
 		return err
 	}
-	h.Epoch = epoch
+	h.Epoch, h.PostCopy = epoch, o.AllowPostCopy
 	conn, err := dial(ctx)
 	if err != nil {
 		return fmt.Errorf("VM %s: migrate to %s: %w", v.Name(), o.To, err)

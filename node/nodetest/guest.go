@@ -10,8 +10,8 @@ import (
 //
 //	talk   prints "ready" and echoes; a typed Q turns it off, C is a triple
 //	       fault, R resets it, E ends it by the debug-exit port with code 7,
-//	       P prints 26 lines, T prints until it is stopped; the power button
-//	       turns it off
+//	       P prints 26 lines, T prints until it is stopped; W checks and
+//	       rewrites 4 MiB and prints w, or ! if a page is stale; the power button turns it off
 //	deaf   is talk without an ear for the power button, until L is typed: then it
 //	       forgets that the button was pressed and listens, as ACPICA does
 //	crash  is a triple fault at once
@@ -89,7 +89,7 @@ func handleSerial(a *asm.Asm) {
 	a.Jcc(asm.E, "taken")
 	a.Mov(asm.DX, asm.Imm(layout.COM1Port))
 	a.In(asm.AL, asm.DX)
-	for _, k := range "QCREPTL" {
+	for _, k := range "QCREPTLW" {
 		a.Cmp(asm.AL, asm.Imm(k))
 		a.Jcc(asm.E, string(k))
 	}
@@ -123,6 +123,35 @@ func handleSerial(a *asm.Asm) {
 	a.Label("T")
 	a.Out(asm.DX, asm.AL)
 	a.Jmp("T")
+	rewrite(a)
+}
+
+// rewrite stamps each page of a range with the number of its calls and the address, and checks the last stamps.
+func rewrite(a *asm.Asm) {
+	const calls, from, to = 0x1F_0000, 0x20_0000, 0x60_0000
+	page, address := asm.Mem{Base: asm.EBX}, asm.Mem{Base: asm.EBX, Disp: 4}
+	a.Label("W")
+	a.Mov(asm.ECX, asm.Abs(calls))
+	a.Mov(asm.EBX, asm.Imm(from))
+	a.Label("page")
+	a.Cmp(page, asm.ECX)
+	a.Jcc(asm.NE, "stale")
+	a.Inc(page.Dword())
+	a.Cmp(asm.ECX, asm.Imm(0))
+	a.Jcc(asm.E, "stamp")
+	a.Cmp(address, asm.EBX)
+	a.Jcc(asm.NE, "stale")
+	a.Label("stamp")
+	a.Mov(address, asm.EBX)
+	a.Add(asm.EBX, asm.Imm(0x1000))
+	a.Cmp(asm.EBX, asm.Imm(to))
+	a.Jcc(asm.NE, "page")
+	a.Inc(asm.Abs(calls).Dword())
+	write(a, "w")
+	a.Jmp("serial")
+	a.Label("stale")
+	write(a, "!")
+	a.Jmp("serial")
 }
 
 // handleSCI turns the machine off at the power button.

@@ -134,10 +134,14 @@ func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress f
 	if err != nil {
 		return err
 	}
+	stop := context.AfterFunc(ctx, func() { _ = in.Cancel() }) // a dynamic VM may be waiting for frames
 	state, err := f.Restore(in, func(n uint64) error {
 		progress(n)
 		return ctx.Err()
 	})
+	if !stop() {
+		err = ctx.Err()
+	}
 	if err == nil {
 		err = in.State(state)
 	}

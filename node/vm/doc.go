@@ -10,7 +10,7 @@
 // control's, Manager.mu.
 //
 // Imports allowed: api/bundle, config/settings, hv, hv/cpuid, internal/oplock, internal/wait,
-// machine, machine/nvram, memory/budget, network/ether, network/switch, node/admission,
+// machine, machine/nvram, memory, memory/budget, network/ether, network/switch, node/admission,
 // node/errdefs, node/log, node/network, node/overcommit, node/storage, node/storage/san,
 // node/store, node/terminal, storage/block, storage/catalog, storage/clusterpool, storage/qos,
 // storage/relocate.

@@ -184,10 +184,12 @@ func (h *HA) Run(v *VM) {
 }
 
 // Destroy powers an HA VM off and removes it. When it returns, the VM writes to no disk any more.
+// The source of a post-copy migration is removed once the destination has its memory.
 func (h *HA) Destroy(v *VM) {
 	m := h.manager
 	v.update(func(l *lifecycle) { l.deleted = true })
 	v.backends.sever() // a qcow2 image would wait minutes to write its tables
+	v.retire()
 	v.destroy()
 	for v.instances.held() > 0 { // what did not stop in time may still write to a disk
 		v.backends.sever()

@@ -49,6 +49,12 @@ func (v *VM) handleCrash(r hv.Reason) {
 		report = "\n" + r.Report.String()
 	}
 	v.log.Logf(log.LevelError, "VM %s: crashed: %s%s", d.Name, r, report)
+	if r.Cause == hv.CauseSourceLost && v.IsHA() { // a node has failed, not the guest
+		_ = v.machine().Stop()
+		v.releaseIfOff()
+		v.scheduleRestart("the cluster wants it to run here")
+		return
+	}
 	if d.OnCrash == bundle.CrashKeep {
 		v.log.Logf(log.LevelInfo, "VM %s: kept for inspection (on-crash: keep)", d.Name)
 		return

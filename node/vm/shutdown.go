@@ -32,8 +32,12 @@ func (m *Manager) beginClosing() {
 }
 
 // ShutDown asks all guests to shut down, and powers off those that have not after
-// ShutdownTimeout. No VM starts afterwards, unless ctx ends first.
+// ShutdownTimeout. No VM starts afterwards, unless ctx ends first. It waits for post-copy
+// migrations from this node.
 func (m *Manager) ShutDown(ctx context.Context) error {
+	if err := m.AwaitPostCopy(ctx); err != nil {
+		return err
+	}
 	m.beginClosing()
 	w := m.Watch()
 	defer w.Close()
@@ -54,6 +58,10 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 			m.closing.Store(false)
 			return ctx.Err()
 		}
+	}
+	if err := m.AwaitPostCopy(ctx); err != nil { // one may have switched over meanwhile
+		m.closing.Store(false)
+		return err
 	}
 	if left := m.namesOn(); len(left) > 0 {
 		m.env.Log.Warnf("turned off, since they did not shut down in %s: %s", ShutdownTimeout, strings.Join(left, ", "))

@@ -32,6 +32,7 @@ type VM struct {
 	log       *log.Source
 	pager     atomic.Pointer[overcommit.Guest] // of its last dynamic run, or nil
 	ha        *haState                         // nil for a VM of ringo.yaml
+	postCopy  postCopy
 
 	drives [bundle.MaxCDROMs]cdDrive
 

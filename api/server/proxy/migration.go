@@ -90,7 +90,8 @@ func AcceptMigration(c net.Conn, r io.Reader) (io.ReadWriteCloser, error) {
 	return upgraded, err
 }
 
-// migrationConn is the connection of a live migration. It fails after idle without progress.
+// migrationConn is the connection of a live migration. It fails after idle without progress in
+// either direction: a heartbeat keeps a write alive.
 type migrationConn struct {
 	net.Conn
 	r    io.Reader
@@ -98,7 +99,7 @@ type migrationConn struct {
 }
 
 func (p *migrationConn) Read(b []byte) (int, error) {
-	_ = p.SetReadDeadline(time.Now().Add(p.idle))
+	_ = p.SetDeadline(time.Now().Add(p.idle))
 	return p.r.Read(b)
 }
 
@@ -107,7 +108,7 @@ func (p *migrationConn) Read(b []byte) (int, error) {
 func (p *migrationConn) Write(b []byte) (n int, err error) {
 	const piece = 64 << 10
 	for n < len(b) && err == nil {
-		_ = p.SetWriteDeadline(time.Now().Add(p.idle))
+		_ = p.SetDeadline(time.Now().Add(p.idle))
 		var written int
 		written, err = p.Conn.Write(b[n:min(n+piece, len(b))])
 		n += written

@@ -46,12 +46,14 @@ export async function move(vm) {
 	const to = others.length ? h("select", null, others.map(m => h("option", {value: m.name}, `${m.name}, ${size(m.memory.free)} free`)))
 		: h("input", {required: true, maxlength: 255, placeholder: "address of the node", autocapitalize: "none", spellcheck: "false"})
 	if (!others.length) to.value = localStorage.getItem("moved to") ?? ""
+	const postCopy = h("input", {type: "checkbox"})
 	const yes = await ask(`Migrate ${vm.name} to another node`, h("div", null, h("label", null, "To", to),
+		h("label", {class: "check"}, postCopy, "Use post-copy if it does not converge; a failure of either node then crashes it"),
 		h("p", {class: "hint"}, vm.protected ? "It runs on meanwhile." : "It runs on meanwhile. Its volumes and its definition go with it.")), "Migrate", {result: async () => {
-		const there = to.value.trim()
-		await finished((await call("POST", at(vm.node) + path("vms", vm.name, "move"), {to: there, check: true}, any)).id, at(vm.node))
+		const there = to.value.trim(), options = postCopy.checked ? {"post-copy": true} : {}
+		await finished((await call("POST", at(vm.node) + path("vms", vm.name, "move"), {to: there, check: true, ...options}, any)).id, at(vm.node))
 		if (!others.length) localStorage.setItem("moved to", there)
-		await send(vm, there)
+		await send(vm, there, options)
 	}})
 	if (yes) say(`${vm.name} is on its way.`)
 }

@@ -23,11 +23,11 @@ export function onMoves(f) {
 const tell = end => { for (const f of [...listeners]) f(end) }
 
 // send moves a running VM to another node. It returns when that has begun.
-export async function send({name: vm, node}, to) {
-	const task = await call("POST", at(node) + path("vms", vm, "move"), {to}, any)
+export async function send({name: vm, node}, to, options) {
+	const task = await call("POST", at(node) + path("vms", vm, "move"), {to, ...options}, any)
 	const from = node ?? state.node.name
 	const k = key(vm, from)
-	const m = {vm, from, to, task: at(node) + path("tasks", task.id), part: 0}
+	const m = {vm, from, to, task: at(node) + path("tasks", task.id), part: 0, postCopy: options?.["post-copy"]}
 	moves.set(k, m)
 	tell(false)
 	follow(m).catch(say).finally(() => {
@@ -62,7 +62,7 @@ async function follow(m) {
 		}
 		if (task.state === "done") return say(`${m.vm} runs on ${m.to}.`)
 		if (task.state === "canceled") return say(`${m.vm} stays where it is.`)
-		if (task.state === "failed") throw new Error(`${m.vm} stays where it is: ${task.error?.found ?? "the migration has failed"}`)
+		if (task.state === "failed") throw new Error(`${m.vm} ${m.postCopy ? "was not migrated in full" : "stays where it is"}: ${task.error?.found ?? "the migration has failed"}`)
 		m.part = task.total ? task.done / task.total : 0
 		tell(false)
 	}

@@ -1,0 +1,150 @@
+package hv
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"ringo/memory"
+)
+
+const (
+	pageSize = uint64(memory.Page4K)
+	// readAhead is how many pages are fetched for an access to the first.
+	readAhead = 8
+)
+
+// Missing is the destination side of post-copy: the pages that are still at the source. Any
+// goroutine may use it. A page that it gives stays on its lists until that is supplied or discarded,
+// so a request that was lost is made again.
+type Missing struct {
+	board  *board
+	demand chan struct{} // has a token after an access to a missing page
+	done   chan struct{}
+	once   sync.Once // closes done
+	lost   atomic.Bool
+
+	mu     sync.Mutex     // guards what follows; taken under the lock of a chunk
+	wanted []memory.GPA   // that the VM waits for
+	rest   []memory.Range // in the order of the background transfer
+}
+
+// Postpone marks pages as missing, before State. Finish or Lose must follow.
+func (a *Arrival) Postpone(ranges []memory.Range) (*Missing, error) {
+	m := &Missing{board: a.board, demand: make(chan struct{}, 1), done: make(chan struct{}), rest: ranges}
+	err := a.vm.operate("arrive", func() error {
+		if err := a.here(); err != nil {
+			return err
+		}
+		a.board.missing = m
+		a.board.space.SetRemote(m.request)
+		return a.board.space.MarkRemote(ranges...)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+func (m *Missing) request(g memory.GPA) {
+	m.mu.Lock()
+	m.wanted = append(m.wanted, g)
+	m.mu.Unlock()
+	select {
+	case m.demand <- struct{}{}:
+	default:
+	}
+}
+
+// Demand has a token when Wanted may have more.
+func (m *Missing) Demand() <-chan struct{} { return m.demand }
+
+// Wanted gives up to limit bytes of the pages that the VM waits for, and of their neighbours.
+func (m *Missing) Wanted(limit uint64) (list []memory.Range) {
+	space := m.board.space
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.wanted = slices.DeleteFunc(m.wanted, func(g memory.GPA) bool { return !space.IsRemote(g) })
+	for _, g := range m.wanted[:min(uint64(len(m.wanted)), limit/pageSize/readAhead)] {
+		r := memory.Range{GPA: g, Size: pageSize}
+		for r.Size < readAhead*pageSize && space.IsRemote(g+memory.GPA(r.Size)) {
+			r.Size += pageSize
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// Next gives up to limit bytes of the first pages that are missing.
+func (m *Missing) Next(limit uint64) (list []memory.Range) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i, r := range m.rest {
+		for at := uint64(0); at < r.Size; at += pageSize {
+			g := r.GPA + memory.GPA(at)
+			if !m.board.space.IsRemote(g) {
+				continue
+			}
+			if len(list) == 0 { // all before it have arrived
+				defer m.skip(i, at)
+			}
+			if list, limit = addPage(list, g), limit-pageSize; limit < pageSize {
+				return list
+			}
+		}
+	}
+	return list
+}
+
+// skip drops so many ranges and then so many bytes from the start of rest. mu is held.
+func (m *Missing) skip(ranges int, bytes uint64) {
+	m.rest = m.rest[ranges:]
+	m.rest[0].GPA += memory.GPA(bytes)
+	m.rest[0].Size -= bytes
+}
+
+// Supply takes whole pages from the source. It may wait for frames.
+func (m *Missing) Supply(g memory.GPA, p []byte) error { return m.board.space.Supply(g, p) }
+
+// Left is how many bytes are missing. It is 0 once Done is closed.
+func (m *Missing) Left() uint64 {
+	select {
+	case <-m.done:
+		return 0
+	default:
+		return m.board.space.Usage().Remote
+	}
+}
+
+// Finish says that no page is needed any more. A reserved VM gets its large pages back; the Pager
+// of a dynamic one decides on that.
+func (m *Missing) Finish() {
+	m.once.Do(func() {
+		close(m.done)
+		if m.board.pager == nil {
+			m.board.collapser.start(m.board)
+		}
+	})
+}
+
+// Lose crashes the VM, whose missing pages will never come.
+func (m *Missing) Lose(why error) {
+	m.once.Do(func() {
+		m.lost.Store(true)
+		m.board.end(Reason{Cause: CauseSourceLost, Detail: fmt.Sprintf("%d KiB of its memory have not arrived: %v", m.Left()>>10, why)})
+		m.board.space.SetRemote(nil)
+		close(m.done)
+	})
+}
+
+// Done is closed by Finish or Lose, and when the VM is turned off.
+func (m *Missing) Done() <-chan struct{} { return m.done }
+
+// whole refuses to read all memory of a board while pages are missing.
+func (b *board) whole() error {
+	if n := b.space.Usage().Remote; n != 0 {
+		return fmt.Errorf("VM %s: %w: %d KiB of its memory are still on their way here; try again when they have arrived", b.vm.cfg.Name, ErrMoving, n>>10)
+	}
+	return nil
+}
