@@ -66,5 +66,14 @@ func TestSwapThatIsNotBlankIsAProblem(t *testing.T) {
 		require.NoError(t, err)
 		require.ErrorContains(t, n.VMs.List()[0].Start(), "because node.swap: device sdb cannot be used: it is not blank")
 		require.Equal(t, health.Swap, n.Problems()[0].Kind)
+		require.ErrorIs(t, n.WipeDisk("sdb"), hostdisk.ErrNothingToWipe)
+
+		copy(data, "RINGOSWAP1\nanother")
+		time.Sleep(time.Minute)
+		require.Contains(t, n.Problems()[0].Text, `the swap of node "another"`)
+		require.NoError(t, n.WipeDisk("sdb"))
+		time.Sleep(time.Minute)
+		require.Empty(t, n.Problems())
+		require.ErrorContains(t, n.WipeDisk("sdb"), "swap")
 	})
 }

@@ -27,7 +27,7 @@ func (m *Manager) balance(ctx context.Context) {
 		}
 		n := balance.Node{
 			Now: now.Sub(began), Pool: uint64(m.pool.capacity.Load() - m.pool.mark(highPercent)), Free: uint64(max(m.pool.free(), 0)),
-Reclaiming: m.reclaiming.Swap(false),
+			Reclaiming: m.reclaiming.Swap(false),
 		}
 		n.Reclaiming = n.Reclaiming || m.pool.free() < m.pool.mark(2*highPercent) // so that balloons come before host paging
 		for i, p := range balance.Balance(n, vms) {

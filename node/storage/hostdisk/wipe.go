@@ -11,6 +11,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/slab"
+	"ringo/storage/swap"
 )
 
 // ErrNothingToWipe says that a device holds neither a pool nor a node's settings.
@@ -35,7 +36,7 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 	}
 	found, err := headersIn(l)
 	if err == nil && len(found) == 0 {
-		err = ErrNothingToWipe
+		err = wipeSwap(l)
 	}
 	for _, h := range found {
 		if h.lun.LUN != 0 && clusterHas(&h.lun) && len(s.withLUN(uint64(h.lun.LUN))) == 1 { // one of two clones may go
@@ -131,6 +132,19 @@ const (
 	headerMagic   = "RINGO" // the headers of pools and of settings begin with it
 	bootCodeBytes = 440     // of an MBR
 )
+
+// wipeSwap is ErrNothingToWipe unless the location was a node's swap.
+func wipeSwap(l Location) error {
+	d, err := partition(l.disk, l.partition)
+	if err != nil {
+		return err
+	}
+	was, err := swap.Erase(d)
+	if err == nil && !was {
+		err = ErrNothingToWipe
+	}
+	return errors.Join(err, d.Close())
+}
 
 // wipe removes the headers from a location. Their second copies may be all that is left of them,
 // behind data that was written later. So more is cleared only if the first copy is there: the
