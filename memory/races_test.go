@@ -158,7 +158,7 @@ func TestPinQuota(t *testing.T) {
 	var a, c, d memory.Pins
 	var q deferrer
 	require.True(t, a.Reserve(s, 2*mib, 0, &q), "one request alone")
-	require.False(t, c.Reserve(s, 1, 0, &q) || c.Reserve(s, 1, 0, &q))
+	require.False(t, c.Reserve(s, 1, 0, &q) || d.Reserve(s, 1, 0, &q))
 	a.Release()
 	require.EqualValues(t, 1, q, "told once")
 	require.True(t, a.Reserve(s, mib/2, 0, &q) && c.Reserve(s, mib/4, 64, &q))
