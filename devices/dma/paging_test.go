@@ -82,19 +82,24 @@ func plugVirtio(t *testing.T, c *controller) {
 
 func plugAHCI(t *testing.T, c *controller) {
 	g := diskiotest.NewGuestOn(t, c.Space)
-	device, err := ahci.New(g.Host, []ahci.Drive{{Backend: diskio.Backend{Disk: c.disk}}})
+	drive := ahci.Drive{Backend: diskio.Backend{Disk: c.disk}}
+	device, err := ahci.New(g.Host, []ahci.Drive{drive, drive})
 	require.NoError(t, err)
 	g.Plug(device)
-	p, started := ahcitest.Port{Function: g.Function, Base: structures}, 0
-	p.Start()
+	var ports [2]ahcitest.Port // which take turns, and share the controller's lock
+	for i := range ports {
+		ports[i] = ahcitest.Port{Function: g.Function, Number: i, Base: memory.GPA(structures * (1 + i))}
+		ports[i].Start()
+	}
+	started := 0
 	c.start = func(tag int, write bool, offset uint64, at memory.GPA, n int) {
 		started++
-		p.Issue(tag, ahcitest.Queued(write, tag, offset/512, n/512, ahcitest.Region{At: at, Size: n}))
+		ports[tag%2].Issue(tag, ahcitest.Queued(write, tag, offset/512, n/512, ahcitest.Region{At: at, Size: n}))
 	}
 	c.ended = func() int {
 		require.Empty(t, g.Logged)
 		n := started
-		for busy := p.Outstanding(); busy != 0; busy &= busy - 1 {
+		for busy := ports[0].Outstanding() | ports[1].Outstanding(); busy != 0; busy &= busy - 1 {
 			n--
 		}
 		return n
