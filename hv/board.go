@@ -115,6 +115,10 @@ func (b *board) stats() Stats {
 // only the device backends, the boot files and guest RAM, which checks each access, are freed.
 func (b *board) close() error {
 	defer b.repay()
+	if b.space != nil { // neither the node's reclaimer nor a late read from swap may reach the vCPUs
+		b.space.HoldReclaim(true)
+		b.space.OnLost(nil)
+	}
 	b.collapser.stop()
 	if b.missing != nil {
 		b.missing.Finish()

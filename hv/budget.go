@@ -2,6 +2,7 @@ package hv
 
 import (
 	"ringo/machine"
+	"ringo/memory"
 	"ringo/memory/budget"
 )
 
@@ -9,6 +10,7 @@ import (
 const (
 	boardBytes = 64 << 10
 	cpuBytes   = 64 << 10 // with the stack of its goroutine
+	chunkBytes = 128      // for each 2 MiB that can be hot-added: its record, and its bits in a dirty log
 )
 
 // HostMemory is the Go heap that a VM of this definition with that many disks and NICs needs
@@ -24,7 +26,8 @@ func (c *Config) HostMemory(disks, nics int) uint64 {
 // shared is left for its devices to borrow.
 func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
 	fixed, shared = c.shape(disks, nics).HostMemory()
-	return fixed + boardBytes + uint64(c.VCPUs)*cpuBytes, shared
+	hotAdd := (max(c.MemoryMax, c.Memory) - c.Memory) / uint64(memory.Page2M) * chunkBytes
+	return fixed + boardBytes + uint64(c.VCPUs)*cpuBytes + hotAdd, shared
 }
 
 // DeviceMemory is the guest memory that a VM of this definition takes besides Memory.

@@ -38,6 +38,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 	if err = b.addDevices(); err != nil {
 		return nil, err
 	}
+	b.space.HoldReclaim(false)
 	done = true
 	return b.board, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/boot/layout"
+	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/memory/pagingtest"
 	"ringo/x86/asm"
@@ -128,4 +129,48 @@ func TestLostPageStopsTheVMWithAReport(t *testing.T) {
 	r := v.wait(t)
 	require.Equal(t, CauseHost, r.Cause)
 	require.Contains(t, r.Detail, "the content of the page is lost")
+}
+
+// flushWatcher counts the scans that happen while the backend makes or closes its VM.
+type flushWatcher struct {
+	vcpu.Backend
+	pager *testPager
+	stray atomic.Int32
+}
+
+type watchedVM struct {
+	vcpu.VM
+	watcher *flushWatcher
+}
+
+// reclaim is the node's reclaimer at the worst moment.
+func (w *flushWatcher) reclaim() {
+	before := w.pager.space.Usage().Active
+	w.pager.space.Scan(false)
+	if w.pager.space.Usage().Active != before {
+		w.stray.Add(1)
+	}
+}
+
+func (w *flushWatcher) NewVM(s memory.Stage2) (vcpu.VM, error) {
+	if err := w.pager.space.WriteAt([]byte{1}, 0); err != nil {
+		return nil, err
+	}
+	w.reclaim()
+	vm, err := w.Backend.NewVM(s)
+	return watchedVM{vm, w}, err
+}
+
+func (v watchedVM) Close() error {
+	v.watcher.reclaim()
+	return v.VM.Close()
+}
+
+func TestNoReclaimWhileTheVCPUsAreMadeOrClosed(t *testing.T) {
+	v, p := newDynamicVM(t, counter)
+	w := &flushWatcher{Backend: v.host.Backend, pager: p}
+	v.host.Backend = w
+	require.NoError(t, v.Start())
+	require.NoError(t, v.Stop())
+	require.Zero(t, w.stray.Load())
 }

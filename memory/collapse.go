@@ -10,7 +10,7 @@ func (s *Space) Collapse(n int) (done int) {
 	s.reclaim.mu.Lock()
 	defer s.reclaim.mu.Unlock()
 	for _, sl := range s.list() {
-		for i := 0; i < len(sl.chunks) && done < n && !s.closed.Load(); i++ {
+		for i := 0; i < len(sl.chunks) && done < n && !s.reclaim.held; i++ {
 			c, base := &sl.chunks[i], GPA(sl.first+uint64(i))<<largeShift
 			if c.pages.Load() == nil {
 				continue

@@ -26,7 +26,16 @@ type reclaim struct {
 	mu     sync.Mutex // one of them at a time; guards what follows
 	cursor GPA        // where the next eviction begins
 	scans  uint64
+	held   bool
 	page   []byte // a copy that the guest cannot change while it is compressed or sealed
+}
+
+// HoldReclaim makes Scan, Evict and Collapse do nothing, from its return until it is called with false.
+// They flush the stage-2 table, which must not happen while its vCPUs are made or closed.
+func (s *Space) HoldReclaim(hold bool) {
+	s.reclaim.mu.Lock()
+	defer s.reclaim.mu.Unlock()
+	s.reclaim.held = hold
 }
 
 // victim is the pages of one chunk that are being evicted.
@@ -46,7 +55,7 @@ func (s *Space) Evict(to Tier, age Age, n int) (taken int) {
 	}
 	s.reclaim.mu.Lock()
 	defer s.reclaim.mu.Unlock()
-	if s.closed.Load() {
+	if s.reclaim.held {
 		return 0
 	}
 	if s.reclaim.page == nil {

@@ -88,8 +88,12 @@ func (l *load) done(p []byte, err error) {
 }
 
 // OnLost sets what is called when a vCPU or device needs a page that is Lost. f must not block.
-// It is set before the memory is used.
-func (s *Space) OnLost(f func(error)) { s.onLost = f }
+// The last one is not called any more when OnLost returns.
+func (s *Space) OnLost(f func(error)) {
+	s.lostMu.Lock()
+	defer s.lostMu.Unlock()
+	s.onLost = f
+}
 
 // Excuses tells whether a device's access has failed through no fault of the guest, because the VM
 // ends. A page that was lost is reported to OnLost.
@@ -102,6 +106,8 @@ func (s *Space) Excuses(err error) bool {
 }
 
 func (s *Space) lost(err error) {
+	s.lostMu.Lock()
+	defer s.lostMu.Unlock()
 	if s.onLost != nil {
 		s.onLost(err)
 	}

@@ -14,7 +14,7 @@ const (
 func (s *Space) Scan(pressure bool) {
 	s.reclaim.mu.Lock()
 	defer s.reclaim.mu.Unlock()
-	if s.closed.Load() {
+	if s.reclaim.held {
 		return
 	}
 	s.reclaim.scans++

@@ -24,6 +24,7 @@ type Space struct {
 
 	backing  *Backing      // nil unless it is dynamic
 	tracker  AccessTracker // stage2, if the Space is dynamic and the processor sets accessed bits
+	lostMu   sync.Mutex    // guards onLost, and is held during its call
 	onLost   func(error)
 	onGap    func(gapKind)
 	remote   atomic.Pointer[func(GPA)]
@@ -162,8 +163,7 @@ func (s *Space) Close() error {
 		}
 	}
 	s.Wake()
-	s.reclaim.mu.Lock() // no scan or eviction uses the stage-2 table afterwards
-	defer s.reclaim.mu.Unlock()
+	s.HoldReclaim(true)
 	d := s.NewDiscarder()
 	defer d.Finish()
 	for _, sl := range s.list() {

@@ -13,6 +13,8 @@ const (
 	balanceTime = time.Second
 	// statsLife is how long a guest's statistics count as fresh.
 	statsLife = 5 * time.Second
+	// refusalTime passes before a refused hot-add is tried again.
+	refusalTime = 10 * time.Second
 )
 
 // balance runs the balancer until ctx ends.
@@ -72,17 +74,11 @@ func (g *Guest) lastPlan(s hv.MemoryStatus) balance.Plan {
 // apply carries a plan out. requested is the size that the plan was made for.
 func (g *Guest) apply(p balance.Plan, requested uint64) {
 	t := hv.MemoryTargets{Balloon: p.Balloon}
-	var refusal error
-	if p.Size > requested {
-		if refusal = g.canGrow(p.Size); refusal == nil {
-			t.Size = p.Size
-		}
+	if p.Size > requested && g.mayGrow(p.Size) {
+		t.Size = p.Size
 	}
 	g.mu.Lock()
-	if refusal != nil && !g.watch.refused {
-		g.manager.env.Log.Warnf("VM %s gets no more memory by hot-add: it %v", g.spec.Name, refusal)
-	}
-	g.plan, g.watch.refused = p, refusal != nil
+	g.plan = p
 	g.account.target.Store(int64(p.Target + g.spec.Device))
 	g.mu.Unlock()
 
@@ -91,4 +87,22 @@ func (g *Guest) apply(p balance.Plan, requested uint64) {
 	if s := g.machine.Memory(); s.Requested == requested && (t.Size != 0 || t.Balloon != s.Balloon.Target) {
 		g.machine.SetMemoryTargets(t)
 	}
+}
+
+// mayGrow is canGrow for the balancer, which logs the first of a row of refusals. A refusal may cost a
+// garbage collection, so it is not repeated at once.
+func (g *Guest) mayGrow(size uint64) bool {
+	if time.Since(g.refusedAt) < refusalTime {
+		return false
+	}
+	err := g.canGrow(size)
+	switch {
+	case err == nil:
+		g.refusedAt = time.Time{}
+		return true
+	case g.refusedAt.IsZero():
+		g.manager.env.Log.Warnf("VM %s gets no more memory by hot-add: it %v", g.definition().Name, err)
+	}
+	g.refusedAt = time.Now()
+	return false
 }

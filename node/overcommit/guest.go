@@ -26,6 +26,8 @@ type Guest struct {
 	store   *zpool.Client
 	area    *swap.Area // nil if the node had no swap when it started
 
+	refusedAt time.Time // when hot-add last found no backing; the balancer alone uses it
+
 	steering sync.Mutex // makes reading the machine and setting its targets one step
 
 	mu    sync.Mutex // guards what follows
@@ -44,7 +46,6 @@ type watch struct {
 	reportedAt time.Time
 	stalled    time.Duration
 	waiting    bool
-	refused    bool // hot-add has no backing
 }
 
 // Backing implements hv.Pager.
