@@ -58,6 +58,7 @@ func (s *Balancer) Propose(ctx context.Context, u User) (v1.Balance, error) {
 		for i, n := range x.nodes {
 			b.Nodes = append(b.Nodes, v1.BalanceNode{
 				Name: n.Name, Memory: n.Memory, CPUs: n.CPUs / 1000, MemoryBefore: n.UsedMemory, MemoryAfter: after[i].UsedMemory,
+				WantedBefore: n.Wanted, WantedAfter: after[i].Wanted,
 				CPUBefore: float64(n.UsedCPUs) / 10, CPUAfter: float64(after[i].UsedCPUs) / 10,
 			})
 		}
@@ -83,7 +84,7 @@ func (s *Balancer) precheck(ctx context.Context, u User, x *placement, moves []p
 		all.Go(func() {
 			for _, m := range moves {
 				v := x.vms[slices.IndexFunc(x.vms, func(v *place.VM) bool { return v.Name == m.VM })]
-				if x.free[m.To] < v.Memory {
+				if !x.fits(v, m.To) {
 					continue
 				}
 				if err := s.migrations.between(ctx, u, m.VM, m.From, m.To, true, nil); err != nil && ctx.Err() == nil {

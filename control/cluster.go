@@ -89,6 +89,11 @@ func (c *Cluster) PreferSite(ctx context.Context, site string) error {
 	return c.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.PreferSite(ctx, site) })
 }
 
+// SetFailover sets for the loss of how many nodes the cluster keeps room.
+func (c *Cluster) SetFailover(ctx context.Context, nodes int) error {
+	return c.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.SetFailover(ctx, nodes) })
+}
+
 // ReleaseLUN removes the reservations from a LUN that no VM uses.
 func (c *Cluster) ReleaseLUN(ctx context.Context, lun string) error {
 	m, err := c.membership()

@@ -16,7 +16,7 @@
 // cluster/core, cluster/core/place, cluster/core/state, cluster/member, cluster/migrate,
 // config/settings, control/event, control/fault, control/load, control/rolling, control/task,
 // control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/oplock, internal/wait,
-// memory/budget, network/switch, node, node/admission, node/diskmove, node/errdefs, node/health,
-// node/log, node/migration, node/snapshot, node/store, node/vm, storage/block, storage/catalog,
-// storage/clusterpool, storage/medium.
+// memory/backing, memory/budget, network/switch, node, node/admission, node/diskmove, node/errdefs,
+// node/health, node/log, node/migration, node/snapshot, node/store, node/vm, storage/block,
+// storage/catalog, storage/clusterpool, storage/medium.
 package control

@@ -11,6 +11,7 @@ import (
 	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
 	"ringo/control/fault"
+	"ringo/control/load"
 	"ringo/node/migration"
 	"ringo/node/vm"
 )
@@ -77,10 +78,12 @@ func (m *Maintenance) evacuees(c *v1.Cluster, known map[string]state.VM) (all []
 	}
 	for _, v := range m.node.VMs.List() {
 		if k := known[v.Name()]; v.IsHA() {
-			all = append(all, evacuee{v, &place.VM{
+			need := &place.VM{
 				Name: v.Name(), Memory: v.Definition().TotalMemory(), CPUs: milliCPUs(average[v.Name()]), Priority: k.Priority, AntiAffinity: k.AntiAffinity, Site: k.Site, Nodes: k.Nodes,
 				Near: k.Near(hosts),
-			}})
+			}
+			setDynamic(need, load.DynamicMemory(v), &k)
+			all = append(all, evacuee{v, need})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b evacuee) int {

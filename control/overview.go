@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/control/fault"
 	"ringo/internal/oplock"
+	"ringo/node/log"
 )
 
 // overviewTTL is how long an overview is cached.
@@ -50,7 +51,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 		if v.State == nil {
 			return
 		}
-		c.Name, c.PreferredSite = v.Name, v.Policy.PreferredSite
+		c.Name, c.PreferredSite, c.Failover = v.Name, v.Policy.PreferredSite, v.Policy.Failover
 		for _, name := range v.Names() {
 			x := v.Members[name]
 			c.Members = append(c.Members, v1.Member{
@@ -83,7 +84,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 		})
 	}
 	all.Wait()
-	c.Update = cmp.Or(updates...)
+	c.Update, c.Shortfall = cmp.Or(updates...), log.Printable(m.LostCapacity())
 	c.VMs = mergeVMs(c.Members, found, protected)
 	c.Links = append(c.Links, slices.Concat(links...)...)
 	c.Moves = append(c.Moves, slices.Concat(moves...)...)

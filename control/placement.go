@@ -1,12 +1,14 @@
 package control
 
 import (
+	"cmp"
 	"slices"
 
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
+	"ringo/memory/backing"
 )
 
 // placement is the cluster as package place sees it: the members that take VMs, and the running
@@ -14,20 +16,18 @@ import (
 type placement struct {
 	nodes []*place.Node
 	vms   []*place.VM
-	free  map[string]uint64 // memory of each node
 }
 
 // newPlacement converts an overview. known has the HA VMs of the cluster's state.
 func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
-	x := &placement{free: map[string]uint64{}}
+	x := &placement{}
 	var names []string
 	for i := range c.Members {
 		m := &c.Members[i]
 		if m.Witness || m.Away || m.Problem != "" {
 			continue
 		}
-		x.nodes = append(x.nodes, &place.Node{Name: m.Name, Site: m.Site, Memory: m.Memory.Total, CPUs: 1000 * m.CPUs, UsedMemory: m.Memory.Total - min(m.Memory.Free, m.Memory.Total)})
-		x.free[m.Name], names = m.Memory.Free, append(names, m.Name)
+		x.nodes, names = append(x.nodes, placementNode(m)), append(names, m.Name)
 	}
 	for i := range c.VMs {
 		v := &c.VMs[i]
@@ -37,13 +37,13 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 		}
 		k := known[v.Name]
 		p := &place.VM{Name: v.Name, Memory: v.Memory + k.DeviceMemory, CPUs: milliCPUs(v.Usual), Last: v.Node}
+		setDynamic(p, v.Load.Dynamic, &k)
 		if !v.Protected || k.Owner != v.Node {
 			x.nodes[at].UsedCPUs += p.CPUs
 			continue
 		}
 		p.Priority, p.AntiAffinity, p.Site = k.Priority, k.AntiAffinity, k.Site
-		x.nodes[at].UsedMemory -= min(x.nodes[at].UsedMemory, p.Memory)
-		x.nodes[at].Add(p)
+		x.nodes[at].Count(p)
 		p.Nodes = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 			return name != v.Node && (slices.Contains(v.Barred, name) || len(k.Nodes) > 0 && !slices.Contains(k.Nodes, name))
 		})
@@ -52,6 +52,35 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 		}
 	}
 	return x
+}
+
+// placementNode is a member with the memory of all its VMs, and without their CPUs.
+func placementNode(m *v1.Member) *place.Node {
+	n := &place.Node{Name: m.Name, Site: m.Site, Memory: m.Memory.Total, CPUs: 1000 * m.CPUs, UsedMemory: m.Memory.Total - min(m.Memory.Free, m.Memory.Total)}
+	if o := m.Memory.Overcommit; o != nil {
+		n.Swap, n.Unbacked, n.Wanted = o.Swap, o.UnbackedLimit, o.Wanted
+	}
+	if d := m.Load.Dynamic; d != nil {
+		n.UsedSwap, n.UsedUnbacked = d.SwapBacking, d.Unbacked
+	}
+	return n
+}
+
+// setDynamic gives a VM that is to migrate its present size, demand and grant. d is nil unless it is dynamic.
+func setDynamic(p *place.VM, d *v1.DynamicMemory, k *state.VM) {
+	if d == nil {
+		return
+	}
+	p.Memory = d.Size + k.DeviceMemory
+	p.Dynamic = &place.Dynamic{
+		Min: cmp.Or(k.MemoryMin, d.Size), Device: k.DeviceMemory, Demand: d.Demand,
+		Held: backing.Amounts{RAM: d.Reserved, Swap: d.SwapBacking, Unbacked: d.Unbacked},
+	}
+}
+
+// fits reports whether a VM fits on a node before any other has moved.
+func (x *placement) fits(v *place.VM, node string) bool {
+	return slices.ContainsFunc(x.nodes, func(n *place.Node) bool { return n.Name == node && n.Fits(v) })
 }
 
 // milliCPUs converts percent of one CPU.

@@ -55,6 +55,11 @@ func (x Cluster) PreferSite(ctx context.Context, site string) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/preferred-site", "", v1.PreferredSite{Site: site}, nil)
 }
 
+// SetFailover sets for the loss of how many nodes the cluster keeps room: 0 or 1.
+func (x Cluster) SetFailover(ctx context.Context, nodes int) error {
+	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/failover", "", v1.Failover{Nodes: nodes}, nil)
+}
+
 // Drain puts the node into maintenance mode, and starts to migrate its HA VMs away.
 func (x Cluster) Drain(ctx context.Context, d v1.Drain) (v1.Task, error) {
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/drain", "", d)

@@ -41,6 +41,10 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct{ Body v1.PreferredSite }) (*nothing, error) {
 			return nil, c.Cluster.PreferSite(ctx, in.Body.Site)
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/failover", "set-failover", "Set for the loss of how many nodes the cluster keeps room"),
+		func(ctx context.Context, in *struct{ Body v1.Failover }) (*nothing, error) {
+			return nil, c.Cluster.SetFailover(ctx, in.Body.Nodes)
+		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/cluster/drain", "drain-node", "Enter maintenance mode: migrate this node's HA VMs away, and place none on it until it is resumed")),
 		func(ctx context.Context, in *struct{ Body v1.Drain }) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body))

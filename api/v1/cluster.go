@@ -13,6 +13,9 @@ type Cluster struct {
 
 	PreferredSite string `json:"preferred-site,omitempty" doc:"the site that has the leader, and goes on when the link between the sites is cut"`
 
+	Failover  int    `json:"failover,omitempty" doc:"for the loss of how many nodes it keeps room; nothing: 0"`
+	Shortfall string `json:"shortfall,omitempty" doc:"why it lacks that room now, and what would help"`
+
 	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
 }
@@ -125,6 +128,11 @@ type PreferredSite struct {
 	Site string `json:"site" maxLength:"63" doc:"as in node.site; empty: none is preferred"`
 }
 
+// Failover is the body of PUT /v1/cluster/failover.
+type Failover struct {
+	Nodes int `json:"nodes" minimum:"0" maximum:"1" doc:"1: refuse starts after which the loss of a node would leave HA VMs without one; 0: refuse none"`
+}
+
 // Drain is the body of POST /v1/cluster/drain.
 type Drain struct {
 	Check bool `json:"check,omitempty" doc:"only run the precheck of each migration"`
@@ -160,6 +168,8 @@ type BalanceNode struct {
 	CPUs         int     `json:"cpus" doc:"the CPUs that run VMs"`
 	MemoryBefore uint64  `json:"memory-before" doc:"reserved for VMs now"`
 	MemoryAfter  uint64  `json:"memory-after"`
+	WantedBefore uint64  `json:"wanted-before,omitempty" doc:"the demand of its dynamic VMs beyond their reservations"`
+	WantedAfter  uint64  `json:"wanted-after,omitempty"`
 	CPUBefore    float64 `json:"cpu-before" doc:"percent of one CPU that its VMs used over the last ten minutes"`
 	CPUAfter     float64 `json:"cpu-after"`
 }

@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"net/http"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/client"
 	"ringo/api/server"
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
@@ -110,4 +112,21 @@ func TestDynamicMemory(t *testing.T) {
 	p.See("Starts so far")
 	require.False(t, v.Definition().Dynamic())
 	require.Empty(t, p.Errors())
+}
+
+func TestFailoverCapacity(t *testing.T) {
+	t.Parallel()
+	page, err := web.Handler()
+	require.NoError(t, err)
+	s := servertest.Install(t).AddMember("node1", func(c *server.Config) { c.Page = page })
+	c := s.As("ann")
+	require.NoError(t, c.Cluster().Create(t.Context(), "office"))
+	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms/other/protect", client.Any, v1.Protect{}, nil))
+	require.NoError(t, c.Do(t.Context(), http.MethodPost, "/v1/vms/other/start", client.Any, nil, nil))
+	p := logIn(t, s)
+	p.Click("Cluster")
+	p.Click("Keep room for the loss of a node")
+	p.See("The cluster lacks failover capacity: after the loss of node node1")
+	p.Picture("failover")
+	require.Equal(t, 1, s.Cluster(t).Failover)
 }

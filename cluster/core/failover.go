@@ -47,15 +47,11 @@ func (l *leaderState) assignVMs(c *Core) {
 // placeVMs chooses nodes for failover and for VMs that start. A VM that fits nowhere stays with its
 // owner, which resumes it if it comes back.
 func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
-	nodes, byName := l.schedulableNodes(c)
+	nodes, byName := placementNodes(c.state, l.schedulable)
 	if len(nodes) == 0 {
 		return nil
 	}
-	for _, v := range c.state.VMs {
-		if n := byName[v.Owner]; n != nil {
-			n.Add(placementOf(v))
-		}
-	}
+	addOwned(byName, maps.Values(c.state.VMs))
 	var needs []*place.VM
 	hosts := c.state.Storage.Hosts()
 	for _, v := range vms {
@@ -92,21 +88,8 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 	return moves
 }
 
-// schedulableNodes returns the nodes that accept VMs now.
-func (l *leaderState) schedulableNodes(c *Core) ([]*place.Node, map[string]*place.Node) {
-	var nodes []*place.Node
-	byName := map[string]*place.Node{}
-	for _, name := range c.state.Names() {
-		m, p := c.state.Members[name], l.peer(name)
-		if m.Witness || m.Maintenance || m.Boot == 0 || p.lastHeard == 0 || p.suspect || p.registering || p.granted <= l.since {
-			continue
-		}
-		n := &place.Node{Name: name, Site: m.Site, Memory: m.Memory, CPUs: m.CPUs}
-		nodes, byName[name] = append(nodes, n), n
-	}
-	return nodes, byName
-}
-
-func placementOf(v *state.VM) *place.VM {
-	return &place.VM{Name: v.Name, Memory: v.TotalMemory(), CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Site: v.Site, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
+// schedulable reports whether a member holds a lease of this leader, and answers.
+func (l *leaderState) schedulable(name string) bool {
+	p := l.peer(name)
+	return p.lastHeard != 0 && !p.suspect && !p.registering && p.granted > l.since
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
 )
 
@@ -32,7 +33,9 @@ func (l *leaderState) inBackoff(c *Core, vm string) bool {
 // WhyUnschedulable explains why no node can run a VM, or returns "" if a node that is up could.
 func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) string {
 	var all, gone, away, far []string
-	best, most := "", uint64(0)
+	var candidates []*place.Node
+	_, nodes := placementNodes(s, up)
+	addOwned(nodes, others(s, v.Name))
 	for _, name := range s.Names() {
 		m := s.Members[name]
 		switch {
@@ -46,22 +49,20 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 		case v.Refused[name] != "":
 			all = append(all, fmt.Sprintf("%s cannot have it: %s", name, v.Refused[name]))
 		default:
-			free := m.Memory
-			for _, o := range s.VMs {
-				if o.Owner == name && o != v {
-					free -= min(free, o.TotalMemory())
-				}
-			}
-			if free >= v.TotalMemory() {
-				return ""
-			}
-			if best == "" || free > most {
-				best, most = name, free
-			}
+			candidates = append(candidates, nodes[name])
 		}
 	}
-	if best != "" {
-		all = append(all, fmt.Sprintf("it needs %d MiB of memory, and the most that a node has left is %d MiB on %s", v.TotalMemory()>>20, most>>20, best))
+	if p := placementOf(v); len(candidates) > 0 {
+		best := place.Closest(candidates, p)
+		needs, left := best.Grant(p).RAM, best.Free().RAM
+		if needs <= left {
+			return ""
+		}
+		text := fmt.Sprintf("it needs %d MiB of memory, and the most that a node has left is %d MiB on %s", needs>>20, left>>20, best.Name)
+		if v.MemoryMin != 0 && needs > v.MemoryMin+v.DeviceMemory {
+			text += fmt.Sprintf(", with %d MiB of swap for its %d MiB", best.Free().Swap>>20, v.Memory>>20)
+		}
+		all = append(all, text)
 	}
 	for _, x := range []struct {
 		names []string

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"ringo/cluster/agent"
@@ -9,22 +10,49 @@ import (
 	"ringo/node/log"
 )
 
+// A node's demand changes all the time, so it is reported at most once in demandInterval, and only if
+// it has changed by a demandSteps-th of the node's memory for HA VMs.
+const (
+	demandInterval = 10 * time.Second
+	demandSteps    = 32
+)
+
+// allocatableReports is what reportAllocatable keeps between its calls.
+type allocatableReports struct {
+	reading state.SetAllocatable // the last one, without demand
+	at      time.Time            // of the last report
+	boots   bootIDs              // at the last report
+}
+
 // reportAllocatable reports this node's memory for HA VMs to the cluster, once two successive
-// readings agree: a VM that starts or stops makes it wrong for a moment. It returns the current
-// reading.
-func (s *session) reportAllocatable(sessionCtx context.Context, last uint64) uint64 {
-	now, known := s.m.c.Node.HA.Allocatable(), last
+// readings agree: a VM that starts or stops makes it wrong for a moment. What an earlier version may
+// have dropped is reported again after each start of a member.
+func (s *session) reportAllocatable(sessionCtx context.Context, r *allocatableReports) {
+	n := s.m.c.Node
+	c := n.HA.Capacity()
+	now := state.SetAllocatable{Name: s.m.Self(), Memory: c.RAM, Overcommit: state.Overcommit{Swap: c.Swap, Unbacked: c.Unbacked}}
+	if now != r.reading {
+		r.reading = now
+		return
+	}
+	known, boots := now, bootIDs{}
 	_ = s.agent.View(func(v agent.View) {
-		if v.State != nil && v.Members[s.m.Self()] != nil {
-			known = v.Members[s.m.Self()].Memory
+		if v.State != nil && v.Members[now.Name] != nil {
+			known.Memory, known.Overcommit, boots = v.Members[now.Name].Memory, v.Members[now.Name].Overcommit, bootsOf(v.State)
 		}
 	})
-	if now == last && now != known {
-		ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
-		defer cancel()
-		_ = s.agent.Propose(ctx, state.Change{SetAllocatable: &state.SetAllocatable{Name: s.m.Self(), Memory: now}}) // retried on the next call
+	wanted, was := n.Overcommit.Status().Wanted, known.Overcommit.Wanted
+	if now.Overcommit.Wanted = was; time.Since(r.at) >= demandInterval && max(wanted, was)-min(wanted, was) > c.RAM/demandSteps {
+		now.Overcommit.Wanted = wanted
 	}
-	return now
+	if now == known && (now.Overcommit == state.Overcommit{} || maps.Equal(boots, r.boots)) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
+	defer cancel()
+	if s.agent.Propose(ctx, state.Change{SetAllocatable: &now}) == nil { // else it is retried on the next call
+		r.at, r.boots = time.Now(), boots
+	}
 }
 
 // maxReason limits the length of a refusal's reason in the cluster state.

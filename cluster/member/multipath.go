@@ -93,16 +93,7 @@ func (s *session) probe(lun, vm string) {
 		if v == nil {
 			return
 		}
-		used := map[string]uint64{}
-		for _, o := range st.VMs {
-			used[o.Owner] += o.TotalMemory()
-		}
-		for _, m := range st.Members {
-			allowed := len(v.Nodes) == 0 || slices.Contains(v.Nodes, m.Name)
-			if m.Name != s.m.Self() && !m.Witness && !m.Maintenance && allowed && used[m.Name]+v.TotalMemory() <= m.Memory {
-				peers = append(peers, m.Name)
-			}
-		}
+		peers = slices.DeleteFunc(core.NodesWithRoom(st, v), func(name string) bool { return name == s.m.Self() })
 	})
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
 	for _, name := range peers[:min(len(peers), probedPeers)] {

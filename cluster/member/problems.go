@@ -30,6 +30,9 @@ func (m *Member) Problems() (all []health.Problem) {
 	for _, text := range s.siteProblems {
 		all = append(all, health.Problem{Kind: health.Sites, Text: text})
 	}
+	if s.lostCapacity != "" {
+		all = append(all, health.Problem{Kind: health.Failover, Text: "the cluster lacks failover capacity: " + s.lostCapacity})
+	}
 	if time.Since(s.leasedAt) >= graceTime {
 		all = append(all, health.Problem{Kind: health.Membership, Text: "this node has no lease, and runs no VM of the cluster: it is cut off, or the cluster has no quorum"})
 	}

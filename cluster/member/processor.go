@@ -70,6 +70,14 @@ func (s *session) processors() Processors {
 // bootIDs maps each member to its state.Member.Boot.
 type bootIDs map[string]uint64
 
+func bootsOf(s *state.State) bootIDs {
+	all := bootIDs{}
+	for _, m := range s.Members {
+		all[m.Name] = m.Boot
+	}
+	return all
+}
+
 // reportProcessor reports this node's CPU model if the cluster state lacks it, and again after each
 // start of a member, where an earlier version may have dropped it. It returns the boot IDs at the
 // last successful report.
@@ -79,9 +87,7 @@ func (s *session) reportProcessor(sessionCtx context.Context, reported bootIDs) 
 		if v.State == nil {
 			return
 		}
-		for _, m := range v.Members {
-			now[m.Name] = m.Boot
-		}
+		now = bootsOf(v.State)
 		if m := v.Members[s.m.Self()]; m != nil {
 			known = m.Processor
 		}

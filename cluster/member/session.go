@@ -38,11 +38,13 @@ type session struct {
 
 	redefining oplock.Mutex  // so that a VM does not get an older definition after a newer one
 	nvramTurn  chan struct{} // holds a token while NVRAM is proposed
+	admitting  oplock.Mutex  // so that the changes of this node do not overtake each other; see admit
 
 	mu        sync.Mutex // protects the fields up to quorumDiskErr
 	bootstrap *bootstrap
 	refused   string // why the cluster does not admit this node
 
+	lostCapacity  string    // the problem, on the leader
 	leasedAt      time.Time // when the node last had a lease
 	armedAt       time.Time // when the quorum disk was last armed, or not needed
 	disarmed      string    // the problem, once it has been unarmed for too long
@@ -170,7 +172,8 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	var reported bootIDs
-	var allocatable uint64
+	var allocatable allocatableReports
+	var watched time.Time
 	for {
 		select {
 		case <-tick.C:
@@ -178,13 +181,14 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 			return
 		}
 		now, own, member, lun := map[string][]string{}, state.Endpoints{}, false, ""
-		leased, disarmed := false, false
+		leased, disarmed, leads := false, false, false
 		links, sites := s.m.Links(), []string(nil)
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {
 				return
 			}
 			lun, leased, disarmed = v.Policy.QuorumDisk, v.Leased, v.Disarmed
+			leads = v.Leader == s.m.Self()
 			sites = siteProblems(v, s.m.Self(), links)
 			for _, m := range v.Members {
 				now[m.Name] = m.Addresses
@@ -207,7 +211,11 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		s.updateHeartbeatPeers()
 		s.openQuorumDisk(lun)
 		reported = s.reportProcessor(sessionCtx, reported)
-		allocatable = s.reportAllocatable(sessionCtx, allocatable)
+		s.reportAllocatable(sessionCtx, &allocatable)
+		if time.Since(watched) >= capacityInterval {
+			s.watchCapacity(leads)
+			watched = time.Now()
+		}
 		s.syncDefinitions()
 		s.cancelStaleIncoming()
 		if at := s.m.c.Endpoints(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {

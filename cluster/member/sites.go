@@ -27,6 +27,10 @@ func (m *Member) PreferSite(ctx context.Context, site string) error {
 	if err := m.checkSite(site); err != nil {
 		return err
 	}
+	return m.changePolicy(ctx, func(p *state.Policy) { p.PreferredSite = site })
+}
+
+func (m *Member) changePolicy(ctx context.Context, change func(*state.Policy)) error {
 	var p state.Policy
 	if err := m.View(func(v agent.View) {
 		if v.State != nil {
@@ -35,7 +39,7 @@ func (m *Member) PreferSite(ctx context.Context, site string) error {
 	}); err != nil {
 		return err
 	}
-	p.PreferredSite = site
+	change(&p)
 	return m.propose(ctx, state.Change{Policy: &p})
 }
 

@@ -50,7 +50,7 @@ func (s *session) Claim(name string, epoch uint64) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
-	return s.agent.Propose(ctx, state.Change{Claim: &state.Move{VM: name, Epoch: epoch, To: s.m.Self()}})
+	return s.proposeStart(ctx, name, s.m.Self(), state.Change{Claim: &state.Move{VM: name, Epoch: epoch, To: s.m.Self()}})
 }
 
 // Unclaim implements vm.Cluster.

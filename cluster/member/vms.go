@@ -78,16 +78,29 @@ func (m *Member) define(ctx context.Context, v state.VM, epoch uint64) error {
 	if v.Version > 0 {
 		v.NVRAM = state.NVRAM{} // it keeps what it has
 	}
-	change, s, last := state.Change{Define: &v, InEpoch: epoch}, m.session(), m.VM(v.Name)
-	if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); s == nil || !gains && len(v.NVRAM.Content) == 0 {
-		err = m.propose(ctx, change)
-	} else if err = s.proposeNVRAM(ctx, v.Name, v.NVRAM.Content, change); err != nil {
-		err = fmt.Errorf("VM %s, which has UEFI variables or other NVRAM: %w", v.Name, err)
+	s, last := m.session(), m.VM(v.Name)
+	if s == nil {
+		return ErrNoCluster
 	}
+	if (d.MemoryMin != 0 || d.MemoryMax != 0) && (last == nil || last.MemoryMin == 0) {
+		if err := s.require(state.FeatureMemory, "knows neither memory-min nor memory-max"); err != nil {
+			return fmt.Errorf("VM %s: %w", v.Name, err)
+		}
+	}
+	err = s.admit(v.Name, redefined(&v), func(among uint64) error {
+		change := state.Change{Define: &v, InEpoch: epoch, Among: among}
+		if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); !gains && len(v.NVRAM.Content) == 0 {
+			return s.agent.Propose(ctx, change)
+		}
+		if err := s.proposeNVRAM(ctx, v.Name, v.NVRAM.Content, change); err != nil {
+			return fmt.Errorf("VM %s, which has UEFI variables or other NVRAM: %w", v.Name, err)
+		}
+		return nil
+	})
 	switch {
 	case err == nil:
 		m.Latest(v.Name)
-	case !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrFull) && !errors.Is(err, ErrEarlierVersion):
+	case !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrFull) && !errors.Is(err, ErrEarlierVersion) && !errors.Is(err, ErrFailoverCapacity):
 		err = vm.InDoubt(err)
 	}
 	return err
@@ -164,6 +177,9 @@ func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
 	}
 	v.Volumes = slices.DeleteFunc(d.Volumes(), func(volume string) bool { return !shared(volume) })
 	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
+	if v.MemoryMin = 0; d.Dynamic() {
+		v.MemoryMin = d.MinMemory()
+	}
 	for i := range d.Disks {
 		switch k := &d.Disks[i]; {
 		case k.ReadOnly:
@@ -253,7 +269,12 @@ func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 		if v.On == on {
 			return m.waitStopped(ctx, name, on)
 		}
-		err = m.propose(ctx, state.Change{SetPower: &state.SetPower{VM: name, On: on, Version: v.Version}})
+		change := state.Change{SetPower: &state.SetPower{VM: name, On: on, Version: v.Version}}
+		if s := m.session(); s != nil && on {
+			err = s.proposeStart(ctx, name, "", change)
+		} else {
+			err = m.propose(ctx, change)
+		}
 		if err != nil && !errors.Is(err, state.ErrStale) {
 			return err
 		}

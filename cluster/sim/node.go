@@ -107,11 +107,12 @@ func (n *node) tick(boot uint64) {
 func (n *node) reportAllocatable() {
 	n.post(n.boot, func(now core.Time) {
 		s := n.core.State()
-		if s == nil || s.Members[n.name] == nil || s.Members[n.name].Memory == n.allocatable {
+		o := state.Overcommit{Swap: uint64(n.sim.Swap) << 30}
+		if s == nil || s.Members[n.name] == nil || s.Members[n.name].Memory == n.allocatable && s.Members[n.name].Overcommit == o {
 			return
 		}
 		n.core.Forget(n.lastReport)
-		n.lastReport, _ = n.core.Propose(now, state.Change{SetAllocatable: &state.SetAllocatable{Name: n.name, Memory: n.allocatable}})
+		n.lastReport, _ = n.core.Propose(now, state.Change{SetAllocatable: &state.SetAllocatable{Name: n.name, Memory: n.allocatable, Overcommit: o}})
 	})
 }
 

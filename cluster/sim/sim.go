@@ -17,6 +17,7 @@ type Options struct {
 	Nodes   int
 	VMs     int
 	Memory  int  // of each node, in VMs; 0: for all of them
+	Swap    int  // of each node, in VMs
 	Witness bool // the last node runs no VMs
 	Pair    bool // two nodes with a quorum disk
 	Late    bool // the last node becomes a member only during the faults

@@ -64,7 +64,7 @@ func writeBalance(cmd *cobra.Command, b *v1.Balance) error {
 		for _, n := range b.Nodes {
 			memory := func(used uint64) string { return partOf(float64(used), float64(n.Memory)) }
 			cpu := func(used float64) string { return partOf(used, float64(100*n.CPUs)) }
-			row(n.Name, memory(n.MemoryBefore), memory(n.MemoryAfter), cpu(n.CPUBefore), cpu(n.CPUAfter))
+			row(n.Name, memory(n.MemoryBefore+n.WantedBefore), memory(n.MemoryAfter+n.WantedAfter), cpu(n.CPUBefore), cpu(n.CPUAfter))
 		}
 	})
 }

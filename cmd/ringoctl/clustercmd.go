@@ -55,7 +55,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 		}),
 	}
 	return group("cluster", "manage the failover cluster", create,
-		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), r.preferSiteCommand(), remove, update,
+		&cobra.Command{Use: "show", Args: exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: r.on(r.showCluster)}, r.balanceCommand(), r.preferSiteCommand(), r.clusterSetCommand(), remove, update,
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: exactly(1),
 			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",
@@ -113,6 +113,9 @@ func writeCluster(out io.Writer, x *v1.Cluster) error {
 	}
 	if err == nil {
 		writeProcessors(out, x)
+		if x.Failover > 0 {
+			fmt.Fprintf(out, "\n%s\n", failoverCapacity(x))
+		}
 	}
 	if warning := fragile(x.Members); err == nil && warning != "" {
 		_, err = fmt.Fprintf(out, "\n%s\n", warning)

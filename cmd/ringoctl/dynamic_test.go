@@ -32,3 +32,20 @@ func TestTopHasMoreColumnsOnlyForDynamicVMs(t *testing.T) {
 	l.Node.Dynamic = &v1.DynamicMemory{Assigned: 1, Demand: 2, Ballooned: 3, Compressed: 4, Shared: 5, Swapped: 6}
 	require.Regexp(t, `SENT/S +ASSIGNED +DEMAND +BALLOONED +COMPRESSED +SHARED +SWAPPED\nfixed.* -\nall.* 1B +2B +3B +4B +5B +6B\n`, top())
 }
+
+func TestClusterSetFailover(t *testing.T) {
+	i := servertest.Install(t)
+	at(t, i.AddMember(servertest.Name), "ann")
+	ok(t, "cluster", "create", "office")
+	ok(t, "vm", "protect", "other")
+	require.Equal(t, exitUsage, first(call("cluster", "set")))
+	require.Equal(t, exitUsage, first(call("cluster", "set", "--failover", "2")))
+	require.Equal(t, "the cluster keeps room for the loss of any one node\n", ok(t, "cluster", "set", "--failover", "1"))
+	code, _, errOut := call("vm", "start", "other")
+	require.Equal(t, exitConflict, code)
+	require.Contains(t, errOut, "cluster set --failover 0")
+	ok(t, "cluster", "set", "--failover", "0")
+	ok(t, "vm", "start", "other")
+	ok(t, "cluster", "set", "--failover", "1")
+	require.Contains(t, ok(t, "cluster", "show"), "the cluster lacks failover capacity: after the loss of node web, the HA VM other would find no node")
+}

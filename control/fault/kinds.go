@@ -38,6 +38,7 @@ var kinds = []struct {
 	{member.ErrNoCluster, NotFound, "make a cluster with ringoctl cluster create, or join one with ringoctl node join"},
 	{member.ErrAlreadyMember, Conflict, "leave it first, with ringoctl node leave"},
 	{member.ErrNoLogVolume, Conflict, "define a pool in ringo.yaml, and make it with ringoctl pool create"},
+	{member.ErrFailoverCapacity, Conflict, "make room, or give that capacity up with ringoctl cluster set --failover 0"},
 	{member.ErrSite, Conflict, ""},
 	{member.ErrNotTwoNodes, Conflict, ""},
 	{shared.ErrForeign, Conflict, "take another LUN, or write zeros over it"},

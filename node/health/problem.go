@@ -27,12 +27,13 @@ const (
 	MemoryShort     Kind = "memory-short"
 	MemoryWait      Kind = "memory-wait"
 	Swap            Kind = "swap"
+	Failover        Kind = "failover"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
 		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites,
-		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap,
+		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover,
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/memory/backing"
 	"ringo/node/admission"
-	"ringo/storage/swap"
 )
 
 // Spec is a dynamic VM's definition, in bytes.
@@ -26,17 +26,10 @@ type grant struct {
 // overheadShare of a VM's size is its overhead.
 const overheadShare = 100
 
-// back gives each page of a VM of that size a home. Swap takes whole chunks, so the chunks that it
-// cannot take need RAM beside the minimum, unless they may stay unbacked.
+// back is the grant of a VM of that size.
 func back(s *Spec, size uint64, free grant) grant {
-	g := grant{swap: min(size, free.swap&^(swap.ExtentSize-1)), overhead: size / overheadShare}
-	if g.swap < size && g.swap <= s.Min {
-		g.swap = 0 // it would save no RAM
-	}
-	g.ram = min(size, s.Min+size-g.swap)
-	g.unbacked = min(free.unbacked, g.ram-s.Min)
-	g.ram += s.Device - g.unbacked
-	return g
+	g := backing.Back(backing.Need{Size: size, Min: s.Min, Device: s.Device}, backing.Amounts{Swap: free.swap, Unbacked: free.unbacked})
+	return grant{ram: g.RAM, swap: g.Swap, unbacked: g.Unbacked, overhead: size / overheadShare}
 }
 
 // promised adds up the grants of all guests but one.

@@ -6,6 +6,7 @@
 //
 // Lock order: Manager.admitting, then Manager.mu, then a Guest; a Space's chunk, then an account, then the pool.
 //
-// Imports allowed: hv, internal/oplock, internal/wait, memory, memory/budget, memory/zpool,
-// node/admission, node/health, node/log, node/overcommit/balance, storage/block, storage/swap.
+// Imports allowed: hv, internal/oplock, internal/wait, memory, memory/backing, memory/budget,
+// memory/zpool, node/admission, node/health, node/log, node/overcommit/balance, storage/block,
+// storage/swap.
 package overcommit

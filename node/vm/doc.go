@@ -10,10 +10,10 @@
 // control's, Manager.mu.
 //
 // Imports allowed: api/bundle, config/settings, hv, hv/cpuid, internal/oplock, internal/wait,
-// machine, machine/nvram, memory, memory/budget, network/ether, network/switch, node/admission,
-// node/errdefs, node/log, node/network, node/overcommit, node/storage, node/storage/san,
-// node/store, node/terminal, storage/block, storage/catalog, storage/clusterpool, storage/qos,
-// storage/relocate.
+// machine, machine/nvram, memory, memory/backing, memory/budget, network/ether, network/switch,
+// node/admission, node/errdefs, node/log, node/network, node/overcommit, node/storage,
+// node/storage/san, node/store, node/terminal, storage/block, storage/catalog, storage/clusterpool,
+// storage/qos, storage/relocate.
 //
 // Sources: ACPI Specification section 4.8.2.2.1 "Power Button".
 package vm

@@ -38,14 +38,6 @@ func (v *VM) DynamicMemory() (s overcommit.Status, ok bool) {
 	return s, s.Size != 0
 }
 
-// reservedMemory is the RAM that is reserved for the VM while it is on.
-func (v *VM) reservedMemory() uint64 {
-	if s, ok := v.DynamicMemory(); ok {
-		return s.Reserved
-	}
-	return fixedMemory(v.Definition())
-}
-
 // updateMemory gives a running dynamic VM the minimum, buffer and weight of d. The caller holds op.
 func (v *VM) updateMemory(d *bundle.VM) error {
 	if s, g := specOf(d), v.pager.Load(); g != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/hv/cpuid"
+	"ringo/memory/backing"
 	"ringo/node/store"
 )
 
@@ -37,6 +38,9 @@ type Cluster interface {
 	// Claim turns a VM on that is still off in an epoch, on this node. Unclaim turns it off.
 	Claim(vm string, epoch uint64) error
 	Unclaim(vm string) error
+	// AdmitLocal fails if the cluster keeps room for a failover, and a local VM takes some of it: the
+	// node's Capacity is with, and would be without if there were no such VM.
+	AdmitLocal(vm string, with, without backing.Amounts) error
 }
 
 // HA has the VMs that the cluster has placed on this node. The cluster keeps their definitions

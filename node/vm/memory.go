@@ -104,22 +104,3 @@ func (m *Manager) Held() (sum uint64) {
 	}
 	return sum
 }
-
-// Allocatable is the RAM for HA VMs that is left after reserving for all local VMs, stopped ones
-// included.
-func (h *HA) Allocatable() uint64 {
-	const step = 2 << 20
-	left := h.manager.env.Memory.Usage().Free
-	for _, v := range h.manager.List() {
-		v.mu.Lock()
-		reserved := v.reserved
-		v.mu.Unlock()
-		switch {
-		case v.IsHA() && reserved:
-			left += v.reservedMemory()
-		case !v.IsHA() && !reserved:
-			left -= min(left, v.Definition().LeastMemory())
-		}
-	}
-	return left &^ (step - 1)
-}

@@ -20,6 +20,9 @@ const pressEvery = 5 * time.Second
 
 // Start powers the VM on.
 func (v *VM) Start() error {
+	if err := v.manager.ha.admitLocal(v); err != nil {
+		return err
+	}
 	return v.request("start", func() error {
 		v.fire(restartCanceled)
 		v.backoff = backoff{}

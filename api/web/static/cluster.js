@@ -9,6 +9,7 @@ import {clusterMap} from "./map.js"
 import {idle} from "./drag.js"
 import {condition, wires} from "./wires.js"
 import {ask, say} from "./talk.js"
+import {failoverCapacity} from "./app/failover.js"
 import {waitsForMemory} from "./app/memory.js"
 import {updateButton, updateStatus} from "./app/update.js"
 
@@ -80,7 +81,7 @@ function nodes(c, load) {
 				: m.away ? button("Resume", () => call("POST", `/v1/nodes/${path(m.name)}/cluster/resume`).then(load, say))
 				: button("Drain", () => drain(m, load))),
 		]), "There are none."),
-		updateStatus(c, load),
+		failoverCapacity(c, load), updateStatus(c, load),
 		may("administer") && h("p", {class: "buttons"}, c.members.length > 1 && button("Balance", () => balance(load).catch(say)), updateButton(c, load)))
 }
 
@@ -95,7 +96,7 @@ async function balance(load) {
 	const change = (was, is) => was === is ? is : `${was} → ${is}`
 	const task = await ask("Balance the cluster?", h("div", null, h("p", null, "These VMs are live-migrated, one after the other:"),
 		h("ul", null, b.moves.map(m => h("li", null, `${m.vm} from ${m.from} to ${m.to}`))),
-		table(["Node", "Memory in use", "CPU"], b.nodes.map(n => [n.name, change(size(n["memory-before"]), size(n["memory-after"])),
+		table(["Node", "Memory in use", "CPU"], b.nodes.map(n => [n.name, change(size(n["memory-before"] + (n["wanted-before"] ?? 0)), size(n["memory-after"] + (n["wanted-after"] ?? 0))),
 			change(percent(n["cpu-before"] / Math.max(1, n.cpus)), percent(n["cpu-after"] / Math.max(1, n.cpus)))]))), "Migrate them", {result: () => call("POST", "cluster/balance", undefined, b.version)})
 	if (!task) return
 	load()

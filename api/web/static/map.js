@@ -143,7 +143,7 @@ function card(c, m, map) {
 	const all = open.has(m.name)
 	const shown = all ? vms : vms.slice(0, most[kind])
 	const more = all ? "Less" : kind === "spots" && vms.length ? "…" : vms.length > shown.length ? `${vms.length - shown.length} more` : ""
-	const used = m.memory.total ? 1 - m.memory.free / m.memory.total : 0
+	const used = m.memory.total ? 1 - (m.memory.free - (m.memory.overcommit?.wanted ?? 0)) / m.memory.total : 0
 	return h("article", {"data-node": m.name, "data-side": c.members.indexOf(m) % 2 ? "right" : "left", class: m.problem ? "node dead" : m.health.problems.length ? "node ill" : "node", "aria-label": m.name},
 		h("div", {class: "title"}, m.problem || m.witness ? h("strong", {title: m.name}, m.name) : button(m.name, () => visit(m.name, "#/node"), {class: "quiet", title: m.name}),
 			more && button(more, () => { open.delete(m.name) || open.add(m.name); map.show() }, {class: "quiet", "aria-label": `${all ? "Less" : "All"} VMs of ${m.name}`})),
@@ -176,7 +176,7 @@ function obstacle(m, vm) {
 	if (m.problem) return "this node does not answer"
 	if (m.witness) return "this node only votes"
 	if (m.away) return "this node is in maintenance mode"
-	if (m.memory.free < vm.memory) return `it needs ${size(vm.memory)} of memory, and ${size(m.memory.free)} are free`
+	if (!vm.load?.dynamic && m.memory.free < vm.memory) return `it needs ${size(vm.memory)} of memory, and ${size(m.memory.free)} are free`
 	return ""
 }
 

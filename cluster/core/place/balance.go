@@ -6,6 +6,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"ringo/memory/backing"
 )
 
 const (
@@ -62,9 +64,10 @@ func Balance(nodes []*Node, vms []*VM) (moves []Move, why string) {
 
 // balance is the working state of Balance.
 type balance struct {
-	nodes []*Node
-	at    map[*Node][]*VM // the VMs that may still move
-	steps []step
+	nodes  []*Node
+	at     map[*Node][]*VM // the VMs that may still move
+	steps  []step
+	grants []backing.Amounts // of each step, on its destination
 }
 
 type step struct {
@@ -73,18 +76,19 @@ type step struct {
 }
 
 func (b *balance) do(s step) {
-	s.from.Remove(s.vm)
-	s.to.Add(s.vm)
+	s.from.remove(s.vm, s.vm.held())
+	b.grants = append(b.grants, s.to.Add(s.vm))
 	b.at[s.from] = slices.DeleteFunc(slices.Clone(b.at[s.from]), func(v *VM) bool { return v == s.vm })
 	b.steps = append(b.steps, s)
 }
 
 // undo takes the last step back.
 func (b *balance) undo() {
-	s := b.steps[len(b.steps)-1]
-	b.steps = b.steps[:len(b.steps)-1]
-	s.to.Remove(s.vm)
-	s.from.Add(s.vm)
+	last := len(b.steps) - 1
+	s := b.steps[last]
+	s.to.remove(s.vm, b.grants[last])
+	s.from.add(s.vm, s.vm.held())
+	b.steps, b.grants = b.steps[:last], b.grants[:last]
 	b.at[s.from] = append(b.at[s.from], s.vm)
 }
 
@@ -98,7 +102,7 @@ func (b *balance) separate() bool {
 	for _, from := range b.nodes {
 		for _, v := range b.at[from] {
 			for _, to := range b.nodes {
-				if v.AntiAffinity == "" || to.AntiAffinity[v.AntiAffinity]+1 >= from.AntiAffinity[v.AntiAffinity] || !to.fits(v) || to.loadWith(v) > highest {
+				if v.AntiAffinity == "" || to.AntiAffinity[v.AntiAffinity]+1 >= from.AntiAffinity[v.AntiAffinity] || !to.Fits(v) || to.loadWith(v) > highest {
 					continue
 				}
 				if best == nil || v.movesBefore(best.vm) || v == best.vm && to.better(best.to, v) {
@@ -119,7 +123,7 @@ func (b *balance) returnToSite() bool {
 	for _, from := range b.nodes {
 		for _, v := range b.at[from] {
 			for _, to := range b.nodes {
-				if from.suits(v) || !to.suits(v) || !to.fits(v) || v.crowds(from, to) {
+				if from.suits(v) || !to.suits(v) || !to.Fits(v) || v.crowds(from, to) {
 					continue
 				}
 				if best == nil || v.Priority > best.vm.Priority || v == best.vm && to.better(best.to, v) {
@@ -170,7 +174,7 @@ func (b *balance) bestMove(from *Node) (best *step, load uint64) {
 	least := uint64(math.MaxUint64)
 	for _, v := range b.at[from] {
 		for _, to := range b.nodes {
-			if to == from || !to.fits(v) || v.crowds(from, to) || from.suits(v) && !to.suits(v) || to.currentLoad()+loadTolerance > from.currentLoad() {
+			if to == from || !to.Fits(v) || v.crowds(from, to) || from.suits(v) && !to.suits(v) || to.currentLoad()+loadTolerance > from.currentLoad() {
 				continue
 			}
 			there := to.loadWith(v)
@@ -213,7 +217,7 @@ func (b *balance) whyNoMoves() string {
 	room := false
 	for _, v := range b.at[most] {
 		for _, n := range b.nodes {
-			room = room || n != most && n.fits(v)
+			room = room || n != most && n.Fits(v)
 		}
 	}
 	if !room {
@@ -229,9 +233,10 @@ func (n *Node) Clone() *Node {
 	return &c
 }
 
-// Remove takes a VM from a node.
-func (n *Node) Remove(v *VM) {
-	n.UsedMemory -= v.Memory
+// remove takes a VM and its grant from a node.
+func (n *Node) remove(v *VM, g backing.Amounts) {
+	n.setUsed(n.used().Minus(g))
+	n.Wanted -= min(n.Wanted, v.wanted(g))
 	n.UsedCPUs -= v.CPUs
 	if v.AntiAffinity != "" {
 		n.AntiAffinity[v.AntiAffinity]--
@@ -243,5 +248,6 @@ func (n *Node) currentLoad() uint64 { return n.loadWith(&VM{}) }
 
 // loadWithout returns the load that the node would have without a VM.
 func (n *Node) loadWithout(v *VM) uint64 {
-	return max(permille(n.UsedMemory-v.Memory, n.Memory), permille(uint64(n.UsedCPUs-v.CPUs), uint64(n.CPUs)))
+	demand, own := n.UsedMemory+n.Wanted, v.held().RAM+v.wanted(v.held())
+	return max(permille(demand-min(demand, own), n.Memory), permille(uint64(n.UsedCPUs-v.CPUs), uint64(n.CPUs)))
 }

@@ -1,5 +1,5 @@
 // Package place chooses nodes for VMs, at start, in a failover and for load balancing, by the load
 // that each node would have afterwards.
 //
-// Imports allowed: none.
+// Imports allowed: memory/backing.
 package place

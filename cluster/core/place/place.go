@@ -3,6 +3,8 @@ package place
 import (
 	"cmp"
 	"slices"
+
+	"ringo/memory/backing"
 )
 
 // Node is a node that takes VMs.
@@ -11,15 +13,22 @@ type Node struct {
 	Site         string
 	Memory       uint64 // for guests, in bytes
 	CPUs         int
-	UsedMemory   uint64
+	UsedMemory   uint64 // reserved
 	UsedCPUs     int
 	AntiAffinity map[string]int // the number of its VMs in each anti-affinity group
+
+	// Swap and Unbacked back what dynamic VMs do not reserve.
+	Swap, UsedSwap         uint64
+	Unbacked, UsedUnbacked uint64
+	// Wanted is the demand of its VMs beyond their reservations.
+	Wanted uint64
 }
 
 // VM is a VM to be placed.
 type VM struct {
 	Name         string
-	Memory       uint64
+	Memory       uint64   // with that of its devices
+	Dynamic      *Dynamic // nil if all of Memory is reserved
 	CPUs         int
 	Priority     int
 	AntiAffinity string
@@ -33,9 +42,21 @@ type VM struct {
 	RefusalOrder map[string]int
 }
 
-// Add puts a VM on a node.
-func (n *Node) Add(v *VM) {
-	n.UsedMemory += v.Memory
+// Add puts a VM on a node, and returns how it is backed there.
+func (n *Node) Add(v *VM) backing.Amounts {
+	g := n.Grant(v)
+	n.add(v, g)
+	return g
+}
+
+func (n *Node) add(v *VM, g backing.Amounts) {
+	n.setUsed(n.used().Plus(g))
+	n.Wanted += v.wanted(g)
+	n.Count(v)
+}
+
+// Count is Add for a VM whose memory is among the node's figures already.
+func (n *Node) Count(v *VM) {
 	n.UsedCPUs += v.CPUs
 	if v.AntiAffinity != "" {
 		if n.AntiAffinity == nil {
@@ -46,8 +67,8 @@ func (n *Node) Add(v *VM) {
 }
 
 // Choose picks a node for each VM, by descending priority and then size, and updates nodes. A VM
-// whose memory fits nowhere is left out. CPUs can be overcommitted, so they only affect the
-// ranking.
+// whose reservation fits nowhere is left out. CPUs and demand can exceed what a node has, so they only
+// affect the ranking.
 func Choose(nodes []*Node, vms []*VM) map[string]string {
 	vms = slices.Clone(vms)
 	slices.SortFunc(vms, func(a, b *VM) int {
@@ -57,7 +78,7 @@ func Choose(nodes []*Node, vms []*VM) map[string]string {
 	for _, v := range vms {
 		var best *Node
 		for _, n := range nodes {
-			if n.fits(v) && (best == nil || n.better(best, v)) {
+			if n.Fits(v) && (best == nil || n.better(best, v)) {
 				best = n
 			}
 		}
@@ -69,8 +90,9 @@ func Choose(nodes []*Node, vms []*VM) map[string]string {
 	return chosen
 }
 
-func (n *Node) fits(v *VM) bool {
-	return n.Memory >= n.UsedMemory && v.Memory <= n.Memory-n.UsedMemory &&
+// Fits reports whether the node is allowed for a VM, and has the RAM for its reservation.
+func (n *Node) Fits(v *VM) bool {
+	return n.Memory >= n.UsedMemory && n.Grant(v).RAM <= n.Memory-n.UsedMemory &&
 		(len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name))
 }
 
@@ -82,7 +104,7 @@ const crowded = 850
 
 // near reports whether the VM would read from the node's own disks, and the node is not crowded.
 func (n *Node) near(v *VM) bool {
-	return slices.Contains(v.Near, n.Name) && permille(n.UsedMemory+v.Memory, n.Memory) <= crowded
+	return slices.Contains(v.Near, n.Name) && n.memoryLoadWith(v) <= crowded
 }
 
 // better ranks two nodes on which the VM fits.
@@ -114,7 +136,7 @@ func (n *Node) better(m *Node, v *VM) bool {
 // loadWith returns the utilization of memory or CPUs, whichever is higher, that the node would have
 // with a VM, in thousandths.
 func (n *Node) loadWith(v *VM) uint64 {
-	memory := permille(n.UsedMemory+v.Memory, n.Memory)
+	memory := n.memoryLoadWith(v)
 	return max(memory, permille(uint64(n.UsedCPUs+v.CPUs), uint64(n.CPUs)))
 }
 

@@ -15,6 +15,9 @@ import (
 type Change struct {
 	// Request lets the proposer recognize the entry; 0 if no caller waits for it.
 	Request uint64 `json:"request,omitempty"`
+	// Among, if not 0, makes the change fail unless State.Running is still that. So two starts cannot
+	// both be admitted to the same room.
+	Among uint64 `json:"among,omitempty"`
 
 	AddMember      *Member         `json:"admit,omitempty"` // a new member, which has not joined yet
 	RemoveMember   *RemoveMember   `json:"dismiss,omitempty"`
@@ -168,6 +171,8 @@ func (s *State) AddToSum(data []byte) { s.Sum = crc64.Update(s.Sum, table, data)
 // that it affects. After an error the state is unchanged.
 func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 	switch {
+	case c.Among != 0 && c.Among != s.Running():
+		return nil, ErrOvertaken
 	case c.AddMember != nil:
 		return nil, s.addMember(*c.AddMember)
 	case c.RemoveMember != nil:

@@ -15,8 +15,14 @@ const FeatureSites = "sites"
 // FeatureInEpoch is known to members that heed Change.InEpoch.
 const FeatureInEpoch = "in-epoch"
 
+// FeatureMemory is known to members that run dynamic VMs, keep VM.MemoryMin and Policy.Failover, and heed
+// Change.Among.
+const FeatureMemory = "dynamic-memory"
+
 // Features lists the optional parts of the state that this version knows.
-func Features() []string { return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch} }
+func Features() []string {
+	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory}
+}
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip
 // this change and drop its result from their snapshots, so Apply never depends on either: whoever

@@ -15,8 +15,9 @@ type SetProcessor struct {
 // SetAllocatable reports the memory that a member has for HA VMs now. Only the leader reads it, so
 // earlier versions may keep the value from the member's start.
 type SetAllocatable struct {
-	Name   string `json:"name"`
-	Memory uint64 `json:"memory"`
+	Name       string     `json:"name"`
+	Memory     uint64     `json:"memory"`
+	Overcommit Overcommit `json:"overcommit,omitzero"`
 }
 
 func (s *State) setProcessor(o *SetProcessor) error {
@@ -33,7 +34,7 @@ func (s *State) setAllocatable(l *SetAllocatable) error {
 	if m == nil {
 		return fmt.Errorf("%w: node %q", ErrNotFound, l.Name)
 	}
-	m.Memory = l.Memory
+	m.Memory, m.Overcommit = l.Memory, l.Overcommit
 	return nil
 }
 

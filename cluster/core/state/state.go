@@ -36,6 +36,8 @@ type Policy struct {
 
 	// PreferredSite has the leader, and the majority of two sites. It needs FeatureSites.
 	PreferredSite string `json:"preferredSite,omitempty"`
+	// Failover is for the loss of how many nodes room is kept: 0 or 1. It needs FeatureMemory.
+	Failover int `json:"failover,omitempty"`
 }
 
 // Member is a node of the cluster, or a witness.
@@ -55,9 +57,19 @@ type Member struct {
 	// one. Members of earlier versions report none, and drop the reports of others.
 	Processor *Processor `json:"processor,omitempty"`
 	// Features are those of its current start, and Site is where it stands; see Describe.
-	Features []string `json:"features,omitempty"`
-	Site     string   `json:"site,omitempty"`
+	Features   []string   `json:"features,omitempty"`
+	Site       string     `json:"site,omitempty"`
+	Overcommit Overcommit `json:"overcommit,omitzero"`
 	Endpoints
+}
+
+// Overcommit is what a member has for dynamic HA VMs beside its Memory, in bytes. Members of earlier
+// versions report none, and drop the reports of others.
+type Overcommit struct {
+	Swap     uint64 `json:"swap,omitempty"`
+	Unbacked uint64 `json:"unbacked,omitempty"`
+	// Wanted is roughly the demand of its VMs beyond their reservations.
+	Wanted uint64 `json:"wanted,omitempty"`
 }
 
 // Processor mirrors cpuid.Baseline. It is opaque to this package.
@@ -90,6 +102,8 @@ type VM struct {
 
 	// DeviceMemory is what it takes of a node besides Memory. Earlier versions lack it, and such VMs.
 	DeviceMemory uint64 `json:"deviceMemory,omitempty"`
+	// MemoryMin is the minimum of a dynamic VM, and 0 for any other. It needs FeatureMemory.
+	MemoryMin uint64 `json:"memoryMin,omitempty"`
 
 	// Identity tells it from earlier VMs of its name, for the sake of their snapshots.
 	Identity string `json:"identity,omitempty"`
@@ -108,7 +122,7 @@ type VM struct {
 	Previous uint64 `json:"previous,omitempty"`
 }
 
-// TotalMemory is what the VM takes of a member's Memory.
+// TotalMemory is the most that the VM takes of a member's Memory when it starts.
 func (v *VM) TotalMemory() uint64 { return v.Memory + v.DeviceMemory }
 
 // New is the state of a cluster that has only its first member.

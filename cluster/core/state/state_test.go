@@ -83,8 +83,8 @@ func TestUsers(t *testing.T) {
 		{Change{RemoveMember: &RemoveMember{"a", 0}}, ErrInUse},
 		{Change{SetProcessor: &SetProcessor{Name: "a"}}, nil},
 		{Change{SetProcessor: &SetProcessor{Name: "b"}}, ErrNotFound},
-		{Change{SetAllocatable: &SetAllocatable{"a", 5}}, nil},
-		{Change{SetAllocatable: &SetAllocatable{"b", 5}}, ErrNotFound},
+		{Change{SetAllocatable: &SetAllocatable{Name: "a", Memory: 5}}, nil},
+		{Change{SetAllocatable: &SetAllocatable{Name: "b", Memory: 5}}, ErrNotFound},
 		{Change{Policy: &Policy{TieBreak: true}}, nil},
 		{Change{Policy: &Policy{Version: 1}}, ErrInUse},
 	} {

@@ -1,0 +1,69 @@
+package vm
+
+import (
+	"cmp"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/memory/backing"
+)
+
+func needOf(d *bundle.VM) backing.Need {
+	return backing.Need{Size: d.Memory, Min: d.MinMemory(), Device: d.TotalMemory() - d.Memory}
+}
+
+// grantOf is how a VM would be backed on a node that has so much free.
+func grantOf(d *bundle.VM, free backing.Amounts) backing.Amounts {
+	if !d.Dynamic() {
+		return backing.Amounts{RAM: d.TotalMemory()}
+	}
+	return backing.Back(needOf(d), free)
+}
+
+// Allocatable is the RAM of Capacity.
+func (h *HA) Allocatable() uint64 { return h.Capacity().RAM }
+
+// Capacity is what is left for HA VMs after backing all local VMs, stopped ones included.
+//
+// The cluster's leader does not know the grants on a node. It backs the node's HA VMs anew, by their
+// definitions and in the order of their names. The RAM is such that this leaves what is really free.
+func (h *HA) Capacity() backing.Amounts { return h.capacity(nil) }
+
+// capacity is Capacity as if a local VM that is off did not exist.
+func (h *HA) capacity(without *VM) backing.Amounts {
+	const step = 2 << 20
+	s := h.manager.env.Overcommit.Status()
+	free := backing.Amounts{RAM: s.Pool, Swap: s.SwapSize, Unbacked: s.UnbackedLimit}.Minus(backing.Amounts{Swap: s.VMs.Swap, Unbacked: s.VMs.Unbacked})
+	var placed []*bundle.VM
+	var held, stopped backing.Amounts
+	for _, v := range h.manager.List() {
+		v.mu.Lock()
+		reserved := v.reserved
+		v.mu.Unlock()
+		switch d := v.Definition(); {
+		case v.IsHA() && reserved:
+			m, _ := v.DynamicMemory()
+			held = held.Plus(backing.Amounts{Swap: min(m.Swap, d.Memory), Unbacked: min(m.Unbacked, d.Memory-d.MinMemory())}) // not what is hot-added
+			placed = append(placed, d)
+		case !v.IsHA() && !reserved && v != without:
+			stopped = stopped.Plus(grantOf(d, free.Minus(stopped)))
+		}
+	}
+	slices.SortFunc(placed, func(a, b *bundle.VM) int { return cmp.Compare(a.Name, b.Name) })
+	all := free.Plus(held).Minus(stopped)
+	var used backing.Amounts
+	for _, d := range placed {
+		used = used.Plus(grantOf(d, all.Minus(used)))
+	}
+	all.RAM = (free.RAM + used.RAM - min(free.RAM+used.RAM, stopped.RAM)) &^ (step - 1)
+	return all
+}
+
+// admitLocal refuses to start a local VM that takes room which the cluster needs for a failover.
+func (h *HA) admitLocal(v *VM) error {
+	c := h.member()
+	if c == nil || v.IsHA() || IsOn(v.machine().State()) {
+		return nil
+	}
+	return c.AdmitLocal(v.Name(), h.Capacity(), h.capacity(v))
+}
