@@ -87,6 +87,7 @@ func (m *Manager) openCandidate(ctx context.Context, pool string, n NewLUN) (*ca
 			return nil, fmt.Errorf("%s: %w, in pool %s", l, catalog.ErrExists, l.Pool)
 		}
 	}
+	m.routes.AwaitRemoved(ctx)
 	var err error
 	if c.registry, c.free, err = m.env.Open(ctx, &c.LUN, 0); err != nil {
 		return nil, err

@@ -99,6 +99,27 @@ func (m *Manager) Router(id catalog.ID) *Router {
 	return r
 }
 
+// closeTime is how long AwaitRemoved waits.
+const closeTime = 5 * time.Second
+
+// AwaitRemoved waits until the LUNs that have left the catalog are closed, so that they can be added again.
+func (m *Manager) AwaitRemoved(ctx context.Context) {
+	for end := time.Now().Add(closeTime); m.hasRemoved() && time.Now().Before(end) && wait.Sleep(ctx, 10*time.Millisecond); {
+	}
+}
+
+func (m *Manager) hasRemoved() bool {
+	s, _ := m.env.Log.State()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id := range m.routers {
+		if s.LUNs[id] == nil {
+			return true
+		}
+	}
+	return false
+}
+
 // commitTimeout bounds one proposal. The conditions for it are looked at again afterwards.
 const commitTimeout = 5 * time.Second
 
