@@ -239,3 +239,21 @@ func TestCloseWithSwapInFlight(t *testing.T) {
 	require.Equal(t, 1, p.Swap.Extents(), "the write keeps its extent")
 	p.end(t)
 }
+
+func TestCollapseDoesNotFillARemotePage(t *testing.T) {
+	p := newPager(t, ram(0, 2*mib))
+	defer p.end(t)
+	p.Frames.SetLimit(2*mib - 1)
+	for i := range 500 {
+		p.put(t, memory.GPA(i*pageSize), 1)
+	}
+	p.Frames.SetLimit(8 * mib)
+	marked := make(chan error, 1)
+	p.once(memory.GapUnmapped, func() {
+		go func() { marked <- p.MarkRemote(memory.Range{Size: pageSize}) }()
+		time.Sleep(20 * time.Millisecond)
+	})
+	require.Equal(t, 1, p.Collapse(1))
+	require.NoError(t, <-marked)
+	p.is(t, 0, memory.Remote)
+}

@@ -20,6 +20,8 @@ func (s *Space) SetRemote(request func(GPA)) {
 // MarkRemote drops the content of [g, g+n): the source has a newer one, which Supply will bring.
 // No vCPU or device runs yet.
 func (s *Space) MarkRemote(ranges ...Range) error {
+	s.HoldReclaim(true) // a collapse would fill the pages with zeros
+	defer s.HoldReclaim(false)
 	d := s.NewDiscarder()
 	for _, r := range ranges {
 		if !s.MayBeRemote(r.GPA) {
