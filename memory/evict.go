@@ -21,6 +21,13 @@ const (
 // evictBatch is the most pages that share one TLB flush.
 const evictBatch = 512
 
+// An eviction gives up after so many pages that do not compress, or that it has found not to be zeros:
+// the node has one reclaimer, and other VMs wait. The next one skips those pages.
+const (
+	maxIncompressible = 16 * entryCount
+	maxNonzero        = 64 * entryCount
+)
+
 // reclaim is the state of whoever scans, evicts or collapses.
 type reclaim struct {
 	mu     sync.Mutex // one of them at a time; guards what follows
@@ -69,7 +76,7 @@ func (s *Space) Evict(to Tier, age Age, n int) (taken int) {
 		if e.picked >= min(evictBatch, n-e.taken) {
 			e.finish()
 		}
-		return e.taken < n && !e.full
+		return e.taken < n && !e.full && e.incompressible < maxIncompressible && e.nonzero < maxNonzero
 	})
 	e.finish()
 	return e.taken
@@ -83,9 +90,13 @@ func (s *Space) eachChunkFrom(start GPA, f func(sl *slot, c *chunk, base GPA) bo
 			if !s.pageable(sl) {
 				continue
 			}
-			for i := range sl.chunks {
-				c, base := &sl.chunks[i], GPA(sl.first+uint64(i))<<largeShift
-				if base < start == wrapped && c.pages.Load() != nil && !f(sl, c, base) {
+			n := uint64(len(sl.chunks))
+			i, end := min(max(uint64(start)>>largeShift, sl.first)-sl.first, n), n
+			if wrapped {
+				i, end = 0, i
+			}
+			for ; i < end; i++ {
+				if c := &sl.chunks[i]; c.pages.Load() != nil && !f(sl, c, GPA(sl.first+i)<<largeShift) {
 					return
 				}
 			}
@@ -102,6 +113,8 @@ type eviction struct {
 	picked  int  // pages of victims
 	taken   int  // of earlier batches
 	full    bool // the Store or swap takes no more now
+
+	incompressible, nonzero int // pages that were looked at in vain
 }
 
 // pick marks up to n pages of a chunk as Evicting, and unmaps them.
@@ -169,6 +182,7 @@ func (e *eviction) candidates(c *chunk, base GPA) PageSet {
 		case e.to == DropZeros && !isZero(s.bytes(r.frame(), uint64(Page4K))):
 			pages.remove(i)
 			p.nonzero.add(i)
+			e.nonzero++
 		}
 	}
 	return pages
@@ -267,6 +281,7 @@ func (e *eviction) compress(v victim) {
 			s.backing.Store.Free(to.handle())
 		} else if errors.Is(err, ErrIncompressible) {
 			c.paging.incompressible.add(i)
+			e.incompressible++
 		}
 		c.mu.Unlock()
 	}

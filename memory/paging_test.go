@@ -303,3 +303,20 @@ func TestPostCopyOfAReservedVM(t *testing.T) {
 	p.SetRemote(nil)
 	require.ErrorIs(t, p.ReadAt(filled(0), 2*mib), memory.ErrLost)
 }
+
+// The node has one reclaimer, which must not search all of a large VM while others wait.
+func TestEvictionGivesUpAndGoesOnLater(t *testing.T) {
+	for to, size := range map[memory.Tier]memory.GPA{memory.Compress: 36 * mib, memory.DropZeros: 132 * mib} {
+		a := newArena(t, uint64(size)+8*mib)
+		table, c := newNPT(t, a)
+		p := pagerOn(t, a, table, c, ram(0, uint64(size)))
+		last := size - pageSize
+		for g := memory.GPA(0); g < last; g += pageSize {
+			require.NoError(t, p.WriteAt([]byte{pagingtest.Incompressible}, g))
+		}
+		require.Zero(t, p.evictAll(to))
+		require.Equal(t, 1, p.evictAll(to))
+		p.is(t, last, memory.Zero)
+		p.end(t)
+	}
+}
