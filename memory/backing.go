@@ -92,6 +92,7 @@ func NewDynamicSpace(b Backing, stage2 Stage2, slots []Slot) (*Space, error) {
 		return nil, err
 	}
 	s.backing = &b
+	s.SetPinQuota(b.PinQuota)
 	if t, ok := stage2.(AccessTracker); ok && t.TracksAccess() {
 		s.tracker = t
 	}

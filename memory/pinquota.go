@@ -3,6 +3,7 @@ package memory
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // Deferrer is a device's queue that can be served again later.
@@ -14,10 +15,15 @@ type Deferrer interface {
 // pinQuota bounds what the devices of a dynamic Space pin, so that requests which wait for frames
 // cannot hold all that the VM is guaranteed.
 type pinQuota struct {
+	limit atomic.Uint64
+
 	mu      sync.Mutex // guards what follows
 	taken   uint64
 	refused []Deferrer
 }
+
+// SetPinQuota replaces Backing.PinQuota for later requests.
+func (s *Space) SetPinQuota(n uint64) { s.pinQuota.limit.Store(n) }
 
 // Reserve takes pin quota for a request of n bytes in so many buffers, until Release. If it is
 // false, q is told when another request has ended. One request alone always succeeds.
@@ -30,7 +36,7 @@ func (p *Pins) reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
 	quota := &s.pinQuota
 	quota.mu.Lock()
 	defer quota.mu.Unlock()
-	if quota.taken != 0 && quota.taken+n > s.backing.PinQuota {
+	if quota.taken != 0 && quota.taken+n > quota.limit.Load() {
 		if !slices.Contains(quota.refused, q) {
 			quota.refused = append(quota.refused, q)
 		}
@@ -60,5 +66,5 @@ func (s *Space) PinPart(most uint64) uint64 {
 	if s.backing == nil {
 		return most
 	}
-	return min(most, max(s.backing.PinQuota&^(partUnit-1), partUnit))
+	return min(most, max(s.pinQuota.limit.Load()&^(partUnit-1), partUnit))
 }

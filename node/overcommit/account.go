@@ -17,6 +17,9 @@ type account struct {
 
 	mu             sync.Mutex // guards what follows
 	used, reserved int64
+	// firm is the part of reserved that the pool has given back. The rest was added while the VM ran,
+	// and other VMs may still hold its frames.
+	firm int64
 }
 
 // Alloc implements memory.PageAllocator. A VM beyond its target leaves the last frames to the others,
@@ -45,7 +48,7 @@ func (a *account) Overdraw() (memory.HPA, error) { return a.alloc(memory.Page4K,
 func (a *account) alloc(size memory.PageSize, keep int64) (memory.HPA, error) {
 	a.mu.Lock()
 	n := a.borrowed(a.used+int64(size)) - a.borrowed(a.used)
-	ok := n == 0 || a.pool.take(n, keep)
+	ok := (a.claim(a.used+int64(size)) || keep < 0) && (n == 0 || a.pool.take(n, keep))
 	if ok {
 		a.used += int64(size)
 	}
@@ -55,7 +58,7 @@ func (a *account) alloc(size memory.PageSize, keep int64) (memory.HPA, error) {
 	}
 	h, err := a.pool.alloc(size)
 	if err != nil {
-		a.change(-int64(size), 0)
+		a.give(size)
 	}
 	return h, err
 }
@@ -63,7 +66,7 @@ func (a *account) alloc(size memory.PageSize, keep int64) (memory.HPA, error) {
 // Free implements memory.PageAllocator.
 func (a *account) Free(h memory.HPA, size memory.PageSize) {
 	a.PageAllocator.Free(h, size)
-	a.change(-int64(size), 0)
+	a.give(size)
 	a.pool.wake()
 }
 
@@ -73,12 +76,45 @@ func (a *account) Split(h memory.HPA) bool {
 	return ok && s.Split(h)
 }
 
-// change adds to what is used and reserved, and settles with the pool.
-func (a *account) change(used, reserved int64) {
+func (a *account) give(size memory.PageSize) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.set(a.used-int64(size), a.reserved)
+}
+
+// reserve sets the reservation. The first is firm at once, since the VM's start waits for it.
+func (a *account) reserve(n int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.reserved == 0 || n < a.firm {
+		a.firm = n
+	}
+	a.set(a.used, n)
+	a.claim(a.used)
+	a.claim(n)
+}
+
+// settle makes all of the reservation firm, if the pool can spare it.
+func (a *account) settle() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.claim(a.reserved)
+}
+
+// claim makes the reservation firm for so many bytes in use; false if they are still lent. mu is held.
+func (a *account) claim(used int64) bool {
+	n := min(used, a.reserved) - a.firm
+	if n > 0 && !a.pool.cede(n) {
+		return false
+	}
+	a.firm += max(n, 0)
+	return true
+}
+
+// set changes what is used and reserved, and with them what the pool has lent. mu is held.
+func (a *account) set(used, reserved int64) {
 	before := a.borrowed(a.used)
-	a.used, a.reserved = a.used+used, a.reserved+reserved
+	a.used, a.reserved = used, reserved
 	a.pool.lent.Add(a.borrowed(a.used) - before)
 }
 

@@ -99,6 +99,7 @@ func (g *Guest) regrant(s Spec, size uint64) error {
 		if err := m.env.Memory.Reserve(moreRAM, moreHeap, m.heap); err != nil {
 			return m.explain(&s, size, now, err)
 		}
+		m.refresh() // the pool learns of its debt before the account of its reservation
 	}
 	g.setGrant(s, size, now)
 	m.env.Memory.Release(old.ram+moreRAM-now.ram, old.overhead+moreHeap-now.overhead, m.heap)

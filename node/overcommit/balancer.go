@@ -25,6 +25,7 @@ func (m *Manager) balance(ctx context.Context) {
 		guests, now := m.attached(), time.Now()
 		vms := make([]balance.VM, len(guests))
 		for i, g := range guests {
+			g.account.settle()
 			vms[i] = g.observe(now, now.Sub(last))
 		}
 		n := balance.Node{

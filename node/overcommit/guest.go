@@ -50,12 +50,14 @@ type watch struct {
 
 // Backing implements hv.Pager.
 func (g *Guest) Backing() memory.Backing {
-	b := memory.Backing{Frames: &g.account, Store: g.store, Resize: g.plugged, PinQuota: g.definition().Min / 2}
+	b := memory.Backing{Frames: &g.account, Store: g.store, Resize: g.plugged, PinQuota: g.pinQuota()}
 	if g.area != nil {
 		b.Swap = g.area
 	}
 	return b
 }
+
+func (g *Guest) pinQuota() uint64 { return g.definition().Min / 2 }
 
 // Attach implements hv.Pager.
 func (g *Guest) Attach(s *memory.Space) { g.account.space.Store(s) }
@@ -91,7 +93,7 @@ func (g *Guest) definition() Spec {
 func (g *Guest) setGrant(s Spec, size uint64, now grant) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.account.change(0, int64(now.ram)-int64(g.grant.ram))
+	g.account.reserve(int64(now.ram))
 	if g.area != nil {
 		g.area.SetQuota(now.swap)
 	}
@@ -109,7 +111,11 @@ func (g *Guest) Update(min, buffer, weight uint64) error {
 		return nil // it has ended
 	}
 	s.Min, s.Buffer, s.Weight = min, buffer, weight
-	return g.regrant(s, size)
+	err := g.regrant(s, size)
+	if space := g.space(); space != nil {
+		space.SetPinQuota(g.pinQuota())
+	}
+	return err
 }
 
 // plugged backs hot-added memory.

@@ -53,7 +53,8 @@ type Manager struct {
 	reclaiming atomic.Bool // memory was reclaimed since the balancer last looked
 	blind      atomic.Bool // pages of the youngest age were reclaimed since the last scan
 
-	admitting oplock.Mutex // makes a check and its grant one step
+	admitting  oplock.Mutex // makes a check and its grant one step
+	refreshing sync.Mutex   // keeps an older size of the pool from being stored last
 
 	mu     sync.Mutex         // guards what follows
 	guests []*Guest           // replaced, never changed in place
@@ -112,7 +113,11 @@ func (m *Manager) remove(g *Guest) {
 }
 
 // refresh takes the pool's size from admission control.
-func (m *Manager) refresh() { m.pool.resize(int64(m.env.Memory.Usage().Free), 0) }
+func (m *Manager) refresh() {
+	m.refreshing.Lock()
+	defer m.refreshing.Unlock()
+	m.pool.resize(int64(m.env.Memory.Usage().Free))
+}
 
 // reclaimTime is how long a start waits while no memory comes back.
 const reclaimTime = 30 * time.Second
@@ -120,18 +125,18 @@ const reclaimTime = 30 * time.Second
 // AwaitReservations returns when dynamic VMs have given back all memory that is reserved for others.
 // A VM waits for that between its admission and its start.
 func (m *Manager) AwaitReservations() error {
-	if m.pool.lent.Load() == 0 {
+	if len(m.list()) == 0 && m.pool.lent.Load() == 0 {
 		return nil
 	}
 	least, since := int64(1<<62), time.Now()
 	for {
 		m.refresh()
-		owed := m.pool.lent.Load() - m.pool.capacity.Load()
+		owed, lent := m.pool.owed(), m.pool.lent.Load()
 		switch {
 		case owed <= 0:
 			return nil
-		case owed < least-1<<20:
-			least, since = owed, time.Now()
+		case lent < least-1<<20: // not owed, which rises with each further start
+			least, since = lent, time.Now()
 		case time.Since(since) >= reclaimTime:
 			why := "their unbacked memory has nowhere to go; add swap or stop one of them"
 			if err := m.swap.problem(); err != nil {

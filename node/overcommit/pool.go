@@ -45,17 +45,53 @@ func (p *pool) free() int64 {
 	return free
 }
 
-// resize sets the capacity. repaid is what the reclaimer has just freed.
-func (p *pool) resize(capacity, repaid int64) {
+// resize sets the capacity. When that falls below what is lent, no more is lent until some is repaid.
+func (p *pool) resize(capacity int64) {
 	p.mu.Lock()
-	p.capacity.Store(capacity)
-	p.ceiling.Store(max(capacity, min(p.ceiling.Load()-repaid/2, p.lent.Load()+p.mark(highPercent))))
+	ceiling := p.ceiling.Load()
+	if capacity < p.capacity.Swap(capacity) {
+		ceiling = min(ceiling, p.lent.Load())
+	}
+	p.setCeiling(ceiling)
 	p.mu.Unlock()
 	p.wake()
 	if p.free() < p.mark(lowPercent) {
 		p.alarm()
 	}
 }
+
+// repay notes what the reclaimer has just freed. Half of it may be lent again.
+func (p *pool) repay(n int64) {
+	p.mu.Lock()
+	p.setCeiling(p.ceiling.Load() - n/2)
+	p.mu.Unlock()
+	p.wake()
+}
+
+// setCeiling leaves it above the capacity only while more than that is lent. mu is held.
+func (p *pool) setCeiling(ceiling int64) {
+	capacity, lent := p.capacity.Load(), p.lent.Load()
+	if lent <= capacity {
+		ceiling = capacity
+	}
+	p.ceiling.Store(max(capacity, min(ceiling, lent+p.mark(highPercent))))
+}
+
+// cede lowers the ceiling by n bytes for a reservation that has grown; false if they are still lent.
+func (p *pool) cede(n int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	old := p.ceiling.Load()
+	ceiling := max(p.capacity.Load(), old-n)
+	if p.ceiling.Store(ceiling); p.lent.Load() > ceiling { // in this order, for a take at the same time
+		p.ceiling.Store(old)
+		return false
+	}
+	return true
+}
+
+// owed is what is or may be lent beyond the capacity.
+func (p *pool) owed() int64 { return max(p.ceiling.Load(), p.lent.Load()) - p.capacity.Load() }
 
 // take lends n bytes, if keep stay free.
 func (p *pool) take(n, keep int64) bool {

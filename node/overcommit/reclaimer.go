@@ -3,6 +3,7 @@ package overcommit
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -113,8 +114,12 @@ func (r *round) run() {
 		r.takeFrom(reservation, warmSteps...)
 	}
 	// If the pool has nothing to give, a VM with swap makes room within its own reservation.
-	for _, g := range r.guests {
-		if r.taken == 0 && r.writing() == 0 && g.account.starving.Load() {
+	// Swap has buffers for a few at a time, so none comes first.
+	if r.taken > 0 || r.writing() > 0 {
+		return
+	}
+	for _, i := range rand.Perm(len(r.guests)) {
+		if g := r.guests[i]; g.account.starving.Load() && !r.swap.busy() {
 			r.evictOldest(g)
 		}
 	}
@@ -169,8 +174,8 @@ func (r *round) takeFrom(allowed excess, steps ...step) {
 		all[i] = candidate{Guest: g, steps: steps}
 		rate(&all[i])
 	}
+	slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(b.over, a.over) })
 	for len(all) > 0 && !r.done() {
-		slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(b.over, a.over) })
 		c := &all[0]
 		for len(c.steps) > 0 && r.evict(c.Guest, c.steps[0], allowed(c.Guest, c.steps[0])) == 0 {
 			if c.steps[0].to >= memory.SwapIncompressible && r.swap.busy() {
@@ -180,6 +185,10 @@ func (r *round) takeFrom(allowed excess, steps ...step) {
 		}
 		if rate(c); len(c.steps) == 0 {
 			all = all[1:]
+			continue
+		}
+		for i := 1; i < len(all) && all[i-1].over < all[i].over; i++ {
+			all[i-1], all[i] = all[i], all[i-1]
 		}
 	}
 }
@@ -193,7 +202,7 @@ func (r *round) evict(g *Guest, s step, most int64) int {
 	before := r.pool.lent.Load()
 	n := g.space().Evict(s.to, s.age, min(pages, batchPages))
 	if r.taken += n; n > 0 {
-		r.pool.resize(r.pool.capacity.Load(), max(before-r.pool.lent.Load(), int64(n)<<10))
+		r.pool.repay(max(before-r.pool.lent.Load(), int64(n)<<10))
 		if s.age == 0 && s.to != memory.DropZeros {
 			r.blind.Store(true)
 		}
