@@ -20,7 +20,7 @@ func (vm *VM) operate(name string, f func() error) error {
 func (vm *VM) turnOff(name string, f func() error) error {
 	holder, ok := vm.ctl.lockWithin(name, 2*vm.patience)
 	if !ok {
-		endAbort := vm.abortMemoryWaits()
+		endAbort := vm.AbortMemoryWaits()
 		holder, ok = vm.ctl.lockWithin(name, vm.patience)
 		endAbort()
 	}

@@ -60,9 +60,9 @@ func (w *memoryWaits) add(m memory.WaitMode, n int) {
 	w.space.SetWaitMode(m)
 }
 
-// abortMemoryWaits makes the operation that holds the lock give up waiting for memory, until the
+// AbortMemoryWaits makes the operation that holds the lock give up waiting for memory, until the
 // result is called.
-func (vm *VM) abortMemoryWaits() (end func()) {
+func (vm *VM) AbortMemoryWaits() (end func()) {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	if vm.board == nil {

@@ -50,6 +50,7 @@ type machine interface {
 	Lease(time.Time)
 	Close() error
 	Held() uint64
+	AbortMemoryWaits() (end func())
 	SetMemoryTargets(hv.MemoryTargets) bool
 	NVRAM() *hv.NVRAM
 	Depart(disks []int) (*hv.Departure, error)
@@ -193,7 +194,7 @@ func (v *VM) applyNext() {
 
 // destroy powers the VM off and frees all that it has, its RAM disks too.
 func (v *VM) destroy() {
-	_ = v.operate(func() error {
+	_ = v.turnOff(func() error {
 		v.fire(restartCanceled)
 		err := v.machine().Close()
 		v.releaseIfOff()

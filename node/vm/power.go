@@ -8,6 +8,7 @@ import (
 
 	"ringo/hv"
 	"ringo/node/errdefs"
+	"ringo/node/log"
 )
 
 // ShutdownTimeout is how long a guest has to shut down. Its power button is pressed again
@@ -118,9 +119,27 @@ func (v *VM) pressLater(run uint64, end time.Time) {
 	v.button = time.AfterFunc(pressEvery, func() { _ = v.operate(press) })
 }
 
+// offPatience is how long a power-off lets another operation wait for memory.
+const offPatience = 10 * time.Second
+
+// turnOff is operate for a power-off. The holder of op may be a reset that waits for a dead swap.
+func (v *VM) turnOff(f func() error) error {
+	locked := make(chan struct{})
+	abort := time.AfterFunc(offPatience, func() {
+		defer v.machine().AbortMemoryWaits()()
+		<-locked
+	})
+	return v.operate(func() error {
+		abort.Stop()
+		close(locked)
+		return f()
+	})
+}
+
 // Stop powers the VM off at once, or cancels its restart.
 func (v *VM) Stop() error {
-	return v.request("stop", func() error {
+	v.log.Logf(log.LevelDebug, "VM %s: stop was asked for", v.Name())
+	return v.turnOff(func() error {
 		canceled := v.fire(restartCanceled)
 		err := v.machine().Stop()
 		if canceled && errors.Is(err, hv.ErrState) {
@@ -165,7 +184,7 @@ func (v *VM) NMI() error { return v.request("nmi", v.machine().NMI) }
 
 // close powers the VM off and frees its instance.
 func (v *VM) close() error {
-	return v.operate(func() error {
+	return v.turnOff(func() error {
 		err := v.machine().Close()
 		v.releaseIfOff()
 		if !v.IsHA() {

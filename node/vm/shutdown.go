@@ -24,7 +24,7 @@ func (m *Manager) beginClosing() {
 	m.closing.Store(true)
 	m.env.EndLife()
 	for _, v := range m.List() {
-		_ = v.operate(func() error {
+		_ = v.turnOff(func() error {
 			v.fire(restartCanceled)
 			return nil
 		})
@@ -42,9 +42,17 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 	w := m.Watch()
 	defer w.Close()
 	for _, v := range m.List() {
-		// A VM that is frozen for a migration is asked when it stays.
-		if err := askToShutDown(v); err != nil && !errors.Is(err, hv.ErrMoving) {
-			v.log.Logf(log.LevelError, "%v", err)
+		asked := make(chan struct{})
+		go func() {
+			defer close(asked)
+			// A VM that is frozen for a migration is asked when it stays.
+			if err := askToShutDown(v); err != nil && !errors.Is(err, hv.ErrMoving) {
+				v.log.Logf(log.LevelError, "%v", err)
+			}
+		}()
+		select {
+		case <-asked:
+		case <-time.After(offPatience): // its guest has reset itself, and waits for memory
 		}
 	}
 	timeout := time.NewTimer(ShutdownTimeout)

@@ -61,6 +61,7 @@ func (m *fakeMachine) Depart([]int) (*hv.Departure, error)    { return nil, m.er
 func (m *fakeMachine) Arrive() (*hv.Arrival, error)           { return nil, m.err }
 func (m *fakeMachine) Screen() (hv.Screen, error)             { return hv.Screen{}, m.err }
 func (m *fakeMachine) Held() uint64                           { return m.held }
+func (m *fakeMachine) AbortMemoryWaits() func()               { return func() {} }
 func (m *fakeMachine) Lease(time.Time)                        {}
 
 func (m *fakeMachine) Dial(context.Context, uint32) (hv.Stream, error) { return nil, m.err }
