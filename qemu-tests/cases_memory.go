@@ -27,10 +27,15 @@ vms:
     memory-min: 64M
     kernel: vmlinuz
     initrd: initramfs
-    cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=stamps ringo.stamps=24,24,4
+    cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.end=stay ringo.test=stamps ringo.stamps=24,24,4
     disks: [{ram: 4M}]
 `
-	files, script := nodeFiles(), Expect("RINGO-CHECK stamps PASS")
+	files, script := nodeFiles(), []Step{
+		{Expect: "RINGO-CHECK stamps PASS"},
+		{Expect: "RINGO-GUEST-DONE failed=0", Send: "\x1d"},
+		{Expect: "ringo>", Send: "vm show a\r"},
+		{Expect: `evicted, [1-9][\d.]*[MG] fetched back`},
+	}
 	return []Case{
 		{
 			Name: "linux-paging", About: "a guest's pages are compressed and swapped at random while it uses them", SMP: 3, Memory: "512M",
@@ -158,7 +163,20 @@ func (r *memoryRun) order(line string, size int) error {
 	return r.rounds(size)
 }
 
-func (r *memoryRun) burst() error { return r.order("burst", burstMiB) }
+// burst must use every tier.
+func (r *memoryRun) burst() error {
+	if err := r.order("burst", burstMiB); err != nil {
+		return err
+	}
+	node, err := r.nodes[0].Node().Get(r.ctx)
+	if err != nil {
+		return err
+	}
+	if d := node.Load.Dynamic; d == nil || min(d.Compressed, d.Shared, d.Swapped, d.Refaulted) == 0 {
+		return fmt.Errorf("after the burst the node has %+v", d)
+	}
+	return nil
+}
 
 // cutSwap cuts the paths until the node reports it, and that a VM waits.
 func (r *memoryRun) cutSwap() error {
