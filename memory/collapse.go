@@ -10,7 +10,7 @@ func (s *Space) Collapse(n int) (done int) {
 	s.reclaim.mu.Lock()
 	defer s.reclaim.mu.Unlock()
 	for _, sl := range s.list() {
-		for i := 0; i < len(sl.chunks) && done < n && !s.reclaim.held; i++ {
+		for i := 0; i < len(sl.chunks) && n > 0 && !s.reclaim.held; i++ {
 			c, base := &sl.chunks[i], GPA(sl.first+uint64(i))<<largeShift
 			if c.pages.Load() == nil {
 				continue
@@ -18,6 +18,9 @@ func (s *Space) Collapse(n int) (done int) {
 			h, loads, err := s.beginCollapse(sl, c, base)
 			for _, l := range loads {
 				l.start()
+			}
+			if h != 0 || len(loads) > 0 {
+				n--
 			}
 			if err != nil {
 				return done // no large frame

@@ -320,3 +320,18 @@ func TestEvictionGivesUpAndGoesOnLater(t *testing.T) {
 		p.end(t)
 	}
 }
+
+func TestCollapseLoadsNoMoreChunksThanItMayCopy(t *testing.T) {
+	p := newPager(t, ram(0, 6*mib))
+	defer p.end(t)
+	for g := memory.GPA(0); g < 6*mib; g += pageSize {
+		p.put(t, g, 1)
+	}
+	p.ForgetFresh()
+	for range 3 { // one of each chunk
+		require.Equal(t, 1, p.Evict(memory.SwapResident, 0, 1))
+	}
+	p.Swap.Hold(true)
+	require.Zero(t, p.Collapse(2))
+	require.Equal(t, 2, p.Swap.Pending(), "the faults of all VMs queue behind these reads")
+}
