@@ -12,8 +12,7 @@ const (
 	// beyond markBase keep no more free than one of that size.
 	lowPercent, highPercent = 4, 6
 	markBase                = 64 << 30
-	// emergency is what the pool may be overdrawn by: to compress, and to pause a VM. The reserve of
-	// the heap covers it.
+	// emergency is what the pool may be overdrawn by to pause a VM. The reserve of the heap covers it.
 	emergency = 4 << 20
 	// heapFloor is the physical memory that guests leave the heap, whatever the accounts say.
 	heapFloor = 12 << 20
@@ -154,12 +153,9 @@ type storeFrames struct {
 
 // Alloc implements memory.PageAllocator.
 func (f storeFrames) Alloc(size memory.PageSize) (memory.HPA, error) {
-	if !f.take(int64(size), -emergency/2) {
-		return 0, memory.ErrNoFrames
-	}
 	h, err := f.frames.Alloc(size)
-	if err != nil {
-		f.lent.Add(-int64(size))
+	if err == nil {
+		f.lent.Add(int64(size))
 	}
 	return h, err
 }

@@ -94,3 +94,14 @@ func TestThePinQuotaFollowsTheMinimum(t *testing.T) {
 		require.EqualValues(t, mibs, v.space.PinPart(16*mibs))
 	})
 }
+
+func TestCompressionRepaysAnOverdrawnPool(t *testing.T) {
+	onNode(t, 16*mibs, 0, 32*mibs, func(n *testNode) {
+		v := n.start(spec(24*mibs, 4*mibs))
+		v.space.SetWaitMode(memory.WaitUrgently) // as during a pause
+		v.use(19 * mibs)
+		v.space.SetWaitMode(memory.WaitNormally)
+		time.Sleep(time.Minute)
+		require.Negative(t, n.pool.lent.Load()-n.pool.capacity.Load())
+	})
+}
