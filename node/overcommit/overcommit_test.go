@@ -58,33 +58,36 @@ type testNode struct {
 }
 
 func onNode(t *testing.T, total, swap, unbacked uint64, f func(n *testNode)) {
-	synctest.Test(t, func(t *testing.T) {
-		arena, err := memory.NewArena(total + 16*mibs)
-		require.NoError(t, err)
-		n := &testNode{t: t, arena: arena, total: total}
-		settings := Settings{Node: "node1", Unbacked: unbacked}
-		if swap != 0 {
-			n.disk = &cutDisk{Disk: ram.NewBytes(make([]byte, swap+2*mibs), false)}
-			settings.Swap, settings.OpenSwap = "device sda", func() (block.Disk, error) { return n.disk, nil }
-		}
-		life, end := context.WithCancel(context.Background())
-		n.Manager = New(Env{
-			Life: life, Log: log.New(), Memory: admission.New(total, func() uint64 { return 0 }, nil), Frames: arena,
-			Settings: func() Settings { return settings }, Changed: func() {},
-		})
-		go n.KeepSwap()
-		t.Cleanup(func() {
-			end()
-			n.Close()
-			time.Sleep(time.Minute)
-			u := n.env.Memory.Usage()
-			require.Equal(t, []uint64{total, 0}, []uint64{u.Free, u.Heap.Owners[admission.VMs]})
-			require.Zero(t, n.pool.lent.Load())
-			require.LessOrEqual(t, n.peak.Load(), total+emergency)
-			require.NoError(t, arena.Close())
-		})
-		f(n)
+	synctest.Test(t, func(t *testing.T) { f(newNode(t, total, swap, unbacked, time.Minute)) })
+}
+
+// newNode checks the accounts when the test has ended, and its I/O has had time to drain.
+func newNode(t *testing.T, total, swap, unbacked uint64, drain time.Duration) *testNode {
+	arena, err := memory.NewArena(total + 16*mibs)
+	require.NoError(t, err)
+	n := &testNode{t: t, arena: arena, total: total}
+	settings := Settings{Node: "node1", Unbacked: unbacked}
+	if swap != 0 {
+		n.disk = &cutDisk{Disk: ram.NewBytes(make([]byte, swap+2*mibs), false)}
+		settings.Swap, settings.OpenSwap = "device sda", func() (block.Disk, error) { return n.disk, nil }
+	}
+	life, end := context.WithCancel(context.Background())
+	n.Manager = New(Env{
+		Life: life, Log: log.New(), Memory: admission.New(total, func() uint64 { return 0 }, nil), Frames: arena,
+		Settings: func() Settings { return settings }, Changed: func() {},
 	})
+	go n.KeepSwap()
+	t.Cleanup(func() {
+		end()
+		n.Close()
+		time.Sleep(drain)
+		u := n.env.Memory.Usage()
+		require.Equal(t, []uint64{total, 0}, []uint64{u.Free, u.Heap.Owners[admission.VMs]})
+		require.Zero(t, n.pool.lent.Load())
+		require.LessOrEqual(t, n.peak.Load(), total+emergency)
+		require.NoError(t, arena.Close())
+	})
+	return n
 }
 
 // testVM is a guest without a balloon driver, whose accesses come from Go.
