@@ -23,9 +23,8 @@ type Pool struct {
 	frames memory.PageAllocator
 	seed   maphash.Seed
 
-	compressing sync.Mutex // guards the next two; taken before mu
-	compressor  lz4.Compressor
-	compressed  [maxData]byte
+	compressing sync.Mutex // guards compressor; taken before mu
+	compressor  compressor
 
 	mu      sync.Mutex // guards what follows
 	classes [maxObject / classStep]class
@@ -81,12 +80,11 @@ func (p *Pool) Full() bool {
 func (p *Pool) put(group uint32, page []byte) (x id, size int, found bool, err error) {
 	p.compressing.Lock()
 	defer p.compressing.Unlock()
-	n, err := p.compressor.CompressBlock(page, p.compressed[:])
-	if n == 0 || err != nil { // the result does not fit
+	data := p.compressor.compress(page)
+	if data == nil {
 		return 0, 0, false, memory.ErrIncompressible
 	}
-	data := p.compressed[:n]
-	h := header{group: group, length: uint16(n), refs: 1}
+	h := header{group: group, length: uint16(len(data)), refs: 1}
 	if group != 0 {
 		h.hash = uint32(maphash.Bytes(p.seed, data)) + group
 	}
