@@ -16,7 +16,7 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 		return true
 	}
 	err := c.space.Fault(e.GPA, accessOf(e))
-	if err != nil && errors.Is(err, memory.ErrNoFrames) {
+	if err == memory.ErrPaging || err != nil && errors.Is(err, memory.ErrNoFrames) {
 		err = c.space.Await(e.GPA, accessOf(e), c.board.gate.closing())
 	}
 	switch {

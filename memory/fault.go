@@ -33,7 +33,7 @@ func (s *Space) fault(sl *slot, g GPA, access Prot) error {
 	c.mu.Unlock()
 	if l != nil {
 		l.start()
-	} else if err != nil && errors.Is(err, ErrLost) {
+	} else if err != nil && err != ErrPaging && errors.Is(err, ErrLost) {
 		s.lost(err)
 	}
 	return err

@@ -26,17 +26,36 @@ const waitRound = 250 * time.Millisecond
 type waitQueue struct {
 	mode atomic.Uint32
 
-	mu    sync.Mutex    // guards woken
+	rounds atomic.Uint64 // that have ended
+
+	mu    sync.Mutex    // guards what follows
 	woken chan struct{} // closed by the next Wake; nil while nobody waits
+	timed bool          // the end of the round is due
 }
 
-func (q *waitQueue) join() <-chan struct{} {
+// join begins a wait. All waits of a round share one timer: setting one would cost a fault from swap
+// more than reading its page.
+func (s *Space) join() <-chan struct{} {
+	q := &s.waiters
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.woken == nil {
 		q.woken = make(chan struct{})
 	}
+	if !q.timed {
+		q.timed = true
+		time.AfterFunc(waitRound, s.endRound)
+	}
 	return q.woken
+}
+
+func (s *Space) endRound() {
+	q := &s.waiters
+	q.mu.Lock()
+	q.timed = false
+	q.rounds.Add(1)
+	q.mu.Unlock()
+	s.Wake()
 }
 
 // Wake makes all accesses that wait try again.
@@ -59,36 +78,35 @@ func (s *Space) SetWaitMode(m WaitMode) {
 func (s *Space) waitMode() WaitMode { return WaitMode(s.waiters.mode.Load()) }
 
 // Await repeats a Fault that was ErrNoFrames. It gives up with that error when cancel is closed,
-// and after a quarter of a second.
+// and within a quarter of a second.
 func (s *Space) Await(g GPA, access Prot, cancel <-chan struct{}) error {
 	return s.round(func() error { return s.Fault(g, access) }, cancel)
 }
 
-// round repeats try after each Wake while it is ErrNoFrames, for one waitRound.
+// round repeats try after each Wake while it is ErrNoFrames, until the round ends.
 func (s *Space) round(try func() error, cancel <-chan struct{}) error {
-	woken := s.waiters.join()
+	round := s.waiters.rounds.Load()
+	woken := s.join()
 	err := try()
-	if !errors.Is(err, ErrNoFrames) {
+	if !mustWait(err) {
 		return err
 	}
-	began, timer := time.Now(), time.NewTimer(waitRound)
-	defer func() {
-		timer.Stop()
-		s.counters.stalled.Add(int64(time.Since(began)))
-	}()
-	for errors.Is(err, ErrNoFrames) {
+	began := time.Since(s.made)
+	defer func() { s.counters.stalled.Add(int64(time.Since(s.made) - began)) }()
+	for {
 		select {
 		case <-woken:
 		case <-cancel:
 			return err
-		case <-timer.C:
+		}
+		woken = s.join()
+		if err = try(); !mustWait(err) || s.waiters.rounds.Load() != round {
 			return err
 		}
-		woken = s.waiters.join()
-		err = try()
 	}
-	return err
 }
+
+func mustWait(err error) bool { return err == ErrPaging || errors.Is(err, ErrNoFrames) }
 
 // waitFor repeats try until it is not ErrNoFrames, or the wait is aborted.
 func (s *Space) waitFor(try func() error) error {
