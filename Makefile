@@ -80,7 +80,7 @@ test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
 
-bench: need-packages need-tgt image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages need-generic need-tgt image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)

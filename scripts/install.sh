@@ -29,7 +29,8 @@
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
 #   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
 #                reservations since Linux 6.13
-#   kernels      "kernel", Debian's kernels for PCs and 32-bit PCs, Xen, and GRUB
+#   generic      Debian's kernel for PCs, with the modules by which the benchmark's peer swaps
+#   kernels      "kernel", "generic", Debian's kernel for 32-bit PCs, Xen, and GRUB
 #   systems      boot loaders, small systems and the parts of an installer, for guests with
 #                firmware, into build/cache
 #   qemu         a newer QEMU than Debian 12's, from its backports, into build/cache; it
@@ -52,6 +53,8 @@ STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
 NOVNC=@novnc/novnc@1.7.0
+PEER_MODULES="irqbypass kvm ccp kvm-amd lz4_compress lz4 zsmalloc crct10dif_common crct10dif_generic crc-t10dif
+	crc64 crc64_rocksoft_generic crc64-rocksoft t10-pi nvme-core nvme"
 FIRMWARE="ovmf=2022.11-6+deb12u2 seabios=1.16.2-1"
 
 say() { echo "install: $*"; }
@@ -106,7 +109,7 @@ packages_of() {
 	ceph) echo python3 ;;
 	nvmet) echo xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
-	go | page | firmware | typescript | kernel | lio | qemu | tgt | staticcheck | generator) ;;
+	go | page | firmware | typescript | kernel | generic | lio | qemu | tgt | staticcheck | generator) ;;
 	*) return 1 ;;
 	esac
 }
@@ -264,6 +267,14 @@ fetch_kernel() {
 			-o -name target_core_file.ko -o -name iscsi_target_mod.ko \) -exec cp {} "$tmp/lio" \;
 		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" build/cache
 	fi
+	if [ "$1" = vmlinuz-generic ]; then
+		rm -rf build/cache/generic
+		mkdir "$tmp/generic"
+		for module in $PEER_MODULES; do
+			find "$tmp/unpacked" -name "$module.ko" -exec cp {} "$tmp/generic" \;
+		done
+		mv "$tmp/generic" build/cache
+	fi
 	echo "$1 $package $(dpkg-deb -f "$tmp"/*.deb Version)" >"build/cache/$1.version"
 	mv "build/cache/$1.new" "build/cache/$1"
 	rm -r "$tmp"
@@ -272,6 +283,7 @@ fetch_kernel() {
 # has_kernel says whether build/cache has kernel $1 and what comes with it.
 has_kernel() {
 	[ -s "build/cache/$1" ] && [ -s "build/cache/$1.version" ] || return 1
+	[ "$1" != vmlinuz-generic ] || ! is_debian || [ -s build/cache/generic/nvme.ko ] || return 1
 	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/isofs.ko ] && [ -s build/cache/virtio/vsock.ko ]; }
 }
 
@@ -293,9 +305,11 @@ step_lio() {
 	fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
 }
 
+step_generic() { require_kernel vmlinuz-generic linux-image-amd64 amd64; }
+
 step_kernels() {
 	step_kernel
-	require_kernel vmlinuz-generic linux-image-amd64 amd64
+	step_generic
 	require_kernel vmlinuz-pae linux-image-686-pae i386
 	require_kernel xen xen-system-amd64 amd64
 	require_kernel grub grub-coreboot-bin amd64

@@ -10,6 +10,6 @@
 // boot/firmware, cluster/member, control, devices/clock, drivers/alarm, drivers/disks,
 // drivers/inventory, drivers/iommu, drivers/nics, drivers/pci, drivers/ps2, drivers/screen,
 // drivers/uart, drivers/usb, drivers/usb/hid, drivers/usb/xhci, drivers/watchdog, hv, hv/vcpu,
-// network/ether, node, node/admission, node/log, node/network, node/storage/hostdisk, node/vm,
-// nucleus, nucleus/reg, svm, vmx, x86/cper, x86/microcode.
+// network/ether, node, node/admission, node/log, node/network, node/overcommit,
+// node/storage/hostdisk, node/vm, nucleus, nucleus/reg, svm, vmx, x86/cper, x86/microcode.
 package main

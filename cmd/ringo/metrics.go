@@ -3,9 +3,11 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"ringo/hv/vcpu"
 	"ringo/node"
+	"ringo/node/overcommit"
 	"ringo/node/vm"
 	"ringo/nucleus"
 )
@@ -15,7 +17,7 @@ import (
 type metrics struct {
 	// Event is "up" when the node is ready and has started no VM yet, "start"
 	// when a VM was started, "end" when one has come to an end, "api" when the node
-	// listens on the network.
+	// listens on the network, "paging" each second while dynamic VMs run.
 	Event string `json:"event"`
 	Ticks uint64 `json:"ticks"` // since the image's first instruction
 	Idle  uint64 `json:"idle"`  // idle ticks, summed over all CPUs
@@ -23,6 +25,10 @@ type metrics struct {
 	// Memory and Tables are RAM and stage-2 tables in use by all VMs.
 	Memory uint64 `json:"memory"`
 	Tables uint64 `json:"tables"`
+
+	// In "paging": the sum of all dynamic VMs, and the ticks in guests of all CPUs.
+	Paging *overcommit.Status `json:"paging,omitempty"`
+	Guests uint64             `json:"guests,omitempty"`
 
 	// In "start" and "end": the VM, its exits and ticks since its last start.
 	VM    string            `json:"vm,omitempty"`
@@ -50,7 +56,27 @@ func startMetrics(n *node.Node) *meter {
 			m.look()
 		}
 	}()
+	go func() {
+		defer n.Log.Recover("the measuring")
+		for range time.Tick(time.Second) {
+			m.sample()
+		}
+	}()
 	return m
+}
+
+// sample prints the state of the dynamic VMs, if there are any.
+func (m *meter) sample() {
+	s := m.node.Overcommit.Status().VMs
+	if s.Size == 0 {
+		return
+	}
+	x := m.read("paging")
+	x.Paging = &s
+	for i := range nucleus.CPUs() {
+		x.Guests += nucleus.StatsOf(i).Guest
+	}
+	x.print()
 }
 
 // look prints the starts and stops since the last call.
@@ -74,6 +100,17 @@ func (m *meter) print(event string, v *vm.VM) {
 	if m == nil {
 		return
 	}
+	x := m.read(event)
+	if v != nil {
+		s := v.Machine().Stats()
+		x.VM, x.Guest, x.Host = v.Name(), s.GuestTicks, s.HostTicks
+		x.Exits, x.Fast = byKind(&s.Exits), byKind(&s.Fast)
+	}
+	x.print()
+}
+
+// read gives what all events have.
+func (m *meter) read(event string) metrics {
 	x := metrics{Event: event, Ticks: nucleus.SinceEntry(), Free: nucleus.Memory().Free}
 	for i := range nucleus.CPUs() {
 		x.Idle += nucleus.StatsOf(i).Idle
@@ -83,11 +120,10 @@ func (m *meter) print(event string, v *vm.VM) {
 		x.Memory += s.Memory
 		x.Tables += s.Tables
 	}
-	if v != nil {
-		s := v.Machine().Stats()
-		x.VM, x.Guest, x.Host = v.Name(), s.GuestTicks, s.HostTicks
-		x.Exits, x.Fast = byKind(&s.Exits), byKind(&s.Fast)
-	}
+	return x
+}
+
+func (x metrics) print() {
 	line, err := json.Marshal(x)
 	if err != nil {
 		line = []byte(err.Error())

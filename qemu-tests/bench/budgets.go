@@ -38,6 +38,10 @@ var svmBudgets = append([]budget{
 	{"migrate-idle", unitMillis, 30, 10},
 	{"migrate-busy", unitMillis, 50, 25},
 	{"migrate-link-unused", unitPercent, 20, 10},
+
+	{rowScanLarge, unitPercent, 1, 0.5},
+	{rowScanSmall, unitPercent, 1, 0.5},
+	{rowLoss, unitPercent, 10, 3},
 }, commonBudgets...)
 
 // vmxBudgets are the rows in Bochs, on VT-x.

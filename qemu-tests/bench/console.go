@@ -59,6 +59,8 @@ const (
 	eventStart = "start" // a VM was started
 	eventEnd   = "end"   // a VM has ended by itself
 	eventAPI   = "api"   // the node listens on the network
+	// eventPaging comes each second while dynamic VMs run.
+	eventPaging = "paging"
 )
 
 // metrics is what Ringo prints on a line "ringo-metrics {...}" if its command
@@ -74,6 +76,10 @@ type metrics struct {
 	// Memory and Tables are bytes of guest RAM and of stage-2 tables that all
 	// VMs together have in use.
 	Memory, Tables uint64
+
+	// In paging: bytes of all dynamic VMs, and the ticks of all guests.
+	Paging struct{ Assigned, Compressed, Stored, Swapped, Evicted, Refaulted, ActiveLarge uint64 }
+	Guests uint64
 
 	// In start and end: the VM, and its exits by kind and ticks in the guest
 	// since its start.

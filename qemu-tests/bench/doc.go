@@ -15,6 +15,8 @@
 //     first instruction of its init, in a VM and bare;
 //   - ticks from power-on to a boot loader, by UEFI and by BIOS, in QEMU;
 //   - reads of a guest's disk on each bus, and packets between two guests, in QEMU;
+//   - faults, evictions and scans of dynamic memory, and a busy guest beside idle ones, in QEMU;
+//   - with --only density, how many idle guests a node of 2 GiB runs, in real time;
 //   - the time to the first guest, and what image and host take of memory.
 //
 // The peer's column is Linux KVM with QEMU in the same emulated machine, which
@@ -26,7 +28,7 @@
 //
 // --compare prints reports that --json has made side by side.
 //
-// Imports allowed: api/bundle, api/keys, boot/firmware, qemu-tests,
+// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/firmware, qemu-tests,
 // qemu-tests/bench/internal/trace, qemu-tests/initramfs, qemu-tests/peer, qemu-tests/tiny,
 // x86/asm.
 package main

@@ -113,6 +113,7 @@ const (
 	always scope = iota
 	unlessQuick
 	unlessQuickSVM // and in QEMU only: what the guests do would take hours in Bochs
+	neverSVM       // in QEMU only, and too slow for every run
 )
 
 // parts are all groups, in the report's order.
@@ -127,10 +128,14 @@ var parts = []part{
 	{"controllers", unlessQuickSVM, (*lab).controllers},
 	{"networks", unlessQuickSVM, (*lab).networks},
 	{"migration", unlessQuickSVM, (*lab).migrations},
+	{"memory", unlessQuickSVM, (*lab).memory},
+	{"scanning", unlessQuickSVM, (*lab).scanning},
+	{"neighbours", unlessQuickSVM, (*lab).neighbours},
 	{"stack", unlessQuickSVM, (*lab).ownStack},
 	{"footprint", always, (*lab).footprint},
 	{"managed", always, (*lab).managed},
 	{"start", always, (*lab).start},
+	{"density", neverSVM, (*lab).density},
 }
 
 // choose gives the parts that an emulator can measure: those with a name in only, a
@@ -140,11 +145,11 @@ func choose(e emulator, quick bool, only string) ([]part, error) {
 	var known []string
 	names := strings.FieldsFunc(only, func(r rune) bool { return r == ',' })
 	for _, p := range parts {
-		if p.when == unlessQuickSVM && e.program != qemutests.QEMU {
+		if p.when >= unlessQuickSVM && e.program != qemutests.QEMU {
 			continue
 		}
 		known = append(known, p.name)
-		if slices.Contains(names, p.name) || len(names) == 0 && (!quick || p.when == always) {
+		if slices.Contains(names, p.name) || len(names) == 0 && p.when != neverSVM && (!quick || p.when == always) {
 			some = append(some, p)
 		}
 	}

@@ -49,17 +49,25 @@ func (l *lab) measurePeer(ctx context.Context, chosen []part) (peerFigures, erro
 
 // runPeer boots the peer with jobs and the files that they need.
 func (l *lab) runPeer(ctx context.Context, name string, jobs []peer.Job, files map[string][]byte) (map[string]peer.Part, error) {
+	return l.bootPeer(ctx, l.peerRun(name), jobs, files)
+}
+
+func (l *lab) bootPeer(ctx context.Context, run qemutests.Case, jobs []peer.Job, files map[string][]byte) (map[string]peer.Part, error) {
 	if err := l.writePeer(ctx, jobs, files); err != nil {
 		return nil, err
 	}
-	console, err := l.run(ctx, qemutests.Case{
+	console, err := l.run(ctx, run)
+	parts, failure := peer.Parts(console)
+	return parts, errors.Join(failure, err)
+}
+
+func (l *lab) peerRun(name string) qemutests.Case {
+	return qemutests.Case{
 		Name: name, About: "the same guests under KVM", Timeout: 4 * time.Minute,
 		Kernel: kernelFile, Initrd: peerInitrd, Append: guestCmdline + " mitigations=off", Args: l.bareArgs,
 		Script: qemutests.Expect(peer.Done),
 		Exit:   qemutests.Killed,
-	})
-	parts, failure := peer.Parts(console)
-	return parts, errors.Join(failure, err)
+	}
 }
 
 // wanted says which of the parts have rows of the peer.
@@ -126,13 +134,14 @@ func (l *lab) writePeer(ctx context.Context, jobs []peer.Job, files map[string][
 
 // exitJobs are the tiny benchmark's, and the files that they need.
 func exitJobs() ([]peer.Job, map[string][]byte) {
-	job := func(name string) peer.Job {
-		return peer.Job{Name: name, Args: []string{
-			"-m", "16M", "-device", fmt.Sprintf("isa-debug-exit,iobase=%#x,iosize=4", portCounter), "-kernel", "/" + name,
-		}}
-	}
+	job := func(name string) peer.Job { return peer.Job{Name: name, Args: tinyArgs(name, 16)} }
 	return []peer.Job{job(jobExits), job(jobUART)},
 		map[string][]byte{jobExits: exitsGuest(portCounter), jobUART: exitsGuest(portUARTStatus)}
+}
+
+// tinyArgs run a tiny guest.
+func tinyArgs(file string, mib int) []string {
+	return []string{"-m", fmt.Sprint(mib, "M"), "-device", fmt.Sprintf("isa-debug-exit,iobase=%#x,iosize=4", portCounter), "-kernel", "/" + file}
 }
 
 // bootJob boots a Linux kernel, or what stands in for it.

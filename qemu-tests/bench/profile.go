@@ -29,7 +29,7 @@ type profiled struct {
 const ever = 100 * diskReads
 
 // profiles are what --profile knows.
-func profiles() map[string]profiled {
+func profiles(disk swapFile) map[string]profiled {
 	all := work()
 	for _, loop := range loops {
 		all[loop.name] = profiled{run: traceRun(loop), ready: traceReady}
@@ -37,6 +37,9 @@ func profiles() map[string]profiled {
 	for _, c := range controllers {
 		all[c.row] = profiled{c.run(ever), tiny.DiskReady, time.Second}
 	}
+	all[rowCompress] = profiled{compressedTier.run(disk), tiny.PagingFilled, 2 * time.Second}
+	all[rowCompressed] = profiled{run: compressedTier.run(disk), ready: tiny.PagingTouches}
+	all[rowSwapped] = profiled{swapTier.run(disk), tiny.PagingTouches, time.Second}
 	return all
 }
 
@@ -58,9 +61,14 @@ const profileBytes = 200 << 20
 // profile prints which functions of the host execute how many instructions while a
 // guest does what a row measures.
 func (l *lab) profile(ctx context.Context, name string, out io.Writer) error {
-	p, ok := profiles()[name]
+	disk, err := newSwapFile(swapBytes)
+	if err != nil {
+		return err
+	}
+	defer disk.remove()
+	p, ok := profiles(disk)[name]
 	if !ok {
-		return fmt.Errorf("there is no profile %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(profiles())), ", "))
+		return fmt.Errorf("there is no profile %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(profiles(disk))), ", "))
 	}
 	names, err := trace.Names(l.path + ".elf")
 	if err != nil {

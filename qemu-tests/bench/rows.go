@@ -5,7 +5,7 @@ type Row struct {
 	Name  string   `json:"name"`
 	Unit  string   `json:"unit"`
 	Value float64  `json:"value"`
-	Must  *float64 `json:"must,omitempty"`  // at most this much is allowed
+	Must  *float64 `json:"must,omitempty"`  // at most this much is allowed; of density, at least
 	Aim   *float64 `json:"aim,omitempty"`   // at most this much is hoped for
 	Peer  *float64 `json:"peer,omitempty"`  // KVM with QEMU, measured in this run
 	Ratio *float64 `json:"ratio,omitempty"` // Value/Peer

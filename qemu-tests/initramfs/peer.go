@@ -28,8 +28,8 @@ var (
 var kvmModules = []string{"irqbypass.ko", "kvm.ko", "kvm-amd.ko", "kvm-intel.ko"}
 
 // Peer makes the RAM disk of a Linux that runs VMs with KVM and this machine's
-// QEMU (package qemu-tests/peer). files are more of its files, by name. root is the
-// folder of this project's go.mod.
+// QEMU (package qemu-tests/peer). files are more of its files, by name, or replace some. root is
+// the folder of this project's go.mod.
 func Peer(ctx context.Context, root string, files map[string][]byte) ([]byte, error) {
 	init, err := program(ctx, root, "amd64", "./qemu-tests/peer/host")
 	if err != nil {
@@ -52,6 +52,9 @@ func Peer(ctx context.Context, root string, files map[string][]byte) ([]byte, er
 		sources[name[1:]] = name
 	}
 	for name, source := range sources {
+		if all[name] != nil {
+			continue
+		}
 		if all[name], err = os.ReadFile(source); err != nil {
 			return nil, fmt.Errorf("initramfs: peer: %w (scripts/install.sh installs it)", err)
 		}

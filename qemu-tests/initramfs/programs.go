@@ -129,7 +129,7 @@ func testFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 			drivers = append(drivers, cpio.StaticFile(path.Join(modules.Dir[1:], name), string(data), 0o644))
 		}
 	}
-	for _, name := range modules.Sockets() {
+	for _, name := range append(modules.Sockets(), modules.Balloon) {
 		if data, err := os.ReadFile(filepath.Join(root, "build/cache/virtio", name+".ko")); err == nil {
 			drivers = append(drivers, cpio.StaticFile(path.Join(modules.Dir[1:], name+".ko"), string(data), 0o644))
 		}

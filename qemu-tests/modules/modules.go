@@ -18,6 +18,9 @@ func Names() []string {
 	}
 }
 
+// Balloon is the module of virtio-balloon. Load leaves it out.
+const Balloon = "virtio_balloon"
+
 // Sockets are the modules of AF_VSOCK, likewise. Load leaves them out.
 func Sockets() []string {
 	return []string{"vsock", "vmw_vsock_virtio_transport_common", "vmw_vsock_virtio_transport"}

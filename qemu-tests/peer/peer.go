@@ -17,7 +17,20 @@ type Job struct {
 	// Until is a regular expression for the guest's console. When it comes, the VM
 	// is measured and ended. A guest without one ends by itself.
 	Until string
+	// Paging has the guest's pages evicted to the machine's NVMe disk, or to zswap before it.
+	Paging *Paging `json:",omitempty"`
 }
+
+// Paging names the lines that a guest prints: while it has no pages yet, when they are to be evicted,
+// and before and after it touches them. It rests for a while after each.
+type Paging struct {
+	Zswap                           bool
+	Empty, Filled, Touches, Touched string
+}
+
+// Paged is the work of a phase, by the kernel's counters: pages to or from the wanted tier and
+// the other one, and the ticks in which the CPU was not idle.
+type Paged struct{ Pages, Elsewhere, Ticks uint64 }
 
 // Result tells how a job went.
 type Result struct {
@@ -28,6 +41,8 @@ type Result struct {
 	// use beside the guest's RAM, in bytes. Both are 0 for a guest that ended by
 	// itself.
 	Exits, Memory uint64
+	// Out and In are the eviction and the touches of a job with Paging.
+	Out, In Paged `json:",omitzero"`
 }
 
 // Done is the last line.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"syscall"
@@ -39,6 +40,12 @@ func readJobs() (jobs []peer.Job, err error) {
 	return jobs, err
 }
 
+// modules are loaded in this order, as far as the RAM disk has them.
+var modules = []string{
+	"irqbypass", "kvm", "ccp", "kvm-amd", "kvm-intel", "lz4_compress", "lz4", "zsmalloc", "crct10dif_common", "crct10dif_generic",
+	"crc-t10dif", "crc64", "crc64_rocksoft_generic", "crc64-rocksoft", "t10-pi", "nvme-core", "nvme",
+}
+
 // prepare mounts what is needed and loads KVM. What fails is printed: the jobs
 // then fail as well, and the reason stands above them. Of the two vendors' modules
 // one always fails.
@@ -48,8 +55,8 @@ func prepare() {
 			fmt.Printf("mount %s: %v\n", m[1], err)
 		}
 	}
-	for _, name := range []string{"irqbypass", "kvm", "kvm-amd", "kvm-intel"} {
-		if err := load("/modules/" + name + ".ko"); err != nil {
+	for _, name := range modules {
+		if err := load("/modules/" + name + ".ko"); err != nil && !errors.Is(err, os.ErrNotExist) {
 			fmt.Printf("module %s: %v\n", name, err)
 		}
 	}

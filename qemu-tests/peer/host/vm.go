@@ -26,6 +26,9 @@ var common = []string{
 func run(j peer.Job) (peer.Result, error) {
 	r := peer.Result{Job: j.Name}
 	until, err := regexp.Compile(j.Until)
+	if err == nil && j.Paging != nil {
+		err = startSwap()
+	}
 	if err != nil {
 		return r, err
 	}
@@ -37,6 +40,13 @@ func run(j peer.Job) (peer.Result, error) {
 	}
 	if err := cmd.Start(); err != nil {
 		return r, err
+	}
+	if j.Paging != nil {
+		if r.Out, r.In, err = page(j.Paging, cmd.Process.Pid, console); err != nil {
+			_ = cmd.Process.Kill()
+			return r, errors.Join(err, cmd.Wait())
+		}
+		return r, byItself(cmd.Wait())
 	}
 	if j.Until == "" {
 		_, _ = io.Copy(os.Stdout, console)
