@@ -33,8 +33,7 @@ type waitQueue struct {
 	timed bool          // the end of the round is due
 }
 
-// join begins a wait. All waits of a round share one timer: setting one would cost a fault from swap
-// more than reading its page.
+// join begins a wait. All waits of a round share one timer, so that a fault from swap sets none.
 func (s *Space) join() <-chan struct{} {
 	q := &s.waiters
 	q.mu.Lock()

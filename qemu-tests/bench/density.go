@@ -4,34 +4,32 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"os"
-	"time"
+	"path/filepath"
 
 	"ringo/api/client"
 	v1 "ringo/api/v1"
 	qemutests "ringo/qemu-tests"
+	"ringo/qemu-tests/peer"
 )
 
 const (
 	rowDensity = "density"
+	rowSlowest = "density: slowest answer"
 
 	// densityMust guests have 3 times the node's RAM. No more than densityCap are tried.
-	densityMust, densityCap = 12, 24
-	// In real time, a guest has bootTime from its start to its first answer, and answerTime for each later one.
-	bootTime, answerTime = 5 * time.Minute, 10 * time.Second
+	densityMust, densityCap = 12, 16
+	densityAim              = 1.3 // times the peer's
+	densityTime             = densityCap * peer.BootTime
 )
 
 // crowd is a node's guests as their users reach them.
 type crowd struct {
 	servers []string // addresses of this machine that lead to their port 80
 
-	// The state when all started guests have last answered.
-	answered int
-	slowest  time.Duration
-	memory   v1.DynamicMemory
+	peer.Crowd
+	memory v1.DynamicMemory // when all started guests have last answered
 }
 
 // density starts idle Linux guests of 512 MiB on a node of 2 GiB, until one does not answer.
@@ -45,21 +43,31 @@ func (l *lab) density(ctx context.Context) []Row {
 	if c.servers, err = freeAddresses(densityCap); err != nil {
 		return failed(err, rowDensity)
 	}
-	run := c.run(disk)
-	run.Image = l.image
-	if r := l.Lab.Run(ctx, run, 1); r.Verdict != qemutests.Pass {
-		return failed(fmt.Errorf("%v", r), rowDensity)
+	if _, err := l.runAsItIs(ctx, c.run(disk)); err != nil {
+		return failed(err, rowDensity)
 	}
-	return c.rows()
+	rows := c.rows()
+	theirs, err := l.peerDensity(ctx, disk)
+	if err != nil {
+		return append(rows, failed(err, rowDensity+": the peer")...)
+	}
+	holdDensity(rows, theirs)
+	return rows
+}
+
+// holdDensity compares with the peer. Here more is better.
+func holdDensity(rows []Row, theirs peer.Crowd) {
+	count, guests := &rows[0], float64(theirs.Answered)
+	count.Must, count.Aim = figure(max(densityMust, guests)), figure(densityAim*guests)
+	count.Missed = count.Value < *count.Must
+	hold(rows, nil, peerFigures{rowDensity: guests, rowSlowest: float64(theirs.Slowest.Milliseconds())})
 }
 
 func (c *crowd) rows() []Row {
-	count := newRow(rowDensity, unitCount, float64(c.answered))
-	count.Must, count.Missed = figure(densityMust), c.answered < densityMust
 	mib := func(name string, bytes uint64) Row { return newRow(rowDensity+": "+name, unitMiB, float64(bytes>>20)) }
 	return []Row{
-		count, newRow(rowDensity+": tried at most", unitCount, densityCap),
-		newRow(rowDensity+": slowest answer", unitMillis, float64(c.slowest.Milliseconds())),
+		newRow(rowDensity, unitCount, float64(c.Answered)), newRow(rowDensity+": tried at most", unitCount, densityCap),
+		newRow(rowSlowest, unitMillis, float64(c.Slowest.Milliseconds())),
 		mib("assigned", c.memory.Assigned), mib("compressed", c.memory.Compressed), mib("shared", c.memory.Shared),
 		mib("stored", c.memory.Stored), mib("swapped", c.memory.Swapped), mib("ballooned", c.memory.Ballooned),
 	}
@@ -81,82 +89,70 @@ vms:
   kernel: vmlinuz
   initrd: initramfs
   nics: [{network: web}]
-  cmdline: %s cryptomgr.notests ringo.test=footprint,http ringo.net=10.0.3.%d/24,10.0.3.2
-`, i, guestCmdline, 100+i)
+  cmdline: %s
+`, i, serverCmdline(fmt.Sprintf("10.0.3.%d/24,10.0.3.2", 100+i)))
 	}
 	return qemutests.Case{
-		Name: "bench-density", About: "idle guests on a node of 2 GiB", Timeout: densityCap * bootTime, Memory: "2G", Append: "attach=no",
+		Name: "bench-density", About: "idle guests on a node of 2 GiB", Timeout: densityTime, Memory: "2G", Append: "attach=no",
 		Config: config, Files: map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},
 		Args:   append(disk.args(), "-netdev", netdev, "-device", "virtio-net-pci,netdev=web"),
 		Manage: c.grow, Exit: qemutests.Killed,
 	}
 }
 
-// grow starts one guest after the other. It tells how far it has come on standard error.
+// grow tells how far it has come on standard error.
 func (c *crowd) grow(ctx context.Context, nodes []*qemutests.Managed) error {
 	n := nodes[0]
-	if err := retry(ctx, func() error { _, err := n.Node().Get(ctx); return err }); err != nil {
+	if err := peer.Retry(ctx, func() error { _, err := n.Node().Get(ctx); return err }); err != nil {
 		return err
 	}
-	for i := range c.servers {
-		slowest, err := c.add(ctx, n, i)
-		if err != nil {
-			fmt.Fprintf(os.Stderr, "density: with %d guests: %v\n", i+1, err)
-			return nil
+	start := func(i int) error {
+		_, err := n.VMs().Act(ctx, fmt.Sprint("guest", i), client.Any, v1.ActionStart)
+		return err
+	}
+	c.Crowd = peer.Grow(ctx, c.servers, start, func(now peer.Crowd) {
+		if node, err := n.Node().Get(ctx); err == nil && node.Load.Dynamic != nil {
+			c.memory = *node.Load.Dynamic
 		}
-		node, err := n.Node().Get(ctx)
-		if err != nil || node.Load.Dynamic == nil {
-			return errors.Join(errors.New("the node does not tell its dynamic memory"), err)
-		}
-		c.answered, c.slowest, c.memory = i+1, slowest, *node.Load.Dynamic
 		m := &c.memory
-		fmt.Fprintf(os.Stderr, "density: %d guests answer within %v; MiB assigned %d, compressed %d, shared %d, stored %d, swapped %d, ballooned %d\n",
-			c.answered, slowest.Round(time.Millisecond), m.Assigned>>20, m.Compressed>>20, m.Shared>>20, m.Stored>>20, m.Swapped>>20, m.Ballooned>>20)
-	}
+		fmt.Fprintf(os.Stderr, "density: %v; MiB assigned %d, compressed %d, shared %d, stored %d, swapped %d, ballooned %d\n",
+			now, m.Assigned>>20, m.Compressed>>20, m.Shared>>20, m.Stored>>20, m.Swapped>>20, m.Ballooned>>20)
+	})
+	fmt.Fprintln(os.Stderr, "density:", c.Crowd)
 	return nil
 }
 
-// add starts a guest, waits until it answers, and then asks each.
-func (c *crowd) add(ctx context.Context, n *qemutests.Managed, i int) (slowest time.Duration, err error) {
-	if _, err := n.VMs().Act(ctx, fmt.Sprint("guest", i), client.Any, v1.ActionStart); err != nil {
-		return 0, err
+// peerDensity starts the same guests under KVM, with KSM, zswap, swap and free page reporting.
+func (l *lab) peerDensity(ctx context.Context, disk swapFile) (peer.Crowd, error) {
+	files, err := l.genericModules()
+	if err != nil {
+		return peer.Crowd{}, err
 	}
-	if err := retry(ctx, func() error { return ask(ctx, c.servers[i], 3*time.Second) }); err != nil {
-		return 0, fmt.Errorf("the last does not come up: %w", err)
-	}
-	for j, server := range c.servers[:i+1] {
-		began := time.Now()
-		if err := ask(ctx, server, answerTime); err != nil {
-			return 0, fmt.Errorf("guest%d: %w", j, err)
-		}
-		slowest = max(slowest, time.Since(began))
-	}
-	return slowest, nil
-}
-
-// retry tries for bootTime.
-func retry(ctx context.Context, try func() error) error {
-	for end := time.Now().Add(bootTime); ; time.Sleep(200 * time.Millisecond) {
-		if err := try(); err == nil || ctx.Err() != nil || time.Now().After(end) {
-			return err
+	for name, file := range map[string]string{"vmlinuz": kernelFile, "initrd": guestInitrd} {
+		if files[name], err = os.ReadFile(filepath.Join(l.Build, file)); err != nil {
+			return peer.Crowd{}, err
 		}
 	}
+	job := peer.Job{Name: rowDensity, Servers: densityCap, Args: []string{
+		"-m", "512M", "-kernel", "/vmlinuz", "-initrd", "/initrd", "-append", serverCmdline("10.0.2.15/24,10.0.2.2"),
+		"-device", "virtio-balloon-pci,free-page-reporting=on,deflate-on-oom=on",
+	}}
+	if err := l.writePeer(ctx, []peer.Job{job}, files); err != nil {
+		return peer.Crowd{}, err
+	}
+	run := l.genericRun("bench-peer-density", disk.args())
+	run.Memory, run.Timeout = "2G", densityTime
+	console, failure := l.runAsItIs(ctx, run)
+	parts, err := peer.Parts(console)
+	if p, ok := parts[rowDensity]; !ok || p.Problem != "" {
+		return peer.Crowd{}, errors.Join(fmt.Errorf("%w of the peer's guests: %s", ErrSilent, p.Problem), err, failure)
+	}
+	fmt.Fprintln(os.Stderr, "density of the peer:", parts[rowDensity].Crowd)
+	return parts[rowDensity].Crowd, nil
 }
 
-func ask(ctx context.Context, server string, limit time.Duration) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+server, nil)
-	if err != nil {
-		return err
-	}
-	answer, err := (&http.Client{Timeout: limit}).Do(request)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if body, err := io.ReadAll(answer.Body); err != nil || answer.StatusCode != http.StatusOK || len(body) == 0 {
-		return errors.Join(fmt.Errorf("the answer is %s, %q", answer.Status, body), err)
-	}
-	return nil
+func serverCmdline(addresses string) string {
+	return guestCmdline + " cryptomgr.notests ringo.test=footprint,http ringo.net=" + addresses
 }
 
 // freeAddresses finds ports of the loopback interface that nobody listens on.

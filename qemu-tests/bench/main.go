@@ -187,7 +187,13 @@ func newLab(e emulator, build, image string) (*lab, error) {
 
 // run carries out a test case and gives its console, as far as it came.
 func (l *lab) run(ctx context.Context, s qemutests.Case) ([]byte, error) {
-	s.Emulator, s.Icount = l.program, true
+	s.Icount = true
+	return l.runAsItIs(ctx, s)
+}
+
+// runAsItIs is run in real time, unless the test case counts instructions.
+func (l *lab) runAsItIs(ctx context.Context, s qemutests.Case) ([]byte, error) {
+	s.Emulator = l.program
 	s.Timeout *= time.Duration(l.patience)
 	if s.Kernel == "" && s.Image == "" {
 		s.Image = l.image

@@ -92,7 +92,7 @@ func (l *lab) neighbours(ctx context.Context) []Row {
 	}
 	return []Row{
 		newRow(rowLoss, unitPercent, 100*(1-alone/beside)),
-		newRow(rowLoss+": a pass alone", unitMTicks, alone/million), newRow(rowLoss+": beside them", unitMTicks, beside/million),
+		newRow(rowLoss+": a pass alone", unitTicks, alone), newRow(rowLoss+": beside them", unitTicks, beside),
 	}
 }
 

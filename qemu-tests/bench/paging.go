@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -21,7 +20,6 @@ const (
 	rowSwapped    = "fault-swapped"
 	rowFirstTouch = "fault-first-touch"
 	rowCompress   = "evict-compress"
-	rowSwapOut    = "evict-swap"
 )
 
 const (
@@ -35,13 +33,13 @@ const (
 
 // tier is where a guest's pages are evicted to.
 type tier struct {
-	fault, evict string // rows
-	swap         bool
+	fault string // its first row
+	swap  bool
 }
 
 var (
-	compressedTier = tier{rowCompressed, rowCompress, false}
-	swapTier       = tier{rowSwapped, rowSwapOut, true}
+	compressedTier = tier{rowCompressed, false}
+	swapTier       = tier{rowSwapped, true}
 )
 
 // guest has the time of its host's eviction. The emulated disk answers in real time.
@@ -54,9 +52,9 @@ func (t tier) guest() []byte {
 
 func (t tier) rows() []string {
 	if t.swap {
-		return []string{t.fault, t.evict}
+		return []string{t.fault}
 	}
-	return []string{t.fault, rowFirstTouch, t.evict}
+	return []string{t.fault, rowFirstTouch, rowCompress}
 }
 
 // memory measures faults and evictions, beside the peer's.
@@ -215,24 +213,18 @@ func (t tier) figures(console []byte, out, in peer.Paged) (peerFigures, error) {
 	case !t.swap && said["first-touch-count"] < leastFaults:
 		return nil, fmt.Errorf("only %v first touches have faulted", said["first-touch-count"])
 	}
-	f := peerFigures{t.fault: said["refault"], rowFirstTouch: said["first-touch"], t.evict: float64(out.Ticks / out.Pages)}
+	f := peerFigures{t.fault: said["refault"], rowFirstTouch: said["first-touch"], rowCompress: float64(out.Ticks / out.Pages)}
 	if t.swap {
 		f[t.fault] = float64((in.Ticks - uint64(said["refault-rest"])) / in.Pages)
 	}
 	return f, nil
 }
 
-// pagingPeer runs the same guests on Debian's generic kernel, which has zswap.
+// pagingPeer runs the same guests under KVM.
 func (l *lab) pagingPeer(ctx context.Context, disk swapFile, tiers []tier) (map[string]peer.Part, error) {
-	files := map[string][]byte{}
-	modules, err := filepath.Glob(filepath.Join(l.Build, "cache/generic/*.ko"))
-	if modules == nil {
-		return nil, errors.Join(errors.New("the generic kernel is missing; scripts/install.sh generic installs it"), err)
-	}
-	for _, m := range modules {
-		if files["modules/"+filepath.Base(m)], err = os.ReadFile(m); err != nil {
-			return nil, err
-		}
+	files, err := l.genericModules()
+	if err != nil {
+		return nil, err
 	}
 	var jobs []peer.Job
 	for _, t := range tiers {
@@ -242,8 +234,7 @@ func (l *lab) pagingPeer(ctx context.Context, disk swapFile, tiers []tier) (map[
 			Paging: &peer.Paging{Zswap: !t.swap, Empty: tiny.PagingEmpty, Filled: tiny.PagingFilled, Touches: tiny.PagingTouches, Touched: tiny.PagingTouched},
 		})
 	}
-	run := l.peerRun("bench-peer-memory")
-	run.Kernel, run.Args, run.Timeout = "cache/vmlinuz-generic", slices.Concat(run.Args, disk.countedArgs()), 8*time.Minute
-	run.Append += " transparent_hugepage=never cryptomgr.notests"
+	run := l.genericRun("bench-peer-memory", disk.countedArgs())
+	run.Append += " transparent_hugepage=never"
 	return l.bootPeer(ctx, run, jobs, files)
 }

@@ -39,7 +39,7 @@ func TestFaultsMustBeConfirmedByCounters(t *testing.T) {
 	ours, err := run(2000, 0)
 	require.NoError(t, err)
 	rows := swapTier.beside(ours, peerFigures{rowSwapped: 19}, nil)
-	require.Equal(t, []any{20.0, true, 30.0}, []any{rows[0].Value, rows[0].Missed, rows[1].Value})
+	require.Equal(t, []any{20.0, true, 30.0}, []any{rows[0].Value, rows[0].Missed, ours[rowCompress]})
 
 	_, err = run(3000, 0)
 	require.ErrorContains(t, err, "has seen 3000 faults; its host has evicted 4000 pages and loaded 2000")

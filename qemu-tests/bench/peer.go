@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	qemutests "ringo/qemu-tests"
@@ -68,6 +69,29 @@ func (l *lab) peerRun(name string) qemutests.Case {
 		Script: qemutests.Expect(peer.Done),
 		Exit:   qemutests.Killed,
 	}
+}
+
+// genericRun boots the peer with Debian's generic kernel, which has zswap, and with a disk.
+func (l *lab) genericRun(name string, disk []string) qemutests.Case {
+	run := l.peerRun(name)
+	run.Kernel, run.Args, run.Timeout = "cache/vmlinuz-generic", slices.Concat(run.Args, disk), 8*time.Minute
+	run.Append += " cryptomgr.notests"
+	return run
+}
+
+// genericModules are the files that its RAM disk needs.
+func (l *lab) genericModules() (map[string][]byte, error) {
+	files := map[string][]byte{}
+	modules, err := filepath.Glob(filepath.Join(l.Build, "cache/generic/*.ko"))
+	if modules == nil {
+		return nil, errors.Join(errors.New("the generic kernel is missing; scripts/install.sh generic installs it"), err)
+	}
+	for _, m := range modules {
+		if files["modules/"+filepath.Base(m)], err = os.ReadFile(m); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 // wanted says which of the parts have rows of the peer.

@@ -19,6 +19,8 @@ type Job struct {
 	Until string
 	// Paging has the guest's pages evicted to the machine's NVMe disk, or to zswap before it.
 	Paging *Paging `json:",omitempty"`
+	// Servers is how many such VMs to start at most, each with a NIC, for Grow. KSM, zswap and swap are on.
+	Servers int `json:",omitempty"`
 }
 
 // Paging names the lines that a guest prints: while it has no pages yet, when they are to be evicted,
@@ -43,6 +45,7 @@ type Result struct {
 	Exits, Memory uint64
 	// Out and In are the eviction and the touches of a job with Paging.
 	Out, In Paged `json:",omitzero"`
+	Crowd   Crowd `json:",omitzero"` // of a job with Servers
 }
 
 // Done is the last line.

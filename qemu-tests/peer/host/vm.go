@@ -22,18 +22,27 @@ var common = []string{
 	"-vga", "none", "-display", "none", "-serial", "stdio", "-no-reboot", "-no-shutdown",
 }
 
+func qemu(args []string) *exec.Cmd {
+	cmd := exec.Command("/usr/bin/qemu-system-x86_64", slices.Concat(common, args)...)
+	cmd.Stderr = os.Stdout
+	return cmd
+}
+
 // run carries out a job.
 func run(j peer.Job) (peer.Result, error) {
 	r := peer.Result{Job: j.Name}
 	until, err := regexp.Compile(j.Until)
-	if err == nil && j.Paging != nil {
+	if err == nil && (j.Paging != nil || j.Servers > 0) {
 		err = startSwap()
 	}
 	if err != nil {
 		return r, err
 	}
-	cmd := exec.Command("/usr/bin/qemu-system-x86_64", append(slices.Clone(common), j.Args...)...)
-	cmd.Stderr = os.Stdout
+	if j.Servers > 0 {
+		r.Crowd, err = crowd(j)
+		return r, err
+	}
+	cmd := qemu(j.Args)
 	console, err := cmd.StdoutPipe()
 	if err != nil {
 		return r, err
