@@ -80,7 +80,11 @@ func (s *Space) allocate(sl *slot, c *chunk, g GPA) (*load, error) {
 	}
 	if s.pageable(sl) || c.paging != nil {
 		s.pagingOf(c)
-		return s.pageIn(c, g)
+		l, err := s.pageIn(c, g)
+		if l != nil {
+			s.readAhead(c, l)
+		}
+		return l, err
 	}
 	h, err := s.take(Page4K)
 	if err == nil {

@@ -9,9 +9,11 @@ import (
 // load is a read from swap into the frame of a Loading page. It counts only while it is in its
 // chunk's list: a Discard takes it out, and the page may be Loading again when it completes.
 type load struct {
-	space *Space
-	chunk *chunk
-	gpa   GPA
+	space   *Space
+	chunk   *chunk
+	gpa     GPA
+	ahead   []*load // of the pages behind it, which share its read
+	unasked bool    // it is one of those
 }
 
 // pageIn makes the page at g Present in a chunk with paging, or says why that has to wait. c is
@@ -39,7 +41,7 @@ func (s *Space) pageIn(c *chunk, g GPA) (*load, error) {
 	}
 	switch r.state() {
 	case Swapped:
-		l := &load{s, c, g &^ pageMask}
+		l := &load{space: s, chunk: c, gpa: g &^ pageMask}
 		s.set(c, i, frameRecord(Loading, h))
 		c.paging.loads = append(c.paging.loads, l)
 		return l, ErrPaging
@@ -59,7 +61,13 @@ func (s *Space) pageIn(c *chunk, g GPA) (*load, error) {
 
 func lostAt(g GPA) error { return fmt.Errorf("GPA %#x: %w", uint64(g&^pageMask), ErrLost) }
 
-func (l *load) start() { l.space.backing.Swap.Read(l.gpa, 1, l.done) }
+func (l *load) start() {
+	if len(l.ahead) == 0 {
+		l.space.backing.Swap.Read(l.gpa, 1, l.done)
+	} else {
+		l.space.backing.Swap.Read(l.gpa, 1+len(l.ahead), l.doneAhead)
+	}
+}
 
 // done commits the load. The frame is written only under the chunk's lock, so whoever cancels the
 // load may free it.
@@ -81,7 +89,7 @@ func (l *load) done(p []byte, err error) {
 	}
 	s.releaseExtent(c.paging, l.gpa&^largeMask)
 	c.mu.Unlock()
-	if err != nil {
+	if err != nil && !l.unasked {
 		s.lost(fmt.Errorf("%w: swap: %w", lostAt(l.gpa), err))
 	}
 	s.Wake()

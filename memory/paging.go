@@ -23,6 +23,8 @@ type paging struct {
 	swapped int     // pages that are Swapped or Loading
 	writes  uint32  // counts changes of the swap extent
 	extent  bool    // it has one
+	// A fault on page nextFault is sequential, and reads twice the window of the last.
+	nextFault, window uint16
 
 	// large: all pages are Present, in the frames of one aligned 2 MiB, and are mapped as one.
 	large bool

@@ -335,3 +335,39 @@ func TestCollapseLoadsNoMoreChunksThanItMayCopy(t *testing.T) {
 	require.Zero(t, p.Collapse(2))
 	require.Equal(t, 2, p.Swap.Pending(), "the faults of all VMs queue behind these reads")
 }
+
+func TestSequentialFaultsReadAhead(t *testing.T) {
+	p := newSmallPager(t)
+	defer p.end(t)
+	for i := range 200 {
+		p.put(t, memory.GPA(i*pageSize), byte(i+1))
+	}
+	p.evictAll(memory.SwapResident)
+	p.Swap.Hold(true)
+	reads := func(pages ...int) (n int) {
+		for _, i := range pages {
+			for ; p.Fault(memory.GPA(i*pageSize), memory.Read) != nil; n++ {
+				p.Swap.Complete(0, nil)
+			}
+			p.has(t, memory.GPA(i*pageSize), byte(i+1))
+		}
+		return n
+	}
+	require.Equal(t, 3, reads(190, 170, 180))
+	require.EqualValues(t, 3*pageSize, p.Used(), "random faults load their page alone")
+	var run []int
+	for i := range 127 {
+		run = append(run, i)
+	}
+	require.Equal(t, 8, reads(run...))
+
+	require.ErrorIs(t, p.Fault(127*pageSize, memory.Read), memory.ErrPaging)
+	bad := errors.New("medium error")
+	p.Swap.Complete(0, bad)
+	p.Swap.Complete(1, bad)
+	p.Swap.Hold(false)
+	p.has(t, 127*pageSize, 128)
+	p.is(t, 128*pageSize, memory.Lost)
+	p.has(t, 129*pageSize, 130)
+	require.Empty(t, p.lost, "nobody has asked for it")
+}

@@ -53,7 +53,7 @@ vms:
 }
 
 // The guests of nodesMemory stamp calmMiB, and in a burst more than the node has together.
-const calmMiB, burstMiB = 16, 112
+const calmMiB, burstMiB = 12, 96
 
 // nodesMemory has three guests on a node whose swap is on a SAN. The first is protected.
 func nodesMemory() Case {

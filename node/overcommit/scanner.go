@@ -37,9 +37,16 @@ func (m *Manager) scan(ctx context.Context) {
 
 // evictRandomly is Env.RandomEviction.
 func (m *Manager) evictRandomly(ctx context.Context) {
-	for wait.Sleep(ctx, 50*time.Millisecond) {
+	const randomTime = 50 * time.Millisecond
+	for allowed := (map[*Guest]time.Duration{}); wait.Sleep(ctx, randomTime); {
+		stalled := map[*Guest]time.Duration{}
 		for _, g := range m.attached() {
-			g.space().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 1+rand.N(64))
+			// Each guest may spend a fifth of its time waiting, however slow the swap is.
+			now := g.space().Usage().Stalled
+			if stalled[g] = min(now, allowed[g]+randomTime/5); stalled[g] == now {
+				g.space().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 1+rand.N(64))
+			}
 		}
+		allowed = stalled
 	}
 }

@@ -1,0 +1,32 @@
+package memory
+
+// readAhead adds to a fault's load the swapped pages behind it, if the chunk's faults are sequential.
+// The window doubles with each. c is locked.
+func (s *Space) readAhead(c *chunk, l *load) {
+	p, cells, i := c.paging, c.pages.Load(), pageIndex(l.gpa)
+	if p.window = min(2*p.window, SwapReadPages); i != uint64(p.nextFault) || p.window == 0 {
+		p.window = 1
+	}
+	for i++; len(l.ahead)+1 < int(p.window) && i < entryCount && cells[i].load().state() == Swapped; i++ {
+		next, _ := s.pageIn(c, pageAt(l.gpa&^largeMask, i))
+		if next == nil {
+			break // no frame
+		}
+		next.unasked, l.ahead = true, append(l.ahead, next)
+	}
+	p.nextFault = uint16(i)
+}
+
+// doneAhead completes a load with those that it has read ahead. After an error each is read by itself,
+// since it may be that of only one, or of one that was discarded.
+func (l *load) doneAhead(p []byte, err error) {
+	all := append([]*load{l}, l.ahead...)
+	l.ahead = nil
+	for i, x := range all {
+		if err != nil {
+			x.start()
+		} else {
+			x.done(p[i<<pageShift:][:Page4K], nil)
+		}
+	}
+}
