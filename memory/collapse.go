@@ -60,7 +60,7 @@ func (s *Space) beginCollapse(sl *slot, c *chunk, base GPA) (h HPA, loads []*loa
 				continue
 			}
 			if l, _ := s.pageIn(c, pageAt(base, uint64(i))); l != nil {
-				loads = append(loads, l)
+				l.unasked, loads = true, append(loads, l)
 			}
 		}
 		return 0, loads, nil

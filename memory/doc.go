@@ -15,7 +15,7 @@
 // The package builds and tests on plain Linux; the image hands it the nucleus's frames
 // as a PageAllocator.
 //
-// Imports allowed: none.
+// Imports allowed: internal/oplock.
 //
 // Lock order: a dirty log, plugMu or reclaim.mu; then a chunk; then a Movable, or the locks of a
 // Backing; then Table.change, then Table.walkers. No chunk is locked while the CPUs are flushed or a frame is waited for.

@@ -3,7 +3,8 @@ package memory
 import (
 	"bytes"
 	"errors"
-	"sync"
+
+	"ringo/internal/oplock"
 )
 
 // Tier is a way to free memory.
@@ -30,8 +31,8 @@ const (
 
 // reclaim is the state of whoever scans, evicts or collapses.
 type reclaim struct {
-	mu     sync.Mutex // one of them at a time; guards what follows
-	cursor GPA        // where the next eviction begins
+	mu     oplock.Mutex // one of them at a time; guards what follows
+	cursor GPA          // where the next eviction begins
 	scans  uint64
 	held   bool
 	page   []byte // a copy that the guest cannot change while it is compressed or sealed

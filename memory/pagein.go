@@ -13,7 +13,7 @@ type load struct {
 	chunk   *chunk
 	gpa     GPA
 	ahead   []*load // of the pages behind it, which share its read
-	unasked bool    // it is one of those
+	unasked bool    // no access waits for it
 }
 
 // pageIn makes the page at g Present in a chunk with paging, or says why that has to wait. c is

@@ -2,9 +2,10 @@ package memory
 
 import (
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"ringo/internal/oplock"
 )
 
 // Section is a stretch of code in which frames that it has seen stay, from
@@ -19,7 +20,7 @@ type readers struct {
 	turn   atomic.Uint32
 	shards [readerShards]readerShard
 
-	mu sync.Mutex // one waits at a time
+	mu oplock.Mutex // one waits at a time
 }
 
 const readerShards = 16

@@ -64,7 +64,7 @@ var leaves = map[string][]string{
 	"x86/cper":      {},
 	"x86/emulator":  {},
 	"nucleus/reg":   {},
-	"memory":        {"x86"},
+	"memory":        {"x86", "internal/oplock"},
 	"snapshot":      {},
 	"api/bundle":    {},
 	"api/v1":        {},
