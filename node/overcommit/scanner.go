@@ -41,9 +41,9 @@ func (m *Manager) evictRandomly(ctx context.Context) {
 	for allowed := (map[*Guest]time.Duration{}); wait.Sleep(ctx, randomTime); {
 		stalled := map[*Guest]time.Duration{}
 		for _, g := range m.attached() {
-			// Each guest may spend a fifth of its time waiting, however slow the swap is.
+			// Each guest may spend a tenth of its time waiting, however slow the swap is.
 			now := g.space().Usage().Stalled
-			if stalled[g] = min(now, allowed[g]+randomTime/5); stalled[g] == now {
+			if stalled[g] = min(now, allowed[g]+randomTime/10); stalled[g] == now {
 				g.space().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 1+rand.N(64))
 			}
 		}
