@@ -36,6 +36,13 @@ func (a *ages) reset(pages PageSet) {
 	}
 }
 
+func (a *ages) of(i uint64) (age Age) {
+	for b := range a {
+		age |= Age(a[b][i/64]>>(i%64)&1) << b
+	}
+	return age
+}
+
 func (a *ages) resetPage(i uint64) {
 	for b := range a {
 		a[b].remove(i)

@@ -101,6 +101,7 @@ func (s *Space) install(sl *slot, c *chunk, h HPA) {
 	}
 	p := s.pagingOf(c)
 	p.large, s.freshIn(p)[0] = true, allPages
+	s.counters.active.Add(entryCount)
 }
 
 // pagesOf makes the page records of c if there are none. c is locked and has

@@ -152,6 +152,9 @@ func (p *paging) touchAll(pages PageSet) {
 func (s *Space) arrive(c *chunk, i uint64, h HPA) {
 	s.set(c, i, presentRecord(h))
 	s.freshIn(c.paging)[0].add(i)
+	if c.paging.ages.of(i) >= ColdAge {
+		s.counters.active.Add(1) // a working set that grows is known before the next scan
+	}
 	c.paging.touch(i)
 }
 

@@ -192,6 +192,7 @@ func TestWorkingSet(t *testing.T) {
 		for g := memory.GPA(0); g < 6*mib; g += pageSize {
 			p.put(t, g, 1)
 		}
+		require.EqualValues(t, 6*mib, p.Usage().Active, "before the first scan")
 		// The first chunk is hot, the second has one hot page, the third none.
 		run := func(scans int, pressure bool) {
 			for range scans {

@@ -34,17 +34,36 @@ vms:
 		{Expect: "ringo>", Send: "vm show a\r"},
 		{Expect: `evicted, [1-9][\d.]*[MG] fetched back`},
 	}
+	swap := []string{"-drive", "if=none,driver=null-co,size=256M,read-zeroes=on,snapshot=on,id=swap", "-device", "nvme,drive=swap,serial=swap"}
 	return []Case{
 		{
 			Name: "linux-paging", About: "a guest's pages are compressed and swapped at random while it uses them", SMP: 3, Memory: "512M",
 			Timeout: 10 * time.Minute, Exit: Killed, Soak: true, Append: "evict=random", Files: files, Script: script,
 			Config: "node: {swap: {device: nvme0n1}}" + strings.Replace(vm, "    kernel:", "    vcpus: 2\n    kernel:", 1),
-			Args:   []string{"-drive", "if=none,driver=null-co,size=256M,read-zeroes=on,snapshot=on,id=swap", "-device", "nvme,drive=swap,serial=swap"},
+			Args:   swap,
 		},
 		{
 			Name: "bochs-linux-paging", About: "a guest's pages are compressed at random on VT-x", Emulator: Bochs, SMP: 1,
 			Timeout: 30 * time.Minute, Exit: Killed, Append: "evict=random", Files: files, Script: script,
 			Config: "node: {memory-unbacked: 64M}" + strings.Replace(vm, "24,24,4", "8,8,3", 1),
+		},
+		{
+			Name: "linux-balloon", About: "a node that is short inflates a guest's balloon, which gives way to a burst", SMP: 2, Memory: "320M",
+			Timeout: 6 * time.Minute, Exit: Killed, Files: files,
+			Config: `
+node: {swap: {device: nvme0n1}}
+vms:
+  - name: a
+    machine: ringo-2
+    memory: 256M
+    memory-min: 32M
+    kernel: vmlinuz
+    initrd: initramfs
+    cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.end=stay ringo.test=balloon
+    disks: [{device: nvme1n1}]
+`,
+			Script: []Step{{Expect: "MiB are ballooned"}, {Expect: "RINGO-CHECK balloon PASS"}},
+			Args:   slices.Concat(swap, []string{"-drive", "if=none,driver=null-co,size=170M,read-zeroes=on,id=data", "-device", "nvme,drive=data,serial=data"}),
 		},
 		nodesMemory(),
 	}

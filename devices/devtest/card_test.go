@@ -42,8 +42,9 @@ type card struct {
 	mmio   *devices.Bus
 	space  *memory.Space
 	disk   *array
-	shape  string // for each queue what its buffers are: 'r'ead by the driver, 'w'ritten, or 'b'oth
-	quiet  bool   // what the device writes is random
+	blocks snapshot.Snapshotter // of hotRegion
+	shape  string               // for each queue what its buffers are: 'r'ead by the driver, 'w'ritten, 'b'oth, or 'm': requests of virtio-mem
+	quiet  bool                 // what the device writes is random
 }
 
 // newCard gives a subject whose device is made by plug.
@@ -88,8 +89,12 @@ func (c *card) newMachine(size uint64) error {
 		config.INTx[i] = c.line()
 	}
 	c.root = pci.New(config)
+	slots := []memory.Slot{{Name: "ram", Size: size}}
+	if c.shape == "m" {
+		slots = append(slots, memory.Slot{Name: "hot", GPA: hotRegion.GPA, Size: hotRegion.Size, Hotplug: true})
+	}
 	var err error
-	if c.space, err = memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: size}}, 0); err != nil {
+	if c.space, err = memory.NewSpace(arena, nil, slots, 0); err != nil {
 		return err
 	}
 	// A device defers what has no frame, and take gives the copy all frames.
@@ -98,16 +103,22 @@ func (c *card) newMachine(size uint64) error {
 
 // take is what other parts of a snapshot hold, and the disk.
 func (c *card) take(from *card) error {
-	state := snapshot.NewEncoder(from.root.Schema())
-	err := from.root.Save(state)
-	p, wrong := state.Payload()
 	ram := make([]byte, c.space.Size())
-	err = errors.Join(err, wrong, c.root.Restore(c.root.Schema(), snapshot.NewDecoder(c.root.Schema(), p)),
-		from.space.ReadAt(ram, 0), c.space.WriteAt(ram, 0))
+	err := errors.Join(copyState(c.root, from.root), from.space.ReadAt(ram, 0), c.space.WriteAt(ram, 0))
 	if c.disk != nil {
 		copy(c.disk.data, from.disk.data)
 	}
+	if c.blocks != nil {
+		err = errors.Join(err, copyState(c.blocks, from.blocks))
+	}
 	return err
+}
+
+func copyState(to, from snapshot.Snapshotter) error {
+	state := snapshot.NewEncoder(from.Schema())
+	err := from.Save(state)
+	p, wrong := state.Payload()
+	return errors.Join(err, wrong, to.Restore(to.Schema(), snapshot.NewDecoder(to.Schema(), p)))
 }
 
 func (c *card) store(reg uint64, size int, v uint64) {
@@ -182,6 +193,8 @@ func (c *card) send(v uint64) uint64 {
 		write = [3]bool{true, true, true}
 	case 'w':
 		write = [3]bool{}
+	case 'm':
+		write, v = [3]bool{false, true, true}, v|1<<48
 	}
 	var table []byte
 	for i, length := range [3]uint32{uint32(16 + v>>48&1*28), 512, 1} {
@@ -199,6 +212,9 @@ func (c *card) send(v uint64) uint64 {
 	}
 	header := binary.LittleEndian.AppendUint32(nil, uint32(v&15))
 	header = binary.LittleEndian.AppendUint64(append(header, 0, 0, 0, 0), v>>4&7)
+	if c.shape[q] == 'm' {
+		header = memRequest(v)
+	}
 	slot := binary.LittleEndian.AppendUint16(nil, head)
 	c.must(errors.Join(
 		c.space.WriteAt(table, base+memory.GPA(head)*16), c.space.WriteAt(header, buffers),

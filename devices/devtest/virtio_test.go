@@ -1,15 +1,18 @@
 package devtest_test
 
 import (
+	"encoding/binary"
 	"hash/crc32"
 
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
+	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/rng"
 	"ringo/devices/virtio/vsock"
+	"ringo/memory"
 	"ringo/network/ether"
 	"ringo/storage/block"
 )
@@ -102,6 +105,23 @@ func newBalloon(c *card, h virtio.Host) (*virtio.Device, error) {
 	return d.Device, err
 }
 
+// hotRegion is where virtio-mem plugs blocks.
+var hotRegion = memory.Range{GPA: 1 << 32, Size: 8 * mem.BlockSize}
+
+func newMem(c *card, h virtio.Host) (*virtio.Device, error) {
+	d, err := mem.New(h, mem.Config{Name: "mem", Region: hotRegion, Limit: hotRegion.Size})
+	c.blocks = d.Blocks()
+	c.do(func(v uint64) { d.Request(v % 9 * mem.BlockSize) })
+	return d.Device, err
+}
+
+// memRequest is a request of any type for one or two blocks of hotRegion.
+func memRequest(v uint64) []byte {
+	p := binary.LittleEndian.AppendUint64(nil, v&3)
+	p = binary.LittleEndian.AppendUint64(p, uint64(hotRegion.GPA)+v>>4&7*mem.BlockSize)
+	return binary.LittleEndian.AppendUint64(p, 1+v>>8&1)
+}
+
 func newVsock(c *card, h virtio.Host) (*virtio.Device, error) {
 	c.tells = true
 	d, err := vsock.New(h, "vsock", 7)
@@ -113,6 +133,7 @@ func init() {
 		"virtio/balloon": newCard("wwwwr", newBalloon),
 		"virtio/blk":     newCard("bb", newBlock),
 		"virtio/console": newCard("rw", newConsole),
+		"virtio/mem":     newCard("m", newMem),
 		"virtio/net":     newCard("rwb", newNet),
 		"virtio/rng":     newCard("r", newRNG),
 		"virtio/vsock":   newCard("rwr", newVsock),

@@ -29,8 +29,8 @@ var knownFaults = []struct {
 		without("devices/virtio/chain.go", "\t\treturn errWraps\n", "\t\tfor !q.device.host.Memory.TryWrite(p, a) {\n\t\t}\n"),
 	}},
 	{"pins have no budget", "the heap has grown", []deterministic.Edit{
-		without("devices/virtio/pop.go", "q.debt > 0 &&", "false &&"),
-		without("devices/virtio/blk/request.go", "if n > partMax {", "if false {"),
+		without("devices/virtio/pop.go", "q.loan.Owes() &&", "false &&"),
+		without("devices/virtio/blk/request.go", "if n > r.model.part {", "if false {"),
 	}},
 	{"aborts pile up", "more goroutines", []deterministic.Edit{
 		without("drivers/diskio/abort.go", "sent && d.c.abortCalls.Add(1) == 1", "sent && d.c.abortCalls.Add(1) != 0"),

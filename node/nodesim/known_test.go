@@ -51,8 +51,8 @@ var knownFaults = []struct {
 		without("cluster/member/session.go", "\ts.work.Go(func() { s.watchPaths(sessionCtx) })\n", ""),
 	}},
 	{"a migrated VM never releases its reservation", 0, []deterministic.Edit{
-		without("node/storage/san/reservation.go", "\treturn block.NewHandle(u.disk, false, r.close), nil",
-			"\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n\treturn block.NewHandle(u.disk, false, r.close), nil"),
+		without("node/storage/san/reservation.go", "\tu.writer = v\n\tm.mu.Unlock()\n",
+			"\tu.writer = v\n\tm.mu.Unlock()\n\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n"),
 	}},
 	{"a second quorum disk disarms the tie-break", 0, []deterministic.Edit{
 		without("cluster/member/quorumdisk.go", `p.TieBreak && p.QuorumDisk != lun`, `false`),

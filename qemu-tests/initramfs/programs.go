@@ -39,7 +39,8 @@ func demoFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	drivers, err := driverFiles(root, "lib/modules", func(i int, name string) string { return fmt.Sprintf("%02d-%s", i, name) })
+	drivers, err := driverFiles(root, "lib/modules", func(i int, name string) string { return fmt.Sprintf("%02d-%s", i, name) },
+		modules.Balloon)
 	if err != nil {
 		return nil, err
 	}
@@ -151,12 +152,12 @@ func test32Files(ctx context.Context, root string) ([]cpio.Record, error) {
 
 // driverFiles are the kernel's modules for virtio devices, in the guest's folder dir.
 // Without a folder of them the kernel is not Debian's and has to have its own.
-func driverFiles(root, dir string, called func(i int, name string) string) ([]cpio.Record, error) {
+func driverFiles(root, dir string, called func(i int, name string) string, more ...string) ([]cpio.Record, error) {
 	if !exists(filepath.Join(root, "build/cache/virtio")) {
 		return nil, nil
 	}
 	records := []cpio.Record{cpio.Directory(dir, 0o755)}
-	for i, n := range modules.Names() {
+	for i, n := range append(modules.Names(), more...) {
 		data, err := os.ReadFile(filepath.Join(root, "build/cache/virtio", n+".ko"))
 		if err != nil {
 			return nil, fmt.Errorf("%w (scripts/install.sh installs it)", err)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"ringo/qemu-tests/modules"
 )
 
 const (
@@ -79,6 +81,9 @@ func cmdlineValue(key string) string {
 }
 
 func (s *stamps) open(size int) (err error) {
+	if err := modules.LoadOne(modules.Dir, modules.Balloon); err != nil {
+		return err
+	}
 	if s.memory, err = aligned(size); err != nil {
 		return err
 	}
