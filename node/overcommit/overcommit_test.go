@@ -241,10 +241,14 @@ func TestWeightsDivideThePool(t *testing.T) {
 				}
 			})
 		}
-		time.Sleep(time.Until(end))
+		time.Sleep(10 * time.Second)
+		var lightSum, heavySum uint64
+		for ; time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+			lightSum, heavySum = lightSum+light.Status().Assigned, heavySum+heavy.Status().Assigned
+		}
 		require.InDelta(t, 8*mibs, light.Status().Target, mibs)
 		require.InDelta(t, 19*mibs, heavy.Status().Target, mibs)
-		require.Greater(t, heavy.Status().Assigned, light.Status().Assigned*3/2)
+		require.Greater(t, heavySum, lightSum*3/2)
 	})
 }
 
