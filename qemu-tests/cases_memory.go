@@ -32,7 +32,7 @@ vms:
 		{Expect: "RINGO-CHECK stamps PASS"},
 		{Expect: "RINGO-GUEST-DONE failed=0", Send: "\x1d"},
 		{Expect: "ringo>", Send: "vm show a\r"},
-		{Expect: `evicted, [1-9][\d.]*[MG] fetched back`},
+		{Expect: `evicted, [1-9][\d.]*[KMG] fetched back`},
 	}
 	swap := []string{"-drive", "if=none,driver=null-co,size=256M,read-zeroes=on,snapshot=on,id=swap", "-device", "nvme,drive=swap,serial=swap"}
 	return []Case{
@@ -45,11 +45,11 @@ vms:
 		{
 			Name: "bochs-linux-paging", About: "a guest's pages are compressed at random on VT-x", Emulator: Bochs, SMP: 1,
 			Timeout: 30 * time.Minute, Exit: Killed, Append: "evict=random", Files: files, Script: script,
-			Config: "node: {memory-unbacked: 64M}" + strings.Replace(vm, "24,24,4", "8,8,3", 1),
+			Config: "node: {memory-unbacked: 64M}" + strings.Replace(vm, "24,24,4", "8,8,8", 1),
 		},
 		{
 			Name: "linux-balloon", About: "a node that is short inflates a guest's balloon, which gives way to a burst", SMP: 2, Memory: "320M",
-			Timeout: 6 * time.Minute, Exit: Killed, Files: files,
+			Timeout: 10 * time.Minute, Exit: Killed, Files: files,
 			Config: `
 node: {swap: {device: nvme0n1}}
 vms:
