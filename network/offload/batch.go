@@ -42,8 +42,8 @@ func (b *Batch) Begin(to ether.Port) {
 	b.to, b.takes, b.result = to, to.Features(), Result{}
 }
 
-// Add puts a packet into the batch, in as many frames as it takes. The payload
-// must stay until End.
+// Add puts a packet into the batch, in as many frames as it takes. The sender's
+// memory must stay until End; the packet may be opened anew.
 func (b *Batch) Add(p *packet.Packet) error {
 	switch {
 	case p.Largest() > b.takes.MTU:
@@ -86,9 +86,13 @@ func (b *Batch) put(head []byte, load *payload, n int) *ether.Frame {
 		b.flush()
 	}
 	own := b.heads[b.n][:copy(b.heads[b.n][:], head)]
+	if len(load.head) > 0 {
+		part := min(n, len(load.head))
+		own, load.head = append(own, load.head[:part]...), load.head[part:]
+	}
 	list := b.pieces[b.used:]
 	list[0] = own
-	end := 1 + load.take(n, list[1:])
+	end := 1 + load.take(len(head)+n-len(own), list[1:])
 	b.used += end
 	f := &b.frames[b.n]
 	b.n++

@@ -31,8 +31,8 @@ func (b *Batch) cut(p *packet.Packet) {
 		left -= s.size
 		s.last = left == 0
 		f := b.put(p.Head[:p.HeaderLen], &load, s.size)
-		s.network(p, f.Pieces[0])
-		s.transport(p, f.Pieces[0])
+		s.network(p, f.Pieces[0][:p.HeaderLen])
+		s.transport(p, f.Pieces[0][:p.HeaderLen])
 		f.Offload = ether.Offload{Checksum: true, CsumStart: p.CsumStart, CsumOffset: p.CsumOffset}
 		b.finish(f)
 	}

@@ -187,3 +187,27 @@ func FuzzBatch(f *testing.F) {
 		}
 	})
 }
+
+// TestPacketIsUsedAgain: a sender opens its next frame in the same Packet, while the segments of
+// the last still wait in the batch.
+func TestPacketIsUsedAgain(t *testing.T) {
+	for _, size := range []uint16{50, 1000} {
+		var b Batch
+		var p packet.Packet
+		var want, got []byte
+		sink := &nettest.Sink{Takes: ether.Features{Checksum: true, MTU: 1500}}
+		b.Begin(sink)
+		for i := range byte(3) {
+			payload := slices.Repeat([]byte{i}, 1200)
+			f, _ := large{payload: payload, size: size}.frame()
+			require.NoError(t, p.Open(&f))
+			require.NoError(t, b.Add(&p))
+			want = append(want, payload...)
+		}
+		b.End()
+		for _, f := range sink.Take() {
+			got = append(got, f.Data[66:]...)
+		}
+		require.True(t, slices.Equal(want, got), "segments of %d bytes", size)
+	}
+}

@@ -4,6 +4,7 @@ import "ringo/network/packet"
 
 // payload goes through the bytes of a packet from one place on.
 type payload struct {
+	head []byte   // what is left in the packet's head, which does not last and must be copied
 	now  []byte   // what is left of the piece it is in
 	rest [][]byte // the pieces after it,
 	skip int      // without so many bytes at the beginning
@@ -11,7 +12,7 @@ type payload struct {
 
 // behind begins after so many bytes, which are in the packet's head.
 func behind(p *packet.Packet, header int) payload {
-	return payload{now: p.Head[header:], rest: p.Body, skip: p.Skip}
+	return payload{head: p.Head[header:], rest: p.Body, skip: p.Skip}
 }
 
 // take puts the next n bytes into pieces and says how many pieces that took, at
