@@ -97,10 +97,15 @@ type testVM struct {
 	space  *memory.Space
 	stamps []uint32 // of each page; 0: never written
 	stop   func()
+	full   atomic.Bool // its statistics say that no memory is available
 }
 
 func (v *testVM) Memory() hv.MemoryStatus {
-	return hv.MemoryStatus{Usage: v.space.Usage(), Size: v.space.Size(), Requested: v.space.Size()}
+	s := hv.MemoryStatus{Usage: v.space.Usage(), Size: v.space.Size(), Requested: v.space.Size()}
+	if v.full.Load() {
+		s.Balloon.Reports, s.Balloon.Stats.Total = uint64(time.Now().Unix()), s.Size
+	}
+	return s
 }
 
 func (v *testVM) SetMemoryTargets(hv.MemoryTargets) bool { return true }
@@ -199,8 +204,12 @@ func TestABurstInAllGuestsLosesNothing(t *testing.T) {
 		require.LessOrEqual(t, s.VMs.Stored, n.total/storeShare)
 		time.Sleep(scanTime + 2*balanceTime)
 		require.True(t, n.has(health.MemoryShort))
+		for _, v := range vms {
+			v.full.Store(true)
+		}
 		time.Sleep(10 * time.Minute)
-		require.Empty(t, n.Problems(), "idle guests need nothing")
+		require.Greater(t, n.Status().Wanted, n.Status().Pool)
+		require.Empty(t, n.Problems(), "idle guests need nothing, whatever they hold")
 		require.GreaterOrEqual(t, n.pool.free(), n.pool.mark(lowPercent))
 	})
 }

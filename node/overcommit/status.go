@@ -49,8 +49,10 @@ type NodeStatus struct {
 	// Pool is the RAM that nobody has reserved, Lent what dynamic VMs and the store have of it, and
 	// Wanted what their demands would take.
 	Pool, Lent, Wanted uint64
-	SwapSize           uint64
-	UnbackedLimit      uint64
+	// needed is the part of Wanted that paging cannot spare: working sets, and what swap does not back.
+	needed        uint64
+	SwapSize      uint64
+	UnbackedLimit uint64
 }
 
 // Status may be called at any time.
@@ -62,6 +64,8 @@ func (m *Manager) Status() NodeStatus {
 		s := g.Status()
 		n.VMs.add(s)
 		n.Wanted += s.Demand - min(s.Demand, s.Reserved)
+		needed := max(s.Active, s.Demand-min(s.Demand, s.Swap))
+		n.needed += needed - min(needed, s.Reserved)
 	}
 	n.VMs.Stored = m.store.Usage().Frames
 	return n
@@ -80,7 +84,7 @@ func (s *Status) add(o Status) {
 	s.Waiting = s.Waiting || o.Waiting
 }
 
-// warnPercent of the pool may be wanted without a warning.
+// warnPercent of the pool may be needed without a warning.
 const warnPercent = 90
 
 // Problems lists what an administrator should know.
@@ -93,9 +97,9 @@ func (m *Manager) Problems() (all []health.Problem) {
 	}
 	const advice = "; migrate a VM away, or stop one"
 	switch n := m.Status(); {
-	case n.Wanted > n.Pool:
+	case n.needed > n.Pool:
 		all = append(all, health.Problem{Kind: health.MemoryShort, Text: "dynamic VMs need more memory than the node has, and are slowed" + advice})
-	case n.Wanted > n.Pool/100*warnPercent:
+	case n.needed > n.Pool/100*warnPercent:
 		all = append(all, health.Problem{Kind: health.MemoryShort, Text: fmt.Sprintf("dynamic VMs need over %d %% of the memory that they share", warnPercent) + advice})
 	}
 	for _, g := range m.list() {
