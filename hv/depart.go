@@ -14,8 +14,9 @@ import (
 	"ringo/storage/block"
 )
 
-// ErrMoving says that the VM is the source or the destination of a live migration.
-var ErrMoving = errors.New("the VM is being migrated")
+// ErrMoving says that the VM is the source or the destination of a live migration, or is being copied
+// the same way.
+var ErrMoving = errors.New("the VM is being migrated or snapshotted")
 
 // Content receives the memory and disks of a migrating VM, in chunks of at most 2 MiB. A range may
 // be sent again; the last copy counts. Memory that is never sent is zero.

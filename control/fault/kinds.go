@@ -88,7 +88,7 @@ var kinds = []struct {
 	{errdefs.ErrNoSettings, Unavailable, "start the node with a sound bundle"},
 	{store.ErrUnusable, Unavailable, "the node's log says what is wrong with the disk of the settings"},
 	{migration.ErrPostCopy, Conflict, "look at the VM on the destination, and start it there if it has crashed"},
-	{hv.ErrMoving, Conflict, "cancel the migration first"},
+	{hv.ErrMoving, Conflict, "wait for the end of that task, or cancel it"},
 	{hv.ErrState, Conflict, "look at the VM's state"},
 	{admission.ErrNoMemory, Conflict, "stop another VM, or give this one less memory"},
 	{budget.ErrExceeded, Unavailable, "stop a VM or migrate one away, and look at ringoctl node show"},
