@@ -55,6 +55,8 @@ type Frame struct {
 	Offload
 	// Priority lets it take the room that a NIC keeps for the node's own frames. Only the switch sets it.
 	Priority bool
+	// Flow is the sender's hash of its connection, the same for all its frames; 0 is unknown.
+	Flow uint32
 }
 
 // Features are what a port takes as it is. What it does not take must be done
