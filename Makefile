@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak pictures page image ringoctl tools iso usb pxe dist test-image released guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak pictures page image ringoctl tools iso usb pxe dist test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
 # apt-get cannot run twice at once, and go uses all cores by itself.
 .NOTPARALLEL:
@@ -80,7 +80,7 @@ test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
 
-bench: need-packages need-generic need-tgt image test-image guests $(CACHE)/initramfs-stack.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages need-generic need-tgt image test-image path-image guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)
@@ -133,6 +133,10 @@ test-image: tools # the nucleus with stress tests in the place of the hypervisor
 	go build $(PROFILE) $(LINK) -o build/ringo-test.elf ./qemu-tests/image
 	build/bin/mkimage -o build/ringo-test build/ringo-test.elf
 
+path-image: tools # the nucleus with the cluster's data path alone, for the benchmark
+	go build $(AS_IMAGE) $(LINK) -o build/ringo-path.elf ./qemu-tests/pathimage
+	build/bin/mkimage -o build/ringo-path build/ringo-path.elf
+
 released: need-go need-page # the image of the last release, from which a test upgrades a cluster
 	scripts/released.sh $(CACHE)
 
@@ -154,22 +158,25 @@ need-%:
 need-staticcheck need-generator: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
-	rm -rf api/web/static/app build/ringo build/ringo-test build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
+	rm -rf api/web/static/app build/ringo build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 	GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
 
-$(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
+$(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
 	build/bin/mkdemo -o $(CACHE) test test32 kexec bench
 
-$(CACHE)/initramfs-lio.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/targetinit/*.go) | need-lio tools
+$(CACHE)/initramfs-lio.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-lio tools
 	build/bin/mkdemo -o $(CACHE) lio
 
-$(CACHE)/initramfs-nvmet.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/targetinit/*.go) | need-nvmet tools
+$(CACHE)/initramfs-nvmet.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-nvmet tools
 	build/bin/mkdemo -o $(CACHE) nvmet
 
 $(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/stackspeed/*.go network/*/*.go) | tools
 	build/bin/mkdemo -o $(CACHE) stack
+
+$(CACHE)/initramfs-path.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/pathinit/*.go qemu-tests/pathspeed/*.go) | need-initiators tools
+	build/bin/mkdemo -o $(CACHE) path
 
 build/demo.bundle: demo/ringo.yaml $(CACHE)/initramfs-demo.cpio | ringoctl
 	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo

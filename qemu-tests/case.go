@@ -36,6 +36,9 @@ type Case struct {
 	Memory   string        // such as 1G; "": 1G
 	Timeout  time.Duration // for the whole run; 0: 2 minutes
 	Icount   bool          // an instruction is a tick: repeatable with one processor; always so in Bochs
+	// RealIdle has the clock of such a QEMU keep pace with real time while it is idle. Otherwise it
+	// jumps to the next timer, which then expires before anything outside can answer.
+	RealIdle bool
 	// Disturbed has QEMU's processors look up from what they run all the time,
 	// as they do on a busy machine at bad moments. Several that count
 	// instructions need it: QEMU 7.2 lets one run until the next timer is due and

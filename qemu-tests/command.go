@@ -28,6 +28,9 @@ func (m *machine) command() []string {
 	accel, icount := "tcg,thread=multi", []string(nil)
 	if m.Icount { // which QEMU does on one thread only
 		accel, icount = "tcg,thread=single", []string{"-icount", "shift=0,sleep=off"}
+		if m.RealIdle {
+			icount[1] = "shift=0,sleep=on"
+		}
 	}
 	serial := "stdio"
 	if m.NoSerial {

@@ -27,6 +27,8 @@
 #                modules for virtio devices, the host's clock, CDs, and KVM (the
 #                benchmark's peer)
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
+#   initiators   that kernel's iSCSI and NVMe/TCP initiators, and open-iscsi, unpacked into build/cache:
+#                the benchmark's peer for the cluster's data path
 #   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
 #                reservations since Linux 6.13
 #   generic      Debian's kernel for PCs, with the modules by which the benchmark's peer swaps
@@ -55,6 +57,8 @@ XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
 NOVNC=@novnc/novnc@1.7.0
 PEER_MODULES="irqbypass kvm ccp kvm-amd lz4_compress lz4 zsmalloc crct10dif_common crct10dif_generic crc-t10dif
 	crc64 crc64_rocksoft_generic crc64-rocksoft t10-pi nvme-core nvme"
+INITIATOR_MODULES="crc32c-intel scsi_common scsi_mod sd_mod scsi_transport_iscsi libiscsi libiscsi_tcp iscsi_tcp
+	nvme-fabrics nvme-tcp"
 FIRMWARE="ovmf=2022.11-6+deb12u2 seabios=1.16.2-1"
 
 say() { echo "install: $*"; }
@@ -107,6 +111,7 @@ packages_of() {
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
 	ceph) echo python3 ;;
+	initiators) echo iproute2 libkmod2 libssl3 ;;
 	nvmet) echo xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	go | page | firmware | typescript | kernel | generic | lio | qemu | tgt | staticcheck | generator) ;;
@@ -257,15 +262,18 @@ fetch_kernel() {
 		cp "$tmp"/unpacked/boot/vmlinuz-* "build/cache/$1.new"
 	fi
 	if [ "$1" = vmlinuz-cloud ]; then
-		rm -rf build/cache/kvm build/cache/virtio build/cache/lio
-		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio"
+		rm -rf build/cache/kvm build/cache/virtio build/cache/lio build/cache/initiators
+		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators"
 		find "$tmp/unpacked" \( -name 'kvm*.ko' -o -name irqbypass.ko -o -name ptp_kvm.ko \
 			-o -name cdrom.ko -o -name isofs.ko \) -exec cp {} "$tmp/kvm" \;
 		find "$tmp/unpacked" \( -name 'virtio*.ko' -o -name '*failover.ko' -o -name vsock.ko \
 			-o -name 'vmw_vsock_virtio_transport*.ko' \) -exec cp {} "$tmp/virtio" \;
 		find "$tmp/unpacked" \( -name configfs.ko -o -name scsi_common.ko -o -name target_core_mod.ko \
 			-o -name target_core_file.ko -o -name iscsi_target_mod.ko \) -exec cp {} "$tmp/lio" \;
-		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" build/cache
+		for module in $INITIATOR_MODULES; do
+			find "$tmp/unpacked" -name "$module.ko" -exec cp {} "$tmp/initiators" \;
+		done
+		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" build/cache
 	fi
 	if [ "$1" = vmlinuz-generic ]; then
 		rm -rf build/cache/generic
@@ -303,6 +311,14 @@ step_lio() {
 	[ ! -s build/cache/lio/iscsi_target_mod.ko ] || return 0
 	is_debian || die "this is not Debian; put the LIO modules of build/cache/vmlinuz-cloud into build/cache/lio"
 	fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
+}
+
+step_initiators() {
+	step_kernel
+	[ ! -s build/cache/initiators/nvme-tcp.ko ] || [ ! -s build/cache/open-iscsi/sbin/iscsistart ] || return 0
+	is_debian || die "this is not Debian; put the initiators' modules of build/cache/vmlinuz-cloud into build/cache/initiators, and unpack open-iscsi into build/cache/open-iscsi"
+	[ -s build/cache/initiators/nvme-tcp.ko ] || fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
+	unpack_debian open-iscsi "open-iscsi libopeniscsiusr"
 }
 
 step_generic() { require_kernel vmlinuz-generic linux-image-amd64 amd64; }
@@ -586,7 +602,7 @@ fetch_xterm() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels lio nvmet qemu tgt staticcheck generator page firmware typescript
+[ $# -gt 0 ] || set -- packages go kernels lio initiators nvmet qemu tgt staticcheck generator page firmware typescript
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

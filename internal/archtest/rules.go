@@ -45,7 +45,7 @@ func within(pkg, folder string) bool {
 
 // nucleusUsers are all that may import it. The rest of the project
 // builds and runs on plain Linux.
-var nucleusUsers = []string{"cmd/ringo", "vmx", "svm", "drivers", "boot/entry", "nucleus", "qemu-tests/image"}
+var nucleusUsers = []string{"cmd/ringo", "vmx", "svm", "drivers", "boot/entry", "nucleus", "qemu-tests/image", "qemu-tests/pathimage"}
 
 // nucleusUses is all that the nucleus may import beside the standard
 // library. Its paths begin with the module or a host.

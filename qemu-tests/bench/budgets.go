@@ -30,10 +30,11 @@ var svmBudgets = append([]budget{
 	{"linux-boot-exits", unitCount, 8000, none},
 	{"vm-memory", unitKiB, 1024, 256},
 
-	{"disk-ram-read-1", unitTicks, 9000, 3500},
-	{"disk-ram-read-32", unitTicks, 3000, 1000},
-	{"net-round-trip", unitTicks, 50000, 35000},
+	{"disk-ram-read-1", unitTicks, 4500, 3500},
+	{"disk-ram-read-32", unitTicks, 1600, 1000},
+	{"net-round-trip", unitTicks, 43000, 35000},
 	{"net-tcp-mib", unitMTicks, 2.5, 1.5},
+	{"own-tcp-mib", unitMTicks, 4, 1.5},
 
 	{"migrate-idle", unitMillis, 30, 10},
 	{"migrate-busy", unitMillis, 50, 25},

@@ -2,7 +2,8 @@
 // one tick of the time stamp counter, so that the numbers repeat on any
 // machine however busy it is.
 //
-//	bench [--emulator qemu|bochs] [--json] [--quick] [--only PARTS] [--build DIR] [--image FILE]
+//	bench [--emulator qemu|bochs] [--json] [--quick] [--only PARTS] [--rows REGEXP] [--alone]
+//	      [--build DIR] [--image FILE]
 //	bench --compare FILE...
 //
 // QEMU has AMD-V, Bochs has VT-x. It is called in the folder of go.mod after
@@ -15,6 +16,7 @@
 //     first instruction of its init, in a VM and bare;
 //   - ticks from power-on to a boot loader, by UEFI and by BIOS, in QEMU;
 //   - reads of a guest's disk on each bus, and packets between two guests, in QEMU;
+//   - the cluster's data path beside Linux alone, in QEMU and in a network namespace of its own;
 //   - faults, evictions and scans of dynamic memory, and a busy guest beside idle ones, in QEMU;
 //   - with --only density, how many idle guests a node of 2 GiB runs, in real time;
 //   - the time to the first guest, and what image and host take of memory.
@@ -28,7 +30,7 @@
 //
 // --compare prints reports that --json has made side by side.
 //
-// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/firmware, qemu-tests,
-// qemu-tests/bench/internal/trace, qemu-tests/initramfs, qemu-tests/peer, qemu-tests/tiny,
-// x86/asm.
+// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/firmware, internal/targettest,
+// qemu-tests, qemu-tests/bench/internal/trace, qemu-tests/initramfs, qemu-tests/pathspeed, qemu-tests/peer,
+// qemu-tests/tiny, storage/iscsi/iscsitest, x86/asm.
 package main

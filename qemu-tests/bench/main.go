@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -23,7 +24,13 @@ func main() {
 	saved := flag.Bool("compare", false, "measure nothing, print reports saved as JSON side by side: --compare FILE...")
 	what := flag.String("profile", "", "measure nothing, print where the host's instructions of one row go, such as net-round-trip")
 	pgo := flag.String("pgo", "", "measure nothing, write the profile by which the compiler optimizes the image, such as cmd/ringo/calls.pgo")
+	pattern := flag.String("rows", "", "of the cluster's data path, measure only the rows that match this regular expression")
+	alone := flag.Bool("alone", false, "measure the cluster's data path without Linux beside it")
 	flag.Parse()
+	rows, err := regexp.Compile(*pattern)
+	if err != nil {
+		usage("--rows: " + err.Error())
+	}
 	e, ok := emulators[*name]
 	switch {
 	case *saved && flag.NArg() > 0:
@@ -36,9 +43,10 @@ func main() {
 	case !ok:
 		usage(fmt.Sprintf("unknown emulator %q; there are qemu and bochs", *name))
 	}
+	l, err := newLab(e, *build, *image)
+	end(err)
+	l.rows, l.alone = rows, *alone
 	if *what != "" || *pgo != "" {
-		l, err := newLab(e, *build, *image)
-		end(err)
 		if *pgo != "" {
 			end(l.guide(context.Background(), *pgo))
 		} else {
@@ -50,7 +58,12 @@ func main() {
 	if err != nil {
 		usage(err.Error())
 	}
-	report, err := measure(context.Background(), e, *build, *image, chosen)
+	if slices.ContainsFunc(chosen, func(p part) bool { return p.when == withTaps }) {
+		if err := isolate(); err != nil {
+			fmt.Fprintln(os.Stderr, "bench:", err) // the other parts can do without
+		}
+	}
+	report, err := l.report(context.Background(), chosen)
 	end(err)
 	print := report.table
 	if *asJSON {
@@ -77,17 +90,13 @@ func end(err error) {
 	}
 }
 
-// measure makes the whole report.
-func measure(ctx context.Context, e emulator, build, image string, chosen []part) (*Report, error) {
-	name, err := e.name(ctx)
+// report measures the chosen parts.
+func (l *lab) report(ctx context.Context, chosen []part) (*Report, error) {
+	name, err := l.name(ctx)
 	if err != nil {
 		return nil, err
 	}
-	l, err := newLab(e, build, image)
-	if err != nil {
-		return nil, err
-	}
-	r := &Report{Date: time.Now().Format(time.DateOnly), Emulator: name, Clock: e.clock, Peer: peerName}
+	r := &Report{Date: time.Now().Format(time.DateOnly), Emulator: name, Clock: l.clock, Peer: peerName}
 	for _, p := range chosen {
 		r.Rows = append(r.Rows, p.measure(l, ctx)...)
 	}
@@ -95,7 +104,7 @@ func measure(ctx context.Context, e emulator, build, image string, chosen []part
 	if err != nil {
 		r.Rows = append(r.Rows, failed(err, "the peer")...)
 	}
-	hold(r.Rows, slices.Concat(e.budgets, peer.controllerBudgets()), peer)
+	hold(r.Rows, slices.Concat(l.budgets, peer.controllerBudgets()), peer)
 	return r, nil
 }
 
@@ -113,6 +122,7 @@ const (
 	always scope = iota
 	unlessQuick
 	unlessQuickSVM // and in QEMU only: what the guests do would take hours in Bochs
+	withTaps       // the same, in a network namespace
 	neverSVM       // in QEMU only, and too slow for every run
 )
 
@@ -132,6 +142,8 @@ var parts = []part{
 	{"scanning", unlessQuickSVM, (*lab).scanning},
 	{"neighbours", unlessQuickSVM, (*lab).neighbours},
 	{"stack", unlessQuickSVM, (*lab).ownStack},
+	{"iscsi", withTaps, overISCSI.measure},
+	{"nvme-tcp", withTaps, overNVMe.measure},
 	{"footprint", always, (*lab).footprint},
 	{"managed", always, (*lab).managed},
 	{"start", always, (*lab).start},
@@ -167,6 +179,10 @@ type lab struct {
 	emulator
 	image string // seen from the build folder
 	path  string // seen from here
+
+	// Of the cluster's data path: the rows to measure, and whether without Linux.
+	rows  *regexp.Regexp
+	alone bool
 }
 
 func newLab(e emulator, build, image string) (*lab, error) {

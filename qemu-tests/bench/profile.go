@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	qemutests "ringo/qemu-tests"
 	"ringo/qemu-tests/bench/internal/trace"
+	"ringo/qemu-tests/pathspeed"
 	"ringo/qemu-tests/tiny"
 )
 
@@ -23,6 +25,19 @@ type profiled struct {
 	run   qemutests.Case
 	ready string        // what it prints before it begins
 	rest  time.Duration // how long it still takes then
+	bytes int64         // of log; 0: profileBytes
+	// start makes the network and the targets of a row of the cluster's data path. It gives the
+	// machines in the place of run. The first is recorded.
+	start func(*lab) (machines []qemutests.Case, stop func(), err error)
+}
+
+// pathProfile is a load of the cluster's data path, with requests of some size.
+func pathProfile(size int, start func(*lab) ([]qemutests.Case, func(), error)) profiled {
+	p := profiled{ready: pathspeed.Endless, start: start}
+	if size >= pathspeed.MiB {
+		p.bytes = 4 * profileBytes
+	}
+	return p
 }
 
 // ever is more reads than the recording lasts.
@@ -35,11 +50,13 @@ func profiles(disk swapFile) map[string]profiled {
 		all[loop.name] = profiled{run: traceRun(loop), ready: traceReady}
 	}
 	for _, c := range controllers {
-		all[c.row] = profiled{c.run(ever), tiny.DiskReady, time.Second}
+		all[c.row] = profiled{run: c.run(ever), ready: tiny.DiskReady, rest: time.Second}
 	}
-	all[rowCompress] = profiled{compressedTier.run(disk), tiny.PagingFilled, 2 * time.Second}
+	all[rowCompress] = profiled{run: compressedTier.run(disk), ready: tiny.PagingFilled, rest: 2 * time.Second}
 	all[rowCompressed] = profiled{run: compressedTier.run(disk), ready: tiny.PagingTouches}
-	all[rowSwapped] = profiled{swapTier.run(disk), tiny.PagingTouches, time.Second}
+	all[rowSwapped] = profiled{run: swapTier.run(disk), ready: tiny.PagingTouches, rest: time.Second}
+	overISCSI.profiles(all)
+	overNVMe.profiles(all)
 	return all
 }
 
@@ -49,7 +66,7 @@ func work() map[string]profiled {
 	all := map[string]profiled{rowRoundTrip: {run: networkRun(), ready: "bench " + rowTCP}}
 	for _, d := range []disk{ramDisk, nvmeDisk} {
 		for _, depth := range diskDepths {
-			all[d.row(depth)] = profiled{diskRun(d, depth, ever), "RINGO-GUEST-UP", 3 * time.Second}
+			all[d.row(depth)] = profiled{run: diskRun(d, depth, ever), ready: "RINGO-GUEST-UP", rest: 3 * time.Second}
 		}
 	}
 	return all
@@ -61,6 +78,11 @@ const profileBytes = 200 << 20
 // profile prints which functions of the host execute how many instructions while a
 // guest does what a row measures.
 func (l *lab) profile(ctx context.Context, name string, out io.Writer) error {
+	if profiles("")[name].start != nil {
+		if err := isolate(); err != nil {
+			return err
+		}
+	}
 	disk, err := newSwapFile(swapBytes)
 	if err != nil {
 		return err
@@ -70,7 +92,16 @@ func (l *lab) profile(ctx context.Context, name string, out io.Writer) error {
 	if !ok {
 		return fmt.Errorf("there is no profile %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(profiles(disk))), ", "))
 	}
-	names, err := trace.Names(l.path + ".elf")
+	image := l.path
+	if p.start != nil {
+		machines, stop, err := p.start(l)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		p.run, image = machines[0], filepath.Join(l.Build, pathImage)
+	}
+	names, err := trace.Names(image + ".elf")
 	if err != nil {
 		return err
 	}
@@ -121,7 +152,7 @@ func (l *lab) record(ctx context.Context, p profiled, read func(log io.Reader) e
 	defer cancel()
 	recorded := make(chan error, 1)
 	go func() {
-		recorded <- trace.Recording{Monitor: monitor, Log: log, Bytes: profileBytes, Ready: func() (bool, error) {
+		recorded <- trace.Recording{Monitor: monitor, Log: log, Bytes: cmp.Or(p.bytes, profileBytes), Ready: func() (bool, error) {
 			ok, err := contains(console, p.ready)
 			if ok {
 				time.Sleep(p.rest)

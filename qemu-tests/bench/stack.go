@@ -48,7 +48,5 @@ func stackRows(own, bare figureOrError) []Row {
 	if err := errors.Join(own.err, bare.err); err != nil {
 		return failed(err, name, name+": on Linux")
 	}
-	row := newRow(name, unitMillis, own.value/million)
-	row.hold(budget{must: bare.value / million, aim: none})
-	return []Row{row, newRow(name+": on Linux", unitMillis, bare.value/million)}
+	return []Row{newRow(name, unitMTicks, own.value/million), newRow(name+": on Linux", unitMTicks, bare.value/million)}
 }

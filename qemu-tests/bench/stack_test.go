@@ -9,8 +9,6 @@ import (
 
 func TestStackRows(t *testing.T) {
 	rows := stackRows(figureOrError{value: 2e6}, figureOrError{value: 1e6})
-	require.True(t, rows[0].Missed)
 	require.Equal(t, map[string]float64{"own-tcp-mib": 2, "own-tcp-mib: on Linux": 1}, values(rows))
-	require.False(t, stackRows(figureOrError{value: 1e6}, figureOrError{value: 1e6})[0].Missed)
 	require.Contains(t, stackRows(figureOrError{value: 1}, figureOrError{err: errors.New("no kernel")})[1].Problem, "no kernel")
 }

@@ -37,6 +37,15 @@ func NVMet() []string {
 	return []string{"failover", "net_failover", "virtio_net", "configfs", "loop", "nvmet", "nvmet-tcp"}
 }
 
+// Initiators are the modules of the kernel's iSCSI and NVMe/TCP initiators, likewise, with CRC-32C
+// by the processor's instruction.
+func Initiators() []string {
+	return []string{
+		"crc32c-intel", "scsi_common", "scsi_mod", "sd_mod", "scsi_transport_iscsi", "libiscsi", "libiscsi_tcp", "iscsi_tcp",
+		"nvme-fabrics", "nvme-tcp",
+	}
+}
+
 // Load loads the modules from a folder. A kernel that has them already, or that the
 // modules are not for, stays as it is.
 func Load(dir string) error {

@@ -21,7 +21,7 @@
 //	state PORTAL STATE                    set the ANA state, such as non-optimized
 //	down PORTAL, up PORTAL                close a port with its controllers; open it
 //
-// Imports allowed: qemu-tests/modules.
+// Imports allowed: qemu-tests/linuxio, qemu-tests/modules.
 //
 // Source: Linux's drivers/target and drivers/nvme/target, for the files in configfs and the APTPL
 // metadata.

@@ -7,12 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"ringo/qemu-tests/linuxio"
 	"ringo/qemu-tests/modules"
 )
 
@@ -73,26 +75,8 @@ func boot(t target) error {
 		unix.Mount("sys", "/sys", "sysfs", 0, ""),
 		unix.Mount("config", "/sys/kernel/config", "configfs", 0, ""),
 		t.start(),
-		startNIC(),
+		linuxio.StartNIC(netip.MustParseAddr("10.0.2.15"), 1500), // QEMU's user network forwards to it
 	)...)
-}
-
-// startNIC gives eth0 the address to which QEMU's user network forwards.
-func startNIC() error {
-	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
-	if err != nil {
-		return err
-	}
-	defer unix.Close(socket)
-	r, err := unix.NewIfreq("eth0")
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(r.SetInet4Addr([]byte{10, 0, 2, 15}), unix.IoctlIfreq(socket, unix.SIOCSIFADDR, r)); err != nil {
-		return fmt.Errorf("address of eth0: %w", err)
-	}
-	r.SetUint16(unix.IFF_UP)
-	return unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, r)
 }
 
 // is reports whether a command has this name and so many arguments.

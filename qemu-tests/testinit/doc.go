@@ -16,5 +16,5 @@
 //
 // Checks of speed print a line "bench NAME TICKS" for the benchmark.
 //
-// Imports allowed: qemu-tests/canary, qemu-tests/modules.
+// Imports allowed: qemu-tests/canary, qemu-tests/linuxio, qemu-tests/modules.
 package main

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"ringo/qemu-tests/linuxio"
 )
 
 // speedBlocks are those that are read. They are written first: a disk in RAM has
@@ -37,60 +37,29 @@ func checkDiskSpeed() error {
 			return err
 		}
 	}
-	q, err := newReadQueue(f, buf, depth)
+	q, err := linuxio.NewQueue(f, linuxio.Read, buf, blockSize, depth)
 	if err != nil {
 		return err
 	}
-	defer q.close()
+	defer q.Close()
+	r := rand.New(rand.NewPCG(1, 2))
+	offset := func() int64 { return int64(r.Uint32()%speedBlocks) * blockSize }
 	// The first reads are slower. They are the same at any depth, so that what a guest
 	// takes without the others can be subtracted.
-	if err := q.read(500, 1); err != nil {
+	if err := q.Run(500, 1, offset); err != nil {
 		return err
 	}
-	idle, err := idleTime()
+	idle, err := linuxio.IdleTime()
 	if err != nil {
 		return err
 	}
 	start := tsc()
-	if err := q.read(reads, depth); err != nil {
+	if err := q.Run(reads, depth, offset); err != nil {
 		return err
 	}
 	took := tsc() - start
-	after, err := idleTime()
+	after, err := linuxio.IdleTime()
 	speedRow(fmt.Sprintf("disk-read-%d", depth), took, reads)
 	speedRow(fmt.Sprintf("disk-busy-%d", depth), took-(after-idle), reads)
 	return err
-}
-
-// idleTime is how long the kernel had nothing to do, in nanoseconds. In QEMU, where
-// the benchmark runs, these are ticks.
-func idleTime() (ns uint64, err error) {
-	text, err := os.ReadFile("/proc/timer_list")
-	for line := range strings.Lines(string(text)) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		switch strings.TrimSpace(name) {
-		case ".idle_sleeptime", ".iowait_sleeptime":
-			n, _ := strconv.ParseUint(strings.TrimSuffix(strings.TrimSpace(value), " nsecs"), 10, 64)
-			ns += n
-		}
-	}
-	return ns, err
-}
-
-// read reads n blocks, always depth of them at once.
-func (q *readQueue) read(n, depth int) error {
-	r := rand.New(rand.NewPCG(1, 2))
-	for begun, ended := 0, 0; ended < n; {
-		batch := min(depth-(begun-ended), n-begun)
-		for _, c := range q.free[:batch] {
-			c.offset = int64(r.Uint32()%speedBlocks) * blockSize
-		}
-		done, err := q.turn(batch)
-		if err != nil {
-			return err
-		}
-		begun += batch
-		ended += done
-	}
-	return nil
 }

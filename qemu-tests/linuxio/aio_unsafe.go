@@ -1,4 +1,4 @@
-package main
+package linuxio
 
 import (
 	"fmt"
@@ -7,13 +7,20 @@ import (
 	"unsafe"
 )
 
-const aioRead = 0 // IOCB_CMD_PREAD
+// Op is what a request does.
+type Op uint16
 
-// iocb is struct iocb of Linux (include/uapi/linux/aio_abi.h): a request.
+// IOCB_CMD_PREAD and IOCB_CMD_PWRITE.
+const (
+	Read Op = iota
+	Write
+)
+
+// iocb is struct iocb: a request.
 type iocb struct {
 	data   uint64
 	_      [2]uint32 // key and flags
-	opcode uint16
+	opcode Op
 	_      int16 // priority
 	file   uint32
 	buffer uint64
@@ -30,22 +37,23 @@ type ioEvent struct {
 	_      int64
 }
 
-// readQueue reads blocks of a file with Linux' asynchronous I/O.
-type readQueue struct {
+// Queue has requests of one kind and size for a file.
+type Queue struct {
 	context uintptr
+	size    int64
 	all     []iocb
 	free    []*iocb // those that are not under way
 	events  []ioEvent
 }
 
-// newReadQueue makes one with room for depth reads at once, into buf, which is no
-// memory of Go's.
-func newReadQueue(f *os.File, buf []byte, depth int) (*readQueue, error) {
-	q := &readQueue{all: make([]iocb, depth), events: make([]ioEvent, depth)}
+// NewQueue makes a queue with room for depth requests at once. Each has size bytes of buf, which
+// is no memory of Go's.
+func NewQueue(f *os.File, op Op, buf []byte, size, depth int) (*Queue, error) {
+	q := &Queue{size: int64(size), all: make([]iocb, depth), events: make([]ioEvent, depth)}
 	for i := range q.all {
 		q.all[i] = iocb{
-			data: uint64(i), opcode: aioRead, file: uint32(f.Fd()), length: blockSize,
-			buffer: uint64(uintptr(unsafe.Pointer(&buf[i*blockSize]))),
+			data: uint64(i), opcode: op, file: uint32(f.Fd()), length: uint64(size),
+			buffer: uint64(uintptr(unsafe.Pointer(&buf[i*size]))),
 		}
 		q.free = append(q.free, &q.all[i])
 	}
@@ -56,14 +64,31 @@ func newReadQueue(f *os.File, buf []byte, depth int) (*readQueue, error) {
 	return q, nil
 }
 
+// Run carries out n requests, always depth of them at once.
+func (q *Queue) Run(n, depth int, offset func() int64) error {
+	for begun, ended := 0, 0; ended < n; {
+		batch := min(depth-(begun-ended), n-begun)
+		for _, c := range q.free[:batch] {
+			c.offset = offset()
+		}
+		done, err := q.turn(batch)
+		if err != nil {
+			return err
+		}
+		begun += batch
+		ended += done
+	}
+	return nil
+}
+
 // turn begins the first n of the free requests, waits until at least one is done, and
 // says how many are. It calls the kernel without telling the Go runtime, which would
 // have another thread look after this one.
-func (q *readQueue) turn(n int) (int, error) {
+func (q *Queue) turn(n int) (int, error) {
 	if n > 0 {
 		begun, _, e := syscall.RawSyscall(syscall.SYS_IO_SUBMIT, q.context, uintptr(n), uintptr(unsafe.Pointer(&q.free[0])))
 		if e != 0 || int(begun) != n {
-			return 0, fmt.Errorf("io_submit began %d of %d reads: %w", int(begun), n, e)
+			return 0, fmt.Errorf("io_submit began %d of %d requests: %w", int(begun), n, e)
 		}
 		q.free = append(q.free[:0], q.free[n:]...)
 	}
@@ -75,12 +100,13 @@ func (q *readQueue) turn(n int) (int, error) {
 		return 0, fmt.Errorf("io_getevents: %w", e)
 	}
 	for _, v := range q.events[:done] {
-		if v.result != blockSize {
-			return 0, fmt.Errorf("a read of %d bytes gave %d", blockSize, v.result)
+		if v.result != q.size {
+			return 0, fmt.Errorf("a request of %d bytes gave %d", q.size, v.result)
 		}
 		q.free = append(q.free, &q.all[v.data])
 	}
 	return int(done), nil
 }
 
-func (q *readQueue) close() { _, _, _ = syscall.RawSyscall(syscall.SYS_IO_DESTROY, q.context, 0, 0) }
+// Close frees the kernel's part.
+func (q *Queue) Close() { _, _, _ = syscall.RawSyscall(syscall.SYS_IO_DESTROY, q.context, 0, 0) }

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+
+	"ringo/api/bundle"
+	"ringo/drivers/iommu"
+	"ringo/drivers/nics"
+	"ringo/drivers/pci"
+	"ringo/node/admission"
+	"ringo/node/log"
+	"ringo/node/network"
+	"ringo/nucleus"
+	"ringo/qemu-tests/pathspeed"
+)
+
+// jobs are the values of the option job.
+var jobs = map[string]func(*machine) error{
+	"iscsi":    (*machine).measureISCSI,
+	"nvme-tcp": (*machine).measureNVMe,
+}
+
+// machine is this emulated machine.
+type machine struct {
+	options  pathspeed.Options
+	networks *network.Manager
+}
+
+func main() {
+	pathspeed.PrintEnd(run())
+	select {} // its peers may still need it
+}
+
+func run() (err error) {
+	m := &machine{options: pathspeed.ParseOptions(os.Args[1:])}
+	job, ok := jobs[m.options["job"]]
+	if !ok {
+		return fmt.Errorf("there is no job %q", m.options["job"])
+	}
+	if m.networks, err = startNetworks(); err != nil {
+		return err
+	}
+	return job(m)
+}
+
+// startNetworks makes the networks of the bundle, as a node does.
+func startNetworks() (*network.Manager, error) {
+	b, err := bundle.Parse(nucleus.Bundle())
+	if err != nil {
+		return nil, err
+	}
+	var cards nics.List
+	devices, _, err := iommu.Host(true, func(line string) { fmt.Println(line) })
+	if err := errors.Join(err, pci.Start(devices, cards.Table())); err != nil {
+		return nil, err
+	}
+	env := network.Env{
+		Life: context.Background(), Log: log.New(), Node: func() bundle.Node { return b.Node },
+		Memory: admission.New(admission.Allocatable(nucleus.Memory().Free), func() uint64 { return 0 }, admission.GoRuntime()),
+	}
+	for _, c := range cards.All() {
+		env.NICs = append(env.NICs, network.NIC{Name: c.Name, Driver: c.Driver, MAC: c.MAC, Link: c.Link})
+	}
+	m := network.NewManager(env)
+	return m, m.Load(b.Networks, nil)
+}
+
+// dialer connects by the networks of a role.
+func (m *machine) dialer(role bundle.Role) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		return m.networks.Dial(ctx, role, network, address)
+	}
+}
+
+// busyTicks implements pathspeed.Meter for a machine with one CPU.
+func busyTicks() uint64 { return nucleus.SinceEntry() - nucleus.StatsOf(0).Idle }
+
+func logf(format string, args ...any) { fmt.Printf("  "+format+"\n", args...) }
