@@ -6,8 +6,9 @@
 // (docs/internals/cluster.md).
 //
 // Imports allowed: api/bundle, api/keys, cluster/agent, cluster/agent/heartbeat,
-// cluster/agent/journal, cluster/agent/link, cluster/agent/shared, cluster/core, cluster/core/state,
-// hv/cpuid, internal/oplock, memory/backing, node, node/admission, node/health, node/log,
-// node/migration, node/storage/hostdisk, node/storage/san, node/vm, storage/block, storage/catalog,
-// storage/clusterpool, storage/part, storage/pool, storage/qos, storage/route, storage/state.
+// cluster/agent/journal, cluster/agent/link, cluster/agent/shared, cluster/core,
+// cluster/core/state, hv/cpuid, internal/oplock, memory/backing, node, node/admission, node/health,
+// node/log, node/migration, node/network, node/storage/hostdisk, node/storage/san, node/vm,
+// storage/block, storage/catalog, storage/clusterpool, storage/part, storage/pool, storage/qos,
+// storage/route, storage/state.
 package member

@@ -19,6 +19,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/internal/oplock"
 	"ringo/node"
+	"ringo/node/network"
 	"ringo/storage/block"
 )
 
@@ -33,6 +34,8 @@ type Config struct {
 
 	Listen func() (net.Listener, error)
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	// DialStream is for connections that carry block requests; nil is like Dial.
+	DialStream func(ctx context.Context, address string) (net.Conn, error)
 	// Packets opens the port for heartbeats. It may fail: then links are not measured.
 	Packets   func() (heartbeat.Socket, error)
 	Endpoints func() state.Endpoints // this node's current addresses
@@ -68,7 +71,13 @@ func New(c Config) (*Member, error) {
 	if c.Listen == nil {
 		c.Listen = func() (net.Listener, error) { return n.Networks.Listen(bundle.RoleHeartbeat, Port) }
 	}
+	if c.DialStream == nil {
+		c.DialStream = c.Dial
+	}
 	if c.Dial == nil {
+		c.DialStream = func(ctx context.Context, address string) (net.Conn, error) {
+			return n.Networks.Dial(ctx, bundle.RoleHeartbeat, network.Bulk, address)
+		}
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			return n.Networks.Dial(ctx, bundle.RoleHeartbeat, "tcp", address)
 		}

@@ -100,6 +100,9 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return m.c.Dial(ctx, s.book.Dialable(address))
 		},
+		DialStream: func(ctx context.Context, address string) (net.Conn, error) {
+			return m.c.DialStream(ctx, s.book.Dialable(address))
+		},
 		Receive: func(x *core.Message) {
 			if x.Probe != nil {
 				s.handleProbe(sessionCtx, x.From, x.Probe)

@@ -22,6 +22,17 @@ func Sum(word uint16, pieces ...[]byte) uint16 {
 	return s.total()
 }
 
+// Verify tells whether a word and the pieces, which contain their checksum, add up as they must.
+func Verify(word uint16, first []byte, rest [][]byte) bool {
+	var s sum
+	s.add(first)
+	for _, p := range rest {
+		s.add(p)
+	}
+	s.word(word)
+	return s.value%0xFFFF == 0
+}
+
 // add goes on with these bytes.
 func (s *sum) add(b []byte) {
 	part := fold(words(b))
@@ -49,7 +60,8 @@ func (s *sum) checksum() uint16 {
 
 // words adds up 64 bits at a time; the carry comes back in at the other end.
 func words(b []byte) uint64 {
-	var total, carry uint64
+	var carry uint64
+	total, b := vectorWords(b)
 	for len(b) >= 32 {
 		total, carry = bits.Add64(total, binary.LittleEndian.Uint64(b), carry)
 		total, carry = bits.Add64(total, binary.LittleEndian.Uint64(b[8:]), carry)
@@ -61,9 +73,15 @@ func words(b []byte) uint64 {
 		total, carry = bits.Add64(total, binary.LittleEndian.Uint64(b), carry)
 		b = b[8:]
 	}
-	var last uint64
-	for i, c := range b {
-		last |= uint64(c) << (8 * i)
+	var last uint64 // where a word is in it does not matter
+	if len(b) >= 4 {
+		last, b = uint64(binary.LittleEndian.Uint32(b)), b[4:]
+	}
+	if len(b) >= 2 {
+		last, b = last+uint64(binary.LittleEndian.Uint16(b)), b[2:]
+	}
+	if len(b) == 1 {
+		last += uint64(b[0])
 	}
 	total, carry = bits.Add64(total, last, carry)
 	total, carry = bits.Add64(total, 0, carry)

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gvisor.dev/gvisor/pkg/tcpip"
 	"gvisor.dev/gvisor/pkg/tcpip/adapters/gonet"
+	"gvisor.dev/gvisor/pkg/tcpip/stack"
 	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 	"gvisor.dev/gvisor/pkg/waiter"
 )
@@ -114,16 +116,16 @@ func (c *conn) SetLinger(seconds int) error {
 }
 
 // dialTCP connects as gonet does, and keeps the endpoint.
-func dialTCP(ctx context.Context, k *core, to tcpip.FullAddress, protocol tcpip.NetworkProtocolNumber) (net.Conn, error) {
+func dialTCP(ctx context.Context, k *core, to netip.AddrPort) (net.Conn, error) {
 	var queue waiter.Queue
-	e, err := k.NewEndpoint(tcp.ProtocolNumber, protocol, &queue)
+	e, err := k.NewEndpoint(tcp.ProtocolNumber, protocolOf(to.Addr()), &queue)
 	if err != nil {
 		return nil, errors.New(err.String())
 	}
 	entry, ready := waiter.NewChannelEntry(waiter.WritableEvents)
 	queue.EventRegister(&entry)
 	defer queue.EventUnregister(&entry)
-	err = e.Connect(to)
+	err = e.Connect(tcpip.FullAddress{Addr: addressOf(to.Addr()), Port: to.Port()})
 	if _, begun := err.(*tcpip.ErrConnectStarted); begun {
 		select {
 		case <-ctx.Done():
@@ -135,8 +137,7 @@ func dialTCP(ctx context.Context, k *core, to tcpip.FullAddress, protocol tcpip.
 	}
 	if err != nil {
 		e.Close()
-		address := &net.TCPAddr{IP: net.IP(to.Addr.AsSlice()), Port: int(to.Port)}
-		return nil, &net.OpError{Op: "connect", Net: "tcp", Addr: address, Err: errors.New(err.String())}
+		return nil, &net.OpError{Op: "connect", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: errors.New(err.String())}
 	}
 	return newConn(k, e, &queue, false), nil
 }
@@ -176,13 +177,13 @@ func (s *Stack) ListenPacket(port uint16) (net.PacketConn, error) {
 	return &packetConn{c, k}, nil
 }
 
-// Dial connects to HOST:PORT by tcp or udp. It fits http.Transport.DialContext.
+// Dial connects to HOST:PORT by tcp, udp or Bulk. It fits http.Transport.DialContext.
 func (s *Stack) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, service, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-	port, err := net.DefaultResolver.LookupPort(ctx, network, service)
+	port, err := net.DefaultResolver.LookupPort(ctx, strings.TrimSuffix(network, "-bulk"), service)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +209,12 @@ func (s *Stack) dial(ctx context.Context, network string, to netip.AddrPort) (ne
 	}
 	switch network {
 	case "tcp", "tcp4", "tcp6":
-		return dialTCP(ctx, k, at, protocol)
+		return dialTCP(ctx, k, to)
+	case Bulk:
+		if k.link.SupportedGSO() != stack.HostGSOSupported {
+			return dialTCP(ctx, k, to)
+		}
+		return k.dialBulk(ctx, to)
 	case "udp", "udp4", "udp6":
 		c, err := gonet.DialUDP(k.Stack, nil, &at, protocol)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"gvisor.dev/gvisor/pkg/buffer"
 	"gvisor.dev/gvisor/pkg/tcpip"
@@ -16,6 +17,9 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/transport/icmp"
 	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 	"gvisor.dev/gvisor/pkg/tcpip/transport/udp"
+
+	"ringo/memory/budget"
+	bulk "ringo/network/tcp"
 )
 
 // nic is the only network card of a netstack, the link.
@@ -39,10 +43,12 @@ type core struct {
 	*stack.Stack
 	link      *link
 	intake    *intake
+	bulk      *bulk.Host
 	counts    *counts
 	ipv6      bool
 	keepalive keepalive
 	accounts  accounts
+	addresses atomic.Pointer[[]netip.Prefix] // of setAddresses
 
 	broken func(reason any, stack []byte) // called once
 	once   sync.Once
@@ -56,6 +62,13 @@ func newCore(c *Config, n *counts, ndp ipv6.NDPDispatcher, broken func(any, []by
 	k.accounts = newAccounts(c.Account, clientBudget)
 	k.link = newLink(c.Link, c.MAC, n)
 	k.intake = newIntake(k.link.takes.MTU, n)
+	k.bulk = bulk.NewHost(bulk.Config{
+		Link: countingPort{c.Link, n}, MAC: c.MAC, Router: k,
+		Account: c.Account, Dialed: budget.Capped(c.Account, dialedBudget), Accepted: k.accounts.clients,
+		Failed: func(reason any, trace []byte) {
+			c.Log("a TCP connection has failed inside Ringo: %v\n%s", reason, trace)
+		},
+	})
 	protocols := []stack.NetworkProtocolFactory{ipv4.NewProtocol, arp.NewProtocolWithOptions(arp.Options{DADConfigs: stack.DefaultDADConfigurations()})}
 	if k.ipv6 {
 		protocols = append(protocols, ipv6.NewProtocolWithOptions(ipv6Options(c.SLAAC, ndp)))
@@ -157,6 +170,7 @@ func (k *core) guard(f func()) {
 
 // stop ends the work for frames. Connections end too, if netstack is whole.
 func (k *core) stop() {
+	k.bulk.Close()
 	close(k.end)
 	k.ended.Wait()
 	k.guard(k.Close)
@@ -164,6 +178,7 @@ func (k *core) stop() {
 
 // setAddresses gives the card these addresses in the place of those that it has.
 func (k *core) setAddresses(want []netip.Prefix, have []netip.Prefix) error {
+	k.addresses.Store(&want)
 	for _, a := range have {
 		if !slices.Contains(want, a) {
 			if err := k.RemoveAddress(nic, addressOf(a.Addr())); err != nil {

@@ -7,9 +7,12 @@
 //     and its listeners go on. docs/reference/threat-model.md says which goroutine of netstack
 //     has no such boundary.
 //
+// Storage and migration connections (Bulk) are served by package network/tcp instead.
+//
 // Users see only types of package net and net/netip.
 //
-// Imports allowed: memory/budget, network/dhcp, network/ether, network/packet.
+// Imports allowed: memory/budget, network/dhcp, network/ether, network/offload, network/packet,
+// network/tcp.
 //
 // Sources: RFC 791, RFC 8200, RFC 9293, RFC 768 (headers); RFC 4862 "IPv6 Stateless
 // Address Autoconfiguration"; RFC 8106 (DNS servers in router advertisements).

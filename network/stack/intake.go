@@ -32,7 +32,7 @@ type arrival struct {
 	sound bool
 }
 
-// intake is the port that the network sends to. Who sends copies the frame and goes on;
+// intake is the queue of the frames for netstack. Who sends copies the frame and goes on;
 // netstack works on a goroutine of its own, not on that of a guest or a driver.
 type intake struct {
 	features ether.Features

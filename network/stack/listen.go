@@ -9,8 +9,11 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/adapters/gonet"
 	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
 	"gvisor.dev/gvisor/pkg/tcpip/network/ipv6"
+	"gvisor.dev/gvisor/pkg/tcpip/stack"
 	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 	"gvisor.dev/gvisor/pkg/waiter"
+
+	bulk "ringo/network/tcp"
 )
 
 // Listen takes TCP connections to a port, on all addresses that the node has now or
@@ -36,7 +39,10 @@ type listener struct {
 	conns chan net.Conn
 	done  chan struct{}
 	once  sync.Once
-	inner *gonet.TCPListener // under the stack's lock
+
+	// Of the last core, under the stack's lock:
+	inner *gonet.TCPListener
+	bulk  *bulk.Listener // nil if the link does not cut frames
 }
 
 // protocol is the one whose sockets serve all that the core speaks.
@@ -69,7 +75,29 @@ func (l *listener) serve(k *core) error {
 	l.inner = gonet.NewTCPListener(k.Stack, &queue, e)
 	l.port = uint16(l.inner.Addr().(*net.TCPAddr).Port)
 	go k.guard(func() { l.accept(k, e, &queue) })
+	if k.link.SupportedGSO() == stack.HostGSOSupported {
+		l.bulk = k.bulk.Listen(l.port)
+		go l.acceptBulk(l.bulk)
+	}
 	return nil
+}
+
+func (l *listener) acceptBulk(from *bulk.Listener) {
+	for {
+		c, err := from.Accept()
+		if err != nil {
+			return
+		}
+		l.pass(c)
+	}
+}
+
+func (l *listener) pass(c net.Conn) {
+	select {
+	case l.conns <- c:
+	case <-l.done:
+		_ = c.Close()
+	}
 }
 
 // accept passes on the connections of one core until its endpoint or the listener closes.
@@ -90,12 +118,7 @@ func (l *listener) accept(k *core, e tcpip.Endpoint, queue *waiter.Queue) {
 		if err != nil {
 			return
 		}
-		c := newConn(k, accepted, events, true)
-		select {
-		case l.conns <- c:
-		case <-l.done:
-			_ = c.Close()
-		}
+		l.pass(newConn(k, accepted, events, true))
 	}
 }
 
@@ -124,6 +147,9 @@ func (l *listener) shut() {
 		close(l.done)
 		l.inner.Shutdown()
 		_ = l.inner.Close()
+		if l.bulk != nil {
+			_ = l.bulk.Close()
+		}
 	})
 }
 

@@ -88,7 +88,7 @@ func (s *Stack) start() error {
 			s.config.Log("%v", err)
 		}
 	}
-	s.config.Link.Connect(k.intake)
+	s.config.Link.Connect(&demux{bulk: k.bulk, intake: k.intake, counts: &s.counts})
 	return nil
 }
 
@@ -200,7 +200,12 @@ func (s *Stack) NTP() []netip.Addr {
 }
 
 // Stats gives the counters. They count on while they are read.
-func (s *Stack) Stats() Stats { return s.counts.load() }
+func (s *Stack) Stats() Stats {
+	all := s.counts.load()
+	all.Bulk = s.now().bulk.Stats()
+	all.Malformed += all.Bulk.Malformed
+	return all
+}
 
 func (s *Stack) now() *core {
 	s.mu.Lock()

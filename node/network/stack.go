@@ -103,7 +103,10 @@ func (m *Manager) withRole(role bundle.Role) (all []*Network) {
 	return all
 }
 
-// Dial connects to HOST:PORT by the networks of a role.
+// Bulk is the network for Dial of a TCP connection that carries disks or memory.
+const Bulk = stack.Bulk
+
+// Dial connects to HOST:PORT by the networks of a role. TCP for storage and migration is Bulk.
 func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -112,6 +115,9 @@ func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address s
 	list := m.withRole(role)
 	if len(list) == 0 {
 		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role %s", ErrNoAddress, role)
+	}
+	if network == "tcp" && (role == bundle.RoleStorage || role == bundle.RoleMigration) {
+		network = Bulk
 	}
 	return route(list, host).stack.Dial(ctx, network, address)
 }

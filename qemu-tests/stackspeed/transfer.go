@@ -49,7 +49,7 @@ func Transfer(n int64) (took time.Duration, err error) {
 	}()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	c, err := ends[0].Dial(ctx, "tcp", "10.0.0.2:9")
+	c, err := ends[0].Dial(ctx, stack.Bulk, "10.0.0.2:9")
 	if err != nil {
 		return 0, err
 	}

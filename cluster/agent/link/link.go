@@ -22,8 +22,8 @@ type Config struct {
 	// Addresses returns the addresses of a member. A message goes to all of them, so that no lost
 	// link delays it. If nil, names are addresses.
 	Addresses func(member string) []string
-	// Dial opens a connection to an address.
-	Dial func(ctx context.Context, address string) (net.Conn, error)
+	// Dial opens a connection to an address, and DialStream one for OpenStream.
+	Dial, DialStream func(ctx context.Context, address string) (net.Conn, error)
 	// SawAddress is called with the source address of each connection from a member. It may be nil.
 	SawAddress func(member string, from net.Addr)
 	// Connected is called for each connection to or from a member, with a secret that only its two

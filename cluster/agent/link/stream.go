@@ -47,7 +47,7 @@ func (l *Links) OpenStream(ctx context.Context, member string) (net.Conn, error)
 }
 
 func (l *Links) dialStream(ctx context.Context, member, address string) (net.Conn, error) {
-	raw, err := l.c.Dial(ctx, address)
+	raw, err := l.c.DialStream(ctx, address)
 	if err != nil {
 		return nil, err
 	}

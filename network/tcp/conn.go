@@ -1,0 +1,282 @@
+package tcp
+
+import (
+	"io"
+	"net"
+	"os"
+	"runtime/debug"
+	"sync"
+	"time"
+)
+
+// state has less than RFC 9293's: the sender and the receiver know which FINs have passed.
+type state uint8
+
+const (
+	connecting state = iota
+	established
+	timeWait
+	ended // and no longer in the host's table
+)
+
+// Conn is a connection. It implements net.Conn.
+type Conn struct {
+	host *Host
+	key  key
+
+	// mu guards all that follows. It is not held while frames are sent, since the answer may arrive in
+	// the same call.
+	mu                 sync.Mutex
+	readable, writable waiters
+	writing            bool // a Write is under way
+	state              state
+	err                error // why it has ended; nil after both FINs
+	closed             bool  // by the user
+	resetOnClose       bool
+	closedFirst        bool // our FIN was queued before the peer's arrived
+
+	snd    sender
+	rcv    receiver
+	stamps timestamps
+	out    output
+	timer  timer
+	charge charge
+}
+
+func (h *Host) newConn(k key, accepted bool) *Conn {
+	c := &Conn{host: h, key: k, charge: newCharge(&h.config, accepted)}
+	c.readable.L, c.writable.L = &c.mu, &c.mu
+	c.snd.init()
+	c.rcv.init()
+	c.timer.init(h.now())
+	return c
+}
+
+// waiters wait for one direction of a connection, until their deadline.
+type waiters struct {
+	sync.Cond
+	deadline *time.Timer
+	late     bool
+}
+
+func (w *waiters) setDeadline(t time.Time) {
+	if w.deadline != nil {
+		w.deadline.Stop()
+		w.deadline = nil
+	}
+	wait := time.Until(t)
+	if w.late = !t.IsZero() && wait <= 0; w.late {
+		w.Broadcast()
+	} else if !t.IsZero() {
+		var this *time.Timer
+		this = time.AfterFunc(wait, func() {
+			w.L.Lock()
+			defer w.L.Unlock()
+			if w.deadline == this {
+				w.late = true
+				w.Broadcast()
+			}
+		})
+		w.deadline = this
+	}
+}
+
+// do runs f with the lock, and sends what has become due.
+func (c *Conn) do(f func(now time.Duration)) {
+	c.mu.Lock()
+	defer c.leave(nil)
+	now := c.host.now()
+	f(now)
+	c.flush(now)
+}
+
+// leave is deferred to unlock. A panic ends the connection, and nothing else.
+func (c *Conn) leave(err *error) {
+	defer c.mu.Unlock()
+	if c.host.config.Failed == nil {
+		return
+	}
+	if reason := recover(); reason != nil {
+		c.host.config.Failed(reason, debug.Stack())
+		c.rcv.read = c.rcv.nxt
+		if c.end(errFailed); err != nil {
+			*err = errFailed
+		}
+	}
+}
+
+// Read implements net.Conn. What has arrived before a reset can still be read.
+func (c *Conn) Read(p []byte) (n int, err error) {
+	c.mu.Lock()
+	defer c.leave(&err)
+	for r := &c.rcv; ; c.readable.Wait() {
+		switch {
+		case c.closed:
+			return 0, c.failure("read", net.ErrClosed)
+		case c.readable.late:
+			return 0, c.failure("read", os.ErrDeadlineExceeded)
+		case r.read < r.nxt || len(p) == 0:
+			if n = r.take(p); r.windowUpdateDue() {
+				r.acks = max(r.acks, 1)
+				c.flush(c.host.now())
+			}
+			return n, nil
+		case r.fin:
+			return 0, io.EOF
+		case c.err != nil:
+			return 0, c.failure("read", c.err)
+		}
+	}
+}
+
+// Write implements net.Conn. It does not wait for more data before it sends (no Nagle algorithm).
+func (c *Conn) Write(p []byte) (n int, err error) {
+	c.mu.Lock()
+	defer c.leave(&err)
+	for c.writing {
+		c.writable.Wait()
+	}
+	c.writing = true
+	defer c.wrote()
+	for s := &c.snd; ; {
+		switch {
+		case c.closed:
+			return n, c.failure("write", net.ErrClosed)
+		case c.err != nil:
+			return n, c.failure("write", c.err)
+		case s.fin:
+			return n, c.failure("write", errShutdown)
+		case c.writable.late:
+			return n, c.failure("write", os.ErrDeadlineExceeded)
+		}
+		rest := int64(len(p) - n)
+		if c.room() < rest {
+			c.growSendBuffer()
+		}
+		part := min(rest, c.room())
+		if part < rest && part < s.buffer.size/4 {
+			c.writable.Wait()
+			continue
+		}
+		s.buffer.put(s.end, p[n:n+int(part)])
+		s.end, n = s.end+part, n+int(part)
+		if c.flush(c.host.now()); n == len(p) {
+			return n, nil
+		}
+	}
+}
+
+func (c *Conn) wrote() {
+	c.writing = false
+	c.writable.Broadcast()
+}
+
+// room is the free part of the send buffer. What is being sent stays, even if it is acknowledged.
+func (c *Conn) room() int64 {
+	from := c.snd.una
+	if c.out.busy {
+		from = c.out.from
+	}
+	return c.snd.buffer.size - (c.snd.end - from)
+}
+
+// CloseWrite sends a FIN after the data that was written.
+func (c *Conn) CloseWrite() error {
+	c.do(func(time.Duration) { c.shutdown() })
+	return nil
+}
+
+func (c *Conn) shutdown() {
+	if !c.snd.fin {
+		c.snd.fin, c.closedFirst = true, !c.rcv.fin
+		c.writable.Broadcast()
+	}
+}
+
+// SetLinger is that of net.TCPConn. With 0, Close drops what has not been acknowledged, and resets.
+func (c *Conn) SetLinger(seconds int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.resetOnClose = seconds == 0
+	return nil
+}
+
+// Close implements net.Conn. Data that was not read makes it a reset (RFC 2525, section 2.17).
+func (c *Conn) Close() error {
+	c.do(func(now time.Duration) {
+		if c.closed {
+			return
+		}
+		c.closed = true
+		c.readable.setDeadline(time.Time{})
+		c.writable.setDeadline(time.Time{})
+		c.readable.Broadcast()
+		if c.state == connecting || c.state == established && (c.resetOnClose || c.rcv.read < c.rcv.nxt) {
+			c.abort(net.ErrClosed)
+		}
+		c.shutdown()
+		c.writable.Broadcast()
+		c.orphan(now)
+	})
+	return nil
+}
+
+// abort ends the connection, and tells the peer.
+func (c *Conn) abort(why error) {
+	c.out.reset = c.out.reset || c.state == established
+	c.end(why)
+}
+
+func (c *Conn) end(why error) {
+	if c.state == ended {
+		return
+	}
+	if c.state != timeWait {
+		c.err = why
+	}
+	c.state = ended
+	c.host.remove(c)
+	c.timer.stop()
+	c.readable.Broadcast()
+	c.writable.Broadcast()
+	if c.closed {
+		c.charge.set(0)
+	}
+}
+
+func (c *Conn) failure(op string, err error) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
+}
+
+// LocalAddr implements net.Conn.
+func (c *Conn) LocalAddr() net.Addr {
+	local, _ := c.key.ends()
+	return net.TCPAddrFromAddrPort(local)
+}
+
+// RemoteAddr implements net.Conn.
+func (c *Conn) RemoteAddr() net.Addr {
+	_, remote := c.key.ends()
+	return net.TCPAddrFromAddrPort(remote)
+}
+
+// SetDeadline implements net.Conn.
+func (c *Conn) SetDeadline(t time.Time) error { return c.setDeadline(t, &c.readable, &c.writable) }
+
+// SetReadDeadline implements net.Conn.
+func (c *Conn) SetReadDeadline(t time.Time) error { return c.setDeadline(t, &c.readable) }
+
+// SetWriteDeadline implements net.Conn.
+func (c *Conn) SetWriteDeadline(t time.Time) error { return c.setDeadline(t, &c.writable) }
+
+func (c *Conn) setDeadline(t time.Time, of ...*waiters) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return c.failure("set", net.ErrClosed)
+	}
+	for _, w := range of {
+		w.setDeadline(t)
+	}
+	return nil
+}
