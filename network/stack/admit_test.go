@@ -118,7 +118,7 @@ func TestHostilePeer(t *testing.T) {
 			copy(b[20:32], rapid.SliceOfN(rapid.ByteRange(0, 12), 12, 12).Draw(t, "options"))
 			copy(b[8:12], port.acknowledge())
 			f := nettest.Frame(frame(ip, nettest.TCP, b))
-			f.Checksum = true
+			f.Valid = true
 			port.to.Send([]ether.Frame{f})
 		}
 	})
