@@ -1,53 +1,53 @@
 package e1000
 
-import "ringo/network/ether"
+import (
+	"ringo/network/ether"
+	"ringo/network/packet"
+)
 
 // Advanced descriptors, those of the igb family, are like the others but for what is here.
 
-// Second word of a receive descriptor.
-const (
-	advDD     = 1 << 0
-	advEOP    = 1 << 1
-	advL4I    = 1 << 5  // a TCP or UDP checksum was summed up
-	advL4E    = 1 << 29 // and is wrong
-	advRXE    = 1 << 31 // a wrong frame
-	advLength = 32
-)
-
-// advancedReception reads a receive descriptor.
-func advancedReception(state uint64) (length int, valid bool) {
-	if state&(advEOP|advRXE) != advEOP {
-		return 0, false
-	}
-	return int(uint16(state >> advLength)), state&(advL4I|advL4E) == advL4I
-}
+var advancedWriteBack = writeBack{length: 32, done: 1 << 0, last: 1 << 1, errors: 1 << 31, summed: 1 << 5, wrong: 3 << 29}
 
 // Second word of a transmit descriptor.
 const (
 	advContext = 2 << 20 // types
 	advData    = 3 << 20
-	advTCP     = 1 << 11 // of a context: L4T; 0 is UDP
-	advPAYLEN  = 1 << 46 // the frame's length is there too
+	advTSE     = 1 << 31
+	advPAYLEN  = 1 << 46 // the frame's length, or with segmentation that of its payload
 )
 
-// First word of a context.
+// Words of a context.
 const (
 	advIPLEN  = 1 << 0
 	advMACLEN = 1 << 9
+
+	advIPv4  = 1 << 10
+	advTCP   = 1 << 11 // L4T; 0 is UDP
+	advL4LEN = 1 << 40
 )
 
-const (
-	ethernetHeader = 14
-	csumOffsetTCP  = 16
-)
+const csumOffsetTCP = 16
 
 // headers is the context with the headers' lengths. The card sums up what is behind them,
 // and knows by the protocol where to put it. A tag counts as a part of the IP header, which
 // makes no difference to that.
 func headers(o ether.Offload) context {
-	c := context{ethernetHeader*advMACLEN | uint64(o.CsumStart-ethernetHeader)*advIPLEN, txDEXT | advContext}
+	c := context{packet.HeaderSize*advMACLEN | uint64(o.CsumStart-packet.HeaderSize)*advIPLEN, txDEXT | advContext}
 	if o.CsumOffset == csumOffsetTCP {
 		c[1] |= advTCP
+	}
+	return c
+}
+
+// advancedSegments is the context for TCP segmentation.
+func advancedSegments(p *packet.Packet) context {
+	c := context{
+		uint64(p.Network)*advMACLEN | uint64(int(p.CsumStart)-p.Network)*advIPLEN,
+		txDEXT | advContext | advTCP | uint64(p.HeaderLen-p.CsumStart)*advL4LEN | uint64(p.SegmentSize)*contextMSS,
+	}
+	if p.Segment == ether.TCP4 {
+		c[1] |= advIPv4
 	}
 	return c
 }

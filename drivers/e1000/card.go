@@ -1,8 +1,9 @@
 package e1000
 
 import (
-	"errors"
+	"encoding/binary"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"ringo/drivers/dma"
@@ -16,15 +17,20 @@ type card struct {
 	*family
 	device *pci.Device
 	regs   pci.Registers
-	irq    pci.Interrupt
 	blocks []dma.Block
 
-	receiver receiver
-	sender   sender
+	in      []*receiver
+	out     []*sender
+	vectors int
+	link    vector
+	// sharesContext: the 82574L keeps one context for both its queues.
+	sharesContext bool
+	// slow: an 82574L's link is below 1 Gb/s, where its segmentation can hang.
+	slow atomic.Bool
 }
 
-// Open takes a card into use.
-func Open(d *pci.Device) (*nicio.Card, error) {
+// Open takes a card into use with up to so many pairs of queues.
+func Open(d *pci.Device, pairs int) (*nicio.Card, error) {
 	regs, err := d.Registers(0)
 	if err != nil {
 		return nil, err
@@ -34,30 +40,57 @@ func Open(d *pci.Device) (*nicio.Card, error) {
 	if MatchIGB(d) {
 		c.family = &igb
 	}
-	mac, err := c.prepare()
+	mac, err := c.prepare(min(pairs, maxPairs(d)))
 	if err != nil {
 		c.Silence()
 		c.Free()
 		return nil, err
 	}
-	return nicio.New(c, mac, ether.Features{Checksum: true, MTU: 1500}), nil
+	var queues []nicio.Queue
+	for i := range c.in {
+		queues = append(queues, nicio.Queue{Receiver: c.in[i], Sender: c.out[i]})
+	}
+	return nicio.New(c, queues, mac, features(d)), nil
 }
 
-func (c *card) prepare() (mac ether.MAC, err error) {
+func (c *card) prepare(pairs int) (mac ether.MAC, err error) {
 	c.reset()
-	if mac, err = c.address(); err == nil {
-		err = errors.Join(c.receiver.ring.alloc(c), c.sender.ring.alloc(c))
-	}
-	if err != nil {
+	if mac, err = c.address(); err != nil {
 		return mac, fmt.Errorf("%v: %w", c.device, err)
 	}
-	irqs, err := c.device.Interrupts(1) // its error names the device
+	irqs, err := c.device.Interrupts(pairs + 1) // its error names the device
 	if err != nil {
 		return mac, err
 	}
-	c.irq = irqs[0]
+	if err := c.makeQueues(irqs); err != nil {
+		return mac, fmt.Errorf("%v: %w", c.device, err)
+	}
 	c.start()
 	return mac, nil
+}
+
+// makeQueues makes a pair for each interrupt but the link's.
+func (c *card) makeQueues(irqs []pci.Interrupt) error {
+	c.vectors = len(irqs)
+	c.link = vector{c, irqs[c.vectors-1], c.causes(c, c.vectors-1)}
+	pairs, size := max(1, c.vectors-1), uint32(longRing)
+	if pairs > 2 {
+		size /= 2
+	}
+	c.sharesContext = is82574(c.device) && pairs > 1
+	for i := range pairs {
+		in, err := c.newRing(regRDBAL+uint32(i)*queueStride, size)
+		if err != nil {
+			return err
+		}
+		out, err := c.newRing(regTDBAL+uint32(i)*queueStride, size)
+		if err != nil {
+			return err
+		}
+		c.in = append(c.in, &receiver{ring: in, vector: vector{c, irqs[i], c.causes(c, i)}, format: writeBackOf(c.device)})
+		c.out = append(c.out, &sender{ring: out, card: c, buffer: nicio.SendBuffer{Bytes: out.buffers.Bytes}, frames: make([]sent, size)})
+	}
+	return nil
 }
 
 // reset leaves a card that neither interrupts nor uses memory.
@@ -80,39 +113,52 @@ func (c *card) start() {
 	for i := range uint32(128) {
 		r.Store32(regMTA+4*i, 0)
 	}
-	r.Store32(regRXCSUM, rxcsumTUOFL)
+	r.Store32(regRXCSUM, rxcsumIPOFL|rxcsumTUOFL)
 	c.settle(c)
-	c.receiver.start()
-	c.show(&c.receiver.ring, regRDBAL)
-	r.Store32(regRCTL, rctlEN|rctlUPE|rctlMPE|rctlBAM|rctlSECRC)
-	r.Store32(regRDT, ringSize-1)
-	c.sender.start()
-	c.show(&c.sender.ring, regTDBAL)
+	if len(c.in) > 1 {
+		c.spread()
+	}
+	for i, in := range c.in {
+		in.fill()
+		c.out[i].empty()
+		for _, ring := range []*ring{&in.ring, &c.out[i].ring} {
+			ring.show()
+			c.enable(c, ring)
+		}
+	}
+	r.Store32(regRCTL, rctlEN|rctlUPE|rctlMPE|rctlLPE|rctlBAM|rctlSECRC)
 	r.Store32(regTCTL, r.Load32(regTCTL)|tctlEN|tctlPSP|tctlCT|tctlCOLD)
-	c.listen()
+	for _, in := range c.in {
+		in.offer()
+		in.listen()
+	}
+	c.link.listen()
 }
 
-// Attend implements nicio.Hardware.
-func (c *card) Attend(f func(link bool) bool) {
-	quiet := false
-	pci.Attend(c.irq, func() bool {
-		link := false
-		if !quiet {
-			c.regs.Store32(c.mask, c.causes)
-			link = c.regs.Load32(regICR)&icrLSC != 0
+// spread turns RSS on. The ports of UDP are left out: fragments have none, and would overtake
+// the others.
+func (c *card) spread() {
+	r := c.regs
+	for i, key := 0, nicio.RSSKey(); i < len(key); i += 4 {
+		r.Store32(regRSSRK+uint32(i), binary.LittleEndian.Uint32(key[i:]))
+	}
+	for i := 0; i < retaEntries; i += 4 {
+		var four uint32
+		for k := range 4 {
+			four |= uint32((i+k)%len(c.in)) << c.retaShift << (8 * k)
 		}
-		if quiet = f(link); !quiet {
-			c.listen()
-		}
-		return quiet
-	})
+		r.Store32(regRETA+uint32(i), four)
+	}
+	r.Store32(regRXCSUM, r.Load32(regRXCSUM)|rxcsumPCSD)
+	r.Store32(regMRQC, c.mrqc|mrqcIPv4|mrqcTCP4|mrqcIPv6)
 }
-
-// listen lets interrupts come again. Causes that came meanwhile interrupt at once.
-func (c *card) listen() { c.regs.Store32(c.unmask, c.causes) }
 
 // Up implements nicio.Hardware.
-func (c *card) Up() bool { return c.regs.Load32(regSTATUS)&statusLU != 0 && !c.device.Gone() }
+func (c *card) Up() bool {
+	status := c.regs.Load32(regSTATUS)
+	c.slow.Store(is82574(c.device) && status&status1000 == 0)
+	return status&statusLU != 0 && !c.device.Gone()
+}
 
 // Failed implements nicio.Hardware: such a card just stops.
 func (c *card) Failed() bool { return c.device.DMA().Strayed() }

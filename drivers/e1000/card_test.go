@@ -23,18 +23,24 @@ var (
 	macB = ether.MAC{0x52, 0x54, 0, 0, 0, 0xB}
 )
 
-// on runs a test with each kind of card, in a time of its own.
-func on(t *testing.T, test func(t *testing.T, f *fake, c *nicio.Card)) {
+const ringSize = longRing
+
+// on runs a test with each kind of card and one pair of queues.
+func on(t *testing.T, test func(t *testing.T, f *fake, c *nicio.Card)) { onPairs(t, 1, 5, test) }
+
+// onPairs runs a test with each kind of card, in a time of its own.
+func onPairs(t *testing.T, pairs, vectors int, test func(t *testing.T, f *fake, c *nicio.Card)) {
 	for name, product := range map[string]uint16{
-		"82540EM": product82540EM, "82574L": product82574L, "82576": product82576, "I350": productI350, "I210": productI210,
+		"82540EM": product82540EM, "82574L": product82574L, "82576": product82576, "I350": productI350, "I210": productI210, "I211": productI211,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFake(product)
+				f := newFakeWith(product, vectors)
 				defer f.machine.Close()
 				require.NotEqual(t, Match(f.device), MatchIGB(f.device))
-				c, err := Open(f.device)
+				c, err := Open(f.device, pairs)
 				require.NoError(t, err)
+				defer c.Close()
 				test(t, f, c)
 				require.NoError(t, c.Close())
 				require.Zero(t, f.machine.Mem.Blocks())
@@ -60,7 +66,7 @@ func TestSend(t *testing.T) {
 			require.Equal(t, raw(i, 1500), sent[0])
 			require.Equal(t, append(raw(i, 10), make([]byte, 36)...), sent[1], "padded, with nothing of others")
 		}
-		require.Equal(t, 1, c.Send([]ether.Frame{frame(1, 2000)}))
+		require.Equal(t, 1, c.Send([]ether.Frame{frame(1, 9005)}))
 		require.Empty(t, f.take(), "too large")
 	})
 }
@@ -93,7 +99,7 @@ func TestFullRingAndACardThatStops(t *testing.T) {
 		}
 		f.stop(true)
 		taken := c.Send(batch)
-		require.Equal(t, ringSize-1-ringSize/8, taken)
+		require.Equal(t, ringSize-2-ringSize/8, taken)
 		require.Zero(t, c.Send(batch[taken:]))
 		for i := taken; i < len(batch); i++ {
 			batch[i].Priority = true
@@ -173,12 +179,12 @@ func TestReceive(t *testing.T) {
 		f.arrive(raw(1, 60), 3|1<<5, 0)    // a checksum that is right
 		f.arrive(raw(2, 60), 3|1<<5, 1<<5) // one that is wrong: that is the receiver's affair
 		f.arrive(raw(3, 60), 3, 1<<7)      // a wrong FCS
-		f.arrive(raw(4, 60), 1, 0)         // the frame goes on elsewhere
+		f.arrive(raw(4, 60), 3|1<<5, 1<<6) // a wrong checksum of the IP header
+		f.arrive(raw(5, 5000), 3, 1<<7)    // all of its buffers are dropped
 		synctest.Wait()
 		got := to.Take()
-		require.Len(t, got, 2)
-		require.True(t, got[0].Valid)
-		require.False(t, got[1].Valid)
+		require.Len(t, got, 3)
+		require.Equal(t, []bool{true, false, false}, []bool{got[0].Valid, got[1].Valid, got[2].Valid})
 		c.Connect(nil)
 		f.arrive(raw(1, 60), 3, 0)
 		synctest.Wait()
@@ -260,7 +266,7 @@ func TestAddressInTheEEPROM(t *testing.T) {
 	for _, product := range []uint16{product82540EM, product82574L, product82576} {
 		f := newFake(product)
 		f.bare = true
-		c, err := Open(f.device)
+		c, err := Open(f.device, 1)
 		require.NoError(t, err)
 		require.Equal(t, macA, c.MAC())
 		require.NoError(t, c.Close())
@@ -273,17 +279,19 @@ func TestCardsThatCannotBeUsed(t *testing.T) {
 	f := newFake(product82540EM)
 	defer f.machine.Close()
 	fails := func(why string) {
-		_, err := Open(f.device)
+		_, err := Open(f.device, 1)
 		require.ErrorContains(t, err, why)
 		require.Equal(t, 1, strings.Count(err.Error(), f.device.String()), err)
 		require.Zero(t, f.machine.Mem.Blocks())
 	}
-	f.machine.Mem.Fail = 1
-	fails("no memory")
 	line, err := f.machine.Line(int(f.function.Config[0x3c]))
 	require.NoError(t, err)
 	fails("the line has a driver")
 	require.NoError(t, line.Close())
+	f = newFake(product82574L)
+	defer f.machine.Close()
+	f.machine.Mem.Fail = 1
+	fails("no memory")
 	f.machine.Unplug(pci.Address{Device: 3})
 	fails("does not answer")
 }
@@ -307,7 +315,7 @@ func TestASPM(t *testing.T) {
 		m.Plug(pci.Address{Device: 1}, port)
 		m.Plug(pci.Address{Bus: 1}, f.function)
 		f.machine = m
-		c, err := Open(pci.Scan(m)[0])
+		c, err := Open(pci.Scan(m)[0], 1)
 		require.NoError(t, err)
 		require.NoError(t, c.Close())
 		for _, control := range controls {

@@ -1,9 +1,6 @@
 package e1000
 
-import (
-	"encoding/binary"
-	"fmt"
-)
+import "fmt"
 
 // igbFake is what the igb family does in its own way. It is strict where real cards would
 // ignore the driver. fake.mu is held in its methods.
@@ -19,7 +16,7 @@ type igbFake struct {
 const phy1 = 1 << 2
 
 func (f *igbFake) reset() {
-	f.regs[regRXDCTL], f.regs[regTXDCTL] = dctlENABLE, dctlENABLE
+	f.regs[rxdctl], f.regs[txdctl] = dctlENABLE, dctlENABLE
 	f.regs[regSTATUS] |= 1 << statusLANID // the second port
 	f.regs[regPHPM] = phpmGoLinkDisconnect
 	f.causes = 0
@@ -31,6 +28,17 @@ func (f *igbFake) reset() {
 // store does what a register of the family does when it is written, and tells whether that
 // is all.
 func (f *igbFake) store(off, v uint32) bool {
+	switch queue := off & 0x300; off - queue {
+	case rdbal, rdlen, srrctl:
+		f.queueIs(rxdctl+queue, false, off)
+	case tdbal, tdlen:
+		f.queueIs(txdctl+queue, false, off)
+	case rdt, tdt:
+		if v != 0 {
+			f.queueIs(off-rdt+rxdctl, true, off)
+		}
+		return false
+	}
 	switch off {
 	case regCTRL:
 		if v&ctrlRST != 0 && f.regs[regSTATUS]&statusGIOMasterEnable != 0 {
@@ -40,20 +48,11 @@ func (f *igbFake) store(off, v uint32) bool {
 			f.regs[regSTATUS] &^= statusGIOMasterEnable
 		}
 		return false
-	case regRDBAL, regRDLEN, regSRRCTL:
-		f.queueIs(regRXDCTL, false, off)
-	case regTDBAL, regTDLEN:
-		f.queueIs(regTXDCTL, false, off)
-	case regRDT, regTDT:
-		if v != 0 {
-			f.queueIs(off-regRDT+regRXDCTL, true, off)
-		}
-		return false
 	case regEERD:
 		return false
 	case regEIMS:
 		f.regs[regEIMS] |= v
-		f.signal(0)
+		f.signal()
 		return true
 	case regEIMC:
 		f.regs[regEIMS] &^= v
@@ -94,25 +93,33 @@ func (f *igbFake) mdic(v uint32) uint32 {
 	return v | mdicR
 }
 
-// signal sends what came for vector 0: a frame, or a cause in ICR that is not masked.
-func (f *igbFake) signal(why uint32) {
-	other := f.regs[regICR] & f.regs[regIMS]
-	if why&icrRXT0 != 0 && f.regs[regIVAR0]&0xFF == ivarValid || other != 0 && f.regs[regIVARMISC]>>8 == ivarValid {
-		f.causes |= firstVector
-	}
-	if f.causes&f.regs[regEIMS] != 0 {
-		f.causes &^= f.regs[regEIAC]
-		f.irqs++
-		f.function.Interrupt(0)
+// raise notes a cause for the vector that an entry of IVAR has.
+func (f *igbFake) raise(entry uint32) {
+	if entry&0x80 != 0 {
+		f.causes |= 1 << (entry & 0x1F)
 	}
 }
 
-// sums is where the context has the checksum begin and go.
-func (f *igbFake) sums() (start, at int) {
-	lengths := binary.LittleEndian.Uint16(f.context)
-	start = int(lengths&0x1FF + lengths>>9)
-	if f.context[9]>>3&3 == 1 { // L4T
-		return start, start + 16
+// received raises the vector of a receive queue.
+func (f *igbFake) received(queue uint32) {
+	const ivar = 0x1700
+	if f.device.Product == product82576 {
+		f.raise(f.regs[ivar+4*queue])
+	} else {
+		f.raise(f.regs[ivar+queue/2*4] >> (queue % 2 * 16))
 	}
-	return start, start + 6
+}
+
+// signal sends the vectors that have causes and are not masked.
+func (f *igbFake) signal() {
+	if f.regs[regICR]&f.regs[regIMS] != 0 {
+		f.raise(f.regs[regIVARMISC] >> 8)
+	}
+	for vector := range 5 {
+		if bit := uint32(1) << vector; f.causes&f.regs[regEIMS]&bit != 0 {
+			f.causes &^= f.regs[regEIAC] & bit
+			f.irqs++
+			f.function.Interrupt(vector)
+		}
+	}
 }

@@ -1,15 +1,10 @@
 package e1000
 
 import (
-	"encoding/binary"
-	"slices"
 	"sync"
-	"sync/atomic"
 
-	"ringo/drivers/dma"
 	"ringo/drivers/pci"
 	"ringo/drivers/pci/pcitest"
-	"ringo/network/nettest"
 )
 
 // fake is a card as the manual describes it, as far as the driver uses it.
@@ -19,27 +14,34 @@ type fake struct {
 	function *pcitest.Function
 	device   *pci.Device
 
-	mu      sync.Mutex
-	regs    map[uint32]uint32
-	context []byte   // of checksums
-	stopped bool     // it sends nothing
-	bare    bool     // a reset leaves the address in the EEPROM
-	dark    bool     // and the link is to be looked for
-	sent    [][]byte // what has left
-	resets  int
-	irqs    int
-	looked  func() // is called once, when somebody has read STATUS
+	mu       sync.Mutex
+	regs     map[uint32]uint32
+	contexts [4][]byte // by queue
+	partial  [4][]byte // what has come of a frame without its end
+	stopped  bool      // it sends nothing
+	bare     bool      // a reset leaves the address in the EEPROM
+	dark     bool      // and the link is to be looked for
+	sent     [][]byte  // what has left
+	by       []int     // and by which queue
+	cut      int       // frames that the card has cut
+	resets   int
+	irqs     int
+	looked   func() // is called once, when somebody has read STATUS
 }
 
-func newFake(product uint16) *fake {
+func newFake(product uint16) *fake { return newFakeWith(product, 5) }
+
+// newFakeWith has so many vectors, if it is a card with MSI-X.
+func newFakeWith(product uint16, vectors int) *fake {
 	f := &fake{machine: pcitest.New(), function: pcitest.NewFunction(vendorIntel, product, 0x020000)}
 	if product != product82540EM && product != product82574L {
 		f.igbFake = &igbFake{fake: f}
 	}
 	f.reset()
+	f.function.Config[0x2e] = 1 // subsystem ID
 	f.function.SetBAR(0, 128<<10, false, f)
 	if product != product82540EM {
-		f.function.AddMSIX(5, 4)
+		f.function.AddMSIX(vectors, 4)
 	}
 	f.machine.Plug(pci.Address{Device: 3}, f.function)
 	f.device = pci.Scan(f.machine)[0]
@@ -48,6 +50,7 @@ func newFake(product uint16) *fake {
 
 func (f *fake) reset() {
 	f.regs = map[uint32]uint32{regRAL0: 0x12005452, regRAH0: 0x80005634, regSTATUS: 0x80080783}
+	f.contexts, f.partial = [4][]byte{}, [4][]byte{}
 	if f.bare {
 		delete(f.regs, regRAH0)
 	}
@@ -77,6 +80,10 @@ func (f *fake) Load(off uint32, _ int) uint64 {
 func (f *fake) Store(off uint32, _ int, v uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if off == regICR {
+		f.regs[regICR] &^= uint32(v)
+		return
+	}
 	if f.igbFake != nil && f.igbFake.store(off, uint32(v)) {
 		return
 	}
@@ -98,7 +105,7 @@ func (f *fake) Store(off uint32, _ int, v uint64) {
 	if off == regEERD && v&eerdSTART != 0 {
 		f.regs[off] = f.eeprom(uint32(v))
 	}
-	if off == regTDT {
+	if off&^0x300 == tdt {
 		f.transmit()
 	}
 }
@@ -115,65 +122,31 @@ func (f *fake) eeprom(v uint32) uint32 {
 // cause is an interrupt, if it is not masked. f.mu is held.
 func (f *fake) cause(why uint32) {
 	f.regs[regICR] |= why
-	if f.igbFake != nil {
-		f.signal(why)
-		return
-	}
-	if f.regs[regICR]&f.regs[regIMS] != 0 {
+	switch {
+	case f.igbFake != nil:
+		f.signal()
+	case f.device.Product == product82574L:
+		f.signal574()
+	case f.regs[regICR]&f.regs[regIMS] != 0:
 		f.irqs++
 		f.function.Interrupt(0)
 	}
 }
 
-func (f *fake) descriptor(base uint32, i uint32) []byte {
-	at := uint64(f.regs[base+4])<<32 | uint64(f.regs[base])
-	return f.machine.Mem.At(at+16*uint64(i), 16)
-}
-
-// transmit goes through the ring of frames to send. f.mu is held.
-func (f *fake) transmit() {
-	for !f.stopped && f.regs[regTCTL]&tctlEN != 0 && f.regs[regTDH] != f.regs[regTDT] {
-		d := f.descriptor(regTDBAL, f.regs[regTDH])
-		f.regs[regTDH] = (f.regs[regTDH] + 1) % (f.regs[regTDLEN] / 16)
-		if d[10]>>4&1 == 0 { // DTYP
-			f.context = slices.Clone(d)
-			continue
+// signal574 sends the vectors that IVAR has for RxQ0, RxQ1 and Other.
+func (f *fake) signal574() {
+	const eiac, ivar = 0xDC, 0xE4
+	if f.regs[regICR]&icrLSC != 0 {
+		f.regs[regICR] |= 1 << 24
+	}
+	for _, field := range []int{0, 1, 4} {
+		bit, entry := uint32(1)<<(20+field), f.regs[ivar]>>(4*field)
+		if f.regs[regICR]&f.regs[regIMS]&bit != 0 && entry&8 != 0 {
+			f.regs[regICR] &^= f.regs[eiac] & bit
+			f.irqs++
+			f.function.Interrupt(int(entry & 7))
 		}
-		data := slices.Clone(f.machine.Mem.At(binary.LittleEndian.Uint64(d), int(binary.LittleEndian.Uint16(d[8:]))))
-		if d[13]&2 != 0 { // TXSM
-			start, at := int(f.context[4]), int(f.context[5])
-			if f.igbFake != nil {
-				start, at = f.sums()
-			}
-			binary.BigEndian.PutUint16(data[at:], ^nettest.Sum(data[start:]))
-		}
-		f.sent = append(f.sent, data)
-		dma.View[atomic.Uint64](d)[1].Or(txDD)
 	}
-}
-
-// arrive puts a frame into memory, and tells whether there was room.
-func (f *fake) arrive(data []byte, status, errors byte) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.regs[regRCTL]&rctlEN == 0 || f.regs[regRDH] == f.regs[regRDT] {
-		f.cause(icrRXO)
-		return false
-	}
-	d := f.descriptor(regRDBAL, f.regs[regRDH])
-	copy(f.machine.Mem.At(binary.LittleEndian.Uint64(d), len(data)), data)
-	f.regs[regRDH] = (f.regs[regRDH] + 1) % (f.regs[regRDLEN] / 16)
-	word := uint64(len(data)) | uint64(status)<<32 | uint64(errors)<<40
-	if f.igbFake != nil {
-		word = uint64(status) | uint64(errors)<<24 | uint64(len(data))<<32
-	}
-	dma.View[atomic.Uint64](d)[1].Store(word)
-	why := uint32(icrRXT0)
-	if f.regs[regIVAR]&(1<<3) != 0 {
-		why |= icrRXQ0
-	}
-	f.cause(why)
-	return true
 }
 
 func (f *fake) link(up bool) {
@@ -203,6 +176,6 @@ func (f *fake) take() [][]byte {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	list := f.sent
-	f.sent = nil
+	f.sent, f.by = nil, nil
 	return list
 }

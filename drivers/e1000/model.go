@@ -1,8 +1,10 @@
 package e1000
 
 import (
+	"ringo/drivers/nicio"
 	"ringo/drivers/pci"
 	"ringo/network/ether"
+	"ringo/network/packet"
 )
 
 // Product IDs of vendor 8086H. Those of the igb family are the ones with a PHY of
@@ -23,6 +25,7 @@ const (
 )
 
 var (
+	is82574 = pci.ByID(vendorIntel, product82574L)
 	is82576 = pci.ByID(vendorIntel, product82576, product82576Quad, product82576QuadET2, product82576NS)
 	isI350  = pci.ByID(vendorIntel, productI350)
 	isI210  = pci.ByID(vendorIntel, productI210, productI210Flashless, productI211)
@@ -34,20 +37,49 @@ var Match = pci.ByID(vendorIntel, product82540EM, product82574L)
 // MatchIGB is for another: cards of the igb family.
 func MatchIGB(d *pci.Device) bool { return is82576(d) || isI350(d) || isI210(d) }
 
+// maxPairs is how many pairs of queues a card can be used with.
+func maxPairs(d *pci.Device) int {
+	switch d.Product {
+	case product82540EM:
+		return 1
+	case product82574L, productI211:
+		return 2
+	}
+	return 4
+}
+
+// features is what a card takes.
+func features(d *pci.Device) ether.Features {
+	cuts := !makesFragments(d)
+	return ether.Features{Checksum: true, TCP4: cuts, TCP6: cuts && d.Product != product82540EM, MTU: nicio.MaxMTU}
+}
+
+// writeBackOf is the format of a card's receive descriptors.
+func writeBackOf(d *pci.Device) *writeBack {
+	switch d.Product {
+	case product82540EM:
+		return &legacyWriteBack
+	case product82574L:
+		return &extendedWriteBack
+	}
+	return &advancedWriteBack
+}
+
 // family is what differs between the cards of Match and those of MatchIGB.
 type family struct {
-	mask, unmask uint32 // registers that keep interrupts back, and let them come
-	causes       uint32 // what is written there
+	mask, unmask uint32                           // registers that keep interrupts back, and let them come
+	causes       func(c *card, vector int) uint32 // what is written there
 
-	received uint64 // in a receive descriptor: the card is through with it
-	// reception reads such a descriptor: the length of the frame, 0 if it cannot be used,
-	// and whether its checksums are right.
-	reception func(state uint64) (length int, valid bool)
-	data      uint64 // type of a transmit descriptor with a frame
-	length    uint64 // what the frame's length is multiplied with there
-	context   func(ether.Offload) context
+	mrqc      uint32 // turns on RSS, and the hash of TCP over IPv6
+	retaShift uint8  // where an entry of the redirection table has its queue
 
-	quiet  func(*card)                 // before a reset
-	settle func(*card)                 // after one, with the rings still to come
-	enable func(c *card, queue uint32) // the ring that the registers from queue on describe
+	data     uint64 // type of a transmit descriptor with a frame
+	tse      uint64 // its bit for segmentation
+	payload  uint64 // what the payload's length is multiplied with there
+	context  func(ether.Offload) context
+	segments func(*packet.Packet) context
+
+	quiet  func(*card)        // before a reset
+	settle func(*card)        // after one, with the rings still to come
+	enable func(*card, *ring) // once the card knows where it is
 }

@@ -35,7 +35,7 @@ func TestPHY(t *testing.T) {
 					f.regs[regSWFWSYNC] &^= phy1 << firmware
 				})
 				defer end.Stop()
-				card, err := Open(f.device)
+				card, err := Open(f.device, 1)
 				require.NoError(t, err)
 				require.Equal(t, c.links, f.links)
 				require.Zero(t, f.regs[regSWFWSYNC]&phy1, "the firmware can have it again")

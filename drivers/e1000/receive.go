@@ -1,49 +1,75 @@
 package e1000
 
-import "ringo/network/ether"
+import "ringo/drivers/nicio"
 
-// receiver is the way in.
+// receiver is the nicio.Receiver. Each descriptor has a buffer; a jumbo frame takes several.
 type receiver struct {
-	ring  ring
-	next  uint32 // the descriptor that the card fills next
-	first uint32 // the first that it has not got back
+	ring
+	vector
+	format *writeBack
+	next   uint32 // the descriptor that the card fills next
+	first  uint32 // the first that it has not got back
 }
 
-// start gives the card all buffers. One descriptor stays out of the ring, which
-// would else look empty when it is full.
-func (r *receiver) start() {
+// fill gives all buffers to their descriptors.
+func (r *receiver) fill() {
 	r.next, r.first = 0, 0
-	for i := range uint32(ringSize) {
+	for i := range r.size {
 		r.give(i)
 	}
 }
 
-func (r *receiver) give(i uint32) {
-	_, addr := r.ring.buffer(i)
-	r.ring.put(i, addr, 0)
+func (r *receiver) give(i uint32) { r.put(i, r.buffers.Addr+uint64(r.index(i))*bufferSize, 0) }
+
+// offer lets the card have all descriptors but one: a full ring would look empty.
+func (r *receiver) offer() { r.setTail(r.next - 1) }
+
+// arrived is how many descriptors the next frame has, and 0 until all of it is there.
+func (r *receiver) arrived() uint32 {
+	for n := uint32(1); ; n++ {
+		state := r.state(r.next + n - 1)
+		if state&r.format.done == 0 {
+			return 0
+		}
+		if state&r.format.last != 0 || n == nicio.MaxBuffers {
+			return n
+		}
+	}
 }
 
-// Receive implements nicio.Hardware.
-func (c *card) Receive() (frame []byte, o ether.Offload, ok bool) {
-	r := &c.receiver
-	state := r.ring.state(r.next)
-	if state&c.received == 0 {
-		return nil, o, false
+// Receive implements nicio.Receiver.
+func (r *receiver) Receive(b *nicio.Batch) {
+	w := r.format
+	for !b.Full() {
+		n := r.arrived()
+		if n == 0 {
+			return
+		}
+		var state uint64 // the last one's is that of the frame
+		fits := true
+		for range n {
+			state = r.state(r.next)
+			length := int(uint16(state >> w.length))
+			if fits = fits && length <= bufferSize; fits {
+				b.Add(r.buffers.Bytes, int(r.index(r.next))*bufferSize, length)
+			}
+			r.next++
+		}
+		if !fits || state&(w.last|w.errors) != w.last {
+			b.Drop()
+		} else if f := b.End(); f != nil {
+			f.Valid = state&w.summed != 0 && state&w.wrong == 0
+		}
 	}
-	b, _ := r.ring.buffer(r.next)
-	r.next = after(r.next)
-	length, valid := c.reception(state)
-	if length > bufferSize {
-		return nil, o, true
-	}
-	return b[:length], ether.Offload{Valid: valid}, true
 }
 
-// Recycle implements nicio.Hardware.
-func (c *card) Recycle() {
-	r := &c.receiver
-	for ; r.first != r.next; r.first = after(r.first) {
-		r.give(r.first)
+// Recycle implements nicio.Receiver.
+func (r *receiver) Recycle() (more bool) {
+	if r.first != r.next {
+		for ; r.first != r.next; r.first++ {
+			r.give(r.first)
+		}
+		r.offer()
 	}
-	c.regs.Store32(regRDT, (r.next+ringSize-1)%ringSize)
+	return r.arrived() != 0
 }

@@ -1,33 +1,38 @@
 package e1000
 
+import "ringo/drivers/nicio"
+
 // Registers, by the manual's names.
 const (
-	regCTRL   = 0x0000
-	regSTATUS = 0x0008
-	regEERD   = 0x0014
-	regICR    = 0x00C0 // causes of interrupts; reading takes them away
-	regITR    = 0x00C4
-	regIMS    = 0x00D0 // sets bits of the mask
-	regIMC    = 0x00D8 // clears them
-	regIVAR   = 0x00E4 // 82574L: which vector of MSI-X is for what
-	regRCTL   = 0x0100
-	regTCTL   = 0x0400
-	regTIPG   = 0x0410
-	regRDBAL  = 0x2800
-	regRDBAH  = 0x2804
-	regRDLEN  = 0x2808
-	regRDH    = 0x2810
-	regRDT    = 0x2818
-	regTDBAL  = 0x3800
-	regTDBAH  = 0x3804
-	regTDLEN  = 0x3808
-	regTDH    = 0x3810
-	regTDT    = 0x3818
-	regTXDCTL = 0x3828
-	regRXCSUM = 0x5000
-	regMTA    = 0x5200 // 128 registers
-	regRAL0   = 0x5400
-	regRAH0   = 0x5404
+	regCTRL    = 0x0000
+	regSTATUS  = 0x0008
+	regEERD    = 0x0014
+	regCTRLEXT = 0x0018
+	regICR     = 0x00C0 // causes of interrupts; reading takes them away
+	regITR     = 0x00C4
+	regIMS     = 0x00D0 // sets bits of the mask
+	regIMC     = 0x00D8 // clears them
+	regRCTL    = 0x0100
+	regTCTL    = 0x0400
+	regTIPG    = 0x0410
+	regPBA     = 0x1000
+	regRDBAL   = 0x2800
+	regRDBAH   = 0x2804
+	regRDLEN   = 0x2808
+	regRDH     = 0x2810
+	regRDT     = 0x2818
+	regRXDCTL  = 0x2828
+	regTDBAL   = 0x3800
+	regRXCSUM  = 0x5000
+	regMTA     = 0x5200 // 128 registers
+	regRAL0    = 0x5400
+	regRAH0    = 0x5404
+	regMRQC    = 0x5818
+	regRETA    = 0x5C00 // a byte for each of retaEntries
+	regRSSRK   = 0x5C80
+
+	queueStride = 0x100 // from the registers of a ring to those of the next queue
+	retaEntries = 128
 )
 
 const (
@@ -36,20 +41,17 @@ const (
 	ctrlSLU    = 1 << 6 // set link up
 	ctrlRST    = 1 << 26
 
-	statusLU = 1 << 1
+	statusLU   = 1 << 1
+	status1000 = 1 << 7
 
-	// Causes of interrupts. The last two are what the 82574L calls the others when
+	// Causes of interrupts. The last three are what the 82574L calls the others when
 	// it sends MSI-X.
 	icrLSC   = 1 << 2 // link status change
 	icrRXO   = 1 << 6 // no descriptor was left
 	icrRXT0  = 1 << 7
 	icrRXQ0  = 1 << 20
+	icrRXQ1  = 1 << 21
 	icrOther = 1 << 24
-	causes   = icrLSC | icrRXO | icrRXT0 | icrRXQ0 | icrOther
-
-	// All causes come by vector 0: receive queue 0 and the others, which are the
-	// first and the fifth of the fields.
-	ivarAllByFirst = 1<<3 | 1<<19
 
 	// 20,000 interrupts a second at most, in units of 256 ns.
 	itr = 195
@@ -57,6 +59,7 @@ const (
 	rctlEN    = 1 << 1
 	rctlUPE   = 1 << 3 // all unicast frames
 	rctlMPE   = 1 << 4 // all multicast frames
+	rctlLPE   = 1 << 5 // jumbo frames
 	rctlBAM   = 1 << 15
 	rctlSECRC = 1 << 26 // without the FCS
 
@@ -67,16 +70,44 @@ const (
 
 	tipg = 8 | 8<<10 | 6<<20 // what the manual wants for copper
 
-	txdctlCount = 1 << 22 // 82574L: must be set
+	pbaJumbo = 40 // KiB of the 82540EM's 64 for receiving
 
+	rxcsumIPOFL = 1 << 8
 	rxcsumTUOFL = 1 << 9
+	rxcsumPCSD  = 1 << 13 // descriptors have the hash of RSS
+
+	mrqcTCP4 = 1 << 16
+	mrqcIPv4 = 1 << 17
+	mrqcIPv6 = 1 << 20
 
 	rahAV = 1 << 31
 )
 
+// Registers that only the 82574L has.
+const (
+	regEIAC574 = 0x00DC // causes that go away when their interrupt is sent
+	regIVAR    = 0x00E4 // which vector of MSI-X is for what, in fields of 4 bits
+	regEITR574 = 0x00E8 // ITR for each vector
+	regTARC    = 0x3840
+	regRFCTL   = 0x5008
+)
+
+const (
+	ctrlExtPBA = 1 << 31 // must be set with MSI-X
+
+	ivarValid574 = 1 << 3
+	ivarOther574 = 16 // the receive queues have the first two fields
+
+	txdctlCount = 1 << 22 // must be set
+	tarcENABLE  = 1 << 10
+	rfctlEXSTEN = 1 << 15 // extended receive descriptors
+
+	mrqcRSS574    = 1
+	mrqcTCP6of574 = 1 << 18
+)
+
 // Registers that only the igb family has.
 const (
-	regCTRLEXT  = 0x0018
 	regMDIC     = 0x0020
 	regPHPM     = 0x0E14 // not the 82576
 	regGPIE     = 0x1514
@@ -87,7 +118,7 @@ const (
 	regIVAR0    = 0x1700 // the vectors of the first queues
 	regIVARMISC = 0x1740 // and those of what ICR tells of
 	regSRRCTL   = 0x280C
-	regRXDCTL   = 0x2828
+	regRLPML    = 0x5004
 	regSWSM     = 0x5B50
 	regSWFWSYNC = 0x5B5C
 )
@@ -105,11 +136,16 @@ const (
 	gpieMultipleMSIX = 1 << 4
 	gpiePBA          = 1 << 31
 
-	ivarValid   = 1 << 7
-	firstVector = 1 << 0
+	ivarValid = 1 << 7
+
+	mrqcRSS  = 2
+	mrqcTCP6 = 1 << 21
+
+	maxFrame = nicio.MaxMTU + 22 // with header, tag and FCS
 
 	eitr = 50 << 2 // 20,000 interrupts a second at most, in us
 
 	srrctlOneBuffer = 1 << 25 // DESCTYPE: advanced, with a buffer each
+	srrctlDrop      = 1 << 31 // a full queue does not hold up the others
 	dctlENABLE      = 1 << 25 // RXDCTL and TXDCTL
 )

@@ -4,59 +4,67 @@ import (
 	"sync/atomic"
 
 	"ringo/drivers/dma"
+	"ringo/drivers/pci"
 )
 
 const (
-	ringSize   = 256 // descriptors
+	// A ring has longRing descriptors on a card with up to two queues, else half as many.
+	longRing = 512
+	// bufferSize bytes of memory come with each descriptor.
 	bufferSize = 2048
 )
 
-// ring is a ring of descriptors, each with a buffer of its own.
+// ring is a ring of descriptors with the memory for its frames.
 type ring struct {
+	regs    pci.Registers
+	base    uint32          // the first of its registers; those of all rings have the same order
+	size    uint32          // a power of two
 	words   []atomic.Uint64 // two for each descriptor
 	at      uint64          // as the card knows it
 	buffers dma.Block
 }
 
-func (r *ring) alloc(c *card) error {
-	descriptors, err := c.device.DMA().Alloc(16*ringSize, 0)
+func (c *card) newRing(base, size uint32) (r ring, err error) {
+	descriptors, err := c.alloc(16 * size)
 	if err != nil {
-		return err
+		return r, err
 	}
-	c.blocks = append(c.blocks, descriptors)
-	r.words, r.at = dma.View[atomic.Uint64](descriptors.Bytes), descriptors.Addr
-	r.buffers, err = c.device.DMA().Alloc(bufferSize*ringSize, 0)
-	if err != nil {
-		return err
-	}
-	c.blocks = append(c.blocks, r.buffers)
-	return nil
+	r = ring{regs: c.regs, base: base, size: size, words: dma.View[atomic.Uint64](descriptors.Bytes), at: descriptors.Addr}
+	r.buffers, err = c.alloc(bufferSize * size)
+	return r, err
 }
 
-// show tells the card where a ring is. Queue is the first of its registers; those of
-// both rings have the same order.
-func (c *card) show(r *ring, queue uint32) {
-	c.regs.Store32(queue, uint32(r.at))
-	c.regs.Store32(queue+regRDBAH-regRDBAL, uint32(r.at>>32))
-	c.regs.Store32(queue+regRDLEN-regRDBAL, 16*ringSize)
-	c.regs.Store32(queue+regRDH-regRDBAL, 0)
-	c.regs.Store32(queue+regRDT-regRDBAL, 0)
-	c.enable(c, queue)
+func (c *card) alloc(n uint32) (dma.Block, error) {
+	b, err := c.device.DMA().Alloc(int(n), 0)
+	if err == nil {
+		c.blocks = append(c.blocks, b)
+	}
+	return b, err
 }
 
-// buffer is that of a descriptor, and where the card finds it.
-func (r *ring) buffer(i uint32) (b []byte, addr uint64) {
-	at := int(i) * bufferSize
-	return r.buffers.Bytes[at : at+bufferSize], r.buffers.Addr + uint64(at)
+// register gives the ring's counterpart of a register of the first receive ring.
+func (r *ring) register(like uint32) uint32 { return r.base + like - regRDBAL }
+
+// show tells the card where the ring is.
+func (r *ring) show() {
+	r.regs.Store32(r.base, uint32(r.at))
+	r.regs.Store32(r.register(regRDBAH), uint32(r.at>>32))
+	r.regs.Store32(r.register(regRDLEN), 16*r.size)
+	r.regs.Store32(r.register(regRDH), 0)
+	r.setTail(0)
 }
+
+// setTail gives the card the descriptors before i.
+func (r *ring) setTail(i uint32) { r.regs.Store32(r.register(regRDT), r.index(i)) }
+
+// index is the place of a descriptor. Their numbers go on beyond the ring's end.
+func (r *ring) index(i uint32) uint32 { return i & (r.size - 1) }
 
 // put writes a descriptor; the second word says what it is.
 func (r *ring) put(i uint32, first, second uint64) {
-	r.words[2*i].Store(first)
-	r.words[2*i+1].Store(second)
+	r.words[2*r.index(i)].Store(first)
+	r.words[2*r.index(i)+1].Store(second)
 }
 
 // state is a descriptor's second word.
-func (r *ring) state(i uint32) uint64 { return r.words[2*i+1].Load() }
-
-func after(i uint32) uint32 { return (i + 1) % ringSize }
+func (r *ring) state(i uint32) uint64 { return r.words[2*r.index(i)+1].Load() }

@@ -1,94 +1,120 @@
 package e1000
 
-import "ringo/network/ether"
+import (
+	"ringo/drivers/nicio"
+	"ringo/network/ether"
+)
 
-// sender is the way out.
+// maxData is the most bytes that a transmit descriptor is given.
+const maxData = 4096
+
+// sender is the nicio.Sender. A frame takes a descriptor for each 4 KiB, and one more if its
+// context is not that of the one before.
 type sender struct {
-	ring    ring
+	ring
+	card    *card
+	buffer  nicio.SendBuffer
+	frames  []sent  // by the index of their first descriptor
 	next    uint32  // the descriptor to fill next
+	told    uint32  // the one that the card knows of
 	oldest  uint32  // the first that the card may not be through with
-	flags   uint64  // of the frame that is being written
 	context context // the card's; 0 is none
-	// contexts says which descriptors are such: the card does not tell when it is
-	// through with one, and goes on to the frame behind it.
-	contexts [ringSize]bool
-	gone     uint64 // descriptors that the card is through with, ever
+	gone    uint64  // frames that the card is through with, ever
 }
 
-func (s *sender) start() {
-	s.next, s.oldest, s.context, s.contexts = 0, 0, context{}, [ringSize]bool{}
-	for i := range uint32(ringSize) {
-		s.ring.put(i, 0, 0)
-	}
+// sent is a frame that the card has.
+type sent struct {
+	last uint32 // the descriptor in which the card says that it is through
+	// before is the buffer's mark before the frame. Its own room is freed only with the next
+	// frame: with segmentation an 82540EM may say so while it still reads.
+	before uint32
 }
 
-// room is how many descriptors are free. The ring is never filled up: it would
-// look empty.
-func (s *sender) room() uint32 { return (s.oldest + ringSize - 1 - s.next) % ringSize }
+// empty forgets all frames.
+func (s *sender) empty() {
+	s.next, s.told, s.oldest, s.context = 0, 0, 0, context{}
+	s.buffer.Release(s.buffer.Mark())
+}
 
-// reclaim takes back what the card is through with.
-func (s *sender) reclaim() {
+// reclaim takes back what the card is through with, and tells whether there was anything.
+func (s *sender) reclaim() bool {
+	gone := s.gone
 	for s.oldest != s.next {
-		last := s.oldest
-		if s.contexts[last] {
-			last = after(last)
+		f := s.frames[s.index(s.oldest)]
+		if s.state(f.last)&txDD == 0 {
+			break
 		}
-		if s.ring.state(last)&txDD == 0 {
-			return
-		}
-		s.gone += uint64((last-s.oldest)%ringSize) + 1
-		s.oldest = after(last)
+		s.buffer.Release(f.before)
+		s.oldest = f.last + 1
+		s.gone++
 	}
+	return s.gone != gone
 }
 
-// Spare implements nicio.Hardware.
-func (c *card) Spare() bool {
-	s := &c.sender
-	if s.room() <= ringSize/8 {
-		s.reclaim()
+// Put implements nicio.Sender.
+func (s *sender) Put(f *ether.Frame) bool {
+	if f.Segment != ether.Whole {
+		return s.putLarge(f)
 	}
-	return s.room() > ringSize/8
+	if !f.Checksum {
+		return s.write(f, context{}, 0, 0) != nil
+	}
+	return s.write(f, s.card.context(f.Offload), txTXSM, 0) != nil
 }
 
-// Buffer implements nicio.Hardware. A frame takes two descriptors if its checksum is
-// not where that of the one before was.
-func (c *card) Buffer(o ether.Offload) []byte {
-	s := &c.sender
-	if s.room() < 2 {
-		s.reclaim()
-	}
-	if s.room() < 2 {
+// write copies a frame into the ring and gives the copy, or nil if there is no room. It needs
+// the context want unless that is 0. Header is how many of its bytes each segment repeats.
+func (s *sender) write(f *ether.Frame, want context, flags uint64, header int) []byte {
+	before := s.buffer.Mark()
+	room, at := s.claim(f)
+	if room == nil {
 		return nil
 	}
-	s.flags = c.data | txDEXT | txEOP | txIFCS | txRS
-	if o.Checksum {
-		s.flags |= txTXSM
-		if want := c.context(o); want != s.context {
-			s.ring.put(s.next, want[0], want[1])
-			s.contexts[s.next] = true
-			s.next = after(s.next)
-			s.context = want
+	nicio.Fill(room, f)
+	first := s.next
+	if want != (context{}) && (want != s.context || header != 0 || s.card.sharesContext) {
+		s.put(s.next, want[0], want[1])
+		s.next++
+		s.context = want
+	}
+	flags |= s.card.data | txDEXT | txIFCS | uint64(len(room)-header)*s.card.payload
+	addr, left := s.buffers.Addr+uint64(at), uint64(len(room))
+	for ; left > maxData; addr, left = addr+maxData, left-maxData {
+		s.put(s.next, addr, flags|maxData)
+		s.next++
+	}
+	s.put(s.next, addr, flags|txEOP|txRS|left)
+	s.frames[s.index(first)] = sent{last: s.next, before: before}
+	s.next++
+	return room
+}
+
+// claim makes sure of the descriptors for a frame, and takes its room in the buffer. The ring
+// is never filled up: it would look empty.
+func (s *sender) claim(f *ether.Frame) (room []byte, at uint32) {
+	need := 2 + uint32(f.Len)/maxData
+	for {
+		if s.next-s.oldest+need < nicio.Usable(s.size, f) {
+			if room, at = s.buffer.Claim(0, f); room != nil {
+				return room, at
+			}
+		}
+		if !s.reclaim() {
+			return nil, 0
 		}
 	}
-	b, _ := s.ring.buffer(s.next)
-	return b
 }
 
-// Put implements nicio.Hardware.
-func (c *card) Put(length int) {
-	s := &c.sender
-	_, addr := s.ring.buffer(s.next)
-	s.ring.put(s.next, addr, s.flags|uint64(length)*c.length)
-	s.contexts[s.next] = false
-	s.next = after(s.next)
+// Tell implements nicio.Sender.
+func (s *sender) Tell() {
+	if s.told != s.next {
+		s.told = s.next
+		s.setTail(s.next)
+	}
 }
 
-// Tell implements nicio.Hardware.
-func (c *card) Tell() { c.regs.Store32(regTDT, c.sender.next) }
-
-// Progress implements nicio.Hardware.
-func (c *card) Progress() (gone uint64, waiting bool) {
-	s := &c.sender
+// Progress implements nicio.Sender.
+func (s *sender) Progress() (gone uint64, waiting bool) {
 	s.reclaim()
 	return s.gone, s.oldest != s.next
 }

@@ -12,9 +12,8 @@ type Card struct {
 	hw       Hardware
 	mac      ether.MAC
 	features ether.Features
-
-	in  receiver
-	out sync.Mutex // held by who sends
+	in       []*receiveQueue
+	out      []*sendQueue
 
 	up      atomic.Bool
 	looking sync.Mutex // held from reading the link to telling of it
@@ -28,11 +27,18 @@ type Card struct {
 
 var _ ether.Link = (*Card)(nil)
 
-// New takes a card into use that is at work.
-func New(hw Hardware, mac ether.MAC, features ether.Features) *Card {
+// New takes a card into use that is at work. It has 1 to MaxQueues queues.
+func New(hw Hardware, queues []Queue, mac ether.MAC, features ether.Features) *Card {
 	c := &Card{hw: hw, mac: mac, features: features, closed: make(chan struct{})}
+	for _, q := range queues {
+		c.in = append(c.in, &receiveQueue{ring: q.Receiver})
+		c.out = append(c.out, &sendQueue{ring: q.Sender})
+	}
 	c.look()
-	c.serving.Go(c.serve)
+	for i, q := range queues {
+		c.serving.Go(func() { c.serve(q.Receiver, c.in[i]) })
+	}
+	c.serving.Go(func() { hw.AttendLink(c.look) })
 	c.watching.Go(c.watch)
 	return c
 }
@@ -45,6 +51,15 @@ func (c *Card) Features() ether.Features { return c.features }
 
 // Resets is how often the card was reset because it did not go on.
 func (c *Card) Resets() int { return int(c.resets.Load()) }
+
+// Queues counts the frames of each queue.
+func (c *Card) Queues() []ether.QueueStats {
+	all := make([]ether.QueueStats, len(c.in))
+	for i := range all {
+		all[i] = ether.QueueStats{Sent: c.out[i].frames.Load(), Received: c.in[i].frames.Load()}
+	}
+	return all
+}
 
 // Up tells whether the other end of the wire is there.
 func (c *Card) Up() bool { return c.up.Load() }
@@ -66,16 +81,33 @@ func (c *Card) look() {
 	}
 }
 
+// alone calls f while no queue is in use. The receive queues are locked first: who gets
+// their frames may send.
+func (c *Card) alone(f func()) {
+	for _, q := range c.in {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+	}
+	for _, q := range c.out {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+	}
+	f()
+}
+
 // Close ends all use of the card and of memory by the card. It must not be called
 // from within a Send or a change that the card reports.
 func (c *Card) Close() error {
 	c.closing.Do(func() {
 		close(c.closed)
 		c.watching.Wait() // it may be restarting the card
+		c.alone(func() {
+			for i := range c.in {
+				c.in[i].ring, c.out[i].ring = nil, nil
+			}
+		})
 		c.hw.Silence()
 		c.serving.Wait()
-		c.out.Lock() // no Send touches the buffers after this
-		defer c.out.Unlock()
 		c.up.Store(false)
 		c.hw.Free()
 	})

@@ -2,37 +2,56 @@ package nicio
 
 import "ringo/network/ether"
 
-// Hardware is a card with its rings. The methods of the way in are called by one
-// goroutine at a time, and so are those of the way out.
+const (
+	// MaxQueues is the most queue pairs that a card is used with.
+	MaxQueues = 4
+	// MaxMTU is the largest MTU that a network can have.
+	MaxMTU = 9000
+)
+
+// Hardware is a card without its queues.
 type Hardware interface {
-	// Attend calls f after each interrupt until Silence, and again while f says that
-	// there is more, with the card quiet until there is not. Link says that the link may
-	// have changed.
-	Attend(f func(link bool) (more bool))
-	// Receive gives the next frame that has come, until Recycle. One that cannot be
-	// used is empty. Without ok there is none.
-	Receive() (frame []byte, o ether.Offload, ok bool)
-	// Recycle gives the buffers of all frames received back to the card.
-	Recycle()
-
-	// Spare tells whether more than an eighth of the ring is free for frames to send.
-	Spare() bool
-	// Buffer gives room for a frame to send; nil: there is none now.
-	Buffer(o ether.Offload) []byte
-	// Put sends so many bytes of the last Buffer; the card sees it after Tell.
-	Put(length int)
-	Tell()
-	// Progress is how much has left, ever, and whether there is more.
-	Progress() (gone uint64, waiting bool)
-
+	// AttendLink calls f after each interrupt for the link until Silence. It returns at once
+	// if the link has no interrupt of its own.
+	AttendLink(f func())
 	// Up tells whether there is a link. A card that was pulled out has none.
 	Up() bool
 	// Failed tells whether the card wants to be reset.
 	Failed() bool
-	// Restart resets a card that does not go on. What is in its buffers is lost.
+	// Restart resets a card that does not go on. What is in its buffers is lost. No queue
+	// is in use meanwhile.
 	Restart() error
-	// Silence ends all that the card does, and Wait. Free gives its memory back, which
-	// nobody uses any more.
+	// Silence ends all that the card does, and all attending. Free gives its memory back,
+	// which nobody uses any more.
 	Silence()
 	Free()
+}
+
+// Queue is a pair of rings.
+type Queue struct {
+	Receiver
+	Sender
+}
+
+// Receiver is a receive ring. One goroutine at a time calls Receive and Recycle.
+type Receiver interface {
+	// Attend calls f after each interrupt until Silence, and again while f says that
+	// there is more, with the ring quiet until there is not. Link says that the link may
+	// have changed.
+	Attend(f func(link bool) (more bool))
+	// Receive adds frames that have come, while the batch is not full.
+	Receive(b *Batch)
+	// Recycle gives the buffers of all frames received back to the card. Unless it says
+	// that there is more, an interrupt tells of the next frame.
+	Recycle() (more bool)
+}
+
+// Sender is a transmit ring. One goroutine at a time uses it.
+type Sender interface {
+	// Put copies a frame that the card's features allow into the ring; false: there is no
+	// room. The card sees it after Tell.
+	Put(f *ether.Frame) bool
+	Tell()
+	// Progress is how much has left, ever, and whether there is more.
+	Progress() (gone uint64, waiting bool)
 }

@@ -1,46 +1,88 @@
 package nicio
 
-import "ringo/network/ether"
+import (
+	"math/bits"
+	"sync"
+	"sync/atomic"
+
+	"ringo/network/ether"
+	"ringo/network/packet"
+)
+
+// sendQueue is a way out.
+type sendQueue struct {
+	frames atomic.Uint64
+
+	mu   sync.Mutex // protects ring
+	ring Sender     // nil after Close
+
+	_ [96]byte // no two queues share a cache line
+}
 
 // Send copies frames into the card's buffers, as many as there is room for, and
-// none while there is no link.
-func (c *Card) Send(batch []ether.Frame) int {
-	c.out.Lock()
-	defer c.out.Unlock()
-	if !c.up.Load() {
-		return 0
+// none while there is no link. A flow keeps to one queue, and each queue's doorbell rings once.
+func (c *Card) Send(batch []ether.Frame) (taken int) {
+	if len(c.out) == 1 {
+		return c.put(c.out[0], batch, true)
 	}
-	taken := 0
-	for taken < len(batch) && c.put(&batch[taken]) {
-		taken++
+	var untold uint // a bit for each queue
+	for next := c.queueOf(batch); taken < len(batch); {
+		queue, end := next, taken+1
+		for ; end < len(batch); end++ {
+			if next = c.queueOf(batch[end:]); next != queue {
+				break
+			}
+		}
+		untold |= 1 << queue
+		if end == len(batch) {
+			untold &^= 1 << queue
+		}
+		if taken += c.put(c.out[queue], batch[taken:end], end == len(batch)); taken < end {
+			break
+		}
 	}
-	if taken > 0 {
-		c.hw.Tell()
+	for ; untold != 0; untold &= untold - 1 {
+		c.put(c.out[bits.TrailingZeros(untold)], nil, true)
 	}
 	return taken
 }
 
-// put gives the card a frame; false if there is no room. One that does not fit the
-// link is dropped: it would never go.
-func (c *Card) put(f *ether.Frame) bool {
-	if f.Len > c.features.MTU+headerSize+tagSize {
-		return true
+// queueOf chooses the queue for the first of some frames.
+func (c *Card) queueOf(frames []ether.Frame) uint {
+	if len(frames) == 0 {
+		return 0
 	}
-	if !f.Priority && !c.hw.Spare() { // the rest is for the node's own frames
-		return false
+	return uint(frames[0].FlowHash() % uint32(len(c.out)))
+}
+
+// put gives frames to a queue until one finds no room. Those that do not fit the link are
+// dropped: they would never go.
+func (c *Card) put(q *sendQueue, frames []ether.Frame, tell bool) (taken int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.ring == nil || !c.up.Load() {
+		return 0
 	}
-	b := c.hw.Buffer(f.Offload)
-	if b == nil {
-		return false
+	var sent uint64
+	for ; taken < len(frames); taken++ {
+		if f := &frames[taken]; c.fits(f) {
+			if !q.ring.Put(f) {
+				break
+			}
+			sent++
+		}
 	}
-	length := 0
-	for _, piece := range f.Pieces {
-		length += copy(b[length:], piece)
+	q.frames.Add(sent)
+	if tell {
+		q.ring.Tell()
 	}
-	if length < minFrame { // with nothing of an older frame
-		clear(b[length:minFrame])
-		length = minFrame
+	return taken
+}
+
+// fits tells whether the card can send a frame.
+func (c *Card) fits(f *ether.Frame) bool {
+	if f.Segment == ether.Whole {
+		return f.Len <= c.features.MTU+packet.HeaderSize+packet.TagSize
 	}
-	c.hw.Put(length)
-	return true
+	return f.Len <= packet.MaxLen && (f.Segment == ether.TCP4 && c.features.TCP4 || f.Segment == ether.TCP6 && c.features.TCP6)
 }

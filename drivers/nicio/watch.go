@@ -15,8 +15,7 @@ const (
 func (c *Card) watch() {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
-	var gone uint64
-	stuck := 0
+	stalls := make([]stall, len(c.out))
 	for {
 		select {
 		case <-c.closed:
@@ -25,35 +24,37 @@ func (c *Card) watch() {
 		}
 		c.look()
 		if !c.up.Load() {
-			stuck = 0
+			clear(stalls)
 			continue
 		}
-		now, waiting := c.progress()
-		if waiting && now == gone {
-			stuck++
-		} else {
-			gone, stuck = now, 0
+		stuck := false
+		for i, q := range c.out {
+			stuck = stalls[i].check(q) || stuck
 		}
-		if stuck == patience || c.hw.Failed() {
-			c.restart()
-			c.look() // some cards begin to look for the other end anew
+		if stuck || c.hw.Failed() {
+			c.alone(func() { _ = c.hw.Restart() }) // if that fails it is tried again
+			c.look()                               // some cards begin to look for the other end anew
 			c.resets.Add(1)
-			stuck = 0
+			clear(stalls)
 		}
 	}
 }
 
-func (c *Card) progress() (gone uint64, waiting bool) {
-	c.out.Lock()
-	defer c.out.Unlock()
-	return c.hw.Progress()
+// stall is for how long a queue has not sent what it has.
+type stall struct {
+	gone  uint64
+	times int
 }
 
-// restart brings a card back that does not go on. If that fails it is tried again.
-func (c *Card) restart() {
-	c.in.mu.Lock()
-	defer c.in.mu.Unlock()
-	c.out.Lock()
-	defer c.out.Unlock()
-	_ = c.hw.Restart()
+// check tells whether that is too long.
+func (s *stall) check(q *sendQueue) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	gone, waiting := q.ring.Progress()
+	if !waiting || gone != s.gone {
+		*s = stall{gone: gone}
+	} else {
+		s.times++
+	}
+	return s.times == patience
 }

@@ -2,6 +2,7 @@ package nics
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -44,13 +45,13 @@ func (l *List) All() []Card {
 	return slices.Clone(l.cards)
 }
 
-func (l *List) start(driver string, open func(*pci.Device) (*nicio.Card, error)) func(*pci.Device) error {
+func (l *List) start(driver string, open func(d *pci.Device, pairs int) (*nicio.Card, error)) func(*pci.Device) error {
 	return func(d *pci.Device) error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		name := fmt.Sprintf("eth%d", l.seen)
 		l.seen++
-		c, err := open(d)
+		c, err := open(d, min(runtime.NumCPU(), nicio.MaxQueues))
 		if err != nil {
 			return err
 		}

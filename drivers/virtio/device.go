@@ -179,6 +179,13 @@ func (v *Device) Ready() error {
 	return nil
 }
 
+// Clear empties all queues of a device that was reset.
+func (v *Device) Clear() {
+	for _, q := range v.queues {
+		q.Clear()
+	}
+}
+
 // Restart is Agree and Ready for a device that was at work: its queues are empty.
 func (v *Device) Restart() error {
 	before := v.Features

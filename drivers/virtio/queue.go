@@ -29,6 +29,8 @@ type Queue struct {
 
 	indirect bool // the tables are apart from descriptors
 	events   bool
+	polled   bool   // it has no interrupt
+	flags    uint32 // of the available ring
 	next     uint16 // index of the next entry of ring
 	told     uint16 // the one that the device knows
 	taken    uint16 // index of the next element of used
@@ -48,7 +50,8 @@ const (
 	flagWrite    = 2 // the device writes
 	flagIndirect = 4
 
-	usedQuiet = 1 // the device wants no notification
+	usedQuiet      = 1 // the device wants no notification
+	availableQuiet = 1 // the driver wants no interrupt
 )
 
 // Words of the rings. Flags and index come first and share one. What the other side
@@ -79,6 +82,16 @@ func (v *Device) NewQueue(index, slots, chain int) (*Queue, error) {
 	}
 	v.queues = append(v.queues, q)
 	return q, nil
+}
+
+// NewPolledQueue makes a queue that does not interrupt. It is read by Poll.
+func (v *Device) NewPolledQueue(index, slots, chain int) (*Queue, error) {
+	q, err := v.NewQueue(index, slots, chain)
+	if err == nil {
+		q.polled = true
+		q.Quiet()
+	}
+	return q, err
 }
 
 // layout gives where the rings and the slots' tables are in the queue's memory.
@@ -120,7 +133,10 @@ func (q *Queue) Slots() int { return q.slots }
 func (q *Queue) Clear() {
 	available, _, tables, _ := q.layout()
 	clear(q.block.Bytes[available:tables])
-	q.next, q.told, q.taken, q.wakeAt = 0, 0, 0, 0
+	q.next, q.told, q.taken, q.wakeAt, q.flags = 0, 0, 0, 0, 0
+	if q.polled {
+		q.Quiet()
+	}
 }
 
 // Set makes descriptor i of a slot's chain: bytes at an address, which the device
@@ -156,13 +172,26 @@ func (q *Queue) Send(slot int) {
 	q.next++
 }
 
+// Offer is Set, End and Send for a queue whose chains are one descriptor, which the
+// device reads.
+func (q *Queue) Offer(slot int, addr uint64, bytes uint32) {
+	q.descriptors[slot] = descriptor{addr: addr, bytes: bytes}
+	q.Again(slot)
+}
+
+// Again is Send for a queue whose chains are one descriptor.
+func (q *Queue) Again(slot int) {
+	q.ring[uint32(q.next)&(q.size-1)] = uint16(slot)
+	q.next++
+}
+
 // Tell gives the device all that was sent, and notifies it if it wants that.
 func (q *Queue) Tell() {
 	if q.told == q.next {
 		return
 	}
 	// The store is also the barrier before the look at what the device wants.
-	q.available[wordIndex].Store(uint32(q.next) << 16)
+	q.available[wordIndex].Store(uint32(q.next)<<16 | q.flags)
 	wants := q.used[wordIndex].Load()&usedQuiet == 0
 	if q.events {
 		at := uint16(q.used[wordRing+2*q.size].Load())
@@ -177,23 +206,57 @@ func (q *Queue) Tell() {
 // Next gives the next slot that the device has done with, and how many bytes it wrote.
 // If there is none, an interrupt will tell of the next one.
 func (q *Queue) Next() (slot int, bytes uint32, ok bool) {
-	if uint16(q.used[wordIndex].Load()>>16) == q.taken {
-		if !q.events || q.wakeAt == q.taken {
-			return 0, 0, false
-		}
-		q.wakeAt = q.taken
-		q.available[wordRing+q.size/2].Store(uint32(q.wakeAt))
-		if uint16(q.used[wordIndex].Load()>>16) == q.taken {
-			return 0, 0, false
-		}
+	if !q.pending() && !q.Listen() {
+		return 0, 0, false
 	}
+	head, bytes := q.take()
+	if !q.indirect {
+		head /= q.chain
+	}
+	return head, bytes, true
+}
+
+// Poll is Next for a queue whose chains are one descriptor, and asks for no interrupt.
+func (q *Queue) Poll() (slot int, bytes uint32, ok bool) {
+	if ok = q.pending(); ok {
+		slot, bytes = q.take()
+	}
+	return slot, bytes, ok
+}
+
+func (q *Queue) pending() bool { return uint16(q.used[wordIndex].Load()>>16) != q.taken }
+
+func (q *Queue) take() (head int, bytes uint32) {
 	at := wordRing + 2*(uint32(q.taken)&(q.size-1))
 	q.taken++
-	head := q.used[at].Load()
-	if !q.indirect {
-		head /= uint32(q.chain)
+	return int(q.used[at].Load()), q.used[at+1].Load()
+}
+
+// Quiet asks the device not to interrupt until Listen. One with event indexes needs no asking.
+func (q *Queue) Quiet() {
+	if !q.events && q.flags == 0 {
+		q.setFlags(availableQuiet)
 	}
-	return int(head), q.used[at+1].Load(), true
+}
+
+// Listen tells whether the device has done with more slots. If not, an interrupt will tell of
+// the next one.
+func (q *Queue) Listen() (more bool) {
+	switch {
+	case q.pending():
+		return true
+	case q.events && q.wakeAt != q.taken:
+		q.wakeAt = q.taken
+		q.available[wordRing+q.size/2].Store(uint32(q.wakeAt))
+	case q.flags != 0:
+		q.setFlags(0)
+	}
+	return q.pending()
+}
+
+func (q *Queue) setFlags(flags uint32) {
+	q.flags = flags
+	q.available[wordIndex].Store(uint32(q.told)<<16 | flags)
 }
 
 // announce tells the device of the i-th queue.
@@ -202,7 +265,9 @@ func (v *Device) announce(q *Queue, i int) error {
 	available, used, _, _ := q.layout()
 	r.Store16(at+comQueueSelect, q.index)
 	r.Store16(at+comQueueSize, uint16(q.size))
-	if len(v.irqs) > 0 {
+	if q.polled {
+		r.Store16(at+comQueueVector, noVector)
+	} else if len(v.irqs) > 0 {
 		vector := uint16(i % len(v.irqs))
 		r.Store16(at+comQueueVector, vector)
 		if got := r.Load16(at + comQueueVector); got != vector && !v.line {

@@ -10,9 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/drivers/nicio"
-	"ringo/drivers/pci"
-	"ringo/drivers/pci/pcitest"
-	"ringo/drivers/virtio/virtiotest"
 	"ringo/network/ether"
 	"ringo/network/nettest"
 	vswitch "ringo/network/switch"
@@ -22,58 +19,6 @@ var (
 	macA = ether.MAC{0x52, 0x54, 0, 0, 0, 0xA}
 	macB = ether.MAC{0x52, 0x54, 0, 0, 0, 0xB}
 )
-
-// fake is a network device that keeps what it is to send.
-type fake struct {
-	*virtiotest.Device
-	m       *pcitest.Machine
-	sent    [][]byte // with their headers
-	stopped bool
-}
-
-func newFake() *fake {
-	m := pcitest.New()
-	f := &fake{Device: virtiotest.New(m, 1, 2), m: m}
-	f.Config = slices.Concat(macA[:], []byte{1, 0, 1, 0, 0xDC, 5})
-	f.Features = wanted | 1<<28 | 1<<29
-	f.Serve = func(queue int, in, _ [][]byte) int {
-		if queue == 0 || f.stopped {
-			return -1
-		}
-		f.sent = append(f.sent, slices.Concat(in...))
-		return 0
-	}
-	m.Plug(pci.Address{Device: 5}, f.Function)
-	return f
-}
-
-func (f *fake) take() [][]byte {
-	list := f.sent
-	f.sent = nil
-	return list
-}
-
-// on runs a test with an interrupt line and with messages.
-func on(t *testing.T, test func(t *testing.T, f *fake, c *nicio.Card)) {
-	for _, name := range []string{"line", "MSI-X"} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFake()
-				defer f.m.Close()
-				if name != "line" {
-					f.Function.AddMSIX(3, 4)
-				}
-				d := pci.Scan(f.m)[0]
-				require.True(t, Match(d))
-				c, err := Open(d)
-				require.NoError(t, err)
-				test(t, f, c)
-				require.NoError(t, c.Close())
-				require.Zero(t, f.m.Mem.Blocks())
-			})
-		})
-	}
-}
 
 func raw(n, size int) []byte {
 	return nettest.Ethernet(macB, macA, 0x88B5, bytes.Repeat([]byte{byte(n)}, size))

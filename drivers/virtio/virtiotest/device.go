@@ -3,6 +3,7 @@ package virtiotest
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -28,7 +29,11 @@ type Device struct {
 	queues []queue
 	isr    byte
 	resets int
+	counts Counts
 }
+
+// Counts is how often driver and device have called for each other.
+type Counts struct{ Notifications, Interrupts int }
 
 type queue struct {
 	size      uint16
@@ -55,6 +60,7 @@ const (
 
 	version1 = 1 << 32
 	event    = 1 << 29
+	noVector = 0xffff
 )
 
 // New makes a device of a kind with n queues. Function is still to be plugged in.
@@ -77,6 +83,17 @@ func (d *Device) Resets() int {
 	defer d.mu.Unlock()
 	return d.resets
 }
+
+// Counts gives the counts since the last call.
+func (d *Device) Counts() (c Counts) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c, d.counts = d.counts, Counts{}
+	return c
+}
+
+// Agreed gives the features that the driver has taken. Serve may call it.
+func (d *Device) Agreed() uint64 { return d.driver }
 
 // Load implements pcitest.Model.
 func (d *Device) Load(off uint32, width int) (v uint64) {
@@ -103,6 +120,7 @@ func (d *Device) Store(off uint32, width int, v uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if off >= notifyAt {
+		d.counts.Notifications++
 		d.notified(int(v))
 		return
 	}
@@ -166,25 +184,31 @@ func (d *Device) notified(n int) {
 			q.waiting = append(q.waiting, waiting{head, out})
 		}
 	}
-	d.interrupt(q, before)
+	d.publish(q, before)
 }
 
 // Answer writes into the first chain of a queue that waits, if there is one.
-func (d *Device) Answer(queue int, data []byte) bool {
+func (d *Device) Answer(queue int, data []byte) bool { return d.AnswerAt(queue, 0, data) }
+
+// AnswerAt writes each part into a chain that waits, from the i-th on, if there are so many.
+// The driver sees them all at once.
+func (d *Device) AnswerAt(queue, i int, parts ...[]byte) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	q := &d.queues[queue]
-	if len(q.waiting) == 0 {
+	if len(q.waiting) < i+len(parts) {
 		return false
 	}
-	w := q.waiting[0]
-	q.waiting = q.waiting[1:]
-	wrote := 0
-	for _, piece := range w.out {
-		wrote += copy(piece, data[wrote:])
+	before := q.completed
+	for k, data := range parts {
+		wrote := 0
+		for _, piece := range q.waiting[i+k].out {
+			wrote += copy(piece, data[wrote:])
+		}
+		d.complete(q, q.waiting[i+k].head, wrote)
 	}
-	d.complete(q, w.head, wrote)
-	d.interrupt(q, q.completed-1)
+	q.waiting = slices.Delete(q.waiting, i, i+len(parts))
+	d.publish(q, before)
 	return true
 }
 
@@ -193,18 +217,19 @@ func (d *Device) complete(q *queue, head uint16, wrote int) {
 	d.word(at).Store(uint32(head))
 	d.word(at + 4).Store(uint32(wrote))
 	q.completed++
-	d.word(q.addr[2]).Store(uint32(q.completed) << 16)
 }
 
-// interrupt tells the driver of what was completed since before, if it wants that.
-func (d *Device) interrupt(q *queue, before uint16) {
-	wants := before != q.completed
+// publish shows the driver what was completed since before, and interrupts if it wants that.
+func (d *Device) publish(q *queue, before uint16) {
+	d.word(q.addr[2]).Store(uint32(q.completed) << 16)
+	wants := before != q.completed && d.read16(q.addr[1])&1 == 0
 	if d.driver&event != 0 {
 		at := q.addr[2] + 4 + 8*uint64(q.size) // say when to notify
 		d.word(at).Store(uint32(q.seen))
 		wants = q.completed-d.read16(q.addr[1]+4+2*uint64(q.size))-1 < q.completed-before
 	}
-	if wants {
+	if wants && q.vector != noVector {
+		d.counts.Interrupts++
 		d.isr = 1
 		vector := int(q.vector)
 		d.mu.Unlock()
