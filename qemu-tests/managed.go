@@ -30,6 +30,14 @@ type Managed struct {
 	folder  string // of the logs
 }
 
+// Ready waits until the node's API answers.
+func (n *Managed) Ready(ctx context.Context) error { return n.ready(ctx) }
+
+// Await waits for a regular expression on the console of a VM.
+func (n *Managed) Await(ctx context.Context, vm, pattern string) error {
+	return n.read(ctx, vm, pattern)
+}
+
 // reset ends the node at once and starts it again, as a power cut does. The test case needs
 // the arguments resettable.
 func (n *Managed) reset() error {

@@ -144,6 +144,8 @@ var parts = []part{
 	{"stack", unlessQuickSVM, (*lab).ownStack},
 	{"iscsi", withTaps, overISCSI.measure},
 	{"nvme-tcp", withTaps, overNVMe.measure},
+	{"pools", withTaps, (*lab).pools},
+	{"transfers", withTaps, (*lab).transfers},
 	{"footprint", always, (*lab).footprint},
 	{"managed", always, (*lab).managed},
 	{"start", always, (*lab).start},

@@ -40,26 +40,41 @@ func managedRows(console []byte, failure error) []Row {
 
 // managedRun is a node with keys and an address on a network that nobody else is on.
 func managedRun() (qemutests.Case, error) {
-	dir, err := os.MkdirTemp("", "ringo-bench")
+	files, err := nodeKeys("bench")
 	if err != nil {
 		return qemutests.Case{}, err
 	}
-	defer os.RemoveAll(dir)
-	f, err := keys.Create(filepath.Join(dir, "keys"))
-	if err != nil {
-		return qemutests.Case{}, err
-	}
-	n, err := f.Node("bench")
-	if err != nil {
-		return qemutests.Case{}, err
-	}
-	own, err := n.Encode()
 	return qemutests.Case{
 		Name: "bench-managed", About: "a node that listens on the network", Timeout: time.Minute,
 		Append: "metrics", Memory: "1024M",
 		Config: "node: {name: bench}\nnetworks: [{name: lan, addresses: 192.0.2.1/24}]\n",
-		Files:  map[string]qemutests.Source{bundle.KeysName: {Bytes: func() []byte { return own }}},
+		Files:  files[0],
 		Script: qemutests.Expect(metricsPattern(`"event":"api"`)),
 		Exit:   qemutests.Killed,
-	}, err
+	}, nil
+}
+
+// nodeKeys makes an installation, and gives the files with the keys of each of its nodes.
+func nodeKeys(names ...string) (all []map[string]qemutests.Source, err error) {
+	dir, err := os.MkdirTemp("", "ringo-bench")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	f, err := keys.Create(filepath.Join(dir, "keys"))
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		n, err := f.Node(name)
+		if err != nil {
+			return nil, err
+		}
+		own, err := n.Encode()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, map[string]qemutests.Source{bundle.KeysName: {Bytes: func() []byte { return own }}})
+	}
+	return all, nil
 }

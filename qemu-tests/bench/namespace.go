@@ -105,7 +105,11 @@ func (k link) connect(machines int) (remove func(), err error) {
 	} {
 		err = errors.Join(err, os.WriteFile("/proc/sys/net/ipv4/"+name, []byte(value), 0))
 	}
-	if err = errors.Join(err, ip(add...)); err != nil {
+	err = errors.Join(err, ip(add...))
+	for i := 1; i <= machines && err == nil; i++ {
+		err = os.WriteFile(fmt.Sprintf("/proc/sys/net/ipv4/neigh/tap%d/proxy_delay", i), []byte("0"), 0)
+	}
+	if err != nil {
 		remove()
 	}
 	return remove, err

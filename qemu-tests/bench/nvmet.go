@@ -31,7 +31,7 @@ func serveNVMet(build string) (target string, stop func(), err error) {
 		_ = os.RemoveAll(dir)
 	}
 	var listener net.Listener
-	if err = vm.Run(fmt.Sprint("create ", name, " ", lunBytes)); err == nil {
+	if err = vm.Run(fmt.Sprint("create ", name, " ", pathspeed.Region)); err == nil {
 		listener, err = net.Listen("tcp4", net.JoinHostPort(pathspeed.TargetAddress, pathspeed.NVMePort))
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	qemutests "ringo/qemu-tests"
@@ -16,6 +17,9 @@ const (
 	pathImage  = "ringo-path"
 	pathInitrd = "cache/initramfs-path.cpio"
 )
+
+// emptyDisk are QEMU's arguments for an NVMe disk.
+var emptyDisk = []string{"-drive", "if=none,driver=null-co,size=256M,read-zeroes=on,snapshot=on,id=own", "-device", "nvme,drive=own,serial=own"}
 
 // ringoRun boots Ringo's data path as one of the machines of a link.
 func (k link) ringoRun(name string, machine int, options string) qemutests.Case {
@@ -38,6 +42,17 @@ func (k link) run(name string, machine int, options string) qemutests.Case {
 		Name: "bench-" + name, About: "ticks of the cluster's data path", Timeout: 5 * time.Minute, Memory: "512M",
 		Append: options + " address=" + pathspeed.Address(machine), Args: k.args(machine), Icount: true, RealIdle: true,
 		Script: qemutests.Expect(pathspeed.Done), Forbid: []string{pathspeed.Failed + ".*", "lost the path.*"}, Exit: qemutests.Killed,
+	}
+}
+
+// accompany runs a machine that serves another, until end is called. Its log tells of a failure.
+func (l *lab) accompany(ctx context.Context, s qemutests.Case) (end func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { _, _ = l.run(ctx, s) })
+	return func() {
+		cancel()
+		running.Wait()
 	}
 }
 

@@ -26,19 +26,23 @@ type profiled struct {
 	ready string        // what it prints before it begins
 	rest  time.Duration // how long it still takes then
 	bytes int64         // of log; 0: profileBytes
-	// start makes the network and the targets of a row of the cluster's data path. It gives the
-	// machines in the place of run. The first is recorded.
-	start func(*lab) (machines []qemutests.Case, stop func(), err error)
+	// start makes the network, targets and peers of a row of the cluster's data path, and gives run.
+	start func(context.Context, *lab) (run qemutests.Case, stop func(), err error)
+	node  int    // the one that is recorded, from 0, if run has several
+	watch string // the run that prints ready, if it is another
 }
 
-// pathProfile is a load of the cluster's data path, with requests of some size.
-func pathProfile(size int, start func(*lab) ([]qemutests.Case, func(), error)) profiled {
+// pathProfile is one of pathspeed.Loads.
+func pathProfile(load string, start func(context.Context, *lab) (qemutests.Case, func(), error)) profiled {
 	p := profiled{ready: pathspeed.Endless, start: start}
-	if size >= pathspeed.MiB {
-		p.bytes = 4 * profileBytes
+	if strings.HasSuffix(load, "-1m") {
+		p.bytes = longProfile
 	}
 	return p
 }
+
+// profileRun is the name of the run that is recorded.
+const profileRun = "bench-profile"
 
 // ever is more reads than the recording lasts.
 const ever = 100 * diskReads
@@ -57,6 +61,8 @@ func profiles(disk swapFile) map[string]profiled {
 	all[rowSwapped] = profiled{run: swapTier.run(disk), ready: tiny.PagingTouches, rest: time.Second}
 	overISCSI.profiles(all)
 	overNVMe.profiles(all)
+	poolProfiles(all)
+	transferProfiles(all)
 	return all
 }
 
@@ -75,6 +81,9 @@ func work() map[string]profiled {
 // profileBytes is how much log to make: some dozens of round trips.
 const profileBytes = 200 << 20
 
+// longProfile is enough for the work on a MiB.
+const longProfile = 4 * profileBytes
+
 // profile prints which functions of the host execute how many instructions while a
 // guest does what a row measures.
 func (l *lab) profile(ctx context.Context, name string, out io.Writer) error {
@@ -92,16 +101,17 @@ func (l *lab) profile(ctx context.Context, name string, out io.Writer) error {
 	if !ok {
 		return fmt.Errorf("there is no profile %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(profiles(disk))), ", "))
 	}
-	image := l.path
+	if p.watch != "" {
+		_ = os.Remove(l.console(p.watch)) // an old one would look ready
+	}
 	if p.start != nil {
-		machines, stop, err := p.start(l)
-		if err != nil {
+		var stop func()
+		if p.run, stop, err = p.start(ctx, l); err != nil {
 			return err
 		}
 		defer stop()
-		p.run, image = machines[0], filepath.Join(l.Build, pathImage)
 	}
-	names, err := trace.Names(image + ".elf")
+	names, err := trace.Names(filepath.Join(l.Build, cmp.Or(p.run.Image, l.image)) + ".elf")
 	if err != nil {
 		return err
 	}
@@ -143,10 +153,10 @@ func (l *lab) record(ctx context.Context, p profiled, read func(log io.Reader) e
 	}
 	defer os.RemoveAll(folder)
 	monitor, log := filepath.Join(folder, "qmp"), filepath.Join(folder, "log")
-	p.run.Name = "bench-profile"
-	p.run.Args = append(p.run.Args, "-qmp", "unix:"+monitor+",server=on,wait=off", "-D", log)
-	console := filepath.Join(l.Build, "qemu-tests", p.run.Name+".log")
-	_ = os.Remove(console) // an old one would look ready
+	p.run.Name = profileRun
+	p.run = withArgs(p.run, p.node, "-qmp", "unix:"+monitor+",server=on,wait=off", "-D", log)
+	console := l.console(cmp.Or(p.watch, profileRun))
+	_ = os.Remove(l.console(profileRun)) // an old one would look ready
 
 	ctx, cancel := context.WithTimeout(ctx, p.run.Timeout)
 	defer cancel()

@@ -16,8 +16,11 @@ import (
 // sanAim is the part of Linux's cost that an initiator aims at.
 const sanAim = 0.5
 
-// lunBytes is the size of a target's disk.
-const lunBytes = 4 * pathspeed.Region
+// The LUNs of tgt, which are sparse: one for each copy of the pools' volumes on a SAN.
+const (
+	tgtLUNs  = 4
+	lunBytes = 256 << 20
+)
 
 // transport is a protocol of a SAN, and the job that measures it.
 type transport struct {
@@ -93,9 +96,9 @@ func (t transport) measureLink(ctx context.Context, l *lab, k link, loads []stri
 func (t transport) profiles(all map[string]profiled) {
 	for _, k := range links {
 		for _, load := range pathspeed.Loads {
-			all[t.on(k)+"-"+load.Name] = pathProfile(load.Size, func(l *lab) ([]qemutests.Case, func(), error) {
+			all[t.on(k)+"-"+load.Name] = pathProfile(load.Name, func(_ context.Context, l *lab) (qemutests.Case, func(), error) {
 				target, stop, err := t.start(l.Build, k, 1)
-				return []qemutests.Case{k.ringoRun(t.on(k), 1, t.options(target, []string{load.Name})+" endless")}, stop, err
+				return k.ringoRun(t.on(k), 1, t.options(target, []string{load.Name})+" endless"), stop, err
 			})
 		}
 	}
@@ -115,10 +118,16 @@ func serveTgt(build string) (target string, stop func(), err error) {
 		t.Close()
 		_ = os.RemoveAll(dir)
 	}
-	if err := t.Run("--op new --mode portal --param portal=" + net.JoinHostPort(pathspeed.TargetAddress, pathspeed.ISCSIPort)); err != nil {
+	err = t.Run("--op new --mode portal --param portal=" + net.JoinHostPort(pathspeed.TargetAddress, pathspeed.ISCSIPort))
+	for lun := 2; lun <= tgtLUNs; lun++ {
+		file := fmt.Sprint(dir, "/disk", lun)
+		err = errors.Join(err, os.WriteFile(file, nil, 0o600), os.Truncate(file, lunBytes),
+			t.Run(fmt.Sprintf("--op new --mode logicalunit --tid 1 --lun %d -b %s", lun, file)),
+			t.Run(fmt.Sprintf("--op update --mode logicalunit --tid 1 --lun %d --params thin_provisioning=1", lun)))
+	}
+	if err != nil {
 		stop()
 		return "", nil, err
 	}
 	return t.Name, stop, nil
 }
-

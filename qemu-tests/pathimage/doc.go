@@ -1,10 +1,12 @@
 // Command pathimage is the image in which the benchmark measures the cluster's data path: the
-// nucleus with the node's NIC drivers, networks and initiators. Its bundle defines the networks,
+// nucleus with the node's NIC drivers, networks, initiators and cluster pools. Its bundle defines the networks,
 // and its command line says what it does:
 //
 //	job=iscsi target=IQN loads=read-4k-1,write-1m [endless]
 //	job=nvme-tcp target=NQN loads=...
+//	job=pools target=IQN direct=LOADS redirected=LOADS ...   on two machines
 //
-// Imports allowed: api/bundle, drivers/iommu, drivers/nics, drivers/pci, node/admission, node/log,
-// node/network, nucleus, qemu-tests/pathspeed, storage/block, storage/iscsi, storage/nvmetcp.
+// Imports allowed: api/bundle, api/keys, cluster/agent/link, drivers/disks, drivers/iommu,
+// drivers/nics, drivers/pci, node/admission, node/log, node/network, nucleus, qemu-tests/pathspeed,
+// storage/block, storage/catalog, storage/clusterpool, storage/iscsi, storage/nvmetcp, storage/route.
 package main

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 
 	"ringo/api/bundle"
+	"ringo/drivers/disks"
 	"ringo/drivers/iommu"
 	"ringo/drivers/nics"
 	"ringo/drivers/pci"
@@ -22,11 +24,15 @@ import (
 var jobs = map[string]func(*machine) error{
 	"iscsi":    (*machine).measureISCSI,
 	"nvme-tcp": (*machine).measureNVMe,
+	"pools":    (*machine).measurePools,
 }
 
 // machine is this emulated machine.
 type machine struct {
 	options  pathspeed.Options
+	bundle   *bundle.Bundle
+	memory   *admission.Controller
+	disks    []disks.Disk
 	networks *network.Manager
 }
 
@@ -35,38 +41,37 @@ func main() {
 	select {} // its peers may still need it
 }
 
-func run() (err error) {
+func run() error {
 	m := &machine{options: pathspeed.ParseOptions(os.Args[1:])}
 	job, ok := jobs[m.options["job"]]
 	if !ok {
 		return fmt.Errorf("there is no job %q", m.options["job"])
 	}
-	if m.networks, err = startNetworks(); err != nil {
+	if err := m.start(); err != nil {
 		return err
 	}
 	return job(m)
 }
 
-// startNetworks makes the networks of the bundle, as a node does.
-func startNetworks() (*network.Manager, error) {
-	b, err := bundle.Parse(nucleus.Bundle())
-	if err != nil {
-		return nil, err
+// start finds the devices and makes the networks of the bundle, as a node does.
+func (m *machine) start() (err error) {
+	if m.bundle, err = bundle.Parse(nucleus.Bundle()); err != nil {
+		return err
 	}
 	var cards nics.List
+	var drives disks.List
 	devices, _, err := iommu.Host(true, func(line string) { fmt.Println(line) })
-	if err := errors.Join(err, pci.Start(devices, cards.Table())); err != nil {
-		return nil, err
+	if err := errors.Join(err, pci.Start(devices, slices.Concat(drives.Table(), cards.Table()))); err != nil {
+		return err
 	}
-	env := network.Env{
-		Life: context.Background(), Log: log.New(), Node: func() bundle.Node { return b.Node },
-		Memory: admission.New(admission.Allocatable(nucleus.Memory().Free), func() uint64 { return 0 }, admission.GoRuntime()),
-	}
+	m.disks = drives.All()
+	m.memory = admission.New(admission.Allocatable(nucleus.Memory().Free), func() uint64 { return 0 }, admission.GoRuntime())
+	env := network.Env{Life: context.Background(), Log: log.New(), Memory: m.memory, Node: func() bundle.Node { return m.bundle.Node }}
 	for _, c := range cards.All() {
 		env.NICs = append(env.NICs, network.NIC{Name: c.Name, Driver: c.Driver, MAC: c.MAC, Link: c.Link})
 	}
-	m := network.NewManager(env)
-	return m, m.Load(b.Networks, nil)
+	m.networks = network.NewManager(env)
+	return m.networks.Load(m.bundle.Networks, nil)
 }
 
 // dialer connects by the networks of a role.

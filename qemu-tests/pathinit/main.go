@@ -20,8 +20,10 @@ import (
 
 // jobs are the values of the option job.
 var jobs = map[string]func(pathspeed.Options) error{
-	"iscsi":    measureISCSI,
-	"nvme-tcp": measureNVMe,
+	"iscsi":       measureISCSI,
+	"nvme-tcp":    measureNVMe,
+	"tls-send":    sendTLS,
+	"tls-receive": receiveTLS,
 }
 
 func main() {

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -46,7 +45,7 @@ func measureNVMe(o pathspeed.Options) error {
 
 // measureDisk runs the loads past the page cache and without an I/O scheduler.
 func measureDisk(name string, o pathspeed.Options) error {
-	f, err := awaitDisk("/dev/" + name)
+	f, err := pathspeed.Await(func() (*os.File, error) { return os.OpenFile("/dev/"+name, os.O_RDWR|unix.O_DIRECT, 0) })
 	if err != nil {
 		return err
 	}
@@ -65,16 +64,6 @@ func measureDisk(name string, o pathspeed.Options) error {
 	}
 	debug.SetGCPercent(-1) // Go's work is not Linux's
 	return pathspeed.DiskBench{Disk: disk{f}, Buffer: buf, Meter: busyTicks}.Run(o)
-}
-
-func awaitDisk(path string) (f *os.File, err error) {
-	for range 1000 {
-		if f, err = os.OpenFile(path, os.O_RDWR|unix.O_DIRECT, 0); err == nil {
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	return f, err
 }
 
 // disk implements pathspeed.Disk.

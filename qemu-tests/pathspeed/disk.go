@@ -53,6 +53,7 @@ type DiskBench struct {
 	Disk   Disk
 	Buffer []byte // a MiB
 	Meter  Meter
+	Prefix string // of its rows
 }
 
 // content is in each page of the region.
@@ -78,7 +79,7 @@ func (b DiskBench) Run(o Options) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		PrintRow(name, ticks, Loads[i].Count)
+		PrintRow(b.Prefix+name, ticks, Loads[i].Count)
 	}
 	return nil
 }

@@ -86,6 +86,16 @@ func (m *Monitor) LogOn() error {
 // LogOff ends what LogOn began.
 func (m *Monitor) LogOff() error { return m.human("log none") }
 
+// Instructions is how many the machine has executed, in a QEMU with -icount.
+func (m *Monitor) Instructions() (int64, error) {
+	answer, err := m.execute("query-replay", nil)
+	var replay struct{ Icount int64 }
+	if err == nil {
+		err = json.Unmarshal(answer, &replay)
+	}
+	return replay.Icount, err
+}
+
 // Quit ends the emulator with code 0.
 func (m *Monitor) Quit() error {
 	_, err := m.execute("quit", nil)
