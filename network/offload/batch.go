@@ -54,7 +54,7 @@ func (b *Batch) Add(p *packet.Packet) error {
 	}
 	load := behind(p, len(p.Head))
 	f := b.put(p.Head, &load, p.Len-len(p.Head))
-	f.Offload, f.Priority = p.Offload, p.Priority
+	f.Offload, f.Flow, f.Priority = p.Offload, p.Flow, p.Priority
 	b.finish(f)
 	return nil
 }

@@ -33,7 +33,7 @@ func (b *Batch) cut(p *packet.Packet) {
 		f := b.put(p.Head[:p.HeaderLen], &load, s.size)
 		s.network(p, f.Pieces[0][:p.HeaderLen])
 		s.transport(p, f.Pieces[0][:p.HeaderLen])
-		f.Offload = ether.Offload{Checksum: true, CsumStart: p.CsumStart, CsumOffset: p.CsumOffset}
+		f.Offload, f.Flow = ether.Offload{Checksum: true, CsumStart: p.CsumStart, CsumOffset: p.CsumOffset}, p.Flow
 		b.finish(f)
 	}
 }

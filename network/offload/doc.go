@@ -1,7 +1,7 @@
 // Package offload does in software what the sender of a frame has left undone:
 // checksums of TCP and UDP, and cutting into frames that a link takes. The pieces
 // are sent as headers made anew and payload that lies where it lay; nothing is
-// copied but headers, and nothing is allocated.
+// copied but headers, and nothing is allocated. Merger does the reverse.
 //
 // Imports allowed: network/ether, network/packet.
 //

@@ -33,9 +33,16 @@ func Verify(word uint16, first []byte, rest [][]byte) bool {
 	return s.value%0xFFFF == 0
 }
 
+// IntactIPv4 verifies the checksum of an IPv4 header without options.
+func IntactIPv4(ip []byte) bool {
+	last := binary.LittleEndian.Uint32(ip[16:])
+	a, b := binary.LittleEndian.Uint64(ip), binary.LittleEndian.Uint64(ip[8:])
+	return (a>>32+a&0xFFFFFFFF+b>>32+b&0xFFFFFFFF+uint64(last))%0xFFFF == 0
+}
+
 // add goes on with these bytes.
 func (s *sum) add(b []byte) {
-	part := fold(words(b))
+	part := fold(vectorSum(b))
 	if s.odd {
 		part = bits.ReverseBytes16(part)
 	}
@@ -44,7 +51,9 @@ func (s *sum) add(b []byte) {
 }
 
 // word adds a number as it stands in a header.
-func (s *sum) word(v uint16) { s.value += uint64(bits.ReverseBytes16(v)) }
+func (s *sum) word(v uint16) { s.value += swapped(v) }
+
+func swapped(v uint16) uint64 { return uint64(bits.ReverseBytes16(v)) }
 
 // total is the sum as it stands in a header.
 func (s *sum) total() uint16 { return bits.ReverseBytes16(fold(s.value)) }
@@ -58,10 +67,9 @@ func (s *sum) checksum() uint16 {
 	return 0xFFFF
 }
 
-// words adds up 64 bits at a time; the carry comes back in at the other end.
-func words(b []byte) uint64 {
-	var carry uint64
-	total, b := vectorWords(b)
+// plainSum adds up 64 bits at a time; the carry comes back in at the other end. The result has 33 bits.
+func plainSum(b []byte) uint64 {
+	var total, carry uint64
 	for len(b) >= 32 {
 		total, carry = bits.Add64(total, binary.LittleEndian.Uint64(b), carry)
 		total, carry = bits.Add64(total, binary.LittleEndian.Uint64(b[8:]), carry)
@@ -84,8 +92,7 @@ func words(b []byte) uint64 {
 		last += uint64(b[0])
 	}
 	total, carry = bits.Add64(total, last, carry)
-	total, carry = bits.Add64(total, 0, carry)
-	return total + carry
+	return total>>32 + total&0xFFFFFFFF + carry
 }
 
 // fold brings a sum down to one word.

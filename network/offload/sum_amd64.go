@@ -2,23 +2,19 @@ package offload
 
 import "golang.org/x/sys/cpu"
 
-const (
-	blockSize = 32
-	// Below minVector the plain loop is faster. Beyond maxVector biasedSum would overflow.
-	minVector, maxVector = 4 * blockSize, 64 << 10
-)
+// Below minVector the plain loop is faster. Beyond maxVector sumAVX2 would overflow.
+const minVector, maxVector = 96, 64 << 10
 
-// biasedSum adds up the 16-bit words of so many blocks, each less 8000H, with AVX2.
+// sumAVX2 adds up the 16-bit words of n bytes. n is even, and at least 32.
 //
 //go:noescape
-func biasedSum(p *byte, blocks int) int32
+func sumAVX2(p *byte, n int) uint64
 
-// vectorWords sums the beginning of b, and returns what is left.
-func vectorWords(b []byte) (total uint64, rest []byte) {
-	for len(b) >= minVector && cpu.X86.HasAVX2 {
-		n := min(len(b), maxVector) &^ (blockSize - 1)
-		total += uint64(int64(biasedSum(&b[0], n/blockSize)) + int64(n/2)*0x8000)
-		b = b[n:]
+// vectorSum is the ones' complement sum of little-endian words, in 33 bits.
+func vectorSum(b []byte) uint64 {
+	n := len(b)
+	if n < minVector || n > maxVector || !cpu.X86.HasAVX2 {
+		return plainSum(b)
 	}
-	return total, b
+	return sumAVX2(&b[0], n&^1) + uint64(b[n-1])*uint64(n&1)
 }

@@ -6,14 +6,32 @@
 	VPMADDWD reg, Y15, reg        \
 	VPADDD   reg, total, total
 
-// func biasedSum(p *byte, blocks int) int32
-TEXT ·biasedSum(SB), NOSPLIT, $0-20
+// 32 bytes from an offset n of it keep the last n of 32 bytes.
+GLOBL last<>(SB), RODATA|NOPTR, $64
+DATA last<>+32(SB)/8, $-1
+DATA last<>+40(SB)/8, $-1
+DATA last<>+48(SB)/8, $-1
+DATA last<>+56(SB)/8, $-1
+
+// func sumAVX2(p *byte, n int) uint64
+TEXT ·sumAVX2(SB), NOSPLIT, $0-24
 	MOVQ     p+0(FP), SI
-	MOVQ     blocks+8(FP), CX
+	MOVQ     n+8(FP), CX
 	VPCMPEQW Y14, Y14, Y14
 	VPSRLW   $15, Y14, Y15 // 1 in each word
 	VPSLLW   $15, Y14, Y14 // 8000H
-	VPXOR    Y0, Y0, Y0
+
+	// What is left after the whole blocks, as one more.
+	MOVQ     CX, DX
+	ANDQ     $31, DX
+	LEAQ     last<>(SB), AX
+	VMOVDQU  (AX)(DX*1), Y0
+	VPAND    -32(SI)(CX*1), Y0, Y0
+	VPXOR    Y0, Y14, Y0
+	VPMADDWD Y0, Y15, Y0
+	SHRQ     $5, CX
+	LEAQ     1(CX), DX
+	SHLQ     $19, DX              // all that is subtracted
 	SUBQ     $8, CX
 	JB       tail
 
@@ -48,6 +66,7 @@ reduce:
 	VPSHUFD      $0xB1, X0, X1
 	VPADDD       X1, X0, X0
 	VMOVD        X0, AX
-	MOVL         AX, ret+16(FP)
+	ADDL         DX, AX
+	MOVQ         AX, ret+16(FP)
 	VZEROUPPER
 	RET

@@ -2,4 +2,4 @@
 
 package offload
 
-func vectorWords(b []byte) (total uint64, rest []byte) { return 0, b }
+func vectorSum(b []byte) uint64 { return plainSum(b) }

@@ -47,6 +47,7 @@ type Packet struct {
 	Network int    // where the network header begins
 
 	ether.Offload
+	Flow     uint32
 	Priority bool // for the frame that is made of it; Open does not take that of the sender
 
 	start int // of Head in room
@@ -75,7 +76,7 @@ func (p *Packet) Open(f *ether.Frame) error {
 		p.Network += TagSize
 		p.Type = binary.BigEndian.Uint16(p.Head[16:])
 	}
-	p.Offload, p.Priority = f.Offload, false
+	p.Offload, p.Flow, p.Priority = f.Offload, f.Flow, false
 	return p.checkOffload()
 }
 

@@ -14,6 +14,7 @@ type work struct {
 	from *Port
 	now  int64 // once somebody has asked for it; see time
 
+	merger         offload.Merger
 	packet         packet.Packet // the frame that is on its way
 	vlan, priority uint16
 
@@ -26,13 +27,17 @@ func (s *Switch) forward(from *Port, frames []ether.Frame) {
 	w := s.works.Get().(*work)
 	w.sw, w.from, w.now = s, from, never
 	count, bytes := 0, 0
-	for i := range frames {
-		if why := w.frame(&frames[i]); why != passed {
-			from.sent.drops[why].Add(1)
-			continue
+	for len(frames) > 0 {
+		f, n := &frames[0], 1
+		if from == s.outside {
+			f, n = w.merger.Next(frames)
 		}
-		count++
-		bytes += frames[i].Len
+		if why := w.frame(f); why != passed {
+			from.sent.drops[why].Add(uint64(n))
+		} else {
+			count, bytes = count+n, bytes+f.Len+(n-1)*int(f.HeaderLen)
+		}
+		frames = frames[n:]
 	}
 	w.end()
 	from.sent.frames.Add(uint64(count))
@@ -53,7 +58,7 @@ func (w *work) frame(f *ether.Frame) Drop {
 	if w.from != w.sw.outside {
 		p.Valid = false // a guest's word is not what its receiver may rely on
 	}
-	p.Priority = w.from.config.Priority && p.Segment == ether.Whole
+	p.Priority = w.from.config.Priority && f.Segment == ether.Whole
 	to := p.Destination()
 	if !to.IsGroup() {
 		if port := w.sw.table.port(keyOf(w.vlan, to), w.time); port != nil {

@@ -109,23 +109,54 @@ func (c *Conn) leave(err *error) {
 func (c *Conn) Read(p []byte) (n int, err error) {
 	c.mu.Lock()
 	defer c.leave(&err)
+	if len(p) > 0 {
+		err = c.awaitData()
+	}
+	if err != nil {
+		return 0, err
+	}
+	n = c.rcv.take(p)
+	c.updateWindow()
+	return n, nil
+}
+
+// Borrow is Read without a copy. It gives a part of the receive buffer, which lasts until the next call.
+// Only one goroutine may call it, and none Read meanwhile.
+func (c *Conn) Borrow() (p []byte, err error) {
+	c.mu.Lock()
+	defer c.leave(&err)
+	r := &c.rcv
+	r.read, r.lent = r.read+r.lent, 0
+	c.updateWindow()
+	if err = c.awaitData(); err != nil {
+		return nil, err
+	}
+	p, _ = r.buffer.view(r.read, min(r.nxt, r.read+r.buffer.size/2))
+	r.lent = int64(len(p))
+	return p, nil
+}
+
+func (c *Conn) awaitData() error {
 	for r := &c.rcv; ; c.readable.Wait() {
 		switch {
 		case c.closed:
-			return 0, c.failure("read", net.ErrClosed)
+			return c.failure("read", net.ErrClosed)
 		case c.readable.late:
-			return 0, c.failure("read", os.ErrDeadlineExceeded)
-		case r.read < r.nxt || len(p) == 0:
-			if n = r.take(p); r.windowUpdateDue() {
-				r.acks = max(r.acks, 1)
-				c.flush(c.host.now())
-			}
-			return n, nil
+			return c.failure("read", os.ErrDeadlineExceeded)
+		case r.read < r.nxt:
+			return nil
 		case r.fin:
-			return 0, io.EOF
+			return io.EOF
 		case c.err != nil:
-			return 0, c.failure("read", c.err)
+			return c.failure("read", c.err)
 		}
+	}
+}
+
+func (c *Conn) updateWindow() {
+	if r := &c.rcv; r.windowUpdateDue() {
+		r.acks = max(r.acks, 1)
+		c.flush(c.host.now())
 	}
 }
 
@@ -211,7 +242,7 @@ func (c *Conn) Close() error {
 		c.readable.setDeadline(time.Time{})
 		c.writable.setDeadline(time.Time{})
 		c.readable.Broadcast()
-		if c.state == connecting || c.state == established && (c.resetOnClose || c.rcv.read < c.rcv.nxt) {
+		if c.state == connecting || c.state == established && (c.resetOnClose || c.rcv.read+c.rcv.lent < c.rcv.nxt) {
 			c.abort(net.ErrClosed)
 		}
 		c.shutdown()

@@ -27,6 +27,7 @@ type receiver struct {
 	sack   bool
 
 	read, nxt int64    // the user has read up to there; all has arrived up to there
+	lent      int64    // bytes after read that the user has borrowed
 	fin       bool     // it has arrived, at nxt
 	ahead     []extent // in the buffer beyond a hole, in order and apart
 	latest    int64    // the offset that came last out of order

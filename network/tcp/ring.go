@@ -7,11 +7,16 @@ type ring struct {
 	bytes []byte
 }
 
-func (r *ring) put(at int64, p []byte) {
+// room is the memory from an offset to where the ring wraps.
+func (r *ring) room(at int64) []byte {
 	if r.bytes == nil {
 		r.bytes = make([]byte, r.size)
 	}
-	if n := copy(r.bytes[at&(r.size-1):], p); n < len(p) {
+	return r.bytes[at&(r.size-1):]
+}
+
+func (r *ring) put(at int64, p []byte) {
+	if n := copy(r.room(at), p); n < len(p) {
 		copy(r.bytes, p[n:])
 	}
 }

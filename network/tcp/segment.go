@@ -114,7 +114,7 @@ func (s *segment) open(f *ether.Frame) bool {
 	ip := head[packet.HeaderSize:]
 	var total int
 	switch kind := be.Uint16(head[12:]); {
-	case kind == packet.TypeIPv4 && ip[0] == 0x45 && be.Uint16(ip[6:])&0x3FFF == 0 && soundIPv4(ip):
+	case kind == packet.TypeIPv4 && ip[0] == 0x45 && be.Uint16(ip[6:])&0x3FFF == 0 && offload.IntactIPv4(ip):
 		total = int(be.Uint16(ip[2:]))
 		s.protocol, s.summed, s.first, s.length = ip[9], ip[12:], ip[ipv4Size:], total-ipv4Size
 		s.setAddresses(ip[12:ipv4Size])
@@ -134,12 +134,6 @@ func (s *segment) open(f *ether.Frame) bool {
 		s.trim(padding)
 	}
 	return true
-}
-
-func soundIPv4(ip []byte) bool {
-	_ = ip[ipv4Size-1]
-	a, b := be.Uint64(ip), be.Uint64(ip[8:])
-	return (a>>32+a&0xFFFFFFFF+b>>32+b&0xFFFFFFFF+uint64(be.Uint32(ip[16:])))%0xFFFF == 0
 }
 
 // trim drops the last n bytes.
@@ -205,6 +199,13 @@ func (s *segment) span() int64 { return int64(s.length) + int64(s.flags&flagFIN)
 
 // copyTo puts n bytes of the payload, after the first skip, into a ring.
 func (s *segment) copyTo(r *ring, at int64, skip, n int) {
+	if to := r.room(at); skip == 0 && n == s.length && n <= len(to) {
+		to = to[copy(to, s.first):]
+		for _, p := range s.rest {
+			to = to[copy(to, p):]
+		}
+		return
+	}
 	for p, i := s.first, 0; ; p, i = s.rest[i], i+1 {
 		if skip < len(p) {
 			part := p[skip:min(len(p), skip+n)]

@@ -261,9 +261,9 @@ func stream(t *testing.T, from, to halfCloser, seed uint64, size int) {
 	}()
 	r, buffer, total := rand.New(rand.NewPCG(seed, 2)), make([]byte, 1<<18), 0
 	for {
-		n, err := to.Read(buffer[:sizeOf(r)])
-		got.Write(buffer[:n])
-		if total += n; err != nil {
+		p, err := read(to, buffer[:sizeOf(r)], seed%4 < 2)
+		got.Write(p)
+		if total += len(p); err != nil {
 			if err != io.EOF {
 				t.Errorf("after %d bytes: %v", total, err)
 			}
@@ -273,6 +273,14 @@ func stream(t *testing.T, from, to halfCloser, seed uint64, size int) {
 	if err := <-done; err != nil || total != size || !bytes.Equal(sent.Sum(nil), got.Sum(nil)) {
 		t.Errorf("%d of %d bytes have arrived, or others: %v", total, size, err)
 	}
+}
+
+func read(from io.Reader, buffer []byte, borrow bool) ([]byte, error) {
+	if c, ok := from.(*Conn); ok && borrow {
+		return c.Borrow()
+	}
+	n, err := from.Read(buffer)
+	return buffer[:n], err
 }
 
 // exchange streams both ways at once.

@@ -1,7 +1,6 @@
 package iscsi
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -103,7 +102,7 @@ func loginAt(ctx context.Context, c *Config, portal string, isid [6]byte) (l *li
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	l = &link{Conn: conn, isid: isid, maxSend: 8192, immediate: 64 << 10, burst: 256 << 10}
-	l.in = pdu.Reader{From: bufio.NewReaderSize(conn, 64<<10), Max: maxReceive}
+	l.in = pdu.Reader{From: conn, Max: maxReceive}
 	next, err = l.login(c)
 	if !stop() && err != nil {
 		if err = ctx.Err(); errors.Is(err, context.DeadlineExceeded) {

@@ -26,6 +26,25 @@ func (d *Disk) updatePaths() {
 	d.wake()
 }
 
+// imbalance is how many more bytes a path may have in flight than an equal one.
+const imbalance = 64 << 10
+
+// leaveToOthers spreads the waiting tasks over the paths, and so over NICs and CPUs: it wakes an equal
+// path that has less to do. s looks again when one of its own commands has ended.
+func (s *session) leaveToOthers(writes func(*session) bool) bool {
+	if s.load < imbalance || s.d.waiting.first == nil {
+		return false
+	}
+	for _, p := range s.d.paths {
+		if o := p.session; o != nil && o.load+imbalance <= s.load && o.resting && o.open && !o.pause && o.rank == s.rank &&
+			o.used < min(o.depth, slots-spareSlots) && int32(o.maxCmdSN-o.cmdSN) >= 0 && writes(o) {
+			o.more.Signal()
+			return true
+		}
+	}
+	return false
+}
+
 // pathsChanged starts or stops the no-path timer.
 func (d failover) pathsChanged() {
 	switch able := d.best < rankUnavailable && d.stalePaths == 0; {

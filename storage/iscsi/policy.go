@@ -56,6 +56,8 @@ func (d failover) next(s *session) *task {
 		return t
 	}
 	switch {
+	case s.leaveToOthers((*session).mayWrite):
+		return nil
 	case !s.mayWrite():
 		return d.waiting.popFirst((*task).reads)
 	case d.stalePaths > 0:

@@ -137,6 +137,8 @@ func (r *Registry) next(s *session) *task {
 	}
 	reads := s.rank == r.d.best
 	switch writes = writes && s.rank == r.bestWrite; {
+	case reads && writes && s.leaveToOthers(r.registered):
+		return nil
 	case reads && writes:
 		return r.d.waiting.pop()
 	case reads:

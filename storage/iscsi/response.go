@@ -38,14 +38,14 @@ func (s *session) handlePDU(h *pdu.Header, data []byte) (ended *task, err error)
 	}
 	t := s.find(tag)
 	if t == nil {
-		return nil, fmt.Errorf("the target answers to task %#x, which it does not have", tag)
+		return nil, unknownTask(tag)
 	}
 	switch op {
 	case pdu.R2T:
 		return nil, s.handleR2T(t, h)
 	case pdu.DataIn:
-		if err := t.receiveData(h.Word(pdu.AtOffset), data); err != nil || h[1]&withStatus == 0 {
-			return nil, err
+		if t.got += uint32(h.Length()); h[1]&withStatus == 0 {
+			return nil, nil
 		}
 		return s.complete(t, h[3], sense{}), nil
 	}
@@ -113,14 +113,20 @@ func (s *session) handleR2T(t *task, h *pdu.Header) error {
 	return nil
 }
 
-// receiveData handles the data of a Data-In PDU.
-func (t *task) receiveData(at uint32, data []byte) error {
-	if t.write || at != t.got || uint32(len(data)) > t.n-t.got {
-		return fmt.Errorf("the target gives %d bytes at %d of a command, where %d of %d have come", len(data), at, t.got, t.n)
+// expectData checks the header of a Data-In PDU, and gives the place for its data.
+func (s *session) expectData(h *pdu.Header) (*cursor, error) {
+	t, at, n := s.find(h.Word(pdu.AtTask)), h.Word(pdu.AtOffset), uint32(h.Length())
+	if t == nil {
+		return nil, unknownTask(h.Word(pdu.AtTask))
 	}
-	t.copyIn(data, at)
-	t.got += uint32(len(data))
-	return nil
+	if t.write || at != t.got || n > t.n-t.got {
+		return nil, fmt.Errorf("the target gives %d bytes at %d of a command, where %d of %d have come", n, at, t.got, t.n)
+	}
+	return &t.cursor, nil
+}
+
+func unknownTask(tag uint32) error {
+	return fmt.Errorf("the target answers to task %#x, which it does not have", tag)
 }
 
 // handleTaskResponse handles the response to ABORT TASK or to a LUN reset.

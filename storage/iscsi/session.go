@@ -26,13 +26,16 @@ type session struct {
 	cleanedUp chan struct{} // closed when its goroutines have ended and its tasks are requeued
 	err       error         // why it has ended
 
-	out          []byte // to be sent next
+	out          []byte        // to be sent next
+	unsealed     []pdu.Segment // of out, whose digests are computed without the lock
+	resting      bool          // the sender waits for more
 	head         pdu.Header
 	internal     list // the initiator's own commands, which go first
 	again        list // a Registry's requests that have begun on this session, and go on there
 	solicited    list // writes with an outstanding R2T
 	tasks        [slots]*task
 	used         int
+	load         int                  // bytes of the tasks
 	tagCounter   uint32               // makes tags unique
 	ready        bool                 // it leads to the right LUN
 	open         bool                 // it takes requests
@@ -95,14 +98,16 @@ func (s *session) fail(err error) {
 func (s *session) read() error {
 	var h pdu.Header
 	for {
-		data, err := s.in.Read(&h)
+		data, err := s.readPDU(&h)
 		if err != nil {
 			return err
 		}
 		s.d.mu.Lock()
 		s.lastReceived, s.pinged = time.Now(), false
 		ended, err := s.handlePDU(&h, data)
-		s.more.Signal()
+		if s.solicited.first != nil || s.internal.first != nil || s.again.first != nil || s.d.waiting.first != nil {
+			s.more.Signal()
+		}
 		s.d.mu.Unlock()
 		if ended != nil {
 			ended.finish(s.d)
@@ -113,19 +118,44 @@ func (s *session) read() error {
 	}
 }
 
+// readPDU reads a PDU. The data of a Data-In goes straight to its task, without the lock: only this
+// goroutine takes a task out of its slot.
+func (s *session) readPDU(h *pdu.Header) (data []byte, err error) {
+	if err := s.in.Header(h); err != nil {
+		return nil, err
+	}
+	if h.Op() != pdu.DataIn {
+		return s.in.Data(h)
+	}
+	s.d.mu.Lock()
+	to, err := s.expectData(h)
+	s.d.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	return nil, s.in.Stream(h, to.write)
+}
+
 // write sends the pending PDUs in batches.
 func (s *session) write() {
 	var sending []byte
+	var unsealed []pdu.Segment
 	for {
 		s.d.mu.Lock()
 		for s.err == nil && !s.fill() {
+			s.resting = true
 			s.more.Wait()
+			s.resting = false
 		}
 		s.out, sending = sending[:0], s.out
+		s.unsealed, unsealed = unsealed[:0], s.unsealed
 		over := s.err != nil
 		s.d.mu.Unlock()
 		if over {
 			return
+		}
+		for _, data := range unsealed {
+			s.dig.End(sending, data)
 		}
 		if _, err := s.Write(sending); err != nil {
 			s.d.mu.Lock()
@@ -172,6 +202,7 @@ func (s *session) sendCommand(t *task) {
 	}
 	t.tag, t.cmdSN, t.sent, t.abortSent = s.newTag(slot), s.cmdSN, time.Now(), false
 	s.tasks[slot], s.used, s.cmdSN = t, s.used+1, s.cmdSN+1
+	s.load += int(t.n)
 	t.effects++
 	const simple, reads, writes = 1, 0x40, 0x20
 	h := &s.head
@@ -189,7 +220,7 @@ func (s *session) sendCommand(t *task) {
 	h.Set(pdu.AtTransfer, t.n)
 	h.Set(pdu.AtCmdSN, t.cmdSN)
 	copy(h[32:], t.cdb[:])
-	t.got, t.r2t = 0, r2t{}
+	t.got, t.r2t, t.cursor = 0, r2t{}, cursor{t.pieces, t.from}
 	s.put(t, now)
 	t.got = uint32(now)
 }
@@ -220,12 +251,11 @@ func (s *session) put(t *task, n int) {
 	h := &s.head
 	h.Set(pdu.AtTask, t.tag)
 	h.Set(pdu.AtExpStatSN, s.statSN)
-	var room []byte
-	s.out, room = s.dig.Begin(s.out, h, n)
-	if n > 0 {
-		t.copyOut(room, t.r2t.from)
+	var data pdu.Segment
+	if s.out, data = s.dig.Begin(s.out, h, n); n > 0 {
+		t.cursor.read(data.In(s.out))
+		s.unsealed = append(s.unsealed, data)
 	}
-	s.out = s.dig.End(s.out, n)
 }
 
 // sendImmediate sends a PDU without data for immediate delivery.
@@ -362,5 +392,5 @@ func (s *session) release(t *task) {
 		s.solicited.take(func(o *task) bool { return o == t })
 	}
 	s.tasks[t.tag&0xff] = nil
-	s.used--
+	s.used, s.load = s.used-1, s.load-int(t.n)
 }

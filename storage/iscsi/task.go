@@ -30,6 +30,7 @@ type task struct {
 	sent       time.Time
 	got        uint32 // bytes that have arrived, or that the target has asked for
 	r2t        r2t
+	cursor     cursor
 	aborted    bool // Abort has selected it
 	abortSent  bool // ABORT TASK was sent for it
 
@@ -155,33 +156,32 @@ func (t *task) send(data []byte) {
 	t.pieces, t.write, t.n = t.list[:], true, uint32(len(data))
 }
 
-// copyOut copies write data, from an offset in the command's data.
-func (t *task) copyOut(to []byte, from uint32) {
-	skip := t.from + uint64(from)
-	for _, p := range t.pieces {
-		if uint64(len(p)) <= skip {
-			skip -= uint64(len(p))
-			continue
-		}
-		n := copy(to, p[skip:])
-		if to, skip = to[n:], 0; len(to) == 0 {
-			return
-		}
+// cursor goes through a command's data, which is transferred in order.
+type cursor struct {
+	pieces [][]byte
+	skip   uint64
+}
+
+// next gives the next bytes, at most n.
+func (c *cursor) next(n int) []byte {
+	for c.skip >= uint64(len(c.pieces[0])) {
+		c.skip, c.pieces = c.skip-uint64(len(c.pieces[0])), c.pieces[1:]
+	}
+	p := c.pieces[0][c.skip:]
+	p = p[:min(n, len(p))]
+	c.skip += uint64(len(p))
+	return p
+}
+
+func (c *cursor) read(to []byte) {
+	for len(to) > 0 {
+		to = to[copy(to, c.next(len(to))):]
 	}
 }
 
-// copyIn copies read data to an offset in the command's data.
-func (t *task) copyIn(data []byte, at uint32) {
-	skip := t.from + uint64(at)
-	for _, p := range t.pieces {
-		if uint64(len(p)) <= skip {
-			skip -= uint64(len(p))
-			continue
-		}
-		n := copy(p[skip:], data)
-		if data, skip = data[n:], 0; len(data) == 0 {
-			return
-		}
+func (c *cursor) write(from []byte) {
+	for len(from) > 0 {
+		from = from[copy(c.next(len(from)), from):]
 	}
 }
 

@@ -14,5 +14,5 @@
 // Sources: NVM Express Base Specification 2.1, NVM Command Set Specification 1.1, NVMe over TCP
 // Transport Specification 1.1.
 //
-// Imports allowed: internal/oplock, storage/block.
+// Imports allowed: internal/inplace, internal/oplock, storage/block.
 package nvmetcp

@@ -1,10 +1,10 @@
 package nvmetcp
 
 import (
-	"bufio"
 	"fmt"
 	"hash/crc32"
-	"io"
+
+	"ringo/internal/inplace"
 )
 
 const receiveBuffer = 64 << 10
@@ -12,14 +12,15 @@ const receiveBuffer = 64 << 10
 // receiver reads the PDUs of a queue.
 type receiver struct {
 	*queue
-	in     *bufio.Reader
-	header [shortHeader]byte
-	digest [digestBytes]byte
+	in      *inplace.Reader
+	header  [shortHeader]byte
+	digest  [digestBytes]byte
+	padding [maxHeader]byte
 }
 
 // receive handles PDUs until the connection fails or the target breaks the protocol.
 func (q *queue) receive() error {
-	r := &receiver{queue: q, in: bufio.NewReaderSize(q.conn, receiveBuffer)}
+	r := &receiver{queue: q, in: inplace.NewReader(q.conn, receiveBuffer)}
 	for {
 		if err := r.pdu(); err != nil {
 			return err
@@ -29,7 +30,7 @@ func (q *queue) receive() error {
 
 func (r *receiver) pdu() error {
 	h := r.header[:]
-	if _, err := io.ReadFull(r.in, h); err != nil {
+	if err := r.in.Fill(h); err != nil {
 		return err
 	}
 	kind, flags, total := h[0], h[1], le.Uint32(h[4:])
@@ -61,7 +62,7 @@ func (r *receiver) pdu() error {
 
 // verify reads a digest and compares it.
 func (r *receiver) verify(sum uint32) error {
-	if _, err := io.ReadFull(r.in, r.digest[:]); err != nil {
+	if err := r.in.Fill(r.digest[:]); err != nil {
 		return err
 	}
 	if le.Uint32(r.digest[:]) != sum {
@@ -150,7 +151,7 @@ func (r *receiver) data(read, total uint32) error {
 	if err != nil {
 		return err
 	}
-	if _, err := r.in.Discard(int(start - read)); err != nil {
+	if err := r.in.Fill(r.padding[:start-read]); err != nil {
 		return err
 	}
 	if err := r.fill(&c.rest, int(n)); err != nil || flags&flagSuccess == 0 {
@@ -163,21 +164,16 @@ func (r *receiver) data(read, total uint32) error {
 func (r *receiver) fill(to *cursor, n int) error {
 	var sum uint32
 	for n > 0 {
-		if !r.digests {
-			got, err := io.ReadFull(r.in, to.take(n))
-			if n -= got; err != nil {
-				return err
-			}
-			continue
-		}
-		if _, err := r.in.Peek(1); err != nil {
+		p, err := r.in.Take(n)
+		if err != nil {
 			return err
 		}
-		p := to.take(min(n, r.in.Buffered()))
-		b, _ := r.in.Peek(len(p)) // they are buffered
-		sum = crc32.Update(sum, castagnoli, b)
-		n -= copy(p, b)
-		_, _ = r.in.Discard(len(p))
+		if n -= len(p); r.digests {
+			sum = crc32.Update(sum, castagnoli, p)
+		}
+		for len(p) > 0 {
+			p = p[copy(to.take(len(p)), p):]
+		}
 	}
 	if !r.digests {
 		return nil

@@ -3,5 +3,5 @@
 //
 // Sources: RFC 7143 (iSCSI), RFC 1994 (CHAP).
 //
-// Imports allowed: none.
+// Imports allowed: internal/inplace.
 package pdu

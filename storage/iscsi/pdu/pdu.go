@@ -3,9 +3,8 @@ package pdu
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
-	"io"
+	"slices"
 )
 
 // Op is the kind of a PDU: its opcode without the bit for immediate delivery.
@@ -84,116 +83,45 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Digests says which parts of PDUs carry a CRC-32C.
 type Digests struct{ Header, Data bool }
 
-// Begin appends a PDU's header to out, and returns room for n bytes of data. End must follow when
-// that is filled.
-func (d Digests) Begin(out []byte, h *Header, n int) (all, room []byte) {
+// Begin appends a PDU to out, with room for n bytes of data. End must follow when that is filled.
+func (d Digests) Begin(out []byte, h *Header, n int) (all []byte, data Segment) {
 	h[4], h[5], h[6], h[7] = 0, byte(n>>16), byte(n>>8), byte(n)
 	out = append(out, h[:]...)
 	if d.Header {
 		out = binary.LittleEndian.AppendUint32(out, crc32.Checksum(h[:], castagnoli))
 	}
-	from := len(out)
-	for need := padded(n); need > 0; {
-		step := min(need, len(blank))
-		out = append(out, blank[:step]...)
-		need -= step
+	if n == 0 {
+		return out, Segment{}
 	}
-	return out, out[from : from+n]
+	data = Segment{len(out), n}
+	size := padded(n)
+	if d.Data {
+		size += 4
+	}
+	out = slices.Grow(out, size)[:len(out)+size]
+	clear(out[data.At+n : data.At+padded(n)])
+	return out, data
 }
 
-var blank [4096]byte
+// Segment is the place of a PDU's data in a buffer.
+type Segment struct{ At, Length int }
 
-// End appends the digest of the last n bytes of data.
-func (d Digests) End(out []byte, n int) []byte {
-	if !d.Data || n == 0 {
-		return out
+// In gives the data.
+func (s Segment) In(out []byte) []byte { return out[s.At:][:s.Length] }
+
+// End writes the digest of a PDU's data.
+func (d Digests) End(out []byte, data Segment) {
+	if end := data.At + padded(data.Length); d.Data && data.Length > 0 {
+		binary.LittleEndian.PutUint32(out[end:], crc32.Checksum(out[data.At:end], castagnoli))
 	}
-	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out[len(out)-padded(n):], castagnoli))
 }
 
 // Append adds a whole PDU to out.
 func (d Digests) Append(out []byte, h *Header, data []byte) []byte {
 	out, room := d.Begin(out, h, len(data))
-	copy(room, data)
-	return d.End(out, len(data))
+	copy(room.In(out), data)
+	d.End(out, room)
+	return out
 }
 
 func padded(n int) int { return (n + 3) &^ 3 }
-
-// Reader reads PDUs from a connection. The data is valid until the next Read.
-type Reader struct {
-	From    io.Reader
-	Digests Digests
-	Max     int // longest data segment that is taken
-	buf     []byte
-	tail    [4]byte
-}
-
-// Read takes the next PDU.
-func (r *Reader) Read(h *Header) (data []byte, err error) {
-	if _, err := io.ReadFull(r.From, h[:]); err != nil {
-		return nil, err
-	}
-	sum := crc32.Checksum(h[:], castagnoli)
-	if extra := int(h[4]) * 4; extra > 0 {
-		b, err := r.take(extra)
-		if err != nil {
-			return nil, err
-		}
-		sum = crc32.Update(sum, castagnoli, b)
-	}
-	if r.Digests.Header {
-		if err := r.check(sum); err != nil {
-			return nil, fmt.Errorf("header: %w", err)
-		}
-	}
-	n := h.Length()
-	if n == 0 {
-		return nil, nil
-	}
-	if n > r.Max {
-		return nil, fmt.Errorf("a PDU of kind %#x has %d bytes of data, where %d are agreed on", uint8(h.Op()), n, r.Max)
-	}
-	if data, err = r.take(padded(n)); err != nil {
-		return nil, err
-	}
-	if r.Digests.Data {
-		if err := r.check(crc32.Checksum(data, castagnoli)); err != nil {
-			return nil, fmt.Errorf("data: %w", err)
-		}
-	}
-	return data[:n], nil
-}
-
-// take reads n bytes into the reader's own memory, which grows as they arrive.
-func (r *Reader) take(n int) ([]byte, error) {
-	for have := 0; have < n; {
-		step := min(n-have, max(64<<10, len(r.buf)-have))
-		if need := have + step; need > len(r.buf) {
-			r.buf = append(r.buf, make([]byte, need-len(r.buf))...)
-		}
-		if _, err := io.ReadFull(r.From, r.buf[have:have+step]); err != nil {
-			return nil, noEnd(err)
-		}
-		have += step
-	}
-	return r.buf[:n], nil
-}
-
-func (r *Reader) check(want uint32) error {
-	if _, err := io.ReadFull(r.From, r.tail[:]); err != nil {
-		return noEnd(err)
-	}
-	if binary.LittleEndian.Uint32(r.tail[:]) != want {
-		return ErrDigest
-	}
-	return nil
-}
-
-// noEnd turns EOF inside a PDU into io.ErrUnexpectedEOF.
-func noEnd(err error) error {
-	if errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
-	}
-	return err
-}
