@@ -8,14 +8,18 @@ import (
 	"ringo/network/packet"
 )
 
+// Announce tells the switches outside of all addresses inside.
+func (s *Switch) Announce() { s.announce(nil) }
+
 // announce tells the switches outside that the addresses of a port, or of all, are
-// behind the active uplink now. They learn it from any frame; this one is what
+// behind the active uplinks now. They learn it from any frame; this one is what
 // other hypervisors send too, a RARP request, which no host answers.
 func (s *Switch) announce(only *Port) {
-	o := s.outside.outlet.Load()
-	if o == nil {
+	members := s.bond.Load().members
+	if len(members) == 0 {
 		return
 	}
+	u := members[0]
 	var frames []ether.Frame
 	for _, k := range s.inside(only) {
 		id, m := k.split()
@@ -26,12 +30,12 @@ func (s *Switch) announce(only *Port) {
 		frames = append(frames, ether.Frame{Pieces: [][]byte{data}, Len: len(data)})
 	}
 	for batch := range slices.Chunk(frames, 64) {
-		r := offload.Result{Frames: uint64(o.Send(batch))}
+		r := offload.Result{Frames: uint64(u.outlet.Send(batch))}
 		for _, f := range batch[:r.Frames] {
 			r.Bytes += uint64(f.Len)
 		}
 		r.NoRoom = uint64(len(batch)) - r.Frames
-		s.outside.received.took(r)
+		u.received.took(r)
 	}
 }
 

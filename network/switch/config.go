@@ -17,6 +17,10 @@ type Config struct {
 	Now func() time.Duration
 	// UplinkVLAN is the VLAN of frames that are outside without a tag.
 	UplinkVLAN uint16
+	// Aggregate: uplinks are Blocked until SetUses says otherwise. Without it they are Backup.
+	Aggregate bool
+	// Hash spreads flows over the uplinks that are Distributing.
+	Hash ether.Layers
 }
 
 // PortConfig says what a port may do. The zero value may do everything.

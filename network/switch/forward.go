@@ -20,10 +20,19 @@ type work struct {
 
 	to    *Port // whose frames are in batch
 	batch offload.Batch
+
+	bond  *bond   // once a frame has gone outside
+	lanes []*lane // by the index of the bond's members
 }
 
-// forward takes frames from a port to where they belong.
-func (s *Switch) forward(from *Port, frames []ether.Frame) {
+// lane gathers the frames for one uplink, so that mixed flows still leave in one call each.
+type lane struct {
+	begun bool
+	batch offload.Batch
+}
+
+// forward takes frames from a port to where they belong, and counts them in sent.
+func (s *Switch) forward(from *Port, sent *flow, frames []ether.Frame) {
 	w := s.works.Get().(*work)
 	w.sw, w.from, w.now = s, from, never
 	count, bytes := 0, 0
@@ -33,15 +42,16 @@ func (s *Switch) forward(from *Port, frames []ether.Frame) {
 			f, n = w.merger.Next(frames)
 		}
 		if why := w.frame(f); why != passed {
-			from.sent.drops[why].Add(uint64(n))
+			sent.drops[why].Add(uint64(n))
 		} else {
 			count, bytes = count+n, bytes+f.Len+(n-1)*int(f.HeaderLen)
 		}
 		frames = frames[n:]
 	}
 	w.end()
-	from.sent.frames.Add(uint64(count))
-	from.sent.bytes.Add(uint64(bytes))
+	w.endLanes()
+	sent.frames.Add(uint64(count))
+	sent.bytes.Add(uint64(bytes))
 	w.from = nil
 	s.works.Put(w)
 }
@@ -132,6 +142,10 @@ func (p *Port) reaches(to *Port) bool {
 
 // give puts the packet into the batch for a port.
 func (w *work) give(to *Port) {
+	if to == w.sw.outside {
+		w.giveOutside()
+		return
+	}
 	if w.to != to && !w.begin(to) {
 		to.received.drops[NoReceiver].Add(1)
 		return
@@ -163,4 +177,43 @@ func (w *work) end() {
 		w.to.received.took(w.batch.End())
 		w.to = nil
 	}
+}
+
+// giveOutside puts the packet into the batch for the uplink that has its flow.
+func (w *work) giveOutside() {
+	outside := w.sw.outside
+	if w.bond == nil {
+		w.bond = w.sw.bond.Load()
+		for len(w.lanes) < len(w.bond.members) {
+			w.lanes = append(w.lanes, new(lane))
+		}
+	}
+	if len(w.bond.members) == 0 {
+		outside.received.drops[NoReceiver].Add(1)
+		return
+	}
+	i := w.bond.member(w.sw.config.Hash, w.packet.Head)
+	u, l := w.bond.members[i], w.lanes[i]
+	if !l.begun {
+		l.begun = true
+		l.batch.Begin(u.outlet)
+	}
+	outside.vlans.give(&w.packet, w.vlan, w.priority)
+	if l.batch.Add(&w.packet) != nil {
+		u.received.drops[TooLarge].Add(1)
+	}
+}
+
+// endLanes hands the uplinks their frames.
+func (w *work) endLanes() {
+	if w.bond == nil {
+		return
+	}
+	for i, u := range w.bond.members {
+		if l := w.lanes[i]; l.begun {
+			l.begun = false
+			u.received.took(l.batch.End())
+		}
+	}
+	w.bond = nil
 }

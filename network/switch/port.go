@@ -40,7 +40,7 @@ func (p *Port) Send(batch []ether.Frame) int {
 		p.sent.drops[NoReceiver].Add(uint64(len(batch)))
 		return len(batch)
 	}
-	p.sw.forward(p, batch)
+	p.sw.forward(p, &p.sent, batch)
 	return len(batch)
 }
 

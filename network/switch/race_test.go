@@ -43,9 +43,7 @@ func TestChangesWhileOthersSend(t *testing.T) {
 	s, err := New(Config{})
 	require.NoError(t, err)
 	cards := [2]*card{newCard(true), newCard(true)}
-	for _, c := range cards {
-		s.AddUplink(c)
-	}
+	uplinks := [2]*Uplink{s.AddUplink(cards[0]), s.AddUplink(cards[1])}
 	var senders, changes sync.WaitGroup
 	stop := make(chan struct{})
 	for n := range byte(3) {
@@ -82,6 +80,7 @@ func TestChangesWhileOthersSend(t *testing.T) {
 	changes.Go(func() {
 		for i := range 200 {
 			cards[i%2].set(i%4 < 2)
+			s.SetUses(map[*Uplink]Use{uplinks[i%2]: Use(i / 8 % 4)})
 			cards[i%2].arrive(hello(mac(100), ether.Broadcast))
 			cards[i%2].Take()
 		}

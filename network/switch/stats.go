@@ -20,7 +20,7 @@ const (
 	SpoofedAddress // an IP address that is not the port's, or a router's word
 	OverRate       // above the port's rate
 	Unreachable    // for a port that the sender may not reach, or the sender itself
-	Inactive       // came in by an uplink that is not the active one
+	Inactive       // came in by an uplink that is not in use
 	// By what the receiver is.
 	NoRoom     // it did not take the frame
 	NoReceiver // nobody is connected, or the port is down
@@ -58,6 +58,19 @@ func (f *Flow) Dropped() uint64 {
 // uncut count once.
 type Stats struct {
 	Sent, Received Flow
+}
+
+func (s *Stats) add(o Stats) {
+	s.Sent.add(&o.Sent)
+	s.Received.add(&o.Received)
+}
+
+func (f *Flow) add(o *Flow) {
+	f.Frames += o.Frames
+	f.Bytes += o.Bytes
+	for i, n := range o.Drops {
+		f.Drops[i] += n
+	}
 }
 
 // flow is a Flow that many count in. The padding keeps what senders write apart

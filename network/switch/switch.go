@@ -18,9 +18,10 @@ type Switch struct {
 	works  sync.Pool               // of *work
 
 	outside *Port // all uplinks together; they share what is known of the outside
-	active  atomic.Pointer[Uplink]
-	choice  sync.Mutex // guards uplinks and the choice of the active one
+	bond    atomic.Pointer[bond]
+	choice  sync.Mutex // guards uplinks, their use, removed, and changes of bond
 	uplinks []*Uplink
+	removed Stats // of former uplinks
 
 	mu sync.Mutex // for changes of ports and table, and of what ports are up
 }
@@ -37,6 +38,7 @@ func New(c Config) (*Switch, error) {
 	s.outside = &Port{sw: s, config: PortConfig{Name: "uplink"}, vlans: allVLANs(c.UplinkVLAN), mayLearn: uplinkLearn}
 	s.outside.up.Store(true)
 	s.ports.Store(&[]*Port{s.outside})
+	s.bond.Store(new(bond))
 	return s, nil
 }
 
