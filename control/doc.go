@@ -17,6 +17,6 @@
 // config/settings, control/event, control/fault, control/load, control/rolling, control/task,
 // control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/oplock, internal/wait,
 // memory/backing, memory/budget, network/switch, node, node/admission, node/diskmove, node/errdefs,
-// node/health, node/log, node/migration, node/snapshot, node/store, node/vm, storage/block,
-// storage/catalog, storage/clusterpool, storage/medium.
+// node/health, node/log, node/migration, node/network, node/snapshot, node/store, node/vm,
+// storage/block, storage/catalog, storage/clusterpool, storage/medium.
 package control

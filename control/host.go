@@ -13,7 +13,6 @@ import (
 	"ringo/control/load"
 	"ringo/control/volume"
 	"ringo/hv"
-	vswitch "ringo/network/switch"
 	"ringo/node/admission"
 	"ringo/node/health"
 	"ringo/node/log"
@@ -98,7 +97,7 @@ func (h *Host) notReady() bool {
 	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy()
 }
 
-// Problems are those of memory, storage and cluster.
+// Problems are those of memory, storage, bonds and cluster.
 func (h *Host) Problems() []health.Problem {
 	all := h.node.Problems()
 	if m := h.member; m != nil {
@@ -159,14 +158,7 @@ func (h *Host) NICs() (all []v1.NIC) {
 // Networks lists the switches and their ports.
 func (h *Host) Networks() (all []v1.Network) {
 	for _, n := range h.node.Networks.List() {
-		x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Uplinks...), Outside: traffic(n.UplinkStats()), Ports: []v1.Port{}}
-		for _, a := range n.Addresses() {
-			x.Addresses = append(x.Addresses, a.String())
-		}
-		for _, p := range n.Ports() {
-			x.Ports = append(x.Ports, v1.Port{Name: p.Name(), Up: p.Up(), Traffic: traffic(p.Stats())})
-		}
-		all = append(all, x)
+		all = append(all, DescribeNetwork(n))
 	}
 	return all
 }
@@ -187,13 +179,6 @@ func (h *Host) Links() (all []v1.Link) {
 		all = append(all, x)
 	}
 	return all
-}
-
-func traffic(s vswitch.Stats) v1.Traffic {
-	return v1.Traffic{
-		Sent: s.Sent.Frames, BytesSent: s.Sent.Bytes, Received: s.Received.Frames, BytesReceived: s.Received.Bytes,
-		Dropped: s.Sent.Dropped() + s.Received.Dropped(),
-	}
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

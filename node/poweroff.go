@@ -47,6 +47,7 @@ func (n *Node) OnClose(f func()) {
 }
 
 func (n *Node) closeStorage() {
+	defer n.Networks.Close() // last: a SAN may be behind a bond
 	n.mu.Lock()
 	closers := n.closers
 	n.closers = nil

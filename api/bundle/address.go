@@ -130,10 +130,7 @@ func (f field) unicastAddresses(limit int) (all []netip.Addr) {
 
 // checkOwn reports conflicts among a network's keys. lines has the keys that are present.
 func (f field) checkOwn(n *Network, lines map[string]int) {
-	say := func(key string, format string, args ...any) {
-		p := &Problem{Line: lines[key], Key: joinKey(f.key, key), Err: ErrValue, Msg: fmt.Sprintf(format, args...)}
-		f.d.problems = append(f.d.problems, p)
-	}
+	say := func(key string, format string, args ...any) { f.badKey(lines, key, format, args...) }
 	if !n.Own.Any() && lines["addresses"] == 0 {
 		for _, k := range []string{"gateway", "dns", "vlan"} {
 			if lines[k] != 0 {

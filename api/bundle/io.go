@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -81,6 +82,7 @@ type NIC struct {
 type Network struct {
 	Name    string
 	Uplinks []string // NICs of the machine, the preferred one first
+	Bond    Bond
 	MTU     int
 	Own     Own
 	Roles   []Role // what it is used for; none given: see Has
@@ -154,7 +156,7 @@ var networkKeys = slices.Concat([]key[Network]{
 		}
 	}},
 	{"mtu", func(f field, n *Network) { n.MTU = f.integer(MinMTU, MaxMTU) }},
-}, ownKeys)
+}, bondKeys, ownKeys)
 
 var poolKeys = []key[Pool]{
 	{"name", func(f field, p *Pool) { p.Name = f.word(63) }},
@@ -284,7 +286,17 @@ func unique[T any](f field, limit int, keys []key[T], blank T, required []string
 }
 
 func (f field) networks() []Network {
-	return unique(f, MaxNetworks, networkKeys, Network{MTU: 1500}, []string{"name"}, func(n *Network) string { return n.Name }, field.checkOwn)
+	return unique(f, MaxNetworks, networkKeys, Network{MTU: 1500}, []string{"name"}, func(n *Network) string { return n.Name }, field.checkNetwork)
+}
+
+func (f field) checkNetwork(n *Network, lines map[string]int) {
+	f.checkBond(n, lines)
+	f.checkOwn(n, lines)
+}
+
+// badKey reports a problem with one key of a mapping.
+func (f field) badKey(lines map[string]int, key, format string, args ...any) {
+	f.d.problems = append(f.d.problems, &Problem{Line: lines[key], Key: joinKey(f.key, key), Err: ErrValue, Msg: fmt.Sprintf(format, args...)})
 }
 
 func (f field) pools() []Pool {

@@ -12,7 +12,7 @@ import (
 func TestDisksAndNetworks(t *testing.T) {
 	b, err := Parse(archiveOf(t, `
 networks:
-  - {name: lan, uplinks: [eth1, eth0], mtu: 9000}
+  - {name: lan, uplinks: [eth1, eth0], mtu: 9000, bond: lacp, lacp-rate: fast, bond-hash: layer2+3}
   - name: inside
 pools:
   - {name: main, device: nvme0n1p2}
@@ -30,7 +30,7 @@ vms:
       - {network: inside, addresses: [10.0.0.7, "10.1.2.3/24", "fd00::1"], isolated: true, rate: 10M}
 `))
 	require.NoError(t, err)
-	require.Equal(t, []Network{{Name: "lan", Uplinks: []string{"eth1", "eth0"}, MTU: 9000}, {Name: "inside", MTU: 1500}}, b.Networks)
+	require.Equal(t, []Network{{Name: "lan", Uplinks: []string{"eth1", "eth0"}, MTU: 9000, Bond: Bond{BondLACP, LACPFast, HashLayer23}}, {Name: "inside", MTU: 1500}}, b.Networks)
 	require.Equal(t, []Pool{{"main", "nvme0n1p2"}}, b.Pools)
 	v := b.VMs[0]
 	require.Equal(t, "ringo-2", v.Machine)
@@ -71,6 +71,10 @@ func TestProblemsOfDisksAndNetworks(t *testing.T) {
 		{"network twice", "networks: [{name: n}, {name: n}]", "networks[1].name: given twice", ErrDuplicate},
 		{"nameless network", "networks: [{mtu: 1500}]", "networks[0].name: missing key", ErrMissing},
 		{"pool on nothing", "pools: [{name: a}]", "pools[0].device: missing key: it needs name and device", ErrMissing},
+		{"static bond", "networks: [{name: n, bond: balance-xor}]", `networks[0].bond: bad value: found "balance-xor", expected one of active-backup, lacp`, ErrValue},
+		{"bond of nothing", "networks: [{name: n, bond: lacp}]", "networks[0].bond: bad value: LACP needs NICs", ErrValue},
+		{"rate without LACP", "networks: [{name: n, lacp-rate: fast}]", "networks[0].lacp-rate: bad value: it is only for LACP", ErrValue},
+		{"hash without LACP", "networks: [{name: n, bond: active-backup, bond-hash: layer2}]", "networks[0].bond-hash: bad value: it is only for LACP", ErrValue},
 		{"jumbo", "networks: [{name: n, mtu: 64000}]", "expected a number from 1280 to 9000", ErrValue},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -37,6 +37,9 @@ networks:
   - name: lan
     uplinks: [eth0, eth1]
     mtu: 9000
+    bond: lacp
+    lacp-rate: fast
+    bond-hash: layer2+3
     addresses: [dhcp, 192.168.1.5/24]
     gateway: 192.168.1.1
     dns: [192.168.1.1, 192.168.1.2]

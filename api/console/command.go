@@ -34,6 +34,7 @@ const (
 	argOther argKind = iota
 	argVM
 	argCommand
+	argNetwork
 	argPool
 	argVolume
 	argTrashed // a volume in the trash

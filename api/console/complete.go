@@ -56,6 +56,10 @@ func (k *Console) values(kind argKind) (all []string) {
 		for _, v := range k.cfg.Node.VMs.List() {
 			all = append(all, v.Name())
 		}
+	case argNetwork:
+		for _, w := range k.cfg.Node.Networks.List() {
+			all = append(all, w.Name)
+		}
 	case argPool:
 		for _, p := range k.cfg.Control.Volumes.Pools() {
 			all = append(all, p.Name)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"ringo/api/facts"
+	"ringo/control"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 )
@@ -18,6 +20,7 @@ var hardwareCommands = []command{
 	{name: "nic list", help: "lists the machine's NICs", run: listNICs},
 	{name: "nic neighbours", help: "lists the switches and ports that the cables lead to", run: listNeighbours},
 	{name: "net list", help: "lists the networks and who is plugged into them", run: listNetworks},
+	{name: "net show", args: []arg{{"NAME", argNetwork}}, required: 1, help: "shows a network with its bond and the state of each uplink", run: showNetwork},
 	{name: "pool list", help: "lists the storage pools", run: listPools},
 	{name: "pool show", args: []arg{{"NAME", argPool}}, required: 1, help: "shows a pool with its LUNs, routes and degraded volumes", run: showPool},
 	{name: "pool check", args: []arg{{"NAME", argPool}, {"data", argOther}}, required: 1,
@@ -147,4 +150,14 @@ func listNetworks(_ context.Context, k *Console, _ []string) (result, error) {
 			}
 		}
 	})}, nil
+}
+
+func showNetwork(_ context.Context, k *Console, args []string) (result, error) {
+	for _, n := range k.cfg.Node.Networks.List() {
+		if n.Name == args[0] {
+			x := control.DescribeNetwork(n)
+			return factTable(func(w facts.Writer) { w.Network(&x) }), nil
+		}
+	}
+	return result{}, fmt.Errorf("there is no network %q; net list shows them", args[0])
 }

@@ -1,5 +1,5 @@
-// Package facts describes pools, volumes and dynamic memory in words, as rows of a label and a text.
-// ringoctl and the console both print them.
+// Package facts describes pools, volumes, networks and dynamic memory in words, as rows of a label
+// and a text. ringoctl and the console both print them.
 //
 // Imports allowed: api/v1.
 package facts

@@ -41,7 +41,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	e.value("ringo_uptime_seconds", n.Uptime)
 	e.metric("ringo_healthy", "gauge", "1 if there are no problems.")
 	e.value("ringo_healthy", oneIf(n.Health.OK))
-	e.metric("ringo_problems", "gauge", "Problems of memory, storage and cluster, by kind.")
+	e.metric("ringo_problems", "gauge", "Problems of memory, storage, bonds and cluster, by kind.")
 	count := map[health.Kind]float64{}
 	for _, p := range s.control.Host.Problems() {
 		count[p.Kind]++
@@ -58,10 +58,12 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	s.vmMetrics(&e)
 	s.poolMetrics(&e)
 	e.metric("ringo_network_bytes_total", "counter", "Bytes through the uplinks of a network.")
-	for _, x := range s.control.Host.Networks() {
+	networks := s.control.Host.Networks()
+	for _, x := range networks {
 		e.value("ringo_network_bytes_total", float64(x.Outside.BytesSent), "network", x.Name, "way", "sent")
 		e.value("ringo_network_bytes_total", float64(x.Outside.BytesReceived), "network", x.Name, "way", "received")
 	}
+	bondMetrics(&e, networks)
 	s.linkMetrics(&e)
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	_, _ = w.Write([]byte(e.String()))

@@ -31,6 +31,32 @@ type Network struct {
 	Ports   []Port   `json:"ports"`
 	// Addresses are those that the node has now, however it got them.
 	Addresses []string `json:"addresses,omitempty" doc:"the node's own, with their network's length"`
+	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks"`
+}
+
+// Bond is how a network uses its uplinks.
+type Bond struct {
+	Mode     string       `json:"mode" doc:"active-backup or lacp"`
+	LACPRate string       `json:"lacp-rate,omitempty" doc:"slow or fast"`
+	Hash     string       `json:"hash,omitempty" doc:"layer2, layer2+3 or layer3+4"`
+	Fallback bool         `json:"fallback,omitempty" doc:"no LACP partner answers, and the bond works as active-backup"`
+	Members  []BondMember `json:"members"`
+}
+
+// BondMember is an uplink of a network.
+type BondMember struct {
+	NIC     string       `json:"nic"`
+	State   string       `json:"state" doc:"active, standby or down; with LACP also negotiating, no-partner or looped"`
+	Partner *LACPPartner `json:"partner,omitempty" doc:"the sender of the LACPDUs that arrive"`
+	Traffic Traffic      `json:"traffic" doc:"sent is what has left the node"`
+}
+
+// LACPPartner is the port at the other end of an uplink.
+type LACPPartner struct {
+	System string   `json:"system" doc:"a MAC address"`
+	Key    int      `json:"key" doc:"the same for the ports of one port channel"`
+	Port   int      `json:"port"`
+	Flags  []string `json:"flags,omitempty" doc:"active, fast, aggregatable, in-sync, collecting, distributing, defaulted, expired"`
 }
 
 // Port is where something is plugged into a network.

@@ -17,8 +17,11 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/internal/browser"
+	"ringo/network/ether"
+	"ringo/network/nettest"
 	"ringo/node"
 	"ringo/node/errdefs"
+	"ringo/node/network"
 	"ringo/node/nodetest"
 	"ringo/node/store"
 )
@@ -28,7 +31,7 @@ node: {name: office}
 pools:
   - {name: main, device: sda}
 networks:
-  - {name: lan}
+  - {name: lan, uplinks: [eth0], bond: lacp}
 vms:
   - name: demo
     memory: 8M
@@ -43,7 +46,13 @@ vms:
 // administrator.
 func site(t *testing.T) (n *node.Node, address, password string) {
 	m := nodetest.NewMachine(t, 64<<20)
-	n, err := m.NewNode(t, config)
+	link, far := nettest.Cable()
+	m.Host.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 0, 0, 0, 0, 1}, Link: link}}
+	partner := nodetest.NewMachine(t, 1<<20)
+	partner.Host.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 0, 0, 0, 0, 2}, Link: far}}
+	_, err := partner.NewNode(t, "networks: [{name: lan, uplinks: [eth0], bond: lacp}]")
+	require.NoError(t, err)
+	n, err = m.NewNode(t, config)
 	require.ErrorContains(t, err, "pool create main")
 	p, err := n.Pools.Find("main")
 	require.NoError(t, err)
@@ -156,6 +165,8 @@ func TestPage(t *testing.T) {
 	p.See("shop-disk")
 	p.Click("Network")
 	p.See("demo")
+	p.See("Bond: LACP at the slow rate, hashed by layer3+4.")
+	p.See("02:00:00:00:00:02, key 1, port 1")
 	p.Click("Log")
 	p.See("ann has logged in")
 	p.Click("Node")

@@ -129,12 +129,9 @@ func (h *hardware) closeDisks() {
 	}
 }
 
-// linkTime is how long link negotiation may take after a start.
-const linkTime = 30 * time.Second
-
-// warnLinkDown warns of networks none of whose uplinks has a link after linkTime.
+// warnLinkDown warns of networks none of whose uplinks has a link after network.LinkTime.
 func warnLinkDown(n *node.Node) {
-	time.Sleep(linkTime)
+	time.Sleep(network.LinkTime)
 	for _, name := range n.Networks.Linkless() {
 		n.Log.Warnf("network %s reaches nobody outside: none of its NICs has a link. Look at the cable and the switch; nic list shows them", name)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -90,7 +91,7 @@ func upDown(up bool) string {
 }
 
 func (r *remote) netCommands() *cobra.Command {
-	return group("net", "list the networks", &cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
+	return group("net", "list and show the networks", &cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			all, err := c.Node().Networks(cmd.Context())
 			if err != nil {
@@ -105,7 +106,21 @@ func (r *remote) netCommands() *cobra.Command {
 					}
 				}
 			})
-		})})
+		})},
+		&cobra.Command{Use: "show NAME", Short: "show a network with its bond and the state of each uplink", Args: exactly(1), RunE: r.on(r.showNetwork)})
+}
+
+func (r *remote) showNetwork(cmd *cobra.Command, c *client.Client, args []string) error {
+	all, err := c.Node().Networks(cmd.Context())
+	if err != nil {
+		return err
+	}
+	for _, n := range all {
+		if n.Name == args[0] {
+			return r.show(cmd, n, func(row func(...any)) { factRows(row).Network(&n) })
+		}
+	}
+	return &v1.Error{Status: http.StatusNotFound, Found: fmt.Sprintf("there is no network %q", args[0]), Do: "ringoctl net list shows them"}
 }
 
 func (r *remote) fileCommands() *cobra.Command {

@@ -28,12 +28,13 @@ const (
 	MemoryWait      Kind = "memory-wait"
 	Swap            Kind = "swap"
 	Failover        Kind = "failover"
+	Bond            Kind = "bond"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
 		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites,
-		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover,
+		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond,
 	}
 }

@@ -7,25 +7,18 @@ import (
 	"ringo/network/lldp"
 )
 
-// startLLDP runs an LLDP agent on each uplink of a network.
+func (m *Manager) newAgent(w *Network, u *uplink) *lldp.Agent {
+	return lldp.New(lldp.Config{MAC: u.nic.MAC, Send: u.Emit, Self: func() *lldp.Self { return m.self(w, u.nic.Name) }})
+}
+
+// startLLDP runs the LLDP agent of each uplink of a network.
 func (m *Manager) startLLDP(w *Network) {
-	agents := map[string]*lldp.Agent{}
-	for i, name := range w.Uplinks {
-		nic, err := findNIC(m.nics, name)
-		if err != nil {
-			continue // newNetworks has said so
-		}
-		a := lldp.New(lldp.Config{MAC: nic.MAC, Send: w.links[i].Emit, Self: func() *lldp.Self { return m.self(w, name) }})
-		w.links[i].OnReserved(a.Receive)
-		agents[name] = a
+	for _, u := range w.links {
 		go func() {
-			defer m.env.Log.Recover("LLDP at " + name)
-			a.Run(m.env.Life)
+			defer m.env.Log.Recover("LLDP at " + u.nic.Name)
+			u.agent.Run(m.env.Life)
 		}()
 	}
-	m.mu.Lock()
-	w.agents = agents
-	m.mu.Unlock()
 }
 
 // self is what the node advertises on a NIC; nil if LLDP is off.
@@ -43,17 +36,10 @@ func (m *Manager) self(w *Network, nic string) *lldp.Self {
 
 // Neighbours are the LLDP neighbours of a NIC.
 func (m *Manager) Neighbours(nic string) []lldp.Neighbour {
-	m.mu.Lock()
-	networks := slices.Clone(m.networks)
-	var a *lldp.Agent
-	for _, w := range networks {
-		if x := w.agents[nic]; x != nil {
-			a = x
+	for _, w := range m.List() {
+		if i := slices.Index(w.Uplinks, nic); i >= 0 {
+			return w.links[i].agent.Neighbours()
 		}
 	}
-	m.mu.Unlock()
-	if a == nil {
-		return nil
-	}
-	return a.Neighbours()
+	return nil
 }

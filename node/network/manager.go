@@ -26,13 +26,23 @@ type Manager struct {
 	env  Env
 	nics []NIC // only Load replaces them
 
+	open  context.Context // ends by Close
+	close context.CancelFunc
+
 	mu        sync.Mutex
 	networks  []*Network
 	listeners []*listener
 }
 
 // NewManager makes a manager without networks.
-func NewManager(env Env) *Manager { return &Manager{env: env, nics: env.NICs} }
+func NewManager(env Env) *Manager {
+	m := &Manager{env: env, nics: env.NICs}
+	m.open, m.close = context.WithCancel(context.Background())
+	return m
+}
+
+// Close ends LACP. That outlasts Env.Life, because VMs need their bonds while they shut down.
+func (m *Manager) Close() { m.close() }
 
 // Load gives the NICs the names that the inventory remembers, and makes the first networks. The
 // error says what was left out.
@@ -51,6 +61,7 @@ func (m *Manager) Add(list []bundle.Network) error {
 
 func (m *Manager) start(networks []*Network) (err error) {
 	for _, w := range networks {
+		m.startBond(w)
 		err = errors.Join(err, m.startStack(w))
 	}
 	m.mu.Lock()
@@ -76,10 +87,7 @@ func (m *Manager) NICs() []NIC { return m.nics }
 // Linkless names the networks that have uplinks, but none with a link.
 func (m *Manager) Linkless() (names []string) {
 	for _, w := range m.List() {
-		up := func(uplink string) bool {
-			return slices.ContainsFunc(m.nics, func(c NIC) bool { return c.Name == uplink && c.Up() })
-		}
-		if len(w.Uplinks) > 0 && !slices.ContainsFunc(w.Uplinks, up) {
+		if w.linkless() {
 			names = append(names, w.Name)
 		}
 	}

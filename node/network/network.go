@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/network/ether"
-	"ringo/network/lldp"
+	"ringo/network/lacp"
 	"ringo/network/stack"
 	vswitch "ringo/network/switch"
 	"ringo/node/errdefs"
@@ -33,8 +35,13 @@ type Network struct {
 	def    bundle.Network
 	stack  *stack.Stack // the node's own; nil if it has no address here
 	ownVia *Network     // has the node's own port in the place of this one; see replaceMissingNICs
-	agents map[string]*lldp.Agent
-	links  []*vswitch.Uplink // in the order of Uplinks
+	links  []*uplink    // in the order of Uplinks
+	lacp   *lacp.Group  // nil for active-backup
+	made   time.Time
+
+	problems  atomic.Pointer[[]string]
+	suspected []string // what the last CheckBonds found; only that uses this and warned
+	warned    bool
 }
 
 // newNetworks makes switches beside the existing ones. An uplink that is missing or that another
@@ -49,12 +56,12 @@ func newNetworks(list []bundle.Network, nics []NIC, others []*Network) ([]*Netwo
 		}
 	}
 	for _, d := range list {
-		s, err := vswitch.New(vswitch.Config{MTU: d.MTU})
+		s, err := vswitch.New(vswitch.Config{MTU: d.MTU, Aggregate: d.Bond.Mode == bundle.BondLACP, Hash: hashLayers[d.Bond.Complete().Hash]})
 		if err != nil {
 			errs = append(errs, fmt.Errorf("network %s: %w", d.Name, err))
 			continue
 		}
-		n := &Network{Switch: s, Name: d.Name, MTU: d.MTU, def: d}
+		n := &Network{Switch: s, Name: d.Name, MTU: d.MTU, def: d, made: time.Now()}
 		for _, name := range d.Uplinks {
 			nic, err := findNIC(nics, name)
 			if err == nil && taken[nic.Name] != "" {
@@ -74,7 +81,7 @@ func newNetworks(list []bundle.Network, nics []NIC, others []*Network) ([]*Netwo
 
 func (w *Network) addUplink(nic *NIC) {
 	w.Uplinks = append(w.Uplinks, nic.Name)
-	w.links = append(w.links, w.AddUplink(nic.Link))
+	w.links = append(w.links, &uplink{Uplink: w.AddUplink(nic.Link), nic: nic})
 }
 
 // findNIC finds a NIC by its name or its MAC address.

@@ -5,8 +5,9 @@
 //
 // Imports allowed: api/client, api/keys, api/server, api/v1, boot/layout, cluster/agent/heartbeat,
 // cluster/agent/link/linktest, cluster/core/state, cluster/member, control, devices/ahci/ahcitest,
-// devices/diskio/diskiotest, devices/vga/vgatest, hv, node, node/nodetest, node/storage/hostdisk,
-// node/vm, storage/block, storage/iscsi/memtarget, storage/medium/mediumtest, storage/ram.
+// devices/diskio/diskiotest, devices/vga/vgatest, hv, network/ether, network/nettest, node,
+// node/network, node/nodetest, node/storage/hostdisk, node/vm, storage/block,
+// storage/iscsi/memtarget, storage/medium/mediumtest, storage/ram.
 //
 // Sources: none beside those of api/server and nodetest.
 package servertest

@@ -53,10 +53,11 @@ type Installation struct {
 	// instead of by loopback TCP. Tests under testing/synctest need it.
 	Network *Network
 
-	t       testing.TB
-	members int              // how many were added to Network
-	links   linktest.Network // between members, with Network
-	packets linktest.Packets // their heartbeats
+	t        testing.TB
+	networks string           // more entries of networks in ringo.yaml
+	members  int              // how many were added to Network
+	links    linktest.Network // between members, with Network
+	packets  linktest.Packets // their heartbeats
 }
 
 // Install makes an installation without nodes.
@@ -117,7 +118,7 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 		m.AddDisk(1 << 20)
 		settings += ", state: " + m.Host.Disks[len(m.Host.Disks)-1].Name
 	}
-	s.Node, err = m.NewNode(t, strings.Replace(config, "name: web", settings, 1)+i.More)
+	s.Node, err = m.NewNode(t, strings.NewReplacer("name: web", settings, "vms:", i.networks+"vms:").Replace(config)+i.More)
 	require.ErrorContains(t, err, "pool create main")
 	p, err := s.Node.Pools.Find("main")
 	require.NoError(t, err)

@@ -26,6 +26,15 @@ const neighbour = o => `${o.name ?? o.chassis}, port ${o.port}${o.vlan ? `, VLAN
 
 const traffic = t => [size(t["bytes-received"]), size(t["bytes-sent"]), count(t.dropped)]
 
+// partner is the sender of the LACPDUs that an uplink gets.
+const partner = p => p ? `${p.system}, key ${p.key}, port ${p.port}` : ""
+
+function bond(b) {
+	const how = b.mode === "lacp" ? `LACP at the ${b["lacp-rate"]} rate, hashed by ${b.hash}` : b.mode
+	return h("div", null, h("p", {class: "hint"}, `Bond: ${how}.`, b.fallback && " No LACP partner answers: it works as active-backup."),
+		table(["Uplink", "State", "LACP partner", "Received", "Sent", "Lost"], b.members.map(m => [m.nic, m.state, partner(m.partner), ...traffic(m.traffic)])))
+}
+
 function network(n) {
 	const owner = p => {
 		const vm = p.name.slice(0, p.name.lastIndexOf("/"))
@@ -37,5 +46,5 @@ function network(n) {
 	table(["Plugged in", "Link", "Received", "Sent", "Lost"], [
 		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]),
 		...n.uplinks.length ? [["the outside", "", ...traffic(n.outside)]] : [],
-	], "Nothing is plugged in."))
+	], "Nothing is plugged in."), n.bond && bond(n.bond))
 }

@@ -1,0 +1,66 @@
+package bundle
+
+import "cmp"
+
+// Bond says how a network uses several uplinks. Empty fields have their defaults; see Complete.
+type Bond struct {
+	Mode BondMode
+	Rate LACPRate
+	Hash BondHash
+}
+
+// BondMode is the kind of a bond.
+type BondMode string
+
+// Bond modes.
+const (
+	BondActiveBackup BondMode = "active-backup"
+	BondLACP         BondMode = "lacp"
+)
+
+// LACPRate is how often the partner is asked to send LACPDUs.
+type LACPRate string
+
+// LACP rates.
+const (
+	LACPSlow LACPRate = "slow" // every 30 seconds
+	LACPFast LACPRate = "fast" // every second
+)
+
+// BondHash names the headers that choose the uplink of a frame.
+type BondHash string
+
+// Hash policies.
+const (
+	HashLayer2  BondHash = "layer2"
+	HashLayer23 BondHash = "layer2+3"
+	HashLayer34 BondHash = "layer3+4"
+)
+
+// Complete fills in the defaults. Only LACP has a rate and a hash.
+func (b Bond) Complete() Bond {
+	if b.Mode != BondLACP {
+		return Bond{Mode: BondActiveBackup}
+	}
+	return Bond{BondLACP, cmp.Or(b.Rate, LACPSlow), cmp.Or(b.Hash, HashLayer34)}
+}
+
+var bondKeys = []key[Network]{
+	{"bond", func(f field, n *Network) { n.Bond.Mode = choice(f, BondActiveBackup, BondLACP) }},
+	{"lacp-rate", func(f field, n *Network) { n.Bond.Rate = choice(f, LACPSlow, LACPFast) }},
+	{"bond-hash", func(f field, n *Network) { n.Bond.Hash = choice(f, HashLayer2, HashLayer23, HashLayer34) }},
+}
+
+// checkBond checks that the keys of a network's bond go together.
+func (f field) checkBond(n *Network, lines map[string]int) {
+	if n.Bond.Mode == BondLACP && len(n.Uplinks) == 0 {
+		f.badKey(lines, "bond", "LACP needs NICs, and there are none; add uplinks")
+	}
+	if n.Bond.Mode == BondActiveBackup || lines["bond"] == 0 {
+		for _, k := range []string{"lacp-rate", "bond-hash"} {
+			if lines[k] != 0 {
+				f.badKey(lines, k, "it is only for LACP; add bond: lacp")
+			}
+		}
+	}
+}
