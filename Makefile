@@ -73,8 +73,8 @@ test: export RINGO_QUICK := 1
 test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an emulator
 	$(RUN_TESTS)
 
-# need-lio may fetch a newer kernel, so it comes before the guests are built.
-test-all: need-lio $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
+# need-lio and need-bond may fetch a newer kernel, so they come before the guests are built.
+test-all: need-lio need-bond $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-bond.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
 	$(RUN_TESTS)
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
@@ -171,6 +171,9 @@ $(CACHE)/initramfs-lio.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qem
 
 $(CACHE)/initramfs-nvmet.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-nvmet tools
 	build/bin/mkdemo -o $(CACHE) nvmet
+
+$(CACHE)/initramfs-bond.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-bond tools
+	build/bin/mkdemo -o $(CACHE) bond
 
 $(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/stackspeed/*.go network/*/*.go) | tools
 	build/bin/mkdemo -o $(CACHE) stack

@@ -94,6 +94,8 @@ type Case struct {
 	// LAN joins the machines by a network card more, eth1. A server there sends back what it
 	// gets: port lanPort of lanServer.
 	LAN bool
+	// PartnerCables gives the first node so many NICs more, with cables to Linux's bonding driver in a VM.
+	PartnerCables int
 	// Unlike changes the machine of node number i, from 0, where they are not all alike.
 	Unlike func(i int, s *Case)
 

@@ -25,6 +25,7 @@ type Managed struct {
 	config  client.Config
 	machine *machine
 	lan     *lan
+	partner *partner
 	arrays  []*array
 	number  int
 	folder  string // of the logs

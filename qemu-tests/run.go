@@ -53,6 +53,14 @@ func (r Result) String() string {
 	return s
 }
 
+// notStarted is the result of a test case that could not be prepared.
+func (r Result) notStarted(err error) Result {
+	if r.Reason = err.Error(); errors.Is(err, ErrAbsent) {
+		r.Verdict = Skip
+	}
+	return r
+}
+
 // Run carries out one test case, and before it the one that it needs. A cancelled
 // context ends it early.
 func (l Lab) Run(ctx context.Context, s Case, seed uint64) Result {
@@ -96,11 +104,7 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 		arrays, endSAN, err = l.serveArrays(&s)
 	}
 	if err != nil {
-		if errors.Is(err, ErrAbsent) {
-			r.Verdict = Skip
-		}
-		r.Reason = err.Error()
-		return r
+		return r.notStarted(err)
 	}
 	defer endSAN()
 	rules, err := s.compile()
@@ -110,11 +114,7 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 	}
 	machines, nodes, err := l.machines(s)
 	if err != nil {
-		if errors.Is(err, ErrAbsent) {
-			r.Verdict = Skip
-		}
-		r.Reason = err.Error()
-		return r
+		return r.notStarted(err)
 	}
 	for _, n := range nodes {
 		n.arrays = arrays
@@ -132,6 +132,14 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 		for _, n := range nodes {
 			n.lan = l
 		}
+	}
+	if s.PartnerCables > 0 {
+		p, err := l.startPartner(s.PartnerCables)
+		if err != nil {
+			return r.notStarted(err)
+		}
+		defer p.close()
+		machines[0].Args, nodes[0].partner = append(slices.Clip(machines[0].Args), p.arguments(0)...), p
 	}
 	start := time.Now()
 	r.Log = filepath.Join(l.folder(), s.Name+".log")

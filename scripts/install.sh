@@ -27,6 +27,7 @@
 #                modules for virtio devices, the host's clock, CDs, and KVM (the
 #                benchmark's peer)
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
+#   bond         that kernel's bonding driver, the LACP partner in tests
 #   initiators   that kernel's iSCSI and NVMe/TCP initiators, and open-iscsi, unpacked into build/cache:
 #                the benchmark's peer for the cluster's data path
 #   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
@@ -114,7 +115,7 @@ packages_of() {
 	initiators) echo iproute2 libkmod2 libssl3 ;;
 	nvmet) echo xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
-	go | page | firmware | typescript | kernel | generic | lio | qemu | tgt | staticcheck | generator) ;;
+	go | page | firmware | typescript | kernel | generic | lio | bond | qemu | tgt | staticcheck | generator) ;;
 	*) return 1 ;;
 	esac
 }
@@ -262,18 +263,19 @@ fetch_kernel() {
 		cp "$tmp"/unpacked/boot/vmlinuz-* "build/cache/$1.new"
 	fi
 	if [ "$1" = vmlinuz-cloud ]; then
-		rm -rf build/cache/kvm build/cache/virtio build/cache/lio build/cache/initiators
-		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators"
+		rm -rf build/cache/kvm build/cache/virtio build/cache/lio build/cache/initiators build/cache/bond
+		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond"
 		find "$tmp/unpacked" \( -name 'kvm*.ko' -o -name irqbypass.ko -o -name ptp_kvm.ko \
 			-o -name cdrom.ko -o -name isofs.ko \) -exec cp {} "$tmp/kvm" \;
 		find "$tmp/unpacked" \( -name 'virtio*.ko' -o -name '*failover.ko' -o -name vsock.ko \
 			-o -name 'vmw_vsock_virtio_transport*.ko' \) -exec cp {} "$tmp/virtio" \;
 		find "$tmp/unpacked" \( -name configfs.ko -o -name scsi_common.ko -o -name target_core_mod.ko \
 			-o -name target_core_file.ko -o -name iscsi_target_mod.ko \) -exec cp {} "$tmp/lio" \;
+		find "$tmp/unpacked" \( -name bonding.ko -o -name tls.ko \) -exec cp {} "$tmp/bond" \;
 		for module in $INITIATOR_MODULES; do
 			find "$tmp/unpacked" -name "$module.ko" -exec cp {} "$tmp/initiators" \;
 		done
-		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" build/cache
+		mv "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond" build/cache
 	fi
 	if [ "$1" = vmlinuz-generic ]; then
 		rm -rf build/cache/generic
@@ -310,6 +312,13 @@ step_lio() {
 	step_kernel
 	[ ! -s build/cache/lio/iscsi_target_mod.ko ] || return 0
 	is_debian || die "this is not Debian; put the LIO modules of build/cache/vmlinuz-cloud into build/cache/lio"
+	fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
+}
+
+step_bond() {
+	step_kernel
+	[ ! -s build/cache/bond/bonding.ko ] || return 0
+	is_debian || die "this is not Debian; put bonding.ko and tls.ko of build/cache/vmlinuz-cloud into build/cache/bond"
 	fetch_kernel vmlinuz-cloud linux-image-cloud-amd64 amd64
 }
 
@@ -602,7 +611,7 @@ fetch_xterm() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels lio initiators nvmet qemu tgt staticcheck generator page firmware typescript
+[ $# -gt 0 ] || set -- packages go kernels lio bond initiators nvmet qemu tgt staticcheck generator page firmware typescript
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

@@ -33,6 +33,20 @@ type VM struct {
 // StartVM boots a kernel of a build folder with the target lio or nvmet, which listens on port and
 // the next one. It keeps its console in dir, and has no LUN until Run creates one.
 func StartVM(build, dir, kernel, target string, port int) (*VM, error) {
+	portals, err := FreeAddresses(2)
+	if err != nil {
+		return nil, err
+	}
+	network := fmt.Sprintf("user,id=san,restrict=on,hostfwd=tcp:%s-:%d,hostfwd=tcp:%s-:%d", portals[0], port, portals[1], port+1)
+	v, err := Boot(build, dir, kernel, target, "-netdev", network, "-device", "virtio-net-pci,netdev=san,romfile=")
+	if err == nil {
+		v.Portals = portals
+	}
+	return v, err
+}
+
+// Boot is StartVM for any target, with QEMU's arguments for its NICs in the place of portals.
+func Boot(build, dir, kernel, target string, nics ...string) (*VM, error) {
 	image := "cache/initramfs-" + target + ".cpio"
 	kernel, initrd := filepath.Join(build, "cache", kernel), filepath.Join(build, image)
 	qemu, err := exec.LookPath("qemu-system-x86_64")
@@ -45,14 +59,11 @@ func StartVM(build, dir, kernel, target string, port int) (*VM, error) {
 		return nil, fmt.Errorf("%w; make build/%s builds it: %w", ErrNoVM, image, err)
 	}
 	v := &VM{console: filepath.Join(dir, target+".log")}
-	if v.Portals, err = FreeAddresses(2); err != nil {
-		return nil, err
-	}
-	network := fmt.Sprintf("user,id=san,restrict=on,hostfwd=tcp:%s-:%d,hostfwd=tcp:%s-:%d", v.Portals[0], port, v.Portals[1], port+1)
-	err = v.start(exec.Command(qemu, "-accel", "tcg", "-smp", "1", "-m", "256", "-nodefaults", "-no-reboot", "-display", "none",
-		"-chardev", "file,id=console,append=on,path="+strings.ReplaceAll(v.console, ",", ",,"), "-serial", "chardev:console", "-serial", "stdio",
-		"-netdev", network, "-device", "virtio-net-pci,netdev=san,romfile=",
-		"-kernel", kernel, "-initrd", initrd, "-append", "console=ttyS0 loglevel=5 panic=-1 no_timer_check target="+target))
+	err = v.start(exec.Command(qemu, append([]string{
+		"-accel", "tcg", "-smp", "1", "-m", "256", "-nodefaults", "-no-reboot", "-display", "none",
+		"-chardev", "file,id=console,append=on,path=" + strings.ReplaceAll(v.console, ",", ",,"), "-serial", "chardev:console", "-serial", "stdio",
+		"-kernel", kernel, "-initrd", initrd, "-append", "console=ttyS0 loglevel=5 panic=-1 no_timer_check target=" + target,
+	}, nics...)...))
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 
 // Image is one kind of initial RAM disk.
 type Image struct {
-	Name  string // demo, test, test32, stack, path, kexec, lio, nvmet or bench
+	Name  string // demo, test, test32, stack, path, kexec, lio, nvmet, bond or bench
 	about string
 	files func(ctx context.Context, root string) ([]cpio.Record, error)
 }
@@ -26,6 +26,7 @@ func Images() []Image {
 		{"kexec", "starts Ringo by kexec", kexecFiles},
 		{"lio", "serves a LUN by Linux's iSCSI target", lioFiles},
 		{"nvmet", "serves a namespace by Linux's NVMe/TCP target", nvmetFiles},
+		{"bond", "is the other end of a node's bonds", bondFiles},
 		{"bench", "prints the time of its first instruction", benchFiles},
 	}
 }

@@ -85,11 +85,21 @@ func kexecFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 
 // lioFiles has the init of the iSCSI target, with the modules of LIO and of its NIC.
 func lioFiles(ctx context.Context, root string) ([]cpio.Record, error) {
+	return cloudTargetFiles(ctx, root, "lio", modules.LIO())
+}
+
+// bondFiles has the same init with the bonding driver.
+func bondFiles(ctx context.Context, root string) ([]cpio.Record, error) {
+	return cloudTargetFiles(ctx, root, "bond", modules.Bonding())
+}
+
+// cloudTargetFiles is targetFiles with the virtio drivers of the guests' kernel.
+func cloudTargetFiles(ctx context.Context, root, target string, names []string) ([]cpio.Record, error) {
 	records, err := driverFiles(root, modules.Dir[1:], func(_ int, name string) string { return name })
 	if err != nil {
 		return nil, err
 	}
-	return targetFiles(ctx, root, "lio", modules.LIO(), records)
+	return targetFiles(ctx, root, target, names, records)
 }
 
 // nvmetFiles has the init of the NVMe/TCP target, with its modules.

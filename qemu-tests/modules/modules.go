@@ -31,6 +31,9 @@ func LIO() []string {
 	return []string{"configfs", "scsi_common", "target_core_mod", "target_core_file", "iscsi_target_mod"}
 }
 
+// Bonding are the modules of the bonding driver, likewise. Load leaves them out.
+func Bonding() []string { return []string{"tls", "bonding"} }
+
 // NVMet are the modules of the NVMe/TCP target and of its NIC, likewise, in the newer kernel that
 // has them.
 func NVMet() []string {

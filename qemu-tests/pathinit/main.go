@@ -55,7 +55,7 @@ func run() error {
 	if err := errors.Join(err, mtuErr); err != nil {
 		return err
 	}
-	if err := linuxio.StartNIC(address, mtu); err != nil {
+	if err := linuxio.StartNIC("eth0", address, mtu); err != nil {
 		return err
 	}
 	return job(o)

@@ -21,6 +21,12 @@
 //	state PORTAL STATE                    set the ANA state, such as non-optimized
 //	down PORTAL, up PORTAL                close a port with its controllers; open it
 //
+// With target=bond the VM serves no LUN, and is the other end of a node's bonds:
+//
+//	create BOND MODE ADDRESS NIC NIC      replace a bond by one in a mode of the bonding driver
+//	down NIC, up NIC                      take a NIC down; bring it up
+//	connect HOST:PORT COUNT DURATION      make so many TCP connections, which all must be answered
+//
 // Imports allowed: qemu-tests/linuxio, qemu-tests/modules.
 //
 // Source: Linux's drivers/target and drivers/nvme/target, for the files in configfs and the APTPL

@@ -45,7 +45,7 @@ func (t *lio) groupDir(portal int) string {
 func (*lio) modules() []string { return append(modules.Names(), modules.LIO()...) }
 
 func (*lio) start() error {
-	return errors.Join(os.MkdirAll(metadataDir, 0o755), os.Mkdir(fabricDir, 0o755))
+	return errors.Join(startStorage(), os.MkdirAll(metadataDir, 0o755), os.Mkdir(fabricDir, 0o755))
 }
 
 func (t *lio) command(words []string) error {

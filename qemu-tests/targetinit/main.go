@@ -23,10 +23,10 @@ const (
 	backingFile = "/tmp/disk"
 )
 
-// target is one of the kernel's targets.
+// target is one of the kernel's targets, or its bonding driver.
 type target interface {
 	modules() []string // with those of the NIC
-	start() error      // after configfs is mounted
+	start() error      // after sysfs is mounted
 	command(words []string) error
 }
 
@@ -44,9 +44,9 @@ func run() error {
 		return err
 	}
 	defer port.Close()
-	var t target = new(lio)
-	if os.Getenv("target") == "nvmet" {
-		t = new(nvmet)
+	t := map[string]target{"lio": new(lio), "nvmet": new(nvmet), "bond": bonds{}}[os.Getenv("target")]
+	if t == nil {
+		return errors.New("the command line needs target=lio, nvmet or bond")
 	}
 	answer(port, boot(t))
 	lines := bufio.NewScanner(port)
@@ -64,19 +64,23 @@ func answer(to io.Writer, err error) {
 	fmt.Fprintln(to, "target: ok")
 }
 
-// boot loads the drivers, mounts what the target needs and brings the NIC up.
+// boot loads the drivers and starts the target.
 func boot(t target) error {
 	var errs []error
 	for _, name := range t.modules() {
 		errs = append(errs, modules.LoadOne(modules.Dir, name))
 	}
-	return errors.Join(append(errs,
+	return errors.Join(append(errs, unix.Mount("sys", "/sys", "sysfs", 0, ""), t.start())...)
+}
+
+// startStorage mounts what a storage target needs, and gives eth0 the address to which QEMU's user
+// network forwards.
+func startStorage() error {
+	return errors.Join(
 		unix.Mount("tmp", "/tmp", "tmpfs", 0, ""), // which can punch holes, for UNMAP
-		unix.Mount("sys", "/sys", "sysfs", 0, ""),
 		unix.Mount("config", "/sys/kernel/config", "configfs", 0, ""),
-		t.start(),
-		linuxio.StartNIC(netip.MustParseAddr("10.0.2.15"), 1500), // QEMU's user network forwards to it
-	)...)
+		linuxio.StartNIC("eth0", netip.MustParseAddr("10.0.2.15"), 1500),
+	)
 }
 
 // is reports whether a command has this name and so many arguments.

@@ -33,6 +33,9 @@ func (t *nvmet) subsystemDir() string { return nvmetDir + "/subsystems/" + t.nam
 func (*nvmet) modules() []string { return modules.NVMet() }
 
 func (t *nvmet) start() (err error) {
+	if err := startStorage(); err != nil {
+		return err
+	}
 	if t.file, err = os.Create(backingFile); err != nil {
 		return err
 	}

@@ -1,0 +1,90 @@
+package qemutests
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+
+	"ringo/internal/targettest"
+)
+
+// partner is a Linux VM with its bonding driver. Its NIC ethN has a cable to the node's eth(N+1).
+type partner struct {
+	*targettest.VM
+	cables []*patchCable
+}
+
+// startPartner boots it, with so many cables. It logs into the lab's folder.
+func (l Lab) startPartner(cables int) (p *partner, err error) {
+	p = new(partner)
+	for range cables {
+		c, err := newPatchCable()
+		if err != nil {
+			p.close()
+			return nil, err
+		}
+		p.cables = append(p.cables, c)
+	}
+	if p.VM, err = targettest.Boot(l.Build, l.folder(), "vmlinuz-cloud", "bond", p.arguments(1)...); err != nil {
+		if p.close(); errors.Is(err, targettest.ErrNoVM) {
+			err = errors.Join(ErrAbsent, err)
+		}
+		return nil, err
+	}
+	return p, nil
+}
+
+// arguments are QEMU's for the NICs at one end, 0 or 1. The NICs are named nic0, nic1 and so on.
+// Linux runs LACP only on those that have a speed.
+func (p *partner) arguments(end int) (args []string) {
+	for i, c := range p.cables {
+		args = append(args,
+			"-netdev", fmt.Sprintf("socket,id=cable%d,udp=%s,localaddr=127.0.0.1:0", i, c.conn.LocalAddr()),
+			"-device", fmt.Sprintf("virtio-net-pci,id=nic%d,netdev=cable%[1]d,mac=02:00:00:0b:%02[2]x:%02[1]x,speed=1000,duplex=full,romfile=", i, end))
+	}
+	return args
+}
+
+func (p *partner) close() {
+	if p.VM != nil {
+		p.Close()
+	}
+	for _, c := range p.cables {
+		_ = c.conn.Close()
+	}
+}
+
+// patchCable carries frames, one in each datagram, between the first two that send it one.
+type patchCable struct {
+	conn   *net.UDPConn
+	silent atomic.Bool // it loses all frames, and both ends keep their link
+}
+
+func newPatchCable() (*patchCable, error) {
+	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		return nil, err
+	}
+	c := &patchCable{conn: conn}
+	go c.carry()
+	return c, nil
+}
+
+func (c *patchCable) carry() {
+	var ends []netip.AddrPort
+	for frame := make([]byte, 1<<16); ; {
+		n, from, err := c.conn.ReadFromUDPAddrPort(frame)
+		if err != nil {
+			return
+		}
+		if len(ends) < 2 && !slices.Contains(ends, from) {
+			ends = append(ends, from)
+		}
+		if i := slices.Index(ends, from); i >= 0 && len(ends) == 2 && !c.silent.Load() {
+			_, _ = c.conn.WriteToUDPAddrPort(frame[:n], ends[1-i]) // any cable may lose a frame
+		}
+	}
+}
