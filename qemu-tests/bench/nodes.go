@@ -25,10 +25,10 @@ type traveller struct {
 
 // Travellers have the same size, so they differ only in what has to be sent.
 var (
-	warmVM  = traveller{name: "warm", filled: 8}
+	warmVM  = traveller{name: "warm", filled: 4}
 	emptyVM = traveller{name: "empty", filled: 1}
-	idleVM  = traveller{name: "idle", filled: 65}
-	busyVM  = traveller{name: "busy", filled: 65, busy: 1}
+	idleVM  = traveller{name: "idle", filled: 33}
+	busyVM  = traveller{name: "busy", filled: 33, busy: 1}
 
 	travellers = []traveller{warmVM, emptyVM, idleVM, busyVM}
 )

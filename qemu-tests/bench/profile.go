@@ -41,6 +41,9 @@ func pathProfile(load string, start func(context.Context, *lab) (qemutests.Case,
 	return p
 }
 
+// noRoute is what a node logs that has lost its route through a peer.
+const noRoute = "there is no route"
+
 // profileRun is the name of the run that is recorded.
 const profileRun = "bench-profile"
 
@@ -174,6 +177,9 @@ func (l *lab) record(ctx context.Context, p profiled, read func(log io.Reader) e
 	cancel()
 	if failure := <-recorded; failure != nil {
 		return errors.Join(failure, err)
+	}
+	if lost, _ := contains(console, noRoute); lost {
+		return errors.New("the recording has slowed a node so much that its peer gave it up; try again on a quieter machine")
 	}
 	f, err := os.Open(log)
 	if err != nil {

@@ -151,7 +151,7 @@ func transferProfiles(all map[string]profiled) {
 	for _, k := range links {
 		for i, side := range sides {
 			all[transferOn(k)+"-"+side] = profiled{
-				ready: "VM " + idleVM.name + ": migrates to", rest: 500 * time.Millisecond, bytes: longProfile, node: i,
+				ready: "VM " + idleVM.name + ": migrates to", rest: 2 * time.Second, bytes: longProfile / 2, node: i,
 				start: func(_ context.Context, l *lab) (qemutests.Case, func(), error) {
 					remove, err := k.connect(2)
 					return k.twoNodes(profileRun, true, func(ctx context.Context, nodes []*qemutests.Managed) error {

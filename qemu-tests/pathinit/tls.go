@@ -16,7 +16,7 @@ import (
 )
 
 // MiB that are sent before the measurement, and in it.
-const warmMiB, sentMiB = 8, 32
+const warmMiB, sentMiB = 4, 16
 
 var receiver = net.JoinHostPort(pathspeed.Address(2), "443")
 
