@@ -84,6 +84,8 @@ func (c *Conn) segment(s *segment, now time.Duration) {
 	case r.receive(s, at):
 		c.readable.Broadcast()
 		c.finished(now)
+	default:
+		r.pushed = s.flags&flagPSH != 0 && int64(s.length)%c.snd.mss != 0
 	}
 }
 
@@ -129,10 +131,12 @@ func (c *Conn) unwanted(at, end int64, now time.Duration) {
 	}
 }
 
-// received is called when the segments of one call have brought data in order.
+// received is called when the segments of one call have brought data in order. More than one segment
+// is acknowledged at once, unless it ends a short message: then the peer waits for our next request, not
+// for the acknowledgement that this carries.
 func (c *Conn) received(now time.Duration) {
 	r := &c.rcv
-	if r.nxt-r.acknowledged > c.snd.mss {
+	if n := r.nxt - r.acknowledged; n > c.snd.mss && (n > shortMessage || !r.pushed) {
 		r.acks = max(r.acks, 1)
 	} else {
 		r.ackAt = min(r.ackAt, now+ackDelay)

@@ -10,6 +10,8 @@ const (
 	ownScale = 8
 	// ackDelay is how long the acknowledgement of one segment waits for data that could carry it.
 	ackDelay = 10 * time.Millisecond
+	// shortMessage is less than a peer's initial congestion window.
+	shortMessage = 12 << 10
 	// maxHoles bounds the extents that have arrived out of order.
 	maxHoles = 512
 	// duplicateThreshold is the number of duplicate acknowledgements that mean a loss.
@@ -28,6 +30,7 @@ type receiver struct {
 
 	read, nxt int64    // the user has read up to there; all has arrived up to there
 	lent      int64    // bytes after read that the user has borrowed
+	pushed    bool     // the last segment was all that the peer had to send
 	fin       bool     // it has arrived, at nxt
 	ahead     []extent // in the buffer beyond a hole, in order and apart
 	latest    int64    // the offset that came last out of order

@@ -15,6 +15,7 @@ import (
 
 	"ringo/internal/tier"
 	"ringo/network/ether"
+	"ringo/network/nettest"
 )
 
 var lan = faults{delay: 50 * time.Microsecond}
@@ -324,5 +325,36 @@ func TestConnectionsShareNoLock(t *testing.T) {
 		}
 		all.Wait()
 		require.Equal(t, before, p.hosts[0].Stats().SharedLocks+p.hosts[1].Stats().SharedLocks)
+	})
+}
+
+// TestRequestCarriesTheAcknowledgement: the reply of 4 KiB to each request costs no frame in return.
+func TestRequestCarriesTheAcknowledgement(t *testing.T) {
+	onPair(t, lan, func(t *testing.T, p *pair) {
+		a, b := p.connect()
+		time.Sleep(time.Second)
+		go func() {
+			for request := make([]byte, 48); ; {
+				if _, err := io.ReadFull(b, request); err != nil {
+					return
+				}
+				_, _ = b.Write(make([]byte, 4096+48))
+			}
+		}()
+		var batch []ether.Frame
+		p.wires[1].deliver = func(frame []byte) { // as a NIC does
+			if batch = append(batch, nettest.Frame(frame)); len(batch) == 3 {
+				p.hosts[0].Input(batch, nil)
+				batch = nil
+			}
+		}
+		before := p.wires[0].frames
+		for range 100 {
+			_, _ = a.Write(make([]byte, 48))
+			_, err := io.ReadFull(a, make([]byte, 4096+48))
+			require.NoError(t, err)
+		}
+		require.Equal(t, 100, p.wires[0].frames-before)
+		p.wires[1].deliver = func(frame []byte) { p.give(0, frame) }
 	})
 }
