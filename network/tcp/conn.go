@@ -45,40 +45,12 @@ type Conn struct {
 
 func (h *Host) newConn(k key, accepted bool) *Conn {
 	c := &Conn{host: h, key: k, charge: newCharge(&h.config, accepted)}
-	c.readable.L, c.writable.L = &c.mu, &c.mu
+	c.readable.init(&c.mu)
+	c.writable.init(&c.mu)
 	c.snd.init()
 	c.rcv.init()
 	c.timer.init(h.now())
 	return c
-}
-
-// waiters wait for one direction of a connection, until their deadline.
-type waiters struct {
-	sync.Cond
-	deadline *time.Timer
-	late     bool
-}
-
-func (w *waiters) setDeadline(t time.Time) {
-	if w.deadline != nil {
-		w.deadline.Stop()
-		w.deadline = nil
-	}
-	wait := time.Until(t)
-	if w.late = !t.IsZero() && wait <= 0; w.late {
-		w.Broadcast()
-	} else if !t.IsZero() {
-		var this *time.Timer
-		this = time.AfterFunc(wait, func() {
-			w.L.Lock()
-			defer w.L.Unlock()
-			if w.deadline == this {
-				w.late = true
-				w.Broadcast()
-			}
-		})
-		w.deadline = this
-	}
 }
 
 // do runs f with the lock, and sends what has become due.
@@ -239,14 +211,12 @@ func (c *Conn) Close() error {
 			return
 		}
 		c.closed = true
-		c.readable.setDeadline(time.Time{})
-		c.writable.setDeadline(time.Time{})
-		c.readable.Broadcast()
+		c.readable.stop()
+		c.writable.stop()
 		if c.state == connecting || c.state == established && (c.resetOnClose || c.rcv.read+c.rcv.lent < c.rcv.nxt) {
 			c.abort(net.ErrClosed)
 		}
 		c.shutdown()
-		c.writable.Broadcast()
 		c.orphan(now)
 	})
 	return nil
@@ -289,25 +259,4 @@ func (c *Conn) LocalAddr() net.Addr {
 func (c *Conn) RemoteAddr() net.Addr {
 	_, remote := c.key.ends()
 	return net.TCPAddrFromAddrPort(remote)
-}
-
-// SetDeadline implements net.Conn.
-func (c *Conn) SetDeadline(t time.Time) error { return c.setDeadline(t, &c.readable, &c.writable) }
-
-// SetReadDeadline implements net.Conn.
-func (c *Conn) SetReadDeadline(t time.Time) error { return c.setDeadline(t, &c.readable) }
-
-// SetWriteDeadline implements net.Conn.
-func (c *Conn) SetWriteDeadline(t time.Time) error { return c.setDeadline(t, &c.writable) }
-
-func (c *Conn) setDeadline(t time.Time, of ...*waiters) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.closed {
-		return c.failure("set", net.ErrClosed)
-	}
-	for _, w := range of {
-		w.setDeadline(t)
-	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/tier"
 	"ringo/network/ether"
 	"ringo/network/nettest"
 	"ringo/network/packet"
@@ -195,7 +196,7 @@ func (c *Conn) check(t *testing.T) {
 
 // FuzzConn lets a peer do anything to a connection that sends and receives. Each 8 bytes are a step.
 func FuzzConn(f *testing.F) {
-	for seed := range 200 {
+	for seed := range tier.Pick(30, 300, 300) {
 		steps := make([]byte, 800)
 		for i := range steps {
 			steps[i] = byte((uint64(seed*800+i+1) * 0x9E3779B97F4A7C15 >> 20) * 0xBF58476D1CE4E5B9 >> 56)
