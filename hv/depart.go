@@ -19,7 +19,7 @@ import (
 var ErrMoving = errors.New("the VM is being migrated or snapshotted")
 
 // Content receives the memory and disks of a migrating VM, in chunks of at most 2 MiB. A range may
-// be sent again; the last copy counts. Memory that is never sent is zero.
+// be sent again by a later Copy; the last one counts. Memory that is never sent is zero.
 type Content interface {
 	Memory(at memory.GPA, p []byte) error
 	ZeroMemory(at memory.GPA, n uint64) error

@@ -41,6 +41,8 @@ type Config struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialNode is Dial for the APIs of other nodes.
 	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
+	// DialBulk is DialNode for the migrations within a cluster.
+	DialBulk func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialGuest connects to a vsock port of a VM; nil is the VM's own Dial.
 	DialGuest func(v *vm.VM, ctx context.Context, port uint32) (hv.Stream, error)
 	// Cluster is the node's cluster membership; nil if it cannot join one.
@@ -69,6 +71,9 @@ func New(c Config) *Server {
 	if c.DialNode == nil {
 		c.DialNode = c.Dial
 	}
+	if c.DialBulk == nil {
+		c.DialBulk = c.DialNode
+	}
 	if c.DialGuest == nil {
 		c.DialGuest = (*vm.VM).Dial
 	}
@@ -80,7 +85,8 @@ func New(c Config) *Server {
 	s.certs.keys = c.Keys
 	s.auth = auth.New(c.Keys, s.log)
 	s.proxy = proxy.New(proxy.Config{
-		Keys: c.Keys, Member: c.Cluster, VMs: c.Node.VMs, DialAPI: c.DialNode, DialMigration: c.Dial, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
+		Keys: c.Keys, Member: c.Cluster, VMs: c.Node.VMs, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
+		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial,
 	})
 	s.control = control.New(control.Config{Local: c.Control, Keys: c.Keys, Member: c.Cluster, Peers: s.proxy, Software: c.Software, Machine: c.Machine})
 	s.api = sync.OnceValue(s.newRoutes)

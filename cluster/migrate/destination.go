@@ -55,6 +55,7 @@ type Destination struct {
 	mu       sync.Mutex // protects the maps, which are by the ID of the migration
 	outcomes map[string]*outcome
 	fetchers map[string]*fetcher
+	fanIns   map[string]*fanIn
 }
 
 // ErrUnrecorded says that the destination could not record the commit, so only its restart shows
@@ -147,7 +148,7 @@ func (t *Destination) Serve(c io.ReadWriter) error {
 		return err
 	}
 	switch k {
-	case kindAsk, kindForget, kindChannel:
+	case kindAsk, kindForget, kindChannel, kindJoin:
 		return t.reply(l, k, p)
 	case kindHello:
 		var h Hello
@@ -170,6 +171,9 @@ func (t *Destination) reply(l *stream, k kind, p []byte) error {
 	}
 	if k == kindChannel {
 		return t.serveChannel(l, q)
+	}
+	if k == kindJoin {
+		return t.serveJoin(l, q)
 	}
 	if k == kindAsk {
 		runs, err := t.resolve(q.ID)
@@ -216,10 +220,19 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 		t.Host.Ended(h, runs)
 	}()
 	a.Node, a.Heartbeats = t.Host.Name(), h.Heartbeats && vm.MayWait()
+	var content hv.Content = vm
+	var others *fanIn
+	if a.Heartbeats { // which would not keep further connections alive
+		content = patient{vm, l}
+	} else if a.FanOut = h.FanOut; a.FanOut {
+		others = t.newFanIn(h.ID, vm)
+		defer t.endFanIn(h.ID, others)
+		content = others
+	}
 	if err := l.sendJSON(kindAnswer, a); err != nil {
 		return err
 	}
-	if err := l.receiveVM(vm, pages, a.Heartbeats); err != nil {
+	if err := l.receiveVM(vm, content, others, pages); err != nil {
 		return err
 	}
 	k, p, err := l.receive(nil)
@@ -263,18 +276,16 @@ func (l *stream) refuse(err error) error {
 }
 
 // receiveVM applies content until the VM's state has arrived and is loaded.
-func (l *stream) receiveVM(vm Incoming, pages *fetcher, heartbeats bool) error {
-	var content hv.Content = vm
-	if heartbeats {
-		content = patient{vm, l}
-	}
-	buf, plain := make([]byte, maxMessage), []byte(nil)
+func (l *stream) receiveVM(vm Incoming, content hv.Content, others *fanIn, pages *fetcher) error {
+	var in contentReader
 	for {
-		k, p, err := l.receive(buf)
+		k, p, err := in.receive(l, content)
 		if err != nil {
 			return err
 		}
 		switch k {
+		case kindBarrier:
+			err = others.await(p)
 		case kindRound:
 			err = l.sendNow(kindRound)
 		case kindPostponed:
@@ -288,45 +299,10 @@ func (l *stream) receiveVM(vm Incoming, pages *fetcher, heartbeats bool) error {
 			}
 			return l.sendJSON(kindAnswer, answer{})
 		default:
-			if k == kindCompressed && plain == nil {
-				plain = make([]byte, maxChunk)
-			}
-			if err = applyContent(content, k, p, plain); err != nil {
-				return err
-			}
+			err = fmt.Errorf("%w: %q in the middle of a VM", ErrProtocol, k)
 		}
 		if err != nil {
 			return err
 		}
-	}
-}
-
-// applyContent writes a chunk to the VM. plain is the buffer for decompression.
-func applyContent(vm hv.Content, k kind, p, plain []byte) error {
-	packed := k == kindCompressed && len(p) > 0
-	if packed {
-		if k, p = kind(p[0]), p[1:]; k != kindMemory && k != kindDisk {
-			return fmt.Errorf("%w: %q, compressed", ErrProtocol, k)
-		}
-	}
-	lengths := map[kind][]int{kindMemory: {8}, kindZeroMemory: {8, 8}, kindDisk: {4, 8}, kindZeroDisk: {4, 8, 8}}[k]
-	if lengths == nil {
-		return fmt.Errorf("%w: %q in the middle of a VM", ErrProtocol, k)
-	}
-	n, rest, err := decodeUints(p, lengths...)
-	if err == nil && packed {
-		rest, err = decompress(plain, rest)
-	}
-	switch {
-	case err != nil:
-		return err
-	case k == kindMemory:
-		return vm.Memory(memory.GPA(n[0]), rest)
-	case k == kindZeroMemory:
-		return vm.ZeroMemory(memory.GPA(n[0]), n[1])
-	case k == kindDisk:
-		return vm.Disk(int(n[0]), n[1], rest)
-	default:
-		return vm.ZeroDisk(int(n[0]), n[1], n[2])
 	}
 }

@@ -18,6 +18,8 @@
 // For an HA VM the source sends "hold" in the place of "go". The cluster log then commits or aborts
 // the migration, whatever happens to the connection.
 //
+// Further connections may share the content of the rounds (fanOut, fanIn).
+//
 // With post-copy, the memory of a guest that does not converge stays behind at the switchover. The
 // destination fetches it (fetcher) from the source (PageServer) on two further connections, which
 // have no part in the commit.

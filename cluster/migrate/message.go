@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 )
 
@@ -28,7 +29,11 @@ const (
 	kindHold       kind = 'c' // the same, but the cluster log commits; answered
 	kindAsk        kind = 'q' // question as JSON; answered
 	kindForget     kind = 'f' // question as JSON: the source will not ask again; answered
-	kindAlive      kind = 'l' // a heartbeat of a side that waits for memory
+	kindAlive      kind = 'l' // a heartbeat of a side that waits for memory, or of a connection without content
+
+	// Several connections.
+	kindJoin    kind = 'j' // question as JSON: the connection is for content; answered
+	kindBarrier kind = 'y' // their number 1: the content of a round ends on this one
 
 	// Post-copy.
 	kindPostponed kind = 'o' // ranges (address 8, length 8) that are fetched after the switchover
@@ -53,12 +58,11 @@ type stream struct {
 	r *bufio.Reader
 	w *bufio.Writer
 
-	sent, reported uint64 // bytes of content: sent, and passed to progress
-	progress       func(sent uint64)
-	throttle       *throttle // nil: no limit
-	compressor     compressor
-	flushed        time.Time // by ZeroDisk
-	listener       *listener // reads r, or nil
+	*meter
+	throttle   *throttle // nil: no limit
+	compressor compressor
+	flushed    time.Time // by ZeroDisk
+	listener   *listener // reads r, or nil
 }
 
 // flushInterval is how long zeroes of a disk may wait in the buffer.
@@ -91,17 +95,26 @@ func (l *stream) count(n, sent int) error {
 	return nil
 }
 
+// meter has the progress of all connections of a migration.
+type meter struct {
+	mu             sync.Mutex // guards the counts
+	sent, reported uint64     // bytes of content: sent, and passed to progress
+	progress       func(sent uint64)
+}
+
 // advance adds n bytes to the progress.
-func (l *stream) advance(n uint64) {
-	l.sent += n
-	if l.progress != nil && l.sent-l.reported >= progressStep {
-		l.reported = l.sent
-		l.progress(l.sent)
+func (m *meter) advance(n uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.sent += n
+	if m.progress != nil && m.sent-m.reported >= progressStep {
+		m.reported = m.sent
+		m.progress(m.sent)
 	}
 }
 
 func newStream(c io.ReadWriter) *stream {
-	return &stream{r: bufio.NewReaderSize(c, streamBuffer), w: bufio.NewWriterSize(c, streamBuffer)}
+	return &stream{r: bufio.NewReaderSize(c, streamBuffer), w: bufio.NewWriterSize(c, streamBuffer), meter: new(meter)}
 }
 
 // send writes a message of several parts. It may wait in a buffer until flush.

@@ -88,7 +88,7 @@ func (s *PageServer) start(ctx context.Context, rest *hv.Remainder, q question) 
 		s.end(fmt.Errorf("the destination has not answered for %v", serverPatience))
 	})
 	for _, q.Urgent = range []bool{true, false} {
-		c, err := s.connect(ctx, q)
+		c, err := connect(ctx, s.dial, kindChannel, q)
 		if err != nil {
 			return fmt.Errorf("a connection for post-copy: %w", err)
 		}
@@ -103,14 +103,14 @@ type channel struct {
 	io.Closer
 }
 
-func (s *PageServer) connect(ctx context.Context, q question) (channel, error) {
-	conn, err := s.dial(ctx)
+func connect(ctx context.Context, dial func(context.Context) (io.ReadWriteCloser, error), k kind, q question) (channel, error) {
+	conn, err := dial(ctx)
 	if err != nil {
 		return channel{}, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	c := channel{newStream(conn), conn}
-	if err = c.sendJSON(kindChannel, q); err == nil {
+	if err = c.sendJSON(k, q); err == nil {
 		_, err = c.expectOK()
 	}
 	if err != nil {
@@ -129,7 +129,7 @@ func (s *PageServer) keep(c channel, q question) {
 		if !wait.Sleep(s.life, redialPause) {
 			return
 		}
-		if c, err = s.connect(s.life, q); err == nil {
+		if c, err = connect(s.life, s.dial, kindChannel, q); err == nil {
 			err = s.serve(c, buf)
 		}
 	}

@@ -44,6 +44,8 @@ type Hello struct {
 	PostCopy bool `json:"postCopy,omitempty"`
 	// Heartbeats says that the source takes heartbeats from a destination that waits for frames.
 	Heartbeats bool `json:"heartbeats,omitempty"`
+	// FanOut says that the source would like to send the rounds over several connections.
+	FanOut bool `json:"fanOut,omitempty"`
 	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
@@ -58,6 +60,8 @@ type answer struct {
 	// PostCopy confirms Hello.PostCopy, and Heartbeats says that some may come.
 	PostCopy   bool `json:"postCopy,omitempty"`
 	Heartbeats bool `json:"heartbeats,omitempty"`
+	// FanOut confirms Hello.FanOut.
+	FanOut bool `json:"fanOut,omitempty"`
 }
 
 // question is about one migration, and names its destination: the address may belong to another
@@ -67,6 +71,8 @@ type question struct {
 	Node string `json:"node"`
 	// Urgent marks the channel of post-copy that is for the pages which the VM waits for.
 	Urgent bool `json:"urgent,omitempty"`
+	// Connection numbers those of a fanOut.
+	Connection int `json:"connection,omitempty"`
 }
 
 // PrecheckError lists all reasons why a VM cannot be migrated.
@@ -96,6 +102,9 @@ type Options struct {
 	// Limit is the bandwidth in bytes a second while the VM runs; 0 is unlimited. It does not apply
 	// once the VM is frozen.
 	Limit uint64
+	// Connections is how many may carry the rounds, unless there is a Limit. Dial opens the further ones.
+	Connections int
+	Dial        func(context.Context) (io.ReadWriteCloser, error)
 	// PostCopy, if set, serves the memory of a guest that does not converge, after the switchover.
 	PostCopy *PageServer
 	// Progress is called now and then with the bytes sent and a lower bound of the total.
@@ -175,18 +184,25 @@ func (l *stream) expectOK() (a answer, err error) {
 // until PageServer.Wait returns.
 func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options) error {
 	l := newStream(c)
+	size := vm.Size
 	l.progress = func(sent uint64) {
 		if o.Progress != nil {
-			o.Progress(sent, max(sent, vm.Size()))
+			o.Progress(sent, max(sent, size()))
 		}
 	}
-	h.PostCopy = o.PostCopy != nil
+	h.PostCopy, h.FanOut = o.PostCopy != nil, o.Connections > 1 && o.Limit == 0
 	a, err := handshake(l, h)
 	if err != nil {
 		return err
 	}
 	if a.Heartbeats {
 		defer l.listen(c)()
+	}
+	if a.FanOut && h.FanOut {
+		f := openFanOut(ctx, l, vm, &o, question{ID: h.ID, Node: a.Node})
+		defer f.close()
+		defer context.AfterFunc(ctx, f.close)()
+		vm = f
 	}
 	var postpone func() error
 	if h.PostCopy {

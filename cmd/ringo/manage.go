@@ -102,6 +102,9 @@ func newServer(n *node.Node, ctl *control.Local, k *keys.Node, cluster *member.M
 		DialNode: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Networks.Dial(ctx, bundle.RoleManagement, network, address)
 		},
+		DialBulk: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return n.Networks.Dial(ctx, bundle.RoleManagement, network.Bulk, address)
+		},
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Networks.Dial(ctx, bundle.RoleMigration, network, address)
 		},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"runtime"
 	"slices"
 	"time"
 
@@ -26,6 +27,15 @@ type Options struct {
 	Abandoned func() bool
 }
 
+// A VM of at least minSpread gets a connection for each CPU, up to connections.
+const minSpread, connections = 128 << 20, 4
+
+func (o *Options) spread(v *vm.VM, dial Dialer) {
+	if v.Definition().Memory >= minSpread {
+		o.Connections, o.Dial = min(runtime.NumCPU(), connections), dial
+	}
+}
+
 // Migrate sends a running local VM to another node, with its definition and its local disks. An
 // error of the type migrate.Obstacles has all that the precheck has found. After any error but
 // errdefs.ErrClosing and ErrPostCopy the VM is here as before.
@@ -37,6 +47,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 	if v.IsHA() {
 		return fmt.Errorf("VM %s: %w, which migrates it by itself", name, vm.ErrHA)
 	}
+	o.spread(v, dial)
 	defer o.preparePostCopy(dial).Close()
 	return m.begin(ctx, v, 0, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
 		r := &store.Migration{ID: h.ID, VM: name, Stage: store.InDoubt, Address: o.To}
@@ -85,6 +96,7 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 	if !v.IsHA() {
 		return fmt.Errorf("VM %s: the cluster does not have it", name)
 	}
+	o.spread(v, dial)
 	defer o.preparePostCopy(dial).Close()
 	return m.begin(ctx, v, epoch, dial, o, func(conn io.ReadWriter, h *migrate.Hello, out *vm.Outgoing) error {
 		proposed := false

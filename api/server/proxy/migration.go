@@ -43,7 +43,9 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 		}
 		dial := p.cfg.DialMigration
 		if name != "" {
-			dial = p.dial // tries all of the member's addresses
+			dial = func(ctx context.Context, network, to string) (net.Conn, error) {
+				return p.dialBy(ctx, p.cfg.DialMember, network, to) // tries all of the member's addresses
+			}
 		}
 		conn, err := dial(ctx, "tcp", to)
 		if err != nil {

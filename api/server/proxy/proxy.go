@@ -29,14 +29,17 @@ const (
 	maxReply = 256 << 10
 )
 
+type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
 // Config configures a proxy.
 type Config struct {
 	Keys   *keys.Node
 	Member *member.Member // nil if the node cannot be in a cluster
 	VMs    *vm.Manager
-	// DialAPI connects to other nodes, and DialMigration to one outside the cluster for a migration.
-	DialAPI, DialMigration func(ctx context.Context, network, address string) (net.Conn, error)
-	ErrorLog               *stdlog.Logger
+	// DialAPI connects to other nodes. For a migration, DialMember connects to a member of the cluster,
+	// and DialMigration to another node.
+	DialAPI, DialMember, DialMigration dialer
+	ErrorLog                           *stdlog.Logger
 }
 
 // Proxy reaches other nodes. Any goroutine may use it.
@@ -60,6 +63,10 @@ func New(c Config) *Proxy {
 
 // dial connects to a member by its name, or to any node of the installation by an address.
 func (p *Proxy) dial(ctx context.Context, network, to string) (net.Conn, error) {
+	return p.dialBy(ctx, p.cfg.DialAPI, network, to)
+}
+
+func (p *Proxy) dialBy(ctx context.Context, dial dialer, network, to string) (net.Conn, error) {
 	name, _, _ := net.SplitHostPort(to)
 	name, addresses := control.FindMember(p.cfg.Member, name)
 	if name == "" {
@@ -74,7 +81,7 @@ func (p *Proxy) dial(ctx context.Context, network, to string) (net.Conn, error) 
 	answers := make(chan answer, len(addresses))
 	for _, a := range addresses { // in parallel, since some may be unreachable from here
 		go func() {
-			conn, err := p.handshake(ctx, network, a, name)
+			conn, err := p.handshake(ctx, dial, network, a, name)
 			answers <- answer{conn, err}
 		}()
 	}
@@ -97,10 +104,10 @@ func (p *Proxy) dial(ctx context.Context, network, to string) (net.Conn, error) 
 	return nil, err
 }
 
-func (p *Proxy) handshake(ctx context.Context, network, address, name string) (net.Conn, error) {
+func (p *Proxy) handshake(ctx context.Context, dial dialer, network, address, name string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	conn, err := p.cfg.DialAPI(ctx, network, withPort(address))
+	conn, err := dial(ctx, network, withPort(address))
 	if err != nil {
 		return nil, err
 	}
