@@ -143,6 +143,9 @@ func (h *Host) NICs() (all []v1.NIC) {
 	}
 	for _, c := range h.node.Networks.NICs() {
 		x := v1.NIC{Name: c.Name, MAC: c.MAC.String(), Up: c.Up(), Driver: c.Driver, Network: users[c.Name]}
+		for _, q := range c.Queues() {
+			x.Queues = append(x.Queues, v1.NICQueue(q))
+		}
 		for _, o := range h.node.Networks.Neighbours(c.Name) {
 			y := v1.Neighbour{Name: o.Name, Chassis: o.Chassis, Port: o.Port, PortText: o.PortText, About: o.Description, VLAN: int(o.VLAN)}
 			for _, a := range o.Addresses {

@@ -64,6 +64,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 		e.value("ringo_network_bytes_total", float64(x.Outside.BytesReceived), "network", x.Name, "way", "received")
 	}
 	bondMetrics(&e, networks)
+	s.nicMetrics(&e)
 	s.linkMetrics(&e)
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	_, _ = w.Write([]byte(e.String()))
@@ -74,6 +75,18 @@ func oneIf(b bool) float64 {
 		return 1
 	}
 	return 0
+}
+
+// nicMetrics adds the queues of the host's NICs.
+func (s *Server) nicMetrics(e *exposition) {
+	const name = "ringo_nic_queue_frames_total"
+	e.metric(name, "counter", "Frames through a queue of a NIC of the host.")
+	for _, c := range s.control.Host.NICs() {
+		for i, q := range c.Queues {
+			e.value(name, float64(q.Sent), "nic", c.Name, "queue", fmt.Sprint(i), "way", "sent")
+			e.value(name, float64(q.Received), "nic", c.Name, "queue", fmt.Sprint(i), "way", "received")
+		}
+	}
 }
 
 // vmMetrics adds the VMs. Their counters are reset at each start.

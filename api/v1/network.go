@@ -9,6 +9,13 @@ type NIC struct {
 	Network string `json:"network,omitempty" doc:"the network that it is an uplink of"`
 	// Neighbours is empty for a card that no network uses.
 	Neighbours []Neighbour `json:"neighbours,omitempty" doc:"its LLDP neighbours"`
+	Queues     []NICQueue  `json:"queues,omitempty" doc:"its pairs of queues"`
+}
+
+// NICQueue counts the frames of a pair of queues. A frame that the NIC segments or has joined counts once.
+type NICQueue struct {
+	Sent     uint64 `json:"sent"`
+	Received uint64 `json:"received"`
 }
 
 // Neighbour is a switch or machine at the other end of a cable.

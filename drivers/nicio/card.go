@@ -25,7 +25,10 @@ type Card struct {
 	watching, serving sync.WaitGroup
 }
 
-var _ ether.Link = (*Card)(nil)
+var (
+	_ ether.Link       = (*Card)(nil)
+	_ ether.Multiqueue = (*Card)(nil)
+)
 
 // New takes a card into use that is at work. It has 1 to MaxQueues queues.
 func New(hw Hardware, queues []Queue, mac ether.MAC, features ether.Features) *Card {

@@ -25,6 +25,14 @@ type NIC struct {
 	ether.Link
 }
 
+// Queues counts the frames of each of the NIC's queues, if it has any.
+func (n *NIC) Queues() []ether.QueueStats {
+	if m, ok := n.Link.(ether.Multiqueue); ok {
+		return m.Queues()
+	}
+	return nil
+}
+
 // Network is a switch with its definition.
 type Network struct {
 	*vswitch.Switch

@@ -4,60 +4,22 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"runtime"
-	"strings"
-	"syscall"
 
+	"ringo/qemu-tests/netns"
 	"ringo/qemu-tests/pathspeed"
 )
-
-// outerNamespace is the variable in which a bench tells the one that it starts its network namespace.
-const outerNamespace = "RINGO_BENCH_OUTER"
-
-// isolated reports whether this process is in a network namespace that isolate has made.
-func isolated() bool {
-	own, err := os.Readlink("/proc/self/ns/net")
-	outer := os.Getenv(outerNamespace)
-	return err == nil && strings.HasPrefix(outer, "net:") && outer != own
-}
 
 // isolate runs this command again in a new network namespace, and ends with it. It returns nil in
 // that new process, and an error if there can be none.
 func isolate() error {
-	if isolated() {
-		return ip("link set lo up")
+	if netns.Inside() {
+		return netns.IP("link set lo up")
 	}
-	own, err := os.Readlink("/proc/self/ns/net")
-	if err != nil {
-		return err
+	code, err := netns.Run(os.Args[1:], os.Stdout, os.Stderr)
+	if err == nil {
+		os.Exit(code)
 	}
-	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), outerNamespace+"="+own), os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	if os.Getuid() != 0 {
-		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
-		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
-		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}
-	}
-	runtime.LockOSThread() // Linux takes the thread for the parent
-	defer runtime.UnlockOSThread()
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("no network namespace: %w", err)
-	}
-	_ = cmd.Wait() // the code tells
-	os.Exit(cmd.ProcessState.ExitCode())
-	return nil
-}
-
-// ip runs commands of ip(8).
-func ip(commands ...string) error {
-	cmd := exec.Command("ip", "-batch", "-")
-	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ip %q: %w: %s", commands, err, out)
-	}
-	return nil
+	return err
 }
 
 // link is a kind of network between emulated machines and the targets on this one.
@@ -86,7 +48,7 @@ func (k link) args(machine int) []string {
 // connect makes a tap device for each machine, and routes between them. This machine's TCP is
 // told not to take a slow emulator for a lossy network.
 func (k link) connect(machines int) (remove func(), err error) {
-	if !isolated() {
+	if !netns.Inside() {
 		return nil, errors.New("the benchmark has no network namespace of its own")
 	}
 	var add, del []string
@@ -98,14 +60,14 @@ func (k link) connect(machines int) (remove func(), err error) {
 			"route add "+pathspeed.Address(i)+" dev "+tap+" rto_min 10s")
 		del = append(del, "link delete "+tap)
 	}
-	remove = func() { _ = ip(del...) } // they end with the namespace anyway
+	remove = func() { _ = netns.IP(del...) } // they end with the namespace anyway
 	for name, value := range map[string]string{
 		"tcp_early_retrans": "0", "tcp_slow_start_after_idle": "0", "tcp_no_metrics_save": "1",
 		"ip_forward": "1", "conf/all/proxy_arp": "1",
 	} {
 		err = errors.Join(err, os.WriteFile("/proc/sys/net/ipv4/"+name, []byte(value), 0))
 	}
-	err = errors.Join(err, ip(add...))
+	err = errors.Join(err, netns.IP(add...))
 	for i := 1; i <= machines && err == nil; i++ {
 		err = os.WriteFile(fmt.Sprintf("/proc/sys/net/ipv4/neigh/tap%d/proxy_delay", i), []byte("0"), 0)
 	}
