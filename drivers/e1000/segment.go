@@ -79,9 +79,4 @@ type uncut struct{ *sender }
 func (uncut) Features() ether.Features { return ether.Features{Checksum: true, MTU: nicio.MaxMTU} }
 
 // Send implements ether.Port.
-func (u uncut) Send(batch []ether.Frame) (taken int) {
-	for taken < len(batch) && u.Put(&batch[taken]) {
-		taken++
-	}
-	return taken
-}
+func (u uncut) Send(batch []ether.Frame) int { return u.Put(batch) }

@@ -52,7 +52,14 @@ func (s *sender) reclaim() bool {
 }
 
 // Put implements nicio.Sender.
-func (s *sender) Put(f *ether.Frame) bool {
+func (s *sender) Put(frames []ether.Frame) (taken int) {
+	for taken < len(frames) && s.putFrame(&frames[taken]) {
+		taken++
+	}
+	return taken
+}
+
+func (s *sender) putFrame(f *ether.Frame) bool {
 	if f.Segment != ether.Whole {
 		return s.putLarge(f)
 	}
@@ -65,11 +72,14 @@ func (s *sender) Put(f *ether.Frame) bool {
 // write copies a frame into the ring and gives the copy, or nil if there is no room. It needs
 // the context want unless that is 0. Header is how many of its bytes each segment repeats.
 func (s *sender) write(f *ether.Frame, want context, flags uint64, header int) []byte {
-	before := s.buffer.Mark()
-	room, at := s.claim(f)
-	if room == nil {
-		return nil
+	before, n := s.buffer.Mark(), nicio.WireLen(f)
+	for !s.hasRoom(n, f.Priority) {
+		if !s.reclaim() {
+			return nil
+		}
 	}
+	at := s.buffer.Take(n)
+	room := s.buffer.Bytes[at : at+n]
 	nicio.Fill(room, f)
 	first := s.next
 	if want != (context{}) && (want != s.context || header != 0 || s.card.sharesContext) {
@@ -89,20 +99,10 @@ func (s *sender) write(f *ether.Frame, want context, flags uint64, header int) [
 	return room
 }
 
-// claim makes sure of the descriptors for a frame, and takes its room in the buffer. The ring
-// is never filled up: it would look empty.
-func (s *sender) claim(f *ether.Frame) (room []byte, at uint32) {
-	need := 2 + uint32(f.Len)/maxData
-	for {
-		if s.next-s.oldest+need < nicio.Usable(s.size, f) {
-			if room, at = s.buffer.Claim(0, f); room != nil {
-				return room, at
-			}
-		}
-		if !s.reclaim() {
-			return nil, 0
-		}
-	}
+// hasRoom tells whether there are descriptors and memory for a frame of n bytes. The ring is
+// never filled up: it would look empty.
+func (s *sender) hasRoom(n uint32, priority bool) bool {
+	return s.next-s.oldest+2+n/maxData < nicio.Usable(s.size, priority) && (s.buffer.Ready(n) || s.buffer.Prepare(n, priority))
 }
 
 // Tell implements nicio.Sender.

@@ -26,15 +26,16 @@ func TestFramesKeepTheirRoom(t *testing.T) {
 	for i := range 3000 {
 		data := bytes.Repeat([]byte{byte(i)}, 60+r.IntN(1<<r.IntN(17)))
 		f := ether.Frame{Pieces: [][]byte{data[:14], data[14:]}, Len: len(data), Priority: i%3 == 0}
-		room, at := b.Claim(0, &f)
-		for ; room == nil; room, at = b.Claim(0, &f) {
+		n := WireLen(&f)
+		for !b.Ready(n) && !b.Prepare(n, f.Priority) {
 			require.NotEmpty(t, claims)
 			c := claims[0]
 			require.Equal(t, len(c.room), bytes.Count(c.room, []byte{c.fill}))
 			b.Release(c.mark)
 			claims = claims[1:]
 		}
-		require.Same(t, &b.Bytes[at], &room[0])
+		room := b.Bytes[b.Take(n):][:n]
+		require.LessOrEqual(t, b.head-b.tail, Usable(256<<10, f.Priority))
 		Fill(room, &f)
 		claims = append(claims, claim{room, b.Mark(), byte(i)})
 	}

@@ -44,14 +44,12 @@ func (l *loop) Recycle() bool {
 	return l.told > 0
 }
 
-func (l *loop) Put(*ether.Frame) bool {
+func (l *loop) Put(frames []ether.Frame) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.put == 100 {
-		return false
-	}
-	l.put++
-	return true
+	taken := min(len(frames), 100-l.put)
+	l.put += taken
+	return taken
 }
 
 func (l *loop) Tell() {

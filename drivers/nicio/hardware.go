@@ -48,9 +48,9 @@ type Receiver interface {
 
 // Sender is a transmit ring. One goroutine at a time uses it.
 type Sender interface {
-	// Put copies a frame that the card's features allow into the ring; false: there is no
-	// room. The card sees it after Tell.
-	Put(f *ether.Frame) bool
+	// Put copies frames that the card's features allow into the ring, until one finds no
+	// room. The card sees them after Tell.
+	Put(frames []ether.Frame) (taken int)
 	Tell()
 	// Progress is how much has left, ever, and whether there is more.
 	Progress() (gone uint64, waiting bool)

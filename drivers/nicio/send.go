@@ -63,26 +63,33 @@ func (c *Card) put(q *sendQueue, frames []ether.Frame, tell bool) (taken int) {
 	if q.ring == nil || !c.up.Load() {
 		return 0
 	}
-	var sent uint64
-	for ; taken < len(frames); taken++ {
-		if f := &frames[taken]; c.fits(f) {
-			if !q.ring.Put(f) {
-				break
-			}
-			sent++
+	for taken < len(frames) {
+		fit := c.fitting(frames[taken:])
+		sent := q.ring.Put(frames[taken:][:fit])
+		q.frames.Add(uint64(sent))
+		if taken += sent; sent < fit {
+			break
 		}
+		taken = min(taken+1, len(frames)) // the one that does not fit
 	}
-	q.frames.Add(sent)
 	if tell {
 		q.ring.Tell()
 	}
 	return taken
 }
 
-// fits tells whether the card can send a frame.
-func (c *Card) fits(f *ether.Frame) bool {
-	if f.Segment == ether.Whole {
-		return f.Len <= c.features.MTU+packet.HeaderSize+packet.TagSize
+// fitting counts the frames before the first that the card cannot send.
+func (c *Card) fitting(frames []ether.Frame) int {
+	longest := c.features.MTU + packet.HeaderSize + packet.TagSize
+	for i := range frames {
+		if f := &frames[i]; (f.Segment != ether.Whole || f.Len > longest) && !c.cuts(f) {
+			return i
+		}
 	}
+	return len(frames)
+}
+
+// cuts tells whether the card can cut a frame into segments.
+func (c *Card) cuts(f *ether.Frame) bool {
 	return f.Len <= packet.MaxLen && (f.Segment == ether.TCP4 && c.features.TCP4 || f.Segment == ether.TCP6 && c.features.TCP6)
 }

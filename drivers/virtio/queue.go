@@ -224,6 +224,18 @@ func (q *Queue) Poll() (slot int, bytes uint32, ok bool) {
 	return slot, bytes, ok
 }
 
+// PollInTurn is Poll for as long as the slots come in turn from one on, at most limit times, and
+// says how many did. The queue has as many slots as entries.
+func (q *Queue) PollInTurn(slot, limit int) (n int) {
+	used, mask, taken := q.used, q.size-1, uint32(q.taken)
+	limit = min(limit, int(uint16(used[wordIndex].Load()>>16)-q.taken))
+	for n < limit && used[wordRing+2*((taken+uint32(n))&mask)].Load() == uint32(slot+n)&mask {
+		n++
+	}
+	q.taken += uint16(n)
+	return n
+}
+
 func (q *Queue) pending() bool { return uint16(q.used[wordIndex].Load()>>16) != q.taken }
 
 func (q *Queue) take() (head int, bytes uint32) {

@@ -48,6 +48,15 @@ func TestFeatures(t *testing.T) {
 	}
 }
 
+func TestFramesThatDoNotFitAreSkipped(t *testing.T) {
+	with(t, plain, func(t *testing.T, f *fake, c *nicio.Card) {
+		good, long := nettest.Frame(raw(1, 1504)), nettest.Frame(raw(2, 1505))
+		require.Equal(t, 6, c.Send([]ether.Frame{long, good, long, long, good, long}))
+		require.Len(t, f.take(), 2)
+		require.Equal(t, []ether.QueueStats{{Sent: 2}}, c.Queues())
+	})
+}
+
 func TestSegmentationIsLeftToTheDevice(t *testing.T) {
 	with(t, offloads, func(t *testing.T, f *fake, c *nicio.Card) {
 		for i := range 100 { // three times round the buffer

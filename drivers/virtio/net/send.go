@@ -18,6 +18,7 @@ type sender struct {
 	slots  []slot // a power of two of them
 	// next and oldest count the frames that were put, and those whose room is free again.
 	next, oldest uint64
+	limit        uint64 // until next is there, any frame finds a slot
 }
 
 // slot is a frame that the device has.
@@ -44,55 +45,53 @@ func (c *card) newSender(index, budget int) (*sender, error) {
 }
 
 // Put implements nicio.Sender.
-func (s *sender) Put(f *ether.Frame) bool {
-	var room []byte
-	var at uint32
-	for {
-		if uint32(s.next-s.oldest) < nicio.Usable(uint32(len(s.slots)), f) {
-			if room, at = s.buffer.Claim(headerSize, f); room != nil {
-				break
-			}
+func (s *sender) Put(frames []ether.Frame) (taken int) {
+	for i := range frames {
+		f := &frames[i]
+		n := headerSize + nicio.WireLen(f)
+		if (s.next >= s.limit || !s.buffer.Ready(n)) && !s.makeRoom(n, f.Priority) {
+			return i
 		}
-		if !s.reclaim() {
-			return false
+		at, index := s.buffer.Take(n), s.index(s.next)
+		s.next++
+		s.slots[index] = slot{mark: s.buffer.Mark()}
+		s.q.Offer(index, s.addr+uint64(at), n)
+		room := s.buffer.Bytes[at : at+n]
+		h := (*header)(room)
+		*h = header{}
+		if f.Checksum {
+			h.write(&f.Offload)
 		}
+		nicio.Fill(room[headerSize:], f)
 	}
-	i := s.index(s.next)
-	s.next++
-	s.slots[i] = slot{mark: s.buffer.Mark()}
-	s.q.Offer(i, s.addr+uint64(at), uint32(len(room)))
-	h := (*header)(room)
-	*h = header{}
-	if f.Checksum {
-		h.write(&f.Offload)
-	}
-	nicio.Fill(room[headerSize:], f)
-	return true
+	return len(frames)
+}
+
+// makeRoom tells whether there is a slot and n bytes for a frame.
+func (s *sender) makeRoom(n uint32, priority bool) bool {
+	s.reclaim()
+	size := uint32(len(s.slots))
+	s.limit = s.oldest + uint64(nicio.Usable(size, false))
+	return uint32(s.next-s.oldest) < nicio.Usable(size, priority) && s.buffer.Prepare(n, priority)
 }
 
 func (s *sender) index(frame uint64) int { return int(frame) & (len(s.slots) - 1) }
 
-// reclaim takes back what the device has sent, and tells whether that has made room.
-func (s *sender) reclaim() bool {
-	for {
-		i, _, ok := s.q.Poll()
-		if !ok {
-			break
-		}
+// reclaim takes back what the device has sent.
+func (s *sender) reclaim() {
+	oldest := s.oldest + uint64(s.q.PollInTurn(s.index(s.oldest), int(s.next-s.oldest)))
+	for i, _, ok := s.q.Poll(); ok; i, _, ok = s.q.Poll() {
 		if i < len(s.slots) {
 			s.slots[i].done = true
 		}
 	}
-	oldest := s.oldest
 	for oldest != s.next && s.slots[s.index(oldest)].done {
 		oldest++
 	}
-	if oldest == s.oldest {
-		return false
+	if oldest != s.oldest {
+		s.oldest = oldest
+		s.buffer.Release(s.slots[s.index(oldest-1)].mark)
 	}
-	s.oldest = oldest
-	s.buffer.Release(s.slots[s.index(oldest-1)].mark)
-	return true
 }
 
 // forget frees all room after a reset.
