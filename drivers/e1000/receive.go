@@ -63,13 +63,15 @@ func (r *receiver) Receive(b *nicio.Batch) {
 	}
 }
 
-// Recycle implements nicio.Receiver.
+// Recycle implements nicio.Receiver. A ring that had frames is asked once more, which is cheaper
+// than masking and unmasking its interrupt for each few of them.
 func (r *receiver) Recycle() (more bool) {
-	if r.first != r.next {
-		for ; r.first != r.next; r.first++ {
-			r.give(r.first)
-		}
-		r.offer()
+	if r.first == r.next {
+		return false
 	}
-	return r.arrived() != 0
+	for ; r.first != r.next; r.first++ {
+		r.give(r.first)
+	}
+	r.offer()
+	return true
 }

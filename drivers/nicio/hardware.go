@@ -42,7 +42,7 @@ type Receiver interface {
 	// Receive adds frames that have come, while the batch is not full.
 	Receive(b *Batch)
 	// Recycle gives the buffers of all frames received back to the card. Unless it says
-	// that there is more, an interrupt tells of the next frame.
+	// that there may be more, an interrupt tells of the next frame.
 	Recycle() (more bool)
 }
 
