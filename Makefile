@@ -91,7 +91,8 @@ soak: need-packages need-ceph need-netboot need-kernels need-qemu need-tgt image
 	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./node/nodesim
 	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./storage/clusterpool/...
-	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest
+	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest ./network/tcp
+	go test -run '^$$' -fuzz FuzzConn -fuzztime $(SOAK) ./network/tcp
 	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime|TestUpgrade$$' ./qemu-tests
 	RINGO_SOAK=$(SOAK) go test -timeout 30m -count 1 -run TestCeph ./storage/cephtest
 	RINGO_NETBOOT_ISO="$$PWD/$(CACHE)/netboot.iso" go test -timeout 30m -count 1 -run TestGraphicalInstaller ./api/web

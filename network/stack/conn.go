@@ -14,6 +14,7 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/adapters/gonet"
 	"gvisor.dev/gvisor/pkg/tcpip/stack"
 	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/udp"
 	"gvisor.dev/gvisor/pkg/waiter"
 )
 
@@ -167,14 +168,25 @@ func (c *packetConn) WriteTo(b []byte, to net.Addr) (n int, err error) {
 
 func (c *packetConn) Write(b []byte) (n int, err error) { return c.WriteTo(b, nil) }
 
-// ListenPacket opens a UDP port on all addresses; 0 is any port.
+// networkControl is the DSCP CS6 (RFC 4594) in the header's byte. Switches that trust it send such packets first.
+const networkControl = 48 << 2
+
+// ListenPacket opens a UDP port on all addresses; 0 is any port. It is for heartbeats, and marks what it
+// sends as network control.
 func (s *Stack) ListenPacket(port uint16) (net.PacketConn, error) {
 	k := s.now()
-	c, err := gonet.DialUDP(k.Stack, &tcpip.FullAddress{Port: port}, nil, k.protocol())
+	var queue waiter.Queue
+	e, err := k.NewEndpoint(udp.ProtocolNumber, k.protocol(), &queue)
 	if err != nil {
-		return nil, err
+		return nil, failure("UDP", err)
 	}
-	return &packetConn{c, k}, nil
+	if err := e.Bind(tcpip.FullAddress{Port: port}); err != nil {
+		e.Close()
+		return nil, &net.OpError{Op: "bind", Net: "udp", Addr: &net.UDPAddr{Port: int(port)}, Err: errors.New(err.String())}
+	}
+	_ = e.SetSockOptInt(tcpip.IPv4TOSOption, networkControl) // UDP endpoints take both
+	_ = e.SetSockOptInt(tcpip.IPv6TrafficClassOption, networkControl)
+	return &packetConn{gonet.NewUDPConn(&queue, e), k}, nil
 }
 
 // Dial connects to HOST:PORT by tcp, udp or Bulk. It fits http.Transport.DialContext.

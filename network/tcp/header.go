@@ -10,7 +10,8 @@ const (
 	maxHeaders = packet.HeaderSize + ipv6Size + packet.TCPSize + 40
 	hopLimit   = 64
 	// smallPayload is the most that is not marked for segmentation, which the switch takes as bulk data.
-	smallPayload = 512
+	// A command with one sector, such as the write of a lease, is less.
+	smallPayload = 1024
 )
 
 // template has the headers of a connection's frames, up to the TCP options.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -108,6 +109,39 @@ func TestDeadPath(t *testing.T) {
 		require.Contains(t, d.Paths()[0].Why, "refused")
 	})
 }
+
+// TestPathsShareTheLoad: reads, which keep no sender busy, are spread over equal paths.
+func TestPathsShareTheLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stall atomic.Bool
+		_, c := newTarget(t, 3, misbehave(func(*pdu.Header) memtarget.Fault {
+			if stall.Load() {
+				time.Sleep(time.Millisecond)
+			}
+			return memtarget.None
+		}))
+		d := open(t, c)
+		eventually(t, d, "active", "active", "active")
+		stall.Store(true)
+		var done sync.WaitGroup
+		var batch []*block.Request
+		for range 15 {
+			done.Add(1)
+			batch = append(batch, &block.Request{Op: block.Read, Length: 32 << 10, Pieces: [][]byte{make([]byte, 32<<10)}, Done: counted{&done}})
+		}
+		d.Submit(0, batch)
+		synctest.Wait()
+		d.mu.Lock()
+		loads := []int{d.paths[0].session.load, d.paths[1].session.load, d.paths[2].session.load}
+		d.mu.Unlock()
+		done.Wait()
+		require.GreaterOrEqual(t, slices.Min(loads), imbalance, "%v", loads)
+	})
+}
+
+type counted struct{ *sync.WaitGroup }
+
+func (c counted) Complete(*block.Request, bool) { c.Done() }
 
 // TestNoPath loses all paths. Requests wait, then fail, and are taken again.
 func TestNoPath(t *testing.T) {
