@@ -54,7 +54,7 @@ func TestBlindAttacks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onPair(t, lan, func(t *testing.T, p *pair) {
 				a, b := p.connect()
-				time.Sleep(time.Second)
+				rest(time.Second)
 				f, before := next(b), p.wires[1].frames
 				change(&f)
 				for range 100 {
@@ -81,7 +81,7 @@ func TestOldSegment(t *testing.T) {
 func TestSequenceNumbersWrap(t *testing.T) {
 	onPair(t, faults{delay: time.Millisecond, lose: 0.03}, func(t *testing.T, p *pair) {
 		a, b := p.connect()
-		time.Sleep(10 * time.Second)
+		rest(10 * time.Second)
 		a.snd.base, b.rcv.base = 1<<32-100_000, 1<<32-100_000
 		exchange(t, a, b, 1, 300_000)
 	})
@@ -156,7 +156,7 @@ func TestPanicEndsOneConnection(t *testing.T) {
 	onPair(t, lan, func(t *testing.T, p *pair) {
 		a, _ := p.connect()
 		c, d := p.connect()
-		time.Sleep(time.Second)
+		rest(time.Second)
 		var reason any
 		config := &p.hosts[0].config
 		config.Link, config.Failed = panicking{}, func(r any, _ []byte) { reason = r }

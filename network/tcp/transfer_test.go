@@ -108,7 +108,7 @@ func TestLossesAreRepairedWithoutATimeout(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onPair(t, lan, func(t *testing.T, p *pair) {
 				a, b := p.connect()
-				time.Sleep(time.Second)
+				rest(time.Second)
 				a.snd.sack, b.rcv.sack = !c.noSACK, !c.noSACK
 				p.wires[0].set(dropping(c.lost...))
 				data := make([]byte, 10*a.snd.mss)
@@ -128,11 +128,11 @@ func TestSpuriousTimeoutIsUndone(t *testing.T) {
 		a, b := p.connect()
 		go func() { _, _ = io.Copy(io.Discard, b) }()
 		_, _ = a.Write(make([]byte, 1<<20))
-		time.Sleep(time.Second)
+		rest(time.Second)
 		before := a.snd.cubic.window
 		p.wires[0].set(faults{delay: 300 * time.Millisecond})
 		_, _ = a.Write(make([]byte, 40_000))
-		time.Sleep(time.Second)
+		rest(time.Second)
 		require.EqualValues(t, 1, p.hosts[0].Stats().Timeouts)
 		require.GreaterOrEqual(t, a.snd.cubic.window, before)
 		require.LessOrEqual(t, p.hosts[0].Stats().Retransmitted, uint64(4*a.snd.mss), "of 28 segments")
@@ -158,12 +158,12 @@ func TestZeroWindow(t *testing.T) {
 				}
 			})
 		}
-		time.Sleep(time.Hour - time.Millisecond)
+		rest(time.Hour - time.Millisecond)
 		require.Less(t, p.wires[0].frames, 600)
 		for _, f := range []faults{{lose: 1}, lan} {
 			p.wires[0].set(f)
 			p.wires[1].set(f)
-			time.Sleep(time.Second)
+			rest(time.Second)
 		}
 		all.Wait()
 	})
@@ -189,7 +189,7 @@ func TestPeerVanishes(t *testing.T) {
 func TestPeerMovesToAnotherNIC(t *testing.T) {
 	onPair(t, lan, func(t *testing.T, p *pair) {
 		a, b := p.connect()
-		time.Sleep(time.Second)
+		rest(time.Second)
 		p.hosts[1].config.MAC, p.routers[0].mac = ether.MAC{2, 9}, ether.MAC{2, 9}
 		require.Less(t, timed(t, a, b, 1000), 2*minTimeout)
 	})
@@ -226,7 +226,7 @@ func TestEnds(t *testing.T) {
 		onPair(t, lan, func(t *testing.T, p *pair) {
 			a, b := p.connect()
 			_, _ = a.Write(one)
-			time.Sleep(time.Second)
+			rest(time.Second)
 			require.NoError(t, b.Close())
 			_, err := a.Read(one)
 			require.ErrorIs(t, err, ErrReset)
@@ -242,7 +242,7 @@ func TestEnds(t *testing.T) {
 			for range 2 {
 				go func() { _, err := a.Write(make([]byte, 1<<20)); errs <- err }()
 			}
-			time.Sleep(time.Second)
+			rest(time.Second)
 			require.NoError(t, a.Close())
 			for range 3 {
 				require.ErrorIs(t, <-errs, net.ErrClosed)
@@ -313,7 +313,7 @@ func TestConnectionsShareNoLock(t *testing.T) {
 		for i := range ends {
 			ends[i][0], ends[i][1] = p.connect()
 		}
-		time.Sleep(time.Second)
+		rest(time.Second)
 		before := p.hosts[0].Stats().SharedLocks + p.hosts[1].Stats().SharedLocks
 		var all sync.WaitGroup
 		for _, c := range ends[4] {
@@ -332,7 +332,7 @@ func TestConnectionsShareNoLock(t *testing.T) {
 func TestRequestCarriesTheAcknowledgement(t *testing.T) {
 	onPair(t, lan, func(t *testing.T, p *pair) {
 		a, b := p.connect()
-		time.Sleep(time.Second)
+		rest(time.Second)
 		go func() {
 			for request := make([]byte, 48); ; {
 				if _, err := io.ReadFull(b, request); err != nil {

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -289,4 +290,10 @@ func exchange(t *testing.T, a, b halfCloser, seed uint64, size int) {
 	both.Go(func() { stream(t, a, b, seed, size) })
 	both.Go(func() { stream(t, b, a, seed+1, size) })
 	both.Wait()
+}
+
+// rest lets time pass. Afterwards the test may look at a connection without its lock.
+func rest(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
 }
