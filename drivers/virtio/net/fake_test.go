@@ -68,7 +68,9 @@ func (f *fake) serve(queue int, in, out [][]byte) int {
 		out[0][0] = f.command(slices.Concat(in...))
 		return 1
 	case queue%2 == 0:
-		f.size = len(slices.Concat(out...))
+		if f.size == 0 {
+			f.size = len(slices.Concat(out...))
+		}
 		return -1
 	case queue/2 >= f.pairs:
 		panic("a frame is in a queue that is not in use")

@@ -52,6 +52,7 @@ func TestHowManyPairs(t *testing.T) {
 					f.pairs, f.table = 1, nil // a reset forgets them
 					f.m.Mem.Stray()
 					time.Sleep(1500 * time.Millisecond)
+					synctest.Wait()
 				}
 				require.Equal(t, 2, c.Resets())
 			})
