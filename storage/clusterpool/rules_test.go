@@ -54,7 +54,7 @@ var rules = []struct {
 		[]string{"clusterpool/TestCrashBetweenGrantAndLabel"}},
 	{"a marked region is equalized", without("mirror/mirror.go", "if unequal && ", "if false && "),
 		[]string{"clusterpool/TestOwnerDiesWithWriteOnOneLeg"}},
-	{"mirrored writes have FUA", without("mirror/mirror.go", "r.Op == block.Write, &done", "false, &done"),
+	{"mirrored writes have FUA", without("mirror/write.go", "r.Op == block.Write, w", "false, w"),
 		[]string{"clusterpool/TestLegLosesItsCache"}},
 	{"a resync locks its range", without("mirror/resync.go", "m.locks.enqueue(offset, n)", "m.locks.enqueue(1<<60, n)"),
 		[]string{"clusterpool/TestResyncOvertakesGuestsWrite"}},

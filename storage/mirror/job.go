@@ -6,11 +6,7 @@ import (
 	"sync"
 
 	"ringo/storage/block"
-	"ringo/storage/layer"
 )
-
-// maxChunk is the most of a write that is copied at a time.
-const maxChunk = 1 << 20
 
 // job is a request that is not passed through.
 type job struct {
@@ -25,7 +21,8 @@ type job struct {
 	offset, length uint64
 	read           block.Request // as it is sent to a leg
 	self           [1]*block.Request
-	leg            *Leg // that has the read
+	leg            *Leg       // that has the read
+	lock           *rangeLock // of a write
 }
 
 func (m *Mirror) begin(queue int, r *block.Request) {
@@ -39,13 +36,13 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	case r.Length == 0:
 		j.end(nil)
 	case r.Op != block.Read:
-		lock := m.locks.enqueue(r.Offset, r.Length)
-		go func() {
-			lock.wait()
-			err := j.write()
-			m.locks.unlock(lock)
-			j.end(err)
-		}()
+		j.lock = m.locks.enqueue(r.Offset, r.Length)
+		if !j.writeAtOnce() {
+			go func() {
+				j.lock.wait()
+				j.endWrite(j.write())
+			}()
+		}
 	default:
 		j.read, j.self[0] = *r, &j.read
 		j.read.Layer, j.read.Done = nil, j
@@ -88,55 +85,6 @@ func (j *job) giveBack() {
 	if r := j.take(); r != nil {
 		r.Finish(block.ErrAborted, false)
 	}
-}
-
-// write carries out a write or a discard, whose range is locked.
-func (j *job) write() error {
-	m := j.mirror
-	if j.op == block.Discard { // the content is undefined afterwards, so legs may differ
-		return m.writeAll(block.Request{Op: block.Discard, Offset: j.offset, Length: j.length}, dataOf, nil)
-	}
-	if err := m.bitmap.mark(m.regions(j.offset, j.length)); err != nil {
-		return err
-	}
-	for done := uint64(0); done < j.length; done += maxChunk {
-		if err := j.writeChunk(done, min(j.length-done, maxChunk)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (j *job) writeChunk(from, n uint64) error {
-	m := j.mirror
-	m.buffers.take(n)
-	defer m.buffers.give(n)
-	b := layer.NewBuffer(n)
-	defer b.Free()
-	if !j.copy(b.Bytes, from) {
-		return block.ErrAborted
-	}
-	err := m.writeAll(block.Request{Op: block.Write, Offset: j.offset + from, Length: n, Pieces: [][]byte{b.Bytes}}, dataOf, nil)
-	if err != nil && len(m.legs.Load().all) > 1 {
-		for first, end := m.regions(j.offset+from, n); first < end; first++ {
-			m.unequal.add(first)
-		}
-	}
-	return err
-}
-
-// copy takes data from the request, unless that was given back. The guest may change it meanwhile.
-func (j *job) copy(to []byte, from uint64) bool {
-	j.copying.Lock()
-	defer j.copying.Unlock()
-	if j.request == nil {
-		return false
-	}
-	var few [4][]byte
-	for _, p := range layer.Slice(few[:0], j.request.Pieces, from, uint64(len(to))) {
-		to = to[copy(to, p):]
-	}
-	return true
 }
 
 // Complete implements block.Completer for the first attempt of a read.

@@ -86,6 +86,16 @@ func (q *quota) take(n uint64) {
 	q.taken += n
 }
 
+func (q *quota) tryTake(n uint64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.taken+n > MaxBuffered {
+		return false
+	}
+	q.taken += n
+	return true
+}
+
 func (q *quota) give(n uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

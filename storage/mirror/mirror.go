@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"sync"
@@ -224,48 +223,6 @@ func (m *Mirror) Close() error {
 	m.Drain()
 	return nil
 }
-
-// writeAll sends a write or a discard to the attached legs, except one that has the data already.
-// Unless it fails on all, those on which it fails are dropped: a leg that was being resynced at first
-// may be the only current one by then.
-func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *Leg) error {
-	legs := m.legs.Load()
-	errs, reached := make([]error, len(legs.all)), false
-	requests := make([]block.Request, len(legs.all))
-	var done waiter
-	for i, l := range legs.all {
-		if l != except {
-			requests[i] = r
-			requests[i].FUA, requests[i].Done = r.Op == block.Write, &done
-			done.Add(1)
-			disk(l).Submit(0, []*block.Request{&requests[i]})
-		}
-	}
-	done.Wait()
-	for i := range legs.all {
-		errs[i] = requests[i].Err
-		reached = reached || errs[i] == nil
-	}
-	if !reached {
-		return cmp.Or(errors.Join(errs...), errNoLeg)
-	}
-	for i, err := range errs {
-		if err != nil {
-			if err := m.c.Drop(legs.all[i], err); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func dataOf(l *Leg) block.Disk   { return l.Data }
-func bitmapOf(l *Leg) block.Disk { return l.Bitmap }
-
-// waiter counts completions.
-type waiter struct{ sync.WaitGroup }
-
-func (w *waiter) Complete(*block.Request, bool) { w.Done() }
 
 // nearest returns the current leg for a read, except those that were tried; nil if there is none.
 func (m *Mirror) nearest(tried []*Leg) (best *Leg) {
