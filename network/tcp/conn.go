@@ -32,6 +32,7 @@ type Conn struct {
 	state              state
 	err                error // why it has ended; nil after both FINs
 	closed             bool  // by the user
+	corked             bool
 	resetOnClose       bool
 	closedFirst        bool // our FIN was queued before the peer's arrived
 
@@ -141,7 +142,7 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 	}
 	c.writing = true
 	defer c.wrote()
-	for s := &c.snd; ; {
+	for s, held := &c.snd, c.corked; ; {
 		switch {
 		case c.closed:
 			return n, c.failure("write", net.ErrClosed)
@@ -158,15 +159,31 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 		}
 		part := min(rest, c.room())
 		if part < rest && part < s.buffer.size/4 {
-			c.writable.Wait()
+			if held { // the room comes only when that is sent
+				held = false
+				c.flush(c.host.now())
+			} else {
+				c.writable.Wait()
+			}
 			continue
 		}
 		s.buffer.put(s.end, p[n:n+int(part)])
 		s.end, n = s.end+part, n+int(part)
-		if c.flush(c.host.now()); n == len(p) {
+		if held = c.corked && s.end-s.nxt < corkedBytes; !held {
+			c.flush(c.host.now())
+		}
+		if n == len(p) {
 			return n, nil
 		}
 	}
+}
+
+// corkedBytes are worth a frame: three TLS records.
+const corkedBytes = 48 << 10
+
+// Cork lets Write wait for more data before it sends, until it is called with false.
+func (c *Conn) Cork(on bool) {
+	c.do(func(time.Duration) { c.corked = on })
 }
 
 func (c *Conn) wrote() {

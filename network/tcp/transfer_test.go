@@ -358,3 +358,41 @@ func TestRequestCarriesTheAcknowledgement(t *testing.T) {
 		p.wires[1].deliver = func(frame []byte) { p.give(0, frame) }
 	})
 }
+
+// counting is a link that counts frames before they are cut.
+type counting struct {
+	ether.Port
+	frames *int
+}
+
+func (c counting) Send(frames []ether.Frame) int {
+	*c.frames += len(frames)
+	return c.Port.Send(frames)
+}
+
+func TestCork(t *testing.T) {
+	onPair(t, lan, func(t *testing.T, p *pair) {
+		a, b := p.connect()
+		arrived := make(chan error)
+		receive := func(n int64) { _, err := io.CopyN(io.Discard, b, n); arrived <- err }
+		go receive(1 << 20)
+		a.Cork(true)
+		for _, n := range []int{47 << 10, 40 << 10, 937 << 10} {
+			_, _ = a.Write(make([]byte, n))
+		}
+		a.Cork(false)
+		require.NoError(t, <-arrived)
+		rest(time.Second)
+
+		frames := 0
+		p.hosts[0].config.Link = counting{p.wires[0], &frames}
+		go receive(30_000)
+		a.Cork(true)
+		for range 3 {
+			_, _ = a.Write(make([]byte, 10_000))
+		}
+		a.Cork(false)
+		require.NoError(t, <-arrived)
+		require.Equal(t, 1, frames)
+	})
+}

@@ -221,7 +221,7 @@ func (c *Client) next() (f frame, p part, ok bool) {
 }
 
 func (c *Client) send() error {
-	w := bufio.NewWriterSize(c.conn, bufferSize)
+	w := bufio.NewWriterSize(c.conn, writeBuffer)
 	var pieces [][]byte
 	for {
 		c.mu.Lock()
@@ -251,7 +251,7 @@ func (c *Client) send() error {
 }
 
 func (c *Client) receive() error {
-	r := bufio.NewReaderSize(&watchedConn{Conn: c.conn, silence: Silence}, bufferSize)
+	r := bufio.NewReaderSize(&watchedConn{Conn: c.conn, silence: Silence}, readBuffer)
 	var pieces [][]byte
 	for {
 		f, err := readFrame(r)

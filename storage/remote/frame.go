@@ -21,7 +21,8 @@ const (
 	maxParts  = 256
 	// maxGreeting bounds the JSON with which each side begins.
 	maxGreeting = 4096
-	bufferSize  = 16 << 10 // one TLS record
+	// The buffers hold one TLS record that is read, and as many as TCP sends in one frame.
+	readBuffer, writeBuffer = 16 << 10, 48 << 10
 )
 
 // ping is the operation of a frame that only asks for an answer, which has the size of the disk.

@@ -53,7 +53,7 @@ func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error))
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	r := bufio.NewReaderSize(&watchedConn{Conn: conn, silence: clientSilence}, bufferSize)
+	r := bufio.NewReaderSize(&watchedConn{Conn: conn, silence: clientSilence}, readBuffer)
 	var h Hello
 	if err := readGreeting(r, &h); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (s *server) receive(ctx context.Context, r *bufio.Reader) error {
 
 // answer sends the results, until one cannot be told or sent.
 func (s *server) answer(ctx context.Context) {
-	w := bufio.NewWriterSize(s.conn, bufferSize)
+	w := bufio.NewWriterSize(s.conn, writeBuffer)
 	for {
 		var f *forwarded
 		select {

@@ -2,5 +2,5 @@
 // control.Peers, and carries live migrations. A request goes with a token of its user.
 //
 // Imports allowed: api/keys, api/server/auth, api/v1, cluster/member, control, control/fault,
-// node/migration, node/vm.
+// internal/cork, node/migration, node/vm.
 package proxy

@@ -15,6 +15,7 @@ import (
 	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/internal/cork"
 	"ringo/node/migration"
 )
 
@@ -109,6 +110,7 @@ func (p *migrationConn) Read(b []byte) (int, error) {
 // dead one.
 func (p *migrationConn) Write(b []byte) (n int, err error) {
 	const piece = 64 << 10
+	defer cork.For(p.Conn, len(b))()
 	for n < len(b) && err == nil {
 		_ = p.SetDeadline(time.Now().Add(p.idle))
 		var written int

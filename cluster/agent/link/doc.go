@@ -5,5 +5,5 @@
 // accepted. A message that cannot be sent soon is dropped, as the core expects. Block requests have
 // connections of their own, on the same port (stream.go).
 //
-// Imports allowed: cluster/core.
+// Imports allowed: cluster/core, internal/cork.
 package link

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"ringo/internal/cork"
 )
 
 // streamProtocol is the ALPN protocol of a connection that carries block requests instead of messages.
@@ -66,3 +68,8 @@ type stream struct {
 }
 
 func (s stream) Close() error { return s.raw.Close() }
+
+func (s stream) Write(p []byte) (int, error) {
+	defer cork.For(s.Conn, len(p))()
+	return s.Conn.Write(p)
+}
