@@ -158,7 +158,10 @@ func TestBondLeavesOutASmallMTU(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := patches()
 		here[1].mtu = 9000
+		here[0].down.Store(true) // or the partner might choose it, and the node would follow
 		a, _ := newBonded(t, 1, here, "bond: lacp, mtu: 9000"), newBonded(t, 2, there, "bond: lacp")
+		time.Sleep(5 * time.Second)
+		here[0].pull(false)
 		a.after(time.Minute, "standby active", "does not use eth0: its MTU of 1500 is less than the network's")
 	})
 }
