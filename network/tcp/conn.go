@@ -214,6 +214,7 @@ func (c *Conn) shutdown() {
 }
 
 // SetLinger is that of net.TCPConn. With 0, Close drops what has not been acknowledged, and resets.
+// It waits for a goroutine that is sending, so no data reaches the link after it has returned.
 func (c *Conn) SetLinger(seconds int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -236,6 +237,11 @@ func (c *Conn) Close() error {
 		c.shutdown()
 		c.orphan(now)
 	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.resetOnClose && c.out.busy {
+		c.writable.Wait()
+	}
 	return nil
 }
 

@@ -56,7 +56,9 @@ func (c *Conn) transmit() {
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
-		o.busy = false
+		if o.busy = false; c.closed {
+			c.writable.Broadcast()
+		}
 	}()
 	c.host.config.Link.Send(o.frames[:o.n]) // what finds no room is lost, as further on
 }
