@@ -103,6 +103,9 @@ func (c *Conn) shrinkBuffers(now time.Duration) {
 	}
 	if r.read == r.highest() && r.read-h.read < r.buffer.size {
 		r.buffer, h.mark, h.fastest = ring{size: receiveBuffer}, 0, time.Second
+		if r.advertised > r.edge() {
+			r.acks = max(r.acks, 1) // or the peer's next burst is lost
+		}
 	}
 	h.shrunkAt, h.read, h.written = now, r.read, s.end
 	c.pay(0)

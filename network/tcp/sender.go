@@ -106,7 +106,7 @@ func (s *sender) acknowledge(seg *segment, at, ack int64, now time.Duration) boo
 		return false
 	}
 	edge, before := ack+int64(seg.window)<<s.scale, s.edge
-	if ack > s.una || at > s.edgeFrom || at == s.edgeFrom && (edge > s.edge || edge == ack) {
+	if ack > s.una || at > s.edgeFrom || at == s.edgeFrom && (edge > s.edge || edge == ack || s.una == s.nxt) {
 		s.edge, s.edgeFrom, s.maxWindow = edge, at, max(s.maxWindow, edge-ack)
 	}
 	if edge == ack {
