@@ -14,14 +14,21 @@ var errEnded = errors.New("the destination does not wait for this migration")
 // fanIn is the destination's side of a fanOut. Each connection decrypts and decompresses on its own
 // goroutine, and one at a time writes to the VM.
 type fanIn struct {
-	mu       sync.Mutex                 // guards what follows
-	barriers [MaxConnections]chan error // of each further connection: nil for a barrier, or why it has ended
-	writing  chan struct{}              // a lock, which guards vm
-	vm       hv.Content                 // nil when no more is taken
+	mu      sync.Mutex // guards joined
+	joined  [MaxConnections]*joined
+	writing chan struct{} // a lock, which guards vm
+	vm      hv.Content    // nil when no more is taken
+	ended   chan struct{} // closed then
+}
+
+// joined is a further connection.
+type joined struct {
+	barrier chan error    // nil for a barrier, or why it has ended
+	passed  chan struct{} // all connections have reached that barrier
 }
 
 func (t *Destination) newFanIn(id string, vm hv.Content) *fanIn {
-	f := &fanIn{writing: make(chan struct{}, 1), vm: vm}
+	f := &fanIn{writing: make(chan struct{}, 1), vm: vm, ended: make(chan struct{})}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.fanIns == nil {
@@ -40,6 +47,7 @@ func (t *Destination) endFanIn(id string, f *fanIn) {
 		f.vm = nil
 		return nil
 	})
+	close(f.ended)
 }
 
 // serveJoin receives content on a further connection. Its errors are the migration's.
@@ -50,7 +58,7 @@ func (t *Destination) serveJoin(l *stream, q question) error {
 	if f == nil {
 		return l.refuse(errEnded)
 	}
-	barriers, err := f.join(q.Connection)
+	c, err := f.join(q.Connection)
 	if err != nil {
 		return l.refuse(err)
 	}
@@ -60,25 +68,30 @@ func (t *Destination) serveJoin(l *stream, q question) error {
 		if k, _, err = in.receive(l, f); err != nil {
 			break
 		}
-		// The source waits for the end of a round before it begins another.
-		if k != kindBarrier || len(barriers) > 0 {
+		if k != kindBarrier {
 			err = fmt.Errorf("%w: %q on a further connection", ErrProtocol, k)
-		} else {
-			barriers <- nil
+			break
+		}
+		// The source is silent until the slowest connection is done, so a read would time out.
+		c.barrier <- nil
+		select {
+		case <-c.passed:
+		case <-f.ended:
+			return nil
 		}
 	}
-	barriers <- err
+	c.barrier <- err
 	return nil
 }
 
-func (f *fanIn) join(i int) (chan error, error) {
+func (f *fanIn) join(i int) (*joined, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if i < 1 || i >= MaxConnections || f.barriers[i] != nil {
+	if i < 1 || i >= MaxConnections || f.joined[i] != nil {
 		return nil, fmt.Errorf("%w: connection %d", ErrProtocol, i)
 	}
-	f.barriers[i] = make(chan error, 2)
-	return f.barriers[i], nil
+	f.joined[i] = &joined{make(chan error, 1), make(chan struct{}, 1)}
+	return f.joined[i], nil
 }
 
 // await takes the barrier of the first connection, and waits for those of the others.
@@ -86,16 +99,19 @@ func (f *fanIn) await(body []byte) error {
 	if f == nil || len(body) != 1 || body[0] > MaxConnections {
 		return fmt.Errorf("%w: a barrier for %v connections", ErrProtocol, body)
 	}
+	f.mu.Lock()
+	all := f.joined
+	f.mu.Unlock()
 	for i := 1; i < int(body[0]); i++ {
-		f.mu.Lock()
-		barriers := f.barriers[i]
-		f.mu.Unlock()
-		if barriers == nil {
+		if all[i] == nil {
 			return fmt.Errorf("%w: connection %d has not joined", ErrProtocol, i)
 		}
-		if err := <-barriers; err != nil {
+		if err := <-all[i].barrier; err != nil {
 			return err
 		}
+	}
+	for i := 1; i < int(body[0]); i++ {
+		all[i].passed <- struct{}{}
 	}
 	return nil
 }

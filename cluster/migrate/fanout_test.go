@@ -45,6 +45,7 @@ func (g *large) Copy(to hv.Content) (uint64, error) {
 		time.Sleep(g.pause)
 		g.pause = 0
 	}
+	time.Sleep(time.Second) // the memory has arrived
 	return uint64(len(g.ram)), errors.Join(to.Disk(1, 2, []byte("d")), to.ZeroDisk(1, 2, 3))
 }
 
@@ -53,12 +54,19 @@ type largeCopy struct {
 	*copied
 	ram  [largeChunks * largeChunk]byte
 	late bool // something came after the state, or after Cancel
+
+	zeroing time.Duration // of a disk's range
 }
 
 func (c *largeCopy) Memory(at memory.GPA, p []byte) error {
 	c.late = c.late || c.state != nil || c.canceled
 	copy(c.ram[at:], p)
 	return nil
+}
+
+func (c *largeCopy) ZeroDisk(i int, at, n uint64) error {
+	time.Sleep(c.zeroing)
+	return c.copied.ZeroDisk(i, at, n)
 }
 
 func (c *largeCopy) ZeroMemory(at memory.GPA, n uint64) error { return c.Memory(at, make([]byte, n)) }
@@ -75,17 +83,18 @@ type slow struct {
 	net.Conn
 	delay   time.Duration
 	written *atomic.Int64
+	idle    time.Duration
 }
 
 func (s slow) Write(p []byte) (int, error) {
 	time.Sleep(s.delay)
 	s.written.Add(int64(len(p)))
-	_ = s.SetDeadline(time.Now().Add(15 * time.Second))
+	_ = s.SetDeadline(time.Now().Add(s.idle))
 	return s.Conn.Write(p)
 }
 
 func (s slow) Read(p []byte) (int, error) {
-	_ = s.SetDeadline(time.Now().Add(15 * time.Second))
+	_ = s.SetDeadline(time.Now().Add(s.idle))
 	return s.Conn.Read(p)
 }
 
@@ -111,10 +120,10 @@ func (r *fanRig) migrate(t *testing.T) error {
 		}
 		a, b := pair(r.breaks[i] - 1)
 		serving.Go(func() {
-			_ = target.Serve(slow{b, 0, new(atomic.Int64)})
+			_ = target.Serve(slow{b, 0, new(atomic.Int64), 15 * time.Second})
 			_ = b.Close()
 		})
-		return slow{a, [...]time.Duration{1, 20, 1, 2}[i] * time.Millisecond, &r.written[i]}, nil
+		return slow{a, [...]time.Duration{1, 20, 1, 2}[i] * time.Millisecond, &r.written[i], 30 * time.Second}, nil
 	}
 	c, _ := dial(t.Context())
 	defer c.Close()
@@ -160,4 +169,14 @@ func TestOneOfSeveralConnectionsBreaks(t *testing.T) {
 		}
 	}
 	require.Greater(t, failed, 20)
+}
+
+// TestSlowEndOfARound: connections that are done do not time out while another one writes to a slow disk.
+func TestSlowEndOfARound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &fanRig{dialable: 4}
+		r.to.zeroing = 20 * time.Second
+		require.NoError(t, r.migrate(t))
+		require.True(t, bytes.Equal(r.from.ram[:], r.to.ram[:]))
+	})
 }
