@@ -233,7 +233,7 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 		return err
 	}
 	if err := l.receiveVM(vm, content, others, pages); err != nil {
-		return err
+		return others.cause(err)
 	}
 	k, p, err := l.receive(nil)
 	if err != nil {

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -16,9 +17,10 @@ var errEnded = errors.New("the destination does not wait for this migration")
 type fanIn struct {
 	mu      sync.Mutex // guards joined
 	joined  [MaxConnections]*joined
-	writing chan struct{} // a lock, which guards vm
+	writing chan struct{} // a lock, which guards vm and failed
 	vm      hv.Content    // nil when no more is taken
 	ended   chan struct{} // closed then
+	failed  error         // the first write that the VM has refused
 }
 
 // joined is a further connection.
@@ -122,7 +124,17 @@ func (f *fanIn) write(do func(vm hv.Content) error) error {
 	if f.vm == nil {
 		return errEnded
 	}
-	return do(f.vm)
+	err := do(f.vm)
+	f.failed = cmp.Or(f.failed, err)
+	return err
+}
+
+// cause explains an error of the first connection: the source closes that when a further one has failed.
+func (f *fanIn) cause(err error) error {
+	if f == nil {
+		return err
+	}
+	return f.write(func(hv.Content) error { return cmp.Or(f.failed, err) })
 }
 
 // Memory implements hv.Content.

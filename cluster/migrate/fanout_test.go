@@ -49,6 +49,8 @@ func (g *large) Copy(to hv.Content) (uint64, error) {
 	return uint64(len(g.ram)), errors.Join(to.Disk(1, 2, []byte("d")), to.ZeroDisk(1, 2, 3))
 }
 
+var errNoRoom = errors.New("no room")
+
 // largeCopy is what arrives of it.
 type largeCopy struct {
 	*copied
@@ -56,10 +58,14 @@ type largeCopy struct {
 	late bool // something came after the state, or after Cancel
 
 	zeroing time.Duration // of a disk's range
+	failAt  memory.GPA    // unless it is 0
 }
 
 func (c *largeCopy) Memory(at memory.GPA, p []byte) error {
 	c.late = c.late || c.state != nil || c.canceled
+	if at == c.failAt && at != 0 {
+		return errNoRoom
+	}
 	copy(c.ram[at:], p)
 	return nil
 }
@@ -105,6 +111,7 @@ type fanRig struct {
 	breaks   [4]int // each connection after so many bytes, unless it is 0
 	dialable int
 	written  [4]atomic.Int64
+	served   [4]error
 }
 
 func (r *fanRig) migrate(t *testing.T) error {
@@ -120,7 +127,7 @@ func (r *fanRig) migrate(t *testing.T) error {
 		}
 		a, b := pair(r.breaks[i] - 1)
 		serving.Go(func() {
-			_ = target.Serve(slow{b, 0, new(atomic.Int64), 15 * time.Second})
+			r.served[i] = target.Serve(slow{b, 0, new(atomic.Int64), 15 * time.Second})
 			_ = b.Close()
 		})
 		return slow{a, [...]time.Duration{1, 20, 1, 2}[i] * time.Millisecond, &r.written[i], 30 * time.Second}, nil
@@ -179,4 +186,16 @@ func TestSlowEndOfARound(t *testing.T) {
 		require.NoError(t, r.migrate(t))
 		require.True(t, bytes.Equal(r.from.ram[:], r.to.ram[:]))
 	})
+}
+
+// TestCauseOnAFurtherConnection: the destination reports why it has failed, not that the source has then hung up.
+func TestCauseOnAFurtherConnection(t *testing.T) {
+	for chunk := 1; chunk < 8; chunk++ {
+		synctest.Test(t, func(t *testing.T) {
+			r := &fanRig{dialable: 4}
+			r.to.failAt = memory.GPA(chunk * largeChunk)
+			require.Error(t, r.migrate(t))
+			require.ErrorIs(t, r.served[0], errNoRoom, "chunk %d", chunk)
+		})
+	}
 }
