@@ -248,3 +248,23 @@ func FuzzInput(f *testing.F) {
 		h.Input([]ether.Frame{frame}, func(*ether.Frame) {})
 	})
 }
+
+// TestPrototypeHeader: cutting writes the length and checksum of IP, so a guest's large frame need not have them.
+func TestPrototypeHeader(t *testing.T) {
+	onPair(t, lan, func(t *testing.T, p *pair) {
+		_, b := p.connect()
+		s := next(b)
+		s.payload = bytes.Repeat([]byte("data"), 1000)
+		frame := s.frame()
+		clear(frame[packet.HeaderSize+2:][:2])
+		clear(frame[packet.HeaderSize+10:][:2])
+		f := nettest.Frame(frame, packet.HeadSize)
+		f.Offload = ether.Offload{Checksum: true, CsumStart: 34, CsumOffset: 16, Segment: ether.TCP4, HeaderLen: 54, SegmentSize: 1460}
+		p.hosts[1].Input([]ether.Frame{f}, func(*ether.Frame) { t.Fatal("netstack would answer with a reset") })
+		got := make([]byte, len(s.payload))
+		_, err := io.ReadFull(b, got)
+		require.NoError(t, err)
+		require.Equal(t, s.payload, got)
+		b.discard()
+	})
+}

@@ -112,14 +112,18 @@ func (s *segment) open(f *ether.Frame) bool {
 	}
 	head := f.Pieces[0]
 	ip := head[packet.HeaderSize:]
-	var total int
+	total, whole := f.Len-packet.HeaderSize, f.Segment == ether.Whole // else cutting writes lengths and checksums
 	switch kind := be.Uint16(head[12:]); {
-	case kind == packet.TypeIPv4 && ip[0] == 0x45 && be.Uint16(ip[6:])&0x3FFF == 0 && offload.IntactIPv4(ip):
-		total = int(be.Uint16(ip[2:]))
+	case kind == packet.TypeIPv4 && ip[0] == 0x45 && be.Uint16(ip[6:])&0x3FFF == 0 && (!whole || offload.IntactIPv4(ip)):
+		if whole {
+			total = int(be.Uint16(ip[2:]))
+		}
 		s.protocol, s.summed, s.first, s.length = ip[9], ip[12:], ip[ipv4Size:], total-ipv4Size
 		s.setAddresses(ip[12:ipv4Size])
 	case kind == packet.TypeIPv6 && ip[0]>>4 == 6 && len(ip) >= ipv6Size+packet.TCPSize:
-		total = ipv6Size + int(be.Uint16(ip[4:]))
+		if whole {
+			total = ipv6Size + int(be.Uint16(ip[4:]))
+		}
 		s.protocol, s.summed, s.first, s.length = ip[6], ip[8:], ip[ipv6Size:], total-ipv6Size
 		s.setAddresses(ip[8:ipv6Size])
 	default:
