@@ -115,6 +115,9 @@ func (s *sender) acknowledge(seg *segment, at, ack int64, now time.Duration) boo
 	if s.una == s.nxt {
 		return false
 	}
+	if l := &s.loss; l.active && l.timedOut && before <= ack && s.edge > ack {
+		s.flight.markAllLost() // what was sent again has met a closed window
+	}
 	acked, used := ack-s.una, s.nxt-s.una
 	if acked > 0 {
 		s.una = ack
