@@ -73,7 +73,7 @@ func (s *sender) takeSACKs(blocks []byte, now time.Duration) (needless bool) {
 		} else if i == 8 && e.from <= first.from && first.to <= e.to {
 			needless = true
 		}
-		if s.una < e.from && e.from < e.to && e.to <= s.nxt {
+		if s.una < e.from && e.from < e.to && e.to <= s.nxt && len(s.flight.bursts()) < 2*s.maxBursts() {
 			s.flight.sack(e, now, &s.rtt)
 		}
 	}

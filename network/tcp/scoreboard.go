@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// maxFlight bounds the bursts that are not acknowledged. SACK blocks may split them into twice as many.
-const maxFlight = 4096
+// maxBursts bounds those that are not acknowledged. SACK blocks may split them into twice as many, which
+// still take less memory than the buffer.
+func (s *sender) maxBursts() int { return int(min(s.buffer.size/minMSS, 4096)) }
 
 // burst is data that was sent at once.
 type burst struct {
@@ -34,8 +35,6 @@ type scoreboard struct {
 }
 
 func (f *scoreboard) bursts() []burst { return f.all[f.first:] }
-
-func (f *scoreboard) full() bool { return len(f.all)-f.first >= maxFlight }
 
 func (f *scoreboard) sent(e extent, now time.Duration) {
 	if len(f.all) == cap(f.all) && f.first > len(f.all)/2 {
@@ -102,9 +101,6 @@ func (f *scoreboard) split(at int64) int {
 
 // sack notes a block that has arrived beyond a hole.
 func (f *scoreboard) sack(e extent, now time.Duration, rtt *roundTrip) {
-	if len(f.bursts()) >= 2*maxFlight {
-		return
-	}
 	from := f.split(e.from)
 	for i, to := from, f.split(e.to); i < to; i++ {
 		if b := &f.all[i]; !b.sacked {

@@ -87,7 +87,7 @@ func (s *sender) sendable(quota int64) int64 {
 	data := s.end - s.nxt
 	n := min(quota, s.edge-s.nxt)
 	switch {
-	case s.flight.full():
+	case len(s.flight.bursts()) >= s.maxBursts():
 		return 0
 	case n >= data || data == 0:
 		return s.limit() - s.nxt
