@@ -19,12 +19,17 @@ import (
 // lazyTime is how late such an interrupt may come.
 const lazyTime = time.Millisecond
 
+// lookEvery is after how many batches the reminder is put off, if the driver has taken what was
+// owed. So it does not ring while frames flow, which would take the CPU from a vCPU.
+const lookEvery = 8
+
 // lazy is a queue's part of this. Queue.mu guards it.
 type lazy struct {
 	on       bool // the chains that are shown now can wait
 	owed     bool
 	since    position // where the first is that is owed
 	slots    int      // that were shown since
+	batches  int      // that were shown since the reminder was set, or the driver was asked
 	ringing  bool     // the reminder is set
 	reminder devices.Timer
 }
@@ -51,6 +56,11 @@ func (q *Queue) owe(wanted bool) bool {
 	if !l.owed {
 		l.owed, l.since, l.slots = true, from, 0
 	}
+	if l.batches++; l.ringing && l.batches >= lookEvery {
+		if l.batches = 0; !q.wants(l.since, from) {
+			l.since, l.slots, l.ringing = from, 0, false
+		}
+	}
 	for _, c := range q.done {
 		l.slots += max(int(c.slots), 1)
 	}
@@ -62,7 +72,7 @@ func (q *Queue) owe(wanted bool) bool {
 		l.since, l.slots = from, 0 // the driver has looked meanwhile
 	}
 	if !l.ringing {
-		l.ringing = true
+		l.ringing, l.batches = true, 0
 		l.reminder.Reset(lazyTime)
 	}
 	return false

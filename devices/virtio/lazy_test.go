@@ -70,6 +70,25 @@ func TestLazyInterruptNotWanted(t *testing.T) {
 	})
 }
 
+// TestLazyReminderIsPutOff: it does not ring while the driver takes its buffers back, and rings
+// in time for one that the driver has left.
+func TestLazyReminderIsPutOff(t *testing.T) {
+	each(t, func(t *testing.T, features uint64) {
+		if features&virtio.FeatureEvent == 0 {
+			t.Skip("such a driver does not tell how far it has looked")
+		}
+		r := newLazy(t, features)
+		for range 100 {
+			r.Queues[1].WantInterrupt()
+			r.send(t)
+			r.Clock.Advance(100 * time.Microsecond)
+		}
+		require.Zero(t, r.QueueInterrupts(1))
+		r.Clock.Advance(900 * time.Microsecond)
+		require.Equal(t, 1, r.QueueInterrupts(1))
+	})
+}
+
 // TestLazyInterruptOfMany: a driver that only sends has its buffers back in time.
 func TestLazyInterruptOfMany(t *testing.T) {
 	each(t, func(t *testing.T, features uint64) {

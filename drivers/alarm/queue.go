@@ -74,6 +74,9 @@ func (t *Timer) Reset(d time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	was := t.at >= 0
+	if was && d > 0 && t.when == q.next {
+		q.next = 0 // to move the alarm costs less than to wake up for nothing
+	}
 	t.when = q.tsc() + q.ticks(max(d, 0))
 	if was {
 		heap.Fix(&q.due, t.at)

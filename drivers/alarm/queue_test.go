@@ -18,6 +18,7 @@ type fakeRing struct {
 	set   chan uint64
 	rings chan struct{}
 	sets  atomic.Int32
+	rung  atomic.Int32
 }
 
 func newFakeRing() *fakeRing {
@@ -51,6 +52,7 @@ func (r *fakeRing) run() {
 			}
 			timer.Reset(time.Duration(int64(when - r.tsc())))
 		case <-timer.C:
+			r.rung.Add(1)
 			r.rings <- struct{}{}
 		}
 	}
@@ -92,6 +94,24 @@ func TestStopAndReset(t *testing.T) {
 		require.False(t, b.Reset(time.Millisecond), "a timer that has fired is not armed")
 		time.Sleep(2 * time.Millisecond)
 		require.EqualValues(t, 20, fired.Load())
+		close(r.set)
+	})
+}
+
+// TestPutOff: the alarm does not ring for a timer that was moved on in time.
+func TestPutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFakeRing()
+		q := newQueue(r, r.tsc, testHz)
+		var fired atomic.Int32
+		timer := q.AfterFunc(time.Millisecond, func() { fired.Add(1) })
+		for range 10 {
+			time.Sleep(400 * time.Microsecond)
+			timer.Reset(time.Millisecond)
+		}
+		require.Zero(t, r.rung.Load())
+		time.Sleep(2 * time.Millisecond)
+		require.EqualValues(t, 1, fired.Load())
 		close(r.set)
 	})
 }
