@@ -27,12 +27,18 @@ func (p *Pins) Add(s *Space, a GPA, n uint64, write bool) error {
 	if sl := s.find(a); sl != nil && n != 0 && n <= uint64(sl.end()-a) && !(write && sl.ReadOnly) {
 		// Mostly it is present, and in one frame.
 		c := sl.chunk(a)
-		if piece, cell := s.pinPresent(c, a, n); piece != nil {
-			p.pieces = append(p.pieces, piece)
+		if h, cell := s.pinPresent(c, a, n); cell != nil {
 			p.ranges = append(p.ranges, pinRange{a, n, write, c, cell})
+			p.pieces = append(p.pieces, s.bytes(h, n))
 			return nil
 		}
 	}
+	return p.addFrames(a, n, write)
+}
+
+// addFrames is Add frame by frame.
+func (p *Pins) addFrames(a GPA, n uint64, write bool) error {
+	s := p.space
 	if err := s.contains(a, n, write); err != nil {
 		return rangeError("pin", a, n, err)
 	}
@@ -52,9 +58,9 @@ func (p *Pins) Add(s *Space, a GPA, n uint64, write bool) error {
 	return nil
 }
 
-// pinPresent pins [g, g+n) if it lies in one frame that is present, and gives it
-// with its record; nil if not.
-func (s *Space) pinPresent(c *chunk, g GPA, n uint64) ([]byte, *cell) {
+// pinPresent pins [g, g+n) if it lies in one frame that is present, and gives its address
+// and its record; nil if not.
+func (s *Space) pinPresent(c *chunk, g GPA, n uint64) (HPA, *cell) {
 	c.mu.Lock()
 	cell, off, size := &c.whole, uint64(g)&largeMask, uint64(Page2M)
 	r := cell.load()
@@ -72,9 +78,9 @@ func (s *Space) pinPresent(c *chunk, g GPA, n uint64) ([]byte, *cell) {
 	}
 	c.mu.Unlock()
 	if !ok {
-		return nil, nil
+		return 0, nil
 	}
-	return s.bytes(r.frame()+HPA(off), n), cell
+	return r.frame() + HPA(off), cell
 }
 
 // Pieces are the pinned bytes in the order in which they were added. They are

@@ -24,6 +24,13 @@ func (w *Window) at(off uint64) unsafe.Pointer {
 // Load64 reads 8 bytes.
 func (w *Window) Load64(off uint64) uint64 { return (*atomic.Uint64)(w.at(off)).Load() }
 
+// LoadPair reads 16 bytes, the second half first.
+func (w *Window) LoadPair(off uint64) (first, second uint64) {
+	pair := (*[2]atomic.Uint64)(w.at(off))
+	second = pair[1].Load()
+	return pair[0].Load(), second
+}
+
 // Load32 reads 4 bytes.
 func (w *Window) Load32(off uint64) uint32 { return (*atomic.Uint32)(w.at(off)).Load() }
 
@@ -64,5 +71,5 @@ func (w *Window) mark(off, n uint64) {
 // bytes are n bytes at a, which the caller has found to be in the frame. It is in
 // a Section in which that is still the guest's.
 func (f *recentFrame) bytes(a GPA, n int) []byte {
-	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(f.start), uint64(a-f.gpa))), n)
+	return (*[Page2M]byte)(unsafe.Add(unsafe.Pointer(f.start), uint64(a-f.gpa)))[:n:n]
 }

@@ -13,9 +13,10 @@ func (c *Chain) Charge(bytes uint64) {
 
 // chargeLists does the same for the lists of buffers.
 func (c *Chain) chargeLists() {
-	n := (cap(c.Out) + cap(c.In)) * bufferBytes
-	c.queue.loan.Charge(n - int(c.listed))
-	c.listed = uint32(n)
+	if n := (cap(c.Out) + cap(c.In)) * bufferBytes; n != int(c.listed) {
+		c.queue.loan.Charge(n - int(c.listed))
+		c.listed = uint32(n)
+	}
 }
 
 // Starved tells whether the last Pop gave nothing for want of host memory.

@@ -250,13 +250,17 @@ func (c *Chain) Reserve(pins *memory.Pins, n uint64) bool {
 // Pin adds n bytes of the chain to pins, from off behind the start of Out, or of
 // In if the device is to write them.
 func (c *Chain) Pin(pins *memory.Pins, off, n uint64, write bool) error {
-	s := span{c.Out, off, n}
+	list := c.Out
 	if write {
-		s.list = c.In
+		list = c.In
 	}
-	if off == 0 && len(s.list) != 0 && s.list[0].Len == n { // as most reads of a disk are
-		return pins.Add(c.queue.device.host.Memory, s.list[0].GPA, n, write)
+	if off == 0 && len(list) != 0 && list[0].Len == n { // as most reads of a disk are
+		return pins.Add(c.queue.device.host.Memory, list[0].GPA, n, write)
 	}
+	return c.pinSpan(pins, span{list, off, n}, write)
+}
+
+func (c *Chain) pinSpan(pins *memory.Pins, s span, write bool) error {
 	for s.left > 0 {
 		a, k := s.next()
 		if k == 0 {

@@ -70,6 +70,27 @@ func TestOneInterruptForABatch(t *testing.T) {
 	})
 }
 
+// TestNotifyDuringTheLastChain: a driver that adds a chain while the device works on the
+// last one is asked to notify.
+func TestNotifyDuringTheLastChain(t *testing.T) {
+	each(t, func(t *testing.T, features uint64) {
+		r := newRig(t, features)
+		q, out, in := r.Queues[0], buffers(r.Put([]byte("x"))), buffers(r.Room(1))
+		answers := 0
+		r.echo.again = func() { // another vCPU
+			answers++
+			_, _, ok := q.Used()
+			require.True(t, ok)
+			q.Add(out, in)
+		}
+		q.Add(out, in)
+		for i := range 20 { // several rounds of the ring
+			require.True(t, q.Kick())
+			require.Equal(t, i+1, answers)
+		}
+	})
+}
+
 // TestTurns: a driver that never stops to give work does not keep the vCPU that
 // notifies.
 func TestTurns(t *testing.T) {
@@ -81,11 +102,12 @@ func TestTurns(t *testing.T) {
 			answers++
 			_, _, ok := q.Used()
 			require.True(t, ok)
-			if answers < 10000 {
+			if answers < 10000-1 {
 				q.Add(out, in)
 			}
 		}
 		q.Add(out, in)
+		q.Add(out, in) // so that the ring is never empty
 		q.Kick()
 		require.Less(t, answers, 5000)
 		r.Clock.Advance(0)

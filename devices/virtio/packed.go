@@ -46,7 +46,13 @@ func (p position) since(old position, size uint16) uint32 {
 	if p.wrap != old.wrap {
 		d += n
 	}
-	return d % (2 * n)
+	if d >= 2*n {
+		d -= 2 * n
+	}
+	if d >= 2*n { // a driver has named a place beyond the ring
+		d %= 2 * n
+	}
+	return d
 }
 
 // bits are the position as event suppression has it.
@@ -85,7 +91,11 @@ func (p position) load(w *memory.Window) descriptor {
 
 // available tells whether a descriptor's flags say that it is, at p.
 func (p position) available(flags uint16) bool {
-	return flags&packedAvail != 0 == p.wrap && flags&packedUsed != 0 != p.wrap
+	want := uint16(packedUsed)
+	if p.wrap {
+		want = packedAvail
+	}
+	return flags&(packedAvail|packedUsed) == want
 }
 
 func (r *packed) take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool, err error) {
@@ -122,12 +132,21 @@ func (r *packed) untake(c *Chain) {
 }
 
 func (r *packed) arm(w *memory.Windows) bool {
-	if r.event && r.armed != r.next {
-		w.At(areaDevice).Store32(0, r.next.bits()|eventDesc<<16)
-		r.armed = r.next
-		r.fence.full()
+	if r.offered(w) {
+		return true
 	}
-	return r.next.available(r.next.load(w.At(areaDesc)).flags)
+	if !r.event || r.armed == r.next {
+		return false
+	}
+	w.At(areaDevice).Store32(0, r.next.bits()|eventDesc<<16)
+	r.armed = r.next
+	r.fence.full()
+	return r.offered(w)
+}
+
+// offered tells whether the next descriptor is available.
+func (r *packed) offered(w *memory.Windows) bool {
+	return r.next.available(uint16(w.At(areaDesc).Load64(uint64(r.next.at)*16+8) >> 48))
 }
 
 func (r *packed) put(w *memory.Windows, c *Chain, written uint32) {

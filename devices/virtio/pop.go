@@ -20,7 +20,7 @@ func (q *Queue) Pop() *Chain {
 	if len(q.again) > 0 {
 		return q.popAgain()
 	}
-	if !q.device.running.Load() {
+	if q.drained || !q.device.running.Load() {
 		return nil
 	}
 	c := q.chain()
@@ -115,6 +115,8 @@ func (q *Queue) take(c *Chain) (bool, error) {
 		indirect, ok, err = q.ring.take(q.in, c)
 		q.over = q.over || !ok // the driver has taken back what it offered
 	}
+	// A look ahead while the ring is open saves the Pop that would find it empty.
+	drained := ok && !q.ring.arm(q.in)
 	if err == nil && indirect.flags != 0 {
 		err = q.takeTable(&f, c, &indirect)
 	}
@@ -127,6 +129,7 @@ func (q *Queue) take(c *Chain) (bool, error) {
 		q.over = true
 		return false, nil
 	}
+	q.drained = drained
 	return ok, err
 }
 
@@ -145,13 +148,21 @@ func (f *fetcher) leave() {
 	}
 }
 
-func (f *fetcher) fetch(p []byte, a memory.GPA) error {
+// peek gives guest memory where it is, until leave. If that is nil, it has left.
+func (f *fetcher) peek(a memory.GPA, n uint64) []byte {
 	if f.inside {
-		if b := f.q.near.Peek(a, uint64(len(p))); b != nil {
-			copy(p, b)
-			return nil
+		if b := f.q.near.Peek(a, n); b != nil {
+			return b
 		}
 		f.leave()
+	}
+	return nil
+}
+
+func (f *fetcher) fetch(p []byte, a memory.GPA) error {
+	if b := f.peek(a, uint64(len(p))); b != nil {
+		copy(p, b)
+		return nil
 	}
 	return f.q.read(p, a, f.q.foreign)
 }
@@ -174,19 +185,22 @@ func (q *Queue) takeHead(f *fetcher, c *Chain, n int) error {
 	return c.read(c.Head, 0, q.foreign)
 }
 
-// takeTable adds the descriptors of an indirect table, of which it takes one
-// copy.
+// takeTable adds the descriptors of an indirect table, which the driver may change meanwhile:
+// each field is loaded once, and checked afterwards.
 func (q *Queue) takeTable(f *fetcher, c *Chain, table *descriptor) error {
 	n := table.len / 16
 	if table.len%16 != 0 || n == 0 || int(n) > q.device.kind.Chain {
 		return errIndirect
 	}
-	if len(q.table) < int(table.len) {
-		q.table = make([]byte, table.len)
-	}
-	p := q.table[:table.len]
-	if err := f.fetch(p, memory.GPA(table.addr)); err != nil {
-		return err
+	p := f.peek(memory.GPA(table.addr), uint64(table.len))
+	if p == nil {
+		if len(q.table) < int(table.len) {
+			q.table = make([]byte, table.len)
+		}
+		p = q.table[:table.len]
+		if err := q.read(p, memory.GPA(table.addr), q.foreign); err != nil {
+			return err
+		}
 	}
 	if _, inOrder := q.ring.(*packed); inOrder {
 		return c.addInOrder(p)
@@ -197,26 +211,25 @@ func (q *Queue) takeTable(f *fetcher, c *Chain, table *descriptor) error {
 // addInOrder adds the descriptors of a packed queue's table. It is add in a loop,
 // for most requests come this way.
 func (c *Chain) addInOrder(p []byte) error {
-	out, in := c.Out, c.In
-	if len(out)+len(in)+len(p)/16 > c.queue.device.kind.Chain {
+	if len(c.Out)+len(c.In)+len(p)/16 > c.queue.device.kind.Chain {
 		return errLong
 	}
-	for ; len(p) >= 16; p = p[16:] {
-		half := binary.LittleEndian.Uint64(p[8:])
-		b := Buffer{memory.GPA(binary.LittleEndian.Uint64(p)), uint64(uint32(half))}
+	for i := 0; i+16 <= len(p); i += 16 {
+		d := (*[16]byte)(p[i : i+16])
+		half := binary.LittleEndian.Uint64(d[8:])
+		b := Buffer{memory.GPA(binary.LittleEndian.Uint64(d[:])), uint64(uint32(half))}
 		switch half >> 48 & (descWrite | descIndirect) {
 		case 0:
-			if len(in) != 0 {
+			if len(c.In) != 0 {
 				return errOrder
 			}
-			out = append(out, b)
+			c.Out = append(c.Out, b)
 		case descWrite:
-			in = append(in, b)
+			c.In = append(c.In, b)
 		default:
 			return errIndirect
 		}
 	}
-	c.Out, c.In = out, in
 	return nil
 }
 

@@ -32,6 +32,7 @@ type Queue struct {
 	serving sync.Mutex
 	turn    int    // work that may still be done before others have their turn
 	over    bool   // some was left
+	drained bool   // the ring was empty in this turn, and is armed
 	foreign bool   // the turn began with TryBegin
 	frames  uint64 // Memory.Used at its start
 	ring    ring   // changes only under both locks
@@ -39,7 +40,7 @@ type Queue struct {
 	near    *memory.Recent
 	spare   *Chain
 	again   []*Chain // those that Pop gives first, from the end
-	table   []byte   // copy of an indirect table
+	table   []byte   // copy of an indirect table that is not in one frame
 	loan    dma.Loan // for the slices of the chains
 
 	mu      sync.Mutex

@@ -23,8 +23,8 @@ type ring interface {
 	take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool, err error)
 	// untake undoes the take that gave c.
 	untake(c *Chain)
-	// arm asks the driver to notify when it makes the next chain available. It
-	// tells whether that has happened meanwhile.
+	// arm tells whether a chain is available. If not, the driver notifies when it
+	// makes the next one available.
 	arm(w *memory.Windows) bool
 	// put gives a chain back. The driver need not see it before publish.
 	put(w *memory.Windows, c *Chain, written uint32)
@@ -46,8 +46,9 @@ type ring interface {
 // loadDescriptor copies descriptor i. The half with the flags comes first: what
 // the driver wrote before them is there too.
 func loadDescriptor(w *memory.Window, i uint16) descriptor {
-	d := decode(w.Load64(uint64(i)*16 + 8))
-	d.addr = w.Load64(uint64(i) * 16)
+	addr, half := w.LoadPair(uint64(i) * 16)
+	d := decode(half)
+	d.addr = addr
 	return d
 }
 

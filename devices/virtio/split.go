@@ -70,6 +70,9 @@ func (r *split) take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool,
 func (r *split) untake(*Chain) { r.next-- }
 
 func (r *split) arm(w *memory.Windows) bool {
+	if r.next != r.seen {
+		return true
+	}
 	if r.event && r.armed != r.next {
 		w.At(areaDevice).Store16(ringStart+8*uint64(r.size), r.next)
 		r.armed = r.next

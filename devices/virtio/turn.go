@@ -36,7 +36,7 @@ func (q *Queue) begin(foreign bool) bool {
 		q.serving.Unlock()
 		return false
 	}
-	q.turn, q.foreign, q.frames = turnWork, foreign, q.device.host.Memory.Used()
+	q.turn, q.foreign, q.drained, q.frames = turnWork, foreign, false, q.device.host.Memory.Used()
 	return true
 }
 
