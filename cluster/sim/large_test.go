@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"ringo/cluster/core/state"
+	"ringo/internal/tier"
 )
 
 // TestLarge loses a node with 200 VMs out of 64 nodes with 8,000.
 func TestLarge(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes some seconds")
-	}
+	tier.Long(t)
 	o := Options{Nodes: 64, VMs: 8000, Memory: 250, Lease: 3 * time.Second, Margin: 100 * time.Millisecond, Drift: 0.001, Keep: 1000}
 	o.Prepare = func(s *state.State) {
 		for i := range o.VMs {

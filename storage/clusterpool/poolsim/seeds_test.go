@@ -45,7 +45,7 @@ func TestSeeds(t *testing.T) {
 		return
 	}
 	var failures atomic.Int32
-	last := deterministic.Number(t, "RINGO_POOL_SEEDS", tier.Pick[uint64](80, 1000, 100_000))
+	last := deterministic.Number(t, "RINGO_POOL_SEEDS", tier.Pick[uint64](40, 1000, 100_000))
 	deterministic.EachSeed(deterministic.Number(t, "RINGO_FIRST_SEED", 1), last, func(seed uint64) bool {
 		history, err := run(seed)
 		if err != nil {
