@@ -4,8 +4,9 @@ import "time"
 
 const (
 	// maxRetries timeouts in a row end a connection, even if the peer is heard.
-	maxRetries    = 15
-	minProbeDelay = 10 * time.Millisecond
+	maxRetries = 15
+	// probeDelay is added to two round trips. It is above ackDelay, for which a short message waits.
+	probeDelay = ackDelay * 3 / 2
 	// peerAckDelay is how long Linux lets the acknowledgement of a single segment wait.
 	peerAckDelay = 40 * time.Millisecond
 )
@@ -108,7 +109,7 @@ func (s *sender) enterRecovery() {
 func (s *sender) scheduleProbe(now time.Duration) {
 	l := &s.loss
 	if l.probeAt = never; s.sack && !l.active && l.probeEnd == 0 && s.nxt > s.una && s.rtt.smoothed > 0 {
-		if l.probeAt = now + max(2*s.rtt.smoothed, minProbeDelay); s.nxt-s.una <= s.mss {
+		if l.probeAt = now + 2*s.rtt.smoothed + probeDelay; s.nxt-s.una <= s.mss {
 			l.probeAt += peerAckDelay
 		}
 	}

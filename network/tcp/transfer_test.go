@@ -396,3 +396,22 @@ func TestCork(t *testing.T) {
 		require.Equal(t, 1, frames)
 	})
 }
+
+// TestDelayedAcknowledgementIsNoLoss: a short message that gets no reply is sent once.
+func TestDelayedAcknowledgementIsNoLoss(t *testing.T) {
+	onPair(t, lan, func(t *testing.T, p *pair) {
+		a, _ := p.connect()
+		rest(time.Second)
+		var batch []ether.Frame
+		deliver := p.wires[0].deliver
+		p.wires[0].deliver = func(frame []byte) { // as a NIC does
+			if batch = append(batch, nettest.Frame(frame)); len(batch) == 3 {
+				p.hosts[1].Input(batch, nil)
+			}
+		}
+		_, _ = a.Write(make([]byte, 4096))
+		rest(time.Second)
+		p.wires[0].deliver = deliver
+		require.Zero(t, p.hosts[0].Stats().Retransmitted)
+	})
+}
