@@ -156,5 +156,12 @@ func TestInstallForm(t *testing.T) {
 	require.Equal(t, d, edit("win", func() { p.Fill("Processors", "1") }), "all else stays")
 	d = edit("other", func() { p.Choose("Firmware", "BIOS") })
 	require.Equal(t, []string{"ringo-3", "bios", ""}, []string{d.Machine, d.Firmware, d.Kernel})
+
+	// The page is ahead of the VM's event.
+	p.Eval(`location.hash = "#/vms/late"`)
+	p.See("There is no VM of this name.")
+	_, err = vms.Create(t.Context(), v1.Definition{Name: "late", Memory: d.Memory, Machine: d.Machine, Firmware: d.Firmware})
+	require.NoError(t, err)
+	p.See("Starts so far")
 	require.Empty(t, p.Errors())
 }

@@ -87,6 +87,10 @@ func TestBulkWithoutAPeer(t *testing.T) {
 	serveEcho(t, b)
 	c, err := a.Dial(t.Context(), stack.Bulk, "10.0.0.2:7")
 	require.NoError(t, err)
+	_, err = c.Write([]byte{1})
+	require.NoError(t, err)
+	_, err = c.Read(make([]byte, 1)) // it was accepted
+	require.NoError(t, err)
 	require.NoError(t, b.Close())
 	_, err = c.Read(make([]byte, 1))
 	require.ErrorAs(t, err, new(*net.OpError))

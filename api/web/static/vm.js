@@ -76,8 +76,12 @@ export function vmView(name, tab) {
 	}
 }
 
+// absent gives way when the VM appears: the answer to its creation may come before its event.
 function absent(name) {
-	return {title: name, element: h("div", null, h("h1", null, name), h("p", null, "There is no VM of this name. ", link("All VMs", "vms")))}
+	const close = listen((kind, data) => {
+		if (kind === "vm" && data.name === name) dispatchEvent(new HashChangeEvent("hashchange"))
+	})
+	return {title: name, element: h("div", null, h("h1", null, name), h("p", null, "There is no VM of this name. ", link("All VMs", "vms"))), close}
 }
 
 function overview(name) {
