@@ -84,6 +84,8 @@ func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 		VCPUs: c.VCPUs, Hide: slices.Concat(caps.HideCPUID, c.HideCPUID), TSCHz: h.TSCHz, APICHz: apicTimerHz,
 		PhysAddrBits: caps.PhysAddrBits, Add: caps.AddCPUID, ArchCapabilities: caps.ArchCapabilities,
 	}
+	version, _ := c.version() // check has found it
+	config.PVEOI = version.PVEOI
 	config.HyperV, config.NoKVM = c.HyperV, slices.Contains(config.Hide, HideKVM)
 	config.Hide = slices.DeleteFunc(config.Hide, func(name string) bool { return name == HideKVM })
 	var p *cpuid.Policy

@@ -76,7 +76,7 @@ func newEmulator(c *cpu) *emulate.Emulator {
 func (c *cpu) reset() error {
 	c.exit = vcpu.Exit{}
 	c.msrs.Reset()
-	c.area.TSCAdjust = 0
+	c.area.TSCAdjust, c.area.PVEOI = 0, 0
 	c.regs.State.Reset()
 	if c.id != 0 {
 		c.regs.State.Activity = x86.ActivityWaitSIPI

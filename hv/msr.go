@@ -76,6 +76,8 @@ func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
 		return c.area.GuestTSC(c.board.tsc()), msr.OK
 	case x86.MSRTSCAdjust:
 		return c.area.TSCAdjust, msr.OK
+	case x86.MSRKVMPVEOIEn:
+		return c.area.PVEOI, msr.OK
 	case x86.MSRAPICBase, x86.MSRTSCDeadline:
 		v, ok := c.lapic.ReadMSR(number)
 		return v, okOrFault(ok)
@@ -112,6 +114,12 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 		return okOrFault(c.moveTSC(v - c.area.GuestTSC(c.board.tsc())))
 	case x86.MSRTSCAdjust:
 		return okOrFault(c.moveTSC(v - c.area.TSCAdjust))
+	case x86.MSRKVMPVEOIEn:
+		if !state.ValidPVEOI(c.board.model(), v) {
+			return msr.Fault
+		}
+		c.area.PVEOI = v
+		return msr.OK
 	case x86.MSRAPICBase:
 		return c.writeAPICBase(v)
 	case x86.MSRTSCDeadline:
@@ -146,6 +154,8 @@ func (b *board) has(number uint32) bool {
 		return b.policy.Has("flush_l1d")
 	case x86.MSRVirtSpecCtrl:
 		return b.policy.HasVirtual()
+	case x86.MSRKVMPVEOIEn:
+		return b.policy.HasPVEOI()
 	}
 	return true
 }

@@ -31,6 +31,8 @@ type Version struct {
 	Devices DeviceSet
 	// Virtio are the features that its virtio devices offer.
 	Virtio virtio.FeatureSet
+	// PVEOI says that its vCPUs have KVM's paravirtual end of interrupt.
+	PVEOI bool
 }
 
 // DeviceSet is a set of the devices that only some machine versions have.
@@ -58,7 +60,7 @@ var versions = []Version{
 		},
 	},
 	{
-		Name: Ringo3, Layout: layout.NewQ35,
+		Name: Ringo3, Layout: layout.NewQ35, PVEOI: true,
 		Devices: PCI | RNG | Balloon | VirtioConsole | Vsock | Q35,
 		Virtio: virtio.FeatureSet{
 			Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,

@@ -150,6 +150,7 @@ func (c *vcpuMem) pullInterrupts() (toGo bool) {
 	}
 	apic.Accept(a, vector)
 	c.pulled = offerAPIC
+	c.pvEOI.wanted = uint8(a.PVEOI & x86.KVMPVEOIEnable)
 	c.event = uint64(vector) | EventTypeINTR | EventV
 	if a.PendingIRQ.Load() != 0 {
 		if next, more := apic.Pending(a); more {

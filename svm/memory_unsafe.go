@@ -82,8 +82,9 @@ type vcpuHead struct {
 	pulled       uint8 // event is of the APIC's, if offerAPIC
 	offered      uint8 // the last entry's virtual interrupt; offer.go
 
-	nmi  nmiState
-	step stepState
+	nmi   nmiState
+	step  stepState
+	pvEOI pvEOI
 
 	// reason is what the run function left to Go, and reasonData its number.
 	reason     reason
@@ -106,6 +107,9 @@ func guestMem(g *nucleus.Guest) *vcpuMem { return (*vcpuMem)(unsafe.Pointer(g)) 
 
 // areaGuest is the nucleus's record of the vCPU that owns an Area.
 func areaGuest(a *vcpu.Area) *nucleus.Guest { return *(**nucleus.Guest)(unsafe.Pointer(&a.Sched)) }
+
+// byteAt is a byte of guest memory, by its address in the direct map.
+func byteAt(p uintptr) *uint8 { return (*uint8)(unsafe.Add(nil, p)) }
 
 // perCPU is what the backend keeps for one CPU, in the nucleus's record of it.
 type perCPU struct {

@@ -19,6 +19,7 @@ const (
 	reasonExit     reason = iota // the exit code in the VMCB
 	reasonLength                 // Go must find the length of the instruction
 	reasonMove                   // reasonExit, and Go shall decode the instruction for the next time
+	reasonEOIFlag                // Go shall look up the flag of the paravirtual EOI
 	reasonKick                   // RequestExit
 	reasonDeadline               // RunUntil has passed
 	reasonINIT
@@ -96,6 +97,9 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 			c.noteShadow()
 		}
 		c.useASID(&p.asid, p.number)
+		if c.pvEOI.wanted != 0 {
+			c.offerEOI()
+		}
 		enter(c)
 		nucleus.AfterExit()
 		c.afterExit()
@@ -188,6 +192,10 @@ func (c *vcpuMem) prepareAll() (nucleus.Verdict, bool) {
 		return nucleus.VerdictExit, true
 	}
 	if (c.now > c.times.Quiet || c.times.Changed(a)) && c.lookAtTimes() {
+		return nucleus.VerdictExit, true
+	}
+	if c.pvEOI.stale != 0 {
+		c.reason = reasonEOIFlag
 		return nucleus.VerdictExit, true
 	}
 	if c.tripleFault != 0 {
@@ -284,6 +292,9 @@ func (c *vcpuMem) afterExit() {
 	ctl.TLBControl = TLBDoNothing
 	if c.features&featureClean != 0 {
 		ctl.Clean = cleanAll
+	}
+	if c.pvEOI.offered != 0 {
+		c.settleEOI()
 	}
 	if c.shadowAt != 0 {
 		c.keepShadow()

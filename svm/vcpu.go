@@ -103,6 +103,9 @@ func (v *VCPU) resolve(e *vcpu.Exit) bool {
 		s := v.source()
 		v.fetch.Learn(&c.code, &s)
 		return true
+	case c.reason == reasonEOIFlag:
+		v.findEOIFlag()
+		return false
 	case c.reason == reasonLength:
 		n, ok := v.length(e)
 		if ok {

@@ -149,7 +149,7 @@ func TestReasons(t *testing.T) {
 	r := newRig(t, 0)
 	r.long(0x1000)
 	for why, kind := range reasonKinds {
-		if reason(why) == reasonExit || reason(why) == reasonLength || reason(why) == reasonMove {
+		if reason(why) < reasonKick { // the backend's own
 			continue
 		}
 		var e vcpu.Exit

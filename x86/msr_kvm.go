@@ -20,6 +20,12 @@ const (
 	CPUIDHypervisorTimes = 0x40000010 // EAX: TSC kHz, EBX: APIC bus kHz
 )
 
+// Fields of MSRKVMPVEOIEn. Bit 1 is reserved.
+const (
+	KVMPVEOIEnable  = 1 << 0
+	KVMPVEOIAddress = ^uint64(3) // guest-physical address of the flag
+)
+
 // Bits of CPUID 4000_0001H EAX.
 const (
 	KVMFeatureClockSource       = 1 << 0

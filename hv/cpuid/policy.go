@@ -30,6 +30,8 @@ type Config struct {
 	ArchCapabilities uint64
 	// HyperV adds the leaves of Hyper-V, behind which KVM's then come. NoKVM leaves those out.
 	HyperV, NoKVM bool
+	// PVEOI adds the paravirtual end of interrupt to KVM's features.
+	PVEOI bool
 }
 
 // registers are the four results of CPUID, indexed by x86.CPUIDRegister.

@@ -117,4 +117,5 @@ var paravirtual = []Register{
 	{Number: x86.MSRKVMSystemTime, Name: "KVM_SYSTEM_TIME", Class: Live},
 	{Number: x86.MSRKVMWallClockNew, Name: "KVM_WALL_CLOCK_NEW", Class: Live},
 	{Number: x86.MSRKVMSystemTimeNew, Name: "KVM_SYSTEM_TIME_NEW", Class: Live},
+	{Number: x86.MSRKVMPVEOIEn, Name: "KVM_PV_EOI_EN", Class: Live},
 }

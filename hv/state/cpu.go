@@ -59,10 +59,12 @@ func (c *CPU) Save(e *snapshot.Encoder) error {
 		flat = append(flat, uint64(v.Number), v.Value)
 	}
 	if v, ok := c.board.Model().Policy.ArchCapabilities(); ok {
-		values = append(values, msr.Value{Number: x86.MSRArchCapabilities, Value: v})
 		flat = append(flat, x86.MSRArchCapabilities, v)
 	}
-	e.Uint32("msrs", uint32(len(values)))
+	if c.area.PVEOI != 0 {
+		flat = append(flat, x86.MSRKVMPVEOIEn, c.area.PVEOI)
+	}
+	e.Uint32("msrs", uint32(len(flat)/2))
 	e.Uint64s("msr-values", flat)
 	ev, _ := c.regs.VCPU.Pending()
 	saveEvent(e, &ev)
@@ -130,18 +132,26 @@ func (c *CPU) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if err := c.Check(s); err != nil {
 		return err
 	}
+	c.area.PVEOI = 0
 	for i := 0; i+1 < len(flat); i += 2 {
-		if flat[i] == x86.MSRArchCapabilities {
-			if err := c.board.FollowArchCapabilities(flat[i+1]); err != nil {
-				return err
-			}
-			continue
-		}
-		if flat[i]>>32 != 0 || c.msrs.Write(uint32(flat[i]), flat[i+1]) != msr.OK {
-			return fmt.Errorf("%w: MSR %#x does not take %#x", snapshot.ErrField, flat[i], flat[i+1])
+		if err := c.restoreMSR(flat[i], flat[i+1]); err != nil {
+			return err
 		}
 	}
 	return c.enter(s, adjust, ev)
+}
+
+// restoreMSR takes a register that is not part of x86.State.
+func (c *CPU) restoreMSR(number, v uint64) error {
+	switch {
+	case number == x86.MSRArchCapabilities:
+		return c.board.FollowArchCapabilities(v)
+	case number == x86.MSRKVMPVEOIEn && ValidPVEOI(c.board.Model(), v):
+		c.area.PVEOI = v
+	case number>>32 != 0 || c.msrs.Write(uint32(number), v) != msr.OK:
+		return fmt.Errorf("%w: MSR %#x does not take %#x", snapshot.ErrField, number, v)
+	}
+	return nil
 }
 
 // enter gives the vCPU a state that was checked.

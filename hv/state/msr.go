@@ -91,3 +91,9 @@ func (c Model) linearBits() uint {
 	}
 	return x86.LinearBits4
 }
+
+// ValidPVEOI tells whether the guest may have v in MSR_KVM_PV_EOI_EN. An address without RAM is
+// taken; no flag is set there.
+func ValidPVEOI(c Model, v uint64) bool {
+	return c.Policy.HasPVEOI() && v&^(x86.KVMPVEOIAddress|x86.KVMPVEOIEnable) == 0
+}

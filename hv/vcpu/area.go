@@ -148,6 +148,9 @@ type Area struct {
 	// TimerPaid is the host TSC up to which the one-shot and TSC-deadline timer
 	// has used up the interrupts that it may have: package apic.
 	TimerPaid uint64
+
+	// PVEOI is the guest's MSR_KVM_PV_EOI_EN. A backend is free never to set the flag there.
+	PVEOI uint64
 }
 
 // PostNMI asks for an NMI, from any CPU; the vCPU is to be woken. One more is held

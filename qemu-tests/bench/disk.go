@@ -153,7 +153,7 @@ func diskRun(d disk, depth, reads int) qemutests.Case {
 	return qemutests.Case{
 		Name: fmt.Sprintf("bench-%s-%d-%d", d.name, depth, reads), About: "ticks of reads", Timeout: 3 * time.Minute,
 		Append: "metrics", Args: d.args,
-		Config: "vms:\n- name: linux\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  disks: [" + d.config + "]\n" +
+		Config: "vms:\n- name: linux\n  machine: ringo-3\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  disks: [" + d.config + "]\n" +
 			"  cmdline: " + diskCmdline(depth, reads) + "\n",
 		Files:  map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},
 		Script: qemutests.Expect(metricsPattern(`"event":"end"`)),

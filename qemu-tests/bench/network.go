@@ -53,7 +53,7 @@ func networkCmdline(guest int) string {
 func networkRun() qemutests.Case {
 	config := "networks: [{name: lan}]\nvms:\n"
 	for _, guest := range []int{2, 1} {
-		config += fmt.Sprintf("- name: guest%d\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  nics: [{network: lan}]\n  cmdline: %s\n",
+		config += fmt.Sprintf("- name: guest%d\n  machine: ringo-3\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  nics: [{network: lan}]\n  cmdline: %s\n",
 			guest, networkCmdline(guest))
 	}
 	return qemutests.Case{

@@ -179,6 +179,18 @@ func EOI(a *vcpu.Area) Action {
 	return act
 }
 
+// NextEOI tells whether an interrupt is in service, and whether its EOI can go unnoticed for a
+// while: it is edge-triggered, and no other interrupt waits for it.
+func NextEOI(a *vcpu.Area) (inService, silent bool) {
+	// No interrupt in service is above the class of PPR.
+	v := highest(a, vcpu.APICISR, int32(*a.APIC.Reg(vcpu.APICPPR)>>5&lastWord))
+	if v < 0 {
+		return false, false
+	}
+	tmr, bit := wordOf(a, vcpu.APICTMR, uint8(v))
+	return true, a.PendingIRQ.Load() == 0 && atomic.LoadUint32(tmr)&bit == 0
+}
+
 // SetTPR sets the task priority, as a write of CR8 (shifted left by 4) or of
 // the register does.
 func SetTPR(a *vcpu.Area, tpr uint8) Action {
