@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"sync"
 
 	"ringo/storage/block"
@@ -11,24 +12,25 @@ import (
 // job is a request that is not passed through.
 type job struct {
 	mirror *Mirror
-	// Mirror.mu protects request and aborted. copying is held too while request is taken away, and
+	// Mirror.mu protects request, aborted and index. copying is held too while request is taken away, and
 	// while a write reads its pieces.
 	request *block.Request // nil once it is completed
 	aborted bool
+	index   int // in Mirror.active
 	copying sync.Mutex
 
 	op             block.Op
 	offset, length uint64
 	read           block.Request // as it is sent to a leg
 	self           [1]*block.Request
-	leg            *Leg       // that has the read
-	lock           *rangeLock // of a write
+	leg            *Leg      // that has the read
+	lock           rangeLock // of a write
 }
 
 func (m *Mirror) begin(queue int, r *block.Request) {
 	j := &job{mirror: m, request: r, op: r.Op, offset: r.Offset, length: r.Length}
 	m.mu.Lock()
-	m.active[j] = struct{}{}
+	j.index, m.active = len(m.active), append(m.active, j)
 	m.mu.Unlock()
 	switch {
 	case r.Op == block.Flush || m.legs.Load().current == 0:
@@ -36,7 +38,7 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	case r.Length == 0:
 		j.end(nil)
 	case r.Op != block.Read:
-		j.lock = m.locks.enqueue(r.Offset, r.Length)
+		m.locks.add(&j.lock, r.Offset, r.Length)
 		if !j.writeAtOnce() {
 			go func() {
 				j.lock.wait()
@@ -68,7 +70,10 @@ func (j *job) take() *block.Request {
 func (j *job) end(err error) {
 	r, m := j.take(), j.mirror
 	m.mu.Lock()
-	if delete(m.active, j); len(m.active) == 0 {
+	n := len(m.active) - 1
+	last := m.active[n]
+	m.active[j.index], last.index = last, j.index
+	if m.active = slices.Delete(m.active, n, n+1); n == 0 {
 		m.drained.Broadcast()
 	}
 	m.mu.Unlock()

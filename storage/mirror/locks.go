@@ -7,8 +7,9 @@ import (
 
 // rangeLocks gives overlapping ranges their turns in the order in which they were enqueued.
 type rangeLocks struct {
-	mu    sync.Mutex // protects queue and its locks
-	queue []*rangeLock
+	mu      sync.Mutex // protects the fields below, and those of the locks
+	queue   []*rangeLock
+	waiting int // locks that are not granted
 }
 
 type rangeLock struct {
@@ -20,7 +21,14 @@ type rangeLock struct {
 func (l *rangeLock) overlaps(o *rangeLock) bool { return l.start < o.end && o.start < l.end }
 
 func (q *rangeLocks) enqueue(offset, length uint64) *rangeLock {
-	l := &rangeLock{start: offset, end: offset + length}
+	l := new(rangeLock)
+	q.add(l, offset, length)
+	return l
+}
+
+// add is enqueue for a lock of the caller's.
+func (q *rangeLocks) add(l *rangeLock, offset, length uint64) {
+	l.start, l.end = offset, offset+length
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, o := range q.queue {
@@ -30,8 +38,8 @@ func (q *rangeLocks) enqueue(offset, length uint64) *rangeLock {
 	}
 	if q.queue = append(q.queue, l); l.ahead > 0 {
 		l.granted = make(chan struct{})
+		q.waiting++
 	}
-	return l
 }
 
 func (l *rangeLock) wait() {
@@ -45,12 +53,16 @@ func (q *rangeLocks) unlock(l *rangeLock) {
 	defer q.mu.Unlock()
 	i := slices.Index(q.queue, l)
 	q.queue = slices.Delete(q.queue, i, i+1)
+	if q.waiting == 0 {
+		return
+	}
 	for _, o := range q.queue[i:] {
 		if !l.overlaps(o) {
 			continue
 		}
 		if o.ahead--; o.ahead == 0 {
 			close(o.granted)
+			q.waiting--
 		}
 	}
 }

@@ -53,15 +53,15 @@ type Mirror struct {
 	buffers quota
 
 	mu      sync.Mutex // protects active, and serializes the changes of legs
-	active  map[*job]struct{}
-	drained sync.Cond // active is empty
+	active  []*job     // in no order
+	drained sync.Cond  // active is empty
 }
 
 var errNoLeg = errors.New("the mirror has no current leg")
 
 // New returns a mirror without legs, and of size 0.
 func New(c Config) *Mirror {
-	m := &Mirror{c: c, active: map[*job]struct{}{}}
+	m := &Mirror{c: c}
 	m.legs.Store(&legs{})
 	m.bitmap.init(m)
 	m.drained.L = &m.mu
@@ -179,7 +179,7 @@ func (m *Mirror) passThrough(b *layer.Batch, r *block.Request) bool {
 func (m *Mirror) Abort(mine func(*block.Request) bool) {
 	m.mu.Lock()
 	var jobs []*job
-	for j := range m.active {
+	for _, j := range m.active {
 		if j.request != nil && mine(j.request) {
 			j.aborted, jobs = true, append(jobs, j)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"ringo/storage/block"
@@ -13,35 +14,57 @@ import (
 // maxChunk is the most of a write that is copied at a time, and maxAtOnce the most that its submitter copies.
 const maxChunk, maxAtOnce = 1 << 20, 64 << 10
 
-// writeAtOnce sends a small write that has nothing to wait for, and so needs no goroutine unless a leg fails.
+// smallWrite is a write that has nothing to wait for, and so needs no goroutine unless a leg fails.
+type smallWrite struct {
+	job    *job
+	buffer *layer.Buffer
+	piece  [1][]byte
+	legs   legWrites
+}
+
+var smallWrites = sync.Pool{New: func() any { return new(smallWrite) }}
+
+// writeAtOnce sends the job as a smallWrite, if it is one.
 func (j *job) writeAtOnce() bool {
 	m := j.mirror
 	if j.op != block.Write || j.length > maxAtOnce || j.lock.granted != nil ||
 		!m.bitmap.set(m.regions(j.offset, j.length)) || !m.buffers.tryTake(j.length) {
 		return false
 	}
-	b := layer.NewBuffer(j.length)
-	end := func(err error) {
-		b.Free()
-		m.buffers.give(j.length)
-		j.endWrite(err)
-	}
-	if !j.copy(b.Bytes, 0) {
-		end(block.ErrAborted)
+	w := smallWrites.Get().(*smallWrite)
+	w.job, w.buffer = j, layer.NewBuffer(j.length)
+	if w.piece[0] = w.buffer.Bytes; !j.copy(w.piece[0], 0) {
+		w.end(block.ErrAborted)
 		return true
 	}
-	m.fanOut(j.chunk(0, b), dataOf, nil, func(w *legWrites) {
-		if w.succeeded() {
-			end(nil)
-			return
-		}
-		go func() { end(j.wrote(0, j.length, m.settle(w))) }()
-	})
+	w.legs.done = w
+	w.legs.send(m.legs.Load().all, block.Request{Op: block.Write, Offset: j.offset, Length: j.length, Pieces: w.piece[:]}, dataOf, nil)
 	return true
 }
 
+// legsAnswered implements legWaiter.
+func (w *smallWrite) legsAnswered() {
+	if w.legs.succeeded() {
+		w.end(nil)
+		return
+	}
+	go func() {
+		j := w.job
+		w.end(j.wrote(0, j.length, j.mirror.settle(&w.legs)))
+	}()
+}
+
+func (w *smallWrite) end(err error) {
+	j := w.job
+	w.buffer.Free()
+	*w = smallWrite{}
+	smallWrites.Put(w)
+	j.mirror.buffers.give(j.length)
+	j.endWrite(err)
+}
+
 func (j *job) endWrite(err error) {
-	j.mirror.locks.unlock(j.lock)
+	j.mirror.locks.unlock(&j.lock)
 	j.end(err)
 }
 
@@ -71,11 +94,8 @@ func (j *job) writeChunk(from, n uint64) error {
 	if !j.copy(b.Bytes, from) {
 		return block.ErrAborted
 	}
-	return j.wrote(from, n, m.writeAll(j.chunk(from, b), dataOf, nil))
-}
-
-func (j *job) chunk(from uint64, b *layer.Buffer) block.Request {
-	return block.Request{Op: block.Write, Offset: j.offset + from, Length: uint64(len(b.Bytes)), Pieces: [][]byte{b.Bytes}}
+	r := block.Request{Op: block.Write, Offset: j.offset + from, Length: n, Pieces: [][]byte{b.Bytes}}
+	return j.wrote(from, n, m.writeAll(r, dataOf, nil))
 }
 
 // wrote passes on the result of a chunk. After an error the legs may differ.
@@ -106,23 +126,30 @@ func (j *job) copy(to []byte, from uint64) bool {
 // legWrites is a write or a discard on its way to the legs.
 type legWrites struct {
 	legs     []*Leg
-	requests []block.Request // for each
-	list     []*block.Request
+	requests []legRequest  // for each
+	usual    [2]legRequest // the memory of requests, unless there are more legs
 	left     atomic.Int32
-	done     func(*legWrites)
+	done     legWaiter
 }
 
-// fanOut sends a request to the attached legs, except one that has the data already. done must not block.
-func (m *Mirror) fanOut(r block.Request, disk func(*Leg) block.Disk, except *Leg, done func(*legWrites)) {
-	legs := m.legs.Load().all
-	w := &legWrites{legs: legs, requests: make([]block.Request, len(legs)), list: make([]*block.Request, len(legs)), done: done}
+type legRequest struct {
+	block.Request
+	self [1]*block.Request
+}
+
+// legWaiter is told when all legs have answered. It must not block.
+type legWaiter interface{ legsAnswered() }
+
+// send submits a request to legs, except one that has the data already.
+func (w *legWrites) send(legs []*Leg, r block.Request, disk func(*Leg) block.Disk, except *Leg) {
+	w.legs, w.requests = legs, slices.Grow(w.usual[:0], len(legs))[:len(legs)]
 	r.FUA, r.Done = r.Op == block.Write, w
 	w.left.Store(1)
 	for i, l := range legs {
-		if l != except {
-			w.requests[i], w.list[i] = r, &w.requests[i]
+		if own := &w.requests[i]; l != except {
+			own.Request, own.self[0] = r, &own.Request
 			w.left.Add(1)
-			disk(l).Submit(0, w.list[i:i+1:i+1])
+			disk(l).Submit(0, own.self[:])
 		}
 	}
 	w.Complete(nil, false)
@@ -131,7 +158,7 @@ func (m *Mirror) fanOut(r block.Request, disk func(*Leg) block.Disk, except *Leg
 // Complete implements block.Completer.
 func (w *legWrites) Complete(*block.Request, bool) {
 	if w.left.Add(-1) == 0 {
-		w.done(w)
+		w.done.legsAnswered()
 	}
 }
 
@@ -164,12 +191,19 @@ func (m *Mirror) settle(w *legWrites) error {
 	return nil
 }
 
-// writeAll is fanOut, and waits for the result.
+// writeAll sends a request to the attached legs, except one, and waits for the result.
 func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *Leg) error {
-	done := make(chan *legWrites, 1)
-	m.fanOut(r, disk, except, func(w *legWrites) { done <- w })
-	return m.settle(<-done)
+	done := make(legSignal)
+	w := &legWrites{done: done}
+	w.send(m.legs.Load().all, r, disk, except)
+	<-done
+	return m.settle(w)
 }
+
+// legSignal is a legWaiter that is closed.
+type legSignal chan struct{}
+
+func (s legSignal) legsAnswered() { close(s) }
 
 func dataOf(l *Leg) block.Disk   { return l.Data }
 func bitmapOf(l *Leg) block.Disk { return l.Bitmap }
