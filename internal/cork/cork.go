@@ -10,7 +10,10 @@ type Conn interface{ Cork(on bool) }
 // For corks the connection under a TLS connection, if it can and n bytes are several records. The
 // caller calls the result when it has written them.
 func For(c net.Conn, n int) (uncork func()) {
-	if secured, ok := c.(interface{ NetConn() net.Conn }); ok && n > recordSize {
+	if n <= recordSize {
+		return func() {}
+	}
+	if secured, ok := c.(interface{ NetConn() net.Conn }); ok {
 		if raw, ok := secured.NetConn().(Conn); ok {
 			raw.Cork(true)
 			return func() { raw.Cork(false) }

@@ -32,11 +32,16 @@ func (b *Buffer) Free() {
 // Slice appends to out the parts of pieces that hold n bytes from an offset on.
 func Slice(out, pieces [][]byte, offset, n uint64) [][]byte {
 	for _, p := range pieces {
-		skip := min(offset, uint64(len(p)))
-		take := min(n, uint64(len(p))-skip)
-		if offset, n = offset-skip, n-take; take > 0 {
-			out = append(out, p[skip:skip+take])
+		if n == 0 {
+			break
 		}
+		if offset >= uint64(len(p)) {
+			offset -= uint64(len(p))
+			continue
+		}
+		take := min(n, uint64(len(p))-offset)
+		out = append(out, p[offset:offset+take])
+		offset, n = 0, n-take
 	}
 	return out
 }

@@ -33,7 +33,8 @@ type Client struct {
 	work    sync.Cond  // the sender may have something to do
 	info    block.Info
 	err     error // why the connection has ended
-	waiting []*call
+	waiting callQueue
+	unused  callQueue
 	parts   [maxParts]part // by tag
 	free    []uint32       // tags
 	flying  uint64         // bytes
@@ -41,21 +42,6 @@ type Client struct {
 	pingDue bool
 	pinged  time.Time // zero while no ping is in flight
 	fastest time.Duration
-}
-
-// call is a request that is sent in parts.
-type call struct {
-	request *block.Request
-	sent    uint64 // bytes
-	begun   bool
-	left    int // parts in flight, and one more until all are sent
-	err     error
-}
-
-// part is a frame in flight.
-type part struct {
-	call         *call
-	from, length uint64 // within the request
 }
 
 // Open asks the server at the other end of conn for a route. changed is called when the connection
@@ -97,8 +83,10 @@ func (c *Client) run() {
 	c.ping()
 	both.Wait()
 	c.mu.Lock()
-	calls := c.waiting
-	c.waiting = nil
+	var calls []*call
+	for c.waiting.first != nil {
+		calls = append(calls, c.waiting.pop())
+	}
 	for _, p := range c.parts {
 		if p.call != nil {
 			calls = append(calls, p.call)
@@ -171,7 +159,9 @@ func (c *Client) Submit(_ int, batch []*block.Request) {
 			err = fmt.Errorf("%w: %w", block.ErrNotSent, c.err)
 		}
 		if err == nil {
-			c.waiting = append(c.waiting, &call{request: r, left: 1})
+			k := c.unused.popOrNew()
+			k.request, k.left = r, 1
+			c.waiting.push(k)
 		}
 		c.mu.Unlock()
 		if err != nil {
@@ -197,10 +187,10 @@ func (c *Client) next() (f frame, p part, ok bool) {
 		c.pingDue, c.pinged = false, time.Now()
 		return frame{op: ping}, p, true
 	}
-	if len(c.waiting) == 0 || len(c.free) == 0 {
+	k := c.waiting.first
+	if k == nil || len(c.free) == 0 {
 		return f, p, false
 	}
-	k := c.waiting[0]
 	r := k.request
 	f = frame{op: r.Op, fua: r.FUA, unmap: r.Unmap, offset: r.Offset + k.sent, length: r.Length - k.sent}
 	if r.Op <= block.Write {
@@ -213,7 +203,7 @@ func (c *Client) next() (f frame, p part, ok bool) {
 	p = part{k, k.sent, f.dataBytes()}
 	c.parts[f.tag], c.flying = p, c.flying+p.length
 	if k.sent, k.begun = k.sent+f.length, true; k.sent == r.Length {
-		c.waiting[0], c.waiting = nil, c.waiting[1:]
+		c.waiting.pop()
 	} else {
 		k.left++
 	}
@@ -251,7 +241,7 @@ func (c *Client) send() error {
 }
 
 func (c *Client) receive() error {
-	r := bufio.NewReaderSize(&watchedConn{Conn: c.conn, silence: Silence}, readBuffer)
+	r := newReader(c.conn, Silence)
 	var pieces [][]byte
 	for {
 		f, err := readFrame(r)
@@ -288,11 +278,17 @@ func (c *Client) complete(tag uint32, err error) {
 	if k.left--; k.err == nil {
 		k.err = err
 	}
-	done := k.left == 0
-	c.mu.Unlock()
-	c.work.Signal()
+	r, err, done := k.request, k.err, k.left == 0
 	if done {
-		k.request.Finish(k.err, false)
+		*k = call{}
+		c.unused.push(k)
+	}
+	if c.waiting.first != nil { // for a tag, or for room in the window
+		c.work.Signal()
+	}
+	c.mu.Unlock()
+	if done {
+		r.Finish(err, false)
 	}
 }
 
@@ -312,19 +308,4 @@ func (c *Client) pong(size uint64) {
 	if c.work.Signal(); grown {
 		c.changed()
 	}
-}
-
-// watchedConn fails a read after a time without data.
-type watchedConn struct {
-	net.Conn
-	silence time.Duration
-	armed   time.Time
-}
-
-func (w *watchedConn) Read(p []byte) (int, error) {
-	if now := time.Now(); now.Sub(w.armed) > w.silence/16 { // a deadline costs a timer
-		w.armed = now
-		_ = w.SetReadDeadline(now.Add(w.silence)) // the read reports a closed connection
-	}
-	return w.Conn.Read(p)
 }

@@ -43,6 +43,9 @@ type frame struct {
 var statuses = []error{nil, block.ErrRange, block.ErrReadOnly, block.ErrUnsupported, block.ErrNoSpace, block.ErrMedium}
 
 func statusOf(err error) (uint8, bool) {
+	if err == nil {
+		return 0, true
+	}
 	i := slices.IndexFunc(statuses, func(known error) bool { return errors.Is(err, known) })
 	return uint8(i), i >= 0
 }

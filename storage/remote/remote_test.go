@@ -108,6 +108,52 @@ func TestWindow(t *testing.T) {
 	})
 }
 
+// ending is an export that can be ended.
+type ending struct {
+	exported
+	done chan struct{}
+}
+
+func (e ending) Done() <-chan struct{} { return e.done }
+
+func TestEndOfExportClosesConnectionThatIsNotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := ending{exported{ram.NewBytes(make([]byte, 512), false)}, make(chan struct{})}
+		ours, theirs := net.Pipe()
+		began := time.Now()
+		go func() {
+			_ = writeGreeting(ours, Hello{})
+			_ = readGreeting(ours, new(welcome))
+			_, _ = ours.Write(frames(frame{op: block.Read, length: 512}))
+			time.Sleep(time.Second)
+			close(e.done)
+		}()
+		require.Error(t, Serve(t.Context(), theirs, func(Hello) (Export, error) { return e, nil }))
+		require.Equal(t, time.Second, time.Since(began))
+	})
+}
+
+// completions passes finished requests on.
+type completions chan *block.Request
+
+func (c completions) Complete(r *block.Request, _ bool) { c <- r }
+
+func TestRequestsDoNotAllocate(t *testing.T) {
+	if disktest.Race {
+		t.Skip("the race detector allocates")
+	}
+	c, done := connect(t, ram.NewBytes(make([]byte, 4096), false)), make(completions, 1)
+	defer c.Close()
+	for _, op := range []block.Op{block.Read, block.Write} {
+		batch := []*block.Request{{Op: op, Length: 4096, Pieces: [][]byte{make([]byte, 4096)}, Done: done}}
+		require.Zero(t, testing.AllocsPerRun(1000, func() {
+			c.Submit(0, batch)
+			<-done
+		}))
+		require.NoError(t, batch[0].Err)
+	}
+}
+
 func frames(all ...frame) []byte {
 	var b bytes.Buffer
 	w := bufio.NewWriter(&b)

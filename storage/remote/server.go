@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,7 +31,7 @@ type Export interface {
 type server struct {
 	conn    net.Conn
 	export  Export
-	answers chan *forwarded // has room for all that may be in flight
+	answers chan *forwarded // has room for all that may be in flight, and for the nil that ends it
 	bytes   atomic.Int64    // in flight
 	parts   atomic.Int32
 }
@@ -44,6 +45,14 @@ type forwarded struct {
 	piece  [1][]byte
 }
 
+var forwardedPool = sync.Pool{New: func() any { return new(forwarded) }}
+
+func (f *forwarded) free() {
+	f.buffer.Free()
+	*f = forwarded{}
+	forwardedPool.Put(f)
+}
+
 // Complete implements block.Completer.
 func (f *forwarded) Complete(*block.Request, bool) { f.server.answers <- f }
 
@@ -53,7 +62,7 @@ func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error))
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	r := bufio.NewReaderSize(&watchedConn{Conn: conn, silence: clientSilence}, readBuffer)
+	r := newReader(conn, clientSilence)
 	var h Hello
 	if err := readGreeting(r, &h); err != nil {
 		return err
@@ -66,16 +75,25 @@ func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error))
 	if err := writeGreeting(conn, welcome{Size: info.Size, Sector: info.Sector, Discard: info.Discard}); err != nil {
 		return err
 	}
-	s := &server{conn: conn, export: export, answers: make(chan *forwarded, maxParts+1)}
+	s := &server{conn: conn, export: export, answers: make(chan *forwarded, maxParts+2)}
 	go func() {
 		defer cancel()
-		s.answer(ctx)
+		s.answer()
+	}()
+	go func() { // saves a select for each answer
+		select {
+		case <-export.Done():
+			cancel()
+		case <-ctx.Done():
+		}
+		s.answers <- nil
 	}()
 	return s.receive(ctx, r)
 }
 
 func (s *server) receive(ctx context.Context, r *bufio.Reader) error {
 	var disk block.Disk
+	batch := make([]*block.Request, 1)
 	for {
 		f, err := readFrame(r)
 		if err != nil {
@@ -84,7 +102,8 @@ func (s *server) receive(ctx context.Context, r *bufio.Reader) error {
 		if s.parts.Add(1) > maxParts+1 || s.bytes.Add(int64(f.dataBytes())) > maxWindow {
 			return errProtocol
 		}
-		w := &forwarded{frame: f, server: s}
+		w := forwardedPool.Get().(*forwarded)
+		w.frame, w.server = f, s
 		if f.op == ping {
 			s.answers <- w
 			continue
@@ -106,22 +125,15 @@ func (s *server) receive(ctx context.Context, r *bufio.Reader) error {
 				return err
 			}
 		}
-		disk.Submit(0, []*block.Request{&w.Request})
+		batch[0] = &w.Request
+		disk.Submit(0, batch)
 	}
 }
 
-// answer sends the results, until one cannot be told or sent.
-func (s *server) answer(ctx context.Context) {
+// answer sends the results, until one cannot be told or sent, or the connection ends.
+func (s *server) answer() {
 	w := bufio.NewWriterSize(s.conn, writeBuffer)
-	for {
-		var f *forwarded
-		select {
-		case f = <-s.answers:
-		case <-s.export.Done():
-			return
-		case <-ctx.Done():
-			return
-		}
+	for f := <-s.answers; f != nil; f = <-s.answers {
 		s.parts.Add(-1)
 		s.bytes.Add(-int64(f.frame.dataBytes()))
 		var known bool
@@ -135,7 +147,7 @@ func (s *server) answer(ctx context.Context) {
 		if f.frame.op == block.Read && f.Err == nil {
 			_, err = w.Write(f.piece[0])
 		}
-		if f.buffer.Free(); err == nil && len(s.answers) == 0 {
+		if f.free(); err == nil && len(s.answers) == 0 {
 			err = w.Flush()
 		}
 		if err != nil {
