@@ -53,6 +53,8 @@ type CPU struct {
 	guestStart uint64        // TSC when its turn began
 	guestSlice uint64        // TSC at which another guest takes over, 0 while none waits
 	guestOver  uint32        // its turn is over
+	chosen     uint64        // TSC when the scheduler last chose among guests that wait
+	yielded    uint32        // 1 in a turn that another guest has yielded: directed_yield.go
 	shareAt    uint64        // TSC at which other CPUs hear of guests that wait here, 0 while none does
 	quick      uint32        // 1 while it runs under a thread that holds a P
 	dozes      uint32        // 1 while c idles for a guest that halts

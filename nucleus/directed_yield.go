@@ -8,7 +8,13 @@ import "ringo/nucleus/reg"
 // A sender that waits for a reply yields to the receiver at once, and finds the reply when it runs
 // again. Otherwise it would soon halt and be woken, which costs its kernel about as much as a
 // packet. A sender counts as waiting if each of its last packets was answered before it sent the
-// next. It never yields to a vCPU whose virtual runtime is well ahead of its own.
+// next. The receiver gets a short turn out of the sender's: the two change places without a look
+// at other queues, until a time slice has passed since the scheduler last chose.
+//
+// A sender that yields does not show whether it would have halted, so it gives away no more than
+// preferMicros of virtual runtime. Beyond that it runs on. If it then halts for the reply, it had
+// no use for the CPU, and may give away as much again: else the less busy of two guests, whose
+// virtual runtime falls ever further behind, would never yield.
 //
 // A sender with more to send runs on for a moment, even if the receiver's virtual runtime is
 // behind, so that the receiver finds a batch of packets when it wakes up.
@@ -18,6 +24,8 @@ const (
 	sureAnswers = 4
 	// togetherMicros is how long a woken guest with less virtual runtime waits for its waker.
 	togetherMicros = 100
+	// yieldMicros is the length of a turn that a guest gets by a yield.
+	yieldMicros = 500
 )
 
 // talk is the directed-yield state of a vCPU's thread. It names threads by number, since their
@@ -28,6 +36,7 @@ type talk struct {
 	answered uint32 // how many in a row did
 	fresh    uint32 // 1 if the guest has not been entered since
 	since    uint64 // TSC when the first one was woken since the last patient entry, or 0
+	lag      uint64 // virtual runtime by which the guest was behind when it last halted for an answer
 }
 
 // asks notes that t, running Go, wakes the guest of another thread.
@@ -49,23 +58,52 @@ func (t *Thread) asks(thread uint32) {
 	}
 }
 
-// answersFirst tells whether g, which t is about to enter, should let the guest run
-// first that waits for c.
-func (c *CPU) answersFirst(t *Thread, g *Guest) bool {
-	if t.talk.fresh == 0 {
-		return false
-	}
-	t.talk.fresh = 0
-	h := headTime[c.number].Load()
-	return t.talk.answered >= sureAnswers && h != 0 && h <= g.vtime+preferMicros*ticksPerUs
+// behind is how much less virtual runtime g has than the first guest that waits for c.
+func (c *CPU) behind(g *Guest) uint64 {
+	return max(headTime[c.number].Load(), g.vtime+1) - (g.vtime + 1)
 }
 
-// letsFirst tells whether g, which comes to wait for c, does so behind the first one
-// there though that may have had a little more. c.lock is held.
-func (g *Guest) letsFirst(c *CPU) bool {
-	lets := g.second != 0 && c.guestHead != 0 && guestAt(c.guestHead).vtime <= g.vtime+preferMicros*ticksPerUs
-	g.second = 0
-	return lets
+// noteHalt notes that g, the guest of t, halts on c.
+func (c *CPU) noteHalt(t *Thread, g *Guest) {
+	if t.talk.asked != 0 {
+		t.talk.lag = c.behind(g)
+	}
+}
+
+// answersFirst tells whether g, which t is about to enter, should yield to a guest that waits for c.
+func (c *CPU) answersFirst(t *Thread, g *Guest) bool {
+	m := &t.talk
+	if m.fresh == 0 {
+		return false
+	}
+	behind := c.behind(g)
+	m.fresh, m.lag = 0, min(m.lag, behind)
+	return m.answered >= sureAnswers && behind <= m.lag+preferMicros*ticksPerUs
+}
+
+// changePlaces queues g, the guest of t, and takes the receiver of its last packet for a short turn.
+// It does nothing and returns nil unless that one is first in c's queue and needs no throttling.
+func (c *CPU) changePlaces(t *Thread, g *Guest, now uint64) *Guest {
+	if c.runCount.Load() != 0 || now-c.chosen > (guestSliceMicros-yieldMicros)*ticksPerUs {
+		return nil
+	}
+	c.lock.lock()
+	link := &c.guestHead
+	to := guestAt(*link)
+	if *link == 0 || to.thread != t.talk.asked || to.limited() {
+		c.lock.unlock()
+		return nil
+	}
+	g.state.Store(guestRunnable)
+	g.expected = 0
+	c.pushGuest(g) // first, so that no CPU finds all queues empty and halts
+	if *link == g.addr() {
+		link = &g.next
+	}
+	c.takeGuest(link)
+	c.lock.unlock()
+	c.yielded = 1
+	return to
 }
 
 // sendsMore tells whether others should wait for what t's guest may still send them.

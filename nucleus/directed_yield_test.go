@@ -43,34 +43,84 @@ func TestAnswersFirst(t *testing.T) {
 	require.False(t, c.answersFirst(a, g))
 }
 
-// TestLetsFirst: such a guest waits behind one that has had a little more, and before
-// all others that have had more.
-func TestLetsFirst(t *testing.T) {
+// TestHaltRenewsYield: a guest that is far behind yields again after it has halted for an answer,
+// and for no more than preferMicros of virtual runtime from there.
+func TestHaltRenewsYield(t *testing.T) {
+	resetThreads()
+	resetGuests(1)
 	const prefer = preferMicros * 1000 // in ticks
-	for name, c := range map[string]struct {
-		waiting []uint64 // what those have had, less what the guest had
-		before  int      // how many of them come before it
+	c, a, b := &cpus[0], mustThread(t), mustThread(t)
+	g, other := &Guest{vtime: 10 * prefer}, &Guest{vtime: 50 * prefer}
+	c.pushGuest(other)
+	yields := func() bool {
+		b.asks(a.id)
+		a.asks(b.id)
+		return c.answersFirst(a, g)
+	}
+	for range sureAnswers + 1 {
+		require.False(t, yields())
+	}
+	b.asks(a.id)
+	c.noteHalt(a, g)
+	require.False(t, yields(), "it had its answer when it halted")
+	c.noteHalt(a, g)
+	require.True(t, yields())
+	g.vtime -= prefer
+	require.True(t, yields())
+	g.vtime--
+	require.False(t, yields(), "it has given enough")
+
+	g.vtime = 40 * prefer
+	require.True(t, yields())
+	g.vtime = 38 * prefer
+	require.False(t, yields(), "what it has caught up is not given away again")
+	runtime.KeepAlive(other)
+}
+
+// TestChangePlaces: the receiver runs in the sender's place, unless the scheduler has to choose.
+func TestChangePlaces(t *testing.T) {
+	const us = 1000 // ticks
+	for name, x := range map[string]struct {
+		change func(c *CPU, sender, receiver, third *Guest)
+		yields bool
 	}{
-		"alone":           {nil, 0},
-		"a little more":   {[]uint64{prefer / 2, prefer / 2}, 1},
-		"clearly more":    {[]uint64{2 * prefer}, 0},
-		"others had less": {[]uint64{0, 0, 1}, 2},
+		"the sender has had less": {func(*CPU, *Guest, *Guest, *Guest) {}, true},
+		"the sender has had more": {func(_ *CPU, sender, _, _ *Guest) { sender.vtime = 25 }, true},
+		"a third guest is first":  {func(_ *CPU, _, _, third *Guest) { third.vtime = 15 }, false},
+		"the receiver has a cap":  {func(_ *CPU, _, receiver, _ *Guest) { receiver.CapPercent = 50 }, false},
+		"a host thread waits":     {func(c *CPU, _, _, _ *Guest) { c.pushThread(mustThread(t)) }, false},
+		"the time slice is used":  {func(c *CPU, _, _, _ *Guest) { c.chosen -= guestSliceMicros * us }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
+			resetThreads()
 			resetGuests(1)
-			g := &Guest{vtime: 5 * prefer, second: 1}
-			others := make([]Guest, len(c.waiting))
-			for i, more := range c.waiting {
-				others[i].vtime = g.vtime + more
-				cpus[0].pushGuest(&others[i])
+			c, a, b, now := &cpus[0], mustThread(t), mustThread(t), reg.ReadTSC()
+			sender, receiver, third := &Guest{vtime: 10, thread: a.id}, &Guest{vtime: 20, thread: b.id}, &Guest{vtime: 30}
+			c.chosen = now
+			a.asks(b.id)
+			require.Nil(t, c.changePlaces(a, sender, now), "nobody waits")
+			x.change(c, sender, receiver, third)
+			c.pushGuest(receiver)
+			c.pushGuest(third)
+			next := c.changePlaces(a, sender, now)
+			require.EqualValues(t, 2, c.guestCount.Load())
+			if !x.yields {
+				require.Nil(t, next)
+				require.Equal(t, guestIdle, sender.state.Load())
+				return
 			}
-			cpus[0].pushGuest(g)
-			for range c.before {
-				require.NotSame(t, g, cpus[0].popGuest())
-			}
-			require.Same(t, g, cpus[0].popGuest())
-			require.Zero(t, g.second, "once")
-			runtime.KeepAlive(others)
+			require.Same(t, receiver, next)
+			require.Equal(t, guestRunnable, sender.state.Load())
+			require.Equal(t, sender.vtime+1, headTime[0].Load())
+			require.Same(t, sender, c.popGuest())
+			require.Same(t, third, c.popGuest())
+
+			c.armed = 1 // no timer is set
+			c.startGuestSlice(receiver, now)
+			require.Equal(t, now+yieldMicros*us, c.guestSlice)
+			c.stopGuest(receiver, 0)
+			c.startGuestSlice(third, now)
+			require.Equal(t, now+guestSliceMicros*us, c.guestSlice, "the next turn is a whole one")
 		})
 	}
 }

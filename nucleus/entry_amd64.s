@@ -8,6 +8,12 @@ TEXT ·thisCPU(SB), NOSPLIT, $0-8
 	MOVQ AX, ret+0(FP)
 	RET
 
+// func thisThread() *Thread
+TEXT ·thisThread(SB), NOSPLIT, $0-8
+	MOVQ CPU_current(GS), AX
+	MOVQ AX, ret+0(FP)
+	RET
+
 // entry is where the boot trampoline jumps: 64-bit mode, interrupts off,
 // identity map of the low 4 GiB and the image at its linked address, DI = the
 // hand-off record.

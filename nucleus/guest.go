@@ -56,7 +56,7 @@ type Guest struct {
 	halts   uint32 // 1 if it has halted in a quick entry, which the patient one goes on with
 	resumes uint32 // 1 if the monitor interrupted a quick entry, which goes on
 	turns   uint32 // of quickMicros since the last patient entry
-	second  uint32 // 1 if it lets the first one of the next queue go first: directed_yield.go
+	yields  uint32 // 1 if its next patient entry is a directed yield
 }
 
 // Arm sets the CPU's timer so that the run function is called at WakeTSC at

@@ -38,6 +38,7 @@ func (c *CPU) haltGuest(g *Guest, before uint64) bool {
 	} else {
 		c.leaveGuest()
 		t := threadAt(g.thread)
+		c.noteHalt(t, g)
 		if g.WakeTSC != 0 {
 			c.sleepUntil(t, g.WakeTSC)
 		}

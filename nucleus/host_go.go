@@ -15,13 +15,18 @@ import (
 // What ordinary Go code may ask of the nucleus.
 
 // Kick is Wake for Go code. A guest whose owner runs Go sees the flag when it is
-// entered: that is where most interrupts of devices come from.
+// entered: that is where most interrupts of devices come from. So does one that
+// waits for a CPU, unless the host wants its thread back.
 func (g *Guest) Kick() {
 	g.kicked.Store(1)
-	if g.state.Load() == guestIdle {
+	state := g.state.Load()
+	if state == guestIdle {
 		return
 	}
-	syscall.RawSyscall(callGuestKick, uintptr(unsafe.Pointer(g)), 0, 0)
+	thisThread().asks(g.thread)
+	if state != guestRunnable || guestWantedFn(g) {
+		syscall.RawSyscall(callGuestKick, uintptr(unsafe.Pointer(g)), 0, 0)
+	}
 }
 
 // NotifyFromGo is Notify for Go code, which cannot be held up inside it.

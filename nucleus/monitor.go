@@ -14,7 +14,7 @@ const monitorSleep = 20_000
 // monitorSlack is how many nanoseconds late the monitor may be. It looks for
 // what has lasted ten milliseconds, and for a P in a system call that blocks:
 // guests give theirs up by themselves.
-const monitorSlack = 500_000
+const monitorSlack = 2_000_000
 
 // noteSleep learns from a sleep of t which thread is the monitor, and gives
 // what the sleep may take.

@@ -38,9 +38,7 @@ func ownCall(t *Thread, n uint64) *Thread {
 	case callGuestEnter:
 		return enterGuest(t, (*Guest)(unsafe.Pointer(uintptr(a0))))
 	case callGuestKick:
-		g := (*Guest)(unsafe.Pointer(uintptr(a0)))
-		t.asks(g.thread)
-		g.Wake()
+		(*Guest)(unsafe.Pointer(uintptr(a0))).Wake()
 	case callNotify:
 		if Notify((*posted.Descriptor)(unsafe.Pointer(uintptr(a0)))) {
 			v = 1

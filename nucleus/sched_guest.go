@@ -151,9 +151,6 @@ func (c *CPU) pushGuest(g *Guest) {
 		waitSince[c.number].Store(g.waits.Load())
 	}
 	link := &c.guestHead
-	if g.letsFirst(c) {
-		link = &guestAt(*link).next
-	}
 	for *link != 0 && guestAt(*link).vtime <= g.vtime {
 		link = &guestAt(*link).next
 	}

@@ -47,7 +47,7 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 		return c.leave(c.serve(t)), false
 	}
 	if c.guestCount.Load() != 0 && c.answersFirst(t, g) {
-		g.second = 1
+		g.yields = 1
 		return c.leave(t.ret(errno(syscall.EAGAIN))), false
 	}
 	if c.runCount.Load()|c.guestCount.Load() != 0 && c.othersFirst(t, g) || g.turns > quickTurns || t.sigPending.Load() != 0 || !c.runsGuests() {

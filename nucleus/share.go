@@ -88,7 +88,8 @@ func (c *CPU) nextGuest() *Guest {
 	if guestsWaiting.Load() == 0 {
 		return c.popGuest() // others are about to take what they have
 	}
-	if g := c.nextOwed(reg.ReadTSC()); g != nil {
+	c.chosen = reg.ReadTSC()
+	if g := c.nextOwed(c.chosen); g != nil {
 		return g
 	}
 	return c.nextLeast()

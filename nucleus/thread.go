@@ -91,6 +91,10 @@ func threadAt(id uint32) *Thread {
 	return (*Thread)(unsafe.Pointer(threadBase + uintptr(id)*threadStride))
 }
 
+// thisThread gives Go code the record of its thread. One instruction reads it, so a move to
+// another CPU does no harm.
+func thisThread() *Thread
+
 // threadStride keeps records on cache lines of their own.
 const threadStride = (unsafe.Sizeof(Thread{}) + 127) &^ 127
 

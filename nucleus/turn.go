@@ -103,6 +103,8 @@ func (c *CPU) startGuestSlice(g *Guest, now uint64) {
 		c.shareAt = 0
 	case g.owed != 0:
 		c.guestSlice = now + owedMicros*ticksPerUs
+	case c.yielded != 0:
+		c.guestSlice = now + yieldMicros*ticksPerUs
 	default:
 		c.guestSlice = now + guestSliceMicros*ticksPerUs
 		c.shareOut(now)
@@ -122,7 +124,7 @@ func (c *CPU) startGuestSlice(g *Guest, now uint64) {
 func (c *CPU) stopGuest(g *Guest, before uint64) {
 	atomic.StoreUintptr(&c.guest, 0)
 	runTime[c.number].Store(0)
-	c.guestSlice, g.owed = 0, 0
+	c.guestSlice, c.yielded, g.owed = 0, 0, 0
 	c.charge(g, g.RunTicks-before)
 }
 
@@ -201,15 +203,27 @@ func enterGuest(t *Thread, g *Guest) *Thread {
 	g.thread = t.id
 	t.state.Store(threadBlocked)
 	c.busy.Store(0)
-	if c.runsGuests() && (g.halts != 0 || c.runCount.Load()|guestsWaiting.Load() == 0 && !g.limited()) {
-		g.second = 0
-		g.clampTime(reg.ReadTSC())
-		if next := c.runGuest(g); next != nil {
-			return c.dispatch(next)
-		}
-		return schedule(c)
+	if first := c.runsAtOnce(t, g); first == nil {
+		g.state.Store(guestClaimed)
+		guestReady(g)
+	} else if next := c.runGuest(first); next != nil {
+		return c.dispatch(next)
 	}
-	g.state.Store(guestClaimed)
-	guestReady(g)
 	return schedule(c)
+}
+
+// runsAtOnce gives the guest that c runs without a choice by the scheduler when t enters g: g
+// itself, or the one that it yields to. With nil, g is still to be queued.
+func (c *CPU) runsAtOnce(t *Thread, g *Guest) *Guest {
+	now, yields := t.started, g.yields != 0 // t was just accounted for
+	g.yields = 0
+	switch {
+	case !c.runsGuests():
+	case g.halts != 0 || c.runCount.Load()|guestsWaiting.Load() == 0 && !g.limited():
+		g.clampTime(now)
+		return g
+	case yields:
+		return c.changePlaces(t, g, now)
+	}
+	return nil
 }
