@@ -22,7 +22,7 @@ const (
 // networks measures two guests that talk: all ticks between one's request and its
 // answer, the guests' own included.
 func (l *lab) networks(ctx context.Context) []Row {
-	return networkRows(l.run(ctx, networkRun()))
+	return networkRows(l.run(ctx, networkRun(networkTrips)))
 }
 
 // networkRows reads the console of the guest that asks.
@@ -44,17 +44,17 @@ func networkRows(console []byte, failure error) []Row {
 }
 
 // networkCmdline is the command line of guest 1, which answers, or 2, which measures.
-func networkCmdline(guest int) string {
+func networkCmdline(guest, trips int) string {
 	return fmt.Sprintf("%s ringo.test=network-speed ringo.net=10.0.0.%d/24,10.0.0.%d ringo.speed=%d,%d",
-		guestCmdline, guest, 3-guest, networkMiB, networkTrips)
+		guestCmdline, guest, 3-guest, networkMiB, trips)
 }
 
 // networkRun boots the two guests. The console is that of the first.
-func networkRun() qemutests.Case {
+func networkRun(trips int) qemutests.Case {
 	config := "networks: [{name: lan}]\nvms:\n"
 	for _, guest := range []int{2, 1} {
 		config += fmt.Sprintf("- name: guest%d\n  machine: ringo-3\n  memory: 192M\n  kernel: vmlinuz\n  initrd: initramfs\n  nics: [{network: lan}]\n  cmdline: %s\n",
-			guest, networkCmdline(guest))
+			guest, networkCmdline(guest, trips))
 	}
 	return qemutests.Case{
 		Name: "bench-network", About: "ticks of packets from guest to guest", Timeout: 4 * time.Minute,
