@@ -66,6 +66,32 @@ func (b *Batch) End() Result {
 	return b.result
 }
 
+// EndWith is Add and then End. A packet that is alone in the batch, and that the port takes as it
+// is, goes there without another copy of its head.
+func (b *Batch) EndWith(p *packet.Packet) (Result, error) {
+	if b.n != 0 || p.Segment != ether.Whole || p.Checksum && !b.takes.Checksum || p.Largest() > b.takes.MTU {
+		err := b.Add(p)
+		return b.End(), err
+	}
+	b.pieces[0] = p.Head
+	end := 1
+	if rest := p.Len - len(p.Head); rest != 0 {
+		load := behind(p, len(p.Head))
+		end += load.take(rest, b.pieces[1:])
+	}
+	f := &b.frames[0]
+	f.Pieces, f.Len = b.pieces[:end:end], p.Len
+	f.Offload, f.Flow, f.Priority = p.Offload, p.Flow, p.Priority
+	r := b.result
+	if b.to.Send(b.frames[:1]) > 0 {
+		r.Frames, r.Bytes = r.Frames+1, r.Bytes+uint64(p.Len)
+	} else {
+		r.NoRoom++
+	}
+	b.to = nil
+	return r, nil
+}
+
 // cuts tells whether the port does this kind of cutting itself. It needs to do
 // checksums for that.
 func (b *Batch) cuts(s ether.Segmentation) bool {

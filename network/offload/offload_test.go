@@ -118,6 +118,37 @@ func TestNoRoom(t *testing.T) {
 	require.Equal(t, Result{Frames: 2, Bytes: 2 * (66 + 1000), NoRoom: 3}, r)
 }
 
+// TestEndWith: the port gets the same as by Add and End.
+func TestEndWith(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		takes := rapid.SampledFrom([]ether.Features{bare, nettest.All, {Checksum: true, MTU: 600}}).Draw(t, "port")
+		room := rapid.IntRange(0, 2).Draw(t, "room")
+		plain, short := &nettest.Sink{Takes: takes, Room: room}, &nettest.Sink{Takes: takes, Room: room}
+		a, b := new(Batch), new(Batch)
+		a.Begin(plain)
+		b.Begin(short)
+		var p packet.Packet
+		open := func() {
+			payload := rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, "payload")
+			f, _ := large{payload: bytes.Repeat(payload, rapid.IntRange(1, 60).Draw(t, "times")), size: 1000}.frame()
+			if rapid.Bool().Draw(t, "without offloads") {
+				f.Offload = ether.Offload{}
+			}
+			require.NoError(t, p.Open(&f))
+		}
+		if rapid.Bool().Draw(t, "another comes first") {
+			open()
+			require.Equal(t, a.Add(&p), b.Add(&p))
+		}
+		open()
+		wantErr := a.Add(&p)
+		got, err := b.EndWith(&p)
+		require.Equal(t, wantErr, err)
+		require.Equal(t, a.End(), got)
+		require.Equal(t, plain.Take(), short.Take())
+	})
+}
+
 func TestNothingIsAllocated(t *testing.T) {
 	f, _ := large{payload: make([]byte, 60000), size: 1448}.frame()
 	var p packet.Packet

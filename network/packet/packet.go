@@ -64,7 +64,10 @@ func (p *Packet) Open(f *ether.Frame) error {
 	p.start = TagSize
 	p.Head = p.room[TagSize : TagSize+min(f.Len, HeadSize)]
 	p.Len = f.Len
-	if !p.copyHead(f.Pieces) {
+	if len(f.Pieces) == 1 && len(f.Pieces[0]) == len(p.Head) && len(p.Head) == f.Len { // most small frames
+		p.Body, p.Skip = nil, 0
+		copy(p.Head, f.Pieces[0])
+	} else if !p.copyHead(f.Pieces) {
 		return ErrMalformed
 	}
 	p.Network = HeaderSize

@@ -41,23 +41,28 @@ func (s *Switch) forward(from *Port, sent *flow, frames []ether.Frame) {
 		if from == s.outside {
 			f, n = w.merger.Next(frames)
 		}
-		if why := w.frame(f); why != passed {
+		if why := w.frame(f, n == len(frames)); why != passed {
 			sent.drops[why].Add(uint64(n))
 		} else {
 			count, bytes = count+n, bytes+f.Len+(n-1)*int(f.HeaderLen)
 		}
 		frames = frames[n:]
 	}
-	w.end()
-	w.endLanes()
+	if w.to != nil {
+		w.end()
+	}
+	if w.bond != nil {
+		w.endLanes()
+	}
 	sent.frames.Add(uint64(count))
 	sent.bytes.Add(uint64(bytes))
 	w.from = nil
 	s.works.Put(w)
 }
 
-// frame takes one frame on its way, and says why if it goes nowhere.
-func (w *work) frame(f *ether.Frame) Drop {
+// frame takes one frame on its way, and says why if it goes nowhere. last says that the
+// call has no more.
+func (w *work) frame(f *ether.Frame, last bool) Drop {
 	p := &w.packet
 	if p.Open(f) != nil {
 		return Malformed
@@ -75,14 +80,14 @@ func (w *work) frame(f *ether.Frame) Drop {
 			if !w.from.reaches(port) {
 				return Unreachable
 			}
-			w.give(port)
+			w.give(port, last)
 			return passed
 		}
 	}
 	for _, port := range *w.sw.ports.Load() {
 		wants := to.IsGroup() || port.guard.mac == ether.MAC{}
 		if wants && port.vlans.carries(w.vlan) && w.from.reaches(port) && port.up.Load() {
-			w.give(port)
+			w.give(port, false)
 		}
 	}
 	return passed
@@ -99,10 +104,11 @@ func (w *work) time() int64 {
 	return w.now
 }
 
-// passes holds a frame to a rate.
-func (w *work) passes(b *bucket, bytes int) bool {
-	return b.perSecond == 0 || b.take(w.time(), bytes)
-}
+// passes holds the packet to a rate.
+func (w *work) passes(b *bucket) bool { return b.perSecond == 0 || w.pays(b) }
+
+// pays is apart from passes, so that a port without a limit costs no call.
+func (w *work) pays(b *bucket) bool { return b.take(w.time(), w.packet.Len) }
 
 // admit tells whether the sender may send this, and learns where it is.
 func (w *work) admit(p *packet.Packet) Drop {
@@ -113,13 +119,13 @@ func (w *work) admit(p *packet.Packet) Drop {
 	if p.Largest() > w.sw.config.MTU {
 		return TooLarge
 	}
-	if isReserved(p.Destination()) {
+	if to := p.Destination(); to.IsGroup() && isReserved(to) {
 		return Reserved
 	}
 	if why := w.from.guard.check(p); why != passed {
 		return why
 	}
-	if !w.passes(&w.from.send, p.Len) {
+	if !w.passes(&w.from.send) {
 		return OverRate
 	}
 	if w.from.guard.mac == (ether.MAC{}) && !w.sw.learn(keyOf(w.vlan, p.Source()), w.from, w.time()) {
@@ -140,8 +146,8 @@ func (p *Port) reaches(to *Port) bool {
 	return p != to && !(p.config.Isolated && to.config.Isolated)
 }
 
-// give puts the packet into the batch for a port.
-func (w *work) give(to *Port) {
+// give puts the packet into the batch for a port. With last, nothing follows for any port.
+func (w *work) give(to *Port, last bool) {
 	if to == w.sw.outside {
 		w.giveOutside()
 		return
@@ -150,18 +156,29 @@ func (w *work) give(to *Port) {
 		to.received.drops[NoReceiver].Add(1)
 		return
 	}
-	if !w.passes(&to.receive, w.packet.Len) {
+	if !w.passes(&to.receive) {
 		to.received.drops[OverRate].Add(1)
 		return
 	}
 	to.vlans.give(&w.packet, w.vlan, w.priority)
-	if w.batch.Add(&w.packet) != nil {
+	var err error
+	if last {
+		var r offload.Result
+		r, err = w.batch.EndWith(&w.packet)
+		to.received.took(r)
+		w.to = nil
+	} else {
+		err = w.batch.Add(&w.packet)
+	}
+	if err != nil {
 		to.received.drops[TooLarge].Add(1)
 	}
 }
 
 func (w *work) begin(to *Port) bool {
-	w.end()
+	if w.to != nil {
+		w.end()
+	}
 	o := to.outlet.Load()
 	if o == nil || !to.up.Load() {
 		return false
@@ -173,10 +190,8 @@ func (w *work) begin(to *Port) bool {
 
 // end hands over what is in the batch.
 func (w *work) end() {
-	if w.to != nil {
-		w.to.received.took(w.batch.End())
-		w.to = nil
-	}
+	w.to.received.took(w.batch.End())
+	w.to = nil
 }
 
 // giveOutside puts the packet into the batch for the uplink that has its flow.
@@ -206,9 +221,6 @@ func (w *work) giveOutside() {
 
 // endLanes hands the uplinks their frames.
 func (w *work) endLanes() {
-	if w.bond == nil {
-		return
-	}
 	for i, u := range w.bond.members {
 		if l := w.lanes[i]; l.begun {
 			l.begun = false

@@ -29,14 +29,19 @@ func (o *outlet) Features() ether.Features { return o.to.Features() }
 
 // Send hands frames to the receiver, and none after close.
 func (o *outlet) Send(batch []ether.Frame) (taken int) {
-	defer o.leave()
-	if o.inside.Add(1) < 0 || o.broken.Load() {
-		return 0
+	returned := false
+	defer func() {
+		if !returned && o.failed != nil {
+			o.catch(recover())
+		} else {
+			o.leave()
+		}
+	}()
+	if o.inside.Add(1) > 0 && !o.broken.Load() {
+		taken = o.to.Send(batch)
 	}
-	if o.failed != nil {
-		defer o.catch()
-	}
-	return o.to.Send(batch)
+	returned = true
+	return taken
 }
 
 func (o *outlet) leave() {
@@ -48,9 +53,10 @@ func (o *outlet) leave() {
 	}
 }
 
-// catch keeps the receiver's panic from the sender.
-func (o *outlet) catch() {
-	if reason := recover(); reason != nil {
+// catch keeps the receiver's panic from the sender, and leaves.
+func (o *outlet) catch(reason any) {
+	defer o.leave()
+	if reason != nil {
 		o.broken.Store(true)
 		o.failed(reason, debug.Stack())
 	}

@@ -1,6 +1,7 @@
 package vswitch
 
 import (
+	"encoding/binary"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -19,7 +20,7 @@ const (
 type key uint64
 
 func keyOf(vlan uint16, m ether.MAC) key {
-	return key(vlan)<<48 | key(m[0])<<40 | key(m[1])<<32 | key(m[2])<<24 | key(m[3])<<16 | key(m[4])<<8 | key(m[5])
+	return key(vlan)<<48 | key(binary.BigEndian.Uint32(m[:4]))<<16 | key(binary.BigEndian.Uint16(m[4:]))
 }
 
 func (k key) split() (vlan uint16, m ether.MAC) {

@@ -63,10 +63,9 @@ func (m *model) command(class, command uint8, p []byte, long bool) bool {
 	case class == classRX && len(p) == 1:
 		return m.setMode(command, p[0] != 0)
 	case class == classMAC && command == macOwn && len(p) == 6:
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.filter.own = ether.MAC(p)
-		return !m.filter.own.IsGroup()
+		own := ether.MAC(p)
+		m.changeFilter(func(f *filter) { f.own = own })
+		return !own.IsGroup()
 	case class == classMAC && command == macTable:
 		return m.setTables(p, long)
 	case class == classAnnounce && command == 0:

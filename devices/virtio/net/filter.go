@@ -32,14 +32,23 @@ func (f *filter) flag(command uint8) *bool {
 	return flags[command]
 }
 
-func (m *model) setMode(command uint8, on bool) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	f := m.filter.flag(command)
-	if f != nil {
-		*f = on
+// changeFilter replaces the filter by a changed copy, so that senders read it without a lock.
+func (m *model) changeFilter(change func(*filter)) {
+	for {
+		old := m.filter.Load()
+		next := *old
+		if change(&next); m.filter.CompareAndSwap(old, &next) {
+			return
+		}
 	}
-	return f != nil
+}
+
+func (m *model) setMode(command uint8, on bool) bool {
+	if m.filter.Load().flag(command) == nil {
+		return false
+	}
+	m.changeFilter(func(f *filter) { *f.flag(command) = on })
+	return true
 }
 
 // setTables replaces both tables: each is a count and addresses.
@@ -56,28 +65,19 @@ func (m *model) setTables(p []byte, long bool) bool {
 		}
 		if n > tableMax {
 			// Too many to keep: the driver filters by itself.
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			m.filter.promiscuous = true
-			return true
+			return m.setMode(rxPromiscuous, true)
 		}
 		for ; n > 0; n-- {
 			tables[i] = append(tables[i], ether.MAC(p[:6]))
 			p = p[6:]
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.filter.unicast, m.filter.multicast = tables[0], tables[1]
+	m.changeFilter(func(f *filter) { f.unicast, f.multicast = tables[0], tables[1] })
 	return true
 }
 
-// wants tells whether the driver wants a frame.
-func (m *model) wants(pieces [][]byte) bool {
-	to := ether.MAC(pieces[0][:6])
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	f := &m.filter
+// wants tells whether the driver wants frames for an address.
+func (f *filter) wants(to ether.MAC) bool {
 	switch {
 	case f.promiscuous:
 		return true

@@ -19,14 +19,12 @@ const (
 // segmentations are the numbers of the types of segmentation.
 var segmentations = [...]uint8{ether.Whole: 0, ether.TCP4: 1, ether.TCP6: 4, ether.UDP: 5}
 
-// decode reads a driver's header. It is false for what the device does not
+// decode reads a driver's header into o, which is zero. It is false for what the device does not
 // offer.
-func decode(h []byte, o *ether.Offload) bool {
-	*o = ether.Offload{
-		Checksum: h[0]&flagNeedsChecksum != 0, CsumStart: binary.LittleEndian.Uint16(h[6:]),
-		CsumOffset: binary.LittleEndian.Uint16(h[8:]), HeaderLen: binary.LittleEndian.Uint16(h[2:]),
-		SegmentSize: binary.LittleEndian.Uint16(h[4:]),
-	}
+func decode(h *[headerSize]byte, o *ether.Offload) bool {
+	o.Checksum = h[0]&flagNeedsChecksum != 0
+	o.HeaderLen, o.SegmentSize = binary.LittleEndian.Uint16(h[2:]), binary.LittleEndian.Uint16(h[4:])
+	o.CsumStart, o.CsumOffset = binary.LittleEndian.Uint16(h[6:]), binary.LittleEndian.Uint16(h[8:])
 	switch h[1] {
 	case 0:
 		o.Segment = ether.Whole

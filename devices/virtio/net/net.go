@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"ringo/devices/backlog"
@@ -47,8 +46,7 @@ type model struct {
 
 	moved bool // restored, and not resumed yet
 
-	mu     sync.RWMutex
-	filter filter
+	filter atomic.Pointer[filter] // never changed, only replaced
 }
 
 // pair is a queue to receive and one to send, with what each needs.
@@ -102,9 +100,7 @@ const (
 
 // ReadConfig tells address, link and limits.
 func (m *model) ReadConfig(p []byte) {
-	m.mu.RLock()
-	copy(p[configMAC:], m.filter.own[:])
-	m.mu.RUnlock()
+	copy(p[configMAC:], m.filter.Load().own[:])
 	if m.link.Up() {
 		p[configStatus] |= statusLinkUp
 	}
@@ -126,9 +122,7 @@ func (m *model) Reset() {
 	m.offloads.Store(0)
 	m.active.Store(1)
 	m.announce.Store(false)
-	m.mu.Lock()
-	m.filter = filter{own: m.own, promiscuous: true}
-	m.mu.Unlock()
+	m.filter.Store(&filter{own: m.own, promiscuous: true})
 	m.forget()
 }
 

@@ -23,13 +23,14 @@ func (p *port) Send(batch []ether.Frame) int {
 	m := (*model)(p)
 	in := delivery{gather: len(batch) > 1}
 	defer in.end()
+	filter := m.filter.Load()
 	for i := range batch {
 		f := &batch[i]
-		if !m.wants(f.Pieces) {
+		if !filter.wants(ether.MAC(f.Pieces[0])) {
 			continue
 		}
 		if n := m.steer(f.Pieces); in.to != &m.pairs[n].receive {
-			if in.end(); !in.begin(&m.pairs[n].receive, m.device.Queue(2*n)) {
+			if !in.begin(&m.pairs[n].receive, m.device.Queue(2*n)) {
 				return i
 			}
 		}
@@ -57,8 +58,11 @@ type delivery struct {
 	gather bool // there are several frames, which share an interrupt
 }
 
-// begin says false if the queue is not in use.
+// begin moves to a queue. It says false if that is not in use.
 func (d *delivery) begin(r *receiver, q *virtio.Queue) bool {
+	if d.to != nil {
+		d.end()
+	}
 	r.mu.Lock()
 	turn, busy := q.TryBegin()
 	if !turn && !busy {
@@ -93,12 +97,13 @@ func (d *delivery) end() {
 	}
 	d.to = nil
 	defer r.mu.Unlock()
-	if !d.turn {
-		return
-	}
-	defer d.queue.End()
-	if d.gather {
+	switch {
+	case !d.turn:
+	case d.gather:
+		defer d.queue.End()
 		d.queue.Show()
+	default:
+		d.queue.End()
 	}
 }
 

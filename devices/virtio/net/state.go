@@ -18,9 +18,7 @@ func (f *filter) modes() (v uint8) {
 // Save writes what the driver has said on the control queue. Frames that wait are
 // lost.
 func (m *model) Save(e *snapshot.Encoder) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	f := &m.filter
+	f := m.filter.Load()
 	e.Bytes("address", f.own[:])
 	e.Uint8("modes", f.modes())
 	for _, t := range []struct {
@@ -56,9 +54,7 @@ func (m *model) Restore(d *snapshot.Decoder) func() {
 	}
 	return func() {
 		m.forget()
-		m.mu.Lock()
-		m.filter = f
-		m.mu.Unlock()
+		m.filter.Store(&f)
 		m.offloads.Store(offloads & m.device.Features() & guestOffloads)
 		m.active.Store(pairs)
 		m.announce.Store(announce)

@@ -28,6 +28,7 @@ var errHeader = errors.New("a frame lacks its header")
 type sender struct {
 	frames []ether.Frame
 	chains []*virtio.Chain
+	pinned bool // some of the chains are
 }
 
 // packet is what a chain needs to be sent. It is made once for each chain.
@@ -36,6 +37,7 @@ type packet struct {
 	pieces [][]byte
 	head   [firstPiece]byte
 	small  [copyMax]byte
+	copied [1][]byte // the pieces of a frame in small
 }
 
 const pieceBytes = 24 // of heap, for an element of pieces
@@ -63,13 +65,22 @@ func (s *sender) serve(m *model, q *virtio.Queue, pair int) {
 		}
 		if len(s.frames) != 0 {
 			m.link.Send(s.frames)
-			clear(s.frames) // or they would keep the slices that Shed drops
 		}
-		for _, c := range s.chains {
-			c.Request.(*packet).pins.Release()
+		for i := range s.frames {
+			s.frames[i].Pieces = nil // or they would keep the slices that Shed drops
+		}
+		if s.pinned {
+			s.unpin()
 		}
 		q.PushLazily(s.chains)
 	}
+}
+
+func (s *sender) unpin() {
+	for _, c := range s.chains {
+		c.Request.(*packet).pins.Release()
+	}
+	s.pinned = false
 }
 
 // add makes a frame of a chain. What cannot go on any network is only given back:
@@ -89,24 +100,42 @@ func (s *sender) add(m *model, c *virtio.Chain, pair int) {
 	if n < frameMin || n > frameMax {
 		return
 	}
-	f := ether.Frame{Len: int(n)}
+	var pieces [][]byte
 	var err error
 	if n <= copyMax {
-		err = c.ReadAt(p.small[:n], headerSize)
-		f.Pieces = append(p.pieces[:0], p.small[:n])
-		p.pieces = f.Pieces
-	} else if err = c.Pin(&p.pins, headerSize, n, false); err == nil {
-		f.Pieces = p.inPieces(firstPiece)
+		pieces, err = p.copy(c, n)
+	} else {
+		s.pinned = true
+		pieces, err = p.pin(c, n)
 	}
-	c.Charge(p.pins.Size() + uint64(cap(p.pieces))*pieceBytes)
 	if err != nil {
 		c.Fail(err)
 		return
 	}
-	if decode(c.Head, &f.Offload) {
-		m.remember(f.Pieces, pair)
-		s.frames = append(s.frames, f)
+	last := len(s.frames)
+	s.frames = append(s.frames, ether.Frame{})
+	f := &s.frames[last]
+	if !decode((*[headerSize]byte)(c.Head), &f.Offload) {
+		s.frames = s.frames[:last]
+		return
 	}
+	f.Pieces, f.Len = pieces, int(n)
+	m.remember(pieces, pair)
+}
+
+// copy gives a copy of the n bytes of a chain's frame.
+func (p *packet) copy(c *virtio.Chain, n uint64) ([][]byte, error) {
+	p.copied[0] = p.small[:n]
+	return p.copied[:], c.ReadAt(p.small[:n], headerSize)
+}
+
+// pin gives them where they are.
+func (p *packet) pin(c *virtio.Chain, n uint64) (pieces [][]byte, err error) {
+	if err = c.Pin(&p.pins, headerSize, n, false); err == nil {
+		pieces = p.inPieces(firstPiece)
+	}
+	c.Charge(p.pins.Size() + uint64(cap(p.pieces))*pieceBytes)
+	return pieces, err
 }
 
 // inPieces are the bytes of a frame that is pinned, the first of them together: a driver
