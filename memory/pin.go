@@ -65,7 +65,7 @@ func (s *Space) tryPin(c *chunk, g GPA, n uint64) ([]byte, error) {
 	if r.pins() == recordMaxPins {
 		return nil, fmt.Errorf("frame at GPA %#x has %d pins: %w", uint64(f.gpa), recordMaxPins, ErrPinned)
 	}
-	cell.store(r + recordPin)
+	cell.pin()
 	if c.paging != nil {
 		c.paging.touch(pageIndex(g))
 	}
@@ -90,8 +90,7 @@ func (p *pin) Release() {
 		c := p.space.find(g).chunk(g)
 		c.mu.Lock()
 		// A pinned frame keeps its size, so its cell is still the one.
-		cell := c.cellOf(g)
-		cell.store(cell.load() - recordPin)
+		c.cellOf(g).unpin()
 		c.mu.Unlock()
 		g += GPA(len(piece))
 	}

@@ -14,26 +14,41 @@ type Pins struct {
 // the frame's, because a pinned frame keeps its size.
 type pinRange struct {
 	gpa   GPA
-	n     uint64
+	n     uint32
 	write bool
-	chunk *chunk
 	cell  *cell
 }
 
 // Add pins [a, a+n) and appends its pieces. All that was pinned before stays so
 // after an error. It may wait for a frame.
 func (p *Pins) Add(s *Space, a GPA, n uint64, write bool) error {
-	p.space = s
-	if sl := s.find(a); sl != nil && n != 0 && n <= uint64(sl.end()-a) && !(write && sl.ReadOnly) {
-		// Mostly it is present, and in one frame.
-		c := sl.chunk(a)
-		if h, cell := s.pinPresent(c, a, n); cell != nil {
-			p.ranges = append(p.ranges, pinRange{a, n, write, c, cell})
-			p.pieces = append(p.pieces, s.bytes(h, n))
-			return nil
-		}
+	if p.space != s {
+		p.space = s
 	}
-	return p.addFrames(a, n, write)
+	sl := s.find(a)
+	if sl == nil || n == 0 || write && sl.ReadOnly {
+		return p.addFrames(a, n, write)
+	}
+	// Mostly it is present, and in one frame.
+	c := sl.chunk(a)
+	c.mu.Lock()
+	cell, off, size := &c.whole, uint64(a)&largeMask, uint64(Page2M)
+	if pages := c.pages.Load(); pages != nil {
+		cell, off, size = &pages[pageIndex(a)], uint64(a)&pageMask, uint64(Page4K)
+	}
+	r := cell.load()
+	if !r.present() || n > size-off || r.pins() == recordMaxPins || s.closed.Load() {
+		c.mu.Unlock()
+		return p.addFrames(a, n, write)
+	}
+	cell.pin()
+	if c.paging != nil {
+		c.paging.touch(pageIndex(a))
+	}
+	c.mu.Unlock()
+	p.ranges = append(p.ranges, pinRange{a, uint32(n), write, cell})
+	p.pieces = append(p.pieces, s.bytes(r.frame()+HPA(off), n))
+	return nil
 }
 
 // addFrames is Add frame by frame.
@@ -52,35 +67,10 @@ func (p *Pins) addFrames(a GPA, n uint64, write bool) error {
 		cell := c.cellOf(a)
 		c.mu.Unlock()
 		p.pieces = append(p.pieces, piece)
-		p.ranges = append(p.ranges, pinRange{a, uint64(len(piece)), write, c, cell})
+		p.ranges = append(p.ranges, pinRange{a, uint32(len(piece)), write, cell})
 		a, n = a+GPA(len(piece)), n-uint64(len(piece))
 	}
 	return nil
-}
-
-// pinPresent pins [g, g+n) if it lies in one frame that is present, and gives its address
-// and its record; nil if not.
-func (s *Space) pinPresent(c *chunk, g GPA, n uint64) (HPA, *cell) {
-	c.mu.Lock()
-	cell, off, size := &c.whole, uint64(g)&largeMask, uint64(Page2M)
-	r := cell.load()
-	if !r.present() {
-		if pages := c.pages.Load(); pages != nil {
-			cell, off, size = &pages[pageIndex(g)], uint64(g)&pageMask, uint64(Page4K)
-			if r = cell.load(); r.present() && c.paging != nil {
-				c.paging.touch(pageIndex(g))
-			}
-		}
-	}
-	ok := r.present() && n <= size-off && r.pins() < recordMaxPins && !s.closed.Load()
-	if ok {
-		cell.store(r + recordPin)
-	}
-	c.mu.Unlock()
-	if !ok {
-		return 0, nil
-	}
-	return r.frame() + HPA(off), cell
 }
 
 // Pieces are the pinned bytes in the order in which they were added. They are
@@ -90,14 +80,11 @@ func (p *Pins) Pieces() [][]byte { return p.pieces }
 // Release lets all frames go. Those that were pinned to be written are marked
 // dirty.
 func (p *Pins) Release() {
-	for i := range p.ranges {
-		r := &p.ranges[i]
-		if r.write && p.space.logs.Load() != nil {
-			p.space.mark(r.gpa, r.n)
-		}
-		r.chunk.mu.Lock()
-		r.cell.store(r.cell.load() - recordPin)
-		r.chunk.mu.Unlock()
+	if len(p.ranges) != 0 && p.space.logs.Load() != nil {
+		p.mark()
+	}
+	for _, r := range p.ranges {
+		r.cell.unpin()
 	}
 	p.ranges, p.pieces = p.ranges[:0], p.pieces[:0]
 	if p.reserved != 0 {
@@ -105,9 +92,18 @@ func (p *Pins) Release() {
 	}
 }
 
+// mark tells the dirty logs of what was pinned to be written.
+func (p *Pins) mark() {
+	for _, r := range p.ranges {
+		if r.write {
+			p.space.mark(r.gpa, uint64(r.n))
+		}
+	}
+}
+
 // Bytes of heap for a piece.
 const (
-	pinRangeBytes = 40
+	pinRangeBytes = 24
 	pieceBytes    = 24
 )
 

@@ -88,6 +88,38 @@ func (r *Recent) Peek(a GPA, n uint64) []byte {
 	return nil
 }
 
+// Refresh forgets the frames if any was freed since they were found. The caller is in a Section,
+// and may use Cached until it ends.
+func (r *Recent) Refresh() {
+	if now := r.space.Generation(); now != r.seen {
+		r.frames, r.seen = [recentFrames]recentFrame{}, now
+	}
+}
+
+// Cached is Peek for the frames that are remembered, and is inlined.
+func (r *Recent) Cached(a GPA, n uint64) []byte {
+	f := r.place(a)
+	if off := uint64(a - f.gpa); off < f.size && n <= f.size-off {
+		return f.bytes(a, int(n))
+	}
+	return nil
+}
+
+// CachedByte is Cached for a byte to write; nil for ROM too. Mark follows the store.
+func (r *Recent) CachedByte(a GPA) *byte {
+	if f := r.place(a); uint64(a-f.gpa) < f.size && !f.readOnly {
+		return &f.bytes(a, 1)[0]
+	}
+	return nil
+}
+
+// Mark tells the dirty logs of a store to that byte.
+func (r *Recent) Mark(a GPA) {
+	if r.space.logs.Load() != nil {
+		r.space.mark(a, 1)
+	}
+}
+
 // Poke is TryWrite for a caller who is in a Section.
 func (r *Recent) Poke(p []byte, a GPA) bool {
 	f := r.find(a, uint64(len(p)))
@@ -104,7 +136,7 @@ func (r *Recent) Poke(p []byte, a GPA) bool {
 // find is the frame that holds all of [a, a+n), or nil. The caller is in a
 // Section.
 func (r *Recent) find(a GPA, n uint64) *recentFrame {
-	f := &r.frames[uint64(a)>>largeShift%recentFrames]
+	f := r.place(a)
 	off := uint64(a - f.gpa)
 	if off < f.size && n <= f.size-off && r.seen == r.space.Generation() {
 		return f
@@ -112,12 +144,12 @@ func (r *Recent) find(a GPA, n uint64) *recentFrame {
 	return r.look(f, a, n)
 }
 
+// place is where the frame behind a is remembered.
+func (r *Recent) place(a GPA) *recentFrame { return &r.frames[uint64(a)>>largeShift%recentFrames] }
+
 // look finds the frame in the records.
 func (r *Recent) look(f *recentFrame, a GPA, n uint64) *recentFrame {
-	if now := r.space.Generation(); now != r.seen {
-		r.frames = [recentFrames]recentFrame{}
-		r.seen = now
-	}
+	r.Refresh()
 	h, left, sl, ok := r.space.translate(a)
 	if !ok || n > left {
 		return nil

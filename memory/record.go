@@ -53,12 +53,19 @@ func (r record) inSwap() bool   { return r.state() == Swapped || r.state() == Lo
 // holds tells whether the record's page has a content of its own.
 func (r record) holds() bool { return r.present() || r.state() >= Evicting }
 
-// cell holds a record. It changes only under its chunk's lock, and may be
-// read by anyone in a Section.
+// cell holds a record. It changes only under its chunk's lock, except for unpin, and may be
+// read by anyone in a Section. Nobody stores to a cell that has pins.
 type cell struct{ bits atomic.Uint64 }
 
 func (c *cell) load() record   { return record(c.bits.Load()) }
 func (c *cell) store(r record) { c.bits.Store(uint64(r)) }
+
+// pin adds a pin to a Present record. The chunk is locked.
+func (c *cell) pin() { c.bits.Add(recordPin) }
+
+// unpin takes one away. It needs no lock: whoever holds that and finds no pin may rely on it,
+// and whoever finds one leaves the frame alone.
+func (c *cell) unpin() { c.bits.Add(^uint64(recordPin - 1)) }
 
 // chunk is an aligned 2 MiB of guest-physical memory: one frame of that size,
 // or 512 pages, whose records exist from the first touch of one of them.

@@ -7,6 +7,7 @@ type Window struct {
 	space *Space
 	gpa   GPA
 	size  uint64
+	skew  uint64 // of gpa in its page
 	pages []page // host addresses of the pages that it touches
 }
 
@@ -27,7 +28,7 @@ func (s *Space) NewWindows(ranges ...Range) (*Windows, error) {
 			return nil, rangeError("window", r.GPA, r.Size, err)
 		}
 		first, end := uint64(r.GPA)>>pageShift, (uint64(r.GPA)+r.Size+pageMask)>>pageShift
-		w.list[i] = Window{s, r.GPA, r.Size, make([]page, end-first)}
+		w.list[i] = Window{s, r.GPA, r.Size, uint64(r.GPA) & pageMask, make([]page, end-first)}
 	}
 	return w, nil
 }

@@ -14,7 +14,7 @@ func pageOf(b []byte) page { return page(unsafe.Pointer(&b[0])) }
 // pages, and an aligned access does not leave its page. The caller is between
 // Open and Leave, so the frame is still there.
 func (w *Window) at(off uint64) unsafe.Pointer {
-	a := uint64(w.gpa)&pageMask + off
+	a := w.skew + off
 	return unsafe.Add(unsafe.Pointer(w.pages[a>>pageShift]), a&pageMask)
 }
 
@@ -24,7 +24,7 @@ func (w *Window) at(off uint64) unsafe.Pointer {
 // Load64 reads 8 bytes.
 func (w *Window) Load64(off uint64) uint64 { return (*atomic.Uint64)(w.at(off)).Load() }
 
-// LoadPair reads 16 bytes, the second half first.
+// LoadPair reads 16 bytes, the second half first: what the guest wrote before that is there too.
 func (w *Window) LoadPair(off uint64) (first, second uint64) {
 	pair := (*[2]atomic.Uint64)(w.at(off))
 	second = pair[1].Load()
@@ -36,7 +36,7 @@ func (w *Window) Load32(off uint64) uint32 { return (*atomic.Uint32)(w.at(off)).
 
 // Load16 reads 2 bytes, as part of the aligned 4 around them.
 func (w *Window) Load16(off uint64) uint16 {
-	shift := (uint64(w.gpa) + off) & 2
+	shift := (w.skew + off) & 2
 	return uint16((*atomic.Uint32)(unsafe.Add(w.at(off), -int(shift))).Load() >> (8 * shift))
 }
 
@@ -51,6 +51,20 @@ func (w *Window) Store32(off uint64, v uint32) {
 	(*atomic.Uint32)(w.at(off)).Store(v)
 	w.mark(off, 4)
 }
+
+// Put64 writes 8 bytes that the guest reads only after a later Store64 or Store32. It is
+// neither atomic nor logged: the caller calls Mark before it leaves the Section.
+//
+//go:norace
+func (w *Window) Put64(off, v uint64) { *(*uint64)(w.at(off)) = v }
+
+// Put32 writes 4 bytes; see Put64.
+//
+//go:norace
+func (w *Window) Put32(off uint64, v uint32) { *(*uint32)(w.at(off)) = v }
+
+// Mark tells the dirty logs that the whole window may have changed.
+func (w *Window) Mark() { w.mark(0, w.size) }
 
 // Store16 writes 2 bytes. Go has no atomic of that size, and the bytes beside
 // them may be the guest's; a processor stores them at once all the same.
@@ -72,4 +86,10 @@ func (w *Window) mark(off, n uint64) {
 // a Section in which that is still the guest's.
 func (f *recentFrame) bytes(a GPA, n int) []byte {
 	return (*[Page2M]byte)(unsafe.Add(unsafe.Pointer(f.start), uint64(a-f.gpa)))[:n:n]
+}
+
+// Pairs is a view of guest memory from Cached as pairs of words, such as descriptors. It leaves out
+// an incomplete one.
+func Pairs(b []byte) [][2]uint64 {
+	return (*[Page2M / 16][2]uint64)(unsafe.Pointer(unsafe.SliceData(b)))[: len(b)/16 : len(b)/16]
 }

@@ -108,13 +108,13 @@ func TestWaitsForBusMaster(t *testing.T) {
 	})
 }
 
-// Without a budget, large requests go to the disk one after the other; with one, together.
+// Without a budget, large requests go to the disk until one passes the allowance; with one, all do.
 func TestBudget(t *testing.T) {
 	pages := make([]memory.GPA, 256)
 	for i := range pages {
 		pages[i] = dataAt + 2*page*memory.GPA(i)
 	}
-	for limit, together := range map[uint64]int{0: 1, mib: 8} {
+	for limit, together := range map[uint64]int{0: 2, mib: 8} {
 		onBoth(t, func(t *testing.T, r *rig) {
 			r.Host.Budget = budget.Fixed(limit)
 			r.boot()

@@ -2,7 +2,6 @@ package virtio
 
 import (
 	"errors"
-	"fmt"
 
 	"ringo/memory"
 )
@@ -40,24 +39,29 @@ type Chain struct {
 	Progress uint64
 
 	queue *Queue
-	id    uint16 // head of the chain, or the driver's buffer ID
-	slots uint16 // descriptors that it takes of a packed ring
-	next  *Chain // of the free ones
+	room  uint64           // Len(In)
+	head  [inlineHead]byte // behind Head, if that fits
+	id    uint16           // head of the chain, or the driver's buffer ID
+	slots uint16           // descriptors that it takes of a packed ring
+	next  *Chain           // of the free ones
 
 	listed, charged uint32 // bytes of heap: of Out and In, and of the Request's slices
 
 	written uint32
-	tail    [1]byte // the status, if the chain ends with one
+	tail    uint8 // the status, if the chain ends with one
 	tailed  bool
 }
 
 // Queue is where the chain came from.
 func (c *Chain) Queue() *Queue { return c.queue }
 
+// Room is how many bytes the device may write: Len(c.In).
+func (c *Chain) Room() uint64 { return c.room }
+
 // Len is the length of all buffers together.
 func Len(list []Buffer) (n uint64) {
-	for i := range list {
-		n += list[i].Len
+	for _, b := range list {
+		n += b.Len
 	}
 	return n
 }
@@ -78,9 +82,11 @@ type descriptor struct {
 	link  uint16
 }
 
+// buffer is what a direct descriptor describes.
+func (d descriptor) buffer() Buffer { return Buffer{memory.GPA(d.addr), uint64(d.len)} }
+
 // add appends a direct descriptor's buffer.
-func (c *Chain) add(addr uint64, n uint32, flags uint16) error {
-	b := Buffer{memory.GPA(addr), uint64(n)}
+func (c *Chain) add(b Buffer, flags uint16) error {
 	switch {
 	case flags&descIndirect != 0:
 		return errIndirect
@@ -241,12 +247,6 @@ func (q *Queue) writeNow(p []byte, a memory.GPA) error {
 	return nil
 }
 
-// Reserve takes pin quota for n bytes of the chain. If it is false, the Model puts the chain back
-// with Unpop, and the queue is served again when there may be quota.
-func (c *Chain) Reserve(pins *memory.Pins, n uint64) bool {
-	return pins.Reserve(c.queue.device.host.Memory, n, len(c.Out)+len(c.In), c.queue)
-}
-
 // Pin adds n bytes of the chain to pins, from off behind the start of Out, or of
 // In if the device is to write them.
 func (c *Chain) Pin(pins *memory.Pins, off, n uint64, write bool) error {
@@ -275,6 +275,4 @@ func (c *Chain) pinSpan(pins *memory.Pins, s span, write bool) error {
 
 // Fail says that the driver broke the rules with this chain: the device stops.
 // The chain still has to be pushed.
-func (c *Chain) Fail(err error) {
-	c.queue.device.fail(fmt.Errorf("queue %d: %w", c.queue.Index, err))
-}
+func (c *Chain) Fail(err error) { c.queue.fail(err) }

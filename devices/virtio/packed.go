@@ -10,18 +10,12 @@ import (
 type packed struct {
 	size  uint16
 	event bool
-	fence fence
 	next  position // of the next available descriptor
 	armed position
 
 	used  position // where the next used descriptor goes
 	shown position // the same at the last publish
 	begun position // the same at the one before
-	// The first used descriptor since then is written last, because a driver
-	// stops at one that is not used.
-	held     bool
-	heldAt   uint16
-	heldHalf uint64
 }
 
 // position is a place in the ring, with the wrap counter of that round.
@@ -82,13 +76,6 @@ func (r *packed) areas() (sizes, align [3]uint64) {
 	return [3]uint64{16 * uint64(r.size), 4, 4}, [3]uint64{16, 4, 4}
 }
 
-// load copies the descriptor at p.
-func (p position) load(w *memory.Window) descriptor {
-	d := loadDescriptor(w, p.at)
-	d.flags, d.link = d.link, d.flags
-	return d
-}
-
 // available tells whether a descriptor's flags say that it is, at p.
 func (p position) available(flags uint16) bool {
 	want := uint16(packedUsed)
@@ -98,9 +85,15 @@ func (p position) available(flags uint16) bool {
 	return flags&(packedAvail|packedUsed) == want
 }
 
+// descriptorOf takes a packed descriptor apart.
+func descriptorOf(addr, half uint64) descriptor {
+	return descriptor{addr, uint32(half), uint16(half >> 48), uint16(half >> 32)}
+}
+
 func (r *packed) take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool, err error) {
-	table, p := w.At(areaDesc), r.next
-	d := p.load(table)
+	table := w.At(areaDesc)
+	p := r.next
+	d := descriptorOf(table.LoadPair(uint64(p.at) * 16))
 	if !p.available(d.flags) {
 		return descriptor{}, false, nil
 	}
@@ -112,7 +105,7 @@ func (r *packed) take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool
 				return descriptor{}, false, errIndirect
 			}
 			indirect = d
-		} else if err := c.add(d.addr, d.len, d.flags); err != nil {
+		} else if err := c.add(d.buffer(), d.flags); err != nil {
 			return descriptor{}, false, err
 		}
 		if last {
@@ -122,7 +115,7 @@ func (r *packed) take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool
 		if n == r.size {
 			return descriptor{}, false, errLong
 		}
-		d = p.load(table)
+		d = descriptorOf(table.LoadPair(uint64(p.at) * 16))
 	}
 }
 
@@ -132,47 +125,47 @@ func (r *packed) untake(c *Chain) {
 }
 
 func (r *packed) arm(w *memory.Windows) bool {
-	if r.offered(w) {
+	table, off := w.At(areaDesc), uint64(r.next.at)*16+8
+	if r.next.available(uint16(table.Load64(off) >> 48)) {
 		return true
 	}
 	if !r.event || r.armed == r.next {
 		return false
 	}
-	w.At(areaDevice).Store32(0, r.next.bits()|eventDesc<<16)
 	r.armed = r.next
-	r.fence.full()
-	return r.offered(w)
+	w.At(areaDevice).Store32(0, r.next.bits()|eventDesc<<16) // ordered before the load
+	return r.next.available(uint16(table.Load64(off) >> 48))
 }
 
-// offered tells whether the next descriptor is available.
-func (r *packed) offered(w *memory.Windows) bool {
-	return r.next.available(uint16(w.At(areaDesc).Load64(uint64(r.next.at)*16+8) >> 48))
-}
-
-func (r *packed) put(w *memory.Windows, c *Chain, written uint32) {
-	flags := uint64(0)
+// use moves past a chain, and gives the offset and the second half of its used descriptor.
+func (r *packed) use(c *Chain) (off, half uint64) {
+	off, half = uint64(r.used.at)*16+8, uint64(c.written)|uint64(c.id)<<32
 	if r.used.wrap {
-		flags = packedAvail | packedUsed
+		half |= (packedAvail | packedUsed) << 48
 	}
 	if len(c.In) != 0 {
-		flags |= descWrite
-	}
-	half := uint64(written) | uint64(c.id)<<32 | flags<<48
-	if r.held {
-		w.At(areaDesc).Store64(uint64(r.used.at)*16+8, half)
-	} else {
-		r.held, r.heldAt, r.heldHalf = true, r.used.at, half
+		half |= descWrite << 48
 	}
 	r.used.advance(c.slots, r.size)
+	return off, half
 }
 
-func (r *packed) publish(w *memory.Windows) bool {
-	if !r.held {
+func (r *packed) publish(w *memory.Windows, chains []*Chain) bool {
+	if len(chains) == 0 {
 		return false
 	}
+	table := w.At(areaDesc)
+	// The first is written last, because a driver stops at a descriptor that is not used.
+	off, half := r.use(chains[0])
+	for _, c := range chains[1:] {
+		table.Put64(r.use(c))
+	}
+	if len(chains) > 1 {
+		table.Mark()
+	}
 	// As in a split ring, the loads come after this store.
-	w.At(areaDesc).Store64(uint64(r.heldAt)*16+8, r.heldHalf)
-	r.held, r.begun, r.shown = false, r.shown, r.used
+	table.Store64(off, half)
+	r.begun, r.shown = r.shown, r.used
 	return r.wants(w, r.begun, r.shown)
 }
 
@@ -185,7 +178,10 @@ func (r *packed) wants(w *memory.Windows, from, to position) bool {
 		return false
 	case eventDesc:
 		at := positionOf(uint16(word))
-		return !r.event || at.since(from, r.size) < to.since(from, r.size)
+		if !r.event || at == from && from != to { // as for a driver that waits for the next
+			return true
+		}
+		return at.since(from, r.size) < to.since(from, r.size)
 	}
 	return true
 }

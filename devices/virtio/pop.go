@@ -1,44 +1,68 @@
 package virtio
 
-import (
-	"encoding/binary"
-	"fmt"
-
-	"ringo/memory"
-)
+import "fmt"
 
 // Pop takes the next chain; nil if there is none, and then the queue is served
 // again when there is. The caller is between Begin and End.
 func (q *Queue) Pop() *Chain {
+	var one [1]*Chain
+	q.PopBatch(one[:])
+	return one[0]
+}
+
+// PopBatch is Pop for up to len(list) chains, which is at least 1, and returns how many it has
+// stored there. Only 0 says that there are no more. A Model that pins memory for a chain asks
+// Continues before the next, and puts the rest back with Unpop if that is false.
+func (q *Queue) PopBatch(list []*Chain) int {
 	if q.spent() {
 		q.over = true
-		return nil
+		return 0
 	}
 	if q.loan.Owes() && !q.afford() {
-		return nil
+		return 0
 	}
 	if len(q.again) > 0 {
-		return q.popAgain()
+		if list[0] = q.popAgain(); list[0] == nil {
+			return 0
+		}
+		return 1
 	}
 	if q.drained || !q.device.running.Load() {
-		return nil
+		return 0
 	}
-	c := q.chain()
-	ok, err := q.take(c)
-	c.chargeLists()
-	q.turn -= c.work()
-	if err == nil && ok && q.busy.Add(1)+q.waiting.Load() > int32(q.regs.size) {
-		q.busy.Add(-1)
-		err = errMany
+	if q.spare == nil {
+		q.refill()
 	}
+	n, err := q.take(list)
+	if q.room -= n; q.room < 0 && !q.findRoom() {
+		for i, c := range list[:n] {
+			c.next, q.spare, list[i] = q.spare, c, nil
+		}
+		q.room, n, err = q.room+n, 0, errMany
+	}
+	q.busy.Add(int32(n))
 	if err != nil {
-		q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
+		q.fail(err)
 	}
-	if err != nil || !ok {
-		c.next, q.spare = q.spare, c
-		return nil
-	}
-	return c
+	return n
+}
+
+// Drained tells whether the next Pop of this turn would give nothing and do nothing.
+func (q *Queue) Drained() bool { return q.drained && len(q.again) == 0 && !q.loan.Owes() }
+
+// Continues tells whether the Model may go on with the chains of a batch.
+func (q *Queue) Continues() bool { return !q.spent() && !q.loan.Owes() && q.device.running.Load() }
+
+// fail stops the device for what its driver has done in this queue.
+func (q *Queue) fail(err error) { q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err)) }
+
+// findRoom credits the chains that have gone back, and tells whether that was enough. They are
+// counted under mu, so the driver cannot have seen one that is missing here.
+func (q *Queue) findRoom() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.room, q.returned = q.room+q.returned, 0
+	return q.room >= 0
 }
 
 // work is what popping the chain costs of a turn.
@@ -49,12 +73,12 @@ func (c *Chain) work() int { return 1 + (len(c.Out)+len(c.In))>>1 }
 func (q *Queue) popAgain() *Chain {
 	last := len(q.again) - 1
 	c := q.again[last]
-	if n := q.device.kind.Head; c.Head == nil && n != 0 { // it was restored
-		if err := q.takeHead(&fetcher{q: q}, c, n); err == ErrLater {
+	if c.Head == nil && q.device.kind.Head != 0 { // it was restored
+		if err := c.readHead(); err == ErrLater {
 			c.Head, q.over = nil, true
 			return nil
 		} else if err != nil {
-			q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
+			q.fail(err)
 			return nil
 		}
 	}
@@ -79,170 +103,101 @@ func (q *Queue) Unpop(list []*Chain) {
 	}
 }
 
-// chain is an empty Chain.
-func (q *Queue) chain() *Chain {
+// refill gives spare, which is empty, at least one Chain.
+func (q *Queue) refill() {
+	q.mu.Lock()
+	q.spare, q.freed = q.freed, nil
+	q.mu.Unlock()
 	if q.spare == nil {
-		q.mu.Lock()
-		q.spare, q.freed = q.freed, nil
-		q.mu.Unlock()
+		q.spare = &Chain{queue: q}
 	}
-	c := q.spare
-	if c == nil {
-		return &Chain{queue: q}
-	}
-	q.spare, c.next = c.next, nil
-	c.Out, c.In, c.Progress = c.Out[:0], c.In[:0], 0
-	return c
 }
 
-// take fills in c. All that it copies is mostly present, and then copied in one
-// Section.
-func (q *Queue) take(c *Chain) (bool, error) {
-	section, open := q.in.TryOpen()
-	if !open {
+// openRing enters a Section in which the ring can be read.
+func (q *Queue) openRing() (err error) {
+	if q.section, q.inside = q.in.TryOpen(); !q.inside {
 		if q.foreign {
-			q.over = true
-			return false, nil
+			return ErrLater
 		}
-		var err error
-		if section, err = q.in.Open(); err != nil {
-			return false, err
+		if q.section, err = q.in.Open(); err != nil {
+			return err
 		}
+		q.inside = true
 	}
-	f := fetcher{q: q, section: section, inside: true}
-	indirect, ok, err := q.ring.take(q.in, c)
-	if !ok && err == nil && q.ring.arm(q.in) {
-		indirect, ok, err = q.ring.take(q.in, c)
-		q.over = q.over || !ok // the driver has taken back what it offered
+	q.near.Refresh()
+	return nil
+}
+
+// closeRing leaves that Section, if it is still open.
+func (q *Queue) closeRing() {
+	if q.inside {
+		q.device.host.Memory.Leave(q.section)
+		q.inside = false
+	}
+}
+
+// take is fill in one Section, and arms the ring if that is empty.
+func (q *Queue) take(list []*Chain) (n int, err error) {
+	if err = q.openRing(); err == nil {
+		n, err = q.fill(list)
+		if n == 0 && err == nil && q.ring.arm(q.in) {
+			n, err = q.fill(list)
+			q.over = q.over || n == 0 // the driver has taken back what it offered
+		}
 	}
 	// A look ahead while the ring is open saves the Pop that would find it empty.
-	drained := ok && !q.ring.arm(q.in)
-	if err == nil && indirect.flags != 0 {
-		err = q.takeTable(&f, c, &indirect)
-	}
-	if n := q.device.kind.Head; err == nil && ok && n != 0 {
-		err = q.takeHead(&f, c, n)
-	}
-	f.leave()
+	q.drained = n != 0 && q.inside && !q.ring.arm(q.in)
+	q.closeRing()
 	if err != nil && err == ErrLater {
-		q.ring.untake(c)
-		q.over = true
-		return false, nil
+		q.over, err = true, nil
 	}
-	q.drained = drained
-	return ok, err
+	return n, err
 }
 
-// fetcher copies guest memory: in the Section that it begins in as long as that
-// needs no waiting, and without one from then on.
-type fetcher struct {
-	q       *Queue
-	section memory.Section
-	inside  bool
-}
-
-func (f *fetcher) leave() {
-	if f.inside {
-		f.q.device.host.Memory.Leave(f.section)
-		f.inside = false
-	}
-}
-
-// peek gives guest memory where it is, until leave. If that is nil, it has left.
-func (f *fetcher) peek(a memory.GPA, n uint64) []byte {
-	if f.inside {
-		if b := f.q.near.Peek(a, n); b != nil {
-			return b
+// fill copies chains from the open ring to spare ones, and moves those to list. It ends early
+// with a chain for which it had to close the ring.
+func (q *Queue) fill(list []*Chain) (int, error) {
+	fast, _ := q.ring.(*packed)
+	for i := range list {
+		c, taken, available := q.spare, false, true
+		if fast != nil {
+			taken, available = fast.takeCached(q, c)
 		}
-		f.leave()
-	}
-	return nil
-}
-
-func (f *fetcher) fetch(p []byte, a memory.GPA) error {
-	if b := f.peek(a, uint64(len(p))); b != nil {
-		copy(p, b)
-		return nil
-	}
-	return f.q.read(p, a, f.q.foreign)
-}
-
-// takeHead copies the first n bytes of a chain, which mostly are in one buffer.
-func (q *Queue) takeHead(f *fetcher, c *Chain, n int) error {
-	if c.Head == nil {
-		c.Head = make([]byte, n)
-	}
-	if len(c.Out) != 0 && c.Out[0].Len >= uint64(n) {
-		c.Head = c.Head[:n]
-		return f.fetch(c.Head, c.Out[0].GPA)
-	}
-	if len(c.Out) == 0 { // a buffer to receive into
-		c.Head = c.Head[:0]
-		return nil
-	}
-	f.leave()
-	c.Head = c.Head[:min(uint64(n), Len(c.Out))]
-	return c.read(c.Head, 0, q.foreign)
-}
-
-// takeTable adds the descriptors of an indirect table, which the driver may change meanwhile:
-// each field is loaded once, and checked afterwards.
-func (q *Queue) takeTable(f *fetcher, c *Chain, table *descriptor) error {
-	n := table.len / 16
-	if table.len%16 != 0 || n == 0 || int(n) > q.device.kind.Chain {
-		return errIndirect
-	}
-	p := f.peek(memory.GPA(table.addr), uint64(table.len))
-	if p == nil {
-		if len(q.table) < int(table.len) {
-			q.table = make([]byte, table.len)
-		}
-		p = q.table[:table.len]
-		if err := q.read(p, memory.GPA(table.addr), q.foreign); err != nil {
-			return err
-		}
-	}
-	if _, inOrder := q.ring.(*packed); inOrder {
-		return c.addInOrder(p)
-	}
-	return c.addLinked(p)
-}
-
-// addInOrder adds the descriptors of a packed queue's table. It is add in a loop,
-// for most requests come this way.
-func (c *Chain) addInOrder(p []byte) error {
-	if len(c.Out)+len(c.In)+len(p)/16 > c.queue.device.kind.Chain {
-		return errLong
-	}
-	for i := 0; i+16 <= len(p); i += 16 {
-		d := (*[16]byte)(p[i : i+16])
-		half := binary.LittleEndian.Uint64(d[8:])
-		b := Buffer{memory.GPA(binary.LittleEndian.Uint64(d[:])), uint64(uint32(half))}
-		switch half >> 48 & (descWrite | descIndirect) {
-		case 0:
-			if len(c.In) != 0 {
-				return errOrder
+		if !taken {
+			if !available {
+				return i, nil
 			}
-			c.Out = append(c.Out, b)
-		case descWrite:
-			c.In = append(c.In, b)
-		default:
-			return errIndirect
+			if ok, err := q.fetch(c); !ok {
+				return i, err
+			}
+		}
+		c.Progress = 0
+		q.turn -= c.work()
+		q.spare, list[i] = c.next, c
+		if c.next == nil || q.turn <= 0 || !taken && (!q.inside || q.loan.Owes()) {
+			return i + 1, nil
 		}
 	}
-	return nil
+	return len(list), nil
 }
 
-// addLinked adds those of a split queue's table, which say which one is next.
-func (c *Chain) addLinked(p []byte) error {
-	n := len(p) / 16
-	for i, left := 0, n; left != 0 && i < n; left-- {
-		half := binary.LittleEndian.Uint64(p[16*i+8:])
-		err := c.add(binary.LittleEndian.Uint64(p[16*i:]), uint32(half), uint16(half>>32))
-		if err != nil || half>>32&descNext == 0 {
-			return err
-		}
-		i = int(half >> 48)
+// fetch copies the next chain to c; false if there is none, or after an error.
+func (q *Queue) fetch(c *Chain) (bool, error) {
+	c.Out, c.In = c.Out[:0], c.In[:0]
+	table, ok, err := q.ring.take(q.in, c)
+	if table.flags != 0 {
+		err = c.takeTable(table.addr, table.len)
 	}
-	return errIndex
+	if ok && err == nil && q.device.kind.Head != 0 {
+		err = c.takeHead()
+	}
+	c.chargeLists()
+	if err != nil {
+		if err == ErrLater {
+			q.ring.untake(c)
+		}
+		return false, err
+	}
+	c.room = Len(c.In)
+	return ok, nil
 }

@@ -1,7 +1,6 @@
 package virtio
 
 import (
-	"fmt"
 	"slices"
 
 	"ringo/memory"
@@ -17,8 +16,24 @@ func (q *Queue) Push(c *Chain, written uint32, more bool) {
 
 // PushStatus is Push for a chain whose last byte is its status.
 func (q *Queue) PushStatus(c *Chain, status uint8, written uint32, more bool) {
-	c.written, c.tail[0], c.tailed = written, status, true
+	c.SetStatus(status, written)
 	q.push(c, more)
+}
+
+// SetStatus gives a chain the result that PushBatch hands back.
+func (c *Chain) SetStatus(status uint8, written uint32) {
+	c.written, c.tail, c.tailed = written, status, true
+}
+
+// PushBatch is PushStatus for several chains, of which the driver hears together.
+func (q *Queue) PushBatch(chains []*Chain) {
+	q.mu.Lock()
+	q.done = append(q.done, chains...)
+	if q.quiet {
+		q.mu.Unlock()
+		return
+	}
+	q.flushAny()
 }
 
 func (q *Queue) push(c *Chain, more bool) {
@@ -61,10 +76,13 @@ func (q *Queue) giveBack() (n int, interrupt, later bool) {
 			interrupt = q.owe(interrupt)
 		}
 	}
+	freed := q.freed
 	for _, c := range q.done {
-		c.next, q.freed = q.freed, c
+		c.next, freed = freed, c
 	}
+	q.freed = freed
 	n, q.done = len(q.done), q.done[:0]
+	q.returned += n
 	later, q.starved = q.starved || len(q.late) != 0, false
 	return n, interrupt, later
 }
@@ -74,18 +92,26 @@ func (q *Queue) giveBack() (n int, interrupt, later bool) {
 // from done to late.
 func (q *Queue) write(section memory.Section) (interrupt bool) {
 	late := len(q.late)
+	far := q.far
+	far.Refresh()
 	for _, c := range q.done {
-		if c.tailed && !c.writeTail() {
-			q.late = append(q.late, c)
+		if !c.tailed || len(c.In) == 0 {
 			continue
 		}
-		q.ring.put(q.out, c, c.written)
+		b := &c.In[len(c.In)-1]
+		a := b.GPA + memory.GPA(b.Len-1)
+		if status := far.CachedByte(a); status != nil && b.Len != 0 {
+			*status = c.tail
+			far.Mark(a)
+		} else if b.Len == 0 || !far.Poke([]byte{c.tail}, a) {
+			q.late = append(q.late, c)
+		}
 	}
-	interrupt = q.ring.publish(q.out)
-	q.device.host.Memory.Leave(section)
 	if len(q.late) != late {
 		q.done = slices.DeleteFunc(q.done, func(c *Chain) bool { return slices.Contains(q.late[late:], c) })
 	}
+	interrupt = q.ring.publish(q.out, q.done)
+	q.device.host.Memory.Leave(section)
 	return interrupt
 }
 
@@ -99,7 +125,7 @@ func (q *Queue) finishLate() {
 	if waits {
 		var pins memory.Pins
 		if err := rings.Pin(&pins); err != nil {
-			q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err))
+			q.fail(err)
 		}
 		if q.mu.Lock(); q.quiet {
 			q.mu.Unlock()
@@ -113,21 +139,11 @@ func (q *Queue) finishLate() {
 	}
 }
 
-// writeTail writes the status if that needs no waiting. The caller is in a
-// Section.
-func (c *Chain) writeTail() bool {
-	if len(c.In) == 0 {
-		return true // nothing to write to
-	}
-	b := &c.In[len(c.In)-1]
-	return b.Len != 0 && c.queue.far.Poke(c.tail[:], b.GPA+memory.GPA(b.Len-1))
-}
-
 // finish writes the status in the slow way, and gives the chain back.
 func (c *Chain) finish() {
 	c.tailed = false
 	if n := Len(c.In); n != 0 && !c.queue.device.broken.Load() {
-		if err := c.WriteAt(c.tail[:], n-1); err != nil {
+		if err := c.WriteAt([]byte{c.tail}, n-1); err != nil {
 			c.Fail(err)
 		}
 	}

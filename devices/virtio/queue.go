@@ -38,22 +38,26 @@ type Queue struct {
 	ring    ring   // changes only under both locks
 	in      *memory.Windows
 	near    *memory.Recent
+	section memory.Section // in which in is open, if inside
+	inside  bool
+	room    int // chains that the driver may still offer, without those that have returned
 	spare   *Chain
 	again   []*Chain // those that Pop gives first, from the end
 	table   []byte   // copy of an indirect table that is not in one frame
 	loan    dma.Loan // for the slices of the chains
 
-	mu      sync.Mutex
-	live    bool // the queue is enabled; changes only under both locks
-	out     *memory.Windows
-	far     *memory.Recent
-	done    []*Chain // on their way back
-	freed   *Chain
-	kept    []*Chain
-	quiet   bool // between Gather and Show
-	lazy    lazy
-	late    []*Chain // done, but their status has no frame
-	starved bool     // Pop waits for a chain to come back
+	mu       sync.Mutex
+	live     bool // the queue is enabled; changes only under both locks
+	out      *memory.Windows
+	far      *memory.Recent
+	done     []*Chain // on their way back
+	freed    *Chain
+	kept     []*Chain
+	quiet    bool // between Gather and Show
+	lazy     lazy
+	late     []*Chain // done, but their status has no frame
+	starved  bool     // Pop waits for a chain to come back
+	returned int      // chains that have gone back and are not in room yet
 
 	vector   atomic.Uint32
 	busy     atomic.Int32 // chains that the Model has
@@ -103,6 +107,7 @@ func (q *Queue) attach(r ring, in, out *memory.Windows) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.ring, q.in, q.out, q.live = r, in, out, true
+	q.room, q.returned = int(q.regs.size), 0
 }
 
 // detach takes the ring away. Chains that the Model has are forgotten when they

@@ -53,14 +53,15 @@ func (r *split) take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool,
 		if i >= r.size || n == r.size {
 			return descriptor{}, false, errIndex
 		}
-		d := loadDescriptor(table, i)
+		addr, half := table.LoadPair(uint64(i) * 16)
+		d := descriptor{addr, uint32(half), uint16(half >> 32), uint16(half >> 48)}
 		switch {
 		case d.flags&(descIndirect|descNext) == descIndirect:
 			return d, true, nil
 		case d.flags&descIndirect != 0:
 			return descriptor{}, false, errIndirect
 		}
-		if err := c.add(d.addr, d.len, d.flags); err != nil || d.flags&descNext == 0 {
+		if err := c.add(d.buffer(), d.flags); err != nil || d.flags&descNext == 0 {
 			return descriptor{}, err == nil, err
 		}
 		i = d.link
@@ -81,19 +82,19 @@ func (r *split) arm(w *memory.Windows) bool {
 	return w.At(areaDriver).Load16(ringIndex) != r.next
 }
 
-func (r *split) put(w *memory.Windows, c *Chain, written uint32) {
-	at := ringStart + 8*uint64(r.used&(r.size-1))
+func (r *split) publish(w *memory.Windows, chains []*Chain) bool {
 	ring := w.At(areaDevice)
-	ring.Store32(at, uint32(c.id))
-	ring.Store32(at+4, written)
-	r.used++
-}
-
-func (r *split) publish(w *memory.Windows) bool {
+	for _, c := range chains {
+		at := ringStart + 8*uint64(r.used&(r.size-1))
+		ring.Put32(at, uint32(c.id))
+		ring.Put32(at+4, c.written)
+		r.used++
+	}
+	ring.Mark()
 	r.begun, r.shown = r.shown, r.used
 	// This store is ordered before the loads, so that a driver that turns
 	// interrupts on and looks again misses nothing.
-	w.At(areaDevice).Store32(ringFlags, uint32(r.used)<<16)
+	ring.Store32(ringFlags, uint32(r.used)<<16)
 	return r.wants(w, position{at: r.begun}, position{at: r.shown})
 }
 

@@ -203,6 +203,7 @@ func (q *Queue) loadChain(dec *snapshot.Decoder, size uint16) *Chain {
 			*part.list = append(*part.list, Buffer{memory.GPA(words[2*i]), words[2*i+1]})
 		}
 	}
+	c.room = Len(c.In)
 	return c
 }
 
@@ -233,6 +234,7 @@ func (d *Device) take(s *saved) {
 				c.chargeLists()
 			}
 			q.waiting.Store(int32(len(q.kept)))
+			q.room -= len(q.kept)
 		}
 	}
 }

@@ -29,7 +29,7 @@ var knownFaults = []struct {
 		without("devices/virtio/chain.go", "\t\treturn errWraps\n", "\t\tfor !q.device.host.Memory.TryWrite(p, a) {\n\t\t}\n"),
 	}},
 	{"pins have no budget", "the heap has grown", []deterministic.Edit{
-		without("devices/virtio/pop.go", "q.loan.Owes() &&", "false &&"),
+		without("devices/virtio/pop.go", "q.loan.Owes() && !q.afford()", "false"),
 		without("devices/virtio/blk/request.go", "if n > r.model.part {", "if false {"),
 	}},
 	{"aborts pile up", "more goroutines", []deterministic.Edit{

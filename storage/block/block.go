@@ -68,6 +68,12 @@ type Completer interface {
 	Complete(r *Request, more bool)
 }
 
+// BatchCompleter is a Completer that takes several requests in one call. CompleteBatch completes
+// some of its own at the start of batch, perhaps none, and returns how many.
+type BatchCompleter interface {
+	CompleteBatch(batch []*Request) int
+}
+
 // Info describes a disk. Size may change while the disk is in use; see Resizer.
 type Info struct {
 	Size     uint64 // bytes, a multiple of Sector
@@ -141,4 +147,21 @@ func Bytes(pieces [][]byte) uint64 {
 func (r *Request) Finish(err error, more bool) {
 	r.Err = err
 	r.Done.Complete(r, more)
+}
+
+// FinishAll completes the requests of one Submit, which have their Err set, in order.
+func FinishAll(batch []*Request) {
+	for len(batch) > 1 {
+		r, n := batch[0], 0
+		if b, ok := r.Done.(BatchCompleter); ok {
+			n = b.CompleteBatch(batch)
+		}
+		if n == 0 {
+			r.Done.Complete(r, true)
+		}
+		batch = batch[max(n, 1):]
+	}
+	if len(batch) == 1 {
+		batch[0].Done.Complete(batch[0], false)
+	}
 }

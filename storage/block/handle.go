@@ -95,12 +95,7 @@ func (h *Handle) Info() Info {
 
 // Submit passes requests to the disk. A read-only handle fails all but reads and flushes.
 func (h *Handle) Submit(queue int, batch []*Request) {
-	for _, r := range batch {
-		if r.Op <= WriteZeroes {
-			h.counts[r.Op].requests.Add(1)
-			h.counts[r.Op].bytes.Add(r.Length)
-		}
-	}
+	h.count(batch)
 	if c := h.watch.Load(); c != nil {
 		batch = c.track(batch)
 	}
@@ -114,6 +109,23 @@ func (h *Handle) Submit(queue int, batch []*Request) {
 			continue
 		}
 		h.disk().Submit(queue, batch[i:i+1])
+	}
+}
+
+// count adds a batch to the totals, once for each run of one operation.
+func (h *Handle) count(batch []*Request) {
+	var run Count
+	for i, r := range batch {
+		run.Requests++
+		run.Bytes += r.Length
+		if i+1 < len(batch) && batch[i+1].Op == r.Op {
+			continue
+		}
+		if r.Op <= WriteZeroes {
+			h.counts[r.Op].requests.Add(run.Requests)
+			h.counts[r.Op].bytes.Add(run.Bytes)
+		}
+		run = Count{}
 	}
 }
 

@@ -45,16 +45,15 @@ func (d *Bytes) Close() error {
 
 // Submit carries out all requests.
 func (d *Bytes) Submit(_ int, batch []*block.Request) {
-	for i, r := range batch {
-		err := d.info.Check(r)
-		if d.closed.Load() {
-			err = block.ErrGone
+	for _, r := range batch {
+		if r.Err = d.info.Check(r); d.closed.Load() {
+			r.Err = block.ErrGone
 		}
-		if err == nil {
+		if r.Err == nil {
 			d.do(r)
 		}
-		r.Finish(err, i < len(batch)-1)
 	}
+	block.FinishAll(batch)
 }
 
 func (d *Bytes) do(r *block.Request) {

@@ -60,6 +60,31 @@ func (d *Sparse) unlock(c *chunk, at uint64) {
 	c.mu.Unlock()
 }
 
+// movePage is the fast path for a request that reads or writes one whole page which has a frame.
+// Such a request is valid: a read-only disk has no frames. If it is false, nothing was done.
+func (d *Sparse) movePage(r *block.Request) bool {
+	at := r.Offset
+	if r.Op > block.Write || r.Length != page || at%page != 0 || at >= d.info.Size&^(page-1) ||
+		len(r.Pieces) != 1 || len(r.Pieces[0]) != int(page) {
+		return false
+	}
+	c := d.chunks[at/chunkSize].Load()
+	if c == nil {
+		return false
+	}
+	c.mu.RLock()
+	f := c.frames[at%chunkSize/page]
+	if f > zeroes {
+		from, to := d.bytes(f), (*[page]byte)(r.Pieces[0])
+		if r.Op == block.Write {
+			from, to = to, from
+		}
+		copyPage(to, from)
+	}
+	c.mu.RUnlock()
+	return f > zeroes
+}
+
 // copy reads or writes p, which lies in one page.
 func (d *Sparse) copy(at uint64, p []byte, write bool) error {
 	c := d.chunks[at/chunkSize].Load()

@@ -57,6 +57,24 @@ func TestSparseModel(t *testing.T) {
 	})
 }
 
+// TestSparseWholePages: requests of one page are checked like all others.
+func TestSparseWholePages(t *testing.T) {
+	d, err := NewSparse(2*page+sector, nil, newArena(t, 4<<20))
+	require.NoError(t, err)
+	require.NoError(t, block.WriteAt(d, bytes.Repeat([]byte{1}, int(2*page+sector)), 0))
+	twos, got := bytes.Repeat([]byte{2}, int(page)), make([]byte, page)
+	require.NoError(t, block.WriteAt(d, twos, page))
+	require.NoError(t, block.ReadAt(d, got, page))
+	require.Equal(t, twos, got)
+	require.NoError(t, block.ReadAt(d, got, sector))
+	require.Equal(t, []byte{1, 2}, got[page-sector-1:][:2])
+	require.ErrorIs(t, block.ReadAt(d, got, 2*page), block.ErrRange)
+	require.ErrorIs(t, block.Do(d, &block.Request{Length: page, Pieces: [][]byte{got, got}}), block.ErrRange)
+	require.ErrorIs(t, block.Do(d, &block.Request{Length: page, Pieces: [][]byte{got[1:]}}), block.ErrRange)
+	require.NoError(t, d.Close())
+	require.ErrorIs(t, block.ReadAt(d, got, 0), block.ErrGone)
+}
+
 func TestSparseStress(t *testing.T) {
 	d, err := NewSparse(3<<20, bytes.Repeat([]byte{9}, 1<<20), newArena(t, 8<<20))
 	require.NoError(t, err)

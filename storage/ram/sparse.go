@@ -60,13 +60,14 @@ func (d *Sparse) Used() uint64 { return uint64(d.used.Load()) * page }
 
 // Submit carries out all requests.
 func (d *Sparse) Submit(_ int, batch []*block.Request) {
-	for i, r := range batch {
-		err := d.info.Check(r)
-		if err == nil {
-			err = d.do(r)
+	for _, r := range batch {
+		if d.movePage(r) {
+			r.Err = d.gone()
+		} else if r.Err = d.info.Check(r); r.Err == nil {
+			r.Err = d.do(r)
 		}
-		r.Finish(err, i < len(batch)-1)
 	}
+	block.FinishAll(batch)
 }
 
 // Close gives all frames back.
@@ -95,9 +96,6 @@ func (d *Sparse) do(r *block.Request) error {
 		return d.gone()
 	}
 	at := r.Offset
-	if len(r.Pieces) == 1 && 0 < r.Length && r.Length <= page-at%page { // as most are
-		return d.copy(at, r.Pieces[0], r.Op == block.Write)
-	}
 	for _, p := range r.Pieces {
 		for len(p) > 0 {
 			n := min(uint64(len(p)), page-at%page)

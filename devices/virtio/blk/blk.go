@@ -34,9 +34,13 @@ type Config struct {
 // retryEvery is how long a request that is held waits for the next try.
 const retryEvery = time.Second
 
+// popMax is how many chains are popped or pushed at a time.
+const popMax = 32
+
 // model is the block device.
 type model struct {
 	device    *virtio.Device
+	space     *memory.Space
 	disk      block.Disk
 	serial    string
 	part      uint64 // bytes of a request that are pinned at a time
@@ -52,7 +56,9 @@ type model struct {
 // requests, whose Tags are their places in the list.
 type queue struct {
 	model      *model
-	batch      []*block.Request
+	chains     [popMax]*virtio.Chain // that were popped last
+	batch      []*block.Request      // of this turn
+	bytes      uint64                // of the batch
 	requests   atomic.Pointer[[]*request]
 	submitting atomic.Bool // Serve is in the disk's Submit
 }
@@ -67,7 +73,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 			virtio.ErrConfig, c.Name, c.Queues, len(c.Serial), i.Sector, MaxQueues, idSize, sectorSize)
 	}
 	f := features(h.Features.Block, &i)
-	m := &model{disk: c.Disk, serial: c.Serial, hold: c.Hold, onHold: c.OnHold, meter: h.Meter, queues: make([]queue, c.Queues)}
+	m := &model{space: h.Memory, disk: c.Disk, serial: c.Serial, hold: c.Hold, onHold: c.OnHold, meter: h.Meter, queues: make([]queue, c.Queues)}
 	if m.serial == "" {
 		m.serial = i.Serial
 	}

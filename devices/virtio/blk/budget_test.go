@@ -13,6 +13,7 @@ import (
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/virtiotest"
 	"ringo/memory/budget"
+	"ringo/storage/block"
 )
 
 const mib = 1 << 20
@@ -42,6 +43,15 @@ func (r *rig) round() (n int) {
 	return n
 }
 
+// warm leaves the queue with 64 spare chains, so that it pops in batches.
+func (r *rig) warm() {
+	for range 64 {
+		r.send(0, out, 0, r.Room(512))
+	}
+	r.Queues[0].Kick()
+	r.round()
+}
+
 func TestRequestsWaitForTheBudget(t *testing.T) {
 	for _, limit := range []uint64{0, 100 << 10} {
 		account := budget.Fixed(limit)
@@ -49,6 +59,7 @@ func TestRequestsWaitForTheBudget(t *testing.T) {
 		data := virtio.Buffer{GPA: 8 * mib, Len: mib}
 		require.NoError(t, r.Populate(data.GPA, data.Len))
 		require.NoError(t, r.Discard(data.GPA, 4096)) // frames of 4 KiB are left
+		r.warm()
 		var calls []call
 		for range 64 {
 			calls = append(calls, r.send(0, out, 0, data))
@@ -57,7 +68,7 @@ func TestRequestsWaitForTheBudget(t *testing.T) {
 		for left := len(calls); left > 0; {
 			n := r.round()
 			require.Positive(t, n)
-			require.LessOrEqual(t, n, 2+int(limit>>14), "the pins of each take 16 KiB")
+			require.LessOrEqual(t, n, 2+int(limit/(12<<10)), "the pins of each take 12 KiB")
 			left -= n
 		}
 		for _, c := range calls {
@@ -133,4 +144,18 @@ func TestCompletionsAreCharged(t *testing.T) {
 		r.round()
 	}
 	require.InEpsilon(t, requests, meter.Collect(), 0.25, "each takes a tick")
+}
+
+func TestBatchesOfCompletionsAreCharged(t *testing.T) {
+	now := uint64(0)
+	meter := devices.NewMeter(func() uint64 { now++; return now }, 1e9, 50, func() {})
+	r := slowRig(t, all, func(h *virtio.Host) { h.Meter = meter })
+	for range 64 {
+		r.send(0, flush, 0)
+	}
+	r.Queues[0].Kick()
+	block.FinishAll(r.disk.waiting)
+	r.disk.waiting = nil
+	require.EqualValues(t, 2, meter.Collect(), "32 take a tick")
+	require.Equal(t, 64, r.round())
 }

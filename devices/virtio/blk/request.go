@@ -52,12 +52,16 @@ type request struct {
 	buf   [max(segmentSize, idSize)]byte
 }
 
-// requestOf gives the chain's request. The list only grows, so that those who
-// complete read it while it does.
+// requestOf gives the chain's request.
 func (q *queue) requestOf(c *virtio.Chain) *request {
 	if r, ok := c.Request.(*request); ok {
 		return r
 	}
+	return q.newRequest(c)
+}
+
+// newRequest makes it. The list only grows, so that those who complete read it while it does.
+func (q *queue) newRequest(c *virtio.Chain) *request {
 	list := *q.requests.Load()
 	r := &request{model: q.model, chain: c, skip: rand.Uint32N(sampleEvery)}
 	r.Done, r.Tag = q, uint64(len(list))
@@ -71,27 +75,13 @@ func (q *queue) requestOf(c *virtio.Chain) *request {
 // memory has them done in a moment: the vCPU waits for that.
 func (m *model) Serve(q *virtio.Queue) {
 	own := &m.queues[q.Index]
-	batch, size := own.batch[:0], uint64(0)
-	for c := q.Pop(); c != nil; c = q.Pop() {
-		r := own.requestOf(c)
-		status, down := r.prepare()
-		if status == statusNoQuota {
-			q.Unpop([]*virtio.Chain{c})
+	own.batch, own.bytes = own.batch[:0], 0
+	for !q.Drained() {
+		if n := q.PopBatch(own.chains[:]); n == 0 || !own.prepareAll(q, own.chains[:n]) {
 			break
 		}
-		if cap(r.pins.Pieces()) > 1 { // HostMemory counts one for each request
-			c.Charge(r.pins.Size())
-		}
-		if down {
-			batch = append(batch, &r.Request)
-		} else {
-			r.finish(status, 0, false)
-		}
-		if size += r.Length; size > batchMax {
-			q.Leave()
-		}
 	}
-	own.batch = batch
+	batch := own.batch
 	if len(batch) == 0 {
 		return
 	}
@@ -106,6 +96,35 @@ func (m *model) Serve(q *virtio.Queue) {
 	own.submitting.Store(false)
 }
 
+// prepareAll adds the chains' requests to the batch, and puts back those for which the turn has no
+// room. It is false if the pin quota has refused one.
+func (q *queue) prepareAll(from *virtio.Queue, chains []*virtio.Chain) bool {
+	for i, c := range chains {
+		if i != 0 && !from.Continues() {
+			from.Unpop(chains[i:])
+			break
+		}
+		r := q.requestOf(c)
+		status, down := r.prepare()
+		if status == statusNoQuota {
+			from.Unpop(chains[i:])
+			return false
+		}
+		if p := r.pins.Pieces(); len(p) != 1 && cap(p) > 1 { // HostMemory counts one for each request
+			c.Charge(r.pins.Size())
+		}
+		if q.bytes += r.Length; q.bytes > batchMax {
+			from.Leave()
+		}
+		if down {
+			q.batch = append(q.batch, &r.Request)
+		} else {
+			r.finish(status, 0, false)
+		}
+	}
+	return true
+}
+
 // Shed implements virtio.Shedder.
 func (r *request) Shed() { r.pins = memory.Pins{} }
 
@@ -113,7 +132,7 @@ func (r *request) Shed() { r.pins = memory.Pins{} }
 // at once.
 func (r *request) prepare() (status uint8, down bool) {
 	c := r.chain
-	r.in = virtio.Len(c.In)
+	r.in = c.Room()
 	header := c.Head
 	if r.in == 0 || len(header) != headerSize {
 		c.Fail(errRequest)
@@ -160,7 +179,7 @@ func (r *request) data(off, n uint64, write bool) (status uint8, down bool) {
 		part := min(n-done, r.model.part)
 		r.Offset, r.rest, off, n = r.Offset+done, n-done-part, off+done, part
 	}
-	if !r.chain.Reserve(&r.pins, n) {
+	if c := r.chain; !r.pins.Reserve(r.model.space, n, len(c.Out)+len(c.In), c.Queue()) {
 		return statusNoQuota, false
 	}
 	if err := r.chain.Pin(&r.pins, off, n, write); err != nil {
@@ -204,64 +223,4 @@ func (r *request) id() uint8 {
 		return statusIOError
 	}
 	return statusOK
-}
-
-// sampleEvery is how many completions one that is timed stands for, on average.
-const sampleEvery = 32
-
-// timed is Complete with its time charged to the VM. The thread that submits is charged anyway.
-func (q *queue) timed(r *request, more bool) {
-	r.skip = 1 + rand.Uint32N(2*sampleEvery-1) // so that a guest cannot tell which one is next
-	meter, own := q.model.meter, q.submitting.Load()
-	start := meter.Now()
-	if q.Complete(&r.Request, more); !own {
-		meter.Charge(start, sampleEvery)
-	}
-}
-
-// Guarded implements block.Guard.
-func (q *queue) Guarded(f func()) {
-	defer q.model.device.Guard()
-	f()
-}
-
-// Complete is called by the disk.
-func (q *queue) Complete(done *block.Request, more bool) {
-	defer q.model.device.Guard()
-	r := (*q.requests.Load())[done.Tag]
-	if r.skip == 0 {
-		q.timed(r, more)
-		return
-	}
-	r.skip--
-	r.pins.Release()
-	r.Pieces = nil
-	if r.Err == nil && r.rest != 0 {
-		r.chain.Progress += r.Length
-		r.chain.Queue().Requeue(r.chain)
-		return
-	}
-	if r.Err == nil {
-		written := uint64(0)
-		if r.Op == block.Read {
-			written = r.in - 1
-		}
-		r.finish(statusOK, written, more)
-		return
-	}
-	if r.model.held(r.Err) {
-		r.chain.Queue().Keep(r.chain)
-		r.model.retry.Reset(retryEvery)
-		return
-	}
-	status := uint8(statusIOError)
-	if errors.Is(r.Err, block.ErrUnsupported) {
-		status = statusUnsupported
-	}
-	r.finish(status, 0, more)
-}
-
-// finish writes the status behind the data, and gives the chain back.
-func (r *request) finish(status uint8, written uint64, more bool) {
-	r.chain.Queue().PushStatus(r.chain, status, uint32(written+1), more)
 }

@@ -25,9 +25,11 @@ type Guest struct {
 	MMIO  *devices.Bus
 	PCI   *pci.Root
 	Clock *clock.Fake
-	t     T
-	free  memory.GPA
-	base  memory.GPA // of the Size bytes that Alloc takes from
+	// OnInterrupt, if set, is called with each message, on the thread that signals.
+	OnInterrupt func()
+	t           T
+	free        memory.GPA
+	base        memory.GPA // of the Size bytes that Alloc takes from
 
 	mu         sync.Mutex
 	interrupts map[uint32]int // by MSI data
@@ -77,8 +79,11 @@ func (g *Guest) log(format string, args ...any) {
 
 func (g *Guest) message(_ uint64, data uint32) {
 	g.mu.Lock()
-	defer g.mu.Unlock()
 	g.interrupts[data]++
+	g.mu.Unlock()
+	if g.OnInterrupt != nil {
+		g.OnInterrupt()
+	}
 }
 
 // Interrupts is how often a vector was signalled since the last call.
