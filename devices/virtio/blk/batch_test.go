@@ -22,6 +22,7 @@ func TestBatchesFromARAMDisk(t *testing.T) {
 	}
 	each(t, func(t *testing.T, features uint64) {
 		r := newRig(t, features, func(c *blk.Config, _ *disk) { c.Disk = ram.NewBytes(content, true) })
+		r.Alloc(2*4096 - 1024 - int(r.Alloc(0))%4096) // a split queue's used ring will lie in two pages
 		r.Start(features, 256)
 		q := r.Queues[0]
 		log, err := r.NewDirtyLog("test")
@@ -35,7 +36,7 @@ func TestBatchesFromARAMDisk(t *testing.T) {
 				} else {
 					want[i] = content[sector*512:][:n]
 				}
-				data[i] = r.Room(n)
+				data[i] = virtio.Buffer{GPA: memory.GPA(4<<20 + i*4096), Len: uint64(n)} // in no page with a status
 				calls[i] = r.send(0, in, uint64(sector), data[i])
 			}
 			q.WantInterrupt()
