@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/load"
+	"ringo/control/users"
 	"ringo/node"
 )
 
@@ -23,6 +24,7 @@ const commitTimeout = 15 * time.Second
 type Config struct {
 	Local *Local
 	Keys  *keys.Node
+	Users *users.Registry
 	// Member is the node's part in its cluster; nil if it cannot be in one.
 	Member *member.Member
 	Peers  Peers
@@ -46,11 +48,13 @@ type Control struct {
 	Balancer    *Balancer
 	Maintenance *Maintenance
 	Updater     *Updater
+	Users       *users.Manager
+	Audit       *Audit
 }
 
 // New puts the parts together. It starts no goroutine.
 func New(c Config) *Control {
-	e := &env{local: c.Local, node: c.Local.node, keys: c.Keys, member: c.Member, peers: c.Peers}
+	e := &env{local: c.Local, node: c.Local.node, keys: c.Keys, users: c.Users, member: c.Member, peers: c.Peers}
 	x := &Control{Local: c.Local, Load: load.NewMeter(e.node, c.Local.Events), Cluster: &Cluster{e}}
 	x.VMs = &VMs{env: e, meter: x.Load}
 	x.Settings = &Settings{env: e, vms: x.VMs}
@@ -59,7 +63,8 @@ func New(c Config) *Control {
 	x.Overview = &Overview{env: e, host: x.Host, vms: x.VMs}
 	x.HA = &HA{env: e, vms: x.VMs, overview: x.Overview}
 	x.VMs.ha = x.HA
-	x.Pools = &Pools{e}
+	x.Pools, x.Audit = &Pools{e}, &Audit{e}
+	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, e.otherNodes, c.Peers.Exchange)}
 	if e.member != nil {
 		c.Local.Volumes.SetCluster(x.Pools)
 	}
@@ -71,13 +76,14 @@ func New(c Config) *Control {
 	return x
 }
 
-// Start samples the load and publishes the changes of VMs and cluster pools until ctx ends; wait
-// waits for that. It also lets the node resolve in-doubt migrations.
+// Start samples the load, publishes the changes of VMs and cluster pools, and replicates the users
+// until ctx ends; wait waits for that. It also lets the node resolve in-doubt migrations.
 func (c *Control) Start(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
 	running.Go(func() { c.Load.Run(ctx) })
 	running.Go(func() { c.VMs.watch(ctx) })
 	running.Go(func() { c.Volumes.Watch(ctx) })
+	running.Go(func() { c.Users.Run(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)
 	return running.Wait
 }
@@ -86,7 +92,8 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 type env struct {
 	local  *Local
 	node   *node.Node
-	keys   *keys.Node
+	keys   *keys.Node // with the users of the bundle
+	users  *users.Registry
 	member *member.Member // nil if the node cannot be in a cluster
 	peers  Peers
 }
@@ -108,6 +115,15 @@ func (e *env) commit(ctx context.Context, change func(context.Context, *member.M
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	return change(ctx, m)
+}
+
+// systemUser is the administrator in whose name the node asks others for what no user may ask.
+func (e *env) systemUser() User {
+	u := User{Role: v1.RoleAdminister}
+	if names := e.users.Keys().Administrators(); len(names) > 0 {
+		u.Name = names[0]
+	}
+	return u
 }
 
 // keyed turns the hash of something with secrets into a version against which no guess of

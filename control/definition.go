@@ -10,7 +10,7 @@ import (
 // definition converts a VM's definition for the API.
 func definition(d *bundle.VM) v1.Definition {
 	x := v1.Definition{
-		Name: d.Name, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
+		Name: d.Name, Tags: d.Tags, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
 		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
 		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
 		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),

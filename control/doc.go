@@ -6,6 +6,7 @@
 //
 //	control/volume    pools, volumes, trash, imports and uploads
 //	control/rolling   the steps of a rolling update
+//	control/users     users, tokens and certificates, and their replication
 //	control/task      background operations
 //	control/event     the feed of change events
 //	control/load      the load meter and its history
@@ -15,8 +16,8 @@
 // Imports allowed: api/bundle, api/keys, api/v1, cluster/agent, cluster/agent/heartbeat,
 // cluster/core, cluster/core/place, cluster/core/state, cluster/member, cluster/migrate,
 // config/settings, control/event, control/fault, control/load, control/rolling, control/task,
-// control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/oplock, internal/wait,
-// memory/backing, memory/budget, network/switch, node, node/admission, node/diskmove, node/errdefs,
+// control/users, control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/oplock, internal/wait,
+// memory/backing, memory/budget, network/switch, node, node/admission, node/audit, node/diskmove, node/errdefs,
 // node/health, node/log, node/migration, node/network, node/snapshot, node/store, node/vm,
 // storage/block, storage/catalog, storage/clusterpool, storage/medium.
 package control

@@ -14,6 +14,7 @@ import (
 	"ringo/control/volume"
 	"ringo/hv"
 	"ringo/node/admission"
+	"ringo/node/audit"
 	"ringo/node/health"
 	"ringo/node/log"
 )
@@ -75,6 +76,9 @@ func (h *Host) health() v1.Health {
 	}
 	for _, name := range h.node.Networks.Linkless() {
 		say("no uplink of the network %s has a link", name)
+	}
+	if err := h.node.Audit.Err(); err != nil && !errors.Is(err, audit.ErrNotStored) {
+		say("the audit log is not stored on node.state: %v", err)
 	}
 	var cluster []string
 	for _, p := range h.Problems() {

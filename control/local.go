@@ -41,6 +41,7 @@ type Local struct {
 func NewLocal(n *node.Node) *Local {
 	l := &Local{Events: event.NewFeed(), Heap: n.Memory.Account(admission.API), Log: n.Log.Source(), node: n, boot: version.NewID()}
 	l.Tasks = task.NewManager(l.Events, l.Heap, l.Log)
+	l.Tasks.Ended = func(t v1.Task) { n.Audit.Record(taskEntry(t)) }
 	l.Volumes = volume.NewManager(n, l.boot, l.Events, l.Tasks)
 	l.Uploads = volume.NewUploads(l.Volumes, l.Heap)
 	l.Snapshots = &Snapshots{node: n, events: l.Events, tasks: l.Tasks}

@@ -126,11 +126,5 @@ func (m *Migrations) between(ctx context.Context, u User, name, from, to string,
 
 // systemDialer connects to another node for work that no user asked for, as an administrator.
 func (m *Migrations) systemDialer(to string) migration.Dialer {
-	admin := User{Role: v1.RoleAdminister}
-	for _, u := range m.keys.Users {
-		if u.Role == v1.RoleAdminister {
-			admin.Name = u.Name
-		}
-	}
-	return m.peers.MigrationDialer(admin, to)
+	return m.peers.MigrationDialer(m.systemUser(), to)
 }

@@ -40,6 +40,9 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 	if err != nil {
 		return v1.Cluster{}, err
 	}
+	if len(u.Tags) > 0 {
+		u = o.systemUser() // other nodes would leave VMs out
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL {
@@ -89,8 +92,12 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 	c.Links = append(c.Links, slices.Concat(links...)...)
 	c.Moves = append(c.Moves, slices.Concat(moves...)...)
 	for i := range c.VMs {
-		if v := &c.VMs[i]; v.Protected && v.Node == "" {
+		v := &c.VMs[i]
+		if v.Protected && v.Node == "" {
 			v.Reason = cmp.Or(o.whyUnplaced(v.Name, c.Members), v.Reason)
+		}
+		if v.Protected && (v.Node == "" || v.State == v1.StateUnknown) {
+			v.Tags = o.vms.Tags(v.Name)
 		}
 	}
 	compareProcessors(&c, m.Processors())
@@ -120,7 +127,7 @@ func mergeVMs(members []v1.Member, found [][]v1.VM, protected []state.VM) []v1.C
 			owned := slices.ContainsFunc(protected, func(p state.VM) bool { return p.Name == v.Name && p.Owner == members[i].Name })
 			all = append(all, v1.ClusterVM{
 				Name: v.Name, Node: members[i].Name, Protected: owned, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
-				VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred,
+				VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred, Tags: v.Latest().Tags,
 			})
 		}
 	}

@@ -2,9 +2,11 @@ package control
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
+	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/member"
@@ -16,6 +18,12 @@ import (
 type User struct {
 	Name, Role string
 	Expires    time.Time // of the credentials; zero if they do not expire
+	Tags       []string  // the role is limited to the VMs with one of them; none: no limit
+}
+
+// Sees tells whether the role holds for a VM with some tags.
+func (u User) Sees(tags []string) bool {
+	return len(u.Tags) == 0 || slices.ContainsFunc(tags, func(tag string) bool { return slices.Contains(u.Tags, tag) })
 }
 
 // Peers reaches other nodes. node is the name of a member, or the address of any node of the
@@ -25,6 +33,8 @@ type Peers interface {
 	API(u User, node string) Peer
 	// MigrationDialer opens the connections of a live migration to a node.
 	MigrationDialer(u User, node string) migration.Dialer
+	// Exchange merges this node's changes of users with those of a member.
+	Exchange(ctx context.Context, node string, x keys.Exchange) (keys.Exchange, error)
 }
 
 // Peer is the part of another node's API that this node uses.
@@ -39,6 +49,7 @@ type Peer interface {
 	Migrate(ctx context.Context, vm string, m v1.Move) (v1.Task, error)
 	Task(ctx context.Context, id string) (v1.Task, error)
 	CancelTask(ctx context.Context, id string) error
+	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
 }
 
 // peerTimeout is how long another node may take to report its status.
@@ -61,4 +72,22 @@ func FindMember(cluster *member.Member, name string) (exact string, api []string
 		}
 	})
 	return exact, api
+}
+
+// otherNodes are the other members of the cluster that have an API.
+func (e *env) otherNodes() (names []string) {
+	if e.member == nil {
+		return nil
+	}
+	_ = e.member.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		for _, name := range v.Names() {
+			if name != e.keys.Name && !v.Members[name].Witness {
+				names = append(names, name)
+			}
+		}
+	})
+	return names
 }

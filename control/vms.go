@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
@@ -37,6 +38,22 @@ func (s *VMs) Find(name string) (v1.VM, error) {
 		return s.fromClusterState(name, err)
 	}
 	return s.describe(v), nil
+}
+
+// Tags are those of a VM's latest definition; none if there is no such VM here or in the cluster.
+func (s *VMs) Tags(name string) []string {
+	if v, err := s.node.VMs.Find(name); err == nil {
+		return cmp.Or(v.Next(), v.Definition()).Tags
+	}
+	if s.member == nil {
+		return nil
+	}
+	if v := s.member.VM(name); v != nil && strings.Contains(v.Definition, "tags") { // saves parsing most
+		if d, err := s.node.VMs.Validate(name, []byte(v.Definition)); err == nil {
+			return d.Tags
+		}
+	}
+	return nil
 }
 
 // Details is Find with the VM's counters.

@@ -6,6 +6,7 @@
 //	node/store                      the config store
 //	node/storage, node/network      host disks, pools and LUNs; switches and the node's addresses
 //	node/admission                  admission control for memory
+//	node/audit                      the audit log
 //	node/log, node/terminal         the log; a VM's serial console
 //
 // A Node works without a bundle too, so that a machine whose bundle is broken stays up and can be
@@ -13,7 +14,7 @@
 //
 // Observers poll after a watch fires. Watches carry no data, so a slow reader holds nobody up.
 //
-// Imports allowed: api/bundle, hv, internal/wait, node/admission, node/diskmove, node/health,
+// Imports allowed: api/bundle, hv, internal/wait, node/admission, node/audit, node/diskmove, node/health,
 // node/inventory, node/log, node/migration, node/network, node/overcommit, node/snapshot,
 // node/storage, node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/block,
 // storage/medium.

@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/node/admission"
+	"ringo/node/audit"
 	"ringo/node/diskmove"
 	"ringo/node/inventory"
 	"ringo/node/log"
@@ -27,6 +28,7 @@ import (
 // Node is one machine and its VMs. Any goroutine may use it and its parts.
 type Node struct {
 	Log        *log.Log
+	Audit      *audit.Log
 	Memory     *admission.Controller
 	Overcommit *overcommit.Manager
 	Config     *store.Config
@@ -61,6 +63,7 @@ func New(h Host) (*Node, error) {
 	life, end := context.WithCancel(context.Background())
 	n := &Node{Log: log.New(), host: h, started: time.Now(), life: life}
 	h.HV.Log = n.Log.Infof
+	n.Audit = audit.New(n.Log.Source())
 	n.Memory = admission.New(h.Memory, func() uint64 { return n.VMs.Held() }, h.Runtime)
 	n.Config = store.New(n.Log)
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
@@ -107,6 +110,9 @@ func (n *Node) dialer(role bundle.Role) func(ctx context.Context, network, addre
 func (n *Node) Load(b *bundle.Bundle) error {
 	err := n.Config.Load(b, n.Disks, &n.inventory)
 	b = n.Config.Bundle()
+	if d := n.Config.Store().Disk(); d != nil {
+		n.Audit.Open(d)
+	}
 	n.Log.SetLevel(log.ParseLevel(b.Node.LogLevel))
 	for _, p := range b.Notes {
 		n.Log.Warnf("%v", p)

@@ -59,6 +59,7 @@ func (n *Node) closeStorage() {
 	if err := n.Pools.Close(); err != nil {
 		n.Log.Errorf("%v", err)
 	}
+	n.Audit.Close()
 	if err := n.Config.Close(); err != nil {
 		n.Log.Errorf("the node's settings: %v", err)
 	}

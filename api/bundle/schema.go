@@ -41,6 +41,11 @@ var nodeConsoleKeys = []key[NodeConsole]{
 
 var vmKeys = []key[VM]{
 	{"name", func(f field, v *VM) { v.Name = f.word(63) }},
+	{"tags", func(f field, v *VM) {
+		for _, e := range f.words(MaxTags) {
+			v.Tags = append(v.Tags, e.word(63))
+		}
+	}},
 	{"machine", func(f field, v *VM) { v.Machine = choice(f, Machines()...) }},
 	{"uuid", func(f field, v *VM) { v.UUID = f.uuid() }},
 	{"os", func(f field, v *VM) { v.OS = choice(f, OSLinux, OSWindows) }},

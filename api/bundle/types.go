@@ -40,6 +40,7 @@ type NodeConsole struct {
 // filled in.
 type VM struct {
 	Name         string
+	Tags         []string // for searches, and for roles that are limited to some VMs
 	Machine      string   // machine version, one of Machines()
 	UUID         string   // in lower case; "": one made of the name
 	OS           OS       // "": OSLinux
@@ -204,6 +205,7 @@ const (
 	MaxConfigSize = 1 << 20
 	MaxWeight     = 10000
 	MaxHidden     = 256 // names in cpuid.hide
+	MaxTags       = 32  // of a VM
 	MaxModules    = 32
 )
 

@@ -84,6 +84,7 @@ vms:
     autostart: false
     start-order: 10
     start-delay: 2s
+    tags: [shop, prod]
     on-crash: keep
     on-poweroff: restart
     console:

@@ -19,6 +19,11 @@ func (t Tasks) List(ctx context.Context) ([]v1.Task, error) {
 	return Get[[]v1.Task](ctx, t.c, "/v1/tasks")
 }
 
+// History is List with the tasks that have ended long ago, or before a restart.
+func (t Tasks) History(ctx context.Context) ([]v1.Task, error) {
+	return Get[[]v1.Task](ctx, t.c, "/v1/tasks?all=true")
+}
+
 // Get gives one task.
 func (t Tasks) Get(ctx context.Context, id string) (v1.Task, error) {
 	return Get[v1.Task](ctx, t.c, "/v1/tasks/"+url.PathEscape(id))

@@ -34,7 +34,8 @@ type Config struct {
 	// 0 means Ctrl-].
 	Escape byte
 
-	leave bool // a Gate takes over after "logout"
+	leave bool   // a Gate takes over after "logout"
+	user  string // who has logged in there
 }
 
 // Console serves one terminal.

@@ -44,7 +44,7 @@ func (g *Gate) Run(ctx context.Context) error {
 			return err
 		}
 		c := g.Config
-		c.In, c.Banner, c.leave = line, "", true
+		c.In, c.Banner, c.leave, c.user = line, "", true, user
 		session, end := context.WithCancel(ctx)
 		line.ctx = session
 		err = New(c).Run(session)
@@ -69,6 +69,7 @@ func (g *Gate) admit(line *typed) (user string, err error) {
 			return "", err
 		}
 		refusal := g.Login(user, password)
+		g.auditLogin(user, refusal)
 		if refusal == nil {
 			g.Node.Log.Infof("%s has logged in at the console", user)
 			return user, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/v1"
 	"ringo/node/nodetest"
 )
 
@@ -57,6 +58,11 @@ func TestGate(t *testing.T) {
 		require.Contains(t, enter("bob\r"), "bob\r\npassword: ", "nothing of what was typed before")
 		require.NoError(t, keys.Close())
 		require.NoError(t, <-ended)
+		var audited []string
+		for _, e := range n.Audit.List(v1.AuditQuery{Limit: 3}) {
+			audited = append(audited, e.User+" "+e.Action+" "+e.Result)
+		}
+		require.Equal(t, []string{"ann logout done", "ann login done", " login refused"}, audited)
 	})
 }
 

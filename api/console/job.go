@@ -63,6 +63,7 @@ func (k *Console) start(ctx context.Context, words []string) {
 	k.job = j
 	go func() {
 		r, err := c.call(ctx, k, args)
+		k.audit(c, args, err)
 		k.done <- finished{j, r, err}
 	}()
 }

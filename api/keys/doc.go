@@ -6,10 +6,12 @@
 // which it signs its own for the addresses that it has, who may come in, and the
 // secret that tokens are made with.
 //
-// The same users, and the same tokens, hold at all nodes of an installation.
+// The same users, and the same tokens, hold at all nodes of an installation. A Directory has them,
+// and merges the changes that were made in the folder and on nodes.
 //
 // Imports allowed: api/v1.
 //
 // Sources: RFC 5280 sections 4.2.1.9 "Basic Constraints", 4.2.1.10 "Name
-// Constraints" and 4.2.1.12 "Extended Key Usage"; RFC 8018 section 5.2 "PBKDF2".
+// Constraints" and 4.2.1.12 "Extended Key Usage"; RFC 8018 section 5.2 "PBKDF2";
+// RFC 6238 "TOTP" and RFC 4226 section 5.3 "Generating an HOTP Value".
 package keys

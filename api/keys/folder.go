@@ -3,13 +3,12 @@ package keys
 import (
 	"cmp"
 	"crypto/rand"
-	"encoding/json"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 )
 
 // Files of a Folder. AuthorityFile is the only one that is no secret.
@@ -35,12 +34,8 @@ var (
 type Folder struct {
 	Path   string
 	signer *Pair
-	users  users
-}
-
-type users struct {
-	Secret []byte `json:"secret"`
-	Users  []User `json:"users"`
+	secret []byte
+	users  Directory
 }
 
 // Create makes the keys of a new installation, without nodes and users.
@@ -55,12 +50,12 @@ func Create(dir string) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Folder{Path: dir, signer: signer, users: users{Secret: make([]byte, secretSize)}}
-	_, _ = rand.Read(f.users.Secret) // it never fails
+	f := &Folder{Path: dir, signer: signer, secret: make([]byte, secretSize)}
+	_, _ = rand.Read(f.secret) // it never fails
 	if err := f.write(AuthorityFile, EncodeCertificate(signer.Certificate), 0o644); err != nil {
 		return nil, err
 	}
-	if err := f.saveUsers(); err != nil {
+	if err := f.saveUsers(Directory{}); err != nil {
 		return nil, err
 	}
 	return f, f.writePair(signerFile, signer) // with it the folder is whole
@@ -77,15 +72,14 @@ func Open(dir string) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(f.file(usersFile))
-	if err != nil {
+	if err := f.readUsers(); err != nil {
 		return nil, err
-	}
-	if err := json.Unmarshal(text, &f.users); err != nil {
-		return nil, fmt.Errorf("%s: %w", f.file(usersFile), err)
 	}
 	return f, nil
 }
+
+// Authority is the certificate by which the installation's nodes are known.
+func (f *Folder) Authority() *x509.Certificate { return f.signer.Certificate }
 
 // Node gives what a node of that name gets, with a key of its own, which is made the
 // first time.
@@ -103,97 +97,7 @@ func (f *Folder) Node(name string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Node{Name: name, Authority: f.signer.Certificate, Pair: pair, Secret: f.users.Secret, Users: f.users.Users}, nil
-}
-
-// Users are those who may come in.
-func (f *Folder) Users() []User { return f.users.Users }
-
-// AddUser lets somebody in, and gives his password.
-func (f *Folder) AddUser(name, role string) (password string, err error) {
-	password, kept := NewPassword()
-	u := User{Name: name, Role: role, Password: kept, ID: rand.Text()}
-	if err := u.check(); err != nil {
-		return "", err
-	}
-	if f.index(name) >= 0 {
-		return "", fmt.Errorf("%w: %s", ErrUserThere, name)
-	}
-	f.users.Users = append(f.users.Users, u)
-	if err := f.saveUsers(); err != nil {
-		return "", err
-	}
-	return password, f.renewOwn(&u)
-}
-
-// renewOwn keeps this folder's own certificate valid if its user was added again. The new one
-// has the earlier IDs too, for the nodes that still run with an earlier bundle.
-func (f *Folder) renewOwn(u *User) error {
-	own, err := f.readPair(UserFile)
-	if err != nil || own.Certificate.Subject.CommonName != u.Name {
-		return nil // there is none of this user
-	}
-	own, err = f.signer.SignUser(u.Name, append(own.Certificate.Subject.OrganizationalUnit, u.ID)...)
-	if err != nil {
-		return err
-	}
-	return f.writePair(UserFile, own)
-}
-
-// NewPassword gives a user another password. His tokens are void then.
-func (f *Folder) NewPassword(name string) (password string, err error) {
-	i := f.index(name)
-	if i < 0 {
-		return "", fmt.Errorf("%w: %s", ErrNoUser, name)
-	}
-	password, f.users.Users[i].Password = NewPassword()
-	return password, f.saveUsers()
-}
-
-// RemoveUser takes a user away, with his certificates and tokens.
-func (f *Folder) RemoveUser(name string) error {
-	i := f.index(name)
-	if i < 0 {
-		return fmt.Errorf("%w: %s", ErrNoUser, name)
-	}
-	f.users.Users = slices.Delete(f.users.Users, i, i+1)
-	return f.saveUsers()
-}
-
-func (f *Folder) index(name string) int {
-	return slices.IndexFunc(f.users.Users, func(u User) bool { return u.Name == name })
-}
-
-// WriteUser puts what a user needs for ringoctl into a folder, which may be this one.
-func (f *Folder) WriteUser(name, dir string) error {
-	i := f.index(name)
-	if i < 0 {
-		return fmt.Errorf("%w: %s", ErrNoUser, name)
-	}
-	var ids []string
-	if id := f.users.Users[i].ID; id != "" {
-		ids = append(ids, id)
-	}
-	pair, err := f.signer.SignUser(name, ids...)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	other := &Folder{Path: dir}
-	if err := other.write(AuthorityFile, EncodeCertificate(f.signer.Certificate), 0o644); err != nil {
-		return err
-	}
-	return other.writePair(UserFile, pair)
-}
-
-func (f *Folder) saveUsers() error {
-	text, err := json.MarshalIndent(f.users, "", "  ")
-	if err != nil {
-		return err
-	}
-	return f.write(usersFile, append(text, '\n'), 0o600)
+	return &Node{Name: name, Authority: f.signer.Certificate, Pair: pair, Secret: f.secret, Directory: f.users}, nil
 }
 
 func (f *Folder) file(name string) string { return filepath.Join(f.Path, name) }

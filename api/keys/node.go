@@ -15,7 +15,7 @@ type Node struct {
 	Authority *x509.Certificate
 	Pair      *Pair // to sign its own certificates with
 	Secret    []byte
-	Users     []User
+	Directory
 }
 
 // nodeFile is ringo.keys.
@@ -32,6 +32,8 @@ type nodeFile struct {
 // refuse unknown fields in nodeFile, and do not read on behind it.
 type nodeFileTail struct {
 	UserIDs map[string]string `json:"user-ids"`
+	// Directory has all users, if those of nodeFile cannot say everything about them.
+	Directory []User `json:"directory,omitempty"`
 }
 
 // fileVersion is the form of ringo.keys.
@@ -49,7 +51,7 @@ func (n *Node) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	users, tail := slices.Clone(n.Users), nodeFileTail{map[string]string{}}
+	users, tail := n.forEarlierVersions(), nodeFileTail{map[string]string{}, n.newUsers()}
 	for i := range users {
 		if u := &users[i]; u.ID != "" {
 			tail.UserIDs[u.Name], u.ID = u.ID, ""
@@ -59,7 +61,7 @@ func (n *Node) Encode() ([]byte, error) {
 		Version: fileVersion, Node: n.Name, Authority: string(EncodeCertificate(n.Authority)),
 		Pair: string(pair), Secret: n.Secret, Users: users,
 	}, "", "  ")
-	if err != nil || len(tail.UserIDs) == 0 {
+	if err != nil || len(tail.UserIDs)+len(tail.Directory) == 0 {
 		return text, err
 	}
 	more, err := json.MarshalIndent(tail, "", "  ")
@@ -85,8 +87,11 @@ func Parse(text []byte) (*Node, error) {
 		for i := range f.Users {
 			f.Users[i].ID = tail.UserIDs[f.Users[i].Name]
 		}
+		if tail.Directory != nil {
+			f.Users = tail.Directory
+		}
 	}
-	n := &Node{Name: f.Node, Secret: f.Secret, Users: f.Users}
+	n := &Node{Name: f.Node, Secret: f.Secret, Directory: Directory{Users: f.Users}}
 	var err, pairErr error
 	n.Authority, _, err = DecodeCertificate([]byte(f.Authority))
 	n.Pair, pairErr = DecodePair([]byte(f.Pair))
@@ -103,26 +108,23 @@ func (n *Node) check() error {
 	if len(n.Secret) != secretSize {
 		return fmt.Errorf("found a secret of %d bytes, expected %d", len(n.Secret), secretSize)
 	}
-	seen := map[string]bool{}
+	seen := map[[2]string]bool{}
 	for i := range n.Users {
 		u := &n.Users[i]
-		if err := u.check(); err != nil {
+		if err := u.Check(); err != nil {
 			return err
 		}
-		if seen[u.Name] {
+		if seen[[2]string{u.Name, u.ID}] {
 			return fmt.Errorf("user %s is there twice", u.Name)
 		}
-		seen[u.Name] = true
+		seen[[2]string{u.Name, u.ID}] = true
 	}
 	return CheckName(n.Name)
 }
 
-// User finds a user by his name; nil if there is none.
-func (n *Node) User(name string) *User {
-	for i := range n.Users {
-		if n.Users[i].Name == name {
-			return &n.Users[i]
-		}
-	}
-	return nil
+// With is the node's keys after some changes of its directory.
+func (n *Node) With(changes Directory) *Node {
+	changed := *n
+	changed.Directory = n.Merge(changes)
+	return &changed
 }

@@ -5,64 +5,130 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
 	"time"
+
+	"ringo/api/v1"
 )
 
-// A token is its prefix and, in base64, what it says with a code of authentication:
+// A token is its prefix and, in base64, its claims with their authentication code:
 //
-//	8 bytes   when it ends, seconds since 1970
-//	1 byte    role, as the index in Roles
+//	8 bytes   when it expires, seconds since 1970
+//	1 byte    role, as the index in tokenRoles
 //	the rest  name of the user
-//	32 bytes  HMAC-SHA256 of all that and what is kept of the user's password
+//	32 bytes  HMAC-SHA256 of the claims and the hash of the user's password
 //
-// No node has to remember it, and a new password makes all tokens of a user void.
+// So every node of the installation accepts it without having heard of it, and a new password ends
+// all tokens of a user. The Directory has a Token for its name and its revocation.
 const (
 	tokenPrefix = "ringo_"
 	tokenHead   = 9
 	maxToken    = 200
 )
 
-// ErrToken says that a token is not good, for whatever reason.
-var ErrToken = errors.New("the token is not good, or not any more")
+// tokenRoles never change their places.
+var tokenRoles = []string{v1.RoleView, v1.RoleOperate, v1.RoleAdminister, v1.RoleMonitor}
 
-// NewToken makes a token for a user.
-func (n *Node) NewToken(u *User, role string, end time.Time) string {
-	said := binary.BigEndian.AppendUint64(nil, uint64(end.Unix()))
-	said = append(said, byte(slices.Index(Roles(), role)))
-	said = append(said, u.Name...)
-	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(said, n.seal(said, u)...))
+var (
+	// ErrToken says that a token is not good, for whatever reason.
+	ErrToken = errors.New("the token is not good, or not any more")
+	// ErrRevoked says that a token was good until it was revoked.
+	ErrRevoked = errors.New("the token was revoked")
+)
+
+// Token is the record of a token. The token cannot be made from it.
+type Token struct {
+	ID      string    `json:"id"` // see TokenID
+	Name    string    `json:"name,omitempty"`
+	User    string    `json:"user"`
+	Role    string    `json:"role"`
+	Created time.Time `json:"created"`
+	Expires time.Time `json:"expires"`
+	Revoked bool      `json:"revoked,omitempty"`
 }
 
-func (n *Node) seal(said []byte, u *User) []byte {
+func (t Token) merge(o Token) Token {
+	if c := o.Created.Compare(t.Created); c < 0 || c == 0 && o.Name < t.Name { // the same token, issued on two nodes
+		t.Name, t.Created = o.Name, o.Created
+	}
+	t.Revoked = t.Revoked || o.Revoked
+	return t
+}
+
+// TokenID identifies a token in lists and logs.
+func TokenID(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return hex.EncodeToString(sum[:8])
+}
+
+// Token finds the record with an ID; nil if there is none.
+func (d Directory) Token(id string) *Token {
+	if i := slices.IndexFunc(d.Tokens, func(t Token) bool { return t.ID == id }); i >= 0 {
+		return &d.Tokens[i]
+	}
+	return nil
+}
+
+// Issued tells whether a record is of a token that its user's present password has sealed.
+func (n *Node) Issued(t *Token) bool {
+	u := n.User(t.User)
+	return u != nil && TokenID(n.NewToken(u, t.Role, t.Expires)) == t.ID
+}
+
+// NewToken makes a token for a user. Equal arguments give equal tokens.
+func (n *Node) NewToken(u *User, role string, end time.Time) string {
+	claims := binary.BigEndian.AppendUint64(nil, uint64(end.Unix()))
+	claims = append(claims, byte(slices.Index(tokenRoles, role)))
+	claims = append(claims, u.Name...)
+	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(claims, n.seal(claims, u)...))
+}
+
+func (n *Node) seal(claims []byte, u *User) []byte {
 	h := hmac.New(sha256.New, n.Secret)
-	h.Write(said)
+	h.Write(claims)
 	h.Write([]byte{0})
 	h.Write([]byte(u.Password))
+	if claims[tokenHead-1] == byte(slices.Index(tokenRoles, v1.RoleMonitor)) {
+		h.Write([]byte{0}) // versions without that role refuse the token
+	}
 	return h.Sum(nil)
 }
 
-// CheckToken gives the user and the role of a token. It may come from anybody.
-func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, end time.Time, err error) {
-	text, ok := strings.CutPrefix(token, tokenPrefix)
-	if !ok || len(text) > maxToken {
-		return nil, "", end, ErrToken
+// splitToken decodes a token that has a prefix, and at least so many bytes of claims.
+func splitToken(token, prefix string, least int) (claims, sum []byte, ok bool) {
+	text, ok := strings.CutPrefix(token, prefix)
+	// The decoder skips line breaks, which would give a revoked token another ID.
+	if !ok || len(text) > maxToken || strings.ContainsAny(text, "\r\n") {
+		return nil, nil, false
 	}
 	all, err := base64.RawURLEncoding.Strict().DecodeString(text)
-	if err != nil || len(all) < tokenHead+sha256.Size {
+	if err != nil || len(all) < least+sha256.Size {
+		return nil, nil, false
+	}
+	return all[:len(all)-sha256.Size], all[len(all)-sha256.Size:], true
+}
+
+// CheckToken gives the user and the role of a token. It may come from anybody. With ErrRevoked it
+// gives the user too.
+func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, end time.Time, err error) {
+	claims, sum, ok := splitToken(token, tokenPrefix, tokenHead)
+	if !ok {
 		return nil, "", end, ErrToken
 	}
-	said, sum := all[:len(all)-sha256.Size], all[len(all)-sha256.Size:]
-	u = n.User(string(said[tokenHead:]))
-	if u == nil || !hmac.Equal(sum, n.seal(said, u)) {
+	u = n.User(string(claims[tokenHead:]))
+	if u == nil || !hmac.Equal(sum, n.seal(claims, u)) || int(claims[tokenHead-1]) >= len(tokenRoles) {
 		return nil, "", end, ErrToken
 	}
-	end = time.Unix(int64(binary.BigEndian.Uint64(said)), 0)
-	role = Roles()[said[tokenHead-1]]
+	end = time.Unix(int64(binary.BigEndian.Uint64(claims)), 0)
+	role = tokenRoles[claims[tokenHead-1]]
 	if !now.Before(end) {
 		return nil, "", end, ErrToken
+	}
+	if t := n.Token(TokenID(token)); t != nil && t.Revoked {
+		return u, "", end, ErrRevoked
 	}
 	if !Allows(u.Role, role) {
 		role = u.Role // it was taken from the user since

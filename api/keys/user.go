@@ -1,22 +1,120 @@
 package keys
 
 import (
+	"cmp"
+	"crypto/rand"
 	"crypto/x509"
 	"fmt"
 	"slices"
+	"time"
 
 	"ringo/api/v1"
 )
 
-// User is somebody who may come in.
+// User is an account of the installation.
 type User struct {
 	Name string `json:"name"`
 	Role string `json:"role"`
-	// Password is what was kept of it; nothing: no login by password.
+	// Password is its hash; empty: no login by password.
 	Password string `json:"password,omitempty"`
 	// ID is random, and tells the user from removed ones of the same name. Users that a version
 	// without IDs has added have none, and every certificate of their name is theirs.
 	ID string `json:"id,omitempty"`
+
+	// Tags limit the role to the VMs that have one of them; none: no limit.
+	Tags []string `json:"tags,omitempty"`
+	// TOTP is the secret of the one-time codes that a login by password needs; empty: none.
+	TOTP string `json:"totp,omitempty"`
+	// Removed is final. The entry stays, so that no older copy brings the user back.
+	Removed bool   `json:"removed,omitempty"`
+	Changed Stamps `json:"changed,omitzero"`
+}
+
+// Stamps order the changes of a user, each part by itself: a new password does not undo a change of
+// the role that was made elsewhere meanwhile. They are 0 in what a version without them has written.
+type Stamps struct {
+	Added    Stamp `json:"added,omitempty"`
+	Password Stamp `json:"password,omitempty"`
+	Rights   Stamp `json:"rights,omitempty"` // Role and Tags
+	TOTP     Stamp `json:"totp,omitempty"`
+}
+
+// Stamp is the time of a change in microseconds since 1970.
+type Stamp int64
+
+// next is the stamp of a change after s, even if the clock is behind.
+func (s Stamp) next() Stamp { return max(s+1, Stamp(time.Now().UnixMicro())) }
+
+// NewUser makes a user with a new ID. password is a hash.
+func NewUser(name, role string, tags []string, password string) (User, error) {
+	now := Stamp(0).next()
+	u := User{Name: name, Role: role, Password: password, ID: rand.Text(), Changed: Stamps{Added: now, Password: now, Rights: now}}
+	u.Tags = append(u.Tags, tags...) // nil for none, as after a way through JSON
+	return u, u.Check()
+}
+
+// SetPassword replaces the password's hash, which ends the user's tokens and sessions.
+func (u *User) SetPassword(hash string) {
+	u.Password, u.Changed.Password = hash, u.Changed.Password.next()
+}
+
+// SetRights replaces the role and its limit.
+func (u *User) SetRights(role string, tags []string) {
+	u.Role, u.Tags, u.Changed.Rights = role, tags, u.Changed.Rights.next()
+}
+
+// SetTOTP replaces the secret of the one-time codes.
+func (u *User) SetTOTP(secret string) { u.TOTP, u.Changed.TOTP = secret, u.Changed.TOTP.next() }
+
+// Apply makes an administrator's change. It gives the new password, if one was asked for.
+func (u *User) Apply(c v1.UserChange) (password string) {
+	role, tags := cmp.Or(c.Role, u.Role), u.Tags
+	if c.Tags != "" {
+		tags = c.Tags.List()
+	} else if c.AllVMs {
+		tags = nil
+	}
+	if role != u.Role || !slices.Equal(tags, u.Tags) {
+		u.SetRights(role, tags)
+	}
+	if c.ResetTOTP {
+		u.SetTOTP("")
+	}
+	if c.NewPassword {
+		var hash string
+		password, hash = NewPassword()
+		u.SetPassword(hash)
+	}
+	return password
+}
+
+// Describe is the user without secrets.
+func (u *User) Describe() v1.User {
+	return v1.User{Name: u.Name, Role: u.Role, Tags: v1.NamesOf(u.Tags...), TOTP: u.TOTP != ""}
+}
+
+// merge takes the newer parts of another copy of the user.
+func (u User) merge(o User) User {
+	if u.Removed || o.Removed {
+		return User{Name: u.Name, ID: u.ID, Removed: true}
+	}
+	u.Changed.Added = max(u.Changed.Added, o.Changed.Added)
+	if newer(o.Changed.Password, u.Changed.Password, o.Password, u.Password) {
+		u.Password, u.Changed.Password = o.Password, o.Changed.Password
+	}
+	if newer(o.Changed.Rights, u.Changed.Rights, fmt.Sprint(o.Role, o.Tags), fmt.Sprint(u.Role, u.Tags)) {
+		u.Role, u.Tags, u.Changed.Rights = o.Role, o.Tags, o.Changed.Rights
+	}
+	if newer(o.Changed.TOTP, u.Changed.TOTP, o.TOTP, u.TOTP) {
+		u.TOTP, u.Changed.TOTP = o.TOTP, o.Changed.TOTP
+	}
+	return u
+}
+
+// newer tells whether a value replaces another. Changes at the same instant are ordered by their
+// values, so that all nodes choose alike. A value without a stamp replaces none.
+func newer(s, than Stamp, value, other string) bool {
+	return s > than || s == than && s != 0 && value > other
 }
 
 // Owns tells whether a certificate that the installation has signed is the user's.
@@ -25,7 +123,9 @@ func (u *User) Owns(c *x509.Certificate) bool {
 }
 
 // Roles are those there are, from least to most.
-func Roles() []string { return []string{v1.RoleView, v1.RoleOperate, v1.RoleAdminister} }
+func Roles() []string {
+	return []string{v1.RoleMonitor, v1.RoleView, v1.RoleOperate, v1.RoleAdminister}
+}
 
 // Allows says whether a role may do what needs another.
 func Allows(role, needed string) bool {
@@ -33,8 +133,10 @@ func Allows(role, needed string) bool {
 	return have >= 0 && have >= slices.Index(Roles(), needed)
 }
 
-// maxName bounds the names of users and nodes.
-const maxName = 63
+const (
+	maxName = 63 // of users, nodes, tokens and tags
+	maxTags = 16
+)
 
 // CheckName says why a user or node cannot have a name: it stands in certificates, in
 // files' names and in logs.
@@ -46,23 +148,44 @@ func CheckName(name string) error {
 		ok = ok && letter && (c != '.' || i == 0 || name[i-1] != '.')
 	}
 	if !ok {
-		return fmt.Errorf("found the name %q; keys are made for names of at most %d letters, digits, dashes, underscores and single dots between them", name, maxName)
+		return fmt.Errorf("found the name %q; a name has at most %d letters, digits, dashes, underscores and single dots between them", name, maxName)
 	}
 	return nil
 }
 
-func (u *User) check() error {
-	if err := CheckName(u.Name); err != nil {
+// Check says what is wrong with a user.
+func (u *User) Check() error {
+	if err := CheckName(u.Name); err != nil || u.Removed {
 		return err
 	}
 	if !slices.Contains(Roles(), u.Role) {
 		return fmt.Errorf("user %s: found the role %q; there are %q", u.Name, u.Role, Roles())
+	}
+	if err := u.checkTags(); err != nil {
+		return fmt.Errorf("user %s: tags: %w", u.Name, err)
 	}
 	if u.Password == "" {
 		return nil
 	}
 	if _, _, _, err := open(u.Password); err != nil {
 		return fmt.Errorf("user %s: %w", u.Name, err)
+	}
+	return nil
+}
+
+// checkTags refuses a limit that would not hold: an administrator could give a VM the disks of any
+// other, and the metrics name all VMs.
+func (u *User) checkTags() error {
+	switch {
+	case len(u.Tags) > maxTags:
+		return fmt.Errorf("found %d, at most %d are possible", len(u.Tags), maxTags)
+	case len(u.Tags) > 0 && u.Role != v1.RoleView && u.Role != v1.RoleOperate:
+		return fmt.Errorf("the role %s cannot be limited to some VMs; %s and %s can", u.Role, v1.RoleView, v1.RoleOperate)
+	}
+	for _, tag := range u.Tags {
+		if err := CheckName(tag); err != nil {
+			return err
+		}
 	}
 	return nil
 }

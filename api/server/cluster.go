@@ -9,9 +9,10 @@ import (
 )
 
 func clusterRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/cluster", "get-cluster", "Show the cluster: its nodes and all their VMs"),
+	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/cluster", "get-cluster", "Show the cluster: its nodes and all their VMs")),
 		func(ctx context.Context, _ *nothing) (*body[v1.Cluster], error) {
-			return bodyOf(c.Overview.Get(ctx, userOf(ctx)))
+			all, err := c.Overview.Get(ctx, userOf(ctx))
+			return bodyOf(clusterFor(userOf(ctx), all), err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster", "create-cluster", "Make a cluster that has only this node"),
 		func(_ context.Context, in *struct{ Body v1.NewCluster }) (*nothing, error) {

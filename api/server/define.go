@@ -80,6 +80,9 @@ func defineRoutes(r *routes, c *control.Control) {
 			Change
 			Body v1.NewSettings
 		}) (*body[v1.Settings], error) {
+			if changes, err := c.Settings.Preview([]byte(in.Body.Text), in.check); err == nil {
+				noteChanges(ctx, changes)
+			}
 			return bodyOf(c.Settings.Apply(ctx, []byte(in.Body.Text), in.check))
 		})
 }

@@ -31,6 +31,9 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	st := eventStream{server: s, to: w, log: next, secrets: readsSecrets(r.Context())}
+	if u := userOf(r.Context()); len(u.Tags) > 0 {
+		st.filter = &eventFilter{user: u, sent: map[string]bool{}}
+	}
 	added := log.Watch()
 	defer added.Close()
 	beat := time.NewTicker(beatTime)
@@ -56,7 +59,8 @@ type eventStream struct {
 	server   *Server
 	to       http.ResponseWriter
 	log, seq uint64
-	secrets  bool // the client may read the secrets of guests
+	secrets  bool         // the client may read the secrets of guests
+	filter   *eventFilter // nil unless its role is limited to some VMs
 }
 
 // flush sends what the client has not seen.
@@ -67,9 +71,18 @@ func (st *eventStream) flush() (more <-chan struct{}, err error) {
 		if !st.secrets {
 			i = i.Redacted()
 		}
-		if _, err := fmt.Fprintf(st.to, "event: %s\ndata: %s\n\n", i.Name, i.Data()); err != nil {
+		name, data := i.Name, i.Data()
+		if st.filter != nil {
+			if name, data = st.filter.apply(name, data); name == "" {
+				continue
+			}
+		}
+		if _, err := fmt.Fprintf(st.to, "event: %s\ndata: %s\n\n", name, data); err != nil {
 			return nil, err
 		}
+	}
+	if st.filter != nil { // the log is about all VMs
+		return more, http.NewResponseController(st.to).Flush()
 	}
 	for _, e := range st.server.cfg.Node.Log.Since(st.log) {
 		if err := st.entry(e); err != nil {

@@ -7,10 +7,15 @@ import (
 	"net/http"
 
 	"ringo/api/server/auth"
+	"ringo/api/v1"
+	"ringo/control/fault"
 )
 
 // forward has another node answer a request.
 func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Identity, to, path string) {
+	if r.Method == http.MethodGet { // the other node may not have heard of a revocation
+		defer s.endWithAccess(r, "")()
+	}
 	// The other node sees a token, so this one has to notice the end of the session.
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -24,7 +29,14 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Ident
 	defer body.Close()
 	r = r.WithContext(ctx)
 	r.Body = body
-	s.proxy.Forward(relayed{w}, r, who.User, to, path, fail)
+	s.proxy.Forward(relayed{w}, r, who, to, path, func(w http.ResponseWriter, r *http.Request, err error) {
+		if r.Method != http.MethodGet { // else the other node records it
+			e := s.entryOf(r, who)
+			e.Action, e.Object, e.Result, e.Error = r.Method, path, v1.AuditFailed, fault.Summary(err)
+			s.audit.record(e, who.Role)
+		}
+		fail(w, r, err)
+	})
 	if r.Method != http.MethodGet {
 		s.control.Overview.Invalidate()
 	}

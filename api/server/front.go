@@ -50,6 +50,8 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 		s.description(a)
 	case path == "/v1/login":
 		s.login(a, r)
+	case path == directoryPath:
+		s.exchange(a, r)
 	case strings.HasPrefix(path, "/v1/") || path == "/metrics":
 		s.authenticated(a, r)
 	default:
@@ -64,7 +66,7 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
 		w.Header().Set("Connection", "close") // authenticated removes it after a login
 	}
-	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && path != updatePath && path != clusterUpdatePath && r.Body != http.NoBody {
+	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && r.URL.Path != directoryPath && path != updatePath && path != clusterUpdatePath && r.Body != http.NoBody {
 		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	}
@@ -118,6 +120,9 @@ func reply(w http.ResponseWriter, status int, body any) {
 func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 	who, err := s.auth.Authenticate(r)
 	if err != nil {
+		if !auth.Anonymous(err) || r.Method != http.MethodGet {
+			s.audit.refused(s.entryOf(r, who), r.Method, r.URL.Path, err)
+		}
 		w.Header().Set("WWW-Authenticate", `Bearer realm="ringo"`)
 		refuse(w, r, http.StatusUnauthorized, err.Error(), "log in, or send a token or a certificate of this installation")
 		return

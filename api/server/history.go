@@ -15,7 +15,7 @@ import (
 )
 
 func (s *Server) historyRoute(r *routes) {
-	op := operation(http.MethodGet, "/v1/history", "get-history", "Show the load of the last hours")
+	op := filtered(operation(http.MethodGet, "/v1/history", "get-history", "Show the load of the last hours"))
 	op.Parameters = []*huma.Param{
 		query("vm", "leave out all other VMs", huma.TypeString),
 		query("vms", "false: leave out all VMs", huma.TypeBoolean),
@@ -34,7 +34,8 @@ func (s *Server) historyRoute(r *routes) {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = s.control.Load.WriteHistory(w, wanted) // the client has gone
+		seen := s.seenVMs(userOf(q.Context()))
+		_ = s.control.Load.WriteHistory(w, func(vm string) bool { return wanted(vm) && seen(vm) }) // the client has gone
 	})
 }
 

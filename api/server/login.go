@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"mime"
 	"net/http"
@@ -37,14 +38,31 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, http.StatusBadRequest, "this is no login", `send {"user": "...", "password": "..."}`)
 		return
 	}
-	u, wait := s.auth.Login(&l, r.RemoteAddr)
-	switch {
-	case wait > 0:
-		w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
-		refuse(w, r, http.StatusTooManyRequests, "too many wrong passwords came from this address", "wait for "+(wait+time.Second).Truncate(time.Second).String())
-	case u == nil:
-		refuse(w, r, http.StatusUnauthorized, "user or password are wrong", "")
-	default:
-		reply(w, http.StatusOK, s.auth.BeginSession(w, u))
+	u, err := s.auth.Login(&l, r.RemoteAddr)
+	e := s.entryOf(r, nil)
+	if u != nil { // any other name may be a password that was typed into the wrong field
+		e.Object = u.Name
 	}
+	wait, throttled := errors.AsType[auth.Throttled](err)
+	switch {
+	case err == nil:
+		e.User, e.By, e.Action, e.Result = u.Name, auth.BySession, "login", v1.AuditDone
+		s.audit.record(e, u.Role)
+		reply(w, http.StatusOK, s.auth.BeginSession(w, u))
+		return
+	case errors.Is(err, auth.ErrCodeNeeded):
+		w.Header().Set(v1.CodeHeader, "true")
+		refuse(w, r, http.StatusUnauthorized, err.Error(), `send it as "code"`)
+		return
+	case throttled:
+		w.Header().Set("Retry-After", strconv.Itoa(int(time.Duration(wait)/time.Second)+1))
+		refuse(w, r, http.StatusTooManyRequests, err.Error(), waitAdvice(wait))
+	default:
+		refuse(w, r, http.StatusUnauthorized, err.Error(), "")
+	}
+	s.audit.refused(e, "login", e.Object, err)
+}
+
+func waitAdvice(wait auth.Throttled) string {
+	return "wait for " + (time.Duration(wait) + time.Second).Truncate(time.Second).String()
 }

@@ -27,7 +27,7 @@ func (s *Server) migrationRoutes(r *routes) {
 			found, err := s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, in.To)
 			return list(found), err
 		})
-	arrive := operation(http.MethodPost, "/v1/arrivals", "receive-vm", "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
+	arrive := operation(http.MethodPost, "/v1/arrivals", receiveOperation, "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
 	arrive.Responses = map[string]*huma.Response{"101": {Description: "the connection carries a live migration"}}
 	r.stream(v1.RoleAdminister, arrive, s.receiveMigration)
 }

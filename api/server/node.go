@@ -16,9 +16,13 @@ type shutdown struct {
 
 func (s *Server) nodeRoutes(r *routes) {
 	c := s.control
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/node", "get-node", "Show the node, its machine and its health"),
-		func(_ context.Context, _ *nothing) (*body[v1.Node], error) {
-			return bodyOf(c.Host.Status(), nil)
+	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/node", "get-node", "Show the node, its machine and its health")),
+		func(ctx context.Context, _ *nothing) (*body[v1.Node], error) {
+			return bodyOf(nodeFor(userOf(ctx), c.Host.Status()), nil)
+		})
+	add(r, v1.RoleMonitor, operation(http.MethodGet, "/v1/health", "get-health", "Show the node's problems"),
+		func(_ context.Context, _ *nothing) (*body[v1.Health], error) {
+			return bodyOf(c.Host.Status().Health, nil)
 		})
 	s.historyRoute(r)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log", "list-log", "List the entries of the log that are kept"), s.entries)

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/api/keys"
 )
 
 // object is a JSON object of an OpenAPI file.
@@ -133,6 +135,7 @@ func (d *apiDiff) keywords(at string, old, now object, request bool) {
 		at, is := at+" "+key, now[key]
 		switch {
 		case key == "description" || key == "summary" || key == "required" || key == "parameters":
+		case key == "x-ringo-role" && keys.Allows(fmt.Sprint(was), fmt.Sprint(is)) && slices.Contains(keys.Roles(), fmt.Sprint(is)): // a lesser role is enough now
 		case key == "properties":
 			d.members(at, was, is, request)
 		case key == "$ref" && was == is:

@@ -12,7 +12,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"ringo/api/keys"
 	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/control"
@@ -74,7 +73,7 @@ func (s *Server) newRoutes() *routes {
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
 	}, r)
-	for _, add := range []func(*routes){s.accessRoutes, s.nodeRoutes, s.updateRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes} {
+	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.nodeRoutes, s.updateRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes} {
 		add(r)
 	}
 	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, snapshotRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes} {
@@ -152,8 +151,15 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 }
 
 func need(op *huma.Operation, role string) {
-	op.Metadata = map[string]any{roleKey: role}
-	op.Extensions = map[string]any{roleKey: role}
+	mark(op, roleKey, role)
+}
+
+// mark gives an operation a property, which its description shows.
+func mark(op *huma.Operation, key string, value any) {
+	if op.Extensions == nil {
+		op.Extensions = map[string]any{}
+	}
+	op.Extensions[key] = value
 }
 
 // stream makes an operation whose handler reads or writes by itself.
@@ -161,20 +167,20 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 	need(&op, role)
 	r.api.OpenAPI().AddOperation(&op)
 	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
-		if r.allowed(w, q, &op) {
-			f(w, q)
+		if !r.allowed(w, q, &op) {
+			return
 		}
+		if op.OperationID != receiveOperation { // an arriving VM does not depend on who has sent it
+			defer r.server.endWithAccess(q, vmOf(&op, q))()
+		}
+		if !audited(&op) {
+			f(w, q)
+			return
+		}
+		recorder := r.server.recordStream(w, q, &op)
+		defer recorder.end()
+		f(recorder, q)
 	})
-}
-
-// allowed refuses users without the required role.
-func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operation) bool {
-	who, role := auth.From(q.Context()), op.Metadata[roleKey].(string)
-	if keys.Allows(who.Role, role) {
-		return true
-	}
-	refuse(w, q, http.StatusForbidden, who.Name+" has the role "+who.Role+"; this needs "+role, "ask an administrator")
-	return false
 }
 
 // Handle registers an operation for huma. The response is buffered until it is complete.
@@ -184,10 +190,15 @@ func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 			return
 		}
 		b := &buffer{header: w.Header(), status: http.StatusOK}
-		f(humago.NewContext(op, q, b))
+		if audited(op) {
+			q, record := r.server.recordRequest(q, op)
+			f(humago.NewContext(op, q, b))
+			record(b.status, b.body.Bytes())
+		} else {
+			f(humago.NewContext(op, q, b))
+		}
 		if q.Method != http.MethodGet {
 			r.server.control.Overview.Invalidate()
-			r.server.log.Logf(log.LevelInfo, "%s asked for %s: %s", auth.From(q.Context()).Name, asked(q), http.StatusText(b.status))
 		}
 		w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
 		w.WriteHeader(b.status)

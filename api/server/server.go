@@ -18,6 +18,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control"
+	"ringo/control/users"
 	"ringo/hv"
 	"ringo/node"
 	"ringo/node/log"
@@ -54,6 +55,7 @@ type Server struct {
 	cfg     Config
 	control *control.Control
 	auth    *auth.Authenticator
+	audit   auditor
 	proxy   *proxy.Proxy
 	log     *log.Source
 	conns   conns
@@ -82,13 +84,16 @@ func New(c Config) *Server {
 	}
 	s := &Server{cfg: c, log: c.Control.Log}
 	s.conns.heap, s.viewers.Heap = c.Control.Heap, c.Control.Heap
-	s.certs.keys = c.Keys
-	s.auth = auth.New(c.Keys, s.log)
+	registry := users.Open(c.Keys, c.Node.Config.Store(), c.Control.Events, s.log)
+	s.certs.keys, s.certs.own.present = c.Keys, registry.Keys
+	s.auth, s.audit.log = auth.New(registry.Keys), c.Node.Audit
 	s.proxy = proxy.New(proxy.Config{
-		Keys: c.Keys, Member: c.Cluster, VMs: c.Node.VMs, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
+		Keys: c.Keys, Users: registry.Keys, Member: c.Cluster, VMs: c.Node.VMs, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
 		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial,
 	})
-	s.control = control.New(control.Config{Local: c.Control, Keys: c.Keys, Member: c.Cluster, Peers: s.proxy, Software: c.Software, Machine: c.Machine})
+	s.control = control.New(control.Config{
+		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Software: c.Software, Machine: c.Machine,
+	})
 	s.api = sync.OnceValue(s.newRoutes)
 	return s
 }

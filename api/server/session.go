@@ -1,9 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/http"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -12,9 +13,6 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 )
-
-// defaultTokenDays is a token's default lifetime.
-const defaultTokenDays = 90
 
 func (s *Server) accessRoutes(r *routes) {
 	login := operation(http.MethodPost, "/v1/login", "login", "Log in with a password, and get a cookie")
@@ -26,40 +24,73 @@ func (s *Server) accessRoutes(r *routes) {
 	}
 	r.api.OpenAPI().AddOperation(&login) // front serves it
 
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/session", "get-session", "Say who asks"),
+	add(r, v1.RoleMonitor, personal(operation(http.MethodGet, "/v1/session", "get-session", "Say who asks")),
 		func(ctx context.Context, _ *nothing) (*body[v1.Session], error) {
 			who := auth.From(ctx)
-			b := v1.Session{User: who.Name, Role: who.Role, By: who.Method}
+			b := v1.Session{User: who.Name, Role: who.Role, By: who.Method, Tags: v1.NamesOf(who.Tags...), TOTP: who.TOTP}
 			if !who.Expires.IsZero() {
 				b.Expires = &who.Expires
 			}
 			return &body[v1.Session]{b}, nil
 		})
-	logout := operation(http.MethodPost, "/v1/logout", "logout", "End the session")
+	logout := personal(operation(http.MethodPost, "/v1/logout", "logout", "End the session"))
 	logout.Responses = map[string]*huma.Response{"204": {Description: "ended"}}
-	r.stream(v1.RoleView, logout, func(w http.ResponseWriter, q *http.Request) {
+	r.stream(v1.RoleMonitor, logout, func(w http.ResponseWriter, q *http.Request) {
 		s.auth.EndSession(w, auth.From(q.Context()))
 		w.WriteHeader(http.StatusNoContent)
 	})
-	add(r, v1.RoleView, operation(http.MethodPost, "/v1/tokens", "create-token", "Make a token for a program"), s.newToken)
+	add(r, v1.RoleMonitor, personal(operation(http.MethodPut, "/v1/session/password", "change-password", "Choose a new password, which ends the user's sessions and tokens")), s.changePassword)
+	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/session/totp", "propose-totp", "Make a secret for one-time codes; nothing changes yet")),
+		func(ctx context.Context, _ *nothing) (*body[v1.TOTPSecret], error) {
+			secret, uri := keys.NewTOTP(auth.From(ctx).Name)
+			return bodyOf(v1.TOTPSecret{Secret: secret, URI: uri}, nil)
+		})
+	add(r, v1.RoleMonitor, personal(operation(http.MethodPut, "/v1/session/totp", "set-totp", "Turn one-time codes on or off for the user's logins")), s.setTOTP)
 }
 
-func (s *Server) newToken(ctx context.Context, in *struct{ Body v1.NewToken }) (*body[v1.Token], error) {
+func (s *Server) changePassword(ctx context.Context, in *struct{ Body v1.PasswordChange }) (*body[v1.AccessChange], error) {
 	who := auth.From(ctx)
+	if err := s.confirm(who, in.Body.Password, "", ""); err != nil {
+		return nil, err
+	}
+	hash := keys.KeepPassword(in.Body.New)
+	return bodyOf(s.control.Users.Update(ctx, who.Name, func(u *keys.User) { u.SetPassword(hash) }))
+}
+
+func (s *Server) setTOTP(ctx context.Context, in *struct{ Body v1.TOTPChange }) (*body[v1.AccessChange], error) {
+	who, c := auth.From(ctx), in.Body
+	if who.TOTP && c.Secret != "" { // or the password alone would replace the second factor
+		return nil, fault.New(http.StatusConflict, who.Name+" has one-time codes already", "turn them off first")
+	}
+	if err := s.confirm(who, c.Password, cmp.Or(c.Secret, who.Secret()), c.Code); err != nil {
+		return nil, err
+	}
+	noteAudit(ctx, who.Name, map[bool]string{true: "on", false: "off"}[c.Secret != ""])
+	return bodyOf(s.control.Users.Update(ctx, who.Name, func(u *keys.User) { u.SetTOTP(c.Secret) }))
+}
+
+// confirm has a user prove again who is at the keyboard. A refusal is not 401: the session is good.
+func (s *Server) confirm(who *auth.Identity, password, secret, code string) error {
+	if err := notByToken(who); err != nil {
+		return err
+	}
+	err := s.auth.Confirm(who, password, secret, code)
+	if wait, ok := errors.AsType[auth.Throttled](err); ok {
+		return fault.New(http.StatusTooManyRequests, err.Error(), waitAdvice(wait))
+	}
+	switch {
+	case errors.Is(err, auth.ErrPassword):
+		return fault.New(http.StatusForbidden, "password: it is not the present one", "")
+	case err != nil:
+		return fault.New(http.StatusForbidden, "code: "+err.Error(), "look at the clocks of the app and of the node")
+	}
+	return nil
+}
+
+// notByToken keeps a token from getting credentials that outlast its revocation.
+func notByToken(who *auth.Identity) error {
 	if who.Method == auth.ByToken {
-		return nil, fault.New(http.StatusForbidden, "a token makes no tokens", "log in with a password or a certificate")
+		return fault.New(http.StatusForbidden, "a token makes no tokens, users or passwords", "log in with a password or a certificate")
 	}
-	role, days := in.Body.Role, in.Body.Days
-	if role == "" {
-		role = who.Role
-	}
-	if !keys.Allows(who.Role, role) {
-		return nil, fault.New(http.StatusForbidden, who.Name+" has the role "+who.Role+", and asked for "+role, "")
-	}
-	if days == 0 {
-		days = defaultTokenDays
-	}
-	end := time.Now().AddDate(0, 0, days).Truncate(time.Second)
-	token := s.cfg.Keys.NewToken(s.cfg.Keys.User(who.Name), role, end)
-	return &body[v1.Token]{v1.Token{Token: token, User: who.Name, Role: role, Expires: end}}, nil
+	return nil
 }

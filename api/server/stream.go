@@ -14,7 +14,7 @@ import (
 )
 
 func (s *Server) streamRoutes(r *routes) {
-	events := operation(http.MethodGet, "/v1/events", "watch-events", "Watch the node's events, as server-sent events")
+	events := filtered(operation(http.MethodGet, "/v1/events", "watch-events", "Watch the node's events, as server-sent events"))
 	events.Parameters = []*huma.Param{query("log", "how many of the last entries of the log come first", huma.TypeInteger)}
 	var kinds []*huma.Schema
 	for _, e := range []struct {
@@ -63,7 +63,7 @@ func (s *Server) streamRoutes(r *routes) {
 
 	metrics := operation(http.MethodGet, "/metrics", "get-metrics", "Show counters in the text form of Prometheus")
 	metrics.Responses = map[string]*huma.Response{"200": {Description: "one line for each", Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}}}
-	r.stream(v1.RoleView, metrics, s.metrics)
+	r.stream(v1.RoleMonitor, metrics, s.metrics)
 }
 
 func query(name, about, kind string) *huma.Param {

@@ -3,19 +3,31 @@ package server
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/fault"
 )
 
 func taskRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/tasks", "list-tasks", "List the tasks, the newest first"),
-		func(_ context.Context, _ *nothing) (*body[[]v1.Task], error) {
-			return list(c.Tasks.List()), nil
+	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks", "list-tasks", "List the tasks, the newest first")),
+		func(ctx context.Context, in *struct {
+			All bool `query:"all" doc:"also those that have ended long ago, or before a restart"`
+		}) (*body[[]v1.Task], error) {
+			tasks := c.Tasks.List
+			if in.All {
+				tasks = c.Audit.Tasks
+			}
+			return list(slices.DeleteFunc(tasks(), func(t v1.Task) bool { return !seesTask(userOf(ctx), t) })), nil
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/tasks/{id}", "get-task", "Show a task"),
-		func(_ context.Context, in *identified) (*body[v1.Task], error) {
-			return taskBody(c.Tasks.Find(in.ID))
+	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks/{id}", "get-task", "Show a task")),
+		func(ctx context.Context, in *identified) (*body[v1.Task], error) {
+			t, err := c.Tasks.Find(in.ID)
+			if err == nil && !seesTask(userOf(ctx), t.Status()) {
+				err = fault.New(http.StatusForbidden, "the task is another user's", "")
+			}
+			return taskBody(t, err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/tasks/{id}", "cancel-task", "Cancel a task"),
 		func(_ context.Context, in *identified) (*body[v1.Task], error) {

@@ -23,6 +23,9 @@ func (s *Server) tlsConfig() *tls.Config {
 		ClientCAs:  users,
 		GetCertificate: func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			s.conns.noteHello(h.Conn)
+			if own := s.certs.own.find(h); own != nil {
+				return own, nil
+			}
 			return s.certs.get(h)
 		},
 		SessionTicketsDisabled: true, // one thing less to parse
@@ -33,6 +36,7 @@ func (s *Server) tlsConfig() *tls.Config {
 // certificates caches the certificates that the node has signed for its own addresses.
 type certificates struct {
 	keys *keys.Node
+	own  ownCertificates
 
 	mu   sync.Mutex
 	made map[netip.Addr]*tls.Certificate

@@ -15,9 +15,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/keys"
 	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/users"
 	"ringo/node/log"
 	"ringo/node/migration"
 	"ringo/storage/medium/mediumtest"
@@ -151,6 +153,10 @@ func (c *rebootingCluster) MigrationDialer(control.User, string) migration.Diale
 	}
 }
 
+func (c *rebootingCluster) Exchange(context.Context, string, keys.Exchange) (keys.Exchange, error) {
+	return keys.Exchange{}, nil
+}
+
 func (c *rebootingCluster) API(_ control.User, name string) control.Peer {
 	return rebooting{name: name, cluster: c}
 }
@@ -194,7 +200,7 @@ func coordinator(t *testing.T, peers *rebootingCluster, restart func()) (*site, 
 			config = c
 		}
 	})["b"]
-	return b, control.New(control.Config{Local: b.Control, Keys: config.Keys, Member: config.Cluster, Peers: peers})
+	return b, control.New(control.Config{Local: b.Control, Keys: config.Keys, Users: users.Open(config.Keys, b.Node.Config.Store(), b.Control.Events, b.Control.Log), Member: config.Cluster, Peers: peers})
 }
 
 func TestCoordinatorIsUpdatedLast(t *testing.T) {

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"ringo/api/v1"
 	"ringo/control"
@@ -22,9 +23,9 @@ var actions = []struct {
 }
 
 func vmRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms", "list-vms", "List the VMs"),
+	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/vms", "list-vms", "List the VMs")),
 		func(ctx context.Context, _ *nothing) (*body[[]v1.VM], error) {
-			all := c.VMs.List()
+			all := slices.DeleteFunc(c.VMs.List(), func(v v1.VM) bool { return !userOf(ctx).Sees(v.Latest().Tags) })
 			for i := range all {
 				all[i] = visible(ctx, all[i])
 			}

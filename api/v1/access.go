@@ -4,6 +4,7 @@ import "time"
 
 // Roles, from least to most. Each may do what the ones before it may.
 const (
+	RoleMonitor    = "monitor"    // read metrics and health
 	RoleView       = "view"       // look at everything but users
 	RoleOperate    = "operate"    // turn VMs on and off, and type at their consoles
 	RoleAdminister = "administer" // all else
@@ -13,20 +14,27 @@ const (
 type Login struct {
 	User     string `json:"user" maxLength:"63"`
 	Password string `json:"password" maxLength:"256"`
+	Code     string `json:"code,omitempty" maxLength:"16" doc:"the one-time code, for a user with TOTP"`
 }
+
+// CodeHeader is in the refusal of a login that has the right password and lacks its one-time code.
+const CodeHeader = "Ringo-Code-Needed"
 
 // Session says who asks, and until when he may.
 type Session struct {
 	User    string     `json:"user"`
-	Role    string     `json:"role" enum:"view,operate,administer"`
+	Role    string     `json:"role" enum:"monitor,view,operate,administer"`
 	By      string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
 	Expires *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
+	Tags    Names      `json:"tags,omitempty" doc:"the role is limited to the VMs with one of them"`
+	TOTP    bool       `json:"totp,omitempty" doc:"a login needs a one-time code"`
 }
 
 // NewToken is the body of POST /v1/tokens.
 type NewToken struct {
-	Role string `json:"role,omitempty" enum:"view,operate,administer" doc:"at most that of the user; nothing: that"`
+	Role string `json:"role,omitempty" enum:"monitor,view,operate,administer" doc:"at most that of the user; nothing: that"`
 	Days int    `json:"days,omitempty" minimum:"1" maximum:"3650" doc:"how long it is good; nothing: 90"`
+	Name string `json:"name,omitempty" maxLength:"63" doc:"for lists and the audit log"`
 }
 
 // Token is a token for programs, sent as "Authorization: Bearer TOKEN". It is shown
@@ -34,6 +42,80 @@ type NewToken struct {
 type Token struct {
 	Token   string    `json:"token"`
 	User    string    `json:"user"`
-	Role    string    `json:"role" enum:"view,operate,administer"`
+	Role    string    `json:"role" enum:"monitor,view,operate,administer"`
 	Expires time.Time `json:"expires"`
+	ID      string    `json:"id,omitempty"`
+	Name    string    `json:"name,omitempty"`
+}
+
+// ListedToken is a token that is valid, without its secret.
+type ListedToken struct {
+	ID      string    `json:"id"`
+	Name    string    `json:"name,omitempty"`
+	User    string    `json:"user"`
+	Role    string    `json:"role" enum:"monitor,view,operate,administer"`
+	Created time.Time `json:"created"`
+	Expires time.Time `json:"expires"`
+}
+
+// User is an account.
+type User struct {
+	Name string `json:"name"`
+	Role string `json:"role" enum:"monitor,view,operate,administer"`
+	Tags Names  `json:"tags,omitempty" doc:"the role is limited to the VMs with one of them"`
+	TOTP bool   `json:"totp,omitempty" doc:"a login needs a one-time code"`
+}
+
+// NewUser is the body of POST /v1/users.
+type NewUser struct {
+	Name string `json:"name" maxLength:"63"`
+	Role string `json:"role" enum:"monitor,view,operate,administer"`
+	Tags Names  `json:"tags,omitempty" doc:"limit the role view or operate to the VMs with one of them"`
+}
+
+// UserChange is the body of PATCH /v1/users/NAME. What it leaves out stays.
+type UserChange struct {
+	Role        string `json:"role,omitempty" enum:"monitor,view,operate,administer"`
+	Tags        Names  `json:"tags,omitempty" doc:"limit the role view or operate to the VMs with one of them"`
+	AllVMs      bool   `json:"all-vms,omitempty" doc:"remove that limit"`
+	NewPassword bool   `json:"new-password,omitempty" doc:"generate a password, which ends the user's sessions and tokens"`
+	ResetTOTP   bool   `json:"reset-totp,omitempty" doc:"let the user log in without a one-time code"`
+}
+
+// AccessChange is the answer to a change of users, tokens or certificates.
+type AccessChange struct {
+	Password string   `json:"password,omitempty" doc:"the generated password; it is shown once"`
+	Warnings []string `json:"warnings,omitempty" doc:"the nodes that lack the change so far, or will lose it when they restart"`
+}
+
+// PasswordChange is the body of PUT /v1/session/password.
+type PasswordChange struct {
+	Password string `json:"password" maxLength:"256" doc:"the present one"`
+	New      string `json:"new" minLength:"12" maxLength:"256"`
+}
+
+// TOTPSecret is a new secret for one-time codes. It counts once a TOTPChange has confirmed it.
+type TOTPSecret struct {
+	Secret string `json:"secret" doc:"in base32"`
+	URI    string `json:"uri" doc:"for an authenticator app"`
+}
+
+// TOTPChange is the body of PUT /v1/session/totp.
+type TOTPChange struct {
+	Password string `json:"password" maxLength:"256"`
+	Secret   string `json:"secret,omitempty" maxLength:"128" doc:"nothing: turn one-time codes off"`
+	Code     string `json:"code" maxLength:"16" doc:"of the new secret; without one, of the present secret"`
+}
+
+// Certificate is a TLS certificate that browsers get in the place of the installation's own.
+type Certificate struct {
+	Name    string    `json:"name" doc:"its first host"`
+	Hosts   []string  `json:"hosts" doc:"the names and addresses that it is shown for"`
+	Issuer  string    `json:"issuer"`
+	Expires time.Time `json:"expires"`
+}
+
+// NewCertificate is the body of POST /v1/certificates.
+type NewCertificate struct {
+	PEM string `json:"pem" maxLength:"32768" doc:"the server's certificate, its issuers, and its private key"`
 }

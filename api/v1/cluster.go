@@ -56,18 +56,19 @@ type Member struct {
 
 // ClusterVM is a VM somewhere in a cluster.
 type ClusterVM struct {
-	Name      string  `json:"name"`
-	Node      string  `json:"node,omitempty" doc:"where it is; nothing: it is off and belongs to no node"`
-	Protected bool    `json:"protected" doc:"the cluster decides where it runs, and starts it again if its node is lost"`
-	Site      string  `json:"site,omitempty" doc:"the site that it prefers"`
-	State     string  `json:"state" doc:"as that of a VM, or unknown"`
-	Reason    string  `json:"reason,omitempty" doc:"why it is off or paused"`
-	Waiting   string  `json:"waiting,omitempty" doc:"as that of a VM"`
-	Uptime    float64 `json:"uptime" doc:"seconds since it was started"`
-	VCPUs     int     `json:"vcpus"`
-	Memory    uint64  `json:"memory" doc:"RAM in bytes"`
-	Load      Load    `json:"load"`
-	Usual     float64 `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
+	Name      string   `json:"name"`
+	Node      string   `json:"node,omitempty" doc:"where it is; nothing: it is off and belongs to no node"`
+	Protected bool     `json:"protected" doc:"the cluster decides where it runs, and starts it again if its node is lost"`
+	Site      string   `json:"site,omitempty" doc:"the site that it prefers"`
+	Tags      []string `json:"tags,omitempty"`
+	State     string   `json:"state" doc:"as that of a VM, or unknown"`
+	Reason    string   `json:"reason,omitempty" doc:"why it is off or paused"`
+	Waiting   string   `json:"waiting,omitempty" doc:"as that of a VM"`
+	Uptime    float64  `json:"uptime" doc:"seconds since it was started"`
+	VCPUs     int      `json:"vcpus"`
+	Memory    uint64   `json:"memory" doc:"RAM in bytes"`
+	Load      Load     `json:"load"`
+	Usual     float64  `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
 	// Barred is that of VM.
 	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }

@@ -28,5 +28,5 @@ type Loads struct {
 
 // Changed says that a list should be fetched anew.
 type Changed struct {
-	What string `json:"what" enum:"volumes,pools" doc:"the path below /v1"`
+	What string `json:"what" enum:"volumes,pools,users" doc:"the path below /v1"`
 }

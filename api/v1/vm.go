@@ -41,6 +41,14 @@ type VM struct {
 	Barred     []string    `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }
 
+// Latest is the definition that was last given: Next if there is one.
+func (v *VM) Latest() *Definition {
+	if v.Next != nil {
+		return v.Next
+	}
+	return &v.Definition
+}
+
 // VMDetails is a VM with what only its own page needs.
 type VMDetails struct {
 	VM
@@ -102,6 +110,7 @@ type NICTraffic struct {
 // and start-delay is seconds.
 type Definition struct {
 	Name         string          `json:"name" maxLength:"63"`
+	Tags         []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
 	Machine      string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
 	UUID         string          `json:"uuid,omitempty" doc:"what SMBIOS tells the guest; nothing: a new one for machine ringo-3, else one made of the name"`
 	OS           string          `json:"os,omitempty" enum:"linux,windows" doc:"windows chooses UEFI, NVMe, e1000e, a local clock and Hyper-V's interface where nothing else is said"`

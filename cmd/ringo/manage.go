@@ -123,7 +123,11 @@ func consoleLogin(n *node.Node) func(user, password string) error {
 		return func(string, string) error { return err }
 	}
 	return func(user, password string) error {
-		if u := k.User(user); u == nil || u.Password == "" || !keys.CheckPassword(password, u.Password) {
+		changes, err := n.Config.Store().Access(k)
+		if err != nil {
+			n.Log.Errorf("only the users of the bundle are known: %v", err)
+		}
+		if u := k.With(changes).User(user); u == nil || u.Password == "" || !keys.CheckPassword(password, u.Password) {
 			return errors.New("user or password are wrong")
 		} else if !keys.Allows(u.Role, v1.RoleAdminister) {
 			return fmt.Errorf("the console is for the role %s; %s has %s, which is enough for the web page", v1.RoleAdminister, u.Name, u.Role)

@@ -52,7 +52,7 @@ func remoteCommands() *cobra.Command {
 		r.initCommand(), r.userCommands(), r.contextCommands(),
 		r.vmCommands(), r.nodeCommands(), r.clusterCommands(), r.witnessCommand(), r.eventsCommand(), r.topCommand(), r.taskCommands(),
 		r.snapshotCommands(), r.diskCommands(), r.poolCommands(), r.volumeCommands(), r.nicCommands(), r.netCommands(), r.fileCommands(),
-		r.tokenCommand(), r.tryCommand(), manualCommand(root),
+		r.tokenCommands(), r.certificateCommands(), r.auditCommand(), r.tryCommand(), manualCommand(root),
 	)
 	root.AddCommand(r.settingsCommands()...)
 	// main's own commands are listed here for shell completion.
@@ -73,7 +73,7 @@ func remoteCommands() *cobra.Command {
 		})
 	}
 	for _, c := range allCommands(root) {
-		if c.HasSubCommands() && c != root {
+		if c.HasSubCommands() && c != root && c.RunE == nil {
 			c.RunE = func(cmd *cobra.Command, args []string) error {
 				return fmt.Errorf("%w: there is no command %q", errUsage, strings.Join(append([]string{cmd.Name()}, args...), " "))
 			}

@@ -92,7 +92,7 @@ func TestStorageCommands(t *testing.T) {
 		require.NotEmpty(t, ok(t, list, "list"), list)
 	}
 	require.Contains(t, ok(t, "node", "show"), "web")
-	require.Contains(t, ok(t, "node", "log"), "ann asked for")
+	require.Contains(t, ok(t, "node", "log"), "audit: user=ann")
 	require.Contains(t, ok(t, "top", "--once"), "WRITTEN/S")
 	require.True(t, strings.HasPrefix(ok(t, "token"), "ringo_"))
 }

@@ -129,14 +129,23 @@ func (r *remote) fileCommands() *cobra.Command {
 }
 
 func (r *remote) taskCommands() *cobra.Command {
-	return group("task", "list and cancel tasks", listOf(r, (*client.Client).Tasks, client.Tasks.List, "list the tasks, the newest first",
+	var all bool
+	tasks := func(t client.Tasks, ctx context.Context) ([]v1.Task, error) {
+		if all {
+			return t.History(ctx)
+		}
+		return t.List(ctx)
+	}
+	list := listOf(r, (*client.Client).Tasks, tasks, "list the tasks, the newest first",
 		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED"}, func(t *v1.Task) []any {
 			done := ""
 			if t.Total > 0 {
 				done = fmt.Sprintf("%.0f%%", 100*float64(t.Done)/float64(t.Total))
 			}
 			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime)}
-		}),
+		})
+	list.Flags().BoolVar(&all, "all", false, "also those that have ended long ago, or before a restart")
+	return group("task", "list and cancel tasks", list,
 		&cobra.Command{Use: "cancel ID", Short: "end a task", Args: exactly(1), RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Tasks().Cancel(cmd.Context(), args[0])
 		})})

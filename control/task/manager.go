@@ -28,6 +28,9 @@ type Func func(ctx context.Context, t *Task) error
 
 // Manager holds the tasks of a node. A task outlives the request that started it.
 type Manager struct {
+	// Ended, if it is set before the first task, is told of each end. It must not wait.
+	Ended func(v1.Task)
+
 	events *event.Feed
 	heap   *budget.Account
 	log    *log.Source

@@ -78,6 +78,9 @@ func (t *Task) run(ctx context.Context, do Func) {
 		t.v.State, t.v.Error = v1.TaskFailed, fault.Describe(t.v.What, err)
 	}
 	t.cancel()
+	if t.manager.Ended != nil {
+		t.manager.Ended(t.v)
+	}
 	t.publish()
 }
 

@@ -54,6 +54,7 @@ type Entry struct {
 	Text    string    // lines end with \n but for the last; no other control characters
 	Repeats int       // how often it came again soon after,
 	Until   time.Time // and when it last did
+	Audit   bool      // it repeats an entry of the audit log
 }
 
 // Log has the newest entries. The node and each VM have a share of it, so that one that writes much
@@ -89,6 +90,15 @@ func (l *Log) Source() *Source { return &Source{log: l} }
 // Logf logs a line in the source's share.
 func (s *Source) Logf(level Level, format string, args ...any) {
 	s.log.add(&s.own, level, format, args)
+}
+
+// Audit logs an entry of the audit log, at every level and even if it repeats another.
+func (s *Source) Audit(level Level, text string) {
+	l := s.log
+	l.mu.Lock()
+	l.append(&s.own, Entry{Level: level, Text: printable(text), Audit: true}, time.Now())
+	l.mu.Unlock()
+	l.changed.Notify()
 }
 
 // Debugf logs details for troubleshooting.
@@ -154,14 +164,20 @@ func (l *Log) put(s *share, level Level, text string) bool {
 	if level < l.least || s.repeats(level, text, now) {
 		return false
 	}
+	l.append(s, Entry{Level: level, Text: text}, now)
+	return true
+}
+
+// append adds an entry. The caller holds mu.
+func (l *Log) append(s *share, e Entry, now time.Time) {
 	if s.entries == nil {
 		l.shares = append(l.shares, s)
 	}
-	s.entries = append(s.entries, Entry{Seq: l.next, Time: now, Until: now, Level: level, Text: text})
-	s.bytes += len(text)
+	e.Seq, e.Time, e.Until = l.next, now, now
+	s.entries = append(s.entries, e)
+	s.bytes += len(e.Text)
 	l.next++
 	l.trim()
-	return true
 }
 
 // repeats counts a line that repeats one of the share's last lines.

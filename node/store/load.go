@@ -83,6 +83,7 @@ func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) {
 		s.err = err
 	}
 	s.device = d
+	s.usable.Store(s.disk)
 }
 
 // restoreNames gives the disks the names that the record in a location remembers, and returns
@@ -107,7 +108,10 @@ func openOrCreate(d block.Disk) (*state.Store, error) {
 	if err := hostdisk.CheckEmpty(d); err != nil {
 		return nil, fmt.Errorf("%w; no settings of a node are there, and nothing is overwritten; clear it or name another device", err)
 	}
-	return state.Create(d)
+	if s, err = state.Create(d); err != nil {
+		return nil, err
+	}
+	return s, s.WriteSpare(make([]byte, s.SpareSize()), 0) // a wiped device has an old audit log there
 }
 
 // merge applies the node's stored changes to a bundle, and logs them.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"go.yaml.in/yaml/v4"
 
@@ -36,6 +37,7 @@ type record struct {
 	Inventory  inventory.Inventory `yaml:"inventory,omitempty"`
 	Identities Identities          `yaml:"identities,omitempty"`
 	NVRAM      nvrams              `yaml:"nvram,omitempty"`
+	Access     string              `yaml:"access,omitempty"` // an accessRecord in JSON
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -47,6 +49,9 @@ type Store struct {
 	device block.Disk   // under disk
 
 	nvramQueue nvramQueue
+	// These are read without mu, so that a disk that hangs does not hold logins up.
+	access atomic.Pointer[string]
+	usable atomic.Pointer[state.Store] // disk, unless err is set
 
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written
@@ -101,7 +106,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	}
 	data, err := yaml.Dump(record{
 		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
-		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, NVRAM: s.nvram,
+		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, NVRAM: s.nvram, Access: s.accessText(),
 	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
@@ -126,7 +131,9 @@ func (s *Store) saveInventory(v inventory.Inventory) {
 func (s *Store) fail(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.err = errors.Join(s.err, err)
+	if s.err = errors.Join(s.err, err); s.err != nil {
+		s.usable.Store(nil)
+	}
 	return err
 }
 
@@ -134,6 +141,7 @@ func (s *Store) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err = errdefs.ErrClosing
+	s.usable.Store(nil)
 	if s.disk == nil {
 		return nil
 	}
@@ -155,6 +163,7 @@ func (s *Store) read() (*record, error) {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
 	s.migrations, s.identities, s.nvram = r.Migrations, r.Identities, r.NVRAM
+	s.access.Store(&r.Access)
 	t, err := settings.Read([]byte(r.Node))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)

@@ -31,6 +31,8 @@ type Store struct {
 	text []byte
 	at   int // the slot that holds it
 	slot slot
+	// second is the length of the text that the second slot may hold.
+	second uint64
 }
 
 // Create makes a store with an empty text, overwriting the disk.
@@ -73,7 +75,7 @@ func Open(d block.Disk) (*Store, error) {
 		if slots[i].generation == 0 {
 			continue
 		}
-		s := &Store{disk: d, at: i, slot: slots[i]}
+		s := &Store{disk: d, at: i, slot: slots[i], second: slots[1].length}
 		err := s.read()
 		if err == nil {
 			return s, errors.Join(errs...)
@@ -139,6 +141,9 @@ func (s *Store) Save(text []byte) error {
 	to := 1 - s.at
 	next := slot{version, s.slot.generation + 1, uint64(len(text)), crc32.Checksum(text, castagnoli)}
 	start := uint64(to) * size
+	if to == 1 {
+		s.second = max(s.second, next.length)
+	}
 	if len(text) > 0 {
 		whole := make([]byte, aligned(uint64(len(text))))
 		copy(whole, text)
@@ -156,5 +161,8 @@ func (s *Store) Save(text []byte) error {
 		return err
 	}
 	s.text, s.at, s.slot = append([]byte(nil), text...), to, next
+	if to == 1 {
+		s.second = next.length
+	}
 	return nil
 }

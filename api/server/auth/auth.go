@@ -1,16 +1,18 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"ringo/api/keys"
 	"ringo/control"
-	"ringo/node/log"
 )
 
 // Authentication methods.
@@ -25,8 +27,17 @@ type Identity struct {
 	control.User
 	Method  string
 	Request string // method and path, for errors
+	Token   string // the name of the token, or its ID
+	TOTP    bool   // a login needs a one-time code
 
+	account *keys.User // as it was when the request came
 	session string
+	tokenID string
+}
+
+// identify makes the identity of a user.
+func identify(u *keys.User, method string) *Identity {
+	return &Identity{User: control.User{Name: u.Name, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
 }
 
 type identityKey struct{}
@@ -44,18 +55,20 @@ func From(ctx context.Context) *Identity {
 
 // Authenticator checks credentials, and holds the sessions. Any goroutine may use it.
 type Authenticator struct {
-	keys     *keys.Node
-	log      *log.Source
-	throttle throttle
-	checking sync.Mutex // one password at a time, since each takes a CPU
+	keys func() *keys.Node // with the present users
+
+	checking  sync.Mutex // one password at a time, since each takes a CPU; guards what follows
+	addresses throttle[netip.Addr]
+	accounts  throttle[string] // of those who know the password, or have a session
+	steps     map[string]int64 // the time step of each user's last one-time code
 
 	mu       sync.Mutex // guards sessions
 	sessions map[string]*session
 }
 
 // New makes an authenticator without sessions.
-func New(k *keys.Node, log *log.Source) *Authenticator {
-	return &Authenticator{keys: k, log: log, sessions: map[string]*session{}}
+func New(present func() *keys.Node) *Authenticator {
+	return &Authenticator{keys: present, steps: map[string]int64{}, sessions: map[string]*session{}}
 }
 
 // ErrUnknownUser says that the node's keys do not have the user.
@@ -69,6 +82,9 @@ var (
 
 var crossOrigin = http.NewCrossOriginProtection()
 
+// Anonymous tells whether an error of Authenticate says no more than that nobody is logged in.
+func Anonymous(err error) bool { return err == errAnonymous || err == errSessionEnded }
+
 // CheckOrigin refuses a request that a browser sends for the page of another site.
 func CheckOrigin(r *http.Request) error {
 	if crossOrigin.Check(r) != nil {
@@ -77,14 +93,11 @@ func CheckOrigin(r *http.Request) error {
 	return nil
 }
 
-// Authenticate identifies the user of a request.
+// Authenticate identifies the user of a request. Beside an error it may give whose credentials were
+// refused.
 func (a *Authenticator) Authenticate(r *http.Request) (*Identity, error) {
 	if text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
-		u, role, end, err := a.keys.CheckToken(text, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		return &Identity{User: control.User{Name: u.Name, Role: role, Expires: end}, Method: ByToken}, nil
+		return a.byToken(text)
 	}
 	// A browser sends cookies and certificates without being asked.
 	if err := CheckOrigin(r); err != nil {
@@ -101,15 +114,45 @@ func (a *Authenticator) Authenticate(r *http.Request) (*Identity, error) {
 		return nil, err
 	}
 	c := r.TLS.PeerCertificates[0]
-	u := a.keys.User(c.Subject.CommonName)
+	u := a.keys().User(c.Subject.CommonName)
 	if u == nil || !u.Owns(c) {
-		return nil, ErrUnknownUser
+		return identify(&keys.User{Name: c.Subject.CommonName}, ByCertificate), ErrUnknownUser
 	}
-	return &Identity{User: control.User{Name: u.Name, Role: u.Role}, Method: ByCertificate}, nil
+	return identify(u, ByCertificate), nil
+}
+
+func (a *Authenticator) byToken(text string) (*Identity, error) {
+	k := a.keys()
+	u, role, end, err := k.CheckToken(text, time.Now())
+	if u == nil {
+		return nil, err
+	}
+	who := identify(u, ByToken)
+	who.Role, who.Expires, who.tokenID = role, end, keys.TokenID(text)
+	if t := k.Token(who.tokenID); t != nil {
+		who.Token = t.Name
+	}
+	who.Token = cmp.Or(who.Token, who.tokenID)
+	return who, err
+}
+
+// Revoked tells whether the user was removed or got other rights since the request came, or its
+// credentials were withdrawn.
+func (a *Authenticator) Revoked(who *Identity) bool {
+	k, was := a.keys(), who.account
+	u := k.User(who.Name)
+	if u == nil || u.ID != was.ID || u.Role != was.Role || !slices.Equal(u.Tags, was.Tags) {
+		return true
+	}
+	t := k.Token(who.tokenID)
+	return who.Method != ByCertificate && u.Password != was.Password || t != nil && t.Revoked
 }
 
 // Valid reports whether an identity still holds. Streams call it, which keeps their session alive.
 func (a *Authenticator) Valid(who *Identity, now time.Time) bool {
+	if a.Revoked(who) {
+		return false
+	}
 	if who.Method != BySession {
 		return who.Expires.IsZero() || now.Before(who.Expires)
 	}

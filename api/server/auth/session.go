@@ -7,7 +7,6 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control"
 )
 
 // Limits of sessions.
@@ -22,7 +21,7 @@ const CookieName = "__Host-ringo"
 
 // session is a browser that has logged in.
 type session struct {
-	user        *keys.User
+	user        *keys.User // at the login
 	begun, used time.Time
 }
 
@@ -42,7 +41,7 @@ func (a *Authenticator) BeginSession(w http.ResponseWriter, u *keys.User) v1.Ses
 		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 	})
 	end := now.Add(sessionLifetime)
-	return v1.Session{User: u.Name, Role: u.Role, By: BySession, Expires: &end}
+	return v1.Session{User: u.Name, Role: u.Role, By: BySession, Expires: &end, Tags: v1.NamesOf(u.Tags...), TOTP: u.TOTP != ""}
 }
 
 // EndSession ends the session of an identity, and clears its cookie.
@@ -81,6 +80,13 @@ func (a *Authenticator) use(id string, now time.Time) *Identity {
 	if s == nil || !now.Before(s.end()) {
 		return nil
 	}
+	u := a.keys().User(s.user.Name)
+	if u == nil || u.ID != s.user.ID || u.Password != s.user.Password {
+		delete(a.sessions, id)
+		return nil
+	}
 	s.used = now
-	return &Identity{User: control.User{Name: s.user.Name, Role: s.user.Role, Expires: s.begun.Add(sessionLifetime)}, Method: BySession, session: id}
+	who := identify(u, BySession)
+	who.Expires, who.session = s.begun.Add(sessionLifetime), id
+	return who
 }

@@ -1,38 +1,42 @@
 package auth
 
 import (
-	"net/netip"
 	"sync"
 	"time"
 )
 
 // An address may send freeTries wrong passwords at once, and then one in each tryTime.
 const (
-	freeTries    = 10
-	tryTime      = 6 * time.Second
+	freeTries = 10
+	tryTime   = 6 * time.Second
+	// codeTime is what a wrong one-time code costs: three of a million are right at any time.
+	codeTime     = 5 * tryTime
 	maxAddresses = 4096
 )
 
-// throttle rate-limits wrong passwords by client address.
-type throttle struct {
+// throttle rate-limits wrong passwords by client address, or by user.
+type throttle[K comparable] struct {
 	mu sync.Mutex
 	// until is, for each address, when all of its tries are free again.
-	until map[netip.Addr]time.Time
+	until map[K]time.Time
 }
 
 // wait is how long an address has to wait before its next try.
-func (t *throttle) wait(from netip.Addr, now time.Time) time.Duration {
+func (t *throttle[K]) wait(from K, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.until[from].Sub(now.Add((freeTries - 1) * tryTime))
 }
 
 // failed counts a wrong password.
-func (t *throttle) failed(from netip.Addr, now time.Time) {
+func (t *throttle[K]) failed(from K, now time.Time) { t.failedFor(from, now, tryTime) }
+
+// failedFor counts a failure that takes some time to be forgiven.
+func (t *throttle[K]) failedFor(from K, now time.Time, cost time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.until == nil {
-		t.until = map[netip.Addr]time.Time{}
+		t.until = map[K]time.Time{}
 	}
 	if _, have := t.until[from]; !have && len(t.until) >= maxAddresses {
 		t.evict(now)
@@ -41,16 +45,16 @@ func (t *throttle) failed(from netip.Addr, now time.Time) {
 	if begin.Before(now) {
 		begin = now
 	}
-	t.until[from] = begin.Add(tryTime)
+	t.until[from] = begin.Add(cost)
 }
 
 // evict forgets the addresses that are no longer limited, or else the one whose limit ends first.
-func (t *throttle) evict(now time.Time) {
-	var first netip.Addr
+func (t *throttle[K]) evict(now time.Time) {
+	var first, none K
 	for a, until := range t.until {
 		if !until.After(now) {
 			delete(t.until, a)
-		} else if !first.IsValid() || until.Before(t.until[first]) {
+		} else if first == none || until.Before(t.until[first]) {
 			first = a
 		}
 	}
@@ -59,7 +63,7 @@ func (t *throttle) evict(now time.Time) {
 	}
 }
 
-func (t *throttle) forget(from netip.Addr) {
+func (t *throttle[K]) forget(from K) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.until, from)

@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"strings"
 
+	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
@@ -63,13 +64,13 @@ func LocalPath(path string) string {
 }
 
 // Forward has the member named to answer a request. fail answers if that does not.
-func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who control.User, to, path string, fail func(http.ResponseWriter, *http.Request, error)) {
+func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identity, to, path string, fail func(http.ResponseWriter, *http.Request, error)) {
 	name, _ := control.FindMember(p.cfg.Member, to)
 	if name == "" {
 		fail(w, r, fault.New(http.StatusNotFound, "there is no node "+to+" in the cluster of this one", "ringoctl cluster show lists them"))
 		return
 	}
-	token, err := p.token(who)
+	token, err := p.token(who.User)
 	if err != nil {
 		fail(w, r, fault.New(http.StatusForbidden, err.Error(), ""))
 		return
@@ -84,7 +85,7 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who control.User
 				q.Out.Header.Del(h)
 			}
 			q.Out.Header.Set("Authorization", "Bearer "+token)
-			q.Out.Header.Set(forwardedHeader, p.cfg.Keys.Name)
+			p.mark(q.Out.Header, Origin{By: who.Method, Token: who.Token, From: Address(r)})
 		},
 		ModifyResponse: func(a *http.Response) error {
 			for _, h := range []string{"Set-Cookie", "Content-Security-Policy", "X-Content-Type-Options", "Referrer-Policy", "Cache-Control"} {

@@ -38,7 +38,7 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
-		u := p.cfg.Keys.User(who.Name)
+		u := p.cfg.Users().User(who.Name)
 		if u == nil {
 			return nil, auth.ErrUnknownUser
 		}

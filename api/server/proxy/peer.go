@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/control"
 )
@@ -93,6 +94,11 @@ func (p peer) CancelTask(ctx context.Context, id string) error {
 	return p.do(ctx, http.MethodDelete, "/v1/tasks/"+id, nil, nil)
 }
 
+// Audit implements control.Peer.
+func (p peer) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
+	return call[v1.Audit](ctx, p, http.MethodGet, "/v1/audit?"+q.Encode(), nil)
+}
+
 func call[T any](ctx context.Context, p peer, method, path string, in any) (out T, err error) {
 	err = p.do(ctx, method, path, in, &out)
 	return out, err
@@ -115,13 +121,28 @@ func (p peer) send(ctx context.Context, method, path string, header http.Header,
 	if err != nil {
 		return err
 	}
+	header.Set("Authorization", "Bearer "+token)
+	return p.roundTrip(ctx, method, path, header, body, out)
+}
+
+// Exchange implements control.Peers. It is in no user's name.
+func (p *Proxy) Exchange(ctx context.Context, node string, x keys.Exchange) (answer keys.Exchange, err error) {
+	text, err := json.Marshal(x)
+	if err != nil {
+		return answer, err
+	}
+	header := http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + p.cfg.Keys.SystemToken()}}
+	err = peer{proxy: p, node: node}.roundTrip(ctx, http.MethodPost, "/v1/directory", header, text, &answer)
+	return answer, err
+}
+
+func (p peer) roundTrip(ctx context.Context, method, path string, header http.Header, body []byte, out any) error {
 	r, err := http.NewRequestWithContext(ctx, method, "https://"+p.node+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 	r.Header = header
-	r.Header.Set("Authorization", "Bearer "+token)
-	r.Header.Set(forwardedHeader, p.proxy.cfg.Keys.Name)
+	p.proxy.mark(r.Header, Origin{By: ByNode})
 	a, err := p.proxy.transport.RoundTrip(r)
 	if err != nil {
 		return fmt.Errorf("node %s: %w", p.node, err)

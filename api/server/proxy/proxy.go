@@ -33,7 +33,9 @@ type dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 
 // Config configures a proxy.
 type Config struct {
-	Keys   *keys.Node
+	Keys *keys.Node
+	// Users gives Keys with the present users.
+	Users  func() *keys.Node
 	Member *member.Member // nil if the node cannot be in a cluster
 	VMs    *vm.Manager
 	// DialAPI connects to other nodes. For a migration, DialMember connects to a member of the cluster,
@@ -147,7 +149,7 @@ func (p *Proxy) tlsConfig(name string) *tls.Config {
 
 // token authenticates this node's requests as a user.
 func (p *Proxy) token(who control.User) (string, error) {
-	u := p.cfg.Keys.User(who.Name)
+	u := p.cfg.Users().User(who.Name)
 	if u == nil {
 		return "", auth.ErrUnknownUser
 	}

@@ -1,0 +1,77 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+)
+
+// Access has the requests about users, tokens, certificates and the audit log. A change holds on all
+// nodes of the cluster.
+type Access struct{ c *Client }
+
+// Access gives the typed methods for them.
+func (c *Client) Access() Access { return Access{c} }
+
+// Users lists the users.
+func (a Access) Users(ctx context.Context) ([]v1.User, error) {
+	return Get[[]v1.User](ctx, a.c, "/v1/users")
+}
+
+// AddUser adds a user with a generated password.
+func (a Access) AddUser(ctx context.Context, u v1.NewUser) (v1.AccessChange, error) {
+	return a.change(ctx, http.MethodPost, "/v1/users", u)
+}
+
+// ChangeUser changes a user.
+func (a Access) ChangeUser(ctx context.Context, name string, c v1.UserChange) (v1.AccessChange, error) {
+	return a.change(ctx, http.MethodPatch, "/v1/users/"+url.PathEscape(name), c)
+}
+
+// RemoveUser removes a user.
+func (a Access) RemoveUser(ctx context.Context, name string) (v1.AccessChange, error) {
+	return a.change(ctx, http.MethodDelete, "/v1/users/"+url.PathEscape(name), nil)
+}
+
+// Tokens lists the user's valid tokens; for an administrator, those of all users.
+func (a Access) Tokens(ctx context.Context) ([]v1.ListedToken, error) {
+	return Get[[]v1.ListedToken](ctx, a.c, "/v1/tokens")
+}
+
+// RevokeToken ends a token.
+func (a Access) RevokeToken(ctx context.Context, id string) (v1.AccessChange, error) {
+	return a.change(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(id), nil)
+}
+
+// Certificates lists the TLS certificates for browsers.
+func (a Access) Certificates(ctx context.Context) ([]v1.Certificate, error) {
+	return Get[[]v1.Certificate](ctx, a.c, "/v1/certificates")
+}
+
+// SetCertificate adds or renews one. pem has the chain and the private key.
+func (a Access) SetCertificate(ctx context.Context, pem string) (v1.AccessChange, error) {
+	return a.change(ctx, http.MethodPost, "/v1/certificates", v1.NewCertificate{PEM: pem})
+}
+
+// RemoveCertificate removes one.
+func (a Access) RemoveCertificate(ctx context.Context, name string) (v1.AccessChange, error) {
+	return a.change(ctx, http.MethodDelete, "/v1/certificates/"+url.PathEscape(name), nil)
+}
+
+// Audit lists who did what.
+func (a Access) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
+	return Get[v1.Audit](ctx, a.c, "/v1/audit?"+q.Encode())
+}
+
+// Exchange merges changes of users with those of the node. The client's token is that of
+// keys.Folder.SystemToken.
+func (a Access) Exchange(ctx context.Context, changes keys.Directory) (keys.Exchange, error) {
+	return call[keys.Exchange](ctx, a.c, http.MethodPost, "/v1/directory", "", keys.Exchange{Changes: changes})
+}
+
+func (a Access) change(ctx context.Context, method, path string, in any) (v1.AccessChange, error) {
+	return call[v1.AccessChange](ctx, a.c, method, path, "", in)
+}

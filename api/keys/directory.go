@@ -1,0 +1,153 @@
+package keys
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"ringo/api/v1"
+)
+
+// Directory says who may use an installation. The key folder, each bundle and each node have a copy,
+// and any of them can be changed without the others. Copies that have merged the same changes are
+// equal, in whatever order they came. So a user can be removed on a node that has no quorum.
+//
+// A Directory is never changed in place.
+type Directory struct {
+	Users        []User        `json:"users,omitempty"`
+	Tokens       []Token       `json:"tokens,omitempty"`
+	Certificates []Certificate `json:"certificates,omitempty"`
+}
+
+// Empty tells whether the directory has no entry.
+func (d Directory) Empty() bool { return len(d.Users)+len(d.Tokens)+len(d.Certificates) == 0 }
+
+// Merge gives the entries of both directories, each as its newest changes have left it.
+func (d Directory) Merge(o Directory) Directory {
+	return Directory{
+		Users:        mergeBy(d.Users, o.Users, func(u User) string { return u.Name + " " + u.ID }, User.merge),
+		Tokens:       mergeBy(d.Tokens, o.Tokens, func(t Token) string { return t.ID }, Token.merge),
+		Certificates: mergeBy(d.Certificates, o.Certificates, func(c Certificate) string { return c.Name }, Certificate.merge),
+	}
+}
+
+// mergeBy joins two lists, and sorts the result by its keys.
+func mergeBy[T any](a, b []T, key func(T) string, merge func(T, T) T) (merged []T) {
+	all := slices.Concat(a, b)
+	slices.SortStableFunc(all, func(x, y T) int { return cmp.Compare(key(x), key(y)) })
+	for _, x := range all {
+		if last := len(merged) - 1; last >= 0 && key(merged[last]) == key(x) {
+			merged[last] = merge(merged[last], x)
+		} else {
+			merged = append(merged, x)
+		}
+	}
+	return merged
+}
+
+// User finds a user by name; nil if there is none. Of two that were added under one name at the same
+// time, it is the later one.
+func (d Directory) User(name string) (found *User) {
+	for i := range d.Users {
+		u := &d.Users[i]
+		if u.Name == name && !u.Removed && (found == nil || u.Changed.Added > found.Changed.Added) {
+			found = u
+		}
+	}
+	return found
+}
+
+// Active lists the users that User finds.
+func (d Directory) Active() (all []User) {
+	for i := range d.Users {
+		if u := &d.Users[i]; d.User(u.Name) == u {
+			all = append(all, *u)
+		}
+	}
+	return all
+}
+
+// Administrators are the names of the users who have that role, the one that was added first at the
+// front: nodes of an earlier version know only the users of their bundles.
+func (d Directory) Administrators() (names []string) {
+	all := d.Active()
+	slices.SortStableFunc(all, func(a, b User) int { return cmp.Compare(a.Changed.Added, b.Changed.Added) })
+	for _, u := range all {
+		if u.Role == v1.RoleAdminister {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
+
+// Removal is the change that removes every user of a name.
+func (d Directory) Removal(name string) (change Directory) {
+	for _, u := range d.Users {
+		if u.Name == name {
+			change.Users = append(change.Users, User{Name: name, ID: u.ID, Removed: true})
+		}
+	}
+	return change
+}
+
+// MaxUnnamedTokens is how many tokens without a name are listed for a user. Older ones stay valid.
+const MaxUnnamedTokens = 16
+
+// Pruned is the directory without the tokens that have expired, and without all but the newest of
+// those that have no name. Revocations last a day longer than their tokens, for clocks that differ.
+func (d Directory) Pruned(now time.Time) Directory {
+	tokens := slices.Clone(d.Tokens)
+	slices.SortStableFunc(tokens, func(a, b Token) int { return b.Created.Compare(a.Created) })
+	unnamed := map[string]int{}
+	tokens = slices.DeleteFunc(tokens, func(t Token) bool {
+		if now.After(t.Expires.Add(slack)) {
+			return true
+		}
+		if t.Name != "" || t.Revoked {
+			return false
+		}
+		unnamed[t.User]++
+		return unnamed[t.User] > MaxUnnamedTokens
+	})
+	slices.SortFunc(tokens, func(a, b Token) int { return cmp.Compare(a.ID, b.ID) })
+	if d.Tokens = nil; len(tokens) > 0 {
+		d.Tokens = tokens
+	}
+	return d
+}
+
+// forEarlierVersions are the users as a version without a Directory may know them. It would not
+// enforce tags, and refuses a role that it does not know, so those users are left out.
+func (d Directory) forEarlierVersions() []User {
+	all := []User{}
+	for _, u := range d.Active() {
+		if u.Role != v1.RoleMonitor && len(u.Tags) == 0 {
+			all = append(all, User{Name: u.Name, Role: u.Role, Password: u.Password, ID: u.ID})
+		}
+	}
+	return all
+}
+
+// newUsers is Users if they hold more than forEarlierVersions gives, and else nil.
+func (d Directory) newUsers() []User {
+	if slices.ContainsFunc(d.Users, User.isChange) {
+		return d.Users
+	}
+	return nil
+}
+
+// isChange tells whether a version with a Directory has added, changed or removed the user.
+func (u User) isChange() bool { return u.Removed || u.Changed != Stamps{} }
+
+// Exchange is the request and the answer of POST /v1/directory, by which two holders of a Directory
+// merge their changes.
+type Exchange struct {
+	Changes Directory `json:"changes"`
+	// Warnings name the nodes that lack the changes so far, or will lose them.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// Refusal is the warning about a node that has refused an Exchange.
+func Refusal(node string) string {
+	return "node " + node + " refuses changes of users, and goes by its bundle: it has an earlier version, or its clock is a day ahead"
+}

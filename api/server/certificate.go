@@ -1,0 +1,76 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+)
+
+func (s *Server) certificateRoutes(r *routes) {
+	users := s.control.Users
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/certificates", "list-certificates", "List the TLS certificates for browsers"),
+		func(context.Context, *nothing) (*body[[]v1.Certificate], error) {
+			return list(users.Certificates()), nil
+		})
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/certificates", "set-certificate", "Add or renew a TLS certificate for browsers, on all nodes of the cluster")),
+		func(ctx context.Context, in *struct{ Body v1.NewCertificate }) (*body[v1.AccessChange], error) {
+			name, done, err := users.SetCertificate(ctx, in.Body.PEM)
+			noteAudit(ctx, name, "")
+			return bodyOf(done, err)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/certificates/{name}", "delete-certificate", "Remove a TLS certificate for browsers"),
+		func(ctx context.Context, in *struct {
+			Name string `path:"name" maxLength:"255"`
+		}) (*body[v1.AccessChange], error) {
+			return bodyOf(users.RemoveCertificate(ctx, in.Name))
+		})
+}
+
+// ownCertificates are those that an administrator has installed.
+type ownCertificates struct {
+	present func() *keys.Node
+
+	mu     sync.Mutex
+	of     []keys.Certificate // what loaded was made of
+	loaded []tls.Certificate
+}
+
+// find gives a valid certificate for the host that a client asks for, or nil. ringoctl and other nodes
+// trust only the installation's authority. They ask for the node's name or for none, and unlike
+// browsers they name no application protocol.
+func (o *ownCertificates) find(h *tls.ClientHelloInfo) *tls.Certificate {
+	k := o.present()
+	if len(k.Certificates) == 0 || len(h.SupportedProtos) == 0 && (h.ServerName == "" || h.ServerName == k.Name) {
+		return nil
+	}
+	address, _, _ := net.SplitHostPort(h.Conn.LocalAddr().String())
+	all := o.load(k.Certificates)
+	for i := range all {
+		if leaf := all[i].Leaf; leaf.VerifyHostname(cmp.Or(h.ServerName, address)) == nil && time.Now().Before(leaf.NotAfter) {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+func (o *ownCertificates) load(all []keys.Certificate) []tls.Certificate {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !slices.Equal(all, o.of) {
+		o.of, o.loaded = all, nil
+		for _, c := range all {
+			if pair, err := c.Load(); err == nil { // a removed one has no content
+				o.loaded = append(o.loaded, pair)
+			}
+		}
+	}
+	return o.loaded
+}

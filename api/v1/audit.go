@@ -1,0 +1,74 @@
+package v1
+
+import (
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Results of an AuditEntry.
+const (
+	AuditDone     = "done"
+	AuditStarted  = "started" // a task, whose end has an entry of its own; or a stream
+	AuditRefused  = "refused" // for lack of a login or of rights
+	AuditFailed   = "failed"
+	AuditCanceled = "canceled"
+)
+
+// AuditTask is the action of an entry that tells of the end of a task.
+const AuditTask = "task"
+
+// AuditEntry records who did what.
+type AuditEntry struct {
+	Seq     uint64    `json:"seq" doc:"counts the entries of its node"`
+	Time    time.Time `json:"time"`
+	Node    string    `json:"node,omitempty"`
+	User    string    `json:"user,omitempty" doc:"nothing: nobody has authenticated"`
+	By      string    `json:"by,omitempty" enum:"session,token,certificate,console,key-folder,node" doc:"node: another node has asked, as a step of the user's request"`
+	Token   string    `json:"token,omitempty" doc:"the token's name, or its ID"`
+	From    string    `json:"from,omitempty" doc:"the client's address"`
+	Via     string    `json:"via,omitempty" doc:"the node that has forwarded the request"`
+	Action  string    `json:"action" doc:"the operation's ID in this description, a command of the console, or task"`
+	Object  string    `json:"object,omitempty"`
+	Detail  string    `json:"detail,omitempty" doc:"arguments, or the result of a task"`
+	Result  string    `json:"result" enum:"done,started,refused,failed,canceled"`
+	Error   string    `json:"error,omitempty"`
+	Task    string    `json:"task,omitempty" doc:"the ID of the task that has started or ended"`
+	Seconds float64   `json:"seconds,omitempty" doc:"how long the task took"`
+	Omitted int       `json:"omitted,omitempty" doc:"how many entries before it were left out, because they came too fast"`
+}
+
+// Audit is the answer of GET /v1/audit.
+type Audit struct {
+	Entries  []AuditEntry `json:"entries" doc:"the newest first"`
+	Warnings []string     `json:"warnings,omitempty" doc:"the nodes whose entries are missing, or are not stored"`
+}
+
+// AuditQuery chooses entries; it is the query of GET /v1/audit.
+type AuditQuery struct {
+	User   string    `query:"user" maxLength:"63"`
+	Action string    `query:"action" maxLength:"63"`
+	Object string    `query:"object" maxLength:"255" doc:"a part of the object's name"`
+	Since  time.Time `query:"since"`
+	Before time.Time `query:"before"`
+	Limit  int       `query:"limit" minimum:"0" maximum:"10000" doc:"how many of the newest; nothing: 200"`
+	Local  bool      `query:"local" doc:"leave out the other nodes of the cluster"`
+}
+
+// Encode gives the query of a URL.
+func (q AuditQuery) Encode() string {
+	v := url.Values{}
+	for key, text := range map[string]string{"user": q.User, "action": q.Action, "object": q.Object} {
+		if text != "" {
+			v.Set(key, text)
+		}
+	}
+	for key, t := range map[string]time.Time{"since": q.Since, "before": q.Before} {
+		if !t.IsZero() {
+			v.Set(key, t.Format(time.RFC3339Nano))
+		}
+	}
+	v.Set("limit", strconv.Itoa(q.Limit))
+	v.Set("local", strconv.FormatBool(q.Local))
+	return v.Encode()
+}

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+// tokenCommands: "token" alone is "token create" without a name.
+func (r *remote) tokenCommands() *cobra.Command {
+	all := r.createTokenCommand("token", "make, list and revoke tokens for programs, which send them as Authorization: Bearer TOKEN", 0)
+	all.AddCommand(
+		r.createTokenCommand("create NAME", "make a token, and show it once", 1),
+		listOf(r, (*client.Client).Access, client.Access.Tokens, "list your valid tokens; for an administrator, those of all users",
+			[]any{"ID", "NAME", "USER", "ROLE", "CREATED", "EXPIRES"}, func(t *v1.ListedToken) []any {
+				return []any{t.ID, t.Name, t.User, t.Role, t.Created.Local().Format(time.DateTime), t.Expires.Local().Format(time.DateOnly)}
+			}),
+		&cobra.Command{Use: "revoke NAME|USER/NAME|ID", Short: "end a token on all nodes of the cluster", Args: exactly(1), RunE: r.on(revokeToken)},
+	)
+	return all
+}
+
+func (r *remote) createTokenCommand(use, about string, names int) *cobra.Command {
+	var n v1.NewToken
+	c := &cobra.Command{Use: use, Short: about, Args: exactly(names)}
+	roleFlag(c, &n.Role, v1.RoleView)
+	c.Flags().IntVar(&n.Days, "days", 90, "how long it is good")
+	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		n.Name = cmp.Or(args...)
+		t, err := c.Node().NewToken(cmd.Context(), n)
+		if err != nil {
+			return err
+		}
+		if r.output != "table" {
+			return r.show(cmd, t, nil)
+		}
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), printable(t.Token))
+		return err
+	})
+	return c
+}
+
+func revokeToken(cmd *cobra.Command, c *client.Client, args []string) error {
+	all, err := c.Access().Tokens(cmd.Context())
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(t v1.ListedToken) bool {
+		return args[0] != t.ID && (t.Name == "" || args[0] != t.Name && args[0] != t.User+"/"+t.Name)
+	})
+	switch {
+	case len(all) == 0:
+		return &v1.Error{Status: http.StatusNotFound, Found: "there is no valid token " + printable(args[0]), Do: "ringoctl token list shows them"}
+	case len(all) > 1:
+		return errors.New("several tokens have this name; give USER/NAME or the ID, as ringoctl token list shows them")
+	}
+	done, err := c.Access().RevokeToken(cmd.Context(), all[0].ID)
+	warn(cmd, done.Warnings)
+	return err
+}

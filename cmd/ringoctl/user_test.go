@@ -1,0 +1,62 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/server/servertest"
+)
+
+func TestUserCommandsActAtOnce(t *testing.T) {
+	i := servertest.Install(t)
+	a, b := i.AddMember("a"), i.AddMember("b") // not in one cluster
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	ok(t, "context", "set", "b", b.Address)
+	ok(t, "context", "set", "a", a.Address)
+	onA, onB := "--node=a="+a.Address, "--node=b="+b.Address
+
+	otto := "--config=" + filepath.Join(t.TempDir(), "otto")
+	require.Contains(t, ok(t, "user", "add", "otto", "--role", "administer"), "password")
+	ok(t, "user", "export", "otto", strings.TrimPrefix(otto, "--config="))
+	ok(t, "vm", "list", otto, onB)
+
+	// Without the key folder, a change goes to one node and its cluster. The folder carries it on.
+	ok(t, "user", "add", "tim", "--role", "operate", "--tag", "shop", otto, onA)
+	require.Equal(t, exitUsage, first(call("user", "add", "tom", "--tag", "", otto, onA)))
+	require.NotContains(t, ok(t, "user", "list", otto, onB), "tim")
+	ok(t, "user", "sync")
+	require.Regexp(t, `tim +operate +shop`, ok(t, "user", "list", otto, onB))
+
+	ok(t, "context", "set", "down", "127.0.0.1:1")
+	code, _, warnings := call("user", "remove", "otto")
+	require.Equal(t, exitOK, code)
+	require.Contains(t, warnings, "node down does not answer")
+	require.Equal(t, exitFailed, first(call("user", "sync")))
+	for _, node := range []string{onA, onB} {
+		require.Equal(t, exitForbidden, first(call("vm", "list", otto, node)))
+	}
+	require.Regexp(t, `ann +key-folder +127.0.0.1 +delete-user +otto +done`, ok(t, "audit", "--since", "1h", "--object", "otto", onA))
+
+	// The key folder is not locked out by the removal of its own user.
+	ok(t, "user", "remove", "ann")
+	require.Equal(t, exitForbidden, first(call("vm", "list", onA)))
+	ok(t, "user", "add", "ann", "--role", "administer")
+	ok(t, "vm", "list", onA)
+}
+
+func TestTokenCommands(t *testing.T) {
+	at(t, servertest.New(t), "ann")
+	token := strings.TrimSpace(ok(t, "token", "create", "grafana", "--days", "7"))
+	require.Regexp(t, `grafana +ann +view`, ok(t, "token", "list"))
+	require.Equal(t, exitAbsent, first(call("token", "revoke", "oli/grafana")))
+	require.Equal(t, exitUsage, first(call("token", "revok")))
+	ok(t, "token", "revoke", "grafana")
+	t.Setenv("RINGO_TOKEN", token)
+	code, _, errOut := call("vm", "list")
+	require.Equal(t, exitForbidden, code)
+	require.Contains(t, errOut, "revoked")
+}

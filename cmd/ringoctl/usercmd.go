@@ -1,0 +1,227 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/keys"
+	"ringo/api/v1"
+)
+
+// accounts is where the user commands act: in the key folder, from where changes go to all nodes that
+// this PC knows; or, on a PC without it, on one node and its cluster.
+type accounts interface {
+	Users(ctx context.Context) ([]v1.User, error)
+	AddUser(ctx context.Context, u v1.NewUser) (v1.AccessChange, error)
+	ChangeUser(ctx context.Context, name string, c v1.UserChange) (v1.AccessChange, error)
+	RemoveUser(ctx context.Context, name string) (v1.AccessChange, error)
+}
+
+// folderAccounts are the accounts of the key folder.
+type folderAccounts struct{ *keys.Folder }
+
+func (f folderAccounts) Users(context.Context) (all []v1.User, _ error) {
+	for _, u := range f.Folder.Users() {
+		all = append(all, u.Describe())
+	}
+	return all, nil
+}
+
+func (f folderAccounts) AddUser(_ context.Context, u v1.NewUser) (done v1.AccessChange, err error) {
+	done.Password, err = f.Folder.AddUser(u.Name, u.Role, u.Tags.List()...)
+	return done, err
+}
+
+func (f folderAccounts) ChangeUser(_ context.Context, name string, c v1.UserChange) (done v1.AccessChange, err error) {
+	err = f.Folder.ChangeUser(name, func(u *keys.User) { done.Password = u.Apply(c) })
+	return done, err
+}
+
+func (f folderAccounts) RemoveUser(_ context.Context, name string) (v1.AccessChange, error) {
+	return v1.AccessChange{}, f.Folder.RemoveUser(name)
+}
+
+// withAccounts makes the function of a user command.
+func (r *remote) withAccounts(f func(*cobra.Command, accounts, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		_, err := r.synced(cmd, func(open *keys.Folder) error { return f(cmd, folderAccounts{open}, args) })
+		if errors.Is(err, keys.ErrNone) {
+			return r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+				return f(cmd, c.Access(), args)
+			})(cmd, args)
+		}
+		return err
+	}
+}
+
+// synced runs a function on the key folder, between two exchanges with the nodes. It prints warnings,
+// and tells whether there were any.
+func (r *remote) synced(cmd *cobra.Command, f func(*keys.Folder) error) (warned bool, err error) {
+	dir, err := configFolder(r.folder)
+	if err != nil {
+		return false, err
+	}
+	open, err := keys.Open(dir)
+	if err != nil {
+		return false, err
+	}
+	s, err := r.newUserSync(open)
+	if err != nil {
+		return false, err
+	}
+	defer s.close()
+	if err := s.pull(cmd.Context()); err != nil {
+		return false, err
+	}
+	if err = f(open); err == nil {
+		s.push(cmd.Context())
+	}
+	warn(cmd, s.warnings)
+	return len(s.warnings) > 0, err
+}
+
+func warn(cmd *cobra.Command, warnings []string) {
+	for _, w := range warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: "+printable(w))
+	}
+}
+
+// report prints the outcome of a change of a user.
+func report(cmd *cobra.Command, user string, done v1.AccessChange, err error) error {
+	if err != nil {
+		return err
+	}
+	if done.Password != "" {
+		fmt.Fprintf(cmd.OutOrStdout(), "user      %s\npassword  %s\n", user, printable(done.Password))
+		fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now.")
+	}
+	warn(cmd, done.Warnings)
+	return nil
+}
+
+// roleFlag adds --role to a command.
+func roleFlag(c *cobra.Command, role *string, usual string) {
+	c.Flags().StringVar(role, "role", usual, strings.Join(keys.Roles(), ", ")+": each may do what the ones before it may")
+	_ = c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(keys.Roles(), cobra.ShellCompDirectiveNoFileComp))
+}
+
+const tagHelp = "limit the role view or operate to the VMs with this tag; may be repeated"
+
+func (r *remote) userCommands() *cobra.Command {
+	all := group("user", "add, change and remove users, at once on all nodes", r.addUserCommand(), r.listUsersCommand(), r.setUserCommand(),
+		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's sessions and tokens", Args: exactly(1), RunE: r.withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+			done, err := a.ChangeUser(cmd.Context(), args[0], v1.UserChange{NewPassword: true})
+			return report(cmd, args[0], done, err)
+		})},
+		&cobra.Command{Use: "remove USER", Short: "remove a user, whose sessions, consoles, tokens and certificates end", Args: exactly(1), RunE: r.withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+			done, err := a.RemoveUser(cmd.Context(), args[0])
+			return report(cmd, args[0], done, err)
+		})},
+		&cobra.Command{Use: "export USER DIR", Short: "write what a user needs for ringoctl on another PC: a folder for its --config", Args: exactly(2), RunE: func(cmd *cobra.Command, args []string) error {
+			_, err := r.synced(cmd, func(f *keys.Folder) error {
+				if filepath.Clean(args[1]) == filepath.Clean(f.Path) {
+					return fmt.Errorf("%s is the folder of this PC's own keys; choose another", args[1])
+				}
+				return f.WriteUser(args[0], args[1])
+			})
+			return err
+		}},
+		&cobra.Command{Use: "sync", Short: "exchange changes of users between the key folder and all nodes that this PC knows", Args: exactly(0), RunE: func(cmd *cobra.Command, _ []string) error {
+			warned, err := r.synced(cmd, func(*keys.Folder) error { return nil })
+			if err == nil && warned {
+				err = errors.New("not all nodes have stored the users")
+			}
+			return err
+		}},
+	)
+	for _, c := range all.Commands() {
+		if strings.Contains(c.Use, " USER") && c.Name() != "add" {
+			c.ValidArgsFunction = r.complete(r.userNames)
+		}
+	}
+	return all
+}
+
+// userNames are those of the key folder.
+func (r *remote) userNames() (names []string, err error) {
+	dir, err := configFolder(r.folder)
+	if err != nil {
+		return nil, err
+	}
+	f, err := keys.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range f.Users() {
+		names = append(names, u.Name)
+	}
+	return names, nil
+}
+
+func (r *remote) addUserCommand() *cobra.Command {
+	var u v1.NewUser
+	var tags []string
+	c := &cobra.Command{Use: "add USER", Short: "add a user, and show the password", Args: exactly(1)}
+	roleFlag(c, &u.Role, v1.RoleView)
+	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
+	c.RunE = r.withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+		if err := checkTags(cmd, tags); err != nil {
+			return err
+		}
+		u.Name, u.Tags = args[0], v1.NamesOf(tags...)
+		done, err := a.AddUser(cmd.Context(), u)
+		return report(cmd, u.Name, done, err)
+	})
+	return c
+}
+
+// checkTags refuses an empty --tag, as from a variable that is not set: the user would get all VMs.
+func checkTags(cmd *cobra.Command, tags []string) error {
+	if cmd.Flags().Changed("tag") && (len(tags) == 0 || slices.Contains(tags, "")) {
+		return fmt.Errorf("%w: --tag is empty", errUsage)
+	}
+	return nil
+}
+
+func (r *remote) setUserCommand() *cobra.Command {
+	var change v1.UserChange
+	var tags []string
+	c := &cobra.Command{Use: "set USER", Short: "change a user's role, or turn the one-time codes off", Args: exactly(1)}
+	roleFlag(c, &change.Role, "")
+	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
+	c.Flags().BoolVar(&change.AllVMs, "all-vms", false, "remove that limit")
+	c.Flags().BoolVar(&change.ResetTOTP, "reset-totp", false, "let the user log in without a one-time code")
+	c.RunE = r.withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
+		if err := checkTags(cmd, tags); err != nil {
+			return err
+		}
+		if change.Tags = v1.NamesOf(tags...); change == (v1.UserChange{}) || change.Tags != "" && change.AllVMs {
+			return fmt.Errorf("%w: give --role, --reset-totp, or one of --tag and --all-vms", errUsage)
+		}
+		done, err := a.ChangeUser(cmd.Context(), args[0], change)
+		return report(cmd, args[0], done, err)
+	})
+	return c
+}
+
+func (r *remote) listUsersCommand() *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "list the users", Args: exactly(0), RunE: r.withAccounts(func(cmd *cobra.Command, a accounts, _ []string) error {
+		users, err := a.Users(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return r.show(cmd, users, func(row func(...any)) {
+			row("USER", "ROLE", "TAGS", "TOTP")
+			for _, u := range users {
+				row(u.Name, u.Role, u.Tags, yesNo(u.TOTP))
+			}
+		})
+	})}
+}

@@ -1,0 +1,105 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/node/audit"
+)
+
+// auditTimeout is how long another node may take to search its audit log.
+const auditTimeout = 5 * time.Second
+
+// Audit reads the audit logs of the cluster's nodes, which also have the tasks that have ended.
+type Audit struct{ *env }
+
+// List gives the newest entries of all nodes that a query chooses.
+func (a *Audit) List(ctx context.Context, u User, q v1.AuditQuery) v1.Audit {
+	q.Limit = cmp.Or(q.Limit, audit.DefaultLimit)
+	var others []string
+	if !q.Local {
+		others, q.Local = a.otherNodes(), true
+	}
+	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	all := a.own(q)
+	for _, name := range others {
+		asking.Go(func() {
+			x, err := a.peers.API(u, name).Audit(ctx, q)
+			if err != nil {
+				x.Warnings = []string{fmt.Sprintf("the entries of node %s are missing: %s", name, fault.Summary(err))}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			all.Warnings = append(all.Warnings, x.Warnings...)
+			all.Entries = append(all.Entries, x.Entries...)
+			slices.SortStableFunc(all.Entries, func(a, b v1.AuditEntry) int { return b.Time.Compare(a.Time) })
+			all.Entries = all.Entries[:min(len(all.Entries), q.Limit)]
+		})
+	}
+	asking.Wait()
+	slices.Sort(all.Warnings)
+	return all
+}
+
+func (a *Audit) own(q v1.AuditQuery) v1.Audit {
+	x := v1.Audit{Entries: append([]v1.AuditEntry{}, a.node.Audit.List(q)...)}
+	for i := range x.Entries {
+		x.Entries[i].Node = a.keys.Name
+	}
+	if err := a.node.Audit.Err(); err != nil {
+		x.Warnings = []string{fmt.Sprintf("node %s loses its entries when it restarts: %v", a.keys.Name, err)}
+	}
+	return x
+}
+
+// maxHistory is how many tasks of the past are listed.
+const maxHistory = 1000
+
+// Tasks lists the node's tasks with those that have ended long ago or before a restart, the newest first.
+func (a *Audit) Tasks() []v1.Task {
+	all := a.local.Tasks.List()
+	listed := map[string]bool{}
+	for _, t := range all {
+		listed[t.ID] = true
+	}
+	for _, e := range a.node.Audit.List(v1.AuditQuery{Action: v1.AuditTask, Limit: maxHistory}) {
+		if !listed[e.Task] {
+			all = append(all, taskOf(e))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b v1.Task) int { return b.Started.Compare(a.Started) })
+	return all
+}
+
+// taskEntry records the end of a task. Its states are results too.
+func taskEntry(t v1.Task) v1.AuditEntry {
+	e := v1.AuditEntry{
+		User: t.User, Action: v1.AuditTask, Object: t.What, Detail: t.Result, Result: t.State, Task: t.ID,
+		Seconds: t.Ended.Sub(t.Started).Round(time.Millisecond).Seconds(),
+	}
+	if t.Error != nil {
+		e.Error = t.Error.Found
+	}
+	return e
+}
+
+// taskOf is the reverse of taskEntry.
+func taskOf(e v1.AuditEntry) v1.Task {
+	t := v1.Task{
+		ID: e.Task, What: e.Object, User: e.User, State: e.Result, Result: e.Detail,
+		Started: e.Time.Add(-time.Duration(e.Seconds * float64(time.Second))), Ended: &e.Time,
+	}
+	if e.Result == v1.TaskFailed {
+		t.Error = &v1.Error{Status: fault.Internal, Asked: e.Object, Found: e.Error}
+	}
+	return t
+}

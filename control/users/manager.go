@@ -1,0 +1,188 @@
+package users
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/internal/oplock"
+)
+
+// Manager has the operations on users, tokens and certificates. Any goroutine may use it.
+type Manager struct {
+	*Registry
+	*Replicator
+	mu oplock.Mutex // one change at a time, with its checks
+}
+
+var errFull = fault.New(fault.NoSpace, "the node has no room for more users, tokens and certificates", "revoke tokens that are not needed, or give node.state a larger device")
+
+// edit applies the change that a function makes of the present directory.
+func (m *Manager) edit(ctx context.Context, f func(*keys.Node) (keys.Directory, error)) (v1.AccessChange, error) {
+	m.mu.Lock()
+	change, err := f(m.Keys())
+	news := err == nil && m.merge(change)
+	m.mu.Unlock()
+	if !news {
+		return v1.AccessChange{}, err
+	}
+	return v1.AccessChange{Warnings: m.publish(ctx)}, nil
+}
+
+// Import merges the changes of the key folder. It tells the audit log what was new.
+func (m *Manager) Import(ctx context.Context, d keys.Directory) (x keys.Exchange, news []v1.AuditEntry) {
+	done, _ := m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
+		news = differences(k.Directory, k.Merge(d))
+		return d, nil
+	})
+	return keys.Exchange{Changes: m.Changes(), Warnings: done.Warnings}, news
+}
+
+// differences has the actions of the API that would have done the same to the users.
+func differences(before, after keys.Directory) (all []v1.AuditEntry) {
+	note := func(action, user, detail string) {
+		all = append(all, v1.AuditEntry{Action: action, Object: user, Detail: detail, Result: v1.AuditDone})
+	}
+	for _, u := range before.Active() {
+		if now := after.User(u.Name); now == nil || now.ID != u.ID {
+			note("delete-user", u.Name, "")
+		}
+	}
+	for _, u := range after.Active() {
+		rights := "role=" + u.Role
+		if len(u.Tags) > 0 {
+			rights += " tags=" + strings.Join(u.Tags, ",")
+		}
+		old := before.User(u.Name)
+		if old == nil || old.ID != u.ID {
+			note("create-user", u.Name, rights)
+			continue
+		}
+		if old.Role != u.Role || !slices.Equal(old.Tags, u.Tags) {
+			note("change-user", u.Name, rights)
+		}
+		if old.Password != u.Password {
+			note("change-user", u.Name, "new-password=true")
+		}
+		if old.TOTP != u.TOTP {
+			note("change-user", u.Name, "totp="+strconv.FormatBool(u.TOTP != ""))
+		}
+	}
+	return all
+}
+
+// List gives the users by name.
+func (m *Manager) List() (all []v1.User) {
+	for _, u := range m.Keys().Active() {
+		all = append(all, u.Describe())
+	}
+	return all
+}
+
+// Add adds a user with a generated password.
+func (m *Manager) Add(ctx context.Context, n v1.NewUser) (v1.AccessChange, error) {
+	password, hash := keys.NewPassword()
+	done, err := m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
+		u, err := keys.NewUser(n.Name, n.Role, n.Tags.List(), hash)
+		change := keys.Directory{Users: []keys.User{u}}
+		switch {
+		case err != nil:
+			return change, fault.New(fault.Invalid, err.Error(), "")
+		case k.User(n.Name) != nil:
+			return change, fault.New(fault.Conflict, "there is a user "+n.Name+" already", "choose another name")
+		case !m.fits(change):
+			return change, errFull
+		}
+		return change, nil
+	})
+	done.Password = password
+	return done, err
+}
+
+// Change changes a user as an administrator asks.
+func (m *Manager) Change(ctx context.Context, name string, c v1.UserChange) (v1.AccessChange, error) {
+	password := ""
+	done, err := m.Update(ctx, name, func(u *keys.User) { password = u.Apply(c) })
+	done.Password = password
+	return done, err
+}
+
+// Update has a function change a user by the methods of keys.User.
+func (m *Manager) Update(ctx context.Context, name string, f func(*keys.User)) (v1.AccessChange, error) {
+	return m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
+		old := k.User(name)
+		if old == nil {
+			return keys.Directory{}, noUser(name)
+		}
+		u := *old
+		f(&u)
+		if err := u.Check(); err != nil {
+			return keys.Directory{}, fault.New(fault.Invalid, err.Error(), "")
+		}
+		change := keys.Directory{Users: []keys.User{u}}
+		return change, keepsAdministrator(k, change)
+	})
+}
+
+// Remove removes a user, whose sessions, tokens, certificates and open streams end.
+func (m *Manager) Remove(ctx context.Context, name string) (v1.AccessChange, error) {
+	return m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
+		if k.User(name) == nil {
+			return keys.Directory{}, noUser(name)
+		}
+		change := k.Removal(name)
+		return change, keepsAdministrator(k, change)
+	})
+}
+
+func noUser(name string) error {
+	return fault.New(fault.NotFound, "there is no user "+name, "ringoctl user list shows them")
+}
+
+func keepsAdministrator(k *keys.Node, change keys.Directory) error {
+	if before := k.Administrators(); len(before) > 0 && len(k.Merge(change).Administrators()) == 0 {
+		return fault.New(fault.Conflict, before[0]+" is the only administrator", "give another user the role administer first")
+	}
+	return nil
+}
+
+// Certificates lists the certificates for browsers.
+func (m *Manager) Certificates() (all []v1.Certificate) {
+	for _, c := range m.Keys().Certificates {
+		if pair, err := c.Load(); err == nil {
+			all = append(all, v1.Certificate{Name: c.Name, Hosts: keys.HostsOf(&pair), Issuer: pair.Leaf.Issuer.String(), Expires: pair.Leaf.NotAfter})
+		}
+	}
+	return all
+}
+
+// SetCertificate adds a certificate, or renews the one whose first host is the same. It gives its name.
+func (m *Manager) SetCertificate(ctx context.Context, pem string) (name string, done v1.AccessChange, err error) {
+	done, err = m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
+		change, err := k.WithCertificate(pem, time.Now())
+		switch {
+		case err != nil:
+			return change, fault.New(fault.Invalid, err.Error(), "")
+		case !m.fits(change):
+			return change, errFull
+		}
+		name = change.Certificates[0].Name
+		return change, nil
+	})
+	return name, done, err
+}
+
+// RemoveCertificate lets browsers get the installation's certificate again.
+func (m *Manager) RemoveCertificate(ctx context.Context, name string) (v1.AccessChange, error) {
+	return m.edit(ctx, func(k *keys.Node) (keys.Directory, error) {
+		if !slices.ContainsFunc(k.Certificates, func(c keys.Certificate) bool { return c.Name == name && c.PEM != "" }) {
+			return keys.Directory{}, fault.New(fault.NotFound, "there is no certificate "+name, "ringoctl certificate list shows them")
+		}
+		return k.WithoutCertificate(name), nil
+	})
+}

@@ -1,0 +1,111 @@
+package users
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/control/event"
+	"ringo/internal/oplock"
+	"ringo/internal/wait"
+	"ringo/node/log"
+	"ringo/node/store"
+)
+
+const (
+	// maxBytes bounds the changes, in JSON. Only removals and revocations go beyond it.
+	maxBytes = 512 << 10
+	// storeTimeout is how long a change waits for the disk.
+	storeTimeout = 5 * time.Second
+)
+
+// Registry has the directory that is in effect. Any goroutine may use it.
+type Registry struct {
+	base    *keys.Node
+	store   *store.Store
+	events  *event.Feed
+	current atomic.Pointer[state]
+	changed wait.Signal
+
+	merging sync.Mutex   // held while current is replaced
+	storing oplock.Mutex // held while it is written
+}
+
+// state is one version of the directory.
+type state struct {
+	keys    *keys.Node     // the bundle's with the changes
+	changes keys.Directory // since the bundle
+	version uint64
+}
+
+// Open applies the stored changes to the keys of the bundle.
+func Open(base *keys.Node, s *store.Store, events *event.Feed, l *log.Source) *Registry {
+	changes, err := s.Access(base)
+	if err != nil {
+		l.Logf(log.LevelError, "only the users of the bundle are known: %v", err)
+	}
+	r := &Registry{base: base, store: s, events: events}
+	r.current.Store(&state{keys: base.With(changes), changes: changes, version: 1})
+	return r
+}
+
+// Keys are the node's keys with the present users. They are not changed in place.
+func (r *Registry) Keys() *keys.Node { return r.current.Load().keys }
+
+// Changes are the differences from the bundles.
+func (r *Registry) Changes() keys.Directory { return r.current.Load().changes }
+
+// Watch fires after a change.
+func (r *Registry) Watch() *wait.Watch { return r.changed.Watch() }
+
+// merge puts changes into effect, and tells whether any was new.
+func (r *Registry) merge(d keys.Directory) bool {
+	r.merging.Lock()
+	defer r.merging.Unlock()
+	old, now := r.current.Load(), time.Now()
+	changes := old.changes.Merge(d).Pruned(now)
+	if reflect.DeepEqual(changes, old.changes.Pruned(now)) {
+		return false
+	}
+	r.current.Store(&state{keys: r.base.With(changes), changes: changes, version: old.version + 1})
+	r.changed.Notify()
+	r.events.Changed("users")
+	return true
+}
+
+// save stores the changes. The result is a warning if they will not outlast a restart.
+func (r *Registry) save() (warning string) {
+	done := make(chan error, 1)
+	go func() {
+		r.storing.Lock()
+		defer r.storing.Unlock()
+		done <- r.store.SetAccess(r.base, r.Changes())
+	}()
+	timeout := time.NewTimer(storeTimeout)
+	defer timeout.Stop()
+	why := "node.state does not answer"
+	select {
+	case <-timeout.C:
+	case err := <-done:
+		switch {
+		case err != nil:
+			why = err.Error()
+		case r.store.Device() == "":
+			why = "it has no node.state"
+		default:
+			return ""
+		}
+	}
+	return fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %s", r.base.Name, why)
+}
+
+// fits tells whether more entries can be added. They get at most a quarter of the store, so that the
+// settings can always be changed.
+func (r *Registry) fits(d keys.Directory) bool {
+	text, err := json.Marshal(r.Changes().Merge(d).Pruned(time.Now()))
+	return err == nil && uint64(len(text)) <= min(maxBytes, r.store.Capacity()/4)
+}

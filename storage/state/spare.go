@@ -1,0 +1,43 @@
+package state
+
+import (
+	"errors"
+
+	"ringo/storage/block"
+)
+
+// ErrSpareTaken says that a text has grown into the spare area.
+var ErrSpareTaken = errors.New("the settings take the room")
+
+const maxSpare = 4 << 20
+
+// SpareSize is the size of the spare area, a multiple of 4 KiB. That is the end of the second slot,
+// which only a text of more than three quarters of Capacity needs. The text comes first: it overwrites
+// the area without notice.
+func (s *Store) SpareSize() uint64 { return min(slotSize(s.disk)/4, maxSpare) &^ (unit - 1) }
+
+func (s *Store) spareStart() uint64 { return 2*slotSize(s.disk) - s.SpareSize() }
+
+// ReadSpare reads from the spare area.
+func (s *Store) ReadSpare(p []byte, offset uint64) error {
+	if offset+uint64(len(p)) > s.SpareSize() {
+		return block.ErrRange
+	}
+	return block.ReadAt(s.disk, p, s.spareStart()+offset)
+}
+
+// WriteSpare writes to the spare area, and waits for stable storage.
+func (s *Store) WriteSpare(p []byte, offset uint64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case offset+uint64(len(p)) > s.SpareSize():
+		return block.ErrRange
+	case s.second > s.spareStart()-slotSize(s.disk)-unit:
+		return ErrSpareTaken
+	}
+	if err := block.WriteAt(s.disk, p, s.spareStart()+offset); err != nil {
+		return err
+	}
+	return block.Sync(s.disk)
+}
