@@ -131,11 +131,17 @@ func (c *vcpuMem) pullInterrupts() (toGo bool) {
 		return false
 	}
 	a := &c.area
+	ext := a.ExtINT.Load() != 0 && apic.ExtINT(a)
 	vector, ok := uint8(0), false
 	if a.PendingIRQ.Load() != 0 {
+		if !ext && c.window == 0 && c.open() {
+			if vector, ok = apic.TakeSole(a); ok {
+				c.pull(vector)
+				return false
+			}
+		}
 		vector, ok = apic.Pending(a)
 	}
-	ext := a.ExtINT.Load() != 0 && apic.ExtINT(a)
 	if !ok && !ext && c.window == 0 {
 		c.closeWindow()
 		return false
@@ -149,17 +155,23 @@ func (c *vcpuMem) pullInterrupts() (toGo bool) {
 		return true
 	}
 	apic.Accept(a, vector)
+	c.pull(vector)
+	return false
+}
+
+// pull makes an interrupt that the APIC has put in service the event of the next entry.
+func (c *vcpuMem) pull(vector uint8) {
+	a := &c.area
 	c.pulled = offerAPIC
 	c.pvEOI.wanted = uint8(a.PVEOI & x86.KVMPVEOIEnable)
 	c.event = uint64(vector) | EventTypeINTR | EventV
 	if a.PendingIRQ.Load() != 0 {
 		if next, more := apic.Pending(a); more {
 			c.openWindow(next, false)
-			return false
+			return
 		}
 	}
 	c.closeWindow()
-	return false
 }
 
 // takeNMI queues a waiting NMI, or arranges for an exit when it can go in.

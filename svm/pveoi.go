@@ -24,6 +24,7 @@ type pvEOI struct {
 
 	wanted  uint8 // an interrupt of the APIC may be in service
 	offered uint8 // the flag was set for this entry
+	vector  uint8 // whose end it stands for
 	stale   uint8 // Go shall look the flag up
 }
 
@@ -31,14 +32,14 @@ type pvEOI struct {
 // behind useASID, which takes the generation over.
 func (c *vcpuMem) offerEOI() {
 	p, a := &c.pvEOI, &c.area
-	switch inService, silent := apic.NextEOI(a); {
-	case !inService || a.PVEOI&x86.KVMPVEOIEnable == 0:
+	switch vector, silent := apic.NextEOI(a); {
+	case vector < 0 || a.PVEOI&x86.KVMPVEOIEnable == 0:
 		p.wanted = 0
 	case !silent:
 	case p.flag == 0 || p.msr != a.PVEOI || p.generation != c.ack.Load():
 		p.wanted, p.stale, c.busy = 0, 1, 1 // one try for each interrupt
 	default:
-		*byteAt(p.flag), p.offered = 1, 1
+		*byteAt(p.flag), p.offered, p.vector = 1, 1, uint8(vector)
 	}
 }
 
@@ -53,7 +54,7 @@ func (c *vcpuMem) settleEOI() {
 		return
 	}
 	// The interrupt was edge-triggered when the flag was set, so the I/O APIC waits for nothing.
-	apic.EOI(&c.area)
+	apic.End(&c.area, p.vector)
 	p.wanted = 0
 }
 

@@ -313,10 +313,10 @@ func (v *VCPU) Window(on bool) {
 // Kick makes the vCPU leave the guest or a halt and look at its Area.
 func (v *VCPU) Kick() {
 	v.lock.RLock()
-	defer v.lock.RUnlock()
 	if v.c != nil {
 		kickGuest(&v.c.guest)
 	}
+	v.lock.RUnlock()
 }
 
 // Behind implements group.Member. A vCPU that has left has no memory to ask.

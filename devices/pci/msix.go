@@ -93,10 +93,10 @@ func (f *Function) Signal(n int) {
 		return
 	}
 	x.mu.Lock()
-	defer x.mu.Unlock()
 	v := &x.vectors[n]
 	v.pending = true
 	x.deliver(v)
+	x.mu.Unlock()
 }
 
 // deliver sends a vector's message if it is pending and nothing masks it. mu is

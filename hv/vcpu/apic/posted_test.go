@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"ringo/hv/vcpu"
 	"ringo/hv/vcpu/apic"
@@ -108,4 +109,37 @@ func TestPostBesideOwner(t *testing.T) {
 	apic.Suppress(a)
 	_, ok := apic.Pending(a)
 	require.False(t, ok)
+}
+
+// TestTakeSole: with or without the short cut, an APIC takes the same interrupts in the same order.
+func TestTakeSole(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var short, long vcpu.Area
+		take := func(a *vcpu.Area) (uint8, bool) {
+			v, ok := apic.Pending(a)
+			if ok {
+				apic.Accept(a, v)
+			}
+			return v, ok
+		}
+		for range 40 {
+			v := rapid.SampledFrom([]uint8{0x20, 0x21, 0x3F, 0x41, 0xEC, 0xFF}).Draw(t, "vector")
+			switch rapid.IntRange(0, 5).Draw(t, "step") {
+			case 0, 1:
+				apic.SetIRR(&short, v, false)
+				apic.SetIRR(&long, v, false)
+			case 2:
+				apic.EOI(&short)
+				apic.EOI(&long)
+			default:
+				got, ok := apic.TakeSole(&short)
+				if !ok {
+					got, ok = take(&short)
+				}
+				want, due := take(&long)
+				require.True(t, ok == due && (!ok || got == want), "took %#x, %v; want %#x, %v", got, ok, want, due)
+				require.True(t, short.APIC == long.APIC)
+			}
+		}
+	})
 }

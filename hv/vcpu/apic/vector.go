@@ -148,6 +148,26 @@ func Accept(a *vcpu.Area, vector uint8) {
 	*a.APIC.Reg(vcpu.APICPPR) = uint32(vector) & 0xF0
 }
 
+// TakeSole is Pending and Accept for the usual case, without the way through IRR: one interrupt
+// was posted, no other is pending, and its class is above PPR's. If it says false, Pending decides.
+func TakeSole(a *vcpu.Area) (vector uint8, ok bool) {
+	marks := a.PendingIRQ.Load()
+	if marks&inPosted == 0 || marks&(marks-1) != 0 || !a.PendingIRQ.CompareAndSwap(marks, 0) {
+		return 0, false
+	}
+	word := uint32(bits.TrailingZeros32(marks)-postedShift) & lastWord
+	posted := a.Posted[word].Swap(0)
+	v := word<<5 + uint32(bits.TrailingZeros32(posted))
+	if posted == 0 || posted&(posted-1) != 0 || v>>4 <= *a.APIC.Reg(vcpu.APICPPR)>>4 {
+		*a.APIC.Reg(vcpu.APICIRR + word) |= posted
+		a.PendingIRQ.Or(inIRR)
+		return 0, false
+	}
+	*a.APIC.Reg(vcpu.APICISR + word) |= posted
+	*a.APIC.Reg(vcpu.APICPPR) = v & 0xF0
+	return uint8(v), true
+}
+
 // Return undoes Accept for a vCPU that has not taken the interrupt after all.
 // Nothing was accepted in between.
 func Return(a *vcpu.Area, vector uint8) {
@@ -166,9 +186,7 @@ func EOI(a *vcpu.Area) Action {
 		return 0
 	}
 	vector := uint8(v)
-	isr, bit := wordOf(a, vcpu.APICISR, vector)
-	*isr &^= bit
-	updatePPR(a, v>>5)
+	End(a, vector)
 	act := Action(0)
 	if a.PendingIRQ.Load() != 0 {
 		act = ActionLook
@@ -179,16 +197,20 @@ func EOI(a *vcpu.Area) Action {
 	return act
 }
 
-// NextEOI tells whether an interrupt is in service, and whether its EOI can go unnoticed for a
-// while: it is edge-triggered, and no other interrupt waits for it.
-func NextEOI(a *vcpu.Area) (inService, silent bool) {
+// End takes the highest interrupt in service, which the caller knows, out of ISR.
+func End(a *vcpu.Area, vector uint8) {
+	isr, bit := wordOf(a, vcpu.APICISR, vector)
+	*isr &^= bit
+	updatePPR(a, int32(vector>>5))
+}
+
+// NextEOI gives the highest interrupt in service, or -1, and tells whether its EOI can go unnoticed
+// for a while: it is edge-triggered, and no other interrupt waits for it.
+func NextEOI(a *vcpu.Area) (vector int32, silent bool) {
 	// No interrupt in service is above the class of PPR.
 	v := highest(a, vcpu.APICISR, int32(*a.APIC.Reg(vcpu.APICPPR)>>5&lastWord))
-	if v < 0 {
-		return false, false
-	}
 	tmr, bit := wordOf(a, vcpu.APICTMR, uint8(v))
-	return true, a.PendingIRQ.Load() == 0 && atomic.LoadUint32(tmr)&bit == 0
+	return v, a.PendingIRQ.Load() == 0 && atomic.LoadUint32(tmr)&bit == 0
 }
 
 // SetTPR sets the task priority, as a write of CR8 (shifted left by 4) or of
