@@ -166,7 +166,7 @@ func bareDiskRun(d disk, depth, reads int) qemutests.Case {
 	return qemutests.Case{
 		Name: fmt.Sprintf("bench-%s-%d-bare", d.name, depth), About: "ticks of reads without Ringo", Memory: "256M", Timeout: 3 * time.Minute,
 		Kernel: kernelFile, Initrd: guestInitrd, Append: diskCmdline(depth, reads) + " ringo.disk=nvme0n1", Args: d.args,
-		Script: qemutests.Expect(fmt.Sprintf(`bench disk-busy-%d \d+`, depth)),
+		Script: qemutests.Expect(fmt.Sprintf(`bench disk-busy-%d \d+\s`, depth)),
 		Exit:   qemutests.Killed,
 	}
 }

@@ -23,7 +23,7 @@ func (l *lab) ownStack(ctx context.Context) []Row {
 	}), l.ownTCP(ctx, qemutests.Case{
 		Name: "bench-stack-bare", About: "throughput of the same TCP/IP on Linux", Timeout: 3 * time.Minute, Memory: "512M",
 		Kernel: kernelFile, Initrd: stackInitrd, Append: guestCmdline,
-		Script: qemutests.Expect(`bench own-tcp-mib \d+`), Exit: qemutests.Killed,
+		Script: qemutests.Expect(`bench own-tcp-mib \d+\s`), Exit: qemutests.Killed,
 	}))
 }
 
