@@ -50,6 +50,7 @@ type Control struct {
 	Updater     *Updater
 	Users       *users.Manager
 	Audit       *Audit
+	Exports     *Exports
 }
 
 // New puts the parts together. It starts no goroutine.
@@ -73,6 +74,8 @@ func New(c Config) *Control {
 	x.Updater = &Updater{env: e, overview: x.Overview, maintenance: x.Maintenance}
 	x.Host.updater, x.Maintenance.updater = x.Updater, x.Updater
 	e.node.OnClose(x.Updater.cancel)
+	x.Exports = &Exports{env: e}
+	e.node.OnClose(x.Exports.closeAll)
 	return x
 }
 

@@ -28,6 +28,9 @@ func definition(d *bundle.VM) v1.Definition {
 	if d.MemoryWeight != bundle.DefaultMemoryWeight {
 		x.MemoryWeight = d.MemoryWeight
 	}
+	if d.SnapshotEvery != 0 {
+		x.SnapshotEvery, x.SnapshotKeep = d.SnapshotEvery.String(), d.SnapshotKeep
+	}
 	if d.ClockOffset != 0 {
 		x.ClockOffset = d.ClockOffset.String()
 	}

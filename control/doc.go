@@ -19,5 +19,6 @@
 // control/users, control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/oplock, internal/wait,
 // memory/backing, memory/budget, network/switch, node, node/admission, node/audit, node/diskmove, node/errdefs,
 // node/health, node/log, node/migration, node/network, node/snapshot, node/store, node/vm,
-// storage/block, storage/catalog, storage/clusterpool, storage/medium.
+// storage/block, storage/catalog, storage/clusterpool, storage/medium,
+// machine/nvram, storage/pool.
 package control

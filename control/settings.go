@@ -189,8 +189,13 @@ func (s *Settings) ChangeVM(ctx context.Context, name string, text []byte, pre v
 }
 
 // DeleteVM deletes a stopped VM. Its volumes stay.
-func (s *Settings) DeleteVM(ctx context.Context, name string, pre version.Precondition) error {
+func (s *Settings) DeleteVM(ctx context.Context, name string, pre version.Precondition) (err error) {
 	defer s.local.lockVM(name)()
+	defer func() {
+		if err == nil {
+			s.node.Snapshots.DeleteBackups(name)
+		}
+	}()
 	known := s.haVM(name)
 	if x, err := s.vms.unassigned(name); err == nil && known != nil {
 		if err := pre.Check(x.Version); err != nil {

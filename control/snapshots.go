@@ -2,8 +2,10 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
+	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/control/task"
@@ -27,6 +29,18 @@ func (s *Snapshots) List(vmName string) (all []v1.Snapshot, err error) {
 	return all, err
 }
 
+// Support says whether a VM can have snapshots.
+func (s *Snapshots) Support(vmName string) (v1.SnapshotSupport, error) {
+	maxName, obstacle, err := s.node.Snapshots.Support(vmName)
+	x := v1.SnapshotSupport{Possible: obstacle == nil, MaxName: maxName}
+	if p, ok := errors.AsType[*bundle.Problem](obstacle); ok {
+		x.Why = p.Msg
+	} else if obstacle != nil {
+		x.Why = obstacle.Error()
+	}
+	return x, err
+}
+
 // Take makes a snapshot.
 func (s *Snapshots) Take(ctx context.Context, vmName string, n v1.NewSnapshot, progress func(done uint64)) error {
 	defer s.events.Changed("volumes")
@@ -35,7 +49,7 @@ func (s *Snapshots) Take(ctx context.Context, vmName string, n v1.NewSnapshot, p
 
 // StartTake is Take as a task.
 func (s *Snapshots) StartTake(u User, vmName string, n v1.NewSnapshot) (*task.Task, error) {
-	if _, err := s.node.VMs.Identity(vmName); err != nil {
+	if err := s.node.Snapshots.Check(vmName, n.Name); err != nil {
 		return nil, err
 	}
 	total := uint64(0)

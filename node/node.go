@@ -127,6 +127,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	}
 	n.startSyslog()
 	go n.watchProblems()
+	go n.Snapshots.Run(n.life)
 	go n.Overcommit.KeepSwap()
 	n.VMs.Notify()
 	return err

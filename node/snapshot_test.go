@@ -115,7 +115,7 @@ func TestSnapshotsThatCannotBe(t *testing.T) {
 			{"none", "new", "no such VM"},
 			{"web", "a/b", "cannot name a snapshot"},
 			{"web", "", "cannot name a snapshot"},
-			{"web", "a b", "cannot name a volume"},
+			{"web", "a b", "cannot name a snapshot"},
 		} {
 			require.ErrorContains(t, take(t, n, c.vm, c.name, false), c.want)
 		}

@@ -84,6 +84,8 @@ var vmKeys = []key[VM]{
 	{"nics", func(f field, v *VM) { v.NICs = f.nics() }},
 	{"cloud-init", func(f field, v *VM) { v.CloudInit = f.cloudInit() }},
 	{"vsock", func(f field, v *VM) { v.Vsock = f.boolean() }},
+	{"snapshot-every", func(f field, v *VM) { v.SnapshotEvery = f.durationFrom(MinSnapshotEvery, MaxSnapshotEvery) }},
+	{"snapshot-keep", func(f field, v *VM) { v.SnapshotKeep = f.integer(1, MaxSnapshotKeep) }},
 	{"cpuid", func(f field, v *VM) { nested(f, cpuidKeys, &v.CPUID) }},
 	{"hyper-v", func(f field, v *VM) { v.HyperV = f.boolean() }},
 	{"debug-exit", func(f field, v *VM) { v.DebugExit = f.boolean() }},
@@ -155,6 +157,7 @@ func (f field) vm() VM {
 	}
 	v.checkFirmware(lines, complain)
 	v.checkMemory(lines, complain)
+	v.checkSchedule(lines, complain)
 	for _, name := range requiredKeys {
 		if lines[name] == 0 && (name != "kernel" || len(v.Disks) == 0 && v.Firmware == "") {
 			field{f.d, joinKey(f.key, name), f.node}.problem(ErrMissing, "every VM needs %s", strings.Join(requiredKeys, ", "))

@@ -79,6 +79,9 @@ type VM struct {
 	CPUID        CPUID
 	DebugExit    bool // a debug-exit port for tests
 
+	SnapshotEvery time.Duration // between scheduled snapshots; 0: none are taken
+	SnapshotKeep  int           // how many of them stay
+
 	at position
 }
 

@@ -126,6 +126,8 @@ vms:
       gateway: 10.0.0.1
       dns: [10.0.0.1, 10.0.0.2]
   - name: texts
+    snapshot-every: 1h
+    snapshot-keep: 24
     memory: 4M
     kernel: initrd
     cloud-init:

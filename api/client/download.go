@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -72,9 +73,15 @@ type download struct {
 }
 
 func (d *download) run(ctx context.Context) error {
+	first := true
 	return d.client.persist(ctx, func() (bool, error) {
 		before := d.done
 		err := d.rest(ctx)
+		// Only later can a conflict be with this download's own broken request.
+		if e, ok := errors.AsType[*v1.Error](err); ok && first && e.Status == http.StatusConflict {
+			err = final{err}
+		}
+		first = false
 		return d.done > before, err
 	})
 }

@@ -126,10 +126,15 @@ func (c *Client) persist(ctx context.Context, f func() (progress bool, err error
 // errLocal says that the fault is on this side of the connection.
 var errLocal = errors.New("cannot write what has arrived")
 
+// final is an error after which a transfer is not tried again.
+type final struct{ error }
+
+func (f final) Unwrap() error { return f.error }
+
 // refused says whether trying again is no use.
 func refused(err error) bool {
 	var e *v1.Error
-	return errors.Is(err, errLocal) || errors.As(err, &e) && e.Status != http.StatusBadRequest && e.Status != http.StatusConflict
+	return errors.Is(err, errLocal) || errors.As(err, new(final)) || errors.As(err, &e) && e.Status != http.StatusBadRequest && e.Status != http.StatusConflict
 }
 
 // gone says whether the node does not have what was asked for.

@@ -22,6 +22,10 @@ func snapshotRoutes(r *routes, c *control.Control) {
 			found, err := c.Snapshots.List(in.Name)
 			return list(found), err
 		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/snapshot-support", "get-snapshot-support", "Say whether a VM can have snapshots, and why not"),
+		func(_ context.Context, in *Named) (*body[v1.SnapshotSupport], error) {
+			return bodyOf(c.Snapshots.Support(in.Name))
+		})
 	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, all, "take-snapshot", "Take a snapshot of a VM's definition and disks, and of its memory if it runs")),
 		func(ctx context.Context, in *struct {
 			Named

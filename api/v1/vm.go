@@ -148,6 +148,9 @@ type Definition struct {
 	Disks        []DefinedDisk   `json:"disks" required:"false"`
 	CDROMs       []DefinedCDROM  `json:"cdroms,omitempty"`
 	NICs         []DefinedNIC    `json:"nics" required:"false"`
+
+	SnapshotEvery string `json:"snapshot-every,omitempty" doc:"the node takes a snapshot of the disks so often while the VM is on, such as 1h"`
+	SnapshotKeep  int    `json:"snapshot-keep,omitempty" doc:"how many of these snapshots stay"`
 }
 
 // DefinedModule is a file that the kernel gets beside itself.

@@ -87,6 +87,11 @@ func (m *Member) define(ctx context.Context, v state.VM, epoch uint64) error {
 			return fmt.Errorf("VM %s: %w", v.Name, err)
 		}
 	}
+	if d.SnapshotEvery != 0 {
+		if err := s.require(state.FeatureSnapshotSchedule, "does not know snapshot-every"); err != nil {
+			return fmt.Errorf("VM %s: %w", v.Name, err)
+		}
+	}
 	err = s.admit(v.Name, redefined(&v), func(among uint64) error {
 		change := state.Change{Define: &v, InEpoch: epoch, Among: among}
 		if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); !gains && len(v.NVRAM.Content) == 0 {

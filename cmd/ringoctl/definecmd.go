@@ -55,7 +55,7 @@ func (r *remote) defineCommands() []*cobra.Command {
 			return err
 		}),
 	}
-	return []*cobra.Command{create, r.importCommand(), edit, r.cloneCommand(), remove, r.moveCommand(), r.moveDiskCommand()}
+	return []*cobra.Command{create, r.importCommand(), r.exportVMCommand(), edit, r.cloneCommand(), remove, r.moveCommand(), r.moveDiskCommand()}
 }
 
 // moveCommand live-migrates a VM to another node.

@@ -13,5 +13,5 @@
 // Imports allowed: api/bundle, api/client, api/facts, api/imagecheck, api/keys, api/rfb, api/tty, api/v1,
 // cluster/agent/link, cluster/witness, config/ovf, config/settings, hv/cpuid, internal/try,
 // internal/try/emulator, internal/workstation, storage/diskimage, storage/imagefile,
-// x86/microcode.
+// x86/microcode, internal/backup, internal/backup/transfer, internal/vmexport.
 package main

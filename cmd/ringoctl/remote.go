@@ -55,6 +55,7 @@ func remoteCommands() *cobra.Command {
 		r.tokenCommands(), r.certificateCommands(), r.auditCommand(), r.tryCommand(), manualCommand(root),
 	)
 	root.AddCommand(r.settingsCommands()...)
+	root.AddCommand(r.backupCommands())
 	// main's own commands are listed here for shell completion.
 	groups := map[string]*cobra.Command{}
 	for i := range commands {

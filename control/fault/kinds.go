@@ -67,6 +67,7 @@ var kinds = []struct {
 	{hv.ErrReset, Conflict, "the guest's system has just started or ended; try again when it is up"},
 	{hv.ErrConnections, TooMany, "end some"},
 	{errdefs.ErrNoVM, NotFound, ""},
+	{snapshot.ErrName, Invalid, ""},
 	{snapshot.ErrNotFound, NotFound, "look at the list of snapshots"},
 	{node.ErrNoMedium, Conflict, ""},
 	{medium.ErrNotRingo, Invalid, "send build/ringo, or the file ringo of a package"},

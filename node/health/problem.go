@@ -29,12 +29,13 @@ const (
 	Swap            Kind = "swap"
 	Failover        Kind = "failover"
 	Bond            Kind = "bond"
+	Snapshot        Kind = "snapshot"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
 		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites,
-		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond,
+		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot,
 	}
 }

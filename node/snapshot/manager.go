@@ -6,10 +6,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/internal/oplock"
 	"ringo/node/errdefs"
+	"ringo/node/health"
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/store"
@@ -51,6 +54,9 @@ type Manager struct {
 
 	mu      oplock.Mutex
 	headers map[string]header // a cache by POOL/NAME
+
+	exporting sync.Map // the names of the temporary snapshots of open exports
+	problems  atomic.Pointer[[]health.Problem]
 }
 
 // header is the description in a checkpoint, with the ID of its volume if that is in a cluster pool.
@@ -68,10 +74,10 @@ func (m *Manager) List(vm string) ([]Snapshot, error) {
 	return slices.DeleteFunc(all, func(s Snapshot) bool { return s.foreign }), err
 }
 
-// Count is the length of List.
+// Count is the length of List, without the snapshots of backups.
 func (m *Manager) Count(vm string) int {
 	all, _ := m.List(vm) // a VM that is gone has none
-	return len(all)
+	return len(slices.DeleteFunc(all, func(s Snapshot) bool { return isBackup(s.Name) }))
 }
 
 // MayExist reports whether any VM of a name has snapshots, or a pool cannot tell.
@@ -190,17 +196,22 @@ func (m *Manager) Delete(vm, name string) error {
 	if err != nil {
 		return err
 	}
-	p, volume, err := m.env.Pools.Volume(s.volume)
+	return m.remove(s.volume)
+}
+
+// remove is Delete by the POOL/NAME of the checkpoint.
+func (m *Manager) remove(full string) error {
+	p, volume, err := m.env.Pools.Volume(full)
 	if err != nil {
 		return err
 	}
-	about, err := m.header(p, s.volume, volume)
+	about, err := m.header(p, full, volume)
 	if err == nil {
 		err = m.env.Pools.DeleteVolumes(slices.Collect(maps.Values(about.Volumes)))
 	}
 	if err != nil && !errors.Is(err, checkpoint.ErrDamaged) {
 		return err
 	}
-	m.forgetHeader(s.volume)
+	m.forgetHeader(full)
 	return p.Delete(volume)
 }

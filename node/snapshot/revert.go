@@ -26,6 +26,9 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	if s.foreign {
 		return errForeign(vmName, name)
 	}
+	if isBackup(name) {
+		return fmt.Errorf("VM %s: snapshot %s is %w as the base of a backup, and may lack disks; restore that backup instead", vmName, name, errdefs.ErrInUse)
+	}
 	p, volume, err := m.env.Pools.Volume(s.volume)
 	if err != nil {
 		return err

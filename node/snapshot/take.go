@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/log"
 	"ringo/node/storage"
@@ -25,6 +24,8 @@ type Options struct {
 	DisksOnly bool // without memory: after a revert the VM boots as after a power cut
 	// Progress gets the bytes that were written so far.
 	Progress func(n uint64)
+
+	own bool // the node has made the name
 }
 
 // taking is a snapshot in progress.
@@ -78,8 +79,11 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 // plan lists what the snapshot holds, and chooses the pool for its checkpoint.
 func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	env, d := &t.manager.env, t.vm.Definition()
-	if len(name) == 0 || len(d.Name)+len(name) > 58 || strings.ContainsAny(name, "@+/") {
-		return nil, fmt.Errorf("%q cannot name a snapshot: take letters, digits, dots and dashes, at most %d", name, max(58-len(d.Name), 0))
+	if err = checkName(name, maxNameOf(d), t.options.own); err == nil && !isBackup(name) { // an export reads such disks itself
+		err = checkDisks(d)
+	}
+	if err != nil {
+		return nil, err
 	}
 	text, err := env.VMs.TextInEffect(t.vm)
 	if err != nil {
@@ -98,11 +102,7 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	}
 	for i := range d.Disks {
 		switch x := &d.Disks[i]; {
-		case x.ReadOnly:
-		case x.Device != "":
-			return nil, d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, of which there are no snapshots; take a volume", x.Device)
-		case x.SAN != "":
-			return nil, d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a LUN, of which this node makes no snapshots; take a volume", x.SAN)
+		case x.ReadOnly, x.NeedsPowerOff():
 		case x.Volume != "":
 			p, volume, err := env.Pools.Volume(x.Volume)
 			if err != nil {
@@ -125,7 +125,7 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 		home = &all[max(shared, 0)]
 	}
 	if home == nil {
-		return nil, fmt.Errorf("VM %s: %w: a snapshot lies in one; name a disk for it in ringo.yaml: pools", d.Name, storage.ErrNoPool)
+		return nil, errNoPool(d.Name)
 	}
 	return home, nil
 }

@@ -26,6 +26,7 @@ type Store interface {
 
 	Capture(list ...pool.Pair) (Capture, error)
 	Revert(list ...pool.Pair) error
+	Compare(base, name string) (*pool.Changes, error)
 
 	Delete(name string) error
 	MoveToTrash(name string) error

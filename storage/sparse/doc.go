@@ -8,7 +8,7 @@
 //	         that data
 //
 // One of the two numbers may be 0. [SkipZeroes] lets the consumer of an io.Reader pass over holes
-// without reading them.
+// without reading them. [WriteDelta] and [ReadDelta] move only some ranges of a disk.
 //
 // Imports allowed: none.
 package sparse

@@ -19,9 +19,12 @@ const FeatureInEpoch = "in-epoch"
 // Change.Among.
 const FeatureMemory = "dynamic-memory"
 
+// FeatureSnapshotSchedule is known to members that take snapshot-every in a definition.
+const FeatureSnapshotSchedule = "snapshot-schedule"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
-	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory}
+	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule}
 }
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip

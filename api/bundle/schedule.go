@@ -1,0 +1,30 @@
+package bundle
+
+import "time"
+
+// Limits of scheduled snapshots.
+const (
+	MinSnapshotEvery = 5 * time.Minute
+	MaxSnapshotEvery = 31 * 24 * time.Hour
+	MaxSnapshotKeep  = 100
+)
+
+// checkSchedule finds what keeps the node from taking a VM's scheduled snapshots.
+func (v *VM) checkSchedule(lines map[string]int, complain func(key string, err error, format string, args ...any)) {
+	switch every, keep := lines["snapshot-every"] != 0, lines["snapshot-keep"] != 0; {
+	case every && !keep:
+		complain("snapshot-every", ErrValue, "say how many snapshots stay, such as with snapshot-keep: 24")
+	case keep && !every:
+		complain("snapshot-keep", ErrValue, "say how often a snapshot is taken, such as with snapshot-every: 1h")
+	case every:
+		for i := range v.Disks {
+			if d := &v.Disks[i]; d.NeedsPowerOff() {
+				complain("snapshot-every", ErrValue, "disk %d is %s, of which there are no snapshots; take a volume", i, d.Source())
+			}
+		}
+	}
+}
+
+// NeedsPowerOff reports whether a disk can be copied only while its VM is off: the guest writes to it,
+// and it has no snapshots.
+func (d *Disk) NeedsPowerOff() bool { return !d.ReadOnly && (d.SAN != "" || d.Device != "") }

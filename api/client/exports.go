@@ -1,0 +1,68 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"ringo/api/v1"
+	"ringo/storage/sparse"
+)
+
+// Exports are the requests of backups, exports and restores.
+type Exports struct{ c *Client }
+
+// Exports gives the typed methods for these.
+func (c *Client) Exports() Exports { return Exports{c} }
+
+// Open opens a VM at one instant.
+func (x Exports) Open(ctx context.Context, vm string, n v1.NewExport) (v1.Export, error) {
+	return call[v1.Export](ctx, x.c, http.MethodPost, vmPath(vm)+"/exports", "", n)
+}
+
+// Close ends an export. After an error, what was downloaded may not be of one instant.
+func (x Exports) Close(ctx context.Context, vm, id string) error {
+	return x.c.Do(ctx, http.MethodDelete, vmPath(vm)+"/exports/"+url.PathEscape(id), "", nil, nil)
+}
+
+// Download passes a disk of an export to write from an offset on, in ascending order: all of it, or its
+// changes since the base. Each call has zeroes at an offset, and data behind them. It goes on after breaks.
+func (x Exports) Download(ctx context.Context, vm, id string, d v1.ExportDisk, from uint64, changes bool, write func(at, zeroes uint64, data []byte) error) error {
+	return x.c.persist(ctx, func() (bool, error) {
+		before := from
+		path := fmt.Sprintf("%s/exports/%s/content?disk=%d&offset=%d&changes=%t", vmPath(vm), url.PathEscape(id), d.Number, from, changes)
+		r, err := x.c.request(ctx, http.MethodGet, path, nil)
+		if err != nil {
+			return false, err
+		}
+		a, err := x.c.send(r)
+		if err != nil {
+			return false, err
+		}
+		defer a.Body.Close()
+		err = sparse.ReadDelta(a.Body, from, d.Size, func(at, zeroes uint64, data []byte) error {
+			if err := write(at, zeroes, data); err != nil {
+				return fmt.Errorf("%w: %w", errLocal, err)
+			}
+			from = at + zeroes + uint64(len(data))
+			return nil
+		})
+		return from > before, err
+	})
+}
+
+// Restore defines a VM of a backup, or only checks that.
+func (x Exports) Restore(ctx context.Context, r v1.RestoreVM) error {
+	return x.c.Do(ctx, http.MethodPost, "/v1/restores", "", r, nil)
+}
+
+// Configuration gives the cluster's policy and its HA VMs.
+func (x Cluster) Configuration(ctx context.Context) (v1.ClusterConfiguration, error) {
+	return Get[v1.ClusterConfiguration](ctx, x.c, "/v1/cluster/configuration")
+}
+
+// Support says whether a VM can have snapshots.
+func (s Snapshots) Support(ctx context.Context, vm string) (v1.SnapshotSupport, error) {
+	return Get[v1.SnapshotSupport](ctx, s.c, vmPath(vm)+"/snapshot-support")
+}

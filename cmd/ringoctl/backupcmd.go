@@ -1,0 +1,167 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/internal/backup"
+	"ringo/internal/backup/transfer"
+)
+
+// backupCommands are the commands about backups.
+func (r *remote) backupCommands() *cobra.Command {
+	return group("backup", "back up VMs and settings into a folder on this PC, and restore them",
+		r.backupCreateCommand(), r.backupListCommand(), backupVerifyCommand(), r.backupRestoreCommand(), backupPruneCommand())
+}
+
+// folderAnd is for a command that takes a folder and any number of names.
+func folderAnd(_ *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return fmt.Errorf("%w: name the backup folder", errUsage)
+	}
+	return nil
+}
+
+func openBackups(cmd *cobra.Command, path string, a backup.Access) (*backup.Folder, error) {
+	return backup.Open(cmd.Context(), path, a, func() { note(cmd, path)("waiting for another command to end") })
+}
+
+// note returns a function that prints remarks about something.
+func note(cmd *cobra.Command, about string) func(format string, args ...any) {
+	return func(format string, args ...any) {
+		fmt.Fprintln(cmd.ErrOrStderr(), printable(about+": "+fmt.Sprintf(format, args...)))
+	}
+}
+
+// backupOptions are the flags of backup create.
+type backupOptions struct {
+	*remote
+	skip                       []string
+	full, noBase, onlySettings bool
+}
+
+func (r *remote) backupCreateCommand() *cobra.Command {
+	o := backupOptions{remote: r}
+	c := &cobra.Command{
+		Use: "create FOLDER [VM...]", Args: folderAnd, RunE: r.on(o.run),
+		Short: "back up some VMs, or all with the settings of all nodes",
+		Long: "Backs up each VM at one instant, also while it runs. Its snapshot stays on the node, so that the next\n" +
+			"backup into this folder reads only what has changed. An interrupted backup is completed first.",
+		Example: "  ringoctl backup create /mnt/backup\n  ringoctl backup create /mnt/backup db --skip-disk db:1",
+	}
+	c.Flags().StringArrayVar(&o.skip, "skip-disk", nil, "VM:N leaves out a disk, by its number from 0")
+	c.Flags().BoolVar(&o.full, "full", false, "read all data, not only the changes")
+	c.Flags().BoolVar(&o.noBase, "no-base", false, "leave no snapshot on the node; the next backup reads all data")
+	c.Flags().BoolVar(&o.onlySettings, "settings-only", false, "back up the settings, and no VM")
+	return c
+}
+
+// parseSkipped takes the values of --skip-disk for some VMs. The name may be left out if there is one.
+func parseSkipped(flags, vms []string) (map[string][]int, error) {
+	all := map[string][]int{}
+	for _, f := range flags {
+		vm, number, named := strings.Cut(f, ":")
+		if !named && len(vms) == 1 {
+			vm, number = vms[0], f
+		}
+		n, err := strconv.ParseUint(number, 10, 8)
+		if err != nil || !slices.Contains(vms, vm) {
+			return nil, fmt.Errorf("%w: --skip-disk: found %q, expected one of the VMs and the number of its disk, such as web:1", errUsage, f)
+		}
+		all[vm] = append(all[vm], int(n))
+	}
+	return all, nil
+}
+
+func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
+	ctx, vms := cmd.Context(), args[1:]
+	if o.onlySettings && len(vms) > 0 {
+		return fmt.Errorf("%w: --settings-only takes no VM", errUsage)
+	}
+	site, err := transfer.Survey(ctx, c)
+	if err != nil {
+		return err
+	}
+	whole := len(vms) == 0
+	if whole && !o.onlySettings {
+		vms = site.VMs()
+	}
+	skipped, err := parseSkipped(o.skip, vms)
+	if err != nil {
+		return err
+	}
+	f, err := openBackups(cmd, args[0], backup.Add)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var failed error
+	if whole {
+		failed = saveSettings(cmd, site, f)
+	}
+	for _, vm := range vms {
+		j := &transfer.Job{Folder: f, VM: vm, Skip: skipped[vm], Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
+		if err := o.saveVM(cmd, c, j); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("VM %s was not backed up: %w", printable(vm), err))
+		}
+		if ctx.Err() != nil {
+			return cmp.Or(failed, ctx.Err())
+		}
+	}
+	return failed
+}
+
+func saveSettings(cmd *cobra.Command, site *transfer.Site, f *backup.Folder) (failed error) {
+	for _, m := range site.Silent() {
+		failed = errors.Join(failed, fmt.Errorf("node %s does not answer, so its local VMs are not backed up: %s", printable(m.Name), printable(m.Problem)))
+	}
+	b, err := site.SaveSettings(cmd.Context(), f)
+	if err != nil {
+		return errors.Join(failed, fmt.Errorf("the settings were not backed up: %w", err))
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: the settings of %s\n", b.ID, printable(b.Origin))
+	for _, what := range b.Settings.Omitted {
+		failed = errors.Join(failed, fmt.Errorf("not in the backup: %s", printable(what)))
+	}
+	return failed
+}
+
+func (o *backupOptions) saveVM(cmd *cobra.Command, c *client.Client, j *transfer.Job) error {
+	site, err := transfer.Survey(cmd.Context(), c) // the VM may have moved while others were copied
+	if err == nil {
+		j.Origin = site.Name
+		j.Client, err = site.Locate(j.VM, o.via != "")
+	}
+	if err != nil {
+		return err
+	}
+	p, current := newProgress(nil, ""), math.MinInt
+	j.Progress = func(disk int, done, total uint64) {
+		if disk != current {
+			p.end()
+			p, current = newProgress(cmd.ErrOrStderr(), fmt.Sprintf("%s disk %d", j.VM, disk)), disk
+		}
+		p.show(done, total)
+	}
+	b, err := j.Run(cmd.Context())
+	if p.end(); err != nil {
+		return err
+	}
+	s := summarize(b)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: %s; disks of %s, %s received, %s added to the folder\n", b.ID, s.Kind, human(s.Size), human(s.Received), human(s.Stored))
+	for _, what := range s.Omitted {
+		j.Note("not in the backup: %s", what)
+	}
+	if name := b.VM.Snapshot.Name; name != "" && s.Kind == kindFull && !o.noBase {
+		j.Note("the snapshot %s stays as the base of the next backup, and holds space in the pool for what the VM overwrites until then; --no-base leaves none", name)
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/internal/backup"
+	"ringo/internal/backup/transfer"
+)
+
+// restoreOptions are the flags of backup restore.
+type restoreOptions struct {
+	*remote
+	pool, into                               string
+	networks                                 []string
+	keepIdentity, newIdentity, local, dryRun bool
+}
+
+func (r *remote) backupRestoreCommand() *cobra.Command {
+	o := restoreOptions{remote: r}
+	c := &cobra.Command{
+		Use: "restore FOLDER VM|ID [NAME]", Args: atMost(2, 3), RunE: inBackups(toRead, o.run),
+		Short: "make a VM of a backup, or write out the settings",
+		Long: "Makes new volumes and a new VM, which is not started; nothing is overwritten. With a VM's name it takes\n" +
+			"the newest backup. Under another NAME the VM gets a new UUID and new MAC addresses.",
+		Example: "  ringoctl backup restore /mnt/backup web\n" +
+			"  ringoctl backup restore /mnt/backup web/20260301T020000Z web-march --pool tank\n" +
+			"  ringoctl backup restore /mnt/backup _settings --into settings",
+	}
+	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the one that each was in, or the node's only one)")
+	c.Flags().StringArrayVar(&o.networks, "network", nil, "OLD=NEW connects the NICs of a network to another one, NEW alone all others")
+	c.Flags().BoolVar(&o.keepIdentity, "keep-identity", false, "keep the UUID and the MAC addresses under another name too")
+	c.Flags().BoolVar(&o.newIdentity, "new-identity", false, "take a new UUID and new MAC addresses under the same name too")
+	c.Flags().BoolVar(&o.local, "local", false, "make an HA VM a local one")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check, and print the definition")
+	c.Flags().StringVar(&o.into, "into", "", "for _settings: the new folder that gets their files")
+	return c
+}
+
+func (o *restoreOptions) run(cmd *cobra.Command, f *backup.Folder, args []string) error {
+	if o.keepIdentity && o.newIdentity {
+		return fmt.Errorf("%w: --keep-identity and --new-identity contradict each other", errUsage)
+	}
+	b, err := f.Find(args[0])
+	switch {
+	case err != nil:
+		return err
+	case (b.Settings != nil) != (o.into != ""):
+		return fmt.Errorf("%w: --into FOLDER is needed for %s, and only for these", errUsage, backup.SettingsName)
+	case b.Settings != nil:
+		return writeSettings(cmd.OutOrStdout(), b.Settings, o.into)
+	}
+	if err := f.Check(cmd.Context(), b); err != nil {
+		return err
+	}
+	return o.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		p, err := o.plan(cmd.Context(), c, b, cmp.Or(append(args, "")[1], b.Name))
+		if err != nil {
+			return err
+		}
+		for _, text := range p.Notes {
+			note(cmd, p.Name)("%s", text)
+		}
+		if o.dryRun {
+			_, err = io.WriteString(cmd.OutOrStdout(), p.Text)
+			return err
+		}
+		if err := restoreVM(cmd, c, f, b, p); err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored from %s; start it with: ringoctl vm start %[1]s\n", printable(p.Name), printable(b.ID))
+		return o.protect(cmd, c, b, p.Name)
+	})(cmd, nil)
+}
+
+// plan has the node judge the definition and the volumes, before anything is sent.
+func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*transfer.Plan, error) {
+	t := transfer.Target{Name: name, Pool: o.pool, Networks: parseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity}
+	pools, err := c.Volumes().Pools(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range pools {
+		t.Pools = append(t.Pools, p.Name)
+	}
+	volumes, err := c.Volumes().List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range volumes {
+		t.Volumes = append(t.Volumes, v.Name)
+	}
+	networks, err := c.Node().Networks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range networks {
+		t.Switches = append(t.Switches, n.Name)
+	}
+	p, err := transfer.NewPlan(b, t)
+	if err != nil {
+		return nil, err
+	}
+	site, err := transfer.Survey(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(site.VMs(), name) { // on any node of the cluster
+		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + name + " already", Do: "give the restored VM another NAME, or delete that one first"}
+	}
+	check := p.RestoreVM
+	check.Check = true
+	return p, transfer.ExplainOld(c.Exports().Restore(ctx, check))
+}
+
+// restoreVM makes the volumes and then the VM, or nothing.
+func restoreVM(cmd *cobra.Command, c *client.Client, f *backup.Folder, b *backup.Backup, p *transfer.Plan) error {
+	var made []string
+	for i, v := range p.Volumes {
+		err := uploadBackedUp(cmd, c, v.Name, f.Reader(&b.VM.Disks[i]), b.VM.Disks[i].Size)
+		if exitCode(err) != exitConflict { // else it is another user's
+			made = append(made, v.Name)
+		}
+		if err != nil {
+			return errors.Join(fmt.Errorf("volume %s: %w", v.Name, err), undoImport(cmd.Context(), c, made))
+		}
+	}
+	if err := c.Exports().Restore(cmd.Context(), p.RestoreVM); err != nil {
+		return errors.Join(err, undoImport(cmd.Context(), c, made))
+	}
+	return nil
+}
+
+func uploadBackedUp(cmd *cobra.Command, c *client.Client, volume string, disk *backup.Reader, size uint64) error {
+	ctx, fail := context.WithCancelCause(cmd.Context())
+	defer fail(nil)
+	p := newProgress(cmd.ErrOrStderr(), volume)
+	defer p.end()
+	if err := c.UploadAs(ctx, volume, v1.FormatRaw, failingReader{disk, fail}, int64(size), p.show); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// failingReader ends an upload at the first error, which would else be tried again.
+type failingReader struct {
+	*backup.Reader
+	fail func(error)
+}
+
+func (r failingReader) ReadAt(p []byte, off int64) (int, error) {
+	n, err := r.Reader.ReadAt(p, off)
+	if err != nil && err != io.EOF {
+		r.fail(err)
+	}
+	return n, err
+}
+
+// protect makes a restored VM an HA VM if it was one.
+func (o *restoreOptions) protect(cmd *cobra.Command, c *client.Client, b *backup.Backup, name string) error {
+	if b.VM.Protection == nil || o.local {
+		return nil
+	}
+	site, err := transfer.Survey(cmd.Context(), c)
+	if err == nil && site.Cluster == nil {
+		note(cmd, name)("it was an HA VM, and is a local one, since the node is in no cluster")
+		return nil
+	}
+	if err == nil {
+		p := *b.VM.Protection
+		if p.Site != "" && !slices.ContainsFunc(site.Cluster.Members, func(m v1.Member) bool { return m.Site == p.Site }) {
+			note(cmd, name)("it prefers no site, since the cluster has no site %s", p.Site)
+			p.Site = ""
+		}
+		err = c.VMs().Protect(cmd.Context(), name, client.Any, p)
+	}
+	if err != nil {
+		return fmt.Errorf("VM %s is whole, but a local VM; --local asks for that: %w", printable(name), err)
+	}
+	return nil
+}

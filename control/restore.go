@@ -1,0 +1,100 @@
+package control
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/control/fault"
+	"ringo/machine/nvram"
+	"ringo/node/store"
+	"ringo/node/vm"
+	"ringo/storage/pool"
+)
+
+// RestoreVM defines a VM of a backup on this node, with its NVRAM, or nothing.
+func (s *Settings) RestoreVM(r v1.RestoreVM) error {
+	defer s.local.lockVM(r.Name)()
+	if _, err := s.node.VMs.Identity(r.Name); err == nil {
+		return fmt.Errorf("VM %s: %w", r.Name, vm.ErrExists)
+	}
+	content, err := nvram.NewGeneration(r.NVRAM)
+	if err == nil {
+		err = vm.CheckNVRAM(content)
+	}
+	if err != nil {
+		return fault.New(fault.Invalid, "nvram: "+err.Error(), "")
+	}
+	if r.Check {
+		return s.checkRestore(r)
+	}
+	if err := s.node.Editor.Define(r.Name, []byte(r.Text), ""); err != nil {
+		return err
+	}
+	v, err := s.node.VMs.Find(r.Name)
+	if err == nil {
+		err = v.NVRAM().Set(content)
+	}
+	if err == nil && v.NVRAM().Problem() != nil {
+		err = fmt.Errorf("VM %s %w", r.Name, v.NVRAM().Problem())
+	}
+	if err != nil {
+		return errors.Join(err, s.node.Editor.Delete(r.Name, store.Any))
+	}
+	return nil
+}
+
+func (s *Settings) checkRestore(r v1.RestoreVM) error {
+	for _, v := range r.Volumes {
+		p, name, err := s.node.Pools.Volume(v.Name)
+		if err != nil {
+			return err
+		}
+		if err := pool.CheckName(name); err != nil {
+			return fault.New(fault.Invalid, err.Error(), "give the VM a shorter name")
+		}
+		if p.Sector() != v.Sector {
+			return fault.New(fault.Invalid, fmt.Sprintf("volume %s would have sectors of %d bytes, and the guest has used %d", v.Name, p.Sector(), v.Sector), "choose another pool")
+		}
+	}
+	_, err := s.node.VMs.Validate(r.Name, []byte(r.Text))
+	if wrong, ok := errors.AsType[bundle.Problems](err); ok { // their lines are of no text that the user has
+		var found []string
+		for _, p := range wrong {
+			found = append(found, p.Msg)
+		}
+		return fault.New(fault.Conflict, "this node cannot have the VM: "+strings.Join(found, "; "), "give the node what it lacks; a new identity avoids addresses that are taken")
+	}
+	return err
+}
+
+func protectionOf(v *state.VM) v1.Protect {
+	return v1.Protect{Priority: v.Priority, Apart: v.AntiAffinity, Site: v.Site}
+}
+
+// Configuration gives the cluster's policy and its HA VMs.
+func (c *Cluster) Configuration() (x v1.ClusterConfiguration, err error) {
+	m, err := c.membership()
+	if err != nil {
+		return x, err
+	}
+	err = m.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		x = v1.ClusterConfiguration{Name: v.State.Name, QuorumDisk: v.Policy.QuorumDisk, PreferredSite: v.Policy.PreferredSite, Failover: v.Policy.Failover, VMs: []v1.ProtectedVM{}}
+		for _, name := range slices.Sorted(maps.Keys(v.VMs)) {
+			x.VMs = append(x.VMs, v1.ProtectedVM{Name: name, Text: v.VMs[name].Definition, Protection: protectionOf(v.VMs[name])})
+		}
+	})
+	if err == nil && x.VMs == nil {
+		err = fault.New(fault.Unavailable, "this node does not know the state of its cluster yet", "try again, or ask another node")
+	}
+	return x, err
+}

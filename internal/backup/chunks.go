@@ -1,0 +1,179 @@
+package backup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+const (
+	// chunkSize is how many bytes of a disk a chunk has.
+	chunkSize = 1 << 20
+	// pageLength is how many chunks a page of an index names, and pageSpan how many bytes of the disk.
+	pageLength = 4096
+	pageSpan   = pageLength * chunkSize
+	pageSize   = pageLength * sha256.Size
+	// workers is how many chunks are compressed and written at once.
+	workers = 4
+	// damagedSuffix ends the name of a chunk that was set aside.
+	damagedSuffix = ".damaged"
+)
+
+// Sum is the SHA-256 of a chunk's content, and its name. The zero Sum stands for zeroes, which are not stored.
+type Sum [sha256.Size]byte
+
+// MarshalText gives the sum in hexadecimal, and nothing for zeroes.
+func (s Sum) MarshalText() ([]byte, error) {
+	if s == (Sum{}) {
+		return nil, nil
+	}
+	return hex.AppendEncode(nil, s[:]), nil
+}
+
+// UnmarshalText is the reverse.
+func (s *Sum) UnmarshalText(text []byte) error {
+	if *s = (Sum{}); len(text) != 0 && len(text) != 2*len(s) {
+		return fmt.Errorf("%.80q is no SHA-256", text)
+	}
+	_, err := hex.Decode(s[:], text)
+	return err
+}
+
+func (s Sum) path() string {
+	name := hex.EncodeToString(s[:])
+	return path.Join(chunksDir, name[:2], name)
+}
+
+var (
+	zeroChunk [chunkSize]byte
+	encoder   = sync.OnceValue(func() *zstd.Encoder {
+		e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(workers), zstd.WithWindowSize(chunkSize)) // the options are valid
+		return e
+	})
+	decoder = sync.OnceValue(func() *zstd.Decoder {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(8*chunkSize)) // the option is valid
+		return d
+	})
+)
+
+func sumOf(data []byte) Sum {
+	if bytes.Equal(data, zeroChunk[:len(data)]) {
+		return Sum{}
+	}
+	return sha256.Sum256(data)
+}
+
+// chunks is the content-addressed store of a folder.
+type chunks struct {
+	files files
+
+	mu       sync.Mutex      // guards unsynced, and is held by sync
+	unsynced map[string]bool // directories whose names may not be stable
+}
+
+func newChunks(f files) *chunks { return &chunks{files: f, unsynced: map[string]bool{}} }
+
+// put stores a chunk unless it is there, and returns how many bytes it has written.
+func (c *chunks) put(data []byte) (s Sum, stored uint64, err error) {
+	if s = sumOf(data); s == (Sum{}) {
+		return s, 0, nil
+	}
+	name := s.path()
+	if err = c.check(s); errors.Is(err, ErrDamaged) {
+		packed := encoder().EncodeAll(data, nil)
+		if err = c.files.MakeDir(path.Dir(name)); err == nil {
+			stored, err = uint64(len(packed)), replace(c.files, name, packed)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unsynced[path.Dir(name)] = true // also of one that another command has just written
+	return s, stored, err
+}
+
+// sync makes the chunks stable that put has returned.
+func (c *chunks) sync() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.unsynced) == 0 {
+		return nil
+	}
+	for _, dir := range append(slices.Sorted(maps.Keys(c.unsynced)), chunksDir, ".") {
+		if err := c.files.SyncDir(dir); err != nil {
+			return err
+		}
+	}
+	clear(c.unsynced)
+	return nil
+}
+
+// check fails if a chunk is missing. It does not read it.
+func (c *chunks) check(s Sum) error {
+	n, err := c.files.Size(s.path())
+	if errors.Is(err, fs.ErrNotExist) || err == nil && n == 0 {
+		return fmt.Errorf("%w: %s is missing", ErrDamaged, s.path())
+	}
+	return err
+}
+
+// get reads a chunk of a size, and compares it with its sum. It sets a damaged one aside, so that the
+// next backup with that content stores it again.
+func (c *chunks) get(s Sum, size int) ([]byte, error) {
+	if s == (Sum{}) {
+		return zeroChunk[:size:size], nil
+	}
+	packed, err := c.files.Read(s.path())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: %s is missing", ErrDamaged, s.path())
+	} else if err != nil {
+		return nil, err
+	}
+	data, err := decoder().DecodeAll(packed, make([]byte, 0, size))
+	if err != nil || sha256.Sum256(data) != s {
+		_ = c.files.Rename(s.path(), s.path()+damagedSuffix) // the folder may be read-only
+		return nil, fmt.Errorf("%w: %s has another checksum", ErrDamaged, s.path())
+	}
+	if len(data) != size {
+		return nil, fmt.Errorf("%w: %s has %d bytes instead of %d", ErrDamaged, s.path(), len(data), size)
+	}
+	return data, nil
+}
+
+// page is a part of a disk's index: the sums of its chunks, one after the other. It is stored as a chunk.
+type page []byte
+
+func (p page) at(i uint64) *Sum { return (*Sum)(p[i*sha256.Size:]) }
+
+// walk calls f with each page of an index, and with each chunk that a page names, unless it is zeroes. It
+// leaves out the chunks of a page for which f returns false.
+func (c *chunks) walk(index []Sum, f func(s Sum, size int) (bool, error)) error {
+	for _, s := range index {
+		if s == (Sum{}) {
+			continue
+		}
+		if enter, err := f(s, pageSize); err != nil {
+			return err
+		} else if !enter {
+			continue
+		}
+		p, err := c.get(s, pageSize)
+		for i := uint64(0); i < pageLength && err == nil; i++ {
+			if chunk := *page(p).at(i); chunk != (Sum{}) {
+				_, err = f(chunk, chunkSize)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,283 @@
+package backup
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+)
+
+// SettingsName stands in the place of a VM's name for backups of the configuration.
+const SettingsName = "_settings"
+
+const (
+	manifestSuffix = ".json"
+	// partialFile is the manifest of a backup that is not complete.
+	partialFile = "partial"
+	timeFormat  = "20060102T150405Z"
+	maxDiskSize = 1 << 56
+)
+
+// Backup is a manifest.
+type Backup struct {
+	ID     string    `json:"-"` // NAME/TIME, as its file is called
+	Name   string    `json:"name"`
+	Origin string    `json:"origin"` // the cluster, or the node
+	Made   time.Time `json:"made"`
+
+	VM       *VM       `json:"vm,omitempty"`
+	Settings *Settings `json:"settings,omitempty"`
+}
+
+// VM is what a backup has of a VM.
+type VM struct {
+	Definition string         `json:"definition"`
+	UUID       string         `json:"uuid"`
+	MACs       []string       `json:"macs,omitempty"`
+	NVRAM      []byte         `json:"nvram,omitempty"`
+	Protection *v1.Protect    `json:"protection,omitempty"`
+	Omitted    []string       `json:"omitted,omitempty"`
+	Snapshot   v1.SnapshotRef `json:"snapshot,omitzero"`
+	Base       v1.SnapshotRef `json:"base,omitzero"` // the snapshot that the changes were counted from
+	Disks      []Disk         `json:"disks"`
+}
+
+// Disk is a disk of a VM.
+type Disk struct {
+	Number      int    `json:"number"`
+	Source      string `json:"source"`
+	Size        uint64 `json:"size"`
+	Sector      uint32 `json:"sector"`
+	Incremental bool   `json:"incremental,omitempty"`
+	Done        uint64 `json:"done"`     // less than Size only in a partial backup; the index has the base's chunks from there on
+	Received    uint64 `json:"received"` // bytes of data from the node
+	Stored      uint64 `json:"stored"`   // bytes of new chunks
+	Index       []Sum  `json:"index"`    // the pages
+}
+
+// Settings is the configuration of a node or a cluster.
+type Settings struct {
+	Nodes   map[string]string        `json:"nodes"` // the ringo.yaml of each
+	Cluster *v1.ClusterConfiguration `json:"cluster,omitempty"`
+	Pools   []Pool                   `json:"pools,omitempty"`
+	Omitted []string                 `json:"omitted,omitempty"`
+}
+
+// Pool is a cluster pool.
+type Pool struct {
+	Name   string   `json:"name"`
+	LUNs   []string `json:"luns"`
+	Copies int      `json:"copies"`
+}
+
+// Disks are those of the VM, if it is one.
+func (b *Backup) Disks() []Disk {
+	if b.VM == nil {
+		return nil
+	}
+	return b.VM.Disks
+}
+
+// NewDisk describes a disk that is not copied yet. With a base it begins with that one's content.
+func NewDisk(d v1.ExportDisk, base *Disk) (Disk, error) {
+	if d.Size > maxDiskSize {
+		return Disk{}, fmt.Errorf("disk %d has %d bytes, which is too large", d.Number, d.Size)
+	}
+	n := Disk{Number: d.Number, Source: d.Source, Size: d.Size, Sector: d.Sector, Incremental: base != nil, Index: make([]Sum, pages(d.Size))}
+	if base != nil {
+		copy(n.Index, base.Index)
+	}
+	return n, nil
+}
+
+func pages(size uint64) int { return int((size + pageSpan - 1) / pageSpan) }
+
+var nameText = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// dirOf is the directory with the backups of a name.
+func dirOf(name string) (string, error) {
+	if !nameText.MatchString(name) {
+		return "", fmt.Errorf("%q is not the name of a VM", name)
+	}
+	return path.Join(backupsDir, name), nil
+}
+
+// envelope is the file of a manifest. The checksum is that of the bytes of Backup as they stand there.
+type envelope struct {
+	Version int             `json:"version"`
+	SHA256  Sum             `json:"sha256"`
+	Backup  json.RawMessage `json:"backup"`
+}
+
+func (b *Backup) encode() ([]byte, error) {
+	text, err := json.MarshalIndent(b, "", "  ")
+	return fmt.Appendf(nil, "{\"version\": %d, \"sha256\": \"%x\", \"backup\": %s}\n", Version, sha256.Sum256(text), text), err
+}
+
+func (f *Folder) read(name string) (*Backup, error) {
+	text, err := f.files.Read(name)
+	if err != nil {
+		return nil, err
+	}
+	var e envelope
+	b := new(Backup)
+	switch err := json.Unmarshal(text, &e); {
+	case e.Version > Version:
+		return nil, fmt.Errorf("%s has format %d, and this ringoctl knows %d; take a newer one", name, e.Version, Version)
+	case err != nil || sha256.Sum256(e.Backup) != e.SHA256:
+		return nil, fmt.Errorf("%w: %s has another checksum", ErrDamaged, name)
+	case json.Unmarshal(e.Backup, b) != nil || (b.VM == nil) == (b.Settings == nil) || slices.ContainsFunc(b.Disks(), func(d Disk) bool {
+		return d.Size > maxDiskSize || len(d.Index) != pages(d.Size) || d.Done != d.Size && (path.Base(name) != partialFile || d.Done > d.Size || d.Done%chunkSize != 0)
+	}):
+		return nil, fmt.Errorf("%w: %s is no manifest", ErrDamaged, name)
+	}
+	b.ID = idOf(name)
+	return b, nil
+}
+
+func idOf(file string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(file, backupsDir+"/"), manifestSuffix)
+}
+
+// write stores a manifest, after all that it names.
+func (f *Folder) write(name string, b *Backup) error {
+	text, err := b.encode()
+	if err == nil {
+		err = f.chunks.sync()
+	}
+	if err == nil {
+		err = f.files.MakeDir(path.Dir(name))
+	}
+	if err == nil {
+		err = replace(f.files, name, text)
+	}
+	for _, dir := range []string{path.Dir(name), backupsDir, "."} {
+		if err == nil {
+			err = f.files.SyncDir(dir)
+		}
+	}
+	return err
+}
+
+// Commit adds a complete backup, and sets its ID. The caller holds the Lock of its name.
+func (f *Folder) Commit(b *Backup) error {
+	dir, err := dirOf(b.Name)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(b.Disks(), func(d Disk) bool { return d.Done != d.Size }) {
+		return fmt.Errorf("the backup of %s is not complete", b.Name)
+	}
+	first := path.Join(dir, b.Made.UTC().Format(timeFormat))
+	for n, name := 2, first+manifestSuffix; ; n++ {
+		if _, err := f.files.Size(name); errors.Is(err, fs.ErrNotExist) {
+			if err := f.write(name, b); err != nil {
+				return err
+			}
+			b.ID = idOf(name)
+			return f.DropPartial(b.Name)
+		} else if err != nil {
+			return err
+		}
+		name = fmt.Sprintf("%s-%d%s", first, n, manifestSuffix)
+	}
+}
+
+// SavePartial stores how far a backup is. The caller holds the Lock of its name.
+func (f *Folder) SavePartial(b *Backup) error {
+	dir, err := dirOf(b.Name)
+	if err != nil {
+		return err
+	}
+	return f.write(path.Join(dir, partialFile), b)
+}
+
+// Partial returns what SavePartial has stored; nil if there is nothing that can be used.
+func (f *Folder) Partial(name string) (*Backup, error) {
+	b, err := f.read(path.Join(backupsDir, name, partialFile))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || err == nil && (b.VM == nil || b.Name != name) {
+		return nil, nil
+	}
+	return b, err
+}
+
+// DropPartial forgets it.
+func (f *Folder) DropPartial(name string) error {
+	if err := f.files.Remove(path.Join(backupsDir, name, partialFile)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// Unreadable is a manifest that cannot be read.
+type Unreadable struct {
+	ID  string
+	Err error
+}
+
+// List gives the complete backups of some names, or of all, by name and then the oldest first.
+func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err error) {
+	if len(names) == 0 {
+		if names, err = f.list(backupsDir); err != nil {
+			return nil, nil, err
+		}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		dir, err := dirOf(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		files, err := f.list(dir)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, file := range files {
+			if file = path.Join(dir, file); !strings.HasSuffix(file, manifestSuffix) {
+				continue
+			}
+			if b, err := f.read(file); err != nil {
+				bad = append(bad, Unreadable{idOf(file), err})
+			} else {
+				all = append(all, b)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *Backup) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), a.Made.Compare(b.Made), cmp.Compare(a.ID, b.ID))
+	})
+	return all, bad, nil
+}
+
+// Find gives the backup with an ID, or the newest one of a name.
+func (f *Folder) Find(id string) (*Backup, error) {
+	name, _, exact := strings.Cut(id, "/")
+	all, bad, err := f.List(name)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.ID == id }); i >= 0 {
+		return all[i], nil
+	}
+	for _, u := range bad {
+		if u.ID == id || !exact && (len(all) == 0 || u.ID > all[len(all)-1].ID) {
+			return nil, fmt.Errorf("backup %s: %w; name another one", u.ID, u.Err)
+		}
+	}
+	if exact || len(all) == 0 {
+		return nil, fmt.Errorf("%w: %q; ringoctl backup list %s shows what there is", ErrNotFound, id, f.path)
+	}
+	last := all[len(all)-1]
+	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {
+		return nil, fmt.Errorf("there are backups of %s from %s and from %s; name one, such as %s", name, all[i].Origin, last.Origin, last.ID)
+	}
+	return last, nil
+}

@@ -1,0 +1,176 @@
+package transfer
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/v1"
+	"ringo/internal/backup"
+)
+
+// Target says what a backup is restored as, and what the node has.
+type Target struct {
+	Name        string
+	Pool        string            // "": that of each volume
+	Networks    map[string]string // by the backup's names; "" is the key for all others
+	NewIdentity bool              // a new UUID and new MAC addresses
+
+	Pools    []string // of the node
+	Volumes  []string // POOL/NAME
+	Switches []string // its networks
+}
+
+// Plan is a VM to restore.
+type Plan struct {
+	v1.RestoreVM // Volumes are in the order of the backup's disks
+	Notes        []string
+}
+
+// NewPlan chooses the volumes for the disks of a backup, and rewrites its definition.
+func NewPlan(b *backup.Backup, t Target) (*Plan, error) {
+	var doc yaml.Node
+	if err := yaml.Load([]byte(b.VM.Definition), &doc); err != nil || len(doc.Content) == 0 {
+		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
+	}
+	top := doc.Content[0]
+	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM}}
+	set(top, "name", t.Name)
+	if set(top, "uuid", b.VM.UUID); t.NewIdentity {
+		set(top, "uuid", randomUUID())
+	}
+	if init := get(top, "cloud-init"); t.Name != b.Name && get(init, "hostname").Value == b.Name {
+		set(init, "hostname", "")
+	}
+	if err := cmp.Or(p.placeDisks(b, &t, get(top, "disks")), connectNICs(b, &t, get(top, "nics"))); err != nil {
+		return nil, err
+	}
+	for i, drive := range get(top, "cdroms").Content {
+		if volume := get(drive, "volume").Value; volume != "" && !slices.Contains(t.Volumes, volume) {
+			set(drive, "volume", "")
+			p.Notes = append(p.Notes, fmt.Sprintf("CD drive %d is empty, since there is no volume %s", i, volume))
+		}
+	}
+	text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
+	p.Text = string(text)
+	return p, err
+}
+
+// placeDisks makes each disk of the backup a new volume. It removes those that were skipped, since the
+// original VM may still have them.
+func (p *Plan) placeDisks(b *backup.Backup, t *Target, disks *yaml.Node) error {
+	var kept []*yaml.Node
+	for n, disk := range disks.Content {
+		i := slices.IndexFunc(b.VM.Disks, func(d backup.Disk) bool { return d.Number == n })
+		if source := get(disk, "volume").Value + get(disk, "san").Value + get(disk, "device").Value; i < 0 && source != "" {
+			p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is not in the backup, and was taken out of the definition", n, source))
+			continue
+		}
+		if kept = append(kept, disk); i < 0 {
+			continue
+		}
+		volume, err := p.volumeFor(b, t, n, strings.TrimSpace(get(disk, "volume").Value))
+		if err != nil {
+			return err
+		}
+		for _, key := range []string{"san", "device", "format"} {
+			set(disk, key, "")
+		}
+		set(disk, "volume", volume)
+		p.Volumes = append(p.Volumes, v1.RestoreVolume{Name: volume, Sector: b.VM.Disks[i].Sector})
+	}
+	if disks.Content = kept; len(p.Volumes) != len(b.VM.Disks) {
+		return fmt.Errorf("backup %s has other disks than its definition", b.ID)
+	}
+	return nil
+}
+
+// volumeFor finds an unused name for a disk that was a volume, or else has none.
+func (p *Plan) volumeFor(b *backup.Backup, t *Target, n int, was string) (string, error) {
+	pool, name, _ := strings.Cut(was, "/")
+	switch {
+	case t.Pool != "":
+		pool = t.Pool
+	case slices.Contains(t.Pools, pool):
+	case len(t.Pools) == 1:
+		pool = t.Pools[0]
+	default:
+		return "", fmt.Errorf("say where disk %d goes, with --pool; the node has %q", n, t.Pools)
+	}
+	name, _, _ = strings.Cut(name, "@")
+	if rest, ok := strings.CutPrefix(name, b.Name); ok {
+		name = t.Name + rest
+	} else if name == "" {
+		name = fmt.Sprintf("%s-disk%d", t.Name, n)
+	} else if t.Name != b.Name {
+		name = t.Name + "-" + name
+	}
+	for i, full := 2, pool+"/"+name; ; i++ {
+		if !slices.Contains(t.Volumes, full) && !slices.ContainsFunc(p.Volumes, func(v v1.RestoreVolume) bool { return v.Name == full }) {
+			return full, nil
+		}
+		full = fmt.Sprintf("%s/%s-%d", pool, name, i)
+	}
+}
+
+func connectNICs(b *backup.Backup, t *Target, nics *yaml.Node) error {
+	var had []string
+	for i, nic := range nics.Content {
+		network := get(nic, "network").Value
+		had = append(had, network)
+		to := cmp.Or(t.Networks[network], t.Networks[""], network)
+		if set(nic, "network", to); !slices.Contains(t.Switches, to) {
+			return fmt.Errorf("the node has no network %q; choose one of %q for NIC %d, with --network %s=NETWORK", to, t.Switches, i, network)
+		}
+		if t.NewIdentity {
+			set(nic, "mac", "") // the node chooses one
+		} else if i < len(b.VM.MACs) {
+			set(nic, "mac", b.VM.MACs[i])
+		}
+	}
+	for _, from := range slices.Sorted(maps.Keys(t.Networks)) {
+		if from != "" && !slices.Contains(had, from) {
+			return fmt.Errorf("--network: the VM had no network %q; it had %q", from, had)
+		}
+	}
+	return nil
+}
+
+// get gives the value of a key in a mapping, or an empty node.
+func get(m *yaml.Node, key string) *yaml.Node {
+	for i := 0; i+1 < len(m.Content); i += 2 {
+		if m.Content[i].Value == key {
+			return m.Content[i+1]
+		}
+	}
+	return new(yaml.Node)
+}
+
+// set gives a key a text as its value, or removes the key if that is empty.
+func set(m *yaml.Node, key, text string) {
+	pair := []*yaml.Node{{Kind: yaml.ScalarNode, Value: key}, {Kind: yaml.ScalarNode, Tag: "!!str", Value: text}}
+	if text == "" {
+		pair = nil
+	}
+	for i := 0; i+1 < len(m.Content); i += 2 {
+		if m.Content[i].Value == key {
+			m.Content = slices.Replace(m.Content, i, i+2, pair...)
+			return
+		}
+	}
+	m.Content = append(m.Content, pair...)
+}
+
+// randomUUID is one of version 4 (RFC 9562).
+func randomUUID() string {
+	var u [16]byte
+	rand.Read(u[:])
+	u[6], u[8] = u[6]&0x0F|0x40, u[8]&0x3F|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
+}

@@ -1,0 +1,59 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+)
+
+// Check fails if a chunk of a backup is missing. It reads only the indexes.
+func (f *Folder) Check(ctx context.Context, b *Backup) error {
+	for _, d := range b.Disks() {
+		err := f.chunks.walk(d.Index, func(s Sum, _ int) (bool, error) { return true, cmp.Or(ctx.Err(), f.chunks.check(s)) })
+		if err != nil {
+			return fmt.Errorf("backup %s: disk %d: %w", b.ID, d.Number, err)
+		}
+	}
+	return nil
+}
+
+// Verifier reads backups whole, and each of their chunks once.
+type Verifier struct {
+	chunks  *chunks
+	results map[Sum]error
+	// Read counts the bytes of the chunks that were read.
+	Read uint64
+}
+
+// Verifier makes one.
+func (f *Folder) Verifier() *Verifier { return &Verifier{chunks: f.chunks, results: map[Sum]error{}} }
+
+// Verify compares all chunks of a backup with their checksums. It goes on after a bad one, and reports the first.
+func (v *Verifier) Verify(ctx context.Context, b *Backup) (all error) {
+	for _, d := range b.Disks() {
+		var first error
+		bad := 0
+		err := v.chunks.walk(d.Index, func(s Sum, size int) (bool, error) {
+			err, known := v.results[s]
+			if !known {
+				_, err = v.chunks.get(s, size)
+				v.results[s], v.Read = err, v.Read+uint64(size)
+			}
+			if err != nil {
+				first, bad = cmp.Or(first, err), bad+1
+			}
+			return err == nil, ctx.Err()
+		})
+		if err != nil {
+			return err
+		}
+		if bad > 1 {
+			first = fmt.Errorf("%w, and %d more chunks are bad", first, bad-1)
+		}
+		if bad > 0 {
+			all = errors.Join(all, fmt.Errorf("disk %d: %w", d.Number, first))
+		}
+	}
+	return all
+}

@@ -1,0 +1,149 @@
+package vmexport
+
+import (
+	"archive/tar"
+	"bytes"
+	"crypto/sha256"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+)
+
+// File is the VMDK image of a disk.
+type File struct {
+	io.ReaderAt
+	Size int64
+}
+
+// WriteOVA writes an appliance, with an image for each disk of an export.
+func WriteOVA(to io.Writer, x *v1.Export, images []File) error {
+	name, text := x.Definition.Name, descriptor(x, images)
+	archive := tar.NewWriter(to)
+	var manifest bytes.Buffer
+	add := func(name string, f File) error {
+		h := &tar.Header{Name: name, Size: f.Size, Mode: 0o644, ModTime: x.Made.Truncate(time.Second), Format: tar.FormatUSTAR}
+		if f.Size >= 8<<30 { // too large for ustar
+			h.Format = tar.FormatGNU
+		}
+		if err := archive.WriteHeader(h); err != nil {
+			return err
+		}
+		sum := sha256.New()
+		_, err := io.Copy(io.MultiWriter(archive, sum), io.NewSectionReader(f, 0, f.Size))
+		fmt.Fprintf(&manifest, "SHA256(%s)= %x\n", name, sum.Sum(nil))
+		return err
+	}
+	inMemory := func(text string) File { return File{strings.NewReader(text), int64(len(text))} }
+	err := add(name+".ovf", inMemory(text))
+	for i := 0; i < len(images) && err == nil; i++ {
+		err = add(imageName(name, i), images[i])
+	}
+	if err == nil {
+		err = add(name+".mf", inMemory(manifest.String()))
+	}
+	if err != nil {
+		return err
+	}
+	return archive.Close()
+}
+
+func imageName(vm string, i int) string { return fmt.Sprintf("%s-disk%d.vmdk", vm, i) }
+
+// lines is XML that is being written.
+type lines struct {
+	strings.Builder
+	items int
+}
+
+// add writes a line, and escapes its arguments.
+func (l *lines) add(format string, args ...any) {
+	for i, a := range args {
+		var escaped strings.Builder
+		_ = xml.EscapeText(&escaped, fmt.Append(nil, a)) // a Builder takes all
+		args[i] = escaped.String()
+	}
+	fmt.Fprintf(l, format+"\n", args...)
+}
+
+// item writes a device of a CIM resource type, and returns its ID. The schema wants its elements in
+// alphabetical order.
+func (l *lines) item(kind int, name string, more map[string]any) int {
+	l.items++
+	more["ElementName"], more["InstanceID"], more["ResourceType"] = name, l.items, kind
+	l.add("      <Item>")
+	for _, key := range slices.Sorted(maps.Keys(more)) {
+		l.add("        <rasd:%[1]s>%[2]s</rasd:%[1]s>", key, more[key])
+	}
+	l.add("      </Item>")
+	return l.items
+}
+
+func descriptor(x *v1.Export, images []File) string {
+	d, l := &x.Definition, new(lines)
+	l.add(`<?xml version="1.0" encoding="UTF-8"?>`)
+	l.add(`<Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1" xmlns:ovf="http://schemas.dmtf.org/ovf/envelope/1"`)
+	l.add(`    xmlns:rasd="http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_ResourceAllocationSettingData"`)
+	l.add(`    xmlns:vssd="http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_VirtualSystemSettingData"`)
+	l.add(`    xmlns:vmw="http://www.vmware.com/schema/ovf">`)
+	l.add("  <References>")
+	for i, f := range images {
+		l.add(`    <File ovf:id="file%s" ovf:href="%s" ovf:size="%s"/>`, i, imageName(d.Name, i), f.Size)
+	}
+	l.add("  </References>\n  <DiskSection>\n    <Info>Disks</Info>")
+	for i, disk := range x.Disks {
+		l.add(`    <Disk ovf:diskId="disk%[1]s" ovf:fileRef="file%[1]s" ovf:capacity="%[2]s" ovf:format="http://www.vmware.com/interfaces/specifications/vmdk.html#streamOptimized"/>`, i, disk.Size)
+	}
+	l.add("  </DiskSection>\n  <NetworkSection>\n    <Info>Networks</Info>")
+	var networks []string
+	for _, n := range d.NICs {
+		if !slices.Contains(networks, n.Network) {
+			networks = append(networks, n.Network)
+			l.add(`    <Network ovf:name="%s"/>`, n.Network)
+		}
+	}
+	l.add("  </NetworkSection>\n  <VirtualSystem ovf:id=\"%[1]s\">\n    <Info>A virtual machine</Info>\n    <Name>%[1]s</Name>", d.Name)
+	id, guest := 101, "otherLinux64Guest"
+	if d.OS == "windows" {
+		id, guest = 1, "windows9_64Guest"
+	}
+	l.add("    <OperatingSystemSection ovf:id=\"%s\" vmw:osType=\"%s\">\n      <Info>The guest</Info>\n    </OperatingSystemSection>", id, guest)
+	l.hardware(x)
+	l.add("  </VirtualSystem>\n</Envelope>")
+	return l.String()
+}
+
+// hardware has only devices that other hypervisors have too: SATA in the place of virtio, and e1000e.
+func (l *lines) hardware(x *v1.Export) {
+	d := &x.Definition
+	l.add("    <VirtualHardwareSection>\n      <Info>Virtual hardware</Info>\n      <System>")
+	l.add("        <vssd:ElementName>Virtual Hardware Family</vssd:ElementName>\n        <vssd:InstanceID>0</vssd:InstanceID>")
+	l.add("        <vssd:VirtualSystemType>vmx-13</vssd:VirtualSystemType>\n      </System>")
+	l.item(3, "CPUs", map[string]any{"VirtualQuantity": d.VCPUs})
+	l.item(4, "Memory", map[string]any{"AllocationUnits": "byte * 2^20", "VirtualQuantity": d.Memory >> 20})
+	controllers, ports := map[string]int{}, map[string]int{}
+	for i, disk := range x.Disks {
+		kind := "vmware.sata.ahci"
+		if d.Disks[disk.Number].Bus == "nvme" {
+			kind = "vmware.nvme.controller"
+		}
+		if controllers[kind] == 0 {
+			controllers[kind] = l.item(20, fmt.Sprint("Controller ", len(controllers)), map[string]any{"Address": 0, "ResourceSubType": kind})
+		}
+		l.item(17, fmt.Sprint("Disk ", i), map[string]any{"AddressOnParent": ports[kind], "HostResource": fmt.Sprint("ovf:/disk/disk", i), "Parent": controllers[kind]})
+		ports[kind]++
+	}
+	for i, n := range d.NICs {
+		l.item(10, fmt.Sprint("NIC ", i), map[string]any{"AutomaticAllocation": true, "Connection": n.Network, "ResourceSubType": "E1000E"})
+	}
+	if d.Firmware == "uefi" {
+		l.add(`      <vmw:Config ovf:required="false" vmw:key="firmware" vmw:value="efi"/>`)
+		l.add(`      <vmw:Config ovf:required="false" vmw:key="bootOptions.efiSecureBootEnabled" vmw:value="%s"/>`, d.SecureBoot)
+	}
+	l.add("    </VirtualHardwareSection>")
+}

@@ -1,0 +1,95 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/node/storage"
+	"ringo/storage/pool"
+)
+
+// ErrName says that a name is not one for a snapshot.
+var ErrName = errors.New("cannot name a snapshot")
+
+// maxVolumeName is the length of the longest name in a pool.
+const maxVolumeName = 63
+
+// Support returns the length of the longest name for a snapshot of a VM, and why the VM can have no
+// snapshots, if it cannot.
+func (m *Manager) Support(vmName string) (maxName int, obstacle, err error) {
+	v, end, err := m.env.VMs.Visit(vmName)
+	if err != nil {
+		return 0, nil, err
+	}
+	_ = end() // only its definition is used
+	d := v.Definition()
+	if maxName, obstacle = maxNameOf(d), checkDisks(d); obstacle != nil {
+		return maxName, obstacle, nil
+	}
+	if len(m.env.Pools.Stores()) == 0 {
+		obstacle = errNoPool(vmName)
+	} else if maxName == 0 {
+		obstacle = fmt.Errorf("VM %s: %w: its name, or that of a volume, leaves no room for a snapshot's", vmName, bundle.ErrValue)
+	}
+	return maxName, obstacle, nil
+}
+
+// Check finds what would make Take fail at once.
+func (m *Manager) Check(vmName, name string) error {
+	maxName, obstacle, err := m.Support(vmName)
+	if err = errors.Join(err, obstacle); err == nil {
+		err = checkName(name, maxName, false)
+	}
+	if err != nil {
+		return err
+	}
+	switch s, err := m.find(vmName, name); {
+	case err != nil:
+		return nil
+	case s.foreign:
+		return errForeign(vmName, name)
+	}
+	return fmt.Errorf("VM %s has a snapshot %s: %w", vmName, name, pool.ErrExists)
+}
+
+func errNoPool(vmName string) error {
+	return fmt.Errorf("VM %s: %w: a snapshot lies in one; name a disk for it in ringo.yaml: pools", vmName, storage.ErrNoPool)
+}
+
+// maxNameOf is what the names of a VM's checkpoint and volumes leave for that of a snapshot.
+func maxNameOf(d *bundle.VM) int {
+	longest := len(d.Name) + len(suffix) + 1
+	for i := range d.Disks {
+		if _, volume, _ := strings.Cut(d.Disks[i].Volume, "/"); !d.Disks[i].ReadOnly {
+			longest = max(longest, len(volume))
+		}
+	}
+	return max(maxVolumeName-longest-len("@"), 0)
+}
+
+// checkName checks a user's name, or one that the node has made. Only those have a plus sign.
+func checkName(name string, maxName int, own bool) error {
+	switch {
+	case own && len(name) > maxName:
+		return fmt.Errorf("%q %w of this VM: the names of the VM and its volumes leave %d characters; shorten them", name, ErrName, maxName)
+	case !own && (len(name) > maxName || strings.Contains(name, "+") || pool.CheckName("v@"+name) != nil):
+		return fmt.Errorf("%q %w: take at most %d letters from a to z, digits, dots, dashes and underscores, and begin with a letter or digit", name, ErrName, maxName)
+	}
+	return nil
+}
+
+// checkDisks refuses a VM that writes to a disk without snapshots.
+func checkDisks(d *bundle.VM) error {
+	for i := range d.Disks {
+		switch x := &d.Disks[i]; {
+		case !x.NeedsPowerOff():
+		case x.Device != "":
+			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a disk of the machine, of which there are no snapshots; take a volume", x.Device)
+		default:
+			return d.Problem(fmt.Sprintf("disks[%d]", i), bundle.ErrValue, "%s is a LUN, of which this node makes no snapshots; take a volume", x.SAN)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,315 @@
+package snapshot
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+	"ringo/node/errdefs"
+	"ringo/node/vm"
+	"ringo/storage/block"
+	"ringo/storage/checkpoint"
+	"ringo/storage/sparse"
+)
+
+// temporary is the owner of snapshots that end with their export. No client can name it.
+const temporary = "tmp."
+
+// Export is a VM at one instant, open for reading: a snapshot of its volumes, and its other disks,
+// which nobody writes meanwhile.
+type Export struct {
+	v1.Export // without ID, Origin, Definition and Protection
+	VM        *bundle.VM
+
+	disks   map[int]exportDisk
+	closers []func() error
+}
+
+type exportDisk struct {
+	block.Disk
+	changes sparse.Ranges // nil if they are not known
+}
+
+// ReadAt reads whole sectors straight into p.
+func (d exportDisk) ReadAt(p []byte, at int64) (int, error) {
+	if err := block.ReadAt(d.Disk, p, uint64(at)); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// NextData implements sparse.Mapped.
+func (d exportDisk) NextData(at uint64) (start, length uint64) { return block.NextData(d.Disk, at) }
+
+// isBackup reports whether an export has taken a snapshot. The node deletes such a snapshot when it is
+// of no more use, so it keeps nothing from moving.
+func isBackup(name string) bool { return strings.HasPrefix(name, v1.BackupSnapshot) }
+
+// Export opens a VM for a backup. The caller closes the result.
+func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ *Export, err error) {
+	v, end, err := m.env.VMs.Visit(vmName)
+	if err != nil {
+		return nil, err
+	}
+	e := &Export{disks: map[int]exportDisk{}}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, e.Close())
+		}
+	}()
+	held, err := e.hold(v, o.Skip)
+	if held {
+		e.closers = append(e.closers, end)
+	} else {
+		defer end() // a snapshot stays whole if the VM is started
+	}
+	if err != nil {
+		return nil, err
+	}
+	about, err := m.instant(ctx, e, v, o)
+	if err != nil {
+		return nil, err
+	}
+	if e.VM, err = m.env.VMs.Validate(vmName, []byte(about.Definition)); err != nil {
+		return nil, err
+	}
+	e.Made, e.Text, e.NVRAM, e.Resumable = about.Made, about.Definition, about.NVRAM, e.Snapshot.Name != ""
+	for i := range e.VM.Disks {
+		switch d := &e.VM.Disks[i]; {
+		case slices.Contains(o.Skip, i):
+			e.omit("disk %d, %s: it was skipped", i, d.Source())
+		case d.Image != "" || d.RAM != 0:
+			e.omit("disk %d, %s: it lies in the node's memory", i, d.Source())
+		case d.NeedsPowerOff() && !held:
+			return nil, errNeedsPowerOff(e.VM, i)
+		default:
+			if err := m.openDisk(e, v, about, i, o.Base); err != nil {
+				return nil, fmt.Errorf("VM %s: disk %d, %s: %w", vmName, i, d.Source(), err)
+			}
+		}
+	}
+	e.noteOmitted(v)
+	return e, nil
+}
+
+func errNeedsPowerOff(d *bundle.VM, i int) error {
+	return fmt.Errorf("VM %s: disk %d, %s, has no snapshots and is %w; shut the VM down, or leave the disk out with --skip-disk %[1]s:%[2]d",
+		d.Name, i, d.Disks[i].Source(), errdefs.ErrInUse)
+}
+
+// hold keeps a stopped VM off if it has disks that are read without a snapshot.
+func (e *Export) hold(v *vm.VM, skip []int) (held bool, err error) {
+	d, direct := v.Definition(), false
+	for _, i := range skip {
+		if i < 0 || i >= len(d.Disks) {
+			return false, fmt.Errorf("skip disk %d of VM %s: %w: it has %d, counted from 0", i, d.Name, vm.ErrNoDisk, len(d.Disks))
+		}
+	}
+	on := vm.IsOn(v.Machine().State())
+	for i := range d.Disks {
+		switch x := &d.Disks[i]; {
+		case slices.Contains(skip, i) || x.Image != "" || x.RAM != 0:
+		case x.MultiWriter:
+			return false, fmt.Errorf("VM %s: disk %d, %s, is multi-writer and may be %w elsewhere; back it up on its array, and leave it out with --skip-disk %[1]s:%[2]d",
+				d.Name, i, x.Source(), errdefs.ErrInUse)
+		case x.NeedsPowerOff() && on:
+			return false, errNeedsPowerOff(d, i)
+		case x.NeedsPowerOff() || x.ReadOnly:
+			direct = true
+		}
+	}
+	if on || !direct {
+		return false, nil
+	}
+	release, err := v.Hold()
+	if err != nil {
+		return false, err
+	}
+	e.closers = append(e.closers, func() error { release(); return nil })
+	return true, nil
+}
+
+// instant takes the snapshot of an export, or finds it. A VM that writes to no volume needs none.
+func (m *Manager) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExport) (*checkpoint.About, error) {
+	vmName := v.Name()
+	if o.Resume.Name != "" {
+		e.Snapshot = o.Resume
+		return m.referred(vmName, o.Resume)
+	}
+	if !slices.ContainsFunc(v.Definition().Disks, func(d bundle.Disk) bool { return d.Volume != "" && !d.ReadOnly }) {
+		text, err := m.env.VMs.TextInEffect(v)
+		if err != nil {
+			return nil, err
+		}
+		nvram, err := v.NVRAM().Get()
+		return &checkpoint.About{Made: time.Now(), Definition: string(text), NVRAM: nvram}, err
+	}
+	name := v1.BackupSnapshot + o.Owner
+	if o.Owner == "" {
+		name += temporary
+	}
+	name += strings.ToLower(rand.Text()[:6])
+	if o.Owner == "" {
+		m.exporting.Store(name, nil)
+		e.closers = append(e.closers, func() error {
+			m.exporting.Delete(name)
+			_ = m.Delete(vmName, name) // else Tidy does
+			return nil
+		})
+	}
+	if err := m.Take(ctx, vmName, name, Options{DisksOnly: true, own: true}); err != nil {
+		return nil, err
+	}
+	about, err := m.about(vmName, name)
+	if err == nil {
+		e.Snapshot = v1.SnapshotRef{Name: name, ID: idOf(about)}
+	}
+	return about, err
+}
+
+// idOf identifies a snapshot together with its random name, which users cannot give to another one.
+func idOf(a *checkpoint.About) string { return a.Made.UTC().Format(time.RFC3339Nano) }
+
+// about describes a snapshot of a VM.
+func (m *Manager) about(vmName, name string) (*checkpoint.About, error) {
+	s, err := m.find(vmName, name)
+	if err != nil {
+		return nil, err
+	}
+	if s.foreign {
+		return nil, fmt.Errorf("%w: %s belongs to an earlier VM of this name", ErrNotFound, name)
+	}
+	p, volume, err := m.env.Pools.Volume(s.volume)
+	if err != nil {
+		return nil, err
+	}
+	return m.header(p, s.volume, volume)
+}
+
+// referred is about for the snapshot of an earlier export.
+func (m *Manager) referred(vmName string, r v1.SnapshotRef) (*checkpoint.About, error) {
+	a, err := m.about(vmName, r.Name)
+	if errors.Is(err, ErrNotFound) || err == nil && (!isBackup(r.Name) || idOf(a) != r.ID) {
+		return nil, fmt.Errorf("%w: %s", ErrNotFound, r.Name)
+	}
+	return a, err
+}
+
+// openDisk adds a disk to an export, with its changes since a base if they can be found.
+func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, base v1.SnapshotRef) (err error) {
+	d, disk := e.VM.Disks[i], exportDisk{}
+	snapshot, snapshotted := about.Volumes[d.Volume]
+	if snapshotted {
+		disk.Disk, err = m.openSnapshot(snapshot, d, v)
+	} else {
+		disk.Disk, err = v.Backends().OpenReadOnly(e.VM, i)
+		e.Resumable = false
+	}
+	if err != nil {
+		return err
+	}
+	e.closers = append(e.closers, disk.Close)
+	x := v1.ExportDisk{Number: i, Source: d.Source(), Size: disk.Info().Size, Sector: disk.Info().Sector}
+	switch {
+	case base.Name == "":
+	case !snapshotted:
+		x.NoChanges = "it has no snapshots"
+	case d.Format == bundle.FormatQcow2:
+		x.NoChanges = "it is a qcow2 image"
+	default:
+		if disk.changes, x.Extent, err = m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
+			x.NoChanges = err.Error()
+		}
+	}
+	e.disks[i], e.Disks = disk, append(e.Disks, x)
+	return nil
+}
+
+func (m *Manager) openSnapshot(full string, d bundle.Disk, v *vm.VM) (block.Disk, error) {
+	p, name, err := m.env.Pools.Volume(full)
+	if err != nil {
+		return nil, err
+	}
+	disk, err := p.Volume(name)
+	if err != nil || d.Format != bundle.FormatQcow2 {
+		return disk, err
+	}
+	return v.Backends().OpenImage(d, disk)
+}
+
+// changes compares a snapshot of a volume with the one in a base.
+func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot string) (_ sparse.Ranges, extent uint64, err error) {
+	about, err := m.referred(vmName, base)
+	if err != nil {
+		return nil, 0, err
+	}
+	_, from, ok := strings.Cut(about.Volumes[volume], "/")
+	if !ok {
+		return nil, 0, fmt.Errorf("the snapshot %s does not have it", base.Name)
+	}
+	p, to, err := m.env.Pools.Volume(snapshot)
+	if err != nil {
+		return nil, 0, err
+	}
+	c, err := p.Compare(from, to)
+	if err != nil {
+		return nil, 0, err
+	}
+	return c.Next, c.Extent(), nil
+}
+
+func (e *Export) omit(format string, args ...any) {
+	e.Omitted = append(e.Omitted, fmt.Sprintf(format, args...))
+}
+
+// noteOmitted lists what a VM uses besides its disks.
+func (e *Export) noteOmitted(v *vm.VM) {
+	for _, volume := range e.VM.BootVolumes() {
+		e.omit("the boot file in volume %s", volume)
+	}
+	if files := e.VM.Files(); len(files) > 0 {
+		e.omit("files of the node's bundle: %s", strings.Join(files, ", "))
+	}
+	for i, c := range e.VM.CDROMs {
+		if medium := c.Volume + c.SAN + c.Device; medium != "" {
+			e.omit("the medium %s of CD drive %d", medium, i)
+		}
+	}
+	if v.Next() != nil {
+		e.omit("changes of the definition that wait for the next start")
+	}
+}
+
+// Disk returns a function that writes a disk as a delta stream from an offset on: all of it, or only its
+// changes. It is not used after Close.
+func (e *Export) Disk(i int, from uint64, changes bool) (func(io.Writer) error, error) {
+	d, ok := e.disks[i]
+	if !ok || changes && d.changes == nil {
+		return nil, fmt.Errorf("disk %d: %w in this export, or its changes are not known", i, vm.ErrNoDisk)
+	}
+	size := d.Info().Size
+	if sector := uint64(d.Info().Sector); from > size || from%sector != 0 {
+		return nil, fmt.Errorf("offset %d of a disk of %d bytes in sectors of %d: %w", from, size, sector, block.ErrRange)
+	}
+	ranges := sparse.All(size)
+	if changes {
+		ranges = d.changes
+	}
+	return func(w io.Writer) error { return sparse.WriteDelta(w, d, from, size, ranges) }, nil
+}
+
+// Close ends the export. After an error, what was read may not be of one instant.
+func (e *Export) Close() (err error) {
+	for _, f := range slices.Backward(e.closers) {
+		err = errors.Join(err, f())
+	}
+	e.closers = nil
+	return err
+}

@@ -1,0 +1,82 @@
+package snapshot
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/internal/wait"
+	"ringo/node/health"
+	"ringo/node/log"
+	"ringo/node/vm"
+)
+
+const (
+	// scheduled begins the name of each snapshot that a schedule takes. The time in UTC follows.
+	scheduled     = "auto+"
+	scheduledTime = "060102-1504"
+	// scheduleTime is between two looks at the schedules.
+	scheduleTime = time.Minute
+)
+
+// Run takes the scheduled snapshots of this node's VMs and tidies up, until ctx ends.
+func (m *Manager) Run(ctx context.Context) {
+	for wait.Sleep(ctx, scheduleTime) {
+		m.Tidy()
+		var problems []health.Problem
+		for _, v := range m.env.VMs.List() {
+			if err := m.followSchedule(ctx, v); err != nil {
+				p := health.Problem{Kind: health.Snapshot, Text: fmt.Sprintf("the snapshot schedule of VM %s fails: %v", v.Name(), err)}
+				if !slices.ContainsFunc(m.Problems(), func(old health.Problem) bool { return strings.HasPrefix(p.Text, subject(old)) }) {
+					v.Log().Logf(log.LevelWarn, "%s", p.Text)
+				}
+				problems = append(problems, p)
+			}
+		}
+		m.problems.Store(&problems)
+	}
+}
+
+// subject is the beginning of a problem's text, up to its reason.
+func subject(p health.Problem) string {
+	text, _, _ := strings.Cut(p.Text, ":")
+	return text
+}
+
+// Problems lists the schedules whose last turn has failed.
+func (m *Manager) Problems() []health.Problem {
+	if all := m.problems.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// followSchedule takes a snapshot of a VM that is on if it has none of the current period, and then
+// deletes the oldest ones.
+func (m *Manager) followSchedule(ctx context.Context, v *vm.VM) error {
+	d := v.Latest()
+	if d.SnapshotEvery == 0 || !vm.IsOn(v.Machine().State()) {
+		return nil
+	}
+	all, err := m.List(d.Name)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(s Snapshot) bool { return !strings.HasPrefix(s.Name, scheduled) })
+	now, count := time.Now(), len(all)
+	older := slices.DeleteFunc(all, func(s Snapshot) bool { return s.Made.Truncate(d.SnapshotEvery).Equal(now.Truncate(d.SnapshotEvery)) })
+	if len(older) == count {
+		if err := m.Take(ctx, d.Name, scheduled+now.UTC().Format(scheduledTime), Options{DisksOnly: true, own: true}); err != nil {
+			return err
+		}
+		count++
+	}
+	for _, s := range older[:min(max(count-d.SnapshotKeep, 0), len(older))] {
+		if err := m.Delete(d.Name, s.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
