@@ -175,6 +175,42 @@ func TestBackupInACluster(t *testing.T) {
 	requireContent(t, "on the LUN"+strings.Repeat("\x00", 96<<20-10), "main/thin-disk0")
 }
 
+func TestBackupOfImagesAndReadOnlyDisks(t *testing.T) {
+	dir, image := t.TempDir(), filepath.Join(t.TempDir(), "data.qcow2")
+	at(t, servertest.New(t), "ann")
+	ok(t, "volume", "upload", write(t, someDisk), "main/data")
+	ok(t, "vm", "export", "demo", image)
+	ok(t, "volume", "upload", image, "main/db", "--format", "raw")
+	ok(t, "vm", "delete", "demo")
+	ok(t, "vm", "create", "-f", write(t, "{name: db, memory: 8M, kernel: talk, disks: [{volume: main/db, format: qcow2}, {volume: main/data, read-only: true}]}"))
+	ok(t, "vm", "start", "db")
+	ok(t, "backup", "create", dir, "db")
+	ok(t, "backup", "restore", dir, "db", "copy")
+	requireContent(t, someDisk, "main/copy")
+	requireContent(t, someDisk, "main/copy-data")
+
+	ok(t, "vm", "stop", "db")
+	ok(t, "apply", "-f", write(t, strings.Replace(ok(t, "export"), "format: qcow2", "format: raw", 1)))
+	require.Contains(t, ok(t, "backup", "create", dir, "db"), ": full;")
+}
+
+func TestKeptSnapshotLetsDisksAndVMsMove(t *testing.T) {
+	tier.Long(t)
+	dir := t.TempDir()
+	onRack(t, servertest.Install(t), "a", "b")
+	ok(t, "volume", "upload", write(t, someDisk), "main/db")
+	ok(t, "vm", "create", "-f", write(t, "{name: db, memory: 8M, kernel: talk, disks: [{volume: main/db}]}"))
+	ok(t, "vm", "start", "db")
+	ok(t, "backup", "create", dir, "db")
+	ok(t, "vm", "move-disk", "db", "0", "--to", "main/moved", "--delete-source")
+	require.Contains(t, ok(t, "backup", "create", dir, "db"), ": full;")
+	require.Equal(t, 2, strings.Count(ok(t, "volume", "list"), "@backup+"), "one checkpoint and one disk")
+	ok(t, "vm", "migrate", "db", "--to", "b")
+	require.Contains(t, ok(t, "backup", "create", dir, "db"), ": full;")
+	ok(t, "backup", "restore", dir, "db", "copy")
+	requireContent(t, someDisk, "main/copy-moved")
+}
+
 func TestExport(t *testing.T) {
 	dir := t.TempDir()
 	at(t, servertest.New(t), "ann")

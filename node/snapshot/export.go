@@ -217,6 +217,9 @@ func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, 
 	}
 	e.closers = append(e.closers, disk.Close)
 	x := v1.ExportDisk{Number: i, Source: d.Source(), Size: disk.Info().Size, Sector: disk.Info().Sector}
+	if d.Format == bundle.FormatQcow2 { // so that it is no base for the raw bytes of its volume
+		x.Source += " as qcow2"
+	}
 	switch {
 	case base.Name == "":
 	case !snapshotted:
