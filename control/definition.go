@@ -10,7 +10,7 @@ import (
 // definition converts a VM's definition for the API.
 func definition(d *bundle.VM) v1.Definition {
 	x := v1.Definition{
-		Name: d.Name, Tags: d.Tags, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
+		Name: d.Name, Tags: d.Tags, Notes: d.Notes, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
 		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
 		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
 		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),
@@ -45,7 +45,7 @@ func definition(d *bundle.VM) v1.Definition {
 			UserData: c.UserData.Text, UserDataFile: c.UserData.File,
 			MetaData: c.MetaData.Text, MetaDataFile: c.MetaData.File,
 			NetworkConfig: c.NetworkConfig.Text, NetworkConfigFile: c.NetworkConfig.File,
-			Hostname: c.Hostname, SSHKeys: c.SSHKeys, Password: c.Password,
+			InstanceName: c.InstanceName, Hostname: c.Hostname, SSHKeys: c.SSHKeys, Password: c.Password,
 			Address: texts(c.Addresses), Gateway: texts(c.Gateways), DNS: texts(c.DNS),
 		}
 	}

@@ -166,6 +166,10 @@ func (s *Settings) CreateVM(name string, text []byte) (v1.VM, error) {
 // refused after a concurrent change.
 func (s *Settings) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	defer s.local.lockVM(name)()
+	return s.changeVM(ctx, name, text, pre)
+}
+
+func (s *Settings) changeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	known := s.haVM(name)
 	x, err := s.vms.Find(name)
 	if err == nil {
@@ -174,7 +178,11 @@ func (s *Settings) ChangeVM(ctx context.Context, name string, text []byte, pre v
 	if err != nil {
 		return v1.VM{}, err
 	}
-	if known == nil {
+	d, err := s.parseAs(name, text)
+	if err != nil {
+		return v1.VM{}, err
+	}
+	if text = d.Text; known == nil {
 		err = s.node.Editor.Define(name, text, store.Any)
 	} else if text, err = s.node.Editor.WithMACs(name, []byte(known.Definition), text); err == nil {
 		ctx, cancel := context.WithTimeout(ctx, commitTimeout)
@@ -189,8 +197,12 @@ func (s *Settings) ChangeVM(ctx context.Context, name string, text []byte, pre v
 }
 
 // DeleteVM deletes a stopped VM. Its volumes stay.
-func (s *Settings) DeleteVM(ctx context.Context, name string, pre version.Precondition) (err error) {
+func (s *Settings) DeleteVM(ctx context.Context, name string, pre version.Precondition) error {
 	defer s.local.lockVM(name)()
+	return s.deleteVM(ctx, name, pre)
+}
+
+func (s *Settings) deleteVM(ctx context.Context, name string, pre version.Precondition) (err error) {
 	defer func() {
 		if err == nil {
 			s.node.Snapshots.DeleteBackups(name)

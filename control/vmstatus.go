@@ -28,6 +28,9 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	if st.State != hv.StateRunning {
 		x.Reason = log.Printable(st.Reason.String())
 	}
+	if why := v.AutostartFailure(); why != nil {
+		x.Reason = log.Printable(why.Error())
+	}
 	if !st.RestartAt.IsZero() {
 		x.RestartAt = &st.RestartAt
 	}

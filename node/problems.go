@@ -26,6 +26,9 @@ func (n *Node) Problems() (all []health.Problem) {
 		if why := v.Backends().Waiting(); why != "" {
 			all = append(all, health.Problem{Kind: health.DiskWait, Text: "the VM " + v.Name() + " " + why})
 		}
+		if why := v.AutostartFailure(); why != nil {
+			all = append(all, health.Problem{Kind: health.Autostart, Text: "the VM " + v.Name() + " " + why.Error()})
+		}
 		if why := v.NVRAM().Problem(); why != nil {
 			all = append(all, health.Problem{Kind: health.NVRAM, Text: "the VM " + v.Name() + " " + why.Error()})
 		}

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -14,6 +15,9 @@ type CloudInit struct {
 	// UserData, MetaData and NetworkConfig are passed verbatim. Empty ones are generated from the
 	// fields below.
 	UserData, MetaData, NetworkConfig Document
+
+	// InstanceName stands for the VM's name in the instance ID and the default host name; "": that itself.
+	InstanceName string
 
 	Hostname  string
 	SSHKeys   []string       // authorized keys of the image's default user, one line each
@@ -45,6 +49,7 @@ var cloudInitKeys = []key[CloudInit]{
 	{"meta-data" + cloudInitFile, func(f field, c *CloudInit) { c.MetaData.File = f.documentFile(wrongEncoding) }},
 	{"network-config", func(f field, c *CloudInit) { c.NetworkConfig.Text = f.document() }},
 	{"network-config" + cloudInitFile, func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
+	{"instance-name", func(f field, c *CloudInit) { c.InstanceName = f.word(63) }},
 	{"hostname", func(f field, c *CloudInit) { c.Hostname = f.hostname() }},
 	{"ssh-keys", func(f field, c *CloudInit) { c.SSHKeys = f.sshKeys() }},
 	{"password", func(f field, c *CloudInit) { c.Password = f.hash() }},
@@ -70,7 +75,7 @@ var documentKeys = []struct {
 	keys     []string
 }{
 	{"user-data", []string{"password"}},
-	{"meta-data", []string{"hostname", "ssh-keys"}},
+	{"meta-data", []string{"instance-name", "hostname", "ssh-keys"}},
 	{"network-config", []string{"address", "gateway", "dns"}},
 }
 
@@ -101,7 +106,7 @@ func HostName(vm string) string { return strings.Trim(strings.ReplaceAll(vm, "_"
 // complete sets the default host name, and checks the network settings against the VM's NICs.
 func (c *CloudInit) complete(v *VM, complain func(string, error, string, ...any)) {
 	if c.Hostname == "" && c.MetaData.Empty() {
-		c.Hostname = HostName(v.Name)
+		c.Hostname = HostName(cmp.Or(c.InstanceName, v.Name))
 	}
 	if len(v.Disks) == MaxDisks {
 		complain("cloud-init", ErrTooMuch, "it takes the place of a disk, of which a VM has at most %d", MaxDisks)
@@ -175,12 +180,14 @@ func (f field) sshKeys() []string {
 	return all
 }
 
-// passwordHash matches the hash formats that every version of cloud-init tells from a plain
-// password.
-var passwordHash = regexp.MustCompile(`^\$[56]\$[^:$\s]+(\$[^:$\s]+)+$`)
+// Yescrypt begins a password hash of that kind.
+const Yescrypt = "$y$"
+
+// passwordHash matches the hashes SHA-256, SHA-512 and yescrypt of crypt(3).
+var passwordHash = regexp.MustCompile(`^\$[56y]\$[^:$\s]+(\$[^:$\s]+)+$`)
 
 func (f field) hash() string {
-	const what = "the hash of a password, which begins with $6$ and which openssl passwd -6 prints"
+	const what = "the hash of a password, which begins with $6$ or $y$ and which openssl passwd -6 or mkpasswd prints"
 	s, ok := f.scalar(what)
 	if ok && !passwordHash.MatchString(s) {
 		f.problem(ErrValue, "found something else, expected %s", what) // perhaps a password

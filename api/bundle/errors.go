@@ -116,7 +116,7 @@ func (v *VM) Problem(key string, err error, format string, args ...any) *Problem
 	}
 	full := v.at.prefix
 	if key != "" {
-		full += "." + key
+		full = strings.TrimPrefix(full+"."+key, ".")
 	}
 	return &Problem{Line: line, Key: full, Err: err, Msg: fmt.Sprintf(format, args...)}
 }

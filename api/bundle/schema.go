@@ -46,6 +46,7 @@ var vmKeys = []key[VM]{
 			v.Tags = append(v.Tags, e.word(63))
 		}
 	}},
+	{"notes", func(f field, v *VM) { v.Notes = f.notes() }},
 	{"machine", func(f field, v *VM) { v.Machine = choice(f, Machines()...) }},
 	{"uuid", func(f field, v *VM) { v.UUID = f.uuid() }},
 	{"os", func(f field, v *VM) { v.OS = choice(f, OSLinux, OSWindows) }},

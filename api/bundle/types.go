@@ -41,6 +41,7 @@ type NodeConsole struct {
 type VM struct {
 	Name         string
 	Tags         []string // for searches, and for roles that are limited to some VMs
+	Notes        string   // free text for people
 	Machine      string   // machine version, one of Machines()
 	UUID         string   // in lower case; "": one made of the name
 	OS           OS       // "": OSLinux

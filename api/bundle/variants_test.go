@@ -85,6 +85,7 @@ vms:
     start-order: 10
     start-delay: 2s
     tags: [shop, prod]
+    notes: shop
     on-crash: keep
     on-poweroff: restart
     console:
@@ -119,6 +120,7 @@ vms:
         isolated: true
         rate: 10M
     cloud-init:
+      instance-name: shop
       hostname: web
       ssh-keys: [ssh-ed25519 AAAAC3 ann@pc]
       password: $6$salt$hash

@@ -70,8 +70,8 @@ func testAmend(t *testing.T) {
 	// As text, and by a whole ringo.yaml.
 	text, err := client.Get[v1.Settings](t.Context(), a.As("ann"), "/v1/vms/web/text")
 	require.NoError(t, err)
-	require.Contains(t, text.Text, "memory: 12582912")
-	next := v1.NewSettings{Text: strings.Replace(text.Text, "12582912", "14M", 1)}
+	require.Contains(t, text.Text, "memory: 12M")
+	next := v1.NewSettings{Text: strings.Replace(text.Text, "12M", "14M", 1)}
 	require.NoError(t, a.As("ann").Do(t.Context(), http.MethodPut, "/v1/vms/web/text", text.Version, next, &v))
 	require.EqualValues(t, 14*mib, v.Next.Memory)
 	refused(t, http.StatusPreconditionFailed, a.As("ann").Do(t.Context(), http.MethodPut, "/v1/vms/web/text", text.Version, next, nil))

@@ -3,10 +3,13 @@ package server
 import (
 	"context"
 	"net/http"
+	"slices"
+	"strconv"
 	"time"
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
@@ -15,7 +18,7 @@ import (
 func defineRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/vms", "create-vm", "Define a VM; it is not started")),
 		func(_ context.Context, in *newDefinition) (*body[v1.VM], error) {
-			text, err := in.text()
+			text, err := in.text(c)
 			if err != nil {
 				return nil, err
 			}
@@ -28,9 +31,9 @@ func defineRoutes(r *routes, c *control.Control) {
 			newDefinition
 		}) (*body[v1.VM], error) {
 			if in.Body.Name != in.Name {
-				return nil, fault.New(http.StatusUnprocessableEntity, "the definition has the name "+in.Body.Name, "a VM keeps its name; define another one")
+				return nil, fault.New(http.StatusUnprocessableEntity, "the definition has the name "+in.Body.Name, "POST /v1/vms/NAME/rename gives a VM another name")
 			}
-			text, err := in.text()
+			text, err := in.text(c)
 			if err != nil {
 				return nil, err
 			}
@@ -95,7 +98,7 @@ type newDefinition struct {
 
 // text is the definition as an entry of vms in ringo.yaml. The keys are the same, and JSON is YAML,
 // so only the style changes.
-func (d *newDefinition) text() ([]byte, error) {
+func (d *newDefinition) text(c *control.Control) ([]byte, error) {
 	var doc yaml.Node
 	if err := yaml.Load(d.RawBody, &doc); err != nil {
 		return nil, err
@@ -108,10 +111,17 @@ func (d *newDefinition) text() ([]byte, error) {
 			top.Content[i+1] = &yaml.Node{Kind: yaml.ScalarNode, Value: delay.String()}
 		}
 	}
-	return yaml.Dump(top, yaml.WithLineWidth(-1))
+	text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
+	if err != nil {
+		return nil, err
+	}
+	return c.Settings.Tidy(d.Body.Name, text)
 }
 
-// plain removes quotes, braces and empty values.
+// sizeKeys are the keys whose values are bytes.
+var sizeKeys = []string{"memory", "memory-min", "memory-max", "scrollback", "ram", "rate"}
+
+// plain removes quotes, braces and empty values, and gives sizes their units.
 func plain(n *yaml.Node) {
 	n.Style = 0
 	var kept []*yaml.Node
@@ -123,6 +133,9 @@ func plain(n *yaml.Node) {
 			value := n.Content[i+1]
 			plain(value)
 			c.Style = 0
+			if bytes, err := strconv.ParseUint(value.Value, 10, 64); err == nil && slices.Contains(sizeKeys, c.Value) {
+				value.Tag, value.Value = "", bundle.FormatSize(bytes)
+			}
 			if value.Value != "" || len(value.Content) > 0 {
 				kept = append(kept, c, value)
 			}

@@ -19,7 +19,7 @@
 // Before authentication only TLS, the HTTP header, the fields of a login and a token are
 // parsed. VMs do not depend on this package: a failure in it fails only a request.
 //
-// Imports allowed: api/keys, api/rfb, api/screen, api/server/auth, api/server/proxy, api/v1,
+// Imports allowed: api/bundle, api/keys, api/rfb, api/screen, api/server/auth, api/server/proxy, api/v1,
 // cluster/member, control, control/fault, control/load, control/task, control/users, control/volume,
 // hv, memory/budget, node, node/audit, node/health, node/log, node/vm, storage/block, storage/sparse.
 //

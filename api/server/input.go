@@ -21,7 +21,7 @@ func (c *Change) check(current string) error {
 		return fault.New(http.StatusPreconditionRequired, "the header If-Match is missing, which says what version is to be changed",
 			`send If-Match: "`+current+`", or * for whatever it is now`)
 	}
-	return fault.New(http.StatusPreconditionFailed, "it has changed since: it has the version "+current+", not "+c.IfMatch, "look at it again")
+	return fault.New(http.StatusPreconditionFailed, "it has changed since it was read: by another user or window, or by itself", "look at it again")
 }
 
 // Named is the input of operations on one thing.

@@ -8,6 +8,8 @@ type Error struct {
 	Asked  string `json:"asked" doc:"what was asked for"`
 	Found  string `json:"found" doc:"why it was not done"`
 	Do     string `json:"do,omitempty" doc:"what helps"`
+	// Problems is a pointer so that Error stays comparable.
+	Problems *[]Problem `json:"problems,omitempty" doc:"what found says about a definition, by line and field"`
 }
 
 // Error gives all of it in one line or two.

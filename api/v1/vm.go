@@ -111,6 +111,7 @@ type NICTraffic struct {
 type Definition struct {
 	Name         string          `json:"name" maxLength:"63"`
 	Tags         []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
+	Notes        string          `json:"notes,omitempty" doc:"free text for people"`
 	Machine      string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
 	UUID         string          `json:"uuid,omitempty" doc:"what SMBIOS tells the guest; nothing: a new one for machine ringo-3, else one made of the name"`
 	OS           string          `json:"os,omitempty" enum:"linux,windows" doc:"windows chooses UEFI, NVMe, e1000e, a local clock and Hyper-V's interface where nothing else is said"`
@@ -168,6 +169,7 @@ type CloudInit struct {
 	MetaDataFile      string   `json:"meta-data-file,omitempty" doc:"the same from a file of the bundle"`
 	NetworkConfig     string   `json:"network-config,omitempty" doc:"version 1 or 2"`
 	NetworkConfigFile string   `json:"network-config-file,omitempty" doc:"the same from a file of the bundle"`
+	InstanceName      string   `json:"instance-name,omitempty" doc:"stands for the VM's name in the instance ID and the default host name; a rename sets it"`
 	Hostname          string   `json:"hostname,omitempty" doc:"nothing: the VM's name"`
 	SSHKeys           []string `json:"ssh-keys,omitempty" doc:"public keys that may log in as the image's user"`
 	Password          string   `json:"password,omitempty" doc:"its hash, as openssl passwd -6 prints it"`

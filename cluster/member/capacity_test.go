@@ -117,13 +117,15 @@ func TestConcurrentStartsDoNotShareTheRoom(t *testing.T) {
 	})
 }
 
-func TestEarlierVersionKeepsDynamicMemoryOff(t *testing.T) {
+func TestEarlierVersionKeepsNewKeysOff(t *testing.T) {
 	onThree(t, func(t *testing.T, all []*machine) {
 		a := all[0]
 		member.ForgetFeatures(a.Member, "c")
 		for _, err := range []error{
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 128) + "memory-min: 64M\n"}),
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "memory-max: 16M\n"}),
+			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "tags: shop\n"}),
+			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "notes: shop\n"}),
 			a.SetFailover(t.Context(), 1),
 		} {
 			require.ErrorIs(t, err, member.ErrEarlierVersion)

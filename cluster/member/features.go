@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/cluster/core/state"
 )
 
@@ -23,4 +24,34 @@ func (s *session) require(feature, lack string) error {
 			return fmt.Errorf("%w runs on %s, or did when that was last up, and %s", ErrEarlierVersion, strings.Join(old, ", "), lack)
 		}
 	}
+}
+
+// requireLabels is require for the keys of state.FeatureLabels, if a definition has any.
+func (s *session) requireLabels(d *bundle.VM) error {
+	c := d.CloudInit
+	if len(d.Tags) == 0 && d.Notes == "" && (c == nil || c.InstanceName == "" && !strings.HasPrefix(c.Password, bundle.Yescrypt)) {
+		return nil
+	}
+	if err := s.require(state.FeatureLabels, "knows no tags, notes, cloud-init.instance-name or yescrypt hashes"); err != nil {
+		return fmt.Errorf("VM %s: %w", d.Name, err)
+	}
+	return nil
+}
+
+// CheckDefinition says why a VM could not be an HA VM of this cluster.
+func (m *Member) CheckDefinition(name string, definition []byte) error {
+	s := m.session()
+	if s == nil {
+		return ErrNoCluster
+	}
+	d, err := m.validate(&state.VM{Name: name, Definition: string(definition)}, name)
+	if err != nil {
+		return err
+	}
+	if d.HasChipset() {
+		if err := s.checkUpgraded(); err != nil {
+			return err
+		}
+	}
+	return s.requireLabels(d)
 }

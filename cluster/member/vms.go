@@ -62,11 +62,12 @@ func (m *Member) find(name string) (*state.VM, error) {
 }
 
 // Define adds an HA VM or changes its definition. A running VM gets the new one at its next start.
-func (m *Member) Define(ctx context.Context, v state.VM) error { return m.define(ctx, v, 0) }
+func (m *Member) Define(ctx context.Context, v state.VM) error { return m.define(ctx, v, 0, v.Name) }
 
-// define is Define, only in an epoch of the VM unless that is 0.
-func (m *Member) define(ctx context.Context, v state.VM, epoch uint64) error {
-	d, err := m.validate(&v)
+// define is Define, only in an epoch of the VM unless that is 0. It may have the disks of the
+// VM replaces.
+func (m *Member) define(ctx context.Context, v state.VM, epoch uint64, replaces string) error {
+	d, err := m.validate(&v, replaces)
 	if err != nil {
 		return err
 	}
@@ -91,6 +92,9 @@ func (m *Member) define(ctx context.Context, v state.VM, epoch uint64) error {
 		if err := s.require(state.FeatureSnapshotSchedule, "does not know snapshot-every"); err != nil {
 			return fmt.Errorf("VM %s: %w", v.Name, err)
 		}
+	}
+	if err := s.requireLabels(d); err != nil {
+		return err
 	}
 	err = s.admit(v.Name, redefined(&v), func(among uint64) error {
 		change := state.Change{Define: &v, InEpoch: epoch, Among: among}
@@ -133,7 +137,7 @@ func (s *session) Check(name string, definition []byte) error {
 	if err := s.require(state.FeatureInEpoch, "cannot move the disk of an HA VM"); err != nil {
 		return err
 	}
-	_, err := s.m.validate(&state.VM{Name: name, Definition: string(definition)})
+	_, err := s.m.validate(&state.VM{Name: name, Definition: string(definition)}, name)
 	return err
 }
 
@@ -152,12 +156,12 @@ func (s *session) amend(name string, epoch uint64, change func([]byte) ([]byte, 
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
 	v.Definition = string(text)
-	return s.m.define(ctx, *v, epoch)
+	return s.m.define(ctx, *v, epoch, name)
 }
 
 // validate checks that a VM can be an HA VM, and fills in the fields that follow from its
 // definition.
-func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
+func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
 	if err != nil {
 		return nil, err
@@ -189,11 +193,11 @@ func (m *Member) validate(v *state.VM) (*bundle.VM, error) {
 		switch k := &d.Disks[i]; {
 		case k.ReadOnly:
 		case k.SAN != "":
-			if user := m.writerOf(k.SAN, v.Name); user != "" {
+			if user := m.writerOf(k.SAN, replaces); user != "" {
 				return nil, fmt.Errorf("VM %s: its disk %d, LUN %s, is %w by %s", v.Name, i, k.SAN, state.ErrInUse, user)
 			}
 		case k.Volume != "":
-			has := func(x *state.VM) bool { return x.Name != v.Name && slices.Contains(x.Volumes, k.Volume) }
+			has := func(x *state.VM) bool { return x.Name != replaces && slices.Contains(x.Volumes, k.Volume) }
 			if user := m.firstWriter(has, nil, func(o bundle.Disk) bool { return o.Volume == k.Volume }); user != "" {
 				return nil, fmt.Errorf("VM %s: its disk %d, volume %s, is %w by %s", v.Name, i, k.Volume, state.ErrInUse, user)
 			}

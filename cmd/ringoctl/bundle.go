@@ -134,6 +134,7 @@ func bundleList(args []string, out io.Writer) error {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", v.Name, v.Machine,
 			bundle.FormatSize(v.Memory), v.VCPUs, start, cmp.Or(v.Kernel, "-"), cmp.Or(v.Initrd, "-"))
 	}
+	listParts(w, b)
 	fmt.Fprintln(w, "\nFILE\tBYTES")
 	for _, f := range b.Files() {
 		fmt.Fprintf(w, "%s\t%d\n", f.Name, len(f.Data))

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v4"
 
 	"ringo/api/bundle"
 	"ringo/api/client"
@@ -22,40 +21,14 @@ import (
 
 // defineCommands create, edit, clone, delete and migrate VMs.
 func (r *remote) defineCommands() []*cobra.Command {
-	var file string
-	create := &cobra.Command{
-		Use: "create [-f FILE]", Args: exactly(0),
-		Short: "define a VM by a file with the keys of an entry of vms in ringo.yaml",
-		Example: "  ringoctl vm create -f web.yaml\n" +
-			"  printf 'name: web\\nmemory: 512M\\ndisks: [{volume: main/debian}]\\n' | ringoctl vm create",
-		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			text, err := readInput(cmd, file)
-			if err != nil {
-				return err
-			}
-			return define(cmd, c, text)
-		}),
-	}
-	create.Flags().StringVarP(&file, "file", "f", "-", "the definition; - is what comes on the standard input")
 	edit := &cobra.Command{
 		Use: "edit NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(),
 		Short: "change a VM's definition in your editor ($EDITOR)", RunE: r.on(editVM),
 	}
-	remove := &cobra.Command{
-		Use: "delete NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(),
-		Short: "delete a VM that is off; its volumes stay",
-		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			v, err := c.VMs().Get(cmd.Context(), args[0])
-			if err == nil {
-				err = c.VMs().Delete(cmd.Context(), args[0], v.Version)
-			}
-			if err == nil {
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: deleted\n", printable(args[0]))
-			}
-			return err
-		}),
+	return []*cobra.Command{
+		r.createCommand(), r.importCommand(), r.exportVMCommand(), r.setCommand(), edit, r.renameCommand(),
+		r.cloneCommand(), r.deleteCommand(), r.moveCommand(), r.moveDiskCommand(),
 	}
-	return []*cobra.Command{create, r.importCommand(), r.exportVMCommand(), edit, r.cloneCommand(), remove, r.moveCommand(), r.moveDiskCommand()}
 }
 
 // moveCommand live-migrates a VM to another node.
@@ -71,7 +44,6 @@ func (r *remote) moveCommand() *cobra.Command {
 	move.Flags().StringVar(&limit, "limit", "", "how much may be sent in a second while the guest runs, such as 50M (default: no limit)")
 	move.Flags().BoolVar(&m.PostCopy, "post-copy", false, "if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM")
 	move.Flags().BoolVar(&m.Check, "check", false, "only run the precheck")
-	_ = move.RegisterFlagCompletionFunc("to", r.complete(r.contextNames))
 	move.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if m.To == "" {
 			return fmt.Errorf("%w: --to is missing, which says where the VM goes", errUsage)
@@ -91,7 +63,7 @@ func (r *remote) moveCommand() *cobra.Command {
 		if address, err := r.addressOf(m.To); err == nil && !v.Protected { // a cluster knows its nodes by name
 			m.To = address
 		}
-		task, err := c.VMs().Migrate(cmd.Context(), args[0], v.Version, m)
+		task, err := c.VMs().Migrate(cmd.Context(), args[0], client.Any, m)
 		if err != nil {
 			return err
 		}
@@ -132,13 +104,40 @@ func readInput(cmd *cobra.Command, name string) ([]byte, error) {
 	return os.ReadFile(name)
 }
 
-// define puts a new definition into the node's ringo.yaml.
-func define(cmd *cobra.Command, c *client.Client, text []byte) error {
-	var head struct{ Name string }
-	if err := yaml.Load(text, &head); err != nil || head.Name == "" {
-		return fmt.Errorf("%w: the definition has no name; found %d bytes", errUsage, len(text))
+// defineByFile defines a VM. One that cannot start yet is taken with a warning, since its volumes
+// may come later.
+func defineByFile(cmd *cobra.Command, c *client.Client, file string, dryRun bool) error {
+	text, err := readInput(cmd, file)
+	if err != nil {
+		return err
 	}
-	return changeSettings(cmd, c, addVM(head.Name, text), fmt.Sprintf("%s: defined; start it with: ringoctl vm start %[1]s", printable(head.Name)))
+	if file == "-" {
+		file = "standard input"
+	}
+	x, err := bundle.ReadDefinition(text)
+	if err != nil {
+		return fmt.Errorf("%w: %s", errUsage, strings.Replace(err.Error(), bundle.ConfigName, file, 1))
+	}
+	if x.Name == "" {
+		return fmt.Errorf("%w: %s: the definition has no key name; write it as name: web", errUsage, file)
+	}
+	done := fmt.Sprintf("%s: defined; start it with: ringoctl vm start %[1]s", printable(x.Name))
+	d, err := c.VMs().Define(cmd.Context(), v1.NewDefinition{Text: string(x.Source), DryRun: dryRun, Force: true})
+	switch {
+	case lacksRoute(err) && !dryRun:
+		return changeSettings(cmd, c, addVM(x.Name, x.Text), done)
+	case exitCode(err) == exitConflict:
+		return fmt.Errorf("there is a VM %s already; change it with: ringoctl vm edit %[1]s", printable(x.Name))
+	case err != nil:
+		return explain(needsUpdate(err), inFile(file))
+	case dryRun:
+		done = strings.TrimSpace(d.Text)
+	case len(d.Warnings) > 0:
+		done = printable(x.Name) + ": defined"
+	}
+	warnObstacles(cmd, d, inFile(file))
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), done)
+	return err
 }
 
 // addVM is the change that adds a definition.
@@ -227,7 +226,16 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: nothing was changed\n", printable(args[0]))
 		return errors.Join(err, os.Remove(name))
 	}
-	if shared == "" {
+	x, err := bundle.ReadDefinition(changed)
+	if err != nil {
+		err = errors.New(strings.Replace(err.Error(), bundle.ConfigName, name, 1))
+	} else {
+		err = checkEdit(cmd, c, args[0], x, name)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nyour text is in %s", err, name)
+	}
+	if changed = x.Text; shared == "" {
 		err = changeSettings(cmd, c, func(t *settings.Tree) error { return t.Put("vms", args[0], changed) }, printable(args[0])+": changed")
 	} else if err = c.VMs().SetText(cmd.Context(), args[0], shared, string(changed)); err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), printable(args[0])+": changed")
@@ -236,6 +244,19 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 		return fmt.Errorf("%w\nyour text is in %s", err, name)
 	}
 	return os.Remove(name)
+}
+
+// checkEdit has the node judge an edited definition by the lines of its file. A node that cannot do
+// that, or has left the VM out, judges it when it is stored.
+func checkEdit(cmd *cobra.Command, c *client.Client, vm string, x *bundle.Definition, file string) error {
+	if x.Name != vm { // the VM is replaced by another
+		return nil
+	}
+	d, err := c.VMs().Patch(cmd.Context(), vm, client.Any, v1.VMPatch{Text: string(x.Source), DryRun: true, Force: true})
+	if warnObstacles(cmd, d, inFile(file)); exitCode(err) == exitAbsent {
+		return nil
+	}
+	return explain(err, inFile(file))
 }
 
 // runEditor opens a file in the user's editor.

@@ -12,8 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v4"
-
-	"ringo/api/bundle"
 )
 
 // show prints something as a table for people, or as JSON or YAML for programs.
@@ -85,18 +83,18 @@ func printable(s string) string {
 	}, s)
 }
 
-func size(n uint64) string { return bundle.FormatSize(n) }
+func size(n uint64) string { return human(n) }
 
-// human formats a size with one decimal place.
+// human formats a size with three digits, or four from 1000 to 1023.
 func human[T float64 | uint64](n T) string {
-	v := float64(n)
-	for _, unit := range []string{"B", "K", "M", "G"} {
-		if v < 1000 {
-			return fmt.Sprintf("%.3g%s", v, unit)
-		}
+	v, units := float64(n), "BKMGT"
+	for ; v >= 1023.5 && len(units) > 1; units = units[1:] {
 		v /= 1024
 	}
-	return fmt.Sprintf("%.3gT", v)
+	if v >= 100 {
+		return fmt.Sprintf("%.0f%c", v, units[0])
+	}
+	return fmt.Sprintf("%.3g%c", v, units[0])
 }
 
 // span formats a duration in whole seconds; a stopped VM has none.

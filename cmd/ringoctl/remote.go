@@ -47,7 +47,6 @@ func remoteCommands() *cobra.Command {
 	f.StringVarP(&r.output, "output", "o", "table", "table, json or yaml")
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", errUsage, err) })
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml"}, cobra.ShellCompDirectiveNoFileComp))
-	_ = root.RegisterFlagCompletionFunc("node", r.complete(r.contextNames))
 	root.AddCommand(
 		r.initCommand(), r.userCommands(), r.contextCommands(),
 		r.vmCommands(), r.nodeCommands(), r.clusterCommands(), r.witnessCommand(), r.eventsCommand(), r.topCommand(), r.taskCommands(),
@@ -56,6 +55,7 @@ func remoteCommands() *cobra.Command {
 	)
 	root.AddCommand(r.settingsCommands()...)
 	root.AddCommand(r.backupCommands())
+	r.addCompletions(root)
 	// main's own commands are listed here for shell completion.
 	groups := map[string]*cobra.Command{}
 	for i := range commands {

@@ -39,7 +39,7 @@ func ok(t *testing.T, args ...string) string {
 func TestVMCommands(t *testing.T) {
 	s := servertest.New(t)
 	at(t, s, "oli")
-	require.Regexp(t, `(?m)^NAME +STATE +VCPUS +MEMORY +CPU +UPTIME +REMARK\n(.*\n)*other +created +1 +8M`, ok(t, "vm", "list"))
+	require.Regexp(t, `(?m)^NAME +STATE +VCPUS +MEMORY +CPU +UPTIME +REMARK +NODE\n(.*\n)*other +created +1 +8M`, ok(t, "vm", "list"))
 	require.Equal(t, "other: started\n", ok(t, "vm", "start", "other"))
 	guest, err := s.Node.VMs.Find("other")
 	require.NoError(t, err)

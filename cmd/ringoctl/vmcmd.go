@@ -29,7 +29,7 @@ var vmActions = []struct{ word, about, done string }{
 func (r *remote) vmCommands() *cobra.Command {
 	all := &cobra.Command{Use: "vm", Short: "define, start, stop and migrate VMs, and use their consoles"}
 	all.AddCommand(
-		&cobra.Command{Use: "list", Short: "list the VMs", Args: exactly(0), RunE: r.on(r.listVMs)},
+		r.listVMsCommand(),
 		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: exactly(1), ValidArgsFunction: r.vmNames(), RunE: r.on(r.showVM)},
 		r.consoleCommand(),
 		r.vncCommand(),
@@ -44,11 +44,8 @@ func (r *remote) vmCommands() *cobra.Command {
 		all.AddCommand(&cobra.Command{
 			Use: a.word + " NAME", Short: a.about, Args: exactly(1), ValidArgsFunction: r.vmNames(),
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				v, err := c.VMs().Get(cmd.Context(), args[0])
+				v, err := c.VMs().Act(cmd.Context(), args[0], client.Any, a.word)
 				if err != nil {
-					return err
-				}
-				if v, err = c.VMs().Act(cmd.Context(), args[0], v.Version, a.word); err != nil {
 					return err
 				}
 				if r.output != "table" {
@@ -60,19 +57,6 @@ func (r *remote) vmCommands() *cobra.Command {
 		})
 	}
 	return all
-}
-
-func (r *remote) listVMs(cmd *cobra.Command, c *client.Client, _ []string) error {
-	vms, err := c.VMs().List(cmd.Context())
-	if err != nil {
-		return err
-	}
-	return r.show(cmd, vms, func(row func(...any)) {
-		row("NAME", "STATE", "VCPUS", "MEMORY", "CPU", "UPTIME", "REMARK")
-		for _, v := range vms {
-			row(v.Name, v.State, v.Definition.VCPUs, size(v.Definition.Memory), percent(&v), span(v.Uptime), remark(&v))
-		}
-	})
 }
 
 func percent(v *v1.VM) string {
@@ -108,6 +92,12 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 	d := &v.Definition
 	err = r.show(cmd, v, func(row func(...any)) {
 		row("name", v.Name)
+		if tags := v.Latest().Tags; len(tags) > 0 {
+			row("tags", strings.Join(tags, ", "))
+		}
+		for line := range strings.Lines(v.Latest().Notes) {
+			row("notes", strings.TrimSpace(line))
+		}
 		state, rest := v.State, v.VM
 		if v.Waiting == v1.WaitingForMemory {
 			state, rest.Waiting = state+", "+v.Waiting, ""

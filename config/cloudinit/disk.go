@@ -1,11 +1,13 @@
 package cloudinit
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 
@@ -28,7 +30,7 @@ func Disk(v *bundle.VM, mac string, read func(name string) ([]byte, error)) ([]b
 	if err != nil {
 		return nil, fmt.Errorf("network-config: %w", err)
 	}
-	meta, err := document(c.MetaData, read, func() ([]byte, error) { return metaData(c, instanceID(v.Name, user, network)) })
+	meta, err := document(c.MetaData, read, func() ([]byte, error) { return metaData(c, instanceID(cmp.Or(c.InstanceName, v.Name), user, network)) })
 	if err != nil {
 		return nil, fmt.Errorf("meta-data: %w", err)
 	}
@@ -55,11 +57,18 @@ func userData(c *bundle.CloudInit) ([]byte, error) {
 	type expiry struct {
 		Expire bool `yaml:"expire"`
 	}
-	var config struct {
-		Password string  `yaml:"password,omitempty"`
-		Chpasswd *expiry `yaml:"chpasswd,omitempty"`
+	type defaultUser struct {
+		Hash   string `yaml:"hashed_passwd"`
+		Locked bool   `yaml:"lock_passwd"`
 	}
-	if c.Password != "" {
+	var config struct {
+		User     *defaultUser `yaml:"user,omitempty"`
+		Password string       `yaml:"password,omitempty"`
+		Chpasswd *expiry      `yaml:"chpasswd,omitempty"`
+	}
+	if strings.HasPrefix(c.Password, bundle.Yescrypt) { // in password, cloud-init would take it for plain text
+		config.User = &defaultUser{Hash: c.Password}
+	} else if c.Password != "" {
 		config.Password, config.Chpasswd = c.Password, &expiry{}
 	}
 	text, err := yaml.Dump(config)

@@ -107,3 +107,9 @@ func TestDocumentsOfTheUser(t *testing.T) {
 	_, err := Disk(&bundle.VM{CloudInit: &bundle.CloudInit{UserData: bundle.Document{File: "u"}}}, "", func(string) ([]byte, error) { return nil, broken })
 	require.ErrorIs(t, err, broken)
 }
+
+// In the key password, cloud-init would set a yescrypt hash as the password itself.
+func TestYescrypt(t *testing.T) {
+	user, _, _ := files(t, &bundle.CloudInit{Password: "$y$j9T$a$b"})
+	require.Equal(t, map[string]any{"user": map[string]any{"hashed_passwd": "$y$j9T$a$b", "lock_passwd": false}}, parse(t, user))
+}

@@ -5,6 +5,7 @@
 // changes; with the next bundle, each definition is taken from the side that changed it, and from
 // the node if both did.
 //
+// Edit changes one key of a definition, and Rewrite gives a generated definition the user's spelling.
 // Diff compares two texts, and Redact hides values in one.
 //
 // The package knows lists of named definitions, and nothing of their keys: package bundle validates

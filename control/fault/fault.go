@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
@@ -47,11 +48,15 @@ func Describe(asked string, err error) *v1.Error {
 	var precheck migrate.PrecheckError
 	if errors.As(err, &precheck) {
 		e.Status, e.Do = Conflict, "fix that, or choose another node"
+		if strings.Contains(e.Found, bundle.ErrUnknownKey.Error()) {
+			e.Do = "the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key with ringoctl vm set --unset"
+		}
 		return e
 	}
 	var wrong bundle.Problems
 	if errors.As(err, &wrong) {
 		e.Status, e.Do = Invalid, "fix the lines that it names; docs/reference/bundle.md has all keys"
+		e.Problems = new(problemsOf(wrong))
 		return e
 	}
 	for _, k := range kinds {

@@ -30,12 +30,13 @@ const (
 	Failover        Kind = "failover"
 	Bond            Kind = "bond"
 	Snapshot        Kind = "snapshot"
+	Autostart       Kind = "autostart"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
 		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites,
-		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot,
+		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot, Autostart,
 	}
 }

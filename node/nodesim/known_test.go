@@ -37,7 +37,7 @@ var knownFaults = []struct {
 		without("node/storage/san/reservation.go", "\tu.disk.OnFenced(r.lost)\n", ""),
 	}},
 	{"two VMs use one LUN", 0, []deterministic.Edit{
-		without("cluster/member/vms.go", `v.Name); user != ""`, `v.Name); user == "never"`),
+		without("cluster/member/vms.go", `replaces); user != ""`, `replaces); user == "never"`),
 		without("cluster/member/fence.go", `vm); other != ""`, `vm); other == "never"`),
 	}},
 	{"a read error counts as the end of a pool's journal", 0, []deterministic.Edit{

@@ -44,7 +44,7 @@ func (m *Manager) Clone(of, name string) (*Clone, error) {
 	if err != nil {
 		return nil, errors.Join(err, end())
 	}
-	c := &Clone{env: &m.env, of: v, release: release, end: sync.OnceValue(end), name: name}
+	c := &Clone{env: &m.env, of: v, release: sync.OnceFunc(release), end: sync.OnceValue(end), name: name}
 	if err := c.plan(); err != nil {
 		c.Close()
 		return nil, err
@@ -137,7 +137,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		switch key {
 		case "name":
 			value.Value = c.name
-		case "uuid":
+		case "uuid", "cloud-init.instance-name":
 			return false
 		case "nics":
 			for _, nic := range value.Content {
@@ -145,7 +145,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 			}
 		case "cloud-init":
 			each(value, func(key string, host *yaml.Node) bool {
-				return key != "hostname" || host.Value != bundle.HostName(c.of.Name())
+				return key != "instance-name" && (key != "hostname" || host.Value != bundle.HostName(c.of.Name()))
 			})
 		case "disks":
 			for _, disk := range value.Content {
@@ -161,6 +161,28 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		return true
 	})
 	return yaml.Dump(doc.Content[0], yaml.WithLineWidth(-1))
+}
+
+// Definition is that of the clone.
+func (c *Clone) Definition() []byte { return c.definition }
+
+// SetDefinition replaces it, before Run.
+func (c *Clone) SetDefinition(text []byte) { c.definition = text }
+
+// Volumes are the names of the copies, in the order of the disks.
+func (c *Clone) Volumes() (names []string) {
+	for _, x := range c.volumes {
+		names = append(names, x.to)
+	}
+	return names
+}
+
+// Original is the volume of which one of Volumes is a copy.
+func (c *Clone) Original(volume string) string {
+	if i := slices.Index(c.Volumes(), volume); i >= 0 {
+		return c.volumes[i].from
+	}
+	return ""
 }
 
 // Size is how many bytes are to be copied.

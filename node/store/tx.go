@@ -101,7 +101,9 @@ func (tx Tx) Replacement(text []byte, seen string) (Change, error) {
 type Draft struct {
 	Tree   *settings.Tree
 	Bundle *bundle.Bundle
-	text   []byte
+	// KeepNVRAM says that a record under the name of a new VM is its own.
+	KeepNVRAM bool
+	text      []byte
 }
 
 // Draft changes a copy of ringo.yaml and validates it.
@@ -181,7 +183,7 @@ func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
 	for _, v := range tx.DiskUsers() {
 		had[v.Name] = true
 	}
-	stays := func(vm string) bool { return had[vm] && !slices.Contains(deleted, vm) }
+	stays := func(vm string) bool { return (had[vm] || d.KeepNVRAM) && !slices.Contains(deleted, vm) }
 	if err := tx.c.store.save(d.text, deleted, stays, ids); err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ type editMode int
 const (
 	keepMACs     editMode = 1 << iota // a VM has run with the definition
 	keepIdentity                      // the VM goes to the cluster or comes back from it
+	keepNVRAM                         // the config store has that of the new VM already
 )
 
 // Define creates a VM or changes the one of that name. The definition is an entry of vms in
@@ -200,6 +201,7 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 			i.text, _, _ = tx.VMText(v.Name()) // Draft has read the same text
 		}
 	}
+	d.KeepNVRAM = mode&keepNVRAM != 0
 	last := tx.Bundle()
 	ids := tx.Identities()
 	if mode&keepIdentity == 0 {

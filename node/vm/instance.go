@@ -171,6 +171,7 @@ func (v *VM) redefine(next *instance) {
 	_ = v.operate(func() error {
 		v.instances.next.Store(next)
 		v.applyNext()
+		v.applyLabels()
 		v.applyMedia()
 		return nil
 	})

@@ -179,3 +179,6 @@ func (in *Incoming) cancel() error {
 
 // End ends the job.
 func (in *Incoming) End() { in.vm.endJob(incoming) }
+
+// Busy says which job has the VM; nil if none does.
+func (v *VM) Busy() error { return errBusy(v, v.state().job) }

@@ -165,6 +165,8 @@ func (m *Manager) Autostart() {
 		case errors.Is(err, errdefs.ErrClosing):
 			return
 		case err != nil:
+			v.autostartErr.Store(&err)
+			m.changed.Notify()
 			v.log.Logf(log.LevelError, "%v", err)
 		}
 	}

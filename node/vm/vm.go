@@ -34,6 +34,8 @@ type VM struct {
 	ha        *haState                         // nil for a VM of ringo.yaml
 	postCopy  postCopy
 
+	autostartErr atomic.Pointer[error]
+
 	drives [bundle.MaxCDROMs]cdDrive
 
 	op      oplock.Mutex // held by each operation; guards backoff and button

@@ -77,3 +77,28 @@ func CheckImageSector(m *diskimage.Image, r io.Reader, sector uint32) (io.Reader
 	}
 	return all, checkSector(head, m.Size, sector)
 }
+
+// DiskSize is the size of the disk in a file that PrepareUpload has given; 0 if only its
+// decompression would tell.
+func DiskSize(f diskimage.File) uint64 {
+	head, err := readAt(f, 0, min(f.Size(), headSize))
+	if kind := recognise(head); err != nil || kind != nil && kind.codec != nil {
+		return 0
+	}
+	format, err := imageFormat(head)
+	if err != nil {
+		return 0
+	}
+	if format == "" {
+		if tail, err := readTail(f, f.Size()); err != nil || isVHDFooter(tail) {
+			size, _ := diskimage.FixedVHDSize(tail, f.Size()) // 0 after an error
+			return size
+		}
+		return f.Size()
+	}
+	m, err := diskimage.Open(f, format)
+	if err != nil {
+		return 0
+	}
+	return m.Size
+}

@@ -22,9 +22,13 @@ const FeatureMemory = "dynamic-memory"
 // FeatureSnapshotSchedule is known to members that take snapshot-every in a definition.
 const FeatureSnapshotSchedule = "snapshot-schedule"
 
+// FeatureLabels is known to members that take tags, notes, cloud-init.instance-name and yescrypt hashes
+// in a definition.
+const FeatureLabels = "labels"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
-	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule}
+	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels}
 }
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip

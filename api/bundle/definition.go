@@ -1,0 +1,105 @@
+package bundle
+
+import (
+	"bytes"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// MaxNotes is the length of a VM's notes, in bytes.
+const MaxNotes = 4096
+
+// Definition is the text of one VM, as a user has written it.
+type Definition struct {
+	Name string // empty if the text has none
+	Text []byte // the entry of vms, in UTF-8
+	// Prefix leads to the entry in Source: "vms[0]." or "[0]." if it stands in a list.
+	Prefix string
+	Source []byte // the whole text in UTF-8, with the user's line numbers
+}
+
+// ReadDefinition reads the syntax of a VM's definition. It may be the only entry of a list, also
+// below the key vms. An error is Problems.
+func ReadDefinition(text []byte) (*Definition, error) {
+	d := decoder{}
+	entry, prefix := d.entry(text)
+	if entry == nil {
+		return nil, d.problems
+	}
+	x := &Definition{Prefix: prefix, Source: plainText(text)}
+	x.Text = x.Source
+	for i := 0; i+1 < len(entry.Content); i += 2 {
+		if entry.Content[i].Value == "name" {
+			x.Name = unwrap(entry.Content[i+1].Value)
+		}
+	}
+	var err error
+	if prefix != "" {
+		x.Text, err = yaml.Dump(entry, yaml.WithLineWidth(-1))
+	}
+	return x, err
+}
+
+// entry finds the mapping of a definition; nil after a problem.
+func (d *decoder) entry(text []byte) (n *yaml.Node, prefix string) {
+	const expected = "expected the keys of one VM, such as name, memory and disks"
+	if len(bytes.TrimSpace(text)) == 0 {
+		d.problems = Problems{{Err: ErrSyntax, Msg: "it is empty; " + expected}}
+		return nil, ""
+	}
+	if n = d.parse(text); n == nil {
+		return nil, ""
+	}
+	if n.Kind == yaml.MappingNode && len(n.Content) == 2 && n.Content[0].Value == "vms" {
+		n, prefix = n.Content[1], "vms"
+	}
+	if n.Kind == yaml.SequenceNode && len(n.Content) == 1 {
+		n, prefix = n.Content[0], prefix+"[0]"
+	}
+	switch {
+	case n.Kind == yaml.SequenceNode:
+		field{d, prefix, n}.problem(ErrType, "found %d entries, %s; ringoctl apply defines several", len(n.Content), expected)
+	case n.Kind != yaml.MappingNode:
+		field{d, prefix, n}.problem(ErrType, "found %s, %s, each with a colon and a space", describe(n), expected)
+	case prefix != "":
+		return n, prefix + "."
+	default:
+		return n, ""
+	}
+	return nil, ""
+}
+
+// ParseVM reads a definition as if it were in the bundle, in the place of the VM of its name. The
+// lines and keys of its Problems are those of the text.
+func (b *Bundle) ParseVM(text []byte) (*VM, error) {
+	d := decoder{files: b.files}
+	entry, _ := d.entry(text)
+	if entry == nil {
+		return nil, d.problems
+	}
+	v := field{&d, "", entry}.vm()
+	with := &Bundle{Node: b.Node, Networks: slices.Clone(b.Networks), Pools: slices.Clone(b.Pools), SANs: slices.Clone(b.SANs)}
+	for i := range b.VMs {
+		if o := &b.VMs[i]; o.Name != v.Name {
+			with.VMs = append(with.VMs, VM{Name: o.Name, NICs: slices.Clone(o.NICs)}) // for their MAC addresses
+		}
+	}
+	with.VMs = append(with.VMs, v)
+	if d.join(with); len(d.problems) > 0 {
+		return nil, d.problems.sorted()
+	}
+	return &with.VMs[len(with.VMs)-1], nil
+}
+
+// notes reads a free text.
+func (f field) notes() string {
+	s := f.text("a text")
+	if len(s) > MaxNotes {
+		f.problem(ErrTooMuch, "found %d bytes, at most %d are allowed", len(s), MaxNotes)
+	}
+	return s
+}
+
+// IsName reports whether a VM can have a name.
+func IsName(s string) bool { return len(s) <= 63 && isWord(s) }

@@ -1,0 +1,38 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+)
+
+// Define creates a VM from YAML, or checks it.
+func (v VMs) Define(ctx context.Context, d v1.NewDefinition) (v1.Defined, error) {
+	return call[v1.Defined](ctx, v.c, http.MethodPost, "/v1/definitions", "", d)
+}
+
+// Patch changes keys of a definition, and keeps the rest of its text.
+func (v VMs) Patch(ctx context.Context, name, version string, p v1.VMPatch) (v1.Defined, error) {
+	return call[v1.Defined](ctx, v.c, http.MethodPatch, vmPath(name), version, p)
+}
+
+// CheckProvision says what Provision would make, or why it would fail.
+func (v VMs) CheckProvision(ctx context.Context, p v1.Provision) (v1.ProvisionPlan, error) {
+	return call[v1.ProvisionPlan](ctx, v.c, http.MethodPost, "/v1/provision/check", "", p)
+}
+
+// Provision starts to make a VM with its disk.
+func (v VMs) Provision(ctx context.Context, p v1.Provision) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/provision", "", p)
+}
+
+// Rename starts to give a stopped VM another name.
+func (v VMs) Rename(ctx context.Context, name, version, to string) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/rename", version, v1.Rename{Name: to})
+}
+
+// DeleteWithDisks deletes a stopped VM, and moves the volumes that only it uses to the trash.
+func (v VMs) DeleteWithDisks(ctx context.Context, name, version string, d v1.DeleteWithDisks) ([]v1.DeletedVolume, error) {
+	return call[[]v1.DeletedVolume](ctx, v.c, http.MethodPost, vmPath(name)+"/delete-with-disks", version, d)
+}

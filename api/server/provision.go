@@ -1,0 +1,51 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+	"ringo/control"
+)
+
+func provisionRoutes(r *routes, c *control.Control) {
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/definitions", "create-vm-text", "Define a VM by a text as in ringo.yaml, or only check that"),
+		func(ctx context.Context, in *body[v1.NewDefinition]) (*body[v1.Defined], error) {
+			d, err := c.Settings.Define(in.Body)
+			noteAudit(ctx, d.Name, "")
+			return bodyOf(d, err)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPatch, "/v1/vms/{name}", "patch-vm", "Change keys of a VM's definition and keep the rest of its text, or only check that"),
+		func(ctx context.Context, in *struct {
+			Named
+			Change
+			Body v1.VMPatch
+		}) (*body[v1.Defined], error) {
+			return bodyOf(c.Settings.Patch(ctx, in.Name, in.Body, in.check))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/provision/check", "check-provision", "Show the definition of a new VM and the volume to upload, or say why it would be refused"),
+		func(_ context.Context, in *body[v1.Provision]) (*body[v1.ProvisionPlan], error) {
+			return bodyOf(c.Settings.CheckProvision(in.Body))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/provision", "provision-vm", "Make a VM with its disk from an image, an ISO, a template or another VM")),
+		func(ctx context.Context, in *body[v1.Provision]) (*body[v1.Task], error) {
+			return taskBody(c.Settings.StartProvision(userOf(ctx), in.Body))
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/rename", "rename-vm", "Give a stopped VM another name; its snapshots and all that its guest sees stay")),
+		func(ctx context.Context, in *struct {
+			Named
+			Change
+			Body v1.Rename
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Settings.StartRename(userOf(ctx), in.Name, in.Body.Name, in.check))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/delete-with-disks", "delete-vm-with-disks", "Delete a stopped VM, and move the volumes that only it uses to the trash"),
+		func(ctx context.Context, in *struct {
+			Named
+			Change
+			Body v1.DeleteWithDisks
+		}) (*body[[]v1.DeletedVolume], error) {
+			all, err := c.Settings.DeleteWithDisks(ctx, in.Name, in.Body, in.check)
+			return list(all), err
+		})
+}

@@ -1,0 +1,218 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/storage/diskimage"
+	"ringo/storage/imagefile"
+)
+
+// createOptions are the flags of vm create.
+type createOptions struct {
+	v1.Provision
+	file, image    string
+	keyFiles, sets []string
+	dryRun         bool
+}
+
+func (r *remote) createCommand() *cobra.Command {
+	o := &createOptions{}
+	c := &cobra.Command{
+		Use: "create NAME [flags] | -f FILE", Args: atMost(0, 1), RunE: r.on(o.run),
+		Short: "make a VM of a cloud image, an ISO, a template or another VM, or define one by a file",
+		Long: "With NAME, makes a VM with UEFI, one NIC and the volume NAME-disk0; a cloud image gets cloud-init.\n" +
+			"The node checks everything before the upload begins, and a failure leaves nothing behind.\n" +
+			"Without NAME, reads a definition with the keys of an entry of vms in ringo.yaml.",
+		Example: "  ringoctl vm create web --image debian.qcow2 --memory 2G --disk 20G --network lan --ssh-key ~/.ssh/id_ed25519.pub\n" +
+			"  ringoctl vm create win --iso windows.iso --os windows --memory 8G --disk 80G --start\n" +
+			"  ringoctl vm create -f web.yaml",
+	}
+	f := c.Flags()
+	f.StringVarP(&o.file, "file", "f", "-", "the definition; - is what comes on the standard input")
+	f.StringVar(&o.image, "image", "", "a cloud image on this PC, in any format that volume upload takes")
+	f.StringVar(&o.ISO, "iso", "", "an installation medium: a file on this PC, or POOL/NAME")
+	f.StringVar(&o.Template, "template", "", "a volume with a cloud image, as POOL/NAME; the disk is a clone of it")
+	f.StringVar(&o.From, "from", "", "a stopped or paused VM to clone")
+	f.Var((*sizeFlag)(&o.Memory), "memory", "RAM (default: 2G)")
+	f.IntVar(&o.VCPUs, "vcpus", 0, "processors (default: 1)")
+	f.StringVar(&o.OS, "os", "", "linux or windows")
+	f.StringVar(&o.Firmware, "firmware", "", "uefi or bios (default: uefi)")
+	f.Var((*sizeFlag)(&o.Disk), "disk", "the size of the disk (default: that of the image, or 32G)")
+	f.StringVar(&o.Pool, "pool", "", "the pool for the disk (default: the only one)")
+	f.StringVar(&o.Network, "network", "", "the network of the NIC, or none (default: the only one)")
+	f.IntVar(&o.VLAN, "vlan", 0, "the VLAN of the NIC")
+	f.StringSliceVar(&o.Address, "address", nil, "the guest's address, such as 192.168.1.7/24 (default: DHCP)")
+	f.StringSliceVar(&o.Gateway, "gateway", nil, "the guest's gateway")
+	f.StringSliceVar(&o.DNS, "dns", nil, "the guest's name servers")
+	f.StringArrayVar(&o.keyFiles, "ssh-key", nil, "a file with public keys that may log in as the image's user")
+	f.StringSliceVar(&o.Tags, "tag", nil, "a tag")
+	f.StringVar(&o.Notes, "notes", "", "a free text")
+	f.StringArrayVar(&o.sets, "set", nil, "any other key of the definition, as KEY=VALUE")
+	f.BoolVar(&o.Protect, "protect", false, "make it an HA VM")
+	f.BoolVar(&o.Start, "start", false, "start it")
+	f.BoolVar(&o.dryRun, "dry-run", false, "only check, and print the definition")
+	return c
+}
+
+func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
+	if len(args) == 0 {
+		for _, name := range []string{"image", "iso", "template", "from", "memory", "vcpus", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "tag", "notes", "set", "protect", "start"} {
+			if cmd.Flags().Changed(name) {
+				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", errUsage, name)
+			}
+		}
+		return defineByFile(cmd, c, o.file, o.dryRun)
+	}
+	if cmd.Flags().Changed("file") {
+		return fmt.Errorf("%w: found NAME and -f; the file has the name", errUsage)
+	}
+	o.Name = args[0]
+	path, err := o.complete()
+	if err != nil {
+		return err
+	}
+	var file diskimage.File
+	if path != "" {
+		files := &folder{path: filepath.Dir(path)}
+		defer files.close()
+		if file, err = o.openUpload(filepath.Base(path), files); err != nil {
+			return fmt.Errorf("--%s %s: %w", o.Upload, path, err)
+		}
+	}
+	plan, err := c.VMs().CheckProvision(cmd.Context(), o.Provision)
+	if err != nil {
+		return explain(needsUpdate(err), o.flagOf)
+	}
+	if o.dryRun {
+		_, err = io.WriteString(cmd.OutOrStdout(), plan.Text)
+		return err
+	}
+	if err := o.provision(cmd, c, plan.Upload, file); err != nil {
+		return err
+	}
+	done := "created; start it with: ringoctl vm start " + o.Name
+	if o.Start {
+		done = "created and started"
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", o.Name, done)
+	return err
+}
+
+// complete turns flags into the fields of the request, and gives the file to upload, if any.
+func (o *createOptions) complete() (path string, err error) {
+	if o.Edits, err = assignments(o.sets); err != nil {
+		return "", err
+	}
+	for _, name := range o.keyFiles {
+		keys, err := readSSHKeys(name)
+		if err != nil {
+			return "", fmt.Errorf("--ssh-key: %w", err)
+		}
+		o.SSHKeys = append(o.SSHKeys, keys...)
+	}
+	_, absent := os.Stat(o.ISO)
+	switch {
+	case o.image != "":
+		o.Upload, path = v1.UploadImage, o.image
+	case o.ISO != "" && (absent == nil || strings.Count(o.ISO, "/") != 1):
+		o.Upload, path, o.ISO = v1.UploadISO, o.ISO, ""
+	default:
+		return "", nil
+	}
+	if path, err = filepath.EvalSymlinks(path); err != nil {
+		return "", fmt.Errorf("--%s: %w", o.Upload, err)
+	}
+	return path, nil
+}
+
+// readSSHKeys reads a file in the format of authorized_keys. A private key never leaves this PC.
+func readSSHKeys(name string) (keys []string, err error) {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	if s := string(text); strings.Contains(s, "PRIVATE KEY") || strings.Contains(s, "PuTTY-User-Key-File") {
+		return nil, fmt.Errorf("%s is a private key; give the public one, whose name ends in .pub", name)
+	}
+	for line := range strings.Lines(strings.TrimPrefix(string(text), "\uFEFF")) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			keys = append(keys, line)
+		}
+	}
+	if len(keys) == 0 {
+		return nil, fmt.Errorf("%s has no key", name)
+	}
+	return keys, nil
+}
+
+// openUpload checks the file as far as that needs no decompression.
+func (o *createOptions) openUpload(name string, files *folder) (diskimage.File, error) {
+	file, err := files.open(name)
+	if err == nil {
+		file, err = imagefile.PrepareUpload(file, files.open)
+	}
+	if err != nil {
+		return file, err
+	}
+	if file.Size() == 0 {
+		return file, errors.New("the file is empty")
+	}
+	if least := imagefile.DiskSize(file); o.Upload == v1.UploadImage && o.Disk != 0 && o.Disk < least {
+		return file, fmt.Errorf("its disk has %s, more than --disk %s", size(least), size(o.Disk))
+	}
+	return file, nil
+}
+
+// provision uploads the file to a volume, unless that is empty, and has the node make the VM.
+func (o *createOptions) provision(cmd *cobra.Command, c *client.Client, volume string, file diskimage.File) (err error) {
+	if volume != "" {
+		p := newProgress(cmd.ErrOrStderr(), volume)
+		err = c.Upload(cmd.Context(), volume, file, int64(file.Size()), p.show)
+		if p.end(); exitCode(err) == exitConflict { // the volume is another user's
+			return err
+		}
+	}
+	var task v1.Task
+	if err == nil {
+		task, err = c.VMs().Provision(cmd.Context(), o.Provision)
+	}
+	if err == nil {
+		err = follow(cmd, c, &task)
+	}
+	if err != nil && volume != "" {
+		if task.ID != "" {
+			awaitEnd(cmd.Context(), c, task.ID) // until then its VM may name the volume
+		}
+		return errors.Join(explain(err, o.flagOf), undoImport(cmd.Context(), c, []string{volume}))
+	}
+	return explain(err, o.flagOf)
+}
+
+// flagOf names the flag that a problem is about.
+func (o *createOptions) flagOf(p v1.Problem) string {
+	for _, e := range o.Edits {
+		if e.Key == p.Field {
+			return "--set " + e.Key
+		}
+	}
+	switch p.Field {
+	case "":
+		return ""
+	case "name":
+		return "NAME"
+	case "tags", "ssh-keys":
+		return "--" + strings.TrimSuffix(p.Field, "s")
+	case "memory", "vcpus", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "notes", "protect", "start", "iso", "template", "from":
+		return "--" + p.Field
+	}
+	return p.Field
+}

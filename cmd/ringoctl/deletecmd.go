@@ -1,0 +1,69 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+func (r *remote) deleteCommand() *cobra.Command {
+	var disks bool
+	var o v1.DeleteWithDisks
+	c := &cobra.Command{
+		Use: "delete NAME", Args: exactly(1), ValidArgsFunction: r.vmNames(),
+		Short: "delete a VM that is off; its volumes stay, unless --with-disks moves them to the trash",
+	}
+	c.Flags().BoolVar(&disks, "with-disks", false, "move the volumes that only this VM uses to the trash")
+	c.Flags().BoolVar(&o.Snapshots, "with-snapshots", false, "with --with-disks: delete its snapshots too, for good")
+	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if o.Snapshots && !disks {
+			return fmt.Errorf("%w: --with-snapshots needs --with-disks", errUsage)
+		}
+		v, err := c.VMs().Get(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		var volumes []v1.DeletedVolume
+		if !disks {
+			err = c.VMs().Delete(cmd.Context(), v.Name, v.Version)
+		} else if err = confirmDisks(cmd, c, &v, o); err == nil {
+			volumes, err = c.VMs().DeleteWithDisks(cmd.Context(), v.Name, v.Version, o)
+		}
+		if err != nil {
+			return needsUpdate(err)
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: deleted\n", printable(v.Name))
+		listDeleted(cmd.OutOrStdout(), volumes, "in the trash; ringoctl volume restore brings it back")
+		return err
+	})
+	return addYesFlag(c)
+}
+
+// confirmDisks tells a person at a terminal what becomes of a VM's volumes, and asks.
+func confirmDisks(cmd *cobra.Command, c *client.Client, v *v1.VM, o v1.DeleteWithDisks) error {
+	if !asks(cmd) {
+		return nil
+	}
+	o.DryRun = true
+	volumes, err := c.VMs().DeleteWithDisks(cmd.Context(), v.Name, v.Version, o)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "The VM %s will be deleted.\n", printable(v.Name))
+	listDeleted(cmd.ErrOrStderr(), volumes, "goes to the trash")
+	return confirm(cmd)
+}
+
+func listDeleted(out io.Writer, volumes []v1.DeletedVolume, trashed string) {
+	for _, v := range volumes {
+		what := trashed
+		if v.Kept != "" {
+			what = "stays: " + v.Kept
+		}
+		fmt.Fprintln(out, printable(v.Name+": "+what))
+	}
+}

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+func (r *remote) renameCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "rename NAME NEW", Args: exactly(2), ValidArgsFunction: r.vmNames(),
+		Short: "give a stopped VM another name; its snapshots, volumes and all that its guest sees stay",
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			task, err := c.VMs().Rename(cmd.Context(), args[0], client.Any, args[1])
+			if err == nil {
+				err = follow(cmd, c, &task)
+			}
+			if err != nil {
+				return explain(needsUpdate(err), func(v1.Problem) string { return "NEW" })
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: is %s now\n", printable(args[0]), printable(args[1]))
+			return err
+		}),
+	}
+}

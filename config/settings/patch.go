@@ -1,0 +1,197 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// Operations of an Edit.
+const (
+	OpSet    = "set"
+	OpAdd    = "add"    // appends to a list, unless that has the value
+	OpRemove = "remove" // the key, or with a value the entry of the list that has it
+)
+
+// Edit changes one key of a definition.
+type Edit struct {
+	Op    string
+	Key   string // such as memory or disks[0].iops
+	Value string
+	YAML  bool // Value is a list or a mapping
+}
+
+// Apply returns a definition with the edit. The rest of its text stays, comments included.
+func (e Edit) Apply(definition []byte) ([]byte, error) {
+	top, err := read(definition)
+	if err != nil {
+		return nil, err
+	}
+	if !keyPath.MatchString(e.Key) {
+		return nil, errors.New("expected a key such as memory, cloud-init.hostname or disks[0].iops")
+	}
+	v, err := e.node()
+	if err != nil {
+		return nil, err
+	}
+	parent, i, err := locate(top, e.Key, e.Op != OpRemove)
+	switch {
+	case err != nil:
+		return nil, err
+	case e.Op == OpSet:
+		replace(parent, i, v)
+	case e.Op == OpAdd:
+		list := asList(parent.Content[i])
+		if v.Kind != yaml.ScalarNode || !slices.ContainsFunc(list.Content, func(n *yaml.Node) bool { return n.Value == v.Value }) {
+			list.Content = append(list.Content, v)
+		}
+		if v.Kind != yaml.ScalarNode && len(list.Content) == 1 {
+			list.Style = 0
+		}
+		replace(parent, i, list)
+	case e.Value == "":
+		removeAt(parent, i)
+	default:
+		list := asList(parent.Content[i])
+		at, err := only(list, e.Value)
+		if err != nil {
+			return nil, err
+		}
+		removeAt(list, at)
+		replace(parent, i, list)
+	}
+	if key, _, _ := strings.Cut(e.Key, "["); e.Op == OpRemove {
+		if l := value(top, key); l != nil && l.Kind == yaml.SequenceNode && len(l.Content) == 0 {
+			removeAt(top, slices.Index(top.Content, l))
+		}
+	}
+	return write(top)
+}
+
+var (
+	keyPath = regexp.MustCompile(`^[\w-]+(\.[\w-]+|\[\d{1,4}\]){0,4}$`)
+	// unquoted values need no quotes, although YAML takes them for numbers or booleans.
+	unquoted = regexp.MustCompile(`^(true|false|\d+)$`)
+)
+
+func (e Edit) node() (*yaml.Node, error) {
+	if !e.YAML {
+		if unquoted.MatchString(e.Value) {
+			return &yaml.Node{Kind: yaml.ScalarNode, Value: e.Value}, nil
+		}
+		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: e.Value}, nil
+	}
+	var doc yaml.Node
+	if err := yaml.Load([]byte(e.Value), &doc); err != nil || len(doc.Content) != 1 {
+		return nil, fmt.Errorf("found %.64q, expected a list as [a, b] or a mapping as {key: value}", e.Value)
+	}
+	dropQuotes(doc.Content[0])
+	return doc.Content[0], nil
+}
+
+// dropQuotes leaves only the quotes that YAML needs.
+func dropQuotes(n *yaml.Node) {
+	n.Style &^= yaml.DoubleQuotedStyle
+	for _, c := range n.Content {
+		dropQuotes(c)
+	}
+}
+
+// locate gives the place of a key's value in the Content of its parent. create adds missing keys.
+func locate(n *yaml.Node, path string, create bool) (parent *yaml.Node, i int, err error) {
+	var rest string
+	if index, ok := strings.CutPrefix(path, "["); ok {
+		index, rest, _ = strings.Cut(index, "]")
+		if i, _ = strconv.Atoi(index); n.Kind != yaml.SequenceNode || i >= len(n.Content) {
+			return nil, 0, fmt.Errorf("there is no entry %d; the list has %d, counted from 0", i, len(n.Content))
+		}
+	} else {
+		if create && nonEmpty(n) == nil {
+			n.Kind, n.Tag, n.Value, n.Style = yaml.MappingNode, "", "", 0
+		}
+		if !isMapping(n) {
+			return nil, 0, fmt.Errorf("there is no key %s, since what is before it has no keys", path)
+		}
+		key := path
+		if end := strings.IndexAny(path, ".["); end >= 0 && value(n, path) == nil { // else the text has the dot too
+			key, rest = path[:end], path[end:]
+		}
+		if value(n, key) == nil {
+			if !create {
+				return nil, 0, fmt.Errorf("the definition has no key %s", key)
+			}
+			set(n, key, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"})
+		}
+		i = slices.Index(n.Content, value(n, key))
+	}
+	if rest == "" {
+		return n, i, nil
+	}
+	return locate(n.Content[i], strings.TrimPrefix(rest, "."), create)
+}
+
+// LineOf is the line of a key such as disks[0].volume in a text; 0 if it has none.
+func LineOf(text []byte, key string) int {
+	var doc yaml.Node
+	if yaml.Load(text, &doc) != nil || len(doc.Content) != 1 {
+		return 0
+	}
+	parent, i, err := locate(doc.Content[0], key, false)
+	if err != nil {
+		return 0
+	}
+	return parent.Content[i].Line
+}
+
+// replace puts a value in the place of another, whose comments it gets.
+func replace(parent *yaml.Node, i int, v *yaml.Node) {
+	old := parent.Content[i]
+	v.HeadComment, v.LineComment, v.FootComment = old.HeadComment, old.LineComment, old.FootComment
+	parent.Content[i] = v
+}
+
+// removeAt deletes an entry of a list, or a value of a mapping with its key.
+func removeAt(parent *yaml.Node, i int) {
+	first := i
+	if isMapping(parent) {
+		first--
+	}
+	parent.Content = slices.Concat(parent.Content[:first], parent.Content[i+1:])
+}
+
+// asList makes a list of a value, which may be words with commas between them.
+func asList(n *yaml.Node) *yaml.Node {
+	if n.Kind == yaml.SequenceNode {
+		return n
+	}
+	list := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
+	if nonEmpty(n) != nil {
+		for word := range strings.SplitSeq(n.Value, ",") {
+			list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: strings.TrimSpace(word)})
+		}
+	}
+	return list
+}
+
+// only finds the one entry of a list that is a value, or has it for one of its keys.
+func only(list *yaml.Node, text string) (int, error) {
+	var found []int
+	for i, entry := range list.Content {
+		has := entry.Value == text
+		for j := 1; isMapping(entry) && j < len(entry.Content); j += 2 {
+			has = has || entry.Content[j].Value == text
+		}
+		if has {
+			found = append(found, i)
+		}
+	}
+	if len(found) != 1 {
+		return 0, fmt.Errorf("%d entries have %.64q, expected one", len(found), text)
+	}
+	return found[0], nil
+}

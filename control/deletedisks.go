@@ -1,0 +1,111 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/control/fault"
+	"ringo/control/version"
+)
+
+// DeleteWithDisks deletes a stopped VM, and moves the volumes that only it writes to into the trash.
+func (s *Settings) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWithDisks, pre version.Precondition) (all []v1.DeletedVolume, err error) {
+	defer s.local.lockVM(name)()
+	text, err := s.stoppedText(name, pre)
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.node.VMs.Validate(name, text)
+	if err != nil {
+		return nil, err
+	}
+	snapshots, err := s.node.Snapshots.List(name)
+	if err != nil {
+		return nil, err
+	}
+	if n := s.node.Snapshots.Count(name); n > 0 && !o.Snapshots {
+		return nil, fault.New(fault.Conflict, fmt.Sprintf("the VM %s has %d snapshots, which the trash does not keep", name, n),
+			"delete them first, or with the VM: ringoctl vm delete --with-disks --with-snapshots")
+	}
+	for _, volume := range slices.Compact(slices.Sorted(slices.Values(d.Volumes()))) {
+		all = append(all, v1.DeletedVolume{Name: volume, Kept: s.whyKept(ctx, d, volume)})
+	}
+	if o.DryRun {
+		return all, nil
+	}
+	for _, x := range snapshots {
+		if err := s.local.Snapshots.Delete(name, x.Name); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.deleteVM(ctx, name, nil); err != nil {
+		return nil, err
+	}
+	for i := range all {
+		if v := &all[i]; v.Kept == "" {
+			v.Kept = fault.Summary(s.local.Volumes.Delete(v.Name, nil))
+		}
+	}
+	return all, nil
+}
+
+// whyKept says why a volume outlives its VM; empty if it does not.
+func (s *Settings) whyKept(ctx context.Context, d *bundle.VM, volume string) string {
+	if !slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Volume == volume && !k.ReadOnly }) {
+		return "the VM only reads it"
+	}
+	v, err := s.local.Volumes.Details(volume)
+	if err != nil {
+		return fault.Summary(err)
+	}
+	if v.Template {
+		return "it is a template"
+	}
+	users := s.node.VMs.VolumeUsers()[volume]
+	if s.node.Pools.ClusterPool(volume) != nil {
+		remote, err := s.remoteUsers(ctx, volume)
+		if err != nil {
+			return err.Error()
+		}
+		users = append(users, remote...)
+	}
+	if users = slices.DeleteFunc(users, func(o string) bool { return o == d.Name }); len(users) > 0 {
+		return "the VM " + strings.Join(users, ", ") + " uses it"
+	}
+	return ""
+}
+
+// remoteUsers asks the other members for their local VMs that name a volume.
+func (s *Settings) remoteUsers(ctx context.Context, volume string) (users []string, err error) {
+	var nodes []string
+	_ = s.member.View(func(v agent.View) {
+		for name, m := range v.Members {
+			if !m.Witness && name != s.keys.Name {
+				nodes = append(nodes, name)
+			}
+		}
+	})
+	for _, node := range nodes {
+		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+		vms, err := s.peers.API(s.systemUser(), node).VMs(ctx)
+		if cancel(); err != nil {
+			return nil, fmt.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", node, fault.Summary(err))
+		}
+		for _, v := range vms {
+			if !v.Protected && (namesVolume(&v.Definition, volume) || namesVolume(v.Latest(), volume)) {
+				users = append(users, v.Name+" on "+node)
+			}
+		}
+	}
+	return users, nil
+}
+
+func namesVolume(d *v1.Definition, volume string) bool {
+	return slices.ContainsFunc(d.Disks, func(k v1.DefinedDisk) bool { return k.Volume == volume }) ||
+		slices.ContainsFunc(d.CDROMs, func(c v1.DefinedCDROM) bool { return c.Volume == volume })
+}

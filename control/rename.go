@@ -1,0 +1,77 @@
+package control
+
+import (
+	"context"
+
+	"ringo/api/bundle"
+	"ringo/cluster/member"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/version"
+	"ringo/node/vm"
+)
+
+// StartRename gives a stopped VM another name, in a task, since its snapshots are rewritten.
+func (s *Settings) StartRename(u User, name, to string, pre version.Precondition) (*task.Task, error) {
+	if _, err := s.planRename(name, to, pre); err != nil {
+		return nil, err
+	}
+	return s.local.Tasks.Start(u.Name, "rename VM "+name+" to "+to, 0, func(ctx context.Context, _ *task.Task) error {
+		defer s.local.Events.Changed("volumes")
+		defer s.local.lockVM(min(name, to))()
+		defer s.local.lockVM(max(name, to))()
+		known := s.haVM(name) // first, so that a later change makes the rename fail
+		text, err := s.planRename(name, to, nil)
+		if err != nil {
+			return err
+		}
+		return s.node.Snapshots.Rename(ctx, name, to, func() error {
+			if known != nil {
+				return s.commit(context.WithoutCancel(ctx), func(ctx context.Context, m *member.Member) error { return m.Rename(ctx, *known, to, text) })
+			}
+			v, err := s.node.VMs.Find(name)
+			if err != nil {
+				return err
+			}
+			return s.node.Editor.Rename(v, to, text)
+		})
+	})
+}
+
+// planRename gives the definition under the new name.
+func (s *Settings) planRename(name, to string, pre version.Precondition) ([]byte, error) {
+	now, err := s.stoppedText(name, pre)
+	if err != nil {
+		return nil, err
+	}
+	if !bundle.IsName(to) {
+		return nil, fault.Field("name", "found %q, expected letters, digits, '.', '_' and '-', beginning with a letter or digit", to)
+	}
+	if err := s.checkNameFree(to); err != nil {
+		return nil, err
+	}
+	if err := s.node.Snapshots.CheckRename(name, to); err != nil {
+		return nil, err
+	}
+	return s.node.VMs.Renamed(name, now, to)
+}
+
+// stoppedText gives the definition of a VM that is off and in no other operation.
+func (s *Settings) stoppedText(name string, pre version.Precondition) ([]byte, error) {
+	now, err := s.VMText(name)
+	if err == nil {
+		err = pre.Check(now.Version)
+	}
+	if err != nil {
+		return nil, err
+	}
+	v, absent := s.node.VMs.Find(name)
+	known := s.haVM(name)
+	if absent == nil && vm.IsOn(v.Status().State) || known != nil && (known.On || known.Owner != "") {
+		return nil, fault.New(fault.Conflict, "the VM "+name+" is on", "shut it down first")
+	}
+	if absent == nil {
+		err = v.Busy()
+	}
+	return []byte(now.Text), err
+}
