@@ -57,6 +57,13 @@ func TestSchedule(t *testing.T) {
 		require.Empty(t, n.Problems())
 		require.Equal(t, []string{"mine", "auto+000101-0030", "auto+000101-0040"}, names(t, n))
 
+		for _, keys := range []string{", snapshot-every: 5m, snapshot-keep: 1", ""} {
+			require.NoError(t, n.Editor.Define("web", []byte("{name: web, memory: 8M, kernel: talk, disks: [{volume: main/web}]"+keys+"}"), store.Any))
+			require.Nil(t, v.Next(), "no restart is needed")
+			time.Sleep(5 * time.Minute)
+			require.Equal(t, []string{"mine", "auto+000101-0045"}, names(t, n))
+		}
+
 		err = n.Editor.Define("db", []byte("{name: db, memory: 8M, kernel: talk, snapshot-every: 1h}"), "")
 		require.ErrorContains(t, err, "snapshot-keep: 24")
 	})

@@ -15,6 +15,7 @@ import (
 func (v *VM) tuneMemory() {
 	_ = v.operate(func() error {
 		v.applyTuning()
+		v.applySchedule()
 		return nil
 	})
 }
