@@ -74,7 +74,7 @@ test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an
 	$(RUN_TESTS)
 
 # need-lio and need-bond may fetch a newer kernel, so they come before the guests are built.
-test-all: need-lio need-bond $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-bond.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
+test-all: need-lio need-bond need-agent $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-bond.cpio $(CACHE)/initramfs-agent.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
 	$(RUN_TESTS)
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
@@ -175,6 +175,9 @@ $(CACHE)/initramfs-nvmet.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go q
 
 $(CACHE)/initramfs-bond.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/targetinit/*.go) | need-bond tools
 	build/bin/mkdemo -o $(CACHE) bond
+
+$(CACHE)/initramfs-agent.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/testinit/*.go) | need-kernel need-agent tools
+	build/bin/mkdemo -o $(CACHE) agent
 
 $(CACHE)/initramfs-stack.cpio: $(wildcard qemu-tests/stackinit/*.go qemu-tests/stackspeed/*.go network/*/*.go) | tools
 	build/bin/mkdemo -o $(CACHE) stack

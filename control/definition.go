@@ -12,6 +12,7 @@ func definition(d *bundle.VM) v1.Definition {
 	x := v1.Definition{
 		Name: d.Name, Tags: d.Tags, Notes: d.Notes, Machine: d.Machine, Memory: d.Memory, VCPUs: d.VCPUs,
 		MemoryMin: d.MemoryMin, MemoryMax: d.MemoryMax, MemoryGroup: d.MemoryGroup,
+		VCPUsMax: d.VCPUsMax, Agent: d.Agent, CloudInitSlot: d.CloudInitSlot,
 		CPUWeight: d.CPUWeight, CPUCap: d.CPUCap,
 		Kernel: d.Kernel, Initrd: d.Initrd, Cmdline: d.Cmdline, BootProtocol: string(d.BootProtocol),
 		Autostart: d.Autostart, StartOrder: d.StartOrder, StartDelay: d.StartDelay.Seconds(),
@@ -56,7 +57,7 @@ func definition(d *bundle.VM) v1.Definition {
 		disk := v1.DefinedDisk{
 			Image: k.Image, Device: k.Device, Volume: k.Volume, SAN: k.SAN, RAM: k.RAM,
 			Bus: string(k.Bus), Format: string(k.Format), ReadOnly: k.ReadOnly, Serial: k.Serial, OnError: string(k.OnError),
-			MultiWriter: k.MultiWriter, IOPS: k.IOPS, Rate: k.Rate,
+			Slot: k.Slot, MultiWriter: k.MultiWriter, IOPS: k.IOPS, Rate: k.Rate,
 		}
 		if k.Burst != 0 {
 			disk.Burst = k.Burst.String()
@@ -64,7 +65,7 @@ func definition(d *bundle.VM) v1.Definition {
 		x.Disks = append(x.Disks, disk)
 	}
 	for _, n := range d.NICs {
-		c := v1.DefinedNIC{Network: n.Network, Model: string(n.Model), MAC: n.MAC, VLAN: n.VLAN, Isolated: n.Isolated, Rate: n.Rate, Addresses: texts(n.Addresses)}
+		c := v1.DefinedNIC{Network: n.Network, Slot: n.Slot, Model: string(n.Model), MAC: n.MAC, VLAN: n.VLAN, Isolated: n.Isolated, Rate: n.Rate, Addresses: texts(n.Addresses)}
 		x.NICs = append(x.NICs, c)
 	}
 	return x

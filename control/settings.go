@@ -47,6 +47,7 @@ func (s *Settings) Apply(ctx context.Context, text []byte, pre version.Precondit
 			return v1.Settings{}, fmt.Errorf("the node's own settings are changed, and the VM %s of the cluster is as it was: %w", v.Name, err)
 		}
 	}
+	s.node.VMs.AwaitHotplug(ctx, s.node.VMs.List()...)
 	return s.Export()
 }
 
@@ -192,6 +193,9 @@ func (s *Settings) changeVM(ctx context.Context, name string, text []byte, pre v
 	}
 	if err != nil {
 		return v1.VM{}, err
+	}
+	if v, err := s.node.VMs.Find(name); err == nil {
+		s.node.VMs.AwaitHotplug(ctx, v)
 	}
 	return s.vms.Find(name)
 }

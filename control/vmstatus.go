@@ -23,7 +23,7 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.IsHA(),
-		Waiting: log.Printable(v.Waiting()),
+		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Addresses()),
 	}
 	if st.State != hv.StateRunning {
 		x.Reason = log.Printable(st.Reason.String())
@@ -36,7 +36,7 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	}
 	if next := v.Next(); next != nil {
 		d := definition(next)
-		x.Next = &d
+		x.Next, x.Pending = &d, pendingChanges(x.Definition, d, v.HotplugProblem)
 	}
 	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
 	return x
@@ -48,7 +48,7 @@ func (s *VMs) details(v *vm.VM) v1.VMDetails {
 		d.Report = log.Printable(st.Reason.Report.String())
 	}
 	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
-	for i := range v.Definition().Disks {
+	for i := range d.Definition.Disks {
 		var t v1.DiskTraffic
 		if i < len(reads) && i < len(writes) {
 			t = v1.DiskTraffic{
@@ -58,7 +58,7 @@ func (s *VMs) details(v *vm.VM) v1.VMDetails {
 		}
 		d.Disks = append(d.Disks, t)
 	}
-	for i := range v.Definition().NICs {
+	for i := range d.Definition.NICs {
 		mac, st, _ := v.Backends().NICStats(i)
 		t := traffic(st)
 		d.NICs = append(d.NICs, v1.NICTraffic{

@@ -36,7 +36,7 @@ type board struct {
 	backVM  vcpu.VM
 	pio     *devices.Bus
 	mmio    *devices.Bus
-	cpus    []*cpu
+	cpus    []*cpu           // also those that can be hot-added; see present
 	machine *machine.Machine // the devices and firmware tables
 	files   *Files           // the boot files, or nil
 	cards   *machine.Cards   // the backends of its disks and NICs, or nil
@@ -81,7 +81,7 @@ const apicTimerHz = 1_000_000_000
 func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 	caps := h.Backend.Caps()
 	config := cpuid.Config{
-		VCPUs: c.VCPUs, Hide: slices.Concat(caps.HideCPUID, c.HideCPUID), TSCHz: h.TSCHz, APICHz: apicTimerHz,
+		VCPUs: c.possibleVCPUs(), Hide: slices.Concat(caps.HideCPUID, c.HideCPUID), TSCHz: h.TSCHz, APICHz: apicTimerHz,
 		PhysAddrBits: caps.PhysAddrBits, Add: caps.AddCPUID, ArchCapabilities: caps.ArchCapabilities,
 	}
 	version, _ := c.version() // check has found it

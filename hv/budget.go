@@ -27,7 +27,7 @@ func (c *Config) HostMemory(disks, nics int) uint64 {
 func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
 	fixed, shared = c.shape(disks, nics).HostMemory()
 	hotAdd := (max(c.MemoryMax, c.Memory) - c.Memory) / uint64(memory.Page2M) * chunkBytes
-	return fixed + boardBytes + uint64(c.VCPUs)*cpuBytes + hotAdd, shared
+	return fixed + boardBytes + uint64(c.possibleVCPUs())*cpuBytes + hotAdd, shared
 }
 
 // DeviceMemory is the guest memory that a VM of this definition takes besides Memory.
@@ -36,8 +36,8 @@ func (c *Config) DeviceMemory() uint64 { return c.shape(0, 0).DeviceMemory() }
 func (c *Config) shape(disks, nics int) machine.Shape {
 	version, _ := c.version() // New refuses an unknown version, so such a VM takes nothing
 	return machine.Shape{
-		Version: version, VCPUs: int(c.VCPUs), Disks: disks, NICs: nics,
-		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock, HotAdd: c.hotAdd() != 0, Firmware: c.Firmware.Kind,
+		Version: version, VCPUs: int(c.possibleVCPUs()), Disks: disks, NICs: nics,
+		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock, Agent: c.Agent, HotAdd: c.hotAdd() != 0, Firmware: c.Firmware.Kind,
 	}
 }
 
@@ -47,13 +47,18 @@ func (b builder) addBudget() {
 	if cfg.Budget == nil {
 		return
 	}
+	b.budget = budget.From(cfg.Budget)
+	b.budget.Force(b.fixedMemory())
+}
+
+// fixedMemory is the fixed part for the cards that the board has now.
+func (b *board) fixedMemory() uint64 {
 	var disks, nics int
 	if b.cards != nil {
 		disks, nics = len(b.cards.Disks)+len(b.cards.CDROMs), len(b.cards.NICs)
 	}
-	fixed, _ := cfg.hostMemory(disks, nics)
-	b.budget = budget.From(cfg.Budget)
-	b.budget.Force(fixed)
+	fixed, _ := b.vm.cfg.hostMemory(disks, nics)
+	return fixed
 }
 
 // repay gives back all that the board is charged for. Nothing acts for it any more.

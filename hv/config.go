@@ -30,7 +30,7 @@ type Module struct {
 	Name, Cmdline string
 }
 
-// Config is the definition of one VM. It does not change while the VM exists.
+// Config is the definition of one VM. Only its CPUs and its cards change while the VM exists.
 type Config struct {
 	Name string
 	// UUID identifies the VM to its guest; zero means one made of the name.
@@ -38,6 +38,8 @@ type Config struct {
 	Machine string // machine version; empty means MachineRingo1
 	Memory  uint64 // bytes of RAM, a multiple of 2 MiB
 	VCPUs   uint32 // 1 to vcpu.MaxVCPUs
+	// VCPUsMax is the limit of hot-add, which needs a Q35; 0 is none.
+	VCPUsMax uint32
 
 	// MemoryMax is the limit of hot-add, a multiple of 2 MiB; 0 is Memory. More needs PCI.
 	MemoryMax uint64
@@ -75,6 +77,13 @@ type Config struct {
 	// Cards opens what is behind the VM's disks and network cards each time that it is
 	// turned on; the VM closes them. Nil means that it has none.
 	Cards func() (*machine.Cards, error)
+
+	// OnEject is called when the guest has given up a card; see VM.RequestEjects. It must neither
+	// wait nor call the VM.
+	OnEject func()
+
+	// Agent gives the guest a port for qemu-guest-agent: see VM.Agent.
+	Agent bool
 
 	// VirtioConsole adds a virtio device to the VM's console, hvc0 in Linux, beside the
 	// first serial port.
@@ -139,6 +148,10 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: VM %s asks for firmware, a local clock or Hyper-V's interface, which %s has not", ErrConfig, c.Name, c.Machine)
 	case c.VCPUs == 0 || c.VCPUs > vcpu.MaxVCPUs:
 		return fmt.Errorf("%w: VM %s asks for %d vCPUs; 1 to %d are possible", ErrConfig, c.Name, c.VCPUs, vcpu.MaxVCPUs)
+	case c.VCPUsMax != 0 && (c.VCPUsMax < c.VCPUs || c.VCPUsMax > vcpu.MaxVCPUs || !version.Has(machine.Q35)):
+		return fmt.Errorf("%w: VM %s asks for a vcpus-max of %d; %d to %d are possible, on %s", ErrConfig, c.Name, c.VCPUsMax, c.VCPUs, vcpu.MaxVCPUs, MachineRingo3)
+	case c.Agent && !version.Has(machine.PCI):
+		return fmt.Errorf("%w: VM %s asks for a guest agent, and %s has no PCI", ErrConfig, c.Name, c.Machine)
 	case c.Memory == 0 || c.Memory%uint64(memory.Page2M) != 0:
 		return fmt.Errorf("%w: VM %s asks for %d bytes of memory; it must be a multiple of 2 MiB", ErrConfig, c.Name, c.Memory)
 	case c.MemoryMax != 0 && (c.MemoryMax < c.Memory || c.MemoryMax%uint64(memory.Page2M) != 0):
@@ -160,10 +173,5 @@ func (c *Config) layout(p *cpuid.Policy) (*layout.Layout, error) {
 	return version.LayoutWith(c.Memory, c.hotAdd(), c.Firmware.Kind, uint(p.PhysAddrBits()))
 }
 
-// fullShare is what each vCPU may have of a CPU, in percent.
-func (c *Config) fullShare() uint32 {
-	if c.CapPercent == 0 {
-		return 100
-	}
-	return c.CapPercent
-}
+// possibleVCPUs is how many vCPUs a board is made with. Only those that are present run.
+func (c *Config) possibleVCPUs() uint32 { return max(c.VCPUs, c.VCPUsMax) }

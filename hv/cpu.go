@@ -57,7 +57,7 @@ func newCPU(b *board, id uint32) (*cpu, error) {
 		c.notify = n.Notify
 	}
 	if s, ok := v.(vcpu.Sharer); ok {
-		s.SetShare(b.vm.cfg.Weight, b.vm.cfg.CapPercent)
+		s.SetShare(b.vm.cpus().Weight, b.vm.cpus().CapPercent)
 	}
 	return c, nil
 }

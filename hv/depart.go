@@ -61,7 +61,7 @@ type leaving struct {
 // Depart starts dirty logging for a live migration of a VM that is on. disks are the indices of
 // the disks to copy; the others are on shared storage. If there are any, the VM is paused briefly.
 func (vm *VM) Depart(disks []int) (*Departure, error) {
-	d := &Departure{vm: vm, capped: vm.cfg.CapPercent}
+	d := &Departure{vm: vm, capped: vm.cpus().CapPercent}
 	err := vm.operate("move", func() error {
 		if err := vm.in("move", StateRunning, StatePaused); err != nil {
 			return err
@@ -102,6 +102,9 @@ func (d *Departure) watch(disks []int) error {
 	}
 	return d.vm.quiesced(context.Background(), func() error {
 		for _, i := range disks {
+			if i >= len(d.board.cards.Disks) {
+				return fmt.Errorf("%w: disk %d was removed meanwhile", ErrConfig, i)
+			}
 			h, ok := d.board.cards.Disks[i].Disk.(*block.Handle)
 			if !ok {
 				return fmt.Errorf("%w: disk %d cannot be copied while it is in use", ErrConfig, i)
@@ -194,7 +197,7 @@ func (d *Departure) Slow(percent uint32) error {
 		if err := d.here(StateRunning, StatePaused); err != nil {
 			return err
 		}
-		return d.share(max(percent*d.vm.cfg.fullShare()/100, 1))
+		return d.share(max(percent*d.vm.cpus().fullShare()/100, 1))
 	})
 }
 
@@ -211,7 +214,7 @@ func (d *Departure) share(capPercent uint32) error {
 	}
 	for _, c := range d.board.cpus {
 		if s, ok := c.v.(vcpu.Sharer); ok {
-			s.SetShare(d.vm.cfg.Weight, capPercent)
+			s.SetShare(d.vm.cpus().Weight, capPercent)
 		}
 	}
 	d.capped = capPercent
@@ -288,7 +291,7 @@ func (d *Departure) Stay() error {
 		for i := range d.disks {
 			d.disks[i].disk.Unwatch()
 		}
-		err = errors.Join(err, d.share(d.vm.cfg.CapPercent))
+		err = errors.Join(err, d.share(d.vm.cpus().CapPercent))
 		if !d.vm.moving {
 			return err
 		}

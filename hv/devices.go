@@ -28,10 +28,15 @@ func (b builder) addDevices() (err error) {
 	}
 	b.addBudget()
 	b.addMeter()
+	present := 0
+	if cfg.VCPUsMax != 0 {
+		present = len(b.present())
+	}
 	b.machine, err = machine.New(machine.Config{
 		Version: b.vm.version, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
 		Firmware: cfg.Firmware, OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
 		LocalClock: cfg.LocalClock, ClockOffset: cfg.ClockOffset, HyperV: cfg.HyperV, APICHz: apicTimerHz, HotAdd: cfg.hotAdd(),
+		Present: present, OnEject: cfg.OnEject, Agent: cfg.Agent,
 		Cards: b.cards, VirtioConsole: cfg.VirtioConsole, Vsock: cfg.Vsock, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
@@ -48,6 +53,7 @@ func (b builder) addDevices() (err error) {
 	b.wire = newWire(b.machine.Serial(), b.inputPanicked)
 	b.all = append(b.all, b.machine.Devices()...)
 	b.vm.vsock.Store(b.machine.Vsock())
+	b.vm.agent.Store(b.machine.Agent())
 	b.watchMemory()
 	return nil
 }

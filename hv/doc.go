@@ -23,7 +23,7 @@
 // VM.mu guards the state and the board pointer for readers that must not wait.
 //
 // Imports allowed: boot, boot/layout, devices, devices/clock, devices/hyperv, devices/lapic,
-// devices/vga, devices/virtio/balloon, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
+// devices/vga, devices/virtio/balloon, devices/virtio/serial, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
 // hv/state, hv/vcpu, hv/vcpu/apic, machine, machine/diskboot, machine/nvram, memory, memory/budget,
 // snapshot, storage/block, x86, x86/insn.
 //

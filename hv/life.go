@@ -63,7 +63,7 @@ func (b *board) spawn(m mode) {
 	b.expired.Store(false)
 	b.began = time.Now()
 	b.gate.open(m)
-	for _, c := range b.cpus {
+	for _, c := range b.present() {
 		b.gate.enter()
 		go c.main()
 	}

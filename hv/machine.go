@@ -64,7 +64,7 @@ func (b builder) addCPUs() (err error) {
 	if err := b.actForeign(); err != nil {
 		return err
 	}
-	for id := range b.vm.cfg.VCPUs {
+	for id := range b.vm.cfg.possibleVCPUs() {
 		c, err := newCPU(b.board, id)
 		if err != nil {
 			return err

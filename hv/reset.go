@@ -112,8 +112,8 @@ func (vm *VM) pause(ctx context.Context) error {
 // charge accounts the host's CPU time since a TSC value to the VM's vCPUs, in equal parts. No vCPU
 // runs.
 func (b *board) charge(since uint64) {
-	part := (b.hostTSC() - since) / uint64(len(b.cpus))
-	for _, c := range b.cpus {
+	part := (b.hostTSC() - since) / uint64(len(b.present()))
+	for _, c := range b.present() {
 		if v, ok := c.v.(vcpu.Charger); ok {
 			v.Charge(part)
 		}

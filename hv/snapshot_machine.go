@@ -22,7 +22,7 @@ func (m *machineState) Save(e *snapshot.Encoder) error {
 	if err != nil {
 		return err
 	}
-	cfg := &m.vm.cfg
+	cfg := m.vm.Config()
 	h := state.Header{
 		Machine: cfg.Machine, Memory: cfg.Memory, VCPUs: cfg.VCPUs, DebugExit: cfg.DebugExit,
 		TSCHz: m.tscHz, Clock: m.clock.Now(), TSCBound: m.tscBound(), CPUID: table,
@@ -36,7 +36,7 @@ func (m *machineState) Restore(from snapshot.Schema, d *snapshot.Decoder) error 
 	if err != nil {
 		return err
 	}
-	cfg := &m.vm.cfg
+	cfg := m.vm.Config()
 	if h.Machine != cfg.Machine || h.Memory != cfg.Memory || h.VCPUs != cfg.VCPUs || h.DebugExit != cfg.DebugExit {
 		return fmt.Errorf("%w: the snapshot is of a %s with %d MiB and %d vCPUs (debug-exit %v), this VM is a %s with %d MiB and %d vCPUs (debug-exit %v)",
 			ErrConfig, h.Machine, h.Memory>>20, h.VCPUs, h.DebugExit, cfg.Machine, cfg.Memory>>20, cfg.VCPUs, cfg.DebugExit)

@@ -84,8 +84,9 @@ func (vm *VM) CPUStats() []Stats {
 	if vm.board == nil {
 		return nil
 	}
-	all := make([]Stats, len(vm.board.cpus))
-	for i, c := range vm.board.cpus {
+	cpus := vm.board.present()
+	all := make([]Stats, len(cpus))
+	for i, c := range cpus {
 		all[i].add(c)
 	}
 	return all

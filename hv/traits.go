@@ -32,7 +32,7 @@ func (vm *VM) Traits() (t *Traits, err error) {
 		}
 		b := vm.board
 		t = &Traits{
-			Machine: vm.cfg.Machine, Memory: vm.cfg.Memory, HotAdd: vm.cfg.hotAdd(), VCPUs: vm.cfg.VCPUs, DebugExit: vm.cfg.DebugExit,
+			Machine: vm.cfg.Machine, Memory: vm.cfg.Memory, HotAdd: vm.cfg.hotAdd(), VCPUs: vm.cpus().Count, DebugExit: vm.cfg.DebugExit,
 			TSCHz: b.tscHz, CPU: vm.cfg.CPU, Invariant: b.policy.Has("invtsc"),
 		}
 		t.ArchCapabilities, _ = b.policy.ArchCapabilities()
@@ -56,7 +56,7 @@ func Offer(h *Host) (cpuid.Baseline, error) {
 func (vm *VM) Misses(t *Traits) []string {
 	var all []string
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
-	c := &vm.cfg
+	c := new(vm.Config())
 	if t.Machine != c.Machine || t.Memory != c.Memory || t.VCPUs != c.VCPUs || t.DebugExit != c.DebugExit {
 		say("the guest has a %s with %d MiB and %d vCPUs (debug-exit %v), this VM is a %s with %d MiB and %d vCPUs (debug-exit %v)",
 			t.Machine, t.Memory>>20, t.VCPUs, t.DebugExit, c.Machine, c.Memory>>20, c.VCPUs, c.DebugExit)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
 	"ringo/machine"
 	"ringo/machine/diskboot"
@@ -21,11 +22,13 @@ const restTimeout = 5 * time.Second
 // that the guest sees. Its methods may be called from any goroutine, but not from within a device
 // model.
 type VM struct {
-	host    *Host
-	cfg     Config
-	console *Console
-	nvram   NVRAM
-	vsock   atomic.Pointer[vsock.Vsock] // of the last start; nil before, and without one
+	host        *Host
+	cfg         Config
+	console     *Console
+	nvram       NVRAM
+	vsock       atomic.Pointer[vsock.Vsock] // of the last start; nil before, and without one
+	agent       atomic.Pointer[serial.Port] // likewise
+	changedCPUs atomic.Pointer[CPUs]        // nil while those of cfg hold
 	// patience is restTimeout, except in tests.
 	patience time.Duration
 
@@ -84,8 +87,15 @@ func New(h *Host, c Config) (*VM, error) {
 // Name is the VM's name.
 func (vm *VM) Name() string { return vm.cfg.Name }
 
-// Config is the VM's definition.
-func (vm *VM) Config() Config { return vm.cfg }
+// Config is the VM's definition, with the CPUs that it has now.
+func (vm *VM) Config() Config {
+	c, now := vm.cfg, vm.cpus()
+	c.VCPUs, c.Weight, c.CapPercent = now.Count, now.Weight, now.CapPercent
+	return c
+}
+
+// Agent is the port for the guest agent of the last start; nil before, and without one.
+func (vm *VM) Agent() *serial.Port { return vm.agent.Load() }
 
 // Console is the VM's serial console; it outlives resets and restarts.
 func (vm *VM) Console() *Console { return vm.console }

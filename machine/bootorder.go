@@ -3,6 +3,8 @@ package machine
 import (
 	"fmt"
 	"slices"
+
+	"ringo/boot/layout"
 )
 
 // The kinds of devices that firmware boots from.
@@ -25,6 +27,35 @@ type bootDevices []bootDevice
 // add notes a device. The format gives its path from the root complex on.
 func (b *bootDevices) add(kind string, number int, format string, args ...any) {
 	*b = append(*b, bootDevice{kind, number, "/pci@i0cf8/" + fmt.Sprintf(format, args...)})
+}
+
+// bootDevices lists the cards that the machine has now.
+func (m *Machine) bootDevices() (b bootDevices) {
+	cards, port := m.cfg.Cards, 0
+	if cards == nil {
+		return nil
+	}
+	sata := func(kind string, number int) {
+		b.add(kind, number, "pci8086,2922@%x,%x/drive@%x/disk@0", layout.LPCSlot, sataFunction, port)
+		port++
+	}
+	for i, d := range cards.Disks {
+		switch d.Bus {
+		case BusSATA:
+			sata(bootDisk, i)
+		case BusNVMe: // OVMF knows an NVMe controller only by this name, whatever its IDs are
+			b.add(bootDisk, i, "pci8086,5845@%x/namespace@1,0", d.Slot)
+		default:
+			b.add(bootDisk, i, "scsi@%x/disk@0,0", d.Slot)
+		}
+	}
+	for i := range cards.CDROMs {
+		sata(bootCDROM, i)
+	}
+	for i, n := range cards.NICs {
+		b.add(bootNIC, i, "ethernet@%x/ethernet-phy@0", n.Slot)
+	}
+	return b
 }
 
 // order makes fw_cfg's file of a Firmware.BootOrder. By default disks come before CD drives, so

@@ -12,6 +12,7 @@ import (
 	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/rng"
+	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
 	"ringo/memory"
 )
@@ -21,7 +22,7 @@ type Shape struct {
 	Version              Version
 	VCPUs, Disks, NICs   int
 	VirtioConsole, Vsock bool
-	HotAdd               bool
+	HotAdd, Agent        bool
 	Firmware             FirmwareKind
 }
 
@@ -57,6 +58,9 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	}
 	if s.Vsock {
 		fixed += vsock.HostMemory()
+	}
+	if s.Agent {
+		fixed += serial.HostMemory()
 	}
 	if s.HotAdd {
 		fixed += mem.HostMemory()

@@ -8,7 +8,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Cards are what a VM has on its PCI bus, in the order of the slots.
+// Cards are what a VM has on its PCI bus, in the order of its definition.
 type Cards struct {
 	Disks []Disk
 	NICs  []NIC
@@ -53,6 +53,7 @@ type Disk struct {
 	Name   string // of what is behind it, for people
 	Serial string
 	Bus    Bus
+	Slot   int // on the PCI bus, 1 to 16; 0: that of its position
 	// Hold keeps requests that failed until the disk is back; else the guest gets
 	// the error.
 	Hold bool
@@ -71,11 +72,20 @@ func (d *Disk) forGuest() block.Disk {
 	return d.Disk
 }
 
+// Release closes the disk with its limiter.
+func (d *Disk) Release() (err error) {
+	if d.Limited != nil {
+		err = d.Limited.Close()
+	}
+	return errors.Join(err, d.Close())
+}
+
 // NIC is a NIC of the guest.
 type NIC struct {
 	ether.Link
 	MAC   ether.MAC
 	Model Model
+	Slot  int // on the PCI bus, 17 to 24; 0: that of its position
 }
 
 // Unplug gives back what is behind the network cards: no more frames reach the guest,
@@ -94,10 +104,7 @@ func (c *Cards) Unplug() error {
 func (c *Cards) Close() error {
 	errs := []error{c.Unplug()}
 	for _, d := range c.Disks {
-		if d.Limited != nil {
-			errs = append(errs, d.Limited.Close())
-		}
-		errs = append(errs, d.Close())
+		errs = append(errs, d.Release())
 	}
 	for _, d := range c.CDROMs {
 		if d.Medium != nil {

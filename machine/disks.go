@@ -10,6 +10,7 @@ import (
 	"ringo/devices/ahci"
 	"ringo/devices/diskio"
 	"ringo/devices/nvme"
+	"ringo/devices/virtio/blk"
 	"ringo/storage/block"
 )
 
@@ -22,38 +23,23 @@ type sata struct {
 	firstCD, cds int
 }
 
-// addEmulatedDisks adds the controllers of the CD drives and of the disks that are not virtio.
-func (m *Machine) addEmulatedDisks() error {
+// addSATA adds the controller of the CD drives and of the SATA disks.
+func (m *Machine) addSATA() error {
 	c := &m.cfg
+	m.slots.nvmeAt = len(m.all)
 	if c.Cards == nil {
 		return nil
 	}
 	h := c.dmaHost()
 	var drives []ahci.Drive
-	plug := func(kind string, number int, d ahci.Drive) {
-		m.bootDevices.add(kind, number, "pci8086,2922@%x,%x/drive@%x/disk@0", layout.LPCSlot, sataFunction, len(drives))
-		drives = append(drives, d)
-	}
-	for i, d := range c.Cards.Disks {
-		backend := diskio.Backend{Disk: d.forGuest(), Hold: d.Hold, OnHold: d.OnHold}
-		id := m.driveID(bootDisk, i)
-		serial := cmp.Or(d.Serial, serialOf(id))
-		switch d.Bus {
-		case BusSATA:
-			plug(bootDisk, i, ahci.Drive{Backend: backend, Serial: serial})
-		case BusNVMe:
-			controller := nvme.New(h, nvme.Config{Name: fmt.Sprintf("disk%d", i), Backend: backend, Serial: serial, NGUID: id, VCPUs: len(c.Areas)})
-			if err := m.pci.Add(firstDisk+i, controller.Function()); err != nil {
-				return err
-			}
-			m.all = append(m.all, controller)
-			// OVMF knows an NVMe controller only by this name, whatever its IDs are.
-			m.bootDevices.add(bootDisk, i, "pci8086,5845@%x/namespace@1,0", firstDisk+i)
+	for _, d := range c.Cards.Disks {
+		if d.Bus == BusSATA {
+			drives = append(drives, ahci.Drive{Backend: d.backend(), Serial: cmp.Or(d.Serial, serialOf(m.driveID(bootDisk, d.Slot-firstDisk)))})
 		}
 	}
 	m.sata.firstCD, m.sata.cds = len(drives), len(c.Cards.CDROMs)
 	for i, d := range c.Cards.CDROMs {
-		plug(bootCDROM, i, ahci.Drive{Backend: diskio.Backend{Disk: d.Medium}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
+		drives = append(drives, ahci.Drive{Backend: diskio.Backend{Disk: d.Medium}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
 	}
 	if len(drives) == 0 {
 		return nil
@@ -64,6 +50,29 @@ func (m *Machine) addEmulatedDisks() error {
 	}
 	m.sata.controller, m.all = controller, append(m.all, controller)
 	return m.pci.AddFunction(layout.LPCSlot, sataFunction, controller.Function())
+}
+
+func (d *Disk) backend() diskio.Backend {
+	return diskio.Backend{Disk: d.forGuest(), Hold: d.Hold, OnHold: d.OnHold}
+}
+
+// addDisk makes the device of a disk that has a PCI function of its own.
+func (m *Machine) addDisk(d Disk) error {
+	c, number := &m.cfg, d.Slot-firstDisk
+	name := fmt.Sprintf("disk%d", number)
+	if d.Bus == BusNVMe && c.Version.Has(Q35) {
+		id := m.driveID(bootDisk, number)
+		return m.occupy(d.Slot, nvme.New(c.dmaHost(), nvme.Config{
+			Name: name, Backend: d.backend(), Serial: cmp.Or(d.Serial, serialOf(id)), NGUID: id, VCPUs: len(c.Areas),
+		}))
+	}
+	v, err := blk.New(c.virtioHost(), blk.Config{
+		Name: name, Disk: d.forGuest(), Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold, Queues: min(len(c.Areas), blk.MaxQueues),
+	})
+	if err != nil {
+		return err
+	}
+	return m.occupy(d.Slot, v)
 }
 
 // driveID identifies a drive by the VM's UUID, so that it is the same on every node.

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"io"
+	"slices"
 	"time"
 
 	"ringo/boot/layout"
@@ -12,6 +13,7 @@ import (
 	"ringo/devices/vga"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/mem"
+	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
 	"ringo/devices/vmgenid"
 	"ringo/hv/vcpu"
@@ -31,6 +33,8 @@ type Config struct {
 	VirtioConsole bool
 	// Vsock adds sockets between the guest and the node.
 	Vsock bool
+	// Agent adds the port for qemu-guest-agent.
+	Agent bool
 	// HotAdd is how many bytes virtio-mem can add in Layout.Hotplug; 0 leaves the device out.
 	HotAdd uint64
 	// DebugExit adds the debug console and the port by which test guests end.
@@ -49,6 +53,11 @@ type Config struct {
 	ClockOffset time.Duration
 	// HyperV adds Hyper-V's paravirtual interface.
 	HyperV bool
+
+	// Present is how many of the vCPUs the guest has at first, if others can be hot-added; else 0.
+	Present int
+	// OnEject is called when the guest has given up a card; see RequestEjects. It must not wait.
+	OnEject func()
 
 	// Cards belong to the caller, who closes them after the devices.
 	Cards *Cards
@@ -93,30 +102,33 @@ type Machine struct {
 	pci *pci.Root // nil in a version without PCI
 
 	// These are unused in a version without a Q35.
-	q35         q35
-	rom         rom
-	input       *Input
-	sata        sata
-	generation  *vmgenid.Device
-	bootDevices bootDevices
-	hyperV      *hyperv.Interface
-	display     *vga.VGA
+	q35        q35
+	rom        rom
+	input      *Input
+	sata       sata
+	generation *vmgenid.Device
+	cpuCount   cpuCount
+	hyperV     *hyperv.Interface
+	display    *vga.VGA
 
 	serial  Serial
 	vsock   *vsock.Vsock     // nil without
 	balloon *balloon.Balloon // nil without
 	mem     *mem.Mem         // nil without
-	all     []devices.Device
+	agent   *serial.Port     // nil without
+	slots   slots
+	all     []devices.Device // but those of slots
 }
 
 // New makes the devices and puts them on the buses. After an error nothing is
 // left to close.
 func New(c Config) (*Machine, error) {
 	m := &Machine{cfg: c}
+	c.Cards.number()
 	steps := []func() error{m.addPC}
 	switch {
 	case c.Version.Has(Q35):
-		steps = append(steps, m.addQ35, m.addNVRAM, m.addInput, m.addDisplay, m.addEmulatedDisks, m.addVirtio)
+		steps = append(steps, m.addQ35, m.addCPUCount, m.addNVRAM, m.addInput, m.addDisplay, m.addSATA, m.addVirtio)
 	case c.Version.Has(PCI):
 		steps = append(steps, m.addPCI, m.addVirtio)
 	}
@@ -135,7 +147,10 @@ func New(c Config) (*Machine, error) {
 }
 
 // Devices are all devices in the order of their start and of their saved state.
-func (m *Machine) Devices() []devices.Device { return m.all }
+func (m *Machine) Devices() []devices.Device {
+	s := &m.slots
+	return slices.Concat(m.all[:s.nvmeAt], s.devices(true), m.all[s.nvmeAt:s.othersAt], s.devices(false), m.all[s.othersAt:])
+}
 
 // Serial is the port that the VM's console is connected with.
 func (m *Machine) Serial() Serial { return m.serial }
@@ -150,6 +165,9 @@ type Serial interface {
 
 // Vsock is the node's side of the guest's sockets, or nil.
 func (m *Machine) Vsock() *vsock.Vsock { return m.vsock }
+
+// Agent is the port for the guest agent, or nil.
+func (m *Machine) Agent() *serial.Port { return m.agent }
 
 // Balloon is nil if the machine version has none.
 func (m *Machine) Balloon() *balloon.Balloon { return m.balloon }

@@ -44,7 +44,7 @@ func (m *Machine) addQ35() error {
 		Ports: pci.Window{Start: layout.Q35PortsBase, Size: 1<<16 - layout.Q35PortsBase},
 		Q35:   &pci.Q35{ECAM: uint64(layout.Q35ECAMBase)}, Unconfigured: c.Firmware.Kind != NoFirmware,
 	})
-	q.hotplug = pci.NewHotplug(func() { q.gpe.Raise(layout.HotplugGPE) }, m.pci.Remove)
+	q.hotplug = pci.NewHotplug(func() { q.gpe.Raise(layout.HotplugGPE) }, m.ejected)
 	m.all = append(m.all, m.pci, q.hotplug)
 	if err := m.pci.Add(layout.LPCSlot, lpcBridge()); err != nil {
 		return err

@@ -1,15 +1,14 @@
 package machine
 
 import (
-	"fmt"
 	"sync/atomic"
 
 	"ringo/devices/uart"
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/balloon"
-	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
 	"ringo/devices/virtio/rng"
+	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
 )
 
@@ -32,8 +31,8 @@ const guestCID = 3
 // of its machine version.
 func (m *Machine) addVirtio() error {
 	c := &m.cfg
-	h := virtio.Host{Host: c.dmaHost(), Features: c.Version.Virtio}
-	if err := m.addCards(h); err != nil {
+	h := c.virtioHost()
+	if err := m.addCards(); err != nil {
 		return err
 	}
 	if c.Version.Has(RNG) {
@@ -53,6 +52,9 @@ func (m *Machine) addVirtio() error {
 		}
 	}
 	if err := m.addMem(h); err != nil {
+		return err
+	}
+	if err := m.addAgent(h); err != nil {
 		return err
 	}
 	if c.VirtioConsole {
@@ -75,30 +77,42 @@ func (m *Machine) addVirtio() error {
 	return m.addDevice(vsockSlot, m.vsock.Device, nil)
 }
 
-// addCards makes a device of each of the VM's cards.
-func (m *Machine) addCards(h virtio.Host) error {
+func (c *Config) virtioHost() virtio.Host {
+	return virtio.Host{Host: c.dmaHost(), Features: c.Version.Virtio}
+}
+
+// addAgent adds the port for the guest agent. It shares the balloon's slot, as virtio-mem does.
+func (m *Machine) addAgent(h virtio.Host) (err error) {
+	const function = 2
+	if !m.cfg.Agent {
+		return nil
+	}
+	if m.agent, err = serial.New(h, "agent", "org.qemu.guest_agent.0"); err != nil {
+		return err
+	}
+	m.all = append(m.all, m.agent.Device)
+	return m.pci.AddFunction(balloonSlot, function, m.agent.Function())
+}
+
+// addCards makes a device of each of the VM's cards but the SATA drives.
+func (m *Machine) addCards() error {
 	c := &m.cfg
+	m.slots.othersAt = len(m.all)
 	if c.Cards == nil {
 		return nil
 	}
-	for i, d := range c.Cards.Disks {
-		if d.Bus != "" && d.Bus != BusVirtio && c.Version.Has(Q35) {
+	for _, d := range c.Cards.Disks {
+		if d.Bus == BusSATA && c.Version.Has(Q35) {
 			continue
 		}
-		v, err := blk.New(h, blk.Config{
-			Name: fmt.Sprintf("disk%d", i), Disk: d.forGuest(), Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold,
-			Queues: min(len(c.Areas), blk.MaxQueues),
-		})
-		if err := m.addDevice(firstDisk+i, v, err); err != nil {
+		if err := m.addDisk(d); err != nil {
 			return err
 		}
-		m.bootDevices.add(bootDisk, i, "scsi@%x/disk@0,0", firstDisk+i)
 	}
-	for i, n := range c.Cards.NICs {
-		if err := m.addNIC(h, i, n); err != nil {
+	for _, n := range c.Cards.NICs {
+		if err := m.addNIC(n); err != nil {
 			return err
 		}
-		m.bootDevices.add(bootNIC, i, "ethernet@%x/ethernet-phy@0", firstNIC+i)
 	}
 	return nil
 }

@@ -28,6 +28,7 @@
 #                benchmark's peer)
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
 #   bond         that kernel's bonding driver, the LACP partner in tests
+#   agent        Debian's qemu-guest-agent, unpacked into build/cache, for a guest of the tests
 #   initiators   that kernel's iSCSI and NVMe/TCP initiators, and open-iscsi, unpacked into build/cache:
 #                the benchmark's peer for the cluster's data path
 #   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
@@ -113,6 +114,7 @@ packages_of() {
 	kernels) echo grub-common ;;
 	ceph) echo python3 ;;
 	initiators) echo iproute2 libkmod2 libssl3 ;;
+	agent) echo e2fsprogs libglib2.0-0 libnuma1 libudev1 liburing2 ;;
 	nvmet) echo xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	go | page | firmware | typescript | kernel | generic | lio | bond | qemu | tgt | staticcheck | generator) ;;
@@ -438,6 +440,12 @@ step_tgt() {
 	unpack_debian tgt "tgt libaio1 libibverbs1 librdmacm1 libnl-3-200 libnl-route-3-200"
 }
 
+step_agent() {
+	[ ! -s build/cache/agent/usr/sbin/qemu-ga ] || return 0
+	is_debian || die "this is not Debian; unpack its package qemu-guest-agent into build/cache/agent"
+	unpack_debian agent qemu-guest-agent
+}
+
 step_ceph() {
 	[ ! -s build/cache/ceph/usr/bin/ceph-osd ] || return 0
 	is_debian || die "this is not Debian; unpack its packages of Ceph and tgt-rbd into build/cache/ceph"
@@ -611,7 +619,7 @@ fetch_xterm() {
 	rm -r "$tmp"
 }
 
-[ $# -gt 0 ] || set -- packages go kernels lio bond initiators nvmet qemu tgt staticcheck generator page firmware typescript
+[ $# -gt 0 ] || set -- packages go kernels lio bond agent initiators nvmet qemu tgt staticcheck generator page firmware typescript
 packages=
 for step in "$@"; do
 	packages="$packages $(packages_of "$step")" || die "there is no step $step; the head of scripts/install.sh lists them"

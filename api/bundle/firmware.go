@@ -236,6 +236,10 @@ func (v *VM) needsChipset() string {
 		return "local clock"
 	case v.HyperV:
 		return "Hyper-V interface"
+	case v.VCPUsMax != 0:
+		return "vcpus-max"
+	case v.namesSlots():
+		return "choice of slots"
 	}
 	return ""
 }

@@ -17,6 +17,7 @@ type Disk struct {
 	SAN    string // a LUN, as SAN/NUMBER
 	RAM    uint64 // bytes of an empty disk in RAM
 
+	Slot     int // on the PCI bus; 0: that of its position, see VM.DiskSlot
 	Bus      DiskBus
 	Format   DiskFormat
 	ReadOnly bool
@@ -69,6 +70,7 @@ const (
 // NIC is a network interface of a VM.
 type NIC struct {
 	Network string
+	Slot    int // on the PCI bus; 0: that of its position, see VM.NICSlot
 	Model   NICModel
 	MAC     string // empty: one made of the VM's name
 	VLAN    int    // 0: untagged
@@ -120,6 +122,7 @@ var diskKeys = []key[Disk]{
 	{"volume", func(f field, d *Disk) { d.Volume = f.volume() }},
 	{"san", func(f field, d *Disk) { d.SAN = f.lun() }},
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
+	{"slot", func(f field, d *Disk) { d.Slot = f.integer(FirstDiskSlot, FirstNICSlot-1) }},
 	{"bus", func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe) }},
 	{"format", func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
 	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
@@ -136,6 +139,7 @@ var diskSources = []string{"image", "device", "volume", "san", "ram"}
 
 var nicKeys = []key[NIC]{
 	{"network", func(f field, n *NIC) { n.Network = f.word(63) }},
+	{"slot", func(f field, n *NIC) { n.Slot = f.integer(FirstNICSlot, FirstNICSlot+MaxNICs-1) }},
 	{"model", func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e) }},
 	{"mac", func(f field, n *NIC) { n.MAC = f.mac() }},
 	{"vlan", func(f field, n *NIC) { n.VLAN = f.integer(1, MaxVLAN) }},
@@ -355,6 +359,7 @@ func (d *decoder) join(b *Bundle) {
 			v.CloudInit.complete(v, complain)
 		}
 		d.chooseMachine(v, complain)
+		v.resolveSlots()
 	}
 }
 
@@ -370,12 +375,14 @@ func (d *decoder) chooseMachine(v *VM, complain func(string, error, string, ...a
 		v.Machine = machineWithFirmware
 	case need != "" && slices.Index(Machines(), v.Machine) < slices.Index(Machines(), machineWithFirmware):
 		complain("machine", ErrValue, "%s has no %s; use %s, or leave the key out", v.Machine, need, machineWithFirmware)
-	case v.Machine == "" && (virtio || hotAdd):
+	case v.Machine == "" && (virtio || hotAdd || v.Agent):
 		v.Machine = machineWithPCI
 	case v.Machine == "":
 		v.Machine = Machines()[0]
 	case v.Machine == Machines()[0] && virtio:
 		complain("machine", ErrValue, "%s has no disks, NICs, virtio console or vsock; use %s, or leave the key out", v.Machine, machineWithPCI)
+	case v.Machine == Machines()[0] && v.Agent:
+		complain("agent", ErrValue, "%s has no PCI bus, which the agent's port needs; use machine %s, or leave that key out", v.Machine, machineWithPCI)
 	case v.Machine == Machines()[0] && hotAdd:
 		complain("memory-max", ErrValue, "%s has no PCI bus, which hot-add needs; use machine %s, or leave that key out", v.Machine, machineWithPCI)
 	}

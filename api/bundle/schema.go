@@ -57,6 +57,7 @@ var vmKeys = []key[VM]{
 	{"memory-weight", func(f field, v *VM) { v.MemoryWeight = f.integer(1, MaxWeight) }},
 	{"memory-group", func(f field, v *VM) { v.MemoryGroup = f.word(63) }},
 	{"vcpus", func(f field, v *VM) { v.VCPUs = f.integer(1, MaxVCPUs) }},
+	{"vcpus-max", func(f field, v *VM) { v.VCPUsMax = f.integer(1, MaxVCPUs) }},
 	{"cpu-weight", func(f field, v *VM) { v.CPUWeight = f.integer(1, MaxWeight) }},
 	{"cpu-cap", func(f field, v *VM) { v.CPUCap = f.percent(1, 100*MaxVCPUs) }},
 	{"firmware", func(f field, v *VM) { v.Firmware = choice(f, FirmwareUEFI, FirmwareBIOS) }},
@@ -84,6 +85,8 @@ var vmKeys = []key[VM]{
 	{"cdroms", func(f field, v *VM) { v.CDROMs = f.cdroms() }},
 	{"nics", func(f field, v *VM) { v.NICs = f.nics() }},
 	{"cloud-init", func(f field, v *VM) { v.CloudInit = f.cloudInit() }},
+	{"cloud-init-slot", func(f field, v *VM) { v.CloudInitSlot = f.integer(FirstDiskSlot, FirstNICSlot-1) }},
+	{"agent", func(f field, v *VM) { v.Agent = f.boolean() }},
 	{"vsock", func(f field, v *VM) { v.Vsock = f.boolean() }},
 	{"snapshot-every", func(f field, v *VM) { v.SnapshotEvery = f.durationFrom(MinSnapshotEvery, MaxSnapshotEvery) }},
 	{"snapshot-keep", func(f field, v *VM) { v.SnapshotKeep = f.integer(1, MaxSnapshotKeep) }},
@@ -159,6 +162,7 @@ func (f field) vm() VM {
 	v.checkFirmware(lines, complain)
 	v.checkMemory(lines, complain)
 	v.checkSchedule(lines, complain)
+	v.checkHotplug(complain)
 	for _, name := range requiredKeys {
 		if lines[name] == 0 && (name != "kernel" || len(v.Disks) == 0 && v.Firmware == "") {
 			field{f.d, joinKey(f.key, name), f.node}.problem(ErrMissing, "every VM needs %s", strings.Join(requiredKeys, ", "))

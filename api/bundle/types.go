@@ -39,46 +39,49 @@ type NodeConsole struct {
 // VM is one virtual machine as ringo.yaml defines it, with the defaults
 // filled in.
 type VM struct {
-	Name         string
-	Tags         []string // for searches, and for roles that are limited to some VMs
-	Notes        string   // free text for people
-	Machine      string   // machine version, one of Machines()
-	UUID         string   // in lower case; "": one made of the name
-	OS           OS       // "": OSLinux
-	Firmware     Firmware // "": the node loads the kernel
-	SecureBoot   bool
-	BootOrder    []string // such as cdrom0 or disk; none: the disks, then the CD drives
-	HyperV       bool     // the guest sees Hyper-V's interface
-	Disks        []Disk
-	CDROMs       []CDROM
-	NICs         []NIC
-	Memory       uint64 // RAM in bytes, a multiple of 2 MiB
-	MemoryMin    uint64 // 0: not given; see MinMemory
-	MemoryMax    uint64 // 0: not given; see MaxMemory
-	MemoryBuffer int    // headroom above the guest's demand, in percent
-	MemoryWeight int    // share of the node's RAM against other VMs
-	MemoryGroup  string // VMs among which pages are deduplicated; "": none
-	VCPUs        int    // 1 to MaxVCPUs
-	CPUWeight    int    // share of the CPUs against other VMs
-	CPUCap       int    // upper limit in percent of one CPU; 0: none
-	Kernel       string // file of the bundle, or a volume; see VolumeOf
-	Initrd       string // the same; "": none
-	Cmdline      string
-	Modules      []Module // of a PVH or Multiboot kernel, behind the initrd
-	BootProtocol BootProtocol
-	Autostart    bool
-	StartOrder   int           // lower starts first
-	StartDelay   time.Duration // to wait before this VM starts
-	OnCrash      CrashPolicy
-	OnPoweroff   PoweroffPolicy
-	Console      VMConsole
-	Clock        ClockBase
-	ClockOffset  time.Duration // of a local clock from UTC, until the guest sets it
-	ClockPause   ClockPause
-	CloudInit    *CloudInit // nil: the guest has no such disk
-	Vsock        bool       // the guest has sockets to the node
-	CPUID        CPUID
-	DebugExit    bool // a debug-exit port for tests
+	Name          string
+	Tags          []string // for searches, and for roles that are limited to some VMs
+	Notes         string   // free text for people
+	Machine       string   // machine version, one of Machines()
+	UUID          string   // in lower case; "": one made of the name
+	OS            OS       // "": OSLinux
+	Firmware      Firmware // "": the node loads the kernel
+	SecureBoot    bool
+	BootOrder     []string // such as cdrom0 or disk; none: the disks, then the CD drives
+	HyperV        bool     // the guest sees Hyper-V's interface
+	Disks         []Disk
+	CDROMs        []CDROM
+	NICs          []NIC
+	Memory        uint64 // RAM in bytes, a multiple of 2 MiB
+	MemoryMin     uint64 // 0: not given; see MinMemory
+	MemoryMax     uint64 // 0: not given; see MaxMemory
+	MemoryBuffer  int    // headroom above the guest's demand, in percent
+	MemoryWeight  int    // share of the node's RAM against other VMs
+	MemoryGroup   string // VMs among which pages are deduplicated; "": none
+	VCPUs         int    // 1 to MaxVCPUs
+	VCPUsMax      int    // the limit of hot-add; 0: not given
+	CPUWeight     int    // share of the CPUs against other VMs
+	CPUCap        int    // upper limit in percent of one CPU; 0: none
+	Kernel        string // file of the bundle, or a volume; see VolumeOf
+	Initrd        string // the same; "": none
+	Cmdline       string
+	Modules       []Module // of a PVH or Multiboot kernel, behind the initrd
+	BootProtocol  BootProtocol
+	Autostart     bool
+	StartOrder    int           // lower starts first
+	StartDelay    time.Duration // to wait before this VM starts
+	OnCrash       CrashPolicy
+	OnPoweroff    PoweroffPolicy
+	Console       VMConsole
+	Clock         ClockBase
+	ClockOffset   time.Duration // of a local clock from UTC, until the guest sets it
+	ClockPause    ClockPause
+	CloudInit     *CloudInit // nil: the guest has no such disk
+	CloudInitSlot int        // the PCI slot of that disk; 0: see SlotOfCloudInit
+	Agent         bool       // the guest has a port for qemu-guest-agent
+	Vsock         bool       // the guest has sockets to the node
+	CPUID         CPUID
+	DebugExit     bool // a debug-exit port for tests
 
 	SnapshotEvery time.Duration // between scheduled snapshots; 0: none are taken
 	SnapshotKeep  int           // how many of them stay

@@ -56,7 +56,7 @@ func revert(ctx context.Context, k *Console, args []string) (result, error) {
 	text := fmt.Sprintf("%s: reverted to %s\n", args[0], args[1])
 	if s, ok := k.findSnapshot(args[0], args[1]); ok {
 		text += fmt.Sprintf("  all changes to its definition and volumes since %s are lost\n", made(s)) + finalLoss
-		if s.Memory {
+		if v, err := k.cfg.Node.VMs.Find(args[0]); s.Memory && (err != nil || !v.Definition().Agent) {
 			text += args[0] + ": " + v1.ClockAfterRevert + "\n"
 		}
 	}

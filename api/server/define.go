@@ -24,7 +24,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			}
 			return bodyOf(c.Settings.CreateVM(in.Body.Name, text))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}", "change-vm", "Change a VM's definition; a running VM gets it at its next start"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}", "change-vm", "Change a VM's definition; a running VM gets at once what it can, and lists the rest as pending"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change
@@ -54,7 +54,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			}
 			return bodyOf(visibleText(ctx, text))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/text", "change-vm-text", "Change a VM's definition by a text as in ringo.yaml; a running VM gets it at its next start"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}/text", "change-vm-text", "Change a VM's definition by a text as in ringo.yaml; a running VM gets at once what it can, and lists the rest as pending"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

@@ -69,6 +69,9 @@ type ClusterVM struct {
 	Memory    uint64   `json:"memory" doc:"RAM in bytes"`
 	Load      Load     `json:"load"`
 	Usual     float64  `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
+	// Addresses and Pending are those of VM.
+	Addresses []string `json:"addresses,omitempty" doc:"as those of a VM"`
+	Pending   int      `json:"pending,omitempty" doc:"how many changes of its definition are not in effect yet"`
 	// Barred is that of VM.
 	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }

@@ -24,21 +24,23 @@ const (
 
 // VM is a virtual machine.
 type VM struct {
-	Name       string      `json:"name"`
-	Version    string      `json:"version" doc:"for If-Match; another one when the definition or the state has changed"`
-	State      string      `json:"state" enum:"created,running,paused,stopped,crashed"`
-	Reason     string      `json:"reason,omitempty" doc:"why it is off or paused"`
-	Waiting    string      `json:"waiting,omitempty" doc:"which disk it waits for, and why; or: waiting for memory"`
-	Uptime     float64     `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
-	Starts     uint64      `json:"starts" doc:"how often it was started"`
-	RestartAt  *time.Time  `json:"restart-at,omitempty" doc:"when it starts again by itself"`
-	Held       uint64      `json:"held,omitempty" doc:"bytes of memory that earlier runs keep, since they did not stop in time"`
-	Definition Definition  `json:"definition"`
-	Next       *Definition `json:"next,omitempty" doc:"a changed definition, which takes effect at the VM's next start"`
-	Load       Load        `json:"load"`
-	Protected  bool        `json:"protected,omitempty" doc:"it belongs to the cluster, which decides where it runs"`
-	Usual      float64     `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
-	Barred     []string    `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
+	Name       string          `json:"name"`
+	Version    string          `json:"version" doc:"for If-Match; another one when the definition or the state has changed"`
+	State      string          `json:"state" enum:"created,running,paused,stopped,crashed"`
+	Reason     string          `json:"reason,omitempty" doc:"why it is off or paused"`
+	Waiting    string          `json:"waiting,omitempty" doc:"which disk it waits for, and why; or: waiting for memory"`
+	Uptime     float64         `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
+	Starts     uint64          `json:"starts" doc:"how often it was started"`
+	RestartAt  *time.Time      `json:"restart-at,omitempty" doc:"when it starts again by itself"`
+	Held       uint64          `json:"held,omitempty" doc:"bytes of memory that earlier runs keep, since they did not stop in time"`
+	Definition Definition      `json:"definition"`
+	Next       *Definition     `json:"next,omitempty" doc:"a changed definition, of which a part is not in effect yet; all of it is at the VM's next start"`
+	Pending    []PendingChange `json:"pending,omitempty" doc:"in what next differs from definition"`
+	Addresses  []string        `json:"addresses,omitempty" doc:"the guest's IP addresses, as its agent reports them"`
+	Load       Load            `json:"load"`
+	Protected  bool            `json:"protected,omitempty" doc:"it belongs to the cluster, which decides where it runs"`
+	Usual      float64         `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
+	Barred     []string        `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }
 
 // Latest is the definition that was last given: Next if there is one.
@@ -109,46 +111,49 @@ type NICTraffic struct {
 // Definition is what a VM shall be, with the keys of ringo.yaml. Sizes are bytes,
 // and start-delay is seconds.
 type Definition struct {
-	Name         string          `json:"name" maxLength:"63"`
-	Tags         []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
-	Notes        string          `json:"notes,omitempty" doc:"free text for people"`
-	Machine      string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
-	UUID         string          `json:"uuid,omitempty" doc:"what SMBIOS tells the guest; nothing: a new one for machine ringo-3, else one made of the name"`
-	OS           string          `json:"os,omitempty" enum:"linux,windows" doc:"windows chooses UEFI, NVMe, e1000e, a local clock and Hyper-V's interface where nothing else is said"`
-	Memory       uint64          `json:"memory" doc:"RAM in bytes, a multiple of 2 MiB"`
-	MemoryMin    uint64          `json:"memory-min,omitempty" doc:"bytes that the node never reclaims; nothing: memory"`
-	MemoryMax    uint64          `json:"memory-max,omitempty" doc:"limit of hot-add in bytes; nothing: memory"`
-	MemoryBuffer *int            `json:"memory-buffer,omitempty" doc:"of a dynamic VM: headroom above its demand, in percent; nothing: 20"`
-	MemoryWeight int             `json:"memory-weight,omitempty" doc:"of a dynamic VM: share against other VMs, when RAM is short; nothing: 100"`
-	MemoryGroup  string          `json:"memory-group,omitempty" doc:"of a dynamic VM: the VMs among which compressed pages are deduplicated"`
-	VCPUs        int             `json:"vcpus,omitempty" minimum:"1" doc:"processors"`
-	CPUWeight    int             `json:"cpu-weight,omitempty" doc:"share against other VMs, when CPUs are short"`
-	CPUCap       int             `json:"cpu-cap,omitempty" doc:"most that it may use, in percent of one CPU; 0: no limit"`
-	Firmware     string          `json:"firmware,omitempty" enum:"uefi,bios" doc:"nothing: the node loads the kernel"`
-	SecureBoot   bool            `json:"secure-boot,omitempty" doc:"UEFI starts only what Microsoft's keys have signed"`
-	BootOrder    []string        `json:"boot-order,omitempty" doc:"devices such as cdrom0, or all of a kind as disk, cdrom or nic; nothing: the disks, then the CD drives"`
-	Kernel       string          `json:"kernel,omitempty" doc:"a file of the bundle, or volume:POOL/NAME; nothing: what is installed on the first disk"`
-	Initrd       string          `json:"initrd,omitempty" doc:"a file of the bundle, or volume:POOL/NAME"`
-	Cmdline      string          `json:"cmdline,omitempty" doc:"the kernel's command line; without a kernel it is added to that of the disk"`
-	Modules      []DefinedModule `json:"modules,omitempty" doc:"of a PVH or Multiboot kernel, behind the initrd"`
-	BootProtocol string          `json:"boot-protocol,omitempty" enum:"auto,linux,pvh,multiboot"`
-	Autostart    bool            `json:"autostart" required:"false" doc:"starts with the node; nothing: true"`
-	StartOrder   int             `json:"start-order" required:"false" doc:"lower ones start first; nothing: 100"`
-	StartDelay   float64         `json:"start-delay,omitempty" doc:"seconds to wait before it starts"`
-	OnCrash      string          `json:"on-crash,omitempty" enum:"stop,restart,keep"`
-	OnPoweroff   string          `json:"on-poweroff,omitempty" enum:"stop,restart"`
-	Console      DefinedConsole  `json:"console" required:"false"`
-	Clock        string          `json:"clock,omitempty" enum:"utc,local"`
-	ClockOffset  string          `json:"clock-offset,omitempty" doc:"of a local clock from UTC until the guest sets it, such as 2h or -5h"`
-	ClockPause   string          `json:"clock-pause,omitempty" enum:"catch-up,stand-still" doc:"what becomes of the guest's clocks in a pause"`
-	CloudInit    *CloudInit      `json:"cloud-init,omitempty" doc:"what the guest's cloud-init is told, by one more disk; nothing: there is none"`
-	Vsock        bool            `json:"vsock,omitempty" doc:"the guest has sockets to the node"`
-	CPUID        DefinedCPUID    `json:"cpuid" required:"false"`
-	HyperV       *bool           `json:"hyper-v,omitempty" doc:"the guest sees Hyper-V's interface; nothing: true for Windows"`
-	DebugExit    bool            `json:"debug-exit,omitempty"`
-	Disks        []DefinedDisk   `json:"disks" required:"false"`
-	CDROMs       []DefinedCDROM  `json:"cdroms,omitempty"`
-	NICs         []DefinedNIC    `json:"nics" required:"false"`
+	Name          string          `json:"name" maxLength:"63"`
+	Tags          []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
+	Notes         string          `json:"notes,omitempty" doc:"free text for people"`
+	Machine       string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
+	UUID          string          `json:"uuid,omitempty" doc:"what SMBIOS tells the guest; nothing: a new one for machine ringo-3, else one made of the name"`
+	OS            string          `json:"os,omitempty" enum:"linux,windows" doc:"windows chooses UEFI, NVMe, e1000e, a local clock and Hyper-V's interface where nothing else is said"`
+	Memory        uint64          `json:"memory" doc:"RAM in bytes, a multiple of 2 MiB"`
+	MemoryMin     uint64          `json:"memory-min,omitempty" doc:"bytes that the node never reclaims; nothing: memory"`
+	MemoryMax     uint64          `json:"memory-max,omitempty" doc:"limit of hot-add in bytes; nothing: memory"`
+	MemoryBuffer  *int            `json:"memory-buffer,omitempty" doc:"of a dynamic VM: headroom above its demand, in percent; nothing: 20"`
+	MemoryWeight  int             `json:"memory-weight,omitempty" doc:"of a dynamic VM: share against other VMs, when RAM is short; nothing: 100"`
+	MemoryGroup   string          `json:"memory-group,omitempty" doc:"of a dynamic VM: the VMs among which compressed pages are deduplicated"`
+	VCPUs         int             `json:"vcpus,omitempty" minimum:"1" doc:"processors"`
+	VCPUsMax      int             `json:"vcpus-max,omitempty" doc:"up to so many vCPUs can be added while it runs"`
+	CPUWeight     int             `json:"cpu-weight,omitempty" doc:"share against other VMs, when CPUs are short"`
+	CPUCap        int             `json:"cpu-cap,omitempty" doc:"most that it may use, in percent of one CPU; 0: no limit"`
+	Firmware      string          `json:"firmware,omitempty" enum:"uefi,bios" doc:"nothing: the node loads the kernel"`
+	SecureBoot    bool            `json:"secure-boot,omitempty" doc:"UEFI starts only what Microsoft's keys have signed"`
+	BootOrder     []string        `json:"boot-order,omitempty" doc:"devices such as cdrom0, or all of a kind as disk, cdrom or nic; nothing: the disks, then the CD drives"`
+	Kernel        string          `json:"kernel,omitempty" doc:"a file of the bundle, or volume:POOL/NAME; nothing: what is installed on the first disk"`
+	Initrd        string          `json:"initrd,omitempty" doc:"a file of the bundle, or volume:POOL/NAME"`
+	Cmdline       string          `json:"cmdline,omitempty" doc:"the kernel's command line; without a kernel it is added to that of the disk"`
+	Modules       []DefinedModule `json:"modules,omitempty" doc:"of a PVH or Multiboot kernel, behind the initrd"`
+	BootProtocol  string          `json:"boot-protocol,omitempty" enum:"auto,linux,pvh,multiboot"`
+	Autostart     bool            `json:"autostart" required:"false" doc:"starts with the node; nothing: true"`
+	StartOrder    int             `json:"start-order" required:"false" doc:"lower ones start first; nothing: 100"`
+	StartDelay    float64         `json:"start-delay,omitempty" doc:"seconds to wait before it starts"`
+	OnCrash       string          `json:"on-crash,omitempty" enum:"stop,restart,keep"`
+	OnPoweroff    string          `json:"on-poweroff,omitempty" enum:"stop,restart"`
+	Console       DefinedConsole  `json:"console" required:"false"`
+	Clock         string          `json:"clock,omitempty" enum:"utc,local"`
+	ClockOffset   string          `json:"clock-offset,omitempty" doc:"of a local clock from UTC until the guest sets it, such as 2h or -5h"`
+	ClockPause    string          `json:"clock-pause,omitempty" enum:"catch-up,stand-still" doc:"what becomes of the guest's clocks in a pause"`
+	CloudInit     *CloudInit      `json:"cloud-init,omitempty" doc:"what the guest's cloud-init is told, by one more disk; nothing: there is none"`
+	CloudInitSlot int             `json:"cloud-init-slot,omitempty" doc:"the PCI slot of that disk; nothing: the one after the disks"`
+	Agent         bool            `json:"agent,omitempty" doc:"the guest has a port for qemu-guest-agent"`
+	Vsock         bool            `json:"vsock,omitempty" doc:"the guest has sockets to the node"`
+	CPUID         DefinedCPUID    `json:"cpuid" required:"false"`
+	HyperV        *bool           `json:"hyper-v,omitempty" doc:"the guest sees Hyper-V's interface; nothing: true for Windows"`
+	DebugExit     bool            `json:"debug-exit,omitempty"`
+	Disks         []DefinedDisk   `json:"disks" required:"false"`
+	CDROMs        []DefinedCDROM  `json:"cdroms,omitempty"`
+	NICs          []DefinedNIC    `json:"nics" required:"false"`
 
 	SnapshotEvery string `json:"snapshot-every,omitempty" doc:"the node takes a snapshot of the disks so often while the VM is on, such as 1h"`
 	SnapshotKeep  int    `json:"snapshot-keep,omitempty" doc:"how many of these snapshots stay"`
@@ -198,6 +203,7 @@ type DefinedDisk struct {
 	Volume   string `json:"volume,omitempty" doc:"POOL/NAME"`
 	SAN      string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
 	RAM      uint64 `json:"ram,omitempty" doc:"bytes of an empty RAM disk"`
+	Slot     int    `json:"slot,omitempty" doc:"on the PCI bus, 1 to 16; nothing: that of its position"`
 	Bus      string `json:"bus,omitempty" enum:"virtio,sata,nvme"`
 	Format   string `json:"format,omitempty" enum:"auto,raw,qcow2"`
 	ReadOnly bool   `json:"read-only,omitempty"`
@@ -227,6 +233,7 @@ type DefinedCDROM struct {
 // DefinedNIC is a network card of a definition.
 type DefinedNIC struct {
 	Network   string   `json:"network"`
+	Slot      int      `json:"slot,omitempty" doc:"on the PCI bus, 17 to 24; nothing: that of its position"`
 	Model     string   `json:"model,omitempty" enum:"virtio,e1000e"`
 	MAC       string   `json:"mac,omitempty" doc:"nothing: one made of the VM's name"`
 	VLAN      int      `json:"vlan,omitempty"`

@@ -15,7 +15,8 @@ const (
 	typeLocalX2APICNMI  = 10
 	madtPCATCompat      = 1 << 0 // two 8259A are there too
 	localAPICEnabled    = 1 << 0
-	maxXAPICID          = 254 // an ID above needs the x2APIC forms
+	onlineCapable       = 1 << 1 // a processor that is not enabled may be hot-added
+	maxXAPICID          = 254    // an ID above needs the x2APIC forms
 	allProcessors       = 0xFF
 	allX2APICProcessors = 0xFFFF_FFFF
 	nmiLINT             = 1
@@ -79,12 +80,13 @@ type localX2APICNMI struct {
 }
 
 // newMADT describes the interrupt controllers of a machine with n processors,
-// whose APIC IDs and UIDs are 0 to n-1.
-func newMADT(n int) ([]byte, error) {
+// whose APIC IDs and UIDs are 0 to n-1. absent are the entries of those that can be hot-added.
+func newMADT(n int, absent ...any) ([]byte, error) {
 	parts := []any{madt{uint32(layout.LAPICBase), madtPCATCompat}}
 	for id := range n {
 		parts = append(parts, processor(uint32(id)))
 	}
+	parts = append(parts, absent...)
 	parts = append(parts,
 		ioAPIC{Type: typeIOAPIC, Length: 12, ID: layout.IOAPICID, Address: uint32(layout.IOAPICBase)},
 		sourceOverride{typeSourceOverride, 10, busISA, layout.PITIRQ, layout.PITGSI, intiConforms},

@@ -10,7 +10,9 @@ import (
 // Q35 is what the tables of machine version ringo-3 depend on.
 type Q35 struct {
 	VCPUs int
-	PCI   PCI
+	// MaxVCPUs is the limit of hot-add; 0 if the machine has none.
+	MaxVCPUs int
+	PCI      PCI
 	// ECAM is where configuration space is, in the hole below 4 GiB.
 	ECAM memory.GPA
 	// HPET is the low half of its capabilities register.
@@ -44,8 +46,8 @@ const waetPMTimerGood uint32 = 1 << 1
 
 // Tables makes the machine's tables.
 func (q *Q35) Tables() (*Tables, error) {
-	if q.VCPUs < 1 || q.VCPUs > MaxVCPUs {
-		return nil, fmt.Errorf("%w: %d processors asked; give 1 to %d", ErrConfig, q.VCPUs, MaxVCPUs)
+	if q.VCPUs < 1 || q.possible() > MaxVCPUs {
+		return nil, fmt.Errorf("%w: %d processors asked; give 1 to %d", ErrConfig, q.possible(), MaxVCPUs)
 	}
 	facs, err := newFACS()
 	if err != nil {
@@ -59,13 +61,13 @@ func (q *Q35) Tables() (*Tables, error) {
 	const minimumTick = 10_000 // 100 µs
 	long := []memory.GPA{
 		fadt,
-		t.add(newMADT(q.VCPUs)),
+		t.add(newMADT(q.VCPUs, q.absent()...)),
 		t.add(newMCFG(q.ECAM)),
 		t.add(table("HPET", 1, hpet{BlockID: q.HPET, Address: gas{Address: uint64(layout.HPETBase)}, MinimumTick: minimumTick})),
 		t.add(table("WAET", 1, waetPMTimerGood)),
 	}
 	if q.Layout != nil && q.Layout.Hotplug.Size != 0 {
-		long = append(long, t.add(newSRAT(q.VCPUs, q.Layout)))
+		long = append(long, t.add(newSRAT(q.possible(), q.Layout)))
 	}
 	var short []uint32
 	for _, at := range long {

@@ -18,18 +18,21 @@ const (
 // dsdt makes the DSDT of a Q35.
 func (q *Q35) dsdt() ([]byte, error) {
 	devices := []aml.Term{q.root(), q.board(), hpetDevice(), generationID()}
-	for i := range q.VCPUs {
-		devices = append(devices, processorDevice(i))
-	}
+	devices = append(devices, q.processors()...)
 	event := func(gpe int, body aml.Term) aml.Term { return aml.Method(fmt.Sprintf("_E%02X", gpe), 0, body) }
+	events := []aml.Term{
+		event(layout.HotplugGPE, aml.Ref(`\_SB.PCI0.SCAN`)),
+		event(layout.GenerationIDGPE, aml.Notify(`\_SB.VGEN`, notifyChanged)),
+	}
+	if q.MaxVCPUs != 0 {
+		events = append(events, event(layout.CPUHotplugGPE, aml.Ref(`\_SB.CSCN`)))
+	}
 	return table("DSDT", dsdtRevision,
 		// The system says by _PIC whether it uses the I/O APIC.
 		[]byte(aml.Name("APIC", aml.Integer(0))),
 		[]byte(aml.Method("_PIC", 1, aml.Store(aml.Arg(0), aml.Ref("APIC")))),
 		[]byte(aml.Scope(`\_SB`, devices...)),
-		[]byte(aml.Scope(`\_GPE`,
-			event(layout.HotplugGPE, aml.Ref(`\_SB.PCI0.SCAN`)),
-			event(layout.GenerationIDGPE, aml.Notify(`\_SB.VGEN`, notifyChanged)))),
+		[]byte(aml.Scope(`\_GPE`, events...)),
 		[]byte(sleepState5()))
 }
 

@@ -34,6 +34,8 @@ const (
 	GPESize             = 16
 	HotplugPort         = 0xCC0
 	HotplugSize         = 12
+	CPUCountPort        = HotplugPort + HotplugSize // with vcpus-max: how many vCPUs are present
+	CPUCountSize        = 4
 	Q35PortsBase        = 0x1000 // for I/O BARs, to the end
 )
 
@@ -49,6 +51,7 @@ const HPETGSI = 20
 // General-purpose events.
 const (
 	HotplugGPE      = 1
+	CPUHotplugGPE   = 2
 	GenerationIDGPE = 5
 )
 

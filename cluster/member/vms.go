@@ -61,7 +61,7 @@ func (m *Member) find(name string) (*state.VM, error) {
 	}
 }
 
-// Define adds an HA VM or changes its definition. A running VM gets the new one at its next start.
+// Define adds an HA VM or changes its definition.
 func (m *Member) Define(ctx context.Context, v state.VM) error { return m.define(ctx, v, 0, v.Name) }
 
 // define is Define, only in an epoch of the VM unless that is 0. It may have the disks of the
@@ -95,6 +95,11 @@ func (m *Member) define(ctx context.Context, v state.VM, epoch uint64, replaces 
 	}
 	if err := s.requireLabels(d); err != nil {
 		return err
+	}
+	if d.Agent && (last == nil || last.Definition != v.Definition) {
+		if err := s.require(state.FeatureAgent, "does not know the key agent"); err != nil {
+			return fmt.Errorf("VM %s: %w", v.Name, err)
+		}
 	}
 	err = s.admit(v.Name, redefined(&v), func(among uint64) error {
 		change := state.Change{Define: &v, InEpoch: epoch, Among: among}

@@ -243,6 +243,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%w\nyour text is in %s", err, name)
 	}
+	printPending(cmd, c, args[0])
 	return os.Remove(name)
 }
 

@@ -57,7 +57,8 @@ func (r *remote) snapshotCommands() *cobra.Command {
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: reverted to %s\n", printable(args[0]), printable(args[1]))
 			all, _ := c.Snapshots().List(cmd.Context(), args[0]) // the revert is done in any case
-			if slices.ContainsFunc(all, func(s v1.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
+			v, _ := c.VMs().Get(cmd.Context(), args[0])
+			if !v.Definition.Agent && slices.ContainsFunc(all, func(s v1.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", printable(args[0]), v1.ClockAfterRevert)
 			}
 			return err

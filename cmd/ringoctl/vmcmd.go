@@ -18,7 +18,7 @@ import (
 // vmActions are the commands that do something to a VM.
 var vmActions = []struct{ word, about, done string }{
 	{v1.ActionStart, "start a VM", "started"},
-	{v1.ActionShutdown, "press the power button: the guest shuts down", "the power button was pressed"},
+	{v1.ActionShutdown, "have the guest shut down, by its agent or the power button", "the power button was pressed"},
 	{v1.ActionStop, "power a VM off at once; the guest may lose data", "turned off"},
 	{v1.ActionReset, "press the reset button; the guest may lose data", "reset"},
 	{v1.ActionPause, "pause a VM", "paused"},
@@ -51,7 +51,11 @@ func (r *remote) vmCommands() *cobra.Command {
 				if r.output != "table" {
 					return r.show(cmd, v, nil)
 				}
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", printable(v.Name), a.done)
+				done := a.done
+				if a.word == v1.ActionShutdown && v.Definition.Agent {
+					done = "the guest was asked to shut down"
+				}
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", printable(v.Name), done)
 				return err
 			}),
 		})
@@ -66,7 +70,7 @@ func percent(v *v1.VM) string {
 	return fmt.Sprintf("%.0f%%", v.Load.CPU)
 }
 
-// remark says why a VM is stopped, and whether it will restart.
+// remark says why a VM is stopped and whether it will restart, or what is pending and its first addresses.
 func remark(v *v1.VM) string {
 	var all []string
 	if v.Waiting != "" {
@@ -77,6 +81,12 @@ func remark(v *v1.VM) string {
 	}
 	if v.RestartAt != nil {
 		all = append(all, "starts again at "+v.RestartAt.Local().Format(time.TimeOnly))
+	}
+	if len(v.Pending) > 0 {
+		all = append(all, pendingHint(len(v.Pending)))
+	}
+	if len(v.Addresses) > 0 {
+		all = append(all, strings.Join(v.Addresses[:min(len(v.Addresses), 3)], " "))
 	}
 	if v.Held > 0 {
 		all = append(all, size(v.Held)+" still held by a run that did not stop in time")
@@ -99,6 +109,7 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 			row("notes", strings.TrimSpace(line))
 		}
 		state, rest := v.State, v.VM
+		rest.Pending, rest.Addresses = nil, nil
 		if v.Waiting == v1.WaitingForMemory {
 			state, rest.Waiting = state+", "+v.Waiting, ""
 		}
@@ -106,10 +117,19 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 		row("uptime", span(v.Uptime))
 		row("last end", remark(&rest))
 		row("starts", v.Starts)
+		for _, change := range v.Pending {
+			row("pending", pendingText(change))
+		}
+		if d.Agent {
+			row("addresses", strings.Join(v.Addresses, ", "))
+		}
 		row("machine", d.Machine)
 		row("memory", size(d.Memory)+", "+size(v.Load.Memory)+" in use")
 		factRows(row).DynamicMemory(v.Load.Dynamic)
 		row("vcpus", d.VCPUs)
+		if d.VCPUsMax != 0 {
+			row("vcpus-max", d.VCPUsMax)
+		}
 		if d.Firmware != "" {
 			row("firmware", d.Firmware)
 			row("secure-boot", yesNo(d.SecureBoot))

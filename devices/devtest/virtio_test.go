@@ -11,6 +11,7 @@ import (
 	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/rng"
+	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
 	"ringo/memory"
 	"ringo/network/ether"
@@ -98,6 +99,14 @@ func newConsole(c *card, h virtio.Host) (*virtio.Device, error) {
 	return d.Device, err
 }
 
+func newSerial(c *card, h virtio.Host) (*virtio.Device, error) {
+	d, err := serial.New(h, "agent", "org.example.0")
+	d.SetReceiver(func(p []byte) { c.tell(uint64(crc32.ChecksumIEEE(p))) })
+	c.do(func(v uint64) { d.SetMark(v&1 != 0) })
+	c.do(func(uint64) { d.ConfigChanged() })
+	return d.Device, err
+}
+
 func newBalloon(c *card, h virtio.Host) (*virtio.Device, error) {
 	d, err := balloon.New(h, "balloon")
 	c.do(d.SetTarget)
@@ -136,6 +145,7 @@ func init() {
 		"virtio/mem":     newCard("m", newMem),
 		"virtio/net":     newCard("rwb", newNet),
 		"virtio/rng":     newCard("r", newRNG),
+		"virtio/serial":  newCard("wwrwww", newSerial),
 		"virtio/vsock":   newCard("rwr", newVsock),
 	} {
 		subjects[name] = s

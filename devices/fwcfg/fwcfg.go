@@ -33,7 +33,9 @@ type Files = map[string][]byte
 // Config is what the device needs of the machine.
 type Config struct {
 	Memory memory.Guest
-	VCPUs  int
+	VCPUs  int // the most that the machine can have
+	// Present tells how many vCPUs it has now; nil means all.
+	Present func() int
 	// Late gives the final content of the files that LateNames lists. It is called once after
 	// each Load, when the guest first selects one of them: by then firmware has configured PCI,
 	// which the ACPI tables describe. Each file keeps its size, and is cut or padded to it.
@@ -118,7 +120,12 @@ func (d *Device) content() []byte {
 		return []byte(dmaSignature[:4])
 	case itemFeatures:
 		return binary.LittleEndian.AppendUint32(nil, traditional|dma)
-	case itemCPUs, itemMaxCPUs:
+	case itemCPUs:
+		if d.cfg.Present != nil {
+			return binary.LittleEndian.AppendUint16(nil, uint16(d.cfg.Present()))
+		}
+		fallthrough
+	case itemMaxCPUs:
 		return binary.LittleEndian.AppendUint16(nil, uint16(d.cfg.VCPUs))
 	case itemDirectory:
 		return d.directory()

@@ -30,7 +30,10 @@ func (r *Root) find(off uint64, n int) (f *Function, reg int) {
 	if off&3+uint64(n) > 4 || off >= ECAMSize {
 		return nil, 0
 	}
-	return r.functions[off/functionSize], int(off % functionSize)
+	if f = r.functions[off/functionSize]; f == nil || f.hidden {
+		return nil, 0
+	}
+	return f, int(off % functionSize)
 }
 
 // read gives up to 4 bytes of configuration space; ones where nothing is.

@@ -40,7 +40,8 @@ type Function struct {
 	OnMaster func()
 
 	root     *Root
-	devfn    int // slot and function, as in an address of configuration space
+	devfn    int  // slot and function, as in an address of configuration space
+	hidden   bool // see Root.Hide
 	config   [configSize]byte
 	initial  [configSize]byte // config after a reset
 	writable [configSize]byte

@@ -55,8 +55,8 @@ type Root struct {
 // bridgeID is that of a host bridge to which no driver attaches quirks.
 var bridgeID = ID{Vendor: 0x1B36, Device: 0x0008, SubVendor: 0x1AF4, Subsystem: 0x1100, Class: 0x06_00_00}
 
-// New makes a root complex with a host bridge. Functions are added before
-// Start.
+// New makes a root complex with a host bridge. A function that is added after Start
+// waits for the guest to assign its BARs.
 func New(c Config) *Root {
 	r := &Root{cfg: c}
 	for i, l := range c.INTx {
@@ -128,6 +128,18 @@ func (r *Root) Remove(slot int) {
 	}
 	r.follow()
 	r.present = slices.DeleteFunc(r.present, gone)
+}
+
+// Hide turns function 0 of a slot off and makes the slot read as empty, or undoes that. The function
+// stays in the saved state, and is visible where that is restored.
+func (r *Root) Hide(slot int, hidden bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if f := r.functions[slot*perSlot]; f != nil && f.hidden != hidden {
+		f.hidden = hidden
+		f.clear()
+		r.follow()
+	}
 }
 
 // Start puts the BARs where firmware would, unless they stay Unconfigured.

@@ -18,13 +18,20 @@ type Source interface {
 // Account is the memory of one owner. Any goroutine may use it, and none ever waits. A nil
 // Account grants everything and counts nothing.
 type Account struct {
-	limit  uint64
+	limit  atomic.Uint64
 	source Source // nil if the limit was set aside beforehand
 	used   atomic.Uint64
 }
 
 // Fixed makes an account with a budget that its maker has set aside.
-func Fixed(limit uint64) *Account { return &Account{limit: limit} }
+func Fixed(limit uint64) *Account {
+	a := &Account{}
+	a.SetLimit(limit)
+	return a
+}
+
+// SetLimit gives a Fixed account another budget, which its maker has set aside.
+func (a *Account) SetLimit(limit uint64) { a.limit.Store(limit) }
 
 // From makes an account that grows for as long as its source has memory.
 func From(s Source) *Account { return &Account{source: s} }
@@ -62,8 +69,8 @@ func (a *Account) Take(n uint64) bool {
 		return true
 	}
 	for {
-		used := a.used.Load()
-		if used > a.limit || n > a.limit-used {
+		used, limit := a.used.Load(), a.limit.Load()
+		if used > limit || n > limit-used {
 			return false
 		}
 		if a.used.CompareAndSwap(used, used+n) {
@@ -108,5 +115,5 @@ func (a *Account) Limit() uint64 {
 	if a == nil {
 		return 0
 	}
-	return a.limit
+	return a.limit.Load()
 }

@@ -89,7 +89,7 @@ func MACOf(v *bundle.VM, i int) (m ether.MAC, err error) {
 		copy(m[:], a)
 		return m, err
 	}
-	return derivedMAC(fmt.Sprintf("ringo network card %d of %s", i, v.Name)), nil
+	return derivedMAC(fmt.Sprintf("ringo network card %d of %s", nicNumber(v, i), v.Name)), nil
 }
 
 // derivedMAC is a locally administered address, always the same for the same text.

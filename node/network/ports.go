@@ -42,7 +42,10 @@ func rate(n uint64) vswitch.Rate {
 }
 
 // portName is the switch's name for the port of a VM's NIC.
-func portName(v *bundle.VM, i int) string { return fmt.Sprintf("%s/%d", v.Name, i) }
+func portName(v *bundle.VM, i int) string { return fmt.Sprintf("%s/%d", v.Name, nicNumber(v, i)) }
+
+// nicNumber is the position that a NIC's slot stands for. It stays when an earlier NIC is removed.
+func nicNumber(v *bundle.VM, i int) int { return v.NICSlot(i) - bundle.FirstNICSlot }
 
 // PortOwner is the VM that has the port of that name.
 func PortOwner(port string) string {
@@ -64,6 +67,9 @@ func (m *Manager) SetLinksUp(vm string) (err error) {
 
 // NICStats are the address and the counters of NIC i of a VM; ok is false while it has no port.
 func (m *Manager) NICStats(v *bundle.VM, i int) (mac ether.MAC, s vswitch.Stats, ok bool) {
+	if i >= len(v.NICs) { // it was removed just now
+		return mac, s, false
+	}
 	mac, _ = MACOf(v, i) // the definition was checked
 	for _, w := range m.List() {
 		for _, p := range w.Ports() {

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,7 +20,9 @@ import (
 
 // Clone is a copy of a VM that is planned. Run makes it, and Close gives it up.
 type Clone struct {
+	manager    *Manager
 	env        *Env
+	live       *bundle.VM // the definition of a running VM, which is copied from a snapshot; else nil
 	of         *vm.VM
 	release    func()
 	end        func() error // of the visit
@@ -29,9 +32,13 @@ type Clone struct {
 }
 
 // copied is a volume and the name of its copy, both with that of the pool.
-type copied struct{ from, to string }
+type copied struct {
+	from, to string
+	readOnly bool
+}
 
-// Clone plans the copy of a VM, which must be stopped or paused until the end.
+// Clone plans the copy of a VM, which must be stopped or paused until the end, unless it has a
+// guest agent.
 func (m *Manager) Clone(of, name string) (*Clone, error) {
 	if _, err := m.env.VMs.Identity(name); err == nil {
 		return nil, fmt.Errorf("VM %s: %w", name, vm.ErrExists)
@@ -40,11 +47,13 @@ func (m *Manager) Clone(of, name string) (*Clone, error) {
 	if err != nil {
 		return nil, err
 	}
-	release, err := v.Hold()
-	if err != nil {
+	c := &Clone{manager: m, env: &m.env, of: v, release: func() {}, end: sync.OnceValue(end), name: name}
+	if d := v.Definition(); d.Agent && v.Machine().State() == hv.StateRunning {
+		c.live = d
+	} else if c.release, err = v.Hold(); err != nil {
 		return nil, errors.Join(err, end())
 	}
-	c := &Clone{env: &m.env, of: v, release: sync.OnceFunc(release), end: sync.OnceValue(end), name: name}
+	c.release = sync.OnceFunc(c.release)
 	if err := c.plan(); err != nil {
 		c.Close()
 		return nil, err
@@ -61,7 +70,7 @@ func (c *Clone) Close() {
 // plan names the clone's volumes and validates its definition.
 func (c *Clone) plan() error {
 	d := c.of.Latest()
-	if c.of.IsHA() {
+	if c.of.IsHA() || c.live != nil {
 		d = c.of.Definition() // as TextInEffect has it
 	}
 	for i := range d.Disks {
@@ -79,10 +88,10 @@ func (c *Clone) plan() error {
 		if err != nil {
 			return err
 		}
-		c.volumes = append(c.volumes, copied{k.Volume, to})
+		c.volumes = append(c.volumes, copied{k.Volume, to, k.ReadOnly})
 	}
 	text, _, err := c.env.VMs.Text(d.Name)
-	if c.of.IsHA() {
+	if c.of.IsHA() || c.live != nil {
 		text, err = c.env.VMs.TextInEffect(c.of)
 	}
 	if err == nil {
@@ -216,6 +225,17 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 			}
 		}
 	}()
+	at := "" // the snapshot that is copied
+	if c.live != nil && len(c.volumes) > 0 {
+		if at, err = c.snapshot(ctx); err != nil {
+			return err
+		}
+		defer func() {
+			if err := c.manager.Delete(c.of.Name(), at); err != nil {
+				c.env.Log.Warnf("VM %s: its snapshot %s stays: %v", c.of.Name(), at, err)
+			}
+		}()
+	}
 	done := uint64(0)
 	for _, x := range c.volumes {
 		p, from, err := c.env.Pools.Volume(x.from)
@@ -223,8 +243,11 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 			return err
 		}
 		_, to, _ := strings.Cut(x.to, "/")
+		if at != "" && !x.readOnly {
+			from += "@" + at
+		}
 		s := c.of.Machine().State()
-		err = p.Copy(from, to, pool.CopyOptions{Resting: s == hv.StatePaused || s == hv.StateCrashed, Progress: func(n uint64) error {
+		err = p.Copy(from, to, pool.CopyOptions{Resting: at != "" || s == hv.StatePaused || s == hv.StateCrashed, Progress: func(n uint64) error {
 			done += n
 			progress(done)
 			return ctx.Err()
@@ -246,6 +269,15 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 	}
 	c.env.Log.Infof("VM %s: cloned from %s", c.name, c.of.Name())
 	return nil
+}
+
+// snapshot takes one of the running original's disks, with its file systems frozen.
+func (c *Clone) snapshot(ctx context.Context) (name string, err error) {
+	if !vm.SameCards(c.live, c.of.Definition()) {
+		return "", fmt.Errorf("VM %s: %w: it was changed just now; try again", c.of.Name(), hv.ErrState)
+	}
+	name = "clone-" + strings.ToLower(rand.Text()[:4])
+	return name, c.manager.take(ctx, c.of, name, Options{DisksOnly: true})
 }
 
 func (c *Clone) setNVRAM(content []byte) error {

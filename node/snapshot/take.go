@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/log"
 	"ringo/node/storage"
@@ -33,6 +34,7 @@ type taking struct {
 	manager  *Manager
 	vm       *vm.VM
 	options  Options
+	planned  *bundle.VM // the definition that plan has seen
 	about    checkpoint.About
 	pairs    map[storage.Store][]pool.Pair
 	ramDisks []int
@@ -79,6 +81,7 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 // plan lists what the snapshot holds, and chooses the pool for its checkpoint.
 func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	env, d := &t.manager.env, t.vm.Definition()
+	t.planned = d
 	if err = checkName(name, maxNameOf(d), t.options.own); err == nil && !isBackup(name) { // an export reads such disks itself
 		err = checkDisks(d)
 	}
@@ -162,6 +165,11 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		return err
 	}
 	defer out.End()
+	if !vm.SameCards(t.planned, v.Definition()) {
+		return fmt.Errorf("%w: a disk, NIC or vCPU was hot-plugged just now; try again", hv.ErrState)
+	}
+	thaw := func() {}
+	defer func() { thaw() }()
 	if !disksOnly {
 		t.about.MemoryEnd = out.HotplugEnd()
 	}
@@ -180,6 +188,10 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 			size = lastRound
 		}
 		last := hv.NewBuffered(f, size)
+		thaw = sync.OnceFunc(out.FreezeFileSystems(ctx))
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		begin := time.Now()
 		if err := out.Suspend(ctx); err != nil {
 			return nil, err
@@ -197,7 +209,7 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		}
 		err = errors.Join(err, resume())
 		v.Log().Logf(log.LevelInfo, "VM %s: was paused for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
-		if err == nil {
+		if thaw(); err == nil {
 			err = last.Flush()
 		}
 		return state, t.commit(captures, err)

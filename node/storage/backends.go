@@ -175,12 +175,22 @@ func (s *Backends) MoveRAMDisks(last, next *bundle.VM) {
 			continue
 		}
 		delete(s.ramDisks, old)
-		if i < len(next.Disks) && old.RAM == next.Disks[i].RAM && old.Image == next.Disks[i].Image && old.Format == next.Disks[i].Format {
-			s.ramDisks[&next.Disks[i]] = disk
+		if heir := inSlot(next, last.DiskSlot(i)); heir != nil && old.RAM == heir.RAM && old.Image == heir.Image && old.Format == heir.Format {
+			s.ramDisks[heir] = disk
 			continue
 		}
 		_ = disk.Close() // memory only
 	}
+}
+
+// inSlot is the disk in a PCI slot, or nil.
+func inSlot(v *bundle.VM, slot int) *bundle.Disk {
+	for i := range v.Disks {
+		if v.DiskSlot(i) == slot {
+			return &v.Disks[i]
+		}
+	}
+	return nil
 }
 
 // FreeRAMDisks frees those of a definition.

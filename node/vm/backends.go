@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,8 +36,8 @@ type Backends struct {
 	mu       sync.Mutex      // guards what follows, which is of the last start
 	disks    []*block.Handle // in the order of the definition
 	cards    *hw.Cards
-	limiters []*qos.Limiter  // of the disks that have limits
-	pending  []*pendingImage // the disks that wait for the end of a live migration
+	limiters map[int]*qos.Limiter // of the disks that have limits, by slot
+	pending  []*pendingImage      // the disks that wait for the end of a live migration
 }
 
 func (s *Backends) init(v *VM, name string) {
@@ -54,7 +55,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 	}()
 	arriving := s.vm.state().job == incoming
 	var disks []*block.Handle
-	var limiters []*qos.Limiter
+	limiters := map[int]*qos.Limiter{}
 	var pending []*pendingImage
 	for i := range v.Disks {
 		d := &v.Disks[i]
@@ -74,12 +75,9 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 			disk = relocate.Emulate(disk)
 		}
 		disks = append(disks, disk)
-		c.Disks = append(c.Disks, hw.Disk{
-			Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
-			OnHold: func(why error) { s.onHold(i, why) },
-		})
-		if l := limiter(disk, d); l != nil {
-			c.Disks[i].Limited, limiters = l, append(limiters, l)
+		card, l := s.diskCard(v, i, disk)
+		if c.Disks = append(c.Disks, card); l != nil {
+			limiters[card.Slot] = l
 		}
 	}
 	if v.CloudInit != nil {
@@ -87,26 +85,46 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 		if err != nil {
 			return c, v.Problem("cloud-init", bundle.ErrValue, "%v", err)
 		}
-		c.Disks = append(c.Disks, hw.Disk{Disk: disk, InMemory: true})
+		c.Disks = append(c.Disks, hw.Disk{Disk: disk, Slot: v.SlotOfCloudInit(), InMemory: true})
 	}
 	if err := s.openCDROMs(c); err != nil {
 		return c, err
 	}
-	failed := func(p any, stack []byte) {
-		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", v.Name, p, stack)
-	}
 	for i := range v.NICs {
-		nic, err := s.env.Networks.Plug(v, i, arriving, failed)
+		nic, err := s.nicCard(v, i, arriving)
 		if err != nil {
 			return c, v.Problem(fmt.Sprintf("nics[%d]", i), bundle.ErrValue, "%v", err)
 		}
-		nic.Model = hw.Model(v.NICs[i].Model)
 		c.NICs = append(c.NICs, nic)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.cards, s.disks, s.limiters, s.pending = c, disks, limiters, pending
 	return c, nil
+}
+
+// diskCard is disk i of a definition over its open backend, with its limiter or nil.
+func (s *Backends) diskCard(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter) {
+	d, slot := &v.Disks[i], v.DiskSlot(i)
+	card := hw.Disk{
+		Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Slot: slot, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
+		OnHold: func(why error) { s.onHold(slot, why) },
+	}
+	l := limiter(disk, d)
+	if l != nil {
+		card.Limited = l
+	}
+	return card, l
+}
+
+// nicCard connects NIC i of a definition to its network.
+func (s *Backends) nicCard(v *bundle.VM, i int, down bool) (hw.NIC, error) {
+	name := v.Name
+	nic, err := s.env.Networks.Plug(v, i, down, func(p any, stack []byte) {
+		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", name, p, stack)
+	})
+	nic.Model, nic.Slot = hw.Model(v.NICs[i].Model), v.NICSlot(i)
+	return nic, err
 }
 
 func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arriving bool) (*block.Handle, error) {
@@ -154,7 +172,11 @@ func limiter(disk block.Disk, d *bundle.Disk) *qos.Limiter {
 	if d.IOPS == 0 && d.Rate == 0 {
 		return nil
 	}
-	return qos.NewLimiter(disk, qos.Limits{IOPS: uint64(d.IOPS), Bytes: d.Rate, Burst: cmp.Or(d.Burst, bundle.DefaultBurst)})
+	return qos.NewLimiter(disk, limitsOf(d))
+}
+
+func limitsOf(d *bundle.Disk) qos.Limits {
+	return qos.Limits{IOPS: uint64(d.IOPS), Bytes: d.Rate, Burst: cmp.Or(d.Burst, bundle.DefaultBurst)}
 }
 
 // forget drops the disks of the last start, which do not match a changed definition.
@@ -226,7 +248,7 @@ type Throttled struct {
 // Throttled tells that of a VM that is on.
 func (s *Backends) Throttled() (t Throttled) {
 	s.mu.Lock()
-	limiters := s.limiters
+	limiters := maps.Clone(s.limiters)
 	s.mu.Unlock()
 	for _, l := range limiters {
 		t.Limits += l.Throttled()
@@ -245,10 +267,12 @@ type heldRequest struct {
 	text string
 }
 
-func (s *Backends) onHold(index int, why error) {
-	disk := strconv.Itoa(index)
-	if all := s.vm.Definition().Disks; index < len(all) {
-		disk = all[index].Source()
+func (s *Backends) onHold(slot int, why error) {
+	disk, d := "in slot "+strconv.Itoa(slot), s.vm.Definition()
+	for i := range d.Disks {
+		if d.DiskSlot(i) == slot {
+			disk = d.Disks[i].Source()
+		}
 	}
 	now := &heldRequest{time.Now(), fmt.Sprintf("waits for its disk %s: %v", disk, why)}
 	if last := s.lastHeld.Swap(now); last == nil || now.at.Sub(last.at) > heldTime {

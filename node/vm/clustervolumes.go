@@ -101,7 +101,7 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 	var err error
 	holder, definition := catalog.Holder{Kind: catalog.LocalVM, Name: s.owner.VM}, ""
 	if s.owner.HA {
-		holder.Kind, definition = catalog.HAVM, string(s.vm.instances.current.Load().text)
+		holder.Kind, definition = catalog.HAVM, string(s.vm.instances.latest().text)
 	}
 	if arriving && s.owner.HA && !s.vm.ha.adopted() {
 		disk, err = p.OpenArriving(name, holder.Name, definition)

@@ -5,6 +5,7 @@ import (
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	hw "ringo/machine"
+	"ringo/node/guestagent"
 	"ringo/node/storage"
 )
 
@@ -13,6 +14,7 @@ import (
 func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.Config {
 	c := hv.Config{
 		Name: d.Name, Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: uint32(d.VCPUs),
+		VCPUsMax: uint32(d.VCPUsMax), Agent: d.Agent,
 		Weight: uint32(d.CPUWeight), CapPercent: perVCPU(d.CPUCap, d.VCPUs),
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
 		UUID: d.UUIDBytes(), Firmware: firmwareOf(d), LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
@@ -51,13 +53,18 @@ func fileName(source string) string {
 func overheadOf(d *bundle.VM) uint64 {
 	c := hv.Config{
 		Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: uint32(d.VCPUs),
+		VCPUsMax: uint32(d.VCPUsMax), Agent: d.Agent,
 		VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock,
 	}
 	disks := len(d.Disks) + len(d.CDROMs)
 	if d.CloudInit != nil {
 		disks++
 	}
-	return c.HostMemory(disks, len(d.NICs))
+	n := c.HostMemory(disks, len(d.NICs))
+	if d.Agent {
+		n += guestagent.MaxReply
+	}
+	return n
 }
 
 // perVCPU divides a VM's cap, in percent of one CPU, among its vCPUs. It rounds up, since 0

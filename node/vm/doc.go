@@ -9,7 +9,8 @@
 // Locks, in the order in which they are taken: the config store's, VM.op, VM.mu, admission
 // control's, Manager.mu.
 //
-// Imports allowed: api/bundle, config/settings, hv, hv/cpuid, internal/oplock, internal/wait,
+// Imports allowed: api/bundle, config/settings, devices/virtio/serial, node/guestagent,
+// hv, hv/cpuid, internal/oplock, internal/wait,
 // machine, machine/nvram, memory, memory/backing, memory/budget, network/ether, network/switch,
 // node/admission, node/errdefs, node/log, node/network, node/overcommit, node/storage,
 // node/storage/san, node/store, node/terminal, storage/block, storage/catalog, storage/clusterpool,

@@ -33,7 +33,7 @@ const (
 
 // Define creates a VM or changes the one of that name. The definition is an entry of vms in
 // ringo.yaml. seen is the version that it replaces, store.Any, or empty for a VM that must be new.
-// A VM that is on changes at its next start. New NICs get random MAC addresses.
+// A VM that is on gets at once what it can, and the rest at its next start. New NICs get random MAC addresses.
 func (e *Editor) Define(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, 0)
 }
@@ -184,7 +184,7 @@ func draft(tx store.Tx, mode editMode, change store.Change) (*store.Draft, error
 // assignIDs completes the definitions of a changed ringo.yaml, and tells whether that changed it.
 func assignIDs(t *settings.Tree, last, next []bundle.VM) bool {
 	macs, uuids := network.AssignMACs(t, last, next), assignUUIDs(t, last, next)
-	return macs || uuids
+	return keepSlots(t, last, next) || macs || uuids
 }
 
 func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
@@ -210,6 +210,9 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	if err := tx.Commit(d, p.deleted(), ids); err != nil {
 		p.abort()
 		return InDoubt(fmt.Errorf("the change is not made, since it cannot be kept: %w", err))
+	}
+	for v, next := range p.changed {
+		next.text, _, _ = tx.VMText(v.Name())
 	}
 	e.Extend(last, d.Bundle)
 	p.apply()

@@ -11,6 +11,7 @@ import (
 
 	"ringo/hv/cpuid"
 	"ringo/memory/backing"
+	"ringo/node/log"
 	"ringo/node/store"
 )
 
@@ -85,6 +86,10 @@ func (h *HA) checkName(v *VM) error {
 func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error)) (*VM, error) {
 	m := h.manager
 	if v := m.lookup(name); v != nil && v.IsHA() && v.ha.adopt(previous, onStop) {
+		// It has come with the definition in effect, and a change may be pending.
+		if err := h.Redefine(v, definition); err != nil {
+			v.log.Logf(log.LevelError, "VM %s: this node cannot have it as it was changed: %v", name, err)
+		}
 		return v, nil
 	}
 	h.CancelIncoming(name, math.MaxUint64)
@@ -150,7 +155,7 @@ func (h *HA) CancelIncoming(name string, before uint64) {
 	}
 }
 
-// Redefine gives an HA VM another definition, for its next start.
+// Redefine gives an HA VM another definition.
 func (h *HA) Redefine(v *VM, definition []byte) error {
 	tx := h.manager.env.Config.Lock()
 	defer tx.Unlock()
@@ -167,7 +172,6 @@ func (h *HA) Redefine(v *VM, definition []byte) error {
 	}
 	next.text = definition
 	v.redefine(next)
-	v.tuneMemory()
 	return nil
 }
 

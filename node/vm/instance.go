@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/devices/virtio/serial"
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	hw "ringo/machine"
@@ -44,6 +45,12 @@ type machine interface {
 	NMI() error
 	ChangeMedium(drive int, medium block.Disk) error
 	Ejected(drive int) bool
+	SetCPUs(hv.CPUs) error
+	PlugDisk(at int, d hw.Disk) error
+	PlugNIC(at int, n hw.NIC) error
+	RequestEjects(slots []int) (ejected []int, err error)
+	Unplug(slot int) error
+	Agent() *serial.Port
 	Dial(ctx context.Context, port uint32) (hv.Stream, error)
 	Screen() (hv.Screen, error)
 	PowerButton() error
@@ -64,6 +71,7 @@ type instance struct {
 	machine  machine
 	console  terminal.Port
 	overhead uint64          // the budget of its devices
+	budget   *budget.Account // from which they take that
 	cpu      *cpuid.Baseline // nil: the host's
 	text     []byte          // its definition, unless ringo.yaml has that; the config store's lock guards it
 }
@@ -79,13 +87,13 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	env := &v.manager.env
 	c := configOf(env.Storage, b, d, cpu)
 	c.Budget = budget.Fixed(overheadOf(d))
-	if d.HasCards() {
+	if d.HasCards() || d.HasChipset() {
 		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, v.Definition()) } // a disk may have moved
 	}
 	if d.Dynamic() {
 		c.Pager = v.openPager
 	}
-	c.OnNVRAM = v.nvram.changed
+	c.OnNVRAM, c.OnEject = v.nvram.changed, v.startHotplug
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.onStop(r) }
 	h := env.HV
 	h.Log = func(format string, args ...any) { v.log.Logf(log.LevelInfo, format, args...) }
@@ -93,7 +101,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	if err != nil {
 		return nil, d.Problem("", bundle.ErrValue, "%v", err)
 	}
-	return &instance{def: d, machine: m, console: m.Console(), overhead: c.Budget.Limit(), cpu: c.CPU}, nil
+	return &instance{def: d, machine: m, console: m.Console(), overhead: c.Budget.Limit(), budget: c.Budget, cpu: c.CPU}, nil
 }
 
 // instances are those of one VM. Only the holder of VM.op replaces them.
@@ -165,16 +173,18 @@ func (s *instances) held() uint64 {
 	return sum
 }
 
-// redefine gives the VM another instance: now if it is stopped, else for its next start,
-// but for the media of its CD drives.
+// redefine gives the VM another instance: now if it is stopped, else for its next start. A VM that
+// is on gets at once what it can; see live.go and hotplug.go. The caller holds the config store's lock.
 func (v *VM) redefine(next *instance) {
 	_ = v.operate(func() error {
 		v.instances.next.Store(next)
 		v.applyNext()
-		v.applyLabels()
 		v.applyMedia()
+		v.applyNodeKeys()
+		v.applyTuning()
 		return nil
 	})
+	v.startHotplug()
 }
 
 // applyNext switches to a changed definition if the VM is stopped. The caller holds op.

@@ -15,7 +15,13 @@ func (v *VM) beginJob(j job) (err error) {
 	return err
 }
 
-func (v *VM) endJob(j job) { v.update(func(l *lifecycle) { l.end(j) }) }
+// endJob also catches up on the hot-plug that the job has held back.
+func (v *VM) endJob(j job) {
+	v.update(func(l *lifecycle) { l.end(j) })
+	if v.Next() != nil || v.Definition().HasChipset() {
+		v.startHotplug()
+	}
+}
 
 // Hold keeps a stopped or paused VM from running, so that its disks can be copied, until release
 // is called.
@@ -165,6 +171,7 @@ func (in *Incoming) activate(run bool) error {
 		return err
 	}
 	v.fire(started)
+	v.startAgent()
 	in.End()
 	return nil
 }

@@ -99,7 +99,6 @@ func (p *plan) apply() {
 	m.mu.Unlock()
 	for v, next := range p.changed {
 		v.redefine(next)
-		v.tuneMemory()
 	}
 	m.changed.Notify()
 }

@@ -56,6 +56,7 @@ func (v *VM) start() error {
 		return err
 	}
 	v.fire(started)
+	v.startAgent()
 	return nil
 }
 
@@ -81,15 +82,18 @@ func errBusy(v *VM, j job) error {
 	return fmt.Errorf("VM %s: %w", v.Name(), hv.ErrMoving)
 }
 
-// Shutdown presses the ACPI power button, and again for ShutdownTimeout until the guest has
-// powered off. The VM then stays stopped whatever its on-poweroff policy says.
+// Shutdown asks the guest's agent, or else presses the ACPI power button. It presses that again for
+// ShutdownTimeout until the guest has powered off.
+// The VM then stays stopped whatever its on-poweroff policy says.
 func (v *VM) Shutdown() error {
 	return v.request("shutdown", func() error {
 		if v.fire(restartCanceled) {
 			return nil
 		}
-		if err := v.machine().PowerButton(); err != nil {
-			return err
+		if !v.shutDownByAgent(false) {
+			if err := v.machine().PowerButton(); err != nil {
+				return err
+			}
 		}
 		v.fire(shutdownAsked)
 		v.pressLater(v.state().starts, time.Now().Add(ShutdownTimeout))
@@ -111,7 +115,7 @@ func (v *VM) pressLater(run uint64, end time.Time) {
 		if l.starts != run || l.phase != shuttingDown || !IsOn(s) {
 			return nil
 		}
-		if v.pressLater(run, end); s == hv.StatePaused {
+		if v.pressLater(run, end); s == hv.StatePaused || v.shutDownByAgent(true) { // it may have started only now
 			return nil
 		}
 		return v.machine().PowerButton()

@@ -9,17 +9,9 @@ import (
 	"ringo/node/log"
 )
 
-// tuneMemory gives a dynamic VM that is on the memory-min, memory-buffer and memory-weight of its
-// next definition at once. If nothing else differs, no change stays pending. The caller holds the
-// config store's lock.
-func (v *VM) tuneMemory() {
-	_ = v.operate(func() error {
-		v.applyTuning()
-		v.applySchedule()
-		return nil
-	})
-}
-
+// applyTuning gives a dynamic VM that is on the memory-min, memory-buffer and memory-weight of its
+// next definition at once. If nothing else differs, no change stays pending. The caller holds op and
+// the config store's lock.
 func (v *VM) applyTuning() {
 	last, next := v.instances.current.Load(), v.instances.next.Load()
 	if next == nil || !IsOn(last.machine.State()) {

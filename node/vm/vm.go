@@ -33,6 +33,8 @@ type VM struct {
 	pager     atomic.Pointer[overcommit.Guest] // of its last dynamic run, or nil
 	ha        *haState                         // nil for a VM of ringo.yaml
 	postCopy  postCopy
+	hotplug   hotplug
+	agent     atomic.Pointer[agent] // of its last run with one, or nil
 
 	autostartErr atomic.Pointer[error]
 

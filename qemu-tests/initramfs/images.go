@@ -10,7 +10,7 @@ import (
 
 // Image is one kind of initial RAM disk.
 type Image struct {
-	Name  string // demo, test, test32, stack, path, kexec, lio, nvmet, bond or bench
+	Name  string // demo, test, test32, stack, path, kexec, lio, nvmet, bond, agent or bench
 	about string
 	files func(ctx context.Context, root string) ([]cpio.Record, error)
 }
@@ -27,6 +27,7 @@ func Images() []Image {
 		{"lio", "serves a LUN by Linux's iSCSI target", lioFiles},
 		{"nvmet", "serves a namespace by Linux's NVMe/TCP target", nvmetFiles},
 		{"bond", "is the other end of a node's bonds", bondFiles},
+		{"agent", "the test program with Debian's qemu-guest-agent", agentFiles},
 		{"bench", "prints the time of its first instruction", benchFiles},
 	}
 }

@@ -35,6 +35,7 @@ var checks = []check{
 	{"churn", "garbage collection with goroutines on all CPUs", checkChurn},
 	{"memory", "half of the free memory keeps what is written to it", checkMemory},
 	{"hot-add", "memory that is added holds what is written to it, and some is taken back", checkHotAdd},
+	{"hot-plug", "disks, a NIC and a CPU come and go, and qemu-guest-agent freezes a file system", checkHotplug},
 	{"interrupts", "the timer interrupts every CPU", checkInterrupts},
 	{"move", "clocks and a 32-bit program go on while the guest is moved", checkMove},
 	{"move-cards", "a disk and a network card in use work on while the guest is moved", checkMoveCards},

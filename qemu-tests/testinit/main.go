@@ -18,6 +18,9 @@ type options struct {
 }
 
 func main() {
+	if serveAgent(os.Args[0]) {
+		return
+	}
 	mountAll()
 	if err := modules.Load(modules.Dir); err != nil {
 		fmt.Printf("RINGO-GUEST-WARNING drivers: %v\n", err)

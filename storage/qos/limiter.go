@@ -19,10 +19,10 @@ type Limits struct {
 // Limiter is a disk that is held to Limits. Requests over them wait, in order.
 type Limiter struct {
 	below
-	burst time.Duration
 	epoch time.Time
 
 	mu         sync.Mutex
+	burst      time.Duration
 	ops, bytes bucket
 	waiting    []delayed
 	timer      *time.Timer
@@ -58,6 +58,16 @@ func NewLimiter(d block.Disk, c Limits) *Limiter {
 	l.timer = time.AfterFunc(time.Hour, l.release)
 	l.timer.Stop()
 	return l
+}
+
+// SetLimits replaces the limits. What past requests owe under the old ones is forgiven.
+func (l *Limiter) SetLimits(c Limits) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.burst, l.ops, l.bytes = c.Burst, bucket{perSecond: c.IOPS}, bucket{perSecond: c.Bytes}
+	if len(l.waiting) > 0 {
+		l.timer.Reset(0)
+	}
 }
 
 // due is when the next request may go.

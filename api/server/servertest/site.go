@@ -16,6 +16,7 @@ import (
 	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/cluster/agent/link/linktest"
+	"ringo/cluster/member"
 	"ringo/control"
 	"ringo/node"
 	"ringo/node/nodetest"
@@ -81,7 +82,15 @@ type Site struct {
 	Control *control.Local
 	Name    string
 	Address string
-	Close   func() // ends the server before the test does
+	Close   func()         // ends the server before the test does
+	member  *member.Member // nil unless it can be in a cluster
+}
+
+// Fail takes a member of a cluster away with its VMs, without a word to the others.
+func (s *Site) Fail() {
+	s.Close()
+	s.member.Close()
+	require.NoError(s.t, s.Node.VMs.Close())
 }
 
 // New serves a node until the end of the test. change may alter the configuration of
@@ -133,6 +142,7 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 	for _, f := range change {
 		f(&c)
 	}
+	s.member = c.Cluster
 	s.serve(server.New(c))
 	return s
 }

@@ -17,6 +17,7 @@ const (
 	opCreateDWordField = 0x8A
 	opLNot             = 0x92
 	opLEqual           = 0x93
+	opLGreater         = 0x94
 	opIf               = 0xA0
 	extRegion          = 0x80 // after prefixExt
 	extField           = 0x81
@@ -51,6 +52,9 @@ func Or(a, b Term) Term { return join(Term{opOr}, a, b, noTarget) }
 
 // NotEqual is a != b.
 func NotEqual(a, b Term) Term { return join(Term{opLNot, opLEqual}, a, b) }
+
+// Greater is a > b.
+func Greater(a, b Term) Term { return join(Term{opLGreater}, a, b) }
 
 // If runs body if cond is not zero.
 func If(cond Term, body ...Term) Term { return sized(Term{opIf}, cond, join(body...)) }

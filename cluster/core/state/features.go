@@ -19,6 +19,9 @@ const FeatureInEpoch = "in-epoch"
 // Change.Among.
 const FeatureMemory = "dynamic-memory"
 
+// FeatureAgent is known to members that run VMs with a port for the guest agent.
+const FeatureAgent = "guest-agent"
+
 // FeatureSnapshotSchedule is known to members that take snapshot-every in a definition.
 const FeatureSnapshotSchedule = "snapshot-schedule"
 
@@ -28,7 +31,7 @@ const FeatureLabels = "labels"
 
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
-	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels}
+	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent}
 }
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip

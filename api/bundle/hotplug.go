@@ -1,0 +1,92 @@
+package bundle
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// The PCI slots of disks begin at FirstDiskSlot, and those of NICs at FirstNICSlot.
+const (
+	FirstDiskSlot = 1
+	FirstNICSlot  = FirstDiskSlot + MaxDisks
+)
+
+// DiskSlot is the PCI slot of disk i.
+func (v *VM) DiskSlot(i int) int { return cmp.Or(v.Disks[i].Slot, FirstDiskSlot+i) }
+
+// NICSlot is the PCI slot of NIC i.
+func (v *VM) NICSlot(i int) int { return cmp.Or(v.NICs[i].Slot, FirstNICSlot+i) }
+
+// SlotOfCloudInit is the PCI slot of the disk for cloud-init, which follows the other disks.
+func (v *VM) SlotOfCloudInit() int { return cmp.Or(v.CloudInitSlot, FirstDiskSlot+len(v.Disks)) }
+
+// slotFields are the slots as they are written: of the disks with that of cloud-init, and of the NICs.
+func (v *VM) slotFields() (disks, nics []*int) {
+	for i := range v.Disks {
+		disks = append(disks, &v.Disks[i].Slot)
+	}
+	if v.CloudInit != nil {
+		disks = append(disks, &v.CloudInitSlot)
+	}
+	for i := range v.NICs {
+		nics = append(nics, &v.NICs[i].Slot)
+	}
+	return disks, nics
+}
+
+func (v *VM) namesSlots() bool {
+	disks, nics := v.slotFields()
+	return slices.ContainsFunc(slices.Concat(disks, nics), func(slot *int) bool { return *slot != 0 })
+}
+
+// checkHotplug finds a vcpus-max that is too small, and slots that are named twice.
+func (v *VM) checkHotplug(complain func(key string, err error, format string, args ...any)) {
+	if v.VCPUsMax != 0 && v.VCPUsMax < v.VCPUs {
+		complain("vcpus-max", ErrValue, "found %d, expected at least vcpus, which is %d", v.VCPUsMax, v.VCPUs)
+	}
+	if v.CloudInit == nil {
+		v.CloudInitSlot = 0
+	}
+	taken := map[int]string{}
+	claim := func(slot int, key string) {
+		if other := taken[slot]; other != "" && slot != 0 {
+			complain(key, ErrDuplicate, "%s has slot %d too", other, slot)
+		}
+		taken[slot] = key
+	}
+	for i, d := range v.Disks {
+		claim(d.Slot, fmt.Sprintf("disks[%d]", i))
+	}
+	claim(v.CloudInitSlot, "cloud-init-slot")
+	for i, n := range v.NICs {
+		claim(n.Slot, fmt.Sprintf("nics[%d]", i))
+	}
+}
+
+// resolveSlots gives a device without a slot that of its position, or the lowest free one if that is
+// taken. The slot of a device's position is then stored as 0, so that equal machines have equal
+// definitions.
+func (v *VM) resolveSlots() {
+	disks, nics := v.slotFields()
+	for first, slots := range map[int][]*int{FirstDiskSlot: disks, FirstNICSlot: nics} {
+		taken := func(n int) bool { return slices.ContainsFunc(slots, func(s *int) bool { return *s == n }) }
+		for i, s := range slots {
+			if *s == 0 && !taken(first+i) {
+				*s = first + i
+			}
+		}
+		for _, s := range slots {
+			for n := first; *s == 0; n++ {
+				if !taken(n) {
+					*s = n
+				}
+			}
+		}
+		for i, s := range slots {
+			if *s == first+i {
+				*s = 0
+			}
+		}
+	}
+}

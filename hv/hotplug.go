@@ -1,0 +1,153 @@
+package hv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/hv/vcpu"
+	"ringo/machine"
+)
+
+// CPUs is the part of a Config about vCPUs that can change while the VM is on.
+type CPUs struct{ Count, Weight, CapPercent uint32 }
+
+// fullShare is what each vCPU may have of a CPU, in percent.
+func (c CPUs) fullShare() uint32 { return cmp.Or(c.CapPercent, 100) }
+
+func (vm *VM) cpus() CPUs {
+	if c := vm.changedCPUs.Load(); c != nil {
+		return *c
+	}
+	return CPUs{vm.cfg.VCPUs, vm.cfg.Weight, vm.cfg.CapPercent}
+}
+
+// present are the vCPUs that the guest has. The others have no goroutine, so no IPI can start them.
+func (b *board) present() []*cpu { return b.cpus[:b.vm.cpus().Count] }
+
+// hotplug changes the hardware of a VM that is on, while it is paused for a moment. If change was
+// called, its error is the result.
+func (vm *VM) hotplug(change func(b *board) error) error {
+	const op = "hot-plug"
+	return vm.operate(op, func() error {
+		if err := vm.in(op, StateRunning, StatePaused); err != nil {
+			return err
+		}
+		b := vm.board
+		if b.departure.Load().underWay() {
+			return fmt.Errorf("VM %s: %w", vm.cfg.Name, ErrMoving)
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), vm.patience)
+		defer cancel()
+		var result error
+		called := false
+		err := vm.quiesced(ctx, func() error {
+			before := b.fixedMemory()
+			called, result = true, change(b)
+			b.all = slices.Concat(b.all[:len(b.cpus)], b.machine.Devices()) // the local APICs come first
+			b.budget.Force(b.fixedMemory())
+			b.budget.Give(before)
+			return nil
+		})
+		if !called {
+			return err
+		}
+		if err != nil {
+			b.end(Reason{Cause: CauseHost, Detail: "it did not resume after a hot-plug: " + err.Error()})
+		}
+		return result
+	})
+}
+
+// SetCPUs hot-adds vCPUs, and changes their share of the host's. That holds for later starts too.
+func (vm *VM) SetCPUs(c CPUs) error {
+	return vm.hotplug(func(b *board) error {
+		had := vm.cpus().Count
+		if c.Count < had || int(c.Count) > len(b.cpus) {
+			return fmt.Errorf("%w: VM %s asks for %d vCPUs; %d to %d are possible while it runs", ErrConfig, vm.cfg.Name, c.Count, had, len(b.cpus))
+		}
+		added := b.cpus[had:c.Count]
+		for _, x := range added {
+			if err := x.insert(); err != nil {
+				return fmt.Errorf("vCPU %d: %w", x.id, err)
+			}
+		}
+		vm.changedCPUs.Store(&c)
+		for _, x := range b.cpus {
+			if s, ok := x.v.(vcpu.Sharer); ok {
+				s.SetShare(c.Weight, c.CapPercent)
+			}
+		}
+		for _, x := range added {
+			b.gate.enter()
+			go x.main()
+		}
+		if len(added) > 0 {
+			b.machine.PlugVCPUs(int(c.Count))
+		}
+		return nil
+	})
+}
+
+// insert readies a vCPU that was absent. It forgets the IPIs that were broadcast meanwhile.
+func (c *cpu) insert() error {
+	c.lapic.Reset()
+	c.area.Request.Store(0)
+	if err := c.reset(); err != nil {
+		return err
+	}
+	first, now := c.board.cpus[0].area, c.board.tsc()
+	c.area.SetGuestTSC(first.GuestTSC(now)-first.TSCAdjust, now)
+	return nil
+}
+
+// PlugDisk hot-adds a disk, as element at of the VM's Cards. The VM closes it, also after an error.
+func (vm *VM) PlugDisk(at int, d machine.Disk) error {
+	if err := vm.hotplug(func(b *board) error { return b.machine.PlugDisk(at, d) }); err != nil {
+		return errors.Join(err, d.Release())
+	}
+	return nil
+}
+
+// PlugNIC is PlugDisk for a NIC.
+func (vm *VM) PlugNIC(at int, n machine.NIC) error {
+	if err := vm.hotplug(func(b *board) error { return b.machine.PlugNIC(at, n) }); err != nil {
+		return errors.Join(err, n.Close())
+	}
+	return nil
+}
+
+// RequestEjects asks the guest to give up the cards in some PCI slots, and withdraws all other
+// requests. It returns the slots that the guest has given up by now. A reset gives up all of them.
+func (vm *VM) RequestEjects(slots []int) (ejected []int, err error) {
+	const op = "hot-unplug"
+	err = vm.operate(op, func() error {
+		if err := vm.in(op, StateRunning, StatePaused); err != nil {
+			return err
+		}
+		m := vm.board.machine
+		m.RequestEjects(slots)
+		ejected = slices.DeleteFunc(slices.Clone(slots), func(slot int) bool { return !m.IsEjected(slot) })
+		return nil
+	})
+	return ejected, err
+}
+
+// Unplug removes a card that the guest has given up, and closes its backend. After an error the VM
+// still has the card.
+func (vm *VM) Unplug(slot int) error {
+	var release func() error
+	err := vm.hotplug(func(b *board) (err error) {
+		release, err = b.machine.Unplug(slot)
+		return err
+	})
+	if release == nil {
+		return err
+	}
+	if err = errors.Join(err, release()); err != nil { // the guest runs meanwhile
+		vm.host.Log("VM %s: closing what was in slot %d: %v", vm.cfg.Name, slot, err)
+	}
+	return nil
+}

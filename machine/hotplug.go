@@ -1,0 +1,162 @@
+package machine
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"ringo/boot/layout"
+	"ringo/devices"
+	"ringo/devices/nvme"
+	"ringo/devices/pci"
+)
+
+// ErrHotplug says that a device cannot come or go while the machine is on.
+var ErrHotplug = errors.New("no hot-plug")
+
+// card is the device of a disk or a NIC.
+type card interface {
+	devices.Device
+	Function() *pci.Function
+}
+
+// slots are the devices of disks and NICs. Their order in the saved state depends only on their
+// slots, so that it is the same whether they were hot-plugged or there from the start.
+type slots struct {
+	cards [layout.LastHotplugSlot + 1]card
+	// The NVMe controllers, and the other cards, come before these elements of Machine.all.
+	nvmeAt, othersAt int
+	ejected          atomic.Uint32 // a bit for each card that the guest has given up
+}
+
+// devices lists either the NVMe controllers or all other cards.
+func (s *slots) devices(controllers bool) (all []devices.Device) {
+	for _, c := range s.cards {
+		if _, is := c.(*nvme.Controller); c != nil && is == controllers {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// number gives the cards without a slot that of their position. c may be nil.
+func (c *Cards) number() {
+	if c == nil {
+		return
+	}
+	for i := range c.Disks {
+		c.Disks[i].Slot = cmp.Or(c.Disks[i].Slot, firstDisk+i)
+	}
+	for i := range c.NICs {
+		c.NICs[i].Slot = cmp.Or(c.NICs[i].Slot, firstNIC+i)
+	}
+}
+
+// occupy puts a card on the bus, or closes it.
+func (m *Machine) occupy(slot int, c card) error {
+	if slot < layout.FirstHotplugSlot || slot > layout.LastHotplugSlot {
+		return errors.Join(fmt.Errorf("%w: %s: there is no slot %d for it", pci.ErrFunction, c.Name(), slot), c.Close())
+	}
+	if err := m.pci.Add(slot, c.Function()); err != nil {
+		return errors.Join(err, c.Close())
+	}
+	m.slots.cards[slot] = c
+	return nil
+}
+
+// PlugDisk adds a disk to a paused machine, as element at of its Cards. After an error the disk is
+// still the caller's.
+func (m *Machine) PlugDisk(at int, d Disk) error {
+	if d.Bus == BusSATA {
+		return fmt.Errorf("%w: the disk is on the SATA bus", ErrHotplug)
+	}
+	err := m.plug(d.Slot, func() error { return m.addDisk(d) })
+	if err == nil {
+		m.cfg.Cards.Disks = slices.Insert(m.cfg.Cards.Disks, at, d)
+	}
+	return err
+}
+
+// PlugNIC is PlugDisk for a NIC.
+func (m *Machine) PlugNIC(at int, n NIC) error {
+	err := m.plug(n.Slot, func() error { return m.addNIC(n) })
+	if err == nil {
+		m.cfg.Cards.NICs = slices.Insert(m.cfg.Cards.NICs, at, n)
+	}
+	return err
+}
+
+func (m *Machine) plug(slot int, add func() error) error {
+	if !m.cfg.Version.Has(Q35) || m.cfg.Cards == nil {
+		return fmt.Errorf("%w: the machine is a %s", ErrHotplug, m.cfg.Version.Name)
+	}
+	if err := add(); err != nil {
+		return err
+	}
+	if err := m.slots.cards[slot].Start(); err != nil {
+		return errors.Join(err, m.vacate(slot))
+	}
+	m.q35.hotplug.Plugged(slot)
+	return nil
+}
+
+// vacate takes a card that is at rest off the bus, and closes it.
+func (m *Machine) vacate(slot int) error {
+	c := m.slots.cards[slot]
+	m.slots.cards[slot] = nil
+	m.slots.ejected.And(^uint32(1 << slot))
+	m.pci.Remove(slot)
+	return c.Close()
+}
+
+// RequestEjects asks the guest to give up the cards in some slots, and withdraws all other requests:
+// the guest gets those cards back if it has given them up already.
+func (m *Machine) RequestEjects(wanted []int) {
+	h := m.q35.hotplug
+	for slot, c := range m.slots.cards {
+		switch {
+		case c == nil || h == nil:
+		case slices.Contains(wanted, slot):
+			if !m.IsEjected(slot) {
+				h.RequestEject(slot)
+			}
+		case h.Withdraw(slot) || m.IsEjected(slot):
+			m.slots.ejected.And(^uint32(1 << slot))
+			m.pci.Hide(slot, false)
+			h.Plugged(slot)
+		}
+	}
+}
+
+// ejected is called when the guest has given up a card that it was asked for, or was reset. The card
+// stays in the saved state until Unplug, as it does in the VM's definition.
+func (m *Machine) ejected(slot int) {
+	m.pci.Hide(slot, true)
+	m.slots.ejected.Or(1 << slot)
+	if m.cfg.OnEject != nil {
+		m.cfg.OnEject()
+	}
+}
+
+// IsEjected tells whether the guest has given up the card in a slot.
+func (m *Machine) IsEjected(slot int) bool { return m.slots.ejected.Load()&(1<<slot) != 0 }
+
+// Unplug removes an ejected card from a paused machine. Unless release is nil the card is gone, and
+// the caller closes its backend by release.
+func (m *Machine) Unplug(slot int) (release func() error, err error) {
+	if !m.IsEjected(slot) || m.slots.cards[slot] == nil {
+		return nil, fmt.Errorf("%w: the guest has not given up slot %d", ErrHotplug, slot)
+	}
+	c := m.cfg.Cards
+	if i := slices.IndexFunc(c.Disks, func(d Disk) bool { return d.Slot == slot }); i >= 0 {
+		release = new(c.Disks[i]).Release
+		c.Disks = slices.Delete(c.Disks, i, i+1)
+	} else {
+		i = slices.IndexFunc(c.NICs, func(n NIC) bool { return n.Slot == slot })
+		release = c.NICs[i].Close
+		c.NICs = slices.Delete(c.NICs, i, i+1)
+	}
+	return release, m.vacate(slot)
+}

@@ -1,0 +1,196 @@
+package guestagent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// Errors of a Client.
+var (
+	ErrAbsent  = errors.New("the guest agent does not run")
+	ErrSilent  = errors.New("the guest agent does not answer")
+	ErrRefused = errors.New("the guest agent has refused")
+	ErrReply   = errors.New("the guest agent's answer is not valid")
+)
+
+// How long the agent may take.
+const (
+	SyncTimeout   = 3 * time.Second // to show that it listens, including the wait for an earlier request
+	ReplyTimeout  = 5 * time.Second
+	FreezeTimeout = 30 * time.Second // to write out and freeze all file systems
+	// objection is how long an error is waited for after a request that has no answer.
+	objection = time.Second
+)
+
+// MaxAddresses is how many of a guest's addresses are taken.
+const MaxAddresses = 32
+
+// Port is the host's end of the agent's virtio port; see devices/virtio/serial. Its mark says that
+// the guest may be frozen, and goes with a snapshot or a live migration.
+type Port interface {
+	IsOpen() bool
+	Send(request []byte)
+	SetReceiver(func([]byte))
+	SetMark(bool)
+	Marked() bool
+}
+
+// Client talks to the agent of one run of a VM. Any goroutine may use it.
+type Client struct {
+	port   Port
+	turn   chan struct{} // full during a request
+	frozen atomic.Bool   // somebody needs the file systems to stay frozen
+}
+
+// New makes a client.
+func New(p Port) *Client { return &Client{port: p, turn: make(chan struct{}, 1)} }
+
+// Listens tells whether a program in the guest has the port open.
+func (c *Client) Listens() bool { return c.port.IsOpen() }
+
+// caller sends one command, and decodes what it returns into result, unless that is nil.
+type caller func(command string, arguments, result any, timeout time.Duration) error
+
+// converse has the port to itself, brings the stream in sync, and lets f send at most one command.
+func (c *Client) converse(ctx context.Context, f func(caller) error) error {
+	if !c.port.IsOpen() {
+		return ErrAbsent
+	}
+	late := time.After(SyncTimeout)
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-late:
+		return ErrSilent
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	id := rand.Int64N(1 << 53)
+	x := newExchange(id)
+	c.port.SetReceiver(x.receive)
+	defer c.port.SetReceiver(nil)
+	c.port.Send(append([]byte{sentinel}, request("guest-sync-delimited", map[string]int64{"id": id})...))
+	select {
+	case <-x.synced:
+	case <-late:
+		return ErrSilent
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return f(func(command string, arguments, result any, timeout time.Duration) error {
+		c.port.Send(request(command, arguments))
+		select {
+		case line := <-x.reply:
+			return decode(line, result)
+		case <-time.After(timeout):
+			return ErrSilent
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+}
+
+func request(command string, arguments any) []byte {
+	text, _ := json.Marshal(struct { // of strings and numbers
+		Execute   string `json:"execute"`
+		Arguments any    `json:"arguments,omitempty"`
+	}{command, arguments})
+	return append(text, '\n')
+}
+
+// decode reads an answer. Its error has the guest's words only in short, and escaped to ASCII.
+func decode(line []byte, result any) error {
+	var answer struct {
+		Return json.RawMessage
+		Error  *struct{ Desc string }
+	}
+	switch err := json.Unmarshal(line, &answer); {
+	case err == nil && answer.Error != nil:
+		return fmt.Errorf("%w: %+.120q", ErrRefused, answer.Error.Desc)
+	case err != nil || answer.Return == nil || result != nil && json.Unmarshal(answer.Return, result) != nil:
+		return ErrReply
+	}
+	return nil
+}
+
+// Addresses are the guest's IP addresses that others can reach, those of IPv4 first.
+func (c *Client) Addresses(ctx context.Context) ([]netip.Addr, error) {
+	var interfaces []struct {
+		Addresses []struct {
+			Address string `json:"ip-address"`
+		} `json:"ip-addresses"`
+	}
+	err := c.converse(ctx, func(call caller) error {
+		return call("guest-network-get-interfaces", nil, &interfaces, ReplyTimeout)
+	})
+	if err != nil {
+		return nil, err
+	}
+	var all []netip.Addr
+	for _, i := range interfaces {
+		for _, x := range i.Addresses {
+			a, err := netip.ParseAddr(x.Address)
+			if err == nil && a.Zone() == "" && a.IsGlobalUnicast() && len(all) < MaxAddresses && !slices.Contains(all, a) {
+				all = append(all, a)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
+	return all, nil
+}
+
+// Freeze has the guest write out and freeze its file systems, until Release and Thaw. After an error
+// they may be frozen too, or become so later: see NeedsThaw.
+func (c *Client) Freeze(ctx context.Context) error {
+	return c.converse(ctx, func(call caller) error {
+		c.port.SetMark(true)
+		err := call("guest-fsfreeze-freeze", nil, new(int), FreezeTimeout)
+		c.frozen.Store(err == nil)
+		return err
+	})
+}
+
+// Release ends the need for a Freeze.
+func (c *Client) Release() { c.frozen.Store(false) }
+
+// NeedsThaw tells whether the guest may be frozen although nobody needs that any more.
+func (c *Client) NeedsThaw() bool { return c.port.Marked() && !c.frozen.Load() }
+
+// Thaw thaws the guest's file systems if NeedsThaw. That stays true until the agent has confirmed it.
+func (c *Client) Thaw(ctx context.Context) error {
+	if !c.NeedsThaw() {
+		return nil
+	}
+	return c.converse(ctx, func(call caller) error {
+		if !c.NeedsThaw() {
+			return nil
+		}
+		err := call("guest-fsfreeze-thaw", nil, new(int), ReplyTimeout)
+		c.port.SetMark(err != nil)
+		return err
+	})
+}
+
+// SetClock sets the guest's clock to the host's.
+func (c *Client) SetClock(ctx context.Context) error {
+	return c.converse(ctx, func(call caller) error {
+		return call("guest-set-time", map[string]int64{"time": time.Now().UnixNano()}, nil, ReplyTimeout)
+	})
+}
+
+// Shutdown has the guest shut down and power off. The agent answers only if that fails.
+func (c *Client) Shutdown(ctx context.Context) error {
+	return c.converse(ctx, func(call caller) error {
+		if err := call("guest-shutdown", map[string]string{"mode": "powerdown"}, nil, objection); err != ErrSilent {
+			return err
+		}
+		return nil
+	})
+}

@@ -1,0 +1,162 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"ringo/hv"
+	"ringo/internal/wait"
+	"ringo/node/guestagent"
+	"ringo/node/log"
+)
+
+const (
+	// agentTick is how often a thaw or a setting of the clock is tried until it has succeeded.
+	agentTick = time.Second
+	// addressInterval is how often the guest is asked for its addresses.
+	addressInterval = 10 * time.Second
+)
+
+// agent is the guest agent of one run of a VM.
+type agent struct {
+	vm        *VM
+	client    *guestagent.Client
+	run       uint64
+	clockDue  atomic.Bool
+	obeyed    atomic.Bool // it has accepted the last request to shut down
+	addresses atomic.Pointer[[]netip.Addr]
+}
+
+// startAgent follows each start, live migration and revert. The caller holds op.
+func (v *VM) startAgent() {
+	if !v.Definition().Agent {
+		return
+	}
+	a := &agent{vm: v, client: guestagent.New(v.machine().Agent()), run: v.state().starts}
+	v.agent.Store(a)
+	go func() { _ = v.guard(a.watch) }() // it logs a panic
+}
+
+// current is false for nil, and once the run has ended.
+func (a *agent) current() bool {
+	return a != nil && a.vm.state().starts == a.run && IsOn(a.vm.machine().State())
+}
+
+// reachable tells whether the agent can answer now.
+func (a *agent) reachable() bool {
+	return a.current() && a.vm.machine().State() == hv.StateRunning && a.client.Listens()
+}
+
+// watch does what is due, until the run ends. It holds no lock of the VM.
+func (a *agent) watch() error {
+	var asked time.Time
+	for ctx := context.Background(); a.current(); {
+		switch {
+		case !a.client.Listens():
+			asked = time.Time{}
+			a.setAddresses(nil)
+		case !a.reachable() || a.client.Thaw(ctx) != nil:
+		case a.clockDue.Load():
+			a.setClock(ctx)
+		case time.Since(asked) >= addressInterval:
+			found, err := a.client.Addresses(ctx)
+			if asked = time.Now(); !errors.Is(err, guestagent.ErrRefused) { // as it does while it is frozen
+				a.setAddresses(found)
+			}
+		}
+		// A node that is powering off still has to thaw.
+		if !wait.Sleep(a.vm.manager.env.Life, agentTick) {
+			if !a.client.NeedsThaw() {
+				break
+			}
+			time.Sleep(agentTick)
+		}
+	}
+	return nil
+}
+
+func (a *agent) setClock(ctx context.Context) {
+	err := a.client.SetClock(ctx)
+	if errors.Is(err, guestagent.ErrSilent) || errors.Is(err, guestagent.ErrAbsent) {
+		return
+	}
+	if a.clockDue.Store(false); err != nil {
+		a.vm.log.Logf(log.LevelWarn, "VM %s: its clock may be wrong: %v", a.vm.Name(), err)
+	}
+}
+
+func (a *agent) setAddresses(now []netip.Addr) {
+	if was := a.addresses.Swap(&now); was == nil && now != nil || was != nil && !slices.Equal(*was, now) {
+		a.vm.manager.changed.Notify()
+	}
+}
+
+// Addresses are the guest's IP addresses, as its agent has reported them last. The result must not be
+// changed.
+func (v *VM) Addresses() []netip.Addr {
+	if a := v.agent.Load(); a.current() && a.addresses.Load() != nil {
+		return *a.addresses.Load()
+	}
+	return nil
+}
+
+// SetClock has the agent set the guest's clock as soon as it can, and tells whether the VM has one.
+func (v *VM) SetClock() bool {
+	a := v.agent.Load()
+	ok := a.current()
+	if ok {
+		a.clockDue.Store(true)
+	}
+	return ok
+}
+
+// FreezeFileSystems has the agent of a running VM write out and freeze the guest's file systems, until
+// thaw is called. A failure is only logged: a copy of the disks is then as after a power cut. Whatever
+// may stay frozen is thawed by watch, also on another node or after a revert.
+func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func()) {
+	v := o.vm
+	a := v.agent.Load()
+	if !a.current() || v.machine().State() != hv.StateRunning {
+		return func() {}
+	}
+	if err := a.client.Freeze(ctx); err != nil {
+		v.log.Logf(log.LevelWarn, "VM %s: its file systems are not frozen: %v", v.Name(), err)
+		return func() {}
+	}
+	v.log.Logf(log.LevelInfo, "VM %s: its file systems are frozen", v.Name())
+	return func() {
+		if a.client.Release(); !a.reachable() {
+			return
+		}
+		if err := a.client.Thaw(context.Background()); err != nil {
+			v.log.Logf(log.LevelWarn, "VM %s: its file systems are not thawed yet: %v", v.Name(), err)
+		}
+	}
+}
+
+// shutDownByAgent asks the agent in the background, and presses the power button if that fails. It is
+// false if there is no agent to ask, or if this repeats a request that it has accepted. The caller holds op.
+func (v *VM) shutDownByAgent(repeated bool) bool {
+	a := v.agent.Load()
+	if !a.reachable() || repeated && a.obeyed.Load() {
+		return false
+	}
+	go func() {
+		err := a.client.Shutdown(context.Background())
+		if a.obeyed.Store(err == nil); err == nil {
+			return
+		}
+		_ = v.operate(func() error {
+			if !a.current() || v.state().phase != shuttingDown {
+				return nil
+			}
+			v.log.Logf(log.LevelInfo, "VM %s: its power button is pressed: %v", v.Name(), err)
+			return v.machine().PowerButton()
+		})
+	}()
+	return true
+}

@@ -1,0 +1,59 @@
+package vm
+
+import (
+	"errors"
+	"slices"
+
+	"ringo/api/bundle"
+)
+
+// The methods of this file change the backends of a VM that is on. Their caller holds op.
+
+// plug opens the backend of a card of a definition, and hot-adds it. After an error nothing is open.
+func (s *Backends) plug(d *bundle.VM, c card) error {
+	if c.list == "nics" {
+		nic, err := s.nicCard(d, c.index, false)
+		if err != nil {
+			return err
+		}
+		return s.vm.machine().PlugNIC(c.index, nic)
+	}
+	disk, err := s.openDisk(s.env.Config.Bundle(), d, &d.Disks[c.index], false)
+	if err != nil {
+		return err
+	}
+	device, l := s.diskCard(d, c.index, disk)
+	if err := s.vm.machine().PlugDisk(c.index, device); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.disks = slices.Insert(s.disks, c.index, disk); l != nil {
+		s.limiters[c.slot] = l
+	}
+	return nil
+}
+
+// unplug removes a card that the guest has given up, and closes its backend.
+func (s *Backends) unplug(c card) error {
+	if err := s.vm.machine().Unplug(c.slot); err != nil || c.list == "nics" {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.disks = slices.Delete(s.disks, c.index, c.index+1)
+	delete(s.limiters, c.slot)
+	return nil
+}
+
+// setLimits changes those of the disk in a slot.
+func (s *Backends) setLimits(slot int, d *bundle.Disk) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.limiters[slot]
+	if l == nil {
+		return errors.New("the disk was started without limits, and gets them at the next start")
+	}
+	l.SetLimits(limitsOf(d))
+	return nil
+}

@@ -1,0 +1,240 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/node/log"
+)
+
+var (
+	errConsent  = errors.New("the guest has not released it yet")
+	errOutdated = errors.New("the definition has changed meanwhile")
+)
+
+// hotplug is the state of the goroutine that gives a running VM the disks, NICs and vCPUs of its next
+// definition. It runs after each change, job and eject. Opening a backend may take long, and so it
+// does not hold the config store's lock meanwhile.
+type hotplug struct {
+	mu             sync.Mutex
+	running, again bool
+	waits          map[int]error // why a step was not taken, by its slot
+}
+
+// startHotplug never waits.
+func (v *VM) startHotplug() {
+	h := &v.hotplug
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.again = true; !h.running {
+		h.running = true
+		go v.runHotplug()
+	}
+}
+
+func (v *VM) runHotplug() {
+	defer v.manager.changed.Notify()
+	h := &v.hotplug
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for h.again {
+		h.again = false
+		told := h.waits
+		h.mu.Unlock()
+		waits := map[int]error{}
+		_ = v.guard(func() error { // it logs a panic
+			v.unplugAll(waits)
+			v.plugAll(waits)
+			return nil
+		})
+		outdated := len(waits)
+		maps.DeleteFunc(waits, func(_ int, why error) bool { return why == errOutdated })
+		for slot, why := range waits {
+			if why != errConsent && (told[slot] == nil || told[slot].Error() != why.Error()) {
+				v.log.Logf(log.LevelWarn, "VM %s: a change of its definition waits: %v", v.Name(), why)
+			}
+		}
+		h.mu.Lock()
+		h.waits, h.again = waits, h.again || len(waits) < outdated
+	}
+	h.running = false
+}
+
+// plannedStep is a step between two instances.
+type plannedStep struct {
+	step
+	last, next *instance
+}
+
+// nextSteps lists the removals or the other steps that are due now.
+func (v *VM) nextSteps(removals bool) (all []plannedStep) {
+	next, last := v.instances.next.Load(), v.instances.current.Load()
+	if next == nil || !IsOn(last.machine.State()) {
+		return nil
+	}
+	for _, s := range stepsTo(last, next) {
+		if s.removes == removals {
+			all = append(all, plannedStep{s, last, next})
+		}
+	}
+	return all
+}
+
+// unplugAll asks the guest for the cards that are to go, and removes those that it has released.
+func (v *VM) unplugAll(waits map[int]error) {
+	if !v.Definition().HasChipset() || !IsOn(v.machine().State()) {
+		return
+	}
+	var wanted, ejected []int
+	for _, s := range v.nextSteps(true) {
+		if _, err := v.result(s); err != nil {
+			waits[s.slot] = err
+		} else {
+			wanted = append(wanted, s.slot)
+		}
+	}
+	err := v.operate(func() (err error) {
+		if err = errBusy(v, v.state().job); err == nil {
+			ejected, err = v.machine().RequestEjects(wanted)
+		}
+		return err
+	})
+	for _, slot := range wanted {
+		if waits[slot] = err; err == nil {
+			waits[slot] = errConsent
+		}
+	}
+	v.takeSteps(true, waits, func(slot int) bool { return slices.Contains(ejected, slot) })
+}
+
+func (v *VM) plugAll(waits map[int]error) { v.takeSteps(false, waits, func(int) bool { return true }) }
+
+// takeSteps tries once the step of each slot that is ready. Each starts from the result of the last.
+func (v *VM) takeSteps(removals bool, waits map[int]error, ready func(slot int) bool) {
+	for tried := map[int]bool{}; ; {
+		all := v.nextSteps(removals)
+		i := slices.IndexFunc(all, func(s plannedStep) bool { return ready(s.slot) && !tried[s.slot] })
+		if i < 0 {
+			return
+		}
+		s := all[i]
+		tried[s.slot] = true
+		if waits[s.slot] = v.take(s); waits[s.slot] == nil {
+			delete(waits, s.slot)
+		}
+	}
+}
+
+// result is the instance after a step. Its definition is parsed from its text, from which a snapshot
+// or a live migration makes the same machine again.
+func (v *VM) result(s plannedStep) (*instance, error) {
+	tx := v.manager.env.Config.Lock()
+	defer tx.Unlock()
+	now := *s.last
+	var err error
+	if now.text, err = s.text(); err != nil {
+		return nil, err
+	}
+	_, d, err := tx.ParseVM(v.Name(), now.text)
+	if err != nil {
+		return nil, err
+	}
+	now.def, now.overhead = new(*d), overheadOf(d)
+	return &now, nil
+}
+
+// take admits the result of a step and applies it. After an error all is as it was.
+func (v *VM) take(s plannedStep) error {
+	now, err := v.result(s)
+	if err != nil {
+		return err
+	}
+	env, last := &v.manager.env, s.last
+	var failed error
+	err = v.operate(func() error {
+		if v.instances.current.Load() != last || v.instances.next.Load() != s.next || !IsOn(last.machine.State()) {
+			failed = errOutdated
+			return nil
+		}
+		more := now.overhead - min(now.overhead, last.overhead)
+		if v.state().deleted {
+			return errDeleted(v)
+		}
+		if err := errBusy(v, v.state().job); err != nil {
+			return err
+		}
+		if more > 0 {
+			if err := env.Memory.Reserve(0, more, v.heap); err != nil {
+				return refusal(s.next.def, err)
+			}
+		}
+		if err := s.apply(v, now.def); err != nil {
+			env.Memory.Release(0, more, v.heap)
+			env.Storage.FreeRAMDisks(now.def) // only a new one belongs to it yet
+			return err
+		}
+		env.Memory.Release(0, last.overhead+more-now.overhead, v.heap)
+		env.Storage.MoveRAMDisks(last.def, now.def)
+		now.budget.SetLimit(now.overhead)
+		if v.instances.amend(now); s.about != "" {
+			v.log.Logf(log.LevelInfo, "VM %s: %s", v.Name(), s.about)
+		}
+		return nil
+	})
+	if failed != nil {
+		return failed
+	}
+	return err
+}
+
+// HotplugProblem says why the card in a PCI slot, or CPUSlot, is not yet as the next definition has it;
+// nil if that needs a restart.
+func (v *VM) HotplugProblem(slot int) error {
+	if !IsOn(v.machine().State()) {
+		return nil
+	}
+	v.hotplug.mu.Lock()
+	defer v.hotplug.mu.Unlock()
+	if why := v.hotplug.waits[slot]; why != nil || !v.hotplug.running {
+		return why
+	}
+	if slices.ContainsFunc(append(v.nextSteps(true), v.nextSteps(false)...), func(s plannedStep) bool { return s.slot == slot }) {
+		return errors.New("it is being applied")
+	}
+	return nil
+}
+
+// How long AwaitHotplug waits for backends to open, and for guests to release cards.
+const (
+	plugTime    = 10 * time.Second
+	consentTime = 3 * time.Second
+)
+
+// AwaitHotplug gives the hot-plug of some VMs a few seconds to finish, so that the answer to a change
+// shows its result.
+func (m *Manager) AwaitHotplug(ctx context.Context, vms ...*VM) {
+	ctx, cancel := context.WithTimeout(ctx, plugTime)
+	defer cancel()
+	w := m.Watch()
+	defer w.Close()
+	patience := time.After(consentTime)
+	busy := func(v *VM) bool {
+		h := &v.hotplug
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.running || patience != nil && v.Next() != nil && slices.Contains(slices.Collect(maps.Values(h.waits)), errConsent)
+	}
+	for slices.ContainsFunc(vms, busy) {
+		select {
+		case <-w.C:
+		case <-patience:
+			patience = nil
+		case <-ctx.Done():
+			return
+		}
+	}
+}

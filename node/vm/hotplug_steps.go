@@ -1,0 +1,187 @@
+package vm
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/hv"
+)
+
+// CPUSlot stands for the vCPUs where a PCI slot names a disk or a NIC.
+const CPUSlot = 0
+
+// step takes a VM that is on a part of the way to its next definition.
+type step struct {
+	slot    int
+	removes bool
+	about   string // for the log; empty if the guest's hardware stays as it is
+	// text makes the definition that holds afterwards, and apply gives that to the VM.
+	text  func() ([]byte, error)
+	apply func(v *VM, now *bundle.VM) error
+}
+
+// stepsTo lists what can be done while the VM is on. A card is removed only if its slot becomes free,
+// and added only to a free one: a disk that is replaced or moved may be in use, and waits.
+func stepsTo(last, next *instance) (all []step) {
+	if s, ok := cpuStep(last, next); ok {
+		all = append(all, s)
+	}
+	if last.def.Machine != next.def.Machine || last.def.OS != next.def.OS { // defaults of cards depend on these
+		return all
+	}
+	was, is := cardsOf(last.def), cardsOf(next.def)
+	for _, c := range was {
+		if at := inSlot(is, c.slot); at >= 0 {
+			if s, ok := changeStep(last, next, c, is[at]); ok {
+				all = append(all, s)
+			}
+		} else if c.hotplugs(last.def) && count(is, c.id) < count(was, c.id) {
+			all = append(all, removeStep(last, c))
+		}
+	}
+	for _, c := range is {
+		if inSlot(was, c.slot) < 0 && c.hotplugs(last.def) && count(was, c.id) < count(is, c.id) {
+			all = append(all, addStep(last, next, c))
+		}
+	}
+	return all
+}
+
+// hotplugs tells whether such a card can come and go while a VM is on.
+func (c card) hotplugs(d *bundle.VM) bool {
+	disk, _ := c.value.(bundle.Disk)
+	return d.HasChipset() && c.list != "cloud-init" && disk.Bus != bundle.BusSATA
+}
+
+func (c card) String() string {
+	if n, ok := c.value.(bundle.NIC); ok {
+		return fmt.Sprintf("the NIC %s on network %s in slot %d", n.MAC, n.Network, c.slot)
+	}
+	return fmt.Sprintf("the disk %s in slot %d", c.id, c.slot)
+}
+
+func count(all []card, id string) (n int) {
+	for _, c := range all {
+		if c.id == id {
+			n++
+		}
+	}
+	return n
+}
+
+// cpuStep adds vCPUs, and changes their weight and cap.
+func cpuStep(last, next *instance) (step, bool) {
+	was, is := last.def, next.def
+	keys, about := []string{"cpu-weight", "cpu-cap"}, ""
+	if is.VCPUs > was.VCPUs && is.VCPUs <= was.VCPUsMax {
+		keys, about = append(keys, "vcpus"), fmt.Sprintf("has %d vCPUs now", is.VCPUs)
+	}
+	return step{
+		slot: CPUSlot, about: about,
+		text: func() ([]byte, error) { return settings.CopyKeys(last.text, next.text, keys...) },
+		apply: func(v *VM, now *bundle.VM) error {
+			return v.machine().SetCPUs(hv.CPUs{Count: uint32(now.VCPUs), Weight: uint32(now.CPUWeight), CapPercent: perVCPU(now.CPUCap, now.VCPUs)})
+		},
+	}, about != "" || is.CPUWeight != was.CPUWeight || is.CPUCap != was.CPUCap
+}
+
+func removeStep(last *instance, c card) step {
+	return step{
+		slot: c.slot, removes: true, about: c.String() + " was removed",
+		text: func() ([]byte, error) {
+			text, err := withSlots(last)
+			if err != nil {
+				return nil, err
+			}
+			return settings.RemoveEntry(text, c.list, c.index)
+		},
+		apply: func(v *VM, _ *bundle.VM) error { return v.backends.unplug(c) },
+	}
+}
+
+// addStep puts the card behind those that precede it in the next definition.
+func addStep(last, next *instance, c card) step {
+	was, added := cardsOf(last.def), c
+	added.index = 0
+	for _, o := range cardsOf(next.def) {
+		if at := inSlot(was, o.slot); o.list == c.list && o.index < c.index && at >= 0 && was[at].list == c.list {
+			added.index = max(added.index, was[at].index+1)
+		}
+	}
+	return step{
+		slot: c.slot, about: c.String() + " was added",
+		text: func() ([]byte, error) {
+			text, err := withSlots(last)
+			if err != nil {
+				return nil, err
+			}
+			return withCard(text, next, c, added.index)
+		},
+		apply: func(v *VM, now *bundle.VM) error { return v.backends.plug(now, added) },
+	}
+}
+
+// changeStep is for a card that stays in its slot: a disk with other limits, or a NIC whose MAC address
+// is now written out.
+func changeStep(last, next *instance, was, is card) (step, bool) {
+	s := step{slot: is.slot, apply: func(*VM, *bundle.VM) error { return nil }, text: func() ([]byte, error) {
+		text, err := withSlots(last)
+		if err == nil {
+			text, err = settings.RemoveEntry(text, was.list, was.index)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return withCard(text, next, is, was.index)
+	}}
+	if is.list == "nics" {
+		return s, was.equal(is) && last.def.NICs[was.index].MAC != next.def.NICs[is.index].MAC
+	}
+	old, ok := was.value.(bundle.Disk)
+	disk, _ := is.value.(bundle.Disk)
+	s.apply = func(v *VM, _ *bundle.VM) error { return v.backends.setLimits(is.slot, &disk) }
+	old.IOPS, old.Rate, old.Burst = disk.IOPS, disk.Rate, disk.Burst
+	return s, ok && old == disk && !was.equal(is)
+}
+
+// withSlots is the text of a definition with its machine version and all slots written out, so that they
+// stay when cards come and go.
+func withSlots(i *instance) (text []byte, err error) {
+	if !i.def.HasChipset() {
+		return i.text, nil
+	}
+	text, keys := i.text, [][2]string{{"machine", i.def.Machine}}
+	for _, c := range cardsOf(i.def) {
+		if c.list == "cloud-init" {
+			keys = append(keys, [2]string{"cloud-init-slot", strconv.Itoa(c.slot)})
+		} else if text, err = withSlot(text, c, c.index); err != nil {
+			return nil, err
+		}
+	}
+	return settings.SetKeys(text, keys)
+}
+
+func withSlot(definition []byte, c card, at int) ([]byte, error) {
+	text, ok, err := settings.EditEntry(definition, c.list, at, [][2]string{{"slot", strconv.Itoa(c.slot)}})
+	if err == nil && !ok {
+		err = fmt.Errorf("%w: it has no %s[%d]", settings.ErrText, c.list, at)
+	}
+	return text, err
+}
+
+// withCard inserts a card of the next definition into a text.
+func withCard(definition []byte, next *instance, c card, at int) ([]byte, error) {
+	text, err := settings.CopyEntry(definition, next.text, c.list, c.index, at)
+	if err != nil || !next.def.HasChipset() {
+		return text, err
+	}
+	return withSlot(text, c, at)
+}
+
+// SameCards tells whether two definitions have the same disks, NICs and vCPUs.
+func SameCards(a, b *bundle.VM) bool {
+	return a.VCPUs == b.VCPUs && slices.EqualFunc(cardsOf(a), cardsOf(b), func(x, y card) bool { return x.slot == y.slot && x.id == y.id })
+}

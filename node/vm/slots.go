@@ -1,0 +1,156 @@
+package vm
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	"ringo/api/bundle"
+	"ringo/config/settings"
+	"ringo/node/network"
+)
+
+// card is a disk or a NIC of a definition, or its disk for cloud-init.
+type card struct {
+	list        string // disks, nics or cloud-init
+	index, slot int
+	id          string // what stays when it is changed: a disk's backend, a NIC's MAC address
+	value       any    // its bundle.Disk or bundle.NIC without the slot, and with the MAC address
+}
+
+func diskCards(d *bundle.VM) (all []card) {
+	for i, k := range d.Disks {
+		k.Slot = 0
+		all = append(all, card{"disks", i, d.DiskSlot(i), k.Source(), k})
+	}
+	if d.CloudInit != nil {
+		all = append(all, card{"cloud-init", len(all), d.SlotOfCloudInit(), "cloud-init", nil})
+	}
+	return all
+}
+
+func nicCards(d *bundle.VM) (all []card) {
+	for i, n := range d.NICs {
+		mac, _ := network.MACOf(d, i) // the definition was checked
+		n.Slot, n.MAC = 0, mac.String()
+		all = append(all, card{"nics", i, d.NICSlot(i), n.MAC, n})
+	}
+	return all
+}
+
+func cardsOf(d *bundle.VM) []card { return append(diskCards(d), nicCards(d)...) }
+
+func (c card) equal(other card) bool { return reflect.DeepEqual(c.value, other.value) }
+
+// inSlot finds a card; the result is -1 if the slot is free.
+func inSlot(all []card, slot int) int {
+	return slices.IndexFunc(all, func(c card) bool { return c.slot == slot })
+}
+
+// slotKey is where a definition names the card's slot.
+func (c card) slotKey(definition settings.Entry) (settings.Entry, string) {
+	if c.list == "cloud-init" {
+		return definition, "cloud-init-slot"
+	}
+	return definition.In(c.list, c.index), "slot"
+}
+
+// keepSlots writes a slot into the disks and NICs of a changed ringo.yaml that would otherwise lose
+// theirs, since others were added or removed. next is the parsed t, and the result says whether t was
+// changed.
+func keepSlots(t *settings.Tree, last, next []bundle.VM) (changed bool) {
+	before := map[string]*bundle.VM{}
+	for i := range last {
+		before[last[i].Name] = &last[i]
+	}
+	for i := range next {
+		is := new(next[i])
+		was := before[is.Name]
+		if was == nil || !was.HasChipset() || !is.HasChipset() || was.Same(is) {
+			continue
+		}
+		text := t.Definition("vms", is.Name)
+		is.NICs = slices.Clone(is.NICs)
+		for n := range is.NICs { // AssignMACs has written into t since it was parsed
+			is.NICs[n].MAC = cmp.Or(is.NICs[n].MAC, text.In("nics", n).Text("mac"))
+		}
+		disks := pinSlots(text, diskCards(was), diskCards(is), bundle.FirstDiskSlot, bundle.MaxDisks)
+		nics := pinSlots(text, nicCards(was), nicCards(is), bundle.FirstNICSlot, bundle.MaxNICs)
+		changed = changed || disks || nics
+	}
+	return changed
+}
+
+// pinSlots is keepSlots for the n slots of one kind of cards.
+func pinSlots(text settings.Entry, last, next []card, first, n int) (changed bool) {
+	slots := make([]int, len(next))
+	for i, c := range next {
+		if e, key := c.slotKey(text); e.Has(key) {
+			slots[i] = c.slot
+		}
+	}
+	named := slices.Clone(slots)
+	if !inheritSlots(last, next, slots) {
+		return false
+	}
+	for i := range slots {
+		if slots[i] == 0 {
+			slots[i] = freeSlot(last, slots, first, n)
+		}
+	}
+	if slices.EqualFunc(next, slots, func(c card, slot int) bool { return c.slot == slot }) {
+		return false
+	}
+	for i, c := range next {
+		if e, key := c.slotKey(text); named[i] == 0 && slots[i] != first+i {
+			e.SetNumber(key, slots[i])
+		}
+	}
+	return true
+}
+
+// inheritSlots fills in the slots of the cards that there were before: the same card, else a changed
+// one, else the one at its position. It is false if the user has reordered the cards, or put another
+// disk first: then the guest is meant to see the new order.
+func inheritSlots(last, next []card, slots []int) bool {
+	var order []int // positions in last
+	from := make([]int, len(next))
+	for _, same := range []func(a, b card) bool{
+		card.equal,
+		func(a, b card) bool { return a.id == b.id },
+		func(a, b card) bool { return a.index == b.index && a.list == b.list },
+	} {
+		for i, c := range next {
+			at := slices.IndexFunc(last, func(o card) bool { return same(o, c) && !slices.Contains(slots, o.slot) })
+			if slots[i] == 0 && at >= 0 {
+				slots[i], from[i] = last[at].slot, at+1
+			}
+		}
+	}
+	for _, at := range from {
+		if at != 0 {
+			order = append(order, at)
+		}
+	}
+	newBootDisk := len(next) > 1 && next[0].list == "disks" && slots[0] == 0 && len(last) > 0 && last[0].list == "disks"
+	return slices.IsSorted(order) && !newBootDisk
+}
+
+// freeSlot is for a new card: behind all others if there is room, so that the guest keeps the names of
+// those, and if possible not that of a card which is being removed.
+func freeSlot(last []card, taken []int, first, n int) int {
+	highest := max(first-1, slices.Max(taken))
+	for _, c := range last {
+		highest = max(highest, c.slot)
+	}
+	if highest+1 < first+n {
+		return highest + 1
+	}
+	found := 0
+	for slot := first + n - 1; slot >= first; slot-- {
+		if !slices.Contains(taken, slot) && (found == 0 || inSlot(last, slot) < 0) {
+			found = slot
+		}
+	}
+	return found
+}
