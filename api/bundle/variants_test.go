@@ -143,6 +143,17 @@ vms:
       user-data-file: initrd
       meta-data-file: initrd
       network-config-file: initrd
+  - name: plugged
+    memory: 4M
+    kernel: initrd
+    vcpus-max: 4
+    agent: true
+    disks:
+      - ram: 1M
+        slot: 5
+    cloud-init-slot: 1
+    cloud-init:
+      hostname: plugged
   - name: desk
     uuid: 6f1c0e52-8d3b-4a7e-9c41-2b5d7e90a3f8
     os: windows

@@ -124,7 +124,7 @@ func TestSetKeepsTheText(t *testing.T) {
 
 	ok(t, "vm", "start", "web")
 	require.Equal(t, "web: changed\n", ok(t, "vm", "set", "web", "--notes", "", "--add-tag", "live"), "nothing waits")
-	require.Contains(t, ok(t, "vm", "set", "web", "cmdline=quiet"), "waits")
+	require.Contains(t, ok(t, "vm", "set", "web", "cmdline=quiet"), "pending: cmdline: none -> quiet")
 }
 
 func TestRename(t *testing.T) {

@@ -43,6 +43,9 @@ func (r *remote) listVMsCommand() *cobra.Command {
 	return c
 }
 
+// maxPending bounds the count that another node reports.
+const maxPending = 999
+
 // placedVM is a VM with its node, which is empty for an HA VM that is off.
 type placedVM struct {
 	v1.VM
@@ -68,6 +71,7 @@ func (r *remote) placeVMs(ctx context.Context, c *client.Client, own []v1.VM) (a
 			all = append(all, placedVM{v1.VM{
 				Name: v.Name, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime, Load: v.Load, Protected: v.Protected,
 				Definition: v1.Definition{VCPUs: v.VCPUs, Memory: v.Memory, Tags: v.Tags},
+				Addresses:  v.Addresses, Pending: make([]v1.PendingChange, min(max(v.Pending, 0), maxPending)), // remark only counts them
 			}, v.Node})
 		}
 	}

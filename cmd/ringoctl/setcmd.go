@@ -71,11 +71,9 @@ func (o *setOptions) run(cmd *cobra.Command, c *client.Client, args []string) er
 		_, err = io.WriteString(cmd.OutOrStdout(), d.Text)
 		return err
 	}
-	done := "changed"
-	if d.Pending {
-		done += "; a part of it waits for the VM's next start"
+	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: changed\n", printable(d.Name)); d.Pending {
+		printPending(cmd, c, d.Name)
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", printable(d.Name), done)
 	return err
 }
 

@@ -19,6 +19,8 @@ import (
 
 // fakeMachine is an hv.VM that a test makes fail.
 type fakeMachine struct {
+	machine // nil: the tests plug nothing
+
 	state  hv.State
 	reason hv.Reason
 	err    error    // what the next operation gives,
