@@ -2,8 +2,11 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"ringo/node/log"
 )
 
 // reportEntries is how much of the log a report has from each end: what was found at the
@@ -11,7 +14,7 @@ import (
 const reportEntries = 200
 
 // Report is what a user sends when something does not work (docs/reference/hardware.md). The log
-// names VMs, disks and addresses, so it is there only if that is wanted.
+// names VMs, disks and addresses, so it is there only if that is wanted, and never with the audit log.
 func (n *Node) Report(withLog bool) string {
 	var s strings.Builder
 	if n.host.Report != nil {
@@ -22,7 +25,7 @@ func (n *Node) Report(withLog bool) string {
 		s.WriteString("  left out: it names VMs, disks and addresses\n")
 		return s.String()
 	}
-	entries := n.Log.Since(0)
+	entries := slices.DeleteFunc(n.Log.Since(0), func(e log.Entry) bool { return e.Audit })
 	for i, e := range entries {
 		if rest := len(entries) - reportEntries; i >= reportEntries && i < rest {
 			if i == reportEntries {

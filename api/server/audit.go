@@ -155,6 +155,21 @@ func conclude(e *v1.AuditEntry, status int, answer []byte) {
 	}
 }
 
+// mayQuoteSecret tells whether an answer with a status may repeat a secret of its request: errors
+// about bad input quote it, and only the recorded fields are known to hold none.
+func mayQuoteSecret(status int, request []byte) bool {
+	if len(request) == 0 || status != http.StatusBadRequest && status != http.StatusUnprocessableEntity {
+		return false
+	}
+	fields := decoded[map[string]any](request)
+	for name := range fields {
+		if !slices.Contains(objectFields, name) && !slices.Contains(detailFields, name) {
+			return true
+		}
+	}
+	return fields == nil
+}
+
 type entryKey struct{}
 
 // noteAudit lets a handler name the object and the details of its request.
@@ -188,6 +203,9 @@ func (s *Server) recordRequest(q *http.Request, op *huma.Operation) (_ *http.Req
 	return q, func(status int, answer []byte) {
 		describe(&e, request.Bytes())
 		conclude(&e, status, answer)
+		if mayQuoteSecret(status, request.Bytes()) {
+			e.Error = "the request is not valid"
+		}
 		s.audit.record(e, who.Role)
 	}
 }

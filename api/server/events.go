@@ -30,7 +30,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		next = min(next, seen)
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	st := eventStream{server: s, to: w, log: next, secrets: readsSecrets(r.Context())}
+	st := eventStream{server: s, to: w, log: next, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
 	if u := userOf(r.Context()); len(u.Tags) > 0 {
 		st.filter = &eventFilter{user: u, sent: map[string]bool{}}
 	}
@@ -60,6 +60,7 @@ type eventStream struct {
 	to       http.ResponseWriter
 	log, seq uint64
 	secrets  bool         // the client may read the secrets of guests
+	audit    bool         // and the audit log
 	filter   *eventFilter // nil unless its role is limited to some VMs
 }
 
@@ -85,7 +86,9 @@ func (st *eventStream) flush() (more <-chan struct{}, err error) {
 		return more, http.NewResponseController(st.to).Flush()
 	}
 	for _, e := range st.server.cfg.Node.Log.Since(st.log) {
-		if err := st.entry(e); err != nil {
+		if e.Audit && !st.audit {
+			st.log = e.Seq + 1
+		} else if err := st.entry(e); err != nil {
 			return nil, err
 		}
 	}

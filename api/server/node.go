@@ -40,13 +40,13 @@ func (s *Server) nodeRoutes(r *routes) {
 		})
 }
 
-func (s *Server) entries(_ context.Context, in *struct {
+func (s *Server) entries(ctx context.Context, in *struct {
 	Since uint64 `query:"since" doc:"the first entry's seq"`
 	Level string `query:"level" enum:"debug,info,warn,error" doc:"the least important level"`
 }) (*body[[]v1.LogEntry], error) {
 	var all []v1.LogEntry
 	for _, e := range s.cfg.Node.Log.Since(in.Since) {
-		if e.Level >= levelOf(in.Level) {
+		if e.Level >= levelOf(in.Level) && (!e.Audit || readsAudit(ctx)) {
 			all = append(all, entry(e))
 		}
 	}

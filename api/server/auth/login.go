@@ -54,11 +54,9 @@ func (a *Authenticator) Login(l *v1.Login, from string) (*keys.User, error) {
 		err = a.checkCode(u.Name, u.TOTP, l.Code, now)
 	}
 	if err != nil {
-		a.addresses.failed(address, now)
-		return u, err
+		a.addresses.failed(address, now) // a login forgives none: the guesses may have been at another user
 	}
-	a.addresses.forget(address)
-	return u, nil
+	return u, err
 }
 
 // checkCode accepts each one-time code once. Guesses are throttled by account, from wherever they come.

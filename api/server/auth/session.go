@@ -1,8 +1,11 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/rand"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"ringo/api/keys"
@@ -52,24 +55,29 @@ func (a *Authenticator) EndSession(w http.ResponseWriter, who *Identity) {
 	http.SetCookie(w, &http.Cookie{Name: CookieName, Path: "/", MaxAge: -1, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 }
 
-// begin adds a session and gives its ID. It evicts the least recently used one if need be.
+// begin adds a session and gives its ID. It evicts one if need be.
 func (a *Authenticator) begin(u *keys.User, now time.Time) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	oldest := ""
-	for id, s := range a.sessions {
-		if !now.Before(s.end()) {
-			delete(a.sessions, id)
-		} else if oldest == "" || s.used.Before(a.sessions[oldest].used) {
-			oldest = id
-		}
-	}
+	maps.DeleteFunc(a.sessions, func(_ string, s *session) bool { return !now.Before(s.end()) })
 	if len(a.sessions) >= maxSessions {
-		delete(a.sessions, oldest)
+		a.evict()
 	}
 	id := rand.Text()
 	a.sessions[id] = &session{user: u, begun: now, used: now}
 	return id
+}
+
+// evict ends the least recently used session of the user who has the most. The caller holds mu.
+func (a *Authenticator) evict() {
+	counts := map[string]int{}
+	for _, s := range a.sessions {
+		counts[s.user.Name]++
+	}
+	delete(a.sessions, slices.MinFunc(slices.Collect(maps.Keys(a.sessions)), func(x, y string) int {
+		s, o := a.sessions[x], a.sessions[y]
+		return cmp.Or(counts[o.user.Name]-counts[s.user.Name], s.used.Compare(o.used))
+	}))
 }
 
 // use renews a session and gives its identity; nil if it has ended.

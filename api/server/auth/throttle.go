@@ -62,9 +62,3 @@ func (t *throttle[K]) evict(now time.Time) {
 		delete(t.until, first)
 	}
 }
-
-func (t *throttle[K]) forget(from K) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.until, from)
-}

@@ -1,0 +1,22 @@
+package auth
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/keys"
+)
+
+func TestManyLoginsEndOnlyTheUsersOwnSessions(t *testing.T) {
+	k := &keys.Node{Directory: keys.Directory{Users: []keys.User{{Name: "ann"}, {Name: "vic"}}}}
+	a, now := New(func() *keys.Node { return k }), time.Now()
+	ann, first := a.begin(k.User("ann"), now), a.begin(k.User("vic"), now.Add(time.Second))
+	for range maxSessions {
+		a.begin(k.User("vic"), now.Add(time.Minute))
+	}
+	require.Len(t, a.sessions, maxSessions)
+	require.NotNil(t, a.use(ann, now.Add(time.Minute)))
+	require.Nil(t, a.use(first, now.Add(time.Minute)))
+}
