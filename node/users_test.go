@@ -26,7 +26,8 @@ func TestUsersAndAuditLogOutlastAPowerCut(t *testing.T) {
 	n, err := m.NewNode(t, config)
 	require.NoError(t, err)
 	k, removal := newKeys(t), keys.Directory{Users: []keys.User{{Name: "otto", Removed: true}}}
-	require.NoError(t, n.Config.Store().SetAccess(k, removal))
+	n.Config.Store().SetAccess(k, removal)
+	require.NoError(t, n.Config.Store().SaveAccess())
 	n.Audit.Record(v1.AuditEntry{Action: "delete-user", Object: "otto"})
 	n.Audit.Flush()
 	m.CutPower()

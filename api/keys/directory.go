@@ -93,14 +93,23 @@ func (d Directory) Removal(name string) (change Directory) {
 // MaxUnnamedTokens is how many tokens without a name are listed for a user. Older ones stay valid.
 const MaxUnnamedTokens = 16
 
-// Pruned is the directory without the tokens that have expired, and without all but the newest of
-// those that have no name. Revocations last a day longer than their tokens, for clocks that differ.
+// supersedes tells whether the directory has the removal of a token's user, or a later password.
+// Whoever merges it refuses the token without its record.
+func (d Directory) supersedes(t Token) bool {
+	return slices.ContainsFunc(d.Users, func(u User) bool {
+		return u.Name == t.User && u.ID == t.UserID && (u.Removed || u.Changed.Password > t.Password)
+	})
+}
+
+// Pruned is the directory without the tokens that have expired or that it supersedes, and without all
+// but the newest of those that have no name. Revocations last a day longer than their tokens, for
+// clocks that differ.
 func (d Directory) Pruned(now time.Time) Directory {
 	tokens := slices.Clone(d.Tokens)
 	slices.SortStableFunc(tokens, func(a, b Token) int { return b.Created.Compare(a.Created) })
 	unnamed := map[string]int{}
 	tokens = slices.DeleteFunc(tokens, func(t Token) bool {
-		if now.After(t.Expires.Add(slack)) {
+		if now.After(t.Expires.Add(slack)) || d.supersedes(t) {
 			return true
 		}
 		if t.Name != "" || t.Revoked {

@@ -48,6 +48,10 @@ type Token struct {
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires"`
 	Revoked bool      `json:"revoked,omitempty"`
+
+	// UserID and Password say which password has sealed the token.
+	UserID   string `json:"user-id,omitempty"`
+	Password Stamp  `json:"password,omitempty"`
 }
 
 func (t Token) merge(o Token) Token {

@@ -31,8 +31,15 @@ type Registry struct {
 	current atomic.Pointer[state]
 	changed wait.Signal
 
-	merging sync.Mutex   // held while current is replaced
+	merging sync.Mutex   // held while current is replaced; guards next
 	storing oplock.Mutex // held while it is written
+	next    *write       // the one that has not begun; nil if there is none
+}
+
+// write stores all changes from before it begins.
+type write struct {
+	done chan struct{} // closed when err is set
+	err  error
 }
 
 // state is one version of the directory.
@@ -72,28 +79,45 @@ func (r *Registry) merge(d keys.Directory) bool {
 		return false
 	}
 	r.current.Store(&state{keys: r.base.With(changes), changes: changes, version: old.version + 1})
+	r.store.SetAccess(r.base, changes)
 	r.changed.Notify()
 	r.events.Changed("users")
 	return true
 }
 
+// nextWrite is shared by all who wait, so that a disk that hangs collects no goroutines.
+func (r *Registry) nextWrite() *write {
+	r.merging.Lock()
+	defer r.merging.Unlock()
+	if r.next == nil {
+		r.next = &write{done: make(chan struct{})}
+		go r.run(r.next)
+	}
+	return r.next
+}
+
+func (r *Registry) run(w *write) {
+	r.storing.Lock()
+	defer r.storing.Unlock()
+	r.merging.Lock()
+	r.next = nil
+	r.merging.Unlock()
+	w.err = r.store.SaveAccess()
+	close(w.done)
+}
+
 // save stores the changes. The result is a warning if they will not outlast a restart.
 func (r *Registry) save() (warning string) {
-	done := make(chan error, 1)
-	go func() {
-		r.storing.Lock()
-		defer r.storing.Unlock()
-		done <- r.store.SetAccess(r.base, r.Changes())
-	}()
+	w := r.nextWrite()
 	timeout := time.NewTimer(storeTimeout)
 	defer timeout.Stop()
 	why := "node.state does not answer"
 	select {
 	case <-timeout.C:
-	case err := <-done:
+	case <-w.done:
 		switch {
-		case err != nil:
-			why = err.Error()
+		case w.err != nil:
+			why = w.err.Error()
 		case r.store.Device() == "":
 			why = "it has no node.state"
 		default:

@@ -33,7 +33,10 @@ func (m *Manager) NewToken(ctx context.Context, user string, n v1.NewToken) (t v
 				break
 			}
 		}
-		change := keys.Directory{Tokens: []keys.Token{{ID: t.ID, Name: t.Name, User: user, Role: t.Role, Created: time.Now().UTC().Round(0), Expires: t.Expires}}}
+		change := keys.Directory{Tokens: []keys.Token{{
+			ID: t.ID, Name: t.Name, User: user, Role: t.Role, Created: time.Now().UTC().Round(0), Expires: t.Expires,
+			UserID: u.ID, Password: u.Changed.Password,
+		}}}
 		err := m.admit(k, change)
 		if n.Name == "" && err != nil {
 			return keys.Directory{}, nil // it is valid without being listed

@@ -32,13 +32,14 @@ func (s *Store) Access(k *keys.Node) (keys.Directory, error) {
 	return r.Directory, nil
 }
 
-// SetAccess stores the changes. After an error Access still gives them, and the next write has them.
-func (s *Store) SetAccess(k *keys.Node, d keys.Directory) error {
-	text, err := json.Marshal(accessRecord{k.Installation(), d})
-	if err != nil {
-		return err
-	}
+// SetAccess replaces the changes without waiting for the disk. The next write has them.
+func (s *Store) SetAccess(k *keys.Node, d keys.Directory) {
+	text, _ := json.Marshal(accessRecord{k.Installation(), d}) // its times were made here, or read from JSON
 	s.access.Store(new(string(text)))
+}
+
+// SaveAccess stores them.
+func (s *Store) SaveAccess() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
