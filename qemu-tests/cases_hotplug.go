@@ -76,7 +76,7 @@ func (n *Managed) hotPlug(all context.Context, vm v1.Definition) error {
 		func() error { return n.volumeHolds(ctx, data.Volume+"@grown", "written before the freeze") },
 		await(`RINGO-HOT-PLUG thawed \S+ cpus=2`), // and its clock was set
 		func() error { return n.power(ctx, vm.Name, v1.ActionReset) },
-		await(`(?s)thawed.*\nRINGO-GUEST-UP cpus=2.*booted`),
+		await(`RINGO-HOT-PLUG booted \S+ cpus=2`),
 		func() error { return n.power(ctx, vm.Name, v1.ActionShutdown) }, // nothing in it heeds the power button
 		until(func(v v1.VM) bool { return v.State == v1.StateStopped }),
 	} {

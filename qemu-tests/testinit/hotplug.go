@@ -54,7 +54,7 @@ func checkHotplug() error {
 	if err := agent.Start(); err != nil {
 		return err
 	}
-	until("booted", func() bool { return disk("spare") != "" && disk("data") != "" })
+	until("booted "+report(), func() bool { return disk("spare") != "" && disk("data") != "" })
 	until("nic", func() bool { return configure("eth0", netip.MustParsePrefix("192.0.2.7/24")) == nil })
 	until("cpu", func() bool { return os.WriteFile("/sys/devices/system/cpu/cpu1/online", []byte("1"), 0) == nil })
 	image, err := os.ReadFile("/empty.ext2")
