@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak pictures page image ringoctl tools iso usb pxe dist test-image path-image released guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak pictures page image ringoctl tools iso usb stock pxe dist test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
 # apt-get cannot run twice at once, and go uses all cores by itself.
 .NOTPARALLEL:
@@ -122,12 +122,15 @@ iso: need-iso image build/alone.bundle ## build build/ringo.iso, which starts fr
 
 usb: iso ## the same; a stick gets it by: dd if=build/ringo.iso of=/dev/sdX bs=1M conv=fsync
 
+stock: need-iso image ## build build/ringo-stock.iso, which has no bundle: a server that boots it waits for ringoctl node adopt
+	scripts/iso.sh -u build/ringo-stock.iso build/ringo "panic=reboot"
+
 pxe: image build/alone.bundle ## make build/pxe, a folder that machines boot from the network (docs/operate/boot.md)
 	mkdir -p build/pxe
 	cp build/ringo scripts/ringo.ipxe build/pxe
 	cp build/alone.bundle build/pxe/ringo.bundle
 
-dist: image build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist
+dist: image stock build/demo.bundle build/alone.bundle build/demo.img.gz ## make a Debian package and archives that need no checkout, in build/dist
 	go run ./cmd/mkdist -o build/dist $(if $(VERSION),-version $(VERSION)) $(SYSTEMS)
 
 test-image: tools # the nucleus with stress tests in the place of the hypervisor

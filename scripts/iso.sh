@@ -5,7 +5,8 @@
 # usage: scripts/iso.sh [-u] OUT.iso IMAGE [OPTIONS [BUNDLE]]
 #
 # With -u the image can be updated where it lies, if it lies on a disk: there is room for
-# two of Ringo, and storage/medium says which is started.
+# two of Ringo, and storage/medium says which is started. With -u and without a bundle it is
+# the stock image, in which "ringoctl node install" finds room for one.
 #
 # OPTIONS is the host's command line, as one word. GRUB's messages and Ringo's
 # console are on the first serial port, at 115200 bits a second.
@@ -36,7 +37,7 @@ tree=$tmp/tree
 mkdir -p "$tree/boot/grub"
 file=ringo choice=
 for slot in $slots; do
-	cp "$image" "$tree/boot/ringo_$slot"
+	[ "$slot" = b ] && [ -z "$bundle" ] || cp "$image" "$tree/boot/ringo_$slot"
 	truncate -s 16M "$tree/boot/ringo_$slot"
 	file=ringo_\$slot
 done
@@ -53,7 +54,14 @@ fi'
 else
 	cp "$image" "$tree/boot/ringo"
 fi
-[ -z "$bundle" ] || cp "$bundle" "$tree/boot/ringo.bundle"
+initrd=
+if [ -n "$bundle" ]; then
+	initrd=/boot/ringo.bundle
+	cp "$bundle" "$tree$initrd"
+elif [ -n "$slots" ]; then
+	initrd=/boot/bundle
+	truncate -s 2M "$tree$initrd"
+fi
 words=
 for w in $options; do words="$words '$w'"; done
 cat >"$tree/boot/grub/grub.cfg" <<EOF
@@ -66,7 +74,7 @@ set timeout=0
 $choice
 menuentry "Ringo" {
 	linux /boot/$file$words
-${bundle:+	initrd /boot/ringo.bundle}
+${initrd:+	initrd $initrd}
 }
 EOF
 grub-mkrescue -o "$tmp/iso" --compress=no --locales= --fonts= --themes= \

@@ -172,6 +172,11 @@ func mayQuoteSecret(status int, request []byte) bool {
 
 type entryKey struct{}
 
+// withEntry is a request whose handler can call noteAudit.
+func withEntry(q *http.Request, e *v1.AuditEntry) *http.Request {
+	return q.WithContext(context.WithValue(q.Context(), entryKey{}, e))
+}
+
 // noteAudit lets a handler name the object and the details of its request.
 func noteAudit(ctx context.Context, object, detail string) {
 	if e, ok := ctx.Value(entryKey{}).(*v1.AuditEntry); ok {
@@ -194,7 +199,7 @@ func (s *Server) recordRequest(q *http.Request, op *huma.Operation) (_ *http.Req
 	who := auth.From(q.Context())
 	e := s.entryOf(q, who)
 	e.Action, e.Object = op.OperationID, objectOf(op, q)
-	q = q.WithContext(context.WithValue(q.Context(), entryKey{}, &e))
+	q = withEntry(q, &e)
 	var request bytes.Buffer
 	q.Body = struct {
 		io.Reader

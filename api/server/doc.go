@@ -21,7 +21,7 @@
 //
 // Imports allowed: api/bundle, api/keys, api/rfb, api/screen, api/server/auth, api/server/proxy, api/v1,
 // cluster/member, control, control/fault, control/load, control/task, control/users, control/volume,
-// hv, memory/budget, node, node/audit, node/health, node/log, node/vm, storage/block, storage/sparse.
+// hv, memory/budget, node, node/audit, node/health, node/install, node/log, node/vm, storage/block, storage/sparse.
 //
 // Sources: RFC 9110 sections 13.1.1 "If-Match" and 14 "Range Requests"; HTML Living Standard
 // section 9.2 "Server-sent events"; Prometheus documentation, "Exposition formats".

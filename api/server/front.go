@@ -66,7 +66,7 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
 		w.Header().Set("Connection", "close") // authenticated removes it after a login
 	}
-	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && r.URL.Path != directoryPath && path != updatePath && path != clusterUpdatePath && r.Body != http.NoBody {
+	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && r.URL.Path != directoryPath && path != updatePath && path != installPath && path != clusterUpdatePath && r.Body != http.NoBody {
 		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	}

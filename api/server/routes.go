@@ -73,7 +73,7 @@ func (s *Server) newRoutes() *routes {
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
 	}, r)
-	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.nodeRoutes, s.updateRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes} {
+	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.nodeRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes} {
 		add(r)
 	}
 	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, provisionRoutes, snapshotRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes} {
@@ -179,7 +179,7 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 		}
 		recorder := r.server.recordStream(w, q, &op)
 		defer recorder.end()
-		f(recorder, q)
+		f(recorder, withEntry(q, &recorder.entry))
 	})
 }
 

@@ -54,7 +54,6 @@ func (s *Server) updateCluster(w http.ResponseWriter, r *http.Request) {
 		fail(w, r, err)
 		return
 	}
-	s.log.Logf(log.LevelInfo, "%s asked for %s: %s", u.Name, asked(r), http.StatusText(http.StatusAccepted))
 	reply(w, http.StatusAccepted, t.Status())
 }
 

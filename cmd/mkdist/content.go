@@ -34,7 +34,7 @@ func (r *release) collect(programs []program) (*content, error) {
 	}
 	for _, f := range []struct{ name, from string }{
 		{"ringo", "build/ringo"}, {"demo.bundle", "build/demo.bundle"}, {"demo.img.gz", "build/demo.img.gz"},
-		{"pxe/ringo.bundle", "build/alone.bundle"}, {"pxe/ringo.ipxe", "scripts/ringo.ipxe"},
+		{"ringo-stock.iso", "build/ringo-stock.iso"}, {"pxe/ringo.bundle", "build/alone.bundle"}, {"pxe/ringo.ipxe", "scripts/ringo.ipxe"},
 	} {
 		data, err := os.ReadFile(f.from)
 		if err != nil {

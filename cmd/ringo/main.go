@@ -20,6 +20,7 @@ import (
 	"ringo/node/admission"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/storage/medium"
 )
 
 func main() {
@@ -50,8 +51,17 @@ func main() {
 	}
 	machine.report(n.Log, silent)
 	go watchErrors(n.Log, every)
-	settings, loaded := load(n)
-	r.refused = !loaded && len(nucleus.Bundle()) > 0
+	var settings bundle.Node
+	loaded, findKeys := false, keysOfBundle
+	if medium.Blank(nucleus.Bundle()) {
+		n.Log.Warnf("no bundle: there are no VMs. Make one with ringoctl bundle make and pass it beside the image, or adopt this node once it has an address by DHCP")
+		if loadPlaceholder(n) {
+			findKeys = awaitAdoption
+		}
+	} else {
+		settings, loaded = load(n)
+		r.refused = !loaded
+	}
 	var m *meter
 	if opt.metrics {
 		m = startMetrics(n)
@@ -60,7 +70,7 @@ func main() {
 		go warnLinkDown(n)
 	}
 	ctl := control.NewLocal(n)
-	go manage(n, ctl, backend, machine.iommu, m, func() {
+	go manage(n, ctl, findKeys, backend, machine.iommu, m, func() {
 		if loaded { // not earlier: an HA VM must not start as a local one
 			go n.Autostart()
 		}
@@ -106,15 +116,10 @@ func newNode(r *report, opt options) (*node.Node, error) {
 	})
 }
 
-// load takes over the bundle that came with the image. Without one, or with a
-// broken one, the node stays up at its console.
+// load takes over the bundle that came with the image. With a broken one, the node
+// stays up at its console.
 func load(n *node.Node) (bundle.Node, bool) {
-	data := nucleus.Bundle()
-	if len(data) == 0 {
-		n.Log.Warnf("no bundle: the boot loader passed no initrd, so there are no VMs. Make one with ringoctl bundle make and pass it beside the image")
-		return bundle.Node{}, false
-	}
-	b, err := bundle.Parse(data)
+	b, err := bundle.Parse(nucleus.Bundle())
 	if err != nil {
 		n.Log.Errorf("the bundle is refused, so there are no VMs:\n%v", err)
 		return bundle.Node{}, false

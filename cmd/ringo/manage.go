@@ -28,11 +28,12 @@ const managementPort = 443
 // logged and retried.
 //
 // joined is called as soon as the node knows its cluster, or that it has none.
-func manage(n *node.Node, ctl *control.Local, b vcpu.Backend, iommu string, m *meter, joined func()) {
+func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.Node, error), b vcpu.Backend, iommu string, m *meter, joined func()) {
 	joined = sync.OnceFunc(joined)
 	defer joined()
 	defer n.Log.Recover("the management API")
-	k, cluster, err := joinCluster(n)
+	k, err := findKeys(n)
+	cluster := joinCluster(n, k)
 	joined()
 	var s *server.Server
 	if k != nil {
@@ -73,22 +74,25 @@ func confirmUpdate(n *node.Node, cluster *member.Member) {
 	}
 }
 
-// joinCluster resumes the node's cluster membership with the keys of the bundle. Without keys it
-// does nothing.
-func joinCluster(n *node.Node) (*keys.Node, *member.Member, error) {
+// keysOfBundle gives nil if the bundle has none.
+func keysOfBundle(n *node.Node) (*keys.Node, error) {
 	with := n.Config.Bundle()
 	if with == nil || with.Keys() == nil {
-		return nil, nil, nil
+		return nil, nil
 	}
-	k, err := keys.Parse(with.Keys())
-	if err != nil {
-		return nil, nil, err
+	return keys.Parse(with.Keys())
+}
+
+// joinCluster resumes the node's cluster membership. Without keys it does nothing.
+func joinCluster(n *node.Node, k *keys.Node) *member.Member {
+	if k == nil {
+		return nil
 	}
 	cluster, err := member.New(member.Config{Node: n, Keys: k, CPUs: nucleus.GuestCPUs()})
 	if err != nil {
 		n.Log.Errorf("this node takes no part in its cluster: %v", err)
 	}
-	return k, cluster, nil
+	return cluster
 }
 
 // newServer makes the server.

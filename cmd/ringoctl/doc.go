@@ -10,8 +10,8 @@
 // It exits with 0 if all went well, 1 if what was asked cannot be done, and
 // 2 if it was called wrongly.
 //
-// Imports allowed: api/bundle, api/client, api/facts, api/imagecheck, api/keys, api/rfb, api/tty, api/v1,
+// Imports allowed: api/adopt, api/bundle, api/client, api/facts, api/imagecheck, api/keys, api/rfb, api/tty, api/v1,
 // cluster/agent/link, cluster/witness, config/ovf, config/settings, hv/cpuid, internal/try,
-// internal/try/emulator, internal/workstation, storage/diskimage, storage/imagefile,
+// internal/try/emulator, internal/wait, internal/workstation, storage/diskimage, storage/imagefile,
 // x86/microcode, internal/backup, internal/backup/transfer, internal/vmexport.
 package main

@@ -20,7 +20,7 @@ import (
 )
 
 func (r *remote) nodeCommands() *cobra.Command {
-	all := &cobra.Command{Use: "node", Short: "show, drain, update, restart or power off a node"}
+	all := &cobra.Command{Use: "node", Short: "adopt, install, show, drain, update, restart or power off a node"}
 	level := ""
 	log := &cobra.Command{Use: "log", Short: "print the node's log", Args: exactly(0)}
 	log.Flags().StringVar(&level, "level", "info", "least important level: debug, info, warn or error")
@@ -61,6 +61,7 @@ func (r *remote) nodeCommands() *cobra.Command {
 			return err
 		}),
 	})
+	all.AddCommand(r.adoptCommand(), r.installCommand())
 	all.AddCommand(r.memberCommands()...)
 	for _, a := range []struct {
 		word, about  string

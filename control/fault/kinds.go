@@ -13,6 +13,7 @@ import (
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/node/errdefs"
+	"ringo/node/install"
 	"ringo/node/migration"
 	"ringo/node/snapshot"
 	"ringo/node/storage"
@@ -71,6 +72,7 @@ var kinds = []struct {
 	{snapshot.ErrNotFound, NotFound, "look at the list of snapshots"},
 	{node.ErrNoMedium, Conflict, ""},
 	{medium.ErrNotRingo, Invalid, "send build/ringo, or the file ringo of a package"},
+	{install.ErrRefused, Invalid, ""},
 	{medium.ErrTooLarge, Invalid, ""},
 	{storage.ErrNoPool, NotFound, "define it in ringo.yaml, or make a cluster pool"},
 	{clusterpool.ErrUnavailable, Unavailable, "look at ringoctl pool show, and at the cluster's quorum"},

@@ -88,12 +88,12 @@ func (t *single) find() (err error) {
 		return err
 	}
 	if m.Image == "" {
-		if m.Image, err = installed("ringo"); err != nil {
+		if m.Image, err = Find("ringo"); err != nil {
 			return fmt.Errorf("%w; say by --image where Ringo's image is", err)
 		}
 	}
 	if t.Source == "" {
-		if t.Source, err = installed("demo.bundle"); err != nil {
+		if t.Source, err = Find("demo.bundle"); err != nil {
 			return fmt.Errorf("%w; name a bundle", err)
 		}
 	}
@@ -158,8 +158,8 @@ func (t *single) writeBundle() error {
 	return workstation.WriteFile(t.Machine.Bundle, archive.Bytes(), 0o600)
 }
 
-// installed finds a file that is installed with ringoctl.
-func installed(name string) (string, error) {
+// Find finds a file that is installed with ringoctl.
+func Find(name string) (string, error) {
 	var places []string
 	if self, err := os.Executable(); err == nil {
 		if real, err := filepath.EvalSymlinks(self); err == nil {

@@ -14,9 +14,10 @@ type GUID [16]byte
 
 // Types of partitions.
 var (
-	EFISystem = MustGUID("C12A7328-F81F-11D2-BA4B-00A0C93EC93B")
-	LinuxData = MustGUID("0FC63DAF-8483-4772-8E79-3D69D8477DE4")
-	RingoPool = MustGUID("6D73F185-8303-4944-8B27-FE8FCBE6F8A9") // storage/pool
+	EFISystem  = MustGUID("C12A7328-F81F-11D2-BA4B-00A0C93EC93B")
+	LinuxData  = MustGUID("0FC63DAF-8483-4772-8E79-3D69D8477DE4")
+	RingoPool  = MustGUID("6D73F185-8303-4944-8B27-FE8FCBE6F8A9") // storage/pool
+	RingoState = MustGUID("B1F3A6C2-5D47-4E8A-9B1E-7C5A2F6D8E41") // storage/state
 )
 
 // NewGUID makes a random one (version 4).

@@ -1,0 +1,89 @@
+package adopt
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+)
+
+var (
+	// ErrAdopted says that a node has keys.
+	ErrAdopted = errors.New("this node has a bundle, or was adopted already")
+	// ErrImpostor says that the other side does not know the code.
+	ErrImpostor = errors.New("whoever answers at this address does not know the code, and has got no keys")
+)
+
+// Adopt gives keys to the machine at an address that shows a code.
+func Adopt(ctx context.Context, address string, code Code, k *keys.Node) error {
+	text, err := k.Encode()
+	if err != nil {
+		return err
+	}
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		address = net.JoinHostPort(address, "443")
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*timeout)
+	defer cancel()
+	c := &caller{address: address, code: code}
+	proof, err := c.call(ctx, http.MethodGet, nil)
+	if err != nil {
+		return err
+	}
+	if !code.proves(proof, byMachine, c.machine) {
+		return ErrImpostor
+	}
+	_, err = c.call(ctx, http.MethodPost, text)
+	return err
+}
+
+// caller talks to one machine.
+type caller struct {
+	address string
+	code    Code
+	machine *x509.Certificate // from the first connection on
+}
+
+// call makes a request on a new connection, and gives the proof in its answer.
+func (c *caller) call(ctx context.Context, method string, body []byte) (proof string, err error) {
+	r, err := http.NewRequestWithContext(ctx, method, "https://"+c.address+path, bytes.NewReader(body))
+	if err != nil {
+		return "", err
+	}
+	// No authority knows the machine yet. The proofs stand in for one.
+	conn, err := (&tls.Dialer{Config: &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true}}).DialContext(ctx, "tcp", c.address)
+	if err != nil {
+		return "", &url.Error{Op: "connect to", URL: c.address, Err: err}
+	}
+	defer conn.Close()
+	chain := conn.(*tls.Conn).ConnectionState().PeerCertificates
+	switch {
+	case len(chain) > 1:
+		return "", ErrAdopted
+	case c.machine != nil && !c.machine.Equal(chain[0]):
+		return "", ErrImpostor
+	}
+	c.machine = chain[0]
+	r.Header.Set(proofHeader, c.code.proof(byPC, c.machine))
+	connected := &http.Transport{DisableKeepAlives: true, DialTLSContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
+	a, err := connected.RoundTrip(r)
+	if err != nil {
+		return "", err
+	}
+	defer a.Body.Close()
+	if a.StatusCode == http.StatusOK {
+		return a.Header.Get(proofHeader), nil
+	}
+	e := &v1.Error{Status: a.StatusCode, Found: "the answer was " + a.Status}
+	_ = json.NewDecoder(io.LimitReader(a.Body, 64<<10)).Decode(e) // or it is the status
+	return "", e
+}

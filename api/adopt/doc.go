@@ -1,0 +1,9 @@
+// Package adopt is how a machine without a bundle gets the keys of an installation.
+//
+// The machine shows a random code of 80 bits on its console, and serves HTTPS with a certificate that
+// it has just made. The administrator's PC and the machine each prove that they know the code, by an
+// HMAC of that certificate's public key. A proof is worthless for any other key, so nobody between
+// them can pass it on. Only after the machine's proof does the PC send the keys.
+//
+// Imports allowed: api/keys, api/v1.
+package adopt

@@ -1,0 +1,19 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"ringo/api/v1"
+)
+
+// PlanInstall checks an installation, and says what it would erase.
+func (n Node) PlanInstall(ctx context.Context, i v1.Install) (v1.InstallPlan, error) {
+	return Get[v1.InstallPlan](ctx, n.c, "/v1/node/install?"+i.Encode())
+}
+
+// Install lays a disk out with the stock image, the node's bundle, its state and a pool.
+func (n Node) Install(ctx context.Context, i v1.Install, image io.Reader, size int64) error {
+	return n.c.Send(ctx, http.MethodPost, "/v1/node/install?"+i.Encode(), image, size, nil)
+}

@@ -1,0 +1,48 @@
+package server
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"ringo/api/v1"
+	"ringo/node/install"
+)
+
+const installPath = "/v1/node/install"
+
+func (s *Server) installRoutes(r *routes) {
+	add(r, v1.RoleAdminister, operation(http.MethodGet, installPath, "plan-install", "Check an installation on a disk, and say what it would erase"),
+		func(ctx context.Context, q *v1.Install) (*body[v1.InstallPlan], error) {
+			return bodyOf(s.installer(ctx).Plan(*q))
+		})
+	op := operation(http.MethodPost, installPath, "install-node", "Lay a disk out with boot slots, the node's bundle, node.state and a pool. The body is the stock image")
+	op.Parameters = r.api.OpenAPI().Paths[installPath].Get.Parameters
+	op.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
+	op.Responses = map[string]*huma.Response{"204": {Description: "it is there; restart the node"}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
+	r.stream(v1.RoleAdminister, op, func(w http.ResponseWriter, q *http.Request) {
+		v := q.URL.Query()
+		asked := v1.Install{
+			Disk: v.Get("disk"), Erase: v.Get("erase") == "true", Pool: v.Get("pool"),
+			Network: v.Get("network"), Address: v.Get("address"), Gateway: v.Get("gateway"), DNS: v.Get("dns"),
+		}
+		noteAudit(q.Context(), asked.Disk, "")
+		if err := s.withImage(w, q, func(image []byte) error { return s.installer(q.Context()).Install(asked, image) }); err != nil {
+			fail(w, q, err)
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
+	})
+}
+
+func (s *Server) installer(ctx context.Context) install.Installer {
+	i := install.Installer{Node: s.cfg.Node, Keys: s.control.Users.Keys()}
+	if local, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr); ok {
+		at, _ := netip.ParseAddrPort(local.String())
+		i.Reached = at.Addr().Unmap()
+	}
+	return i
+}

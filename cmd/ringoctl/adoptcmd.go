@@ -1,0 +1,126 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/adopt"
+	"ringo/api/client"
+	"ringo/api/keys"
+	"ringo/internal/workstation"
+)
+
+func (r *remote) adoptCommand() *cobra.Command {
+	var name, code string
+	var in installation
+	c := &cobra.Command{
+		Use: "adopt ADDRESS", Short: "take over a machine that has booted the stock image, by the code on its console", Args: exactly(1),
+		Long: "Gives the machine its name and the keys of this installation, and adds it to the contexts.\n" +
+			"That lasts until its next boot, unless --install or ringoctl node install puts Ringo on a disk.",
+	}
+	c.Flags().StringVar(&name, "name", "", "of the node (default: node1, node2 and so on)")
+	c.Flags().StringVar(&code, "code", "", "as the machine's console shows it; on a terminal it is asked for")
+	c.Flags().StringVar(&in.Disk, "install", "", "go on with ringoctl node install on this disk")
+	in.flags(c)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := in.prepare(cmd); err != nil {
+			return err
+		}
+		parsed, err := askCode(cmd, code)
+		if err != nil {
+			return err
+		}
+		if r.node, err = r.adopt(cmd, args[0], name, parsed); err != nil {
+			return err
+		}
+		return r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			if err := awaitNode(cmd.Context(), c, "", answerTime); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: adopted\n", r.node)
+			if in.Disk != "" {
+				return r.install(cmd, c, &in)
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "That lasts until its next boot. Choose a disk with ringoctl --node %[1]s disk list, and run: ringoctl --node %[1]s node install DISK\n", r.node)
+			return nil
+		})(cmd, nil)
+	}
+	return c
+}
+
+// askCode reads the code from the terminal, unless it was given.
+func askCode(cmd *cobra.Command, given string) (adopt.Code, error) {
+	if given == "" && isTerminal(cmd.InOrStdin()) {
+		fmt.Fprint(cmd.ErrOrStderr(), "Code on the machine's console: ")
+		given, _ = bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // no answer is no code
+	}
+	code, err := adopt.ParseCode(given)
+	if err != nil {
+		return "", fmt.Errorf("%w: --code: %w", errUsage, err)
+	}
+	return code, nil
+}
+
+// adopt gives a machine its keys, and adds its context. It returns the node's name.
+func (r *remote) adopt(cmd *cobra.Command, address, name string, code adopt.Code) (string, error) {
+	dir, err := configFolder(r.folder)
+	if err != nil {
+		return "", err
+	}
+	f, err := keys.Open(dir)
+	if err != nil {
+		return "", err
+	}
+	contexts, err := workstation.ReadContexts(dir)
+	if err != nil {
+		return "", err
+	}
+	if name, err = nameFor(contexts, address, name); err != nil {
+		return "", err
+	}
+	if len(contexts.Nodes) > 0 { // the node shall not get users who were removed on the page
+		s, err := r.newUserSync(f)
+		if err != nil {
+			return "", err
+		}
+		defer s.close()
+		if err := s.pull(cmd.Context()); err != nil {
+			return "", err
+		}
+	}
+	k, err := f.Node(name)
+	if err != nil {
+		return "", fmt.Errorf("--name: %w", err)
+	}
+	if err := adopt.Adopt(cmd.Context(), address, code, k); err != nil {
+		if errors.Is(err, adopt.ErrAdopted) {
+			err = fmt.Errorf("%w; if it is one of this installation, name it with: ringoctl context set NAME %s", err, address)
+		}
+		return "", err
+	}
+	contexts.Nodes[name], contexts.Current = address, cmp.Or(contexts.Current, name)
+	return name, contexts.Save(dir)
+}
+
+// nameFor chooses a node's name: the one asked for, that of its context, or the first free one.
+func nameFor(c *workstation.Contexts, address, asked string) (string, error) {
+	if at := c.Nodes[asked]; at != "" && at != address {
+		return "", fmt.Errorf("--name: the node %s is at %s; choose another name, or forget that one with ringoctl context remove %[1]s", asked, at)
+	}
+	for name, at := range c.Nodes {
+		if at == address {
+			asked = cmp.Or(asked, name)
+		}
+	}
+	for i := 1; asked == ""; i++ {
+		if name := "node" + strconv.Itoa(i); c.Nodes[name] == "" {
+			asked = name
+		}
+	}
+	return asked, nil
+}

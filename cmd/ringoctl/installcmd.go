@@ -1,0 +1,192 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/internal/try"
+	"ringo/internal/wait"
+	"ringo/internal/workstation"
+)
+
+const (
+	stockImage = "ringo-stock.iso"
+	// answerTime is how long an adopted node may take to answer, and bootTime a server to boot.
+	answerTime = time.Minute
+	bootTime   = 15 * time.Minute
+)
+
+// installation is what the flags of an installation say.
+type installation struct {
+	v1.Install
+	image     string
+	noRestart bool
+}
+
+func (in *installation) flags(c *cobra.Command) {
+	f := addYesFlag(c).Flags()
+	f.StringVar(&in.image, "image", "", "the stock image (default: "+stockImage+" of the package)")
+	f.BoolVar(&in.Erase, "erase", false, "the disk may hold data, which is lost; on a terminal that is asked")
+	f.StringVar(&in.Pool, "pool", "", "name of the pool on the disk (default main)")
+	f.StringVar(&in.Network, "network", "", "name of the network on the NIC by which the node is reached (default lan)")
+	f.StringVar(&in.Address, "address", "", "the node's address there, such as 192.168.1.11/24 (default: DHCP)")
+	f.StringVar(&in.Gateway, "gateway", "", "its gateway")
+	f.StringVar(&in.DNS, "dns", "", "its name server")
+	f.BoolVar(&in.noRestart, "no-restart", false, "do not restart the node from the disk")
+}
+
+// prepare checks what it can without the node.
+func (in *installation) prepare(cmd *cobra.Command) (err error) {
+	if in.Disk == "" {
+		for _, name := range []string{"image", "erase", "pool", "network", "address", "gateway", "dns", "no-restart"} {
+			if cmd.Flags().Changed(name) {
+				return fmt.Errorf("%w: --%s needs a disk to install on", errUsage, name)
+			}
+		}
+		return nil
+	}
+	if _, err := netip.ParsePrefix(in.Address); err != nil && in.Address != "" {
+		return fmt.Errorf("%w: --address: found %q, expected an address with the length of its network, such as 192.168.1.11/24", errUsage, in.Address)
+	}
+	if in.image == "" {
+		if in.image, err = try.Find(stockImage); err != nil {
+			return fmt.Errorf("%w; make it with make stock, or name it by --image", err)
+		}
+	}
+	if _, err := os.Stat(in.image); err != nil {
+		return fmt.Errorf("--image: %w", err)
+	}
+	return nil
+}
+
+func (r *remote) installCommand() *cobra.Command {
+	var in installation
+	c := &cobra.Command{
+		Use: "install DISK", Short: "erase a disk, put Ringo with the node's settings and a pool on it, and restart from it", Args: exactly(1),
+		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			in.Disk = args[0]
+			if err := in.prepare(cmd); err != nil {
+				return err
+			}
+			return r.install(cmd, c, &in)
+		}),
+	}
+	in.flags(c)
+	return c
+}
+
+func (r *remote) install(cmd *cobra.Command, c *client.Client, in *installation) error {
+	ctx := cmd.Context()
+	n, err := c.Node().Get(ctx)
+	if err != nil {
+		return err
+	}
+	plan, err := c.Node().PlanInstall(ctx, in.Install)
+	if err != nil {
+		return err
+	}
+	if err := in.confirm(cmd, n.Name, plan); err != nil {
+		return err
+	}
+	f, err := os.Open(in.image)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if err := c.Node().Install(ctx, in.Install, f, info.Size()); err != nil {
+		return err
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", printable(n.Name), printable(plan.Disk))
+	if in.noRestart {
+		fmt.Fprintln(cmd.ErrOrStderr(), "What is changed from now until the node boots from that disk is lost.")
+		return nil
+	}
+	return r.bootInstalled(cmd, c, n, in.Address)
+}
+
+// confirm shows what is erased. Data is erased only by --erase, or by a person's yes.
+func (in *installation) confirm(cmd *cobra.Command, node string, plan v1.InstallPlan) error {
+	out := cmd.ErrOrStderr()
+	if len(plan.Erases) == 0 {
+		fmt.Fprintf(out, "The disk %s of %s is empty.\n", printable(plan.Disk), printable(node))
+	} else {
+		fmt.Fprintf(out, "This erases the disk %s of %s, with:\n", printable(plan.Disk), printable(node))
+	}
+	for _, line := range plan.Erases {
+		fmt.Fprintln(out, "  "+printable(line))
+	}
+	if asks(cmd) {
+		in.Erase = in.Erase || len(plan.Erases) > 0
+		return confirm(cmd)
+	}
+	if len(plan.Erases) > 0 && !in.Erase {
+		return fmt.Errorf("%w: the disk holds data; add --erase", errDeclined)
+	}
+	return nil
+}
+
+// bootInstalled restarts a node, and waits until it is back, at a new address if it has got one.
+func (r *remote) bootInstalled(cmd *cobra.Command, c *client.Client, n v1.Node, address string) error {
+	if _, err := c.Node().Restart(cmd.Context(), n.Version); err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "The node restarts. Take the stick out, or have its firmware boot from that disk.")
+	if address != "" {
+		if err := r.moveContext(n.Name, netip.MustParsePrefix(address).Addr().String()); err != nil {
+			return err
+		}
+		var err error
+		if c, err = r.connect(); err != nil {
+			return err
+		}
+		defer c.Close()
+	}
+	if err := awaitNode(cmd.Context(), c, n.Version, bootTime); err != nil {
+		return fmt.Errorf("%w\nif its console shows a code again, it has not booted from the disk", err)
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is up\n", printable(n.Name))
+	return err
+}
+
+// moveContext gives a node another address, and chooses it.
+func (r *remote) moveContext(name, address string) error {
+	dir, err := configFolder(r.folder)
+	if err != nil {
+		return err
+	}
+	contexts, err := workstation.ReadContexts(dir)
+	if err != nil {
+		return err
+	}
+	contexts.Nodes[name], r.node = address, name
+	return contexts.Save(dir)
+}
+
+// awaitNode waits until a node answers with another version than one.
+func awaitNode(ctx context.Context, c *client.Client, before string, limit time.Duration) error {
+	for end := time.Now().Add(limit); ; {
+		attempt, cancel := context.WithTimeout(ctx, 15*time.Second)
+		n, err := c.Node().Get(attempt)
+		cancel()
+		switch {
+		case err == nil && n.Version != before:
+			return nil
+		case time.Now().Before(end) && wait.Sleep(ctx, time.Second):
+		case err == nil:
+			return fmt.Errorf("node %s has not restarted", printable(n.Name))
+		default:
+			return err
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package install
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/config/settings"
+	"ringo/node"
+	"ringo/node/network"
+	"ringo/node/store"
+)
+
+// ErrRefused says that an installation cannot be done as it was asked for.
+var ErrRefused = errors.New("cannot install")
+
+// Placeholder is the bundle of a machine that has none: it asks for an address on each NIC.
+func Placeholder(nics []network.NIC) (*bundle.Bundle, error) {
+	text := "networks:\n"
+	for _, n := range nics {
+		text += fmt.Sprintf("  - {name: %[1]s, uplinks: [%[1]s], addresses: [dhcp]}\n", n.Name)
+	}
+	data, err := archive([]bundle.File{{Name: bundle.ConfigName, Data: []byte(text)}})
+	if err != nil {
+		return nil, err
+	}
+	return bundle.Parse(data)
+}
+
+// Rename gives a node with the Placeholder the name under which it was adopted.
+func Rename(n *node.Node, name string) error {
+	t, err := settings.Read(n.Config.Bundle().Config())
+	if err != nil {
+		return err
+	}
+	t.SetNode("name", name)
+	text, err := t.Text()
+	if err != nil {
+		return err
+	}
+	return n.Editor.Apply(text, store.Any)
+}
+
+func archive(files []bundle.File) ([]byte, error) {
+	var b bytes.Buffer
+	err := bundle.Write(&b, files)
+	return b.Bytes(), err
+}
+
+// bundle is what the installed node boots with: the present settings, files and users, with the
+// devices for its state and its pool.
+func (i Installer) bundle(q v1.Install, state, pool string) ([]byte, error) {
+	b := i.Node.Config.Bundle()
+	name := cmp.Or(q.Pool, "main")
+	switch {
+	case b.Node.State != "":
+		return nil, fmt.Errorf("%w: the node has its settings on %s already", ErrRefused, b.Node.State)
+	case slices.ContainsFunc(b.Pools, func(p bundle.Pool) bool { return p.Name == name }):
+		return nil, fmt.Errorf("%w: pool: the node has a pool %s already; name the new one otherwise", ErrRefused, name)
+	}
+	t, err := settings.Read(b.Config())
+	if err != nil {
+		return nil, err
+	}
+	t.SetNode("state", state)
+	if err := errors.Join(put(t, "pools", name, "device: "+pool), i.setNetwork(t, b, q)); err != nil {
+		return nil, err
+	}
+	config, err := t.Text()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := b.With(config); err != nil {
+		return nil, fmt.Errorf("%w: %s", ErrRefused, withoutLines(err))
+	}
+	own, err := i.Keys.Encode()
+	if err != nil {
+		return nil, err
+	}
+	files := slices.DeleteFunc(b.Files(), func(f bundle.File) bool { return f.Name == bundle.ConfigName || f.Name == bundle.KeysName })
+	return archive(append(files, bundle.File{Name: bundle.ConfigName, Data: config}, bundle.File{Name: bundle.KeysName, Data: own}))
+}
+
+// withoutLines describes problems in a text that the user has not seen.
+func withoutLines(err error) string {
+	all, ok := errors.AsType[bundle.Problems](err)
+	if !ok {
+		return err.Error()
+	}
+	var texts []string
+	for _, p := range all {
+		texts = append(texts, p.Key[strings.LastIndex(p.Key, ".")+1:]+": "+p.Msg)
+	}
+	return strings.Join(texts, "; ")
+}
+
+// put adds an entry to a list. keys are its other keys, in YAML.
+func put(t *settings.Tree, list, name string, keys ...string) error {
+	return t.Put(list, name, fmt.Appendf(nil, "name: %q\n%s\n", name, strings.Join(keys, "\n")))
+}
+
+// setNetwork replaces the networks of the Placeholder by one, on the NIC by which the node is reached.
+func (i Installer) setNetwork(t *settings.Tree, b *bundle.Bundle, q v1.Install) error {
+	var reached *network.NIC
+	if b.Keys() == nil { // or it has come with networks of its own
+		for _, w := range i.Node.Networks.List() {
+			at := slices.IndexFunc(i.Node.Networks.NICs(), func(n network.NIC) bool { return n.Name == w.Name })
+			if at < 0 || !t.Delete("networks", w.Name) {
+				continue
+			}
+			if slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Addr() == i.Reached }) {
+				reached = &i.Node.Networks.NICs()[at]
+			}
+		}
+	}
+	if reached == nil {
+		if q.Network+q.Address+q.Gateway+q.DNS != "" {
+			return fmt.Errorf("%w: network, address, gateway and dns are for a node that has just been adopted; this one keeps its networks", ErrRefused)
+		}
+		return nil
+	}
+	keys := []string{fmt.Sprintf("uplinks: [%q]", reached.MAC), fmt.Sprintf("addresses: [%q]", cmp.Or(q.Address, "dhcp"))}
+	for _, more := range [][2]string{{"gateway", q.Gateway}, {"dns", q.DNS}} {
+		if more[1] != "" {
+			keys = append(keys, fmt.Sprintf("%s: [%q]", more[0], more[1]))
+		}
+	}
+	return put(t, "networks", cmp.Or(q.Network, "lan"), keys...)
+}
+
+// Installer installs a node on one of its disks.
+type Installer struct {
+	Node    *node.Node
+	Keys    *keys.Node // with the present users
+	Reached netip.Addr // the node's address to which the request has come
+}

@@ -1,0 +1,134 @@
+package qemutests
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// blankLAN is a network with a DHCP server, which gives the addresses from 10.0.2.15 on. It is a hub in
+// a QEMU without a machine.
+type blankLAN struct {
+	cables []string          // where the machines connect
+	api    map[string]string // the port of this PC that leads to port 443 of each address
+}
+
+func unusedAddress(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// emulate runs QEMU until the test ends, and gives what it prints.
+func emulate(ctx context.Context, t *testing.T, args ...string) *output {
+	c := exec.CommandContext(ctx, QEMU, append([]string{"-nodefaults", "-display", "none"}, args...)...)
+	out, err := c.StdoutPipe()
+	require.NoError(t, err)
+	c.Stderr = os.Stderr
+	require.NoError(t, c.Start())
+	t.Cleanup(func() {
+		_ = c.Process.Kill()
+		_ = c.Wait()
+	})
+	return &output{from: out}
+}
+
+func newBlankLAN(ctx context.Context, t *testing.T, machines int) blankLAN {
+	lan, user, args := blankLAN{api: map[string]string{}}, "user,id=pc,restrict=on", []string{"-machine", "none"}
+	for i := range machines {
+		cable, address := filepath.Join(t.TempDir(), "cable"), fmt.Sprintf("10.0.2.%d", 15+i)
+		lan.cables, lan.api[address] = append(lan.cables, cable), unusedAddress(t)
+		user += fmt.Sprintf(",hostfwd=tcp:%s-%s:443", lan.api[address], address)
+		args = append(args, "-netdev", fmt.Sprintf("stream,id=m%d,server=on,addr.type=unix,addr.path=%s", i, cable),
+			"-netdev", fmt.Sprintf("hubport,id=h%[1]d,hubid=0,netdev=m%[1]d", i))
+	}
+	emulate(ctx, t, append(args, "-netdev", user, "-netdev", "hubport,id=hpc,hubid=0,netdev=pc")...)
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(lan.cables[machines-1])
+		return err == nil
+	}, time.Minute, 10*time.Millisecond)
+	return lan
+}
+
+// TestBlankMachines goes from three servers with the stock image on a stick to a cluster with an HA VM,
+// by the commands of the manual. The last server has UEFI.
+func TestBlankMachines(t *testing.T) {
+	schedule(t)
+	reserve(t, 2)
+	root := install(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 14*time.Minute)
+	defer cancel()
+	config, commands := t.TempDir(), 0
+	ringoctl := func(args ...string) string {
+		c := exec.CommandContext(ctx, filepath.Join(root, "usr/bin/ringoctl"), args...)
+		c.Env = append(os.Environ(), "RINGO_CONFIG="+config)
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "ringoctl %q: %s", args, out)
+		return string(out)
+	}
+	typed := func(args ...string) {
+		commands++
+		t.Logf("ringoctl %q\n%s", args, ringoctl(args...))
+	}
+	typed("init")
+
+	lan, first := newBlankLAN(ctx, t, 3), ""
+	var logs sync.WaitGroup
+	t.Cleanup(logs.Wait)
+	for i, cable := range lan.cables {
+		args := []string{
+			"-machine", "q35", "-accel", "tcg", "-cpu", EPYC, "-m", "768M", "-serial", "stdio",
+			"-netdev", "stream,id=lan,server=off,addr.type=unix,addr.path=" + cable,
+			"-device", fmt.Sprintf("virtio-net-pci,netdev=lan,romfile=,mac=52:54:00:00:01:%02x", i),
+			"-drive", "if=none,id=stick,format=raw,readonly=on,file=" + filepath.Join(root, "usr/share/ringo/ringo-stock.iso"),
+			"-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2",
+		}
+		for disk, more := range []string{",bootindex=1", ""} {
+			file := filepath.Join(t.TempDir(), "disk")
+			command(t, 0, "truncate", "-s", "2G", file)
+			args = append(args, "-drive", fmt.Sprintf("if=none,id=d%d,format=raw,cache=unsafe,file=%s", disk, file),
+				"-device", fmt.Sprintf("nvme,drive=d%d,serial=n%dd%d%s", disk, i, disk, more))
+		}
+		if i == 2 {
+			args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+firmwareCode, "-drive", "if=pflash,format=raw,snapshot=on,file="+firmwareVariables)
+		}
+		console := emulate(ctx, t, args...)
+		offer := regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`)
+		for piece := make([]byte, 4096); !offer.Match(console.all); {
+			n, err := console.from.Read(piece)
+			console.all = append(console.all, piece[:n]...)
+			require.NoError(t, err, "%s", console.all)
+		}
+		shown := offer.FindStringSubmatch(string(console.all))
+		logs.Go(func() {
+			console.until("\x00never")
+			_ = os.WriteFile(filepath.Join(lab.Build, "qemu-tests", fmt.Sprintf("blank-machine-%d.log", i+1)), console.all, 0o644)
+		})
+		if first == "" {
+			first = shown[1]
+		}
+		typed("node", "adopt", lan.api[shown[1]], "--code", shown[2], "--install", "nvme0n1")
+	}
+
+	typed("cluster", "create", "office")
+	typed("--node", "node2", "node", "join", first)
+	typed("--node", "node3", "node", "join", first)
+	typed("pool", "create", "shared", "node1:nvme1n1", "node2:nvme1n1", "node3:nvme1n1")
+	typed("vm", "create", "web", "--memory", "64M", "--disk", "64M", "--pool", "shared", "--network", "lan", "--firmware", "bios", "--protect", "--start")
+	require.LessOrEqual(t, commands, 10)
+	for running := regexp.MustCompile(`(?m)^web .*running`); !running.MatchString(ringoctl("cluster", "show")); {
+		time.Sleep(time.Second)
+	}
+	require.Contains(t, ringoctl("--node", "node3", "node", "show"), "image a of the disk")
+	require.Contains(t, ringoctl("audit", "--action", "create-cluster"), "office")
+}

@@ -1,0 +1,42 @@
+package medium
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"ringo/storage/block"
+	"ringo/storage/iso9660"
+)
+
+// ErrNotStock says that an image is not the stock one, whose bundle is a file of zeros.
+var ErrNotStock = errors.New("this is not the stock image of Ringo, ringo-stock.iso")
+
+// Blank tells whether a bundle is that of the stock image, or none.
+func Blank(bundle []byte) bool { return bytes.Count(bundle, []byte{0}) == len(bundle) }
+
+// SetBundle puts a bundle into a copy of the stock image.
+func SetBundle(d block.Disk, bundle []byte) error {
+	m, err := Open(d)
+	if err != nil {
+		return ErrNotStock
+	}
+	at, size, err := iso9660.Find(d, "BOOT/BUNDLE")
+	if err != nil {
+		return ErrNotStock
+	}
+	room, head := make([]byte, size), make([]byte, min(m.images[0].size, 64<<10))
+	if _, err := block.Reader(d).ReadAt(room, int64(at)); err != nil {
+		return err
+	}
+	if _, err := block.Reader(d).ReadAt(head, int64(m.images[0].at)); err != nil {
+		return err
+	}
+	switch {
+	case !Blank(room) || Check(head) != nil:
+		return ErrNotStock
+	case len(bundle) > len(room):
+		return fmt.Errorf("the node's bundle has %d KiB, and the stock image has room for %d; upload its files as volumes", len(bundle)>>10, size>>10)
+	}
+	return m.write(at, bundle)
+}
