@@ -3,6 +3,7 @@ package vm
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,25 +42,15 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 	m.beginClosing()
 	w := m.Watch()
 	defer w.Close()
-	for _, v := range m.List() {
-		asked := make(chan struct{})
-		go func() {
-			defer close(asked)
-			// A VM that is frozen for a migration is asked when it stays.
-			if err := askToShutDown(v); err != nil && !errors.Is(err, hv.ErrMoving) {
-				v.log.Logf(log.LevelError, "%v", err)
-			}
-		}()
-		select {
-		case <-asked:
-		case <-time.After(offPatience): // its guest has reset itself, and waits for memory
-		}
-	}
+	askAll(m.List())
 	timeout := time.NewTimer(ShutdownTimeout)
 	defer timeout.Stop()
 	for waiting := true; waiting && len(m.namesOn()) > 0; {
 		select {
-		case <-w.C:
+		case <-w.C: // a live migration that began earlier may have brought a VM
+			askAll(slices.DeleteFunc(slices.Clone(m.List()), func(v *VM) bool {
+				return v.state().phase != running || v.machine().State() != hv.StateRunning
+			}))
 		case <-timeout.C:
 			waiting = false
 		case <-ctx.Done():
@@ -80,6 +71,24 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// askAll asks one guest after the other to shut down.
+func askAll(vms []*VM) {
+	for _, v := range vms {
+		asked := make(chan struct{})
+		go func() {
+			defer close(asked)
+			// A VM that is frozen for a migration is asked when it runs here again.
+			if err := askToShutDown(v); err != nil && !errors.Is(err, hv.ErrMoving) {
+				v.log.Logf(log.LevelError, "%v", err)
+			}
+		}()
+		select {
+		case <-asked:
+		case <-time.After(offPatience): // its guest has reset itself, and waits for memory
+		}
+	}
 }
 
 // Close powers all VMs off at once and frees what they have. No VM starts afterwards.
