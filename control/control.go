@@ -50,6 +50,7 @@ type Control struct {
 	Updater     *Updater
 	Users       *users.Manager
 	Audit       *Audit
+	Shared      *Shared
 	Exports     *Exports
 }
 
@@ -64,7 +65,8 @@ func New(c Config) *Control {
 	x.Overview = &Overview{env: e, host: x.Host, vms: x.VMs}
 	x.HA = &HA{env: e, vms: x.VMs, overview: x.Overview}
 	x.VMs.ha = x.HA
-	x.Pools, x.Audit = &Pools{e}, &Audit{e}
+	x.Pools, x.Audit, x.Shared = &Pools{e}, &Audit{e}, &Shared{env: e}
+	x.Host.shared = x.Shared
 	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, e.otherNodes, c.Peers.Exchange)}
 	if e.member != nil {
 		c.Local.Volumes.SetCluster(x.Pools)
@@ -79,14 +81,15 @@ func New(c Config) *Control {
 	return x
 }
 
-// Start samples the load, publishes the changes of VMs and cluster pools, and replicates the users
-// until ctx ends; wait waits for that. It also lets the node resolve in-doubt migrations.
+// Start samples the load, publishes the changes of VMs and cluster pools, and replicates users and
+// settings until ctx ends; wait waits for that. It also lets the node resolve in-doubt migrations.
 func (c *Control) Start(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
 	running.Go(func() { c.Load.Run(ctx) })
 	running.Go(func() { c.VMs.watch(ctx) })
 	running.Go(func() { c.Volumes.Watch(ctx) })
 	running.Go(func() { c.Users.Run(ctx) })
+	running.Go(func() { c.Shared.Run(ctx) })
 	c.node.Migrations.FollowUp(c.Migrations.systemDialer)
 	return running.Wait
 }

@@ -25,6 +25,7 @@ type Host struct {
 	meter      *load.Meter
 	migrations *Migrations
 	updater    *Updater
+	shared     *Shared
 	software   string
 	machine    v1.Machine
 }
@@ -79,6 +80,9 @@ func (h *Host) health() v1.Health {
 	}
 	if err := h.node.Audit.Err(); err != nil && !errors.Is(err, audit.ErrNotStored) {
 		say("the audit log is not stored on node.state: %v", err)
+	}
+	if why := h.shared.problem.Load(); why != nil {
+		say("%s", *why)
 	}
 	var cluster []string
 	for _, p := range h.Problems() {

@@ -82,6 +82,9 @@ func (s *Settings) checked(pre version.Precondition) (string, error) {
 
 // splitHA removes the HA VMs from a ringo.yaml, and gives those whose definitions it changes.
 func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err error) {
+	if err := s.checkOwn(text); err != nil {
+		return nil, nil, err
+	}
 	t, err := settings.Read(text)
 	if err != nil || s.member == nil {
 		return text, nil, nil // the node says what is wrong with it

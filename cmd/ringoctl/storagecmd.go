@@ -91,22 +91,25 @@ func upDown(up bool) string {
 }
 
 func (r *remote) netCommands() *cobra.Command {
-	return group("net", "list and show the networks", &cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
-		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := c.Node().Networks(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return r.show(cmd, all, func(row func(...any)) {
-				row("NETWORK", "PORT", "LINK", "SENT", "RECEIVED", "DROPPED")
-				for _, n := range all {
-					row(n.Name, "uplinks: "+strings.Join(n.Uplinks, ", "), "", n.Outside.Sent, n.Outside.Received, n.Outside.Dropped)
-					for _, p := range n.Ports {
-						row(n.Name, p.Name, upDown(p.Up), p.Traffic.Sent, p.Traffic.Received, p.Traffic.Dropped)
-					}
+	return group("net", "create, list and show the networks",
+		r.defineCommand("create NAME", "add a network, on all nodes of the cluster", "networks", networkFlags),
+		r.undefineCommand("delete NAME", "delete a network that no VM uses", "networks"),
+		&cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
+			RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+				all, err := c.Node().Networks(cmd.Context())
+				if err != nil {
+					return err
 				}
-			})
-		})},
+				return r.show(cmd, all, func(row func(...any)) {
+					row("NETWORK", "PORT", "LINK", "SENT", "RECEIVED", "DROPPED")
+					for _, n := range all {
+						row(n.Name, "uplinks: "+strings.Join(n.Uplinks, ", "), "", n.Outside.Sent, n.Outside.Received, n.Outside.Dropped)
+						for _, p := range n.Ports {
+							row(n.Name, p.Name, upDown(p.Up), p.Traffic.Sent, p.Traffic.Received, p.Traffic.Dropped)
+						}
+					}
+				})
+			})},
 		&cobra.Command{Use: "show NAME", Short: "show a network with its bond and the state of each uplink", Args: exactly(1), RunE: r.on(r.showNetwork)})
 }
 

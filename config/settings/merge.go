@@ -97,7 +97,7 @@ func content(n *yaml.Node) []*yaml.Node {
 
 func keys(m *yaml.Node) []*yaml.Node {
 	var list []*yaml.Node
-	for i := 0; i+1 < len(m.Content); i += 2 {
+	for i := 0; i+1 < len(content(m)); i += 2 {
 		list = append(list, m.Content[i])
 	}
 	return list

@@ -64,6 +64,11 @@ func (t *Tree) Put(list, name string, definition []byte) error {
 	if err != nil {
 		return err
 	}
+	t.putAs(list, name, n)
+	return nil
+}
+
+func (t *Tree) putAs(list, name string, n *yaml.Node) {
 	all := value(t.top, list)
 	if all == nil || all.Kind != yaml.SequenceNode {
 		all = &yaml.Node{Kind: yaml.SequenceNode}
@@ -71,11 +76,10 @@ func (t *Tree) Put(list, name string, definition []byte) error {
 	}
 	if i, _ := findByName(all, name); i >= 0 {
 		all.Content[i] = n
-		return nil
+		return
 	}
 	all.Style = 0 // [] becomes lines
 	all.Content = append(all.Content, n)
-	return nil
 }
 
 // Set sets a key of a definition, which must exist.

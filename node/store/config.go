@@ -30,8 +30,8 @@ func Version(text []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// secrets are those of ringo.yaml, which nobody is shown.
-var secrets = settings.Secrets{List: "san", Keys: bundle.SecretKeys(), Mark: bundle.HiddenSecret}
+// Secrets are those of ringo.yaml, which nobody is shown.
+var Secrets = settings.Secrets{List: "san", Keys: bundle.SecretKeys(), Mark: bundle.HiddenSecret}
 
 // Config is a node's configuration. Any goroutine may use it.
 type Config struct {
@@ -82,7 +82,7 @@ func (c *Config) Text() ([]byte, string, error) {
 	if c.tree == nil {
 		return nil, "", errdefs.ErrNoSettings
 	}
-	text, err := secrets.Text(c.tree)
+	text, err := Secrets.Text(c.tree)
 	return text, Version(text), err
 }
 
@@ -93,7 +93,7 @@ func (c *Config) Validate(text []byte) error {
 	if c.tree == nil {
 		return errdefs.ErrNoSettings
 	}
-	_, err := c.Bundle().With(secrets.Restore(text, c.tree))
+	_, err := c.Bundle().With(Secrets.Restore(text, c.tree))
 	return err
 }
 
@@ -124,4 +124,20 @@ func (c *Config) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.store.close()
+}
+
+// Is tells whether a text is the present ringo.yaml, with its secrets or with their marks.
+func (c *Config) Is(text []byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.tree == nil {
+		return false
+	}
+	now, err := c.tree.Text()
+	t, wrong := settings.Read(Secrets.Restore(text, c.tree))
+	if err != nil || wrong != nil {
+		return false
+	}
+	text, err = t.Text()
+	return err == nil && string(text) == string(now)
 }

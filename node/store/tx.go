@@ -77,14 +77,14 @@ func (tx Tx) Replacement(text []byte, seen string) (Change, error) {
 	if c.tree == nil {
 		return nil, errdefs.ErrNoSettings
 	}
-	now, err := secrets.Text(c.tree)
+	now, err := Secrets.Text(c.tree)
 	if err != nil {
 		return nil, err
 	}
 	if seen != Any && seen != Version(now) {
 		return nil, fmt.Errorf("ringo.yaml: %w since it was read", ErrChanged)
 	}
-	text = secrets.Restore(text, c.tree)
+	text = Secrets.Restore(text, c.tree)
 	if _, err := c.Bundle().With(text); err != nil {
 		return nil, err // with the line numbers of the user's text
 	}

@@ -94,6 +94,11 @@ func (p peer) CancelTask(ctx context.Context, id string) error {
 	return p.do(ctx, http.MethodDelete, "/v1/tasks/"+id, nil, nil)
 }
 
+// CheckShared implements control.Peer.
+func (p peer) CheckShared(ctx context.Context, text string) (v1.SharedChanges, error) {
+	return call[v1.SharedChanges](ctx, p, http.MethodPost, "/v1/cluster/settings/check", v1.NewSettings{Text: text})
+}
+
 // Audit implements control.Peer.
 func (p peer) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return call[v1.Audit](ctx, p, http.MethodGet, "/v1/audit?"+q.Encode(), nil)

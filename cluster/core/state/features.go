@@ -29,9 +29,15 @@ const FeatureSnapshotSchedule = "snapshot-schedule"
 // in a definition.
 const FeatureLabels = "labels"
 
+// FeatureSettings is known to members that keep Policy.Settings, and follow it.
+const FeatureSettings = "settings"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
-	return []string{FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent}
+	return []string{
+		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
+		FeatureSettings,
+	}
 }
 
 // Describe announces the features and the site of a member's current start. Earlier versions skip

@@ -38,6 +38,8 @@ type Policy struct {
 	PreferredSite string `json:"preferredSite,omitempty"`
 	// Failover is for the loss of how many nodes room is kept: 0 or 1. It needs FeatureMemory.
 	Failover int `json:"failover,omitempty"`
+	// Settings are the networks, SANs and pools of all nodes, opaque to this package. It needs FeatureSettings.
+	Settings string `json:"settings,omitempty"`
 }
 
 // Member is a node of the cluster, or a witness.

@@ -1,0 +1,14 @@
+package v1
+
+// SharedChanges is what a text with a cluster's networks, SANs and pools changes.
+type SharedChanges struct {
+	Changes  []NodeChange `json:"changes"`
+	Warnings []string     `json:"warnings,omitempty" doc:"the nodes that have not answered"`
+}
+
+// NodeChange is a change of one node's ringo.yaml.
+type NodeChange struct {
+	Node string `json:"node"`
+	SettingsChange
+	Restart bool `json:"restart,omitempty" doc:"it takes effect when the node next starts"`
+}

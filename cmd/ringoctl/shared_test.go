@@ -1,0 +1,76 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/server/servertest"
+)
+
+func TestNetworksOfACluster(t *testing.T) {
+	i := servertest.Install(t)
+	a, b, c := i.AddMember("a"), i.AddMember("b"), i.AddMember("c")
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	t.Setenv("RINGO_NODE", "a="+a.Address)
+	onB, onC := "--node=b="+b.Address, "--node=c="+c.Address
+	fails := func(want string, args ...string) {
+		t.Helper()
+		code, _, errOut := call(args...)
+		require.NotEqual(t, exitOK, code)
+		require.Contains(t, errOut, want)
+	}
+	file := func(text string) string {
+		name := filepath.Join(t.TempDir(), "file.yaml")
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+		return name
+	}
+	has := func(node, text string) func() bool {
+		return func() bool { return strings.Contains(ok(t, "export", node), text) }
+	}
+
+	ok(t, "net", "create", "own", "--mtu", "1400", onC) // in no cluster
+	fails(`--mtu: wrong type: found "big"`, "net", "create", "x", "--mtu", "big", onC)
+	ok(t, "cluster", "create", "office")
+	ok(t, "node", "join", a.Address, onB)
+
+	fails("--mtu: on node a: ", "net", "create", "store", "--mtu", "90000")
+	fails(`no node "x"`, "net", "create", "store", "--address", "x=10.0.0.1/24")
+	fails("--address: on node b: ", "net", "create", "store", "--address", "b=10.0.0.300/24")
+	require.Regexp(t, `a +add +networks store\nb +add +networks store`, ok(t, "net", "create", "store", "--mtu", "9000", "--address", "a=10.0.0.1/24,b=10.0.0.2/24"))
+	require.Eventually(t, has(onB, "10.0.0.2/24"), time.Minute, 20*time.Millisecond)
+	require.Contains(t, ok(t, "net", "list", onB), "store")
+
+	// A node that joins later gets them, and keeps its own.
+	ok(t, "node", "join", a.Address, onC)
+	require.Eventually(t, has(onC, "mtu: 9000"), time.Minute, 20*time.Millisecond)
+	own := ok(t, "export", onC)
+	require.Contains(t, own, "mtu: 1400")
+	fails("store is defined by the cluster: mtu", "apply", "-f", file(strings.Replace(own, "9000", "1500", 1)), onC)
+	ok(t, "apply", "-f", file(regexp.MustCompile(`( *)mtu: 9000`).ReplaceAllString(own, "$0\n${1}addresses: [10.0.0.3/24]")), onC)
+
+	san := "san:\r\n  - name: array\r\n    portals: [192.0.2.1:1]\r\n    target: iqn.2026-01.org.example:disks\r\n    user: ringo\r\n    secret: twelve-letters\r\n"
+	fails("line 3: san: array: portals: on node a", "cluster", "apply", "-f", file(strings.Replace(san, ":1]", ":x]", 1)))
+	ok(t, "cluster", "apply", "-f", file("\ufeff"+ok(t, "cluster", "export")+san))
+	exported := ok(t, "cluster", "export")
+	require.NotContains(t, exported, "twelve")
+	ok(t, "cluster", "apply", "-f", file(strings.Replace(exported, "9000", "8000", 1)))
+	require.Eventually(t, has(onC, "mtu: 8000"), time.Minute, 20*time.Millisecond)
+	require.True(t, has(onC, "10.0.0.3/24")())
+	require.Equal(t, "twelve-letters", c.Node.Config.Bundle().SANs[0].Secret)
+	ok(t, "cluster", "apply", "-f", file(strings.Replace(ok(t, "cluster", "export"), "(hidden)", "other-letters", 1)))
+	require.Equal(t, "other-letters", a.Node.Config.Bundle().SANs[0].Secret)
+
+	ok(t, "vm", "create", "-f", file("{name: web, memory: 8M, kernel: talk, nics: [{network: store}]}"), onB)
+	fails("vms: web: nics: on node b", "net", "delete", "store")
+	ok(t, "vm", "protect", "web", onB)
+	fails("the VM web uses it", "net", "delete", "store", onB)
+	ok(t, "san", "remove", "array")
+	require.Eventually(t, func() bool { return !has(onC, "array")() }, time.Minute, 20*time.Millisecond)
+}
