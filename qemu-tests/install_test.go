@@ -60,8 +60,8 @@ func newBlankLAN(ctx context.Context, t *testing.T, machines int) blankLAN {
 	return lan
 }
 
-// TestBlankMachines goes from three servers with the stock image on a stick to a cluster with an HA VM,
-// by the commands of the manual. The last server has UEFI.
+// TestBlankMachines goes from three servers with the stock image to a cluster with an HA VM,
+// by the commands of the manual. Two have a BIOS and a CD, the last UEFI and a stick.
 func TestBlankMachines(t *testing.T) {
 	schedule(t)
 	reserve(t, 2)
@@ -91,7 +91,6 @@ func TestBlankMachines(t *testing.T) {
 			"-netdev", "stream,id=lan,server=off,addr.type=unix,addr.path=" + cable,
 			"-device", fmt.Sprintf("virtio-net-pci,netdev=lan,romfile=,mac=52:54:00:00:01:%02x", i),
 			"-drive", "if=none,id=stick,format=raw,readonly=on,file=" + filepath.Join(root, "usr/share/ringo/ringo-stock.iso"),
-			"-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2",
 		}
 		for disk, more := range []string{",bootindex=1", ""} {
 			file := filepath.Join(t.TempDir(), "disk")
@@ -99,7 +98,10 @@ func TestBlankMachines(t *testing.T) {
 			args = append(args, "-drive", fmt.Sprintf("if=none,id=d%d,format=raw,cache=unsafe,file=%s", disk, file),
 				"-device", fmt.Sprintf("nvme,drive=d%d,serial=n%dd%d%s", disk, i, disk, more))
 		}
-		if i == 2 {
+		if i < 2 { // SeaBIOS tries no second hard disk, which a stick would be
+			args = append(args, "-device", "ide-cd,drive=stick,bootindex=2")
+		} else {
+			args = append(args, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2")
 			args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+firmwareCode, "-drive", "if=pflash,format=raw,snapshot=on,file="+firmwareVariables)
 		}
 		console := emulate(ctx, t, args...)
