@@ -13,7 +13,7 @@ import (
 
 // forward has another node answer a request.
 func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Identity, to, path string) {
-	if r.Method == http.MethodGet { // the other node may not have heard of a revocation
+	if r.Method == http.MethodGet || hasFile(path) { // the other node may not have heard of a revocation
 		defer s.endWithAccess(r, "")()
 	}
 	// The other node sees a token, so this one has to notice the end of the session.

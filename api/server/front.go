@@ -66,11 +66,16 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
 		w.Header().Set("Connection", "close") // authenticated removes it after a login
 	}
-	if path := proxy.LocalPath(r.URL.Path); !strings.HasPrefix(path, uploadPath) && r.URL.Path != directoryPath && path != updatePath && path != installPath && path != clusterUpdatePath && r.Body != http.NoBody {
+	if !hasFile(proxy.LocalPath(r.URL.Path)) && r.URL.Path != directoryPath && r.Body != http.NoBody {
 		r = r.WithContext(r.Context())
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	}
 	return r
+}
+
+// hasFile tells whether the body of a request to a path is a file.
+func hasFile(path string) bool {
+	return strings.HasPrefix(path, uploadPath) || path == updatePath || path == installPath || path == clusterUpdatePath
 }
 
 // header sets the security headers: no foreign content, no MIME sniffing, no framing.

@@ -281,3 +281,19 @@ func TestOwnCertificate(t *testing.T) {
 	require.NoError(t, err)
 	require.Error(t, browse("ringo.example.org"))
 }
+
+func TestTokensWithoutEndWriteLittle(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).AddMember("a"), t}
+		first, vic := s.token("vic", v1.NewToken{}), s.As("vic")
+		for range 2 * keys.MaxUnnamedTokens {
+			time.Sleep(time.Second)
+			token, err := vic.Node().NewToken(t.Context(), v1.NewToken{})
+			require.NoError(t, err)
+			require.Equal(t, http.StatusOK, s.status(token.Token, "/v1/vms"))
+		}
+		listed, err := vic.Access().Tokens(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, first.ID, listed[len(listed)-1].ID, "later ones were not stored")
+	})
+}

@@ -59,11 +59,23 @@ func (m *Manager) admit(k *keys.Node, change keys.Directory) error {
 		if err := withinQuota(k, t.User); err != nil {
 			return err
 		}
+	} else if recent(k, t.User) >= keys.MaxUnnamedTokens {
+		return errFull // each record is a write on every node
 	}
 	if !m.fits(change) {
 		return errFull
 	}
 	return nil
+}
+
+// recent counts the tokens that a user has got in the last minute.
+func recent(k *keys.Node, user string) (n int) {
+	for _, t := range k.Tokens {
+		if t.User == user && time.Since(t.Created) < time.Minute {
+			n++
+		}
+	}
+	return n
 }
 
 // withinQuota refuses a user who has too many records that are kept until their tokens expire.
