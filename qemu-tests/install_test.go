@@ -13,13 +13,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/network/qemunet"
 )
 
-// blankLAN is a network with a DHCP server, which gives the addresses from 10.0.2.15 on. It is a hub in
-// a QEMU without a machine.
+// blankLAN is a network with a DHCP server, which gives the addresses from 10.0.2.15 on. That is the
+// user network of a QEMU without a machine.
 type blankLAN struct {
-	cables []string          // where the machines connect
-	api    map[string]string // the port of this PC that leads to port 443 of each address
+	*qemunet.LAN
+	api map[string]string // the port of this PC that leads to port 443 of each address
 }
 
 func unusedAddress(t *testing.T) string {
@@ -44,19 +46,18 @@ func emulate(ctx context.Context, t *testing.T, args ...string) *output {
 }
 
 func newBlankLAN(ctx context.Context, t *testing.T, machines int) blankLAN {
-	lan, user, args := blankLAN{api: map[string]string{}}, "user,id=pc,restrict=on", []string{"-machine", "none"}
+	wires, err := qemunet.New()
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = wires.Close() })
+	lan, user := blankLAN{wires, map[string]string{}}, "user,id=pc,restrict=on"
 	for i := range machines {
-		cable, address := filepath.Join(t.TempDir(), "cable"), fmt.Sprintf("10.0.2.%d", 15+i)
-		lan.cables, lan.api[address] = append(lan.cables, cable), unusedAddress(t)
+		address := fmt.Sprintf("10.0.2.%d", 15+i)
+		lan.api[address] = unusedAddress(t)
 		user += fmt.Sprintf(",hostfwd=tcp:%s-%s:443", lan.api[address], address)
-		args = append(args, "-netdev", fmt.Sprintf("stream,id=m%d,server=on,addr.type=unix,addr.path=%s", i, cable),
-			"-netdev", fmt.Sprintf("hubport,id=h%[1]d,hubid=0,netdev=m%[1]d", i))
 	}
-	emulate(ctx, t, append(args, "-netdev", user, "-netdev", "hubport,id=hpc,hubid=0,netdev=pc")...)
-	require.Eventually(t, func() bool {
-		_, err := os.Stat(lan.cables[machines-1])
-		return err == nil
-	}, time.Minute, 10*time.Millisecond)
+	cable := wires.Arguments(machines)[:2]
+	emulate(ctx, t, append(cable, "-machine", "none", "-netdev", user,
+		"-netdev", "hubport,id=a,hubid=0,netdev=lan", "-netdev", "hubport,id=b,hubid=0,netdev=pc")...)
 	return lan
 }
 
@@ -85,13 +86,11 @@ func TestBlankMachines(t *testing.T) {
 	lan, first := newBlankLAN(ctx, t, 3), ""
 	var logs sync.WaitGroup
 	t.Cleanup(logs.Wait)
-	for i, cable := range lan.cables {
-		args := []string{
+	for i := range 3 {
+		args := append(lan.Arguments(i),
 			"-machine", "q35", "-accel", "tcg", "-cpu", EPYC, "-m", "768M", "-serial", "stdio",
-			"-netdev", "stream,id=lan,server=off,addr.type=unix,addr.path=" + cable,
-			"-device", fmt.Sprintf("virtio-net-pci,netdev=lan,romfile=,mac=52:54:00:00:01:%02x", i),
-			"-drive", "if=none,id=stick,format=raw,readonly=on,file=" + filepath.Join(root, "usr/share/ringo/ringo-stock.iso"),
-		}
+			"-drive", "if=none,id=stick,format=raw,readonly=on,file="+filepath.Join(root, "usr/share/ringo/ringo-stock.iso"),
+		)
 		for disk, more := range []string{",bootindex=1", ""} {
 			file := filepath.Join(t.TempDir(), "disk")
 			command(t, 0, "truncate", "-s", "2G", file)
