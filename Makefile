@@ -24,7 +24,6 @@ WITHOUT := -tags=nethttpomithttp2
 # What "make run" needs beside the image is compiled with the image's flags: they share
 # most packages, which are then compiled once.
 AS_IMAGE := $(PROFILE) $(WITHOUT)
-TSC := build/bin/tsc -p api/web
 GOTEST := go test -json -count 1 -vet off
 RACE := -race -run 'TestStorm$$|TestRandom' ./hv ./node ./api/console
 EMULATOR := qemu
@@ -101,8 +100,7 @@ pictures: need-packages image ringoctl build/demo.bundle build/demo.img.gz # doc
 	RINGO_PICTURES=docs/pictures go test -timeout 20m -count 1 -run TestPictures ./api/web
 
 page: need-page need-typescript # what api/web embeds and git does not have
-	rm -rf api/web/static/app
-	$(TSC)
+	scripts/page.sh build
 
 image: page need-firmware tools ## build build/ringo
 	go build $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
@@ -146,11 +144,11 @@ released: need-go need-page # the image of the last release, from which a test u
 
 guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot
 
-lint: need-go need-staticcheck need-typescript ## gofmt, go vet, staticcheck, and the types of the page
+lint: need-go need-staticcheck page ## gofmt, go vet, staticcheck, and the types of the page
 	@files=$$(gofmt -l .); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	go vet -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
 	build/bin/staticcheck ./...
-	$(TSC) --noEmit
+	scripts/page.sh check
 
 install: ## install all that building and testing needs; the other targets install their own part
 	@scripts/install.sh

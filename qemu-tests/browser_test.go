@@ -85,9 +85,9 @@ func usePage(ctx context.Context, t *testing.T, other *Managed, password string)
 	p.Fill("User", "ann")
 	p.Fill("Password", password)
 	p.Key("Enter")
-	p.See("0 of 2 on")
+	p.See("0 of 2 running")
 	begin := time.Now()
-	p.Eval(`import("./state.js").then(s => {
+	p.Eval(`import("./app/state.js").then(s => {
 		Object.assign(window, {drops: 0, loads: 0, alerts: 0})
 		s.listen(kind => {
 			if (kind === "connection") drops++
@@ -98,7 +98,7 @@ func usePage(ctx context.Context, t *testing.T, other *Managed, password string)
 	})`)
 
 	p.Click("tbody tr:nth-child(1) button") // starts echo
-	p.See("1 of 2 on")
+	p.See("1 of 2 running")
 	p.Click("tbody tr:nth-child(2) button") // no node has the memory for giant
 	p.Wait(`document.querySelector(".note.wrong")?.textContent.includes("giant")`)
 	failTask("main/early")
@@ -121,16 +121,16 @@ func usePage(ctx context.Context, t *testing.T, other *Managed, password string)
 	require.EqualValues(t, 0, p.Eval("drops"), "losses of the event stream or the console")
 	p.Click("VMs")
 	require.NoError(t, other.Do(ctx, http.MethodPost, "/v1/vms", "", v1.Definition{Name: "late", Memory: 8 << 20, Kernel: "talk"}, nil))
-	p.See("1 of 3 on")
+	p.See("1 of 3 running")
 	require.EqualValues(t, 2, p.Eval("alerts"), "error boxes ever shown")
 	require.EqualValues(t, 2, boxes())
 
 	vm, err := client.Get[v1.VM](ctx, other.Client, "/v1/vms/echo")
 	require.NoError(t, err)
 	p.Reload()
-	p.See("1 of 3 on")
+	p.See("1 of 3 running")
 	// This is the node's figure at the reload: no wait for the page's own count can pass it.
-	require.Greater(t, p.Eval(`import("./state.js").then(s => s.state.vms.get("echo").uptime)`), vm.Uptime-1)
+	require.Greater(t, p.Eval(`import("./app/state.js").then(s => s.state.vms.get("echo").uptime)`), vm.Uptime-1)
 	failTask("main/late") // events keep their order, so the old failure has arrived too
 	require.EqualValues(t, 1, boxes(), "a reload shows no old failure")
 	require.Empty(t, p.Errors())

@@ -21,8 +21,8 @@
 #   go           a Go toolchain as new as go.mod asks, if the machine's is not
 #   page         xterm.js and noVNC for the node's page, by npm, into api/web/static
 #   firmware     OVMF and SeaBIOS for guests, from Debian's packages, into boot/firmware/images
-#   typescript   the compiler of the node's page, by npm, into build/typescript, as
-#                api/web/package-lock.json pins it
+#   typescript   the compiler, the bundler and the bundled libraries of the node's page, by npm,
+#                into build/typescript, as api/web/package-lock.json pins them
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
 #                modules for virtio devices, the host's clock, CDs, and KVM (the
 #                benchmark's peer)
@@ -555,6 +555,7 @@ require_npm() {
 step_typescript() {
 	to=build/typescript
 	require_npm
+	ln -sfn ../../$to/node_modules api/web/node_modules
 	if [ -x build/bin/tsc ] && cmp -s api/web/package-lock.json $to/installed.json; then
 		return
 	fi
@@ -564,7 +565,8 @@ step_typescript() {
 	cp api/web/package.json api/web/package-lock.json $to
 	(cd $to && npm ci --include=dev --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error) ||
 		die "npm could not fetch TypeScript; is its registry reachable?"
-	ln -sf ../typescript/node_modules/.bin/tsc build/bin/tsc
+	# The package "typescript" is the older compiler, which openapi-typescript needs as a library.
+	ln -sf ../typescript/node_modules/typescript-native/bin/tsc build/bin/tsc
 	# npm goes on without the compiler's binary if it cannot fetch that.
 	build/bin/tsc --version || die "the TypeScript compiler does not run on this machine"
 	cp api/web/package-lock.json $to/installed.json

@@ -20,12 +20,13 @@ func TestInsertAndEject(t *testing.T) {
 	drive := s.Drive("desk", 0)
 	p := logIn(t, s)
 	shows := func(medium string) {
-		p.Wait(`document.querySelector(".cdroms td:nth-child(2)")?.textContent === "` + medium + `" && !document.querySelector("dialog")`)
+		p.Wait(`document.querySelector(".medium")?.textContent === "` + medium + `" && !document.querySelector("dialog")`)
 	}
 	p.Click("desk")
-	shows("empty")
 	p.See("0, NVMe")
 	p.See("vda")
+	p.Click("Hardware")
+	shows("empty")
 
 	p.Click("Insert")
 	p.Choose("ISO", "main/debian")

@@ -77,12 +77,9 @@ func TestDrag(t *testing.T) {
 	p.Picture("cluster")
 	for i := range 3 {
 		if i == 1 { // the page may show another node meanwhile
-			p.Eval(`void setTimeout(() => {
-				const list = document.querySelector("header select")
-				list.value = "node3"
-				list.dispatchEvent(new Event("change"))
-			})`)
+			p.Click("node3")
 			p.Wait(`document.querySelector("header strong")?.textContent === "node3"`)
+			p.Click("Cluster")
 		}
 		from := where()
 		to := map[string]string{"node1": "node2", "node2": "node3", "node3": "node1"}[from]
@@ -134,12 +131,11 @@ func TestSlowMove(t *testing.T) {
 	p.Eval(`document.body.dispatchEvent(new PointerEvent("pointerdown", {bubbles: true, button: 0}))`)
 	p.Eval(`document.body.dispatchEvent(new MouseEvent("contextmenu", {bubbles: true}))`)
 	p.Eval(`document.body.dispatchEvent(new PointerEvent("pointerdown", {bubbles: true, button: 2}))`)
-	for _, place := range []string{"[data-node=node2] .movable", "section:last-child .buttons button"} {
-		p.Eval(`document.querySelector("` + place + `").focus()`)
-		p.Eval(`void (cluster.members[1].load.cpu += 640, window.last = document.activeElement)`)
-		p.Wait(`!window.last.isConnected`)
-		require.Equal(t, true, p.Eval(`document.activeElement === document.querySelector("`+place+`")`), place)
-	}
+	const place = `document.querySelector("[data-node=node2] .movable")`
+	p.Eval(place + `.focus()`)
+	p.Eval(`void (cluster.members[1].load.cpu += 640, window.last = document.activeElement)`)
+	p.Wait(`!window.last.isConnected`)
+	require.Equal(t, true, p.Eval(`document.activeElement === `+place))
 
 	const vm = "[data-node=node1] .movable"
 	for range 2 {

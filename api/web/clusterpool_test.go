@@ -57,8 +57,8 @@ func TestClusterPoolDialogs(t *testing.T) {
 
 	p.Click("[data-pool=tank] .head button")
 	p.Fill("Name", "base")
-	p.Fill("Size in GiB", "0.01")
-	p.Choose("dialog select", "1")
+	p.Fill("Size", "0.01")
+	p.Choose("Copies", "1")
 	p.Click("dialog .main")
 	p.See("1/1")
 	p.Click("[aria-label='Copies of tank/base']")
@@ -78,9 +78,10 @@ func TestClusterPoolDialogs(t *testing.T) {
 
 	p.Click("VMs")
 	p.Click("New VM")
-	p.Wait(`[...document.querySelectorAll("[aria-label=Pool] option")].some(o => o.value === "tank")`)
-	p.Choose("Kind of disk", "Volume that is there")
-	p.Wait(`[...document.querySelectorAll("[aria-label=Volume] option")].map(o => o.value).join() === "tank/web"`)
+	p.Choose("Install from", "Template or image in a pool")
+	p.Choose("Template", "tank/base, 10 MiB, template")
+	p.Wait(`[...document.querySelectorAll("dialog select")].some(s => s.value === "tank")`)
+	p.Click("Cancel")
 
 	require.NoError(t, c.Cluster().PreferSite(t.Context(), "east"))
 	p.Click("Cluster")
@@ -104,7 +105,7 @@ func TestOnlyCopyOnThePage(t *testing.T) {
 	p.See("only current copy of tank/x")
 	p.See("Resume")
 	p.Click("Node")
-	p.Click("Turn the node off")
+	p.Click("Power off")
 	p.Click("dialog .danger")
 	p.See("Also if its disk has")
 	p.Click("dialog input")

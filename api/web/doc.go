@@ -2,11 +2,10 @@
 // anybody has logged in, so nothing of a node is in it: what it shows it asks of the
 // API (package api/v1) with the user's session.
 //
-// The page consists of ES modules, without a bundler. New ones are TypeScript in src/app,
-// which "make page" compiles to static/app; src/*.d.ts declare what they use of the
-// JavaScript modules in static. That target also fetches the terminal into static/xterm.
-// Without it the page has no trash and no consoles.
-// What guests and users wrote gets into the page as text nodes only (dom.js).
+// The page is TypeScript with Preact, in src. "make page" bundles it into static/app, and fetches
+// xterm.js and noVNC; without that there is no page. "make lint" checks it against types that
+// are generated from the API's OpenAPI file. What guests and users wrote gets into the page as
+// text nodes only.
 //
 // Imports allowed: none.
 package web

@@ -42,9 +42,9 @@ func TestErrorBoxes(t *testing.T) {
 	require.Equal(t, "first", boxes())
 	p.Click("Close")
 
-	p.Eval(`import("./state.js").then(s => s.disconnect())`)
+	p.Eval(`import("./app/state.js").then(s => s.disconnect())`)
 	failTask("missed")
-	p.Eval(`import("./state.js").then(s => s.connect())`)
+	p.Eval(`import("./app/state.js").then(s => s.connect())`)
 	report("second")
 	require.Equal(t, "missed second", boxes())
 
@@ -69,7 +69,7 @@ func TestErrorBoxes(t *testing.T) {
 	p.See("Log out")
 	report("reloaded")
 	require.Equal(t, "reloaded", boxes())
-	sent := p.Eval(`import("./state.js").then(s => s.state.vms.get("other").uptime)`)
+	sent := p.Eval(`import("./app/state.js").then(s => s.state.vms.get("other").uptime)`)
 	require.Greater(t, sent, before-1, "the uptime from which the page counts on")
 	require.Empty(t, p.Errors())
 }
@@ -82,7 +82,7 @@ func TestLogAfterNodeRestart(t *testing.T) {
 	require.NoError(t, err)
 	s := servertest.New(t, func(c *server.Config) { c.Page = page })
 	p := logIn(t, s)
-	p.Eval(`import("./state.js").then(s => {
+	p.Eval(`import("./app/state.js").then(s => {
 		s.state.log = Array.from({length: 200}, (_, seq) => ({seq, time: "2020-01-01T00:00:00Z", level: "info", text: "earlier boot " + seq}))
 	})`)
 	p.Click("Log")

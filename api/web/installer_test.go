@@ -36,13 +36,10 @@ func TestGraphicalInstaller(t *testing.T) {
 	p.Fill("User", printed["user"])
 	p.Fill("Password", printed["password"])
 	p.Key("Enter")
-	p.Click("New VM")
-	p.Fill("Name", "debian")
-	p.Fill(".bytes input", "1")
-	p.Choose("Medium", "ISO from this PC")
+	newVM(p, "debian")
+	p.Fill("Memory", "1")
 	p.Upload("input[type=file]", iso)
-	// Without a NIC the installer reaches no mirror.
-	p.Eval(`document.querySelector("[aria-label=Network]").closest(".row").querySelector("button").click()`)
+	p.Choose("Network", "No NIC") // so that the installer reaches no mirror
 	p.Click("Create")
 	await(t, p, `location.hash.startsWith("#/vms/debian")`)
 	p.Click("Screen")

@@ -60,7 +60,7 @@ func TestDynamicMemory(t *testing.T) {
 	p.See("of 256 MiB, needs")
 
 	// What the node says when it is short. Its stream would replace that.
-	p.Eval(`import("./state.js").then(s => {
+	p.Eval(`import("./app/state.js").then(s => {
 		s.disconnect()
 		s.state.connected = true
 		s.state.vms.get("web3").waiting = "` + v1.WaitingForMemory + `"
@@ -81,8 +81,11 @@ func TestDynamicMemory(t *testing.T) {
 	p.See("64 MiB reserved, 256 MiB of swap")
 	p.See("compressed 32 MiB")
 	p.Wait(`(() => { // each layer lies on the one before
-		const tops = ["assigned", "compressed", "shared", "swapped", "ballooned"].map(l => document.querySelector("path[data-part=" + l + "]").getBBox().y)
-		return tops.every((y, i) => !i || y < tops[i - 1])
+		const canvas = document.querySelector(".stack canvas")
+		const column = canvas.getContext("2d").getImageData(canvas.width - 40, 0, 1, canvas.height).data
+		const colours = Array.from({length: canvas.height}, (_, y) => "#" + [...column.slice(4 * y, 4 * y + 3)].map(b => b.toString(16).padStart(2, "0")).join(""))
+		const tops = ["one", "three", "four", "two"].map(c => colours.indexOf(getComputedStyle(canvas).getPropertyValue("--" + c).trim()))
+		return tops.every((y, i) => y > 0 && (!i || y < tops[i - 1]))
 	})()`)
 	bothSchemes(p, "memory-vm")
 	p.Click("Node")
@@ -91,14 +94,17 @@ func TestDynamicMemory(t *testing.T) {
 	bothSchemes(p, "memory-node")
 	p.Eval(`location.hash = "#/vms/other"`)
 	p.See("Starts so far")
-	p.Wait(`document.querySelector(".stack").hidden`)
+	p.Wait(`!document.querySelector(".stack")`)
 
 	v, err := s.Node.VMs.Find("demo")
 	require.NoError(t, err)
-	p.Eval(`location.hash = "#/vms/demo/edit"`)
-	p.Fill(".bytes input", "512")
+	p.Eval(`import("./app/state.js").then(s => s.connect())`)
+	p.Eval(`location.hash = "#/vms/demo/hardware"`)
+	p.Click("Edit memory")
+	p.Fill("Memory", "512")
 	p.Click("Dynamic memory")
 	p.Fill("Minimum", "96")
+	p.Choose("Unit of Minimum", "MiB")
 	p.Fill("Weight", "300")
 	p.Fill("Group", "shop")
 	bothSchemes(p, "memory-form")
@@ -106,10 +112,10 @@ func TestDynamicMemory(t *testing.T) {
 	p.See("96 MiB to 512 MiB")
 	d := v.Definition()
 	require.Equal(t, []any{uint64(96 * mib), uint64(0), 300, "shop"}, []any{d.MemoryMin, d.MemoryMax, d.MemoryWeight, d.MemoryGroup})
-	p.Eval(`location.hash = "#/vms/demo/edit"`)
+	p.Click("Edit memory")
 	p.Click("Dynamic memory")
 	p.Click("Save")
-	p.See("Starts so far")
+	p.Wait(noDialog)
 	require.False(t, v.Definition().Dynamic())
 	require.Empty(t, p.Errors())
 }

@@ -88,6 +88,22 @@ func site(t *testing.T) (n *node.Node, address, password string) {
 	return n, "https://" + l.Addr().String(), password
 }
 
+// newVM opens the dialog that creates a VM.
+func newVM(p *browser.Page, name string) {
+	p.Click("New VM")
+	p.See("New VM on")
+	p.Fill("Name", name)
+}
+
+// chooseImage fills the open dialog in for a small VM that boots what is installed in an image.
+func chooseImage(p *browser.Page, file string) {
+	p.Fill("Memory", "8")
+	p.Choose("Unit of Memory", "MiB")
+	p.Choose("Firmware", "None: the node loads the kernel")
+	p.Choose("Install from", "Disk or cloud image from this PC")
+	p.Upload("input[type=file]", file)
+}
+
 // TestPage is what an administrator does on his first day, with mouse and keys.
 func TestPage(t *testing.T) {
 	t.Parallel()
@@ -103,23 +119,16 @@ func TestPage(t *testing.T) {
 	p.Wait(`document.querySelector("[role=alert]").textContent`)
 	p.Fill("Password", password)
 	p.Key("Enter")
-	p.See("2 of 3 on")
+	p.See("2 of 3 running")
 	p.Picture("vms")
 
 	image := filepath.Join(t.TempDir(), "shop disk.img")
 	require.NoError(t, os.WriteFile(image, nodetest.Installed(t, "talk"), 0o600))
-	p.Click("New VM")
-	p.Fill("Name", "shop")
-	p.Fill(".bytes input", "8")
-	p.Choose("Unit", "MiB")
-	p.Choose("Firmware", "None: the node loads the kernel")
-	p.Choose("Kind of disk", "Image from this PC")
-	p.Upload("input[type=file]", image)
-	p.Wait(`document.querySelector("[aria-label='Name of the volume']").value === "shop-disk"`)
-	require.Equal(t, "", p.Eval(`document.querySelectorAll("form select")[3].value`), "it boots what is on the disk")
+	newVM(p, "shop")
+	chooseImage(p, image)
 	p.Picture("new")
 	p.Click("Create")
-	p.See("volume main/shop-disk")
+	p.See("volume main/shop-disk0")
 	p.See("running")
 	p.Picture("vm")
 
@@ -130,7 +139,7 @@ func TestPage(t *testing.T) {
 	p.Wait(`document.querySelector(".xterm-rows").textContent.includes("hello from the page")`)
 	p.Picture("console")
 
-	p.Click("Overview")
+	p.Click("Snapshots")
 	p.See("It has no snapshots.") // all is there, and keeps its place
 	p.Click("Take a snapshot")
 	p.See("Take a snapshot of shop")
@@ -146,18 +155,20 @@ func TestPage(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond, "once it is not in use any more")
 	p.Wait(`document.querySelector(".state.running")`)
 
-	p.Click("Turn off")
-	p.See("Turn shop off at once?")
+	p.Click("Stop")
+	p.See("Stop shop?")
 	p.Click("dialog .danger")
 	p.Wait(`document.querySelector(".state.stopped")`)
+	p.Click("More")
 	p.Click("Clone")
 	p.See("Clone shop")
 	p.Click("dialog .main")
 	p.See("shop-2 is being made.")
 	require.Eventually(t, func() bool { return n.Editor.Delete("shop-2", store.Any) == nil }, time.Minute, 10*time.Millisecond)
+	p.Click("More")
 	p.Click("Delete")
 	p.Click("dialog .danger")
-	p.See("2 of 3 on")
+	p.See("2 of 3 running")
 	_, err := n.VMs.Find("shop")
 	require.ErrorIs(t, err, errdefs.ErrNoVM)
 
@@ -168,13 +179,13 @@ func TestPage(t *testing.T) {
 	p.See("Bond: LACP at the slow rate, hashed by layer3+4.")
 	p.See("02:00:00:00:00:02, key 1, port 1")
 	p.Click("Log")
-	p.See("ann has logged in")
+	p.See("action=login")
 	p.Click("Node")
 	p.See("the VM mail has crashed")
 	p.Dark(true)
 	p.Size(390, 844, true)
 	p.Click("VMs")
-	p.See("2 of 3 on")
+	p.See("2 of 3 running")
 	p.Picture("phone")
 	require.Equal(t, true, p.Eval("document.documentElement.scrollWidth <= innerWidth"), "a phone shows it without scrolling to the side")
 	p.Click("Log out")
@@ -207,13 +218,15 @@ func TestClusterPage(t *testing.T) {
 	p.Key("Enter")
 	p.Click("Cluster")
 	p.See("This node is in no cluster")
-	p.Click("Make a cluster")
+	p.Click("Create a cluster")
 	p.Fill("Name", "workshop")
 	p.Click("dialog .main")
 	p.See("Cluster workshop")
-	p.See("leads")
+	p.See("leader")
 	p.Click("Protect") // the first that is off: demo would return with the bundle
+	p.Click("dialog .main")
 	p.See("the node keeps no changes")
+	p.Click("Cancel")
 	for _, name := range []string{"demo", "mail", "other"} {
 		require.NoError(t, n.Editor.Delete(name, store.Any))
 	}
@@ -221,12 +234,13 @@ func TestClusterPage(t *testing.T) {
 	p.See("shop")
 	p.Wait(`document.querySelectorAll("main section:last-child tbody tr").length === 1`)
 	p.Click("Protect")
+	p.Click("dialog .main")
 	p.See("Unprotect")
 	p.Click("main .main")
 	p.Wait(`document.querySelector("main .state.running")`)
 	p.Click("shop")
 	p.See("HA VM")
-	p.Click("Turn off")
+	p.Click("Stop")
 	p.Click("dialog .danger")
 	p.Click("Cluster")
 	p.See("Unprotect")

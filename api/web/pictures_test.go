@@ -63,11 +63,10 @@ func TestPictures(t *testing.T) {
 	p.See("staging")
 	p.Picture("vms")
 
-	p.Click("New VM")
-	p.Fill("Name", "shop")
-	p.Fill("Name of the volume", "shop-disk")
-	p.Eval("scrollTo(0, 0)")
+	newVM(p, "shop")
+	p.Choose("Install from", "Disk or cloud image from this PC")
 	p.Picture("new")
+	p.Click("Cancel")
 
 	p.Dark(true)
 	p.Size(390, 844, true)

@@ -119,42 +119,40 @@ func TestInstallForm(t *testing.T) {
 	iso := filepath.Join(t.TempDir(), "setup.iso")
 	require.NoError(t, os.WriteFile(iso, bytes.Repeat([]byte{1}, 8192), 0o600))
 	p := logIn(t, s)
-	p.Click("New VM")
-	p.Fill("Name", "win")
+	newVM(p, "win")
 	p.Choose("Operating system", "Windows")
 	p.Click("Secure Boot")
-	p.Choose("Medium", "ISO from this PC")
 	p.Upload("input[type=file]", iso)
-	p.Wait(`[...document.querySelectorAll("[aria-label='Name of the volume']")].map(e => e.value).join() === "win,setup"`)
 	require.Equal(t, "4,64", p.Eval(`[...document.querySelectorAll(".bytes input")].map(e => e.value).join()`))
 	p.Picture("new-windows")
-	p.Fill(".bytes input", "0.03125")
-	p.Fill(".row .bytes input", "0.001")
+	p.Fill("Memory", "0.03125")
+	p.Fill("Disk size", "0.001")
 	p.Click("Start now")
 	p.Click("Create")
 	p.See("The VM is stopped.")
 	v, err := vms.Get(t.Context(), "win")
 	require.NoError(t, err)
 	d := v.Definition
-	require.Equal(t, []any{"windows", "uefi", true, 2, "", "main/win", "nvme", []v1.DefinedCDROM{{Volume: "main/setup"}}},
+	require.Equal(t, []any{"windows", "uefi", true, 2, "", "main/win-disk0", "nvme", []v1.DefinedCDROM{{Volume: "main/win-iso"}}},
 		[]any{d.OS, d.Firmware, d.SecureBoot, d.VCPUs, d.Kernel, d.Disks[0].Volume, d.Disks[0].Bus, d.CDROMs})
 
 	d.BootOrder, d.ClockOffset, d.HyperV, d.CDROMs = []string{"cdrom0", "disk"}, "2h0m0s", new(false), append(d.CDROMs, v1.DefinedCDROM{})
 	d.Disks[0].Bus, d.NICs[0].Model = "sata", "virtio"
 	require.NoError(t, s.As("ann").Do(t.Context(), http.MethodPut, "/v1/vms/win", client.Any, d, nil))
-	edit := func(name string, change func()) v1.Definition {
-		p.Eval(`location.hash = "#/vms/` + name + `/edit"`)
-		p.See("Start with the node")
+	edit := func(name, part string, change func()) v1.Definition {
+		p.Eval(`location.hash = "#/vms/` + name + `/hardware"`)
+		p.Wait(`document.querySelector("h1").textContent === "` + name + `"`)
+		p.Click("Edit " + part)
 		change()
 		p.Click("Save")
-		p.See("Starts so far")
+		p.Wait(noDialog)
 		v, err := vms.Get(t.Context(), name)
 		require.NoError(t, err)
 		return v.Definition
 	}
 	d.VCPUs = 1
-	require.Equal(t, d, edit("win", func() { p.Fill("Processors", "1") }), "all else stays")
-	d = edit("other", func() { p.Choose("Firmware", "BIOS") })
+	require.Equal(t, d, edit("win", "processors", func() { p.Fill("vCPUs", "1") }), "all else stays")
+	d = edit("other", "boot", func() { p.Choose("Firmware", "BIOS") })
 	require.Equal(t, []string{"ringo-3", "bios", ""}, []string{d.Machine, d.Firmware, d.Kernel})
 
 	// The page is ahead of the VM's event.

@@ -17,7 +17,7 @@ import (
 
 const (
 	trashRows    = `[...document.querySelectorAll(".trash tbody tr")].map(r => [...r.cells].slice(0, 3).map(c => c.textContent).join(" ")).join(", ")`
-	restoreError = `document.querySelector("dialog [role=alert]").textContent`
+	restoreError = `document.querySelector("dialog [role=alert]")?.textContent`
 )
 
 // siteWithVolume serves the page of a node that has the volume main/shop of 2 MiB.
@@ -93,7 +93,7 @@ func TestTrashWithoutRestore(t *testing.T) {
 		window.fetch = (url, options) => url === "/v1/trash" ? new Response('{"found": "out of order"}', {status: window.trashStatus}) : real(url, options)
 	}`)
 	for status, text := range map[string]string{"404": "This node's version of Ringo has no trash.", "500": "out of order"} {
-		p.Eval(`window.trashStatus = ` + status + `; import("./state.js").then(s => s.changed("changed"))`)
+		p.Eval(`window.trashStatus = ` + status + `; import("./app/state.js").then(s => s.changed("changed"))`)
 		p.See(text)
 	}
 	p.See("Pool main")

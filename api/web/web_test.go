@@ -7,8 +7,9 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
-	"path"
-	"regexp"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,47 +63,40 @@ func TestPacked(t *testing.T) {
 	require.Equal(t, "terminal", string(text))
 }
 
-// TestModules: what a module imports is there, and exported by it.
-func TestModules(t *testing.T) {
-	imports := regexp.MustCompile(`(?m)^import \{([^}]*)\} from "(\.[^"]+)"`)
-	for _, name := range scripts(t) {
-		text, err := static.ReadFile(name)
-		require.NoError(t, err)
-		for _, m := range imports.FindAllSubmatch(text, -1) {
-			other := path.Join(path.Dir(name), string(m[2]))
-			if strings.HasPrefix(other, "static/xterm/") {
-				continue
-			}
-			of, err := static.ReadFile(other)
-			require.NoError(t, err, "%s imports %s", name, other)
-			for _, what := range strings.Split(string(m[1]), ",") {
-				what = strings.TrimSpace(what)
-				require.Regexp(t, `(?m)^export (async )?(function|const|class|let) `+what+`\b`, string(of), "%s imports %s of %s", name, what, other)
-				require.Greater(t, len(regexp.MustCompile(`\b`+what+`\b`).FindAll(text, -1)), 1, "%s does not use %s", name, what)
-			}
-		}
-	}
-}
-
 // TestNothingIsInterpreted: what comes from guests and users is text in the page.
 func TestNothingIsInterpreted(t *testing.T) {
-	for _, name := range scripts(t) {
-		text, err := static.ReadFile(name)
-		require.NoError(t, err)
-		require.NotRegexp(t, `innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\b|new Function|srcdoc|javascript:`, string(text), name)
+	for name, text := range Sources(t, "src", ".ts", ".tsx") {
+		require.NotRegexp(t, `(?i)innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\b|new Function|srcdoc|javascript:`, text, name)
 	}
 	page, err := static.ReadFile("static/index.html")
 	require.NoError(t, err)
 	require.NotRegexp(t, `https?://|<script>|<style>| on[a-z]+=`, string(page), "nothing comes from elsewhere, nothing is inline")
 }
 
-// scripts names the page's own modules, also the compiled ones.
-func scripts(t *testing.T) (names []string) {
-	for _, pattern := range []string{"static/*.js", "static/app/*.js"} {
-		found, err := fs.Glob(static, pattern)
-		require.NoError(t, err)
-		require.NotEmpty(t, found, `there is no %s; run "make page"`, pattern)
-		names = append(names, found...)
-	}
-	return names
+// TestSize: the page is a part of the image, which must stay under 16 MiB.
+func TestSize(t *testing.T) {
+	_, err := static.ReadFile("static/app/main.js.gz")
+	require.NoError(t, err, `run "make page"`)
+	total := 0
+	require.NoError(t, fs.WalkDir(static, "static", func(name string, _ fs.DirEntry, err error) error {
+		data, _ := static.ReadFile(name) // nothing of a directory
+		total += len(data)
+		return err
+	}))
+	require.Less(t, total, 512<<10)
+}
+
+// Sources gives the text of the files with some extensions below a directory, without tests and declarations.
+func Sources(t *testing.T, dir string, extensions ...string) map[string]string {
+	all := map[string]string{}
+	require.NoError(t, filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
+		if err == nil && slices.Contains(extensions, filepath.Ext(name)) && !strings.HasSuffix(name, "_test.go") && !strings.HasSuffix(name, ".d.ts") {
+			var text []byte
+			text, err = os.ReadFile(name)
+			all[name] = string(text)
+		}
+		return err
+	}))
+	require.NotEmpty(t, all)
+	return all
 }

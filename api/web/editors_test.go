@@ -1,0 +1,181 @@
+package web_test
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+	"ringo/api/server/servertest"
+	"ringo/api/v1"
+	"ringo/internal/browser"
+	"ringo/node"
+	"ringo/node/nodetest"
+)
+
+// submit presses a dialog's main button, and waits until that has succeeded.
+func submit(p *browser.Page) {
+	p.Click("dialog :is(.main, .danger)")
+	p.Wait(noDialog)
+}
+
+// refused presses it, and waits for an error in the dialog.
+func refused(p *browser.Page, text string) {
+	p.Click("dialog :is(.main, .danger)")
+	p.Wait(fmt.Sprintf(`document.querySelector("dialog [role=alert]")?.textContent.includes(%q)`, text))
+}
+
+func patch(t *testing.T, c *client.Client, vm, key, value string) {
+	require.NoError(t, c.Do(t.Context(), http.MethodPatch, "/v1/vms/"+vm, client.Any, v1.VMPatch{Edits: []v1.Edit{{Op: v1.EditSet, Key: key, Value: value}}}, nil))
+}
+
+// TestLifeOfAVM creates one from a cloud image, changes it, and deletes it with its disks.
+func TestLifeOfAVM(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	c := s.As("ann")
+	vm := func(name string) v1.Definition {
+		v, err := c.VMs().Get(t.Context(), name)
+		require.NoError(t, err)
+		return *v.Latest()
+	}
+	image := filepath.Join(t.TempDir(), "cloud.img")
+	require.NoError(t, os.WriteFile(image, nodetest.Installed(t, "talk"), 0o600))
+	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f ann@pc"
+	p := logIn(t, s)
+	newVM(p, "shop")
+	chooseImage(p, image)
+	p.Fill("VLAN", "7")
+	p.Fill("MAC address", "02:00:00:00:07:01")
+	p.Fill("SSH public keys", key)
+	p.Fill("IP address", "192.168.1.300/24")
+	refused(p, "IP address: ")
+	p.Picture("create-refused")
+	p.Fill("IP address", "192.168.1.7/24")
+	submit(p)
+	p.Wait(`document.querySelector("main .state.running")`)
+	d := vm("shop")
+	require.Equal(t, []any{7, "02:00:00:00:07:01", []string{key}, []string{"192.168.1.7/24"}}, []any{d.NICs[0].VLAN, d.NICs[0].MAC, d.CloudInit.SSHKeys, d.CloudInit.Address})
+
+	p.Click("Hardware")
+	p.Click("Add a disk")
+	p.Fill("Size", "0.0703125")
+	submit(p)
+	p.Click("Resize disk 1")
+	p.Wait(`[...document.querySelectorAll(".bytes :is(input, :checked)")].map(e => e.label ?? e.value).join(" ") === "72 MiB"`)
+	p.Fill("Size", "70")
+	refused(p, "That is less than its 72 MiB.")
+	p.Click("Cancel")
+	p.Click("Add a NIC")
+	p.Fill("VLAN", "8")
+	submit(p)
+	p.Click("Remove NIC 0")
+	submit(p)
+	require.Equal(t, []any{1, 8}, []any{len(vm("shop").NICs), vm("shop").NICs[0].VLAN})
+
+	// Only a change of the same key is a conflict.
+	p.Click("Edit memory")
+	p.Fill("Memory", "16")
+	patch(t, c, "shop", "memory", "12M")
+	refused(p, "Somebody else has changed memory to 12M meanwhile.")
+	patch(t, c, "shop", "notes", "<b>theirs</b>")
+	submit(p)
+	p.Wait(`/memory8M16M/.test(document.querySelector(".pending")?.textContent)`)
+	p.Picture("hardware")
+
+	p.Click("YAML")
+	p.See("memory: 16M")
+	require.NotContains(t, p.Eval(`document.querySelector("main pre").textContent`), "cpu-weight", "no default is written")
+	p.Click("Edit the YAML")
+	p.Wait(`document.querySelector("textarea")`)
+	text := p.Eval(`document.querySelector("textarea").value`).(string)
+	p.Fill("textarea", "name: shop\nmemory: 3M\n")
+	refused(p, "Line 2: memory: ")
+	p.Fill("textarea", text+"tags: [prod]\n")
+	patch(t, c, "shop", "start-order", "5")
+	refused(p, "+ start-order: 5")
+	p.Picture("yaml-conflict")
+	submit(p)
+	require.Equal(t, []string{"prod"}, vm("shop").Tags)
+	p.Click("Overview")
+	p.See("<b>theirs</b>")
+
+	p.Click("Stop")
+	submit(p)
+	p.Wait(`document.querySelector("main .state.stopped")`)
+	p.Click("More")
+	p.Click("Rename")
+	p.Fill("Name", "store")
+	submit(p)
+	p.Wait(`document.querySelector("h1").textContent === "store"`)
+	p.Click("More")
+	p.Click("Delete")
+	p.Click("Delete its disks too")
+	p.See("goes to the trash")
+	submit(p)
+	p.See("0 of 2 running")
+	trash, err := c.Volumes().Trash(t.Context())
+	require.NoError(t, err)
+	require.Len(t, trash, 2)
+	require.Empty(t, p.Errors())
+}
+
+// TestSettingsEditors adds a network, a SAN and a pool, and leaves the rest of ringo.yaml alone.
+func TestSettingsEditors(t *testing.T) {
+	t.Parallel()
+	i := servertest.Install(t)
+	i.Customize = func(h *node.Host) {
+		spare := nodetest.NewMachine(t, 1<<20).Host.Disks[0]
+		spare.Name = "spare"
+		h.Disks = append(h.Disks, spare)
+	}
+	s := i.Add("office", withPage(t))
+	settings := func() string {
+		x, err := s.As("ann").Settings().Get(t.Context())
+		require.NoError(t, err)
+		return x.Text
+	}
+	before := settings()
+	p := logIn(t, s)
+	p.Click("Network")
+	p.Click("New network")
+	p.Fill("Name", "dmz")
+	p.Fill("Addresses of the node", "10.0.0.300/24")
+	refused(p, "Addresses of the node: ")
+	p.Fill("Addresses of the node", " ")
+	p.Fill("MTU", "9000")
+	submit(p)
+	p.See("MTU 9000.")
+	p.Click("Edit dmz")
+	p.Fill("MTU", "1400")
+	submit(p)
+	require.Contains(t, settings(), "mtu: 1400")
+	p.Click("Remove dmz")
+	submit(p)
+	require.Equal(t, before, settings())
+
+	p.Click("Storage")
+	p.See("The trash is empty.") // all keeps its place
+	p.Click("Add a SAN")
+	p.Fill("Name", "array")
+	portal, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer portal.Close()
+	p.Fill("Portals", fmt.Sprint("localhost:", portal.Addr().(*net.TCPAddr).Port))
+	p.Fill("Target", "iqn.2026-01.org.example:disks")
+	submit(p)
+	p.See("iqn.2026-01.org.example:disks")
+	p.Click("New local pool")
+	p.Fill("Name", "second")
+	p.Choose("Disk", "spare")
+	p.Click("Add")
+	p.See("Format spare as the pool second?")
+	submit(p)
+	p.Wait(`document.querySelector("[data-pool=second] meter")`)
+	require.Empty(t, p.Errors())
+}

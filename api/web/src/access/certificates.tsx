@@ -1,0 +1,24 @@
+import {api} from "../api"
+import {moment} from "../format"
+import {dialog, warn} from "../ui/dialog"
+import {useLoad} from "../ui/hooks"
+import {Admin, Await, Section, Table} from "../ui/parts"
+import {reportChange} from "./change"
+
+const add = () => dialog({
+	title: "Upload a TLS certificate", yes: "Upload", values: {files: [] as File[]},
+	body: f => f.files("files", "PEM files", {multiple: true, field: "pem", help: "The server's certificate with its issuers, and its private key, in one file or in several."}),
+	submit: async v => reportChange(await api("POST /v1/certificates", {body: {pem: (await Promise.all(v.files.map(f => f.text()))).join("\n")}})),
+})
+
+const remove = (name: string) => warn(`Delete the certificate for ${name}?`, "Browsers get the installation's own certificate again.", "Delete",
+	() => api("DELETE /v1/certificates/{name}", {name}).then(reportChange))
+
+export function Certificates() {
+	const certificates = useLoad(() => api("GET /v1/certificates"))
+	return <Section title="TLS certificates" actions={<Admin run={() => add().then(certificates.reload)}>Upload a certificate</Admin>}>
+		<Await from={certificates}>{all => <Table head={["Hosts", "Issuer", "Expires", ""]} none="Browsers get the certificate of the installation's own CA." rows={all.map(c => [
+			c.hosts.join(", "), c.issuer, <time>{moment(c.expires)}</time>, <Admin label={`Delete ${c.name}`} run={() => remove(c.name).then(certificates.reload)}>Delete</Admin>,
+		])}/>}</Await>
+	</Section>
+}

@@ -1,0 +1,34 @@
+import {api, type Schema} from "../api"
+import {moment} from "../format"
+import {may, type Role} from "../state"
+import {dialog, warn} from "../ui/dialog"
+import {useLoad} from "../ui/hooks"
+import {Await, Button, Section, Table} from "../ui/parts"
+import {reportChange, showOnce} from "./change"
+
+export const roleChoices: [Role, string][] = [
+	["monitor", "monitor: metrics and health"], ["view", "view: look at everything but users"], ["operate", "operate: start, stop, consoles"], ["administer", "administer: everything"],
+]
+
+const create = () => dialog({
+	title: "New API token", yes: "Create", values: {name: "", role: (may("view") ? "view" : "monitor") as Role, days: "90"},
+	body: f => <>
+		{f.text("name", "Name", {required: true, maxLength: 63, help: "For lists and the audit log."})}
+		{f.select("role", "Role", roleChoices.filter(([role]) => may(role)))}{f.number("days", "Valid for days", 1, 3650, {required: true})}
+	</>,
+	submit: async v => showOnce(`Token ${v.name}`, (await api("POST /v1/tokens", {body: {...v, days: +v.days}})).token),
+})
+
+const revoke = ({id, name}: Schema["ListedToken"]) => warn(`Revoke the token ${name ?? id}?`, "Programs that use it are refused at once.", "Revoke",
+	() => api("DELETE /v1/tokens/{id}", {id}).then(reportChange))
+
+// Tokens lists those of a user, or all that the node shows. It asks again when changes is another value.
+export function Tokens({user, changes}: {user?: string, changes?: unknown}) {
+	const tokens = useLoad(() => api("GET /v1/tokens"), [changes])
+	return <Section title="API tokens" actions={<Button run={() => create().then(tokens.reload)}>New token</Button>}>
+		<Await from={tokens}>{all => <Table head={["Name", "User", "Role", "Created", "Expires", ""]} none="There are no tokens." rows={all.filter(t => !user || t.user === user).map(t => [
+			t.name ?? t.id, t.user, t.role, <time>{moment(t.created)}</time>, <time>{moment(t.expires)}</time>,
+			<Button label={`Revoke ${t.name ?? t.id}`} run={() => revoke(t).then(tokens.reload)}>Revoke</Button>,
+		])}/>}</Await>
+	</Section>
+}

@@ -1,0 +1,106 @@
+// Requests to the node. An operation is named as in /v1/openapi.json, such as "GET /v1/vms/{name}",
+// and the compiler checks its parameters, its body and its answer against that file.
+import type {components, paths} from "./openapi"
+
+export type Schema = components["schemas"]
+
+type Method = "get" | "post" | "put" | "patch" | "delete"
+type Entry = {[P in keyof paths]: {[M in Method]: paths[P][M] extends {responses: object} ? [`${Uppercase<M>} ${P}`, paths[P][M]] : never}[Method]}[keyof paths]
+type Operations = {[E in Entry as E[0]]: E[1]}
+export type Route = keyof Operations
+
+type JSONOf<T> = T extends {content: {"application/json": infer J}} ? J : never
+type BodyOf<O> = O extends {requestBody: infer B} ? {body: [JSONOf<B>] extends [never] ? Blob : JSONOf<B>} : unknown
+type PathOf<O> = O extends {parameters: {path: infer P}} ? P : unknown
+type QueryOf<O> = O extends {parameters: {query?: infer Q}} ? {query?: Q} : unknown
+
+// Options are the parameters of the path by their names, and the rest of a request.
+export type Options<R extends Route> = PathOf<Operations[R]> & QueryOf<Operations[R]> & BodyOf<Operations[R]> & {
+	version?: string // of what is changed
+	node?: string // the node of the cluster that answers; the default is the one that the page shows
+}
+export type Arguments<R extends Route> = {} extends Options<R> ? [Options<R>?] : [Options<R>]
+export type Answer<R extends Route> = Operations[R] extends {responses: infer A} ? JSONOf<A[keyof A & (200 | 201 | 202)]> : never
+
+// Refused is an answer that is no success. Its status is 0 if there was no answer.
+export class Refused extends Error {
+	readonly problems: Schema["Problem"][]
+
+	constructor(readonly status: number, body: Partial<Schema["Error"]>, readonly headers = new Headers()) {
+		super([body.found, body.do].filter(Boolean).join(". "))
+		this.problems = body.problems ?? []
+	}
+}
+
+export const hasStatus = (e: unknown, status: number): e is Refused => e instanceof Refused && e.status === status
+
+// any is the version of a change that applies to whatever is there now.
+export const any = "*"
+
+// serving stands for the node that serves the page.
+export const serving = ""
+
+// target.node is the node that the page shows; the serving node forwards the requests to it.
+export const target = {node: sessionStorage.getItem("node") ?? serving, loggedOut() {}}
+
+// Logins and users are those of the serving node.
+const unforwarded = /^\/v1\/(login|logout|session|users|tokens|certificates|audit)/
+
+interface Parts extends Record<string, unknown> {
+	query?: Record<string, unknown>
+	version?: string
+	node?: string
+}
+
+function pathOf(route: Route, parts: Parts): string {
+	let path = route.slice(route.indexOf(" ") + 1).replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(String(parts[name])))
+	const node = parts.node ?? target.node
+	if (node && !unforwarded.test(path)) path = path.replace("/v1/", `/v1/nodes/${encodeURIComponent(node)}/`)
+	const query = Object.entries(parts.query ?? {}).filter(([, v]) => v != null && v !== "").map(([k, v]) => [k, String(v)])
+	return query.length ? `${path}?${new URLSearchParams(query)}` : path
+}
+
+// url is the address of an operation, for links, event streams and WebSockets.
+export const url = <R extends Route>(route: R, ...[options]: Arguments<R>): string => pathOf(route, (options ?? {}) as Parts)
+
+const conflict = {found: "Somebody else has changed this since it was shown, so nothing was done", do: "Close this, look at how it is now, and try again."}
+
+export async function api<R extends Route>(route: R, ...[options]: Arguments<R>): Promise<Answer<R>> {
+	const parts = (options ?? {}) as Parts
+	const {body, version} = parts
+	const headers: Record<string, string> = {}
+	if (body) headers["Content-Type"] = body instanceof Blob ? body.type || "application/octet-stream" : "application/json"
+	if (version) headers["If-Match"] = version === any ? any : `"${version}"`
+	let answer: Response, text: string
+	try {
+		answer = await fetch(pathOf(route, parts), {method: route.split(" ")[0], headers, body: body instanceof Blob ? body : JSON.stringify(body)})
+		text = await answer.text()
+	} catch {
+		throw new Refused(0, {found: "The node does not answer", do: "Look at its console, or at the network between it and this browser."})
+	}
+	let data = null
+	try {
+		data = text ? JSON.parse(text) : null
+	} catch { /* what is no JSON comes from a proxy between here and the node */ }
+	if (answer.ok) return data
+	if (answer.status === 401 && !route.endsWith("/login")) target.loggedOut()
+	if (answer.status === 412) throw new Refused(412, conflict)
+	throw new Refused(answer.status, data?.found ? data : {found: `The answer is ${answer.status} ${answer.statusText}`}, answer.headers)
+}
+
+export const pause = (ms: number): Promise<void> => new Promise(done => setTimeout(done, ms))
+
+// finished waits for a task, and fails if that does.
+export async function finished(id: string, node?: string): Promise<Schema["Task"]> {
+	for (;; await pause(300)) {
+		const task = await api("GET /v1/tasks/{id}", {id, node})
+		if (task.state === "done") return task
+		if (task.state !== "running") throw new Error(`${task.what}: ${task.error?.found ?? task.state}`)
+	}
+}
+
+// inPool splits POOL/NAME into the parameters of a path.
+export function inPool(name: string): {pool: string, volume: string} {
+	const at = name.indexOf("/")
+	return {pool: name.slice(0, at), volume: name.slice(at + 1)}
+}

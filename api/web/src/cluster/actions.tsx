@@ -1,0 +1,75 @@
+// The dialogs of a cluster and its members.
+import {api, finished, type Schema} from "../api"
+import {percent, size} from "../format"
+import {state} from "../state"
+import {ask, dialog, warn} from "../ui/dialog"
+import {asName} from "../ui/form"
+import {say} from "../ui/notes"
+import {Table} from "../ui/parts"
+
+type Cluster = Schema["Cluster"]
+type Member = Schema["Member"]
+
+export const create = () => dialog({
+	title: "Create a cluster", yes: "Create", values: {name: ""},
+	body: f => f.text("name", "Name", {...asName, help: "It has only this node at first."}), submit: body => api("POST /v1/cluster", {body}),
+})
+
+export const joinCluster = () => dialog({
+	title: "Join a cluster", yes: "Join", values: {member: ""},
+	body: f => f.text("member", "Address of any node of it", {required: true, help: "Both nodes must have keys of the same installation."}),
+	submit: v => api("POST /v1/cluster/join", {body: {member: v.member.trim()}}),
+})
+
+export const leave = () => dialog({
+	title: `Have ${state.node?.name} leave the cluster?`, yes: "Leave", danger: true, values: {force: false},
+	body: f => f.check("force", "Also if the cluster does not answer"), submit: body => api("POST /v1/cluster/leave", {body}),
+})
+
+export const remove = ({name}: Member) => warn(`Remove ${name}?`, "It never comes back as what it was. If it is only away for a while, leave it.", "Remove",
+	() => api("DELETE /v1/cluster/members/{name}", {name}))
+
+export const quorumDisk = () => dialog({
+	title: "Quorum disk", yes: "Save", values: {unit: ""},
+	body: f => f.text("unit", "LUN", {required: true, placeholder: "array/9", help: "It breaks the tie between two nodes. It must hold zeros, and have no other use."}),
+	submit: body => api("PUT /v1/cluster/tie-break", {body}),
+})
+
+export const preferSite = (c: Cluster) => dialog({
+	title: "Preferred site", yes: "Save", values: {site: c["preferred-site"] ?? ""},
+	body: f => f.select("site", "Site", [["", "None"], ...new Set(c.members.flatMap(m => m.site ?? []))]), submit: body => api("PUT /v1/cluster/preferred-site", {body}),
+})
+
+// balance migrates VMs so that no node has much more load than the others, after it has said which.
+export async function balance(): Promise<void> {
+	const b = await api("GET /v1/cluster/balance")
+	if (!b.moves.length) return say(`No VM should migrate: ${b.why}.`)
+	const change = (was: string, is: string) => was === is ? is : `${was} → ${is}`
+	let task = ""
+	await ask("Balance the cluster?", <>
+		<p>These VMs are live-migrated, one after the other:</p><ul>{b.moves.map(m => <li>{m.vm} from {m.from} to {m.to}</li>)}</ul>
+		<Table head={["Node", "Memory in use", "CPU"]} rows={b.nodes.map(n => [
+			n.name, change(size(n["memory-before"] + (n["wanted-before"] ?? 0)), size(n["memory-after"] + (n["wanted-after"] ?? 0))),
+			change(percent(n["cpu-before"] / Math.max(1, n.cpus)), percent(n["cpu-after"] / Math.max(1, n.cpus))),
+		])}/>
+	</>, "Migrate them", async () => task = (await api("POST /v1/cluster/balance", {version: b.version})).id)
+	if (task) await finished(task).then(() => say("The cluster is balanced."))
+}
+
+// drain sends a node's VMs away, after all have been asked whether they can go.
+export async function drain({name: node}: Member): Promise<void> {
+	const send = async (check: boolean, force?: boolean) => finished((await api("POST /v1/cluster/drain", {node, body: {check, force}})).id, node)
+	// The only copy of a volume is no obstacle to a drain, but is worth a warning.
+	const check = () => send(true).catch(e => send(true, true).then(() => say(e), () => { throw e }))
+	if (!await ask(`Drain ${node}?`, "It enters maintenance mode: its HA VMs are live-migrated to other nodes, and none is placed on it until it is resumed.", "Drain", check)) return
+	say(`${node} is being drained.`)
+	await send(false)
+}
+
+export const update = (c: Cluster) => dialog({
+	title: "Update the cluster", yes: "Start the update", values: {files: [] as File[]},
+	body: f => f.files("files", "Image of Ringo", {
+		help: `Each node in turn is drained and restarts with this image. VMs that are not protected are shut down with their node. ${c.self} is the last; a restart ends the sessions on a node.`,
+	}),
+	submit: v => api("POST /v1/cluster/update", {body: v.files[0]!}),
+})

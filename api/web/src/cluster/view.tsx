@@ -1,0 +1,104 @@
+// The cluster: its map, its nodes, and the VMs of all of them.
+import {useLayoutEffect, useMemo, useState} from "preact/hooks"
+import {api, url, type Schema} from "../api"
+import {join, percent, size, span, to} from "../format"
+import {isOn, may, poll, state, visit} from "../state"
+import {useEvents, useInterval} from "../ui/hooks"
+import {say} from "../ui/notes"
+import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table} from "../ui/parts"
+import {migrate, protect, unprotect} from "../vm/actions"
+import {VMLink} from "../vm/inventory"
+import {act, Power} from "../vm/power"
+import {balance, create, drain, joinCluster, leave, preferSite, quorumDisk, remove, update} from "./actions"
+import {clusterMap} from "./map"
+import {condition, wires} from "./wires"
+
+interface Props {
+	c: Schema["Cluster"]
+}
+
+const refresh = (): void => void poll().catch(() => {}) // a lost connection has its own message
+
+// Change is a button after which the cluster is shown anew.
+const Change = (p: Parameters<typeof Admin>[0]) => <Admin {...p} run={() => Promise.resolve(p.run()).finally(refresh)}/>
+
+function ClusterMap({c}: Props) {
+	const map = useMemo(() => clusterMap(refresh), [])
+	useLayoutEffect(() => map.update(c), [c])
+	return <Mount make={() => map}/>
+}
+
+function Nodes({c}: Props) {
+	const voters = c.members.filter(m => m.votes), u = c.update
+	return <Section title="Nodes">
+		{c.members.length > 1 && voters.length === 1 && <p class="wrong">Only {voters[0]?.name} votes: if it is lost, quorum is lost and all HA VMs are paused. A third node or a quorum disk ends that.</p>}
+		<Table head={["Node", "State", "CPU", "Memory", "Role", ""]} rows={c.members.map(m => [
+			m.problem || m.witness ? m.name : <Button look="quiet" label={`Show ${m.name}`} run={() => visit(m.name, to("node"))}>{m.name}</Button>,
+			m.problem || m.health.problems.length ? <span class="wrong">{m.problem ?? m.health.problems.join("; ")}</span> : "up",
+			!m.problem && percent(m.load.cpu / Math.max(1, m.cpus)), m.problem ? size(m.memory.total) : `${size(m.memory.free)} of ${size(m.memory.total)} free`,
+			join(m.leads ? "leader" : m.witness ? "witness" : m.votes && "voter", m.away && "in maintenance mode"),
+			m.problem ? <Change run={() => remove(m)}>Remove</Change> : !m.witness && c.members.length > 1 && (m.away
+				? <Change run={() => api("POST /v1/cluster/resume", {node: m.name})}>Resume</Change> : <Change run={() => drain(m)}>Drain</Change>),
+		])}/>
+		<p><label class="check">
+			<input type="checkbox" checked={!!c.failover} disabled={!may("administer")} onChange={e => api("PUT /v1/cluster/failover", {body: {nodes: +e.currentTarget.checked}}).catch(say).finally(refresh)}/>
+			Keep room for the loss of a node
+		</label></p>
+		{c.shortfall && <p class="wrong">The cluster lacks failover capacity: {c.shortfall}.</p>}
+		{u && <p class="buttons update" role="status">
+			<span>Rolling update, coordinated by {u.node}. {u.step}</span><Change run={() => api("DELETE /v1/tasks/{id}", {id: u.task, node: u.node})}>Stop the update</Change>
+		</p>}
+	</Section>
+}
+
+const severity = ["lost", "weak", "unmeasured", "up"]
+
+// Links lists them all, the worst first.
+function Links({c}: Props) {
+	const [open, setOpen] = useState(false)
+	return <section><details onToggle={e => setOpen(e.currentTarget.open)}>
+		<summary><h2>Links</h2></summary>
+		{open && <Table head={["Between", "Network", "State", "For"]} none="There are none." rows={wires(c.links).sort((a, b) => severity.indexOf(a.state) - severity.indexOf(b.state)).map(w => [
+			w.ends.join(" – "), w.network, <span data-link={w.state}>{condition(w)}</span>, span(Math.max(0, (Date.now() - Date.parse(w.since)) / 1000)),
+		])}/>}
+	</details></section>
+}
+
+const mostVMs = 100
+
+function VMs({c}: Props) {
+	const waits = (vm: Schema["ClusterVM"]) => vm.protected && !vm.node && !!vm.reason // it shall run, and has no node
+	const shown = [...c.vms].sort((a, b) => +waits(b) - +waits(a)).slice(0, mostVMs)
+	return <Section title="VMs">
+		<Table head={["Name", "State", "Node", "HA", "Memory", ""]} none="There are no VMs yet." rows={shown.map(vm => [
+			<VMLink vm={vm}/>, <><Status vm={vm}/>{waits(vm) && <div class="hint">{vm.reason}</div>}</>, vm.node, vm.protected && "protected", size(vm.memory), <Buttons>
+				{vm.state === "running" && c.members.length > 1 && <Change run={() => migrate(vm)}>Migrate</Change>}
+				{waits(vm) ? may("operate") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button> : !isOn(vm) && vm.state !== "unknown" && (vm.protected
+					? <><Power vm={vm} only={["start"]}/><Change run={() => unprotect(vm)}>Unprotect</Change></> : vm.node === c.self && <Change run={() => protect(vm)}>Protect</Change>)}
+			</Buttons>,
+		])}/>
+		{c.vms.length > mostVMs && <Hint>And {c.vms.length - mostVMs} more, in the <a href={to("vms")}>list of VMs</a>.</Hint>}
+	</Section>
+}
+
+export function ClusterView() {
+	useEvents("polled")
+	useLayoutEffect(refresh, [])
+	useInterval(refresh, 3000)
+	const c = state.cluster
+	if (!c) return <><Head title="Cluster"/><section>
+		<p>This node is in no cluster. Nodes of a cluster restart the VMs of a lost one, and each shows all of them.</p>
+		<Buttons><Change look="main" run={create}>Create a cluster</Change><Change run={joinCluster}>Join a cluster</Change></Buttons>
+	</section></>
+	const several = c.members.length > 1
+	return <>
+		<Head title={`Cluster ${c.name}`}>{may("administer") && <Buttons>
+			{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
+			<Menu label="More">
+				<Change run={quorumDisk}>Quorum disk</Change>{c.members.some(m => m.site) && <Change run={() => preferSite(c)}>Preferred site</Change>}
+				<a class="button" href={url("GET /v1/cluster/configuration")} download={`${c.name}.json`}>Download the configuration</a><Change run={leave}>Leave the cluster</Change>
+			</Menu>
+		</Buttons>}</Head>
+		{several && <ClusterMap c={c}/>}<Nodes c={c}/>{several && <Links c={c}/>}<VMs c={c}/>
+	</>
+}

@@ -1,0 +1,52 @@
+// How numbers, times and states are written.
+
+const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"]
+
+// size writes bytes with three digits at most.
+export function size(n: number): string {
+	let i = 0
+	for (; n >= 1000 && i < units.length - 1; i++) n /= 1024
+	return `${i && n < 10 ? n.toFixed(1).replace(/\.0$/, "") : Math.round(n)} ${units[i]}`
+}
+
+// exactSize writes bytes as ringo.yaml does, such as 384M.
+export function exactSize(n: number): string {
+	let i = 0
+	for (; n && n % 1024 === 0 && i < 4; i++) n /= 1024
+	return n + " KMGT".charAt(i).trim()
+}
+
+export const MiB = 2 ** 20
+export const GiB = 2 ** 30
+
+export const rate = (n: number): string => size(n) + "/s"
+export const percent = (n: number): string => `${n < 10 ? n.toFixed(1) : Math.round(n)} %`
+export const count = (n: number): string => n.toLocaleString("en")
+
+// span writes seconds with the two largest units.
+export function span(seconds: number): string {
+	const all = [[seconds / 86400, "d"], [seconds / 3600 % 24, "h"], [seconds / 60 % 60, "min"], [seconds % 60, "s"]] as const
+	const first = all.findIndex(([n]) => n >= 1)
+	return first < 0 ? "0 s" : all.slice(first, first + 2).filter(([n]) => n >= 1).map(([n, unit]) => `${Math.floor(n)} ${unit}`).join(" ")
+}
+
+// moment writes YYYY-MM-DD HH:MM:SS in the browser's time zone.
+export function moment(time: string | number): string {
+	const t = new Date(time)
+	return new Date(t.getTime() - 60_000 * t.getTimezoneOffset()).toISOString().slice(0, 19).replace("T", " ")
+}
+
+// clock leaves today's date out.
+export const clock = (time: string | number): string => moment(time).replace(moment(Date.now()).slice(0, 11), "")
+
+export const stateName = (state: string): string => state === "created" ? "stopped" : state
+
+// join makes an enumeration of the parts that are there.
+export const join = (...parts: (string | number | false | null | undefined)[]): string => parts.filter(Boolean).join(", ")
+
+// words splits what a user has typed as a list.
+export const words = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean)
+export const lines = (text: string): string[] => text.split("\n").map(l => l.trim()).filter(Boolean)
+
+// to gives the address of a view.
+export const to = (...path: string[]): string => "#/" + path.map(encodeURIComponent).join("/")

@@ -1,0 +1,75 @@
+// The start of the page: the login, and the shell once the user is known.
+import {render} from "preact"
+import {api, hasStatus, serving, target} from "./api"
+import {LoginDialog, LoginPage} from "./shell/login"
+import {Shell} from "./shell/shell"
+import {changed, connect, disconnect, listen, may, poll, state, visit} from "./state"
+import {closeDialogs} from "./ui/dialog"
+import {errors, say} from "./ui/notes"
+import {Button, Wrong, type Content} from "./ui/parts"
+
+const root = document.body.appendChild(document.createElement("div"))
+const show = (content: Content): void => render(content, root)
+
+let starts = 0
+let shown: {expired: boolean} | null = null // the shell
+
+function showShell(expired: boolean): void {
+	shown = {expired}
+	// An expired login covers the views and dialogs, which keep their input.
+	show(<>{expired && <LoginDialog then={start}/>}<Shell logout={logout}/></>)
+}
+
+function leave(content: Content): void {
+	shown = state.session = state.cluster = null
+	closeDialogs()
+	errors.replaceChildren()
+	show(content)
+}
+
+async function logout(): Promise<void> {
+	await api("POST /v1/logout").catch(say)
+	disconnect()
+	leave(<LoginPage then={start}/>)
+}
+
+// start asks who the user is, and shows the node.
+async function start(): Promise<void> {
+	const number = ++starts
+	disconnect()
+	try {
+		const session = await api("GET /v1/session")
+		if (shown && session.user !== state.session?.user) leave(null)
+		state.session = session
+		if (may("view")) {
+			const [tasks] = await Promise.all([api("GET /v1/tasks"), poll()])
+			if (number !== starts) return
+			state.tasks = new Map(tasks.map(t => [t.id, t])) // those that have ended are not reported again
+			connect()
+		}
+		if (shown?.expired) changed("login")
+		showShell(false)
+	} catch (e) {
+		if (number !== starts) return
+		if (!hasStatus(e, 401)) leave(<main class="login">
+			<h1>Ringo</h1><Wrong>{(e as Error).message}</Wrong><Button run={start}>Try again</Button>
+			{target.node && <Button run={() => visit(serving)}>Back to the node that answers</Button>}
+		</main>)
+		else if (!shown) leave(<LoginPage then={start}/>)
+	}
+}
+
+target.loggedOut = () => {
+	if (!shown || shown.expired) return
+	disconnect()
+	state.lost = false
+	showShell(true)
+}
+
+listen((...[kind]) => {
+	if (kind !== "visit") return
+	Object.assign(state, {node: null, loads: null, lost: false, log: [], vms: new Map()})
+	void start()
+})
+
+void start()

@@ -1,0 +1,66 @@
+// Networks with what is plugged into them, and the node's NICs.
+import {api, type Schema} from "../api"
+import {count, size, to} from "../format"
+import {useEvents, useLoad} from "../ui/hooks"
+import {Admin, Await, Buttons, Head, Hint, Section, Table} from "../ui/parts"
+import {editEntry, entries, removeEntry, type Entry} from "./settings"
+
+const blank = {name: "", uplinks: "", bond: "", "lacp-rate": "", mtu: "", addresses: "", gateway: "", dns: "", vlan: "", roles: ""}
+
+const edit = (nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => <>
+	{f.text("uplinks", "Uplinks", {help: `NICs of the node; several form a bond. Unused: ${nics.filter(n => !n.network).map(n => n.name).join(", ") || "none"}.`})}
+	<div class="pair">
+		{f.select("bond", "Bond mode", [["", "active-backup"], ["lacp", "LACP"]], {then: () => f.set({"lacp-rate": ""})})}{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
+		{f.values.bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
+	</div>
+	{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
+	<div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}{f.number("vlan", "VLAN of the node", 1, 4094, {placeholder: "untagged"})}</div>
+	{f.text("roles", "Roles", {placeholder: f.values.addresses ? "all" : "guests", help: "Some of management, migration, storage, heartbeat and guests."})}
+	{old && <Hint>The change counts from the next start of the node on.</Hint>}
+</>)
+
+const traffic = (t: Schema["Traffic"]) => [size(t["bytes-received"]), size(t["bytes-sent"]), count(t.dropped)]
+const trafficHead = ["Received", "Sent", "Dropped"]
+
+// A VM's port is called VM/NUMBER.
+function owner({name}: Schema["Port"]) {
+	const vm = name.slice(0, Math.max(0, name.lastIndexOf("/")))
+	return vm ? <a href={to("vms", vm)}>{vm}</a> : name
+}
+
+const Bond = ({bond: b}: {bond: Schema["Bond"]}) => <>
+	<Hint>Bond: {b.mode === "lacp" ? `LACP at the ${b["lacp-rate"]} rate, hashed by ${b.hash}` : b.mode}.{b.fallback && " No LACP partner answers: it works as active-backup."}</Hint>
+	<Table head={["Uplink", "State", "LACP partner", ...trafficHead]} rows={b.members.map(({nic, state, partner: p, traffic: t}) => [nic, state, p && `${p.system}, key ${p.key}, port ${p.port}`, ...traffic(t)])}/>
+</>
+
+const Ports = ({network: n}: {network: Schema["Network"]}) => <>
+	<Hint>MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
+	<Table head={["Port", "Link", ...trafficHead]} none="Nothing is plugged in." rows={[
+		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length ? [["uplinks", "", ...traffic(n.outside)]] : [],
+	]}/>
+	{n.bond && <Bond bond={n.bond}/>}
+</>
+
+const neighbour = (o: Schema["Neighbour"]): string => `${o.name ?? o.chassis}, port ${o.port}${o.vlan ? `, VLAN ${o.vlan}` : ""}`
+
+export function NetworkView() {
+	const changes = useEvents("settings")
+	const now = useLoad(() => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")]), [changes], 5000)
+	const defined = useLoad(() => entries("networks"), [changes]).data
+	return <>
+		<Head title="Network"><Buttons><Admin run={() => edit(now.data?.[1] ?? [])}>New network</Admin></Buttons></Head>
+		<Await from={now}>{([networks, nics]) => <>
+			{networks.map(n => {
+				const entry = defined?.find(e => e.name === n.name)
+				return <Section key={n.name} title={n.name} actions={entry ? <Buttons>
+					<Admin label={`Edit ${n.name}`} run={() => edit(nics, entry)}>Edit</Admin>
+					<Admin label={`Remove ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
+						? `From its next start on, the node cannot be reached at ${n.addresses.join(", ")}.` : "It goes at the next start of the node.")}>Remove</Admin>
+				</Buttons> : defined && <span class="hint">goes at the next start of the node</span>}><Ports network={n}/></Section>
+			})}
+			{!networks.length && <p class="none">There is no network yet.</p>}
+			<Section title="NICs of the node"><Table head={["Name", "MAC address", "Link", "Driver", "Uplink of", "LLDP neighbour"]} none="No driver has found a NIC in this machine."
+				rows={nics.map(n => [n.name, n.mac, n.up ? "up" : "down", n.driver, n.network, n.neighbours?.map(neighbour).join("; ")])}/></Section>
+		</>}</Await>
+	</>
+}

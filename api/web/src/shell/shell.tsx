@@ -1,0 +1,104 @@
+// The frame of the page, and the view that the address names.
+import type {FunctionComponent} from "preact"
+import {useLayoutEffect, useState} from "preact/hooks"
+import {AccountView} from "../access/account"
+import {AuditView} from "../access/audit"
+import {UsersView} from "../access/users"
+import {ClusterView} from "../cluster/view"
+import {percent, size, to} from "../format"
+import {LogView} from "../node/log"
+import {NetworkView} from "../node/network"
+import {HealthView, NodeView} from "../node/view"
+import {may, poll, seesNode, state} from "../state"
+import {StorageView} from "../storage/view"
+import {closeDialogs} from "../ui/dialog"
+import {useEvents, useInterval} from "../ui/hooks"
+import {errors} from "../ui/notes"
+import {Admin, Button, Mount} from "../ui/parts"
+import {createVM} from "../vm/create"
+import {VMList} from "../vm/list"
+import {VMView} from "../vm/view"
+import {TasksView, Tray} from "./tasks"
+import {Tree} from "./tree"
+
+const views: {id: string, label: string, View: FunctionComponent, allowed(): boolean}[] = [
+	{id: "vms", label: "VMs", View: VMList, allowed: () => may("view")},
+	{id: "storage", label: "Storage", View: StorageView, allowed: seesNode},
+	{id: "network", label: "Network", View: NetworkView, allowed: seesNode},
+	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
+	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
+	{id: "tasks", label: "Tasks", View: TasksView, allowed: () => may("view")},
+	{id: "log", label: "Log", View: LogView, allowed: seesNode},
+	{id: "users", label: "Users", View: UsersView, allowed: () => may("administer")},
+	{id: "audit", label: "Audit log", View: AuditView, allowed: () => may("administer")},
+	{id: "health", label: "Health", View: HealthView, allowed: () => !may("view")},
+	{id: "account", label: "My account", View: AccountView, allowed: () => true},
+]
+
+function address(): string[] {
+	try {
+		return location.hash.replace(/^#\/?/, "").split("/").map(decodeURIComponent)
+	} catch {
+		return [] // a stray percent sign
+	}
+}
+
+export function Shell({logout}: {logout(): void}) {
+	const [path, setPath] = useState(address)
+	const [treeOpen, setTreeOpen] = useState(false) // on a phone
+	useEvents("visit")
+	useInterval(() => { if (state.connected || state.lost) poll().catch(() => {}) }, 5000) // a lost connection has its own message
+	useLayoutEffect(() => {
+		const follow = () => {
+			closeDialogs()
+			setPath(address())
+			scrollTo(0, 0)
+		}
+		addEventListener("hashchange", follow)
+		return () => removeEventListener("hashchange", follow)
+	}, [])
+	const allowed = views.filter(v => v.allowed())
+	const view = allowed.find(v => v.id === path[0]) ?? allowed[0]!
+	const vm = view.id === "vms" && path[0] === "vms" ? path[1] : undefined
+	const node = state.node?.name
+	document.title = `${vm || view.label} - ${node ?? "Ringo"}`
+	return <div class={treeOpen ? "shell open" : "shell"}>
+		<a class="skip" href="#main" onClick={e => {
+			e.preventDefault()
+			document.querySelector("main")?.focus()
+		}}>To the content</a>
+		<header>
+			{may("view") && <Button look="toggle" label="Nodes and VMs" run={() => setTreeOpen(!treeOpen)}>☰</Button>}
+			<a class="brand" href={to("vms")}><img src="icon.svg" alt=""/><strong>{node ?? "Ringo"}</strong></a>
+			<Usage/>
+			<span class="who">
+				<Admin look="main" run={createVM}>New VM</Admin>
+				<a href={to("account")}>{state.session?.user} ({state.session?.role})</a><Button look="quiet" run={logout}>Log out</Button>
+			</span>
+		</header>
+		{may("view") && <Tree vm={vm} chosen={() => setTreeOpen(false)}/>}
+		<div class="work">
+			<nav aria-label="Views">{allowed.map(v => <a href={to(v.id)} aria-current={v === view ? "page" : undefined}>{v.label}</a>)}</nav>
+			<Warnings/>
+			<Mount make={() => ({element: errors})}/>
+			<main id="main" tabIndex={-1} key={node}>
+				{may("view") && !node ? <p class="none">Loading…</p> : vm ? <VMView key={vm} name={vm} tab={path[2]}/> : <view.View/>}
+			</main>
+		</div>
+		<Tray/>
+	</div>
+}
+
+function Usage() {
+	useEvents("load", "polled")
+	const {node, loads} = state
+	return node && <span class="load">
+		CPU {percent((loads?.node ?? node.load).cpu / Math.max(1, node.machine["guest-cpus"]))} · RAM for VMs: {size(node.memory.free)} of {size(node.memory.total)} free
+	</span>
+}
+
+function Warnings() {
+	useEvents("load", "connection")
+	const text = state.lost ? "No connection to the node. This page goes on by itself when it answers." : state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
+	return text ? <p class="lost" role="status">{text}</p> : null
+}

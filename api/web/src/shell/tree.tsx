@@ -1,0 +1,53 @@
+// The nodes of the cluster with their VMs, beside every view.
+import {useState} from "preact/hooks"
+import {stateName, to} from "../format"
+import {state, visit} from "../state"
+import {useEvents, useWindow} from "../ui/hooks"
+import {Button, Search, Tags} from "../ui/parts"
+import {allVMs, matches, VMLink, type Listed} from "../vm/inventory"
+
+const rowHeight = 30
+
+interface Branch {
+	node: string // empty: the HA VMs that are on no node
+	reachable: boolean
+	look: string
+	vms: Listed[]
+}
+
+function branches(wanted: string): Branch[] {
+	const members = state.cluster?.members.filter(m => !m.witness) ?? (state.node ? [{...state.node, problem: undefined, away: false}] : [])
+	const all = new Map<string, Branch>(members.map(m => [m.name, {node: m.name, reachable: !m.problem, look: m.problem ? "crashed" : m.away || !m.health.ok ? "paused" : "running", vms: []}]))
+	for (const vm of allVMs().filter(matches(wanted))) {
+		if (!all.has(vm.node)) all.set(vm.node, {node: vm.node, reachable: false, look: "", vms: []})
+		all.get(vm.node)?.vms.push(vm)
+	}
+	return [...all.values()].filter(b => b.vms.length || b.node.toLowerCase().includes(wanted.trim().toLowerCase()))
+}
+
+// Tree marks the VM that is shown. chosen is called when the user goes somewhere.
+export function Tree({vm: current, chosen}: {vm?: string, chosen(): void}) {
+	useEvents("vm", "gone", "polled", "connection")
+	const [wanted, setWanted] = useState("")
+	const [folded, setFolded] = useState<string[]>([])
+	const isFolded = (b: Branch) => !wanted && folded.includes(b.node)
+	const {rows, padding, onScroll} = useWindow(branches(wanted).flatMap((b): (Branch | Listed)[] => isFolded(b) ? [b] : [b, ...b.vms]), rowHeight)
+	const here = state.node?.name
+	return <aside aria-label="Nodes and VMs">
+		<Search label="Search nodes and VMs" value={wanted} set={setWanted}/>
+		<div class="tree" onScroll={onScroll} onClick={e => { if ((e.target as Element).closest("a")) chosen() }}>
+			<ul style={padding}>{rows.map(r => "vms" in r
+				? <li key={r.node} class={r.node === here ? "branch here" : "branch"}>
+					<Button look="quiet" label={`${isFolded(r) ? "Expand" : "Collapse"} ${r.node}`} run={() => setFolded(isFolded(r) ? folded.filter(n => n !== r.node) : [...folded, r.node])}>{isFolded(r) ? "▸" : "▾"}</Button>
+					<span class={`dot ${r.look}`}/>
+					{r.reachable ? <a href={to("node")} onClick={() => visit(r.node, to("node"))}>{r.node}</a> : <span>{r.node || "On no node"}</span>}
+					<small>{r.vms.length}</small>
+				</li>
+				: <li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
+					<span class={`dot ${r.state}`} role="img" aria-label={stateName(r.state)} title={stateName(r.state)}/><VMLink vm={r}/><Tags tags={r.tags}/>
+				</li>)}
+			</ul>
+			{!rows.length && wanted && <p class="none">Nothing matches.</p>}
+		</div>
+	</aside>
+}

@@ -1,0 +1,48 @@
+// The file of an upload, from the files that the user has chosen. The node converts it.
+import {api} from "../api"
+
+const record = 512
+const maxDescriptor = 2 ** 20
+
+// volumeName proposes a name for the volume.
+export function volumeName(files: ArrayLike<File>): string {
+	// Of the files of a VMDK the descriptor has the shortest name.
+	const name = Array.from(files, f => f.name).sort((a, b) => a.length - b.length)[0] ?? ""
+	return name.replace(/(\.(raw|img|iso|qcow2|vmdk|vhdx?|vdi)\.(gz|xz|zst|bz2)|\.[^.]*)$/i, "").replace(/[^A-Za-z0-9._-]/g, "-").replace(/^[^A-Za-z0-9]+/, "")
+}
+
+// imageOf gives a single file as it is. Of a VMDK descriptor and its extents it makes a tar
+// archive with the descriptor first; nothing is read for that.
+export async function imageOf(chosen: ArrayLike<File>): Promise<Blob> {
+	const files = Array.from(chosen)
+	if (files.length === 1 && files[0]) return files[0]
+	const descriptors: File[] = []
+	for (const f of files) {
+		if (f.size <= maxDescriptor && (await f.slice(0, 32).text()).startsWith("# Disk DescriptorFile")) descriptors.push(f)
+	}
+	const [descriptor] = descriptors
+	if (!descriptor || descriptors.length > 1) throw new Error("Choose one disk image, or one VMDK descriptor with its extents.")
+	const node = await api("GET /v1/node")
+	if (!node["upload-formats"]?.includes("vmdk")) throw new Error("This node's version does not convert VMDK images. Update it first.")
+	const extents = files.filter(f => f !== descriptor)
+	return new Blob([...member("descriptor", descriptor, "0"), ...extents.flatMap(extent), new Uint8Array(2 * record)])
+}
+
+// extent is a member behind GNU tar's record for a name of any length.
+function extent(file: File): BlobPart[] {
+	return [...member("././@LongLink", new Blob([file.name + "\0"]), "L"), ...member("extent", file, "0")]
+}
+
+// member gives a header in GNU tar's format, the content and its padding.
+function member(name: string, content: Blob, type: string): BlobPart[] {
+	const header = new Uint8Array(record)
+	const put = (at: number, text: string) => header.set(new TextEncoder().encode(text), at)
+	put(0, name)
+	header[124] = 0x80 // the size is binary, since octal ends at 8 GiB
+	new DataView(header.buffer).setBigUint64(128, BigInt(content.size))
+	put(148, " ".repeat(8))
+	put(156, type)
+	put(257, "ustar  ")
+	put(148, header.reduce((sum, b) => sum + b, 0).toString(8).padStart(6, "0") + "\0")
+	return [header, content, new Uint8Array((record - content.size % record) % record)]
+}

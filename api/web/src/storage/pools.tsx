@@ -1,0 +1,82 @@
+// The dialogs of pools, SANs and the node's disks.
+import {api, finished, type Schema} from "../api"
+import {words} from "../format"
+import {editEntry, type Entry} from "../node/settings"
+import {dialog, inform, warn} from "../ui/dialog"
+import {asName} from "../ui/form"
+import {say} from "../ui/notes"
+import {resources} from "./resources"
+import {copiesField} from "./volumes"
+
+type Pool = Schema["Pool"]
+
+const lunHelp = "SAN/NUMBER, or NODE:DISK for a node's own disk or partition."
+const eraseLabel = "Also if there is data on it, which is lost"
+
+// addLocalPool defines a pool, and then offers to format its disk unless that holds one.
+export async function addLocalPool(): Promise<void> {
+	const {disks} = await resources()
+	const added = await editEntry("pools", "local pool", undefined, {name: "", device: ""},
+		f => f.select("device", "Disk", disks, {required: true, help: disks.length ? "A disk or partition of this node." : "All disks of this node are in use."}))
+	const pool = added && (await api("GET /v1/pools")).find(p => p.name === added)
+	if (pool && pool.problem) await format(pool)
+}
+
+export const format = ({name, device}: Pool) => dialog({
+	title: `Format ${device} as the pool ${name}?`, yes: "Format", danger: true, values: {erase: false},
+	body: f => f.check("erase", eraseLabel), submit: body => api("POST /v1/pools/{name}/create", {name, body}),
+})
+
+export const createClusterPool = () => dialog({
+	title: "New cluster pool", yes: "Create", values: {name: "", luns: "", copies: "", erase: false},
+	body: f => <>
+		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, placeholder: "array/1 node2:sdb", help: `With spaces between them. Each is ${lunHelp}`})}
+		{copiesField(f, "1 with one SAN, else 2")}{f.check("erase", eraseLabel)}
+	</>,
+	submit: v => api("POST /v1/pools", {body: {...v, luns: words(v.luns), copies: +v.copies || undefined}}),
+})
+
+async function report(title: string, task: Schema["Task"]): Promise<void> {
+	await finished(task.id).then(({result}) => inform(title, <pre>{result}</pre>), say)
+}
+
+export const adoptPool = () => dialog({
+	title: "Adopt a cluster pool", yes: "Adopt", values: {name: "", luns: "", force: false},
+	body: f => <>
+		<p>This takes over the pool of a cluster that is gone, with its volumes and HA VMs.</p>
+		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp}`})}{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
+	</>,
+	submit: async ({name, luns, force}) => void report(`Adoption of ${name}`, await api("POST /v1/pools/{name}/adopt", {name, body: {luns: words(luns), force}})),
+})
+
+export const checkPool = ({name}: Pool) => dialog({
+	title: `Check the pool ${name}`, yes: "Check", values: {data: false}, body: f => f.check("data", "Also read and compare the copies of unused volumes"),
+	submit: async body => void report(`Check of ${name}`, await api("POST /v1/pools/{name}/check", {name, body})),
+})
+
+export const deletePool = ({name}: Pool) => warn(`Delete the pool ${name}?`, "It must have no volumes. Its trash is lost.", "Delete", () => api("DELETE /v1/pools/{name}", {name}))
+
+export const addLUN = ({name}: Pool) => dialog({
+	title: `Add a LUN to ${name}`, yes: "Add", values: {lun: "", erase: false},
+	body: f => <>{f.text("lun", "LUN", {required: true, placeholder: "array/2", help: lunHelp})}{f.check("erase", eraseLabel)}</>,
+	submit: v => api("POST /v1/pools/{name}/add", {name, body: {...v, lun: v.lun.trim()}}),
+})
+
+export const removeLUN = ({name}: Pool, lun: string) => warn(`Remove ${lun} from ${name}?`, "Volumes lose the copies that they have on it. It is refused if one would lose its last.", "Remove",
+	() => api("POST /v1/pools/{name}/remove", {name, body: {lun}}))
+
+export const editSAN = (san?: Entry) => editEntry("san", "SAN", san, {name: "", portals: "", target: "", site: "", initiator: "", user: "", secret: ""}, f => <>
+	{f.text("portals", "Portals", {required: true, placeholder: "192.168.50.10, 192.168.51.10", help: "HOST or HOST:PORT. Each is a path of its own."})}
+	{f.text("target", "Target", {required: true, help: "An IQN for iSCSI, or an NQN for NVMe/TCP."})}{f.text("initiator", "Initiator name", {placeholder: "made of the node's name"})}
+	{!f.values.target.startsWith("nqn.") && <div class="pair">{f.text("user", "CHAP user")}{f.text("secret", "CHAP secret", {type: "password", autocomplete: "new-password"})}</div>}
+	{f.text("site", "Site")}
+</>)
+
+export const releaseLUN = () => dialog({
+	title: "Release a LUN", yes: "Release", danger: true, values: {lun: ""},
+	body: f => f.text("lun", "LUN", {required: true, placeholder: "array/1", help: "Its reservations are removed. Do this only if the node that holds them is gone."}),
+	submit: body => api("POST /v1/disks/release", {body}),
+})
+
+export const wipe = ({name}: Schema["Disk"]) => warn(`Wipe ${name}?`, "The pool or the settings on it are destroyed, with all volumes. This cannot be undone.", "Wipe",
+	() => api("POST /v1/disks/{name}/wipe", {name}))

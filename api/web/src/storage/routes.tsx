@@ -1,0 +1,60 @@
+// How the nodes reach the LUNs of a cluster pool, and the volumes that lack a copy.
+import {inPool, type Schema} from "../api"
+import {bySite} from "../cluster/sites"
+import {percent, size} from "../format"
+import {Admin, Hint, Table} from "../ui/parts"
+
+type LUN = Schema["PoolLUN"]
+
+const isDisk = (l: LUN): boolean => l.name.includes(":")
+
+// failed tells whether no node that answers reaches a LUN.
+const failed = (l: LUN): boolean => l.routes.every(r => r.outdated || r.state === "none")
+
+const siteTag = (site?: string) => site && <span class="site">{site}</span>
+
+// RouteMatrix has a row for each node, and a column for each LUN, both in the order of their sites.
+export function RouteMatrix({pool, remove}: {pool: Schema["PoolDetails"], remove(lun: string): unknown}) {
+	const luns = bySite(pool.luns)
+	return luns[0] ? <div class="wide"><table class="routes" aria-label={`Routes to the LUNs of ${pool.name}`}>
+		<thead><tr><td/>{luns.map(l => <th scope="col" class={failed(l) ? "failed" : undefined} data-lun={l.name}>
+			<strong>{l.name}</strong>{siteTag(l.site)}<Admin look="quiet" label={`Remove ${l.name}`} run={() => remove(l.name)}>Remove</Admin>
+			<small>{!l.size ? "is being added" : failed(l) ? "no node reaches it" : `${size(l.free)} of ${size(l.size)} free`}</small>
+		</th>)}</tr></thead>
+		<tbody>{bySite(luns[0].routes).map(n => <tr data-from={n.node}>
+			<th scope="row"><strong>{n.node}</strong>{siteTag(n.site)}{n.outdated && <small class="wrong">does not answer</small>}</th>
+			{luns.map(l => cell(l, l.routes.find(r => r.node === n.node)))}
+		</tr>)}</tbody>
+	</table></div> : null
+}
+
+function cell(l: LUN, r?: Schema["Route"]) {
+	if (!r) return <td/>
+	// A node's disk is always reached through that node.
+	const look = r.outdated ? "outdated" : r.state === "redirected" && isDisk(l) ? "peer" : r.state
+	const words = r.via ? `via ${r.via}` : r.state === "none" ? "no route" : isDisk(l) ? "own disk" : "direct"
+	return <td data-route={look} data-to={l.name} title={r.reason}>
+		<span class="way">{r.outdated ? `was: ${words}` : words}</span>
+		{r.paths && <small>{r.paths.map(x => <span class="path" data-state={x.state}>{x.portal} {x.state}</span>)}</small>}
+	</td>
+}
+
+export function DegradedVolumes({pool}: {pool: Schema["PoolDetails"]}) {
+	const more = (pool["degraded-volumes"] ?? 0) - pool.degraded.length
+	return pool.degraded.length ? <div class="degraded">
+		<h3>Degraded volumes</h3>
+		<Table head={["Volume", "Current copies", "Copies"]} rows={pool.degraded.map(v => [
+			inPool(v.name).volume, `${v["current-copies"] ?? 0} of ${v.copies}`, v.legs.map(c => <Copy volume={v.name} copy={c}/>),
+		])}/>
+		{more > 0 && <Hint>And {more} more.</Hint>}
+	</div> : null
+}
+
+export function Copy({volume, copy}: {volume: string, copy: Schema["Copy"]}) {
+	const {total = 0, left = 0} = copy
+	return <div class="copy" data-state={copy.state}>
+		<span>{copy.luns.join(", ")}{siteTag(copy.site)}</span><span class="way">{copy.state}</span>
+		{copy.state === "resyncing" && <progress max={1} value={total ? 1 - left / total : undefined} aria-label={`Resync of ${volume}`}/>}
+		{total > 0 && <span class="much">{percent(100 - 100 * left / total)}, {size(left)} left</span>}
+	</div>
+}

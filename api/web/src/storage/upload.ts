@@ -1,0 +1,48 @@
+// Disk images from this PC to a pool. After a break an upload goes on where it was.
+import {api, finished, pause, Refused, target} from "../api"
+import {changed} from "../state"
+import {imageOf} from "./images"
+import {encode} from "./sparse"
+
+const slice = 8 * 2 ** 20
+const tries = 20
+
+// uploads are those that this browser is sending.
+export const uploads = new Set<{volume: string, done: number, total: number, canceled: boolean}>()
+
+// 409 says that more or less has arrived than we know; after 401 the user logs in again.
+const mayPass = (e: unknown): boolean => e instanceof Refused && ([0, 401, 409].includes(e.status) || e.status >= 500)
+
+// upload sends a file, or the files of a VMDK, and gives the name of the volume when that can be used.
+export async function upload(files: File[], volume: string): Promise<string> {
+	const file = await imageOf(files)
+	const {node} = target // the page may show another one meanwhile
+	let u = await api("POST /v1/uploads", {node, body: {volume, size: file.size}})
+	const where = {id: u.id, node}
+	const shown = {volume, done: 0, total: file.size, canceled: false}
+	uploads.add(shown)
+	try {
+		for (let failed = 0; u.received < file.size;) {
+			shown.done = u.received
+			changed("tray")
+			if (shown.canceled) {
+				await api("DELETE /v1/uploads/{id}", where)
+				throw new Error(`The upload of ${volume} was canceled.`)
+			}
+			try {
+				const part = file.slice(u.received, u.received + slice)
+				u = await api("PATCH /v1/uploads/{id}", {...where, query: {offset: u.received}, body: u.sparse ? await encode(part) : part})
+				failed = 0
+			} catch (e) {
+				if (!mayPass(e) || ++failed > tries) throw e
+				await pause(Math.min(10000, 500 * failed))
+				u = await api("GET /v1/uploads/{id}", where).catch(() => u)
+			}
+		}
+	} finally {
+		uploads.delete(shown) // the node's task shows the conversion
+		changed("tray")
+	}
+	if (u.task) await finished(u.task, node)
+	return volume
+}

@@ -1,0 +1,131 @@
+// The volumes of a pool, and their dialogs.
+import {any, api, inPool, url, type Schema} from "../api"
+import {GiB, join, size} from "../format"
+import {may} from "../state"
+import {dialog, inform, warn} from "../ui/dialog"
+import {asName, type Form} from "../ui/form"
+import {say} from "../ui/notes"
+import {Admin, Button, Buttons, Facts, Hint, Table} from "../ui/parts"
+import {volumeName} from "./images"
+import {Copy} from "./routes"
+import {upload} from "./upload"
+
+type Pool = Schema["Pool"]
+type Volume = Schema["Volume"]
+
+// copiesField chooses a number of copies. usual, if given, names the choice that leaves it to the node.
+export const copiesField = (f: Form<{copies: string}>, usual?: string) =>
+	f.select("copies", "Copies", [...usual ? [["", usual] as const] : [], "1", "2", "3"], {help: "Each lies in another SAN or node."})
+
+export const createVolume = (p: Pool) => dialog({
+	title: `New volume in ${p.name}`, yes: "Create", values: {name: "", size: 8 * GiB, copies: ""},
+	body: f => <>
+		{f.text("name", "Name", asName)}{f.size("size", "Size", 4096, {required: true, help: "It takes space only where something was written."})}
+		{p.cluster && copiesField(f, `${p.copies}, as the pool says`)}
+	</>,
+	submit: v => api("POST /v1/volumes", {body: {name: `${p.name}/${v.name}`, size: v.size, copies: +v.copies || undefined}}),
+})
+
+export const uploadImage = (p: Pool) => dialog({
+	title: `Upload a disk image to ${p.name}`, yes: "Upload", values: {files: [] as File[], name: ""},
+	body: f => <>
+		{f.files("files", "Image", {multiple: true, then: files => f.set({name: f.values.name || volumeName(files)}),
+			help: "ISO, raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed. For a VMDK of several files, choose them all."})}
+		{f.text("name", "Name of the volume", asName)}
+	</>,
+	submit: v => void upload(v.files, `${p.name}/${v.name}`).then(name => say(`${name} is there.`), say),
+})
+
+export async function importImage(p: Pool): Promise<void> {
+	const files = await api("GET /v1/files")
+	await dialog({
+		title: `Import an image of the bundle to ${p.name}`, yes: "Import", values: {file: "", name: ""},
+		body: f => <>{f.select("file", "Image", files.map(x => x.name), {required: true})}{f.text("name", "Name of the volume", asName)}</>,
+		submit: v => api("POST /v1/imports", {body: {file: v.file, volume: `${p.name}/${v.name}`}}),
+	})
+}
+
+// aftermath says whom a deletion or a shrink affects, and how it is undone.
+const aftermath = (v: Volume): string => (v["used-by"] ? `VMs that use it: ${v["used-by"].join(", ")}. ` : "") +
+	(v.snapshot ? "All that is on it is lost." : "It can be restored from the trash for a day, or until the pool needs the space.")
+
+export const resize = (v: Volume) => dialog({
+	title: `Resize ${v.name}`, yes: "Resize", values: {size: v.size, shrink: false},
+	body: f => <>
+		{f.size("size", "Size", 4096, {required: true, help: v.copies ? "A volume of a cluster pool can only grow." : undefined})}
+		{f.values.size < v.size && !v.copies && <>
+			{f.check("shrink", "Cut off the end of the volume")}
+			<Hint>{aftermath(v)} But a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone.</Hint>
+		</>}
+	</>,
+	submit({size: bytes, shrink}) {
+		if (bytes < v.size && !v.copies && !shrink) throw new Error(`That is less than its ${size(v.size)}. Confirm that its end is cut off.`)
+		return bytes !== v.size && api("PATCH /v1/volumes/{pool}/{volume}", {...inPool(v.name), body: {size: bytes}, version: v.version})
+	},
+})
+
+const remove = (v: Volume) => warn(`Delete ${v.name}?`, aftermath(v), "Delete", () => api("DELETE /v1/volumes/{pool}/{volume}", {...inPool(v.name), version: v.version}))
+
+const setCopies = (v: Volume) => dialog({
+	title: `Copies of ${v.name}`, yes: "Change", values: {copies: String(v.copies)}, body: f => copiesField(f),
+	submit: ({copies}) => api("PUT /v1/volumes/{pool}/{volume}/copies", {...inPool(v.name), body: {copies: +copies}, version: any}),
+})
+
+const makeTemplate = (v: Volume) => warn(`Make ${v.name} a template?`, "It becomes read-only, and can have linked clones. This cannot be undone." +
+	(v["used-by"] ? ` VMs that use it, and cannot start if they write to it: ${v["used-by"].join(", ")}.` : ""), "Make it a template",
+() => api("POST /v1/volumes/{pool}/{volume}/template", {...inPool(v.name), version: v.version}))
+
+const clone = (v: Volume, pools: string[]) => dialog({
+	title: `Clone ${v.name}`, yes: "Clone", values: {pool: inPool(v.name).pool, name: "", full: false},
+	body: f => <>
+		{f.select("pool", "Pool", pools)}{f.text("name", "Name", asName)}
+		{v.template && <><Hint>In its own pool it gets a linked clone, which takes no time and no space.</Hint>{f.check("full", "Copy all data instead")}</>}
+	</>,
+	async submit({pool, name, full}) {
+		await api("POST /v1/volumes/{pool}/{volume}/clone", {...inPool(v.name), body: {name: `${pool}/${name}`, full}})
+		say(`${pool}/${name} is being made.`)
+	},
+})
+
+const salvage = (v: Volume) => dialog({
+	title: `Salvage ${v.name}`, yes: "Salvage", values: {name: `${inPool(v.name).volume}-salvaged`},
+	body: f => f.text("name", "Name of the new volume", {...asName, help: "It is made of a stale copy, and lacks what was written since that fell behind."}),
+	submit: ({name}) => api("POST /v1/volumes/{pool}/{volume}/salvage", {...inPool(v.name), body: {name: `${inPool(v.name).pool}/${name}`}}),
+})
+
+async function showDetails({name}: Volume): Promise<void> {
+	const v = await api("GET /v1/volumes/{pool}/{volume}/details", inPool(name))
+	await inform(name, <Facts list={[
+		["Size", `${size(v.size)}, ${size(v.used)} used`], ["Copies", v.legs.length > 0 && v.legs.map(c => <Copy volume={name} copy={c}/>)],
+		["Snapshots", join(...v.snapshots) || "none"], ["Linked clones", join(...v.clones) || "none"],
+	]}/>)
+}
+
+function Copies({v}: {v: Volume}) {
+	const current = v["current-copies"] ?? 0, look = current < (v.copies ?? 0) ? "wrong" : ""
+	return v.snapshot || !may("administer") ? <span class={look}>{current}/{v.copies}</span>
+		: <Button look={`quiet ${look}`} label={`Copies of ${v.name}`} title="Change the number of copies" run={() => setCopies(v)}>{current}/{v.copies}</Button>
+}
+
+function Actions({v, pools}: {v: Volume, pools: string[]}) {
+	const free = !v["in-use"]
+	return <Buttons>
+		{!!v.copies && <Button label={`Details of ${v.name}`} run={() => showDetails(v)}>Details</Button>}
+		{!v.snapshot && !v.template && !v.swap && <Admin label={`Resize ${v.name}`} run={() => resize(v)}>Resize</Admin>}
+		{may("administer") && (free || v.template) && <a class="button" href={url("GET /v1/volumes/{pool}/{volume}/content", inPool(v.name))} download={v.name.replace("/", "-") + ".img"}>Download</a>}
+		{(free || v.template) && <Admin label={`Clone ${v.name}`} run={() => clone(v, pools)}>Clone</Admin>}
+		{!!v.copies && free && !v.snapshot && !v.template && !v.base && <Admin label={`Make ${v.name} a template`} run={() => makeTemplate(v)}>Make a template</Admin>}
+		{!!v.copies && !v["current-copies"] && <Admin run={() => salvage(v)}>Salvage</Admin>}
+		{free && <Admin label={`Delete ${v.name}`} run={() => remove(v)}>Delete</Admin>}
+	</Buttons>
+}
+
+// Volumes lists those of a pool. pools are the ones that can take a clone.
+export function Volumes({pool, volumes, pools}: {pool: Pool, volumes: Volume[], pools: string[]}) {
+	const ifCluster = <T, >(cell: T): T[] => pool.cluster ? [cell] : []
+	return <Table head={["Volume", "Size", "Used", ...ifCluster("Copies"), "State", ""]} none="It has no volumes yet." rows={volumes.map(v => [
+		inPool(v.name).volume, size(v.size), size(v.used), ...ifCluster(<Copies v={v}/>),
+		join(v.template && "template", v.base && `linked clone of ${inPool(v.base).volume}`, v["in-use"] && (v.owner ? `in use on ${v.owner}` : "in use"), ...v["used-by"] ?? []),
+		<Actions v={v} pools={pools}/>,
+	])}/>
+}

@@ -1,0 +1,79 @@
+// Modal dialogs. One stays open, with its input, until what it submits has succeeded.
+import {render} from "preact"
+import {useState} from "preact/hooks"
+import {Refused} from "../api"
+import {Form} from "./form"
+import {Wrong, type Content} from "./parts"
+
+interface Dialog<V> {
+	title: string
+	yes: string
+	danger?: boolean
+	wide?: boolean
+	values: V
+	body(form: Form<V>): Content
+	// submit returns keepOpen if the dialog has a further step.
+	submit?(values: V, form: Form<V>): unknown
+}
+
+export const keepOpen = Symbol()
+
+// dialog tells whether the user has agreed, and submit has succeeded.
+export function dialog<V>(d: Dialog<V>): Promise<boolean> {
+	return new Promise(resolve => {
+		const element = document.body.appendChild(document.createElement("dialog"))
+		element.className = d.wide ? "ask large" : "ask"
+		element.ariaLabel = d.title
+		const end = (done: boolean) => {
+			element.close()
+			render(null, element)
+			element.remove()
+			resolve(done)
+		}
+		element.onclose = () => end(false)
+		render(<Body d={d} end={end}/>, element)
+		element.showModal()
+	})
+}
+
+function Body<V>({d, end}: {d: Dialog<V>, end(done: boolean): void}) {
+	const [values, setValues] = useState(d.values)
+	const [error, setError] = useState<Error | null>(null)
+	const [busy, setBusy] = useState(false)
+	const form = new Form(values, change => setValues(last => ({...last, ...change})), error instanceof Refused ? error.problems : [])
+	const submit = async (e: Event) => {
+		e.preventDefault()
+		setBusy(true)
+		setError(null)
+		try {
+			if (await d.submit?.(values, form) !== keepOpen) end(true)
+		} catch (e) {
+			setError(e instanceof Refused && e.status === 401 ? new Error(`The session had ended, so nothing was done. Press ${d.yes} again.`) : e as Error)
+		} finally {
+			setBusy(false)
+		}
+	}
+	return <form onSubmit={submit}>
+		<h2>{d.title}</h2>
+		<div class="content">{d.body(form)}</div>
+		<Wrong>{form.explain() || error?.message}</Wrong>
+		<div class="buttons">
+			{busy && <progress aria-label="Working"/>}
+			{d.submit && <button type="button" onClick={() => end(false)}>Cancel</button>}
+			<button class={d.danger ? "danger" : "main"} disabled={busy}>{d.yes}</button>
+		</div>
+	</form>
+}
+
+const paragraph = (c: Content): Content => typeof c === "string" ? <p>{c}</p> : c
+
+// ask wants a yes before something is done, and warn before something is lost.
+export const ask = (title: string, content: Content, yes: string, submit: () => unknown, danger = false): Promise<boolean> =>
+	dialog({title, yes, danger, values: {}, body: () => paragraph(content), submit})
+export const warn = (title: string, content: Content, yes: string, submit: () => unknown): Promise<boolean> => ask(title, content, yes, submit, true)
+
+export const inform = (title: string, content: Content): Promise<boolean> => dialog({title, yes: "Close", values: {}, body: () => paragraph(content)})
+
+export function closeDialogs(): void {
+	for (const d of document.querySelectorAll<HTMLDialogElement>("dialog.ask")) d.close()
+}

@@ -1,0 +1,111 @@
+// The fields of a form, each bound to a key of its values.
+import {useState} from "preact/hooks"
+import type {Schema} from "../api"
+import type {Content} from "./parts"
+
+type KeyOf<V, T> = {[K in keyof V]: V[K] extends T ? K : never}[keyof V] & string
+
+// Choice is a value, or a value and its label.
+export type Choice = string | readonly [string, string]
+
+interface Extras {
+	help?: string
+	required?: boolean
+	placeholder?: string
+	field?: string // what the node's errors call it, if that is not its key
+}
+
+// asName are the attributes of the name of a VM, a volume or the like.
+export const asName = {required: true, pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]*", maxLength: 63, title: "Letters from a to z, digits, dots, dashes and underscores"}
+
+const verbatim = {autocapitalize: "none", spellcheck: false} as const
+
+// concerns tells whether a path such as nics[0].vlan or tags[2] ends in a key.
+const concerns = (p: Schema["Problem"], key: string): boolean => `.${p.field?.replace(/\[\d+\]$/, "")}`.endsWith(`.${key}`)
+
+export class Form<V> {
+	private readonly labels = new Map<string, string>()
+
+	constructor(readonly values: V, readonly set: (change: Partial<V>) => void, private readonly problems: Schema["Problem"][] = []) {}
+
+	// explain names the line or the label of each problem. The fields must have been drawn.
+	explain(): string {
+		return this.problems.map(p => {
+			const label = [...this.labels].find(([key]) => concerns(p, key))?.[1]
+			return [p.line && `Line ${p.line}`, label ?? p.field, p.message].filter(Boolean).join(": ")
+		}).join("\n")
+	}
+
+	text(key: KeyOf<V, string>, label: string, o: Extras & Partial<typeof asName> & {type?: "text" | "password" | "number", autocomplete?: string, min?: number, max?: number} = {}) {
+		const {help: _, field: __, type, ...attributes} = o
+		return this.field(key, label, o, <input type={type as "text"} {...verbatim} {...attributes} value={this.values[key] as string} onInput={e => this.put(key, e.currentTarget.value)}/>)
+	}
+
+	number(key: KeyOf<V, string>, label: string, min: number, max: number, o: Extras = {}) {
+		return this.text(key, label, {type: "number", min, max, ...o})
+	}
+
+	area(key: KeyOf<V, string>, label: string, rows: number, o: Extras = {}) {
+		return this.field(key, label, o, <textarea {...verbatim} rows={rows} required={o.required} placeholder={o.placeholder} value={this.values[key] as string} onInput={e => this.put(key, e.currentTarget.value)}/>)
+	}
+
+	// size is in bytes, and a multiple of step; 0 is an empty field.
+	size(key: KeyOf<V, number>, label: string, step: number, o: Extras = {}) {
+		return this.field(key, label, o, <Size {...o} label={label} step={step} value={this.values[key] as number} set={n => this.put(key, n)}/>)
+	}
+
+	// select offers the present value too, if it is not among the choices.
+	select(key: KeyOf<V, string>, label: string, choices: readonly Choice[], o: Extras & {then?(value: string): void} = {}) {
+		const value = this.values[key] as string
+		const all = choices.map(c => typeof c === "string" ? [c, c] as const : c)
+		if (!all.some(c => c[0] === value)) all.unshift([value, value || "Choose…"])
+		return this.field(key, label, o, <select value={value} required={o.required} onChange={e => {
+			this.put(key, e.currentTarget.value)
+			o.then?.(e.currentTarget.value)
+		}}>{all.map(([v, text]) => <option key={v} value={v}>{text}</option>)}</select>)
+	}
+
+	check(key: KeyOf<V, boolean>, label: string) {
+		this.labels.set(key, label)
+		return <label key={key} class="check"><input type="checkbox" checked={this.values[key] as boolean} onChange={e => this.put(key, e.currentTarget.checked)}/><span>{label}</span></label>
+	}
+
+	files(key: KeyOf<V, File[]>, label: string, o: Extras & {multiple?: boolean, then?(files: File[]): void} = {}) {
+		return this.field(key, label, o, <input type="file" required multiple={o.multiple} onChange={e => {
+			const files = [...e.currentTarget.files ?? []]
+			this.put(key, files)
+			o.then?.(files)
+		}}/>)
+	}
+
+	private put(key: string, value: unknown): void {
+		this.set({[key]: value} as Partial<V>)
+	}
+
+	private field(key: string, label: string, {help, field = key}: Extras, input: Content) {
+		this.labels.set(field, label)
+		return <label key={key} class={this.problems.some(p => concerns(p, field)) ? "invalid" : undefined}><span>{label}</span>{input}{help && <small>{help}</small>}</label>
+	}
+}
+
+const units = ["KiB", "MiB", "GiB", "TiB"].map((name, i) => ({name, bytes: 1024 ** (i + 1)}))
+
+// exactly writes bytes in the largest unit that needs no fraction.
+function exactly(bytes: number): {text: string, unit: number} {
+	const unit = bytes ? units.filter(u => bytes % u.bytes === 0).pop()?.bytes ?? 1024 : 2 ** 30
+	return {text: bytes ? String(bytes / unit) : "", unit}
+}
+
+function Size(p: Extras & {label: string, step: number, value: number, set(bytes: number): void}) {
+	const [typed, setTyped] = useState({...exactly(p.value), bytes: p.value})
+	const shown = typed.bytes === p.value ? typed : exactly(p.value)
+	const change = (text: string, unit: number) => {
+		const bytes = +text > 0 ? Math.max(1, Math.round(+text * unit / p.step)) * p.step : 0
+		setTyped({text, unit, bytes})
+		p.set(bytes)
+	}
+	return <span class="bytes">
+		<input inputMode="decimal" pattern="[0-9]*\.?[0-9]+" title="A number, such as 2 or 0.5" required={p.required} placeholder={p.placeholder} value={shown.text} onInput={e => change(e.currentTarget.value, shown.unit)}/>
+		<select aria-label={`Unit of ${p.label}`} value={shown.unit} onChange={e => change(shown.text, +e.currentTarget.value)}>{units.map(u => <option value={u.bytes}>{u.name}</option>)}</select>
+	</span>
+}

@@ -1,0 +1,99 @@
+// The dialogs for what is done to a VM as a whole.
+import {any, api, finished, hasStatus, type Schema} from "../api"
+import {send} from "../cluster/moves"
+import {size, to} from "../format"
+import {latest, poll, state} from "../state"
+import {dialog, warn} from "../ui/dialog"
+import {asName} from "../ui/form"
+import {say} from "../ui/notes"
+import {Hint, Table} from "../ui/parts"
+import {nodeOf} from "./power"
+
+type VM = Schema["VM"]
+
+// migrate sends a running VM to another node, after that has said that nothing is in the way.
+export function migrate(vm: {name: string, node?: string, protected?: boolean}) {
+	const others = state.cluster?.members.filter(m => m.name !== (vm.node ?? state.node?.name) && !m.witness && !m.problem) ?? []
+	return dialog({
+		title: `Migrate ${vm.name} to another node`, yes: "Migrate", values: {to: others[0]?.name ?? localStorage.getItem("moved to") ?? "", postCopy: false},
+		body: f => <>
+			{others.length ? f.select("to", "Target node", others.map(m => [m.name, `${m.name}, ${size(m.memory.free)} free`]))
+				: f.text("to", "Target node", {required: true, placeholder: "address of the node"})}
+			{f.check("postCopy", "Use post-copy if it does not converge; a failure of either node then crashes it")}
+			<Hint>It runs on meanwhile.{!vm.protected && " Its volumes and its definition go with it."}</Hint>
+		</>,
+		async submit(v) {
+			const body = {to: v.to.trim(), "post-copy": v.postCopy || undefined}
+			await finished((await api("POST /v1/vms/{name}/move", {name: vm.name, node: vm.node, body: {...body, check: true}, version: any})).id, vm.node)
+			if (!others.length) localStorage.setItem("moved to", body.to)
+			await send(vm, body)
+			say(`${vm.name} is being migrated.`)
+		},
+	})
+}
+
+export function clone(vm: VM) {
+	const address = latest(vm)["cloud-init"]?.address
+	return dialog({
+		title: `Clone ${vm.name}`, yes: "Clone", values: {name: `${vm.name}-2`},
+		body: f => <>
+			{f.text("name", "Name", asName)}<Hint>It gets copies of the volumes, and is stopped at first.</Hint>
+			{address && <Hint>It has the same address, {address.join(", ")}. Change that before it starts.</Hint>}
+		</>,
+		async submit(body) {
+			await api("POST /v1/vms/{name}/clone", {name: vm.name, body, version: any})
+			say(`${body.name} is being made.`)
+		},
+	})
+}
+
+export const rename = ({name}: VM) => dialog({
+	title: `Rename ${name}`, yes: "Rename", values: {name},
+	body: f => f.text("name", "Name", {...asName, help: "Its volumes, its snapshots and all that the guest sees stay as they are."}),
+	async submit(body) {
+		await finished((await api("POST /v1/vms/{name}/rename", {name, body, version: any})).id)
+		location.hash = to("vms", body.name)
+	},
+})
+
+export function deleteVM(vm: {name: string, node?: string}, disks: boolean, snapshots: boolean): Promise<unknown> {
+	const where = {name: vm.name, node: nodeOf(vm), version: any}
+	return disks ? api("POST /v1/vms/{name}/delete-with-disks", {...where, body: {snapshots}}) : api("DELETE /v1/vms/{name}", where)
+}
+
+export async function remove(vm: VM): Promise<void> {
+	const {name} = vm
+	const [volumes, snapshots] = await Promise.all([
+		// An older node of the cluster deletes only the definition.
+		api("POST /v1/vms/{name}/delete-with-disks", {name, body: {"dry-run": true, snapshots: true}, version: any}).catch(e => hasStatus(e, 404) ? [] : Promise.reject(e)),
+		api("GET /v1/vms/{name}/snapshots", {name}).catch(() => []),
+	])
+	const done = await dialog({
+		title: `Delete ${name}?`, yes: "Delete", danger: true, values: {disks: false},
+		body: f => <>
+			<p>Its definition and its RAM disks are lost.</p>
+			{volumes.length > 0 && <>
+				{f.check("disks", snapshots.length ? "Delete its disks too, and its snapshots for good" : "Delete its disks too")}
+				<Table head={["Volume", ""]} rows={volumes.map(v => [v.name, !f.values.disks ? "stays" : v.kept ? `stays: ${v.kept}` : "goes to the trash"])}/>
+			</>}
+		</>,
+		submit: v => deleteVM(vm, v.disks, snapshots.length > 0),
+	})
+	if (!done) return
+	location.hash = to("vms")
+	await poll()
+}
+
+export const protect = ({name}: {name: string}) => dialog({
+	title: `Make ${name} an HA VM`, yes: "Protect", values: {priority: "0", apart: "", site: ""},
+	body: f => <>
+		<p>The cluster restarts it on another node if its node fails. All nodes must reach its disks.</p>
+		{f.number("priority", "Priority", -1000, 1000, {help: "VMs with a higher one are restarted first."})}
+		{f.text("apart", "Anti-affinity group", {help: "VMs of a group run on different nodes where possible."})}
+		{state.cluster?.members.some(m => m.site) && f.text("site", "Preferred site")}
+	</>,
+	submit: v => api("POST /v1/vms/{name}/protect", {name, version: any, body: {priority: +v.priority, apart: v.apart || undefined, site: v.site || undefined}}).then(poll),
+})
+
+export const unprotect = ({name}: {name: string}) => warn(`Unprotect ${name}?`, `It becomes a local VM of ${state.node?.name}, which the cluster does not restart.`, "Unprotect",
+	() => api("POST /v1/vms/{name}/unprotect", {name, version: any}).then(poll))

@@ -1,0 +1,135 @@
+// The dialog that creates a VM with its disk.
+import {any, api, finished, inPool, Refused, type Schema} from "../api"
+import {GiB, lines, size, to, words} from "../format"
+import {poll, state} from "../state"
+import {resources, type Resources} from "../storage/resources"
+import {upload, uploads} from "../storage/upload"
+import {dialog} from "../ui/dialog"
+import {asName, type Form} from "../ui/form"
+import {useEvents} from "../ui/hooks"
+import {say} from "../ui/notes"
+import {Hint} from "../ui/parts"
+import {yamlField} from "../ui/text"
+import {set, unset} from "./edit"
+import {act} from "./power"
+import {firmwares, memoryStep, systems} from "./settings"
+
+const sources = [
+	["upload-iso", "ISO from this PC"], ["iso", "ISO in a pool"], ["upload-image", "Disk or cloud image from this PC"], ["template", "Template or image in a pool"],
+	["from", "Clone of a VM"], ["empty", "No medium"], ["yaml", "Definition in YAML"],
+] as const
+
+const initial = (r: Resources) => ({
+	name: "", tags: "", source: (r.pools.length ? "upload-iso" : "yaml") as typeof sources[number][0], files: [] as File[], iso: "", template: "", from: "",
+	os: "linux", firmware: "uefi", "secure-boot": false, vcpus: "1", memory: 2 * GiB, pool: r.pools[0] ?? "", disk: 0, network: r.networks[0] ?? "none", vlan: "", mac: "",
+	cloudInit: true, "ssh-keys": localStorage.getItem("ssh-keys") ?? "", address: "", gateway: "", dns: "",
+	start: true, protect: false, text: "name: web\nmemory: 2G\nfirmware: uefi\n",
+})
+type Values = ReturnType<typeof initial>
+
+const isImage = (v: Values): boolean => v.source === "upload-image" || v.source === "template"
+const mayCloudInit = (v: Values): boolean => isImage(v) && v.os !== "windows"
+
+function UploadProgress() {
+	useEvents("tray")
+	return <>{[...uploads].map(u => <p class="used"><progress max={u.total} value={u.done}/>{size(u.done)} of {size(u.total)} uploaded</p>)}</>
+}
+
+function fields(f: Form<Values>, r: Resources) {
+	const v = f.values
+	const source = f.select("source", "Install from", sources)
+	if (v.source === "yaml") return <>{source}{yamlField(f)}{f.check("start", "Start now")}</>
+	const volumes = r.volumes.filter(x => v.source === "iso" || x.template || !x["used-by"]).map(x => [x.name, `${x.name}, ${size(x.size)}${x.template ? ", template" : ""}`] as const)
+	return <div class="groups">
+		<fieldset><legend>General</legend>
+			{f.text("name", "Name", asName)}{source}
+			{v.source.startsWith("upload") && f.files("files", "File", {multiple: isImage(v), field: "upload", help: isImage(v) ? "raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed." : undefined})}
+			{v.source === "iso" && f.select("iso", "ISO", volumes, {required: true})}
+			{v.source === "template" && f.select("template", "Template", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
+			{v.source === "from" && f.select("from", "VM to clone", [...state.vms.values()].filter(vm => vm.state !== "running").map(vm => vm.name), {required: true, help: "It must be stopped or paused."})}
+			{f.text("tags", "Tags")}<UploadProgress/>
+		</fieldset>
+		{v.source !== "from" && <>
+			<fieldset><legend>System</legend>
+				<div class="pair">
+					{/* Windows 11 asks for so much. */}
+					{f.select("os", "Operating system", systems, {then: os => os === "windows" && f.set({vcpus: String(Math.max(2, +v.vcpus)), memory: Math.max(4 * GiB, v.memory), disk: Math.max(64 * GiB, v.disk)})})}
+					{f.select("firmware", "Firmware", firmwares)}
+					{f.number("vcpus", "vCPUs", 1, 64, {required: true})}{f.size("memory", "Memory", memoryStep, {required: true})}
+					{f.select("pool", "Pool", r.pools, {required: true})}{f.size("disk", "Disk size", 4096, {placeholder: isImage(v) ? "as image" : "32"})}
+				</div>
+				{v.firmware === "uefi" && f.check("secure-boot", "Secure Boot")}
+			</fieldset>
+			<fieldset><legend>Network</legend>
+				{f.select("network", "Network", [...r.networks, ["none", "No NIC"]])}
+				{v.network !== "none" && <div class="pair">{f.number("vlan", "VLAN", 1, 4094, {placeholder: "untagged"})}{f.text("mac", "MAC address", {placeholder: "generated"})}</div>}
+			</fieldset>
+		</>}
+		{mayCloudInit(v) && <fieldset><legend>Cloud-init</legend>
+			{f.check("cloudInit", "Configure the guest by cloud-init")}
+			{v.cloudInit && <>
+				{f.area("ssh-keys", "SSH public keys", 2, {placeholder: "ssh-ed25519 AAAA… ann@pc"})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
+				{v.address && <div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>}
+			</>}
+		</fieldset>}
+		<div class="whole">
+			{f.check("start", "Start now")}{state.cluster && f.check("protect", "High availability: restart it on another node after a failure")}
+			{!r.pools.length && <Hint>There is no pool for its disk yet. Add one under Storage.</Hint>}
+		</div>
+	</div>
+}
+
+function request(v: Values): Schema["Provision"] {
+	const general = {name: v.name, tags: words(v.tags), start: v.start, protect: v.protect}
+	if (v.source === "from") return {...general, from: v.from}
+	const nic = v.network !== "none"
+	return {
+		...general, memory: v.memory, vcpus: +v.vcpus, os: v.os === "windows" ? v.os : undefined, firmware: v.firmware, pool: v.pool, disk: v.disk, network: v.network, vlan: nic ? +v.vlan : 0,
+		upload: v.source === "upload-iso" ? "iso" : v.source === "upload-image" ? "image" : undefined,
+		iso: v.source === "iso" ? v.iso : undefined, template: v.source === "template" ? v.template : undefined,
+		...mayCloudInit(v) && v.cloudInit && {"ssh-keys": lines(v["ssh-keys"]), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}},
+		edits: [
+			...v.firmware ? [] : unset("firmware"), ...v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : [],
+			...nic && v.mac ? [set("nics[0].mac", v.mac.trim())] : [], ...mayCloudInit(v) && !v.cloudInit ? unset("cloud-init") : [],
+		],
+	}
+}
+
+const exists = (name: string): Promise<boolean> => api("GET /v1/vms/{name}", {name}).then(() => true, () => false)
+
+// provision leaves no uploaded volume behind if it makes no VM.
+async function provision(v: Values): Promise<void> {
+	const body = request(v)
+	const plan = await api("POST /v1/provision/check", {body})
+	if (plan.upload) await upload(v.files, plan.upload)
+	try {
+		await finished((await api("POST /v1/provision", {body})).id)
+	} catch (e) {
+		if (!(e instanceof Refused) && await exists(v.name)) return // it only does not start, which its task reports
+		if (plan.upload) await api("DELETE /v1/volumes/{pool}/{volume}", {...inPool(plan.upload), version: any}).catch(say)
+		throw e
+	}
+	if (body["ssh-keys"]) localStorage.setItem("ssh-keys", v["ssh-keys"])
+}
+
+async function define(v: Values): Promise<string> {
+	const {name} = await api("POST /v1/definitions", {body: {text: v.text}})
+	if (v.start) await act({name, state: "stopped"}, "start").catch(say)
+	return name
+}
+
+export async function createVM(): Promise<void> {
+	const r = await resources()
+	let address = ""
+	const done = await dialog({
+		title: `New VM on ${state.node?.name}`, yes: "Create", wide: true, values: initial(r), body: f => fields(f, r),
+		async submit(v) {
+			if (v.source === "yaml") return address = to("vms", await define(v))
+			await provision(v)
+			address = v.source.endsWith("iso") && v.firmware ? to("vms", v.name, "screen") : to("vms", v.name)
+		},
+	})
+	if (!done) return
+	location.hash = address
+	await poll()
+}

@@ -1,0 +1,88 @@
+// The tabs that show a VM's definition, with a button for each part that can be changed.
+import {api, type Schema} from "../api"
+import {join, rate, size, span} from "../format"
+import {isOn, latest, seesNode} from "../state"
+import {useEvents, useLoad} from "../ui/hooks"
+import {Admin, Await, Buttons, Facts, Hint, Section, Table, type Content} from "../ui/parts"
+import {editText} from "../ui/text"
+import {addDisk, addDrive, addNIC, diskName, editDisk, editNIC, eject, insert, moveDisk, removeDevice, resizeDisk, sourceOf} from "./devices"
+import {editBoot, editCloudInit, editMemory, editOptions, editProcessors, isDynamic, memoryRange, resizeMemory} from "./settings"
+
+interface Props {
+	vm: Schema["VM"]
+}
+
+const Edit = ({what, run}: {what: string, run(): unknown}) => <Admin label={`Edit ${what}`} run={run}>Edit</Admin>
+const Remove = ({what, run}: {what: string, run(): unknown}) => <Admin label={`Remove ${what}`} run={run}>Remove</Admin>
+
+export const bootOf = (d: Schema["Definition"]): string => d.firmware
+	? join(d.firmware.toUpperCase(), d["secure-boot"] && "Secure Boot", d["boot-order"] && `boots from ${d["boot-order"].join(", ")}`)
+	: join(`kernel ${d.kernel ?? "on the first disk"}`, d.initrd, d.cmdline)
+
+// Pending lists the changes that are not in effect yet. An older node tells only that there are some.
+export const Pending = ({vm}: Props) => vm.next ? <Section title="Pending changes" look="pending">
+	<Table head={["Key", "In effect", "New", "Waits for"]} none="They take effect at the VM's next start." rows={(vm.pending ?? []).map(c => [
+		c.key, <span class="long">{c.old ?? "none"}</span>, <span class="long">{c.new ?? "none"}</span>, c.reason ?? "a stop and a start",
+	])}/>
+</Section> : null
+
+export function Hardware({vm}: Props) {
+	const d = latest(vm), disks = d.disks ?? []
+	const volumes = useLoad(async () => seesNode() ? api("GET /v1/volumes") : [], [useEvents("changed")]).data
+	const sizeOf = (name?: string) => volumes?.filter(v => v.name === name).map(v => size(v.size))[0]
+	const rows: Content[][] = [
+		["Memory", join(size(d.memory), isDynamic(d) && `dynamic from ${memoryRange(d).map(size).join(" to ")}`), <Buttons>
+			<Edit what="memory" run={() => editMemory(vm)}/>{isOn(vm) && vm.definition["memory-max"] && <Admin label="Resize memory" run={() => resizeMemory(vm)}>Resize</Admin>}
+		</Buttons>],
+		["Processors", join(d.vcpus === 1 ? "1 vCPU" : `${d.vcpus} vCPUs`, d["vcpus-max"] && `hot-plug up to ${d["vcpus-max"]}`, d.cpuid?.baseline, d["cpu-cap"] && `at most ${d["cpu-cap"]} % of one CPU`), <Edit what="processors" run={() => editProcessors(vm)}/>],
+		["Boot", join(d.os === "windows" && "Windows", bootOf(d), `machine ${d.machine}`), <Edit what="boot" run={() => editBoot(vm)}/>],
+		...disks.map((disk, i) => [
+			`Disk ${i} (${diskName(disks, i).replace(/^\d+, /, "")})`, join(sourceOf(disk), sizeOf(disk.volume), disk["read-only"] && "read-only", disk.iops && `${disk.iops} IOPS`, disk.rate && rate(disk.rate)),
+			<Buttons>
+				<Edit what={`disk ${i}`} run={() => editDisk(vm, disk, i)}/>
+				{disk.volume && <Admin label={`Resize disk ${i}`} run={() => resizeDisk(disk.volume!)}>Resize</Admin>}
+				<Admin label={`Move disk ${i}`} run={() => moveDisk(vm, disk, i)}>Move</Admin>
+				<Remove what={`disk ${i}`} run={() => removeDevice(vm, "disks", i, `disk ${i}`, disk.ram || disk.image ? "What the guest has written to it is lost." : `The ${sourceOf(disk)} stays, with its data.`)}/>
+			</Buttons>,
+		]),
+		...(d.cdroms ?? []).map((drive, i) => [`CD drive ${i}`, <span class="medium">{sourceOf(drive) || "empty"}</span>, <Buttons>
+			<Admin run={() => insert(vm, i)}>Insert</Admin>{sourceOf(drive) && <Admin run={() => eject(vm, i)}>Eject</Admin>}
+			<Remove what={`CD drive ${i}`} run={() => removeDevice(vm, "cdroms", i, `CD drive ${i}`, "The ISO stays where it is.")}/>
+		</Buttons>]),
+		...(d.nics ?? []).map((nic, i) => [`NIC ${i}`, join(`network ${nic.network}`, nic.vlan && `VLAN ${nic.vlan}`, nic.mac, nic.model, nic.isolated && "isolated", nic.rate && rate(nic.rate)), <Buttons>
+			<Edit what={`NIC ${i}`} run={() => editNIC(vm, nic, i)}/><Remove what={`NIC ${i}`} run={() => removeDevice(vm, "nics", i, `NIC ${i}`, "The guest loses this connection.")}/>
+		</Buttons>]),
+	]
+	return <Section title="Hardware" look="devices" actions={<Buttons>
+		<Admin run={() => addDisk(vm)}>Add a disk</Admin><Admin run={() => addDrive(vm)}>Add a CD drive</Admin><Admin run={() => addNIC(vm)}>Add a NIC</Admin>
+	</Buttons>}><Table head={["Device", "Configuration", ""]} rows={rows}/></Section>
+}
+
+export function CloudInit({vm}: Props) {
+	const c = latest(vm)["cloud-init"]
+	return <Section title="Cloud-init" actions={<Edit what="cloud-init" run={() => editCloudInit(vm)}/>}>
+		{c && <Facts list={[
+			["Host name", c.hostname ?? c["instance-name"] ?? vm.name], ["SSH public keys", c["ssh-keys"]?.map(k => <div><code>{k}</code></div>) ?? "none"], ["Password", c.password ? "set" : "none"],
+			["IP address", c.address?.join(", ") ?? "DHCP"], ["Gateway", c.gateway?.join(", ")], ["DNS servers", c.dns?.join(", ")], ["User data", c["user-data"] && <pre>{c["user-data"]}</pre>],
+		]}/>}
+		<Hint>{c ? "The guest applies changes at the VM's next start." : "This VM has no cloud-init disk. A cloud image needs one for its SSH key and its address."}</Hint>
+	</Section>
+}
+
+export function Options({vm}: Props) {
+	const d = latest(vm)
+	return <Section title="Options" actions={<Edit what="options" run={() => editOptions(vm)}/>}><Facts list={[
+		["Guest agent", d.agent ? "yes" : "no"],
+		["Start with the node", d.autostart ? "yes" : "no"], ["Start order", d["start-order"]], ["Start delay", span(d["start-delay"] ?? 0)],
+		["After a crash", d["on-crash"]], ["After a power-off", d["on-poweroff"]],
+	]}/></Section>
+}
+
+export function YAML({vm: {name, version}}: Props) {
+	const read = () => api("GET /v1/vms/{name}/text", {name})
+	const text = useLoad(read, [version])
+	const edit = () => editText(`Definition of ${name}`, read, (text, version) => api("PATCH /v1/vms/{name}", {name, version, body: {text}}))
+	return <Section title="Definition" actions={<Edit what="the YAML" run={() => edit().then(text.reload)}/>}>
+		<Await from={text}>{t => <pre>{t.text}</pre>}</Await>
+	</Section>
+}

@@ -1,0 +1,79 @@
+// All VMs at a glance. Only the rows that are in sight exist as elements.
+import {useState} from "preact/hooks"
+import {percent, rate, size, span, stateName} from "../format"
+import {isOn, may, state} from "../state"
+import {useEvents, useWindow} from "../ui/hooks"
+import {Head, Search, Status, Tags, type Content} from "../ui/parts"
+import {Bulk} from "./bulk"
+import {allVMs, byName, matches, show, VMLink, type Listed} from "./inventory"
+import {Power} from "./power"
+
+const rowHeight = 42
+
+interface Column {
+	name: string
+	order(vm: Listed): string | number // numbers sort with the largest first
+	cell(vm: Listed): Content
+}
+
+const whileOn = (name: string, value: (vm: Listed) => number, write: (n: number) => string): Column =>
+	({name, order: vm => isOn(vm) ? value(vm) : -1, cell: vm => isOn(vm) && write(value(vm))})
+
+function memory(vm: Listed): string {
+	const {memory, dynamic} = vm.load
+	return isOn(vm) ? `${size(memory)} of ${size(dynamic?.size ?? vm.memory)}${dynamic ? `, needs ${size(dynamic.demand)}` : ""}` : size(vm.memory)
+}
+
+const columns: Column[] = [
+	{name: "Name", order: vm => vm.name, cell: vm => <><VMLink vm={vm}/>{vm.protected && <span class="tag ha">HA</span>}{!!vm.pending && <span class="tag waits" title="Some changes are not in effect yet.">pending</span>}<Tags tags={vm.tags}/></>},
+	{name: "State", order: vm => stateName(vm.state), cell: vm => <Status vm={vm}/>},
+	{name: "Node", order: vm => vm.node, cell: vm => vm.node},
+	{name: "IP address", order: vm => vm.addresses?.[0] ?? "", cell: vm => <span title={vm.addresses?.join("\n")}>{vm.addresses?.[0]}</span>},
+	whileOn("CPU", vm => vm.load.cpu, percent),
+	{name: "Memory", order: vm => vm.memory, cell: memory},
+	whileOn("Disks", vm => vm.load.read + vm.load.written, rate),
+	whileOn("Network", vm => vm.load.received + vm.load.sent, rate),
+	whileOn("Uptime", vm => vm.uptime, span),
+]
+
+export function VMList() {
+	useEvents("vm", "gone", "load", "polled", "connection")
+	const [wanted, setWanted] = useState("")
+	const [{column, sign}, setOrder] = useState({column: columns[0]!, sign: 1})
+	const [chosen, setChosen] = useState(new Set<string>())
+	const all = allVMs()
+	const found = all.filter(matches(wanted)).sort((a, b) => {
+		const [x, y] = [column.order(a), column.order(b)]
+		return sign * (typeof x === "string" ? byName(x, String(y)) : +y - x)
+	})
+	const selected = found.filter(vm => chosen.has(vm.id))
+	const {rows, padding, onScroll} = useWindow(found, rowHeight)
+	const shown = columns.filter(c => c.name === "Node" ? state.cluster : c.name !== "IP address" || all.some(vm => vm.addresses))
+	const toggle = ({id}: Listed) => setChosen(new Set(chosen.delete(id) ? chosen : chosen.add(id)))
+	return <>
+		<Head title="VMs">
+			{all.length > 0 && <span class="sum">{all.filter(vm => vm.state === "running").length} of {all.length} running</span>}
+			{selected.length > 0 && <Bulk vms={selected}/>}
+			<Search label="Name, tag, state or IP address" value={wanted} set={setWanted}/>
+		</Head>
+		<div class="vms" onScroll={onScroll}><div style={padding}><table>
+			<thead><tr>
+				{may("operate") && <th class="pick"><input type="checkbox" aria-label="Select all" checked={found.length > 0 && selected.length === found.length}
+					onChange={e => setChosen(new Set(e.currentTarget.checked ? found.map(vm => vm.id) : []))}/></th>}
+				{shown.map(c => <th scope="col" data-head={c.name} aria-sort={c !== column ? undefined : sign > 0 ? "ascending" : "descending"}>
+					<button type="button" aria-label={`Sort by ${c.name}`} onClick={() => setOrder({column: c, sign: c === column ? -sign : 1})}>{c.name}</button>
+				</th>)}
+				<td class="actions"/>
+			</tr></thead>
+			<tbody>{rows.map(vm => <tr key={vm.id} onClick={e => { if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString() && vm.state !== "unknown") show(vm) }}>
+				{may("operate") && <td class="pick"><input type="checkbox" aria-label={`Select ${vm.name}`} checked={chosen.has(vm.id)} onChange={() => toggle(vm)}/></td>}
+				{shown.map(c => <td data-head={c.name}>{c.cell(vm)}</td>)}
+				<td class="actions">
+					<Power vm={vm} only={vm["restart-at"] ? ["shutdown"] : ["start", "resume", "shutdown"]}/>
+					<VMLink vm={vm} tab={vm.hasFirmware ? "screen" : "console"} label={vm.hasFirmware ? "Screen" : "Console"}/>
+				</td>
+			</tr>)}</tbody>
+		</table></div></div>
+		{!found.length && <p class="none">{all.length ? "No VM matches." : "There are no VMs yet."}</p>}
+	</>
+}

@@ -1,0 +1,45 @@
+import type {Schema} from "../api"
+import {count, join, size} from "../format"
+import {isOn, latest} from "../state"
+import {Charts} from "../ui/charts"
+import {Admin, Facts, Section, Table, type Fact} from "../ui/parts"
+import {diskName, sourceOf} from "./devices"
+import {bootOf} from "./hardware"
+import {editNotes, isDynamic, memoryRange} from "./settings"
+
+// memoryUsage are the facts of dynamic memory, of a VM or of a node.
+export const memoryUsage = (m?: Schema["DynamicMemory"]): Fact[] => !m ? [] : [
+	["Demand", `${size(m.demand)} of ${size(m.size)}`], ["Target", size(m.target)], ["Working set", size(m.active)],
+	["Compressed", m.compressed > 0 && `${size(m.compressed)} in ${size(m.stored)} of RAM`],
+	["Backing", `${size(m.reserved)} reserved, ${size(m["swap-backing"])} of swap, ${size(m.unbacked)} unbacked`],
+	["Paging", `${size(m.evicted)} evicted, ${size(m.refaulted)} fetched back, stalled for ${m.stalled.toFixed(1)} s`],
+]
+
+export function Overview({vm, details}: {vm: Schema["VM"], details?: Schema["VMDetails"]}) {
+	const d = vm.definition, disks = d.disks ?? [], notes = latest(vm).notes
+	return <>
+		{details?.report && <Section title="Report of the crash"><pre>{details.report}</pre></Section>}
+		<div class="columns">
+			<Section title="Summary"><Facts list={[
+				["IP addresses", vm.addresses?.join(", ") ?? (isOn(vm) && (d.agent ? "the guest agent has reported none" : "unknown without the guest agent; see Options"))],
+				["vCPUs", d.vcpus], ["Memory", size(d.memory)], ["Boot", bootOf(d)], ["High availability", vm.protected ? "yes" : "no"],
+				["Starts so far", count(vm.starts)], ["Memory not given back", !!vm.held && size(vm.held)],
+			]}/></Section>
+			<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}><p class={notes ? "long" : "none"}>{notes ?? "There are none."}</p></Section>
+		</div>
+		<Charts vm={vm.name} cpus={d.vcpus ?? 1} memory={d.memory}/>
+		<div class="columns">
+			{isDynamic(d) && <Section title="Dynamic memory"><Facts list={[
+				["Range", memoryRange(d).map(size).join(" to ")], ["Buffer", `${d["memory-buffer"] ?? 20} %`], ["Weight", d["memory-weight"] ?? 100], ["Group", d["memory-group"]], ...memoryUsage(vm.load.dynamic),
+			]}/></Section>}
+			<Section title="Disks"><Table head={["Disk", "Source", "Read", "Written"]} none="It has no disks." rows={disks.map((disk, i) => {
+				const t = details?.disks[i]
+				return [diskName(disks, i), sourceOf(disk), t && size(t["bytes-read"]), t && size(t["bytes-written"])]
+			})}/></Section>
+			<Section title="NICs"><Table head={["Network", "MAC address", "Received", "Sent", "Dropped"]} none="It has no NICs." rows={(d.nics ?? []).map((nic, i) => {
+				const t = details?.nics[i]
+				return [join(nic.network, nic.vlan && `VLAN ${nic.vlan}`), t?.mac ?? nic.mac, t && size(t["bytes-received"]), t && size(t["bytes-sent"]), t && count(t.dropped)]
+			})}/></Section>
+		</div>
+	</>
+}

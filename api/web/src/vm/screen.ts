@@ -1,0 +1,165 @@
+// A VM's screen, in noVNC.
+import type RFB from "/novnc/core/rfb.js"
+import {api, serving, url} from "../api"
+import {button, fill, h} from "../dom"
+import {stateName} from "../format"
+import {listen, may, state, visit} from "../state"
+import {dialog} from "../ui/dialog"
+import {say} from "../ui/notes"
+
+const firstWait = 250 // ms before the connection is tried again; it doubles up to
+const lastWait = 8000
+const keyTime = 20 // ms between the characters of a paste, which the guest must keep up with
+const maxPaste = 4096
+const controlKeys: Record<string, number> = {"\n": 0xff0d, "\t": 0xff09}
+
+// hasScreen tells whether a VM of that machine version has one.
+export const hasScreen = (machine?: string): boolean => !!machine && !["ringo-1", "ringo-2"].includes(machine)
+
+// nodesOf names the nodes of the cluster that have a VM of that name; null if that is unknown.
+function nodesOf(name: string): Promise<string[] | null> {
+	return api("GET /v1/cluster", {node: serving})
+		.then(cluster => cluster.vms.filter(vm => vm.name === name).map(vm => vm.node ?? ""), () => null)
+}
+
+// Screen is the tab of a VM's view.
+export class Screen {
+	readonly element: HTMLElement
+	// follows is set if the VM's name is unique in a cluster, so that it can be found on another node.
+	private follows = false
+
+	private readonly place = h("div", {class: "display"})
+	private readonly line = h("span", {class: "hint", role: "status"})
+	private rfb: RFB | null = null
+	private connected = false
+	private closed = false
+	private node = "" // the one that the VM has migrated to
+	private wait = firstWait
+	private timer = 0
+	private scaled = true
+	private pasting = false
+	private readonly unlisten = listen((kind, data) => {
+		if (kind === "vm" && data.name === this.name) this.changed()
+		if (kind === "gone" && data.vm === this.name && !this.follows) this.deleted()
+	})
+
+	// deleted is called if the VM is found nowhere in the cluster.
+	constructor(private readonly name: string, private readonly deleted: () => void) {
+		const scale = button("Actual size", () => {
+			this.scaled = !this.scaled
+			scale.textContent = this.scaled ? "Actual size" : "Fit to window"
+			if (this.rfb) this.rfb.scaleViewport = this.scaled
+			this.focus()
+		})
+		this.element = h("div", {class: "viewer", onfullscreenchange: () => this.showNode()},
+			h("div", {class: "buttons"},
+				may("operate") && [button("Ctrl-Alt-Del", () => this.ctrlAltDel()), button("Paste", () => this.paste())],
+				scale, document.fullscreenEnabled && button("Full screen", () => this.fullScreen()), this.line),
+			this.place)
+		void nodesOf(name).then(nodes => { this.follows = nodes?.length === 1 })
+		this.changed()
+	}
+
+	shown(): void {
+		this.connect().catch(say)
+	}
+
+	// changed renews the line of status.
+	private changed(): void {
+		const now = state.vms.get(this.name)?.state ?? "running"
+		fill(this.line, now !== "running" ? `The VM is ${stateName(now)}.`
+			: !this.connected ? "Connecting to the screen..."
+			: may("operate") ? "Keys and pointer go to the guest." : "You are watching.")
+	}
+
+	close(): void {
+		this.closed = true
+		this.unlisten()
+		clearTimeout(this.timer)
+		this.rfb?.disconnect()
+	}
+
+	private async connect(): Promise<void> {
+		const noVNC = await import("/novnc/core/rfb.js")
+		if (this.closed) return
+		const rfb = this.rfb = new noVNC.default(this.place, `wss://${location.host}${url("GET /v1/vms/{name}/screen", {name: this.name, node: this.node || undefined})}`)
+		rfb.viewOnly = !may("operate")
+		rfb.scaleViewport = this.scaled
+		rfb.showDotCursor = true // the guest draws its own pointer, or none
+		rfb.background = "none"
+		rfb.addEventListener("connect", () => {
+			this.connected = true
+			this.wait = firstWait
+			this.changed()
+			this.focus()
+		})
+		rfb.addEventListener("disconnect", () => {
+			this.rfb = null
+			this.connected = false
+			if (this.closed) return
+			this.changed()
+			this.timer = setTimeout(() => this.reconnect().catch(say), this.wait)
+			this.wait = Math.min(2 * this.wait, lastWait)
+		})
+	}
+
+	private async reconnect(): Promise<void> {
+		const nodes = this.follows ? await nodesOf(this.name) : null
+		if (this.closed) return
+		// During a migration the VM may be listed nowhere for a moment.
+		if (nodes?.length === 0 && this.wait === lastWait) return this.deleted()
+		if (nodes?.length === 1 && nodes[0]) this.node = nodes[0]
+		this.showNode()
+		await this.connect()
+	}
+
+	// showNode has the page show the VM's new node. That draws it anew, which would end full screen.
+	private showNode(): void {
+		if (!this.closed && this.node && this.node !== state.node?.name && !document.fullscreenElement) visit(this.node)
+	}
+
+	private focus(): void {
+		if (!document.querySelector("dialog[open]")) this.rfb?.focus({preventScroll: true})
+	}
+
+	private ctrlAltDel(): void {
+		this.rfb?.sendCtrlAltDel()
+		this.focus()
+	}
+
+	private fullScreen(): void {
+		// Where the browser can, the guest then gets Esc, Alt-Tab and the like too.
+		const {keyboard} = navigator as {keyboard?: {lock?(): Promise<void>}}
+		if (document.fullscreenElement) void document.exitFullscreen()
+		else this.element.requestFullscreen().then(() => keyboard?.lock?.().catch(() => {}), say)
+		this.focus()
+	}
+
+	private paste(): void {
+		void dialog({
+			title: `Paste into ${this.name}`, yes: "Type it", values: {text: ""},
+			body: f => f.area("text", "Text", 5, {required: true, help: "It is typed key by key, as on a US keyboard."}),
+			submit: ({text}) => {
+				const other = /[^ -~\n\t]/u.exec(text)
+				if (other) throw new Error(`A US keyboard has no key for "${other[0]}".`)
+				if (text.length > maxPaste) throw new Error(`Text: it has ${text.length} characters; at most ${maxPaste} are typed.`)
+				if (this.pasting) throw new Error("The last text is still being typed.")
+				void this.type(text)
+			},
+		}).then(() => this.focus())
+	}
+
+	private async type(text: string): Promise<void> {
+		const rfb = this.rfb
+		this.pasting = true
+		for (const c of text) {
+			if (!rfb || rfb !== this.rfb || !this.connected) {
+				say(new Error("The connection to the screen was lost before all of the text was typed."))
+				break
+			}
+			rfb.sendKey(controlKeys[c] ?? c.charCodeAt(0), null)
+			await new Promise(next => setTimeout(next, keyTime))
+		}
+		this.pasting = false
+	}
+}

@@ -1,0 +1,50 @@
+import {api, type Schema} from "../api"
+import {moment, size} from "../format"
+import {isOn, latest, may} from "../state"
+import {ask, dialog, warn} from "../ui/dialog"
+import {asName} from "../ui/form"
+import {useEvents, useLoad} from "../ui/hooks"
+import {say} from "../ui/notes"
+import {Admin, Await, Button, Buttons, Hint, Section, Table} from "../ui/parts"
+import {editSchedule} from "./settings"
+
+type VM = Schema["VM"]
+
+const take = (vm: VM, maxLength: number) => dialog({
+	title: `Take a snapshot of ${vm.name}`, yes: "Take", values: {name: moment(Date.now()).replaceAll(":", "").replace(" ", "-").slice(0, maxLength), memory: true},
+	body: f => <>
+		{f.text("name", "Name", {...asName, maxLength, help: `${asName.title}.`})}{isOn(vm) && f.check("memory", "Include the memory")}
+		<Hint>It has the definition and the disks. A running VM runs on meanwhile.</Hint>
+	</>,
+	async submit({name, memory}) {
+		await api("POST /v1/vms/{name}/snapshots", {name: vm.name, body: {name, "disks-only": !memory || undefined}})
+		say(`The snapshot of ${vm.name} is being made.`)
+	},
+})
+
+const revert = ({name}: VM, s: Schema["Snapshot"]) => warn(`Revert ${name} to ${s.name}?`, "All that was changed since then is lost: definition, disks and memory." +
+	(s.memory ? " Without a guest agent, the guest's clock will be behind by the age of the snapshot." : ""), "Revert",
+() => api("POST /v1/vms/{name}/snapshots/{snapshot}/revert", {name, snapshot: s.name}).then(() => say(`${name} goes back to ${s.name}.`)))
+
+const remove = ({name}: VM, snapshot: string) => warn(`Delete the snapshot ${snapshot}?`, `${name} stays as it is.`, "Delete",
+	() => api("DELETE /v1/vms/{name}/snapshots/{snapshot}", {name, snapshot}))
+
+const adopt = ({name}: VM) => ask("Adopt snapshots?", `${name} gets the snapshots that earlier VMs of this name have left.`, "Adopt", () => api("POST /v1/vms/{name}/snapshots/adopt", {name}))
+
+export function Snapshots({vm}: {vm: VM}) {
+	const {name} = vm, d = latest(vm)
+	const all = useLoad(() => api("GET /v1/vms/{name}/snapshots", {name}), [useEvents("task", "changed")], 10_000)
+	// An older node of the cluster does not tell.
+	const support = useLoad(() => api("GET /v1/vms/{name}/snapshot-support", {name}), [vm.version]).data ?? {possible: true, "max-name": 57 - name.length}
+	return <Section title="Snapshots" actions={<Buttons>
+		{may("operate") && <Button disabled={!support.possible} run={() => take(vm, support["max-name"])}>Take a snapshot</Button>}
+		<Admin run={() => editSchedule(vm)}>Schedule</Admin><Admin run={() => adopt(vm).then(all.reload)}>Adopt</Admin>
+	</Buttons>}>
+		{!support.possible && <Hint>It cannot have snapshots: {support.why}</Hint>}
+		{d["snapshot-every"] && <Hint>One is taken every {d["snapshot-every"].replace(/(?<=[hm])(0m)?0s$/, "")}, and the last {d["snapshot-keep"]} are kept.</Hint>}
+		<Await from={all}>{list => <Table head={["Name", "Taken", "Memory", "Used", ""]} none="It has no snapshots." rows={list.map(s => [
+			s.name, <time>{moment(s.made)}</time>, s.memory ? "included" : "no", size(s.takes),
+			<Buttons><Admin run={() => revert(vm, s)}>Revert</Admin><Admin label={`Delete ${s.name}`} run={() => remove(vm, s.name).then(all.reload)}>Delete</Admin></Buttons>,
+		])}/>}</Await>
+	</Section>
+}

@@ -1,0 +1,68 @@
+// One VM: its state, its actions, and its tabs.
+import {useEffect} from "preact/hooks"
+import {api, hasStatus, url, type Schema} from "../api"
+import {span, to} from "../format"
+import {isOn, latest, may, state, visit} from "../state"
+import {useEvents, useLoad} from "../ui/hooks"
+import {say} from "../ui/notes"
+import {Admin, Buttons, Head, Menu, Mount, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
+import {clone, migrate, protect, remove, rename, unprotect} from "./actions"
+import {terminal} from "./console"
+import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
+import {Overview} from "./overview"
+import {Power} from "./power"
+import {hasScreen, Screen} from "./screen"
+import {Snapshots} from "./snapshots"
+
+const tabs = {overview: "Overview", screen: "Screen", console: "Console", hardware: "Hardware", "cloud-init": "Cloud-init", options: "Options", snapshots: "Snapshots", yaml: "YAML"}
+
+function Actions({vm}: {vm: Schema["VM"]}) {
+	const stopped = !isOn(vm), whyNot = stopped ? undefined : "The VM must be stopped."
+	return <Buttons>
+		<Power vm={vm} only={["start", "resume", "shutdown", "stop"]}/>
+		{!stopped && <Admin run={() => migrate(vm)}>Migrate</Admin>}
+		{may("operate") && <Menu label="More">
+			<Power vm={vm} only={["pause", "reset", "nmi"]}/>
+			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
+			<Admin disabled={vm.state === "running"} title={whyNot} run={() => clone(vm)}>Clone</Admin>
+			<Admin disabled={!stopped} title={whyNot} run={() => rename(vm)}>Rename</Admin>
+			{state.cluster && <Admin disabled={!stopped} title={whyNot} run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
+			<Admin disabled={!stopped} title={whyNot} run={() => remove(vm)}>Delete</Admin>
+		</Menu>}
+	</Buttons>
+}
+
+export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
+	useEvents("vm", "gone", "load", "polled")
+	const live = state.vms.get(name)
+	// An HA VM that is on no node has no events.
+	const details = useLoad(() => api("GET /v1/vms/{name}", {name}), [live?.version, live?.state, useEvents("edited", "polled")])
+	const elsewhere = live || !state.connected ? [] : state.cluster?.vms.filter(vm => vm.name === name && vm.node && vm.node !== state.node?.name && vm.state !== "unknown") ?? []
+	// The screen follows a migration by itself, so that it can stay in full screen.
+	const follow = elsewhere.length === 1 && tab !== "screen" && elsewhere[0]?.node
+	useEffect(() => { if (follow) visit(follow) }, [follow])
+	const absent = hasStatus(details.error, 404) || hasStatus(details.error, 403)
+	const vm = live ?? (absent && tab !== "screen" ? undefined : details.data)
+	if (!vm) return <><Head title={name}/>{absent ? <p>There is no VM of this name. <a href={to("vms")}>All VMs</a></p> : <Wrong>{details.error?.message}</Wrong>}</>
+	const deleted = () => {
+		say(`${name} was deleted.`)
+		location.hash = to("vms")
+	}
+	const uptime = live ? (Date.now() - live.since) / 1000 : vm.uptime
+	return <>
+		<Head title={name}>
+			<Status vm={vm}/>
+			<span class="hint">{[isOn(vm) ? `up ${span(uptime)}` : vm.reason, !waitsForMemory(vm) && vm.waiting, vm.protected && "HA VM"].filter(Boolean).join(" · ")}</span>
+			<span><Tags tags={latest(vm).tags}/></span><Actions vm={vm}/>
+		</Head>
+		<div class="tabs">{Object.entries(tabs).filter(([id]) => id !== "screen" || hasScreen(vm.definition.machine)).map(([id, label]) =>
+			<a href={id === "overview" ? to("vms", name) : to("vms", name, id)} aria-current={id === tab ? "page" : undefined}>{label}</a>)}</div>
+		{tab === "screen" ? <Mount key={tab} make={() => new Screen(name, deleted)}/>
+			: tab === "console" ? <Mount key={tab} make={() => terminal(name)}/>
+			: <>
+				<Pending vm={vm}/>
+				{tab === "hardware" ? <Hardware vm={vm}/> : tab === "cloud-init" ? <CloudInit vm={vm}/> : tab === "options" ? <Options vm={vm}/>
+					: tab === "snapshots" ? <Snapshots vm={vm}/> : tab === "yaml" ? <YAML vm={vm}/> : <Overview vm={vm} details={details.data}/>}
+			</>}
+	</>
+}

@@ -1,0 +1,33 @@
+#!/bin/sh
+# The node's page. "make page" and "make lint" install what this needs, and run it.
+#
+#   build   bundles api/web/src into api/web/static/app, compressed as browsers take it
+#   check   generates the API's types from its OpenAPI file, and checks the sources against them
+set -eu
+
+cd "$(dirname "$0")/../api/web"
+build=$(cd ../../build && pwd)
+
+case ${1-} in
+build)
+	rm -rf static/app
+	# Tests import state.js, so it is an entry point too.
+	node_modules/.bin/esbuild src/main.tsx src/state.ts src/style.css --bundle --splitting --minify --format=esm --target=es2022 \
+		--external:'/xterm/*' --external:'/novnc/*' --outdir=static/app --log-level=warning
+	gzip -9n static/app/*
+	for library in preact uplot yaml; do
+		printf '%s\n\n' $library
+		cat node_modules/$library/LICENSE
+		echo
+	done >static/app/LICENSE
+	;;
+check)
+	RINGO_OPENAPI="$build/openapi.json" go test -vet off -count 1 -run TestWriteDescription .
+	node_modules/.bin/openapi-typescript "$build/openapi.json" --default-non-nullable=false -o src/openapi.d.ts
+	"$build/bin/tsc" -p .
+	;;
+*)
+	echo "usage: $0 build|check" >&2
+	exit 2
+	;;
+esac
