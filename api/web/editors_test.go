@@ -179,3 +179,33 @@ func TestSettingsEditors(t *testing.T) {
 	p.Wait(`document.querySelector("[data-pool=second] meter")`)
 	require.Empty(t, p.Errors())
 }
+
+// TestSharedNetwork defines a network for all nodes, and changes it there.
+func TestSharedNetwork(t *testing.T) {
+	t.Parallel()
+	s := servertest.Install(t).AddMember("node1", withPage(t))
+	c := s.As("ann")
+	require.NoError(t, c.Cluster().Create(t.Context(), "office"))
+	shared := func() string {
+		x, err := c.Settings().Shared(t.Context())
+		require.NoError(t, err)
+		return x.Text
+	}
+	p := logIn(t, s)
+	p.Click("Network")
+	p.Click("New network")
+	p.Fill("Name", "dmz")
+	p.Fill("Addresses of the node", "10.0.0.300/24")
+	refused(p, "Addresses of the node: ")
+	p.Fill("Addresses of the node", "10.0.0.3/24")
+	submit(p)
+	p.Click("Edit dmz")
+	p.Fill("MTU", "1400")
+	submit(p)
+	require.YAMLEq(t, "networks: [{name: dmz, mtu: 1400, nodes: {node1: {addresses: [10.0.0.3/24]}}}]", shared())
+	p.Click("Remove dmz")
+	p.See("from all nodes?")
+	submit(p)
+	require.NotContains(t, shared(), "dmz")
+	require.Empty(t, p.Errors())
+}

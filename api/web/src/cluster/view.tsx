@@ -2,6 +2,7 @@
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, url, type Schema} from "../api"
 import {join, percent, size, span, to} from "../format"
+import {editSharedSettings} from "../node/settings"
 import {isOn, may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
 import {say} from "../ui/notes"
@@ -95,6 +96,7 @@ export function ClusterView() {
 		<Head title={`Cluster ${c.name}`}>{may("administer") && <Buttons>
 			{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
 			<Menu label="More">
+				<Admin run={editSharedSettings}>Edit the shared settings</Admin>
 				<Change run={quorumDisk}>Quorum disk</Change>{c.members.some(m => m.site) && <Change run={() => preferSite(c)}>Preferred site</Change>}
 				<a class="button" href={url("GET /v1/cluster/configuration")} download={`${c.name}.json`}>Download the configuration</a><Change run={leave}>Leave the cluster</Change>
 			</Menu>

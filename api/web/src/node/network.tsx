@@ -5,12 +5,12 @@ import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Head, Hint, Section, Table} from "../ui/parts"
 import {editEntry, entries, removeEntry, type Entry} from "./settings"
 
-const blank = {name: "", uplinks: "", bond: "", "lacp-rate": "", mtu: "", addresses: "", gateway: "", dns: "", vlan: "", roles: ""}
+const blank = {name: "", uplinks: "", bond: "active-backup", "lacp-rate": "", mtu: "", addresses: "", gateway: "", dns: "", vlan: "", roles: ""}
 
 const edit = (nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => <>
 	{f.text("uplinks", "Uplinks", {help: `NICs of the node; several form a bond. Unused: ${nics.filter(n => !n.network).map(n => n.name).join(", ") || "none"}.`})}
 	<div class="pair">
-		{f.select("bond", "Bond mode", [["", "active-backup"], ["lacp", "LACP"]], {then: () => f.set({"lacp-rate": ""})})}{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
+		{f.select("bond", "Bond mode", ["active-backup", ["lacp", "LACP"]], {then: () => f.set({"lacp-rate": ""})})}{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
 		{f.values.bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
 	</div>
 	{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
@@ -53,6 +53,7 @@ export function NetworkView() {
 			{networks.map(n => {
 				const entry = defined?.find(e => e.name === n.name)
 				return <Section key={n.name} title={n.name} actions={entry ? <Buttons>
+					{entry.scope && <span class="tag">all nodes</span>}
 					<Admin label={`Edit ${n.name}`} run={() => edit(nics, entry)}>Edit</Admin>
 					<Admin label={`Remove ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
 						? `From its next start on, the node cannot be reached at ${n.addresses.join(", ")}.` : "It goes at the next start of the node.")}>Remove</Admin>

@@ -63,8 +63,8 @@ export function StorageView() {
 			{all.map(p => <PoolSection key={p.name} pool={p} volumes={volumes.data} usable={all.filter(x => !x.problem).map(x => x.name)}/>)}<Trash/>
 		</> : <p class="none">There is no pool yet. A pool is a disk or partition that holds volumes.</p>}</Await>
 		<Section title="SANs" actions={<Buttons><Admin run={() => editSAN()}>Add a SAN</Admin>{!!sans.data?.length && <Admin run={releaseLUN}>Release a LUN</Admin>}</Buttons>}>
-			<Await from={sans}>{all => <Table head={["Name", "Protocol", "Portals", "Target", ""]} none="No iSCSI or NVMe/TCP target is defined." rows={all.map(s => [
-				s.name, s.target?.startsWith("nqn.") ? "NVMe/TCP" : "iSCSI", s.portals, s.target, <Buttons>
+			<Await from={sans}>{all => <Table head={["Name", "Protocol", "Portals", "Target", "Nodes", ""]} none="No iSCSI or NVMe/TCP target is defined." rows={all.map(s => [
+				s.name, s.target?.startsWith("nqn.") ? "NVMe/TCP" : "iSCSI", s.portals, s.target, s.scope ? "all" : state.node?.name, <Buttons>
 					<Admin label={`Edit ${s.name}`} run={() => editSAN(s)}>Edit</Admin>
 					<Admin label={`Remove ${s.name}`} run={() => removeEntry("san", "SAN", s.name, "The data on its LUNs stays.")}>Remove</Admin>
 				</Buttons>,

@@ -12,11 +12,8 @@ interface Dialog<V> {
 	wide?: boolean
 	values: V
 	body(form: Form<V>): Content
-	// submit returns keepOpen if the dialog has a further step.
 	submit?(values: V, form: Form<V>): unknown
 }
-
-export const keepOpen = Symbol()
 
 // dialog tells whether the user has agreed, and submit has succeeded.
 export function dialog<V>(d: Dialog<V>): Promise<boolean> {
@@ -46,7 +43,8 @@ function Body<V>({d, end}: {d: Dialog<V>, end(done: boolean): void}) {
 		setBusy(true)
 		setError(null)
 		try {
-			if (await d.submit?.(values, form) !== keepOpen) end(true)
+			await d.submit?.(values, form)
+			end(true)
 		} catch (e) {
 			setError(e instanceof Refused && e.status === 401 ? new Error(`The session had ended, so nothing was done. Press ${d.yes} again.`) : e as Error)
 		} finally {

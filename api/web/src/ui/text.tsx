@@ -6,7 +6,7 @@ import type {Form} from "./form"
 // yamlField numbers the lines, since errors name them.
 export function yamlField(f: Form<{text: string}>) {
 	const lines = Math.max(12, f.values.text.split("\n").length + 1)
-	return <div class="yaml"><pre aria-hidden="true">{Array.from({length: lines}, (_, i) => i + 1).join("\n")}</pre>{f.area("text", "YAML", lines, {required: true})}</div>
+	return <div class="yaml"><pre aria-hidden="true">{Array.from({length: lines}, (_, i) => i + 1).join("\n")}</pre>{f.area("text", "YAML", lines)}</div>
 }
 
 function difference(was: string, is: string): string {
