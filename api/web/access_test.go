@@ -15,6 +15,7 @@ import (
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
 	"ringo/internal/browser"
+	"ringo/internal/tier"
 )
 
 // shownSecret reads the password, token or key that a dialog shows.
@@ -35,6 +36,7 @@ func oneTimeCode(t *testing.T, secret string, at time.Time) string {
 
 // TestUsers adds a user who is limited to a tag, and then works as that user.
 func TestUsers(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := servertest.New(t, withPage(t))
 	c := s.As("ann")

@@ -14,6 +14,7 @@ import (
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
 	"ringo/internal/browser"
+	"ringo/internal/tier"
 	"ringo/node"
 	"ringo/node/nodetest"
 )
@@ -127,6 +128,7 @@ func TestLifeOfAVM(t *testing.T) {
 
 // TestSettingsEditors adds a network, a SAN and a pool, and leaves the rest of ringo.yaml alone.
 func TestSettingsEditors(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	i := servertest.Install(t)
 	i.Customize = func(h *node.Host) {
@@ -182,6 +184,7 @@ func TestSettingsEditors(t *testing.T) {
 
 // TestSharedNetwork defines a network for all nodes, and changes it there.
 func TestSharedNetwork(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := servertest.Install(t).AddMember("node1", withPage(t))
 	c := s.As("ann")

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/server/servertest"
+	"ringo/internal/tier"
 )
 
 // TestBulkActions applies to what is selected and found, and goes on after a failure.
@@ -31,6 +32,7 @@ func TestBulkActions(t *testing.T) {
 
 // TestThousandVMs: the list and the tree have elements only for what is in sight.
 func TestThousandVMs(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	p := logIn(t, servertest.New(t, withPage(t)))
 	p.See("0 of 2 running")

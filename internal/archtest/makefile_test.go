@@ -13,7 +13,7 @@ import (
 )
 
 // makeTree is a clean checkout with a space in its path, in which scripts stand in for
-// the go command, the TypeScript compiler and the installer.
+// the go command, the build of the page and the installer.
 type makeTree struct {
 	t   *testing.T
 	dir string
@@ -27,7 +27,7 @@ func newMakeTree(t *testing.T) makeTree {
 	m.script("build/toolchain/bin/go", "")
 	m.script("scripts/install.sh", "")
 	m.script("scripts/installer.sh", "")
-	m.script("build/bin/tsc", "")
+	m.script("scripts/page.sh", "")
 	for _, name := range []string{"Makefile", "demo"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))
 	}
@@ -68,17 +68,17 @@ func TestMakeInPathWithSpace(t *testing.T) {
 	require.Regexp(t, `flags: .* "-pgo=[^"]*/my ringo/cmd/ringo/calls.pgo"`, out, "go splits GOFLAGS at spaces outside quotes")
 }
 
-// TestMakeChecksTheTypes: a type error fails "make test" and the build of an image.
+// TestMakeChecksTheTypes: "make test" checks the page's types, and an image needs a page that builds.
 func TestMakeChecksTheTypes(t *testing.T) {
 	m := newMakeTree(t)
 	out, err := m.make("-n", "test")
 	require.NoError(t, err, out)
-	require.Regexp(t, `(?s)install\.sh typescript\n.*tsc -p api/web --noEmit\n`, out)
+	require.Regexp(t, `(?s)install\.sh typescript\n.*page\.sh check\n`, out)
 	m.script("build/bin/mkimage", "")
-	m.script("build/bin/tsc", "echo type error; exit 1")
+	m.script("scripts/page.sh", "echo syntax error; exit 1")
 	out, err = m.make("image")
 	require.Error(t, err, out)
-	require.Contains(t, out, "type error")
+	require.Contains(t, out, "syntax error")
 }
 
 // TestLockFileNamesNoRegistry: npm writes the address of the mirror that it has used, unless
