@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -210,5 +211,39 @@ func TestSharedNetwork(t *testing.T) {
 	p.See("from all nodes?")
 	submit(p)
 	require.NotContains(t, shared(), "dmz")
+	require.Empty(t, p.Errors())
+}
+
+// TestOtherEditors: each dialog writes its keys, and no others.
+func TestOtherEditors(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	p := logIn(t, s)
+	p.Click("New VM")
+	p.Choose("Install from", "Definition in YAML")
+	p.Fill("textarea", "name: box\nmemory: 8M\nkernel: talk\nnics: [{network: lan, mac: 02:00:00:00:07:01, vlan: 3}]\n")
+	p.Click("Start now")
+	submit(p)
+	p.See("Starts so far")
+	edit := func(tab, button string, fill func()) {
+		p.Click(tab)
+		p.Click(button)
+		fill()
+		submit(p)
+	}
+	edit("Overview", "Edit notes and tags", func() { p.Fill("Tags", "a, 7"); p.Fill("Notes", "one\ntwo: 2") })
+	edit("Hardware", "Edit NIC 0", func() { p.Fill("VLAN", "4"); p.Click("Isolated from other isolated NICs") })
+	edit("Hardware", "Add a disk", func() { p.Fill("Size", "0.001"); p.Choose("Bus", "SATA") })
+	edit("Hardware", "Edit disk 0", func() { p.Fill("IOPS limit", "500") })
+	edit("Hardware", "Add a CD drive", func() {})
+	edit("Cloud-init", "Edit cloud-init", func() { p.Fill("Host name", "inner") })
+	edit("Options", "Edit options", func() { p.Click("Start with the node"); p.Click("dialog [type=checkbox]") })
+	edit("Snapshots", "Schedule", func() { p.Fill("Interval", "24h") })
+	text, err := s.As("ann").VMs().Text(t.Context(), "box")
+	require.NoError(t, err)
+	require.YAMLEq(t, `{name: box, memory: 8M, kernel: talk, machine: ringo-3, tags: [a, "7"], notes: "one\ntwo: 2", autostart: false, agent: true,
+		nics: [{network: lan, mac: "02:00:00:00:07:01", vlan: 4, isolated: true}], disks: [{volume: main/box-disk0, bus: sata, iops: 500}], cdroms: [{}],
+		cloud-init: {hostname: inner}, snapshot-every: 24h, snapshot-keep: 7}`, regexp.MustCompile(`(?m)^uuid: .*`).ReplaceAllString(text.Text, ""))
 	require.Empty(t, p.Errors())
 }
