@@ -16,6 +16,7 @@ import (
 	"ringo/api/v1"
 	"ringo/api/web"
 	"ringo/internal/browser"
+	"ringo/internal/tier"
 )
 
 // office is three nodes of a cluster with a page, and with VMs that run.
@@ -288,6 +289,7 @@ func shows(p *browser.Page, c v1.Cluster) {
 
 // TestSizes: clusters of two to 64 nodes fit on a screen and on a phone, whatever their names.
 func TestSizes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	p := loggedIn(t)
 	plain := func(i int) string { return fmt.Sprintf("node%d", i+1) }

@@ -35,6 +35,7 @@ func routeIs(node, lun, look string) string {
 const noDialog = `!document.querySelector("dialog")`
 
 func TestClusterPoolDialogs(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	_, c, p := rackWithPage(t, servertest.Install(t))
 	p.Click("Storage")

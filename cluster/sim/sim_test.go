@@ -186,6 +186,9 @@ func TestBroken(t *testing.T) {
 		"a disk that has not written says yes": func(o *Options) { o.Broken.Disk = true },
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "a lease is used before the log" { // takes the most seeds by far
+				tier.Long(t)
+			}
 			for seed := range uint64(20_000) {
 				o := cluster(seed)
 				spoil(&o)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv/vcpu"
+	"ringo/internal/tier"
 	"ringo/memory"
 	"ringo/x86"
 )
@@ -98,6 +99,7 @@ func (w oneGroup) Load(_ x86.Groups, s *x86.State) error { return w.VCPU.Load(x8
 // TestRunFindsLiars: the suite notices broken promises, and goes on to its
 // end.
 func TestRunFindsLiars(t *testing.T) {
+	tier.Long(t)
 	for name, c := range map[string]struct {
 		lie    func(vcpu.VCPU) vcpu.VCPU
 		caught string
