@@ -206,7 +206,7 @@ func (m *Manager) remove(full string) error {
 		return err
 	}
 	about, err := m.header(p, full, volume)
-	if err == nil {
+	if err == nil && !m.isLeftover(p, full, about) {
 		err = m.env.Pools.DeleteVolumes(slices.Collect(maps.Values(about.Volumes)))
 	}
 	if err != nil && !errors.Is(err, checkpoint.ErrDamaged) {

@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"ringo/node/errdefs"
+	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
+	"ringo/storage/pool"
 )
 
 // maxNames is how long the names of a VM and of its snapshot may be together.
@@ -58,6 +63,23 @@ func (m *Manager) Rename(ctx context.Context, vm, to string, rename func() error
 		m.forgetHeader(volume)
 	}
 	return errors.Join(err, m.env.Pools.DeleteVolumes(unused))
+}
+
+// isLeftover reports whether an interrupted Rename has left a checkpoint behind: it belongs to no
+// VM, and one under another VM's name has the same snapshots of disks, which therefore must stay.
+func (m *Manager) isLeftover(p storage.Store, full string, about *checkpoint.About) bool {
+	if id, err := m.env.VMs.Identity(about.VM); err == nil && id == about.Identity {
+		return false
+	}
+	poolName, volume, _ := strings.Cut(full, "/")
+	_, name, _ := strings.Cut(volume, "@")
+	return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {
+		if v.Name == volume || !strings.HasSuffix(v.Name, "@"+name) {
+			return false
+		}
+		other, err := m.header(p, poolName+"/"+v.Name, v.Name)
+		return err == nil && maps.Equal(other.Volumes, about.Volumes)
+	})
 }
 
 // copyCheckpoint returns the POOL/NAME of the copy.

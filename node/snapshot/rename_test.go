@@ -1,0 +1,42 @@
+package snapshot_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/v1"
+	"ringo/node/snapshot"
+	"ringo/node/store"
+)
+
+func TestLeftoversOfAnInterruptedRenameSpareTheDiskSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "")
+		volumes := func() (all []string) {
+			for _, v := range n.Pools.Stores()[0].Volumes() {
+				all = append(all, v.Name)
+			}
+			return all
+		}
+		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))
+		export, err := n.Snapshots.Export(t.Context(), "web", v1.NewExport{Owner: "abcd"})
+		require.NoError(t, err)
+		require.NoError(t, export.Close())
+		before := volumes()
+
+		require.Panics(t, func() {
+			_ = n.Snapshots.Rename(t.Context(), "web", "shop", func() error { panic("the node fails") })
+		})
+		require.Len(t, volumes(), len(before)+2)
+		n.Snapshots.Tidy()
+		require.NoError(t, n.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
+		require.NoError(t, n.Snapshots.Delete("shop", "mine"))
+		require.ElementsMatch(t, before, volumes())
+
+		require.NoError(t, n.Editor.Delete("web", store.Any))
+		n.Snapshots.Tidy()
+		require.NotContains(t, volumes(), "web@"+export.Snapshot.Name, "it goes with its last checkpoint")
+	})
+}
