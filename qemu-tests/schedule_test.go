@@ -18,11 +18,9 @@ var quickSuite = []string{
 	"TestCases/nucleus-2",
 	"TestCases/conformance-2",
 	"TestCases/bochs-conformance-1",
-	// Linux guests: vCPUs, a disk and NICs on AMD-V, and a disk on VT-x.
+	// Linux guests: vCPUs and NICs.
 	"TestCases/linux-cloud-2",
-	"TestCases/linux-disk-nvme",
 	"TestCases/linux-uplinks",
-	"TestCases/bochs-linux-disk",
 	// Firmware for guests, with screen and keyboard.
 	"TestCases/screen-uefi",
 	// The host's drivers, behind an IOMMU.
@@ -32,9 +30,8 @@ var quickSuite = []string{
 	"TestCases/uefi-volume",
 	"TestCases/stick",
 	"TestScreenLogin",
-	// API and web page.
+	// The API.
 	"TestCases/api",
-	"TestPageStaysLive",
 	// Live migration, a guest saved on one vendor and resumed on the other, and failover.
 	"TestCases/nodes-move",
 	"TestCases/move-svm-vmx-tiny",
