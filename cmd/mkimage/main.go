@@ -37,9 +37,7 @@ func makeImage(out, in string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", in, err)
 	}
-	if err := pack(&payload); err != nil {
-		return fmt.Errorf("%s: %w", in, err)
-	}
+	pack(&payload)
 	image, err := entry.Image(payload)
 	if err != nil {
 		return fmt.Errorf("%s: %w", in, err)
