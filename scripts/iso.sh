@@ -37,6 +37,7 @@ tree=$tmp/tree
 mkdir -p "$tree/boot/grub"
 file=ringo choice=
 for slot in $slots; do
+	[ "$(wc -c <"$image")" -le $((16 << 20)) ] || die "$image is larger than a boot slot, which has 16 MiB"
 	[ "$slot" = b ] && [ -z "$bundle" ] || cp "$image" "$tree/boot/ringo_$slot"
 	truncate -s 16M "$tree/boot/ringo_$slot"
 	file=ringo_\$slot

@@ -39,6 +39,15 @@ func stock(t *testing.T) []byte {
 	return data
 }
 
+func TestStockRefusesImageLargerThanSlot(t *testing.T) {
+	stock(t) // skips without GRUB
+	image := filepath.Join(t.TempDir(), "ringo")
+	require.NoError(t, os.WriteFile(image, make([]byte, 16<<20+1), 0o600))
+	out, err := exec.Command("../../scripts/iso.sh", "-u", image+".iso", image).CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "larger than a boot slot")
+}
+
 func TestInstall(t *testing.T) {
 	m := nodetest.NewMachine(t, 64<<20)
 	m.AddDisk(minDisk)
