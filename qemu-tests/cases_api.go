@@ -33,7 +33,8 @@ pools:
 	moving := func(name, about string, moves int, how v1.Move) Case {
 		return Case{
 			Name: name, About: about, SMP: 2, Memory: "1G", Timeout: 15 * time.Minute, Exit: Killed, Soak: !how.PostCopy,
-			Config: strings.Replace(node, "pools:", "  - {name: wire, uplinks: [eth1]}\npools:", 1), Files: files, Args: disks,
+			Config: strings.Replace(node, "pools:", "  - {name: wire, uplinks: [eth1], addresses: 10.9.0.11/24, roles: [migration, guests]}\npools:", 1), Files: files, Args: disks,
+			Unlike: func(i int, s *Case) { s.Config = strings.Replace(s.Config, wireAddress(0), wireAddress(i), 1) },
 			Nodes: 2, LAN: true, Manage: func(ctx context.Context, nodes []*Managed) error {
 				for _, n := range nodes {
 					if err := n.ready(ctx); err != nil {
@@ -49,7 +50,10 @@ pools:
 				}
 				vm := guestOn("web", v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net=10.9.0.2/24,"+lanServer)
 				vm.NICs[0].Network = "wire"
-				return travel(ctx, nodes, vm, moves, how)
+				if how.PostCopy {
+					return errors.Join(travel(ctx, nodes, vm, moves, how, wireAddress), nodes[1].received(ctx, "wire", 16<<20))
+				}
+				return travel(ctx, nodes, vm, moves, how, nil)
 			},
 		}
 	}
@@ -77,7 +81,7 @@ pools:
 			},
 		},
 		moving("nodes-move", "Linux goes from node to node while it works", tier.Pick(2, 13, 50), v1.Move{Downtime: emulatedDowntime}),
-		moving("nodes-post-copy", "the same, with too little downtime for pre-copy", 3, v1.Move{Downtime: postCopyDowntime, PostCopy: true}),
+		moving("nodes-post-copy", "the same over a migration network, with too little downtime for pre-copy", 3, v1.Move{Downtime: postCopyDowntime, PostCopy: true}),
 		{
 			Name: "nodes-move-vendors", About: "Linux goes from AMD-V to VT-x and back while it works", SMP: 2, Memory: "512M", Timeout: 20 * time.Minute, Exit: Killed,
 			Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
@@ -89,7 +93,7 @@ pools:
 			Manage: func(ctx context.Context, nodes []*Managed) error {
 				vm := guestOn("web", v1.DefinedDisk{RAM: 1 << 20}, "travel-vendors")
 				vm.CPUID.Baseline = "x86-64-v3"
-				return errors.Join(nodes[0].ready(ctx), nodes[1].ready(ctx), travel(ctx, nodes, vm, 2, v1.Move{Downtime: emulatedDowntime}))
+				return errors.Join(nodes[0].ready(ctx), nodes[1].ready(ctx), travel(ctx, nodes, vm, 2, v1.Move{Downtime: emulatedDowntime}, nil))
 			},
 		},
 	}...)
@@ -204,8 +208,9 @@ const emulatedDowntime = 1
 // postCopyDowntime is shorter than any round on that link.
 const postCopyDowntime = 0.001
 
-// travel moves a VM between two nodes, so many times, and lets it say how it was.
-func travel(ctx context.Context, nodes []*Managed, vm v1.Definition, moves int, how v1.Move) error {
+// travel moves a VM between two nodes, so many times, and lets it say how it was. address gives
+// that of a node by its number; nil: that of its API.
+func travel(ctx context.Context, nodes []*Managed, vm v1.Definition, moves int, how v1.Move, address func(int) string) error {
 	here, there, path := nodes[0], nodes[1], "/v1/vms/"+vm.Name
 	err := here.Do(ctx, http.MethodPost, "/v1/vms", "", vm, nil)
 	if err == nil {
@@ -216,7 +221,10 @@ func travel(ctx context.Context, nodes []*Managed, vm v1.Definition, moves int, 
 			err = here.read(ctx, vm.Name, `RINGO-STEP`)
 		}
 		var t v1.Task
-		if how.To = there.Address; err == nil {
+		if how.To = there.Address; address != nil {
+			how.To = address((i + 1) % 2)
+		}
+		if err == nil {
 			err = here.Do(ctx, http.MethodPost, path+"/move", client.Any, how, &t)
 		}
 		if err == nil {
@@ -231,6 +239,15 @@ func travel(ctx context.Context, nodes []*Managed, vm v1.Definition, moves int, 
 		here, there = there, here
 	}
 	return here.finish(ctx, vm.Name)
+}
+
+// received checks that so many bytes have come to the node over the uplinks of a network.
+func (n *Managed) received(ctx context.Context, network string, least uint64) error {
+	all, err := client.Get[[]v1.Network](ctx, n.Client, "/v1/networks")
+	if err == nil && !slices.ContainsFunc(all, func(w v1.Network) bool { return w.Name == network && w.Outside.BytesSent >= least }) {
+		err = fmt.Errorf("network %s has not carried %d bytes: %+v", network, least, all)
+	}
+	return err
 }
 
 // finish types a line, on which the guest looks back at its way.

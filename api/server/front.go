@@ -44,6 +44,8 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 	r = limit(a, r)
 	header(a.Header())
 	switch path := r.URL.Path; {
+	case s.onMigrationNetwork(r) && (path != proxy.ArrivalsPath || r.Method != http.MethodPost):
+		refuse(a, r, http.StatusForbidden, "this address takes only live migrations", "use an address on a network with the role management")
 	case path == "/healthz":
 		fmt.Fprintln(a, "ok")
 	case path == "/v1/openapi.json":

@@ -2,7 +2,10 @@ package server
 
 import (
 	"context"
+	"net"
 	"net/http"
+	"net/netip"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -27,9 +30,29 @@ func (s *Server) migrationRoutes(r *routes) {
 			found, err := s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, in.To)
 			return list(found), err
 		})
-	arrive := operation(http.MethodPost, "/v1/arrivals", receiveOperation, "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
+	add(r, v1.RoleAdminister, operation(http.MethodGet, proxy.ArrivalsPath, "list-migration-addresses", "For other nodes: this node's addresses on networks that have the role migration and not management"),
+		func(context.Context, *struct{}) (*body[[]string], error) {
+			var all []string
+			for _, a := range s.cfg.MigrationAddresses() {
+				if !a.Is6() || !a.IsLinkLocalUnicast() { // the other node cannot tell which link that is
+					all = append(all, a.String())
+				}
+			}
+			return list(all), nil
+		})
+	arrive := operation(http.MethodPost, proxy.ArrivalsPath, receiveOperation, "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
 	arrive.Responses = map[string]*huma.Response{"101": {Description: "the connection carries a live migration"}}
 	r.stream(v1.RoleAdminister, arrive, s.receiveMigration)
+}
+
+// onMigrationNetwork tells whether a request has come to one of Config.MigrationAddresses.
+func (s *Server) onMigrationNetwork(r *http.Request) bool {
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	if !ok {
+		return false
+	}
+	at, err := netip.ParseAddrPort(local.String())
+	return err == nil && slices.Contains(s.cfg.MigrationAddresses(), at.Addr().Unmap().WithZone(""))
 }
 
 // receiveMigration is the destination of a live migration.

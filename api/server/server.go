@@ -7,6 +7,7 @@ import (
 	stdlog "log"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -44,6 +45,9 @@ type Config struct {
 	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialBulk is DialNode for the migrations within a cluster.
 	DialBulk func(ctx context.Context, network, address string) (net.Conn, error)
+	// MigrationAddresses gives the node's addresses on the networks that have the role migration and
+	// not management. The server takes nothing but live migrations there. It may be nil.
+	MigrationAddresses func() []netip.Addr
 	// DialGuest connects to a vsock port of a VM; nil is the VM's own Dial.
 	DialGuest func(v *vm.VM, ctx context.Context, port uint32) (hv.Stream, error)
 	// Cluster is the node's cluster membership; nil if it cannot join one.
@@ -76,6 +80,9 @@ func New(c Config) *Server {
 	if c.DialBulk == nil {
 		c.DialBulk = c.DialNode
 	}
+	if c.MigrationAddresses == nil {
+		c.MigrationAddresses = func() []netip.Addr { return nil }
+	}
 	if c.DialGuest == nil {
 		c.DialGuest = (*vm.VM).Dial
 	}
@@ -89,7 +96,7 @@ func New(c Config) *Server {
 	s.auth, s.audit.log = auth.New(registry.Keys), c.Node.Audit
 	s.proxy = proxy.New(proxy.Config{
 		Keys: c.Keys, Users: registry.Keys, Member: c.Cluster, VMs: c.Node.VMs, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
-		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial,
+		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
 	})
 	s.control = control.New(control.Config{
 		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Software: c.Software, Machine: c.Machine,

@@ -49,7 +49,7 @@ func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.N
 		return
 	}
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
-		l, err := n.Networks.Listen(bundle.RoleManagement, managementPort)
+		l, err := n.Networks.Listen(bundle.RoleManagement, managementPort, bundle.RoleMigration)
 		if errors.Is(err, network.ErrNoAddress) {
 			go confirmUpdate(n, cluster)
 			n.Log.Warnf("nothing listens on the network: %v", err)
@@ -103,6 +103,7 @@ func newServer(n *node.Node, ctl *control.Local, k *keys.Node, cluster *member.M
 	}
 	return server.New(server.Config{
 		Node: n, Control: ctl, Keys: k, Software: version(), Machine: machine(b, iommu), Page: page, Cluster: cluster,
+		MigrationAddresses: n.Networks.MigrationAddresses,
 		DialNode: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.Networks.Dial(ctx, bundle.RoleManagement, network, address)
 		},

@@ -9,11 +9,11 @@ import (
 	"ringo/api/bundle"
 )
 
-// listener accepts connections to a port on all networks of a role, also on those that are added
+// listener accepts connections to a port on all networks of some roles, also on those that are added
 // later.
 type listener struct {
 	manager *Manager
-	role    bundle.Role
+	roles   []bundle.Role
 	port    uint16
 	conns   chan net.Conn
 	done    chan struct{}
@@ -23,17 +23,20 @@ type listener struct {
 	closed bool
 }
 
-// Listen takes TCP connections to a port on all networks that have the role.
-func (m *Manager) Listen(role bundle.Role, port uint16) (net.Listener, error) {
-	list := m.withRole(role)
-	if len(list) == 0 {
+// Listen takes TCP connections to a port on all networks that have the role, of which there must be
+// one, and on those that have one of also.
+func (m *Manager) Listen(role bundle.Role, port uint16, also ...bundle.Role) (net.Listener, error) {
+	if len(m.withRole(role)) == 0 {
 		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role %s", ErrNoAddress, role)
 	}
-	d := &listener{manager: m, role: role, port: port, conns: make(chan net.Conn), done: make(chan struct{})}
+	d := &listener{manager: m, roles: append([]bundle.Role{role}, also...), port: port, conns: make(chan net.Conn), done: make(chan struct{})}
 	m.mu.Lock()
 	m.listeners = append(m.listeners, d)
 	m.mu.Unlock()
-	for _, w := range list {
+	for _, w := range m.List() {
+		if !d.wants(w) {
+			continue
+		}
 		if err := d.open(w); err != nil {
 			_ = d.Close()
 			return nil, err
@@ -48,13 +51,17 @@ func (m *Manager) extendListeners(w *Network) {
 	listeners := slices.Clone(m.listeners)
 	m.mu.Unlock()
 	for _, d := range listeners {
-		if w.stack == nil || !w.def.Has(d.role) {
+		if !d.wants(w) {
 			continue
 		}
 		if err := d.open(w); err != nil {
 			m.env.Log.Errorf("%v", err)
 		}
 	}
+}
+
+func (d *listener) wants(w *Network) bool {
+	return w.stack != nil && slices.ContainsFunc(d.roles, w.def.Has)
 }
 
 // open listens on one more network.

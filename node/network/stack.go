@@ -93,6 +93,12 @@ func (m *Manager) Addresses(role bundle.Role) (all []netip.Addr) {
 	return all
 }
 
+// MigrationAddresses are the node's own that have the role migration and not management.
+func (m *Manager) MigrationAddresses() []netip.Addr {
+	management := m.Addresses(bundle.RoleManagement)
+	return slices.DeleteFunc(m.Addresses(bundle.RoleMigration), func(a netip.Addr) bool { return slices.Contains(management, a) })
+}
+
 // withRole lists the networks with a role on which the node has a TCP/IP stack.
 func (m *Manager) withRole(role bundle.Role) (all []*Network) {
 	for _, w := range m.List() {

@@ -22,6 +22,9 @@ import (
 // MigrationProtocol is what the connection of a live migration is upgraded to.
 const MigrationProtocol = "ringo-move"
 
+// ArrivalsPath is where a node takes live migrations, and lists its addresses for them.
+const ArrivalsPath = "/v1/arrivals"
+
 const (
 	// How long each side waits without progress. The source waits longer, since the destination
 	// has to flush its disks.
@@ -35,6 +38,7 @@ const (
 func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 	name, _ := control.FindMember(p.cfg.Member, to)
 	to = withPort(to)
+	route := &memberRoute{proxy: p, user: who, name: name}
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
@@ -44,9 +48,7 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 		}
 		dial := p.cfg.DialMigration
 		if name != "" {
-			dial = func(ctx context.Context, network, to string) (net.Conn, error) {
-				return p.dialBy(ctx, p.cfg.DialMember, network, to) // tries all of the member's addresses
-			}
+			dial = route.dial
 		}
 		conn, err := dial(ctx, "tcp", to)
 		if err != nil {
@@ -66,7 +68,7 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 
 // upgrade switches a connection to a node's API to MigrationProtocol.
 func upgrade(c net.Conn, token string) (*migrationConn, error) {
-	_, err := fmt.Fprintf(c, "POST /v1/arrivals HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\nContent-Length: 0\r\n\r\n", token, MigrationProtocol)
+	_, err := fmt.Fprintf(c, "POST "+ArrivalsPath+" HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\nContent-Length: 0\r\n\r\n", token, MigrationProtocol)
 	if err != nil {
 		return nil, err
 	}

@@ -38,10 +38,11 @@ type Config struct {
 	Users  func() *keys.Node
 	Member *member.Member // nil if the node cannot be in a cluster
 	VMs    *vm.Manager
-	// DialAPI connects to other nodes. For a migration, DialMember connects to a member of the cluster,
-	// and DialMigration to another node.
+	// DialAPI connects to other nodes. For a migration, DialMigration connects over the migration
+	// networks, and DialMember to a member's API.
 	DialAPI, DialMember, DialMigration dialer
 	ErrorLog                           *stdlog.Logger
+	Warnf                              func(format string, args ...any)
 }
 
 // Proxy reaches other nodes. Any goroutine may use it.
@@ -74,6 +75,11 @@ func (p *Proxy) dialBy(ctx context.Context, dial dialer, network, to string) (ne
 	if name == "" {
 		addresses = []string{to}
 	}
+	return p.dialAny(ctx, dial, network, name, addresses)
+}
+
+// dialAny connects to a node at the first of its addresses that answers.
+func (p *Proxy) dialAny(ctx context.Context, dial dialer, network, name string, addresses []string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {

@@ -27,6 +27,14 @@ type Network struct {
 	dials     int
 }
 
+// Alias gives the listener at an address a second one, as on another network.
+func (n *Network) Alias(address string, alias netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l, at := n.listeners[address], net.TCPAddrFromAddrPort(netip.AddrPortFrom(alias, 443))
+	n.listeners[at.String()] = &listener{address: at, conns: l.conns, closed: l.closed}
+}
+
 // Listen opens port 443 of a new address.
 func (n *Network) Listen() net.Listener {
 	n.mu.Lock()

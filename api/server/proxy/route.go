@@ -1,0 +1,54 @@
+package proxy
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringo/control"
+)
+
+// routeTimeout is how long a member may take to list its migration addresses, and to answer at one.
+const routeTimeout = 3 * time.Second
+
+// memberRoute opens the connections of one live migration to a member of the cluster: over its
+// migration networks, or over management if it has none or they fail. A node must be able to
+// drain while its migration link is down.
+type memberRoute struct {
+	proxy *Proxy
+	user  control.User
+	name  string
+
+	lookup    sync.Once
+	addresses []string
+	failed    atomic.Bool // the migration networks did not answer
+}
+
+func (r *memberRoute) dial(ctx context.Context, network, to string) (net.Conn, error) {
+	p := r.proxy
+	r.lookup.Do(func() {
+		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
+		defer cancel()
+		// A node of version d24fb62 refuses this, and takes migrations on management alone.
+		r.addresses, _ = call[[]string](ctx, peer{p, r.user, r.name}, http.MethodGet, ArrivalsPath, nil)
+	})
+	if len(r.addresses) > 0 && !r.failed.Load() {
+		short, cancel := context.WithTimeout(ctx, routeTimeout)
+		defer cancel()
+		conn, err := p.dialAny(short, p.cfg.DialMigration, network, r.name, r.addresses)
+		if err == nil || ctx.Err() != nil {
+			return conn, err
+		}
+		if !r.failed.Swap(true) {
+			p.cfg.Warnf("node %s does not answer on its migration network, so a live migration uses the management network: %v", r.name, err)
+		}
+	}
+	conn, err := p.dialBy(ctx, p.cfg.DialMember, network, to)
+	if err != nil {
+		r.failed.Store(false) // the next attempt tries both again
+	}
+	return conn, err
+}
