@@ -52,6 +52,7 @@ type Control struct {
 	Audit       *Audit
 	Shared      *Shared
 	Exports     *Exports
+	Restores    *Restores
 }
 
 // New puts the parts together. It starts no goroutine.
@@ -78,6 +79,7 @@ func New(c Config) *Control {
 	e.node.OnClose(x.Updater.cancel)
 	x.Exports = &Exports{env: e}
 	e.node.OnClose(x.Exports.closeAll)
+	x.Restores = &Restores{settings: x.Settings}
 	return x
 }
 

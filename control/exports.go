@@ -124,6 +124,17 @@ func (s *Exports) Download(ctx context.Context, vmName, id string, disk int, fro
 	if e == nil {
 		return errExportEnded
 	}
+	return e.use(ctx, func() error {
+		write, err := e.Disk(disk, from, changes)
+		if err != nil {
+			return err
+		}
+		return write(untilEnded{to, e.ended})
+	})
+}
+
+// use calls read when no other download reads the disks.
+func (e *export) use(ctx context.Context, read func() error) error {
 	select {
 	case e.turn <- struct{}{}:
 	case <-e.ended:
@@ -136,11 +147,7 @@ func (s *Exports) Download(ctx context.Context, vmName, id string, disk int, fro
 		e.idle.Reset(exportIdle)
 		<-e.turn
 	}()
-	write, err := e.Disk(disk, from, changes)
-	if err != nil {
-		return err
-	}
-	return write(untilEnded{to, e.ended})
+	return read()
 }
 
 // untilEnded is a writer that fails once its export has ended.

@@ -16,6 +16,7 @@ import (
 	"ringo/node/admission"
 	"ringo/node/audit"
 	"ringo/node/health"
+	"ringo/node/install"
 	"ringo/node/log"
 )
 
@@ -36,12 +37,13 @@ func (h *Host) Status() v1.Node {
 	memory, dynamic := load.NodeMemory(n)
 	used := h.meter.Latest().Node
 	used.Dynamic = dynamic
+	b := n.Config.Bundle()
 	return v1.Node{
 		Name: n.Config.Node().Name, Version: h.local.boot, Software: h.software, Slot: n.Slot(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine,
 		Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.migrations.outgoing.list(), Update: h.updater.status(),
-		UploadFormats: v1.NamesOf(volume.UploadFormats()...),
+		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
 	}
 }
 

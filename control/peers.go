@@ -35,6 +35,8 @@ type Peers interface {
 	MigrationDialer(u User, node string) migration.Dialer
 	// Exchange merges this node's changes of users with those of a member.
 	Exchange(ctx context.Context, node string, x keys.Exchange) (keys.Exchange, error)
+	// Adopt gives keys to the blank machine at an address that shows a code.
+	Adopt(ctx context.Context, address, code string, k *keys.Node) error
 }
 
 // Peer is the part of another node's API that this node uses.

@@ -25,6 +25,14 @@ var (
 
 // Adopt gives keys to the machine at an address that shows a code.
 func Adopt(ctx context.Context, address string, code Code, k *keys.Node) error {
+	return Through(ctx, new(net.Dialer).DialContext, address, code, k)
+}
+
+// Dialer opens TCP connections.
+type Dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Through is Adopt on another network than that of the operating system.
+func Through(ctx context.Context, dial Dialer, address string, code Code, k *keys.Node) error {
 	text, err := k.Encode()
 	if err != nil {
 		return err
@@ -34,7 +42,7 @@ func Adopt(ctx context.Context, address string, code Code, k *keys.Node) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
-	c := &caller{address: address, code: code}
+	c := &caller{dial: dial, address: address, code: code}
 	proof, err := c.call(ctx, http.MethodGet, nil)
 	if err != nil {
 		return err
@@ -48,9 +56,26 @@ func Adopt(ctx context.Context, address string, code Code, k *keys.Node) error {
 
 // caller talks to one machine.
 type caller struct {
+	dial    Dialer
 	address string
 	code    Code
 	machine *x509.Certificate // from the first connection on
+}
+
+func (c *caller) connect(ctx context.Context) (*tls.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	plain, err := c.dial(ctx, "tcp", c.address)
+	if err != nil {
+		return nil, err
+	}
+	// No authority knows the machine yet. The proofs stand in for one.
+	conn := tls.Client(plain, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = plain.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
 // call makes a request on a new connection, and gives the proof in its answer.
@@ -59,13 +84,12 @@ func (c *caller) call(ctx context.Context, method string, body []byte) (proof st
 	if err != nil {
 		return "", err
 	}
-	// No authority knows the machine yet. The proofs stand in for one.
-	conn, err := (&tls.Dialer{Config: &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true}}).DialContext(ctx, "tcp", c.address)
+	conn, err := c.connect(ctx)
 	if err != nil {
 		return "", &url.Error{Op: "connect to", URL: c.address, Err: err}
 	}
 	defer conn.Close()
-	chain := conn.(*tls.Conn).ConnectionState().PeerCertificates
+	chain := conn.ConnectionState().PeerCertificates
 	switch {
 	case len(chain) > 1:
 		return "", ErrAdopted

@@ -85,7 +85,7 @@ func (s *Server) track(c net.Conn, state http.ConnState) {
 func (s *Server) answer(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path != path:
-		http.Error(w, "This Ringo node waits for its adoption. Run on your PC, with the code on the machine's console:\n\n  ringoctl node adopt ADDRESS", http.StatusServiceUnavailable)
+		http.Error(w, "This Ringo node waits for its adoption. Run on your PC, with the code on the machine's console:\n\n  ringoctl node adopt ADDRESS\n\nOr choose Cluster, Add a node on the page of another node.", http.StatusServiceUnavailable)
 	case !s.Code.proves(r.Header.Get(proofHeader), byPC, s.pair.Certificate):
 		refuse(w, http.StatusForbidden, "this is not the code on the machine's console")
 	case r.Method == http.MethodGet:

@@ -77,7 +77,7 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 
 // hasFile tells whether the body of a request to a path is a file.
 func hasFile(path string) bool {
-	return strings.HasPrefix(path, uploadPath) || path == updatePath || path == installPath || path == clusterUpdatePath
+	return strings.HasPrefix(path, uploadPath) || strings.HasPrefix(path, restorePath+"/") || path == updatePath || path == installPath || path == clusterUpdatePath
 }
 
 // header sets the security headers: no foreign content, no MIME sniffing, no framing.

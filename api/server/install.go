@@ -15,6 +15,11 @@ import (
 const installPath = "/v1/node/install"
 
 func (s *Server) installRoutes(r *routes) {
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/adoptions", "adopt-node", "Give a machine that has booted the stock image its name and the keys of this installation"),
+		func(ctx context.Context, in *struct{ Body v1.AdoptNode }) (*nothing, error) {
+			noteAudit(ctx, in.Body.Name, "address="+in.Body.Address)
+			return nil, s.control.Cluster.AdoptNode(ctx, in.Body)
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, installPath, "plan-install", "Check an installation on a disk, and say what it would erase"),
 		func(ctx context.Context, q *v1.Install) (*body[v1.InstallPlan], error) {
 			return bodyOf(s.installer(ctx).Plan(*q))

@@ -32,3 +32,11 @@ type InstallPlan struct {
 	Disk   string   `json:"disk" doc:"name, size, model and serial number"`
 	Erases []string `json:"erases" doc:"what is on it now; nothing: it is empty"`
 }
+
+// AdoptNode is the body of POST /v1/adoptions.
+type AdoptNode struct {
+	Address string `json:"address" minLength:"1" maxLength:"255" doc:"of the machine, as this node reaches it; it may have a port"`
+	Code    string `json:"code" maxLength:"63" doc:"on its console"`
+	Name    string `json:"name" maxLength:"63" doc:"of the new node"`
+	Pair    string `json:"pair" maxLength:"8192" doc:"a node certificate for that name from the installation's authority, and then its key, in PEM form"`
+}

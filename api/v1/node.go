@@ -22,6 +22,9 @@ type Node struct {
 	UploadFormats Names `json:"upload-formats,omitempty" doc:"the image formats and compressions that it converts in an upload; nothing: raw and qcow2 only"`
 
 	Update *RollingUpdate `json:"update,omitempty" doc:"the rolling update that it coordinates now"`
+
+	Stateless bool `json:"stateless,omitempty" doc:"it has no node.state, so changes last until its restart, and it can be installed"`
+	Adopted   bool `json:"adopted,omitempty" doc:"it has booted without a bundle, and is not installed yet"`
 }
 
 // Machine is what the node runs on.

@@ -43,17 +43,13 @@ func TestWriteDescription(t *testing.T) {
 // notOnThePage are the operations that the page does not call, by their IDs, with the reason.
 var notOnThePage = map[string]string{
 	"receive-vm":               "only nodes call it",
-	"list-migration-addresses": "only nodes call it",
 	"check-cluster-settings":   "only nodes call it",
-	"plan-install":             "an installation follows the adoption, which needs the key folder",
-	"install-node":             "as plan-install",
 	"exchange-directory":       "only nodes and the key folder call it",
 	"invite-member":            "the joining node calls it; a witness is set up by ringoctl, which runs it",
 	"connect-vsock":            "a byte stream for programs",
-	"open-export":              "a backup goes into a folder of the administrator's PC",
-	"download-export-disk":     "as open-export",
-	"close-export":             "as open-export",
-	"restore-vm":               "as open-export",
+	"download-export-disk":     "download-backup has all disks",
+	"close-export":             "download-backup ends it",
+	"restore-vm":               "restore-backup does the same, and makes the volumes",
 	"list-vms":                 "the event stream has them",
 	"list-log":                 "the event stream has it",
 	"list-luns":                "get-pool has them",
@@ -61,6 +57,7 @@ var notOnThePage = map[string]string{
 	"create-vm":                "provision-vm and create-vm-text do the same",
 	"change-vm":                "patch-vm does the same, and keeps the rest of the text",
 	"change-vm-text":           "patch-vm does the same, and names the user's lines",
+	"list-migration-addresses": "only nodes call it",
 }
 
 // notInTheClient are those that package client, and so ringoctl, does not call.
@@ -78,6 +75,10 @@ var notInTheClient = map[string]string{
 	"get-obstacles":            "move-vm with check does the same",
 	"list-luns":                "get-pool has them",
 	"list-uploads":             "ringoctl asks for it by client.Get, without a method",
+	"adopt-node":               "ringoctl gives the machine its keys itself",
+	"download-backup":          "ringoctl writes and reads a backup folder itself",
+	"restore-backup":           "as download-backup",
+	"send-backup-files":        "as download-backup",
 	"change-vm":                "patch-vm and change-vm-text do the same",
 	"receive-vm":               "only nodes call it",
 	"list-migration-addresses": "only nodes call it",

@@ -83,8 +83,8 @@ func (o *restoreOptions) run(cmd *cobra.Command, f *backup.Folder, args []string
 }
 
 // plan has the node judge the definition and the volumes, before anything is sent.
-func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*transfer.Plan, error) {
-	t := transfer.Target{Name: name, Pool: o.pool, Networks: parseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity}
+func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*backup.Plan, error) {
+	t := backup.Target{Name: name, Pool: o.pool, Networks: parseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity}
 	pools, err := c.Volumes().Pools(ctx)
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	for _, n := range networks {
 		t.Switches = append(t.Switches, n.Name)
 	}
-	p, err := transfer.NewPlan(b, t)
+	p, err := backup.NewPlan(b, t)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 }
 
 // restoreVM makes the volumes and then the VM, or nothing.
-func restoreVM(cmd *cobra.Command, c *client.Client, f *backup.Folder, b *backup.Backup, p *transfer.Plan) error {
+func restoreVM(cmd *cobra.Command, c *client.Client, f *backup.Folder, b *backup.Backup, p *backup.Plan) error {
 	var made []string
 	for i, v := range p.Volumes {
 		err := uploadBackedUp(cmd, c, v.Name, f.Reader(&b.VM.Disks[i]), b.VM.Disks[i].Size)

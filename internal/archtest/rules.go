@@ -15,8 +15,8 @@ type layer struct {
 
 // layers is the picture of docs/internals/architecture.md, from the top down.
 var layers = []layer{
-	{"cmd", 15}, {"qemu-tests", 14}, {"internal", 14},
-	{"api", 13}, {"control", 12}, {"cluster", 11}, {"node", 10}, {"config", 9}, {"api/keys", 9},
+	{"cmd", 15}, {"qemu-tests", 14}, {"internal", 14}, {"internal/backup/transfer", 14},
+	{"api", 13}, {"control", 12}, {"cluster", 11}, {"node", 10}, {"config", 9}, {"api/keys", 9}, {"internal/backup", 9},
 	{"cluster/agent", 8}, {"cluster/migrate", 8}, {"api/bundle", 8}, {"api/v1", 8},
 	{"cluster/core", 7}, {"hv", 7}, {"vmx", 7}, {"svm", 7}, {"hv/hvtest", 7},
 	{"machine", 6},

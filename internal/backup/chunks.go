@@ -55,15 +55,39 @@ func (s Sum) path() string {
 
 var (
 	zeroChunk [chunkSize]byte
-	encoder   = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(workers), zstd.WithWindowSize(chunkSize)) // the options are valid
-		return e
-	})
-	decoder = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(8*chunkSize)) // the option is valid
-		return d
-	})
+	decoder   = sync.OnceValue(func() *zstd.Decoder { return newDecoder(workers) })
+	// The encoder is not made by an initializer, which would link it into the node's image.
+	encoderOnce sync.Once
+	theEncoder  *zstd.Encoder
 )
+
+func encoder() *zstd.Encoder {
+	encoderOnce.Do(func() {
+		theEncoder, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(workers), zstd.WithWindowSize(chunkSize)) // the options are valid
+	})
+	return theEncoder
+}
+
+func newDecoder(concurrency int) *zstd.Decoder {
+	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(concurrency), zstd.WithDecoderMaxMemory(8*chunkSize)) // the options are valid
+	return d
+}
+
+// unpack decompresses the file of a chunk into buf, and compares it with its sum.
+func (s Sum) unpack(d *zstd.Decoder, packed, buf []byte) ([]byte, error) {
+	data, err := d.DecodeAll(packed, buf[:0])
+	if err != nil || sha256.Sum256(data) != s {
+		return nil, fmt.Errorf("%w: %s has another checksum", ErrDamaged, s.path())
+	}
+	return data, nil
+}
+
+func (s Sum) checkSize(data []byte, size int) error {
+	if len(data) != size {
+		return fmt.Errorf("%w: %s has %d bytes instead of %d", ErrDamaged, s.path(), len(data), size)
+	}
+	return nil
+}
 
 func sumOf(data []byte) Sum {
 	if bytes.Equal(data, zeroChunk[:len(data)]) {
@@ -137,15 +161,12 @@ func (c *chunks) get(s Sum, size int) ([]byte, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	data, err := decoder().DecodeAll(packed, make([]byte, 0, size))
-	if err != nil || sha256.Sum256(data) != s {
+	data, err := s.unpack(decoder(), packed, make([]byte, 0, size))
+	if err != nil {
 		_ = c.files.Rename(s.path(), s.path()+damagedSuffix) // the folder may be read-only
-		return nil, fmt.Errorf("%w: %s has another checksum", ErrDamaged, s.path())
+		return nil, err
 	}
-	if len(data) != size {
-		return nil, fmt.Errorf("%w: %s has %d bytes instead of %d", ErrDamaged, s.path(), len(data), size)
-	}
-	return data, nil
+	return data, s.checkSize(data, size)
 }
 
 // page is a part of a disk's index: the sums of its chunks, one after the other. It is stored as a chunk.

@@ -3,5 +3,8 @@
 // new names, and a manifest is written when all that it names is stable, so no interruption harms an
 // earlier backup. docs/internals/backup.md has the format.
 //
+// A node uses only Archive, which streams a folder as a tar file, Remote, which reads one that a browser
+// has, and Plan.
+//
 // Imports allowed: api/v1.
 package backup

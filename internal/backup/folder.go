@@ -46,6 +46,11 @@ type label struct {
 	Owner   string `json:"owner"`
 }
 
+func newLabel() []byte {
+	text, _ := json.Marshal(label{Version, strings.ToLower(rand.Text()[:4])}) // it cannot fail
+	return append(text, '\n')
+}
+
 var ownerText = regexp.MustCompile(`^[a-z0-9]{4}$`)
 
 // Folder is an open backup folder. Any goroutine may use it.
@@ -107,8 +112,7 @@ func (f *Folder) create(ctx context.Context) error {
 	if _, err := f.files.Size(labelFile); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	text, _ := json.Marshal(label{Version, strings.ToLower(rand.Text()[:4])}) // it cannot fail
-	if err := replace(f.files, labelFile, append(text, '\n')); err != nil {
+	if err := replace(f.files, labelFile, newLabel()); err != nil {
 		return err
 	}
 	return f.files.SyncDir(".")

@@ -87,6 +87,17 @@ func (b *Backup) Disks() []Disk {
 	return b.VM.Disks
 }
 
+// New describes an exported VM, without its disks and its snapshot.
+func New(x *v1.Export) *Backup {
+	b := &Backup{Name: x.Definition.Name, Origin: x.Origin, Made: x.Made.UTC(), VM: &VM{
+		Definition: x.Text, UUID: x.Definition.UUID, NVRAM: x.NVRAM, Protection: x.Protection, Omitted: x.Omitted,
+	}}
+	for _, nic := range x.Definition.NICs {
+		b.VM.MACs = append(b.VM.MACs, nic.MAC)
+	}
+	return b
+}
+
 // NewDisk describes a disk that is not copied yet. With a base it begins with that one's content.
 func NewDisk(d v1.ExportDisk, base *Disk) (Disk, error) {
 	if d.Size > maxDiskSize {
@@ -128,11 +139,16 @@ func (f *Folder) read(name string) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Parse(name, text)
+}
+
+// Parse reads the manifest that has a name in its folder.
+func Parse(name string, text []byte) (*Backup, error) {
 	var e envelope
 	b := new(Backup)
 	switch err := json.Unmarshal(text, &e); {
 	case e.Version > Version:
-		return nil, fmt.Errorf("%s has format %d, and this ringoctl knows %d; take a newer one", name, e.Version, Version)
+		return nil, fmt.Errorf("%s has format %d, and this version of Ringo knows %d; take a newer one", name, e.Version, Version)
 	case err != nil || sha256.Sum256(e.Backup) != e.SHA256:
 		return nil, fmt.Errorf("%w: %s has another checksum", ErrDamaged, name)
 	case json.Unmarshal(e.Backup, b) != nil || (b.VM == nil) == (b.Settings == nil) || slices.ContainsFunc(b.Disks(), func(d Disk) bool {

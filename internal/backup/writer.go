@@ -7,10 +7,16 @@ import (
 	"sync"
 )
 
-// Writer copies a disk into a folder, from its Done on. It takes ranges in ascending order; what lies
+// chunkStore is a folder or an archive.
+type chunkStore interface {
+	put(data []byte) (s Sum, stored uint64, err error)
+	get(s Sum, size int) ([]byte, error)
+}
+
+// Writer copies a disk into a folder or an archive, from its Done on. It takes ranges in ascending order; what lies
 // between them stays as the disk's index has it. It is not used after an error, except for Sync.
 type Writer struct {
-	chunks *chunks
+	chunks chunkStore
 	disk   *Disk
 	at     uint64 // up to where the ranges were taken in
 	zeroes uint64 // follow at; they are collected, so that whole chunks of them cost nothing
@@ -28,8 +34,10 @@ type Writer struct {
 }
 
 // Writer begins or continues a disk.
-func (f *Folder) Writer(d *Disk) *Writer {
-	return &Writer{chunks: f.chunks, disk: d, at: d.Done, slots: make(chan struct{}, workers)}
+func (f *Folder) Writer(d *Disk) *Writer { return newWriter(f.chunks, d) }
+
+func newWriter(to chunkStore, d *Disk) *Writer {
+	return &Writer{chunks: to, disk: d, at: d.Done, slots: make(chan struct{}, workers)}
 }
 
 // Write takes zeroes at an offset, and data behind them.

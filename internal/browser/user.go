@@ -51,7 +51,8 @@ func (p *Page) Eval(expression string) any {
 // heading with the text, or what a CSS selector gives.
 const find = `(name => {
 	const shown = e => e.getClientRects().length && !e.closest("[inert]")
-	const all = s => [...(document.querySelector("dialog[open]") ?? document).querySelectorAll(s)].filter(shown)
+	const top = document.elementFromPoint(0, 0)?.closest("dialog") // by its backdrop
+	const all = s => [...(top ?? document).querySelectorAll(s)].filter(shown)
 	const words = e => (e.getAttribute("aria-label") ?? e.placeholder ?? "") === name || e.textContent.trim() === name
 	const found = all("button, a, [role=button], summary, option").find(words) ??
 		all("label").filter(l => (l.querySelector("span") ?? l.firstChild)?.textContent.trim() === name || l.textContent.trim() === name).map(l => l.control)[0] ??

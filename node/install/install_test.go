@@ -13,7 +13,6 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/internal/tier"
 	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/nodetest"
@@ -25,22 +24,8 @@ import (
 	"ringo/storage/part"
 )
 
-// stock is the stock image as the script makes it, with a small stand-in for Ringo.
-func stock(t *testing.T) []byte {
-	if _, err := exec.LookPath("grub-mkrescue"); err != nil {
-		tier.Missing(t, "grub-mkrescue is not installed; scripts/install.sh brings it")
-	}
-	image, iso := filepath.Join(t.TempDir(), "ringo"), filepath.Join(t.TempDir(), "stock.iso")
-	require.NoError(t, os.WriteFile(image, mediumtest.Image('a', 64<<10), 0o600))
-	out, err := exec.Command("../../scripts/iso.sh", "-u", iso, image).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	data, err := os.ReadFile(iso)
-	require.NoError(t, err)
-	return data
-}
-
 func TestStockRefusesImageLargerThanSlot(t *testing.T) {
-	stock(t) // skips without GRUB
+	mediumtest.Stock(t) // skips without GRUB
 	image := filepath.Join(t.TempDir(), "ringo")
 	require.NoError(t, os.WriteFile(image, make([]byte, 16<<20+1), 0o600))
 	out, err := exec.Command("../../scripts/iso.sh", "-u", image+".iso", image).CombinedOutput()
@@ -62,7 +47,7 @@ func TestInstall(t *testing.T) {
 	require.NoError(t, err)
 	k, err := f.Node("node1")
 	require.NoError(t, err)
-	i, q, image := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr("192.0.2.1")}, v1.Install{Disk: disk.Name}, stock(t)
+	i, q, image := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr("192.0.2.1")}, v1.Install{Disk: disk.Name}, mediumtest.Stock(t)
 
 	// Refusals leave the disk as it is.
 	old := bytes.Repeat([]byte{'x'}, 4096)

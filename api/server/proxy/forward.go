@@ -63,11 +63,11 @@ func LocalPath(path string) string {
 	return path
 }
 
-// Forward has the member named to answer a request. fail answers if that does not.
+// Forward has the node named to answer a request. fail answers if that does not.
 func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identity, to, path string, fail func(http.ResponseWriter, *http.Request, error)) {
-	name, _ := control.FindMember(p.cfg.Member, to)
-	if name == "" {
-		fail(w, r, fault.New(http.StatusNotFound, "there is no node "+to+" in the cluster of this one", "ringoctl cluster show lists them"))
+	name, err := p.destination(who, to)
+	if err != nil {
+		fail(w, r, err)
 		return
 	}
 	token, err := p.token(who.User)
@@ -91,13 +91,29 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 			for _, h := range []string{"Set-Cookie", "Content-Security-Policy", "X-Content-Type-Options", "Referrer-Policy", "Cache-Control"} {
 				a.Header.Del(h) // the server sets its own
 			}
-			return p.noteTask(name, a)
+			return p.noteTask(to, a)
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			fail(w, r, fault.New(http.StatusBadGateway, "node "+name+" does not answer: "+err.Error(), "look at that node, or at the network between the nodes"))
 		},
 	}
 	reverse.ServeHTTP(w, r)
+}
+
+// destination is the name of a member, or for @ADDRESS that address, where any node of the installation
+// may answer.
+func (p *Proxy) destination(who *auth.Identity, to string) (string, error) {
+	if address, ok := strings.CutPrefix(to, "@"); ok {
+		if who.Role != v1.RoleAdminister || len(who.Tags) > 0 {
+			return "", fault.New(http.StatusForbidden, "only an administrator of all VMs reaches a node by its address", "")
+		}
+		return withPort(address), nil
+	}
+	name, _ := control.FindMember(p.cfg.Member, to)
+	if name == "" {
+		return "", fault.New(http.StatusNotFound, "there is no node "+to+" in the cluster of this one", "ringoctl cluster show lists them")
+	}
+	return name, nil
 }
 
 // noteTask remembers the node of a new task, so that requests about it are forwarded too.

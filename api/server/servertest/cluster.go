@@ -24,6 +24,11 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 	if i.Network != nil {
 		return i.addMemberInMemory(name, change)
 	}
+	return i.add(name, !i.Stateless, append(change, i.memberOnLoopback(func() string { return s.Address })))
+}
+
+// memberOnLoopback gives a server its member. api is the server's address.
+func (i *Installation) memberOnLoopback(api func() string) func(*server.Config) {
 	tcp, udp := ports(i.t.Fatal)
 	at := tcp.Addr().String()
 	i.t.Cleanup(func() { // nobody has used them
@@ -34,7 +39,7 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 			_ = udp.Close()
 		}
 	})
-	return i.add(name, !i.Stateless, append(change, func(c *server.Config) {
+	return func(c *server.Config) {
 		var err error
 		c.Cluster, err = member.New(member.Config{
 			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, 2),
@@ -55,10 +60,10 @@ func (i *Installation) AddMember(name string, change ...func(*server.Config)) (s
 			Dial: func(ctx context.Context, address string) (net.Conn, error) {
 				return new(net.Dialer).DialContext(ctx, "tcp", address)
 			},
-			Endpoints: func() state.Endpoints { return state.Endpoints{Addresses: []string{at}, API: []string{s.Address}} },
+			Endpoints: func() state.Endpoints { return state.Endpoints{Addresses: []string{at}, API: []string{api()}} },
 		})
 		require.NoError(i.t, err)
-	}))
+	}
 }
 
 // addMemberInMemory is AddMember for an installation with a Network.

@@ -3,11 +3,11 @@
 // ann, who administers, oli, who operates, and vic, who views. With a Network, nodes and
 // clients connect in memory, so that a test can run under testing/synctest.
 //
-// Imports allowed: api/client, api/keys, api/server, api/v1, boot/layout, cluster/agent/heartbeat,
+// Imports allowed: api/adopt, api/bundle, api/client, api/keys, api/server, api/v1, boot/layout, cluster/agent/heartbeat,
 // cluster/agent/link/linktest, cluster/core/state, cluster/member, control, devices/ahci/ahcitest,
 // devices/diskio/diskiotest, devices/vga/vgatest, hv, network/ether, network/nettest, node,
-// node/network, node/nodetest, node/storage/hostdisk, node/vm, storage/block,
-// storage/iscsi/memtarget, storage/medium/mediumtest, storage/ram.
+// node/install, node/network, node/nodetest, node/storage/hostdisk, node/vm, storage/block,
+// storage/iscsi/memtarget, storage/iso9660, storage/medium/mediumtest, storage/ram.
 //
 // Sources: none beside those of api/server and nodetest.
 package servertest

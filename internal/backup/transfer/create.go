@@ -147,12 +147,8 @@ func (j *Job) create(ctx context.Context, base *backup.Backup) (*backup.Backup, 
 		return nil, err
 	}
 	j.deleteSnapshots(ctx, n.Base.Name, x.Snapshot.Name) // those of failed backups
-	b := &backup.Backup{Name: j.VM, Origin: j.Origin, Made: x.Made.UTC(), VM: &backup.VM{
-		Definition: x.Text, UUID: x.Definition.UUID, NVRAM: x.NVRAM, Protection: x.Protection, Omitted: x.Omitted, Snapshot: x.Snapshot, Base: n.Base,
-	}}
-	for _, nic := range x.Definition.NICs {
-		b.VM.MACs = append(b.VM.MACs, nic.MAC)
-	}
+	b := backup.New(&x)
+	b.Origin, b.VM.Snapshot, b.VM.Base = j.Origin, x.Snapshot, n.Base
 	for _, d := range x.Disks {
 		disk, err := backup.NewDisk(d, j.baseDisk(base, d))
 		if err != nil {

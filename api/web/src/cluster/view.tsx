@@ -11,6 +11,7 @@ import {migrate, protect, unprotect} from "../vm/actions"
 import {VMLink} from "../vm/inventory"
 import {act, Power} from "../vm/power"
 import {balance, create, drain, joinCluster, leave, preferSite, quorumDisk, remove, update} from "./actions"
+import {addNode} from "./add"
 import {clusterMap} from "./map"
 import {condition, wires} from "./wires"
 
@@ -89,12 +90,12 @@ export function ClusterView() {
 	const c = state.cluster
 	if (!c) return <><Head title="Cluster"/><section>
 		<p>This node is in no cluster. Nodes of a cluster restart the VMs of a lost one, and each shows all of them.</p>
-		<Buttons><Change look="main" run={create}>Create a cluster</Change><Change run={joinCluster}>Join a cluster</Change></Buttons>
+		<Buttons><Change look="main" run={create}>Create a cluster</Change><Change run={joinCluster}>Join a cluster</Change><Change run={addNode}>Add a node</Change></Buttons>
 	</section></>
 	const several = c.members.length > 1
 	return <>
 		<Head title={`Cluster ${c.name}`}>{may("administer") && <Buttons>
-			{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
+			<Change run={addNode}>Add a node</Change>{several && <Change run={balance}>Balance</Change>}{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
 			<Menu label="More">
 				<Admin run={editSharedSettings}>Edit the shared settings</Admin>
 				<Change run={quorumDisk}>Quorum disk</Change>{c.members.some(m => m.site) && <Change run={() => preferSite(c)}>Preferred site</Change>}

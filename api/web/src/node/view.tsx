@@ -9,6 +9,7 @@ import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Await, Buttons, Facts, Head, Section} from "../ui/parts"
 import {memoryUsage} from "../vm/overview"
+import {installShown} from "./install"
 import {editSettings} from "./settings"
 
 const Health = ({health}: {health: Schema["Health"]}) => <Section title="Health">
@@ -52,7 +53,7 @@ export function NodeView() {
 	const n = useLoad(() => api("GET /v1/node"), [useEvents("polled")]).data ?? state.node
 	return n && <>
 		<Head title={n.name}><Buttons>
-			<Admin run={editSettings}>Edit ringo.yaml</Admin><Admin run={update}>Update</Admin>
+			{n.stateless && <Admin run={installShown}>Install on a disk</Admin>}<Admin run={editSettings}>Edit ringo.yaml</Admin><Admin run={update}>Update</Admin>
 			<Admin run={() => turn("POST /v1/node/restart", "Restart")}>Restart</Admin><Admin run={() => turn("POST /v1/node/poweroff", "Power off")}>Power off</Admin>
 		</Buttons></Head>
 		<div class="columns">

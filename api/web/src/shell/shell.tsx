@@ -6,6 +6,7 @@ import {AuditView} from "../access/audit"
 import {UsersView} from "../access/users"
 import {ClusterView} from "../cluster/view"
 import {percent, size, to} from "../format"
+import {installShown} from "../node/install"
 import {LogView} from "../node/log"
 import {NetworkView} from "../node/network"
 import {HealthView, NodeView} from "../node/view"
@@ -98,7 +99,8 @@ function Usage() {
 }
 
 function Warnings() {
-	useEvents("load", "connection")
+	useEvents("load", "connection", "polled")
+	if (state.node?.adopted && !state.lost) return <p class="lost" role="status">This node is not installed, and forgets everything at its restart. <Admin run={installShown}>Install on a disk</Admin></p>
 	const text = state.lost ? "No connection to the node. This page goes on by itself when it answers." : state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
 	return text ? <p class="lost" role="status">{text}</p> : null
 }

@@ -28,6 +28,10 @@ export async function imageOf(chosen: ArrayLike<File>): Promise<Blob> {
 	return new Blob([...member("descriptor", descriptor, "0"), ...extents.flatMap(extent), new Uint8Array(2 * record)])
 }
 
+// tarOf makes a tar archive of files with names of up to 100 bytes.
+export const tarOf = (files: (readonly [string, Blob])[]): Blob =>
+	new Blob([...files.flatMap(([name, content]) => member(name, content, "0")), new Uint8Array(2 * record)], {type: "application/x-tar"})
+
 // extent is a member behind GNU tar's record for a name of any length.
 function extent(file: File): BlobPart[] {
 	return [...member("././@LongLink", new Blob([file.name + "\0"]), "L"), ...member("extent", file, "0")]

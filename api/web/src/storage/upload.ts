@@ -11,7 +11,7 @@ const tries = 20
 export const uploads = new Set<{volume: string, done: number, total: number, canceled: boolean}>()
 
 // 409 says that more or less has arrived than we know; after 401 the user logs in again.
-const mayPass = (e: unknown): boolean => e instanceof Refused && ([0, 401, 409].includes(e.status) || e.status >= 500)
+export const mayPass = (e: unknown): boolean => e instanceof Refused && ([0, 401, 409].includes(e.status) || e.status >= 500)
 
 // upload sends a file, or the files of a VMDK, and gives the name of the volume when that can be used.
 export async function upload(files: File[], volume: string): Promise<string> {

@@ -89,7 +89,7 @@ const clone = (v: Volume, pools: string[]) => dialog({
 
 const salvage = (v: Volume) => dialog({
 	title: `Salvage ${v.name}`, yes: "Salvage", values: {name: `${inPool(v.name).volume}-salvaged`},
-	body: f => f.text("name", "Name of the new volume", {...asName, help: "It is made of a stale copy, and lacks what was written since that fell behind."}),
+	body: f => f.text("name", "Name of the new volume", {...asName, help: "For when the current copies are lost for good. It is made of a stale copy, and lacks what was written since that fell behind."}),
 	submit: ({name}) => api("POST /v1/volumes/{pool}/{volume}/salvage", {...inPool(v.name), body: {name: `${inPool(v.name).pool}/${name}`}}),
 })
 
@@ -115,7 +115,7 @@ function Actions({v, pools}: {v: Volume, pools: string[]}) {
 		{may("administer") && (free || v.template) && <a class="button" href={url("GET /v1/volumes/{pool}/{volume}/content", inPool(v.name))} download={v.name.replace("/", "-") + ".img"}>Download</a>}
 		{(free || v.template) && <Admin label={`Clone ${v.name}`} run={() => clone(v, pools)}>Clone</Admin>}
 		{!!v.copies && free && !v.snapshot && !v.template && !v.base && <Admin label={`Make ${v.name} a template`} run={() => makeTemplate(v)}>Make a template</Admin>}
-		{!!v.copies && !v["current-copies"] && <Admin run={() => salvage(v)}>Salvage</Admin>}
+		{!v.snapshot && (v["current-copies"] ?? 0) < (v.copies ?? 0) && <Admin run={() => salvage(v)}>Salvage</Admin>}
 		{free && <Admin label={`Delete ${v.name}`} run={() => remove(v)}>Delete</Admin>}
 	</Buttons>
 }

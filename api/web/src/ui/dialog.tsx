@@ -1,7 +1,7 @@
 // Modal dialogs. One stays open, with its input, until what it submits has succeeded.
 import {render} from "preact"
 import {useState} from "preact/hooks"
-import {Refused} from "../api"
+import {pause, Refused} from "../api"
 import {Form} from "./form"
 import {Wrong, type Content} from "./parts"
 
@@ -11,6 +11,7 @@ interface Dialog<V> {
 	danger?: boolean
 	wide?: boolean
 	values: V
+	signal?: AbortSignal // closes it
 	body(form: Form<V>): Content
 	submit?(values: V, form: Form<V>): unknown
 }
@@ -28,6 +29,7 @@ export function dialog<V>(d: Dialog<V>): Promise<boolean> {
 			resolve(done)
 		}
 		element.onclose = () => end(false)
+		d.signal?.addEventListener("abort", () => element.close())
 		render(<Body d={d} end={end}/>, element)
 		element.showModal()
 	})
@@ -71,6 +73,19 @@ export const ask = (title: string, content: Content, yes: string, submit: () => 
 export const warn = (title: string, content: Content, yes: string, submit: () => unknown): Promise<boolean> => ask(title, content, yes, submit, true)
 
 export const inform = (title: string, content: Content): Promise<boolean> => dialog({title, yes: "Close", values: {}, body: () => paragraph(content)})
+
+// waitFor shows a text until done, which is asked each second, says yes. It is false if the user gives up.
+export async function waitFor(title: string, text: string, done: () => Promise<boolean>): Promise<boolean> {
+	let open = true
+	const closing = new AbortController()
+	void dialog({title, yes: "Stop waiting", values: {}, signal: closing.signal, body: () => <><p>{text}</p><progress aria-label="Waiting"/></>}).then(() => open = false)
+	try {
+		for (; open; await pause(1000)) if (await done()) return true
+		return false
+	} finally {
+		closing.abort()
+	}
+}
 
 export function closeDialogs(): void {
 	for (const d of document.querySelectorAll<HTMLDialogElement>("dialog.ask")) d.close()

@@ -70,8 +70,8 @@ export class Form<V> {
 		return <label key={key} class="check"><input type="checkbox" checked={this.values[key] as boolean} onChange={e => this.put(key, e.currentTarget.checked)}/><span>{label}</span></label>
 	}
 
-	files(key: KeyOf<V, File[]>, label: string, o: Extras & {multiple?: boolean, then?(files: File[]): void} = {}) {
-		return this.field(key, label, o, <input type="file" required multiple={o.multiple} onChange={e => {
+	files(key: KeyOf<V, File[]>, label: string, o: Extras & {multiple?: boolean, folder?: boolean, then?(files: File[]): void} = {}) {
+		return this.field(key, label, o, <input type="file" required multiple={o.multiple} {...o.folder && {webkitdirectory: true}} onChange={e => {
 			const files = [...e.currentTarget.files ?? []]
 			this.put(key, files)
 			o.then?.(files)

@@ -3,7 +3,8 @@ import {useState} from "preact/hooks"
 import {percent, rate, size, span, stateName} from "../format"
 import {isOn, may, state} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
-import {Head, Search, Status, Tags, type Content} from "../ui/parts"
+import {Admin, Head, Search, Status, Tags, type Content} from "../ui/parts"
+import {restore} from "./backup"
 import {Bulk} from "./bulk"
 import {allVMs, byName, matches, show, VMLink, type Listed} from "./inventory"
 import {Power} from "./power"
@@ -36,6 +37,9 @@ const columns: Column[] = [
 	whileOn("Uptime", vm => vm.uptime, span),
 ]
 
+// An HA VM stays selected when it goes to another node.
+const choice = (vm: Listed): string => vm.protected ? vm.name : vm.id
+
 export function VMList() {
 	useEvents("vm", "gone", "load", "polled", "connection")
 	const [wanted, setWanted] = useState("")
@@ -46,27 +50,28 @@ export function VMList() {
 		const [x, y] = [column.order(a), column.order(b)]
 		return sign * (typeof x === "string" ? byName(x, String(y)) : +y - x)
 	})
-	const selected = found.filter(vm => chosen.has(vm.id))
+	const selected = found.filter(vm => chosen.has(choice(vm)))
 	const {rows, padding, onScroll} = useWindow(found, rowHeight)
 	const shown = columns.filter(c => c.name === "Node" ? state.cluster : c.name !== "IP address" || all.some(vm => vm.addresses))
-	const toggle = ({id}: Listed) => setChosen(new Set(chosen.delete(id) ? chosen : chosen.add(id)))
+	const toggle = (vm: Listed) => setChosen(new Set(chosen.delete(choice(vm)) ? chosen : chosen.add(choice(vm))))
 	return <>
 		<Head title="VMs">
 			{all.length > 0 && <span class="sum">{all.filter(vm => vm.state === "running").length} of {all.length} running</span>}
 			{selected.length > 0 && <Bulk vms={selected}/>}
 			<Search label="Name, tag, state or IP address" value={wanted} set={setWanted}/>
+			<Admin run={restore}>Restore a backup</Admin>
 		</Head>
 		<div class="vms" onScroll={onScroll}><div style={padding}><table>
 			<thead><tr>
 				{may("operate") && <th class="pick"><input type="checkbox" aria-label="Select all" checked={found.length > 0 && selected.length === found.length}
-					onChange={e => setChosen(new Set(e.currentTarget.checked ? found.map(vm => vm.id) : []))}/></th>}
+					onChange={e => setChosen(new Set(e.currentTarget.checked ? found.map(choice) : []))}/></th>}
 				{shown.map(c => <th scope="col" data-head={c.name} aria-sort={c !== column ? undefined : sign > 0 ? "ascending" : "descending"}>
 					<button type="button" aria-label={`Sort by ${c.name}`} onClick={() => setOrder({column: c, sign: c === column ? -sign : 1})}>{c.name}</button>
 				</th>)}
 				<td class="actions"/>
 			</tr></thead>
 			<tbody>{rows.map(vm => <tr key={vm.id} onClick={e => { if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString() && vm.state !== "unknown") show(vm) }}>
-				{may("operate") && <td class="pick"><input type="checkbox" aria-label={`Select ${vm.name}`} checked={chosen.has(vm.id)} onChange={() => toggle(vm)}/></td>}
+				{may("operate") && <td class="pick"><input type="checkbox" aria-label={`Select ${vm.name}`} checked={chosen.has(choice(vm))} onChange={() => toggle(vm)}/></td>}
 				{shown.map(c => <td data-head={c.name}>{c.cell(vm)}</td>)}
 				<td class="actions">
 					<Power vm={vm} only={vm["restart-at"] ? ["shutdown"] : ["start", "resume", "shutdown"]}/>

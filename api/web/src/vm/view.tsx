@@ -7,6 +7,7 @@ import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Buttons, Head, Menu, Mount, Status, Tags, waitsForMemory, Wrong} from "../ui/parts"
 import {clone, migrate, protect, remove, rename, unprotect} from "./actions"
+import {backUp} from "./backup"
 import {terminal} from "./console"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
 import {Overview} from "./overview"
@@ -21,6 +22,7 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 	return <Buttons>
 		<Power vm={vm} only={["start", "resume", "shutdown", "stop"]}/>
 		{!stopped && <Admin run={() => migrate(vm)}>Migrate</Admin>}
+		<Admin run={() => backUp(vm)}>Back up</Admin>
 		{may("operate") && <Menu label="More">
 			<Power vm={vm} only={["pause", "reset", "nmi"]}/>
 			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}

@@ -1,4 +1,4 @@
-package transfer
+package backup
 
 import (
 	"cmp"
@@ -12,7 +12,6 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/v1"
-	"ringo/internal/backup"
 )
 
 // Target says what a backup is restored as, and what the node has.
@@ -27,6 +26,14 @@ type Target struct {
 	Switches []string // its networks
 }
 
+// TargetError says that a Target lacks a choice.
+type TargetError struct {
+	Field, Problem string
+	Flag           string // of ringoctl
+}
+
+func (e *TargetError) Error() string { return e.Problem + ", with " + e.Flag }
+
 // Plan is a VM to restore.
 type Plan struct {
 	v1.RestoreVM // Volumes are in the order of the backup's disks
@@ -34,7 +41,7 @@ type Plan struct {
 }
 
 // NewPlan chooses the volumes for the disks of a backup, and rewrites its definition.
-func NewPlan(b *backup.Backup, t Target) (*Plan, error) {
+func NewPlan(b *Backup, t Target) (*Plan, error) {
 	var doc yaml.Node
 	if err := yaml.Load([]byte(b.VM.Definition), &doc); err != nil || len(doc.Content) == 0 {
 		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
@@ -64,10 +71,10 @@ func NewPlan(b *backup.Backup, t Target) (*Plan, error) {
 
 // placeDisks makes each disk of the backup a new volume. It removes those that were skipped, since the
 // original VM may still have them.
-func (p *Plan) placeDisks(b *backup.Backup, t *Target, disks *yaml.Node) error {
+func (p *Plan) placeDisks(b *Backup, t *Target, disks *yaml.Node) error {
 	var kept []*yaml.Node
 	for n, disk := range disks.Content {
-		i := slices.IndexFunc(b.VM.Disks, func(d backup.Disk) bool { return d.Number == n })
+		i := slices.IndexFunc(b.VM.Disks, func(d Disk) bool { return d.Number == n })
 		if source := get(disk, "volume").Value + get(disk, "san").Value + get(disk, "device").Value; i < 0 && source != "" {
 			p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is not in the backup, and was taken out of the definition", n, source))
 			continue
@@ -92,7 +99,7 @@ func (p *Plan) placeDisks(b *backup.Backup, t *Target, disks *yaml.Node) error {
 }
 
 // volumeFor finds an unused name for a disk that was a volume, or else has none.
-func (p *Plan) volumeFor(b *backup.Backup, t *Target, n int, was string) (string, error) {
+func (p *Plan) volumeFor(b *Backup, t *Target, n int, was string) (string, error) {
 	pool, name, _ := strings.Cut(was, "/")
 	switch {
 	case t.Pool != "":
@@ -101,7 +108,7 @@ func (p *Plan) volumeFor(b *backup.Backup, t *Target, n int, was string) (string
 	case len(t.Pools) == 1:
 		pool = t.Pools[0]
 	default:
-		return "", fmt.Errorf("say where disk %d goes, with --pool; the node has %q", n, t.Pools)
+		return "", &TargetError{"pool", fmt.Sprintf("the node has the pools %q; say where disk %d goes", t.Pools, n), "--pool"}
 	}
 	name, _, _ = strings.Cut(name, "@")
 	if rest, ok := strings.CutPrefix(name, b.Name); ok {
@@ -119,14 +126,14 @@ func (p *Plan) volumeFor(b *backup.Backup, t *Target, n int, was string) (string
 	}
 }
 
-func connectNICs(b *backup.Backup, t *Target, nics *yaml.Node) error {
+func connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 	var had []string
 	for i, nic := range nics.Content {
 		network := get(nic, "network").Value
 		had = append(had, network)
 		to := cmp.Or(t.Networks[network], t.Networks[""], network)
 		if set(nic, "network", to); !slices.Contains(t.Switches, to) {
-			return fmt.Errorf("the node has no network %q; choose one of %q for NIC %d, with --network %s=NETWORK", to, t.Switches, i, network)
+			return &TargetError{"network", fmt.Sprintf("the node has no network %q; choose one of %q for NIC %d", to, t.Switches, i), "--network " + network + "=NETWORK"}
 		}
 		if t.NewIdentity {
 			set(nic, "mac", "") // the node chooses one
