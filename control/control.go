@@ -49,6 +49,7 @@ type Control struct {
 	Maintenance *Maintenance
 	Updater     *Updater
 	Users       *users.Manager
+	Keys        *Keys
 	Audit       *Audit
 	Shared      *Shared
 	Exports     *Exports
@@ -67,7 +68,7 @@ func New(c Config) *Control {
 	x.HA = &HA{env: e, vms: x.VMs, overview: x.Overview}
 	x.VMs.ha = x.HA
 	x.Pools, x.Audit, x.Shared = &Pools{e}, &Audit{e}, &Shared{env: e}
-	x.Host.shared = x.Shared
+	x.Host.shared, x.Keys = x.Shared, &Keys{env: e}
 	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, e.otherNodes, c.Peers.Exchange)}
 	if e.member != nil {
 		c.Local.Volumes.SetCluster(x.Pools)
@@ -100,7 +101,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 type env struct {
 	local  *Local
 	node   *node.Node
-	keys   *keys.Node // with the users of the bundle
+	keys   *keys.Node // of the bundle; users has the present ones
 	users  *users.Registry
 	member *member.Member // nil if the node cannot be in a cluster
 	peers  Peers
@@ -137,7 +138,7 @@ func (e *env) systemUser() User {
 // keyed turns the hash of something with secrets into a version against which no guess of
 // them can be tested.
 func (e *env) keyed(version string) string {
-	h := hmac.New(sha256.New, e.keys.Secret)
+	h := hmac.New(sha256.New, e.users.Keys().Secret)
 	h.Write([]byte("version " + version))
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }

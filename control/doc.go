@@ -13,8 +13,8 @@
 //	control/version   versions, preconditions and per-object locks
 //	control/fault     errors with a status and advice
 //
-// Imports allowed: api/bundle, api/keys, api/v1, cluster/agent, cluster/agent/heartbeat,
-// cluster/core, cluster/core/place, cluster/core/state, cluster/member, cluster/migrate,
+// Imports allowed: api/bundle, api/keys, api/v1, cluster/agent, cluster/agent/heartbeat, cluster/agent/link,
+// cluster/core, cluster/core/place, cluster/core/state, cluster/keyupdate, cluster/member, cluster/migrate,
 // config/settings, control/event, control/fault, control/load, control/rolling, control/task,
 // control/users, control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/backup, internal/oplock, internal/wait,
 // memory/backing, memory/budget, network/switch, node, node/admission, node/audit, node/diskmove, node/errdefs,

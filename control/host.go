@@ -86,6 +86,9 @@ func (h *Host) health() v1.Health {
 	if why := h.shared.problem.Load(); why != nil {
 		say("%s", *why)
 	}
+	for _, warning := range h.users.Keys().Expiring(time.Now()) {
+		say("%s", warning)
+	}
 	var cluster []string
 	for _, p := range h.Problems() {
 		say("%s", p.Text)

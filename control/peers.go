@@ -37,6 +37,8 @@ type Peers interface {
 	Exchange(ctx context.Context, node string, x keys.Exchange) (keys.Exchange, error)
 	// Adopt gives keys to the blank machine at an address that shows a code.
 	Adopt(ctx context.Context, address, code string, k *keys.Node) error
+	// CloseUntrusted ends the connections to nodes whose certificates the present keys refuse.
+	CloseUntrusted()
 }
 
 // Peer is the part of another node's API that this node uses.
@@ -53,6 +55,7 @@ type Peer interface {
 	CancelTask(ctx context.Context, id string) error
 	CheckShared(ctx context.Context, text string) (v1.SharedChanges, error)
 	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
+	Keys(ctx context.Context) (v1.NodeKeys, error)
 }
 
 // peerTimeout is how long another node may take to report its status.

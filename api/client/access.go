@@ -72,6 +72,16 @@ func (a Access) Exchange(ctx context.Context, changes keys.Directory) (keys.Exch
 	return call[keys.Exchange](ctx, a.c, http.MethodPost, "/v1/directory", "", keys.Exchange{Changes: changes})
 }
 
+// Keys describes the keys of the node, and of the other members of its cluster.
+func (a Access) Keys(ctx context.Context) ([]v1.NodeKeys, error) {
+	return Get[[]v1.NodeKeys](ctx, a.c, "/v1/keys")
+}
+
+// UpdateKeys gives the node, or a witness of its cluster, the keys of keys.Folder.Update.
+func (a Access) UpdateKeys(ctx context.Context, name string, u v1.KeyUpdate) (v1.NodeKeys, error) {
+	return call[v1.NodeKeys](ctx, a.c, http.MethodPut, "/v1/keys/"+url.PathEscape(name), "", u)
+}
+
 func (a Access) change(ctx context.Context, method, path string, in any) (v1.AccessChange, error) {
 	return call[v1.AccessChange](ctx, a.c, method, path, "", in)
 }

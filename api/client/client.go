@@ -27,6 +27,9 @@ type Config struct {
 	Authority *x509.Certificate
 	User      *keys.Pair // nil with a token
 	Token     string
+	// Rotated has what a folder holds after or during a key rotation: more authorities, revoked
+	// certificates, and the user's certificates by the other authorities. It may be nil.
+	Rotated *keys.Credentials
 	// Via is a node of the cluster that answers in the place of the one that is connected;
 	// empty: that one itself.
 	Via string
@@ -82,19 +85,28 @@ func New(c Config) *Client {
 	if _, _, err := net.SplitHostPort(host); err != nil {
 		host = net.JoinHostPort(host, defaultPort)
 	}
-	roots := x509.NewCertPool()
-	roots.AddCert(c.Authority)
-	t := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: roots, ServerName: c.Node}
-	if c.User != nil {
-		t.Certificates = []tls.Certificate{{Certificate: [][]byte{c.User.Certificate.Raw}, PrivateKey: c.User.Key}}
-	}
 	if c.Dial == nil {
 		c.Dial = &net.Dialer{Timeout: dialTime}
 	}
 	return &Client{host: host, via: c.Via, token: c.Token, retry: cmp.Or(c.Retry, time.Second), http: &http.Client{Transport: &http.Transport{
 		DialContext:     c.Dial.DialContext,
-		TLSClientConfig: t, TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime, IdleConnTimeout: idleTime,
+		TLSClientConfig: c.tlsConfig(), TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime, IdleConnTimeout: idleTime,
 	}}}
+}
+
+func (c *Config) tlsConfig() *tls.Config {
+	more := cmp.Or(c.Rotated, &keys.Credentials{})
+	t := &tls.Config{
+		MinVersion: tls.VersionTLS13, RootCAs: more.Pool(), ServerName: c.Node,
+		VerifyConnection: func(s tls.ConnectionState) error { return more.CheckRevoked(s.PeerCertificates) },
+	}
+	t.RootCAs.AddCert(c.Authority)
+	if c.User != nil { // TLS takes the first whose authority the node names
+		for _, u := range append([]*keys.Pair{c.User}, more.Users...) {
+			t.Certificates = append(t.Certificates, tls.Certificate{Certificate: [][]byte{u.Certificate.Raw}, PrivateKey: u.Key})
+		}
+	}
+	return t
 }
 
 // Close closes the connections that are not in use.

@@ -19,8 +19,7 @@ type Pair struct {
 }
 
 const (
-	// lifetime is that of what an authority signs, and its own: nothing in an
-	// installation comes to an end by itself.
+	// lifetime is that of what an authority signs, and its own.
 	lifetime = 20 * 365 * 24 * time.Hour
 	// slack is for clocks that are a little behind.
 	slack = 24 * time.Hour
@@ -28,9 +27,12 @@ const (
 
 // NewAuthority makes the certificate authority of an installation. It can sign
 // nodes, which sign only for themselves.
-func NewAuthority() (*Pair, error) {
+func NewAuthority() (*Pair, error) { return newAuthority() }
+
+// newAuthority makes a CA. One that replaces another names its installation; see installationOf.
+func newAuthority(installation ...string) (*Pair, error) {
 	return Sign(nil, &x509.Certificate{
-		Subject:  pkix.Name{Organization: []string{"Ringo"}, CommonName: "Ringo installation " + rand.Text()[:8]},
+		Subject:  pkix.Name{Organization: []string{"Ringo"}, OrganizationalUnit: installation, CommonName: "Ringo installation " + rand.Text()[:8]},
 		IsCA:     true,
 		KeyUsage: x509.KeyUsageCertSign, MaxPathLen: 1,
 	})

@@ -9,6 +9,9 @@
 // The same users, and the same tokens, hold at all nodes of an installation. A Directory has them,
 // and merges the changes that were made in the folder and on nodes.
 //
+// The Folder rotates node certificates, and the authority with the secret, in Steps. It gives each node
+// its keys of each step in an update that the authority has signed (docs/internals/keys.md).
+//
 // Imports allowed: api/v1.
 //
 // Sources: RFC 5280 sections 4.2.1.9 "Basic Constraints", 4.2.1.10 "Name

@@ -11,13 +11,15 @@ import (
 	"path/filepath"
 )
 
-// Files of a Folder. AuthorityFile is the only one that is no secret.
+// Files of a Folder. AuthorityFile and revokedFile are the only ones that are no secret.
 const (
 	AuthorityFile = "authority.pem" // for browsers and for ringoctl to know the nodes by
 	UserFile      = "user.pem"      // certificate and key by which ringoctl comes in
 	signerFile    = "signer.pem"    // the authority with its key
 	usersFile     = "users.json"
 	nodesFolder   = "nodes"
+	rotationName  = "rotation.json"
+	revokedFile   = "revoked.txt" // a CertificateID on each line
 )
 
 var (
@@ -36,6 +38,8 @@ type Folder struct {
 	signer *Pair
 	secret []byte
 	users  Directory
+
+	rotation rotationRecord
 }
 
 // Create makes the keys of a new installation, without nodes and users.
@@ -75,6 +79,11 @@ func Open(dir string) (*Folder, error) {
 	if err := f.readUsers(); err != nil {
 		return nil, err
 	}
+	r, err := f.readRotation()
+	if err != nil {
+		return nil, err
+	}
+	f.useRotation(r)
 	return f, nil
 }
 
@@ -82,14 +91,14 @@ func Open(dir string) (*Folder, error) {
 func (f *Folder) Authority() *x509.Certificate { return f.signer.Certificate }
 
 // Node gives what a node of that name gets, with a key of its own, which is made the
-// first time.
+// first time, and again when a rotation replaces it.
 func (f *Folder) Node(name string) (*Node, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
 	}
-	file := filepath.Join(nodesFolder, name+".pem")
+	file := nodeFileName(name)
 	pair, err := f.readPair(file)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && f.outdated(pair) {
 		if pair, err = f.signer.SignNode(name); err == nil {
 			err = f.writePair(file, pair)
 		}
@@ -97,7 +106,7 @@ func (f *Folder) Node(name string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Node{Name: name, Authority: f.signer.Certificate, Pair: pair, Secret: f.secret, Directory: f.users}, nil
+	return &Node{Name: name, Authority: f.signer.Certificate, Pair: pair, Secret: f.secret, Directory: f.users, Rotation: f.rotation.forNodes()}, nil
 }
 
 func (f *Folder) file(name string) string { return filepath.Join(f.Path, name) }

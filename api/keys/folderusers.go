@@ -82,11 +82,7 @@ func (f *Folder) renewOwn(u *User) error {
 	if err != nil || own.Certificate.Subject.CommonName != u.Name {
 		return nil // there is none of this user
 	}
-	own, err = f.signer.SignUser(u.Name, append(own.Certificate.Subject.OrganizationalUnit, u.ID)...)
-	if err != nil {
-		return err
-	}
-	return f.writePair(UserFile, own)
+	return f.writeUserFile(f.Path, u.Name, append(own.Certificate.Subject.OrganizationalUnit, u.ID))
 }
 
 // ChangeUser has a function change a user by the methods of User.
@@ -127,16 +123,11 @@ func (f *Folder) WriteUser(name, dir string) error {
 	if u.ID != "" {
 		ids = append(ids, u.ID)
 	}
-	pair, err := f.signer.SignUser(name, ids...)
-	if err != nil {
-		return err
-	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	other := &Folder{Path: dir}
-	if err := other.write(AuthorityFile, EncodeCertificate(f.signer.Certificate), 0o644); err != nil {
+	if err := f.writeTrust(dir); err != nil {
 		return err
 	}
-	return other.writePair(UserFile, pair)
+	return f.writeUserFile(dir, name, ids)
 }

@@ -13,8 +13,9 @@ import (
 type Node struct {
 	Name      string
 	Authority *x509.Certificate
-	Pair      *Pair // to sign its own certificates with
-	Secret    []byte
+	Pair      *Pair  // to sign its own certificates with
+	Secret    []byte // nil for a witness
+	Rotation  Rotation
 	Directory
 }
 
@@ -33,7 +34,8 @@ type nodeFile struct {
 type nodeFileTail struct {
 	UserIDs map[string]string `json:"user-ids"`
 	// Directory has all users, if those of nodeFile cannot say everything about them.
-	Directory []User `json:"directory,omitempty"`
+	Directory []User        `json:"directory,omitempty"`
+	Rotation  *rotationFile `json:"rotation,omitempty"`
 }
 
 // fileVersion is the form of ringo.keys.
@@ -51,7 +53,7 @@ func (n *Node) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	users, tail := n.forEarlierVersions(), nodeFileTail{map[string]string{}, n.newUsers()}
+	users, tail := n.forEarlierVersions(), nodeFileTail{map[string]string{}, n.newUsers(), n.Rotation.encode()}
 	for i := range users {
 		if u := &users[i]; u.ID != "" {
 			tail.UserIDs[u.Name], u.ID = u.ID, ""
@@ -61,7 +63,7 @@ func (n *Node) Encode() ([]byte, error) {
 		Version: fileVersion, Node: n.Name, Authority: string(EncodeCertificate(n.Authority)),
 		Pair: string(pair), Secret: n.Secret, Users: users,
 	}, "", "  ")
-	if err != nil || len(tail.UserIDs)+len(tail.Directory) == 0 {
+	if err != nil || len(tail.UserIDs)+len(tail.Directory) == 0 && tail.Rotation == nil {
 		return text, err
 	}
 	more, err := json.MarshalIndent(tail, "", "  ")
@@ -69,8 +71,14 @@ func (n *Node) Encode() ([]byte, error) {
 }
 
 // Parse reads ringo.keys.
-func Parse(text []byte) (*Node, error) {
+func Parse(text []byte) (*Node, error) { return parse(text, false) }
+
+// ParseWitness reads the encoded result of ForWitness.
+func ParseWitness(text []byte) (*Node, error) { return parse(text, true) }
+
+func parse(text []byte, witness bool) (*Node, error) {
 	var f nodeFile
+	var tail nodeFileTail
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&f); err != nil {
@@ -80,7 +88,6 @@ func Parse(text []byte) (*Node, error) {
 		return nil, fmt.Errorf("%w: found version %d, expected %d", ErrFile, f.Version, fileVersion)
 	}
 	if rest := bytes.TrimSpace(text[d.InputOffset():]); len(rest) > 0 {
-		var tail nodeFileTail
 		if err := json.Unmarshal(rest, &tail); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrFile, err)
 		}
@@ -92,10 +99,11 @@ func Parse(text []byte) (*Node, error) {
 		}
 	}
 	n := &Node{Name: f.Node, Secret: f.Secret, Directory: Directory{Users: f.Users}}
-	var err, pairErr error
+	var err, pairErr, rotationErr error
 	n.Authority, _, err = DecodeCertificate([]byte(f.Authority))
 	n.Pair, pairErr = DecodePair([]byte(f.Pair))
-	if err := errors.Join(err, pairErr, n.check()); err != nil {
+	n.Rotation, rotationErr = tail.Rotation.decode()
+	if err := errors.Join(err, pairErr, rotationErr, n.check(witness)); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFile, err)
 	}
 	if err := n.Pair.Certificate.CheckSignatureFrom(n.Authority); err != nil {
@@ -104,9 +112,14 @@ func Parse(text []byte) (*Node, error) {
 	return n, nil
 }
 
-func (n *Node) check() error {
-	if len(n.Secret) != secretSize {
-		return fmt.Errorf("found a secret of %d bytes, expected %d", len(n.Secret), secretSize)
+func (n *Node) check(witness bool) error {
+	for _, secret := range n.secrets() {
+		switch {
+		case witness && secret != nil:
+			return errors.New("found a secret, and a witness has none")
+		case !witness && len(secret) != secretSize:
+			return fmt.Errorf("found a secret of %d bytes, expected %d", len(secret), secretSize)
+		}
 	}
 	seen := map[[2]string]bool{}
 	for i := range n.Users {
@@ -123,8 +136,4 @@ func (n *Node) check() error {
 }
 
 // With is the node's keys after some changes of its directory.
-func (n *Node) With(changes Directory) *Node {
-	changed := *n
-	changed.Directory = n.Merge(changes)
-	return &changed
-}
+func (n *Node) With(changes Directory) *Node { return n.WithUsers(n.Merge(changes)) }

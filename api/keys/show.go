@@ -22,9 +22,12 @@ func (n *Node) Certificate() (tls.Certificate, error) {
 }
 
 // Now is the time. A node whose clock stands before the day on which its keys were made
-// has a clock that is wrong.
+// or last rotated has a clock that is wrong.
 func (n *Node) Now() time.Time {
 	now, made := time.Now(), n.Pair.Certificate.NotBefore
+	if rotated := n.Rotation.Changed.Add(-slack); rotated.After(made) {
+		made = rotated
+	}
 	if now.Before(made) {
 		return made.Add(time.Hour)
 	}

@@ -3,8 +3,10 @@ package keys
 import (
 	"crypto/hmac"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"time"
 )
 
@@ -45,15 +47,25 @@ func systemToken(secret []byte, sender string) string {
 // CheckSystemToken gives the sender of a system token. It may come from anybody.
 func (n *Node) CheckSystemToken(token string, now time.Time) (sender string, ok bool) {
 	claims, sum, ok := splitToken(token, systemPrefix, systemHead)
-	if !ok || !hmac.Equal(sum, derived(derived(n.Secret, "system token"), string(claims))) || now.Unix() >= int64(binary.BigEndian.Uint64(claims)) {
+	sealedBy := func(secret []byte) bool {
+		return hmac.Equal(sum, derived(derived(secret, "system token"), string(claims)))
+	}
+	if !ok || !slices.ContainsFunc(n.secrets(), sealedBy) || now.Unix() >= int64(binary.BigEndian.Uint64(claims)) {
 		return "", false
 	}
 	return string(claims[systemHead:]), true
 }
 
 // Installation identifies the installation, and tells nothing of its secret.
-func (n *Node) Installation() string {
-	return base64.RawURLEncoding.EncodeToString(derived(n.Secret, "installation")[:12])
+func (n *Node) Installation() string { return installationOf(n.Authority, n.Secret) }
+
+// installationOf is derived from the first secret. Later CAs have it in their certificates, so that it is
+// also in the bundles that an earlier ringoctl makes of a rotated folder.
+func installationOf(authority *x509.Certificate, secret []byte) string {
+	if named := authority.Subject.OrganizationalUnit; len(named) > 0 {
+		return named[0]
+	}
+	return base64.RawURLEncoding.EncodeToString(derived(secret, "installation")[:12])
 }
 
 func derived(key []byte, purpose string) []byte {

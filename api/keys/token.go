@@ -76,22 +76,27 @@ func (d Directory) Token(id string) *Token {
 	return nil
 }
 
-// Issued tells whether a record is of a token that its user's present password has sealed.
+// Issued tells whether a record is of a token that its user's present password has sealed, with a
+// secret that is still accepted.
 func (n *Node) Issued(t *Token) bool {
 	u := n.User(t.User)
-	return u != nil && TokenID(n.NewToken(u, t.Role, t.Expires)) == t.ID
+	return u != nil && slices.ContainsFunc(n.secrets(), func(secret []byte) bool { return TokenID(newToken(secret, u, t.Role, t.Expires)) == t.ID })
 }
 
 // NewToken makes a token for a user. Equal arguments give equal tokens.
 func (n *Node) NewToken(u *User, role string, end time.Time) string {
+	return newToken(n.Secret, u, role, end)
+}
+
+func newToken(secret []byte, u *User, role string, end time.Time) string {
 	claims := binary.BigEndian.AppendUint64(nil, uint64(end.Unix()))
 	claims = append(claims, byte(slices.Index(tokenRoles, role)))
 	claims = append(claims, u.Name...)
-	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(claims, n.seal(claims, u)...))
+	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(claims, seal(secret, claims, u)...))
 }
 
-func (n *Node) seal(claims []byte, u *User) []byte {
-	h := hmac.New(sha256.New, n.Secret)
+func seal(secret, claims []byte, u *User) []byte {
+	h := hmac.New(sha256.New, secret)
 	h.Write(claims)
 	h.Write([]byte{0})
 	h.Write([]byte(u.Password))
@@ -123,7 +128,8 @@ func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, en
 		return nil, "", end, ErrToken
 	}
 	u = n.User(string(claims[tokenHead:]))
-	if u == nil || !hmac.Equal(sum, n.seal(claims, u)) || int(claims[tokenHead-1]) >= len(tokenRoles) {
+	sealedBy := func(secret []byte) bool { return hmac.Equal(sum, seal(secret, claims, u)) }
+	if u == nil || !slices.ContainsFunc(n.secrets(), sealedBy) || int(claims[tokenHead-1]) >= len(tokenRoles) {
 		return nil, "", end, ErrToken
 	}
 	end = time.Unix(int64(binary.BigEndian.Uint64(claims)), 0)

@@ -29,7 +29,7 @@ import (
 // Config configures a server.
 type Config struct {
 	Node *node.Node
-	Keys *keys.Node
+	Keys *keys.Node // of the bundle
 	// Control is the control layer that the server shares with the consoles; nil makes one.
 	Control *control.Local
 	// Software is the version of Ringo, and Machine what it runs on.
@@ -92,10 +92,10 @@ func New(c Config) *Server {
 	s := &Server{cfg: c, log: c.Control.Log}
 	s.conns.heap, s.viewers.Heap = c.Control.Heap, c.Control.Heap
 	registry := users.Open(c.Keys, c.Node.Config.Store(), c.Control.Events, s.log)
-	s.certs.keys, s.certs.own.present = c.Keys, registry.Keys
+	s.certs.present, s.certs.own.present = registry.Keys, registry.Keys
 	s.auth, s.audit.log = auth.New(registry.Keys), c.Node.Audit
 	s.proxy = proxy.New(proxy.Config{
-		Keys: c.Keys, Users: registry.Keys, Member: c.Cluster, VMs: c.Node.VMs, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
+		Keys: registry.Keys, Member: c.Cluster, VMs: c.Node.VMs, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
 		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
 	})
 	s.control = control.New(control.Config{

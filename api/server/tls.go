@@ -15,31 +15,32 @@ import (
 // tlsConfig accepts clients with a certificate of the installation, and clients without one, which
 // can log in.
 func (s *Server) tlsConfig() *tls.Config {
-	users := x509.NewCertPool()
-	users.AddCert(s.cfg.Keys.Authority)
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
-		ClientAuth: tls.VerifyClientCertIfGiven,
-		ClientCAs:  users,
-		GetCertificate: func(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) { // since keys rotate
 			s.conns.noteHello(h.Conn)
-			if own := s.certs.own.find(h); own != nil {
-				return own, nil
-			}
-			return s.certs.get(h)
+			k := s.control.Users.Keys()
+			return &tls.Config{
+				MinVersion:             tls.VersionTLS13,
+				NextProtos:             []string{"http/1.1"},
+				ClientAuth:             tls.VerifyClientCertIfGiven,
+				ClientCAs:              k.Trust().Pool(),
+				GetCertificate:         s.certs.get,
+				SessionTicketsDisabled: true, // one thing less to parse
+				Time:                   k.Now,
+			}, nil
 		},
-		SessionTicketsDisabled: true, // one thing less to parse
-		Time:                   s.cfg.Keys.Now,
 	}
 }
 
 // certificates caches the certificates that the node has signed for its own addresses.
 type certificates struct {
-	keys *keys.Node
-	own  ownCertificates
+	present func() *keys.Node
+	own     ownCertificates
 
-	mu   sync.Mutex
-	made map[netip.Addr]*tls.Certificate
+	mu     sync.Mutex
+	signer *keys.Pair // of those in made
+	made   map[netip.Addr]*tls.Certificate
 }
 
 const (
@@ -52,15 +53,22 @@ const (
 
 // get gives a certificate for the address that the client has reached.
 func (c *certificates) get(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if own := c.own.find(h); own != nil {
+		return own, nil
+	}
 	local, _ := netip.ParseAddrPort(h.Conn.LocalAddr().String())
 	ip := local.Addr().Unmap().WithZone("")
-	now := c.keys.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	k := c.present()
+	if k.Pair != c.signer {
+		c.signer, c.made = k.Pair, nil
+	}
+	now := k.Now()
 	if have := c.made[ip]; have != nil && now.Before(have.Leaf.NotAfter.Add(-certificateTime/2)) {
 		return have, nil
 	}
-	made, err := c.sign(ip, now)
+	made, err := signFor(k, ip, now)
 	if err != nil {
 		return nil, err
 	}
@@ -71,27 +79,27 @@ func (c *certificates) get(h *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return made, nil
 }
 
-// sign issues a certificate for the node's name, an address, and localhost, from which a port may
+// signFor issues a certificate for the node's name, an address, and localhost, from which a port may
 // be forwarded to the node.
-func (c *certificates) sign(ip netip.Addr, now time.Time) (*tls.Certificate, error) {
+func signFor(k *keys.Node, ip netip.Addr, now time.Time) (*tls.Certificate, error) {
 	from := now.Add(-pastTime)
-	if made := c.keys.Pair.Certificate.NotBefore; from.Before(made) {
+	if made := k.Pair.Certificate.NotBefore; from.Before(made) {
 		from = made
 	}
-	p, err := keys.Sign(c.keys.Pair, &x509.Certificate{
-		Subject:     pkix.Name{Organization: []string{"Ringo"}, CommonName: c.keys.Name},
+	p, err := keys.Sign(k.Pair, &x509.Certificate{
+		Subject:     pkix.Name{Organization: []string{"Ringo"}, CommonName: k.Name},
 		NotBefore:   from,
 		NotAfter:    now.Add(certificateTime),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		DNSNames:    []string{c.keys.Name, "localhost"},
+		DNSNames:    []string{k.Name, "localhost"},
 		IPAddresses: []net.IP{ip.AsSlice(), net.IPv4(127, 0, 0, 1), net.IPv6loopback},
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &tls.Certificate{
-		Certificate: [][]byte{p.Certificate.Raw, c.keys.Pair.Certificate.Raw},
+		Certificate: [][]byte{p.Certificate.Raw, k.Pair.Certificate.Raw},
 		PrivateKey:  p.Key, Leaf: p.Certificate,
 	}, nil
 }

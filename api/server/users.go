@@ -48,6 +48,7 @@ func (s *Server) userRoutes(r *routes) {
 		})
 	s.tokenRoutes(r)
 	s.certificateRoutes(r)
+	s.keyRoutes(r)
 
 	op := operation(http.MethodPost, directoryPath, "exchange-directory", "Merge changes of users; for nodes and the key folder, with a system token")
 	need(&op, v1.RoleAdminister)
@@ -103,7 +104,7 @@ const (
 // exchange answers POST /v1/directory. Nothing of the body is read before the sender is known.
 func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
 	token, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	sender, ok := s.cfg.Keys.CheckSystemToken(token, time.Now())
+	sender, ok := s.control.Users.Keys().CheckSystemToken(token, time.Now())
 	if !ok || r.Method != http.MethodPost {
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 		s.audit.refused(s.entryOf(r, nil), r.Method, directoryPath, keys.ErrToken)

@@ -45,6 +45,7 @@ var notOnThePage = map[string]string{
 	"receive-vm":               "only nodes call it",
 	"check-cluster-settings":   "only nodes call it",
 	"exchange-directory":       "only nodes and the key folder call it",
+	"update-keys":              "only the key folder can sign keys",
 	"invite-member":            "the joining node calls it; a witness is set up by ringoctl, which runs it",
 	"connect-vsock":            "a byte stream for programs",
 	"download-export-disk":     "download-backup has all disks",

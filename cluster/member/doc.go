@@ -5,9 +5,9 @@
 // joins with it. The bootstrap config, from which a node finds its cluster again, is on its disk
 // (docs/internals/cluster.md).
 //
-// Imports allowed: api/bundle, api/keys, cluster/agent, cluster/agent/heartbeat,
+// Imports allowed: api/bundle, api/keys, api/v1, cluster/agent, cluster/agent/heartbeat,
 // cluster/agent/journal, cluster/agent/link, cluster/agent/shared, cluster/core,
-// cluster/core/state, hv/cpuid, internal/oplock, memory/backing, node, node/admission, node/health,
+// cluster/core/state, cluster/keyupdate, hv/cpuid, internal/oplock, memory/backing, node, node/admission, node/health,
 // node/log, node/migration, node/network, node/storage/hostdisk, node/storage/san, node/vm,
 // storage/block, storage/catalog, storage/clusterpool, storage/part, storage/pool, storage/qos,
 // storage/route, storage/state.

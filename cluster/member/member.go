@@ -29,8 +29,8 @@ const Port = 7443
 // Config holds the dependencies of a Member. Functions that are nil default to those of Node.
 type Config struct {
 	Node *node.Node
-	Keys *keys.Node
-	CPUs int // for guests
+	Keys *keys.Node // of the bundle
+	CPUs int        // for guests
 
 	Listen func() (net.Listener, error)
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
@@ -58,7 +58,8 @@ var (
 type Member struct {
 	c Config
 
-	change  oplock.Mutex // serializes Create, Join, Leave and Close
+	change  oplock.Mutex // serializes Create, Join, Leave, Close and SetKeys; protects keys
+	keys    *keys.Node   // after the last rotation
 	mu      sync.Mutex   // protects current and failed
 	current *session
 	failed  error // why the node could not resume its membership at start
@@ -100,6 +101,7 @@ func New(c Config) (*Member, error) {
 		c.OpenLUN = n.SAN.OpenShared
 	}
 	m := &Member{c: c}
+	m.keys, _ = n.Config.Store().Keys(c.Keys) // the registry of users logs an error
 	n.OnClose(m.Close)
 	m.failed = m.resume()
 	return m, m.failed

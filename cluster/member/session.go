@@ -17,6 +17,7 @@ import (
 	"ringo/cluster/agent/link"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/cluster/keyupdate"
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
 	"ringo/storage/clusterpool"
@@ -56,7 +57,7 @@ type session struct {
 }
 
 func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*session, error) {
-	own, err := m.c.Keys.Certificate()
+	own, err := keyupdate.LinkKeys(m.keys)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +96,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	sessionCtx, s.cancel = context.WithCancel(context.Background())
 	s.startHeartbeats()
 	c := link.Config{
-		Keys:    link.Keys{Name: m.c.Keys.Name, Certificate: own, Authority: m.c.Keys.Authority, Time: m.c.Keys.Now},
+		Keys:    own,
 		Cluster: k.Cluster, Addresses: s.book.Addresses, SawAddress: s.book.SawAddress,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return m.c.Dial(ctx, s.book.Dialable(address))
@@ -114,7 +115,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		Log:    func(format string, args ...any) { log.Warnf("cluster "+k.Name+": "+format, args...) },
 	}
 	if s.heartbeats != nil {
-		c.Connected = s.heartbeats.Connected
+		c.Connected, c.Revoked = s.heartbeats.Connected, s.heartbeats.Revoke
 	}
 	s.links = link.New(c)
 	s.agent = agent.New(agent.Config{

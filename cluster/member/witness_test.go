@@ -11,7 +11,6 @@ import (
 
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
-	"ringo/cluster/agent/link"
 	"ringo/cluster/core/state"
 	"ringo/cluster/witness"
 )
@@ -29,8 +28,6 @@ func TestWitness(t *testing.T) {
 		require.NoError(t, err)
 		own, err := r.keys.Node("w")
 		require.NoError(t, err)
-		shown, err := own.Certificate()
-		require.NoError(t, err)
 		folder := t.TempDir()
 		none, err := witness.Read(folder)
 		require.NoError(t, err)
@@ -43,7 +40,7 @@ func TestWitness(t *testing.T) {
 			require.NoError(t, err)
 			go func() {
 				done <- witness.Run(ctx, witness.Config{
-					Keys:   link.Keys{Name: "w", Certificate: shown, Authority: own.Authority, Time: own.Now},
+					Keys:   own.ForWitness(),
 					Folder: folder, Port: 7443, Listen: r.net.Listen("10.0.0.119:7443"), Packets: r.udp.Listen(&net.UDPAddr{IP: net.IP{10, 0, 0, 119}, Port: 7443}), Dial: r.net.Dial, Log: t.Logf,
 				}, k)
 			}()

@@ -15,20 +15,22 @@ import (
 	"strconv"
 	"time"
 
+	"ringo/api/keys"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/agent/journal"
 	"ringo/cluster/agent/link"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/cluster/keyupdate"
 	"ringo/storage/file"
 )
 
 // Config says which cluster a witness is in, and where.
 type Config struct {
-	Keys   link.Keys
-	Folder string // for its log and its bootstrap config
-	Port   int    // of members
+	Keys   *keys.Node // from ReadKeys
+	Folder string     // for its log, its keys and its bootstrap config
+	Port   int        // of members
 	Listen net.Listener
 	// Packets is the heartbeat socket, at the same address; nil: links to the witness are not
 	// measured.
@@ -114,21 +116,28 @@ func Run(ctx context.Context, c Config, k *Bootstrap) error {
 		}
 	}
 	book := link.NewAddressBook(strconv.Itoa(c.Port), k.Members)
+	own, err := keyupdate.LinkKeys(c.Keys)
+	if err != nil {
+		return err
+	}
 	var a *agent.Agent
+	holder := &keyHolder{folder: c.Folder, keys: c.Keys, log: c.Log}
 	to := link.Config{
-		Keys: c.Keys, Cluster: k.Cluster, Addresses: book.Addresses, SawAddress: book.SawAddress, Log: c.Log,
+		Keys: own, Cluster: k.Cluster, Addresses: book.Addresses, SawAddress: book.SawAddress, Log: c.Log,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return c.Dial(ctx, book.Dialable(address))
 		},
-		Receive: func(m *core.Message) { a.Receive(m) },
+		Receive:   func(m *core.Message) { a.Receive(m) },
+		KeyUpdate: func(_ string, conn net.Conn) { keyupdate.Serve(conn, holder.answer) },
 	}
 	if c.Packets != nil {
 		beats := heartbeat.Start(heartbeat.Config{Socket: c.Packets}) // it only replies
 		defer beats.Close()
-		to.Connected = beats.Connected
+		to.Connected, to.Revoked = beats.Connected, beats.Revoke
 	}
 	links := link.New(to)
 	defer links.Close()
+	holder.links = links
 	a = agent.New(agent.Config{
 		Core:    core.Options{Name: c.Keys.Name, Peers: slices.Sorted(maps.Keys(k.Members))},
 		Journal: j, Host: host{}, Site: k.Site, Send: links.Send, Notice: func(n core.Notice) { c.Log("%v", n) },

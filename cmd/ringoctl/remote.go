@@ -51,7 +51,7 @@ func remoteCommands() *cobra.Command {
 		r.initCommand(), r.userCommands(), r.contextCommands(),
 		r.vmCommands(), r.nodeCommands(), r.clusterCommands(), r.witnessCommand(), r.eventsCommand(), r.topCommand(), r.taskCommands(),
 		r.snapshotCommands(), r.diskCommands(), r.poolCommands(), r.volumeCommands(), r.nicCommands(), r.netCommands(), r.sanCommands(), r.fileCommands(),
-		r.tokenCommands(), r.certificateCommands(), r.auditCommand(), r.tryCommand(), manualCommand(root),
+		r.tokenCommands(), r.certificateCommands(), r.keyCommands(), r.auditCommand(), r.tryCommand(), manualCommand(root),
 	)
 	root.AddCommand(r.settingsCommands()...)
 	root.AddCommand(r.backupCommands())

@@ -43,7 +43,7 @@ func (r *remote) newUserSync(f *keys.Folder) (*userSync, error) {
 	}
 	s := &userSync{folder: f, nodes: map[string]*client.Client{}}
 	for name, address := range addresses {
-		s.nodes[name] = client.New(client.Config{Address: address, Node: name, Authority: f.Authority(), Token: f.SystemToken()})
+		s.nodes[name] = client.New(client.Config{Address: address, Node: name, Authority: f.Authority(), Rotated: &keys.Credentials{Trust: f.Trust()}, Token: f.SystemToken()})
 	}
 	return s, nil
 }

@@ -3,10 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
-	"path/filepath"
 	"strconv"
 	"syscall"
 	"time"
@@ -23,13 +20,6 @@ import (
 
 // memberPort is where members of a cluster talk to each other.
 const memberPort = 7443
-
-// Files of a witness beside what package witness keeps: its keys, and the authority's
-// certificate.
-const (
-	witnessKeys      = "witness.pem"
-	witnessAuthority = "authority.pem"
-)
 
 // witnessCommand runs a witness: a cluster member that only votes.
 func (r *remote) witnessCommand() *cobra.Command {
@@ -68,7 +58,7 @@ func (r *remote) witnessCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		own, err := readWitnessKeys(folder)
+		own, err := witness.ReadKeys(folder)
 		if err != nil {
 			return err
 		}
@@ -125,14 +115,7 @@ func (r *remote) enroll(cmd *cobra.Command, name, address, folder string) (*witn
 	if err != nil {
 		return nil, err
 	}
-	pair, err := own.Pair.Encode()
-	if err != nil {
-		return nil, err
-	}
-	err = errors.Join(os.MkdirAll(folder, 0o700),
-		keys.WriteFile(filepath.Join(folder, witnessKeys), pair, 0o600),
-		keys.WriteFile(filepath.Join(folder, witnessAuthority), keys.EncodeCertificate(own.Authority), 0o644))
-	if err != nil {
+	if err := witness.SaveKeys(folder, own); err != nil {
 		return nil, err
 	}
 	c, err := r.connect()
@@ -150,24 +133,4 @@ func (r *remote) enroll(cmd *cobra.Command, name, address, folder string) (*witn
 	}
 	known := &witness.Bootstrap{Cluster: id, Name: i.Name, Members: i.Members}
 	return known, known.Save(folder)
-}
-
-// readWitnessKeys reads what enroll wrote.
-func readWitnessKeys(folder string) (link.Keys, error) {
-	text, err := os.ReadFile(filepath.Join(folder, witnessKeys))
-	authority, err2 := os.ReadFile(filepath.Join(folder, witnessAuthority))
-	if err := errors.Join(err, err2); err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			err = fmt.Errorf("%w; delete the folder %s and begin anew", err, folder)
-		}
-		return link.Keys{}, err
-	}
-	pair, err := keys.DecodePair(text)
-	root, _, err2 := keys.DecodeCertificate(authority)
-	if err := errors.Join(err, err2); err != nil {
-		return link.Keys{}, err
-	}
-	n := &keys.Node{Name: pair.Certificate.PermittedDNSDomains[0], Authority: root, Pair: pair}
-	shown, err := n.Certificate()
-	return link.Keys{Name: n.Name, Certificate: shown, Authority: root, Time: n.Now}, err
 }

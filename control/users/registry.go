@@ -25,13 +25,13 @@ const (
 
 // Registry has the directory that is in effect. Any goroutine may use it.
 type Registry struct {
-	base    *keys.Node
 	store   *store.Store
 	events  *event.Feed
 	current atomic.Pointer[state]
 	changed wait.Signal
 
-	merging sync.Mutex   // held while current is replaced; guards next
+	merging sync.Mutex   // held while current is replaced; guards base and next
+	base    *keys.Node   // with the users of the bundle
 	storing oplock.Mutex // held while it is written
 	next    *write       // the one that has not begun; nil if there is none
 }
@@ -49,8 +49,12 @@ type state struct {
 	version uint64
 }
 
-// Open applies the stored changes to the keys of the bundle.
+// Open applies the stored changes and key rotations to the keys of the bundle.
 func Open(base *keys.Node, s *store.Store, events *event.Feed, l *log.Source) *Registry {
+	base, err := s.Keys(base)
+	if err != nil {
+		l.Logf(log.LevelError, "the node has the keys of its bundle: %v", err)
+	}
 	changes, err := s.Access(base)
 	if err != nil {
 		l.Logf(log.LevelError, "only the users of the bundle are known: %v", err)
@@ -62,6 +66,16 @@ func Open(base *keys.Node, s *store.Store, events *event.Feed, l *log.Source) *R
 
 // Keys are the node's keys with the present users. They are not changed in place.
 func (r *Registry) Keys() *keys.Node { return r.current.Load().keys }
+
+// SetKeys puts rotated keys into effect. The users stay.
+func (r *Registry) SetKeys(k *keys.Node) {
+	r.merging.Lock()
+	defer r.merging.Unlock()
+	next := *r.current.Load()
+	r.base, next.keys = k.WithUsers(r.base.Directory), k.WithUsers(next.keys.Directory)
+	r.current.Store(&next)
+	r.changed.Notify()
+}
 
 // Changes are the differences from the bundles.
 func (r *Registry) Changes() keys.Directory { return r.current.Load().changes }
@@ -124,7 +138,7 @@ func (r *Registry) save() (warning string) {
 			return ""
 		}
 	}
-	return fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %s", r.base.Name, why)
+	return fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %s", r.Keys().Name, why)
 }
 
 // fits tells whether more entries can be added. They get at most a quarter of the store, so that the

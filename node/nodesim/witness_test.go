@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/cluster/agent/link"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/cluster/witness"
@@ -55,14 +54,12 @@ func (p *witnessPC) start() {
 	w := p.w
 	own, err := w.keys.Node(witnessName)
 	require.NoError(w.t, err)
-	certificate, err := own.Certificate()
-	require.NoError(w.t, err)
 	bootstrap, err := witness.Read(witnessFolder)
 	require.NoError(w.t, err)
 	h, done := w.net.powerOn(witnessAddress, latency), make(chan error, 1)
 	life, cancel := context.WithCancel(context.Background())
 	c := witness.Config{
-		Keys:   link.Keys{Name: witnessName, Certificate: certificate, Authority: own.Authority, Time: own.Now},
+		Keys:   own.ForWitness(),
 		Folder: witnessFolder, Port: member.Port, Listen: h.listen(member.Port),
 		Dial: func(ctx context.Context, address string) (net.Conn, error) { return h.dial(ctx, "tcp", address) },
 		Log:  func(format string, args ...any) { w.logf("the witness: "+format, args...) },

@@ -2,8 +2,9 @@
 //
 // The node's configuration is one ringo.yaml, which begins as that of the bundle. Config has it in
 // memory, and a Tx changes it. Store writes it to the disk that node.state names, together with
-// the migration records, the device inventory, the identities and NVRAM of VMs, and the changes of
-// users. At the next start it is merged with the bundle, which may have changed too. docs/internals/storage.md has the format.
+// the migration records, the device inventory, the identities and NVRAM of VMs, the changes of
+// users, and rotated keys. At the next start it is merged with the bundle, which may have changed too.
+// docs/internals/storage.md has the format.
 //
 // Imports allowed: api/bundle, api/keys, config/settings, internal/oplock, node/errdefs,
 // node/inventory, node/log, node/storage/hostdisk, storage/block, storage/qos, storage/state.

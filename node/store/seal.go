@@ -27,9 +27,18 @@ func sealOf(b *bundle.Bundle) string {
 	if k, err := keys.Parse(b.Keys()); err == nil {
 		key = k.Secret
 	}
+	return sealWith(key, b)
+}
+
+func sealWith(key []byte, b *bundle.Bundle) string {
 	h := hmac.New(sha256.New, key)
 	fmt.Fprintf(h, "settings of node %s", b.Node.Name)
 	return fmt.Sprintf("%s/%x", b.Node.State, h.Sum(nil)[:16])
+}
+
+// hasSeal tells whether stored settings have a seal, of their bundle or of their rotated keys.
+func hasSeal(text []byte, seal string) bool {
+	return bytes.Contains(text, []byte("\nseal: "+seal)) || bytes.Contains(text, []byte("\nrotated-seal: "+seal))
 }
 
 // readStored reads the settings in a location without parsing them; nil if it cannot.
@@ -95,7 +104,7 @@ func findDevice(disks *hostdisk.Disks, name, seal string) (hostdisk.Location, er
 	}
 	const key = "\nseal: "
 	if err == nil {
-		if text, _ := readStored(named); bytes.Contains(text, []byte(key+seal)) && isOriginal(disks, named, name, text) {
+		if text, _ := readStored(named); hasSeal(text, seal) && isOriginal(disks, named, name, text) {
 			return named, nil
 		}
 	}
@@ -107,7 +116,7 @@ func findDevice(disks *hostdisk.Disks, name, seal string) (hostdisk.Location, er
 			continue
 		}
 		switch text, generation := readStored(h.At); {
-		case bytes.Contains(text, []byte(key+seal)):
+		case hasSeal(text, seal):
 			sealed = append(sealed, sealedCopy{h.At, generation, isOriginal(disks, h.At, name, text)})
 		case h.At == named:
 			there = true

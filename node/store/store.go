@@ -33,11 +33,13 @@ type record struct {
 	Migrations []Migration `yaml:"journeys,omitempty"`
 
 	// Versions that do not know the following keys skip them, and drop them when they write.
-	Seal       string              `yaml:"seal,omitempty"` // see sealOf
-	Inventory  inventory.Inventory `yaml:"inventory,omitempty"`
-	Identities Identities          `yaml:"identities,omitempty"`
-	NVRAM      nvrams              `yaml:"nvram,omitempty"`
-	Access     string              `yaml:"access,omitempty"` // an accessRecord in JSON
+	Seal        string              `yaml:"seal,omitempty"` // see sealOf
+	Inventory   inventory.Inventory `yaml:"inventory,omitempty"`
+	Identities  Identities          `yaml:"identities,omitempty"`
+	NVRAM       nvrams              `yaml:"nvram,omitempty"`
+	Access      string              `yaml:"access,omitempty"`       // an accessRecord in JSON
+	Keys        string              `yaml:"keys,omitempty"`         // ringo.keys without users, since the last key rotation
+	RotatedSeal string              `yaml:"rotated-seal,omitempty"` // the seal for a bundle with those keys
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -51,6 +53,7 @@ type Store struct {
 	nvramQueue nvramQueue
 	// These are read without mu, so that a disk that hangs does not hold logins up.
 	access atomic.Pointer[string]
+	keys   atomic.Pointer[storedKeys]  // replaced under mu
 	usable atomic.Pointer[state.Store] // disk, unless err is set
 
 	mu         oplock.Mutex // one write at a time; guards what follows
@@ -104,9 +107,11 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	if s.disk == nil {
 		return nil
 	}
+	rotated := s.storedKeys()
 	data, err := yaml.Dump(record{
 		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, NVRAM: s.nvram, Access: s.accessText(),
+		Keys: rotated.text, RotatedSeal: rotated.seal,
 	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
@@ -164,6 +169,7 @@ func (s *Store) read() (*record, error) {
 	}
 	s.migrations, s.identities, s.nvram = r.Migrations, r.Identities, r.NVRAM
 	s.access.Store(&r.Access)
+	s.keys.Store(&storedKeys{r.Keys, r.RotatedSeal})
 	t, err := settings.Read([]byte(r.Node))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)

@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"net/http"
 	"net/netip"
@@ -30,9 +31,10 @@ type Identity struct {
 	Token   string // the name of the token, or its ID
 	TOTP    bool   // a login needs a one-time code
 
-	account *keys.User // as it was when the request came
-	session string
-	tokenID string
+	account   *keys.User // as it was when the request came
+	session   string
+	token     string
+	authority *x509.Certificate // that has signed the certificate
 }
 
 // identify makes the identity of a user.
@@ -77,6 +79,7 @@ var ErrUnknownUser = errors.New("the certificate is that of a user whom this nod
 var (
 	errAnonymous    = errors.New("nobody is logged in")
 	errSessionEnded = errors.New("the session has ended")
+	errRetiredCA    = errors.New("the certificate is of a CA that was replaced")
 	errCrossOrigin  = errors.New("another site's page has sent this")
 )
 
@@ -113,12 +116,21 @@ func (a *Authenticator) Authenticate(r *http.Request) (*Identity, error) {
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
 		return nil, err
 	}
-	c := r.TLS.PeerCertificates[0]
-	u := a.keys().User(c.Subject.CommonName)
-	if u == nil || !u.Owns(c) {
-		return identify(&keys.User{Name: c.Subject.CommonName}, ByCertificate), ErrUnknownUser
+	return a.byCertificate(r.TLS.VerifiedChains[0])
+}
+
+func (a *Authenticator) byCertificate(chain []*x509.Certificate) (*Identity, error) {
+	k, c, authority := a.keys(), chain[0], chain[len(chain)-1]
+	u, refused := k.User(c.Subject.CommonName), identify(&keys.User{Name: c.Subject.CommonName}, ByCertificate)
+	switch {
+	case !k.Trust().HasAuthority(authority): // it was at the handshake
+		return refused, errRetiredCA
+	case u == nil || !u.Owns(c):
+		return refused, ErrUnknownUser
 	}
-	return identify(u, ByCertificate), nil
+	who := identify(u, ByCertificate)
+	who.authority = authority
+	return who, nil
 }
 
 func (a *Authenticator) byToken(text string) (*Identity, error) {
@@ -128,11 +140,12 @@ func (a *Authenticator) byToken(text string) (*Identity, error) {
 		return nil, err
 	}
 	who := identify(u, ByToken)
-	who.Role, who.Expires, who.tokenID = role, end, keys.TokenID(text)
-	if t := k.Token(who.tokenID); t != nil {
+	who.Role, who.Expires, who.token = role, end, text
+	id := keys.TokenID(text)
+	if t := k.Token(id); t != nil {
 		who.Token = t.Name
 	}
-	who.Token = cmp.Or(who.Token, who.tokenID)
+	who.Token = cmp.Or(who.Token, id)
 	return who, err
 }
 
@@ -144,8 +157,14 @@ func (a *Authenticator) Revoked(who *Identity) bool {
 	if u == nil || u.ID != was.ID || u.Role != was.Role || !slices.Equal(u.Tags, was.Tags) {
 		return true
 	}
-	t := k.Token(who.tokenID)
-	return who.Method != ByCertificate && u.Password != was.Password || t != nil && t.Revoked
+	switch who.Method {
+	case ByCertificate:
+		return !k.Trust().HasAuthority(who.authority)
+	case ByToken:
+		_, _, _, err := k.CheckToken(who.token, time.Time{}) // Valid looks at its date
+		return err != nil
+	}
+	return u.Password != was.Password
 }
 
 // Valid reports whether an identity still holds. Streams call it, which keeps their session alive.

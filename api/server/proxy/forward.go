@@ -31,7 +31,7 @@ func (p *Proxy) Route(r *http.Request) (to, path string) {
 	}
 	if rest, ok := strings.CutPrefix(r.URL.Path, nodesPrefix); ok {
 		name, rest, _ := strings.Cut(rest, "/")
-		if name != p.cfg.Keys.Name {
+		if name != p.cfg.Keys().Name {
 			return name, "/v1/" + rest
 		}
 		r.URL.Path, r.URL.RawPath = "/v1/"+rest, LocalPath(r.URL.RawPath)
@@ -48,7 +48,7 @@ func (p *Proxy) Route(r *http.Request) (to, path string) {
 	if _, err := p.cfg.VMs.Find(name); err == nil {
 		return "", ""
 	}
-	if v := p.cfg.Member.VM(name); v != nil && v.Owner != "" && v.Owner != p.cfg.Keys.Name {
+	if v := p.cfg.Member.VM(name); v != nil && v.Owner != "" && v.Owner != p.cfg.Keys().Name {
 		return v.Owner, r.URL.Path
 	}
 	return "", ""

@@ -42,7 +42,7 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
-		u := p.cfg.Users().User(who.Name)
+		u := p.cfg.Keys().User(who.Name)
 		if u == nil {
 			return nil, auth.ErrUnknownUser
 		}
@@ -58,7 +58,7 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 		if name == "" {
 			conn = tls.Client(conn, p.tlsConfig(""))
 		}
-		upgraded, err := upgrade(conn, p.cfg.Keys.NewToken(u, who.Role, time.Now().Add(migrationLifetime)))
+		upgraded, err := upgrade(conn, p.cfg.Keys().NewToken(u, who.Role, time.Now().Add(migrationLifetime)))
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("node %s: %w", to, err), conn.Close())
 		}

@@ -23,14 +23,14 @@ type Origin struct {
 
 // mark tells the receiver that a request is from this node.
 func (p *Proxy) mark(h http.Header, o Origin) {
-	h.Set(forwardedHeader, p.cfg.Keys.Name)
-	h.Set(originHeader, url.Values{"proof": {p.cfg.Keys.SystemToken()}, "by": {o.By}, "token": {o.Token}, "from": {o.From}}.Encode())
+	h.Set(forwardedHeader, p.cfg.Keys().Name)
+	h.Set(originHeader, url.Values{"proof": {p.cfg.Keys().SystemToken()}, "by": {o.By}, "token": {o.Token}, "from": {o.From}}.Encode())
 }
 
 // OriginOf gives the origin of a request, if it provably comes from another node.
 func (p *Proxy) OriginOf(r *http.Request) (o Origin, ok bool) {
 	v, _ := url.ParseQuery(r.Header.Get(originHeader))
-	if o.Node, ok = p.cfg.Keys.CheckSystemToken(v.Get("proof"), time.Now()); ok {
+	if o.Node, ok = p.cfg.Keys().CheckSystemToken(v.Get("proof"), time.Now()); ok {
 		o.By, o.Token, o.From = v.Get("by"), v.Get("token"), v.Get("from")
 	}
 	return o, ok

@@ -104,6 +104,18 @@ func (p peer) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return call[v1.Audit](ctx, p, http.MethodGet, "/v1/audit?"+q.Encode(), nil)
 }
 
+// Keys implements control.Peer.
+func (p peer) Keys(ctx context.Context) (v1.NodeKeys, error) {
+	all, err := call[[]v1.NodeKeys](ctx, p, http.MethodGet, "/v1/keys?local=true", nil)
+	if err != nil {
+		return v1.NodeKeys{}, err
+	}
+	if len(all) != 1 {
+		return v1.NodeKeys{}, fmt.Errorf("node %s has described the keys of %d nodes", p.node, len(all))
+	}
+	return all[0], nil
+}
+
 func call[T any](ctx context.Context, p peer, method, path string, in any) (out T, err error) {
 	err = p.do(ctx, method, path, in, &out)
 	return out, err
@@ -136,7 +148,7 @@ func (p *Proxy) Exchange(ctx context.Context, node string, x keys.Exchange) (ans
 	if err != nil {
 		return answer, err
 	}
-	header := http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + p.cfg.Keys.SystemToken()}}
+	header := http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + p.cfg.Keys().SystemToken()}}
 	err = peer{proxy: p, node: node}.roundTrip(ctx, http.MethodPost, "/v1/directory", header, text, &answer)
 	return answer, err
 }

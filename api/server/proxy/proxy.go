@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	stdlog "log"
@@ -33,9 +32,8 @@ type dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 
 // Config configures a proxy.
 type Config struct {
-	Keys *keys.Node
-	// Users gives Keys with the present users.
-	Users  func() *keys.Node
+	// Keys gives the present keys and users.
+	Keys   func() *keys.Node
 	Member *member.Member // nil if the node cannot be in a cluster
 	VMs    *vm.Manager
 	// DialAPI connects to other nodes. For a migration, DialMigration connects over the migration
@@ -49,6 +47,7 @@ type Config struct {
 type Proxy struct {
 	cfg       Config
 	transport *http.Transport
+	open      openConns // of transport
 
 	mu    sync.Mutex        // guards tasks
 	tasks map[string]string // the node of each task that was started through this one
@@ -66,7 +65,11 @@ func New(c Config) *Proxy {
 
 // dial connects to a member by its name, or to any node of the installation by an address.
 func (p *Proxy) dial(ctx context.Context, network, to string) (net.Conn, error) {
-	return p.dialBy(ctx, p.cfg.DialAPI, network, to)
+	conn, err := p.dialBy(ctx, p.cfg.DialAPI, network, to)
+	if err != nil {
+		return nil, err
+	}
+	return p.open.add(conn.(*tls.Conn), p.cfg.Keys)
 }
 
 func (p *Proxy) dialBy(ctx context.Context, dial dialer, network, to string) (net.Conn, error) {
@@ -136,26 +139,15 @@ func withPort(address string) string {
 
 // tlsConfig accepts the node of that name; for "", any node of the installation.
 func (p *Proxy) tlsConfig(name string) *tls.Config {
-	roots := x509.NewCertPool()
-	roots.AddCert(p.cfg.Keys.Authority)
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, // VerifyConnection checks the name, not the address, which may be forwarded
-		VerifyConnection: func(c tls.ConnectionState) error {
-			intermediates := x509.NewCertPool()
-			for _, x := range c.PeerCertificates[1:] {
-				intermediates.AddCert(x)
-			}
-			_, err := c.PeerCertificates[0].Verify(x509.VerifyOptions{
-				Roots: roots, Intermediates: intermediates, CurrentTime: p.cfg.Keys.Now(), DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-			})
-			return err
-		},
+		VerifyConnection: func(c tls.ConnectionState) error { return p.cfg.Keys().VerifyNode(name, c.PeerCertificates) },
 	}
 }
 
 // token authenticates this node's requests as a user.
 func (p *Proxy) token(who control.User) (string, error) {
-	u := p.cfg.Users().User(who.Name)
+	u := p.cfg.Keys().User(who.Name)
 	if u == nil {
 		return "", auth.ErrUnknownUser
 	}
@@ -163,5 +155,5 @@ func (p *Proxy) token(who control.User) (string, error) {
 	if end.IsZero() {
 		end = time.Now().Add(tokenLifetime)
 	}
-	return p.cfg.Keys.NewToken(u, who.Role, end), nil
+	return p.cfg.Keys().NewToken(u, who.Role, end), nil
 }

@@ -47,6 +47,15 @@ func (n *Network) Listen() net.Listener {
 	return l
 }
 
+// relisten opens the address of a listener that was closed.
+func (n *Network) relisten(address string) net.Listener {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := &listener{address: n.listeners[address].address, conns: make(chan net.Conn), closed: make(chan struct{})}
+	n.listeners[address] = l
+	return l
+}
+
 func loopback(host, port int) net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, byte(host)}), uint16(port)))
 }

@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"path/filepath"
@@ -84,12 +85,17 @@ type Site struct {
 	Address string
 	Close   func()         // ends the server before the test does
 	member  *member.Member // nil unless it can be in a cluster
+	// Boot starts the node again after Fail, with the same disks and address, and the keys of a bundle;
+	// nil: those of its first bundle. It needs a Network.
+	Boot func(*keys.Node)
 }
 
-// Fail takes a member of a cluster away with its VMs, without a word to the others.
+// Fail takes a node away with its VMs, without a word to the others.
 func (s *Site) Fail() {
 	s.Close()
-	s.member.Close()
+	if s.member != nil {
+		s.member.Close()
+	}
 	require.NoError(s.t, s.Node.VMs.Close())
 }
 
@@ -127,24 +133,34 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 		m.AddDisk(1 << 20)
 		settings += ", state: " + m.Host.Disks[len(m.Host.Disks)-1].Name
 	}
-	s.Node, err = m.NewNode(t, strings.NewReplacer("name: web", settings, "vms:", i.networks+"vms:").Replace(config)+i.More)
+	text := strings.NewReplacer("name: web", settings, "vms:", i.networks+"vms:").Replace(config) + i.More
+	s.Node, err = m.NewNode(t, text)
 	require.ErrorContains(t, err, "pool create main")
 	p, err := s.Node.Pools.Find("main")
 	require.NoError(t, err)
 	require.NoError(t, p.Create(false))
 	own, err := s.Keys.Node(name)
 	require.NoError(t, err)
+	s.Boot = func(k *keys.Node) {
+		require.NoError(t, s.Node.Close())
+		s.Node, _ = m.NewNode(t, text) // some VMs of config lack their volumes
+		s.start(cmp.Or(k, own), change)
+	}
+	s.start(own, change)
+	return s
+}
+
+func (s *Site) start(own *keys.Node, change []func(*server.Config)) {
 	s.Control = control.NewLocal(s.Node)
 	c := server.Config{Node: s.Node, Control: s.Control, Keys: own, Software: "test", Machine: v1.Machine{Backend: "fake"}}
-	if i.Network != nil {
-		c.Dial = i.Network.Dial
+	if s.Network != nil {
+		c.Dial = s.Network.Dial
 	}
 	for _, f := range change {
 		f(&c)
 	}
 	s.member = c.Cluster
 	s.serve(server.New(c))
-	return s
 }
 
 func (s *Site) serve(x *server.Server) {
@@ -161,6 +177,9 @@ func (s *Site) serve(x *server.Server) {
 }
 
 func (s *Site) listen() net.Listener {
+	if s.Network != nil && s.Address != "" {
+		return s.Network.relisten(s.Address)
+	}
 	if s.Network != nil {
 		return s.Network.Listen()
 	}

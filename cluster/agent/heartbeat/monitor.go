@@ -129,6 +129,15 @@ func (m *Monitor) Connected(now time.Time, name string, secret []byte, opened bo
 	m.dropKeys(p, maxKeys)
 }
 
+// Revoke forgets a secret that Connected has reported.
+func (m *Monitor) Revoke(name string, secret []byte) {
+	id := newKey(name, secret, false).id
+	if p := m.peers[name]; p != nil {
+		delete(m.keys, id)
+		p.keys = slices.DeleteFunc(p.keys, func(k *key) bool { return k.id == id })
+	}
+}
+
 // advance moves the clock. A long gap between calls means that this node was stalled, so it counts
 // neither as silence of the links nor towards round trips.
 func (m *Monitor) advance(now time.Time) {

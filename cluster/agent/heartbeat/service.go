@@ -120,6 +120,13 @@ func (b *Service) Connected(peer string, secret []byte, opened bool) {
 	b.m.Connected(time.Now(), peer, secret, opened)
 }
 
+// Revoke is Monitor.Revoke.
+func (b *Service) Revoke(peer string, secret []byte) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.m.Revoke(peer, secret)
+}
+
 // Links returns all links, sorted by peer and address.
 func (b *Service) Links() []Link {
 	b.mu.Lock()

@@ -17,7 +17,7 @@ import (
 
 // Config says with whom messages are exchanged, and how.
 type Config struct {
-	Keys    Keys
+	Keys    Keys   // at first; see SetKeys
 	Cluster uint64 // its ID; messages of other clusters are rejected
 	// Addresses returns the addresses of a member. A message goes to all of them, so that no lost
 	// link delays it. If nil, names are addresses.
@@ -30,12 +30,17 @@ type Config struct {
 	// ends have; the secret is nil if the peer does not support heartbeats. If the function is nil,
 	// this node does not support them.
 	Connected func(member string, secret []byte, opened bool)
+	// Revoked is called with each of those secrets whose peer SetKeys no longer trusts. It is set
+	// together with Connected.
+	Revoked func(member string, secret []byte)
 	// Receive is called for each message, with the authenticated name of the sender in From. It is
 	// called from several goroutines, and should return soon.
 	Receive func(*core.Message)
 	// Stream is given each connection that a node opens by OpenStream, on a goroutine of its own, and
 	// closes it. It may be nil.
 	Stream func(member string, conn net.Conn)
+	// KeyUpdate is the same for OpenKeyUpdate.
+	KeyUpdate func(member string, conn net.Conn)
 	// Log reports errors; a repeated one only once.
 	Log func(format string, args ...any)
 }
@@ -62,6 +67,7 @@ type Links struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	work   sync.WaitGroup
+	trust  trust
 
 	mu               sync.Mutex // protects the fields below
 	peers            map[endpoint]chan []byte
@@ -92,6 +98,7 @@ func New(c Config) *Links {
 	}
 	l := &Links{c: c, peers: map[endpoint]chan []byte{}, handshakesByHost: map[string]int{}, inbound: map[path]*inboundConn{}, reconnects: map[string]chan struct{}{}}
 	l.dropsNVRAM = map[string]bool{}
+	l.trust.keys.Store(&c.Keys)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
@@ -123,12 +130,12 @@ func (l *Links) DropsNVRAM(member string) bool {
 	return l.dropsNVRAM[member]
 }
 
-// connected takes note of an authenticated connection.
-func (l *Links) connected(conn *tls.Conn, member string, opened bool) error {
+// connected takes note of a connection for messages, whose handshake has used the keys k.
+func (l *Links) connected(k *Keys, conn *tls.Conn, member string, opened bool) error {
 	l.mu.Lock()
 	l.dropsNVRAM[member] = !strings.HasSuffix(conn.ConnectionState().NegotiatedProtocol, keepsNVRAM)
 	l.mu.Unlock()
-	return l.c.exportSecret(conn, member, opened)
+	return l.admit(k, conn, member, opened)
 }
 
 func (l *Links) queue(to string, b []byte) {
@@ -179,7 +186,12 @@ func (l *Links) sendLoop(to endpoint, queue <-chan []byte) {
 		case <-l.ctx.Done():
 			return
 		}
-		err := l.dialAndSend(to, first, queue)
+		k := l.trust.keys.Load()
+		err := l.dialAndSend(k, to, first, queue)
+		for k != l.trust.keys.Load() && !errors.Is(err, errIdle) && l.ctx.Err() == nil { // a key rotation may have ended it
+			k = l.trust.keys.Load()
+			err = l.dialAndSend(k, to, nil, queue)
+		}
 		if l.ctx.Err() != nil {
 			return
 		}
@@ -206,7 +218,7 @@ func drain(queue <-chan []byte) {
 }
 
 // dialAndSend opens a connection and sends on it until it breaks.
-func (l *Links) dialAndSend(to endpoint, b []byte, queue <-chan []byte) error {
+func (l *Links) dialAndSend(k *Keys, to endpoint, b []byte, queue <-chan []byte) error {
 	ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
 	defer cancel()
 	raw, err := l.c.Dial(ctx, to.address)
@@ -214,12 +226,13 @@ func (l *Links) dialAndSend(to endpoint, b []byte, queue <-chan []byte) error {
 		return err
 	}
 	defer context.AfterFunc(l.ctx, func() { _ = raw.Close() })()
-	conn := tls.Client(raw, l.c.tlsConfig(to.to))
+	conn := tls.Client(raw, l.c.tlsConfig(k, to.to))
+	defer l.trust.remove(conn)
 	defer conn.Close()
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return err
 	}
-	if err := l.connected(conn, to.to, true); err != nil {
+	if err := l.connected(k, conn, to.to, true); err != nil {
 		return err
 	}
 	// The peer never writes. The read detects a close before the next send.
@@ -317,7 +330,8 @@ func hostOf(a net.Addr) string {
 
 // receiveLoop authenticates an accepted connection and reads its messages.
 func (l *Links) receiveLoop(raw net.Conn, at net.Addr) error {
-	conn := tls.Server(raw, l.c.tlsConfig(""))
+	k := l.trust.keys.Load()
+	conn := tls.Server(raw, l.c.tlsConfig(k, ""))
 	ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
 	err := conn.HandshakeContext(ctx)
 	cancel()
@@ -327,14 +341,19 @@ func (l *Links) receiveLoop(raw net.Conn, at net.Addr) error {
 		return err
 	}
 	from := conn.ConnectionState().PeerCertificates[0].DNSNames[0]
-	if conn.ConnectionState().NegotiatedProtocol == streamProtocol {
-		go l.c.Stream(from, stream{conn, raw})
+	if serve := l.c.streamHandler(conn.ConnectionState().NegotiatedProtocol); serve != nil {
+		s, err := l.newStream(k, conn, from)
+		if err != nil {
+			return err
+		}
+		go serve(from, s)
 		return io.EOF
 	}
+	defer l.trust.remove(conn)
 	defer raw.Close()
 	defer context.AfterFunc(l.ctx, func() { _ = raw.Close() })()
 	l.c.SawAddress(from, at)
-	if err := l.connected(conn, from, false); err != nil {
+	if err := l.connected(k, conn, from, false); err != nil {
 		return err
 	}
 	end := l.trackInbound(path{from, hostOf(at), fmt.Sprint(raw.LocalAddr())})
@@ -344,6 +363,9 @@ func (l *Links) receiveLoop(raw net.Conn, at net.Addr) error {
 		m, err := read(r, l.c.Cluster)
 		if err != nil {
 			end(isTimeout(err))
+			if !l.trust.remove(conn) {
+				return io.EOF
+			}
 			return fmt.Errorf("%s: %w", from, err)
 		}
 		m.From, m.To = from, l.c.Keys.Name

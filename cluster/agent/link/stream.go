@@ -6,16 +6,47 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"ringo/internal/cork"
 )
 
-// streamProtocol is the ALPN protocol of a connection that carries block requests instead of messages.
-const streamProtocol = "ringo-storage-1"
+// ALPN protocols of the connections that carry no messages.
+const (
+	streamProtocol    = "ringo-storage-1" // block requests
+	keyUpdateProtocol = "ringo-keys-1"    // rotated keys for a witness
+)
+
+// streamHandler gives the function that serves a protocol; nil for messages.
+func (c *Config) streamHandler(protocol string) func(string, net.Conn) {
+	switch protocol {
+	case streamProtocol:
+		return c.Stream
+	case keyUpdateProtocol:
+		return c.KeyUpdate
+	}
+	return nil
+}
 
 // OpenStream opens an authenticated connection of its own to a member, which gets it by Config.Stream.
 // It dials all of the member's addresses, and takes the first that answers.
 func (l *Links) OpenStream(ctx context.Context, member string) (net.Conn, error) {
+	return l.openStream(ctx, member, streamProtocol)
+}
+
+// ErrNoKeyUpdate says that a member runs a version without Config.KeyUpdate.
+var ErrNoKeyUpdate = errors.New("its version cannot rotate keys")
+
+// OpenKeyUpdate is OpenStream for Config.KeyUpdate.
+func (l *Links) OpenKeyUpdate(ctx context.Context, member string) (net.Conn, error) {
+	conn, err := l.openStream(ctx, member, keyUpdateProtocol)
+	if err != nil && strings.Contains(err.Error(), "tls: no application protocol") { // the alert has no exported type
+		return nil, ErrNoKeyUpdate
+	}
+	return conn, err
+}
+
+func (l *Links) openStream(ctx context.Context, member, protocol string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -25,7 +56,7 @@ func (l *Links) OpenStream(ctx context.Context, member string) (net.Conn, error)
 	addresses, results := l.c.Addresses(member), make(chan result)
 	for _, address := range addresses {
 		go func() {
-			conn, err := l.dialStream(ctx, member, address)
+			conn, err := l.dialStream(ctx, member, address, protocol)
 			results <- result{conn, err}
 		}()
 	}
@@ -48,26 +79,40 @@ func (l *Links) OpenStream(ctx context.Context, member string) (net.Conn, error)
 	return first, nil
 }
 
-func (l *Links) dialStream(ctx context.Context, member, address string) (net.Conn, error) {
+func (l *Links) dialStream(ctx context.Context, member, address, protocol string) (net.Conn, error) {
 	raw, err := l.c.DialStream(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	conn := tls.Client(raw, l.c.tlsConfigFor(member, []string{streamProtocol}))
+	k := l.trust.keys.Load()
+	conn := tls.Client(raw, k.tlsConfig(member, []string{protocol}))
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		return nil, err
 	}
-	return stream{conn, raw}, nil
+	return l.newStream(k, conn, member)
+}
+
+// newStream closes the connection if it fails.
+func (l *Links) newStream(k *Keys, conn *tls.Conn, member string) (net.Conn, error) {
+	s := stream{conn, &l.trust}
+	if err := l.admit(k, conn, member, false); err != nil {
+		_ = s.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
 // stream closes at once. tls.Conn would first try to tell a peer that may be gone.
 type stream struct {
 	*tls.Conn
-	raw net.Conn
+	trust *trust
 }
 
-func (s stream) Close() error { return s.raw.Close() }
+func (s stream) Close() error {
+	s.trust.remove(s.Conn)
+	return s.NetConn().Close()
+}
 
 func (s stream) Write(p []byte) (int, error) {
 	defer cork.For(s.Conn, len(p))()

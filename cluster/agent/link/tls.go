@@ -34,13 +34,18 @@ type Keys struct {
 	Certificate tls.Certificate
 	Authority   *x509.Certificate // of the installation
 	Time        func() time.Time  // nil: the machine's clock
+
+	// OtherAuthority is trusted too, during a CA rotation. It may be nil.
+	OtherAuthority *x509.Certificate
+	// CheckRevoked refuses a peer whose certificate was revoked. It may be nil.
+	CheckRevoked func(shown []*x509.Certificate) error
 }
 
 // ErrUntrusted says that the other side is no node of this installation.
 var ErrUntrusted = errors.New("not a node of this installation")
 
 // tlsConfig returns the configuration for dialing a node, or for accepting if to is empty.
-func (c *Config) tlsConfig(to string) *tls.Config {
+func (c *Config) tlsConfig(k *Keys, to string) *tls.Config {
 	protocols := []string{protocol + keepsNVRAM, protocol}
 	if c.Connected != nil {
 		protocols = []string{withHeartbeats + keepsNVRAM, protocol + keepsNVRAM, withHeartbeats, protocol}
@@ -48,12 +53,13 @@ func (c *Config) tlsConfig(to string) *tls.Config {
 	if to == "" && c.Stream != nil {
 		protocols = append(protocols, streamProtocol)
 	}
-	return c.tlsConfigFor(to, protocols)
+	if to == "" && c.KeyUpdate != nil {
+		protocols = append(protocols, keyUpdateProtocol)
+	}
+	return k.tlsConfig(to, protocols)
 }
 
-func (c *Config) tlsConfigFor(to string, protocols []string) *tls.Config {
-	k, roots := &c.Keys, x509.NewCertPool()
-	roots.AddCert(k.Authority)
+func (k *Keys) tlsConfig(to string, protocols []string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{k.Certificate},
 		ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true, Time: k.Time,
@@ -64,7 +70,7 @@ func (c *Config) tlsConfigFor(to string, protocols []string) *tls.Config {
 			if !slices.Contains(protocols, c.NegotiatedProtocol) {
 				return fmt.Errorf("%w: it speaks %q, and not %s", ErrUntrusted, c.NegotiatedProtocol, protocol)
 			}
-			name, err := k.verifyPeer(roots, c.PeerCertificates)
+			name, err := k.verifyPeer(c.PeerCertificates)
 			if err == nil && to != "" && name != to {
 				err = fmt.Errorf("%w: expected %s, found %s", ErrUntrusted, to, name)
 			}
@@ -73,29 +79,29 @@ func (c *Config) tlsConfigFor(to string, protocols []string) *tls.Config {
 	}
 }
 
-// exportSecret reports a new connection to Config.Connected. The secret depends on the cluster ID.
-func (c *Config) exportSecret(conn *tls.Conn, member string, opened bool) error {
-	if c.Connected == nil {
-		return nil
-	}
-	s := conn.ConnectionState()
+// exportSecret gives the secret for Config.Connected, which depends on the cluster ID; nil if one side
+// does not support heartbeats.
+func (c *Config) exportSecret(s *tls.ConnectionState) ([]byte, error) {
 	if !strings.HasPrefix(s.NegotiatedProtocol, withHeartbeats) {
-		c.Connected(member, nil, opened)
-		return nil
+		return nil, nil
 	}
-	secret, err := s.ExportKeyingMaterial(secretLabel, binary.LittleEndian.AppendUint64(nil, c.Cluster), secretSize)
-	if err == nil {
-		c.Connected(member, secret, opened)
-	}
-	return err
+	return s.ExportKeyingMaterial(secretLabel, binary.LittleEndian.AppendUint64(nil, c.Cluster), secretSize)
 }
 
 // verifyPeer verifies a certificate chain and returns the node's name.
-func (k *Keys) verifyPeer(roots *x509.CertPool, shown []*x509.Certificate) (string, error) {
+func (k *Keys) verifyPeer(shown []*x509.Certificate) (string, error) {
 	if len(shown) == 0 || len(shown[0].DNSNames) == 0 {
 		return "", fmt.Errorf("%w: it has not shown who it is", ErrUntrusted)
 	}
-	between := x509.NewCertPool()
+	if k.CheckRevoked != nil {
+		if err := k.CheckRevoked(shown); err != nil {
+			return "", fmt.Errorf("%w: %w", ErrUntrusted, err)
+		}
+	}
+	roots, between := x509.NewCertPool(), x509.NewCertPool()
+	if roots.AddCert(k.Authority); k.OtherAuthority != nil {
+		roots.AddCert(k.OtherAuthority)
+	}
 	for _, c := range shown[1:] {
 		between.AddCert(c)
 	}

@@ -4,6 +4,7 @@ import {dialog, warn} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {Admin, Await, Section, Table} from "../ui/parts"
 import {reportChange} from "./change"
+import {Keys} from "./keys"
 
 const add = () => dialog({
 	title: "Upload a TLS certificate", yes: "Upload", values: {files: [] as File[]},
@@ -14,7 +15,9 @@ const add = () => dialog({
 const remove = (name: string) => warn(`Delete the certificate for ${name}?`, "Browsers get the installation's own certificate again.", "Delete",
 	() => api("DELETE /v1/certificates/{name}", {name}).then(reportChange))
 
-export function Certificates() {
+export const Certificates = () => <><BrowserCertificates/><Keys/></>
+
+function BrowserCertificates() {
 	const certificates = useLoad(() => api("GET /v1/certificates"))
 	return <Section title="TLS certificates" actions={<Admin run={() => add().then(certificates.reload)}>Upload a certificate</Admin>}>
 		<Await from={certificates}>{all => <Table head={["Hosts", "Issuer", "Expires", ""]} none="Browsers get the certificate of the installation's own CA." rows={all.map(c => [

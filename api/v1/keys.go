@@ -1,0 +1,36 @@
+package v1
+
+import "time"
+
+// Phases of a CA rotation, as a node reports them. Outside one it reports none.
+const (
+	PhaseTrust  = "trust"  // it uses the old CA, and trusts the new one too
+	PhaseSwitch = "switch" // it uses the new CA, and still trusts the old one
+)
+
+// NodeKeys describes the keys of a node or witness. It holds no secret.
+type NodeKeys struct {
+	Node     string `json:"node"`
+	Witness  bool   `json:"witness,omitempty"`
+	Problem  string `json:"problem,omitempty" doc:"why its keys are not known; the fields below are empty then"`
+	Outdated bool   `json:"outdated,omitempty" doc:"its version cannot rotate keys"`
+
+	Generation       uint64    `json:"generation" doc:"how many steps of rotations its keys include"`
+	Phase            string    `json:"phase,omitempty" enum:"trust,switch" doc:"of a CA rotation. trust: it trusts the new CA too; switch: it uses the new one, and still trusts the old one"`
+	Stateless        bool      `json:"stateless,omitempty" doc:"it has no node.state, and returns to the keys of its bundle when it restarts"`
+	Certificate      string    `json:"certificate,omitempty" doc:"the node's name and the fingerprint of its public key"`
+	Expires          time.Time `json:"expires,omitzero" doc:"of its certificate"`
+	Authority        string    `json:"authority,omitempty" doc:"name of the CA that has signed its certificate"`
+	AuthorityExpires time.Time `json:"authority-expires,omitzero"`
+}
+
+// KeysQuery is the query of GET /v1/keys.
+type KeysQuery struct {
+	Local bool `query:"local" doc:"only this node, without the other members of its cluster"`
+}
+
+// KeyUpdate is the body of PUT /v1/keys/{name}. Only the key folder can make one.
+type KeyUpdate struct {
+	Keys       string   `json:"keys" doc:"as ringo.keys, without users"`
+	Signatures []string `json:"signatures" maxItems:"256" doc:"of keys, in base64; one must be by a CA that the node trusts"`
+}

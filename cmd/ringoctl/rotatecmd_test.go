@@ -1,0 +1,58 @@
+package main
+
+import (
+	"crypto/tls"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/server/servertest"
+)
+
+func TestKeyCommands(t *testing.T) {
+	i := servertest.Install(t)
+	a := i.AddMember("a")
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	ok(t, "context", "set", "a", a.Address)
+	require.Regexp(t, `NODE +PHASE +GENERATION +EXPIRES +CA +CA EXPIRES +REMARK\na +one CA +0 +20\d\d-`, ok(t, "key", "status"))
+	require.Equal(t, exitUsage, first(call("key", "rotate")))
+	require.Equal(t, "a: uses its new certificate\na: refuses the old certificate of a\n", ok(t, "key", "rotate", "--all"))
+
+	// A node of the release has no route for keys.
+	own, err := i.Keys.Node("release")
+	require.NoError(t, err)
+	shown, err := own.Certificate()
+	require.NoError(t, err)
+	release := httptest.NewUnstartedServer(http.NotFoundHandler())
+	release.TLS = &tls.Config{Certificates: []tls.Certificate{shown}}
+	release.StartTLS()
+	defer release.Close()
+	old := "--node=release=" + release.Listener.Addr().String()
+	code, _, said := call("key", "rotate-ca", old)
+	require.Equal(t, exitFailed, code)
+	require.Contains(t, said, "nothing was changed, since these nodes do not take part:\n  release: its version cannot rotate keys\n")
+
+	before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
+	ok(t, "user", "export", "vic", before)
+	code, out, said := call("key", "rotate-ca", "--keep-old", "--force", old)
+	require.Equal(t, []any{exitOK, "a: trusts the new CA\na: uses the new CA\n"}, []any{code, out})
+	require.Contains(t, said, "make its bundle anew, and boot it with that")
+	require.Contains(t, said, "The old CA is still trusted")
+	require.Regexp(t, `a +uses new CA +4 `, ok(t, "key", "status"))
+	ok(t, "user", "export", "vic", after)
+	ok(t, "key", "revoke", "release")
+	code, out, said = call("key", "resume")
+	require.Equal(t, []any{exitOK, "a: refuses the old CA\n"}, []any{code, out})
+	require.Contains(t, said, "All tokens and exported user folders from before the new CA end")
+
+	onA := "--node=a=" + a.Address
+	ok(t, "user", "sync")
+	require.Regexp(t, `a +one CA +6 `, ok(t, "key", "status", "--config="+after, onA))
+	require.Equal(t, exitUnreachable, first(call("vm", "list", "--config="+before, onA)))
+	_, _, said = call("key", "rotate-ca", "--config="+after)
+	require.Contains(t, said, "this needs the key folder")
+}

@@ -1,0 +1,55 @@
+package store
+
+import (
+	"fmt"
+
+	"ringo/api/keys"
+)
+
+// storedKeys are the node's keys since the last step of a key rotation; empty if there was none.
+type storedKeys struct {
+	text string // ringo.keys without users
+	seal string // see sealOf
+}
+
+func (s *Store) storedKeys() storedKeys {
+	if k := s.keys.Load(); k != nil {
+		return *k
+	}
+	return storedKeys{}
+}
+
+// Keys gives the keys in effect, with the users of the bundle: the stored ones if they are newer. Those
+// of another installation or node name do not count. With an error it gives those of the bundle.
+func (s *Store) Keys(ofBundle *keys.Node) (*keys.Node, error) {
+	text := s.storedKeys().text
+	if text == "" {
+		return ofBundle, nil
+	}
+	k, err := keys.Parse([]byte(text))
+	if err != nil {
+		return ofBundle, fmt.Errorf("%w: keys: %w", ErrUnusable, err)
+	}
+	if k.Installation() != ofBundle.Installation() || k.Name != ofBundle.Name || k.Rotation.Generation <= ofBundle.Rotation.Generation {
+		return ofBundle, nil
+	}
+	return k.WithUsers(ofBundle.Directory), nil
+}
+
+// SaveKeys stores rotated keys. After an error the earlier ones count.
+func (s *Store) SaveKeys(k *keys.Node) error {
+	text, err := k.WithUsers(keys.Directory{}).Encode()
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err != nil {
+		return s.err
+	}
+	last := s.keys.Swap(&storedKeys{string(text), sealWith(k.Secret, s.bundle)})
+	if err = s.write(s.text, s.migrations); err != nil {
+		s.keys.Store(last)
+	}
+	return err
+}
