@@ -99,7 +99,7 @@ func (f *Folder) Revoke(name string) error {
 	}
 	pair, err := f.readPair(nodeFileName(name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s has no certificate of a node %s", f.Path, name)
+		return fmt.Errorf("%s has no certificate of a node %s; that of a node that was adopted on the page ends with ringoctl key rotate-ca", f.Path, name)
 	}
 	if err != nil {
 		return err

@@ -44,7 +44,7 @@ func TestKeyCommands(t *testing.T) {
 	require.Contains(t, said, "The old CA is still trusted")
 	require.Regexp(t, `a +uses new CA +4 `, ok(t, "key", "status"))
 	ok(t, "user", "export", "vic", after)
-	ok(t, "key", "revoke", "release")
+	require.Equal(t, "a: refuses the certificate of release\n", ok(t, "key", "revoke", "release"))
 	code, out, said = call("key", "resume")
 	require.Equal(t, []any{exitOK, "a: refuses the old CA\n"}, []any{code, out})
 	require.Contains(t, said, "All tokens and exported user folders from before the new CA end")

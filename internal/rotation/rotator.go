@@ -163,7 +163,7 @@ func oneLine(text string) string {
 func (r *Rotator) Resume(ctx context.Context) error {
 	for {
 		p := r.Folder.Progress()
-		all, err := r.spread(ctx)
+		all, err := r.spread(ctx, func(node string) string { return outcomeOf(p, node) })
 		if err == nil && p.Step != "" {
 			err = r.check(all, fmt.Sprintf("the rotation waits in the step %q for ringoctl key resume", p.Step))
 		}
@@ -185,7 +185,8 @@ func (r *Rotator) Resume(ctx context.Context) error {
 }
 
 // spread gives the folder's last step to each node that lacks it. Afterwards each has it, or a Problem.
-func (r *Rotator) spread(ctx context.Context) ([]Node, error) {
+// outcome says what the step means for a node.
+func (r *Rotator) spread(ctx context.Context, outcome func(node string) string) ([]Node, error) {
 	all, err := r.survey(ctx)
 	if err != nil {
 		return nil, err
@@ -217,7 +218,7 @@ func (r *Rotator) spread(ctx context.Context) ([]Node, error) {
 				n.Problem = err.Error()
 				continue
 			}
-			r.Report(n.Node + ": " + outcomeOf(p, n.Node))
+			r.Report(n.Node + ": " + outcome(n.Node))
 			if pause = 0; n.clustered && (p.Step == "" || p.Step == keys.StepRevoke || p.Step == keys.StepDrop) {
 				pause = reconnectPause
 			}
@@ -280,7 +281,7 @@ func (r *Rotator) Revoke(ctx context.Context, name string) error {
 	if err := r.Folder.Revoke(name); err != nil {
 		return err
 	}
-	if all, err = r.spread(ctx); err != nil {
+	if all, err = r.spread(ctx, func(string) string { return "refuses the certificate of " + name }); err != nil {
 		return err
 	}
 	r.advise(slices.DeleteFunc(all, func(n Node) bool { return n.Node == name }), keys.Progress{Generation: r.Folder.Progress().Generation})
