@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
@@ -66,7 +67,9 @@ func (s *Exports) archive(ctx context.Context, t *task.Task, e *export, begin fu
 	if err = cmp.Or(err, s.end(e)); err != nil { // only its end shows that the disks are of one instant
 		return err
 	}
-	t.SetResult(b.VM.Omitted...)
+	if len(b.VM.Omitted) > 0 {
+		t.SetResult("without " + strings.Join(b.VM.Omitted, "; "))
+	}
 	return a.Commit()
 }
 

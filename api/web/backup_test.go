@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -159,4 +160,29 @@ func TestRestoreOfAnHAVM(t *testing.T) {
 		require.Equal(t, 7, all.VMs[i+1].Protection.Priority)
 	}
 	require.Empty(t, p.Errors())
+}
+
+// TestCanceledRestore leaves nothing behind, although its first disk was whole.
+func TestCanceledRestore(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	c := s.As("ann")
+	fillVolume(t, c, "main/a")
+	fillVolume(t, c, "main/b")
+	require.NoError(t, s.Node.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk, disks: [{volume: main/a}, {volume: main/b}]}"), ""))
+	p := logIn(t, s)
+	chooseBackup(p, backUp(p, "shop"))
+	p.Eval(`{
+		const fetch = window.fetch
+		let parts = 0 // the first is empty, and the next two have the page and the chunks of disk 0
+		window.fetch = (url, o) => o.method === "PATCH" && ++parts > 3 ? new Promise(() => {}) : fetch(url, o)
+	}`)
+	p.Fill("Name", "copy")
+	p.Click("dialog .main")
+	require.Eventually(t, func() bool { _, err := s.Control.Volumes.Find("main/copy-a"); return err == nil }, time.Minute, 20*time.Millisecond)
+	p.Click("Cancel")
+	p.See("canceled")
+	require.Len(t, s.Control.Volumes.List(), 2)
+	require.Len(t, s.Node.VMs.List(), 3)
 }

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"io"
 	"path"
-	"sync"
+
+	"ringo/internal/oplock"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 type Archive struct {
 	backup *Backup
 
-	mu     sync.Mutex // guards what follows
+	mu     oplock.Mutex // guards what follows
 	tar    *tar.Writer
 	packer packer
 	seen   map[Sum]bool

@@ -19,7 +19,7 @@ import (
 
 const (
 	program = "chromium"
-	// timeout limits each action and each wait. It allows for a busy machine.
+	// timeout limits each action, and at first each wait. It allows for a busy machine.
 	timeout = 2 * time.Minute
 )
 
@@ -70,6 +70,9 @@ func running(t testing.TB) context.Context {
 
 // Page is a browser window that shares no state with others.
 type Page struct {
+	// Patience is how long a wait may take.
+	Patience time.Duration
+
 	t   testing.TB
 	ctx context.Context
 
@@ -83,7 +86,7 @@ func Open(t testing.TB, address string) *Page {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(running(t), chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
-	p := &Page{t: t, ctx: ctx}
+	p := &Page{Patience: timeout, t: t, ctx: ctx}
 	require.NoError(t, chromedp.Listen(ctx, p.recordError))
 	p.Size(1280, 800, false)
 	p.do(

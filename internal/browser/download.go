@@ -20,7 +20,7 @@ func (p *Page) Download(start func()) string {
 	})
 	require.NoError(p.t, err)
 	start()
-	for end := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(p.Patience); ; time.Sleep(50 * time.Millisecond) {
 		files, err := os.ReadDir(dir)
 		require.NoError(p.t, err)
 		if len(files) == 1 && filepath.Ext(files[0].Name()) != ".crdownload" && files[0].Name()[0] != '.' {

@@ -64,8 +64,8 @@ const find = `(name => {
 // Wait waits until an expression is true.
 func (p *Page) Wait(expression string) {
 	p.t.Helper()
-	for end := time.Now().Add(timeout); p.Eval("!!("+expression+")") != true; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
+	for begin := time.Now(); p.Eval("!!("+expression+")") != true; time.Sleep(50*time.Millisecond + time.Since(begin)/100) {
+		if time.Since(begin) > p.Patience {
 			p.Picture("failed")
 			require.Fail(p.t, "the page never came to: "+expression, "%v\n%v", p.Eval("document.body.innerText"), p.Errors())
 		}

@@ -5,6 +5,9 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"strconv"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -53,17 +56,36 @@ func (i *Installation) memberOnLoopback(api func() string) func(*server.Config) 
 			Packets: func() (heartbeat.Socket, error) {
 				if p := udp; p != nil {
 					udp = nil
-					return p, nil
+					return ownPorts{p}, nil
 				}
-				return net.ListenPacket("udp", at)
+				p, err := net.ListenPacket("udp", at)
+				return ownPorts{p}, err
 			},
 			Dial: func(ctx context.Context, address string) (net.Conn, error) {
+				if isGuessed(address) {
+					return nil, syscall.ECONNREFUSED
+				}
 				return new(net.Dialer).DialContext(ctx, "tcp", address)
 			},
 			Endpoints: func() state.Endpoints { return state.Endpoints{Addresses: []string{at}, API: []string{api()}} },
 		})
 		require.NoError(i.t, err)
 	}
+}
+
+// isGuessed tells whether an address has the members' default port, which they try at any address that
+// they have seen. No test listens there, so another program may.
+func isGuessed(address string) bool { return strings.HasSuffix(address, ":"+strconv.Itoa(member.Port)) }
+
+// ownPorts is a socket that drops packets to such an address.
+type ownPorts struct{ net.PacketConn }
+
+// WriteTo implements heartbeat.Socket.
+func (s ownPorts) WriteTo(b []byte, to net.Addr) (int, error) {
+	if isGuessed(to.String()) {
+		return len(b), nil
+	}
+	return s.PacketConn.WriteTo(b, to)
 }
 
 // addMemberInMemory is AddMember for an installation with a Network.

@@ -57,7 +57,7 @@ export async function addNode(): Promise<void> {
 		title: "Add a node", yes: "Adopt", values: {address, code: "", name: freeName(), signer: [] as File[], cluster: ""},
 		body: f => <>
 			<Hint>Boot the server from ringo-stock.iso. Its console shows an address and a code. You choose a disk next.</Hint>
-			<div class="pair">{f.text("address", "Address", {required: true})}{f.text("code", "Code", {required: true, placeholder: "K7QF-2MZD-XW4B-HT6N", autocomplete: "off"})}</div>
+			{f.text("address", "Address", {required: true})}{f.text("code", "Code", {required: true, placeholder: "K7QF-2MZD-XW4B-HT6N", autocomplete: "off"})}
 			{f.text("name", "Name of the node", asName)}
 			{!state.cluster && f.text("cluster", "Name of the cluster", {...asName, help: `It is made of ${state.node?.name} and the new node.`})}
 			{f.files("signer", "Certificate authority", {field: "pair", help: "signer.pem in the key folder of ringoctl. This browser signs the node's certificate with it, and does not send it."})}
@@ -70,7 +70,7 @@ export async function addNode(): Promise<void> {
 	})
 	if (!n) return
 	const {name, version} = n
-	const stopped = () => say(new Error(`${name} is adopted, but is not in the cluster. To go on, choose Add a node with the same input.`))
+	const stopped = () => say(new Error(`${name} is adopted, but is not in the cluster. To go on, choose Add a node with its name and address.`))
 	if (n.stateless) {
 		const given = await install(n, `@${address}`)
 		if (given === undefined) return stopped()

@@ -1,6 +1,7 @@
 // Networks with what is plugged into them, and the node's NICs.
 import {api, type Schema} from "../api"
 import {count, size, to} from "../format"
+import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Head, Hint, Section, Table} from "../ui/parts"
 import {editEntry, entries, removeEntry, type Entry} from "./settings"
@@ -48,7 +49,7 @@ export function NetworkView() {
 	const now = useLoad(() => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")]), [changes], 5000)
 	const defined = useLoad(() => entries("networks"), [changes]).data
 	return <>
-		<Head title="Network"><Buttons><Admin run={() => edit(now.data?.[1] ?? [])}>New network</Admin></Buttons></Head>
+		<Head title="Network">{state.cluster && <span class="sum">of {state.node?.name}</span>}<Buttons><Admin run={() => edit(now.data?.[1] ?? [])}>New network</Admin></Buttons></Head>
 		<Await from={now}>{([networks, nics]) => <>
 			{networks.map(n => {
 				const entry = defined?.find(e => e.name === n.name)

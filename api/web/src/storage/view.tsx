@@ -49,7 +49,7 @@ export function StorageView() {
 	const disks = useLoad(() => api("GET /v1/disks"), [changes])
 	const sans = useLoad(() => entries("san"), [useEvents("settings")])
 	const head = <>
-		<Head title="Storage"><Buttons>
+		<Head title="Storage">{state.cluster && <span class="sum">of {state.node?.name}</span>}<Buttons>
 			<Admin run={addLocalPool}>New local pool</Admin>
 			{state.cluster && <><Admin run={createClusterPool}>New cluster pool</Admin><Admin run={adoptPool}>Adopt a pool</Admin></>}
 		</Buttons></Head>

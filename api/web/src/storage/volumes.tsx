@@ -111,7 +111,7 @@ function Actions({v, pools}: {v: Volume, pools: string[]}) {
 	const free = !v["in-use"]
 	return <Buttons>
 		{!!v.copies && <Button label={`Details of ${v.name}`} run={() => showDetails(v)}>Details</Button>}
-		{!v.snapshot && !v.template && !v.swap && <Admin label={`Resize ${v.name}`} run={() => resize(v)}>Resize</Admin>}
+		{!v.snapshot && !v.template && !v.swap && inPool(v.name).volume !== "cluster-log" && <Admin label={`Resize ${v.name}`} run={() => resize(v)}>Resize</Admin>}
 		{may("administer") && (free || v.template) && <a class="button" href={url("GET /v1/volumes/{pool}/{volume}/content", inPool(v.name))} download={v.name.replace("/", "-") + ".img"}>Download</a>}
 		{(free || v.template) && <Admin label={`Clone ${v.name}`} run={() => clone(v, pools)}>Clone</Admin>}
 		{!!v.copies && free && !v.snapshot && !v.template && !v.base && <Admin label={`Make ${v.name} a template`} run={() => makeTemplate(v)}>Make a template</Admin>}
@@ -125,7 +125,7 @@ export function Volumes({pool, volumes, pools}: {pool: Pool, volumes: Volume[], 
 	const ifCluster = <T, >(cell: T): T[] => pool.cluster ? [cell] : []
 	return <Table head={["Volume", "Size", "Used", ...ifCluster("Copies"), "State", ""]} none="It has no volumes yet." rows={volumes.map(v => [
 		inPool(v.name).volume, size(v.size), size(v.used), ...ifCluster(<Copies v={v}/>),
-		join(v.template && "template", v.base && `linked clone of ${inPool(v.base).volume}`, v["in-use"] && (v.owner ? `in use on ${v.owner}` : "in use"), ...v["used-by"] ?? []),
+		join(v.template && "template", v.base && `linked clone of ${inPool(v.base).volume}`, v["in-use"] && (v.owner ? `in use on ${v.owner}` : "in use"), v["used-by"] && `attached to ${join(...v["used-by"])}`),
 		<Actions v={v} pools={pools}/>,
 	])}/>
 }

@@ -38,7 +38,7 @@ export function Snapshots({vm}: {vm: VM}) {
 	const support = useLoad(() => api("GET /v1/vms/{name}/snapshot-support", {name}), [vm.version]).data ?? {possible: true, "max-name": 57 - name.length}
 	return <Section title="Snapshots" actions={<Buttons>
 		{may("operate") && <Button disabled={!support.possible} run={() => take(vm, support["max-name"])}>Take a snapshot</Button>}
-		<Admin run={() => editSchedule(vm)}>Schedule</Admin><Admin run={() => adopt(vm).then(all.reload)}>Adopt</Admin>
+		<Admin run={() => editSchedule(vm)}>Schedule</Admin><Admin title="Take over the snapshots that earlier VMs of this name have left" run={() => adopt(vm).then(all.reload)}>Adopt</Admin>
 	</Buttons>}>
 		{!support.possible && <Hint>It cannot have snapshots: {support.why}</Hint>}
 		{d["snapshot-every"] && <Hint>One is taken every {d["snapshot-every"].replace(/(?<=[hm])(0m)?0s$/, "")}, and the last {d["snapshot-keep"]} are kept.</Hint>}
