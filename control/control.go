@@ -72,6 +72,7 @@ func New(c Config) *Control {
 	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, e.otherNodes, c.Peers.Exchange)}
 	if e.member != nil {
 		c.Local.Volumes.SetCluster(x.Pools)
+		e.node.Rollback.SetContacts(e.contacts)
 	}
 	x.Balancer = &Balancer{env: e, overview: x.Overview, migrations: x.Migrations}
 	x.Maintenance = &Maintenance{env: e, overview: x.Overview, migrations: x.Migrations}

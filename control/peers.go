@@ -54,6 +54,7 @@ type Peer interface {
 	Task(ctx context.Context, id string) (v1.Task, error)
 	CancelTask(ctx context.Context, id string) error
 	CheckShared(ctx context.Context, text string) (v1.SharedChanges, error)
+	NetworkChange(ctx context.Context) (v1.NetworkChange, error)
 	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
 	Keys(ctx context.Context) (v1.NodeKeys, error)
 }

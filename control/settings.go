@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,7 +39,7 @@ func (s *Settings) Apply(ctx context.Context, text []byte, pre version.Precondit
 		return v1.Settings{}, err
 	}
 	if err := s.node.Editor.Apply(own, current); err != nil {
-		return v1.Settings{}, err
+		return v1.Settings{}, cmp.Or(s.checkDeletions(own), err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
@@ -62,13 +63,16 @@ func (s *Settings) Preview(text []byte, pre version.Precondition) (all []v1.Sett
 		return nil, err
 	}
 	changes, err := s.node.Editor.Preview(own, current)
+	if err != nil {
+		return nil, cmp.Or(s.checkDeletions(own), err)
+	}
 	for _, c := range changes {
 		all = append(all, v1.SettingsChange(c))
 	}
 	for _, v := range changed {
 		all = append(all, v1.SettingsChange{Action: settings.Changed, Key: "vms", Name: v.Name})
 	}
-	return all, err
+	return all, nil
 }
 
 // checked gives the config store's version, if it meets the precondition.

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,12 +15,12 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
-	"ringo/cluster/agent"
 	"ringo/cluster/member"
 	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/internal/wait"
+	"ringo/node/errdefs"
 	"ringo/node/log"
 	"ringo/node/store"
 )
@@ -29,13 +30,19 @@ const (
 	maxShared = 64 << 10
 	// followInterval is between two looks at that text.
 	followInterval = 250 * time.Millisecond
+	// retryInterval is between two attempts to change what is in use.
+	retryInterval = 5 * time.Second
+	// tryAgain follows the reason for a rollback.
+	tryAgain = "; correct it, or set it back and then try again"
 )
 
 // Shared has the networks, SANs and pools that a cluster defines for all of its nodes. The text is in
 // the cluster's state. Each node renders it into its own ringo.yaml, and so boots with it.
 type Shared struct {
 	*env
-	problem atomic.Pointer[string] // why this node's ringo.yaml does not follow
+	problem atomic.Pointer[string]    // why this node's ringo.yaml does not follow
+	asked   atomic.Pointer[string]    // the last text that a user has given this node
+	trial   atomic.Pointer[time.Time] // the deadline of the last network change that has come from another node
 }
 
 // Get gives the text without its secrets.
@@ -83,6 +90,7 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 	if len(strings.TrimSpace(string(text))) == 0 {
 		text = []byte("{}\n") // an empty text would delete nothing
 	}
+	s.asked.Store(new(string(text)))
 	if err := s.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.SetSettings(ctx, last, string(text)) }); err != nil {
 		return v1.SharedChanges{}, err
 	}
@@ -101,36 +109,6 @@ func (s *Shared) read(text []byte) (settings.Shared, error) {
 	}
 	members := append(s.otherNodes(), s.keys.Name)
 	return shared, shared.CheckNodes(func(name string) bool { return slices.Contains(members, name) })
-}
-
-// checkHAVMs refuses the deletion of what an HA VM uses, wherever that is.
-func (s *Shared) checkHAVMs(changes []settings.Change) error {
-	changes = slices.DeleteFunc(changes, func(c settings.Change) bool { return c.Action != settings.Deleted })
-	if len(changes) == 0 {
-		return nil
-	}
-	definitions := map[string]string{}
-	_ = s.member.View(func(v agent.View) {
-		if v.State != nil {
-			for name, x := range v.VMs {
-				definitions[name] = x.Definition
-			}
-		}
-	})
-	for name, text := range definitions {
-		d, err := s.node.VMs.Validate(name, []byte(text))
-		for _, c := range changes {
-			if err == nil && uses(d, c) {
-				return fault.New(fault.Conflict, fmt.Sprintf("%s: %s cannot be deleted, because the VM %s uses it", c.Key, c.Name, name), "")
-			}
-		}
-	}
-	return nil
-}
-
-func uses(d *bundle.VM, c settings.Change) bool {
-	return c.Key == "networks" && slices.ContainsFunc(d.NICs, func(n bundle.NIC) bool { return n.Network == c.Name }) ||
-		c.Key == "san" && slices.ContainsFunc(d.DisksAndMedia(), func(k bundle.Disk) bool { return strings.HasPrefix(k.SAN, c.Name+"/") })
 }
 
 // checkAll asks each node what a text would change there.
@@ -154,7 +132,7 @@ func (s *Shared) checkAll(ctx context.Context, u User, text []byte) (v1.SharedCh
 		} else if errs[i] != nil {
 			all.Warnings = append(all.Warnings, fmt.Sprintf("node %s has not checked it, and takes it when it can: %s", name, fault.Summary(errs[i])))
 		}
-		all.Changes = append(all.Changes, answers[i].Changes...)
+		all.Changes, all.Warnings = append(all.Changes, answers[i].Changes...), append(all.Warnings, answers[i].Warnings...)
 	}
 	return all, nil
 }
@@ -166,33 +144,43 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	if err != nil {
 		return all, fault.New(fault.Invalid, err.Error(), "")
 	}
-	own, seen, t, err := s.render(shared)
+	r, err := s.render(shared)
 	if err != nil {
 		return all, err
 	}
-	changes, err := s.node.Editor.Preview(own, seen)
+	changes, err := s.node.Editor.Preview(r.text, r.seen)
 	if err != nil {
-		return all, fault.New(fault.Invalid, s.explain(err, shared, t), "")
+		return all, fault.New(fault.Invalid, s.explain(cmp.Or(s.checkDeletions(r.text), err), shared, r.tree), "")
+	}
+	if r.withheld != "" {
+		all.Warnings = []string{"node " + s.keys.Name + ": " + r.withheld + tryAgain}
 	}
 	for _, c := range changes {
-		all.Changes = append(all.Changes, v1.NodeChange{
-			Node: s.keys.Name, SettingsChange: v1.SettingsChange(c), Restart: c.Action != settings.Added && c.Key != "san",
-		})
+		all.Changes = append(all.Changes, v1.NodeChange{Node: s.keys.Name, SettingsChange: v1.SettingsChange(c)})
 	}
 	return all, nil
 }
 
-// render gives this node's ringo.yaml with the cluster's definitions, and the version that it is made of.
-func (s *Shared) render(shared settings.Shared) (text []byte, seen string, t *settings.Tree, err error) {
-	if text, seen, err = s.node.Config.Text(); err != nil {
-		return nil, "", nil, err
+// rendering is this node's ringo.yaml with the cluster's definitions.
+type rendering struct {
+	text     []byte
+	tree     *settings.Tree
+	seen     string // the version that it is made of
+	withheld string // why it lacks a change of the networks; empty if it does not
+}
+
+func (s *Shared) render(shared settings.Shared) (r rendering, err error) {
+	if r.text, r.seen, err = s.node.Config.Text(); err != nil {
+		return r, err
 	}
-	if t, err = settings.Read(text); err != nil {
-		return nil, "", nil, err
+	if r.tree, err = settings.Read(r.text); err != nil {
+		return r, err
 	}
-	shared.Render(t, s.keys.Name)
-	text, err = t.Text()
-	return text, seen, t, err
+	now, _ := settings.Read(r.text)
+	shared.Render(r.tree, s.keys.Name)
+	r.withheld = s.node.Rollback.Withhold(now, r.tree)
+	r.text, err = r.tree.Text()
+	return r, err
 }
 
 var problemKey = regexp.MustCompile(`^([a-z]+)\[(\d+)\]\.?([a-z-]*)`)
@@ -201,7 +189,7 @@ var problemKey = regexp.MustCompile(`^([a-z]+)\[(\d+)\]\.?([a-z-]*)`)
 func (s *Shared) explain(err error, shared settings.Shared, t *settings.Tree) string {
 	problems, ok := errors.AsType[bundle.Problems](err)
 	if !ok {
-		return "node " + s.keys.Name + ": " + err.Error()
+		return "node " + s.keys.Name + ": " + fault.Summary(err)
 	}
 	var lines []string
 	for _, p := range problems {
@@ -221,16 +209,17 @@ func (s *Shared) explain(err error, shared settings.Shared, t *settings.Tree) st
 
 // Run keeps this node's ringo.yaml in line with the cluster's text, until ctx ends.
 func (s *Shared) Run(ctx context.Context) {
-	followed, own := "", s.node.Config.Bundle()
+	followed, own, inUse, tried := "", s.node.Config.Bundle(), false, time.Time{}
 	for ok := s.member != nil; ok; ok = wait.Sleep(ctx, followInterval) {
 		text, _ := s.member.Settings()
 		if text == "" {
 			followed = ""
 			s.problem.Store(nil)
-		} else if text != followed || own != s.node.Config.Bundle() { // a change here may remove an obstacle
-			_ = s.follow() // it is among the node's problems
-			followed, own = text, s.node.Config.Bundle()
+		} else if text != followed || own != s.node.Config.Bundle() || inUse && time.Since(tried) >= retryInterval { // an obstacle may be gone
+			inUse = errors.Is(s.follow(), errdefs.ErrInUse) // it is among the node's problems
+			followed, own, tried = text, s.node.Config.Bundle(), time.Now()
 		}
+		s.confirmByPeers(ctx)
 	}
 }
 
@@ -242,18 +231,26 @@ func (s *Shared) follow() error {
 		return err
 	}
 	for {
-		text, seen, t, err := s.render(shared)
-		if err == nil && !s.node.Config.Is(text) {
-			err = s.node.Editor.Apply(text, seen)
+		r, err := s.render(shared)
+		if err == nil && !s.node.Config.Is(r.text) {
+			before := s.node.Rollback.Status().Deadline
+			err = s.node.Editor.Apply(r.text, r.seen)
+			if now, asked := s.node.Rollback.Status().Deadline, s.asked.Load(); !now.Equal(before) && (asked == nil || *asked != defined) {
+				s.trial.Store(&now)
+			}
 		}
+		why := r.withheld + tryAgain
 		switch {
 		case errors.Is(err, store.ErrChanged):
 			continue
-		case err == nil:
+		case err != nil:
+			why = s.explain(err, shared, r.tree)
+		case r.withheld == "":
+			s.node.Rollback.Forget()
 			s.problem.Store(nil)
 			return nil
 		}
-		why := log.Printable("the cluster's networks, SANs and pools cannot be taken over: " + s.explain(err, shared, t))
+		why = log.Printable("the cluster's networks, SANs and pools cannot be taken over: " + why)
 		if last := s.problem.Swap(&why); last == nil || *last != why {
 			s.local.Log.Logf(log.LevelError, "%s", why)
 		}

@@ -5,6 +5,7 @@
 //	node/vm                         VMs: lifecycle, definitions, HA VMs
 //	node/store                      the config store
 //	node/storage, node/network      host disks, pools and LUNs; switches and the node's addresses
+//	node/rollback                   undoes changes of networks that cut the node off
 //	node/admission                  admission control for memory
 //	node/audit                      the audit log
 //	node/log, node/terminal         the log; a VM's serial console
@@ -15,7 +16,7 @@
 // Observers poll after a watch fires. Watches carry no data, so a slow reader holds nobody up.
 //
 // Imports allowed: api/bundle, hv, internal/wait, node/admission, node/audit, node/diskmove, node/health,
-// node/inventory, node/log, node/migration, node/network, node/overcommit, node/snapshot,
+// node/inventory, node/log, node/migration, node/network, node/overcommit, node/rollback, node/snapshot,
 // node/storage, node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/block,
 // storage/medium.
 package node

@@ -1,49 +1,46 @@
 package node
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
-	"strings"
 
 	"ringo/api/bundle"
 	"ringo/node/log"
+	"ringo/node/store"
 )
 
-// extend applies a changed ringo.yaml, except for its VMs. New networks and pools are made at once.
-// Changes to existing ones wait for the node's next start, because VMs may use them.
-func (n *Node) extend(last, next *bundle.Bundle) {
-	var later []string
-	networks, changed := added(last.Networks, next.Networks, func(w bundle.Network) string { return w.Name })
-	for _, name := range changed {
-		later = append(later, "network "+name)
+// check refuses a changed ringo.yaml that takes away a network, a pool or a SAN that is in use.
+func (n *Node) check(tx store.Tx, next *bundle.Bundle) error {
+	last := tx.Bundle()
+	var networks, pools error
+	if !reflect.DeepEqual(last.Networks, next.Networks) {
+		networks = n.Rollback.Check(next.Networks)
 	}
-	pools, changed := added(last.Pools, next.Pools, func(p bundle.Pool) string { return p.Name })
-	for _, name := range changed {
-		later = append(later, "pool "+name)
+	if !slices.Equal(last.Pools, next.Pools) {
+		pools = n.Pools.Check(next.Pools, func(volume string) (vms []string) {
+			for _, v := range n.VMs.DiskUsers(tx) {
+				if slices.Contains(v.Volumes(), volume) && !slices.Contains(vms, v.Name) {
+					vms = append(vms, v.Name)
+				}
+			}
+			return vms
+		})
 	}
-	for _, err := range []error{n.Networks.Add(networks), n.Pools.Add(pools)} {
-		if err != nil {
-			n.Log.Errorf("%v", err)
-		}
-	}
-	if len(later) > 0 {
-		n.Log.Infof("changed from the next start of the node on: %s", strings.Join(later, ", "))
-	}
-	n.Log.SetLevel(log.ParseLevel(next.Node.LogLevel))
-	n.startSyslog()
+	return cmp.Or(networks, pools, n.SAN.Check(next))
 }
 
-// added gives the entries that only next has, and the names of those that it changes or lacks.
-func added[T any](last, next []T, name func(T) string) (more []T, changed []string) {
-	for _, x := range next {
-		if !slices.ContainsFunc(last, func(o T) bool { return name(o) == name(x) }) {
-			more = append(more, x)
-		}
+// extend applies a changed ringo.yaml, except for its VMs.
+func (n *Node) extend(last, next *store.Draft) {
+	if !reflect.DeepEqual(last.Bundle.Networks, next.Bundle.Networks) {
+		n.Rollback.Apply(last, next)
 	}
-	for _, o := range last {
-		if !slices.ContainsFunc(next, func(x T) bool { return reflect.DeepEqual(o, x) }) {
-			changed = append(changed, name(o))
-		}
+	if !reflect.DeepEqual(last.Bundle.SANs, next.Bundle.SANs) {
+		n.SAN.Apply()
 	}
-	return more, changed
+	if err := n.Pools.Apply(next.Bundle.Pools); err != nil {
+		n.Log.Errorf("%v", err)
+	}
+	n.Log.SetLevel(log.ParseLevel(next.Bundle.Node.LogLevel))
+	n.startSyslog()
 }

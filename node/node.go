@@ -17,6 +17,7 @@ import (
 	"ringo/node/migration"
 	"ringo/node/network"
 	"ringo/node/overcommit"
+	"ringo/node/rollback"
 	"ringo/node/snapshot"
 	"ringo/node/storage"
 	"ringo/node/storage/hostdisk"
@@ -37,6 +38,7 @@ type Node struct {
 	Images     *storage.Images
 	SAN        *san.Manager
 	Networks   *network.Manager
+	Rollback   *rollback.Guard
 	VMs        *vm.Manager
 	HA         *vm.HA
 	Editor     *vm.Editor
@@ -86,7 +88,8 @@ func New(h Host) (*Node, error) {
 		Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
 	n.HA = n.VMs.HA()
-	n.Editor = &vm.Editor{VMs: n.VMs, Extend: n.extend, Applied: n.trackDevices}
+	n.Editor = &vm.Editor{VMs: n.VMs, Check: n.check, Extend: n.extend, Applied: n.trackDevices}
+	n.Rollback = rollback.New(rollback.Env{Life: life, Log: n.Log, Networks: n.Networks, Config: n.Config, Edit: n.Editor.Change})
 	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools})
 	n.Editor.HasSnapshots = n.Snapshots.MayExist
 	n.Migrations = migration.New(migration.Env{
@@ -117,7 +120,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	for _, p := range b.Notes {
 		n.Log.Warnf("%v", p)
 	}
-	err = errors.Join(err, n.Networks.Load(b.Networks, n.inventory.Get().NICs), n.Pools.Add(b.Pools), n.VMs.Load(b))
+	err = errors.Join(err, n.Networks.Load(b.Networks, n.inventory.Get().NICs), n.Pools.Apply(b.Pools), n.VMs.Load(b))
 	tx := n.Config.Lock()
 	n.trackDevices(tx)
 	tx.Unlock()

@@ -17,3 +17,8 @@ func (s Settings) Shared(ctx context.Context) (v1.Settings, error) {
 func (s Settings) ApplyShared(ctx context.Context, version, text string, dryRun bool) (v1.SharedChanges, error) {
 	return call[v1.SharedChanges](ctx, s.c, http.MethodPut, "/v1/cluster/settings?dry-run="+strconv.FormatBool(dryRun), version, v1.NewSettings{Text: text})
 }
+
+// NetworkChange says what has become of the last change of the node's networks.
+func (s Settings) NetworkChange(ctx context.Context) (v1.NetworkChange, error) {
+	return Get[v1.NetworkChange](ctx, s.c, "/v1/networks/change")
+}

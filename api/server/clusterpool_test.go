@@ -113,7 +113,7 @@ func (r *rack) act(action string) {
 func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 	onRack(t, func(t *testing.T, r *rack) {
 		ctx, pools := t.Context(), r.a.Pools()
-		require.Error(t, r.Nodes[2].Node.Pools.Add([]bundle.Pool{{Name: "zoo", Device: "absent"}}), "it is listed all the same")
+		require.Error(t, r.Nodes[2].Node.Pools.Apply(append(r.Nodes[2].Node.Config.Bundle().Pools, bundle.Pool{Name: "zoo", Device: "absent"})), "it is listed all the same")
 		for _, c := range []struct {
 			name, luns string
 			copies     int

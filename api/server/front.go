@@ -140,6 +140,7 @@ func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	s.noteReached(r, who)
 	w.Header().Del("Connection")
 	out := newStallWriter(w)
 	defer out.renew() // for what net/http flushes after the handler

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 
+	"ringo/api/server/auth"
+	"ringo/api/server/proxy"
 	"ringo/api/v1"
 	"ringo/control"
 )
@@ -17,4 +19,20 @@ func networkRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, _ *nothing) (*body[[]v1.Network], error) {
 			return list(c.Host.Networks()), nil
 		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Say whether the last change of the networks is kept"),
+		func(_ context.Context, _ *nothing) (*body[v1.NetworkChange], error) {
+			return bodyOf(c.Host.NetworkChange(), nil)
+		})
+}
+
+// noteReached ends the wait of a network change for an administrator. What other nodes ask by
+// themselves does not show that one can reach this node.
+func (s *Server) noteReached(r *http.Request, who *auth.Identity) {
+	guard := s.cfg.Node.Rollback
+	if who.Role != v1.RoleAdminister || !guard.Status().Unreached {
+		return
+	}
+	if o, _ := s.proxy.OriginOf(r); o.By != proxy.ByNode {
+		guard.Reached()
+	}
 }

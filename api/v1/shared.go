@@ -10,5 +10,4 @@ type SharedChanges struct {
 type NodeChange struct {
 	Node string `json:"node"`
 	SettingsChange
-	Restart bool `json:"restart,omitempty" doc:"it takes effect when the node next starts"`
 }

@@ -53,7 +53,10 @@ func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.N
 		if errors.Is(err, network.ErrNoAddress) {
 			go confirmUpdate(n, cluster)
 			n.Log.Warnf("nothing listens on the network: %v", err)
-			return
+		}
+		for errors.Is(err, network.ErrNoAddress) { // the console may give it one
+			time.Sleep(time.Second)
+			l, err = n.Networks.Listen(bundle.RoleManagement, managementPort, bundle.RoleMigration)
 		}
 		if err == nil {
 			logURL(n)

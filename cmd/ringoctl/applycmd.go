@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,7 +48,7 @@ func (r *remote) applyCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return r.show(cmd, changes, func(row func(...any)) {
+		err = r.show(cmd, changes, func(row func(...any)) {
 			if len(changes) == 0 {
 				row("no changes")
 			}
@@ -55,6 +56,10 @@ func (r *remote) applyCommand() *cobra.Command {
 				row(x.Action, strings.TrimSuffix(strings.TrimSpace(x.Key+" "+x.Name)+": "+strings.Join(x.Keys, ", "), ": "))
 			}
 		})
+		if err != nil || dryRun || !slices.ContainsFunc(changes, altersNetwork) {
+			return err
+		}
+		return r.awaitOwnNetworks(cmd, c)
 	})
 	return apply
 }

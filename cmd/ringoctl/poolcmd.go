@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -61,6 +63,7 @@ func (r *remote) poolCommands() *cobra.Command {
 			return c.Pools().Remove(cmd.Context(), args[0], args[1])
 		}),
 		addYesFlag(command("delete NAME", "delete a cluster pool that has no volumes, with its trash", exactly(1), deletePool)),
+		r.undefineCommand("detach NAME", "remove a local pool that is not in use; its data stays on the disk", "pools"),
 		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", exactly(1), r.showPool),
 		listOf(r, (*client.Client).Volumes, client.Volumes.Pools, "list the pools",
 			[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
@@ -74,11 +77,13 @@ func (r *remote) poolCommands() *cobra.Command {
 
 func (r *remote) createPoolCommand() *cobra.Command {
 	var n v1.NewClusterPool
+	var device string
 	create := &cobra.Command{
 		Use: "create NAME [LUN...]", Short: "make a pool of ringo.yaml on its device, or a cluster pool of LUNs", Args: atMost(1, 1+maxLUNs),
 		Long: "Without LUNs, make a pool of ringo.yaml on its device. With LUNs, make a cluster pool, which all nodes use.\n" + lunHelp,
 	}
 	create.Flags().BoolVar(&n.Erase, "erase", false, "also where data lies, which is lost")
+	create.Flags().StringVar(&device, "device", "", "the disk or partition of a local pool that ringo.yaml does not have yet")
 	create.Flags().IntVar(&n.Copies, "copies", 0, "of new volumes of a cluster pool: 1 to 3; by default 1 with one SAN, else 2")
 	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if err := checkCopiesFlag(cmd, n.Copies); err != nil {
@@ -88,7 +93,10 @@ func (r *remote) createPoolCommand() *cobra.Command {
 			if n.Copies != 0 {
 				return fmt.Errorf("%w: --copies is for a cluster pool; name its LUNs", errUsage)
 			}
-			return c.Volumes().CreatePool(cmd.Context(), n.Name, v1.NewPool{Erase: n.Erase})
+			return r.createLocalPool(cmd, c, n.Name, device, n.Erase)
+		}
+		if device != "" {
+			return fmt.Errorf("%w: --device is for a local pool, which has no LUNs", errUsage)
 		}
 		p, err := c.Pools().Create(cmd.Context(), n)
 		if err != nil {
@@ -99,6 +107,41 @@ func (r *remote) createPoolCommand() *cobra.Command {
 		})
 	})
 	return create
+}
+
+// createLocalPool makes a pool of ringo.yaml. With a device it defines the pool first, and takes one
+// that lies there already.
+func (r *remote) createLocalPool(cmd *cobra.Command, c *client.Client, name, device string, erase bool) error {
+	ctx := cmd.Context()
+	if device == "" {
+		return c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
+	}
+	s, err := ownText(cmd, c)
+	if err != nil {
+		return err
+	}
+	if s.has("pools", name) {
+		return &v1.Error{Status: http.StatusConflict, Found: "pools has " + printable(name) + " already", Do: "leave --device out"}
+	}
+	if err := s.Put("pools", name, fmt.Appendf(nil, "name: %q\ndevice: %q\n", name, device)); err != nil {
+		return err
+	}
+	if err := r.storeText(cmd, c, s, deviceFlags, false); err != nil {
+		return err
+	}
+	if p, err := c.Pools().Get(ctx, name); err == nil && p.Size > 0 {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s has a pool with %d volumes, which is used as it is\n", printable(name), printable(device), p.Volumes)
+		return nil
+	}
+	failed := c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
+	if failed == nil {
+		return nil
+	}
+	if s, err = ownText(cmd, c); err == nil {
+		s.Delete("pools", name)
+		err = r.storeText(cmd, c, s, nil, false)
+	}
+	return errors.Join(failed, err)
 }
 
 func deletePool(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -193,23 +193,31 @@ func configFolder(given string) (string, error) {
 
 // connect makes a client for the node that was chosen.
 func (r *remote) connect() (*client.Client, error) {
-	dir, err := configFolder(r.folder)
+	c, err := r.clientConfig()
 	if err != nil {
 		return nil, err
+	}
+	return client.New(c), nil
+}
+
+func (r *remote) clientConfig() (none client.Config, err error) {
+	dir, err := configFolder(r.folder)
+	if err != nil {
+		return none, err
 	}
 	name, address, err := r.choose(dir)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	c, err := client.Keys(dir)
 	if errors.Is(err, keys.ErrNone) {
-		return nil, fmt.Errorf("%w; then make the node's bundle anew, so that it has its own", err)
+		return none, fmt.Errorf("%w; then make the node's bundle anew, so that it has its own", err)
 	}
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	c.Address, c.Node, c.Token, c.Via = address, name, os.Getenv("RINGO_TOKEN"), r.via
-	return client.New(c), nil
+	return c, nil
 }
 
 // on makes the function of a command that talks to a node.

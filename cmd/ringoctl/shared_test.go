@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/server/servertest"
+	"ringo/node"
+	"ringo/node/nodetest"
 )
 
 func TestNetworksOfACluster(t *testing.T) {
@@ -68,9 +71,55 @@ func TestNetworksOfACluster(t *testing.T) {
 	require.Equal(t, "other-letters", a.Node.Config.Bundle().SANs[0].Secret)
 
 	ok(t, "vm", "create", "-f", file("{name: web, memory: 8M, kernel: talk, nics: [{network: store}]}"), onB)
-	fails("vms: web: nics: on node b", "net", "delete", "store")
+	fails("node b: networks: store cannot be deleted, because the VM web uses it", "net", "delete", "store")
 	ok(t, "vm", "protect", "web", onB)
 	fails("the VM web uses it", "net", "delete", "store", onB)
 	ok(t, "san", "remove", "array")
 	require.Eventually(t, func() bool { return !has(onC, "array")() }, time.Minute, 20*time.Millisecond)
+}
+
+func TestSetAndDetach(t *testing.T) {
+	i := servertest.Install(t)
+	i.Customize = func(h *node.Host) {
+		h.Disks = append(h.Disks, nodetest.NewMachine(t, 8<<20).Host.Disks[0])
+		h.Disks[1].Name = "sdx"
+	}
+	a := i.AddMember("a")
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	t.Setenv("RINGO_NODE", "a="+a.Address)
+	fails := func(want string, args ...string) {
+		t.Helper()
+		code, _, errOut := call(args...)
+		require.NotEqual(t, exitOK, code)
+		require.Contains(t, errOut, want)
+	}
+	ok(t, "cluster", "create", "office")
+	ok(t, "net", "create", "store", "--address", "a=10.0.0.1/24", "--gateway", "a=10.0.0.254")
+	ok(t, "net", "set", "store", "--address", "a=10.1.0.1/24", "--gateway", "", "--mtu", "9000")
+	ok(t, "net", "set", "lan", "--mtu", "1400") // the node's own
+	fails("--mtu: ", "net", "set", "lan", "--mtu", "9")
+	fails("networks has no wan", "net", "set", "wan", "--mtu", "1400")
+	fails("the VM demo uses it", "net", "delete", "lan")
+	all := a.Node.Networks.List()
+	require.Equal(t, []any{1400, 9000, "[10.1.0.1/24]"}, []any{all[0].MTU, all[1].MTU, fmt.Sprint(all[1].Addresses())})
+	ok(t, "net", "delete", "store")
+	require.Len(t, a.Node.Networks.List(), 1)
+
+	secret := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(secret, []byte("#1, or: twelve\r\n"), 0o600))
+	ok(t, "san", "add", "array", "--portal", "192.0.2.1", "--target", "iqn.2026-01.org.example:disks")
+	fails("--user: ", "san", "set", "array", "--user", "ringo")
+	ok(t, "san", "set", "array", "--user", "ringo", "--secret-file", secret)
+	ok(t, "san", "set", "array", "--portal", "192.0.2.2,192.0.2.3")
+	s := a.Node.Config.Bundle().SANs[0]
+	require.Equal(t, []any{"#1, or: twelve", []string{"192.0.2.2:3260", "192.0.2.3:3260"}}, []any{s.Secret, s.Portals})
+
+	fails("the VM demo uses it", "pool", "detach", "main")
+	fails("absent", "pool", "create", "fast", "--device", "absent")
+	ok(t, "pool", "create", "fast", "--device", "sdx")
+	ok(t, "volume", "create", "fast/data", "1M")
+	ok(t, "pool", "detach", "fast")
+	require.NotContains(t, ok(t, "pool", "list"), "fast")
+	require.Contains(t, ok(t, "pool", "create", "again", "--device", "sdx"), "a pool with 1 volumes")
 }

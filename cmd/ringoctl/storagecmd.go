@@ -91,8 +91,9 @@ func upDown(up bool) string {
 }
 
 func (r *remote) netCommands() *cobra.Command {
-	return group("net", "create, list and show the networks",
+	return group("net", "create, change, list and show the networks",
 		r.defineCommand("create NAME", "add a network, on all nodes of the cluster", "networks", networkFlags),
+		r.redefineCommand("change a network at once; what cuts the node off is rolled back", "networks", networkFlags),
 		r.undefineCommand("delete NAME", "delete a network that no VM uses", "networks"),
 		&cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {

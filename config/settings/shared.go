@@ -114,7 +114,7 @@ func (s Shared) CheckNodes(known func(name string) bool) error {
 }
 
 // Render brings a node's ringo.yaml in line. Keys that may differ stay as they are there, unless the
-// cluster gives them. A pool without a device for the node is none of that node's.
+// cluster gives them; an empty value removes one. A pool without a device for the node is none of that node's.
 func (s Shared) Render(t *Tree, node string) {
 	for _, list := range []string{"networks", "pools", "san"} {
 		var defined []string
@@ -139,8 +139,12 @@ func rendered(d, had *yaml.Node, node string, differing []string) *yaml.Node {
 	own := &yaml.Node{Kind: yaml.MappingNode}
 	take := func(from *yaml.Node, wanted func(key string) bool) {
 		for _, k := range keys(from) {
-			if wanted(k.Value) {
-				set(own, k.Value, value(from, k.Value))
+			switch v := value(from, k.Value); {
+			case !wanted(k.Value):
+			case nonEmpty(v) == nil:
+				unset(own, k.Value)
+			default:
+				set(own, k.Value, v)
 			}
 		}
 	}

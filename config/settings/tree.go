@@ -162,3 +162,12 @@ func nameOf(n *yaml.Node) string {
 	}
 	return ""
 }
+
+// CopyDefinition makes a definition as another tree has it, or deletes it if that has none.
+func (t *Tree) CopyDefinition(from *Tree, list, name string) {
+	if _, d := findByName(value(from.top, list), name); d != nil {
+		t.putAs(list, name, d)
+	} else {
+		t.Delete(list, name)
+	}
+}

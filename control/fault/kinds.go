@@ -98,6 +98,7 @@ var kinds = []struct {
 	{hostdisk.ErrNotEmpty, Conflict, "ask for it with erase if the data may be lost"},
 	{hostdisk.ErrNothingToWipe, Conflict, ""},
 	{errdefs.ErrInUse, Conflict, ""},
+	{errdefs.ErrCutOff, Conflict, ""},
 	{pool.ErrExists, Conflict, "choose another name, or delete the volume first"},
 	{pool.ErrInUse, Conflict, "stop the VM that has it, or wait for the end of what uses it"},
 	{pool.ErrNoPool, Conflict, "make the pool first"},

@@ -28,6 +28,8 @@ type Config struct {
 	Name string
 	// SLAAC takes IPv6 addresses from what routers advertise.
 	SLAAC bool
+	// Announce sends a gratuitous ARP for each static address, which may have had another MAC.
+	Announce bool
 	// Account is charged for the buffers of connections; it may be nil.
 	Account *budget.Account
 	// Log gets a line for what an administrator wants to know; nil is nobody.

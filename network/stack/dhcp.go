@@ -49,36 +49,43 @@ func (s *Stack) fromDHCP(frame []byte) {
 	}
 }
 
-// apply adds what a lease gives to what the configuration says, which comes first.
+// apply takes a lease, or nil at its end.
 func (s *Stack) apply(l *dhcp.Lease) {
-	c := &s.config
-	next := settings{addresses: c.Addresses, gateways: c.Gateways, dns: c.DNS}
-	if l != nil {
-		next.addresses = slices.Concat(c.Addresses, []netip.Prefix{l.Address})
-		next.routes = l.Routes
-		next.dns, next.ntp = slices.Concat(c.DNS, l.DNS), l.NTP
-		if !slices.ContainsFunc(c.Gateways, netip.Addr.Is4) {
-			next.gateways = slices.Concat(c.Gateways, l.Gateways)
-		}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return
 	}
-	if err := s.set(next); err != nil {
+	s.lease = l
+	if err := s.update(); err != nil {
 		s.config.Log("%v", err)
 	}
 }
 
-// announce tells of the static addresses, and of those that another machine has too.
-func (s *Stack) announce() {
-	for _, a := range s.config.Addresses {
+// announce logs static addresses, and those that another machine has too. With arp it tells the
+// neighbours of the others.
+func (s *Stack) announce(addresses []netip.Prefix, arp bool) {
+	for _, a := range addresses {
 		s.config.Log("the node has the address %v", a)
 	}
-	for _, a := range s.config.Addresses {
+	for _, a := range addresses {
 		if a.Addr().Is6() {
 			continue // netstack looks itself before it uses one
 		}
 		if by, taken := s.taken(s.life, a.Addr()); taken {
 			s.config.Log("the address %v belongs to the machine %s too: give one of them another, or connections to both break", a.Addr(), by)
+		} else if arp && s.life.Err() == nil {
+			frame := gratuitousARP(s.config.MAC, a.Addr())
+			s.config.Link.Send([]ether.Frame{{Pieces: [][]byte{frame}, Len: len(frame)}})
 		}
 	}
+}
+
+// gratuitousARP is a request whose sender and target are both the address.
+func gratuitousARP(mac ether.MAC, a netip.Addr) []byte {
+	frame := make([]byte, 60) // the smallest one
+	copy(frame, slices.Concat(ether.Broadcast[:], mac[:], []byte{8, 6, 0, 1, 8, 0, 6, 4, 0, 1}, mac[:], a.AsSlice(), make([]byte, 6), a.AsSlice()))
+	return frame
 }
 
 // taken asks the network whether another machine has an IPv4 address.

@@ -25,7 +25,9 @@ type Stack struct {
 
 	mu        sync.Mutex
 	core      *core
-	settings  settings
+	static    settings    // those of Config, or of SetStatic
+	lease     *dhcp.Lease // nil without one
+	settings  settings    // both together
 	learned   learned
 	listeners map[*listener]struct{}
 	closed    bool
@@ -52,7 +54,8 @@ func New(c Config) (*Stack, error) {
 	silenced()
 	s := &Stack{config: c, listeners: map[*listener]struct{}{}}
 	s.life, s.end = context.WithCancel(context.Background())
-	s.settings = settings{addresses: c.Addresses, gateways: c.Gateways, dns: c.DNS}
+	s.static = settings{addresses: c.Addresses, gateways: c.Gateways, dns: c.DNS}
+	s.settings = s.static
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.start(); err != nil {
@@ -62,7 +65,7 @@ func New(c Config) (*Stack, error) {
 	if c.DHCP {
 		s.workers.Go(s.runDHCP)
 	}
-	s.workers.Go(s.announce)
+	s.workers.Go(func() { s.announce(c.Addresses, c.Announce) })
 	return s, nil
 }
 
@@ -128,14 +131,33 @@ func (s *Stack) Close() error {
 	return nil
 }
 
-// set changes the addresses that the stack was told to have.
-func (s *Stack) set(next settings) error {
+// SetStatic replaces the static addresses, the gateways and the DNS servers. Connections of the
+// addresses that stay go on. A stack that was made without IPv6 takes no such address.
+func (s *Stack) SetStatic(addresses []netip.Prefix, gateways, dns []netip.Addr) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return nil
+		return errClosed
 	}
-	last := s.settings
+	added := slices.DeleteFunc(slices.Clone(addresses), func(a netip.Prefix) bool { return slices.Contains(s.static.addresses, a) })
+	s.static = settings{addresses: addresses, gateways: gateways, dns: dns}
+	err := s.update()
+	s.workers.Go(func() { s.announce(added, true) })
+	return err
+}
+
+// update adds what the lease gives to the static settings, which come first. The lock is held.
+func (s *Stack) update() error {
+	last, next := s.settings, s.static
+	if l := s.lease; l != nil {
+		if !slices.Contains(next.addresses, l.Address) {
+			next.addresses = slices.Concat(next.addresses, []netip.Prefix{l.Address})
+		}
+		next.routes, next.dns, next.ntp = l.Routes, slices.Concat(next.dns, l.DNS), l.NTP
+		if !slices.ContainsFunc(next.gateways, netip.Addr.Is4) {
+			next.gateways = slices.Concat(next.gateways, l.Gateways)
+		}
+	}
 	s.settings = next
 	err := s.core.setAddresses(next.addresses, last.addresses)
 	s.setRoutes()

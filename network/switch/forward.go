@@ -116,7 +116,7 @@ func (w *work) admit(p *packet.Packet) Drop {
 	if w.vlan, w.priority, ok = w.from.vlans.take(p); !ok {
 		return WrongVLAN
 	}
-	if p.Largest() > w.sw.config.MTU {
+	if p.Largest() > int(w.sw.mtu.Load()) {
 		return TooLarge
 	}
 	if to := p.Destination(); to.IsGroup() && isReserved(to) {
@@ -207,7 +207,7 @@ func (w *work) giveOutside() {
 		outside.received.drops[NoReceiver].Add(1)
 		return
 	}
-	i := w.bond.member(w.sw.config.Hash, w.packet.Head)
+	i := w.bond.member(ether.Layers(w.sw.hash.Load()), w.packet.Head)
 	u, l := w.bond.members[i], w.lanes[i]
 	if !l.begun {
 		l.begun = true

@@ -13,13 +13,15 @@ import (
 // Switch carries frames between its ports.
 type Switch struct {
 	config Config
+	mtu    atomic.Int64  // in the place of that of config
+	hash   atomic.Uint32 // likewise
 	table  table
 	ports  atomic.Pointer[[]*Port] // never changed, only replaced
 	works  sync.Pool               // of *work
 
 	outside *Port // all uplinks together; they share what is known of the outside
 	bond    atomic.Pointer[bond]
-	choice  sync.Mutex // guards uplinks, their use, removed, and changes of bond
+	choice  sync.Mutex // guards uplinks, their use, removed, config.Aggregate, and changes of bond
 	uplinks []*Uplink
 	removed Stats // of former uplinks
 
@@ -33,6 +35,8 @@ func New(c Config) (*Switch, error) {
 		return nil, err
 	}
 	s := &Switch{config: c}
+	s.mtu.Store(int64(c.MTU))
+	s.hash.Store(uint32(c.Hash))
 	s.table.init(c.Age)
 	s.works.New = func() any { return new(work) }
 	s.outside = &Port{sw: s, config: PortConfig{Name: "uplink"}, vlans: allVLANs(c.UplinkVLAN), mayLearn: uplinkLearn}
@@ -40,6 +44,21 @@ func New(c Config) (*Switch, error) {
 	s.ports.Store(&[]*Port{s.outside})
 	s.bond.Store(new(bond))
 	return s, nil
+}
+
+// Reconfigure takes MTU, Hash and Aggregate of c. The last holds for the uplinks that are added
+// from now on.
+func (s *Switch) Reconfigure(c Config) error {
+	c, err := c.complete()
+	if err != nil {
+		return err
+	}
+	s.mtu.Store(int64(c.MTU))
+	s.hash.Store(uint32(c.Hash))
+	s.choice.Lock()
+	defer s.choice.Unlock()
+	s.config.Aggregate = c.Aggregate
+	return nil
 }
 
 // Add makes a port. It is the end of a cable: who is to be on the network gets it
@@ -73,7 +92,7 @@ func (s *Switch) Ports() []*Port { return slices.Clone((*s.ports.Load())[1:]) }
 // features is what every port takes: what a receiver does not take is done on the
 // way.
 func (s *Switch) features() ether.Features {
-	return ether.Features{Checksum: true, TCP4: true, TCP6: true, UDP: true, MTU: s.config.MTU}
+	return ether.Features{Checksum: true, TCP4: true, TCP6: true, UDP: true, MTU: int(s.mtu.Load())}
 }
 
 // own makes an address the port's in all its VLANs. The lock is held.

@@ -26,10 +26,10 @@ type Uplink struct {
 // AddUplink takes a card into use. The switch does not close it.
 func (s *Switch) AddUplink(link ether.Link) *Uplink {
 	u := &Uplink{sw: s, link: link, outlet: newOutlet(link, nil)}
+	s.choice.Lock()
 	if s.config.Aggregate {
 		u.use = Blocked
 	}
-	s.choice.Lock()
 	s.uplinks = append(s.uplinks, u)
 	s.choice.Unlock()
 	link.Connect(u)

@@ -16,3 +16,6 @@ var (
 	// ErrInUse says that a device or a volume has another user.
 	ErrInUse = errors.New("in use")
 )
+
+// ErrCutOff says that a change of the networks would leave the node without a way in.
+var ErrCutOff = errors.New("the node would be cut off")

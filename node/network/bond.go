@@ -1,6 +1,8 @@
 package network
 
 import (
+	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +12,15 @@ import (
 	"ringo/network/lldp"
 	vswitch "ringo/network/switch"
 )
+
+// bonded is the running bond of a network.
+type bonded struct {
+	links []*uplink   // in the order of Uplinks
+	lacp  *lacp.Group // nil for active-backup
+	made  time.Time
+	life  context.Context // of LACP and LLDP
+	end   context.CancelFunc
+}
 
 // uplink is a NIC as a member of its network's bond.
 type uplink struct {
@@ -30,9 +41,14 @@ var hashLayers = map[bundle.BondHash]ether.Layers{
 	bundle.HashLayer2: ether.Layer2, bundle.HashLayer23: ether.Layer23, bundle.HashLayer34: ether.Layer34,
 }
 
-// startBond runs LACP on the uplinks of a network that is set to it, and hands LACP and LLDP
+// startBond connects the NICs of a network, runs LACP if it is set to that, and hands LACP and LLDP
 // their frames.
 func (m *Manager) startBond(w *Network) {
+	w.made = time.Now()
+	w.life, w.end = context.WithCancel(m.open)
+	for _, nic := range w.nics {
+		w.links = append(w.links, &uplink{Uplink: w.AddUplink(nic.Link), nic: nic})
+	}
 	if w.def.Bond.Mode == bundle.BondLACP && len(w.links) > 0 {
 		w.lacp = lacp.New(w.lacpConfig())
 	}
@@ -53,26 +69,41 @@ func (m *Manager) startBond(w *Network) {
 	if w.lacp != nil {
 		go func() {
 			defer m.env.Log.Recover("LACP of network " + w.Name)
-			w.lacp.Run(m.open)
+			w.lacp.Run(w.life)
 		}()
 	}
+}
+
+// stopBond gives the NICs back.
+func (w *Network) stopBond() {
+	w.end()
+	for _, u := range w.links {
+		u.Remove()
+	}
+}
+
+// keepsBond tells whether the bond of a network can serve its successor as it runs.
+func (w *Network) keepsBond(next *Network) bool {
+	was, is := w.def.Bond.Complete(), next.def.Bond.Complete()
+	return slices.Equal(w.nics, next.nics) && was.Mode == is.Mode && was.Rate == is.Rate &&
+		(is.Mode != bundle.BondLACP || !slices.ContainsFunc(w.nics, func(c *NIC) bool { return w.tooSmall(c) != next.tooSmall(c) }))
 }
 
 func (w *Network) lacpConfig() lacp.Config {
 	c := lacp.Config{System: w.links[0].nic.MAC, Fast: w.def.Bond.Rate == bundle.LACPFast, Changed: w.useLinks}
 	for _, u := range w.links {
-		c.Links = append(c.Links, lacp.Link{MAC: u.nic.MAC, Up: u.nic.Up, Send: u.Emit, Reserve: w.tooSmall(u)})
+		c.Links = append(c.Links, lacp.Link{MAC: u.nic.MAC, Up: u.nic.Up, Send: u.Emit, Reserve: w.tooSmall(u.nic)})
 	}
 	return c
 }
 
 // tooSmall tells whether an uplink would lose packets that another one carries.
-func (w *Network) tooSmall(u *uplink) bool {
+func (w *Network) tooSmall(nic *NIC) bool {
 	largest := 0
-	for _, o := range w.links {
-		largest = max(largest, o.nic.Features().MTU)
+	for _, o := range w.nics {
+		largest = max(largest, o.Features().MTU)
 	}
-	return u.nic.Features().MTU < min(largest, w.MTU)
+	return nic.Features().MTU < min(largest, w.MTU)
 }
 
 // useLinks tells the switch what LACP allows. Links without a partner are the fallback.

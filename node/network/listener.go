@@ -1,6 +1,7 @@
 package network
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -9,8 +10,7 @@ import (
 	"ringo/api/bundle"
 )
 
-// listener accepts connections to a port on all networks of some roles, also on those that are added
-// later.
+// listener accepts connections to a port on all networks that have one of some roles, now or later.
 type listener struct {
 	manager *Manager
 	roles   []bundle.Role
@@ -19,17 +19,23 @@ type listener struct {
 	done    chan struct{}
 
 	mu     sync.Mutex
-	parts  []net.Listener
+	parts  map[*own]net.Listener
+	addr   net.Addr
 	closed bool
 }
 
 // Listen takes TCP connections to a port on all networks that have the role, of which there must be
 // one, and on those that have one of also.
 func (m *Manager) Listen(role bundle.Role, port uint16, also ...bundle.Role) (net.Listener, error) {
+	m.changing.Lock()
+	defer m.changing.Unlock()
 	if len(m.withRole(role)) == 0 {
 		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role %s", ErrNoAddress, role)
 	}
-	d := &listener{manager: m, roles: append([]bundle.Role{role}, also...), port: port, conns: make(chan net.Conn), done: make(chan struct{})}
+	d := &listener{
+		manager: m, roles: append([]bundle.Role{role}, also...), port: port,
+		conns: make(chan net.Conn), done: make(chan struct{}), parts: map[*own]net.Listener{},
+	}
 	m.mu.Lock()
 	m.listeners = append(m.listeners, d)
 	m.mu.Unlock()
@@ -45,37 +51,58 @@ func (m *Manager) Listen(role bundle.Role, port uint16, also ...bundle.Role) (ne
 	return d, nil
 }
 
-// extendListeners opens the existing listeners on a new network.
-func (m *Manager) extendListeners(w *Network) {
+// updateListeners has each listener on the networks that have its roles now, and on no others.
+func (m *Manager) updateListeners() (err error) {
 	m.mu.Lock()
 	listeners := slices.Clone(m.listeners)
 	m.mu.Unlock()
 	for _, d := range listeners {
-		if !d.wants(w) {
-			continue
+		list := slices.DeleteFunc(slices.Clone(m.List()), func(w *Network) bool { return !d.wants(w) })
+		d.keep(list)
+		for _, w := range list {
+			err = errors.Join(err, d.open(w))
 		}
-		if err := d.open(w); err != nil {
-			m.env.Log.Errorf("%v", err)
+	}
+	return err
+}
+
+// listens tells whether a service of the node takes connections by a role.
+func (m *Manager) listens(role bundle.Role) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.ContainsFunc(m.listeners, func(d *listener) bool { return d.roles[0] == role })
+}
+
+// keep stops listening on all other networks.
+func (d *listener) keep(list []*Network) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for o, l := range d.parts {
+		if !slices.ContainsFunc(list, func(w *Network) bool { return w.own == o }) {
+			_ = l.Close()
+			delete(d.parts, o)
 		}
 	}
 }
 
 func (d *listener) wants(w *Network) bool {
-	return w.stack != nil && slices.ContainsFunc(d.roles, w.def.Has)
+	return w.own != nil && slices.ContainsFunc(d.roles, w.def.Has)
 }
 
-// open listens on one more network.
+// open listens on a network, unless it does already.
 func (d *listener) open(w *Network) error {
-	l, err := w.stack.Listen(d.port)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closed || d.parts[w.own] != nil {
+		return nil
+	}
+	l, err := w.own.Listen(d.port)
 	if err != nil {
 		return fmt.Errorf("port %d on network %s: %w", d.port, w.Name, err)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.closed {
-		return l.Close()
+	if d.parts[w.own] = l; d.addr == nil {
+		d.addr = l.Addr()
 	}
-	d.parts = append(d.parts, l)
 	go d.pass(l)
 	return nil
 }
@@ -129,5 +156,5 @@ func (d *listener) Close() error {
 func (d *listener) Addr() net.Addr {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.parts[0].Addr()
+	return d.addr
 }

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"context"
 	"slices"
 
 	"ringo/api/bundle"
@@ -16,7 +17,10 @@ func (m *Manager) startLLDP(w *Network) {
 	for _, u := range w.links {
 		go func() {
 			defer m.env.Log.Recover("LLDP at " + u.nic.Name)
-			u.agent.Run(m.env.Life)
+			ctx, cancel := context.WithCancel(m.env.Life)
+			defer cancel()
+			defer context.AfterFunc(w.life, cancel)()
+			u.agent.Run(ctx)
 		}()
 	}
 }

@@ -3,7 +3,6 @@ package network
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 
 	"ringo/api/bundle"
@@ -29,6 +28,8 @@ type Manager struct {
 	open  context.Context // ends by Close
 	close context.CancelFunc
 
+	changing sync.Mutex // held while networks or listeners are opened; taken before mu
+
 	mu        sync.Mutex
 	networks  []*Network
 	listeners []*listener
@@ -50,28 +51,9 @@ func (m *Manager) Load(list []bundle.Network, records []inventory.Name) error {
 	enumerated := m.restoreNames(records)
 	networks, err := newNetworks(list, m.nics, nil)
 	m.replaceMissingNICs(networks, records, enumerated)
-	return errors.Join(err, m.start(networks))
-}
-
-// Add makes more networks.
-func (m *Manager) Add(list []bundle.Network) error {
-	networks, err := newNetworks(list, m.nics, m.List())
-	return errors.Join(err, m.start(networks))
-}
-
-func (m *Manager) start(networks []*Network) (err error) {
-	for _, w := range networks {
-		m.startBond(w)
-		err = errors.Join(err, m.startStack(w))
-	}
-	m.mu.Lock()
-	m.networks = append(slices.Clip(m.networks), networks...)
-	m.mu.Unlock()
-	for _, w := range networks {
-		m.startLLDP(w)
-		m.extendListeners(w)
-	}
-	return err
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	return errors.Join(err, m.replace(networks))
 }
 
 // List gives the networks in the order of ringo.yaml.

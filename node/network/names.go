@@ -71,13 +71,13 @@ func (m *Manager) replaceMissingNICs(networks []*Network, records []inventory.Na
 				continue
 			}
 			m.env.Log.Errorf("network %s: %s was the NIC %s, which is missing; to use another NIC in its place, "+
-				"write that NIC's name or address from nic list in ringo.yaml, and restart the node", w.Name, name, records[i].ID)
+				"write that NIC's name or address from nic list in ringo.yaml", w.Name, name, records[i].ID)
 			nic, err := findNIC(m.nics, enumerated[name])
 			if err != nil || !w.def.Own.Any() || !w.def.Has(bundle.RoleManagement) {
 				continue
 			}
 			if user := slices.IndexFunc(networks, func(o *Network) bool { return slices.Contains(o.Uplinks, nic.Name) }); user < 0 {
-				w.addUplink(nic)
+				w.addNIC(nic)
 				m.env.Log.Warnf("network %s: uses %s (%s) in the place of %s, so that the node can be managed", w.Name, nic.Name, nic.MAC, name)
 			} else if other == nil {
 				other = networks[user]

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"ringo/api/bundle"
 	"ringo/network/ether"
-	"ringo/network/lacp"
-	"ringo/network/stack"
 	vswitch "ringo/network/switch"
 	"ringo/node/errdefs"
 )
@@ -33,7 +31,8 @@ func (n *NIC) Queues() []ether.QueueStats {
 	return nil
 }
 
-// Network is a switch with its definition.
+// Network is a switch with its definition. A change of that makes another Network, with the same
+// Switch.
 type Network struct {
 	*vswitch.Switch
 	Name    string
@@ -41,55 +40,67 @@ type Network struct {
 	Uplinks []string // by their Name, the preferred one first
 
 	def    bundle.Network
-	stack  *stack.Stack // the node's own; nil if it has no address here
-	ownVia *Network     // has the node's own port in the place of this one; see replaceMissingNICs
-	links  []*uplink    // in the order of Uplinks
-	lacp   *lacp.Group  // nil for active-backup
-	made   time.Time
+	nics   []*NIC   // in the order of Uplinks
+	own    *own     // nil if the node has no address here
+	ownVia *Network // has the node's own port in the place of this one; see replaceMissingNICs
+	bonded
 
 	problems  atomic.Pointer[[]string]
 	suspected []string // what the last CheckBonds found; only that uses this and warned
 	warned    bool
 }
 
-// newNetworks makes switches beside the existing ones. An uplink that is missing or that another
-// network has is an error, and the network goes on without it.
-func newNetworks(list []bundle.Network, nics []NIC, others []*Network) ([]*Network, error) {
-	var all []*Network
+func switchConfig(d *bundle.Network) vswitch.Config {
+	return vswitch.Config{MTU: d.MTU, Aggregate: d.Bond.Mode == bundle.BondLACP, Hash: hashLayers[d.Bond.Complete().Hash]}
+}
+
+// newNetworks gives networks their NICs, and no switches yet. One of last whose uplinks are written
+// as before keeps its NICs. An uplink that is missing or that another network has is an error, and
+// the network goes on without it.
+func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network, error) {
+	all := make([]*Network, len(list))
 	var errs []error
 	taken := map[string]string{}
-	for _, o := range others {
-		for _, name := range o.Uplinks {
-			taken[name] = o.Name
+	take := func(w *Network, nic *NIC) {
+		taken[nic.Name] = w.Name
+		w.addNIC(nic)
+	}
+	kept := map[*Network]bool{}
+	for i, d := range list {
+		all[i] = &Network{Name: d.Name, MTU: d.MTU, def: d}
+		if old := byName(last, d.Name); old != nil && slices.Equal(old.def.Uplinks, d.Uplinks) {
+			kept[all[i]], all[i].ownVia = true, old.ownVia
+			for _, nic := range old.nics {
+				take(all[i], nic)
+			}
 		}
 	}
-	for _, d := range list {
-		s, err := vswitch.New(vswitch.Config{MTU: d.MTU, Aggregate: d.Bond.Mode == bundle.BondLACP, Hash: hashLayers[d.Bond.Complete().Hash]})
-		if err != nil {
-			errs = append(errs, fmt.Errorf("network %s: %w", d.Name, err))
-			continue
-		}
-		n := &Network{Switch: s, Name: d.Name, MTU: d.MTU, def: d, made: time.Now()}
-		for _, name := range d.Uplinks {
+	for _, w := range all {
+		for _, name := range w.def.Uplinks {
 			nic, err := findNIC(nics, name)
 			if err == nil && taken[nic.Name] != "" {
 				err = fmt.Errorf("%w: network %s has %s", errdefs.ErrInUse, taken[nic.Name], nic.Name)
 			}
-			if err != nil {
-				errs = append(errs, fmt.Errorf("network %s goes on without the uplink %s: %w", d.Name, name, err))
-				continue
+			if err == nil {
+				take(w, nic)
+			} else if !kept[w] { // else it has the NIC, or that was said before
+				errs = append(errs, fmt.Errorf("network %s goes on without the uplink %s: %w", w.Name, name, err))
 			}
-			taken[nic.Name] = d.Name
-			n.addUplink(nic)
 		}
-		all = append(all, n)
 	}
 	return all, errors.Join(errs...)
 }
 
-func (w *Network) addUplink(nic *NIC) {
-	w.Uplinks = append(w.Uplinks, nic.Name)
-	w.links = append(w.links, &uplink{Uplink: w.AddUplink(nic.Link), nic: nic})
+func (w *Network) addNIC(nic *NIC) {
+	w.Uplinks, w.nics = append(w.Uplinks, nic.Name), append(w.nics, nic)
+}
+
+// byName finds a network in a list, or gives nil.
+func byName(list []*Network, name string) *Network {
+	if i := slices.IndexFunc(list, func(w *Network) bool { return w.Name == name }); i >= 0 {
+		return list[i]
+	}
+	return nil
 }
 
 // findNIC finds a NIC by its name or its MAC address.

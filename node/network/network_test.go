@@ -21,7 +21,7 @@ func TestUplinksByMACAddress(t *testing.T) {
 		c, err := findNIC(nics, b.Networks[0].Uplinks[0])
 		require.NoError(t, err)
 		require.Equal(t, "eth1", c.Name)
-		_, err = newNetworks(b.Networks, nics, []*Network{{Name: "wan", Uplinks: []string{"eth1"}}})
+		_, err = newNetworks(append(b.Networks, bundle.Network{Name: "wan", Uplinks: []string{"eth1"}}), nics, nil)
 		require.ErrorIs(t, err, errdefs.ErrInUse)
 	}
 	_, err := findNIC(nics, "02:00:00:00:00:02")

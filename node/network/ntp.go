@@ -29,7 +29,7 @@ func (m *Manager) timeServers() []string {
 	}
 	var all []string
 	for _, w := range m.withRole(bundle.RoleManagement) {
-		for _, a := range w.stack.NTP() {
+		for _, a := range w.own.NTP() {
 			all = append(all, a.String())
 		}
 	}

@@ -17,7 +17,7 @@ type Packets struct {
 	done    chan struct{}
 
 	mu    sync.Mutex
-	parts map[*Network]net.PacketConn
+	parts map[*own]net.PacketConn
 }
 
 type datagram struct {
@@ -30,7 +30,7 @@ const maxDatagram = 1500
 
 // ListenPacket opens a UDP port on all networks that have the role.
 func (m *Manager) ListenPacket(role bundle.Role, port uint16) (*Packets, error) {
-	p := &Packets{manager: m, role: role, port: port, got: make(chan datagram), done: make(chan struct{}), parts: map[*Network]net.PacketConn{}}
+	p := &Packets{manager: m, role: role, port: port, got: make(chan datagram), done: make(chan struct{}), parts: map[*own]net.PacketConn{}}
 	list := m.withRole(role)
 	if len(list) == 0 {
 		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role %s", ErrNoAddress, role)
@@ -54,14 +54,14 @@ func (p *Packets) open(w *Network) (net.PacketConn, error) {
 		return nil, net.ErrClosed
 	default:
 	}
-	if c := p.parts[w]; c != nil {
+	if c := p.parts[w.own]; c != nil {
 		return c, nil
 	}
-	c, err := w.stack.ListenPacket(p.port)
+	c, err := w.own.ListenPacket(p.port)
 	if err != nil {
 		return nil, fmt.Errorf("UDP port %d on network %s: %w", p.port, w.Name, err)
 	}
-	p.parts[w] = c
+	p.parts[w.own] = c
 	go p.pass(w, c)
 	return c, nil
 }
@@ -72,8 +72,8 @@ func (p *Packets) pass(w *Network, c net.PacketConn) {
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.parts[w] == c {
-			delete(p.parts, w)
+		if p.parts[w.own] == c {
+			delete(p.parts, w.own)
 		}
 		_ = c.Close()
 	}()

@@ -92,7 +92,7 @@ func (w *Network) findProblems() (all []string) {
 		say("has no LACP partner and falls back to active-backup; put its switch ports into an LACP port channel, or remove bond: lacp")
 	}
 	if len(withLACP) > 0 {
-		say("gets LACPDUs on %s but is not set to LACP, and may lose traffic; set bond: lacp and restart the node, "+
+		say("gets LACPDUs on %s but is not set to LACP, and may lose traffic; set bond: lacp, "+
 			"or take the switch ports out of their port channel", strings.Join(withLACP, ", "))
 	} else if len(withStrays) > 0 {
 		say("loses frames that arrive on the standby uplink %s, as from a static port channel; "+
@@ -114,7 +114,7 @@ func (w *Network) whyUnused(b *Bond, member int) string {
 		return "the switch has not taken it into the port channel; check the settings of its switch port"
 	case state != Standby || b.Mode != bundle.BondLACP:
 		return ""
-	case w.tooSmall(w.links[member]):
+	case w.tooSmall(w.nics[member]):
 		return fmt.Sprintf("its MTU of %d is less than the network's", w.links[member].nic.Features().MTU)
 	}
 	return "it leads to another switch or port channel than the uplinks in use"

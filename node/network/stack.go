@@ -22,12 +22,19 @@ const OwnPort = "node"
 // ErrNoAddress says that the node has no address on a network with the role.
 var ErrNoAddress = errors.New("the node has no address for this")
 
-// startStack gives the node its own addresses on a network, if it is to have any.
-func (m *Manager) startStack(w *Network) error {
+// own is the node on a network.
+type own struct {
+	*stack.Stack
+	port *vswitch.Port
+}
+
+// startStack gives the node its own addresses on a network, if it is to have any. announce tells the
+// neighbours of them.
+func (m *Manager) startStack(w *Network, announce bool) error {
 	if !w.def.Own.Any() {
 		return nil
 	}
-	own, name := &w.def.Own, m.env.Node().Name
+	o, name := &w.def.Own, m.env.Node().Name
 	say := func(format string, args ...any) { m.env.Log.Infof("network "+w.Name+": "+format, args...) }
 	mac := m.ownMAC(w, name)
 	port := OwnPort
@@ -35,7 +42,7 @@ func (m *Manager) startStack(w *Network) error {
 		port += "@" + w.Name
 	}
 	p, err := cmp.Or(w.ownVia, w).Add(vswitch.PortConfig{
-		Name: port, MAC: mac, VLAN: uint16(own.VLAN), Priority: true,
+		Name: port, MAC: mac, VLAN: uint16(o.VLAN), Priority: true,
 		Failed: func(reason any, trace []byte) {
 			m.env.Log.Errorf("network %s: the node's own port has failed inside Ringo: %v\n%s", w.Name, reason, trace)
 		},
@@ -45,13 +52,34 @@ func (m *Manager) startStack(w *Network) error {
 	}
 	s, err := stack.New(stack.Config{
 		Link: p, MAC: mac, Name: name, Log: say, Account: m.env.Memory.Account(admission.Network),
-		Addresses: own.Addresses, Gateways: own.Gateways, DNS: own.DNS, DHCP: own.DHCP, SLAAC: own.SLAAC,
+		Addresses: o.Addresses, Gateways: o.Gateways, DNS: o.DNS, DHCP: o.DHCP, SLAAC: o.SLAAC, Announce: announce,
 	})
 	if err != nil {
 		return errors.Join(fmt.Errorf("network %s: the node gets no address: %w", w.Name, err), p.Close())
 	}
-	w.stack = s
+	w.own = &own{s, p}
 	return nil
+}
+
+// stopStack ends the node's connections on a network.
+func (w *Network) stopStack() error {
+	if w.own == nil {
+		return nil
+	}
+	return errors.Join(w.own.Close(), w.own.port.Close())
+}
+
+// keepsStack tells whether the TCP/IP stack of a network can serve its successor, with its connections.
+func (m *Manager) keepsStack(w, next *Network) bool {
+	was, is, name := &w.def.Own, &next.def.Own, m.env.Node().Name
+	ipv6 := func(o *bundle.Own) bool {
+		return slices.ContainsFunc(o.Addresses, func(a netip.Prefix) bool { return a.Addr().Is6() })
+	}
+	if w.def.Has(bundle.RoleManagement) && !next.def.Has(bundle.RoleManagement) {
+		return false // a connection that outlived its listener would pass for a way in
+	}
+	return w.own != nil && is.Any() && w.MTU == next.MTU && w.ownVia == next.ownVia && m.ownMAC(w, name) == m.ownMAC(next, name) &&
+		was.VLAN == is.VLAN && was.DHCP == is.DHCP && was.SLAAC == is.SLAAC && ipv6(was) == ipv6(is)
 }
 
 // ownMAC is the address of the network's first uplink, so that the node is known by the label on
@@ -67,10 +95,10 @@ func (m *Manager) ownMAC(w *Network, name string) ether.MAC {
 
 // Addresses are those that the node has on the network now.
 func (w *Network) Addresses() []netip.Prefix {
-	if w.stack == nil {
+	if w.own == nil {
 		return nil
 	}
-	return w.stack.Addresses()
+	return w.own.Addresses()
 }
 
 // Roles are what the network is used for.
@@ -102,7 +130,7 @@ func (m *Manager) MigrationAddresses() []netip.Addr {
 // withRole lists the networks with a role on which the node has a TCP/IP stack.
 func (m *Manager) withRole(role bundle.Role) (all []*Network) {
 	for _, w := range m.List() {
-		if w.stack != nil && w.def.Has(role) {
+		if w.own != nil && w.def.Has(role) {
 			all = append(all, w)
 		}
 	}
@@ -125,7 +153,7 @@ func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address s
 	if network == "tcp" && (role == bundle.RoleStorage || role == bundle.RoleMigration) {
 		network = Bulk
 	}
-	return route(list, host).stack.Dial(ctx, network, address)
+	return route(list, host).own.Dial(ctx, network, address)
 }
 
 // route chooses the network for a host: the one with its subnet, else the first with a gateway.

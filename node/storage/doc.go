@@ -2,6 +2,6 @@
 // host devices, volumes, RAM disks, images of the bundle, boot files and the cloud-init disk.
 //
 // Imports allowed: api/bundle, boot, config/cloudinit, hv, internal/oplock, memory, memory/budget,
-// node/admission, node/health, node/storage/hostdisk, storage/block, storage/catalog,
+// node/admission, node/errdefs, node/health, node/storage/hostdisk, storage/block, storage/catalog,
 // storage/clusterpool, storage/imagefile, storage/pool, storage/qcow2, storage/ram, storage/slab.
 package storage

@@ -21,17 +21,23 @@ type Pool struct {
 	disks        *hostdisk.Disks
 	heap         *budget.Account
 
-	mu     oplock.Mutex
-	pool   *pool.Pool // nil while it cannot be used
-	on     block.Disk // the disk of the machine that pool lies on
-	err    error      // why
-	absent bool       // err says that the device holds no pool yet
+	mu      oplock.Mutex
+	pool    *pool.Pool        // nil while it cannot be used
+	device  *block.Handle     // of pool
+	at      hostdisk.Location // of device
+	removed bool              // from ringo.yaml
+	on      block.Disk        // the disk of the machine that pool lies on
+	err     error             // why
+	absent  bool              // err says that the device holds no pool yet
 }
 
 // open takes the device and opens the pool in it, after prepare.
 func (p *Pool) open(prepare func(block.Disk) error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.removed {
+		return p.err
+	}
 	if p.pool != nil {
 		return fmt.Errorf("pool %s: %w: it is a pool with %d volumes", p.Name, hostdisk.ErrNotEmpty, len(p.pool.Volumes()))
 	}
@@ -47,7 +53,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 		if err != nil {
 			err = errors.Join(err, d.Close())
 		} else {
-			p.on = at.Host().Disk
+			p.on, p.device, p.at = at.Host().Disk, d, at
 			p.disks.NotePool(p.Name, p.Device, at, d)
 		}
 	}

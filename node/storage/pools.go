@@ -4,11 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"sync"
 
-	"ringo/api/bundle"
 	"ringo/node/admission"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -24,7 +22,7 @@ type Pools struct {
 	swaps  sync.Map // the names of the volumes that are open as swap
 
 	mu            sync.Mutex
-	all           []*Pool // none is ever removed
+	all           []*Pool // never changed, only replaced
 	cluster       *clusterpool.Manager
 	clusterStores map[string]clusterStore // so that the stores of a pool are equal
 }
@@ -32,20 +30,6 @@ type Pools struct {
 // NewPools makes an empty list.
 func NewPools(disks *hostdisk.Disks, memory *admission.Controller) *Pools {
 	return &Pools{disks: disks, memory: memory}
-}
-
-// Add opens pools. One that cannot be opened is listed with its error.
-func (s *Pools) Add(list []bundle.Pool) (err error) {
-	var more []*Pool
-	for _, d := range list {
-		p := &Pool{Name: d.Name, Device: d.Device, disks: s.disks, heap: s.memory.Account(admission.Pools)}
-		err = errors.Join(err, p.open(func(block.Disk) error { return nil }))
-		more = append(more, p)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all = append(slices.Clip(s.all), more...)
-	return err
 }
 
 // List gives the pools in the order of ringo.yaml.

@@ -106,6 +106,9 @@ type Draft struct {
 	text      []byte
 }
 
+// Current is the ringo.yaml that is in effect. It must not be changed, and Commit leaves it as it is.
+func (tx Tx) Current() *Draft { return &Draft{Tree: tx.c.tree, Bundle: tx.Bundle()} }
+
 // Draft changes a copy of ringo.yaml and validates it.
 func (tx Tx) Draft(change Change) (*Draft, error) {
 	if tx.c.tree == nil {

@@ -15,8 +15,10 @@ import (
 // bundle is, stored, and then applied. After an error all is as it was.
 type Editor struct {
 	VMs *Manager
-	// Extend applies what is not about VMs, before the VMs are changed. Applied is called last.
-	Extend  func(last, next *bundle.Bundle)
+	// Check may refuse what is not about VMs, and Extend applies that, before the VMs are changed.
+	// Applied is called last.
+	Check   func(tx store.Tx, next *bundle.Bundle) error
+	Extend  func(last, next *store.Draft)
 	Applied func(store.Tx)
 	// HasSnapshots reports whether snapshots of a VM's name may exist.
 	HasSnapshots func(vm string) bool
@@ -152,6 +154,13 @@ func (e *Editor) Apply(text []byte, seen string) error {
 	return e.commit(tx, 0, change)
 }
 
+// Change edits ringo.yaml. The definitions of VMs are taken as they are.
+func (e *Editor) Change(change store.Change) error {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	return e.commit(tx, keepMACs, change)
+}
+
 // Preview says what Apply would change, or why it would refuse.
 func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	tx := e.VMs.env.Config.Lock()
@@ -161,6 +170,9 @@ func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 		return nil, err
 	}
 	d, err := draft(tx, 0, change)
+	if err == nil {
+		err = e.Check(tx, d.Bundle)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -189,6 +201,9 @@ func assignIDs(t *settings.Tree, last, next []bundle.VM) bool {
 
 func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	d, err := draft(tx, mode, change)
+	if err == nil {
+		err = e.Check(tx, d.Bundle)
+	}
 	if err != nil {
 		return err
 	}
@@ -202,10 +217,10 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 		}
 	}
 	d.KeepNVRAM = mode&keepNVRAM != 0
-	last := tx.Bundle()
+	last := tx.Current()
 	ids := tx.Identities()
 	if mode&keepIdentity == 0 {
-		ids.Renew(append(p.deleted(), created(last, d.Bundle)...), e.HasSnapshots)
+		ids.Renew(append(p.deleted(), created(last.Bundle, d.Bundle)...), e.HasSnapshots)
 	}
 	if err := tx.Commit(d, p.deleted(), ids); err != nil {
 		p.abort()
@@ -214,7 +229,7 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	for v, next := range p.changed {
 		next.text, _, _ = tx.VMText(v.Name())
 	}
-	e.Extend(last, d.Bundle)
+	e.Extend(last, d)
 	p.apply()
 	e.Applied(tx)
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/storage/block"
@@ -14,11 +15,13 @@ import (
 type Disk struct {
 	config Config
 	policy policy
-	paths  []*path
+	auth   atomic.Pointer[Auth] // in the place of that of config
+	life   context.Context      // of the paths
 	stop   context.CancelFunc
 	work   sync.WaitGroup // the goroutines of the paths
 
 	mu      sync.Mutex // protects the fields before fencing, ownership, the paths and their sessions
+	paths   []*path    // only appended to
 	lun     lunInfo
 	waiting list // requests that no session has
 	unused  list // free list
@@ -73,6 +76,7 @@ func newDisk(c Config) (*Disk, error) {
 	}
 	d := &Disk{config: c, fencing: newLongMutex(), audits: make(chan struct{}, 1)}
 	d.idle.L = &d.mu
+	d.auth.Store(&c.Auth)
 	for i, portal := range c.Portals {
 		d.paths = append(d.paths, &path{d: d, portal: portal, isid: newISID(&c, i)})
 	}
@@ -83,7 +87,7 @@ func newDisk(c Config) (*Disk, error) {
 // has failed or is slow, so that the first working path determines the LUN's identity.
 func (d *Disk) start(ctx context.Context) error {
 	always, stop := context.WithCancel(context.Background())
-	d.stop = stop
+	d.life, d.stop = always, stop
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(always, cancel)
 	found, tell := context.WithCancel(ctx)

@@ -91,6 +91,9 @@ func (d *Disk) Paths() (all []Path) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range d.paths {
+		if p.retired {
+			continue
+		}
 		x := Path{Portal: p.portal, State: "down"}
 		if s := p.session; s != nil && s.open {
 			x.State = [...]string{"active", "slower", "standby"}[s.rank]

@@ -24,6 +24,8 @@ type path struct {
 	stalePort    targetPort // where that session was
 	lastErr      error      // why there is no session
 	reconnectNow context.CancelFunc
+	unwanted     bool // SetPortals has left it out
+	retired      bool // and so it gets no more sessions
 }
 
 // newISID returns the initiator's part of a path's session ID. It is the same whenever the path is
@@ -42,13 +44,15 @@ func newISID(c *Config, path int) (id [6]byte) {
 
 // open logs in and scans the LUN through the new session.
 func (p *path) open(ctx context.Context) (*session, error) {
-	l, err := connect(ctx, &p.d.config, p.portal, p.isid)
+	l, err := p.d.connect(ctx, p.portal, p.isid)
 	if err != nil {
 		return nil, err
 	}
 	s := newSession(p.d, l)
 	p.d.mu.Lock()
-	p.session = s
+	if p.session = s; p.retired { // during the login
+		s.fail(errRetired)
+	}
 	p.d.updatePaths()
 	p.d.mu.Unlock()
 	p.d.work.Go(func() { p.serve(s) })
@@ -255,6 +259,9 @@ func (p *path) reconnect(ctx context.Context, wait time.Duration) (*session, err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-time.After(wait):
+	}
+	if p.isRetired() {
+		return nil, errRetired
 	}
 	return p.open(ctx)
 }

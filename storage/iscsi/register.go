@@ -94,10 +94,13 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 // their ISIDs at the session's portal.
 func (r *Registry) supersede(ctx context.Context, s *session) error {
 	d := r.d
-	for _, p := range d.paths {
+	d.mu.Lock()
+	paths := d.paths
+	d.mu.Unlock()
+	for _, p := range paths {
 		d.mu.Lock()
 		due := p.staleWrites && p.session == nil && (p.stalePort.tag <= 0 || p.stalePort.tag == s.group)
-		by := slices.IndexFunc(d.paths, func(p *path) bool { return p.session == s })
+		by := slices.IndexFunc(paths, func(p *path) bool { return p.session == s })
 		d.mu.Unlock()
 		if by < 0 {
 			return block.ErrNotSent
@@ -105,7 +108,7 @@ func (r *Registry) supersede(ctx context.Context, s *session) error {
 		if !due {
 			continue
 		}
-		l, err := connect(ctx, &d.config, d.paths[by].portal, p.isid)
+		l, err := d.connect(ctx, paths[by].portal, p.isid)
 		if err != nil {
 			return fmt.Errorf("the lost session by %s may still write: %w", p.portal, err)
 		}

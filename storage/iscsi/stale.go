@@ -111,7 +111,7 @@ var errPortalGroup = errors.New("the portal is in another group than it was")
 // reinstate logs in with the path's ISID at another portal, which makes the target end the old
 // session, and then closes the connection.
 func (p *path) reinstate(ctx context.Context, portal string) error {
-	l, err := connect(ctx, &p.d.config, portal, p.isid)
+	l, err := p.d.connect(ctx, portal, p.isid)
 	if err != nil {
 		return err
 	}

@@ -27,12 +27,12 @@ type mode interface {
 type multipath struct {
 	config Config
 	mode   mode
-	paths  []*path
 	life   context.Context
 	stop   context.CancelFunc
 	work   sync.WaitGroup // the goroutines of the paths
 
 	mu      sync.Mutex // protects the fields below, the paths, and their controllers' state
+	paths   []*path    // only appended to
 	host    hostID     // of new controllers
 	ns      namespace
 	turn    int       // the path that took the last request
@@ -49,6 +49,8 @@ type path struct {
 	portal     string
 	controller *controller // nil while it is down
 	why        error       // it is down
+	unwanted   bool        // SetPortals has left it out
+	retired    bool        // and so it gets no more controllers
 }
 
 // open connects all paths. It returns when each was tried once, or soon after the first is up.
@@ -132,8 +134,11 @@ var errReplaced = errors.New("the host identifier has changed")
 // another.
 func (m *multipath) reconnect(ctx context.Context, p *path) error {
 	m.mu.Lock()
-	host := m.host
+	host, retired := m.host, p.retired
 	m.mu.Unlock()
+	if retired {
+		return errRetired
+	}
 	c, ns, err := connect(ctx, &m.config, p.portal, host)
 
 	m.mu.Lock()
@@ -142,6 +147,8 @@ func (m *multipath) reconnect(ctx context.Context, p *path) error {
 	case err != nil:
 	case m.closed:
 		err = block.ErrGone
+	case p.retired:
+		err = errRetired
 	case host != m.host:
 		err = errReplaced
 	case old != nil && old.host == host && old.life.Err() == nil: // another attempt was faster
@@ -266,7 +273,7 @@ func (m *multipath) disconnect(why error, match func(*block.Request) bool) {
 		t, ok := c.owner.(*task)
 		return ok && match(t.request)
 	}
-	for _, p := range m.paths {
+	for _, p := range m.allPaths() {
 		if c := m.current(p); c != nil && c.io.has(matches) {
 			c.fail(why)
 		}
@@ -286,7 +293,7 @@ func (m *multipath) close() {
 	late.Stop()
 	m.stop()
 	m.work.Wait()
-	for _, p := range m.paths {
+	for _, p := range m.allPaths() {
 		if c := m.current(p); c != nil { // Register has just made it
 			c.close(block.ErrGone)
 		}
@@ -305,6 +312,9 @@ func (m *multipath) Paths() (all []block.Path) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range m.paths {
+		if p.retired {
+			continue
+		}
 		x := block.Path{Portal: p.portal, State: "down"}
 		if c := p.controller; c != nil {
 			x.State = [...]string{"active", "slower", "standby"}[c.access]

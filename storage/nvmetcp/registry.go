@@ -106,7 +106,7 @@ func (g *Registry) renew(ctx context.Context) (all []*controller) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var paths sync.WaitGroup
-	for _, p := range g.paths {
+	for _, p := range g.allPaths() {
 		if old := g.current(p); old != nil && old.host != g.host {
 			paths.Go(func() {
 				if err := g.reconnect(ctx, p); err != nil {
@@ -118,7 +118,7 @@ func (g *Registry) renew(ctx context.Context) (all []*controller) {
 		}
 	}
 	paths.Wait()
-	for _, p := range g.paths {
+	for _, p := range g.allPaths() {
 		if c := g.current(p); c != nil && c.host == g.host {
 			all = append(all, c)
 		}

@@ -66,7 +66,7 @@ func (m *multipath) reserver(ctx context.Context, c *controller) (reserver, erro
 // reserving runs f, and again on another path if the controller fails meanwhile. Each f starts
 // from a report, so it can be repeated.
 func (m *multipath) reserving(ctx context.Context, f func(reserver) error) (err error) {
-	for range m.paths {
+	for range m.allPaths() {
 		var r reserver
 		if r, err = m.reserver(ctx, nil); err != nil {
 			break

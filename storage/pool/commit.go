@@ -20,6 +20,9 @@ func (p *Pool) commit() error {
 
 // writeChanges is commit for a caller that holds p.commits.
 func (p *Pool) writeChanges() error {
+	if p.released.Load() {
+		return errReleased
+	}
 	var freed pendingFree
 	defer p.endCommit(&freed)
 	c, number, err := p.takeChange(&freed)

@@ -46,6 +46,9 @@ func (p *Pool) Volume(name string) (*Disk, error) {
 // open makes the disk of a volume, if there is memory for all that its user may write. A snapshot
 // is never refused: the node reads one in order to delete it.
 func (p *Pool) open(v *volume) (d *Disk, err error) {
+	if p.released.Load() {
+		return nil, errReleased
+	}
 	p.locked(func() {
 		writer := v.flags&flagSnapshot == 0
 		if writer {

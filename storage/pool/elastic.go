@@ -107,6 +107,9 @@ func newElastic(j journal, s *state, o Elastic, appends bool) *Pool {
 
 // writable fails if the pool can take no changes.
 func (p *Pool) writable() error {
+	if p.released.Load() {
+		return errReleased
+	}
 	if p.elastic == nil {
 		return nil
 	}

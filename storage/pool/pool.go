@@ -23,8 +23,9 @@ var (
 // at once.
 type Pool struct {
 	layout
-	below   block.Disk
-	elastic *elastic // nil if the pool has a fixed size
+	below    block.Disk
+	elastic  *elastic // nil if the pool has a fixed size
+	released atomic.Bool
 
 	admin   oplock.Mutex // serializes creation, deletion and changes of volumes
 	repeats int          // at least demand.repeats; under admin
@@ -143,6 +144,23 @@ func newPool(j journal, s *state) *Pool {
 func (p *Pool) Close() error {
 	p.admin.Lock()
 	defer p.admin.Unlock()
+	return p.close()
+}
+
+// Release is Close for a pool of a fixed size that others may still refer to. Unless it fails with
+// ErrInUse, the pool never writes to its disk again.
+func (p *Pool) Release() error {
+	p.admin.Lock()
+	defer p.admin.Unlock()
+	err := p.close()
+	p.released.Store(!errors.Is(err, ErrInUse))
+	return err
+}
+
+// errReleased is for who uses a pool after Release.
+var errReleased = fmt.Errorf("%w: the pool was removed", block.ErrGone)
+
+func (p *Pool) close() error {
 	for _, v := range p.state.sorted() {
 		if v.disk != nil {
 			return fmt.Errorf("closing the storage pool: %w: %s", ErrInUse, v.name)

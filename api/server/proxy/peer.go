@@ -99,6 +99,11 @@ func (p peer) CheckShared(ctx context.Context, text string) (v1.SharedChanges, e
 	return call[v1.SharedChanges](ctx, p, http.MethodPost, "/v1/cluster/settings/check", v1.NewSettings{Text: text})
 }
 
+// NetworkChange implements control.Peer.
+func (p peer) NetworkChange(ctx context.Context) (v1.NetworkChange, error) {
+	return call[v1.NetworkChange](ctx, p, http.MethodGet, "/v1/networks/change", nil)
+}
+
 // Audit implements control.Peer.
 func (p peer) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return call[v1.Audit](ctx, p, http.MethodGet, "/v1/audit?"+q.Encode(), nil)

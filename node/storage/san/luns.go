@@ -101,6 +101,7 @@ func (m *Manager) open(ctx context.Context, full, user string) (*lun, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u.device, u.disk = d, d
+	m.follow(u)
 	return u, nil
 }
 
@@ -136,6 +137,7 @@ func (m *Manager) OpenRegistry(ctx context.Context, name, user string, instance 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u.device = g
+	m.follow(u)
 	return g, sync.OnceValue(func() error { return m.close(u) }), nil
 }
 

@@ -16,6 +16,7 @@ import (
 type device interface {
 	block.Disk
 	Paths() []block.Path
+	SetPortals([]string) error
 }
 
 // disk is a LUN with one writer.
@@ -53,8 +54,12 @@ func (m *Manager) iscsiConfig(u *lun, instance int) iscsi.Config {
 		Dial:      m.env.Dial,
 		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
 		Portals: s.Portals, LUN: u.number, Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
-		Auth: iscsi.Auth{User: s.User, Secret: s.Secret, TargetUser: s.TargetUser, TargetSecret: s.TargetSecret},
+		Auth: chap(s),
 	}
+}
+
+func chap(s *bundle.SAN) iscsi.Auth {
+	return iscsi.Auth{User: s.User, Secret: s.Secret, TargetUser: s.TargetUser, TargetSecret: s.TargetSecret}
 }
 
 func (m *Manager) nvmeConfig(u *lun, instance int) nvmetcp.Config {

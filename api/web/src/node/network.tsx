@@ -17,7 +17,7 @@ const edit = (nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "netw
 	{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
 	<div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}{f.number("vlan", "VLAN of the node", 1, 4094, {placeholder: "untagged"})}</div>
 	{f.text("roles", "Roles", {placeholder: f.values.addresses ? "all" : "guests", help: "Some of management, migration, storage, heartbeat and guests."})}
-	{old && <Hint>The change counts from the next start of the node on.</Hint>}
+	{old && <Hint>The change takes effect at once. One that cuts the node off is rolled back after 90 s.</Hint>}
 </>)
 
 const traffic = (t: Schema["Traffic"]) => [size(t["bytes-received"]), size(t["bytes-sent"]), count(t.dropped)]
@@ -57,8 +57,8 @@ export function NetworkView() {
 					{entry.scope && <span class="tag">all nodes</span>}
 					<Admin label={`Edit ${n.name}`} run={() => edit(nics, entry)}>Edit</Admin>
 					<Admin label={`Remove ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
-						? `From its next start on, the node cannot be reached at ${n.addresses.join(", ")}.` : "It goes at the next start of the node.")}>Remove</Admin>
-				</Buttons> : defined && <span class="hint">goes at the next start of the node</span>}><Ports network={n}/></Section>
+						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : "Its uplinks become free.")}>Remove</Admin>
+				</Buttons> : defined && <span class="hint">is being removed</span>}><Ports network={n}/></Section>
 			})}
 			{!networks.length && <p class="none">There is no network yet.</p>}
 			<Section title="NICs of the node"><Table head={["Name", "MAC address", "Link", "Driver", "Uplink of", "LLDP neighbour"]} none="No driver has found a NIC in this machine."

@@ -7,6 +7,7 @@ import {asName, type Form} from "../ui/form"
 import {say} from "../ui/notes"
 import {Hint, type Content} from "../ui/parts"
 import {editText} from "../ui/text"
+import {followTrial} from "./trial"
 import type {Entry as Keys} from "./yaml"
 
 // The scope of an entry is "cluster" if it is defined for all nodes.
@@ -37,6 +38,11 @@ function withoutLines(e: unknown): never {
 	throw new Refused(e.status, {found: e.message, problems: e.problems.length ? e.problems.map(p => ({...p, line: undefined})) : found})
 }
 
+function stored(): void {
+	changed("settings")
+	void followTrial()
+}
+
 // store changes keys of an entry, or with null removes it. check looks at the entry as it is now.
 async function store(list: List, name: string, keys: Record<string, string> | null, everywhere = false, check?: (now?: Entry) => void): Promise<void> {
 	const {yaml, local, shared, all, node} = await load(list)
@@ -44,7 +50,7 @@ async function store(list: List, name: string, keys: Record<string, string> | nu
 	await (shared && (everywhere || all.get(name)?.scope)
 		? api("PUT /v1/cluster/settings", {body: {text: yaml.change(shared.text, list, name, keys, node)}, version: shared.version}).then(reportShared)
 		: api("PUT /v1/settings", {body: {text: yaml.change(local.text, list, name, keys)}, version: local.version})).catch(withoutLines)
-	changed("settings")
+	stored()
 }
 
 // editEntry adds an entry, or changes old. blank has the keys of the form. It gives the name, if the user has saved.
@@ -87,12 +93,12 @@ async function confirmDeletions(changes: Schema["SettingsChange"][]): Promise<vo
 export const editSharedSettings = () => editText("Networks, SANs and pools of all nodes", () => api("GET /v1/cluster/settings"), async (text, version) => {
 	await confirmDeletions((await api("PUT /v1/cluster/settings", {body: {text}, version, query: {"dry-run": true}})).changes)
 	reportShared(await api("PUT /v1/cluster/settings", {body: {text}, version}))
-	changed("settings")
+	stored()
 })
 
 // editSettings edits all of ringo.yaml, and asks before that deletes something.
 export const editSettings = () => editText(`ringo.yaml of ${state.node?.name}`, () => api("GET /v1/settings"), async (text, version) => {
 	await confirmDeletions(await api("POST /v1/settings/check", {body: {text}, version}))
 	await api("PUT /v1/settings", {body: {text}, version})
-	changed("settings")
+	stored()
 })

@@ -29,7 +29,7 @@ function PoolSection({pool: p, volumes, usable}: {pool: Pool, volumes?: Schema["
 				<Menu label="More">
 					{!p.problem && <Admin run={() => importImage(p)}>Import from the bundle</Admin>}
 					{p.cluster ? <><Admin run={() => checkPool(p)}>Check</Admin><Admin run={() => deletePool(p)}>Delete the pool</Admin></>
-						: <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk. The node lets go of it at its next start.")}>Remove the pool</Admin>}
+						: <Admin run={() => removeEntry("pools", "pool", p.name, "Its data stays on the disk.")}>Remove the pool</Admin>}
 				</Menu>
 			</Buttons>}
 		</div>

@@ -1,0 +1,18 @@
+package v1
+
+import "time"
+
+// States of a NetworkChange.
+const (
+	NetworksKept       = "kept"
+	NetworksOnTrial    = "on-trial"
+	NetworksRolledBack = "rolled-back"
+)
+
+// NetworkChange is what has become of the last change of a node's networks.
+type NetworkChange struct {
+	State     string     `json:"state" enum:"kept,on-trial,rolled-back" doc:"a change that may cut the node off is on trial until the node has been reached again"`
+	Deadline  *time.Time `json:"deadline,omitempty" doc:"of the trial"`
+	Missing   []string   `json:"missing,omitempty" doc:"what the trial waits for, or has waited for in vain"`
+	Addresses []string   `json:"addresses,omitempty" doc:"the static management addresses of the change on trial"`
+}

@@ -1,0 +1,85 @@
+package control
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/cluster/agent"
+	"ringo/config/settings"
+	"ringo/control/fault"
+)
+
+// checkHAVMs refuses the deletion of what an HA VM uses, wherever that is.
+func (s *Shared) checkHAVMs(changes []settings.Change) error {
+	if !slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Action == settings.Deleted }) {
+		return nil
+	}
+	definitions := map[string]string{}
+	_ = s.member.View(func(v agent.View) {
+		if v.State != nil {
+			for name, x := range v.VMs {
+				definitions[name] = x.Definition
+			}
+		}
+	})
+	var vms []*bundle.VM
+	for name, text := range definitions {
+		if d, err := s.node.VMs.Validate(name, []byte(text)); err == nil {
+			vms = append(vms, d)
+		}
+	}
+	return refuseDeletions(fault.Conflict, changes, vms)
+}
+
+// checkDeletions refuses a ringo.yaml that lacks what the VMs use which it leaves as they are. The node
+// refuses it too, by the lines of those VMs.
+func (e *env) checkDeletions(text []byte) error {
+	current, _, err := e.node.Config.Text()
+	if err != nil {
+		return nil
+	}
+	now, _ := settings.Read(current)
+	next, err := settings.Read(text)
+	if err != nil {
+		return nil
+	}
+	var vms []*bundle.VM
+	for _, v := range e.node.Config.Bundle().VMs {
+		was, _ := now.Get("vms", v.Name)
+		if is, _ := next.Get("vms", v.Name); bytes.Equal(was, is) {
+			vms = append(vms, &v)
+		}
+	}
+	return refuseDeletions(fault.Invalid, settings.Diff(now, next), vms)
+}
+
+// refuseDeletions names the VMs that use what a change deletes.
+func refuseDeletions(status int, changes []settings.Change, vms []*bundle.VM) error {
+	for _, c := range changes {
+		var users []string
+		for _, d := range vms {
+			if c.Action == settings.Deleted && uses(d, c) {
+				users = append(users, d.Name)
+			}
+		}
+		slices.Sort(users)
+		who := "the VM " + strings.Join(users, "") + " uses"
+		if len(users) > 1 {
+			who = "the VMs " + strings.Join(users, ", ") + " use"
+		}
+		if len(users) > 0 {
+			return fault.New(status, fmt.Sprintf("%s: %s cannot be deleted, because %s it", c.Key, c.Name, who), "")
+		}
+	}
+	return nil
+}
+
+func uses(d *bundle.VM, c settings.Change) bool {
+	inside := func(name string) bool { return strings.HasPrefix(name, c.Name+"/") }
+	return c.Key == "networks" && slices.ContainsFunc(d.NICs, func(n bundle.NIC) bool { return n.Network == c.Name }) ||
+		c.Key == "san" && slices.ContainsFunc(d.DisksAndMedia(), func(k bundle.Disk) bool { return inside(k.SAN) }) ||
+		c.Key == "pools" && slices.ContainsFunc(d.Volumes(), inside)
+}

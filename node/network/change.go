@@ -1,0 +1,156 @@
+package network
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	vswitch "ringo/network/switch"
+	"ringo/node/errdefs"
+)
+
+// Apply changes the networks to those of a list. VMs stay on their switches, and bonds and the node's
+// connections go on where their keys allow it. The error says what was left out.
+func (m *Manager) Apply(list []bundle.Network) error {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	next, err := newNetworks(list, m.nics, m.List())
+	return errors.Join(err, m.replace(next))
+}
+
+// replace starts networks in the place of the present ones. changing is held.
+func (m *Manager) replace(next []*Network) (err error) {
+	last := m.List()
+	for i, w := range next {
+		if old := byName(last, w.Name); old != nil && reflect.DeepEqual(old.def, w.def) && slices.Equal(old.nics, w.nics) {
+			next[i] = old
+		}
+	}
+	for _, old := range last { // first, because a NIC may go to another network
+		if w := byName(next, old.Name); w != old {
+			err = errors.Join(err, m.handOver(old, w))
+		}
+	}
+	var started, newBonds []*Network
+	for _, w := range next {
+		if slices.Contains(last, w) {
+			continue
+		}
+		var failed error
+		if w.Switch == nil {
+			w.Switch, failed = vswitch.New(switchConfig(&w.def))
+		} else {
+			failed = w.Reconfigure(switchConfig(&w.def))
+		}
+		if failed != nil {
+			err = errors.Join(err, fmt.Errorf("network %s: %w", w.Name, failed))
+		}
+		if w.Switch == nil {
+			continue
+		}
+		if started = append(started, w); w.life == nil {
+			m.startBond(w)
+			newBonds = append(newBonds, w)
+		}
+	}
+	for _, w := range started {
+		if o := &w.def.Own; w.own == nil {
+			err = errors.Join(err, m.startStack(w, len(last) > 0))
+		} else {
+			err = errors.Join(err, w.own.SetStatic(o.Addresses, o.Gateways, o.DNS))
+		}
+	}
+	m.mu.Lock()
+	m.networks = slices.DeleteFunc(next, func(w *Network) bool { return w.Switch == nil })
+	m.mu.Unlock()
+	for _, w := range newBonds {
+		m.startLLDP(w)
+	}
+	return errors.Join(err, m.updateListeners())
+}
+
+// handOver gives the successor of a network what goes on, and stops the rest. next is nil if there is none.
+func (m *Manager) handOver(old, next *Network) (err error) {
+	if next != nil && m.keepsStack(old, next) {
+		next.own = old.own
+	} else {
+		err = old.stopStack()
+	}
+	if next != nil && old.keepsBond(next) {
+		next.bonded = old.bonded
+	} else {
+		old.stopBond()
+	}
+	if next == nil {
+		m.env.Log.Infof("network %s: deleted", old.Name)
+		return err
+	}
+	next.Switch = old.Switch
+	m.env.Log.Infof("network %s: changed", old.Name)
+	if vms := old.Users(); old.MTU != next.MTU && len(vms) > 0 {
+		m.env.Log.Warnf("network %s: these VMs are told of the MTU %d at their next start: %s", old.Name, next.MTU, strings.Join(vms, ", "))
+	}
+	return err
+}
+
+// Users are the owners of a network's ports, but for the node's own.
+func (w *Network) Users() (names []string) {
+	for _, p := range w.Ports() {
+		if w.own == nil || p != w.own.port {
+			names = append(names, PortOwner(p.Name()))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Check refuses networks that would take their switch from VMs, or the last address or uplink from
+// the API or the cluster.
+func (m *Manager) Check(list []bundle.Network) error {
+	last := m.List()
+	next, unusable := newNetworks(list, m.nics, last)
+	for _, old := range last {
+		w := byName(next, old.Name)
+		if users := old.Users(); len(users) > 0 && (w == nil || old.def.Has(bundle.RoleGuests) && !w.def.Has(bundle.RoleGuests)) {
+			return fmt.Errorf("network %s is %w by %s", old.Name, errdefs.ErrInUse, strings.Join(users, ", "))
+		}
+	}
+	for _, role := range []bundle.Role{bundle.RoleManagement, bundle.RoleHeartbeat} {
+		serves := func(w *Network) bool { return w.def.Own.Any() && w.def.Has(role) }
+		linked := func(w *Network) bool {
+			return serves(w) && (w.ownVia != nil || slices.ContainsFunc(w.nics, func(c *NIC) bool { return c.Up() }))
+		}
+		switch {
+		case !m.listens(role):
+		case !slices.ContainsFunc(next, serves):
+			return fmt.Errorf("%w: no network would have an address and the role %s", errdefs.ErrCutOff, role)
+		case slices.ContainsFunc(last, linked) && !slices.ContainsFunc(next, linked):
+			return errors.Join(fmt.Errorf("%w: no network with the role %s would have an uplink with a link", errdefs.ErrCutOff, role), unusable)
+		}
+	}
+	return nil
+}
+
+// Endangered names the networks by which the node is reached in a role, and on which a list may end that.
+func (m *Manager) Endangered(list []bundle.Network, role bundle.Role) (names []string) {
+	if !m.listens(role) {
+		return nil
+	}
+	for _, w := range m.withRole(role) {
+		i := slices.IndexFunc(list, func(d bundle.Network) bool { return d.Name == w.Name })
+		if i < 0 || !list[i].Has(role) || !reflect.DeepEqual(reachability(w.def), reachability(list[i])) {
+			names = append(names, w.Name)
+		}
+	}
+	return names
+}
+
+// reachability is a definition without the keys that cannot cut the node off.
+func reachability(d bundle.Network) bundle.Network {
+	d.Own.DNS, d.Roles, d.Bond = nil, nil, d.Bond.Complete()
+	d.Bond.Hash = ""
+	return d
+}
