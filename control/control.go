@@ -60,8 +60,9 @@ type Control struct {
 func New(c Config) *Control {
 	e := &env{local: c.Local, node: c.Local.node, keys: c.Keys, users: c.Users, member: c.Member, peers: c.Peers}
 	x := &Control{Local: c.Local, Load: load.NewMeter(e.node, c.Local.Events), Cluster: &Cluster{e}}
+	c.Local.Tasks.IdentifyBy(e.userID)
 	x.VMs = &VMs{env: e, meter: x.Load}
-	x.Settings = &Settings{env: e, vms: x.VMs}
+	x.Settings = &Settings{env: e, vms: x.VMs, guestCPUs: c.Machine.GuestCPUs}
 	x.Migrations = &Migrations{env: e, vms: x.VMs}
 	x.Host = &Host{env: e, meter: x.Load, migrations: x.Migrations, software: c.Software, machine: c.Machine}
 	x.Overview = &Overview{env: e, host: x.Host, vms: x.VMs}
@@ -134,6 +135,14 @@ func (e *env) systemUser() User {
 		u.Name = names[0]
 	}
 	return u
+}
+
+// userID is that of the present user of a name, or empty.
+func (e *env) userID(name string) string {
+	if u := e.users.Keys().User(name); u != nil {
+		return u.ID
+	}
+	return ""
 }
 
 // keyed turns the hash of something with secrets into a version against which no guess of

@@ -17,6 +17,7 @@ import (
 // User is the one on whose behalf an operation runs, also on other nodes.
 type User struct {
 	Name, Role string
+	ID         string    // tells the user from removed ones of the same name
 	Expires    time.Time // of the credentials; zero if they do not expire
 	Tags       []string  // the role is limited to the VMs with one of them; none: no limit
 }

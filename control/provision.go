@@ -12,6 +12,8 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/node/snapshot"
@@ -23,6 +25,8 @@ import (
 const (
 	defaultMemory = 2 << 30
 	defaultDisk   = 32 << 30
+	// minVCPUsMax is the least default of vcpus-max, on a node that has so many CPUs.
+	minVCPUsMax = 8
 )
 
 // provisioning makes one VM with its disk.
@@ -98,6 +102,9 @@ func (p *provisioning) plan(uploaded bool) error {
 		return err
 	}
 	d, err := p.parseAs(p.Name, p.text)
+	if err == nil {
+		d, err = p.withHotAdd(d)
+	}
 	if err != nil {
 		return err
 	}
@@ -121,6 +128,35 @@ func (p *provisioning) plan(uploaded bool) error {
 		}
 	}
 	return nil
+}
+
+// withHotAdd gives a new VM the guest agent and room for more vCPUs, unless the user has decided that,
+// or a member of the cluster does not know the keys. It removes agent: false, for the sake of those.
+func (p *provisioning) withHotAdd(d *draft) (*draft, error) {
+	has := func(key string) bool { return settings.LineOf(p.text, key) != 0 }
+	open := func(key string) bool {
+		return !has(key) && !slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == key })
+	}
+	var edits []v1.Edit
+	if has("agent") && !d.vm.Agent {
+		edits = append(edits, v1.Edit{Op: v1.EditRemove, Key: "agent"})
+	}
+	if p.clone == nil && (p.member == nil || p.member.AllKnow(state.FeatureAgent)) {
+		if open("agent") && d.vm.HasCards() {
+			edits = append(edits, setKey("agent", "true"))
+		}
+		if most := min(p.guestCPUs, max(minVCPUsMax, 2*d.vm.VCPUs), bundle.MaxVCPUs); open("vcpus-max") && most > d.vm.VCPUs && d.vm.HasChipset() && d.vm.OS != bundle.OSWindows {
+			edits = append(edits, setKey("vcpus-max", strconv.Itoa(most)))
+		}
+	}
+	if len(edits) == 0 {
+		return d, nil
+	}
+	var err error
+	if p.text, err = edited(p.text, edits); err != nil {
+		return nil, err
+	}
+	return p.parseAs(p.Name, p.text)
 }
 
 // base is the definition before the user's options: that of a clone, or the defaults.

@@ -18,7 +18,8 @@ import (
 // Settings edits ringo.yaml and the definitions of VMs. Those of HA VMs are in the cluster's state.
 type Settings struct {
 	*env
-	vms *VMs
+	vms       *VMs
+	guestCPUs int // of the machine
 }
 
 // Export gives ringo.yaml with all changes.

@@ -18,6 +18,7 @@ type Task struct {
 	ID      string     `json:"id"`
 	What    string     `json:"what" doc:"such as: import main/web"`
 	User    string     `json:"user" doc:"who asked for it"`
+	UserID  string     `json:"user-id,omitempty" doc:"tells that user from others who have had the name"`
 	State   string     `json:"state" enum:"running,done,failed,canceled"`
 	Done    uint64     `json:"done" doc:"how much is done, of total"`
 	Total   uint64     `json:"total" doc:"0: not known"`

@@ -121,7 +121,9 @@ func TestEarlierVersionKeepsNewKeysOff(t *testing.T) {
 	onThree(t, func(t *testing.T, all []*machine) {
 		a := all[0]
 		member.ForgetFeatures(a.Member, "c")
+		require.False(t, a.AllKnow(state.FeatureAgent))
 		for _, err := range []error{
+			a.CheckDefinition("x", []byte(sized("x", 8)+"agent: true\n")),
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 128) + "memory-min: 64M\n"}),
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "memory-max: 16M\n"}),
 			a.Define(t.Context(), state.VM{Name: "x", Definition: sized("x", 8) + "tags: shop\n"}),

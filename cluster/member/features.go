@@ -26,6 +26,23 @@ func (s *session) require(feature, lack string) error {
 	}
 }
 
+// AllKnow tells whether all members have announced a feature; true outside a cluster.
+func (m *Member) AllKnow(feature string) bool {
+	known := true
+	if s := m.session(); s != nil {
+		s.host.view(func(st *state.State) { known = len(st.Lacking(feature)) == 0 })
+	}
+	return known
+}
+
+// requireAgent is require for the key agent.
+func (s *session) requireAgent(d *bundle.VM) error {
+	if err := s.require(state.FeatureAgent, "does not know the key agent"); err != nil {
+		return fmt.Errorf("VM %s: %w", d.Name, err)
+	}
+	return nil
+}
+
 // requireLabels is require for the keys of state.FeatureLabels, if a definition has any.
 func (s *session) requireLabels(d *bundle.VM) error {
 	c := d.CloudInit
@@ -50,6 +67,11 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 	}
 	if d.HasChipset() {
 		if err := s.checkUpgraded(); err != nil {
+			return err
+		}
+	}
+	if d.Agent {
+		if err := s.requireAgent(d); err != nil {
 			return err
 		}
 	}

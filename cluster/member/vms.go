@@ -97,8 +97,8 @@ func (m *Member) define(ctx context.Context, v state.VM, epoch uint64, replaces 
 		return err
 	}
 	if d.Agent && (last == nil || last.Definition != v.Definition) {
-		if err := s.require(state.FeatureAgent, "does not know the key agent"); err != nil {
-			return fmt.Errorf("VM %s: %w", v.Name, err)
+		if err := s.requireAgent(d); err != nil {
+			return err
 		}
 	}
 	err = s.admit(v.Name, redefined(&v), func(among uint64) error {

@@ -44,6 +44,8 @@ func (r *remote) createCommand() *cobra.Command {
 	f.StringVar(&o.From, "from", "", "a stopped or paused VM to clone")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "RAM (default: 2G)")
 	f.IntVar(&o.VCPUs, "vcpus", 0, "processors (default: 1)")
+	f.Int("vcpus-max", 0, "the limit of vCPU hot-add (default: 8 or twice --vcpus, at most the node's CPUs; none for Windows)")
+	f.Bool("agent", true, "a port for qemu-guest-agent; --agent=false leaves it out")
 	f.StringVar(&o.OS, "os", "", "linux or windows")
 	f.StringVar(&o.Firmware, "firmware", "", "uefi or bios (default: uefi)")
 	f.Var((*sizeFlag)(&o.Disk), "disk", "the size of the disk (default: that of the image, or 32G)")
@@ -65,7 +67,7 @@ func (r *remote) createCommand() *cobra.Command {
 
 func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 0 {
-		for _, name := range []string{"image", "iso", "template", "from", "memory", "vcpus", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "tag", "notes", "set", "protect", "start"} {
+		for _, name := range []string{"image", "iso", "template", "from", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "tag", "notes", "set", "protect", "start"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", errUsage, name)
 			}
@@ -79,6 +81,11 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	path, err := o.complete()
 	if err != nil {
 		return err
+	}
+	for _, key := range []string{"agent", "vcpus-max"} {
+		if f := cmd.Flags().Lookup(key); f.Changed {
+			o.Edits = append(o.Edits, v1.Edit{Op: v1.EditSet, Key: key, Value: f.Value.String()})
+		}
 	}
 	var file diskimage.File
 	if path != "" {
@@ -199,8 +206,10 @@ func (o *createOptions) provision(cmd *cobra.Command, c *client.Client, volume s
 
 // flagOf names the flag that a problem is about.
 func (o *createOptions) flagOf(p v1.Problem) string {
-	for _, e := range o.Edits {
-		if e.Key == p.Field {
+	for i, e := range o.Edits {
+		if e.Key == p.Field && i >= len(o.sets) {
+			return "--" + e.Key
+		} else if e.Key == p.Field {
 			return "--set " + e.Key
 		}
 	}

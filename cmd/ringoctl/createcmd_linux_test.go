@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
+	"ringo/api/server"
 	"ringo/api/server/servertest"
 	"ringo/api/v1"
 	"ringo/config/cloudinit"
@@ -79,6 +81,23 @@ func TestCreateInOneLine(t *testing.T) {
 
 	ok(t, "vm", "set", "third", "--add-disk", "main/web-disk0,read-only=true")
 	require.Contains(t, ok(t, "vm", "delete", "web", "--with-disks"), "stays: the VM third uses it")
+}
+
+func TestCreateWithAgentAndHotAdd(t *testing.T) {
+	at(t, servertest.New(t, func(c *server.Config) { c.Machine.GuestCPUs = 12 }), "ann")
+	create := []string{"vm", "create", "web", "--memory", "32M", "--dry-run"}
+	for flags, want := range map[string][]string{
+		"":                            {"agent: true", "vcpus-max: 8"},
+		"--vcpus 5":                   {"agent: true", "vcpus-max: 10"},
+		"--vcpus 12":                  {"agent: true"},
+		"--os windows":                {"agent: true"},
+		"--agent=false --vcpus-max 3": {"vcpus-max: 3"},
+		"--from other":                nil,
+	} {
+		text := ok(t, append(create, strings.Fields(flags)...)...)
+		require.Equal(t, want, regexp.MustCompile(`(agent|vcpus-max): \w+`).FindAllString(text, -1), flags)
+	}
+	refused(t, "--vcpus-max: ", append(create, "--vcpus", "4", "--vcpus-max", "2")...)
 }
 
 func TestErrorsNameTheUsersLines(t *testing.T) {

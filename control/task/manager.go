@@ -35,13 +35,21 @@ type Manager struct {
 	heap   *budget.Account
 	log    *log.Source
 
-	mu  sync.Mutex // guards all, and the status of each task
-	all []*Task    // the oldest first
+	mu     sync.Mutex // guards what follows, and the status of each task
+	userID func(name string) string
+	all    []*Task // the oldest first
 }
 
 // NewManager makes a manager that charges its tasks to heap.
 func NewManager(events *event.Feed, heap *budget.Account, log *log.Source) *Manager {
 	return &Manager{events: events, heap: heap, log: log}
+}
+
+// IdentifyBy gives the function by which a task gets the ID of its user. It must not wait.
+func (m *Manager) IdentifyBy(userID func(name string) string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.userID = userID
 }
 
 // Start runs a task for a user, if the node has memory for it.
@@ -66,6 +74,9 @@ func (m *Manager) start(user, what string, total uint64, do Func) (*Task, error)
 	}}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.userID != nil {
+		t.v.UserID = m.userID(user)
+	}
 	running := 0
 	for _, x := range m.all {
 		if x.v.State == v1.TaskRunning {
