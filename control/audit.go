@@ -83,7 +83,7 @@ func (a *Audit) Tasks() []v1.Task {
 // taskEntry records the end of a task. Its states are results too.
 func taskEntry(t v1.Task) v1.AuditEntry {
 	e := v1.AuditEntry{
-		User: t.User, Action: v1.AuditTask, Object: t.What, Detail: t.Result, Result: t.State, Task: t.ID,
+		User: t.User, UserID: t.UserID, Action: v1.AuditTask, Object: t.What, Detail: t.Result, Result: t.State, Task: t.ID,
 		Seconds: t.Ended.Sub(t.Started).Round(time.Millisecond).Seconds(),
 	}
 	if t.Error != nil {
@@ -95,7 +95,7 @@ func taskEntry(t v1.Task) v1.AuditEntry {
 // taskOf is the reverse of taskEntry.
 func taskOf(e v1.AuditEntry) v1.Task {
 	t := v1.Task{
-		ID: e.Task, What: e.Object, User: e.User, State: e.Result, Result: e.Detail,
+		ID: e.Task, What: e.Object, User: e.User, UserID: e.UserID, State: e.Result, Result: e.Detail,
 		Started: e.Time.Add(-time.Duration(e.Seconds * float64(time.Second))), Ended: &e.Time,
 	}
 	if e.Result == v1.TaskFailed {

@@ -34,6 +34,7 @@ func (s *Server) historyRoute(r *routes) {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
+		s.control.Load.ForgetReplaced()
 		seen := s.seenVMs(userOf(q.Context()))
 		_ = s.control.Load.WriteHistory(w, func(vm string) bool { return wanted(vm) && seen(vm) }) // the client has gone
 	})

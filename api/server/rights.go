@@ -110,8 +110,10 @@ func (s *Server) seenVMs(u control.User) func(vm string) bool {
 	return func(vm string) bool { return seen[vm] }
 }
 
-// seesTask limits a user with tags to the own tasks.
-func seesTask(u control.User, t v1.Task) bool { return len(u.Tags) == 0 || t.User == u.Name }
+// seesTask limits a user with tags to the own tasks. Those of a removed user of the same name are not.
+func seesTask(u control.User, t v1.Task) bool {
+	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID
+}
 
 // nodeFor is a node without what names VMs, for a user with tags.
 func nodeFor(u control.User, n v1.Node) v1.Node {

@@ -24,6 +24,7 @@ type AuditEntry struct {
 	Time    time.Time `json:"time"`
 	Node    string    `json:"node,omitempty"`
 	User    string    `json:"user,omitempty" doc:"nothing: nobody has authenticated"`
+	UserID  string    `json:"user-id,omitempty" doc:"of a task: tells that user from others who have had the name"`
 	By      string    `json:"by,omitempty" enum:"session,token,certificate,console,key-folder,node" doc:"node: another node has asked, as a step of the user's request"`
 	Token   string    `json:"token,omitempty" doc:"the token's name, or its ID"`
 	From    string    `json:"from,omitempty" doc:"the client's address"`

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"weak"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/memory/budget"
+	"ringo/node/vm"
 )
 
 const (
@@ -36,8 +38,9 @@ type history struct {
 
 // track is the history of one VM, or of all.
 type track struct {
-	first   int // first sample of the current run without gaps
-	last    int // latest sample with a value
+	first   int       // first sample of the current run without gaps
+	last    int       // latest sample with a value
+	owner   *identity // nil until claim has seen its VM
 	values  [historySize]point
 	dynamic *[historySize]dynamicPoint // nil until a sample has dynamic memory
 }
@@ -106,6 +109,33 @@ func (h *history) add(l v1.Loads) {
 	}
 	h.heap.Force(needed)
 	h.heap.Give(charged)
+}
+
+// identity tells a VM from a removed one of its name: by its UUID, or by the object of a local VM
+// that has none. That of an HA VM changes whenever it comes to the node.
+type identity struct {
+	uuid  string
+	local weak.Pointer[vm.VM]
+}
+
+func identityOf(v *vm.VM) identity {
+	if uuid := v.Definition().UUID; uuid != "" || v.IsHA() {
+		return identity{uuid: strings.Clone(uuid)}
+	}
+	return identity{local: weak.Make(v)}
+}
+
+// claim drops the tracks whose names have gone to other VMs of the node.
+func (h *history) claim(vms map[string]identity) {
+	for name, t := range h.vms {
+		switch id, present := vms[name]; {
+		case !present:
+		case t.owner == nil:
+			t.owner = &id
+		case *t.owner != id:
+			delete(h.vms, name)
+		}
+	}
 }
 
 func (t *track) set(sample int, l v1.Load) {

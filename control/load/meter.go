@@ -74,6 +74,10 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 	hz := m.node.TSCHz()
 	loads := short.next(all, now, hz)
 	loads.Node.Dynamic, loads.Warnings = describeDynamic(m.node.Overcommit.Status().VMs), Warnings(m.node)
+	if now.Sub(long.at) >= historyInterval {
+		m.ForgetReplaced()
+		defer m.ForgetReplaced() // which notes the owners of new tracks
+	}
 	m.mu.Lock()
 	m.loads = loads
 	if now.Sub(long.at) >= historyInterval {
@@ -83,6 +87,17 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 	}
 	m.mu.Unlock()
 	m.events.Publish("load", v1.EventLoad, loads)
+}
+
+// ForgetReplaced drops the history of each removed VM whose name another VM has now.
+func (m *Meter) ForgetReplaced() {
+	vms := map[string]identity{}
+	for _, v := range m.node.VMs.List() {
+		vms[v.Name()] = identityOf(v)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.history.claim(vms)
 }
 
 // Latest is the newest sample.

@@ -39,7 +39,7 @@ type Identity struct {
 
 // identify makes the identity of a user.
 func identify(u *keys.User, method string) *Identity {
-	return &Identity{User: control.User{Name: u.Name, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
+	return &Identity{User: control.User{Name: u.Name, ID: u.ID, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
 }
 
 type identityKey struct{}
