@@ -54,6 +54,20 @@ func needsUpdate(err error) error {
 	return err
 }
 
+// explainVersion says so if a node has refused a request that its version does not know.
+func explainVersion(err error) error {
+	e, ok := errors.AsType[*v1.Error](err)
+	unknown := ok && e.Status == http.StatusUnprocessableEntity &&
+		(strings.Contains(e.Found, "; unexpected property (body.") || strings.Contains(e.Found, "; unknown query parameter ("))
+	switch {
+	case lacksRoute(err):
+		return errors.New(strings.Replace(err.Error(), e.Error(), "the node runs an earlier version of Ringo, which cannot do this; update it", 1))
+	case unknown:
+		return fmt.Errorf("the node runs an earlier version of Ringo, which lacks one of these options; update it, or leave that out: %s", printable(e.Found))
+	}
+	return err
+}
+
 // awaitEnd waits for a task that has failed or was canceled, also after Ctrl-C.
 func awaitEnd(ctx context.Context, c *client.Client, task string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)

@@ -117,6 +117,7 @@ func runRemote(ctx context.Context, args []string, out, errOut io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
+	err = explainVersion(err)
 	fmt.Fprintf(errOut, "%s: %v\n", c.CommandPath(), err)
 	if errors.Is(err, errUsage) || strings.HasPrefix(err.Error(), "unknown command") {
 		if c.HasSubCommands() {

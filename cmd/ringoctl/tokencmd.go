@@ -36,6 +36,9 @@ func (r *remote) createTokenCommand(use, about string, names int) *cobra.Command
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		n.Name = cmp.Or(args...)
 		t, err := c.Node().NewToken(cmd.Context(), n)
+		if n.Name != "" && explainVersion(err) != err {
+			return errors.New("the node runs an earlier version of Ringo, whose tokens have no names; update it, or use ringoctl token")
+		}
 		if err != nil {
 			return err
 		}
