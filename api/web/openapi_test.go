@@ -49,6 +49,7 @@ var notOnThePage = map[string]string{
 	"invite-member":            "the joining node calls it; a witness is set up by ringoctl, which runs it",
 	"connect-vsock":            "a byte stream for programs",
 	"download-export-disk":     "download-backup has all disks",
+	"get-saved-users":          "a backup of the settings is ringoctl's",
 	"close-export":             "download-backup ends it",
 	"restore-vm":               "restore-backup does the same, and makes the volumes",
 	"list-vms":                 "the event stream has them",

@@ -46,6 +46,7 @@ type backupOptions struct {
 	*remote
 	skip                       []string
 	full, noBase, onlySettings bool
+	secrets                    bool
 }
 
 func (r *remote) backupCreateCommand() *cobra.Command {
@@ -61,6 +62,7 @@ func (r *remote) backupCreateCommand() *cobra.Command {
 	c.Flags().BoolVar(&o.full, "full", false, "read all data, not only the changes")
 	c.Flags().BoolVar(&o.noBase, "no-base", false, "leave no snapshot on the node; the next backup reads all data")
 	c.Flags().BoolVar(&o.onlySettings, "settings-only", false, "back up the settings, and no VM")
+	c.Flags().BoolVar(&o.secrets, "with-secrets", false, "put the users' password hashes and TOTP secrets into the folder too, unencrypted")
 	return c
 }
 
@@ -86,6 +88,9 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if o.onlySettings && len(vms) > 0 {
 		return fmt.Errorf("%w: --settings-only takes no VM", errUsage)
 	}
+	if o.secrets && len(vms) > 0 {
+		return fmt.Errorf("%w: --with-secrets is for the settings, which a backup of named VMs leaves out", errUsage)
+	}
 	site, err := transfer.Survey(ctx, c)
 	if err != nil {
 		return err
@@ -105,7 +110,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	defer f.Close()
 	var failed error
 	if whole {
-		failed = saveSettings(cmd, site, f)
+		failed = o.saveSettings(cmd, c, site, f)
 	}
 	for _, vm := range vms {
 		j := &transfer.Job{Folder: f, VM: vm, Skip: skipped[vm], Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
@@ -119,11 +124,15 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	return failed
 }
 
-func saveSettings(cmd *cobra.Command, site *transfer.Site, f *backup.Folder) (failed error) {
+func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site *transfer.Site, f *backup.Folder) (failed error) {
 	for _, m := range site.Silent() {
 		failed = errors.Join(failed, fmt.Errorf("node %s does not answer, so its local VMs are not backed up: %s", printable(m.Name), printable(m.Problem)))
 	}
-	b, err := site.SaveSettings(cmd.Context(), f)
+	users, err := o.savedUsers(cmd, c, o.secrets)
+	if err != nil {
+		failed = errors.Join(failed, fmt.Errorf("the users were not backed up: %w", err))
+	}
+	b, err := site.SaveSettings(cmd.Context(), f, users)
 	if err != nil {
 		return errors.Join(failed, fmt.Errorf("the settings were not backed up: %w", err))
 	}

@@ -37,12 +37,18 @@ func writeSettings(out io.Writer, s *backup.Settings, dir string) error {
 	for _, node := range nodes {
 		say("ringoctl --node %s apply -f %s", node, write("node-"+node+".yaml", s.Nodes[node]))
 	}
+	if s.Users != nil {
+		defer say("ringoctl user import %s", write("users.json", string(s.Users)+"\n")) // last, when the cluster passes them on
+	}
 	c := s.Cluster
 	if c == nil {
 		return err
 	}
 	say("ringoctl cluster create %s", c.Name)
 	say("# on each other node: ringoctl node join ADDRESS")
+	if s.Shared != "" {
+		say("ringoctl cluster apply -f %s", write("cluster.yaml", s.Shared))
+	}
 	if c.QuorumDisk != "" {
 		say("ringoctl cluster quorum-disk %s", c.QuorumDisk)
 	}

@@ -115,7 +115,7 @@ func roleFlag(c *cobra.Command, role *string, usual string) {
 const tagHelp = "limit the role view or operate to the VMs with this tag; may be repeated"
 
 func (r *remote) userCommands() *cobra.Command {
-	all := group("user", "add, change and remove users, at once on all nodes", r.addUserCommand(), r.listUsersCommand(), r.setUserCommand(),
+	all := group("user", "add, change and remove users, at once on all nodes", r.addUserCommand(), r.listUsersCommand(), r.setUserCommand(), r.importUsersCommand(),
 		&cobra.Command{Use: "password USER", Short: "give a user a new password, which ends the user's sessions and tokens", Args: exactly(1), RunE: r.withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
 			done, err := a.ChangeUser(cmd.Context(), args[0], v1.UserChange{NewPassword: true})
 			return report(cmd, args[0], done, err)

@@ -69,6 +69,8 @@ type Settings struct {
 	Nodes   map[string]string        `json:"nodes"` // the ringo.yaml of each
 	Cluster *v1.ClusterConfiguration `json:"cluster,omitempty"`
 	Pools   []Pool                   `json:"pools,omitempty"`
+	Shared  string                   `json:"shared,omitempty"` // the networks, SANs and pools that the cluster defines
+	Users   json.RawMessage          `json:"users,omitempty"`  // a keys.Saved
 	Omitted []string                 `json:"omitted,omitempty"`
 }
 

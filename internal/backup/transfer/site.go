@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -83,9 +84,10 @@ func (s *Site) on(node string) *client.Client {
 	return s.client.On(node)
 }
 
-// SaveSettings adds a backup of the configuration. A node that does not answer is noted in it.
-func (s *Site) SaveSettings(ctx context.Context, f *backup.Folder) (*backup.Backup, error) {
-	x := &backup.Settings{Nodes: map[string]string{}}
+// SaveSettings adds a backup of the configuration. A node that does not answer is noted in it. users may
+// be nil.
+func (s *Site) SaveSettings(ctx context.Context, f *backup.Folder, users json.RawMessage) (*backup.Backup, error) {
+	x := &backup.Settings{Nodes: map[string]string{}, Users: users}
 	if s.Cluster == nil {
 		own, err := s.client.Settings().Get(ctx)
 		if err != nil {
@@ -109,7 +111,11 @@ func (s *Site) readCluster(ctx context.Context, x *backup.Settings) error {
 	if err != nil {
 		return ExplainOld(err)
 	}
-	x.Cluster = &cluster
+	shared, err := s.client.Settings().Shared(ctx)
+	if err != nil {
+		return err
+	}
+	x.Cluster, x.Shared = &cluster, shared.Text
 	for _, m := range s.Cluster.Members {
 		if m.Witness {
 			continue
