@@ -158,7 +158,7 @@ func Expect(patterns ...string) []Step {
 var trouble = []string{
 	`^panic: `, `^fatal error: `, `found bad pointer`, `checkmark found unmarked`,
 	`Kernel panic - not syncing`, `BUG: `, `assertion failed`,
-	`^RINGO STOPPED: `, `: crashed: `, `^RINGO-CHECK \S+ FAIL`,
+	`^RINGO STOPPED: `, `: crashed: `, ` failed inside Ringo: `, `^RINGO-CHECK \S+ FAIL`,
 }
 
 // firstName is the name under which First runs.

@@ -35,7 +35,7 @@ pools:
 			Name: name, About: about, SMP: 2, Memory: "1G", Timeout: 15 * time.Minute, Exit: Killed, Soak: !how.PostCopy,
 			Config: strings.Replace(node, "pools:", "  - {name: wire, uplinks: [eth1], addresses: 10.9.0.11/24, roles: [migration, guests]}\npools:", 1), Files: files, Args: disks,
 			Unlike: func(i int, s *Case) { s.Config = strings.Replace(s.Config, wireAddress(0), wireAddress(i), 1) },
-			Nodes: 2, LAN: true, Manage: func(ctx context.Context, nodes []*Managed) error {
+			Nodes:  2, LAN: true, Manage: func(ctx context.Context, nodes []*Managed) error {
 				for _, n := range nodes {
 					if err := n.ready(ctx); err != nil {
 						return err

@@ -145,11 +145,12 @@ func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 	out := newStallWriter(w)
 	defer out.renew() // for what net/http flushes after the handler
 	who.Request = asked(r)
+	r = r.WithContext(auth.With(r.Context(), who))
 	if to, path := s.proxy.Route(r); to != "" {
 		s.forward(out, r, who, to, path)
 		return
 	}
-	s.api().mux.ServeHTTP(out, r.WithContext(auth.With(r.Context(), who)))
+	s.api().mux.ServeHTTP(out, r)
 }
 
 // page serves the web page, or says that there is none.

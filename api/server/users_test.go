@@ -91,18 +91,23 @@ func TestRemovedUserIsOutOnAllNodes(t *testing.T) {
 	})
 }
 
+// failDials lets no node open a connection to another's API while cut is set.
+func failDials(cut *atomic.Bool) func(*server.Config) {
+	return func(c *server.Config) {
+		dial := c.Dial
+		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if cut.Load() {
+				return nil, errors.New("no route")
+			}
+			return dial(ctx, network, address)
+		}
+	}
+}
+
 func TestNodeThatWasCutOffCatchesUp(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		var cut atomic.Bool
-		all := threeMembers(t, install(t), func(c *server.Config) {
-			dial := c.Dial
-			c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-				if cut.Load() {
-					return nil, errors.New("no route")
-				}
-				return dial(ctx, network, address)
-			}
-		})
+		all := threeMembers(t, install(t), failDials(&cut))
 		token := all["c"].token("oli", v1.NewToken{})
 		time.Sleep(time.Minute) // the idle connections are closed
 		cut.Store(true)
@@ -119,6 +124,20 @@ func TestNodeThatWasCutOffCatchesUp(t *testing.T) {
 		for _, s := range all {
 			require.Equal(t, http.StatusUnauthorized, s.status(token.Token, "/v1/vms"))
 		}
+	})
+}
+
+// TestForwardedConsoleOfRemovedUserEnds although the VM's node has not heard of the removal.
+func TestForwardedConsoleOfRemovedUserEnds(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		var cut atomic.Bool
+		all := threeMembers(t, install(t), failDials(&cut))
+		time.Sleep(time.Minute) // the idle connections are closed
+		ends(t, all["a"].As("oli").On("c"), "other", func() {
+			cut.Store(true)
+			_, err := all["a"].As("ann").Access().RemoveUser(t.Context(), "oli")
+			require.NoError(t, err)
+		})
 	})
 }
 

@@ -113,7 +113,12 @@ func (m *Machine) NewNode(t testing.TB, config string) (*node.Node, error) {
 	}
 	n, err := node.New(h)
 	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, n.Close()) })
+	t.Cleanup(func() {
+		require.NoError(t, n.Close())
+		for _, e := range n.Log.Since(0) { // a recovered panic would else go unnoticed
+			require.NotRegexp(t, `(?s)failed inside Ringo: runtime error`, e.Text)
+		}
+	})
 	return n, n.Load(Bundle(t, config, m.Files...))
 }
 
