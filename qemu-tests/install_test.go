@@ -61,6 +61,50 @@ func newBlankLAN(ctx context.Context, t *testing.T, machines int) blankLAN {
 	return lan
 }
 
+// blankMachine is a server with the stock image and two empty NVMe disks.
+type blankMachine struct {
+	number int // its port in the LAN
+	stock  string
+	uefi   bool
+	memory string
+	cpus   int
+}
+
+// boot gives what its console shows for the adoption. The console goes into a log.
+func (m blankMachine) boot(ctx context.Context, t *testing.T, lan blankLAN) (address, code string) {
+	args := append(lan.Arguments(m.number),
+		"-machine", "q35", "-accel", "tcg", "-cpu", EPYC, "-m", m.memory, "-smp", fmt.Sprint(m.cpus), "-serial", "stdio",
+		"-drive", "if=none,id=stick,format=raw,readonly=on,file="+m.stock,
+	)
+	for disk, more := range []string{",bootindex=1", ""} {
+		file := filepath.Join(t.TempDir(), "disk")
+		command(t, 0, "truncate", "-s", "2G", file)
+		args = append(args, "-drive", fmt.Sprintf("if=none,id=d%d,format=raw,cache=unsafe,file=%s", disk, file),
+			"-device", fmt.Sprintf("nvme,drive=d%d,serial=n%dd%d%s", disk, m.number, disk, more))
+	}
+	if m.uefi {
+		args = append(args, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2")
+		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+firmwareCode, "-drive", "if=pflash,format=raw,snapshot=on,file="+firmwareVariables)
+	} else { // SeaBIOS tries no second hard disk, which a stick would be
+		args = append(args, "-device", "ide-cd,drive=stick,bootindex=2")
+	}
+	var logged sync.WaitGroup
+	t.Cleanup(logged.Wait)
+	console := emulate(ctx, t, args...)
+	offer := regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`)
+	for piece := make([]byte, 4096); !offer.Match(console.all); {
+		n, err := console.from.Read(piece)
+		console.all = append(console.all, piece[:n]...)
+		require.NoError(t, err, "%s", console.all)
+	}
+	shown := offer.FindStringSubmatch(string(console.all))
+	logged.Go(func() {
+		console.until("\x00never")
+		_ = os.WriteFile(filepath.Join(lab.Build, "qemu-tests", fmt.Sprintf("%s-%d.log", t.Name(), m.number+1)), console.all, 0o644)
+	})
+	return shown[1], shown[2]
+}
+
 // TestBlankMachines goes from three servers with the stock image to a cluster with an HA VM,
 // by the commands of the manual. Two have a BIOS and a CD, the last UEFI and a stick.
 func TestBlankMachines(t *testing.T) {
@@ -84,41 +128,13 @@ func TestBlankMachines(t *testing.T) {
 	typed("init")
 
 	lan, first := newBlankLAN(ctx, t, 3), ""
-	var logs sync.WaitGroup
-	t.Cleanup(logs.Wait)
 	for i := range 3 {
-		args := append(lan.Arguments(i),
-			"-machine", "q35", "-accel", "tcg", "-cpu", EPYC, "-m", "768M", "-serial", "stdio",
-			"-drive", "if=none,id=stick,format=raw,readonly=on,file="+filepath.Join(root, "usr/share/ringo/ringo-stock.iso"),
-		)
-		for disk, more := range []string{",bootindex=1", ""} {
-			file := filepath.Join(t.TempDir(), "disk")
-			command(t, 0, "truncate", "-s", "2G", file)
-			args = append(args, "-drive", fmt.Sprintf("if=none,id=d%d,format=raw,cache=unsafe,file=%s", disk, file),
-				"-device", fmt.Sprintf("nvme,drive=d%d,serial=n%dd%d%s", disk, i, disk, more))
-		}
-		if i < 2 { // SeaBIOS tries no second hard disk, which a stick would be
-			args = append(args, "-device", "ide-cd,drive=stick,bootindex=2")
-		} else {
-			args = append(args, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2")
-			args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+firmwareCode, "-drive", "if=pflash,format=raw,snapshot=on,file="+firmwareVariables)
-		}
-		console := emulate(ctx, t, args...)
-		offer := regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`)
-		for piece := make([]byte, 4096); !offer.Match(console.all); {
-			n, err := console.from.Read(piece)
-			console.all = append(console.all, piece[:n]...)
-			require.NoError(t, err, "%s", console.all)
-		}
-		shown := offer.FindStringSubmatch(string(console.all))
-		logs.Go(func() {
-			console.until("\x00never")
-			_ = os.WriteFile(filepath.Join(lab.Build, "qemu-tests", fmt.Sprintf("blank-machine-%d.log", i+1)), console.all, 0o644)
-		})
+		m := blankMachine{number: i, stock: filepath.Join(root, "usr/share/ringo/ringo-stock.iso"), uefi: i == 2, memory: "768M", cpus: 1}
+		address, code := m.boot(ctx, t, lan)
 		if first == "" {
-			first = shown[1]
+			first = address
 		}
-		typed("node", "adopt", lan.api[shown[1]], "--code", shown[2], "--install", "nvme0n1")
+		typed("node", "adopt", lan.api[address], "--code", code, "--install", "nvme0n1")
 	}
 
 	typed("cluster", "create", "office")
