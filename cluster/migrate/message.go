@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 )
@@ -61,11 +62,11 @@ type stream struct {
 	*meter
 	throttle   *throttle // nil: no limit
 	compressor compressor
-	flushed    time.Time // by ZeroDisk
+	flushed    time.Time // by flushIfDue
 	listener   *listener // reads r, or nil
 }
 
-// flushInterval is how long zeroes of a disk may wait in the buffer.
+// flushInterval is how long throttled content and zeroes of a disk may wait in the buffer.
 const flushInterval = time.Second
 
 // progressStep is how many bytes are sent between two calls of progress.
@@ -74,25 +75,38 @@ const progressStep = 16 << 20
 // sendContent sends a chunk with its address, compressed if that is faster, within the bandwidth
 // limit.
 func (l *stream) sendContent(k kind, place, p []byte) error {
+	l.advance(uint64(len(p)))
 	if packed := l.compressor.compress(p); packed != nil {
-		if err := l.count(len(p), len(packed)); err != nil {
-			return err
-		}
-		return l.send(kindCompressed, []byte{byte(k)}, place, packed)
+		k, place, p = kindCompressed, append([]byte{byte(k)}, place...), packed
 	}
-	if err := l.count(len(p), len(p)); err != nil {
+	if l.throttle == nil || l.throttle.limit == 0 {
+		return l.send(k, place, p)
+	}
+	// The destination gives up on a silent source, so a chunk goes in pieces of a second at most.
+	if err := l.begin(k, len(place)+len(p), place); err != nil {
 		return err
 	}
-	return l.send(k, place, p)
-}
-
-// count adds n bytes to the progress, and throttles for the sent bytes on the wire.
-func (l *stream) count(n, sent int) error {
-	l.advance(uint64(n))
-	if l.throttle != nil {
-		return l.throttle.wait(sent)
+	for piece := range slices.Chunk(p, int(min(l.throttle.limit, maxChunk))) {
+		if err := l.throttle.wait(len(piece)); err != nil {
+			return err
+		}
+		if _, err := l.w.Write(piece); err != nil {
+			return err
+		}
+		if err := l.flushIfDue(); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// flushIfDue flushes at most once in flushInterval.
+func (l *stream) flushIfDue() error {
+	if time.Since(l.flushed) < flushInterval {
+		return nil
+	}
+	l.flushed = time.Now()
+	return l.w.Flush()
 }
 
 // meter has the progress of all connections of a migration.
@@ -119,11 +133,16 @@ func newStream(c io.ReadWriter) *stream {
 
 // send writes a message of several parts. It may wait in a buffer until flush.
 func (l *stream) send(k kind, parts ...[]byte) error {
-	var head [5]byte
 	n := 0
 	for _, p := range parts {
 		n += len(p)
 	}
+	return l.begin(k, n, parts...)
+}
+
+// begin writes the header of a message of n bytes, and its first parts.
+func (l *stream) begin(k kind, n int, parts ...[]byte) error {
+	var head [5]byte
 	head[0] = byte(k)
 	binary.LittleEndian.PutUint32(head[1:], uint32(n))
 	_, err := l.w.Write(head[:])

@@ -335,9 +335,5 @@ func (l *stream) ZeroDisk(i int, at, n uint64) error {
 	}
 	// Gigabytes of zeroes are read before their messages fill the buffer, and the destination gives
 	// up on a silent source.
-	if time.Since(l.flushed) < flushInterval {
-		return nil
-	}
-	l.flushed = time.Now()
-	return l.w.Flush()
+	return l.flushIfDue()
 }
