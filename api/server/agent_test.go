@@ -150,3 +150,27 @@ func TestShutdownByAgentFallsBackToThePowerButton(t *testing.T) {
 		require.Equal(t, v1.StateStopped, s.details("db").State)
 	})
 }
+
+// TestAgentWithBlockedCommands: one command that keeps failing does not keep the others from being sent.
+func TestAgentWithBlockedCommands(t *testing.T) {
+	withAgent(t, func(t *testing.T, s *site, a *agenttest.Agent, stop func()) {
+		c := s.As("ann")
+		for _, command := range freezeAndThaw {
+			a.Override(command, `{"error": {"class": "CommandNotFound", "desc": "the command has been disabled"}}`+"\n")
+		}
+		_, err := finish(t, c)(c.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "one"}))
+		require.NoError(t, err)
+		a.Override("guest-network-get-interfaces", `{"return": [{"ip-addresses": [{"ip-address": "192.0.2.8"}]}]}`+"\n")
+		time.Sleep(20 * time.Second)
+		require.Equal(t, []string{"192.0.2.8"}, s.details("db").Addresses)
+
+		stop()
+		_, err = finish(t, c)(c.Snapshots().Revert(t.Context(), "db", "one"))
+		require.NoError(t, err)
+		a.Override("guest-set-time", "")
+		runAgent(t, s.Site, "db", a)
+		time.Sleep(20 * time.Second)
+		require.Contains(t, a.Commands(), "guest-set-time")
+		require.Equal(t, []string{"192.0.2.8"}, s.details("db").Addresses)
+	})
+}

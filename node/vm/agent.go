@@ -59,13 +59,15 @@ func (a *agent) watch() error {
 		case !a.client.Listens():
 			asked = time.Time{}
 			a.setAddresses(nil)
-		case !a.reachable() || a.client.Thaw(ctx) != nil:
-		case a.clockDue.Load():
-			a.setClock(ctx)
-		case time.Since(asked) >= addressInterval:
-			found, err := a.client.Addresses(ctx)
-			if asked = time.Now(); !errors.Is(err, guestagent.ErrRefused) { // as it does while it is frozen
-				a.setAddresses(found)
+		case a.reachable(): // a guest may block single commands, which must not starve the others
+			if err := a.client.Thaw(ctx); !errors.Is(err, guestagent.ErrSilent) && a.clockDue.Load() && a.reachable() {
+				a.setClock(ctx)
+			}
+			if time.Since(asked) >= addressInterval && a.reachable() {
+				found, err := a.client.Addresses(ctx)
+				if asked = time.Now(); !errors.Is(err, guestagent.ErrRefused) { // as it does while it is frozen
+					a.setAddresses(found)
+				}
 			}
 		}
 		// A node that is powering off still has to thaw.
@@ -81,7 +83,8 @@ func (a *agent) watch() error {
 
 func (a *agent) setClock(ctx context.Context) {
 	err := a.client.SetClock(ctx)
-	if errors.Is(err, guestagent.ErrSilent) || errors.Is(err, guestagent.ErrAbsent) {
+	frozen := errors.Is(err, guestagent.ErrRefused) && a.client.NeedsThaw()
+	if frozen || errors.Is(err, guestagent.ErrSilent) || errors.Is(err, guestagent.ErrAbsent) {
 		return
 	}
 	if a.clockDue.Store(false); err != nil {
