@@ -151,7 +151,7 @@ func (m *Manager) begin(ctx context.Context, v *vm.VM, epoch uint64, dial Dialer
 	if err != nil {
 		return err
 	}
-	if v.Definition() != described { // the destination would open a disk that the VM has left
+	if !out.LockDefinition(described) { // the destination would open a disk that the VM has left
 		err := fmt.Errorf("VM %s: its definition has changed while its migration began; try again", v.Name())
 		return errors.Join(err, out.Stay(), out.ShutDownIfClosing())
 	}

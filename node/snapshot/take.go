@@ -59,6 +59,7 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 	if s, err := m.find(vmName, name); err == nil && s.foreign {
 		return errForeign(vmName, name)
 	}
+	v.ApplyPending()
 	t := &taking{manager: m, vm: v, options: o, pairs: map[storage.Store][]pool.Pair{}}
 	home, err := t.plan(name)
 	if err != nil {

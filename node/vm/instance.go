@@ -187,6 +187,19 @@ func (v *VM) redefine(next *instance) {
 	v.startHotplug()
 }
 
+// ApplyPending gives a stopped VM now the changes that wait for its next start.
+func (v *VM) ApplyPending() {
+	if v.Next() == nil || IsOn(v.machine().State()) {
+		return
+	}
+	_ = v.operate(func() error {
+		if v.state().job == noJob {
+			v.applyNext()
+		}
+		return nil
+	})
+}
+
 // applyNext switches to a changed definition if the VM is stopped. The caller holds op.
 func (v *VM) applyNext() {
 	last, next := v.instances.current.Load(), v.instances.next.Load()

@@ -73,6 +73,19 @@ func (v *VM) Depart(disks []int) (*Outgoing, error) {
 	return &Outgoing{d, v}, nil
 }
 
+// LockDefinition refuses changes of a local VM's definition until the job ends, since the destination would
+// not get them. It is false if the definition is not the described one any more.
+func (o *Outgoing) LockDefinition(described *bundle.VM) bool {
+	v := o.vm
+	if v.IsHA() { // the cluster tells the destination
+		return v.Definition() == described
+	}
+	tx := v.manager.env.Config.Lock()
+	defer tx.Unlock()
+	v.update(func(l *lifecycle) { l.leaving = true })
+	return v.Latest() == described
+}
+
 // Suspend is Freeze under the VM's operation lock.
 func (o *Outgoing) Suspend(ctx context.Context) error {
 	return o.vm.operate(func() error { return o.Freeze(ctx) })
@@ -129,6 +142,7 @@ func (v *VM) Arrive() (*Incoming, error) {
 		if err != nil {
 			return err
 		}
+		v.applyNext()
 		if err = v.reserve(); err == nil {
 			in.Arrival, err = v.machine().Arrive()
 			v.releaseIfOff()

@@ -51,6 +51,7 @@ type lifecycle struct {
 	phase   phase
 	job     job
 	copies  int  // that overlap, while job is copying
+	leaving bool // the outgoing job is the migration of a local VM; see Outgoing.LockDefinition
 	deleted bool // or about to be; a change of the settings that fails takes it back
 
 	starts, ends uint64
@@ -102,5 +103,5 @@ func (l *lifecycle) end(j job) {
 			return
 		}
 	}
-	l.job = noJob
+	l.job, l.leaving = noJob, false
 }

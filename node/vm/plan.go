@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/hv"
 	"ringo/node/log"
 )
 
@@ -55,7 +56,10 @@ func (p *plan) add(b *bundle.Bundle, d *bundle.VM) (err error) {
 		p.added = append(p.added, v)
 	case v.IsHA():
 		return fmt.Errorf("VM %s: %w: %w", d.Name, ErrExists, ErrHA)
-	case !v.Latest().Same(d):
+	case v.Latest().Same(d):
+	case v.state().leaving:
+		return fmt.Errorf("VM %s: cannot be changed during its live migration: %w", d.Name, hv.ErrMoving)
+	default:
 		next, err := newInstance(v, b, d)
 		if err != nil {
 			return err
