@@ -31,6 +31,9 @@ func (s Step) OfAuthority() bool { return s == StepTrust || s == StepSwitch || s
 // ErrUnfinished says that a rotation cannot begin.
 var ErrUnfinished = errors.New("another rotation is not finished; finish it with: ringoctl key resume")
 
+// ErrRevokedBefore says that Revoke has nothing left to do.
+var ErrRevokedBefore = errors.New("its certificate was revoked before")
+
 // Progress says where the folder is.
 type Progress struct {
 	Generation uint64   `json:"generation"`
@@ -99,6 +102,9 @@ func (f *Folder) Revoke(name string) error {
 	}
 	pair, err := f.readPair(nodeFileName(name))
 	if errors.Is(err, fs.ErrNotExist) {
+		if slices.ContainsFunc(f.rotation.Revoked, func(id string) bool { return strings.HasPrefix(id, name+"/") }) {
+			return ErrRevokedBefore
+		}
 		return fmt.Errorf("%s has no certificate of a node %s; that of a node that was adopted on the page ends with ringoctl key rotate-ca", f.Path, name)
 	}
 	if err != nil {

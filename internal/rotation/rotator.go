@@ -278,7 +278,9 @@ func (r *Rotator) Revoke(ctx context.Context, name string) error {
 	if !r.Force && slices.ContainsFunc(all, func(n Node) bool { return n.Node == name && (n.Problem == "" || n.Outdated) }) {
 		return fmt.Errorf("node %s answers; ringoctl key rotate %[1]s gives it new keys, and --force cuts it off", name)
 	}
-	if err := r.Folder.Revoke(name); err != nil {
+	if err := r.Folder.Revoke(name); errors.Is(err, keys.ErrRevokedBefore) { // some nodes may not know yet
+		r.Warn(fmt.Sprintf("node %s: %v; that of a node which was adopted on the page under this name since ends with ringoctl key rotate-ca", name, err))
+	} else if err != nil {
 		return err
 	}
 	if all, err = r.spread(ctx, func(string) string { return "refuses the certificate of " + name }); err != nil {
