@@ -37,21 +37,34 @@ func Through(ctx context.Context, dial Dialer, address string, code Code, k *key
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, 3*timeout)
+	defer cancel()
+	c, err := greet(ctx, dial, address, code)
+	if err == nil {
+		_, err = c.call(ctx, http.MethodPost, text)
+	}
+	return err
+}
+
+// Check fails as Adopt would before it sends keys.
+func Check(ctx context.Context, address string, code Code) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
+	defer cancel()
+	_, err := greet(ctx, new(net.Dialer).DialContext, address, code)
+	return err
+}
+
+// greet has both sides prove that they know the code.
+func greet(ctx context.Context, dial Dialer, address string, code Code) (*caller, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		address = net.JoinHostPort(address, "443")
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*timeout)
-	defer cancel()
 	c := &caller{dial: dial, address: address, code: code}
 	proof, err := c.call(ctx, http.MethodGet, nil)
-	if err != nil {
-		return err
+	if err == nil && !code.proves(proof, byMachine, c.machine) {
+		err = ErrImpostor
 	}
-	if !code.proves(proof, byMachine, c.machine) {
-		return ErrImpostor
-	}
-	_, err = c.call(ctx, http.MethodPost, text)
-	return err
+	return c, err
 }
 
 // caller talks to one machine.

@@ -3,15 +3,19 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringo/api/adopt"
 	"ringo/api/client"
 	"ringo/api/keys"
+	"ringo/internal/rotation"
 	"ringo/internal/workstation"
 )
 
@@ -80,7 +84,18 @@ func (r *remote) adopt(cmd *cobra.Command, address, name string, code adopt.Code
 	if err != nil {
 		return "", err
 	}
-	if name, err = nameFor(contexts, address, name); err != nil {
+	known, err := knownNodes(cmd.Context(), f, contexts)
+	if err != nil {
+		return "", err
+	}
+	// Before the folder has keys for the name, since a rotation waits for each such node.
+	if err := adopt.Check(cmd.Context(), address, code); err != nil {
+		if errors.Is(err, adopt.ErrAdopted) {
+			err = fmt.Errorf("%w; if it is one of this installation, name it with: ringoctl context set NAME %s", err, address)
+		}
+		return "", err
+	}
+	if name, err = nameFor(contexts, known, address, name); err != nil {
 		return "", err
 	}
 	if len(contexts.Nodes) > 0 { // the node shall not get users who were removed on the page
@@ -98,17 +113,26 @@ func (r *remote) adopt(cmd *cobra.Command, address, name string, code adopt.Code
 		return "", fmt.Errorf("--name: %w", err)
 	}
 	if err := adopt.Adopt(cmd.Context(), address, code, k); err != nil {
-		if errors.Is(err, adopt.ErrAdopted) {
-			err = fmt.Errorf("%w; if it is one of this installation, name it with: ringoctl context set NAME %s", err, address)
-		}
 		return "", err
 	}
 	contexts.Nodes[name], contexts.Current = address, cmp.Or(contexts.Current, name)
 	return name, contexts.Save(dir)
 }
 
-// nameFor chooses a node's name: the one asked for, that of its context, or the first free one.
-func nameFor(c *workstation.Contexts, address, asked string) (string, error) {
+// knownNodes include those without a context, such as the members that were added on the page.
+func knownNodes(ctx context.Context, f *keys.Folder, c *workstation.Contexts) ([]rotation.Node, error) {
+	short, cancel := context.WithTimeout(ctx, 2*reachTime) // a node waits so long for a member that is down
+	defer cancel()
+	all, err := (&rotation.Rotator{Folder: f, Addresses: c.Nodes}).Nodes(short)
+	if short.Err() != nil {
+		err = ctx.Err()
+	}
+	return all, err
+}
+
+// nameFor chooses a node's name: the one asked for, that of its context, or the first free one. A second
+// machine with the name of a member would take its place when it joins.
+func nameFor(c *workstation.Contexts, known []rotation.Node, address, asked string) (string, error) {
 	if at := c.Nodes[asked]; at != "" && at != address {
 		return "", fmt.Errorf("--name: the node %s is at %s; choose another name, or forget that one with ringoctl context remove %[1]s", asked, at)
 	}
@@ -117,8 +141,14 @@ func nameFor(c *workstation.Contexts, address, asked string) (string, error) {
 			asked = cmp.Or(asked, name)
 		}
 	}
+	for _, n := range known {
+		if strings.EqualFold(n.Node, asked) && (n.Problem == "" || n.Outdated) {
+			return "", fmt.Errorf("--name: the node %s is running; choose another name", n.Node)
+		}
+	}
 	for i := 1; asked == ""; i++ {
-		if name := "node" + strconv.Itoa(i); c.Nodes[name] == "" {
+		name := "node" + strconv.Itoa(i)
+		if !slices.ContainsFunc(known, func(n rotation.Node) bool { return strings.EqualFold(n.Node, name) }) {
 			asked = name
 		}
 	}

@@ -1,0 +1,39 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/server/servertest"
+)
+
+func TestAdoptionTakesNoNameTwice(t *testing.T) {
+	i := servertest.Install(t)
+	one, two := i.AddMember("node1"), i.AddMember("node2")
+	require.NoError(t, one.As("ann").Cluster().Create(t.Context(), "office"))
+	require.NoError(t, two.As("ann").Cluster().Join(t.Context(), one.Address))
+	require.NoError(t, os.Remove(filepath.Join(i.Keys.Path, "nodes", "node2.pem")), "it was adopted on the page")
+	_, err := i.Keys.Node("node3") // for a bundle
+	require.NoError(t, err)
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	t.Setenv("RINGO_CONFIG", i.Keys.Path)
+	ok(t, "context", "set", "node1", one.Address)
+	b := i.AddBlank()
+
+	t.Run("a failed adoption leaves no node that a rotation would wait for", func(t *testing.T) {
+		require.NotEqual(t, exitOK, first(call("node", "adopt", b.Address, "--code", "AAAA-AAAA-AAAA-AAAA", "--name", "typo")))
+		require.NotEqual(t, exitOK, first(call("node", "adopt", one.Address, "--code", b.Code.String())))
+		names, err := i.Keys.Nodes()
+		require.NoError(t, err)
+		require.Equal(t, []string{"node1", "node3"}, names)
+	})
+	for _, name := range []string{"node2", "Node2"} {
+		code, _, said := call("node", "adopt", b.Address, "--code", b.Code.String(), "--name", name)
+		require.Equal(t, exitFailed, code)
+		require.Contains(t, said, "--name: the node node2 is running")
+	}
+	require.Equal(t, "node4: adopted\n", ok(t, "node", "adopt", b.Address, "--code", b.Code.String()))
+}
