@@ -1,10 +1,14 @@
 package node
 
 import (
+	"fmt"
+
 	"ringo/api/bundle"
+	"ringo/node/errdefs"
 	"ringo/node/inventory"
 	"ringo/node/storage/hostdisk"
 	"ringo/node/store"
+	"ringo/storage/block"
 )
 
 // Devices lists the host's disks with their partitions, and the LUNs that are in use.
@@ -49,4 +53,26 @@ func (n *Node) trackDevices(tx store.Tx) {
 		v.NICs = n.Networks.Track(v.NICs, b.Networks)
 		n.Disks.Track(v, names)
 	})
+}
+
+// OpenToErase opens a disk that WipeDisk would not refuse, that is not node.swap, and from which the node
+// does not boot with a bundle of its own. The node must have a bundle.
+func (n *Node) OpenToErase(name, user string) (*block.Handle, error) {
+	tx := n.Config.Lock()
+	defer tx.Unlock()
+	b := tx.Bundle()
+	at, err := n.Disks.Find(name)
+	if err == nil {
+		err = n.Disks.CheckUnused(name, b.Pools, n.VMs.DiskUsers(tx))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if swap := b.Node.Swap; swap != nil && n.Disks.Overlaps(at, swap.Device) { // it is opened for the first dynamic VM
+		return nil, fmt.Errorf("%w: node.swap has %s in ringo.yaml", errdefs.ErrInUse, name)
+	}
+	if _, boot, err := n.medium(); err == nil && b.Keys() != nil && n.Disks.Overlaps(at, boot) {
+		return nil, fmt.Errorf("%w: the node boots from %s; choose another disk, or boot the stock image", errdefs.ErrInUse, name)
+	}
+	return n.Disks.OpenToErase(at, user, n.Pools.ClusterHas)
 }

@@ -110,15 +110,18 @@ func put(t *settings.Tree, list, name string, keys ...string) error {
 }
 
 // setNetwork replaces the networks of the Placeholder by one, on the NIC by which the node is reached.
+// If that is not known they stay.
 func (i Installer) setNetwork(t *settings.Tree, b *bundle.Bundle, q v1.Install) error {
 	var reached *network.NIC
+	var placeholders []string
 	if b.Keys() == nil { // or it has come with networks of its own
 		for _, w := range i.Node.Networks.List() {
 			at := slices.IndexFunc(i.Node.Networks.NICs(), func(n network.NIC) bool { return n.Name == w.Name })
-			if at < 0 || !t.Delete("networks", w.Name) {
+			if at < 0 || !slices.ContainsFunc(b.Networks, func(n bundle.Network) bool { return n.Name == w.Name }) {
 				continue
 			}
-			if slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Addr() == i.Reached }) {
+			placeholders = append(placeholders, w.Name)
+			if slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Addr() == i.Reached.WithZone("") }) {
 				reached = &i.Node.Networks.NICs()[at]
 			}
 		}
@@ -128,6 +131,9 @@ func (i Installer) setNetwork(t *settings.Tree, b *bundle.Bundle, q v1.Install) 
 			return fmt.Errorf("%w: network, address, gateway and dns are for a node that has just been adopted; this one keeps its networks", ErrRefused)
 		}
 		return nil
+	}
+	for _, name := range placeholders {
+		t.Delete("networks", name)
 	}
 	keys := []string{fmt.Sprintf("uplinks: [%q]", reached.MAC), fmt.Sprintf("addresses: [%q]", cmp.Or(q.Address, "dhcp"))}
 	for _, more := range [][2]string{{"gateway", q.Gateway}, {"dns", q.DNS}} {

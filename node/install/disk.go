@@ -46,23 +46,22 @@ func (i Installer) open(q v1.Install) (*block.Handle, v1.InstallPlan, error) {
 	if err != nil {
 		return nil, plan, fmt.Errorf("disk: %w", err)
 	}
-	info := at.Host().Info()
-	switch {
-	case at.String() != at.Host().Name:
+	if at.String() != at.Host().Name {
 		return nil, plan, fmt.Errorf("%w: disk: %s is a partition of %s; it takes a whole disk", ErrRefused, q.Disk, at.Host().Name)
-	case info.Sector != sector:
-		return nil, plan, fmt.Errorf("%w: disk: %s has sectors of %d bytes, and the boot loader needs %d", ErrRefused, q.Disk, info.Sector, sector)
-	case info.Size < minDisk:
-		return nil, plan, fmt.Errorf("%w: disk: %s has %d MiB, and it takes %d", ErrRefused, q.Disk, info.Size/mib, minDisk/mib)
 	}
-	tx := n.Config.Lock()
-	defer tx.Unlock()
-	if err := n.Disks.CheckUnused(q.Disk, tx.Bundle().Pools, n.VMs.DiskUsers(tx)); err != nil {
-		return nil, plan, err
-	}
-	d, err := n.Disks.Open(at, "the installation", false)
+	d, err := n.OpenToErase(q.Disk, "the installation")
 	if err != nil {
 		return nil, plan, err
+	}
+	info := at.Host().Info()
+	switch {
+	case info.Sector != sector:
+		err = fmt.Errorf("%w: disk: %s has sectors of %d bytes, and the boot loader needs %d", ErrRefused, q.Disk, info.Sector, sector)
+	case info.Size < minDisk:
+		err = fmt.Errorf("%w: disk: %s has %d MiB, and it takes %d", ErrRefused, q.Disk, info.Size/mib, minDisk/mib)
+	}
+	if err != nil {
+		return nil, plan, errors.Join(err, d.Close())
 	}
 	plan.Disk = strings.Join(strings.Fields(fmt.Sprintf("%s (%s %s %s", at, size(info.Size), info.Model, info.Serial)), " ") + ")"
 	if plan.Erases, err = contents(d); err != nil {

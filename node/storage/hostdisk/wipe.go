@@ -40,7 +40,7 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 	}
 	for _, h := range found {
 		if h.lun.LUN != 0 && clusterHas(&h.lun) && len(s.withLUN(uint64(h.lun.LUN))) == 1 { // one of two clones may go
-			return "", fmt.Errorf("%w: %s is not wiped, because it is in the cluster pool %s; take it out with: ringoctl pool remove", errdefs.ErrInUse, name, h.lun.PoolName)
+			return "", errInClusterPool(name, "wiped", h)
 		}
 	}
 	// Partitions first: the end of the last one may be the end of the disk.
@@ -51,6 +51,35 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 		return "", fmt.Errorf("wipe %s: %w", name, err)
 	}
 	return s.Describe(l), nil
+}
+
+func errInClusterPool(name, done string, h Header) error {
+	return fmt.Errorf("%w: %s is not %s, because it is in the cluster pool %s; take it out with: ringoctl pool remove", errdefs.ErrInUse, name, done, h.lun.PoolName)
+}
+
+// OpenToErase is Open for a location that is open by no other path either, and that the cluster does not
+// have in a pool.
+func (s *Disks) OpenToErase(l Location, user string, clusterHas func(*slab.Header) bool) (*block.Handle, error) {
+	for _, other := range s.pathsTo(l)[1:] {
+		release, err := s.claim(other, user)
+		if err != nil {
+			return nil, err
+		}
+		release()
+	}
+	found, _ := headersIn(l) // the partition table of a foreign disk may be broken
+	for _, h := range found {
+		if h.lun.LUN != 0 && clusterHas(&h.lun) {
+			return nil, errInClusterPool(l.String(), "erased", h)
+		}
+	}
+	return s.Open(l, user, false)
+}
+
+// Overlaps tells whether the device of a name shares bytes with a location, by any path.
+func (s *Disks) Overlaps(l Location, name string) bool {
+	at, err := s.Find(name)
+	return err == nil && slices.ContainsFunc(s.pathsTo(l), at.overlaps)
 }
 
 // CheckUnused refuses a device that a pool or a VM has in ringo.yaml, open or not.

@@ -1,0 +1,38 @@
+package install
+
+import (
+	"net/netip"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/bundle"
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/network/ether"
+	"ringo/network/nettest"
+	"ringo/node/network"
+	"ringo/node/nodetest"
+)
+
+// TestInstalledNodeHasANetwork also if the address that the request has come to is none of its leases.
+func TestInstalledNodeHasANetwork(t *testing.T) {
+	f, err := keys.Create(filepath.Join(t.TempDir(), "keys"))
+	require.NoError(t, err)
+	k, err := f.Node("a")
+	require.NoError(t, err)
+	m := nodetest.NewMachine(t, 64<<20)
+	link, _ := nettest.Cable()
+	m.Host.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 0, 0, 0, 0, 1}, Link: link}}
+	n, err := m.NewNode(t, "node: {name: a}\nnetworks: [{name: eth0, uplinks: [eth0], addresses: [10.0.0.1/24]}]")
+	require.NoError(t, err)
+	for reached, want := range map[string]string{"10.0.0.1": "lan", "10.0.0.2": "eth0"} {
+		data, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr(reached)}.bundle(v1.Install{}, "sdb1", "sdb2")
+		require.NoError(t, err)
+		b, err := bundle.Parse(data)
+		require.NoError(t, err)
+		require.Len(t, b.Networks, 1, reached)
+		require.Equal(t, want, b.Networks[0].Name)
+	}
+}
