@@ -88,7 +88,7 @@ func TestMigrationAndPoolGoOn(t *testing.T) {
 		defer s.watchLeases(a, b, c)()
 		to, _ := s.bystander(a, b, c)
 		s.Network.Rate.Store(100 << 10)
-		task, err := s.admin(a).VMs().Migrate(ctx, "db", client.Any, v1.Move{To: to.Name, Limit: 8000})
+		task, err := s.admin(a).VMs().Migrate(ctx, "db", client.Any, v1.Move{To: to.Name, Limit: 1000})
 		require.NoError(t, err)
 		require.NoError(t, r.RotateAuthority(ctx))
 
