@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
+	"net/http"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/v1"
@@ -72,7 +75,7 @@ func (m *Migrations) Precheck(ctx context.Context, u User, name, to string) ([]s
 // migrate sends a VM to o.To; an HA VM goes through the cluster. taskID names the task that does
 // nothing but this, if there is one.
 func (m *Migrations) migrate(ctx context.Context, u User, v *vm.VM, taskID string, o migration.Options) error {
-	dial := m.peers.MigrationDialer(u, o.To)
+	dial := withFallback(m.peers.MigrationDialer(u, o.To), m.systemDialer(o.To))
 	to, _ := FindMember(m.member, o.To)
 	defer m.outgoing.begin(v1.Moving{VM: v.Name(), From: m.keys.Name, To: cmp.Or(to, o.To), Task: taskID}, &o)()
 	if !v.IsHA() {
@@ -126,5 +129,22 @@ func (m *Migrations) between(ctx context.Context, u User, name, from, to string,
 
 // systemDialer connects to another node for work that no user asked for, as an administrator.
 func (m *Migrations) systemDialer(to string) migration.Dialer {
-	return m.peers.MigrationDialer(m.systemUser(), to)
+	return func(ctx context.Context) (io.ReadWriteCloser, error) {
+		return m.peers.MigrationDialer(m.systemUser(), to)(ctx) // the administrators may change
+	}
+}
+
+// withFallback connects as the user. Once that has worked, it reconnects as the system if the user has
+// been removed or has lost the role: a VM in post-copy or in doubt depends on it.
+func withFallback(user, system migration.Dialer) migration.Dialer {
+	var begun atomic.Bool
+	return func(ctx context.Context) (io.ReadWriteCloser, error) {
+		conn, err := user(ctx)
+		if err == nil {
+			begun.Store(true)
+		} else if no, ok := errors.AsType[*v1.Error](err); ok && begun.Load() && (no.Status == http.StatusUnauthorized || no.Status == http.StatusForbidden) {
+			return system(ctx)
+		}
+		return conn, err
+	}
 }

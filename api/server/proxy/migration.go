@@ -44,7 +44,7 @@ func (p *Proxy) MigrationDialer(who control.User, to string) migration.Dialer {
 		defer cancel()
 		u := p.cfg.Keys().User(who.Name)
 		if u == nil {
-			return nil, auth.ErrUnknownUser
+			return nil, &v1.Error{Status: http.StatusUnauthorized, Found: auth.ErrUnknownUser.Error()}
 		}
 		dial := p.cfg.DialMigration
 		if name != "" {

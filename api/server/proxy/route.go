@@ -2,12 +2,14 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"ringo/api/v1"
 	"ringo/control"
 )
 
@@ -32,8 +34,12 @@ func (r *memberRoute) dial(ctx context.Context, network, to string) (net.Conn, e
 	r.lookup.Do(func() {
 		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
 		defer cancel()
+		var err error
+		r.addresses, err = call[[]string](ctx, peer{p, r.user, r.name}, http.MethodGet, ArrivalsPath, nil)
 		// A node of version d24fb62 refuses this, and takes migrations on management alone.
-		r.addresses, _ = call[[]string](ctx, peer{p, r.user, r.name}, http.MethodGet, ArrivalsPath, nil)
+		if _, refused := errors.AsType[*v1.Error](err); err != nil && !refused {
+			p.cfg.Warnf("node %s has not listed its migration networks, so a live migration tries the management network: %v", r.name, err)
+		}
 	})
 	if len(r.addresses) > 0 && !r.failed.Load() {
 		short, cancel := context.WithTimeout(ctx, routeTimeout)
