@@ -158,6 +158,7 @@ func Parse(name string, text []byte) (*Backup, error) {
 	}):
 		return nil, fmt.Errorf("%w: %s is no manifest", ErrDamaged, name)
 	}
+	slices.SortStableFunc(b.Disks(), func(x, y Disk) int { return cmp.Compare(x.Number, y.Number) })
 	b.ID = idOf(name)
 	return b, nil
 }

@@ -14,6 +14,9 @@ import (
 	"ringo/api/v1"
 )
 
+// maxVolumeName is the longest name of a volume in a pool.
+const maxVolumeName = 63
+
 // Target says what a backup is restored as, and what the node has.
 type Target struct {
 	Name        string
@@ -52,14 +55,16 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	if set(top, "uuid", b.VM.UUID); t.NewIdentity {
 		set(top, "uuid", randomUUID())
 	}
-	if init := get(top, "cloud-init"); t.Name != b.Name && get(init, "hostname").Value == b.Name {
-		set(init, "hostname", "")
+	for key, in := range map[string]*yaml.Node{"hostname": get(top, "cloud-init"), "cloud-init.hostname": top} {
+		if t.Name != b.Name && word(in, key) == b.Name {
+			set(in, key, "")
+		}
 	}
-	if err := cmp.Or(p.placeDisks(b, &t, get(top, "disks")), connectNICs(b, &t, get(top, "nics"))); err != nil {
+	if err := cmp.Or(p.placeDisks(b, &t, top), connectNICs(b, &t, get(top, "nics"))); err != nil {
 		return nil, err
 	}
 	for i, drive := range get(top, "cdroms").Content {
-		if volume := get(drive, "volume").Value; volume != "" && !slices.Contains(t.Volumes, volume) {
+		if volume := word(drive, "volume"); volume != "" && !slices.Contains(t.Volumes, volume) {
 			set(drive, "volume", "")
 			p.Notes = append(p.Notes, fmt.Sprintf("CD drive %d is empty, since there is no volume %s", i, volume))
 		}
@@ -71,18 +76,21 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 
 // placeDisks makes each disk of the backup a new volume. It removes those that were skipped, since the
 // original VM may still have them.
-func (p *Plan) placeDisks(b *Backup, t *Target, disks *yaml.Node) error {
+func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	var kept []*yaml.Node
+	disks, renamed := get(top, "disks"), map[string]string{}
 	for n, disk := range disks.Content {
 		i := slices.IndexFunc(b.VM.Disks, func(d Disk) bool { return d.Number == n })
 		if source := get(disk, "volume").Value + get(disk, "san").Value + get(disk, "device").Value; i < 0 && source != "" {
 			p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is not in the backup, and was taken out of the definition", n, source))
+			renamed[fmt.Sprint("disk", n)] = ""
 			continue
 		}
+		renamed[fmt.Sprint("disk", n)] = fmt.Sprint("disk", len(kept))
 		if kept = append(kept, disk); i < 0 {
 			continue
 		}
-		volume, err := p.volumeFor(b, t, n, strings.TrimSpace(get(disk, "volume").Value))
+		volume, err := p.volumeFor(b, t, n, word(disk, "volume"))
 		if err != nil {
 			return err
 		}
@@ -92,10 +100,34 @@ func (p *Plan) placeDisks(b *Backup, t *Target, disks *yaml.Node) error {
 		set(disk, "volume", volume)
 		p.Volumes = append(p.Volumes, v1.RestoreVolume{Name: volume, Sector: b.VM.Disks[i].Sector})
 	}
+	if len(kept) < len(disks.Content) {
+		renameBootEntries(top, renamed)
+	}
 	if disks.Content = kept; len(p.Volumes) != len(b.VM.Disks) {
 		return fmt.Errorf("backup %s has other disks than its definition", b.ID)
 	}
 	return nil
+}
+
+// renameBootEntries replaces entries of boot-order, and removes those whose new name is empty.
+func renameBootEntries(top *yaml.Node, renamed map[string]string) {
+	order := get(top, "boot-order")
+	var had, all []string
+	if order.Kind == yaml.ScalarNode && order.ShortTag() != "!!null" {
+		had = strings.Split(order.Value, ",")
+	}
+	for _, entry := range order.Content {
+		had = append(had, entry.Value)
+	}
+	for _, entry := range had {
+		entry = strings.ToLower(trim(entry))
+		if to, ok := renamed[entry]; !ok {
+			all = append(all, entry)
+		} else if to != "" {
+			all = append(all, to)
+		}
+	}
+	set(top, "boot-order", strings.Join(all, ", "))
 }
 
 // volumeFor finds an unused name for a disk that was a volume, or else has none.
@@ -113,10 +145,11 @@ func (p *Plan) volumeFor(b *Backup, t *Target, n int, was string) (string, error
 	name, _, _ = strings.Cut(name, "@")
 	if rest, ok := strings.CutPrefix(name, b.Name); ok {
 		name = t.Name + rest
-	} else if name == "" {
-		name = fmt.Sprintf("%s-disk%d", t.Name, n)
-	} else if t.Name != b.Name {
+	} else if name != "" && t.Name != b.Name {
 		name = t.Name + "-" + name
+	}
+	if name == "" || len(name) > maxVolumeName || len(name+"-99") > maxVolumeName && slices.Contains(t.Volumes, pool+"/"+name) {
+		name = fmt.Sprintf("%s-disk%d", t.Name, n)
 	}
 	for i, full := 2, pool+"/"+name; ; i++ {
 		if !slices.Contains(t.Volumes, full) && !slices.ContainsFunc(p.Volumes, func(v v1.RestoreVolume) bool { return v.Name == full }) {
@@ -129,7 +162,7 @@ func (p *Plan) volumeFor(b *Backup, t *Target, n int, was string) (string, error
 func connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 	var had []string
 	for i, nic := range nics.Content {
-		network := get(nic, "network").Value
+		network := word(nic, "network")
 		had = append(had, network)
 		to := cmp.Or(t.Networks[network], t.Networks[""], network)
 		if set(nic, "network", to); !slices.Contains(t.Switches, to) {
@@ -157,6 +190,14 @@ func get(m *yaml.Node, key string) *yaml.Node {
 		}
 	}
 	return new(yaml.Node)
+}
+
+// word gives a value that is a name.
+func word(m *yaml.Node, key string) string { return trim(get(m, key).Value) }
+
+// trim removes the spaces and curly quotes around a pasted name, as package bundle does. Names are ASCII.
+func trim(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 // set gives a key a text as its value, or removes the key if that is empty.

@@ -1,0 +1,46 @@
+package backup
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func planOf(t *testing.T, name, definition string, disks ...Disk) (*Backup, *Plan) {
+	t.Helper()
+	text, err := (&Backup{Name: "web", VM: &VM{Definition: definition, Disks: disks}}).encode()
+	require.NoError(t, err)
+	b, err := Parse("backups/web/1.json", text)
+	require.NoError(t, err)
+	p, err := NewPlan(b, Target{Name: name, Pools: []string{"main", "tank"}, Volumes: []string{"main/iso"}, Switches: []string{"lan"}})
+	require.NoError(t, err)
+	return b, p
+}
+
+func TestBootOrderFollowsItsDisks(t *testing.T) {
+	const disks = "disks: [{san: array/1}, {volume: main/system}, {volume: main/data}]\nboot-order: "
+	for order, want := range map[string]string{
+		"[disk1, cdrom, disk0]": "boot-order: disk0, cdrom\n",
+		"Disk2, disk":           "boot-order: disk1, disk\n",
+		"[disk0]":               "",
+	} {
+		_, p := planOf(t, "web", disks+order, Disk{Number: 1}, Disk{Number: 2})
+		require.Equal(t, "disks: [{volume: main/system}, {volume: main/data}]\n"+want+"name: web\n", p.Text)
+	}
+}
+
+func TestVolumesGetTheirOwnDisks(t *testing.T) {
+	b, p := planOf(t, "web", "disks: [{volume: main/a}, {volume: main/b}]", Disk{Number: 1}, Disk{Number: 0})
+	require.Equal(t, []any{"main/a", 0}, []any{p.Volumes[0].Name, b.VM.Disks[0].Number})
+}
+
+func TestPlanReadsAsTheNodeDoes(t *testing.T) {
+	_, p := planOf(t, "db", "cloud-init.hostname: web\ndisks: [{volume: “main/web-0”}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: “lan”}]", Disk{})
+	require.Equal(t, "disks: [{volume: main/db-0}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: lan}]\nname: db\n", p.Text)
+}
+
+func TestLongVolumeNameIsReplaced(t *testing.T) {
+	_, p := planOf(t, "db", "disks: [{volume: main/"+strings.Repeat("x", 63)+"}]", Disk{})
+	require.Equal(t, "main/db-disk0", p.Volumes[0].Name)
+}
