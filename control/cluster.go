@@ -20,6 +20,9 @@ type Cluster struct{ *env }
 // Create makes a cluster of this node alone.
 func (c *Cluster) Create(name string) error {
 	m, err := c.membership()
+	if err == nil {
+		err = c.ownDefinitions()
+	}
 	if err != nil {
 		return err
 	}
@@ -34,6 +37,9 @@ func (c *Cluster) Join(ctx context.Context, u User, to string) error {
 	}
 	if m.View(func(agent.View) {}) == nil {
 		return member.ErrAlreadyMember
+	}
+	if err := c.ownDefinitions(); err != nil {
+		return err
 	}
 	at, own := m.Endpoints(), m.Offer()
 	self := v1.NewMember{Name: m.Self(), Addresses: at.Addresses, API: at.API}

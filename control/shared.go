@@ -15,6 +15,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/cluster/agent"
 	"ringo/cluster/member"
 	"ringo/config/settings"
 	"ringo/control/fault"
@@ -30,7 +31,7 @@ const (
 	maxShared = 64 << 10
 	// followInterval is between two looks at that text.
 	followInterval = 250 * time.Millisecond
-	// retryInterval is between two attempts to change what is in use.
+	// retryInterval is between two attempts to follow, after an obstacle that may pass.
 	retryInterval = 5 * time.Second
 	// tryAgain follows the reason for a rollback.
 	tryAgain = "; correct it, or set it back and then try again"
@@ -76,7 +77,7 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 		return v1.SharedChanges{}, err
 	}
 	text = store.Secrets.Restore(text, was.Tree)
-	next, err := s.read(text)
+	next, err := s.read(text, was)
 	if err != nil {
 		return v1.SharedChanges{}, fault.New(fault.Invalid, err.Error(), "")
 	}
@@ -84,6 +85,9 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 		return v1.SharedChanges{}, err
 	}
 	done, err := s.checkAll(ctx, u, text)
+	if err == nil && last == "" {
+		err = refuseLost(done.Changes)
+	}
 	if err != nil || dryRun {
 		return done, err
 	}
@@ -99,7 +103,7 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 }
 
 // read parses a user's text.
-func (s *Shared) read(text []byte) (settings.Shared, error) {
+func (s *Shared) read(text []byte, was settings.Shared) (settings.Shared, error) {
 	if len(text) > maxShared {
 		return settings.Shared{}, fmt.Errorf("the text has %d bytes, at most %d are allowed", len(text), maxShared)
 	}
@@ -107,8 +111,7 @@ func (s *Shared) read(text []byte) (settings.Shared, error) {
 	if err != nil {
 		return shared, err
 	}
-	members := append(s.otherNodes(), s.keys.Name)
-	return shared, shared.CheckNodes(func(name string) bool { return slices.Contains(members, name) })
+	return shared, shared.CheckNodes(append(s.otherNodes(), s.keys.Name), was)
 }
 
 // checkAll asks each node what a text would change there.
@@ -209,18 +212,27 @@ func (s *Shared) explain(err error, shared settings.Shared, t *settings.Tree) st
 
 // Run keeps this node's ringo.yaml in line with the cluster's text, until ctx ends.
 func (s *Shared) Run(ctx context.Context) {
-	followed, own, inUse, tried := "", s.node.Config.Bundle(), false, time.Time{}
+	followed, own, again, tried := "", s.node.Config.Bundle(), false, time.Time{}
+	s.trial.Store(new(s.node.Rollback.Status().Deadline)) // of a trial that a restart has interrupted
 	for ok := s.member != nil; ok; ok = wait.Sleep(ctx, followInterval) {
+		current := s.leased()
 		text, _ := s.member.Settings()
 		if text == "" {
 			followed = ""
 			s.problem.Store(nil)
-		} else if text != followed || own != s.node.Config.Bundle() || inUse && time.Since(tried) >= retryInterval { // an obstacle may be gone
-			inUse = errors.Is(s.follow(), errdefs.ErrInUse) // it is among the node's problems
+		} else if current && (text != followed || own != s.node.Config.Bundle() || again && time.Since(tried) >= retryInterval) {
+			err := s.follow() // it is among the node's problems
+			again = errors.Is(err, errdefs.ErrInUse) || errors.Is(err, errdefs.ErrCutOff)
 			followed, own, tried = text, s.node.Config.Bundle(), time.Now()
 		}
 		s.confirmByPeers(ctx)
 	}
+}
+
+// leased tells whether the node has a lease. Without one its copy of the cluster's text may be old.
+func (e *env) leased() (yes bool) {
+	_ = e.member.View(func(v agent.View) { yes = v.Leased })
+	return yes
 }
 
 // follow renders the cluster's text into this node's ringo.yaml.
@@ -258,11 +270,12 @@ func (s *Shared) follow() error {
 	}
 }
 
-// checkOwn refuses a ringo.yaml that changes what the cluster defines: the node would undo that.
+// checkOwn refuses a ringo.yaml that changes what the cluster defines: the node would undo that. A node
+// without a lease takes it, because those definitions may be what cuts it off.
 func (e *env) checkOwn(text []byte) error {
 	defined, shared, err := e.sharedSettings()
 	asked, wrong := settings.Read(text)
-	if err != nil || defined == "" || wrong != nil {
+	if err != nil || defined == "" || wrong != nil || !e.leased() {
 		return nil // the node says what is wrong with the text
 	}
 	current, _, err := e.node.Config.Text()

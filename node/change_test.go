@@ -107,6 +107,7 @@ func TestOpenLUNFollowsItsSAN(t *testing.T) {
 	}
 	require.ErrorContains(t, replace(t, n, "example:disks", "example:other"), "in use by VM web (array/1)")
 	require.ErrorContains(t, replace(t, n, "[storage, guests]", "[guests]"), "role storage is in use by VM web")
+	require.ErrorContains(t, replace(t, n, "10.0.0.1/24", "10.0.1.1/24"), "subnet of the SAN's portals is in use by VM web")
 
 	require.NoError(t, replace(t, n, "portals: 10.0.0.2", "portals: [10.0.0.2, '10.0.0.2:1']", "10.0.0.1/24", "10.0.0.1/24, gateway: 10.0.0.254"))
 	paths(func(p []block.Path) bool { return len(p) == 2 && p[1].Why != "" })

@@ -124,6 +124,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	tx := n.Config.Lock()
 	n.trackDevices(tx)
 	tx.Unlock()
+	n.Rollback.Resume()
 	n.Migrations.Recover()
 	if n.host.SteerClock != nil {
 		go n.Networks.KeepTime(n.host.SteerClock)

@@ -98,19 +98,26 @@ func checkShared(list string, all, d *yaml.Node) error {
 	return nil
 }
 
-// CheckNodes refuses the name of a node that is not known, which would leave the real one without
-// its keys.
-func (s Shared) CheckNodes(known func(name string) bool) error {
-	for _, list := range keys(s.top) {
-		for _, d := range content(value(s.top, list.Value)) {
-			for _, node := range keys(nonEmpty(value(d, perNode))) {
-				if !known(node.Value) {
-					return lineError(node, "the cluster has no node %q", node.Value)
-				}
-			}
+// CheckNodes refuses the name of a node that is no member, which would leave the real one without its
+// keys. The names in the last text stay valid, since their nodes may have left since.
+func (s Shared) CheckNodes(members []string, last Shared) error {
+	had := last.nodes()
+	for _, node := range s.nodes() {
+		if !slices.Contains(members, node.Value) && !slices.ContainsFunc(had, func(o *yaml.Node) bool { return o.Value == node.Value }) {
+			return lineError(node, "the cluster has no node %q", node.Value)
 		}
 	}
 	return nil
+}
+
+// nodes are the places that name a node.
+func (s Shared) nodes() (all []*yaml.Node) {
+	for _, list := range keys(s.top) {
+		for _, d := range content(value(s.top, list.Value)) {
+			all = append(all, keys(nonEmpty(value(d, perNode)))...)
+		}
+	}
+	return all
 }
 
 // Render brings a node's ringo.yaml in line. Keys that may differ stay as they are there, unless the
@@ -165,6 +172,18 @@ func forNode(d *yaml.Node, node string) *yaml.Node {
 
 func marked(d *yaml.Node) bool {
 	return isMapping(d) && value(d, "name") != nil && value(d, "name").LineComment == sharedMark
+}
+
+// Unmark makes what Render has defined the node's own, and tells whether there was any.
+func (t *Tree) Unmark() (found bool) {
+	for list := range sharedLists {
+		for _, d := range content(value(t.top, list)) {
+			if marked(d) {
+				value(d, "name").LineComment, found = "", true
+			}
+		}
+	}
+	return found
 }
 
 // Line is where a key of a definition comes from for a node; without the key, the definition's; 0

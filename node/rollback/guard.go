@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -65,7 +66,8 @@ type Guard struct {
 	contacts func() []string
 	times    Times
 	status   Status
-	failed   *trial // the last one, if it was rolled back
+	failed   *trial       // the last one, if it was rolled back
+	running  *store.Draft // has the networks in effect, if ringo.yaml could not be rolled back to them
 }
 
 // New makes a guard.
@@ -114,9 +116,13 @@ func (g *Guard) Check(next []bundle.Network) error {
 func (g *Guard) Apply(last, next *store.Draft) {
 	m, list := g.env.Networks, next.Bundle.Networks
 	management, heartbeat := m.Endangered(list, bundle.RoleManagement), m.Endangered(list, bundle.RoleHeartbeat)
+	g.mu.Lock()
+	last, g.running = cmp.Or(g.running, last), nil
+	g.mu.Unlock()
 	t := &trial{guard: g, last: last, next: next, management: len(management) > 0, heartbeat: len(heartbeat) > 0}
 	if !t.management && !t.heartbeat {
 		g.apply(list)
+		g.dropRecord()
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if g.failed == nil || !g.failed.restoring {
@@ -126,18 +132,34 @@ func (g *Guard) Apply(last, next *store.Draft) {
 	}
 	// Until the trial begins, the new networks are there for the VMs that come with them.
 	_ = m.Apply(slices.Concat(last.Bundle.Networks, t.added(func(string) bool { return true })))
+	t.save()
+	g.begin(t)
+}
+
+// begin starts a trial.
+func (g *Guard) begin(t *trial) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	t.Times = g.times
-	g.status, g.failed = Status{State: OnTrial, Deadline: time.Now().Add(t.Delay + t.Limit)}, nil
-	for _, d := range list {
+	if t.Times = g.times; t.resumed {
+		t.Delay = 0
+	}
+	g.status, g.failed = Status{State: OnTrial, Deadline: time.Now().Add(t.Delay + t.Limit), Unreached: t.resumed && t.management}, nil
+	for _, d := range t.next.Bundle.Networks {
 		for _, a := range d.Own.Addresses {
 			if d.Has(bundle.RoleManagement) {
 				g.status.Addresses = append(g.status.Addresses, a.Addr())
 			}
 		}
 	}
-	go t.run(g.contacts, g.status.Deadline)
+	go t.run(g.status.Deadline)
+}
+
+// has lists the node's contacts.
+func (g *Guard) has() []string {
+	g.mu.Lock()
+	contacts := g.contacts
+	g.mu.Unlock()
+	return contacts()
 }
 
 func (g *Guard) apply(list []bundle.Network) {

@@ -22,7 +22,9 @@ type trial struct {
 	Times
 	guard                 *Guard
 	last, next            *store.Draft
-	management, heartbeat bool // the roles that it endangers
+	management, heartbeat bool     // the roles that it endangers
+	resumed               bool     // the node has started with it
+	had                   []string // the contacts before it
 
 	// Guard.mu guards the rest.
 	restoring bool // ringo.yaml is being changed back
@@ -30,34 +32,27 @@ type trial struct {
 }
 
 // run puts the change into effect, and keeps it or rolls it back.
-func (t *trial) run(contacts func() []string, deadline time.Time) {
+func (t *trial) run(deadline time.Time) {
 	g := t.guard
 	defer g.env.Log.Recover("the trial of a network change")
-	var had []string
-	if t.heartbeat {
-		had = contacts()
-	}
-	if !wait.Sleep(g.env.Life, t.Delay) {
+	if !t.resumed && !t.takeEffect() {
 		return
 	}
 	g.env.Log.Infof("the change of the networks is on trial, and is rolled back unless the node is reached within %v", t.Limit)
-	g.apply(t.next.Bundle.Networks)
-	g.update(func(s *Status) { s.Unreached = t.management })
 	for began := time.Now(); wait.Sleep(g.env.Life, checkTime); {
 		var missing []string
-		if len(had) > 0 {
-			has := contacts()
-			missing = slices.DeleteFunc(slices.Clone(had), func(c string) bool { return slices.Contains(has, c) })
+		if len(t.had) > 0 {
+			has := g.has()
+			missing = slices.DeleteFunc(slices.Clone(t.had), func(c string) bool { return slices.Contains(has, c) })
 		}
 		s := g.update(func(s *Status) {
 			if s.Missing = missing; s.Unreached {
 				s.Missing = append(missing, "a request of an administrator")
 			}
-			if len(s.Missing) == 0 && (len(had) == 0 || time.Since(began) >= t.Settle) {
-				s.State = Kept
-			}
 		})
-		if s.State == Kept {
+		if len(s.Missing) == 0 && (len(t.had) == 0 || time.Since(began) >= t.Settle) {
+			g.dropRecord() // before another trial can begin
+			g.update(func(s *Status) { s.State = Kept })
 			g.env.Log.Infof("the change of the networks is kept")
 			return
 		}
@@ -66,6 +61,21 @@ func (t *trial) run(contacts func() []string, deadline time.Time) {
 			return
 		}
 	}
+}
+
+// takeEffect applies the change after the delay, unless the node powers off.
+func (t *trial) takeEffect() bool {
+	g := t.guard
+	if t.heartbeat {
+		t.had = g.has()
+		t.save()
+	}
+	if !wait.Sleep(g.env.Life, t.Delay) {
+		return false
+	}
+	g.apply(t.next.Bundle.Networks)
+	g.update(func(s *Status) { s.Unreached = t.management })
+	return true
 }
 
 // rollBack restores the networks first, which cannot fail, and then ringo.yaml. Of a new network that
@@ -79,6 +89,7 @@ func (t *trial) rollBack(reason string) {
 		g.apply(slices.Concat(t.last.Bundle.Networks, stay))
 		g.update(func(s *Status) {
 			s.State, s.Unreached, g.failed, t.restoring, t.reason = RolledBack, false, t, true, reason
+			g.running = t.last // until Apply
 		})
 		return stay
 	}
@@ -98,7 +109,7 @@ func (t *trial) rollBack(reason string) {
 	}
 	g.update(func(*Status) { t.restoring = false })
 	if err != nil {
-		g.env.Log.Errorf("ringo.yaml still has the networks that were rolled back; change them before the node restarts: %v", err)
+		g.env.Log.Errorf("ringo.yaml still has the networks that were rolled back, and a restart tries them again; change them: %v", err)
 	}
 }
 

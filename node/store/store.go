@@ -40,6 +40,7 @@ type record struct {
 	Access      string              `yaml:"access,omitempty"`       // an accessRecord in JSON
 	Keys        string              `yaml:"keys,omitempty"`         // ringo.keys without users, since the last key rotation
 	RotatedSeal string              `yaml:"rotated-seal,omitempty"` // the seal for a bundle with those keys
+	Trial       *Trial              `yaml:"trial,omitempty"`
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -61,6 +62,7 @@ type Store struct {
 	warned     bool         // that nothing is stored
 	text       []byte       // ringo.yaml as it was stored last
 	migrations []Migration
+	trial      *Trial
 	inventory  inventory.Inventory
 	identities Identities // replaced only within a Tx
 	nvram      nvrams     // replaced, never changed
@@ -111,7 +113,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	data, err := yaml.Dump(record{
 		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, NVRAM: s.nvram, Access: s.accessText(),
-		Keys: rotated.text, RotatedSeal: rotated.seal,
+		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial,
 	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
@@ -167,7 +169,7 @@ func (s *Store) read() (*record, error) {
 	if r.Format != formatVersion {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
-	s.migrations, s.identities, s.nvram = r.Migrations, r.Identities, r.NVRAM
+	s.migrations, s.identities, s.nvram, s.trial = r.Migrations, r.Identities, r.NVRAM, r.Trial
 	s.access.Store(&r.Access)
 	s.keys.Store(&storedKeys{r.Keys, r.RotatedSeal})
 	t, err := settings.Read([]byte(r.Node))

@@ -3,6 +3,7 @@ package san
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -12,28 +13,49 @@ import (
 )
 
 // Check refuses a ringo.yaml that lacks the SAN of an open LUN, gives it another target, or takes
-// the last storage network from it.
+// the last storage network or the subnet of its portals from it.
 func (m *Manager) Check(next *bundle.Bundle) error {
 	reaches := func(b *bundle.Bundle) bool {
 		return slices.ContainsFunc(b.Networks, func(w bundle.Network) bool { return w.Own.Any() && w.Has(bundle.RoleStorage) })
 	}
 	cut := reaches(m.env.Bundle()) && !reaches(next)
-	var users []string
+	var users, unreached []string
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.all {
-		if u.device != nil && u.user != prober && (cut || u.sanIn(next) == nil) {
-			users = append(users, fmt.Sprintf("%s (%s)", u.user, u.name))
+		switch s, user := u.sanIn(next), fmt.Sprintf("%s (%s)", u.user, u.name); {
+		case u.device == nil || u.user == prober:
+		case cut || s == nil:
+			users = append(users, user)
+		case !slices.ContainsFunc(s.Portals, func(p string) bool { return !losesSubnet(m.env.Bundle(), next, p) }):
+			unreached = append(unreached, user)
 		}
 	}
 	slices.Sort(users)
+	slices.Sort(unreached)
 	switch {
+	case len(users) == 0 && len(unreached) > 0:
+		return fmt.Errorf("the subnet of the SAN's portals is %w by %s", errdefs.ErrInUse, strings.Join(unreached, ", "))
 	case len(users) == 0:
 		return nil
 	case cut:
 		return fmt.Errorf("the last network with the role storage is %w by %s", errdefs.ErrInUse, strings.Join(users, ", "))
 	}
 	return fmt.Errorf("the SAN's target is %w by %s", errdefs.ErrInUse, strings.Join(users, ", "))
+}
+
+// losesSubnet tells whether a storage network has a static address in a portal's subnet, and none will.
+// That network may go over to a gateway or to dynamic addresses instead.
+func losesSubnet(last, next *bundle.Bundle, portal string) bool {
+	at, err := netip.ParseAddrPort(portal)
+	near := func(w bundle.Network) bool {
+		return w.Has(bundle.RoleStorage) && slices.ContainsFunc(w.Own.Addresses, func(p netip.Prefix) bool { return p.Contains(at.Addr()) })
+	}
+	i := slices.IndexFunc(last.Networks, near)
+	return err == nil && i >= 0 && !slices.ContainsFunc(next.Networks, func(w bundle.Network) bool {
+		routed := len(w.Own.Gateways) > 0 || w.Own.DHCP || w.Own.SLAAC
+		return near(w) || w.Name == last.Networks[i].Name && w.Has(bundle.RoleStorage) && routed
+	})
 }
 
 // sanIn is the LUN's SAN in a ringo.yaml; nil if that lacks it, or has another target under its name.

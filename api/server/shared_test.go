@@ -1,0 +1,98 @@
+package server_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+)
+
+// sharing makes a cluster that defines a network.
+func sharing(t *testing.T, text string, names ...string) (all []*site) {
+	i := install(t)
+	for _, name := range names {
+		s := clustered(t, i, name)
+		if all = append(all, s); len(all) == 1 {
+			require.NoError(t, s.As("ann").Cluster().Create(t.Context(), "office"))
+		} else {
+			require.NoError(t, s.As("ann").Cluster().Join(t.Context(), all[0].Address))
+		}
+	}
+	time.Sleep(5 * time.Second)
+	require.NoError(t, all[0].share(text))
+	time.Sleep(time.Second)
+	return all
+}
+
+func (s *site) share(text string) error {
+	_, err := s.As("ann").Settings().ApplyShared(s.t.Context(), client.Any, text, false)
+	return err
+}
+
+// edit replaces a part of the node's ringo.yaml.
+func (s *site) edit(old, next string) error {
+	now, err := s.As("ann").Settings().Get(s.t.Context())
+	require.NoError(s.t, err)
+	require.Contains(s.t, now.Text, old)
+	return s.As("ann").Settings().Apply(s.t.Context(), now.Version, strings.Replace(now.Text, old, next, 1))
+}
+
+func (s *site) mtus() map[string]int {
+	all := map[string]int{}
+	for _, w := range s.Node.Networks.List() {
+		all[w.Name] = w.MTU
+	}
+	return all
+}
+
+func TestSharedSettingsOutliveAMember(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		const text = "networks: [{name: store, mtu: 9000, nodes: {b: {bond-hash: null}}}]"
+		all := sharing(t, text, "a", "b")
+		a, b := all[0], all[1]
+		require.NoError(t, b.As("ann").Do(t.Context(), "POST", "/v1/cluster/leave", client.Any, map[string]any{}, nil))
+		time.Sleep(5 * time.Second)
+
+		// What b has from its former cluster is its own in the next one.
+		require.NoError(t, b.As("ann").Cluster().Create(t.Context(), "lab"))
+		time.Sleep(5 * time.Second)
+		require.NoError(t, b.share("networks: [{name: lab}]"))
+		if got := b.mtus(); got["store"] != 9000 || got["lab"] == 0 {
+			t.Errorf("b has the networks %v", got)
+		}
+
+		require.NoError(t, a.share(strings.Replace(text, "9000", "8000", 1)), "the text still names b")
+		require.ErrorContains(t, a.share(strings.Replace(text, "{b:", "{c:", 1)), `no node "c"`)
+	})
+}
+
+// TestCutOffMemberCanBeRepaired: its networks may be the reason why it has no cluster.
+func TestCutOffMemberCanBeRepaired(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		all := sharing(t, "networks: [{name: store, mtu: 9000}]", "a", "b")
+		a, b := all[0], all[1]
+		require.ErrorContains(t, b.edit("9000", "1400"), "defined by the cluster")
+		a.Fail()
+		time.Sleep(5 * time.Second)
+		require.NoError(t, b.edit("9000", "1400"))
+		time.Sleep(5 * time.Second)
+		require.Equal(t, 1400, b.mtus()["store"])
+		a.Boot(nil)
+		eventually(t, "the cluster's definition counts again", func() bool { return b.mtus()["store"] == 9000 })
+	})
+}
+
+// TestLostSharedSettingsDeleteNothing: version d24fb62 drops them from the cluster's state.
+func TestLostSharedSettingsDeleteNothing(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		a := clustered(t, install(t), "a")
+		require.NoError(t, a.As("ann").Cluster().Create(t.Context(), "office"))
+		time.Sleep(5 * time.Second)
+		require.NoError(t, a.edit("- {name: lan}", "- {name: lan}\n- name: store # defined by the cluster"))
+		require.ErrorContains(t, a.share("networks: [{name: lab}]"), "networks: store")
+		require.NoError(t, a.share("networks: [{name: lab}, {name: store}]"))
+	})
+}
