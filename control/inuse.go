@@ -3,6 +3,7 @@ package control
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -32,6 +33,33 @@ func (s *Shared) checkHAVMs(changes []settings.Change) error {
 		}
 	}
 	return refuseDeletions(fault.Conflict, changes, vms)
+}
+
+// checkSANs refuses the deletion of a SAN that has the quorum disk or a LUN of a cluster pool. The
+// nodes know only of the LUNs that they have open.
+func (s *Shared) checkSANs(changes []settings.Change) error {
+	users := map[string]string{} // by LUN
+	_ = s.member.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		if v.Policy.TieBreak {
+			users[v.Policy.QuorumDisk] = "is the quorum disk"
+		}
+		if v.Storage != nil {
+			for _, l := range v.Storage.LUNs {
+				users[l.String()] = "is in the pool " + l.Pool
+			}
+		}
+	})
+	for _, c := range changes {
+		for _, lun := range slices.Sorted(maps.Keys(users)) {
+			if c.Action == settings.Deleted && c.Key == "san" && strings.HasPrefix(lun, c.Name+"/") {
+				return fault.New(fault.Conflict, fmt.Sprintf("san: %s cannot be deleted, because %s %s", c.Name, lun, users[lun]), "")
+			}
+		}
+	}
+	return nil
 }
 
 // checkDeletions refuses a ringo.yaml that lacks what the VMs use which it leaves as they are. The node

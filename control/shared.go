@@ -81,7 +81,8 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 	if err != nil {
 		return v1.SharedChanges{}, fault.New(fault.Invalid, err.Error(), "")
 	}
-	if err := s.checkHAVMs(settings.Diff(was.Tree, next.Tree)); err != nil {
+	changes := settings.Diff(was.Tree, next.Tree)
+	if err := cmp.Or(s.checkHAVMs(changes), s.checkSANs(changes)); err != nil {
 		return v1.SharedChanges{}, err
 	}
 	done, err := s.checkAll(ctx, u, text)

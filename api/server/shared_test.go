@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -95,4 +96,18 @@ func TestLostSharedSettingsDeleteNothing(t *testing.T) {
 		require.ErrorContains(t, a.share("networks: [{name: lab}]"), "networks: store")
 		require.NoError(t, a.share("networks: [{name: lab}, {name: store}]"))
 	})
+}
+
+func TestSANOfAClusterPoolStays(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		const east = "san:\n  - {name: east, portals: 10.1.0.2:3260, target: \"iqn.2026-01.org.example:east\", site: east}\n"
+		const west = "  - {name: west, portals: 10.1.0.3:3260, target: \"iqn.2026-01.org.example:west\", site: west}\n"
+		apply := func(text string) error {
+			_, err := r.a.Settings().ApplyShared(t.Context(), client.Any, text, false)
+			return err
+		}
+		require.NoError(t, apply(east+west))
+		require.Equal(t, "san: east cannot be deleted, because east/1 is in the pool tank", refused(t, http.StatusConflict, apply("san:\n"+west)).Found)
+		require.NoError(t, apply(east))
+	}, "east/1")
 }
