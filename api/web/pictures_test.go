@@ -47,6 +47,7 @@ func TestPictures(t *testing.T) {
 		p.Type(command)
 		p.Key("Enter")
 		awaitConsole(t, p, answer)
+		await(t, p, `/\$\s*$/.test(document.querySelector(".xterm-rows").textContent)`) // the next prompt
 	}
 	awaitConsole(t, p, "$")
 	run(fmt.Sprintf("while true; do wget -O /data/feed http://10.0.2.2:%d/; sync; sleep 2; done >/tmp/feed.log 2>&1 &", serveFeed(t)), "feed.log")
