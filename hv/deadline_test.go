@@ -78,6 +78,15 @@ func TestStallWhileLeaseIsSet(t *testing.T) {
 	})
 }
 
+// TestPastLeaseIsOverAtOnce, also before the TSC has ticked again.
+func TestPastLeaseIsOverAtOnce(t *testing.T) {
+	const now = 1000
+	vm := &VM{host: &Host{TSCHz: uint64(time.Second), TSC: func() uint64 { return now }}}
+	vm.Lease(time.Now().Add(-time.Minute))
+	require.NotZero(t, vm.lease)
+	require.LessOrEqual(t, vm.lease, uint64(now))
+}
+
 // TestNothingRunsWithoutLease: no operation reports as running a VM whose lease is over, not
 // even until its vCPUs have noticed.
 func TestNothingRunsWithoutLease(t *testing.T) {

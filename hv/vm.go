@@ -306,7 +306,11 @@ func (vm *VM) Lease(t time.Time) {
 	if !t.IsZero() {
 		// The TSC is read first: a stall between the two readings then shortens the lease.
 		now := vm.host.TSC()
-		vm.lease = now + vm.host.ticks(time.Until(t))
+		if left := time.Until(t); left > 0 {
+			vm.lease = now + vm.host.ticks(left)
+		} else {
+			vm.lease = 1 // long past; 0 would mean no deadline
+		}
 	}
 	if b := vm.board; b != nil {
 		at := b.backVM.Area().RunUntil.Load()
