@@ -50,7 +50,7 @@ func bootLoaders() []Case {
 	withNIC.Config += "networks: [{name: lan, uplinks: [eth0]}]\n"
 	withNIC.Args = []string{"-netdev", "user,id=n,restrict=on", "-device", "virtio-net-pci,romfile=,netdev=n"}
 	memtest := bootsCD("boot-memtest", "ISOLINUX starts memtest86+, which passes its first tests", "firmware: bios", isolinux,
-		Expect(`ISOLINUX 6\.04`, `Memtest86\+ v6`, `#2 +\[Address test`)...)
+		Expect(`ISOLINUX 6\.04`, `Memtest86\+ v6`, `#[2-9] +\[`)...) // it shows its test every 2 s, so short ones may never appear
 	onIntel := memtest
 	onIntel.Name, onIntel.Emulator, onIntel.CPU, onIntel.SMP, onIntel.Timeout = "bochs-memtest", Bochs, SkylakeX, 1, 15*time.Minute
 	onIntel.Script = onIntel.Script[:2]
