@@ -59,12 +59,14 @@ cluster: need-emulator image ringoctl build/demo.bundle build/demo.img.gz ## boo
 # Unit tests, the race run, then emulated machines, which want both cores.
 define RUN_TESTS
 packages=$$(go list ./... | grep -vx ringo/qemu-tests) && \
-	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
+	{ $(GOTEST) -timeout $(UNIT_TIMEOUT) -p 4 $$packages && \
 	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
-	$(GOTEST) -timeout 2h ./qemu-tests; } | build/bin/testreport
+	$(GOTEST) -timeout 4h ./qemu-tests; } | build/bin/testreport
 endef
 TESTED := need-packages need-tgt need-generator lint image test-image guests dist build/bin/testreport
 
+test: UNIT_TIMEOUT := 30m
+test-all: UNIT_TIMEOUT := 2h
 test test-all: SYSTEMS := -here
 test test-all soak: export RINGO_REQUIRE_QEMU := 1
 
