@@ -41,6 +41,7 @@ func TestSetKeys(t *testing.T) {
 		require.NoError(t, err)
 		_, err = a.OpenKeyUpdate(t.Context(), "b")
 		require.ErrorIs(t, err, link.ErrNoKeyUpdate)
+		time.Sleep(time.Second) // Connect works in the background, and a trusts only the old CA
 
 		both := next.Node(t, "b")
 		both.OtherAuthority = own.Authority
