@@ -138,12 +138,19 @@ func (a *admin) protected() (all []*guest) {
 
 // mustWrite waits until each guest has flushed a few more writes.
 func (w *world) mustWrite(within time.Duration, guests ...*guest) {
-	end := time.Now().Add(within)
+	end, before := time.Now().Add(within), map[*guest]uint64{}
+	for _, g := range guests {
+		before[g] = g.writes()
+	}
 	for _, g := range guests {
 		for goal := g.writes() + 2; g.writes() < goal && !w.failed.Load(); time.Sleep(writeEvery / 2) {
-			if time.Now().After(end) {
+			if !time.Now().After(end) {
+				continue
+			}
+			if g.writes() < before[g]+2 { // else it has written while the others were awaited
 				w.failf("%s has not written for %v", g.name, within)
 			}
+			break
 		}
 	}
 }
