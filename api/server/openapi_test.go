@@ -18,8 +18,10 @@ import (
 // object is a JSON object of an OpenAPI file.
 type object = map[string]any
 
-func releasedAPI(t *testing.T) string {
-	text, err := os.ReadFile("testdata/openapi-d24fb62.json")
+func releasedAPI(t *testing.T) string { return apiOfRelease(t, "d24fb62") }
+
+func apiOfRelease(t *testing.T, release string) string {
+	text, err := os.ReadFile("testdata/openapi-" + release + ".json")
 	require.NoError(t, err)
 	return string(text)
 }
@@ -29,13 +31,15 @@ func parseAPI(t *testing.T, text string) (api object) {
 	return api
 }
 
-// TestReleasedAPIStays: a client of release d24fb62 works with this node.
+// TestReleasedAPIStays: a client of each release works with this node.
 func TestReleasedAPIStays(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	status, text, _ := s.ask(s.browser(), http.MethodGet, "/v1/openapi.json", "")
 	require.Equal(t, http.StatusOK, status)
-	require.Empty(t, breakingChanges(parseAPI(t, releasedAPI(t)), parseAPI(t, text)))
+	for _, release := range []string{"d24fb62", "140b9c87"} {
+		require.Empty(t, breakingChanges(parseAPI(t, apiOfRelease(t, release)), parseAPI(t, text)), release)
+	}
 }
 
 // TestBreakingChangesAreFound edits the released file, and compares it with itself.
