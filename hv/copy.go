@@ -1,17 +1,31 @@
 package hv
 
 import (
+	"context"
+	"errors"
+	"time"
+
 	"ringo/hv/state"
 	"ringo/memory"
 )
 
+// maxFrozenWait is how long the last round may wait for swap in all, since the guest is paused.
+const maxFrozenWait = 10 * time.Second
+
+// ErrSwapStalled says that the last round of a copy has waited too long for swap.
+var ErrSwapStalled = errors.New("swap stalls, and the VM cannot stay paused for it")
+
 // copier reads a VM's memory and disks for a Departure.
 type copier struct {
+	ctx   context.Context
 	to    Content
 	space *memory.Space
 	buf   []byte
 	again bool
 	n     uint64 // bytes that were read
+
+	frozen  bool
+	reading time.Duration // spent on reads of memory so far
 }
 
 // all sends every populated page.
@@ -42,7 +56,7 @@ func addPage(list []memory.Range, g memory.GPA) []memory.Range {
 // memory sends [g, g+n), which must fit in the buffer.
 func (c *copier) memory(g memory.GPA, n uint64) error {
 	p := c.buf[:n]
-	if err := c.space.ReadAt(p, g); err != nil {
+	if err := c.read(p, g); err != nil {
 		return err
 	}
 	c.n += n
@@ -53,6 +67,22 @@ func (c *copier) memory(g memory.GPA, n uint64) error {
 			}
 			return c.to.ZeroMemory(g+memory.GPA(off), n)
 		})
+}
+
+// read reads guest memory, unless the copy is canceled or a frozen VM waits too long.
+func (c *copier) read(p []byte, g memory.GPA) error {
+	if err := c.ctx.Err(); err != nil {
+		return err
+	}
+	began := time.Now()
+	err := c.space.ReadAtUnless(p, g, func() error {
+		if c.frozen && c.reading+time.Since(began) > maxFrozenWait {
+			return ErrSwapStalled
+		}
+		return c.ctx.Err()
+	})
+	c.reading += time.Since(began)
+	return err
 }
 
 // pieces splits p into runs of nonzero pages, for data, and runs of zero pages, for zeros.

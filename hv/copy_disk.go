@@ -84,6 +84,9 @@ func nextData(d block.Disk, at uint64) span {
 
 // diskPiece reads p from a disk and sends it.
 func (c *copier) diskPiece(l *leaving, at uint64, p []byte) error {
+	if err := c.ctx.Err(); err != nil {
+		return err
+	}
 	if err := block.ReadAt(l.disk, p, at); err != nil {
 		return err
 	}

@@ -117,12 +117,15 @@ func (d *Departure) watch(disks []int) error {
 
 // Copy runs one pre-copy round: all memory and disks the first time, then what was dirtied since
 // the last call. It returns the number of bytes read.
-func (d *Departure) Copy(to Content) (n uint64, err error) {
+func (d *Departure) Copy(to Content) (uint64, error) { return d.CopyContext(context.Background(), to) }
+
+// CopyContext is Copy that ends with ctx, also while it waits for swap. After an error only Stay is left.
+func (d *Departure) CopyContext(ctx context.Context, to Content) (n uint64, err error) {
 	if err := d.board.whole(); err != nil {
 		return 0, err
 	}
 	buf := make([]byte, state.Piece)
-	c := &copier{to: to, buf: buf, again: d.again, space: d.board.space}
+	c := &copier{ctx: ctx, to: to, buf: buf, again: d.again, frozen: d.frozen, space: d.board.space}
 	if d.again {
 		err = d.changed(c)
 	} else {
@@ -225,7 +228,7 @@ func (d *Departure) share(capPercent uint32) error {
 }
 
 // Freeze pauses the VM for the stop-and-copy phase. Afterwards only Leave, Stay and Stop can
-// change its state.
+// change its state, and Copy fails with ErrSwapStalled instead of waiting long.
 func (d *Departure) Freeze(ctx context.Context) error {
 	vm := d.vm
 	return vm.operate("move", func() error {

@@ -23,7 +23,11 @@ func (s *Space) translate(g GPA) (h HPA, left uint64, sl *slot, ok bool) {
 
 // ReadAt fills p from guest memory at a. A page that was never touched reads
 // as zeros and gets no frame, nor does a whole page that is compressed or in swap.
-func (s *Space) ReadAt(p []byte, a GPA) error {
+func (s *Space) ReadAt(p []byte, a GPA) error { return s.ReadAtUnless(p, a, nil) }
+
+// ReadAtUnless is ReadAt for a reader that can give up. While it waits for a page it calls abort four
+// times a second, and fails with the first error of that.
+func (s *Space) ReadAtUnless(p []byte, a GPA, abort func() error) error {
 	for len(p) > 0 {
 		at := a
 		n, sl := s.readSome(p, at)
@@ -37,7 +41,7 @@ func (s *Space) ReadAt(p []byte, a GPA) error {
 		if n == 0 {
 			s.gap(gapMissed)
 			var err error
-			if n, err = s.readMissing(sl, p, at); err != nil {
+			if n, err = s.readMissing(sl, p, at, abort); err != nil {
 				return rangeError("read", a, uint64(len(p)), err)
 			}
 		}

@@ -14,7 +14,7 @@ var awayBuffers = sync.Pool{New: func() any { return new(awayBuffer) }}
 // readMissing reads from a page that had no frame a moment ago, and perhaps from those behind it.
 // Whole pages are read from where they are and stay there, so live migration and snapshots need no
 // frame. 0 means try again.
-func (s *Space) readMissing(sl *slot, p []byte, a GPA) (int, error) {
+func (s *Space) readMissing(sl *slot, p []byte, a GPA, abort func() error) (int, error) {
 	off := uint64(a) & pageMask
 	page := p[:min(uint64(len(p)), uint64(Page4K)-off)]
 	whole := len(page) == int(Page4K)
@@ -47,14 +47,14 @@ func (s *Space) readMissing(sl *slot, p []byte, a GPA) (int, error) {
 		c.mu.Unlock()
 		return 0, lostAt(a)
 	case r.inSwap() && whole:
-		return s.readSwapped(c, p, a)
+		return s.readSwapped(c, p, a, abort)
 	}
 	c.mu.Unlock()
-	return 0, s.demand(a)
+	return 0, s.insist(func() error { return s.fault(s.find(a), a, Read) }, abort)
 }
 
 // readSwapped reads a run of swapped pages. It is called with c locked, and unlocks it.
-func (s *Space) readSwapped(c *chunk, p []byte, a GPA) (int, error) {
+func (s *Space) readSwapped(c *chunk, p []byte, a GPA, abort func() error) (int, error) {
 	cells, first := c.pages.Load(), pageIndex(a)
 	most := min(uint64(len(p))>>pageShift, SwapReadPages, entryCount-first)
 	n := uint64(1)
@@ -68,7 +68,7 @@ func (s *Space) readSwapped(c *chunk, p []byte, a GPA) (int, error) {
 	defer awayBuffers.Put(buf)
 	r := &swapRead{space: s, into: buf[:n<<pageShift]}
 	s.backing.Swap.Read(a, int(n), r.done)
-	if err := s.waitFor(r.pending); err != nil {
+	if err := s.waitFor(r.pending, abort); err != nil {
 		r.abandon()
 		return 0, err
 	}

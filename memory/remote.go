@@ -97,7 +97,7 @@ func (s *Space) Supply(g GPA, p []byte) error {
 	}
 	defer s.Wake()
 	for ; len(p) > 0; g, p = g+GPA(Page4K), p[Page4K:] {
-		if err := s.insist(func() error { return s.supply(g, p[:Page4K]) }); err != nil {
+		if err := s.insist(func() error { return s.supply(g, p[:Page4K]) }, nil); err != nil {
 			return rangeError("supply", g, uint64(len(p)), err)
 		}
 	}

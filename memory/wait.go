@@ -107,8 +107,9 @@ func (s *Space) round(try func() error, cancel <-chan struct{}) error {
 
 func mustWait(err error) bool { return err == ErrPaging || errors.Is(err, ErrNoFrames) }
 
-// waitFor repeats try until it is not ErrNoFrames, or the wait is aborted.
-func (s *Space) waitFor(try func() error) error {
+// waitFor repeats try until it is not ErrNoFrames, or the wait is aborted: by the WaitMode, or after
+// a round by abort, which may be nil.
+func (s *Space) waitFor(try, abort func() error) error {
 	guarded := func() error {
 		err := try()
 		switch {
@@ -125,24 +126,29 @@ func (s *Space) waitFor(try func() error) error {
 		if err := s.round(guarded, nil); !errors.Is(err, ErrNoFrames) {
 			return err
 		}
+		if abort != nil {
+			if err := abort(); err != nil {
+				return err
+			}
+		}
 	}
 }
 
 // Demand is Fault for an access from Go: it waits until the page is present. Only a Space that is
 // not dynamic fails with ErrNoFrames, since nobody would reclaim a frame for it.
 func (s *Space) Demand(g GPA, access Prot) error {
-	return s.insist(func() error { return s.Fault(g, access) })
+	return s.insist(func() error { return s.Fault(g, access) }, nil)
 }
 
 // demand is Demand by the slots' own addresses.
 func (s *Space) demand(g GPA) error {
-	return s.insist(func() error { return s.fault(s.find(g), g, Read) })
+	return s.insist(func() error { return s.fault(s.find(g), g, Read) }, nil)
 }
 
-func (s *Space) insist(try func() error) error {
+func (s *Space) insist(try, abort func() error) error {
 	err := try()
 	if err == ErrPaging || s.backing != nil && errors.Is(err, ErrNoFrames) {
-		return s.waitFor(try)
+		return s.waitFor(try, abort)
 	}
 	return err
 }

@@ -69,8 +69,8 @@ func (f *fanOut) close() {
 	}
 }
 
-// Copy implements Outgoing. After an error the connections are of no use.
-func (f *fanOut) Copy(hv.Content) (uint64, error) {
+// CopyContext implements Outgoing. After an error the connections are of no use.
+func (f *fanOut) CopyContext(ctx context.Context, _ hv.Content) (uint64, error) {
 	round, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
 	defer context.AfterFunc(round, f.close)()
@@ -83,7 +83,7 @@ func (f *fanOut) Copy(hv.Content) (uint64, error) {
 			}
 		})
 	}
-	n, err := f.Outgoing.Copy(f)
+	n, err := f.Outgoing.CopyContext(ctx, f)
 	if err == nil {
 		err = f.flush()
 	}

@@ -28,7 +28,7 @@ type large struct {
 	pause time.Duration // in the middle of the first round, as for a slow disk
 }
 
-func (g *large) Copy(to hv.Content) (uint64, error) {
+func (g *large) CopyContext(ctx context.Context, to hv.Content) (uint64, error) {
 	g.rounds++
 	buffer, random := make([]byte, largeChunk), rand.NewChaCha8([32]byte{byte(g.rounds)})
 	for at := 0; at < len(g.ram); at += largeChunk {

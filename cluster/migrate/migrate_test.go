@@ -68,11 +68,11 @@ type timed struct {
 	took []time.Duration
 }
 
-func (g *timed) Copy(to hv.Content) (uint64, error) {
+func (g *timed) CopyContext(ctx context.Context, to hv.Content) (uint64, error) {
 	if g.rounds < len(g.took) {
 		time.Sleep(g.took[g.rounds] * time.Millisecond)
 	}
-	return g.guest.Copy(to)
+	return g.guest.CopyContext(ctx, to)
 }
 
 // TestTheLineBreaks after each byte: exactly one side goes on.
@@ -251,7 +251,7 @@ func FuzzTarget(f *testing.F) {
 	var good bytes.Buffer
 	l := newStream(&good)
 	_ = l.sendJSON(kindHello, Hello{Version: Version, ID: "x"})
-	_, _ = (&guest{}).Copy(l)
+	_, _ = (&guest{}).CopyContext(context.Background(), l)
 	_ = l.sendNow(kindState, []byte("state"))
 	_ = l.sendNow(kindGo, []byte{1})
 	f.Add(good.Bytes())

@@ -28,7 +28,7 @@ type guest struct {
 	wrong  error
 }
 
-func (g *guest) Copy(to hv.Content) (uint64, error) {
+func (g *guest) CopyContext(ctx context.Context, to hv.Content) (uint64, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.rounds++

@@ -82,9 +82,9 @@ func (o PrecheckError) Error() string { return strings.Join(o, "; ") }
 
 // Outgoing is a VM that can be sent: an hv.Departure.
 type Outgoing interface {
-	// Size is how many bytes the first Copy gives at most.
+	// Size is how many bytes the first round gives at most.
 	Size() uint64
-	Copy(hv.Content) (uint64, error)
+	CopyContext(context.Context, hv.Content) (uint64, error)
 	// Slow throttles the VM to the given percentage of its time.
 	Slow(percent uint32) error
 	// Postpone switches to post-copy.
@@ -259,7 +259,7 @@ func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error 
 	if l.listener != nil {
 		l.listener.deadline.Store(new(time.Now().Add(max(freezeTimeout, o.Downtime))))
 	}
-	_, err := vm.Copy(l)
+	_, err := vm.CopyContext(ctx, l)
 	if err == nil && o.PostCopy.Remainder() != nil {
 		err = o.PostCopy.announce(l, o.Progress)
 	}

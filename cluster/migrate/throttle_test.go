@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"context"
 	"crypto/rand"
 	"net"
 	"testing"
@@ -18,14 +19,14 @@ type bulky struct {
 	chunks, size int
 }
 
-func (g *bulky) Copy(to hv.Content) (uint64, error) {
+func (g *bulky) CopyContext(ctx context.Context, to hv.Content) (uint64, error) {
 	for chunk := make([]byte, g.size); g.chunks > 0; g.chunks-- {
 		_, _ = rand.Read(chunk)
 		if err := to.Memory(0, chunk); err != nil {
 			return 0, err
 		}
 	}
-	return g.guest.Copy(to)
+	return g.guest.CopyContext(ctx, to)
 }
 
 // TestLimitKeepsTheConnectionAlive: neither the wait after a large chunk nor small chunks in the buffer

@@ -115,5 +115,6 @@ var kinds = []struct {
 	{qcow2.ErrUnsupported, Invalid, "convert the image with qemu-img convert -O raw"},
 	{errdefs.ErrClosing, Unavailable, ""},
 	{bundle.ErrValue, Conflict, "fix that, or change the VM's definition"},
+	{hv.ErrSwapStalled, Timeout, "see the node's health"},
 	{hv.ErrTimeout, Timeout, "the log may say what has not stopped"},
 }
