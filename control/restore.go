@@ -18,16 +18,14 @@ import (
 	"ringo/storage/pool"
 )
 
-// RestoreVM defines a VM of a backup on this node, with its NVRAM, or nothing.
+// RestoreVM defines a VM of a backup on this node, with its NVRAM, or nothing. UEFI variables that
+// are too large to be stored are a problem of the VM, as they were of the original.
 func (s *Settings) RestoreVM(r v1.RestoreVM) error {
 	defer s.local.lockVM(r.Name)()
 	if _, err := s.node.VMs.Identity(r.Name); err == nil {
 		return fmt.Errorf("VM %s: %w", r.Name, vm.ErrExists)
 	}
 	content, err := nvram.NewGeneration(r.NVRAM)
-	if err == nil {
-		err = vm.CheckNVRAM(content)
-	}
 	if err != nil {
 		return fault.New(fault.Invalid, "nvram: "+err.Error(), "")
 	}
@@ -41,8 +39,10 @@ func (s *Settings) RestoreVM(r v1.RestoreVM) error {
 	if err == nil {
 		err = v.NVRAM().Set(content)
 	}
-	if err == nil && v.NVRAM().Problem() != nil {
-		err = fmt.Errorf("VM %s %w", r.Name, v.NVRAM().Problem())
+	if err == nil {
+		if p := v.NVRAM().Problem(); p != nil && !errors.Is(p, vm.ErrNVRAMSize) {
+			err = fmt.Errorf("VM %s %w", r.Name, p)
+		}
 	}
 	if err != nil {
 		return errors.Join(err, s.node.Editor.Delete(r.Name, store.Any))

@@ -16,6 +16,9 @@ import (
 // maxBody limits a request body, in bytes. Uploads are exempt.
 const maxBody = 256 << 10
 
+// maxManifestBody has room for the manifest of a VM whose guest has filled its flash with UEFI variables.
+const maxManifestBody = 1 << 20
+
 // answer records whether the response has begun.
 type answer struct {
 	http.ResponseWriter
@@ -68,9 +71,13 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok && c.overdue() {
 		w.Header().Set("Connection", "close") // authenticated removes it after a login
 	}
-	if !hasFile(proxy.LocalPath(r.URL.Path)) && r.URL.Path != directoryPath && r.Body != http.NoBody {
+	if path := proxy.LocalPath(r.URL.Path); !hasFile(path) && r.URL.Path != directoryPath && r.Body != http.NoBody {
+		size := int64(maxBody)
+		if path == restorePath {
+			size = maxManifestBody
+		}
 		r = r.WithContext(r.Context())
-		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+		r.Body = http.MaxBytesReader(w, r.Body, size)
 	}
 	return r
 }

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/v1"
+	"ringo/machine/nvram"
 )
 
 // maxVolumeName is the longest name of a volume in a pool.
@@ -60,7 +61,7 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 			set(in, key, "")
 		}
 	}
-	if err := cmp.Or(p.placeDisks(b, &t, top), connectNICs(b, &t, get(top, "nics"))); err != nil {
+	if err := cmp.Or(p.fitNVRAM(), p.placeDisks(b, &t, top), connectNICs(b, &t, get(top, "nics"))); err != nil {
 		return nil, err
 	}
 	for i, drive := range get(top, "cdroms").Content {
@@ -72,6 +73,22 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
 	p.Text = string(text)
 	return p, err
+}
+
+// fitNVRAM leaves out UEFI variables that a running VM can have, but no node stores.
+func (p *Plan) fitNVRAM() error {
+	if len(p.NVRAM) <= nvram.MaxStored {
+		return nil
+	}
+	r, err := nvram.Decode(p.NVRAM)
+	if err != nil {
+		return fmt.Errorf("the backup's NVRAM: %w", err)
+	}
+	p.Notes = append(p.Notes, fmt.Sprintf("its UEFI variables are left out, since they take %d KiB and a node stores %d; it starts with the firmware's defaults",
+		(len(p.NVRAM)+1023)>>10, nvram.MaxStored>>10))
+	r.Variables = nil
+	p.NVRAM, err = r.Encode()
+	return err
 }
 
 // placeDisks makes each disk of the backup a new volume. It removes those that were skipped, since the

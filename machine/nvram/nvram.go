@@ -13,6 +13,10 @@ import (
 // VariablesSize is that of the flash with the UEFI variables.
 const VariablesSize = 0x84000
 
+// MaxStored is the largest encoded record that a node stores. Secure Boot's keys take 7 KiB, and a
+// current revocation list 20 more.
+const MaxStored = 64 << 10
+
 // Record is the content of a machine's NVRAM. The zero Record is that of a new VM.
 type Record struct {
 	// Generation is the VM generation ID; zero means that the next power-on makes one.

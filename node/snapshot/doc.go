@@ -2,7 +2,7 @@
 // opens them for backups. A snapshot consists of volumes of pools;
 // docs/internals/storage.md has their names and format.
 //
-// Imports allowed: api/bundle, api/v1, hv, internal/oplock, internal/wait, node/errdefs, node/health,
-// node/log, node/storage, node/store, node/vm, storage/block, storage/catalog, storage/checkpoint,
-// storage/pool, storage/sparse.
+// Imports allowed: api/bundle, api/v1, hv, internal/oplock, internal/wait, machine/nvram, node/errdefs,
+// node/health, node/log, node/storage, node/store, node/vm, storage/block, storage/catalog,
+// storage/checkpoint, storage/pool, storage/sparse.
 package snapshot

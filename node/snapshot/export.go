@@ -12,6 +12,8 @@ import (
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
+	"ringo/hv"
+	"ringo/machine/nvram"
 	"ringo/node/errdefs"
 	"ringo/node/vm"
 	"ringo/storage/block"
@@ -77,7 +79,7 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 	if err != nil {
 		return nil, err
 	}
-	if e.VM, err = m.env.VMs.Validate(vmName, []byte(about.Definition)); err != nil {
+	if e.VM, err = m.definitionIn(about, v); err != nil {
 		return nil, err
 	}
 	e.Made, e.Text, e.NVRAM, e.Resumable = about.Made, about.Definition, about.NVRAM, e.Snapshot.Name != ""
@@ -97,6 +99,21 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 	}
 	e.noteOmitted(v)
 	return e, nil
+}
+
+// definitionIn parses the definition of an export's instant. The node's settings may have changed since.
+func (m *Manager) definitionIn(about *checkpoint.About, v *vm.VM) (*bundle.VM, error) {
+	d, err := m.env.VMs.Validate(v.Name(), []byte(about.Definition))
+	problems, ok := errors.AsType[bundle.Problems](err)
+	if !ok {
+		return d, err
+	}
+	d = v.Definition()
+	if text, err := m.env.VMs.TextInEffect(v); err == nil && string(text) == about.Definition && d == v.Definition() {
+		return d, nil
+	}
+	// The problem's line is of no text that the user has.
+	return nil, fmt.Errorf("VM %s: %w: the node's settings no longer fit its snapshot: %s", v.Name(), hv.ErrState, problems[0].Msg)
 }
 
 func errNeedsPowerOff(d *bundle.VM, i int) error {
@@ -284,6 +301,9 @@ func (e *Export) noteOmitted(v *vm.VM) {
 		if medium := c.Volume + c.SAN + c.Device; medium != "" {
 			e.omit("the medium %s of CD drive %d", medium, i)
 		}
+	}
+	if len(e.NVRAM) > nvram.MaxStored {
+		e.omit("the UEFI variables: a restore leaves them out, since they take more than %d KiB", nvram.MaxStored>>10)
 	}
 	if v.Next() != nil {
 		e.omit("changes of the definition that wait for the next start")

@@ -94,13 +94,6 @@ func (m *Manager) MayExist(vm string) bool {
 	})
 }
 
-// nameIn gives the name of the snapshot of a VM whose checkpoint a volume is.
-func nameIn(vm string, v pool.Info) (string, bool) {
-	rest, ofVM := strings.CutPrefix(v.Name, vm+"@")
-	name, is := strings.CutSuffix(rest, suffix)
-	return name, ofVM && is && v.Snapshot
-}
-
 // Adopt gives a VM the snapshots of earlier VMs of its name.
 func (m *Manager) Adopt(vm string) error {
 	return m.env.VMs.SetIdentity(vm, "")

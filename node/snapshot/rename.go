@@ -30,7 +30,7 @@ func (m *Manager) CheckRename(vm, to string) error {
 	}
 	all, err := m.List(vm)
 	for _, s := range all {
-		if len(to)+len(s.Name) > maxNames {
+		if len(to)+len(s.Name) > maxNames && !isBackup(s.Name) {
 			return fmt.Errorf("%w: with its snapshot %s, the name of VM %s may have at most %d characters", errdefs.ErrInUse, s.Name, vm, maxNames-len(s.Name))
 		}
 	}
@@ -103,7 +103,7 @@ func (m *Manager) copyCheckpoint(ctx context.Context, s *Snapshot, to string) (s
 		return "", err
 	}
 	about.VM, about.Definition = to, string(text)
-	name := to + "@" + s.Name + suffix
+	name := checkpointName(to, s.Name)
 	return s.volume[:len(s.volume)-len(volume)] + name, p.Keep(name, about.Size(), func(d block.Disk) (err error) {
 		var state []byte
 		f := checkpoint.New(d, about)

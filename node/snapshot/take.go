@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +66,7 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 	if err != nil {
 		return err
 	}
-	volume := vmName + "@" + name + suffix
+	volume := checkpointName(vmName, name)
 	if vm.IsOn(v.Machine().State()) {
 		err = t.live(ctx, home, volume)
 	} else {
@@ -83,11 +84,10 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	env, d := &t.manager.env, t.vm.Definition()
 	t.planned = d
-	if err = checkName(name, maxNameOf(d), t.options.own); err == nil && !isBackup(name) { // an export reads such disks itself
-		err = checkDisks(d)
-	}
-	if err != nil {
-		return nil, err
+	if !t.options.own || !isBackup(name) { // an export abbreviates names, and reads disks without snapshots itself
+		if err = cmp.Or(checkName(name, maxNameOf(d), t.options.own), checkDisks(d)); err != nil {
+			return nil, err
+		}
 	}
 	text, err := env.VMs.TextInEffect(t.vm)
 	if err != nil {
@@ -112,10 +112,14 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 			if err != nil {
 				return nil, err
 			}
-			t.pairs[p] = append(t.pairs[p], pool.Pair{Volume: volume, Snapshot: volume + "@" + name})
-			t.about.Volumes[x.Volume] = x.Volume + "@" + name
+			in, _, _ := strings.Cut(x.Volume, "/")
+			snapshot := snapshotName(volume, name)
+			if env.Pools.ClusterPool(in) != nil { // it keeps the two names apart
+				snapshot = volume + "@" + name
+			}
+			t.pairs[p] = append(t.pairs[p], pool.Pair{Volume: volume, Snapshot: snapshot})
+			t.about.Volumes[x.Volume] = in + "/" + snapshot
 			if home == nil {
-				in, _, _ := strings.Cut(x.Volume, "/")
 				home = &storage.NamedStore{Name: in, Store: p}
 			}
 		default:
@@ -194,13 +198,15 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 			return nil, err
 		}
 		begin := time.Now()
-		if err := out.Suspend(ctx); err != nil {
+		pausing, cancel := context.WithTimeout(ctx, pauseTimeout)
+		defer cancel()
+		if err := out.Suspend(pausing); err != nil {
 			return nil, err
 		}
 		f.Ran = out.Ran()
 		var state []byte
 		if !disksOnly {
-			if _, err = out.Copy(last); err == nil {
+			if _, err = out.CopyContext(ctx, last); err == nil {
 				state, err = out.State()
 			}
 		}
@@ -218,6 +224,9 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 	return errors.Join(err, resume())
 }
 
+// pauseTimeout is how long the vCPUs stand still for devices that wait for a disk or for swap.
+const pauseTimeout = 30 * time.Second
+
 // lastRound is how much dirty memory may be left when the VM is paused. So much of the last round
 // is buffered, and written to the pool when the VM runs again.
 const lastRound = 8 << 20
@@ -229,8 +238,8 @@ func (t *taking) precopy(ctx context.Context, out *vm.Outgoing, f *checkpoint.Fi
 	}
 	sum := uint64(0)
 	for last := ^uint64(0); ; {
-		n, err := out.Copy(f)
-		if err = errors.Join(err, ctx.Err()); err != nil {
+		n, err := out.CopyContext(ctx, f)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
 		sum += n

@@ -18,6 +18,13 @@ func (m *Manager) Tidy() {
 			if !ok || !isBackup(name) {
 				continue
 			}
+			if len(vmName) == abbreviated { // it may stand for a longer name
+				about, err := m.header(p, p.Name+"/"+v.Name, v.Name)
+				if err != nil {
+					continue
+				}
+				vmName = about.VM
+			}
 			if _, err := m.env.VMs.Find(vmName); err != nil && !local || err == nil && m.needed(vmName, name) {
 				continue
 			}

@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	// maxNVRAM is the largest encoded NVRAM that is stored. Secure Boot's keys take 7 KiB, and a
-	// current revocation list 20 more.
-	maxNVRAM = 64 << 10
 	// storeDelay is how long after a change the NVRAM is stored. Firmware writes in bursts.
 	storeDelay = time.Second
 	// After storeBurst writes in a row, and after a failure, there is one in each storePeriod.
@@ -28,8 +25,8 @@ var ErrNVRAMSize = errors.New("delete some in the guest")
 
 // CheckNVRAM refuses content that is too large to be stored.
 func CheckNVRAM(content []byte) error {
-	if len(content) > maxNVRAM {
-		return fmt.Errorf("they take %d KiB, and at most %d are kept; %w", (len(content)+1023)>>10, maxNVRAM>>10, ErrNVRAMSize)
+	if len(content) > nvram.MaxStored {
+		return fmt.Errorf("they take %d KiB, and at most %d are kept; %w", (len(content)+1023)>>10, nvram.MaxStored>>10, ErrNVRAMSize)
 	}
 	return nil
 }

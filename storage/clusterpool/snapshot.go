@@ -21,7 +21,7 @@ type captured struct {
 // holdPair returns the volume of a pair as its owner, and the pair as the private pool names it.
 func (p *Pool) holdPair(x pool.Pair) (*owned, pool.Pair, error) {
 	snapshot, ok := strings.CutPrefix(x.Snapshot, x.Volume+"@")
-	if err := pool.CheckName(x.Snapshot); err != nil || !ok {
+	if err := pool.CheckName(innerName(snapshot)); err != nil || !ok {
 		return nil, x, errors.Join(err, fmt.Errorf("%w: %q cannot name a snapshot of volume %q", catalog.ErrInvalid, x.Snapshot, x.Volume))
 	}
 	v, err := p.findWritable(x.Volume)

@@ -37,15 +37,17 @@ type Job struct {
 	Progress func(disk int, done, total uint64)
 }
 
-// Run finishes a backup that was interrupted, and then makes one of the present.
+// Run tries to finish a backup that was interrupted, and then makes one of the present.
 func (j *Job) Run(ctx context.Context) (*backup.Backup, error) {
 	unlock, err := j.Folder.Lock(ctx, j.VM)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	if err := j.resume(ctx); err != nil {
-		return nil, err
+	if err := j.resume(ctx); ctx.Err() != nil {
+		return nil, cmp.Or(err, ctx.Err())
+	} else if err != nil {
+		j.Note("%v", err)
 	}
 	base, err := j.base(ctx)
 	if err != nil {
@@ -92,7 +94,8 @@ func (j *Job) base(ctx context.Context) (*backup.Backup, error) {
 	return b, err
 }
 
-// resume completes the partial backup if it can, and else forgets it.
+// resume completes the partial backup, if there is one. It tries again for as long as each attempt gets
+// further. What stays partial is replaced once the next backup has its snapshot.
 func (j *Job) resume(ctx context.Context) error {
 	b, err := j.Folder.Partial(j.VM)
 	if b == nil || b.Origin != j.Origin {
@@ -104,34 +107,51 @@ func (j *Job) resume(ctx context.Context) error {
 		return j.Folder.DropPartial(j.VM)
 	}
 	if err = j.Folder.Check(ctx, b); err == nil {
-		err = j.complete(ctx, b)
+		for again := true; again; {
+			before := copied(b)
+			err = j.complete(ctx, b)
+			again = err != nil && ctx.Err() == nil && copied(b) > before
+		}
 	}
-	switch when := b.Made.Local().Format(time.DateTime); {
+	when := b.Made.Local().Format(time.DateTime)
+	switch {
 	case err == nil:
 		j.Note("the interrupted backup of %s was completed as %s", when, b.ID)
-	case errors.Is(err, backup.ErrDamaged) || errors.Is(err, errOtherDisks) || errors.Is(err, errGone):
-		j.Note("the interrupted backup of %s cannot be completed: %v", when, err)
-		return j.Folder.DropPartial(j.VM)
+		return nil
+	case ctx.Err() != nil:
+		return err
 	}
-	return err
+	if e, ok := errors.AsType[*resumableError](err); ok {
+		err = e.cause
+	}
+	return fmt.Errorf("the interrupted backup of %s cannot be completed: %w", when, err)
 }
 
-var (
-	errOtherDisks = errors.New("it had other disks")
-	errGone       = errors.New("its snapshot is gone")
-)
+// copied is how many bytes of its disks a backup has.
+func copied(b *backup.Backup) (n uint64) {
+	for _, d := range b.VM.Disks {
+		n += d.Done
+	}
+	return n
+}
+
+// resumableError is a failure that has left a partial backup.
+type resumableError struct{ cause error }
+
+func (e *resumableError) Error() string {
+	return e.cause.Error() + "\nthe same command goes on from here"
+}
+func (e *resumableError) Unwrap() error { return e.cause }
 
 func (j *Job) complete(ctx context.Context, b *backup.Backup) error {
 	x, err := Open(ctx, j.Client, j.VM, v1.NewExport{Owner: j.Folder.Owner(), Resume: b.VM.Snapshot, Base: b.VM.Base, Skip: j.Skip})
 	if status(err) == http.StatusNotFound {
-		return errGone
-	} else if status(err) == http.StatusConflict { // the new backup reports it if it lasts
-		return fmt.Errorf("%w: %w", errOtherDisks, err)
+		return errors.New("its snapshot is gone")
 	} else if err != nil {
 		return err
 	}
 	if !x.Resumable || !slices.EqualFunc(x.Disks, b.VM.Disks, func(a v1.ExportDisk, b backup.Disk) bool { return a.Number == b.Number && a.Size == b.Size }) {
-		return errors.Join(errOtherDisks, Close(ctx, j.Client, j.VM, &x))
+		return errors.Join(errors.New("it had other disks"), Close(ctx, j.Client, j.VM, &x))
 	}
 	return j.copy(ctx, &x, b)
 }
@@ -188,7 +208,7 @@ func (j *Job) copy(ctx context.Context, x *v1.Export, b *backup.Backup) error {
 		return j.Folder.Commit(b)
 	}
 	if x.Resumable && save() == nil {
-		return fmt.Errorf("%w\nthe same command goes on from here", err)
+		return &resumableError{err}
 	}
 	return err
 }
