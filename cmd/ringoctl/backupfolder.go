@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -39,24 +40,33 @@ func summarize(b *backup.Backup) backupSummary {
 			s.Kind = "incremental"
 		}
 	}
+	if b.IsPartial() {
+		s.Kind = "partial"
+	}
 	return s
 }
 
-// chosenBackups lists the backups of some names or IDs, or all. unreadable has an error for each bad manifest among them.
-func chosenBackups(f *backup.Folder, chosen []string) (all []*backup.Backup, unreadable, err error) {
+// chosenBackups lists the backups of some names or IDs, or all, and the partial ones last. unreadable has an
+// error for each bad manifest among them.
+func chosenBackups(f *backup.Folder, chosen []string, withPartial bool) (all []*backup.Backup, unreadable, err error) {
 	all, bad, err := f.List()
+	if err == nil && withPartial {
+		var partial []*backup.Backup
+		partial, err = f.Partials()
+		all = append(all, partial...)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
 	unmatched := slices.Clone(chosen)
-	left := func(id string) bool {
-		matches := func(c string) bool { return c == id || strings.HasPrefix(id, c+"/") }
+	left := func(b *backup.Backup) bool {
+		matches := func(c string) bool { return c == b.ID || b.IsOf(c) }
 		unmatched = slices.DeleteFunc(unmatched, matches)
 		return len(chosen) > 0 && !slices.ContainsFunc(chosen, matches)
 	}
-	all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return left(b.ID) })
+	all = slices.DeleteFunc(all, left)
 	for _, u := range bad {
-		if !left(u.ID) {
+		if !left(&backup.Backup{ID: u.ID, Name: path.Dir(u.ID)}) {
 			unreadable = errors.Join(unreadable, fmt.Errorf("backup %s: %w", u.ID, u.Err))
 		}
 	}
@@ -87,7 +97,7 @@ func toRead() (backup.Access, error) { return backup.Read, nil }
 func (r *remote) backupListCommand() *cobra.Command {
 	return &cobra.Command{Use: "list FOLDER [VM...]", Args: folderAnd, Short: "list the backups in a folder",
 		RunE: inBackups(toRead, func(cmd *cobra.Command, f *backup.Folder, chosen []string) error {
-			all, unreadable, err := chosenBackups(f, chosen)
+			all, unreadable, err := chosenBackups(f, chosen, true)
 			if err != nil {
 				return err
 			}
@@ -107,7 +117,7 @@ func (r *remote) backupListCommand() *cobra.Command {
 func backupVerifyCommand() *cobra.Command {
 	return &cobra.Command{Use: "verify FOLDER [VM|ID...]", Args: folderAnd, Short: "read backups whole, and compare them with their checksums",
 		RunE: inBackups(toRead, func(cmd *cobra.Command, f *backup.Folder, chosen []string) error {
-			all, failed, err := chosenBackups(f, chosen)
+			all, failed, err := chosenBackups(f, chosen, false)
 			if err != nil {
 				return err
 			}
@@ -169,13 +179,13 @@ func (o *pruneOptions) access() (backup.Access, error) {
 
 func (o *pruneOptions) run(cmd *cobra.Command, f *backup.Folder, vms []string) error {
 	ids := slices.Compact(slices.Sorted(slices.Values(o.delete)))
-	all, _, err := chosenBackups(f, append(vms, ids...)) // Prune reports unreadable ones
+	all, _, err := chosenBackups(f, append(vms, ids...), true) // Prune reports unreadable ones
 	if err != nil {
 		return err
 	}
 	if len(ids) == 0 {
-		for _, b := range o.keep.Expired(all, time.Local) {
-			ids = append(ids, b.ID)
+		if ids, err = o.expired(cmd, f, all); err != nil {
+			return err
 		}
 	}
 	freed, verb := uint64(0), "would be removed"
@@ -190,4 +200,21 @@ func (o *pruneOptions) run(cmd *cobra.Command, f *backup.Folder, vms []string) e
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", printable(id), verb)
 	}
 	return nil
+}
+
+// expired returns the IDs that the --keep flags do not keep, and notes what stays although it cannot be restored.
+func (o *pruneOptions) expired(cmd *cobra.Command, f *backup.Folder, all []*backup.Backup) (ids []string, err error) {
+	for _, b := range all {
+		if b.IsPartial() {
+			note(cmd, b.ID)("it stays for the VM's next backup to complete; --delete %s removes it", b.ID)
+		}
+	}
+	expired, damaged, err := f.Expired(cmd.Context(), o.keep, slices.DeleteFunc(all, (*backup.Backup).IsPartial), time.Local)
+	for _, err := range damaged {
+		note(cmd, "warning")("%v; it takes the place of no good backup", err)
+	}
+	for _, b := range expired {
+		ids = append(ids, b.ID)
+	}
+	return ids, err
 }

@@ -75,15 +75,10 @@ func (e *vmExport) run(skip []int) error {
 	if err != nil {
 		return err
 	}
-	for i, f := range e.temporary[len(e.temporary)-len(names):] {
-		if err := cmp.Or(f.Sync(), f.Close()); err != nil {
-			return err
-		}
-		if err := os.Rename(f.Name(), names[i]); err != nil {
-			return err
-		}
-		fmt.Fprintln(e.cmd.OutOrStdout(), names[i])
+	if err := publishFiles(e.temporary[len(e.temporary)-len(names):], names); err != nil {
+		return err
 	}
+	fmt.Fprintln(e.cmd.OutOrStdout(), strings.Join(names, "\n"))
 	for _, what := range x.Omitted {
 		note(e.cmd, e.vm)("not in the export: %s", what)
 	}
@@ -92,6 +87,34 @@ func (e *vmExport) run(skip []int) error {
 	}
 	return nil
 }
+
+// publishFiles closes temporary files and gives them their names: all or none, and none that exists.
+func publishFiles(temporary []*os.File, names []string) (err error) {
+	for _, f := range temporary {
+		if err := cmp.Or(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	for i, name := range names {
+		var claim *os.File // not every file system has hard links, or a rename that keeps its target
+		if claim, err = os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); errors.Is(err, fs.ErrExist) {
+			return errFileExists(name)
+		} else if err != nil {
+			return err
+		}
+		defer func() {
+			if err != nil {
+				_ = os.Remove(name)
+			}
+		}()
+		if err = cmp.Or(claim.Close(), os.Rename(temporary[i].Name(), name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func errFileExists(name string) error { return fmt.Errorf("there is a file %s already", name) }
 
 // names gives the files that the user gets, none of which exists.
 func (e *vmExport) names(x *v1.Export) (all []string, err error) {
@@ -109,7 +132,7 @@ func (e *vmExport) names(x *v1.Export) (all []string, err error) {
 	}
 	for _, name := range all {
 		if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
-			return nil, cmp.Or(err, fmt.Errorf("there is a file %s already", name))
+			return nil, cmp.Or(err, errFileExists(name))
 		}
 	}
 	return all, nil

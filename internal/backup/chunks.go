@@ -106,13 +106,13 @@ type chunks struct {
 
 func newChunks(f files) *chunks { return &chunks{files: f, unsynced: map[string]bool{}} }
 
-// put stores a chunk unless it is there, and returns how many bytes it has written.
+// put stores a chunk unless an intact copy is there, and returns how many bytes it has written.
 func (c *chunks) put(data []byte) (s Sum, stored uint64, err error) {
 	if s = sumOf(data); s == (Sum{}) {
 		return s, 0, nil
 	}
 	name := s.path()
-	if err = c.check(s); errors.Is(err, ErrDamaged) {
+	if !c.has(name, data) {
 		packed := encoder().EncodeAll(data, nil)
 		if err = c.files.MakeDir(path.Dir(name)); err == nil {
 			stored, err = uint64(len(packed)), replace(c.files, name, packed)
@@ -122,6 +122,16 @@ func (c *chunks) put(data []byte) (s Sum, stored uint64, err error) {
 	defer c.mu.Unlock()
 	c.unsynced[path.Dir(name)] = true // also of one that another command has just written
 	return s, stored, err
+}
+
+// has reports whether the file of a chunk can be read, and has its content.
+func (c *chunks) has(name string, data []byte) bool {
+	packed, err := c.files.Read(name)
+	if err != nil {
+		return false
+	}
+	stored, err := decoder().DecodeAll(packed, make([]byte, 0, len(data)))
+	return err == nil && bytes.Equal(stored, data)
 }
 
 // sync makes the chunks stable that put has returned.

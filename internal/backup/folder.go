@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -157,5 +158,11 @@ func (f *Folder) list(dir string) ([]string, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return slices.DeleteFunc(names, func(n string) bool { return n[0] == '.' || n == "Thumbs.db" || n == "desktop.ini" }), err
+	return slices.DeleteFunc(names, func(n string) bool {
+		if strings.EqualFold(n, "Thumbs.db") || strings.EqualFold(n, "desktop.ini") {
+			_, err := f.files.Read(path.Join(dir, n))
+			return err == nil // else it is the directory of a VM
+		}
+		return n[0] == '.'
+	}), err
 }

@@ -167,6 +167,22 @@ func idOf(file string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(file, backupsDir+"/"), manifestSuffix)
 }
 
+func fileOf(id string) string {
+	if path.Base(id) == partialFile {
+		return path.Join(backupsDir, id)
+	}
+	return path.Join(backupsDir, id) + manifestSuffix
+}
+
+// IsPartial reports whether a backup was interrupted, or is being made.
+func (b *Backup) IsPartial() bool { return path.Base(b.ID) == partialFile }
+
+// IsOf reports whether a backup is one of a name. On a file system that ignores case, web and Web share a
+// directory. One that the user has renamed goes by its new name too.
+func (b *Backup) IsOf(name string) bool {
+	return b.Name == name || path.Dir(b.ID) == name && !strings.EqualFold(b.Name, name)
+}
+
 // write stores a manifest, after all that it names.
 func (f *Folder) write(name string, b *Backup) error {
 	text, err := b.encode()
@@ -222,14 +238,38 @@ func (f *Folder) SavePartial(b *Backup) error {
 
 // Partial returns what SavePartial has stored; nil if there is nothing that can be used.
 func (f *Folder) Partial(name string) (*Backup, error) {
-	b, err := f.read(path.Join(backupsDir, name, partialFile))
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || err == nil && (b.VM == nil || b.Name != name) {
+	b, err := f.partialIn(name)
+	if b == nil || b.Name != name {
+		return nil, err
+	}
+	return b, nil
+}
+
+func (f *Folder) partialIn(dir string) (*Backup, error) {
+	b, err := f.read(path.Join(backupsDir, dir, partialFile))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || err == nil && b.VM == nil {
 		return nil, nil
 	}
 	return b, err
 }
 
-// DropPartial forgets it.
+// Partials lists the partial backups of all names. Their IDs are NAME/partial.
+func (f *Folder) Partials() (all []*Backup, err error) {
+	dirs, err := f.list(backupsDir)
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range dirs {
+		if b, err := f.partialIn(dir); err != nil {
+			return nil, err
+		} else if b != nil {
+			all = append(all, b)
+		}
+	}
+	return all, nil
+}
+
+// DropPartial forgets the partial backup of a name.
 func (f *Folder) DropPartial(name string) error {
 	if err := f.files.Remove(path.Join(backupsDir, name, partialFile)); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -286,6 +326,7 @@ func (f *Folder) Find(id string) (*Backup, error) {
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.ID == id }); i >= 0 {
 		return all[i], nil
 	}
+	all = slices.DeleteFunc(all, func(b *Backup) bool { return !b.IsOf(name) })
 	for _, u := range bad {
 		if u.ID == id || !exact && (len(all) == 0 || u.ID > all[len(all)-1].ID) {
 			return nil, fmt.Errorf("backup %s: %w; name another one", u.ID, u.Err)

@@ -98,7 +98,7 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	disks, renamed := get(top, "disks"), map[string]string{}
 	for n, disk := range disks.Content {
 		i := slices.IndexFunc(b.VM.Disks, func(d Disk) bool { return d.Number == n })
-		if source := get(disk, "volume").Value + get(disk, "san").Value + get(disk, "device").Value; i < 0 && source != "" {
+		if source := sourceOf(disk); i < 0 && source != "" {
 			p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is not in the backup, and was taken out of the definition", n, source))
 			renamed[fmt.Sprint("disk", n)] = ""
 			continue
@@ -124,6 +124,11 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 		return fmt.Errorf("backup %s has other disks than its definition", b.ID)
 	}
 	return nil
+}
+
+// sourceOf is the volume, LUN or device of a disk; empty for one in the node's memory.
+func sourceOf(disk *yaml.Node) string {
+	return word(disk, "volume") + word(disk, "san") + word(disk, "device")
 }
 
 // renameBootEntries replaces entries of boot-order, and removes those whose new name is empty.
@@ -166,7 +171,7 @@ func (p *Plan) volumeFor(b *Backup, t *Target, n int, was string) (string, error
 		name = t.Name + "-" + name
 	}
 	if name == "" || len(name) > maxVolumeName || len(name+"-99") > maxVolumeName && slices.Contains(t.Volumes, pool+"/"+name) {
-		name = fmt.Sprintf("%s-disk%d", t.Name, n)
+		name = fmt.Sprintf("%.*s-disk%d", maxVolumeName-len("-disk99-99"), t.Name, n)
 	}
 	for i, full := 2, pool+"/"+name; ; i++ {
 		if !slices.Contains(t.Volumes, full) && !slices.ContainsFunc(p.Volumes, func(v v1.RestoreVolume) bool { return v.Name == full }) {

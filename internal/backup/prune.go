@@ -8,51 +8,9 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 )
 
-// Retention says which backups of each VM stay: the newest ones, and the newest one of each of the last
-// days, weeks, months and years that have any. A backup may count for several of these.
-type Retention struct{ Last, Daily, Weekly, Monthly, Yearly int }
-
-// Expired returns those of some backups, in the order of List, that do not stay. VMs of one name count
-// separately if they have another origin or UUID.
-func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backup) {
-	rules := []struct {
-		count  int
-		period func(*Backup, time.Time) string
-	}{
-		{r.Last, func(b *Backup, _ time.Time) string { return b.ID }},
-		{r.Daily, func(_ *Backup, t time.Time) string { return t.Format(time.DateOnly) }},
-		{r.Weekly, func(_ *Backup, t time.Time) string { return fmt.Sprint(t.ISOWeek()) }},
-		{r.Monthly, func(_ *Backup, t time.Time) string { return t.Format("2006-01") }},
-		{r.Yearly, func(_ *Backup, t time.Time) string { return t.Format("2006") }},
-	}
-	type series struct {
-		name, origin, uuid string
-		rule               int
-	}
-	periods := map[series][]string{}
-	for _, b := range slices.Backward(all) {
-		stays, s := false, series{name: b.Name, origin: b.Origin}
-		if b.VM != nil {
-			s.uuid = b.VM.UUID
-		}
-		for i, rule := range rules {
-			s.rule = i
-			if p := rule.period(b, b.Made.In(zone)); len(periods[s]) < rule.count && !slices.Contains(periods[s], p) {
-				periods[s], stays = append(periods[s], p), true
-			}
-		}
-		if !stays {
-			expired = append(expired, b)
-		}
-	}
-	slices.Reverse(expired)
-	return expired
-}
-
-// Prune removes some backups, and then all chunks that no other one needs. It returns the bytes of
+// Prune removes some backups, complete or partial, and then all chunks that no other one needs. It returns the bytes of
 // these. It changes nothing unless it can read the indexes of all that stay. The folder is open for Remove.
 func (f *Folder) Prune(ctx context.Context, ids []string) (freed uint64, err error) {
 	used, err := f.used(ctx, ids)
@@ -60,7 +18,7 @@ func (f *Folder) Prune(ctx context.Context, ids []string) (freed uint64, err err
 		return 0, err
 	}
 	for _, id := range ids {
-		if err := f.files.Remove(path.Join(backupsDir, id) + manifestSuffix); err != nil {
+		if err := f.files.Remove(fileOf(id)); err != nil {
 			return 0, err
 		}
 	}
@@ -82,6 +40,11 @@ func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error
 	if err != nil {
 		return nil, err
 	}
+	partial, err := f.Partials()
+	if err != nil {
+		return nil, err
+	}
+	all = append(all, partial...) // behind the complete ones, which must not find a page marked that was not read
 	unreadable := func(id string, err error) error {
 		return fmt.Errorf("nothing was removed, since it is not known what backup %s needs: %w; repair it, or remove it with --delete %[1]s", id, err)
 	}
@@ -93,19 +56,6 @@ func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error
 	for _, u := range bad {
 		if !slices.Contains(except, u.ID) {
 			return nil, unreadable(u.ID, u.Err)
-		}
-	}
-	names, err := f.list(backupsDir)
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		b, err := f.Partial(name)
-		if err != nil {
-			return nil, err
-		}
-		if b != nil { // behind the complete ones, which must not find a page marked that was not read
-			all = append(all, b)
 		}
 	}
 	used := map[Sum]bool{}
@@ -120,7 +70,7 @@ func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error
 				return !known, ctx.Err()
 			})
 			// A damaged partial backup is never resumed.
-			if err != nil && (path.Base(b.ID) != partialFile || !errors.Is(err, ErrDamaged)) {
+			if err != nil && (!b.IsPartial() || !errors.Is(err, ErrDamaged)) {
 				return nil, unreadable(b.ID, err)
 			}
 		}

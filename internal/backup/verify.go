@@ -8,11 +8,20 @@ import (
 )
 
 // Check fails if a chunk of a backup is missing. It reads only the indexes.
-func (f *Folder) Check(ctx context.Context, b *Backup) error {
+func (f *Folder) Check(ctx context.Context, b *Backup) error { return f.check(ctx, b, map[Sum]bool{}) }
+
+// check is Check that leaves out the pages in whole, and adds those whose chunks are all there.
+func (f *Folder) check(ctx context.Context, b *Backup, whole map[Sum]bool) error {
 	for _, d := range b.Disks() {
-		err := f.chunks.walk(d.Index, func(s Sum, _ int) (bool, error) { return true, cmp.Or(ctx.Err(), f.chunks.check(s)) })
-		if err != nil {
-			return fmt.Errorf("backup %s: disk %d: %w", b.ID, d.Number, err)
+		for _, page := range d.Index {
+			if whole[page] {
+				continue
+			}
+			err := f.chunks.walk([]Sum{page}, func(s Sum, _ int) (bool, error) { return true, cmp.Or(ctx.Err(), f.chunks.check(s)) })
+			if err != nil {
+				return fmt.Errorf("backup %s: disk %d: %w", b.ID, d.Number, err)
+			}
+			whole[page] = true
 		}
 	}
 	return nil
