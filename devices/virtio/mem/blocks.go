@@ -3,6 +3,7 @@ package mem
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"ringo/memory"
 	"ringo/snapshot"
@@ -81,10 +82,22 @@ func (b *blocks) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if total > b.limit {
 		return fmt.Errorf("%w: %d MiB are plugged, and the limit is %d MiB", snapshot.ErrField, total>>20, b.limit>>20)
 	}
-	if err := errors.Join(b.runs(bitmap, false, b.memory.Unplug), b.runs(bitmap, true, b.memory.Plug)); err != nil {
+	if err := errors.Join(b.runs(bitmap, false, b.unplug), b.runs(bitmap, true, b.memory.Plug)); err != nil {
 		return fmt.Errorf("%d MiB of hot-added memory: %w", total>>20, err)
 	}
 	return nil
+}
+
+// evictionTime is how long Restore waits for blocks that are being written to swap.
+const evictionTime = 10 * time.Second
+
+// unplug unplugs blocks whose stale content a migration has brought, and the reclaimer may be evicting.
+func (b *blocks) unplug(g memory.GPA, n uint64) error {
+	for end := time.Now().Add(evictionTime); ; time.Sleep(retryDelay) {
+		if err := b.memory.Unplug(g, n); !errors.Is(err, memory.ErrPinned) || time.Now().After(end) {
+			return err
+		}
+	}
 }
 
 // runs calls f for each run of blocks whose bits are set, or clear, until it fails.
