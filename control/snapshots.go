@@ -43,12 +43,27 @@ func (s *Snapshots) Support(vmName string) (v1.SnapshotSupport, error) {
 
 // Take makes a snapshot.
 func (s *Snapshots) Take(ctx context.Context, vmName string, n v1.NewSnapshot, progress func(done uint64)) error {
-	defer s.events.Changed("volumes")
-	return s.node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Progress: progress})
+	return s.take(ctx, vmName, n, nil, progress)
 }
 
-// StartTake is Take as a task.
-func (s *Snapshots) StartTake(u User, vmName string, n v1.NewSnapshot) (*task.Task, error) {
+func (s *Snapshots) take(ctx context.Context, vmName string, n v1.NewSnapshot, q *snapshot.Quota, progress func(done uint64)) error {
+	defer s.events.Changed("volumes")
+	return s.node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Progress: progress, Quota: q})
+}
+
+// quotaOf returns the limits of a user's snapshots. tags returns those of a VM.
+func quotaOf(u User, tags func(vm string) []string) *snapshot.Quota {
+	switch {
+	case u.Role == v1.RoleAdminister:
+		return nil
+	case len(u.Tags) == 0:
+		return &snapshot.Quota{}
+	}
+	return &snapshot.Quota{Own: func(vm string) bool { return u.Sees(tags(vm)) }}
+}
+
+// StartTake is Take as a task, within the user's quota.
+func (s *Snapshots) StartTake(u User, vmName string, n v1.NewSnapshot, tags func(vm string) []string) (*task.Task, error) {
 	if err := s.node.Snapshots.Check(vmName, n.Name); err != nil {
 		return nil, err
 	}
@@ -57,7 +72,7 @@ func (s *Snapshots) StartTake(u User, vmName string, n v1.NewSnapshot) (*task.Ta
 		total = v.Definition().Memory
 	}
 	return s.tasks.Start(u.Name, fmt.Sprintf("snapshot %s of VM %s", n.Name, vmName), total, func(ctx context.Context, t *task.Task) error {
-		return s.Take(ctx, vmName, n, func(done uint64) { t.Progress(done, max(done, total)) })
+		return s.take(ctx, vmName, n, quotaOf(u, tags), func(done uint64) { t.Progress(done, max(done, total)) })
 	})
 }
 

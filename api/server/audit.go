@@ -101,7 +101,7 @@ func audited(op *huma.Operation) bool {
 	switch op.OperationID {
 	case "check-settings", "check-cluster-settings", "propose-totp", "send-upload", "send-backup-files", receiveOperation: // no change; or parts of a recorded one
 		return false
-	case "open-console", "open-screen", "connect-vsock":
+	case "open-console", "open-screen", "get-screenshot", "connect-vsock":
 		return true
 	}
 	return op.Method != http.MethodGet || strings.HasPrefix(op.OperationID, "download-")

@@ -12,6 +12,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/server/auth"
 	"ringo/api/v1"
+	"ringo/control/fault"
 	"ringo/hv"
 	"ringo/node/log"
 	"ringo/node/vm"
@@ -42,9 +43,21 @@ type consoleClient struct {
 	backlog atomic.Bool
 }
 
+// findVM returns the VM of a request for its console, its screen or a vsock connection.
+func (s *Server) findVM(r *http.Request) (*vm.VM, error) {
+	name := r.PathValue("name")
+	v, err := s.cfg.Node.VMs.Find(name)
+	if err != nil && s.cfg.Cluster != nil {
+		if ha := s.cfg.Cluster.VM(name); ha != nil && !ha.On {
+			return nil, fault.New(fault.NotFound, "HA VM "+name+" is off, and so on no node", "start it first")
+		}
+	}
+	return v, err
+}
+
 // console answers GET /v1/vms/NAME/console.
 func (s *Server) console(w http.ResponseWriter, r *http.Request) {
-	v, err := s.cfg.Node.VMs.Find(r.PathValue("name"))
+	v, err := s.findVM(r)
 	if err != nil {
 		fail(w, r, err)
 		return

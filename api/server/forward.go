@@ -2,7 +2,9 @@ package server
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"io"
 	"net"
 	"net/http"
 
@@ -28,8 +30,9 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Ident
 	body := newStallReader(w, r)
 	defer body.Close()
 	r = r.WithContext(ctx)
-	r.Body = body
+	r.Body = guardedBody{body, func() error { return s.checkAccess(who, "") }}
 	s.proxy.Forward(relayed{w}, r, who, to, path, func(w http.ResponseWriter, r *http.Request, err error) {
+		err = cmp.Or(s.checkAccess(who, ""), err)
 		if r.Method != http.MethodGet { // else the other node records it
 			e := s.entryOf(r, who)
 			e.Action, e.Object, e.Result, e.Error = r.Method, path, v1.AuditFailed, fault.Summary(err)
@@ -40,6 +43,22 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Ident
 	if r.Method != http.MethodGet {
 		s.control.Overview.Invalidate()
 	}
+}
+
+// guardedBody is the body of a forwarded request. It breaks off when the user's access ends, of which the
+// other node may not know.
+type guardedBody struct {
+	io.ReadCloser
+	check func() error
+}
+
+// Read drops what has arrived too late.
+func (b guardedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if refused := b.check(); refused != nil {
+		return 0, refused
+	}
+	return n, err
 }
 
 // relayed is the response to a forwarded request.

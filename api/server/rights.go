@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -15,6 +16,7 @@ import (
 	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/fault"
 )
 
 // A user whose role is limited by tags may call the operations on a VM that has one of them, and
@@ -62,6 +64,17 @@ func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operat
 	r.server.audit.refused(r.server.entryOf(q, who), op.OperationID, objectOf(op, q), errors.New(why))
 	refuse(w, q, http.StatusForbidden, why, "ask an administrator")
 	return false
+}
+
+var errAccessEnded = fault.New(http.StatusForbidden, "the user's credentials or rights have changed since the request began", "send it again")
+
+// checkAccess fails if a request that was allowed has lost its access since. vm is the one that it is
+// about, or empty.
+func (s *Server) checkAccess(who *auth.Identity, vm string) error {
+	if !s.auth.Valid(who, time.Now()) || vm != "" && len(who.Tags) > 0 && !who.Sees(s.control.VMs.Tags(vm)) {
+		return errAccessEnded
+	}
+	return nil
 }
 
 // endWithAccess closes the connection of a long request as soon as its user is removed or gets other

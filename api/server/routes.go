@@ -16,6 +16,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
+	"ringo/control/users"
 	"ringo/node/log"
 )
 
@@ -136,9 +137,15 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 		success.Content = r.json(reflect.New(reflect.TypeFor[O]().Field(0).Type).Elem().Interface())
 	}
 	huma.Register(r.api, op, func(ctx context.Context, in *I) (*whole, error) {
-		out, err := f(ctx, in)
-		if err != nil {
-			return nil, fault.Describe(auth.From(ctx).Request, err)
+		var out *O
+		err := users.CheckGuards(ctx) // the body may have come long after the head
+		if err == nil {
+			out, err = f(ctx, in)
+		}
+		if who := auth.From(ctx); err != nil && len(who.Tags) > 0 {
+			return nil, fault.Describe(who.Request, err)
+		} else if err != nil {
+			return nil, fault.DescribeFully(who.Request, err)
 		}
 		if empty {
 			return &whole{}, nil
@@ -189,6 +196,8 @@ func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 		if !r.allowed(w, q, op) {
 			return
 		}
+		who, vm := auth.From(q.Context()), vmOf(op, q)
+		q = q.WithContext(users.WithGuard(q.Context(), func() error { return r.server.checkAccess(who, vm) }))
 		b := &buffer{header: w.Header(), status: http.StatusOK}
 		if audited(op) {
 			q, record := r.server.recordRequest(q, op)

@@ -57,7 +57,7 @@ func (s *Server) screenshot(w http.ResponseWriter, r *http.Request) {
 
 // admitViewer finds the VM of a request, which must have a screen when it is on.
 func (s *Server) admitViewer(r *http.Request) (v *vm.VM, leave func(), err error) {
-	if v, err = s.cfg.Node.VMs.Find(r.PathValue("name")); err != nil {
+	if v, err = s.findVM(r); err != nil {
 		return nil, nil, err
 	}
 	if _, err := v.Screen(); errors.Is(err, hv.ErrNoScreen) {

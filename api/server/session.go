@@ -12,6 +12,7 @@ import (
 	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/control/users"
 )
 
 func (s *Server) accessRoutes(r *routes) {
@@ -54,7 +55,7 @@ func (s *Server) changePassword(ctx context.Context, in *struct{ Body v1.Passwor
 		return nil, err
 	}
 	hash := keys.KeepPassword(in.Body.New)
-	return bodyOf(s.control.Users.Update(ctx, who.Name, func(u *keys.User) { u.SetPassword(hash) }))
+	return bodyOf(s.updateConfirmed(ctx, who, func(u *keys.User) { u.SetPassword(hash) }))
 }
 
 func (s *Server) setTOTP(ctx context.Context, in *struct{ Body v1.TOTPChange }) (*body[v1.AccessChange], error) {
@@ -66,7 +67,17 @@ func (s *Server) setTOTP(ctx context.Context, in *struct{ Body v1.TOTPChange }) 
 		return nil, err
 	}
 	noteAudit(ctx, who.Name, map[bool]string{true: "on", false: "off"}[c.Secret != ""])
-	return bodyOf(s.control.Users.Update(ctx, who.Name, func(u *keys.User) { u.SetTOTP(c.Secret) }))
+	return bodyOf(s.updateConfirmed(ctx, who, func(u *keys.User) { u.SetTOTP(c.Secret) }))
+}
+
+// updateConfirmed changes the user of a request, unless what confirm has checked is out of date.
+func (s *Server) updateConfirmed(ctx context.Context, who *auth.Identity, f func(*keys.User)) (v1.AccessChange, error) {
+	return s.control.Users.Update(users.WithGuard(ctx, func() error {
+		if s.auth.CredentialsChanged(who) {
+			return errAccessEnded
+		}
+		return nil
+	}), who.Name, f)
 }
 
 // confirm has a user prove again who is at the keyboard. A refusal is not 401: the session is good.

@@ -31,7 +31,7 @@ func snapshotRoutes(r *routes, c *control.Control) {
 			Named
 			Body v1.NewSnapshot
 		}) (*body[v1.Task], error) {
-			return taskBody(c.Snapshots.StartTake(userOf(ctx), in.Name, in.Body))
+			return taskBody(c.Snapshots.StartTake(userOf(ctx), in.Name, in.Body, c.VMs.Tags))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),
 		func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {

@@ -104,7 +104,8 @@ const (
 // exchange answers POST /v1/directory. Nothing of the body is read before the sender is known.
 func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
 	token, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	sender, ok := s.control.Users.Keys().CheckSystemToken(token, time.Now())
+	began := time.Now()
+	sender, ok := s.control.Users.Keys().CheckSystemToken(token, began)
 	if !ok || r.Method != http.MethodPost {
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 		s.audit.refused(s.entryOf(r, nil), r.Method, directoryPath, keys.ErrToken)
@@ -118,6 +119,10 @@ func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
 	var in, out keys.Exchange
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxExchange)).Decode(&in); err != nil {
 		refuse(w, r, http.StatusBadRequest, "this is no directory: "+err.Error(), "")
+		return
+	}
+	if _, ok := s.control.Users.Keys().CheckSystemToken(token, began); !ok { // the keys were rotated meanwhile
+		fail(w, r, errAccessEnded)
 		return
 	}
 	user, fromFolder := strings.CutPrefix(sender, keys.FolderSender)

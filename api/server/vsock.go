@@ -21,7 +21,7 @@ const connectTime = 10 * time.Second
 
 // connect answers GET /v1/vms/NAME/vsock/PORT.
 func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
-	v, err := s.cfg.Node.VMs.Find(r.PathValue("name"))
+	v, err := s.findVM(r)
 	if err != nil {
 		fail(w, r, err)
 		return

@@ -2,6 +2,7 @@ package v1
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 )
 
@@ -20,10 +21,18 @@ func (n Names) List() []string {
 // MarshalJSON implements json.Marshaler.
 func (n Names) MarshalJSON() ([]byte, error) { return json.Marshal(n.List()) }
 
-// UnmarshalJSON implements json.Unmarshaler.
+// UnmarshalJSON implements json.Unmarshaler. It refuses a name that List would not return as it is: without
+// its only tag, a user would have all VMs.
 func (n *Names) UnmarshalJSON(text []byte) error {
 	var names []string
-	err := json.Unmarshal(text, &names)
+	if err := json.Unmarshal(text, &names); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if name == "" || strings.Contains(name, ",") {
+			return fmt.Errorf("found %.80q in a list of tags or names; none may be empty or have a comma", name)
+		}
+	}
 	*n = NamesOf(names...)
-	return err
+	return nil
 }

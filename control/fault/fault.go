@@ -12,6 +12,7 @@ import (
 	"ringo/cluster/migrate"
 	"ringo/memory/budget"
 	"ringo/node/admission"
+	"ringo/node/errdefs"
 	"ringo/node/log"
 )
 
@@ -36,15 +37,20 @@ func New(status int, found, do string) error {
 	return &v1.Error{Status: status, Found: log.Printable(found), Do: do}
 }
 
-// Describe classifies the error of the request asked.
-func Describe(asked string, err error) *v1.Error {
+// Describe classifies the error of the request asked. It lists no VMs.
+func Describe(asked string, err error) *v1.Error { return describe(asked, err, message(err)) }
+
+// DescribeFully is Describe for a user who sees all VMs.
+func DescribeFully(asked string, err error) *v1.Error { return describe(asked, err, err.Error()) }
+
+func describe(asked string, err error, text string) *v1.Error {
 	var known *v1.Error
 	if errors.As(err, &known) {
 		e := *known
 		e.Asked = asked
 		return &e
 	}
-	e := &v1.Error{Status: Internal, Asked: asked, Found: log.Printable(err.Error()), Do: "the node's log may say more"}
+	e := &v1.Error{Status: Internal, Asked: asked, Found: log.Printable(text), Do: "the node's log may say more"}
 	var precheck migrate.PrecheckError
 	if errors.As(err, &precheck) {
 		e.Status, e.Do = Conflict, "fix that, or choose another node"
@@ -80,7 +86,16 @@ func Summary(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "it does not answer"
 	}
-	return log.Printable(cmp.Or(err.Error(), "it does not answer"))
+	return log.Printable(cmp.Or(message(err), "it does not answer"))
+}
+
+// message is an error's text without the names of other VMs, which its reader may not be allowed to see.
+func message(err error) string {
+	text := err.Error()
+	if errors.Is(err, errdefs.ErrNoVM) {
+		text, _, _ = strings.Cut(text, "; there are: ")
+	}
+	return text
 }
 
 // NoMemory refuses new work for lack of host memory.

@@ -68,6 +68,7 @@ var kinds = []struct {
 	{hv.ErrReset, Conflict, "the guest's system has just started or ended; try again when it is up"},
 	{hv.ErrConnections, TooMany, "end some"},
 	{errdefs.ErrNoVM, NotFound, ""},
+	{snapshot.ErrQuota, Conflict, "ask one to delete snapshots or to enlarge the pool"},
 	{snapshot.ErrName, Invalid, ""},
 	{snapshot.ErrNotFound, NotFound, "look at the list of snapshots"},
 	{node.ErrNoMedium, Conflict, ""},

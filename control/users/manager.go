@@ -25,7 +25,11 @@ var errFull = fault.New(fault.NoSpace, "the node has no room for more users, tok
 // edit applies the change that a function makes of the present directory.
 func (m *Manager) edit(ctx context.Context, f func(*keys.Node) (keys.Directory, error)) (v1.AccessChange, error) {
 	m.mu.Lock()
-	change, err := f(m.Keys())
+	var change keys.Directory
+	err := CheckGuards(ctx)
+	if err == nil {
+		change, err = f(m.Keys())
+	}
 	news := err == nil && m.merge(change)
 	m.mu.Unlock()
 	if !news {

@@ -26,6 +26,7 @@ type Options struct {
 	DisksOnly bool // without memory: after a revert the VM boots as after a power cut
 	// Progress gets the bytes that were written so far.
 	Progress func(n uint64)
+	Quota    *Quota // nil for an administrator, and for the node itself
 
 	own bool // the node has made the name
 }
@@ -66,11 +67,15 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 	if err != nil {
 		return err
 	}
+	p, err := o.Quota.limit(t, home)
+	if err != nil {
+		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
+	}
 	volume := checkpointName(vmName, name)
 	if vm.IsOn(v.Machine().State()) {
-		err = t.live(ctx, home, volume)
+		err = t.live(ctx, p, volume)
 	} else {
-		err = t.stopped(home, volume)
+		err = t.stopped(p, volume)
 	}
 	if err != nil {
 		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)

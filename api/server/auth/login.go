@@ -93,6 +93,13 @@ func (a *Authenticator) Confirm(who *Identity, password, secret, code string) er
 	return a.checkCode(who.Name, secret, code, now)
 }
 
+// CredentialsChanged reports whether the user's password or one-time codes were replaced since the
+// request came, so that Confirm has checked the old ones.
+func (a *Authenticator) CredentialsChanged(who *Identity) bool {
+	u := a.keys().User(who.Name)
+	return u == nil || u.Password != who.account.Password || u.TOTP != who.account.TOTP
+}
+
 // Secret is that of the user's one-time codes, or empty.
 func (who *Identity) Secret() string { return who.account.TOTP }
 
