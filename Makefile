@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak pictures page image ringoctl tools iso usb stock pxe dist test-image path-image released guests lint install clean
+.PHONY: help run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page image ringoctl tools iso usb stock pxe dist test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
 # apt-get cannot run twice at once, and go uses all cores by itself.
 .NOTPARALLEL:
@@ -97,6 +97,9 @@ soak: need-packages need-ceph need-netboot need-kernels need-qemu need-tgt image
 	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime|TestUpgrade$$' ./qemu-tests
 	RINGO_SOAK=$(SOAK) go test -timeout 30m -count 1 -run TestCeph ./storage/cephtest
 	RINGO_NETBOOT_ISO="$$PWD/$(CACHE)/netboot.iso" go test -timeout 30m -count 1 -run TestGraphicalInstaller ./api/web
+
+mutate: need-go page ## take each safety check out, and list those that no quick test misses; ARGS="-time 30m -sample 50 fence"
+	go run ./cmd/mutate $(ARGS)
 
 pictures: need-packages image ringoctl build/demo.bundle build/demo.img.gz # docs/pictures, from an emulated cluster
 	RINGO_PICTURES=docs/pictures go test -timeout 20m -count 1 -run TestPictures ./api/web

@@ -85,6 +85,11 @@ func writeOverlay(goroot, dir string, more []Edit) (string, error) {
 			return "", err
 		}
 	}
+	return WriteOverlay(dir, texts)
+}
+
+// WriteOverlay writes texts for some files, by their absolute names, into dir, and returns the file for go's -overlay.
+func WriteOverlay(dir string, texts map[string]string) (string, error) {
 	replace := map[string]string{}
 	for file, text := range texts {
 		replace[file] = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
