@@ -43,7 +43,8 @@ func (r *remote) diskCommands() *cobra.Command {
 	release := &cobra.Command{
 		Use: "release SAN/LUN", Short: "remove the reservation that a dead node or a former cluster has left on a LUN", Args: exactly(1),
 		Long: "Removes all persistent reservations from a LUN. Make sure that the VM which had it no longer runs:\n" +
-			"only VMs of this node and of its cluster are checked for.",
+			"only VMs of this node and of its cluster are checked for.\n" +
+			"While the node reports an unproven fence of the LUN, this only confirms that the array runs no old write any more.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Node().ReleaseLUN(cmd.Context(), args[0])
 		}),

@@ -19,6 +19,7 @@ const (
 	DiskWait        Kind = "disk-wait"
 	PathLost        Kind = "path-lost"
 	ReservationLost Kind = "reservation-lost"
+	FenceUnproven   Kind = "fence-unproven"
 	QuorumDisk      Kind = "quorum-disk"
 	Membership      Kind = "membership"
 	Sites           Kind = "sites"
@@ -36,7 +37,7 @@ const (
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
-		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, QuorumDisk, Membership, Sites,
+		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, FenceUnproven, QuorumDisk, Membership, Sites,
 		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot, Autostart,
 	}
 }

@@ -33,7 +33,8 @@ type Registry interface {
 	Fences(ctx context.Context) (Fences, error)
 	// Evict preempts keys. When it returns nil the LUN is reserved, none of the keys is registered,
 	// and no command that was sent under one is carried out any more. A key that is already missing
-	// proves nothing, so the LUN is reset for it. ErrFenced says that this node is not registered.
+	// proves nothing: its abort may be running or have failed. ErrUnproven says that this is not
+	// ruled out yet, and ErrFenced that this node is not registered.
 	Evict(ctx context.Context, keys ...uint64) error
 	// Sweep preempts keys under which no command is in flight. It resets nothing.
 	Sweep(ctx context.Context, keys ...uint64) error

@@ -26,7 +26,9 @@ type Shared interface {
 	Disk
 	// Fence makes this node the only writer. out lists the keys that may be preempted. If any other
 	// key is registered, nothing changes, and the error wraps ErrFenced. It may be called again
-	// with the same key.
+	// with the same key. It fails with ErrUnproven while a command of any node that was preempted,
+	// by this call or an earlier one of any node, may still run. A Fence that fails after a
+	// preemption keeps the reservation.
 	Fence(ctx context.Context, key uint64, out ...uint64) error
 	// Unfence releases the reservation. Close does not.
 	Unfence(ctx context.Context) error

@@ -8,6 +8,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"ringo/storage/block"
 )
 
 // Dial makes a connection, as net.Dialer's DialContext does.
@@ -27,6 +29,8 @@ type Config struct {
 	// independent sessions and registrations at the same LUN.
 	Instance int
 	Log      func(format string, args ...any) // may be nil
+	// Aborts is shared by all openings of the LUN on this node. It may be nil.
+	Aborts *block.AbortRecord
 
 	timeouts timeouts
 }
@@ -63,6 +67,7 @@ var defaultTimeouts = timeouts{
 // check validates a configuration and fills in defaults.
 func (c *Config) check() error {
 	c.timeouts = cmp.Or(c.timeouts, defaultTimeouts)
+	c.Aborts = cmp.Or(c.Aborts, new(block.AbortRecord))
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}

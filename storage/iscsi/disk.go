@@ -36,10 +36,9 @@ type Disk struct {
 	noPathTimer   *time.Timer // fails the waiting requests when that lasts too long
 	noPathExpired bool        // it has lasted too long
 
-	fencing  longMutex     // one change or check of the reservation at a time; taken before mu
-	resetDue bool          // a preempted node may still have commands in the target; under fencing
-	audits   chan struct{} // wakes the auditor
-	noAPTPL  sync.Once     // logs that the target refuses APTPL
+	fencing longMutex     // one change or check of the reservation at a time; taken before mu
+	audits  chan struct{} // wakes the auditor
+	noAPTPL sync.Once     // logs that the target refuses APTPL
 	ownership
 }
 
@@ -47,6 +46,7 @@ var (
 	_ block.Disk    = (*Disk)(nil)
 	_ block.Aborter = (*Disk)(nil)
 	_ block.Resizer = (*Disk)(nil)
+	_ block.Waiver  = (*Disk)(nil)
 	_ block.Shared  = (*Disk)(nil)
 )
 

@@ -11,7 +11,8 @@ import (
 
 // Evict implements block.Registry.
 func (r *Registry) Evict(ctx context.Context, keys ...uint64) error {
-	return r.preempt(ctx, &eviction{keys: keys, abort: true})
+	err := r.preempt(ctx, &eviction{keys: keys, abort: true})
+	return r.d.abortResult(err, err != nil && errors.Is(err, ctx.Err()))
 }
 
 // Sweep implements block.Registry.
@@ -21,11 +22,12 @@ func (r *Registry) Sweep(ctx context.Context, keys ...uint64) error {
 
 // eviction is the progress of an Evict or Sweep, which may go on by another session.
 type eviction struct {
-	own     uint64
-	keys    []uint64
-	abort   bool            // the keys' commands have to end too
-	aborted map[uint64]bool // keys whose commands have ended since they were last seen registered
-	plain   bool            // the target has no PREEMPT AND ABORT
+	own      uint64
+	keys     []uint64
+	abort    bool            // the keys' commands have to end too
+	aborted  map[uint64]bool // keys whose commands have ended since they were last seen registered
+	plain    bool            // the target has no PREEMPT AND ABORT
+	failures int             // of PREEMPT AND ABORT
 }
 
 func (r *Registry) preempt(ctx context.Context, e *eviction) error {
@@ -59,31 +61,33 @@ func (r *Registry) preempt(ctx context.Context, e *eviction) error {
 func (e *eviction) run(ctx context.Context, s *session) error {
 	const stepsPerKey = 32
 	var refused error
+	record := s.d.config.Aborts
 	for range stepsPerKey * (1 + len(e.keys)) {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
 		f, err := s.readReservation()
 		if err != nil {
 			return err
 		}
 		left := slices.IndexFunc(e.keys, func(k uint64) bool { return slices.Contains(f.Keys, k) })
+		unproven := e.abort && (record.Doubt() || slices.ContainsFunc(e.keys, func(k uint64) bool { return !e.aborted[k] }))
 		switch {
 		case !slices.Contains(f.Keys, e.own):
 			return fmt.Errorf("%w: key %#x is not registered", block.ErrFenced, e.own)
+		case f.Owner != 0 && left < 0 && !unproven:
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
 		case f.Owner == 0:
 			clear(e.aborted) // meanwhile the target has admitted anybody's writes
 			err = s.reserveOut(actReserve, e.own, 0)
 		case left >= 0:
 			err = e.preempt(s, e.keys[left])
-		case e.abort && slices.ContainsFunc(e.keys, func(k uint64) bool { return !e.aborted[k] }):
-			if err = s.reset(ctx); err == nil {
+		default:
+			record.SetDoubt(true)
+			if err = s.proveAborts(ctx); err == nil {
 				for _, k := range e.keys {
 					e.aborted[k] = true
 				}
 			}
-		default:
-			return nil
 		}
 		if errors.Is(err, block.ErrFenced) {
 			refused = err // another node was faster, or our key is gone: the next round shows which
@@ -101,10 +105,10 @@ func (e *eviction) run(ctx context.Context, s *session) error {
 func (e *eviction) preempt(s *session, key uint64) error {
 	e.aborted[key] = false
 	if !e.plain {
-		err := s.reserveOut(actPreemptAbort, e.own, key)
+		err := s.preemptAbort(e.own, key)
 		if e.plain = errors.Is(err, block.ErrUnsupported); !e.plain {
 			e.aborted[key] = err == nil
-			return err
+			return s.tolerateAbortFailure(err, &e.failures)
 		}
 	}
 	return s.reserveOut(actPreempt, e.own, key)

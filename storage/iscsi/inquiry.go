@@ -36,9 +36,14 @@ const (
 // not ready. A command that changes something is not repeated if it may have been executed: that is
 // errTaskAborted.
 func (s *session) exec(c cdb, in []byte, out ...[]byte) (n int, err error) {
+	return s.repeat(c, len(out) > 0, func() (int, error) { return s.execOnce(c, in, out...) })
+}
+
+// repeat is exec for a caller that sees each attempt.
+func (s *session) repeat(c cdb, writes bool, attempt func() (int, error)) (n int, err error) {
 	end := time.Now().Add(s.d.config.timeouts.connect)
 	for atOnce := 0; ; {
-		n, err = s.execOnce(c, in, out...)
+		n, err = attempt()
 		var why sense
 		if f, ok := errors.AsType[*senseError](err); ok {
 			why = f.sense
@@ -52,7 +57,7 @@ func (s *session) exec(c cdb, in []byte, out ...[]byte) (n int, err error) {
 			if atOnce++; atOnce > maxTries {
 				return n, err
 			}
-		case why.key == keyNotReady && !why.portUnavailable(), errors.Is(err, errBusy), errors.Is(err, errTaskAborted) && len(out) == 0:
+		case why.key == keyNotReady && !why.portUnavailable(), errors.Is(err, errBusy), errors.Is(err, errTaskAborted) && !writes:
 			select {
 			case <-s.gone:
 				return n, err

@@ -24,8 +24,10 @@ type path struct {
 	stalePort    targetPort // where that session was
 	lastErr      error      // why there is no session
 	reconnectNow context.CancelFunc
-	unwanted     bool // SetPortals has left it out
-	retired      bool // and so it gets no more sessions
+	stalls       int           // sessions in a row that fell silent with requests, soon after their login
+	penalty      block.Penalty // keeps it down while other paths take the requests
+	unwanted     bool          // SetPortals has left it out
+	retired      bool          // and so it gets no more sessions
 }
 
 // newISID returns the initiator's part of a path's session ID. It is the same whenever the path is
@@ -116,6 +118,10 @@ func (p *path) logout() {
 func (s *session) unitAttention(code uint16, cmdSN uint32) {
 	const modes, inquiries, states, failed = 0x2a01, 0x3f03, codeALUA, 0x2a07
 	const restarted, cleared = 0x29, 0x2f // power on or a reset; commands cleared
+	// Another node's Fence ends with a reset, whose unit attention hides that of the preemption.
+	if code == codeUnitReset && time.Since(s.d.resetSent) > 2*s.d.config.timeouts.poll {
+		s.d.preempted = true
+	}
 	aborted := false
 	switch {
 	case code == codeCapacity || code == modes || code == inquiries || code == states || code == failed:
@@ -158,8 +164,10 @@ func (s *session) rescan() {
 
 // serve runs a session to its end, and requeues its tasks.
 func (p *path) serve(s *session) {
+	began := time.Now()
 	s.serve()
 	p.d.mu.Lock()
+	p.judge(s, time.Since(began))
 	over, staleWrites := s.reclaimTasks()
 	p.session, p.lastErr = nil, s.err
 	if staleWrites {
@@ -169,6 +177,35 @@ func (p *path) serve(s *session) {
 	p.d.mu.Unlock()
 	p.d.finish(over)
 	close(s.cleanedUp)
+}
+
+// stallPenalty is the least time for which a path that keeps stalling stays down.
+const stallPenalty = 30 * time.Second
+
+// judge penalizes a path that takes logins and stalls under load, as with a wrong MTU on one port. Each
+// stall holds all writes up. The disk is locked.
+func (p *path) judge(s *session, lasted time.Duration) {
+	stalled := s.hasRequests() && (errors.Is(s.err, errNoResponse) || errors.Is(s.err, errCommandTimeout))
+	if !stalled || lasted > 2*s.d.config.timeouts.command {
+		p.stalls = 0
+	}
+	if !stalled {
+		return
+	}
+	if p.stalls++; p.stalls > 1 {
+		p.penalty.Impose(fmt.Errorf("it is avoided, since it takes logins and stalls under load: %w", s.err), stallPenalty)
+	}
+}
+
+// avoided reports whether the path has a penalty, and the disk can do without it.
+func (p *path) avoided() bool {
+	p.d.mu.Lock()
+	defer p.d.mu.Unlock()
+	if !p.penalty.Active() || p.d.best == rankUnavailable || !p.d.blockedSince.IsZero() {
+		return false
+	}
+	p.lastErr = p.penalty.Why
+	return true
 }
 
 // poll sends TEST UNIT READY from time to time to collect unit attentions, until the session is
@@ -255,10 +292,12 @@ func (p *path) reconnect(ctx context.Context, wait time.Duration) (*session, err
 	p.reconnectNow = reconnectNow
 	p.d.mu.Unlock()
 	p.d.policy.reconnecting(ctx, p)
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(wait):
+	for waiting := true; waiting; waiting, wait = p.avoided(), backoff {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(wait):
+		}
 	}
 	if p.isRetired() {
 		return nil, errRetired

@@ -26,6 +26,7 @@ type Registry struct {
 
 var (
 	_ block.Registry        = (*Registry)(nil)
+	_ block.Waiver          = (*Registry)(nil)
 	_ block.UncheckedWriter = (*Registry)(nil)
 )
 

@@ -32,12 +32,17 @@ func (s *session) reserveOut(action byte, key, other uint64) error {
 }
 
 func (s *session) reserveOutWith(action byte, key, other uint64, flags byte) error {
+	c, parameters := reserveOutCommand(action, key, other, flags)
+	_, err := s.exec(c, nil, parameters)
+	return err
+}
+
+func reserveOutCommand(action byte, key, other uint64, flags byte) (c cdb, parameters []byte) {
 	p := make([]byte, 24)
 	p[20] = flags
 	binary.BigEndian.PutUint64(p, key)
 	binary.BigEndian.PutUint64(p[8:], other)
-	_, err := s.exec(cdb{0: reserveOut, 1: action, 2: registrantsOnly, 8: byte(len(p))}, nil, p)
-	return err
+	return cdb{0: reserveOut, 1: action, 2: registrantsOnly, 8: byte(len(p))}, p
 }
 
 // unregistered recognises LIO's answer to RESERVE, RELEASE or CLEAR by a session without a
@@ -74,10 +79,11 @@ func (s *session) readReservation() (f block.Fences, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("the target does not report the LUN's reservations: %w", err)
 		}
-		if n < 8 {
-			return nil, fmt.Errorf("%w: the target tells %d bytes of reservation data", block.ErrMedium, n)
+		end := 8 + uint64(binary.BigEndian.Uint32(b[4:]))
+		if uint64(n) < end { // a key that is cut off would not be preempted
+			return nil, fmt.Errorf("%w: the reservation data ends after %d of %d bytes", block.ErrMedium, n, end)
 		}
-		return b[8:min(uint64(n), 8+uint64(binary.BigEndian.Uint32(b[4:])))], nil
+		return b[8:end], nil
 	}
 	keys, err := read(readKeys)
 	for ; len(keys) >= 8; keys = keys[8:] {
@@ -98,55 +104,6 @@ func (s *session) readReservation() (f block.Fences, err error) {
 	return f, err
 }
 
-// Fence implements block.Shared.
-func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
-	if key == 0 || slices.Contains(out, key) {
-		return fmt.Errorf("key %#x: want one that is not 0, and not of those who are to lose the disk", key)
-	}
-	if !d.fencing.lock(ctx.Done()) {
-		return fmt.Errorf("%w: %w", ErrNoPath, ctx.Err())
-	}
-	defer d.fencing.unlock()
-	d.mu.Lock()
-	d.changing = true
-	d.mu.Unlock()
-	registered := false
-	err := d.onBestPath(ctx, func(s *session) error { return s.fence(key, out, &registered) })
-	if err != nil && registered {
-		_ = d.onBestPath(ctx, func(s *session) error { return s.undoFence(key) }) // else the audit finds out
-	}
-	d.mu.Lock()
-	if d.changing = false; err == nil {
-		d.setOwned(key)
-	}
-	d.revalidate()
-	d.wake()
-	d.mu.Unlock()
-	d.audit()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return cmp.Or(err, d.fenced)
-}
-
-// undoFence unregisters the key of a Fence that has failed. The earlier key is restored only if the
-// reservation is still ours: otherwise it would let this node write to the disk of the node that
-// has preempted it.
-func (s *session) undoFence(key uint64) error {
-	s.d.mu.Lock()
-	last := s.d.key
-	s.d.mu.Unlock()
-	if last != 0 {
-		f, err := s.readReservation()
-		if err != nil && !errors.Is(err, block.ErrFenced) {
-			return err
-		}
-		if err != nil || f.Owner != last && f.Owner != key {
-			last = 0
-		}
-	}
-	return s.d.register(last)
-}
-
 // register registers a key on each path that is up; 0 unregisters. Paths that are down, or whose
 // ports take no such command now, are enrolled when they are back.
 func (d *Disk) register(key uint64) error {
@@ -157,52 +114,6 @@ func (d *Disk) register(key uint64) error {
 		}
 	}
 	return first
-}
-
-// fence preempts the keys in out until no other is left, and reserves the LUN. Some targets remove
-// one registration of a key at a time. registered is set when the key is sent.
-func (s *session) fence(key uint64, out []uint64, registered *bool) error {
-	for i := range 64 {
-		f, err := s.readReservation()
-		if err != nil {
-			return err
-		}
-		others := slices.DeleteFunc(slices.Clone(f.Keys), func(k uint64) bool { return k == key })
-		foreign := slices.IndexFunc(others, func(k uint64) bool { return !slices.Contains(out, k) })
-		switch {
-		case foreign >= 0:
-			return fmt.Errorf("%w: key %#x has it", block.ErrFenced, others[foreign])
-		case i == 0:
-			*registered = true
-			err = s.d.register(key)
-		case len(others) > 0:
-			if err = s.preempt(key, others[0]); errors.Is(err, block.ErrFenced) && slices.Contains(f.Keys, key) {
-				err = nil // that key, or ours, has gone meanwhile: the next round shows which
-			}
-		case s.d.resetDue:
-			err = s.reset(context.Background())
-			s.d.resetDue = err != nil
-		case f.Owner == key:
-			return nil
-		default:
-			err = s.reserveOut(actReserve, key, 0)
-		}
-		if err != nil {
-			return fmt.Errorf("the target does not reserve the LUN: %w", err)
-		}
-	}
-	return fmt.Errorf("%w: the target acknowledges each change of the reservation, and does not make it", block.ErrFenced)
-}
-
-// preempt fences a node and aborts its commands. Where the target has no PREEMPT AND ABORT, a LUN
-// reset has to follow.
-func (s *session) preempt(key, other uint64) error {
-	err := s.reserveOut(actPreemptAbort, key, other)
-	if !errors.Is(err, block.ErrUnsupported) {
-		return err
-	}
-	s.d.resetDue = true
-	return s.reserveOut(actPreempt, key, other)
 }
 
 // Unfence implements block.Shared.

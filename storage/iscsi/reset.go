@@ -12,6 +12,11 @@ import (
 // resetSlot is the slot in the tag of a reset. It is no task's.
 const resetSlot = 0xfe
 
+var (
+	errResetFailed = errors.New("the target does not reset the LUN")
+	errNoReset     = fmt.Errorf("%w: it lacks that function", errResetFailed)
+)
+
 // reset sends LOGICAL UNIT RESET, which ends the commands of all initiators.
 func (s *session) reset(ctx context.Context) error {
 	const unitReset = 5
@@ -26,20 +31,24 @@ func (s *session) reset(ctx context.Context) error {
 	s.address(&h)
 	h.Set(pdu.AtTask, tag)
 	h.Set(20, pdu.NoTag)
-	s.resets[tag] = answer
+	s.resets[tag], d.resetSent = answer, time.Now()
 	s.sendImmediate(&h)
 	d.mu.Unlock()
 	select {
 	case response := <-answer:
-		if response != 0 {
-			return fmt.Errorf("the target does not reset the LUN: response %d", response)
+		const notSupported = 5
+		switch response {
+		case 0:
+			return nil
+		case notSupported:
+			return errNoReset
 		}
-		return nil
+		return fmt.Errorf("%w: response %d", errResetFailed, response)
 	case <-s.gone:
 		return s.err
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(d.config.timeouts.connect):
+	case <-time.After(max(d.config.timeouts.connect, d.config.timeouts.command)):
 		return errCommandTimeout
 	}
 }

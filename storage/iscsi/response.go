@@ -157,6 +157,9 @@ func (t *task) transferred() bool { return t.got == t.n && t.r2t.n == 0 }
 // maxTries is how often a command may fail with a transient error.
 const maxTries = 30
 
+// errorRetries is how often a command is repeated after an internal error of the target.
+const errorRetries = 5
+
 // complete handles the status of a command. It returns the task if that has ended.
 func (s *session) complete(t *task, status byte, why sense) *task {
 	s.release(t)
@@ -207,7 +210,11 @@ func (s *session) shouldRetry(t *task, status byte, why sense) bool {
 		if t.since.IsZero() {
 			t.since = time.Now()
 		}
-		return time.Since(t.since) < s.d.config.timeouts.command
+		limit := s.d.config.timeouts.command
+		if why.key == keyNotReady {
+			limit = max(limit, s.d.config.timeouts.noPath)
+		}
+		return time.Since(t.since) < limit
 	}
 	t.tries, t.since = t.tries+1, time.Time{}
 	switch {
@@ -215,6 +222,9 @@ func (s *session) shouldRetry(t *task, status byte, why sense) bool {
 		return s.d.policy.conflict(s, t)
 	case status == statusGood || status == statusAborted:
 	case why.key == keyAttention || why.key == keyAborted || why.key == keyRecovered:
+	case why.key == keyHardware || why.key == keyNotReady: // as for a failure of the target's back end
+		s.backOff() // which leaves it to another path
+		return t.tries <= errorRetries
 	default:
 		return false
 	}

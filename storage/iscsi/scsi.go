@@ -51,6 +51,7 @@ func blocks(op byte, at uint64, n uint32) (c cdb) {
 const (
 	keyRecovered  = 1
 	keyNotReady   = 2
+	keyHardware   = 4
 	keyAttention  = 6
 	keyAborted    = 11
 	keyMiscompare = 14
@@ -71,6 +72,7 @@ const (
 	codeNoPath       = 0x040c // target port in unavailable state
 	codeTransition   = 0x040a
 	codeALUA         = 0x2a06 // asymmetric access state changed
+	codeUnitReset    = 0x2903 // bus device reset function occurred
 	codePreempted    = 0x2a03 // reservations preempted
 	codeUnregistered = 0x2a05 // registrations preempted
 )

@@ -9,6 +9,7 @@ const (
 	opGetLog      = 0x02
 	opIdentify    = 0x06
 	opSetFeatures = 0x09
+	opGetFeatures = 0x0a
 	opAsyncEvent  = 0x0c
 	opKeepAlive   = 0x18
 	opFabrics     = 0x7f
@@ -48,7 +49,11 @@ type command struct {
 	out     bool   // the data goes to the controller
 	urgent  bool   // it goes ahead of the commands that wait
 	untimed bool   // it may stay unanswered
-	owner   interface{ ended() }
+	costly  bool   // losing its answer costs more than waiting for a silent controller
+	short   bool   // the controller may send less data than was asked for
+	// maxRetries is how often it may be sent again after a status without Do Not Retry.
+	maxRetries int
+	owner      interface{ ended() }
 
 	// The outcome: err is block.ErrNotSent, block.ErrUnanswered, a status, or nil.
 	err    error
@@ -56,6 +61,7 @@ type command struct {
 
 	progress
 	retries int
+	damaged bool // an attempt had a wrong data digest
 	next    *command
 }
 
@@ -69,6 +75,7 @@ type progress struct {
 	uses     int    // by the sender, which has the data or has yet to serve an R2T
 	age      int    // in ticks
 	answered bool
+	corrupt  bool // a data digest was wrong
 	again    bool // the answer asks for another attempt
 }
 

@@ -9,6 +9,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"ringo/storage/block"
 )
 
 // Config names a namespace, its portals and the host.
@@ -23,35 +25,39 @@ type Config struct {
 	// WithoutDigests turns the CRC-32C header and data digests off.
 	WithoutDigests bool
 	Log            func(format string, args ...any) // may be nil
+	// Aborts is shared by all openings of the namespace on this node. It may be nil.
+	Aborts *block.AbortRecord
 
 	timeouts timeouts
 }
 
 // timeouts are the initiator's time limits.
 type timeouts struct {
-	connect  time.Duration // until a new controller can be used
-	stagger  time.Duration // for the other paths, when one has connected
-	tick     time.Duration // between two Keep Alive commands
-	silence  time.Duration // for the answer to one
-	kato     time.Duration // the controller's keep-alive timeout
-	command  time.Duration // for one command, while the controller answers Keep Alive
-	retry    time.Duration // longest time between two attempts to connect
-	poll     time.Duration // between two checks of namespace and reservation
-	abort    time.Duration // for aborted requests, before their controller is dropped
-	teardown time.Duration // for the target to free a controller that we have dropped
-	closing  time.Duration // for requests in flight at Close
-	noPath   time.Duration // for requests that a Disk holds
+	connect     time.Duration // for each step until a new controller can be used
+	stagger     time.Duration // for the other paths, when one has connected
+	tick        time.Duration // between two Keep Alive commands
+	silence     time.Duration // for the answer to one
+	kato        time.Duration // the controller's keep-alive timeout
+	command     time.Duration // for one command, while the controller answers Keep Alive
+	undelivered time.Duration // for data that TCP cannot deliver to the I/O queue meanwhile
+	retry       time.Duration // longest time between two attempts to connect
+	poll        time.Duration // between two checks of namespace and reservation
+	abort       time.Duration // for aborted requests, before their controller is dropped
+	teardown    time.Duration // for the target to free a controller that we have dropped
+	closing     time.Duration // for requests in flight at Close
+	noPath      time.Duration // for requests that a Disk holds
 }
 
 var defaultTimeouts = timeouts{
 	connect: 3 * time.Second, stagger: time.Second, tick: time.Second, silence: 2 * time.Second, kato: 3 * time.Second,
 	command: 30 * time.Second, retry: 3 * time.Second, poll: 10 * time.Second, abort: 2 * time.Second,
-	teardown: 500 * time.Millisecond, closing: 10 * time.Second, noPath: 2 * time.Minute,
+	teardown: 500 * time.Millisecond, closing: 10 * time.Second, noPath: 2 * time.Minute, undelivered: 5 * time.Second,
 }
 
 // check validates a configuration and fills in defaults.
 func (c *Config) check() error {
 	c.timeouts = cmp.Or(c.timeouts, defaultTimeouts)
+	c.Aborts = cmp.Or(c.Aborts, new(block.AbortRecord))
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}

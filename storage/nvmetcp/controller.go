@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -33,6 +34,9 @@ type controller struct {
 	work    sync.WaitGroup // its goroutines
 	recheck signal         // of the namespace and the reservation
 
+	running     atomic.Bool               // start has set all of the above
+	silentSince atomic.Pointer[time.Time] // nil unless the answer to Keep Alive is overdue
+
 	// multipath.mu protects the rest.
 	access access
 	keyed  bool // the current key was found registered by this controller
@@ -52,10 +56,11 @@ func (s signal) raise() {
 func connect(ctx context.Context, config *Config, portal string, host hostID) (*controller, namespace, error) {
 	c := &controller{config: config, portal: portal, host: host, recheck: make(signal, 1)}
 	c.life, c.fail = context.WithCancelCause(context.Background())
-	ctx, cancel := context.WithTimeoutCause(ctx, config.timeouts.connect, fmt.Errorf("no answer within %v", config.timeouts.connect))
-	defer cancel()
+	limit := config.timeouts.connect
+	overdue := time.AfterFunc(limit, func() { c.fail(fmt.Errorf("no answer within %v", limit)) })
+	defer overdue.Stop()
 	stop := context.AfterFunc(ctx, func() { c.fail(context.Cause(ctx)) })
-	ns, err := c.start()
+	ns, err := c.start(func() { overdue.Reset(limit) })
 	if !stop() {
 		err = context.Cause(ctx)
 	}
@@ -75,22 +80,26 @@ func (c *controller) close(why error) {
 	c.work.Wait()
 }
 
-func (c *controller) start() (ns namespace, err error) {
+// start takes the controller through its initialization. It calls step before each exchange.
+func (c *controller) start(step func()) (ns namespace, err error) {
 	const anyController = 0xffff
-	if c.admin, err = c.dial(adminDepth, fabricsCapsule); err != nil {
+	if c.admin, err = c.dial(step, adminDepth, fabricsCapsule); err != nil {
 		return ns, err
 	}
 	id, err := c.join(c.admin, 0, anyController)
 	if err != nil {
 		return ns, err
 	}
-	capabilities, err := c.enable()
+	capabilities, err := c.enable(step)
 	if err != nil {
 		return ns, fmt.Errorf("enabling the controller: %w", err)
 	}
+	c.work.Go(c.keepAlive)
+	step()
 	if c.abilities, err = c.identify(capabilities); err != nil {
 		return ns, err
 	}
+	step()
 	const featureQueues, featureEvents = 0x07, 0x0b
 	if _, err := c.admin.exec(c.life, newEntry(opSetFeatures, 0, featureQueues, 0), nil); err != nil {
 		return ns, fmt.Errorf("asking for an I/O queue: %w", err)
@@ -100,22 +109,25 @@ func (c *controller) start() (ns namespace, err error) {
 			return ns, fmt.Errorf("asking for events: %w", err)
 		}
 	}
+	step()
 	if ns, err = c.readNamespace(); err != nil {
 		return ns, err
 	}
-	if c.io, err = c.dial(c.depth, c.capsule); err != nil {
+	if c.io, err = c.dial(step, c.depth, c.capsule); err != nil {
 		return ns, err
 	}
 	if _, err := c.join(c.io, 1, id); err != nil {
 		return ns, err
 	}
-	c.work.Go(c.keepAlive)
+	c.running.Store(true)
+	c.work.Go(c.watchCommands)
 	c.work.Go(c.awaitEvents)
 	return ns, nil
 }
 
 // dial opens the connection of a queue, which lasts as long as the controller.
-func (c *controller) dial(depth int, capsule uint32) (*queue, error) {
+func (c *controller) dial(step func(), depth int, capsule uint32) (*queue, error) {
+	step()
 	conn, err := c.config.Dial(c.life, "tcp", c.portal)
 	if err != nil {
 		return nil, err
@@ -127,10 +139,12 @@ func (c *controller) dial(depth int, capsule uint32) (*queue, error) {
 		}
 		_ = conn.Close()
 	})
+	step()
 	f, err := handshake(conn, !c.config.WithoutDigests)
 	if err != nil {
 		return nil, err
 	}
+	step()
 	q := newQueue(conn, f, depth, capsule)
 	c.work.Go(func() { q.run(c.fail) })
 	return q, nil
@@ -165,17 +179,21 @@ func (c *controller) join(q *queue, number, id uint16) (uint16, error) {
 }
 
 // enable starts the controller for the NVM command set, and returns its capabilities.
-func (c *controller) enable() (uint64, error) {
+func (c *controller) enable(step func()) (uint64, error) {
 	const wide, enabled, entrySizes, ready, fatal = 1, 1, 6<<16 | 4<<20, 1, 2
+	step()
 	capabilities, err := c.admin.exec(c.life, newEntry(opFabrics, fabricsGet, wide, propertyCAP), nil)
 	if err != nil {
 		return 0, err
 	}
+	step()
 	pageSize := uint32(capabilities >> 48 & 0xf)
 	if _, err := c.admin.exec(c.life, newEntry(opFabrics, fabricsSet, 0, propertyCC, enabled|entrySizes|pageSize<<7), nil); err != nil {
 		return 0, err
 	}
-	for {
+	limit := max(time.Duration(byte(capabilities>>24))*500*time.Millisecond, c.config.timeouts.connect) // CAP.TO
+	for end := time.Now().Add(limit); ; {
+		step()
 		state, err := c.admin.exec(c.life, newEntry(opFabrics, fabricsGet, 0, propertyCSTS), nil)
 		if err == nil && state&fatal != 0 {
 			err = errors.New("it reports a fatal status")
@@ -183,24 +201,10 @@ func (c *controller) enable() (uint64, error) {
 		if err != nil || state&ready != 0 {
 			return capabilities, err
 		}
+		if !ahead(end) {
+			return 0, fmt.Errorf("it is not ready after %v", limit)
+		}
 		sleep(c.life, 10*time.Millisecond)
-	}
-}
-
-// keepAlive gives the controller up when it is silent, or keeps a command for too long.
-func (c *controller) keepAlive() {
-	t := &c.config.timeouts
-	silent := fmt.Errorf("no answer to Keep Alive within %v", t.silence)
-	for sleep(c.life, t.tick) {
-		ctx, cancel := context.WithTimeoutCause(c.life, t.silence, silent)
-		_, err := c.admin.exec(ctx, newEntry(opKeepAlive, 0), nil)
-		cancel()
-		if age := max(c.admin.tick(), c.io.tick()); err == nil && time.Duration(age)*t.tick > t.command {
-			err = fmt.Errorf("a command has had no answer for %v", t.command)
-		}
-		if err != nil {
-			c.fail(err)
-		}
 	}
 }
 

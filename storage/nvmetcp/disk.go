@@ -14,6 +14,10 @@ import (
 // heldPause is between two looks at the held requests, if nothing else happens.
 const heldPause = 100 * time.Millisecond
 
+// A request that fails with a retryable status is sent again at once, and then after each repeatPause:
+// for as long as requests are held if the namespace is busy or the path at fault, else maxFailures times.
+const repeatPause, maxFailures = time.Second, 3
+
 // Disk is a namespace with one writer. It holds requests while no path takes them, and repeats
 // those that a path has lost.
 type Disk struct {
@@ -36,6 +40,7 @@ type Disk struct {
 
 var (
 	_ block.Shared  = (*Disk)(nil)
+	_ block.Waiver  = (*Disk)(nil)
 	_ block.Aborter = (*Disk)(nil)
 	_ block.Resizer = (*Disk)(nil)
 )
@@ -47,7 +52,10 @@ type relay struct {
 	user          *block.Request // nil while it is spare
 	since         time.Time      // it was first held
 	notBefore     time.Time      // an earlier attempt may land until then
-	stale         bool           // it was held while the reservation went to a new key
+	failure       error          // the retryable status of the last attempt, if it had one
+	failures      int
+	repeatAt      time.Time
+	stale         bool // it was held while the reservation went to a new key
 	aborted       atomic.Bool
 }
 
@@ -96,6 +104,7 @@ func (d *Disk) newRelay(r *block.Request) (y *relay) {
 		Op: r.Op, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, FUA: r.FUA, Unmap: r.Unmap, Priority: r.Priority, Done: y,
 	}
 	y.user, y.since, y.notBefore, y.stale = r, time.Time{}, time.Time{}, false
+	y.failure, y.failures, y.repeatAt = nil, 0, time.Time{}
 	y.aborted.Store(false)
 	d.pending++
 	return y
@@ -112,8 +121,11 @@ func (d *Disk) decide(y *relay) (send bool, err error) {
 	case write && d.fenced != nil:
 		return false, d.fenced
 	case !y.since.IsZero() && time.Since(y.since) >= limit:
+		if y.failure != nil {
+			return false, y.failure
+		}
 		d.expired = true
-	case d.takes(y.Op) && !ahead(y.notBefore) && !(write && ahead(d.barrier)):
+	case d.takes(y.Op) && !ahead(y.repeatAt) && !ahead(y.notBefore) && !(write && ahead(d.barrier)):
 		d.expired = d.expired && !d.takes(block.Write)
 		return true, nil
 	case d.closing:
@@ -151,12 +163,19 @@ func (y *relay) proceed(send bool, err error) {
 // Complete takes the result of an attempt.
 func (y *relay) Complete(*block.Request, bool) {
 	d := y.disk
-	if !undelivered(y.Err) {
+	s, again := y.Err.(retryable)
+	if again = again && (s.busy() || s.pathError() || y.failures < maxFailures); !again && !undelivered(y.Err) {
 		y.finish(y.Err)
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if y.failure = nil; again {
+		if y.failure = fmt.Errorf("%w (NVMe status %03XH)", block.ErrMedium, uint16(s.status)); y.failures > 0 {
+			y.repeatAt = time.Now().Add(repeatPause)
+		}
+		y.failures++
+	}
 	if y.Err == block.ErrUnanswered && changesData(y.Op) {
 		y.notBefore = d.quiet
 	}
@@ -230,7 +249,7 @@ func (d *Disk) Abort(mine func(*block.Request) bool) {
 }
 
 // Close implements block.Disk. It waits until no lost write can land behind one of the namespace's
-// next user, but not longer than for a command.
+// next user, but not longer than requests are held.
 func (d *Disk) Close() error {
 	late := time.AfterFunc(d.config.timeouts.closing, func() { d.Abort(anyRequest) })
 	d.mu.Lock()
@@ -243,7 +262,7 @@ func (d *Disk) Close() error {
 	d.mu.Unlock()
 	late.Stop()
 	d.close()
-	time.Sleep(min(time.Until(quiet), d.config.timeouts.command))
+	time.Sleep(min(time.Until(quiet), d.config.timeouts.noPath))
 	return nil
 }
 
@@ -253,6 +272,8 @@ func (d *Disk) OnResize(f func()) {
 	defer d.mu.Unlock()
 	d.onResized = f
 }
+
+func (*Disk) repeats() bool { return true }
 
 func (d *Disk) changed() {
 	d.wake.raise()

@@ -6,7 +6,8 @@
 // state. Registry adds keys to that. Disk is a layer above it that holds and repeats requests.
 //
 // NVMe has no command that ends a lost controller. So Disk repeats an unanswered write only after
-// that controller's keep-alive timer must have expired.
+// that controller's keep-alive timer must have expired. Nor does any command prove an abort after the
+// fact, so an abort whose outcome is open leaves a marker among the namespace's registrations.
 //
 // Targets are untrusted: no length, offset or tag from a target is used before it was checked
 // against the command.

@@ -73,8 +73,11 @@ func (s status) Unwrap() error {
 	case statusCapacity:
 		return block.ErrNoSpace
 	}
-	if s.inaccessible() {
+	switch {
+	case s.inaccessible():
 		return block.ErrNotSent
+	case s.pathError():
+		return block.ErrUnanswered
 	}
 	return block.ErrMedium
 }
@@ -84,10 +87,30 @@ func (s status) inaccessible() bool {
 	return s >= statusANALoss && s <= statusANATransition || s == statusInvalidNS
 }
 
-// pathError says that the controller has failed, and leaves open what became of the command.
-func (s status) pathError() bool { return s>>8 == 3 && !s.inaccessible() || s == statusQueueDeleted }
+// pathError says that the command has failed by this controller, perhaps in part, and may succeed by
+// another.
+func (s status) pathError() bool { return s>>8 == 3 && !s.inaccessible() }
 
-// passing says that the same command may succeed a little later.
-func (s status) passing() bool {
+// busy says that the namespace cannot execute commands for a while.
+func (s status) busy() bool {
 	return s == statusInterrupted || s == statusTransport || s == statusNotReady
 }
+
+// retries returns how often a command is worth repeating after this status without Do Not Retry. A
+// media error, and a status that names what is wrong with the command, are final: SPDK sets the bit for
+// few of them.
+func (s status) retries() int {
+	const generic, vendor = 0, 7
+	switch {
+	case s.busy():
+		return busyRetries
+	case s != 0 && (s>>8 == generic || s>>8 == vendor) && s.Unwrap() == block.ErrMedium:
+		return errorRetries
+	}
+	return 0
+}
+
+// retryable is a status after which a request may succeed later or by another path.
+type retryable struct{ status }
+
+func (r retryable) Unwrap() error { return r.status }

@@ -39,6 +39,7 @@ type abilities struct {
 	events                               uint32 // the notices that we ask for
 	anaGroups                            uint32 // 0 without ANA
 	cache, discard, zeroes, reservations bool
+	kato                                 time.Duration // the keep-alive timeout in force
 	// quiesce is how long the controller may go on executing commands after we have given it up.
 	quiesce time.Duration
 }
@@ -50,7 +51,7 @@ func (c *controller) readIdentify(structure, namespace uint32) ([]byte, error) {
 // readLog reads a log page. page includes the log specific parameter.
 func (c *controller) readLog(page uint32, n int) ([]byte, error) {
 	dwords := uint32(n/4 - 1)
-	return c.admin.read(c.life, newEntry(opGetLog, allNamespaces, page|dwords<<16, dwords>>16), n)
+	return c.admin.readUpTo(c.life, newEntry(opGetLog, allNamespaces, page|dwords<<16, dwords>>16), n)
 }
 
 // identify reads the controller's data structures.
@@ -75,8 +76,11 @@ func (c *controller) identify(capabilities uint64) (a abilities, err error) {
 		zeroBytes: math.MaxUint64, discardBlocks: math.MaxUint32,
 		events: le.Uint32(b[92:]) & (namespaceNotices | anaNotices),
 		cache:  b[525]&1 != 0, discard: optional&(1<<2) != 0, zeroes: optional&(1<<3) != 0, reservations: optional&(1<<5) != 0,
-		quiesce: quiesceTime(c.config.timeouts.kato, b),
 	}
+	if a.kato, err = c.readKeepAliveTimeout(); err != nil {
+		return a, err
+	}
+	a.kato, a.quiesce = roundTimeout(a.kato, b), quiesceTime(a.kato, b)
 	if a.depth == 0 {
 		return a, violation("its queues have one entry")
 	}
@@ -96,13 +100,28 @@ func (c *controller) identify(capabilities uint64) (a abilities, err error) {
 	return a, nil
 }
 
+// readKeepAliveTimeout returns the timeout in force, which a controller may have raised to its minimum.
+func (c *controller) readKeepAliveTimeout() (time.Duration, error) {
+	const featureKeepAlive = 0x0f
+	ms, err := c.admin.exec(c.life, newEntry(opGetFeatures, 0, featureKeepAlive), nil)
+	if err != nil && !errors.Is(err, block.ErrUnsupported) {
+		return 0, fmt.Errorf("reading the keep-alive timeout: %w", err)
+	}
+	return max(c.config.timeouts.kato, time.Duration(uint32(ms))*time.Millisecond), nil
+}
+
+// roundTimeout rounds a keep-alive timeout up to the controller's granularity.
+func roundTimeout(kato time.Duration, identify []byte) time.Duration {
+	unit := time.Duration(max(le.Uint16(identify[320:]), 1)) * 100 * time.Millisecond
+	return (kato + unit - 1) / unit * unit
+}
+
 // quiesceTime is twice the keep-alive timeout, as the controller rounds it, since a Keep Alive in
 // the network may restart the timer. A traffic based timer takes one period more. Then the
 // controller has its command quiesce time (CQT) to stop.
 func quiesceTime(kato time.Duration, identify []byte) time.Duration {
 	const trafficBased = 1 << 6
-	unit := time.Duration(max(le.Uint16(identify[320:]), 1)) * 100 * time.Millisecond
-	kato = (kato + unit - 1) / unit * unit
+	kato = roundTimeout(kato, identify)
 	d := 2*kato + time.Duration(le.Uint16(identify[386:]))*time.Millisecond
 	if le.Uint32(identify[96:])&trafficBased != 0 {
 		d += kato
@@ -110,10 +129,10 @@ func quiesceTime(kato time.Duration, identify []byte) time.Duration {
 	return d
 }
 
-// refused reports whether the controller has answered with an error.
+// refused reports whether the controller has rejected a command, as opposed to failing it.
 func refused(err error) bool {
 	var s status
-	return errors.As(err, &s)
+	return errors.As(err, &s) && !s.pathError() && !s.busy()
 }
 
 // text returns the printable characters of a field.
@@ -200,6 +219,9 @@ func worldWideName(identify, descriptors []byte) string {
 func (c *controller) readAccess(group uint32) (access, error) {
 	const groupsOnly, header, descriptor = 1 << 8, 16, 32
 	b, err := c.readLog(logANA|groupsOnly, int(min(header+descriptor*uint64(c.anaGroups), uint64(c.transfer))))
+	if err == nil && len(b) < header {
+		err = violation("it has %d bytes", len(b))
+	}
 	if err != nil {
 		return inaccessible, fmt.Errorf("reading the ANA log: %w", err)
 	}

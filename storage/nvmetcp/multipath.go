@@ -13,10 +13,16 @@ import (
 // checkPause is between two checks by one controller, however many events it reports.
 const checkPause = 20 * time.Millisecond
 
+// The least penalties of a path: after it has failed a command, and after it has lost its controller
+// with commands that were stuck.
+const errorPenalty, stuckPenalty = 10 * time.Second, time.Minute
+
 // mode is how a Registry and a Disk differ to their paths.
 type mode interface {
 	// needsKey reports whether an operation may go only by a keyed controller. multipath.mu is held.
 	needsKey(block.Op) bool
+	// repeats reports whether requests that fail by one path are sent again by another.
+	repeats() bool
 	// audit checks the reservation by a controller.
 	audit(*controller)
 	// changed is told of each change of the paths or the namespace.
@@ -41,16 +47,18 @@ type multipath struct {
 	idle    sync.Cond // active is 0
 	quiet   time.Time // from when no lost controller can execute an unanswered write
 	dropped time.Time // when a path last lost or replaced a controller
+	abort   *abort    // the last one
 	closed  bool
 }
 
 // path is one portal.
 type path struct {
 	portal     string
-	controller *controller // nil while it is down
-	why        error       // it is down
-	unwanted   bool        // SetPortals has left it out
-	retired    bool        // and so it gets no more controllers
+	controller *controller   // nil while it is down
+	why        error         // it is down
+	penalty    block.Penalty // ranks it behind all paths without one
+	unwanted   bool          // SetPortals has left it out
+	retired    bool          // and so it gets no more controllers
 }
 
 // open connects all paths. It returns when each was tried once, or soon after the first is up.
@@ -222,6 +230,9 @@ func (m *multipath) remove(p *path, c *controller) {
 	down := p.controller == c
 	if down {
 		p.controller, p.why, m.dropped = nil, why, time.Now()
+		if errors.Is(why, errStuck) {
+			p.penalty.Impose(why, stuckPenalty)
+		}
 	}
 	m.mu.Unlock()
 	if down && m.life.Err() == nil {
@@ -233,16 +244,33 @@ func (m *multipath) remove(p *path, c *controller) {
 
 // usable reports whether a controller, which may be nil, reaches the namespace. multipath.mu is held.
 func (c *controller) usable() bool {
-	return c != nil && c.access != inaccessible && c.life.Err() == nil
+	return c != nil && c.access != inaccessible && c.alive()
 }
 
-// pick returns the next of the controllers in the best ANA state, or nil. m is locked.
+// penalize ranks a controller's path last for a while. m is locked.
+func (m *multipath) penalize(c *controller, why error) {
+	for _, p := range m.paths {
+		if p.controller == c {
+			p.penalty.Impose(why, errorPenalty)
+		}
+	}
+}
+
+// rank orders the usable paths: by ANA state, and those with a penalty last. multipath.mu is held.
+func (p *path) rank() access {
+	if p.penalty.Active() {
+		return p.controller.access + inaccessible
+	}
+	return p.controller.access
+}
+
+// pick returns the next of the controllers with the best rank, or nil. m is locked.
 func (m *multipath) pick(keyed bool) (best *controller) {
-	start := m.turn + 1
+	start, rank := m.turn+1, optimized
 	for i := range m.paths {
 		at := (start + i) % len(m.paths)
-		if c := m.paths[at].controller; c.usable() && (c.keyed || !keyed) && (best == nil || c.access < best.access) {
-			best, m.turn = c, at
+		if c := m.paths[at].controller; c.usable() && (c.keyed || !keyed) && (best == nil || m.paths[at].rank() < rank) {
+			best, rank, m.turn = c, m.paths[at].rank(), at
 		}
 	}
 	return best
@@ -282,8 +310,11 @@ func (m *multipath) disconnect(why error, match func(*block.Request) bool) {
 
 func anyRequest(*block.Request) bool { return true }
 
-// close waits for the requests in flight, for a limited time, and ends all controllers.
+// close waits for an abort and the requests in flight, for a limited time, and ends all controllers.
 func (m *multipath) close() {
+	ctx, cancel := context.WithTimeout(m.life, m.config.timeouts.command)
+	defer cancel()
+	_ = m.awaitAbort(ctx) // if it is cut short, its marker stays
 	late := time.AfterFunc(m.config.timeouts.closing, m.stop)
 	m.mu.Lock()
 	for m.closed = true; m.active > 0; {
@@ -316,10 +347,16 @@ func (m *multipath) Paths() (all []block.Path) {
 			continue
 		}
 		x := block.Path{Portal: p.portal, State: "down"}
-		if c := p.controller; c != nil {
-			x.State = [...]string{"active", "slower", "standby"}[c.access]
-		} else if p.why != nil {
+		switch c := p.controller; {
+		case c == nil && p.why != nil:
 			x.Why = p.why.Error()
+		case c == nil:
+		case c.silentSince.Load() != nil:
+			x.Why = "no answer to Keep Alive"
+		case c.access != inaccessible && p.penalty.Active():
+			x.State, x.Why = "slower", p.penalty.Why.Error()
+		default:
+			x.State = [...]string{"active", "slower", "standby"}[c.access]
 		}
 		all = append(all, x)
 	}

@@ -17,9 +17,10 @@ const (
 	// fabricsCapsule is the in-capsule data that every controller takes with admin and Fabrics
 	// commands.
 	fabricsCapsule = 8192
-	// A command with a passing error is retried so often, with this pause.
-	maxRetries = 50
-	retryPause = 100 * time.Millisecond
+	// A command is retried so often while the namespace is busy, and after other errors, with this pause.
+	busyRetries  = 300
+	errorRetries = 5
+	retryPause   = 100 * time.Millisecond
 )
 
 // queue is a submission and completion queue on one connection. One goroutine sends, one receives.
@@ -107,7 +108,7 @@ func (q *queue) settle(c *command) bool {
 	if !c.answered || c.uses > 0 {
 		return false
 	}
-	if !c.again || c.retries == maxRetries {
+	if s, _ := c.err.(status); !c.again || c.retries >= min(c.maxRetries, s.retries()) {
 		return true
 	}
 	if c.retries++; q.paused.first == nil {
@@ -158,25 +159,48 @@ type waiter chan struct{}
 
 func (w waiter) ended() { close(w) }
 
-// exec runs a command of the initiator's own. If ctx ends first, the queue keeps the data.
-func (q *queue) exec(ctx context.Context, e entry, data []byte) (result uint64, err error) {
+// within reports whether the command ends within a time.
+func (w waiter) within(d time.Duration) bool {
+	select {
+	case <-w:
+		return true
+	case <-time.After(d):
+		return false
+	}
+}
+
+// newCommand makes a command of the initiator's own.
+func newCommand(e entry, data []byte) *command {
+	return &command{
+		entry: e, data: cursor{pieces: [][]byte{data}}, length: uint32(len(data)), out: e[0]&1 != 0,
+		urgent: true, untimed: e[0] == opAsyncEvent, maxRetries: busyRetries,
+	}
+}
+
+// do runs a command of the initiator's own. If ctx ends first, the queue keeps the command.
+func (q *queue) do(ctx context.Context, c *command) error {
 	if ctx.Err() != nil {
-		return 0, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
 	done := make(waiter)
-	c := &command{
-		entry: e, data: cursor{pieces: [][]byte{data}}, length: uint32(len(data)), out: e[0]&1 != 0,
-		urgent: true, untimed: e[0] == opAsyncEvent, owner: done,
-	}
-	if !q.submit(c) {
-		return 0, block.ErrNotSent
+	if c.owner = done; !q.submit(c) {
+		return block.ErrNotSent
 	}
 	select {
 	case <-done:
-		return c.result, c.err
+		return c.err
 	case <-ctx.Done():
-		return 0, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
+}
+
+// exec runs a command and returns its result.
+func (q *queue) exec(ctx context.Context, e entry, data []byte) (result uint64, err error) {
+	c := newCommand(e, data)
+	if err := q.do(ctx, c); err != nil {
+		return 0, err
+	}
+	return c.result, nil
 }
 
 // read runs a command that returns n bytes.
@@ -186,4 +210,15 @@ func (q *queue) read(ctx context.Context, e entry, n int) ([]byte, error) {
 		return nil, err
 	}
 	return b, nil
+}
+
+// readUpTo is read for a structure of variable length, at whose end the controller may stop.
+func (q *queue) readUpTo(ctx context.Context, e entry, n int) ([]byte, error) {
+	b := make([]byte, n)
+	c := newCommand(e, b)
+	c.short = true
+	if err := q.do(ctx, c); err != nil {
+		return nil, err
+	}
+	return b[:c.moved], nil
 }

@@ -1,6 +1,7 @@
 package nvmetcp
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
 
@@ -85,16 +86,18 @@ func (q *queue) answer(id uint16, s status, retry bool, result uint64) error {
 	c, err := q.find(id)
 	switch {
 	case err != nil:
-	case s == 0 && c.moved != c.length:
+	case s == 0 && c.moved != c.length && !c.short:
 		err = violation("a command succeeds after %d of %d bytes", c.moved, c.length)
-	case s.pathError():
-		err = fmt.Errorf("the controller reports the path error %03XH", uint16(s))
+	case s == statusQueueDeleted:
+		err = errors.New("the controller has deleted the queue")
+	case s == 0 && c.corrupt:
+		s, retry, c.damaged = statusTransport, true, true
 	}
 	if err != nil {
 		q.mu.Unlock()
 		return err
 	}
-	c.answered, c.again, c.result, c.err = true, retry && s.passing(), result, nil
+	c.answered, c.again, c.result, c.err = true, retry && s.retries() > 0, result, nil
 	if s != 0 {
 		c.err = s
 	}
@@ -154,7 +157,12 @@ func (r *receiver) data(read, total uint32) error {
 	if err := r.in.Fill(r.padding[:start-read]); err != nil {
 		return err
 	}
-	if err := r.fill(&c.rest, int(n)); err != nil || flags&flagSuccess == 0 {
+	if err = r.fill(&c.rest, int(n)); err == errDigest { // the header was intact, so the stream is in step
+		r.mu.Lock()
+		c.corrupt, err = true, nil
+		r.mu.Unlock()
+	}
+	if err != nil || flags&flagSuccess == 0 {
 		return err
 	}
 	return r.answer(id, 0, false, 0)

@@ -15,7 +15,8 @@ import (
 // Registry is a namespace that many nodes write to.
 type Registry struct {
 	multipath
-	keying oplock.Mutex // held during Register; taken before mu
+	keying   oplock.Mutex  // held during Register; taken before mu
+	evicting chan struct{} // full during Evict
 
 	// mu protects the rest.
 	key      uint64        // of the last Register
@@ -25,12 +26,13 @@ type Registry struct {
 
 var (
 	_ block.Registry        = (*Registry)(nil)
+	_ block.Waiver          = (*Registry)(nil)
 	_ block.UncheckedWriter = (*Registry)(nil)
 )
 
 // OpenRegistry connects to a namespace. ctx bounds only the opening.
 func OpenRegistry(ctx context.Context, c Config) (*Registry, error) {
-	g := new(Registry)
+	g := &Registry{evicting: make(chan struct{}, 1)}
 	if err := g.open(ctx, c, g); err != nil {
 		return nil, err
 	}
@@ -55,6 +57,9 @@ func (g *Registry) Close() error {
 func (g *Registry) Register(ctx context.Context, key uint64) error {
 	if key == 0 {
 		return errors.New("key 0 cannot be registered")
+	}
+	if err := g.awaitAbort(ctx); err != nil { // whose answer would be lost with its controller
+		return err
 	}
 	defer g.changed()
 	g.keying.Lock()
@@ -135,8 +140,8 @@ func (g *Registry) Fences(ctx context.Context) (f block.Fences, err error) {
 	return f, err
 }
 
-// Evict implements block.Registry by Preempt and Abort. NVMe has no LUN reset, and needs none here:
-// a Registry removes a key without an abort only if it has no commands.
+// Evict implements block.Registry by Preempt and Abort. A key that is missing without a marker has no
+// commands: a Registry removes a key without an abort only then.
 func (g *Registry) Evict(ctx context.Context, keys ...uint64) error {
 	// Linux's target crashes if it frees a controller while it aborts that host's commands.
 	g.mu.Lock()
@@ -145,25 +150,40 @@ func (g *Registry) Evict(ctx context.Context, keys ...uint64) error {
 	if !sleep(ctx, time.Until(freed)) {
 		return ctx.Err()
 	}
-	return g.removeKeys(ctx, actPreemptAbort, keys)
+	select {
+	case g.evicting <- struct{}{}:
+		defer func() { <-g.evicting }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return g.config.Aborts.Note(g.removeKeys(keys, func(key uint64) error {
+		_, err := g.abortKeys(ctx, key, slices.Clone(keys))
+		return err
+	}))
 }
 
 // Sweep implements block.Registry.
 func (g *Registry) Sweep(ctx context.Context, keys ...uint64) error {
-	return g.removeKeys(ctx, actPreempt, keys)
+	return g.removeKeys(keys, func(key uint64) error {
+		return g.reserving(ctx, func(r reserver) error {
+			_, err := r.evict(actPreempt, key, keys)
+			return err
+		})
+	})
 }
 
-func (g *Registry) removeKeys(ctx context.Context, action uint32, keys []uint64) error {
+// removeKeys checks the victims, and calls remove with this node's key.
+func (g *Registry) removeKeys(victims []uint64, remove func(key uint64) error) error {
 	g.mu.Lock()
 	key := g.key
 	g.mu.Unlock()
 	if key == 0 {
 		return fmt.Errorf("%w: this node has registered no key", block.ErrFenced)
 	}
-	err := g.reserving(ctx, func(r reserver) error {
-		_, err := r.evict(action, key, keys)
+	if err := checkVictims(key, victims); err != nil {
 		return err
-	})
+	}
+	err := remove(key)
 	if errors.Is(err, block.ErrFenced) {
 		g.unkey(key)
 	}
@@ -226,6 +246,8 @@ func (g *Registry) changed() {
 		f()
 	}
 }
+
+func (*Registry) repeats() bool { return false }
 
 func (*Registry) needsKey(op block.Op) bool { return op != block.Read }
 

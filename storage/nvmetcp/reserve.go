@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"ringo/storage/block"
 )
@@ -24,9 +25,10 @@ var errNoReservations = fmt.Errorf("%w: the namespace has no reservations of the
 // report is the answer to Reservation Report.
 type report struct {
 	block.Fences
-	kind  byte   // of the reservation; 0 without one
-	own   uint64 // the key of the host that has asked
-	holds bool   // that host is the holder
+	kind   byte   // of the reservation; 0 without one
+	own    uint64 // the key of the host that has asked
+	holds  bool   // that host is the holder
+	marked bool   // markerKey is registered
 }
 
 // foreign returns an error if the reservation has another type than ours.
@@ -43,6 +45,7 @@ type reserver struct {
 	paths      *multipath
 	controller *controller
 	persistent bool
+	abort      *abort // that the commands belong to; may be nil
 }
 
 // reserver returns one for a controller with the current host identifier; for any if c is nil.
@@ -60,7 +63,7 @@ func (m *multipath) reserver(ctx context.Context, c *controller) (reserver, erro
 	case !c.usable() || c.host != m.host:
 		return reserver{}, block.ErrNotSent
 	}
-	return reserver{ctx, m, c, m.ns.persistent}, nil
+	return reserver{ctx, m, c, m.ns.persistent, nil}, nil
 }
 
 // reserving runs f, and again on another path if the controller fails meanwhile. Each f starts
@@ -88,8 +91,12 @@ func (r reserver) send(opcode byte, action uint32, keys ...uint64) error {
 	for _, k := range keys {
 		data = le.AppendUint64(data, k)
 	}
-	_, err := r.controller.io.exec(r.ctx, newEntry(opcode, r.controller.config.Namespace, action), data)
-	return err
+	c := newCommand(newEntry(opcode, r.controller.config.Namespace, action), data)
+	c.untimed, c.costly = r.abort != nil, r.abort != nil
+	if opcode == opAcquire && action&7 == actPreemptAbort {
+		c.maxRetries = 0 // a repetition would find no host to wait for, and succeed
+	}
+	return r.controller.io.do(r.ctx, c)
 }
 
 func (r reserver) report() (p report, err error) {
@@ -100,14 +107,20 @@ func (r reserver) report() (p report, err error) {
 		if need > int(c.transfer) {
 			return p, fmt.Errorf("%w: the reservation report has %d bytes", block.ErrMedium, need)
 		}
-		if b, err = c.io.read(r.ctx, newEntry(opReport, c.config.Namespace, uint32(need/4-1), extended), need); err != nil {
+		if b, err = c.io.readUpTo(r.ctx, newEntry(opReport, c.config.Namespace, uint32(need/4-1), extended), need); err != nil {
 			return p, fmt.Errorf("reading the reservations: %w", err)
+		}
+		if len(b) < size || len(b) < min(need, size+size*int(le.Uint16(b[5:]))) {
+			return p, fmt.Errorf("%w: the reservation report ends after %d bytes, before its last registrant", block.ErrMedium, len(b))
 		}
 	}
 	p.kind = b[4]
 	for e := range slices.Chunk(b[size:size+size*int(le.Uint16(b[5:]))], size) {
 		key, holds := le.Uint64(e[8:]), e[2]&1 != 0 && p.kind != 0
-		if p.Keys = append(p.Keys, key); holds {
+		if key != markerKey && key != waiverKey {
+			p.Keys = append(p.Keys, key)
+		}
+		if p.marked = p.marked || key == markerKey; holds {
 			p.Owner = key
 		}
 		if hostID(e[16:32]) == c.host {
@@ -160,19 +173,28 @@ func (r reserver) ensure(key uint64) (report, error) {
 // preempt sends Preempt, or Preempt and Abort, for each victim. A conflict may only say that one is missing.
 func (r reserver) preempt(action uint32, key uint64, victims []uint64) error {
 	for _, v := range victims {
-		if err := r.send(opAcquire, action|registrantsOnly<<8, key, v); err != nil && !errors.Is(err, statusConflict) {
+		sent := time.Now()
+		err := r.send(opAcquire, action|registrantsOnly<<8, key, v)
+		if action == actPreemptAbort {
+			r.abort.note(v, sent, err)
+		}
+		if err != nil && !errors.Is(err, statusConflict) {
 			return err
 		}
 	}
 	return nil
 }
 
-// evict preempts keys, and checks that they are gone. It names missing keys too: on Linux that waits
-// for an abort that another host has begun.
-func (r reserver) evict(action uint32, key uint64, victims []uint64) (report, error) {
+// checkVictims validates the keys that a node with a key is to preempt.
+func checkVictims(key uint64, victims []uint64) error {
 	if slices.Contains(victims, key) || slices.Contains(victims, 0) {
-		return report{}, fmt.Errorf("the keys to preempt, %#x, include 0 or this node's own", victims)
+		return fmt.Errorf("the keys to preempt, %#x, include 0 or this node's own", victims)
 	}
+	return nil
+}
+
+// evict preempts keys, and checks that they are gone.
+func (r reserver) evict(action uint32, key uint64, victims []uint64) (report, error) {
 	p, err := r.ensure(key)
 	for attempt := 0; err == nil && len(victims) > 0; attempt++ {
 		switch {
@@ -196,14 +218,9 @@ func among(keys, list []uint64) []uint64 {
 	return slices.DeleteFunc(slices.Clone(keys), func(k uint64) bool { return !slices.Contains(list, k) })
 }
 
-// preemptAsOther preempts under a second host identifier, because Linux's target lets the holder's
-// Preempt succeed without removing anybody. That host sends no writes, and registers our key, so
-// that whoever preempts us removes it too.
-func (r reserver) preemptAsOther(action uint32, key uint64, victims []uint64) error {
-	c := r.controller
-	host := c.host
-	host[len(host)-1] ^= 1
-	other, ns, err := connect(r.ctx, c.config, c.portal, host)
+// asHost runs f by a temporary controller on the same path, with another host identifier.
+func (r reserver) asHost(host hostID, f func(reserver) error) error {
+	other, ns, err := connect(r.ctx, r.controller.config, r.controller.portal, host)
 	if err != nil {
 		return fmt.Errorf("%w: %w", block.ErrNotSent, err)
 	}
@@ -211,25 +228,35 @@ func (r reserver) preemptAsOther(action uint32, key uint64, victims []uint64) er
 	if ns.info.WWN != r.paths.Info().WWN {
 		return errOtherNamespace
 	}
-	second := r
-	second.controller = other
-	p, err := second.report()
-	if err == nil {
-		err = second.register(p.own, key)
-	}
-	if err == nil {
-		p, err = r.report()
-	}
-	if err == nil && p.own == key { // else we were preempted before it had registered
-		err = second.preempt(action, key, victims)
-	}
-	if err == nil {
-		p, err = second.report()
-	}
-	if err != nil || p.holds { // a holder that unregisters would open the namespace to all
-		return err
-	}
-	return second.register(p.own, 0)
+	r.controller = other
+	return f(r)
+}
+
+// preemptAsOther preempts under a second host identifier, because Linux's target lets the holder's
+// Preempt succeed without removing anybody. That host sends no writes, and registers our key, so
+// that whoever preempts us removes it too.
+func (r reserver) preemptAsOther(action uint32, key uint64, victims []uint64) error {
+	host := r.controller.host
+	host[len(host)-1] ^= 1
+	return r.asHost(host, func(second reserver) error {
+		p, err := second.report()
+		if err == nil {
+			err = second.register(p.own, key)
+		}
+		if err == nil {
+			p, err = r.report()
+		}
+		if err == nil && p.own == key { // else we were preempted before it had registered
+			err = second.preempt(action, key, victims)
+		}
+		if err == nil {
+			p, err = second.report()
+		}
+		if err != nil || p.holds { // a holder that unregisters would open the namespace to all
+			return err
+		}
+		return second.register(p.own, 0)
+	})
 }
 
 func (r reserver) fences() (block.Fences, error) {

@@ -47,7 +47,7 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 	if key == 0 || slices.Contains(out, key) {
 		return fmt.Errorf("key %#x: want one that is not 0, and not of those who are to lose the disk", key)
 	}
-	return d.exclusively(ctx, func(r reserver) error {
+	return d.config.Aborts.Note(d.exclusively(ctx, func(r reserver) error {
 		d.mu.Lock()
 		last := d.key
 		d.mu.Unlock()
@@ -70,7 +70,7 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 		}
 		d.wake.raise()
 		return nil
-	})
+	}))
 }
 
 // fence makes key the only one. last is the key of this node's last Fence.
@@ -86,6 +86,9 @@ func (r reserver) fence(last, key uint64, out []uint64) error {
 		}
 		return p.foreign()
 	}
+	if err := r.paths.awaitAbort(r.ctx); err != nil {
+		return err
+	}
 	before, err := r.report()
 	if err := check(before, err); err != nil {
 		return err
@@ -94,13 +97,18 @@ func (r reserver) fence(last, key uint64, out []uint64) error {
 		return err
 	}
 	p, err := r.report() // of two nodes that register at once, one at least sees the other
+	preempted := false
 	if err = check(p, err); err == nil {
-		p, err = r.evict(actPreemptAbort, key, among(out, p.Keys))
+		preempted, err = r.paths.abortKeys(r.ctx, key, among(out, p.Keys))
+	}
+	if err == nil {
+		p, err = r.ensure(key)
 	}
 	if err == nil && len(p.Keys) != 1 {
 		err = fmt.Errorf("%w: the keys %#x are registered", block.ErrFenced, p.Keys)
 	}
-	if err != nil {
+	// After a preemption, by any node, unregistering could release the reservation that keeps the victim out.
+	if err != nil && !preempted && !errors.Is(err, block.ErrUnproven) {
 		var cancel func()
 		r.ctx, cancel = context.WithTimeout(context.WithoutCancel(r.ctx), r.controller.config.timeouts.tick)
 		defer cancel()
@@ -122,12 +130,18 @@ func (d *Disk) Unfence(ctx context.Context) error {
 		return nil
 	}
 	return d.exclusively(ctx, func(r reserver) error {
+		if err := d.awaitAbort(ctx); err != nil {
+			return err
+		}
 		p, err := r.report()
 		if err == nil {
 			err = r.register(p.own, 0) // which releases the holder's reservation
 		}
 		if err == nil {
 			d.mu.Lock()
+			if d.lost == nil && p.Owner != 0 && p.Owner != key { // before the audit has found out
+				d.lose(fmt.Errorf("%w: key %#x holds it", block.ErrFenced, p.Owner))
+			}
 			d.key = 0
 			d.mu.Unlock()
 		}

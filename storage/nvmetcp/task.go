@@ -2,7 +2,7 @@ package nvmetcp
 
 import (
 	"errors"
-	"time"
+	"fmt"
 
 	"ringo/storage/block"
 )
@@ -72,7 +72,10 @@ func (t *task) issue(data cursor) {
 		}
 		return newEntry(opcode, id, uint32(first), uint32(first>>32), flags|uint32(t.step/t.sector-1))
 	}
-	t.command = command{owner: t, urgent: r.Priority}
+	t.command = command{owner: t, urgent: r.Priority, maxRetries: busyRetries}
+	if t.paths.mode.repeats() {
+		t.maxRetries, t.costly = errorRetries, changesData(r.Op)
+	}
 	switch r.Op {
 	case block.Read, block.Write:
 		t.step = min(left, uint64(c.transfer))
@@ -106,6 +109,11 @@ func (t *task) issue(data cursor) {
 // ended goes on with the next command, or completes the request.
 func (t *task) ended() {
 	m, r, err := t.paths, t.request, t.err
+	if t.damaged {
+		m.mu.Lock()
+		m.penalize(t.controller, errDigest)
+		m.mu.Unlock()
+	}
 	if err != nil {
 		err = t.failed()
 	} else if t.done += t.step; t.done < r.Length {
@@ -127,10 +135,13 @@ func (t *task) failed() error {
 	m, c := t.paths, t.controller
 	s, _ := t.err.(status)
 	fenced := errors.Is(t.err, block.ErrFenced)
+	again := s.pathError() || s != 0 && t.again
 	m.mu.Lock()
 	switch {
+	case again:
+		m.penalize(c, fmt.Errorf("a command has failed with the status %03XH", uint16(s)))
 	case t.err == block.ErrUnanswered && changesData(t.request.Op):
-		if quiet := time.Now().Add(c.quiesce); quiet.After(m.quiet) {
+		if quiet := c.quietAt(); quiet.After(m.quiet) {
 			m.quiet = quiet
 		}
 	case s.inaccessible():
@@ -142,6 +153,9 @@ func (t *task) failed() error {
 	if s.inaccessible() || fenced {
 		c.recheck.raise()
 		m.mode.changed()
+	}
+	if again {
+		return retryable{s}
 	}
 	if errors.Is(t.err, block.ErrNotSent) && (t.done > 0 || t.retries > 0) { // it has had an effect
 		return block.ErrUnanswered

@@ -37,13 +37,14 @@ type Env struct {
 type Manager struct {
 	env Env
 
-	mu    sync.Mutex
-	all   []*lun
-	guard Guard // of HA VMs
+	mu     sync.Mutex
+	all    []*lun
+	guard  Guard // of HA VMs
+	aborts map[unit]*aborts
 }
 
 // NewManager makes a manager without open LUNs.
-func NewManager(env Env) *Manager { return &Manager{env: env} }
+func NewManager(env Env) *Manager { return &Manager{env: env, aborts: map[unit]*aborts{}} }
 
 // Owner is a VM as the user of LUNs. Its address tells it from another VM of the same name.
 type Owner struct {
@@ -65,6 +66,14 @@ type lun struct {
 	writer *Owner // that writes to it, under a reservation; nil if nobody does
 	lost   error  // why it lacks that reservation now
 }
+
+// unit identifies a LUN, whatever ringo.yaml calls it.
+type unit struct {
+	target string
+	number uint16
+}
+
+func (u *lun) unit() unit { return unit{strings.ToLower(u.san.Target), u.number} }
 
 // prober is the user of a LUN that is opened for a moment. Other users wait for it.
 const prober = "a check of the LUN"
@@ -208,7 +217,7 @@ func (m *Manager) add(u *lun) *lun {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, o := range m.all {
-		if strings.EqualFold(o.san.Target, u.san.Target) && o.number == u.number {
+		if o.unit() == u.unit() {
 			return o
 		}
 	}
@@ -252,7 +261,7 @@ func (m *Manager) Devices() (all []hostdisk.Device) {
 	return all
 }
 
-// Problems lists the paths that are down and the reservations that are lost.
+// Problems lists the paths that are down or avoided, the reservations that are lost, and unproven fences.
 func (m *Manager) Problems() (all []health.Problem) {
 	add := func(kind health.Kind, format string, args ...any) {
 		all = append(all, health.Problem{Kind: kind, Text: fmt.Sprintf(format, args...)})
@@ -261,11 +270,13 @@ func (m *Manager) Problems() (all []health.Problem) {
 		for _, p := range s.Paths {
 			if p.State == "down" {
 				add(health.PathLost, "the path to LUN %s by %s is down, and %d of %d are usable: %s", s.Name, p.Portal, s.Usable, len(s.Paths), p.Why)
+			} else if p.Why != "" {
+				add(health.PathLost, "the path to LUN %s by %s is avoided for now: %s", s.Name, p.Portal, p.Why)
 			}
 		}
 		if s.Lost != nil {
 			add(health.ReservationLost, "the %s has lost its reservation on LUN %s: %v", s.User, s.Name, s.Lost)
 		}
 	}
-	return all
+	return append(all, m.unprovenFences()...)
 }

@@ -112,6 +112,8 @@ func (r *reservation) take(ctx context.Context) error {
 	}
 	if errors.Is(err, block.ErrFenced) {
 		err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, r.lun.name)
+	} else if errors.Is(err, block.ErrUnproven) {
+		err = withRemedy(err, r.lun.name)
 	}
 	r.end()
 	return errors.Join(fmt.Errorf("LUN %s: %w", r.lun.name, err), r.manager.close(r.lun))
@@ -265,7 +267,10 @@ func (u *lun) ownKey() uint64 {
 // Reserve implements Guard. A VM also starts on a target without persistent reservations.
 func (g ownGuard) Reserve(ctx context.Context, _ string, d block.Shared) error {
 	err := d.Fence(ctx, g.key)
-	if err != nil && !errors.Is(err, block.ErrFenced) {
+	if errors.Is(err, block.ErrMedium) { // the error may pass
+		err = d.Fence(ctx, g.key)
+	}
+	if errors.Is(err, block.ErrUnsupported) && !errors.Is(err, block.ErrUnproven) {
 		g.log.Warnf("%s: its LUN is not reserved, so nothing keeps other nodes from writing to it: %v", g.user, err)
 		return nil
 	}
@@ -293,12 +298,22 @@ func (g ownGuard) Release(ctx context.Context, _ string, d block.Shared) {
 
 // Release removes all reservations from a LUN that this node does not use: those of a
 // node that died, or of a cluster that is no more. inUse may refuse by the keys that it has.
+//
+// If a fence of the LUN is unproven, Release only waives that, also while the LUN is in use.
 func (m *Manager) Release(ctx context.Context, name string, inUse func(keys []uint64) error) (err error) {
+	if d := m.inUse(name); d != nil {
+		if waived, err := m.waive(ctx, name, d); waived || err != nil {
+			return err
+		}
+	}
 	u, err := m.open(ctx, name, "the release of its reservation")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.close(u)) }()
+	if waived, err := m.waive(ctx, name, u.device); waived || err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, reserveTime)
 	defer cancel()
 	f, err := u.disk.Fences(ctx)

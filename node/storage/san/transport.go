@@ -15,6 +15,7 @@ import (
 // device is an open LUN, of either transport.
 type device interface {
 	block.Disk
+	block.Waiver
 	Paths() []block.Path
 	SetPortals([]string) error
 }
@@ -54,7 +55,7 @@ func (m *Manager) iscsiConfig(u *lun, instance int) iscsi.Config {
 		Dial:      m.env.Dial,
 		Initiator: cmp.Or(s.InitiatorAsWritten, u.initiator), Target: cmp.Or(s.TargetAsWritten, s.Target),
 		Portals: s.Portals, LUN: u.number, Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
-		Auth: chap(s),
+		Auth: chap(s), Aborts: m.abortsOf(u, instance),
 	}
 }
 
@@ -67,6 +68,7 @@ func (m *Manager) nvmeConfig(u *lun, instance int) nvmetcp.Config {
 	return nvmetcp.Config{
 		Dial: m.env.Dial, Host: u.initiator, Subsystem: s.Target,
 		Portals: s.Portals, Namespace: uint32(u.number), Instance: instance, WithoutDigests: !s.Digests, Log: m.env.Log.Infof,
+		Aborts: m.abortsOf(u, instance),
 	}
 }
 

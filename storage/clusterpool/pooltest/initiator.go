@@ -3,6 +3,7 @@ package pooltest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -196,9 +197,12 @@ func (i *initiator) Submit(_ int, batch []*block.Request) {
 		c := newCommand(r)
 		i.lun.locked(func() {
 			all := i.usable(r.Op != block.Read)
-			if i.turn++; len(all) > 0 {
+			switch i.turn++; {
+			case len(all) > 0:
 				all[i.turn%len(all)].start(c)
-			} else {
+			case i.closed:
+				i.lun.later = append(i.lun.later, func() { c.done(block.ErrGone) })
+			default:
 				i.lun.later = append(i.lun.later, func() { c.done(i.lost(block.ErrNotSent)) })
 			}
 		})
@@ -254,7 +258,7 @@ func (i *initiator) close() {
 
 // step sends a command about reservations by some sessions at once, and returns those on which it has
 // succeeded. f is called at the target.
-func (i *initiator) step(ctx context.Context, name string, by func() []*session, f func(*session) error) (good []*session, err error) {
+func (i *initiator) step(ctx context.Context, name string, by func() []*session, f func(*Command) error) (good []*session, err error) {
 	var results []chan error
 	var all []*session
 	i.lun.locked(func() {
@@ -262,7 +266,7 @@ func (i *initiator) step(ctx context.Context, name string, by func() []*session,
 		for _, s := range all {
 			result := make(chan error, 1)
 			results = append(results, result)
-			s.start(&Command{Step: name, control: func() error { return f(s) }, done: func(err error) { result <- err }})
+			s.start(&Command{Step: name, control: f, done: func(err error) { result <- err }})
 		}
 	})
 	err = block.ErrNotSent
@@ -275,7 +279,9 @@ func (i *initiator) step(ctx context.Context, name string, by func() []*session,
 		case <-ctx.Done():
 			i.lun.locked(func() {
 				for _, s := range all[n:] {
-					s.drop()
+					if !slices.ContainsFunc(s.commands, func(c *Command) bool { return c.awaits }) { // it keeps its session
+						s.drop()
+					}
 				}
 			})
 			return nil, ctx.Err()
@@ -298,11 +304,14 @@ func (i *initiator) one(registered bool) func() []*session {
 
 // Register implements block.Registry.
 func (i *initiator) Register(ctx context.Context, key uint64) error {
+	if key == 0 {
+		return errors.New("key 0 cannot be registered")
+	}
 	took, err := i.step(ctx, "register", func() []*session {
 		i.key = 0
 		return i.usable(false)
-	}, func(s *session) error {
-		i.lun.register(s.nexus, key)
+	}, func(c *Command) error {
+		i.lun.register(c.session.nexus, key)
 		return nil
 	})
 	i.lun.locked(func() {
@@ -317,7 +326,7 @@ func (i *initiator) Register(ctx context.Context, key uint64) error {
 // Fences implements block.Registry.
 func (i *initiator) Fences(ctx context.Context) (block.Fences, error) {
 	var f block.Fences
-	if _, err := i.step(ctx, "read", i.one(false), func(*session) error {
+	if _, err := i.step(ctx, "read", i.one(false), func(*Command) error {
 		f = i.lun.fences()
 		return nil
 	}); err != nil {
@@ -337,19 +346,26 @@ func (i *initiator) Evict(ctx context.Context, keys ...uint64) error {
 }
 
 func (i *initiator) preempt(ctx context.Context, keys []uint64, abort bool) error {
+	var own uint64
+	if i.lun.locked(func() { own = i.key }); own != 0 && (slices.Contains(keys, own) || slices.Contains(keys, 0)) {
+		return fmt.Errorf("keys %#x: want neither 0 nor this node's own", keys)
+	}
 	var aborted bool
-	_, err := i.step(ctx, "preempt", i.one(true), func(s *session) (err error) {
-		aborted, err = i.lun.preempt(s.nexus, s.key, keys, abort)
+	_, err := i.step(ctx, "preempt", i.one(true), func(c *Command) (err error) {
+		aborted, err = i.lun.preempt(c, keys, abort)
 		return err
 	})
 	if err == nil && abort && !aborted {
-		_, err = i.step(ctx, "reset", i.one(true), func(*session) error {
-			i.lun.reset()
+		_, err = i.step(ctx, "reset", i.one(true), func(c *Command) error {
+			i.lun.reset(c)
 			return nil
 		})
 	}
-	if errors.Is(err, block.ErrNotSent) {
+	switch {
+	case errors.Is(err, block.ErrNotSent):
 		return block.ErrFenced
+	case err != nil && abort && !errors.Is(err, block.ErrFenced):
+		return fmt.Errorf("%w: %w", block.ErrUnproven, err)
 	}
 	return err
 }

@@ -41,10 +41,11 @@ type Command struct {
 
 	patches []patch
 	fua     bool
-	control func() error // carries Step out
+	control func(*Command) error // carries Step out
 	session *session
 	done    func(error)
-	aborts  int // voids the events that were due before
+	awaits  bool // Step has met the stalled write, and is answered after it
+	aborts  int  // voids the events that were due before
 }
 
 // Head returns the first sector of a write.
@@ -72,6 +73,7 @@ type LUN struct {
 	off    bool
 	broken bool // it fails all writes
 	resets int
+	backend
 
 	paths      int
 	cut        map[port]bool
@@ -244,11 +246,14 @@ func (l *LUN) send(c *Command) {
 			answer(block.ErrFenced)
 			return
 		}
+		if l.stallWrite(c, answer) {
+			return
+		}
 		l.tasks = append(l.tasks, c)
 		l.after(t.Run, func() {
 			if c.aborts == aborts {
 				l.tasks = slices.DeleteFunc(l.tasks, func(o *Command) bool { return o == c })
-				answer(l.apply(c))
+				l.answerAfterBackend(c, l.apply(c), answer)
 			}
 		})
 	})
@@ -270,7 +275,7 @@ func (l *LUN) travel(s *session, d time.Duration, arrive func()) {
 func (l *LUN) apply(c *Command) error {
 	switch {
 	case c.control != nil:
-		return c.control()
+		return c.control(c)
 	case c.Op == block.Read && !l.medium.read(c.patches), c.Op == block.Write && l.broken:
 		return block.ErrMedium
 	case c.Op == block.Flush:

@@ -32,7 +32,8 @@ func (l *LUN) register(n nexus, key uint64) {
 
 // preempt removes the registrations of keys, and inherits the reservation if one has it. It reports
 // whether the commands of all keys were aborted.
-func (l *LUN) preempt(by nexus, own uint64, keys []uint64, abort bool) (aborted bool, err error) {
+func (l *LUN) preempt(c *Command, keys []uint64, abort bool) (aborted bool, err error) {
+	by, own := c.session.nexus, c.session.key
 	if l.keys[by] != own || l.barred[by.node] {
 		return false, block.ErrFenced
 	}
@@ -41,6 +42,7 @@ func (l *LUN) preempt(by nexus, own uint64, keys []uint64, abort bool) (aborted 
 	named := func(n nexus) bool { return slices.Contains(keys, l.keys[n]) }
 	if abort && l.kind != Tgt {
 		l.abort(func(c *Command) bool { return named(c.session.nexus) })
+		c.awaits = l.stuck != nil && named(l.stuck.session.nexus)
 	}
 	if l.holder == nil || named(*l.holder) {
 		l.holder = &by
@@ -55,7 +57,8 @@ func (l *LUN) preempt(by nexus, own uint64, keys []uint64, abort bool) (aborted 
 }
 
 // reset is LOGICAL UNIT RESET. It leaves the reservation as it is.
-func (l *LUN) reset() {
+func (l *LUN) reset(c *Command) {
+	c.awaits = true
 	l.resets++
 	l.abort(func(*Command) bool { return true })
 }

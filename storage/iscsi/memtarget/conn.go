@@ -41,6 +41,8 @@ type command struct {
 	cdb  []byte
 	data []byte // written
 	want int    // bytes of data in all
+
+	aborts map[string]bool // the nexuses whose commands it ends
 }
 
 var errEnd = errors.New("the connection ends here")
@@ -241,9 +243,21 @@ func (c *conn) complete(h *pdu.Header, w *command) error {
 			return c.override(h, w, s)
 		}
 	}
-	out, status, sense := c.execute(w)
+	if c.stallWrite(h, w) {
+		return nil
+	}
+	out, status, why := c.execute(w)
+	if w.aborts != nil {
+		to := *h
+		return c.answerAbort(func(o *conn) bool { return w.aborts[o.joined] }, func(ok bool) error {
+			if !ok {
+				return c.respond(&to, check, sense(11, 0x4400)) // ABORTED COMMAND, internal target failure
+			}
+			return c.respond(&to, good, nil)
+		})
+	}
 	if status != good {
-		return c.respond(h, status, sense)
+		return c.respond(h, status, why)
 	}
 	if c.t.AlterData != nil {
 		out = c.t.AlterData(w.cdb, out)
@@ -307,11 +321,18 @@ func (c *conn) deliver(h *pdu.Header, out []byte, withStatus bool) error {
 
 // manageTask handles a task management request.
 func (c *conn) manageTask(h *pdu.Header) error {
-	const abortTask, unitReset, notThere, unsupported = 1, 5, 1, 5
+	const abortTask, unitReset, notThere, unsupported, rejected = 1, 5, 1, 5, 255
 	a := answer(pdu.TaskResp, h)
 	if h[1]&0x7f == unitReset {
 		c.t.Reset()
-	} else if h[1]&0x7f != abortTask {
+		return c.answerAbort(func(*conn) bool { return true }, func(ok bool) error {
+			if !ok {
+				a[2] = rejected
+			}
+			return c.send(a, nil)
+		})
+	}
+	if h[1]&0x7f != abortTask {
 		a[2] = unsupported
 	} else if w := h.Word(20); c.writes[w] == nil {
 		a[2] = notThere

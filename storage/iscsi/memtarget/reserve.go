@@ -130,6 +130,7 @@ func (c *conn) reserveOut(w *command) (out []byte, status byte, why []byte) {
 			return nil, conflict, nil
 		}
 		if action == actPreemptAbort {
+			w.aborts = gone
 			c.t.mu.Lock()
 			c.t.forget(func(o *conn) bool { return gone[o.joined] })
 			c.t.mu.Unlock()

@@ -60,6 +60,8 @@ type Target struct {
 	// Depth is how many commands of a session the task set holds; more get TASK SET FULL.
 	// 0: no limit.
 	Depth int
+	// AbortLimit is the time after which an abort or a reset fails that waits for StallWrite; 0: never.
+	AbortLimit time.Duration
 	// Misbehave is asked about each PDU that comes or goes; it may be nil.
 	Misbehave func(h *pdu.Header) Fault
 
@@ -81,6 +83,7 @@ type Target struct {
 	logins    int
 	resets    int
 	states    []byte // of the portals' groups, if the target has such
+	backend
 }
 
 // Status is how a command ends.

@@ -13,8 +13,10 @@ const opFabrics = 0x7f
 const (
 	invalidOpcode    = 0x001
 	invalidField     = 0x002
+	internalError    = 0x006
 	invalidNamespace = 0x00b
 	sequenceError    = 0x00c
+	interrupted      = 0x021
 	outOfRange       = 0x080
 	conflict         = 0x083
 	connectInvalid   = 0x182
@@ -40,6 +42,7 @@ type controller struct {
 	kato    time.Duration
 	timer   *time.Timer
 	enabled bool
+	readyAt time.Time
 	notices uint32 // enabled by the host
 
 	request *command // an Asynchronous Event Request
@@ -97,7 +100,7 @@ func (m *command) connect() (status uint16, result uint64) {
 		return connectHost, 0
 	case admin:
 		c := &controller{admin: q, host: host}
-		c.kato = (time.Duration(m.dword(12))*time.Millisecond + t.Granularity - 1) / t.Granularity * t.Granularity
+		c.kato = (max(time.Duration(m.dword(12))*time.Millisecond, t.MinKeepAlive) + t.Granularity - 1) / t.Granularity * t.Granularity
 		c.timer = time.AfterFunc(c.kato, func() {
 			t.mu.Lock()
 			defer t.mu.Unlock()
@@ -115,11 +118,12 @@ func (m *command) property(c *controller) (status uint16, result uint64) {
 	const set, get = 0, 4
 	switch kind, wide, offset := m.entry[4], m.entry[40] == 1, m.dword(11); {
 	case kind == get && wide && offset == 0:
-		return 0, 1<<37 | 2<<24 | queueEntries - 1
+		return 0, 1<<37 | 20<<24 | queueEntries - 1
 	case kind == set && !wide && offset == 0x14:
 		c.enabled = m.dword(12) == 0x460001
+		c.readyAt = time.Now().Add(m.conn.target.ReadyAfter)
 		return 0, 0
-	case kind == get && !wide && offset == 0x1c && c.enabled:
+	case kind == get && !wide && offset == 0x1c && c.enabled && !time.Now().Before(c.readyAt):
 		return 0, 1
 	case kind == get && !wide && offset == 0x1c:
 		return 0, 0
@@ -138,6 +142,12 @@ func (m *command) executeAdmin(c *controller) {
 			c.notices = m.dword(11)
 		}
 		m.complete(0, 0)
+	case 0x0a: // Get Features
+		if m.entry[40] == 0x0f {
+			m.complete(0, uint64(c.kato.Milliseconds()))
+		} else {
+			m.complete(invalidField, 0)
+		}
 	case 0x0c: // Asynchronous Event Request
 		c.request = m
 		c.deliver()

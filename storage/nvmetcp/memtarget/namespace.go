@@ -36,10 +36,19 @@ func (m *command) executeIO() {
 		status = anaInaccessible
 	case reserves && t.NoReservations:
 		status = invalidOpcode
+	case opcode == opReport:
+		if status, data = m.reserve(); data != nil && t.ShortReports {
+			m.length = min(m.length, len(data))
+		}
 	case reserves:
-		status, data = m.reserve()
+		t.queued = append(t.queued, m)
+		t.runQueued()
+		return
 	case opcode != OpRead && !t.mayWrite(m.conn.controller.host):
 		status = conflict
+	case opcode == OpWrite && t.stallNext:
+		t.stallNext, t.stalled = false, m
+		return
 	default:
 		p.commands[opcode]++
 		status, data = m.access()

@@ -13,7 +13,7 @@ type registrant struct {
 	key  uint64
 }
 
-// reservation is that of the namespace. Commands execute in one step, so an abort has nothing to do.
+// reservation is that of the namespace.
 type reservation struct {
 	registrants []*registrant
 	holder      *registrant
@@ -61,6 +61,8 @@ func (m *command) reserve() (status uint16, data []byte) {
 	case opcode == opReport, opcode == opRelease && len(m.data) != 8, opcode != opRelease && len(m.data) != 16,
 		m.dword(10)>>30 == 3: // it does not persist through a loss of power
 		return invalidField, nil
+	case opcode == opRegister && action == 0 && own == nil && t.MaxRegistrants != 0 && len(t.registrants) == t.MaxRegistrants:
+		return internalError, nil
 	case opcode == opRegister && action == 0:
 		if key := le.Uint64(m.data[8:]); own == nil {
 			t.registrants = append(t.registrants, &registrant{host, key})

@@ -28,8 +28,17 @@ type Target struct {
 	Align       int           // of the host's data; 4 if 0
 	Granularity time.Duration // of the keep-alive timer; 1 s if 0
 
+	MinKeepAlive   time.Duration // shorter timeouts are raised to it, as by SPDK's min_kato
+	ReadyAfter     time.Duration // from enabling a controller until it is ready; CAP.TO says 10 s
+	MaxRegistrants int           // 0: any number; SPDK takes 16
+
 	NoDigests, NoReservations bool
 	NoSuccessFlag             bool // reads end with a response capsule
+	// ShortReports ends the data of a reservation report after its last registrant. Linux and SPDK pad it.
+	ShortReports bool
+	// AbortLimit is the time after which Preempt and Abort fails with Command Interrupted, as in SPDK. With 0
+	// it waits for ever, as in Linux.
+	AbortLimit time.Duration
 	// HolderCannotPreempt has the holder's Preempt succeed without effect, as in Linux.
 	HolderCannotPreempt bool
 	// Tamper may change or replace each PDU that the target sends after ICResp. Digests are added later.
@@ -46,6 +55,7 @@ type Target struct {
 	controllers []*controller // by identifier
 	violations  []error
 	reservation
+	backend
 }
 
 type port struct {
@@ -113,7 +123,7 @@ func (t *Target) Restart() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.drop(func(*conn) bool { return true })
-	t.reservation = reservation{}
+	t.reservation, t.backend = reservation{}, backend{}
 }
 
 // SetState changes a port's ANA state.

@@ -1,0 +1,81 @@
+package san
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/node/health"
+	"ringo/storage/block"
+)
+
+// aborts is the record of a LUN, which is kept while the LUN is closed.
+type aborts struct {
+	block.AbortRecord
+	name string // under which the LUN was last opened; Manager.mu guards it
+}
+
+// abortsOf returns the record for a connection to a LUN. A probe has none.
+func (m *Manager) abortsOf(u *lun, instance int) *block.AbortRecord {
+	if instance != 0 {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	a := m.aborts[u.unit()]
+	if a == nil {
+		a = new(aborts)
+		m.aborts[u.unit()] = a
+	}
+	a.name = u.name
+	return &a.AbortRecord
+}
+
+// withRemedy adds to an ErrUnproven what the administrator can do.
+func withRemedy(err error, lun string) error {
+	return fmt.Errorf("%w; if this lasts, make sure on the array that it runs no old command, and then: ringoctl disk release %s", err, lun)
+}
+
+func (m *Manager) unprovenFences() (all []health.Problem) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, a := range m.aborts {
+		if err := a.Err(); err != nil {
+			all = append(all, health.Problem{Kind: health.FenceUnproven, Text: fmt.Sprintf("the users of LUN %s wait: %v", a.name, withRemedy(err, a.name))})
+		}
+	}
+	slices.SortFunc(all, func(a, b health.Problem) int { return strings.Compare(a.Text, b.Text) })
+	return all
+}
+
+// waive accepts the unproven aborts of a LUN on the administrator's word, and reports whether it had any.
+func (m *Manager) waive(ctx context.Context, name string, d device) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, reserveTime)
+	defer cancel()
+	waived, err := d.WaiveAborts(ctx)
+	if errors.Is(err, block.ErrUnsupported) {
+		return false, nil
+	}
+	if waived {
+		m.env.Log.Warnf("LUN %s: an administrator has confirmed that no write of a fenced node is still running", name)
+	}
+	return waived, err
+}
+
+// inUse returns the device of a LUN that has a user, or nil.
+func (m *Manager) inUse(name string) device {
+	u, err := m.find(name, "")
+	if err != nil {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, o := range m.all {
+		if o.unit() == u.unit() && o.user != prober {
+			return o.device
+		}
+	}
+	return nil
+}

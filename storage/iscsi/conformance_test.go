@@ -1,0 +1,40 @@
+package iscsi
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"ringo/storage/block"
+	"ringo/storage/disktest/fencetest"
+	"ringo/storage/iscsi/memtarget"
+)
+
+func TestFencingConformance(t *testing.T) {
+	for name, plain := range map[string]bool{"with PREEMPT AND ABORT": false, "without it": true} {
+		array := func(t *testing.T, limit time.Duration) (*memtarget.Target, Config) {
+			target, c := newTarget(t, 2, func(f *memtarget.Target) {
+				f.Unit, f.AbortLimit, f.WithoutPreemptAbort = memtarget.NewUnit(64<<10), limit, plain
+			})
+			c.timeouts = timeouts{}
+			return target, c
+		}
+		t.Run("Disk "+name, func(t *testing.T) {
+			fencetest.Shared(t, func(t *testing.T, limit time.Duration) fencetest.Array[block.Shared] {
+				target, c := array(t, limit)
+				return fencetest.Array[block.Shared]{Backend: target, Open: func(n int) block.Shared {
+					c.Initiator = fmt.Sprintf("iqn.2026-01.org.example:node%d", n)
+					d := open(t, c)
+					eventually(t, d, "active", "active")
+					return d
+				}}
+			})
+		})
+		t.Run("Registry "+name, func(t *testing.T) {
+			fencetest.Registry(t, func(t *testing.T, limit time.Duration) fencetest.Array[block.Registry] {
+				target, c := array(t, limit)
+				return fencetest.Array[block.Registry]{Backend: target, Open: func(n int) block.Registry { return openNode(t, c, n) }}
+			})
+		})
+	}
+}
