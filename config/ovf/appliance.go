@@ -9,11 +9,14 @@ import (
 	"io/fs"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"ringo/config/charset"
 	"ringo/storage/diskimage"
+	"ringo/storage/imagefile"
 )
 
 const (
@@ -33,6 +36,7 @@ type Appliance struct {
 	open       Opener
 	descriptor string   // its name
 	used       []string // the files that were opened
+	files      []string // those that the References or the archive have
 }
 
 // Read reads the OVA archive or the descriptor that has this name.
@@ -53,6 +57,9 @@ func Read(name string, open Opener) (*Appliance, error) {
 	}
 	e, err := readEnvelope(f)
 	if err == nil {
+		for _, f := range e.Files {
+			a.files = append(a.files, f.Href)
+		}
 		err = a.readSystem(e)
 	}
 	if err != nil {
@@ -70,10 +77,17 @@ func (a *Appliance) useArchive(f diskimage.File) error {
 	i := slices.IndexFunc(archive, func(m diskimage.Member) bool {
 		return strings.EqualFold(path.Ext(m.Name), ".ovf") && !strings.HasPrefix(path.Base(m.Name), "._") // the metadata that macOS adds
 	})
-	if i < 0 {
+	if _, isXVA := archive.Find("ova.xml"); i < 0 && isXVA {
+		return errors.New("the archive is an XVA of XenServer or XCP-ng; export the VM as an OVA or OVF package instead")
+	} else if i < 0 {
 		return errors.New("the archive has no .ovf file, so it is no OVA")
 	}
 	dir, descriptor := path.Split(archive[i].Name)
+	for _, m := range archive {
+		if !strings.HasPrefix(path.Base(m.Name), "._") && !slices.Contains([]string{".mf", ".cert"}, path.Ext(m.Name)) {
+			a.files = append(a.files, strings.TrimPrefix(m.Name, dir))
+		}
+	}
 	a.descriptor, a.open = descriptor, func(name string) (diskimage.File, error) {
 		if f, ok := archive.Find(path.Join(dir, name)); ok {
 			return f, nil
@@ -88,12 +102,36 @@ func readEnvelope(f diskimage.File) (*envelope, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("<")) {
-		return nil, errors.New("the file is neither XML in UTF-8 nor a tar archive; decompress an OVA first, and give a disk image to ringoctl volume upload")
+	if !bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff\xff\xfe\x00 \t\r\n"), []byte("<")) {
+		return nil, errors.New("the file is neither XML nor a tar archive; decompress an OVA first, and give a disk image to ringoctl volume upload")
 	}
-	e := new(envelope)
-	return e, xml.Unmarshal(text, e)
+	if text, err = charset.ToUTF8(text); err != nil {
+		return nil, err
+	}
+	e, d := new(envelope), xml.NewDecoder(bytes.NewReader(text))
+	d.CharsetReader = func(_ string, converted io.Reader) (io.Reader, error) { return converted, nil }
+	return e, d.Decode(e)
 }
+
+// UnusedFiles lists the files of the References and of the archive that were not opened.
+func (a *Appliance) UnusedFiles() (unused []string) {
+	seen := map[string]bool{}
+	for _, name := range a.used {
+		seen[name], seen[chunkNumber.ReplaceAllString(name, "")] = true, true
+	}
+	for _, name := range a.files {
+		plain, invalid := url.PathUnescape(name)
+		if invalid != nil {
+			plain = name
+		}
+		if name, plain = path.Clean(name), path.Clean(plain); !seen[name] && !seen[plain] {
+			unused, seen[plain] = append(unused, plain), true
+		}
+	}
+	return unused
+}
+
+var chunkNumber = regexp.MustCompile(`\.\d{9}$`)
 
 // Open gives a file of the appliance, such as an extent of a disk. Verify covers what was opened.
 func (a *Appliance) Open(name string) (diskimage.File, error) {
@@ -107,16 +145,26 @@ func (a *Appliance) Open(name string) (diskimage.File, error) {
 	return f, err
 }
 
-// referenced opens a file of the References. Its name is a URL, but not all writers escape it.
-func (a *Appliance) referenced(e *fileElement) (diskimage.File, error) {
-	f, err := a.joinChunks(e.Href, e.ChunkSize)
-	if plain, invalid := url.PathUnescape(e.Href); errors.Is(err, fs.ErrNotExist) && invalid == nil {
-		f, err = a.joinChunks(plain, e.ChunkSize)
+// referenced opens a file of the References, for a disk with a capacity or 0. Its name is a URL, but
+// not all writers escape it.
+func (a *Appliance) referenced(e *fileElement, capacity uint64) (diskimage.File, error) {
+	name := e.Href
+	f, err := a.joinChunks(name, e.ChunkSize)
+	if plain, invalid := url.PathUnescape(name); errors.Is(err, fs.ErrNotExist) && invalid == nil {
+		name = plain
+		f, err = a.joinChunks(name, e.ChunkSize)
 	}
-	if size, invalid := strconv.ParseUint(e.Size, 10, 64); err == nil && invalid == nil && f.Size() < size {
-		err = fmt.Errorf("%w: %.80q has %d bytes, and the descriptor says %d", diskimage.ErrIncomplete, e.Href, f.Size(), size)
+	size, invalid := strconv.ParseUint(e.Size, 10, 64)
+	if err != nil || invalid != nil || f.Size() >= size {
+		return f, err
 	}
-	return f, err
+	// Several writers give the size of the disk, or what it took on their storage.
+	found := fmt.Sprintf("%.80q has %d bytes, and the descriptor says %d", e.Href, f.Size(), size)
+	if !a.hasChecksum(name) && !imagefile.ShowsTruncation(f) && (capacity == 0 || f.Size() < capacity) {
+		return f, fmt.Errorf("%w: %s; if the file is whole, remove its ovf:size from the descriptor", diskimage.ErrIncomplete, found)
+	}
+	a.note("%s; that size is ignored, and the file itself is checked", found)
+	return f, nil
 }
 
 // joinChunks opens a file that is stored as NAME.000000000 and so on, if it has a chunk size.

@@ -18,8 +18,25 @@ type envelope struct {
 	Files          []fileElement   `xml:"References>File"`
 	Disks          []diskElement   `xml:"DiskSection>Disk"`
 	Configurations []configuration `xml:"DeploymentOptionSection>Configuration"`
-	Systems        []virtualSystem `xml:"VirtualSystem"`
-	Collected      []virtualSystem `xml:"VirtualSystemCollection>VirtualSystem"`
+	collection
+}
+
+type collection struct {
+	Systems     []virtualSystem `xml:"VirtualSystem"`
+	Collections []collection    `xml:"VirtualSystemCollection"`
+	Products    []product       `xml:"ProductSection"`
+}
+
+// systems returns the VMs at any depth. Each gets the properties of the collections around it.
+func (c *collection) systems() []virtualSystem {
+	all := slices.Clone(c.Systems)
+	for i := range c.Collections {
+		all = append(all, c.Collections[i].systems()...)
+	}
+	if len(all) == 1 {
+		all[0].Products = append(all[0].Products, c.Products...)
+	}
+	return all
 }
 
 type fileElement struct {
@@ -35,36 +52,95 @@ type diskElement struct {
 	Parent   string `xml:"parentRef,attr"`
 	Capacity string `xml:"capacity,attr"`
 	Units    string `xml:"capacityAllocationUnits,attr"`
+
+	Interface string `xml:"disk-interface,attr"` // oVirt
+	Boot      flag   `xml:"boot,attr"`           // oVirt
+	Bootable  flag   `xml:"isBootable,attr"`     // XenCenter
+}
+
+// flag is a boolean that may be absent.
+type flag string
+
+func (f flag) isTrue() bool  { return fold(string(f)) == "true" || fold(string(f)) == "1" }
+func (f flag) isFalse() bool { return fold(string(f)) == "false" || fold(string(f)) == "0" }
+
+// fold prepares a value for comparison.
+func fold(s string) string { return strings.ToLower(strings.TrimSpace(s)) }
+
+// number returns the integer in a text, or otherwise.
+func number(s string, otherwise int) int {
+	if n, err := strconv.Atoi(strings.TrimSpace(s)); err == nil {
+		return n
+	}
+	return otherwise
 }
 
 type configuration struct {
 	ID      string `xml:"id,attr"`
-	Default bool   `xml:"default,attr"`
+	Default flag   `xml:"default,attr"`
 }
 
 type virtualSystem struct {
 	ID   string `xml:"id,attr"`
 	Name string
 	OS   struct {
-		ID          int    `xml:"id,attr"`
+		ID          string `xml:"id,attr"`
 		VMware      string `xml:"osType,attr"`
 		VirtualBox  string `xml:"OSType"`
 		Description string
 	} `xml:"OperatingSystemSection"`
-	Hardware  []hardware `xml:"VirtualHardwareSection"`
-	BootOrder []struct {
+	Hardware   []hardware `xml:"VirtualHardwareSection"`
+	Products   []product  `xml:"ProductSection"`
+	Annotation string     `xml:"AnnotationSection>Annotation"`
+
+	BootOrder []struct { // VMware
 		Instance string `xml:"instanceId,attr"`
+		Type     string `xml:"type,attr"`
 	} `xml:"BootOrderSection"`
-	Properties []struct{} `xml:"ProductSection>Property"`
-	VirtualBox struct {
-		Firmware struct {
-			Type string `xml:"type,attr"`
-		}
-		Adapters []struct {
-			Enabled bool   `xml:"enabled,attr"`
-			Type    string `xml:"type,attr"`
-		} `xml:"Network>Adapter"`
-	} `xml:"Machine>Hardware"`
+	Description, Comment, BiosType string // oVirt
+
+	VirtualBox            virtualBox `xml:"Machine>Hardware"`
+	VirtualBoxDescription string     `xml:"Machine>Description"`
+}
+
+type virtualBox struct {
+	Firmware, TrustedPlatformModule struct {
+		Type string `xml:"type,attr"`
+	}
+	Adapters []adapter   `xml:"Network>Adapter"`
+	Boot     []bootEntry `xml:"Boot>Order"`
+}
+
+type bootEntry struct {
+	Position string `xml:"position,attr"`
+	Device   string `xml:"device,attr"`
+}
+
+type adapter struct {
+	Enabled flag   `xml:"enabled,attr"`
+	Cable   flag   `xml:"cable,attr"`
+	Type    string `xml:"type,attr"`
+}
+
+// adapter returns the nth enabled adapter, which is that of the nth NIC item.
+func (b *virtualBox) adapter(n int) adapter {
+	if enabled := slices.DeleteFunc(slices.Clone(b.Adapters), func(a adapter) bool { return !a.Enabled.isTrue() }); n < len(enabled) {
+		return enabled[n]
+	}
+	return adapter{}
+}
+
+type product struct {
+	Class      string `xml:"class,attr"`
+	Instance   string `xml:"instance,attr"`
+	Properties []struct {
+		Key    string `xml:"key,attr"`
+		Value  string `xml:"value,attr"`
+		Values []struct {
+			Value          string `xml:"value,attr"`
+			Configurations string `xml:"configuration,attr"`
+		} `xml:"Value"`
+	} `xml:"Property"`
 }
 
 type hardware struct {
@@ -73,6 +149,10 @@ type hardware struct {
 	Ethernet []item    `xml:"EthernetPortItem"`
 	Config   []setting `xml:"Config"`
 	Extra    []setting `xml:"ExtraConfig"`
+	Xen      []struct {
+		Name  string `xml:"Name,attr"`
+		Value string
+	} `xml:"VirtualSystemOtherConfigurationData"`
 }
 
 // setting is an extension of VMware.
@@ -81,11 +161,26 @@ type setting struct {
 	Value string `xml:"value,attr"`
 }
 
-// setting gives the value of a key, in lower case.
+// setting returns the value of a key of VMware or XenCenter, in lower case.
 func (h *hardware) setting(key string) string {
 	for _, s := range slices.Concat(h.Config, h.Extra) {
 		if strings.EqualFold(s.Key, key) {
-			return strings.ToLower(s.Value)
+			return fold(s.Value)
+		}
+	}
+	for _, s := range h.Xen {
+		if strings.EqualFold(s.Name, key) {
+			return fold(s.Value)
+		}
+	}
+	return ""
+}
+
+// field returns a value in a list such as "firmware=uefi;order=cd".
+func field(list, key string) string {
+	for pair := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ';' || r == ',' }) {
+		if k, value, _ := strings.Cut(pair, "="); fold(k) == key {
+			return fold(value)
 		}
 	}
 	return ""
@@ -96,55 +191,75 @@ type item struct {
 	Configurations string `xml:"configuration,attr"`
 	Bound          string `xml:"bound,attr"`
 
-	InstanceID      string
-	ResourceType    int
-	ResourceSubType string
-	VirtualQuantity string
-	AllocationUnits string
-	HostResource    string
-	Parent          string
-	AddressOnParent string
-	Connection      string
+	InstanceID          string
+	ElementName         string
+	Caption             string
+	ResourceType        int
+	ResourceSubType     string
+	VirtualQuantity     string
+	AllocationUnits     string
+	AutomaticAllocation flag
+	HostResource        string
+	Address             string
+	Parent              string
+	AddressOnParent     string
+	Connection          string
+
+	// The rest is oVirt's.
+	OVirtID           string `xml:"InstanceId"`
+	Sockets           string `xml:"num_of_sockets"`
+	Cores             string `xml:"cpu_per_socket"`
+	Threads           string `xml:"threads_per_cpu"`
+	Type, BootOrder   string
+	MACAddress        string
+	IsPlugged, Linked flag
 }
 
 // Values of ResourceType.
 const (
-	typeCPU         = 3
-	typeMemory      = 4
-	typeNIC         = 10
-	typeCD          = 15
-	typeDVD         = 16
-	typeDisk        = 17
-	typeLogicalDisk = 31
+	typeCPU           = 3
+	typeMemory        = 4
+	typeIDE           = 5
+	typeSCSI          = 6
+	typeNIC           = 10
+	typeCD            = 15
+	typeDVD           = 16
+	typeDisk          = 17
+	typeStorageExtent = 19 // XenCenter's disks
+	typeSerialPort    = 21
+	typeParallelPort  = 22
+	typeLogicalDisk   = 31
+	typeSound         = 35
 )
 
-// items gives the items of the default configuration, without those that only set limits.
-func (e *envelope) items(h *hardware) []item {
-	chosen := ""
-	if len(e.Configurations) > 0 {
-		chosen = e.Configurations[max(0, slices.IndexFunc(e.Configurations, func(c configuration) bool { return c.Default }))].ID
-	}
-	return slices.DeleteFunc(slices.Concat(h.Items, h.Storage, h.Ethernet), func(i item) bool {
-		return i.Bound == "min" || i.Bound == "max" || i.Configurations != "" && !slices.Contains(strings.Fields(i.Configurations), chosen)
-	})
+func (i *item) isDisk() bool {
+	return i.ResourceType == typeDisk || i.ResourceType == typeStorageExtent || i.ResourceType == typeLogicalDisk
 }
 
+func (i *item) isDrive() bool { return i.ResourceType == typeCD || i.ResourceType == typeDVD }
+
 var (
-	powerUnits = regexp.MustCompile(`^byte\*(2|10)\^(\d{1,2})$`)
-	namedUnits = map[string]uint64{"byte": 1, "bytes": 1, "kilobytes": 1 << 10, "kb": 1 << 10, "megabytes": 1 << 20, "mb": 1 << 20, "gigabytes": 1 << 30, "gb": 1 << 30}
+	powerUnits = regexp.MustCompile(`^bytes?\*(\d{1,13})(?:\^(\d{1,2}))?$`)
+	namedUnits = regexp.MustCompile(`^([kmgt]i?b|(kilo|mega|giga|tera)?bytes?)$`)
 )
 
-// parseBytes takes a quantity and its units, such as "byte * 2^20".
-func parseBytes(quantity, units string) (uint64, error) {
+// parseUnits returns the bytes in a unit such as "byte * 2^20" or "MegaBytes"; 0 if it is not known.
+func parseUnits(units string) uint64 {
 	name := strings.ToLower(strings.Join(strings.Fields(units), ""))
-	unit := namedUnits[name]
 	if m := powerUnits.FindStringSubmatch(name); m != nil {
 		base, _ := strconv.ParseFloat(m[1], 64)
-		exponent, _ := strconv.ParseFloat(m[2], 64)
-		unit = uint64(min(math.Pow(base, exponent), 1<<63))
+		return uint64(min(math.Pow(base, float64(number(m[2], 1))), 1<<63))
 	}
+	if namedUnits.MatchString(name) {
+		return 1 << (10 * strings.IndexByte("bkmgt", name[0]))
+	}
+	return 0
+}
+
+// parseBytes takes a quantity and its units.
+func parseBytes(quantity, units string) (uint64, error) {
 	n, err := strconv.ParseUint(strings.TrimSpace(quantity), 10, 64)
-	if high, low := bits.Mul64(n, unit); err == nil && high == 0 && low != 0 && low < 1<<60 {
+	if high, low := bits.Mul64(n, parseUnits(units)); err == nil && high == 0 && low != 0 && low < 1<<60 {
 		return low, nil
 	}
 	return 0, fmt.Errorf("found %.40q in units of %.40q, expected a size", quantity, units)

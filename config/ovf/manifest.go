@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/config/charset"
 	"ringo/storage/diskimage"
 )
 
@@ -36,8 +37,7 @@ type checksum struct {
 
 // Verify compares the files that were opened with the manifest, and notes what that does not cover.
 func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64)) error {
-	manifest := strings.TrimSuffix(a.descriptor, path.Ext(a.descriptor)) + ".mf"
-	f, err := a.open(manifest)
+	sums, err := a.checksums()
 	if errors.Is(err, fs.ErrNotExist) {
 		a.note("there is no manifest, so no checksum was checked")
 		return nil
@@ -45,10 +45,7 @@ func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64
 	if err != nil {
 		return err
 	}
-	sums, err := readManifest(f)
-	if err != nil {
-		return fmt.Errorf("manifest %.80q: %w", manifest, err)
-	}
+	edited := false
 	m := meter{ctx: ctx, progress: progress}
 	files := make([]diskimage.File, len(a.used))
 	for i, name := range a.used {
@@ -68,11 +65,41 @@ func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64
 		if _, err := io.CopyBuffer(io.MultiWriter(h, &m), files[i].Reader(), make([]byte, 1<<20)); err != nil {
 			return err
 		}
-		if !strings.EqualFold(hex.EncodeToString(h.Sum(nil)), sums[n].sum) {
+		switch {
+		case strings.EqualFold(hex.EncodeToString(h.Sum(nil)), sums[n].sum):
+		case name == a.descriptor:
+			edited = true
+		default:
 			return fmt.Errorf("%.80q: %w; download or copy the appliance again", name, ErrChecksum)
 		}
 	}
+	if edited {
+		return fmt.Errorf("%.80q: %w, and no other does; if you have edited the descriptor, correct or remove its line in %.80q", a.descriptor, ErrChecksum, a.manifest())
+	}
 	return nil
+}
+
+func (a *Appliance) manifest() string {
+	return strings.TrimSuffix(a.descriptor, path.Ext(a.descriptor)) + ".mf"
+}
+
+// checksums reads the manifest. Without one the error is fs.ErrNotExist.
+func (a *Appliance) checksums() ([]checksum, error) {
+	f, err := a.open(a.manifest())
+	if err != nil {
+		return nil, err
+	}
+	sums, err := readManifest(f)
+	if err != nil {
+		return nil, fmt.Errorf("manifest %.80q: %w", a.manifest(), err)
+	}
+	return sums, nil
+}
+
+// hasChecksum reports whether Verify will check a file.
+func (a *Appliance) hasChecksum(name string) bool {
+	sums, _ := a.checksums() // Verify reports the error
+	return slices.ContainsFunc(sums, func(c checksum) bool { return c.name == path.Clean(name) })
 }
 
 func readManifest(f diskimage.File) (all []checksum, err error) {
@@ -80,7 +107,10 @@ func readManifest(f diskimage.File) (all []checksum, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
+	if converted, err := charset.ToUTF8(text); err == nil { // else the names may still be those of the files
+		text = converted
+	}
+	for line := range strings.Lines(string(text)) {
 		if line = strings.Trim(line, " \t\r\n\x00"); line == "" {
 			continue
 		}

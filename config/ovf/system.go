@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ringo/api/bundle"
@@ -16,12 +14,15 @@ import (
 // System is the VM of an appliance.
 type System struct {
 	Name       string // as the descriptor has it
+	Annotation string
 	VCPUs      int
 	Memory     uint64 // bytes
 	OS         bundle.OS
 	Firmware   bundle.Firmware
 	SecureBoot bool
+	CDFirst    bool   // it boots from a CD before its disks
 	Disks      []Disk // the boot disk first
+	Detached   []Disk // the disks with a file that are not connected to the VM
 	CDROMs     []Disk // the drives that hold an image of the appliance
 	NICs       []NIC
 }
@@ -42,171 +43,158 @@ type NIC struct {
 	Model   bundle.NICModel
 }
 
-// maxItems bounds the devices of a descriptor.
+// maxItems bounds the devices and the disks of a descriptor.
 const maxItems = 1024
+
+// systemReader interprets the descriptor of one VM.
+type systemReader struct {
+	*Appliance
+	envelope      *envelope
+	vm            *virtualSystem
+	hardware      *hardware
+	configuration string // the default one
+	items         []item // of that configuration
+	usedDisks     map[*diskElement]bool
+}
 
 // readSystem interprets the descriptor.
 func (a *Appliance) readSystem(e *envelope) error {
-	systems := slices.Concat(e.Systems, e.Collected)
-	if len(systems) != 1 {
+	systems := e.systems()
+	switch {
+	case len(systems) == 0:
+		return errors.New("it has no VirtualSystem, as OVF 0.9 and the files of an oVirt storage domain have none; export the VM as an OVA, or give its disks to ringoctl volume upload")
+	case len(systems) > 1:
 		return fmt.Errorf("it describes %d VMs, and an import takes one; export each VM by itself", len(systems))
-	}
-	v := &systems[0]
-	if len(v.Hardware) == 0 {
+	case len(systems[0].Hardware) == 0:
 		return errors.New("it has no VirtualHardwareSection")
 	}
-	h := &v.Hardware[0]
-	items := e.items(h)
-	if len(items) > maxItems {
-		return fmt.Errorf("it has %d devices, and at most %d are read", len(items), maxItems)
+	r := &systemReader{Appliance: a, envelope: e, vm: &systems[0], hardware: &systems[0].Hardware[0], usedDisks: map[*diskElement]bool{}}
+	if err := r.chooseItems(); err != nil {
+		return err
 	}
-	a.System = System{Name: cmp.Or(strings.TrimSpace(v.Name), v.ID), VCPUs: 1, OS: v.os(), Firmware: bundle.FirmwareBIOS}
-	if h.setting("firmware") == "efi" || strings.HasPrefix(strings.ToUpper(v.VirtualBox.Firmware.Type), "EFI") {
-		a.Firmware = bundle.FirmwareUEFI
-		a.SecureBoot = h.setting("bootOptions.efiSecureBootEnabled") == "true" || h.setting("uefi.secureBoot.enabled") == "true"
-	}
-	for _, i := range v.inBootOrder(items) {
-		if err := a.addItem(e, v, items, &i); err != nil {
+	a.System = System{Name: cmp.Or(strings.TrimSpace(r.vm.Name), r.vm.ID), Annotation: r.vm.annotation(), VCPUs: 1, OS: r.vm.os()}
+	r.readFirmware()
+	for _, i := range r.inBootOrder() {
+		if err := r.addItem(i); err != nil {
 			return fmt.Errorf("item %.40q: %w", i.InstanceID, err)
 		}
 	}
 	if a.Memory == 0 {
 		return errors.New("it has no item for the memory")
 	}
-	if len(v.Properties) > 0 {
-		a.note("the guest does not get the appliance's OVF properties")
+	r.addDisksWithoutItem()
+	r.readFirstBootDevice()
+	r.noteLosses()
+	return nil
+}
+
+// chooseItems takes the items of the default configuration, without those that only set limits.
+func (r *systemReader) chooseItems() error {
+	h, configurations := r.hardware, r.envelope.Configurations
+	if len(configurations) > 0 {
+		r.configuration = configurations[max(0, slices.IndexFunc(configurations, func(c configuration) bool { return c.Default.isTrue() }))].ID
+	}
+	all := slices.DeleteFunc(slices.Concat(h.Items, h.Storage, h.Ethernet), func(i item) bool {
+		return i.Bound == "min" || i.Bound == "max" || i.Configurations != "" && !r.isChosen(i.Configurations)
+	})
+	if n := max(len(all), len(r.envelope.Disks)); n > maxItems {
+		return fmt.Errorf("it has %d devices, and at most %d are read", n, maxItems)
+	}
+	for _, i := range all {
+		i.InstanceID, i.Parent = strings.TrimSpace(cmp.Or(i.InstanceID, i.OVirtID)), strings.TrimSpace(i.Parent)
+		// An item for one configuration replaces the general one with its ID.
+		n := slices.IndexFunc(r.items, func(o item) bool {
+			return i.InstanceID != "" && o.InstanceID == i.InstanceID && o.ResourceType == i.ResourceType && (o.Configurations == "") != (i.Configurations == "")
+		})
+		if n < 0 {
+			r.items = append(r.items, i)
+		} else if i.Configurations != "" {
+			i.AllocationUnits = cmp.Or(i.AllocationUnits, r.items[n].AllocationUnits)
+			r.items[n] = i
+		}
 	}
 	return nil
 }
 
-func (a *Appliance) addItem(e *envelope, v *virtualSystem, items []item, i *item) (err error) {
-	switch i.ResourceType {
-	case typeCPU:
-		if a.VCPUs, err = strconv.Atoi(strings.TrimSpace(i.VirtualQuantity)); err != nil || a.VCPUs < 1 {
+// isChosen reports whether a list of configurations has the default one.
+func (r *systemReader) isChosen(configurations string) bool {
+	return slices.Contains(strings.Fields(configurations), r.configuration)
+}
+
+// expand replaces a reference to a property, such as ${size}, by the property's default value.
+func (r *systemReader) expand(text string) string {
+	for _, section := range r.vm.Products {
+		for _, p := range section.Properties {
+			full := strings.Trim(section.Class+"."+p.Key+"."+section.Instance, ".")
+			if reference := strings.TrimSpace(text); reference != "${"+p.Key+"}" && reference != "${"+full+"}" {
+				continue
+			}
+			for _, v := range p.Values {
+				if r.isChosen(v.Configurations) {
+					p.Value = v.Value
+				}
+			}
+			text = cmp.Or(p.Value, text) // which may refer to a property of the collection
+		}
+	}
+	return text
+}
+
+func (r *systemReader) addItem(i *item) (err error) {
+	switch {
+	case i.ResourceType == typeCPU:
+		r.VCPUs = number(r.expand(i.VirtualQuantity), 0)
+		if i.VirtualQuantity == "" {
+			r.VCPUs = number(i.Sockets, 0) * number(i.Cores, 1) * number(i.Threads, 1)
+		}
+		if r.VCPUs < 1 {
 			return fmt.Errorf("found %.40q, expected a number of CPUs", i.VirtualQuantity)
 		}
-	case typeMemory:
-		a.Memory, err = parseBytes(i.VirtualQuantity, cmp.Or(i.AllocationUnits, "megabytes"))
-	case typeNIC:
-		a.NICs = append(a.NICs, NIC{strings.TrimSpace(i.Connection), v.nicModel(i, len(a.NICs))})
-	case typeDisk, typeLogicalDisk:
-		d, err := a.medium(e, i.HostResource)
-		d.Bus = a.bus(items, i)
-		a.Disks = append(a.Disks, d)
-		return err
-	case typeCD, typeDVD:
-		if strings.Contains(i.HostResource, "/file/") || strings.Contains(i.HostResource, "/disk/") {
-			d, err := a.medium(e, i.HostResource)
-			if d.Name != "" {
-				a.CDROMs = append(a.CDROMs, d)
-			}
-			return err
-		}
+	case i.ResourceType == typeMemory:
+		r.Memory, err = parseBytes(r.expand(i.VirtualQuantity), cmp.Or(i.AllocationUnits, "megabytes"))
+	case i.ResourceType == typeNIC:
+		r.addNIC(i)
+	case i.isDisk():
+		return r.addDisk(i)
+	case i.isDrive():
+		return r.addDrive(i)
 	}
 	return err
 }
 
-// inBootOrder sorts the disks: the one that VMware boots from, then by controller and port.
-// Other items come first, and keep their order.
-func (v *virtualSystem) inBootOrder(items []item) []item {
-	type ranked struct {
-		item
-		rank []int
+func (r *systemReader) addNIC(i *item) {
+	const oVirtVirtio = "3"
+	nic, adapter := NIC{strings.TrimSpace(i.Connection), bundle.ModelE1000e}, r.vm.VirtualBox.adapter(len(r.NICs))
+	if kind := fold(i.ResourceSubType); kind == oVirtVirtio || strings.Contains(kind+fold(adapter.Type), "virtio") {
+		nic.Model = bundle.ModelVirtio
 	}
-	var all []ranked
-	for _, i := range items {
-		r := ranked{item: i}
-		if i.ResourceType == typeDisk || i.ResourceType == typeLogicalDisk {
-			port, _ := strconv.Atoi(strings.TrimSpace(i.AddressOnParent))
-			firstOfController := slices.IndexFunc(items, func(o item) bool { return o.ResourceType == i.ResourceType && o.Parent == i.Parent })
-			r.rank = []int{len(v.BootOrder), firstOfController, port}
-			for n, b := range slices.Backward(v.BootOrder) {
-				if b.Instance == i.InstanceID {
-					r.rank[0] = n
-				}
-			}
-		}
-		all = append(all, r)
+	if name := strings.TrimSpace(i.ElementName); len(r.hardware.Xen) > 0 && name != "" { // its Connection is a UUID
+		nic.Network = name
 	}
-	slices.SortStableFunc(all, func(a, b ranked) int { return slices.Compare(a.rank, b.rank) })
-	sorted := make([]item, len(all))
-	for n := range all {
-		sorted[n] = all[n].item
+	if i.AutomaticAllocation.isFalse() || i.Linked.isFalse() || i.IsPlugged.isFalse() || adapter.Cable.isFalse() {
+		r.note("NIC %d, in %.80q, was disconnected; here a NIC is always connected, unless --network %.90q leaves it out", len(r.NICs), nic.Network, nic.Network+"=none")
 	}
-	return sorted
+	r.NICs = append(r.NICs, nic)
 }
 
 // windowsIDs are the values of CIM_OperatingSystem.OSType for Windows from 2000 on.
-var windowsIDs = []int{58, 67, 69, 70, 71, 72, 73, 74, 75, 76, 77, 103, 105, 111, 112, 113, 114, 115}
+var windowsIDs = []int{58, 67, 69, 70, 71, 72, 73, 74, 75, 76, 77, 103, 105, 111, 112, 113, 114, 115, 116, 117, 120, 121, 122}
 
 // os trusts a vendor's own name for the guest before the description, and that before the number.
 func (v *virtualSystem) os() bundle.OS {
-	name := strings.ToLower(strings.TrimSpace(cmp.Or(v.OS.VMware, v.OS.VirtualBox)))
-	if strings.HasPrefix(name, "win") || name == "" && (strings.Contains(strings.ToLower(v.OS.Description), "windows") || slices.Contains(windowsIDs, v.OS.ID)) {
+	name := fold(cmp.Or(v.OS.VMware, v.OS.VirtualBox))
+	if strings.HasPrefix(name, "win") || name == "" && (strings.Contains(fold(v.OS.Description), "windows") || slices.Contains(windowsIDs, number(v.OS.ID, 0))) {
 		return bundle.OSWindows
 	}
 	return bundle.OSLinux
 }
 
-// bus chooses a controller for which the guest has a driver.
-func (a *Appliance) bus(items []item, disk *item) bundle.DiskBus {
-	kind := ""
-	if n := slices.IndexFunc(items, func(i item) bool { return i.InstanceID == disk.Parent }); n >= 0 {
-		kind = strings.ToLower(items[n].ResourceSubType)
-	}
-	switch {
-	case strings.Contains(kind, "nvme"):
-		return bundle.BusNVMe
-	case a.OS == bundle.OSWindows && strings.Contains(kind, "scsi"): // its virtio-scsi driver does not drive virtio-blk
-	case strings.Contains(kind, "virtio"):
-		return bundle.BusVirtio
-	}
-	return bundle.BusSATA
-}
-
-// nicModel chooses the model of the nth NIC. VirtualBox names virtio only in its own section.
-func (v *virtualSystem) nicModel(i *item, n int) bundle.NICModel {
-	kind := i.ResourceSubType
-	for _, adapter := range v.VirtualBox.Adapters {
-		if adapter.Enabled {
-			if n == 0 {
-				kind += adapter.Type
-			}
-			n--
+func (v *virtualSystem) annotation() string {
+	var all []string
+	for _, text := range []string{v.Annotation, v.VirtualBoxDescription, v.Description, v.Comment} {
+		if text = strings.TrimSpace(text); text != "" && !slices.Contains(all, text) {
+			all = append(all, text)
 		}
 	}
-	if strings.Contains(strings.ToLower(kind), "virtio") {
-		return bundle.ModelVirtio
-	}
-	return bundle.ModelE1000e
-}
-
-// medium resolves a reference such as ovf:/disk/ID or ovf:/file/ID.
-func (a *Appliance) medium(e *envelope, resource string) (d Disk, err error) {
-	kind, id := path.Split(strings.TrimPrefix(strings.TrimSpace(resource), "ovf:"))
-	if kind != "/file/" {
-		n := slices.IndexFunc(e.Disks, func(d diskElement) bool { return d.ID == id })
-		if kind != "/disk/" || n < 0 {
-			return d, fmt.Errorf("the HostResource %.80q is no disk of the appliance", resource)
-		}
-		switch x := e.Disks[n]; {
-		case x.Parent != "":
-			return d, fmt.Errorf("the disk %.40q is a differencing disk; export the VM without snapshots or linked clones", id)
-		case x.File == "":
-			d.Size, err = parseBytes(x.Capacity, cmp.Or(x.Units, "byte"))
-			return d, err
-		default:
-			id = x.File
-			if n, err := parseBytes(x.Capacity, cmp.Or(x.Units, "byte")); err == nil {
-				d.Capacity = n
-			}
-		}
-	}
-	n := slices.IndexFunc(e.Files, func(f fileElement) bool { return f.ID == id })
-	if n < 0 {
-		return d, fmt.Errorf("the References have no file %.40q", id)
-	}
-	d.Name = e.Files[n].Href
-	d.File, err = a.referenced(&e.Files[n])
-	return d, err
+	return strings.Join(all, "\n")
 }

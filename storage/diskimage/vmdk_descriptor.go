@@ -1,6 +1,7 @@
 package diskimage
 
 import (
+	"bytes"
 	"regexp"
 	"strconv"
 	"strings"
@@ -30,6 +31,21 @@ func errVMDKDelta() error {
 	return unsupported("it is a differencing VMDK image, such as a snapshot, which needs its parent; delete the snapshots of its VM, or merge them with: qemu-img convert -O qcow2 FILE disk.qcow2")
 }
 
+var descriptorStart = regexp.MustCompile(`(?i)\A\s*(# ?disk ?descriptor ?file|(#[^\x00\n]*\n\s*)*version\s*=\s*\d\s[^\x00]*\bcreateType\s*=)`)
+
+// IsDescriptor reports whether a file that begins so is a VMDK descriptor, also as an editor saves it: with a
+// byte order mark, in UTF-16, or without the first comment.
+func IsDescriptor(head []byte) bool {
+	head = head[:min(len(head), 1024)]
+	if isUTF16(head) {
+		head = bytes.ReplaceAll(head, []byte{0}, nil)
+	}
+	return descriptorStart.Match(bytes.TrimLeft(head, "\ufeff\xff\xfe"))
+}
+
+// isUTF16 reports whether a text of mostly ASCII has two bytes for each of its first characters.
+func isUTF16(text []byte) bool { return len(text) >= 6 && bytes.Count(text[2:6], []byte{0}) == 2 }
+
 // readDescriptor reads a descriptor that is a file of its own.
 func readDescriptor(f File) ([]vmdkExtent, error) {
 	if f.size > maxDescriptor {
@@ -39,7 +55,10 @@ func readDescriptor(f File) ([]vmdkExtent, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := parseDescriptor(string(text))
+	if isUTF16(text) {
+		return nil, unsupported("the VMDK descriptor is in UTF-16; convert it to UTF-8")
+	}
+	all, err := parseDescriptor(strings.TrimPrefix(string(text), "\ufeff"))
 	if err != nil {
 		return nil, err
 	}

@@ -42,13 +42,14 @@ var (
 	// A VHD ends with a footer; a dynamic one also begins with a copy of it.
 	vhd = format{name: "a VHD image", remedy: convert("vpc"), match: at(0, "conectix"), image: diskimage.VHD}
 
-	isDescriptor = at(0, "# Disk DescriptorFile")
+	isDescriptor = diskimage.IsDescriptor
 )
 
 var formats = []format{
 	vhd,
 	{name: "a VMDK image", remedy: convert("vmdk"), match: at(0, "KDMV"), image: diskimage.VMDK},
 	{name: "a differencing VMDK image, such as a snapshot", remedy: "merge it with its parent, by the descriptor: qemu-img convert -O qcow2 FILE disk.qcow2", match: at(0, "COWD", "\xbe\xba\xfe\xca\x00\x00\x00\x00")},
+	{name: "the change tracking file of a VMDK image", remedy: "take the descriptor, whose name lacks -ctk", match: at(0, "\xa2\x72\x19\xf6\x01\x00\x00\x00")},
 	{name: "the descriptor of a VMDK image", remedy: convert("vmdk"), match: isDescriptor},
 	{name: "a tar archive with a VMDK image", remedy: "unpack it with: tar -xf FILE", match: isPackedVMDK, image: diskimage.VMDK},
 	{name: "a VHDX image", remedy: convert("vhdx"), match: at(0, "vhdxfile"), image: diskimage.VHDX},
@@ -56,6 +57,7 @@ var formats = []format{
 	{name: "a QED image", remedy: convert("qed"), match: at(0, "QED\x00")},
 	{name: "a qcow image of version 1", remedy: convert("qcow"), match: at(0, "QFI\xfb\x00\x00\x00\x01")},
 	{name: "a Parallels image", remedy: convert("parallels"), match: at(0, "WithoutFreeSpace", "WithouFreSpacExt")},
+	{name: "a backup of Proxmox VE", remedy: "unpack its disks with: vma extract FILE FOLDER", match: at(0, "VMA\x00\x00\x00\x00\x01")},
 	{name: "an OVA archive", remedy: "make a VM of it with: ringoctl vm import FILE, or unpack it with: tar -xf FILE, and convert its disk with: qemu-img convert -O qcow2 DISK.vmdk disk.qcow2", match: isOVA},
 	{name: "a tar archive", remedy: "unpack it with: tar -xf FILE", match: isTar},
 	{name: "a zip archive", remedy: "unpack it with: unzip FILE", match: at(0, "PK\x03\x04")},

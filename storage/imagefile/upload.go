@@ -52,6 +52,16 @@ func CheckCapacity(f diskimage.File, capacity uint64) error {
 	return err
 }
 
+// ShowsTruncation reports whether a file has a format by which an upload notices that its end is missing.
+func ShowsTruncation(f diskimage.File) bool {
+	head, err := readAt(f, 0, min(f.Size(), headSize))
+	if err != nil {
+		return false
+	}
+	tail, err := readTail(f, f.Size())
+	return recognise(head) != nil || isQcow2(head) || isoSize(head) > 0 || err == nil && isVHDFooter(tail)
+}
+
 // checkRaw judges a raw disk or a fixed VHD.
 func checkRaw(f diskimage.File, head []byte) error {
 	size := f.Size()

@@ -1,0 +1,63 @@
+package ovf
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+)
+
+// noteLosses says what the descriptor has and the System lacks, apart from disks and files.
+func (r *systemReader) noteLosses() {
+	h := r.hardware
+	if slices.ContainsFunc(r.vm.Products, func(p product) bool { return len(p.Properties) > 0 }) {
+		r.note("the guest does not get the appliance's OVF properties")
+	}
+	if n := len(r.vm.Hardware); n > 1 {
+		r.note("only the first of %d VirtualHardwareSections is read", n)
+	}
+	if r.hasTPM() {
+		r.note("the TPM is left out: a guest with BitLocker asks for its recovery key, unless BitLocker was suspended before the export")
+	}
+	if slices.ContainsFunc(r.items, func(i item) bool { return i.ResourceType == typeNIC && cmp.Or(i.MACAddress, i.Address) != "" }) {
+		r.note("the NICs get new MAC addresses; set nics[N].mac if the guest or a DHCP server depends on the old ones")
+	}
+	if devices := r.otherDevices(); len(devices) > 0 {
+		r.note("these devices are left out: %.40q", devices)
+	}
+	if len(r.Disks) == 0 {
+		r.note("the VM has no disk")
+	}
+	if guest := fold(cmp.Or(r.vm.OS.VMware, r.vm.OS.VirtualBox)); strings.HasPrefix(guest, "arm") || strings.Contains(guest, "_arm") {
+		r.note("the guest %.40q is for Arm processors, and will not boot", guest)
+	}
+	if h.setting("PV_bootloader")+h.setting("PV_kernel") != "" && h.setting("HVM_boot_policy") == "" {
+		r.note("the VM was a paravirtualized guest of Xen; it boots only if its disk has a boot loader")
+	}
+	if len(r.Annotation) > bundle.MaxNotes {
+		r.Annotation = strings.ToValidUTF8(r.Annotation[:bundle.MaxNotes], "")
+		r.note("the annotation is cut to the %d bytes that notes can have", bundle.MaxNotes)
+	}
+}
+
+func (r *systemReader) hasTPM() bool {
+	kind := fold(r.vm.VirtualBox.TrustedPlatformModule.Type)
+	return kind != "" && kind != "none" || flag(field(r.hardware.setting("platform"), "vtpm")).isTrue() ||
+		slices.ContainsFunc(r.items, func(i item) bool { return strings.Contains(fold(i.ResourceSubType), "tpm") || fold(i.Type) == "tpm" })
+}
+
+// otherDevices names the ports, sound cards and passthrough devices.
+func (r *systemReader) otherDevices() (names []string) {
+	for _, i := range r.items {
+		subtype := fold(i.ResourceSubType)
+		if slices.Contains([]int{typeSerialPort, typeParallelPort, typeSound}, i.ResourceType) ||
+			strings.Contains(subtype, "pcipassthrough") || strings.Contains(subtype, "soundcard") || fold(i.Type) == "hostdev" {
+			names = append(names, strings.TrimSpace(cmp.Or(i.ElementName, i.Caption, i.ResourceSubType, i.Type, "item "+i.InstanceID)))
+		}
+	}
+	if r.hardware.setting("vgpu") != "" {
+		names = append(names, "vGPU")
+	}
+	return names
+}
