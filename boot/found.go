@@ -19,7 +19,7 @@ var kinds = []struct {
 	{0, "070701", "a cpio archive", "is it the initrd?"},
 	{0, "070702", "a cpio archive", "is it the initrd?"},
 	{0, "QFI\xFB", "a qcow2 disk image", "give the kernel that is in it"},
-	{0, "MZ", "an EFI or DOS program", "give a bzImage"},
+	{0, "MZ", "an EFI or DOS program", "give a bzImage; an EFI program, such as a UKI, boots from a disk with firmware: uefi"},
 	{510, "\x55\xAA", "a boot sector or disk image", "give the kernel that is in it"},
 	{0, "#!", "a script", "give a kernel"},
 }

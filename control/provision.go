@@ -38,6 +38,8 @@ type provisioning struct {
 	text   []byte
 	clone  *snapshot.Clone // nil without From
 	made   []string        // volumes to delete after a failure
+
+	autostart bool // as the definition has it
 }
 
 // CheckProvision says what StartProvision would make, before the client uploads anything.
@@ -62,6 +64,9 @@ func (s *Settings) StartProvision(u User, n v1.Provision) (*task.Task, error) {
 			return err
 		} else if err != nil {
 			return errors.Join(err, s.discard(p.made))
+		}
+		if p.clone != nil && !p.autostart && !n.Protect {
+			t.SetResult(noAutostart)
 		}
 		if !n.Start {
 			return nil
@@ -108,6 +113,7 @@ func (p *provisioning) plan(uploaded bool) error {
 	if err != nil {
 		return err
 	}
+	p.autostart = d.vm.Autostart
 	planned := []string{p.disk, p.upload}
 	if p.clone != nil {
 		p.clone.SetDefinition(p.text)
@@ -168,7 +174,10 @@ func (p *provisioning) base() (text []byte, edits []v1.Edit, err error) {
 		if p.clone, err = p.node.Snapshots.Clone(p.From, p.Name); err != nil {
 			return nil, nil, fault.Field("from", "%v", err)
 		}
-		return p.clone.Definition(), nil, nil
+		if original, absent := p.node.VMs.Find(p.From); p.Start && absent == nil && original.Latest().Autostart { // it is meant to run beside it
+			edits = []v1.Edit{{Op: v1.EditRemove, Key: "autostart"}}
+		}
+		return p.clone.Definition(), edits, nil
 	}
 	pool, _, _ := strings.Cut(p.Template, "/")
 	if p.Template != "" {

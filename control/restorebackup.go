@@ -84,7 +84,9 @@ func (r *restoring) prepare(ctx context.Context, u User, q v1.RestoreBackup) (er
 	if r.checkNameFree(q.Name) != nil || slices.ContainsFunc(cluster.VMs, func(v v1.ClusterVM) bool { return v.Name == q.Name }) {
 		return fault.Field("name", "there is a VM %s already; choose another name, or delete that one first", q.Name)
 	}
-	r.plan, err = backup.NewPlan(r.backup, r.target(q))
+	target := r.target(q)
+	target.Site = cmp.Or(cluster.Name, r.keys.Name)
+	r.plan, err = backup.NewPlan(r.backup, target)
 	if e, ok := errors.AsType[*backup.TargetError](err); ok {
 		return fault.Field(e.Field, "%s", e.Problem)
 	} else if err != nil {
@@ -147,6 +149,9 @@ func (r *restoring) run(ctx context.Context, t *task.Task) error {
 	}
 	if err != nil {
 		return errors.Join(err, r.discard(made))
+	}
+	if r.plan.IsCopy && r.protect == nil {
+		r.plan.Notes = append(r.plan.Notes, noAutostart)
 	}
 	t.SetResult(r.plan.Notes...)
 	if r.protect == nil {

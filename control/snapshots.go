@@ -104,6 +104,9 @@ func (s *Snapshots) Delete(vmName, name string) error {
 	return s.node.Snapshots.Delete(vmName, name)
 }
 
+// noAutostart is in the result of a task that has made a copy of a VM.
+const noAutostart = "it does not start with the node until autostart is turned on, since its original may run"
+
 // startClone copies a VM and its volumes in a task.
 func (s *Snapshots) startClone(u User, vmName, to string) (*task.Task, error) {
 	c, err := s.node.Snapshots.Clone(vmName, to)
@@ -113,7 +116,11 @@ func (s *Snapshots) startClone(u User, vmName, to string) (*task.Task, error) {
 	total := c.Size()
 	t, err := s.tasks.Start(u.Name, "clone "+vmName+" to "+to, total, func(ctx context.Context, t *task.Task) error {
 		defer s.events.Changed("volumes")
-		return c.Run(ctx, func(done uint64) { t.Progress(done, max(done, total)) })
+		err := c.Run(ctx, func(done uint64) { t.Progress(done, max(done, total)) })
+		if err == nil {
+			t.SetResult(noAutostart)
+		}
+		return err
 	})
 	if err != nil {
 		c.Close()

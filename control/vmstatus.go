@@ -34,13 +34,19 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	if !st.RestartAt.IsZero() {
 		x.RestartAt = &st.RestartAt
 	}
-	if next := v.Next(); next != nil {
+	if next := v.Next(); next != nil && isStopped(st.State) {
+		x.Definition = definition(next)
+	} else if next != nil {
 		d := definition(next)
 		x.Next, x.Pending = &d, pendingChanges(x.Definition, d, v.HotplugProblem)
 	}
 	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
 	return x
 }
+
+// isStopped reports whether a VM is off, and not kept after a crash. Such a VM gets its latest definition
+// before anything runs, so no change is pending.
+func isStopped(s hv.State) bool { return !vm.IsOn(s) && s != hv.StateCrashed }
 
 func (s *VMs) details(v *vm.VM) v1.VMDetails {
 	d := v1.VMDetails{VM: s.describe(v), Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: s.cpuTime(v)}
@@ -58,8 +64,12 @@ func (s *VMs) details(v *vm.VM) v1.VMDetails {
 		}
 		d.Disks = append(d.Disks, t)
 	}
+	shown := v.Definition()
+	if isStopped(v.Machine().State()) {
+		shown = v.Latest()
+	}
 	for i := range d.Definition.NICs {
-		mac, st, _ := v.Backends().NICStats(i)
+		mac, st, _ := s.node.Networks.NICStats(shown, i)
 		t := traffic(st)
 		d.NICs = append(d.NICs, v1.NICTraffic{
 			MAC: mac.String(), Sent: t.Sent, Received: t.Received, Dropped: t.Dropped,

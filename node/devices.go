@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+
 	"fmt"
 
 	"ringo/api/bundle"
@@ -12,7 +14,25 @@ import (
 )
 
 // Devices lists the host's disks with their partitions, and the LUNs that are in use.
-func (n *Node) Devices() []hostdisk.Device { return append(n.Disks.Devices(), n.SAN.Devices()...) }
+func (n *Node) Devices() []hostdisk.Device {
+	all := append(n.Disks.Devices(), n.SAN.Devices()...)
+	assigned := map[string]string{}
+	for _, v := range n.VMs.List() {
+		for _, d := range v.Latest().DisksAndMedia() {
+			if d.SAN != "" {
+				assigned[d.SAN] = hostdisk.VMUser(v.Name())
+			} else if d.Device == "" {
+				continue
+			} else if at, err := n.Disks.Find(d.Device); err == nil {
+				assigned[at.String()] = hostdisk.VMUser(v.Name())
+			}
+		}
+	}
+	for i := range all {
+		all[i].User = cmp.Or(all[i].User, assigned[all[i].Name]) // also while the VM is off
+	}
+	return all
+}
 
 // WipeDisk destroys the pools and settings on a disk or partition that neither the node nor a VM
 // uses. The partition table and the other partitions stay.

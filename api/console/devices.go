@@ -27,7 +27,11 @@ func showDevices(v *vm.VM, line func(key, format string, args ...any)) {
 		if ok {
 			counts = fmt.Sprintf("; %d frames sent, %d received, %d dropped", s.Sent.Frames, s.Received.Frames, s.Sent.Dropped()+s.Received.Dropped())
 		}
-		line(fmt.Sprintf("nic %d", i), "network %s, %s%s%s", d.Network, mac, unlessVirtio(string(d.Model)), counts)
+		options := unlessVirtio(string(d.Model))
+		if d.VLAN != 0 {
+			options += fmt.Sprint(", VLAN ", d.VLAN)
+		}
+		line(fmt.Sprintf("nic %d", i), "network %s, %s%s%s", d.Network, mac, options, counts)
 	}
 }
 

@@ -51,7 +51,7 @@ func TestAuditLog(t *testing.T) {
 				s, _ := ann.Settings().Get(t.Context())
 				require.NoError(t, ann.Settings().Apply(t.Context(), client.Any, strings.Replace(s.Text, "name: other", "name: third", 1)))
 			}, []string{"a ann certificate apply-settings third, other add vms third, delete vms other done"}},
-			{func() { byToken("POST", "/v1/vms/third/clone", `{"name": "copy"}`) }, []string{"a ann token ci clone-vm third name=copy started", "a ann task clone third to copy done"}},
+			{func() { byToken("POST", "/v1/vms/third/clone", `{"name": "copy"}`) }, []string{"a ann token ci clone-vm third name=copy started", "a ann task clone third to copy it does not start with the node until autostart is turned on, since its original may run done"}},
 			{func() { _, _ = ann.Access().RevokeToken(t.Context(), token.ID) }, []string{"a ann certificate revoke-token ci user=ann done"}},
 			{func() { byToken("GET", "/v1/vms", "") }, []string{"a ann token ci GET /v1/vms refused"}},
 		} {

@@ -54,7 +54,7 @@ func vmRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.VM], error) {
 			return bodyOf(c.VMs.ResizeMemory(in.Name, in.Body.Size, in.check))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Clone a stopped or paused VM with its volumes; the clone is not started")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/clone", "clone-vm", "Clone a stopped or paused VM with its volumes; the clone is not started, and has autostart off")),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

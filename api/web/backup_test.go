@@ -109,6 +109,8 @@ func TestBackUpAndRestore(t *testing.T) {
 	restored, err := c.VMs().Get(ctx, "copy")
 	require.NoError(t, err)
 	require.NotEqual(t, b.VM.UUID, restored.Definition.UUID)
+	p.See("it does not start with the node")
+	require.False(t, restored.Definition.Autostart)
 	require.Empty(t, p.Errors())
 }
 

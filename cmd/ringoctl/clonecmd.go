@@ -18,9 +18,9 @@ func (r *remote) cloneCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "clone NAME NEW", Args: exactly(2), ValidArgsFunction: r.vmNames(),
 		Short: "clone a stopped or paused VM with its volumes",
-		Long: "Make a VM like one that is off or paused, with copies of its volumes. The new one is off and\n" +
-			"has its own hardware addresses; its RAM disks begin as the first start finds them. What a\n" +
-			"paused guest has not written yet is missing in the copies, as after a power cut.",
+		Long: "Make a VM like one that is off or paused, with copies of its volumes. The new one is off, does\n" +
+			"not start with the node, and has its own MAC addresses; its RAM disks begin as the first start finds\n" +
+			"them. What a paused guest has not written yet is missing in the copies, as after a power cut.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			v, err := c.VMs().Get(cmd.Context(), args[0])
 			if err != nil {
@@ -38,8 +38,21 @@ func (r *remote) cloneCommand() *cobra.Command {
 				more = fmt.Sprintf("\n%s: has the addresses of %s; change them before it starts: ringoctl vm edit %[1]s", name, printable(args[0]))
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: cloned; start it with: ringoctl vm start %[1]s%s\n", name, more)
+			noteAutostart(cmd, c, args[1])
 			return err
 		}),
+	}
+}
+
+// noteAutostart says whether a copy of a VM starts with the node. The copy is made in any case, so a
+// failure to ask is none of the command.
+func noteAutostart(cmd *cobra.Command, c *client.Client, name string) {
+	switch v, err := c.VMs().Get(cmd.Context(), name); {
+	case err != nil || v.Protected:
+	case v.Definition.Autostart:
+		note(cmd, name)("starts with the node; to keep it off: ringoctl vm set %s autostart=false", name)
+	default:
+		note(cmd, name)("does not start with the node; to have it do so: ringoctl vm set %s autostart=true", name)
 	}
 }
 

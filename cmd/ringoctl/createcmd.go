@@ -94,6 +94,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		if file, err = o.openUpload(filepath.Base(path), files); err != nil {
 			return fmt.Errorf("--%s %s: %w", o.Upload, path, err)
 		}
+		warnOfOverlays(cmd, path)
 	}
 	plan, err := c.VMs().CheckProvision(cmd.Context(), o.Provision)
 	if err != nil {
@@ -110,7 +111,9 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if o.Start {
 		done = "created and started"
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", o.Name, done)
+	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", o.Name, done); o.From != "" && !o.Protect {
+		noteAutostart(cmd, c, o.Name)
+	}
 	return err
 }
 
@@ -165,13 +168,10 @@ func readSSHKeys(name string) (keys []string, err error) {
 func (o *createOptions) openUpload(name string, files *folder) (diskimage.File, error) {
 	file, err := files.open(name)
 	if err == nil {
-		file, err = imagefile.PrepareUpload(file, files.open)
+		file, err = prepareUpload(file, files.open)
 	}
 	if err != nil {
 		return file, err
-	}
-	if file.Size() == 0 {
-		return file, errors.New("the file is empty")
 	}
 	if least := imagefile.DiskSize(file); o.Upload == v1.UploadImage && o.Disk != 0 && o.Disk < least {
 		return file, fmt.Errorf("its disk has %s, more than --disk %s", size(least), size(o.Disk))

@@ -13,5 +13,6 @@
 // Imports allowed: api/adopt, api/bundle, api/client, api/facts, api/imagecheck, api/keys, api/rfb, api/tty, api/v1,
 // cluster/agent/link, cluster/witness, config/ovf, config/settings, hv/cpuid, internal/rotation, internal/try,
 // internal/try/emulator, internal/wait, internal/workstation, storage/diskimage, storage/imagefile,
-// x86/microcode, internal/backup, internal/backup/transfer, internal/vmexport.
+// x86/microcode, internal/backup, config/charset,
+// internal/backup/transfer, internal/vmexport.
 package main

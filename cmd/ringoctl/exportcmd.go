@@ -82,6 +82,11 @@ func (e *vmExport) run(skip []int) error {
 	for _, what := range x.Omitted {
 		note(e.cmd, e.vm)("not in the export: %s", what)
 	}
+	if !e.ova {
+		note(e.cmd, e.vm)("not in the export: the VM's definition; an OVA has a part of it, and a backup all")
+	} else if keys := settingsNotInOVA(&x); keys != "" {
+		note(e.cmd, e.vm)("not in the export: %s", keys)
+	}
 	if e.ova && x.Definition.Firmware == "" {
 		note(e.cmd, e.vm)("the node loads its kernel; elsewhere it boots only if its first disk has a boot loader for BIOS")
 	}

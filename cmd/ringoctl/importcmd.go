@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,12 +34,13 @@ func (r *remote) importCommand() *cobra.Command {
 		Use: "import FILE.ova|FILE.ovf [NAME]", Args: atMost(1, 2), RunE: r.on(o.run),
 		Short: "make a VM and its volumes of an OVA or OVF appliance on this PC",
 		Long: "Checks the appliance against its manifest, uploads its disks to the volumes NAME-disk0 and so on,\n" +
-			"and defines the VM, which is not started. Without NAME it gets the appliance's name.",
+			"and defines the VM, which is not started and does not start with the node. Without NAME it gets the\n" +
+			"appliance's name.",
 		Example: "  ringoctl vm import router.ova --network 'VM Network=lan' --network DMZ=none",
 	}
 	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the node's only one)")
 	c.Flags().StringArrayVar(&o.networks, "network", nil, "THEIRS=NETWORK maps a network of the appliance, NETWORK alone all others; none leaves the NICs out")
-	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check the appliance and print the definition")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check the appliance, and print the definition and the file of each volume")
 	return c
 }
 
@@ -58,7 +60,7 @@ func (o *importOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if err != nil {
 		return err
 	}
-	if err := plan.check(cmd.Context(), c); err != nil {
+	if err := plan.check(cmd, c); err != nil {
 		return err
 	}
 	p := newProgress(cmd.ErrOrStderr(), "checksums")
@@ -67,11 +69,11 @@ func (o *importOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if err != nil {
 		return fmt.Errorf("%s: %w", args[0], err)
 	}
-	for _, note := range a.Notes {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", args[0], note)
+	for _, text := range slices.Concat(a.Notes, plan.notes) {
+		note(cmd, args[0])("%s", text)
 	}
 	if o.dryRun {
-		_, err = cmd.OutOrStdout().Write(plan.definition)
+		_, err = cmd.OutOrStdout().Write(plan.describe())
 		return err
 	}
 	return plan.apply(cmd, c)
@@ -109,7 +111,8 @@ func (o *importOptions) plan(ctx context.Context, c *client.Client, a *ovf.Appli
 }
 
 // check has the node judge the definition and the names, before anything is sent.
-func (p *importPlan) check(ctx context.Context, c *client.Client) error {
+func (p *importPlan) check(cmd *cobra.Command, c *client.Client) error {
+	ctx := cmd.Context()
 	vms, err := c.VMs().List(ctx)
 	if err != nil {
 		return err
@@ -125,6 +128,16 @@ func (p *importPlan) check(ctx context.Context, c *client.Client) error {
 		if slices.ContainsFunc(volumes, func(x v1.Volume) bool { return x.Name == v.name }) {
 			return nameTaken("volume", v.name)
 		}
+	}
+	d, err := c.VMs().Define(ctx, v1.NewDefinition{Text: string(p.definition), DryRun: true, Force: true})
+	if byKey := func(p v1.Problem) string { return p.Field }; err == nil {
+		d.Warnings = slices.DeleteFunc(d.Warnings, func(p v1.Problem) bool { // the volumes are yet to be made
+			return strings.HasPrefix(p.Field, "disks") || strings.HasPrefix(p.Field, "cdroms")
+		})
+		p.cannotStart = len(d.Warnings) > 0
+		warnObstacles(cmd, d, byKey)
+	} else if !lacksRoute(err) {
+		return explain(err, byKey)
 	}
 	version, text, err := changedSettings(ctx, c, addVM(p.name, p.definition))
 	if err == nil {
@@ -151,20 +164,40 @@ func (p *importPlan) apply(cmd *cobra.Command, c *client.Client) error {
 		}
 	}
 	done := fmt.Sprintf("%s: imported; start it with: ringoctl vm start %[1]s", printable(p.name))
+	if p.cannotStart {
+		done = fmt.Sprintf("%s: imported; change it with: ringoctl vm edit %[1]s", printable(p.name))
+	}
 	if err := changeSettings(cmd, c, addVM(p.name, p.definition), done); err != nil {
 		return errors.Join(err, undoImport(cmd.Context(), c, made))
 	}
+	noteAutostart(cmd, c, p.name)
 	return nil
 }
 
 func (v *importedVolume) create(cmd *cobra.Command, c *client.Client) error {
+	ctx := cmd.Context()
 	if v.Name == "" {
-		const largestSector = 4096
-		return c.Volumes().Create(cmd.Context(), v.name, (v.Size+largestSector-1)/largestSector*largestSector)
+		return c.Volumes().Create(ctx, v.name, wholeSectors(v.Size))
 	}
 	p := newProgress(cmd.ErrOrStderr(), v.name)
-	defer p.end()
-	return c.Upload(cmd.Context(), v.name, v.File, int64(v.File.Size()), p.show)
+	err := c.Upload(ctx, v.name, v.File, int64(v.File.Size()), p.show)
+	if p.end(); err != nil || v.Capacity == 0 {
+		return err
+	}
+	made, err := c.Volumes().Get(ctx, v.name)
+	if err == nil && made.Size < v.Capacity {
+		err = c.Volumes().Resize(ctx, v.name, made.Version, wholeSectors(v.Capacity))
+	}
+	if err != nil && ctx.Err() == nil { // it has all data
+		note(cmd, v.name)("has the size of its image, and the descriptor says %s: %v", size(v.Capacity), err)
+	}
+	return ctx.Err()
+}
+
+// wholeSectors rounds a size up for any pool.
+func wholeSectors(n uint64) uint64 {
+	const largestSector = 4096
+	return (n + largestSector - 1) / largestSector * largestSector
 }
 
 // undoImport ends the uploads to these volumes, and deletes those that no VM names: the definition

@@ -2,18 +2,14 @@ package main
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
 	"ringo/config/ovf"
-	"ringo/node"
 	"ringo/storage/iso9660"
 )
 
@@ -33,12 +29,7 @@ const descriptor = `<Envelope>
 
 func TestImport(t *testing.T) {
 	dir, run := imageTools(t)
-	i := servertest.Install(t)
-	i.Customize = func(h *node.Host) {
-		h.HV.Firmware = func(string) (io.Reader, error) { return nil, errors.New("no VM is started") }
-	}
-	s := i.Add(servertest.Name)
-	at(t, s, "ann")
+	s := nodeWithFirmware(t)
 	disk, iso := rawDisk(t, dir), iso9660.Make("label", []iso9660.File{{Name: "a", Data: []byte("a")}})
 	in := func(name string) string { return filepath.Join(dir, name) }
 	write := func(name string, data []byte) { require.NoError(t, os.WriteFile(in(name), data, 0o600)) }
@@ -74,7 +65,7 @@ func TestImport(t *testing.T) {
 	write("a.vmdk", []byte("a VMDK whose header is destroyed"))
 	refuses(exitFailed, `"a.vmdk": .*has 32 bytes.* 1048576`, in("m.ovf"))
 
-	require.YAMLEq(t, `{name: Mail-old, os: windows, firmware: uefi, secure-boot: true, vcpus: 2, memory: 16M,
+	require.YAMLEq(t, `{name: Mail-old, autostart: false, os: windows, firmware: uefi, secure-boot: true, vcpus: 2, memory: 16M,
   disks: [{volume: main/Mail-old-disk0, bus: sata}, {volume: main/Mail-old-disk1, bus: sata}, {volume: main/Mail-old-disk2, bus: sata}],
   cdroms: [{volume: main/Mail-old-cdrom0}], nics: [{network: lan, model: e1000e}]}`, ok(t, "vm", "import", in("m.ova"), "--dry-run"))
 	require.NotContains(t, ok(t, "volume", "list"), "main/")

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -19,9 +20,12 @@ import (
 // importedVM is the entry of ringo.yaml for an appliance.
 type importedVM struct {
 	Name       string          `yaml:"name"`
+	Notes      string          `yaml:"notes,omitempty"`
+	Autostart  bool            `yaml:"autostart"` // never, since the original may still run
 	OS         bundle.OS       `yaml:"os"`
 	Firmware   bundle.Firmware `yaml:"firmware"`
 	SecureBoot bool            `yaml:"secure-boot,omitempty"`
+	BootOrder  []string        `yaml:"boot-order,omitempty,flow"`
 	VCPUs      int             `yaml:"vcpus"`
 	Memory     string          `yaml:"memory"`
 	Disks      []importedDisk  `yaml:"disks,omitempty"`
@@ -47,15 +51,18 @@ type importedVolume struct {
 
 // importPlan is what an import makes.
 type importPlan struct {
-	name       string
-	definition []byte
-	volumes    []importedVolume
+	name        string
+	definition  []byte
+	volumes     []importedVolume
+	notes       []string
+	cannotStart bool // on this node, as it is defined
 }
 
 const (
 	memoryUnit = 2 << 20
-	// maxImportedName leaves room for the suffix of a volume's name.
-	maxImportedName = 55
+	// maxImportedName and maxVolumeStem leave room for the snapshot of a backup in the names of volumes.
+	maxImportedName = 43
+	maxVolumeStem   = 40
 	// noNetwork, as the target of a mapping, leaves the NICs out.
 	noNetwork = "none"
 )
@@ -63,36 +70,74 @@ const (
 // planImport chooses the names, and checks the disk images as far as that needs no decompression.
 func planImport(a *ovf.Appliance, name, pool string, networks networkMap) (*importPlan, error) {
 	if name == "" {
-		name = nameFrom(a.Name)
-		if name = strings.TrimRight(name[:min(len(name), maxImportedName)], "-"); name == "" {
+		if name = nameFrom(a.Name, maxImportedName); name == "" {
 			return nil, fmt.Errorf("%w: no VM can be named after %q; give its NAME", errUsage, a.Name)
 		}
 	}
 	p := &importPlan{name: name}
+	if len(name) > maxImportedName {
+		p.note("a VM whose name has more than %d characters cannot be backed up", maxImportedName)
+	}
 	vm := importedVM{
-		Name: name, OS: a.OS, Firmware: a.Firmware, SecureBoot: a.SecureBoot, VCPUs: a.VCPUs,
+		Name: name, Notes: a.Annotation, OS: a.OS, Firmware: a.Firmware, SecureBoot: a.SecureBoot, VCPUs: a.VCPUs,
 		Memory: bundle.FormatSize((a.Memory + memoryUnit - 1) / memoryUnit * memoryUnit),
 	}
-	var err error
-	prefix := pool + "/" + name
-	if vm.Disks, err = p.addVolumes(a, prefix+"-disk", a.Disks); err != nil {
+	if a.CDFirst {
+		vm.BootOrder = []string{"cdrom", "disk"}
+	}
+	prefix := pool + "/" + strings.TrimRight(name[:min(len(name), maxVolumeStem)], "-")
+	disks, err := p.addVolumes(a, prefix+"-disk", slices.Concat(a.Disks, a.Detached))
+	if err != nil {
 		return nil, err
+	}
+	vm.Disks = disks[:len(a.Disks)]
+	for _, v := range p.volumes[len(a.Disks):] {
+		p.note("the disk %.80q is not connected to the VM; it becomes the volume %s, which the VM does not get", v.Name, v.name)
 	}
 	if vm.CDROMs, err = p.addVolumes(a, prefix+"-cdrom", a.CDROMs); err != nil {
 		return nil, err
 	}
+	if unused := a.UnusedFiles(); len(unused) > 0 {
+		p.note("these files are left out: %.80q", unused)
+	}
 	if vm.NICs, err = networks.connect(a.NICs); err != nil {
+		return nil, err
+	}
+	if err := vm.checkCounts(); err != nil {
 		return nil, err
 	}
 	p.definition, err = yaml.Dump(vm)
 	return p, err
 }
 
+func (p *importPlan) note(format string, args ...any) {
+	p.notes = append(p.notes, fmt.Sprintf(format, args...))
+}
+
+// checkCounts refuses more devices than a VM can have.
+func (vm *importedVM) checkCounts() error {
+	const edit = "remove some from the VM or from its descriptor"
+	for _, c := range []struct {
+		what, advice string
+		n, most      int
+	}{
+		{"NICs", "leave those of a network out with --network THEIRS=none", len(vm.NICs), bundle.MaxNICs},
+		{"disks", edit, len(vm.Disks), bundle.MaxDisks},
+		{"CDs", edit, len(vm.CDROMs), bundle.MaxCDROMs},
+		{"CPUs", edit, vm.VCPUs, bundle.MaxVCPUs},
+	} {
+		if c.n > c.most {
+			return fmt.Errorf("the appliance has %d %s, and a VM at most %d; %s", c.n, c.what, c.most, c.advice)
+		}
+	}
+	return nil
+}
+
 func (p *importPlan) addVolumes(a *ovf.Appliance, prefix string, disks []ovf.Disk) (all []importedDisk, err error) {
 	for i, d := range disks {
 		if d.Name != "" {
 			extent := func(name string) (diskimage.File, error) { return a.Open(path.Join(path.Dir(d.Name), name)) }
-			if d.File, err = imagefile.PrepareUpload(d.File, extent); err == nil {
+			if d.File, err = prepareUpload(d.File, extent); err == nil {
 				err = imagefile.CheckCapacity(d.File, d.Capacity)
 			}
 			if err != nil {
@@ -100,9 +145,25 @@ func (p *importPlan) addVolumes(a *ovf.Appliance, prefix string, disks []ovf.Dis
 			}
 		}
 		v := importedVolume{fmt.Sprint(prefix, i), d}
+		if n := imagefile.DiskSize(d.File); n != 0 && n < d.Capacity {
+			p.note("%.80q has a disk of %s; %s grows to the %s that the descriptor says", d.Name, size(n), v.name, size(d.Capacity))
+		}
 		p.volumes, all = append(p.volumes, v), append(all, importedDisk{v.name, d.Bus})
 	}
 	return all, nil
+}
+
+// describe returns the definition, after comments that say what each volume is made of.
+func (p *importPlan) describe() []byte {
+	var text []byte
+	for _, v := range p.volumes {
+		source := strconv.Quote(v.Name)
+		if v.Name == "" {
+			source = "empty, " + size(v.Size)
+		}
+		text = fmt.Appendf(text, "# %s: %s\n", printable(v.name), source)
+	}
+	return append(text, p.definition...)
 }
 
 // networkMap says which network of the node stands for one of an appliance.

@@ -78,6 +78,7 @@ func (o *restoreOptions) run(cmd *cobra.Command, f *backup.Folder, args []string
 			return err
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored from %s; start it with: ringoctl vm start %[1]s\n", printable(p.Name), printable(b.ID))
+		defer noteAutostart(cmd, c, p.Name)
 		return o.protect(cmd, c, b, p.Name)
 	})(cmd, nil)
 }
@@ -106,11 +107,12 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	for _, n := range networks {
 		t.Switches = append(t.Switches, n.Name)
 	}
-	p, err := backup.NewPlan(b, t)
+	site, err := transfer.Survey(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	site, err := transfer.Survey(ctx, c)
+	t.Site = site.Name
+	p, err := backup.NewPlan(b, t)
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,9 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 	if err != nil {
 		return err
 	}
+	if length == 0 {
+		return fmt.Errorf("%s: %w", args[0], errEmptyFile)
+	}
 	extents := &folder{path: filepath.Dir(args[0])}
 	defer extents.close()
 	content, converted := io.ReaderAt(f), false
@@ -47,7 +50,7 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 		err := imagefile.CheckVolume(f, uint64(length))
 		if converted = err != nil && converts(cmd.Context(), c); converted {
 			var file diskimage.File
-			if file, err = imagefile.PrepareUpload(diskimage.NewFile(f, uint64(length)), extents.open); file.Size() != uint64(length) {
+			if file, err = prepareUpload(diskimage.NewFile(f, uint64(length)), extents.open); file.Size() != uint64(length) {
 				content, length = file, int64(file.Size())
 			}
 		}
@@ -58,6 +61,7 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
 	}
+	warnOfOverlays(cmd, args[0])
 	var name string
 	if len(args) == 2 {
 		name = args[1]
@@ -79,6 +83,9 @@ func converts(ctx context.Context, c *client.Client) bool {
 	return err == nil && n.UploadFormats != ""
 }
 
+// maxVolumeName is the length of the longest name in a pool.
+const maxVolumeName = 63
+
 // volumeFor names a volume after its file, in the only pool that the node has.
 func volumeFor(cmd *cobra.Command, c *client.Client, file string, decompressed bool) (string, error) {
 	pools, err := c.Volumes().Pools(cmd.Context())
@@ -92,7 +99,7 @@ func volumeFor(cmd *cobra.Command, c *client.Client, file string, decompressed b
 	if inner := compressedImage.FindStringSubmatch(base); inner != nil && decompressed {
 		base = inner[1]
 	}
-	name := nameFrom(strings.TrimSuffix(base, filepath.Ext(base)))
+	name := nameFrom(strings.TrimSuffix(base, filepath.Ext(base)), maxVolumeName)
 	if name == "" {
 		return "", fmt.Errorf("%w: no volume can be named after %q; give its name, as %s/NAME", errUsage, file, pools[0].Name)
 	}
@@ -101,14 +108,6 @@ func volumeFor(cmd *cobra.Command, c *client.Client, file string, decompressed b
 
 // compressedImage matches a file name that has two extensions to drop.
 var compressedImage = regexp.MustCompile(`(?i)^(.*\.(?:raw|img|iso|qcow2|vmdk|vhdx?|vdi))\.(?:gz|xz|zst|bz2)$`)
-
-// nameFrom makes a name of any text; "" if nothing is left of it.
-func nameFrom(text string) string {
-	return strings.TrimLeft(notInNames.ReplaceAllString(text, "-"), "._-")
-}
-
-// notInNames matches the characters that volume names must not contain.
-var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
 // imageFormat is the flag that says how a file is read.
 type imageFormat struct{ raw bool }

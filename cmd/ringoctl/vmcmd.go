@@ -154,7 +154,7 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 		}
 		for i, n := range d.NICs {
 			t := v.NICs[i]
-			row(fmt.Sprintf("nic %d", i), fmt.Sprintf("network %s, %s%s; %d frames sent, %d received, %d dropped", n.Network, t.MAC, unlessVirtio(n.Model), t.Sent, t.Received, t.Dropped))
+			row(fmt.Sprintf("nic %d", i), fmt.Sprintf("network %s, %s%s; %d frames sent, %d received, %d dropped", n.Network, t.MAC, nicOptions(&n), t.Sent, t.Received, t.Dropped))
 		}
 		row("cpu time", fmt.Sprintf("%.3gs in the guest, %.3gs for it", v.CPU.Guest, v.CPU.Host))
 		for _, kind := range slices.Sorted(maps.Keys(v.CPU.Exits)) {
@@ -176,6 +176,24 @@ func unlessVirtio(kind string) string {
 		return ""
 	}
 	return ", " + kind
+}
+
+// nicOptions names what a NIC has other than by default, each behind a comma.
+func nicOptions(n *v1.DefinedNIC) string {
+	text := unlessVirtio(n.Model)
+	if n.VLAN != 0 {
+		text += fmt.Sprint(", VLAN ", n.VLAN)
+	}
+	if n.Isolated {
+		text += ", isolated"
+	}
+	if len(n.Addresses) > 0 {
+		text += ", only " + strings.Join(n.Addresses, " ")
+	}
+	if n.Rate != 0 {
+		text += ", at most " + size(n.Rate) + "/s"
+	}
+	return text
 }
 
 // diskSource describes a disk's backend.

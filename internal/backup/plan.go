@@ -25,6 +25,7 @@ type Target struct {
 	Networks    map[string]string // by the backup's names; "" is the key for all others
 	NewIdentity bool              // a new UUID and new MAC addresses
 
+	Site     string   // the name of the cluster, or of the node
 	Pools    []string // of the node
 	Volumes  []string // POOL/NAME
 	Switches []string // its networks
@@ -42,6 +43,8 @@ func (e *TargetError) Error() string { return e.Problem + ", with " + e.Flag }
 type Plan struct {
 	v1.RestoreVM // Volumes are in the order of the backup's disks
 	Notes        []string
+	// IsCopy says that the original may still run, so the VM does not start with the node.
+	IsCopy bool
 }
 
 // NewPlan chooses the volumes for the disks of a backup, and rewrites its definition.
@@ -55,6 +58,10 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	set(top, "name", t.Name)
 	if set(top, "uuid", b.VM.UUID); t.NewIdentity {
 		set(top, "uuid", randomUUID())
+	}
+	if p.IsCopy = t.Name != b.Name || t.NewIdentity || t.Site != b.Origin; p.IsCopy {
+		set(top, "autostart", "false")
+		get(top, "autostart").Tag = "!!bool"
 	}
 	for key, in := range map[string]*yaml.Node{"hostname": get(top, "cloud-init"), "cloud-init.hostname": top} {
 		if t.Name != b.Name && word(in, key) == b.Name {

@@ -37,7 +37,7 @@ func TestVolumesGetTheirOwnDisks(t *testing.T) {
 
 func TestPlanReadsAsTheNodeDoes(t *testing.T) {
 	_, p := planOf(t, "db", "cloud-init.hostname: web\ndisks: [{volume: “main/web-0”}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: “lan”}]", Disk{})
-	require.Equal(t, "disks: [{volume: main/db-0}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: lan}]\nname: db\n", p.Text)
+	require.Equal(t, "disks: [{volume: main/db-0}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: lan}]\nname: db\nautostart: false\n", p.Text)
 }
 
 func TestLongVolumeNameIsReplaced(t *testing.T) {

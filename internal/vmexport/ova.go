@@ -108,6 +108,9 @@ func descriptor(x *v1.Export, images []File) string {
 		}
 	}
 	l.add("  </NetworkSection>\n  <VirtualSystem ovf:id=\"%[1]s\">\n    <Info>A virtual machine</Info>\n    <Name>%[1]s</Name>", d.Name)
+	if d.Notes != "" {
+		l.add("    <AnnotationSection>\n      <Info>Notes</Info>\n      <Annotation>%s</Annotation>\n    </AnnotationSection>", d.Notes)
+	}
 	id, guest := 101, "otherLinux64Guest"
 	if d.OS == "windows" {
 		id, guest = 1, "windows9_64Guest"
@@ -127,19 +130,24 @@ func (l *lines) hardware(x *v1.Export) {
 	l.item(3, "CPUs", map[string]any{"VirtualQuantity": d.VCPUs})
 	l.item(4, "Memory", map[string]any{"AllocationUnits": "byte * 2^20", "VirtualQuantity": d.Memory >> 20})
 	controllers, ports := map[string]int{}, map[string]int{}
+	var order []string
 	for i, disk := range x.Disks {
-		kind := "vmware.sata.ahci"
+		kind, bus := "vmware.sata.ahci", "sata"
 		if d.Disks[disk.Number].Bus == "nvme" {
-			kind = "vmware.nvme.controller"
+			kind, bus = "vmware.nvme.controller", "nvme"
 		}
 		if controllers[kind] == 0 {
 			controllers[kind] = l.item(20, fmt.Sprint("Controller ", len(controllers)), map[string]any{"Address": 0, "ResourceSubType": kind})
 		}
 		l.item(17, fmt.Sprint("Disk ", i), map[string]any{"AddressOnParent": ports[kind], "HostResource": fmt.Sprint("ovf:/disk/disk", i), "Parent": controllers[kind]})
+		order = append(order, fmt.Sprintf("%s0:%d", bus, ports[kind]))
 		ports[kind]++
 	}
 	for i, n := range d.NICs {
 		l.item(10, fmt.Sprint("NIC ", i), map[string]any{"AutomaticAllocation": true, "Connection": n.Network, "ResourceSubType": "E1000E"})
+	}
+	if len(controllers) > 1 {
+		l.add(`      <vmw:ExtraConfig ovf:required="false" vmw:key="bios.hddOrder" vmw:value="%s"/>`, strings.Join(order, ","))
 	}
 	if d.Firmware == "uefi" {
 		l.add(`      <vmw:Config ovf:required="false" vmw:key="firmware" vmw:value="efi"/>`)

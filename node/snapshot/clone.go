@@ -127,7 +127,8 @@ func (c *Clone) copyName(volume string) (string, error) {
 }
 
 // rename makes the clone's definition from the original's. It loses its UUID and its MAC addresses, so
-// that it gets new ones.
+// that it gets new ones. It does not start with the node, since the guest still has the original's IP
+// addresses and jobs.
 func (c *Clone) rename(text []byte) ([]byte, error) {
 	var doc yaml.Node
 	if err := yaml.Load(text, &doc); err != nil {
@@ -146,7 +147,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		switch key {
 		case "name":
 			value.Value = c.name
-		case "uuid", "cloud-init.instance-name":
+		case "uuid", "autostart", "cloud-init.instance-name":
 			return false
 		case "nics":
 			for _, nic := range value.Content {
@@ -169,6 +170,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		}
 		return true
 	})
+	doc.Content[0].Content = append(doc.Content[0].Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "autostart"}, &yaml.Node{Kind: yaml.ScalarNode, Value: "false"})
 	return yaml.Dump(doc.Content[0], yaml.WithLineWidth(-1))
 }
 

@@ -66,6 +66,7 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 			err = errors.Join(err, e.Close())
 		}
 	}()
+	v.ApplyPending()
 	held, err := e.hold(v, o.Skip)
 	if held {
 		e.closers = append(e.closers, end)
@@ -172,7 +173,7 @@ func (m *Manager) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExpo
 	if o.Owner == "" {
 		name += temporary
 	}
-	name += strings.ToLower(rand.Text()[:6])
+	name += strings.ToLower(rand.Text()[:min(max(maxNameOf(v.Definition())-len(name), 4), 6)]) // shorter beside long names
 	if o.Owner == "" {
 		m.exporting.Store(name, nil)
 		e.closers = append(e.closers, func() error {

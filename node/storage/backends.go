@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -62,7 +63,7 @@ func (s *Backends) volume(d *bundle.Disk, user string) (*block.Handle, error) {
 	}
 	v, err := p.Volume(name)
 	if errors.Is(err, pool.ErrAbsent) {
-		return nil, ExplainAbsent(d.Volume, err)
+		return nil, ExplainAbsent(p, d.Volume, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", d.Volume, err)
@@ -81,9 +82,13 @@ func (s *Backends) share(h *block.Handle, volume, user string) {
 }
 
 // ExplainAbsent adds advice to the error for a VM's volume that does not exist.
-func ExplainAbsent(volume string, err error) error {
+func ExplainAbsent(p interface{ Trash() []pool.Trashed }, volume string, err error) error {
 	if !errors.Is(err, pool.ErrAbsent) {
 		return err
+	}
+	_, name, _ := strings.Cut(volume, "/")
+	if slices.ContainsFunc(p.Trash(), func(t pool.Trashed) bool { return !t.Shrunk && t.Name == name }) {
+		return fmt.Errorf("volume %s: %w; it is in the trash, so get it back with: volume restore %[1]s", volume, pool.ErrAbsent)
 	}
 	return fmt.Errorf("volume %s: %w; make it with: volume create %[1]s SIZE", volume, pool.ErrAbsent)
 }

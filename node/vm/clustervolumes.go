@@ -109,7 +109,7 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 		disk, err = p.OpenForVM(name, holder, definition)
 	}
 	if err != nil {
-		return nil, storage.ExplainAbsent(d.Volume, err)
+		return nil, storage.ExplainAbsent(p, d.Volume, err)
 	}
 	return s.volumes.add(clusterVolume{d.Volume, disk}), nil
 }

@@ -222,7 +222,13 @@ func (p *Pool) checkNameFree(name string) error {
 func (p *Pool) checkSize(size uint64) error {
 	sector := uint64(p.below.Info().Sector)
 	if most := maxExtents * p.extent; size == 0 || size%sector != 0 || size > most {
-		return fmt.Errorf("%d bytes: the size must be a multiple of %d, and at most %d: %w", size, sector, most, block.ErrRange)
+		return sizeError(fmt.Sprintf("%d bytes: the size must be a multiple of %d, and at most %d", size, sector, most))
 	}
 	return nil
 }
+
+// sizeError is a block.ErrRange without its text, which is about requests.
+type sizeError string
+
+func (e sizeError) Error() string { return string(e) }
+func (sizeError) Unwrap() error   { return block.ErrRange }

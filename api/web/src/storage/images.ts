@@ -3,29 +3,46 @@ import {api} from "../api"
 
 const record = 512
 const maxDescriptor = 2 ** 20
+const maxName = 63
 
 // volumeName proposes a name for the volume.
 export function volumeName(files: ArrayLike<File>): string {
 	// Of the files of a VMDK the descriptor has the shortest name.
 	const name = Array.from(files, f => f.name).sort((a, b) => a.length - b.length)[0] ?? ""
-	return name.replace(/(\.(raw|img|iso|qcow2|vmdk|vhdx?|vdi)\.(gz|xz|zst|bz2)|\.[^.]*)$/i, "").replace(/[^A-Za-z0-9._-]/g, "-").replace(/^[^A-Za-z0-9]+/, "")
+	return name.replace(/(\.(raw|img|iso|qcow2|vmdk|vhdx?|vdi)\.(gz|xz|zst|bz2)|\.[^.]*)$/i, "").normalize("NFKD").replace(/\p{M}/gu, "").replace(/ß/g, "ss")
+		.replace(/-*([^A-Za-z0-9._-]-*)+/g, "-").replace(/^[^A-Za-z0-9]+/, "").slice(0, maxName).replace(/-+$/, "")
 }
 
 // imageOf gives a single file as it is. Of a VMDK descriptor and its extents it makes a tar
 // archive with the descriptor first; nothing is read for that.
 export async function imageOf(chosen: ArrayLike<File>): Promise<Blob> {
 	const files = Array.from(chosen)
+	const empty = files.find(f => !f.size)
+	if (empty) throw new Error(`The file ${empty.name} is empty.`)
 	if (files.length === 1 && files[0]) return files[0]
-	const descriptors: File[] = []
-	for (const f of files) {
-		if (f.size <= maxDescriptor && (await f.slice(0, 32).text()).startsWith("# Disk DescriptorFile")) descriptors.push(f)
+	const descriptors: {file: File, text: string}[] = []
+	for (const file of files) {
+		const text = file.size <= maxDescriptor ? decode(new Uint8Array(await file.arrayBuffer())) : ""
+		if (/^\s*# ?Disk ?Descriptor ?File/i.test(text)) descriptors.push({file, text})
 	}
 	const [descriptor] = descriptors
 	if (!descriptor || descriptors.length > 1) throw new Error("Choose one disk image, or one VMDK descriptor with its extents.")
 	const node = await api("GET /v1/node")
 	if (!node["upload-formats"]?.includes("vmdk")) throw new Error("This node's version does not convert VMDK images. Update it first.")
-	const extents = files.filter(f => f !== descriptor)
-	return new Blob([...member("descriptor", descriptor, "0"), ...extents.flatMap(extent), new Uint8Array(2 * record)])
+	const extents = files.filter(f => f !== descriptor.file)
+	return new Blob([...member("descriptor", new Blob([descriptor.text]), "0"), ...extents.flatMap(extent), new Uint8Array(2 * record)])
+}
+
+// decode reads a descriptor in UTF-16 or UTF-8, or else in the encoding that it declares.
+function decode(bytes: Uint8Array): string {
+	if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder("utf-16le").decode(bytes)
+	if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder("utf-16be").decode(bytes)
+	const text = new TextDecoder().decode(bytes), declared = /^encoding\s*=\s*"(.+)"/m.exec(text)?.[1]
+	try {
+		return declared && text.includes("\ufffd") ? new TextDecoder(declared).decode(bytes) : text
+	} catch {
+		return text // the encoding is not known, and the node names the extent that it misses
+	}
 }
 
 // tarOf makes a tar archive of files with names of up to 100 bytes.

@@ -37,7 +37,7 @@ export function clone(vm: VM) {
 	return dialog({
 		title: `Clone ${vm.name}`, yes: "Clone", values: {name: `${vm.name}-2`},
 		body: f => <>
-			{f.text("name", "Name", asName)}<Hint>It gets copies of the volumes, and is stopped at first.</Hint>
+			{f.text("name", "Name", asName)}<Hint>It gets copies of the volumes, and is stopped at first. It does not start with the node until you turn that on under Options.</Hint>
 			{address && <Hint>It has the same address, {address.join(", ")}. Change that before it starts.</Hint>}
 		</>,
 		async submit(body) {

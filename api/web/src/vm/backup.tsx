@@ -117,6 +117,7 @@ export async function restore(): Promise<void> {
 						{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{about.vm.macs && f.select("network", "Network", [["", "As in the backup"], ...r.networks])}
 					</div>
 					{f.check("newIdentity", "New UUID and MAC addresses")}{state.cluster && f.check("protect", "High availability")}{f.check("start", "Start afterwards")}
+					{!f.values.protect && <Hint>Only a VM that takes its original's place, with the same name, addresses and node or cluster, starts with the node as that did. A copy does not, until you turn that on under Options.</Hint>}
 					<Progress id={f.values.task}/>
 				</>}
 			</>
@@ -136,7 +137,7 @@ export async function restore(): Promise<void> {
 	})
 	if (task) await api("DELETE /v1/tasks/{id}", {id: task, node})
 	if (!done) return
-	if (notes) await inform(`${name} is restored`, list(notes.split("\n")))
 	location.hash = to("vms", name)
 	await poll()
+	if (notes) await inform(`${name} is restored`, list(notes.split("\n")))
 }

@@ -46,7 +46,7 @@ function fields(f: Form<Values>, r: Resources) {
 			{v.source.startsWith("upload") && f.files("files", "File", {multiple: isImage(v), field: "upload", help: isImage(v) ? "raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed." : undefined})}
 			{v.source === "iso" && f.select("iso", "ISO", volumes, {required: true})}
 			{v.source === "template" && f.select("template", "Template", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
-			{v.source === "from" && f.select("from", "VM to clone", [...state.vms.values()].filter(vm => vm.state !== "running").map(vm => vm.name), {required: true, help: "It must be stopped or paused."})}
+			{v.source === "from" && f.select("from", "VM to clone", [...state.vms.values()].filter(vm => vm.state !== "running").map(vm => vm.name), {required: true, help: "It must be stopped or paused. The clone starts with the node only if it is started now."})}
 			{f.text("tags", "Tags")}<UploadProgress/>
 		</fieldset>
 		{v.source !== "from" && <>

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/server/servertest"
+)
+
+// TestCopiesDoNotAutostart: only a VM that replaces its original, or is started at once, starts with the node.
+func TestCopiesDoNotAutostart(t *testing.T) {
+	s, dir := servertest.New(t), t.TempDir()
+	at(t, s, "ann")
+	starts := func(want bool, name string, args ...string) {
+		t.Helper()
+		out := succeeds(t, args...)
+		require.Contains(t, out, map[bool]string{true: name + ": starts with the node", false: name + ": does not start with the node"}[want])
+		v, err := s.As("ann").VMs().Get(t.Context(), name)
+		require.NoError(t, err)
+		require.Equal(t, want, v.Definition.Autostart, args)
+	}
+	ok(t, "volume", "create", "main/data", "1M")
+	ok(t, "vm", "set", "demo", "autostart=true")
+	starts(false, "a", "vm", "clone", "demo", "a")
+	starts(false, "b", "vm", "create", "b", "--from", "demo")
+	starts(true, "c", "vm", "create", "c", "--from", "demo", "--set", "autostart=true")
+	starts(true, "d", "vm", "create", "d", "--from", "demo", "--start")
+	starts(false, "e", "vm", "create", "e", "--from", "a", "--start")
+
+	ok(t, "backup", "create", dir, "c")
+	starts(false, "f", "backup", "restore", dir, "c", "f")
+	ok(t, "vm", "delete", "c")
+	starts(false, "c", "backup", "restore", dir, "c", "--new-identity")
+	ok(t, "vm", "delete", "c")
+	starts(true, "c", "backup", "restore", dir, "c")
+}
+
+func TestStoppedVMHasNothingPending(t *testing.T) {
+	at(t, servertest.New(t), "ann")
+	ok(t, "volume", "create", "main/data", "1M")
+	ok(t, "vm", "start", "demo")
+	require.Contains(t, ok(t, "vm", "set", "demo", "--memory", "16M"), "pending")
+	ok(t, "vm", "stop", "demo")
+	require.NotContains(t, ok(t, "vm", "list"), "pending")
+	require.Regexp(t, `(?s)state +stopped.*memory +16M`, ok(t, "vm", "show", "demo"))
+}
+
+func TestAdviceOnVolumes(t *testing.T) {
+	at(t, servertest.New(t), "ann")
+	_, _, errOut := call("vm", "set", "demo", "--add-disk", "10000001")
+	require.Contains(t, errOut, "must be a multiple of")
+	require.NotContains(t, errOut, "beyond the end")
+
+	ok(t, "volume", "create", "main/data", "1M")
+	ok(t, "volume", "delete", "main/data", "--yes")
+	_, _, errOut = call("vm", "start", "demo")
+	require.Contains(t, errOut, "volume restore main/data")
+}

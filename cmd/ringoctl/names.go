@@ -1,0 +1,23 @@
+package main
+
+import (
+	"regexp"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+var (
+	// notInNames matches the characters that names must not contain, with the dashes around them.
+	notInNames = regexp.MustCompile(`-*([^A-Za-z0-9._-]-*)+`)
+	accents    = regexp.MustCompile(`\pM`)
+	// latinLetters are those that Unicode does not decompose.
+	latinLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "AE", "œ", "oe", "Œ", "OE", "ø", "o", "Ø", "O", "ł", "l", "Ł", "L", "đ", "d", "Đ", "D", "ı", "i")
+)
+
+// nameFrom makes a name of any text, with at most so many characters; "" if nothing is left of it.
+func nameFrom(text string, most int) string {
+	text = latinLetters.Replace(accents.ReplaceAllString(norm.NFKD.String(text), ""))
+	text = strings.TrimLeft(notInNames.ReplaceAllString(text, "-"), "._-")
+	return strings.TrimRight(text[:min(len(text), most)], "-")
+}
