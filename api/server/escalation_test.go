@@ -1,0 +1,90 @@
+package server_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+)
+
+// send is ask with a body that is encoded, and returns the status.
+func (s *site) send(b *http.Client, method, path string, body any, headers ...string) int {
+	text, err := json.Marshal(body)
+	require.NoError(s.t, err)
+	status, _, _ := s.ask(b, method, path, string(text), headers...)
+	return status
+}
+
+// What a token made would outlast its revocation.
+func TestTokenMakesNoCredentials(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("a"), t}
+		mighty, weak := s.token("ann", v1.NewToken{Name: "mighty"}), s.token("ann", v1.NewToken{Name: "weak", Role: v1.RoleView})
+		with := func(token v1.Token, method, path string, body any) int {
+			return s.send(s.browser(), method, path, body, "Authorization", "Bearer "+token.Token)
+		}
+		require.Equal(t, http.StatusForbidden, with(mighty, http.MethodPost, "/v1/users", v1.NewUser{Name: "spare", Role: v1.RoleAdminister}))
+		require.Equal(t, http.StatusForbidden, with(mighty, http.MethodPatch, "/v1/users/oli", v1.UserChange{NewPassword: true}))
+		require.Equal(t, http.StatusForbidden, with(mighty, http.MethodPut, "/v1/session/password", v1.PasswordChange{Password: s.Passwords["ann"], New: "chosen by a token"}))
+		require.Equal(t, http.StatusForbidden, with(weak, http.MethodDelete, "/v1/tokens/"+mighty.ID, nil))
+		require.Equal(t, http.StatusOK, with(mighty, http.MethodDelete, "/v1/tokens/"+weak.ID, nil))
+	})
+}
+
+func TestSessionAloneReplacesNoCredentials(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("a"), t}
+		browser, _ := s.login("vic", s.Passwords["vic"])
+		require.Equal(t, http.StatusForbidden, s.send(browser, http.MethodPut, "/v1/session/password", v1.PasswordChange{Password: "a guess", New: "chosen without the old one"}))
+		for _, want := range []int{http.StatusOK, http.StatusConflict} { // the password does not replace the second factor
+			secret, _ := keys.NewTOTP("vic")
+			require.Equal(t, want, s.send(browser, http.MethodPut, "/v1/session/totp", v1.TOTPChange{Password: s.Passwords["vic"], Secret: secret, Code: keys.TOTPCode(secret, time.Now())}))
+		}
+	})
+}
+
+func TestOnlyAnAdministratorReachesANodeByItsAddress(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i := install(t)
+		a, b := &site{i.AddMember("a"), t}, i.AddMember("b")
+		for user, want := range map[string]int{"ann": http.StatusOK, "oli": http.StatusForbidden} {
+			require.Equal(t, want, a.status(a.token(user, v1.NewToken{}).Token, "/v1/nodes/@"+b.Address+"/vms"), user)
+		}
+	})
+}
+
+// The node that answers cannot hear of the removal in time: the forwarding one has no second connection to it.
+func TestForwardingNodeEndsWhatARemovedUserHasBegun(t *testing.T) {
+	for _, what := range []string{"body", "console"} {
+		t.Run(what, func(t *testing.T) {
+			onFakeClock(t, func(t *testing.T) {
+				var cut atomic.Bool
+				all := threeMembers(t, install(t), failDials(&cut))
+				a, c := all["a"], all["c"]
+				browser, _ := a.login("oli", a.Passwords["oli"])
+				time.Sleep(100 * time.Second) // the idle connections are closed
+				remove := func() {
+					cut.Store(true)
+					done, err := a.As("ann").Access().RemoveUser(t.Context(), "oli")
+					require.NoError(t, err)
+					require.Len(t, done.Warnings, 2)
+				}
+				if what == "console" {
+					ends(t, a.As("oli").On("c"), "other", remove)
+					return
+				}
+				a.withLateBody(browser, http.MethodPost, "/v1/nodes/c/vms/other/snapshots", v1.NewSnapshot{Name: "late"}, remove)
+				time.Sleep(time.Second)
+				taken, err := c.Control.Snapshots.List("other")
+				require.NoError(t, err)
+				require.Empty(t, taken)
+			})
+		})
+	}
+}
