@@ -34,6 +34,8 @@ type Config struct {
 	Account *budget.Account
 	// Log gets a line for what an administrator wants to know; nil is nobody.
 	Log func(format string, args ...any)
+	// Warn gets a line for a fault in the network that an administrator should repair; it may be nil.
+	Warn func(format string, args ...any)
 }
 
 func (c *Config) check() error {

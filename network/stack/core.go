@@ -65,6 +65,7 @@ func newCore(c *Config, n *counts, ndp ipv6.NDPDispatcher, broken func(any, []by
 	k.bulk = bulk.NewHost(bulk.Config{
 		Link: countingPort{c.Link, n}, MAC: c.MAC, Router: k,
 		Account: c.Account, Dialed: budget.Capped(c.Account, dialedBudget), Accepted: k.accounts.clients,
+		Warn: c.Warn,
 		Failed: func(reason any, trace []byte) {
 			c.Log("a TCP connection has failed inside Ringo: %v\n%s", reason, trace)
 		},

@@ -12,6 +12,9 @@ const (
 	initialWindow     = 10
 )
 
+// leastPause is the longest time between two acknowledgements that always counts for the window's growth.
+const leastPause = 20 * time.Millisecond
+
 // cubic is the congestion control. Windows are in bytes.
 type cubic struct {
 	window, threshold int64
@@ -21,6 +24,9 @@ type cubic struct {
 	avoiding    bool
 	plateau     time.Duration // when the window is to be back at peak
 	exact, reno float64       // window with its fraction, and what Reno would have
+	grown       time.Duration // the last time, as grow was told it
+
+	rtt time.Duration // smoothed; set by the sender
 }
 
 func newCubic(mss int64) cubic { return cubic{window: initialWindow * mss, threshold: math.MaxInt64} }
@@ -34,9 +40,12 @@ func (c *cubic) grow(acked, mss int64, then time.Duration) {
 	segment := float64(mss)
 	if !c.avoiding {
 		c.avoiding, c.exact, c.reno = true, float64(c.window), float64(c.window)
-		c.peak = max(c.peak, c.exact)
+		c.peak, c.grown = max(c.peak, c.exact), then
 		c.plateau = then + time.Duration(math.Cbrt((c.peak-c.exact)/segment/cubicC)*float64(time.Second))
 	}
+	// Time in which the window was not used does not count (RFC 9438, section 5.8).
+	c.plateau += max(then-c.grown-max(2*c.rtt, leastPause), 0)
+	c.grown = then
 	t, share := (then - c.plateau).Seconds(), min(float64(acked)/c.exact, 1)
 	target := min(max(c.peak+cubicC*t*t*t*segment, c.exact), 1.5*c.exact)
 	c.reno += renoAlpha * segment * share

@@ -14,6 +14,6 @@
 //
 // Sources: RFC 9293 (TCP); RFC 7323 (window scaling, timestamps); RFC 2018, RFC 2883 (SACK);
 // RFC 8985 (RACK-TLP); RFC 6582 (NewReno, for peers without SACK); RFC 6298 (retransmission timer);
-// RFC 3522 (spurious timeouts); RFC 9438 (CUBIC); RFC 5961, RFC 5927 (blind attacks); RFC 4987
-// (SYN cookies); RFC 1191, RFC 8201 (path MTU).
+// RFC 3522, RFC 3708 (spurious retransmissions); RFC 9438 (CUBIC); RFC 5961, RFC 5927 (blind
+// attacks); RFC 4987 (SYN cookies); RFC 1191, RFC 8201, RFC 4821 (path MTU).
 package tcp

@@ -49,6 +49,8 @@ type Config struct {
 	Account, Dialed, Accepted *budget.Account
 	// Failed gets a panic, which has ended one connection. Without it the panic goes on.
 	Failed func(reason any, stack []byte)
+	// Warn is told of a fault in the network that the administrator should repair. It may be nil.
+	Warn func(format string, args ...any)
 }
 
 // Host has the connections of one link.
@@ -65,7 +67,8 @@ type Host struct {
 	mu        sync.Mutex // serializes replacements, and guards closed
 	closed    bool
 
-	counts struct{ open, locked, malformed, retransmitted, timeouts atomic.Uint64 }
+	nextWarning atomic.Int64 // by now
+	counts      struct{ open, locked, malformed, retransmitted, timeouts atomic.Uint64 }
 }
 
 // Stats are a host's counters.

@@ -69,6 +69,7 @@ func (c *Conn) reported(seq uint32, mtu int) {
 			return
 		}
 		s.flight.markAllLost()
+		s.loss.undoable, s.loss.partials = false, 0
 		s.loss.active, s.loss.until, s.loss.timedOut, s.loss.probeAt = true, s.nxt, true, never
 	}
 }

@@ -16,6 +16,7 @@ type timestamps struct {
 	on     bool
 	offset uint32 // of our clock, which ticks in 2²⁰ ns
 	recent uint32 // of the peer's
+	echo   uint32 // of ours, in the segment that brought recent
 }
 
 func (t *timestamps) at(now time.Duration) uint32 { return t.offset + uint32(now>>20) }
@@ -70,7 +71,7 @@ func (c *Conn) segment(s *segment, now time.Duration) {
 	}
 	c.timer.heard = now
 	if stamped && at <= r.acknowledged {
-		c.stamps.recent = s.tsVal
+		c.stamps.recent, c.stamps.echo = s.tsVal, s.tsEcr
 	}
 	if c.snd.acknowledge(s, at, ack, now) {
 		c.acknowledged(now)

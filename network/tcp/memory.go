@@ -31,6 +31,7 @@ type charge struct {
 	// needed to get beyond such a mark, which is at least a round trip.
 	mark            int64
 	markAt, fastest time.Duration
+	trend           trend
 
 	// At shrunkAt, so much had been read and written.
 	shrunkAt      time.Duration
@@ -84,11 +85,43 @@ func (c *Conn) growReceiveBuffer(now time.Duration) {
 	if h.mark != 0 {
 		took, size := now-h.markAt, r.buffer.size
 		h.fastest = min(h.fastest, took)
+		echoed := took // without timestamps any window may be the limit
+		if c.stamps.on {
+			echoed = time.Duration(c.stamps.at(now)-c.stamps.echo) << 20
+		}
+		if h.trend.add(took, echoed) {
+			h.fastest = took
+		}
 		if took <= h.fastest+h.fastest/2 && r.nxt-r.read <= size/2 && size < min(int64(0xFFFF)<<r.scale, maxBuffer) && c.pay(size) {
 			r.buffer.resize(2*size, r.read, r.highest())
 		}
 	}
 	h.mark, h.markAt = r.edge(), now
+}
+
+// trend notices that the round trip has grown since the fastest window.
+type trend struct {
+	windows      int64
+	took, echoed time.Duration // in all
+	// doubled is what a window takes after the last rise, if the larger buffer has only lengthened a queue
+	// that the connection itself fills. That is no reason for the next.
+	doubled time.Duration
+}
+
+// add takes the time of a window and a round trip by timestamps, whose coarse clock averages out over a
+// period. It reports whether that ends a period in which the window was the limit, and slower than before.
+func (t *trend) add(took, echoed time.Duration) (risen bool) {
+	const period, leastWindows = 100 * time.Millisecond, 8
+	t.windows, t.took, t.echoed = t.windows+1, t.took+took, t.echoed+min(echoed, 2*took+time.Millisecond)
+	if t.took < period || t.windows < leastWindows {
+		return false
+	}
+	mean := t.took / time.Duration(t.windows)
+	if risen = t.took <= t.echoed*3/2 && mean > t.doubled*3/2; risen {
+		t.doubled = 2 * min(mean, took)
+	}
+	*t = trend{doubled: t.doubled}
+	return risen
 }
 
 // shrinkBuffers frees a buffer that is empty, and has not been filled once in the last interval. That
@@ -102,7 +135,7 @@ func (c *Conn) shrinkBuffers(now time.Duration) {
 		s.buffer = ring{size: sendBuffer}
 	}
 	if r.read == r.highest() && r.read-h.read < r.buffer.size {
-		r.buffer, h.mark, h.fastest = ring{size: receiveBuffer}, 0, time.Second
+		r.buffer, h.mark, h.fastest, h.trend = ring{size: receiveBuffer}, 0, time.Second, trend{}
 		if r.advertised > r.edge() {
 			r.acks = max(r.acks, 1) // or the peer's next burst is lost
 		}

@@ -7,6 +7,8 @@ const (
 	maxRetries = 15
 	// probeDelay is added to two round trips. It is above ackDelay, for which a short message waits.
 	probeDelay = ackDelay * 3 / 2
+	// congestedProbeDelay takes its place on a congested connection, unless a short message waits.
+	congestedProbeDelay = time.Millisecond
 	// peerAckDelay is how long Linux lets the acknowledgement of a single segment wait.
 	peerAckDelay = 40 * time.Millisecond
 )
@@ -19,12 +21,21 @@ type recovery struct {
 	force    bool // one segment may be sent beyond the congestion window
 
 	duplicates int64 // acknowledgements of a peer without SACK; each means that a segment has arrived
+	partials   int   // acknowledgements in this recovery that have shown another hole, without SACK
+	noBlocks   bool  // SACK was agreed, but the last duplicate had no valid block, as behind some firewalls
 	probeEnd   int64 // of the retransmission that was a tail loss probe; 0 without one
+	probes     int   // since the last acknowledgement
 
-	// undo is the congestion state before a timeout that may prove spurious, whose timestamp was undoAt.
-	undo   *cubic
-	undoAt uint32
+	// undo is the congestion state before a recovery that may prove spurious. A timeout does if the next
+	// acknowledgement echoes a timestamp before undoAt. Any other does when D-SACKs have reported all its
+	// retransmissions, which began at undoFrom.
+	undo                  cubic
+	undoable              bool
+	undoAt                uint32
+	undoFrom, unconfirmed int64
 
+	stalledAt                                time.Duration // the first of the timeouts in a row
+	answered                                 bool          // the peer has sent a mere acknowledgement since
 	retries                                  int
 	timeoutAt, probeAt, reorderAt, persistAt time.Duration
 }
@@ -32,16 +43,24 @@ type recovery struct {
 // recover takes an acknowledgement that is not simply the next one.
 func (s *sender) recover(seg *segment, acked int64, duplicate bool, now time.Duration) {
 	l := &s.loss
-	if undo := l.undo; undo != nil && acked > 0 {
-		if l.undo = nil; seg.stamped && int32(seg.tsEcr-l.undoAt) < 0 { // the original has arrived
-			s.cubic, l.active = *undo, false
-			s.flight.forgetLosses()
+	if l.undoable && l.timedOut && acked > 0 {
+		if l.undoable = false; seg.stamped && int32(seg.tsEcr-l.undoAt) < 0 { // the original has arrived
+			s.undoRecovery()
 		}
 	}
-	needless := s.sack && s.takeSACKs(seg.sacks, now)
+	var needless, valid bool
+	if s.sack {
+		needless, valid = s.takeSACKs(seg.sacks, now)
+	}
+	if valid && l.noBlocks {
+		l.noBlocks, l.duplicates, l.partials = false, 0, 0
+	} else if !valid && duplicate && s.flight.sacked == 0 {
+		l.noBlocks = true
+	}
 	if l.probeEnd != 0 && (needless || s.una > l.probeEnd || s.una == s.nxt) {
 		if !needless && s.una > l.probeEnd && !l.active {
-			s.cubic.reduce(s.mss) // the probe has repaired a loss
+			s.reduce(now) // the probe has repaired a loss
+			l.undoable = false
 		}
 		l.probeEnd = 0
 	}
@@ -49,39 +68,66 @@ func (s *sender) recover(seg *segment, acked int64, duplicate bool, now time.Dur
 		l.active, l.duplicates = false, 0
 	}
 	switch {
-	case s.sack:
+	case s.sack && !l.noBlocks:
 		s.detectLosses(now)
+	case duplicate && l.timedOut && !l.active && s.una == l.until: // for what was sent twice (RFC 6582, section 4)
 	case duplicate:
 		if l.duplicates++; l.duplicates == duplicateThreshold && !l.active {
 			s.flight.markFirstLost(s.mss)
-			s.enterRecovery()
+			s.enterRecovery(now)
 		}
 	case acked > 0 && l.active && !l.timedOut: // a partial acknowledgement shows the next hole
 		l.duplicates, l.force = max(l.duplicates+1-acked/s.mss, 0), true
+		l.partials++
 		s.flight.markFirstLost(s.mss)
 	case acked > 0:
 		l.duplicates = 0
 	}
 }
 
-// takeSACKs notes the blocks, and tells whether the first reports a needless retransmission.
-func (s *sender) takeSACKs(blocks []byte, now time.Duration) (needless bool) {
+// takeSACKs notes the blocks. It reports whether the first is a D-SACK, and whether any is of data that
+// was sent.
+func (s *sender) takeSACKs(blocks []byte, now time.Duration) (needless, valid bool) {
 	var first extent
 	for i := 0; i < len(blocks); i += 8 {
 		e := extent{offsetOf(be.Uint32(blocks[i:]), s.base, s.una), offsetOf(be.Uint32(blocks[i+4:]), s.base, s.una)}
-		if i == 0 {
+		if e.from >= e.to || e.from < s.una-s.maxWindow || e.to > s.nxt {
+			continue
+		}
+		if valid = true; i == 0 {
 			first, needless = e, e.to <= s.una
-		} else if i == 8 && e.from <= first.from && first.to <= e.to {
+		} else if i == 8 && e.from <= first.from && first.to <= e.to && first != (extent{}) {
 			needless = true
 		}
-		if s.una < e.from && e.from < e.to && e.to <= s.nxt && len(s.flight.bursts()) < 2*s.maxBursts() {
+		if s.una < e.from && len(s.flight.bursts()) < 2*s.maxBursts() {
 			s.flight.sack(e, now, &s.rtt)
 		}
 	}
-	if needless && s.loss.probeEnd == 0 {
+	l := &s.loss
+	if needless && l.probeEnd == 0 {
 		s.flight.reordered()
 	}
-	return needless
+	if needless && l.undoable && !l.timedOut && first.from >= l.undoFrom && l.unconfirmed > 0 {
+		if l.unconfirmed -= first.to - first.from; l.unconfirmed <= 0 {
+			s.undoRecovery()
+		}
+	}
+	return needless, valid
+}
+
+// reduce reacts to a loss, in a way that can be undone.
+func (s *sender) reduce(now time.Duration) {
+	l := &s.loss
+	l.undo, l.undoable, l.undoFrom, l.unconfirmed = s.cubic, true, s.una, 0
+	s.pace.before, s.pace.until = s.pace.until, now+congestionMemory
+	s.cubic.reduce(s.mss)
+}
+
+// undoRecovery takes back the reaction to what was no loss.
+func (s *sender) undoRecovery() {
+	l := &s.loss
+	s.cubic, s.pace.until, l.undoable, l.active = l.undo, s.pace.before, false, false
+	s.flight.forgetLosses()
 }
 
 // detectLosses is RACK: what was sent before something that has arrived is lost, after a time for reordering.
@@ -95,32 +141,46 @@ func (s *sender) detectLosses(now time.Duration) {
 		patience = min(s.rtt.min/4*time.Duration(max(n, 1)), s.rtt.smoothed)
 	}
 	if l.reorderAt = s.flight.markLost(now, patience); s.flight.lost > 0 && !l.active {
-		s.enterRecovery()
+		s.enterRecovery(now)
 	}
 }
 
-func (s *sender) enterRecovery() {
+func (s *sender) enterRecovery(now time.Duration) {
 	l := &s.loss
-	s.cubic.reduce(s.mss)
+	s.reduce(now)
 	l.active, l.until, l.timedOut, l.force, l.probeAt, l.probeEnd = true, s.nxt, false, true, never, 0
+	l.partials, l.probes = 0, 0
 }
 
-// scheduleProbe sets the time of a tail loss probe.
+// scheduleProbe sets the time of a tail loss probe. Unlike in RFC 8985 a congested connection sends a few,
+// also during a recovery: a small window often loses its retransmission with nothing behind it.
 func (s *sender) scheduleProbe(now time.Duration) {
-	l := &s.loss
-	if l.probeAt = never; s.sack && !l.active && l.probeEnd == 0 && s.nxt > s.una && s.rtt.smoothed > 0 {
-		if l.probeAt = now + 2*s.rtt.smoothed + probeDelay; s.nxt-s.una <= s.mss {
-			l.probeAt += peerAckDelay
-		}
-	}
-}
-
-// probe sends the last segment again, whose acknowledgement shows what else is missing.
-func (s *sender) probe(now time.Duration) {
+	const maxProbes = 4
 	l := &s.loss
 	l.probeAt = never
-	if s.flight.markLastLost(s.mss) {
-		l.probeEnd, l.force, l.timeoutAt = s.nxt, true, now+s.rtt.timeout(0)
+	if !s.sack || s.nxt == s.una || s.rtt.smoothed == 0 || l.active && (l.timedOut || l.noBlocks) || l.probes == maxProbes {
+		return
+	}
+	delay := probeDelay
+	switch {
+	case s.congested(now) && (l.active || l.probeEnd != 0 || s.end-s.drained > shortMessage):
+		delay = congestedProbeDelay << (2 * l.probes)
+	case l.probeEnd != 0:
+		return
+	case s.nxt-s.una <= s.mss:
+		delay += peerAckDelay
+	}
+	l.probeAt = now + 2*s.rtt.smoothed + delay
+}
+
+// probe sends the last missing segment again, whose acknowledgement shows what else is missing.
+func (s *sender) probe(now time.Duration) {
+	l := &s.loss
+	if l.probeAt = never; !s.flight.markLastLost(s.mss) {
+		return
+	}
+	if l.probes, l.force = l.probes+1, true; !l.active && l.probeEnd == 0 {
+		l.probeEnd, l.timeoutAt = s.nxt, now+s.rtt.timeout(0)
 	}
 }
 
@@ -128,15 +188,19 @@ func (s *sender) probe(now time.Duration) {
 func (s *sender) timeout(now time.Duration, stamp uint32) {
 	l := &s.loss
 	if !l.active {
-		before := s.cubic
-		l.undo, l.undoAt = &before, stamp
-		s.cubic.reduce(s.mss)
+		s.reduce(now)
+		l.undoAt = stamp
+	} else if !l.timedOut {
+		s.cubic.reduce(s.mss) // the first reduction was not enough
+		l.undoable = false
 	}
 	s.cubic.window = s.mss
 	s.flight.markAllLost()
-	l.retries++
-	l.active, l.until, l.timedOut, l.duplicates, l.probeEnd = true, s.nxt, true, 0, 0
-	l.timeoutAt, l.probeAt, l.reorderAt = now+s.rtt.timeout(l.retries), never, never
+	if l.retries++; l.retries == 1 {
+		l.stalledAt, l.answered = now, false
+	}
+	l.active, l.until, l.timedOut, l.duplicates, l.partials, l.probeEnd = true, s.nxt, true, 0, 0, 0
+	l.timeoutAt, l.probeAt, l.reorderAt, s.pace.next = now+s.rtt.timeout(l.retries), never, never, now
 }
 
 // Limits of the retransmission timeout. The least is Linux's, not the second of RFC 6298.

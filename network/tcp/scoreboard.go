@@ -72,8 +72,8 @@ func (f *scoreboard) arrived(b *burst, to int64, now time.Duration, rtt *roundTr
 	if b.lost {
 		f.lost -= to - b.from
 	}
-	if b.resent && now-b.at < rtt.min-1 {
-		return // the original
+	if b.resent && (now-b.at < rtt.min-1 || f.reordering > 0 && now-b.at < rtt.smoothed) {
+		return // the original, or it may be
 	}
 	if !b.resent && to < f.highest {
 		f.reordering = max(f.reordering, 1)
@@ -148,14 +148,16 @@ func (f *scoreboard) markFirstLost(mss int64) {
 	f.lose(&f.all[f.first])
 }
 
-// markLastLost marks the last segment; false if it has arrived.
+// markLastLost marks the last segment that has not arrived; false if all have.
 func (f *scoreboard) markLastLost(mss int64) bool {
-	b := f.all[len(f.all)-1]
-	if !b.sacked {
-		i := f.split(max(b.to-mss, b.from))
-		f.lose(&f.all[i])
+	for _, b := range slices.Backward(f.bursts()) {
+		if !b.sacked {
+			i := f.split(max(b.to-mss, b.from))
+			f.lose(&f.all[i])
+			return true
+		}
 	}
-	return !b.sacked
+	return false
 }
 
 // markAllLost does not rely on SACKs either, since a receiver may drop what it has reported.

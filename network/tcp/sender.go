@@ -18,6 +18,7 @@ type sender struct {
 	sack   bool
 
 	una, nxt, end int64 // acknowledged, sent and written up to there
+	drained       int64 // end, when all was last acknowledged
 	fin           bool  // it takes the offset end
 
 	edge      int64 // the end of the peer's window
@@ -28,10 +29,11 @@ type sender struct {
 	rtt    roundTrip
 	cubic  cubic
 	loss   recovery
+	pace   pacer
 }
 
 func (s *sender) init() {
-	s.buffer.size = sendBuffer
+	s.buffer.size, s.pace.at = sendBuffer, never
 	s.loss = recovery{timeoutAt: never, probeAt: never, reorderAt: never, persistAt: never}
 }
 
@@ -50,11 +52,15 @@ func (s *sender) pipe() int64 {
 
 // next chooses what to send now: first what was lost, then new data. It is empty if nothing may be sent.
 func (s *sender) next(now time.Duration) (e extent, again bool) {
-	if s.flight.lost == 0 && s.nxt == s.limit() {
+	if s.pace.at = never; s.flight.lost == 0 && s.nxt == s.limit() {
 		s.loss.force = false
 		return extent{}, false
 	}
 	quota := min(s.cubic.window-s.pipe(), maxBurst)
+	paced := s.congested(now)
+	if paced && quota >= s.mss {
+		quota = s.pacedQuota(quota, now)
+	}
 	if s.loss.force {
 		s.loss.force, quota = false, max(quota, s.mss)
 	}
@@ -62,7 +68,12 @@ func (s *sender) next(now time.Duration) (e extent, again bool) {
 		return extent{}, false
 	}
 	if s.flight.lost > 0 {
-		return s.flight.resend(quota/s.mss*s.mss, now), true
+		e = s.flight.resend(quota/s.mss*s.mss, now)
+		if s.loss.unconfirmed += e.to - e.from; paced {
+			s.paced(e.to-e.from, now)
+		}
+		s.scheduleProbe(now)
+		return e, true
 	}
 	n := s.sendable(quota)
 	if n == 0 {
@@ -75,7 +86,9 @@ func (s *sender) next(now time.Duration) (e extent, again bool) {
 	if s.una == s.nxt {
 		s.loss.timeoutAt, s.loss.persistAt, s.loss.retries = now+s.rtt.timeout(0), never, 0
 	}
-	s.nxt = e.to
+	if s.nxt = e.to; paced {
+		s.paced(n, now)
+	}
 	s.flight.sent(e, now)
 	s.scheduleProbe(now)
 	return e, false
@@ -123,6 +136,7 @@ func (s *sender) acknowledge(seg *segment, at, ack int64, now time.Duration) boo
 		s.una = ack
 		s.flight.acknowledge(ack, now, &s.rtt)
 	}
+	s.loss.answered = acked == 0 && (s.loss.answered || seg.span() == 0)
 	if s.loss.active || s.loss.probeEnd != 0 || acked == 0 || seg.sacks != nil || s.flight.sacked > 0 {
 		s.recover(seg, acked, acked == 0 && seg.span() == 0 && edge == before && edge > ack, now)
 	}
@@ -130,14 +144,20 @@ func (s *sender) acknowledge(seg *segment, at, ack int64, now time.Duration) boo
 		return false
 	}
 	if used >= s.cubic.window/2 && (!s.loss.active || s.loss.timedOut) {
+		s.cubic.rtt = s.rtt.smoothed
 		s.cubic.grow(acked, s.mss, now+s.rtt.min)
 	}
-	s.loss.retries, s.loss.timeoutAt = 0, never
-	if !s.loss.active {
-		s.loss.duplicates = 0
+	l := &s.loss
+	if l.retries, l.probes = 0, 0; !l.active {
+		l.duplicates, l.partials = 0, 0
 	}
-	if s.una != s.nxt {
-		s.loss.timeoutAt = now + s.rtt.timeout(0)
+	switch {
+	case s.una >= s.limit():
+		l.timeoutAt, s.drained = never, s.end
+	case s.una == s.nxt:
+		l.timeoutAt = never
+	case l.partials <= 1: // many holes are repaired faster after a timeout (RFC 6582, section 4)
+		l.timeoutAt = now + s.rtt.timeout(0)
 	}
 	s.scheduleProbe(now)
 	return true

@@ -39,7 +39,7 @@ func (t *timer) keepaliveAt() time.Duration {
 
 func (c *Conn) arm(now time.Duration) {
 	t, l := &c.timer, &c.snd.loss
-	next := min(l.timeoutAt, l.probeAt, l.reorderAt, l.persistAt, c.rcv.ackAt, t.expires, t.keepaliveAt())
+	next := min(l.timeoutAt, l.probeAt, l.reorderAt, l.persistAt, c.snd.pace.at, c.rcv.ackAt, t.expires, t.keepaliveAt())
 	if next >= t.armed {
 		return
 	}
@@ -66,6 +66,7 @@ func (c *Conn) tick(now time.Duration) {
 	case now >= l.timeoutAt:
 		c.host.counts.timeouts.Add(1)
 		s.timeout(now, c.stamps.at(now))
+		c.detectBlackHole(now)
 		c.refreshNextHop(now)
 	case now >= l.reorderAt:
 		s.detectLosses(now)
