@@ -20,7 +20,7 @@ import (
 func TestPathThatStallsOnWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stalls atomic.Int32
-		target, c := newTarget(t, 2, func(f *memtarget.Target) {
+		target, c := newTarget(t, 2, groups, func(f *memtarget.Target) {
 			f.MisbehaveAt = func(portal int, h *pdu.Header) memtarget.Fault {
 				if portal == 0 && h.Op() == pdu.Command && h[32] == write16 {
 					stalls.Add(1)

@@ -45,6 +45,7 @@ type abort struct {
 	err  error
 	sent bool // a Preempt and Abort may have reached the target
 
+	marker     *controller         // under the marker's host identifier; may be nil
 	marked     bool                // this abort may have registered its marker
 	recorded   bool                // the namespace has a marker of this node
 	open       map[uint64]*attempt // by victim
@@ -106,6 +107,7 @@ func (m *multipath) abortKeys(ctx context.Context, key uint64, victims []uint64)
 }
 
 func (a *abort) run(ctx context.Context) error {
+	defer a.closeMarker()
 	record := a.paths.config.Aborts
 	err := a.persist(ctx, a.preempt)
 	if a.unreviewed && a.doubt == nil {
@@ -118,7 +120,7 @@ func (a *abort) run(ctx context.Context) error {
 		return a.doubt
 	}
 	if a.marked {
-		err = errors.Join(err, a.persist(ctx, unmark))
+		err = errors.Join(err, a.persist(ctx, a.unmark))
 	}
 	if err == nil && record.Doubt() {
 		return errAbortMarked
@@ -153,7 +155,7 @@ func (a *abort) preempt(r reserver) error {
 		return err
 	}
 	if !a.recorded {
-		if err := r.asHost(r.markerHost(), a.mark); err != nil {
+		if err := a.mark(r); err != nil {
 			if r.ctx.Err() != nil || !r.controller.alive() {
 				return fmt.Errorf("%w: %w", block.ErrNotSent, err)
 			}
@@ -177,9 +179,30 @@ func (a *abort) preempt(r reserver) error {
 
 func (r reserver) markerHost() hostID { return r.paths.config.hostID(markerKey) }
 
+// markerReport returns a reserver under the marker's host identifier, and its report. The controller
+// stays until the abort is over: Linux's target can crash if it frees one meanwhile.
+func (a *abort) markerReport(r reserver) (_ reserver, p report, err error) {
+	if a.marker != nil && a.marker.alive() {
+		r.controller = a.marker
+	} else if r, err = r.connectAs(r.markerHost()); err != nil {
+		return r, p, err
+	} else {
+		a.closeMarker()
+		a.marker = r.controller
+	}
+	p, err = r.report()
+	return r, p, err
+}
+
+func (a *abort) closeMarker() {
+	if a.marker != nil {
+		a.marker.close(block.ErrGone)
+	}
+}
+
 // mark registers this node's marker. One that an earlier abort has left is not this one's to remove.
 func (a *abort) mark(r reserver) error {
-	p, err := r.report()
+	r, p, err := a.markerReport(r)
 	if err == nil && p.own != markerKey {
 		a.marked = true
 		err = r.register(p.own, markerKey)
@@ -188,14 +211,12 @@ func (a *abort) mark(r reserver) error {
 	return err
 }
 
-func unmark(r reserver) error {
-	return r.asHost(r.markerHost(), func(r reserver) error {
-		p, err := r.report()
-		if err != nil {
-			return err
-		}
-		return r.register(p.own, 0)
-	})
+func (a *abort) unmark(r reserver) error {
+	r, p, err := a.markerReport(r)
+	if err != nil {
+		return err
+	}
+	return r.register(p.own, 0)
 }
 
 // note records the result of a Preempt and Abort that was sent at a time.

@@ -218,18 +218,29 @@ func among(keys, list []uint64) []uint64 {
 	return slices.DeleteFunc(slices.Clone(keys), func(k uint64) bool { return !slices.Contains(list, k) })
 }
 
-// asHost runs f by a temporary controller on the same path, with another host identifier.
-func (r reserver) asHost(host hostID, f func(reserver) error) error {
+// connectAs returns a reserver with a new controller on the same path, under another host identifier.
+// The caller closes that controller.
+func (r reserver) connectAs(host hostID) (reserver, error) {
 	other, ns, err := connect(r.ctx, r.controller.config, r.controller.portal, host)
 	if err != nil {
-		return fmt.Errorf("%w: %w", block.ErrNotSent, err)
+		return r, fmt.Errorf("%w: %w", block.ErrNotSent, err)
 	}
-	defer other.close(block.ErrGone)
 	if ns.info.WWN != r.paths.Info().WWN {
-		return errOtherNamespace
+		other.close(block.ErrGone)
+		return r, errOtherNamespace
 	}
 	r.controller = other
-	return f(r)
+	return r, nil
+}
+
+// asHost runs f by a temporary controller of connectAs.
+func (r reserver) asHost(host hostID, f func(reserver) error) error {
+	other, err := r.connectAs(host)
+	if err != nil {
+		return err
+	}
+	defer other.controller.close(block.ErrGone)
+	return f(other)
 }
 
 // preemptAsOther preempts under a second host identifier, because Linux's target lets the holder's
