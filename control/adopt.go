@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 
@@ -11,6 +12,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/storage/clusterpool"
 )
 
 // StartAdopt takes a pool over from a cluster that is gone, and defines the HA VMs that last had its
@@ -47,28 +49,39 @@ func (p *Pools) StartAdopt(ctx context.Context, u User, name string, a v1.Adopt)
 		for _, warning := range found.Warnings {
 			lines = append(lines, "warning: "+warning)
 		}
-		for _, text := range found.Definitions {
-			if vm, err := p.defineAdopted(ctx, text); err != nil {
-				lines = append(lines, fmt.Sprintf("warning: VM %s is not defined: %s", vm, fault.Summary(err)))
-			} else {
-				lines = append(lines, "VM "+vm+": defined, protected and stopped")
-			}
-		}
-		t.SetResult(lines...)
+		t.SetResult(append(lines, p.defineAdopted(ctx, found)...)...)
 		return nil
 	})
 }
 
-// defineAdopted makes a stopped HA VM of a definition from a LUN, and returns its name.
-func (p *Pools) defineAdopted(ctx context.Context, text string) (string, error) {
-	var d struct{ Name string }
-	if err := yaml.Unmarshal([]byte(text), &d); err != nil {
-		return "", err
+// defineAdopted makes a stopped HA VM of the newest definition of each VM that the LUNs have, and says
+// what it has done.
+func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) (lines []string) {
+	seen := map[string]bool{}
+	for _, text := range found.Definitions {
+		var d struct{ Name string }
+		err := yaml.Unmarshal([]byte(text), &d)
+		switch _, absent := p.node.VMs.Identity(d.Name); {
+		case seen[d.Name]:
+		case err == nil && absent == nil:
+			err = fault.New(fault.Conflict, "its name is taken", "")
+		case err == nil:
+			err = p.commit(ctx, func(ctx context.Context, m *member.Member) error {
+				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})
+			})
+			if err == nil {
+				lines = append(lines, "VM "+d.Name+": defined, protected and stopped")
+			}
+		}
+		if seen[d.Name] = true; err != nil {
+			lines = append(lines, fmt.Sprintf("warning: VM %s is not defined: %s", d.Name, fault.Summary(err)))
+			continue
+		}
+		for _, volume := range found.Carriers[text] {
+			if v := p.member.VM(d.Name); v != nil && !slices.Contains(v.Volumes, volume) {
+				lines = append(lines, fmt.Sprintf("warning: VM %s has used the volume %s, which its definition does not name; check its disks before you start it", d.Name, volume))
+			}
+		}
 	}
-	if _, err := p.node.VMs.Find(d.Name); err == nil || p.member.VM(d.Name) != nil {
-		return d.Name, fault.New(fault.Conflict, "its name is taken", "")
-	}
-	return d.Name, p.commit(ctx, func(ctx context.Context, m *member.Member) error {
-		return m.Define(ctx, state.VM{Name: d.Name, Definition: text})
-	})
+	return lines
 }

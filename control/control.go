@@ -73,6 +73,7 @@ func New(c Config) *Control {
 	x.Users = &users.Manager{Registry: c.Users, Replicator: users.NewReplicator(c.Users, e.otherNodes, c.Peers.Exchange)}
 	if e.member != nil {
 		c.Local.Volumes.SetCluster(x.Pools)
+		e.node.VMs.SetRemoteUsers(e.remoteUsers)
 		e.node.Rollback.SetContacts(e.contacts)
 	}
 	x.Balancer = &Balancer{env: e, overview: x.Overview, migrations: x.Migrations}

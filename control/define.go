@@ -116,7 +116,11 @@ func (s *Settings) memoryForVMs(name string) uint64 {
 
 func (s *Settings) whyNotVolume(name string, k *bundle.Disk) string {
 	v, err := s.local.Volumes.Find(k.Volume)
-	others := slices.DeleteFunc(v.UsedBy.List(), func(o string) bool { return o == name })
+	var others []string
+	if err == nil && !k.ReadOnly {
+		users, _ := s.node.VMs.OtherUsers(context.Background(), name, []string{k.Volume}) // as far as the nodes answer
+		others = users[k.Volume]
+	}
 	switch {
 	case err != nil:
 		return fault.Summary(err)

@@ -8,7 +8,6 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
-	"ringo/cluster/agent"
 	"ringo/control/fault"
 	"ringo/control/version"
 )
@@ -66,46 +65,12 @@ func (s *Settings) whyKept(ctx context.Context, d *bundle.VM, volume string) str
 	if v.Template {
 		return "it is a template"
 	}
-	users := s.node.VMs.VolumeUsers()[volume]
-	if s.node.Pools.ClusterPool(volume) != nil {
-		remote, err := s.remoteUsers(ctx, volume)
-		if err != nil {
-			return err.Error()
-		}
-		users = append(users, remote...)
-	}
-	if users = slices.DeleteFunc(users, func(o string) bool { return o == d.Name }); len(users) > 0 {
-		return "the VM " + strings.Join(users, ", ") + " uses it"
+	users, err := s.node.VMs.OtherUsers(ctx, d.Name, []string{volume})
+	switch {
+	case len(users[volume]) > 0:
+		return "the VM " + strings.Join(users[volume], ", ") + " uses it"
+	case err != nil:
+		return err.Error()
 	}
 	return ""
-}
-
-// remoteUsers asks the other members for their local VMs that name a volume.
-func (s *Settings) remoteUsers(ctx context.Context, volume string) (users []string, err error) {
-	var nodes []string
-	_ = s.member.View(func(v agent.View) {
-		for name, m := range v.Members {
-			if !m.Witness && name != s.keys.Name {
-				nodes = append(nodes, name)
-			}
-		}
-	})
-	for _, node := range nodes {
-		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-		vms, err := s.peers.API(s.systemUser(), node).VMs(ctx)
-		if cancel(); err != nil {
-			return nil, fmt.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", node, fault.Summary(err))
-		}
-		for _, v := range vms {
-			if !v.Protected && (namesVolume(&v.Definition, volume) || namesVolume(v.Latest(), volume)) {
-				users = append(users, v.Name+" on "+node)
-			}
-		}
-	}
-	return users, nil
-}
-
-func namesVolume(d *v1.Definition, volume string) bool {
-	return slices.ContainsFunc(d.Disks, func(k v1.DefinedDisk) bool { return k.Volume == volume }) ||
-		slices.ContainsFunc(d.CDROMs, func(c v1.DefinedCDROM) bool { return c.Volume == volume })
 }

@@ -14,6 +14,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/hv"
+	"ringo/internal/wait"
 	"ringo/node/network"
 	"ringo/node/snapshot"
 )
@@ -24,6 +25,8 @@ const (
 	exportIdle = 2 * time.Minute
 	// exportHeap is the host memory of an export and its download.
 	exportHeap = 1 << 20
+	// abortInterval is how often reads are aborted until a download has ended: the next may just be on its way.
+	abortInterval = 100 * time.Millisecond
 )
 
 var errExportEnded = fault.New(fault.NotFound, "there is no such export, or not any more", "begin another")
@@ -129,8 +132,31 @@ func (s *Exports) Download(ctx context.Context, vmName, id string, disk int, fro
 		if err != nil {
 			return err
 		}
+		defer e.abortAfter(ctx)()
 		return write(untilEnded{to, e.ended})
 	})
+}
+
+// abortAfter fails the reads of a download once its client has left or the export has ended, until stop is
+// called. They may wait for storage that never answers.
+func (e *export) abortAfter(ctx context.Context) (stop func()) {
+	running, cancel := context.WithCancel(context.Background())
+	var aborting sync.WaitGroup
+	aborting.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-e.ended:
+		case <-running.Done():
+			return
+		}
+		for e.AbortReads(); wait.Sleep(running, abortInterval); {
+			e.AbortReads()
+		}
+	})
+	return func() {
+		cancel()
+		aborting.Wait()
+	}
 }
 
 // use calls read when no other download reads the disks.

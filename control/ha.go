@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,8 +20,6 @@ import (
 const (
 	// placementTimeout is how long the cluster may take to find a node for a VM.
 	placementTimeout = 5 * time.Second
-	// firstVersion is that of an HA VM that was never changed.
-	firstVersion = 1
 )
 
 // HA hands VMs over to the cluster and back, and has the cluster start and stop them.
@@ -32,7 +29,7 @@ type HA struct {
 	overview *Overview
 }
 
-// Protect makes a stopped VM an HA VM. It stays the node's own until the cluster has committed that.
+// Protect makes a stopped VM an HA VM.
 func (h *HA) Protect(ctx context.Context, name string, p v1.Protect, pre version.Precondition) (v1.VM, error) {
 	m, err := h.membership()
 	if err != nil {
@@ -52,23 +49,27 @@ func (h *HA) Protect(ctx context.Context, name string, p v1.Protect, pre version
 	if why := h.node.Config.WouldReturn(name); why != "" {
 		return v1.VM{}, fault.New(fault.Conflict, "the VM "+name+" cannot be protected: "+why, "")
 	}
-	text, _, err := h.node.VMs.Text(name)
-	if err != nil {
-		return v1.VM{}, err
-	}
-	x := state.VM{Name: name, Definition: string(text), Priority: p.Priority, AntiAffinity: p.Apart, Site: p.Site, Identity: h.node.Config.Store().Identity(name)}
-	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
-		return v1.VM{}, err
+	if node := h.runsElsewhere(ctx, name); node != "" {
+		return v1.VM{}, fault.New(fault.Conflict, "the node "+node+" runs a VM of its own with the name "+name, "rename one of the two")
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if err := m.Define(ctx, x); err != nil {
+	if err := m.Protect(ctx, state.VM{Name: name, Priority: p.Priority, AntiAffinity: p.Apart, Site: p.Site}); err != nil {
 		return v1.VM{}, err
 	}
-	if err := h.node.Editor.HandOver(name); err != nil {
-		return v1.VM{}, errors.Join(err, m.Delete(ctx, name, firstVersion))
-	}
 	return h.vms.Find(name)
+}
+
+// runsElsewhere names another node on which a local VM of a name is on. One that does not answer reports
+// such a VM itself, when it is back.
+func (h *HA) runsElsewhere(ctx context.Context, name string) string {
+	all, _ := h.remoteVMs(ctx)
+	for _, v := range all {
+		if v.Name == name && (v.State == v1.StateRunning || v.State == v1.StatePaused) {
+			return v.node
+		}
+	}
+	return ""
 }
 
 // Unprotect makes a stopped HA VM this node's own.
@@ -94,17 +95,10 @@ func (h *HA) Unprotect(ctx context.Context, name string, pre version.Preconditio
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if err := m.Delete(ctx, name, v.Version); err != nil {
+	if err := m.Unprotect(ctx, *v); err != nil {
 		return v1.VM{}, err
 	}
-	if err := h.node.Editor.TakeOver(name, []byte(v.Definition), v.NVRAM.Content); err != nil {
-		v.Version = 0
-		return v1.VM{}, errors.Join(err, m.Define(ctx, *v)) // it stays the cluster's
-	}
 	own, err := h.node.VMs.Find(name)
-	if err == nil {
-		err = h.node.VMs.SetIdentity(name, v.Identity)
-	}
 	if err != nil {
 		return v1.VM{}, err
 	}

@@ -10,6 +10,7 @@ import (
 	"ringo/control/event"
 	"ringo/control/task"
 	"ringo/node"
+	"ringo/node/log"
 	"ringo/node/snapshot"
 )
 
@@ -24,7 +25,7 @@ type Snapshots struct {
 func (s *Snapshots) List(vmName string) (all []v1.Snapshot, err error) {
 	list, err := s.node.Snapshots.List(vmName)
 	for _, x := range list {
-		all = append(all, v1.Snapshot{Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes})
+		all = append(all, v1.Snapshot{Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes, Problem: log.Printable(x.Problem)})
 	}
 	return all, err
 }

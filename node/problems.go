@@ -29,6 +29,9 @@ func (n *Node) Problems() (all []health.Problem) {
 		if why := v.AutostartFailure(); why != nil {
 			all = append(all, health.Problem{Kind: health.Autostart, Text: "the VM " + v.Name() + " " + why.Error()})
 		}
+		if v.IsTwin() {
+			all = append(all, health.Problem{Kind: health.Twin, Text: "the local VM " + v.Name() + " has the name of a protected VM, and may be a second copy of it; delete or rename it"})
+		}
 		if why := v.NVRAM().Problem(); why != nil {
 			all = append(all, health.Problem{Kind: health.NVRAM, Text: "the VM " + v.Name() + " " + why.Error()})
 		}

@@ -30,6 +30,12 @@ func listSnapshots(_ context.Context, k *Console, args []string) (result, error)
 	if len(all) == 0 {
 		return result{text: args[0] + ": it has no snapshots\n"}, nil
 	}
+	warnings := ""
+	for _, s := range all {
+		if s.Problem != "" {
+			warnings += fmt.Sprintf("warning: snapshot %s cannot be used: %s\n", s.Name, s.Problem)
+		}
+	}
 	return result{text: table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, "NAME\tMADE\tVM WAS\tTAKES")
 		for _, s := range all {
@@ -39,7 +45,7 @@ func listSnapshots(_ context.Context, k *Console, args []string) (result, error)
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, made(s), was, size(s.Takes))
 		}
-	})}, nil
+	}) + warnings}, nil
 }
 
 func takeSnapshot(ctx context.Context, k *Console, args []string) (result, error) {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/node/nodetest"
+	"ringo/node/store"
 )
 
 // TestSnapshotLosses is no session file: these commands also log, before or after their result.
@@ -37,6 +38,8 @@ func TestSnapshotLosses(t *testing.T) {
 			require.Regexp(t, "no such snapshot|already a volume", out)
 			require.NotContains(t, out, success, command)
 		}
+		require.Contains(t, run("volume delete main/web@second"), "ringoctl snapshot delete web second")
+		require.NoError(t, n.Editor.Delete("web", store.Any))
 		require.Contains(t, run("volume delete main/web@second"), "it had 1M and took 0"+final)
 	})
 }

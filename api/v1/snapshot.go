@@ -4,10 +4,11 @@ import "time"
 
 // Snapshot is what a VM was at some time.
 type Snapshot struct {
-	Name   string    `json:"name"`
-	Made   time.Time `json:"made"`
-	Memory bool      `json:"memory" doc:"it has the VM's memory, and a revert resumes the VM; else the VM is stopped after a revert"`
-	Takes  uint64    `json:"takes" doc:"bytes of memory and definition; the snapshots of its disks take more with each change of the disks"`
+	Name    string    `json:"name"`
+	Made    time.Time `json:"made"`
+	Memory  bool      `json:"memory" doc:"it has the VM's memory, and a revert resumes the VM; else the VM is stopped after a revert"`
+	Takes   uint64    `json:"takes" doc:"bytes of memory and definition; the snapshots of its disks take more with each change of the disks"`
+	Problem string    `json:"problem,omitempty" doc:"why the VM cannot be reverted to it, such as a missing volume"`
 }
 
 // NewSnapshot is the body of POST /v1/vms/{name}/snapshots.

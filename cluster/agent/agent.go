@@ -122,7 +122,9 @@ type View struct {
 	*state.State // nil until the node has a state
 	Leader       string
 	Voters       []string
-	Leased       bool // this node may run VMs now
+	Index        uint64   // of the last log entry in State
+	Lost         []string // the members whose leases have expired, if this node is the leader
+	Leased       bool     // this node may run VMs now
 	// Disarmed says that the node is one of a pair whose quorum disk would let neither continue
 	// alone now.
 	Disarmed bool
@@ -148,6 +150,7 @@ func (a *Agent) view() View {
 		return v
 	}
 	ids, _ := a.core.Voters()
+	v.Index, v.Lost = a.core.Applied(), a.core.Lost()
 	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
 	for _, id := range ids {
 		if m := v.Member(id); m != nil {

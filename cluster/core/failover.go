@@ -93,3 +93,11 @@ func (l *leaderState) schedulable(name string) bool {
 	p := l.peer(name)
 	return p.lastHeard != 0 && !p.suspect && !p.registering && p.granted > l.since
 }
+
+// Lost names the members whose leases have expired. Only the leader knows of any.
+func (c *Core) Lost() []string {
+	if c.lead == nil {
+		return nil
+	}
+	return slices.DeleteFunc(c.state.Names(), func(name string) bool { return c.lead.peers[name] == nil || !c.lead.peers[name].lost })
+}

@@ -7,8 +7,9 @@
 //
 // Imports allowed: api/bundle, api/keys, api/v1, cluster/agent, cluster/agent/heartbeat,
 // cluster/agent/journal, cluster/agent/link, cluster/agent/shared, cluster/core,
-// cluster/core/state, cluster/keyupdate, hv/cpuid, internal/oplock, memory/backing, node, node/admission, node/health,
-// node/log, node/migration, node/network, node/storage/hostdisk, node/storage/san, node/vm,
+// cluster/core/state, cluster/keyupdate, hv/cpuid, internal/oplock, internal/wait, memory/backing, node,
+// node/admission, node/health, node/log, node/migration, node/network, node/storage/hostdisk,
+// node/storage/san, node/store, node/vm,
 // storage/block, storage/catalog, storage/clusterpool, storage/part, storage/pool, storage/qos,
 // storage/route, storage/state.
 package member

@@ -291,7 +291,11 @@ func (m *Member) Leave(ctx context.Context, force bool) error {
 	m.takeSession()
 	s.close()
 	m.c.Node.Log.Infof("cluster %s: this node has left", s.name())
-	return s.volume.remove()
+	var errs []error
+	for _, t := range m.c.Node.Config.Store().Transfers() { // their VMs stay this node's
+		errs = append(errs, m.c.Node.Config.Store().EndTransfer(t.VM))
+	}
+	return errors.Join(append(errs, s.volume.remove())...)
 }
 
 // Remove ends the membership of another node that does not answer.

@@ -23,8 +23,9 @@ func (s *session) startPools(cluster uint64) {
 	s.pools = clusterpool.NewManager(clusterpool.Env{
 		Node: s.m.Self(), Site: n.Config.Node().Site, Cluster: cluster, Log: poolLog{s.agent.Storage(), s},
 		Open: s.openPoolLUN, Dial: s.links.OpenStream, CheckEmpty: hostdisk.CheckEmpty,
-		ResyncRate: func() uint64 { return n.Config.Node().ResyncBytes() },
-		Account:    n.Memory.Account(admission.Pools), Infof: n.Log.Infof, Warnf: n.Log.Warnf,
+		ResyncRate:     func() uint64 { return n.Config.Node().ResyncBytes() },
+		KnowsBadRanges: func() bool { return s.m.AllKnow(state.FeatureBadRanges) },
+		Account:        n.Memory.Account(admission.Pools), Infof: n.Log.Infof, Warnf: n.Log.Warnf,
 	})
 	n.Pools.SetCluster(s.pools)
 }

@@ -5,10 +5,11 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// syncDefinitions passes changed definitions to the HA VMs on this node.
+// syncDefinitions passes changed definitions to the HA VMs on this node, and to the cluster pools.
 func (s *session) syncDefinitions() {
 	s.redefining.Lock()
 	defer s.redefining.Unlock()
+	s.stampDefinitions()
 	mine := map[string]string{}
 	_ = s.agent.View(func(v agent.View) {
 		if v.State == nil {
@@ -35,7 +36,7 @@ func (m *Member) Latest(name string) *state.VM {
 	s.redefining.Lock()
 	defer s.redefining.Unlock()
 	v := m.VM(name)
-	if v != nil && v.Owner == m.Self() {
+	if s.stampDefinitions(); v != nil && v.Owner == m.Self() {
 		s.host.redefine(name, v.Definition)
 	}
 	return v

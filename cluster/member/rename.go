@@ -5,19 +5,41 @@ import (
 	"errors"
 
 	"ringo/cluster/core/state"
+	"ringo/node/vm"
 )
 
 // Rename replaces a stopped HA VM by one with another name and definition. The new one is defined
-// first, so that a failure in between loses nothing.
+// first, so that a failure in between loses nothing; the leader deletes one of the two then.
 func (m *Member) Rename(ctx context.Context, old state.VM, to string, definition []byte) error {
 	v := old
 	v.Name, v.Definition, v.Version, v.NVRAM = to, string(definition), 0, state.NVRAM{Content: old.NVRAM.Content}
-	if err := m.define(ctx, v, 0, old.Name); err != nil {
+	v.Replaces = state.Delete{VM: old.Name, Version: old.Version}
+	if err := m.define(ctx, v, state.Change{}, old.Name); err != nil {
 		return err
 	}
-	err := m.Delete(ctx, old.Name, old.Version)
-	if errors.Is(err, state.ErrStale) || errors.Is(err, state.ErrInUse) { // the old one certainly stays
-		return errors.Join(err, m.Delete(ctx, to, 1))
+	switch err := m.Delete(ctx, old.Name, old.Version); {
+	case err == nil || errors.Is(err, state.ErrNotFound): // the leader was faster
+		return nil
+	case errors.Is(err, state.ErrStale) || errors.Is(err, state.ErrInUse): // the old one certainly stays
+		if undone := m.Delete(ctx, to, 1); !errors.Is(undone, state.ErrNotFound) {
+			err = errors.Join(err, undone)
+		}
+		return err
+	default:
+		return vm.InDoubt(err)
 	}
-	return err
+}
+
+// endOfRename returns the deletion that completes the rename of old to renamed, or undoes it if old has
+// changed since. It is nil if there is no such rename, or both have changed.
+func endOfRename(renamed, old *state.VM) *state.Delete {
+	switch {
+	case old == nil:
+		return nil
+	case old.Version == renamed.Replaces.Version:
+		return new(renamed.Replaces)
+	case renamed.Version == 1:
+		return &state.Delete{VM: renamed.Name, Version: 1}
+	}
+	return nil
 }

@@ -37,9 +37,11 @@ type session struct {
 	cancel     context.CancelFunc
 	work       sync.WaitGroup
 
-	redefining oplock.Mutex  // so that a VM does not get an older definition after a newer one
-	nvramTurn  chan struct{} // holds a token while NVRAM is proposed
-	admitting  oplock.Mutex  // so that the changes of this node do not overtake each other; see admit
+	redefining   oplock.Mutex  // so that a VM does not get an older definition after a newer one
+	writers      writerIndex   // redefining protects it
+	nvramTurn    chan struct{} // holds a token while NVRAM is proposed
+	transferring oplock.Mutex  // held while a store.Transfer is worked on
+	admitting    oplock.Mutex  // so that the changes of this node do not overtake each other; see admit
 
 	mu        sync.Mutex // protects the fields up to quorumDiskErr
 	bootstrap *bootstrap
@@ -127,6 +129,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	m.c.Node.HA.SetCluster(s)
 	s.work.Go(func() { _ = s.links.Serve(listener) })
 	s.work.Go(func() { s.syncLoop(sessionCtx) })
+	s.work.Go(func() { s.finishChanges(sessionCtx) })
 	s.work.Go(func() { s.watchPaths(sessionCtx) })
 	return s, nil
 }

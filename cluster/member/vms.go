@@ -62,11 +62,13 @@ func (m *Member) find(name string) (*state.VM, error) {
 }
 
 // Define adds an HA VM or changes its definition.
-func (m *Member) Define(ctx context.Context, v state.VM) error { return m.define(ctx, v, 0, v.Name) }
+func (m *Member) Define(ctx context.Context, v state.VM) error {
+	return m.define(ctx, v, state.Change{}, v.Name)
+}
 
-// define is Define, only in an epoch of the VM unless that is 0. It may have the disks of the
+// define is Define by a change that may have InEpoch or Receipt. The VM may have the disks of the
 // VM replaces.
-func (m *Member) define(ctx context.Context, v state.VM, epoch uint64, replaces string) error {
+func (m *Member) define(ctx context.Context, v state.VM, change state.Change, replaces string) error {
 	d, err := m.validate(&v, replaces)
 	if err != nil {
 		return err
@@ -102,7 +104,8 @@ func (m *Member) define(ctx context.Context, v state.VM, epoch uint64, replaces 
 		}
 	}
 	err = s.admit(v.Name, redefined(&v), func(among uint64) error {
-		change := state.Change{Define: &v, InEpoch: epoch, Among: among}
+		change := change
+		change.Define, change.Among = &v, among
 		if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); !gains && len(v.NVRAM.Content) == 0 {
 			return s.agent.Propose(ctx, change)
 		}
@@ -139,11 +142,13 @@ func (s *session) AmendOwned(name string, change func([]byte) ([]byte, error)) e
 
 // Check implements vm.Cluster.
 func (s *session) Check(name string, definition []byte) error {
-	if err := s.require(state.FeatureInEpoch, "cannot move the disk of an HA VM"); err != nil {
-		return err
-	}
 	_, err := s.m.validate(&state.VM{Name: name, Definition: string(definition)}, name)
 	return err
+}
+
+// CheckDiskMove implements vm.Cluster.
+func (s *session) CheckDiskMove() error {
+	return s.require(state.FeatureInEpoch, "cannot move the disk of an HA VM")
 }
 
 // WriterOf implements vm.Cluster.
@@ -161,7 +166,7 @@ func (s *session) amend(name string, epoch uint64, change func([]byte) ([]byte, 
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
 	v.Definition = string(text)
-	return s.m.define(ctx, *v, epoch, name)
+	return s.m.define(ctx, *v, state.Change{InEpoch: epoch}, name)
 }
 
 // validate checks that a VM can be an HA VM, and fills in the fields that follow from its

@@ -19,6 +19,11 @@ func (r *remote) snapshotCommands() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, s := range all {
+				if s.Problem != "" {
+					defer note(cmd, "warning")("snapshot %s cannot be used: %s", s.Name, s.Problem)
+				}
+			}
 			return r.show(cmd, all, func(row func(...any)) {
 				row("NAME", "MADE", "VM WAS", "TAKES")
 				for _, s := range all {

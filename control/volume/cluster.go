@@ -60,7 +60,7 @@ func (m *Manager) catalog() *catalog.State {
 	return catalog.New()
 }
 
-func describeClusterPool(s *catalog.State, name string, p *clusterpool.Pool) v1.Pool {
+func (m *Manager) describeClusterPool(s *catalog.State, name string, p *clusterpool.Pool) v1.Pool {
 	x := v1.Pool{Name: name, Cluster: true, Copies: s.Pools[name].Copies, Volumes: len(p.Volumes())}
 	var luns []string
 	for _, l := range s.LUNsOf(name) {
@@ -75,7 +75,7 @@ func describeClusterPool(s *catalog.State, name string, p *clusterpool.Pool) v1.
 	default:
 		x.Warning = storage.Shortage(x.Size, x.Free).Text
 	}
-	for _, v := range storage.Degraded(s, name) {
+	for _, v := range storage.Degraded(m.node.Pools.Cluster(), name) {
 		x.DegradedVolumes, x.ResyncLeft = x.DegradedVolumes+1, x.ResyncLeft+resyncLeft(v)
 	}
 	return x
@@ -102,9 +102,9 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 		}
 		return d, err
 	}
-	d.Pool, d.Slab = describeClusterPool(s, name, p), s.Pools[name].Slab
+	d.Pool, d.Slab = m.describeClusterPool(s, name, p), s.Pools[name].Slab
 	d.LUNs = append(d.LUNs, m.LUNs(name)...)
-	degraded := storage.Degraded(s, name)
+	degraded := storage.Degraded(m.node.Pools.Cluster(), name)
 	slices.SortStableFunc(degraded, func(a, b *catalog.Volume) int { return cmp.Compare(min(resyncLeft(b), 1), min(resyncLeft(a), 1)) })
 	all := p.Volumes()
 	for _, v := range degraded[:min(len(degraded), maxDegraded)] {
@@ -160,12 +160,13 @@ func DescribePaths(paths []block.Path) (all []v1.Path) {
 	return all
 }
 
-// OnlyOn lists the volumes whose only current copy is on a disk of a node.
+// OnlyOn lists the volumes whose only current and reachable copy is on a disk of a node.
 func (m *Manager) OnlyOn(node string) (names []string) {
-	domain := (&catalog.LUN{Node: node}).Domain()
+	domain, pools := (&catalog.LUN{Node: node}).Domain(), m.node.Pools.Cluster()
 	for _, v := range m.catalog().Volumes {
+		elsewhere := func(g catalog.Leg) bool { return g.Domain != domain && pools.Available(&g) }
 		there := func(g catalog.Leg) bool { return g.State == catalog.Current && g.Domain == domain }
-		if v.Listed() && !v.Incomplete && v.Count(catalog.Current) == 1 && slices.ContainsFunc(v.Legs, there) {
+		if v.Listed() && !v.Incomplete && slices.ContainsFunc(v.Legs, there) && !slices.ContainsFunc(v.Legs, elsewhere) {
 			names = append(names, v.FullName())
 		}
 	}

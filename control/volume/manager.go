@@ -65,6 +65,9 @@ func (m *Manager) Resize(full string, size uint64, pre version.Precondition) err
 
 // Delete moves a volume to the trash.
 func (m *Manager) Delete(full string, pre version.Precondition) error {
+	if err := m.node.Snapshots.CheckDeleteVolume(full); err != nil {
+		return err
+	}
 	return m.change(full, pre, storage.Store.MoveToTrash)
 }
 

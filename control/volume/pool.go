@@ -18,7 +18,7 @@ func (m *Manager) Pools() (all []v1.Pool) {
 	s := m.catalog()
 	for _, name := range slices.Sorted(maps.Keys(s.Pools)) {
 		if p := m.node.Pools.ClusterPool(name); p != nil {
-			all = append(all, describeClusterPool(s, name, p))
+			all = append(all, m.describeClusterPool(s, name, p))
 		}
 	}
 	return all

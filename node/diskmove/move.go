@@ -89,10 +89,39 @@ func (m *Move) checkSource() (err error) {
 	case !m.options.DeleteSource:
 	case from.SAN != "" || from.Device != "":
 		return fmt.Errorf("%w: delete-source: only a volume can go to the trash, and this is %s", vm.ErrCannotMove, from.Source())
-	case from.Volume != "" && len(m.manager.VMs.VolumeUsers()[from.Volume]) > 1:
-		return fmt.Errorf("delete-source: volume %s is %w by another VM", from.Volume, errdefs.ErrInUse)
+	case from.Volume != "" && err == nil:
+		return m.checkUnshared(context.Background())
 	}
 	return err
+}
+
+// checkUnshared fails unless it is certain that no other VM on any node names the source volume.
+func (m *Move) checkUnshared(ctx context.Context) error {
+	volume := m.From.Volume
+	users, err := m.manager.VMs.OtherUsers(ctx, m.name, []string{volume})
+	switch {
+	case len(users[volume]) > 0:
+		return fmt.Errorf("delete-source: volume %s is %w by another VM, %s", volume, errdefs.ErrInUse, users[volume][0])
+	case err != nil:
+		return fmt.Errorf("delete-source: volume %s may be %w: %v", volume, errdefs.ErrInUse, err)
+	}
+	return nil
+}
+
+// create makes the destination volume. In a cluster pool it has at least the copies of the source.
+func (m *Move) create() error {
+	pools := m.manager.Pools
+	p, name, err := pools.Volume(m.To.Volume)
+	if err != nil {
+		return err
+	}
+	// A size that the pool takes; other sectors are refused when both disks are open.
+	sector := uint64(p.Sector())
+	size := (m.Info().Size + sector - 1) / sector * sector
+	if shared := pools.ClusterPool(m.To.Volume); shared != nil {
+		return shared.CreateWith(name, size, shared.CopiesFor(pools.Copies(m.From.Volume)))
+	}
+	return p.Create(name, size)
 }
 
 // checkDestination refuses what a definition names, also that of a VM that is off.
@@ -129,13 +158,7 @@ func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error
 	defer m.Close()
 	pools := m.manager.Pools
 	if m.To.Volume != "" {
-		p, name, err := pools.Volume(m.To.Volume)
-		if err == nil {
-			// A size that the pool takes; other sectors are refused when both disks are open.
-			sector := uint64(p.Sector())
-			err = p.Create(name, (m.Info().Size+sector-1)/sector*sector)
-		}
-		if err != nil {
+		if err := m.create(); err != nil {
 			return err
 		}
 	}
@@ -152,6 +175,9 @@ func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error
 		return nil
 	}
 	p, name, err := pools.Volume(m.From.Volume)
+	if err == nil {
+		err = m.checkUnshared(ctx) // the copy may have taken hours
+	}
 	if err == nil {
 		err = p.MoveToTrash(name)
 	}

@@ -32,12 +32,13 @@ const (
 	Bond            Kind = "bond"
 	Snapshot        Kind = "snapshot"
 	Autostart       Kind = "autostart"
+	Twin            Kind = "twin"
 )
 
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
 		PoolAlmostFull, PoolFull, PoolUnreachable, Redirected, MirrorDegraded, DiskWait, PathLost, ReservationLost, FenceUnproven, QuorumDisk, Membership, Sites,
-		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot, Autostart,
+		HostMemory, NVRAM, MemoryShort, MemoryWait, Swap, Failover, Bond, Snapshot, Autostart, Twin,
 	}
 }

@@ -19,11 +19,11 @@ const maxVolumeName = 63
 // Support returns the length of the longest name for a snapshot of a VM, and why the VM can have no
 // snapshots, if it cannot.
 func (m *Manager) Support(vmName string) (maxName int, obstacle, err error) {
-	v, end, err := m.env.VMs.Visit(vmName)
+	v, end, err := m.env.VMs.Inspect(vmName)
 	if err != nil {
 		return 0, nil, err
 	}
-	_ = end() // only its definition is used
+	end() // only its definition is used
 	d := v.Definition()
 	if maxName, obstacle = maxNameOf(d), checkDisks(d); obstacle != nil {
 		return maxName, obstacle, nil
@@ -45,6 +45,11 @@ func (m *Manager) Check(vmName, name string) error {
 	if err != nil {
 		return err
 	}
+	return m.checkFree(vmName, name)
+}
+
+// checkFree refuses the name of a snapshot that exists.
+func (m *Manager) checkFree(vmName, name string) error {
 	switch s, err := m.find(vmName, name); {
 	case err != nil:
 		return nil

@@ -4,5 +4,5 @@
 //
 // Imports allowed: api/bundle, api/v1, hv, internal/oplock, internal/wait, machine/nvram, node/errdefs,
 // node/health, node/log, node/storage, node/store, node/vm, storage/block, storage/catalog,
-// storage/checkpoint, storage/pool, storage/sparse.
+// storage/checkpoint, storage/clusterpool, storage/pool, storage/sparse.
 package snapshot

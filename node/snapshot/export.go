@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringo/api/bundle"
@@ -32,16 +33,21 @@ type Export struct {
 
 	disks   map[int]exportDisk
 	closers []func() error
+	reads   sync.Map // the requests in flight
 }
 
 type exportDisk struct {
 	block.Disk
 	changes sparse.Ranges // nil if they are not known
+	reads   *sync.Map
 }
 
 // ReadAt reads whole sectors straight into p.
 func (d exportDisk) ReadAt(p []byte, at int64) (int, error) {
-	if err := block.ReadAt(d.Disk, p, uint64(at)); err != nil {
+	r := &block.Request{Op: block.Read, Offset: uint64(at), Length: uint64(len(p)), Pieces: [][]byte{p}}
+	d.reads.Store(r, nil)
+	defer d.reads.Delete(r)
+	if err := block.Do(d.Disk, r); err != nil {
 		return 0, err
 	}
 	return len(p), nil
@@ -222,7 +228,7 @@ func (m *Manager) referred(vmName string, r v1.SnapshotRef) (*checkpoint.About, 
 
 // openDisk adds a disk to an export, with its changes since a base if they can be found.
 func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, base v1.SnapshotRef) (err error) {
-	d, disk := e.VM.Disks[i], exportDisk{}
+	d, disk := e.VM.Disks[i], exportDisk{reads: &e.reads}
 	snapshot, snapshotted := about.Volumes[d.Volume]
 	if snapshotted {
 		disk.Disk, err = m.openSnapshot(snapshot, d, v)
@@ -327,6 +333,18 @@ func (e *Export) Disk(i int, from uint64, changes bool) (func(io.Writer) error, 
 		ranges = d.changes
 	}
 	return func(w io.Writer) error { return sparse.WriteDelta(w, d, from, size, ranges) }, nil
+}
+
+// AbortReads fails the reads that wait for their disks. Those of a guest that shares one go on.
+func (e *Export) AbortReads() {
+	for _, d := range e.disks {
+		if a, ok := d.Disk.(block.Aborter); ok {
+			a.Abort(func(r *block.Request) bool {
+				_, own := e.reads.Load(r)
+				return own
+			})
+		}
+	}
 }
 
 // Close ends the export. After an error, what was read may not be of one instant.

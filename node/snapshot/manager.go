@@ -25,18 +25,19 @@ import (
 // ErrNotFound says that a VM has no snapshot of that name.
 var ErrNotFound = errors.New("there is no such snapshot")
 
-// suffix ends the name of the volume with a snapshot's checkpoint: VM@SNAPSHOT+vm. The snapshots
-// of the VM's disks are called VOLUME@SNAPSHOT.
-const suffix = "+vm"
-
 // Snapshot describes one.
 type Snapshot struct {
-	Name    string
-	Made    time.Time
-	Memory  bool   // the VM was on, and a revert resumes it
-	Takes   uint64 // bytes of its checkpoint, without the snapshots of the disks
-	volume  string // POOL/NAME of the checkpoint
-	foreign bool   // of an earlier VM of the same name
+	Name   string
+	Made   time.Time
+	Memory bool   // the VM was on, and a revert resumes it
+	Takes  uint64 // bytes of its checkpoint, without the snapshots of the disks
+	// Problem says which part it lacks, so that the VM cannot be reverted to it.
+	Problem string
+
+	volume  string            // POOL/NAME of the checkpoint
+	about   *checkpoint.About // nil if that cannot be read
+	foreign bool              // of an earlier VM of the same name
+	partial bool              // a volume is there, and its snapshot is not
 }
 
 // Env is what snapshots need of their node.
@@ -55,7 +56,9 @@ type Manager struct {
 	mu      oplock.Mutex
 	headers map[string]header // a cache by POOL/NAME
 
-	exporting sync.Map // the names of the temporary snapshots of open exports
+	jobs      jobs
+	exporting sync.Map                        // the names of the temporary snapshots of open exports
+	suspects  atomic.Pointer[map[string]bool] // the leftovers of renames that the last Tidy has seen
 	problems  atomic.Pointer[[]health.Problem]
 }
 
@@ -82,15 +85,18 @@ func (m *Manager) Count(vm string) int {
 
 // MayExist reports whether any VM of a name has snapshots, or a pool cannot tell.
 func (m *Manager) MayExist(vm string) bool {
-	unusable := slices.ContainsFunc(m.env.Pools.List(), func(p *storage.Pool) bool {
-		_, err := p.Use()
-		return err != nil
-	})
-	return unusable || slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool {
+	return m.hasUnusablePool() || slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool {
 		return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {
 			_, ok := nameIn(vm, v)
 			return ok
 		})
+	})
+}
+
+func (m *Manager) hasUnusablePool() bool {
+	return slices.ContainsFunc(m.env.Pools.List(), func(p *storage.Pool) bool {
+		_, err := p.Use()
+		return err != nil
 	})
 }
 
@@ -104,28 +110,54 @@ func errForeign(vm, name string) error {
 		"or give this VM all such snapshots with: ringoctl snapshot adopt %[1]s", vm, name, errdefs.ErrInUse)
 }
 
-// listByName lists the snapshots of all VMs that have had a name.
+// listByName lists the snapshots of all VMs that have had a name, except those of namesakes.
 func (m *Manager) listByName(vm string) ([]Snapshot, error) {
-	id, err := m.env.VMs.Identity(vm)
+	o, err := m.owner(vm)
 	if err != nil {
 		return nil, err
 	}
 	var all []Snapshot
+	have := map[string]bool{}
 	for _, p := range m.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
-			if name, ok := nameIn(vm, v); ok {
-				s := Snapshot{Name: name, Takes: v.Used, volume: p.Name + "/" + v.Name}
-				if a, err := m.header(p, s.volume, v.Name); err == nil {
-					s.Made, s.Memory, s.foreign = a.Made, a.Memory > 0, id != "" && a.Identity != id
-				} else {
-					s.foreign = id != "" // its owner cannot be read
-				}
-				all = append(all, s)
+			have[p.Name+"/"+v.Name] = true
+			name, ok := nameIn(vm, v)
+			if !ok {
+				continue
 			}
+			s := Snapshot{Name: name, Takes: v.Used, volume: p.Name + "/" + v.Name}
+			switch a, err := m.header(p, s.volume, v.Name); {
+			case err != nil:
+				s.foreign, s.Problem = o.identity != "", "it cannot be read: "+err.Error()
+			case m.env.Pools.ClusterPool(p.Name) != nil && o.leavesToNamesake(a):
+				continue
+			default:
+				s.about, s.Made, s.Memory, s.foreign = a, a.Made, a.Memory > 0, o.identity != "" && a.Identity != o.identity
+			}
+			all = append(all, s)
 		}
+	}
+	for i := range all {
+		all[i].findMissing(have)
 	}
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return a.Made.Compare(b.Made) })
 	return all, nil
+}
+
+// findMissing notes a part that is not among the volumes.
+func (s *Snapshot) findMissing(have map[string]bool) {
+	if s.about == nil {
+		return
+	}
+	for _, volume := range slices.Sorted(maps.Keys(s.about.Volumes)) {
+		missing := volume
+		if have[volume] {
+			missing = s.about.Volumes[volume]
+		}
+		if !have[missing] {
+			s.Problem, s.partial = fmt.Sprintf("the volume %s is not there any more", missing), s.partial || have[volume]
+		}
+	}
 }
 
 // header reads the description in a checkpoint, once.
@@ -188,6 +220,9 @@ func (m *Manager) Delete(vm, name string) error {
 	s, err := m.find(vm, name)
 	if err != nil {
 		return err
+	}
+	if user, _ := m.namesakeUsing(vm, s.about); user != "" { // as far as the nodes answer
+		return fmt.Errorf("VM %s: snapshot %s is %w by VM %s, which has its volumes", vm, name, errdefs.ErrInUse, user)
 	}
 	return m.remove(s.volume)
 }

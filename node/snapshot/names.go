@@ -25,12 +25,29 @@ func snapshotName(of, name string) string {
 	return of + "@" + name
 }
 
-// checkpointName returns the name of the volume with the checkpoint of a VM's snapshot.
+// The volume with a snapshot's checkpoint is called VM@SNAPSHOT+vm, and the snapshots of the VM's disks
+// VOLUME@SNAPSHOT. Local VMs of several nodes may have one name; if a cluster pool has such a checkpoint
+// already, another of lastLetters ends the name.
+const (
+	suffix      = "+vm"
+	lastLetters = "m23456789abcdefghijklnopqrstuvwxyz"
+)
+
+// checkpointName returns the usual name of the volume with the checkpoint of a VM's snapshot.
 func checkpointName(vm, name string) string { return snapshotName(vm, name+suffix) }
+
+// cutCheckpoint returns the two parts of the name of a checkpoint. The first may be an abbreviation.
+func cutCheckpoint(volume string) (vm, name string, ok bool) {
+	vm, rest, _ := strings.Cut(volume, "@")
+	if len(rest) <= len(suffix) || !strings.Contains(lastLetters, rest[len(rest)-1:]) {
+		return "", "", false
+	}
+	name, ok = strings.CutSuffix(rest[:len(rest)-1], suffix[:len(suffix)-1])
+	return vm, name, ok
+}
 
 // nameIn returns the name of the snapshot of a VM whose checkpoint a volume is.
 func nameIn(vm string, v pool.Info) (string, bool) {
-	_, rest, _ := strings.Cut(v.Name, "@")
-	name, is := strings.CutSuffix(rest, suffix)
-	return name, is && v.Snapshot && v.Name == checkpointName(vm, name)
+	_, name, ok := cutCheckpoint(v.Name)
+	return name, ok && v.Snapshot && checkpointName(vm, name) == v.Name[:len(v.Name)-1]+lastLetters[:1]
 }

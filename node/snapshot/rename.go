@@ -10,6 +10,7 @@ import (
 
 	"ringo/node/errdefs"
 	"ringo/node/storage"
+	nodevm "ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
@@ -23,6 +24,12 @@ func (m *Manager) CheckRename(vm, to string) error {
 	for _, p := range m.env.Pools.List() {
 		if _, err := p.Use(); err != nil {
 			return fmt.Errorf("VM %s may have snapshots in a pool that cannot be read: %w", vm, err)
+		}
+	}
+	for _, c := range m.checkpoints() {
+		if _, ok := nameIn(to, c.Info); ok {
+			c.vm = to
+			m.jobs.ifIdle(to, func() { m.deleteLeftover(c) })
 		}
 	}
 	if m.MayExist(to) {
@@ -40,6 +47,7 @@ func (m *Manager) CheckRename(vm, to string) error {
 // Rename copies the checkpoints of a VM to another name, calls rename, and deletes the originals.
 // So the VM has all its snapshots whenever the node may fail. Those of its volumes stay as they are.
 func (m *Manager) Rename(ctx context.Context, vm, to string, rename func() error) error {
+	defer m.jobs.begin(vm, to)()
 	all, err := m.List(vm)
 	var originals, copies []string
 	for i := 0; i < len(all) && err == nil; i++ {
@@ -54,15 +62,58 @@ func (m *Manager) Rename(ctx context.Context, vm, to string, rename func() error
 		err = rename()
 	}
 	unused := originals
-	if _, absent := m.env.VMs.Identity(to); err != nil && absent != nil {
+	if _, absent := m.env.VMs.Identity(to); err != nil && absent != nil && !errors.Is(err, nodevm.ErrInDoubt) {
 		unused = copies
 	} else if err != nil {
-		return err // it is not certain which name stays
+		return err // it is not certain which name stays; Tidy deletes the other's
 	}
 	for _, volume := range append(originals, copies...) {
 		m.forgetHeader(volume)
 	}
-	return errors.Join(err, m.env.Pools.DeleteVolumes(unused))
+	if failed := m.env.Pools.DeleteVolumes(unused); failed != nil {
+		m.env.Log.Warnf("VM %s: what its rename has left is deleted later: %v", vm, failed)
+	}
+	return err
+}
+
+// deleteLeftover deletes a checkpoint if an interrupted Rename has left it under the name that its VM does not
+// have. The snapshots of the disks stay.
+func (m *Manager) deleteLeftover(c listed) {
+	if m.hasCounterpart(c) && m.env.VMs.HA().Confirm(context.Background()) == nil && m.hasCounterpart(c) {
+		m.forgetHeader(c.full())
+		_ = c.pool.Delete(c.Name) // else the next time
+	}
+}
+
+// hasCounterpart reports whether a checkpoint belongs to no VM, and is the original or the copy of one that does.
+func (m *Manager) hasCounterpart(c listed) bool {
+	vms := m.env.VMs
+	if _, err := vms.Identity(c.vm); err == nil {
+		return false
+	}
+	about, err := m.header(c.pool, c.full(), c.Name)
+	if err != nil {
+		return false
+	}
+	counterpart := func(vm string) *checkpoint.About {
+		if s, err := m.find(vm, c.name); err == nil && !s.foreign && s.about != nil && s.Made.Equal(about.Made) {
+			return s.about
+		}
+		return nil
+	}
+	// Only the node that has made a copy knows that its rename is over.
+	if r := about.Renamed; r.From != "" && r.Node == vms.HA().Self() && counterpart(r.From) != nil {
+		return true
+	}
+	users := vms.VolumeUsers()
+	for volume := range about.Volumes {
+		for _, vm := range users[volume] {
+			if other := counterpart(vm); other != nil && other.Renamed.From == c.vm {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isLeftover reports whether an interrupted Rename has left a checkpoint behind: it belongs to no
@@ -102,9 +153,11 @@ func (m *Manager) copyCheckpoint(ctx context.Context, s *Snapshot, to string) (s
 	if err != nil {
 		return "", err
 	}
+	about.Renamed = checkpoint.Rename{From: about.VM, Node: m.env.VMs.HA().Self()}
 	about.VM, about.Definition = to, string(text)
-	name := checkpointName(to, s.Name)
-	return s.volume[:len(s.volume)-len(volume)] + name, p.Keep(name, about.Size(), func(d block.Disk) (err error) {
+	in, _, _ := strings.Cut(s.volume, "/")
+	home := m.homeFor(storage.NamedStore{Name: in, Store: p}, []string{s.volume})
+	name, err := m.keep(in, home, checkpointName(to, s.Name), about.Size(), func(d block.Disk) (err error) {
 		var state []byte
 		f := checkpoint.New(d, about)
 		if about.Memory > 0 {
@@ -114,4 +167,5 @@ func (m *Manager) copyCheckpoint(ctx context.Context, s *Snapshot, to string) (s
 		}
 		return f.Finish(state)
 	})
+	return in + "/" + name, err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	v1 "ringo/api/v1"
@@ -12,6 +14,7 @@ import (
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/vm"
+	"ringo/storage/block"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
@@ -19,6 +22,7 @@ import (
 // Revert gives a VM the definition, the disks and, if it has that, the memory of a snapshot. The
 // VM's current state is lost, and the snapshot stays.
 func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func(n uint64)) error {
+	defer m.jobs.begin(vmName)()
 	s, err := m.find(vmName, name)
 	if err != nil {
 		return err
@@ -40,7 +44,7 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	defer d.Close()
 	f, err := checkpoint.Open(d)
 	if err == nil {
-		err = m.checkRevert(&f.About)
+		err = m.checkRevert(ctx, s, &f.About)
 	}
 	var v *vm.VM
 	if err == nil {
@@ -64,7 +68,7 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 }
 
 // checkRevert finds what would make a revert fail, before anything is changed.
-func (m *Manager) checkRevert(a *checkpoint.About) error {
+func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.About) error {
 	for name, want := range a.Files {
 		if sum, ok := m.env.Config.FileChecksum(name); !ok {
 			return fmt.Errorf("the node's bundle lacks the file %s", name)
@@ -75,60 +79,95 @@ func (m *Manager) checkRevert(a *checkpoint.About) error {
 	if _, err := m.env.VMs.Validate(a.VM, []byte(a.Definition)); err != nil {
 		return err
 	}
-	have := map[string]bool{}
-	for _, p := range m.env.Pools.Stores() {
-		for _, v := range p.Volumes() {
-			have[p.Name+"/"+v.Name] = true
+	if s.Problem != "" {
+		return errors.New(s.Problem)
+	}
+	if v, err := m.env.VMs.Find(a.VM); err == nil {
+		if err := m.env.VMs.CheckRedefine(v, []byte(a.Definition)); err != nil {
+			return err
 		}
 	}
-	users := m.env.VMs.VolumeUsers()
-	for volume, snapshot := range a.Volumes {
-		for _, other := range users[volume] {
-			if other != a.VM {
-				return fmt.Errorf("%w: it would overwrite the volume %s, which VM %s has now; take the volume from that VM first", errdefs.ErrInUse, volume, other)
-			}
+	return m.checkVolumes(ctx, a)
+}
+
+// checkVolumes refuses a revert that would overwrite the volume of another VM, or cannot have a volume.
+func (m *Manager) checkVolumes(ctx context.Context, a *checkpoint.About) error {
+	o, err := m.owner(a.VM)
+	if err != nil {
+		return err
+	}
+	volumes := slices.Sorted(maps.Keys(a.Volumes))
+	users, unanswered := m.env.VMs.OtherUsers(ctx, a.VM, volumes)
+	for _, volume := range volumes {
+		if len(users[volume]) > 0 {
+			return fmt.Errorf("%w: it would overwrite the volume %s, which VM %s has now; take the volume from that VM first", errdefs.ErrInUse, volume, users[volume][0])
 		}
-		for _, name := range []string{volume, snapshot} {
-			if !have[name] {
-				return fmt.Errorf("the volume %s is not there any more", name)
-			}
+		p := m.env.Pools.ClusterPool(volume)
+		if p == nil {
+			continue
+		}
+		if unanswered != nil && !slices.Contains(o.volumes, volume) {
+			return fmt.Errorf("it would overwrite the volume %s, which this VM has given up and may be %w: %v", volume, errdefs.ErrInUse, unanswered)
+		}
+		_, name, _ := strings.Cut(volume, "/")
+		if err := p.CheckRevert(name, a.VM); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// revertDisks stops the VM, and reverts its definition, its volumes and its NVRAM.
+// revertDisks stops the VM, and reverts its definition, its volumes and its NVRAM. If no volume can be
+// reverted after all, it gets its definition back.
 func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
 	if s := v.Machine().State(); vm.IsOn(s) || s == hv.StateCrashed {
 		if err := v.Stop(); err != nil && vm.IsOn(v.Machine().State()) {
 			return err
 		}
 	}
-	if text, _, err := m.env.VMs.Text(a.VM); err != nil || string(text) != a.Definition || v.IsHA() {
-		if err := m.env.Editor.Revert(v, []byte(a.Definition)); err != nil {
-			return err
-		}
+	last, _, err := m.env.VMs.Text(a.VM)
+	if x, ok := m.env.VMs.HA().Lookup(a.VM); ok && v.IsHA() {
+		last = x.Definition
 	}
-	release, err := v.Hold()
+	if err == nil && (string(last) != a.Definition || v.IsHA()) {
+		err = m.env.Editor.Revert(v, []byte(a.Definition))
+	}
 	if err != nil {
 		return err
+	}
+	begun, err := m.revertVolumes(v, a)
+	switch {
+	case err == nil:
+		return nil
+	case begun:
+		return fmt.Errorf("%w; some of its disks may be reverted, so repeat the revert", err)
+	}
+	return errors.Join(err, m.env.Editor.Revert(v, last))
+}
+
+// revertVolumes reverts the volumes and the NVRAM of a stopped VM. begun is false if nothing was changed.
+func (m *Manager) revertVolumes(v *vm.VM, a *checkpoint.About) (begun bool, err error) {
+	release, err := v.Hold()
+	if err != nil {
+		return false, err
 	}
 	defer release()
 	pairs := map[storage.Store][]pool.Pair{}
 	for volume, snapshot := range a.Volumes {
 		p, name, err := m.env.Pools.Volume(volume)
 		if err != nil {
-			return err
+			return false, err
 		}
 		_, of, _ := strings.Cut(snapshot, "/")
 		pairs[p] = append(pairs[p], pool.Pair{Volume: name, Snapshot: of})
 	}
 	for p, list := range pairs {
-		if err := p.Revert(list...); err != nil {
-			return err
+		if err := p.Revert(list...); err != nil { // a pool takes all its volumes before it changes one
+			return begun || !errors.Is(err, pool.ErrInUse) && !errors.Is(err, pool.ErrAbsent) && !errors.Is(err, block.ErrReadOnly), err
 		}
+		begun = true
 	}
-	return v.NVRAM().SetCopy(a.NVRAM)
+	return true, v.NVRAM().SetCopy(a.NVRAM)
 }
 
 // restoreMemory resumes the VM from a checkpoint. After an error the VM is stopped.

@@ -65,6 +65,14 @@ func (m *Manager) followSchedule(ctx context.Context, v *vm.VM) error {
 		return err
 	}
 	all = slices.DeleteFunc(all, func(s Snapshot) bool { return !strings.HasPrefix(s.Name, scheduled) })
+	for _, s := range all {
+		if s.partial { // a failure has cut it short, and it must not count for a sound one
+			if err := m.Delete(d.Name, s.Name); err != nil {
+				return err
+			}
+		}
+	}
+	all = slices.DeleteFunc(all, func(s Snapshot) bool { return s.partial })
 	now, count := time.Now(), len(all)
 	older := slices.DeleteFunc(all, func(s Snapshot) bool { return s.Made.Truncate(d.SnapshotEvery).Equal(now.Truncate(d.SnapshotEvery)) })
 	if len(older) == count {

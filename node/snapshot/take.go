@@ -16,7 +16,6 @@ import (
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/vm"
-	"ringo/storage/block"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
@@ -40,7 +39,8 @@ type taking struct {
 	about    checkpoint.About
 	pairs    map[storage.Store][]pool.Pair
 	ramDisks []int
-	made     bool // the snapshots of the volumes exist
+	captures map[storage.Store]storage.Capture
+	home     storage.NamedStore // of the checkpoint
 }
 
 // Take makes a snapshot. A running VM is paused for a moment.
@@ -58,8 +58,9 @@ func (m *Manager) Take(ctx context.Context, vmName, name string, o Options) erro
 
 func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) error {
 	vmName := v.Name()
-	if s, err := m.find(vmName, name); err == nil && s.foreign {
-		return errForeign(vmName, name)
+	defer m.jobs.begin(vmName)()
+	if err := m.checkFree(vmName, name); err != nil {
+		return err
 	}
 	v.ApplyPending()
 	t := &taking{manager: m, vm: v, options: o, pairs: map[storage.Store][]pool.Pair{}}
@@ -67,7 +68,8 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 	if err != nil {
 		return err
 	}
-	p, err := o.Quota.limit(t, home)
+	t.home = m.homeFor(*home, slices.Collect(maps.Keys(t.about.Volumes)))
+	p, err := o.Quota.limit(t, &t.home)
 	if err != nil {
 		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
 	}
@@ -80,7 +82,6 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 	if err != nil {
 		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
 	}
-	m.forgetHeader(home.Name + "/" + volume) // of one that was deleted as a volume
 	v.Log().Logf(log.LevelInfo, "VM %s: snapshot %s was made", vmName, name)
 	return nil
 }
@@ -122,6 +123,9 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 			if env.Pools.ClusterPool(in) != nil { // it keeps the two names apart
 				snapshot = volume + "@" + name
 			}
+			if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == snapshot }) {
+				return nil, fmt.Errorf("VM %s: snapshot %s: volume %s/%s: %w", d.Name, name, in, snapshot, pool.ErrExists)
+			}
 			t.pairs[p] = append(t.pairs[p], pool.Pair{Volume: volume, Snapshot: snapshot})
 			t.about.Volumes[x.Volume] = in + "/" + snapshot
 			if home == nil {
@@ -140,6 +144,9 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	if home == nil {
 		return nil, errNoPool(d.Name)
 	}
+	if !t.vm.IsHA() && env.Pools.ClusterPool(home.Name) != nil {
+		t.about.Node = env.VMs.HA().Self()
+	}
 	return home, nil
 }
 
@@ -156,8 +163,7 @@ func (t *taking) stopped(p storage.Store, volume string) error {
 		if f.NVRAM, err = t.vm.NVRAM().Get(); err != nil {
 			return nil, err
 		}
-		captures, err := t.capture()
-		return nil, t.commit(captures, err)
+		return nil, t.capture()
 	})
 }
 
@@ -215,16 +221,15 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 				state, err = out.State()
 			}
 		}
-		var captures map[storage.Store]storage.Capture
 		if err == nil {
-			captures, err = t.capture()
+			err = t.capture()
 		}
 		err = errors.Join(err, resume())
 		v.Log().Logf(log.LevelInfo, "VM %s: was paused for %v for its snapshot", v.Name(), time.Since(begin).Round(100*time.Microsecond))
 		if thaw(); err == nil {
 			err = last.Flush()
 		}
-		return state, t.commit(captures, err)
+		return state, err
 	})
 	return errors.Join(err, resume())
 }
@@ -254,56 +259,4 @@ func (t *taking) precopy(ctx context.Context, out *vm.Outgoing, f *checkpoint.Fi
 		}
 		last = n
 	}
-}
-
-// write creates the checkpoint's volume. fill returns the state of vCPUs and devices.
-func (t *taking) write(p storage.Store, volume string, fill func(*checkpoint.File) ([]byte, error)) error {
-	err := p.Keep(volume, t.about.Size(), func(d block.Disk) error {
-		f := checkpoint.New(d, t.about)
-		state, err := fill(f)
-		if err != nil {
-			return err
-		}
-		return f.Finish(state)
-	})
-	if err != nil && t.made {
-		err = errors.Join(err, t.manager.env.Pools.DeleteVolumes(slices.Collect(maps.Values(t.about.Volumes))))
-	}
-	return err
-}
-
-// capture fixes the content of the VM's volumes while nobody writes to them. Also after an error
-// its result goes to commit.
-func (t *taking) capture() (map[storage.Store]storage.Capture, error) {
-	captures := map[storage.Store]storage.Capture{}
-	for p, list := range t.pairs {
-		c, err := p.Capture(list...)
-		if err != nil {
-			return captures, err
-		}
-		captures[p] = c
-	}
-	return captures, nil
-}
-
-// commit makes the snapshots of all captures, or of none if there is an error. The VM may run.
-func (t *taking) commit(captures map[storage.Store]storage.Capture, err error) error {
-	var made []storage.Store
-	for p, c := range captures {
-		if err != nil {
-			c.Drop()
-		} else if err = c.Commit(); err == nil {
-			made = append(made, p)
-		}
-	}
-	if err != nil {
-		for _, p := range made {
-			for _, x := range t.pairs[p] {
-				err = errors.Join(err, p.Delete(x.Snapshot))
-			}
-		}
-		return err
-	}
-	t.made = true
-	return nil
 }

@@ -1,59 +1,194 @@
 package snapshot
 
 import (
+	"context"
+	"slices"
 	"strings"
 
 	v1 "ringo/api/v1"
+	"ringo/internal/oplock"
+	"ringo/node/storage"
 )
 
-// Tidy deletes the snapshots of exports that are of no more use: those of VMs that were deleted or
-// have left, and temporary ones that a restart has left behind. It keeps to this node's own pools and
-// VMs. What cannot be deleted now is tried again the next time.
+// jobs counts the operations on the snapshots of each VM, which the clean-up leaves alone: halfway through,
+// they look like what a failure leaves behind.
+type jobs struct {
+	mu   oplock.Mutex // protects open, and is held while the clean-up works on a VM
+	open map[string]int
+}
+
+func (j *jobs) begin(vms ...string) (end func()) {
+	count := func(n int) {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		if j.open == nil {
+			j.open = map[string]int{}
+		}
+		for _, vm := range vms {
+			if j.open[vm] += n; j.open[vm] == 0 {
+				delete(j.open, vm)
+			}
+		}
+	}
+	count(1)
+	return func() { count(-1) }
+}
+
+// ifIdle calls f unless a VM has an operation. None begins meanwhile.
+func (j *jobs) ifIdle(vm string, f func()) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.open[vm] == 0 {
+		f()
+	}
+}
+
+// Tidy deletes what the node has made for itself and is of no more use: the snapshots of exports of VMs that
+// were deleted or have left, and what a failure has left of a snapshot or a rename. It also gives checkpoints
+// the copies of their VMs' volumes. What cannot be done now is tried again the next time.
 func (m *Manager) Tidy() {
-	for _, p := range m.env.Pools.Stores() {
-		local := m.env.Pools.ClusterPool(p.Name) == nil
-		for _, v := range p.Volumes() {
-			vmName, _, _ := strings.Cut(v.Name, "@")
-			name, ok := nameIn(vmName, v)
-			if !ok || !isBackup(name) {
+	seen, suspects := m.suspects.Load(), map[string]bool{}
+	defer m.suspects.Store(&suspects)
+	for _, c := range m.checkpoints() {
+		if len(c.vm) == abbreviated { // it may stand for a longer name
+			about, err := m.header(c.pool, c.full(), c.Name)
+			if err != nil {
 				continue
 			}
-			if len(vmName) == abbreviated { // it may stand for a longer name
-				about, err := m.header(p, p.Name+"/"+v.Name, v.Name)
-				if err != nil {
-					continue
+			c.vm = about.VM
+		}
+		m.jobs.ifIdle(c.vm, func() {
+			switch {
+			case isBackup(c.name) && m.obsolete(c):
+				if m.remove(c.full()) == nil {
+					m.env.Log.Infof("VM %s: snapshot %s was of no more use, and was deleted", c.vm, c.name)
 				}
-				vmName = about.VM
+			case m.hasCounterpart(c): // the second time, when no commit of the rename is on its way any more
+				if suspects[c.full()] = true; seen != nil && (*seen)[c.full()] {
+					m.deleteLeftover(c)
+				}
+			default:
+				m.raiseCopies(c)
 			}
-			if _, err := m.env.VMs.Find(vmName); err != nil && !local || err == nil && m.needed(vmName, name) {
-				continue
-			}
-			if m.remove(p.Name+"/"+v.Name) == nil {
-				m.env.Log.Infof("VM %s: snapshot %s was of no more use, and was deleted", vmName, name)
-			}
+		})
+	}
+	m.deleteOrphans()
+}
+
+// obsolete reports whether the snapshot of an export has no use. It keeps to this node's own pools and VMs.
+func (m *Manager) obsolete(c listed) bool {
+	if _, err := m.env.VMs.Find(c.vm); err != nil {
+		return m.env.Pools.ClusterPool(c.pool.Name) == nil
+	}
+	all, _ := m.listByName(c.vm)
+	i := slices.IndexFunc(all, func(s Snapshot) bool { return s.volume == c.full() })
+	if i < 0 || all[i].about == nil && m.env.Pools.ClusterPool(c.pool.Name) != nil { // it may be readable again later
+		return false
+	}
+	_, open := m.exporting.Load(c.name)
+	if open || !all[i].foreign && !all[i].partial && !strings.HasPrefix(c.name, v1.BackupSnapshot+temporary) {
+		return false
+	}
+	user, err := m.namesakeUsing(c.vm, all[i].about)
+	return user == "" && err == nil
+}
+
+// looksAfter reports whether a VM is on this node, or is a stopped HA VM and this node the leader.
+func (m *Manager) looksAfter(vm string) bool {
+	if _, err := m.env.VMs.Find(vm); err == nil {
+		return true
+	}
+	x, ok := m.env.VMs.HA().Lookup(vm)
+	return ok && x.Owner == "" && m.env.VMs.HA().Leads()
+}
+
+// raiseCopies makes a checkpoint in a cluster pool as safe as the volumes of its VM, which may have got more
+// copies since.
+func (m *Manager) raiseCopies(c listed) {
+	p := m.env.Pools.ClusterPool(c.pool.Name)
+	if p == nil || !m.looksAfter(c.vm) {
+		return
+	}
+	o, _ := m.owner(c.vm)
+	if want := p.CopiesFor(m.env.Pools.Copies(o.volumes...)); want > m.env.Pools.Copies(c.full()) {
+		_ = p.SetCopies(c.Name, want)
+	}
+}
+
+// deleteOrphans deletes the snapshots of disks that backups and schedules have taken, and that have no checkpoint.
+// Earlier versions wrote the checkpoint last, so a failure left such snapshots behind.
+func (m *Manager) deleteOrphans() {
+	for _, full := range m.orphans() {
+		if m.env.VMs.HA().Confirm(context.Background()) != nil || !m.seesAllPools() {
+			return
+		}
+		if slices.Contains(m.orphans(), full) && m.env.Pools.DeleteVolumes([]string{full}) == nil {
+			m.env.Log.Infof("volume %s belonged to no snapshot of a VM, and was deleted", full)
 		}
 	}
 }
 
-// needed reports whether the snapshot of an export of a VM of this node has a use.
-func (m *Manager) needed(vmName, name string) bool {
-	if strings.HasPrefix(name, v1.BackupSnapshot+temporary) {
-		_, open := m.exporting.Load(name)
-		return open
+func (m *Manager) orphans() (all []string) {
+	var parts []string
+	for _, p := range m.env.Pools.Stores() {
+		for _, v := range p.Volumes() {
+			_, name, _ := strings.Cut(v.Name, "@")
+			if _, _, is := cutCheckpoint(v.Name); v.Snapshot && !is && (isBackup(name) || strings.HasPrefix(name, scheduled)) {
+				parts = append(parts, p.Name+"/"+v.Name)
+			}
+		}
 	}
-	s, err := m.find(vmName, name)
-	return err != nil || !s.foreign
+	names := map[string]bool{}
+	for _, c := range m.checkpoints() { // afterwards, since a checkpoint is older than its parts
+		names[c.name] = true
+	}
+	for _, full := range parts {
+		if volume, name, _ := strings.Cut(full, "@"); !names[name] && m.wouldSeeCheckpoint(volume, name) {
+			all = append(all, full)
+		}
+	}
+	return all
+}
+
+// wouldSeeCheckpoint reports whether this node would list the checkpoint of a volume's snapshot. That of a
+// local VM may lie in a pool of its node, and a member of an earlier version may be writing one.
+func (m *Manager) wouldSeeCheckpoint(volume, name string) bool {
+	if m.env.Pools.ClusterPool(volume) == nil {
+		return true
+	}
+	return slices.ContainsFunc(m.env.VMs.VolumeUsers()[volume], m.looksAfter) && !slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool {
+		shared := m.env.Pools.ClusterPool(p.Name)
+		return shared != nil && shared.MakesVolume(func(other string) bool { return strings.Contains(other, "@"+name) })
+	})
+}
+
+// seesAllPools reports whether the node can read its own pools, and all that its VMs name.
+func (m *Manager) seesAllPools() bool {
+	for volume := range m.env.VMs.VolumeUsers() {
+		if _, _, err := m.env.Pools.Volume(volume); err != nil {
+			return false
+		}
+	}
+	return !m.hasUnusablePool()
 }
 
 // DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted.
-func (m *Manager) DeleteBackups(vmName string) {
-	for _, p := range m.env.Pools.Stores() {
-		for _, v := range p.Volumes() {
-			if name, ok := nameIn(vmName, v); ok && isBackup(name) {
-				if err := m.remove(p.Name + "/" + v.Name); err != nil {
-					m.env.Log.Warnf("VM %s: snapshot %s stays: %v", vmName, name, err)
-				}
-			}
+func (m *Manager) DeleteBackups(vm string) {
+	kept, _ := m.List(vm) // those of a twin
+	for _, c := range m.checkpoints() {
+		if _, ok := nameIn(vm, c.Info); !ok || !isBackup(c.name) || slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
+			continue
+		}
+		about, _ := m.header(c.pool, c.full(), c.Name) // remove reports an error
+		user, err := m.namesakeUsing(vm, about)
+		if user != "" {
+			continue
+		}
+		if err == nil || about.Node == "" {
+			err = m.remove(c.full())
+		}
+		if err != nil {
+			m.env.Log.Warnf("VM %s: snapshot %s stays: %v", vm, c.name, err)
 		}
 	}
 }

@@ -118,16 +118,37 @@ func (s *Pools) ClusterProblems() (all []health.Problem) {
 				add(health.Redirected, "I/O to the LUN %s of pool %s is redirected through node %s: %v", l, name, r.Via, r.Why)
 			}
 		}
-		if degraded := Degraded(state, name); len(degraded) > 0 {
+		if degraded := Degraded(m, name); len(degraded) > 0 {
 			add(health.MirrorDegraded, "%d volumes of pool %s have fewer current copies than they should, such as %s", len(degraded), name, degraded[0].Name)
+		}
+		for _, v := range state.VolumesOf(name) {
+			if len(v.Unreadable) > 0 && v.Listed() {
+				add(health.MirrorDegraded, "the volume %s has sectors that could not be read for its copies; restore the files that fail, or the disk", v.FullName())
+			}
 		}
 	}
 	return all
 }
 
-// Degraded returns the volumes of a pool that lack a current copy.
-func Degraded(s *catalog.State, pool string) []*catalog.Volume {
-	return slices.DeleteFunc(s.VolumesOf(pool), func(v *catalog.Volume) bool {
-		return !v.Listed() || v.Incomplete || v.Count(catalog.Current) >= v.Copies
+// Degraded returns the mirrored volumes of a pool that lack a current copy, or have one on an unreachable LUN.
+func Degraded(m *clusterpool.Manager, pool string) []*catalog.Volume {
+	if m == nil {
+		return nil
+	}
+	return slices.DeleteFunc(m.State().VolumesOf(pool), func(v *catalog.Volume) bool {
+		return !v.Listed() || v.Incomplete || v.Copies == 1 || m.AvailableCopies(v) >= v.Copies
 	})
+}
+
+// Copies returns the most copies that any of some volumes should have; 0 if none is in a cluster pool.
+func (s *Pools) Copies(volumes ...string) (most int) {
+	for _, full := range volumes {
+		if p := s.ClusterPool(full); p != nil {
+			_, name, _ := strings.Cut(full, "/")
+			if v, _, err := p.Find(name); err == nil {
+				most = max(most, v.Copies)
+			}
+		}
+	}
+	return most
 }

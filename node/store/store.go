@@ -41,6 +41,7 @@ type record struct {
 	Keys        string              `yaml:"keys,omitempty"`         // ringo.keys without users, since the last key rotation
 	RotatedSeal string              `yaml:"rotated-seal,omitempty"` // the seal for a bundle with those keys
 	Trial       *Trial              `yaml:"trial,omitempty"`
+	Transfers   []Transfer          `yaml:"transfers,omitempty"`
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -53,9 +54,10 @@ type Store struct {
 
 	nvramQueue nvramQueue
 	// These are read without mu, so that a disk that hangs does not hold logins up.
-	access atomic.Pointer[string]
-	keys   atomic.Pointer[storedKeys]  // replaced under mu
-	usable atomic.Pointer[state.Store] // disk, unless err is set
+	access    atomic.Pointer[string]
+	keys      atomic.Pointer[storedKeys]  // replaced under mu
+	transfers atomic.Pointer[[]Transfer]  // replaced under mu
+	usable    atomic.Pointer[state.Store] // disk, unless err is set
 
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written
@@ -113,7 +115,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 	data, err := yaml.Dump(record{
 		Format: formatVersion, Bundle: string(s.bundle.Config()), Node: string(text), Migrations: migrations,
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, NVRAM: s.nvram, Access: s.accessText(),
-		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial,
+		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(),
 	}, yaml.WithLineWidth(-1))
 	if err != nil {
 		return err
@@ -171,6 +173,7 @@ func (s *Store) read() (*record, error) {
 	}
 	s.migrations, s.identities, s.nvram, s.trial = r.Migrations, r.Identities, r.NVRAM, r.Trial
 	s.access.Store(&r.Access)
+	s.transfers.Store(&r.Transfers)
 	s.keys.Store(&storedKeys{r.Keys, r.RotatedSeal})
 	t, err := settings.Read([]byte(r.Node))
 	if err != nil {

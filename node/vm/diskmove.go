@@ -14,6 +14,7 @@ import (
 	"ringo/node/log"
 	"ringo/node/store"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool"
 	"ringo/storage/relocate"
 )
 
@@ -119,7 +120,9 @@ func (m *DiskMove) plan() error {
 	case v.IsHA() && cluster == nil:
 		return errDeleted(v)
 	case v.IsHA():
-		err = cluster.Check(v.Name(), text)
+		if err = cluster.CheckDiskMove(); err == nil {
+			err = cluster.Check(v.Name(), text)
+		}
 	case kept.Device() == "":
 		err = fmt.Errorf("VM %s: %w: without node.state it would have its old disk again after a restart of the node", v.Name(), ErrCannotMove)
 	default:
@@ -182,6 +185,11 @@ func (m *DiskMove) Run(ctx context.Context, check func(block.Disk) error, progre
 	} else if err != nil {
 		return errors.Join(err, move.Cancel())
 	}
+	m.vm.backends.volumes.each(func(d *clusterpool.Disk) { // an adoption must not find the source once that is outdated
+		if err := d.Stamp(); err != nil {
+			m.vm.log.Logf(log.LevelWarn, "VM %s: the headers of its volumes do not have its new definition yet: %v", m.vm.Name(), err)
+		}
+	})
 	if err := move.Switch(); err != nil {
 		m.vm.log.Logf(log.LevelWarn, "VM %s: closing %s: %v", m.vm.Name(), m.From.Source(), err)
 	}

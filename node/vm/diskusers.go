@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"context"
 	"slices"
 
 	"ringo/api/bundle"
@@ -35,4 +36,33 @@ func (m *Manager) VolumeUsers() map[string][]string {
 		}
 	}
 	return users
+}
+
+// RemoteUsers asks the other nodes for their local VMs that name volumes of cluster pools. It returns
+// them by volume, as "VM on NODE", and an error too if a node could not be asked.
+type RemoteUsers func(ctx context.Context, volumes []string) (map[string][]string, error)
+
+// SetRemoteUsers gives the node a way to its peers.
+func (m *Manager) SetRemoteUsers(f RemoteUsers) { m.remote.Store(&f) }
+
+// OtherUsers returns, for each of some volumes, the VMs on any node that name it, except one VM of this
+// node or of the cluster. After an error it lacks the local VMs of nodes that did not answer.
+func (m *Manager) OtherUsers(ctx context.Context, except string, volumes []string) (map[string][]string, error) {
+	known, others := m.VolumeUsers(), map[string][]string{}
+	var shared []string
+	for _, volume := range volumes {
+		others[volume] = slices.DeleteFunc(slices.Clone(known[volume]), func(name string) bool { return name == except })
+		if m.env.Storage.Pools().ClusterPool(volume) != nil {
+			shared = append(shared, volume)
+		}
+	}
+	ask := m.remote.Load()
+	if ask == nil || len(shared) == 0 {
+		return others, nil
+	}
+	remote, err := (*ask)(ctx, shared)
+	for volume, names := range remote {
+		others[volume] = append(others[volume], names...)
+	}
+	return others, err
 }

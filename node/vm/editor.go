@@ -3,6 +3,7 @@ package vm
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
@@ -31,6 +32,7 @@ const (
 	keepMACs     editMode = 1 << iota // a VM has run with the definition
 	keepIdentity                      // the VM goes to the cluster or comes back from it
 	keepNVRAM                         // the config store has that of the new VM already
+	transferring                      // it is a step of a store.Transfer
 )
 
 // Define creates a VM or changes the one of that name. The definition is an entry of vms in
@@ -45,18 +47,15 @@ func (e *Editor) Restore(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, keepMACs)
 }
 
-// Revert is Restore for a VM that exists, local or HA.
+// Revert is Restore for a VM that exists, local or HA. It keeps its tags, which say who may use it.
 func (e *Editor) Revert(v *VM, definition []byte) error {
-	if !v.IsHA() {
-		return e.Restore(v.Name(), definition, store.Any)
-	}
-	return e.amend(v, true, func([]byte) ([]byte, error) { return definition, nil })
+	return e.amend(v, true, func(now []byte) ([]byte, error) { return settings.CopyKeys(definition, now, "tags") })
 }
 
 // TakeOver defines a VM that was an HA VM. It keeps its MAC addresses, its NVRAM and its
 // snapshots.
 func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
-	if err := e.define(name, definition, "", keepMACs|keepIdentity); err != nil {
+	if err := e.define(name, definition, "", keepMACs|keepIdentity|transferring); err != nil {
 		return err
 	}
 	v, err := e.VMs.Find(name)
@@ -76,7 +75,9 @@ func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
 func (e *Editor) Delete(name, seen string) error { return e.remove(name, seen, 0) }
 
 // HandOver is Delete for a VM that lives on as an HA VM.
-func (e *Editor) HandOver(name string) error { return e.remove(name, store.Any, keepIdentity) }
+func (e *Editor) HandOver(name string) error {
+	return e.remove(name, store.Any, keepIdentity|transferring)
+}
 
 func (e *Editor) define(name string, definition []byte, seen string, mode editMode) error {
 	err := e.edit(name, seen, mode, func(t *settings.Tree) error { return t.Put("vms", name, definition) })
@@ -207,6 +208,11 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	if err != nil {
 		return err
 	}
+	if mode&transferring == 0 {
+		if err := e.checkTransfers(tx.Bundle(), d.Bundle); err != nil {
+			return err
+		}
+	}
 	p, err := prepare(e.VMs, d.Bundle, markDeleted)
 	if err != nil {
 		return err
@@ -232,6 +238,18 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	e.Extend(last, d)
 	p.apply()
 	e.Applied(tx)
+	return nil
+}
+
+// checkTransfers refuses a change of a VM whose protection is being changed.
+func (e *Editor) checkTransfers(last, next *bundle.Bundle) error {
+	for _, t := range e.VMs.env.Config.Store().Transfers() {
+		named := func(d bundle.VM) bool { return d.Name == t.VM }
+		was, is := slices.IndexFunc(last.VMs, named), slices.IndexFunc(next.VMs, named)
+		if (was < 0) != (is < 0) || is >= 0 && !last.VMs[was].Same(&next.VMs[is]) {
+			return e.VMs.checkTransfer(t.VM)
+		}
+	}
 	return nil
 }
 

@@ -2,6 +2,7 @@ package vm
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -19,6 +20,11 @@ import (
 type Cluster interface {
 	// Has reports whether the cluster has a VM of that name.
 	Has(vm string) bool
+	// Confirm returns when this node has applied all that was committed at the call.
+	Confirm(ctx context.Context) error
+	// Self is this node's name, and Leads reports whether it is the leader.
+	Self() string
+	Leads() bool
 	// Decided waits until a VM has left an epoch, and reports whether it passed from there
 	// directly to this node, to run.
 	Decided(vm string, epoch uint64) bool
@@ -29,6 +35,8 @@ type Cluster interface {
 	AmendOwned(vm string, change func(definition []byte) ([]byte, error)) error
 	// Check says why AmendOwned cannot give a VM a definition.
 	Check(vm string, definition []byte) error
+	// CheckDiskMove says why no HA VM can move a disk.
+	CheckDiskMove() error
 	// WriterOf names who in the cluster is defined to write to a LUN; empty if nobody is.
 	WriterOf(lun string) string
 	// VolumeUsers names the VMs that are defined to have each volume of a cluster pool.
@@ -67,13 +75,10 @@ func (h *HA) member() Cluster {
 	return h.cluster
 }
 
-// checkName refuses to start a local VM whose name the cluster has: it may be the same VM, back
-// from the bundle after the node has lost its settings.
-func (h *HA) checkName(v *VM) error {
-	if c := h.member(); !v.IsHA() && c != nil && c.Has(v.Name()) {
-		return fmt.Errorf("VM %s: cannot start: %w: the cluster has a protected VM of this name, which would run twice; delete or rename this node's own", v.Name(), ErrExists)
-	}
-	return nil
+// IsTwin reports whether the cluster has a VM with the name of a local one, outside a transfer.
+func (v *VM) IsTwin() bool {
+	c := v.manager.ha.member()
+	return !v.IsHA() && c != nil && v.manager.checkTransfer(v.Name()) == nil && c.Has(v.Name())
 }
 
 // Add makes a stopped HA VM. onStop is called on another goroutine when the VM has stopped by

@@ -19,7 +19,8 @@ type ClusterVM struct {
 	Identity          string // see store.Identities
 	Owner             string // empty while no node has it
 	On                bool
-	Epoch             uint64
+	Volumes           []string // of cluster pools, as POOL/NAME
+	Epoch, Previous   uint64   // the present one, and the one before
 }
 
 // Lookup returns an HA VM as the cluster has it, wherever it is.
@@ -67,13 +68,46 @@ func errElsewhere(name string) error {
 }
 
 // Visit gives a VM of this node, or a stand-in for a stopped HA VM, which never runs. end is called
-// afterwards. It fails if the HA VM was started meanwhile.
+// afterwards. It fails if the HA VM was started meanwhile. Since a node that is cut off would not know
+// that, the quorum confirms that an HA VM is off, at the beginning and at the end.
 func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
-	if v, err = m.Find(name); err == nil {
+	v, err = m.Find(name)
+	if err == nil && (!v.IsHA() || IsOn(v.machine().State())) {
 		return v, func() error { return nil }, nil
 	}
+	if _, known := m.ha.Lookup(name); err != nil && !known {
+		return nil, nil, err
+	}
+	if err := m.ha.Confirm(m.env.Life); err != nil {
+		return nil, nil, fmt.Errorf("VM %s: %w: it may run on another node: %w", name, hv.ErrState, err)
+	}
+	x, _ := m.ha.Lookup(name)
+	v, closeVM, err := m.Inspect(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	return v, func() error {
+		closeVM()
+		if err := m.ha.Confirm(m.env.Life); err != nil {
+			return fmt.Errorf("VM %s: %w: it may have been started meanwhile: %w", name, hv.ErrState, err)
+		}
+		now, ok := m.ha.Lookup(name)
+		if released := now.Owner == "" && now.Previous == x.Epoch && x.Owner != ""; !ok || now.Epoch != x.Epoch && !released {
+			return fmt.Errorf("VM %s: %w: it was started meanwhile", name, hv.ErrState)
+		}
+		return nil
+	}, nil
+}
+
+// Inspect is Visit by what this node knows, for a caller that reads no disk.
+func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 	x, ok := m.ha.Lookup(name)
+	v, err = m.Find(name)
 	switch {
+	case err == nil && v.IsHA() && !IsOn(v.machine().State()) && x.Owner != "" && x.Owner != m.ha.Self():
+		return nil, nil, errElsewhere(name)
+	case err == nil:
+		return v, func() {}, nil
 	case !ok:
 		return nil, nil, err
 	case x.On || x.Owner != "":
@@ -90,13 +124,7 @@ func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
 	}
 	v.instances.current.Load().text = x.Definition
 	v.machine().NVRAM().Set(x.NVRAM)
-	return v, func() error {
-		_ = v.machine().Close() // it has never run
-		if now, _ := m.ha.Lookup(name); now.Epoch != x.Epoch {
-			return fmt.Errorf("VM %s: %w: it was started meanwhile", name, hv.ErrState)
-		}
-		return nil
-	}, nil
+	return v, func() { _ = v.machine().Close() }, nil // it has never run
 }
 
 // claimTimeout is how long a VM that the cluster has assigned to this node may take to appear here.

@@ -11,6 +11,9 @@ import (
 
 // beginJob gives the VM to a job, or says which one has it.
 func (v *VM) beginJob(j job) (err error) {
+	if err := v.manager.checkTransfer(v.Name()); err != nil && !v.IsHA() && j != inDoubt {
+		return err
+	}
 	v.update(func(l *lifecycle) { err = errBusy(v, l.begin(j)) })
 	return err
 }
@@ -31,6 +34,8 @@ func (v *VM) Hold() (release func(), err error) {
 			return fmt.Errorf("clone VM %s: %w; shut it down or pause it first", v.Name(), ErrRunning)
 		}
 		if err := v.beginJob(copying); errors.Is(err, ErrMovingDisk) {
+			return err
+		} else if errors.Is(err, hv.ErrState) {
 			return err
 		} else if err != nil {
 			return fmt.Errorf("clone VM %s: %w", v.Name(), hv.ErrMoving)
@@ -137,6 +142,9 @@ func (v *VM) Arrive() (*Incoming, error) {
 	err := v.operate(func() error {
 		if v.state().deleted {
 			return errDeleted(v)
+		}
+		if err := v.manager.ha.checkName(v); err != nil {
+			return err
 		}
 		err := v.beginJob(incoming)
 		if err != nil {

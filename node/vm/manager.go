@@ -45,6 +45,7 @@ type Manager struct {
 	env     Env
 	ha      HA
 	changed wait.Signal
+	remote  atomic.Pointer[RemoteUsers]
 	closing atomic.Bool
 
 	mu        sync.Mutex // guards the lists, which are replaced and never changed in place
@@ -154,6 +155,12 @@ func (m *Manager) Autostart() {
 	m.mu.Lock()
 	order := m.autostart
 	m.mu.Unlock()
+	if len(order) == 0 {
+		return
+	}
+	if err := m.ha.Confirm(m.env.Life); err != nil {
+		m.env.Log.Warnf("the local VMs start although the cluster may have taken one of them over: %v", err)
+	}
 	sanDown := false // so that not each VM waits for the timeout
 	for _, v := range order {
 		if !wait.Sleep(m.env.Life, v.Definition().StartDelay) {
@@ -196,6 +203,23 @@ func (m *Manager) Validate(name string, definition []byte) (*bundle.VM, error) {
 		return nil, err
 	}
 	return d, vm.Close()
+}
+
+// CheckRedefine says why a VM of this node could not be stopped and given a valid definition now.
+func (m *Manager) CheckRedefine(v *VM, definition []byte) error {
+	c := m.ha.member()
+	switch err := v.Busy(); {
+	case err != nil:
+		return err
+	case !v.IsHA():
+		return errors.Join(m.checkTransfer(v.Name()), m.env.Config.Store().Err())
+	case c == nil:
+		return errDeleted(v)
+	}
+	if err := m.ha.Confirm(m.env.Life); err != nil {
+		return fmt.Errorf("VM %s: %w", v.Name(), err)
+	}
+	return c.Check(v.Name(), definition)
 }
 
 // Text gives the definition in YAML that an edit of a VM replaces, and its version.

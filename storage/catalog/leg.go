@@ -45,6 +45,9 @@ type Run struct {
 	Span
 }
 
+// Salvageable reports whether a leg is an old and consistent copy of its volume. The leg may be nil.
+func (g *Leg) Salvageable() bool { return g != nil && g.State == Stale && g.Resync == nil }
+
 // Length counts the slabs of a leg.
 func (g *Leg) Length() (n uint32) {
 	for _, r := range g.Runs {

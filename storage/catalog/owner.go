@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,6 +49,9 @@ func (s *State) takeOver(v *Volume, to string, h Holder) {
 
 // handOver gives a volume a new owner, or none. The last one has no write in flight.
 func (s *State) handOver(v *Volume, to string, h Holder) {
+	if v.Owner != "" {
+		v.Stamped = Stamp{}
+	}
 	v.Owner, v.Holder, v.Epoch, v.Serial, v.Handed = to, h, s.Clock, 0, true
 	if to == "" {
 		v.Holder = Holder{}
@@ -76,10 +80,13 @@ type Update struct {
 	FreeLeg   uint32    `json:"freeLeg,omitempty"` // a removed one, whose label is erased
 	Resync    *Resync   `json:"resync,omitempty"`
 
+	Unreadable *[]BadRange `json:"unreadable,omitempty"` // replaces the volume's
+
 	Content *Content `json:"content,omitempty"` // also completes the volume
 	Seal    bool     `json:"seal,omitempty"`
 	Equal   bool     `json:"equal,omitempty"` // ends Unequal
 	Release Release  `json:"release,omitempty"`
+	Stamped Stamp    `json:"stamped,omitzero"` // with a drained release
 }
 
 // Grant is a request for slabs.
@@ -113,7 +120,9 @@ func (s *State) update(from string, u *Update) error {
 	if err := s.updateLegs(v, u); err != nil {
 		return err
 	}
-	v.Serial = u.Serial
+	if v.Serial = u.Serial; u.Unreadable != nil {
+		v.Unreadable = append([]BadRange(nil), *u.Unreadable...)
+	}
 	if c := u.Content; c != nil {
 		if v.Size == c.Was || v.Size < c.Size {
 			v.Size = c.Size
@@ -124,6 +133,7 @@ func (s *State) update(from string, u *Update) error {
 	switch u.Release {
 	case Drained:
 		s.handOver(v, "", Holder{})
+		v.Stamped = u.Stamped
 	case Undrained:
 		s.takeOver(v, "", Holder{})
 	}
@@ -138,6 +148,30 @@ type Share struct {
 	Volume ID     `json:"volume"`
 	Token  uint64 `json:"token"`
 	End    bool   `json:"end,omitempty"`
+}
+
+// ReaderToken returns the nth token of a node. An odd one is that of a reader that only tasks use: when the
+// node's lease has expired, the cluster may end it in the node's name.
+func ReaderToken(n uint64, revocable bool) uint64 {
+	if revocable {
+		return 2*n + 1
+	}
+	return 2 * n
+}
+
+// RevocableReaders returns the changes that end the readers of a node that only tasks use. They hold for
+// nodes that make their tokens with ReaderToken.
+func (s *State) RevocableReaders(node string) (ends []Share) {
+	if s == nil {
+		return nil
+	}
+	for id, v := range s.Volumes {
+		if token := v.Readers[node]; token%2 == 1 {
+			ends = append(ends, Share{Volume: id, Token: token, End: true})
+		}
+	}
+	slices.SortFunc(ends, func(a, b Share) int { return cmp.Compare(a.Volume, b.Volume) })
+	return ends
 }
 
 func (s *State) share(from string, h *Share) error {

@@ -27,6 +27,11 @@ type Volume struct {
 	// Unequal says that an owner has stopped with writes in flight, so the current legs may differ in
 	// the marked regions.
 	Unequal bool `json:"unequal,omitempty"`
+	// Unreadable are the sectors that a resync had to leave out.
+	Unreadable []BadRange `json:"unreadable,omitempty"`
+	// Stamped is what the last owner has left in the headers of the legs; zero if that is not known.
+	// Earlier versions drop it, so Apply never depends on it.
+	Stamped Stamp `json:"stamped,omitzero"`
 
 	Owner  string `json:"owner,omitempty"` // the only node that may write
 	Holder Holder `json:"holder,omitzero"`
@@ -48,6 +53,20 @@ type Description struct {
 	Extent uint64 `json:"extent"`           // the unit in which it takes space within its slabs
 	Base   ID     `json:"base,omitempty"`   // the template of a linked clone
 	Sealed bool   `json:"sealed,omitempty"` // it is never written again
+}
+
+// BadRange is sectors of a volume's private pool that only one leg may hold, since it could not be read
+// there.
+type BadRange struct {
+	Offset uint64 `json:"o"`
+	Length uint64 `json:"n"`
+	Leg    uint32 `json:"l"`
+}
+
+// Stamp has checksums of the parts of a leg's header that change while a volume has no owner.
+type Stamp struct {
+	Volume uint64 `json:"volume"`       // its name, copies, seal and trash state
+	VM     uint64 `json:"vm,omitempty"` // the definition of its HA VM
 }
 
 // Snapshot describes one of a volume.

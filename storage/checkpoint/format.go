@@ -47,8 +47,18 @@ type About struct {
 	Ran    bool           `json:"ran"`
 	Disks  map[int]uint64 `json:"disks"` // the sizes of its RAM disks, by number
 	State  uint64         `json:"state"` // bytes
+	// Node has the VM, if that is a local VM and the checkpoint lies in a cluster pool.
+	Node string `json:"node,omitempty"`
+	// Renamed is set in the copy that a rename of the VM has made.
+	Renamed Rename `json:"renamed,omitzero"`
 	// MemoryEnd is the address after the region of hot-added memory; 0 if the VM has none.
 	MemoryEnd uint64 `json:"memory-end,omitempty"`
+}
+
+// Rename names the earlier name of a VM, and the node that has changed it; empty outside a cluster.
+type Rename struct {
+	From string `json:"from"`
+	Node string `json:"node,omitempty"`
 }
 
 // memoryEnd is the highest address that memory can reach.

@@ -57,7 +57,45 @@ func (m *Manager) RemoveLUN(ctx context.Context, pool, name string) error {
 		return fmt.Errorf("%s: %w, in pool %s", name, catalog.ErrNotFound, pool)
 	}
 	dead := slices.IndexFunc(named, func(l *catalog.LUN) bool { return !m.Route(l.ID).Ready })
-	return m.propose(ctx, &catalog.Change{RemoveLUN: named[max(dead, 0)].ID})
+	l := named[max(dead, 0)]
+	if err := m.checkOtherCopies(ctx, l); err != nil {
+		return err
+	}
+	return m.propose(ctx, &catalog.Change{RemoveLUN: l.ID})
+}
+
+// checkOtherCopies fails unless each volume with a current leg on a LUN has another that can be read now.
+// The catalog only counts them, and an idle volume keeps its current leg on an array that is dead.
+func (m *Manager) checkOtherCopies(ctx context.Context, l *catalog.LUN) error {
+	s := m.State()
+	on := func(g catalog.Leg) bool { return g.State == catalog.Current && slices.Contains(g.LUNs(), l.ID) }
+	for _, v := range s.VolumesOf(l.Pool) {
+		needed := v.Listed() || len(s.ClonesOf(v.ID)) > 0
+		if !needed || v.Count(catalog.Current) == 1 || !slices.ContainsFunc(v.Legs, on) {
+			continue
+		}
+		if !slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return !on(g) && m.Available(&g) && m.answers(ctx, s, v, &g) }) {
+			return fmt.Errorf("%s: %w: it has a current copy of volume %s, and no other copy of that can be read now", l, catalog.ErrInUse, v.Name)
+		}
+	}
+	return nil
+}
+
+// answers reports whether the header of a leg and the beginning of each of its runs can be read.
+func (m *Manager) answers(ctx context.Context, s *catalog.State, v *catalog.Volume, g *catalog.Leg) bool {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	set := m.newLegSet(s, v)
+	defer set.close()
+	defer context.AfterFunc(ctx, set.close)()
+	l := set.add(s, g).slabs
+	_, err := l.ReadHeader()
+	position := uint64(0)
+	for i := 0; i < len(g.Runs) && err == nil; i++ {
+		err = block.ReadAt(l.From(0), make([]byte, set.pool.Sector), position*set.pool.Slab)
+		position += uint64(g.Runs[i].Count)
+	}
+	return err == nil
 }
 
 // NewLUN names a LUN of a SAN, or a disk of this node.

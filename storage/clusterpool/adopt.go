@@ -1,11 +1,13 @@
 package clusterpool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -77,10 +79,14 @@ func (c *candidate) enterPool(ctx context.Context) error {
 
 // Adoption is the result of Adopt.
 type Adoption struct {
-	Volumes int
-	// Definitions are those of the VMs that last had the volumes, each once.
+	Volumes int // without those in the trash
+	// Definitions are those of the VMs that last had the volumes, each once and the newest first. A VM has
+	// several if the cluster was lost while they changed.
 	Definitions []string
-	Warnings    []string
+	// Identities are those of the VMs, and Carriers the volumes in whose headers each was found, by definition.
+	Identities map[string]string
+	Carriers   map[string][]string
+	Warnings   []string
 }
 
 // Adopt reads the volumes of a pool from its LUNs. If a current copy of one is on a LUN that is missing,
@@ -94,14 +100,18 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	if err != nil {
 		return nil, err
 	}
-	change, a := &catalog.Adopt{Pool: *p}, &Adoption{}
-	sound, templates := map[catalog.ID]bool{}, map[catalog.ID]bool{}
+	change, a := &catalog.Adopt{Pool: *p}, &Adoption{Identities: map[string]string{}, Carriers: map[string][]string{}}
+	slices.SortStableFunc(found, func(a, b slab.Found) int {
+		return cmp.Or(b.Defined.Compare(a.Defined), b.Generation.Compare(a.Generation))
+	})
+	sound, templates, needed := map[catalog.ID]bool{}, map[catalog.ID]bool{}, map[catalog.ID]bool{}
 	for i := range found {
 		f := &found[i]
 		if twin := m.State().Volumes[f.ID]; twin != nil {
 			f.Damage = fmt.Errorf("it is in pool %s already", twin.Pool)
 		}
 		sound[f.ID], templates[f.Base] = f.Damage == nil, true
+		needed[f.Base] = needed[f.Base] || !f.InTrash
 	}
 	for _, f := range found {
 		if f.Damage == nil && f.Base != 0 && !sound[f.Base] {
@@ -116,8 +126,10 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 		if len(f.Missing) > 0 {
 			a.Warnings = append(a.Warnings, fmt.Sprintf("volume %s has a current copy on a LUN that is missing, or a damaged one, which may be newer", f.Name))
 		}
-		if f.Definition != "" && !slices.Contains(a.Definitions, f.Definition) {
-			a.Definitions = append(a.Definitions, f.Definition)
+		if f.InTrash && !needed[f.ID] {
+			f.Trashed = max(time.Now().Unix(), 1)
+		} else {
+			a.addDefinition(&f)
 		}
 		change.Pool.Era, change.Volumes = max(change.Pool.Era, f.Era+1), append(change.Volumes, f.Volume)
 	}
@@ -129,23 +141,38 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 		return nil, err
 	}
 	for _, v := range change.Volumes { // the catalog learns their use and their snapshots
+		if !v.Listed() {
+			continue
+		}
+		a.Volumes++
 		if err := (&Pool{m, name}).withVolume(&v, catalog.Update{}, func(*pool.Pool) error { return nil }); err != nil {
 			a.Warnings = append(a.Warnings, err.Error())
 		}
 	}
-	a.Volumes = len(change.Volumes)
 	return a, nil
 }
 
+func (a *Adoption) addDefinition(f *slab.Found) {
+	if f.Definition == "" {
+		return
+	}
+	if a.Carriers[f.Definition] == nil {
+		a.Definitions, a.Identities[f.Definition] = append(a.Definitions, f.Definition), f.Identity
+	}
+	a.Carriers[f.Definition] = append(a.Carriers[f.Definition], f.FullName())
+}
+
 // renameTwins gives unique names to volumes that have the same. One of them was in the trash, which
-// the LUNs do not record.
+// its headers did not say yet.
 func renameTwins(volumes []catalog.Volume) (warnings []string) {
 	counts := map[string]int{}
 	for _, v := range volumes {
-		counts[v.Name]++
+		if v.Listed() {
+			counts[v.Name]++
+		}
 	}
 	for i := range volumes {
-		if v := &volumes[i]; counts[v.Name] > 1 {
+		if v := &volumes[i]; v.Listed() && counts[v.Name] > 1 {
 			name := fmt.Sprintf("%.50s-%08x", v.Name, uint32(v.ID))
 			warnings = append(warnings, fmt.Sprintf("several volumes were called %s, so one is %s now; the others may have been deleted ones", v.Name, name))
 			v.Name = name

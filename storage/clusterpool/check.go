@@ -10,6 +10,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/layer"
+	"ringo/storage/mirror"
 	"ringo/storage/pool"
 	"ringo/storage/slab"
 )
@@ -95,11 +96,15 @@ func compareLabels(v *catalog.Volume, f *slab.Found) (problems []string) {
 
 // openLegAlone opens the private pool on one leg, for reading.
 func (m *Manager) openLegAlone(v *catalog.Volume, l *leg) (*content, error) {
-	c, err := m.newContent(v)
+	c, err := m.newContent(v, false)
 	if err != nil {
 		return nil, err
 	}
-	if c.pool, err = pool.OpenElastic(l.mirror.Data, pool.Elastic{Account: m.env.Account, Base: c.baseDisk(), ReadOnly: true}); err != nil {
+	alone := mirror.New(mirror.Config{Sector: l.set.pool.Sector, Region: l.set.size.Region(), Repair: func(*mirror.Leg, error) bool { return false }})
+	alone.Attach(&l.mirror, true)
+	alone.SetSize(l.mirror.Data.Info().Size)
+	loadBadRanges(alone, v)
+	if c.pool, err = pool.OpenElastic(alone, pool.Elastic{Account: m.env.Account, Base: c.baseDisk(), ReadOnly: true}); err != nil {
 		c.close()
 		return nil, fmt.Errorf("its copy on %s: %w", l.domain, err)
 	}
@@ -165,53 +170,5 @@ func compareData(ctx context.Context, legs []*leg, copies []*content, name strin
 		}
 		*compared += uint64(len(data))
 		return ctx.Err()
-	})
-}
-
-// Salvage copies a stale leg of a volume into a new one, for the day on which its current legs are lost
-// for good. The copy is the volume as it was when that leg was dropped, as after a power cut.
-func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
-	m := p.manager
-	v, err := p.findVolume(from)
-	if err != nil {
-		return err
-	}
-	consistent := func(g *catalog.Leg) bool { return g != nil && g.State == catalog.Stale && g.Resync == nil }
-	var best *catalog.Leg
-	var s *catalog.State
-	ctx, cancel := context.WithTimeout(m.life, routeWait)
-	defer cancel()
-	_ = m.await(ctx, func(now *catalog.State) (bool, error) { // each failed start of its VM fences the legs anew
-		s, best = now, nil
-		for _, old := range v.Legs {
-			if g := s.Volumes[v.ID].Leg(old.Number); consistent(g) && m.reachable(g) && s.Fenced(g) && (best == nil || g.Dropped > best.Dropped) {
-				best = g
-			}
-		}
-		return best != nil && !slices.ContainsFunc(s.Volumes[v.ID].Legs, func(g catalog.Leg) bool { return consistent(&g) && g.Dropped > best.Dropped }), nil
-	})
-	if best == nil {
-		return fmt.Errorf("%w: volume %s has no stale copy that is reachable and that no resync has begun to overwrite", catalog.ErrInvalid, v.FullName())
-	}
-	set := m.newLegSet(s, v)
-	defer set.close()
-	c, err := m.openLegAlone(v, set.add(s, best))
-	if err != nil {
-		return fmt.Errorf("volume %s: %w", v.FullName(), err)
-	}
-	defer c.close()
-	source, err := c.open("", reading, func() {})
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	return p.copyDisk(source, to, v.Copies, progress, func() error {
-		switch g := m.State().Volumes[v.ID].Leg(best.Number); {
-		case g == nil || g.State == catalog.Removed:
-			return fmt.Errorf("volume %s: its stale copy was deleted meanwhile", v.FullName())
-		case !consistent(g) || g.Dropped != best.Dropped:
-			return fmt.Errorf("volume %s: a current copy is back, and its resync has begun", v.FullName())
-		}
-		return nil
 	})
 }

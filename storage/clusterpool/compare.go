@@ -21,7 +21,7 @@ func (p *Pool) Compare(base, name string) (*pool.Changes, error) {
 	}
 	m := p.manager
 	if m.lookup(v.ID) == nil {
-		r, err := m.share(v.ID)
+		r, err := m.share(v.ID, true)
 		if err != nil {
 			return nil, err
 		}

@@ -38,13 +38,13 @@ const (
 )
 
 // newContent opens the template of a volume, if it has one. The caller opens the pool.
-func (m *Manager) newContent(v *catalog.Volume) (*content, error) {
+func (m *Manager) newContent(v *catalog.Volume, revocable bool) (*content, error) {
 	c := &content{disks: map[string]*innerDisk{}}
 	if v.Base == 0 {
 		return c, nil
 	}
 	var err error
-	if c.base, err = m.openShared(v.Base, ""); err != nil {
+	if c.base, err = m.openShared(v.Base, "", revocable); err != nil {
 		return nil, fmt.Errorf("its template: %w", err)
 	}
 	return c, nil

@@ -110,10 +110,22 @@ func (p *Pool) ImportTrimmed(name string, size uint64, r io.Reader, keep func() 
 
 // Keep is pool.Pool.Keep.
 func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error {
+	return p.KeepWith(name, size, 0, fill)
+}
+
+// CopiesFor returns the copies of a volume that should be as safe as one with so many: at least the pool's
+// number, and at most what the pool can have.
+func (p *Pool) CopiesFor(copies int) int {
+	return max(p.record().Copies, min(copies, p.manager.State().MostCopies(p.name)))
+}
+
+// KeepWith is Keep with a number of copies; 0 takes the pool's.
+func (p *Pool) KeepWith(name string, size uint64, copies int, fill func(block.Disk) error) error {
 	if err := pool.CheckName(name); err != nil {
 		return err
 	}
-	return p.make(catalog.Description{Name: name, Size: size}, complete(true, func(inner *pool.Pool) error { return inner.Keep(mainName, size, fill) }))
+	d := catalog.Description{Name: name, Size: size, Copies: copies}
+	return p.make(d, complete(true, func(inner *pool.Pool) error { return inner.Keep(mainName, size, fill) }))
 }
 
 // Stage is pool.Pool.Stage. The temporary volume has one copy.
@@ -149,12 +161,12 @@ func (p *Pool) CopyWhole(from, to string, o pool.CopyOptions) error {
 	if o.Resting {
 		how = resting
 	}
-	source, err := p.open(v, snapshot, how)
+	source, err := p.open(v, snapshot, how, true)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	return p.copyDisk(source, to, v.Copies, o.Progress, func() error { return nil })
+	return p.copyDisk(source, to, v.Copies, o.Progress, source.Close)
 }
 
 // copyDisk makes a volume of a disk. valid is asked before it is listed.

@@ -45,6 +45,7 @@ func (h *housekeeper) run() {
 		s := h.State()
 		h.growLUNs(s)
 		h.tidy(s)
+		h.retries.expire(s)
 		select {
 		case <-h.repairing:
 			h.repairing = make(chan struct{})
@@ -133,9 +134,9 @@ func (h *housekeeper) repairIdle() {
 	maps.DeleteFunc(h.failed, func(_ catalog.ID, at time.Time) bool { return time.Since(at) > time.Minute })
 	s := h.State()
 	anyLost := slices.ContainsFunc(slices.Collect(maps.Keys(s.LUNs)), func(id catalog.ID) bool { return h.Route(id).Failed })
-	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool { return v.Owner == "" && (anyLost || !whole(v)) }) {
+	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool { return v.Owner == "" && (anyLost || !whole(v) || h.needsStamp(v)) }) {
 		s := h.State()
-		if v = s.Volumes[v.ID]; v == nil || v.Owner != "" || !h.failed[v.ID].IsZero() || !h.needsRepair(s, v) {
+		if v = s.Volumes[v.ID]; v == nil || v.Owner != "" || !h.failed[v.ID].IsZero() || !h.needsRepair(s, v) && !h.needsStamp(v) {
 			continue
 		}
 		if err := h.repair(v.ID, nil); err != nil && !errors.Is(err, catalog.ErrStale) {
@@ -147,7 +148,7 @@ func (h *housekeeper) repairIdle() {
 // needsRepair reports whether an owner on this node could do something for a volume now.
 func (m *Manager) needsRepair(s *catalog.State, v *catalog.Volume) bool {
 	usable := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
-	return (usable || v.Deleting) && (v.Unequal || m.plan(s, v) != repairStep{})
+	return (usable || v.Deleting) && (v.Unequal && m.retries.of(stepKey{volume: v.ID}).due() || !v.Unequal && m.plan(s, v) != repairStep{})
 }
 
 // repair takes a volume without an owner, takes all steps of repair that are possible, and then calls
@@ -161,7 +162,7 @@ func (m *Manager) repair(id catalog.ID, f func(*owned) error) error {
 	r := repairer{owned: o}
 	for r.step(o.legs.life) {
 	}
-	if s, v, lost := o.legs.owner(); lost == nil && m.needsRepair(s, v) {
+	if s, v, lost := o.legs.owner(); lost == nil && (v.Unequal || m.needsRepair(s, v)) {
 		return ErrUnavailable
 	}
 	if f == nil {
@@ -202,8 +203,8 @@ func (m *Manager) holdForRepair(id catalog.ID) (*owned, error) {
 
 // purge deletes a volume for good, and frees its slabs now where they are reachable.
 func (m *Manager) purge(v *catalog.Volume) error {
-	if err := m.propose(m.life, &catalog.Change{Edit: &catalog.Edit{Volume: v.ID, Epoch: v.Epoch, Delete: true}}); err != nil {
-		return translate(err)
+	if err := m.edit(v, catalog.Edit{Delete: true}); err != nil {
+		return err
 	}
 	_ = m.repair(v.ID, nil) // else the housekeeping does it
 	return nil

@@ -49,7 +49,7 @@ func newLeg(set *legSet, s *catalog.State, g *catalog.Leg) *leg {
 	l := &leg{set: set, number: g.Number, fence: g.Fence, domain: g.Domain, slabs: slab.NewLeg(&set.pool, set.id, g.Number), opened: time.Now()}
 	l.luns.Store(&[]legLUN{})
 	l.spare.Store(g.State != catalog.Current)
-	l.mirror = mirror.Leg{Data: l.slabs.From(slab.DataOffset), Bitmap: l.slabs.From(slab.BitmapOffset), Distance: l.distance}
+	l.mirror = mirror.Leg{ID: g.Number, Data: l.slabs.From(slab.DataOffset), Bitmap: l.slabs.From(slab.BitmapOffset), Distance: l.distance}
 	l.follow(s, g)
 	return l
 }
@@ -83,7 +83,7 @@ func (l *leg) port(s *catalog.State, id catalog.ID) block.Disk {
 var noLUN = ram.NewBytes(nil, true)
 
 // allowed says for how long the leg's requests may be sent, and repeated. A reader's always may: the
-// slabs of a volume with readers are not freed.
+// slabs of a volume with readers are not freed, and one that was revoked is closed.
 func (l *leg) allowed() func(*catalog.State) bool {
 	id, node, epoch := l.set.id, l.set.manager.env.Node, l.set.epoch.Load()
 	return func(s *catalog.State) bool {

@@ -26,6 +26,8 @@ type legSet struct {
 	life    context.Context
 	end     context.CancelFunc
 	stamper stamper
+	// storeBadRanges is that of the owner; nil for a reader, which never writes.
+	storeBadRanges func() error
 
 	following sync.Mutex // serializes follow, so that slabs never go back to an older state
 
@@ -51,6 +53,7 @@ func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
 			}
 			return failed != nil && set.epoch.Load() != 0
 		},
+		StoreBadRanges: func() error { return set.storeBadRanges() },
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -148,6 +151,7 @@ func (s *legSet) followAsReader() bool {
 	if v == nil {
 		return false
 	}
+	loadBadRanges(s.mirror, v)
 	for i := range v.Legs {
 		if g := &v.Legs[i]; g.State == catalog.Current && s.byNumber(g.Number) == nil && state.Fenced(g) {
 			s.mirror.Attach(&s.add(state, g).mirror, true)
@@ -197,6 +201,11 @@ func (s *legSet) own(ctx context.Context, epoch uint64, definition string) error
 		}
 	}
 	s.mirror.SetSize(s.size.Data(v.Length))
+	if loadBadRanges(s.mirror, v); len(v.Unreadable) > 0 {
+		if err := s.mirror.Track(); err != nil {
+			return err
+		}
+	}
 	if err := s.stamper.begin(definition); err != nil || len(v.Legs) == 1 {
 		return err
 	}

@@ -27,6 +27,8 @@ func (o *owned) maintain() {
 // followCatalog stamps the headers and lets the volume grow when the catalog changes. It ends the
 // volume's I/O when this node has lost it.
 func (o *owned) followCatalog(ctx context.Context) {
+	redefined := o.manager.redefined.Watch()
+	defer redefined.Close()
 	for last := (*catalog.Volume)(nil); ; {
 		_, newer := o.manager.env.Log.State()
 		_, v, err := o.legs.owner()
@@ -43,6 +45,8 @@ func (o *owned) followCatalog(ctx context.Context) {
 		select {
 		case <-newer:
 		case <-retry:
+		case <-redefined.C:
+			last = nil
 		case <-ctx.Done():
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,9 +39,11 @@ type Env struct {
 	// CheckEmpty says why a disk may hold somebody's data.
 	CheckEmpty func(block.Disk) error
 	// ResyncRate is how many bytes a second all resyncs of this node may copy together.
-	ResyncRate   func() uint64
-	Account      *budget.Account
-	Infof, Warnf func(format string, args ...any)
+	ResyncRate func() uint64
+	Account    *budget.Account
+	// KnowsBadRanges reports whether all members heed catalog.Volume.Unreadable. nil says that they do.
+	KnowsBadRanges func() bool
+	Infof, Warnf   func(format string, args ...any)
 }
 
 // Manager has the cluster volumes that a node uses. Any goroutine may use it.
@@ -52,6 +55,10 @@ type Manager struct {
 	work   sync.WaitGroup
 	serial atomic.Uint64 // of updates and of shares
 	pacer  pacer
+
+	retries     retries
+	definitions atomic.Pointer[definitions] // nil until SetDefinitions
+	redefined   wait.Signal
 
 	failures wait.Signal // a write has failed on a leg
 	chores   wait.Signal // somebody waits for the housekeeping
@@ -173,6 +180,22 @@ func (m *Manager) reachable(g *catalog.Leg) bool {
 		}
 	}
 	return true
+}
+
+// AvailableCopies counts the current legs of a volume, except those on a LUN that this node has found
+// unreachable. Only an owner drops such a leg, so an idle volume keeps it.
+func (m *Manager) AvailableCopies(v *catalog.Volume) (n int) {
+	for i := range v.Legs {
+		if m.Available(&v.Legs[i]) {
+			n++
+		}
+	}
+	return n
+}
+
+// Available reports whether AvailableCopies counts a leg.
+func (m *Manager) Available(g *catalog.Leg) bool {
+	return g.State == catalog.Current && !slices.ContainsFunc(g.LUNs(), func(id catalog.ID) bool { return m.Route(id).Failed })
 }
 
 // unreachableDomains lists the domains of a pool that have a LUN without a route.

@@ -56,9 +56,10 @@ func (m *Manager) review() (busy bool) {
 			}
 			busy = busy || !l.ready() || l.failure() != nil
 			if why := set.review(l); why != nil {
-				drop = append(drop, set.ref(l))
-				reasons[l.domain] = why
-				counts[l.domain]++
+				if drop = append(drop, set.ref(l)); !isUnreadable(why) { // else the leg is sound, and its resync says why
+					reasons[l.domain] = why
+					counts[l.domain]++
+				}
 			}
 		}
 	}

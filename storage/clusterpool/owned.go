@@ -46,6 +46,7 @@ type owned struct {
 func (m *Manager) newOwned(legs *legSet, holder catalog.Holder) *owned {
 	o := &owned{manager: m, legs: legs, holder: holder, users: 1, stop: func() {}}
 	o.space = space{owned: o, due: make(chan struct{}, 1)}
+	legs.storeBadRanges = o.storeBadRanges
 	return o
 }
 
@@ -61,7 +62,7 @@ func (o *owned) open(ctx context.Context, v *catalog.Volume, definition string) 
 			return err
 		}
 	}
-	if o.content, err = o.manager.newContent(v); err != nil {
+	if o.content, err = o.manager.newContent(v, false); err != nil {
 		return err
 	}
 	if o.content.pool, err = pool.OpenElastic(o.legs.mirror, o.elastic()); err != nil {
@@ -73,6 +74,9 @@ func (o *owned) open(ctx context.Context, v *catalog.Volume, definition string) 
 func (o *owned) ownLegs(ctx context.Context, v *catalog.Volume, definition string) error {
 	o.equal.Store(!v.Unequal)
 	o.space.labelled = v.Labelled
+	if hasSalvageable(v) {
+		o.space.floor = v.Length
+	}
 	return o.legs.own(ctx, v.Epoch, definition)
 }
 
@@ -190,6 +194,9 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 	o.legs.setFrozen(true)
 	if err != nil || o.legs.settleWrites(ctx) != nil || o.hidesUnequal() {
 		return catalog.Update{Release: catalog.Undrained}
+	}
+	if u.Stamped = o.legs.stamper.written(); u.Shorten != 0 {
+		u.Shorten = o.space.least(u.Shorten)
 	}
 	return u
 }

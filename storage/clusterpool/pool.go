@@ -2,6 +2,7 @@ package clusterpool
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -149,6 +150,7 @@ func (m *Manager) holdToWrite(id catalog.ID) (*owned, error) {
 var task = catalog.Holder{Kind: catalog.Task}
 
 // Volume opens a volume for a task. It is read-only if it is a snapshot or a template, or has readers.
+// What was read may be wrong if closing it fails: a node that is cut off loses the volume.
 func (p *Pool) Volume(name string) (block.Disk, error) {
 	v, snapshot, err := p.Find(name)
 	if err != nil {
@@ -158,7 +160,7 @@ func (p *Pool) Volume(name string) (block.Disk, error) {
 	if snapshot != "" || v.Sealed || len(v.Readers) > 0 {
 		how = reading
 	}
-	return disk(p.open(v, snapshot, how))
+	return disk(p.open(v, snapshot, how, true))
 }
 
 // OpenReadOnly opens a volume or a snapshot that any number of VMs on any nodes may read. Nobody
@@ -168,7 +170,7 @@ func (p *Pool) OpenReadOnly(name string) (block.Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return disk(p.open(v, snapshot, reading))
+	return disk(p.open(v, snapshot, reading, false))
 }
 
 func disk(h *block.Handle, err error) (block.Disk, error) {
@@ -178,7 +180,7 @@ func disk(h *block.Handle, err error) (block.Disk, error) {
 	return h, nil
 }
 
-func (p *Pool) open(v *catalog.Volume, snapshot string, how access) (*block.Handle, error) {
+func (p *Pool) open(v *catalog.Volume, snapshot string, how access, forTask bool) (*block.Handle, error) {
 	m := p.manager
 	var o *owned
 	var err error
@@ -186,7 +188,7 @@ func (p *Pool) open(v *catalog.Volume, snapshot string, how access) (*block.Hand
 	case how == writing:
 		o, err = m.holdToWrite(v.ID)
 	case m.lookup(v.ID) == nil:
-		return m.openShared(v.ID, snapshot)
+		return m.openShared(v.ID, snapshot, forTask)
 	default:
 		o, err = m.hold(v.ID, task, "")
 	}
@@ -211,9 +213,17 @@ func (p *Pool) withVolume(v *catalog.Volume, u catalog.Update, f func(*pool.Pool
 	return o.change(u, f)
 }
 
-func (p *Pool) edit(v *catalog.Volume, e catalog.Edit) error {
-	e.Volume, e.Epoch = v.ID, v.Epoch
-	return translate(p.manager.propose(p.manager.life, &catalog.Change{Edit: &e}))
+// edit commits a user's change. A repair that comes between does not make it fail.
+func (m *Manager) edit(v *catalog.Volume, e catalog.Edit) error {
+	for {
+		e.Volume, e.Epoch = v.ID, v.Epoch
+		err := m.propose(m.life, &catalog.Change{Edit: new(e)})
+		now := m.State().Volumes[v.ID]
+		if !errors.Is(err, catalog.ErrStale) || now == nil || now.Epoch == v.Epoch || now.Starts != v.Starts || now.Trashed != v.Trashed {
+			return translate(err)
+		}
+		v = now
+	}
 }
 
 // ResizeKeeping lets a volume grow, also while a VM on any node uses it. It does not shrink one.
@@ -227,7 +237,7 @@ func (p *Pool) ResizeKeeping(name string, size uint64) error {
 	case size%uint64(p.Sector()) != 0 || size > pool.MaxSize(v.Extent):
 		return fmt.Errorf("%w: size: want a multiple of %d bytes up to %d for volume %s", catalog.ErrInvalid, p.Sector(), pool.MaxSize(v.Extent), v.FullName())
 	}
-	if err := p.edit(v, catalog.Edit{Grow: size}); err != nil || v.User() != "" {
+	if err := p.manager.edit(v, catalog.Edit{Grow: size}); err != nil || v.User() != "" {
 		return err
 	}
 	// Its next owner would do the same, but a reader would not.
@@ -244,7 +254,7 @@ func (p *Pool) SetCopies(name string, copies int) error {
 		return fmt.Errorf("%w: copies: want 1 to %d, not %d", catalog.ErrInvalid, catalog.MaxCopies, copies)
 	}
 	defer p.manager.chores.Notify()
-	return p.edit(v, catalog.Edit{Copies: copies})
+	return p.manager.edit(v, catalog.Edit{Copies: copies})
 }
 
 // Seal makes a template of an unused volume: it never changes again, and can have linked clones.
@@ -275,6 +285,12 @@ func (p *Pool) Seal(name string) error {
 // Delete removes a volume or a snapshot for good.
 func (p *Pool) Delete(name string) error {
 	v, snapshot, err := p.Find(name)
+	if volume, rest, ok := strings.Cut(name, "@"); ok && err != nil {
+		// An owner that has failed may have made the snapshot, and not told the catalog.
+		if of, _, absent := p.Find(volume); absent == nil && of.User() == "" && of.Stamped == (catalog.Stamp{}) {
+			v, snapshot, err = of, rest, nil
+		}
+	}
 	switch {
 	case err != nil:
 		return err
@@ -294,7 +310,7 @@ func (p *Pool) MoveToTrash(name string) error {
 	case strings.Contains(name, "@"):
 		return p.Delete(name)
 	}
-	return p.edit(v, catalog.Edit{Trash: max(time.Now().Unix(), 1)})
+	return p.manager.edit(v, catalog.Edit{Trash: max(time.Now().Unix(), 1)})
 }
 
 // Trash lists the volumes that can be restored, the oldest first.
@@ -317,7 +333,11 @@ func (p *Pool) Restore(id, name string) error {
 	}
 	for _, v := range p.manager.State().VolumesOf(p.name) {
 		if v.Trashed != 0 && trashID(v) == id {
-			return p.edit(v, catalog.Edit{Restore: name})
+			err := p.manager.edit(v, catalog.Edit{Restore: name})
+			if err == nil { // the headers get its name, and after an adoption the catalog its snapshots
+				_ = p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil }) // else its next owner does that
+			}
+			return err
 		}
 	}
 	return fmt.Errorf("%w in the trash: %s/%s", pool.ErrAbsent, p.name, id)

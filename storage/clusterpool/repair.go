@@ -3,7 +3,6 @@ package clusterpool
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -15,136 +14,58 @@ import (
 
 const (
 	parallelResyncs = 2 // on one node
-	// replaceAfter is how long a node's disk is missing before its legs are made anew elsewhere.
-	replaceAfter = 10 * time.Minute
-	// A step that has failed is tried again after a pause that doubles.
-	firstBackoff = 2 * time.Second
-	lastBackoff  = 10 * time.Minute
 	// progressInterval is the time between two reports of a resync to the catalog.
 	progressInterval = 2 * time.Second
 )
 
-// whole reports whether a volume has the legs that it should, and nothing else.
-func whole(v *catalog.Volume) bool {
-	return !v.Unequal && !v.Deleting && len(v.Legs) == v.Copies && v.Count(catalog.Current) == v.Copies
-}
-
-// repairStep is what the owner of a volume does next. At most one field is set.
-type repairStep struct {
-	free, resync, remove *catalog.Leg
-	add                  bool
-}
-
-// plan chooses the next step that is possible now.
-func (m *Manager) plan(s *catalog.State, v *catalog.Volume) (step repairStep) {
-	current, live := v.Count(catalog.Current), 0
-	// A stale leg stays while it may be all that is left to salvage.
-	served := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
-	for i := range v.Legs {
-		g := &v.Legs[i]
-		usable := m.reachable(g) && s.Fenced(g)
-		switch {
-		case g.State == catalog.Removed:
-			if usable && len(v.Readers) == 0 {
-				return repairStep{free: g}
-			}
-			continue
-		case g.State == catalog.Current:
-		case current >= v.Copies:
-			if served {
-				return repairStep{remove: g}
-			}
-		case g.Length()+s.FreeIn(v.Pool, g.Domain) < v.Length:
-			continue // it has no room to catch up, so another domain may take its place
-		case usable:
-			step.resync = g
-		}
-		if !m.lost(s, g) {
-			live++
-		}
-	}
-	switch {
-	case step.resync != nil || v.Deleting:
-	case current > v.Copies:
-		step.remove = m.surplus(s, v)
-	case live < v.Copies:
-		_, step.add = s.NextDomain(v, "", m.unreachableDomains(s, v.Pool))
-	}
-	return step
-}
-
-// lost reports whether a leg is on a node's disk that has been missing for long.
-func (m *Manager) lost(s *catalog.State, g *catalog.Leg) bool {
-	return slices.ContainsFunc(g.LUNs(), func(id catalog.ID) bool {
-		r := m.Route(id)
-		return s.LUNs[id].Node != "" && r.Failed && !r.Ready && time.Since(r.Since) >= replaceAfter
-	})
-}
-
-// surplus chooses the current leg that a volume needs least: one that is unreachable, or shares its
-// site with another, or else the newest.
-func (m *Manager) surplus(s *catalog.State, v *catalog.Volume) (worst *catalog.Leg) {
-	sites, most := map[string]int{}, -1
-	for i := range v.Legs {
-		g := &v.Legs[i]
-		if g.State != catalog.Current {
-			continue
-		}
-		site := s.LUNs[g.Runs[0].LUN].Site
-		score := sites[site]
-		if sites[site]++; !m.reachable(g) {
-			score = catalog.MaxCopies + 1
-		}
-		if score >= most {
-			worst, most = g, score
-		}
-	}
-	return worst
-}
-
 // repairer brings an owned volume back to the legs that it should have.
-type repairer struct {
-	*owned
-	backoff time.Duration
-	failed  time.Time
-}
+type repairer struct{ *owned }
 
 // step takes the next step, and reports whether there was one and it has succeeded. A leg that fails
 // again soon after its resync waits longer each time.
 func (r *repairer) step(ctx context.Context) bool {
 	s, v, err := r.legs.owner()
-	if err != nil || ctx.Err() != nil || time.Since(r.failed) < r.backoff {
+	if err != nil || ctx.Err() != nil {
 		return false
 	}
-	step := r.manager.plan(s, v)
+	m, began, step := r.manager, time.Now(), repairStep{}
+	unequal := !v.Deleting && (v.Unequal || r.legs.mirror.Unequal())
+	if !unequal {
+		step = m.plan(s, v)
+	}
+	history := m.retries.of(step.key(v.ID))
+	skip := history.unreadable && history.keepsFailing() && (m.env.KnowsBadRanges == nil || m.env.KnowsBadRanges())
 	switch {
-	case !v.Deleting && (v.Unequal || r.legs.mirror.Unequal()):
-		err = r.equalize(ctx)
+	case unequal && history.due():
+		err = r.equalize(ctx, skip)
 	case step.free != nil:
 		err = r.free(s, step.free)
 	case step.remove != nil:
 		err = errors.Join(r.commit(catalog.Update{RemoveLeg: step.remove.Number}), r.legs.stamper.stamp())
 	case step.add:
-		err = r.commit(catalog.Update{AddLeg: new(r.manager.unreachableDomains(s, v.Pool))})
+		err = r.commit(catalog.Update{AddLeg: new(m.unusableDomains(s, v))})
 	case step.resync != nil:
-		err = r.resync(ctx, step.resync.Number)
+		err = r.resync(ctx, step.resync.Number, skip)
 	default:
 		return false
 	}
-	if err != nil || step.resync != nil && v.Count(catalog.Current)+1 == v.Copies {
-		if time.Since(r.failed) > r.backoff+time.Minute {
-			r.backoff = 0
-		}
-		r.failed, r.backoff = time.Now(), min(max(2*r.backoff, firstBackoff), lastBackoff)
-	}
-	if _, _, lost := r.legs.owner(); err != nil && lost == nil && ctx.Err() == nil {
-		r.manager.env.Warnf("volume %s: its repair is tried again in %v: %v", r.legs.name, r.backoff, err)
+	switch _, _, lost := r.legs.owner(); {
+	case err != nil && lost == nil && ctx.Err() == nil:
+		m.env.Warnf("volume %s: its repair is tried again in %v: %v", r.legs.name, m.retries.note(step.key(v.ID), began, err), err)
+	case err == nil && (step.resync != nil || history.failures > 0):
+		m.retries.note(step.key(v.ID), began, nil)
 	}
 	return err == nil
 }
 
-func (r *repairer) equalize(ctx context.Context) error {
-	err := r.legs.mirror.Equalize(func(bytes, _ uint64) error { return r.manager.pacer.pace(ctx, bytes) })
+func (r *repairer) equalize(ctx context.Context, skip bool) error {
+	equalize := func() error {
+		return r.legs.mirror.Equalize(func(bytes, _ uint64) error { return r.manager.pacer.pace(ctx, bytes) })
+	}
+	err := equalize()
+	if isUnreadable(err) || err == nil && skip { // an earlier attempt may have skipped sectors, and not stored that
+		err = r.copyAroundErrors(skip, equalize)
+	}
 	if _, v, lost := r.legs.owner(); err != nil || lost != nil || !v.Unequal {
 		return errors.Join(err, lost)
 	}
@@ -163,7 +84,7 @@ func (r *repairer) free(s *catalog.State, g *catalog.Leg) error {
 }
 
 // resync makes a leg current. After a failure it is dropped, which fences the writes to it.
-func (r *repairer) resync(ctx context.Context, number uint32) error {
+func (r *repairer) resync(ctx context.Context, number uint32, skip bool) error {
 	select {
 	case r.manager.pacer.turns <- struct{}{}:
 		defer func() { <-r.manager.pacer.turns }()
@@ -177,7 +98,9 @@ func (r *repairer) resync(ctx context.Context, number uint32) error {
 	}
 	total := uint64(0)
 	if err == nil {
-		err = r.legs.mirror.Resync(&l.mirror, r.legs.mirror.Size(), empty, r.pace(ctx, number, &total))
+		err = r.copyAroundErrors(skip, func() error {
+			return r.legs.mirror.Resync(&l.mirror, r.legs.mirror.Size(), empty, r.pace(ctx, number, &total))
+		})
 	}
 	if err == nil {
 		err = r.join(l)
@@ -197,7 +120,11 @@ func (r *repairer) attach(number uint32) (l *leg, empty bool, err error) {
 		return nil, false, err
 	}
 	// A stale leg can be salvaged until its resync begins, so that waits until a current one answers.
-	if err := block.ReadAt(r.legs.mirror, make([]byte, r.legs.pool.Sector), 0); err != nil {
+	sector := make([]byte, r.legs.pool.Sector)
+	if err = block.ReadAt(r.legs.mirror, sector, 0); errors.Is(err, block.ErrMedium) {
+		err = block.ReadAt(r.legs.mirror, sector, r.legs.mirror.Size()-uint64(len(sector)))
+	}
+	if err != nil {
 		return nil, false, err
 	}
 	if last := r.legs.byNumber(number); last != nil { // the cluster did not answer when it failed

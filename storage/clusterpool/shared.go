@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/pool"
 )
+
+// errRevoked says that the cluster has ended a node's reading, so the volume may have changed under it.
+var errRevoked = fmt.Errorf("%w: this node was cut off from its cluster while it read the volume", ErrUnavailable)
 
 // shared is a volume that this node has open for reading. It has no writer on any node meanwhile.
 type shared struct {
@@ -16,49 +20,98 @@ type shared struct {
 	legs    *legSet
 	content *content
 	users   int // the volume's lock protects it
+	// revocable says that only tasks have used it. The cluster ends such a reader when the node's lease has
+	// expired, so that a dead node keeps no writer out.
+	revocable atomic.Bool
 }
 
-// openShared opens a volume, or one of its snapshots, for reading.
-func (m *Manager) openShared(id catalog.ID, snapshot string) (*block.Handle, error) {
-	r, err := m.share(id)
+// openShared opens a volume, or one of its snapshots, for reading. If that is revocable, what was read
+// is valid only if closing the handle succeeds.
+func (m *Manager) openShared(id catalog.ID, snapshot string, revocable bool) (*block.Handle, error) {
+	r, err := m.share(id, revocable)
 	if err != nil {
 		return nil, err
 	}
-	h, err := r.content.open(snapshot, reading, r.release)
+	h, err := r.content.open(snapshot, reading, func() {})
 	if err != nil {
 		r.release()
+		return nil, err
 	}
-	return h, err
+	return block.NewHandle(h, true, func() error {
+		defer r.release()
+		return errors.Join(h.Close(), r.confirm())
+	}), nil
 }
 
-func (m *Manager) share(id catalog.ID) (*shared, error) {
+func (m *Manager) share(id catalog.ID, revocable bool) (*shared, error) {
+	if v := m.State().Volumes[id]; v != nil && v.Unequal && v.Owner == "" {
+		_ = m.repair(id, nil) // now, since it needs the lock; else open waits for another node's
+	}
 	defer m.lock(id)()
 	m.mu.Lock()
 	r := m.shared[id]
 	m.mu.Unlock()
-	if r != nil {
+	before := m.State().Volumes[id]
+	if r != nil && !r.listed() {
+		r.legs.close()
+	}
+	open := r != nil && r.legs.life.Err() == nil
+	if open && (revocable || !r.revocable.Load()) {
 		r.users++
 		return r, nil
 	}
 	ctx, cancel := context.WithTimeout(m.life, openTimeout)
 	defer cancel()
-	if err := m.propose(ctx, &catalog.Change{Share: &catalog.Share{Volume: id, Token: m.serial.Add(1)}}); err != nil {
-		return nil, translate(err)
-	}
+	err := m.propose(ctx, &catalog.Change{Share: &catalog.Share{Volume: id, Token: catalog.ReaderToken(m.serial.Add(1), revocable)}})
 	s := m.State()
 	v := s.Volumes[id]
-	if v == nil {
+	if open && err == nil && v != nil && v.Epoch == before.Epoch && r.legs.life.Err() == nil {
+		r.revocable.Store(false)
+		r.users++
+		return r, nil
+	}
+	if open { // the new token would hide that the old one was revoked
+		r.legs.close()
+	}
+	switch {
+	case err != nil:
+		return nil, translate(err)
+	case v == nil:
 		return nil, pool.ErrAbsent
 	}
 	r = &shared{manager: m, legs: m.newLegSet(s, v), users: 1}
+	r.revocable.Store(revocable)
 	if err := r.open(ctx, v); err != nil {
 		r.close()
+		m.unshare(id)
 		return nil, fmt.Errorf("volume %s: %w", v.FullName(), err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.shared[id] = r
 	return r, nil
+}
+
+// listed reports whether the catalog has this node as a reader.
+func (r *shared) listed() bool {
+	v := r.manager.State().Volumes[r.legs.id]
+	return v != nil && v.Readers[r.manager.env.Node] != 0
+}
+
+// confirm asks the quorum whether the reader has been valid until now.
+func (r *shared) confirm() error {
+	if !r.revocable.Load() {
+		return nil
+	}
+	m := r.manager
+	err := m.propose(m.life, &catalog.Change{Enroll: true}) // it changes nothing, and follows all that was committed
+	if err == nil && (!r.listed() || r.legs.life.Err() != nil) {
+		err = errRevoked
+	}
+	if err != nil {
+		return fmt.Errorf("volume %s: %w", r.legs.name, err)
+	}
+	return nil
 }
 
 func (r *shared) open(ctx context.Context, v *catalog.Volume) (err error) {
@@ -73,8 +126,8 @@ func (r *shared) open(ctx context.Context, v *catalog.Volume) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, r.legs.whyUnusable())
 	}
-	go r.legs.keepFollowing(r.legs.life)
-	if r.content, err = m.newContent(v); err != nil {
+	go r.follow()
+	if r.content, err = m.newContent(v, r.revocable.Load()); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, r.legs.closeIfUnreachable)()
@@ -85,39 +138,47 @@ func (r *shared) open(ctx context.Context, v *catalog.Volume) (err error) {
 	return err
 }
 
-// keepFollowing calls followAsReader after each change of the catalog, until ctx ends.
-func (s *legSet) keepFollowing(ctx context.Context) {
+// follow follows the changes of the legs until the reader is closed or revoked.
+func (r *shared) follow() {
 	for {
-		_, newer := s.manager.env.Log.State()
-		s.followAsReader()
+		_, newer := r.manager.env.Log.State()
+		if r.revocable.Load() && !r.listed() {
+			r.legs.close()
+			return
+		}
+		r.legs.followAsReader()
 		select {
 		case <-newer:
-		case <-ctx.Done():
+		case <-r.legs.life.Done():
 			return
 		}
 	}
 }
 
 func (r *shared) release() {
-	m := r.manager
-	defer m.lock(r.legs.id)()
+	m, id := r.manager, r.legs.id
+	defer m.lock(id)()
 	if r.users--; r.users > 0 {
 		return
 	}
 	m.mu.Lock()
-	delete(m.shared, r.legs.id)
+	latest := m.shared[id] == r // else it was revoked, and the volume opened anew
+	if latest {
+		delete(m.shared, id)
+	}
 	m.mu.Unlock()
-	r.close()
+	if r.close(); latest {
+		m.unshare(id)
+	}
 }
 
 func (r *shared) close() {
 	r.legs.close()
 	r.content.close()
-	r.manager.unshare(r.legs.id)
 }
 
 // unshare takes this node off the readers of a volume. If the cluster does not answer, the
 // housekeeping tries again. The caller holds the volume's lock.
 func (m *Manager) unshare(id catalog.ID) {
-	_ = m.propose(m.life, &catalog.Change{Share: &catalog.Share{Volume: id, Token: m.serial.Add(1), End: true}})
+	_ = m.propose(m.life, &catalog.Change{Share: &catalog.Share{Volume: id, Token: catalog.ReaderToken(m.serial.Add(1), false), End: true}})
 }

@@ -3,6 +3,7 @@ package clusterpool
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"ringo/storage/catalog"
@@ -104,4 +105,23 @@ func (p *Pool) Revert(list ...pool.Pair) error {
 		}
 	}
 	return nil
+}
+
+// CheckRevert says why Revert would refuse a volume once a VM has released it.
+func (p *Pool) CheckRevert(volume, vm string) error {
+	v, err := p.findWritable(volume)
+	switch m := p.manager; {
+	case err != nil:
+		return err
+	case v.User() != "" && (v.Holder.Name != vm || v.Owner != m.env.Node):
+		return inUse(v)
+	case m.AvailableCopies(v) == 0:
+		return fmt.Errorf("volume %s: %w: no current copy is reachable", v.FullName(), ErrUnavailable)
+	}
+	return nil
+}
+
+// MakesVolume reports whether a volume whose name matches is being made. Volumes does not list it yet.
+func (p *Pool) MakesVolume(matches func(name string) bool) bool {
+	return slices.ContainsFunc(p.manager.State().VolumesOf(p.name), func(v *catalog.Volume) bool { return v.Incomplete && !v.Deleting && matches(v.Name) })
 }

@@ -30,6 +30,9 @@ const (
 type space struct {
 	*owned
 	due chan struct{} // signals that the pool has grown
+	// floor is the volume's length when it was opened, if it had a salvageable leg then.
+	floor uint32
+	full  bool // a domain of its legs was at the last review
 
 	mu       sync.Mutex // protects the fields below, and the size of the mirror
 	labelled uint32     // slabs that are certain to be the volume's, and have their labels
@@ -199,20 +202,43 @@ func (p *space) label(length uint32) error {
 	return nil
 }
 
-// giveBack returns the reserve if the pool is short of space.
+// giveBack returns the reserve if the pool is short of space. If that stays full, the slabs that only the
+// map of a stale leg names go too: guests' writes come before an old copy.
 func (p *space) giveBack(ctx context.Context) {
 	p.updating.Lock()
 	defer p.updating.Unlock()
 	s, v, err := p.legs.owner()
+	wasFull := p.full
+	p.full = err == nil && slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return s.FreeIn(v.Pool, g.Domain) == 0 })
 	if err != nil || v.Length <= p.visible() || !short(s, v) || !p.legs.settled() || ctx.Err() != nil {
 		return
 	}
 	if slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State != catalog.Removed && !s.Fenced(&g) }) {
 		return // the catalog would refuse it, each second for as long as a LUN is away
 	}
+	for _, g := range v.Legs {
+		if wasFull && p.full && g.Salvageable() && p.floor > p.visible() && p.update(catalog.Update{Resync: &catalog.Resync{Leg: g.Number}}) == nil {
+			p.manager.env.Warnf("volume %s: its stale copy on %s cannot be salvaged any more, since the pool is full", p.legs.name, g.Domain)
+		}
+	}
 	p.mu.Lock()
-	keep := p.visible()
-	p.labelled = keep
+	keep := p.least(p.visible())
+	p.labelled = min(p.labelled, keep)
 	p.mu.Unlock()
-	_ = p.update(catalog.Update{Shorten: keep}) // the next review tries again
+	if keep < v.Length {
+		_ = p.update(catalog.Update{Shorten: keep}) // the next review tries again
+	}
+}
+
+// least returns the length to which the legs may be cut if the volume needs so many slabs. The map on a
+// stale leg names whatever the volume had when that was dropped.
+func (p *space) least(needs uint32) uint32 {
+	if _, v, err := p.legs.owner(); err == nil && !hasSalvageable(v) {
+		return needs
+	}
+	return max(needs, p.visible(), p.floor)
+}
+
+func hasSalvageable(v *catalog.Volume) bool {
+	return slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.Salvageable() })
 }

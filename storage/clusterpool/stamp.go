@@ -22,12 +22,13 @@ const dropTimeout = 2 * time.Minute
 type stamper struct {
 	set *legSet
 
-	mu         oplock.Mutex // protects the fields below, and is held while headers are written
-	last       *slab.LegHeader
-	definition string
-	joining    *leg // resynced, and named in the headers before the catalog has it
-	completed  bool // a new volume has its content, which the headers say before the catalog does
-	count      uint64
+	mu        oplock.Mutex // protects the fields below, and is held while headers are written
+	last      *slab.LegHeader
+	vm        Definition
+	defined   slab.LogPosition // of vm
+	joining   *leg             // resynced, and named in the headers before the catalog has it
+	completed bool             // a new volume has its content, which the headers say before the catalog does
+	count     uint64
 }
 
 // begin reads the headers, and writes them unless they are known to be right. A leg that is not
@@ -52,11 +53,13 @@ func (t *stamper) begin(definition string) error {
 	}
 	t.mu.Lock()
 	first := headers[0]
-	if slab.Fits(definition) {
-		t.definition = definition
+	if first != nil {
+		t.vm, t.defined = Definition{first.Definition, first.Identity}, first.Defined
 	}
-	if first != nil && definition == "" {
-		t.definition = first.Definition
+	if definition != "" && t.set.manager.definitions.Load() == nil {
+		if t.vm.Text = ""; slab.Fits(definition) {
+			t.vm.Text = definition
+		}
 	}
 	same := !slices.ContainsFunc(headers, func(h *slab.LegHeader) bool { return !reflect.DeepEqual(h, first) })
 	if t.last = nil; same && first != nil && first.Generation.Era == t.set.pool.Era && len(legs) == len(v.Legs) {
@@ -102,7 +105,11 @@ func (t *stamper) stamp() error {
 		if err != nil {
 			return err
 		}
-		h := &slab.LegHeader{Description: v.Description, Incomplete: v.Incomplete && !t.completed, Definition: t.definition}
+		t.followDefinition(v)
+		h := &slab.LegHeader{
+			Description: v.Description, Incomplete: v.Incomplete && !t.completed, Trashed: v.Trashed != 0, Unreadable: v.Unreadable,
+			Definition: t.vm.Text, Identity: t.vm.Identity, Defined: t.defined,
+		}
 		var current, dropped []*leg
 		for _, l := range open {
 			if g := l.in(v); g == nil {

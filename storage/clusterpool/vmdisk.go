@@ -40,8 +40,8 @@ type arrival struct {
 	done     chan struct{} // closed when the volume is active, or never will be
 }
 
-// OpenForVM opens a volume as its owner. definition is that of the VM, for the day on which the pool is
-// adopted.
+// OpenForVM opens a volume as its owner. definition is that of the VM, for the volume's headers until
+// SetDefinitions is called.
 func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition string) (*Disk, error) {
 	v, err := p.findWritable(name)
 	if err != nil {
@@ -103,7 +103,7 @@ func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
 	if err := o.manager.await(ctx, func(*catalog.State) (bool, error) { return o.legs.followAsReader(), nil }); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, o.legs.whyUnusable())
 	}
-	if o.content, err = o.manager.newContent(v); err != nil {
+	if o.content, err = o.manager.newContent(v, false); err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, o.legs.closeIfUnreachable)()
@@ -270,7 +270,9 @@ func (d *Disk) Waiting() error {
 func (d *Disk) Sever() {
 	legs := d.owned.legs
 	if _, _, err := legs.owner(); err != nil || legs.isFrozen() || legs.find(func(l *leg) bool { return !l.ready() }) != nil {
-		legs.close()
+		if legs.close(); d.handle.Load() != nil {
+			d.owned.sever() // other users of the volume may wait in its frozen private pool
+		}
 	}
 }
 

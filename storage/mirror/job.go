@@ -48,7 +48,7 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	default:
 		j.read, j.self[0] = *r, &j.read
 		j.read.Layer, j.read.Done = nil, j
-		if j.leg = m.nearest(nil); j.leg == nil || m.unequal.overlaps(m.regions(r.Offset, r.Length)) {
+		if j.leg = m.nearest(nil); j.leg == nil || m.unequal.overlaps(m.regions(r.Offset, r.Length)) || m.bad.within(r.Offset, r.Length) != nil {
 			go func() { j.end(j.readSlowly(nil, nil)) }()
 			return
 		}
@@ -118,7 +118,7 @@ func (j *job) readSlowly(failed *Leg, cause error) error {
 		m.mu.Lock()
 		aborted := j.aborted
 		m.mu.Unlock()
-		l := m.nearest(tried)
+		l, none := m.source(j.offset, j.length, tried)
 		switch {
 		case aborted:
 			return block.ErrAborted
@@ -126,7 +126,7 @@ func (j *job) readSlowly(failed *Leg, cause error) error {
 			tried, err = nil, nil
 			continue
 		case l == nil:
-			return cmp.Or(err, errNoLeg)
+			return cmp.Or(err, none)
 		}
 		again := j.read
 		next := block.Do(l.Data, &again)

@@ -23,10 +23,13 @@ type Config struct {
 	// Repair is called when a leg has had a medium error, and another was read. It says whether the
 	// range is to be rewritten.
 	Repair func(l *Leg, cause error) bool
+	// StoreBadRanges makes BadRanges stable, before a write that has shortened them is answered.
+	StoreBadRanges func() error
 }
 
 // Leg is one copy.
 type Leg struct {
+	ID           uint32
 	Data, Bitmap block.Disk
 	// Distance ranks the legs for reads, the lowest first. It must be cheap.
 	Distance func() int
@@ -51,6 +54,8 @@ type Mirror struct {
 	bitmap  bitmap
 	unequal regionSet // where current legs may differ, so that a read has to wait
 	buffers quota
+	bad     badSectors
+	policy  atomic.Pointer[ErrorPolicy]
 
 	mu      sync.Mutex // protects active, and serializes the changes of legs
 	active  []*job     // in no order
@@ -63,6 +68,7 @@ var errNoLeg = errors.New("the mirror has no current leg")
 func New(c Config) *Mirror {
 	m := &Mirror{c: c}
 	m.legs.Store(&legs{})
+	m.policy.Store(&ErrorPolicy{})
 	m.bitmap.init(m)
 	m.drained.L = &m.mu
 	return m
@@ -164,7 +170,7 @@ func (m *Mirror) passThrough(b *layer.Batch, r *block.Request) bool {
 	switch {
 	case r.Op == block.Flush && tracking && !m.unflushed.Load():
 		b.Add(j)
-	case legs.current == 1 && (!tracking || r.Op == block.Flush):
+	case legs.current == 1 && (!tracking && m.bad.count.Load() == 0 || r.Op == block.Flush):
 		j.To(legs.all[0].Data, r.Offset, r.Length)
 		b.Add(j)
 	default:

@@ -86,18 +86,58 @@ func (m *Mirror) copyChunk(offset, n uint64, except *Leg, write func(r block.Req
 	defer m.buffers.give(n)
 	b := layer.NewBuffer(n)
 	defer b.Free()
-	var err error
+	return m.copySectors(b.Bytes, offset, except, write)
+}
+
+// copySectors copies a locked range through a buffer of its length. After a medium error it halves the
+// range until it has found the bad sectors.
+func (m *Mirror) copySectors(buffer []byte, offset uint64, except *Leg, write func(r block.Request, from *Leg) error) error {
+	n, sector := uint64(len(buffer)), uint64(m.c.Sector)
+	r := block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{buffer}}
+	from, err := m.readAny(buffer, offset, except)
+	switch unused := m.policy.Load().Unused; {
+	case err == nil && m.bad.within(offset, n) != nil:
+		return m.restore(r, from)
+	case err == nil:
+		return write(r, from)
+	case !errors.Is(err, block.ErrMedium) || except != nil:
+		return err
+	case unused != nil && unused(offset, n):
+		return nil
+	case n <= sector:
+		return m.skipSector(offset, err)
+	}
+	half := n / sector / 2 * sector
+	if err := m.copySectors(buffer[:half], offset, except, write); err != nil {
+		return err
+	}
+	return m.copySectors(buffer[half:], offset+half, except, write)
+}
+
+// readAny reads a range from the nearest current leg that can, other than except.
+func (m *Mirror) readAny(buffer []byte, offset uint64, except *Leg) (from *Leg, err error) {
 	for tried := []*Leg{except}; ; {
-		from := m.nearest(tried)
+		from, none := m.source(offset, uint64(len(buffer)), tried)
 		if from == nil {
-			return cmp.Or(err, errNoLeg)
+			return nil, cmp.Or(err, none)
 		}
-		next := block.ReadAt(from.Data, b.Bytes, offset)
+		next := block.ReadAt(from.Data, buffer, offset)
 		if next == nil {
-			return write(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: [][]byte{b.Bytes}}, from)
+			return from, nil
 		}
 		tried, err = append(tried, from), readError(err, next)
 	}
+}
+
+// restore gives all legs a range with bad sectors that have turned out to be readable.
+func (m *Mirror) restore(r block.Request, from *Leg) error {
+	if err := m.bitmap.mark(m.regions(r.Offset, r.Length)); err != nil { // for the legs that are out
+		return err
+	}
+	if err := m.writeAll(r, dataOf, from); err != nil {
+		return err
+	}
+	return m.rewritten(r.Offset, r.Length)
 }
 
 // equalize makes all legs agree in a region, if they may differ there. No write was answered where

@@ -27,7 +27,7 @@ var smallWrites = sync.Pool{New: func() any { return new(smallWrite) }}
 // writeAtOnce sends the job as a smallWrite, if it is one.
 func (j *job) writeAtOnce() bool {
 	m := j.mirror
-	if j.op != block.Write || j.length > maxAtOnce || j.lock.granted != nil ||
+	if j.op != block.Write || j.length > maxAtOnce || j.lock.granted != nil || m.bad.within(j.offset, j.length) != nil ||
 		!m.bitmap.set(m.regions(j.offset, j.length)) || !m.buffers.tryTake(j.length) {
 		return false
 	}
@@ -72,7 +72,10 @@ func (j *job) endWrite(err error) {
 func (j *job) write() error {
 	m := j.mirror
 	if j.op == block.Discard { // the content is undefined afterwards, so legs may differ
-		return m.writeAll(block.Request{Op: block.Discard, Offset: j.offset, Length: j.length}, dataOf, nil)
+		if err := m.writeAll(block.Request{Op: block.Discard, Offset: j.offset, Length: j.length}, dataOf, nil); err != nil {
+			return err
+		}
+		return m.rewritten(j.offset, j.length)
 	}
 	if err := m.bitmap.mark(m.regions(j.offset, j.length)); err != nil {
 		return err
@@ -82,7 +85,7 @@ func (j *job) write() error {
 			return err
 		}
 	}
-	return nil
+	return m.rewritten(j.offset, j.length)
 }
 
 func (j *job) writeChunk(from, n uint64) error {

@@ -22,6 +22,22 @@ func (p *Pool) Needs() uint64 {
 	return p.needs()
 }
 
+// Unused reports whether a range of an elastic pool's disk lies within extents that hold nothing. Whoever
+// takes one of them writes it before it is read.
+func (p *Pool) Unused(offset, length uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l, end := &p.layout, p.state.all.end()
+	for at := offset; at < offset+length; {
+		e := l.extentsIn(at)
+		if at < p.at(e) || e < end && p.state.all.has(e) {
+			return false
+		}
+		at = p.at(e) + p.extent
+	}
+	return true
+}
+
 // needs is Needs for a caller that holds p.mu, as the next three are.
 func (p *Pool) needs() uint64 { return max(p.contentNeeds(), p.journalNeeds()) }
 

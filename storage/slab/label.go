@@ -68,9 +68,15 @@ func (s Size) writeLabels(d block.Disk, r catalog.Run, l Label) error {
 // ReadLabels calls f for each of the first count slabs of a LUN that has a label. One unreadable
 // copy does no harm.
 func (s Size) ReadLabels(d block.Disk, lun catalog.ID, count uint32, f func(slab uint32, l Label)) error {
+	return s.readLabels(d, catalog.Run{LUN: lun, Span: catalog.Span{Count: count}}, f)
+}
+
+// readLabels is ReadLabels for any run of slabs.
+func (s Size) readLabels(d block.Disk, r catalog.Run, f func(slab uint32, l Label)) error {
+	lun, count, end := r.LUN, r.Count, r.First+r.Count
 	sides := [2][]byte{make([]byte, min(count, labelBatch)*unit), make([]byte, min(count, labelBatch)*unit)}
-	for first := uint32(0); first < count; first += labelBatch {
-		n := min(count-first, labelBatch)
+	for first, n := r.First, uint32(0); first < end; first += n {
+		n = min(end-first, labelBatch-first%labelBatch)
 		errs := layer.Parallel(2, func(side int) error { return block.ReadAt(d, sides[side][:n*unit], s.labelOffset(first, side)) })
 		if errs[0] != nil && errs[1] != nil {
 			return errs[0]

@@ -78,6 +78,22 @@ func (l *Leg) Label(from, to uint32, era uint32, clock uint64) error {
 	return nil
 }
 
+// Labelled counts the leg's slabs up to the first that does not have its label. Such a slab was never
+// written as a part of this leg.
+func (l *Leg) Labelled() (n uint32, err error) {
+	for _, r := range l.table.Load().runs {
+		err := l.size.readLabels(r.disk, r.Run, func(slab uint32, x Label) {
+			if x.Volume == l.volume && x.Leg == l.number && x.Position == n && r.position+slab-r.First == n {
+				n++
+			}
+		})
+		if err != nil || n < r.position+r.Count {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
 // Unlabel blanks the label of the leg's first slab, so that no rebuild finds the leg.
 func (l *Leg) Unlabel(era uint32, clock uint64) error {
 	t := l.table.Load()
@@ -96,18 +112,38 @@ type LegHeader struct {
 	Generation Generation `json:"generation"`
 	// Current are the numbers of the current legs. In the header of a current leg they are never
 	// fewer than the catalog has.
-	Current []uint32 `json:"current"`
-	// Definition is that of the VM that last had the volume, if it fits.
+	Current    []uint32           `json:"current"`
+	Trashed    bool               `json:"trashed,omitempty"`
+	Unreadable []catalog.BadRange `json:"unreadable,omitempty"`
+	// Definition and Identity are those of the HA VM that writes to the volume, if there is one and it fits.
 	Definition string `json:"definition,omitempty"`
+	Identity   string `json:"identity,omitempty"`
+	// Defined orders the definitions in the headers of a pool. Earlier versions leave it zero.
+	Defined LogPosition `json:"defined,omitzero"`
+}
+
+// LogPosition is an index in the log of the cluster that had a pool in an era.
+type LogPosition struct {
+	Era   uint32 `json:"era,omitempty"`
+	Index uint64 `json:"index"`
+}
+
+// Compare orders two positions.
+func (p LogPosition) Compare(o LogPosition) int {
+	return cmp.Or(cmp.Compare(p.Era, o.Era), cmp.Compare(p.Index, o.Index))
 }
 
 // MaxDefinition is the longest Definition.
 const MaxDefinition = (slotSize - unit) / 2
 
-// Fits reports whether a header has room for a Definition. JSON takes up to six bytes for one of its.
+// MaxBadRanges is how many entries of Unreadable a header has room for.
+const MaxBadRanges = 256
+
+// Fits reports whether a header has room for a Definition. JSON takes up to six bytes for one of its, and
+// 48 for a bad range.
 func Fits(definition string) bool {
 	text, _ := json.Marshal(definition) // a string never fails
-	return len(definition) <= MaxDefinition && len(text) <= slotSize-unit/2
+	return len(definition) <= MaxDefinition && len(text) <= slotSize-unit/2-48*MaxBadRanges
 }
 
 // Generation orders the headers of a volume's legs.

@@ -14,8 +14,11 @@ import (
 // Found is a volume as its LUNs describe it.
 type Found struct {
 	catalog.Volume
-	Definition string
-	Era        uint32 // of its newest header
+	Definition, Identity string
+	Defined              LogPosition
+	InTrash              bool
+	Generation           Generation // of its newest header
+	Era                  uint32     // likewise
 	// Missing are the legs that its newest header calls current, and that were not found whole. One of
 	// them may have gone on alone.
 	Missing []uint32
@@ -122,7 +125,9 @@ func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(cata
 	case newest == nil || newest.Incomplete:
 		return nil, nil
 	}
-	f.Description, f.Definition, f.Era = newest.Description, newest.Definition, newest.Generation.Era
+	f.Definition, f.Identity, f.Defined = newest.Definition, newest.Identity, newest.Defined
+	f.Description, f.InTrash, f.Unreadable = newest.Description, newest.Trashed, newest.Unreadable
+	f.Generation, f.Era = newest.Generation, newest.Generation.Era
 	for _, number := range newest.Current {
 		f.LastLeg = max(f.LastLeg, number)
 		g := f.Leg(number)

@@ -18,6 +18,9 @@ type Change struct {
 	// Among, if not 0, makes the change fail unless State.Running is still that. So two starts cannot
 	// both be admitted to the same room.
 	Among uint64 `json:"among,omitempty"`
+	// Receipt, if not 0, is added to State.Receipts if the change succeeds, so that a proposer that has had
+	// no answer can find out later. A change may consist of it alone.
+	Receipt uint64 `json:"receipt,omitempty"`
 
 	AddMember      *Member         `json:"admit,omitempty"` // a new member, which has not joined yet
 	RemoveMember   *RemoveMember   `json:"dismiss,omitempty"`
@@ -170,6 +173,17 @@ func (s *State) AddToSum(data []byte) { s.Sum = crc64.Update(s.Sum, table, data)
 // Apply applies a change that was committed in the given term, and returns the names of the VMs
 // that it affects. After an error the state is unchanged.
 func (s *State) Apply(c *Change, term uint64) ([]string, error) {
+	names, err := s.apply(c, term)
+	if err == nil && c.Receipt != 0 && !slices.Contains(s.Receipts, c.Receipt) {
+		s.Receipts = append(slices.Clone(s.Receipts[max(len(s.Receipts)+1-maxReceipts, 0):]), c.Receipt)
+	}
+	return names, err
+}
+
+// maxReceipts is how many the state keeps.
+const maxReceipts = 512
+
+func (s *State) apply(c *Change, term uint64) ([]string, error) {
 	switch {
 	case c.Among != 0 && c.Among != s.Running():
 		return nil, ErrOvertaken
@@ -207,6 +221,8 @@ func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 		return []string{c.Claim.VM}, s.claim(c.Claim)
 	case c.Handover != nil:
 		return []string{c.Handover.VM}, s.handover(c.Handover)
+	case c.Receipt != 0:
+		return nil, nil
 	}
 	return nil, ErrInvalid
 }
@@ -323,48 +339,4 @@ func (s *State) register(e *Register) ([]string, error) {
 	}
 	m.ID, m.Boot, m.Memory, m.CPUs = e.ID, e.Boot, e.Memory, e.CPUs
 	return owned, nil
-}
-
-func (s *State) define(v VM, epoch uint64) error {
-	if v.Name == "" {
-		return fmt.Errorf("%w: a VM without a name", ErrInvalid)
-	}
-	old := s.VMs[v.Name]
-	if old == nil {
-		old = &VM{}
-	}
-	if err := checkVersion(fmt.Sprintf("VM %q", v.Name), v.Version, old.Version); err != nil {
-		return err
-	}
-	if epoch != 0 && old.Epoch != epoch {
-		return fmt.Errorf("%w: VM %q has epoch %d, not %d", ErrStale, v.Name, old.Epoch, epoch)
-	}
-	v.Version++
-	if old.Version > 0 {
-		v.On, v.NVRAM = old.On, old.NVRAM
-	}
-	v.Owner, v.Epoch, v.Previous, v.Refused = old.Owner, old.Epoch, old.Previous, nil
-	s.VMs[v.Name] = &v
-	return nil
-}
-
-func (s *State) delete(d *Delete) error {
-	v, err := s.vm(d.VM, d.Version)
-	switch {
-	case err != nil:
-		return err
-	case v.On || v.Owner != "":
-		return fmt.Errorf("%w: VM %q is on; stop it first", ErrInUse, d.VM)
-	}
-	delete(s.VMs, d.VM)
-	return nil
-}
-
-func (s *State) setPower(t *SetPower) error {
-	v, err := s.vm(t.VM, t.Version)
-	if err == nil {
-		v.On, v.Refused = t.On, nil
-		v.Version++
-	}
-	return err
 }

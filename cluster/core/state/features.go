@@ -32,11 +32,17 @@ const FeatureLabels = "labels"
 // FeatureSettings is known to members that keep Policy.Settings, and follow it.
 const FeatureSettings = "settings"
 
+// FeatureBadRanges is known to members that heed catalog.Volume.Unreadable.
+const FeatureBadRanges = "bad-ranges"
+
+// FeatureReaderTokens is known to members that make their tokens with catalog.ReaderToken.
+const FeatureReaderTokens = "reader-tokens"
+
 // Features lists the optional parts of the state that this version knows.
 func Features() []string {
 	return []string{
 		FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent,
-		FeatureSettings,
+		FeatureSettings, FeatureBadRanges, FeatureReaderTokens,
 	}
 }
 

@@ -20,6 +20,10 @@ type State struct {
 	Policy  Policy             `json:"policy"`
 	Storage *catalog.State     `json:"storage,omitempty"` // nil until the first cluster pool
 
+	// Receipts are those of the latest changes that had one and succeeded, the oldest first. Earlier
+	// versions drop them all.
+	Receipts []uint64 `json:"receipts,omitempty"`
+
 	LastID    uint64 `json:"lastID"`    // the last Raft ID assigned
 	LastEpoch uint64 `json:"lastEpoch"` // the last epoch assigned
 	// Sum is a checksum of all changes so far. Two nodes with different sums at the same log index
@@ -109,6 +113,8 @@ type VM struct {
 
 	// Identity tells it from earlier VMs of its name, for the sake of their snapshots.
 	Identity string `json:"identity,omitempty"`
+	// Replaces is the VM that is being renamed to this one, until that is deleted. Earlier versions drop it.
+	Replaces Delete `json:"replaces,omitzero"`
 	// Volumes are the cluster volumes that its definition names, as POOL/NAME.
 	Volumes []string `json:"volumes,omitempty"`
 

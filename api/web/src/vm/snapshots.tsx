@@ -43,7 +43,7 @@ export function Snapshots({vm}: {vm: VM}) {
 		{!support.possible && <Hint>It cannot have snapshots: {support.why}</Hint>}
 		{d["snapshot-every"] && <Hint>One is taken every {d["snapshot-every"].replace(/(?<=[hm])(0m)?0s$/, "")}, and the last {d["snapshot-keep"]} are kept.</Hint>}
 		<Await from={all}>{list => <Table head={["Name", "Taken", "Memory", "Used", ""]} none="It has no snapshots." rows={list.map(s => [
-			s.name, <time>{moment(s.made)}</time>, s.memory ? "included" : "no", size(s.takes),
+			s.problem ? <>{s.name}<Hint>It cannot be used: {s.problem}</Hint></> : s.name, <time>{moment(s.made)}</time>, s.memory ? "included" : "no", size(s.takes),
 			<Buttons><Admin run={() => revert(vm, s)}>Revert</Admin><Admin label={`Delete ${s.name}`} run={() => remove(vm, s.name).then(all.reload)}>Delete</Admin></Buttons>,
 		])}/>}</Await>
 	</Section>

@@ -1,0 +1,84 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/internal/wait"
+	"ringo/storage/catalog"
+)
+
+// Confirm implements vm.Cluster.
+func (s *session) Confirm(ctx context.Context) error {
+	// An empty change goes through the log as any other, and all versions refuse it there.
+	if err := s.agent.Propose(ctx, state.Change{}); !errors.Is(err, state.ErrInvalid) {
+		return noAnswer(ctx)
+	}
+	return nil
+}
+
+// noAnswer is the error of a proposal that changes nothing, whenever it is committed.
+func noAnswer(ctx context.Context) error {
+	return fmt.Errorf("%w: this node is cut off, or there is no quorum: %w", ErrNoAnswer, cmp.Or(ctx.Err(), agent.ErrStopped))
+}
+
+// Self implements vm.Cluster.
+func (s *session) Self() string { return s.m.Self() }
+
+// Leads implements vm.Cluster.
+func (s *session) Leads() (leads bool) {
+	_ = s.agent.View(func(v agent.View) { leads = v.State != nil && v.Leader == s.m.Self() })
+	return leads
+}
+
+// newReceipt returns an even number, so that the next one is free for the change that follows.
+func newReceipt() uint64 { return rand.Uint64()>>2<<1 + 2 }
+
+// finishChanges completes, once a second, what failures have left between two commits.
+func (s *session) finishChanges(sessionCtx context.Context) {
+	twins := twinWatch{behind: true}
+	for wait.Sleep(sessionCtx, time.Second) {
+		ctx, cancel := context.WithTimeout(sessionCtx, amendTimeout)
+		s.finishTransfers(ctx)
+		twins.review(ctx, s)
+		for _, c := range s.leaderChanges() {
+			_ = s.agent.Propose(ctx, c) // the next round finds it again
+		}
+		cancel()
+	}
+}
+
+// leaderChanges returns what the leader proposes for other nodes: the end of their renames, and of the
+// reading of those that are lost.
+func (s *session) leaderChanges() (changes []state.Change) {
+	_ = s.agent.View(func(v agent.View) {
+		if v.State == nil || v.Leader != s.m.Self() {
+			return
+		}
+		for _, name := range v.Lost {
+			if m := v.Members[name]; slices.Contains(m.Features, state.FeatureReaderTokens) {
+				for _, end := range v.Storage.RevocableReaders(name) {
+					changes = append(changes, state.Change{Storage: &catalog.Change{From: name, Boot: m.Boot, Share: &end}})
+				}
+			}
+		}
+		renames := map[string]*state.Delete{}
+		for name, x := range v.VMs {
+			if d := endOfRename(x, v.VMs[x.Replaces.VM]); d != nil {
+				renames[name] = d
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(renames)) {
+			changes = append(changes, state.Change{Delete: renames[name]})
+		}
+	})
+	return changes
+}

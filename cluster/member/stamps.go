@@ -1,0 +1,76 @@
+package member
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"ringo/cluster/agent"
+	"ringo/storage/clusterpool"
+)
+
+// writerIndex finds the HA VM that writes to each cluster volume. It parses a definition only once.
+type writerIndex struct {
+	vms      map[string]clusterpool.Definition
+	written  map[string][]string // by VM
+	byVolume map[string]clusterpool.Definition
+}
+
+// stampDefinitions has the headers of the cluster volumes follow the definitions of their VMs. The caller
+// holds redefining.
+func (s *session) stampDefinitions() {
+	var vms map[string]clusterpool.Definition
+	var index uint64
+	_ = s.agent.View(func(v agent.View) {
+		if v.State == nil || v.Storage == nil {
+			return
+		}
+		vms, index = map[string]clusterpool.Definition{}, v.Index
+		for name, x := range v.VMs {
+			if len(x.Volumes) > 0 && x.Replaces.VM == "" {
+				vms[name] = clusterpool.Definition{Text: x.Definition, Identity: x.Identity}
+			}
+		}
+	})
+	if vms != nil {
+		s.pools.SetDefinitions(index, s.writers.update(vms))
+	}
+}
+
+// update returns the definitions by volume.
+func (w *writerIndex) update(vms map[string]clusterpool.Definition) map[string]clusterpool.Definition {
+	if w.byVolume != nil && maps.Equal(w.vms, vms) {
+		return w.byVolume
+	}
+	next := writerIndex{vms, map[string][]string{}, map[string]clusterpool.Definition{}}
+	for _, name := range slices.Sorted(maps.Keys(vms)) {
+		if next.written[name] = w.written[name]; w.vms[name] != vms[name] {
+			next.written[name] = writtenVolumes(vms[name].Text)
+		}
+		for _, volume := range next.written[name] {
+			next.byVolume[volume] = vms[name]
+		}
+	}
+	*w = next
+	return w.byVolume
+}
+
+// writtenVolumes reads the volumes that a valid definition writes to. Unlike a validation, that does not
+// depend on the node's settings, so all nodes agree.
+func writtenVolumes(definition string) (volumes []string) {
+	var d struct {
+		Disks []struct {
+			Volume   string
+			ReadOnly string `yaml:"read-only"`
+		}
+	}
+	_ = yaml.Load([]byte(definition), &d) // what could be read counts
+	for _, k := range d.Disks {
+		if k.Volume != "" && !slices.Contains([]string{"true", "yes", "on", "y"}, strings.ToLower(strings.TrimSpace(k.ReadOnly))) {
+			volumes = append(volumes, strings.TrimSpace(k.Volume))
+		}
+	}
+	return volumes
+}

@@ -1,0 +1,165 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringo/cluster/core/state"
+	"ringo/node/store"
+	"ringo/node/vm"
+)
+
+// Protect and Unprotect change two records: the node's config store and the cluster's state. Each first
+// stores a store.Transfer, under which the node's copy of the VM neither starts nor changes, and removes
+// it when exactly one of the two has the VM. After a failure in between, finishTransfers does the rest.
+
+// Protect makes a stopped local VM an HA VM with the priority, anti-affinity group and site of x.
+func (m *Member) Protect(ctx context.Context, x state.VM) error {
+	t := store.Transfer{VM: x.Name, Stage: store.Protecting, Priority: x.Priority, Apart: x.AntiAffinity, Site: x.Site}
+	return m.transfer(ctx, t, nil)
+}
+
+// Unprotect makes a stopped HA VM this node's own, if it still has the version of x.
+func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
+	n := m.c.Node
+	return m.transfer(ctx, store.Transfer{VM: x.Name, Stage: store.Copying, Version: x.Version}, func(t *store.Transfer) error {
+		if err := n.Editor.TakeOver(x.Name, []byte(x.Definition), x.NVRAM.Content); err != nil {
+			return err
+		}
+		if err := n.VMs.SetIdentity(x.Name, x.Identity); err != nil {
+			return err
+		}
+		next := *t
+		next.Stage = store.Unprotecting
+		if err := n.Config.Store().SetTransfer(next); err != nil {
+			return err
+		}
+		*t = next
+		return nil
+	})
+}
+
+// transfer stores a record, lets prepare do its part, and commits.
+func (m *Member) transfer(ctx context.Context, t store.Transfer, prepare func(*store.Transfer) error) error {
+	s := m.session()
+	if s == nil {
+		return ErrNoCluster
+	}
+	defer m.c.Node.VMs.Notify()
+	s.transferring.Lock()
+	defer s.transferring.Unlock()
+	// A node without quorum stops here, with nothing changed.
+	t.Receipt = newReceipt()
+	if err := s.agent.Propose(ctx, state.Change{Receipt: t.Receipt}); err != nil {
+		return noAnswer(ctx)
+	}
+	if err := m.c.Node.HA.BeginTransfer(t); err != nil {
+		return err
+	}
+	if prepare != nil {
+		if err := prepare(&t); err != nil {
+			return errors.Join(err, s.endTransfer(t, false))
+		}
+	}
+	return s.commitTransfer(ctx, t, true)
+}
+
+// commitTransfer proposes the cluster's part, and ends the transfer if there is an answer. Only the first
+// proposal can be sure that no other is on its way.
+func (s *session) commitTransfer(ctx context.Context, t store.Transfer, first bool) error {
+	change, err := state.Change{Receipt: t.Receipt + 1}, error(nil)
+	if t.Stage == store.Protecting {
+		err = s.defineLocal(ctx, t, change)
+	} else {
+		change.Delete = &state.Delete{VM: t.VM, Version: t.Version}
+		err = s.agent.Propose(ctx, change)
+	}
+	refused := errors.Is(err, state.ErrStale) || errors.Is(err, state.ErrNotFound) || errors.Is(err, state.ErrInUse) ||
+		t.Stage == store.Protecting && !errors.Is(err, vm.ErrInDoubt)
+	if err != nil && !refused {
+		return fmt.Errorf("VM %s: %w; this node completes that when it has quorum again", t.VM, err)
+	}
+	done := err == nil
+	if !done && !first {
+		done = s.wasCommitted(t)
+	}
+	return errors.Join(err, s.endTransfer(t, done))
+}
+
+// defineLocal defines the HA VM of a local one.
+func (s *session) defineLocal(ctx context.Context, t store.Transfer, change state.Change) error {
+	n := s.m.c.Node
+	v, err := n.VMs.Find(t.VM)
+	if err != nil {
+		return err
+	}
+	text, _, err := n.VMs.Text(t.VM)
+	if err != nil {
+		return err
+	}
+	x := state.VM{Name: t.VM, Definition: string(text), Priority: t.Priority, AntiAffinity: t.Apart, Site: t.Site, Identity: n.Config.Store().Identity(t.VM)}
+	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
+		return err
+	}
+	return s.m.define(ctx, x, change, x.Name)
+}
+
+// wasCommitted reports whether this node's state has the cluster's part of a transfer. If the receipts
+// do not reach back that far, it errs on the side on which no definition is lost.
+func (s *session) wasCommitted(t store.Transfer) (done bool) {
+	text, _, _ := s.m.c.Node.VMs.Text(t.VM)
+	s.host.view(func(st *state.State) {
+		switch x := st.VMs[t.VM]; {
+		case slices.Contains(st.Receipts, t.Receipt+1):
+			done = true
+		case slices.Contains(st.Receipts, t.Receipt):
+		case t.Stage == store.Protecting:
+			done = x != nil && x.Definition == string(text)
+		default:
+			done = x == nil
+		}
+	})
+	return done
+}
+
+// endTransfer deletes the node's copy of the VM if the cluster has it, and then the record.
+func (s *session) endTransfer(t store.Transfer, done bool) error {
+	n := s.m.c.Node
+	if v, err := n.VMs.Find(t.VM); err == nil && !v.IsHA() && done == (t.Stage == store.Protecting) {
+		if err := n.Editor.HandOver(t.VM); err != nil {
+			return err
+		}
+	}
+	return n.Config.Store().EndTransfer(t.VM)
+}
+
+// finishTransfers completes the transfers that have had no answer, or that a restart has interrupted.
+func (s *session) finishTransfers(ctx context.Context) {
+	n := s.m.c.Node
+	if len(n.Config.Store().Transfers()) == 0 || s.Confirm(ctx) != nil {
+		return
+	}
+	s.transferring.Lock()
+	defer s.transferring.Unlock()
+	defer n.VMs.Notify()
+	for _, t := range n.Config.Store().Transfers() {
+		var err error
+		switch v, absent := n.VMs.Find(t.VM); {
+		case absent != nil || v.IsHA() || t.Stage == store.Copying:
+			err = s.endTransfer(t, false)
+		case s.wasCommitted(t):
+			err = s.endTransfer(t, true)
+		default: // the first proposal may still arrive, so it cannot be taken back
+			err = s.commitTransfer(ctx, t, false)
+		}
+		switch _, open := n.Config.Store().Transfer(t.VM); {
+		case open:
+		case err != nil:
+			n.Log.Warnf("VM %s: the interrupted change of its protection is given up: %v", t.VM, err)
+		default:
+			n.Log.Infof("VM %s: the interrupted change of its protection has ended", t.VM)
+		}
+	}
+}

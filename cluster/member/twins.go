@@ -1,0 +1,38 @@
+package member
+
+import (
+	"context"
+
+	"ringo/cluster/agent"
+	"ringo/node/vm"
+)
+
+// twinWatch pauses the local VMs whose names the cluster has got while this node had no lease. Most likely
+// somebody has restored such a VM, since its node seemed lost.
+type twinWatch struct {
+	behind bool            // the node has lacked a lease since the last review
+	known  map[*vm.VM]bool // the twins at that review
+}
+
+func (w *twinWatch) review(ctx context.Context, s *session) {
+	local, leased := s.m.c.Node.VMs.Local(), false
+	now := map[*vm.VM]bool{}
+	_ = s.agent.View(func(v agent.View) {
+		for _, own := range local {
+			if v.State != nil && v.VMs[own.Name()] != nil {
+				now[own] = true
+			}
+		}
+		leased = v.Leased // a lease is granted only to a node that has caught up
+	})
+	if !leased {
+		w.behind = true
+		return
+	}
+	for _, v := range local {
+		if w.behind && now[v] && !w.known[v] && v.PauseTwin(ctx) != nil {
+			return
+		}
+	}
+	w.behind, w.known = false, now
+}

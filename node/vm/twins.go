@@ -1,0 +1,111 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"ringo/hv"
+	"ringo/node/log"
+	"ringo/node/store"
+)
+
+// A twin is a local VM whose name the cluster has too. It may be the same VM: one whose protection was
+// being changed, that was restored while its node was down, or that is back from the bundle.
+
+// confirmTimeout is how long a node waits for the quorum to confirm its view of the cluster.
+const confirmTimeout = 10 * time.Second
+
+// Confirm returns when this node's view has all that its cluster had committed at the call. It fails
+// without quorum, and does nothing outside a cluster.
+func (h *HA) Confirm(ctx context.Context) error {
+	c := h.member()
+	if c == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	return c.Confirm(ctx)
+}
+
+// Self is this node's name in its cluster; empty outside one.
+func (h *HA) Self() string {
+	if c := h.member(); c != nil {
+		return c.Self()
+	}
+	return ""
+}
+
+// Leads reports whether this node is the leader of a cluster, which looks after the stopped HA VMs.
+func (h *HA) Leads() bool {
+	c := h.member()
+	return c != nil && c.Leads()
+}
+
+// BeginTransfer stores the record of a transfer. The VM is stopped and idle for store.Protecting, and
+// otherwise not on this node.
+func (h *HA) BeginTransfer(t store.Transfer) error {
+	m := h.manager
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	v := m.lookup(t.VM)
+	if err := m.checkTransfer(t.VM); err != nil {
+		return err
+	}
+	if t.Stage != store.Protecting {
+		if v != nil {
+			return fmt.Errorf("VM %s: %w on this node", t.VM, ErrExists)
+		}
+		return m.env.Config.Store().SetTransfer(t)
+	}
+	if v == nil {
+		_, err := m.Find(t.VM)
+		return err
+	}
+	return v.operate(func() error {
+		if IsOn(v.machine().State()) {
+			return fmt.Errorf("VM %s: %w; shut it down first", t.VM, ErrRunning)
+		}
+		if err := v.Busy(); err != nil {
+			return err
+		}
+		return m.env.Config.Store().SetTransfer(t)
+	})
+}
+
+// checkTransfer fails while it is open whether a VM belongs to this node or to the cluster.
+func (m *Manager) checkTransfer(name string) error {
+	if m.env.Config == nil {
+		return nil
+	}
+	if _, open := m.env.Config.Store().Transfer(name); open {
+		return fmt.Errorf("VM %s: %w: its protection is being changed, which ends when this node has quorum", name, hv.ErrState)
+	}
+	return nil
+}
+
+// checkName refuses to start a local VM that is a twin, or may be one.
+func (h *HA) checkName(v *VM) error {
+	if v.IsHA() {
+		return nil
+	}
+	if err := h.manager.checkTransfer(v.Name()); err != nil {
+		return err
+	}
+	if v.IsTwin() {
+		return fmt.Errorf("VM %s: cannot start: %w: the cluster has a protected VM of this name, which would run twice; delete or rename this node's own", v.Name(), ErrExists)
+	}
+	return nil
+}
+
+// PauseTwin pauses a twin that runs, which loses nothing by that.
+func (v *VM) PauseTwin(ctx context.Context) error {
+	if v.machine().State() != hv.StateRunning {
+		return nil
+	}
+	err := v.Pause(ctx)
+	if err == nil {
+		v.log.Logf(log.LevelError, "VM %s: is paused, since the cluster has got a protected VM of this name while this node was out of touch", v.Name())
+	}
+	return err
+}

@@ -1,0 +1,70 @@
+package clusterpool
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringo/storage/catalog"
+)
+
+// Salvage copies a stale leg of a volume into a new one, for the day on which its current legs are lost
+// for good. The copy is the volume as it was when that leg was dropped, as after a power cut.
+func (p *Pool) Salvage(from, to string, progress func(uint64) error) error {
+	m := p.manager
+	v, err := p.findVolume(from)
+	if err != nil {
+		return err
+	}
+	var best *catalog.Leg
+	var s *catalog.State
+	ctx, cancel := context.WithTimeout(m.life, routeWait)
+	defer cancel()
+	_ = m.await(ctx, func(now *catalog.State) (bool, error) { // each failed start of its VM fences the legs anew
+		s, best = now, nil
+		for _, old := range v.Legs {
+			if g := s.Volumes[v.ID].Leg(old.Number); g.Salvageable() && m.reachable(g) && s.Fenced(g) && (best == nil || g.Dropped > best.Dropped) {
+				best = g
+			}
+		}
+		return best != nil && !slices.ContainsFunc(s.Volumes[v.ID].Legs, func(g catalog.Leg) bool { return g.Salvageable() && g.Dropped > best.Dropped }), nil
+	})
+	if best == nil {
+		return fmt.Errorf("%w: volume %s has no stale copy that is reachable and that no resync has begun to overwrite", catalog.ErrInvalid, v.FullName())
+	}
+	set := m.newLegSet(s, v)
+	defer set.close()
+	l, err := set.openLabelled(s, *best)
+	if err != nil {
+		return fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	c, err := m.openLegAlone(v, l)
+	if err != nil {
+		return fmt.Errorf("volume %s: %w", v.FullName(), err)
+	}
+	defer c.close()
+	source, err := c.open("", reading, func() {})
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return p.copyDisk(source, to, v.Copies, progress, func() error {
+		switch g := m.State().Volumes[v.ID].Leg(best.Number); {
+		case g == nil || g.State == catalog.Removed:
+			return fmt.Errorf("volume %s: its stale copy was deleted meanwhile", v.FullName())
+		case !g.Salvageable() || g.Dropped != best.Dropped:
+			return fmt.Errorf("volume %s: a current copy is back, and its resync has begun", v.FullName())
+		}
+		return nil
+	})
+}
+
+// openLabelled opens a leg as far as it has its labels. Slabs that it was granted while it was stale have
+// the data of their earlier users.
+func (s *legSet) openLabelled(state *catalog.State, g catalog.Leg) (*leg, error) {
+	l := s.add(state, &g)
+	n, err := l.slabs.Labelled()
+	g.Runs = g.FirstRuns(n)
+	l.follow(state, &g)
+	return l, err
+}
