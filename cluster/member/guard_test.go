@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/machine/nvram"
 	"ringo/node/nodetest"
 	"ringo/node/storage/san"
 	"ringo/storage/block"
@@ -181,5 +183,45 @@ func TestVMFollowsItsLease(t *testing.T) {
 		h.RunUntil("web", time.Now().Add(-time.Second))
 		time.Sleep(time.Second)
 		require.False(t, h.runs())
+	})
+}
+
+// The cluster ignores a release before it has let the VM run in the new epoch.
+func TestVMBetweenTwoEpochsIsGivenBackByItsRun(t *testing.T) {
+	onLoneHost(t, func(t *testing.T, h *loneHost) {
+		h.Run(h.assign(7, time.Hour))
+		v := h.assign(8, time.Hour)
+		h.Lost("web", block.ErrFenced)
+		require.Empty(t, h.released)
+		h.Run(v)
+		require.Equal(t, []uint64{8}, h.released)
+	})
+}
+
+func TestVMGetsTheClustersNewDefinition(t *testing.T) {
+	onLoneHost(t, func(t *testing.T, h *loneHost) {
+		v := h.assign(7, time.Hour)
+		changed := strings.Replace(v.Definition, "8M", "16M", 1)
+		h.redefine("web", changed) // before the node has the VM
+		h.Run(v)
+		h.redefine("web", changed)
+		require.EqualValues(t, 16<<20, h.vms["web"].vm.Latest().Memory)
+	})
+}
+
+func TestNVRAMIsStoredBeforeAVMIsGivenBack(t *testing.T) {
+	onLoneHost(t, func(t *testing.T, h *loneHost) {
+		var stored []byte
+		h.proposeNVRAM = func(_ context.Context, n *state.SetNVRAM) error {
+			stored = n.Content
+			return nil
+		}
+		h.Run(h.assign(7, time.Hour))
+		content, err := (&nvram.Record{ClockOffset: time.Hour, ClockSet: true}).Encode()
+		require.NoError(t, err)
+		g := h.vms["web"]
+		g.vm.Machine().NVRAM().Set(content)
+		h.ended("web", g, nil)
+		require.Equal(t, content, stored)
 	})
 }

@@ -65,12 +65,15 @@ var areas = []area{
 		"storage/iscsi/registry.go",
 		"storage/iscsi/evict.go",
 		"storage/iscsi/ownership.go",
+		"storage/iscsi/fence.go",
+		"storage/iscsi/abort.go",
 	}, []string{"storage/iscsi"}},
 
 	{"nvme", []string{
 		"storage/nvmetcp/reserve.go",
 		"storage/nvmetcp/registry.go",
 		"storage/nvmetcp/shared.go",
+		"storage/nvmetcp/abort.go",
 	}, []string{"storage/nvmetcp"}},
 
 	{"mirror", []string{
