@@ -220,7 +220,7 @@ func TestNVRAMIsStoredBeforeAVMIsGivenBack(t *testing.T) {
 		content, err := (&nvram.Record{ClockOffset: time.Hour, ClockSet: true}).Encode()
 		require.NoError(t, err)
 		g := h.vms["web"]
-		g.vm.Machine().NVRAM().Set(content)
+		g.vm.Machine().(*hv.VM).NVRAM().Set(content)
 		h.ended("web", g, nil)
 		require.Equal(t, content, stored)
 	})
