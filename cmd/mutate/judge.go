@@ -13,8 +13,12 @@ import (
 	"time"
 )
 
-// traceLimit is how long a test may take without a mutant.
-const traceLimit = 5 * time.Minute
+const (
+	// traceLimit is how long a test may take without a mutant.
+	traceLimit = 5 * time.Minute
+	// slowTest is the duration from which a test's subtests are run singly.
+	slowTest = 500 * time.Millisecond
+)
 
 // judge runs the tests of a suite against its mutants.
 type judge struct {
@@ -28,36 +32,67 @@ type judge struct {
 
 // traceTests finds the mutants that each test reaches. A test that fails without a mutant can kill none.
 func (j *judge) traceTests(ctx context.Context) error {
+	var traced []*test
 	for _, t := range j.tests {
-		key := hash(j.version, t.key)
-		if t.trace = j.results.records[key].Trace; t.trace.Passed {
-			continue
-		}
-		file := filepath.Join(j.work, "trace")
-		err := os.WriteFile(file, nil, 0o600)
-		if err == nil {
-			t.trace.Passed, t.trace.Took, err = j.run(ctx, t, traceLimit, traceVariable+"="+file)
-		}
-		if err != nil {
+		if err := j.trace(ctx, t); err != nil {
 			return err
 		}
 		if !t.trace.Passed {
 			fmt.Fprintf(j.log, "%s fails without a mutant, and is left out\n", t.name())
-			continue
 		}
-		text, err := os.ReadFile(file)
+		parts, err := j.split(ctx, t)
 		if err != nil {
 			return err
 		}
-		for word := range strings.FieldsSeq(string(text)) {
-			n, _ := strconv.Atoi(word)
-			t.trace.Reached = append(t.trace.Reached, n)
-		}
-		if err := j.results.add(record{Key: key, Trace: t.trace}); err != nil {
-			return err
-		}
+		traced = append(traced, parts...)
 	}
+	j.tests = traced
 	return nil
+}
+
+// split returns the subtests of a slow test, unless they need each other or repeat much of its work.
+func (j *judge) split(ctx context.Context, t *test) (parts []*test, err error) {
+	whole := []*test{t}
+	if t.trace.Took < slowTest || len(t.trace.Reached) == 0 || len(t.trace.Subtests) < 2 {
+		return whole, nil
+	}
+	var took time.Duration
+	for _, name := range t.trace.Subtests {
+		part := t.below(name)
+		if err := j.trace(ctx, part); err != nil {
+			return nil, err
+		}
+		if took += part.trace.Took; !part.trace.Passed || took > 3*t.trace.Took {
+			return whole, nil
+		}
+		parts = append(parts, part)
+	}
+	return parts, nil
+}
+
+// trace runs a test without a mutant, unless it has passed with the same code before.
+func (j *judge) trace(ctx context.Context, t *test) error {
+	key := hash(j.version, t.key)
+	if t.trace = j.results.records[key].Trace; t.trace.Passed {
+		return nil
+	}
+	file := filepath.Join(j.work, "trace")
+	err := os.WriteFile(file, nil, 0o600)
+	if err == nil {
+		t.trace, err = j.run(ctx, t, traceLimit, traceVariable+"="+file)
+	}
+	if err != nil || !t.trace.Passed {
+		return err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	for word := range strings.FieldsSeq(string(text)) {
+		n, _ := strconv.Atoi(word)
+		t.trace.Reached = append(t.trace.Reached, n)
+	}
+	return j.results.add(record{Key: key, Trace: t.trace})
 }
 
 // killed reports whether a test that still exists has failed with a mutant.
@@ -91,27 +126,21 @@ func (j *judge) candidates(m mutant) (left []*test, reaching int) {
 	return left, reaching
 }
 
-// try runs candidates until one fails, or the effort is spent.
+// try runs candidates until one fails, or the effort is spent. The next run goes on from there.
 func (j *judge) try(ctx context.Context, m mutant) (err error) {
 	v := verdict{Passed: j.results.records[m.key].Verdict.Passed}
 	var spent time.Duration
-	for _, t := range j.tests {
-		if slices.Contains(v.Passed, t.key) {
-			spent += t.trace.Took
-		}
-	}
 	left, _ := j.candidates(m)
 	tried := false
 	for _, t := range left {
-		// A test that is new since the effort was spent gets its turn if it is fast.
-		if spent += t.trace.Took; j.effort > 0 && spent > j.effort && t.trace.Took > j.effort/20 && len(v.Passed) > 0 {
+		if spent += t.trace.Took; j.effort > 0 && spent > j.effort && tried {
 			break
 		}
-		var passed bool
-		if passed, _, err = j.run(ctx, t, 5*t.trace.Took+5*time.Second, fmt.Sprint(mutantVariable, "=", m.number)); err != nil {
+		var result trace
+		if result, err = j.run(ctx, t, 5*t.trace.Took+5*time.Second, fmt.Sprint(mutantVariable, "=", m.number)); err != nil {
 			break
 		}
-		if tried = true; !passed {
+		if tried = true; !result.Passed {
 			v = verdict{Killer: t.name()}
 			break
 		}

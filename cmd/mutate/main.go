@@ -31,7 +31,7 @@ func main() {
 	flag.IntVar(&o.sample, "sample", 0, "run so many mutants of each area; 0: all")
 	flag.Uint64Var(&o.seed, "seed", 1, "choose another sample, and another order")
 	flag.DurationVar(&o.time, "time", 0, "stop after this time; the next run continues")
-	flag.DurationVar(&o.effort, "effort", 0, "give a mutant up after tests of this duration, and call it a survivor")
+	flag.DurationVar(&o.effort, "effort", 0, "call a mutant a survivor after tests of this duration; the next run continues")
 	flag.StringVar(&o.state, "state", "build/mutate", "the directory for results")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

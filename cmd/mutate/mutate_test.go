@@ -92,6 +92,13 @@ func TestRunListsSurvivorsAndContinues(t *testing.T) {
 	require.Contains(t, run(), "door 4 4 3 1 0")
 }
 
+func TestSubtestsAreFoundAndSelected(t *testing.T) {
+	parent := &test{function: "TestA"}
+	names := parent.subtestsIn([]byte("--- PASS: TestA (1s)\n    --- PASS: TestA/x=(1) (0s)\n        --- PASS: TestA/x=(1)/y (0s)\n    --- SKIP: TestA/z (0s)\n"))
+	require.Equal(t, []string{"/x=(1)"}, names)
+	require.Equal(t, `^TestA$/^x=\(1\)$`, parent.below(names[0]).pattern())
+}
+
 func TestSampleDependsOnTheSeed(t *testing.T) {
 	var all []mutant
 	for _, name := range strings.Split("abcdefghijklmnop", "") {

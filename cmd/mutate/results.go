@@ -9,9 +9,10 @@ import (
 
 // trace is the run of a test without a mutant.
 type trace struct {
-	Passed  bool          `json:"passed"`
-	Took    time.Duration `json:"took"`
-	Reached []int         `json:"reached"` // the mutants that would have changed a condition
+	Passed   bool          `json:"passed"`
+	Took     time.Duration `json:"took"`
+	Reached  []int         `json:"reached"` // the mutants that would have changed a condition
+	Subtests []string      `json:"subtests,omitempty"`
 }
 
 // verdict is what is known of a mutant.

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,13 +28,32 @@ type suite struct {
 	binaries   map[string]string // by package; each is built when it is first needed
 }
 
-// test is a top-level test.
+// test is a top-level test, or a subtest of a slow one.
 type test struct {
 	pkg, function string
+	subtest       string // with its leading slash
 	key           string // its name, and a hash of its file
 	trace         trace
 }
 
+// pattern selects the test, as an argument of -test.run.
+func (t *test) pattern() string {
+	return "^" + strings.ReplaceAll(regexp.QuoteMeta(t.function+t.subtest), "/", "$/^") + "$"
+}
+
+// subtestsIn returns the first-level subtests that have passed, by the test's verbose output.
+func (t *test) subtestsIn(output []byte) (all []string) {
+	for _, m := range regexp.MustCompile(`(?m)^    --- PASS: `+t.function+`(/\S+) `).FindAllSubmatch(output, -1) {
+		all = append(all, string(m[1]))
+	}
+	return all
+}
+
+func (t *test) below(subtest string) *test {
+	return &test{pkg: t.pkg, function: t.function, subtest: subtest, key: hash(t.key, subtest)}
+}
+
+// name is that of the top-level test.
 func (t *test) name() string { return t.pkg + "." + t.function }
 
 // newSuite reads an area. It builds nothing yet.
