@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,7 +11,10 @@ import (
 
 	"ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/agent/link"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/internal/oplock"
 	"ringo/node/log"
@@ -76,6 +80,7 @@ func (o *Overview) Get(ctx context.Context, u User) (v1.Cluster, error) {
 	for i := range c.Members {
 		x := &c.Members[i]
 		if x.Witness {
+			all.Go(func() { x.Problem = fault.Summary(pingWitness(ctx, m, x.Name)) })
 			continue
 		}
 		all.Go(func() {
@@ -117,6 +122,20 @@ func (o *Overview) status(ctx context.Context, u User, name string) (n v1.Node, 
 		vms, err = peer.VMs(ctx)
 	}
 	return n, vms, err
+}
+
+// pingWitness returns why a witness does not answer. It has no API, and one that is not heard by UDP may
+// still vote.
+func pingWitness(ctx context.Context, m *member.Member, name string) error {
+	if slices.ContainsFunc(m.Links(), func(l member.Link) bool { return l.Peer == name && l.State == heartbeat.Up }) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	if _, err := m.WitnessKeys(ctx, name, nil); !errors.Is(err, link.ErrNoKeyUpdate) {
+		return err
+	}
+	return nil
 }
 
 // mergeVMs joins the VMs that each member reports with the HA VMs of the cluster's state.
