@@ -25,7 +25,9 @@ WITHOUT := -tags=nethttpomithttp2
 # most packages, which are then compiled once.
 AS_IMAGE := $(PROFILE) $(WITHOUT)
 GOTEST := go test -json -count 1 -vet off
-RACE := -race -run 'TestStorm$$|TestRandom' ./hv ./node ./api/console
+RACE_TESTS := TestStorm$$|TestRandom
+RACE_PACKAGES := ./hv ./node ./api/console
+RACE := -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
 EMULATOR := qemu
 GUEST := demo
 PORT := 8080
@@ -35,6 +37,10 @@ DISK := 9a5e31c7-6a5e-4c3f-8d0b-2b1e8f6f7a10
 SOAK := 10m
 STOPS := 100
 SEEDS := 1000000
+BUDGET :=
+PART :=
+LIST :=
+FRESH :=
 ARGS :=
 
 CACHE := build/cache
@@ -56,27 +62,23 @@ run-bochs: need-bochs image build/alone.bundle
 cluster: need-emulator image ringoctl build/demo.bundle build/demo.img.gz ## boot three nodes and two arrays on this PC: migrate their VM, cut a node's power or storage link, turn an array off
 	@build/ringoctl try --nodes 3 --data build/cluster
 
-# Unit tests, the race run, then emulated machines, which want both cores.
-define RUN_TESTS
-packages=$$(go list ./... | grep -vx ringo/qemu-tests) && \
-	{ $(GOTEST) -timeout $(UNIT_TIMEOUT) -p 4 $$packages && \
-	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
-	$(GOTEST) -timeout 4h ./qemu-tests; } | build/bin/testreport
-endef
 TESTED := need-packages need-tgt need-generator lint image test-image guests dist build/bin/testreport
 
-test: UNIT_TIMEOUT := 30m
-test-all: UNIT_TIMEOUT := 2h
-test test-all: SYSTEMS := -here
-test test-all soak: export RINGO_REQUIRE_QEMU := 1
-
+test: SYSTEMS := -here
+test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
+# Unit tests, the race run, then emulated machines, which want both cores.
 test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an emulator
-	$(RUN_TESTS)
+	packages=$$(go list ./... | grep -vx ringo/qemu-tests) && \
+	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
+	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
+	$(GOTEST) -timeout 4h ./qemu-tests; } | build/bin/testreport
 
-# need-lio and need-bond may fetch a newer kernel, so they come before the guests are built.
-test-all: need-lio need-bond need-agent $(TESTED) need-kernels need-qemu released $(CACHE)/initramfs-lio.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-bond.cpio $(CACHE)/initramfs-agent.cpio $(CACHE)/debian.img $(CACHE)/installer.iso ## the same with more seeds, and every case in emulators
-	$(RUN_TESTS)
+# cmd/testrun/suites.go has the parts of both targets, and what each part needs.
+TESTRUN = build/bin/testrun -parts "$(PART)" $(if $(LIST),-list) $(if $(FRESH),-fresh) $(if $(BUDGET),-budget $(BUDGET))
+
+test-all: build/bin/testrun ## the same with more seeds, and every case in emulators; continues the last run; PART="unit race" runs those parts, LIST=1 lists them, FRESH=1 starts afresh
+	@$(TESTRUN) -race-tests '$(RACE_TESTS)' -race-packages "$(RACE_PACKAGES)" test-all
 
 race: need-go need-gcc # what VMs, node and console can do, all at once and at random, under the race detector
 	CGO_ENABLED=1 go test -count 1 -v $(RACE)
@@ -88,15 +90,8 @@ bench: need-packages need-generic need-tgt image test-image path-image guests $(
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 	$(if $(ARGS),,go test -count 1 -v -run TestFigure ./node/nodesim)
 
-soak: need-packages need-ceph need-netboot need-kernels need-qemu need-tgt image test-image guests dist released $(CACHE)/debian.img $(CACHE)/netboot.iso ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape
-	RINGO_SEEDS=$(SEEDS) go test -timeout 0 -count 1 -v -run 'TestSeeds' ./cluster/sim
-	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 -run 'TestSeeds|TestKnownFaults' ./node/nodesim
-	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./storage/clusterpool/...
-	RINGO_SOAK=$(SOAK) go test -timeout 0 -count 1 ./hv/badguest ./network/tcp
-	go test -run '^$$' -fuzz FuzzConn -fuzztime $(SOAK) ./network/tcp
-	RINGO_SOAK=$(SOAK) RINGO_STOPS=$(STOPS) go test -timeout 0 -count 1 -v -run 'TestSoak|TestHardStops|TestLoader|TestMachines|TestStartTime|TestUpgrade$$' ./qemu-tests
-	RINGO_SOAK=$(SOAK) go test -timeout 30m -count 1 -run TestCeph ./storage/cephtest
-	RINGO_NETBOOT_ISO="$$PWD/$(CACHE)/netboot.iso" go test -timeout 30m -count 1 -run TestGraphicalInstaller ./api/web
+soak: build/bin/testrun ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape; BUDGET=2h limits the time; PART, LIST and FRESH as for test-all
+	@$(TESTRUN) -seeds $(SEEDS) -soak $(SOAK) -stops $(STOPS) soak
 
 mutate: need-go page ## take each safety check out, and list those that no quick test misses; ARGS="-time 30m -sample 50 fence"
 	go run ./cmd/mutate $(ARGS)
@@ -117,8 +112,11 @@ ringoctl: need-go ## build build/ringoctl, the command line for this PC
 tools: need-go
 	go build $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo
 
-build/bin/testreport: $(wildcard cmd/testreport/*.go) | need-go
+build/bin/testreport: $(wildcard cmd/testreport/*.go internal/testreport/*.go) | need-go
 	go build -o $@ ./cmd/testreport
+
+build/bin/testrun: $(wildcard cmd/testrun/*.go internal/testreport/*.go) | need-go
+	go build -o $@ ./cmd/testrun
 
 iso: need-iso image build/alone.bundle ## build build/ringo.iso, which starts from a CD or a USB stick, with the demonstration
 	scripts/iso.sh -u build/ringo.iso build/ringo "$(OPTIONS)" build/alone.bundle
@@ -144,7 +142,7 @@ path-image: tools # the nucleus with the cluster's data path alone, for the benc
 	go build $(AS_IMAGE) $(LINK) -o build/ringo-path.elf ./qemu-tests/pathimage
 	build/bin/mkimage -o build/ringo-path build/ringo-path.elf
 
-released: need-go need-page # the image of the last release, from which a test upgrades a cluster
+released: need-go need-page # the images of the earlier releases, from which tests upgrade clusters
 	scripts/released.sh $(CACHE)
 
 guests: $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio ## build what the guests boot

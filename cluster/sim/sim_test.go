@@ -15,6 +15,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"ringo/internal/deterministic"
 	"ringo/internal/tier"
 )
 
@@ -98,8 +99,8 @@ func try(seed uint64, o Options) (Result, error) {
 	return r, err
 }
 
-// TestSeeds runs RINGO_SEEDS seeds from 1 on. RINGO_SEED repeats one and prints
-// all that happens.
+// TestSeeds runs the seeds from RINGO_FIRST_SEED to RINGO_SEEDS. RINGO_SEED repeats one and
+// prints all that happens.
 func TestSeeds(t *testing.T) {
 	if text := os.Getenv("RINGO_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
@@ -119,13 +120,9 @@ func TestSeeds(t *testing.T) {
 	if testing.Short() || tier.Quick() {
 		seeds = 300
 	}
-	if text := os.Getenv("RINGO_SEEDS"); text != "" {
-		var err error
-		if seeds, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatalf("RINGO_SEEDS: %v", err)
-		}
-	}
+	first, seeds := deterministic.Number(t, "RINGO_FIRST_SEED", 1), deterministic.Number(t, "RINGO_SEEDS", seeds)
 	var next atomic.Uint64
+	next.Store(first - 1)
 	var mu sync.Mutex
 	var failed int
 	var worst Result
@@ -155,7 +152,7 @@ func TestSeeds(t *testing.T) {
 	}
 	wait.Wait()
 	t.Logf("%d seeds, %d failed; at worst a lost node was noticed after %v and its VMs ran again after %v; after faults all ran after %v (seed %d)\n%v",
-		seeds, failed, worst.Detection, worst.Failover, worst.Recovery, slowest, seen)
+		seeds-first+1, failed, worst.Detection, worst.Failover, worst.Recovery, slowest, seen)
 }
 
 // TestSameSeed shows that a seed repeats a run exactly.

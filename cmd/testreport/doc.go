@@ -2,14 +2,7 @@
 //
 //	go test -json ./... | testreport
 //
-// It prints a line for each package and each slow test as they end, the output of
-// what fails, and finally the counts and the ten slowest tests. The exit code is 1
-// if a test or a build failed, or if no test ran.
+// The exit code is 1 if a test or a build failed, or if no test ran.
 //
-// A test adds to the report with testing.T.Attr:
-//
-//	queued    a duration that the test waited for its turn; it is not counted as its time
-//	summary   a line for the end of the report
-//
-// Imports allowed: none.
+// Imports allowed: internal/testreport.
 package main

@@ -1,4 +1,4 @@
-package main
+package testreport
 
 import (
 	"bytes"
@@ -29,7 +29,9 @@ func goTest(t *testing.T, functions string) []byte {
 
 func reportOf(events []byte) (text string, passed bool) {
 	var out strings.Builder
-	passed = run(bytes.NewReader(events), &out)
+	r := New(&out)
+	r.Read(bytes.NewReader(events), r.Add)
+	passed = r.Finish()
 	return out.String(), passed
 }
 
@@ -67,20 +69,20 @@ func TestFailingRuns(t *testing.T) {
 
 func TestSlowest(t *testing.T) {
 	var events bytes.Buffer
-	add := func(e event) {
+	add := func(e Event) {
 		e.Package = "p"
 		require.NoError(t, json.NewEncoder(&events).Encode(e))
 	}
 	for i := range 12 {
-		add(event{Action: "pass", Test: fmt.Sprintf("TestTable/%d", i), Elapsed: float64(i)})
+		add(Event{Action: "pass", Test: fmt.Sprintf("TestTable/%d", i), Elapsed: float64(i)})
 	}
-	add(event{Action: "pass", Test: "TestTable", Elapsed: 66})
-	add(event{Action: "pass", Test: "TestParent/heavy", Elapsed: 40})
-	add(event{Action: "pass", Test: "TestParent", Elapsed: 41})
-	add(event{Action: "attr", Test: "TestQueued", Key: "queued", Value: "1m"})
-	add(event{Action: "attr", Test: "TestQueued", Key: "queued", Value: "20s"})
-	add(event{Action: "pass", Test: "TestQueued", Elapsed: 100})
-	add(event{Action: "pass", Elapsed: 200})
+	add(Event{Action: "pass", Test: "TestTable", Elapsed: 66})
+	add(Event{Action: "pass", Test: "TestParent/heavy", Elapsed: 40})
+	add(Event{Action: "pass", Test: "TestParent", Elapsed: 41})
+	add(Event{Action: "attr", Test: "TestQueued", Key: "queued", Value: "1m"})
+	add(Event{Action: "attr", Test: "TestQueued", Key: "queued", Value: "20s"})
+	add(Event{Action: "pass", Test: "TestQueued", Elapsed: 100})
+	add(Event{Action: "pass", Elapsed: 200})
 
 	text, passed := reportOf(events.Bytes())
 	require.True(t, passed)

@@ -1,7 +1,9 @@
-package main
+package testreport
 
 import (
+	"bufio"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -16,8 +18,8 @@ const (
 	progressTime = 10 * time.Second
 )
 
-// event is a line of "go test -json" (see "go doc test2json").
-type event struct {
+// Event is a line of "go test -json" (see "go doc test2json").
+type Event struct {
 	Action     string
 	Package    string
 	Test       string // empty for the package itself
@@ -34,8 +36,8 @@ type test struct {
 	took      time.Duration
 }
 
-// report collects the events of one or more runs of "go test".
-type report struct {
+// Report collects the Events of one or more runs of "go test".
+type Report struct {
 	out       io.Writer
 	running   []*test
 	ended     []*test // tests that passed or failed
@@ -45,10 +47,28 @@ type report struct {
 	passed, failed, skipped int
 }
 
-func newReport(out io.Writer) *report { return &report{out: out} }
+// New returns a report that prints to out.
+func New(out io.Writer) *Report { return &Report{out: out} }
 
-// add takes the next event.
-func (r *report) add(e event) {
+// Read passes the events of in to add, and prints all other lines, until the end of the input.
+func (r *Report) Read(in io.Reader, add func(Event)) {
+	lines := bufio.NewReader(in)
+	for {
+		line, err := lines.ReadBytes('\n')
+		var e Event
+		if json.Unmarshal(line, &e) == nil {
+			add(e)
+		} else {
+			fmt.Fprintf(r.out, "%s", line)
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// Add takes the next event.
+func (r *Report) Add(e Event) {
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
@@ -71,7 +91,7 @@ func (r *report) add(e event) {
 }
 
 // find returns the running test of an event, which it adds if it is new.
-func (r *report) find(e event) *test {
+func (r *Report) find(e Event) *test {
 	for _, t := range slices.Backward(r.running) {
 		if t.pkg == e.Package && t.name == e.Test {
 			return t
@@ -82,7 +102,7 @@ func (r *report) find(e event) *test {
 	return t
 }
 
-func (r *report) attribute(e event) {
+func (r *Report) attribute(e Event) {
 	switch e.Key {
 	case "queued":
 		if d, err := time.ParseDuration(e.Value); err == nil {
@@ -93,7 +113,7 @@ func (r *report) attribute(e event) {
 	}
 }
 
-func (r *report) endTest(t *test, action string) {
+func (r *Report) endTest(t *test, action string) {
 	switch action {
 	case "skip":
 		r.skipped++
@@ -111,7 +131,7 @@ func (r *report) endTest(t *test, action string) {
 	r.ended = append(r.ended, t)
 }
 
-func (r *report) endPackage(p *test, action string) {
+func (r *Report) endPackage(p *test, action string) {
 	switch action {
 	case "pass":
 		fmt.Fprintf(r.out, "ok   %s\n", p)
@@ -123,7 +143,7 @@ func (r *report) endPackage(p *test, action string) {
 }
 
 // abandon fails the running tests that match.
-func (r *report) abandon(match func(*test) bool) {
+func (r *Report) abandon(match func(*test) bool) {
 	for _, t := range r.running {
 		if match(t) {
 			r.fail(t)
@@ -132,14 +152,20 @@ func (r *report) abandon(match func(*test) bool) {
 	r.running = slices.DeleteFunc(r.running, match)
 }
 
-func (r *report) fail(t *test) {
+func (r *Report) fail(t *test) {
 	fmt.Fprint(r.out, t.output.String())
 	r.failures = append(r.failures, strings.TrimSpace(t.pkg+" "+t.name))
 }
 
-// finish prints the end of the report and returns whether the run passed.
-func (r *report) finish() bool {
-	r.abandon(func(*test) bool { return true })
+// FailRunning fails the tests that have no verdict, after "go test" has ended.
+func (r *Report) FailRunning() { r.abandon(func(*test) bool { return true }) }
+
+// ForgetRunning drops the tests that have no verdict, after "go test" was interrupted.
+func (r *Report) ForgetRunning() { r.running = nil }
+
+// Finish prints the end of the report and reports whether the run passed.
+func (r *Report) Finish() bool {
+	r.FailRunning()
 	fmt.Fprintln(r.out)
 	for _, name := range r.failures {
 		fmt.Fprintln(r.out, "FAIL", name)

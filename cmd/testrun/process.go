@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// graceTime is how long processes may take to end after an interrupt, before they are killed.
+const graceTime = 10 * time.Second
+
+// environment is that of all commands. The caller's cannot change the tier.
+func environment() []string {
+	return append(slices.DeleteFunc(os.Environ(), func(v string) bool {
+		name, _, _ := strings.Cut(v, "=")
+		return name == "RINGO_QUICK" || name == "RINGO_SOAK" || name == "RINGO_REQUIRE_QEMU"
+	}), "RINGO_REQUIRE_QEMU=1")
+}
+
+// runGroup runs a command in a process group and with a temporary folder of its own, and leaves nothing of
+// either behind. Emulators have their own groups, and end with the test that started them. read gets
+// the command's output.
+func runGroup(ctx context.Context, dir string, env, args []string, read func(io.Reader)) error {
+	temporary, err := os.MkdirTemp("", "t") // short, since tests make sockets in it
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(temporary)
+	output, input := io.Pipe()
+	c := exec.CommandContext(ctx, args[0], args[1:]...)
+	c.Dir, c.Env, c.Stdout, c.Stderr = dir, slices.Concat(environment(), env, []string{"TMPDIR=" + temporary}), input, input
+	c.SysProcAttr, c.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, graceTime
+	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGINT) }
+	if err := c.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error)
+	go func() {
+		err := c.Wait()
+		_ = syscall.Kill(-c.Process.Pid, syscall.SIGKILL) // usually nothing is left
+		_ = input.Close()
+		ended <- err
+	}()
+	read(output)
+	return <-ended
+}
+
+// runMake makes a prerequisite. It stays in the terminal's process group, where sudo can ask for a password.
+func runMake(ctx context.Context, dir, target string, out io.Writer) error {
+	c := exec.CommandContext(ctx, "make", "--no-print-directory", "SYSTEMS=-here", target)
+	c.Dir, c.Stdout, c.Stderr, c.WaitDelay = dir, out, out, graceTime
+	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
+	return c.Run()
+}

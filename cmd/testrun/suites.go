@@ -1,0 +1,140 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// suite is what a make target runs.
+type suite struct {
+	name  string
+	parts []part
+	// openEnded says that a run passes if the budget ends parts that have made progress.
+	openEnded bool
+}
+
+// part is what can be run alone.
+type part struct {
+	name, about string
+	// needs are the make targets without which it cannot run, and wants those that only some of its
+	// tests use.
+	needs, wants []string
+	work         work
+}
+
+const emulatorTests = "./qemu-tests"
+
+func cache(names ...string) (targets []string) {
+	for _, name := range names {
+		targets = append(targets, "build/cache/"+name)
+	}
+	return targets
+}
+
+func testAll(o options) suite {
+	const (
+		bochs    = `^TestCases$/^bochs-`
+		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UpgradePair|TryCluster|BlankMachines|OrdinaryDay)$`
+	)
+	emulated := func(name, about, run, skip string, wants ...string) part {
+		return part{
+			name: name, about: about, needs: []string{"image", "guests"}, wants: slices.Concat([]string{"need-packages", "need-tgt"}, wants),
+			work: eachTest{goTest: goTest{packages: []string{emulatorTests}, run: run, skip: skip, timeout: 4 * time.Hour}},
+		}
+	}
+	systems := slices.Concat([]string{"test-image", "need-kernels", "need-qemu"}, cache("installer.iso"))
+	return suite{name: "test-all", parts: []part{
+		{name: "lint", about: "make lint", needs: []string{"need-staticcheck", "page"}, work: makeTarget("lint")},
+		{
+			name: "unit", about: "unit tests and simulations", needs: []string{"page", "need-firmware"},
+			wants: slices.Concat([]string{"need-packages", "need-tgt", "need-generator", "need-kernels", "need-qemu"},
+				cache("initramfs-lio.cpio", "initramfs-nvmet.cpio"), []string{"image", "test-image", "guests", "dist"}),
+			work: eachPackage{goTest: goTest{packages: []string{"./..."}, flags: []string{"-p=4"}, timeout: 2 * time.Hour}, except: "ringo/qemu-tests"},
+		},
+		{
+			name: "race", about: "random use under the race detector", needs: []string{"need-gcc", "page", "need-firmware"},
+			work: eachPackage{goTest: goTest{
+				packages: strings.Fields(o.racePackages), run: o.raceTests, flags: []string{"-race"}, env: []string{"CGO_ENABLED=1"}, timeout: time.Hour,
+			}},
+		},
+		emulated("machines", "single machines in QEMU", "", bochs+"|"+clusters,
+			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "debian.img"), []string{"dist", "ringoctl"})...),
+		emulated("bochs", "VT-x in Bochs", bochs, "", systems...),
+		emulated("clusters", "several nodes: migration, failover, sites, upgrades", clusters, "",
+			slices.Concat(cache("initramfs-lio.cpio"), []string{"ringoctl", "dist", "released"})...),
+	}}
+}
+
+func soak(o options) suite {
+	const nodesim, poolsim = "./node/nodesim", "./storage/clusterpool/poolsim"
+	soaking := func(pkg, run string, env ...string) goTest {
+		return goTest{packages: []string{pkg}, run: run, env: append([]string{"RINGO_SOAK=" + o.soak.String()}, env...)}
+	}
+	// seeds runs so many above a base. lastVariable is the test's name for the last one of a batch.
+	seeds := func(pkg, lastVariable string, base, total, firstBatch uint64) work {
+		return batches{unit: "seeds", total: total, first: firstBatch, test: func(done, n uint64) goTest {
+			return soaking(pkg, "^TestSeeds$", fmt.Sprint("RINGO_FIRST_SEED=", base+done+1), fmt.Sprint(lastVariable, "=", base+done+n))
+		}}
+	}
+	// timed runs a test that takes random seeds for as long as it is told.
+	timed := func(test func(d string) goTest) work {
+		return batches{unit: seconds, total: uint64(o.soak.Seconds()), test: func(_, n uint64) goTest { return test(fmt.Sprint(n, "s")) }}
+	}
+	without := func(g goTest, skip string) goTest {
+		g.skip = skip
+		return g
+	}
+	sources, machines := []string{"page", "need-firmware"}, []string{"image", "guests"}
+	emulators := []string{"need-packages", "need-tgt", "need-kernels", "need-qemu", "test-image"}
+	return suite{name: "soak", openEnded: true, parts: []part{
+		{name: "cluster-seeds", about: "SEEDS faulty clusters in simulation", work: seeds("./cluster/sim", "RINGO_SEEDS", 0, o.seeds, 500)},
+		{name: "node-seeds", about: "whole nodes with LUNs", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 0, 80_000, 20)},
+		{name: "node-pool-seeds", about: "whole nodes with a cluster pool", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 1_000_000, 20_000, 10)},
+		{name: "node-change-seeds", about: "faults aimed at changes", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 2_000_000, 10_000, 10)},
+		{name: "node-release-seeds", about: "the same with a member of the last release", needs: sources, work: seeds(nodesim, "RINGO_NODE_SEEDS", 3_000_000, 3_000, 10)},
+		{name: "pool-seeds", about: "cluster pools in simulation", work: seeds(poolsim, "RINGO_POOL_SEEDS", 0, 100_000, 50)},
+		{name: "node-faults", about: "the simulation finds known faults", needs: sources, work: eachTest{soaking(nodesim, "^TestKnownFaults"), true}},
+		{
+			name: "pools", about: "power cuts and rules of cluster pools", wants: []string{"need-tgt"},
+			work: eachTest{without(soaking("./storage/clusterpool/...", ""), "^TestSeeds$"), true},
+		},
+		{name: "guest-seeds", about: "hostile guests for SOAK", needs: sources, work: timed(func(d string) goTest {
+			return soaking("./hv/badguest", "^TestSeeds$", "RINGO_SOAK="+d)
+		})},
+		{name: "guest-faults", about: "their harness finds known faults", needs: sources, work: eachTest{without(soaking("./hv/badguest", ""), "^TestSeeds$"), true}},
+		{name: "tcp", about: "TCP's tests with more seeds", work: eachTest{goTest: soaking("./network/tcp", "")}},
+		{name: "tcp-fuzz", about: "FuzzConn for SOAK", work: timed(func(d string) goTest {
+			return goTest{packages: []string{"./network/tcp"}, run: "^$", flags: []string{"-fuzz=FuzzConn", "-fuzztime=" + d}}
+		})},
+		{name: "stress", about: "stress cases in emulators for SOAK", needs: machines, wants: emulators, work: timed(func(d string) goTest {
+			return soaking(emulatorTests, "^TestSoak$", "RINGO_SOAK="+d)
+		})},
+		{
+			name: "stops", about: "Debian is stopped STOPS times", needs: slices.Concat([]string{"need-packages"}, machines, cache("debian.img")),
+			work: batches{unit: "stops", total: o.stops, first: 1, test: func(_, n uint64) goTest {
+				return soaking(emulatorTests, "^TestHardStops$", fmt.Sprint("RINGO_STOPS=", n))
+			}},
+		},
+		{
+			name: "boot", about: "boot loaders, and machines of every shape", needs: machines, wants: slices.Concat(emulators, []string{"need-netboot", "dist"}),
+			work: eachTest{goTest: soaking(emulatorTests, "^Test(Loader|Machines|StartTime)")},
+		},
+		{
+			name: "upgrade", about: "three nodes from each release", needs: slices.Concat([]string{"need-packages", "need-tgt"}, machines), wants: []string{"released"},
+			work: eachTest{goTest: soaking(emulatorTests, "^TestUpgrade$")},
+		},
+		{
+			name: "ceph", about: "a cluster pool on Ceph", needs: []string{"need-ceph"},
+			work: eachTest{goTest: soaking("./storage/cephtest", "^TestCeph").within(30 * time.Minute)},
+		},
+		{
+			name: "installer", about: "Debian's graphical installer through the page",
+			needs: slices.Concat([]string{"need-packages", "image", "dist"}, cache("netboot.iso")),
+			work: eachTest{goTest: goTest{
+				packages: []string{"./api/web"}, run: "^TestGraphicalInstaller", env: []string{"RINGO_NETBOOT_ISO={root}/build/cache/netboot.iso"},
+			}.within(30 * time.Minute)},
+		},
+	}}
+}
