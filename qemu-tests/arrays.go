@@ -23,6 +23,7 @@ const tgtBytes, lioBytes = 1 << 30, 256 << 20
 // array is a real iSCSI target with a LUN 1, to which each node has two cables.
 type array struct {
 	name    string
+	site    string
 	portals []string
 	restart func() error // it loses its connections, and keeps its data
 	close   func()
@@ -39,11 +40,12 @@ func (l Lab) serveArrays(s *Case) (all []*array, end func(), err error) {
 			a.close()
 		}
 	}
-	for _, kind := range s.Arrays {
+	for i, kind := range s.Arrays {
 		a, err := l.startArray(kind, s.nodes())
 		if err == nil {
 			all = append(all, a)
-			err = a.connect(s.nodes())
+			a.site = s.site(i)
+			err = a.connect(s)
 		}
 		if err != nil {
 			end()
@@ -109,13 +111,16 @@ func (a *array) startLIO(build, dir string, nodes int) (stop func(), err error) 
 	return vm.Close, nil
 }
 
-func (a *array) connect(nodes int) error {
-	a.cables = make([][]*cable.Cable, nodes)
-	for i := range nodes {
+func (a *array) connect(s *Case) error {
+	a.cables = make([][]*cable.Cable, s.nodes())
+	for i := range a.cables {
 		for _, portal := range a.portals {
 			c, err := cable.New(portal, nil)
 			if err != nil {
 				return err
+			}
+			if s.site(i) != a.site {
+				c.SetDelay(siteRoundTrip / 2)
 			}
 			a.cables[i] = append(a.cables[i], c)
 		}
@@ -131,7 +136,7 @@ func sanSettings(all []*array, node int) string {
 		for _, c := range a.cables[node] {
 			portals = append(portals, fmt.Sprintf(`"10.0.2.2:%d"`, c.Port()))
 		}
-		text += fmt.Sprintf("  - {name: array%d, portals: [%s], target: %q}\n", i+1, strings.Join(portals, ", "), a.name)
+		text += fmt.Sprintf("  - {name: array%d, portals: [%s], target: %q%s}\n", i+1, strings.Join(portals, ", "), a.name, siteKey(a.site))
 	}
 	return text
 }

@@ -113,6 +113,10 @@ type Case struct {
 	// Arrays are real targets, Tgt or LIO, for managed nodes: array1/1, array2/1 and so on, which are
 	// added to Config. Manage can cut each node's cables to them.
 	Arrays []string
+	// Sites are those of the nodes and of the arrays: node1 and array1 are in the first, and so on. {site}
+	// in Config stands for the node's. A round trip between two sites takes siteRoundTrip, on the LAN and
+	// to an array.
+	Sites []string
 
 	Script []Step   // what must appear, in this order, and what to answer
 	Forbid []string // regular expressions that no line may match

@@ -46,9 +46,8 @@ san:
 	}
 }
 
-// updatableCluster is nodesCluster with nodes that start from a disk on which they can be updated.
-func updatableCluster(files map[string]Source, disks []string) Case {
-	s := nodesCluster(files, disks)
+// updatable has the nodes of a cluster start from a disk on which they can be updated.
+func updatable(s Case) Case {
 	s.Updatable = true
 	s.Config = strings.NewReplacer("nvme0n1", "nvme1n1", "nvme1n1", "nvme2n1").Replace(s.Config) // they start from the first
 	return s
@@ -56,7 +55,7 @@ func updatableCluster(files map[string]Source, disks []string) Case {
 
 // nodesUpdate has a cluster replace Ringo on its nodes while a VM works.
 func nodesUpdate(files map[string]Source, disks []string) Case {
-	s := updatableCluster(files, disks)
+	s := updatable(nodesCluster(files, disks))
 	s.Name, s.About = "nodes-update", "all nodes of a cluster get another image, and their VM never ends"
 	s.Manage = func(ctx context.Context, nodes []*Managed) error {
 		if err := gather(ctx, nodes); err != nil {
@@ -138,6 +137,32 @@ func linked(ctx context.Context, nodes []*Managed) error {
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
+}
+
+// settled waits until every node hears a leader and finds that all members answer, vote and take VMs.
+// A witness is a member too.
+func settled(ctx context.Context, nodes []*Managed) error {
+	for _, n := range nodes {
+		for {
+			c, err := client.Get[v1.Cluster](ctx, n.Client, "/v1/cluster")
+			if err != nil {
+				return fmt.Errorf("%s: %w", n.Name, err)
+			}
+			whole := len(c.Members) >= len(nodes) && slices.ContainsFunc(c.Members, func(m v1.Member) bool { return m.Leads })
+			for _, m := range c.Members {
+				whole = whole && m.Votes && m.Problem == "" && !m.Away
+			}
+			if whole {
+				break
+			}
+			select {
+			case <-ctx.Done():
+				return fmt.Errorf("%s finds the members %+v", n.Name, c.Members)
+			case <-time.After(200 * time.Millisecond):
+			}
+		}
+	}
+	return nil
 }
 
 // clusterVM is the VM of the cluster.
@@ -239,7 +264,7 @@ func (n *Managed) knows(ctx context.Context, vm string) error {
 func lose(ctx context.Context, nodes []*Managed, at *Managed, vm string, power bool) error {
 	watched := nodes // an isolated node still answers its administrator
 	if power {
-		if err := at.tell("system_reset", "stop"); err != nil {
+		if err := at.setPower(false); err != nil {
 			return err
 		}
 		watched = slices.DeleteFunc(slices.Clone(nodes), func(n *Managed) bool { return n == at })
@@ -252,7 +277,7 @@ func lose(ctx context.Context, nodes []*Managed, at *Managed, vm string, power b
 	}
 	at.lan.Pull(at.number, false)
 	if power {
-		err = errors.Join(err, at.tell("cont"))
+		err = errors.Join(err, at.setPower(true))
 	}
 	if err == nil {
 		err = at.ready(ctx)

@@ -29,6 +29,7 @@ type Managed struct {
 	arrays  []*array
 	number  int
 	folder  string // of the logs
+	keys    string // folder of the administrator's keys
 }
 
 // Ready waits until the node's API answers.
@@ -44,6 +45,14 @@ func (n *Managed) Await(ctx context.Context, vm, pattern string) error {
 func (n *Managed) reset() error {
 	_, err := n.machine.monitor.Load().ask("system_reset")
 	return err
+}
+
+// setPower cuts the node's power, or restores it. The test case needs the arguments resettable.
+func (n *Managed) setPower(on bool) error {
+	if on {
+		return n.tell("cont")
+	}
+	return n.tell("system_reset", "stop")
 }
 
 // tell gives QEMU commands.
@@ -92,12 +101,11 @@ func (l Lab) administer(ctx context.Context, machines []*machine, nodes []*Manag
 
 // install prepares the machines and makes their keys.
 func (l Lab) install(s Case) (machines []*machine, nodes []*Managed, err error) {
-	dir, err := os.MkdirTemp("", "ringo-keys")
-	if err != nil {
+	dir := filepath.Join(l.folder(), s.Name+".keys")
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(l.folder(), 0o755)); err != nil {
 		return nil, nil, err
 	}
-	defer os.RemoveAll(dir)
-	f, err := keys.Create(dir + "/keys")
+	f, err := keys.Create(dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -119,7 +127,7 @@ func (l Lab) install(s Case) (machines []*machine, nodes []*Managed, err error) 
 
 // installNode prepares one of the machines.
 func (l Lab) installNode(s Case, i int, f *keys.Folder) (*machine, *Managed, error) {
-	n := &Managed{Name: fmt.Sprintf("node%d", i+1), number: i, folder: l.folder()}
+	n := &Managed{Name: fmt.Sprintf("node%d", i+1), number: i, folder: l.folder(), keys: f.Path}
 	k, err := f.Node(n.Name)
 	if err != nil {
 		return nil, nil, err
@@ -129,6 +137,7 @@ func (l Lab) installNode(s Case, i int, f *keys.Folder) (*machine, *Managed, err
 		return nil, nil, err
 	}
 	s.Config = strings.ReplaceAll(s.Config, "{node}", n.Name)
+	s.Config = strings.ReplaceAll(s.Config, "{site}", s.site(i))
 	files := map[string]Source{bundle.KeysName: {Bytes: func() []byte { return own }}}
 	maps.Copy(files, s.Files)
 	s.Files = files

@@ -126,6 +126,7 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 			return r
 		}
 		defer l.Close()
+		l.SetSites(s.lanSites(false))
 		for i, m := range machines {
 			m.Args = append(slices.Clip(m.Args), l.Arguments(i)...)
 		}

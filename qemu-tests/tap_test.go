@@ -57,19 +57,19 @@ func TestTap(t *testing.T) {
 				return
 			}
 			schedule(t)
-			isolate(t)
+			isolate(t, 1)
 		})
 	}
 }
 
-// isolate runs a subtest again in a network namespace of its own.
-func isolate(t *testing.T) {
+// isolate runs a test with so many emulators again in a network namespace of its own.
+func isolate(t *testing.T, emulators int) {
 	_, noIP := exec.LookPath("ip")
 	_, noTap := os.Stat("/dev/net/tun")
 	if err := errors.Join(noIP, noTap); err != nil {
 		t.Skipf("it needs iproute2 and tap devices: %v", err)
 	}
-	reserve(t, 1)
+	reserve(t, emulators)
 	var out bytes.Buffer
 	code, err := netns.Run([]string{"-test.v", "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"}, &out, &out)
 	if err != nil {

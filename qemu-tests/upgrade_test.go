@@ -21,8 +21,22 @@ import (
 	"ringo/storage/iscsi/memtarget"
 )
 
-// releasedImage is the image of the last release in the build folder; scripts/released.sh makes it.
-const releasedImage = "cache/ringo-released"
+// release is an earlier version. scripts/released.sh builds its image.
+type release struct {
+	name string
+	// pools says that it has cluster pools. The VM then has a mirrored volume, and otherwise a LUN.
+	pools bool
+}
+
+var releases = []release{{"140b9c87", true}, {"d24fb62", false}}
+
+// upgrade is the course of an upgrade, during which a protected VM writes to its disk and checks what it
+// reads back.
+type upgrade struct {
+	poolRun
+	from              release
+	released, current []byte // the images
+}
 
 // upgradeStep is one step of an upgrade. The cluster must be whole again after each.
 type upgradeStep struct {
@@ -30,59 +44,77 @@ type upgradeStep struct {
 	do   func() error
 }
 
-// TestUpgrade takes three nodes from the last release to this version, while a protected VM
-// writes to a LUN and checks what it reads back. In each failover both surviving nodes have
-// the other version than the one that is lost.
+// TestUpgrade takes three nodes from each release to this version. In each failover both surviving nodes
+// have the other version than the one that is lost.
 func TestUpgrade(t *testing.T) {
-	tier.SoakOnly(t)
-	runUpgrade(t, releasedCluster(t, "nodes-upgrade", 3), func(ctx context.Context, nodes []*Managed, released, current []byte) []upgradeStep {
-		one, two, three := nodes[0], nodes[1], nodes[2]
-		return []upgradeStep{
-			{"start a protected VM", func() error { return begin(ctx, nodes) }},
-			{"bring it to node3", func() error { return bring(ctx, nodes, three) }},
-			{"update node3, which drains it", func() error { return three.replace(ctx, current) }},
-			{"live migration from old to new", func() error { return bring(ctx, nodes, three) }},
-			{"live migration from new to old", func() error { return bring(ctx, nodes, one) }},
-			{"failover from new to old", func() error { return failOver(ctx, nodes, three) }},
-			{"update node2", func() error { return two.replace(ctx, current) }},
-			{"failover from old to new", func() error { return failOver(ctx, nodes, one) }},
-			// A node whose new image fails its trial starts the old one on what the new one has stored.
-			{"node2 goes back to the release", func() error { return two.replace(ctx, released) }},
-			{"live migration to node2", func() error { return bring(ctx, nodes, two) }},
-			{"cluster update through an old node", func() error { return one.UpdateCluster(ctx, current, t.Logf) }},
-		}
-	})
+	t.Parallel()
+	for _, from := range releases {
+		t.Run(from.name, func(t *testing.T) {
+			tier.SoakOnly(t)
+			from.run(t, from.cluster(t, "nodes-upgrade", 3), func(u *upgrade) []upgradeStep {
+				one, two, three := u.nodes[0], u.nodes[1], u.nodes[2]
+				return slices.Concat([]upgradeStep{
+					{"start a protected VM", u.start},
+					{"bring it to node3", func() error { return u.bring(three) }},
+					{"update node3, which drains it", func() error { return three.replace(u.ctx, u.current) }},
+					{"live migration from old to new", func() error { return u.bring(three) }},
+					{"live migration from new to old", func() error { return u.bring(one) }},
+				}, u.poolSteps(one, three), []upgradeStep{
+					{"failover from new to old", func() error { return u.failOverFrom(three) }},
+					{"update node2", func() error { return two.replace(u.ctx, u.current) }},
+					{"failover from old to new", func() error { return u.failOverFrom(one) }},
+					// A node whose new image fails its trial starts the old one on what the new one has stored.
+					{"node2 goes back to the release", func() error { return two.replace(u.ctx, u.released) }},
+					{"live migration to node2", func() error { return u.bring(two) }},
+					{"cluster update through an old node", func() error { return one.UpdateCluster(u.ctx, u.current, t.Logf) }},
+				})
+			})
+		})
+	}
 }
 
 // TestUpgradePair has each version go on alone by a quorum disk that the other one has written.
 func TestUpgradePair(t *testing.T) {
-	s := releasedCluster(t, "nodes-upgrade-pair", 2)
-	// tgt has no COMPARE AND WRITE.
+	t.Parallel()
+	for _, from := range releases {
+		t.Run(from.name, func(t *testing.T) {
+			s := from.cluster(t, "nodes-upgrade-pair", 2)
+			tie := serveQuorumDisk(t, &s)
+			from.run(t, s, func(u *upgrade) []upgradeStep {
+				one, two := u.nodes[0], u.nodes[1]
+				// After a node is back, the leader takes a moment to enter both in the record again.
+				armed := upgradeStep{"the quorum disk is armed", func() error { return awaitArmed(u.ctx, tie) }}
+				return slices.Concat([]upgradeStep{
+					{"name the quorum disk", func() error { return one.Cluster().SetQuorumDisk(u.ctx, "tie/1") }},
+					armed,
+					{"start a protected VM", u.start},
+					{"bring it to node2", func() error { return u.bring(two) }},
+					{"update node2, which drains it", func() error { return two.replace(u.ctx, u.current) }},
+				}, u.poolSteps(one, two), []upgradeStep{
+					armed,
+					{"failover from new to old", func() error { return u.failOverFrom(two) }},
+					armed,
+					{"failover from old to new", func() error { return u.failOverFrom(one) }},
+					armed,
+					{"cluster update through the old node", func() error { return one.UpdateCluster(u.ctx, u.current, t.Logf) }},
+				})
+			})
+		})
+	}
+}
+
+// serveQuorumDisk gives the nodes the LUN tie/1. It is not on tgt, which has no COMPARE AND WRITE.
+func serveQuorumDisk(t *testing.T, s *Case) *memtarget.Unit {
 	tie := &memtarget.Target{Name: "iqn.2026-01.org.example:tie", Unit: memtarget.NewUnit(1 << 20)}
 	portal, err := tie.Listen()
 	require.NoError(t, err)
-	defer tie.Close()
-	s.Config += fmt.Sprintf("  - {name: tie, portals: [%q], target: %q}\n", strings.Replace(portal, "127.0.0.1", "10.0.2.2", 1), tie.Name)
-	runUpgrade(t, s, func(ctx context.Context, nodes []*Managed, _, current []byte) []upgradeStep {
-		one, two := nodes[0], nodes[1]
-		// After a node is back, the leader takes a moment to enter both in the record again.
-		armed := upgradeStep{"the quorum disk is armed", func() error { return awaitArmed(ctx, tie.Unit) }}
-		return []upgradeStep{
-			{"name the quorum disk", func() error {
-				return one.Do(ctx, http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: "tie/1"}, nil)
-			}},
-			armed,
-			{"start a protected VM", func() error { return begin(ctx, nodes) }},
-			{"bring it to node2", func() error { return bring(ctx, nodes, two) }},
-			{"update node2, which drains it", func() error { return two.replace(ctx, current) }},
-			armed,
-			{"failover from new to old", func() error { return failOver(ctx, nodes, two) }},
-			armed,
-			{"failover from old to new", func() error { return failOver(ctx, nodes, one) }},
-			armed,
-			{"cluster update through the old node", func() error { return one.UpdateCluster(ctx, current, t.Logf) }},
-		}
-	})
+	t.Cleanup(tie.Close)
+	unlike := s.Unlike
+	s.Unlike = func(i int, s *Case) { // by then the section san is the last one
+		s.Config += fmt.Sprintf("  - {name: tie, portals: [%q], target: %q}\n", strings.Replace(portal, "127.0.0.1", "10.0.2.2", 1), tie.Name)
+		unlike(i, s)
+	}
+	return tie.Unit
 }
 
 // awaitArmed waits until the record on a quorum disk lets either node go on alone.
@@ -106,32 +138,38 @@ func awaitArmed(ctx context.Context, disk *memtarget.Unit) error {
 	}
 }
 
-// releasedCluster schedules a test, and gives it a test case of so many nodes of the last release.
-func releasedCluster(t *testing.T, name string, count int) Case {
+// image is the release's image in the build folder.
+func (r release) image() string { return "cache/ringo-" + r.name }
+
+// cluster schedules a test, and gives it a test case of so many nodes of the release.
+func (r release) cluster(t *testing.T, name string, count int) Case {
 	schedule(t)
-	if why, err := os.ReadFile(filepath.Join(lab.Build, releasedImage+".absent")); err == nil {
+	if why, err := os.ReadFile(filepath.Join(lab.Build, r.image()+".absent")); err == nil {
 		t.Skip(strings.TrimSpace(string(why)))
 	}
-	s := updatableCluster(nodeFiles(), nodeDisks())
-	s.Name, s.Nodes, s.Image, s.Timeout = name, count, releasedImage, 40*time.Minute
-	return s
+	s := nodesCluster(nodeFiles(), nodeDisks())
+	if r.pools {
+		s = poolCluster(nodeFiles(), nodeDisks())
+		s.Arrays = []string{Tgt, Tgt}
+	}
+	s.Name, s.Nodes, s.Image, s.Timeout = name+"-"+r.name, count, r.image(), 40*time.Minute
+	return updatable(s)
 }
 
-// runUpgrade makes a cluster of the nodes, takes the steps, and has the guest verify its disk.
-func runUpgrade(t *testing.T, s Case, steps func(ctx context.Context, nodes []*Managed, released, current []byte) []upgradeStep) {
-	s.Manage = func(ctx context.Context, nodes []*Managed) error {
-		released, err := os.ReadFile(filepath.Join(lab.Build, releasedImage))
-		if err != nil {
+// run makes a cluster of the nodes, takes the steps, and has the guest verify its disk.
+func (r release) run(t *testing.T, s Case, steps func(*upgrade) []upgradeStep) {
+	s.Manage = func(ctx context.Context, nodes []*Managed) (err error) {
+		u := &upgrade{poolRun: poolRun{ctx: ctx, nodes: nodes}, from: r}
+		if u.released, err = lab.Read(Source{Build: r.image()}); err != nil {
 			return err
 		}
-		current, err := os.ReadFile(filepath.Join(lab.Build, "ringo"))
-		if err != nil {
+		if u.current, err = lab.Read(Source{Build: "ringo"}); err != nil {
 			return err
 		}
 		if err := gather(ctx, nodes); err != nil {
 			return err
 		}
-		for _, step := range steps(ctx, nodes, released, current) {
+		for _, step := range append(steps(u), upgradeStep{"verify the disk", u.verify}) {
 			t.Log(time.Now().Format(time.TimeOnly), step.what)
 			err := step.do()
 			if err == nil {
@@ -141,40 +179,102 @@ func runUpgrade(t *testing.T, s Case, steps func(ctx context.Context, nodes []*M
 				return fmt.Errorf("%s: %w", step.what, err)
 			}
 		}
-		at, err := whereabouts(ctx, nodes, clusterVM, "")
-		if err != nil {
-			return err
-		}
-		return at.finish(ctx, clusterVM)
+		return nil
 	}
 	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
 }
 
-// bring waits until the cluster's VM works, and migrates it to a node unless it is there.
-func bring(ctx context.Context, nodes []*Managed, to *Managed) error {
-	at, err := whereabouts(ctx, nodes, clusterVM, "")
-	if err == nil {
-		err = at.read(ctx, clusterVM, `RINGO-STEP`)
+// keptSnapshot is taken before the first node is updated, and reverted to after the last.
+const keptSnapshot = "released"
+
+func (u *upgrade) start() error {
+	if !u.from.pools {
+		return begin(u.ctx, u.nodes)
 	}
-	if err != nil || at == to {
+	if err := u.begin(twoArrays()); err != nil {
 		return err
 	}
-	return migrateTo(ctx, at, to, clusterVM)
+	return u.snapshot(keptSnapshot)
 }
 
-// failOver cuts the power of a node while it has the cluster's VM, which must then work on another.
-func failOver(ctx context.Context, nodes []*Managed, from *Managed) error {
-	if err := bring(ctx, nodes, from); err != nil {
+// poolSteps have each version revert to a snapshot that the other has taken, and resync a copy that the
+// other has dropped.
+func (u *upgrade) poolSteps(old, updated *Managed) []upgradeStep {
+	if !u.from.pools {
+		return nil
+	}
+	across := func(from, to *Managed) func() error {
+		return func() error {
+			for i, f := range []func() error{
+				func() error { return u.bring(from) },
+				func() error { return u.snapshot("mixed") },
+				func() error { return from.arrays[0].setPower(false) },
+				func() error { return u.copies(1) },
+				func() error { return u.bring(to) },
+				func() error { return to.arrays[0].setPower(true) },
+				func() error { return u.copies(2) },
+				func() error { return u.revertTo("mixed") },
+			} {
+				if err := f(); err != nil {
+					return fmt.Errorf("step %d: %w", i+1, err)
+				}
+			}
+			return nil
+		}
+	}
+	return []upgradeStep{
+		{"snapshot and stale copy from old to new", across(old, updated)},
+		{"snapshot and stale copy from new to old", across(updated, old)},
+	}
+}
+
+// locate waits until the VM works.
+func (u *upgrade) locate() (err error) {
+	if u.at, err = whereabouts(u.ctx, u.nodes, clusterVM, ""); err != nil {
 		return err
 	}
-	if err := lose(ctx, nodes, from, clusterVM, true); err != nil {
+	if u.from.pools {
+		return u.works()
+	}
+	return u.at.read(u.ctx, clusterVM, `RINGO-STEP`)
+}
+
+// bring migrates the VM to a node unless it is there.
+func (u *upgrade) bring(to *Managed) error {
+	if err := u.locate(); err != nil || u.at == to {
 		return err
 	}
-	at, err := whereabouts(ctx, nodes, clusterVM, from.Name)
-	if err != nil {
+	if err := migrateTo(u.ctx, u.at, to, clusterVM); err != nil {
 		return err
 	}
-	return at.read(ctx, clusterVM, `RINGO-STEP`)
+	return u.locate()
+}
+
+// failOverFrom cuts the power of a node while it has the VM, which must then work on another.
+func (u *upgrade) failOverFrom(n *Managed) error {
+	if err := u.bring(n); err != nil {
+		return err
+	}
+	if u.from.pools {
+		return u.loseNode()
+	}
+	if err := lose(u.ctx, u.nodes, n, clusterVM, true); err != nil {
+		return err
+	}
+	return u.locate()
+}
+
+func (u *upgrade) verify() error {
+	if err := u.locate(); err != nil {
+		return err
+	}
+	if !u.from.pools {
+		return u.at.finish(u.ctx, clusterVM)
+	}
+	if err := u.revertTo(keptSnapshot); err != nil {
+		return err
+	}
+	return u.finish()
 }
 
 // replace restarts a node with another image, and waits until the node keeps that one.
@@ -193,29 +293,4 @@ func (n *Managed) replace(ctx context.Context, image []byte) error {
 		return err
 	}
 	return n.logs(ctx, `the new image of Ringo runs well`)
-}
-
-// settled waits until every node hears a leader and finds that all members answer, vote and take VMs.
-func settled(ctx context.Context, nodes []*Managed) error {
-	for _, n := range nodes {
-		for {
-			c, err := client.Get[v1.Cluster](ctx, n.Client, "/v1/cluster")
-			if err != nil {
-				return fmt.Errorf("%s: %w", n.Name, err)
-			}
-			whole := len(c.Members) == len(nodes) && slices.ContainsFunc(c.Members, func(m v1.Member) bool { return m.Leads })
-			for _, m := range c.Members {
-				whole = whole && m.Votes && m.Problem == "" && !m.Away
-			}
-			if whole {
-				break
-			}
-			select {
-			case <-ctx.Done():
-				return fmt.Errorf("%s finds the members %+v", n.Name, c.Members)
-			case <-time.After(200 * time.Millisecond):
-			}
-		}
-	}
-	return nil
 }

@@ -24,8 +24,8 @@
 #   typescript   the compiler, the bundler and the bundled libraries of the node's page, by npm,
 #                into build/typescript, as api/web/package-lock.json pins them
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
-#                modules for virtio devices, the host's clock, CDs, and KVM (the
-#                benchmark's peer)
+#                modules for virtio devices, the host's clock, CDs, UEFI variables, and KVM
+#                (the benchmark's peer)
 #   lio          that kernel's modules for LIO, Linux's iSCSI target
 #   bond         that kernel's bonding driver, the LACP partner in tests
 #   agent        Debian's qemu-guest-agent, unpacked into build/cache, for a guest of the tests
@@ -107,7 +107,7 @@ packages_of() {
 	gcc) echo gcc libc6-dev ;;
 	packages)
 		for part in emulator e2fsprogs bochs gcc; do packages_of $part; done
-		echo make git cpio ca-certificates ovmf sbsigntool systemd-boot-efi ipxe qemu-utils xz-utils zstd bzip2 acpica-tools fdisk chromium fonts-dejavu-core
+		echo make git cpio ca-certificates ovmf sbsigntool systemd-boot-efi ipxe qemu-utils xz-utils zstd bzip2 acpica-tools fdisk iproute2 chromium fonts-dejavu-core
 		;;
 	debian) echo debootstrap e2fsprogs ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
@@ -268,7 +268,7 @@ fetch_kernel() {
 		rm -rf build/cache/kvm build/cache/virtio build/cache/lio build/cache/initiators build/cache/bond
 		mkdir "$tmp/kvm" "$tmp/virtio" "$tmp/lio" "$tmp/initiators" "$tmp/bond"
 		find "$tmp/unpacked" \( -name 'kvm*.ko' -o -name irqbypass.ko -o -name ptp_kvm.ko \
-			-o -name cdrom.ko -o -name isofs.ko \) -exec cp {} "$tmp/kvm" \;
+			-o -name cdrom.ko -o -name isofs.ko -o -name efivarfs.ko \) -exec cp {} "$tmp/kvm" \;
 		find "$tmp/unpacked" \( -name 'virtio*.ko' -o -name '*failover.ko' -o -name vsock.ko \
 			-o -name 'vmw_vsock_virtio_transport*.ko' \) -exec cp {} "$tmp/virtio" \;
 		find "$tmp/unpacked" \( -name configfs.ko -o -name scsi_common.ko -o -name target_core_mod.ko \
@@ -296,7 +296,7 @@ fetch_kernel() {
 has_kernel() {
 	[ -s "build/cache/$1" ] && [ -s "build/cache/$1.version" ] || return 1
 	[ "$1" != vmlinuz-generic ] || ! is_debian || [ -s build/cache/generic/nvme.ko ] || return 1
-	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/isofs.ko ] && [ -s build/cache/virtio/vsock.ko ]; }
+	[ "$1" != vmlinuz-cloud ] || ! is_debian || { [ -s build/cache/kvm/efivarfs.ko ] && [ -s build/cache/virtio/vsock.ko ]; }
 }
 
 # require_kernel is fetch_kernel, unless build/cache has that kernel.

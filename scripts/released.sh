@@ -1,32 +1,52 @@
 #!/bin/sh
-# Builds the image of the last release from this repository's history, for the test that
-# upgrades a cluster from it. A checkout without that commit gets FOLDER/ringo-released.absent
-# instead, with the reason for which the test is skipped.
+# Builds the images of the earlier releases from this repository's history, for the tests that
+# upgrade a cluster from them. A checkout without a release's commit gets
+# FOLDER/ringo-RELEASE.absent instead, with the reason for which those tests are skipped.
 #
-# usage: scripts/released.sh FOLDER      writes FOLDER/ringo-released
+# usage: scripts/released.sh FOLDER      writes FOLDER/ringo-RELEASE for each release
 set -eu
 
-COMMIT=d24fb6286a15804a7801deb39f61ebcc643a36c9
+# The last release comes first. qemu-tests/upgrade_test.go has the same list.
+RELEASES="140b9c87 d24fb62"
+
+commit_of() {
+	case $1 in
+	140b9c87) echo 140b9c87097ace772c9bd6dc1b545bb18ef95a60 ;;
+	d24fb62) echo d24fb6286a15804a7801deb39f61ebcc643a36c9 ;;
+	esac
+}
 
 [ $# = 1 ] || { echo "usage: scripts/released.sh FOLDER" >&2; exit 2; }
 mkdir -p "$1"
-image=$(cd "$1" && pwd)/ringo-released
+folder=$(cd "$1" && pwd)
 cd "$(dirname "$0")/.."
+trees=$(mktemp -d)
+trap 'rm -rf "$trees"' EXIT
 
-if [ -s "$image" ] && [ "$(cat "$image.version" 2>/dev/null)" = $COMMIT ]; then
-	exit 0
-fi
-rm -f "$image" "$image.version" "$image.absent"
-command -v git >/dev/null || { echo "released: git is missing" >&2; exit 1; }
-if ! git cat-file -e "$COMMIT^{commit}" 2>/dev/null; then
-	echo "this checkout does not have commit $COMMIT, the last release (git fetch --unshallow gets it)" | tee "$image.absent"
-	exit 0
-fi
+# share copies what this checkout has fetched into tree $1. The release's own
+# scripts/install.sh fetches it again if it needs another version.
+share() {
+	for fetched in api/web/static/xterm api/web/static/novnc build/toolchain build/typescript build/bin/tsc \
+		build/cache/debs boot/firmware/images/*.gz boot/firmware/images/fetched; do
+		[ ! -e "$fetched" ] || cp -a --parents "$fetched" "$1"
+	done
+}
 
-tree=$(mktemp -d)
-trap 'rm -rf "$tree"' EXIT
-git archive $COMMIT | tar -x -C "$tree"
-cp -r api/web/static/xterm "$tree/api/web/static" # saves fetching it again
-make -C "$tree" image
-cp "$tree/build/ringo" "$image"
-echo $COMMIT >"$image.version"
+for release in $RELEASES; do
+	commit=$(commit_of "$release")
+	image=$folder/ringo-$release
+	[ ! -s "$image" ] || continue
+	rm -f "$image.absent"
+	command -v git >/dev/null || { echo "released: git is missing" >&2; exit 1; }
+	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+		echo "this checkout does not have release $release (git fetch --unshallow gets it)" | tee "$image.absent"
+		continue
+	fi
+	tree=$trees/$release
+	mkdir "$tree"
+	git archive "$commit" | tar -x -C "$tree"
+	share "$tree"
+	make -C "$tree" image
+	cp "$tree/build/ringo" "$image.new"
+	mv "$image.new" "$image"
+done

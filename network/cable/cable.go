@@ -3,6 +3,8 @@ package cable
 import (
 	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 const (
@@ -17,6 +19,7 @@ type Cable struct {
 	to       string
 	onData   func(bytes int)
 	listener net.Listener
+	delay    atomic.Int64 // a time.Duration
 
 	mu     sync.Mutex // protects the fields below
 	whole  sync.Cond
@@ -56,6 +59,9 @@ func (c *Cable) SetCut(cut bool) {
 	c.cut = cut
 	c.whole.Broadcast()
 }
+
+// SetDelay sets how long data takes in each direction.
+func (c *Cable) SetDelay(d time.Duration) { c.delay.Store(int64(d)) }
 
 // Reset ends all connections, and drops what they hold back.
 func (c *Cable) Reset() {
@@ -125,7 +131,11 @@ func (c *Cable) serve(near net.Conn) {
 
 // carry passes on all that one side has sent, and then the end of its stream.
 func (c *Cable) carry(from, to net.Conn) {
-	held := make(chan []byte, heldChunks)
+	type delayed struct {
+		data []byte
+		due  time.Time
+	}
+	held := make(chan delayed, heldChunks)
 	go func() {
 		defer close(held)
 		for buffer := make([]byte, chunk); ; {
@@ -136,12 +146,13 @@ func (c *Cable) carry(from, to net.Conn) {
 			if c.onData != nil {
 				c.onData(n)
 			}
-			held <- append([]byte(nil), buffer[:n]...)
+			held <- delayed{append([]byte(nil), buffer[:n]...), time.Now().Add(time.Duration(c.delay.Load()))}
 		}
 	}()
-	for data := range held {
+	for next := range held {
+		time.Sleep(time.Until(next.due))
 		c.awaitWhole()
-		_, _ = to.Write(data) // the other direction notices the end
+		_, _ = to.Write(next.data) // the other direction notices the end
 	}
 	c.awaitWhole()
 	_ = to.(*net.TCPConn).CloseWrite()

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -38,4 +39,29 @@ func TestHeldDataArrivesAfterItsSenderHasGone(t *testing.T) {
 	whole.Store(true)
 	c.SetCut(false)
 	require.Equal(t, "late true", <-got)
+}
+
+func TestDelay(t *testing.T) {
+	const delay = 10 * time.Millisecond
+	server, err := net.Listen("tcp4", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer server.Close()
+	c, err := New(server.Addr().String(), nil)
+	require.NoError(t, err)
+	defer c.Close()
+	c.SetDelay(delay)
+	near, err := net.Dial("tcp4", fmt.Sprint("127.0.0.1:", c.Port()))
+	require.NoError(t, err)
+	defer near.Close()
+	far, err := server.Accept()
+	require.NoError(t, err)
+	defer far.Close()
+	go func() { _, _ = io.Copy(far, far) }()
+
+	sent := time.Now()
+	_, err = near.Write([]byte{1})
+	require.NoError(t, err)
+	_, err = near.Read(make([]byte, 1))
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, time.Since(sent), 2*delay)
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
@@ -28,6 +29,7 @@ type LAN struct {
 	conns map[net.Conn]bool
 	count int
 	out   [Machines]atomic.Bool // whose cable is pulled out
+	sites atomic.Pointer[Sites] // nil: there are none
 }
 
 // New makes a network without machines.
@@ -62,6 +64,25 @@ func (l *LAN) Arguments(machine int) []string {
 	}
 }
 
+// sender returns the machine whose card, with the address that Arguments gives, has sent a frame.
+func sender(frame []byte) (machine int, ok bool) {
+	if len(frame) < 12 || frame[6] != 2 || frame[10] != 1 || frame[11] >= Machines {
+		return 0, false
+	}
+	return int(frame[11]), true
+}
+
+// Sites describes a LAN that spans sites. It applies to frames between the cards of two machines in
+// different sites. Other ports are near to all.
+type Sites struct {
+	Of    [Machines]string // the site of each machine
+	Delay time.Duration    // in each direction
+	Cut   bool
+}
+
+// SetSites replaces the sites.
+func (l *LAN) SetSites(s Sites) { l.sites.Store(&s) }
+
 // Pull pulls a machine's cable out, or plugs it in.
 func (l *LAN) Pull(machine int, out bool) { l.out[machine].Store(out) }
 
@@ -83,7 +104,10 @@ func (l *LAN) join(c net.Conn) {
 		return
 	}
 	defer port.Close()
-	k := &cable{conn: c}
+	k := &cable{lan: l, conn: c, far: make(chan delayed, delayedFrames)}
+	gone := make(chan struct{})
+	defer close(gone)
+	go k.deliver(gone)
 	port.Connect(k)
 	buf := make([]byte, 4+largestFrame)
 	for {
@@ -97,8 +121,8 @@ func (l *LAN) join(c net.Conn) {
 		if _, err := io.ReadFull(c, buf[4:4+n]); err != nil {
 			return
 		}
-		if n >= 12 && buf[4+6] == 2 && buf[4+10] == 1 && buf[4+11] < Machines { // the address that Arguments gives
-			k.out.CompareAndSwap(nil, &l.out[buf[4+11]])
+		if machine, ok := sender(buf[4 : 4+n]); ok && k.machine.Load() == nil {
+			k.machine.Store(new(machine))
 		}
 		if !k.pulled() {
 			port.Send([]ether.Frame{{Pieces: [][]byte{buf[4 : 4+n]}, Len: int(n)}})
@@ -115,39 +139,4 @@ func (l *LAN) Close() error {
 		_ = c.Close()
 	}
 	return err
-}
-
-// cable is the way to one machine.
-type cable struct {
-	out atomic.Pointer[atomic.Bool] // nil until the machine has said something
-
-	mu   sync.Mutex
-	conn net.Conn
-	buf  []byte
-}
-
-func (c *cable) pulled() bool {
-	out := c.out.Load()
-	return out != nil && out.Load()
-}
-
-// Features says that frames must be as on a wire.
-func (c *cable) Features() ether.Features { return ether.Features{MTU: 1500} }
-
-// Send writes the frames in one go.
-func (c *cable) Send(batch []ether.Frame) int {
-	if c.pulled() {
-		return len(batch)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.buf = c.buf[:0]
-	for i := range batch {
-		c.buf = binary.BigEndian.AppendUint32(c.buf, uint32(batch[i].Len))
-		for _, p := range batch[i].Pieces {
-			c.buf = append(c.buf, p...)
-		}
-	}
-	_, _ = c.conn.Write(c.buf) // frames may be lost on any wire
-	return len(batch)
 }

@@ -55,7 +55,7 @@ func machine(t *testing.T, arguments []string, address string) *stack.Stack {
 	return s
 }
 
-// TestLAN has two machines talk, until one's cable is pulled out.
+// TestLAN has two machines talk, near and far, until one's cable is pulled out or their sites lose each other.
 func TestLAN(t *testing.T) {
 	l, err := New()
 	require.NoError(t, err)
@@ -86,15 +86,29 @@ func TestLAN(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, sent, got)
 
-	l.Pull(0, true)
+	sites := Sites{Of: [Machines]string{"east", "west"}, Delay: 10 * time.Millisecond}
+	l.SetSites(sites)
+	began := time.Now()
 	_, err = to.Write([]byte("x"))
 	require.NoError(t, err)
-	require.NoError(t, to.SetReadDeadline(time.Now().Add(300*time.Millisecond)))
-	_, err = to.Read(got)
-	require.ErrorContains(t, err, "timeout")
-	l.Pull(0, false)
-	require.NoError(t, to.SetReadDeadline(time.Now().Add(time.Minute)))
 	_, err = to.Read(got)
 	require.NoError(t, err)
-	require.EqualValues(t, 'x', got[0])
+	require.GreaterOrEqual(t, time.Since(began), 2*sites.Delay)
+
+	for _, cut := range []func(bool){
+		func(cut bool) { l.Pull(0, cut) },
+		func(cut bool) { l.SetSites(Sites{Of: sites.Of, Cut: cut}) },
+	} {
+		cut(true)
+		_, err = to.Write([]byte("x"))
+		require.NoError(t, err)
+		require.NoError(t, to.SetReadDeadline(time.Now().Add(300*time.Millisecond)))
+		_, err = to.Read(got)
+		require.ErrorContains(t, err, "timeout")
+		cut(false)
+		require.NoError(t, to.SetReadDeadline(time.Now().Add(time.Minute)))
+		_, err = to.Read(got)
+		require.NoError(t, err)
+		require.EqualValues(t, 'x', got[0])
+	}
 }

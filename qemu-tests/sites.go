@@ -1,0 +1,46 @@
+package qemutests
+
+import (
+	"time"
+
+	"ringo/network/qemunet"
+)
+
+// siteRoundTrip is the time to another of Case.Sites and back.
+const siteRoundTrip = 20 * time.Millisecond
+
+// site returns that of node or array number i, from 0; "" in a test case without sites.
+func (s *Case) site(i int) string {
+	if i < len(s.Sites) {
+		return s.Sites[i]
+	}
+	return ""
+}
+
+// lanSites describes the sites to the LAN.
+func (s *Case) lanSites(cut bool) qemunet.Sites {
+	sites := qemunet.Sites{Delay: siteRoundTrip / 2, Cut: cut}
+	copy(sites.Of[:], s.Sites)
+	return sites
+}
+
+// siteKey is the last key of a SAN in ringo.yaml, if it has a site.
+func siteKey(site string) string {
+	if site == "" {
+		return ""
+	}
+	return ", site: " + site
+}
+
+// cutSites cuts the link between the sites, or makes it whole: for the nodes' LAN, and for their cables to
+// the arrays of other sites.
+func cutSites(nodes []*Managed, cut bool) {
+	for _, n := range nodes {
+		n.lan.SetSites(n.machine.lanSites(cut))
+		for _, a := range n.arrays {
+			for _, c := range a.cables[n.number] {
+				c.SetCut(cut && a.site != n.machine.site(n.number))
+			}
+		}
+	}
+}
