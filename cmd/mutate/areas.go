@@ -83,7 +83,8 @@ var areas = []area{
 		"storage/mirror/bitmap.go",
 		"storage/mirror/locks.go",
 		"storage/mirror/job.go",
-	}, []string{"storage/mirror", "storage/clusterpool"}},
+		"storage/mirror/badsectors.go",
+	}, []string{"storage/mirror"}},
 
 	{"commit", []string{
 		"storage/pool/commit.go",
@@ -98,7 +99,7 @@ var areas = []area{
 		"storage/catalog/route.go",
 		"storage/catalog/volume.go",
 		"storage/catalog/pool.go",
-	}, []string{"storage/catalog", "storage/clusterpool"}},
+	}, []string{"storage/catalog"}},
 
 	{"clusterpool", []string{
 		"storage/clusterpool/hold.go",

@@ -323,6 +323,10 @@ func (c *conn) deliver(h *pdu.Header, out []byte, withStatus bool) error {
 func (c *conn) manageTask(h *pdu.Header) error {
 	const abortTask, unitReset, notThere, unsupported, rejected = 1, 5, 1, 5, 255
 	a := answer(pdu.TaskResp, h)
+	if h[1]&0x7f == unitReset && c.t.ResetResponse != 0 {
+		a[2] = c.t.ResetResponse
+		return c.send(a, nil)
+	}
 	if h[1]&0x7f == unitReset {
 		c.t.Reset()
 		return c.answerAbort(func(*conn) bool { return true }, func(ok bool) error {

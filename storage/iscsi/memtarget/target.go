@@ -48,6 +48,8 @@ type Target struct {
 	WithoutReservations bool
 	// IgnoresReservations keeps and reports reservations, and lets anybody write all the same.
 	IgnoresReservations bool
+	// ResetResponse refuses LOGICAL UNIT RESET with this response, unless it is 0.
+	ResetResponse byte
 	// AttentionAtLogin gives each new session the unit attention POWER ON OR RESET, as tgt does.
 	AttentionAtLogin bool
 	// BlindCompare has a fault of LIO in Linux 6.1: a COMPARE AND WRITE that is refused for a

@@ -1,0 +1,97 @@
+package iscsi
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/storage/block"
+	"ringo/storage/iscsi/memtarget"
+	"ringo/storage/iscsi/pdu"
+)
+
+// The lost connection's write could land under the new key.
+func TestNoRegistrationWhileALostConnectionMayWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lost atomic.Int32
+		target, c := newTarget(t, 2, func(target *memtarget.Target) {
+			target.MisbehaveAt = func(portal int, h *pdu.Header) memtarget.Fault {
+				if h.Op() == pdu.Command && h[32] == write16 && lost.CompareAndSwap(0, int32(portal+1)) {
+					return memtarget.Late
+				}
+				return memtarget.None
+			}
+		})
+		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if lost.Load() != 0 {
+				return nil, net.ErrClosed
+			}
+			return san.Dial(ctx, network, address)
+		}
+		r := joinNode(t, c, 1)
+		done := startOn(r, block.Write, 0, 1)
+		synctest.Wait()
+		target.Shut(int(lost.Load() - 1))
+		require.ErrorIs(t, <-done, block.ErrUnanswered)
+		require.ErrorContains(t, r.Register(t.Context(), 2), "may still write")
+		f, err := r.Fences(t.Context())
+		require.NoError(t, err)
+		require.NotContains(t, f.Keys, uint64(2))
+	})
+}
+
+// Without a reservation of our type, the keys keep no evicted node out.
+func TestRegistryNoticesThatOnlyItsKeyIsLeft(t *testing.T) {
+	for _, what := range []string{"released", "of another type", "evicting"} {
+		synctest.Test(t, func(t *testing.T) {
+			target, c := newTarget(t, 1)
+			r := joinNode(t, c, 1)
+			joinNode(t, c, 2)
+			require.NoError(t, r.d.sessions()[0].reserveOut(actRelease, 1, 0)) // its sender gets no unit attention
+			switch what {
+			case "evicting":
+				require.NoError(t, r.Sweep(t.Context(), 3))
+				f, err := r.Fences(t.Context())
+				require.NoError(t, err)
+				require.NotZero(t, f.Owner)
+				return
+			case "of another type":
+				target.Unit.ReserveForAnother(9)
+			}
+			time.Sleep(2 * registryTimeouts.poll)
+			require.Zero(t, r.State().Registered, what)
+		})
+	}
+}
+
+// An earlier abort of this node was not proven. The victim's key is gone, so only a reset can prove it.
+func TestDoubtOutlastsATargetThatCannotReset(t *testing.T) {
+	const notSupported, rejected = 5, 255
+	for _, c := range []struct {
+		doubt    bool
+		response byte
+		proven   bool
+	}{{true, 0, true}, {true, notSupported, false}, {true, rejected, false}, {false, notSupported, true}, {false, rejected, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			_, config := newTarget(t, 1, func(target *memtarget.Target) { target.ResetResponse = c.response })
+			config.Aborts = new(block.AbortRecord)
+			config.Aborts.SetDoubt(c.doubt)
+			var out []uint64
+			if !c.doubt {
+				out = []uint64{1}
+			}
+			err := open(t, config).Fence(t.Context(), 2, out...)
+			require.Equal(t, c.proven, err == nil, "%+v: %v", c, err)
+
+			config.Aborts = new(block.AbortRecord)
+			config.Aborts.SetDoubt(true)
+			r := joinNode(t, config, 3)
+			require.Equal(t, c.response == 0, r.Evict(t.Context()) == nil, "%+v", c)
+		})
+	}
+}
