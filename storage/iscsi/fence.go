@@ -10,18 +10,54 @@ import (
 	"ringo/storage/block"
 )
 
+// A successful PREEMPT AND ABORT does not cover the nodes that its victim had preempted before. So a Fence
+// preempts under a provisional form of its key, and registers the key itself when its aborts are proven.
+// Whoever finds a provisional key resets the LUN. Other takeovers do without, since a reset disturbs all
+// users of the LUN, and LIO in Linux 6.1 often never ends one that meets a write.
+const (
+	provisionalTag  = 0x7ffe << 48
+	provisionalMask = 0xffff << 48
+)
+
+func isProvisional(key uint64) bool { return key&provisionalMask == provisionalTag }
+
+// provisional returns the provisional form of a key, or the key if it is too large to have one.
+func provisional(key uint64) uint64 {
+	if key&provisionalMask != 0 {
+		return key
+	}
+	return key | provisionalTag
+}
+
+// final is the inverse of provisional.
+func final(key uint64) uint64 {
+	if isProvisional(key) {
+		return key &^ provisionalMask
+	}
+	return key
+}
+
+// finalKeys hides the provisional forms.
+func finalKeys(f block.Fences) block.Fences {
+	all := block.Fences{Owner: final(f.Owner)}
+	for _, k := range f.Keys {
+		if !slices.Contains(all.Keys, final(k)) {
+			all.Keys = append(all.Keys, final(k))
+		}
+	}
+	return all
+}
+
 // fence is the progress of a Fence, which may go on by another session.
 type fence struct {
 	key  uint64
+	own  uint64 // the form of key that was sent last; 0 before the first
 	last uint64 // of this disk's last Fence, unless it has lost that
 	out  []uint64
 
-	registered bool // key was sent
-	preempted  bool // a PREEMPT was sent
-	// reset says that the LUN has had an earlier owner. Even a successful abort does not cover those whom
-	// that one has preempted, and nothing shows whether its own Fence was completed.
-	reset    bool
-	failures int // of PREEMPT AND ABORT
+	preempted bool // a PREEMPT was sent
+	reset     bool // an abort of this Fence, or of an earlier one of any node, may be unproven
+	failures  int  // of PREEMPT AND ABORT
 }
 
 // Fence implements block.Shared.
@@ -38,7 +74,7 @@ func (d *Disk) Fence(ctx context.Context, key uint64, out ...uint64) error {
 	f := &fence{key: key, last: d.key, out: out}
 	d.mu.Unlock()
 	err := d.abortResult(d.onBestPath(ctx, func(s *session) error { return f.run(ctx, s) }), false)
-	if err != nil && f.registered {
+	if err != nil && f.own != 0 {
 		_ = d.onBestPath(ctx, f.undo) // else the audit finds out
 	}
 	d.mu.Lock()
@@ -62,22 +98,30 @@ func (f *fence) run(ctx context.Context, s *session) error {
 		if err != nil {
 			return err
 		}
-		others := slices.DeleteFunc(slices.Clone(now.Keys), func(k uint64) bool { return k == f.key })
-		foreign := slices.IndexFunc(others, func(k uint64) bool { return !slices.Contains(f.out, k) })
+		victims := slices.DeleteFunc(slices.Clone(now.Keys), func(k uint64) bool { return final(k) == f.key })
+		if k := slices.IndexFunc(victims, func(k uint64) bool { return !slices.Contains(f.out, final(k)) }); k >= 0 {
+			return fmt.Errorf("%w: key %#x has it", block.ErrFenced, final(victims[k]))
+		}
+		f.reset = f.reset || s.d.config.Aborts.Doubt() || slices.ContainsFunc(now.Keys, f.mayBeUnproven)
+		own := cmp.Or(f.own, f.key)
+		if f.reset || slices.ContainsFunc(victims, func(k uint64) bool { return k != f.last }) {
+			own = provisional(f.key)
+		}
+		other := slices.IndexFunc(now.Keys, func(k uint64) bool { return k != own })
 		switch {
-		case foreign >= 0:
-			return fmt.Errorf("%w: key %#x has it", block.ErrFenced, others[foreign])
-		case i == 0:
-			err = f.register(s, now)
-		case len(others) > 0:
-			if err = f.preempt(s, others[0]); errors.Is(err, block.ErrFenced) && slices.Contains(now.Keys, f.key) {
+		case i == 0 || own != f.own:
+			err = f.register(s, own)
+		case other >= 0:
+			if err = f.preempt(s, now.Keys[other]); errors.Is(err, block.ErrFenced) && slices.Contains(now.Keys, own) {
 				err = nil // that key, or ours, has gone meanwhile: the next round shows which
 			}
-		case now.Owner != f.key:
-			err = s.reserveOut(actReserve, f.key, 0)
-		case f.reset || s.d.config.Aborts.Doubt():
+		case now.Owner != own:
+			err = s.reserveOut(actReserve, own, 0)
+		case f.reset:
 			err = s.proveAborts(ctx)
 			f.reset = err != nil
+		case own != f.key:
+			err = f.register(s, f.key)
 		default:
 			return nil
 		}
@@ -88,25 +132,29 @@ func (f *fence) run(ctx context.Context, s *session) error {
 	return fmt.Errorf("%w: the target acknowledges each change of the reservation, and does not make it", block.ErrFenced)
 }
 
-// register sends the key. A key that is registered already may be left from a Fence that has failed.
-func (f *fence) register(s *session, before block.Fences) error {
-	if !f.registered {
-		f.reset = f.key != f.last && slices.Contains(before.Keys, f.key) ||
-			slices.ContainsFunc(f.out, func(k uint64) bool { return k != f.last })
+// mayBeUnproven reports whether a registered key may be left from another Fence that has failed.
+func (f *fence) mayBeUnproven(key uint64) bool {
+	if final(key) == f.key {
+		return key != f.key && f.own == 0
 	}
-	f.registered = true
-	return s.d.register(f.key)
+	return key != f.last && provisional(key) == key
+}
+
+// register sends a form of the key by all paths.
+func (f *fence) register(s *session, form uint64) error {
+	f.own = form
+	return s.d.register(form)
 }
 
 // preempt removes a key, and aborts its commands if the target can.
 func (f *fence) preempt(s *session, victim uint64) error {
-	f.preempted, f.reset = true, true
-	err := s.preemptAbort(f.key, victim)
+	f.preempted = true
+	err := s.preemptAbort(f.own, victim)
 	if !errors.Is(err, block.ErrUnsupported) {
 		return s.tolerateAbortFailure(err, &f.failures)
 	}
 	s.d.config.Aborts.SetDoubt(true)
-	return s.reserveOut(actPreempt, f.key, victim)
+	return s.reserveOut(actPreempt, f.own, victim)
 }
 
 // undo unregisters the key of a Fence that has failed, unless that could release the reservation that
@@ -121,7 +169,7 @@ func (f *fence) undo(s *session) error {
 		return s.d.register(0)
 	}
 	now, err := s.readReservation()
-	switch {
+	switch now = finalKeys(now); {
 	case errors.Is(err, block.ErrFenced):
 		last = 0
 	case err != nil:

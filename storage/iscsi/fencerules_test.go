@@ -82,8 +82,11 @@ func TestDoubtOutlastsATargetThatCannotReset(t *testing.T) {
 			config.Aborts = new(block.AbortRecord)
 			config.Aborts.SetDoubt(c.doubt)
 			var out []uint64
-			if !c.doubt {
+			if !c.doubt { // another node's Fence was cut short
 				out = []uint64{1}
+				other := config
+				other.Initiator, other.Aborts = nodeName(2), nil
+				require.NoError(t, open(t, other).register(provisional(1)))
 			}
 			err := open(t, config).Fence(t.Context(), 2, out...)
 			require.Equal(t, c.proven, err == nil, "%+v: %v", c, err)

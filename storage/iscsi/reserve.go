@@ -178,7 +178,7 @@ func (d *Disk) Fences(ctx context.Context) (f block.Fences, err error) {
 		f, err = s.readReservation()
 		return err
 	})
-	return f, err
+	return finalKeys(f), err
 }
 
 // sessions returns the ready sessions, best rank first.
