@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
@@ -43,8 +44,30 @@ func (m *Manager) clone(from string, to v1.VolumeClone, progress func(uint64) er
 	if err != nil {
 		return err
 	}
-	defer d.Close()
-	return m.node.Pools.FillVolume(to.Name, d, func(r io.Reader) io.Reader { return countedReader{r, progress} })
+	closeSource := sync.OnceValue(d.Close)
+	defer closeSource()
+	return m.node.Pools.FillVolume(to.Name, d, func(r io.Reader) io.Reader {
+		return countedReader{&confirmedReader{r, d.Info().Size, closeSource}, progress}
+	})
+}
+
+// confirmedReader withholds its last bytes unless confirm succeeds. What was read from a cluster volume
+// is valid only if that can be closed.
+type confirmedReader struct {
+	io.Reader
+	left    uint64
+	confirm func() error
+}
+
+// Read implements io.Reader.
+func (c *confirmedReader) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	if c.left -= uint64(n); c.left == 0 {
+		if err := c.confirm(); err != nil {
+			return 0, err
+		}
+	}
+	return n, err
 }
 
 // countedReader reports the bytes that it reads, and fails if the report does.
