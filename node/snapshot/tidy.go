@@ -122,6 +122,11 @@ func (m *Manager) deleteOrphans() {
 		if m.env.VMs.HA().Confirm(context.Background()) != nil || !m.seesAllPools() {
 			return
 		}
+		// A local VM of another node may have the checkpoint in a pool of that node.
+		volume, _, _ := strings.Cut(full, "@")
+		if remote, err := m.env.VMs.RemoteUsers(context.Background(), []string{volume}); err != nil || len(remote) > 0 {
+			continue
+		}
 		if slices.Contains(m.orphans(), full) && m.env.Pools.DeleteVolumes([]string{full}) == nil {
 			m.env.Log.Infof("volume %s belonged to no snapshot of a VM, and was deleted", full)
 		}

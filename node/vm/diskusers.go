@@ -49,20 +49,20 @@ func (m *Manager) SetRemoteUsers(f RemoteUsers) { m.remote.Store(&f) }
 // node or of the cluster. After an error it lacks the local VMs of nodes that did not answer.
 func (m *Manager) OtherUsers(ctx context.Context, except string, volumes []string) (map[string][]string, error) {
 	known, others := m.VolumeUsers(), map[string][]string{}
-	var shared []string
+	remote, err := m.RemoteUsers(ctx, volumes)
 	for _, volume := range volumes {
-		others[volume] = slices.DeleteFunc(slices.Clone(known[volume]), func(name string) bool { return name == except })
-		if m.env.Storage.Pools().ClusterPool(volume) != nil {
-			shared = append(shared, volume)
-		}
-	}
-	ask := m.remote.Load()
-	if ask == nil || len(shared) == 0 {
-		return others, nil
-	}
-	remote, err := (*ask)(ctx, shared)
-	for volume, names := range remote {
-		others[volume] = append(others[volume], names...)
+		here := slices.DeleteFunc(slices.Clone(known[volume]), func(name string) bool { return name == except })
+		others[volume] = append(here, remote[volume]...)
 	}
 	return others, err
+}
+
+// RemoteUsers is OtherUsers for the local VMs of other nodes alone. It leaves out volumes without any.
+func (m *Manager) RemoteUsers(ctx context.Context, volumes []string) (map[string][]string, error) {
+	shared := slices.DeleteFunc(slices.Clone(volumes), func(volume string) bool { return m.env.Storage.Pools().ClusterPool(volume) == nil })
+	ask := m.remote.Load()
+	if ask == nil || len(shared) == 0 {
+		return nil, nil
+	}
+	return (*ask)(ctx, shared)
 }
