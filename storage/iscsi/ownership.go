@@ -19,10 +19,9 @@ type ownership struct {
 	fenced    error
 	held      uint64
 	holdLimit *time.Timer
-	changing  bool      // Fence or Unfence is running, and there may be temporary registrations
-	prChanges int       // counts the signs that the reservation may have changed
-	preempted bool      // a sign since the last check says that another initiator changed it
-	resetSent time.Time // of this disk's last LUN reset
+	changing  bool // Fence or Unfence is running, and there may be temporary registrations
+	prChanges int  // counts the signs that the reservation may have changed
+	preempted bool // a sign since the last check says that another initiator changed it
 	onFenced  func(error)
 }
 

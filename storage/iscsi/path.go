@@ -118,10 +118,6 @@ func (p *path) logout() {
 func (s *session) unitAttention(code uint16, cmdSN uint32) {
 	const modes, inquiries, states, failed = 0x2a01, 0x3f03, codeALUA, 0x2a07
 	const restarted, cleared = 0x29, 0x2f // power on or a reset; commands cleared
-	// Another node's Fence ends with a reset, whose unit attention hides that of the preemption.
-	if code == codeUnitReset && time.Since(s.d.resetSent) > 2*s.d.config.timeouts.poll {
-		s.d.preempted = true
-	}
 	aborted := false
 	switch {
 	case code == codeCapacity || code == modes || code == inquiries || code == states || code == failed:

@@ -31,7 +31,7 @@ func (s *session) reset(ctx context.Context) error {
 	s.address(&h)
 	h.Set(pdu.AtTask, tag)
 	h.Set(20, pdu.NoTag)
-	s.resets[tag], d.resetSent = answer, time.Now()
+	s.resets[tag] = answer
 	s.sendImmediate(&h)
 	d.mu.Unlock()
 	select {

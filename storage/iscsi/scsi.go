@@ -72,7 +72,6 @@ const (
 	codeNoPath       = 0x040c // target port in unavailable state
 	codeTransition   = 0x040a
 	codeALUA         = 0x2a06 // asymmetric access state changed
-	codeUnitReset    = 0x2903 // bus device reset function occurred
 	codePreempted    = 0x2a03 // reservations preempted
 	codeUnregistered = 0x2a05 // registrations preempted
 )
