@@ -59,6 +59,22 @@ type attempt struct {
 	since   time.Time // the abort did not begin before
 }
 
+// RunningAbort returns a channel that is closed when the abort of a Fence that has timed out is over, or
+// nil if none is running. Close waits for it only briefly, and then its outcome is lost.
+func (d *Disk) RunningAbort() <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.abort == nil {
+		return nil
+	}
+	select {
+	case <-d.abort.done:
+		return nil
+	default:
+		return d.abort.done
+	}
+}
+
 // awaitAbort waits until no abort of this node is running.
 func (m *multipath) awaitAbort(ctx context.Context) error {
 	m.mu.Lock()

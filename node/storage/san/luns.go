@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -59,6 +60,7 @@ type lun struct {
 	initiator  string // the node's name there
 	number     uint16
 	released   chan struct{}
+	aborting   atomic.Bool // it is only open for an abort that is running
 
 	// Manager.mu guards the rest.
 	device device // nil while it is being opened
@@ -206,6 +208,8 @@ func (m *Manager) claim(u *lun) error {
 			return nil
 		case o.user == prober && u.user != prober:
 			<-o.released
+		case o.aborting.Load():
+			return fmt.Errorf("LUN %s: %w: their abort is still running", u.name, block.ErrUnproven)
 		default:
 			return fmt.Errorf("%w: %s cannot have %s, because %s has it", errdefs.ErrInUse, u.user, u.name, o.user)
 		}

@@ -116,7 +116,7 @@ func (r *reservation) take(ctx context.Context) error {
 		err = withRemedy(err, r.lun.name)
 	}
 	r.end()
-	return errors.Join(fmt.Errorf("LUN %s: %w", r.lun.name, err), r.manager.close(r.lun))
+	return errors.Join(fmt.Errorf("LUN %s: %w", r.lun.name, err), r.manager.closeAfterAbort(r.lun))
 }
 
 // OpenReadOnly opens a LUN without a reservation.

@@ -33,6 +33,27 @@ func (m *Manager) abortsOf(u *lun, instance int) *block.AbortRecord {
 	return &a.AbortRecord
 }
 
+// closeAfterAbort closes a LUN whose Fence has failed. While an abort is running, the LUN stays open in the
+// background: if the target's answer were lost, the next Fence would need an administrator.
+func (m *Manager) closeAfterAbort(u *lun) error {
+	var done <-chan struct{}
+	if d, ok := u.disk.(interface{ RunningAbort() <-chan struct{} }); ok {
+		done = d.RunningAbort()
+	}
+	if done == nil {
+		return m.close(u)
+	}
+	u.aborting.Store(true)
+	go func() {
+		select {
+		case <-done:
+		case <-m.env.Life.Done():
+		}
+		_ = m.close(u) // nothing was written
+	}()
+	return nil
+}
+
 // withRemedy adds to an ErrUnproven what the administrator can do.
 func withRemedy(err error, lun string) error {
 	return fmt.Errorf("%w; if this lasts, make sure on the array that it runs no old command, and then: ringoctl disk release %s", err, lun)
