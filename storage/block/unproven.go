@@ -24,13 +24,13 @@ type Waiver interface {
 type AbortRecord struct {
 	mu     sync.Mutex
 	doubt  bool
-	waived bool  // since the last Fence or Evict that was proven or unproven
-	last   error // the last ErrUnproven, if no success has followed
+	waived time.Time // zero after the next Fence or Evict that is proven or unproven
+	last   error     // the last ErrUnproven, if no success has followed
 	noted  time.Time
 }
 
-// reportFor is how long an ErrUnproven is reported without another attempt. Another node may have
-// resolved it.
+// reportFor is how long an ErrUnproven is reported, and a waiver holds, without another attempt. Another node
+// may have resolved it.
 const reportFor = 10 * time.Minute
 
 // SetDoubt records whether an abort that this node sent is unproven.
@@ -52,7 +52,7 @@ func (r *AbortRecord) Note(err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil || errors.Is(err, ErrUnproven) {
-		r.last, r.noted, r.waived = err, time.Now(), false
+		r.last, r.noted, r.waived = err, time.Now(), time.Time{}
 	}
 	return err
 }
@@ -71,7 +71,7 @@ func (r *AbortRecord) Err() error {
 func (r *AbortRecord) Waived() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.waived
+	return time.Since(r.waived) <= reportFor
 }
 
 // Waive clears the record, and reports whether anything was unproven.
@@ -79,6 +79,8 @@ func (r *AbortRecord) Waive() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	was := r.doubt || r.last != nil && time.Since(r.noted) <= reportFor
-	r.doubt, r.last, r.waived = false, nil, r.waived || was
+	if r.doubt, r.last = false, nil; was {
+		r.waived = time.Now()
+	}
 	return was
 }
