@@ -266,6 +266,7 @@ func (m *Member) Join(ctx context.Context, i *Invitation) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	s := m.session()
+	s.joining.Store(true)
 	if err := s.waitJoined(ctx); err != nil {
 		m.takeSession()
 		s.close()

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/cluster/agent"
@@ -36,6 +37,7 @@ type session struct {
 	cpu        *state.Processor // the model that this node offers
 	cancel     context.CancelFunc
 	work       sync.WaitGroup
+	joining    atomic.Bool // from Join until twinWatch has seen a lease
 
 	redefining   oplock.Mutex  // so that a VM does not get an older definition after a newer one
 	writers      writerIndex   // redefining protects it

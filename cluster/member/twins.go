@@ -29,6 +29,9 @@ func (w *twinWatch) review(ctx context.Context, s *session) {
 		w.behind = true
 		return
 	}
+	if s.joining.Swap(false) { // it was no member before, so its twins are mere namesakes
+		w.known = now
+	}
 	for _, v := range local {
 		if w.behind && now[v] && !w.known[v] && v.PauseTwin(ctx) != nil {
 			return
