@@ -20,6 +20,11 @@ func (s *Settings) StartRename(u User, name, to string, pre version.Precondition
 		defer s.local.Events.Changed("volumes")
 		defer s.local.lockVM(min(name, to))()
 		defer s.local.lockVM(max(name, to))()
+		if s.haVM(name) != nil { // a node that is cut off stops here, with nothing changed
+			if err := s.node.HA.Confirm(ctx); err != nil {
+				return err
+			}
+		}
 		known := s.haVM(name) // first, so that a later change makes the rename fail
 		text, err := s.planRename(name, to, nil)
 		if err != nil {

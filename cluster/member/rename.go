@@ -18,9 +18,9 @@ func (m *Member) Rename(ctx context.Context, old state.VM, to string, definition
 		return err
 	}
 	switch err := m.Delete(ctx, old.Name, old.Version); {
-	case err == nil || errors.Is(err, state.ErrNotFound): // the leader was faster
+	case err == nil || errors.Is(err, state.ErrNotFound) && m.isRenamed(to): // the leader was faster
 		return nil
-	case errors.Is(err, state.ErrStale) || errors.Is(err, state.ErrInUse): // the old one certainly stays
+	case errors.Is(err, state.ErrStale) || errors.Is(err, state.ErrInUse) || errors.Is(err, state.ErrNotFound): // somebody else was
 		if undone := m.Delete(ctx, to, 1); !errors.Is(undone, state.ErrNotFound) {
 			err = errors.Join(err, undone)
 		}
@@ -30,13 +30,19 @@ func (m *Member) Rename(ctx context.Context, old state.VM, to string, definition
 	}
 }
 
+// isRenamed reports whether a VM exists, and the one that it replaces was deleted after it was defined.
+func (m *Member) isRenamed(name string) bool {
+	v := m.VM(name)
+	return v != nil && v.Replaces.VM == ""
+}
+
 // endOfRename returns the deletion that completes the rename of old to renamed, or undoes it if old has
-// changed since. It is nil if there is no such rename, or both have changed.
+// changed since, or was gone before. It is nil if there is no such rename, or both have changed.
 func endOfRename(renamed, old *state.VM) *state.Delete {
 	switch {
-	case old == nil:
+	case renamed.Replaces.VM == "":
 		return nil
-	case old.Version == renamed.Replaces.Version:
+	case old != nil && old.Version == renamed.Replaces.Version:
 		return new(renamed.Replaces)
 	case renamed.Version == 1:
 		return &state.Delete{VM: renamed.Name, Version: 1}

@@ -22,6 +22,11 @@ type Binary struct{ path string }
 // Build compiles the tests of the package in the working directory into dir, with edits to
 // the project's own files if any are given.
 func Build(ctx context.Context, dir string, edits ...Edit) (*Binary, error) {
+	return BuildWith(ctx, dir, nil, edits...)
+}
+
+// BuildWith is Build with more flags for the go command.
+func BuildWith(ctx context.Context, dir string, flags []string, edits ...Edit) (*Binary, error) {
 	installed, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {
 		return nil, fmt.Errorf("go env GOROOT: %w", err)
@@ -37,7 +42,7 @@ func Build(ctx context.Context, dir string, edits ...Edit) (*Binary, error) {
 	}
 	b := &Binary{filepath.Join(dir, "test")}
 	build := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"),
-		"test", "-c", "-trimpath", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", b.path)
+		append([]string{"test", "-c", "-trimpath", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", b.path}, flags...)...)
 	build.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local", "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("go test -c: %w\n%s", err, out)

@@ -182,7 +182,7 @@ func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error
 		err = p.MoveToTrash(name)
 	}
 	if err != nil {
-		return fmt.Errorf("the disk has moved, but volume %s is still there: %w", m.From.Volume, err)
+		return fmt.Errorf("the disk has moved, but volume %s is still there: %v", m.From.Volume, err) // it is no refusal
 	}
 	return nil
 }

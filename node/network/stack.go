@@ -52,7 +52,7 @@ func (m *Manager) startStack(w *Network, announce bool) error {
 	}
 	s, err := stack.New(stack.Config{
 		Link: p, MAC: mac, Name: name, Log: say, Account: m.env.Memory.Account(admission.Network),
-		Warn: func(format string, args ...any) { m.env.Log.Warnf("network "+w.Name+": "+format, args...) },
+		Warn:      func(format string, args ...any) { m.env.Log.Warnf("network "+w.Name+": "+format, args...) },
 		Addresses: o.Addresses, Gateways: o.Gateways, DNS: o.DNS, DHCP: o.DHCP, SLAAC: o.SLAAC, Announce: announce,
 	})
 	if err != nil {

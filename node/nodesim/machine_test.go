@@ -54,6 +54,11 @@ type machine struct {
 	power     chan struct{}        // held while it boots or loses the power
 	boots     []*boot
 	installed bool // its own pool was created
+
+	// released says that its next boot is of the released version. up is nil during such a boot.
+	released bool
+	oldBoot  atomic.Pointer[releasedBoot]
+	oldLogs  []func() []string
 }
 
 // boot is what a machine runs from one start to the next.
@@ -90,10 +95,15 @@ func (w *world) newMachine(i int, config string) *machine {
 func (m *machine) start() {
 	m.power <- struct{}{}
 	defer func() { <-m.power }()
-	if m.up.Load() != nil {
+	if m.up.Load() != nil || m.oldBoot.Load() != nil {
 		return
 	}
 	w := m.w
+	if m.released {
+		w.logf("%s boots the released version", m.name)
+		m.oldBoot.Store(bootReleased(m))
+		return
+	}
 	w.logf("%s boots", m.name)
 	b := &boot{host: w.net.powerOn(m.address, latency)}
 	m.hardware.Host.Slot = m.bootLoader()
@@ -158,6 +168,10 @@ func (m *machine) bootLoader() (slot string) {
 func (m *machine) cutPower() {
 	m.power <- struct{}{}
 	defer func() { <-m.power }()
+	if old := m.oldBoot.Swap(nil); old != nil {
+		m.w.logf("%s loses its power", m.name)
+		old.cutPower()
+	}
 	b := m.up.Swap(nil)
 	if b == nil {
 		return

@@ -50,6 +50,7 @@ type layout struct {
 	lunSize   int           // 0: 96 MiB
 	memory    uint64        // of a node; 0: 64 MiB
 	latency   time.Duration // of a read or write at an array
+	released  bool          // the last node runs the released version
 }
 
 // siteNames are those of the two arrays, and of the vote that decides between them.
@@ -110,6 +111,7 @@ func (w *world) build(l layout) {
 	for i := range l.nodes {
 		site := l.site(i, l.nodes)
 		m := w.newMachine(i, strings.NewReplacer("state: sdb", "state: sdb"+siteKey(site), "san:\n", "san:\n"+sans).Replace(settings))
+		m.released = l.released && i == l.nodes-1
 		w.net.sites[m.address], w.machines = site, append(w.machines, m)
 		if l.kind == ownDisks {
 			m.disks = append(m.disks, newDisk(size, w.rand.Uint64()))

@@ -24,10 +24,15 @@ const hangTime = 5 * time.Minute
 // mediumFile holds the disk that machines boot from, beside the directories of the seeds.
 const mediumFile = "medium"
 
-// poolSeeds is the seed above which worlds have a cluster pool.
-const poolSeeds = 1_000_000
+// Above poolSeeds worlds have a cluster pool. Above changeSeeds faults are aimed at an administrator's changes,
+// and above releaseSeeds one member runs the released version meanwhile.
+const (
+	poolSeeds    = 1_000_000
+	changeSeeds  = 2_000_000
+	releaseSeeds = 3_000_000
+)
 
-// TestSeeds runs the first seeds of both kinds, or those from RINGO_FIRST_SEED to RINGO_NODE_SEEDS.
+// TestSeeds runs the first seeds of each kind, or those from RINGO_FIRST_SEED to RINGO_NODE_SEEDS.
 // RINGO_SEED runs one, and prints its history. Each seed has a process of its own, in which this test
 // is the simulation.
 func TestSeeds(t *testing.T) {
@@ -37,31 +42,48 @@ func TestSeeds(t *testing.T) {
 		require.NoError(t, err)
 		cryptotest.SetGlobalRandom(t, seed)
 		synctest.Test(t, func(t *testing.T) {
-			if seed > poolSeeds {
+			switch {
+			case seed > changeSeeds:
+				runChanges(newRoom(t, seed, medium), seed)
+			case seed > poolSeeds:
 				runWithPool(newRoom(t, seed, medium), seed)
-			} else {
+			default:
 				run(newWorld(t, seed, medium), seed)
 			}
 		})
 		return
 	}
-	s := build(t)
 	if seed := deterministic.Number(t, "RINGO_SEED", 0); seed != 0 {
-		history, err := s.run(seed)
+		history, err := buildFor(t, seed).run(seed)
 		t.Log("\n" + history)
 		require.NoError(t, err)
 		return
 	}
 	if last := deterministic.Number(t, "RINGO_NODE_SEEDS", 0); last != 0 {
-		s.runSeeds(t, deterministic.Number(t, "RINGO_FIRST_SEED", 1), last)
+		buildFor(t, last).runSeeds(t, deterministic.Number(t, "RINGO_FIRST_SEED", 1), last)
 		return
 	}
 	withLUNs, withPool := tier.Pick[uint64](15, 400, 80_000), tier.Pick[uint64](6, 150, 20_000)
 	if testing.Short() {
 		withLUNs, withPool = 6, 4
 	}
+	s := build(t)
 	s.runSeeds(t, 1, withLUNs)
 	s.runSeeds(t, poolSeeds+1, poolSeeds+withPool)
+	s.runSeeds(t, changeSeeds+1, changeSeeds+tier.Pick[uint64](3, 100, 10_000))
+}
+
+// TestSeedsWithRelease runs the seeds in which one member is of the released version.
+func TestSeedsWithRelease(t *testing.T) {
+	tier.Long(t)
+	buildWithRelease(t).runSeeds(t, releaseSeeds+1, releaseSeeds+tier.Pick[uint64](0, 30, 3_000))
+}
+
+func buildFor(t *testing.T, seed uint64) simulation {
+	if seed > releaseSeeds {
+		return buildWithRelease(t)
+	}
+	return build(t)
 }
 
 func (s simulation) runSeeds(t *testing.T, first, last uint64) {
@@ -87,10 +109,12 @@ type simulation struct {
 	binary *deterministic.Binary
 }
 
-func build(t *testing.T, edits ...deterministic.Edit) simulation {
+func build(t *testing.T, edits ...deterministic.Edit) simulation { return buildWith(t, nil, edits...) }
+
+func buildWith(t *testing.T, flags []string, edits ...deterministic.Edit) simulation {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, mediumFile), mediumtest.Disk(t), 0o600))
-	binary, err := deterministic.Build(t.Context(), dir, edits...)
+	binary, err := deterministic.BuildWith(t.Context(), dir, flags, edits...)
 	require.NoError(t, err)
 	return simulation{t.Context(), binary}
 }

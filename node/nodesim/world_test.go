@@ -277,6 +277,9 @@ func (w *world) history() []string {
 	lines := slices.Clone(w.trace)
 	w.mu.Unlock()
 	for _, m := range w.machines {
+		for _, log := range m.oldLogs {
+			lines = append(lines, log()...)
+		}
 		for i, b := range m.boots {
 			for _, e := range b.node.Log.Since(0) {
 				if !b.off.IsZero() && e.Time.After(b.off) {

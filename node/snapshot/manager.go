@@ -235,6 +235,9 @@ func (m *Manager) remove(full string) error {
 	}
 	about, err := m.header(p, full, volume)
 	if err == nil && !m.isLeftover(p, full, about) {
+		if len(about.Volumes) > 0 {
+			m.deleteCopies(full, about)
+		}
 		err = m.env.Pools.DeleteVolumes(slices.Collect(maps.Values(about.Volumes)))
 	}
 	if err != nil && !errors.Is(err, checkpoint.ErrDamaged) {

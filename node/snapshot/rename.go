@@ -95,25 +95,35 @@ func (m *Manager) hasCounterpart(c listed) bool {
 	if err != nil {
 		return false
 	}
-	counterpart := func(vm string) *checkpoint.About {
-		if s, err := m.find(vm, c.name); err == nil && !s.foreign && s.about != nil && s.Made.Equal(about.Made) {
-			return s.about
-		}
-		return nil
-	}
-	// Only the node that has made a copy knows that its rename is over.
-	if r := about.Renamed; r.From != "" && r.Node == vms.HA().Self() && counterpart(r.From) != nil {
-		return true
-	}
-	users := vms.VolumeUsers()
+	// The VM may have yet another name by now.
+	candidates, users := []string{about.Renamed.From}, vms.VolumeUsers()
 	for volume := range about.Volumes {
-		for _, vm := range users[volume] {
-			if other := counterpart(vm); other != nil && other.Renamed.From == c.vm {
-				return true
-			}
+		candidates = append(candidates, users[volume]...)
+	}
+	return slices.ContainsFunc(candidates, func(vm string) bool {
+		if r := about.Renamed; r.From == vm && r.Node != vms.HA().Self() { // only that node knows whether its rename is over
+			return false
+		}
+		s, err := m.find(vm, c.name)
+		return err == nil && !s.foreign && s.about != nil && s.Made.Equal(about.Made)
+	})
+}
+
+// deleteCopies deletes what interrupted renames have left of a checkpoint that is about to be deleted.
+func (m *Manager) deleteCopies(full string, about *checkpoint.About) {
+	_, name, _ := cutCheckpoint(full)
+	for _, c := range m.checkpoints() {
+		if c.name != name || c.full() == full {
+			continue
+		}
+		if _, err := m.env.VMs.Identity(c.vm); err == nil {
+			continue
+		}
+		if other, err := m.header(c.pool, c.full(), c.Name); err == nil && other.Made.Equal(about.Made) && maps.Equal(other.Volumes, about.Volumes) {
+			m.forgetHeader(c.full())
+			_ = c.pool.Delete(c.Name) // it stays in the list of volumes
 		}
 	}
-	return false
 }
 
 // isLeftover reports whether an interrupted Rename has left a checkpoint behind: it belongs to no

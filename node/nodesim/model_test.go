@@ -1,0 +1,241 @@
+package nodesim
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/storage/block"
+)
+
+const (
+	modelDiskSize = 256 << 10
+	rawDisk       = "raw/1"
+)
+
+// modelOffsets are where a model VM writes on each disk.
+var modelOffsets = []uint64{0, 128 << 10}
+
+// record is what an administrator sees of a VM.
+type record struct {
+	name      string
+	node      string // that has it; empty for an HA VM
+	revision  string // of its definition
+	disks     []string
+	snapshots []string // those of users, sorted
+}
+
+func (r record) equal(o record) bool { return fmt.Sprint(r) == fmt.Sprint(o) }
+
+// modelVM is a VM that the administrator changes. Its id is in its notes, so it is found under any name.
+type modelVM struct {
+	record
+	id      string
+	hotplug bool
+	data    []byte              // the byte that fills modelOffsets, for each disk
+	taken   map[string]*modelVM // by snapshot
+}
+
+func (v *modelVM) path() string { return "/v1/vms/" + v.name }
+
+func (v *modelVM) clone() *modelVM {
+	c := *v
+	c.disks, c.snapshots, c.data, c.taken = slices.Clone(v.disks), slices.Clone(v.snapshots), slices.Clone(v.data), maps.Clone(v.taken)
+	return &c
+}
+
+// guestDisk reads a disk of a running VM, or writes and flushes.
+type guestDisk func(write bool, data []byte, offset uint64) error
+
+var errNoDisk = errors.New("the VM has no such disk")
+
+// diskOf returns a disk of a VM that runs on the machine; nil if it does not.
+func (m *machine) diskOf(name string, i int) guestDisk {
+	if old := m.oldBoot.Load(); old != nil {
+		return old.disk(name, i)
+	}
+	for _, run := range (&guest{w: m.w, name: name}).running() {
+		if run.on != m {
+			continue
+		}
+		return func(write bool, data []byte, offset uint64) error {
+			d := run.vm.Backends().Disk(i)
+			switch {
+			case d == nil:
+				return errNoDisk
+			case write:
+				return errors.Join(block.WriteAt(d, data, offset), block.Sync(d))
+			}
+			return block.ReadAt(d, data, offset)
+		}
+	}
+	return nil
+}
+
+// clusterState returns a copy of the machine's; nil if it has none, or runs the released version.
+func (m *machine) clusterState() (s *state.State) {
+	if b := m.up.Load(); b != nil {
+		_ = b.member.View(func(v agent.View) {
+			if v.State != nil {
+				s, _ = state.Decode(v.State.Encode()) // it is this version's
+			}
+		})
+	}
+	return s
+}
+
+// current returns the machines that are up with this version.
+func (w *world) current() []*machine {
+	return slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.up.Load() == nil })
+}
+
+func (w *world) machine(name string) *machine {
+	return w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name == name })]
+}
+
+// hostOfVM returns the machine on which a VM runs; nil if there is none.
+func (w *world) hostOfVM(v *modelVM) (host *machine) {
+	for _, m := range w.machines {
+		if m.diskOf(v.name, 0) == nil || v.node != "" && v.node != m.name {
+			continue
+		}
+		if host != nil {
+			w.failf("%s runs on %s and on %s", v.name, host.name, m.name)
+		}
+		host = m
+	}
+	return host
+}
+
+// survey returns all copies of the VMs that the nodes and the cluster have, by id.
+func (w *world) survey() map[string][]record {
+	found := map[string][]record{}
+	add := func(m *machine, node, name string, text []byte) {
+		n := m.up.Load().node
+		d, err := n.VMs.Validate(name, text)
+		if err != nil {
+			w.failf("the definition of %s: %v", name, err)
+			return
+		}
+		if d.Notes == "" {
+			return
+		}
+		r := record{name: name, node: node, revision: d.Cmdline}
+		for _, k := range d.Disks {
+			r.disks = append(r.disks, k.Volume+k.SAN)
+		}
+		all, _ := n.Snapshots.List(name)
+		for _, s := range all {
+			if !strings.Contains(s.Name, "+") && s.Problem == "" {
+				r.snapshots = append(r.snapshots, s.Name)
+			}
+		}
+		slices.Sort(r.snapshots)
+		found[d.Notes] = append(found[d.Notes], r)
+	}
+	for _, m := range w.current() {
+		for _, v := range m.up.Load().node.VMs.Local() {
+			text, _, _ := m.up.Load().node.VMs.Text(v.Name())
+			add(m, m.name, v.Name(), text)
+		}
+	}
+	first := w.current()[0]
+	for name, v := range first.clusterState().VMs {
+		add(first, "", name, []byte(v.Definition))
+	}
+	return found
+}
+
+// define creates a VM with one volume on a machine, and protects it unless it is to stay local.
+func (c *changer) define(m *machine, name string, local bool, change func(*v1.Definition)) {
+	c.count++
+	volume := c.newVolume()
+	d := definition(name, v1.DefinedDisk{Volume: volume})
+	d.Notes, d.Cmdline, d.Autostart = fmt.Sprint("vm", c.count), "r0", false
+	change(&d)
+	v := &modelVM{record: record{name: name, node: m.name, revision: d.Cmdline}, id: d.Notes, hotplug: d.Machine != "", taken: map[string]*modelVM{}}
+	for _, k := range d.Disks {
+		v.disks, v.data = append(v.disks, k.Volume+k.SAN), append(v.data, 0)
+	}
+	if c.must(m, http.MethodPost, "/v1/vms", d); !local {
+		c.must(m, http.MethodPost, v.path()+"/protect", v1.Protect{})
+		v.node = ""
+	}
+	c.vms = append(c.vms, v)
+}
+
+// newVolume creates one, and returns its POOL/NAME when all nodes know it.
+func (c *changer) newVolume() string {
+	c.count++
+	name := fmt.Sprint(poolName, "/v", c.count)
+	c.insist(c.current()[0], http.MethodPost, "/v1/volumes", v1.NewVolume{Name: name, Size: modelDiskSize})
+	time.Sleep(100 * latency)
+	return name
+}
+
+// through returns a machine that takes requests for a VM.
+func (c *changer) through(v *modelVM) *machine {
+	if v.node != "" {
+		return c.machine(v.node)
+	}
+	return pick(c.world, c.current())
+}
+
+// insist repeats a request that has to succeed soon.
+func (c *changer) insist(m *machine, method, path string, body any) {
+	var err error
+	for range 12 {
+		if err = c.ask(m, method, path, body); err == nil {
+			return
+		}
+		time.Sleep(5 * time.Second)
+	}
+	c.failf("without a new fault: %v", err)
+}
+
+func (c *changer) stop(v *modelVM) {
+	if v.node == "" || c.hostOfVM(v) != nil {
+		c.insist(c.through(v), http.MethodPost, v.path()+"/stop", nil)
+		time.Sleep(time.Second)
+	}
+}
+
+// start starts a VM, and returns where it runs.
+func (c *changer) start(v *modelVM, through *machine) *machine {
+	for end := time.Now().Add(recoveryTime); time.Now().Before(end) && !c.failed.Load(); {
+		_ = c.ask(through, http.MethodPost, v.path()+"/start", nil) // it may be on already
+		for range 50 {
+			if host := c.hostOfVM(v); host != nil {
+				return host
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+	c.failf("%s does not start", v.name)
+	return nil
+}
+
+// verifyAndWrite requires that the disks of a running VM have the model's data, and gives them new data.
+func (c *changer) verifyAndWrite(v *modelVM, host *machine) {
+	for i := 0; i < len(v.disks) && host != nil; i++ {
+		c.count++
+		disk, fill, got := host.diskOf(v.name, i), byte(1+c.count%255), make([]byte, blockSize)
+		for _, at := range modelOffsets {
+			if err := disk(false, got, at); err != nil || !bytes.Equal(got, bytes.Repeat(v.data[i:i+1], blockSize)) {
+				c.failf("%s reads %d from %s, not %d: %v", v.name, got[0], v.disks[i], v.data[i], err)
+			}
+			if err := disk(true, bytes.Repeat([]byte{fill}, blockSize), at); err != nil {
+				c.failf("%s cannot write to %s: %v", v.name, v.disks[i], err)
+			}
+		}
+		v.data[i] = fill
+	}
+}

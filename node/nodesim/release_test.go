@@ -1,0 +1,100 @@
+package nodesim
+
+import (
+	"archive/tar"
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/cluster/core/state"
+	"ringo/internal/deterministic"
+	"ringo/storage/catalog"
+)
+
+// releaseCommit is the released version.
+const releaseCommit = "140b9c87"
+
+// releasedBoot is a machine's run of the released version, whose types this package cannot name.
+type releasedBoot struct {
+	// disk returns a disk of a VM that runs; nil if it does not run here.
+	disk     func(vm string, i int) guestDisk
+	state    func() []byte // encoded; nil if the node has none
+	cutPower func()
+}
+
+// buildWithRelease links the source of the released version into the simulation, as the module released.
+func buildWithRelease(t *testing.T) simulation {
+	git := exec.CommandContext(t.Context(), "git", "archive", releaseCommit)
+	git.Dir = "../.."
+	archive, err := git.Output()
+	if err != nil {
+		t.Skipf("this checkout does not have commit %s, the last release: %v", releaseCommit, err)
+	}
+	dir := t.TempDir()
+	unpackAsModule(t, archive, filepath.Join(dir, "released"))
+	for name, more := range map[string]string{"go.mod": "require released v0.0.0\nreplace released => " + filepath.Join(dir, "released") + "\n", "go.sum": ""} {
+		text, err := os.ReadFile("../../" + name)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), append(text, more...), 0o600))
+	}
+	stub, err := os.ReadFile("releasestub_test.go")
+	require.NoError(t, err)
+	boot, err := os.ReadFile("testdata/releaseboot.go.txt")
+	require.NoError(t, err)
+	return buildWith(t, []string{"-modfile", filepath.Join(dir, "go.mod")}, deterministic.Edit{File: "releasestub_test.go", Old: string(stub), New: string(boot)})
+}
+
+// unpackAsModule unpacks the project's source without its tests, and renames its module.
+func unpackAsModule(t *testing.T, archive []byte, dir string) {
+	rename := strings.NewReplacer(`"ringo/`, `"released/`, "module ringo\n", "module released\n")
+	for r := tar.NewReader(bytes.NewReader(archive)); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return
+		}
+		require.NoError(t, err)
+		if h.Typeflag != tar.TypeReg || strings.HasSuffix(h.Name, "_test.go") {
+			continue
+		}
+		data, err := io.ReadAll(r)
+		require.NoError(t, err)
+		if strings.HasSuffix(h.Name, ".go") || h.Name == "go.mod" {
+			data = []byte(rename.Replace(string(data)))
+		}
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(h.Name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, h.Name), data, 0o600))
+	}
+}
+
+func TestReleaseIsThatOfTheScript(t *testing.T) {
+	script, err := os.ReadFile("../../scripts/released.sh")
+	require.NoError(t, err)
+	require.Contains(t, string(script), releaseCommit)
+}
+
+// checkSameState fails if a member of the released version has made another state of the same log, apart from
+// the fields that only inform.
+func (w *world) checkSameState(old *releasedBoot, now *state.State) {
+	theirs, err := state.Decode(old.state())
+	if err != nil || theirs.Sum != now.Sum {
+		return
+	}
+	if now.Receipts = nil; now.Storage != nil {
+		for _, v := range now.Storage.Volumes {
+			v.Stamped = catalog.Stamp{}
+		}
+	}
+	for _, v := range now.VMs {
+		v.Replaces = state.Delete{}
+	}
+	if a, b := theirs.Encode(), now.Encode(); !bytes.Equal(a, b) {
+		w.failf("the released version has the state\n%s\nand this one\n%s", a, b)
+	}
+}
