@@ -256,15 +256,11 @@ func TestFullPoolTakesTheSlabsOfAStaleLeg(t *testing.T) {
 // An owner of an earlier version cuts stale legs too.
 func TestSalvageRefusesALegThatWasCut(t *testing.T) {
 	inStaleBed(t, func(b *bed, d block.Disk) {
-		id := b.volume("v").ID
-		b.Cluster.Log.SetFate(func(c *catalog.Change) pooltest.Fate {
-			if u := c.Update; u != nil && u.Volume == id && u.Release == catalog.Drained {
-				u.Shorten = 2
-			}
-			return prompt(c)
-		})
 		require.NoError(b, d.Close())
-		b.Cluster.Log.SetFate(prompt)
+		v, log := b.volume("v"), b.nodes["b"].View
+		require.NoError(b, log.Propose(b.Context(), &catalog.Change{Acquire: &catalog.Acquire{Volume: v.ID, Epoch: v.Epoch, Holder: haVM("v")}}))
+		time.Sleep(time.Second)
+		require.NoError(b, log.Propose(b.Context(), &catalog.Change{Update: &catalog.Update{Volume: v.ID, Epoch: b.volume("v").Epoch, Serial: 1, Shorten: 2, Release: catalog.Drained}}))
 		require.Equal(b, uint32(2), b.volume("v").Length)
 		d = b.open("a", "v")
 		b.useFreeSlabs(30 * megabyte)
