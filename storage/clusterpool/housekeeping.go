@@ -171,6 +171,18 @@ func (m *Manager) repair(id catalog.ID, f func(*owned) error) error {
 	return f(o)
 }
 
+// equalizeIdle takes only the first step of repair, for a volume whose legs may differ. The others can take hours.
+func (m *Manager) equalizeIdle(id catalog.ID) {
+	o, err := m.holdForRepair(id)
+	if err != nil {
+		return
+	}
+	defer o.close()
+	if _, v, err := o.legs.owner(); err == nil && v.Unequal {
+		(&repairer{o}).step(o.legs.life)
+	}
+}
+
 func (m *Manager) holdForRepair(id catalog.ID) (*owned, error) {
 	ctx, cancel := context.WithTimeout(m.life, openTimeout)
 	defer cancel()

@@ -45,7 +45,7 @@ func (m *Manager) openShared(id catalog.ID, snapshot string, revocable bool) (*b
 
 func (m *Manager) share(id catalog.ID, revocable bool) (*shared, error) {
 	if v := m.State().Volumes[id]; v != nil && v.Unequal && v.Owner == "" {
-		_ = m.repair(id, nil) // now, since it needs the lock; else open waits for another node's
+		m.equalizeIdle(id) // now, since it needs the lock; else open waits for another node's repair
 	}
 	defer m.lock(id)()
 	m.mu.Lock()
