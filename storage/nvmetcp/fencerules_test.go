@@ -80,3 +80,73 @@ func TestSecondHostStaysOnTheNamespace(t *testing.T) {
 		}), errOtherNamespace)
 	})
 }
+
+// A registration, however brief, would let this node's late writes land.
+func TestFenceChangesNothingBesideAForeignKey(t *testing.T) {
+	for _, ownHost := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newFake(t, func(f *memtarget.Target) { f.Size = 64 << 10 })
+			holder, _ := a.disk(t, 1)
+			require.NoError(t, holder.Fence(t.Context(), 10))
+			d, _ := a.disk(t, map[bool]int{false: 2, true: 1}[ownHost])
+			registrations := func() int {
+				first, _ := a.fake.Commands(0, opRegister)
+				second, _ := a.fake.Commands(1, opRegister)
+				return first + second
+			}
+			before := registrations()
+			require.ErrorIs(t, d.Fence(t.Context(), 20, 5), block.ErrFenced)
+			if !ownHost { // this node's last key is another's now
+				require.ErrorIs(t, d.reserving(t.Context(), func(r reserver) error { return r.fence(10, 20, nil) }), block.ErrFenced)
+			}
+			require.Equal(t, before, registrations())
+		})
+	}
+}
+
+// stalledWriter returns two registries, the first of which has a write that the target cannot abort.
+func stalledWriter(t *testing.T) (a *array, writer, other *Registry) {
+	a = newFake(t, func(f *memtarget.Target) { f.Size, f.AbortLimit = 64<<10, 10*time.Second })
+	other, _ = a.registry(t, 2, 20)
+	writer, _ = a.registry(t, 1, 10)
+	a.fake.StallWrite()
+	t.Cleanup(a.fake.FinishWrite)
+	begin(writer, 9)
+	synctest.Wait()
+	return a, writer, other
+}
+
+func TestAbortOfAnotherKeyProvesNoEarlierOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _, g := stalledWriter(t)
+		a.registry(t, 3, 30)
+		for _, victim := range []uint64{10, 30, 10} {
+			require.ErrorIs(t, g.Evict(t.Context(), victim), block.ErrUnproven)
+		}
+	})
+}
+
+// Its removal without an abort would tell other nodes that it has no commands.
+func TestKeyWithAnUnansweredWriteStaysRegistered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, g, other := stalledWriter(t)
+		g.Disconnect()
+		time.Sleep(time.Second) // the write fails
+		a.awaitPaths(t, &g.multipath, "active", "active")
+		require.NoError(t, g.Register(t.Context(), 10))
+		require.NoError(t, g.Register(t.Context(), 11))
+		requireFences(t, other, 20, 10, 11, 20)
+	})
+}
+
+func TestLostAbortStaysOpenWhileItMayArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, _, g := stalledWriter(t)
+		a, first := &abort{paths: &g.multipath, key: 20, open: map[uint64]*attempt{}}, time.Now()
+		a.note(10, first, block.ErrUnanswered)
+		a.note(10, first.Add(time.Second), block.ErrUnanswered)
+		require.Equal(t, first, a.open[10].since)
+		require.NoError(t, g.reserving(t.Context(), a.review))
+		require.Contains(t, a.open, uint64(10))
+	})
+}

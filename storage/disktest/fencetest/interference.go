@@ -105,7 +105,7 @@ func (s scenario[D]) run(x *interference[D], n int64) (happened bool) {
 	t, direct := x.t, func(d Dial) Dial { return d }
 	defer x.FinishWrite()
 	patiently := func(f func(context.Context, D) error, d D) error {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second) // an abort fails meanwhile
 		defer cancel()
 		return f(ctx, d)
 	}
@@ -139,7 +139,6 @@ func (s scenario[D]) run(x *interference[D], n int64) (happened bool) {
 	x.Fail(0)
 	if s.stalled {
 		require.Error(t, result, "the last owner's write is still running")
-		time.Sleep(6 * time.Second) // the abort fails
 		require.Error(t, patiently(s.operate, x.node), "the last owner's write is still running")
 	}
 	time.Sleep(2 * time.Second) // paths return
@@ -230,7 +229,11 @@ func RegistryInterference(t *testing.T, newWired NewWired[block.Registry]) {
 			require.False(x.t, x.overtaken && slices.Contains(f.Keys, own), "an evicted node is back")
 		},
 	}
-	stalled := evict
+	stalled, holder := evict, evict
 	stalled.stalled = true
-	sweep(t, newWired, map[string]scenario[block.Registry]{"Register": register, "Evict": evict, "Evict of a stalled write": stalled})
+	holder.prepare = func(x run) {
+		require.NoError(x.t, x.node.Register(x.t.Context(), own))
+		evict.prepare(x)
+	}
+	sweep(t, newWired, map[string]scenario[block.Registry]{"Register": register, "Evict": evict, "Evict by the holder": holder, "Evict of a stalled write": stalled})
 }
