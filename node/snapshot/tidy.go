@@ -49,7 +49,7 @@ func (j *jobs) ifIdle(vm string, f func()) {
 func (m *Manager) Tidy() {
 	seen, suspects := m.suspects.Load(), map[string]bool{}
 	defer m.suspects.Store(&suspects)
-	for _, c := range m.checkpoints() {
+	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {
 		if len(c.vm) == abbreviated { // it may stand for a longer name
 			about, err := m.header(c.pool, c.full(), c.Name)
 			if err != nil {
@@ -73,6 +73,17 @@ func (m *Manager) Tidy() {
 		})
 	}
 	m.deleteOrphans()
+}
+
+// unreachable reports whether a checkpoint lies in a cluster pool, and no copy of it is reachable. Each
+// attempt to read it would hold the schedules up until it times out.
+func (m *Manager) unreachable(c listed) bool {
+	p := m.env.Pools.ClusterPool(c.pool.Name)
+	if p == nil {
+		return false
+	}
+	v, _, err := p.Find(c.Name)
+	return err != nil || m.env.Pools.Cluster().AvailableCopies(v) == 0
 }
 
 // obsolete reports whether the snapshot of an export has no use. It keeps to this node's own pools and VMs.
