@@ -93,3 +93,13 @@ func TestVMsOfOneNameAreKeptSeparately(t *testing.T) {
 	all := []*Backup{{ID: "old", VM: &VM{UUID: "a"}}, {ID: "new", VM: &VM{UUID: "b"}}}
 	require.Empty(t, Retention{Last: 1}.Expired(all, someDay.Location()))
 }
+
+// Prune reads no data, and goes by Check.
+func TestCheckKnowsWhatVerifyHasFound(t *testing.T) {
+	m, complete, _ := withPartial(t)
+	f := newFolder("", m)
+	m.now[chunkOf("complete").path()] = []byte("noise")
+	require.NoError(t, f.Check(t.Context(), complete))
+	require.ErrorIs(t, f.Verifier().Verify(t.Context(), complete), ErrDamaged)
+	require.ErrorIs(t, f.Check(t.Context(), complete), ErrDamaged)
+}

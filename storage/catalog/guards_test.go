@@ -190,7 +190,7 @@ func TestGuards(t *testing.T) {
 
 		// A LUN leaves its pool only if no volume depends on it, and is in one pool once.
 		{steps{on(2, Stale)}, remove, ErrInUse},
-		{steps{cloned, trashed, cloneTrashed, on(2, Stale)}, remove, ErrInUse},
+		{steps{cloned, func(w world) { w.Volumes[theClone].Legs = nil }, trashed, on(2, Stale)}, remove, ErrInUse},
 		{steps{on(2, Stale), trashed}, remove, nil},
 		{steps{task}, remove, ErrInUse},
 		{steps{read}, remove, ErrInUse},
@@ -378,4 +378,18 @@ func TestWhatClosesARoute(t *testing.T) {
 	}
 	w := newWorld(t).after(steps{retire(a1)})
 	require.True(t, w.Fenced(w.legOn(1)), "the route was retired after the leg's last change of owner")
+}
+
+func TestTemplateKeepsItsCopies(t *testing.T) {
+	w := newWorld(t).after(steps{cloned})
+	w.must("a", Change{Edit: &Edit{Volume: theClone, Copies: 1}})
+	require.Equal(t, 2, w.v().Copies)
+}
+
+// An owner that was lost may have left anything in the headers.
+func TestOnlyAReleaseVouchesForTheHeaders(t *testing.T) {
+	w := newWorld(t).after(steps{held(Task), updated(Update{Release: Drained, Stamped: Stamp{Volume: 5}}), held(Task)})
+	require.NotZero(t, w.v().Stamped)
+	w.Lose("a")
+	require.Zero(t, w.v().Stamped)
 }

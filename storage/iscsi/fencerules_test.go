@@ -98,3 +98,96 @@ func TestDoubtOutlastsATargetThatCannotReset(t *testing.T) {
 		})
 	}
 }
+
+func TestWhatAFailedFenceLeavesRegistered(t *testing.T) {
+	const last, key, other = 1, 2, 5
+	for name, c := range map[string]struct {
+		preempted, otherType, unreadable bool
+		want                             []uint64
+	}{
+		"another node has the LUN":     {want: []uint64{other}},
+		"another product has it":       {otherType: true, want: []uint64{other}},
+		"its PREEMPT may still arrive": {preempted: true, want: []uint64{key, other}},
+		"the holder is not known":      {preempted: true, unreadable: true, want: []uint64{key, other}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var unreadable atomic.Bool
+			target, config := newTarget(t, 1, func(target *memtarget.Target) {
+				target.Override = func(_ int, cdb []byte) *memtarget.Status {
+					return map[bool]*memtarget.Status{true: {Status: 2, Key: 4}}[cdb[0] == reserveIn && unreadable.Load()]
+				}
+			})
+			if c.otherType {
+				target.Unit.ReserveForAnother(other)
+			} else {
+				joinNode(t, config, other)
+			}
+			d := open(t, config)
+			s := d.sessions()[0]
+			require.NoError(t, s.register(key))
+			d.fencing.lock(nil) // no audit runs
+			d.mu.Lock()
+			d.key = last
+			d.mu.Unlock()
+			unreadable.Store(c.unreadable)
+			_ = (&fence{key: key, out: []uint64{other}, preempted: c.preempted}).undo(s)
+			unreadable.Store(false)
+			f, _ := s.readReservation()
+			d.fencing.unlock()
+			require.Equal(t, c.want, f.Keys, name)
+		})
+	}
+}
+
+// LIO would accept them, and the owner of the key could not tell when they have ended.
+func TestConnectionFromAfterRegisterCarriesNoWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var writes [2]atomic.Int32
+		var down atomic.Bool
+		target, c := newTarget(t, 2, func(target *memtarget.Target) {
+			target.ByInitiator, target.Latency = true, time.Millisecond
+			target.Override = func(portal int, cdb []byte) *memtarget.Status {
+				if cdb[0] == write16 {
+					writes[portal].Add(1)
+				}
+				return nil
+			}
+		})
+		c.timeouts = timeouts{}
+		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if down.Load() && address == c.Portals[1] {
+				return nil, net.ErrClosed
+			}
+			return san.Dial(ctx, network, address)
+		}
+		down.Store(true)
+		r, err := OpenRegistry(t.Context(), c)
+		require.NoError(t, err)
+		defer r.Close()
+		logins := target.Logins()
+		require.NoError(t, r.Register(t.Context(), 1))
+		require.Greater(t, target.Logins(), logins, "the node's last run may have left a connection on the other path")
+
+		down.Store(false)
+		awaitState(t, r, 2, 1)
+		var all []<-chan error
+		for range 100 {
+			all = append(all, startOn(r, block.Write, 0, 1))
+		}
+		for _, done := range all {
+			require.NoError(t, <-done)
+		}
+		require.Zero(t, writes[1].Load())
+	})
+}
+
+func TestRenewalOfTheHolderKeepsTheReservation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c := newTarget(t, 1)
+		s := joinNode(t, c, 1).d.sessions()[0]
+		require.NoError(t, s.renew(1))
+		f, err := s.readReservation()
+		require.NoError(t, err)
+		require.EqualValues(t, 1, f.Owner)
+	})
+}
