@@ -61,6 +61,18 @@ var knownFaults = []struct {
 	{"a VM that a failover resumes from a migration loses its cluster volume", poolSeeds, []deterministic.Edit{
 		without("storage/clusterpool/vmdisk.go", `Err() != nil || v == nil {`, `Err() != nil || v == nil || !v.Handed {`),
 	}},
+	{"an adoption finds an old definition", changeSeeds, []deterministic.Edit{
+		without("cluster/member/stamps.go", "if vms != nil {", "if vms != nil && index == 0 {"),
+	}},
+	{"an interrupted protect or unprotect leaves two VMs", changeSeeds, []deterministic.Edit{
+		without("cluster/member/transfer.go", "case absent != nil ||", "case v != nil || absent != nil ||"),
+	}},
+	{"a node that dies in a backup keeps the VM off", changeSeeds, []deterministic.Edit{
+		without("storage/catalog/owner.go", "token%2 == 1", "token%2 == 2"),
+	}},
+	{"local VMs of one name share their snapshots", changeSeeds, []deterministic.Edit{
+		without("node/snapshot/owner.go", `if o.node == "" ||`, `if o.node != "" ||`),
+	}},
 	// These two were never in a release. They show that fencing and clock drift are tested.
 	{"LUNs are not fenced", 0, []deterministic.Edit{
 		without("cluster/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),

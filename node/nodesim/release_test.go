@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,26 +52,42 @@ func buildWithRelease(t *testing.T) simulation {
 	return buildWith(t, []string{"-modfile", filepath.Join(dir, "go.mod")}, deterministic.Edit{File: "releasestub_test.go", Old: string(stub), New: string(boot)})
 }
 
+// huma has global hooks that each version sets, so the released one gets a copy of it.
+const huma = "github.com/danielgtaylor/huma/v2"
+
 // unpackAsModule unpacks the project's source without its tests, and renames its module.
 func unpackAsModule(t *testing.T, archive []byte, dir string) {
-	rename := strings.NewReplacer(`"ringo/`, `"released/`, "module ringo\n", "module released\n")
-	for r := tar.NewReader(bytes.NewReader(archive)); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
+	rename := strings.NewReplacer(`"ringo/`, `"released/`, "module ringo\n", "module released\n", `"`+huma, `"released/huma`)
+	write := func(name string, data []byte) {
+		if strings.HasSuffix(name, "_test.go") {
 			return
 		}
-		require.NoError(t, err)
-		if h.Typeflag != tar.TypeReg || strings.HasSuffix(h.Name, "_test.go") {
-			continue
-		}
-		data, err := io.ReadAll(r)
-		require.NoError(t, err)
-		if strings.HasSuffix(h.Name, ".go") || h.Name == "go.mod" {
+		if strings.HasSuffix(name, ".go") || name == "go.mod" {
 			data = []byte(rename.Replace(string(data)))
 		}
-		require.NoError(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(h.Name)), 0o700))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, h.Name), data, 0o600))
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 	}
+	r := tar.NewReader(bytes.NewReader(archive))
+	for h, err := r.Next(); !errors.Is(err, io.EOF); h, err = r.Next() {
+		require.NoError(t, err)
+		if h.Typeflag == tar.TypeReg {
+			data, err := io.ReadAll(r)
+			require.NoError(t, err)
+			write(h.Name, data)
+		}
+	}
+	where, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", huma).Output()
+	require.NoError(t, err)
+	library := os.DirFS(strings.TrimSpace(string(where)))
+	require.NoError(t, fs.WalkDir(library, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(name, ".go") {
+			return err
+		}
+		data, err := fs.ReadFile(library, name)
+		write(filepath.Join("huma", name), data)
+		return err
+	}))
 }
 
 func TestReleaseIsThatOfTheScript(t *testing.T) {
