@@ -163,6 +163,27 @@ func TestChangeWithAForeignBlockIsNotReplayed(t *testing.T) {
 	}
 }
 
+func TestBlockThatMakesNoSenseIsDamage(t *testing.T) {
+	j := newBareJournal(t, 1, 1, 2)
+	j.forge(3, 28, 3) // it begins another change
+	_, err := j.end()
+	require.ErrorIs(t, err, ErrDamaged)
+
+	j = newBareJournal(t, 1)
+	require.NoError(t, j.append(&records{blocks: [][]byte{{0xff, 0xff, 0xff}}}))
+	_, err = j.end()
+	require.ErrorIs(t, err, ErrDamaged)
+}
+
+// The invalidation of the older area may have been lost.
+func TestOlderAreaDoesNotStandInForAnUnreadableOne(t *testing.T) {
+	j := newBareJournal(t, 1)
+	j.area, j.next, j.generation = 1, 0, j.generation-1
+	require.NoError(t, j.append(&records{blocks: make([][]byte, 1)}))
+	_, err := j.end([2]int{0, 0}, [2]int{1, 0})
+	require.ErrorIs(t, err, block.ErrMedium)
+}
+
 // The block may be a committed change, which the next write of the journal would destroy.
 func TestUnreadableBlockIsNotTheEndOfTheJournal(t *testing.T) {
 	for name, spoil := range map[string]func(j *bareJournal){
