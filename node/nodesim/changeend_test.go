@@ -107,7 +107,9 @@ func (c *changer) strayParts() (left []string) {
 	for _, v := range c.vms {
 		all, _ := c.through(v).up.Load().node.Snapshots.List(v.name)
 		for _, s := range all {
-			if s.Problem != "" || strings.HasPrefix(s.Name, v1.BackupSnapshot+"tmp") {
+			// The base of a backup outlasts a volume that was moved, until the next backup.
+			moved := strings.HasPrefix(s.Name, v1.BackupSnapshot) && !strings.Contains(s.Problem, "@")
+			if s.Problem != "" && !moved || strings.HasPrefix(s.Name, v1.BackupSnapshot+"tmp") {
 				left = append(left, fmt.Sprintf("%s of %s: %s", s.Name, v.name, s.Problem))
 			}
 			checkpoints[v.name+"@"+s.Name]++

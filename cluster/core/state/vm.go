@@ -18,7 +18,7 @@ func (s *State) define(v VM, epoch uint64) error {
 	}
 	v.Version++
 	if old.Version > 0 {
-		v.On, v.NVRAM = old.On, old.NVRAM
+		v.On, v.NVRAM, v.Replaces = old.On, old.NVRAM, old.Replaces
 	}
 	v.Owner, v.Epoch, v.Previous, v.Refused = old.Owner, old.Epoch, old.Previous, nil
 	s.VMs[v.Name] = &v
