@@ -88,3 +88,35 @@ func TestForwardingNodeEndsWhatARemovedUserHasBegun(t *testing.T) {
 		})
 	}
 }
+
+// bearer adds a token to each request.
+type bearer struct {
+	http.RoundTripper
+	token string
+}
+
+func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
+	r.Header.Set("Authorization", "Bearer "+b.token)
+	return b.RoundTripper.RoundTrip(r)
+}
+
+func TestLateDirectoryNeedsTheSecretOfItsHead(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("a"), t}
+		thief := &http.Client{Transport: bearer{s.browser().Transport, s.Keys.SystemToken()}}
+		admin, _ := s.login("ann", s.Passwords["ann"])
+		status, text := s.withLateBody(thief, http.MethodPost, "/v1/directory", keys.Exchange{}, func() {
+			require.NoError(t, s.Keys.BeginAuthority())
+			for range 3 { // trust, switch, drop
+				_, text, _ := s.ask(admin, http.MethodGet, "/v1/keys", "")
+				var has []v1.NodeKeys
+				require.NoError(t, json.Unmarshal([]byte(text), &has))
+				update, err := s.Keys.Update(has[0])
+				require.NoError(t, err)
+				require.Equal(t, http.StatusOK, s.send(admin, http.MethodPut, "/v1/keys/a", update))
+				require.NoError(t, s.Keys.Advance())
+			}
+		})
+		require.Equal(t, http.StatusForbidden, status, text)
+	})
+}

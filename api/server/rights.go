@@ -111,6 +111,14 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 	return stop
 }
 
+// errorFor describes the error of a user's request. Only one who sees all VMs gets their names.
+func errorFor(who *auth.Identity, err error) *v1.Error {
+	if len(who.Tags) > 0 {
+		return fault.Describe(who.Request, err)
+	}
+	return fault.DescribeFully(who.Request, err)
+}
+
 // seenVMs tells which VMs of this node a user sees.
 func (s *Server) seenVMs(u control.User) func(vm string) bool {
 	if len(u.Tags) == 0 {

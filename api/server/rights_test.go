@@ -1,12 +1,15 @@
 package server
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/node/errdefs"
 )
 
 var shopUser = control.User{Name: "oli", ID: "1", Tags: []string{"shop"}}
@@ -28,4 +31,9 @@ func TestFiltersLeaveOutTheVMsOfOtherTags(t *testing.T) {
 		name, _ := f.apply(v1.EventTask, encoded(v1.Task{User: task[0], UserID: task[1]}))
 		require.Equal(t, seen, name != "", task)
 	}
+}
+
+func TestErrorListsNoVMsForAUserWithTags(t *testing.T) {
+	err := fmt.Errorf("%w: %q; there are: mail", errdefs.ErrNoVM, "web")
+	require.Equal(t, `no such VM: "web"`, errorFor(&auth.Identity{User: shopUser}, err).Found)
 }

@@ -15,7 +15,6 @@ import (
 	"ringo/api/server/auth"
 	"ringo/api/v1"
 	"ringo/control"
-	"ringo/control/fault"
 	"ringo/control/users"
 	"ringo/node/log"
 )
@@ -142,10 +141,8 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 		if err == nil {
 			out, err = f(ctx, in)
 		}
-		if who := auth.From(ctx); err != nil && len(who.Tags) > 0 {
-			return nil, fault.Describe(who.Request, err)
-		} else if err != nil {
-			return nil, fault.DescribeFully(who.Request, err)
+		if err != nil {
+			return nil, errorFor(auth.From(ctx), err)
 		}
 		if empty {
 			return &whole{}, nil

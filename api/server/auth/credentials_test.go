@@ -143,10 +143,10 @@ func TestClientIsAnAddressOrAPrefix(t *testing.T) {
 func TestOtherAddressesDoNotFreeAGuesser(t *testing.T) {
 	var limit throttle[string]
 	now := time.Now()
-	limit.failedFor("guesser", now, time.Hour)
-	for n := range maxAddresses + 20 {
-		limit.failed(fmt.Sprint(n), now)
+	limit.failed("typo", now)
+	for n := range maxAddresses {
+		limit.failedFor(fmt.Sprint(n), now, time.Hour)
 	}
 	require.Len(t, limit.until, maxAddresses)
-	require.Positive(t, limit.wait("guesser", now))
+	require.NotContains(t, limit.until, "typo")
 }
