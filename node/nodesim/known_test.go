@@ -64,7 +64,7 @@ var knownFaults = []struct {
 	{"an adoption finds an old definition", changeSeeds, []deterministic.Edit{
 		without("cluster/member/stamps.go", "if vms != nil {", "if vms != nil && index == 0 {"),
 	}},
-	{"an interrupted protect or unprotect leaves two VMs", changeSeeds, []deterministic.Edit{
+	{"an interrupted unprotect loses the VM", changeSeeds, []deterministic.Edit{
 		without("cluster/member/transfer.go", "case absent != nil ||", "case v != nil || absent != nil ||"),
 	}},
 	{"a node that dies in a backup keeps the VM off", changeSeeds, []deterministic.Edit{
