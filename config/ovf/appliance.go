@@ -160,7 +160,7 @@ func (a *Appliance) referenced(e *fileElement, capacity uint64) (diskimage.File,
 	}
 	// Several writers give the size of the disk, or what it took on their storage.
 	found := fmt.Sprintf("%.80q has %d bytes, and the descriptor says %d", e.Href, f.Size(), size)
-	if !a.hasChecksum(name) && !imagefile.ShowsTruncation(f) && (capacity == 0 || f.Size() < capacity) {
+	if !a.hasChecksum(name) && !imagefile.ShowsTruncation(f) && (capacity == 0 || f.Size() != capacity) {
 		return f, fmt.Errorf("%w: %s; if the file is whole, remove its ovf:size from the descriptor", diskimage.ErrIncomplete, found)
 	}
 	a.note("%s; that size is ignored, and the file itself is checked", found)

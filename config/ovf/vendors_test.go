@@ -197,6 +197,7 @@ func TestFileShorterThanDeclared(t *testing.T) {
 	}
 	require.ErrorIs(t, read("raw", "", false), diskimage.ErrIncomplete)
 	require.ErrorIs(t, read("raw", `capacity="4"`, false), diskimage.ErrIncomplete)
+	require.ErrorIs(t, read("raw", `capacity="2"`, false), diskimage.ErrIncomplete, "a capacity that is wrong shows nothing")
 	require.NoError(t, read("raw", `capacity="3"`, false))
 	require.NoError(t, read("raw", "", true))
 	require.NoError(t, read("KDMV, whose tables tell", "", false))
