@@ -88,6 +88,11 @@ second line</Annotation></AnnotationSection><VirtualHardwareSection>
 	requireVolume(t, s, stem+"-disk1", []byte(spare))
 	ok(t, "backup", "create", t.TempDir(), name)
 
+	second := name + "-2"
+	require.NotContains(t, succeeds(t, "vm", "import", appliance("16", ""), second), "backed up")
+	requireVolume(t, s, "main/"+second+"-disk1", []byte(spare))
+	ok(t, "backup", "create", t.TempDir(), second)
+
 	ok(t, "vm", "set", name, "nics[0].vlan=5")
 	require.Regexp(t, `(?s)autostart +no.*e1000e, VLAN 5;`, ok(t, "vm", "show", name))
 	ova := filepath.Join(t.TempDir(), "m.ova")

@@ -60,7 +60,7 @@ type importPlan struct {
 
 const (
 	memoryUnit = 2 << 20
-	// maxImportedName and maxVolumeStem leave room for the snapshot of a backup in the names of volumes.
+	// maxImportedName and maxVolumeStem leave room for the names of snapshots, unless the user gives a name.
 	maxImportedName = 43
 	maxVolumeStem   = 40
 	// noNetwork, as the target of a mapping, leaves the NICs out.
@@ -69,15 +69,14 @@ const (
 
 // planImport chooses the names, and checks the disk images as far as that needs no decompression.
 func planImport(a *ovf.Appliance, name, pool string, networks networkMap) (*importPlan, error) {
+	stem := maxVolumeName - len("-cdrom0")
 	if name == "" {
+		stem = maxVolumeStem
 		if name = nameFrom(a.Name, maxImportedName); name == "" {
 			return nil, fmt.Errorf("%w: no VM can be named after %q; give its NAME", errUsage, a.Name)
 		}
 	}
 	p := &importPlan{name: name}
-	if len(name) > maxImportedName {
-		p.note("a VM whose name has more than %d characters cannot be backed up", maxImportedName)
-	}
 	vm := importedVM{
 		Name: name, Notes: a.Annotation, OS: a.OS, Firmware: a.Firmware, SecureBoot: a.SecureBoot, VCPUs: a.VCPUs,
 		Memory: bundle.FormatSize((a.Memory + memoryUnit - 1) / memoryUnit * memoryUnit),
@@ -85,7 +84,7 @@ func planImport(a *ovf.Appliance, name, pool string, networks networkMap) (*impo
 	if a.CDFirst {
 		vm.BootOrder = []string{"cdrom", "disk"}
 	}
-	prefix := pool + "/" + strings.TrimRight(name[:min(len(name), maxVolumeStem)], "-")
+	prefix := pool + "/" + strings.TrimRight(name[:min(len(name), stem)], "-")
 	disks, err := p.addVolumes(a, prefix+"-disk", slices.Concat(a.Disks, a.Detached))
 	if err != nil {
 		return nil, err
