@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -28,16 +29,13 @@ func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backu
 		{r.Monthly, func(_ *Backup, t time.Time) string { return t.Format("2006-01") }},
 		{r.Yearly, func(_ *Backup, t time.Time) string { return t.Format("2006") }},
 	}
-	type series struct {
-		name, origin, uuid string
-		rule               int
+	type counter struct {
+		series
+		rule int
 	}
-	periods := map[series][]string{}
+	periods := map[counter][]string{}
 	for _, b := range slices.Backward(all) {
-		stays, s := false, series{name: b.Name, origin: b.Origin}
-		if b.VM != nil {
-			s.uuid = b.VM.UUID
-		}
+		stays, s := false, counter{series: b.series()}
 		for i, rule := range rules {
 			s.rule = i
 			if p := rule.period(b, b.Made.In(zone)); len(periods[s]) < rule.count && !slices.Contains(periods[s], p) {
@@ -53,50 +51,98 @@ func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backu
 }
 
 // Expired is Retention.Expired that counts what can be restored. Beside what the rules keep of all backups, they
-// keep as many of those that pass Check, and for each part that some backups lack, as many of those that do not.
-// damaged has the errors of the backups that stay and fail Check.
+// keep as many of the good ones, and for each part that some backups lack, as many of those that do not.
+// A backup is good if it passes Check, and if what it has beyond a backup that it replaces can be read.
+// damaged has the errors of the backups that stay and are not good.
 func (f *Folder) Expired(ctx context.Context, r Retention, all []*Backup, zone *time.Location) (expired []*Backup, damaged []error, err error) {
-	var good []*Backup
-	failed, lacks, parts := map[*Backup]error{}, map[*Backup][]string{}, map[string]bool{}
+	p := &pruning{all: all, lacks: map[*Backup][]string{}, failed: map[*Backup]error{}, verifier: f.Verifier()}
 	checked := map[Sum]bool{}
 	for _, b := range all {
 		switch err := f.check(ctx, b, checked); {
 		case errors.Is(err, ErrDamaged):
-			failed[b] = err
+			p.failed[b] = err
 		case err != nil:
 			return nil, nil, err
 		default:
-			good, lacks[b] = append(good, b), b.lacks()
-		}
-		for _, part := range lacks[b] {
-			parts[part] = true
+			p.lacks[b] = b.lacks()
 		}
 	}
-	stays := map[*Backup]bool{}
-	keep := func(of []*Backup, leftOut func(*Backup) bool) {
-		of = slices.DeleteFunc(slices.Clone(of), leftOut)
-		gone := map[*Backup]bool{}
+	for known := -1; known < len(p.failed); {
+		known = len(p.failed)
+		p.choose(r, zone)
+		if p.verifySuccessors(ctx); ctx.Err() != nil {
+			return nil, nil, ctx.Err()
+		}
+	}
+	for _, b := range all {
+		if !p.stays[b] {
+			expired = append(expired, b)
+		} else if p.failed[b] != nil {
+			damaged = append(damaged, p.failed[b])
+		}
+	}
+	return expired, damaged, nil
+}
+
+// pruning chooses the backups that stay.
+type pruning struct {
+	all      []*Backup // in the order of List
+	lacks    map[*Backup][]string
+	failed   map[*Backup]error
+	stays    map[*Backup]bool
+	verifier *Verifier
+}
+
+// choose applies the rules, by what is known of the backups so far.
+func (p *pruning) choose(r Retention, zone *time.Location) {
+	p.stays = map[*Backup]bool{}
+	keep := func(leftOut func(*Backup) bool) {
+		of, gone := slices.DeleteFunc(slices.Clone(p.all), leftOut), map[*Backup]bool{}
 		for _, b := range r.Expired(of, zone) {
 			gone[b] = true
 		}
 		for _, b := range of {
-			stays[b] = stays[b] || !gone[b]
+			p.stays[b] = p.stays[b] || !gone[b]
 		}
 	}
-	keep(all, func(*Backup) bool { return false })
-	keep(good, func(*Backup) bool { return false })
-	keep(good, func(b *Backup) bool { return len(lacks[b]) > 0 })
-	for part := range parts {
-		keep(good, func(b *Backup) bool { return slices.Contains(lacks[b], part) })
+	keep(func(*Backup) bool { return false })
+	keep(func(b *Backup) bool { return p.failed[b] != nil })
+	keep(func(b *Backup) bool { return p.failed[b] != nil || len(p.lacks[b]) > 0 })
+	parts := slices.Concat(slices.Collect(maps.Values(p.lacks))...)
+	for _, part := range slices.Compact(slices.Sorted(slices.Values(parts))) {
+		keep(func(b *Backup) bool { return p.failed[b] != nil || slices.Contains(p.lacks[b], part) })
 	}
-	for _, b := range all {
-		if !stays[b] {
-			expired = append(expired, b)
-		} else if failed[b] != nil {
-			damaged = append(damaged, failed[b])
+}
+
+// verifySuccessors reads, for each good backup that would go, the changes in the next ones that stay, up to one
+// that has all its disks. If the former can be restored, then so can these.
+func (p *pruning) verifySuccessors(ctx context.Context) {
+	for i, old := range p.all {
+		if p.stays[old] || p.failed[old] != nil {
+			continue
+		}
+		for _, b := range p.all[i+1:] {
+			if !p.stays[b] || p.failed[b] != nil || b.series() != old.series() {
+				continue
+			}
+			if err := p.verifier.verifyChanges(ctx, old, b); err != nil {
+				p.failed[b] = fmt.Errorf("backup %s: %w", b.ID, err)
+			} else if !slices.ContainsFunc(p.lacks[b], func(part string) bool { return !slices.Contains(p.lacks[old], part) }) {
+				break
+			}
 		}
 	}
-	return expired, damaged, nil
+}
+
+// series identifies the VM of a backup.
+type series struct{ name, origin, uuid string }
+
+func (b *Backup) series() series {
+	s := series{name: b.Name, origin: b.Origin}
+	if b.VM != nil {
+		s.uuid = b.VM.UUID
+	}
+	return s
 }
 
 // lacks names the disks that were skipped, or the nodes whose settings are missing.

@@ -125,3 +125,27 @@ func TestFindTellsNamesApartThatShareADirectory(t *testing.T) {
 	_, err = f.Find("renamed")
 	require.NoError(t, err)
 }
+
+// Check passes a chunk that is cut short, and verify cannot set one aside in a read-only folder.
+func TestNoBackupIsRemovedForOneWithAnUnnoticedDamage(t *testing.T) {
+	m := newMemory(nil)
+	f := newFolder("", m)
+	var all []*Backup
+	for day, text := range []string{"a", "b", "c", "d"} {
+		b, err := add(f, day, 2*chunkSize, nil, change{0, 0, []byte("shared")}, change{chunkSize, 0, []byte(text)})
+		require.NoError(t, err)
+		all = append(all, b)
+	}
+	cut := func(text string) { m.now[chunkOf(text).path()] = m.now[chunkOf(text).path()][:10] }
+	cut("shared")
+	require.Equal(t, []int{3}, kept(t, f, Retention{Last: 1}, all))
+	require.Contains(t, m.now, chunkOf("shared").path(), "what all backups share is not read")
+
+	cut("c")
+	cut("d")
+	expired, damaged, err := f.Expired(t.Context(), Retention{Last: 1}, all, time.UTC)
+	require.NoError(t, err)
+	require.Equal(t, []*Backup{all[0], all[2]}, expired)
+	require.Len(t, damaged, 1)
+	require.ErrorIs(t, damaged[0], ErrDamaged)
+}

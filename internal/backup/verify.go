@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Check fails if a chunk of a backup is missing. It reads only the indexes.
@@ -44,11 +45,7 @@ func (v *Verifier) Verify(ctx context.Context, b *Backup) (all error) {
 		var first error
 		bad := 0
 		err := v.chunks.walk(d.Index, func(s Sum, size int) (bool, error) {
-			err, known := v.results[s]
-			if !known {
-				_, err = v.chunks.get(s, size)
-				v.results[s], v.Read = err, v.Read+uint64(size)
-			}
+			err := v.read(s, size)
 			if err != nil {
 				first, bad = cmp.Or(first, err), bad+1
 			}
@@ -63,6 +60,40 @@ func (v *Verifier) Verify(ctx context.Context, b *Backup) (all error) {
 		if bad > 0 {
 			all = errors.Join(all, fmt.Errorf("disk %d: %w", d.Number, first))
 		}
+	}
+	return all
+}
+
+// verifyChanges reads the chunks that a backup has and an older one lacks, until one is bad.
+func (v *Verifier) verifyChanges(ctx context.Context, old, b *Backup) error {
+	pages, shared := b.pages(), map[Sum]bool{}
+	// After an error more is read, which does no harm.
+	_ = v.chunks.walk(old.pages(), func(s Sum, size int) (bool, error) {
+		shared[s] = true
+		return size != pageSize || !slices.Contains(pages, s), ctx.Err()
+	})
+	return v.chunks.walk(pages, func(s Sum, size int) (bool, error) {
+		if shared[s] {
+			return false, nil
+		}
+		return true, cmp.Or(ctx.Err(), v.read(s, size))
+	})
+}
+
+// read compares a chunk with its checksum, once.
+func (v *Verifier) read(s Sum, size int) error {
+	err, known := v.results[s]
+	if !known {
+		_, err = v.chunks.get(s, size)
+		v.results[s], v.Read = err, v.Read+uint64(size)
+	}
+	return err
+}
+
+// pages returns the index pages of all disks.
+func (b *Backup) pages() (all []Sum) {
+	for _, d := range b.Disks() {
+		all = append(all, d.Index...)
 	}
 	return all
 }
