@@ -1,6 +1,7 @@
 package nvmetcp
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -85,21 +86,25 @@ func TestSecondHostStaysOnTheNamespace(t *testing.T) {
 func TestFenceChangesNothingBesideAForeignKey(t *testing.T) {
 	for _, ownHost := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			a := newFake(t, func(f *memtarget.Target) { f.Size = 64 << 10 })
+			var registrations atomic.Int32
+			a := newFake(t, func(f *memtarget.Target) {
+				f.Size = 64 << 10
+				f.Inject = func(opcode byte) uint16 {
+					if opcode == opRegister {
+						registrations.Add(1)
+					}
+					return 0
+				}
+			})
 			holder, _ := a.disk(t, 1)
 			require.NoError(t, holder.Fence(t.Context(), 10))
 			d, _ := a.disk(t, map[bool]int{false: 2, true: 1}[ownHost])
-			registrations := func() int {
-				first, _ := a.fake.Commands(0, opRegister)
-				second, _ := a.fake.Commands(1, opRegister)
-				return first + second
-			}
-			before := registrations()
+			require.NotZero(t, registrations.Swap(0))
 			require.ErrorIs(t, d.Fence(t.Context(), 20, 5), block.ErrFenced)
 			if !ownHost { // this node's last key is another's now
 				require.ErrorIs(t, d.reserving(t.Context(), func(r reserver) error { return r.fence(10, 20, nil) }), block.ErrFenced)
 			}
-			require.Equal(t, before, registrations())
+			require.Zero(t, registrations.Load())
 		})
 	}
 }
@@ -148,5 +153,31 @@ func TestLostAbortStaysOpenWhileItMayArrive(t *testing.T) {
 		require.Equal(t, first, a.open[10].since)
 		require.NoError(t, g.reserving(t.Context(), a.review))
 		require.Contains(t, a.open, uint64(10))
+	})
+}
+
+// Without an answer a node knows neither whose marker it has found, nor how its abort has ended.
+func TestAbortConcludesNothingFromAFailedCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const internalError, doNotRetry = 6, 1 << 14
+		var failing atomic.Uint32
+		g, _ := newFake(t, func(f *memtarget.Target) {
+			f.Size = 64 << 10
+			f.Inject = func(opcode byte) uint16 {
+				return map[bool]uint16{true: internalError | doNotRetry}[failing.CompareAndSwap(uint32(opcode), 0)]
+			}
+		}).registry(t, 1, 20)
+		a := &abort{paths: &g.multipath, key: 20, open: map[uint64]*attempt{}}
+		defer a.closeMarker()
+		a.note(10, time.Now(), block.ErrUnanswered)
+		for _, opcode := range []uint32{opAcquire, opReport} {
+			synctest.Wait()
+			failing.Store(opcode)
+			require.Error(t, g.reserving(t.Context(), a.review))
+			require.Contains(t, a.open, uint64(10))
+		}
+		failing.Store(opReport)
+		require.Error(t, g.reserving(t.Context(), a.mark))
+		require.False(t, a.marked)
 	})
 }
