@@ -191,3 +191,38 @@ func TestRenewalOfTheHolderKeepsTheReservation(t *testing.T) {
 		require.EqualValues(t, 1, f.Owner)
 	})
 }
+
+// Its provisional key is all that tells the next node to reset the LUN.
+func TestFenceThatStopsHalfwayLeavesAProvisionalKey(t *testing.T) {
+	for _, where := range []string{"after its abort", "at its reset"} {
+		synctest.Test(t, func(t *testing.T) {
+			const rejected = 255
+			var stopped atomic.Bool
+			_, c := newTarget(t, 1, func(target *memtarget.Target) {
+				target.ResetResponse = rejected
+				target.Override = func(_ int, cdb []byte) *memtarget.Status {
+					if cdb[0] != reserveOut {
+						return nil
+					}
+					return map[bool]*memtarget.Status{true: {Status: 2, Key: 4}}[stopped.Swap(stopped.Load() || cdb[1] == actPreemptAbort)]
+				}
+			})
+			c.Aborts = new(block.AbortRecord)
+			if where == "after its abort" {
+				joinNode(t, c, 5)
+			} else {
+				c.Aborts.SetDoubt(true)
+			}
+			d := open(t, c)
+			require.Error(t, d.Fence(t.Context(), 2, 5))
+			f, err := d.sessions()[0].readReservation()
+			require.NoError(t, err)
+			require.Equal(t, []uint64{provisional(2)}, f.Keys, where)
+		})
+	}
+}
+
+func TestLargeKeyHasNoProvisionalForm(t *testing.T) {
+	const key = 1<<63 | 5
+	require.EqualValues(t, []uint64{key, key}, []uint64{provisional(key), final(key)})
+}
