@@ -185,6 +185,7 @@ func (s *legSet) own(ctx context.Context, epoch uint64, definition string) error
 			s.add(state, &v.Legs[i])
 		}
 	}
+	s.manager.failures.Notify() // a LUN may have failed already, and the monitor sleeps
 	if err := s.manager.await(ctx, s.usable); errors.Is(err, ErrUnavailable) {
 		return fmt.Errorf("%w: %s", err, s.whyUnusable())
 	} else if err != nil {

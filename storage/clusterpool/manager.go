@@ -60,7 +60,7 @@ type Manager struct {
 	definitions atomic.Pointer[definitions] // nil until SetDefinitions
 	redefined   wait.Signal
 
-	failures wait.Signal // a write has failed on a leg
+	failures wait.Signal // a leg may have failed, so the monitor must look
 	chores   wait.Signal // somebody waits for the housekeeping
 
 	mu     sync.Mutex // protects the maps
