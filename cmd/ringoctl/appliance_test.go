@@ -1,6 +1,7 @@
 package main
 
 import (
+	"compress/gzip"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,13 +17,17 @@ import (
 	"ringo/node"
 )
 
-// nodeWithFirmware starts a node that takes VMs with firmware, and cannot start them.
-func nodeWithFirmware(t *testing.T) *servertest.Site {
+// installWithFirmware makes an installation whose nodes take VMs with firmware, and cannot start them.
+func installWithFirmware(t *testing.T) *servertest.Installation {
 	i := servertest.Install(t)
 	i.Customize = func(h *node.Host) {
 		h.HV.Firmware = func(string) (io.Reader, error) { return nil, errors.New("no VM is started") }
 	}
-	s := i.Add(servertest.Name)
+	return i
+}
+
+func nodeWithFirmware(t *testing.T) *servertest.Site {
+	s := installWithFirmware(t).Add(servertest.Name)
 	at(t, s, "ann")
 	return s
 }
@@ -99,6 +104,20 @@ second line</Annotation></AnnotationSection><VirtualHardwareSection>
 	require.Contains(t, succeeds(t, "vm", "export", name, ova), "not in the export: nics[0].mac, nics[0].vlan\n")
 	ok(t, "vm", "import", ova, "again")
 	require.Regexp(t, `notes +Owner: a & b\nnotes +second line\n`, ok(t, "vm", "show", "again"))
+}
+
+// The size of a compressed disk is known only once it is uploaded.
+func TestImportSaysThatACompressedDiskGrows(t *testing.T) {
+	nodeWithFirmware(t)
+	var packed strings.Builder
+	w := gzip.NewWriter(&packed)
+	_, err := w.Write([]byte(strings.Repeat("s", 4096)))
+	require.NoError(t, errors.Join(err, w.Close()))
+	in := filesIn(t, map[string]string{"a.gz": packed.String(), "m.ovf": `<Envelope><References><File id="a" href="a.gz"/></References>
+<DiskSection><Disk diskId="a" fileRef="a" capacity="8192"/></DiskSection><VirtualSystem><VirtualHardwareSection>
+<Item><ResourceType>4</ResourceType><VirtualQuantity>16</VirtualQuantity></Item>
+<Item><ResourceType>17</ResourceType><HostResource>ovf:/disk/a</HostResource></Item></VirtualHardwareSection></VirtualSystem></Envelope>`})
+	require.Contains(t, succeeds(t, "vm", "import", in("m.ovf"), "web"), `"a.gz" has a disk of 4K; main/web-disk0 grows to the 8K`)
 }
 
 func TestUploadOfDescriptorsInOtherEncodings(t *testing.T) {

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/server/servertest"
+	"ringo/hv"
 )
 
 // TestCopiesDoNotAutostart: only a VM that replaces its original, or is started at once, starts with the node.
@@ -34,6 +36,26 @@ func TestCopiesDoNotAutostart(t *testing.T) {
 	starts(false, "c", "backup", "restore", dir, "c", "--new-identity")
 	ok(t, "vm", "delete", "c")
 	starts(true, "c", "backup", "restore", dir, "c")
+}
+
+func TestCopiesStayOffWhenTheNodeRestarts(t *testing.T) {
+	s, dir, ova := installWithFirmware(t).AddMember(servertest.Name), t.TempDir(), filepath.Join(t.TempDir(), "demo.ova")
+	at(t, s, "ann")
+	ok(t, "volume", "create", "main/data", "1M")
+	ok(t, "vm", "clone", "demo", "cloned")
+	ok(t, "backup", "create", dir, "demo")
+	ok(t, "backup", "restore", dir, "demo", "restored")
+	ok(t, "vm", "export", "demo", ova)
+	ok(t, "vm", "import", ova, "imported")
+
+	s.Fail()
+	s.Boot(nil)
+	s.Node.Autostart()
+	tried := map[string]bool{}
+	for _, v := range s.Node.VMs.List() {
+		tried[v.Name()] = v.Machine().State() == hv.StateRunning || v.AutostartFailure() != nil
+	}
+	require.Equal(t, map[string]bool{"demo": true, "other": true, "cloned": false, "restored": false, "imported": false}, tried)
 }
 
 func TestStoppedVMHasNothingPending(t *testing.T) {

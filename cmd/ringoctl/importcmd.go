@@ -15,6 +15,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/config/ovf"
+	"ringo/storage/imagefile"
 )
 
 // undoTime limits the removal of what a failed import has made.
@@ -186,6 +187,9 @@ func (v *importedVolume) create(cmd *cobra.Command, c *client.Client) error {
 	}
 	made, err := c.Volumes().Get(ctx, v.name)
 	if err == nil && made.Size < v.Capacity {
+		if imagefile.DiskSize(v.File) == 0 { // it is compressed, so the plan could not say so
+			note(cmd, "warning")("%s", v.growth(made.Size))
+		}
 		err = c.Volumes().Resize(ctx, v.name, made.Version, wholeSectors(v.Capacity))
 	}
 	if err != nil && ctx.Err() == nil { // it has all data

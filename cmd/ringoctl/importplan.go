@@ -49,6 +49,11 @@ type importedVolume struct {
 	ovf.Disk
 }
 
+// growth says that the volume becomes larger than the disk in its file.
+func (v *importedVolume) growth(from uint64) string {
+	return fmt.Sprintf("%.80q has a disk of %s; %s grows to the %s that the descriptor says", v.Name, size(from), v.name, size(v.Capacity))
+}
+
 // importPlan is what an import makes.
 type importPlan struct {
 	name        string
@@ -145,7 +150,7 @@ func (p *importPlan) addVolumes(a *ovf.Appliance, prefix string, disks []ovf.Dis
 		}
 		v := importedVolume{fmt.Sprint(prefix, i), d}
 		if n := imagefile.DiskSize(d.File); n != 0 && n < d.Capacity {
-			p.note("%.80q has a disk of %s; %s grows to the %s that the descriptor says", d.Name, size(n), v.name, size(d.Capacity))
+			p.note("%s", v.growth(n))
 		}
 		p.volumes, all = append(p.volumes, v), append(all, importedDisk{v.name, d.Bus})
 	}
