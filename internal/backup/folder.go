@@ -163,6 +163,6 @@ func (f *Folder) list(dir string) ([]string, error) {
 			_, err := f.files.Read(path.Join(dir, n))
 			return err == nil // else it is the directory of a VM
 		}
-		return n[0] == '.'
+		return n[0] == '.' || n == "@eaDir" // a Synology NAS keeps its index there
 	}), err
 }

@@ -103,6 +103,7 @@ func TestPruneKnowsVMsWithTheNamesOfOtherFiles(t *testing.T) {
 		b.Name = name
 		require.NoError(t, f.Commit(b))
 		m.now["backups/Desktop.ini"], m.now["chunks/Thumbs.db"] = nil, nil
+		m.now["chunks/@eaDir/index/SYNO"], m.now["backups/@eaDir/web.json"] = nil, nil
 		_, err = f.Prune(t.Context(), []string{first})
 		require.NoError(t, err)
 		require.NoError(t, f.Check(t.Context(), b), name)

@@ -16,16 +16,6 @@ import (
 // bareVM is a VM without a model guest: the test writes to its disks.
 type bareVM struct{ *guest }
 
-func (w *world) protectBare(on *machine, name string, size uint64) bareVM {
-	require.NoError(w.t, w.machines[0].pool().Create(name, size))
-	w.protect(definition(name, onPool(name)))
-	v := bareVM{&guest{w: w, name: name}}
-	if at := v.await(latency).on; at != on {
-		w.must(at, http.MethodPost, "/v1/vms/"+name+"/move", v1.Move{To: on.name})
-	}
-	return v
-}
-
 func (v bareVM) disk(i int) block.Disk { return v.await(10 * latency).vm.Backends().Disk(i) }
 
 func fillDisk(t *testing.T, d block.Disk, from, to uint64, fill byte) {
