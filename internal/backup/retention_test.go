@@ -48,18 +48,25 @@ func TestDamagedBackupTakesThePlaceOfNoGoodOne(t *testing.T) {
 }
 
 func TestBackupThatLacksAPartTakesThePlaceOfNoneThatHasIt(t *testing.T) {
-	// Each word is a backup, and each letter a volume. A capital one was skipped.
+	// Each word is a backup, and each letter a volume. A capital one was skipped, and ! is damage.
 	for series, want := range map[string][]int{
-		"ab ab aB aB": {1, 3},
-		"aB aB ab":    {2},
-		"ab Ab aB AB": {0, 1, 2, 3},
-		"ab aB aC":    {0, 1, 2}, // b was moved
-		"ab a a":      {2},       // b was removed
-		"Abc Abc AbC": {1, 2},
+		"ab ab aB aB":  {1, 3},
+		"AB AB!":       {0, 1},
+		"Ab Ab! aB":    {0, 2},
+		"ab ab! aB aC": {0, 2, 3},
+		"aB aB ab":     {2},
+		"ab Ab aB AB":  {0, 1, 2, 3},
+		"ab aB aC":     {0, 1, 2}, // b was moved
+		"ab a a":       {2},       // b was removed
+		"Abc Abc AbC":  {1, 2},
 	} {
 		var all []*Backup
 		for day, word := range strings.Fields(series) {
 			v := &VM{Definition: "disks:\n"}
+			word, damaged := strings.CutSuffix(word, "!")
+			if damaged {
+				v.Disks = []Disk{{Number: 9, Index: []Sum{{1}}}}
+			}
 			for n, c := range word {
 				v.Definition += fmt.Sprintf("- {volume: main/%c}\n", c|0x20)
 				if c >= 'a' {
@@ -149,4 +156,18 @@ func TestNoBackupIsRemovedForOneWithAnUnnoticedDamage(t *testing.T) {
 	require.Equal(t, []*Backup{all[0], all[2]}, expired)
 	require.Len(t, damaged, 1)
 	require.ErrorIs(t, damaged[0], ErrDamaged)
+}
+
+func TestBackupOfAnotherClusterVouchesForNone(t *testing.T) {
+	m := newMemory(nil)
+	f := newFolder("", m)
+	var all []*Backup
+	for day, text := range []string{"a", "b", "c"} {
+		b, err := add(f, day, chunkSize, nil, change{0, 0, []byte(text)})
+		require.NoError(t, err)
+		all = append(all, b)
+	}
+	all[1].Origin = "another cluster"
+	m.now[chunkOf("c").path()] = []byte("noise")
+	require.Equal(t, []int{0, 1, 2}, kept(t, f, Retention{Last: 1}, all))
 }
