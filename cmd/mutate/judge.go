@@ -20,6 +20,9 @@ const (
 	slowTest = 500 * time.Millisecond
 )
 
+// limit is the time after which a test that has been traced counts as hung.
+func (t *test) limit() time.Duration { return 5*t.trace.Took + 5*time.Second }
+
 // judge runs the tests of a suite against its mutants.
 type judge struct {
 	*suite
@@ -34,7 +37,7 @@ type judge struct {
 func (j *judge) traceTests(ctx context.Context) error {
 	var traced []*test
 	for _, t := range j.tests {
-		if err := j.trace(ctx, t); err != nil {
+		if err := j.trace(ctx, t, traceLimit); err != nil {
 			return err
 		}
 		if !t.trace.Passed {
@@ -59,7 +62,7 @@ func (j *judge) split(ctx context.Context, t *test) (parts []*test, err error) {
 	var took time.Duration
 	for _, name := range t.trace.Subtests {
 		part := t.below(name)
-		if err := j.trace(ctx, part); err != nil {
+		if err := j.trace(ctx, part, t.limit()); err != nil { // its parent may wait for the others without end
 			return nil, err
 		}
 		if took += part.trace.Took; !part.trace.Passed || took > 3*t.trace.Took {
@@ -71,7 +74,7 @@ func (j *judge) split(ctx context.Context, t *test) (parts []*test, err error) {
 }
 
 // trace runs a test without a mutant, unless it has passed with the same code before.
-func (j *judge) trace(ctx context.Context, t *test) error {
+func (j *judge) trace(ctx context.Context, t *test, limit time.Duration) error {
 	key := hash(j.version, t.key)
 	if t.trace = j.results.records[key].Trace; t.trace.Passed {
 		return nil
@@ -79,7 +82,7 @@ func (j *judge) trace(ctx context.Context, t *test) error {
 	file := filepath.Join(j.work, "trace")
 	err := os.WriteFile(file, nil, 0o600)
 	if err == nil {
-		t.trace, err = j.run(ctx, t, traceLimit, traceVariable+"="+file)
+		t.trace, err = j.run(ctx, t, limit, traceVariable+"="+file)
 	}
 	if err != nil || !t.trace.Passed {
 		return err
@@ -137,7 +140,7 @@ func (j *judge) try(ctx context.Context, m mutant) (err error) {
 			break
 		}
 		var result trace
-		if result, err = j.run(ctx, t, 5*t.trace.Took+5*time.Second, fmt.Sprint(mutantVariable, "=", m.number)); err != nil {
+		if result, err = j.run(ctx, t, t.limit(), fmt.Sprint(mutantVariable, "=", m.number)); err != nil {
 			break
 		}
 		if tried = true; !result.Passed {
