@@ -87,6 +87,11 @@ func (c *Cluster) Leave(ctx context.Context, force bool) error {
 
 // Remove takes a member out that is gone for good.
 func (c *Cluster) Remove(ctx context.Context, name string) error {
+	if pools := c.node.Pools.Cluster(); pools != nil && name != c.keys.Name {
+		if err := pools.FenceNode(ctx, name); err != nil {
+			return err
+		}
+	}
 	return c.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Remove(ctx, name) })
 }
 

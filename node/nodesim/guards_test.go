@@ -30,11 +30,10 @@ func TestRemovedNodeReadsNoOtherVolume(t *testing.T) {
 				defer w.cutOff(c)()
 				time.Sleep(time.Minute)
 				w.must(b, http.MethodDelete, "/v1/cluster/members/c", nil)
-				time.Sleep(5 * time.Second)
 				w.must(b, http.MethodDelete, "/v1/volumes/shared/old", nil)
 				require.NoError(t, b.pool().Import("secret", 18*mib, bytes.NewReader(bytes.Repeat([]byte{'S'}, 18*mib))))
 
-				got := make([]byte, 4*mib)
+				got := make([]byte, 4<<10) // one request, which is answered before the node can check its key
 				if err := block.ReadAt(d, got, 0); err != nil {
 					t.Logf("the guest gets: %v", err)
 					return
