@@ -32,6 +32,22 @@ func TestRouteStaysOpenWhileItsEvictionFails(t *testing.T) {
 	})
 }
 
+func TestPeerClosesNoUndrainedRouteAlongWithADirectOne(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		d := b.create("a", "v")
+		b.put(d, 0, 1)
+		peer := b.redirect("a", x)
+		third := map[string]string{"b": "c", "c": "b"}[peer]
+		b.create(third, "w")
+		b.setRules(x, firstWrite(fillHead(2), pooltest.Timing{Send: 500 * time.Millisecond}))
+		startWrite(d, 0, 2)
+		b.powerCut("a")
+		b.powerCut(third)
+		b.Cluster.Log.MoveVMs(map[string]string{"w": peer}, false)
+		b.stays(b.failOver(peer), nothing)
+	})
+}
+
 // A key that goes without an abort counts as one without commands.
 func TestNodeSweepsOnlyItsOwnKeys(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
