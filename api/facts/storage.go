@@ -70,6 +70,9 @@ func (w Writer) space(size, free uint64) string { return w.Size(size) + ", " + w
 func (w Writer) copies(indent string, all []v1.Copy) {
 	for _, c := range all {
 		state := c.State
+		if c.Unreachable {
+			state += ", but unreachable"
+		}
 		if c.Total > 0 {
 			state += fmt.Sprintf(" %d%%, %s left", 100*(c.Total-min(c.Left, c.Total))/c.Total, w.Size(c.Left))
 		}

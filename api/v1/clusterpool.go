@@ -77,11 +77,12 @@ type VolumeDetails struct {
 
 // Copy is one copy of a volume of a cluster pool.
 type Copy struct {
-	LUNs  []string `json:"luns"`
-	Site  string   `json:"site,omitempty"`
-	State string   `json:"state" enum:"current,stale,empty,resyncing" doc:"stale: it has missed writes; empty: it has nothing yet"`
-	Total uint64   `json:"total,omitempty" doc:"bytes that its resync has to copy"`
-	Left  uint64   `json:"left,omitempty" doc:"how many of them are left"`
+	LUNs        []string `json:"luns"`
+	Site        string   `json:"site,omitempty"`
+	State       string   `json:"state" enum:"current,stale,empty,resyncing" doc:"stale: it has missed writes; empty: it has nothing yet"`
+	Unreachable bool     `json:"unreachable,omitempty" doc:"it is current, and the node has no route to it; it becomes stale when the volume is next opened"`
+	Total       uint64   `json:"total,omitempty" doc:"bytes that its resync has to copy"`
+	Left        uint64   `json:"left,omitempty" doc:"how many of them are left"`
 }
 
 // CopyResyncing is the state of a copy that is being made current.

@@ -62,7 +62,7 @@ type Volume struct {
 	Swap     bool  `json:"swap,omitempty" doc:"it is the node's swap"`
 
 	Copies        int    `json:"copies,omitempty" doc:"how many it should have; only in a cluster pool"`
-	CurrentCopies int    `json:"current-copies,omitempty" doc:"how many have all its writes"`
+	CurrentCopies int    `json:"current-copies,omitempty" doc:"how many have all its writes; of a mirrored volume only those that are reachable"`
 	Template      bool   `json:"template,omitempty" doc:"it never changes, and can have linked clones"`
 	Base          string `json:"base,omitempty" doc:"the template of a linked clone"`
 	Owner         string `json:"owner,omitempty" doc:"the node that may write to it now"`

@@ -90,6 +90,9 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 	}
 	d.Version = version.Of(r.ID, full, v.Size, r.Copies, r.Sealed, r.Starts)
 	d.Copies, d.CurrentCopies = r.Copies, r.Count(catalog.Current)
+	if pools := x.manager.node.Pools.Cluster(); pools != nil && r.Copies > 1 {
+		d.CurrentCopies = pools.AvailableCopies(r)
+	}
 	if !v.Snapshot {
 		d.Template, d.Owner = r.Sealed, r.Owner
 		if base := x.catalog.Volumes[r.Base]; base != nil {
@@ -117,7 +120,9 @@ func (x *index) details(full string, v pool.Info, siblings []pool.Info) v1.Volum
 	}
 	for _, g := range r.Legs {
 		if g.State != catalog.Removed {
-			d.Legs = append(d.Legs, describeCopy(x.catalog, &g))
+			c, pools := describeCopy(x.catalog, &g), x.manager.node.Pools.Cluster()
+			c.Unreachable = g.State == catalog.Current && pools != nil && !pools.Available(&g)
+			d.Legs = append(d.Legs, c)
 		}
 	}
 	return d

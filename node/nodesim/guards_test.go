@@ -67,3 +67,20 @@ func TestGuardsOfPoolLUN(t *testing.T) {
 		w.mustWrite(failoverTime, g)
 	})
 }
+
+func TestIdleVolumeShowsItsUnreachableCopy(t *testing.T) {
+	scenario(t, layout{kind: twoArrays, nodes: 3}, func(t *testing.T, w *world) {
+		a := w.machines[0]
+		require.NoError(t, a.pool().Create("idle", mib))
+		time.Sleep(10 * time.Second)
+		defer w.turnOff(0)()
+		time.Sleep(30 * time.Second)
+		var p v1.PoolDetails
+		require.NoError(t, a.api.Do(t.Context(), http.MethodGet, "/v1/pools/"+poolName, "", nil, &p))
+		require.Len(t, p.Degraded, 1)
+		require.Equal(t, 1, p.Degraded[0].CurrentCopies)
+		for _, c := range p.Degraded[0].Legs {
+			require.Equal(t, c.LUNs[0] == "east/1", c.Unreachable, c.LUNs)
+		}
+	})
+}

@@ -52,8 +52,8 @@ export function DegradedVolumes({pool}: {pool: Schema["PoolDetails"]}) {
 
 export function Copy({volume, copy}: {volume: string, copy: Schema["Copy"]}) {
 	const {total = 0, left = 0} = copy
-	return <div class="copy" data-state={copy.state}>
-		<span>{copy.luns.join(", ")}{siteTag(copy.site)}</span><span class="way">{copy.state}</span>
+	return <div class="copy" data-state={copy.unreachable ? "stale" : copy.state}>
+		<span>{copy.luns.join(", ")}{siteTag(copy.site)}</span><span class="way">{copy.unreachable ? "unreachable" : copy.state}</span>
 		{copy.state === "resyncing" && <progress max={1} value={total ? 1 - left / total : undefined} aria-label={`Resync of ${volume}`}/>}
 		{total > 0 && <span class="much">{percent(100 - 100 * left / total)}, {size(left)} left</span>}
 	</div>
