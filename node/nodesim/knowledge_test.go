@@ -13,6 +13,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/node/health"
+	"ringo/storage/block"
 )
 
 // These tests are about checks for which one node's knowledge is not enough.
@@ -206,5 +207,20 @@ func TestAdoptionRightAfterADiskMove(t *testing.T) {
 		v.disks[0] = to
 		c.verifyAndWrite(v, host)
 		c.adoptAndCompare()
+	})
+}
+
+func TestNodeWithoutItsSettingsStartsNoVMWithoutQuorum(t *testing.T) {
+	scenario(t, layout{kind: oneArray, nodes: 3}, func(t *testing.T, w *world) {
+		a, g := w.machines[0], &guest{w: w, name: disklessVM}
+		a.cutPower()
+		a.config += "  - {name: diskless, memory: 2M, kernel: talk}"
+		a.disks[1].fail(func(*block.Request) float64 { return 1 })
+		heal := w.cutOff(a)
+		a.start()
+		time.Sleep(30 * time.Second)
+		require.Empty(t, g.running())
+		heal()
+		require.Equal(t, a, g.await(time.Second).on)
 	})
 }

@@ -158,9 +158,7 @@ func (m *Manager) Autostart() {
 	if len(order) == 0 {
 		return
 	}
-	if err := m.ha.Confirm(m.env.Life); err != nil {
-		m.env.Log.Warnf("the local VMs start although the cluster may have taken one of them over: %v", err)
-	}
+	order = m.awaitCluster(order)
 	sanDown := false // so that not each VM waits for the timeout
 	for _, v := range order {
 		if !wait.Sleep(m.env.Life, v.Definition().StartDelay) {

@@ -3,9 +3,11 @@ package vm
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/hv"
+	"ringo/internal/wait"
 	"ringo/node/log"
 	"ringo/node/store"
 )
@@ -108,4 +110,26 @@ func (v *VM) PauseTwin(ctx context.Context) error {
 		v.log.Logf(log.LevelError, "VM %s: is paused, since the cluster has got a protected VM of this name while this node was out of touch", v.Name())
 	}
 	return err
+}
+
+// awaitCluster waits for the quorum before an autostart, and returns the VMs that may start. Without
+// quorum those are the ones that were no twins at first: a node that has to join again forgets the cluster's
+// state meanwhile. A node that cannot read its settings has the VMs of its bundle back, so it goes on waiting.
+func (m *Manager) awaitCluster(vms []*VM) []*VM {
+	others := slices.DeleteFunc(slices.Clone(vms), (*VM).IsTwin)
+	for logged := false; ; logged = true {
+		err := m.ha.Confirm(m.env.Life)
+		switch {
+		case err == nil:
+			return vms
+		case m.env.Config.Store().Err() == nil:
+			m.env.Log.Warnf("the local VMs start although the cluster may have taken one of them over: %v", err)
+			return others
+		case !logged:
+			m.env.Log.Errorf("no VM starts by itself until there is quorum: the settings cannot be read, so the cluster may have VMs of this node's bundle")
+		}
+		if !wait.Sleep(m.env.Life, time.Second) {
+			return nil
+		}
+	}
 }
