@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"ringo/internal/limits"
 )
 
 // Credentials are what a client reads from a key folder, or from a folder that was exported for a user.
@@ -21,7 +22,7 @@ type Credentials struct {
 // ReadCredentials reads them.
 func ReadCredentials(dir string) (*Credentials, error) {
 	c := &Credentials{}
-	text, err := os.ReadFile(filepath.Join(dir, AuthorityFile))
+	text, err := limits.ReadFile(filepath.Join(dir, AuthorityFile), limits.KeysFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w in %s; make them with: ringoctl init", ErrNone, dir)
 	}
@@ -38,7 +39,7 @@ func ReadCredentials(dir string) (*Credentials, error) {
 	if c.Users, err = readPairs(filepath.Join(dir, UserFile)); err != nil {
 		return nil, err
 	}
-	if text, err = os.ReadFile(filepath.Join(dir, revokedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if text, err = limits.ReadFile(filepath.Join(dir, revokedFile), limits.KeysFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	c.Revoked = strings.Fields(string(text))
@@ -51,7 +52,7 @@ func hasCertificate(text []byte) bool {
 
 // readPairs reads a file with one pair or more.
 func readPairs(file string) (all []*Pair, err error) {
-	text, err := os.ReadFile(file)
+	text, err := limits.ReadFile(file, limits.KeysFile)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"ringo/internal/limits"
 )
 
 // Files of a Folder. AuthorityFile and revokedFile are the only ones that are no secret.
@@ -112,7 +114,7 @@ func (f *Folder) Node(name string) (*Node, error) {
 func (f *Folder) file(name string) string { return filepath.Join(f.Path, name) }
 
 func (f *Folder) readPair(name string) (*Pair, error) {
-	text, err := os.ReadFile(f.file(name))
+	text, err := limits.ReadFile(f.file(name), limits.KeysFile)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/limits"
 )
 
 // rotationFormat is that of rotationRecord.
@@ -57,7 +58,7 @@ func (p *storedPair) UnmarshalText(text []byte) (err error) {
 
 // readRotation gives the zero record if there has been no rotation.
 func (f *Folder) readRotation() (r rotationRecord, err error) {
-	text, err := os.ReadFile(f.file(rotationName))
+	text, err := limits.ReadFile(f.file(rotationName), limits.KeysFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil
 	}

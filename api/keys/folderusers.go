@@ -6,6 +6,8 @@ import (
 	"os"
 	"reflect"
 	"slices"
+
+	"ringo/internal/limits"
 )
 
 // usersRecord is users.json.
@@ -17,7 +19,7 @@ type usersRecord struct {
 }
 
 func (f *Folder) readUsers() error {
-	text, err := os.ReadFile(f.file(usersFile))
+	text, err := limits.ReadFile(f.file(usersFile), limits.KeysFile)
 	if err != nil {
 		return err
 	}

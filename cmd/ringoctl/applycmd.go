@@ -12,6 +12,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/config/settings"
+	"ringo/internal/limits"
 )
 
 // applyCommand replaces the whole of a node's ringo.yaml.
@@ -25,7 +26,7 @@ func (r *remote) applyCommand() *cobra.Command {
 	apply.Flags().StringVarP(&file, "file", "f", "-", "the ringo.yaml; - is what comes on the standard input")
 	apply.Flags().BoolVar(&dryRun, "dry-run", false, "only check the file and print the changes")
 	apply.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		text, err := readInput(cmd, file)
+		text, err := readInput(cmd, file, limits.TextFile)
 		if err != nil {
 			return err
 		}

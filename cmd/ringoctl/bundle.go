@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"text/tabwriter"
 
 	"ringo/api/bundle"
 	"ringo/api/imagecheck"
+	"ringo/internal/limits"
 	"ringo/internal/workstation"
 )
 
@@ -35,12 +35,12 @@ func bundleMake(args []string, out io.Writer) error {
 	if workstation.IsFolder(config) {
 		config = filepath.Join(config, bundle.ConfigName)
 	}
-	text, err := os.ReadFile(config)
+	text, err := limits.ReadFile(config, limits.TextFile)
+	if bundle.IsArchive(text) || err != nil && bundle.IsArchive(headOf(config)) {
+		return fmt.Errorf("%s is a bundle already; ringoctl bundle list shows what is in it", config)
+	}
 	if err != nil {
 		return err
-	}
-	if bundle.IsArchive(text) {
-		return fmt.Errorf("%s is a bundle already; ringoctl bundle list shows what is in it", config)
 	}
 	if *folder == "" {
 		*folder = filepath.Dir(config)

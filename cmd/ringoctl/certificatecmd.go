@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"strings"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 )
 
 func (r *remote) certificateCommands() *cobra.Command {
@@ -28,7 +28,7 @@ func (r *remote) certificateCommands() *cobra.Command {
 func setCertificate(cmd *cobra.Command, c *client.Client, files []string) error {
 	var pem strings.Builder
 	for _, name := range files {
-		text, err := os.ReadFile(name)
+		text, err := readFile(cmd.Context(), name, limits.TextFile)
 		if err != nil {
 			return err
 		}

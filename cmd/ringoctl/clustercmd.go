@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 )
 
 func (r *remote) clusterCommands() *cobra.Command {
@@ -45,7 +45,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 		Long: "Put another image of Ringo on all nodes, one after the other. Each moves its VMs to others and\n" +
 			"restarts, and must run well for a minute before the next one follows.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			image, err := os.ReadFile(args[0])
+			image, err := readFile(cmd.Context(), args[0], limits.ImageFile)
 			if err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 )
@@ -78,7 +80,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		return fmt.Errorf("%w: found NAME and -f; the file has the name", errUsage)
 	}
 	o.Name = args[0]
-	path, err := o.complete()
+	path, err := o.complete(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -89,7 +91,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	}
 	var file diskimage.File
 	if path != "" {
-		files := &folder{path: filepath.Dir(path)}
+		files := &folder{ctx: cmd.Context(), path: filepath.Dir(path)}
 		defer files.close()
 		if file, err = o.openUpload(filepath.Base(path), files); err != nil {
 			return fmt.Errorf("--%s %s: %w", o.Upload, path, err)
@@ -118,12 +120,12 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 }
 
 // complete turns flags into the fields of the request, and gives the file to upload, if any.
-func (o *createOptions) complete() (path string, err error) {
+func (o *createOptions) complete(ctx context.Context) (path string, err error) {
 	if o.Edits, err = assignments(o.sets); err != nil {
 		return "", err
 	}
 	for _, name := range o.keyFiles {
-		keys, err := readSSHKeys(name)
+		keys, err := readSSHKeys(ctx, name)
 		if err != nil {
 			return "", fmt.Errorf("--ssh-key: %w", err)
 		}
@@ -145,8 +147,8 @@ func (o *createOptions) complete() (path string, err error) {
 }
 
 // readSSHKeys reads a file in the format of authorized_keys. A private key never leaves this PC.
-func readSSHKeys(name string) (keys []string, err error) {
-	text, err := os.ReadFile(name)
+func readSSHKeys(ctx context.Context, name string) (keys []string, err error) {
+	text, err := readFile(ctx, name, limits.TextFile)
 	if err != nil {
 		return nil, err
 	}

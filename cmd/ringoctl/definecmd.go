@@ -17,6 +17,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/config/settings"
+	"ringo/internal/limits"
 )
 
 // defineCommands create, edit, clone, delete and migrate VMs.
@@ -96,18 +97,10 @@ func (r *remote) settingsCommands() []*cobra.Command {
 	return []*cobra.Command{r.applyCommand(), export}
 }
 
-// readInput reads a file, or the standard input for -.
-func readInput(cmd *cobra.Command, name string) ([]byte, error) {
-	if name == "-" {
-		return io.ReadAll(cmd.InOrStdin())
-	}
-	return os.ReadFile(name)
-}
-
 // defineByFile defines a VM. One that cannot start yet is taken with a warning, since its volumes
 // may come later.
 func defineByFile(cmd *cobra.Command, c *client.Client, file string, dryRun bool) error {
-	text, err := readInput(cmd, file)
+	text, err := readInput(cmd, file, limits.TextFile)
 	if err != nil {
 		return err
 	}
@@ -218,7 +211,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err := runEditor(cmd, name); err != nil {
 		return err
 	}
-	changed, err := os.ReadFile(name)
+	changed, err := limits.ReadFile(name, limits.TextFile)
 	if err != nil {
 		return err
 	}

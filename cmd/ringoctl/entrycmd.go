@@ -14,6 +14,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/config/settings"
+	"ringo/internal/limits"
 )
 
 // definitionFlag is a flag that gives a key of a definition.
@@ -150,7 +151,7 @@ func definitionOf(cmd *cobra.Command, name string, flags []definitionFlag, clust
 				return nil, fmt.Errorf("%w: --address %s would be that of all nodes; give NODE=%[2]s", errUsage, v)
 			}
 			if strings.HasSuffix(f.name, "-file") && v != "" {
-				text, err := readInput(cmd, v)
+				text, err := readInput(cmd, v, limits.TextFile)
 				if v = strings.TrimRight(strings.TrimPrefix(string(text), "\uFEFF"), "\r\n"); err == nil && v == "" {
 					err = errors.New("the file is empty")
 				}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 
@@ -9,11 +10,15 @@ import (
 
 // folder opens the files that an untrusted descriptor names. No name or link leads out of it.
 type folder struct {
+	ctx   context.Context // ends the reads of the files
 	path  string
 	files []*os.File
 }
 
 func (d *folder) open(name string) (diskimage.File, error) {
+	if err := d.ctx.Err(); err != nil {
+		return diskimage.File{}, err
+	}
 	root, err := os.OpenRoot(d.path)
 	if err != nil {
 		return diskimage.File{}, err
@@ -31,7 +36,7 @@ func (d *folder) open(name string) (diskimage.File, error) {
 		return diskimage.File{}, err
 	}
 	d.files = append(d.files, f)
-	return diskimage.NewFile(f, uint64(info.Size())), nil
+	return diskimage.NewFile(cancelableFile{d.ctx, f}, uint64(info.Size())), nil
 }
 
 func (d *folder) close() {

@@ -51,7 +51,7 @@ func (o *importOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if err != nil {
 		return err
 	}
-	files := &folder{path: filepath.Dir(file)}
+	files := &folder{ctx: cmd.Context(), path: filepath.Dir(file)}
 	defer files.close()
 	a, err := ovf.Read(filepath.Base(file), files.open)
 	if err != nil {

@@ -20,7 +20,7 @@ type inputs struct {
 // read reads a file by its name in ringo.yaml.
 func (s *inputs) read(name string) ([]byte, error) {
 	path := filepath.Join(s.folder, filepath.FromSlash(name))
-	data, err := os.ReadFile(path)
+	data, err := readBundleMember(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if other := near(s.folder, name); other != "" {
 			err = fmt.Errorf("%w; there is %q", err, other)

@@ -95,7 +95,7 @@ func (r *remote) install(cmd *cobra.Command, c *client.Client, in *installation)
 	if err := in.confirm(cmd, n.Name, plan); err != nil {
 		return err
 	}
-	f, err := os.Open(in.image)
+	f, err := openImage(in.image)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/internal/limits"
 	"ringo/internal/workstation"
 	"ringo/x86/microcode"
 )
@@ -20,11 +21,15 @@ var microcodeFolders = []string{strings.TrimSuffix(microcode.Folder, "/"), "kern
 func (s *inputs) microcode() ([]func(*bundle.Bundle) (bundle.File, error), error) {
 	var list []func(*bundle.Bundle) (bundle.File, error)
 	var add func(name, from string, depth int) error
+	visited := 0
 	add = func(name, from string, depth int) error {
+		if visited++; visited > limits.MicrocodeFiles {
+			return fmt.Errorf("%s: the microcode has more than %d files and folders", from, limits.MicrocodeFiles)
+		}
 		if !workstation.IsFolder(from) {
 			list = append(list, func(*bundle.Bundle) (bundle.File, error) {
 				s.used = append(s.used, from)
-				data, err := os.ReadFile(from)
+				data, err := readBundleMember(from)
 				return bundle.File{Name: name, Data: data}, err
 			})
 			return nil
@@ -34,8 +39,8 @@ func (s *inputs) microcode() ([]func(*bundle.Bundle) (bundle.File, error), error
 		}
 		entries, err := os.ReadDir(from)
 		for _, e := range entries {
-			if !besideMicrocode(e.Name()) {
-				err = errors.Join(err, add(path.Join(name, e.Name()), filepath.Join(from, e.Name()), depth-1))
+			if err == nil && !besideMicrocode(e.Name()) {
+				err = add(path.Join(name, e.Name()), filepath.Join(from, e.Name()), depth-1)
 			}
 		}
 		return err

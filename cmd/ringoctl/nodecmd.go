@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -45,7 +44,7 @@ func (r *remote) nodeCommands() *cobra.Command {
 			"The next start is with the new one. If it runs well for a minute it stays, else the start\n" +
 			"after that is with the old one again.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			f, err := os.Open(args[0])
+			f, err := openImage(args[0])
 			if err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 )
 
 func (r *remote) clusterExportCommand() *cobra.Command {
@@ -33,7 +34,7 @@ func (r *remote) clusterApplyCommand() *cobra.Command {
 	c.Flags().StringVarP(&file, "file", "f", "-", "as ringoctl cluster export prints it; - is the standard input")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only check the file on all nodes, and print the changes")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		text, err := readInput(cmd, file)
+		text, err := readInput(cmd, file, limits.TextFile)
 		if err != nil {
 			return err
 		}

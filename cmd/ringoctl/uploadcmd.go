@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -30,7 +29,7 @@ func (r *remote) uploadCommand() *cobra.Command {
 }
 
 func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []string) error {
-	f, err := os.Open(args[0])
+	f, err := openImage(args[0])
 	if err != nil {
 		return err
 	}
@@ -42,15 +41,15 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 	if length == 0 {
 		return fmt.Errorf("%s: %w", args[0], errEmptyFile)
 	}
-	extents := &folder{path: filepath.Dir(args[0])}
+	extents := &folder{ctx: cmd.Context(), path: filepath.Dir(args[0])}
 	defer extents.close()
-	content, converted := io.ReaderAt(f), false
+	content, converted := io.ReaderAt(cancelableFile{cmd.Context(), f}), false
 	if !format.raw {
 		// The node checks too, but sees the end of a file only when all of it was sent.
-		err := imagefile.CheckVolume(f, uint64(length))
+		err := imagefile.CheckVolume(content, uint64(length))
 		if converted = err != nil && converts(cmd.Context(), c); converted {
 			var file diskimage.File
-			if file, err = prepareUpload(diskimage.NewFile(f, uint64(length)), extents.open); file.Size() != uint64(length) {
+			if file, err = prepareUpload(diskimage.NewFile(content, uint64(length)), extents.open); file.Size() != uint64(length) {
 				content, length = file, int64(file.Size())
 			}
 		}

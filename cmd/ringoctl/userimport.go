@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
+	"ringo/internal/limits"
 )
 
 // savedUsers gives the users and tokens for a backup; nil for a node that has only those of its bundle.
@@ -39,7 +40,7 @@ func (r *remote) importUsersCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "import FILE", Short: "bring back the users and revocations of a backup of the settings; later changes stay", Args: exactly(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := readInput(cmd, args[0])
+			text, err := readInput(cmd, args[0], limits.KeysFile)
 			if err != nil {
 				return err
 			}

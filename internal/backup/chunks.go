@@ -13,6 +13,8 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
+
+	"ringo/internal/limits"
 )
 
 const (
@@ -166,12 +168,17 @@ func (c *chunks) get(s Sum, size int) ([]byte, error) {
 		return zeroChunk[:size:size], nil
 	}
 	packed, err := c.files.Read(s.path())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %s is missing", ErrDamaged, s.path())
-	} else if err != nil {
+	var data []byte
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, Missing(s.path())
+	case errors.Is(err, limits.ErrTooLarge):
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	case err != nil:
 		return nil, err
+	default:
+		data, err = s.unpack(decoder(), packed, make([]byte, 0, size))
 	}
-	data, err := s.unpack(decoder(), packed, make([]byte, 0, size))
 	if err != nil {
 		_ = c.files.Rename(s.path(), s.path()+damagedSuffix) // the folder may be read-only
 		return nil, err
@@ -185,12 +192,14 @@ type page []byte
 func (p page) at(i uint64) *Sum { return (*Sum)(p[i*sha256.Size:]) }
 
 // walk calls f with each page of an index, and with each chunk that a page names, unless it is zeroes. It
-// leaves out the chunks of a page for which f returns false.
+// leaves out the chunks of a page for which f returns false, and a page that the index names again.
 func (c *chunks) walk(index []Sum, f func(s Sum, size int) (bool, error)) error {
+	seen := map[Sum]bool{{}: true}
 	for _, s := range index {
-		if s == (Sum{}) {
+		if seen[s] {
 			continue
 		}
+		seen[s] = true
 		if enter, err := f(s, pageSize); err != nil {
 			return err
 		} else if !enter {

@@ -3,10 +3,14 @@ package backup
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
+
+	"ringo/internal/limits"
 )
 
 // files is the file system of a folder. Tests put one in its place that fails.
@@ -45,10 +49,20 @@ type osFiles string
 
 func (d osFiles) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
 
-func (d osFiles) Read(name string) ([]byte, error) { return os.ReadFile(d.path(name)) }
-func (d osFiles) Rename(from, to string) error     { return os.Rename(d.path(from), d.path(to)) }
-func (d osFiles) Remove(name string) error         { return os.Remove(d.path(name)) }
-func (d osFiles) MakeDir(dir string) error         { return os.MkdirAll(d.path(dir), 0o700) }
+func (d osFiles) Rename(from, to string) error { return os.Rename(d.path(from), d.path(to)) }
+func (d osFiles) Remove(name string) error     { return os.Remove(d.path(name)) }
+func (d osFiles) MakeDir(dir string) error     { return os.MkdirAll(d.path(dir), 0o700) }
+
+// Read refuses a file that is too long for its kind, and a pipe or device, on which it could block.
+func (d osFiles) Read(name string) ([]byte, error) {
+	if info, err := os.Stat(d.path(name)); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is no regular file", d.path(name))
+	}
+	if strings.HasPrefix(name, chunksDir+"/") {
+		return limits.ReadFile(d.path(name), limits.BackupChunk)
+	}
+	return limits.ReadFile(d.path(name), limits.BackupManifest)
+}
 
 func (d osFiles) Create(name string, data []byte) error {
 	f, err := os.OpenFile(d.path(name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)

@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"ringo/internal/limits"
 )
 
 // Version is that of the format.
@@ -161,7 +163,7 @@ func (f *Folder) list(dir string) ([]string, error) {
 	return slices.DeleteFunc(names, func(n string) bool {
 		if strings.EqualFold(n, "Thumbs.db") || strings.EqualFold(n, "desktop.ini") {
 			_, err := f.files.Read(path.Join(dir, n))
-			return err == nil // else it is the directory of a VM
+			return err == nil || errors.Is(err, limits.ErrTooLarge) // else it is the directory of a VM
 		}
 		return n[0] == '.' || n == "@eaDir" // a Synology NAS keeps its index there
 	}), err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/limits"
 )
 
 // SettingsName stands in the place of a VM's name for backups of the configuration.
@@ -119,7 +120,7 @@ var nameText = regexp.MustCompile(`^\w[\w.-]*$`)
 // dirOf is the directory with the backups of a name.
 func dirOf(name string) (string, error) {
 	if !nameText.MatchString(name) {
-		return "", fmt.Errorf("%q is not the name of a VM", name)
+		return "", fmt.Errorf("%s is not the name of a VM", limits.Quote(name))
 	}
 	return path.Join(backupsDir, name), nil
 }
@@ -133,7 +134,8 @@ type envelope struct {
 
 func (b *Backup) encode() ([]byte, error) {
 	text, err := json.MarshalIndent(b, "", "  ")
-	return fmt.Appendf(nil, "{\"version\": %d, \"sha256\": \"%x\", \"backup\": %s}\n", Version, sha256.Sum256(text), text), err
+	text = fmt.Appendf(nil, "{\"version\": %d, \"sha256\": \"%x\", \"backup\": %s}\n", Version, sha256.Sum256(text), text)
+	return text, cmp.Or(err, checkManifestLimits(text)) // never write what Parse would refuse
 }
 
 func (f *Folder) read(name string) (*Backup, error) {
@@ -146,6 +148,9 @@ func (f *Folder) read(name string) (*Backup, error) {
 
 // Parse reads the manifest that has a name in its folder.
 func Parse(name string, text []byte) (*Backup, error) {
+	if err := checkManifestLimits(text); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, name, err)
+	}
 	var e envelope
 	b := new(Backup)
 	switch err := json.Unmarshal(text, &e); {

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
+
+	"ringo/internal/limits"
 )
 
 const (
@@ -13,8 +15,6 @@ const (
 	RemoteHeap = 12 * chunkSize
 	// batch is how many files a Remote asks for at once.
 	batch = 16
-	// maxPacked bounds the file of a chunk.
-	maxPacked = chunkSize + chunkSize/16
 )
 
 // Fetch gets files of a folder by their names. It calls got for each in their order, and again for one
@@ -30,7 +30,7 @@ type Remote struct {
 
 // NewRemote makes one.
 func NewRemote(fetch Fetch) *Remote {
-	return &Remote{fetch: fetch, decoder: newDecoder(1), packed: make([]byte, maxPacked), data: make([]byte, chunkSize)}
+	return &Remote{fetch: fetch, decoder: newDecoder(1), packed: make([]byte, limits.BackupChunk), data: make([]byte, chunkSize)}
 }
 
 // Missing is the error of a Fetch for a file that the folder does not have.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 )
 
 // Check fails if a chunk of a backup is missing. It reads only the indexes.
@@ -66,11 +65,14 @@ func (v *Verifier) Verify(ctx context.Context, b *Backup) (all error) {
 
 // verifyChanges reads the chunks that a backup has and an older one lacks, until one is bad.
 func (v *Verifier) verifyChanges(ctx context.Context, old, b *Backup) error {
-	pages, shared := b.pages(), map[Sum]bool{}
+	pages, kept, shared := b.pages(), map[Sum]bool{}, map[Sum]bool{}
+	for _, s := range pages {
+		kept[s] = true
+	}
 	// After an error more is read, which does no harm.
 	_ = v.chunks.walk(old.pages(), func(s Sum, size int) (bool, error) {
 		shared[s] = true
-		return size != pageSize || !slices.Contains(pages, s), ctx.Err()
+		return size != pageSize || !kept[s], ctx.Err()
 	})
 	return v.chunks.walk(pages, func(s Sum, size int) (bool, error) {
 		if shared[s] {

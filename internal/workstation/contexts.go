@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"ringo/api/keys"
+	"ringo/internal/limits"
 )
 
 // Contexts are the nodes that this PC knows, in the folder of the keys.
@@ -22,7 +23,7 @@ const contextsFile = "contexts.json"
 // ReadContexts reads the contexts in dir. There may be none.
 func ReadContexts(dir string) (*Contexts, error) {
 	c := &Contexts{Nodes: map[string]string{}}
-	text, err := os.ReadFile(filepath.Join(dir, contextsFile))
+	text, err := limits.ReadFile(filepath.Join(dir, contextsFile), limits.KeysFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
 	}
