@@ -19,6 +19,7 @@ func Verify(b *bundle.Bundle) bundle.Problems { return problems(b, true) }
 
 func problems(b *bundle.Bundle, inflate bool) (all bundle.Problems) {
 	checked := map[bundle.Disk]error{}
+	o := qcow2.CheckOptions{Inflate: inflate, Passed: map[*byte]bool{}} // many images may have one backing file
 	for i := range b.VMs {
 		v := &b.VMs[i]
 		for j, d := range v.Disks {
@@ -28,7 +29,7 @@ func problems(b *bundle.Bundle, inflate bool) (all bundle.Problems) {
 			key := bundle.Disk{Image: d.Image, Format: d.Format}
 			err, known := checked[key]
 			if !known {
-				err = check(b, &d, inflate)
+				err = check(b, &d, o)
 				checked[key] = err
 			}
 			if err != nil {
@@ -41,14 +42,14 @@ func problems(b *bundle.Bundle, inflate bool) (all bundle.Problems) {
 	return all
 }
 
-func check(b *bundle.Bundle, d *bundle.Disk, inflate bool) error {
+func check(b *bundle.Bundle, d *bundle.Disk, o qcow2.CheckOptions) error {
 	data, _ := b.File(d.Image)
-	o := qcow2.CheckOptions{Inflate: inflate, Backing: func(name string) ([]byte, error) {
+	o.Backing = func(name string) ([]byte, error) {
 		if below, ok := b.Backing(d.Image, name); ok {
 			return below, nil
 		}
 		return nil, bundle.ErrNoFile
-	}}
+	}
 	err := imagefile.CheckDisk(bytes.NewReader(data), uint64(len(data)), o)
 	if errors.Is(err, imagefile.ErrFormat) || errors.Is(err, imagefile.ErrTruncated) {
 		return fmt.Errorf("%w; format: raw takes the file as it is", err)

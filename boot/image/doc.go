@@ -7,7 +7,7 @@
 // is kept of it on the host has a fixed bound, and nothing is written outside
 // memory that the plan has given to it.
 //
-// Imports allowed: boot/layout, memory, x86.
+// Imports allowed: boot/layout, internal/limits, memory, x86.
 //
 // Sources: System V ABI, chapter 5 "Program Loading and Dynamic Linking";
 // Intel SDM volume 3A chapters 3 "Protected-Mode Memory Management" and 4

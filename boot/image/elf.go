@@ -7,12 +7,13 @@ import (
 	"fmt"
 
 	"ringo/boot/layout"
+	"ringo/internal/limits"
 	"ringo/memory"
 )
 
 // Bounds of what is read of an ELF file besides its segments.
 const (
-	maxSegments = 128
+	maxSegments = limits.ELFSegments
 	maxNotes    = 64 << 10 // bytes of one PT_NOTE segment
 	elfHeader64 = 64
 )

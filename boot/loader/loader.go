@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/boot/image"
+	"ringo/internal/limits"
 )
 
 // What can be wrong with a configuration.
@@ -54,7 +55,7 @@ func (r Ref) Beside(name string) Ref {
 }
 
 // maxText is the longest configuration that is read.
-const maxText = 1 << 20
+const maxText = limits.BootConfig
 
 // Text reads a file of text, which an editor may have begun with a byte order mark. Cost
 // is told how many bytes will be read, and can refuse that.
@@ -64,7 +65,7 @@ func (r Ref) Text(cost func(bytes int) error) (string, error) {
 		return "", err
 	}
 	if f.Size() > maxText {
-		return "", fmt.Errorf("%w: %.200q has %d bytes", ErrLimit, r.Path, f.Size())
+		return "", fmt.Errorf("%w: %.200q has %d bytes, and the limit is %d", ErrLimit, r.Path, f.Size(), maxText)
 	}
 	if err := cost(int(f.Size())); err != nil {
 		return "", err

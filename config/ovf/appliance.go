@@ -1,11 +1,8 @@
 package ovf
 
 import (
-	"bytes"
-	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/url"
 	"path"
@@ -13,15 +10,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
-	"ringo/config/charset"
+	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
-)
-
-const (
-	maxText   = 16 << 20 // bytes of a descriptor or a manifest
-	maxChunks = 4096
 )
 
 // Opener gives a file by its name, relative to the descriptor, or an error that is fs.ErrNotExist.
@@ -37,15 +30,35 @@ type Appliance struct {
 	descriptor string   // its name
 	used       []string // the files that were opened
 	files      []string // those that the References or the archive have
+
+	// Many disks may name one file, which is opened only once.
+	opened  map[string]diskimage.File
+	chunked map[chunkedName]chunkedFile
+	// checksums reads the manifest, once. Without one the error is fs.ErrNotExist.
+	checksums func() (map[string]checksum, error)
 }
 
-// Read reads the OVA archive or the descriptor that has this name.
+type chunkedName struct {
+	name      string
+	chunkSize uint64
+}
+
+type chunkedFile struct {
+	diskimage.File
+	err error
+}
+
+var errLongName = fmt.Errorf("the name has more than %d bytes", limits.FileName)
+
+// Read reads the OVA archive or the descriptor that has this name. To cancel it, let open and the
+// files fail.
 func Read(name string, open Opener) (*Appliance, error) {
 	f, err := open(name)
 	if err != nil {
 		return nil, err
 	}
-	a := &Appliance{open: open, descriptor: name}
+	a := &Appliance{open: open, descriptor: name, opened: map[string]diskimage.File{}, chunked: map[chunkedName]chunkedFile{}}
+	a.checksums = sync.OnceValues(a.readChecksums)
 	magic := make([]byte, 5)
 	if _, err := f.ReadAt(magic, 257); err == nil && string(magic) == "ustar" {
 		if err := a.useArchive(f); err != nil {
@@ -88,29 +101,14 @@ func (a *Appliance) useArchive(f diskimage.File) error {
 			a.files = append(a.files, strings.TrimPrefix(m.Name, dir))
 		}
 	}
+	members := archive.ByName()
 	a.descriptor, a.open = descriptor, func(name string) (diskimage.File, error) {
-		if f, ok := archive.Find(path.Join(dir, name)); ok {
+		if f, ok := members[path.Join(dir, name)]; ok {
 			return f, nil
 		}
 		return diskimage.File{}, fmt.Errorf("%.80q in the archive: %w", name, fs.ErrNotExist)
 	}
 	return nil
-}
-
-func readEnvelope(f diskimage.File) (*envelope, error) {
-	text, err := io.ReadAll(io.LimitReader(f.Reader(), maxText))
-	if err != nil {
-		return nil, err
-	}
-	if !bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff\xff\xfe\x00 \t\r\n"), []byte("<")) {
-		return nil, errors.New("the file is neither XML nor a tar archive; decompress an OVA first, and give a disk image to ringoctl volume upload")
-	}
-	if text, err = charset.ToUTF8(text); err != nil {
-		return nil, err
-	}
-	e, d := new(envelope), xml.NewDecoder(bytes.NewReader(text))
-	d.CharsetReader = func(_ string, converted io.Reader) (io.Reader, error) { return converted, nil }
-	return e, d.Decode(e)
 }
 
 // UnusedFiles lists the files of the References and of the archive that were not opened.
@@ -138,9 +136,15 @@ func (a *Appliance) Open(name string) (diskimage.File, error) {
 	if name = path.Clean(name); !fs.ValidPath(name) || strings.ContainsAny(name, `:\`) {
 		return diskimage.File{}, fmt.Errorf("%.80q is no file of the appliance; put it beside the descriptor, and name it there without a URL or path", name)
 	}
+	if len(name) > limits.FileName && name != a.descriptor { // which the user has named
+		return diskimage.File{}, fmt.Errorf("%.80q: %w", name, errLongName)
+	}
+	if f, ok := a.opened[name]; ok {
+		return f, nil
+	}
 	f, err := a.open(name)
-	if err == nil && !slices.Contains(a.used, name) {
-		a.used = append(a.used, name)
+	if err == nil {
+		a.used, a.opened[name] = append(a.used, name), f
 	}
 	return f, err
 }
@@ -150,7 +154,7 @@ func (a *Appliance) Open(name string) (diskimage.File, error) {
 func (a *Appliance) referenced(e *fileElement, capacity uint64) (diskimage.File, error) {
 	name := e.Href
 	f, err := a.joinChunks(name, e.ChunkSize)
-	if plain, invalid := url.PathUnescape(name); errors.Is(err, fs.ErrNotExist) && invalid == nil {
+	if plain, invalid := url.PathUnescape(name); (errors.Is(err, fs.ErrNotExist) || errors.Is(err, errLongName)) && invalid == nil {
 		name = plain
 		f, err = a.joinChunks(name, e.ChunkSize)
 	}
@@ -172,8 +176,18 @@ func (a *Appliance) joinChunks(name string, chunkSize uint64) (diskimage.File, e
 	if chunkSize == 0 {
 		return a.Open(name)
 	}
+	key := chunkedName{path.Clean(name), chunkSize}
+	f, ok := a.chunked[key]
+	if !ok {
+		f.File, f.err = a.openChunks(name, chunkSize)
+		a.chunked[key] = f
+	}
+	return f.File, f.err
+}
+
+func (a *Appliance) openChunks(name string, chunkSize uint64) (diskimage.File, error) {
 	var chunks []diskimage.File
-	for n := range maxChunks {
+	for n := range limits.OVFChunks + 1 {
 		f, err := a.Open(fmt.Sprintf("%s.%09d", name, n))
 		if n > 0 && errors.Is(err, fs.ErrNotExist) {
 			return diskimage.Join(chunks...), nil
@@ -186,7 +200,7 @@ func (a *Appliance) joinChunks(name string, chunkSize uint64) (diskimage.File, e
 		}
 		chunks = append(chunks, f)
 	}
-	return diskimage.File{}, fmt.Errorf("%.80q has %d chunks or more; join them, and remove chunkSize from the descriptor", name, maxChunks)
+	return diskimage.File{}, fmt.Errorf("%.80q has more than %d chunks; join them, and remove chunkSize from the descriptor", name, limits.OVFChunks)
 }
 
 func (a *Appliance) note(format string, args ...any) {

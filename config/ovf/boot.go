@@ -81,9 +81,9 @@ func (r *systemReader) locate(disk *item) location {
 		return at
 	}
 	c := &r.items[at.controller]
-	at.kind = controllerKind(c)
+	at.kind = r.kinds[at.controller]
 	for n := range at.controller {
-		if r.items[n].ResourceType == c.ResourceType && controllerKind(&r.items[n]) == at.kind {
+		if r.items[n].ResourceType == c.ResourceType && r.kinds[n] == at.kind {
 			at.bus++
 		}
 	}
@@ -116,7 +116,7 @@ func (r *systemReader) bootRank(disk *item, at location) []int {
 			rank[0] = n
 		}
 	}
-	if n := slices.Index(list(r.hardware.setting("bios.hddOrder")), fmt.Sprintf("%s%d:%d", at.kind, at.bus, at.port)); n >= 0 {
+	if n := slices.Index(r.hddOrder, fmt.Sprintf("%s%d:%d", at.kind, at.bus, at.port)); n >= 0 {
 		rank[1] = n
 	}
 	if d := r.diskOf(disk); d != nil && (d.Boot.isTrue() || d.Bootable.isTrue()) {

@@ -28,8 +28,10 @@ type collection struct {
 }
 
 // systems returns the VMs at any depth. Each gets the properties of the collections around it.
-func (c *collection) systems() []virtualSystem {
-	all := slices.Clone(c.Systems)
+func (c *collection) systems() (all []*virtualSystem) {
+	for i := range c.Systems {
+		all = append(all, &c.Systems[i])
+	}
 	for i := range c.Collections {
 		all = append(all, c.Collections[i].systems()...)
 	}
@@ -122,14 +124,6 @@ type adapter struct {
 	Type    string `xml:"type,attr"`
 }
 
-// adapter returns the nth enabled adapter, which is that of the nth NIC item.
-func (b *virtualBox) adapter(n int) adapter {
-	if enabled := slices.DeleteFunc(slices.Clone(b.Adapters), func(a adapter) bool { return !a.Enabled.isTrue() }); n < len(enabled) {
-		return enabled[n]
-	}
-	return adapter{}
-}
-
 type product struct {
 	Class      string `xml:"class,attr"`
 	Instance   string `xml:"instance,attr"`
@@ -163,9 +157,9 @@ type setting struct {
 
 // setting returns the value of a key of VMware or XenCenter, in lower case.
 func (h *hardware) setting(key string) string {
-	for _, s := range slices.Concat(h.Config, h.Extra) {
-		if strings.EqualFold(s.Key, key) {
-			return fold(s.Value)
+	for _, settings := range [][]setting{h.Config, h.Extra} {
+		if i := slices.IndexFunc(settings, func(s setting) bool { return strings.EqualFold(s.Key, key) }); i >= 0 {
+			return fold(settings[i].Value)
 		}
 	}
 	for _, s := range h.Xen {

@@ -2,10 +2,12 @@ package ovf
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/internal/limits"
 )
 
 // noteLosses says what the descriptor has and the System lacks, apart from disks and files.
@@ -24,7 +26,7 @@ func (r *systemReader) noteLosses() {
 		r.note("the NICs get new MAC addresses; set nics[N].mac if the guest or a DHCP server depends on the old ones")
 	}
 	if devices := r.otherDevices(); len(devices) > 0 {
-		r.note("these devices are left out: %.40q", devices)
+		r.note("these devices are left out: %s", limits.Cut(fmt.Sprintf("%.40q", devices), 4*limits.QuotedText))
 	}
 	if len(r.Disks) == 0 {
 		r.note("the VM has no disk")

@@ -13,10 +13,10 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 
 	"ringo/config/charset"
+	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
 
@@ -30,7 +30,6 @@ var (
 
 // checksum is a line of the manifest.
 type checksum struct {
-	name string
 	hash func() hash.Hash
 	sum  string
 }
@@ -47,26 +46,23 @@ func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64
 	}
 	edited := false
 	m := meter{ctx: ctx, progress: progress}
-	files := make([]diskimage.File, len(a.used))
-	for i, name := range a.used {
-		if files[i], err = a.open(name); err != nil {
-			return err
-		}
-		m.total += files[i].Size()
+	for _, f := range a.opened {
+		m.total += f.Size()
 	}
-	for i, name := range a.used {
-		n := slices.IndexFunc(sums, func(c checksum) bool { return c.name == name })
-		if n < 0 {
+	buf := make([]byte, 1<<20)
+	for _, name := range a.used {
+		sum, ok := sums[name]
+		if !ok {
 			a.note("the manifest has no checksum for %.80q", name)
-			m.total -= files[i].Size()
+			m.total -= a.opened[name].Size()
 			continue
 		}
-		h := sums[n].hash()
-		if _, err := io.CopyBuffer(io.MultiWriter(h, &m), files[i].Reader(), make([]byte, 1<<20)); err != nil {
+		h := sum.hash()
+		if _, err := io.CopyBuffer(io.MultiWriter(h, &m), a.opened[name].Reader(), buf); err != nil {
 			return err
 		}
 		switch {
-		case strings.EqualFold(hex.EncodeToString(h.Sum(nil)), sums[n].sum):
+		case strings.EqualFold(hex.EncodeToString(h.Sum(nil)), sum.sum):
 		case name == a.descriptor:
 			edited = true
 		default:
@@ -83,8 +79,7 @@ func (a *Appliance) manifest() string {
 	return strings.TrimSuffix(a.descriptor, path.Ext(a.descriptor)) + ".mf"
 }
 
-// checksums reads the manifest. Without one the error is fs.ErrNotExist.
-func (a *Appliance) checksums() ([]checksum, error) {
+func (a *Appliance) readChecksums() (map[string]checksum, error) {
 	f, err := a.open(a.manifest())
 	if err != nil {
 		return nil, err
@@ -99,26 +94,34 @@ func (a *Appliance) checksums() ([]checksum, error) {
 // hasChecksum reports whether Verify will check a file.
 func (a *Appliance) hasChecksum(name string) bool {
 	sums, _ := a.checksums() // Verify reports the error
-	return slices.ContainsFunc(sums, func(c checksum) bool { return c.name == path.Clean(name) })
+	_, ok := sums[path.Clean(name)]
+	return ok
 }
 
-func readManifest(f diskimage.File) (all []checksum, err error) {
-	text, err := io.ReadAll(io.LimitReader(f.Reader(), maxText))
+// readManifest returns the first checksum of each file.
+func readManifest(f diskimage.File) (map[string]checksum, error) {
+	text, err := limits.ReadAll(f.Reader(), int64(f.Size()), limits.OVFManifest)
 	if err != nil {
 		return nil, err
 	}
 	if converted, err := charset.ToUTF8(text); err == nil { // else the names may still be those of the files
 		text = converted
 	}
+	all, lines := map[string]checksum{}, 0
 	for line := range strings.Lines(string(text)) {
 		if line = strings.Trim(line, " \t\r\n\x00"); line == "" {
 			continue
+		}
+		if lines++; lines > limits.OVFChecksums {
+			return nil, fmt.Errorf("it has more than %d checksums", limits.OVFChecksums)
 		}
 		m := manifestLine.FindStringSubmatch(strings.Replace(line, "SHA2-", "SHA", 1)) // as OpenSSL 3 prints it
 		if m == nil || algorithms[strings.ToUpper(m[1])] == nil {
 			return nil, fmt.Errorf("found %.80q, expected SHA1, SHA256 or SHA512(FILE)= CHECKSUM", line)
 		}
-		all = append(all, checksum{path.Clean(m[2]), algorithms[strings.ToUpper(m[1])], m[3]})
+		if name := path.Clean(m[2]); all[name].hash == nil {
+			all[name] = checksum{algorithms[strings.ToUpper(m[1])], m[3]}
+		}
 	}
 	return all, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
 
@@ -43,9 +44,6 @@ type NIC struct {
 	Model   bundle.NICModel
 }
 
-// maxItems bounds the devices and the disks of a descriptor.
-const maxItems = 1024
-
 // systemReader interprets the descriptor of one VM.
 type systemReader struct {
 	*Appliance
@@ -55,6 +53,12 @@ type systemReader struct {
 	configuration string // the default one
 	items         []item // of that configuration
 	usedDisks     map[*diskElement]bool
+
+	// What is looked up for each device.
+	properties map[string][]property // by the references to them
+	adapters   []adapter             // VirtualBox's enabled ones, in the order of the NIC items
+	hddOrder   []string              // VMware's
+	kinds      []string              // controllerKind of each item
 }
 
 // readSystem interprets the descriptor.
@@ -68,10 +72,11 @@ func (a *Appliance) readSystem(e *envelope) error {
 	case len(systems[0].Hardware) == 0:
 		return errors.New("it has no VirtualHardwareSection")
 	}
-	r := &systemReader{Appliance: a, envelope: e, vm: &systems[0], hardware: &systems[0].Hardware[0], usedDisks: map[*diskElement]bool{}}
+	r := &systemReader{Appliance: a, envelope: e, vm: systems[0], hardware: &systems[0].Hardware[0], usedDisks: map[*diskElement]bool{}}
 	if err := r.chooseItems(); err != nil {
 		return err
 	}
+	r.index()
 	a.System = System{Name: cmp.Or(strings.TrimSpace(r.vm.Name), r.vm.ID), Annotation: r.vm.annotation(), VCPUs: 1, OS: r.vm.os()}
 	r.readFirmware()
 	for _, i := range r.inBootOrder() {
@@ -97,8 +102,8 @@ func (r *systemReader) chooseItems() error {
 	all := slices.DeleteFunc(slices.Concat(h.Items, h.Storage, h.Ethernet), func(i item) bool {
 		return i.Bound == "min" || i.Bound == "max" || i.Configurations != "" && !r.isChosen(i.Configurations)
 	})
-	if n := max(len(all), len(r.envelope.Disks)); n > maxItems {
-		return fmt.Errorf("it has %d devices, and at most %d are read", n, maxItems)
+	if len(all) > limits.OVFDevices {
+		return fmt.Errorf("it has %d devices, and at most %d are read", len(all), limits.OVFDevices)
 	}
 	for _, i := range all {
 		i.InstanceID, i.Parent = strings.TrimSpace(cmp.Or(i.InstanceID, i.OVirtID)), strings.TrimSpace(i.Parent)
@@ -113,31 +118,36 @@ func (r *systemReader) chooseItems() error {
 			r.items[n] = i
 		}
 	}
+	disks := 0
+	for _, i := range r.items {
+		if i.isDisk() || i.isDrive() {
+			disks++
+		}
+	}
+	if disks = max(disks, len(r.envelope.Disks)); disks > limits.OVFDisks {
+		return fmt.Errorf("it has %d disks and CDs, and at most %d are read; a VM has at most %d disks", disks, limits.OVFDisks, bundle.MaxDisks)
+	}
 	return nil
+}
+
+// index prepares what is looked up for each device, so that the work follows the descriptor's length.
+func (r *systemReader) index() {
+	r.indexProperties()
+	r.adapters = slices.DeleteFunc(r.vm.VirtualBox.Adapters, func(a adapter) bool { return !a.Enabled.isTrue() })
+	r.hddOrder = list(r.hardware.setting("bios.hddOrder"))
+	for i := range r.items {
+		r.kinds = append(r.kinds, controllerKind(&r.items[i]))
+	}
 }
 
 // isChosen reports whether a list of configurations has the default one.
 func (r *systemReader) isChosen(configurations string) bool {
-	return slices.Contains(strings.Fields(configurations), r.configuration)
-}
-
-// expand replaces a reference to a property, such as ${size}, by the property's default value.
-func (r *systemReader) expand(text string) string {
-	for _, section := range r.vm.Products {
-		for _, p := range section.Properties {
-			full := strings.Trim(section.Class+"."+p.Key+"."+section.Instance, ".")
-			if reference := strings.TrimSpace(text); reference != "${"+p.Key+"}" && reference != "${"+full+"}" {
-				continue
-			}
-			for _, v := range p.Values {
-				if r.isChosen(v.Configurations) {
-					p.Value = v.Value
-				}
-			}
-			text = cmp.Or(p.Value, text) // which may refer to a property of the collection
+	for c := range strings.FieldsSeq(configurations) {
+		if c == r.configuration {
+			return true
 		}
 	}
-	return text
+	return false
 }
 
 func (r *systemReader) addItem(i *item) (err error) {
@@ -164,7 +174,10 @@ func (r *systemReader) addItem(i *item) (err error) {
 
 func (r *systemReader) addNIC(i *item) {
 	const oVirtVirtio = "3"
-	nic, adapter := NIC{strings.TrimSpace(i.Connection), bundle.ModelE1000e}, r.vm.VirtualBox.adapter(len(r.NICs))
+	nic, adapter := NIC{strings.TrimSpace(i.Connection), bundle.ModelE1000e}, adapter{}
+	if len(r.NICs) < len(r.adapters) {
+		adapter = r.adapters[len(r.NICs)]
+	}
 	if kind := fold(i.ResourceSubType); kind == oVirtVirtio || strings.Contains(kind+fold(adapter.Type), "virtio") {
 		nic.Model = bundle.ModelVirtio
 	}

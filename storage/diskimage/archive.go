@@ -10,11 +10,8 @@ import (
 	"path"
 	"slices"
 	"strings"
-)
 
-const (
-	maxMembers = maxExtents + 1
-	maxName    = 255
+	"ringo/internal/limits"
 )
 
 // Member is a file of an archive.
@@ -34,10 +31,20 @@ func (a Archive) Find(name string) (File, bool) {
 	return File{}, false
 }
 
+// ByName returns an index of the files, for many lookups.
+func (a Archive) ByName() map[string]File {
+	files := make(map[string]File, len(a))
+	for _, m := range a {
+		files[m.Name] = m.File
+	}
+	return files
+}
+
 // ReadArchive lists the regular files of a tar archive. There is at least one.
 func ReadArchive(f File) (all Archive, err error) {
-	file := &seekTrap{errorTrap{r: f.Reader()}}
+	file, seen := &headerReader{errorTrap: errorTrap{r: f.Reader()}}, map[string]bool{}
 	for r, n := tar.NewReader(file), 0; ; n++ {
+		file.left = limits.ArchiveHeader
 		h, err := r.Next()
 		switch {
 		case err == io.EOF && len(all) > 0:
@@ -46,8 +53,8 @@ func ReadArchive(f File) (all Archive, err error) {
 			return nil, cmp.Or(file.err, incomplete("the tar archive of %d bytes lacks its end", f.size))
 		case err != nil:
 			return nil, cmp.Or(file.err, corrupt("%v", err))
-		case n == maxMembers || len(h.Name) > maxName:
-			return nil, unsupported("the tar archive has more than %d members, or a name of more than %d bytes", maxMembers, maxName)
+		case n == limits.ArchiveMembers || len(h.Name) > limits.FileName:
+			return nil, unsupported("the tar archive has more than %d members, or a name of more than %d bytes", limits.ArchiveMembers, limits.FileName)
 		case isSparse(h):
 			return nil, unsupported("%q is stored as a sparse file; unpack the archive with: tar -xf FILE", h.Name)
 		case h.Typeflag != tar.TypeReg:
@@ -58,10 +65,10 @@ func ReadArchive(f File) (all Archive, err error) {
 		if m.File, err = f.section(fmt.Sprintf("%q", m.Name), uint64(at), uint64(h.Size)); err != nil {
 			return nil, err
 		}
-		if _, twice := all.Find(m.Name); twice {
+		if seen[m.Name] {
 			return nil, corrupt("the tar archive has %q twice", m.Name)
 		}
-		all = append(all, m)
+		all, seen[m.Name] = append(all, m), true
 	}
 }
 
@@ -69,10 +76,24 @@ func isSparse(h *tar.Header) bool {
 	return h.Typeflag == tar.TypeGNUSparse || h.PAXRecords["GNU.sparse.major"] != "" || h.PAXRecords["GNU.sparse.size"] != ""
 }
 
-// seekTrap is the errorTrap of an io.Seeker.
-type seekTrap struct{ errorTrap }
+// headerReader is the file under a tar.Reader, which reads headers and seeks over content. It bounds
+// the headers of a member, which archive/tar keeps in memory.
+type headerReader struct {
+	errorTrap
+	left int
+}
 
-func (t *seekTrap) Seek(offset int64, whence int) (int64, error) {
+func (t *headerReader) Read(p []byte) (int, error) {
+	if t.left <= 0 {
+		t.err = unsupported("a member of the tar archive has more than %d KiB of headers; unpack it with: tar -xf FILE", limits.ArchiveHeader/limits.KiB)
+		return 0, t.err
+	}
+	n, err := t.errorTrap.Read(p[:min(len(p), t.left)])
+	t.left -= n
+	return n, err
+}
+
+func (t *headerReader) Seek(offset int64, whence int) (int64, error) {
 	return t.r.(io.Seeker).Seek(offset, whence)
 }
 
@@ -83,16 +104,16 @@ func Pack(descriptor File, open func(name string) (File, error)) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	all := Archive{{"descriptor", descriptor}}
+	all, known := Archive{{"descriptor", descriptor}}, map[string]bool{"descriptor": true}
 	for _, e := range extents {
-		if _, known := all.Find(e.name); known || e.kind == extentZero {
+		if known[e.name] || e.kind == extentZero {
 			continue
 		}
 		f, err := open(e.name)
 		if err != nil {
 			return File{}, fmt.Errorf("extent %q: %w", e.name, err)
 		}
-		all = append(all, Member{e.name, f})
+		all, known[e.name] = append(all, Member{e.name, f}), true
 	}
 	var parts []File
 	for _, m := range all {

@@ -3,10 +3,10 @@
 // read whole, such as a differencing image.
 //
 // Files are untrusted. Tables are read in pieces, so that no field decides how much memory is
-// used, and an image whose tables take more bytes than its file has is refused, so that the work
-// on them follows the file's length.
+// used, and an image whose tables and blocks take more bytes than its file has is refused, so that
+// the work and the data follow the file's length.
 //
-// Imports allowed: storage/qcow2, storage/sparse.
+// Imports allowed: internal/limits, storage/qcow2, storage/sparse.
 //
 // Sources: VMware, Virtual Disk Format 5.0; Microsoft, Virtual Hard Disk Image Format
 // Specification, and [MS-VHDX]; QEMU, docs/interop/qcow2.txt.

@@ -93,7 +93,8 @@ type walker struct {
 	emit func(extent) error
 	// The part of the disk that the tables describe: all of it, or an extent of a VMDK.
 	base, size uint64
-	room       uint64 // bytes of the file that nothing has claimed yet
+	room       uint64       // bytes of the file that nothing has claimed yet
+	grains     grainDecoder // shared by the extents of a VMDK
 }
 
 // claim is File.section for bytes that belong to one table or block alone.
@@ -102,11 +103,16 @@ func (w *walker) claim(f File, what string, at, n uint64) (File, error) {
 	if err != nil {
 		return s, err
 	}
+	return s, w.take(n)
+}
+
+// take claims bytes whose place was checked.
+func (w *walker) take(n uint64) error {
 	if n > w.room {
-		return s, corrupt("its tables and blocks overlap, and take more bytes than the file has")
+		return corrupt("its tables and blocks overlap, and take more bytes than the file has")
 	}
 	w.room -= n
-	return s, nil
+	return nil
 }
 
 // table calls visit for each of the count entries of a table.

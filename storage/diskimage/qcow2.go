@@ -9,8 +9,11 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"ringo/internal/limits"
 	"ringo/storage/qcow2"
 )
+
+const recentBits = 10
 
 // qcow2Image follows the tables of an image, also of one that package qcow2 cannot use as a disk.
 type qcow2Image struct {
@@ -22,6 +25,7 @@ type qcow2Image struct {
 	deflate io.ReadCloser
 	zstd    *zstd.Decoder
 	cluster []byte
+	recent  [1 << recentBits]uint64 // offsets of earlier ones, by a hash
 }
 
 func openQcow2(f File) (*Image, error) {
@@ -30,7 +34,7 @@ func openQcow2(f File) (*Image, error) {
 		return nil, err
 	}
 	if layout.Backing != "" {
-		return nil, unsupported("the qcow2 image needs another, %q, as its backing file; merge them with: qemu-img convert -O qcow2 FILE disk.qcow2", layout.Backing)
+		return nil, unsupported("the qcow2 image needs another, %s, as its backing file; merge them with: qemu-img convert -O qcow2 FILE disk.qcow2", limits.Quote(layout.Backing))
 	}
 	return &Image{Size: layout.Size, walk: func(w *walker) error { return (&qcow2Image{Layout: layout, file: f}).walk(w) }}, nil
 }
@@ -51,17 +55,14 @@ func (q *qcow2Image) walk(w *walker) error {
 	})
 }
 
-// report reports the data of a cluster. Clusters may be shared, so none is claimed.
+// report reports the data of a cluster. Only internal snapshots share clusters, and those are refused.
 func (q *qcow2Image) report(w *walker, entry []byte, at uint64) error {
 	c, err := q.Locate(entry)
 	if err != nil {
 		return err
 	}
 	if c.Compressed > 0 {
-		if _, err := q.file.section("a compressed cluster", c.Offset, 1); err != nil {
-			return err
-		}
-		return w.data(at, q.Cluster, func() (io.Reader, error) { return q.inflate(c.Offset, c.Compressed) })
+		return q.reportCompressed(w, c, at)
 	}
 	if c.Allocated == 0 {
 		return nil
@@ -73,7 +74,7 @@ func (q *qcow2Image) report(w *walker, entry []byte, at uint64) error {
 		if n == 0 {
 			return nil
 		}
-		s, err := q.file.section("a cluster", c.Offset+from, n)
+		s, err := w.claim(q.file, "a cluster", c.Offset+from, n)
 		if err != nil {
 			return err
 		}
@@ -81,12 +82,31 @@ func (q *qcow2Image) report(w *walker, entry []byte, at uint64) error {
 	})
 }
 
+// reportCompressed claims the least that a cluster can take, and inflate the rest: the size in its
+// entry is rounded up, and includes the beginning of the next. One that is seen to be named again
+// counts as if it were not compressed.
+func (q *qcow2Image) reportCompressed(w *walker, c qcow2.Location, at uint64) error {
+	if _, err := q.file.section("a compressed cluster", c.Offset, 1); err != nil {
+		return err
+	}
+	n, slot := q.LeastCompressed, &q.recent[c.Offset*0x9e3779b97f4a7c15>>(64-recentBits)]
+	if *slot == c.Offset {
+		n = q.Cluster
+	}
+	*slot = c.Offset
+	if err := w.take(n); err != nil {
+		return err
+	}
+	return w.data(at, q.Cluster, func() (io.Reader, error) { return q.inflate(w, c.Offset, c.Compressed) })
+}
+
 // inflate decompresses a cluster. Its size counts whole sectors, which the file need not have.
-func (q *qcow2Image) inflate(offset, size uint64) (io.Reader, error) {
+func (q *qcow2Image) inflate(w *walker, offset, size uint64) (io.Reader, error) {
 	if q.cluster == nil {
 		q.cluster, q.input = make([]byte, q.Cluster), bufio.NewReaderSize(nil, 64<<10)
 	}
-	packed := &errorTrap{r: io.NewSectionReader(q.file, int64(offset), int64(size))}
+	section := io.NewSectionReader(q.file, int64(offset), int64(size))
+	packed := &errorTrap{r: section}
 	q.input.Reset(packed)
 	r, err := q.decompressor()
 	if err == nil {
@@ -96,7 +116,9 @@ func (q *qcow2Image) inflate(offset, size uint64) (io.Reader, error) {
 		_, cut := q.file.section("a compressed cluster", offset, size)
 		return nil, cmp.Or(packed.err, cut, corrupt("the compressed cluster at %d: %v", offset, err))
 	}
-	return bytes.NewReader(q.cluster), nil
+	read, _ := section.Seek(0, io.SeekCurrent) // it cannot fail
+	used := uint64(read) - uint64(q.input.Buffered())
+	return bytes.NewReader(q.cluster), w.take(used - min(used, q.LeastCompressed))
 }
 
 // decompressor starts to read the input.

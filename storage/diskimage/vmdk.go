@@ -44,10 +44,11 @@ func openPacked(f File) (*Image, error) {
 			return nil, corrupt("the VMDK extents have more than %d bytes", uint64(maxSize))
 		}
 	}
+	files := archive[1:].ByName()
 	m.walk = func(w *walker) error {
 		for _, e := range d {
 			w.size = e.size
-			if err := e.walk(w, archive[1:]); err != nil {
+			if err := e.walk(w, files); err != nil {
 				return fmt.Errorf("extent %q: %w", e.name, err)
 			}
 			w.base += e.size
@@ -57,11 +58,11 @@ func openPacked(f File) (*Image, error) {
 	return m, nil
 }
 
-func (e *vmdkExtent) walk(w *walker, files Archive) error {
+func (e *vmdkExtent) walk(w *walker, files map[string]File) error {
 	if e.kind == extentZero {
 		return nil
 	}
-	f, ok := files.Find(e.name)
+	f, ok := files[e.name]
 	if !ok {
 		return incomplete("the descriptor names this file, and it is missing")
 	}

@@ -5,12 +5,11 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"ringo/internal/limits"
 )
 
-const (
-	maxDescriptor = 1 << 20 // bytes
-	maxExtents    = 4000
-)
+const maxExtents = limits.VMDKExtents
 
 type extentKind int
 
@@ -48,8 +47,8 @@ func isUTF16(text []byte) bool { return len(text) >= 6 && bytes.Count(text[2:6],
 
 // readDescriptor reads a descriptor that is a file of its own.
 func readDescriptor(f File) ([]vmdkExtent, error) {
-	if f.size > maxDescriptor {
-		return nil, corrupt("a VMDK descriptor of %d bytes", f.size)
+	if f.size > limits.VMDKDescriptor {
+		return nil, corrupt("a VMDK descriptor of %d bytes; the limit is %d", f.size, limits.VMDKDescriptor)
 	}
 	text, err := f.read("its descriptor", 0, f.size)
 	if err != nil {
@@ -65,7 +64,12 @@ func readDescriptor(f File) ([]vmdkExtent, error) {
 	if len(all) == 0 {
 		return nil, incomplete("the VMDK descriptor names no extent")
 	}
+	kinds := map[string]extentKind{}
 	for _, e := range all {
+		if before, again := kinds[e.name]; again && (e.kind == extentSparse || before == extentSparse) {
+			return nil, corrupt("the VMDK descriptor names the sparse extent %q twice", e.name)
+		}
+		kinds[e.name] = e.kind
 		if strings.ContainsAny(e.name, `/\`) || e.name == "" && e.kind != extentZero {
 			return nil, unsupported("the VMDK extent %.80q does not lie beside the descriptor; put it there and correct the descriptor", e.name)
 		}
@@ -116,6 +120,9 @@ func parseExtent(line string) (vmdkExtent, error) {
 	m := extentLine.FindStringSubmatch(line)
 	if m == nil {
 		return vmdkExtent{}, corrupt("the VMDK descriptor has the line %.80q", line)
+	}
+	if len(m[4]) > limits.FileName {
+		return vmdkExtent{}, unsupported("the name of the VMDK extent %.80q has more than %d bytes", m[4], limits.FileName)
 	}
 	sectors, _ := strconv.ParseUint(m[2], 10, 64)
 	offset, _ := strconv.ParseUint(m[5], 10, 64) // 0 if there is none

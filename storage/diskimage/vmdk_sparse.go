@@ -7,6 +7,9 @@ import (
 	"compress/zlib"
 	"io"
 	"math"
+	"slices"
+
+	"ringo/internal/limits"
 )
 
 const sparseMagic = "KDMV"
@@ -28,8 +31,10 @@ type sparseExtent struct {
 	capacity, grain, perTable      uint64
 	directory, overhead            uint64
 	descriptorAt, descriptorLength uint64
+}
 
-	// For compressed grains.
+// grainDecoder has the buffers for compressed grains.
+type grainDecoder struct {
 	input *bufio.Reader
 	zlib  io.ReadCloser
 	plain []byte
@@ -89,7 +94,7 @@ func (s *sparseExtent) descriptor() ([]vmdkExtent, error) {
 	if s.descriptorAt == 0 {
 		return nil, nil
 	}
-	text, err := s.file.read("its descriptor", s.descriptorAt, min(s.descriptorLength, maxDescriptor))
+	text, err := s.file.read("its descriptor", s.descriptorAt, min(s.descriptorLength, limits.VMDKDescriptor))
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +122,10 @@ func (s *sparseExtent) walk(w *walker) error {
 			case offset > last.offset:
 				last.offset, last.at = offset, at
 			}
-			return w.data(at, s.grain, func() (io.Reader, error) { return s.inflate(offset, at, w.clamp(at, s.grain)) })
+			if err := w.take(grainMarkerSize); err != nil {
+				return err
+			}
+			return w.data(at, s.grain, func() (io.Reader, error) { return s.inflate(w, offset, at) })
 		})
 	})
 	if err == nil && last.offset != 0 {
@@ -149,24 +157,29 @@ func (s *sparseExtent) compressedGrain(offset, at uint64) (File, error) {
 }
 
 // inflate decompresses a grain to its end, where its checksum is. The last may be short.
-func (s *sparseExtent) inflate(offset, at, need uint64) (io.Reader, error) {
+func (s *sparseExtent) inflate(w *walker, offset, at uint64) (io.Reader, error) {
 	grain, err := s.compressedGrain(offset, at)
+	if err == nil {
+		err = w.take(grain.size)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if s.input == nil {
-		s.input, s.plain = bufio.NewReaderSize(nil, 64<<10), make([]byte, s.grain+1)
+	d, need := &w.grains, w.clamp(at, s.grain)
+	if d.input == nil {
+		d.input = bufio.NewReaderSize(nil, 64<<10)
 	}
+	d.plain = slices.Grow(d.plain[:0], int(s.grain)+1)[:s.grain+1]
 	packed := &errorTrap{r: grain.Reader()}
-	s.input.Reset(packed)
-	if s.zlib == nil {
-		s.zlib, err = zlib.NewReader(s.input)
+	d.input.Reset(packed)
+	if d.zlib == nil {
+		d.zlib, err = zlib.NewReader(d.input)
 	} else {
-		err = s.zlib.(zlib.Resetter).Reset(s.input, nil)
+		err = d.zlib.(zlib.Resetter).Reset(d.input, nil)
 	}
 	n := 0
-	for more := 0; err == nil && n < len(s.plain); n += more {
-		more, err = s.zlib.Read(s.plain[n:])
+	for more := 0; err == nil && n < len(d.plain); n += more {
+		more, err = d.zlib.Read(d.plain[n:])
 	}
 	switch {
 	case err != nil && err != io.EOF:
@@ -174,5 +187,5 @@ func (s *sparseExtent) inflate(offset, at, need uint64) (io.Reader, error) {
 	case uint64(n) < need || uint64(n) > s.grain:
 		return nil, corrupt("the compressed VMDK grain at byte %d does not hold %d bytes", offset, need)
 	}
-	return bytes.NewReader(s.plain[:n]), nil
+	return bytes.NewReader(d.plain[:n]), nil
 }

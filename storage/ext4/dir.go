@@ -3,12 +3,14 @@ package ext4
 import (
 	"encoding/binary"
 	"fmt"
+
+	"ringo/internal/limits"
 )
 
 // Limits of a directory that is read.
 const (
-	maxDirBytes = 16 << 20 // bytes
-	maxNames    = 1 << 16  // that are listed
+	maxDirBytes = limits.Ext4Directory // bytes
+	maxNames    = limits.Ext4Names     // that are listed
 )
 
 // entry is a directory entry.
@@ -26,7 +28,7 @@ func (f *FS) each(i *inode, enough func(entry) bool) error {
 	case i.flags&flagCasefold != 0:
 		return fmt.Errorf("%w: a folder that ignores case (casefold)", ErrUnsupported)
 	case i.size > maxDirBytes:
-		return fmt.Errorf("%w: a folder of %d bytes", ErrLimit, i.size)
+		return fmt.Errorf("%w: a folder of %d bytes, and the limit is %d", ErrLimit, i.size, maxDirBytes)
 	}
 	file, err := f.open(i)
 	if err != nil {

@@ -7,7 +7,7 @@
 // The disk belongs to a guest and is untrusted. Each FS reads a limited amount of metadata, keeps a
 // limited amount of it in memory, and every structure that could form a cycle has a depth limit.
 //
-// Imports allowed: storage/block.
+// Imports allowed: internal/limits, storage/block.
 //
 // Sources: Linux documentation, "ext4 Data Structures and Algorithms", with its chapter
 // "Journal (jbd2)".

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"ringo/internal/limits"
 )
 
 // Limits of a path.
 const (
-	maxLinks  = 40 // symbolic links that are followed
+	maxLinks  = limits.Ext4Links // symbolic links that are followed
 	maxTarget = 4096
 	maxSteps  = 1000
 )

@@ -3,13 +3,14 @@ package ext4
 import (
 	"fmt"
 
+	"ringo/internal/limits"
 	"ringo/storage/block"
 )
 
 // Limits of a Budget.
 const (
-	maxMetadata = 64 << 20
-	maxLog      = 1280 << 20
+	maxMetadata = limits.Ext4Metadata
+	maxLog      = limits.Ext4Journals
 	maxKept     = 1 << 19 // blocks whose place in a journal is noted
 )
 

@@ -38,7 +38,7 @@ func readTail(file io.ReaderAt, length uint64) ([]byte, error) {
 }
 
 // CheckVolume is CheckDisk for the content of a volume, which may also be a compressed kernel
-// or initial RAM disk.
+// or initial RAM disk. It is going to be copied, so a qcow2 image may not share its clusters.
 func CheckVolume(file io.ReaderAt, length uint64) error {
 	head, err := readAt(file, 0, min(length, compressedHead))
 	if err != nil {
@@ -47,7 +47,7 @@ func CheckVolume(file io.ReaderAt, length uint64) error {
 	if f := recognise(head); f != nil && f.holdsBootFile(head) {
 		return nil
 	}
-	return CheckDisk(file, length, qcow2.CheckOptions{})
+	return CheckDisk(file, length, qcow2.CheckOptions{Unshared: true})
 }
 
 func (f *format) holdsBootFile(head []byte) bool {

@@ -12,12 +12,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/therootcompany/xz"
 
+	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
 
 const (
-	// maxWindow is that of zstd --long and zstd --ultra; xz -9 needs half of it.
-	maxWindow = 128 << 20
 	// leastWindow is granted to every xz and zstd file: a later frame may need more than the first.
 	leastWindow = 8 << 20
 	// codecBytes is the memory of a decompressor besides its window. bzip2 needs the most.
@@ -29,30 +28,37 @@ type codec struct {
 	name string
 	// window is the history that a file with this beginning needs; nil if codecBytes covers it.
 	window func(head []byte) uint64
+	// slides says that the decoder moves its window, which is slow unless it has room for two.
+	slides bool
 	// open gives a reader that needs no Close, and refuses a larger window.
-	open func(r *bufio.Reader, window uint64) (io.Reader, error)
+	open func(r *bufio.Reader, g grant) (io.Reader, error)
+}
+
+// grant is the memory that a decoder may use for its history.
+type grant struct {
+	window  uint64
+	doubled bool // there is room for two windows
 }
 
 var (
-	gzipCodec  = codec{name: "gzip", open: func(r *bufio.Reader, _ uint64) (io.Reader, error) { return gzip.NewReader(r) }}
-	bzip2Codec = codec{name: "bzip2", open: func(r *bufio.Reader, _ uint64) (io.Reader, error) { return bzip2.NewReader(r), nil }}
+	gzipCodec  = codec{name: "gzip", open: func(r *bufio.Reader, _ grant) (io.Reader, error) { return gzip.NewReader(r) }}
+	bzip2Codec = codec{name: "bzip2", open: func(r *bufio.Reader, _ grant) (io.Reader, error) { return bzip2.NewReader(r), nil }}
 	// The reader of github.com/ulikunitz/xz allocates any dictionary that a block asks for, and
 	// takes a file that is cut between two blocks for whole.
-	xzCodec = codec{name: "xz", window: xzWindow, open: func(r *bufio.Reader, window uint64) (io.Reader, error) {
-		return xz.NewReader(r, uint32(window))
+	xzCodec = codec{name: "xz", window: xzWindow, open: func(r *bufio.Reader, g grant) (io.Reader, error) {
+		return xz.NewReader(newXZSplitter(r), uint32(g.window))
 	}}
-	zstdCodec = codec{name: "zstd", window: zstdWindow, open: func(r *bufio.Reader, window uint64) (io.Reader, error) {
-		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
+	zstdCodec = codec{name: "zstd", window: zstdWindow, slides: true, open: func(r *bufio.Reader, g grant) (io.Reader, error) {
+		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(g.window), zstd.WithDecoderLowmem(!g.doubled))
 	}}
 )
 
 // xzWindow is the dictionary size of the first block; 0 if its header is invalid.
 func xzWindow(head []byte) uint64 {
-	const streamHeader, lzma2 = 12, 0x21
-	if len(head) < streamHeader+2 {
+	if len(head) < xzHeaderSize+2 {
 		return 0
 	}
-	flags, rest := head[streamHeader+1], head[streamHeader+2:]
+	flags, rest := head[xzHeaderSize+1], head[xzHeaderSize+2:]
 	number := func() uint64 {
 		v, n := binary.Uvarint(rest)
 		rest = rest[max(n, 0):]
@@ -66,7 +72,7 @@ func xzWindow(head []byte) uint64 {
 		if size > uint64(len(rest)) {
 			break
 		}
-		if id == lzma2 && size == 1 && rest[0] <= 40 {
+		if id == xzLZMA2 && size == 1 && rest[0] <= 40 {
 			return uint64(2|rest[0]&1) << (rest[0]/2 + 11)
 		}
 		rest = rest[size:]
@@ -92,8 +98,8 @@ func (c *codec) windowFor(head []byte) (uint64, error) {
 		return 0, nil
 	}
 	n := max(c.window(head), leastWindow)
-	if n > maxWindow {
-		return 0, c.tooLarge(maxWindow)
+	if n > limits.DecompressionWindow {
+		return 0, c.tooLarge(limits.DecompressionWindow)
 	}
 	return n, nil
 }
@@ -104,15 +110,15 @@ func (c *codec) tooLarge(window uint64) error {
 
 // decompressor yields the content of a compressed file, and says what is wrong with the file.
 type decompressor struct {
-	codec   *codec
-	window  uint64
+	codec *codec
+	grant
 	file    source
 	content io.Reader // nil before the first Read
 }
 
 func (d *decompressor) Read(p []byte) (n int, err error) {
 	if d.content == nil {
-		content, err := d.codec.open(bufio.NewReaderSize(&d.file, 64<<10), d.window)
+		content, err := d.codec.open(bufio.NewReaderSize(&d.file, 64<<10), d.grant)
 		if err != nil {
 			return 0, d.explain(err)
 		}

@@ -1,15 +1,17 @@
 package imagefile
 
 import (
+	"bufio"
 	"bytes"
 	"compress/bzip2"
 	"compress/gzip"
 	"encoding/binary"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
-	"github.com/ulikunitz/xz/lzma"
+	"github.com/therootcompany/xz"
 )
 
 // Kernels and initial RAM disks lie on volumes too, and those are often compressed. They are told
@@ -42,14 +44,16 @@ func unpackGzip(head []byte) []byte { return firstBytes(gzip.NewReader(bytes.New
 
 func unpackBzip2(head []byte) []byte { return firstBytes(bzip2.NewReader(bytes.NewReader(head)), nil) }
 
-// unpackXZ reads the LZMA2 data of the first block.
+// unpackXZ reads the LZMA2 data of the first block under headers with no other filter, no check and
+// the smallest dictionary.
 func unpackXZ(head []byte) []byte {
-	const streamHeader = 12
-	if len(head) <= streamHeader {
+	if len(head) <= xzHeaderSize {
 		return nil
 	}
-	data := min(streamHeader+(int(head[streamHeader])+1)*4, len(head))
-	return firstBytes(lzma.Reader2Config{DictCap: lzma.MinDictCap}.NewReader2(bytes.NewReader(head[data:])))
+	data := head[min(xzHeaderSize+(int(head[xzHeaderSize])+1)*4, len(head)):]
+	headers := slices.Concat([]byte(xzMagic), appendCRC([]byte{0, 0}), appendCRC([]byte{2, 0, xzLZMA2, 1, 0, 0, 0, 0}))
+	stream := bufio.NewReader(io.MultiReader(bytes.NewReader(headers), bytes.NewReader(data)))
+	return firstBytes(xz.NewReader(newXZSplitter(stream), 4096))
 }
 
 // unpackZstd reads the first frame under a header with a window of one block.

@@ -63,7 +63,7 @@ var formats = []format{
 	{name: "a zip archive", remedy: "unpack it with: unzip FILE", match: at(0, "PK\x03\x04")},
 	{name: "a 7z archive", remedy: "unpack it with: 7z x FILE", match: at(0, "7z\xbc\xaf\x27\x1c")},
 	{name: "compressed by gzip", remedy: "unpack it with: gzip -dc FILE >disk.img", match: at(0, "\x1f\x8b\x08"), unpack: unpackGzip, codec: &gzipCodec},
-	{name: "compressed by xz", remedy: "unpack it with: xz -dc FILE >disk.img", match: at(0, "\xfd7zXZ\x00"), unpack: unpackXZ, codec: &xzCodec},
+	{name: "compressed by xz", remedy: "unpack it with: xz -dc FILE >disk.img", match: at(0, xzMagic), unpack: unpackXZ, codec: &xzCodec},
 	{name: "compressed by bzip2", remedy: "unpack it with: bzip2 -dc FILE >disk.img", match: isBzip2, unpack: unpackBzip2, codec: &bzip2Codec},
 	{name: "compressed by zstd", remedy: "unpack it with: zstd -dc FILE >disk.img", match: isZstd, unpack: unpackZstd, codec: &zstdCodec},
 	{name: "an HTML page", remedy: downloadAgain, match: markup("<!doctype html", "<html", "<head", "<body", "<title", "<!--")},

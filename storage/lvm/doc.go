@@ -4,7 +4,7 @@
 // The disk belongs to a guest and is untrusted. Its metadata is read up to a size limit, and each
 // offset in it is checked.
 //
-// Imports allowed: storage/block.
+// Imports allowed: internal/limits, storage/block.
 //
 // Sources: Joachim Metz, "Logical Volume Manager (LVM) format specification"; a volume group
 // that LVM2's tools have made.

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"ringo/internal/limits"
 )
 
 // Limits of a group's metadata.
 const (
-	maxText  = 1 << 20
-	maxNodes = 50_000 // sections and values
+	maxText  = limits.LVMText
+	maxNodes = limits.LVMNodes // sections and values
 	maxDepth = 8
 	maxName  = 128
 )

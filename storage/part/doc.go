@@ -4,7 +4,7 @@
 // A GPT is written so that at any moment one of its two copies is whole, and
 // one whole copy is enough to read it.
 //
-// Imports allowed: storage/block, storage/layer.
+// Imports allowed: internal/limits, storage/block, storage/layer.
 //
 // Sources: UEFI specification, chapter 5 "GUID Partition Table (GPT) Disk
 // Layout".

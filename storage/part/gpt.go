@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"unicode/utf16"
 
+	"ringo/internal/limits"
 	"ringo/storage/block"
 )
 
@@ -16,8 +17,8 @@ const (
 	gptRevision   = 0x10000
 	gptHeaderSize = 92
 	gptEntrySize  = 128
-	gptEntries    = 128     // as many as we write
-	gptMaxBytes   = 1 << 20 // bytes of entries that we read
+	gptEntries    = 128               // as many as we write
+	gptMaxBytes   = limits.GPTEntries // bytes of entries that we read
 )
 
 // header is the fields of a GPT's header after its signature. Places are in

@@ -11,6 +11,7 @@ import (
 	"io"
 	"math"
 
+	"ringo/internal/limits"
 	"ringo/storage/block"
 )
 
@@ -22,10 +23,17 @@ type CheckOptions struct {
 	// Inflate has it decompress every compressed cluster, each once. Clusters that overlap so
 	// that they take more bytes than the file has are refused: the work follows its length.
 	Inflate bool
+	// Unshared refuses an image whose clusters take more bytes than the file has. That is for one
+	// that is going to be copied, where a cluster takes room each time that it is named.
+	Unshared bool
+	// Passed has the backing files, by their first byte, whose own tables have passed with these
+	// options. If it is not nil, Check adds to it, and goes through a file only once.
+	Passed map[*byte]bool
 	// Backing gives a backing file by its name. Without it, backing files are not checked.
 	Backing func(name string) ([]byte, error)
 
 	depth int
+	start *byte // of a backing file
 }
 
 // Check refuses a file that Open would refuse, one whose tables cannot be followed, and one that
@@ -40,12 +48,17 @@ func Check(file io.ReaderAt, length uint64, o CheckOptions) error {
 	if c.header, err = parseHeader(block.Info{Size: math.MaxInt64, Sector: 512}, featuresKnown, c.readStart); err != nil {
 		return err
 	}
-	for _, step := range []func() error{c.refcounts, c.tables, c.lastCompressed, c.backing} {
-		if err := step(); err != nil {
-			return err
+	if !o.Passed[o.start] {
+		for _, step := range []func() error{c.refcounts, c.tables, c.lastCompressed} {
+			if err := step(); err != nil {
+				return err
+			}
 		}
 	}
-	return nil
+	if o.Passed != nil && o.start != nil {
+		o.Passed[o.start] = true
+	}
+	return c.backing()
 }
 
 // fileCheck is the state of Check.
@@ -56,6 +69,7 @@ type fileCheck struct {
 	length uint64
 	// The compressed cluster that lies last in the file.
 	lastAt, lastSize uint64
+	claimed          uint64 // the least bytes that the clusters so far take
 
 	inflated map[[2]uint64]bool // by offset and size
 	consumed uint64             // bytes of the file that they take together
@@ -101,11 +115,13 @@ func (c *fileCheck) backing() error {
 	file, err := c.Backing(c.backingName)
 	if err == nil && c.backingFormat == "qcow2" {
 		below := c.CheckOptions
-		below.depth++
+		if below.depth++; len(file) > 0 {
+			below.start = &file[0]
+		}
 		err = Check(bytes.NewReader(file), uint64(len(file)), below)
 	}
 	if err != nil {
-		return fmt.Errorf("backing file %q: %w", c.backingName, err)
+		return fmt.Errorf("backing file %s: %w", limits.Quote(c.backingName), err)
 	}
 	return nil
 }
@@ -169,7 +185,7 @@ func (c *fileCheck) clusters(l2 []byte, from uint64) error {
 			if at >= c.lastAt {
 				c.lastAt, c.lastSize = at, size
 			}
-			if c.Inflate {
+			if c.claimed += c.leastCompressed(); c.Inflate {
 				if err := c.inflate(at, size); err != nil {
 					return err
 				}
@@ -179,7 +195,11 @@ func (c *fileCheck) clusters(l2 []byte, from uint64) error {
 			if err := cmp.Or(c.aligned("a cluster", at), c.within("a cluster", at, min(c.cluster(), c.Size-from))); err != nil {
 				return err
 			}
+			c.claimed += min(c.cluster(), c.Size-from)
 		}
+	}
+	if c.Unshared && c.claimed > c.length {
+		return fmt.Errorf("%w: its clusters overlap, and take more than the %d bytes of the file", ErrCorrupt, c.length)
 	}
 	return nil
 }

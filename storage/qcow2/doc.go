@@ -12,7 +12,7 @@
 //
 // All changes are made by one worker; requests for mapped clusters bypass it without a lock.
 //
-// Imports allowed: memory/budget, storage/block, storage/layer.
+// Imports allowed: internal/limits, memory/budget, storage/block, storage/layer.
 //
 // Sources: QEMU, docs/interop/qcow2.txt.
 package qcow2

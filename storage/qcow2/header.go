@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/internal/limits"
 	"ringo/storage/block"
 )
 
@@ -20,7 +21,7 @@ const (
 	magic         = "QFI\xfb"
 	lengthV2      = 72
 	lengthV3      = 104
-	maxTableBytes = 2 << 20 // bytes of the L1 table, and of the refcount table
+	maxTableBytes = limits.Qcow2Table // bytes of the L1 table, and of the refcount table
 	extBacking    = 0xe2792aca
 	extNames      = 0x6803f857
 )

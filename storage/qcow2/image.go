@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
 
 const (
-	cacheSize = 4 << 20 // bytes of L2 tables, and of refcount blocks
-	maxChain  = 16      // images one below the other
+	cacheSize = 4 << 20           // bytes of L2 tables, and of refcount blocks
+	maxChain  = limits.Qcow2Chain // images one below the other
 )
 
 // Options say how an image is opened.
@@ -121,7 +122,7 @@ func (m *Image) openBacking(o Options) error {
 func (h *header) refuseBacking(depth int) error {
 	switch name, format := h.backingName, h.backingFormat; {
 	case format != "raw" && format != "qcow2":
-		return fmt.Errorf("%w: the format of its backing file %q is %q, but must be raw or qcow2; qemu-img rebase -u -F sets it", ErrUnsupported, name, format)
+		return fmt.Errorf("%w: the format of its backing file %s is %s, but must be raw or qcow2; qemu-img rebase -u -F sets it", ErrUnsupported, limits.Quote(name), limits.Quote(format))
 	case depth == maxChain:
 		return fmt.Errorf("%w: it has more than %d backing files", ErrUnsupported, maxChain)
 	}

@@ -21,6 +21,15 @@ func (h *header) compressed(entry uint64) (at, size uint64) {
 	return at, (entry&(flagCompressed-1)>>bits+1)*512 - at%512
 }
 
+// leastCompressed returns a size that no compressed cluster is below. Deflate takes two bits for a
+// match of 258 bytes, and zstd four bytes for a block of 128 KiB after a header of six.
+func (h *header) leastCompressed() uint64 {
+	if h.Incompatible&featureCompression != 0 {
+		return 6 + 4*max(h.cluster()>>17, 1)
+	}
+	return max(h.cluster()/1032, 1)
+}
+
 // inflate gives the content of a compressed cluster.
 func (m *Image) inflate(entry uint64) ([]byte, error) {
 	if m.entry == entry {

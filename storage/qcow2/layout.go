@@ -20,7 +20,9 @@ type Layout struct {
 	L1Offset  uint64
 	EntrySize uint64 // of L2 entries
 	Zstd      bool   // in the place of deflate
-	Backing   string // the name of the backing file, if there is one
+	// LeastCompressed is a size that no compressed cluster is below.
+	LeastCompressed uint64
+	Backing         string // the name of the backing file, if there is one
 
 	header *header
 }
@@ -39,7 +41,7 @@ func ReadLayout(file io.ReaderAt, length uint64) (Layout, error) {
 		return Layout{}, err
 	}
 	h := c.header
-	l := Layout{Size: h.Size, Cluster: h.cluster(), L1Offset: h.L1Offset, EntrySize: h.entrySize(), Backing: h.backingName, header: h}
+	l := Layout{Size: h.Size, Cluster: h.cluster(), L1Offset: h.L1Offset, EntrySize: h.entrySize(), LeastCompressed: h.leastCompressed(), Backing: h.backingName, header: h}
 	if l.Zstd = h.Incompatible&featureCompression != 0; l.Zstd && h.compression != compressionZstd {
 		return Layout{}, fmt.Errorf("%w: it has the unknown compression type %d", ErrUnsupported, h.compression)
 	}

@@ -5,10 +5,11 @@ import (
 	"strings"
 
 	"ringo/boot/loader"
+	"ringo/internal/limits"
 )
 
 // maxMenu is the longest menu in bytes, each of which can take a hundred in memory.
-const maxMenu = 64 << 10
+const maxMenu = limits.ExtlinuxConfig
 
 // entry is what a LABEL begins.
 type entry struct {
@@ -22,7 +23,7 @@ type entry struct {
 func Choose(config loader.Ref) (*loader.Choice, error) {
 	text, err := config.Text(func(bytes int) error {
 		if bytes > maxMenu {
-			return fmt.Errorf("%w: a menu of %d bytes", loader.ErrLimit, bytes)
+			return fmt.Errorf("%w: a menu of %d bytes, and the limit is %d", loader.ErrLimit, bytes, maxMenu)
 		}
 		return nil
 	})

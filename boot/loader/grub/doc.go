@@ -4,7 +4,7 @@
 //
 // A configuration is a guest's. What a script may do, read and keep is limited.
 //
-// Imports allowed: boot/loader.
+// Imports allowed: boot/loader, internal/limits.
 //
 // Sources: GNU GRUB Manual 2.06, chapters "Writing full configuration files directly"
 // and "The list of available commands"; UAPI Group, "Boot Loader Specification".

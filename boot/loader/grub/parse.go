@@ -4,10 +4,11 @@ import (
 	"fmt"
 
 	"ringo/boot/loader"
+	"ringo/internal/limits"
 )
 
 // maxNesting is how deep blocks of a script may lie in each other.
-const maxNesting = 64
+const maxNesting = limits.GRUBNesting
 
 // command is one step of a script: words with perhaps a block, or what a keyword makes
 // of several lists.

@@ -7,15 +7,16 @@ import (
 	"strings"
 
 	"ringo/boot/loader"
+	"ringo/internal/limits"
 )
 
 // Limits of what a configuration may do.
 const (
-	maxSteps = 20_000 // commands and rounds
+	maxSteps = limits.GRUBSteps // commands and rounds
 	maxBytes = 4 << 20
-	maxWords = 100_000 // and signs, of all files
-	maxCalls = 32      // functions and files that are in each other
-	maxMenu  = 4096
+	maxWords = limits.GRUBWords // and signs, of all files
+	maxCalls = 32               // functions and files that are in each other
+	maxMenu  = limits.GRUBMenu
 )
 
 // machine runs a script.

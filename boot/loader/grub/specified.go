@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"ringo/boot/loader"
+	"ringo/internal/limits"
 )
 
 // maxEntries is how many files of a folder are read as entries.
-const maxEntries = 256
+const maxEntries = limits.BootEntries
 
 // specified adds the entries of the Boot Loader Specification that lie on the disk, the
 // newest first, as the command blscfg of Fedora's GRUB does.
