@@ -28,7 +28,7 @@ type Shape struct {
 
 const (
 	pcBytes = 32 << 10 // the devices of a PC, the buses and the root complex
-	// q35Bytes are the files of fw_cfg, the stored UEFI variables, and their copy and compressor
+	// q35Bytes are the files of fw_cfg, the stored UEFI variables, and their three copies
 	// while they are stored again.
 	q35Bytes = 2 << 20
 	// requestBytes is what the queues of all devices share for pins and buffer lists.

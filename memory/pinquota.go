@@ -25,14 +25,15 @@ type pinQuota struct {
 // SetPinQuota replaces Backing.PinQuota for later requests.
 func (s *Space) SetPinQuota(n uint64) { s.pinQuota.limit.Store(n) }
 
-// Reserve takes pin quota for a request of n bytes in so many buffers, until Release. If it is
-// false, q is told when another request has ended. One request alone always succeeds.
+// Reserve takes the most pin quota that a request of n bytes in so many buffers can need, until
+// Settle or Release. If it is false, q is told when another request has ended. One request alone
+// always succeeds.
 func (p *Pins) Reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
 	return s.backing == nil || p.reserve(s, n, buffers, q)
 }
 
 func (p *Pins) reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
-	n += uint64(buffers) * uint64(Page4K) // whole pages are pinned
+	n += 2 * uint64(buffers) * uint64(Page4K) // whole pages are pinned, at both ends of a buffer
 	quota := &s.pinQuota
 	quota.mu.Lock()
 	defer quota.mu.Unlock()
@@ -45,6 +46,27 @@ func (p *Pins) reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
 	quota.taken += n
 	p.space, p.reserved = s, p.reserved+n
 	return true
+}
+
+// Settle replaces the reservation by the pages that are pinned. Call it before the request waits.
+func (p *Pins) Settle(s *Space) {
+	if s.backing != nil {
+		p.settle(s)
+	}
+}
+
+func (p *Pins) settle(s *Space) {
+	var n uint64
+	for _, r := range p.ranges {
+		n += (uint64(r.gpa)&pageMask + uint64(r.n) + pageMask) &^ pageMask
+	}
+	if n == 0 || n == p.reserved { // Release ends a reservation without pins, and wakes those who wait
+		return
+	}
+	quota := &s.pinQuota
+	quota.mu.Lock()
+	defer quota.mu.Unlock()
+	quota.taken, p.reserved = quota.taken-p.reserved+n, n
 }
 
 func (p *Pins) unreserve() {

@@ -161,8 +161,8 @@ func TestPinQuota(t *testing.T) {
 	require.False(t, c.Reserve(s, 1, 0, &q) || d.Reserve(s, 1, 0, &q))
 	a.Release()
 	require.EqualValues(t, 1, q, "told once")
-	require.True(t, a.Reserve(s, mib/2, 0, &q) && c.Reserve(s, mib/4, 64, &q))
-	require.False(t, d.Reserve(s, 1, 0, &q), "each buffer counts as a page")
+	require.True(t, a.Reserve(s, mib/2, 0, &q) && c.Reserve(s, mib/4, 32, &q))
+	require.False(t, d.Reserve(s, 1, 0, &q), "each buffer counts as two pages")
 	require.EqualValues(t, mib, s.PinPart(2*mib))
 }
 

@@ -95,6 +95,16 @@ func (c *Command) Truncate(n uint64) {
 	}
 }
 
+// TakeData appends the pinned data to p and unpins it, for parameters that the disk does not get.
+func (c *Command) TakeData(p []byte) []byte {
+	for _, piece := range c.Pieces {
+		p = append(p, piece...)
+	}
+	c.unpin()
+	c.Length = 0
+	return p
+}
+
 func (c *Command) unpin() {
 	c.pins.Release()
 	c.Pieces = nil

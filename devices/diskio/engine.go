@@ -91,12 +91,14 @@ func (e *Engine) Resume() error {
 	return nil
 }
 
-// Close stops the timers of a paused engine.
+// Close stops the timers of a paused engine, and repays its loans.
 func (e *Engine) Close() error {
 	for _, q := range e.queues {
 		q.task.Stop()
 		q.retry.Stop()
+		q.serving.Lock()
 		q.loan.Close()
+		q.serving.Unlock()
 	}
 	return nil
 }

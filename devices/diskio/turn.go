@@ -120,6 +120,7 @@ func (q *Queue) prepare(c *Command) Outcome {
 	outcome := q.model.Prepare(c)
 	q.charge(c)
 	if outcome == Submit {
+		c.pins.Settle(q.engine.host.Memory)
 		c.flying = true
 		return outcome
 	}

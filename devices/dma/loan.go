@@ -72,5 +72,9 @@ func (l *Loan) Trimmed() {
 	}
 }
 
-// Close stops the timer.
-func (l *Loan) Close() { l.trimmer.Stop() }
+// Close stops the timer and repays everything: the slices go with the queue, and the VM may outlive it.
+func (l *Loan) Close() {
+	l.trimmer.Stop()
+	l.Clear()
+	l.Repay()
+}

@@ -69,15 +69,12 @@ func (s *submissionQueue) deallocate(c *diskio.Command) diskio.Outcome {
 		return finish(c, success)
 	}
 	var ranges [256 * rangeSize]byte
-	list, last := ranges[:0], uint64(dword(c, 10)&0xFF)
+	last := uint64(dword(c, 10) & 0xFF)
 	c.Op = block.Write
 	if status := s.pin(c, (last+1)*rangeSize); status != success {
 		return finish(c, status)
 	}
-	for _, piece := range c.Pieces {
-		list = append(list, piece...)
-	}
-	c.Truncate(0)
+	list := c.TakeData(ranges[:0])
 	for i, done := c.Cursor>>32, c.Cursor&0xFFFF_FFFF; i <= last; i, done = i+1, 0 {
 		r := list[i*rangeSize:]
 		blocks := uint64(le.Uint32(r[4:]))

@@ -76,3 +76,12 @@ func (q *Queue) trim() {
 	q.shed()
 	q.loan.Trimmed()
 }
+
+// closeLoan repays what the queue has borrowed. trim may still be running.
+func (q *Queue) closeLoan() {
+	q.serving.Lock()
+	defer q.serving.Unlock()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.loan.Close()
+}

@@ -5,6 +5,7 @@ import (
 	"compress/flate"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"ringo/snapshot"
@@ -35,23 +36,13 @@ var schema = snapshot.Schema{Name: "nvram", Version: 1}
 // Encode gives the record as it is stored. The variables are compressed: to a few KiB, unless
 // the guest has filled them.
 func (r *Record) Encode() ([]byte, error) {
-	var packed, out bytes.Buffer
-	if r.Variables != nil {
-		z, _ := flate.NewWriter(&packed, flate.BestSpeed) // the level exists
-		_, _ = z.Write(r.Variables)                       // into memory
-		_ = z.Close()
-	}
-	e := snapshot.NewEncoder(schema)
-	e.Bytes("generation", r.Generation[:])
-	e.Int64("clock-offset-s", int64(r.ClockOffset/time.Second))
-	e.Bool("clock-set", r.ClockSet)
-	e.Bool("secure-boot", r.SecureBoot)
-	e.Bytes("variables", packed.Bytes())
-	payload, err := e.Payload()
+	payload, err := r.payload()
 	if err != nil {
 		return nil, err
 	}
-	w, err := snapshot.NewWriter(&out)
+	const framing = 128
+	out := bytes.NewBuffer(make([]byte, 0, len(payload)+framing))
+	w, err := snapshot.NewWriter(out)
 	if err == nil {
 		err = w.Section(&snapshot.Section{Schema: schema, Instance: schema.Name, Payload: payload})
 	}
@@ -59,6 +50,35 @@ func (r *Record) Encode() ([]byte, error) {
 		err = w.Close()
 	}
 	return out.Bytes(), err
+}
+
+// compressor serves all VMs in turn. It is twice as large as a flash, and VMs store at the same moments.
+var compressor struct {
+	sync.Mutex
+	writer *flate.Writer
+	output [VariablesSize + 1<<10]byte
+}
+
+func (r *Record) payload() ([]byte, error) {
+	c := &compressor
+	c.Lock()
+	defer c.Unlock()
+	packed := bytes.NewBuffer(c.output[:0])
+	if r.Variables != nil {
+		if c.writer == nil {
+			c.writer, _ = flate.NewWriter(nil, flate.BestSpeed) // the level exists
+		}
+		c.writer.Reset(packed)
+		_, _ = c.writer.Write(r.Variables) // into memory
+		_ = c.writer.Close()
+	}
+	e := snapshot.NewEncoder(schema)
+	e.Bytes("generation", r.Generation[:])
+	e.Int64("clock-offset-s", int64(r.ClockOffset/time.Second))
+	e.Bool("clock-set", r.ClockSet)
+	e.Bool("secure-boot", r.SecureBoot)
+	e.Bytes("variables", packed.Bytes())
+	return e.Payload()
 }
 
 // Decode reads what Encode gave. Nothing is the zero Record.

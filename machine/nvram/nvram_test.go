@@ -2,7 +2,9 @@ package nvram_test
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"os"
+	"runtime"
 	"testing"
 	"time"
 
@@ -40,4 +42,22 @@ func TestNewGeneration(t *testing.T) {
 	require.NoError(t, err)
 	want.Generation = [16]byte{}
 	require.Equal(t, want, got)
+}
+
+// A VM's budget has room for the flash's copy and for two more.
+func TestEncodeOfAFullFlashMakesTwoCopies(t *testing.T) {
+	r := nvram.Record{Variables: make([]byte, nvram.VariablesSize)}
+	_, _ = rand.NewChaCha8([32]byte{}).Read(r.Variables)
+	stored, err := r.Encode() // makes the compressor
+	require.NoError(t, err)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	again, err := r.Encode()
+	runtime.ReadMemStats(&after)
+	require.NoError(t, err)
+	require.Less(t, int(after.TotalAlloc-before.TotalAlloc), nvram.VariablesSize*5/2)
+	require.Equal(t, stored, again)
+	got, err := nvram.Decode(stored)
+	require.NoError(t, err)
+	require.Equal(t, r, got)
 }

@@ -4,10 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math/rand/v2"
-	"net/netip"
-	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -28,9 +25,6 @@ const (
 	// objection is how long an error is waited for after a request that has no answer.
 	objection = time.Second
 )
-
-// MaxAddresses is how many of a guest's addresses are taken.
-const MaxAddresses = 32
 
 // Port is the host's end of the agent's virtio port; see devices/virtio/serial. Its mark says that
 // the guest may be frozen, and goes with a snapshot or a live migration.
@@ -103,47 +97,6 @@ func request(command string, arguments any) []byte {
 		Arguments any    `json:"arguments,omitempty"`
 	}{command, arguments})
 	return append(text, '\n')
-}
-
-// decode reads an answer. Its error has the guest's words only in short, and escaped to ASCII.
-func decode(line []byte, result any) error {
-	var answer struct {
-		Return json.RawMessage
-		Error  *struct{ Desc string }
-	}
-	switch err := json.Unmarshal(line, &answer); {
-	case err == nil && answer.Error != nil:
-		return fmt.Errorf("%w: %+.120q", ErrRefused, answer.Error.Desc)
-	case err != nil || answer.Return == nil || result != nil && json.Unmarshal(answer.Return, result) != nil:
-		return ErrReply
-	}
-	return nil
-}
-
-// Addresses are the guest's IP addresses that others can reach, those of IPv4 first.
-func (c *Client) Addresses(ctx context.Context) ([]netip.Addr, error) {
-	var interfaces []struct {
-		Addresses []struct {
-			Address string `json:"ip-address"`
-		} `json:"ip-addresses"`
-	}
-	err := c.converse(ctx, func(call caller) error {
-		return call("guest-network-get-interfaces", nil, &interfaces, ReplyTimeout)
-	})
-	if err != nil {
-		return nil, err
-	}
-	var all []netip.Addr
-	for _, i := range interfaces {
-		for _, x := range i.Addresses {
-			a, err := netip.ParseAddr(x.Address)
-			if err == nil && a.Zone() == "" && a.IsGlobalUnicast() && len(all) < MaxAddresses && !slices.Contains(all, a) {
-				all = append(all, a)
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
-	return all, nil
 }
 
 // Freeze has the guest write out and freeze its file systems, until Release and Thaw. After an error

@@ -10,6 +10,8 @@ import (
 const (
 	// MaxReply bounds an answer, in bytes.
 	MaxReply = 128 << 10
+	// HeapBytes is what a request allocates at worst: the answer, and the decoder's buffers for it.
+	HeapBytes = 6 * MaxReply
 	// maxSyncReply bounds that to guest-sync-delimited.
 	maxSyncReply = 64
 	// sentinel resets the agent's parser, and precedes its answer to guest-sync-delimited.
@@ -75,6 +77,9 @@ func (x *exchange) takeReply(b byte) {
 	switch {
 	case b == '\n':
 	case len(x.line) < MaxReply:
+		if len(x.line) == cap(x.line) { // append would grow it in smaller steps, and allocate five times the size
+			x.line = append(make([]byte, 0, min(max(8*len(x.line), 2<<10), MaxReply)), x.line...)
+		}
 		x.line = append(x.line, b)
 		return
 	default:

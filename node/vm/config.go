@@ -62,7 +62,7 @@ func overheadOf(d *bundle.VM) uint64 {
 	}
 	n := c.HostMemory(disks, len(d.NICs))
 	if d.Agent {
-		n += guestagent.MaxReply
+		n += guestagent.HeapBytes
 	}
 	return n
 }

@@ -187,6 +187,7 @@ func (r *request) data(off, n uint64, write bool) (status uint8, down bool) {
 		r.chain.Fail(err)
 		return statusIOError, false
 	}
+	r.pins.Settle(r.model.space)
 	r.Length, r.Pieces = n, r.pins.Pieces()
 	return statusOK, true
 }
