@@ -121,10 +121,13 @@ func TestPreemptWithoutAbort(t *testing.T) {
 			}
 			return memtarget.None
 		}))
+		rival := o.rival(t)
+		eventually(t, rival, "active", "active")
 		armed.Store(true)
-		require.NoError(t, o.rival(t).Fence(t.Context(), 7, 5))
+		require.NoError(t, rival.Fence(t.Context(), 7, 5))
 		require.False(t, armed.Load())
-		require.Equal(t, 1, o.target.Resets())
+		// The lost session causes a second reset if a registration was in flight on it.
+		require.NotZero(t, o.target.Resets())
 	})
 }
 
