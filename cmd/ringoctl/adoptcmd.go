@@ -16,6 +16,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/internal/rotation"
+	"ringo/internal/shell"
 	"ringo/internal/workstation"
 )
 
@@ -91,7 +92,7 @@ func (r *remote) adopt(cmd *cobra.Command, address, name string, code adopt.Code
 	// Before the folder has keys for the name, since a rotation waits for each such node.
 	if err := adopt.Check(cmd.Context(), address, code); err != nil {
 		if errors.Is(err, adopt.ErrAdopted) {
-			err = fmt.Errorf("%w; if it is one of this installation, name it with: ringoctl context set NAME %s", err, address)
+			err = fmt.Errorf("%w; if it is one of this installation, name it with: ringoctl context set NAME %s", err, shell.Quote(address))
 		}
 		return "", err
 	}

@@ -84,7 +84,7 @@ func confirmDeletions(cmd *cobra.Command, changes []v1.SettingsChange) error {
 	var vms []string
 	for _, c := range changes {
 		if c.Key == "vms" && c.Action == settings.Deleted {
-			vms = append(vms, printable(c.Name))
+			vms = append(vms, c.Name)
 		}
 	}
 	if len(vms) == 0 || !asks(cmd) {

@@ -37,7 +37,7 @@ func openBackups(cmd *cobra.Command, path string, a backup.Access) (*backup.Fold
 // note returns a function that prints remarks about something.
 func note(cmd *cobra.Command, about string) func(format string, args ...any) {
 	return func(format string, args ...any) {
-		fmt.Fprintln(cmd.ErrOrStderr(), printable(about+": "+fmt.Sprintf(format, args...)))
+		fmt.Fprintln(cmd.ErrOrStderr(), oneLine(about+": "+fmt.Sprintf(format, args...)))
 	}
 }
 
@@ -115,7 +115,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	for _, vm := range vms {
 		j := &transfer.Job{Folder: f, VM: vm, Skip: skipped[vm], Full: o.full, NoBase: o.noBase, Note: note(cmd, vm)}
 		if err := o.saveVM(cmd, c, j); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("VM %s was not backed up: %w", printable(vm), err))
+			failed = errors.Join(failed, fmt.Errorf("VM %s was not backed up: %w", vm, err))
 		}
 		if ctx.Err() != nil {
 			return cmp.Or(failed, ctx.Err())
@@ -126,7 +126,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 
 func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site *transfer.Site, f *backup.Folder) (failed error) {
 	for _, m := range site.Silent() {
-		failed = errors.Join(failed, fmt.Errorf("node %s does not answer, so its local VMs are not backed up: %s", printable(m.Name), printable(m.Problem)))
+		failed = errors.Join(failed, fmt.Errorf("node %s does not answer, so its local VMs are not backed up: %s", m.Name, oneLine(m.Problem)))
 	}
 	users, err := o.savedUsers(cmd, c, o.secrets)
 	if err != nil {
@@ -136,9 +136,9 @@ func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site 
 	if err != nil {
 		return errors.Join(failed, fmt.Errorf("the settings were not backed up: %w", err))
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: the settings of %s\n", b.ID, printable(b.Origin))
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: the settings of %s\n", b.ID, oneLine(b.Origin))
 	for _, what := range b.Settings.Omitted {
-		failed = errors.Join(failed, fmt.Errorf("not in the backup: %s", printable(what)))
+		failed = errors.Join(failed, fmt.Errorf("not in the backup: %s", oneLine(what)))
 	}
 	return failed
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/internal/backup"
+	"ringo/internal/shell"
 )
 
 const kindFull = "full"
@@ -129,7 +130,7 @@ func backupVerifyCommand() *cobra.Command {
 				case err != nil:
 					failed = errors.Join(failed, fmt.Errorf("backup %s: %w", b.ID, err))
 				default:
-					fmt.Fprintf(cmd.OutOrStdout(), "%s: good\n", printable(b.ID))
+					fmt.Fprintf(cmd.OutOrStdout(), "%s: good\n", oneLine(b.ID))
 				}
 			}
 			if failed != nil {
@@ -197,7 +198,7 @@ func (o *pruneOptions) run(cmd *cobra.Command, f *backup.Folder, vms []string) e
 		defer fmt.Fprintf(cmd.OutOrStdout(), "%s freed\n", human(freed))
 	}
 	for _, id := range ids {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", printable(id), verb)
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", oneLine(id), verb)
 	}
 	return nil
 }
@@ -206,7 +207,7 @@ func (o *pruneOptions) run(cmd *cobra.Command, f *backup.Folder, vms []string) e
 func (o *pruneOptions) expired(cmd *cobra.Command, f *backup.Folder, all []*backup.Backup) (ids []string, err error) {
 	for _, b := range all {
 		if b.IsPartial() {
-			note(cmd, b.ID)("it stays for the VM's next backup to complete; --delete %s removes it", b.ID)
+			note(cmd, b.ID)("it stays for the VM's next backup to complete; --delete %s removes it", shell.Quote(b.ID))
 		}
 	}
 	expired, damaged, err := f.Expired(cmd.Context(), o.keep, slices.DeleteFunc(all, (*backup.Backup).IsPartial), time.Local)

@@ -46,7 +46,7 @@ func (r *remote) balanceCommand() *cobra.Command {
 func writeBalance(cmd *cobra.Command, b *v1.Balance) error {
 	out := cmd.OutOrStdout()
 	if len(b.Moves) == 0 {
-		fmt.Fprintf(out, "No migration helps: %s\n\n", printable(b.Why))
+		fmt.Fprintf(out, "No migration helps: %s\n\n", oneLine(b.Why))
 	} else {
 		err := writeTable(out, func(row func(...any)) {
 			row("VM", "FROM", "TO")

@@ -132,12 +132,12 @@ func bundleList(args []string, out io.Writer) error {
 			start = strconv.Itoa(v.StartOrder)
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", v.Name, v.Machine,
-			bundle.FormatSize(v.Memory), v.VCPUs, start, cmp.Or(v.Kernel, "-"), cmp.Or(v.Initrd, "-"))
+			bundle.FormatSize(v.Memory), v.VCPUs, start, oneLine(cmp.Or(v.Kernel, "-")), oneLine(cmp.Or(v.Initrd, "-")))
 	}
 	listParts(w, b)
 	fmt.Fprintln(w, "\nFILE\tBYTES")
 	for _, f := range b.Files() {
-		fmt.Fprintf(w, "%s\t%d\n", f.Name, len(f.Data))
+		fmt.Fprintf(w, "%s\t%d\n", oneLine(f.Name), len(f.Data))
 	}
 	return w.Flush()
 }

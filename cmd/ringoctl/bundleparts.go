@@ -18,7 +18,7 @@ func listParts(w io.Writer, b *bundle.Bundle) {
 			fmt.Fprintln(w, "\n"+table)
 		}
 		for i := range cells {
-			cells[i] = cmp.Or(cells[i], "-")
+			cells[i] = cmp.Or(oneLine(cells[i]), "-")
 		}
 		fmt.Fprintln(w, strings.Join(cells, "\t"))
 	}

@@ -29,7 +29,7 @@ func (r *remote) cdromCommands() *cobra.Command {
 		if r.output != "table" {
 			return r.show(cmd, v, nil)
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: cdrom %d: %s\n", printable(v.Name), drive, printable(medium.Source()))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: cdrom %d: %s\n", v.Name, drive, oneLine(medium.Source()))
 		return err
 	}
 	insert := &cobra.Command{

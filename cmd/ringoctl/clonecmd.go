@@ -33,9 +33,9 @@ func (r *remote) cloneCommand() *cobra.Command {
 			if err := follow(cmd, c, &task); err != nil {
 				return err
 			}
-			name, more := printable(args[1]), ""
+			name, more := args[1], ""
 			if init := v.Definition.CloudInit; init != nil && len(init.Address) > 0 {
-				more = fmt.Sprintf("\n%s: has the addresses of %s; change them before it starts: ringoctl vm edit %[1]s", name, printable(args[0]))
+				more = fmt.Sprintf("\n%s: has the addresses of %s; change them before it starts: ringoctl vm edit %[1]s", name, args[0])
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: cloned; start it with: ringoctl vm start %[1]s%s\n", name, more)
 			noteAutostart(cmd, c, args[1])
@@ -72,7 +72,7 @@ func followResult(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	err := follow(cmd, c, task)
 	ended, unread := c.Tasks().Get(cmd.Context(), task.ID)
 	for line := range strings.Lines(ended.Result) {
-		fmt.Fprintln(cmd.OutOrStdout(), printable(strings.TrimSuffix(line, "\n")))
+		fmt.Fprintln(cmd.OutOrStdout(), oneLine(strings.TrimSuffix(line, "\n")))
 	}
 	return cmp.Or(err, unread)
 }

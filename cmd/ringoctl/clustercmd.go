@@ -26,7 +26,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 			if err := c.Cluster().Create(cmd.Context(), name); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: made; have other nodes join it: ringoctl --node OTHER node join ADDRESS\n", printable(name))
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: made; have other nodes join it: ringoctl --node OTHER node join ADDRESS\n", name)
 			return err
 		}),
 	}
@@ -36,7 +36,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 			if err := c.Cluster().Remove(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is no member any more\n", printable(args[0]))
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is no member any more\n", args[0])
 			return err
 		}),
 	}
@@ -50,7 +50,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 				return err
 			}
 			return c.UpdateCluster(cmd.Context(), image, func(format string, a ...any) {
-				fmt.Fprintln(cmd.OutOrStdout(), printable(fmt.Sprintf(format, a...)))
+				fmt.Fprintln(cmd.OutOrStdout(), oneLine(fmt.Sprintf(format, a...)))
 			})
 		}),
 	}
@@ -153,7 +153,7 @@ func fragile(members []v1.Member) string {
 	if len(members) < 2 || len(votes) != 1 {
 		return ""
 	}
-	return fmt.Sprintf("Only %s votes: if it is lost, quorum is lost and all HA VMs are paused. A third node ends that, or a LUN that both reach: ringoctl cluster quorum-disk.", printable(votes[0]))
+	return fmt.Sprintf("Only %s votes: if it is lost, quorum is lost and all HA VMs are paused. A third node ends that, or a LUN that both reach: ringoctl cluster quorum-disk.", oneLine(votes[0]))
 }
 
 func (r *remote) memberNames() cobra.CompletionFunc {
@@ -236,7 +236,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 					return err
 				}
 				out := cmd.OutOrStdout()
-				fmt.Fprintf(out, "%s: has joined the cluster %s\n", printable(x.Self), printable(x.Name))
+				fmt.Fprintf(out, "%s: has joined the cluster %s\n", x.Self, x.Name)
 				writeArrival(out, &x)
 				if len(x.Members) == 2 {
 					fmt.Fprintln(out, "With two nodes only one of them votes: if that one is lost, quorum is lost and the HA VMs on the other one are paused too. Add a third node, or a quorum disk: ringoctl cluster quorum-disk.")
@@ -258,7 +258,7 @@ func (r *remote) protectCommands() []*cobra.Command {
 			if err := c.VMs().Protect(cmd.Context(), args[0], client.Any, p); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: belongs to the cluster; start it with: ringoctl vm start %[1]s\n", printable(args[0]))
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: belongs to the cluster; start it with: ringoctl vm start %[1]s\n", args[0])
 			return err
 		}),
 	}
@@ -272,7 +272,7 @@ func (r *remote) protectCommands() []*cobra.Command {
 			if err := c.VMs().Unprotect(cmd.Context(), args[0], client.Any); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is the node's own\n", printable(args[0]))
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is the node's own\n", args[0])
 			return err
 		}),
 	}

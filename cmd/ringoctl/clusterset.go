@@ -37,7 +37,7 @@ func failoverCapacity(x *v1.Cluster) string {
 	case x.Failover == 0:
 		return "the cluster keeps no room for the loss of a node"
 	case x.Shortfall != "":
-		return "the cluster lacks failover capacity: " + printable(x.Shortfall)
+		return "the cluster lacks failover capacity: " + oneLine(x.Shortfall)
 	}
 	return "the cluster keeps room for the loss of any one node"
 }

@@ -26,7 +26,7 @@ func (r *remote) preferSiteCommand() *cobra.Command {
 			if err := c.Cluster().PreferSite(cmd.Context(), site); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "the preferred site is %s\n", printable(cmp.Or(site, "the one with the most nodes")))
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "the preferred site is %s\n", oneLine(cmp.Or(site, "the one with the most nodes")))
 			return err
 		}),
 	}

@@ -21,6 +21,9 @@ func addYesFlag(c *cobra.Command) *cobra.Command {
 }
 
 func isTerminal(stream any) bool {
+	if w, ok := stream.(textWriter); ok {
+		stream = w.raw
+	}
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }

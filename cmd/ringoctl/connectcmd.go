@@ -43,7 +43,7 @@ With --listen, clients of a TCP port of this PC are connected to the program, un
 			return err
 		}
 		defer s.Close()
-		return join(s, cmd.InOrStdin(), cmd.OutOrStdout())
+		return join(s, cmd.InOrStdin(), unfiltered(cmd.OutOrStdout()))
 	})
 	return c
 }
@@ -96,7 +96,7 @@ func forward(cmd *cobra.Command, address string, dial func(context.Context) (str
 				err = join(s, c, c)
 			}
 			if err != nil && ctx.Err() == nil {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", c.RemoteAddr(), printable(err.Error()))
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", c.RemoteAddr(), oneLine(err.Error()))
 			}
 		})
 	}

@@ -45,7 +45,7 @@ func (r *remote) consoleCommand() *cobra.Command {
 				return err
 			}
 		}
-		x := &attached{name: args[0], socket: s, out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), in: cmd.InOrStdin()}
+		x := &attached{name: args[0], socket: s, out: unfiltered(cmd.OutOrStdout()), errOut: cmd.ErrOrStderr(), in: cmd.InOrStdin()}
 		return x.run(cmd.Context())
 	})
 	return c
@@ -160,4 +160,4 @@ func (a *attached) note(m v1.ConsoleMessage) {
 }
 
 // say prints a line of ringoctl's own.
-func (a *attached) say(text string) { fmt.Fprintf(a.errOut, "\r\n[%s]\r\n", printable(text)) }
+func (a *attached) say(text string) { fmt.Fprintf(a.errOut, "\r\n[%s]\r\n", oneLine(text)) }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -73,9 +72,9 @@ func (r *remote) moveCommand() *cobra.Command {
 		case err != nil:
 			return err
 		case m.Check:
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the precheck has passed\n", printable(args[0]))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the precheck has passed\n", args[0])
 		default:
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: runs on %s\n", printable(args[0]), printable(m.To))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: runs on %s\n", args[0], m.To)
 		}
 		return err
 	})
@@ -89,7 +88,7 @@ func (r *remote) settingsCommands() []*cobra.Command {
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			now, err := c.Settings().Get(cmd.Context())
 			if err == nil {
-				_, err = io.WriteString(cmd.OutOrStdout(), now.Text)
+				err = writeSaved(cmd.OutOrStdout(), now.Text)
 			}
 			return err
 		}),
@@ -114,19 +113,19 @@ func defineByFile(cmd *cobra.Command, c *client.Client, file string, dryRun bool
 	if x.Name == "" {
 		return fmt.Errorf("%w: %s: the definition has no key name; write it as name: web", errUsage, file)
 	}
-	done := fmt.Sprintf("%s: defined; start it with: ringoctl vm start %[1]s", printable(x.Name))
+	done := fmt.Sprintf("%s: defined; start it with: ringoctl vm start %[1]s", x.Name)
 	d, err := c.VMs().Define(cmd.Context(), v1.NewDefinition{Text: string(x.Source), DryRun: dryRun, Force: true})
 	switch {
 	case lacksRoute(err) && !dryRun:
 		return changeSettings(cmd, c, addVM(x.Name, x.Text), done)
 	case exitCode(err) == exitConflict:
-		return fmt.Errorf("there is a VM %s already; change it with: ringoctl vm edit %[1]s", printable(x.Name))
+		return fmt.Errorf("there is a VM %s already; change it with: ringoctl vm edit %[1]s", x.Name)
 	case err != nil:
 		return explain(needsUpdate(err), inFile(file))
 	case dryRun:
 		done = strings.TrimSpace(d.Text)
 	case len(d.Warnings) > 0:
-		done = printable(x.Name) + ": defined"
+		done = x.Name + ": defined"
 	}
 	warnObstacles(cmd, d, inFile(file))
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), done)
@@ -216,7 +215,7 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	if bytes.Equal(bytes.TrimSpace(changed), bytes.TrimSpace(text)) {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: nothing was changed\n", printable(args[0]))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: nothing was changed\n", args[0])
 		return errors.Join(err, os.Remove(name))
 	}
 	x, err := bundle.ReadDefinition(changed)
@@ -229,9 +228,9 @@ func editVM(cmd *cobra.Command, c *client.Client, args []string) error {
 		return fmt.Errorf("%w\nyour text is in %s", err, name)
 	}
 	if changed = x.Text; shared == "" {
-		err = changeSettings(cmd, c, func(t *settings.Tree) error { return t.Put("vms", args[0], changed) }, printable(args[0])+": changed")
+		err = changeSettings(cmd, c, func(t *settings.Tree) error { return t.Put("vms", args[0], changed) }, args[0]+": changed")
 	} else if err = c.VMs().SetText(cmd.Context(), args[0], shared, string(changed)); err == nil {
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), printable(args[0])+": changed")
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), args[0]+": changed")
 	}
 	if err != nil {
 		return fmt.Errorf("%w\nyour text is in %s", err, name)

@@ -36,7 +36,7 @@ func (r *remote) deleteCommand() *cobra.Command {
 		if err != nil {
 			return needsUpdate(err)
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: deleted\n", printable(v.Name))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: deleted\n", v.Name)
 		listDeleted(cmd.OutOrStdout(), volumes, "in the trash; ringoctl volume restore brings it back")
 		return err
 	})
@@ -53,7 +53,7 @@ func confirmDisks(cmd *cobra.Command, c *client.Client, v *v1.VM, o v1.DeleteWit
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "The VM %s will be deleted.\n", printable(v.Name))
+	fmt.Fprintf(cmd.ErrOrStderr(), "The VM %s will be deleted.\n", v.Name)
 	listDeleted(cmd.ErrOrStderr(), volumes, "goes to the trash")
 	return confirm(cmd)
 }
@@ -64,6 +64,6 @@ func listDeleted(out io.Writer, volumes []v1.DeletedVolume, trashed string) {
 		if v.Kept != "" {
 			what = "stays: " + v.Kept
 		}
-		fmt.Fprintln(out, printable(v.Name+": "+what))
+		fmt.Fprintln(out, oneLine(v.Name+": "+what))
 	}
 }

@@ -14,5 +14,5 @@
 // cluster/agent/link, cluster/witness, config/ovf, config/settings, hv/cpuid, internal/rotation, internal/try,
 // internal/try/emulator, internal/wait, internal/workstation, storage/diskimage, storage/imagefile,
 // x86/microcode, internal/backup, config/charset,
-// internal/backup/transfer, internal/vmexport, internal/limits.
+// internal/backup/transfer, internal/vmexport, internal/limits, internal/shell.
 package main

@@ -76,7 +76,7 @@ func (r *remote) defineCommand(use, about, list string, flags []definitionFlag) 
 			return err
 		}
 		if s.has(list, args[0]) {
-			return &v1.Error{Status: http.StatusConflict, Found: fmt.Sprintf("%s has %s already", list, printable(args[0]))}
+			return &v1.Error{Status: http.StatusConflict, Found: fmt.Sprintf("%s has %s already", list, args[0])}
 		}
 		text, err := definitionOf(cmd, args[0], flags, s.shared)
 		if err == nil {
@@ -238,7 +238,7 @@ func textWith(cmd *cobra.Command, c *client.Client, list, name string) (*setting
 		s, err = ownText(cmd, c)
 	}
 	if err == nil && !s.has(list, name) {
-		err = &v1.Error{Status: http.StatusNotFound, Found: fmt.Sprintf("%s has no %s", list, printable(name))}
+		err = &v1.Error{Status: http.StatusNotFound, Found: fmt.Sprintf("%s has no %s", list, name)}
 	}
 	return s, err
 }

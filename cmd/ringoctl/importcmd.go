@@ -87,7 +87,7 @@ func (o *importOptions) plan(ctx context.Context, c *client.Client, a *ovf.Appli
 		return nil, err
 	}
 	if node.UploadFormats == "" {
-		return nil, fmt.Errorf("node %s runs version %s, which cannot import an appliance; update it first", printable(node.Name), printable(node.Software))
+		return nil, fmt.Errorf("node %s runs version %s, which cannot import an appliance; update it first", node.Name, oneLine(node.Software))
 	}
 	pool := o.pool
 	if pool == "" {
@@ -164,9 +164,9 @@ func (p *importPlan) apply(cmd *cobra.Command, c *client.Client) error {
 			return errors.Join(err, undoImport(cmd.Context(), c, made))
 		}
 	}
-	done := fmt.Sprintf("%s: imported; start it with: ringoctl vm start %[1]s", printable(p.name))
+	done := fmt.Sprintf("%s: imported; start it with: ringoctl vm start %[1]s", p.name)
 	if p.cannotStart {
-		done = fmt.Sprintf("%s: imported; change it with: ringoctl vm edit %[1]s", printable(p.name))
+		done = fmt.Sprintf("%s: imported; change it with: ringoctl vm edit %[1]s", p.name)
 	}
 	if err := changeSettings(cmd, c, addVM(p.name, p.definition), done); err != nil {
 		return errors.Join(err, undoImport(cmd.Context(), c, made))

@@ -13,6 +13,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/ovf"
+	"ringo/internal/shell"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 )
@@ -165,7 +166,7 @@ func (p *importPlan) describe() []byte {
 		if v.Name == "" {
 			source = "empty, " + size(v.Size)
 		}
-		text = fmt.Appendf(text, "# %s: %s\n", printable(v.name), source)
+		text = fmt.Appendf(text, "# %s: %s\n", oneLine(v.name), source)
 	}
 	return append(text, p.definition...)
 }
@@ -208,8 +209,8 @@ func (m networkMap) connect(nics []ovf.NIC) (all []importedNIC, err error) {
 		case len(m.known) == 1 && len(theirs) == 1:
 			to = m.known[0]
 		default:
-			return nil, fmt.Errorf("%w: say where the appliance's network goes, with --network %q; the node has %q, and %s leaves the NIC out",
-				errUsage, n.Network+"=NETWORK", m.known, noNetwork)
+			return nil, fmt.Errorf("%w: say where the appliance's network goes, with --network %s; the node has %q, and %s leaves the NIC out",
+				errUsage, shell.Quote(n.Network+"=NETWORK"), m.known, noNetwork)
 		}
 		all = append(all, importedNIC{to, n.Model})
 	}

@@ -107,7 +107,7 @@ func (r *remote) install(cmd *cobra.Command, c *client.Client, in *installation)
 	if err := c.Node().Install(ctx, in.Install, f, info.Size()); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", printable(n.Name), printable(plan.Disk))
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", n.Name, plan.Disk)
 	if in.noRestart {
 		fmt.Fprintln(cmd.ErrOrStderr(), "What is changed from now until the node boots from that disk is lost.")
 		return nil
@@ -119,12 +119,12 @@ func (r *remote) install(cmd *cobra.Command, c *client.Client, in *installation)
 func (in *installation) confirm(cmd *cobra.Command, node string, plan v1.InstallPlan) error {
 	out := cmd.ErrOrStderr()
 	if len(plan.Erases) == 0 {
-		fmt.Fprintf(out, "The disk %s of %s is empty.\n", printable(plan.Disk), printable(node))
+		fmt.Fprintf(out, "The disk %s of %s is empty.\n", plan.Disk, node)
 	} else {
-		fmt.Fprintf(out, "This erases the disk %s of %s, with:\n", printable(plan.Disk), printable(node))
+		fmt.Fprintf(out, "This erases the disk %s of %s, with:\n", plan.Disk, node)
 	}
 	for _, line := range plan.Erases {
-		fmt.Fprintln(out, "  "+printable(line))
+		fmt.Fprintln(out, "  "+oneLine(line))
 	}
 	if asks(cmd) {
 		in.Erase = in.Erase || len(plan.Erases) > 0
@@ -155,7 +155,7 @@ func (r *remote) bootInstalled(cmd *cobra.Command, c *client.Client, n v1.Node, 
 	if err := awaitNode(cmd.Context(), c, n.Version, bootTime); err != nil {
 		return fmt.Errorf("%w\nif its console shows a code again, it has not booted from the disk", err)
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is up\n", printable(n.Name))
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: is up\n", n.Name)
 	return err
 }
 
@@ -184,7 +184,7 @@ func awaitNode(ctx context.Context, c *client.Client, before string, limit time.
 			return nil
 		case time.Now().Before(end) && wait.Sleep(ctx, time.Second):
 		case err == nil:
-			return fmt.Errorf("node %s has not restarted", printable(n.Name))
+			return fmt.Errorf("node %s has not restarted", n.Name)
 		default:
 			return err
 		}

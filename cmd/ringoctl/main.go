@@ -46,6 +46,7 @@ var commands = []command{
 
 // run executes one command line and gives the exit code.
 func run(args []string, out, errOut io.Writer) int {
+	out, errOut = textOnly(out), textOnly(errOut)
 	if len(args) == 0 {
 		help(errOut)
 		return exitUsage
@@ -68,10 +69,10 @@ func run(args []string, out, errOut io.Writer) int {
 	case errors.Is(err, flag.ErrHelp):
 		return runHelp(strings.Fields(c.name), out, errOut)
 	case errors.Is(err, errUsage):
-		fmt.Fprintf(errOut, "ringoctl %s: %v\nusage: %s\n", c.name, err, c.usage())
+		fmt.Fprintf(errOut, "ringoctl %s: %v\nusage: %s\n", c.name, shortError(err), c.usage())
 		return exitUsage
 	case err != nil:
-		fmt.Fprintf(errOut, "ringoctl %s: %v\n", c.name, err)
+		fmt.Fprintf(errOut, "ringoctl %s: %v\n", c.name, shortError(err))
 		return exitFailed
 	}
 	return exitOK

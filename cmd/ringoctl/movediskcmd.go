@@ -43,7 +43,7 @@ func (r *remote) moveDiskCommand() *cobra.Command {
 		if err := follow(cmd, c, &task); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: disk %d is on %s\n", printable(args[0]), disk, printable(to.Volume+to.SAN+to.Device))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: disk %d is on %s\n", args[0], disk, oneLine(to.Volume+to.SAN+to.Device))
 		return err
 	})
 	return cmd

@@ -17,6 +17,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/config/settings"
+	"ringo/internal/shell"
 	"ringo/internal/wait"
 )
 
@@ -106,7 +107,7 @@ func (w *trialWatch) await(ctx context.Context, via string) error {
 		case err == nil && x.State == v1.NetworksKept:
 			return nil
 		case err == nil && x.State == v1.NetworksRolledBack:
-			return fmt.Errorf("node %s has rolled the change back, for lack of %s", name, printable(strings.Join(x.Missing, ", ")))
+			return fmt.Errorf("node %s has rolled the change back, for lack of %s", name, oneLine(strings.Join(x.Missing, ", ")))
 		case time.Now().After(end) || !wait.Sleep(ctx, trialPause):
 			return errors.Join(fmt.Errorf("node %s has not said whether it keeps the change; it does if an administrator has reached it", name), err)
 		}
@@ -137,7 +138,7 @@ func (w *trialWatch) ask(ctx context.Context, via string) (x v1.NetworkChange, e
 		}
 		if via == "" && x.State == v1.NetworksKept {
 			if w.addresses = nil; address != w.config.Address {
-				fmt.Fprintf(w.out, "The node answers at %[2]s now; note that with: ringoctl context set %[1]s %[2]s\n", config.Node, printable(address))
+				fmt.Fprintf(w.out, "The node answers at %[2]s now; note that with: ringoctl context set %[1]s %[2]s\n", config.Node, shell.Quote(address))
 				w.config.Address = address
 			}
 		}

@@ -86,7 +86,7 @@ func (r *remote) nodeCommands() *cobra.Command {
 			if r.output != "table" {
 				return r.show(cmd, t, nil)
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the guests are asked to shut down; ringoctl task cancel %s keeps the node on\n", printable(n.Name), printable(t.ID))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the guests are asked to shut down; ringoctl task cancel %s keeps the node on\n", n.Name, t.ID)
 			return err
 		})}
 		down.Flags().BoolVar(&force, "force", false, "although a disk of the node has the only current copy of a volume")
@@ -99,7 +99,7 @@ func (r *remote) nodeCommands() *cobra.Command {
 func printEntry(out io.Writer, e *v1.LogEntry) {
 	at := e.Time.Local().Format("15:04:05.000")
 	for line := range strings.SplitSeq(e.Text, "\n") {
-		fmt.Fprintf(out, "%s %-5s %s\n", at, printable(e.Level), printable(line))
+		fmt.Fprintf(out, "%s %-5s %s\n", at, oneLine(e.Level), oneLine(line))
 		at = strings.Repeat(" ", len(at))
 	}
 	if e.Repeats > 0 {
@@ -175,7 +175,7 @@ func (r *remote) eventsCommand() *cobra.Command {
 // printEvent prints an event for people, in one line but for reports in the log.
 func printEvent(out io.Writer, e client.Event) error {
 	say := func(kind, format string, args ...any) {
-		fmt.Fprintf(out, "%s %-5s %s\n", time.Now().Format("15:04:05.000"), kind, printable(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(out, "%s %-5s %s\n", time.Now().Format("15:04:05.000"), kind, oneLine(fmt.Sprintf(format, args...)))
 	}
 	switch e.Name {
 	case v1.EventVM:
@@ -221,11 +221,11 @@ func (r *remote) topCommand() *cobra.Command {
 				return err
 			}
 			if !once && r.output == "table" {
-				fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[J")
+				fmt.Fprint(unfiltered(cmd.OutOrStdout()), "\x1b[H\x1b[J")
 			}
 			if r.output == "table" {
 				for _, text := range l.Warnings {
-					fmt.Fprintf(cmd.OutOrStdout(), "warning: %s\n", printable(text))
+					fmt.Fprintf(cmd.OutOrStdout(), "warning: %s\n", oneLine(text))
 				}
 			}
 			if err := r.show(cmd, l, func(row func(...any)) { loadRows(&l, row) }); err != nil || !once {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v4"
@@ -36,7 +35,7 @@ func (r *remote) show(cmd *cobra.Command, v any, table func(row func(cells ...an
 // toYAML writes JSON as YAML with the same keys in the same order.
 func toYAML(text []byte) ([]byte, error) {
 	var n yaml.Node
-	if err := yaml.Unmarshal(text, &n); err != nil {
+	if err := yaml.Unmarshal(escapeControls(text), &n); err != nil { // to YAML, U+0085 is a line break
 		return nil, err
 	}
 	plainStyle(&n)
@@ -57,7 +56,7 @@ func writeTable(out io.Writer, table func(row func(cells ...any))) error {
 	table(func(cells ...any) {
 		words := make([]string, len(cells))
 		for i, c := range cells {
-			words[i] = cmp.Or(printable(fmt.Sprint(c)), "-")
+			words[i] = cmp.Or(oneLine(fmt.Sprint(c)), "-")
 		}
 		fmt.Fprintln(w, strings.Join(words, "\t"))
 	})
@@ -68,19 +67,6 @@ func writeTable(out io.Writer, table func(row func(cells ...any))) error {
 		}
 	}
 	return nil
-}
-
-// printable makes a text's control characters harmless for a terminal.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r == '\n' || r == '\t':
-			return ' '
-		case !unicode.IsGraphic(r):
-			return '?'
-		}
-		return r
-	}, s)
 }
 
 func size(n uint64) string { return human(n) }

@@ -28,6 +28,6 @@ func pendingHint(n int) string {
 func printPending(cmd *cobra.Command, c *client.Client, name string) {
 	v, _ := c.VMs().Get(cmd.Context(), name)
 	for _, change := range v.Pending {
-		fmt.Fprintln(cmd.OutOrStdout(), "  pending:", printable(pendingText(change)))
+		fmt.Fprintln(cmd.OutOrStdout(), "  pending:", oneLine(pendingText(change)))
 	}
 }

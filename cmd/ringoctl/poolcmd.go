@@ -28,7 +28,7 @@ func (r *remote) poolCommands() *cobra.Command {
 			if err := c.Pools().Add(cmd.Context(), args[0], lun); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s: has %s now\n", printable(args[0]), printable(lun.LUN))
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: has %s now\n", args[0], lun.LUN)
 		}
 		return nil
 	})
@@ -121,7 +121,7 @@ func (r *remote) createLocalPool(cmd *cobra.Command, c *client.Client, name, dev
 		return err
 	}
 	if s.has("pools", name) {
-		return &v1.Error{Status: http.StatusConflict, Found: "pools has " + printable(name) + " already", Do: "leave --device out"}
+		return &v1.Error{Status: http.StatusConflict, Found: "pools has " + name + " already", Do: "leave --device out"}
 	}
 	if err := s.Put("pools", name, fmt.Appendf(nil, "name: %q\ndevice: %q\n", name, device)); err != nil {
 		return err
@@ -130,7 +130,7 @@ func (r *remote) createLocalPool(cmd *cobra.Command, c *client.Client, name, dev
 		return err
 	}
 	if p, err := c.Pools().Get(ctx, name); err == nil && p.Size > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s has a pool with %d volumes, which is used as it is\n", printable(name), printable(device), p.Volumes)
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s has a pool with %d volumes, which is used as it is\n", name, device, p.Volumes)
 		return nil
 	}
 	failed := c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
@@ -150,7 +150,7 @@ func deletePool(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	if p.Cluster && p.Volumes == 0 && asks(cmd) { // the node refuses others
-		fmt.Fprintf(cmd.ErrOrStderr(), "The pool %s on %s will be deleted, with the volumes in its trash.\n", printable(p.Name), printable(p.Device))
+		fmt.Fprintf(cmd.ErrOrStderr(), "The pool %s on %s will be deleted, with the volumes in its trash.\n", p.Name, p.Device)
 		if err := confirm(cmd); err != nil {
 			return err
 		}

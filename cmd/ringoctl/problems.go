@@ -24,7 +24,7 @@ func explain(err error, where func(v1.Problem) string) error {
 func listProblems(all []v1.Problem, where func(v1.Problem) string) string {
 	var lines []string
 	for _, p := range all {
-		lines = append(lines, printable(strings.TrimPrefix(where(p)+": "+p.Message, ": ")))
+		lines = append(lines, oneLine(strings.TrimPrefix(where(p)+": "+p.Message, ": ")))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -63,7 +63,7 @@ func explainVersion(err error) error {
 	case lacksRoute(err):
 		return errors.New(strings.Replace(err.Error(), e.Error(), "the node runs an earlier version of Ringo, which cannot do this; update it", 1))
 	case unknown:
-		return fmt.Errorf("the node runs an earlier version of Ringo, which lacks one of these options; update it, or leave that out: %s", printable(e.Found))
+		return fmt.Errorf("the node runs an earlier version of Ringo, which lacks one of these options; update it, or leave that out: %s", oneLine(e.Found))
 	}
 	return err
 }

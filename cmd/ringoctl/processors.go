@@ -14,13 +14,13 @@ import (
 // have.
 func writeProcessors(out io.Writer, x *v1.Cluster) {
 	if p := x.Processor; p != nil {
-		fmt.Fprintf(out, "\nVMs of the cluster see: %s\n", printable(describeProcessor(p)))
+		fmt.Fprintf(out, "\nVMs of the cluster see: %s\n", oneLine(describeProcessor(p)))
 	} else if silent := silentNodes(x.Members); len(silent) > 0 {
 		fmt.Fprintf(out, "\n%s\n", tooOld(silent))
 	}
 	for i := range x.Members {
 		if m := &x.Members[i]; len(m.Lacks) > 0 {
-			fmt.Fprintf(out, "The processor of %s lacks what all others have: %s\n", printable(m.Name), words(m.Lacks))
+			fmt.Fprintf(out, "The processor of %s lacks what all others have: %s\n", m.Name, words(m.Lacks))
 		}
 	}
 }
@@ -42,11 +42,11 @@ func writeArrival(out io.Writer, x *v1.Cluster) {
 		}
 	}
 	if len(stay) > 0 {
-		fmt.Fprintf(out, "These run on with what they have seen, and cannot go to %s before they are stopped and started: %s\n", printable(x.Self), words(stay))
+		fmt.Fprintf(out, "These run on with what they have seen, and cannot go to %s before they are stopped and started: %s\n", x.Self, words(stay))
 	}
 }
 
-func words(list []string) string { return printable(strings.Join(list, ", ")) }
+func words(list []string) string { return oneLine(strings.Join(list, ", ")) }
 
 // silentNodes returns the nodes that have not reported their CPU features.
 func silentNodes(members []v1.Member) (names []string) {

@@ -3,11 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
-
-	"golang.org/x/term"
 )
 
 const (
@@ -25,10 +22,10 @@ type progress struct {
 }
 
 func newProgress(out io.Writer, what string) *progress {
-	if f, ok := out.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
+	if out = unfiltered(out); !isTerminal(out) {
 		out = nil
 	}
-	return &progress{out: out, what: printable(what), begun: time.Now()}
+	return &progress{out: out, what: oneLine(what), begun: time.Now()}
 }
 
 // show draws how much is done.

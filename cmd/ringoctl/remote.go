@@ -118,7 +118,7 @@ func runRemote(ctx context.Context, args []string, out, errOut io.Writer) int {
 		return exitOK
 	}
 	err = explainVersion(err)
-	fmt.Fprintf(errOut, "%s: %v\n", c.CommandPath(), err)
+	fmt.Fprintf(errOut, "%s: %v\n", c.CommandPath(), shortError(err))
 	if errors.Is(err, errUsage) || strings.HasPrefix(err.Error(), "unknown command") {
 		if c.HasSubCommands() {
 			fmt.Fprint(errOut, c.UsageString())

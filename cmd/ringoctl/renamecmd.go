@@ -21,7 +21,7 @@ func (r *remote) renameCommand() *cobra.Command {
 			if err != nil {
 				return explain(needsUpdate(err), func(v1.Problem) string { return "NEW" })
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: is %s now\n", printable(args[0]), printable(args[1]))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: is %s now\n", args[0], args[1])
 			return err
 		}),
 	}

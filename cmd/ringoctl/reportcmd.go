@@ -27,23 +27,15 @@ func (r *remote) reportCommand() *cobra.Command {
 			return err
 		}
 		if file == "" {
-			return writeLines(cmd.OutOrStdout(), text.String())
+			_, err := io.WriteString(cmd.OutOrStdout(), text.String())
+			return err
 		}
 		f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
 		}
-		return errors.Join(writeLines(f, text.String()), f.Close())
+		_, err = io.WriteString(textOnly(f), text.String())
+		return errors.Join(err, f.Close())
 	})
 	return c
-}
-
-// writeLines writes lines with their control characters made harmless.
-func writeLines(to io.Writer, text string) error {
-	var safe strings.Builder
-	for line := range strings.Lines(text) {
-		safe.WriteString(printable(strings.TrimSuffix(line, "\n")) + "\n")
-	}
-	_, err := io.WriteString(to, safe.String())
-	return err
 }

@@ -28,7 +28,7 @@ func (r *remote) resizeMemoryCommand() *cobra.Command {
 			if r.output != "table" {
 				return r.show(cmd, v, nil)
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the guest is asked to have %s\n", printable(v.Name), size(n))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the guest is asked to have %s\n", v.Name, size(n))
 			return err
 		}),
 	}

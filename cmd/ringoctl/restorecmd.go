@@ -77,7 +77,7 @@ func (o *restoreOptions) run(cmd *cobra.Command, f *backup.Folder, args []string
 		if err := restoreVM(cmd, c, f, b, p); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored from %s; start it with: ringoctl vm start %[1]s\n", printable(p.Name), printable(b.ID))
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored from %s; start it with: ringoctl vm start %[1]s\n", p.Name, oneLine(b.ID))
 		defer noteAutostart(cmd, c, p.Name)
 		return o.protect(cmd, c, b, p.Name)
 	})(cmd, nil)
@@ -186,7 +186,7 @@ func (o *restoreOptions) protect(cmd *cobra.Command, c *client.Client, b *backup
 		err = c.VMs().Protect(cmd.Context(), name, client.Any, p)
 	}
 	if err != nil {
-		return fmt.Errorf("VM %s is whole, but a local VM; --local asks for that: %w", printable(name), err)
+		return fmt.Errorf("VM %s is whole, but a local VM; --local asks for that: %w", name, err)
 	}
 	return nil
 }

@@ -7,9 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"strconv"
 
 	"ringo/internal/backup"
+	"ringo/internal/shell"
 )
 
 // writeSettings makes a folder with the files of a backup of settings, and prints the commands that apply them.
@@ -22,7 +23,8 @@ func writeSettings(out io.Writer, s *backup.Settings, dir string) error {
 		return err
 	}
 	defer root.Close()
-	say := func(format string, args ...any) { fmt.Fprintln(out, printable(fmt.Sprintf(format, args...))) }
+	say := func(comment string) { fmt.Fprintln(out, comment) }
+	command := func(words ...string) { fmt.Fprintln(out, "ringoctl", shell.Join(words...)) }
 	write := func(name, text string) string {
 		if err == nil {
 			err = root.WriteFile(name, []byte(text), 0o600)
@@ -31,48 +33,48 @@ func writeSettings(out io.Writer, s *backup.Settings, dir string) error {
 	}
 	say("# Nothing was sent to a node. Run those of these commands that you need.")
 	for _, what := range s.Omitted {
-		say("# not in the backup: %s", what)
+		say("# not in the backup: " + shell.Quote(what)) // zsh runs what is pasted behind a #
 	}
 	nodes := slices.Sorted(maps.Keys(s.Nodes))
 	for _, node := range nodes {
-		say("ringoctl --node %s apply -f %s", node, write("node-"+node+".yaml", s.Nodes[node]))
+		command("--node", node, "apply", "-f", write("node-"+node+".yaml", s.Nodes[node]))
 	}
 	if s.Users != nil {
-		defer say("ringoctl user import %s", write("users.json", string(s.Users)+"\n")) // last, when the cluster passes them on
+		defer command("user", "import", write("users.json", string(s.Users)+"\n")) // last, when the cluster passes them on
 	}
 	c := s.Cluster
 	if c == nil {
 		return err
 	}
-	say("ringoctl cluster create %s", c.Name)
+	command("cluster", "create", c.Name)
 	say("# on each other node: ringoctl node join ADDRESS")
 	if s.Shared != "" {
-		say("ringoctl cluster apply -f %s", write("cluster.yaml", s.Shared))
+		command("cluster", "apply", "-f", write("cluster.yaml", s.Shared))
 	}
 	if c.QuorumDisk != "" {
-		say("ringoctl cluster quorum-disk %s", c.QuorumDisk)
+		command("cluster", "quorum-disk", c.QuorumDisk)
 	}
 	if c.PreferredSite != "" {
-		say("ringoctl cluster prefer-site %s", c.PreferredSite)
+		command("cluster", "prefer-site", c.PreferredSite)
 	}
 	for _, p := range s.Pools {
 		say("# for a pool whose LUNs still have its data, take ringoctl pool adopt instead")
-		say("ringoctl pool create %s %s --copies %d", p.Name, strings.Join(p.LUNs, " "), p.Copies)
+		command(slices.Concat([]string{"pool", "create", p.Name}, p.LUNs, []string{"--copies", strconv.Itoa(p.Copies)})...)
 	}
 	for _, v := range c.VMs {
 		say("# for a VM with a backup, take ringoctl backup restore instead")
-		say("ringoctl vm create -f %s", write("vm-"+v.Name+".yaml", v.Text))
-		flags := fmt.Sprintf(" --priority %d", v.Protection.Priority)
+		command("vm", "create", "-f", write("vm-"+v.Name+".yaml", v.Text))
+		words := []string{"vm", "protect", v.Name, "--priority", fmt.Sprint(v.Protection.Priority)}
 		if v.Protection.Apart != "" {
-			flags += fmt.Sprintf(" --anti-affinity %q", v.Protection.Apart)
+			words = append(words, "--anti-affinity", v.Protection.Apart)
 		}
 		if v.Protection.Site != "" {
-			flags += " --site " + v.Protection.Site
+			words = append(words, "--site", v.Protection.Site)
 		}
-		say("ringoctl vm protect %s%s", v.Name, flags)
+		command(words...)
 	}
 	if c.Failover > 0 {
-		say("ringoctl cluster set --failover %d", c.Failover)
+		command("cluster", "set", "--failover", strconv.Itoa(c.Failover))
 	}
 	return err
 }

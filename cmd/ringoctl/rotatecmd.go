@@ -100,7 +100,7 @@ func (r *remote) rotate(cmd *cobra.Command, x rotation.Rotator, question string,
 	if err := r.openRotator(&x); err != nil {
 		return err
 	}
-	x.Report = func(line string) { fmt.Fprintln(cmd.OutOrStdout(), printable(line)) }
+	x.Report = func(line string) { fmt.Fprintln(cmd.OutOrStdout(), oneLine(line)) }
 	x.Warn = func(line string) { warn(cmd, []string{line}) }
 	if question != "" && asks(cmd) {
 		x.Confirm = func() error {

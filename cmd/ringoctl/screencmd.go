@@ -29,7 +29,7 @@ func (r *remote) screenshotCommand() *cobra.Command {
 				return err
 			}
 			if args[1] == "-" {
-				_, err = cmd.OutOrStdout().Write(png)
+				_, err = unfiltered(cmd.OutOrStdout()).Write(png)
 				return err
 			}
 			return os.WriteFile(args[1], png, 0o600)
@@ -106,7 +106,7 @@ func (p *vncProxy) serve(ctx context.Context, l net.Listener) error {
 		}
 		viewers.Go(func() {
 			if err := p.serveViewer(ctx, viewer); err != nil && !errors.Is(err, io.EOF) && ctx.Err() == nil {
-				p.tell("%s: %s", viewer.RemoteAddr(), printable(err.Error()))
+				p.tell("%s: %s", viewer.RemoteAddr(), oneLine(err.Error()))
 			}
 		})
 	}
@@ -166,7 +166,7 @@ func (p *vncProxy) follow(ctx context.Context, relay *rfb.Relay, conn net.Conn, 
 			case <-time.After(min(time.Duration(tries), 20) * redialTime):
 			}
 			if conn, c, err = p.open(ctx); err != nil && tries == 5 && ctx.Err() == nil {
-				p.tell("no connection to the screen of %s; still trying: %s", p.vm, printable(err.Error()))
+				p.tell("no connection to the screen of %s; still trying: %s", p.vm, oneLine(err.Error()))
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func (o *setOptions) run(cmd *cobra.Command, c *client.Client, args []string) er
 		_, err = io.WriteString(cmd.OutOrStdout(), d.Text)
 		return err
 	}
-	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: changed\n", printable(d.Name)); d.Pending {
+	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: changed\n", d.Name); d.Pending {
 		printPending(cmd, c, d.Name)
 	}
 	return err
@@ -168,7 +168,7 @@ func assignments(args []string) (edits []v1.Edit, err error) {
 // warnObstacles prints what keeps a VM from starting.
 func warnObstacles(cmd *cobra.Command, d v1.Defined, where func(v1.Problem) string) {
 	if len(d.Warnings) > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s cannot start like this:\n%s\n", printable(d.Name), listProblems(d.Warnings, where))
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s cannot start like this:\n%s\n", d.Name, listProblems(d.Warnings, where))
 	}
 }
 

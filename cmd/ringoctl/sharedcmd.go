@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,10 +18,7 @@ func (r *remote) clusterExportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for line := range strings.Lines(s.Text) {
-				fmt.Fprintln(cmd.OutOrStdout(), printable(strings.TrimSuffix(line, "\n")))
-			}
-			return nil
+			return writeSaved(cmd.OutOrStdout(), s.Text)
 		}),
 	}
 }

@@ -46,7 +46,7 @@ func (r *remote) snapshotCommands() *cobra.Command {
 			if err := follow(cmd, c, &task); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: snapshot %s was made\n", printable(args[0]), printable(args[1]))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: snapshot %s was made\n", args[0], args[1])
 			return err
 		})}
 	create.Flags().BoolVar(&disksOnly, "disks-only", false, "leave out the memory of a VM that is on")
@@ -60,11 +60,11 @@ func (r *remote) snapshotCommands() *cobra.Command {
 			if err := follow(cmd, c, &task); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: reverted to %s\n", printable(args[0]), printable(args[1]))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: reverted to %s\n", args[0], args[1])
 			all, _ := c.Snapshots().List(cmd.Context(), args[0]) // the revert is done in any case
 			v, _ := c.VMs().Get(cmd.Context(), args[0])
 			if !v.Definition.Agent && slices.ContainsFunc(all, func(s v1.Snapshot) bool { return s.Name == args[1] && s.Memory }) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", printable(args[0]), v1.ClockAfterRevert)
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", args[0], v1.ClockAfterRevert)
 			}
 			return err
 		})}

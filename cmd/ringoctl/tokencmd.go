@@ -45,7 +45,7 @@ func (r *remote) createTokenCommand(use, about string, names int) *cobra.Command
 		if r.output != "table" {
 			return r.show(cmd, t, nil)
 		}
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), printable(t.Token))
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), t.Token)
 		return err
 	})
 	return c
@@ -61,7 +61,7 @@ func revokeToken(cmd *cobra.Command, c *client.Client, args []string) error {
 	})
 	switch {
 	case len(all) == 0:
-		return &v1.Error{Status: http.StatusNotFound, Found: "there is no valid token " + printable(args[0]), Do: "ringoctl token list shows them"}
+		return &v1.Error{Status: http.StatusNotFound, Found: "there is no valid token " + args[0], Do: "ringoctl token list shows them"}
 	case len(all) > 1:
 		return errors.New("several tokens have this name; give USER/NAME or the ID, as ringoctl token list shows them")
 	}

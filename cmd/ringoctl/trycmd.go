@@ -38,6 +38,7 @@ func (r *remote) tryCommand() *cobra.Command {
 			}
 			return try.Cluster(cmd.Context(), o, nodes, writeCluster)
 		}
+		o.Out, o.Err = unfiltered(o.Out), unfiltered(o.Err) // the node's serial console, which filters its own output
 		if len(args) > 0 {
 			o.Source = args[0]
 		}

@@ -89,7 +89,7 @@ func (r *remote) synced(cmd *cobra.Command, f func(*keys.Folder) error) (warned 
 
 func warn(cmd *cobra.Command, warnings []string) {
 	for _, w := range warnings {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: "+printable(w))
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: "+oneLine(w))
 	}
 }
 
@@ -99,7 +99,7 @@ func report(cmd *cobra.Command, user string, done v1.AccessChange, err error) er
 		return err
 	}
 	if done.Password != "" {
-		fmt.Fprintf(cmd.OutOrStdout(), "user      %s\npassword  %s\n", user, printable(done.Password))
+		fmt.Fprintf(cmd.OutOrStdout(), "user      %s\npassword  %s\n", user, done.Password)
 		fmt.Fprintln(cmd.ErrOrStderr(), "The password is shown only now.")
 	}
 	warn(cmd, done.Warnings)

@@ -66,7 +66,7 @@ func (r *remote) importUsers(cmd *cobra.Command, saved keys.Saved) error {
 		return err
 	}
 	for _, name := range locked {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: cannot log in by password yet; run: ringoctl user password %[1]s\n", printable(name))
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: cannot log in by password yet; run: ringoctl user password %[1]s\n", name)
 	}
 	s, err := r.newUserSync(folder)
 	if err != nil {

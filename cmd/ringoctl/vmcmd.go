@@ -55,7 +55,7 @@ func (r *remote) vmCommands() *cobra.Command {
 				if a.word == v1.ActionShutdown && v.Definition.Agent {
 					done = "the guest was asked to shut down"
 				}
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", printable(v.Name), done)
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", v.Name, done)
 				return err
 			}),
 		})
@@ -165,7 +165,7 @@ func (r *remote) showVM(cmd *cobra.Command, c *client.Client, args []string) err
 		return err
 	}
 	for line := range strings.Lines(v.Report) {
-		fmt.Fprintln(cmd.OutOrStdout(), strings.TrimRight(printable(line), " "))
+		fmt.Fprintln(cmd.OutOrStdout(), strings.TrimRight(oneLine(line), " "))
 	}
 	return nil
 }

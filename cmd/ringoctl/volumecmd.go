@@ -74,9 +74,9 @@ func makeTemplate(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	if v.Copies > 0 && !v.InUse && !v.Template && asks(cmd) { // the node refuses others, or has nothing to do
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s will be read-only. This cannot be undone.\n", printable(v.Name))
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s will be read-only. This cannot be undone.\n", v.Name)
 		if v.UsedBy != "" {
-			fmt.Fprintf(cmd.ErrOrStderr(), "VMs that use it, and cannot start if they write to it: %s.\n", printable(strings.Join(v.UsedBy.List(), ", ")))
+			fmt.Fprintf(cmd.ErrOrStderr(), "VMs that use it, and cannot start if they write to it: %s.\n", oneLine(strings.Join(v.UsedBy.List(), ", ")))
 		}
 		if err := confirm(cmd); err != nil {
 			return err

@@ -39,6 +39,6 @@ func confirmWipe(cmd *cobra.Command, c *client.Client, name string) error {
 			break
 		}
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "The pools, with all their volumes, and the settings on %s are lost for good.\n", printable(name))
+	fmt.Fprintf(cmd.ErrOrStderr(), "The pools, with all their volumes, and the settings on %s are lost for good.\n", name)
 	return confirm(cmd)
 }

@@ -70,7 +70,7 @@ func (r *remote) witnessCommand() *cobra.Command {
 		c := witness.Config{
 			Keys: own, Folder: folder, Port: memberPort, Listen: l,
 			Log: func(format string, args ...any) {
-				fmt.Fprintf(out, "%s %s\n", time.Now().Format(time.DateTime), printable(fmt.Sprintf(format, args...)))
+				fmt.Fprintf(out, "%s %s\n", time.Now().Format(time.DateTime), oneLine(fmt.Sprintf(format, args...)))
 			},
 		}
 		if p, err := net.ListenPacket("udp", l.Addr().String()); err == nil {

@@ -15,6 +15,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/internal/limits"
+	"ringo/internal/shell"
 )
 
 // SettingsName stands in the place of a VM's name for backups of the configuration.
@@ -338,7 +339,7 @@ func (f *Folder) Find(id string) (*Backup, error) {
 		}
 	}
 	if exact || len(all) == 0 {
-		return nil, fmt.Errorf("%w: %q; ringoctl backup list %s shows what there is", ErrNotFound, id, f.path)
+		return nil, fmt.Errorf("%w: %q; ringoctl backup list %s shows what there is", ErrNotFound, id, shell.Quote(f.path))
 	}
 	last := all[len(all)-1]
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {

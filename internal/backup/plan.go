@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/v1"
+	"ringo/internal/shell"
 	"ringo/machine/nvram"
 )
 
@@ -195,7 +196,7 @@ func connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 		had = append(had, network)
 		to := cmp.Or(t.Networks[network], t.Networks[""], network)
 		if set(nic, "network", to); !slices.Contains(t.Switches, to) {
-			return &TargetError{"network", fmt.Sprintf("the node has no network %q; choose one of %q for NIC %d", to, t.Switches, i), "--network " + network + "=NETWORK"}
+			return &TargetError{"network", fmt.Sprintf("the node has no network %q; choose one of %q for NIC %d", to, t.Switches, i), "--network " + shell.Quote(network+"=NETWORK")}
 		}
 		if t.NewIdentity {
 			set(nic, "mac", "") // the node chooses one

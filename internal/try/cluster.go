@@ -20,6 +20,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
+	"ringo/internal/shell"
 	"ringo/internal/try/emulator"
 	"ringo/internal/workstation"
 	"ringo/network/qemunet"
@@ -229,7 +230,7 @@ func (r *cluster) printAccess() error {
 	for line := range strings.Lines(string(login)) {
 		fmt.Fprint(r.out, "  ", line)
 	}
-	fmt.Fprintf(r.out, "The same from another terminal: %s --config %s cluster show\n\n%s", shellQuote(os.Args[0]), shellQuote(r.keys), promptHelp)
+	fmt.Fprintf(r.out, "The same from another terminal: %s --config %s cluster show\n\n%s", shell.Quote(os.Args[0]), shell.Quote(r.keys), promptHelp)
 	return nil
 }
 

@@ -2,5 +2,5 @@
 // disks, keys and bundles, and for a cluster the network and the arrays.
 //
 // Imports allowed: api/bundle, api/client, api/facts, api/keys, api/v1, internal/try/emulator,
-// internal/workstation, network/cable, network/qemunet, storage/iscsi/memtarget.
+// internal/workstation, network/cable, network/qemunet, storage/iscsi/memtarget, internal/shell.
 package try

@@ -15,6 +15,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
+	"ringo/internal/shell"
 	"ringo/internal/try/emulator"
 	"ringo/internal/workstation"
 )
@@ -199,14 +200,6 @@ func (t *single) printAccess(out io.Writer) error {
 	for line := range strings.Lines(string(login)) {
 		fmt.Fprint(out, "  ", line)
 	}
-	fmt.Fprintf(out, "The same from another terminal: %s --config %s vm list\n", shellQuote(os.Args[0]), shellQuote(t.Keys))
+	fmt.Fprintf(out, "The same from another terminal: %s --config %s vm list\n", shell.Quote(os.Args[0]), shell.Quote(t.Keys))
 	return nil
-}
-
-// shellQuote quotes a path for a shell.
-func shellQuote(path string) string {
-	if strings.ContainsAny(path, " ()&'") {
-		return `"` + path + `"`
-	}
-	return path
 }

@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/keys"
 	"ringo/internal/limits"
+	"ringo/internal/shell"
 )
 
 // WriteFile replaces a file atomically.
@@ -27,7 +28,7 @@ func WriteFile(name string, data []byte, mode fs.FileMode) error {
 // ReadBundle reads and parses a bundle.
 func ReadBundle(name string) (*bundle.Bundle, error) {
 	if IsFolder(name) {
-		return nil, fmt.Errorf("%s is a folder; ringoctl bundle make -o FILE %s makes a bundle of it", name, name)
+		return nil, fmt.Errorf("%s is a folder; ringoctl bundle make -o FILE %s makes a bundle of it", name, shell.Quote(name))
 	}
 	data, err := readBundleFile(name)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/internal/shell"
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
 	"ringo/storage/block"
@@ -160,7 +161,7 @@ func (s *Disks) occupied(h Header, so string) error {
 		what = "a storage pool"
 	}
 	return fmt.Errorf("%w: %s holds %s, so %s; name another device from disk list, or, if that may be lost, clear it with: ringoctl disk wipe %s",
-		errdefs.ErrInUse, describe(s.List(), h.At), what, so, h.At)
+		errdefs.ErrInUse, describe(s.List(), h.At), what, so, shell.Quote(h.At.String()))
 }
 
 // FindPool gives the device of a pool: the one with the header that the pool had last time,

@@ -3,5 +3,5 @@
 // VM the cluster's Guard does that, and so fences the LUN against the VM's earlier owners.
 //
 // Imports allowed: api/bundle, internal/oplock, node/errdefs, node/health, node/log,
-// node/storage/hostdisk, storage/block, storage/iscsi, storage/nvmetcp.
+// node/storage/hostdisk, storage/block, storage/iscsi, storage/nvmetcp, internal/shell.
 package san

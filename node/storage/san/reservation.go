@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/internal/oplock"
+	"ringo/internal/shell"
 	"ringo/node/log"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -111,7 +112,7 @@ func (r *reservation) take(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, block.ErrFenced) {
-		err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, r.lun.name)
+		err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, shell.Quote(r.lun.name))
 	} else if errors.Is(err, block.ErrUnproven) {
 		err = withRemedy(err, r.lun.name)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/internal/shell"
 	"ringo/node/health"
 	"ringo/storage/block"
 )
@@ -56,7 +57,7 @@ func (m *Manager) closeAfterAbort(u *lun) error {
 
 // withRemedy adds to an ErrUnproven what the administrator can do.
 func withRemedy(err error, lun string) error {
-	return fmt.Errorf("%w; if this lasts, make sure on the array that it runs no old command, and then: ringoctl disk release %s", err, lun)
+	return fmt.Errorf("%w; if this lasts, make sure on the array that it runs no old command, and then: ringoctl disk release %s", err, shell.Quote(lun))
 }
 
 func (m *Manager) unprovenFences() (all []health.Problem) {
