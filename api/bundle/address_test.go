@@ -13,7 +13,7 @@ func network(t *testing.T, keys string) (Network, error) {
 	d := decoder{}
 	b := d.bundle([]byte("networks:\n  - name: lan\n" + keys))
 	if len(d.problems) > 0 {
-		return Network{}, d.problems.sorted()
+		return Network{}, d.failure()
 	}
 	return b.Networks[0], nil
 }

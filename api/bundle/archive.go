@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"ringo/internal/limits"
 )
 
 // A newc record is a header of 110 ASCII bytes, the name with its NUL, and
@@ -18,8 +20,8 @@ const (
 	newcHeader  = 110
 	newcTrailer = "TRAILER!!!"
 
-	maxEntries = 4096
-	maxName    = 4096
+	maxEntries = limits.BundleEntries
+	maxName    = limits.BundleNameBytes
 )
 
 // Fields of the header, each 8 hexadecimal digits, in the order of cpio(5).

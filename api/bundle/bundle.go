@@ -50,7 +50,7 @@ func (a *archive) bundle(config []byte) (*Bundle, error) {
 	d := decoder{files: a}
 	b := d.bundle(config)
 	if len(d.problems) > 0 {
-		return nil, d.problems.sorted()
+		return nil, d.failure()
 	}
 	b.files, b.config, b.Notes = a, config, d.notes
 	return b, nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/internal/alloctest"
 )
 
 const fullConfig = `node:
@@ -248,7 +250,9 @@ func FuzzParse(f *testing.F) {
 	f.Add(archiveOf(f, "vms: [{name: a, memory: 4M, kernel: initrd, cpuid: {hide: [a]}}]"))
 	f.Add([]byte(newcMagic))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		b, err := Parse(data)
+		var b *Bundle
+		var err error
+		alloctest.Within(t, 1<<20+4096*int64(len(data)), func() { b, err = Parse(data) })
 		if err != nil {
 			require.NotEmpty(t, err.Error())
 			return
@@ -275,8 +279,9 @@ func FuzzConfig(f *testing.F) {
 	f.Add("a: &a [*a]\n<<: *a")
 	f.Fuzz(func(t *testing.T, config string) {
 		d := decoder{}
-		if d.bundle([]byte(config)); len(d.problems) > 0 {
-			require.NotEmpty(t, d.problems.sorted().Error())
+		alloctest.Within(t, parseBound([]byte(config)), func() { d.bundle([]byte(config)) })
+		if len(d.problems) > 0 {
+			require.NotEmpty(t, d.failure().Error())
 		}
 	})
 }

@@ -1,17 +1,20 @@
 package bundle
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
 )
 
 // decoder turns YAML nodes into the types of this package and collects the problems.
 type decoder struct {
 	files    *archive // nil: whether files are there is not checked
 	problems Problems
+	omitted  int      // problems beyond keptProblems
 	notes    Problems // warnings
 	swapAt   Problem  // the line and key that name the backend of node.swap
 }
@@ -29,10 +32,34 @@ type key[T any] struct {
 	read func(f field, to *T)
 }
 
+// keptProblems is how many problems are collected. They are not found in the order of their lines, so
+// it is more than are shown.
+const keptProblems = 10 * maxProblems
+
+// report adds a problem.
+func (d *decoder) report(p *Problem) {
+	if !d.omit() {
+		p.Msg = limits.Cut(p.Msg, limits.ProblemText)
+		d.problems = append(d.problems, p)
+	}
+}
+
+// omit counts a problem if no more are collected, and reports whether it did.
+func (d *decoder) omit() bool {
+	full := len(d.problems) >= keptProblems
+	if full {
+		d.omitted++
+	}
+	return full
+}
+
+// failure returns the problems as they are shown.
+func (d *decoder) failure() Problems { return d.problems.first(d.omitted) }
+
 func (f field) problem(err error, format string, args ...any) {
-	f.d.problems = append(f.d.problems, &Problem{
-		Line: f.node.Line, Key: f.key, Err: err, Msg: fmt.Sprintf(format, args...),
-	})
+	if !f.d.omit() {
+		f.d.report(&Problem{Line: f.node.Line, Key: f.key, Err: err, Msg: fmt.Sprintf(format, args...)})
+	}
 }
 
 // note adds a warning about an accepted value.
@@ -43,43 +70,14 @@ func (f field) note(format string, args ...any) {
 // absent reports whether a key stands there without a value.
 func (f field) absent() bool { return f.node.Kind == yaml.ScalarNode && f.node.ShortTag() == "!!null" }
 
-// maxDepth bounds the nesting of the YAML; the schema needs 4.
-const maxDepth = 32
-
-// limits is the loader's plug-in that refuses deep nesting and every alias:
-// the schema has no use for them and a few lines of them make gigabytes.
-type limits struct{}
-
-// CheckDepth refuses what is nested deeper than maxDepth.
-func (limits) CheckDepth(depth int, _ *yaml.DepthContext) error {
-	if depth > maxDepth {
-		return fmt.Errorf("nested deeper than %d", maxDepth)
-	}
-	return nil
-}
-
-// CheckAlias refuses aliases.
-func (limits) CheckAlias(aliases, _ int) error {
-	if aliases > 0 {
-		return errors.New("aliases are not allowed")
-	}
-	return nil
-}
-
-// parse returns the top node of the text, or nil after reporting a problem.
-func (d *decoder) parse(text []byte) *yaml.Node {
-	var doc yaml.Node
+// parse returns the top node of a text of at most so many values, or nil after reporting a problem.
+func (d *decoder) parse(text []byte, values int) *yaml.Node {
 	text = plainText(text)
-	err := yaml.Load(text, &doc, yaml.WithPlugin(limits{}))
+	top, err := yamltext.Parse(text, values)
 	if err != nil {
-		d.problems = append(d.problems, refused(text, err))
-		return nil
+		d.report(refused(text, err))
 	}
-	if doc.Kind != yaml.DocumentNode || len(doc.Content) != 1 {
-		d.problems = append(d.problems, &Problem{Err: ErrSyntax, Msg: "it is empty; expected the keys node and vms"})
-		return nil
-	}
-	return doc.Content[0]
+	return top
 }
 
 // inner are the keys whose values are mappings of their own. Each of those can be given
@@ -89,11 +87,14 @@ var inner = []string{"node", "console", "cpuid", "cloud-init", "swap"}
 // unfold turns dotted keys into nested mappings.
 func unfold[T any](content []*yaml.Node, keys []key[T]) []*yaml.Node {
 	for _, name := range inner {
+		if find(keys, name) == nil {
+			continue
+		}
 		var rest, dotted []*yaml.Node
 		at := -1 // of the mapping that is there already
 		for i := 0; i+1 < len(content); i += 2 {
 			k, v := content[i], content[i+1]
-			if below, ok := strings.CutPrefix(k.Value, name+"."); ok && find(keys, name) != nil {
+			if below, ok := strings.CutPrefix(k.Value, name+"."); ok {
 				k.Value = below
 				dotted = append(dotted, k, v)
 				continue
@@ -138,6 +139,7 @@ func mapping[T any](f field, keys []key[T], to *T) map[string]int {
 		switch {
 		case k.Kind != yaml.ScalarNode:
 			field{f.d, f.key, k}.problem(ErrType, "found %s where a key is expected", describe(k))
+		case entry == nil && f.d.omit():
 		case entry == nil:
 			at.problem(ErrUnknownKey, "%sexpected one of %s", meant(name, keys), names(keys))
 		case lines[name] != 0:
@@ -159,9 +161,11 @@ func find[T any](keys []key[T], name string) *key[T] {
 	return nil
 }
 
+var separators = strings.NewReplacer("_", "", "-", "", " ", "")
+
 // meant suggests the key that a misspelt one stands for.
 func meant[T any](name string, keys []key[T]) string {
-	plain := strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(straight(name)))
+	plain := separators.Replace(strings.ToLower(straight(name)))
 	for _, k := range keys {
 		if strings.ReplaceAll(k.name, "-", "") == plain {
 			if what := odd(name); what != "" {
@@ -199,6 +203,9 @@ func (f field) entries(limit int) []field {
 // words is list for one of scalars, which may also stand in a line with commas.
 func (f field) words(limit int) []field {
 	if f.node.Kind == yaml.ScalarNode && !f.absent() {
+		if !f.within(strings.Count(f.node.Value, ",")+1, limit) {
+			return nil
+		}
 		l := yaml.Node{Kind: yaml.SequenceNode, Line: f.node.Line}
 		for _, w := range strings.Split(f.node.Value, ",") {
 			l.Content = append(l.Content, &yaml.Node{Kind: yaml.ScalarNode, Line: f.node.Line, Value: strings.TrimSpace(w)})
@@ -214,8 +221,7 @@ func (f field) list(limit int) []field {
 		f.problem(ErrType, "found %s, expected a list, in which each entry begins with -", describe(f.node))
 		return nil
 	}
-	if n := len(f.node.Content); n > limit {
-		f.problem(ErrTooMuch, "%d entries, at most %d are allowed", n, limit)
+	if !f.within(len(f.node.Content), limit) {
 		return nil
 	}
 	var fields []field
@@ -223,6 +229,14 @@ func (f field) list(limit int) []field {
 		fields = append(fields, field{f.d, fmt.Sprintf("%s[%d]", f.key, i), n})
 	}
 	return fields
+}
+
+// within reports whether a list may have n entries, and a problem if not.
+func (f field) within(n, limit int) bool {
+	if n > limit {
+		f.problem(ErrTooMuch, "%d entries, at most %d are allowed", n, limit)
+	}
+	return n <= limit
 }
 
 func joinKey(prefix, name string) string {

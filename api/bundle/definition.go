@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
 )
 
 // MaxNotes is the length of a VM's notes, in bytes.
@@ -48,7 +50,7 @@ func (d *decoder) entry(text []byte) (n *yaml.Node, prefix string) {
 		d.problems = Problems{{Err: ErrSyntax, Msg: "it is empty; " + expected}}
 		return nil, ""
 	}
-	if n = d.parse(text); n == nil {
+	if n = d.parse(text, limits.DefinitionValues); n == nil {
 		return nil, ""
 	}
 	if n.Kind == yaml.MappingNode && len(n.Content) == 2 && n.Content[0].Value == "vms" {
@@ -87,7 +89,7 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 	}
 	with.VMs = append(with.VMs, v)
 	if d.join(with); len(d.problems) > 0 {
-		return nil, d.problems.sorted()
+		return nil, d.failure()
 	}
 	return &with.VMs[len(with.VMs)-1], nil
 }

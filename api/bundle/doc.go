@@ -5,12 +5,12 @@
 // Parse works on bytes alone, so the image uses it before any storage is
 // there, and the contents of files are slices of the archive. It is safe on
 // hostile input: sizes are checked before use, nothing is allocated by a
-// length that the input claims, and the depth of the YAML is bounded. It
+// length that the input claims, and the depth and values of the YAML are bounded. It
 // reports every problem that it finds, each with file, line and key.
 //
 // docs/reference/bundle.md describes every key.
 //
-// Imports allowed: none.
+// Imports allowed: internal/limits, internal/yamltext.
 //
 // Sources: cpio(5) section "New ASCII Format"; Linux
 // Documentation/driver-api/early-userspace/buffer-format.rst; YAML 1.2.2.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"ringo/internal/limits"
 )
 
 // What can be wrong with a bundle. Errors of this package wrap one of these.
@@ -25,7 +27,7 @@ var (
 var ErrNote = errors.New("note")
 
 // maxProblems limits the number of problems reported.
-const maxProblems = 50
+const maxProblems = limits.Problems
 
 // Problem is one thing that is wrong in ringo.yaml.
 type Problem struct {
@@ -85,13 +87,13 @@ func (ps Problems) VMs() []int {
 	return list
 }
 
-// sorted puts problems in the order of their lines and cuts a long report.
-func (ps Problems) sorted() Problems {
+// first puts problems in the order of their lines and cuts a long report. omitted were only counted.
+func (ps Problems) first(omitted int) Problems {
 	slices.SortStableFunc(ps, func(x, y *Problem) int { return x.Line - y.Line })
 	if len(ps) <= maxProblems {
 		return ps
 	}
-	left := len(ps) - maxProblems
+	left := len(ps) - maxProblems + omitted
 	return append(ps[:maxProblems:maxProblems], &Problem{
 		Line: ps[maxProblems].Line, Err: ErrTooMuch,
 		Msg: fmt.Sprintf("%d further problems are not shown", left),

@@ -300,7 +300,7 @@ func (f field) checkNetwork(n *Network, lines map[string]int) {
 
 // badKey reports a problem with one key of a mapping.
 func (f field) badKey(lines map[string]int, key, format string, args ...any) {
-	f.d.problems = append(f.d.problems, &Problem{Line: lines[key], Key: joinKey(f.key, key), Err: ErrValue, Msg: fmt.Sprintf(format, args...)})
+	f.d.report(&Problem{Line: lines[key], Key: joinKey(f.key, key), Err: ErrValue, Msg: fmt.Sprintf(format, args...)})
 }
 
 func (f field) pools() []Pool {
@@ -313,7 +313,7 @@ func (d *decoder) join(b *Bundle) {
 	for i := range b.VMs {
 		v := &b.VMs[i]
 		complain := func(key string, err error, format string, args ...any) {
-			d.problems = append(d.problems, v.Problem(key, err, format, args...))
+			d.report(v.Problem(key, err, format, args...))
 		}
 		known := func(key, volume string) {
 			pool, _, _ := strings.Cut(volume, "/")

@@ -9,7 +9,7 @@ import (
 func decoded(text string) (*Bundle, Problems) {
 	d := decoder{}
 	b := d.bundle([]byte(text))
-	return b, d.problems.sorted()
+	return b, d.failure()
 }
 
 const ofOneG = "vms:\n- name: a\n  kernel: k\n  memory: 1G\n  "

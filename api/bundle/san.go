@@ -82,7 +82,7 @@ func (f field) checkSAN(s *SAN, lines map[string]int) {
 		if line == 0 {
 			line = f.node.Line
 		}
-		f.d.problems = append(f.d.problems, &Problem{Line: line, Key: joinKey(f.key, key), Err: ErrValue, Msg: msg})
+		f.d.report(&Problem{Line: line, Key: joinKey(f.key, key), Err: ErrValue, Msg: msg})
 	}
 	has := func(key string) bool { return lines[key] != 0 }
 	chap := slices.DeleteFunc([]string{"user", "secret", "target-user", "target-secret"}, func(key string) bool { return !has(key) })

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/yamltext"
 )
 
 // The tables below are the schema of ringo.yaml; docs/reference/bundle.md describes
@@ -121,7 +123,7 @@ var requiredKeys = []string{"name", "memory", "kernel"}
 // bundle reads the whole text of ringo.yaml.
 func (d *decoder) bundle(text []byte) *Bundle {
 	b := &Bundle{Node: defaultNode()}
-	if top := d.parse(text); top != nil {
+	if top := d.parse(text, yamltext.ConfigValues(text)); top != nil {
 		mapping(field{d, "", top}, topKeys, b)
 		d.join(b)
 		d.joinSwap(b)
@@ -137,7 +139,7 @@ func (f field) vms() []VM {
 		v := e.vm()
 		if line, ok := first[v.Name]; ok && v.Name != "" {
 			p := v.Problem("name", ErrDuplicate, "the VM of line %d has the name %s too", line, quote(v.Name))
-			f.d.problems = append(f.d.problems, p)
+			f.d.report(p)
 		} else {
 			first[v.Name] = v.at.line
 		}
@@ -157,7 +159,7 @@ func (f field) vm() VM {
 		v.windowsDefaults(lines)
 	}
 	complain := func(key string, err error, format string, args ...any) {
-		f.d.problems = append(f.d.problems, v.Problem(key, err, format, args...))
+		f.d.report(v.Problem(key, err, format, args...))
 	}
 	v.checkFirmware(lines, complain)
 	v.checkMemory(lines, complain)
@@ -170,7 +172,7 @@ func (f field) vm() VM {
 	}
 	for _, name := range []string{"initrd", "modules"} {
 		if lines["kernel"] == 0 && len(v.Disks) > 0 && v.Firmware == "" && lines[name] != 0 {
-			f.d.problems = append(f.d.problems, v.Problem(name, ErrValue, "it goes with a kernel, and the VM has none; name the kernel too, or leave both to the disk"))
+			f.d.report(v.Problem(name, ErrValue, "it goes with a kernel, and the VM has none; name the kernel too, or leave both to the disk"))
 		}
 	}
 	return v

@@ -69,7 +69,7 @@ func (d *decoder) joinSwap(b *Bundle) {
 	complain := func(msg string) {
 		p := d.swapAt
 		p.Msg = msg
-		d.problems = append(d.problems, &p)
+		d.report(&p)
 	}
 	pool, _, _ := strings.Cut(s.Volume, "/")
 	onDevice := slices.IndexFunc(b.Pools, func(p Pool) bool { return p.Device == s.Device })
@@ -88,7 +88,7 @@ func (d *decoder) joinSwap(b *Bundle) {
 	for i := range b.VMs {
 		v := &b.VMs[i]
 		if key := b.usesSwap(v); key != "" {
-			d.problems = append(d.problems, v.Problem(key, ErrValue, "the %s is that of node.swap, which no VM can use", s.Source()))
+			d.report(v.Problem(key, ErrValue, "the %s is that of node.swap, which no VM can use", s.Source()))
 		}
 	}
 }

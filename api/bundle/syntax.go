@@ -1,7 +1,6 @@
 package bundle
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -9,12 +8,19 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/yamltext"
 )
 
 // refused explains a YAML syntax error: its line, its cause and the fix.
 func refused(text []byte, err error) *Problem {
 	if p := notText(text); p != nil {
 		return p
+	}
+	if excess, ok := errors.AsType[*yamltext.LimitError](err); ok && excess.Depth {
+		return &Problem{Line: excess.Line, Err: ErrSyntax, Msg: excess.Msg}
+	} else if ok {
+		return &Problem{Line: excess.Line, Err: ErrTooMuch, Msg: excess.Msg}
 	}
 	p := &Problem{Err: ErrSyntax, Msg: err.Error()}
 	var le *yaml.LoadError
@@ -26,7 +32,7 @@ func refused(text []byte, err error) *Problem {
 	}
 	lines := strings.Split(string(text), "\n")
 	switch {
-	case len(bytes.TrimSpace(text)) == 0:
+	case errors.Is(err, yamltext.ErrNoDocument):
 		p.Msg = "it is empty; expected the keys node and vms"
 	case p.Line == 0:
 		p.Line, p.Msg = second(lines), p.Msg+"; leave only one document, without a line --- or ... after its first key"

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"reflect"
 	"time"
+
+	"ringo/internal/limits"
 )
 
 // Node is the part of ringo.yaml about the machine itself.
@@ -209,7 +211,7 @@ const (
 	MaxMemory     = 1 << 46 // 64 TiB
 	MemoryStep    = 2 << 20
 	MaxCmdline    = 2047 // bytes; Linux on x86 takes 2048 with the final NUL
-	MaxConfigSize = 1 << 20
+	MaxConfigSize = limits.ConfigBytes
 	MaxWeight     = 10000
 	MaxHidden     = 256 // names in cpuid.hide
 	MaxTags       = 32  // of a VM

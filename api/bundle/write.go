@@ -94,7 +94,7 @@ func Make(w io.Writer, config []byte, read func(name string) ([]byte, error), mo
 	d := decoder{}
 	b := d.bundle(config)
 	if len(d.problems) > 0 {
-		return d.problems.sorted()
+		return d.failure()
 	}
 	files := []File{{Name: ConfigName, Data: config}}
 	has := func(name string) bool {
@@ -123,7 +123,7 @@ func Make(w io.Writer, config []byte, read func(name string) ([]byte, error), mo
 		}
 	}
 	if len(missing) > 0 {
-		return missing.sorted()
+		return missing.first(0)
 	}
 	for _, f := range more {
 		file, err := f(b)

@@ -44,10 +44,9 @@ func Diff(last, next *Tree) (all []Change) {
 			add(k.Value, "", was, is)
 			continue
 		}
+		before, after := byName(was), byName(is)
 		for _, d := range union(content(is), content(was)) {
-			_, a := findByName(was, nameOf(d))
-			_, b := findByName(is, nameOf(d))
-			add(k.Value, nameOf(d), a, b)
+			add(k.Value, nameOf(d), before[nameOf(d)], after[nameOf(d)])
 		}
 	}
 	return all

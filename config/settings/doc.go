@@ -11,5 +11,5 @@
 // The package knows lists of named definitions, and nothing of their keys: package bundle validates
 // the result.
 //
-// Imports allowed: none.
+// Imports allowed: internal/limits, internal/yamltext.
 package settings

@@ -106,9 +106,12 @@ func keys(m *yaml.Node) []*yaml.Node {
 // union returns the nodes of a, and then those of b that a lacks, by name or value.
 func union(a, b []*yaml.Node) []*yaml.Node {
 	id := func(n *yaml.Node) string { return cmp.Or(n.Value, nameOf(n)) }
-	out := slices.Clone(a)
+	out, has := slices.Clone(a), make(map[string]bool, len(a))
+	for _, n := range a {
+		has[id(n)] = true
+	}
 	for _, n := range b {
-		if !slices.ContainsFunc(a, func(o *yaml.Node) bool { return id(o) == id(n) }) {
+		if !has[id(n)] {
 			out = append(out, n)
 		}
 	}
@@ -120,29 +123,16 @@ func equal(a, b *yaml.Node) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return canonical(a) == canonical(b)
-}
-
-// canonical serializes a node so that equal nodes give equal strings.
-func canonical(n *yaml.Node) string {
-	var parts []string
-	switch n.Kind {
-	case yaml.MappingNode:
-		for i := 0; i+1 < len(n.Content); i += 2 {
-			parts = append(parts, canonical(n.Content[i])+canonical(n.Content[i+1]))
-		}
-		slices.Sort(parts)
-	case yaml.SequenceNode:
-		for _, e := range n.Content {
-			parts = append(parts, canonical(e))
-		}
-	default:
-		return quote(n.ShortTag()) + quote(n.Value)
+	if a.ShortTag() != b.ShortTag() || a.Value != b.Value || len(a.Content) != len(b.Content) || isMapping(a) != isMapping(b) {
+		return false
 	}
-	return quote(n.ShortTag() + strings.Join(parts, ""))
+	if !isMapping(a) {
+		return slices.EqualFunc(a.Content, b.Content, equal)
+	}
+	return slices.EqualFunc(sortedPairs(a), sortedPairs(b), func(x, y []*yaml.Node) bool { return slices.EqualFunc(x, y, equal) })
 }
 
-// quote escapes a string and appends a terminator.
-func quote(s string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(s, "%", "%1"), ";", "%2") + ";"
+// sortedPairs returns the keys of a mapping with their values, in the order of the keys.
+func sortedPairs(m *yaml.Node) [][]*yaml.Node {
+	return slices.SortedStableFunc(slices.Chunk(m.Content, 2), func(x, y []*yaml.Node) int { return strings.Compare(x[0].Value, y[0].Value) })
 }

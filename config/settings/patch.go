@@ -9,6 +9,9 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
 )
 
 // Operations of an Edit.
@@ -26,51 +29,96 @@ type Edit struct {
 	YAML  bool // Value is a list or a mapping
 }
 
+// EditError says which edit has failed.
+type EditError struct {
+	Key string
+	Err error
+}
+
+func (e *EditError) Error() string { return e.Err.Error() }
+func (e *EditError) Unwrap() error { return e.Err }
+
 // Apply returns a definition with the edit. The rest of its text stays, comments included.
-func (e Edit) Apply(definition []byte) ([]byte, error) {
+func (e Edit) Apply(definition []byte) ([]byte, error) { return ApplyEdits(definition, []Edit{e}) }
+
+// ApplyEdits applies edits in their order. The failure of one is an *EditError.
+func ApplyEdits(definition []byte, edits []Edit) ([]byte, error) {
+	if len(edits) == 0 {
+		return definition, nil
+	}
 	top, err := read(definition)
 	if err != nil {
 		return nil, err
 	}
-	if !keyPath.MatchString(e.Key) {
-		return nil, errors.New("expected a key such as memory, cloud-init.hostname or disks[0].iops")
-	}
-	v, err := e.node()
-	if err != nil {
-		return nil, err
-	}
-	parent, i, err := locate(top, e.Key, e.Op != OpRemove)
-	switch {
-	case err != nil:
-		return nil, err
-	case e.Op == OpSet:
-		replace(parent, i, v)
-	case e.Op == OpAdd:
-		list := asList(parent.Content[i])
-		if v.Kind != yaml.ScalarNode || !slices.ContainsFunc(list.Content, func(n *yaml.Node) bool { return n.Value == v.Value }) {
-			list.Content = append(list.Content, v)
-		}
-		if v.Kind != yaml.ScalarNode && len(list.Content) == 1 {
-			list.Style = 0
-		}
-		replace(parent, i, list)
-	case e.Value == "":
-		removeAt(parent, i)
-	default:
-		list := asList(parent.Content[i])
-		at, err := only(list, e.Value)
-		if err != nil {
-			return nil, err
-		}
-		removeAt(list, at)
-		replace(parent, i, list)
-	}
-	if key, _, _ := strings.Cut(e.Key, "["); e.Op == OpRemove {
-		if l := value(top, key); l != nil && l.Kind == yaml.SequenceNode && len(l.Content) == 0 {
-			removeAt(top, slices.Index(top.Content, l))
+	p := patch{top: top, left: limits.DefinitionValues}
+	for _, e := range edits {
+		if err := p.apply(e); err != nil {
+			return nil, &EditError{e.Key, err}
 		}
 	}
 	return write(top)
+}
+
+// patch is a definition that is being edited.
+type patch struct {
+	top  *yaml.Node
+	left int // values that the edits may still add
+}
+
+// spend counts values before they are made.
+func (p *patch) spend(values int) error {
+	if p.left -= values; p.left < 0 {
+		return fmt.Errorf("the edits have more than %d keys and values", limits.DefinitionValues)
+	}
+	return nil
+}
+
+func (p *patch) apply(e Edit) error {
+	if !keyPath.MatchString(e.Key) {
+		return errors.New("expected a key such as memory, cloud-init.hostname or disks[0].iops")
+	}
+	v, err := p.node(e)
+	if err != nil {
+		return err
+	}
+	parent, i, err := locate(p.top, e.Key, e.Op != OpRemove)
+	switch {
+	case err != nil:
+		return err
+	case e.Op == OpSet:
+		replace(parent, i, v)
+	case e.Op != OpAdd && e.Value == "":
+		removeAt(parent, i)
+	default:
+		list, err := p.asList(parent.Content[i])
+		if err != nil {
+			return err
+		}
+		if e.Op == OpAdd {
+			appendTo(list, v)
+		} else if at, err := only(list, e.Value); err != nil {
+			return err
+		} else {
+			list.Content = slices.Delete(list.Content, at, at+1)
+		}
+		replace(parent, i, list)
+	}
+	if key, _, _ := strings.Cut(e.Key, "["); e.Op == OpRemove {
+		if l := value(p.top, key); l != nil && l.Kind == yaml.SequenceNode && len(l.Content) == 0 {
+			removeAt(p.top, slices.Index(p.top.Content, l))
+		}
+	}
+	return nil
+}
+
+// appendTo appends an entry to a list, unless it is a scalar that the list has.
+func appendTo(list, v *yaml.Node) {
+	if v.Kind != yaml.ScalarNode || !slices.ContainsFunc(list.Content, func(n *yaml.Node) bool { return n.Value == v.Value }) {
+		list.Content = append(list.Content, v)
+	}
+	if v.Kind != yaml.ScalarNode && len(list.Content) == 1 {
+		list.Style = 0
+	}
 }
 
 var (
@@ -79,19 +127,26 @@ var (
 	unquoted = regexp.MustCompile(`^(true|false|\d+)$`)
 )
 
-func (e Edit) node() (*yaml.Node, error) {
+// node returns the value of an edit.
+func (p *patch) node(e Edit) (*yaml.Node, error) {
 	if !e.YAML {
 		if unquoted.MatchString(e.Value) {
 			return &yaml.Node{Kind: yaml.ScalarNode, Value: e.Value}, nil
 		}
 		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: e.Value}, nil
 	}
-	var doc yaml.Node
-	if err := yaml.Load([]byte(e.Value), &doc); err != nil || len(doc.Content) != 1 {
+	text := []byte(e.Value)
+	if err := p.spend(yamltext.Count(text, p.left)); err != nil {
+		return nil, err
+	}
+	v, err := yamltext.Parse(text, limits.DefinitionValues)
+	if excess, ok := errors.AsType[*yamltext.LimitError](err); ok {
+		return nil, errors.New(excess.Msg)
+	} else if err != nil {
 		return nil, fmt.Errorf("found %.64q, expected a list as [a, b] or a mapping as {key: value}", e.Value)
 	}
-	dropQuotes(doc.Content[0])
-	return doc.Content[0], nil
+	dropQuotes(v)
+	return v, nil
 }
 
 // dropQuotes leaves only the quotes that YAML needs.
@@ -135,13 +190,13 @@ func locate(n *yaml.Node, path string, create bool) (parent *yaml.Node, i int, e
 	return locate(n.Content[i], strings.TrimPrefix(rest, "."), create)
 }
 
-// LineOf is the line of a key such as disks[0].volume in a text; 0 if it has none.
+// LineOf is the line of a key such as disks[0].volume in a definition; 0 if it has none.
 func LineOf(text []byte, key string) int {
-	var doc yaml.Node
-	if yaml.Load(text, &doc) != nil || len(doc.Content) != 1 {
+	top, err := yamltext.Parse(text, limits.DefinitionValues)
+	if err != nil {
 		return 0
 	}
-	parent, i, err := locate(doc.Content[0], key, false)
+	parent, i, err := locate(top, key, false)
 	if err != nil {
 		return 0
 	}
@@ -161,13 +216,16 @@ func removeAt(parent *yaml.Node, i int) {
 	if isMapping(parent) {
 		first--
 	}
-	parent.Content = slices.Concat(parent.Content[:first], parent.Content[i+1:])
+	parent.Content = slices.Delete(parent.Content, first, i+1)
 }
 
 // asList makes a list of a value, which may be words with commas between them.
-func asList(n *yaml.Node) *yaml.Node {
+func (p *patch) asList(n *yaml.Node) (*yaml.Node, error) {
 	if n.Kind == yaml.SequenceNode {
-		return n
+		return n, nil
+	}
+	if err := p.spend(strings.Count(n.Value, ",")); err != nil {
+		return nil, err
 	}
 	list := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 	if nonEmpty(n) != nil {
@@ -175,7 +233,7 @@ func asList(n *yaml.Node) *yaml.Node {
 			list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: strings.TrimSpace(word)})
 		}
 	}
-	return list
+	return list, nil
 }
 
 // only finds the one entry of a list that is a value, or has it for one of its keys.

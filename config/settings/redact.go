@@ -5,13 +5,15 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/yamltext"
 )
 
 // Redact writes mark in the place of the values of some keys of all mappings that are called
 // section, at any depth and also in the spelling section.key. Comments may hold such values
 // too, so a text with that word loses them all.
 func Redact(text []byte, section string, secret []string, mark string) ([]byte, error) {
-	top, err := read(text)
+	top, err := readMapping(text, yamltext.ConfigValues(text))
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,9 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
 )
 
 // Rewrite returns a definition that means the same as next, and is as close to last as it can be: it
@@ -18,22 +21,34 @@ func Rewrite(last, next []byte, same func([]byte) bool, keep ...string) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	r := rewriter{top, same, keep}
+	r := rewriter{top, same, keep, rewriteWork}
 	r.mapping(was, top)
 	return write(top)
 }
+
+// Each attempt writes and parses the whole definition, so their sum is bounded: by bytes of text, and
+// valueWork for each value. A large definition then keeps some keys that state a default.
+const (
+	rewriteWork = 12 << 20
+	valueWork   = 256
+)
 
 type rewriter struct {
 	top  *yaml.Node
 	same func([]byte) bool
 	keep []string
+	left int // of rewriteWork
 }
 
 // try gives n other content, if that leaves the meaning.
 func (r *rewriter) try(n *yaml.Node, content []*yaml.Node) bool {
+	if r.left <= 0 {
+		return false
+	}
 	before := n.Content
 	n.Content = content
-	if text, err := write(r.top); err == nil && r.same(text) {
+	text, err := write(r.top)
+	if r.left -= len(text) + valueWork*yamltext.Count(text, limits.DefinitionValues); err == nil && r.same(text) {
 		return true
 	}
 	n.Content = before
@@ -44,7 +59,11 @@ func (r *rewriter) try(n *yaml.Node, content []*yaml.Node) bool {
 func (r *rewriter) value(was, parent *yaml.Node, i int) {
 	n := parent.Content[i]
 	if was != nil {
-		if r.try(parent, slices.Replace(slices.Clone(parent.Content), i, i+1, was)) {
+		if equal(was, n) {
+			parent.Content[i] = was
+			return
+		}
+		if r.left > 0 && r.try(parent, slices.Replace(slices.Clone(parent.Content), i, i+1, was)) {
 			return
 		}
 		n.HeadComment, n.LineComment, n.FootComment = was.HeadComment, was.LineComment, was.FootComment

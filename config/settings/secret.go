@@ -66,6 +66,7 @@ func (s *Secrets) Restore(text []byte, t *Tree) []byte {
 	s.each(changed, func(name, key string, v *yaml.Node) {
 		if secret, ok := known[[2]string{name, key}]; ok && v.Value == s.Mark && v.Line >= 1 && v.Line <= len(lines) {
 			places, secrets[v] = append(places, v), secret
+			delete(known, [2]string{name, key}) // a name that is there twice is refused anyway
 		}
 	})
 	// Replace from right to left, since a replacement shifts the rest of its line.

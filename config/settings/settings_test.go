@@ -103,9 +103,9 @@ func TestMergeKeepsComments(t *testing.T) {
 }
 
 func TestSame(t *testing.T) {
-	a := func(s string) string { return canonical(tree(t, "x: "+s).top) }
-	require.Equal(t, a("{a: 1, b: [x, y]}"), a("\n  b: ['x', \"y\"]\n  a: 1"))
+	a := func(s string) *Tree { return tree(t, "x: "+s) }
+	require.True(t, equal(a("{a: 1, b: [x, y]}").top, a("\n  b: ['x', \"y\"]\n  a: 1").top))
 	for _, pair := range [][2]string{{"1", "'1'"}, {"[a, b]", "[b, a]"}, {"[a, b]", "[ab]"}, {"[[a], b]", "[[a, b]]"}, {"a;b", "a%2b"}, {"", "''"}} {
-		require.NotEqual(t, a(pair[0]), a(pair[1]), "%v", pair)
+		require.False(t, equal(a(pair[0]).top, a(pair[1]).top), "%v", pair)
 	}
 }

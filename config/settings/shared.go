@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
 )
 
 // sharedLists are the lists of ringo.yaml that a cluster can define, each with the keys that may differ
@@ -40,9 +42,11 @@ func ReadShared(text []byte) (Shared, error) {
 		all := nonEmpty(value(t.top, list.Value))
 		switch {
 		case sharedLists[list.Value] == nil:
-			return Shared{}, lineError(list, "found the key %q; a cluster defines networks, san and pools", list.Value)
+			return Shared{}, lineError(list, "found the key %s; a cluster defines networks, san and pools", limits.Quote(list.Value))
 		case all != nil && all.Kind != yaml.SequenceNode:
 			return Shared{}, lineError(all, "%s: expected a list", list.Value)
+		case len(content(all)) > limits.SharedEntries:
+			return Shared{}, lineError(all, "%s: %d entries, at most %d are allowed", list.Value, len(all.Content), limits.SharedEntries)
 		}
 		for _, d := range content(all) {
 			if err := checkShared(list.Value, all, d); err != nil {

@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
 )
 
 // ErrText says that a text is not a YAML mapping.
@@ -17,36 +21,31 @@ type Tree struct{ top *yaml.Node }
 
 // Read parses a text. An empty text gives an empty tree.
 func Read(text []byte) (*Tree, error) {
-	top, err := read(text)
+	top, err := readMapping(text, yamltext.ConfigValues(text))
 	if err != nil {
 		return nil, err
 	}
 	return &Tree{top}, nil
 }
 
-// read parses a text into its top-level mapping.
-func read(text []byte) (*yaml.Node, error) {
-	var doc yaml.Node
+// read parses a definition into its top-level mapping.
+func read(text []byte) (*yaml.Node, error) { return readMapping(text, limits.DefinitionValues) }
+
+// readMapping parses a text of at most so many values into its top-level mapping.
+func readMapping(text []byte, values int) (*yaml.Node, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return &yaml.Node{Kind: yaml.MappingNode}, nil
 	}
-	if err := yaml.Load(text, &doc); err != nil {
+	top, err := yamltext.Parse(text, values)
+	if _, excess := errors.AsType[*yamltext.LimitError](err); excess {
+		return nil, err
+	} else if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrText, err)
 	}
-	if doc.Kind != yaml.DocumentNode || len(doc.Content) != 1 || doc.Content[0].Kind != yaml.MappingNode {
+	if top.Kind != yaml.MappingNode {
 		return nil, ErrText
 	}
-	return doc.Content[0], nil
-}
-
-// Text serializes the tree.
-func (t *Tree) Text() ([]byte, error) { return write(t.top) }
-
-func write(n *yaml.Node) ([]byte, error) {
-	if len(n.Content) == 0 {
-		return nil, nil
-	}
-	return yaml.Dump(n, yaml.WithLineWidth(-1))
+	return top, nil
 }
 
 // Get gives the definition with a name in a list such as vms, or nothing.
@@ -149,6 +148,15 @@ func findByName(list *yaml.Node, name string) (int, *yaml.Node) {
 		}
 	}
 	return -1, nil
+}
+
+// byName indexes the elements of a list as findByName finds them.
+func byName(list *yaml.Node) map[string]*yaml.Node {
+	all := map[string]*yaml.Node{}
+	for _, n := range slices.Backward(content(list)) {
+		all[nameOf(n)] = n
+	}
+	return all
 }
 
 // nameOf is the value of the key name; empty if there is none. Names are ASCII, and as in

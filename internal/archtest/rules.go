@@ -24,7 +24,7 @@ var layers = []layer{
 	{"hv/vcpu", 4}, {"snapshot", 4}, {"storage/iscsi", 4}, {"storage/nvmetcp", 4}, {"network/offload", 4},
 	{"nucleus", 3}, {"memory/ept", 3}, {"memory/npt", 3}, {"network/packet", 3},
 	{"memory", 2}, {"x86/insn", 2}, {"x86/asm", 2}, {"x86/posted", 2}, {"x86/emulator", 2}, {"x86/microcode", 2}, {"x86/cper", 2}, {"storage/block", 2}, {"storage/catalog", 2}, {"network/ether", 2},
-	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/targettest", 1}, {"internal/oplock", 1}, {"internal/inplace", 1}, {"internal/cork", 1}, {"internal/wait", 1}, {"internal/limits", 1}, {"internal/shell", 1}, {"internal/alloctest", 1}, {"memory/budget", 1}, {"memory/backing", 1},
+	{"x86", 1}, {"nucleus/reg", 1}, {"internal/tier", 1}, {"internal/targettest", 1}, {"internal/oplock", 1}, {"internal/inplace", 1}, {"internal/cork", 1}, {"internal/wait", 1}, {"internal/limits", 1}, {"internal/jsonscan", 2}, {"internal/yamltext", 2}, {"internal/shell", 1}, {"internal/alloctest", 1}, {"memory/budget", 1}, {"memory/backing", 1},
 }
 
 // layerOf finds the layer with the longest path that holds the package.
@@ -66,7 +66,7 @@ var leaves = map[string][]string{
 	"nucleus/reg":   {},
 	"memory":        {"x86", "internal/oplock"},
 	"snapshot":      {},
-	"api/bundle":    {"internal/limits"},
+	"api/bundle":    {"internal/limits", "internal/yamltext"},
 	"api/v1":        {},
 
 	"cluster/core":    {"storage/catalog", "memory/backing"},

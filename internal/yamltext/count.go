@@ -1,0 +1,268 @@
+package yamltext
+
+import (
+	"bytes"
+	"strings"
+
+	"ringo/internal/limits"
+)
+
+// Count returns an upper bound of the values that Parse makes of a text, or a number above most.
+func Count(text []byte, most int) int { return scan(text, most).count() }
+
+// scanner splits a text into tokens as the library does, and only counts them. It need not find
+// errors: the parser stops at the first, and up to there both agree. Where the two might differ, each
+// remaining byte counts as a value. FuzzCount compares them.
+type scanner struct {
+	text            []byte
+	at              int
+	line, lineStart int
+
+	indents    []int  // columns of the open block collections, after -1
+	brackets   []byte // of the open flow collections
+	keyAllowed bool   // a key of a block mapping may start here
+	keyStart   int    // offset of the last token that may start one
+	quoted     bool   // the last token was a quoted scalar
+
+	values     int
+	tokens     int // the parser may queue them all before it finds that they make no value
+	directives int // bytes; a %TAG prefix is copied into each node that uses it
+}
+
+const byteOrderMark = "\uFEFF"
+
+func scan(text []byte, most int) *scanner {
+	s := &scanner{
+		text: bytes.TrimPrefix(text, []byte(byteOrderMark)), line: 1, indents: []int{-1}, keyAllowed: true, keyStart: -1, values: 1,
+	}
+	if s.has("\xff\xfe") || s.has("\xfe\xff") { // UTF-16
+		s.giveUp()
+	}
+	for s.skipSpace(); s.more() && s.count() <= most && !s.tooDeep(); s.skipSpace() {
+		s.token()
+	}
+	return s
+}
+
+func (s *scanner) tooDeep() bool { return max(len(s.indents)-1, len(s.brackets)) > limits.YAMLDepth }
+
+func (s *scanner) count() int   { return max(s.values, s.tokens/2) }
+func (s *scanner) more() bool   { return s.at < len(s.text) }
+func (s *scanner) column() int  { return s.at - s.lineStart }
+func (s *scanner) indent() int  { return s.indents[len(s.indents)-1] }
+func (s *scanner) inFlow() bool { return len(s.brackets) > 0 }
+
+func (s *scanner) has(prefix string) bool {
+	return len(s.text)-s.at >= len(prefix) && string(s.text[s.at:s.at+len(prefix)]) == prefix
+}
+
+// is reports whether the byte at an offset is one of a set.
+func (s *scanner) is(at int, set string) bool {
+	return at < len(s.text) && strings.IndexByte(set, s.text[at]) >= 0
+}
+
+// lineBreak returns the length of the line break at an offset, or 0.
+func (s *scanner) lineBreak(at int) int {
+	if s.is(at, "\n\r\xc2\xe2") {
+		for _, b := range [...]string{"\n", "\r\n", "\r", "\u0085", "\u2028", "\u2029"} {
+			if len(s.text)-at >= len(b) && string(s.text[at:at+len(b)]) == b {
+				return len(b)
+			}
+		}
+	}
+	return 0
+}
+
+// blank reports whether white space or the end of the text is at an offset.
+func (s *scanner) blank(at int) bool {
+	return at >= len(s.text) || s.is(at, " \t") || s.lineBreak(at) > 0
+}
+
+// advance passes over a byte or a line break.
+func (s *scanner) advance() {
+	n := s.lineBreak(s.at)
+	if s.at += max(n, 1); n > 0 {
+		s.line, s.lineStart = s.line+1, s.at
+	}
+}
+
+func (s *scanner) skipToLineEnd() {
+	for s.more() && s.lineBreak(s.at) == 0 {
+		s.at++
+	}
+}
+
+func (s *scanner) skipBlanks() {
+	line := s.line
+	for s.more() && s.blank(s.at) {
+		s.advance()
+	}
+	s.keyAllowed = s.keyAllowed || s.line > line
+}
+
+// skipSpace passes over white space and comments.
+func (s *scanner) skipSpace() {
+	for s.skipBlanks(); s.has("#"); s.skipBlanks() {
+		s.tokens++
+		s.skipToLineEnd()
+	}
+}
+
+func (s *scanner) atDocumentMarker() bool {
+	return s.column() == 0 && (s.has("---") || s.has("...")) && s.blank(s.at+3)
+}
+
+// giveUp assumes the worst of the rest.
+func (s *scanner) giveUp() {
+	rest := s.text[s.at:]
+	if bytes.Contains(rest, []byte("%TAG")) || bytes.Contains(rest, []byte("%\x00T\x00A\x00G")) {
+		s.directives += len(rest)
+	}
+	s.values, s.at = s.count()+2*len(rest), len(s.text)
+}
+
+func (s *scanner) token() {
+	for !s.inFlow() && s.indent() > s.column() {
+		s.indents = s.indents[:len(s.indents)-1]
+	}
+	afterQuoted := s.quoted
+	s.tokens, s.quoted = s.tokens+1, false
+	switch c, start := s.text[s.at], s.at; {
+	case s.column() == 0 && c == '%':
+		s.skipToLineEnd()
+		s.indents, s.directives = s.indents[:1], s.directives+s.at-start
+	case s.atDocumentMarker() && !s.inFlow():
+		s.indents, s.keyAllowed, s.values, s.at = s.indents[:1], false, s.values+1, s.at+3
+	case s.atDocumentMarker() || s.has(byteOrderMark):
+		s.giveUp()
+	case s.is(s.at, "[{,]}"):
+		s.flowIndicator(c)
+	case s.is(s.at, "-?:") && s.blank(s.at+1), c == ':' && afterQuoted && s.inFlowMapping():
+		s.indicator(c)
+	case c == ':' && s.inFlow(): // an indicator or a scalar, by the tokens before it
+		s.giveUp()
+	case s.is(s.at, "|>") && !s.inFlow():
+		s.blockScalar()
+	case s.is(s.at, `"'`):
+		s.quotedScalar(c)
+	case s.is(s.at, "!&*"):
+		s.property()
+	default:
+		s.plainScalar()
+	}
+}
+
+func (s *scanner) inFlowMapping() bool { return s.inFlow() && s.brackets[len(s.brackets)-1] == '{' }
+
+// mayBeKey notes the start of a node.
+func (s *scanner) mayBeKey() {
+	if s.keyAllowed && !s.inFlow() {
+		s.keyStart = s.at
+	}
+	s.keyAllowed = false
+}
+
+func (s *scanner) flowIndicator(c byte) {
+	switch {
+	case c == '[' || c == '{':
+		s.mayBeKey()
+		s.brackets = append(s.brackets, c)
+	case !s.inFlow():
+		s.giveUp()
+		return
+	case c != ',':
+		s.brackets, s.keyAllowed, s.at = s.brackets[:len(s.brackets)-1], false, s.at+1
+		return
+	}
+	if s.at, s.values = s.at+1, s.values+1; s.inFlowMapping() {
+		s.values++
+	}
+}
+
+// indicator passes over the -, ? or : of an entry.
+func (s *scanner) indicator(c byte) {
+	if c == '-' {
+		s.values++
+	} else if !s.inFlowMapping() { // whose entries are counted by their commas
+		s.values += 2
+	}
+	if !s.inFlow() {
+		column := s.column()
+		if s.keyAllowed = c != ':' || s.keyStart < s.lineStart; !s.keyAllowed {
+			column = s.keyStart - s.lineStart
+		}
+		if s.keyStart = -1; column > s.indent() {
+			s.indents = append(s.indents, column)
+		}
+	}
+	s.at++
+}
+
+// property passes over a tag, an anchor or an alias with an ordinary name.
+func (s *scanner) property() {
+	s.mayBeKey()
+	if s.has("!!") {
+		s.at++
+	}
+	for s.at++; s.is(s.at, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"); {
+		s.at++
+	}
+	if !s.blank(s.at) && !s.is(s.at, ",]}") {
+		s.giveUp()
+	}
+}
+
+func (s *scanner) quotedScalar(quote byte) {
+	s.mayBeKey()
+	for s.at++; s.more(); s.advance() {
+		switch c := s.text[s.at]; {
+		case c == '\\' && quote == '"', c == '\'' && quote == c && s.is(s.at+1, "'"):
+			s.at++
+		case c == quote:
+			s.at, s.quoted = s.at+1, true
+			return
+		}
+	}
+	s.at = len(s.text)
+}
+
+func (s *scanner) plainScalar() {
+	s.mayBeKey()
+	for s.at++; ; {
+		for ; !s.blank(s.at); s.at++ {
+			colon := s.text[s.at] == ':'
+			if colon && s.blank(s.at+1) || s.inFlow() && (s.is(s.at, "[{,]}") || colon && s.is(s.at+1, ",]}")) {
+				return
+			}
+		}
+		s.keyAllowed = false
+		if s.skipBlanks(); !s.more() || s.has("#") || s.atDocumentMarker() || !s.inFlow() && s.column() <= s.indent() {
+			return
+		}
+	}
+}
+
+func (s *scanner) blockScalar() {
+	indent := -1 // of the content; its first line tells, unless the header does
+	for s.at++; s.is(s.at, "+-123456789"); s.at++ {
+		if c := s.text[s.at]; c >= '1' {
+			indent = max(s.indent(), 0) + int(c-'0')
+		}
+	}
+	s.keyAllowed, s.keyStart = true, -1
+	least := s.indent() + 1
+	for s.skipToLineEnd(); s.more(); s.skipToLineEnd() {
+		for s.advance(); s.has(" "); {
+			s.at++
+		}
+		if least = max(least, s.column()); s.lineBreak(s.at) > 0 {
+			continue
+		}
+		if indent < 0 {
+			indent = least
+		}
+		if s.column() < indent {
+			return
+		}
+	}
+}
