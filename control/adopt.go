@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"go.yaml.in/yaml/v4"
-
+	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
@@ -59,8 +58,10 @@ func (p *Pools) StartAdopt(ctx context.Context, u User, name string, a v1.Adopt)
 func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) (lines []string) {
 	seen := map[string]bool{}
 	for _, text := range found.Definitions {
-		var d struct{ Name string }
-		err := yaml.Unmarshal([]byte(text), &d)
+		d, err := bundle.ReadDefinition([]byte(text))
+		if err != nil {
+			d = &bundle.Definition{}
+		}
 		switch _, absent := p.node.VMs.Identity(d.Name); {
 		case seen[d.Name]:
 		case err == nil && absent == nil:

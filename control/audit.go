@@ -50,6 +50,9 @@ func (a *Audit) List(ctx context.Context, u User, q v1.AuditQuery) v1.Audit {
 	return all
 }
 
+// Nodes returns how many nodes List asks, this one included.
+func (a *Audit) Nodes() int { return 1 + len(a.otherNodes()) }
+
 func (a *Audit) own(q v1.AuditQuery) v1.Audit {
 	x := v1.Audit{Entries: append([]v1.AuditEntry{}, a.node.Audit.List(q)...)}
 	for i := range x.Entries {

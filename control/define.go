@@ -178,11 +178,16 @@ func (s *Settings) stored(result v1.Defined) (v1.Defined, error) {
 }
 
 // edited applies edits to a definition.
-func edited(text []byte, edits []v1.Edit) (_ []byte, err error) {
-	for _, e := range edits {
-		if text, err = settings.Edit(e).Apply(text); err != nil {
-			return nil, fault.Fields(v1.Problem{Field: e.Key, Message: err.Error()})
-		}
+func edited(text []byte, edits []v1.Edit) ([]byte, error) {
+	all := make([]settings.Edit, len(edits))
+	for i, e := range edits {
+		all[i] = settings.Edit(e)
+	}
+	text, err := settings.ApplyEdits(text, all)
+	if failed, ok := errors.AsType[*settings.EditError](err); ok {
+		return nil, fault.Field(failed.Key, "%v", err)
+	} else if err != nil {
+		return nil, fault.Field("", "%v", err)
 	}
 	return text, nil
 }

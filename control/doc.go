@@ -15,10 +15,10 @@
 //
 // Imports allowed: api/bundle, api/keys, api/v1, cluster/agent, cluster/agent/heartbeat, cluster/agent/link,
 // cluster/core, cluster/core/place, cluster/core/state, cluster/keyupdate, cluster/member, cluster/migrate,
-// config/settings, control/event, control/fault, control/load, control/rolling, control/task,
-// control/users, control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/backup, internal/oplock, internal/wait,
-// memory/backing, memory/budget, network/switch, node, node/admission, node/audit, node/diskmove, node/errdefs,
-// node/health, node/install, node/log, node/migration, node/network, node/snapshot, node/store, node/vm,
-// storage/block, storage/catalog, storage/clusterpool, storage/medium,
-// machine/nvram, storage/pool, storage/sparse.
+// config/settings, control/event, control/fault, control/load, control/rolling, control/task, control/users,
+// control/version, control/volume, hv, hv/cpuid, hv/vcpu, internal/backup, internal/limits, internal/oplock,
+// internal/wait, machine/nvram, memory/backing, memory/budget, network/switch, node, node/admission,
+// node/audit, node/diskmove, node/errdefs, node/health, node/install, node/log, node/migration, node/network,
+// node/snapshot, node/store, node/vm, storage/block, storage/catalog, storage/clusterpool, storage/medium,
+// storage/pool, storage/sparse.
 package control

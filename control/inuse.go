@@ -1,7 +1,8 @@
 package control
 
 import (
-	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -62,34 +63,46 @@ func (s *Shared) checkSANs(changes []settings.Change) error {
 	return nil
 }
 
-// checkDeletions refuses a ringo.yaml that lacks what the VMs use which it leaves as they are. The node
-// refuses it too, by the lines of those VMs.
-func (e *env) checkDeletions(text []byte) error {
+// explainRefusal names the deletion if a ringo.yaml was refused because it lacks what the VMs use which it
+// leaves as they are. The node's own error has only the lines of those VMs.
+func (e *env) explainRefusal(text []byte, refusal error) error {
+	wrong, _ := errors.AsType[bundle.Problems](refusal)
+	if len(wrong.VMs()) == 0 {
+		return refusal
+	}
 	current, _, err := e.node.Config.Text()
 	if err != nil {
-		return nil
+		return refusal
 	}
-	now, _ := settings.Read(current)
-	next, err := settings.Read(text)
-	if err != nil {
-		return nil
+	now, err := settings.Read(current)
+	next, unreadable := settings.Read(text)
+	if err != nil || unreadable != nil {
+		return refusal
+	}
+	changes, changed := settings.Diff(now, next), map[string]bool{}
+	for _, c := range changes {
+		if c.Key == "vms" {
+			changed[c.Name] = true
+		}
 	}
 	var vms []*bundle.VM
 	for _, v := range e.node.Config.Bundle().VMs {
-		was, _ := now.Get("vms", v.Name)
-		if is, _ := next.Get("vms", v.Name); bytes.Equal(was, is) {
+		if !changed[v.Name] && !changed[""] { // the list as a whole, if an entry has no name
 			vms = append(vms, &v)
 		}
 	}
-	return refuseDeletions(fault.Invalid, settings.Diff(now, next), vms)
+	return cmp.Or(refuseDeletions(fault.Invalid, changes, vms), refusal)
 }
 
 // refuseDeletions names the VMs that use what a change deletes.
 func refuseDeletions(status int, changes []settings.Change, vms []*bundle.VM) error {
 	for _, c := range changes {
+		if c.Action != settings.Deleted {
+			continue
+		}
 		var users []string
 		for _, d := range vms {
-			if c.Action == settings.Deleted && uses(d, c) {
+			if uses(d, c) {
 				users = append(users, d.Name)
 			}
 		}

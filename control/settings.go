@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -40,7 +39,7 @@ func (s *Settings) Apply(ctx context.Context, text []byte, pre version.Precondit
 		return v1.Settings{}, err
 	}
 	if err := s.node.Editor.Apply(own, current); err != nil {
-		return v1.Settings{}, cmp.Or(s.checkDeletions(own), err)
+		return v1.Settings{}, s.explainRefusal(own, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
@@ -65,7 +64,7 @@ func (s *Settings) Preview(text []byte, pre version.Precondition) (all []v1.Sett
 	}
 	changes, err := s.node.Editor.Preview(own, current)
 	if err != nil {
-		return nil, cmp.Or(s.checkDeletions(own), err)
+		return nil, s.explainRefusal(own, err)
 	}
 	for _, c := range changes {
 		all = append(all, v1.SettingsChange(c))
@@ -90,8 +89,11 @@ func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err err
 	if err := s.checkOwn(text); err != nil {
 		return nil, nil, err
 	}
+	if s.member == nil {
+		return text, nil, nil
+	}
 	t, err := settings.Read(text)
-	if err != nil || s.member == nil {
+	if err != nil {
 		return text, nil, nil // the node says what is wrong with it
 	}
 	var names []string

@@ -20,6 +20,7 @@ import (
 	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/control/version"
+	"ringo/internal/limits"
 	"ringo/internal/wait"
 	"ringo/node/errdefs"
 	"ringo/node/log"
@@ -27,8 +28,6 @@ import (
 )
 
 const (
-	// maxShared bounds the text of a cluster's settings, in bytes.
-	maxShared = 64 << 10
 	// followInterval is between two looks at that text.
 	followInterval = 250 * time.Millisecond
 	// retryInterval is between two attempts to follow, after an obstacle that may pass.
@@ -76,6 +75,9 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 	if err != nil {
 		return v1.SharedChanges{}, err
 	}
+	if err := checkSharedSize(text); err != nil {
+		return v1.SharedChanges{}, fault.New(fault.Invalid, err.Error(), "")
+	}
 	text = store.Secrets.Restore(text, was.Tree)
 	next, err := s.read(text, was)
 	if err != nil {
@@ -103,12 +105,24 @@ func (s *Shared) Apply(ctx context.Context, u User, text []byte, pre version.Pre
 	return done, nil
 }
 
+func checkSharedSize(text []byte) error {
+	if len(text) > limits.SharedBytes {
+		return fmt.Errorf("the text has %d bytes, at most %d are allowed", len(text), limits.SharedBytes)
+	}
+	return nil
+}
+
+// readShared parses a text from a user or from another node.
+func readShared(text []byte) (settings.Shared, error) {
+	if err := checkSharedSize(text); err != nil {
+		return settings.Shared{}, err
+	}
+	return settings.ReadShared(text)
+}
+
 // read parses a user's text.
 func (s *Shared) read(text []byte, was settings.Shared) (settings.Shared, error) {
-	if len(text) > maxShared {
-		return settings.Shared{}, fmt.Errorf("the text has %d bytes, at most %d are allowed", len(text), maxShared)
-	}
-	shared, err := settings.ReadShared(text)
+	shared, err := readShared(text)
 	if err != nil {
 		return shared, err
 	}
@@ -144,7 +158,7 @@ func (s *Shared) checkAll(ctx context.Context, u User, text []byte) (v1.SharedCh
 // Check says what a text would change on this node.
 func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	all := v1.SharedChanges{Changes: []v1.NodeChange{}}
-	shared, err := settings.ReadShared(text)
+	shared, err := readShared(text)
 	if err != nil {
 		return all, fault.New(fault.Invalid, err.Error(), "")
 	}
@@ -154,7 +168,7 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	}
 	changes, err := s.node.Editor.Preview(r.text, r.seen)
 	if err != nil {
-		return all, fault.New(fault.Invalid, s.explain(cmp.Or(s.checkDeletions(r.text), err), shared, r.tree), "")
+		return all, fault.New(fault.Invalid, s.explain(s.explainRefusal(r.text, err), shared, r.tree), "")
 	}
 	if r.withheld != "" {
 		all.Warnings = []string{"node " + s.keys.Name + ": " + r.withheld + tryAgain}
@@ -275,8 +289,11 @@ func (s *Shared) follow() error {
 // without a lease takes it, because those definitions may be what cuts it off.
 func (e *env) checkOwn(text []byte) error {
 	defined, shared, err := e.sharedSettings()
-	asked, wrong := settings.Read(text)
-	if err != nil || defined == "" || wrong != nil || !e.leased() {
+	if err != nil || defined == "" || !e.leased() {
+		return nil
+	}
+	asked, err := settings.Read(text)
+	if err != nil {
 		return nil // the node says what is wrong with the text
 	}
 	current, _, err := e.node.Config.Text()

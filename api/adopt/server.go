@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log"
 	"net"
@@ -15,12 +16,13 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
 )
 
 const (
 	timeout  = 20 * time.Second // for a whole request, with its handshake
 	maxConns = 64
-	maxKeys  = 4 << 20
 )
 
 // Server waits for an adoption.
@@ -29,6 +31,8 @@ type Server struct {
 	pair *keys.Pair
 	// accept is called with the keys, until it has no error.
 	accept func(k *keys.Node, from string) error
+
+	reading sync.Mutex // one body is in memory at a time
 
 	mu      sync.Mutex
 	conns   []net.Conn // the oldest first
@@ -99,9 +103,14 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request) {
 
 // take reads the keys. The first that are accepted count.
 func (s *Server) take(r *http.Request) error {
-	text, err := io.ReadAll(io.LimitReader(r.Body, maxKeys))
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	text, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limits.DirectoryBytes))
 	if err != nil {
 		return err
+	}
+	if _, err := jsonscan.Check(text, limits.DirectoryValues, nil); err != nil {
+		return fmt.Errorf("%w: %w", keys.ErrFile, err)
 	}
 	k, err := keys.Parse(text)
 	if err != nil {
@@ -124,5 +133,5 @@ func (s *Server) take(r *http.Request) error {
 func refuse(w http.ResponseWriter, status int, found string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v1.Error{Status: status, Found: found}) // fails only if the client has gone
+	_ = json.NewEncoder(w).Encode(v1.Error{Status: status, Found: limits.Cut(found, limits.ErrorText)}) // fails only if the client has gone
 }

@@ -199,10 +199,13 @@ func (c *Client) send(r *http.Request) (*http.Response, error) {
 	return nil, refusal(a, r.Method+" "+r.URL.Path)
 }
 
+// maxRefusal has room for an error with all its problems, each character escaped.
+const maxRefusal = 512 << 10
+
 // refusal is what an answer says that is no success.
 func refusal(a *http.Response, asked string) error {
 	defer a.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(a.Body, 64<<10))
+	text, err := io.ReadAll(io.LimitReader(a.Body, maxRefusal))
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,9 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"regexp"
@@ -195,20 +193,15 @@ func noteChanges(ctx context.Context, changes []v1.SettingsChange) {
 }
 
 // recordRequest prepares the entry of a JSON operation. Its handler gets the request that is returned.
-func (s *Server) recordRequest(q *http.Request, op *huma.Operation) (_ *http.Request, record func(status int, answer []byte)) {
+func (s *Server) recordRequest(q *http.Request, op *huma.Operation) (_ *http.Request, record func(request []byte, status int, answer []byte)) {
 	who := auth.From(q.Context())
 	e := s.entryOf(q, who)
 	e.Action, e.Object = op.OperationID, objectOf(op, q)
 	q = withEntry(q, &e)
-	var request bytes.Buffer
-	q.Body = struct {
-		io.Reader
-		io.Closer
-	}{io.TeeReader(q.Body, &request), q.Body}
-	return q, func(status int, answer []byte) {
-		describe(&e, request.Bytes())
+	return q, func(request []byte, status int, answer []byte) {
+		describe(&e, request)
 		conclude(&e, status, answer)
-		if mayQuoteSecret(status, request.Bytes()) {
+		if mayQuoteSecret(status, request) {
 			e.Error = "the request is not valid"
 		}
 		s.audit.record(e, who.Role)

@@ -13,19 +13,22 @@ import (
 	"time"
 
 	"ringo/api/server/auth"
+	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/limits"
 	"ringo/memory/budget"
 )
 
 // Limits of connections. An anonymous one has had no authenticated request yet.
 const (
-	maxAnonymous     = 128 // after a TLS hello, and as many before one
-	maxAuthenticated = 2048
+	maxAnonymous     = limits.AnonymousConnections // after a TLS hello, and as many before one
+	maxAuthenticated = limits.Connections
 	// fairShare is how many anonymous connections an address may have before it is evicted first.
 	fairShare = maxAnonymous / 4
 )
 
-// connBytes is the host memory charged for a connection: TLS and HTTP buffers, and two goroutines.
+// connBytes is the host memory charged for a connection: TLS and HTTP buffers, two goroutines, and a
+// short body or answer.
 const connBytes = 64 << 10
 
 // rescueConns is how many new connections of each role are served however short memory is, so
@@ -164,6 +167,8 @@ func (n *conn) admit(role string) error {
 	switch {
 	case n.all.authenticated >= maxAuthenticated:
 		return fault.New(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already", maxAuthenticated), "close some")
+	case n.all.authenticated >= maxAuthenticated-limits.AdministratorConnections && role != v1.RoleAdminister:
+		return fault.New(http.StatusServiceUnavailable, fmt.Sprintf("%d connections are open already, and the rest is for administrators", n.all.authenticated), "close some")
 	case short && n.all.rescued[role] >= rescueConns:
 		return fault.NoMemory("another connection")
 	case n.all.forget(n): // unless it was just closed

@@ -14,13 +14,13 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/hv"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
 	"ringo/node/log"
 	"ringo/node/vm"
 )
 
 const (
-	// maxTyped limits an input message, in bytes.
-	maxTyped = 64 << 10
 	// pieceSize is how much output goes into one message.
 	pieceSize = 16 << 10
 	// typeWait is how often typed text is offered to a guest that does not read, and
@@ -106,7 +106,7 @@ func (c *consoleClient) listen(ctx context.Context) {
 		}
 		if kind == websocket.MessageText {
 			var m v1.ConsoleMessage
-			if json.Unmarshal(p, &m) == nil && m.Take {
+			if _, excess := jsonscan.Check(p, limits.JSONValues, nil); excess == nil && json.Unmarshal(p, &m) == nil && m.Take {
 				c.server.writers.take(c.vm.Name(), c.viewer, true)
 			}
 			continue

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -13,6 +14,8 @@ import (
 	"ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
 )
 
 func defineRoutes(r *routes, c *control.Control) {
@@ -83,7 +86,10 @@ func defineRoutes(r *routes, c *control.Control) {
 			Change
 			Body v1.NewSettings
 		}) (*body[v1.Settings], error) {
-			if changes, err := c.Settings.Preview([]byte(in.Body.Text), in.check); err == nil {
+			changes, err := c.Settings.Preview([]byte(in.Body.Text), in.check)
+			if _, wrong := errors.AsType[bundle.Problems](err); wrong {
+				return nil, err
+			} else if err == nil {
 				noteChanges(ctx, changes)
 			}
 			return bodyOf(c.Settings.Apply(ctx, []byte(in.Body.Text), in.check))
@@ -99,11 +105,10 @@ type newDefinition struct {
 // text is the definition as an entry of vms in ringo.yaml. The keys are the same, and JSON is YAML,
 // so only the style changes.
 func (d *newDefinition) text(c *control.Control) ([]byte, error) {
-	var doc yaml.Node
-	if err := yaml.Load(d.RawBody, &doc); err != nil {
-		return nil, err
+	top, err := yamltext.Parse(d.RawBody, limits.DefinitionValues)
+	if err != nil {
+		return nil, fault.New(http.StatusUnprocessableEntity, "the definition is refused: "+err.Error(), "")
 	}
-	top := doc.Content[0]
 	plain(top)
 	for i := 0; i+1 < len(top.Content); i += 2 {
 		if top.Content[i].Value == "start-delay" {

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"ringo/api/server/auth"
+	"ringo/api/server/quota"
 	"ringo/api/v1"
+	"ringo/control/event"
 	"ringo/node/log"
 )
 
@@ -30,7 +32,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		next = min(next, seen)
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	st := eventStream{server: s, to: w, log: next, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
+	st := eventStream{server: s, request: r, to: w, log: next, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
 	if u := userOf(r.Context()); len(u.Tags) > 0 {
 		st.filter = &eventFilter{user: u, sent: map[string]bool{}}
 	}
@@ -57,6 +59,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 // eventStream is one client's position in the feed and in the log.
 type eventStream struct {
 	server   *Server
+	request  *http.Request
 	to       http.ResponseWriter
 	log, seq uint64
 	secrets  bool         // the client may read the secrets of guests
@@ -72,13 +75,7 @@ func (st *eventStream) flush() (more <-chan struct{}, err error) {
 		if !st.secrets {
 			i = i.Redacted()
 		}
-		name, data := i.Name, i.Data()
-		if st.filter != nil {
-			if name, data = st.filter.apply(name, data); name == "" {
-				continue
-			}
-		}
-		if _, err := fmt.Fprintf(st.to, "event: %s\ndata: %s\n\n", name, data); err != nil {
+		if err := st.event(i); err != nil {
 			return nil, err
 		}
 	}
@@ -93,6 +90,26 @@ func (st *eventStream) flush() (more <-chan struct{}, err error) {
 		}
 	}
 	return more, http.NewResponseController(st.to).Flush()
+}
+
+// event sends an event. A long one, such as a VM with its user data, is copied within a share.
+func (st *eventStream) event(e *event.Event) error {
+	if e.Size() > unsharedBytes {
+		share, err := st.server.acquire(st.request, quota.Large, uint64(4*e.Size()))
+		if err != nil {
+			return err
+		}
+		defer share.Release()
+		share.AwaitClient(uint64(4*e.Size()), disconnect(st.request))
+	}
+	name, data := e.Name, e.Data()
+	if st.filter != nil {
+		if name, data = st.filter.apply(name, data); name == "" {
+			return nil
+		}
+	}
+	_, err := fmt.Fprintf(st.to, "event: %s\ndata: %s\n\n", name, data)
+	return err
 }
 
 // entry sends a log entry. A client resumes from its id after a reconnect.

@@ -9,12 +9,19 @@ import (
 	"net/http"
 
 	"ringo/api/server/auth"
+	"ringo/api/server/quota"
 	"ringo/api/v1"
 	"ringo/control/fault"
 )
 
 // forward has another node answer a request.
 func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Identity, to, path string) {
+	share, err := s.acquire(r, quota.Stream, baseCost)
+	if err != nil {
+		fail(w, r, err)
+		return
+	}
+	defer share.Release()
 	if r.Method == http.MethodGet || hasFile(path) { // the other node may not have heard of a revocation
 		defer s.endWithAccess(r, "")()
 	}

@@ -10,14 +10,13 @@ import (
 	"ringo/api/server/auth"
 	"ringo/api/server/proxy"
 	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/internal/limits"
 	"ringo/node/log"
 )
 
-// maxBody limits a request body, in bytes. Uploads are exempt.
-const maxBody = 256 << 10
-
-// maxManifestBody has room for the manifest of a VM whose guest has filled its flash with UEFI variables.
-const maxManifestBody = 1 << 20
+// retryAfter is when a client may repeat a request that the node had no room for, in seconds.
+const retryAfter = "5"
 
 // answer records whether the response has begun.
 type answer struct {
@@ -28,6 +27,9 @@ type answer struct {
 // WriteHeader begins the answer.
 func (a *answer) WriteHeader(status int) {
 	a.begun = true
+	if (status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests) && a.Header().Get("Retry-After") == "" {
+		a.Header().Set("Retry-After", retryAfter)
+	}
 	a.ResponseWriter.WriteHeader(status)
 }
 
@@ -47,6 +49,9 @@ func (s *Server) front(w http.ResponseWriter, r *http.Request) {
 	r = limit(a, r)
 	header(a.Header())
 	switch path := r.URL.Path; {
+	case len(r.Header) > limits.RequestHeaders:
+		clear(r.Header)
+		refuse(a, r, http.StatusRequestHeaderFieldsTooLarge, fmt.Sprintf("the request has more than %d header fields", limits.RequestHeaders), "")
 	case s.onMigrationNetwork(r) && (path != proxy.ArrivalsPath || r.Method != http.MethodPost):
 		refuse(a, r, http.StatusForbidden, "this address takes only live migrations", "use an address on a network with the role management")
 	case path == "/healthz":
@@ -72,12 +77,8 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 		w.Header().Set("Connection", "close") // authenticated removes it after a login
 	}
 	if path := proxy.LocalPath(r.URL.Path); !hasFile(path) && r.URL.Path != directoryPath && r.Body != http.NoBody {
-		size := int64(maxBody)
-		if path == restorePath {
-			size = maxManifestBody
-		}
 		r = r.WithContext(r.Context())
-		r.Body = http.MaxBytesReader(w, r.Body, size)
+		r.Body = http.MaxBytesReader(w, r.Body, bodyLimit(r))
 	}
 	return r
 }
@@ -113,7 +114,7 @@ func (s *Server) recover(a *answer, r *http.Request) {
 
 // refuse answers with an error.
 func refuse(w http.ResponseWriter, r *http.Request, status int, found, do string) {
-	reply(w, status, &v1.Error{Status: status, Asked: asked(r), Found: log.Printable(found), Do: do})
+	reply(w, status, &v1.Error{Status: status, Asked: asked(r), Found: fault.Text(found), Do: do})
 }
 
 // asked describes a request for errors and the log.

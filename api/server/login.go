@@ -11,10 +11,8 @@ import (
 
 	"ringo/api/server/auth"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 )
-
-// maxLogin bounds the body of a login, in bytes.
-const maxLogin = 1 << 10
 
 // login answers POST /v1/login. All of its input is untrusted.
 func (s *Server) login(w http.ResponseWriter, r *http.Request) {
@@ -33,8 +31,8 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var l v1.Login
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxLogin+1))
-	if err != nil || len(body) > maxLogin || json.Unmarshal(body, &l) != nil {
+	body, err := io.ReadAll(io.LimitReader(r.Body, limits.LoginBytes+1))
+	if err != nil || len(body) > limits.LoginBytes || json.Unmarshal(body, &l) != nil {
 		refuse(w, r, http.StatusBadRequest, "this is no login", `send {"user": "...", "password": "..."}`)
 		return
 	}

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -13,10 +15,10 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"ringo/api/server/auth"
+	"ringo/api/server/quota"
 	"ringo/api/v1"
 	"ringo/control"
 	"ringo/control/users"
-	"ringo/node/log"
 )
 
 // routes are the operations of the API with their description, both made of the
@@ -38,16 +40,6 @@ func init() {
 		return invalid(asked, status, msg, errs)
 	}
 	huma.NewError = func(status int, msg string, errs ...error) huma.StatusError { return invalid("", status, msg, errs) }
-}
-
-// invalid is an error that huma has found in what was sent.
-func invalid(asked string, status int, msg string, errs []error) *v1.Error {
-	for _, err := range errs {
-		if err != nil {
-			msg += "; " + err.Error()
-		}
-	}
-	return &v1.Error{Status: status, Asked: asked, Found: log.Printable(msg), Do: "/v1/openapi.json describes what is expected"}
 }
 
 func (s *Server) newRoutes() *routes {
@@ -123,6 +115,7 @@ type whole struct{ Body any }
 func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Context, *I) (*O, error)) {
 	need(&op, role)
 	op.Errors = []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict}
+	op.MaxBodyBytes = -1 // admit has checked it
 	empty := reflect.TypeFor[O]().NumField() == 0
 	if op.DefaultStatus == 0 {
 		op.DefaultStatus = http.StatusOK
@@ -174,6 +167,16 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 		if !r.allowed(w, q, &op) {
 			return
 		}
+		if slices.Contains(wholeAnswers, op.OperationID) {
+			r.serveWhole(w, q, &op, f)
+			return
+		}
+		share, err := r.server.acquire(q, quota.Stream, baseCost)
+		if err != nil {
+			fail(w, q, err)
+			return
+		}
+		defer share.Release()
 		if op.OperationID != receiveOperation { // an arriving VM does not depend on who has sent it
 			defer r.server.endWithAccess(q, vmOf(&op, q))()
 		}
@@ -187,29 +190,40 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 	})
 }
 
-// Handle registers an operation for huma. The response is buffered until it is complete.
+// Handle registers an operation for huma.
 func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
 	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
-		if !r.allowed(w, q, op) {
-			return
+		if r.allowed(w, q, op) {
+			r.serveWhole(w, q, op, func(w http.ResponseWriter, q *http.Request) { f(humago.NewContext(op, q, w)) })
 		}
-		who, vm := auth.From(q.Context()), vmOf(op, q)
-		q = q.WithContext(users.WithGuard(q.Context(), func() error { return r.server.checkAccess(who, vm) }))
-		b := &buffer{header: w.Header(), status: http.StatusOK}
-		if audited(op) {
-			q, record := r.server.recordRequest(q, op)
-			f(humago.NewContext(op, q, b))
-			record(b.status, b.body.Bytes())
-		} else {
-			f(humago.NewContext(op, q, b))
-		}
-		if q.Method != http.MethodGet {
-			r.server.control.Overview.Invalidate()
-		}
-		w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
-		w.WriteHeader(b.status)
-		_, _ = w.Write(b.body.Bytes()) // fails only if the client has disconnected
 	})
+}
+
+// serveWhole runs a handler within a share of memory. The response is buffered until it is complete.
+func (r *routes) serveWhole(w http.ResponseWriter, q *http.Request, op *huma.Operation, f http.HandlerFunc) {
+	s, who, vm := r.server, auth.From(q.Context()), vmOf(op, q)
+	b := &buffer{header: w.Header(), status: http.StatusOK}
+	request, share, err := s.admit(op, q)
+	defer share.Release()
+	inner := q.WithContext(users.WithGuard(q.Context(), func() error { return s.checkAccess(who, vm) }))
+	inner.Body = io.NopCloser(bytes.NewReader(request))
+	record := func(_ []byte, _ int, _ []byte) {}
+	if audited(op) {
+		inner, record = s.recordRequest(inner, op)
+	}
+	if err != nil {
+		fail(b, q, err)
+	} else {
+		f(b, inner)
+	}
+	record(request, b.status, b.body.Bytes())
+	if q.Method != http.MethodGet {
+		s.control.Overview.Invalidate()
+	}
+	awaitReader(q, share, b.body.Bytes())
+	w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
+	w.WriteHeader(b.status)
+	_, _ = w.Write(b.body.Bytes()) // fails only if the client has disconnected
 }
 
 // ServeHTTP is for huma.

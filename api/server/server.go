@@ -16,11 +16,13 @@ import (
 	"ringo/api/screen"
 	"ringo/api/server/auth"
 	"ringo/api/server/proxy"
+	"ringo/api/server/quota"
 	"ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control"
 	"ringo/control/users"
 	"ringo/hv"
+	"ringo/internal/limits"
 	"ringo/node"
 	"ringo/node/log"
 	"ringo/node/vm"
@@ -63,6 +65,7 @@ type Server struct {
 	proxy   *proxy.Proxy
 	log     *log.Source
 	conns   conns
+	gate    *quota.Gate
 	certs   certificates
 	writers consoleWriters
 	viewers screen.Limiter
@@ -91,6 +94,7 @@ func New(c Config) *Server {
 	}
 	s := &Server{cfg: c, log: c.Control.Log}
 	s.conns.heap, s.viewers.Heap = c.Control.Heap, c.Control.Heap
+	s.gate = quota.New(c.Control.Heap, c.Node.Memory.Usage().Total)
 	registry := users.Open(c.Keys, c.Node.Config.Store(), c.Control.Events, s.log)
 	s.certs.present, s.certs.own.present = registry.Keys, registry.Keys
 	s.auth, s.audit.log = auth.New(registry.Keys), c.Node.Audit
@@ -111,9 +115,6 @@ const (
 	idleTime = 2 * time.Minute  // between requests
 )
 
-// maxHead bounds the head of a request, in bytes; net/http adds 4 KiB to it.
-const maxHead = 8 << 10
-
 // Serve answers on a listener until ctx ends or the listener fails. It closes the
 // listener. Tasks keep running.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
@@ -126,7 +127,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		TLSConfig:         s.tlsConfig(),
 		ReadHeaderTimeout: headTime,
 		IdleTimeout:       idleTime,
-		MaxHeaderBytes:    maxHead,
+		MaxHeaderBytes:    limits.RequestHeadBytes,
 		ErrorLog:          stdlog.New(logWriter{s.log}, "", 0),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ConnContext:       withConn,

@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/limits"
 )
 
 func (s *Server) streamRoutes(r *routes) {
@@ -91,7 +92,7 @@ func (r *routes) json(v any) map[string]*huma.MediaType {
 func accept(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
 	socket, err := websocket.Accept(w, r, nil)
 	if err == nil {
-		socket.SetReadLimit(maxTyped)
+		socket.SetReadLimit(limits.SocketMessageBytes)
 	}
 	return socket, err
 }
@@ -104,7 +105,7 @@ func number(r *http.Request, name string, other uint64) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 62)
 	if err != nil {
-		return 0, fault.New(http.StatusBadRequest, fmt.Sprintf("found %s=%q, expected a number", name, text), "")
+		return 0, fault.New(http.StatusBadRequest, fmt.Sprintf("found %s=%s, expected a number", name, limits.Quote(text)), "")
 	}
 	return n, nil
 }

@@ -10,6 +10,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
+	"ringo/internal/limits"
 	"ringo/node/log"
 )
 
@@ -20,7 +21,7 @@ const (
 )
 
 // maxImage is the largest image of Ringo that is read.
-const maxImage = 64 << 20
+const maxImage = limits.UpdateImageBytes
 
 func (s *Server) updateRoutes(r *routes) {
 	update := operation(http.MethodPost, updatePath, "update-node", "Put another image of Ringo on the disk that the node starts from. It is started the next time, and stays if it runs well")

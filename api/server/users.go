@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -13,8 +12,11 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/server/auth"
+	"ringo/api/server/quota"
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
 )
 
 func (s *Server) userRoutes(r *routes) {
@@ -96,10 +98,30 @@ func tokenOwner(ctx context.Context) string {
 	return ""
 }
 
-const (
-	directoryPath = "/v1/directory"
-	maxExchange   = 4 << 20 // bytes
-)
+const directoryPath = "/v1/directory"
+
+// systemRole stands for nodes and the key folder in the gate.
+const systemRole = "system"
+
+// readExchange decodes the body of POST /v1/directory. The caller releases the share, also after an error.
+func (s *Server) readExchange(r *http.Request, sender string) (in keys.Exchange, share *quota.Share, err error) {
+	body, reading, err := s.readBody(r, systemRole, sender, limits.DirectoryBytes)
+	if err != nil {
+		return in, nil, err
+	}
+	defer reading.Release()
+	values, err := jsonscan.Check(body, limits.DirectoryValues, nil)
+	if err == nil {
+		if share, err = s.gate.Acquire(r.Context(), systemRole, sender, quota.Large, uint64(baseCost+2*len(body)+directoryValueCost*values)); err != nil {
+			return in, nil, err
+		}
+		err = json.Unmarshal(body, &in)
+	}
+	if err != nil {
+		err = fault.New(http.StatusBadRequest, "this is no directory: "+err.Error(), "")
+	}
+	return in, share, err
+}
 
 // exchange answers POST /v1/directory. Nothing of the body is read before the sender is known.
 func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
@@ -107,7 +129,7 @@ func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
 	sender, ok := s.control.Users.Keys().CheckSystemToken(token, began)
 	if !ok || r.Method != http.MethodPost {
-		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+		r.Body = http.MaxBytesReader(w, r.Body, limits.RequestBytes)
 		s.audit.refused(s.entryOf(r, nil), r.Method, directoryPath, keys.ErrToken)
 		status := http.StatusUnauthorized
 		if _, err := s.auth.Authenticate(r); err == nil {
@@ -116,9 +138,10 @@ func (s *Server) exchange(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, status, "this is a POST for nodes and the key folder", "/v1/users changes users")
 		return
 	}
-	var in, out keys.Exchange
-	if err := json.NewDecoder(io.LimitReader(r.Body, maxExchange)).Decode(&in); err != nil {
-		refuse(w, r, http.StatusBadRequest, "this is no directory: "+err.Error(), "")
+	in, share, err := s.readExchange(r, sender)
+	defer share.Release()
+	if err != nil {
+		fail(w, r, err)
 		return
 	}
 	if _, ok := s.control.Users.Keys().CheckSystemToken(token, began); !ok { // the keys were rotated meanwhile

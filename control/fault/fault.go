@@ -10,6 +10,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/migrate"
+	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/node/admission"
 	"ringo/node/errdefs"
@@ -32,9 +33,12 @@ const (
 	NoSpace        = 507
 )
 
+// Text returns the text of an error as it may be shown and kept: printable, and cut to limits.ErrorText.
+func Text(s string) string { return log.Printable(limits.Cut(s, limits.ErrorText)) }
+
 // New makes a *v1.Error.
 func New(status int, found, do string) error {
-	return &v1.Error{Status: status, Found: log.Printable(found), Do: do}
+	return &v1.Error{Status: status, Found: Text(found), Do: limits.Cut(do, limits.ProblemText)}
 }
 
 // Describe classifies the error of the request asked. It lists no VMs.
@@ -47,10 +51,10 @@ func describe(asked string, err error, text string) *v1.Error {
 	var known *v1.Error
 	if errors.As(err, &known) {
 		e := *known
-		e.Asked = asked
+		e.Asked, e.Found, e.Do = asked, limits.Cut(e.Found, limits.ErrorText), limits.Cut(e.Do, limits.ProblemText)
 		return &e
 	}
-	e := &v1.Error{Status: Internal, Asked: asked, Found: log.Printable(text), Do: "the node's log may say more"}
+	e := &v1.Error{Status: Internal, Asked: asked, Found: Text(text), Do: "the node's log may say more"}
 	var precheck migrate.PrecheckError
 	if errors.As(err, &precheck) {
 		e.Status, e.Do = Conflict, "fix that, or choose another node"
@@ -62,7 +66,7 @@ func describe(asked string, err error, text string) *v1.Error {
 	var wrong bundle.Problems
 	if errors.As(err, &wrong) {
 		e.Status, e.Do = Invalid, "fix the lines that it names; docs/reference/bundle.md has all keys"
-		e.Problems = new(problemsOf(wrong))
+		e.Problems = new(shown(problemsOf(wrong)))
 		return e
 	}
 	for _, k := range kinds {
@@ -81,12 +85,12 @@ func Summary(err error) string {
 	}
 	var e *v1.Error
 	if errors.As(err, &e) {
-		return log.Printable(e.Found)
+		return Text(e.Found)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "it does not answer"
 	}
-	return log.Printable(cmp.Or(message(err), "it does not answer"))
+	return Text(cmp.Or(message(err), "it does not answer"))
 }
 
 // message is an error's text without the names of other VMs, which its reader may not be allowed to see.

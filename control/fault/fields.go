@@ -8,17 +8,31 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 	"ringo/node/log"
 )
 
 // Fields makes the error for a request with wrong fields.
 func Fields(all ...v1.Problem) error {
+	all = shown(all)
 	var lines []string
-	for i := range all {
-		all[i].Field, all[i].Message = log.Printable(all[i].Field), log.Printable(all[i].Message)
-		lines = append(lines, all[i].String())
+	for _, p := range all {
+		lines = append(lines, p.String())
 	}
-	return &v1.Error{Status: Invalid, Found: strings.Join(lines, "\n"), Problems: &all}
+	return &v1.Error{Status: Invalid, Found: limits.Cut(strings.Join(lines, "\n"), limits.ErrorText), Problems: &all}
+}
+
+// shown returns problems as an answer has them: printable, short, and no more than a text can have,
+// with the one that counts the rest.
+func shown(all []v1.Problem) []v1.Problem {
+	if len(all) > limits.Problems+1 {
+		all = append(all[:limits.Problems:limits.Problems], v1.Problem{Message: fmt.Sprintf("%d further problems are not shown", len(all)-limits.Problems)})
+	}
+	for i, p := range all {
+		all[i].Field = log.Printable(limits.Cut(p.Field, limits.QuotedText))
+		all[i].Message = log.Printable(limits.Cut(p.Message, limits.ProblemText))
+	}
+	return all
 }
 
 // Field is Fields for one field.
@@ -37,7 +51,7 @@ func InText(err error) error {
 
 func problemsOf(wrong bundle.Problems) (all []v1.Problem) {
 	for _, p := range wrong {
-		all = append(all, v1.Problem{Line: p.Line, Field: log.Printable(p.Key), Message: log.Printable(fmt.Sprintf("%v: %s", p.Err, p.Msg))})
+		all = append(all, v1.Problem{Line: p.Line, Field: p.Key, Message: fmt.Sprintf("%v: %s", p.Err, p.Msg)})
 	}
 	return all
 }

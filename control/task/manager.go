@@ -12,12 +12,13 @@ import (
 	"ringo/control/event"
 	"ringo/control/fault"
 	"ringo/control/version"
+	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/node/log"
 )
 
 const (
-	maxRunning = 64
+	maxRunning = limits.RunningTasks
 	maxEnded   = 64 // that are still listed
 	// taskBytes is the host memory charged for a task: the buffers of a copy.
 	taskBytes = 4 << 20
@@ -70,7 +71,7 @@ func (m *Manager) ForceStart(user, what string, total uint64, do Func) (*Task, e
 func (m *Manager) start(user, what string, total uint64, do Func) (*Task, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &Task{manager: m, cancel: cancel, v: v1.Task{
-		ID: version.NewID(), What: log.Printable(what), User: user, State: v1.TaskRunning, Total: total, Started: time.Now(),
+		ID: version.NewID(), What: log.Printable(limits.Cut(what, limits.ProblemText)), User: user, State: v1.TaskRunning, Total: total, Started: time.Now(),
 	}}
 	m.mu.Lock()
 	defer m.mu.Unlock()

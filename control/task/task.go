@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/limits"
 	"ringo/node/errdefs"
 	"ringo/node/log"
 	"ringo/storage/sparse"
@@ -57,7 +58,7 @@ func (t *Task) Progress(done, total uint64) {
 func (t *Task) SetResult(lines ...string) {
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
-	t.v.Result = log.Printable(strings.Join(lines, "\n"))
+	t.v.Result = log.Printable(limits.Cut(strings.Join(lines, "\n"), limits.ResultText))
 }
 
 // run does the work, and publishes the result.

@@ -3,7 +3,7 @@
 //
 // A volume's full name is POOL/NAME.
 //
-// Imports allowed: api/v1, control/event, control/fault, control/task, control/version,
-// internal/wait, memory/budget, node, node/log, node/storage, storage/block, storage/catalog, storage/clusterpool,
-// storage/diskimage, storage/imagefile, storage/pool, storage/sparse.
+// Imports allowed: api/v1, control/event, control/fault, control/task, control/version, internal/limits,
+// internal/wait, memory/budget, node, node/log, node/storage, storage/block, storage/catalog,
+// storage/clusterpool, storage/diskimage, storage/imagefile, storage/pool, storage/sparse.
 package volume

@@ -13,13 +13,14 @@ import (
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/version"
+	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/node/log"
 	"ringo/storage/sparse"
 )
 
 const (
-	maxUploads = 16
+	maxUploads = limits.OpenUploads
 	// uploadIdle is how long an upload waits for its client to come back.
 	uploadIdle = time.Hour
 )

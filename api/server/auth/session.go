@@ -10,13 +10,14 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 )
 
 // Limits of sessions.
 const (
 	sessionIdle     = time.Hour
 	sessionLifetime = 12 * time.Hour
-	maxSessions     = 1024
+	maxSessions     = limits.Sessions
 )
 
 // CookieName has the prefix that binds a cookie to one host.

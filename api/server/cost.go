@@ -1,0 +1,105 @@
+package server
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"ringo/api/server/quota"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
+	"ringo/node/audit"
+)
+
+// Estimates of the host memory that a request keeps at once, in bytes.
+const (
+	baseCost   = 128 << 10 // any request or stream
+	smallCost  = 256 << 10 // the most of quota.Small
+	byteCost   = 8         // a byte of a body or of ringo.yaml: its copies while it is decoded
+	valueCost  = 1 << 10   // a value of a body's JSON or YAML: tokens, nodes and errors
+	storedCost = 512       // a value of the node's ringo.yaml: two trees, and the parsed bundle
+	listCost   = 512 << 10 // a list of what the node has
+	vmCost     = 16 << 10  // a VM in such a list, or in the metrics
+	logCost    = 1 << 20   // the log's text
+	entryCost  = 1 << 10   // an entry of the audit log
+
+	directoryValueCost = 128 // a value of the users and keys, which are decoded without a tree
+)
+
+// yamlBodies are the operations whose bodies have YAML in strings, and settingsUsers the others that parse
+// the node's ringo.yaml outside of its lock.
+var (
+	yamlBodies = []string{
+		"create-vm-text", "change-vm-text", "patch-vm", "check-provision", "provision-vm",
+		"check-settings", "apply-settings", "check-cluster-settings", "apply-cluster-settings",
+	}
+	settingsUsers = []string{"create-vm", "change-vm", "get-settings"}
+)
+
+// wholeAnswers are the operations outside huma that build their answer before they send it.
+var wholeAnswers = []string{"get-metrics", "get-report"}
+
+// cost estimates the memory of a request. An error says which limit its JSON body exceeds.
+func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.Class, uint64, error) {
+	hasYAML, inYAML := slices.Contains(yamlBodies, op.OperationID), 0
+	values, err := jsonscan.Check(body, limits.JSONValues, func(literal []byte) {
+		var text string
+		if hasYAML && json.Unmarshal(literal, &text) == nil {
+			inYAML += parsedValues([]byte(text))
+		}
+	})
+	bytes := baseCost + byteCost*len(body) + valueCost*(values+inYAML)
+	switch id := op.OperationID; {
+	case hasYAML || slices.Contains(settingsUsers, id):
+		config := s.config()
+		bytes += byteCost*len(config) + storedCost*parsedValues(config)
+	case id == "list-log" || id == "get-report":
+		bytes += listCost + logCost
+	case id == "list-audit":
+		bytes += s.auditCost(q)
+	case id == "list-tasks" && q.URL.Query().Has("all"):
+		bytes += listCost + logCost
+	case id == "list-vms" || id == "get-vm-text":
+		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List()) + byteCost*len(s.config())
+	case id == "get-metrics" || id == "get-cluster":
+		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List())
+	case strings.HasPrefix(id, "list-"):
+		bytes += listCost
+	}
+	if bytes > smallCost {
+		return quota.Large, uint64(bytes), err
+	}
+	return quota.Small, uint64(bytes), err
+}
+
+// parsedValues returns the values of a text, or none if it is refused unparsed.
+func parsedValues(text []byte) int {
+	most := yamltext.ConfigValues(text)
+	if n := yamltext.Count(text, most); n <= most {
+		return n
+	}
+	return 0
+}
+
+// config returns the node's ringo.yaml, if it has one.
+func (s *Server) config() []byte {
+	if b := s.cfg.Node.Config.Bundle(); b != nil {
+		return b.Config()
+	}
+	return nil
+}
+
+// auditCost is that of the entries which all nodes send at the same time.
+func (s *Server) auditCost(q *http.Request) int {
+	query, nodes := q.URL.Query(), 1
+	entries, _ := strconv.ParseUint(query.Get("limit"), 10, 14) // huma refuses a wrong one
+	if local, _ := strconv.ParseBool(query.Get("local")); !local {
+		nodes = s.control.Audit.Nodes()
+	}
+	return listCost + entryCost*nodes*max(int(entries), audit.DefaultLimit)
+}

@@ -1,0 +1,47 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/internal/limits"
+)
+
+// invalid is an error that huma has found in what was sent. It names the first few fields.
+func invalid(asked string, status int, msg string, errs []error) *v1.Error {
+	found := []string{msg}
+	for i, err := range errs {
+		if i == limits.InvalidFields {
+			found = append(found, fmt.Sprintf("and %d more", len(errs)-i))
+			break
+		}
+		if err != nil {
+			found = append(found, limits.Cut(brief(err), limits.ProblemText))
+		}
+	}
+	return &v1.Error{Status: status, Asked: asked, Found: fault.Text(strings.Join(found, "; ")), Do: "/v1/openapi.json describes what is expected"}
+}
+
+// brief is the text of an error with no more than the ends of a scalar value. huma's own has the
+// whole object that a field is missing from, or unknown in.
+func brief(err error) string {
+	d, ok := err.(*huma.ErrorDetail)
+	if !ok {
+		return err.Error()
+	}
+	where := limits.Cut(d.Location, limits.QuotedText)
+	switch v := d.Value.(type) {
+	case string:
+		where += ": " + limits.Cut(v, limits.QuotedText)
+	case bool, int, int64, uint64, float64:
+		where += fmt.Sprint(": ", v)
+	}
+	if where == "" {
+		return d.Message
+	}
+	return d.Message + " (" + where + ")"
+}
