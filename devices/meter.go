@@ -1,39 +1,64 @@
 package devices
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// Meter counts the CPU time that other threads than a VM's vCPUs spend on it, and paces the
-// work that its devices have deferred. Those threads run before all guests, so charging alone
-// would not hold back a guest whose devices stay busy without it. Any goroutine may use a
+// Meter counts the CPU time that other threads than a VM's vCPUs spend on it, and paces its
+// devices' timers and deferred turns (pace.go). Those threads run before all guests, so charging
+// alone would not hold back a guest whose devices stay busy without it. Any goroutine may use a
 // Meter. A nil Meter counts nothing and lets all work begin.
 type Meter struct {
-	tsc     func() uint64
-	ms      uint64 // ticks of a millisecond
-	percent uint64
-	due     func()
+	tsc func() uint64
+	ms  uint64 // ticks of a millisecond
+	due func()
+	// timerCost is the ticks of a timer's run that no measurement sees.
+	timerCost uint64
 
-	owed  atomic.Uint64
-	busy  atomic.Bool   // a deferred turn runs
-	began atomic.Uint64 // TSC at its start
-	until atomic.Uint64 // TSC up to which past turns have used the VM's part of a CPU
+	owed atomic.Uint64
+	cap  atomic.Uint32 // the VM's, in percent of one CPU, or 0; changed under mu
+
+	mu            sync.Mutex // only the clock's lock is taken under it
+	all           allowance  // of all work under a cap
+	timers, turns lane
+	inTurn        bool
 }
 
 const (
 	// longestWork bounds one measurement, in ms: it includes time in which the thread waited.
 	longestWork = 20
-	// burst is by how many ms deferred turns may be ahead of their part.
-	burst = 10
-	// longestRetry is the longest that a turn waits before it looks whether another has ended, in ms.
-	longestRetry = 100
+	// devicePercent is the most of a VM's cap that its devices get. The vCPUs pay for that work,
+	// so they could never run if it were all.
+	devicePercent = 80
 )
 
-// NewMeter makes a meter that gives deferred work percent of one CPU. It calls due, which must
-// not wait, when a millisecond is there to Collect.
+// NewMeter makes a meter for a VM without a cap. Deferred turns get at most percent of one CPU.
+// It calls due, which must not wait, when a millisecond is there to Collect.
 func NewMeter(tsc func() uint64, hz uint64, percent uint32, due func()) *Meter {
-	return &Meter{tsc: tsc, ms: max(hz/1000, 1), percent: uint64(max(percent, 1)), due: due}
+	m := &Meter{tsc: tsc, ms: max(hz/1000, 1), due: due}
+	m.turns.own.share = uint64(percent) * wholeCPU / 100
+	return m
+}
+
+// SetTimerCost sets what is added for each run of a timer under a cap, before the Meter is used.
+// For most timers that is several times what their function takes.
+func (m *Meter) SetTimerCost(d time.Duration) {
+	m.timerCost = uint64(d) * m.ms / uint64(time.Millisecond)
+}
+
+// SetCap sets the VM's cap, in percent of one CPU; 0 is none. A changed cap starts without debt.
+func (m *Meter) SetCap(percent uint32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.cap.Swap(percent) == percent {
+		return
+	}
+	m.all = allowance{share: uint64(percent) * wholeCPU / 100 * devicePercent / 100}
+	m.timers.own = allowance{share: m.all.share / 2}
+	m.arm(&m.timers, m.tsc())
+	m.arm(&m.turns, m.tsc())
 }
 
 // Now is the start of a measurement.
@@ -44,48 +69,33 @@ func (m *Meter) Now() uint64 {
 	return m.tsc()
 }
 
-func (m *Meter) since(start uint64) uint64 {
-	return min(uint64(max(int64(m.tsc()-start), 0)), longestWork*m.ms)
-}
-
 // Charge counts the time since start, weight times: a sample stands for that many calls.
 func (m *Meter) Charge(start, weight uint64) {
 	if m == nil {
 		return
 	}
-	n := min(m.since(start)*weight, longestWork*m.ms)
+	n := m.count(start, m.tsc(), weight)
+	if m.cap.Load() != 0 {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.all.take(start, n, m.ms)
+	}
+}
+
+// count adds a measurement to what the vCPUs owe, and returns its ticks.
+func (m *Meter) count(start, end, weight uint64) uint64 {
+	n := min(uint64(max(int64(end-start), 0))*weight, longestWork*m.ms)
 	if owed := m.owed.Add(n); owed >= m.ms && owed-n < m.ms {
 		m.due()
 	}
+	return n
 }
 
 // Collect returns the ticks that were charged since the last call.
 func (m *Meter) Collect() uint64 { return m.owed.Swap(0) }
 
-// Pace runs a deferred turn and returns 0, or returns how long it has to wait. A VM has one
-// such turn at a time.
-func (m *Meter) Pace(turn func()) time.Duration {
-	if m == nil {
-		turn()
-		return 0
-	}
-	start := m.tsc()
-	if ahead := int64(m.until.Load()-start) / int64(m.ms); ahead > burst {
-		return time.Duration(ahead-burst) * time.Millisecond
-	}
-	if m.busy.Swap(true) {
-		// That turn may wait for swap for minutes: the longer it takes, the rarer the next try.
-		taken := int64(start-m.began.Load()) / int64(m.ms)
-		return time.Duration(min(max(taken/8, 1), longestRetry)) * time.Millisecond
-	}
-	m.began.Store(start)
-	defer m.busy.Store(false)
-	turn()
-	m.until.Store(max(m.until.Load(), start) + m.since(start)*100/m.percent)
-	return 0
-}
-
-// Clock returns c with timers whose functions are charged.
+// Clock returns c with timers whose functions are charged. They are late while the devices are
+// beyond their part of a cap.
 func (m *Meter) Clock(c Clock) Clock { return meteredClock{c, m} }
 
 type meteredClock struct {
@@ -93,10 +103,16 @@ type meteredClock struct {
 	meter *Meter
 }
 
-func (c meteredClock) NewTimer(f func()) Timer {
-	return c.Clock.NewTimer(func() {
-		start := c.meter.tsc()
-		f()
-		c.meter.Charge(start, 1)
-	})
+func (c meteredClock) NewTimer(f func()) Timer { return c.meter.newWork(c.Clock, &c.meter.timers, f) }
+
+// NewTask makes a timer of c whose function is a deferred turn. A VM has one such turn at a time,
+// in the order in which they became due. Reset(0) may leave an earlier, longer Reset in force.
+func (m *Meter) NewTask(c Clock, turn func()) Timer {
+	if m == nil {
+		return c.NewTimer(turn)
+	}
+	if metered, ok := c.(meteredClock); ok {
+		c = metered.Clock
+	}
+	return m.newWork(c, &m.turns, turn)
 }

@@ -27,6 +27,7 @@ type board struct {
 	clock   Clock
 	budget  *budget.Account // this run's charge to Config.Budget, or nil
 	meter   *devices.Meter
+	share   atomic.Pointer[vcpu.Share] // the definition's, or less during auto-converge
 	gate    *gate
 	stage2  memory.Stage2
 	layout  *layout.Layout

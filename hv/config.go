@@ -47,8 +47,9 @@ type Config struct {
 	Pager func() (Pager, error)
 
 	// Weight is the share of CPU time against other VMs, 100 if 0;
-	// CapPercent limits each vCPU to that part of one CPU, 0 is no limit.
-	Weight, CapPercent uint32
+	// The VM's cap, in percent of one CPU, is CapPercent for each vCPU plus CapRemainder;
+	// 0 is no cap. The vCPUs have equal parts of it.
+	Weight, CapPercent, CapRemainder uint32
 
 	// Firmware boots the VM, if it has a Kind, in the place of any kernel.
 	Firmware machine.Firmware

@@ -34,7 +34,8 @@ type cpu struct {
 	notify func()
 	emul   *emulate.Emulator // finishes instructions in Go
 
-	owed *atomic.Uint64 // ticks that other threads have worked for it, and that are not booked yet
+	owed  *atomic.Uint64 // ticks that other threads have worked for it, and that are not booked yet
+	share *vcpu.Share    // what the backend was told last
 
 	regs vcpu.Registers
 }
@@ -55,9 +56,6 @@ func newCPU(b *board, id uint32) (*cpu, error) {
 	c.notify = v.Kick
 	if n, ok := v.(vcpu.Notifier); ok {
 		c.notify = n.Notify
-	}
-	if s, ok := v.(vcpu.Sharer); ok {
-		s.SetShare(b.vm.cpus().Weight, b.vm.cpus().CapPercent)
 	}
 	return c, nil
 }

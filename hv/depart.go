@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"ringo/hv/state"
-	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/storage/block"
 )
@@ -39,8 +38,6 @@ type Departure struct {
 	again  bool // the first round is over
 	ran    bool // it ran when it was frozen
 	frozen bool
-	// capped is the vCPUs' current CPU cap in percent: the definition's, or less after Slow.
-	capped uint32
 
 	mu    sync.Mutex // guards dirty and changes of ended: board.close may end the log during Copy
 	dirty memory.DirtyLog
@@ -61,7 +58,7 @@ type leaving struct {
 // Depart starts dirty logging for a live migration of a VM that is on. disks are the indices of
 // the disks to copy; the others are on shared storage. If there are any, the VM is paused briefly.
 func (vm *VM) Depart(disks []int) (*Departure, error) {
-	d := &Departure{vm: vm, capped: vm.cpus().CapPercent}
+	d := &Departure{vm: vm}
 	err := vm.operate("move", func() error {
 		if err := vm.in("move", StateRunning, StatePaused); err != nil {
 			return err
@@ -193,38 +190,15 @@ func (d *Departure) end() (*memory.Unprotector, error) {
 	return d.dirty.End()
 }
 
-// Slow throttles the vCPUs to percent of their CPU cap (auto-converge), so that the guest dirties
+// Slow throttles the VM to percent of its CPU time (auto-converge), so that the guest dirties
 // memory more slowly than the link carries it. It pauses the VM briefly. Stay restores the cap.
 func (d *Departure) Slow(percent uint32) error {
 	return d.vm.operate("move", func() error {
 		if err := d.here(StateRunning, StatePaused); err != nil {
 			return err
 		}
-		return d.share(max(percent*d.vm.cpus().fullShare()/100, 1))
+		return d.board.changeShare(throttled(d.vm.cpus().share(), percent))
 	})
-}
-
-// share sets the vCPUs' CPU cap, with the VM paused.
-func (d *Departure) share(capPercent uint32) error {
-	if d.capped == capPercent {
-		return nil
-	}
-	ran := d.vm.State() == StateRunning
-	if ran {
-		if err := d.vm.pause(context.Background()); err != nil {
-			return err
-		}
-	}
-	for _, c := range d.board.cpus {
-		if s, ok := c.v.(vcpu.Sharer); ok {
-			s.SetShare(d.vm.cpus().Weight, capPercent)
-		}
-	}
-	d.capped = capPercent
-	if ran {
-		return d.board.resume()
-	}
-	return nil
 }
 
 // Freeze pauses the VM for the stop-and-copy phase. Afterwards only Leave, Stay and Stop can
@@ -294,7 +268,7 @@ func (d *Departure) Stay() error {
 		for i := range d.disks {
 			d.disks[i].disk.Unwatch()
 		}
-		err = errors.Join(err, d.share(d.vm.cpus().CapPercent))
+		err = errors.Join(err, d.board.changeShare(d.vm.cpus().share()))
 		if !d.vm.moving {
 			return err
 		}

@@ -21,6 +21,9 @@ type Host struct {
 	// the value of a panic in a timer's function. Nil means a clock over Go's
 	// own (devices/clock).
 	NewClock func(onPanic func(any)) Clock
+	// TimerCost is the CPU time that one run of such a clock's timer takes outside its function.
+	// It counts for a VM's cap.
+	TimerCost time.Duration
 	// TSCHz is the host's time stamp counter's frequency in Hz.
 	TSCHz uint64
 	// TSC reads the host's time stamp counter.

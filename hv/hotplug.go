@@ -1,27 +1,22 @@
 package hv
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
-	"ringo/hv/vcpu"
 	"ringo/machine"
 )
 
 // CPUs is the part of a Config about vCPUs that can change while the VM is on.
-type CPUs struct{ Count, Weight, CapPercent uint32 }
-
-// fullShare is what each vCPU may have of a CPU, in percent.
-func (c CPUs) fullShare() uint32 { return cmp.Or(c.CapPercent, 100) }
+type CPUs struct{ Count, Weight, CapPercent, CapRemainder uint32 }
 
 func (vm *VM) cpus() CPUs {
 	if c := vm.changedCPUs.Load(); c != nil {
 		return *c
 	}
-	return CPUs{vm.cfg.VCPUs, vm.cfg.Weight, vm.cfg.CapPercent}
+	return CPUs{vm.cfg.VCPUs, vm.cfg.Weight, vm.cfg.CapPercent, vm.cfg.CapRemainder}
 }
 
 // present are the vCPUs that the guest has. The others have no goroutine, so no IPI can start them.
@@ -75,11 +70,8 @@ func (vm *VM) SetCPUs(c CPUs) error {
 			}
 		}
 		vm.changedCPUs.Store(&c)
-		for _, x := range b.cpus {
-			if s, ok := x.v.(vcpu.Sharer); ok {
-				s.SetShare(c.Weight, c.CapPercent)
-			}
-		}
+		b.setShare(c.share())
+		b.applyShare()
 		for _, x := range added {
 			b.gate.enter()
 			go x.main()

@@ -107,6 +107,7 @@ func (c *cpu) proceed(*vcpu.Exit) bool { return true }
 // kicked meets the owner of the VM at the gate.
 func (c *cpu) kicked(*vcpu.Exit) bool {
 	c.pay()
+	c.followShare()
 	return c.board.gate.pass()
 }
 

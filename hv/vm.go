@@ -90,7 +90,7 @@ func (vm *VM) Name() string { return vm.cfg.Name }
 // Config is the VM's definition, with the CPUs that it has now.
 func (vm *VM) Config() Config {
 	c, now := vm.cfg, vm.cpus()
-	c.VCPUs, c.Weight, c.CapPercent = now.Count, now.Weight, now.CapPercent
+	c.VCPUs, c.Weight, c.CapPercent, c.CapRemainder = now.Count, now.Weight, now.CapPercent, now.CapRemainder
 	return c
 }
 

@@ -2,8 +2,8 @@ package nucleus
 
 import "ringo/nucleus/reg"
 
-// The cap of a guest: at most CapPercent of one CPU in each period. A guest
-// that has used its part rests until the period ends, or several if it had much
+// The cap of a guest: its part of CapPercent of one CPU in each period. A guest
+// that has used that rests until the period ends, or several if it had much
 // too much, because nobody looked at the clock in time or the host worked for it.
 //
 // Interrupts for the guest do not shorten the rest, else it could escape its cap
@@ -18,14 +18,41 @@ var guestWantedFn func(*Guest) bool
 // Any CPU calls it, like the run function. Who makes such a request calls Kick after it.
 func SetGuestWanted(wanted func(*Guest) bool) { guestWantedFn = wanted }
 
-const capPeriodMicros = 50_000
+const (
+	capPeriodMicros = 50_000
+	// minQuotaMicros is the least run time in a period. A smaller share gets a longer
+	// period: the cost of a shorter turn would be mostly that of scheduling it.
+	minQuotaMicros = 100
+)
+
+// SetShare sets g's weight, and gives it one of parts equal parts of a cap. A changed cap
+// starts without debt. The owner calls it outside Enter.
+func (g *Guest) SetShare(weight, capPercent, parts uint32) {
+	if capPercent != g.CapPercent || uint64(parts) != g.capParts {
+		g.capStart = 0
+	}
+	g.Weight, g.CapPercent, g.capParts = weight, capPercent, uint64(parts)
+}
+
+// capPeriod returns the length of a period, and how long g may run in it, in ticks.
+func (g *Guest) capPeriod() (period, quota uint64) {
+	whole := 100 * max(g.capParts, 1)
+	period = capPeriodMicros * ticksPerUs
+	quota = period * uint64(g.CapPercent) / whole
+	if least := minQuotaMicros * ticksPerUs; quota < least {
+		return least * whole / uint64(g.CapPercent), least
+	}
+	return period, quota
+}
 
 // capLeft begins a new period if one is due, and gives the ticks that g may
 // still run in it.
 func (g *Guest) capLeft(now uint64) uint64 {
-	period := capPeriodMicros * ticksPerUs
-	quota := period / 100 * uint64(g.CapPercent)
+	period, quota := g.capPeriod()
 	if passed := (now - g.capStart) / period; passed != 0 {
+		if g.capStart == 0 {
+			g.capUsed = 0 // it also counts without a cap, which saves a branch for each exit
+		}
 		g.capStart, g.capUsed = now, g.capUsed-min(g.capUsed, passed*quota)
 	}
 	if g.capUsed >= quota {
@@ -41,8 +68,11 @@ const slowMicros = 1000
 // up the whole machine. The run function calls it, and returns VerdictPreempt then.
 func (g *Guest) Slow(now uint64) {
 	g.slowUntil = now + slowMicros*ticksPerUs
-	g.turns = quickTurns + 1 // the patient form of Enter comes next
+	g.endQuickEntries()
 }
+
+// endQuickEntries makes g's next entry a patient one: only that form looks at its limits.
+func (g *Guest) endQuickEntries() { g.turns = quickTurns + 1 }
 
 // limited tells whether g may have to rest before it runs.
 func (g *Guest) limited() bool { return uint64(g.CapPercent)|g.slowUntil != 0 }
@@ -53,7 +83,8 @@ func (g *Guest) restUntil(now uint64) uint64 {
 		g.slowUntil = 0
 	}
 	if g.CapPercent != 0 && g.capLeft(now) == 0 {
-		return max(g.slowUntil, g.capStart+capPeriodMicros*ticksPerUs)
+		period, _ := g.capPeriod()
+		return max(g.slowUntil, g.capStart+period)
 	}
 	return g.slowUntil
 }
@@ -62,7 +93,11 @@ func (g *Guest) restUntil(now uint64) uint64 {
 // is taken from a queue; c is the calling CPU.
 func (c *CPU) throttle(g *Guest) bool {
 	until := g.restUntil(reg.ReadTSC())
-	if until == 0 || guestWantedFn(g) {
+	if until == 0 {
+		return false
+	}
+	g.endQuickEntries() // or each call to the host would be followed by a turn
+	if guestWantedFn(g) {
 		return false
 	}
 	g.owed = 0

@@ -20,7 +20,12 @@ func (c *CPU) charge(g *Guest, ran uint64) {
 
 // Charge books ticks that Go has worked for the guest on any other thread than the
 // one that enters it. The owner calls it outside Enter.
-func (g *Guest) Charge(ticks uint64) { g.use(ticks) }
+func (g *Guest) Charge(ticks uint64) {
+	g.use(ticks)
+	if g.CapPercent != 0 {
+		g.endQuickEntries()
+	}
+}
 
 // use counts ticks for the guest's share and its cap.
 func (g *Guest) use(ticks uint64) {

@@ -20,7 +20,8 @@ type Guest struct {
 	Arg uintptr
 	// Weight is the share of the CPU against other guests; 100 is usual.
 	Weight uint32
-	// CapPercent limits the guest to that much of one CPU; 0 is no limit.
+	// CapPercent is the cap of the guest's VM, in percent of one CPU; 0 is no limit.
+	// SetShare changes it.
 	CapPercent uint32
 	// WakeTSC is the host TSC at which the run function wants to be called
 	// again at the latest, whether the guest runs or is halted; 0 is never.
@@ -46,7 +47,7 @@ type Guest struct {
 	waitRun uint64
 	clamped uint64 // TSC when vtime was last compared with the others'
 
-	capStart uint64 // TSC when the current period of its cap began
+	capStart uint64 // TSC when the current period of its cap began; 0 before the first
 	capUsed  uint64 // ticks that it ran in that period
 	// slowUntil is the TSC until which it rests because of Slow, or 0.
 	slowUntil uint64
@@ -57,6 +58,8 @@ type Guest struct {
 	resumes uint32 // 1 if the monitor interrupted a quick entry, which goes on
 	turns   uint32 // of quickMicros since the last patient entry
 	yields  uint32 // 1 if its next patient entry is a directed yield
+
+	capParts uint64 // vCPUs that have equal parts of CapPercent; 0 counts as 1
 }
 
 // Arm sets the CPU's timer so that the run function is called at WakeTSC at

@@ -21,6 +21,8 @@ func imageGuests() []Case {
 		run("conformance-2", "the conformance suite on svm, 2 CPUs", "conformance", 2, false),
 		run("latency", "wake-up and stop-the-world beside guests that spin, and requests to guests that rest, by the emulator's clock", "latency,pauses,ports,sleeper,capped,button", 1, true),
 		run("shares", "shares and weights of guests, also beside one that keeps the host busy, by the emulator's clock", "shares,weights,greedy", 1, true),
+		run("cap-changes", "a busy guest gets its share at once after a change of its cap, and under auto-converge, by the emulator's clock", "first-cap,auto-converge", 1, true),
+		run("cap-total", "all that the machine does for a guest stays within its cap, by the emulator's clock", "whole-cap", 1, true),
 		run("idle", "200 VMs with 400 idle vCPUs and 1,200 idle virtio devices", "idle", 3, true),
 		run("hostile", "guests that misbehave at random", "hostile", 2, false),
 		run("devices", "a device that panics ends its VM alone; CPUs interrupt each other beside guests that exit; guests that load x87 state do not disturb others", "broken,pokes,fpu", 2, false),

@@ -248,11 +248,8 @@ func (v *VCPU) Pending() (vcpu.Event, bool) {
 	return ev, true
 }
 
-// SetShare sets the vCPU's weight against other guests and its limit in percent
-// of one CPU, 0 for none. It is called before the vCPU first runs.
-func (v *VCPU) SetShare(weight, capPercent uint32) {
-	v.c.guest.Weight, v.c.guest.CapPercent = weight, capPercent
-}
+// SetShare implements vcpu.Sharer.
+func (v *VCPU) SetShare(s vcpu.Share) { v.c.guest.SetShare(s.Weight, s.CapPercent, s.VCPUs) }
 
 // Charge implements vcpu.Charger.
 func (v *VCPU) Charge(ticks uint64) { v.c.guest.Charge(ticks) }

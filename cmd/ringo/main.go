@@ -102,7 +102,8 @@ func newNode(r *report, opt options) (*node.Node, error) {
 		HV: hv.Host{
 			Backend: r.backend, Frames: nucleus.Frames(), CPUID: reg.CPUID,
 			TSC: nucleus.TSC, TSCHz: nucleus.TSCFrequency(), Firmware: firmware.Open,
-			NewClock: func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) },
+			NewClock:  func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) },
+			TimerCost: alarm.DispatchCost,
 		},
 		Memory:     admission.Allocatable(nucleus.Memory().Free),
 		Runtime:    admission.GoRuntime(),

@@ -73,7 +73,7 @@ func (e *Engine) NewQueue(m Model, b Backend, number, depth int) *Queue {
 		writer:   Writer{space: e.host.Memory, recent: e.host.Memory.NewRecent()},
 	}
 	q.skip.Store(1 + rand.Int32N(sampleEvery))
-	q.task, q.loan = e.host.Clock.NewTimer(q.deferred), e.host.NewLoan(q.trim)
+	q.task, q.loan = e.host.Meter.NewTask(e.host.Clock, q.deferred), e.host.NewLoan(q.trim)
 	q.retry = e.host.Clock.NewTimer(func() {
 		q.replay()
 		q.Later()

@@ -143,15 +143,10 @@ func (q *Queue) prepare(c *Command) Outcome {
 // Later schedules a turn on a goroutine of the VM. Any thread may call it, with any lock held.
 func (q *Queue) Later() { q.task.Reset(0) }
 
-// deferred is the timer that Later sets.
+// deferred is the turn that Later schedules.
 func (q *Queue) deferred() {
-	wait := q.engine.host.Meter.Pace(func() {
-		q.populate()
-		q.Serve()
-	})
-	if wait != 0 {
-		q.task.Reset(wait)
-	}
+	q.populate()
+	q.Serve()
 }
 
 // populate waits for the page that Post has missed. If that is evicted again, Post misses it again.

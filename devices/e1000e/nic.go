@@ -75,11 +75,7 @@ func New(c Config) (*NIC, error) {
 	n.function.BARs[2] = pci.BAR{Size: portsSize, IO: true, Handler: dwords{n.readPort, n.writePort}}
 	n.intx = devices.NewOutput(devices.LineFunc(n.function.SetINTx))
 	n.rx.backlog.Budget = c.Budget
-	n.task = c.Clock.NewTimer(func() {
-		if wait := c.Meter.Pace(n.deferred); wait != 0 {
-			n.task.Reset(wait)
-		}
-	})
+	n.task = c.Meter.NewTask(c.Clock, n.deferred)
 	n.Reset()
 	return n, nil
 }

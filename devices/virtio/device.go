@@ -107,7 +107,7 @@ func New(name string, h Host, t Type, m Model) (*Device, error) {
 		q := &d.queues[i]
 		q.Index, q.device, q.max = i, d, t.Queues[i]
 		q.near, q.far = h.Memory.NewRecent(), h.Memory.NewRecent()
-		d.tasks[i] = h.Clock.NewTimer(q.task)
+		d.tasks[i] = h.Meter.NewTask(h.Clock, q.deferred)
 		q.loan = h.NewLoan(q.trim)
 		q.lazy.reminder = h.Clock.NewTimer(q.remind)
 	}

@@ -93,13 +93,7 @@ func (q *Queue) endServe() {
 // Later has the Model serve the queue again, on a goroutine of its own.
 func (q *Queue) Later() { q.device.tasks[q.Index].Reset(0) }
 
-// task is the timer that Later sets.
-func (q *Queue) task() {
-	if wait := q.device.host.Meter.Pace(q.deferred); wait != 0 {
-		q.device.tasks[q.Index].Reset(wait)
-	}
-}
-
+// deferred is the turn that Later schedules.
 func (q *Queue) deferred() {
 	q.finishLate()
 	if q.requeued.Swap(false) {

@@ -10,6 +10,10 @@ import (
 	"ringo/nucleus"
 )
 
+// DispatchCost is the CPU time of one run of a timer outside its function: the interrupt, the
+// wake-up of the queue, and a new goroutine. It was measured at one instruction a nanosecond.
+const DispatchCost = 15 * time.Microsecond
+
 // ringer is what a Queue needs of the nucleus: one alarm and the counter that
 // it goes by.
 type ringer interface {

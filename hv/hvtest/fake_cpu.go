@@ -33,7 +33,11 @@ type fakeCPU struct {
 }
 
 // SetShare implements vcpu.Sharer.
-func (v *fakeCPU) SetShare(_, capPercent uint32) { v.vm.fake.Cap.Store(capPercent) }
+func (v *fakeCPU) SetShare(s vcpu.Share) {
+	v.vm.fake.Cap.Store(s.CapPercent)
+	v.vm.fake.Weight.Store(s.Weight)
+	v.vm.fake.CapParts.Store(s.VCPUs)
+}
 
 // Area implements vcpu.VCPU.
 func (v *fakeCPU) Area() *vcpu.Area { return v.area }

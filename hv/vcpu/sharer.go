@@ -3,8 +3,13 @@ package vcpu
 // Sharer is a further ability of a VCPU: its share of CPU time can be set. A
 // backend whose vCPUs are scheduled by the nucleus has it.
 type Sharer interface {
-	// SetShare sets the share against other guests (100 is usual) and the
-	// part of one CPU in percent that the vCPU may use, 0 for all of it. It
-	// is called while the vCPU is outside Run.
-	SetShare(weight, capPercent uint32)
+	// SetShare is called while the vCPU is outside Run. A changed cap starts without debt.
+	SetShare(Share)
+}
+
+// Share is a VM's share of the host's CPUs.
+type Share struct {
+	Weight     uint32 // of each vCPU against other guests; 100 is usual
+	CapPercent uint32 // of one CPU, for the whole VM; 0 is no cap
+	VCPUs      uint32 // that have equal parts of the cap
 }

@@ -36,7 +36,7 @@ type Backends struct {
 	mu       sync.Mutex      // guards what follows, which is of the last start
 	disks    []*block.Handle // in the order of the definition
 	cards    *hw.Cards
-	limiters map[int]*qos.Limiter // of the disks that have limits, by slot
+	limiters map[int]*qos.Limiter // of the disks, by slot
 	pending  []*pendingImage      // the disks that wait for the end of a live migration
 }
 
@@ -76,9 +76,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 		}
 		disks = append(disks, disk)
 		card, l := s.diskCard(v, i, disk)
-		if c.Disks = append(c.Disks, card); l != nil {
-			limiters[card.Slot] = l
-		}
+		c.Disks, limiters[card.Slot] = append(c.Disks, card), l
 	}
 	if v.CloudInit != nil {
 		disk, err := s.openCloudInit(b, v)
@@ -103,17 +101,16 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 	return c, nil
 }
 
-// diskCard is disk i of a definition over its open backend, with its limiter or nil.
+// diskCard is disk i of a definition over its open backend, with its limiter. A disk without limits
+// has one too, so that it can get them while the VM runs.
 func (s *Backends) diskCard(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter) {
 	d, slot := &v.Disks[i], v.DiskSlot(i)
 	card := hw.Disk{
 		Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Slot: slot, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
 		OnHold: func(why error) { s.onHold(slot, why) },
 	}
-	l := limiter(disk, d)
-	if l != nil {
-		card.Limited = l
-	}
+	l := qos.NewLimiter(disk, limitsOf(d))
+	card.Limited = l
 	return card, l
 }
 
@@ -165,14 +162,6 @@ func backendProblem(v *bundle.VM, list string, i int, err error) error {
 		return v.Problem(key, clusterpool.ErrUnavailable, "%s", strings.Replace(err.Error(), clusterpool.ErrUnavailable.Error()+": ", "", 1))
 	}
 	return v.Problem(key, bundle.ErrValue, "%v", err)
-}
-
-// limiter holds a disk to the limits of its definition; nil if there are none.
-func limiter(disk block.Disk, d *bundle.Disk) *qos.Limiter {
-	if d.IOPS == 0 && d.Rate == 0 {
-		return nil
-	}
-	return qos.NewLimiter(disk, limitsOf(d))
 }
 
 func limitsOf(d *bundle.Disk) qos.Limits {

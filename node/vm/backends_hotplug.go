@@ -1,7 +1,6 @@
 package vm
 
 import (
-	"errors"
 	"slices"
 
 	"ringo/api/bundle"
@@ -28,9 +27,7 @@ func (s *Backends) plug(d *bundle.VM, c card) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.disks = slices.Insert(s.disks, c.index, disk); l != nil {
-		s.limiters[c.slot] = l
-	}
+	s.disks, s.limiters[c.slot] = slices.Insert(s.disks, c.index, disk), l
 	return nil
 }
 
@@ -47,13 +44,8 @@ func (s *Backends) unplug(c card) error {
 }
 
 // setLimits changes those of the disk in a slot.
-func (s *Backends) setLimits(slot int, d *bundle.Disk) error {
+func (s *Backends) setLimits(slot int, d *bundle.Disk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := s.limiters[slot]
-	if l == nil {
-		return errors.New("the disk was started without limits, and gets them at the next start")
-	}
-	l.SetLimits(limitsOf(d))
-	return nil
+	s.limiters[slot].SetLimits(limitsOf(d))
 }

@@ -41,7 +41,7 @@ func TestLimitsAreForTheGuestOnly(t *testing.T) {
 		}
 		require.Equal(t, time.Second, takes(c.Disks[0].Limited))
 		require.Equal(t, 10*time.Second, takes(c.Disks[1].Limited))
-		require.Nil(t, c.Disks[2].Limited)
+		require.Zero(t, takes(c.Disks[2].Limited))
 		require.Zero(t, takes(c.Disks[0].Disk))
 		require.Equal(t, Throttled{Limits: 11 * time.Second}, v.Backends().Throttled())
 	})

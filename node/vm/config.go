@@ -12,10 +12,11 @@ import (
 // configOf translates a definition for hv. cpu is the baseline for a definition that has none;
 // nil is the host's processor.
 func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.Config {
+	cpus := cpusOf(d)
 	c := hv.Config{
-		Name: d.Name, Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: uint32(d.VCPUs),
+		Name: d.Name, Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: cpus.Count,
 		VCPUsMax: uint32(d.VCPUsMax), Agent: d.Agent,
-		Weight: uint32(d.CPUWeight), CapPercent: perVCPU(d.CPUCap, d.VCPUs),
+		Weight: cpus.Weight, CapPercent: cpus.CapPercent, CapRemainder: cpus.CapRemainder,
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
 		UUID: d.UUIDBytes(), Firmware: firmwareOf(d), LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
 		HyperV: d.HyperV, HideCPUID: d.CPUID.Hide, DebugExit: d.DebugExit,
@@ -67,11 +68,12 @@ func overheadOf(d *bundle.VM) uint64 {
 	return n
 }
 
-// perVCPU divides a VM's cap, in percent of one CPU, among its vCPUs. It rounds up, since 0
-// means no cap.
-func perVCPU(percent, vcpus int) uint32 {
-	if percent == 0 || percent >= 100*vcpus {
-		return 0
+// cpusOf translates the CPU settings of a definition. A cap of 100 for each vCPU still limits the
+// VM, whose devices count too; one of twice that is out of its reach.
+func cpusOf(d *bundle.VM) hv.CPUs {
+	c := hv.CPUs{Count: uint32(d.VCPUs), Weight: uint32(d.CPUWeight)}
+	if d.CPUCap < 200*d.VCPUs {
+		c.CapPercent, c.CapRemainder = uint32(d.CPUCap/d.VCPUs), uint32(d.CPUCap%d.VCPUs)
 	}
-	return uint32((percent + vcpus - 1) / vcpus)
+	return c
 }

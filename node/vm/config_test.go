@@ -4,12 +4,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/api/bundle"
 )
 
-func TestPerVCPU(t *testing.T) {
-	for _, c := range []struct{ percent, vcpus, want int }{
-		{0, 4, 0}, {50, 1, 50}, {50, 2, 25}, {1, 4, 1}, {100, 1, 0}, {150, 2, 75}, {400, 2, 0}, {101, 2, 51},
-	} {
-		require.EqualValues(t, c.want, perVCPU(c.percent, c.vcpus), "%+v", c)
+func TestCapIsDividedWithoutRounding(t *testing.T) {
+	for vcpus := 1; vcpus <= bundle.MaxVCPUs; vcpus++ {
+		for _, percent := range []int{0, 1, 10, 65, 100, 101, 100 * vcpus, 200*vcpus - 1} {
+			c := cpusOf(&bundle.VM{VCPUs: vcpus, CPUCap: percent})
+			require.EqualValues(t, percent, c.CapPercent*c.Count+c.CapRemainder, "%d vCPUs", vcpus)
+		}
+		require.Zero(t, cpusOf(&bundle.VM{VCPUs: vcpus, CPUCap: 200 * vcpus}).CapPercent)
 	}
 }

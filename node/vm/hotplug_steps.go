@@ -7,7 +7,6 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
-	"ringo/hv"
 )
 
 // CPUSlot stands for the vCPUs where a PCI slot names a disk or a NIC.
@@ -81,10 +80,8 @@ func cpuStep(last, next *instance) (step, bool) {
 	}
 	return step{
 		slot: CPUSlot, about: about,
-		text: func() ([]byte, error) { return settings.CopyKeys(last.text, next.text, keys...) },
-		apply: func(v *VM, now *bundle.VM) error {
-			return v.machine().SetCPUs(hv.CPUs{Count: uint32(now.VCPUs), Weight: uint32(now.CPUWeight), CapPercent: perVCPU(now.CPUCap, now.VCPUs)})
-		},
+		text:  func() ([]byte, error) { return settings.CopyKeys(last.text, next.text, keys...) },
+		apply: func(v *VM, now *bundle.VM) error { return v.machine().SetCPUs(cpusOf(now)) },
 	}, about != "" || is.CPUWeight != was.CPUWeight || is.CPUCap != was.CPUCap
 }
 
@@ -142,7 +139,10 @@ func changeStep(last, next *instance, was, is card) (step, bool) {
 	}
 	old, ok := was.value.(bundle.Disk)
 	disk, _ := is.value.(bundle.Disk)
-	s.apply = func(v *VM, _ *bundle.VM) error { return v.backends.setLimits(is.slot, &disk) }
+	s.apply = func(v *VM, _ *bundle.VM) error {
+		v.backends.setLimits(is.slot, &disk)
+		return nil
+	}
 	old.IOPS, old.Rate, old.Burst = disk.IOPS, disk.Rate, disk.Burst
 	return s, ok && old == disk && !was.equal(is)
 }

@@ -3,6 +3,7 @@ package qos
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/storage/block"
@@ -20,6 +21,8 @@ type Limits struct {
 type Limiter struct {
 	below
 	epoch time.Time
+	// bypass is set while there is no limit and nothing waits: Submit then takes no lock.
+	bypass atomic.Bool
 
 	mu         sync.Mutex
 	burst      time.Duration
@@ -54,9 +57,10 @@ func (b *bucket) take(now time.Duration, n uint64) {
 
 // NewLimiter puts limits on a disk.
 func NewLimiter(d block.Disk, c Limits) *Limiter {
-	l := &Limiter{below: below{d}, burst: c.Burst, epoch: time.Now(), ops: bucket{perSecond: c.IOPS}, bytes: bucket{perSecond: c.Bytes}}
+	l := &Limiter{below: below{d}, epoch: time.Now()}
 	l.timer = time.AfterFunc(time.Hour, l.release)
 	l.timer.Stop()
+	l.SetLimits(c)
 	return l
 }
 
@@ -68,6 +72,11 @@ func (l *Limiter) SetLimits(c Limits) {
 	if len(l.waiting) > 0 {
 		l.timer.Reset(0)
 	}
+	l.updateBypass()
+}
+
+func (l *Limiter) updateBypass() {
+	l.bypass.Store(l.ops.perSecond == 0 && l.bytes.perSecond == 0 && len(l.waiting) == 0 && !l.closed)
 }
 
 // due is when the next request may go.
@@ -86,6 +95,14 @@ func (l *Limiter) admit(r *block.Request, now time.Duration) bool {
 
 // Submit implements block.Disk.
 func (l *Limiter) Submit(queue int, batch []*block.Request) {
+	if l.bypass.Load() {
+		l.disk.Submit(queue, batch)
+		return
+	}
+	l.submitLimited(queue, batch)
+}
+
+func (l *Limiter) submitLimited(queue int, batch []*block.Request) {
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
@@ -123,6 +140,7 @@ func (l *Limiter) release() {
 		l.timer.Reset(l.due() - now)
 	}
 	l.throttled.set(len(l.waiting) > 0, now)
+	l.updateBypass()
 	l.mu.Unlock()
 	for i, w := range ready {
 		ready[i] = delayed{}
@@ -145,6 +163,7 @@ func (l *Limiter) cancel(mine func(*block.Request) bool, err error) {
 		l.timer.Stop()
 		l.throttled.set(false, time.Since(l.epoch))
 	}
+	l.updateBypass()
 	l.mu.Unlock()
 	for _, r := range over {
 		r.Finish(err, false)

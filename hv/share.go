@@ -1,0 +1,62 @@
+package hv
+
+import (
+	"cmp"
+	"context"
+
+	"ringo/hv/vcpu"
+)
+
+func (c CPUs) share() vcpu.Share {
+	return vcpu.Share{Weight: c.Weight, CapPercent: c.CapPercent*c.Count + c.CapRemainder, VCPUs: c.Count}
+}
+
+// throttled returns percent of the CPU time that s allows. It leaves each vCPU 1 % of a CPU, if s does.
+func throttled(s vcpu.Share, percent uint32) vcpu.Share {
+	whole := 100 * s.VCPUs
+	full := min(cmp.Or(s.CapPercent, whole), whole)
+	s.CapPercent = max((full*percent+50)/100, min(full, s.VCPUs))
+	return s
+}
+
+// setShare is the one place where a board's share changes. The devices have it at once, and a vCPU
+// after applyShare or its next kick.
+func (b *board) setShare(s vcpu.Share) {
+	b.share.Store(&s)
+	b.meter.SetCap(s.CapPercent)
+}
+
+// applyShare gives the share to all vCPUs. None of them runs.
+func (b *board) applyShare() {
+	for _, c := range b.cpus {
+		c.followShare()
+	}
+}
+
+// followShare tells the backend of a changed share, outside Run.
+func (c *cpu) followShare() {
+	s := c.board.share.Load()
+	if v, ok := c.v.(vcpu.Sharer); ok && s != c.share {
+		c.pay() // under the old cap
+		c.share = s
+		v.SetShare(*s)
+	}
+}
+
+// changeShare gives a board that is on another share, and pauses it briefly for that. If the pause
+// fails, the vCPUs have been kicked and take the share by themselves. The caller holds the operation lock.
+func (b *board) changeShare(s vcpu.Share) error {
+	if s == *b.share.Load() {
+		return nil
+	}
+	b.setShare(s)
+	if b.vm.State() != StateRunning {
+		b.applyShare()
+		return nil
+	}
+	if err := b.vm.pause(context.Background()); err != nil {
+		return err
+	}
+	b.applyShare()
+	return b.resume()
+}
