@@ -11,8 +11,10 @@ type Status struct {
 	Size uint64 // the guest's RAM, with what is hot-added
 	// Reserved, Swap and Unbacked are what admission has granted.
 	Reserved, Swap, Unbacked uint64
-	Demand, Target           uint64
-	Active, ActiveLarge      uint64 // the working set, and its part in large pages
+	// Buffer and Weight are the memory-buffer and memory-weight in effect.
+	Buffer, Weight      uint64
+	Demand, Target      uint64
+	Active, ActiveLarge uint64 // the working set, and its part in large pages
 
 	// Where the guest's pages are. Shared ones were in the store already, and are not among Compressed.
 	Assigned, Ballooned, Compressed, Shared, Swapped uint64
@@ -34,7 +36,7 @@ func (g *Guest) Status() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return Status{
-		Size: g.size, Reserved: g.grant.ram, Swap: g.grant.swap, Unbacked: g.grant.unbacked,
+		Size: g.size, Reserved: g.grant.ram, Swap: g.grant.swap, Unbacked: g.grant.unbacked, Buffer: g.spec.Buffer, Weight: g.spec.Weight,
 		Demand: max(g.plan.Demand, g.spec.Min), Target: max(g.plan.Target, g.spec.Min), Active: m.Active, ActiveLarge: m.ActiveLarge,
 		Assigned: m.Resident, Ballooned: min(m.Balloon.Actual, g.size), Compressed: m.Compressed - min(m.Compressed, shared), Shared: shared,
 		Swapped: m.Swapped, Stored: g.store.Bytes(),
