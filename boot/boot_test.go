@@ -12,6 +12,7 @@ import (
 	"ringo/boot/image"
 	"ringo/boot/layout"
 	"ringo/boot/pvh"
+	"ringo/internal/alloctest"
 	"ringo/memory"
 	"ringo/x86"
 )
@@ -130,6 +131,7 @@ func FuzzLoad(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer alloctest.Watch(t, 160<<20)() // the guest's memory is on the heap here
 		l, m := setup(t)
 		_, _ = boot.Load(m, l, boot.Bytes(b), nil, "")
 		require.Zero(t, m.Pins)

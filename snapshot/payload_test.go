@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"ringo/internal/alloctest"
 	"ringo/snapshot"
 )
 
@@ -138,6 +139,7 @@ func FuzzDecoder(f *testing.F) {
 	}))
 	f.Add([]byte{4, 1, 'a', 0xFF, 0xFF, 0xFF, 0xFF})
 	f.Fuzz(func(t *testing.T, p []byte) {
+		defer alloctest.Watch(t, 16*len(p))()
 		d := snapshot.NewDecoder(schema, p)
 		d.Begin("g")
 		a := d.Bytes("a", 16)

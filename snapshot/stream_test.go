@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/alloctest"
 	"ringo/snapshot"
 )
 
@@ -147,6 +148,7 @@ func FuzzReader(f *testing.F) {
 	f.Add(stream(f, example()[:2]...))
 	f.Add(stream(f))
 	f.Fuzz(func(t *testing.T, p []byte) {
+		defer alloctest.Watch(t, 400*len(p))()
 		got, err := readAll(p)
 		require.Error(t, err)
 		if err == io.EOF {

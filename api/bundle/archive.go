@@ -109,7 +109,7 @@ func (a *archive) add(name string, e entry) error {
 		return nil
 	}
 	if _, ok := a.entries[clean]; ok {
-		return fmt.Errorf("file %q is there twice", clean)
+		return fmt.Errorf("file %s is there twice", limits.Quote(clean))
 	}
 	if len(a.entries) == maxEntries {
 		return fmt.Errorf("more than %d files", maxEntries)
@@ -182,14 +182,14 @@ func readRecord(data []byte, off int) (name string, e entry, next int, err error
 	}
 	raw := data[nameAt : nameAt+int(nameSize)]
 	if bytes.IndexByte(raw, 0) != len(raw)-1 {
-		return "", entry{}, 0, fmt.Errorf("the name %q does not end in its one NUL", raw)
+		return "", entry{}, 0, fmt.Errorf("the name %s does not end in its one NUL", limits.Quote(string(raw)))
 	}
 	name = string(raw[:len(raw)-1])
 
 	size := uint64(fields[newcFileSize])
 	dataAt := align4(nameAt + int(nameSize))
 	if dataAt > len(data) || size > uint64(len(data)-dataAt) {
-		return "", entry{}, 0, fmt.Errorf("truncated: file %q has %d bytes but the archive ends before them at byte %d", name, size, len(data))
+		return "", entry{}, 0, fmt.Errorf("truncated: file %s has %d bytes but the archive ends before them at byte %d", limits.Quote(name), size, len(data))
 	}
 	end := dataAt + int(size)
 	e = entry{

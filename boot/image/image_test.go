@@ -11,6 +11,7 @@ import (
 	"ringo/boot/boottest"
 	"ringo/boot/image"
 	"ringo/boot/layout"
+	"ringo/internal/alloctest"
 	"ringo/memory"
 	"ringo/x86"
 )
@@ -210,6 +211,7 @@ func FuzzELF(f *testing.F) {
 		boottest.Segment{Type: elf.PT_NOTE, Data: boottest.Note("Xen", 18, []byte{0, 0, 16, 0})}))
 	f.Add(boottest.ELF32(0x10_0000, boottest.Segment{Type: elf.PT_LOAD, Paddr: 0x10_0000, Data: []byte("code")}))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		defer alloctest.Watch(t, 32<<20)() // the guest's memory is on the heap here
 		e, err := image.ParseELF(bytes.NewReader(b))
 		if err != nil {
 			return

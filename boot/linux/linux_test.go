@@ -12,6 +12,7 @@ import (
 	"ringo/boot/image"
 	"ringo/boot/layout"
 	"ringo/boot/linux"
+	"ringo/internal/alloctest"
 	"ringo/memory"
 	"ringo/x86"
 )
@@ -230,6 +231,7 @@ func FuzzLoad(f *testing.F) {
 	f.Add(boottest.BzImage{Code: code(600)}.Bytes(), []byte("initrd"), "quiet")
 	f.Add(boottest.BzImage{Code: code(16), PrefAddress: 0x10_0000, SetupSects: 1}.Bytes(), []byte{}, "")
 	f.Fuzz(func(t *testing.T, kernel, initrd []byte, line string) {
+		defer alloctest.Watch(t, 80<<20)() // the guest's memory is on the heap here
 		m, e, err := load(t, 32<<20, kernel, initrd, line)
 		require.LessOrEqual(t, m.Touched(), uint64(32<<20))
 		if err == nil {

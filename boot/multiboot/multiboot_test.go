@@ -12,6 +12,7 @@ import (
 	"ringo/boot/image"
 	"ringo/boot/layout"
 	"ringo/boot/multiboot"
+	"ringo/internal/alloctest"
 	"ringo/memory"
 	"ringo/x86"
 )
@@ -224,6 +225,7 @@ func FuzzLoad(f *testing.F) {
 	f.Add(elfImage(3), []byte("module"), "a b")
 	f.Add(flat(1, 0, base+5000, base), []byte{}, "")
 	f.Fuzz(func(t *testing.T, kernel, initrd []byte, line string) {
+		defer alloctest.Watch(t, 160<<20)() // the guest's memory is on the heap here
 		m, e, err := load(t, kernel, initrd, line)
 		require.LessOrEqual(t, m.Touched(), uint64(64<<20))
 		if err == nil {

@@ -12,6 +12,7 @@ import (
 	"ringo/boot/image"
 	"ringo/boot/layout"
 	"ringo/boot/pvh"
+	"ringo/internal/alloctest"
 	"ringo/memory"
 	"ringo/x86"
 )
@@ -166,6 +167,7 @@ func FuzzLoad(f *testing.F) {
 	f.Add(kernel(entryNote(base, 4)), []byte("initrd"), "quiet")
 	f.Add(kernel(entryNote(base, 8)), []byte{}, "")
 	f.Fuzz(func(t *testing.T, kernel, initrd []byte, line string) {
+		defer alloctest.Watch(t, 160<<20)() // the guest's memory is on the heap here
 		_, e, err := load(t, kernel, initrd, line)
 		if err == nil {
 			require.Less(t, e.State.RIP, uint64(layout.HoleStart))

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/internal/alloctest"
 	"ringo/storage/diskimage"
 )
 
@@ -150,6 +151,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(files.archive(f), "")
 	f.Add(sample(f, "virtualbox")["a.ovf"], "")
 	f.Fuzz(func(t *testing.T, file, manifest string) {
+		defer alloctest.Watch(t, 4<<20+1000*(len(file)+len(manifest)))()
 		files["a.ovf"], files["a.mf"] = file, manifest
 		a, err := Read("a.ovf", func(name string) (diskimage.File, error) {
 			require.True(t, fs.ValidPath(name), name)

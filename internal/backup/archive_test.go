@@ -33,7 +33,7 @@ func TestPacker(t *testing.T) {
 	}{{source, len(source) / 2}, {noise, chunkSize + 64}, {mixed, chunkSize * 7 / 8}, {bytes.Repeat([]byte{7}, chunkSize), 16 << 10}} {
 		frame := p.pack(c.data)
 		require.LessOrEqual(t, len(frame), c.most)
-		back, err := decoder().DecodeAll(frame, nil)
+		back, err := decoder().DecodeAll(frame, make([]byte, 0, len(c.data)))
 		require.NoError(t, err)
 		require.True(t, bytes.Equal(c.data, back))
 	}

@@ -57,7 +57,7 @@ func (s Sum) path() string {
 
 var (
 	zeroChunk [chunkSize]byte
-	decoder   = sync.OnceValue(func() *zstd.Decoder { return newDecoder(workers) })
+	decoder   = sync.OnceValue(func() *zstd.Decoder { return newFileDecoder(workers) })
 	// The encoder is not made by an initializer, which would link it into the node's image.
 	encoderOnce sync.Once
 	theEncoder  *zstd.Encoder
@@ -70,8 +70,14 @@ func encoder() *zstd.Encoder {
 	return theEncoder
 }
 
-func newDecoder(concurrency int) *zstd.Decoder {
-	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(concurrency), zstd.WithDecoderMaxMemory(8*chunkSize)) // the options are valid
+// newFileDecoder returns a decoder for the files of chunks. Its DecodeAll never grows the buffer, which
+// it would do for each frame of a damaged file.
+func newFileDecoder(concurrency int) *zstd.Decoder {
+	return newDecoder(concurrency, zstd.WithDecodeAllCapLimit(true))
+}
+
+func newDecoder(concurrency int, more ...zstd.DOption) *zstd.Decoder {
+	d, _ := zstd.NewReader(nil, append(more, zstd.WithDecoderConcurrency(concurrency), zstd.WithDecoderMaxMemory(8*chunkSize))...) // the options are valid
 	return d
 }
 
@@ -177,7 +183,7 @@ func (c *chunks) get(s Sum, size int) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	default:
-		data, err = s.unpack(decoder(), packed, make([]byte, 0, size))
+		data, err = s.unpack(decoder(), packed, make([]byte, 0, chunkSize)) // also for a page: an intact chunk is never set aside
 	}
 	if err != nil {
 		_ = c.files.Rename(s.path(), s.path()+damagedSuffix) // the folder may be read-only

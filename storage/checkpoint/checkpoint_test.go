@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/alloctest"
 	"ringo/memory"
 	"ringo/storage/block"
 	"ringo/storage/ram"
@@ -132,6 +133,7 @@ func FuzzOpen(f *testing.F) {
 	require.NoError(f, err)
 	f.Add(b[head:])
 	f.Fuzz(func(t *testing.T, text []byte) {
+		defer alloctest.Watch(t, 4<<20+100*len(text))()
 		if len(text) > stateAt-head {
 			return
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/alloctest"
 	"ringo/internal/tier"
 	"ringo/storage/qcow2"
 	"ringo/storage/sparse"
@@ -67,6 +68,7 @@ func FuzzImages(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, which uint8, at uint32, patch []byte) {
+		defer alloctest.Watch(t, 2*HeapBytes+4*len(files[int(which)%len(files)]))()
 		i := int(which) % len(files)
 		file := files[i]
 		from := int(at % uint32(len(file)))

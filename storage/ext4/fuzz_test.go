@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/alloctest"
+	"ringo/internal/limits"
 	"ringo/storage/disktest"
 	"ringo/storage/ext4"
 	"ringo/storage/ram"
@@ -56,6 +58,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add(disktest.Word(1024+0x18, 0x0000000200000002))
 	f.Add(disktest.Word(1024+0x60, 0x00000003000002c2))
 	f.Fuzz(func(t *testing.T, input []byte) {
+		defer alloctest.Watch(t, 3*limits.Ext4Metadata+4*len(image))()
 		fs, err := ext4.Open(ram.NewBytes(disktest.Patch(image, input), true), new(ext4.Budget))
 		if err == nil {
 			readAll(fs)

@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/ulikunitz/xz"
 
+	"ringo/internal/alloctest"
+	"ringo/internal/limits"
 	"ringo/internal/tier"
 	"ringo/storage/qcow2"
 )
@@ -205,6 +207,7 @@ func FuzzCheck(f *testing.F) {
 		f.Add(file)
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
+		defer alloctest.Watch(t, 2*limits.DecompressionWindow+128<<20+1000*len(file))()
 		if !isQcow2(file) && checkSector(file, uint64(len(file)), 512) == nil {
 			_ = judge(t, file)
 		}

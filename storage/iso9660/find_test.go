@@ -2,10 +2,12 @@ package iso9660
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/alloctest"
 	"ringo/storage/ram"
 )
 
@@ -27,6 +29,7 @@ func TestFind(t *testing.T) {
 func FuzzFind(f *testing.F) {
 	f.Add(Make("x", []File{{"a", []byte("1")}}), "A")
 	f.Fuzz(func(t *testing.T, image []byte, path string) {
+		defer alloctest.Watch(t, (1+strings.Count(path, "/"))<<21+16*len(path))()
 		if at, size, err := Find(ram.NewBytes(image, true), path); err == nil {
 			require.LessOrEqual(t, at+size, uint64(len(image)+511))
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/alloctest"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/ram"
@@ -141,6 +142,7 @@ func FuzzOpen(f *testing.F) {
 	_ = described(f, disk, 4608, func(s string) string { f.Add([]byte{}, s); return s })
 	f.Add(disktest.Word(512+52, 1), "a { b = [1, \"2\"] # c\n}")
 	f.Fuzz(func(t *testing.T, patch []byte, text string) {
+		defer alloctest.Watch(t, 32<<20+4*len(disk))()
 		data := described(t, disk, 4608, func(string) string { return text[:min(len(text), 1<<19)] })
 		data = disktest.Patch(data, patch)
 		le := binary.LittleEndian

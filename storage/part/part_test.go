@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"ringo/internal/alloctest"
 	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
@@ -205,6 +206,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(disktest.Word(512+72, 1<<40))
 	f.Add(disktest.Word(446, 0x0000008300000000))
 	f.Fuzz(func(t *testing.T, input []byte) {
+		defer alloctest.Watch(t, 8<<20)()
 		data := disktest.Patch(data, input)
 		mend(data[512:])
 		d := ram.NewBytes(data, true)

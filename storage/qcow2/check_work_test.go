@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/storage/ram"
 )
 
 // countedFile counts the bytes that are read of it.
@@ -52,4 +54,21 @@ func TestWorkOfCheckFollowsTheFile(t *testing.T) {
 		require.ErrorIs(t, Check(f, uint64(len(file)), CheckOptions{Inflate: true}), c.want, name)
 		require.Less(t, f.read, 3*len(file), name)
 	}
+}
+
+func TestCheckGoesThroughASharedBackingFileOnce(t *testing.T) {
+	image := func(n New) []byte {
+		file := make([]byte, 32<<10)
+		n.Size, n.ClusterBits = 64<<10, 10
+		require.NoError(t, Create(ram.NewBytes(file, false), n))
+		return file
+	}
+	base, top := image(New{}), image(New{Backing: "base", Format: "qcow2"})
+	o := CheckOptions{Passed: map[*byte]bool{}, Backing: func(string) ([]byte, error) { return base, nil }}
+	check := func() error { return Check(bytes.NewReader(top), uint64(len(top)), o) }
+	require.NoError(t, check())
+	binary.BigEndian.PutUint64(base[binary.BigEndian.Uint64(base[40:]):], 1<<30) // only a second pass sees this
+	require.NoError(t, check())
+	clear(o.Passed)
+	require.ErrorIs(t, check(), ErrIncomplete)
 }

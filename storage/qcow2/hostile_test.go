@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/alloctest"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/ram"
@@ -28,6 +29,7 @@ func FuzzOpen(f *testing.F) {
 	}
 	f.Add(disktest.Word(56, 0))
 	f.Fuzz(func(t *testing.T, input []byte) {
+		defer alloctest.Watch(t, 32<<20)()
 		data := disktest.Patch(data, input)
 		m, err := Open(ram.NewBytes(data, false), raw(nil))
 		if err != nil {

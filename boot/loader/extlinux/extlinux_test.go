@@ -10,6 +10,7 @@ import (
 
 	"ringo/boot/image"
 	"ringo/boot/loader"
+	"ringo/internal/alloctest"
 )
 
 // volume has one file.
@@ -61,6 +62,7 @@ LABEL virt
 func FuzzChoose(f *testing.F) {
 	f.Add("DEFAULT a\nLABEL a\nLINUX k\nINITRD i,j\nAPPEND x\nMENU DEFAULT\n")
 	f.Fuzz(func(t *testing.T, text string) {
+		defer alloctest.Watch(t, 500*len(text))()
 		c, err := Choose(loader.Ref{Volume: volume(text), Path: "/extlinux.conf"})
 		if err == nil {
 			require.NotEmpty(t, c.Kernel.Path)

@@ -13,6 +13,7 @@ import (
 
 	"ringo/boot/image"
 	"ringo/boot/loader"
+	"ringo/internal/alloctest"
 )
 
 // volume is a file system of texts by their paths.
@@ -342,6 +343,7 @@ func FuzzChoose(f *testing.F) {
 	f.Add(debian)
 	f.Add("for i in a b; do menuentry $i { linux /k \"$1\"; initrd /i; }; done; blscfg; search -f /k; load_env; configfile /x")
 	f.Fuzz(func(t *testing.T, config string) {
+		defer alloctest.Watch(t, 256<<20)()
 		v := &volume{name: "hd0,gpt1", files: map[string]string{
 			"/boot/grub/grub.cfg": config, "/boot/grub/grubenv": envHead + "\n" + config, "/loader/entries/a.conf": config,
 		}}
