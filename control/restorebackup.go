@@ -13,6 +13,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/internal/backup"
+	"ringo/storage/pool"
 	"ringo/storage/sparse"
 )
 
@@ -182,7 +183,9 @@ func (r *restoring) restoreDisk(from *backup.Remote, d *backup.Disk, volume stri
 			return failed
 		}
 		return sparse.WriteRecord(to, d.Size-end, nil)
-	}, func(stream io.Reader) error { return p.Import(name, d.Size, sparse.NewDecoder(stream, d.Size)) })
+	}, func(stream io.Reader) error {
+		return p.Import(name, d.Size, pool.Foreign{Reader: sparse.NewDecoder(stream, d.Size)})
+	})
 	if errors.Is(failed, backup.ErrDamaged) {
 		return failed
 	}

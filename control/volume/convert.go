@@ -13,6 +13,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
+	"ringo/storage/pool"
 )
 
 // UploadFormats names the image formats and compressions that an upload may have.
@@ -28,7 +29,7 @@ func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.Ne
 	from = t.Track(ctx)(from)
 	if file.Format == v1.FormatRaw {
 		u.setFormat(v1.FormatRaw)
-		return p.Import(name, wholeSectors(p, file.Size), from)
+		return p.Import(name, wholeSectors(p, file.Size), pool.Foreign{Reader: from})
 	}
 	content, err := imagefile.NewStream(from, file.Size, p.Sector(), s.heap)
 	if err != nil {
@@ -36,7 +37,7 @@ func (s *Uploads) store(ctx context.Context, t *task.Task, u *Upload, file v1.Ne
 	}
 	defer content.Close()
 	u.setFormat(cmp.Or(string(content.Format), v1.FormatRaw))
-	r := cancelable{ctx, content}
+	r := pool.Foreign{Reader: cancelable{ctx, content}}
 	if content.Format == "" {
 		return p.ImportTrimmed(name, wholeSectors(p, content.Size), r, content.End)
 	}
@@ -68,7 +69,7 @@ func convert(ctx context.Context, t *task.Task, image *diskimage.Image, p storag
 	if err != nil {
 		return err
 	}
-	return p.Import(name, wholeSectors(p, image.Size), disk)
+	return p.Import(name, wholeSectors(p, image.Size), pool.Foreign{Reader: disk})
 }
 
 // wholeSectors rounds up to the pool's sector size, or gives the last multiple that there is.

@@ -64,11 +64,14 @@ func (s *Pools) Stores() (all []NamedStore) {
 	return all
 }
 
+// ErrVolumeName follows a name that lacks its pool.
+var ErrVolumeName = errors.New("is no volume; give POOL/NAME")
+
 // Volume splits POOL/NAME into the open pool and the name.
 func (s *Pools) Volume(full string) (Store, string, error) {
 	name, volume, ok := strings.Cut(full, "/")
 	if !ok {
-		return nil, "", fmt.Errorf("%q is no volume; give POOL/NAME", full)
+		return nil, "", fmt.Errorf("%q %w", full, ErrVolumeName)
 	}
 	if p := s.ClusterPool(name); p != nil {
 		return clusterStore{p}, volume, nil
@@ -119,7 +122,7 @@ func (s *Pools) FillVolumeRaw(full string, from block.Disk, through func(io.Read
 		return err
 	}
 	size, unit := from.Info().Size, uint64(p.Sector())
-	return p.Import(name, (size+unit-1)/unit*unit, through(io.NewSectionReader(block.Reader(from), 0, int64(size))))
+	return p.Import(name, (size+unit-1)/unit*unit, pool.Foreign{Reader: through(io.NewSectionReader(block.Reader(from), 0, int64(size)))})
 }
 
 // Close makes all pools stable, before the machine powers off.

@@ -75,6 +75,16 @@ func complete(seal bool, fill func(*pool.Pool) error) func(*owned) error {
 	}
 }
 
+// importing makes fill leave the reserve for running VMs, if its source is pool.Foreign.
+func importing(r io.Reader, fill func(*owned) error) func(*owned) error {
+	_, foreign := r.(pool.Foreign)
+	return func(o *owned) error {
+		o.space.importing.Store(foreign)
+		defer o.space.importing.Store(false)
+		return fill(o)
+	}
+}
+
 // Create makes an empty volume with the pool's number of copies.
 func (p *Pool) Create(name string, size uint64) error { return p.CreateWith(name, size, 0) }
 
@@ -95,7 +105,9 @@ func (p *Pool) Import(name string, size uint64, r io.Reader) error {
 	if err := checkPlainName(name); err != nil {
 		return err
 	}
-	return p.make(catalog.Description{Name: name, Size: size}, complete(false, func(inner *pool.Pool) error { return inner.Import(mainName, size, r) }))
+	return p.make(catalog.Description{Name: name, Size: size}, importing(r, complete(false, func(inner *pool.Pool) error {
+		return inner.Import(mainName, size, r)
+	})))
 }
 
 // ImportTrimmed is pool.Pool.ImportTrimmed.
@@ -103,9 +115,9 @@ func (p *Pool) ImportTrimmed(name string, size uint64, r io.Reader, keep func() 
 	if err := checkPlainName(name); err != nil {
 		return err
 	}
-	return p.make(catalog.Description{Name: name, Size: size}, complete(false, func(inner *pool.Pool) error {
+	return p.make(catalog.Description{Name: name, Size: size}, importing(r, complete(false, func(inner *pool.Pool) error {
 		return inner.ImportTrimmed(mainName, size, r, keep)
-	}))
+	})))
 }
 
 // Keep is pool.Pool.Keep.
@@ -131,7 +143,7 @@ func (p *Pool) KeepWith(name string, size uint64, copies int, fill func(block.Di
 // Stage is pool.Pool.Stage. The temporary volume has one copy.
 func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
 	d := catalog.Description{Name: fmt.Sprintf("%s.upload-%x", name, uint32(newID())), Size: size, Copies: 1}
-	return p.make(d, func(o *owned) error { return o.content.pool.Stage(mainName, size, r, use) })
+	return p.make(d, importing(r, func(o *owned) error { return o.content.pool.Stage(mainName, size, r, use) }))
 }
 
 // Copy makes a volume with the content of another, or of a snapshot. Of a template it makes a linked

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/layer"
+	"ringo/storage/pool"
 )
 
 const (
@@ -33,6 +35,8 @@ type space struct {
 	// floor is the volume's length when it was opened, if it had a salvageable leg then.
 	floor uint32
 	full  bool // a domain of its legs was at the last review
+	// importing says that the volume is filled from outside, and leaves pool.ImportReserve of each domain free.
+	importing atomic.Bool
 
 	mu       sync.Mutex // protects the fields below, and the size of the mirror
 	labelled uint32     // slabs that are certain to be the volume's, and have their labels
@@ -96,6 +100,9 @@ func (p *space) grow(size uint64) error {
 			return err
 		}
 		if time.Since(began) >= limit || !wait.Sleep(p.legs.life, fullWait/10) {
+			if p.importing.Load() && errors.Is(err, catalog.ErrNoSpace) {
+				return pool.ErrReserve
+			}
 			return fmt.Errorf("%w: %v", block.ErrNoSpace, err)
 		}
 	}
@@ -110,11 +117,43 @@ func (p *space) evictTrash(slabs uint32) bool {
 	}
 	full := map[string]bool{}
 	for _, g := range v.Legs {
-		if g.State == catalog.Current && g.Length()+s.FreeIn(v.Pool, g.Domain) < slabs {
+		if g.State == catalog.Current && g.Length()+p.freeIn(s, v, g.Domain) < slabs {
 			full[g.Domain] = true
 		}
 	}
 	return p.manager.evictTrash(v.Pool, func(domain string) bool { return full[domain] })
+}
+
+// freeIn returns how many slabs of a domain the volume may take.
+func (p *space) freeIn(s *catalog.State, v *catalog.Volume, domain string) uint32 {
+	free := s.FreeIn(v.Pool, domain)
+	if !p.importing.Load() {
+		return free
+	}
+	for _, d := range s.Domains(v.Pool) {
+		if slab := p.legs.pool.Slab; d.Name == domain {
+			free -= min(free, uint32(pool.ImportReserve(uint64(d.Slabs)*slab)/slab))
+		}
+	}
+	return free
+}
+
+// limitImport lowers what an import asks for. It takes only a part of what is left ahead of its need,
+// since other nodes may import at the same moment.
+func (p *space) limitImport(least, most uint32) (uint32, error) {
+	s, v, err := p.legs.owner()
+	if err != nil {
+		return 0, err
+	}
+	for _, g := range v.Legs {
+		if free := p.freeIn(s, v, g.Domain); g.State == catalog.Current {
+			if g.Length()+free < least {
+				return 0, catalog.ErrNoSpace
+			}
+			most = min(most, g.Length()+free/4)
+		}
+	}
+	return max(least, most), nil
 }
 
 // reserve is how many slabs the volume should have ahead of its pool. In a pool that is short of
@@ -153,9 +192,14 @@ func (p *space) refill() {
 }
 
 // take lengthens the legs. The grant also voids a return of slabs that is still in flight.
-func (p *space) take(least, most uint32) error {
+func (p *space) take(least, most uint32) (err error) {
 	p.updating.Lock()
 	defer p.updating.Unlock()
+	if p.importing.Load() {
+		if most, err = p.limitImport(least, most); err != nil {
+			return err
+		}
+	}
 	if have := p.labels(); have >= least && (least != 0 || have >= most) {
 		return nil
 	}

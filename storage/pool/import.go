@@ -153,6 +153,9 @@ func (d *Disk) fill(r io.Reader, size uint64) error {
 			}
 		}
 		if !bytes.Equal(buf[:whole], blank[:whole]) {
+			if err := d.pool.checkReserve(r); err != nil {
+				return err
+			}
 			if err := block.WriteAt(d, buf[:whole], at); err != nil {
 				return err
 			}

@@ -1,0 +1,35 @@
+package pool
+
+import (
+	"fmt"
+	"io"
+
+	"ringo/storage/block"
+	"ringo/storage/sparse"
+)
+
+// ErrReserve says that an import has stopped at the space that is kept for running VMs. It is a
+// block.ErrNoSpace.
+var ErrReserve = fmt.Errorf("%w: the rest of the pool is reserved for the writes of running VMs", block.ErrNoSpace)
+
+// ImportReserve returns how many bytes of a capacity the import of a Foreign stream leaves free.
+func ImportReserve(capacity uint64) uint64 { return min(capacity/20, 16<<30) }
+
+// Foreign is the source of an import or of Stage that comes from outside the pool, and may expand to any
+// size. The import fails with ErrReserve before the pool is full.
+type Foreign struct{ io.Reader }
+
+// SkipZeroes implements sparse.Skipper.
+func (f Foreign) SkipZeroes(unit uint64) uint64 { return sparse.SkipZeroes(f.Reader, unit) }
+
+// checkReserve fails if another extent of a stream would come out of the reserve. That of an elastic
+// pool is its owner's business.
+func (p *Pool) checkReserve(r io.Reader) error {
+	if _, foreign := r.(Foreign); !foreign || p.elastic != nil {
+		return nil
+	}
+	if all, free := p.Space(); free < ImportReserve(all)/p.extent*p.extent+p.extent {
+		return ErrReserve
+	}
+	return nil
+}
