@@ -15,7 +15,7 @@
 // image or guest is a failure.
 //
 // Imports allowed: api/bundle, api/client, api/keys, api/rfb, api/v1, boot/boottest, boot/entry,
-// internal/targettest, internal/tier, network/cable, network/ether, network/qemunet, network/stack,
-// network/switch, qemu-tests/tiny, storage/block, storage/file, storage/iscsi/iscsitest,
+// internal/limits, internal/targettest, internal/tier, network/cable, network/ether, network/qemunet,
+// network/stack, network/switch, qemu-tests/tiny, storage/block, storage/file, storage/iscsi/iscsitest,
 // storage/nvmetcp/memtarget, storage/part, x86/asm, x86/microcode/microcodetest.
 package qemutests

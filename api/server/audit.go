@@ -18,6 +18,7 @@ import (
 	"ringo/api/server/auth"
 	"ringo/api/server/proxy"
 	"ringo/api/v1"
+	"ringo/internal/limits"
 	"ringo/node/audit"
 )
 
@@ -128,6 +129,9 @@ func describe(e *v1.AuditEntry, request []byte) {
 	fields := decoded[map[string]any](request)
 	var details []string
 	for _, name := range slices.Concat(objectFields, detailFields) {
+		if text, ok := fields[name].(string); ok {
+			fields[name] = limits.Cut(text, limits.ProblemText)
+		}
 		switch v, ok := fields[name]; {
 		case !ok || v == "" || v == false || v == any(e.Object):
 		case e.Object == "" && slices.Contains(objectFields, name):

@@ -106,7 +106,7 @@ func (c *consoleClient) listen(ctx context.Context) {
 		}
 		if kind == websocket.MessageText {
 			var m v1.ConsoleMessage
-			if _, excess := jsonscan.Check(p, limits.JSONValues, nil); excess == nil && json.Unmarshal(p, &m) == nil && m.Take {
+			if jsonscan.Unmarshal(p, limits.JSONValues, &m) == nil && m.Take {
 				c.server.writers.take(c.vm.Name(), c.viewer, true)
 			}
 			continue

@@ -31,33 +31,47 @@ const (
 	directoryValueCost = 128 // a value of the users and keys, which are decoded without a tree
 )
 
-// yamlBodies are the operations whose bodies have YAML in strings, and settingsUsers the others that parse
-// the node's ringo.yaml outside of its lock.
-var (
-	yamlBodies = []string{
-		"create-vm-text", "change-vm-text", "patch-vm", "check-provision", "provision-vm",
-		"check-settings", "apply-settings", "check-cluster-settings", "apply-cluster-settings",
+// yamlBodies are the operations whose bodies have YAML in strings. Each has the number of values above
+// which such a text is refused unparsed.
+var yamlBodies = map[string]func(text []byte) int{
+	"create-vm-text": definitionValues, "change-vm-text": definitionValues, "patch-vm": definitionValues,
+	"check-provision": definitionValues, "provision-vm": definitionValues,
+	"check-settings": yamltext.ConfigValues, "apply-settings": yamltext.ConfigValues,
+	"check-cluster-settings": sharedValues, "apply-cluster-settings": sharedValues,
+}
+
+func definitionValues([]byte) int { return limits.DefinitionValues }
+
+func sharedValues(text []byte) int {
+	if len(text) > limits.SharedBytes {
+		return 0
 	}
-	settingsUsers = []string{"create-vm", "change-vm", "get-settings"}
-)
+	return yamltext.ConfigValues(text)
+}
+
+// settingsUsers are the other operations that parse the node's ringo.yaml.
+var settingsUsers = []string{"create-vm", "change-vm", "get-settings"}
 
 // wholeAnswers are the operations outside huma that build their answer before they send it.
 var wholeAnswers = []string{"get-metrics", "get-report"}
 
 // cost estimates the memory of a request. An error says which limit its JSON body exceeds.
 func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.Class, uint64, error) {
-	hasYAML, inYAML := slices.Contains(yamlBodies, op.OperationID), 0
+	most, hasYAML := yamlBodies[op.OperationID]
+	inYAML := 0
 	values, err := jsonscan.Check(body, limits.JSONValues, func(literal []byte) {
 		var text string
 		if hasYAML && json.Unmarshal(literal, &text) == nil {
-			inYAML += parsedValues([]byte(text))
+			inYAML += parsedValues([]byte(text), most)
 		}
 	})
 	bytes := baseCost + byteCost*len(body) + valueCost*(values+inYAML)
 	switch id := op.OperationID; {
 	case hasYAML || slices.Contains(settingsUsers, id):
 		config := s.config()
-		bytes += byteCost*len(config) + storedCost*parsedValues(config)
+		bytes += byteCost*len(config) + storedCost*parsedValues(config, yamltext.ConfigValues)
+	case id == "restore-backup" || id == "restore-vm": // their definitions may be refused only after the parse
+		bytes += valueCost*min(len(body), limits.DefinitionValues) + byteCost*len(body)
 	case id == "list-log" || id == "get-report":
 		bytes += listCost + logCost
 	case id == "list-audit":
@@ -78,8 +92,8 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 }
 
 // parsedValues returns the values of a text, or none if it is refused unparsed.
-func parsedValues(text []byte) int {
-	most := yamltext.ConfigValues(text)
+func parsedValues(text []byte, limit func([]byte) int) int {
+	most := limit(text)
 	if n := yamltext.Count(text, most); n <= most {
 		return n
 	}

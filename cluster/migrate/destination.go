@@ -1,7 +1,7 @@
 package migrate
 
 import (
-	"encoding/json"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"ringo/hv"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
+	"ringo/internal/oplock"
 	"ringo/memory"
 )
 
@@ -51,6 +54,8 @@ const refusalExpiry = 24 * time.Hour
 // Destination receives VMs. The zero value with a Host is ready.
 type Destination struct {
 	Host Host
+
+	longOpening oplock.Mutex // held while a first message beyond shortOpening arrives
 
 	mu       sync.Mutex // protects the maps, which are by the ID of the migration
 	outcomes map[string]*outcome
@@ -140,10 +145,30 @@ func (t *Destination) resolve(id string) (runs bool, err error) {
 	return known.runs, known.err
 }
 
+// shortOpening is the length of a first message that any number of connections may send at once.
+const shortOpening = 64 << 10
+
+// firstMessage reads what a connection is for. No VM is admitted yet, so nothing else bounds how many
+// of these are in memory.
+func (t *Destination) firstMessage(l *stream) (kind, []byte, error) {
+	head, err := l.r.Peek(5)
+	if err != nil {
+		return 0, nil, err
+	}
+	switch n := binary.LittleEndian.Uint32(head[1:]); {
+	case n > maxMessage:
+		return 0, nil, fmt.Errorf("%w: it began with a message of %d bytes", ErrProtocol, n)
+	case n > shortOpening:
+		t.longOpening.Lock()
+		defer t.longOpening.Unlock()
+	}
+	return l.receive(nil)
+}
+
 // Serve receives a VM, or answers a question, on a connection.
 func (t *Destination) Serve(c io.ReadWriter) error {
 	l := newStream(c)
-	k, p, err := l.receive(nil)
+	k, p, err := t.firstMessage(l)
 	if err != nil {
 		return err
 	}
@@ -152,7 +177,7 @@ func (t *Destination) Serve(c io.ReadWriter) error {
 		return t.reply(l, k, p)
 	case kindHello:
 		var h Hello
-		if err := json.Unmarshal(p, &h); err != nil {
+		if err := jsonscan.Unmarshal(p, limits.MigrationValues, &h); err != nil {
 			return fmt.Errorf("%w: %w", ErrProtocol, err)
 		}
 		return t.receive(l, &h)
@@ -163,7 +188,7 @@ func (t *Destination) Serve(c io.ReadWriter) error {
 // reply answers a question about a migration.
 func (t *Destination) reply(l *stream, k kind, p []byte) error {
 	var q question
-	if err := json.Unmarshal(p, &q); err != nil {
+	if err := jsonscan.Unmarshal(p, limits.MigrationValues, &q); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	if name := t.Host.Name(); q.Node != name {

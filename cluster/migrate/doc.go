@@ -26,5 +26,5 @@
 //
 // The caller must authenticate and encrypt the connection.
 //
-// Imports allowed: hv, internal/wait, memory.
+// Imports allowed: hv, internal/jsonscan, internal/limits, internal/oplock, internal/wait, memory.
 package migrate

@@ -10,6 +10,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
 )
 
 // kind is the first byte of a message. The length follows in 4 bytes, little-endian, and then the
@@ -207,7 +210,7 @@ func (l *stream) expect(k kind, v any) error {
 	case got != k:
 		return fmt.Errorf("%w: %q in the place of %q", ErrProtocol, got, k)
 	}
-	if err := json.Unmarshal(p, v); err != nil {
+	if err := jsonscan.Unmarshal(p, limits.MigrationValues, v); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	return nil

@@ -12,7 +12,9 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/v1"
+	"ringo/internal/limits"
 	"ringo/internal/shell"
+	"ringo/internal/yamltext"
 	"ringo/machine/nvram"
 )
 
@@ -50,11 +52,10 @@ type Plan struct {
 
 // NewPlan chooses the volumes for the disks of a backup, and rewrites its definition.
 func NewPlan(b *Backup, t Target) (*Plan, error) {
-	var doc yaml.Node
-	if err := yaml.Load([]byte(b.VM.Definition), &doc); err != nil || len(doc.Content) == 0 {
+	top, err := yamltext.Parse([]byte(b.VM.Definition), limits.DefinitionValues)
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
 	}
-	top := doc.Content[0]
 	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM}}
 	set(top, "name", t.Name)
 	if set(top, "uuid", b.VM.UUID); t.NewIdentity {

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v4"
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
 )
 
 // Retention says which backups of each VM stay: the newest ones, and the newest one of each of the last
@@ -154,11 +155,11 @@ func (b *Backup) lacks() (parts []string) {
 		}
 		return parts
 	}
-	var doc yaml.Node
-	if yaml.Load([]byte(b.VM.Definition), &doc) != nil || len(doc.Content) == 0 {
+	top, err := yamltext.Parse([]byte(b.VM.Definition), limits.DefinitionValues)
+	if err != nil {
 		return []string{"its definition"}
 	}
-	for n, disk := range get(doc.Content[0], "disks").Content {
+	for n, disk := range get(top, "disks").Content {
 		if source := sourceOf(disk); source != "" && !slices.ContainsFunc(b.VM.Disks, func(d Disk) bool { return d.Number == n }) {
 			parts = append(parts, source)
 		}

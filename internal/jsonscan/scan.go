@@ -1,10 +1,19 @@
 package jsonscan
 
 import (
+	"encoding/json"
 	"fmt"
 
 	"ringo/internal/limits"
 )
+
+// Unmarshal is json.Unmarshal for a text of at most so many values.
+func Unmarshal(text []byte, most int, v any) error {
+	if _, err := Check(text, most, nil); err != nil {
+		return err
+	}
+	return json.Unmarshal(text, v)
+}
 
 // Check returns the number of values of a text, which may be at most so many. It calls literal, unless
 // that is nil, for each string with its quotes. It allocates nothing.

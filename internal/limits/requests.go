@@ -24,6 +24,8 @@ const (
 	SocketMessageBytes = 64 * KiB
 	// Fields and list entries of a JSON body.
 	JSONValues = 8_192
+	// JSON values in a message of a live migration.
+	MigrationValues = 65_536
 	// Levels of nesting in JSON.
 	JSONDepth = 32
 	// Bytes of the name of a field.

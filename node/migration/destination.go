@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +8,8 @@ import (
 
 	"ringo/cluster/migrate"
 	"ringo/hv"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
 	"ringo/node/store"
 	"ringo/node/vm"
 )
@@ -71,7 +72,7 @@ func (d *destination) Prepare(h *migrate.Hello) (migrate.Incoming, error) {
 
 func (d *destination) prepareHA(h *migrate.Hello, in *incoming) (err error) {
 	var t hv.Traits
-	if err := json.Unmarshal(h.Machine, &t); err != nil {
+	if err := jsonscan.Unmarshal(h.Machine, limits.MigrationValues, &t); err != nil {
 		return fmt.Errorf("%w: %w", migrate.ErrProtocol, err)
 	}
 	in.vm, in.Incoming, err = d.VMs.HA().Receive(h.VM, []byte(h.Definition), h.Epoch, clusterBaseline(h, &t))

@@ -5,6 +5,6 @@
 // The migration of a local VM is committed by the destination's record (incoming.Activate). That
 // of an HA VM is committed by an entry of the cluster log (Manager.MigrateHA).
 //
-// Imports allowed: api/bundle, cluster/migrate, hv, hv/cpuid, internal/wait, node/errdefs,
-// node/log, node/storage, node/store, node/vm, storage/pool.
+// Imports allowed: api/bundle, cluster/migrate, hv, hv/cpuid, internal/jsonscan, internal/limits,
+// internal/wait, node/errdefs, node/log, node/storage, node/store, node/vm, storage/pool.
 package migration

@@ -12,6 +12,8 @@ import (
 	"ringo/cluster/migrate"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
 	"ringo/node/vm"
 	"ringo/storage/pool"
 )
@@ -112,7 +114,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 		found.add("%v", err)
 	}
 	var t hv.Traits
-	if err := json.Unmarshal(h.Machine, &t); err != nil {
+	if err := jsonscan.Unmarshal(h.Machine, limits.MigrationValues, &t); err != nil {
 		found.add("%v: %v", migrate.ErrProtocol, err)
 		return found
 	}
