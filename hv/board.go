@@ -119,7 +119,7 @@ func (b *board) stats() Stats {
 func (b *board) close() error {
 	defer b.repay()
 	if b.space != nil { // neither the node's reclaimer nor a late read from swap may reach the vCPUs
-		b.space.HoldReclaim(true)
+		b.space.Reclaimer().Hold(true)
 		b.space.OnLost(nil)
 	}
 	b.collapser.stop()

@@ -35,7 +35,7 @@ func (c *collapser) start(b *board) {
 				return
 			case <-time.After(pause):
 			}
-			if pause = 0; b.space.Collapse(collapseBatch) < collapseBatch {
+			if pause = 0; b.space.Reclaimer().Collapse(collapseBatch) < collapseBatch {
 				pause, pass = collapsePause<<pass, pass+1
 			}
 		}

@@ -101,7 +101,7 @@ func TestMigrationFollowsAnUnplug(t *testing.T) {
 	require.NoError(t, err)
 	_, err = d.Copy(a)
 	require.NoError(t, err)
-	require.True(t, w.board.space.Plugged(hotBase+3*hotBlock))
+	require.True(t, w.board.space.Hotplug().Plugged(hotBase+3*hotBlock))
 	response, _ := driver.MemAsk(vt.MemUnplug, hotBase+3*hotBlock, 1)
 	require.Equal(t, vt.MemACK, response)
 	send(t, d, a)

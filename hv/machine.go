@@ -38,7 +38,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 	if err = b.addDevices(); err != nil {
 		return nil, err
 	}
-	b.space.HoldReclaim(false)
+	b.space.Reclaimer().Hold(false)
 	done = true
 	return b.board, nil
 }

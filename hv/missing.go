@@ -38,8 +38,8 @@ func (a *Arrival) Postpone(ranges []memory.Range) (*Missing, error) {
 			return err
 		}
 		a.board.missing = m
-		a.board.space.SetRemote(m.request)
-		return a.board.space.MarkRemote(ranges...)
+		a.board.space.PostCopy().SetSource(m.request)
+		return a.board.space.PostCopy().MarkRemote(ranges...)
 	})
 	if err != nil {
 		return nil, err
@@ -65,10 +65,10 @@ func (m *Missing) Wanted(limit uint64) (list []memory.Range) {
 	space := m.board.space
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.wanted = slices.DeleteFunc(m.wanted, func(g memory.GPA) bool { return !space.IsRemote(g) })
+	m.wanted = slices.DeleteFunc(m.wanted, func(g memory.GPA) bool { return !space.PostCopy().IsRemote(g) })
 	for _, g := range m.wanted[:min(uint64(len(m.wanted)), limit/pageSize/readAhead)] {
 		r := memory.Range{GPA: g, Size: pageSize}
-		for r.Size < readAhead*pageSize && space.IsRemote(g+memory.GPA(r.Size)) {
+		for r.Size < readAhead*pageSize && space.PostCopy().IsRemote(g+memory.GPA(r.Size)) {
 			r.Size += pageSize
 		}
 		list = append(list, r)
@@ -83,7 +83,7 @@ func (m *Missing) Next(limit uint64) (list []memory.Range) {
 	for i, r := range m.rest {
 		for at := uint64(0); at < r.Size; at += pageSize {
 			g := r.GPA + memory.GPA(at)
-			if !m.board.space.IsRemote(g) {
+			if !m.board.space.PostCopy().IsRemote(g) {
 				continue
 			}
 			if len(list) == 0 { // all before it have arrived
@@ -105,7 +105,7 @@ func (m *Missing) skip(ranges int, bytes uint64) {
 }
 
 // Supply takes whole pages from the source. It may wait for frames.
-func (m *Missing) Supply(g memory.GPA, p []byte) error { return m.board.space.Supply(g, p) }
+func (m *Missing) Supply(g memory.GPA, p []byte) error { return m.board.space.PostCopy().Supply(g, p) }
 
 // Left is how many bytes are missing. It is 0 once Done is closed.
 func (m *Missing) Left() uint64 {
@@ -133,7 +133,7 @@ func (m *Missing) Lose(why error) {
 	m.once.Do(func() {
 		m.lost.Store(true)
 		m.board.end(Reason{Cause: CauseSourceLost, Detail: fmt.Sprintf("%d KiB of its memory have not arrived: %v", m.Left()>>10, why)})
-		m.board.space.SetRemote(nil)
+		m.board.space.PostCopy().SetSource(nil)
 		close(m.done)
 	})
 }

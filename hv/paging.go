@@ -27,7 +27,7 @@ func (b builder) newSpace() (err error) {
 		return err
 	}
 	b.waits.space = b.space
-	b.space.HoldReclaim(true) // until the board is complete
+	b.space.Reclaimer().Hold(true) // until the board is complete
 	b.space.OnLost(func(err error) {
 		b.end(Reason{Cause: CauseHost, Detail: fmt.Sprintf("its memory cannot be read: %v", err)})
 	})

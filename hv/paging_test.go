@@ -47,7 +47,7 @@ func newDynamicVM(t *testing.T, code func(*asm.Asm)) (*testVM, *testPager) {
 func (p *testPager) evictAll(t *testing.T, v *testVM, to memory.Tier) {
 	require.NoError(t, v.Pause(t.Context()))
 	require.Eventually(t, func() bool {
-		p.space.Evict(to, 0, 1<<20)
+		p.space.Reclaimer().Evict(to, 0, 1<<20)
 		return p.space.Used() == 0
 	}, time.Minute, 10*time.Millisecond)
 }
@@ -146,7 +146,7 @@ type watchedVM struct {
 // reclaim is the node's reclaimer at the worst moment.
 func (w *flushWatcher) reclaim() {
 	before := w.pager.space.Usage().Active
-	w.pager.space.Scan(false)
+	w.pager.space.Reclaimer().Scan(false)
 	if w.pager.space.Usage().Active != before {
 		w.stray.Add(1)
 	}

@@ -31,7 +31,7 @@ func (r *Remainder) add(c *copier, g memory.GPA, n uint64) (err error) {
 	for n > 0 && err == nil {
 		size, held := c.space.Stretch(g, n)
 		switch {
-		case !c.space.MayBeRemote(g):
+		case !c.space.PostCopy().MayBeRemote(g):
 			err = c.memory(g, size)
 		case !held:
 			err = c.to.ZeroMemory(g, size)

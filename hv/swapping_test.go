@@ -39,7 +39,7 @@ func TestArrivalWaitsToUnplugABlockThatIsBeingEvicted(t *testing.T) {
 
 	time.Sleep(1100 * time.Millisecond) // until then new pages are spared
 	p.parts.Swap.Hold(true)
-	require.NotZero(t, p.space.Evict(memory.SwapResident, 0, 1<<20))
+	require.NotZero(t, p.space.Reclaimer().Evict(memory.SwapResident, 0, 1<<20))
 	require.NoError(t, d.Freeze(t.Context()))
 	_, err = d.Copy(a)
 	require.NoError(t, err)
@@ -66,10 +66,10 @@ func (p *testPager) keepEvicting() (stop func()) {
 				return
 			case <-time.After(time.Millisecond):
 			}
-			p.space.Evict(memory.Tier(rand.N(5)), 0, 1+rand.N(64))
+			p.space.Reclaimer().Evict(memory.Tier(rand.N(5)), 0, 1+rand.N(64))
 			if n%100 == 0 {
-				p.space.Scan(n%200 == 0)
-				p.space.Collapse(1)
+				p.space.Reclaimer().Scan(n%200 == 0)
+				p.space.Reclaimer().Collapse(1)
 			}
 			for left := p.parts.Swap.Pending(); left > 0; left-- {
 				p.parts.Swap.Complete(rand.N(left), nil)

@@ -10,7 +10,7 @@ func rangeError(what string, g GPA, n uint64, err error) error {
 // translate finds the host address of g and how many bytes of the frame
 // follow. The caller is in a Section.
 func (s *Space) translate(g GPA) (h HPA, left uint64, sl *slot, ok bool) {
-	if sl = s.find(g); sl == nil {
+	if sl = s.slots.find(g); sl == nil {
 		return 0, 0, nil, false
 	}
 	f, ok := sl.chunk(g).frameOf(g)
@@ -32,14 +32,14 @@ func (s *Space) ReadAtUnless(p []byte, a GPA, abort func() error) error {
 		at := a
 		n, sl := s.readSome(p, at)
 		if sl == nil {
-			at = s.home(a)
+			at = s.slots.home(a)
 			n, sl = s.readSome(p, at)
 		}
 		if sl == nil {
 			return rangeError("read", a, uint64(len(p)), s.reason())
 		}
 		if n == 0 {
-			s.gap(gapMissed)
+			s.pager.gap(gapMissed)
 			var err error
 			if n, err = s.readMissing(sl, p, at, abort); err != nil {
 				return rangeError("read", a, uint64(len(p)), err)
@@ -58,7 +58,7 @@ func (s *Space) readSome(p []byte, a GPA) (int, *slot) {
 	if !ok {
 		return 0, sl
 	}
-	return copy(p, s.bytes(h, min(left, uint64(len(p))))), sl
+	return copy(p, s.frames.bytes(h, min(left, uint64(len(p))))), sl
 }
 
 // reason is why an address is no RAM.
@@ -75,7 +75,7 @@ func (s *Space) WriteAt(p []byte, a GPA) error { return s.writeAt(p, a, false) }
 
 // WriteROM is WriteAt for the VM's owner, who fills ROM too, and plugs what it writes to.
 func (s *Space) WriteROM(p []byte, a GPA) error {
-	if err := s.plugOwned(a, uint64(len(p))); err != nil {
+	if err := s.hotplug.plugOwned(a, uint64(len(p))); err != nil {
 		return err
 	}
 	return s.writeAt(p, a, true)
@@ -85,7 +85,7 @@ func (s *Space) writeAt(p []byte, a GPA, rom bool) error {
 	for len(p) > 0 {
 		n, err := s.writeSome(p, a, rom)
 		if err == ErrNotRAM {
-			if sl, home := s.aperture(a); sl != nil {
+			if sl, home := s.slots.aperture(a); sl != nil {
 				a = home
 				continue
 			}
@@ -101,7 +101,7 @@ func (s *Space) writeAt(p []byte, a GPA, rom bool) error {
 		}
 		// The mark comes after the bytes: whoever takes the mark then
 		// copies the page with them.
-		s.mark(a, uint64(n))
+		s.logs.mark(a, uint64(n))
 		p, a = p[n:], a+GPA(n)
 	}
 	return nil
@@ -120,5 +120,5 @@ func (s *Space) writeSome(p []byte, a GPA, rom bool) (int, error) {
 	case !ok:
 		return 0, nil
 	}
-	return copy(s.bytes(h, min(left, uint64(len(p)))), p), nil
+	return copy(s.frames.bytes(h, min(left, uint64(len(p)))), p), nil
 }

@@ -91,16 +91,13 @@ func NewDynamicSpace(b Backing, stage2 Stage2, slots []Slot) (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.backing = &b
+	s.pager.backing, s.frames.source, s.waiters.dynamic = &b, b.Frames, true
 	s.SetPinQuota(b.PinQuota)
 	if t, ok := stage2.(AccessTracker); ok && t.TracksAccess() {
-		s.tracker = t
+		s.reclaimer.tracker = t
 	}
 	return s, s.addSlots(slots)
 }
 
 // Dynamic tells whether pages of the Space may be evicted.
-func (s *Space) Dynamic() bool { return s.backing != nil }
-
-// pageable tells whether pages of the slot may be evicted.
-func (s *Space) pageable(sl *slot) bool { return s.backing != nil && !sl.ReadOnly && !sl.movable() }
+func (s *Space) Dynamic() bool { return s.pager.backing != nil }

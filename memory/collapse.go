@@ -6,16 +6,17 @@ const collapsePages = entryCount * 7 / 8
 // Collapse copies up to n chunks from small frames into frames of 2 MiB, and returns how many. In a
 // dynamic Space these are warm chunks that are nearly all resident; in another, those that post-copy
 // has left in small frames. The caller holds no lock that an exit needs.
-func (s *Space) Collapse(n int) (done int) {
-	s.reclaim.mu.Lock()
-	defer s.reclaim.mu.Unlock()
-	for _, sl := range s.list() {
-		for i := 0; i < len(sl.chunks) && n > 0 && !s.reclaim.held; i++ {
+func (rc *Reclaimer) Collapse(n int) (done int) {
+	s := rc.space
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	for _, sl := range s.slots.all() {
+		for i := 0; i < len(sl.chunks) && n > 0 && !rc.held; i++ {
 			c, base := &sl.chunks[i], GPA(sl.first+uint64(i))<<largeShift
 			if c.pages.Load() == nil {
 				continue
 			}
-			h, loads, err := s.beginCollapse(sl, c, base)
+			h, loads, err := rc.beginCollapse(sl, c, base)
 			for _, l := range loads {
 				l.start()
 			}
@@ -26,9 +27,9 @@ func (s *Space) Collapse(n int) (done int) {
 				return done // no large frame
 			}
 			if h != 0 {
-				s.quiesce()
-				s.gap(gapUnmapped)
-				s.endCollapse(c, base, h)
+				s.frames.quiesce()
+				s.pager.gap(gapUnmapped)
+				rc.endCollapse(c, base, h)
 				done++
 			}
 		}
@@ -38,14 +39,15 @@ func (s *Space) Collapse(n int) (done int) {
 
 // beginCollapse takes a large frame for a chunk that should have one, and unmaps its pages. Pages in
 // swap are loaded first, and a later call collapses the chunk.
-func (s *Space) beginCollapse(sl *slot, c *chunk, base GPA) (h HPA, loads []*load, err error) {
+func (rc *Reclaimer) beginCollapse(sl *slot, c *chunk, base GPA) (h HPA, loads []*load, err error) {
+	s := rc.space
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.paging
-	if p == nil || p.large || p.busy || p.probe > 0 || !s.large || !sl.holds2M(base) || s.logged(base, uint64(Page2M)) {
+	if p == nil || p.large || p.busy || p.probe > 0 || !s.large || !sl.holds2M(base) || s.logs.logged(base, uint64(Page2M)) {
 		return 0, nil, nil
 	}
-	if s.backing != nil && (p.resident.count() < collapsePages || !s.wantsLarge(sl, p, base) || contiguous(c)) {
+	if s.pager.backing != nil && (p.resident.count() < collapsePages || !rc.wantsLarge(sl, p, base) || contiguous(c)) {
 		return 0, nil, nil
 	}
 	cells := c.pages.Load()
@@ -59,52 +61,53 @@ func (s *Space) beginCollapse(sl *slot, c *chunk, base GPA) (h HPA, loads []*loa
 			if cells[i].load().state() != Swapped {
 				continue
 			}
-			if l, _ := s.pageIn(c, pageAt(base, uint64(i))); l != nil {
+			if l, _ := s.pager.pageIn(c, pageAt(base, uint64(i))); l != nil {
 				l.unasked, loads = true, append(loads, l)
 			}
 		}
 		return 0, loads, nil
 	}
-	if h, err = s.take(Page2M); err != nil {
+	if h, err = s.frames.take(Page2M); err != nil {
 		return 0, nil, err
 	}
 	_ = sl.table.Unmap(base, uint64(Page2M)) // splits nothing, so it cannot fail
 	for i := range p.resident.all() {
-		s.set(c, i, frameRecord(Evicting, cells[i].load().frame()))
+		s.pager.set(c, i, frameRecord(Evicting, cells[i].load().frame()))
 	}
 	p.busy, p.collapsing = true, true
 	return h, nil, nil
 }
 
 // endCollapse moves the chunk's pages into the zeroed frame h. Nobody can reach the old ones.
-func (s *Space) endCollapse(c *chunk, base GPA, h HPA) {
+func (rc *Reclaimer) endCollapse(c *chunk, base GPA, h HPA) {
+	s := rc.space
 	defer s.Wake()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cells, p := c.pages.Load(), c.paging
-	if s.backing != nil {
-		s.backing.Frames.Split(h)
+	if s.pager.backing != nil {
+		s.pager.backing.Frames.Split(h)
 	}
 	for i := range uint64(entryCount) {
 		at := h + HPA(i)<<pageShift
-		to, page := presentRecord(at), s.bytes(at, uint64(Page4K))
+		to, page := presentRecord(at), s.frames.bytes(at, uint64(Page4K))
 		switch r := cells[i].load(); r.state() {
 		case Evicting:
-			copy(page, s.bytes(r.frame(), uint64(Page4K)))
-			s.give(r.frame(), Page4K)
+			copy(page, s.frames.bytes(r.frame(), uint64(Page4K)))
+			s.frames.give(r.frame(), Page4K)
 		case Compressed:
-			if s.backing.Store.Get(r.handle(), page) != nil {
+			if s.pager.backing.Store.Get(r.handle(), page) != nil {
 				to = record(Lost)
-				s.give(at, Page4K)
+				s.frames.give(at, Page4K)
 			}
-			s.backing.Store.Free(r.handle())
+			s.pager.backing.Store.Free(r.handle())
 		}
-		s.set(c, i, to)
+		s.pager.set(c, i, to)
 	}
 	p.busy, p.collapsing, p.large = false, false, p.resident == allPages
-	s.releaseExtent(p, base)
-	if s.backing == nil {
+	s.pager.releaseExtent(p, base)
+	if s.pager.backing == nil {
 		c.whole.store(presentRecord(h))
-		s.dropPages(c)
+		s.pager.dropPages(c)
 	}
 }

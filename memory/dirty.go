@@ -88,36 +88,6 @@ func (p *logPart) eachMarked(f func(g GPA) error) error {
 	return nil
 }
 
-// mark notes a write of [g, g+n) in every log that runs there. n is not 0 and
-// the range is RAM.
-func (s *Space) mark(g GPA, n uint64) {
-	views := s.logs.Load()
-	if views == nil {
-		return
-	}
-	for _, v := range *views {
-		for i := range v.parts {
-			v.parts[i].mark(g, g+GPA(n))
-		}
-	}
-}
-
-// logged tells whether a log runs somewhere in [g, g+n).
-func (s *Space) logged(g GPA, n uint64) bool {
-	views := s.logs.Load()
-	if views == nil {
-		return false
-	}
-	for _, v := range *views {
-		for i := range v.parts {
-			if p := &v.parts[i]; p.gpa < g+GPA(n) && g < p.end {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // each calls f for every chunk of the log, with the part of it that is logged.
 func (v *logView) each(f func(p *logPart, g, end GPA) error) error {
 	for i := range v.parts {

@@ -56,9 +56,9 @@ func (s *Space) NewDirtyLog(name string, ranges ...Range) (DirtyLog, error) {
 func (d *dirtyLog) Start() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.space.collectWrites() // of logs that run already
+	d.space.logs.collectWrites() // of logs that run already
 	v := &logView{name: d.name, batch: make([]dirtyChunk, 0, harvestBatch)}
-	if err := d.space.addLog(v, d.parts); err != nil {
+	if err := d.space.logs.add(v, d.parts); err != nil {
 		return err
 	}
 	d.view = v
@@ -82,7 +82,7 @@ func (d *dirtyLog) Start() error {
 // parts cuts the ranges at the slots that the guest can write.
 func (d *dirtyLog) parts() []logPart {
 	var parts []logPart
-	for _, sl := range d.space.list() {
+	for _, sl := range d.space.slots.all() {
 		for _, r := range d.ranges {
 			g, end := max(r.GPA, sl.GPA), min(r.GPA+GPA(r.Size), sl.end())
 			if g < end && !sl.ReadOnly {
@@ -102,7 +102,7 @@ func (d *dirtyLog) Harvest(f func(GPA)) error {
 	if d.view == nil {
 		return fmt.Errorf("dirty log %s: harvest: %w", d.name, ErrStopped)
 	}
-	d.space.collectWrites()
+	d.space.logs.collectWrites()
 	var err error
 	for i := 0; i < len(d.view.parts) && err == nil; i++ {
 		p := &d.view.parts[i]
@@ -137,7 +137,7 @@ func (d *dirtyLog) take(p *logPart, g GPA) error {
 		dirty.pages[i] = words[i].Swap(0)
 	}
 	err := dirty.pages.runs(dirty.gpa, func(g GPA, n uint64) error {
-		return d.space.expectWrites(p.slot, g, n)
+		return d.space.logs.expectWrites(p.slot, g, n)
 	})
 	if err != nil {
 		for i := range words {
@@ -196,42 +196,7 @@ func (d *dirtyLog) end() *Unprotector {
 	for _, p := range d.view.parts {
 		u.left = append(u.left, Range{p.gpa, uint64(p.end - p.gpa)})
 	}
-	d.space.removeLog(d.view)
+	d.space.logs.remove(d.view)
 	d.view = nil
 	return u
-}
-
-// addLog makes a log run. It calls parts while no slot can be added.
-func (s *Space) addLog(v *logView, parts func() []logPart) error {
-	s.logsMu.Lock()
-	defer s.logsMu.Unlock()
-	v.parts = parts()
-	var views []*logView
-	if old := s.logs.Load(); old != nil {
-		views = *old
-	}
-	for _, other := range views {
-		if other.name == v.name {
-			return fmt.Errorf("dirty log %s: start: %w", v.name, ErrStarted)
-		}
-	}
-	if len(views) == 0 {
-		s.startWriteLog()
-	}
-	views = append(slices.Clone(views), v)
-	s.logs.Store(&views)
-	return nil
-}
-
-// removeLog ends a log that runs.
-func (s *Space) removeLog(v *logView) {
-	s.logsMu.Lock()
-	defer s.logsMu.Unlock()
-	views := slices.DeleteFunc(slices.Clone(*s.logs.Load()), func(o *logView) bool { return o == v })
-	if len(views) == 0 {
-		s.logs.Store(nil)
-		s.endWriteLog()
-		return
-	}
-	s.logs.Store(&views)
 }

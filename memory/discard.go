@@ -42,12 +42,12 @@ func (d *Discarder) Add(g GPA, n uint64) error {
 	if (uint64(g)|n)&pageMask != 0 {
 		return rangeError("discard", g, n, ErrAlignment)
 	}
-	if err := s.contains(g, n, true); err != nil {
+	if err := s.slots.contains(g, n, true); err != nil {
 		return rangeError("discard", g, n, err)
 	}
 	var pinned bool
 	for at, end := g, g+GPA(n); at < end; {
-		sl := s.find(at)
+		sl := s.slots.find(at)
 		next := min(end, sl.end(), at&^largeMask+GPA(Page2M))
 		err := d.chunk(sl, at, next)
 		if err != nil && !errors.Is(err, ErrPinned) {
@@ -67,19 +67,12 @@ func (d *Discarder) Finish() {
 	if len(d.freed) == 0 {
 		return
 	}
-	d.space.quiesce()
+	d.space.frames.quiesce()
 	for _, f := range d.freed {
-		d.space.give(f.hpa, f.size)
+		d.space.frames.give(f.hpa, f.size)
 	}
 	d.freed = d.freed[:0]
 	d.space.Wake() // for those who wait for a page that was Loading
-}
-
-// quiesce returns when neither a CPU nor a Section can use a frame that was not Present at the call.
-func (s *Space) quiesce() {
-	s.stage2.Flush()
-	s.freed.Add(1) // before the wait: see Generation
-	s.readers.wait()
 }
 
 // slot takes every frame of a slot.
@@ -108,7 +101,7 @@ func (d *Discarder) chunk(sl *slot, g, end GPA) error {
 	}
 	c.mu.Unlock()
 	if touched {
-		d.space.mark(g, uint64(end-g))
+		d.space.logs.mark(g, uint64(end-g))
 	}
 	return err
 }
@@ -121,9 +114,9 @@ func (d *Discarder) locked(sl *slot, c *chunk, g, end GPA) error {
 	case whole.pins() > 0:
 		return ErrPinned
 	case whole.present() && end-g < GPA(Page2M):
-		if d.keepLarge || !s.breakWhole(c, whole.frame()) {
+		if d.keepLarge || !s.pager.breakWhole(c, whole.frame()) {
 			h := whole.frame() + HPA(g&largeMask)
-			clear(s.bytes(h, uint64(end-g)))
+			clear(s.frames.bytes(h, uint64(end-g)))
 			return nil
 		}
 	case whole.present():
@@ -135,21 +128,6 @@ func (d *Discarder) locked(sl *slot, c *chunk, g, end GPA) error {
 		return nil
 	}
 	return d.pages(sl, c, g, end)
-}
-
-// breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
-func (s *Space) breakWhole(c *chunk, h HPA) bool {
-	if split, ok := s.alloc.(Splitter); !ok || !split.Split(h) {
-		return false
-	}
-	p := new([entryCount]cell)
-	for i := range p {
-		p[i].store(presentRecord(h + HPA(i)<<pageShift))
-	}
-	s.records.Add(pagesBytes)
-	c.pages.Store(p)
-	c.whole.store(0)
-	return true
 }
 
 // pages takes single pages, wherever they are.
@@ -173,7 +151,7 @@ func (d *Discarder) pages(sl *slot, c *chunk, g, end GPA) error {
 		}
 		return nil
 	})
-	d.space.tidy(c, base)
+	d.space.pager.tidy(c, base)
 	if err != nil {
 		return err
 	}
@@ -187,11 +165,11 @@ func (d *Discarder) page(c *chunk, g GPA) {
 	case Present, Evicting, Loading:
 		d.freed = append(d.freed, frame{g, r.frame(), Page4K})
 	case Compressed:
-		s.backing.Store.Free(r.handle())
+		s.pager.backing.Store.Free(r.handle())
 	case Remote:
 		defer s.Wake()
 	}
-	s.set(c, i, record(Zero))
+	s.pager.set(c, i, record(Zero))
 	if c.paging != nil {
 		c.paging.ages.expirePage(i)
 	}

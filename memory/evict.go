@@ -29,21 +29,24 @@ const (
 	maxNonzero        = 64 * entryCount
 )
 
-// reclaim is the state of whoever scans, evicts or collapses.
-type reclaim struct {
-	mu     oplock.Mutex // one of them at a time; guards what follows
+// Reclaimer ages and evicts the pages of a Space, and collapses them into large frames.
+type Reclaimer struct {
+	space   *Space
+	tracker AccessTracker // the stage-2 table, if the Space is dynamic and the processor sets accessed bits
+
+	mu     oplock.Mutex // held by Scan, Evict and Collapse; guards what follows
 	cursor GPA          // where the next eviction begins
 	scans  uint64
 	held   bool
 	page   []byte // a copy that the guest cannot change while it is compressed or sealed
 }
 
-// HoldReclaim makes Scan, Evict and Collapse do nothing, from its return until it is called with false.
+// Hold makes Scan, Evict and Collapse do nothing, from its return until it is called with false.
 // They flush the stage-2 table, which must not happen while its vCPUs are made or closed.
-func (s *Space) HoldReclaim(hold bool) {
-	s.reclaim.mu.Lock()
-	defer s.reclaim.mu.Unlock()
-	s.reclaim.held = hold
+func (rc *Reclaimer) Hold(hold bool) {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	rc.held = hold
 }
 
 // victim is the pages of one chunk that are being evicted.
@@ -57,23 +60,24 @@ type victim struct {
 // Evict takes up to n pages of at least that age out of RAM, and returns how many it has taken.
 // It does not wait for swap: those frames are freed when their write completes. Pages that are
 // pinned or were just faulted in stay. The caller holds no lock that an exit needs.
-func (s *Space) Evict(to Tier, age Age, n int) (taken int) {
-	if s.backing == nil || to >= SwapIncompressible && s.backing.Swap == nil || to == Compress && s.backing.Store == nil {
+func (rc *Reclaimer) Evict(to Tier, age Age, n int) (taken int) {
+	s := rc.space
+	if s.pager.backing == nil || to >= SwapIncompressible && s.pager.backing.Swap == nil || to == Compress && s.pager.backing.Store == nil {
 		return 0
 	}
-	s.reclaim.mu.Lock()
-	defer s.reclaim.mu.Unlock()
-	if s.reclaim.held {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	if rc.held {
 		return 0
 	}
-	if s.reclaim.page == nil {
-		s.reclaim.page = make([]byte, Page4K)
+	if rc.page == nil {
+		rc.page = make([]byte, Page4K)
 	}
 	e := eviction{space: s, to: to, age: age}
-	start := s.reclaim.cursor
-	s.eachChunkFrom(start, func(sl *slot, c *chunk, base GPA) bool {
+	start := rc.cursor
+	rc.eachChunkFrom(start, func(sl *slot, c *chunk, base GPA) bool {
 		e.pick(sl, c, base, n-e.taken-e.picked)
-		s.reclaim.cursor = base + GPA(Page2M)
+		rc.cursor = base + GPA(Page2M)
 		if e.picked >= min(evictBatch, n-e.taken) {
 			e.finish()
 		}
@@ -85,10 +89,11 @@ func (s *Space) Evict(to Tier, age Age, n int) (taken int) {
 
 // eachChunkFrom calls f for the touched chunks of pageable slots, once round from start, until it
 // returns false.
-func (s *Space) eachChunkFrom(start GPA, f func(sl *slot, c *chunk, base GPA) bool) {
+func (rc *Reclaimer) eachChunkFrom(start GPA, f func(sl *slot, c *chunk, base GPA) bool) {
+	s := rc.space
 	for _, wrapped := range []bool{false, true} {
-		for _, sl := range s.list() {
-			if !s.pageable(sl) {
+		for _, sl := range s.slots.all() {
+			if !s.pager.pageable(sl) {
 				continue
 			}
 			n := uint64(len(sl.chunks))
@@ -136,7 +141,7 @@ func (e *eviction) pick(sl *slot, c *chunk, base GPA, n int) {
 			return
 		}
 		var err error
-		if v.write, err = s.backing.Swap.Begin(base, min(n, v.pages.count())); err != nil {
+		if v.write, err = s.pager.backing.Swap.Begin(base, min(n, v.pages.count())); err != nil {
 			e.full = !errors.Is(err, ErrNoExtent)
 			return
 		}
@@ -145,7 +150,7 @@ func (e *eviction) pick(sl *slot, c *chunk, base GPA, n int) {
 	}
 	v.pages = v.pages.first(n)
 	if e.to != SwapCompressed {
-		v.pages = s.unmapForEviction(sl, c, base, v.pages)
+		v.pages = s.reclaimer.unmapForEviction(sl, c, base, v.pages)
 	}
 	p.busy = true
 	e.victims, e.picked = append(e.victims, v), e.picked+v.pages.count()
@@ -168,19 +173,19 @@ func (e *eviction) candidates(c *chunk, base GPA) PageSet {
 	if pages = pages.and(p.ages.atLeast(e.age)); pages.empty() {
 		return pages
 	}
-	if s.tracker != nil && e.age > 0 {
-		accessed := s.tracker.Accessed(base, false) // since the last scan
+	if s.reclaimer.tracker != nil && e.age > 0 {
+		accessed := s.reclaimer.tracker.Accessed(base, false) // since the last scan
 		p.touchAll(accessed)
 		pages = pages.without(accessed)
 	}
-	fresh := s.freshIn(p)
+	fresh := s.pager.freshIn(p)
 	pages = pages.without(fresh[0]).without(fresh[1])
 	cells := c.pages.Load()
 	for i := range pages.all() {
 		switch r := cells[i].load(); {
 		case r.pins() > 0:
 			pages.remove(i)
-		case e.to == DropZeros && !isZero(s.bytes(r.frame(), uint64(Page4K))):
+		case e.to == DropZeros && !isZero(s.frames.bytes(r.frame(), uint64(Page4K))):
 			pages.remove(i)
 			p.nonzero.add(i)
 			e.nonzero++
@@ -190,14 +195,14 @@ func (e *eviction) candidates(c *chunk, base GPA) PageSet {
 }
 
 // unmapForEviction makes Present pages Evicting, and returns those for which that has worked. c is locked.
-func (s *Space) unmapForEviction(sl *slot, c *chunk, base GPA, pages PageSet) (unmapped PageSet) {
+func (rc *Reclaimer) unmapForEviction(sl *slot, c *chunk, base GPA, pages PageSet) (unmapped PageSet) {
 	cells := c.pages.Load()
 	_ = pages.runs(base, func(g GPA, n uint64) error {
 		if err := sl.table.Unmap(g, n); err != nil {
 			return err // no frame for a table: the rest stays
 		}
 		for i := pageIndex(g); i < pageIndex(g)+n>>pageShift; i++ {
-			s.set(c, i, frameRecord(Evicting, cells[i].load().frame()))
+			rc.space.pager.set(c, i, frameRecord(Evicting, cells[i].load().frame()))
 			unmapped.add(i)
 		}
 		return nil
@@ -211,16 +216,16 @@ func (e *eviction) finish() {
 		return
 	}
 	s := e.space
-	s.gap(gapUnmapped)
+	s.pager.gap(gapUnmapped)
 	if e.to != SwapCompressed {
-		s.quiesce()
+		s.frames.quiesce()
 	}
 	for i := range e.victims {
 		switch v := e.victims[i]; {
 		case e.to == SwapCompressed:
-			e.taken += s.demote(v)
+			e.taken += s.reclaimer.demote(v)
 		case v.write != nil:
-			e.taken += s.swapOut(v)
+			e.taken += s.reclaimer.swapOut(v)
 		default:
 			e.compress(v)
 		}
@@ -229,30 +234,32 @@ func (e *eviction) finish() {
 }
 
 // copyEvicting copies page i to the reclaimer's buffer; nil if the page is not Evicting any more.
-func (s *Space) copyEvicting(c *chunk, i uint64) []byte {
+func (rc *Reclaimer) copyEvicting(c *chunk, i uint64) []byte {
+	s := rc.space
 	defer s.Leave(s.Enter()) // a Discard may take the frame
 	r := c.pages.Load()[i].load()
 	if r.state() != Evicting {
 		return nil
 	}
-	copy(s.reclaim.page, s.bytes(r.frame(), uint64(Page4K)))
-	return s.reclaim.page
+	copy(rc.page, s.frames.bytes(r.frame(), uint64(Page4K)))
+	return rc.page
 }
 
 // commit gives an Evicting page another state, and frees its frame unless that state is Present.
 // It is false if the page was accessed or discarded meanwhile. c is locked.
-func (s *Space) commit(c *chunk, i uint64, to record) bool {
+func (rc *Reclaimer) commit(c *chunk, i uint64, to record) bool {
+	s := rc.space
 	r := c.pages.Load()[i].load()
 	switch {
 	case r.state() != Evicting:
 		return false
 	case to.present():
-		s.set(c, i, presentRecord(r.frame()))
+		s.pager.set(c, i, presentRecord(r.frame()))
 		return false
 	}
-	s.set(c, i, to)
-	s.give(r.frame(), Page4K)
-	s.counters.evicted.Add(1)
+	s.pager.set(c, i, to)
+	s.frames.give(r.frame(), Page4K)
+	s.pager.counters.evicted.Add(1)
 	return true
 }
 
@@ -260,7 +267,7 @@ func (s *Space) commit(c *chunk, i uint64, to record) bool {
 func (e *eviction) compress(v victim) {
 	s, c := e.space, v.chunk
 	for i := range v.pages.all() {
-		page := s.copyEvicting(c, i)
+		page := s.reclaimer.copyEvicting(c, i)
 		if page == nil {
 			continue
 		}
@@ -269,17 +276,17 @@ func (e *eviction) compress(v victim) {
 			to = record(Zero)
 		} else if e.to == Compress && !e.full {
 			var h Handle
-			if h, err = s.backing.Store.Put(page); err == nil {
+			if h, err = s.pager.backing.Store.Put(page); err == nil {
 				to = handleRecord(h)
 			}
 			e.full = errors.Is(err, ErrNoFrames)
 		}
-		s.gap(gapCopied)
+		s.pager.gap(gapCopied)
 		c.mu.Lock()
-		if s.commit(c, i, to) {
+		if s.reclaimer.commit(c, i, to) {
 			e.taken++
 		} else if to.state() == Compressed {
-			s.backing.Store.Free(to.handle())
+			s.pager.backing.Store.Free(to.handle())
 		} else if errors.Is(err, ErrIncompressible) {
 			c.paging.incompressible.add(i)
 			e.incompressible++
@@ -288,13 +295,13 @@ func (e *eviction) compress(v victim) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.disown(v)
+	s.reclaimer.disown(v)
 }
 
 // disown ends an eviction's ownership of its chunk, which is locked.
-func (s *Space) disown(v victim) {
+func (rc *Reclaimer) disown(v victim) {
 	v.chunk.paging.busy = false
-	s.tidy(v.chunk, v.base)
+	rc.space.pager.tidy(v.chunk, v.base)
 }
 
 var zeroPage [Page4K]byte

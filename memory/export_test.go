@@ -11,7 +11,7 @@ const (
 )
 
 // OnGap sets what runs wherever an operation holds no lock.
-func (s *Space) OnGap(f func(Gap)) { s.onGap = f }
+func (s *Space) OnGap(f func(Gap)) { s.pager.onGap = f }
 
 // ForgetFresh acts as if a second had passed.
-func (s *Space) ForgetFresh() { s.made = s.made.Add(-2 * freshPeriod) }
+func (s *Space) ForgetFresh() { s.pager.made = s.pager.made.Add(-2 * freshPeriod) }

@@ -8,9 +8,9 @@ func (s *Space) Load64(g GPA) (uint64, bool) {
 	section := s.Enter()
 	defer s.Leave(section)
 	if h, _, _, ok := s.translate(g); ok && g&7 == 0 {
-		return s.word64(h).Load(), true
+		return s.frames.word64(h).Load(), true
 	}
-	if sl, home := s.aperture(g); sl != nil {
+	if sl, home := s.slots.aperture(g); sl != nil {
 		return s.Load64(home)
 	}
 	return 0, false
@@ -21,7 +21,7 @@ func (s *Space) Load32(g GPA) (uint32, bool) {
 	section := s.Enter()
 	defer s.Leave(section)
 	if h, _, _, ok := s.translate(g); ok && g&3 == 0 {
-		return s.word32(h).Load(), true
+		return s.frames.word32(h).Load(), true
 	}
 	return 0, false
 }
@@ -31,13 +31,13 @@ func (s *Space) Load32(g GPA) (uint32, bool) {
 func (s *Space) CompareAndSwap64(g GPA, old, new uint64) (swapped, ok bool) {
 	section := s.Enter()
 	defer s.Leave(section)
-	g = s.home(g)
+	g = s.slots.home(g)
 	h, _, sl, ok := s.translate(g)
 	if !ok || sl.ReadOnly || g&7 != 0 {
 		return false, false
 	}
-	if swapped = s.word64(h).CompareAndSwap(old, new); swapped {
-		s.mark(g, 8)
+	if swapped = s.frames.word64(h).CompareAndSwap(old, new); swapped {
+		s.logs.mark(g, 8)
 	}
 	return swapped, true
 }
@@ -51,7 +51,7 @@ func (s *Space) View(g GPA, n uint64) ([]byte, bool) {
 	if !ok || n > left {
 		return nil, false
 	}
-	return s.bytes(h, n), true
+	return s.frames.bytes(h, n), true
 }
 
 // Spot is a few bytes of writable RAM. It is good until the Section ends in which it was found, even
@@ -67,18 +67,18 @@ func (s *Space) Locate(g GPA, n uint64) (Spot, bool) {
 	if !ok || n > left || sl.ReadOnly {
 		return Spot{}, false
 	}
-	return Spot{s.bytes(h, n), g}, true
+	return Spot{s.frames.bytes(h, n), g}, true
 }
 
 // Put writes p to a Spot, off bytes behind its start.
 func (s *Space) Put(to Spot, off int, p []byte) {
-	s.mark(to.gpa+GPA(off), uint64(copy(to.Bytes[off:], p)))
+	s.logs.mark(to.gpa+GPA(off), uint64(copy(to.Bytes[off:], p)))
 }
 
 // Generation changes when frames are freed. What View gave in a Section is
 // good in a later one too if Generation is the same in both, because frames
 // are freed only after it has changed and the Sections open then have ended.
-func (s *Space) Generation() uint64 { return s.freed.Load() }
+func (s *Space) Generation() uint64 { return s.frames.freed.Load() }
 
 // TryRead is ReadAt that never waits: false if some of it is not present.
 func (s *Space) TryRead(p []byte, a GPA) bool {
@@ -89,7 +89,7 @@ func (s *Space) TryRead(p []byte, a GPA) bool {
 		if !ok {
 			return false
 		}
-		n := copy(p, s.bytes(h, min(left, uint64(len(p)))))
+		n := copy(p, s.frames.bytes(h, min(left, uint64(len(p)))))
 		p, a = p[n:], a+GPA(n)
 	}
 	return true
@@ -105,8 +105,8 @@ func (s *Space) TryWrite(p []byte, a GPA) bool {
 		if !ok || sl.ReadOnly {
 			return false
 		}
-		n := copy(s.bytes(h, min(left, uint64(len(p)))), p)
-		s.mark(a, uint64(n))
+		n := copy(s.frames.bytes(h, min(left, uint64(len(p)))), p)
+		s.logs.mark(a, uint64(n))
 		p, a = p[n:], a+GPA(n)
 	}
 	return true

@@ -11,8 +11,8 @@ const (
 )
 
 // gap lets a test run other operations at such a point.
-func (s *Space) gap(k gapKind) {
-	if s.onGap != nil {
-		s.onGap(k)
+func (pg *pager) gap(k gapKind) {
+	if pg.onGap != nil {
+		pg.onGap(k)
 	}
 }

@@ -33,7 +33,7 @@ func (s *Space) AddMovable(home Slot) (*Movable, error) {
 	if m.slot, err = newSlot(home, apertureTable{m}); err != nil {
 		return nil, err
 	}
-	if err := s.insert(m.slot); err != nil {
+	if err := s.slots.insert(m.slot); err != nil {
 		return nil, err
 	}
 	return m, nil
@@ -46,8 +46,8 @@ func (m *Movable) Home() Range { return Range{m.slot.GPA, m.slot.Size} }
 // vCPUs may reach the old one until their next exit: nothing is waited for.
 func (m *Movable) MoveTo(g GPA) error {
 	s := m.space
-	s.logsMu.Lock()
-	defer s.logsMu.Unlock()
+	s.slots.mu.Lock()
+	defer s.slots.mu.Unlock()
 	if err := m.hide(); err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (m *Movable) MoveTo(g GPA) error {
 	case uint64(g) > maxGPA-m.slot.Size:
 		return rangeError("move slot "+m.slot.Name, g, m.slot.Size, ErrOutOfRange)
 	}
-	if err := s.vacant(m.slot, g); err != nil {
+	if err := s.slots.vacant(m.slot, g); err != nil {
 		return err
 	}
 	m.at.Store(uint64(g))
@@ -66,8 +66,8 @@ func (m *Movable) MoveTo(g GPA) error {
 
 // Hide takes the aperture away. The content stays.
 func (m *Movable) Hide() error {
-	m.space.logsMu.Lock()
-	defer m.space.logsMu.Unlock()
+	m.space.slots.mu.Lock()
+	defer m.space.slots.mu.Unlock()
 	return m.hide()
 }
 
@@ -83,7 +83,7 @@ func (m *Movable) hide() error {
 	}
 	m.at.Store(uint64(nowhere))
 	// Writes that the processor has noted by their old addresses cannot be assigned any more.
-	m.space.mark(m.slot.GPA, m.slot.Size)
+	m.space.logs.mark(m.slot.GPA, m.slot.Size)
 	return nil
 }
 
@@ -123,23 +123,4 @@ func (m apertureTable) Lookup(g GPA) (found Mapping, ok bool) {
 		return nil
 	})
 	return found, ok
-}
-
-// aperture finds the Movable that the guest sees at g, and the home of that byte; nil and g if
-// there is none.
-func (s *Space) aperture(g GPA) (*slot, GPA) {
-	for _, sl := range s.list() {
-		if m, ok := sl.table.(apertureTable); ok {
-			if at := GPA(m.at.Load()); at != nowhere && uint64(g-at) < sl.Size {
-				return sl, g - at + sl.GPA
-			}
-		}
-	}
-	return nil, g
-}
-
-// home translates an address in an aperture, and leaves any other as it is.
-func (s *Space) home(g GPA) GPA {
-	_, g = s.aperture(g)
-	return g
 }

@@ -42,6 +42,21 @@ const (
 	freshPeriod = 500 * time.Millisecond
 )
 
+// pager changes the states of a Space's pages, and fetches those that are not in RAM. The state of
+// a page is in its chunk, whose lock the caller holds.
+type pager struct {
+	frames  *frameAccount
+	waiters *waitQueue
+	backing *Backing // nil unless the Space is dynamic
+	remote  *remoteSource
+	made    time.Time
+	onGap   func(gapKind)
+
+	records  atomic.Uint64 // bytes in page records
+	counters counters
+	loss     lossReporter
+}
+
 // counters are the figures of a Space's paging.
 type counters struct {
 	pages   [numStates]atomic.Int64 // from Evicting on
@@ -49,7 +64,6 @@ type counters struct {
 	large   atomic.Int64            // of those, in large mappings
 	loaded  atomic.Uint64           // pages that faults took from the Store or from swap
 	evicted atomic.Uint64
-	stalled atomic.Int64 // nanoseconds
 }
 
 // Usage says where the pages of a Space are, in bytes.
@@ -71,35 +85,35 @@ type Usage struct {
 
 // Usage takes no lock.
 func (s *Space) Usage() Usage {
-	c := &s.counters
+	c := &s.pager.counters
 	bytes := func(st State) uint64 { return uint64(max(c.pages[st].Load(), 0)) << pageShift }
 	return Usage{
 		Resident: s.Used(), Compressed: bytes(Compressed), Swapped: bytes(Swapped) + bytes(Loading),
-		Remote: bytes(Remote), Lost: bytes(Lost), Writing: bytes(Evicting), Plugged: s.plugged.Load(),
+		Remote: bytes(Remote), Lost: bytes(Lost), Writing: bytes(Evicting), Plugged: s.hotplug.plugged.Load(),
 		Active: uint64(c.active.Load()) << pageShift, ActiveLarge: uint64(c.large.Load()) << pageShift,
 		Evicted: c.evicted.Load() << pageShift, Refaulted: c.loaded.Load() << pageShift,
-		Stalled: time.Duration(c.stalled.Load()),
+		Stalled: time.Duration(s.waiters.stalled.Load()),
 	}
 }
 
 // pagingOf makes c.paging if there is none. c is locked and has no frame of 2 MiB.
-func (s *Space) pagingOf(c *chunk) *paging {
+func (pg *pager) pagingOf(c *chunk) *paging {
 	if c.paging == nil {
 		p := &paging{ages: oldest}
-		cells := s.pagesOf(c)
+		cells := pg.pagesOf(c)
 		for i := range cells {
 			if cells[i].load().present() {
 				p.resident.add(uint64(i))
 			}
 		}
-		s.records.Add(pagingBytes)
+		pg.records.Add(pagingBytes)
 		c.paging = p
 	}
 	return c.paging
 }
 
 // set changes the state of page i, which has no pins. c is locked and has page records.
-func (s *Space) set(c *chunk, i uint64, r record) {
+func (pg *pager) set(c *chunk, i uint64, r record) {
 	cell := &c.pages.Load()[i]
 	from, to := cell.load().state(), r.state()
 	cell.store(r)
@@ -128,10 +142,10 @@ func (s *Space) set(c *chunk, i uint64, r record) {
 		p.swapped++
 	}
 	if from >= Evicting {
-		s.counters.pages[from].Add(-1)
+		pg.counters.pages[from].Add(-1)
 	}
 	if to >= Evicting {
-		s.counters.pages[to].Add(1)
+		pg.counters.pages[to].Add(1)
 	}
 }
 
@@ -149,18 +163,18 @@ func (p *paging) touchAll(pages PageSet) {
 }
 
 // arrive makes page i Present in a frame, for an access that is about to follow.
-func (s *Space) arrive(c *chunk, i uint64, h HPA) {
-	s.set(c, i, presentRecord(h))
-	s.freshIn(c.paging)[0].add(i)
+func (pg *pager) arrive(c *chunk, i uint64, h HPA) {
+	pg.set(c, i, presentRecord(h))
+	pg.freshIn(c.paging)[0].add(i)
 	if c.paging.ages.of(i) >= ColdAge {
-		s.counters.active.Add(1) // a working set that grows is known before the next scan
+		pg.counters.active.Add(1) // a working set that grows is known before the next scan
 	}
 	c.paging.touch(i)
 }
 
 // freshIn gives a chunk's fresh pages of this period and of the last.
-func (s *Space) freshIn(p *paging) *[2]PageSet {
-	switch now := int64(time.Since(s.made) / freshPeriod); now - p.freshAt {
+func (pg *pager) freshIn(p *paging) *[2]PageSet {
+	switch now := int64(time.Since(pg.made) / freshPeriod); now - p.freshAt {
 	case 0:
 	case 1:
 		p.fresh, p.freshAt = [2]PageSet{1: p.fresh[0]}, now
@@ -172,13 +186,13 @@ func (s *Space) freshIn(p *paging) *[2]PageSet {
 
 // tidy frees what the chunk at base no longer needs: its swap extent, and its page records if no
 // page is left. Then it can have a frame of 2 MiB again. c is locked.
-func (s *Space) tidy(c *chunk, base GPA) {
+func (pg *pager) tidy(c *chunk, base GPA) {
 	cells, p := c.pages.Load(), c.paging
 	if p != nil {
 		if p.busy {
 			return // its owner calls again
 		}
-		s.releaseExtent(p, base)
+		pg.releaseExtent(p, base)
 		if !p.resident.empty() {
 			return
 		}
@@ -192,24 +206,69 @@ func (s *Space) tidy(c *chunk, base GPA) {
 		}
 	}
 	c.whole.store(record(Zero))
-	s.dropPages(c)
+	pg.dropPages(c)
 }
 
 // dropPages removes the page records of a chunk whose whole record is valid.
-func (s *Space) dropPages(c *chunk) {
+func (pg *pager) dropPages(c *chunk) {
 	c.pages.Store(nil)
-	s.records.Add(^uint64(pagesBytes - 1))
+	pg.records.Add(^uint64(pagesBytes - 1))
 	if c.paging != nil {
 		c.paging = nil
-		s.records.Add(^uint64(pagingBytes - 1))
+		pg.records.Add(^uint64(pagingBytes - 1))
 	}
 }
 
 // releaseExtent gives back a swap extent that holds no page.
-func (s *Space) releaseExtent(p *paging, base GPA) {
+func (pg *pager) releaseExtent(p *paging, base GPA) {
 	if p.extent && p.swapped == 0 && !p.busy {
 		p.extent = false
 		p.writes++
-		s.backing.Swap.Release(base)
+		pg.backing.Swap.Release(base)
 	}
 }
+
+// install gives an untouched chunk a frame of 2 MiB. One that can be evicted has page records at once.
+func (pg *pager) install(sl *slot, c *chunk, h HPA) {
+	if !pg.pageable(sl) || !pg.breakWhole(c, h) {
+		c.whole.store(presentRecord(h))
+		return
+	}
+	p := pg.pagingOf(c)
+	p.large, pg.freshIn(p)[0] = true, allPages
+	pg.counters.active.Add(entryCount)
+}
+
+// pagesOf makes the page records of c if there are none. c is locked and has
+// no frame of 2 MiB; its state goes to every page.
+func (pg *pager) pagesOf(c *chunk) *[entryCount]cell {
+	if p := c.pages.Load(); p != nil {
+		return p
+	}
+	p := new([entryCount]cell)
+	for i := range p {
+		p[i].store(c.whole.load())
+	}
+	pg.records.Add(pagesBytes)
+	c.pages.Store(p)
+	c.whole.store(0)
+	return p
+}
+
+// breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
+func (pg *pager) breakWhole(c *chunk, h HPA) bool {
+	if split, ok := pg.frames.alloc.(Splitter); !ok || !split.Split(h) {
+		return false
+	}
+	p := new([entryCount]cell)
+	for i := range p {
+		p[i].store(presentRecord(h + HPA(i)<<pageShift))
+	}
+	pg.records.Add(pagesBytes)
+	c.pages.Store(p)
+	c.whole.store(0)
+	return true
+}
+
+// pageable tells whether pages of the slot may be evicted.
+func (pg *pager) pageable(sl *slot) bool { return pg.backing != nil && !sl.ReadOnly && !sl.movable() }

@@ -182,12 +182,12 @@ func TestPagingAgainstAModel(t *testing.T) {
 		evict := func(*rapid.T) {
 			to := memory.Tier(rapid.IntRange(0, int(memory.SwapResident)).Draw(t, "tier"))
 			n := rapid.SampledFrom([]int{1, 3, 2000}).Draw(t, "pages")
-			m.reclaim(func() { m.Evict(to, 0, n) })
+			m.reclaim(func() { m.Reclaimer().Evict(to, 0, n) })
 		}
 		actions := map[string]func(*rapid.T){
 			"": func(*rapid.T) { m.check() }, "evict": evict, "evict more": evict, "evict again": evict,
-			"collapse": func(*rapid.T) { m.reclaim(func() { m.Collapse(2) }) },
-			"scan":     func(*rapid.T) { m.Scan(true) },
+			"collapse": func(*rapid.T) { m.reclaim(func() { m.Reclaimer().Collapse(2) }) },
+			"scan":     func(*rapid.T) { m.Reclaimer().Scan(true) },
 			"log":      func(*rapid.T) { m.toggleLog() },
 			"harvest": func(*rapid.T) {
 				if m.log != nil {

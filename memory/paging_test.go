@@ -67,7 +67,7 @@ func (p *pager) is(t require.TestingT, g memory.GPA, want memory.State) {
 // evictAll evicts whatever the tier takes.
 func (p *pager) evictAll(to memory.Tier) int {
 	p.ForgetFresh()
-	return p.Evict(to, 0, 1<<20)
+	return p.Reclaimer().Evict(to, 0, 1<<20)
 }
 
 // small makes one that has only frames of 4 KiB.
@@ -199,7 +199,7 @@ func TestWorkingSet(t *testing.T) {
 				for g := memory.GPA(0); g <= 2*mib; g += pageSize {
 					p.touch(t, g, false)
 				}
-				p.Scan(pressure)
+				p.Reclaimer().Scan(pressure)
 			}
 		}
 		run(int(memory.ColdAge)+1, false)
@@ -213,7 +213,7 @@ func TestWorkingSet(t *testing.T) {
 
 		p.ForgetFresh()
 		p.touch(t, 2*mib+pageSize, false) // since the last scan
-		require.Equal(t, 1022, p.Evict(memory.Compress, memory.ColdAge, 1<<20))
+		require.Equal(t, 1022, p.Reclaimer().Evict(memory.Compress, memory.ColdAge, 1<<20))
 		p.end(t)
 	}
 }
@@ -226,13 +226,13 @@ func TestCollapse(t *testing.T) {
 		p.put(t, memory.GPA(i*pageSize), byte(i%200+1))
 	}
 	p.ForgetFresh()
-	require.Equal(t, 10, p.Evict(memory.SwapResident, 0, 10))
-	require.Equal(t, 10, p.Evict(memory.Compress, 0, 10))
-	require.Zero(t, p.Collapse(1), "it loads the swapped pages")
-	require.Zero(t, p.Collapse(1), "there is no large frame")
+	require.Equal(t, 10, p.Reclaimer().Evict(memory.SwapResident, 0, 10))
+	require.Equal(t, 10, p.Reclaimer().Evict(memory.Compress, 0, 10))
+	require.Zero(t, p.Reclaimer().Collapse(1), "it loads the swapped pages")
+	require.Zero(t, p.Reclaimer().Collapse(1), "there is no large frame")
 	p.Frames.SetLimit(8 * mib)
 	p.OnGap(func(memory.Gap) { require.ErrorIs(t, p.Fault(100*pageSize, memory.Read), memory.ErrPaging) })
-	require.Equal(t, 1, p.Collapse(1))
+	require.Equal(t, 1, p.Reclaimer().Collapse(1))
 	p.OnGap(nil)
 	require.EqualValues(t, 2*mib, p.Used())
 	for i := range 500 {
@@ -259,21 +259,21 @@ func TestHotplug(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, s.Fault(gib, memory.Read), memory.ErrNotRAM)
 	require.ErrorIs(t, s.WriteAt([]byte{1}, gib), memory.ErrNotRAM)
-	require.ErrorIs(t, s.Plug(gib, 6*mib), memory.ErrQuota)
-	require.ErrorIs(t, s.Plug(0, 2*mib), memory.ErrNotRAM)
+	require.ErrorIs(t, s.Hotplug().Plug(gib, 6*mib), memory.ErrQuota)
+	require.ErrorIs(t, s.Hotplug().Plug(0, 2*mib), memory.ErrNotRAM)
 	require.EqualValues(t, 2*mib, s.Size())
-	require.NoError(t, s.Plug(gib, 2*mib))
+	require.NoError(t, s.Hotplug().Plug(gib, 2*mib))
 	require.NoError(t, s.WriteAt([]byte{1}, gib))
 	require.NoError(t, s.WriteROM([]byte{1}, gib+7*mib))
-	require.True(t, s.Plugged(gib+6*mib))
+	require.True(t, s.Hotplug().Plugged(gib+6*mib))
 	require.Equal(t, []uint64{6 * mib, 4 * mib}, []uint64{s.Size(), backed})
 
 	pin, err := s.Pin(gib, 1, false)
 	require.NoError(t, err)
-	require.ErrorIs(t, s.Unplug(gib, 8*mib), memory.ErrPinned)
+	require.ErrorIs(t, s.Hotplug().Unplug(gib, 8*mib), memory.ErrPinned)
 	require.EqualValues(t, 2*mib, backed)
 	pin.Release()
-	require.NoError(t, s.Unplug(gib, 8*mib))
+	require.NoError(t, s.Hotplug().Unplug(gib, 8*mib))
 	require.Zero(t, backed+s.Used())
 	require.ErrorIs(t, s.Fault(gib, memory.Read), memory.ErrNotRAM)
 	require.NoError(t, s.Close())
@@ -285,23 +285,23 @@ func TestPostCopyOfAReservedVM(t *testing.T) {
 	p.put(t, 0, 1)
 	p.put(t, pageSize, 1)
 	var asked []memory.GPA
-	p.SetRemote(func(g memory.GPA) { asked = append(asked, g) })
-	require.NoError(t, p.MarkRemote(memory.Range{GPA: pageSize, Size: 2 * pageSize}, memory.Range{GPA: 2 * mib, Size: pageSize}))
+	p.PostCopy().SetSource(func(g memory.GPA) { asked = append(asked, g) })
+	require.NoError(t, p.PostCopy().MarkRemote(memory.Range{GPA: pageSize, Size: 2 * pageSize}, memory.Range{GPA: 2 * mib, Size: pageSize}))
 	for range 2 {
 		require.ErrorIs(t, p.Fault(pageSize+8, memory.Read), memory.ErrPaging)
 	}
 	require.Equal(t, []memory.GPA{pageSize}, asked)
-	require.Zero(t, p.Collapse(8))
-	require.NoError(t, p.Supply(0, bytes.Repeat(filled(2), 3)))
+	require.Zero(t, p.Reclaimer().Collapse(8))
+	require.NoError(t, p.PostCopy().Supply(0, bytes.Repeat(filled(2), 3)))
 	require.EqualValues(t, pageSize, p.Usage().Remote)
-	require.Equal(t, 1, p.Collapse(8))
+	require.Equal(t, 1, p.Reclaimer().Collapse(8))
 	p.has(t, 0, 1)
 	p.has(t, pageSize, 2)
 	p.touch(t, 0, true)
 	m, _ := p.table.Lookup(0)
 	require.Equal(t, memory.Page2M, m.Size)
 
-	p.SetRemote(nil)
+	p.PostCopy().SetSource(nil)
 	require.ErrorIs(t, p.ReadAt(filled(0), 2*mib), memory.ErrLost)
 }
 
@@ -330,10 +330,10 @@ func TestCollapseLoadsNoMoreChunksThanItMayCopy(t *testing.T) {
 	}
 	p.ForgetFresh()
 	for range 3 { // one of each chunk
-		require.Equal(t, 1, p.Evict(memory.SwapResident, 0, 1))
+		require.Equal(t, 1, p.Reclaimer().Evict(memory.SwapResident, 0, 1))
 	}
 	p.Swap.Hold(true)
-	require.Zero(t, p.Collapse(2))
+	require.Zero(t, p.Reclaimer().Collapse(2))
 	require.Equal(t, 2, p.Swap.Pending(), "the faults of all VMs queue behind these reads")
 }
 

@@ -18,7 +18,7 @@ type pin struct {
 // Pin gives the frames behind [a, a+n) and holds them there. There is one
 // piece per frame. A frame takes 65535 pins; more is ErrPinned.
 func (s *Space) Pin(a GPA, n uint64, write bool) (Pinned, error) {
-	if err := s.contains(a, n, write); err != nil {
+	if err := s.slots.contains(a, n, write); err != nil {
 		return nil, rangeError("pin", a, n, err)
 	}
 	p := &pin{space: s, gpa: a, write: write}
@@ -37,7 +37,7 @@ func (s *Space) Pin(a GPA, n uint64, write bool) (Pinned, error) {
 
 // pinSome pins up to n bytes of the frame behind g.
 func (s *Space) pinSome(g GPA, n uint64) ([]byte, error) {
-	c := s.find(g).chunk(g)
+	c := s.slots.find(g).chunk(g)
 	for {
 		piece, err := s.tryPin(c, g, n)
 		if piece != nil || err != nil {
@@ -70,7 +70,7 @@ func (s *Space) tryPin(c *chunk, g GPA, n uint64) ([]byte, error) {
 		c.paging.touch(pageIndex(g))
 	}
 	off := uint64(g - f.gpa)
-	return s.bytes(f.hpa+HPA(off), min(n, uint64(f.size)-off)), nil
+	return s.frames.bytes(f.hpa+HPA(off), min(n, uint64(f.size)-off)), nil
 }
 
 // Pieces are the pinned bytes in guest order.
@@ -83,11 +83,11 @@ func (p *pin) Release() {
 		return
 	}
 	if p.write && p.n > 0 {
-		p.space.mark(p.gpa, p.n)
+		p.space.logs.mark(p.gpa, p.n)
 	}
 	g := p.gpa
 	for _, piece := range p.pieces {
-		c := p.space.find(g).chunk(g)
+		c := p.space.slots.find(g).chunk(g)
 		c.mu.Lock()
 		// A pinned frame keeps its size, so its cell is still the one.
 		c.cellOf(g).unpin()

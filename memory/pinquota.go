@@ -29,7 +29,7 @@ func (s *Space) SetPinQuota(n uint64) { s.pinQuota.limit.Store(n) }
 // Settle or Release. If it is false, q is told when another request has ended. One request alone
 // always succeeds.
 func (p *Pins) Reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
-	return s.backing == nil || p.reserve(s, n, buffers, q)
+	return s.pager.backing == nil || p.reserve(s, n, buffers, q)
 }
 
 func (p *Pins) reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
@@ -50,7 +50,7 @@ func (p *Pins) reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
 
 // Settle replaces the reservation by the pages that are pinned. Call it before the request waits.
 func (p *Pins) Settle(s *Space) {
-	if s.backing != nil {
+	if s.pager.backing != nil {
 		p.settle(s)
 	}
 }
@@ -85,7 +85,7 @@ const partUnit = 64 << 10
 
 // PinPart is how many bytes of a large request are pinned at a time: most, or what fits the quota.
 func (s *Space) PinPart(most uint64) uint64 {
-	if s.backing == nil {
+	if s.pager.backing == nil {
 		return most
 	}
 	return min(most, max(s.pinQuota.limit.Load()&^(partUnit-1), partUnit))

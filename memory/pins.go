@@ -25,7 +25,7 @@ func (p *Pins) Add(s *Space, a GPA, n uint64, write bool) error {
 	if p.space != s {
 		p.space = s
 	}
-	sl := s.find(a)
+	sl := s.slots.find(a)
 	if sl == nil || n == 0 || write && sl.ReadOnly {
 		return p.addFrames(a, n, write)
 	}
@@ -47,14 +47,14 @@ func (p *Pins) Add(s *Space, a GPA, n uint64, write bool) error {
 	}
 	c.mu.Unlock()
 	p.ranges = append(p.ranges, pinRange{a, uint32(n), write, cell})
-	p.pieces = append(p.pieces, s.bytes(r.frame()+HPA(off), n))
+	p.pieces = append(p.pieces, s.frames.bytes(r.frame()+HPA(off), n))
 	return nil
 }
 
 // addFrames is Add frame by frame.
 func (p *Pins) addFrames(a GPA, n uint64, write bool) error {
 	s := p.space
-	if err := s.contains(a, n, write); err != nil {
+	if err := s.slots.contains(a, n, write); err != nil {
 		return rangeError("pin", a, n, err)
 	}
 	for n > 0 {
@@ -62,7 +62,7 @@ func (p *Pins) addFrames(a GPA, n uint64, write bool) error {
 		if err != nil {
 			return rangeError("pin", a, n, err)
 		}
-		c := s.find(a).chunk(a)
+		c := s.slots.find(a).chunk(a)
 		c.mu.Lock()
 		cell := c.cellOf(a)
 		c.mu.Unlock()
@@ -80,7 +80,7 @@ func (p *Pins) Pieces() [][]byte { return p.pieces }
 // Release lets all frames go. Those that were pinned to be written are marked
 // dirty.
 func (p *Pins) Release() {
-	if len(p.ranges) != 0 && p.space.logs.Load() != nil {
+	if len(p.ranges) != 0 && p.space.logs.views.Load() != nil {
 		p.mark()
 	}
 	for _, r := range p.ranges {
@@ -96,7 +96,7 @@ func (p *Pins) Release() {
 func (p *Pins) mark() {
 	for _, r := range p.ranges {
 		if r.write {
-			p.space.mark(r.gpa, uint64(r.n))
+			p.space.logs.mark(r.gpa, uint64(r.n))
 		}
 	}
 }

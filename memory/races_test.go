@@ -178,9 +178,9 @@ func TestFreshPagesStayForAWhileOnly(t *testing.T) {
 		p.put(t, 0, 1)
 		time.Sleep(499 * time.Millisecond)
 		p.put(t, pageSize, 1)
-		require.Zero(t, p.Evict(memory.Compress, 0, 8), "the pages of one instruction")
+		require.Zero(t, p.Reclaimer().Evict(memory.Compress, 0, 8), "the pages of one instruction")
 		time.Sleep(2 * time.Millisecond)
-		require.Equal(t, 1, p.Evict(memory.Compress, 0, 8), "a fault does not shield its neighbours")
+		require.Equal(t, 1, p.Reclaimer().Evict(memory.Compress, 0, 8), "a fault does not shield its neighbours")
 	})
 }
 
@@ -204,7 +204,7 @@ func TestWindowsOpenWhileTheirPagesAreEvicted(t *testing.T) {
 		}()
 		for synctest.Wait(); len(done) == 0; synctest.Wait() {
 			time.Sleep(2 * time.Second)
-			p.Evict(memory.SwapResident, 0, 8)
+			p.Reclaimer().Evict(memory.SwapResident, 0, 8)
 			for range p.Swap.Pending() {
 				p.Swap.Complete(0, nil)
 			}
@@ -216,12 +216,12 @@ func TestWindowsOpenWhileTheirPagesAreEvicted(t *testing.T) {
 func TestLatePostCopyPageIsIgnored(t *testing.T) {
 	p := newSmallPager(t)
 	defer p.end(t)
-	p.SetRemote(func(memory.GPA) {})
-	require.NoError(t, p.MarkRemote(memory.Range{GPA: 0, Size: 2 * pageSize}))
-	require.NoError(t, p.Supply(0, filled(1)))
+	p.PostCopy().SetSource(func(memory.GPA) {})
+	require.NoError(t, p.PostCopy().MarkRemote(memory.Range{GPA: 0, Size: 2 * pageSize}))
+	require.NoError(t, p.PostCopy().Supply(0, filled(1)))
 	p.put(t, 0, 2)
 	require.NoError(t, p.Discard(pageSize, pageSize))
-	require.NoError(t, p.Supply(0, append(filled(1), filled(1)...)))
+	require.NoError(t, p.PostCopy().Supply(0, append(filled(1), filled(1)...)))
 	p.has(t, 0, 2)
 	p.has(t, pageSize, 0)
 }
@@ -250,10 +250,10 @@ func TestCollapseDoesNotFillARemotePage(t *testing.T) {
 	p.Frames.SetLimit(8 * mib)
 	marked := make(chan error, 1)
 	p.once(memory.GapUnmapped, func() {
-		go func() { marked <- p.MarkRemote(memory.Range{Size: pageSize}) }()
+		go func() { marked <- p.PostCopy().MarkRemote(memory.Range{Size: pageSize}) }()
 		time.Sleep(20 * time.Millisecond)
 	})
-	require.Equal(t, 1, p.Collapse(1))
+	require.Equal(t, 1, p.Reclaimer().Collapse(1))
 	require.NoError(t, <-marked)
 	p.is(t, 0, memory.Remote)
 }

@@ -2,13 +2,13 @@ package memory
 
 // readAhead adds to a fault's load the swapped pages behind it, if the chunk's faults are sequential.
 // The window doubles with each. c is locked.
-func (s *Space) readAhead(c *chunk, l *load) {
+func (pg *pager) readAhead(c *chunk, l *load) {
 	p, cells, i := c.paging, c.pages.Load(), pageIndex(l.gpa)
 	if p.window = min(2*p.window, SwapReadPages); i != uint64(p.nextFault) || p.window == 0 {
 		p.window = 1
 	}
 	for i++; len(l.ahead)+1 < int(p.window) && i < entryCount && cells[i].load().state() == Swapped; i++ {
-		next, _ := s.pageIn(c, pageAt(l.gpa&^largeMask, i))
+		next, _ := pg.pageIn(c, pageAt(l.gpa&^largeMask, i))
 		if next == nil {
 			break // no frame
 		}

@@ -34,12 +34,12 @@ func (s *Space) readMissing(sl *slot, p []byte, a GPA, abort func() error) (int,
 		return len(page), nil
 	case st == Evicting:
 		defer c.mu.Unlock()
-		return copy(page, s.bytes(r.frame()+HPA(off), uint64(len(page)))), nil
+		return copy(page, s.frames.bytes(r.frame()+HPA(off), uint64(len(page)))), nil
 	case st == Compressed && whole:
 		defer c.mu.Unlock()
 		buf := awayBuffers.Get().(*awayBuffer)
 		defer awayBuffers.Put(buf)
-		if err := s.backing.Store.Get(r.handle(), buf[:Page4K]); err != nil {
+		if err := s.pager.backing.Store.Get(r.handle(), buf[:Page4K]); err != nil {
 			return 0, fmt.Errorf("%w: %w", lostAt(a), err)
 		}
 		return copy(page, buf[:]), nil
@@ -47,14 +47,14 @@ func (s *Space) readMissing(sl *slot, p []byte, a GPA, abort func() error) (int,
 		c.mu.Unlock()
 		return 0, lostAt(a)
 	case r.inSwap() && whole:
-		return s.readSwapped(c, p, a, abort)
+		return s.pager.readSwapped(c, p, a, abort)
 	}
 	c.mu.Unlock()
-	return 0, s.insist(func() error { return s.fault(s.find(a), a, Read) }, abort)
+	return 0, s.waiters.insist(func() error { return s.fault(s.slots.find(a), a, Read) }, abort)
 }
 
 // readSwapped reads a run of swapped pages. It is called with c locked, and unlocks it.
-func (s *Space) readSwapped(c *chunk, p []byte, a GPA, abort func() error) (int, error) {
+func (pg *pager) readSwapped(c *chunk, p []byte, a GPA, abort func() error) (int, error) {
 	cells, first := c.pages.Load(), pageIndex(a)
 	most := min(uint64(len(p))>>pageShift, SwapReadPages, entryCount-first)
 	n := uint64(1)
@@ -66,13 +66,13 @@ func (s *Space) readSwapped(c *chunk, p []byte, a GPA, abort func() error) (int,
 
 	buf := awayBuffers.Get().(*awayBuffer)
 	defer awayBuffers.Put(buf)
-	r := &swapRead{space: s, into: buf[:n<<pageShift]}
-	s.backing.Swap.Read(a, int(n), r.done)
-	if err := s.waitFor(r.pending, abort); err != nil {
+	r := &swapRead{waiters: pg.waiters, into: buf[:n<<pageShift]}
+	pg.backing.Swap.Read(a, int(n), r.done)
+	if err := pg.waiters.waitFor(r.pending, abort); err != nil {
 		r.abandon()
 		return 0, err
 	}
-	s.gap(gapSwapRead)
+	pg.gap(gapSwapRead)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *Space) readSwapped(c *chunk, p []byte, a GPA, abort func() error) (int,
 
 // swapRead is a read from swap into a buffer that the caller may abandon.
 type swapRead struct {
-	space *Space
+	waiters *waitQueue
 
 	mu       sync.Mutex // guards what follows
 	into     []byte
@@ -100,7 +100,7 @@ func (r *swapRead) done(p []byte, err error) {
 	copy(r.into, p)
 	r.err, r.finished = err, true
 	r.mu.Unlock()
-	r.space.Wake()
+	r.waiters.wake()
 }
 
 // pending is ErrPaging until the read has completed.

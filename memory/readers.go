@@ -66,7 +66,7 @@ func (s *readerShard) drain(turn uint32) {
 }
 
 // Enter opens a Section: until Leave, what View gives stays valid.
-func (s *Space) Enter() Section { return s.readers.enter() }
+func (s *Space) Enter() Section { return s.frames.readers.enter() }
 
 // Leave closes a Section.
-func (s *Space) Leave(n Section) { s.readers.leave(n) }
+func (s *Space) Leave(n Section) { s.frames.readers.leave(n) }

@@ -70,8 +70,8 @@ func (r *Recent) TryGather(head []byte, pieces [][]byte, n int, a GPA) bool {
 		for _, p := range pieces {
 			to = to[copy(to, p):]
 		}
-		if r.space.logs.Load() != nil {
-			r.space.mark(a, uint64(n))
+		if r.space.logs.views.Load() != nil {
+			r.space.logs.mark(a, uint64(n))
 		}
 	}
 	r.space.Leave(section)
@@ -115,8 +115,8 @@ func (r *Recent) CachedByte(a GPA) *byte {
 
 // Mark tells the dirty logs of a store to that byte.
 func (r *Recent) Mark(a GPA) {
-	if r.space.logs.Load() != nil {
-		r.space.mark(a, 1)
+	if r.space.logs.views.Load() != nil {
+		r.space.logs.mark(a, 1)
 	}
 }
 
@@ -127,8 +127,8 @@ func (r *Recent) Poke(p []byte, a GPA) bool {
 		return false
 	}
 	copy(f.bytes(a, len(p)), p)
-	if len(p) != 0 && r.space.logs.Load() != nil {
-		r.space.mark(a, uint64(len(p)))
+	if len(p) != 0 && r.space.logs.views.Load() != nil {
+		r.space.logs.mark(a, uint64(len(p)))
 	}
 	return true
 }
@@ -159,6 +159,6 @@ func (r *Recent) look(f *recentFrame, a GPA, n uint64) *recentFrame {
 		before = uint64(a) & pageMask
 	}
 	size := before + left
-	*f = recentFrame{a - GPA(before), size, pageOf(r.space.bytes(h-HPA(before), size)), sl.ReadOnly}
+	*f = recentFrame{a - GPA(before), size, pageOf(r.space.frames.bytes(h-HPA(before), size)), sl.ReadOnly}
 	return f
 }

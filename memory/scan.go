@@ -11,31 +11,32 @@ const (
 
 // Scan ages the pages of a dynamic Space, and measures its working set. pressure says that the node
 // is short of memory. It costs one TLB flush. The caller holds no lock that an exit needs.
-func (s *Space) Scan(pressure bool) {
-	s.reclaim.mu.Lock()
-	defer s.reclaim.mu.Unlock()
-	if s.reclaim.held {
+func (rc *Reclaimer) Scan(pressure bool) {
+	s := rc.space
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	if rc.held {
 		return
 	}
-	s.reclaim.scans++
+	rc.scans++
 	var active, large int
-	s.eachChunkFrom(0, func(sl *slot, c *chunk, base GPA) bool {
+	rc.eachChunkFrom(0, func(sl *slot, c *chunk, base GPA) bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		p := c.paging
 		if p == nil {
 			return true
 		}
-		s.age(sl, p, base)
+		rc.age(sl, p, base)
 		if p.probe > 0 {
 			p.probe--
 		}
 		switch {
-		case p.large && pressure && (uint64(base)>>largeShift+s.reclaim.scans)%probeShare == 0:
-			if s.tracker == nil || s.tracker.Split(base) == nil {
+		case p.large && pressure && (uint64(base)>>largeShift+rc.scans)%probeShare == 0:
+			if rc.tracker == nil || rc.tracker.Split(base) == nil {
 				p.large, p.probe = false, probeScans
 			}
-		case !p.large && p.probe == 0 && s.wantsLarge(sl, p, base) && contiguous(c):
+		case !p.large && p.probe == 0 && rc.wantsLarge(sl, p, base) && contiguous(c):
 			p.large = sl.table.Unmap(base, uint64(Page2M)) == nil // the next fault maps it in one piece
 		}
 		n := p.ages.below(ColdAge)
@@ -45,18 +46,18 @@ func (s *Space) Scan(pressure bool) {
 		return true
 	})
 	s.stage2.Flush()
-	s.counters.active.Store(int64(active))
-	s.counters.large.Store(int64(large))
+	s.pager.counters.active.Store(int64(active))
+	s.pager.counters.large.Store(int64(large))
 }
 
 // age advances the ages of a locked chunk. Without accessed bits it unmaps the chunk, and faults
 // tell what is accessed.
-func (s *Space) age(sl *slot, p *paging, base GPA) {
+func (rc *Reclaimer) age(sl *slot, p *paging, base GPA) {
 	p.ages.advance()
 	switch {
 	case p.resident.empty():
-	case s.tracker != nil:
-		p.touchAll(s.tracker.Accessed(base, true).and(p.resident))
+	case rc.tracker != nil:
+		p.touchAll(rc.tracker.Accessed(base, true).and(p.resident))
 	default:
 		start := max(base, sl.GPA)
 		_ = sl.table.Unmap(start, uint64(min(base+GPA(Page2M), sl.end())-start)) // splits nothing, so it cannot fail
@@ -64,8 +65,8 @@ func (s *Space) age(sl *slot, p *paging, base GPA) {
 }
 
 // wantsLarge tells whether a locked chunk is used enough for a large mapping.
-func (s *Space) wantsLarge(sl *slot, p *paging, base GPA) bool {
-	return s.large && !p.busy && sl.holds2M(base) && p.ages.below(WarmAge) >= warmPages
+func (rc *Reclaimer) wantsLarge(sl *slot, p *paging, base GPA) bool {
+	return rc.space.large && !p.busy && sl.holds2M(base) && p.ages.below(WarmAge) >= warmPages
 }
 
 // contiguous tells whether the pages of a locked chunk are the frames of one aligned 2 MiB.

@@ -1,9 +1,7 @@
 package memory
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 )
 
 // slot is a Slot with its records.
@@ -69,9 +67,6 @@ func newSlot(s Slot, table slotTable) (*slot, error) {
 	return &slot{s, first, chunks, table}, nil
 }
 
-// list gives the slots in ascending order. The list is replaced, never changed.
-func (s *Space) list() []*slot { return *s.slots.Load() }
-
 // AddSlot adds RAM or ROM while the memory is in use. It is ErrStarted while a dirty log runs,
 // which would miss the slot.
 func (s *Space) AddSlot(added Slot) error {
@@ -79,37 +74,5 @@ func (s *Space) AddSlot(added Slot) error {
 	if err != nil {
 		return err
 	}
-	return s.insert(sl)
-}
-
-func (s *Space) insert(sl *slot) error {
-	s.logsMu.Lock()
-	defer s.logsMu.Unlock()
-	if s.logs.Load() != nil {
-		return fmt.Errorf("add slot %q: %w", sl.Name, ErrStarted)
-	}
-	if err := s.vacant(sl, sl.GPA); err != nil {
-		return err
-	}
-	list := append(slices.Clone(s.list()), sl)
-	slices.SortFunc(list, func(a, b *slot) int { return cmp.Compare(a.GPA, b.GPA) })
-	s.slots.Store(&list)
-	return nil
-}
-
-// vacant checks that sl overlaps no slot and no other slot's aperture when it begins at g.
-// logsMu is held.
-func (s *Space) vacant(sl *slot, g GPA) error {
-	for _, other := range s.list() {
-		starts := []GPA{other.GPA}
-		if m, ok := other.table.(apertureTable); ok && other != sl {
-			starts = append(starts, GPA(m.at.Load()))
-		}
-		for _, start := range starts {
-			if start != nowhere && g < start+GPA(other.Size) && start < g+GPA(sl.Size) {
-				return fmt.Errorf("slot %q at GPA %#x overlaps slot %q: %w", sl.Name, uint64(g), other.Name, ErrOverlap)
-			}
-		}
-	}
-	return nil
+	return s.slots.insert(sl)
 }

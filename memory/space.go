@@ -2,7 +2,6 @@ package memory
 
 import (
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -13,37 +12,24 @@ import (
 // stage-2 entries of that chunk, and never while waiting for a frame. Reading
 // a record takes no lock: a frame is freed only when each Section that was
 // open when it went has been left.
+//
+// A Space itself serves faults and accesses. Its other jobs have types of their own, which hold
+// their state and locks. The first five do not know the Space.
 type Space struct {
-	alloc  PageAllocator
 	stage2 Stage2
-	writes WriteLogger // stage2, if it is one, or nil
-	slots  atomic.Pointer[[]*slot]
 	large  bool // the stage-2 table takes pages of 2 MiB
-	quota  uint64
-	made   time.Time
+	closed atomic.Bool
 
-	backing  *Backing      // nil unless it is dynamic
-	tracker  AccessTracker // stage2, if the Space is dynamic and the processor sets accessed bits
-	lostMu   sync.Mutex    // guards onLost, and is held during its call
-	onLost   func(error)
-	onGap    func(gapKind)
-	remote   atomic.Pointer[func(GPA)]
-	waiters  waitQueue
-	reclaim  reclaim
-	counters counters
-	pinQuota pinQuota
+	slots   slotList
+	logs    dirtyLogs
+	frames  frameAccount
+	waiters waitQueue
+	pager   pager
 
-	plugMu  sync.Mutex // serializes Plug and Unplug
-	plugged atomic.Uint64
-
-	used    atomic.Uint64 // bytes in frames
-	records atomic.Uint64 // bytes in page records
-	closed  atomic.Bool
-	freed   atomic.Uint64 // how often frames were freed
-	readers readers
-
-	logsMu sync.Mutex                 // also serializes changes of the slots
-	logs   atomic.Pointer[[]*logView] // started dirty logs
+	pinQuota  pinQuota
+	reclaimer Reclaimer
+	postCopy  PostCopy
+	hotplug   Hotplug
 }
 
 var _ Guest = (*Space)(nil)
@@ -57,12 +43,17 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 	if stage2 == nil {
 		stage2 = noStage2{}
 	}
-	s := &Space{alloc: alloc, stage2: stage2, quota: quota, large: true, made: time.Now()}
-	s.writes, _ = stage2.(WriteLogger)
+	s := &Space{stage2: stage2, large: true}
+	s.waiters = waitQueue{closed: &s.closed}
+	s.frames = frameAccount{alloc: alloc, stage2: stage2, waiters: &s.waiters, quota: quota}
+	s.pager = pager{frames: &s.frames, waiters: &s.waiters, remote: &s.postCopy.source, made: time.Now()}
+	s.logs.slots = &s.slots
+	s.logs.writes, _ = stage2.(WriteLogger)
+	s.reclaimer.space, s.postCopy.space, s.hotplug.space = s, s, s
 	if m, ok := stage2.(interface{ MaxPage() PageSize }); ok {
 		s.large = m.MaxPage() >= Page2M
 	}
-	s.slots.Store(new([]*slot))
+	s.slots.list.Store(new([]*slot))
 	if err := s.addSlots(slots); err != nil {
 		return nil, err
 	}
@@ -78,10 +69,19 @@ func (s *Space) addSlots(slots []Slot) error {
 	return nil
 }
 
+// Reclaimer returns the part that evicts pages.
+func (s *Space) Reclaimer() *Reclaimer { return &s.reclaimer }
+
+// PostCopy returns the part that receives a post-copy migration.
+func (s *Space) PostCopy() *PostCopy { return &s.postCopy }
+
+// Hotplug returns the part that adds and removes memory.
+func (s *Space) Hotplug() *Hotplug { return &s.hotplug }
+
 // Size is the number of bytes of RAM, with what is plugged.
 func (s *Space) Size() uint64 {
-	n := s.plugged.Load()
-	for _, sl := range s.list() {
+	n := s.hotplug.plugged.Load()
+	for _, sl := range s.slots.all() {
 		if !sl.ReadOnly && !sl.movable() && !sl.Hotplug {
 			n += sl.Size
 		}
@@ -91,19 +91,19 @@ func (s *Space) Size() uint64 {
 
 // Slots are the ranges that hold RAM or ROM, in ascending order. A Movable is at its home.
 func (s *Space) Slots() (out []Slot) {
-	for _, sl := range s.list() {
+	for _, sl := range s.slots.all() {
 		out = append(out, sl.Slot)
 	}
 	return out
 }
 
 // Used is the number of bytes that the VM holds in frames.
-func (s *Space) Used() uint64 { return s.used.Load() }
+func (s *Space) Used() uint64 { return s.frames.used.Load() }
 
 // Overhead is the number of bytes of records.
 func (s *Space) Overhead() uint64 {
-	n := s.records.Load()
-	for _, sl := range s.list() {
+	n := s.pager.records.Load()
+	for _, sl := range s.slots.all() {
 		n += uint64(len(sl.chunks)) * chunkBytes
 	}
 	return n
@@ -112,7 +112,7 @@ func (s *Space) Overhead() uint64 {
 // State tells where the content of the page at g is; false if g is not in a
 // slot.
 func (s *Space) State(g GPA) (State, bool) {
-	sl := s.find(g)
+	sl := s.slots.find(g)
 	if sl == nil {
 		return Absent, false
 	}
@@ -122,51 +122,23 @@ func (s *Space) State(g GPA) (State, bool) {
 	return c.cellOf(g).load().state(), true
 }
 
-// find is the slot that holds g, or nil.
-func (s *Space) find(g GPA) *slot {
-	for _, sl := range s.list() {
-		if uint64(g-sl.GPA) < sl.Size {
-			return sl
-		}
-	}
-	return nil
-}
-
-// contains tells whether every byte of [g, g+n) is in a slot, and in one that
-// a guest may write if write is set.
-func (s *Space) contains(g GPA, n uint64, write bool) error {
-	for {
-		sl := s.find(g)
-		switch {
-		case sl == nil:
-			return ErrNotRAM
-		case write && sl.ReadOnly:
-			return ErrReadOnly
-		case n <= uint64(sl.end()-g):
-			return nil
-		}
-		n -= uint64(sl.end() - g)
-		g = sl.end()
-	}
-}
-
 // Close frees every frame. No vCPU runs any more and every pin was released;
 // if not it is ErrPinned and nothing has changed.
 func (s *Space) Close() error {
 	if s.closed.Swap(true) {
 		return nil
 	}
-	for _, sl := range s.list() {
+	for _, sl := range s.slots.all() {
 		if n := sl.pins(); n > 0 {
 			s.closed.Store(false)
 			return fmt.Errorf("close memory %q: %d pins are held: release them first: %w", sl.Name, n, ErrPinned)
 		}
 	}
 	s.Wake()
-	s.HoldReclaim(true)
+	s.reclaimer.Hold(true)
 	d := s.NewDiscarder()
 	defer d.Finish()
-	for _, sl := range s.list() {
+	for _, sl := range s.slots.all() {
 		if err := d.slot(sl); err != nil {
 			return fmt.Errorf("close memory %q: %w", sl.Name, err)
 		}

@@ -4,7 +4,7 @@ package memory
 // own, or, with held false, how many read as zeros without a frame. g must be in a slot that
 // holds all n. The answer ends at a multiple of 2 MiB at the latest.
 func (s *Space) Stretch(g GPA, n uint64) (size uint64, held bool) {
-	sl := s.find(g)
+	sl := s.slots.find(g)
 	if sl == nil {
 		return n, false
 	}

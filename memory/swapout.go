@@ -2,11 +2,11 @@ package memory
 
 // swapOut starts the write of a victim's Evicting pages. An access meanwhile takes its page back
 // without waiting, and the write of that page then counts for nothing.
-func (s *Space) swapOut(v victim) (pages int) {
+func (rc *Reclaimer) swapOut(v victim) (pages int) {
 	c := v.chunk
 	var written PageSet
 	for i := range v.pages.all() {
-		page := s.copyEvicting(c, i)
+		page := rc.copyEvicting(c, i)
 		if page == nil {
 			continue
 		}
@@ -16,9 +16,9 @@ func (s *Space) swapOut(v victim) (pages int) {
 			written.add(i)
 			continue
 		}
-		s.gap(gapCopied)
+		rc.space.pager.gap(gapCopied)
 		c.mu.Lock()
-		s.commit(c, i, record(Zero))
+		rc.commit(c, i, record(Zero))
 		c.mu.Unlock()
 	}
 	v.write.Start(func(err error) {
@@ -29,25 +29,26 @@ func (s *Space) swapOut(v victim) (pages int) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for i := range written.all() {
-			s.commit(c, i, to)
+			rc.commit(c, i, to)
 		}
-		s.disown(v)
+		rc.disown(v)
 	})
 	return pages
 }
 
 // demote starts the write of a victim's Compressed pages, which stay readable meanwhile. A page that
 // is still Compressed at the end has not changed: only the chunk's owner could have compressed it anew.
-func (s *Space) demote(v victim) (pages int) {
-	c, store := v.chunk, s.backing.Store
+func (rc *Reclaimer) demote(v victim) (pages int) {
+	s := rc.space
+	c, store := v.chunk, s.pager.backing.Store
 	var written PageSet
 	for i := range v.pages.all() {
 		c.mu.Lock()
 		r := c.pages.Load()[i].load()
-		ok := r.state() == Compressed && store.Get(r.handle(), s.reclaim.page) == nil
+		ok := r.state() == Compressed && store.Get(r.handle(), rc.page) == nil
 		c.mu.Unlock()
 		if ok {
-			v.write.Add(pageAt(v.base, i), s.reclaim.page)
+			v.write.Add(pageAt(v.base, i), rc.page)
 			written.add(i)
 		}
 	}
@@ -56,11 +57,11 @@ func (s *Space) demote(v victim) (pages int) {
 		defer c.mu.Unlock()
 		for i := range written.all() {
 			if r := c.pages.Load()[i].load(); err == nil && r.state() == Compressed {
-				s.set(c, i, record(Swapped))
+				s.pager.set(c, i, record(Swapped))
 				store.Free(r.handle())
 			}
 		}
-		s.disown(v)
+		rc.disown(v)
 	})
 	return written.count()
 }

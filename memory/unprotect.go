@@ -20,7 +20,7 @@ func (u *Unprotector) Turn() bool {
 	for n := 0; n < unprotectTurn && len(u.left) > 0; n++ {
 		r := &u.left[0]
 		size := min(r.Size, uint64(Page2M)-uint64(r.GPA&largeMask))
-		u.space.unprotect(u.space.find(r.GPA), r.GPA, r.GPA+GPA(size))
+		u.space.logs.unprotect(u.space.slots.find(r.GPA), r.GPA, r.GPA+GPA(size))
 		if r.GPA, r.Size = r.GPA+GPA(size), r.Size-size; r.Size == 0 {
 			u.left = u.left[1:]
 		}
@@ -36,15 +36,15 @@ func (u *Unprotector) finish() {
 
 // unprotect ends the protection of [g, end), which lies in one chunk. A frame
 // of 2 MiB is unmapped, so that its next use maps it in one piece again.
-func (s *Space) unprotect(sl *slot, g, end GPA) {
+func (dl *dirtyLogs) unprotect(sl *slot, g, end GPA) {
 	c, first := sl.chunk(g), g&^largeMask
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch whole := c.mapsLarge(); {
 	case !c.touched():
-	case whole && !s.logged(first, uint64(Page2M)):
+	case whole && !dl.logged(first, uint64(Page2M)):
 		_ = sl.table.Unmap(first, uint64(Page2M)) // splits nothing, so it cannot fail
-	case !s.logged(g, uint64(end-g)):
+	case !dl.logged(g, uint64(end-g)):
 		_ = sl.table.Protect(g, uint64(end-g), sl.prot()) // if no frame is free, the next write does it
 	}
 }

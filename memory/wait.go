@@ -24,9 +24,11 @@ const waitRound = 250 * time.Millisecond
 
 // waitQueue holds the goroutines that wait for a frame or a page of one Space.
 type waitQueue struct {
-	mode atomic.Uint32
-
-	rounds atomic.Uint64 // that have ended
+	closed  *atomic.Bool // of the Space
+	dynamic bool         // somebody reclaims frames for those who wait
+	mode    atomic.Uint32
+	rounds  atomic.Uint64 // that have ended
+	stalled atomic.Int64  // nanoseconds that accesses have waited
 
 	mu    sync.Mutex    // guards what follows
 	woken chan struct{} // closed by the next Wake; nil while nobody waits
@@ -34,8 +36,7 @@ type waitQueue struct {
 }
 
 // join begins a wait. All waits of a round share one timer, so that a fault from swap sets none.
-func (s *Space) join() <-chan struct{} {
-	q := &s.waiters
+func (q *waitQueue) join() <-chan struct{} {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.woken == nil {
@@ -43,23 +44,23 @@ func (s *Space) join() <-chan struct{} {
 	}
 	if !q.timed {
 		q.timed = true
-		time.AfterFunc(waitRound, s.endRound)
+		time.AfterFunc(waitRound, q.endRound)
 	}
 	return q.woken
 }
 
-func (s *Space) endRound() {
-	q := &s.waiters
+func (q *waitQueue) endRound() {
 	q.mu.Lock()
 	q.timed = false
 	q.rounds.Add(1)
 	q.mu.Unlock()
-	s.Wake()
+	q.wake()
 }
 
 // Wake makes all accesses that wait try again.
-func (s *Space) Wake() {
-	q := &s.waiters
+func (s *Space) Wake() { s.waiters.wake() }
+
+func (q *waitQueue) wake() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.woken != nil {
@@ -74,32 +75,32 @@ func (s *Space) SetWaitMode(m WaitMode) {
 	s.Wake()
 }
 
-func (s *Space) waitMode() WaitMode { return WaitMode(s.waiters.mode.Load()) }
+func (q *waitQueue) waitMode() WaitMode { return WaitMode(q.mode.Load()) }
 
 // Await repeats a Fault that was ErrNoFrames. It gives up with that error when cancel is closed,
 // and within a quarter of a second.
 func (s *Space) Await(g GPA, access Prot, cancel <-chan struct{}) error {
-	return s.round(func() error { return s.Fault(g, access) }, cancel)
+	return s.waiters.round(func() error { return s.Fault(g, access) }, cancel)
 }
 
 // round repeats try after each Wake while it is ErrNoFrames, until the round ends.
-func (s *Space) round(try func() error, cancel <-chan struct{}) error {
-	round := s.waiters.rounds.Load()
-	woken := s.join()
+func (q *waitQueue) round(try func() error, cancel <-chan struct{}) error {
+	round := q.rounds.Load()
+	woken := q.join()
 	err := try()
 	if !mustWait(err) {
 		return err
 	}
-	began := time.Since(s.made)
-	defer func() { s.counters.stalled.Add(int64(time.Since(s.made) - began)) }()
+	began := time.Now()
+	defer func() { q.stalled.Add(int64(time.Since(began))) }()
 	for {
 		select {
 		case <-woken:
 		case <-cancel:
 			return err
 		}
-		woken = s.join()
-		if err = try(); !mustWait(err) || s.waiters.rounds.Load() != round {
+		woken = q.join()
+		if err = try(); !mustWait(err) || q.rounds.Load() != round {
 			return err
 		}
 	}
@@ -109,21 +110,21 @@ func mustWait(err error) bool { return err == ErrPaging || errors.Is(err, ErrNoF
 
 // waitFor repeats try until it is not ErrNoFrames, or the wait is aborted: by the WaitMode, or after
 // a round by abort, which may be nil.
-func (s *Space) waitFor(try, abort func() error) error {
+func (q *waitQueue) waitFor(try, abort func() error) error {
 	guarded := func() error {
 		err := try()
 		switch {
 		case !errors.Is(err, ErrNoFrames):
 			return err
-		case s.closed.Load():
+		case q.closed.Load():
 			return ErrClosed
-		case s.waitMode() == WaitNever:
+		case q.waitMode() == WaitNever:
 			return ErrAborted
 		}
 		return err
 	}
 	for {
-		if err := s.round(guarded, nil); !errors.Is(err, ErrNoFrames) {
+		if err := q.round(guarded, nil); !errors.Is(err, ErrNoFrames) {
 			return err
 		}
 		if abort != nil {
@@ -137,18 +138,18 @@ func (s *Space) waitFor(try, abort func() error) error {
 // Demand is Fault for an access from Go: it waits until the page is present. Only a Space that is
 // not dynamic fails with ErrNoFrames, since nobody would reclaim a frame for it.
 func (s *Space) Demand(g GPA, access Prot) error {
-	return s.insist(func() error { return s.Fault(g, access) }, nil)
+	return s.waiters.insist(func() error { return s.Fault(g, access) }, nil)
 }
 
 // demand is Demand by the slots' own addresses.
 func (s *Space) demand(g GPA) error {
-	return s.insist(func() error { return s.fault(s.find(g), g, Read) }, nil)
+	return s.waiters.insist(func() error { return s.fault(s.slots.find(g), g, Read) }, nil)
 }
 
-func (s *Space) insist(try, abort func() error) error {
+func (q *waitQueue) insist(try, abort func() error) error {
 	err := try()
-	if err == ErrPaging || s.backing != nil && errors.Is(err, ErrNoFrames) {
-		return s.waitFor(try, abort)
+	if err == ErrPaging || q.dynamic && errors.Is(err, ErrNoFrames) {
+		return q.waitFor(try, abort)
 	}
 	return err
 }

@@ -24,7 +24,7 @@ type Windows struct {
 func (s *Space) NewWindows(ranges ...Range) (*Windows, error) {
 	w := &Windows{space: s, list: make([]Window, len(ranges))}
 	for i, r := range ranges {
-		if err := s.contains(r.GPA, r.Size, true); err != nil {
+		if err := s.slots.contains(r.GPA, r.Size, true); err != nil {
 			return nil, rangeError("window", r.GPA, r.Size, err)
 		}
 		first, end := uint64(r.GPA)>>pageShift, (uint64(r.GPA)+r.Size+pageMask)>>pageShift

@@ -77,8 +77,8 @@ func (w *Window) Store16(off uint64, v uint16) {
 
 // mark tells the dirty logs.
 func (w *Window) mark(off, n uint64) {
-	if w.space.logs.Load() != nil {
-		w.space.mark(w.gpa+GPA(off), n)
+	if w.space.logs.views.Load() != nil {
+		w.space.logs.mark(w.gpa+GPA(off), n)
 	}
 }
 

@@ -42,7 +42,7 @@ func NewVM(t T, size, pinQuota uint64) *VM {
 // SwapOut evicts all pages that are not pinned, and then holds the swap.
 func (v *VM) SwapOut() {
 	time.Sleep(settleTime)
-	for v.Evict(memory.SwapResident, 0, math.MaxInt32) > 0 {
+	for v.Reclaimer().Evict(memory.SwapResident, 0, math.MaxInt32) > 0 {
 	}
 	v.Swap.Hold(true)
 }
@@ -61,7 +61,7 @@ func (v *VM) Churn() {
 			case <-time.After(settleTime):
 			}
 			if random.IntN(3) == 0 {
-				v.Evict(memory.SwapResident, 0, 1<<random.IntN(8))
+				v.Reclaimer().Evict(memory.SwapResident, 0, 1<<random.IntN(8))
 			}
 			for range v.Swap.Pending() {
 				v.Swap.Complete(0, nil)

@@ -320,7 +320,7 @@ func TestGroupsSharePages(t *testing.T) {
 			v := n.start(s)
 			v.use(mibs)
 			time.Sleep(2 * time.Second)
-			v.space.Evict(memory.Compress, 0, 512)
+			v.space.Reclaimer().Evict(memory.Compress, 0, 512)
 			vms = append(vms, v)
 		}
 		for i, shared := range []uint64{0, mibs * 3 / 4, 0, 0} {

@@ -200,7 +200,7 @@ func (r *round) evict(g *Guest, s step, most int64) int {
 		return 0
 	}
 	before := r.pool.lent.Load()
-	n := g.space().Evict(s.to, s.age, min(pages, batchPages))
+	n := g.space().Reclaimer().Evict(s.to, s.age, min(pages, batchPages))
 	if r.taken += n; n > 0 {
 		r.pool.repay(max(before-r.pool.lent.Load(), int64(n)<<10))
 		if s.age == 0 && s.to != memory.DropZeros {

@@ -27,9 +27,9 @@ func (m *Manager) scan(ctx context.Context) {
 		last = time.Now()
 		pressure := m.pool.free() < m.pool.mark(2*highPercent)
 		for _, g := range m.attached() {
-			g.space().Scan(pressure)
+			g.space().Reclaimer().Scan(pressure)
 			if !pressure {
-				g.space().Collapse(collapseChunks)
+				g.space().Reclaimer().Collapse(collapseChunks)
 			}
 		}
 	}
@@ -44,7 +44,7 @@ func (m *Manager) evictRandomly(ctx context.Context) {
 			// Each guest may spend a tenth of its time waiting, however slow the swap is.
 			now := g.space().Usage().Stalled
 			if stalled[g] = min(now, allowed[g]+randomTime/10); stalled[g] == now {
-				g.space().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 1+rand.N(64))
+				g.space().Reclaimer().Evict(memory.Tier(rand.N(int(memory.SwapResident)+1)), 0, 1+rand.N(64))
 			}
 		}
 		allowed = stalled

@@ -26,9 +26,9 @@ func (b *blocks) holds(r memory.Range) bool {
 
 // state tells whether all, none or some blocks of a range are plugged.
 func (b *blocks) state(r memory.Range) uint16 {
-	first := b.memory.Plugged(r.GPA)
+	first := b.memory.Hotplug().Plugged(r.GPA)
 	for off := BlockSize; off < r.Size; off += BlockSize {
-		if b.memory.Plugged(r.GPA+memory.GPA(off)) != first {
+		if b.memory.Hotplug().Plugged(r.GPA+memory.GPA(off)) != first {
 			return stateMixed
 		}
 	}
@@ -51,7 +51,7 @@ func (b *blocks) Schema() snapshot.Schema {
 func (b *blocks) Save(e *snapshot.Encoder) error {
 	bitmap := make([]uint64, (b.count()+63)/64)
 	for i := range b.count() {
-		if b.memory.Plugged(b.address(i)) {
+		if b.memory.Hotplug().Plugged(b.address(i)) {
 			bitmap[i/64] |= 1 << (i % 64)
 		}
 	}
@@ -82,7 +82,7 @@ func (b *blocks) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if total > b.limit {
 		return fmt.Errorf("%w: %d MiB are plugged, and the limit is %d MiB", snapshot.ErrField, total>>20, b.limit>>20)
 	}
-	if err := errors.Join(b.runs(bitmap, false, b.unplug), b.runs(bitmap, true, b.memory.Plug)); err != nil {
+	if err := errors.Join(b.runs(bitmap, false, b.unplug), b.runs(bitmap, true, b.memory.Hotplug().Plug)); err != nil {
 		return fmt.Errorf("%d MiB of hot-added memory: %w", total>>20, err)
 	}
 	return nil
@@ -94,7 +94,7 @@ const evictionTime = 10 * time.Second
 // unplug unplugs blocks whose stale content a migration has brought, and the reclaimer may be evicting.
 func (b *blocks) unplug(g memory.GPA, n uint64) error {
 	for end := time.Now().Add(evictionTime); ; time.Sleep(retryDelay) {
-		if err := b.memory.Unplug(g, n); !errors.Is(err, memory.ErrPinned) || time.Now().After(end) {
+		if err := b.memory.Hotplug().Unplug(g, n); !errors.Is(err, memory.ErrPinned) || time.Now().After(end) {
 			return err
 		}
 	}

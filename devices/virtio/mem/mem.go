@@ -94,7 +94,7 @@ func (d *Mem) UnplugAll() {
 	m := &d.model
 	m.requested.Store(0)
 	if m.plugged() != 0 {
-		_ = m.memory.Unplug(m.region.GPA, m.region.Size)
+		_ = m.memory.Hotplug().Unplug(m.region.GPA, m.region.Size)
 	}
 }
 

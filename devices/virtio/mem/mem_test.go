@@ -136,7 +136,7 @@ func TestModel(t *testing.T) {
 			require.Equal(t, []int{want, state}, []int{response, got})
 			require.EqualValues(t, len(plugged)*block, r.Config64(vt.MemPlugged))
 			for g := range plugged {
-				require.True(t, r.Plugged(g))
+				require.True(t, r.Hotplug().Plugged(g))
 			}
 		}
 	})
@@ -231,7 +231,7 @@ func TestRestoreOfBlocks(t *testing.T) {
 	require.ErrorContains(t, restore(t, r.mem.Blocks(), other.mem.Blocks()), "4 MiB of hot-added memory")
 	other.backing = 2 * block
 	require.NoError(t, restore(t, r.mem.Blocks(), other.mem.Blocks()))
-	require.Equal(t, []bool{false, true, true}, []bool{other.Plugged(base), other.Plugged(base + block), other.Plugged(base + 2*block)})
+	require.Equal(t, []bool{false, true, true}, []bool{other.Hotplug().Plugged(base), other.Hotplug().Plugged(base + block), other.Hotplug().Plugged(base + 2*block)})
 	require.Equal(t, []byte{2}, other.Get(virtio.Buffer{GPA: base + block, Len: 1}))
 
 	smaller, err := mem.New(other.Host(), config(limit-block))

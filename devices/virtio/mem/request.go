@@ -95,7 +95,7 @@ func (m *model) answer(q *virtio.Queue, r request) (response int, state uint16) 
 		return responseError, 0
 	case m.plugged()+r.Size > m.requested.Load():
 		return responseNACK, 0
-	case m.memory.Plug(r.GPA, r.Size) != nil:
+	case m.memory.Hotplug().Plug(r.GPA, r.Size) != nil:
 		return responseBusy, 0 // after a NACK Linux would ask again at once
 	}
 	return responseACK, 0
@@ -112,7 +112,7 @@ func (m *model) unplug(q *virtio.Queue, r request) (response int) {
 		if before == 0 || n == 0 {
 			break
 		}
-		err := m.memory.Unplug(r.GPA+memory.GPA(m.unplugged), n)
+		err := m.memory.Hotplug().Unplug(r.GPA+memory.GPA(m.unplugged), n)
 		more := q.Spend(1 + int((before-m.plugged())/bytesPerWork))
 		if err != nil && r.kind == requestUnplug {
 			m.retry.Reset(retryDelay)

@@ -3,32 +3,44 @@ package memory
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 )
 
-// SetRemote names the source of a post-copy migration: request is called once for each Remote page
+// PostCopy is the destination's side of a post-copy migration into a Space.
+type PostCopy struct {
+	space  *Space
+	source remoteSource
+}
+
+// remoteSource asks the migration's source for pages.
+type remoteSource struct{ ask atomic.Pointer[func(GPA)] }
+
+// SetSource names the source of a post-copy migration: request is called once for each Remote page
 // that is accessed, and must not block. Nil says that the source is gone, and with it all pages that
 // are still Remote.
-func (s *Space) SetRemote(request func(GPA)) {
+func (pc *PostCopy) SetSource(request func(GPA)) {
+	s := pc.space
 	if request == nil {
-		s.remote.Store(nil)
+		pc.source.ask.Store(nil)
 	} else {
-		s.remote.Store(&request)
+		pc.source.ask.Store(&request)
 	}
 	s.Wake()
 }
 
 // MarkRemote drops the content of [g, g+n): the source has a newer one, which Supply will bring.
 // No vCPU or device runs yet.
-func (s *Space) MarkRemote(ranges ...Range) error {
-	s.HoldReclaim(true) // a collapse would fill the pages with zeros
-	defer s.HoldReclaim(false)
+func (pc *PostCopy) MarkRemote(ranges ...Range) error {
+	s := pc.space
+	s.reclaimer.Hold(true) // a collapse would fill the pages with zeros
+	defer s.reclaimer.Hold(false)
 	d := s.NewDiscarder()
 	for _, r := range ranges {
-		if !s.MayBeRemote(r.GPA) {
+		if !pc.MayBeRemote(r.GPA) {
 			d.Finish()
 			return rangeError("mark as remote", r.GPA, r.Size, ErrNotRAM)
 		}
-		if err := errors.Join(s.plugOwned(r.GPA, r.Size), d.Add(r.GPA, r.Size)); err != nil {
+		if err := errors.Join(s.hotplug.plugOwned(r.GPA, r.Size), d.Add(r.GPA, r.Size)); err != nil {
 			d.Finish()
 			return err
 		}
@@ -36,7 +48,7 @@ func (s *Space) MarkRemote(ranges ...Range) error {
 	d.Finish()
 	for _, r := range ranges {
 		for g := r.GPA; g < r.GPA+GPA(r.Size); g += GPA(Page4K) {
-			if err := s.markRemote(g); err != nil {
+			if err := pc.markRemote(g); err != nil {
 				return err
 			}
 		}
@@ -44,28 +56,29 @@ func (s *Space) MarkRemote(ranges ...Range) error {
 	return nil
 }
 
-func (s *Space) markRemote(g GPA) error {
-	c := s.find(g).chunk(g)
+func (pc *PostCopy) markRemote(g GPA) error {
+	s := pc.space
+	c := s.slots.find(g).chunk(g)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r := c.cellOf(g).load(); r.holds() && r.state() != Remote {
 		return rangeError("mark as remote", g, uint64(Page4K), ErrPageSize) // in a large frame that cannot be split
 	}
-	s.pagingOf(c)
-	s.set(c, pageIndex(g), record(Remote))
+	s.pager.pagingOf(c)
+	s.pager.set(c, pageIndex(g), record(Remote))
 	return nil
 }
 
 // MayBeRemote tells whether g is in RAM that only the VM's own threads access, and so may wait for:
 // not in ROM or in a Movable.
-func (s *Space) MayBeRemote(g GPA) bool {
-	sl := s.find(g)
+func (pc *PostCopy) MayBeRemote(g GPA) bool {
+	sl := pc.space.slots.find(g)
 	return sl != nil && !sl.ReadOnly && !sl.movable()
 }
 
 // IsRemote tells whether the page at g is Remote. It takes no lock.
-func (s *Space) IsRemote(g GPA) bool {
-	sl := s.find(g)
+func (pc *PostCopy) IsRemote(g GPA) bool {
+	sl := pc.space.slots.find(g)
 	if sl == nil {
 		return false
 	}
@@ -74,8 +87,8 @@ func (s *Space) IsRemote(g GPA) bool {
 }
 
 // request asks the source for a Remote page. c is locked.
-func (s *Space) request(c *chunk, g GPA) error {
-	ask, cell := s.remote.Load(), c.cellOf(g)
+func (r *remoteSource) request(c *chunk, g GPA) error {
+	ask, cell := r.ask.Load(), c.cellOf(g)
 	if ask == nil {
 		return fmt.Errorf("%w: the source of its post-copy migration is gone", lostAt(g))
 	}
@@ -88,24 +101,26 @@ func (s *Space) request(c *chunk, g GPA) error {
 
 // Supply brings whole pages from the source. A page that is no longer Remote is ignored: the guest
 // may have written to it since. It may wait for frames.
-func (s *Space) Supply(g GPA, p []byte) error {
+func (pc *PostCopy) Supply(g GPA, p []byte) error {
+	s := pc.space
 	if (uint64(g)|uint64(len(p)))&pageMask != 0 {
 		return rangeError("supply", g, uint64(len(p)), ErrAlignment)
 	}
-	if err := s.contains(g, uint64(len(p)), true); err != nil {
+	if err := s.slots.contains(g, uint64(len(p)), true); err != nil {
 		return rangeError("supply", g, uint64(len(p)), err)
 	}
 	defer s.Wake()
 	for ; len(p) > 0; g, p = g+GPA(Page4K), p[Page4K:] {
-		if err := s.insist(func() error { return s.supply(g, p[:Page4K]) }, nil); err != nil {
+		if err := s.waiters.insist(func() error { return pc.supply(g, p[:Page4K]) }, nil); err != nil {
 			return rangeError("supply", g, uint64(len(p)), err)
 		}
 	}
 	return nil
 }
 
-func (s *Space) supply(g GPA, page []byte) error {
-	c := s.find(g).chunk(g)
+func (pc *PostCopy) supply(g GPA, page []byte) error {
+	s := pc.space
+	c := s.slots.find(g).chunk(g)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := c.cellOf(g).load()
@@ -115,18 +130,18 @@ func (s *Space) supply(g GPA, page []byte) error {
 	case r.state() != Remote:
 		return nil
 	case isZero(page):
-		s.set(c, pageIndex(g), record(Zero))
+		s.pager.set(c, pageIndex(g), record(Zero))
 		return nil
 	}
-	h, err := s.take(Page4K)
+	h, err := s.frames.take(Page4K)
 	if err != nil {
 		return err
 	}
-	copy(s.bytes(h, uint64(Page4K)), page)
+	copy(s.frames.bytes(h, uint64(Page4K)), page)
 	if r&recordRequested != 0 {
-		s.arrive(c, pageIndex(g), h)
+		s.pager.arrive(c, pageIndex(g), h)
 	} else {
-		s.set(c, pageIndex(g), presentRecord(h))
+		s.pager.set(c, pageIndex(g), presentRecord(h))
 	}
 	return nil
 }
