@@ -87,7 +87,9 @@ var areas = []area{
 	}, []string{"storage/mirror"}},
 
 	{"commit", []string{
+		"storage/pool/allocate.go allocExtent free",
 		"storage/pool/commit.go",
+		"storage/pool/metadata.go locked record recordVolume freeExtents",
 		"storage/pool/journal.go",
 		"storage/pool/pendingfree.go",
 		"storage/pool/read.go",

@@ -20,10 +20,10 @@ type Info struct {
 func (p *Pool) Volumes() []Info {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
 	var list []Info
-	for _, v := range p.state.sorted() {
+	for _, v := range p.meta.state.sorted() {
 		list = append(list, Info{v.name, v.size, uint64(v.used-v.zeroes) * p.extent, v.disk != nil, v.flags&flagSnapshot != 0})
 	}
 	return list
@@ -36,7 +36,7 @@ func (p *Pool) Create(name string, size uint64) error {
 	if _, err := p.add(name, size, 0); err != nil {
 		return err
 	}
-	return p.commit()
+	return p.commits.commit()
 }
 
 // Delete removes a volume and frees its extents.
@@ -46,12 +46,12 @@ func (p *Pool) Delete(name string) error {
 	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v, err := p.findUnused("delete", name)
+	v, err := p.meta.findUnused("delete", name)
 	if err != nil {
 		return err
 	}
-	p.record(nil, func(*pendingChanges) { p.remove(v) })
-	return p.commit()
+	p.meta.record(nil, func(*pendingChanges) { p.meta.remove(v) })
+	return p.commits.commit()
 }
 
 // Rename gives a volume another name, also while it is in use.
@@ -61,18 +61,18 @@ func (p *Pool) Rename(name, next string) error {
 	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v := p.state.byName(name)
+	v := p.meta.state.byName(name)
 	if v == nil {
 		return fmt.Errorf("rename volume %q: %w", name, ErrAbsent)
 	}
-	if err := p.checkNameFree(next); err != nil {
+	if err := p.meta.checkNameFree(next); err != nil {
 		return fmt.Errorf("rename volume %q: %w", name, err)
 	}
-	p.record(v, func(*pendingChanges) {
+	p.meta.record(v, func(*pendingChanges) {
 		v.name = next
-		p.recordVolume(v)
+		p.meta.recordVolume(v)
 	})
-	return p.commit()
+	return p.commits.commit()
 }
 
 // Resize changes the size of a volume, also while it is in use. Data beyond a smaller size is lost.
@@ -88,7 +88,7 @@ func (p *Pool) resize(name string, size uint64, keep bool) error {
 	}
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v := p.state.byName(name)
+	v := p.meta.state.byName(name)
 	if v == nil {
 		return fmt.Errorf("resize volume %q: %w", name, ErrAbsent)
 	}
@@ -103,7 +103,7 @@ func (p *Pool) resize(name string, size uint64, keep bool) error {
 	}
 	d := v.disk
 	if d == nil {
-		p.locked(func() { d = p.attach(v, false) })
+		p.meta.locked(func() { d = p.attach(v, false) })
 		defer d.close()
 	}
 	if keep && size < v.size {
@@ -117,7 +117,7 @@ func (p *Pool) resize(name string, size uint64, keep bool) error {
 	if f := d.resized.Load(); f != nil {
 		(*f)()
 	}
-	return p.commit()
+	return p.commits.commit()
 }
 
 func (d *Disk) resize(size uint64) (err error) {
@@ -132,7 +132,7 @@ func (d *Disk) resize(size uint64) (err error) {
 		if p.elastic != nil {
 			err = d.prepareGrowth(size)
 		} else {
-			err = p.allocators.run(clearRest)
+			err = p.allocator.run(clearRest)
 		}
 		if err != nil {
 			return err
@@ -141,15 +141,15 @@ func (d *Disk) resize(size uint64) (err error) {
 		d.size.Store(size)
 	}
 	var gone pendingFree
-	p.record(v, func(*pendingChanges) {
+	p.meta.record(v, func(*pendingChanges) {
 		if size > v.size {
-			if err = p.state.chargeFor(p.state.growth(v, p.state.tableLength(size), v.private)); err != nil {
+			if err = p.meta.state.chargeFor(p.meta.state.growth(v, p.meta.state.tableLength(size), v.private)); err != nil {
 				return
 			}
 		}
-		p.state.resize(v, size, &gone)
-		p.recordVolume(v)
-		p.hideBase(v, before)
+		p.meta.state.resize(v, size, &gone)
+		p.meta.recordVolume(v)
+		p.meta.hideBase(v, before)
 	})
 	d.size.Store(v.size)
 	d.deferFree(gone)
@@ -161,22 +161,22 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 	if err := p.writable(); err != nil {
 		return nil, err
 	}
-	if err := p.checkNameFree(name); err != nil {
+	if err := p.meta.checkNameFree(name); err != nil {
 		return nil, fmt.Errorf("create volume: %w", err)
 	}
 	if err := p.checkSize(size); err != nil {
 		return nil, fmt.Errorf("create volume %q: %w", name, err)
 	}
-	if !p.admits(1, p.markRuns(size)) {
+	if !p.admission.admits(1, p.markRuns(size)) {
 		return nil, fragmented(fmt.Sprintf("create volume %q", name))
 	}
-	p.record(nil, func(*pendingChanges) {
-		id := p.state.freeID()
-		if err = p.state.define(nil, id, size, flags, name); err == nil {
-			v = p.state.volumes[id]
-			p.recordVolume(v)
+	p.meta.record(nil, func(*pendingChanges) {
+		id := p.meta.state.freeID()
+		if err = p.meta.state.define(nil, id, size, flags, name); err == nil {
+			v = p.meta.state.volumes[id]
+			p.meta.recordVolume(v)
 			if flags&flagImport != 0 {
-				p.hideBase(v, 0)
+				p.meta.hideBase(v, 0)
 			}
 		}
 	})
@@ -184,47 +184,6 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 		return nil, fmt.Errorf("create volume %q: %w", name, err)
 	}
 	return v, nil
-}
-
-// remove deletes a volume. The caller holds p.mu or has exclusive use of the pool.
-func (p *Pool) remove(v *volume) {
-	p.pending.deleted(v.id)
-	delete(p.state.volumes, v.id)
-	p.state.forget(v, &p.pendingFree)
-}
-
-// findUnused finds a volume that is not in use.
-func (p *Pool) findUnused(what, name string) (*volume, error) {
-	v := p.state.byName(name)
-	switch {
-	case v == nil:
-		return nil, fmt.Errorf("%s volume %q: %w", what, name, ErrAbsent)
-	case v.disk != nil:
-		return nil, fmt.Errorf("%s volume %q: %w", what, name, ErrInUse)
-	}
-	return v, nil
-}
-
-// checkNameFree checks that a name is valid and not taken.
-func (p *Pool) checkNameFree(name string) error {
-	if err := CheckName(name); err != nil {
-		return err
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.state.byName(name) != nil || p.state.inTrash(name) != nil {
-		return fmt.Errorf("%q: %w", name, ErrExists)
-	}
-	return nil
-}
-
-// checkSize validates the size of a volume.
-func (p *Pool) checkSize(size uint64) error {
-	sector := uint64(p.below.Info().Sector)
-	if most := maxExtents * p.extent; size == 0 || size%sector != 0 || size > most {
-		return sizeError(fmt.Sprintf("%d bytes: the size must be a multiple of %d, and at most %d", size, sector, most))
-	}
-	return nil
 }
 
 // sizeError is a block.ErrRange without its text, which is about requests.

@@ -8,12 +8,20 @@ import (
 	"ringo/storage/block"
 )
 
-// allocators are the requests that may hold extents which no map names yet.
+// allocator hands out free extents, and counts the requests that may hold extents which no map
+// names yet.
 //
 // Such an extent may be the copy of one that the trash shares. Once the trash is evicted, the
 // copy is needless or frees its original, so a request can find no free extent although the pool
 // has room for it.
-type allocators struct {
+type allocator struct {
+	*device
+	meta    *metadata
+	trimmer *trimmer
+	grower  *grower
+	commits *committer
+	buffers chan []byte // for copies on write; nil until one is needed
+
 	entry   oplock.Mutex // held throughout by a request that runs alone
 	mu      sync.Mutex   // protects running
 	none    sync.Cond    // running is 0
@@ -21,32 +29,100 @@ type allocators struct {
 }
 
 // run calls a function that takes extents. If it finds none, it is called once more, alone.
-func (a *allocators) run(f func() error) error {
-	a.entry.Lock()
-	a.add(1)
-	a.entry.Unlock()
+func (al *allocator) run(f func() error) error {
+	al.entry.Lock()
+	al.add(1)
+	al.entry.Unlock()
 	err := func() error {
-		defer a.add(-1)
+		defer al.add(-1)
 		return f()
 	}()
 	if !errors.Is(err, block.ErrNoSpace) {
 		return err
 	}
-	a.entry.Lock()
-	defer a.entry.Unlock()
-	a.mu.Lock()
-	a.none.L = &a.mu
-	for a.running > 0 {
-		a.none.Wait()
+	al.entry.Lock()
+	defer al.entry.Unlock()
+	al.mu.Lock()
+	al.none.L = &al.mu
+	for al.running > 0 {
+		al.none.Wait()
 	}
-	a.mu.Unlock()
+	al.mu.Unlock()
 	return f()
 }
 
-func (a *allocators) add(n int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.running += n; a.running == 0 {
-		a.none.Signal()
+func (al *allocator) add(n int) {
+	al.mu.Lock()
+	defer al.mu.Unlock()
+	if al.running += n; al.running == 0 {
+		al.none.Signal()
 	}
+}
+
+// allocExtent allocates a free extent. If there is none, it waits for a trim, commits pending
+// frees, or evicts from the trash.
+func (al *allocator) allocExtent() (uint32, error) {
+	for {
+		al.meta.mu.Lock()
+		e, ok := al.meta.state.find()
+		for !ok && al.trimmer.busy > 0 {
+			al.trimmer.done.Wait()
+			e, ok = al.meta.state.find()
+		}
+		evictions := al.meta.evictions
+		al.meta.mu.Unlock()
+		if ok {
+			return e, nil
+		}
+		if al.meta.changed.Load() {
+			if err := al.commits.commit(); err != nil {
+				return 0, err
+			}
+		}
+		al.meta.locked(func() { ok = al.free() > 0 || al.meta.evictions != evictions || al.meta.evictOldest(nil) })
+		if !ok {
+			return 0, block.ErrNoSpace
+		}
+	}
+}
+
+// free returns the number of unreferenced extents. The caller holds metadata.mu.
+func (al *allocator) free() uint32 { return al.capacity() - al.meta.state.all.used + al.trimmer.busy }
+
+// takeLowest returns the lowest free extent, and allocates it if the disk has it.
+func (al *allocator) takeLowest() (extent uint32, ok bool) {
+	s, risen := al.meta.state, false
+	al.meta.locked(func() {
+		for s.lowestFree() >= al.capacity() && al.trimmer.busy > 0 {
+			al.trimmer.done.Wait()
+		}
+		extent = s.lowestFree()
+		if ok = extent < al.capacity(); ok {
+			s.cover(extent + 1)
+			s.refer(extent)
+			risen = al.at(extent)+al.extent > al.grower.announced
+		}
+	})
+	if risen {
+		al.grower.announce()
+	}
+	return extent, ok
+}
+
+// duplicate copies an extent.
+func (al *allocator) duplicate(from, to uint32) error {
+	buf := <-al.buffers
+	if buf == nil {
+		buf = make([]byte, al.copyBuffer())
+	}
+	defer func() { al.buffers <- buf }()
+	for at := uint64(0); at < al.extent; at += uint64(len(buf)) {
+		if err := block.ReadAt(al.below, buf, al.at(from)+at); err != nil {
+			return err
+		}
+		if err := block.WriteAt(al.below, buf, al.at(to)+at); err != nil {
+			return err
+		}
+	}
+	return nil
 }

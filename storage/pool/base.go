@@ -8,23 +8,23 @@ import (
 // In a pool with a base, an unmapped extent reads from the base, and one with a zero mark does not.
 
 // baseSize is 0 without a base.
-func (p *Pool) baseSize() uint64 {
-	if p.elastic == nil {
+func (dv *device) baseSize() uint64 {
+	if dv.elastic == nil {
 		return 0
 	}
-	return p.elastic.baseSize
+	return dv.elastic.baseSize
 }
 
 // baseExtents is how many extents of a volume lie over the base.
-func (p *Pool) baseExtents() uint32 {
-	return uint32(min((p.baseSize()+p.extent-1)/p.extent, maxExtents))
+func (dv *device) baseExtents() uint32 {
+	return uint32(min((dv.baseSize()+dv.extent-1)/dv.extent, maxExtents))
 }
 
 // mapHole maps n bytes of a read, within an extent whose slot is 0 or a zero mark.
-func (p *Pool) mapHole(j *layer.Job, slot uint32, at, n uint64) {
-	if size := p.baseSize(); slot == 0 && at < size {
+func (dv *device) mapHole(j *layer.Job, slot uint32, at, n uint64) {
+	if size := dv.baseSize(); slot == 0 && at < size {
 		part := min(n, size-at)
-		j.To(p.elastic.Base, at, part)
+		j.To(dv.elastic.Base, at, part)
 		n -= part
 	}
 	j.Zeroes(n)
@@ -87,14 +87,14 @@ func (t *task) mark(first, end uint32, needed bool) error {
 		}
 		var gone pendingFree
 		var size uint64
-		p.record(v, func(*pendingChanges) {
-			if size = p.worstCase(0, 2); size <= p.below.Info().Size {
-				p.mapRun(v, first, zeroMark+first, next-first, &gone)
+		p.meta.record(v, func(*pendingChanges) {
+			if size = p.grower.worstCase(0, 2); size <= p.below.Info().Size {
+				p.meta.mapRun(v, first, zeroMark+first, next-first, &gone)
 				first = next
 			}
 		})
 		d.deferFree(gone)
-		p.commitIfBacklogged()
+		p.commits.commitIfBacklogged()
 		if first < next && !needed {
 			return nil
 		}
@@ -108,14 +108,14 @@ func (t *task) mark(first, end uint32, needed bool) error {
 }
 
 // markRuns is how many packed runs hideBase adds to a volume of a size, at most.
-func (p *Pool) markRuns(size uint64) int {
-	return int((min(size, p.baseSize())/p.extent + maxRun) / maxRun * min(p.baseSize(), 1))
+func (dv *device) markRuns(size uint64) int {
+	return int((min(size, dv.baseSize())/dv.extent + maxRun) / maxRun * min(dv.baseSize(), 1))
 }
 
 // hideBase gives zero marks to the unmapped end of a volume from an extent on, which is new space or
-// that of an import. The caller holds p.mu.
-func (p *Pool) hideBase(v *volume, first uint32) {
-	if end := min(v.extents(p.extent), p.baseExtents()); first < end {
-		p.mapRun(v, first, zeroMark+first, end-first, nil)
+// that of an import. The caller holds metadata.mu.
+func (m *metadata) hideBase(v *volume, first uint32) {
+	if end := min(v.extents(m.extent), m.baseExtents()); first < end {
+		m.mapRun(v, first, zeroMark+first, end-first, nil)
 	}
 }

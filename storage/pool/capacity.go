@@ -12,6 +12,15 @@ import (
 // of every writable volume in a run of its own. Writes, discards, resizes and deletions cannot
 // raise that worst case, so none of them is ever refused for the journal's sake.
 
+// admission decides whether the journal has room for an administrator's operation. Its callers hold
+// Pool.admin.
+type admission struct {
+	*device
+	meta    *metadata
+	grower  *grower
+	repeats int // at least demand.repeats
+}
+
 // demand is what the worst case depends on, besides the size of the pool.
 type demand struct {
 	volumes int // snapshots included
@@ -30,69 +39,69 @@ func (l *layout) holds(d demand) bool {
 }
 
 // admits reports whether the worst case fits with the given number of additional volumes and
-// snapshot runs. If so, it evicts from the trash as far as needed. The caller holds p.admin.
-func (p *Pool) admits(volumes, runs int) bool {
-	if p.elastic != nil {
-		return p.growJournal(volumes, runs, p.repeats)
+// snapshot runs. If so, it evicts from the trash as far as needed. The caller holds Pool.admin.
+func (ad *admission) admits(volumes, runs int) bool {
+	if ad.elastic != nil {
+		return ad.growJournal(volumes, runs, ad.repeats)
 	}
-	d := p.demand(p.repeats)
+	d := ad.demand(ad.repeats)
 	d.volumes, d.runs = d.volumes+volumes, d.runs+runs
-	if d.repeats > 0 && !p.holds(d) {
-		d.repeats = p.countRepeats(nil, nil)
+	if d.repeats > 0 && !ad.holds(d) {
+		d.repeats = ad.countRepeats(nil, nil)
 	}
-	if !p.holds(d) {
+	if !ad.holds(d) {
 		return false
 	}
-	p.repeats = d.repeats
-	p.makeRoom(d, nil)
+	ad.repeats = d.repeats
+	ad.makeRoom(d, nil)
 	return true
 }
 
 // admitsSnapshots is admits for a number of snapshots and their total of runs.
-func (p *Pool) admitsSnapshots(snapshots, runs int) bool {
-	return (p.elastic != nil || p.fitsPlain(2*runs)) && p.admits(snapshots, runs)
+func (ad *admission) admitsSnapshots(snapshots, runs int) bool {
+	return (ad.elastic != nil || ad.fitsPlain(2*runs)) && ad.admits(snapshots, runs)
 }
 
 // admitsRepeats tells whether the worst case fits after a revert, or with a volume restored from
-// the trash. runs are those of the snapshots to revert to. The caller holds p.admin.
-func (p *Pool) admitsRepeats(repeats, runs int, restored *volume) bool {
-	if p.elastic != nil {
-		return p.growJournal(0, runs, repeats)
+// the trash. runs are those of the snapshots to revert to. The caller holds Pool.admin.
+func (ad *admission) admitsRepeats(repeats, runs int, restored *volume) bool {
+	if ad.elastic != nil {
+		return ad.growJournal(0, runs, repeats)
 	}
-	d := p.demand(repeats)
+	d := ad.demand(repeats)
 	if restored != nil {
 		d.volumes++
 	}
-	if repeats > 0 && !p.holds(d) {
+	if repeats > 0 && !ad.holds(d) {
 		return false
 	}
-	p.repeats = repeats
-	p.makeRoom(d, restored)
+	ad.repeats = repeats
+	ad.makeRoom(d, restored)
 	return true
 }
 
 // makeRoom evicts from the trash until the rest of it fits beside a demand, which includes
 // restored.
-func (p *Pool) makeRoom(d demand, restored *volume) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (ad *admission) makeRoom(d demand, restored *volume) {
+	ad.meta.mu.Lock()
+	defer ad.meta.mu.Unlock()
 	for {
 		all := d
-		for _, v := range p.state.trash {
+		for _, v := range ad.meta.state.trash {
 			if v != restored {
 				all.volumes, all.runs = all.volumes+1, all.runs+v.packedRuns()
 			}
 		}
-		if all.volumes <= maxVolumes && p.holds(all) || !p.evictOldest(restored) {
+		if all.volumes <= maxVolumes && ad.holds(all) || !ad.meta.evictOldest(restored) {
 			return
 		}
 	}
 }
 
-// demand returns the demand of the present volumes, without the trash. The caller holds p.admin.
-func (p *Pool) demand(repeats int) demand {
-	d := demand{volumes: len(p.state.volumes), repeats: repeats}
-	for _, v := range p.state.volumes {
+// demand returns the demand of the present volumes, without the trash. The caller holds Pool.admin.
+func (ad *admission) demand(repeats int) demand {
+	d := demand{volumes: len(ad.meta.state.volumes), repeats: repeats}
+	for _, v := range ad.meta.state.volumes {
 		if v.flags&flagSnapshot != 0 {
 			d.runs += v.packedRuns()
 		}
@@ -101,14 +110,14 @@ func (p *Pool) demand(repeats int) demand {
 }
 
 // countRepeats returns demand.repeats as it would be with these volumes reverted to these
-// snapshots, and with one restored from the trash. Nothing else raises it. The caller holds p.admin
+// snapshots, and with one restored from the trash. Nothing else raises it. The caller holds Pool.admin
 // or has exclusive use of the pool.
-func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
-	p.mu.Lock()
-	seen := make([]uint64, len(p.state.all.taken))
-	p.mu.Unlock()
+func (ad *admission) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
+	ad.meta.mu.Lock()
+	seen := make([]uint64, len(ad.meta.state.all.taken))
+	ad.meta.mu.Unlock()
 	count := func(v *volume) {
-		v.each(0, v.extents(p.extent), func(_, e uint32) {
+		v.each(0, v.extents(ad.extent), func(_, e uint32) {
 			if int(e/64) >= len(seen) { // a zero mark, or allocated meanwhile
 				return
 			}
@@ -116,7 +125,7 @@ func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n i
 			seen[e/64] |= 1 << (e % 64)
 		})
 	}
-	for _, v := range p.state.volumes {
+	for _, v := range ad.meta.state.volumes {
 		if v.flags == 0 { // no snapshot, and no import, which shares nothing
 			count(cmp.Or(reverted[v], v))
 		}
@@ -130,17 +139,17 @@ func (p *Pool) countRepeats(reverted map[*volume]*volume, restored *volume) (n i
 // fitsPlain reports whether the state would fit without packed records if it had more runs. No
 // snapshot is made otherwise, so that a pool seldom needs version 3. The trash is evicted if that
 // makes it fit.
-func (p *Pool) fitsPlain(more int) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	most := (p.stateBlocks() - len(p.state.volumes)/volumesPerBlock - 1) * mapsPerBlock
-	for _, v := range p.state.volumes {
+func (ad *admission) fitsPlain(more int) bool {
+	ad.meta.mu.Lock()
+	defer ad.meta.mu.Unlock()
+	most := (ad.stateBlocks() - len(ad.meta.state.volumes)/volumesPerBlock - 1) * mapsPerBlock
+	for _, v := range ad.meta.state.volumes {
 		more += v.runs()
 	}
 	if more > most {
 		return false
 	}
-	for more+p.state.trashRuns() > most && p.evictOldest(nil) {
+	for more+ad.meta.state.trashRuns() > most && ad.meta.evictOldest(nil) {
 	}
 	return true
 }
@@ -148,4 +157,21 @@ func (p *Pool) fitsPlain(more int) bool {
 // fragmented is the error for an operation that might overflow the journal.
 func fragmented(what string) error {
 	return fmt.Errorf("%s: %w: the volumes lie in too many pieces; delete snapshots, or copy a volume, which joins its pieces", what, block.ErrNoSpace)
+}
+
+// growJournal is admits for an elastic pool. The caller holds Pool.admin.
+func (ad *admission) growJournal(volumes, runs, repeats int) bool {
+	var size uint64
+	ad.meta.locked(func() {
+		for len(ad.meta.state.volumes)+len(ad.meta.state.trash)+volumes > maxVolumes && ad.meta.evictOldest(nil) {
+		}
+		ad.meta.admitted, ad.grower.repeats = runs, max(repeats, ad.repeats)
+		size = ad.grower.worstCase(volumes, 0)
+	})
+	if ad.grower.grow(size, stop{}) != nil {
+		ad.meta.locked(func() { ad.meta.admitted, ad.grower.repeats = 0, ad.repeats })
+		return false
+	}
+	ad.repeats = repeats
+	return true
 }

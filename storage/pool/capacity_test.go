@@ -36,9 +36,9 @@ func (g *guests) crowd(overwritten int) {
 func TestDeletingASnapshotShrinksTheState(t *testing.T) {
 	g := newGuests(t, 64<<20, 1)
 	g.crowd(50)
-	before := g.pool.state.dump().count
+	before := g.pool.meta.state.dump().count
 	g.delete("big@1")
-	require.Less(t, g.pool.state.dump().count, before)
+	require.Less(t, g.pool.meta.state.dump().count, before)
 	g.reopen()
 	require.EqualValues(t, 2, g.format())
 }
@@ -206,7 +206,7 @@ func TestPowerCutWhileTheVersionChanges(t *testing.T) {
 	for cut, done := 1, false; !done; cut++ {
 		d := faulty.New(first, faulty.Options{CutAt: cut, Seed: uint64(cut)})
 		p, err := Open(d)
-		done = err == nil && p.restart(p.state.pack()) == nil && p.restart(p.state.dump()) == nil
+		done = err == nil && p.commits.restart(p.meta.state.pack()) == nil && p.commits.restart(p.meta.state.dump()) == nil
 		for range 4 {
 			after := ram.NewBytes(d.AfterCut(), false)
 			l, err := readLayout(after)

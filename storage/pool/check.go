@@ -11,22 +11,22 @@ import (
 func (p *Pool) Check() []string {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	p.commits.Lock()
-	defer p.commits.Unlock()
-	found := append(p.checkLayout(), p.checkJournal()...)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return append(found, p.checkMaps()...)
+	p.commits.mu.Lock()
+	defer p.commits.mu.Unlock()
+	found := append(p.commits.checkLayout(), p.commits.checkJournal()...)
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	return append(found, p.meta.checkMaps()...)
 }
 
-func (p *Pool) checkLayout() (found []string) {
-	places, l := [2]uint64{0, p.size - unit}, p.layout
-	if p.elastic != nil {
+func (cm *committer) checkLayout() (found []string) {
+	places, l := [2]uint64{0, cm.size - unit}, cm.layout
+	if cm.elastic != nil {
 		places, l.area = superblocks, shareBlocks
 	}
 	b := make([]byte, unit)
 	for side, at := range places {
-		if err := block.ReadAt(p.below, b, at); err != nil {
+		if err := block.ReadAt(cm.below, b, at); err != nil {
 			found = append(found, fmt.Sprintf("copy %d of the layout is unreadable: %v", side+1, err))
 		} else if !bytes.Equal(b, l.format()) {
 			found = append(found, fmt.Sprintf("copy %d of the layout is damaged", side+1))
@@ -37,11 +37,11 @@ func (p *Pool) checkLayout() (found []string) {
 
 // checkJournal reads both copies of each block. The last change of an earlier writer may lack a
 // copy, as after a power cut.
-func (p *Pool) checkJournal() (found []string) {
-	j := p.journal
+func (cm *committer) checkJournal() (found []string) {
+	j := cm.journal
 	j.layout.area = j.next
 	a := &areaReader{journal: &j, area: j.area}
-	if p.elastic != nil {
+	if cm.elastic != nil {
 		a.cache = newBlockCache(&j)
 		defer a.cache.drop()
 	}
@@ -52,7 +52,7 @@ func (p *Pool) checkJournal() (found []string) {
 		c, _ := a.copies(n) // each copy has its error
 		for side, b := range c {
 			other := c[1-side]
-			cut := p.rewriteJournal && other.whole && other.head.first+other.head.count == j.next && !b.damaged
+			cut := cm.rewriteJournal && other.whole && other.head.first+other.head.count == j.next && !b.damaged
 			if b.err != nil {
 				found = append(found, fmt.Sprintf("copy %d of %v", side+1, b.err))
 			} else if (!b.whole || b.head.generation != a.generation) && !cut {
@@ -64,8 +64,8 @@ func (p *Pool) checkJournal() (found []string) {
 }
 
 // checkMaps compares the maps with the reference counts, which requests and pending frees add to.
-func (p *Pool) checkMaps() (found []string) {
-	s, capacity := p.state, p.capacity()
+func (m *metadata) checkMaps() (found []string) {
+	s, capacity := m.state, m.capacity()
 	if s.inconsistent {
 		return []string{errInconsistent.Error()}
 	}
@@ -81,7 +81,7 @@ func (p *Pool) checkMaps() (found []string) {
 	}
 	for _, v := range volumes {
 		var problem string
-		v.each(0, v.extents(p.extent), func(n, e uint32) {
+		v.each(0, v.extents(m.extent), func(n, e uint32) {
 			_, writable := v.lookup(n)
 			switch {
 			case problem != "" || isMark(e):

@@ -2,49 +2,66 @@ package pool
 
 import (
 	"errors"
+	"sync/atomic"
 
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
 var errInconsistent = errors.New("the storage pool takes no changes after an internal error; restart the node")
 
-// commit makes all earlier writes and changes stable.
-func (p *Pool) commit() error {
-	if p.elastic != nil {
-		return p.commitElastic(nil)
-	}
-	p.commits.Lock()
-	defer p.commits.Unlock()
-	return p.writeChanges()
+// committer writes the pending changes to the journal.
+type committer struct {
+	*device
+	meta    *metadata
+	trimmer *trimmer
+	grower  *grower
+	stable  atomic.Uint64 // the number of the last commit that was written
+
+	mu             oplock.Mutex // held during a commit; protects the fields below
+	journal        journal
+	rewriteJournal bool // the journal's end is unknown: begin a new one
+	needsNewest    bool // metadata.largest, as of the commit under way
+	needsFlush     bool // metadata.barrier, likewise
 }
 
-// writeChanges is commit for a caller that holds p.commits.
-func (p *Pool) writeChanges() error {
-	if p.released.Load() {
+// commit makes all earlier writes and changes stable.
+func (cm *committer) commit() error {
+	if cm.elastic != nil {
+		return cm.commitElastic(nil)
+	}
+	cm.mu.Lock()
+	defer cm.mu.Unlock()
+	return cm.writeChanges()
+}
+
+// writeChanges is commit for a caller that holds committer.mu.
+func (cm *committer) writeChanges() error {
+	if cm.released.Load() {
 		return errReleased
 	}
 	var freed pendingFree
-	defer p.endCommit(&freed)
-	c, number, err := p.takeChange(&freed)
+	defer cm.endCommit(&freed)
+	c, number, err := cm.takeChange(&freed)
 	if err != nil {
 		return err
 	}
-	whole := p.rewriteJournal
-	p.rewriteJournal = whole || c.length() > 0 // until it is known to be written
-	switch err = p.flushContent(); {
+	whole := cm.rewriteJournal
+	cm.rewriteJournal = whole || c.length() > 0 // until it is known to be written
+	switch err = cm.flushContent(); {
 	case err != nil:
 	case whole:
-		err = p.restart(c)
+		err = cm.restart(c)
 	case c.length() > 0:
-		err = p.journal.append(c)
+		err = cm.journal.append(c)
 	}
 	if err != nil {
 		return err
 	}
-	p.rewriteJournal = false
-	p.stable.Store(number)
+	cm.rewriteJournal = false
+	cm.stable.Store(number)
 	for more := freed.size() > 0; more; {
-		p.locked(func() { more = p.state.releaseSome(&freed) })
+		cm.meta.locked(func() { more = cm.meta.state.releaseSome(&freed) })
 	}
 	return nil
 }
@@ -52,65 +69,65 @@ func (p *Pool) writeChanges() error {
 // flushContent precedes a write of the journal, so that it names nothing that a power cut could take
 // back. An elastic pool has written its new extents with FUA, and flushes only for a change of a
 // volume as a whole, such as a snapshot.
-func (p *Pool) flushContent() error {
-	if p.elastic != nil && !p.needsFlush {
+func (cm *committer) flushContent() error {
+	if cm.elastic != nil && !cm.needsFlush {
 		return nil
 	}
-	err := block.Sync(p.below)
-	p.needsFlush = err != nil
+	err := block.Sync(cm.below)
+	cm.needsFlush = err != nil
 	return err
 }
 
 // takeChange returns the changes that the journal lacks and the number of this commit, and adds to
 // freed the extents that are free once they are written. If it returns the whole state,
-// p.rewriteJournal is set.
-func (p *Pool) takeChange(freed *pendingFree) (c change, number uint64, err error) {
+// rewriteJournal is set.
+func (cm *committer) takeChange(freed *pendingFree) (c change, number uint64, err error) {
 	var n *pendingChanges
 	var w *view
 	take := func() {
-		if p.state.inconsistent {
+		if cm.meta.state.inconsistent {
 			err = errInconsistent
 			return
 		}
-		n, number = p.pending, p.commitNumber
-		p.pending = new(pendingChanges)
-		p.commitNumber++
-		freed.add(p.pendingFree)
-		p.pendingFree = pendingFree{}
-		if p.rewriteJournal = p.rewriteJournal || p.largest && p.version < versionPacked; p.rewriteJournal {
-			w = p.state.openView(&p.mu)
-			p.largest = p.state.hasLargest()
+		n, number = cm.meta.pending, cm.meta.commitNumber
+		cm.meta.pending = new(pendingChanges)
+		cm.meta.commitNumber++
+		freed.add(cm.meta.pendingFree)
+		cm.meta.pendingFree = pendingFree{}
+		if cm.rewriteJournal = cm.rewriteJournal || cm.meta.largest && cm.version < versionPacked; cm.rewriteJournal {
+			w = cm.meta.state.openView(&cm.meta.mu)
+			cm.meta.largest = cm.meta.state.hasLargest()
 		}
-		p.needsNewest = p.largest
-		p.needsFlush, p.barrier = p.needsFlush || p.barrier, false
+		cm.needsNewest = cm.meta.largest
+		cm.needsFlush, cm.meta.barrier = cm.needsFlush || cm.meta.barrier, false
 	}
-	if p.locked(take); err == nil && w == nil {
-		p.rewriteJournal = true // unless the pending changes, which are nowhere else now, can be encoded and fit
-		if c = n.change(); p.journal.fits(c) {
-			p.rewriteJournal = false
+	if cm.meta.locked(take); err == nil && w == nil {
+		cm.rewriteJournal = true // unless the pending changes, which are nowhere else now, can be encoded and fit
+		if c = n.change(); cm.journal.fits(c) {
+			cm.rewriteJournal = false
 			return c, number, nil
 		}
-		p.locked(take)
+		cm.meta.locked(take)
 	}
 	if err != nil {
 		return nil, 0, err
 	}
-	if p.elastic != nil {
+	if cm.elastic != nil {
 		return newStream(w.packed), number, nil
 	}
-	if c = newStream(w.plain); c.length() > p.stateBlocks() && p.version >= versionSnapshots {
+	if c = newStream(w.plain); c.length() > cm.stateBlocks() && cm.version >= versionSnapshots {
 		c = newStream(w.packed)
 	}
 	return c, number, nil
 }
 
 // endCommit leaves the extents that could not be freed to the next commit.
-func (p *Pool) endCommit(left *pendingFree) {
-	p.locked(func() {
-		p.state.closeView()
-		p.pendingFree.add(*left)
-		p.changed.Store(p.rewriteJournal || p.pending.count > 0 || p.pendingFree.size() > 0)
-		p.startTrim()
+func (cm *committer) endCommit(left *pendingFree) {
+	cm.meta.locked(func() {
+		cm.meta.state.closeView()
+		cm.meta.pendingFree.add(*left)
+		cm.meta.changed.Store(cm.rewriteJournal || cm.meta.pending.count > 0 || cm.meta.pendingFree.size() > 0)
+		cm.trimmer.start()
 	})
 }
 
@@ -118,87 +135,14 @@ func (p *Pool) endCommit(left *pendingFree) {
 const maxPendingBlocks = 16
 
 // commitIfBacklogged writes the journal if a volume's user changes much and never flushes.
-func (p *Pool) commitIfBacklogged() {
-	p.mu.Lock()
-	many := len(p.pending.blocks) >= maxPendingBlocks || p.pendingFree.size() >= maxPendingFree
-	p.mu.Unlock()
+func (cm *committer) commitIfBacklogged() {
+	cm.meta.mu.Lock()
+	many := len(cm.meta.pending.blocks) >= maxPendingBlocks || cm.meta.pendingFree.size() >= maxPendingFree
+	cm.meta.mu.Unlock()
 	if many {
-		_ = p.commit() // no caller was promised that anything is stable
-	}
-}
-
-// allocExtent allocates a free extent. If there is none, it waits for a trim, commits pending
-// frees, or evicts from the trash.
-func (p *Pool) allocExtent() (uint32, error) {
-	for {
-		p.mu.Lock()
-		e, ok := p.state.find()
-		for !ok && p.trimmer.busy > 0 {
-			p.trimmer.done.Wait()
-			e, ok = p.state.find()
-		}
-		evictions := p.evictions
-		p.mu.Unlock()
-		if ok {
-			return e, nil
-		}
-		if p.changed.Load() {
-			if err := p.commit(); err != nil {
-				return 0, err
-			}
-		}
-		p.locked(func() { ok = p.free() > 0 || p.evictions != evictions || p.evictOldest(nil) })
-		if !ok {
-			return 0, block.ErrNoSpace
-		}
-	}
-}
-
-// free returns the number of unreferenced extents. The caller holds p.mu.
-func (p *Pool) free() uint32 { return p.capacity() - p.state.all.used + p.trimmer.busy }
-
-// freeExtents frees extents that were allocated and never mapped.
-func (p *Pool) freeExtents(list []uint32) {
-	p.locked(func() {
-		for _, e := range list {
-			p.state.release(e)
-		}
-	})
-}
-
-// locked calls f with p.mu held. If f panics, the state is undefined and is never written.
-func (p *Pool) locked(f func()) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	done := false
-	defer func() { p.state.inconsistent = p.state.inconsistent || !done }()
-	f()
-	done = true
-	p.state.updateCharge()
-}
-
-// record calls f to change the state and add its journal records. From then on a flush of v, which
-// may be nil, needs a commit.
-func (p *Pool) record(v *volume, f func(pending *pendingChanges)) {
-	p.locked(func() {
-		// Set before the change is visible, so that any later flush commits it.
-		p.changed.Store(true)
-		if v != nil {
-			v.changed.Store(p.commitNumber)
-		}
-		f(p.pending)
-	})
-}
-
-// recordVolume adds a journal record with a volume's name, size and flags. The caller holds p.mu.
-func (p *Pool) recordVolume(v *volume) {
-	v.changed.Store(p.commitNumber)
-	p.largest = p.largest || p.state.isLargest(v)
-	p.pending.volume(v)
-	if p.elastic != nil {
-		p.barrier, p.elastic.admitted = true, 0
+		_ = cm.commit() // no caller was promised that anything is stable
 	}
 }
 
 // unstable tells whether the journal lacks a change of a volume.
-func (p *Pool) unstable(v *volume) bool { return v.changed.Load() > p.stable.Load() }
+func (cm *committer) unstable(v *volume) bool { return v.changed.Load() > cm.stable.Load() }

@@ -39,12 +39,12 @@ func TestEachFailureOfACommitIsReportedAndMadeUpFor(t *testing.T) {
 				if empty {
 					change = func() error { return p.Delete("a") }
 				}
-				p.rewriteJournal, fault.left = restart, n
+				p.commits.rewriteJournal, fault.left = restart, n
 				require.ErrorIs(t, change(), block.ErrMedium, "request %d", n)
-				require.True(t, p.changed.Load())
+				require.True(t, p.meta.changed.Load())
 				want := len(p.Volumes()) // the change may have been taken back
-				require.NoError(t, p.commit())
-				require.False(t, p.changed.Load())
+				require.NoError(t, p.commits.commit())
+				require.False(t, p.meta.changed.Load())
 				again, err := Open(ram.NewBytes(below.AfterCut(), false))
 				require.NoError(t, err)
 				require.Len(t, again.Volumes(), want, "request %d", n)
@@ -56,11 +56,11 @@ func TestEachFailureOfACommitIsReportedAndMadeUpFor(t *testing.T) {
 // A frozen pool acknowledges a flush only if nothing is left to commit.
 func TestWhatArrivesDuringACommitIsLeftToTheNext(t *testing.T) {
 	p := create(t, ram.NewBytes(make([]byte, small), false))
-	p.endCommit(&pendingFree{extents: []uint32{1}})
-	require.True(t, p.changed.Load())
-	p.pendingFree, p.pending.count = pendingFree{}, 1
-	p.endCommit(&pendingFree{})
-	require.True(t, p.changed.Load())
+	p.commits.endCommit(&pendingFree{extents: []uint32{1}})
+	require.True(t, p.meta.changed.Load())
+	p.meta.pendingFree, p.meta.pending.count = pendingFree{}, 1
+	p.commits.endCommit(&pendingFree{})
+	require.True(t, p.meta.changed.Load())
 }
 
 func TestReleasedPoolCommitsNothing(t *testing.T) {
@@ -68,7 +68,7 @@ func TestReleasedPoolCommitsNothing(t *testing.T) {
 	p := create(t, below)
 	require.NoError(t, p.Release())
 	before := below.Changes()
-	require.ErrorIs(t, p.commit(), errReleased)
+	require.ErrorIs(t, p.commits.commit(), errReleased)
 	require.Equal(t, before, below.Changes())
 }
 
@@ -83,11 +83,11 @@ func TestElasticPoolFlushesBeforeItRecordsASnapshot(t *testing.T) {
 	require.NoError(t, p.Snapshot(Pair{"a", "a@1"}))
 	require.Equal(t, block.Flush, below.changes()[0].Op)
 
-	p.record(nil, func(*pendingChanges) { p.recordVolume(p.state.sorted()[0]) })
+	p.meta.record(nil, func(*pendingChanges) { p.meta.recordVolume(p.meta.state.sorted()[0]) })
 	fault.left = 1
-	require.ErrorIs(t, p.commit(), block.ErrMedium)
+	require.ErrorIs(t, p.commits.commit(), block.ErrMedium)
 	below.changes()
-	require.NoError(t, p.commit())
+	require.NoError(t, p.commits.commit())
 	changes := below.changes()
 	require.Equal(t, block.Flush, changes[0].Op, "the flush is repeated")
 	for _, r := range changes[1:] {

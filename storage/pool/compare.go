@@ -19,7 +19,7 @@ func (p *Pool) Compare(base, name string) (*Changes, error) {
 	defer p.admin.Unlock()
 	var pair [2]*volume
 	for i, n := range []string{base, name} {
-		p.locked(func() { pair[i] = p.state.byName(n) })
+		p.meta.locked(func() { pair[i] = p.meta.state.byName(n) })
 		if pair[i] == nil || pair[i].flags&(flagSnapshot|flagImport) != flagSnapshot {
 			return nil, fmt.Errorf("compare snapshot %q: %w", n, ErrAbsent)
 		}

@@ -32,14 +32,14 @@ func (p *Pool) Copy(from, to string, o CopyOptions) error {
 func (p *Pool) source(name string, resting bool) (d *Disk, done func(), err error) {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	if v := p.state.byName(name); v != nil && v.disk != nil && v.flags&flagImport == 0 && resting {
+	if v := p.meta.state.byName(name); v != nil && v.disk != nil && v.flags&flagImport == 0 && resting {
 		return v.disk, func() {}, nil
 	}
-	v, err := p.findUnused("copy", name)
+	v, err := p.meta.findUnused("copy", name)
 	if err != nil {
 		return nil, nil, err
 	}
-	p.locked(func() { d = p.attach(v, false) })
+	p.meta.locked(func() { d = p.attach(v, false) })
 	return d, func() { _ = d.Close() }, nil // it never fails
 }
 

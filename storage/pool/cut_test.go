@@ -94,8 +94,8 @@ func lateSnapshot(name, snapshot string, meanwhile ...step) step {
 
 // newJournal has the whole state written.
 func newJournal(p *Pool, _ content) error {
-	p.rewriteJournal = true
-	return p.commit()
+	p.commits.rewriteJournal = true
+	return p.commits.commit()
 }
 
 func revert(names ...string) step {
@@ -140,7 +140,7 @@ func steps() []step {
 		},
 		func(p *Pool, c content) error {
 			c["a"] = append(append(fill(10, 512), fill(6, 12288)...), make([]byte, 11776)...)
-			return p.Restore(p.state.trash[0].name, "a")
+			return p.Restore(p.meta.state.trash[0].name, "a")
 		})
 	for i := range 30 { // until the journal begins anew
 		list = append(list, put("d", byte(i), 0, 512, block.Write), put("a", byte(10+i), i%5*4096, 4096, block.Write), put("a", 0, i%5*4096, 4096, block.Discard))
@@ -226,7 +226,7 @@ func cutAtEachWrite(t *testing.T, empty []byte, open func(block.Disk) (*Pool, er
 		}
 		if err == nil {
 			p.check(t)
-			restarts = int(p.journal.generation >> 32)
+			restarts = int(p.commits.journal.generation >> 32)
 			require.NoError(t, between(read(t, p), after, after))
 			break
 		}
@@ -236,7 +236,7 @@ func cutAtEachWrite(t *testing.T, empty []byte, open func(block.Disk) (*Pool, er
 			// The power goes again while the pool is opened.
 			second := faulty.New(d.AfterCut(), faulty.Options{CutAt: 1 + cut%9, Seed: uint64(cut)})
 			if p, err := open(second); err == nil {
-				_ = p.commit() // the first write of an elastic pool
+				_ = p.commits.commit() // the first write of an elastic pool
 				p.trimmed()
 			}
 			p, err := open(ram.NewBytes(second.AfterCut(), false))

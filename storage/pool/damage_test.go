@@ -60,7 +60,7 @@ func packing(t testing.TB) []byte {
 	data := sharing(t)
 	p, err := Open(ram.NewBytes(data, false))
 	require.NoError(t, err)
-	require.NoError(t, p.restart(p.state.pack()))
+	require.NoError(t, p.commits.restart(p.meta.state.pack()))
 	return data
 }
 
@@ -98,7 +98,7 @@ func TestGolden(t *testing.T) {
 		require.Equal(t, append(fill(9, 512), c["debian@new"][512:]...), c["debian"])
 		require.Equal(t, []bool{false, false, true}, []bool{p.Volumes()[0].Snapshot, p.Volumes()[1].Snapshot, p.Volumes()[2].Snapshot})
 		require.Equal(t, p.Volumes()[1].Used, p.Volumes()[2].Used)
-		require.Equal(t, 1, p.state.sharedExtents(), "one extent of two is shared")
+		require.Equal(t, 1, p.meta.state.sharedExtents(), "one extent of two is shared")
 	}
 }
 

@@ -36,7 +36,7 @@ type slowPath interface {
 func (p *Pool) Volume(name string) (*Disk, error) {
 	p.admin.Lock()
 	defer p.admin.Unlock()
-	v, err := p.findUnused("use", name)
+	v, err := p.meta.findUnused("use", name)
 	if err != nil {
 		return nil, err
 	}
@@ -49,10 +49,10 @@ func (p *Pool) open(v *volume) (d *Disk, err error) {
 	if p.released.Load() {
 		return nil, errReleased
 	}
-	p.locked(func() {
+	p.meta.locked(func() {
 		writer := v.flags&flagSnapshot == 0
 		if writer {
-			err = p.state.chargeFor(p.diskBytes(v) + p.state.reservation(len(v.leaves()), v.private))
+			err = p.meta.state.chargeFor(p.diskBytes(v) + p.meta.state.reservation(len(v.leaves()), v.private))
 		}
 		if err != nil {
 			err = fmt.Errorf("use volume %q: %w", v.name, err)
@@ -71,7 +71,7 @@ func (p *Pool) diskBytes(v *volume) int64 {
 	return diskBytes
 }
 
-// attach makes the disk of a volume. The caller holds p.admin and p.mu.
+// attach makes the disk of a volume. The caller holds Pool.admin and metadata.mu.
 func (p *Pool) attach(v *volume, writer bool) *Disk {
 	d := &Disk{pool: p, volume: v, info: p.below.Info(), bytes: p.diskBytes(v)}
 	d.info.Cache, d.info.Discard, d.info.Zeroes = true, true, true
@@ -84,8 +84,8 @@ func (p *Pool) attach(v *volume, writer bool) *Disk {
 		d.worker = layer.NewWorker(d.slow, func() { d.closed.Store(true) })
 	}
 	v.disk, v.writer = d, writer
-	p.state.heap += d.bytes
-	p.state.reserve(v)
+	p.meta.state.heap += d.bytes
+	p.meta.state.reserve(v)
 	return d
 }
 
@@ -144,10 +144,10 @@ func (d *Disk) close() {
 	d.closed.Store(true)
 	if d.worker.Close() {
 		d.gate.Wait()
-		d.pool.locked(func() {
+		d.pool.meta.locked(func() {
 			d.volume.disk, d.volume.writer = nil, false
-			d.pool.state.heap -= d.bytes
-			d.pool.state.reserve(d.volume)
+			d.pool.meta.state.heap -= d.bytes
+			d.pool.meta.state.reserve(d.volume)
 		})
 	}
 }
@@ -184,14 +184,14 @@ func (d *Disk) mapRequest(j *layer.Job, r *block.Request) bool {
 	case d.closed.Load() || r.Op > block.Flush || d.pool.elastic != nil && !d.pool.elastic.flow.passes(r.Op):
 		return false
 	case r.Op == block.Flush:
-		if d.pool.unstable(d.volume) {
+		if d.pool.commits.unstable(d.volume) {
 			return false
 		}
 		j.To(d.pool.below, 0, 0)
 		return true
 	}
 	// A FUA write needs a stable map.
-	return d.mapTransfer(j, r) && (r.Op == block.Read || !r.FUA || !d.pool.unstable(d.volume))
+	return d.mapTransfer(j, r) && (r.Op == block.Read || !r.FUA || !d.pool.commits.unstable(d.volume))
 }
 
 // mapTransfer maps a read, or a write if all of it can be written in place.

@@ -20,8 +20,10 @@
 // journal with FUA in the place of the flushes, and in parallel (task.go, padded.go). It can have a
 // base (base.go), and be handed over to another node (freeze.go, follow.go).
 //
-// Locks, outermost first: Pool.admin, Disk.change (one volume's map), Pool.allocators, Pool.commits
-// (the journal), Pool.mu (the state; never held during I/O). Reads and writes of mapped extents
+// Pool lists the parts that do these jobs.
+//
+// Locks, outermost first: Pool.admin, Disk.change (one volume's map), the allocator, committer.mu
+// (the journal), metadata.mu (the state; never held during I/O). Reads and writes of mapped extents
 // take none of them, nor does the flush of a volume whose map is in the journal.
 //
 // Imports allowed: internal/oplock, memory/budget, storage/block, storage/layer, storage/part,

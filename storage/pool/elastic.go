@@ -30,13 +30,6 @@ type elastic struct {
 	baseSize uint64
 	flow     flow
 	writes   chan struct{} // has an entry for each first write in flight
-
-	// Under Pool.mu.
-	growing    *growth
-	announced  uint64 // at least Needs
-	journalEnd uint32 // the block after the last change
-	admitted   int    // runs for which an administrator's operation has made room
-	repeats    int    // a copy of Pool.repeats
 }
 
 // maxFirstWrites is how many first writes of a pool are in flight at once.
@@ -80,15 +73,15 @@ func OpenElastic(d block.Disk, o Elastic) (*Pool, error) {
 
 // newElastic makes a pool of a replayed journal, which it continues if appends is set.
 func newElastic(j journal, s *state, o Elastic, appends bool) *Pool {
-	e := &elastic{Elastic: o, writes: make(chan struct{}, maxFirstWrites), journalEnd: j.next}
+	e := &elastic{Elastic: o, writes: make(chan struct{}, maxFirstWrites)}
 	if o.Base != nil {
 		e.baseSize = o.Base.Info().Size
 	}
 	e.flow.init(o.ReadOnly, appends)
 	j.below = &guardedDisk{j.below, &e.flow}
 	p := newPool(j, s)
-	p.elastic, p.rewriteJournal = e, !appends
-	p.changed.Store(p.pending.count > 0)
+	p.elastic, p.commits.rewriteJournal, p.grower.journalEnd = e, !appends, j.next
+	p.meta.changed.Store(p.meta.pending.count > 0)
 	writable := 0
 	for _, v := range s.volumes {
 		if v.flags == 0 {
@@ -96,67 +89,56 @@ func newElastic(j journal, s *state, o Elastic, appends bool) *Pool {
 		}
 	}
 	if writable > 1 {
-		p.repeats = p.countRepeats(nil, nil)
+		p.admission.repeats = p.admission.countRepeats(nil, nil)
 	}
-	p.locked(func() {
-		e.repeats = p.repeats
-		e.announced = p.needs()
+	p.meta.locked(func() {
+		p.grower.repeats = p.admission.repeats
+		p.grower.announced = p.grower.needs()
 	})
 	return p
 }
 
-// writable fails if the pool can take no changes.
-func (p *Pool) writable() error {
-	if p.released.Load() {
-		return errReleased
-	}
-	if p.elastic == nil {
-		return nil
-	}
-	return p.elastic.flow.err()
-}
-
 // commitElastic commits once the pool is not frozen. If needed is not nil, it is asked whether an
 // earlier commit has left anything to do.
-func (p *Pool) commitElastic(needed func() bool) error {
+func (cm *committer) commitElastic(needed func() bool) error {
 	for {
-		if err := p.writable(); err != nil {
+		if err := cm.writable(); err != nil {
 			return err
 		}
-		if done, err := p.commitUnlessFrozen(needed); done {
+		if done, err := cm.commitUnlessFrozen(needed); done {
 			return err
 		}
-		if err := p.elastic.flow.awaitThaw(); err != nil {
+		if err := cm.elastic.flow.awaitThaw(); err != nil {
 			return err
 		}
 	}
 }
 
-func (p *Pool) commitUnlessFrozen(needed func() bool) (done bool, err error) {
-	defer p.announce()
-	p.commits.Lock()
-	defer p.commits.Unlock()
+func (cm *committer) commitUnlessFrozen(needed func() bool) (done bool, err error) {
+	defer cm.grower.announce()
+	cm.mu.Lock()
+	defer cm.mu.Unlock()
 	switch {
 	case needed != nil && !needed():
 		return true, nil
-	case p.elastic.flow.mode.Load() == frozen:
-		return !p.changed.Load(), nil
+	case cm.elastic.flow.mode.Load() == frozen:
+		return !cm.meta.changed.Load(), nil
 	}
-	return true, p.writeElastic()
+	return true, cm.writeElastic()
 }
 
 // writeElastic is writeChanges with a journal that stays within Needs, and short enough to be read
-// quickly; but Freeze appends if at all possible, for its follower's sake. The caller holds p.commits.
-func (p *Pool) writeElastic() error {
-	e, j := p.elastic, &p.journal
-	p.locked(func() { j.layout.area = min(p.areaBlocks(e.announced)-1, 2*j.base+elasticBatch) })
+// quickly; but Freeze appends if at all possible, for its follower's sake. The caller holds committer.mu.
+func (cm *committer) writeElastic() error {
+	e, j := cm.elastic, &cm.journal
+	cm.meta.locked(func() { j.layout.area = min(cm.areaBlocks(cm.grower.announced)-1, 2*j.base+elasticBatch) })
 	if e.flow.mode.Load() == draining {
-		j.layout.area = p.areaBlocks(p.below.Info().Size) - 1
+		j.layout.area = cm.areaBlocks(cm.below.Info().Size) - 1
 	}
-	if err := p.writeChanges(); err != nil {
+	if err := cm.writeChanges(); err != nil {
 		return err
 	}
-	p.locked(func() { e.journalEnd = j.next })
+	cm.meta.locked(func() { cm.grower.journalEnd = j.next })
 	e.flow.settled.Store(true)
 	return nil
 }
@@ -166,18 +148,18 @@ func (p *Pool) closeElastic() (err error) {
 	e := p.elastic
 	if e.flow.mode.Load() == running && e.flow.settled.Load() {
 		p.expire()
-		p.commits.Lock()
-		p.locked(func() { // a shorter journal may need less of the disk
-			p.rewriteJournal = p.rewriteJournal || p.journalNeeds() > p.contentNeeds()
+		p.commits.mu.Lock()
+		p.meta.locked(func() { // a shorter journal may need less of the disk
+			p.commits.rewriteJournal = p.commits.rewriteJournal || p.grower.journalNeeds() > p.grower.contentNeeds()
 		})
-		p.needsFlush = true
-		err = p.writeElastic()
-		p.commits.Unlock()
+		p.commits.needsFlush = true
+		err = p.commits.writeElastic()
+		p.commits.mu.Unlock()
 	}
 	p.Abandon()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.stopTrim()
-	p.state.refund()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	p.trimmer.stop()
+	p.meta.state.refund()
 	return err
 }

@@ -207,7 +207,7 @@ func TestZeroMarksGrowTheJournal(t *testing.T) {
 	require.NoError(t, newJournal(p, nil))
 	p = s.open(t, o)
 	require.Zero(t, p.Volumes()[0].Used)
-	require.Equal(t, extents/2, p.state.byName("a").zeroes)
+	require.Equal(t, extents/2, p.meta.state.byName("a").zeroes)
 }
 
 func TestNextDataOverBase(t *testing.T) {

@@ -13,10 +13,10 @@ func (d *Disk) slow(r *block.Request) error {
 	err := d.apply(r)
 	switch {
 	case err != nil || r.Op != block.Flush && !r.FUA:
-		d.pool.commitIfBacklogged()
+		d.pool.commits.commitIfBacklogged()
 		return err
-	case d.pool.unstable(d.volume):
-		return d.pool.commit()
+	case d.pool.commits.unstable(d.volume):
+		return d.pool.commits.commit()
 	}
 	return block.Sync(d.pool.below)
 }
@@ -31,9 +31,9 @@ func (d *Disk) apply(r *block.Request) error {
 	case d.closed.Load():
 		return block.ErrGone
 	case r.Op == block.Write:
-		return d.pool.allocators.run(func() error { return d.write(r) })
+		return d.pool.allocator.run(func() error { return d.write(r) })
 	case r.Op != block.Flush:
-		return d.pool.allocators.run(func() error { return d.erase(r) })
+		return d.pool.allocator.run(func() error { return d.erase(r) })
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func (d *Disk) write(r *block.Request) error {
 	}
 	err := d.unshare(part...)
 	if err == nil {
-		err = d.allocMissing(fresh, first, d.pool.allocExtent)
+		err = d.allocMissing(fresh, first, d.pool.allocator.allocExtent)
 	}
 	if err == nil && fresh[0] != 0 {
 		err = layer.Clear(d.pool.below, d.pool.at(fresh[0]-1), r.Offset%size)
@@ -68,7 +68,7 @@ func (d *Disk) write(r *block.Request) error {
 		err = layer.Now(&d.gate, r, func(j *layer.Job) { d.mapWrite(j, r, fresh) })
 	}
 	if err != nil {
-		d.pool.freeExtents(used(fresh))
+		d.pool.meta.freeExtents(used(fresh))
 		return err
 	}
 	d.installExtents(first, fresh)
@@ -82,7 +82,7 @@ func (d *Disk) installExtents(first uint32, fresh []uint32) {
 		return
 	}
 	var gone pendingFree
-	d.pool.record(d.volume, func(*pendingChanges) { d.mapExtents(first, fresh, &gone) })
+	d.pool.meta.record(d.volume, func(*pendingChanges) { d.mapExtents(first, fresh, &gone) })
 	d.deferFree(gone)
 }
 
@@ -91,7 +91,7 @@ func (d *Disk) installExtents(first uint32, fresh []uint32) {
 func (d *Disk) deferFree(gone pendingFree) {
 	if gone.size() > 0 {
 		d.gate.Wait()
-		d.pool.record(nil, func(*pendingChanges) { d.pool.pendingFree.add(gone) })
+		d.pool.meta.record(nil, func(*pendingChanges) { d.pool.meta.pendingFree.add(gone) })
 	}
 }
 
@@ -104,19 +104,10 @@ func (d *Disk) mapExtents(first uint32, fresh []uint32, gone *pendingFree) {
 			n++
 		}
 		if fresh[i] != 0 {
-			d.pool.mapRun(d.volume, first+uint32(i), fresh[i]-1, uint32(n), gone)
+			d.pool.meta.mapRun(d.volume, first+uint32(i), fresh[i]-1, uint32(n), gone)
 		}
 		i += n
 	}
-}
-
-// mapRun maps one run and records it. The caller holds p.mu.
-func (p *Pool) mapRun(v *volume, first, extent, count uint32, gone *pendingFree) {
-	before := v.used
-	if p.state.assign(v, first, extent, count, gone); v.used-before < int(count) {
-		p.pending.unmapped(v.id, first, count)
-	}
-	p.pending.mapped(recordMap, v.id, first, extent, count)
 }
 
 // allocMissing allocates an extent for each that is unmapped or shared.
@@ -196,7 +187,7 @@ func (d *Disk) clear(from, to uint64) (err error) {
 			extent, _ := d.volume.find(n)
 			begin := max(from, uint64(n)*size)
 			err = layer.Clear(d.pool.below, d.pool.at(extent)+begin%size, min(to, uint64(n+1)*size)-begin)
-			d.pool.commitIfBacklogged()
+			d.pool.commits.commitIfBacklogged()
 		}
 	})
 	return err
@@ -212,18 +203,18 @@ func (d *Disk) unmapRange(first, count uint32) {
 		for next < end && gone.size() < maxPendingFree {
 			n := min(end-next, leafSize-next%leafSize)
 			if v.leaf(next) != nil {
-				p.locked(func() {
+				p.meta.locked(func() {
 					before := v.used
-					p.state.unassign(v, next, n, &gone)
+					p.meta.state.unassign(v, next, n, &gone)
 					changed = changed || v.used < before
 				})
 			}
 			next += n
 		}
 		if changed {
-			p.record(v, func(pending *pendingChanges) { pending.unmapped(v.id, first, next-first) })
+			p.meta.record(v, func(pending *pendingChanges) { pending.unmapped(v.id, first, next-first) })
 			d.deferFree(gone)
-			p.commitIfBacklogged()
+			p.commits.commitIfBacklogged()
 		}
 		first = next
 	}

@@ -45,7 +45,7 @@ func TestFollowerBesideWriter(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, p.Close())
 		require.Empty(t, s.changes())
-		require.False(t, next.rewriteJournal)
+		require.False(t, next.commits.rewriteJournal)
 		p = next
 		require.Equal(t, want, read(t, p))
 		require.Empty(t, p.Check())
@@ -87,7 +87,7 @@ func TestHandOver(t *testing.T) {
 		d = use(t, next, "a")
 		require.NoError(t, block.Do(d, writeOf(4, 3*mib+8192, 512)))
 		require.NoError(t, block.Sync(d))
-		require.Equal(t, p.journal.generation, next.journal.generation)
+		require.Equal(t, p.commits.journal.generation, next.commits.journal.generation)
 		want := contentOf(t, d)
 		require.Equal(t, []byte{1, 2, 4}, []byte{want[0], want[3*mib], want[3*mib+8192]})
 		require.True(t, bytes.Equal(want, contentOf(t, use(t, s.open(t, Elastic{}), "a"))))
@@ -101,14 +101,14 @@ func TestActivateAfterTornChange(t *testing.T) {
 	require.NoError(t, CreateElastic(s, minExtent))
 	p, want := s.open(t, Elastic{}), content{}
 	require.NoError(t, fresh("a", 4096)(p, want))
-	before, j := maps.Clone(want), p.journal
+	before, j := maps.Clone(want), p.commits.journal
 	require.NoError(t, fresh("b", 4096)(p, want))
 	activate := func() *Pool {
 		f, err := Follow(s, Elastic{})
 		require.NoError(t, err)
 		p, err := f.Activate()
 		require.NoError(t, err)
-		require.True(t, p.rewriteJournal)
+		require.True(t, p.commits.rewriteJournal)
 		return p
 	}
 	clear(data[j.blockOffset(j.area, 1, j.next):][:unit])
@@ -132,7 +132,7 @@ func TestElasticDamage(t *testing.T) {
 	p, err := open()
 	require.NoError(t, err)
 	require.Empty(t, p.Check())
-	want, j := read(t, p), p.journal
+	want, j := read(t, p), p.commits.journal
 	pairs := [][2]uint64{superblocks}
 	for n := range j.next {
 		pairs = append(pairs, [2]uint64{j.blockOffset(j.area, 0, n), j.blockOffset(j.area, 1, n)})

@@ -140,9 +140,9 @@ func (p *Pool) Freeze() error {
 	}
 	f.drain()
 	var disks []*Disk
-	p.locked(func() {
-		p.pauseTrim()
-		for _, v := range p.state.volumes {
+	p.meta.locked(func() {
+		p.trimmer.pause()
+		for _, v := range p.meta.state.volumes {
 			if v.disk != nil {
 				disks = append(disks, v.disk)
 			}
@@ -151,14 +151,14 @@ func (p *Pool) Freeze() error {
 	for _, d := range disks {
 		d.gate.Wait()
 	}
-	defer p.announce()
-	p.commits.Lock()
-	defer p.commits.Unlock()
+	defer p.grower.announce()
+	p.commits.mu.Lock()
+	defer p.commits.mu.Unlock()
 	var err error
 	if f.mode.Load() == abandoned {
 		err = errAbandoned
 	} else if !f.readOnly {
-		err = p.writeElastic()
+		err = p.commits.writeElastic()
 	}
 	if err != nil {
 		p.resume()
@@ -179,9 +179,9 @@ func (p *Pool) Thaw() {
 
 func (p *Pool) resume() {
 	p.elastic.flow.set(running)
-	p.locked(func() {
+	p.meta.locked(func() {
 		p.trimmer.paused = p.elastic.flow.mode.Load() == abandoned
-		p.startTrim()
+		p.trimmer.start()
 	})
 }
 
@@ -190,7 +190,7 @@ func (p *Pool) resume() {
 func (p *Pool) Abandon() {
 	if p.elastic != nil {
 		p.elastic.flow.set(abandoned)
-		p.locked(func() { p.trimmer.paused = true })
+		p.meta.locked(func() { p.trimmer.paused = true })
 	}
 }
 

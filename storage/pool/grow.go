@@ -11,26 +11,38 @@ import (
 // journal for far more runs than its own extents can add. Snapshots, reverts and zero marks add runs
 // without extents, and grow the disk first if the worst case needs more groups.
 
+// grower knows how much of its disk an elastic pool needs, and has the disk grown. Its fields are
+// under metadata.mu.
+type grower struct {
+	*device
+	meta *metadata
+
+	growing    *growth
+	announced  uint64 // at least Needs
+	journalEnd uint32 // the block after the last change
+	repeats    int    // a copy of admission.repeats
+}
+
 // Needs returns the bytes from the start of the disk that hold anything, or that the journal may
 // need without a new extent. After Close the disk of an elastic pool may be cut to that.
 func (p *Pool) Needs() uint64 {
 	if p.elastic == nil {
 		return p.size
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.needs()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	return p.grower.needs()
 }
 
 // Unused reports whether a range of an elastic pool's disk lies within extents that hold nothing. Whoever
 // takes one of them writes it before it is read.
 func (p *Pool) Unused(offset, length uint64) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	l, end := &p.layout, p.state.all.end()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	l, end := &p.layout, p.meta.state.all.end()
 	for at := offset; at < offset+length; {
 		e := l.extentsIn(at)
-		if at < p.at(e) || e < end && p.state.all.has(e) {
+		if at < p.at(e) || e < end && p.meta.state.all.has(e) {
 			return false
 		}
 		at = p.at(e) + p.extent
@@ -38,16 +50,16 @@ func (p *Pool) Unused(offset, length uint64) bool {
 	return true
 }
 
-// needs is Needs for a caller that holds p.mu, as the next three are.
-func (p *Pool) needs() uint64 { return max(p.contentNeeds(), p.journalNeeds()) }
+// needs is Needs for a caller that holds metadata.mu, as the next three are.
+func (gr *grower) needs() uint64 { return max(gr.contentNeeds(), gr.journalNeeds()) }
 
-func (p *Pool) journalNeeds() uint64 { return p.headsEnd(uint64(p.elastic.journalEnd/shareBlocks) + 1) }
+func (gr *grower) journalNeeds() uint64 { return gr.headsEnd(uint64(gr.journalEnd/shareBlocks) + 1) }
 
-func (p *Pool) contentNeeds() uint64 {
+func (gr *grower) contentNeeds() uint64 {
 	// The worst case is overestimated more after writes, but still fits where it did before them.
-	needs := min(p.worstCase(0, 0), p.below.Info().Size)
-	if end := p.state.all.end(); end > 0 {
-		needs = max(needs, p.at(end-1)+p.extent)
+	needs := min(gr.worstCase(0, 0), gr.below.Info().Size)
+	if end := gr.meta.state.all.end(); end > 0 {
+		needs = max(needs, gr.at(end-1)+gr.extent)
 	}
 	return needs
 }
@@ -55,24 +67,24 @@ func (p *Pool) contentNeeds() uint64 {
 // worstCase returns the size of the smallest disk whose journal holds the state with more volumes
 // and runs, whatever is written. Each extent may become a run and split a run of zero marks. A
 // fifth of each share is left for changes.
-func (p *Pool) worstCase(volumes, runs int) uint64 {
-	volumes += len(p.state.volumes) + len(p.state.trash)
-	runs += volumes + 2*p.elastic.repeats + p.elastic.admitted + p.state.trashRuns()
-	for _, v := range p.state.volumes {
+func (gr *grower) worstCase(volumes, runs int) uint64 {
+	volumes += len(gr.meta.state.volumes) + len(gr.meta.state.trash)
+	runs += volumes + 2*gr.repeats + gr.meta.admitted + gr.meta.state.trashRuns()
+	for _, v := range gr.meta.state.volumes {
 		runs += v.packedRuns()
 	}
 	runs += (volumes/volumesPerBlock + 2) * runsPerBlock
-	perGroup := shareBlocks*4/5*runsPerBlock - 2*int(p.group)
-	return p.headsEnd(uint64((runs + perGroup - 1) / perGroup))
+	perGroup := shareBlocks*4/5*runsPerBlock - 2*int(gr.group)
+	return gr.headsEnd(uint64((runs + perGroup - 1) / perGroup))
 }
 
 // announce tells the owner if Needs has risen.
-func (p *Pool) announce() {
-	e := p.elastic
-	p.mu.Lock()
-	needs, before := p.needs(), e.announced
-	e.announced = needs
-	p.mu.Unlock()
+func (gr *grower) announce() {
+	e := gr.elastic
+	gr.meta.mu.Lock()
+	needs, before := gr.needs(), gr.announced
+	gr.announced = needs
+	gr.meta.mu.Unlock()
 	if needs > before && e.Used != nil {
 		e.Used(needs)
 	}
@@ -86,19 +98,19 @@ type growth struct {
 }
 
 // grow returns when the disk has size bytes.
-func (p *Pool) grow(size uint64, s stop) error {
-	e := p.elastic
-	for p.below.Info().Size < size {
+func (gr *grower) grow(size uint64, s stop) error {
+	e := gr.elastic
+	for gr.below.Info().Size < size {
 		if e.Grow == nil {
 			return block.ErrNoSpace
 		}
-		p.mu.Lock()
-		if e.growing == nil {
-			e.growing = &growth{size: size, done: make(chan struct{})}
-			go p.callGrow(e.growing)
+		gr.meta.mu.Lock()
+		if gr.growing == nil {
+			gr.growing = &growth{size: size, done: make(chan struct{})}
+			go gr.callGrow(gr.growing)
 		}
-		g := e.growing
-		p.mu.Unlock()
+		g := gr.growing
+		gr.meta.mu.Unlock()
 		select {
 		case <-g.done:
 		case <-s.cancel:
@@ -115,33 +127,15 @@ func (p *Pool) grow(size uint64, s stop) error {
 	return nil
 }
 
-func (p *Pool) callGrow(g *growth) {
-	g.err = contain(func() error { return p.elastic.Grow(g.size) })
-	if have := p.below.Info().Size; g.err == nil && have < g.size {
+func (gr *grower) callGrow(g *growth) {
+	g.err = contain(func() error { return gr.elastic.Grow(g.size) })
+	if have := gr.below.Info().Size; g.err == nil && have < g.size {
 		g.err = fmt.Errorf("%w: it has grown to %d bytes, not %d", block.ErrNoSpace, have, g.size)
 	}
-	p.mu.Lock()
-	p.elastic.growing = nil
-	p.mu.Unlock()
+	gr.meta.mu.Lock()
+	gr.growing = nil
+	gr.meta.mu.Unlock()
 	close(g.done)
-}
-
-// growJournal is admits for an elastic pool. The caller holds p.admin.
-func (p *Pool) growJournal(volumes, runs, repeats int) bool {
-	e := p.elastic
-	var size uint64
-	p.locked(func() {
-		for len(p.state.volumes)+len(p.state.trash)+volumes > maxVolumes && p.evictOldest(nil) {
-		}
-		e.admitted, e.repeats = runs, max(repeats, p.repeats)
-		size = p.worstCase(volumes, 0)
-	})
-	if p.grow(size, stop{}) != nil {
-		p.locked(func() { e.admitted, e.repeats = 0, p.repeats })
-		return false
-	}
-	p.repeats = repeats
-	return true
 }
 
 // allocLowest allocates the lowest free extent. If the disk has none, it waits for a trim, commits
@@ -149,13 +143,13 @@ func (p *Pool) growJournal(volumes, runs, repeats int) bool {
 func (t *task) allocLowest() (uint32, error) {
 	p := t.disk.pool
 	for {
-		e, ok := p.takeLowest()
+		e, ok := p.allocator.takeLowest()
 		if ok {
 			return e, nil
 		}
 		var freeing bool
-		if p.locked(func() { freeing = p.pendingFree.size() > 0 }); freeing {
-			if err := p.commit(); err != nil {
+		if p.meta.locked(func() { freeing = p.meta.pendingFree.size() > 0 }); freeing {
+			if err := p.commits.commit(); err != nil {
 				return 0, err
 			}
 			continue
@@ -165,32 +159,12 @@ func (t *task) allocLowest() (uint32, error) {
 			err = t.grow(p.at(e) + p.extent)
 		}
 		if errors.Is(err, block.ErrNoSpace) {
-			p.commits.Lock() // a commit may be about to free extents
-			p.locked(func() { ok = p.free() > 0 || p.pendingFree.size() > 0 || p.evictOldest(nil) })
-			p.commits.Unlock()
+			p.commits.mu.Lock() // a commit may be about to free extents
+			p.meta.locked(func() { ok = p.allocator.free() > 0 || p.meta.pendingFree.size() > 0 || p.meta.evictOldest(nil) })
+			p.commits.mu.Unlock()
 		}
 		if err != nil && !ok {
 			return 0, err
 		}
 	}
-}
-
-// takeLowest returns the lowest free extent, and allocates it if the disk has it.
-func (p *Pool) takeLowest() (extent uint32, ok bool) {
-	e, s, risen := p.elastic, p.state, false
-	p.locked(func() {
-		for s.lowestFree() >= p.capacity() && p.trimmer.busy > 0 {
-			p.trimmer.done.Wait()
-		}
-		extent = s.lowestFree()
-		if ok = extent < p.capacity(); ok {
-			s.cover(extent + 1)
-			s.refer(extent)
-			risen = p.at(extent)+p.extent > e.announced
-		}
-	})
-	if risen {
-		p.announce()
-	}
-	return extent, ok
 }

@@ -141,7 +141,7 @@ func (g *guests) reopen() {
 	require.Len(g, g.pool.Volumes(), len(g.model))
 	g.checkSpace()
 	for name, want := range g.model {
-		v := g.pool.state.byName(name)
+		v := g.pool.meta.state.byName(name)
 		for n, stamp := range want {
 			got := uint32(0)
 			if e, ok := v.find(uint32(n)); ok {

@@ -63,7 +63,7 @@ func (d *Disk) clearTail(from, end uint64) error {
 // once fill has ended without an error.
 func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error {
 	p.admin.Lock()
-	err := p.upgrade()
+	err := p.commits.upgrade()
 	p.admin.Unlock()
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error
 // volume name is to be made. The size is that of Import. No other user can open the volume, and it
 // is gone when Stage returns or the power is cut.
 func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
-	if err := p.checkNameFree(name); err != nil {
+	if err := p.meta.checkNameFree(name); err != nil {
 		return fmt.Errorf("create volume: %w", err)
 	}
 	suffix := ".upload-" + strings.ToLower(rand.Text()[:8])
@@ -89,8 +89,8 @@ func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk)
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	d.close()
-	p.record(nil, func(*pendingChanges) { p.remove(d.volume) })
-	_ = p.commit() // if it fails, the next one or Open frees the space
+	p.meta.record(nil, func(*pendingChanges) { p.meta.remove(d.volume) })
+	_ = p.commits.commit() // if it fails, the next one or Open frees the space
 	return err
 }
 
@@ -105,14 +105,14 @@ func (p *Pool) fillNew(what, name string, size uint64, flags uint8, fill func(*D
 	defer p.admin.Unlock()
 	d.close()
 	if err != nil {
-		p.record(nil, func(*pendingChanges) { p.remove(d.volume) })
-		return errors.Join(fmt.Errorf("%s volume %q: %w", what, name, err), p.commit())
+		p.meta.record(nil, func(*pendingChanges) { p.meta.remove(d.volume) })
+		return errors.Join(fmt.Errorf("%s volume %q: %w", what, name, err), p.commits.commit())
 	}
-	p.record(d.volume, func(*pendingChanges) {
+	p.meta.record(d.volume, func(*pendingChanges) {
 		d.volume.flags = flags
-		p.recordVolume(d.volume)
+		p.meta.recordVolume(d.volume)
 	})
-	return p.commit()
+	return p.commits.commit()
 }
 
 func (p *Pool) begin(name string, size uint64) (*Disk, error) {
@@ -124,7 +124,7 @@ func (p *Pool) begin(name string, size uint64) (*Disk, error) {
 	}
 	d, err := p.open(v)
 	if err != nil {
-		p.record(nil, func(*pendingChanges) { p.remove(v) })
+		p.meta.record(nil, func(*pendingChanges) { p.meta.remove(v) })
 	}
 	return d, err
 }
@@ -171,7 +171,7 @@ func (d *Disk) grow(size uint64) error {
 	if err := d.pool.checkSize(size); err != nil {
 		return err
 	}
-	defer d.pool.commitIfBacklogged() // no write does it within a hole
+	defer d.pool.commits.commitIfBacklogged() // no write does it within a hole
 	return d.resize(size)
 }
 

@@ -20,7 +20,7 @@ func TestImportOfALongHole(t *testing.T) {
 	require.NoError(t, err)
 	defer d.Close()
 	require.NoError(t, d.fill(bytes.NewReader(make([]byte, 32<<20)), 0))
-	require.LessOrEqual(t, len(p.pending.blocks), maxPendingBlocks)
+	require.LessOrEqual(t, len(p.meta.pending.blocks), maxPendingBlocks)
 }
 
 // TestImportPastTheLargestSize: Open would refuse a journal with such a volume.
@@ -30,7 +30,7 @@ func TestImportPastTheLargestSize(t *testing.T) {
 	require.NoError(t, err)
 	defer d.Close()
 	require.ErrorIs(t, d.grow(maxExtents*minExtent+512), block.ErrRange)
-	require.NoError(t, p.commit())
+	require.NoError(t, p.commits.commit())
 	reopened(t, p)
 }
 

@@ -77,7 +77,7 @@ func TestLogWaitsForNoGuest(t *testing.T) {
 			return p.Delete("guest")
 		},
 		"the whole state": func(p *Pool, _ *Disk) (err error) {
-			for i, area := 0, p.journal.area; area == p.journal.area && err == nil; i++ {
+			for i, area := 0, p.commits.journal.area; area == p.commits.journal.area && err == nil; i++ {
 				err = p.Create(fmt.Sprint("v", i), 512)
 			}
 			return err
@@ -195,7 +195,7 @@ func TestStateIsWrittenAsItWas(t *testing.T) {
 		}
 		a := use(t, p, "a")
 		release := below.stall()
-		p.rewriteJournal = true
+		p.commits.rewriteJournal = true
 		var admin sync.WaitGroup
 		admin.Go(func() { assert.NoError(t, p.Create("b", 512)) })
 		before["b"] = make([]byte, 512)
@@ -253,6 +253,6 @@ func TestPanicFailsOneVolume(t *testing.T) {
 
 func TestNothingIsWrittenAfterAPanicInTheState(t *testing.T) {
 	p := create(t, ram.NewBytes(make([]byte, small), false))
-	require.Panics(t, func() { p.locked(func() { panic("a fault") }) })
+	require.Panics(t, func() { p.meta.locked(func() { panic("a fault") }) })
 	require.ErrorIs(t, p.Create("a", 512), errInconsistent)
 }

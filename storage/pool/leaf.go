@@ -6,7 +6,7 @@ import "sync/atomic"
 // never change again; a volume that has to change one replaces it by a private copy. An extent
 // has one reference for each leaf that names it, however many volumes have that leaf.
 //
-// Requests read maps without a lock. The methods of state here need Pool.mu.
+// Requests read maps without a lock. The methods of state here need metadata.mu.
 
 const (
 	leafSize  = 1020 // with the other fields a leaf is one size class of the heap

@@ -43,7 +43,7 @@ type charge struct {
 
 func (s *state) needs() int64 { return s.heap + pageBytes*int64(s.all.pages+s.kept.pages) }
 
-// chargeFor charges for n more bytes of heap, which the caller takes before it lets go of Pool.mu.
+// chargeFor charges for n more bytes of heap, which the caller takes before it lets go of metadata.mu.
 func (s *state) chargeFor(n int64) error {
 	more := s.needs() + n - s.charged
 	if more <= 0 {

@@ -68,7 +68,7 @@ func (t *task) write(r *block.Request, release func()) error {
 		err = t.writePadded(w, fresh[0] != 0, fresh[last-first] != 0, place)
 	}
 	if err != nil {
-		p.freeExtents(used(fresh))
+		p.meta.freeExtents(used(fresh))
 		return err
 	}
 	d.installExtents(first, fresh)
@@ -179,7 +179,7 @@ func (d *Disk) prepareGrowth(size uint64) error {
 	defer t.leave()
 	if runs := p.markRuns(size); runs > 0 {
 		var needs uint64
-		p.locked(func() { needs = p.worstCase(0, runs) })
+		p.meta.locked(func() { needs = p.grower.worstCase(0, runs) })
 		if err := t.grow(needs); err != nil {
 			return err
 		}

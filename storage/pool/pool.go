@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 
 	"ringo/internal/oplock"
 	"ringo/memory/budget"
@@ -19,37 +18,20 @@ var (
 	ErrInUse  = errors.New("the volume is in use")
 )
 
-// Pool is a disk with volumes. All methods may be called by several goroutines
-// at once.
+// Pool is a disk with volumes. All methods may be called by several goroutines at once.
+//
+// A Pool itself has the administrator's operations. Each of its parts owns one job with its state,
+// uses only the parts above it, and does not know the Pool.
 type Pool struct {
-	layout
-	below    block.Disk
-	elastic  *elastic // nil if the pool has a fixed size
-	released atomic.Bool
+	device
+	meta      metadata
+	trimmer   trimmer
+	grower    grower
+	commits   committer
+	allocator allocator
+	admission admission
 
-	admin   oplock.Mutex // serializes creation, deletion and changes of volumes
-	repeats int          // at least demand.repeats; under admin
-
-	allocators allocators
-	buffers    chan []byte // for copies on write; nil until one is needed
-
-	commits        oplock.Mutex // protects journal, rewriteJournal, needsNewest and needsFlush
-	journal        journal
-	rewriteJournal bool          // the journal's end is unknown: begin a new one
-	needsNewest    bool          // largest, as of the commit under way
-	needsFlush     bool          // barrier, likewise
-	stable         atomic.Uint64 // the number of the last commit that was written
-
-	mu           sync.Mutex // protects the fields below
-	state        *state
-	pending      *pendingChanges
-	pendingFree  pendingFree // free once the pending changes are in the journal
-	changed      atomic.Bool // there is something for a commit to do
-	commitNumber uint64      // of the next one
-	largest      bool        // a volume may have maxExtents
-	barrier      bool        // an elastic pool's next commit begins with a flush
-	evictions    int         // from the trash, so far
-	trimmer      trimmer
+	admin oplock.Mutex // serializes creation, deletion and changes of volumes
 }
 
 // DefaultExtent suits a disk: small extents waste less, large ones need less
@@ -110,15 +92,15 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 		return nil, err
 	}
 	p := newPool(j, s)
-	p.buffers = make(chan []byte, copyBuffers)
+	p.allocator.buffers = make(chan []byte, copyBuffers)
 	for range copyBuffers {
-		p.buffers <- nil
+		p.allocator.buffers <- nil
 	}
-	if p.state.sharing {
-		p.repeats = p.countRepeats(nil, nil)
+	if p.meta.state.sharing {
+		p.admission.repeats = p.admission.countRepeats(nil, nil)
 	}
-	if err := p.commit(); err != nil {
-		p.state.refund()
+	if err := p.commits.commit(); err != nil {
+		p.meta.state.refund()
 		return nil, err
 	}
 	return p, nil
@@ -126,17 +108,23 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 
 // newPool makes a pool of a replayed journal, without its unfinished imports.
 func newPool(j journal, s *state) *Pool {
-	p := &Pool{layout: j.layout, below: j.below, journal: j, state: s, pending: new(pendingChanges), rewriteJournal: true, commitNumber: 1}
-	p.trimmer.done.L = &p.mu
+	p := &Pool{device: device{layout: j.layout, below: j.below}}
+	dv, m := &p.device, &p.meta
+	p.meta = metadata{device: dv, state: s, pending: new(pendingChanges), commitNumber: 1}
+	p.trimmer = trimmer{device: dv, meta: m, done: sync.Cond{L: &m.mu}}
+	p.grower = grower{device: dv, meta: m}
+	p.commits = committer{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, journal: j, rewriteJournal: true}
+	p.allocator = allocator{device: dv, meta: m, trimmer: &p.trimmer, grower: &p.grower, commits: &p.commits}
+	p.admission = admission{device: dv, meta: m, grower: &p.grower}
 	if p.below.Info().Discard {
 		s.stale = make([]uint64, len(s.all.taken))
 	}
 	for _, v := range s.sorted() {
 		if v.flags&flagImport != 0 {
-			p.remove(v)
+			p.meta.remove(v)
 		}
 	}
-	p.gatherTrash()
+	p.meta.gatherTrash()
 	return p
 }
 
@@ -161,7 +149,7 @@ func (p *Pool) Release() error {
 var errReleased = fmt.Errorf("%w: the pool was removed", block.ErrGone)
 
 func (p *Pool) close() error {
-	for _, v := range p.state.sorted() {
+	for _, v := range p.meta.state.sorted() {
 		if v.disk != nil {
 			return fmt.Errorf("closing the storage pool: %w: %s", ErrInUse, v.name)
 		}
@@ -170,33 +158,22 @@ func (p *Pool) close() error {
 		return p.closeElastic()
 	}
 	p.expire()
-	p.commits.Lock()
-	p.rewriteJournal = p.rewriteJournal || p.version == versionPacked
-	p.commits.Unlock()
-	err := p.commit()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.stopTrim()
-	p.state.refund()
+	p.commits.mu.Lock()
+	p.commits.rewriteJournal = p.commits.rewriteJournal || p.version == versionPacked
+	p.commits.mu.Unlock()
+	err := p.commits.commit()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	p.trimmer.stop()
+	p.meta.state.refund()
 	return err
 }
 
 // Space returns the capacity for volumes and the free space, in bytes. Extents that only the trash
 // has count as free.
 func (p *Pool) Space() (all, free uint64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
 	n := p.capacity()
-	return uint64(n) * p.extent, uint64(n-min(n, p.state.kept.used)) * p.extent
+	return uint64(n) * p.extent, uint64(n-min(n, p.meta.state.kept.used)) * p.extent
 }
-
-// capacity is the number of extents that the disk has now.
-func (p *Pool) capacity() uint32 {
-	if p.elastic != nil {
-		return p.extentsIn(p.below.Info().Size)
-	}
-	return p.extents
-}
-
-// Sector is the sector size of the volumes, which is that of the disk.
-func (p *Pool) Sector() uint32 { return p.below.Info().Sector }

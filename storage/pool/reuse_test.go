@@ -97,7 +97,7 @@ func TestChangesWithoutFlush(t *testing.T) {
 	for i := range uint64(5000) {
 		require.NoError(t, block.WriteAt(a, data, i%200*4096))
 		require.NoError(t, block.Do(a, &block.Request{Op: block.Discard, Offset: i % 200 * 4096, Length: 4096}))
-		require.LessOrEqual(t, len(p.pending.blocks), maxPendingBlocks)
+		require.LessOrEqual(t, len(p.meta.pending.blocks), maxPendingBlocks)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestRestartsDoNotMix(t *testing.T) {
 	require.NoError(t, p.Create("old", 512))
 	attempt := func(name string) []byte {
 		after := bytes.Clone(data)
-		j := p.journal
+		j := p.commits.journal
 		j.below = ram.NewBytes(after, false)
 		r := new(records)
 		r.volume(&volume{id: 1, name: name, size: 512})
@@ -119,7 +119,7 @@ func TestRestartsDoNotMix(t *testing.T) {
 	}
 	first, second := attempt("first"), attempt("second")
 	for side := range 2 {
-		at := p.areaOffset(1-p.journal.area, side)
+		at := p.areaOffset(1-p.commits.journal.area, side)
 		copy(data[at:], first[at:at+unit])
 		copy(data[at+unit:], second[at+unit:at+2*unit])
 	}

@@ -204,9 +204,9 @@ func sequential(t testing.TB, extent, size uint64) block.Disk {
 	p, err := OpenElastic(d, Elastic{})
 	require.NoError(t, err)
 	require.NoError(t, p.Create("a", size))
-	p.record(nil, func(pending *pendingChanges) {
-		v, n := p.state.byName("a"), uint32(size/extent)
-		require.NoError(t, p.state.claim(v, 0, 0, n, false))
+	p.meta.record(nil, func(pending *pendingChanges) {
+		v, n := p.meta.state.byName("a"), uint32(size/extent)
+		require.NoError(t, p.meta.state.claim(v, 0, 0, n, false))
 		pending.mapped(recordMap, v.id, 0, 0, n)
 	})
 	require.NoError(t, p.Close())
@@ -219,7 +219,7 @@ func BenchmarkScaleElasticSnapshot(b *testing.B) {
 		b.Run(fmt.Sprint(extent>>10, "KiB"), func(b *testing.B) {
 			p, err := OpenElastic(sequential(b, extent, 1<<40), Elastic{})
 			require.NoError(b, err)
-			require.NoError(b, p.commit())
+			require.NoError(b, p.commits.commit())
 			for b.Loop() {
 				require.NoError(b, p.Snapshot(Pair{"a", "a@1"}))
 				b.StopTimer()

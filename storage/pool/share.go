@@ -1,7 +1,5 @@
 package pool
 
-import "ringo/storage/block"
-
 // owns reports whether an extent is mapped and can be written in place, which includes that all
 // other references to it are gone.
 func (d *Disk) owns(n uint32) (sole bool) {
@@ -9,9 +7,9 @@ func (d *Disk) owns(n uint32) (sole bool) {
 	if e == 0 || isMark(e) || writable {
 		return writable
 	}
-	d.pool.locked(func() {
-		l := d.pool.state.own(d.volume, n/leafSize)
-		if sole = !d.pool.state.all.shared(e - 1); sole {
+	d.pool.meta.locked(func() {
+		l := d.pool.meta.state.own(d.volume, n/leafSize)
+		if sole = !d.pool.meta.state.all.shared(e - 1); sole {
 			l.slots[n%leafSize].Store(e)
 		}
 	})
@@ -25,36 +23,18 @@ func (d *Disk) unshare(list ...uint32) error {
 		if !ok || d.owns(n) {
 			continue
 		}
-		to, err := d.pool.allocExtent()
+		to, err := d.pool.allocator.allocExtent()
 		if err != nil {
 			if d.owns(n) { // it shared the extent with the trash, which was evicted
 				continue
 			}
 			return err
 		}
-		if err := d.pool.duplicate(e, to); err != nil {
-			d.pool.freeExtents([]uint32{to})
+		if err := d.pool.allocator.duplicate(e, to); err != nil {
+			d.pool.meta.freeExtents([]uint32{to})
 			return err
 		}
 		d.installExtents(n, []uint32{to + 1})
-	}
-	return nil
-}
-
-// duplicate copies an extent.
-func (p *Pool) duplicate(from, to uint32) error {
-	buf := <-p.buffers
-	if buf == nil {
-		buf = make([]byte, p.copyBuffer())
-	}
-	defer func() { p.buffers <- buf }()
-	for at := uint64(0); at < p.extent; at += uint64(len(buf)) {
-		if err := block.ReadAt(p.below, buf, p.at(from)+at); err != nil {
-			return err
-		}
-		if err := block.WriteAt(p.below, buf, p.at(to)+at); err != nil {
-			return err
-		}
 	}
 	return nil
 }

@@ -50,13 +50,13 @@ func (p *Pool) capture(name string) (s *volume, err error) {
 		if held = d; held != nil {
 			held.change.Lock()
 		}
-		p.locked(func() {
-			if v := p.state.byName(name); v == nil || v.flags&flagImport != 0 {
+		p.meta.locked(func() {
+			if v := p.meta.state.byName(name); v == nil || v.flags&flagImport != 0 {
 				err = ErrAbsent
 			} else if d = v.disk; d != nil && d.thick.Load() {
 				err = ErrInUse
 			} else if d == held {
-				s, err = p.state.copyOf(v)
+				s, err = p.meta.state.copyOf(v)
 			}
 		})
 		if held != nil {
@@ -90,7 +90,7 @@ func (c *Capture) Commit() error {
 	defer p.admin.Unlock()
 	runs, names := 0, map[string]bool{}
 	for i, x := range c.list {
-		if err := p.checkNameFree(x.Snapshot); err != nil {
+		if err := p.meta.checkNameFree(x.Snapshot); err != nil {
 			return fmt.Errorf("snapshot of volume %q: %w", x.Volume, err)
 		}
 		if names[x.Snapshot] {
@@ -99,30 +99,30 @@ func (c *Capture) Commit() error {
 		names[x.Snapshot] = true
 		runs += c.volumes[i].packedRuns()
 	}
-	if len(p.state.volumes)+len(c.list) > maxVolumes { // before the trash is evicted in vain
+	if len(p.meta.state.volumes)+len(c.list) > maxVolumes { // before the trash is evicted in vain
 		return fmt.Errorf("snapshot: there would be more than %d volumes", maxVolumes)
 	}
-	if !p.admitsSnapshots(len(c.list), runs) {
+	if !p.admission.admitsSnapshots(len(c.list), runs) {
 		return fragmented("snapshot")
 	}
-	if err := p.upgrade(); err != nil {
+	if err := p.commits.upgrade(); err != nil {
 		return err
 	}
-	p.record(nil, func(*pendingChanges) {
+	p.meta.record(nil, func(*pendingChanges) {
 		for i, s := range c.volumes {
-			p.addCopy(s, c.list[i].Snapshot, flagSnapshot)
+			p.meta.addCopy(s, c.list[i].Snapshot, flagSnapshot)
 		}
 	})
 	c.volumes = nil
-	return p.commit()
+	return p.commits.commit()
 }
 
-// addCopy makes a copy a volume of the pool. The caller holds p.admin and p.mu.
-func (p *Pool) addCopy(s *volume, name string, flags uint8) {
-	s.id, s.name, s.flags = p.state.freeID(), name, flags
-	p.state.volumes[s.id] = s
-	p.recordVolume(s)
-	p.pending.shared(s)
+// addCopy makes a copy a volume of the pool. The caller holds Pool.admin and metadata.mu.
+func (m *metadata) addCopy(s *volume, name string, flags uint8) {
+	s.id, s.name, s.flags = m.state.freeID(), name, flags
+	m.state.volumes[s.id] = s
+	m.recordVolume(s)
+	m.pending.shared(s)
 }
 
 // Drop discards the capture, unless it was committed.
@@ -130,13 +130,13 @@ func (c *Capture) Drop() {
 	if len(c.volumes) == 0 {
 		return
 	}
-	c.pool.record(nil, func(*pendingChanges) {
+	c.pool.meta.record(nil, func(*pendingChanges) {
 		for _, s := range c.volumes {
-			c.pool.state.forget(s, &c.pool.pendingFree)
+			c.pool.meta.state.forget(s, &c.pool.meta.pendingFree)
 		}
 	})
 	c.volumes = nil
-	_ = c.pool.commit() // if it fails, the next one frees the space
+	_ = c.pool.commits.commit() // if it fails, the next one frees the space
 }
 
 // Revert gives unused volumes the content and size of their snapshots, all or none. The snapshots
@@ -152,40 +152,40 @@ func (p *Pool) Revert(list ...Pair) error {
 	growth, runs := int64(0), 0
 	for i, x := range list {
 		var err error
-		if to[i], err = p.findUnused("revert", x.Volume); err != nil {
+		if to[i], err = p.meta.findUnused("revert", x.Volume); err != nil {
 			return err
 		}
 		if to[i].flags&flagSnapshot != 0 {
 			return fmt.Errorf("revert volume %q: %w: it is a snapshot", x.Volume, block.ErrReadOnly)
 		}
-		if from[i] = p.state.byName(x.Snapshot); from[i] == nil || from[i].flags&flagSnapshot == 0 {
+		if from[i] = p.meta.state.byName(x.Snapshot); from[i] == nil || from[i].flags&flagSnapshot == 0 {
 			return fmt.Errorf("revert volume %q to %q: %w", x.Volume, x.Snapshot, ErrAbsent)
 		}
 		reverted[to[i]] = from[i]
 		runs += from[i].packedRuns()
 		growth += tableBytes(len(from[i].leaves()) - len(to[i].leaves()))
 	}
-	before, after := p.repeats, p.countRepeats(reverted, nil)
-	if !p.admitsRepeats(after, runs, nil) {
+	before, after := p.admission.repeats, p.admission.countRepeats(reverted, nil)
+	if !p.admission.admitsRepeats(after, runs, nil) {
 		return fragmented("revert")
 	}
 	var err error
-	p.record(nil, func(pending *pendingChanges) {
-		if err = p.state.chargeFor(growth); err != nil {
+	p.meta.record(nil, func(pending *pendingChanges) {
+		if err = p.meta.state.chargeFor(growth); err != nil {
 			return
 		}
-		p.state.sharing = true
+		p.meta.state.sharing = true
 		for i, v := range to {
 			pending.unmapped(v.id, 0, v.extents(p.extent))
-			p.state.retire(v, &p.pendingFree)
-			p.state.share(v, from[i])
-			p.recordVolume(v)
+			p.meta.state.retire(v, &p.meta.pendingFree)
+			p.meta.state.share(v, from[i])
+			p.meta.recordVolume(v)
 			pending.shared(v)
 		}
 	})
 	if err != nil {
-		p.repeats = before
+		p.admission.repeats = before
 		return fmt.Errorf("revert: %w", err)
 	}
-	return p.commit()
+	return p.commits.commit()
 }

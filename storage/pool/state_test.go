@@ -40,8 +40,8 @@ func (s *state) sharedExtents() (n int) {
 
 // trimmed waits until nothing is left to discard.
 func (p *Pool) trimmed() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
 	for p.trimmer.running {
 		p.trimmer.done.Wait()
 	}
@@ -49,22 +49,22 @@ func (p *Pool) trimmed() {
 
 // unused is how many extents not even the trash has.
 func (p *Pool) unused() uint32 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.free()
+	p.meta.mu.Lock()
+	defer p.meta.mu.Unlock()
+	return p.allocator.free()
 }
 
 // check commits, and recounts all that the pool counts as it goes.
 func (p *Pool) check(t require.TestingT) {
-	require.NoError(t, p.commit())
+	require.NoError(t, p.commits.commit())
 	p.trimmed()
-	heap := p.fixedBytes() + p.state.check(t)
+	heap := p.fixedBytes() + p.meta.state.check(t)
 	if p.elastic != nil {
-		heap += bitmapBytes(uint32(len(p.state.all.taken)) * 64)
+		heap += bitmapBytes(uint32(len(p.meta.state.all.taken)) * 64)
 	}
-	require.Empty(t, p.checkMaps())
-	require.Equal(t, heap, p.state.heap)
-	require.Equal(t, p.state.needs(), p.state.charged)
+	require.Empty(t, p.meta.checkMaps())
+	require.Equal(t, heap, p.meta.state.heap)
+	require.Equal(t, p.meta.state.needs(), p.meta.state.charged)
 }
 
 // check recounts a state with nothing in limbo. It gives the heap of the volumes.

@@ -151,7 +151,7 @@ func (t *task) leave() {
 // grow waits for space. The pool can be frozen meanwhile.
 func (t *task) grow(size uint64) error {
 	t.leave()
-	err := t.disk.pool.grow(size, t.stop)
+	err := t.disk.pool.grower.grow(size, t.stop)
 	return cmp.Or(t.enter(), err)
 }
 
@@ -178,10 +178,10 @@ func (t *task) serve(r *block.Request) error {
 	if err := t.change(r); err != nil {
 		return err
 	}
-	if r.FUA && p.unstable(d.volume) {
+	if r.FUA && p.commits.unstable(d.volume) {
 		return t.await(background(d.commit))
 	}
-	p.commitIfBacklogged()
+	p.commits.commitIfBacklogged()
 	return nil
 }
 
@@ -196,12 +196,12 @@ func (t *task) settle() error {
 		return err
 	}
 	defer t.leave()
-	return t.await(background(func() error { return p.commitElastic(needed) }))
+	return t.await(background(func() error { return p.commits.commitElastic(needed) }))
 }
 
 // commit writes the journal if it lacks a change of the volume.
 func (d *Disk) commit() error {
-	return d.pool.commitElastic(func() bool { return d.pool.unstable(d.volume) })
+	return d.pool.commits.commitElastic(func() bool { return d.pool.commits.unstable(d.volume) })
 }
 
 // flush flushes the disk and commits the map in one round trip.
@@ -211,7 +211,7 @@ func (t *task) flush() error {
 		return err
 	}
 	committed := background(func() error {
-		if !d.pool.unstable(d.volume) {
+		if !d.pool.commits.unstable(d.volume) {
 			return nil
 		}
 		return d.commit()

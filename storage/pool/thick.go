@@ -37,7 +37,7 @@ func (d *Disk) thicken(ctx context.Context, name string, size uint64) error {
 	size = max(size, d.size.Load())
 	extents := (size + p.extent - 1) / p.extent
 	var missing uint64
-	p.locked(func() { missing = (extents - uint64(d.volume.used)) * p.extent })
+	p.meta.locked(func() { missing = (extents - uint64(d.volume.used)) * p.extent })
 	if _, free := p.Space(); missing > free {
 		return fmt.Errorf("%w: the volume needs %d MiB more, and the pool has %d MiB free", block.ErrNoSpace, (missing+1<<20-1)>>20, free>>20)
 	}
@@ -52,9 +52,9 @@ func (d *Disk) thicken(ctx context.Context, name string, size uint64) error {
 		if err := d.allocate(n); err != nil {
 			return err
 		}
-		p.commitIfBacklogged()
+		p.commits.commitIfBacklogged()
 	}
-	return p.commit()
+	return p.commits.commit()
 }
 
 // allocate gives the volume an extent of its own with the content that it reads there.
@@ -62,16 +62,16 @@ func (d *Disk) allocate(n uint32) error {
 	d.change.Lock()
 	defer d.change.Unlock()
 	p := d.pool
-	return p.allocators.run(func() error {
+	return p.allocator.run(func() error {
 		if _, mapped := d.volume.find(n); mapped {
 			return d.unshare(n)
 		}
-		e, err := p.allocExtent()
+		e, err := p.allocator.allocExtent()
 		if err != nil {
 			return err
 		}
 		if err := layer.Clear(p.below, p.at(e), p.extent); err != nil {
-			p.freeExtents([]uint32{e})
+			p.meta.freeExtents([]uint32{e})
 			return err
 		}
 		d.installExtents(n, []uint32{e + 1})

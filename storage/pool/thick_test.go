@@ -39,7 +39,7 @@ func TestThickVolumeOutlastsAFullPool(t *testing.T) {
 	require.NoError(t, d.Close())
 	require.NoError(t, p.Resize("swap", minExtent))
 	require.NoError(t, other.Close())
-	require.Empty(t, p.checkMaps())
+	require.Empty(t, p.meta.checkMaps())
 }
 
 func TestFailedThickVolumeLeavesNothing(t *testing.T) {

@@ -109,7 +109,7 @@ func TestNewVolumesEvictTheTrash(t *testing.T) {
 	require.NoError(t, p.Create("old", 512))
 	require.NoError(t, p.MoveToTrash("old"))
 	for i := range maxVolumes {
-		require.Len(t, p.state.trash, 1)
+		require.Len(t, p.meta.state.trash, 1)
 		require.NoError(t, p.Create(fmt.Sprint("v", i), 1024))
 	}
 	require.NoError(t, p.ResizeKeeping("v0", 512), "it shrinks also if nothing can be kept")

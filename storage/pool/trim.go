@@ -9,8 +9,11 @@ import (
 
 // trimmer tells the disk below which extents have become free. It works in the background, one
 // request at a time, so that no flush waits for it and the disk's queue stays short. An extent
-// can be used again before its turn. Its fields are under Pool.mu.
+// can be used again before its turn. Its fields are under metadata.mu.
 type trimmer struct {
+	*device
+	meta *metadata
+
 	running bool
 	paused  bool
 	busy    uint32    // extents of the request under way; they have a reference meanwhile
@@ -21,50 +24,50 @@ type trimmer struct {
 // maxTrim is the length of a discard, in bytes.
 const maxTrim = 1 << 30
 
-// startTrim has the stale extents discarded. The caller holds p.mu.
-func (p *Pool) startTrim() {
-	if p.state.stales > 0 && !p.trimmer.running && !p.trimmer.paused {
-		p.trimmer.running = true
-		go p.trim()
+// start has the stale extents discarded. The caller holds metadata.mu.
+func (tr *trimmer) start() {
+	if tr.meta.state.stales > 0 && !tr.running && !tr.paused {
+		tr.running = true
+		go tr.run()
 	}
 }
 
-func (p *Pool) trim() {
-	t, s := &p.trimmer, p.state
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for s.stales > 0 && !t.paused {
-		first := p.nextStale()
+func (tr *trimmer) run() {
+	s := tr.meta.state
+	tr.meta.mu.Lock()
+	defer tr.meta.mu.Unlock()
+	for s.stales > 0 && !tr.paused {
+		first := tr.nextStale()
 		end := min(s.count, uint32(len(s.stale))*64)
-		if p.group != 0 { // metadata lies between groups
-			end = min(end, (first/p.group+1)*p.group)
+		if tr.group != 0 { // metadata lies between groups
+			end = min(end, (first/tr.group+1)*tr.group)
 		}
-		for e := first; e < end && uint64(t.busy)*p.extent < maxTrim && s.unstale(e) && !s.all.has(e); e++ {
+		for e := first; e < end && uint64(tr.busy)*tr.extent < maxTrim && s.unstale(e) && !s.all.has(e); e++ {
 			s.all.add(e)
-			t.busy++
+			tr.busy++
 		}
-		r := &block.Request{Op: block.Discard, Offset: p.at(first), Length: uint64(t.busy) * p.extent}
-		p.mu.Unlock()
+		r := &block.Request{Op: block.Discard, Offset: tr.at(first), Length: uint64(tr.busy) * tr.extent}
+		tr.meta.mu.Unlock()
 		if r.Length > 0 {
-			_ = block.Do(p.below, r) // it is only advice
+			_ = block.Do(tr.below, r) // it is only advice
 		}
-		p.mu.Lock()
-		for ; t.busy > 0; t.busy-- {
-			s.drop(first + t.busy - 1)
+		tr.meta.mu.Lock()
+		for ; tr.busy > 0; tr.busy-- {
+			s.drop(first + tr.busy - 1)
 		}
-		t.done.Broadcast()
+		tr.done.Broadcast()
 	}
-	t.running = false
-	t.done.Broadcast()
+	tr.running = false
+	tr.done.Broadcast()
 }
 
 // nextStale finds a stale extent. There is one.
-func (p *Pool) nextStale() uint32 {
-	t, stale := &p.trimmer, p.state.stale
-	for stale[t.next] == 0 {
-		t.next = (t.next + 1) % len(stale)
+func (tr *trimmer) nextStale() uint32 {
+	stale := tr.meta.state.stale
+	for stale[tr.next] == 0 {
+		tr.next = (tr.next + 1) % len(stale)
 	}
-	return uint32(t.next*64 + bits.TrailingZeros64(stale[t.next]))
+	return uint32(tr.next*64 + bits.TrailingZeros64(stale[tr.next]))
 }
 
 // unstale clears the mark of an extent, and tells whether it had one.
@@ -77,17 +80,17 @@ func (s *state) unstale(e uint32) bool {
 	return true
 }
 
-// stopTrim drops the pending discards, and waits for the request in flight. The caller holds p.mu.
-func (p *Pool) stopTrim() {
-	clear(p.state.stale)
-	p.state.stales = 0
-	p.pauseTrim()
+// stop drops the pending discards, and waits for the request in flight. The caller holds metadata.mu.
+func (tr *trimmer) stop() {
+	clear(tr.meta.state.stale)
+	tr.meta.state.stales = 0
+	tr.pause()
 }
 
-// pauseTrim starts no more discards, and waits for the one in flight. The caller holds p.mu.
-func (p *Pool) pauseTrim() {
-	p.trimmer.paused = true
-	for p.trimmer.running {
-		p.trimmer.done.Wait()
+// pause starts no more discards, and waits for the one in flight. The caller holds metadata.mu.
+func (tr *trimmer) pause() {
+	tr.paused = true
+	for tr.running {
+		tr.done.Wait()
 	}
 }

@@ -23,9 +23,9 @@ func journaled(t *testing.T) (data []byte, j journal, extents uint64) {
 		require.NoError(t, block.Sync(d))
 	}
 	require.NoError(t, d.Close())
-	require.Greater(t, p.journal.next, uint32(ioBatch))
-	require.Less(t, p.journal.next, p.area)
-	return data, p.journal, count
+	require.Greater(t, p.commits.journal.next, uint32(ioBatch))
+	require.Less(t, p.commits.journal.next, p.area)
+	return data, p.commits.journal, count
 }
 
 // unreadable is a disk whose reads fail as it is told, and which only counts writes.

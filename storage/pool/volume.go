@@ -22,7 +22,7 @@ type volume struct {
 
 	changed atomic.Uint64 // the number of the commit that has its last change
 
-	// Under Pool.mu.
+	// Under metadata.mu.
 	used     int   // extents
 	zeroes   int   // those of them that are zero marks
 	joins    int   // extents that are contiguous with the one before them
