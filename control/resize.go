@@ -16,7 +16,7 @@ func (l *Local) resizeMemory(name string, size uint64) error {
 	if err != nil {
 		return err
 	}
-	return v.ResizeMemory(size)
+	return v.Memory().Resize(size)
 }
 
 // ResizeMemory is Local.ResizeMemory with a precondition.

@@ -23,7 +23,7 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.IsHA(),
-		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Addresses()),
+		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Agent().Addresses()),
 	}
 	if st.State != hv.StateRunning {
 		x.Reason = log.Printable(st.Reason.String())
@@ -38,7 +38,7 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 		x.Definition = definition(next)
 	} else if next != nil {
 		d := definition(next)
-		x.Next, x.Pending = &d, pendingChanges(x.Definition, d, v.HotplugProblem)
+		x.Next, x.Pending = &d, pendingChanges(x.Definition, d, v.Hotplug().Problem)
 	}
 	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
 	return x

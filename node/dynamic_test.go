@@ -46,12 +46,12 @@ func TestDynamicVMsAreAdmittedBySwap(t *testing.T) {
 		require.ErrorIs(t, n.VMs.Fits(vms[2].Definition()), admission.ErrNoMemory)
 
 		time.Sleep(time.Minute)
-		s, on := vms[0].DynamicMemory()
+		s, on := vms[0].Memory().Dynamic()
 		require.True(t, on)
 		require.NotZero(t, s.Swapped)
 		require.NoError(t, vms[0].Shutdown())
 		time.Sleep(10 * time.Second) // its guest gets its pages back, and powers off
-		_, on = vms[0].DynamicMemory()
+		_, on = vms[0].Memory().Dynamic()
 		require.False(t, on)
 		require.NoError(t, vms[2].Start())
 	})

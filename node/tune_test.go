@@ -23,7 +23,7 @@ func TestMemorySettingsChangeWhileTheVMRuns(t *testing.T) {
 			require.NoError(t, r.boot("node: {state: sda, memory-unbacked: 1G}\n"+one, newDisk("state")))
 			v, redefine := runTunable(t, r.Node, ha)
 			reserved := func() uint64 {
-				s, _ := v.DynamicMemory()
+				s, _ := v.Memory().Dynamic()
 				return s.Reserved
 			}
 			redefine("64M\n", "96M\nmemory-buffer: 0\nmemory-weight: 7\n")

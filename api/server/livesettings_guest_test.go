@@ -135,7 +135,7 @@ func (p *tunedVM) cpuShare() any {
 func (p *tunedVM) memoryShare() any {
 	p.vm().Terminal().Type([]byte("W"))
 	time.Sleep(time.Second)
-	s, dynamic := p.vm().DynamicMemory()
+	s, dynamic := p.vm().Memory().Dynamic()
 	require.True(p.t, dynamic)
 	return []uint64{s.Size, s.Reserved, s.Swap, s.Unbacked, s.Buffer, s.Weight}
 }

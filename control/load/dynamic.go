@@ -11,7 +11,7 @@ import (
 
 // DynamicMemory is that of a VM now; nil unless it is dynamic and has memory.
 func DynamicMemory(v *vm.VM) *v1.DynamicMemory {
-	s, _ := v.DynamicMemory()
+	s, _ := v.Memory().Dynamic()
 	return describeDynamic(s)
 }
 

@@ -61,7 +61,7 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 		return fmt.Errorf("VM %s: revert to snapshot %s: %w", vmName, name, err)
 	}
 	v.Log().Logf(log.LevelInfo, "VM %s: was reverted to snapshot %s", vmName, name)
-	if f.About.Memory > 0 && !v.SetClock() {
+	if f.About.Memory > 0 && !v.Agent().SetClock() {
 		v.Log().Logf(log.LevelWarn, "VM %s: %s", vmName, v1.ClockAfterRevert)
 	}
 	return nil

@@ -21,8 +21,14 @@ const (
 	addressInterval = 10 * time.Second
 )
 
-// agent is the guest agent of one run of a VM.
-type agent struct {
+// Agent is a VM's guest agent.
+type Agent struct {
+	vm  *VM
+	run atomic.Pointer[agentRun] // the last run with an agent, or nil
+}
+
+// agentRun is the guest agent during one run of a VM.
+type agentRun struct {
 	vm        *VM
 	client    *guestagent.Client
 	run       uint64
@@ -31,28 +37,29 @@ type agent struct {
 	addresses atomic.Pointer[[]netip.Addr]
 }
 
-// startAgent follows each start, live migration and revert. The caller holds op.
-func (v *VM) startAgent() {
+// start follows each start, live migration and revert. The caller holds op.
+func (g *Agent) start() {
+	v := g.vm
 	if !v.Definition().Agent {
 		return
 	}
-	a := &agent{vm: v, client: guestagent.New(v.machine().Agent()), run: v.state().starts}
-	v.agent.Store(a)
+	a := &agentRun{vm: v, client: guestagent.New(v.machine().Agent()), run: v.state().starts}
+	g.run.Store(a)
 	go func() { _ = v.guard(a.watch) }() // it logs a panic
 }
 
 // current is false for nil, and once the run has ended.
-func (a *agent) current() bool {
+func (a *agentRun) current() bool {
 	return a != nil && a.vm.state().starts == a.run && IsOn(a.vm.machine().State())
 }
 
 // reachable tells whether the agent can answer now.
-func (a *agent) reachable() bool {
+func (a *agentRun) reachable() bool {
 	return a.current() && a.vm.machine().State() == hv.StateRunning && a.client.Listens()
 }
 
 // watch does what is due, until the run ends. It holds no lock of the VM.
-func (a *agent) watch() error {
+func (a *agentRun) watch() error {
 	var asked time.Time
 	for ctx := context.Background(); a.current(); {
 		switch {
@@ -81,7 +88,7 @@ func (a *agent) watch() error {
 	return nil
 }
 
-func (a *agent) setClock(ctx context.Context) {
+func (a *agentRun) setClock(ctx context.Context) {
 	err := a.client.SetClock(ctx)
 	frozen := errors.Is(err, guestagent.ErrRefused) && a.client.NeedsThaw()
 	if frozen || errors.Is(err, guestagent.ErrSilent) || errors.Is(err, guestagent.ErrAbsent) {
@@ -92,7 +99,7 @@ func (a *agent) setClock(ctx context.Context) {
 	}
 }
 
-func (a *agent) setAddresses(now []netip.Addr) {
+func (a *agentRun) setAddresses(now []netip.Addr) {
 	if was := a.addresses.Swap(&now); was == nil && now != nil || was != nil && !slices.Equal(*was, now) {
 		a.vm.manager.changed.Notify()
 	}
@@ -100,16 +107,16 @@ func (a *agent) setAddresses(now []netip.Addr) {
 
 // Addresses are the guest's IP addresses, as its agent has reported them last. The result must not be
 // changed.
-func (v *VM) Addresses() []netip.Addr {
-	if a := v.agent.Load(); a.current() && a.addresses.Load() != nil {
+func (g *Agent) Addresses() []netip.Addr {
+	if a := g.run.Load(); a.current() && a.addresses.Load() != nil {
 		return *a.addresses.Load()
 	}
 	return nil
 }
 
 // SetClock has the agent set the guest's clock as soon as it can, and tells whether the VM has one.
-func (v *VM) SetClock() bool {
-	a := v.agent.Load()
+func (g *Agent) SetClock() bool {
+	a := g.run.Load()
 	ok := a.current()
 	if ok {
 		a.clockDue.Store(true)
@@ -122,7 +129,7 @@ func (v *VM) SetClock() bool {
 // may stay frozen is thawed by watch, also on another node or after a revert.
 func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func()) {
 	v := o.vm
-	a := v.agent.Load()
+	a := v.agent.run.Load()
 	if !a.current() || v.machine().State() != hv.StateRunning {
 		return func() {}
 	}
@@ -141,10 +148,11 @@ func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func()) {
 	}
 }
 
-// shutDownByAgent asks the agent in the background, and presses the power button if that fails. It is
+// shutDown asks the agent in the background, and presses the power button if that fails. It is
 // false if there is no agent to ask, or if this repeats a request that it has accepted. The caller holds op.
-func (v *VM) shutDownByAgent(repeated bool) bool {
-	a := v.agent.Load()
+func (g *Agent) shutDown(repeated bool) bool {
+	v := g.vm
+	a := g.run.Load()
 	if !a.reachable() || repeated && a.obeyed.Load() {
 		return false
 	}

@@ -10,7 +10,7 @@ import (
 // AutostartFailure says why a VM did not start with the node; nil once it has run, or if it is not
 // meant to any more.
 func (v *VM) AutostartFailure() error {
-	why := v.autostartErr.Load()
+	why := v.policy.autostartErr.Load()
 	if why == nil || v.state().starts > 0 || !v.Latest().Autostart {
 		return nil
 	}

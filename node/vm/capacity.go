@@ -37,12 +37,12 @@ func (h *HA) capacity(without *VM) backing.Amounts {
 	var placed []*bundle.VM
 	var held, stopped backing.Amounts
 	for _, v := range h.manager.List() {
-		v.mu.Lock()
-		reserved := v.reserved
-		v.mu.Unlock()
+		v.memory.mu.Lock()
+		reserved := v.memory.reserved
+		v.memory.mu.Unlock()
 		switch d := v.Definition(); {
 		case v.IsHA() && reserved:
-			m, _ := v.DynamicMemory()
+			m, _ := v.memory.Dynamic()
 			held = held.Plus(backing.Amounts{Swap: min(m.Swap, d.Memory), Unbacked: min(m.Unbacked, d.Memory-d.MinMemory())}) // not what is hot-added
 			placed = append(placed, d)
 		case !v.IsHA() && !reserved && v != without:

@@ -13,6 +13,12 @@ import (
 	"ringo/storage/block"
 )
 
+// cdDrives changes the media of a VM that is on, and stores the guest's ejects.
+type cdDrives struct {
+	vm  *VM
+	all [bundle.MaxCDROMs]cdDrive
+}
+
 // cdDrive is where a CD drive differs from the definition that the VM runs with.
 type cdDrive struct {
 	lacking atomic.Bool                  // the medium could not be opened at the start
@@ -41,31 +47,33 @@ func (s *Backends) openCDROMs(c *hw.Cards) error {
 	v, d := s.vm, s.vm.Definition()
 	for i, source := range d.CDROMs {
 		medium, err := v.manager.OpenMedium(d.Name, source)
-		switch v.drives[i].lacking.Store(err != nil); {
+		switch v.drives.all[i].lacking.Store(err != nil); {
 		case err != nil && !v.IsHA():
 			return backendProblem(d, "cdroms", i, err)
 		case err != nil:
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d stays empty: %v", d.Name, i, err)
 		}
-		c.CDROMs = append(c.CDROMs, hw.CDROM{Medium: medium, OnEject: func() { v.onEject(i) }})
+		c.CDROMs = append(c.CDROMs, hw.CDROM{Medium: medium, OnEject: func() { v.drives.onEject(i) }})
 	}
 	return nil
 }
 
 // load puts a medium into a drive of a VM that is on. The caller holds op.
-func (v *VM) load(drive int, c bundle.CDROM) error {
+func (cd *cdDrives) load(drive int, c bundle.CDROM) error {
+	v := cd.vm
 	medium, err := v.manager.OpenMedium(v.Name(), c)
 	if err != nil {
 		return err
 	}
-	v.drives[drive].lacking.Store(false)
+	cd.all[drive].lacking.Store(false)
 	return v.machine().ChangeMedium(drive, medium)
 }
 
 // reload puts the medium of the definition into a drive that does not have it. The caller holds op.
-func (v *VM) reload(drive int) error {
-	if m := v.machine(); IsOn(m.State()) && drive < len(v.Definition().CDROMs) && (m.Ejected(drive) || v.drives[drive].lacking.Load()) {
-		return v.load(drive, v.Definition().CDROMs[drive])
+func (cd *cdDrives) reload(drive int) error {
+	v := cd.vm
+	if m := v.machine(); IsOn(m.State()) && drive < len(v.Definition().CDROMs) && (m.Ejected(drive) || cd.all[drive].lacking.Load()) {
+		return cd.load(drive, v.Definition().CDROMs[drive])
 	}
 	return nil
 }
@@ -73,7 +81,8 @@ func (v *VM) reload(drive int) error {
 // applyMedia gives a VM that is on the media of its next definition at once. If nothing else
 // differs, no change stays pending. It returns why a drive keeps its medium, by drive. The caller
 // holds op and the config store's lock.
-func (v *VM) applyMedia() (failed [bundle.MaxCDROMs]error) {
+func (cd *cdDrives) applyMedia() (failed [bundle.MaxCDROMs]error) {
+	v := cd.vm
 	last, next := v.instances.current.Load(), v.instances.next.Load()
 	if next == nil || !IsOn(last.machine.State()) {
 		return failed
@@ -87,7 +96,7 @@ func (v *VM) applyMedia() (failed [bundle.MaxCDROMs]error) {
 		}
 		text, err := withMedium(now.text, i, c)
 		if err = cmp.Or(err, errBusy(v, v.state().job)); err == nil {
-			err = v.load(i, c)
+			err = cd.load(i, c)
 		}
 		if failed[i] = err; err != nil {
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d gets its new medium at the next start: %v", v.Name(), i, err)
@@ -103,15 +112,16 @@ func (v *VM) applyMedia() (failed [bundle.MaxCDROMs]error) {
 
 // onEject has a drive emptied in the definition, since the guest has ejected its medium. The drive
 // itself holds that over a reboot or a live migration; this holds it over a power-off or failover.
-func (v *VM) onEject(drive int) {
-	if all := v.Definition().CDROMs; drive < len(all) && v.drives[drive].ejected.Swap(&all[drive]) == nil {
-		go v.storeEject(drive)
+func (cd *cdDrives) onEject(drive int) {
+	if all := cd.vm.Definition().CDROMs; drive < len(all) && cd.all[drive].ejected.Swap(&all[drive]) == nil {
+		go cd.storeEject(drive)
 	}
 }
 
 // storeEject tries until that is stored, or is no longer wanted.
-func (v *VM) storeEject(drive int) {
-	ejected := &v.drives[drive].ejected
+func (cd *cdDrives) storeEject(drive int) {
+	v := cd.vm
+	ejected := &cd.all[drive].ejected
 	_ = v.guard(func() error { // it logs a panic
 		for told := false; !v.state().deleted && v.manager.Open() == nil; told = true {
 			medium := ejected.Load()
@@ -132,7 +142,7 @@ func (v *VM) storeEject(drive int) {
 }
 
 // ejectDue tells whether the stored definition has a medium that the guest has ejected.
-func (v *VM) ejectDue(drive int) bool {
-	medium, all, m := v.drives[drive].ejected.Load(), v.Latest().CDROMs, v.machine()
+func (cd *cdDrives) ejectDue(drive int) bool {
+	medium, all, m := cd.all[drive].ejected.Load(), cd.vm.Latest().CDROMs, cd.vm.machine()
 	return medium != nil && drive < len(all) && all[drive] == *medium && (m.Ejected(drive) || !IsOn(m.State()))
 }

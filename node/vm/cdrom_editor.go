@@ -33,7 +33,7 @@ func (e *Editor) ChangeMedium(name string, drive int, c bundle.CDROM) error {
 	if medium != nil {
 		defer medium.Close()
 	}
-	v.drives[drive].ejected.Store(nil)
+	v.drives.all[drive].ejected.Store(nil)
 	if err := e.storeMedium(v, drive, c, func() bool { return true }); err != nil {
 		return err
 	}
@@ -41,9 +41,9 @@ func (e *Editor) ChangeMedium(name string, drive int, c bundle.CDROM) error {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()
 	return v.operate(func() error {
-		err := v.applyMedia()[drive]
+		err := v.drives.applyMedia()[drive]
 		if err == nil {
-			err = v.reload(drive)
+			err = v.drives.reload(drive)
 		}
 		if err != nil {
 			return fmt.Errorf("VM %s: CD drive %d gets the medium at the next start: %w", name, drive, err)
@@ -68,7 +68,7 @@ func (e *Editor) StoreEject(v *VM, drive int) error {
 	if err := errBusy(v, v.state().job); err != nil {
 		return err
 	}
-	return e.storeMedium(v, drive, bundle.CDROM{}, func() bool { return v.ejectDue(drive) })
+	return e.storeMedium(v, drive, bundle.CDROM{}, func() bool { return v.drives.ejectDue(drive) })
 }
 
 // applyTime is how long a change that the cluster has committed may take to reach the VM.

@@ -6,7 +6,7 @@
 // cluster owns. Live migration, snapshots and clones work through Outgoing, Incoming and Hold;
 // storage live migration works through DiskMove.
 //
-// Locks, in the order in which they are taken: the config store's, VM.op, VM.mu, admission
+// Locks, in the order in which they are taken: the config store's, VM.op, VM.mu or Memory.mu, admission
 // control's, Manager.mu.
 //
 // Imports allowed: api/bundle, config/settings, devices/virtio/serial, node/guestagent,

@@ -16,8 +16,8 @@ func specOf(d *bundle.VM) overcommit.Spec {
 }
 
 // openPager is hv.Config.Pager: it admits one run of a dynamic VM. The caller holds op.
-func (v *VM) openPager() (hv.Pager, error) {
-	i, manager := v.instances.current.Load(), v.manager.env.Overcommit
+func (mem *Memory) openPager() (hv.Pager, error) {
+	i, manager := mem.vm.instances.current.Load(), mem.vm.manager.env.Overcommit
 	g, err := manager.Admit(specOf(i.def), i.machine)
 	if err != nil {
 		return nil, refusal(i.def, err)
@@ -26,31 +26,31 @@ func (v *VM) openPager() (hv.Pager, error) {
 		g.Close()
 		return nil, refusal(i.def, err)
 	}
-	v.pager.Store(g)
+	mem.pager.Store(g)
 	return g, nil
 }
 
-// DynamicMemory is false unless the VM is dynamic and has memory.
-func (v *VM) DynamicMemory() (s overcommit.Status, ok bool) {
-	if g := v.pager.Load(); g != nil {
+// Dynamic is false unless the VM is dynamic and has memory.
+func (mem *Memory) Dynamic() (s overcommit.Status, ok bool) {
+	if g := mem.pager.Load(); g != nil {
 		s = g.Status()
 	}
 	return s, s.Size != 0
 }
 
-// updateMemory gives a running dynamic VM the minimum, buffer and weight of d. The caller holds op.
-func (v *VM) updateMemory(d *bundle.VM) error {
-	if s, g := specOf(d), v.pager.Load(); g != nil {
+// update gives a running dynamic VM the minimum, buffer and weight of d. The caller holds op.
+func (mem *Memory) update(d *bundle.VM) error {
+	if s, g := specOf(d), mem.pager.Load(); g != nil {
 		return refusal(d, g.Update(s.Min, s.Buffer, s.Weight))
 	}
 	return nil
 }
 
-// ResizeMemory asks the guest to have so much RAM, between memory and memory-max. The balancer adds
+// Resize asks the guest to have so much RAM, between memory and memory-max. The balancer adds
 // more when the guest needs it, and never takes any away.
-func (v *VM) ResizeMemory(size uint64) error {
-	return v.request("resize", func() error {
-		d := v.Definition()
+func (mem *Memory) Resize(size uint64) error {
+	return mem.vm.request("resize", func() error {
+		d := mem.vm.Definition()
 		switch {
 		case d.MaxMemory() == d.Memory:
 			return d.Problem("memory-max", bundle.ErrValue, "VM %s gets no memory while it runs; give it a memory-max, and restart it", d.Name)
@@ -60,8 +60,8 @@ func (v *VM) ResizeMemory(size uint64) error {
 		}
 		var set bool
 		var err error
-		if _, on := v.DynamicMemory(); on {
-			set, err = v.pager.Load().Resize(size)
+		if _, on := mem.Dynamic(); on {
+			set, err = mem.pager.Load().Resize(size)
 		}
 		if err == nil && !set {
 			return fmt.Errorf("VM %s: cannot resize its memory: %w: it must run, and not be migrating", d.Name, hv.ErrState)
@@ -75,7 +75,7 @@ func (v *VM) Waiting() string {
 	if why := v.backends.Waiting(); why != "" {
 		return why
 	}
-	if s, _ := v.DynamicMemory(); s.Waiting {
+	if s, _ := v.memory.Dynamic(); s.Waiting {
 		return "waiting for memory"
 	}
 	return ""

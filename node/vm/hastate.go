@@ -71,7 +71,7 @@ func (s *haState) ensureRunning() {
 			}
 		case v.manager.ha.isPinned(v.Name()):
 		case l.phase != restarting && !IsOn(state) && state != hv.StateCrashed:
-			v.startOrRetry("the cluster wants it to run here")
+			v.policy.startOrRetry("the cluster wants it to run here")
 		}
 		return nil
 	})

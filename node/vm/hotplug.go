@@ -16,29 +16,30 @@ var (
 	errOutdated = errors.New("the definition has changed meanwhile")
 )
 
-// hotplug is the state of the goroutine that gives a running VM the disks, NICs and vCPUs of its next
+// Hotplug has a goroutine that gives a running VM the disks, NICs and vCPUs of its next
 // definition. It runs after each change, job and eject. Opening a backend may take long, and so it
 // does not hold the config store's lock meanwhile.
-type hotplug struct {
+type Hotplug struct {
+	vm *VM
+
 	mu             sync.Mutex
 	running, again bool
 	waits          map[int]error // why a step was not taken, by its slot
 }
 
-// startHotplug never waits.
-func (v *VM) startHotplug() {
-	h := &v.hotplug
+// start never waits.
+func (h *Hotplug) start() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.again = true; !h.running {
 		h.running = true
-		go v.runHotplug()
+		go h.run()
 	}
 }
 
-func (v *VM) runHotplug() {
+func (h *Hotplug) run() {
+	v := h.vm
 	defer v.manager.changed.Notify()
-	h := &v.hotplug
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for h.again {
@@ -47,8 +48,8 @@ func (v *VM) runHotplug() {
 		h.mu.Unlock()
 		waits := map[int]error{}
 		_ = v.guard(func() error { // it logs a panic
-			v.unplugAll(waits)
-			v.plugAll(waits)
+			h.unplugAll(waits)
+			h.plugAll(waits)
 			return nil
 		})
 		outdated := len(waits)
@@ -71,8 +72,8 @@ type plannedStep struct {
 }
 
 // nextSteps lists the removals or the other steps that are due now.
-func (v *VM) nextSteps(removals bool) (all []plannedStep) {
-	next, last := v.instances.next.Load(), v.instances.current.Load()
+func (h *Hotplug) nextSteps(removals bool) (all []plannedStep) {
+	next, last := h.vm.instances.next.Load(), h.vm.instances.current.Load()
 	if next == nil || !IsOn(last.machine.State()) {
 		return nil
 	}
@@ -85,13 +86,14 @@ func (v *VM) nextSteps(removals bool) (all []plannedStep) {
 }
 
 // unplugAll asks the guest for the cards that are to go, and removes those that it has released.
-func (v *VM) unplugAll(waits map[int]error) {
+func (h *Hotplug) unplugAll(waits map[int]error) {
+	v := h.vm
 	if !v.Definition().HasChipset() || !IsOn(v.machine().State()) {
 		return
 	}
 	var wanted, ejected []int
-	for _, s := range v.nextSteps(true) {
-		if _, err := v.result(s); err != nil {
+	for _, s := range h.nextSteps(true) {
+		if _, err := h.result(s); err != nil {
 			waits[s.slot] = err
 		} else {
 			wanted = append(wanted, s.slot)
@@ -108,22 +110,24 @@ func (v *VM) unplugAll(waits map[int]error) {
 			waits[slot] = errConsent
 		}
 	}
-	v.takeSteps(true, waits, func(slot int) bool { return slices.Contains(ejected, slot) })
+	h.takeSteps(true, waits, func(slot int) bool { return slices.Contains(ejected, slot) })
 }
 
-func (v *VM) plugAll(waits map[int]error) { v.takeSteps(false, waits, func(int) bool { return true }) }
+func (h *Hotplug) plugAll(waits map[int]error) {
+	h.takeSteps(false, waits, func(int) bool { return true })
+}
 
 // takeSteps tries once the step of each slot that is ready. Each starts from the result of the last.
-func (v *VM) takeSteps(removals bool, waits map[int]error, ready func(slot int) bool) {
+func (h *Hotplug) takeSteps(removals bool, waits map[int]error, ready func(slot int) bool) {
 	for tried := map[int]bool{}; ; {
-		all := v.nextSteps(removals)
+		all := h.nextSteps(removals)
 		i := slices.IndexFunc(all, func(s plannedStep) bool { return ready(s.slot) && !tried[s.slot] })
 		if i < 0 {
 			return
 		}
 		s := all[i]
 		tried[s.slot] = true
-		if waits[s.slot] = v.take(s); waits[s.slot] == nil {
+		if waits[s.slot] = h.take(s); waits[s.slot] == nil {
 			delete(waits, s.slot)
 		}
 	}
@@ -131,15 +135,15 @@ func (v *VM) takeSteps(removals bool, waits map[int]error, ready func(slot int) 
 
 // result is the instance after a step. Its definition is parsed from its text, from which a snapshot
 // or a live migration makes the same machine again.
-func (v *VM) result(s plannedStep) (*instance, error) {
-	tx := v.manager.env.Config.Lock()
+func (h *Hotplug) result(s plannedStep) (*instance, error) {
+	tx := h.vm.manager.env.Config.Lock()
 	defer tx.Unlock()
 	now := *s.last
 	var err error
 	if now.text, err = s.text(); err != nil {
 		return nil, err
 	}
-	_, d, err := tx.ParseVM(v.Name(), now.text)
+	_, d, err := tx.ParseVM(h.vm.Name(), now.text)
 	if err != nil {
 		return nil, err
 	}
@@ -148,8 +152,9 @@ func (v *VM) result(s plannedStep) (*instance, error) {
 }
 
 // take admits the result of a step and applies it. After an error all is as it was.
-func (v *VM) take(s plannedStep) error {
-	now, err := v.result(s)
+func (h *Hotplug) take(s plannedStep) error {
+	v := h.vm
+	now, err := h.result(s)
 	if err != nil {
 		return err
 	}
@@ -191,18 +196,18 @@ func (v *VM) take(s plannedStep) error {
 	return err
 }
 
-// HotplugProblem says why the card in a PCI slot, or CPUSlot, is not yet as the next definition has it;
+// Problem says why the card in a PCI slot, or CPUSlot, is not yet as the next definition has it;
 // nil if that needs a restart.
-func (v *VM) HotplugProblem(slot int) error {
-	if !IsOn(v.machine().State()) {
+func (h *Hotplug) Problem(slot int) error {
+	if !IsOn(h.vm.machine().State()) {
 		return nil
 	}
-	v.hotplug.mu.Lock()
-	defer v.hotplug.mu.Unlock()
-	if why := v.hotplug.waits[slot]; why != nil || !v.hotplug.running {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if why := h.waits[slot]; why != nil || !h.running {
 		return why
 	}
-	if slices.ContainsFunc(append(v.nextSteps(true), v.nextSteps(false)...), func(s plannedStep) bool { return s.slot == slot }) {
+	if slices.ContainsFunc(append(h.nextSteps(true), h.nextSteps(false)...), func(s plannedStep) bool { return s.slot == slot }) {
 		return errors.New("it is being applied")
 	}
 	return nil

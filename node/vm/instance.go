@@ -91,10 +91,10 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, v.Definition()) } // a disk may have moved
 	}
 	if d.Dynamic() {
-		c.Pager = v.openPager
+		c.Pager = v.memory.openPager
 	}
-	c.OnNVRAM, c.OnEject = v.nvram.changed, v.startHotplug
-	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.onStop(r) }
+	c.OnNVRAM, c.OnEject = v.nvram.changed, v.hotplug.start
+	c.OnStop = func(_ *hv.VM, r hv.Reason) { v.policy.onStop(r) }
 	h := env.HV
 	h.Log = func(format string, args ...any) { v.log.Logf(log.LevelInfo, format, args...) }
 	m, err := hv.New(&h, c)
@@ -179,12 +179,12 @@ func (v *VM) redefine(next *instance) {
 	_ = v.operate(func() error {
 		v.instances.next.Store(next)
 		v.applyNext()
-		v.applyMedia()
+		v.drives.applyMedia()
 		v.applyNodeKeys()
 		v.applyTuning()
 		return nil
 	})
-	v.startHotplug()
+	v.hotplug.start()
 }
 
 // ApplyPending gives a stopped VM now the changes that wait for its next start.
@@ -206,7 +206,7 @@ func (v *VM) applyNext() {
 	if s := last.machine.State(); IsOn(s) || s == hv.StateCrashed || next == nil {
 		return
 	}
-	v.releaseIfOff()
+	v.memory.releaseIfOff()
 	_ = last.machine.Close() // it is off, and hv has logged what it keeps
 	v.manager.env.Storage.MoveRAMDisks(last.def, next.def)
 	kept, _ := last.machine.NVRAM().Get() // only a machine that is on can fail
@@ -221,7 +221,7 @@ func (v *VM) destroy() {
 	_ = v.turnOff(func() error {
 		v.fire(restartCanceled)
 		err := v.machine().Close()
-		v.releaseIfOff()
+		v.memory.releaseIfOff()
 		v.manager.env.Storage.FreeRAMDisks(v.Definition())
 		v.terminal.Shrink()
 		return err

@@ -22,7 +22,7 @@ func (v *VM) beginJob(j job) (err error) {
 func (v *VM) endJob(j job) {
 	v.update(func(l *lifecycle) { l.end(j) })
 	if v.Next() != nil || v.Definition().HasChipset() {
-		v.startHotplug()
+		v.hotplug.start()
 	}
 }
 
@@ -54,7 +54,7 @@ func (m *Manager) MarkInDoubt(v *VM) { _ = v.beginJob(inDoubt) }
 // ClearInDoubt is for a VM that is known not to run elsewhere. It makes up for its autostart.
 func (m *Manager) ClearInDoubt(v *VM) error {
 	if v.endJob(inDoubt); m.autostarts(v) {
-		return v.autostart(false)
+		return v.policy.autostart(false)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (o *Outgoing) Leave(address string) error {
 		if IsOn(o.vm.machine().State()) {
 			err = o.Departure.Leave(address)
 		}
-		o.vm.releaseIfOff()
+		o.vm.memory.releaseIfOff()
 		return err
 	})
 }
@@ -151,9 +151,9 @@ func (v *VM) Arrive() (*Incoming, error) {
 			return err
 		}
 		v.applyNext()
-		if err = v.reserve(); err == nil {
+		if err = v.memory.reserve(); err == nil {
 			in.Arrival, err = v.machine().Arrive()
-			v.releaseIfOff()
+			v.memory.releaseIfOff()
 		}
 		if err != nil {
 			in.End()
@@ -193,7 +193,7 @@ func (in *Incoming) activate(run bool) error {
 		return err
 	}
 	v.fire(started)
-	v.startAgent()
+	v.agent.start()
 	in.End()
 	return nil
 }
@@ -202,7 +202,7 @@ func (in *Incoming) activate(run bool) error {
 func (in *Incoming) Cancel() error { return in.vm.operate(in.cancel) }
 
 func (in *Incoming) cancel() error {
-	defer in.vm.releaseIfOff()
+	defer in.vm.memory.releaseIfOff()
 	return in.Arrival.Cancel()
 }
 

@@ -164,13 +164,13 @@ func (m *Manager) Autostart() {
 		if !wait.Sleep(m.env.Life, v.Definition().StartDelay) {
 			return
 		}
-		err := v.autostart(sanDown)
+		err := v.policy.autostart(sanDown)
 		sanDown = sanDown || errors.Is(err, san.ErrUnavailable)
 		switch {
 		case errors.Is(err, errdefs.ErrClosing):
 			return
 		case err != nil:
-			v.autostartErr.Store(&err)
+			v.policy.autostartErr.Store(&err)
 			m.changed.Notify()
 			v.log.Logf(log.LevelError, "%v", err)
 		}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"ringo/api/bundle"
 	"ringo/hv"
@@ -11,21 +13,31 @@ import (
 	"ringo/node/overcommit"
 )
 
+// Memory is a VM's share of the node's RAM: its reservation, and its pager if it is dynamic.
+type Memory struct {
+	vm    *VM
+	pager atomic.Pointer[overcommit.Guest] // of its last dynamic run, or nil
+
+	mu       sync.Mutex // guards reserved
+	reserved bool       // admission control has its memory
+}
+
 // reserve admits the VM, unless it has its reservation: it is on, or was kept after a crash.
 // The caller holds op.
-func (v *VM) reserve() error {
+func (mem *Memory) reserve() error {
+	v := mem.vm
 	i, env := v.instances.current.Load(), &v.manager.env
-	v.mu.Lock()
+	mem.mu.Lock()
 	var err error
-	had := v.reserved
+	had := mem.reserved
 	if !had {
 		err = env.Memory.Reserve(fixedMemory(i.def), i.overhead, v.heap)
-		v.reserved = err == nil
+		mem.reserved = err == nil
 	}
-	v.mu.Unlock()
+	mem.mu.Unlock()
 	if err == nil && !had && !i.def.Dynamic() {
 		if err = env.Overcommit.AwaitReservations(); err != nil {
-			v.releaseIfOff()
+			mem.releaseIfOff()
 		}
 	}
 	return refusal(i.def, err)
@@ -57,29 +69,30 @@ func whyRefused(err error) string {
 
 // releaseIfOff ends the reservation after an operation that has stopped the VM or failed to start
 // it. What hv could not free counts as held from then on. The caller holds op.
-func (v *VM) releaseIfOff() {
+func (mem *Memory) releaseIfOff() {
+	v := mem.vm
 	if IsOn(v.machine().State()) {
 		return
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if i := v.instances.current.Load(); v.reserved {
-		v.reserved = false
+	mem.mu.Lock()
+	defer mem.mu.Unlock()
+	if i := v.instances.current.Load(); mem.reserved {
+		mem.reserved = false
 		v.manager.env.Memory.Release(fixedMemory(i.def), i.overhead, v.heap)
 	}
 }
 
 // discardCrash frees what was kept of a crashed VM, before a new start. The start inherits the
 // reservation, unless the old memory stays held. The caller holds op.
-func (v *VM) discardCrash() {
-	m := v.machine()
+func (mem *Memory) discardCrash() {
+	m := mem.vm.machine()
 	if m.State() != hv.StateCrashed {
 		return
 	}
 	before := m.Held()
 	_ = m.Stop() // it is off in any case, and hv has logged the rest
 	if m.Held() > before {
-		v.releaseIfOff()
+		mem.releaseIfOff()
 	}
 }
 

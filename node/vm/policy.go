@@ -3,6 +3,7 @@ package vm
 import (
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -12,8 +13,16 @@ import (
 	"ringo/storage/clusterpool"
 )
 
+// policy starts a VM without a command: with the node, and after a crash or a power-off.
+type policy struct {
+	vm           *VM
+	backoff      backoff // under VM.op
+	autostartErr atomic.Pointer[error]
+}
+
 // onStop is called by hv when the VM has stopped by itself, or was paused at the end of its lease.
-func (v *VM) onStop(r hv.Reason) {
+func (pol *policy) onStop(r hv.Reason) {
+	v := pol.vm
 	_ = v.operate(func() error {
 		if r.Cause == hv.CauseDeadline {
 			v.log.Logf(log.LevelWarn, "VM %s: paused: %s", v.Name(), r)
@@ -25,25 +34,27 @@ func (v *VM) onStop(r hv.Reason) {
 func countEnd(l *lifecycle) { l.ends++ }
 
 // handleEnd applies the on-poweroff or on-crash policy, once for each run. The caller holds op.
-func (v *VM) handleEnd() error {
+func (pol *policy) handleEnd() error {
+	v := pol.vm
 	s, asked := v.machine().State(), v.state().phase == shuttingDown
 	if IsOn(s) || !v.fire(ended) {
 		return nil
 	}
 	defer v.update(countEnd)
 	if s == hv.StateCrashed {
-		v.handleCrash(v.machine().Reason())
+		pol.handleCrash(v.machine().Reason())
 		return nil
 	}
-	v.releaseIfOff()
+	v.memory.releaseIfOff()
 	if v.Definition().OnPoweroff == bundle.PoweroffRestart && !asked {
-		v.scheduleRestart("on-poweroff: restart")
+		pol.scheduleRestart("on-poweroff: restart")
 	}
 	return nil
 }
 
 // handleCrash is for a VM whose state hv has kept for inspection.
-func (v *VM) handleCrash(r hv.Reason) {
+func (pol *policy) handleCrash(r hv.Reason) {
+	v := pol.vm
 	d, report := v.Definition(), ""
 	if r.Report != nil {
 		report = "\n" + r.Report.String()
@@ -51,8 +62,8 @@ func (v *VM) handleCrash(r hv.Reason) {
 	v.log.Logf(log.LevelError, "VM %s: crashed: %s%s", d.Name, r, report)
 	if r.Cause == hv.CauseSourceLost && v.IsHA() { // a node has failed, not the guest
 		_ = v.machine().Stop()
-		v.releaseIfOff()
-		v.scheduleRestart("the cluster wants it to run here")
+		v.memory.releaseIfOff()
+		pol.scheduleRestart("the cluster wants it to run here")
 		return
 	}
 	if d.OnCrash == bundle.CrashKeep {
@@ -60,15 +71,16 @@ func (v *VM) handleCrash(r hv.Reason) {
 		return
 	}
 	_ = v.machine().Stop() // it is off in any case, and hv has logged the rest
-	v.releaseIfOff()
+	v.memory.releaseIfOff()
 	if d.OnCrash == bundle.CrashRestart {
-		v.scheduleRestart("on-crash: restart")
+		pol.scheduleRestart("on-crash: restart")
 	}
 }
 
 // scheduleRestart starts the VM after a backoff, and again until that succeeds. The caller
 // holds op.
-func (v *VM) scheduleRestart(why string) {
+func (pol *policy) scheduleRestart(why string) {
+	v := pol.vm
 	if v.manager.Open() != nil {
 		return
 	}
@@ -84,14 +96,14 @@ func (v *VM) scheduleRestart(why string) {
 			l.fire(restartCanceled)
 			l.startedAt = time.Now()
 		})
-		v.startOrRetry(why)
+		pol.startOrRetry(why)
 		return nil
 	}
 	v.update(func(l *lifecycle) {
 		if !l.fire(restartScheduled) {
 			return
 		}
-		delay := v.backoff.next(time.Since(l.startedAt))
+		delay := pol.backoff.next(time.Since(l.startedAt))
 		r.at, r.timer = time.Now().Add(delay), time.AfterFunc(delay, func() { _ = v.operate(due) })
 		l.restart = r
 		v.log.Logf(log.LevelInfo, "VM %s: starts again in %s (%s)", v.Name(), delay, why)
@@ -99,32 +111,34 @@ func (v *VM) scheduleRestart(why string) {
 }
 
 // startOrRetry starts the VM, or schedules another attempt. The caller holds op.
-func (v *VM) startOrRetry(why string) {
+func (pol *policy) startOrRetry(why string) {
+	v := pol.vm
 	err := v.start()
 	if err == nil {
 		return
 	}
 	v.log.Logf(log.LevelError, "%v", err)
-	v.scheduleRestart(why)
+	pol.scheduleRestart(why)
 	if v.ha != nil {
 		v.ha.reportStartFailure(err)
 	}
 }
 
 // autostart starts a VM that has not run yet. If its SAN is down, or known to be, it retries.
-func (v *VM) autostart(sanDown bool) error {
+func (pol *policy) autostart(sanDown bool) error {
+	v := pol.vm
 	const why = "until its SAN is there"
 	return v.operate(func() error {
 		if v.state().starts > 0 {
 			return nil
 		}
 		if sanDown && slices.ContainsFunc(v.Definition().DisksAndMedia(), func(d bundle.Disk) bool { return d.SAN != "" }) {
-			v.scheduleRestart(why)
+			pol.scheduleRestart(why)
 			return nil
 		}
 		err := v.start()
 		if errors.Is(err, san.ErrUnavailable) || errors.Is(err, clusterpool.ErrUnavailable) {
-			v.scheduleRestart(why)
+			pol.scheduleRestart(why)
 		}
 		return err
 	})

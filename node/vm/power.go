@@ -26,7 +26,7 @@ func (v *VM) Start() error {
 	}
 	return v.request("start", func() error {
 		v.fire(restartCanceled)
-		v.backoff = backoff{}
+		v.policy.backoff = backoff{}
 		return v.start()
 	})
 }
@@ -43,20 +43,20 @@ func (v *VM) start() error {
 	if err := errors.Join(errCannotStart(v, l.job), v.manager.ha.checkName(v)); err != nil {
 		return err
 	}
-	v.discardCrash()
+	v.memory.discardCrash()
 	v.applyNext()
-	if err := v.reserve(); err != nil {
+	if err := v.memory.reserve(); err != nil {
 		return err
 	}
 	if !IsOn(v.machine().State()) {
 		v.terminal.DropInput()
 	}
 	if err := v.machine().Start(); err != nil {
-		v.releaseIfOff()
+		v.memory.releaseIfOff()
 		return err
 	}
 	v.fire(started)
-	v.startAgent()
+	v.agent.start()
 	return nil
 }
 
@@ -90,22 +90,29 @@ func (v *VM) Shutdown() error {
 		if v.fire(restartCanceled) {
 			return nil
 		}
-		if !v.shutDownByAgent(false) {
+		if !v.agent.shutDown(false) {
 			if err := v.machine().PowerButton(); err != nil {
 				return err
 			}
 		}
 		v.fire(shutdownAsked)
-		v.pressLater(v.state().starts, time.Now().Add(ShutdownTimeout))
+		v.button.pressLater(v.state().starts, time.Now().Add(ShutdownTimeout))
 		return nil
 	})
 }
 
+// powerButton repeats a request to shut down. VM.op guards it.
+type powerButton struct {
+	vm    *VM
+	timer *time.Timer // of the next press, or nil
+}
+
 // pressLater schedules the next press of the power button for one run of the VM, which a reset
 // may have taken out of its shutdown by then. The caller holds op.
-func (v *VM) pressLater(run uint64, end time.Time) {
-	if v.button != nil {
-		v.button.Stop()
+func (b *powerButton) pressLater(run uint64, end time.Time) {
+	v := b.vm
+	if b.timer != nil {
+		b.timer.Stop()
 	}
 	if time.Until(end) <= pressEvery {
 		return
@@ -115,12 +122,12 @@ func (v *VM) pressLater(run uint64, end time.Time) {
 		if l.starts != run || l.phase != shuttingDown || !IsOn(s) {
 			return nil
 		}
-		if v.pressLater(run, end); s == hv.StatePaused || v.shutDownByAgent(true) { // it may have started only now
+		if b.pressLater(run, end); s == hv.StatePaused || v.agent.shutDown(true) { // it may have started only now
 			return nil
 		}
 		return v.machine().PowerButton()
 	}
-	v.button = time.AfterFunc(pressEvery, func() { _ = v.operate(press) })
+	b.timer = time.AfterFunc(pressEvery, func() { _ = v.operate(press) })
 }
 
 // offPatience is how long a power-off lets another operation wait for memory.
@@ -149,7 +156,7 @@ func (v *VM) Stop() error {
 		if canceled && errors.Is(err, hv.ErrState) {
 			return nil
 		}
-		v.releaseIfOff()
+		v.memory.releaseIfOff()
 		if v.fire(ended) {
 			v.update(countEnd)
 		}
@@ -190,7 +197,7 @@ func (v *VM) NMI() error { return v.request("nmi", v.machine().NMI) }
 func (v *VM) close() error {
 	return v.turnOff(func() error {
 		err := v.machine().Close()
-		v.releaseIfOff()
+		v.memory.releaseIfOff()
 		if !v.IsHA() {
 			v.nvram.Flush()
 		}

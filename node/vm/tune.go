@@ -23,7 +23,7 @@ func (v *VM) applyTuning() {
 	}
 	text, err := withTuning(last.text, d)
 	if err = cmp.Or(err, errBusy(v, v.state().job)); err == nil {
-		err = v.updateMemory(d)
+		err = v.memory.update(d)
 	}
 	if err != nil {
 		v.log.Logf(log.LevelWarn, "VM %s: gets its new memory settings at the next start: %v", v.Name(), err)

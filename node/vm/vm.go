@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -17,43 +16,41 @@ import (
 	"ringo/node/admission"
 	"ringo/node/errdefs"
 	"ringo/node/log"
-	"ringo/node/overcommit"
 	"ringo/node/terminal"
 )
 
 // VM is one VM of a node. Any goroutine may use it.
+//
+// A VM itself has the lifecycle and the power operations. Each other job has a type of its own.
 type VM struct {
-	manager   *Manager
+	manager  *Manager
+	terminal *terminal.Terminal
+	heap     *budget.Account
+	log      *log.Source
+	ha       *haState // nil for a VM of ringo.yaml
+
 	instances instances
 	backends  Backends
+	memory    Memory
 	nvram     NVRAM
-	terminal  *terminal.Terminal
-	heap      *budget.Account
-	log       *log.Source
-	pager     atomic.Pointer[overcommit.Guest] // of its last dynamic run, or nil
-	ha        *haState                         // nil for a VM of ringo.yaml
+	drives    cdDrives
+	hotplug   Hotplug
+	agent     Agent
+	policy    policy
+	button    powerButton
 	postCopy  postCopy
-	hotplug   hotplug
-	agent     atomic.Pointer[agent] // of its last run with one, or nil
 
-	autostartErr atomic.Pointer[error]
+	op oplock.Mutex // held by each operation
 
-	drives [bundle.MaxCDROMs]cdDrive
-
-	op      oplock.Mutex // held by each operation; guards backoff and button
-	backoff backoff
-	button  *time.Timer // the next press of the power button, or nil
-
-	mu       sync.Mutex // guards what follows
-	life     lifecycle
-	reserved bool // admission control has its memory
+	mu   sync.Mutex // guards life
+	life lifecycle
 }
 
 // newVM makes a stopped VM. ha is nil for one of ringo.yaml.
 func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error) {
 	v := &VM{manager: m, ha: ha, heap: m.env.Memory.Account(admission.VMs), log: m.env.Log.Source()}
 	v.backends.init(v, d.Name)
-	v.nvram.vm = v
+	v.linkParts()
 	if ha != nil {
 		ha.vm = v
 	}
@@ -64,6 +61,10 @@ func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error)
 	v.instances.current.Store(first)
 	v.terminal = terminal.New(first.console, d.Console.Scrollback, v.heap)
 	return v, nil
+}
+
+func (v *VM) linkParts() {
+	v.memory.vm, v.nvram.vm, v.drives.vm, v.hotplug.vm, v.agent.vm, v.policy.vm, v.button.vm = v, v, v, v, v, v, v
 }
 
 // Status is a VM's state.
@@ -109,6 +110,15 @@ func (v *VM) Terminal() *terminal.Terminal { return v.terminal }
 
 // Backends are what the VM's disks and NICs are connected to.
 func (v *VM) Backends() *Backends { return &v.backends }
+
+// Memory returns the VM's share of the node's RAM.
+func (v *VM) Memory() *Memory { return &v.memory }
+
+// Hotplug returns the part that plugs devices into the running VM.
+func (v *VM) Hotplug() *Hotplug { return &v.hotplug }
+
+// Agent returns the VM's guest agent.
+func (v *VM) Agent() *Agent { return &v.agent }
 
 // HostMemory is the account of the host's heap that the VM takes.
 func (v *VM) HostMemory() *budget.Account { return v.heap }
@@ -178,7 +188,7 @@ func (v *VM) operate(f func() error) error {
 	v.op.Lock()
 	defer v.manager.changed.Notify()
 	defer v.op.Unlock()
-	err := errors.Join(v.guard(f), v.guard(v.handleEnd))
+	err := errors.Join(v.guard(f), v.guard(v.policy.handleEnd))
 	if v.ha != nil {
 		v.ha.reportStopped()
 	}

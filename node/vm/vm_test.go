@@ -82,6 +82,7 @@ func newFake(t *testing.T, crash bundle.CrashPolicy) (*VM, *fakeMachine) {
 	m := &fakeMachine{}
 	v := &VM{manager: vms, log: vms.env.Log.Source(), terminal: terminal.New(mutePort{}, 10, nil)}
 	v.instances.current.Store(&instance{def: &bundle.VM{Name: "a", Memory: 60, OnCrash: crash}, machine: m})
+	v.linkParts()
 	vms.local = []*VM{v}
 	t.Cleanup(func() { v.fire(restartCanceled) })
 	return v, m
@@ -148,7 +149,7 @@ func TestACrashInsideAnOperationCountsOnce(t *testing.T) {
 	require.ErrorIs(t, v.Reset(), hv.ErrPoisoned)
 	require.EqualValues(t, 1, v.Status().Ends)
 	require.False(t, v.Status().RestartAt.IsZero(), "on-crash applies to it too")
-	v.onStop(m.reason)
+	v.policy.onStop(m.reason)
 	require.EqualValues(t, 1, v.Status().Ends, "the same end told again is nothing new")
 }
 
@@ -157,7 +158,7 @@ func TestAnEndThatIsToldTooLate(t *testing.T) {
 	require.NoError(t, v.Start())
 	m.state = hv.StateStopped
 	require.NoError(t, v.Start(), "before the node was told of the power-off")
-	v.onStop(hv.Reason{Cause: hv.CausePowerOff})
+	v.policy.onStop(hv.Reason{Cause: hv.CausePowerOff})
 	require.Equal(t, hv.StateRunning, v.Status().State)
 	require.Zero(t, v.Status().Ends)
 	require.EqualValues(t, 40, v.manager.env.Memory.Usage().Free)
@@ -167,7 +168,7 @@ func TestDeadlineIsNoEnd(t *testing.T) {
 	v, m := newFake(t, bundle.CrashStop)
 	require.NoError(t, v.Start())
 	m.state = hv.StatePaused
-	v.onStop(hv.Reason{Cause: hv.CauseDeadline})
+	v.policy.onStop(hv.Reason{Cause: hv.CauseDeadline})
 	require.Zero(t, v.Status().Ends)
 	require.Equal(t, "VM a: paused: run-until deadline passed", v.manager.env.Log.Since(0)[0].Text)
 }
