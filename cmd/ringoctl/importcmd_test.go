@@ -86,7 +86,7 @@ func TestNetworksOfAnImport(t *testing.T) {
 		"[{lan } {dmz } {lan }]":    {"a=b=dmz"},
 		"[{dmz } {lan } {dmz }]":    {"dmz", "a=b=lan"},
 		"[{lan } {lan }]":           {"a=b=none"},
-		`--network a=b=NETWORK`:   nil,
+		`--network a=b=NETWORK`:     nil,
 		`has no network "internet"`: {"internet=dmz", "lan"},
 	} {
 		got, err := networkMap{parseNetworks(flags), []string{"lan", "dmz"}}.connect(nics)
