@@ -182,3 +182,34 @@ func TestAnUploadLeavesRoomInThePool(t *testing.T) {
 	require.Contains(t, refused(t, http.StatusInsufficientStorage, err).Found, "reserved for the writes of running VMs")
 	eventually(t, "the space is back", func() bool { _, free := p.Space(); return free == before })
 }
+
+// Clients that do not read long answers or events take a bounded share too.
+func TestStalledReadersLockNobodyOut(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("web"), t}
+		text := "{name: other, memory: 8M, kernel: talk, cloud-init: {meta-data: " + strings.Repeat("a", 900<<10) + "}}"
+		require.NoError(t, s.Node.Editor.Define("other", []byte(text), store.Any))
+		c, token, before := s.As("ann"), s.tokenOf("oli"), s.Control.Heap.Used()
+		const clients, each = 4, 192 << 10 // a connection and a stream
+		var stalled []<-chan struct{}
+		for range clients {
+			conn, raw := s.dialTLS()
+			_, err := fmt.Fprintf(conn, "GET /v1/events HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer %s\r\n\r\n", token)
+			require.NoError(t, err)
+			stalled = append(stalled, raw.PeerClosed())
+		}
+		time.Sleep(time.Second)
+		require.InDelta(t, 7*mib, s.Control.Heap.Used()-before-clients*each, mib, "two copies of the event")
+		require.NoError(t, c.Do(t.Context(), http.MethodGet, "/v1/vms", "", nil, nil))
+		time.Sleep(quota.SlowClient + time.Second)
+		closed := 0
+		for _, gone := range stalled {
+			select {
+			case <-gone:
+				closed++
+			default:
+			}
+		}
+		require.Contains(t, []int{1, 2}, closed, "those that have held the shares")
+	})
+}

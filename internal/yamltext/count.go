@@ -22,7 +22,7 @@ type scanner struct {
 	brackets   []byte // of the open flow collections
 	keyAllowed bool   // a key of a block mapping may start here
 	keyStart   int    // offset of the last token that may start one
-	quoted     bool   // the last token was a quoted scalar
+	last       byte   // the last token, if it was an indicator
 
 	values     int
 	tokens     int // the parser may queue them all before it finds that they make no value
@@ -125,8 +125,8 @@ func (s *scanner) token() {
 	for !s.inFlow() && s.indent() > s.column() {
 		s.indents = s.indents[:len(s.indents)-1]
 	}
-	afterQuoted := s.quoted
-	s.tokens, s.quoted = s.tokens+1, false
+	last := s.last
+	s.tokens, s.last = s.tokens+1, 0
 	switch c, start := s.text[s.at], s.at; {
 	case s.column() == 0 && c == '%':
 		s.skipToLineEnd()
@@ -136,11 +136,11 @@ func (s *scanner) token() {
 	case s.atDocumentMarker() || s.has(byteOrderMark):
 		s.giveUp()
 	case s.is(s.at, "[{,]}"):
+		s.last = c
 		s.flowIndicator(c)
-	case s.is(s.at, "-?:") && s.blank(s.at+1), c == ':' && afterQuoted && s.inFlowMapping():
+	case s.is(s.at, "-?:") && s.blank(s.at+1), c == ':' && s.inFlow() && !s.colonStartsScalar(last):
+		s.last = c
 		s.indicator(c)
-	case c == ':' && s.inFlow(): // an indicator or a scalar, by the tokens before it
-		s.giveUp()
 	case s.is(s.at, "|>") && !s.inFlow():
 		s.blockScalar()
 	case s.is(s.at, `"'`):
@@ -150,6 +150,11 @@ func (s *scanner) token() {
 	default:
 		s.plainScalar()
 	}
+}
+
+// colonStartsScalar tells [::1] from {"a":1}, by the token before the colon.
+func (s *scanner) colonStartsScalar(last byte) bool {
+	return last == ',' || last == '[' || (last == ':' || last == '?' || last == '{') && !s.is(s.at+1, "[{,]}")
 }
 
 func (s *scanner) inFlowMapping() bool { return s.inFlow() && s.brackets[len(s.brackets)-1] == '{' }
@@ -219,7 +224,7 @@ func (s *scanner) quotedScalar(quote byte) {
 		case c == '\\' && quote == '"', c == '\'' && quote == c && s.is(s.at+1, "'"):
 			s.at++
 		case c == quote:
-			s.at, s.quoted = s.at+1, true
+			s.at++
 			return
 		}
 	}

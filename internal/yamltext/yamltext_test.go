@@ -43,6 +43,7 @@ var ordinary = []string{
 	"\uFEFFa: b # " + dense + "\r\n# " + dense + "\r\nc: d\r\n",
 	"vms:\n- name: a\n  data: |\n    - " + dense + "\n\n    x: 'y\n  more: >2-\n      z\n    " + dense + "\n- {name: b}\n",
 	"a: it's " + dense + "\n  \"" + dense + "\nb: &x !!str 52:54:00:00:00:01\n",
+	"a: [::1, {b: ::/0}] # " + dense + "\n",
 	"%YAML 1.1\n---\n? a\n: - [b, {c: fe80::1}]\n",
 }
 
