@@ -136,7 +136,7 @@ func (p *patch) node(e Edit) (*yaml.Node, error) {
 		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: e.Value}, nil
 	}
 	text := []byte(e.Value)
-	if err := p.spend(yamltext.Count(text, p.left)); err != nil {
+	if err := p.spend(yamltext.Count(text, limits.DefinitionValues)); err != nil {
 		return nil, err
 	}
 	v, err := yamltext.Parse(text, limits.DefinitionValues)

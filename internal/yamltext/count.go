@@ -7,7 +7,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// Count returns an upper bound of the values that Parse makes of a text, or a number above most.
+// Count returns an upper bound of the values that Parse makes of a text under the same limit, or a
+// number above that.
 func Count(text []byte, most int) int { return scan(text, most).count() }
 
 // scanner splits a text into tokens as the library does, and only counts them. It need not find
@@ -24,6 +25,8 @@ type scanner struct {
 	keyStart   int    // offset of the last token that may start one
 	last       byte   // the last token, if it was an indicator
 
+	most       int  // values
+	cut        bool // text ends with the line at which the count gave up
 	values     int
 	tokens     int // the parser may queue them all before it finds that they make no value
 	directives int // bytes; a %TAG prefix is copied into each node that uses it
@@ -33,10 +36,10 @@ const byteOrderMark = "\uFEFF"
 
 func scan(text []byte, most int) *scanner {
 	s := &scanner{
-		text: bytes.TrimPrefix(text, []byte(byteOrderMark)), line: 1, indents: []int{-1}, keyAllowed: true, keyStart: -1, values: 1,
+		text: bytes.TrimPrefix(text, []byte(byteOrderMark)), line: 1, indents: []int{-1}, keyAllowed: true, keyStart: -1, values: 1, most: most,
 	}
 	if s.has("\xff\xfe") || s.has("\xfe\xff") { // UTF-16
-		s.giveUp()
+		s.assumeWorst()
 	}
 	for s.skipSpace(); s.more() && s.count() <= most && !s.tooDeep(); s.skipSpace() {
 		s.token()
@@ -112,8 +115,17 @@ func (s *scanner) atDocumentMarker() bool {
 	return s.column() == 0 && (s.has("---") || s.has("...")) && s.blank(s.at+3)
 }
 
-// giveUp assumes the worst of the rest.
+// giveUp ends the exact count, mostly at a mistake. If the worst case of the rest exceeds the limit, it
+// cuts the text after this line, so that the parser can still name the mistake.
 func (s *scanner) giveUp() {
+	rest := s.text[s.at:]
+	if end := bytes.IndexByte(rest, '\n') + 1; end > 0 && end < len(rest) && s.count()+2*len(rest) > s.most {
+		s.text, s.cut = s.text[:s.at+end], true
+	}
+	s.assumeWorst()
+}
+
+func (s *scanner) assumeWorst() {
 	rest := s.text[s.at:]
 	if bytes.Contains(rest, []byte("%TAG")) || bytes.Contains(rest, []byte("%\x00T\x00A\x00G")) {
 		s.directives += len(rest)

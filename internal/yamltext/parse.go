@@ -43,7 +43,18 @@ func Parse(text []byte, values int) (*yaml.Node, error) {
 		return nil, &LimitError{Line: s.line, Msg: errDepth.Error(), Depth: true}
 	case s.count() > values:
 		return nil, &LimitError{Line: s.line, Msg: fmt.Sprintf("the text has more than %d keys and values", values)}
+	case s.cut:
+		_, err := load(s.text)
+		if mistake, ok := errors.AsType[*yaml.LoadError](err); ok && mistake.Mark.Line <= s.line { // not at the cut
+			return nil, err
+		}
+		return nil, &LimitError{Line: s.line, Msg: "a text of this length may have no unusual tag, anchor or marker; put the value in quotes"}
 	}
+	return load(text)
+}
+
+// load parses a text whose values were counted.
+func load(text []byte) (*yaml.Node, error) {
 	loader, err := yaml.NewLoader(bytes.NewReader(text), yaml.WithPlugin(depthLimit{}))
 	if err != nil {
 		return nil, err
