@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -103,8 +102,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		return explain(needsUpdate(err), o.flagOf)
 	}
 	if o.dryRun {
-		_, err = io.WriteString(cmd.OutOrStdout(), plan.Text)
-		return err
+		return writeSaved(cmd.OutOrStdout(), plan.Text)
 	}
 	if err := o.provision(cmd, c, plan.Upload, file); err != nil {
 		return err

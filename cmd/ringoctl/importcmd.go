@@ -74,8 +74,7 @@ func (o *importOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		note(cmd, args[0])("%s", text)
 	}
 	if o.dryRun {
-		_, err = cmd.OutOrStdout().Write(plan.describe())
-		return err
+		return writeSaved(cmd.OutOrStdout(), string(plan.describe()))
 	}
 	return plan.apply(cmd, c)
 }

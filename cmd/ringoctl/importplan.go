@@ -13,6 +13,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/ovf"
+	"ringo/internal/limits"
 	"ringo/internal/shell"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
@@ -210,7 +211,7 @@ func (m networkMap) connect(nics []ovf.NIC) (all []importedNIC, err error) {
 			to = m.known[0]
 		default:
 			return nil, fmt.Errorf("%w: say where the appliance's network goes, with --network %s; the node has %q, and %s leaves the NIC out",
-				errUsage, shell.Quote(n.Network+"=NETWORK"), m.known, noNetwork)
+				errUsage, shell.Quote(limits.Cut(n.Network, limits.QuotedText)+"=NETWORK"), m.known, noNetwork)
 		}
 		all = append(all, importedNIC{to, n.Model})
 	}

@@ -42,8 +42,11 @@ func toYAML(text []byte) ([]byte, error) {
 	return yaml.Marshal(&n)
 }
 
+// plainStyle leaves double quotes only where the text filter will write an escape.
 func plainStyle(n *yaml.Node) {
-	n.Style = 0
+	if string(escapeControls([]byte(n.Value))) == n.Value {
+		n.Style = 0
+	}
 	for _, c := range n.Content {
 		plainStyle(c)
 	}

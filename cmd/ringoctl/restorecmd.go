@@ -71,8 +71,7 @@ func (o *restoreOptions) run(cmd *cobra.Command, f *backup.Folder, args []string
 			note(cmd, p.Name)("%s", text)
 		}
 		if o.dryRun {
-			_, err = io.WriteString(cmd.OutOrStdout(), p.Text)
-			return err
+			return writeSaved(cmd.OutOrStdout(), p.Text)
 		}
 		if err := restoreVM(cmd, c, f, b, p); err != nil {
 			return err

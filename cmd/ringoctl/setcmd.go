@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,8 +67,7 @@ func (o *setOptions) run(cmd *cobra.Command, c *client.Client, args []string) er
 		return explain(needsUpdate(err), field)
 	}
 	if warnObstacles(cmd, d, field); o.dryRun {
-		_, err = io.WriteString(cmd.OutOrStdout(), d.Text)
-		return err
+		return writeSaved(cmd.OutOrStdout(), d.Text)
 	}
 	if _, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: changed\n", d.Name); d.Pending {
 		printPending(cmd, c, d.Name)

@@ -52,7 +52,7 @@ func escapeControls(p []byte) []byte {
 	return text
 }
 
-// writeSaved prints YAML that a node has parsed and stored. Into a file or a pipe it goes unchanged,
+// writeSaved prints YAML that the library has parsed or written. Into a file or a pipe it goes unchanged,
 // since an escape outside double quotes would change a value.
 func writeSaved(out io.Writer, text string) error {
 	if !isTerminal(out) {

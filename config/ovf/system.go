@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/internal/limits"
+	"ringo/internal/shell"
 	"ringo/storage/diskimage"
 )
 
@@ -185,7 +186,8 @@ func (r *systemReader) addNIC(i *item) {
 		nic.Network = name
 	}
 	if i.AutomaticAllocation.isFalse() || i.Linked.isFalse() || i.IsPlugged.isFalse() || adapter.Cable.isFalse() {
-		r.note("NIC %d, in %.80q, was disconnected; here a NIC is always connected, unless --network %.90q leaves it out", len(r.NICs), nic.Network, nic.Network+"=none")
+		r.note("NIC %d, in %.80q, was disconnected; here a NIC is always connected, unless --network %s leaves it out",
+			len(r.NICs), nic.Network, shell.Quote(limits.Cut(nic.Network, limits.QuotedText)+"=none"))
 	}
 	r.NICs = append(r.NICs, nic)
 }

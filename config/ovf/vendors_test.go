@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/internal/shell"
 	"ringo/storage/diskimage"
 )
 
@@ -150,7 +151,7 @@ func TestLossesAreNamed(t *testing.T) {
 		{hardware: device(0, "Type=tpm")}:                                                                            "BitLocker",
 		{hardware: xen("platform", "vtpm=true")}:                                                                     "BitLocker",
 		{system: vbox(`<TrustedPlatformModule type="v2_0"/>`)}:                                                       "BitLocker",
-		{hardware: device(typeNIC, "Connection=lan AutomaticAllocation=false")}:                                      `--network "lan=none"`,
+		{hardware: device(typeNIC, "Connection=$(lan) AutomaticAllocation=false")}:                                   "--network " + shell.Quote("$(lan)=none"),
 		{hardware: device(typeNIC, "Linked=false")}:                                                                  "was disconnected",
 		{hardware: device(typeNIC, "Address=00:50:56:00:00:01")}:                                                     "new MAC addresses",
 		{hardware: device(typeSerialPort, "ElementName=serial0")}:                                                    `["serial0"]`,

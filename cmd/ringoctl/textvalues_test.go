@@ -1,0 +1,39 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v4"
+
+	"ringo/api/server/servertest"
+	"ringo/config/ovf"
+	"ringo/internal/limits"
+)
+
+// Hebrew and Arabic text has directional marks, which YAML writes without quotes.
+func TestPrintedYAMLKeepsDirectionalMarks(t *testing.T) {
+	const notes = "שרת\u200f web"
+	at(t, servertest.New(t), "ann")
+	require.Equal(t, exitOK, first(call("vm", "create", "-f", write(t, "name: a\nmemory: 8M\nkernel: talk\nnotes: "+notes+"\n"))))
+	for _, args := range [][]string{{"vm", "show", "a", "-o", "yaml"}, {"vm", "set", "a", "--memory", "16M", "--dry-run"}} {
+		code, out, errOut := call(args...)
+		require.Equal(t, exitOK, code, errOut)
+		var vm struct {
+			Notes      string
+			Definition struct{ Notes string }
+		}
+		require.NoError(t, yaml.Unmarshal([]byte(out), &vm))
+		if got := vm.Notes + vm.Definition.Notes; got != notes {
+			t.Errorf("%v: the notes are %+q", args, got)
+		}
+	}
+}
+
+// A cut inside a quoted word could leave the rest of it outside the quotes.
+func TestAdviceWithALongNameIsNotCutAfterQuoting(t *testing.T) {
+	_, err := networkMap{}.connect([]ovf.NIC{{Network: strings.Repeat("'", limits.OVFValue/2) + "$(echo ran)"}})
+	require.Error(t, err)
+	require.True(t, err.Error() == shortError(err), "it has %d bytes", len(err.Error()))
+}
