@@ -37,8 +37,8 @@ func disconnect(q *http.Request) func() {
 // admit reads and checks the body of an operation, and waits until there is memory for its work. The
 // caller releases the share.
 func (s *Server) admit(op *huma.Operation, q *http.Request) (body []byte, share *quota.Share, err error) {
+	who := auth.From(q.Context())
 	if op.RequestBody != nil {
-		who := auth.From(q.Context())
 		var reading *quota.Share
 		if body, reading, err = s.readBody(q, who.Role, who.Name, bodyLimit(q)); err != nil {
 			return nil, nil, err
@@ -49,10 +49,19 @@ func (s *Server) admit(op *huma.Operation, q *http.Request) (body []byte, share 
 	if err != nil {
 		return nil, nil, fault.New(http.StatusUnprocessableEntity, "the body is refused: "+err.Error(), "/v1/openapi.json describes what is expected")
 	}
-	if share, err = s.acquire(q, class, cost); err != nil {
+	if share, err = s.gate.Acquire(q.Context(), s.laneRole(q), who.Name, class, cost); err != nil {
 		return nil, nil, err
 	}
 	return body, share, nil
+}
+
+// laneRole returns the role whose lanes the work of a request takes. A node asks another while the
+// user's request holds a share, so in the user's lanes two busy nodes would wait for each other.
+func (s *Server) laneRole(q *http.Request) string {
+	if o, _ := s.proxy.OriginOf(q); o.By == proxy.ByNode {
+		return systemRole
+	}
+	return auth.From(q.Context()).Role
 }
 
 // bodyLimit returns the most bytes of a body that is no file.
