@@ -18,12 +18,15 @@ var yamlLine = regexp.MustCompile(`(?m)\A((?:[#%].*\n|[ \t]*\n)*)%YAML\b`)
 // plainText gives a text as the parser takes it: in UTF-8, with line feeds, and
 // without a %YAML line. What is no text stays as it is, and the parser refuses it.
 func plainText(text []byte) []byte {
-	text = bytes.TrimPrefix(fromUTF16(text), []byte("\uFEFF"))
+	text = ToUTF8(text)
 	if bytes.IndexByte(text, '\r') >= 0 {
 		text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	}
 	return yamlLine.ReplaceAll(text, []byte("${1}#YAML"))
 }
+
+// ToUTF8 returns a YAML text in the encoding in which it is parsed, without its byte order mark.
+func ToUTF8(text []byte) []byte { return bytes.TrimPrefix(fromUTF16(text), []byte("\uFEFF")) }
 
 // fromUTF16 turns UTF-16 into UTF-8. Where no byte-order mark stands, the first
 // character tells, which is an ASCII one (YAML 1.2.2, section 5.2).

@@ -9,6 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"ringo/api/bundle"
 	"ringo/api/server/quota"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
@@ -91,13 +92,16 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 	return quota.Small, uint64(bytes), err
 }
 
-// parsedValues returns the values of a text, or none if it is refused unparsed.
-func parsedValues(text []byte, limit func([]byte) int) int {
+// parsedValues returns the values of a text, or none if it is refused unparsed. Package bundle parses
+// it after a conversion, and package settings as it is.
+func parsedValues(text []byte, limit func([]byte) int) (values int) {
 	most := limit(text)
-	if n := yamltext.Count(text, most); n <= most {
-		return n
+	for _, form := range [][]byte{text, bundle.ToUTF8(text)} {
+		if n := yamltext.Count(form, most); n <= most {
+			values = max(values, n)
+		}
 	}
-	return 0
+	return values
 }
 
 // config returns the node's ringo.yaml, if it has one.
