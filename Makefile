@@ -26,7 +26,7 @@ WITHOUT := -tags=nethttpomithttp2
 AS_IMAGE := $(PROFILE) $(WITHOUT)
 GOTEST := go test -json -count 1 -vet off
 RACE_TESTS := TestStorm$$|TestRandom
-RACE_PACKAGES := ./hv ./node ./api/console
+RACE_PACKAGES := ./hv ./node ./frontend/console
 RACE := -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
 EMULATOR := qemu
 GUEST := demo
@@ -85,7 +85,7 @@ race: need-go need-gcc # what VMs, node and console can do, all at once and at r
 
 bench: need-packages need-generic need-tgt image test-image path-image guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-nvmet.cpio ## measure exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
-	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./api/server)
+	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./storage/pool ./hv ./node)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 	$(if $(ARGS),,go test -count 1 -v -run TestFigure ./node/nodesim)
@@ -97,9 +97,9 @@ mutate: need-go page ## take each safety check out, and list those that no quick
 	go run ./cmd/mutate $(ARGS)
 
 pictures: need-packages image ringoctl build/demo.bundle build/demo.img.gz # docs/pictures, from an emulated cluster
-	RINGO_PICTURES=docs/pictures go test -timeout 20m -count 1 -run TestPictures ./api/web
+	RINGO_PICTURES=docs/pictures go test -timeout 20m -count 1 -run TestPictures ./frontend/web
 
-page: need-page need-typescript # what api/web embeds and git does not have
+page: need-page need-typescript # what frontend/web embeds and git does not have
 	scripts/page.sh build
 
 image: page need-firmware tools ## build build/ringo
@@ -112,10 +112,10 @@ ringoctl: need-go ## build build/ringoctl, the command line for this PC
 tools: need-go
 	go build $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo
 
-build/bin/testreport: $(wildcard cmd/testreport/*.go internal/testreport/*.go) | need-go
+build/bin/testreport: $(wildcard cmd/testreport/*.go testkit/testreport/*.go) | need-go
 	go build -o $@ ./cmd/testreport
 
-build/bin/testrun: $(wildcard cmd/testrun/*.go internal/testreport/*.go) | need-go
+build/bin/testrun: $(wildcard cmd/testrun/*.go testkit/testreport/*.go) | need-go
 	go build -o $@ ./cmd/testrun
 
 iso: need-iso image build/alone.bundle ## build build/ringo.iso, which starts from a CD or a USB stick, with the demonstration
@@ -163,7 +163,7 @@ need-%:
 need-staticcheck need-generator: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
-	rm -rf api/web/static/app build/ringo build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
+	rm -rf frontend/web/static/app build/ringo build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 	GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo

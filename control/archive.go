@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/control/task"
-	"ringo/internal/backup"
 	"ringo/node/errdefs"
 	"ringo/storage/sparse"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/fault"
-	"ringo/internal/backup"
 )
 
 // feedIdle is how long a restore waits for its client to come back.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
-	"ringo/internal/backup"
+	"ringo/control/backup"
 )
 
 // tarOf has files whose content is their name, 1,000 times.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"ringo/api/v1"
-	"ringo/cluster/migrate"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/version"
+	"ringo/hv/migrate"
 	"ringo/node/migration"
 	"ringo/node/vm"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"ringo/api/keys"
+	"ringo/api/rolling"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/member"
-	"ringo/control/rolling"
 	"ringo/node/migration"
 )
 

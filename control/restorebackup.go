@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/control/task"
-	"ringo/internal/backup"
 	"ringo/storage/pool"
 	"ringo/storage/sparse"
 )

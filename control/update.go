@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/rolling"
 	"ringo/api/v1"
 	"ringo/control/fault"
-	"ringo/control/rolling"
 	"ringo/control/task"
 	"ringo/node"
 	"ringo/node/log"

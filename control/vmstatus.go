@@ -4,10 +4,10 @@ import (
 	"ringo/api/v1"
 	"ringo/control/version"
 	"ringo/hv"
-	"ringo/hv/vcpu"
 	"ringo/node/log"
 	"ringo/node/vm"
 	"ringo/storage/block"
+	"ringo/vcpu"
 )
 
 // describe converts a VM for the API.

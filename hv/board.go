@@ -11,10 +11,10 @@ import (
 	"ringo/devices"
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
-	"ringo/hv/vcpu"
 	"ringo/machine"
 	"ringo/memory"
 	"ringo/memory/budget"
+	"ringo/vcpu"
 )
 
 // board is the hardware of one VM while it is on: memory, vCPUs and devices. Callers of its

@@ -8,10 +8,10 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/hv/cpuid"
-	"ringo/hv/vcpu"
 	"ringo/machine"
 	"ringo/memory"
 	"ringo/memory/budget"
+	"ringo/vcpu"
 )
 
 // The machine versions.

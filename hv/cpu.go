@@ -9,8 +9,8 @@ import (
 	"ringo/devices/lapic"
 	"ringo/hv/emulate"
 	"ringo/hv/msr"
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

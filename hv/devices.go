@@ -5,10 +5,10 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/hyperv"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/machine"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 )
 
 // addDevices makes the machine around the vCPUs.

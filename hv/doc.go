@@ -2,7 +2,7 @@
 // handles the exits which need Go, snapshots, and both ends of a live migration.
 //
 // A VM knows its host only through Host, and its processor only through the
-// contract in hv/vcpu, so that all of it builds and tests on plain Linux with
+// contract in vcpu, so that all of it builds and tests on plain Linux with
 // the fake backend of hv/hvtest.
 //
 // A VM is a definition and a state; while it is powered on it has a board, with
@@ -24,7 +24,7 @@
 //
 // Imports allowed: boot, boot/layout, devices, devices/clock, devices/hyperv, devices/lapic,
 // devices/vga, devices/virtio/balloon, devices/virtio/serial, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
-// hv/state, hv/vcpu, hv/vcpu/apic, machine, machine/diskboot, machine/nvram, memory, memory/budget,
+// hv/state, vcpu, vcpu/apic, machine, machine/diskboot, machine/nvram, memory, memory/budget,
 // snapshot, storage/block, x86, x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 10 "Multiple-Processor Management"

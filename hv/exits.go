@@ -7,8 +7,8 @@ import (
 
 	"ringo/hv/cpuid"
 	"ringo/hv/emulate"
-	"ringo/hv/vcpu"
 	"ringo/machine"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"ringo/hv/cpuid"
 	"ringo/hv/state"
-	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/snapshot"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

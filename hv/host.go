@@ -8,8 +8,8 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/clock"
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 )
 
 // Host is what a VM needs from the machine that it runs on. One Host serves

@@ -1,8 +1,8 @@
 package hv
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

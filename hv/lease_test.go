@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // A vCPU has set its timer by the deadline at its entry, and would run on until then.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"ringo/devices"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 )
 
 // quit ends all vCPU goroutines, then quiesces console input, timers and devices.

@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 
 	"ringo/hv/emulate"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // main is the goroutine of a vCPU. It owns its thread, because the thread is

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/boot/layout"
-	"ringo/hv/vcpu"
 	"ringo/snapshot"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

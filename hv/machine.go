@@ -6,7 +6,7 @@ import (
 
 	"ringo/devices"
 	"ringo/hv/emulate"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // builder assembles a board. Only newBoard has one, so nothing adds to a board that is in use.

@@ -2,7 +2,7 @@ package hv
 
 import (
 	"ringo/devices"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // deferredPercent is the most of one CPU that a VM's devices get for deferred work.

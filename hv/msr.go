@@ -5,8 +5,8 @@ import (
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
 	"ringo/hv/state"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/boot/layout"
-	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/memory/pagingtest"
+	"ringo/vcpu"
 	"ringo/x86/asm"
 )
 

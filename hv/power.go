@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 
 	"ringo/boot"
-	"ringo/hv/vcpu/apic"
 	"ringo/machine"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

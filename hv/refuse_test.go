@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

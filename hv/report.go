@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

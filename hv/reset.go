@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // A guest may reset itself without limit, and each reset reloads its kernel. The first quickResets

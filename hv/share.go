@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 func (c CPUs) share() vcpu.Share {

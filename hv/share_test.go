@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/boot/layout"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86/asm"
 )
 

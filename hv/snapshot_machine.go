@@ -5,8 +5,8 @@ import (
 
 	"ringo/hv/cpuid"
 	"ringo/hv/state"
-	"ringo/hv/vcpu"
 	"ringo/snapshot"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"ringo/hv/msr"
 	"ringo/hv/state"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/boot/layout"
-	"ringo/hv/vcpu/apic"
 	"ringo/snapshot"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 )
 
 // stage2 serves an access to guest-physical memory that stage 2 does not

@@ -3,7 +3,7 @@ package hv
 import (
 	"sync/atomic"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // Stats counts what a VM did since it was last started.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // stayVCPU is a vCPU that says how long it has been inside.

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	vt "ringo/devices/virtio/virtiotest"
-	"ringo/internal/tier"
 	"ringo/memory"
 	"ringo/memory/pagingtest"
+	"ringo/testkit/tier"
 )
 
 // The guest unplugs a block after the first round, and the destination is writing its stale copy to

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // A VM's time has two sources. From the host's TSC come the guest's TSC, the

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"ringo/hv/cpuid"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // Traits are the guest-visible properties of a VM that a migration's destination must match.

@@ -9,7 +9,7 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/hv/cpuid"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

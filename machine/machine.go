@@ -16,11 +16,11 @@ import (
 	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
 	"ringo/devices/vmgenid"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/machine/nvram"
 	"ringo/memory"
 	"ringo/memory/budget"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 )
 
 // Config is what a machine is made of, and what it needs of the VM around it.

@@ -5,7 +5,7 @@ import (
 	"ringo/boot/layout"
 	"ringo/devices"
 	"ringo/devices/pci"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu/apic"
 )
 
 // addPCI adds the root complex, on which each Function takes the next slot.

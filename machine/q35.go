@@ -6,7 +6,7 @@ import (
 	"ringo/devices/acpigpe"
 	"ringo/devices/hpet"
 	"ringo/devices/pci"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu/apic"
 )
 
 // q35 is the chip set of a machine version that has one: what the Q35 and its ICH9 add to a PC.

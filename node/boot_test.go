@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/cluster/migrate"
+	"ringo/hv/migrate"
 	"ringo/node"
 	"ringo/node/migration"
 	"ringo/node/nodetest"

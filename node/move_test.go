@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/cluster/migrate"
 	"ringo/hv"
+	"ringo/hv/migrate"
 	"ringo/network/ether"
 	"ringo/network/nettest"
 	"ringo/node"

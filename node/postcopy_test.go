@@ -13,9 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/cluster/migrate"
 	"ringo/hv"
-	"ringo/internal/tier"
+	"ringo/hv/migrate"
 	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/migration"
@@ -23,6 +22,7 @@ import (
 	"ringo/node/storage/hostdisk"
 	"ringo/node/vm"
 	"ringo/storage/ram"
+	"ringo/testkit/tier"
 )
 
 // The connections of a post-copy migration, in their order.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // fakeBochs gives a lab and a program with Bochs' name that is this test's

@@ -15,8 +15,8 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/internal/browser"
 	"ringo/node/nodetest"
+	"ringo/testkit/browser"
 )
 
 // liveTime is how long the page must keep one event stream: past the API's longest timeout.

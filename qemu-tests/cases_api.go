@@ -17,7 +17,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // managedNodes are nodes that an administrator manages over the network.

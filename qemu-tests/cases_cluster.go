@@ -12,7 +12,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // nodesCluster is three nodes that run a VM together, whichever of them loses its power.

@@ -11,8 +11,8 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/tier"
 	"ringo/qemu-tests/tiny"
+	"ringo/testkit/tier"
 )
 
 // nodesCut is two nodes that lose their power while a VM goes from one to the other.

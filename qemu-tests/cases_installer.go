@@ -11,8 +11,8 @@ import (
 	"github.com/coder/websocket"
 
 	"ringo/api/client"
-	"ringo/api/rfb"
 	"ringo/api/v1"
+	"ringo/frontend/rfb"
 )
 
 // installerISO is what scripts/installer.sh makes.

@@ -13,7 +13,7 @@ import (
 
 	"ringo/api/client"
 	v1 "ringo/api/v1"
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // pagingCases are dynamic VMs whose Linux stamps and verifies its pages while the node evicts them at random.

@@ -6,7 +6,7 @@ import (
 	"image"
 	"time"
 
-	"ringo/api/rfb"
+	"ringo/frontend/rfb"
 )
 
 // grubOnScreen shows a line on the firmware's console. When a word is typed there, it sets a

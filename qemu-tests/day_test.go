@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/adopt"
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/internal/browser"
+	"ringo/frontend/adopt"
+	"ringo/testkit/browser"
 )
 
 // administrator uses the page of an emulated node.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"ringo/api/rfb"
+	"ringo/frontend/rfb"
 )
 
 // keyEnter is the keysym of that key, for typeOnScreen.

@@ -17,8 +17,8 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/tier"
 	"ringo/qemu-tests/tiny"
+	"ringo/testkit/tier"
 )
 
 // shape is a machine, and what its node must say of it.

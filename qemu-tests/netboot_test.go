@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // serveFile serves a file's folder, and gives the file's URL for a machine on QEMU's own network.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"ringo/internal/targettest"
+	"ringo/testkit/targettest"
 )
 
 // partner is a Linux VM with its bonding driver. Its NIC ethN has a cable to the node's eth(N+1).

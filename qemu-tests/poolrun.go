@@ -11,7 +11,7 @@ import (
 
 	"ringo/api/client"
 	v1 "ringo/api/v1"
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 const (

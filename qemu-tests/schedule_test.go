@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // quickSuite names the tests on emulated machines that "make test" runs: each

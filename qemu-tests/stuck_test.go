@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 func TestStandingNamesEachProcessor(t *testing.T) {

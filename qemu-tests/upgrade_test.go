@@ -17,8 +17,8 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/tier"
 	"ringo/storage/iscsi/memtarget"
+	"ringo/testkit/tier"
 )
 
 // release is an earlier version. scripts/released.sh builds its image.

@@ -19,10 +19,10 @@
 # Into this tree, where git ignores it, and Go's module cache:
 #
 #   go           a Go toolchain as new as go.mod asks, if the machine's is not
-#   page         xterm.js and noVNC for the node's page, by npm, into api/web/static
+#   page         xterm.js and noVNC for the node's page, by npm, into frontend/web/static
 #   firmware     OVMF and SeaBIOS for guests, from Debian's packages, into boot/firmware/images
 #   typescript   the compiler, the bundler and the bundled libraries of the node's page, by npm,
-#                into build/typescript, as api/web/package-lock.json pins them
+#                into build/typescript, as frontend/web/package-lock.json pins them
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
 #                modules for virtio devices, the host's clock, CDs, UEFI variables, and KVM
 #                (the benchmark's peer)
@@ -555,21 +555,21 @@ require_npm() {
 step_typescript() {
 	to=build/typescript
 	require_npm
-	ln -sfn ../../$to/node_modules api/web/node_modules
-	if [ -x build/bin/tsc ] && cmp -s api/web/package-lock.json $to/installed.json; then
+	ln -sfn ../../$to/node_modules frontend/web/node_modules
+	if [ -x build/bin/tsc ] && cmp -s frontend/web/package-lock.json $to/installed.json; then
 		return
 	fi
 	say "fetching TypeScript by npm into $to"
 	rm -rf $to
 	mkdir -p $to build/bin
-	cp api/web/package.json api/web/package-lock.json $to
+	cp frontend/web/package.json frontend/web/package-lock.json $to
 	(cd $to && npm ci --include=dev --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error) ||
 		die "npm could not fetch TypeScript; is its registry reachable?"
 	# The package "typescript" is the older compiler, which openapi-typescript needs as a library.
 	ln -sf ../typescript/node_modules/typescript-native/bin/tsc build/bin/tsc
 	# npm goes on without the compiler's binary if it cannot fetch that.
 	build/bin/tsc --version || die "the TypeScript compiler does not run on this machine"
-	cp api/web/package-lock.json $to/installed.json
+	cp frontend/web/package-lock.json $to/installed.json
 }
 
 # The page's libraries go into the image compressed, as browsers take them.
@@ -580,7 +580,7 @@ step_page() {
 
 # noVNC's sources stay as they are, which its licence asks to make available.
 fetch_novnc() {
-	to=api/web/static/novnc
+	to=frontend/web/static/novnc
 	if [ -s $to/core/rfb.js.gz ] && [ "$(cat $to/VERSION 2>/dev/null)" = "$NOVNC" ]; then
 		return
 	fi
@@ -600,7 +600,7 @@ fetch_novnc() {
 }
 
 fetch_xterm() {
-	to=api/web/static/xterm
+	to=frontend/web/static/xterm
 	if [ -s $to/xterm.mjs.gz ] && [ "$(cat $to/VERSION 2>/dev/null)" = "$XTERM" ]; then
 		return
 	fi

@@ -1,11 +1,11 @@
 #!/bin/sh
 # The node's page. "make page" and "make lint" install what this needs, and run it.
 #
-#   build   bundles api/web/src into api/web/static/app, compressed as browsers take it
+#   build   bundles frontend/web/src into frontend/web/static/app, compressed as browsers take it
 #   check   generates the API's types from its OpenAPI file, and checks the sources against them
 set -eu
 
-cd "$(dirname "$0")/../api/web"
+cd "$(dirname "$0")/../frontend/web"
 build=$(cd ../../build && pwd)
 
 case ${1-} in

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ringo/internal/alloctest"
 	"ringo/snapshot"
+	"ringo/testkit/alloctest"
 )
 
 var schema = snapshot.Schema{Name: "thing", Version: 3}

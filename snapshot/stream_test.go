@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/snapshot"
+	"ringo/testkit/alloctest"
 )
 
 func stream(t require.TestingT, sections ...*snapshot.Section) []byte {

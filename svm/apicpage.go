@@ -5,9 +5,9 @@ package svm
 // decoded once (package code). Everything else goes to Go.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/loop"
+	"ringo/vcpu"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

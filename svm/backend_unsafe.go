@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/group"
-	"ringo/hv/vcpu/mitigation"
 	"ringo/memory"
 	"ringo/memory/npt"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/group"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

@@ -4,8 +4,8 @@ package svm
 // section 15.14.5 "Bus Lock Threshold").
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
+	"ringo/vcpu"
 )
 
 // exitBusLock serves an exit for an access that would lock the memory bus of the whole

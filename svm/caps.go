@@ -1,9 +1,9 @@
 package svm
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/mitigation"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

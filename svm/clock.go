@@ -5,9 +5,9 @@ package svm
 // leaves at each RDTSC.
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

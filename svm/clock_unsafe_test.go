@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 )
 
 // timerCount is the register of a timer, at an address that does not change.

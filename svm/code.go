@@ -5,7 +5,7 @@ package svm
 // Go decodes the instruction once (package code).
 
 import (
-	"ringo/hv/vcpu/code"
+	"ringo/vcpu/code"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

@@ -1,8 +1,8 @@
 package svm
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -1,5 +1,5 @@
 // Package svm runs guests on AMD-V processors with nested paging. It
-// implements hv/vcpu.Backend, VM and VCPU over the nucleus.
+// implements vcpu.Backend, VM and VCPU over the nucleus.
 //
 // A vCPU is one piece of pointer-free memory outside the Go heap (vcpuMemory):
 // the nucleus's record of it, the VMCB, the extended state and the vcpu.Area.
@@ -10,8 +10,8 @@
 // rules of the fast path (no allocation, write barrier, map, interface,
 // defer, closure or VEX instruction).
 //
-// Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/code, hv/vcpu/group, hv/vcpu/loop,
-// hv/vcpu/mitigation, hv/vcpu/stub, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator,
+// Imports allowed: vcpu, vcpu/apic, vcpu/code, vcpu/group, vcpu/loop,
+// vcpu/mitigation, vcpu/stub, memory, memory/npt, nucleus, nucleus/reg, x86, x86/emulator,
 // x86/insn.
 //
 // It is imported by cmd/ringo only.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"ringo/hv/vcpu/mitigation"
-	"ringo/hv/vcpu/stub"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu/mitigation"
+	"ringo/vcpu/stub"
 	"ringo/x86"
 )
 

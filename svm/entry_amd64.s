@@ -45,7 +45,7 @@
 //
 // Stack: 0(SP) is c, 8(SP) holds the guest's RDX on the way out and a data
 // selector for VERW on the way in. BP is saved by the assembler's prologue.
-// Slots 1 and 2 are hv/vcpu/mitigation's: 1 may change no register, 2 may change
+// Slots 1 and 2 are vcpu/mitigation's: 1 may change no register, 2 may change
 // RAX, RCX and RDX and runs before any RET.
 TEXT ·enter(SB), NOSPLIT, $24-8
 	MOVQ c+0(FP), CX

@@ -1,8 +1,8 @@
 package svm
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

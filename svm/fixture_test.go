@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/nucleus"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

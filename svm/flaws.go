@@ -3,7 +3,7 @@ package svm
 import (
 	"slices"
 
-	"ringo/hv/vcpu/mitigation"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

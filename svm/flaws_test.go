@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu/mitigation"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

@@ -3,8 +3,8 @@ package svm
 import (
 	"testing"
 
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

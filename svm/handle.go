@@ -3,9 +3,9 @@ package svm
 // This file is part of the loop in the nucleus: what happens after an exit.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

@@ -5,7 +5,7 @@ package svm
 // "Interrupt and Local APIC Support").
 
 import (
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

@@ -4,10 +4,10 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/code"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/code"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

@@ -1,8 +1,8 @@
 package svm
 
 import (
-	"ringo/hv/vcpu/mitigation"
-	"ringo/hv/vcpu/stub"
+	"ringo/vcpu/mitigation"
+	"ringo/vcpu/stub"
 	"ringo/x86"
 )
 

@@ -4,10 +4,10 @@ package svm
 // whole state is in the Area or the VMCB; every other goes to Go.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

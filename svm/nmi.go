@@ -3,7 +3,7 @@ package svm
 // This file is part of the loop in the nucleus.
 
 import (
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -1,7 +1,7 @@
 package svm
 
 import (
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -10,8 +10,8 @@ package svm
 // the flag. No saved state and no copy of the page has it set.
 
 import (
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

@@ -9,9 +9,9 @@ package svm
 import (
 	"sync/atomic"
 
-	"ringo/hv/vcpu/loop"
-	"ringo/hv/vcpu/mitigation"
 	"ringo/nucleus"
+	"ringo/vcpu/loop"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

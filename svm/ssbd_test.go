@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu/loop"
-	"ringo/hv/vcpu/mitigation"
+	"ringo/vcpu/loop"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

@@ -3,9 +3,9 @@ package svm
 import (
 	"encoding/binary"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

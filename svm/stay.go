@@ -1,6 +1,6 @@
 package svm
 
-import "ringo/hv/vcpu"
+import "ringo/vcpu"
 
 var _ vcpu.Stayer = (*VCPU)(nil)
 

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/arch/x86/x86asm"
 
-	"ringo/hv/vcpu/mitigation"
-	"ringo/hv/vcpu/stub"
+	"ringo/vcpu/mitigation"
+	"ringo/vcpu/stub"
 	"ringo/x86"
 )
 

@@ -11,7 +11,7 @@
 #define INVLPGA BYTE $0x0F; BYTE $0x01; BYTE $0xDF
 
 // SLOT reserves 80 bytes for a mitigation: a jump over the rest, a mark that
-// hv/vcpu/mitigation finds, and room. Data behind the jump is never executed.
+// vcpu/mitigation finds, and room. Data behind the jump is never executed.
 #define SLOT_PAD BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90
 #define SLOT(number) \
 	BYTE $0xEB; BYTE $0x4E; BYTE $'R'; BYTE $'S'; BYTE $'L'; BYTE $'O'; BYTE $'T'; BYTE $number; \

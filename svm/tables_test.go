@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

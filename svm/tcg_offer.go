@@ -13,7 +13,7 @@ package svm
 // Virtual (INTR) Interrupts").
 
 import (
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

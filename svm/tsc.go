@@ -4,8 +4,8 @@ package svm
 // counter runs at another rate than the host's.
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

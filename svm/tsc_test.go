@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/code"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/code"
 	"ringo/x86"
 )
 

@@ -3,8 +3,8 @@ package svm
 // This file is part of the loop in the nucleus.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

@@ -1,6 +1,6 @@
 package svm
 
-import "ringo/hv/vcpu/stub"
+import "ringo/vcpu/stub"
 
 // optimizeXSAVE gives leaveVectors XSAVEOPT, where the processor has it.
 func (b *Backend) optimizeXSAVE(cpuid cpuidFunc, patch stub.Patch) error {

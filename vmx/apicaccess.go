@@ -22,8 +22,8 @@ import (
 	"fmt"
 	"sync"
 
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

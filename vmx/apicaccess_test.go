@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

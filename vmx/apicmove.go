@@ -6,10 +6,10 @@ package vmx
 // goes to Go.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/code"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/code"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

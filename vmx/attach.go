@@ -12,9 +12,9 @@ package vmx
 import (
 	"encoding/binary"
 
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/group"
-	"ringo/hv/vcpu/mitigation"
 	"ringo/memory"
 	"ringo/memory/ept"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/group"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

@@ -16,10 +16,10 @@ package vmx
 // that one in its IDT-vectoring information: see delivered.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/emulator"
 )

@@ -3,8 +3,8 @@ package vmx
 import (
 	"fmt"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

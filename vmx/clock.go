@@ -5,8 +5,8 @@ package vmx
 // leaves at each RDTSC.
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -3,8 +3,8 @@ package vmx
 // This file is part of the loop in the nucleus.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/loop"
+	"ringo/vcpu"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

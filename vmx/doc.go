@@ -1,5 +1,5 @@
 // Package vmx runs guests on Intel processors with VT-x, extended page tables
-// and unrestricted guests. It implements hv/vcpu.Backend, VM and VCPU over the
+// and unrestricted guests. It implements vcpu.Backend, VM and VCPU over the
 // nucleus.
 //
 // A vCPU is one piece of pointer-free memory outside the Go heap (vcpuMem): the
@@ -16,8 +16,8 @@
 // copies of its guest fields with a note of which are valid and which have
 // changed; attach.go says on which CPU a VMCS is.
 //
-// Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/code, hv/vcpu/group, hv/vcpu/loop,
-// hv/vcpu/mitigation, hv/vcpu/stub, memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator,
+// Imports allowed: vcpu, vcpu/apic, vcpu/code, vcpu/group, vcpu/loop,
+// vcpu/mitigation, vcpu/stub, memory, memory/ept, nucleus, nucleus/reg, x86, x86/emulator,
 // x86/insn, x86/posted.
 //
 // It is imported by cmd/ringo and by the test image.

@@ -46,7 +46,7 @@
 	SET_MSR(const_msrSFMASK, old+syscallMSRs_sfmask, next+syscallMSRs_sfmask); \
 exchanged:
 
-// Stack of enter and exited. Slots 1 to 3 are hv/vcpu/mitigation's.
+// Stack of enter and exited. Slots 1 to 3 are vcpu/mitigation's.
 #define FRAME    24
 #define SCRATCH  0(SP)  // a data selector for VERW; then the guest's RDX
 #define SELF     8(SP)  // c

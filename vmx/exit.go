@@ -1,8 +1,8 @@
 package vmx
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

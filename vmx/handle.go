@@ -3,11 +3,11 @@ package vmx
 // This file is part of the loop in the nucleus: what happens after an exit.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

@@ -5,8 +5,8 @@ package vmx
 // "Interrupt-Window Exiting and Virtual-Interrupt Delivery").
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

@@ -3,8 +3,8 @@ package vmx
 import (
 	"unsafe"
 
-	"ringo/hv/vcpu/mitigation"
-	"ringo/hv/vcpu/stub"
+	"ringo/vcpu/mitigation"
+	"ringo/vcpu/stub"
 	"ringo/x86"
 )
 

@@ -4,10 +4,10 @@ package vmx
 // whole state is in the Area or the backend's memory; every other goes to Go.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

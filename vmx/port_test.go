@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

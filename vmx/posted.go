@@ -10,9 +10,9 @@ package vmx
 // without one.
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 )
 
 // writePosted is the part of writeAPIC for a processor that begins or ends to serve

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/posted"
 )

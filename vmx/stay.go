@@ -1,6 +1,6 @@
 package vmx
 
-import "ringo/hv/vcpu"
+import "ringo/vcpu"
 
 var _ vcpu.Stayer = (*VCPU)(nil)
 

@@ -3,7 +3,7 @@ package vmx
 // This file is part of the loop in the nucleus: a guest whose time stamp
 // counter runs at another rate than the host's.
 
-import "ringo/hv/vcpu"
+import "ringo/vcpu"
 
 // multiplierShift makes the multiplier, which has 48 fraction bits, of a ratio.
 const multiplierShift = 48 - vcpu.TSCFraction

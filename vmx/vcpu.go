@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"sync"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/code"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/code"
 	"ringo/x86"
 )
 

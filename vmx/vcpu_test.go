@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/group"
+	"ringo/vcpu"
+	"ringo/vcpu/group"
 	"ringo/x86"
 )
 

@@ -20,10 +20,10 @@ package vmx
 import (
 	"sync/atomic"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/loop"
 	"ringo/nucleus"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 )
 

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"unsafe"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/code"
-	"ringo/hv/vcpu/group"
 	"ringo/memory"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/code"
+	"ringo/vcpu/group"
 	"ringo/x86"
 )
 

@@ -24,7 +24,7 @@
 	LEAQ (AX)(CX*2), AX
 
 // SLOT reserves 80 bytes for a mitigation: a jump over the rest, a mark that
-// hv/vcpu/mitigation finds, and room. Data behind the jump is never executed.
+// vcpu/mitigation finds, and room. Data behind the jump is never executed.
 #define SLOT_PAD BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90; BYTE $0x90
 #define SLOT(number) \
 	BYTE $0xEB; BYTE $0x4E; BYTE $'R'; BYTE $'S'; BYTE $'L'; BYTE $'O'; BYTE $'T'; BYTE $number; \

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 )
 
 // fillLog has the processor note n pages from page first on, and publishes the

@@ -1,6 +1,6 @@
 package vmx
 
-import "ringo/hv/vcpu/stub"
+import "ringo/vcpu/stub"
 
 // optimizeXSAVE gives exited and leaveVectors XSAVEOPT, where the processor has it.
 func optimizeXSAVE(cpuid cpuidFunc, patch stub.Patch) error {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
+	"ringo/testkit/alloctest"
 )
 
 const fullConfig = `node:

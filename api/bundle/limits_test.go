@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/internal/yamltext"
+	"ringo/testkit/alloctest"
 )
 
 // parseBound is what reading a text may allocate.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
+	"ringo/api/rolling"
 	"ringo/api/v1"
-	"ringo/control/rolling"
 	"ringo/internal/wait"
 )
 

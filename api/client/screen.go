@@ -10,7 +10,7 @@ import (
 )
 
 // Screen opens the screen of a VM. The connection carries RFB 3.8 without a password, as package
-// api/rfb speaks it, and ends with ctx or when the VM leaves its node. It must be read from all
+// frontend/rfb speaks it, and ends with ctx or when the VM leaves its node. It must be read from all
 // the time, since that answers the node's pings. With watch the node ignores its input.
 func (c *Client) Screen(ctx context.Context, vm string, watch bool) (net.Conn, error) {
 	path := vmPath(vm) + "/screen"

@@ -1,5 +1,5 @@
 // Package v1 holds the types of the HTTP API below /v1: what a node answers and
-// takes as JSON. api/server makes them, ringoctl and other Go programs read them.
+// takes as JSON. frontend/server makes them, ringoctl and other Go programs read them.
 // The node serves the paths with these types as an OpenAPI description at
 // /v1/openapi.json; the tags doc, enum, minimum and the like are for that.
 //

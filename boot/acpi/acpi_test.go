@@ -14,8 +14,8 @@ import (
 	"ringo/boot/acpi"
 	"ringo/boot/boottest"
 	"ringo/boot/layout"
-	"ringo/internal/tier"
 	"ringo/memory"
+	"ringo/testkit/tier"
 )
 
 var le = binary.LittleEndian

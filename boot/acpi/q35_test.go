@@ -14,8 +14,8 @@ import (
 	"ringo/boot/acpi"
 	"ringo/boot/boottest"
 	"ringo/boot/layout"
-	"ringo/internal/tier"
 	"ringo/memory"
+	"ringo/testkit/tier"
 )
 
 func q35Guest(t *testing.T) (guest, *acpi.Tables) {

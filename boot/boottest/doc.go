@@ -1,7 +1,7 @@
 // Package boottest gives the loaders' tests a guest memory on plain Linux, and
 // images to load.
 //
-// Imports allowed: boot/layout, internal/tier, memory, x86, x86/asm.
+// Imports allowed: boot/layout, testkit/tier, memory, x86, x86/asm.
 //
 // Sources: those of the packages that it tests.
 package boottest

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // KernelEnv names a real bzImage for tests.

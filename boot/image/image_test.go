@@ -11,8 +11,8 @@ import (
 	"ringo/boot/boottest"
 	"ringo/boot/image"
 	"ringo/boot/layout"
-	"ringo/internal/alloctest"
 	"ringo/memory"
+	"ringo/testkit/alloctest"
 	"ringo/x86"
 )
 

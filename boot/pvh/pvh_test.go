@@ -12,8 +12,8 @@ import (
 	"ringo/boot/image"
 	"ringo/boot/layout"
 	"ringo/boot/pvh"
-	"ringo/internal/alloctest"
 	"ringo/memory"
+	"ringo/testkit/alloctest"
 	"ringo/x86"
 )
 

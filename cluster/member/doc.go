@@ -11,5 +11,5 @@
 // node/admission, node/health, node/log, node/migration, node/network, node/storage/hostdisk,
 // node/storage/san, node/store, node/vm,
 // storage/block, storage/catalog, storage/clusterpool, storage/part, storage/pool, storage/qos,
-// storage/route, storage/state.
+// storage/clusterpool/route, storage/state.
 package member

@@ -14,7 +14,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
-	"ringo/storage/route"
+	"ringo/storage/clusterpool/route"
 )
 
 // startPools gives the node the pools of its cluster.

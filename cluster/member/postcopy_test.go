@@ -8,12 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/cluster/migrate"
 	"ringo/hv"
-	"ringo/internal/tier"
+	"ringo/hv/migrate"
 	"ringo/node/errdefs"
 	"ringo/node/migration"
 	"ringo/node/nodetest"
+	"ringo/testkit/tier"
 )
 
 // hecticLink leads to a node. The guest rewrites 4 MiB in each round.

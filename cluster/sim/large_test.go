@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringo/cluster/core/state"
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // TestLarge loses a node with 200 VMs out of 64 nodes with 8,000.

@@ -9,7 +9,7 @@ import (
 
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // TestLeave: a node that erases its log as soon as it is told that it is gone, leader

@@ -15,8 +15,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"ringo/internal/deterministic"
-	"ringo/internal/tier"
+	"ringo/testkit/deterministic"
+	"ringo/testkit/tier"
 )
 
 // cluster gives the kind of cluster that a seed is about.

@@ -12,7 +12,7 @@ import (
 
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // siteLimit is the time within which VMs run again after the loss of a site.

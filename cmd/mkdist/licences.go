@@ -38,8 +38,8 @@ func licences() ([]byte, error) {
 		return nil, err
 	}
 	for _, f := range [][2]string{
-		{"Ringo", "LICENSE"}, {"Go", filepath.Join(root[0], "LICENSE")}, {"xterm.js", "api/web/static/xterm/LICENSE"},
-		{"noVNC", "api/web/static/novnc/LICENSE"}, {"Preact, uPlot and yaml", "api/web/static/app/LICENSE"},
+		{"Ringo", "LICENSE"}, {"Go", filepath.Join(root[0], "LICENSE")}, {"xterm.js", "frontend/web/static/xterm/LICENSE"},
+		{"noVNC", "frontend/web/static/novnc/LICENSE"}, {"Preact, uPlot and yaml", "frontend/web/static/app/LICENSE"},
 	} {
 		if err := add(f[0], f[1]); err != nil {
 			return nil, err

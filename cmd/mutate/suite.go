@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/internal/deterministic"
+	"ringo/testkit/deterministic"
 )
 
 // suite is the instrumented code of an area, and its tests.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"ringo/api/adopt"
 	"ringo/api/bundle"
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/frontend/adopt"
 	"ringo/internal/wait"
 	"ringo/node"
 	"ringo/node/install"

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
 	"ringo/svm"
+	"ringo/vcpu"
 	"ringo/vmx"
 )
 

@@ -6,10 +6,10 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"ringo/hv/vcpu"
 	"ringo/node/admission"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 )
 
 // banner describes the machine's hardware.

@@ -7,9 +7,9 @@ import (
 	"io"
 	"time"
 
-	"ringo/api/console"
 	"ringo/drivers/screen"
 	"ringo/drivers/uart"
+	"ringo/frontend/console"
 )
 
 // runConsole serves a terminal until it turns out that the machine has none. VMs do not depend on

@@ -10,15 +10,15 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
-	"ringo/api/server"
 	"ringo/api/v1"
-	"ringo/api/web"
 	"ringo/cluster/member"
 	"ringo/control"
-	"ringo/hv/vcpu"
+	"ringo/frontend/server"
+	"ringo/frontend/web"
 	"ringo/node"
 	"ringo/node/network"
 	"ringo/nucleus"
+	"ringo/vcpu"
 )
 
 // managementPort is that of HTTPS.

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"time"
 
-	"ringo/hv/vcpu"
 	"ringo/node"
 	"ringo/node/overcommit"
 	"ringo/node/vm"
 	"ringo/nucleus"
+	"ringo/vcpu"
 )
 
 // metrics is a line "ringo-metrics {...}" on the host's console, for programs

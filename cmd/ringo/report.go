@@ -12,10 +12,10 @@ import (
 	"ringo/drivers/screen"
 	"ringo/drivers/uart"
 	"ringo/drivers/watchdog"
-	"ringo/hv/vcpu"
 	"ringo/network/ether"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 )
 
 // reportVersion changes when a program that reads reports would have to change.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/api/console"
 	"ringo/drivers/screen"
+	"ringo/frontend/console"
 	"ringo/hv"
 	"ringo/node"
 	"ringo/node/log"

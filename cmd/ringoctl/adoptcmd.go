@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/adopt"
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/internal/rotation"
+	"ringo/ctl/rotation"
+	"ringo/ctl/workstation"
+	"ringo/frontend/adopt"
 	"ringo/internal/shell"
-	"ringo/internal/workstation"
 )
 
 func (r *remote) adoptCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 )
 
 func TestAdoptionTakesNoNameTwice(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/internal/backup"
-	"ringo/internal/backup/transfer"
+	"ringo/control/backup"
+	"ringo/ctl/transfer"
 )
 
 // backupCommands are the commands about backups.

@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
-	"ringo/internal/tier"
+	"ringo/frontend/server/servertest"
 	"ringo/machine/nvram"
 	"ringo/storage/block"
+	"ringo/testkit/tier"
 )
 
 // someDisk has data around a hole, and ends within a chunk.

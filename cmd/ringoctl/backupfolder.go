@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/internal/backup"
+	"ringo/control/backup"
 	"ringo/internal/shell"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
-	"ringo/internal/tier"
+	"ringo/frontend/server/servertest"
+	"ringo/testkit/tier"
 )
 
 // blockChunks makes some new chunks of a folder fail, until the result is called.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
-	"ringo/internal/tier"
+	"ringo/frontend/server/servertest"
 	"ringo/machine/nvram"
+	"ringo/testkit/tier"
 )
 
 func TestRestoreLeavesOutVariablesThatNoNodeStores(t *testing.T) {

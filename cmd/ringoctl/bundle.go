@@ -12,9 +12,9 @@ import (
 	"text/tabwriter"
 
 	"ringo/api/bundle"
-	"ringo/api/imagecheck"
+	"ringo/config/imagecheck"
+	"ringo/ctl/workstation"
 	"ringo/internal/limits"
-	"ringo/internal/workstation"
 )
 
 // bundleMake makes a bundle. It writes the file whole or not at all. The

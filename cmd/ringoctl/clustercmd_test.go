@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 )
 
 // clustered adds a node that can be in a cluster, and names it for ringoctl.

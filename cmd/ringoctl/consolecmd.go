@@ -15,8 +15,8 @@ import (
 	"golang.org/x/term"
 
 	"ringo/api/client"
-	"ringo/api/tty"
 	"ringo/api/v1"
+	"ringo/frontend/tty"
 )
 
 const (

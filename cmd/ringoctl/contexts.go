@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/keys"
-	"ringo/internal/workstation"
+	"ringo/ctl/workstation"
 )
 
 // choose finds name and address of the node to talk to.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 	"ringo/hv"
 )
 

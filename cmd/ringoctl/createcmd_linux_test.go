@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/server"
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
 	"ringo/config/cloudinit"
+	"ringo/frontend/server"
+	"ringo/frontend/server/servertest"
 	"ringo/hv"
 	"ringo/node/health"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server"
-	"ringo/api/server/servertest"
+	"ringo/frontend/server"
+	"ringo/frontend/server/servertest"
 )
 
 func write(t *testing.T, text string) string {

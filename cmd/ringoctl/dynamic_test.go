@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
+	"ringo/frontend/server/servertest"
 )
 
 func TestDynamicMemoryIsShown(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/backup/transfer"
-	"ringo/internal/vmexport"
+	"ringo/ctl/transfer"
+	"ringo/ctl/vmexport"
 )
 
 // exportVMCommand writes a VM to files that other hypervisors read.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 	"ringo/storage/iso9660"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/config/ovf"
+	"ringo/ctl/ovf"
 	"ringo/storage/imagefile"
 )
 

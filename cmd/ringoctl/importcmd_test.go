@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/config/ovf"
+	"ringo/ctl/ovf"
 	"ringo/storage/iso9660"
 )
 

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/bundle"
-	"ringo/config/ovf"
+	"ringo/ctl/ovf"
 	"ringo/internal/limits"
 	"ringo/internal/shell"
 	"ringo/storage/diskimage"

@@ -11,9 +11,9 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/try"
+	"ringo/ctl/try"
+	"ringo/ctl/workstation"
 	"ringo/internal/wait"
-	"ringo/internal/workstation"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/keys"
-	"ringo/internal/workstation"
+	"ringo/ctl/workstation"
 )
 
 // initCommand makes the keys of an installation.

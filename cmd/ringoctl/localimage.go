@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/config/charset"
+	"ringo/ctl/charset"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/ctl/workstation"
 	"ringo/internal/limits"
-	"ringo/internal/workstation"
 	"ringo/x86/microcode"
 )
 

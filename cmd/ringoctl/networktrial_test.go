@@ -16,10 +16,9 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/cluster/member"
-	"ringo/internal/tier"
+	"ringo/frontend/server"
 	"ringo/network/ether"
 	"ringo/network/stack"
 	vswitch "ringo/network/switch"
@@ -27,6 +26,7 @@ import (
 	"ringo/node/network"
 	"ringo/node/nodetest"
 	"ringo/node/rollback"
+	"ringo/testkit/tier"
 )
 
 // wiredLAN is a switch with nodes that use their own TCP/IP stacks, and the administrator's PC. The

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/facts"
 	"ringo/api/v1"
+	"ringo/frontend/facts"
 )
 
 func (r *remote) nodeCommands() *cobra.Command {

@@ -5,7 +5,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
-	"ringo/internal/workstation"
+	"ringo/ctl/workstation"
 )
 
 // noKeys is the folder's name for a bundle that shall have none.

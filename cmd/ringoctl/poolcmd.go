@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/facts"
 	"ringo/api/v1"
+	"ringo/frontend/facts"
 )
 
 const (

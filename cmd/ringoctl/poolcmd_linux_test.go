@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
+	"ringo/frontend/server/servertest"
 )
 
 // onRack makes a cluster with storage for cluster pools the one that ringoctl talks to.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
+	"ringo/frontend/server/servertest"
 	"ringo/hv/cpuid"
 	"ringo/node"
 	"ringo/x86"

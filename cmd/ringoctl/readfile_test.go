@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
-	"ringo/internal/alloctest"
+	"ringo/frontend/server/servertest"
 	"ringo/internal/limits"
+	"ringo/testkit/alloctest"
 )
 
 func TestWrongFileIsRefusedByItsLimit(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/keys"
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
+	"ringo/frontend/server/servertest"
 )
 
 // schema is the part of one in an OpenAPI file that says which fields there are.
@@ -68,7 +68,7 @@ func (a *releasedAPI) strip(value any, s *schema) (unknown []string) {
 // release lacks, in the release's words, and leaves such fields out of the answers.
 func serveAsReleased(t *testing.T, s *servertest.Site) (address string) {
 	var api releasedAPI
-	text, err := os.ReadFile("../../api/server/testdata/openapi-d24fb62.json")
+	text, err := os.ReadFile("../../frontend/server/testdata/openapi-d24fb62.json")
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &api))
 	answer := func(w http.ResponseWriter, status int, body any) {

@@ -13,8 +13,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
+	"ringo/frontend/server/servertest"
 )
 
 // at makes the node of a site the one that ringoctl talks to, as a user.

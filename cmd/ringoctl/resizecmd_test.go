@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 )
 
 func TestResizeMemoryCommand(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/internal/backup"
-	"ringo/internal/backup/transfer"
+	"ringo/control/backup"
+	"ringo/ctl/transfer"
 )
 
 // restoreOptions are the flags of backup restore.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"ringo/internal/backup"
+	"ringo/control/backup"
 	"ringo/internal/shell"
 )
 

@@ -12,8 +12,8 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/internal/rotation"
-	"ringo/internal/workstation"
+	"ringo/ctl/rotation"
+	"ringo/ctl/workstation"
 )
 
 // endedByRotation says what the last step of a CA rotation ends.

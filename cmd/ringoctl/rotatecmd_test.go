@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 )
 
 func TestKeyCommands(t *testing.T) {

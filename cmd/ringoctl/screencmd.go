@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/rfb"
+	"ringo/frontend/rfb"
 )
 
 func (r *remote) screenshotCommand() *cobra.Command {

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/rfb"
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
+	"ringo/frontend/rfb"
+	"ringo/frontend/server/servertest"
 )
 
 func TestScreenshot(t *testing.T) {

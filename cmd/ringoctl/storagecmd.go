@@ -13,8 +13,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
-	"ringo/api/facts"
 	"ringo/api/v1"
+	"ringo/frontend/facts"
 )
 
 // listOf makes a command that prints a list of the node's.

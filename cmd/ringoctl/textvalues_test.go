@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
 
-	"ringo/api/server/servertest"
-	"ringo/config/ovf"
+	"ringo/ctl/ovf"
+	"ringo/frontend/server/servertest"
 	"ringo/internal/limits"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
 
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
-	"ringo/internal/backup"
+	"ringo/control/backup"
+	"ringo/frontend/server/servertest"
 	"ringo/internal/limits"
 )
 
@@ -70,7 +70,7 @@ func TestFewPlacesBypassTheFilter(t *testing.T) {
 	}
 	require.Equal(t, []string{
 		"connectcmd.go", // the bytes of a vsock connection
-		"consolecmd.go", // api/tty filters it
+		"consolecmd.go", // frontend/tty filters it
 		"definecmd.go",  // the user's editor
 		"main.go",
 		"nodecmd.go", // top clears the screen

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 )
 
 // onTerminal runs a command line on a pseudo-terminal at which something was typed.

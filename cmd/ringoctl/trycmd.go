@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/internal/try"
-	"ringo/internal/try/emulator"
+	"ringo/ctl/try"
+	"ringo/ctl/try/emulator"
 )
 
 func (r *remote) tryCommand() *cobra.Command {

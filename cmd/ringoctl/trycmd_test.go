@@ -12,7 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
-	"ringo/internal/workstation"
+	"ringo/ctl/workstation"
 )
 
 // fakeQEMU is a program that prints its arguments.

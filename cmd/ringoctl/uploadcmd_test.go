@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
-	"ringo/internal/tier"
+	"ringo/frontend/server/servertest"
+	"ringo/testkit/tier"
 )
 
 // imageTools gives a folder, and a function that runs a command such as qemu-img in it.

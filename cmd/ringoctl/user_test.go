@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/server/servertest"
+	"ringo/frontend/server/servertest"
 )
 
 func TestUserCommandsActAtOnce(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/keys"
-	"ringo/api/server/servertest"
 	"ringo/api/v1"
+	"ringo/frontend/server/servertest"
 )
 
 // TestUsersComeBackFromABackup: the nodes are lost, and the copy of the key folder is old.

@@ -13,7 +13,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/internal/workstation"
+	"ringo/ctl/workstation"
 )
 
 const (

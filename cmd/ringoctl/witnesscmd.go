@@ -15,7 +15,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/agent/link"
 	"ringo/cluster/witness"
-	"ringo/internal/workstation"
+	"ringo/ctl/workstation"
 )
 
 // memberPort is where members of a cluster talk to each other.

@@ -4,5 +4,5 @@
 //
 // The exit code is 1 if a test or a build failed, or if no test ran.
 //
-// Imports allowed: internal/testreport.
+// Imports allowed: testkit/testreport.
 package main

@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"ringo/internal/testreport"
+	"ringo/testkit/testreport"
 )
 
 func main() {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/internal/testreport"
+	"ringo/testkit/testreport"
 )
 
 // goTest is a call of "go test".

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/internal/testreport"
+	"ringo/testkit/testreport"
 )
 
 // leastShare is the shortest turn that a budget is divided into. Much of a shorter one would go to compiling.

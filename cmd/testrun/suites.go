@@ -133,7 +133,7 @@ func soak(o options) suite {
 			name: "installer", about: "Debian's graphical installer through the page",
 			needs: slices.Concat([]string{"need-packages", "image", "ringoctl"}, cache("netboot.iso")),
 			work: eachTest{goTest: goTest{
-				packages: []string{"./api/web"}, run: "^TestGraphicalInstaller", env: []string{"RINGO_NETBOOT_ISO={root}/build/cache/netboot.iso"},
+				packages: []string{"./frontend/web"}, run: "^TestGraphicalInstaller", env: []string{"RINGO_NETBOOT_ISO={root}/build/cache/netboot.iso"},
 			}.within(30 * time.Minute)},
 		},
 	}}

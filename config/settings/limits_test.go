@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/internal/limits"
+	"ringo/testkit/alloctest"
 )
 
 func TestALongListIsWrittenAsByTheLibrary(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
-	"ringo/cluster/migrate"
+	"ringo/hv/migrate"
 	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/node/admission"

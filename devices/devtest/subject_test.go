@@ -17,10 +17,10 @@ import (
 	"ringo/devices/pit"
 	"ringo/devices/rtc"
 	"ringo/devices/uart"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/apic/apictest"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/apic/apictest"
 	"ringo/x86"
 )
 

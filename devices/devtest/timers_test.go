@@ -7,8 +7,8 @@ import (
 	"ringo/devices/devtest"
 	"ringo/devices/hpet"
 	"ringo/devices/hyperv"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/apic/apictest"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/apic/apictest"
 )
 
 func init() { subjects["hpet"], subjects["hyperv"] = newHPET, newHyperV }

@@ -17,9 +17,9 @@ import (
 	"ringo/devices/pit"
 	"ringo/devices/rtc"
 	"ringo/devices/uart"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/apic/apictest"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/apic/apictest"
 )
 
 // TestWiredTogether drives the interrupt path of a PC from several goroutines

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices/diskio/diskiotest"
-	"ringo/internal/tier"
 	"ringo/memory"
 	"ringo/memory/budget"
 	"ringo/storage/block"
+	"ringo/testkit/tier"
 )
 
 func TestPauseWaitsForTheDisk(t *testing.T) {

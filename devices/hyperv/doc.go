@@ -5,7 +5,7 @@
 // The pages that the specification overlays are written into the guest's RAM. There is no
 // hypercall, and no automatic EOI, which CPUID advises against.
 //
-// Imports allowed: devices, hv/vcpu, hv/vcpu/apic, memory, snapshot.
+// Imports allowed: devices, vcpu, vcpu/apic, memory, snapshot.
 //
 // Source: Microsoft, Hypervisor Top Level Functional Specification 6.0b, chapters 2 "Feature and
 // Interface Discovery", 3 "Hypercall Interface", 11 "Inter-Partition Communication", 12 "Timers",

@@ -4,9 +4,9 @@ import (
 	"sync"
 
 	"ringo/devices"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 )
 
 // The synthetic MSRs.

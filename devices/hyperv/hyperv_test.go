@@ -12,9 +12,9 @@ import (
 	"ringo/devices/clock"
 	"ringo/devices/devtest"
 	"ringo/devices/hyperv"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 )
 
 var le = binary.LittleEndian

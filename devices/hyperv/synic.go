@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"ringo/devices"
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/vcpu/apic"
 )
 
 // A synthetic interrupt source (SINT).

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringo/devices"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu/apic"
 )
 
 // Pins is the number of interrupt inputs.

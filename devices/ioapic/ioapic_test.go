@@ -10,8 +10,8 @@ import (
 	"ringo/devices/clock"
 	"ringo/devices/devtest"
 	"ringo/devices/ioapic"
-	"ringo/hv/vcpu/apic"
 	"ringo/snapshot"
+	"ringo/vcpu/apic"
 )
 
 type fixture struct {

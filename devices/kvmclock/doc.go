@@ -10,7 +10,7 @@
 //
 // Pair is the hypercall by which ptp_kvm of Linux compares its time with the host's.
 //
-// Imports allowed: devices, hv/vcpu, memory, snapshot, x86.
+// Imports allowed: devices, vcpu, memory, snapshot, x86.
 //
 // Source: Linux documentation, "KVM-specific MSRs" (MSR_KVM_WALL_CLOCK_NEW,
 // MSR_KVM_SYSTEM_TIME_NEW) and "Linux KVM Hypercall" (KVM_HC_CLOCK_PAIRING).

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ringo/devices"
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

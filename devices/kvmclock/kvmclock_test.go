@@ -13,10 +13,10 @@ import (
 	"ringo/devices/clock"
 	"ringo/devices/devtest"
 	"ringo/devices/kvmclock"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic/apictest"
 	"ringo/memory"
 	"ringo/snapshot"
+	"ringo/vcpu"
+	"ringo/vcpu/apic/apictest"
 	"ringo/x86"
 )
 

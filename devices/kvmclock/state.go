@@ -1,8 +1,8 @@
 package kvmclock
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/snapshot"
+	"ringo/vcpu"
 )
 
 var schema = snapshot.Schema{Name: "kvmclock", Version: 1}

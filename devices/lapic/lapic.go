@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"ringo/devices"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

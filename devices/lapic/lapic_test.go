@@ -8,10 +8,10 @@ import (
 	"ringo/devices"
 	"ringo/devices/devtest"
 	"ringo/devices/lapic"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/apic/apictest"
 	"ringo/snapshot"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/apic/apictest"
 	"ringo/x86"
 )
 

@@ -1,9 +1,9 @@
 package lapic
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/snapshot"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 )
 
 var schema = snapshot.Schema{Name: "lapic", Version: 1}

@@ -12,11 +12,11 @@ import (
 	"ringo/boot/layout"
 	"ringo/devices"
 	"ringo/hv"
-	"ringo/internal/tier"
 	"ringo/machine"
 	"ringo/machine/nvram"
 	"ringo/memory"
 	"ringo/network/ether"
+	"ringo/testkit/tier"
 )
 
 const (

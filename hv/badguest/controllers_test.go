@@ -10,10 +10,10 @@ import (
 	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/nvme/nvmetest"
 	"ringo/hv"
-	"ringo/internal/tier"
 	"ringo/machine"
 	"ringo/memory"
 	"ringo/storage/block"
+	"ringo/testkit/tier"
 )
 
 // cdPort is the AHCI port of the CD drive; port 0 has a disk.

@@ -6,10 +6,10 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/hv"
-	"ringo/internal/tier"
 	"ringo/machine"
 	"ringo/memory"
 	"ringo/network/ether"
+	"ringo/testkit/tier"
 )
 
 var e1000eMAC = ether.MAC{2, 0, 0, 0, 0, 5}

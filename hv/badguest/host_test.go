@@ -11,9 +11,9 @@ import (
 	"ringo/devices/clock"
 	"ringo/hv"
 	"ringo/hv/hvtest"
-	"ringo/hv/vcpu"
 	"ringo/memory"
 	"ringo/network/ether"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/deterministic"
-	"ringo/internal/tier"
+	"ringo/testkit/deterministic"
+	"ringo/testkit/tier"
 )
 
 func without(file, old, new string) deterministic.Edit {

@@ -8,9 +8,9 @@ import (
 	"ringo/devices/vga"
 	"ringo/devices/vga/vgatest"
 	"ringo/hv"
-	"ringo/internal/tier"
 	"ringo/memory"
 	"ringo/network/ether"
+	"ringo/testkit/tier"
 )
 
 // abuseVGA is one action of a guest against its display.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

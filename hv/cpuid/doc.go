@@ -9,7 +9,7 @@
 // The host's CPUID is a function, so that a policy is the same wherever it is
 // computed and tests bring processors of their own.
 //
-// Imports allowed: hv/vcpu, hv/vcpu/mitigation, x86.
+// Imports allowed: vcpu, vcpu/mitigation, x86.
 //
 // Sources: Intel SDM volume 2A, CPUID, table "Information Returned by CPUID
 // Instruction"; AMD APM volume 3 appendix E "Obtaining Processor Information

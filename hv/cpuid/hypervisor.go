@@ -3,7 +3,7 @@ package cpuid
 import (
 	"slices"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -1,7 +1,7 @@
 package cpuid
 
 import (
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -3,8 +3,8 @@ package cpuid
 import (
 	"slices"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/mitigation"
+	"ringo/vcpu"
+	"ringo/vcpu/mitigation"
 	"ringo/x86"
 )
 

@@ -3,7 +3,7 @@ package cpuid
 import (
 	"fmt"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

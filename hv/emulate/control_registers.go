@@ -2,7 +2,7 @@ package emulate
 
 import (
 	"ringo/hv/cpuid"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 )
 

@@ -11,7 +11,7 @@
 //   - exits, machine, control_registers, pdpte: the general path through x86/insn;
 //   - foreign, fastcall: SYSCALL, SYSENTER and hypercalls after a cross-vendor migration.
 //
-// Imports allowed: devices, devices/lapic, hv/cpuid, hv/vcpu, hv/vcpu/apic, memory, x86, x86/insn.
+// Imports allowed: devices, devices/lapic, hv/cpuid, vcpu, vcpu/apic, memory, x86, x86/insn.
 //
 // Sources: Intel SDM volume 2 "Instruction Set Reference"; AMD APM volume 3 "General-Purpose and
 // System Instructions".

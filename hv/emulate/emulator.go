@@ -5,8 +5,8 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/lapic"
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

@@ -2,7 +2,7 @@ package emulate
 
 import (
 	"ringo/hv/cpuid"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

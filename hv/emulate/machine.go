@@ -6,9 +6,9 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/lapic"
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
 	"ringo/memory"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

@@ -1,7 +1,7 @@
 package emulate
 
 import (
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -3,7 +3,7 @@ package emulate
 import (
 	"fmt"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

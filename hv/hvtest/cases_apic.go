@@ -1,8 +1,8 @@
 package hvtest
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

@@ -1,7 +1,7 @@
 package hvtest
 
 import (
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

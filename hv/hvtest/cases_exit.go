@@ -1,14 +1,14 @@
 package hvtest
 
 import (
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/asm"
 )
 
 // exitCases: each kind of exit comes from the instruction that makes it, and
-// is completed as hv/vcpu/exit.go says.
+// is completed as vcpu/exit.go says.
 func exitCases() []Case {
 	var cases []Case
 	for _, m := range modes {

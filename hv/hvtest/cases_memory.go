@@ -1,8 +1,8 @@
 package hvtest
 
 import (
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

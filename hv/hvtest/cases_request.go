@@ -3,8 +3,8 @@ package hvtest
 import (
 	"time"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

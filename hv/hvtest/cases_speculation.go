@@ -3,7 +3,7 @@ package hvtest
 import (
 	"slices"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

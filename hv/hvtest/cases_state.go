@@ -3,7 +3,7 @@ package hvtest
 import (
 	"math/rand/v2"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

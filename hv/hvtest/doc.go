@@ -5,10 +5,10 @@
 //
 // The suite needs no package testing: the image runs it on the machine's own
 // backend. Each case runs a guest of a few instructions in a VM of its own and
-// looks at the exits, registers and memory that the contract in hv/vcpu
+// looks at the exits, registers and memory that the contract in vcpu
 // promises; none knows which backend it is given.
 //
-// Imports allowed: hv/vcpu, hv/vcpu/apic, hv/vcpu/loop, memory, memory/npt, x86, x86/asm,
+// Imports allowed: vcpu, vcpu/apic, vcpu/loop, memory, memory/npt, x86, x86/asm,
 // x86/insn.
 //
 // Sources: Intel SDM volume 3A chapter 6 "Interrupt and Exception Handling";

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/loop"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

@@ -3,7 +3,7 @@ package hvtest
 import (
 	"errors"
 
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

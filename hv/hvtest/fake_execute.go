@@ -3,9 +3,9 @@ package hvtest
 import (
 	"golang.org/x/arch/x86/x86asm"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
-	"ringo/hv/vcpu/loop"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
+	"ringo/vcpu/loop"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

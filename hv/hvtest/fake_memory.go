@@ -3,8 +3,8 @@ package hvtest
 import (
 	"encoding/binary"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

@@ -1,6 +1,6 @@
 package hvtest
 
-import "ringo/hv/vcpu"
+import "ringo/vcpu"
 
 // Paging implements vcpu.Pager.
 func (v *fakeCPU) Paging(p *vcpu.Paging) {

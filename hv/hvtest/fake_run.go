@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/hv/vcpu"
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/insn"
 )

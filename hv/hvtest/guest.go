@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"ringo/hv/vcpu/apic"
+	"ringo/vcpu/apic"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"time"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
 )

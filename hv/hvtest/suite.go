@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"regexp"
 
-	"ringo/hv/vcpu"
 	"ringo/memory"
+	"ringo/vcpu"
 )
 
 // T is what a case reports to; *testing.T is one. Fatalf does not return.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/hv/vcpu"
-	"ringo/internal/tier"
 	"ringo/memory"
+	"ringo/testkit/tier"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

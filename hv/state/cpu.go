@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"ringo/hv/msr"
-	"ringo/hv/vcpu"
 	"ringo/snapshot"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 

@@ -6,7 +6,7 @@
 // of its VM only through Board. Whether this host can run a guest with a given Header is decided
 // in hv.
 //
-// Imports allowed: hv/cpuid, hv/msr, hv/vcpu, machine, memory, snapshot, storage/block, x86.
+// Imports allowed: hv/cpuid, hv/msr, vcpu, machine, memory, snapshot, storage/block, x86.
 //
 // Sources: docs/internals/snapshot.md has the format; Intel SDM volume 1 chapter 13 "Managing
 // State Using the XSAVE Feature Set".

@@ -3,8 +3,8 @@ package state
 import (
 	"time"
 
-	"ringo/hv/vcpu"
 	"ringo/snapshot"
+	"ringo/vcpu"
 )
 
 // The schemas of the header.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/internal/limits"
+	"ringo/testkit/alloctest"
 )
 
 func TestValuesAreCountedOutsideStrings(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
 
-	"ringo/internal/alloctest"
 	"ringo/internal/limits"
+	"ringo/testkit/alloctest"
 )
 
 // parsedValues returns the number of nodes that the library makes of the valid documents of a text.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/network/ether"
 	"ringo/network/nettest"
 	"ringo/network/packet"
+	"ringo/testkit/tier"
 )
 
 // forged is a segment from the first host's address to the listener's port, made by RFC 9293, section 3.1.

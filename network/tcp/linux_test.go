@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"ringo/internal/tier"
 	"ringo/network/ether"
 	"ringo/network/nettest"
+	"ringo/testkit/tier"
 )
 
 // linux is the kernel's TCP behind a tap, with the first addresses, and a host with the second.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/network/ether"
+	"ringo/testkit/tier"
 )
 
 var lan = faults{delay: 50 * time.Microsecond}

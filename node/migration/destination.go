@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"ringo/cluster/migrate"
 	"ringo/hv"
+	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
 	"ringo/node/store"

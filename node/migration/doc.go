@@ -1,10 +1,10 @@
 // Package migration is live migration between nodes: the precheck, what the source and the
 // destination do with the VM and its volumes, and the recovery of a migration that a restart or a
-// lost connection has left in doubt. cluster/migrate has the protocol and the copying.
+// lost connection has left in doubt. hv/migrate has the protocol and the copying.
 //
 // The migration of a local VM is committed by the destination's record (incoming.Activate). That
 // of an HA VM is committed by an entry of the cluster log (Manager.MigrateHA).
 //
-// Imports allowed: api/bundle, cluster/migrate, hv, hv/cpuid, internal/jsonscan, internal/limits,
+// Imports allowed: api/bundle, hv/migrate, hv, hv/cpuid, internal/jsonscan, internal/limits,
 // internal/wait, node/errdefs, node/log, node/storage, node/store, node/vm, storage/pool.
 package migration

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"ringo/cluster/migrate"
+	"ringo/hv/migrate"
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/store"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"ringo/api/bundle"
-	"ringo/cluster/migrate"
+	"ringo/hv/migrate"
 	"ringo/node/storage"
 	"ringo/node/vm"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"ringo/cluster/migrate"
+	"ringo/hv/migrate"
 	"ringo/node/vm"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/cluster/migrate"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
 	"ringo/node/vm"

@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"ringo/cluster/migrate"
+	"ringo/hv/migrate"
 	"ringo/internal/wait"
 	"ringo/node/errdefs"
 	"ringo/node/store"

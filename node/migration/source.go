@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"ringo/cluster/migrate"
+	"ringo/hv/migrate"
 	"ringo/node/log"
 	"ringo/node/store"
 	"ringo/node/vm"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // TestFigureNodeLostWithArrayOff: an array that is off adds nothing to a failover, unless it went off so

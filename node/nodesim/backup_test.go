@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
-	"ringo/internal/backup"
-	"ringo/internal/backup/transfer"
-	"ringo/internal/tier"
+	"ringo/control/backup"
+	"ringo/ctl/transfer"
 	"ringo/storage/block"
 	"ringo/storage/pool"
+	"ringo/testkit/tier"
 )
 
 func newFolder(t *testing.T) *backup.Folder {

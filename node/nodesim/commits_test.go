@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // TestFaultAtEachCommit aims a power cut and a partition at every commit of each change that takes several.

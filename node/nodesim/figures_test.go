@@ -11,10 +11,10 @@ import (
 
 	"ringo/api/v1"
 	"ringo/cluster/core/state"
-	"ringo/internal/tier"
 	"ringo/node/snapshot"
 	"ringo/storage/block"
 	"ringo/storage/pool"
+	"ringo/testkit/tier"
 )
 
 // The tests of this file measure simulated time: the timeouts, and the round trips of 2 ms between nodes

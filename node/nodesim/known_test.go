@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/deterministic"
-	"ringo/internal/tier"
+	"ringo/testkit/deterministic"
+	"ringo/testkit/tier"
 )
 
 // without is an edit of a file of the project.

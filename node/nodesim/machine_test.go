@@ -16,11 +16,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/server"
 	"ringo/api/v1"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/frontend/server"
 	"ringo/node"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/cluster/core/state"
-	"ringo/internal/deterministic"
 	"ringo/storage/catalog"
+	"ringo/testkit/deterministic"
 )
 
 // releaseCommit is the released version.

@@ -12,11 +12,11 @@ import (
 
 	"ringo/api/v1"
 	"ringo/hv"
-	"ringo/internal/tier"
 	"ringo/node/nodetest"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/medium/mediumtest"
+	"ringo/testkit/tier"
 )
 
 // scenario runs a scripted test in a world with a cluster pool, and prints the history if it fails.

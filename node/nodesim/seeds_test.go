@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/deterministic"
-	"ringo/internal/tier"
 	"ringo/storage/medium/mediumtest"
+	"ringo/testkit/deterministic"
+	"ringo/testkit/tier"
 )
 
 // hangTime is the real time after which a seed counts as hung. Most take less than a second.

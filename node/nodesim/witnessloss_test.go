@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/rolling"
 	"ringo/api/v1"
-	"ringo/control/rolling"
 )
 
 // TestLostWitnessIsShown: the overview names a witness that is off, and no rolling update begins, since the

@@ -18,10 +18,10 @@ import (
 	"ringo/api/client"
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/internal/deterministic"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
+	"ringo/testkit/deterministic"
 )
 
 // The VMs: three that are protected, on a raw LUN, on a qcow2 image on a LUN, and without a disk,

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/memory"
 	"ringo/storage/block"
+	"ringo/testkit/tier"
 )
 
 // unreliableDisk completes requests out of order, fails some for a while, and refuses or tears some writes.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"ringo/internal/tier"
 	"ringo/memory"
+	"ringo/testkit/tier"
 )
 
 // Guests verify and discard their pages while minimums change and all kinds of reclaim run. It needs real

@@ -11,7 +11,7 @@ import (
 	"ringo/node/health"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/slab"
 )
 
 // SetCluster gives the node the pools of its cluster; nil takes them away.

@@ -3,5 +3,5 @@
 //
 // Imports allowed: api/bundle, boot, config/cloudinit, hv, internal/oplock, memory, memory/budget,
 // node/admission, node/errdefs, node/health, node/storage/hostdisk, storage/block, storage/catalog,
-// storage/clusterpool, storage/imagefile, storage/pool, storage/qcow2, storage/ram, storage/slab.
+// storage/clusterpool, storage/imagefile, storage/pool, storage/qcow2, storage/ram, storage/clusterpool/slab.
 package storage

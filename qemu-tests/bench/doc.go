@@ -30,7 +30,7 @@
 //
 // --compare prints reports that --json has made side by side.
 //
-// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/firmware, internal/targettest,
+// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/firmware, testkit/targettest,
 // qemu-tests, qemu-tests/bench/internal/trace, qemu-tests/initramfs, qemu-tests/netns, qemu-tests/pathspeed, qemu-tests/peer,
 // qemu-tests/tiny, storage/iscsi/iscsitest, x86/asm.
 package main

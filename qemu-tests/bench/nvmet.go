@@ -10,8 +10,8 @@ import (
 	"os"
 	"slices"
 
-	"ringo/internal/targettest"
 	"ringo/qemu-tests/pathspeed"
+	"ringo/testkit/targettest"
 )
 
 // serveNVMet starts Linux's NVMe/TCP target in a VM, behind a relay on this machine. So an

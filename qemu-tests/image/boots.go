@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringo/hv"
-	"ringo/hv/vcpu"
+	"ringo/vcpu"
 )
 
 // bootLimit is how long a boot may take. One takes some seconds where the machine is

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ringo/hv"
-	"ringo/hv/vcpu"
 	"ringo/qemu-tests/tiny"
+	"ringo/vcpu"
 )
 
 // testBystander lets a guest compute beside one that sleeps and wakes up all the

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"ringo/hv"
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/qemu-tests/tiny"
 	"ringo/svm"
+	"ringo/vcpu"
 	"ringo/vmx"
 	. "ringo/x86/asm"
 )

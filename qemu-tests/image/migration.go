@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"ringo/cluster/migrate"
 	"ringo/hv"
+	"ringo/hv/migrate"
 	"ringo/qemu-tests/tiny"
 )
 

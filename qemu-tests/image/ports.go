@@ -9,9 +9,9 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/hv"
-	"ringo/hv/vcpu"
 	"ringo/nucleus"
 	"ringo/qemu-tests/tiny"
+	"ringo/vcpu"
 	. "ringo/x86/asm"
 )
 

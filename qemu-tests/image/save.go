@@ -11,8 +11,8 @@ import (
 
 	"ringo/hv"
 	"ringo/hv/cpuid"
-	"ringo/hv/vcpu"
 	"ringo/nucleus/reg"
+	"ringo/vcpu"
 )
 
 // travelTime bounds each part of a journey, by the machine's own clock.

@@ -8,5 +8,5 @@
 //
 // Imports allowed: api/bundle, api/keys, cluster/agent/link, drivers/disks, drivers/iommu,
 // drivers/nics, drivers/pci, node/admission, node/log, node/network, nucleus, qemu-tests/pathspeed,
-// storage/block, storage/catalog, storage/clusterpool, storage/iscsi, storage/nvmetcp, storage/route.
+// storage/block, storage/catalog, storage/clusterpool, storage/iscsi, storage/nvmetcp, storage/clusterpool/route.
 package main

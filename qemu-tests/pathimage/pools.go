@@ -13,8 +13,8 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/route"
 	"ringo/storage/iscsi"
-	"ringo/storage/route"
 )
 
 const (

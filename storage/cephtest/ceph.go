@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"ringo/internal/targettest"
 	"ringo/storage/iscsi/iscsitest"
+	"ringo/testkit/targettest"
 )
 
 // ErrNoCeph says that Ceph is not there.

@@ -14,12 +14,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/iscsi"
+	"ringo/testkit/tier"
 )
 
 func start(t *testing.T, mib int) *Cluster {

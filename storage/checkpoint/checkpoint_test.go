@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/memory"
 	"ringo/storage/block"
 	"ringo/storage/ram"
+	"ringo/testkit/alloctest"
 )
 
 // taken is what a restored VM gets.

@@ -11,9 +11,9 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
-	"ringo/storage/fenceprobe"
-	"ringo/storage/route"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/fenceprobe"
+	"ringo/storage/clusterpool/route"
+	"ringo/storage/clusterpool/slab"
 )
 
 // minSlabs is the least that a LUN must have.

@@ -11,8 +11,8 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
-	"ringo/storage/slab"
 )
 
 // ErrIncomplete says that an adoption would lose or outdate volumes, so a person has to decide.

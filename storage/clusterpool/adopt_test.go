@@ -9,7 +9,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/slab"
 )
 
 // fill makes a volume of which so many MiB are written.

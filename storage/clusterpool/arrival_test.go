@@ -13,7 +13,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/route"
+	"ringo/storage/clusterpool/route"
 )
 
 // The destination has read a journal change that is whole on one leg only, and that leg is lost with the

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"ringo/storage/catalog"
-	"ringo/storage/mirror"
+	"ringo/storage/clusterpool/mirror"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
-	"ringo/storage/slab"
 )
 
 // loadBadRanges tells a mirror which sectors only one leg may hold.

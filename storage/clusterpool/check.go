@@ -9,10 +9,10 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/mirror"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/layer"
-	"ringo/storage/mirror"
 	"ringo/storage/pool"
-	"ringo/storage/slab"
 )
 
 // Report is the result of a check.

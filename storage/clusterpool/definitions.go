@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"ringo/storage/catalog"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/slab"
 )
 
 // Definition describes an HA VM for the day on which its pool is adopted.

@@ -2,9 +2,9 @@
 // carries out what the catalog says about it:
 //
 //	storage/pool     thin extents and snapshots of one volume
-//	storage/mirror   its legs
-//	storage/slab     the slabs of each leg
-//	storage/route    the routes to their LUNs
+//	storage/clusterpool/mirror   its legs
+//	storage/clusterpool/slab     the slabs of each leg
+//	storage/clusterpool/route    the routes to their LUNs
 //
 // A volume is open for its one owner (owned.go), or for readers on any number of nodes (shared.go).
 // Both have its legs as a legSet. The owner takes slabs ahead of its writes (space.go), drops legs that
@@ -15,6 +15,6 @@
 // runs nodes without a cluster, for tests.
 //
 // Imports allowed: internal/oplock, internal/wait, memory/budget, storage/block, storage/catalog,
-// storage/fenceprobe, storage/layer, storage/mirror, storage/pool, storage/ram,
-// storage/route, storage/slab.
+// storage/clusterpool/fenceprobe, storage/layer, storage/clusterpool/mirror, storage/pool, storage/ram,
+// storage/clusterpool/route, storage/clusterpool/slab.
 package clusterpool

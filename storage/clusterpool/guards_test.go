@@ -13,7 +13,7 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/slab"
 )
 
 func TestRouteStaysOpenWhileItsEvictionFails(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
-	"ringo/storage/slab"
 )
 
 const (

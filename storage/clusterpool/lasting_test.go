@@ -11,7 +11,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/slab"
 )
 
 const megabyte = 1 << 20

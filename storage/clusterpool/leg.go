@@ -11,10 +11,10 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
-	"ringo/storage/mirror"
+	"ringo/storage/clusterpool/mirror"
+	"ringo/storage/clusterpool/route"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/ram"
-	"ringo/storage/route"
-	"ringo/storage/slab"
 )
 
 // leg is one copy of a volume, open on this node. For an owner it works until its fence changes.

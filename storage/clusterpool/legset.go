@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 
 	"ringo/storage/catalog"
-	"ringo/storage/mirror"
-	"ringo/storage/route"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/mirror"
+	"ringo/storage/clusterpool/route"
+	"ringo/storage/clusterpool/slab"
 )
 
 // legSet is the legs of a volume that this node has open, and their mirror.

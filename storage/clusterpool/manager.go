@@ -15,8 +15,8 @@ import (
 	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
-	"ringo/storage/route"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/route"
+	"ringo/storage/clusterpool/slab"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
-	"ringo/storage/slab"
 )
 
 // exhaust writes to a new volume until its domain is full.

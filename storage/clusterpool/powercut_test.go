@@ -9,12 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
-	"ringo/storage/slab"
+	"ringo/testkit/tier"
 )
 
 // metadata returns the kind of metadata that a command writes; empty for anything else.

@@ -9,8 +9,8 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/fenceprobe"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/fenceprobe"
 )
 
 // fill writes to new extents until that fails.

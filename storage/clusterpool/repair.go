@@ -9,7 +9,7 @@ import (
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
-	"ringo/storage/mirror"
+	"ringo/storage/clusterpool/mirror"
 )
 
 const (

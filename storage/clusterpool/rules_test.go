@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/deterministic"
-	"ringo/internal/tier"
+	"ringo/testkit/deterministic"
+	"ringo/testkit/tier"
 )
 
 // without is an edit of a file below storage, for a build in any of its packages.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/pool"
+	"ringo/testkit/tier"
 )
 
 // An array restarts between a first write and its flush.

@@ -10,8 +10,8 @@ import (
 
 	"ringo/internal/oplock"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/layer"
-	"ringo/storage/slab"
 )
 
 // dropTimeout is how long a write that has failed on a leg waits until the cluster has dropped that.

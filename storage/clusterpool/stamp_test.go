@@ -14,7 +14,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/slab"
 )
 
 // currentHeaders reads the headers of the current legs of the volume v from their media.

@@ -11,8 +11,8 @@ import (
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/route"
 	"ringo/storage/pool"
-	"ringo/storage/route"
 )
 
 // catchUpInterval is how often the destination of a live migration reads the journal's tail.

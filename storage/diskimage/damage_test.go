@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
-	"ringo/internal/tier"
 	"ringo/storage/qcow2"
 	"ringo/storage/sparse"
+	"ringo/testkit/alloctest"
+	"ringo/testkit/tier"
 )
 
 func requireVerdict(t testing.TB, err error) {

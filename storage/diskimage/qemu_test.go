@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/sparse"
+	"ringo/testkit/tier"
 )
 
 // workshop is a folder in which qemu-img makes images.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/ext4"
 	"ringo/storage/ram"
+	"ringo/testkit/tier"
 )
 
 // tool finds a program of e2fsprogs.

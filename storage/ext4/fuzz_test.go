@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/internal/limits"
 	"ringo/storage/disktest"
 	"ringo/storage/ext4"
 	"ringo/storage/ram"
+	"ringo/testkit/alloctest"
 )
 
 // small is an image with a hash tree, inline data, symbolic links and a journal in which

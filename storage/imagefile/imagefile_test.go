@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/ulikunitz/xz"
 
-	"ringo/internal/alloctest"
 	"ringo/internal/limits"
-	"ringo/internal/tier"
 	"ringo/storage/qcow2"
+	"ringo/testkit/alloctest"
+	"ringo/testkit/tier"
 )
 
 // judge gives the verdict on a file for a volume. A Stream must leave a file that is accepted as it

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/memory/budget"
 	"ringo/storage/diskimage"
+	"ringo/testkit/tier"
 )
 
 // streamed gives what an upload stores of a file, up to a bound on decompression bombs.

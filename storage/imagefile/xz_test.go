@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/therootcompany/xz"
 
-	"ringo/internal/alloctest"
 	"ringo/memory/budget"
 	"ringo/storage/diskimage"
+	"ringo/testkit/alloctest"
 )
 
 func decodeXZ(r io.Reader) ([]byte, error) {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/iscsi/iscsitest"
 	"ringo/storage/iscsi/memtarget"
+	"ringo/testkit/tier"
 )
 
 // array is a target with one empty LUN behind two portal groups, and its controls. The

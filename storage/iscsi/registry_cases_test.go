@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/block"
-	"ringo/storage/fenceprobe"
+	"ringo/storage/clusterpool/fenceprobe"
+	"ringo/testkit/tier"
 )
 
 // anyTargetCases need only an array's configuration.

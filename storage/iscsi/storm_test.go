@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/iscsi/memtarget"
+	"ringo/testkit/tier"
 )
 
 // TestStorm has an owner use its LUN by three paths while the target restarts, is reset and

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/iscsi/iscsitest"
+	"ringo/testkit/tier"
 )
 
 // startTgt has a thin unit of 64 MiB. It ends with the test.

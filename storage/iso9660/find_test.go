@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/storage/ram"
+	"ringo/testkit/alloctest"
 )
 
 func TestFind(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/alloctest"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/ram"
+	"ringo/testkit/alloctest"
 )
 
 const (

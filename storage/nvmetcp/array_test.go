@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/targettest"
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	iscsitarget "ringo/storage/iscsi/memtarget"
 	"ringo/storage/nvmetcp/memtarget"
+	"ringo/testkit/targettest"
+	"ringo/testkit/tier"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/clusterpool/fenceprobe"
 	"ringo/storage/disktest"
-	"ringo/storage/fenceprobe"
 	"ringo/storage/nvmetcp/memtarget"
 )
 

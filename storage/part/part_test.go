@@ -12,12 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ringo/internal/alloctest"
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/faulty"
 	"ringo/storage/ram"
+	"ringo/testkit/alloctest"
+	"ringo/testkit/tier"
 )
 
 func TestDiskModel(t *testing.T) {

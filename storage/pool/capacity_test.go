@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/faulty"
 	"ringo/storage/ram"
+	"ringo/testkit/tier"
 )
 
 // crowd makes a volume "big" in one piece with two snapshots, overwrites a part of it, and takes

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
 	"ringo/storage/block"
 	"ringo/storage/ram"
+	"ringo/testkit/tier"
 )
 
 // TestCutFiles cuts images of qemu-img around every boundary of a cluster and of a sector, and

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 	"ringo/x86"
 )
 

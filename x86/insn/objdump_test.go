@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // listing is a line of objdump's.

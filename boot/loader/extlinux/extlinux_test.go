@@ -10,7 +10,7 @@ import (
 
 	"ringo/boot/image"
 	"ringo/boot/loader"
-	"ringo/internal/alloctest"
+	"ringo/testkit/alloctest"
 )
 
 // volume has one file.

@@ -13,7 +13,7 @@ import (
 
 	"ringo/boot/image"
 	"ringo/boot/loader"
-	"ringo/internal/alloctest"
+	"ringo/testkit/alloctest"
 )
 
 // volume is a file system of texts by their paths.

@@ -10,9 +10,9 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/part"
 	"ringo/storage/pool"
-	"ringo/storage/slab"
 	"ringo/storage/state"
 )
 

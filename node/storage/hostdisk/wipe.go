@@ -9,8 +9,8 @@ import (
 	"ringo/api/bundle"
 	"ringo/node/errdefs"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool/slab"
 	"ringo/storage/part"
-	"ringo/storage/slab"
 	"ringo/storage/swap"
 )
 

@@ -8,7 +8,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/slab"
 )
 
 // faults is the state of the fault injection.

@@ -11,8 +11,8 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
-	"ringo/storage/route"
-	"ringo/storage/slab"
+	"ringo/storage/clusterpool/route"
+	"ringo/storage/clusterpool/slab"
 )
 
 func lunNamed(s *catalog.State, name string) *catalog.LUN {

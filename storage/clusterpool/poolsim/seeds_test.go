@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/deterministic"
-	"ringo/internal/tier"
+	"ringo/testkit/deterministic"
+	"ringo/testkit/tier"
 )
 
 // hangTime is the real time after which a seed counts as hung.

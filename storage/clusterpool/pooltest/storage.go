@@ -7,7 +7,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
-	"ringo/storage/route"
+	"ringo/storage/clusterpool/route"
 )
 
 // Storage has model LUNs by their names: SAN/NUMBER, or NODE:DISK. It is filled before nodes use it.

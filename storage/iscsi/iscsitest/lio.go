@@ -2,7 +2,7 @@
 
 package iscsitest
 
-import "ringo/internal/targettest"
+import "ringo/testkit/targettest"
 
 // ErrNoLIO says that QEMU, the kernel or the RAM disk of the LIO VM is missing.
 var ErrNoLIO = targettest.ErrNoVM

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"ringo/internal/targettest"
+	"ringo/testkit/targettest"
 )
 
 // ErrNoTgt says that tgt is not there.

@@ -1,4 +1,4 @@
 // Package mediumtest makes small boot disks, for tests of the code that updates them.
 //
-// Imports allowed: internal/tier.
+// Imports allowed: testkit/tier.
 package mediumtest

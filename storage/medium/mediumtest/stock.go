@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/internal/tier"
+	"ringo/testkit/tier"
 )
 
 // Stock is the stock image as scripts/iso.sh makes it, with a small stand-in for Ringo.

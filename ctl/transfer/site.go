@@ -1,0 +1,136 @@
+package transfer
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/control/backup"
+)
+
+// Site is a cluster, or a node that is in none.
+type Site struct {
+	Name    string
+	Cluster *v1.Cluster // nil for a node
+	client  *client.Client
+	vms     []v1.ClusterVM
+}
+
+// Survey asks a node what there is.
+func Survey(ctx context.Context, c *client.Client) (*Site, error) {
+	cluster, err := c.Cluster().Get(ctx)
+	if err == nil {
+		return &Site{Name: cluster.Name, Cluster: &cluster, client: c, vms: cluster.VMs}, nil
+	}
+	if s := status(err); s != http.StatusNotFound && s != http.StatusNotImplemented {
+		return nil, err
+	}
+	node, err := c.Node().Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := &Site{Name: node.Name, client: c}
+	all, err := c.VMs().List(ctx)
+	for _, v := range all {
+		s.vms = append(s.vms, v1.ClusterVM{Name: v.Name})
+	}
+	return s, err
+}
+
+// VMs names all VMs, each once.
+func (s *Site) VMs() (names []string) {
+	for _, v := range s.vms {
+		names = append(names, v.Name)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// Silent lists the nodes that do not answer, whose local VMs may be missing from VMs.
+func (s *Site) Silent() (all []v1.Member) {
+	if s.Cluster == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m v1.Member) bool { return m.Witness || m.Problem == "" })
+}
+
+// Locate gives a client of the node that has a VM. Among local VMs of one name it takes that of the node that
+// was asked, if only is set.
+func (s *Site) Locate(vm string, only bool) (*client.Client, error) {
+	var nodes []string
+	for _, v := range s.vms {
+		if v.Name == vm {
+			nodes = append(nodes, v.Node)
+		}
+	}
+	switch {
+	case len(nodes) > 1 && !only:
+		return nil, fmt.Errorf("the nodes %s each have a VM of this name; choose one with --on, and give each a folder of its own", strings.Join(nodes, " and "))
+	case len(nodes) != 1 || nodes[0] == "": // the node says so if there is none
+		return s.client, nil
+	}
+	return s.on(nodes[0]), nil
+}
+
+func (s *Site) on(node string) *client.Client {
+	if node == s.Cluster.Self {
+		return s.client
+	}
+	return s.client.On(node)
+}
+
+// SaveSettings adds a backup of the configuration. A node that does not answer is noted in it. users may
+// be nil.
+func (s *Site) SaveSettings(ctx context.Context, f *backup.Folder, users json.RawMessage) (*backup.Backup, error) {
+	x := &backup.Settings{Nodes: map[string]string{}, Users: users}
+	if s.Cluster == nil {
+		own, err := s.client.Settings().Get(ctx)
+		if err != nil {
+			return nil, err
+		}
+		x.Nodes[s.Name] = own.Text
+	} else if err := s.readCluster(ctx, x); err != nil {
+		return nil, err
+	}
+	unlock, err := f.Lock(ctx, backup.SettingsName)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Name, Made: time.Now().UTC(), Settings: x}
+	return b, f.Commit(b)
+}
+
+func (s *Site) readCluster(ctx context.Context, x *backup.Settings) error {
+	cluster, err := s.client.Cluster().Configuration(ctx)
+	if err != nil {
+		return ExplainOld(err)
+	}
+	shared, err := s.client.Settings().Shared(ctx)
+	if err != nil {
+		return err
+	}
+	x.Cluster, x.Shared = &cluster, shared.Text
+	for _, m := range s.Cluster.Members {
+		if m.Witness {
+			continue
+		}
+		if own, err := s.on(m.Name).Settings().Get(ctx); err != nil {
+			x.Omitted = append(x.Omitted, fmt.Sprintf("the settings of node %s: %v", m.Name, err))
+		} else {
+			x.Nodes[m.Name] = own.Text
+		}
+	}
+	pools, err := s.client.Volumes().Pools(ctx)
+	for _, p := range pools {
+		if p.Cluster {
+			x.Pools = append(x.Pools, backup.Pool{Name: p.Name, LUNs: strings.Split(p.Device, ","), Copies: p.Copies})
+		}
+	}
+	return err
+}

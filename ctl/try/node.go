@@ -1,0 +1,205 @@
+package try
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/keys"
+	"ringo/ctl/try/emulator"
+	"ringo/ctl/workstation"
+	"ringo/internal/shell"
+)
+
+const (
+	// loginFile holds the first user's name and password, beside the generated keys.
+	loginFile = "login"
+	// bundleFile is the bundle that the emulated node boots with.
+	bundleFile = "node.bundle"
+	// templateSuffix is the suffix of the first disk's template, which lies beside the bundle.
+	templateSuffix = ".img.gz"
+)
+
+// Options say what to run, and where its files are.
+type Options struct {
+	Machine emulator.Machine
+	Source  string // path of the bundle; "": the demonstration
+	Data    string // folder of the disks and keys; "": one in the user's data folder
+	Keys    string // folder of the keys; "": one in Data
+
+	In       io.Reader
+	Out, Err io.Writer
+}
+
+// single is a single node in QEMU.
+type single struct {
+	Options
+	bundle *bundle.Bundle
+}
+
+// Node runs one node until the emulator ends. Its serial port is o.In and o.Out.
+func Node(ctx context.Context, o Options) error {
+	t := &single{Options: o}
+	if err := t.prepare(); err != nil {
+		return err
+	}
+	if err := t.printAccess(o.Out); err != nil {
+		return err
+	}
+	return t.Machine.Run(ctx, o.In, o.Out, o.Err)
+}
+
+// prepare finds or creates everything that the machine boots with.
+func (t *single) prepare() error {
+	if err := t.find(); err != nil {
+		return err
+	}
+	m := &t.Machine
+	name := strings.TrimSuffix(filepath.Base(t.Source), filepath.Ext(t.Source))
+	if t.Data == "" {
+		dir, err := workstation.DataFolder(name)
+		if err != nil {
+			return err
+		}
+		t.Data = dir
+	}
+	m.Disks = emulator.Disks{
+		First: cmp.Or(m.Disks.First, filepath.Join(t.Data, "disk.img")),
+		State: filepath.Join(t.Data, "state.img"), Pool: filepath.Join(t.Data, "pool.img"),
+	}
+	if err := m.Disks.Make(filepath.Join(filepath.Dir(t.Source), name+templateSuffix)); err != nil {
+		return err
+	}
+	return t.installKeys()
+}
+
+// find locates QEMU, the image, the bundle, and ports.
+func (t *single) find() (err error) {
+	m := &t.Machine
+	if m.Program, err = emulator.Find(m.Program); err != nil {
+		return err
+	}
+	if m.Image == "" {
+		if m.Image, err = Find("ringo"); err != nil {
+			return fmt.Errorf("%w; say by --image where Ringo's image is", err)
+		}
+	}
+	if t.Source == "" {
+		if t.Source, err = Find("demo.bundle"); err != nil {
+			return fmt.Errorf("%w; name a bundle", err)
+		}
+	}
+	if t.bundle, err = workstation.ReadBundle(t.Source); err != nil {
+		return err
+	}
+	m.Memory = emulator.MemoryFor(t.bundle)
+	if m.Network, err = emulator.NetworkFor(t.bundle); err != nil {
+		return err
+	}
+	m.Ports, err = m.Ports.Free()
+	return err
+}
+
+// installKeys puts keys into the bundle, and lets ringoctl find the node with them.
+func (t *single) installKeys() error {
+	t.Keys = cmp.Or(t.Keys, filepath.Join(t.Data, "keys"))
+	if err := ensureKeys(t.Keys); err != nil {
+		return err
+	}
+	if err := t.writeBundle(); err != nil {
+		return err
+	}
+	c, err := workstation.ReadContexts(t.Keys)
+	if err != nil {
+		return err
+	}
+	c.Current = t.bundle.Node.Name
+	c.Nodes[c.Current] = fmt.Sprintf("127.0.0.1:%d", t.Machine.Ports.Page)
+	return c.Save(t.Keys)
+}
+
+// ensureKeys creates the keys and the login file in dir, unless it has keys.
+func ensureKeys(dir string) error {
+	login, err := workstation.CreateKeys(dir, "admin")
+	if err == nil {
+		err = keys.WriteFile(filepath.Join(dir, loginFile), []byte(login), 0o600)
+	}
+	if errors.Is(err, keys.ErrThere) {
+		return nil
+	}
+	return err
+}
+
+// writeBundle writes a copy of the bundle with the node's keys, replacing any that it has.
+func (t *single) writeBundle() error {
+	f, err := keys.Open(t.Keys)
+	if err != nil {
+		return err
+	}
+	own, err := workstation.NodeKeys(f, t.bundle.Node.Name)
+	if err != nil {
+		return err
+	}
+	files := slices.DeleteFunc(t.bundle.Files(), func(f bundle.File) bool { return f.Name == bundle.KeysName })
+	files = append(files, own)
+	var archive bytes.Buffer
+	if err := bundle.Write(&archive, files); err != nil {
+		return err
+	}
+	t.Machine.Bundle = filepath.Join(t.Data, bundleFile)
+	return workstation.WriteFile(t.Machine.Bundle, archive.Bytes(), 0o600)
+}
+
+// Find finds a file that is installed with ringoctl.
+func Find(name string) (string, error) {
+	var places []string
+	if self, err := os.Executable(); err == nil {
+		if real, err := filepath.EvalSymlinks(self); err == nil {
+			self = real
+		}
+		places = append(places, filepath.Dir(self), filepath.Join(filepath.Dir(self), "..", "share", "ringo"))
+	}
+	places = append(places, "/usr/share/ringo")
+	for _, dir := range places {
+		path := filepath.Join(dir, name)
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("found no %s in %s", name, strings.Join(places, ", "))
+}
+
+// printAccess prints the addresses and the login.
+func (t *single) printAccess(out io.Writer) error {
+	p := t.Machine.Ports
+	fmt.Fprintf(out, "To end the emulator: Ctrl-A, then x. From the guest to Ringo's console: Ctrl-%c.\n", t.bundle.Node.Console.Escape^0x40)
+	if slices.ContainsFunc(t.bundle.VMs, func(v bundle.VM) bool { return len(v.NICs) > 0 }) {
+		fmt.Fprintf(out, "The guest's web server, once it is up: http://127.0.0.1:%d/\n", p.Web)
+	}
+	if !t.Machine.Network.Node.IsValid() {
+		fmt.Fprintln(out, "Ringo has no web page here: no network of the bundle has an uplink and an IPv4 address for the node.")
+		return nil
+	}
+	login, err := os.ReadFile(filepath.Join(t.Keys, loginFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		login, err = []byte("log in as a user of the keys in "+t.Keys+"\n"), nil
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "Ringo's web page: https://127.0.0.1:%d/ (the browser does not know the certificate yet)\n", p.Page)
+	for line := range strings.Lines(string(login)) {
+		fmt.Fprint(out, "  ", line)
+	}
+	fmt.Fprintf(out, "The same from another terminal: %s --config %s vm list\n", shell.Quote(os.Args[0]), shell.Quote(t.Keys))
+	return nil
+}

@@ -1,0 +1,56 @@
+package screen
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+
+	"ringo/devices/vga"
+	"ringo/frontend/rfb"
+	"ringo/memory/budget"
+)
+
+// ErrViewers says that a VM has as many viewers as it may.
+var ErrViewers = errors.New("too many viewers")
+
+// Limits of a VM's viewers, screenshots under way included. Those without input have the lower
+// one, so that they cannot lock an operator out.
+const (
+	MaxViewers  = 8
+	MaxWatchers = 6
+)
+
+// ViewerMemory is the heap that is charged for each.
+const ViewerMemory = rfb.ServerMemory + vga.HostMemory
+
+// Limiter admits viewers.
+type Limiter struct {
+	Heap *budget.Account
+
+	mu      sync.Mutex
+	viewers map[string]int // by VM
+}
+
+// Admit counts a viewer of a VM until leave is called.
+func (l *Limiter) Admit(vm string, withInput bool) (leave func(), err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if n := l.viewers[vm]; n >= MaxViewers || n >= MaxWatchers && !withInput {
+		return nil, fmt.Errorf("VM %s: %w: its screen has %d", vm, ErrViewers, n)
+	}
+	if !l.Heap.Take(ViewerMemory) {
+		return nil, fmt.Errorf("VM %s: cannot show its screen: %w", vm, budget.ErrExceeded)
+	}
+	if l.viewers == nil {
+		l.viewers = map[string]int{}
+	}
+	l.viewers[vm]++
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.Heap.Give(ViewerMemory)
+		if l.viewers[vm]--; l.viewers[vm] == 0 {
+			delete(l.viewers, vm)
+		}
+	}, nil
+}

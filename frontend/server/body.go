@@ -1,0 +1,37 @@
+package server
+
+import (
+	"context"
+
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/task"
+	"ringo/frontend/server/auth"
+)
+
+// body is a JSON answer.
+type body[T any] struct{ Body T }
+
+// list is a JSON array, never null.
+func list[T any](all []T) *body[[]T] {
+	if all == nil {
+		all = []T{}
+	}
+	return &body[[]T]{all}
+}
+
+// nothing is an empty input or answer.
+type nothing struct{}
+
+// bodyOf makes an answer of an operation's result.
+func bodyOf[T any](v T, err error) (*body[T], error) { return &body[T]{v}, err }
+
+func taskBody(t *task.Task, err error) (*body[v1.Task], error) {
+	if err != nil {
+		return nil, err
+	}
+	return &body[v1.Task]{t.Status()}, nil
+}
+
+// userOf is the user of an authenticated request.
+func userOf(ctx context.Context) control.User { return auth.From(ctx).User }

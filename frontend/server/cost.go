@@ -1,0 +1,123 @@
+package server
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"ringo/api/bundle"
+	"ringo/frontend/server/quota"
+	"ringo/internal/jsonscan"
+	"ringo/internal/limits"
+	"ringo/internal/yamltext"
+	"ringo/node/audit"
+)
+
+// Estimates of the host memory that a request keeps at once, in bytes.
+const (
+	baseCost   = 128 << 10 // any request or stream
+	smallCost  = 256 << 10 // the most of quota.Small
+	byteCost   = 8         // a byte of a body or of ringo.yaml: its copies while it is decoded
+	valueCost  = 1 << 10   // a value of a body's JSON or YAML: tokens, nodes and errors
+	storedCost = 512       // a value of the node's ringo.yaml: two trees, and the parsed bundle
+	listCost   = 512 << 10 // a list of what the node has
+	vmCost     = 16 << 10  // a VM in such a list, or in the metrics
+	logCost    = 1 << 20   // the log's text
+	entryCost  = 1 << 10   // an entry of the audit log
+
+	directoryValueCost = 128 // a value of the users and keys, which are decoded without a tree
+)
+
+// yamlBodies are the operations whose bodies have YAML in strings. Each has the number of values above
+// which such a text is refused unparsed.
+var yamlBodies = map[string]func(text []byte) int{
+	"create-vm-text": definitionValues, "change-vm-text": definitionValues, "patch-vm": definitionValues,
+	"check-provision": definitionValues, "provision-vm": definitionValues,
+	"check-settings": yamltext.ConfigValues, "apply-settings": yamltext.ConfigValues,
+	"check-cluster-settings": sharedValues, "apply-cluster-settings": sharedValues,
+}
+
+func definitionValues([]byte) int { return limits.DefinitionValues }
+
+func sharedValues(text []byte) int {
+	if len(text) > limits.SharedBytes {
+		return 0
+	}
+	return yamltext.ConfigValues(text)
+}
+
+// settingsUsers are the other operations that parse the node's ringo.yaml.
+var settingsUsers = []string{"create-vm", "change-vm", "get-settings"}
+
+// wholeAnswers are the operations outside huma that build their answer before they send it.
+var wholeAnswers = []string{"get-metrics", "get-report"}
+
+// cost estimates the memory of a request. An error says which limit its JSON body exceeds.
+func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.Class, uint64, error) {
+	most, hasYAML := yamlBodies[op.OperationID]
+	inYAML := 0
+	values, err := jsonscan.Check(body, limits.JSONValues, func(literal []byte) {
+		var text string
+		if hasYAML && json.Unmarshal(literal, &text) == nil {
+			inYAML += parsedValues([]byte(text), most)
+		}
+	})
+	bytes := baseCost + byteCost*len(body) + valueCost*(values+inYAML)
+	switch id := op.OperationID; {
+	case hasYAML || slices.Contains(settingsUsers, id):
+		config := s.config()
+		bytes += byteCost*len(config) + storedCost*parsedValues(config, yamltext.ConfigValues)
+	case id == "restore-backup" || id == "restore-vm": // their definitions may be refused only after the parse
+		bytes += valueCost*min(len(body), limits.DefinitionValues) + byteCost*len(body)
+	case id == "list-log" || id == "get-report":
+		bytes += listCost + logCost
+	case id == "list-audit":
+		bytes += s.auditCost(q)
+	case id == "list-tasks" && q.URL.Query().Has("all"):
+		bytes += listCost + logCost
+	case id == "list-vms" || id == "get-vm-text":
+		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List()) + byteCost*len(s.config())
+	case id == "get-metrics" || id == "get-cluster":
+		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List())
+	case strings.HasPrefix(id, "list-"):
+		bytes += listCost
+	}
+	if bytes > smallCost {
+		return quota.Large, uint64(bytes), err
+	}
+	return quota.Small, uint64(bytes), err
+}
+
+// parsedValues returns the values of a text, or none if it is refused unparsed. Package bundle parses
+// it after a conversion, and package settings as it is.
+func parsedValues(text []byte, limit func([]byte) int) (values int) {
+	most := limit(text)
+	for _, form := range [][]byte{text, bundle.ToUTF8(text)} {
+		if n := yamltext.Count(form, most); n <= most {
+			values = max(values, n)
+		}
+	}
+	return values
+}
+
+// config returns the node's ringo.yaml, if it has one.
+func (s *Server) config() []byte {
+	if b := s.cfg.Node.Config.Bundle(); b != nil {
+		return b.Config()
+	}
+	return nil
+}
+
+// auditCost is that of the entries which all nodes send at the same time.
+func (s *Server) auditCost(q *http.Request) int {
+	query, nodes := q.URL.Query(), 1
+	entries, _ := strconv.ParseUint(query.Get("limit"), 10, 14) // huma refuses a wrong one
+	if local, _ := strconv.ParseBool(query.Get("local")); !local {
+		nodes = s.control.Audit.Nodes()
+	}
+	return listCost + entryCost*nodes*max(int(entries), audit.DefaultLimit)
+}

@@ -1,0 +1,74 @@
+package server
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"ringo/api/v1"
+	"ringo/frontend/server/proxy"
+)
+
+func (s *Server) migrationRoutes(r *routes) {
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/move", "move-vm", "Live-migrate a VM to another node, with its definition, volumes and RAM disks")),
+		func(ctx context.Context, in *struct {
+			Named
+			Change
+			Body v1.Move
+		}) (*body[v1.Task], error) {
+			return taskBody(s.control.Migrations.Start(userOf(ctx), in.Name, in.Body, in.check))
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vms/{name}/obstacles", "get-obstacles", "Run the precheck of a live migration"),
+		func(ctx context.Context, in *struct {
+			Named
+			To string `query:"to" minLength:"1" maxLength:"255" required:"true" doc:"a node of the cluster, or the address of any node"`
+		}) (*body[[]string], error) {
+			found, err := s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, in.To)
+			return list(found), err
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodGet, proxy.ArrivalsPath, "list-migration-addresses", "For other nodes: this node's addresses on networks that have the role migration and not management"),
+		func(context.Context, *struct{}) (*body[[]string], error) {
+			var all []string
+			for _, a := range s.cfg.MigrationAddresses() {
+				if !a.Is6() || !a.IsLinkLocalUnicast() { // the other node cannot tell which link that is
+					all = append(all, a.String())
+				}
+			}
+			return list(all), nil
+		})
+	arrive := operation(http.MethodPost, proxy.ArrivalsPath, receiveOperation, "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
+	arrive.Responses = map[string]*huma.Response{"101": {Description: "the connection carries a live migration"}}
+	r.stream(v1.RoleAdminister, arrive, s.receiveMigration)
+}
+
+// onMigrationNetwork tells whether a request has come to one of Config.MigrationAddresses.
+func (s *Server) onMigrationNetwork(r *http.Request) bool {
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	if !ok {
+		return false
+	}
+	at, err := netip.ParseAddrPort(local.String())
+	return err == nil && slices.Contains(s.cfg.MigrationAddresses(), at.Addr().Unmap().WithZone(""))
+}
+
+// receiveMigration is the destination of a live migration.
+func (s *Server) receiveMigration(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Upgrade") != proxy.MigrationProtocol {
+		refuse(w, r, http.StatusUpgradeRequired, "this path is for other nodes", "migrate a VM by POST /v1/vms/NAME/move")
+		return
+	}
+	conn, buffered, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		refuse(w, r, http.StatusHTTPVersionNotSupported, err.Error(), "use HTTP/1.1")
+		return
+	}
+	defer conn.Close()
+	defer context.AfterFunc(r.Context(), func() { _ = conn.Close() })()
+	if upgraded, err := proxy.AcceptMigration(conn, buffered.Reader); err == nil {
+		_ = s.cfg.Node.Migrations.Receive(upgraded) // it logs its errors
+	}
+}

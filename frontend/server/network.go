@@ -1,0 +1,38 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/frontend/server/auth"
+	"ringo/frontend/server/proxy"
+)
+
+func networkRoutes(r *routes, c *control.Control) {
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/nics", "list-nics", "List the machine's NICs"),
+		func(_ context.Context, _ *nothing) (*body[[]v1.NIC], error) {
+			return list(c.Host.NICs()), nil
+		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and who is plugged into them"),
+		func(_ context.Context, _ *nothing) (*body[[]v1.Network], error) {
+			return list(c.Host.Networks()), nil
+		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Say whether the last change of the networks is kept"),
+		func(_ context.Context, _ *nothing) (*body[v1.NetworkChange], error) {
+			return bodyOf(c.Host.NetworkChange(), nil)
+		})
+}
+
+// noteReached ends the wait of a network change for an administrator. What other nodes ask by
+// themselves does not show that one can reach this node.
+func (s *Server) noteReached(r *http.Request, who *auth.Identity) {
+	guard := s.cfg.Node.Rollback
+	if who.Role != v1.RoleAdminister || !guard.Status().Unreached {
+		return
+	}
+	if o, _ := s.proxy.OriginOf(r); o.By != proxy.ByNode {
+		guard.Reached()
+	}
+}

@@ -1,0 +1,146 @@
+package proxy
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/fault"
+	"ringo/frontend/server/auth"
+)
+
+const (
+	// forwardedHeader marks a request from another node. It is never forwarded again.
+	forwardedHeader = "Ringo-Forwarded"
+	// nodesPrefix begins the path of a request for a named node.
+	nodesPrefix = "/v1/nodes/"
+	// maxTasks is how many tasks of other nodes are remembered.
+	maxTasks = 1024
+)
+
+// Route gives the node that has to answer a request, and the path there; "" for this node. It
+// rewrites the path of a request that names this node.
+func (p *Proxy) Route(r *http.Request) (to, path string) {
+	if p.cfg.Member == nil || r.Header.Get(forwardedHeader) != "" {
+		return "", ""
+	}
+	if rest, ok := strings.CutPrefix(r.URL.Path, nodesPrefix); ok {
+		name, rest, _ := strings.Cut(rest, "/")
+		if name != p.cfg.Keys().Name {
+			return name, "/v1/" + rest
+		}
+		r.URL.Path, r.URL.RawPath = "/v1/"+rest, LocalPath(r.URL.RawPath)
+		return "", ""
+	}
+	if id, ok := strings.CutPrefix(r.URL.Path, "/v1/tasks/"); ok {
+		return p.taskNode(id), r.URL.Path
+	}
+	rest, ok := strings.CutPrefix(r.URL.Path, "/v1/vms/")
+	if !ok {
+		return "", ""
+	}
+	name, _, _ := strings.Cut(rest, "/")
+	if _, err := p.cfg.VMs.Find(name); err == nil {
+		return "", ""
+	}
+	if v := p.cfg.Member.VM(name); v != nil && v.Owner != "" && v.Owner != p.cfg.Keys().Name {
+		return v.Owner, r.URL.Path
+	}
+	return "", ""
+}
+
+// LocalPath is a path without the prefix that names a node.
+func LocalPath(path string) string {
+	if rest, ok := strings.CutPrefix(path, nodesPrefix); ok {
+		_, rest, _ = strings.Cut(rest, "/")
+		return "/v1/" + rest
+	}
+	return path
+}
+
+// Forward has the node named to answer a request. fail answers if that does not.
+func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identity, to, path string, fail func(http.ResponseWriter, *http.Request, error)) {
+	name, err := p.destination(who, to)
+	if err != nil {
+		fail(w, r, err)
+		return
+	}
+	token, err := p.token(who.User)
+	if err != nil {
+		fail(w, r, fault.New(http.StatusForbidden, err.Error(), ""))
+		return
+	}
+	reverse := httputil.ReverseProxy{
+		Transport: p.transport, FlushInterval: -1, ErrorLog: p.cfg.ErrorLog,
+		Rewrite: func(q *httputil.ProxyRequest) {
+			u := q.Out.URL
+			u.Scheme, u.Host, u.Path, u.RawPath, q.Out.Host = "https", name, path, LocalPath(u.RawPath), ""
+			// This node has authenticated the user; the browser's credentials stay here.
+			for _, h := range []string{"Cookie", "Origin", "Sec-Fetch-Site", "Sec-Fetch-Mode", "Sec-Fetch-Dest"} {
+				q.Out.Header.Del(h)
+			}
+			q.Out.Header.Set("Authorization", "Bearer "+token)
+			p.mark(q.Out.Header, Origin{By: who.Method, Token: who.Token, From: Address(r)})
+		},
+		ModifyResponse: func(a *http.Response) error {
+			for _, h := range []string{"Set-Cookie", "Content-Security-Policy", "X-Content-Type-Options", "Referrer-Policy", "Cache-Control"} {
+				a.Header.Del(h) // the server sets its own
+			}
+			return p.noteTask(to, a)
+		},
+		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
+			fail(w, r, fault.New(http.StatusBadGateway, "node "+name+" does not answer: "+err.Error(), "look at that node, or at the network between the nodes"))
+		},
+	}
+	reverse.ServeHTTP(w, r)
+}
+
+// destination is the name of a member, or for @ADDRESS that address, where any node of the installation
+// may answer.
+func (p *Proxy) destination(who *auth.Identity, to string) (string, error) {
+	if address, ok := strings.CutPrefix(to, "@"); ok {
+		if who.Role != v1.RoleAdminister || len(who.Tags) > 0 {
+			return "", fault.New(http.StatusForbidden, "only an administrator of all VMs reaches a node by its address", "")
+		}
+		return withPort(address), nil
+	}
+	name, _ := control.FindMember(p.cfg.Member, to)
+	if name == "" {
+		return "", fault.New(http.StatusNotFound, "there is no node "+to+" in the cluster of this one", "ringoctl cluster show lists them")
+	}
+	return name, nil
+}
+
+// noteTask remembers the node of a new task, so that requests about it are forwarded too.
+func (p *Proxy) noteTask(node string, a *http.Response) error {
+	if a.StatusCode != http.StatusAccepted {
+		return nil
+	}
+	text, err := io.ReadAll(io.LimitReader(a.Body, maxReply))
+	if err != nil {
+		return err
+	}
+	a.Body = io.NopCloser(bytes.NewReader(text))
+	var t v1.Task
+	if json.Unmarshal(text, &t) != nil || t.ID == "" {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.tasks == nil || len(p.tasks) >= maxTasks {
+		p.tasks = map[string]string{}
+	}
+	p.tasks[t.ID] = node
+	return nil
+}
+
+func (p *Proxy) taskNode(id string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.tasks[id]
+}

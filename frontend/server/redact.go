@@ -1,0 +1,32 @@
+package server
+
+import (
+	"context"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/frontend/server/auth"
+)
+
+// readsSecrets reports whether the user may read the secrets of guests.
+func readsSecrets(ctx context.Context) bool { return keys.Allows(auth.From(ctx).Role, v1.RoleOperate) }
+
+// readsAudit reports whether the user may read the lines of the log that repeat the audit log.
+func readsAudit(ctx context.Context) bool { return keys.Allows(auth.From(ctx).Role, v1.RoleAdminister) }
+
+// visible is a VM as the user may see it.
+func visible(ctx context.Context, v v1.VM) v1.VM {
+	if readsSecrets(ctx) {
+		return v
+	}
+	return control.RedactVM(v)
+}
+
+// visibleText is ringo.yaml, or a VM's entry in it, as the user may see it.
+func visibleText(ctx context.Context, s v1.Settings) (v1.Settings, error) {
+	if readsSecrets(ctx) {
+		return s, nil
+	}
+	return control.RedactSettings(s)
+}

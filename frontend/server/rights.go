@@ -1,0 +1,216 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/fault"
+	"ringo/frontend/server/auth"
+)
+
+// A user whose role is limited by tags may call the operations on a VM that has one of them, and
+// those with a scopeKey. All others are refused, also new ones that nobody has thought about.
+const (
+	scopeKey = "x-ringo-scope"
+	vmPrefix = "/v1/vms/{name}"
+)
+
+// receiveOperation is the destination's side of a live migration.
+const receiveOperation = "receive-vm"
+
+// personal marks an operation that concerns only the user who calls it.
+func personal(op huma.Operation) huma.Operation {
+	mark(&op, scopeKey, "personal")
+	return op
+}
+
+// filtered marks an operation whose handler leaves out the VMs that the user does not see.
+func filtered(op huma.Operation) huma.Operation {
+	mark(&op, scopeKey, "filtered")
+	return op
+}
+
+// vmOf is the VM that a request is about, or empty.
+func vmOf(op *huma.Operation, q *http.Request) string {
+	if strings.HasPrefix(op.Path, vmPrefix) {
+		return q.PathValue("name")
+	}
+	return ""
+}
+
+// allowed refuses a user who lacks the role, or has it only for other VMs.
+func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operation) bool {
+	who, role := auth.From(q.Context()), op.Extensions[roleKey].(string)
+	var why string
+	switch vm := vmOf(op, q); {
+	case !keys.Allows(who.Role, role):
+		why = who.Name + " has the role " + who.Role + "; this needs " + role
+	case len(who.Tags) == 0 || op.Extensions[scopeKey] != nil || vm != "" && who.Sees(r.server.control.VMs.Tags(vm)):
+		return true
+	default:
+		why = "the role of " + who.Name + " is limited to the VMs with the tag " + strings.Join(who.Tags, " or ")
+	}
+	r.server.audit.refused(r.server.entryOf(q, who), op.OperationID, objectOf(op, q), errors.New(why))
+	refuse(w, q, http.StatusForbidden, why, "ask an administrator")
+	return false
+}
+
+var errAccessEnded = fault.New(http.StatusForbidden, "the user's credentials or rights have changed since the request began", "send it again")
+
+// checkAccess fails if a request that was allowed has lost its access since. vm is the one that it is
+// about, or empty.
+func (s *Server) checkAccess(who *auth.Identity, vm string) error {
+	if !s.auth.Valid(who, time.Now()) || vm != "" && len(who.Tags) > 0 && !who.Sees(s.control.VMs.Tags(vm)) {
+		return errAccessEnded
+	}
+	return nil
+}
+
+// endWithAccess closes the connection of a long request as soon as its user is removed or gets other
+// rights, its token is revoked, or the VM that it is about loses the user's tag. stop ends the watch.
+func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
+	who := auth.From(q.Context())
+	c, ok := q.Context().Value(connKey{}).(*conn)
+	if !ok {
+		return func() {}
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	users := s.control.Users.Watch()
+	go s.guard("the watch over a request", func() {
+		defer users.Close()
+		var vms <-chan struct{}
+		limited := vm != "" && len(who.Tags) > 0
+		if limited {
+			w := s.cfg.Node.VMs.Watch()
+			defer w.Close()
+			vms = w.C
+		}
+		for !s.auth.Revoked(who) && (!limited || who.Sees(s.control.VMs.Tags(vm))) {
+			select {
+			case <-users.C:
+			case <-vms:
+			case <-ctx.Done():
+				return
+			}
+		}
+		if ctx.Err() == nil {
+			_ = c.Close() // the handler fails at its next read or write
+		}
+	})
+	return stop
+}
+
+// errorFor describes the error of a user's request. Only one who sees all VMs gets their names.
+func errorFor(who *auth.Identity, err error) *v1.Error {
+	if len(who.Tags) > 0 {
+		return fault.Describe(who.Request, err)
+	}
+	return fault.DescribeFully(who.Request, err)
+}
+
+// seenVMs tells which VMs of this node a user sees.
+func (s *Server) seenVMs(u control.User) func(vm string) bool {
+	if len(u.Tags) == 0 {
+		return func(string) bool { return true }
+	}
+	seen := map[string]bool{}
+	for _, v := range s.cfg.Node.VMs.List() {
+		seen[v.Name()] = u.Sees(s.control.VMs.Tags(v.Name()))
+	}
+	return func(vm string) bool { return seen[vm] }
+}
+
+// seesTask limits a user with tags to the own tasks. Those of a removed user of the same name are not.
+func seesTask(u control.User, t v1.Task) bool {
+	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID
+}
+
+// nodeFor is a node without what names VMs, for a user with tags.
+func nodeFor(u control.User, n v1.Node) v1.Node {
+	if len(u.Tags) > 0 {
+		n.Health, n.Moves, n.Update = briefHealth(n.Health), nil, nil
+	}
+	return n
+}
+
+func briefHealth(h v1.Health) v1.Health {
+	return v1.Health{OK: h.OK, Problems: []string{}, NotReady: h.NotReady}
+}
+
+// clusterFor is a copy of a cluster with the VMs that a user sees.
+func clusterFor(u control.User, c v1.Cluster) v1.Cluster {
+	if len(u.Tags) == 0 {
+		return c
+	}
+	c.VMs = slices.DeleteFunc(slices.Clone(c.VMs), func(v v1.ClusterVM) bool { return !u.Sees(v.Tags) })
+	c.Moves = slices.DeleteFunc(slices.Clone(c.Moves), func(m v1.Moving) bool {
+		return !slices.ContainsFunc(c.VMs, func(v v1.ClusterVM) bool { return v.Name == m.VM })
+	})
+	c.Members, c.Shortfall, c.Update = slices.Clone(c.Members), "", nil
+	for i := range c.Members {
+		c.Members[i].Health = briefHealth(c.Members[i].Health)
+	}
+	return c
+}
+
+// eventFilter limits an event stream to the VMs that a user sees.
+type eventFilter struct {
+	user control.User
+	sent map[string]bool // the VMs that the client knows
+}
+
+// apply gives the event that is sent in the place of one; no name: none is.
+func (f *eventFilter) apply(name string, data []byte) (string, []byte) {
+	switch name {
+	case v1.EventVM:
+		v := decoded[v1.VM](data)
+		if !f.user.Sees(v.Latest().Tags) {
+			return f.gone(v.Name)
+		}
+		f.sent[v.Name] = true
+		return name, data
+	case v1.EventGone:
+		return f.gone(decoded[v1.Gone](data).VM)
+	case v1.EventTask:
+		if seesTask(f.user, decoded[v1.Task](data)) {
+			return name, data
+		}
+	case v1.EventLoad:
+		l := decoded[v1.Loads](data)
+		maps.DeleteFunc(l.VMs, func(vm string, _ v1.Load) bool { return !f.sent[vm] })
+		l.Warnings = nil
+		return name, encoded(l)
+	}
+	return "", nil
+}
+
+func (f *eventFilter) gone(vm string) (string, []byte) {
+	if !f.sent[vm] {
+		return "", nil
+	}
+	delete(f.sent, vm)
+	return v1.EventGone, encoded(v1.Gone{VM: vm})
+}
+
+// decoded reads as much of JSON as fits a type.
+func decoded[T any](data []byte) (v T) {
+	_ = json.Unmarshal(data, &v)
+	return v
+}
+
+// encoded is for the types of v1, which all have a form in JSON.
+func encoded(v any) []byte {
+	text, _ := json.Marshal(v)
+	return text
+}

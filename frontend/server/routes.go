@@ -1,0 +1,242 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
+
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/users"
+	"ringo/frontend/server/auth"
+	"ringo/frontend/server/quota"
+)
+
+// routes are the operations of the API with their description, both made of the
+// types of api/v1 and of the inputs in this package.
+type routes struct {
+	server *Server
+	mux    *http.ServeMux
+	api    huma.API
+	text   func() []byte // of the description
+}
+
+func init() {
+	huma.DefaultArrayNullable = false // lists are never null here
+	huma.NewErrorWithContext = func(c huma.Context, status int, msg string, errs ...error) huma.StatusError {
+		asked := ""
+		if who := auth.From(c.Context()); who != nil {
+			asked = who.Request
+		}
+		return invalid(asked, status, msg, errs)
+	}
+	huma.NewError = func(status int, msg string, errs ...error) huma.StatusError { return invalid("", status, msg, errs) }
+}
+
+func (s *Server) newRoutes() *routes {
+	mux := http.NewServeMux()
+	r := &routes{server: s, mux: mux}
+	schemas := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
+	schemas.RegisterTypeAlias(reflect.TypeFor[v1.Names](), reflect.TypeFor[[]string]())
+	r.api = huma.NewAPI(huma.Config{
+		OpenAPI: &huma.OpenAPI{
+			OpenAPI: "3.1.0",
+			Info:    &huma.Info{Title: "Ringo", Version: "1", Description: "The management API of a node."},
+			Components: &huma.Components{
+				Schemas: schemas,
+				SecuritySchemes: map[string]*huma.SecurityScheme{
+					auth.ByToken:       {Type: "http", Scheme: "bearer"},
+					auth.BySession:     {Type: "apiKey", In: "cookie", Name: auth.CookieName},
+					auth.ByCertificate: {Type: "mutualTLS"},
+				},
+			},
+			Security: []map[string][]string{{auth.ByToken: {}}, {auth.BySession: {}}, {auth.ByCertificate: {}}},
+		},
+		Formats:                      map[string]huma.Format{"application/json": huma.DefaultJSONFormat, "json": huma.DefaultJSONFormat},
+		DefaultFormat:                "application/json",
+		RejectUnknownQueryParameters: true,
+	}, r)
+	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.nodeRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes, s.backupRoutes} {
+		add(r)
+	}
+	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, provisionRoutes, snapshotRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes, sharedRoutes, savedUsersRoute} {
+		add(r, s.control)
+	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
+		refuse(w, q, http.StatusNotFound, "there is nothing at this path, or not with this method", "/v1/openapi.json describes what there is")
+	})
+	r.text = sync.OnceValue(func() []byte {
+		text, _ := json.Marshal(r.api.OpenAPI()) // a test reads it
+		return text
+	})
+	return r
+}
+
+// description answers GET /v1/openapi.json.
+func (s *Server) description(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(s.api().text())
+}
+
+// operation is the OpenAPI description of a route.
+func operation(method, path, id, summary string) huma.Operation {
+	return huma.Operation{Method: method, Path: path, OperationID: id, Summary: summary}
+}
+
+// accepted marks an operation that starts a task.
+func accepted(op huma.Operation) huma.Operation {
+	op.DefaultStatus = http.StatusAccepted
+	return op
+}
+
+// created marks an operation that creates an object.
+func created(op huma.Operation) huma.Operation {
+	op.DefaultStatus = http.StatusCreated
+	return op
+}
+
+// roleKey is where an operation keeps the role that it needs.
+const roleKey = "x-ringo-role"
+
+// whole is every answer of huma's. It has one type, since huma's code for an operation is
+// made anew for each pair of types, and the description gets its schema from O.
+type whole struct{ Body any }
+
+// add makes an operation that answers with JSON: O is a body, or nothing.
+func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Context, *I) (*O, error)) {
+	need(&op, role)
+	op.Errors = []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict}
+	op.MaxBodyBytes = -1 // admit has checked it
+	empty := reflect.TypeFor[O]().NumField() == 0
+	if op.DefaultStatus == 0 {
+		op.DefaultStatus = http.StatusOK
+		if empty {
+			op.DefaultStatus = http.StatusNoContent
+		}
+	}
+	success := &huma.Response{Description: http.StatusText(op.DefaultStatus)}
+	op.Responses = map[string]*huma.Response{strconv.Itoa(op.DefaultStatus): success}
+	if !empty {
+		success.Content = r.json(reflect.New(reflect.TypeFor[O]().Field(0).Type).Elem().Interface())
+	}
+	huma.Register(r.api, op, func(ctx context.Context, in *I) (*whole, error) {
+		var out *O
+		err := users.CheckGuards(ctx) // the body may have come long after the head
+		if err == nil {
+			out, err = f(ctx, in)
+		}
+		if err != nil {
+			return nil, errorFor(auth.From(ctx), err)
+		}
+		if empty {
+			return &whole{}, nil
+		}
+		return &whole{reflect.ValueOf(out).Elem().Field(0).Interface()}, nil
+	})
+	if empty {
+		success.Content = nil
+	}
+}
+
+func need(op *huma.Operation, role string) {
+	mark(op, roleKey, role)
+}
+
+// mark gives an operation a property, which its description shows.
+func mark(op *huma.Operation, key string, value any) {
+	if op.Extensions == nil {
+		op.Extensions = map[string]any{}
+	}
+	op.Extensions[key] = value
+}
+
+// stream makes an operation whose handler reads or writes by itself.
+func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
+	need(&op, role)
+	r.api.OpenAPI().AddOperation(&op)
+	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
+		if !r.allowed(w, q, &op) {
+			return
+		}
+		if slices.Contains(wholeAnswers, op.OperationID) {
+			r.serveWhole(w, q, &op, f)
+			return
+		}
+		share, err := r.server.acquire(q, quota.Stream, baseCost)
+		if err != nil {
+			fail(w, q, err)
+			return
+		}
+		defer share.Release()
+		if op.OperationID != receiveOperation { // an arriving VM does not depend on who has sent it
+			defer r.server.endWithAccess(q, vmOf(&op, q))()
+		}
+		if !audited(&op) {
+			f(w, q)
+			return
+		}
+		recorder := r.server.recordStream(w, q, &op)
+		defer recorder.end()
+		f(recorder, withEntry(q, &recorder.entry))
+	})
+}
+
+// Handle registers an operation for huma.
+func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
+	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
+		if r.allowed(w, q, op) {
+			r.serveWhole(w, q, op, func(w http.ResponseWriter, q *http.Request) { f(humago.NewContext(op, q, w)) })
+		}
+	})
+}
+
+// serveWhole runs a handler within a share of memory. The response is buffered until it is complete.
+func (r *routes) serveWhole(w http.ResponseWriter, q *http.Request, op *huma.Operation, f http.HandlerFunc) {
+	s, who, vm := r.server, auth.From(q.Context()), vmOf(op, q)
+	b := &buffer{header: w.Header(), status: http.StatusOK}
+	request, share, err := s.admit(op, q)
+	defer share.Release()
+	inner := q.WithContext(users.WithGuard(q.Context(), func() error { return s.checkAccess(who, vm) }))
+	inner.Body = io.NopCloser(bytes.NewReader(request))
+	record := func(_ []byte, _ int, _ []byte) {}
+	if audited(op) {
+		inner, record = s.recordRequest(inner, op)
+	}
+	if err != nil {
+		fail(b, q, err)
+	} else {
+		f(b, inner)
+	}
+	record(request, b.status, b.body.Bytes())
+	if q.Method != http.MethodGet {
+		s.control.Overview.Invalidate()
+	}
+	awaitReader(q, share, b.body.Bytes())
+	w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
+	w.WriteHeader(b.status)
+	_, _ = w.Write(b.body.Bytes()) // fails only if the client has disconnected
+}
+
+// ServeHTTP is for huma.
+func (r *routes) ServeHTTP(w http.ResponseWriter, q *http.Request) { r.mux.ServeHTTP(w, q) }
+
+// buffer is an answer that is not sent yet. It has no Unwrap, so that huma cannot replace
+// the request's read deadline with its own.
+type buffer struct {
+	header http.Header
+	status int
+	body   bytes.Buffer
+}
+
+func (b *buffer) Header() http.Header         { return b.header }
+func (b *buffer) WriteHeader(status int)      { b.status = status }
+func (b *buffer) Write(p []byte) (int, error) { return b.body.Write(p) }

@@ -1,0 +1,158 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	stdlog "log"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/cluster/member"
+	"ringo/control"
+	"ringo/control/users"
+	"ringo/frontend/screen"
+	"ringo/frontend/server/auth"
+	"ringo/frontend/server/proxy"
+	"ringo/frontend/server/quota"
+	"ringo/hv"
+	"ringo/internal/limits"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/vm"
+)
+
+// Config configures a server.
+type Config struct {
+	Node *node.Node
+	Keys *keys.Node // of the bundle
+	// Control is the control layer that the server shares with the consoles; nil makes one.
+	Control *control.Local
+	// Software is the version of Ringo, and Machine what it runs on.
+	Software string
+	Machine  v1.Machine
+	// Page answers GET and HEAD for all that is not the API's, without a login. It may
+	// be nil.
+	Page http.Handler
+	// Dial opens connections to other nodes; nil is the network of the machine that this
+	// program runs on.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// DialNode is Dial for the APIs of other nodes.
+	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
+	// DialBulk is DialNode for the migrations within a cluster.
+	DialBulk func(ctx context.Context, network, address string) (net.Conn, error)
+	// MigrationAddresses gives the node's addresses on the networks that have the role migration and
+	// not management. The server takes nothing but live migrations there. It may be nil.
+	MigrationAddresses func() []netip.Addr
+	// DialGuest connects to a vsock port of a VM; nil is the VM's own Dial.
+	DialGuest func(v *vm.VM, ctx context.Context, port uint32) (hv.Stream, error)
+	// Cluster is the node's cluster membership; nil if it cannot join one.
+	Cluster *member.Member
+}
+
+// Server answers requests about one node.
+type Server struct {
+	cfg     Config
+	control *control.Control
+	auth    *auth.Authenticator
+	audit   auditor
+	proxy   *proxy.Proxy
+	log     *log.Source
+	conns   conns
+	gate    *quota.Gate
+	certs   certificates
+	writers consoleWriters
+	viewers screen.Limiter
+	api     func() *routes // made on first use
+}
+
+// New makes a server. It does nothing before Serve.
+func New(c Config) *Server {
+	if c.Dial == nil {
+		c.Dial = new(net.Dialer).DialContext
+	}
+	if c.DialNode == nil {
+		c.DialNode = c.Dial
+	}
+	if c.DialBulk == nil {
+		c.DialBulk = c.DialNode
+	}
+	if c.MigrationAddresses == nil {
+		c.MigrationAddresses = func() []netip.Addr { return nil }
+	}
+	if c.DialGuest == nil {
+		c.DialGuest = (*vm.VM).Dial
+	}
+	if c.Control == nil {
+		c.Control = control.NewLocal(c.Node)
+	}
+	s := &Server{cfg: c, log: c.Control.Log}
+	s.conns.heap, s.viewers.Heap = c.Control.Heap, c.Control.Heap
+	s.gate = quota.New(c.Control.Heap, c.Node.Memory.Usage().Total)
+	registry := users.Open(c.Keys, c.Node.Config.Store(), c.Control.Events, s.log)
+	s.certs.present, s.certs.own.present = registry.Keys, registry.Keys
+	s.auth, s.audit.log = auth.New(registry.Keys), c.Node.Audit
+	s.proxy = proxy.New(proxy.Config{
+		Keys: registry.Keys, Member: c.Cluster, VMs: c.Node.VMs, ErrorLog: stdlog.New(logWriter{s.log}, "", 0),
+		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
+	})
+	s.control = control.New(control.Config{
+		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Software: c.Software, Machine: c.Machine,
+	})
+	s.api = sync.OnceValue(s.newRoutes)
+	return s
+}
+
+// Times of a connection.
+const (
+	headTime = 10 * time.Second // for the TLS handshake, and again for the head of a request
+	idleTime = 2 * time.Minute  // between requests
+)
+
+// Serve answers on a listener until ctx ends or the listener fails. It closes the
+// listener. Tasks keep running.
+func (s *Server) Serve(ctx context.Context, l net.Listener) error {
+	ctx, cancel := context.WithCancel(ctx)
+	wait := s.control.Start(ctx)
+	defer wait()
+	defer cancel()
+	h := &http.Server{
+		Handler:           http.HandlerFunc(s.front),
+		TLSConfig:         s.tlsConfig(),
+		ReadHeaderTimeout: headTime,
+		IdleTimeout:       idleTime,
+		MaxHeaderBytes:    limits.RequestHeadBytes,
+		ErrorLog:          stdlog.New(logWriter{s.log}, "", 0),
+		BaseContext:       func(net.Listener) context.Context { return ctx },
+		ConnContext:       withConn,
+		Protocols:         new(http.Protocols),
+	}
+	h.Protocols.SetHTTP1(true) // HTTP/2 is disabled
+	stop := context.AfterFunc(ctx, func() { h.Close() })
+	defer stop()
+	err := h.ServeTLS(s.conns.guard(l), "", "")
+	if ctx.Err() != nil && errors.Is(err, http.ErrServerClosed) {
+		return ctx.Err()
+	}
+	return fmt.Errorf("management API: %w", err)
+}
+
+// logWriter logs net/http's errors, which are mostly aborted handshakes.
+type logWriter struct{ log *log.Source }
+
+func (w logWriter) Write(p []byte) (int, error) {
+	w.log.Logf(log.LevelDebug, "management API: %s", strings.TrimSpace(string(p)))
+	return len(p), nil
+}
+
+// guard runs a goroutine's work. A panic ends only that work.
+func (s *Server) guard(what string, f func()) {
+	defer s.cfg.Node.Log.Recover("management API: " + log.Printable(what))
+	f()
+}

@@ -1,0 +1,261 @@
+package server_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/keys"
+	"ringo/api/v1"
+	"ringo/control"
+	"ringo/control/users"
+	"ringo/frontend/server"
+	"ringo/node/log"
+	"ringo/node/migration"
+	"ringo/storage/medium/mediumtest"
+)
+
+// updateRig is the cluster of a, b and c, whose nodes have boot disks and never come back from a restart.
+type updateRig struct {
+	nodes    map[string]*site
+	restarts atomic.Int32
+}
+
+func newUpdateRig(t *testing.T) *updateRig {
+	r, i := &updateRig{}, install(t)
+	i.WithBootDisk(t, func() { r.restarts.Add(1) })
+	r.nodes = threeMembers(t, i)
+	return r
+}
+
+func (s *site) startUpdate(user string, image []byte) (v1.Task, error) {
+	return s.As(user).Cluster().StartUpdate(s.t.Context(), bytes.NewReader(image), int64(len(image)))
+}
+
+func (s *site) logHas(text string) bool {
+	return slices.ContainsFunc(s.Node.Log.Since(0), func(e log.Entry) bool { return strings.Contains(e.Text, text) })
+}
+
+const installed = "another image of Ringo is on"
+
+// TestRollingUpdateWaitsForANode: the next one gets nothing, and no second update starts, until the
+// client gives up.
+func TestRollingUpdateWaitsForANode(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		r := newUpdateRig(t)
+		a, b, c := r.nodes["a"], r.nodes["b"], r.nodes["c"]
+		image := mediumtest.Image(7, 9000)
+		_, err := a.startUpdate("oli", image)
+		refused(t, http.StatusForbidden, err)
+		_, err = a.startUpdate("ann", make([]byte, 9000))
+		refused(t, http.StatusUnprocessableEntity, err)
+
+		// The limit of JSON bodies does not apply: this gets as far as the first node's slot.
+		err = a.As("ann").UpdateCluster(t.Context(), mediumtest.Image(7, 300<<10), t.Logf)
+		require.Contains(t, refused(t, http.StatusUnprocessableEntity, err).Found, "node b: ")
+
+		ctx, cancel := context.WithCancel(t.Context())
+		steps, done := make(chan string, 9), make(chan error, 1)
+		go func() {
+			defer close(steps)
+			done <- a.As("ann").UpdateCluster(ctx, image, func(format string, args ...any) { steps <- fmt.Sprintf(format, args...) })
+		}()
+		require.Equal(t, "b: is drained and restarts", <-steps)
+		eventually(t, "b restarts", func() bool { return r.restarts.Load() == 1 })
+		update := c.Cluster(t).Update
+		require.NotNil(t, update)
+		require.Equal(t, "a", update.Node)
+		for _, s := range []*site{a, c} {
+			_, err = s.startUpdate("ann", image)
+			require.Contains(t, refused(t, http.StatusConflict, err).Found, "node a runs a rolling update")
+		}
+		require.ErrorContains(t, a.As("ann").On("c").UpdateCluster(t.Context(), image, t.Logf), "node a runs a rolling update")
+
+		cancel()
+		require.ErrorIs(t, <-done, context.Canceled)
+		require.ErrorContains(t, a.As("ann").Wait(t.Context(), update.Task, nil), "canceled")
+		require.Nil(t, a.Cluster(t).Update)
+		require.Equal(t, []bool{false, true, false}, []bool{a.logHas(installed), b.logHas(installed), c.logHas(installed)})
+		require.EqualValues(t, 1, r.restarts.Load())
+	})
+}
+
+func TestRollingUpdateEndsWithItsCoordinator(t *testing.T) {
+	t.Parallel()
+	for name, down := range map[string]func(*site) error{
+		"restart": func(s *site) error { return s.do(http.MethodPost, "/v1/node/restart", nil, nil) },
+		"close":   func(s *site) error { return s.Node.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onFakeClock(t, func(t *testing.T) {
+				a := newUpdateRig(t).nodes["a"]
+				started, err := a.startUpdate("ann", mediumtest.Image(7, 9000))
+				require.NoError(t, err)
+				require.NoError(t, down(a))
+				time.Sleep(100 * time.Millisecond) // before the restart closes the node
+				now, err := a.As("ann").Tasks().Get(t.Context(), started.ID)
+				require.NoError(t, err)
+				require.Equal(t, v1.TaskCanceled, now.State)
+			})
+		})
+	}
+}
+
+func TestRollingUpdateNamesTheNodeThatRefuses(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i := install(t)
+		b := clustered(t, i, "b")
+		i.WithBootDisk(t, func() { t.Error("a has restarted") })
+		a := clustered(t, i, "a")
+		require.NoError(t, a.As("ann").Cluster().Create(t.Context(), "office"))
+		require.NoError(t, b.As("ann").Cluster().Join(t.Context(), a.Address))
+		image := mediumtest.Image(7, 4096)
+		_, err := b.startUpdate("ann", image)
+		require.Contains(t, refused(t, http.StatusConflict, err).Found, "not started from a disk with two images")
+
+		err = a.As("ann").UpdateCluster(t.Context(), image, t.Logf)
+		require.Contains(t, refused(t, http.StatusConflict, err).Found, "node b: this node was not started from a disk")
+		require.False(t, a.logHas(installed))
+	})
+}
+
+// rebooting plays peers that come back from a restart with the other slot.
+type rebooting struct {
+	control.Peer // nil: an update needs no more
+	name         string
+	cluster      *rebootingCluster
+}
+
+type rebootingCluster struct {
+	control.Peers // nil likewise
+	mu            sync.Mutex
+	history       []string
+	rival         bool   // c starts an update of its own right after its first answer
+	asked         bool   // c has given that answer
+	migrating     func() // is called when a migration begins, which never ends
+}
+
+func (c *rebootingCluster) MigrationDialer(control.User, string) migration.Dialer {
+	return func(ctx context.Context) (io.ReadWriteCloser, error) {
+		c.migrating()
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+}
+
+func (c *rebootingCluster) Exchange(context.Context, string, keys.Exchange) (keys.Exchange, error) {
+	return keys.Exchange{}, nil
+}
+
+func (c *rebootingCluster) API(_ control.User, name string) control.Peer {
+	return rebooting{name: name, cluster: c}
+}
+
+func (c *rebootingCluster) note(what string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.history = append(c.history, what)
+	return nil
+}
+
+func (r rebooting) Install(context.Context, []byte) error { return r.cluster.note("install " + r.name) }
+func (r rebooting) Restart(context.Context, string) error { return r.cluster.note("restart " + r.name) }
+func (r rebooting) VMs(context.Context) ([]v1.VM, error)  { return nil, nil }
+
+func (r rebooting) Status(context.Context) (v1.Node, error) {
+	r.cluster.mu.Lock()
+	defer r.cluster.mu.Unlock()
+	restarted := fmt.Sprint(slices.Contains(r.cluster.history, "restart "+r.name))
+	n := v1.Node{Version: restarted, Slot: restarted}
+	if r.name == "c" && r.cluster.rival {
+		if r.cluster.asked {
+			n.Update = &v1.RollingUpdate{Node: "c", Task: "t"}
+		}
+		r.cluster.asked = true
+	}
+	return n, nil
+}
+
+func (r rebooting) Cluster(context.Context) (v1.Cluster, error) {
+	return v1.Cluster{Members: []v1.Member{{Votes: true}, {Votes: true}, {Votes: true}}}, r.cluster.note("rejoin " + r.name)
+}
+
+// coordinator gives the node b of three, and a control layer of it that sees the others through peers.
+func coordinator(t *testing.T, peers *rebootingCluster, restart func()) (*site, *control.Control) {
+	i := install(t)
+	i.WithBootDisk(t, restart)
+	var config *server.Config
+	b := threeMembers(t, i, func(c *server.Config) {
+		if c.Keys.Name == "b" {
+			config = c
+		}
+	})["b"]
+	return b, control.New(control.Config{Local: b.Control, Keys: config.Keys, Users: users.Open(config.Keys, b.Node.Config.Store(), b.Control.Events, b.Control.Log), Member: config.Cluster, Peers: peers})
+}
+
+func TestCoordinatorIsUpdatedLast(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		peers, restarted := &rebootingCluster{}, make(chan struct{})
+		b, c := coordinator(t, peers, func() { close(restarted) })
+		_, err := c.Updater.Start(t.Context(), control.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		require.NoError(t, err)
+		<-restarted
+		require.Equal(t, []string{"install a", "restart a", "rejoin a", "install c", "restart c", "rejoin c"}, peers.history)
+		require.True(t, b.logHas(installed))
+	})
+}
+
+// TestSimultaneousRollingUpdates: two coordinators would restart two nodes at once.
+func TestSimultaneousRollingUpdates(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		peers := &rebootingCluster{rival: true}
+		b, c := coordinator(t, peers, func() {})
+		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		require.NoError(t, err)
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "node c runs a rolling update")
+		require.Empty(t, peers.history)
+	})
+}
+
+func TestRollingUpdateEndsWithItsCredentials(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		peers := &rebootingCluster{}
+		b, c := coordinator(t, peers, func() {})
+		started, err := c.Updater.Start(t.Context(), control.User{Name: "ann", Expires: time.Now().Add(30 * time.Second)}, mediumtest.Image(7, 4096))
+		require.NoError(t, err)
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "has expired")
+		require.Equal(t, []string{"install a", "restart a"}, peers.history)
+	})
+}
+
+// TestCanceledRestartLeavesVMsRunning: the task is canceled while the node is drained.
+func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		draining := make(chan struct{})
+		b, c := coordinator(t, &rebootingCluster{migrating: func() { close(draining) }}, func() { t.Error("b has restarted") })
+		for _, name := range []string{"ha1", "ha2", "ha3"} { // one for each node
+			require.NoError(t, b.do(http.MethodPost, "/v1/vms", v1.Definition{Name: name, Memory: 8 * mib, Kernel: "talk"}, nil))
+			require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/protect", v1.Protect{Apart: "all"}, nil))
+			require.NoError(t, b.do(http.MethodPost, "/v1/vms/"+name+"/start", nil, nil))
+			eventually(t, "it runs", func() bool { return b.vm(name).State == v1.StateRunning })
+		}
+		answered, answer := context.WithCancel(t.Context())
+		answer()
+		restart, err := c.Maintenance.StartRestart(answered, control.User{Name: "ann"}, false, nil)
+		require.NoError(t, err)
+		<-draining
+		restart.Cancel()
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), restart.ID(), nil), "canceled")
+		require.False(t, b.logHas("is asked to shut down"))
+	})
+}

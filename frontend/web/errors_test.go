@@ -1,0 +1,95 @@
+package web_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/frontend/server"
+	"ringo/frontend/server/servertest"
+	"ringo/frontend/web"
+)
+
+// TestErrorBoxes: a failed task is reported once, not again after a reconnect or a reload.
+// The boxes are few and cover no control. Uptime goes on across a reload.
+func TestErrorBoxes(t *testing.T) {
+	t.Parallel()
+	page, err := web.Handler()
+	require.NoError(t, err)
+	s := servertest.New(t, func(c *server.Config) { c.Page = page })
+	vm, err := s.Node.VMs.Find("other")
+	require.NoError(t, err)
+	require.NoError(t, vm.Start())
+	c := s.As("ann")
+	failTask := func(name string) {
+		const broken = "QFI\xfb is no qcow2 image"
+		require.Error(t, c.Upload(t.Context(), "main/"+name, strings.NewReader(broken), int64(len(broken)), nil))
+	}
+	failTask("before")
+	p := logIn(t, s)
+	boxes := func() any {
+		return p.Eval(`[...document.querySelectorAll(".note.wrong")].map(e => e.textContent.match(/main\/(\w+)/)[1]).join(" ")`)
+	}
+	// Events keep their order, so a new failure shows that all older ones have arrived.
+	report := func(name string) {
+		failTask(name)
+		p.See("upload main/" + name + ": ")
+	}
+	report("first")
+	require.Equal(t, "first", boxes())
+	p.Click("Close")
+
+	p.Eval(`import("./app/state.js").then(s => s.disconnect())`)
+	failTask("missed")
+	p.Eval(`import("./app/state.js").then(s => s.connect())`)
+	report("second")
+	require.Equal(t, "missed second", boxes())
+
+	for i := range 5 {
+		failTask(fmt.Sprint("many", i))
+	}
+	report("last")
+	require.Equal(t, "many3 many4 last", boxes())
+	for _, phone := range []bool{true, false} {
+		p.Size(map[bool]int{true: 390, false: 1280}[phone], 800, phone)
+		require.Equal(t, "", p.Eval(`[...document.querySelectorAll("header :is(a, button), main :is(a, button, input)")].filter(e => {
+			const a = e.getBoundingClientRect()
+			return [...document.querySelectorAll(".note")].map(n => n.getBoundingClientRect())
+				.some(b => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom)
+		}).map(e => e.textContent).join(", ")`), "covered controls; phone: %t", phone)
+	}
+	p.Picture("errors")
+
+	time.Sleep(3*time.Second - vm.Status().Uptime)
+	before := vm.Status().Uptime.Seconds()
+	p.Reload()
+	p.See("Log out")
+	report("reloaded")
+	require.Equal(t, "reloaded", boxes())
+	sent := p.Eval(`import("./app/state.js").then(s => s.state.vms.get("other").uptime)`)
+	require.Greater(t, sent, before-1, "the uptime from which the page counts on")
+	require.Empty(t, p.Errors())
+}
+
+// TestLogAfterNodeRestart: a node numbers its log from the start at each boot, while the
+// page still has the entries of the boot before.
+func TestLogAfterNodeRestart(t *testing.T) {
+	t.Parallel()
+	page, err := web.Handler()
+	require.NoError(t, err)
+	s := servertest.New(t, func(c *server.Config) { c.Page = page })
+	p := logIn(t, s)
+	p.Eval(`import("./app/state.js").then(s => {
+		s.state.log = Array.from({length: 200}, (_, seq) => ({seq, time: "2020-01-01T00:00:00Z", level: "info", text: "earlier boot " + seq}))
+	})`)
+	p.Click("Log")
+	p.See("earlier boot 199")
+	s.Node.Log.Errorf("this boot")
+	p.See("this boot")
+	require.EqualValues(t, 200, p.Eval(`document.querySelectorAll('.log time[datetime^="2020"]').length`))
+	require.EqualValues(t, 200, p.Eval(`document.querySelector(".log").textContent.match(/earlier boot/g).length`))
+	require.Empty(t, p.Errors())
+}

@@ -1,0 +1,67 @@
+package web_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/frontend/server/servertest"
+	"ringo/testkit/tier"
+)
+
+// TestBulkActions applies to what is selected and found, and goes on after a failure.
+func TestBulkActions(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withPage(t)) // demo lacks its volume
+	p := logIn(t, s)
+	p.See("0 of 2 running")
+	p.Click("Select all")
+	p.Click("Start the selected VMs")
+	submit(p)
+	p.See("Start has failed for 1 of 2 VMs.\ndemo: ")
+	p.See("1 of 2 running")
+	p.Fill("main [type=search]", "running")
+	p.See("1 selected")
+	p.Click("Add tags")
+	p.Fill("Tags", "prod")
+	submit(p)
+	p.Fill("Search nodes and VMs", "prod")
+	p.Wait(`[...document.querySelectorAll(".tree a")].map(a => a.textContent).join() === "web,other"`)
+	require.Empty(t, p.Errors())
+}
+
+// TestThousandVMs: the list and the tree have elements only for what is in sight.
+func TestThousandVMs(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	p := logIn(t, servertest.New(t, withPage(t)))
+	p.See("0 of 2 running")
+	p.Eval(`import("./app/state.js").then(s => {
+		for (let i = 1; i <= 1000; i++) {
+			const vm = {...s.state.vms.get("other"), name: "vm-" + i, state: "running"}
+			s.state.vms.set(vm.name, vm)
+			s.changed("vm", vm)
+		}
+	})`)
+	p.See("1000 of 1002 running")
+	require.Less(t, p.Eval(`document.querySelectorAll(".vms tr, .tree li").length`), 150.0)
+	t.Log("ms to sort and draw the list, ten times:", p.Eval(`(async () => {
+		const times = []
+		while (times.length < 10) {
+			const begin = performance.now()
+			document.querySelector("[aria-label='Sort by Name']").click()
+			await Promise.resolve()
+			document.body.offsetHeight
+			times.push(Math.round(performance.now() - begin))
+		}
+		return times.join(" ")
+	})()`))
+	for _, box := range []string{".vms", ".tree"} {
+		p.Eval(`void document.querySelector("` + box + `").scrollTo(0, 1e6)`)
+		p.Wait(`document.querySelector("` + box + `").textContent.includes("vm-1000")`)
+	}
+	p.Picture("thousand")
+	p.Click("Select all")
+	p.See("1002 selected")
+	require.Empty(t, p.Errors())
+}

@@ -1,6 +1,0 @@
-// Package try runs a node or a whole cluster in this PC's QEMU, for "ringoctl try". It creates the
-// disks, keys and bundles, and for a cluster the network and the arrays.
-//
-// Imports allowed: api/bundle, api/client, api/facts, api/keys, api/v1, internal/try/emulator,
-// internal/workstation, network/cable, network/qemunet, storage/iscsi/memtarget, internal/shell.
-package try

@@ -1,0 +1,18 @@
+// Package route keeps a node's routes to the LUNs of the cluster pools, and holds and repeats
+// requests across their changes. A route is direct, under a reservation key of its own, or
+// redirected through a peer.
+//
+// One procedure serves for the start, for lost and returning paths, for conflicts and for
+// redirection (change.go):
+//
+//  1. Hold new requests, drain the connections that work, give up the others.
+//  2. Register the next key, or connect to a peer.
+//  3. Commit the route, which retires the old one.
+//  4. If a write is unanswered, wait until the old route is closed.
+//  5. Repeat the requests of those volumes that the log still gives to this node.
+//
+// Each node with a direct route also closes retired routes, its own and those of others (close.go),
+// and forwards the requests of peers (forward.go).
+//
+// Imports allowed: internal/oplock, internal/wait, storage/block, storage/catalog, storage/clusterpool/remote.
+package route
