@@ -14,9 +14,4 @@
 // asked why. What the machine can do comes in by Host: nothing here imports nucleus, svm or vmx.
 //
 // Observers poll after a watch fires. Watches carry no data, so a slow reader holds nobody up.
-//
-// Imports allowed: api/bundle, hv, internal/wait, node/admission, node/audit, node/diskmove, node/errdefs,
-// node/health, node/inventory, node/log, node/migration, node/network, node/overcommit, node/rollback,
-// node/snapshot, node/storage, node/storage/hostdisk, node/storage/san, node/store, node/vm, storage/block,
-// storage/medium.
 package node

@@ -12,7 +12,7 @@ import (
 // "Multiple-Processor (MP) Initialization"): one after another they run the
 // AP trampoline in a page below 1 MiB and arrive in apMain.
 
-// Parameters of the AP trampoline: boot/entry.APParam...
+// Parameters of the AP trampoline: boot/entry.APParamCR3 and the following ones.
 const (
 	apParamCR3  = 0x1c0
 	apParamTo   = 0x1c8

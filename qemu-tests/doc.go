@@ -13,9 +13,4 @@
 // schedule_test.go names. What cannot run here (no emulator, no image) is skipped
 // with its reason; with RINGO_REQUIRE_QEMU=1, as make sets it, a missing emulator,
 // image or guest is a failure.
-//
-// Imports allowed: api/bundle, api/client, api/keys, frontend/rfb, api/v1, boot/boottest, boot/entry,
-// internal/limits, testkit/targettest, testkit/tier, network/cable, network/ether, network/qemunet,
-// network/stack, network/switch, qemu-tests/tiny, storage/block, storage/file, storage/iscsi/iscsitest,
-// storage/nvmetcp/memtarget, storage/part, x86/asm, x86/microcode/microcodetest.
 package qemutests

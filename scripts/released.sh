@@ -26,7 +26,10 @@ trap 'rm -rf "$trees"' EXIT
 # share copies what this checkout has fetched into tree $1. The release's own
 # scripts/install.sh fetches it again if it needs another version.
 share() {
-	for fetched in frontend/web/static/xterm frontend/web/static/novnc build/toolchain build/typescript build/bin/tsc \
+	for fetched in frontend/web/static/xterm frontend/web/static/novnc; do
+		[ ! -e "$fetched" ] || cp -a "$fetched" "$1/api/web/static/"
+	done
+	for fetched in build/toolchain build/typescript build/bin/tsc \
 		build/cache/debs boot/firmware/images/*.gz boot/firmware/images/fetched; do
 		[ ! -e "$fetched" ] || cp -a --parents "$fetched" "$1"
 	done

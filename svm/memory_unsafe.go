@@ -80,7 +80,7 @@ type vcpuHead struct {
 	injectedSoft uint8 // so was the event of the last entry
 	tripleFault  uint8 // an exception met #DF
 	pulled       uint8 // event is of the APIC's, if offerAPIC
-	offered      uint8 // the last entry's virtual interrupt; offer.go
+	offered      uint8 // the last entry's virtual interrupt; tcg_offer.go
 
 	nmi   nmiState
 	step  stepState

@@ -137,7 +137,7 @@ type vcpuHead struct {
 	busy      uint8 // prepare has to look at everything, not only at what other CPUs change
 	stepped   uint8 // RIP has moved: an interrupt shadow that was there has ended
 	nmi       uint8 // how many NMIs wait
-	inNMI     uint8 // the guest may be in an NMI handler: strayblock.go
+	inNMI     uint8 // the guest may be in an NMI handler: bochs_strayblock.go
 	timed     uint8 // RFLAGS.IF for which the preemption timer is set wrong: closed.go
 	apicMode  uint8 // who serves the APIC from the next entry on: virtualapic.go
 	modeIn    uint8 // who does so in the VMCS

@@ -3,7 +3,4 @@
 //
 // One goroutine owns the core. The journal, the connections and each VM have their own goroutines,
 // which post events to it.
-//
-// Imports allowed: cluster/agent/journal, cluster/core, cluster/core/state,
-// storage/catalog.
 package agent

@@ -4,6 +4,4 @@
 //
 // After each event it checks the invariants: no VM runs on two nodes, epochs only rise, no
 // committed entry is lost. When the faults are over, every VM has to run again in time.
-//
-// Imports allowed: cluster/core, cluster/core/state.
 package sim

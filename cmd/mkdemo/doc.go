@@ -4,6 +4,4 @@
 //	mkdemo -o DIR [IMAGE...]     IMAGE: demo, test, test32, stack, kexec, lio, nvmet, bond, bench; all if none is named
 //
 // It is called in the folder of go.mod and writes DIR/initramfs-IMAGE.cpio.
-//
-// Imports allowed: qemu-tests/initramfs.
 package main

@@ -6,8 +6,6 @@
 // It is called in the folder of go.mod, after image and demonstration are in build. The
 // same sources give the same bytes.
 //
-// Imports allowed: boot/firmware.
-//
 // Sources: deb(5), deb-control(5) and ar(5) of Debian; Debian Policy Manual, chapter 12
 // "Documentation".
 package main

@@ -6,8 +6,6 @@
 // flattens them by virtual address and lets boot/entry put the boot protocol's
 // header and entry code in front. The file appears whole or not at all.
 //
-// Imports allowed: boot/entry.
-//
 // Sources: the System V ABI's "Object Files" and "Program Loading" chapters;
 // boot/entry for the boot protocol.
 package main

@@ -10,6 +10,4 @@
 //
 // Results are kept in build/mutate by the content of the mutant's function, so a run continues the last
 // one. The exit code is 1 if a mutant survives that harmless.txt does not list.
-//
-// Imports allowed: testkit/deterministic.
 package main

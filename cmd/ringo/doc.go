@@ -5,11 +5,4 @@
 // maxcpus=N, smt=on|off, mitigations=auto|no-barrier|off|all, iommu=on|off, attach=yes|no, report (what
 // the machine has, while it starts), metrics (lines for programs that measure), and
 // settings of the Go runtime such as GODEBUG=... and GOGC=...
-//
-// Imports allowed: frontend/adopt, api/bundle, frontend/console, config/imagecheck, api/keys, frontend/server, api/v1, frontend/web,
-// boot/firmware, cluster/member, control, devices/clock, drivers/alarm, drivers/disks,
-// drivers/inventory, drivers/iommu, drivers/nics, drivers/pci, drivers/ps2, drivers/screen,
-// drivers/uart, drivers/usb, drivers/usb/hid, drivers/usb/xhci, drivers/watchdog, hv, vcpu,
-// internal/wait, network/ether, node, node/admission, node/install, node/log, node/network, node/overcommit,
-// node/storage/hostdisk, node/vm, nucleus, nucleus/reg, storage/medium, svm, vmx, x86/cper, x86/microcode.
 package main

@@ -9,10 +9,4 @@
 //
 // It exits with 0 if all went well, 1 if what was asked cannot be done, and
 // 2 if it was called wrongly.
-//
-// Imports allowed: frontend/adopt, api/bundle, api/client, frontend/facts, config/imagecheck, api/keys, frontend/rfb, frontend/tty, api/v1,
-// cluster/agent/link, cluster/witness, ctl/ovf, config/settings, hv/cpuid, ctl/rotation, ctl/try,
-// ctl/try/emulator, internal/wait, ctl/workstation, storage/diskimage, storage/imagefile,
-// x86/microcode, control/backup, ctl/charset,
-// ctl/transfer, ctl/vmexport, internal/limits, internal/shell.
 package main

@@ -3,6 +3,4 @@
 //	go test -json ./... | testreport
 //
 // The exit code is 1 if a test or a build failed, or if no test ran.
-//
-// Imports allowed: testkit/testreport.
 package main

@@ -7,6 +7,4 @@
 //
 // The exit code is 1 if a part failed or did not run to its end, and 2 for a wrong command line.
 // A soak that ends at its budget passes if every part has made progress.
-//
-// Imports allowed: testkit/testreport.
 package main

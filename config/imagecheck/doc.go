@@ -1,5 +1,3 @@
 // Package imagecheck judges the disk images of a bundle by their content. ringoctl refuses a
 // bundle with such problems; a node only warns, and boots.
-//
-// Imports allowed: api/bundle, storage/imagefile, storage/qcow2.
 package imagecheck

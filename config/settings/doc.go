@@ -10,6 +10,4 @@
 //
 // The package knows lists of named definitions, and nothing of their keys: package bundle validates
 // the result.
-//
-// Imports allowed: internal/limits, internal/yamltext.
 package settings

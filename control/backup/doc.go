@@ -5,7 +5,4 @@
 //
 // A node uses only Archive, which streams a folder as a tar file, Remote, which reads one that a browser
 // has, and Plan.
-//
-// Imports allowed: api/v1, internal/limits, internal/oplock, internal/shell, internal/yamltext,
-// machine/nvram.
 package backup

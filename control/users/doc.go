@@ -4,7 +4,4 @@
 // The bundle's directory is the base. The Registry lays the changes over it, and stores them. The
 // Replicator exchanges them with the other members of the cluster. That needs no quorum, since changes
 // merge in any order (keys.Directory). The Manager has the operations.
-//
-// Imports allowed: api/keys, api/v1, control/event, control/fault, internal/oplock, internal/wait,
-// node/log, node/store.
 package users

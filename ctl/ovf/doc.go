@@ -2,8 +2,6 @@
 // with its files beside it. It gives the virtual hardware in Ringo's terms and the files of the
 // disks, and checks the manifest. It fetches nothing: a reference to a URL is refused.
 //
-// Imports allowed: api/bundle, ctl/charset, internal/limits, internal/shell, storage/diskimage, storage/imagefile.
-//
 // Sources: DMTF, DSP0243 (OVF 1.1 and 2.1); the CIM classes ResourceAllocationSettingData and
 // OperatingSystem; the OVF writers of oVirt's engine and of XenCenter, for their extensions.
 package ovf

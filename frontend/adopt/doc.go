@@ -4,6 +4,4 @@
 // it has just made. The administrator's PC and the machine each prove that they know the code, by an
 // HMAC of that certificate's public key. A proof is worthless for any other key, so nobody between
 // them can pass it on. Only after the machine's proof does the PC send the keys.
-//
-// Imports allowed: api/keys, api/v1, internal/jsonscan, internal/limits.
 package adopt

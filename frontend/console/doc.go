@@ -12,10 +12,6 @@
 // The terminal at the other end is assumed to know the control sequences of
 // ECMA-48 (any VT100 does) and to be 80 columns wide.
 //
-// Imports allowed: api/bundle, frontend/facts, frontend/tty, api/v1, control, control/load, hv, vcpu,
-// internal/wait, node, node/log, node/storage, node/storage/hostdisk, node/vm, storage/block,
-// storage/pool.
-//
 // Sources: ECMA-48 "Control Functions for Coded Character Sets", sections 5.4
 // "Control sequences", 5.6 "Control strings", 8.3.20 "CUF" and 8.3.41 "EL";
 // XTerm Control Sequences (ctlseqs.txt) for what is private to terminals.

@@ -1,5 +1,3 @@
 // Package facts describes pools, volumes, networks and dynamic memory in words, as rows of a label
 // and a text. ringoctl and the console both print them.
-//
-// Imports allowed: api/v1.
 package facts

@@ -20,12 +20,6 @@
 // Before authentication only TLS, the HTTP header, the fields of a login and a token are
 // parsed. VMs do not depend on this package: a failure in it fails only a request.
 //
-// Imports allowed: api/bundle, api/keys, frontend/rfb, frontend/screen, frontend/server/auth, frontend/server/proxy,
-// frontend/server/quota, api/v1, cluster/member, control, control/event, control/fault, control/load,
-// control/task, control/users, control/volume, hv, internal/jsonscan, internal/limits, internal/yamltext,
-// memory/budget, node, node/audit, node/health, node/install, node/log, node/vm, storage/block,
-// storage/sparse.
-//
 // Sources: RFC 9110 sections 13.1.1 "If-Match" and 14 "Range Requests"; HTML Living Standard
 // section 9.2 "Server-sent events"; Prometheus documentation, "Exposition formats".
 package server

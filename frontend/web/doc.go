@@ -6,6 +6,4 @@
 // xterm.js and noVNC; without that there is no page. "make lint" checks it against types that
 // are generated from the API's OpenAPI file. What guests and users wrote gets into the page as
 // text nodes only.
-//
-// Imports allowed: none.
 package web

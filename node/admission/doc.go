@@ -8,6 +8,4 @@
 // its account before it allocates. The heap has a reserve of its own. What the owners need
 // beyond that is taken from unreserved guest memory, and is refused when there is none.
 // Memory that nobody has charged is measured and counts in the same way.
-//
-// Imports allowed: memory/budget.
 package admission

@@ -2,7 +2,5 @@
 // bound and a timeout, each request begins with a resynchronization, and nothing of an answer
 // leaves the package unchecked.
 //
-// Imports allowed: none.
-//
 // Source: QEMU Guest Agent Protocol Reference.
 package guestagent

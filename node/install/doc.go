@@ -4,8 +4,4 @@
 //	the stock image   boot loader, two slots for Ringo, and the node's bundle (storage/medium)
 //	64 MiB            node.state
 //	the rest          a pool
-//
-// Imports allowed: api/bundle, api/keys, api/v1, config/settings, node, node/network,
-// node/storage/hostdisk, node/store, storage/block, storage/medium, storage/part, storage/pool,
-// storage/ram.
 package install

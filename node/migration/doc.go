@@ -4,7 +4,4 @@
 //
 // The migration of a local VM is committed by the destination's record (incoming.Activate). That
 // of an HA VM is committed by an entry of the cluster log (Manager.MigrateHA).
-//
-// Imports allowed: api/bundle, hv/migrate, hv, hv/cpuid, internal/jsonscan, internal/limits,
-// internal/wait, node/errdefs, node/log, node/storage, node/store, node/vm, storage/pool.
 package migration

@@ -37,7 +37,7 @@ func (o *Options) spread(v *vm.VM, dial Dialer) {
 }
 
 // Migrate sends a running local VM to another node, with its definition and its local disks. An
-// error of the type migrate.Obstacles has all that the precheck has found. After any error but
+// error of the type migrate.PrecheckError has all that the precheck has found. After any error but
 // errdefs.ErrClosing and ErrPostCopy the VM is here as before.
 func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Options) error {
 	v, err := m.env.VMs.Find(name)

@@ -9,6 +9,4 @@
 // gives the same history in every run (docs/internals/testing.md):
 //
 //	RINGO_SEED=17 go test -v -run TestSeeds ./node/nodesim
-//
-// Imports allowed: none.
 package nodesim

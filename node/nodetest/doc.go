@@ -5,9 +5,6 @@
 // All of it runs in a bubble of testing/synctest: the guest waits by HLT, so
 // that synctest.Wait returns when nothing is left to be done.
 //
-// Imports allowed: api/bundle, boot/firmware/firmwaretest, boot/layout, hv, hv/hvtest, memory,
-// node, node/storage/hostdisk, storage/block, storage/disktest, storage/ram, x86, x86/asm.
-//
 // Sources: those of hv/hvtest; Multiboot Specification 0.6.96 section 3.1 "OS
 // image format"; Intel 8259A datasheet, "Initialization Command Words".
 package nodetest

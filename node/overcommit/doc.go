@@ -5,8 +5,4 @@
 // target, and a reclaimer keeps part of the pool free by evicting pages, the cheapest first.
 //
 // Lock order: Manager.admitting, then Manager.mu, then a Guest; a Space's chunk, then an account, then the pool.
-//
-// Imports allowed: hv, internal/oplock, internal/wait, memory, memory/backing, memory/budget,
-// memory/zpool, node/admission, node/health, node/log, node/overcommit/balance, storage/block,
-// storage/swap.
 package overcommit

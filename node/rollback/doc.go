@@ -4,7 +4,4 @@
 // a delay, so that the answer and the cluster's log get out first. It is kept once the node has been
 // reached again and has all its former contacts in the cluster, and rolled back after a time limit.
 // A restart begins the trial again.
-//
-// Imports allowed: api/bundle, config/settings, internal/wait, node/errdefs, node/log, node/network,
-// node/store.
 package rollback

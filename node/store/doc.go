@@ -5,7 +5,4 @@
 // the migration records, the device inventory, the identities and NVRAM of VMs, the changes of
 // users, and rotated keys. At the next start it is merged with the bundle, which may have changed too.
 // docs/internals/storage.md has the format.
-//
-// Imports allowed: api/bundle, api/keys, config/settings, internal/oplock, node/errdefs,
-// node/inventory, node/log, node/storage/hostdisk, storage/block, storage/qos, storage/state.
 package store

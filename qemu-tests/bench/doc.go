@@ -29,8 +29,4 @@
 // why, and the command then ends with code 1; a missed budget is only marked.
 //
 // --compare prints reports that --json has made side by side.
-//
-// Imports allowed: api/bundle, api/client, api/keys, api/v1, boot/firmware, testkit/targettest,
-// qemu-tests, qemu-tests/bench/internal/trace, qemu-tests/initramfs, qemu-tests/netns, qemu-tests/pathspeed, qemu-tests/peer,
-// qemu-tests/tiny, storage/iscsi/iscsitest, x86/asm.
 package main

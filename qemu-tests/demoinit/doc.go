@@ -1,5 +1,3 @@
 // Command demoinit is what u-root's init starts in the guest of the demonstration:
 // it runs the script /bin/services and becomes the shell.
-//
-// Imports allowed: none.
 package main

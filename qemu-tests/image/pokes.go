@@ -65,7 +65,7 @@ func fpuGuest() []byte {
 
 // testFPU runs guests that load x87 state beside guests that exit all the time,
 // with as many of each as there are CPUs. In QEMU the first kind disturbs the
-// flags of the first processor (nucleus/quirk.go), which the second kind shows.
+// flags of the first processor (nucleus/tcg.go), which the second kind shows.
 func testFPU(_ *rand.Rand, rounds int) error {
 	loads, endLoads, err := startVMs(nucleus.CPUs(), 1, equal, fpuGuest())
 	if err != nil {

@@ -17,8 +17,6 @@
 // Peer makes one more, of what is on this machine: Linux with KVM and QEMU, for
 // the benchmark.
 //
-// Imports allowed: qemu-tests/modules, x86/asm.
-//
 // Sources: Linux Documentation/filesystems/ramfs-rootfs-initramfs.rst;
 // System V ABI, AMD64 supplement, section 4.1 "ELF Header".
 package initramfs

@@ -8,7 +8,5 @@
 //
 // It follows the documentation of boot/entry's file format.
 //
-// Imports allowed: none.
-//
 // Source: the Linux kernel's documentation, "The Linux/x86 Boot Protocol" and "The zero page".
 package main

@@ -5,8 +5,4 @@
 //	job=iscsi target=IQN loads=read-4k-1,write-1m [endless]
 //	job=nvme-tcp target=NQN loads=...
 //	job=pools target=IQN direct=LOADS redirected=LOADS ...   on two machines
-//
-// Imports allowed: api/bundle, api/keys, cluster/agent/link, drivers/disks, drivers/iommu,
-// drivers/nics, drivers/pci, node/admission, node/log, node/network, nucleus, qemu-tests/pathspeed,
-// storage/block, storage/catalog, storage/clusterpool, storage/iscsi, storage/nvmetcp, storage/clusterpool/route.
 package main

@@ -1,6 +1,4 @@
 // Command pathinit is the first process of the Linux that the benchmark compares the cluster's
 // data path with. It takes the command line of pathimage, and address=A.B.C.D and mtu=BYTES.
 // In the place of a migration two machines run job=tls-send and job=tls-receive.
-//
-// Imports allowed: qemu-tests/linuxio, qemu-tests/modules, qemu-tests/pathspeed.
 package main

@@ -1,5 +1,3 @@
 // Package pathspeed has the loads by which the benchmark measures the cluster's data path. The
 // same code runs them in Ringo (pathimage) and on Linux (pathinit).
-//
-// Imports allowed: none.
 package pathspeed

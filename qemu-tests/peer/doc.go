@@ -7,6 +7,4 @@
 // process there, command peer/host, carries them out one after another and
 // prints what the guests print and a line with a Result for each.
 // Grow counts the web servers that a machine can run, for either side.
-//
-// Imports allowed: none.
 package peer

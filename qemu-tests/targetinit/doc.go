@@ -27,8 +27,6 @@
 //	down NIC, up NIC                      take a NIC down; bring it up
 //	connect HOST:PORT COUNT DURATION      make so many TCP connections, which all must be answered
 //
-// Imports allowed: qemu-tests/linuxio, qemu-tests/modules.
-//
 // Source: Linux's drivers/target and drivers/nvme/target, for the files in configfs and the APTPL
 // metadata.
 package main

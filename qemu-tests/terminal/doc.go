@@ -6,6 +6,4 @@
 // It is called in the folder of go.mod, by "make run EMULATOR=bochs". Ctrl-A,
 // then x, ends the emulator. The terminal's settings are changed and restored
 // by stty.
-//
-// Imports allowed: qemu-tests.
 package main

@@ -15,6 +15,4 @@
 //	RINGO-GUEST-DONE failed=1
 //
 // Checks of speed print a line "bench NAME TICKS" for the benchmark.
-//
-// Imports allowed: qemu-tests/canary, qemu-tests/linuxio, qemu-tests/modules.
 package main

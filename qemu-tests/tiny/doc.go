@@ -11,8 +11,6 @@
 // Programs: Hello, TripleFault, Spin, TickCheck, Closed, SMP, Canary,
 // Bench, NVMeBench, AHCIBench, Move, MoveSMP, Fill, Chaos, ChaosReal.
 //
-// Imports allowed: x86, x86/asm.
-//
 // Sources: Xen's "x86/HVM direct boot ABI" (PVH); Intel SDM volume 3A chapters
 // 6 "Interrupt and Exception Handling", 10 "Multiple-Processor Management" and
 // 12 "Advanced Programmable Interrupt Controller (APIC)"; AMD APM volume 2

@@ -3,6 +3,7 @@ package archtest
 import (
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,9 +18,11 @@ func root(t *testing.T) string {
 	return dir
 }
 
+var readRoot = sync.OnceValues(func() (Tree, error) { return ReadTree(os.DirFS("../..")) })
+
 func tree(t *testing.T) Tree {
 	t.Helper()
-	files, err := ReadTree(os.DirFS(root(t)))
+	files, err := readRoot()
 	require.NoError(t, err)
 	require.Contains(t, files, "testkit/archtest/doc.go")
 	return files

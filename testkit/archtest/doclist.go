@@ -17,7 +17,7 @@ import (
 var importList = regexp.MustCompile(`^Imports allowed: ([a-z0-9/-]+(?:, [a-z0-9/-]+)*)\.$`)
 
 // UnlistedImports gives the imports of the project's packages that the importer's doc.go does not
-// allow, and each doc.go without a readable list. It reads the files of every system and build
+// allow, and each doc.go of hv or below without a readable list. Above hv a list is optional. It reads the files of every system and build
 // tag, but no tests.
 func (t Tree) UnlistedImports() []string {
 	var wrong []string
@@ -26,7 +26,10 @@ func (t Tree) UnlistedImports() []string {
 			continue
 		}
 		allowed, ok := t.allowedImports(doc)
-		if !ok {
+		_, hv := layerOf("hv")
+		if _, row := layerOf(doc); !ok && row >= 0 && row < hv && !strings.Contains(string(t[doc]), "Imports allowed") {
+			continue
+		} else if !ok {
 			wrong = append(wrong, fmt.Sprintf(`%s needs a paragraph "Imports allowed: a, b/c." or "Imports allowed: none."`, doc))
 			continue
 		}

@@ -21,6 +21,7 @@ func TestImportListRule(t *testing.T) {
 		"a/leaf/doc.go":     []byte("// Package leaf.\n//\n// Imports allowed: none.\npackage leaf\n"),
 		"a/leaf/x.go":       []byte("package leaf\nimport \"ringo/b\"\n"),
 		"a/testdata/doc.go": []byte("package testdata\n"),
+		"node/doc.go":       []byte("package node\n"),
 		"mute/doc.go":       []byte("package mute\n"),
 		"prose/doc.go":      []byte("// Package prose.\n//\n// Imports allowed: b and what is below it.\npackage prose\n"),
 	}

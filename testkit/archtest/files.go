@@ -108,7 +108,7 @@ var (
 	emulators     = regexp.MustCompile(`QEMU|TCG|Bochs`)
 	emulatorFiles = regexp.MustCompile(`^(tcg|bochs)[_.]`)
 	// forProcessors run on them. Disk images have a format of QEMU's.
-	forProcessors = []string{"nucleus", "svm", "vmx", "hv", "memory", "x86", "machine", "devices", "drivers", "boot", "cmd/ringo"}
+	forProcessors = []string{"nucleus", "svm", "vmx", "hv", "vcpu", "memory", "x86", "machine", "devices", "drivers", "boot", "cmd/ringo"}
 	// namesThem may name them: fw_cfg and the VGA follow specifications of QEMU and Bochs.
 	namesThem = []string{"x86/emulator", "hv/hvtest", "devices/fwcfg", "devices/vga", "boot/acpi/q35_dsdt.go"}
 )

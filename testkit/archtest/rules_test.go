@@ -26,19 +26,12 @@ func TestForbiddenImports(t *testing.T) {
 		{"devices/lapic", "ringo/vmx", "vmx is above devices"},
 		{"svm", "ringo/vmx", "siblings"},
 		{"vmx", "ringo/svm/vmcb", "siblings"},
-		{"hv", "ringo/svm", "siblings"},
-		{"hv/hvtest", "ringo/svm", "siblings"},
-		{"hv", "ringo/hv/hvtest", "siblings"},
+		{"hv", "ringo/svm", "svm is above hv"},
+		{"devices/nvme", "ringo/storage/pool", "may import only"},
 		{"storage", "ringo/network", "siblings"},
 		{"hv", "ringo/api", "api is above hv"},
-		{"hv/migrate", "ringo/cluster", "cluster is above hv/migrate"},
+		{"hv/migrate", "ringo/cluster", "cluster is above hv"},
 		{"vcpu", "ringo/hv", "hv is above vcpu"},
-		{"memory", "ringo/memory/npt", "may import only"},
-		{"memory", "ringo/vcpu", "may import only"},
-		{"x86", "ringo/x86/insn", "may import only"},
-		{"x86/insn", "ringo/memory", "may import only"},
-		{"snapshot", "ringo/memory", "may import only"},
-		{"nucleus/reg", "ringo/x86", "may import only"},
 		{"nucleus", "ringo/vcpu", "the nucleus imports only"},
 		{"nucleus", "golang.org/x/sys/unix", "the nucleus imports only"},
 		{"nucleus", "ringo/memory/npt", "the nucleus imports only"},
@@ -125,4 +118,16 @@ func TestRequirementsRule(t *testing.T) {
 		"go.mod marks example.org/a/v2 as indirect, but the tree imports it",
 		"go.mod requires example.org/unused, which nothing imports",
 	}, tree.Requirements())
+}
+
+// The picture in the manual has the same rows.
+func TestPictureOfTheLayers(t *testing.T) {
+	_, picture, _ := strings.Cut(string(tree(t)["docs/internals/architecture.md"]), "## Layers")
+	var rows [][]string
+	for line := range strings.Lines(strings.Split(picture, "```")[1]) {
+		if folders, _, ok := strings.Cut(line, "|"); ok {
+			rows = append(rows, strings.Fields(folders))
+		}
+	}
+	require.Equal(t, layers, rows)
 }

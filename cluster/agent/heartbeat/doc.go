@@ -6,8 +6,6 @@
 // A Monitor has neither a clock nor a socket: times and packets go in, packets and changes come
 // out. Service gives it both.
 //
-// Imports allowed: none.
-//
 // Sources: RFC 8446, section 7.5 (the keys are exported from connections by TLS 1.3);
 // RFC 6479 (the window against replays).
 package heartbeat

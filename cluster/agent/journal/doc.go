@@ -3,6 +3,4 @@
 //
 // A write is atomic across power cuts, and durable when Append returns. A journal that has lost
 // durable data is refused: the node must then rejoin, since it no longer knows its vote.
-//
-// Imports allowed: cluster/core, internal/oplock, storage/block.
 package journal

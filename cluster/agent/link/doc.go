@@ -4,6 +4,4 @@
 // Each node sends on the connections that it has dialed, and only receives on those that it has
 // accepted. A message that cannot be sent soon is dropped, as the core expects. Block requests have
 // connections of their own, on the same port (stream.go).
-//
-// Imports allowed: cluster/core, internal/cork.
 package link

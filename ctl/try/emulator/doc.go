@@ -2,7 +2,5 @@
 // acceleration, three NVMe disks, and a network card in a network that QEMU makes. From
 // there the node reaches what the PC reaches, and only the PC reaches the node.
 //
-// Imports allowed: api/bundle, storage/file, storage/pool.
-//
 // Sources: QEMU's manual, chapter "Invocation".
 package emulator

@@ -1,6 +1,6 @@
 // Package vsock is the virtio socket device: streams between programs in the guest
 // and the node, without a network. The guest's side is AF_VSOCK; here they are
-// net.Conns.
+// net.Conn values.
 //
 // What the guest can make the node keep is bounded: connections, the bytes that
 // wait in each, and answers for which it gives no buffers.

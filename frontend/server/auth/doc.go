@@ -1,7 +1,5 @@
 // Package auth authenticates requests to the management API by token, session cookie or client
 // certificate. It also checks passwords and one-time codes, and throttles clients that guess them.
 //
-// Imports allowed: api/keys, api/v1, control, internal/limits.
-//
 // Sources: RFC 6265bis section 4.1.3 "Cookie Name Prefixes".
 package auth

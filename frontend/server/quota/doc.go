@@ -3,6 +3,4 @@
 // A request takes a Share for its estimated cost before it allocates, and waits if there is no room.
 // Each role has a lane for each Class, so that no flood of requests delays those of another role, nor
 // large requests the small one that stops a VM. All shares are charged to the node's memory budget.
-//
-// Imports allowed: control/fault, memory/budget.
 package quota

@@ -8,8 +8,6 @@
 // an XSAVE costs what a hundred plain instructions cost. Ticks alone would
 // hide that.
 //
-// Imports allowed: none.
-//
 // Sources: APM volume 3, appendix A "Opcode and Operand Encodings"; SDM volume
 // 2D, appendix A "Opcode Map", for VMREAD, VMWRITE and INVEPT; QEMU's manual,
 // "QEMU Machine Protocol" and the monitor commands "log" and "singlestep";
