@@ -69,10 +69,10 @@ test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
 # Unit tests, the race run, then emulated machines, which want both cores.
 test: $(TESTED) ## lint, unit tests, the race run, and each subsystem once in an emulator
-	packages=$$(go list ./... | grep -vx ringo/qemu-tests) && \
+	packages=$$(go list ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
 	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
 	CGO_ENABLED=1 $(GOTEST) $(RACE) && \
-	$(GOTEST) -timeout 4h ./qemu-tests; } | build/bin/testreport
+	$(GOTEST) -timeout 4h ./qemu-tests ./qemu-tests/cases; } | build/bin/testreport
 
 # cmd/testrun/suites.go has the parts of both targets, and what each part needs.
 TESTRUN = build/bin/testrun -parts "$(PART)" $(if $(LIST),-list) $(if $(FRESH),-fresh) $(if $(BUDGET),-budget $(BUDGET))

@@ -120,7 +120,7 @@ func (a *array) connect(s *Case) error {
 				return err
 			}
 			if s.site(i) != a.site {
-				c.SetDelay(siteRoundTrip / 2)
+				c.SetDelay(SiteRoundTrip / 2)
 			}
 			a.cables[i] = append(a.cables[i], c)
 		}
@@ -141,8 +141,8 @@ func sanSettings(all []*array, node int) string {
 	return text
 }
 
-// setPower turns the array off, or on again. What was on its way to it is lost.
-func (a *array) setPower(on bool) (err error) {
+// SetPower turns the array off, or on again. What was on its way to it is lost.
+func (a *array) SetPower(on bool) (err error) {
 	cables := slices.Concat(a.cables...)
 	if on {
 		for _, c := range cables {
@@ -156,11 +156,11 @@ func (a *array) setPower(on bool) (err error) {
 	return err
 }
 
-// cutStorage cuts a node's cables to all arrays, or makes them whole. They hold its writes back
+// CutStorage cuts a node's cables to all arrays, or makes them whole. They hold its writes back
 // meanwhile, and then deliver them.
-func (n *Managed) cutStorage(cut bool) {
-	for _, a := range n.arrays {
-		for _, c := range a.cables[n.number] {
+func (n *Managed) CutStorage(cut bool) {
+	for _, a := range n.Arrays {
+		for _, c := range a.cables[n.Number] {
 			c.SetCut(cut)
 		}
 	}

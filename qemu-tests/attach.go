@@ -20,7 +20,7 @@ const (
 // switches the machine off, Ctrl-A x is typed, or ctx ends.
 func (l Lab) Attach(ctx context.Context, s Case, in io.Reader, out io.Writer) error {
 	s.Emulator = Bochs
-	m, err := l.prepare(s.normal(0))
+	m, err := l.Prepare(s.WithDefaults(0))
 	if err != nil {
 		return err
 	}

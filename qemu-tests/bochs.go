@@ -38,7 +38,7 @@ func (s *Case) isBochs() bool { return filepath.Base(s.Emulator) == Bochs }
 // stops the machine and does not reset it, MSRs that Bochs does not know read
 // as zero, the BIOS does not wait for a key, and what the guest does wrong is
 // not logged: there would be a line for each EPT violation.
-func (m *machine) bochsConfig(port int, log string) (string, error) {
+func (m *Machine) bochsConfig(port int, log string) (string, error) {
 	megabytes, err := megabytes(m.Memory)
 	if err != nil {
 		return "", err
@@ -60,11 +60,11 @@ error: action=ignore
 info: action=ignore
 debug: action=ignore
 log: "%s"
-`, m.CPU, m.SMP, bochsIPS, megabytes, megabytes, m.disc, port, m.bochsDisk(), log), nil
+`, m.CPU, m.SMP, bochsIPS, megabytes, megabytes, m.Disc, port, m.bochsDisk(), log), nil
 }
 
 // bochsDisk is the line for the second disk.
-func (m *machine) bochsDisk() string {
+func (m *Machine) bochsDisk() string {
 	if m.Disk == "" {
 		return ""
 	}
@@ -97,17 +97,17 @@ type bochsRun struct {
 }
 
 // newBochs writes the configuration and prepares the command.
-func (m *machine) newBochs(ctx context.Context) (*bochsRun, error) {
+func (m *Machine) newBochs(ctx context.Context) (*bochsRun, error) {
 	line, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	base := strings.TrimSuffix(m.disc, filepath.Ext(m.disc))
+	base := strings.TrimSuffix(m.Disc, filepath.Ext(m.Disc))
 	config, err := m.bochsConfig(line.Addr().(*net.TCPAddr).Port, base+".bochs")
 	files := map[string]string{base + ".rc": config, base + ".cmd": m.debugger()}
 	args := append([]string{"-q", "-f", base + ".rc", "-rc", base + ".cmd"}, m.Args...)
-	if m.api != "" {
-		files[base+".slirp"] = "# slirp config\nhostfwd=tcp:" + m.api + "-10.0.2.100:443\n"
+	if m.APIPort != "" {
+		files[base+".slirp"] = "# slirp config\nhostfwd=tcp:" + m.APIPort + "-10.0.2.100:443\n"
 		args = append(args, "e1000: enabled=1, mac=52:54:00:12:34:56, ethmod=slirp, script="+base+".slirp")
 	}
 	for name, text := range files {
@@ -132,7 +132,7 @@ func (m *machine) newBochs(ctx context.Context) (*bochsRun, error) {
 
 // debugger gives the text of the file of commands. Debian's Bochs is the one
 // with the debugger, which waits at the start: c continues.
-func (m *machine) debugger() string {
+func (m *Machine) debugger() string {
 	if m.Debugger == nil {
 		return "c\n"
 	}
@@ -151,7 +151,7 @@ func (b *bochsRun) run(serve func(net.Conn)) (ending, error) {
 		defer conn.Close()
 		serve(conn)
 	}()
-	state, err := runGroup(b.cmd, func() {})
+	state, err := RunGroup(b.cmd, func() {})
 	b.line.Close()
 	<-served
 	if err != nil {

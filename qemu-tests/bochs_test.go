@@ -66,7 +66,7 @@ func TestBochs(t *testing.T) {
 }
 
 func TestBochsConfig(t *testing.T) {
-	m := machine{Case: Case{Emulator: Bochs, SMP: 2, Memory: "512M"}.normal(1), disc: "d.iso"}
+	m := Machine{Case: Case{Emulator: Bochs, SMP: 2, Memory: "512M"}.WithDefaults(1), Disc: "d.iso"}
 	text, err := m.bochsConfig(7, "log")
 	require.NoError(t, err)
 	for _, part := range []string{"model=corei7_skylake_x, count=2, ", "guest=512, host=512", `path="d.iso"`, "dev=127.0.0.1:7\n", `log: "log"`} {

@@ -168,17 +168,17 @@ var trouble = []string{
 // firstName is the name under which First runs.
 func (s *Case) firstName() string { return s.Name + "-first" }
 
-// forGuests is how many processors a machine needs so that guests run on n of
+// ForGuests is how many processors a machine needs so that guests run on n of
 // them. The first of several in QEMU runs none (docs/internals/decisions/0005).
-func forGuests(emulator string, n int) int {
+func ForGuests(emulator string, n int) int {
 	if emulator == Bochs || n == 1 {
 		return n
 	}
 	return n + 1
 }
 
-// normal fills in the defaults and the seed.
-func (s Case) normal(seed uint64) Case {
+// WithDefaults fills in the defaults and the seed.
+func (s Case) WithDefaults(seed uint64) Case {
 	if s.Emulator == "" {
 		s.Emulator = QEMU
 	}
@@ -218,8 +218,8 @@ type compiled struct {
 	forbid []*regexp.Regexp
 }
 
-// compile translates the regular expressions.
-func (s *Case) compile() (*compiled, error) {
+// Compile translates the regular expressions.
+func (s *Case) Compile() (*compiled, error) {
 	c := &compiled{}
 	for _, step := range s.Script {
 		re, err := regexp.Compile(step.Expect)

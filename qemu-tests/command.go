@@ -6,25 +6,25 @@ import (
 	"sync/atomic"
 )
 
-// machine is a test case with the files that it boots: all that makes the
+// Machine is a test case with the files that it boots: all that makes the
 // emulator's command line.
-type machine struct {
+type Machine struct {
 	Case
-	kernel string
-	initrd string
-	disc   string // image of a CD or a USB stick with both, if the test case boots from one
-	volume string // folder with both, if firmware starts them
-	flash  string // variables of the UEFI firmware
-	nvme   string // file of the NVMe disk
-	web    string // address of this machine that leads to port 80 of a guest
-	api    string // address of this machine that leads to the node's API
+	Kernel      string
+	Initrd      string
+	Disc        string // image of a CD or a USB stick with both, if the test case boots from one
+	VolumeImage string // folder with both, if firmware starts them
+	flash       string // variables of the UEFI firmware
+	nvme        string // file of the NVMe disk
+	web         string // address of this machine that leads to port 80 of a guest
+	APIPort     string // address of this machine that leads to the node's API
 
-	monitor atomic.Pointer[monitor] // QEMU's, once it runs
+	monitor atomic.Pointer[Monitor] // QEMU's, once it runs
 }
 
-// command gives the program and its arguments. The console is the first
+// Command gives the program and its arguments. The console is the first
 // serial port, on standard input and output, if there is one.
-func (m *machine) command() []string {
+func (m *Machine) Command() []string {
 	accel, icount := "tcg,thread=multi", []string(nil)
 	if m.Icount { // which QEMU does on one thread only
 		accel, icount = "tcg,thread=single", []string{"-icount", "shift=0,sleep=off"}
@@ -49,15 +49,15 @@ func (m *machine) command() []string {
 	if m.web != "" {
 		args = append(args, "-netdev", "user,id=net,hostfwd=tcp:"+m.web+"-:80", "-device", "virtio-net-pci,netdev=net")
 	}
-	if m.api != "" {
-		args = append(args, "-netdev", "user,id=api,hostfwd=tcp:"+m.api+"-10.0.2.100:443", "-device", "virtio-net-pci,netdev=api")
+	if m.APIPort != "" {
+		args = append(args, "-netdev", "user,id=api,hostfwd=tcp:"+m.APIPort+"-10.0.2.100:443", "-device", "virtio-net-pci,netdev=api")
 	}
 	args = append(args, m.boot()...)
 	return append(append(args, icount...), m.Args...)
 }
 
 // boot gives the arguments that say what boots.
-func (m *machine) boot() []string {
+func (m *Machine) boot() []string {
 	if m.flash != "" {
 		return append(m.firmwareArgs(), m.medium()...)
 	}
@@ -65,20 +65,20 @@ func (m *machine) boot() []string {
 }
 
 // medium gives what the machine boots from.
-func (m *machine) medium() []string {
+func (m *Machine) medium() []string {
 	switch {
 	case m.Stick:
-		return []string{"-drive", "if=none,id=stick,format=raw,file=" + m.disc, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=0"}
+		return []string{"-drive", "if=none,id=stick,format=raw,file=" + m.Disc, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=0"}
 	case m.Updatable:
-		return []string{"-drive", "if=none,id=boot,format=raw,file=" + m.disc, "-device", "nvme,drive=boot,serial=boot,bootindex=0"}
-	case m.disc != "":
-		return []string{"-cdrom", m.disc}
-	case m.volume != "":
-		return []string{"-drive", "if=virtio,format=raw,readonly=on,file=fat:" + m.volume}
+		return []string{"-drive", "if=none,id=boot,format=raw,file=" + m.Disc, "-device", "nvme,drive=boot,serial=boot,bootindex=0"}
+	case m.Disc != "":
+		return []string{"-cdrom", m.Disc}
+	case m.VolumeImage != "":
+		return []string{"-drive", "if=virtio,format=raw,readonly=on,file=fat:" + m.VolumeImage}
 	}
-	args := []string{"-kernel", m.kernel}
-	if m.initrd != "" {
-		args = append(args, "-initrd", m.initrd)
+	args := []string{"-kernel", m.Kernel}
+	if m.Initrd != "" {
+		args = append(args, "-initrd", m.Initrd)
 	}
 	if m.Append != "" {
 		args = append(args, "-append", m.Append)

@@ -78,7 +78,7 @@ func TestDiskIsMade(t *testing.T) {
 
 // TestDiskOfBochs: Bochs is told the geometry, and nothing without a disk.
 func TestDiskOfBochs(t *testing.T) {
-	m := machine{Case: Case{Emulator: Bochs}.normal(1), disc: "d.iso"}
+	m := Machine{Case: Case{Emulator: Bochs}.WithDefaults(1), Disc: "d.iso"}
 	text, err := m.bochsConfig(1, "log")
 	require.NoError(t, err)
 	require.NotContains(t, text, "ata0-slave")

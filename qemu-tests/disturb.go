@@ -17,7 +17,7 @@ import (
 // There a stop can take longer than the time between two. So each waits for the
 // answer to the last, and the machine runs for as long as it has stood still:
 // requests that pile up would leave it no time at all.
-func (q *monitor) disturb(ctx context.Context) {
+func (q *Monitor) disturb(ctx context.Context) {
 	conn := q.dial(ctx)
 	if conn == nil {
 		return
@@ -52,7 +52,7 @@ func skipPrompts(r *bufio.Reader, n int) error {
 }
 
 // dial connects to the monitor as soon as it is there.
-func (q *monitor) dial(ctx context.Context) net.Conn {
+func (q *Monitor) dial(ctx context.Context) net.Conn {
 	for ctx.Err() == nil {
 		if conn, err := net.Dial("unix", q.socket()); err == nil {
 			return conn

@@ -9,8 +9,5 @@
 // with a time limit, and are always ended by the one that started them. The
 // whole console of each is kept in build/qemu-tests/NAME.log.
 //
-// "go test ./qemu-tests" runs all cases, and "make test" those that quickSuite in
-// schedule_test.go names. What cannot run here (no emulator, no image) is skipped
-// with its reason; with RINGO_REQUIRE_QEMU=1, as make sets it, a missing emulator,
-// image or guest is a failure.
+// The cases are in package cases.
 package qemutests

@@ -13,8 +13,8 @@ import (
 	"ringo/frontend/rfb"
 )
 
-// keyEnter is the keysym of that key, for typeOnScreen.
-const keyEnter = "\uFF0D"
+// KeyEnter is the keysym of that key, for typeOnScreen.
+const KeyEnter = "\uFF0D"
 
 // screenshot takes a picture of a VM's screen, and keeps it as CASE-NAME.png beside the logs.
 func (n *Managed) screenshot(ctx context.Context, vm, name string) (image.Image, error) {
@@ -22,14 +22,14 @@ func (n *Managed) screenshot(ctx context.Context, vm, name string) (image.Image,
 	if err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(filepath.Join(n.folder, n.machine.Name+"-"+name+".png"), file, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(n.Folder, n.Machine.Name+"-"+name+".png"), file, 0o644); err != nil {
 		return nil, err
 	}
 	return png.Decode(bytes.NewReader(file))
 }
 
-// awaitScreen takes screenshots until one passes the check.
-func (n *Managed) awaitScreen(ctx context.Context, vm, name string, check func(image.Image) error) error {
+// AwaitScreen takes screenshots until one passes the check.
+func (n *Managed) AwaitScreen(ctx context.Context, vm, name string, check func(image.Image) error) error {
 	for {
 		picture, err := n.screenshot(ctx, vm, name)
 		if err == nil {
@@ -46,8 +46,8 @@ func (n *Managed) awaitScreen(ctx context.Context, vm, name string, check func(i
 	}
 }
 
-// withScreen runs f with a viewer of a VM's screen. When it returns, the node has f's input.
-func (n *Managed) withScreen(ctx context.Context, vm string, f func(*rfb.Client) error) error {
+// WithScreen runs f with a viewer of a VM's screen. When it returns, the node has f's input.
+func (n *Managed) WithScreen(ctx context.Context, vm string, f func(*rfb.Client) error) error {
 	conn, err := n.Screen(ctx, vm, false)
 	if err != nil {
 		return err
@@ -63,10 +63,10 @@ func (n *Managed) withScreen(ctx context.Context, vm string, f func(*rfb.Client)
 	return err
 }
 
-// typeOnScreen types up to 256 characters, all that a VM queues, on its US keyboard. Each is a
+// TypeOnScreen types up to 256 characters, all that a VM queues, on its US keyboard. Each is a
 // keysym: ASCII, keyEnter, or for example \uFF09 for Tab and \uFF54 for the down arrow.
-func (n *Managed) typeOnScreen(ctx context.Context, vm, text string) error {
-	return n.withScreen(ctx, vm, func(viewer *rfb.Client) error {
+func (n *Managed) TypeOnScreen(ctx context.Context, vm, text string) error {
+	return n.WithScreen(ctx, vm, func(viewer *rfb.Client) error {
 		for _, keysym := range text {
 			for _, down := range []bool{true, false} {
 				if err := viewer.Keysym(uint32(keysym), down); err != nil {
@@ -78,9 +78,9 @@ func (n *Managed) typeOnScreen(ctx context.Context, vm, text string) error {
 	})
 }
 
-// share is the part of a picture, from 0 to 1, that has the colour 0xRRGGBB. The lowest bits
+// Share is the part of a picture, from 0 to 1, that has the colour 0xRRGGBB. The lowest bits
 // do not count, since GRUB's blending rounds down.
-func share(picture image.Image, rgb uint32) float64 {
+func Share(picture image.Image, rgb uint32) float64 {
 	size, n := picture.Bounds().Size(), 0
 	for i := range size.X * size.Y {
 		if r, g, b, _ := picture.At(i%size.X, i/size.X).RGBA(); (r>>8<<16|g>>8<<8|b>>8)&0xFEFEFE == rgb&0xFEFEFE {

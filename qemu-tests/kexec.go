@@ -17,20 +17,20 @@ const (
 
 // makeKexec has the machine boot Linux, with image, options and bundle on its initial
 // RAM disk. Linux unpacks one archive after the other.
-func (l Lab) makeKexec(m *machine) error {
+func (l Lab) makeKexec(m *Machine) error {
 	files := []cpio.Record{cpio.StaticFile("ringo.options", m.Append, 0o644)}
-	for name, path := range map[string]string{"ringo": m.kernel, "ringo.bundle": m.initrd} {
+	for name, path := range map[string]string{"ringo": m.Kernel, "ringo.bundle": m.Initrd} {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
 		files = append(files, cpio.StaticFile(name, string(data), 0o644))
 	}
-	if err := l.need("cache/vmlinuz-cloud", &m.kernel); err != nil {
+	if err := l.Need("cache/vmlinuz-cloud", &m.Kernel); err != nil {
 		return err
 	}
 	var first string
-	if err := l.need("cache/initramfs-kexec.cpio", &first); err != nil {
+	if err := l.Need("cache/initramfs-kexec.cpio", &first); err != nil {
 		return err
 	}
 	data, err := os.ReadFile(first)
@@ -45,7 +45,7 @@ func (l Lab) makeKexec(m *machine) error {
 	if err := cpio.WriteTrailer(w); err != nil {
 		return err
 	}
-	m.initrd = filepath.Join(l.folder(), m.Name+".cpio")
+	m.Initrd = filepath.Join(l.folder(), m.Name+".cpio")
 	m.Append = "console=ttyS0 quiet cryptomgr.notests ringo.kexec=" + m.Kexec
-	return os.WriteFile(m.initrd, all.Bytes(), 0o644)
+	return os.WriteFile(m.Initrd, all.Bytes(), 0o644)
 }

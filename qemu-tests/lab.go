@@ -24,8 +24,8 @@ type Lab struct {
 // folder is where logs and bundles go.
 func (l Lab) folder() string { return filepath.Join(l.Build, "qemu-tests") }
 
-// prepare finds or makes the files that a test case boots.
-func (l Lab) prepare(s Case) (*machine, error) {
+// Prepare finds or makes the files that a test case boots.
+func (l Lab) Prepare(s Case) (*Machine, error) {
 	if s.Emulator == NewerQEMU {
 		s.Emulator = filepath.Join(l.Build, NewerQEMU)
 	}
@@ -35,8 +35,8 @@ func (l Lab) prepare(s Case) (*machine, error) {
 	if err := os.MkdirAll(l.folder(), 0o755); err != nil {
 		return nil, err
 	}
-	m := &machine{Case: s}
-	if err := errors.Join(l.files(m), l.need(s.NVMe, &m.nvme)); err != nil {
+	m := &Machine{Case: s}
+	if err := errors.Join(l.files(m), l.Need(s.NVMe, &m.nvme)); err != nil {
 		return nil, err
 	}
 	if m.Cloud {
@@ -53,7 +53,7 @@ func (l Lab) prepare(s Case) (*machine, error) {
 	}
 	switch {
 	case m.CD || m.Stick || m.Updatable:
-		m.disc = filepath.Join(l.folder(), s.Name+".iso")
+		m.Disc = filepath.Join(l.folder(), s.Name+".iso")
 		return m, makeDisc(m)
 	case m.Volume:
 		return m, l.makeVolume(m)
@@ -64,28 +64,28 @@ func (l Lab) prepare(s Case) (*machine, error) {
 }
 
 // files finds the image or kernel and what goes with it.
-func (l Lab) files(m *machine) error {
+func (l Lab) files(m *Machine) error {
 	if m.Kernel != "" {
-		return errors.Join(l.need(m.Kernel, &m.kernel), l.need(m.Initrd, &m.initrd))
+		return errors.Join(l.Need(m.Kernel, &m.Kernel), l.Need(m.Initrd, &m.Initrd))
 	}
-	err := l.need(cmp.Or(m.Image, "ringo"), &m.kernel)
+	err := l.Need(cmp.Or(m.Image, "ringo"), &m.Kernel)
 	if err != nil {
 		return err
 	}
-	m.initrd, err = l.bundle(m.Case)
+	m.Initrd, err = l.bundle(m.Case)
 	return err
 }
 
 // makeDisc writes the CD image.
-func makeDisc(m *machine) error {
+func makeDisc(m *Machine) error {
 	if _, err := exec.LookPath("grub-mkrescue"); err != nil {
 		return fmt.Errorf("%w: grub-mkrescue (scripts/install.sh installs GRUB)", ErrAbsent)
 	}
-	script, err := fromRoot("scripts/iso.sh")
+	script, err := FromRoot("scripts/iso.sh")
 	if err != nil {
 		return err
 	}
-	args := []string{m.disc, m.kernel, m.Append, m.initrd}
+	args := []string{m.Disc, m.Kernel, m.Append, m.Initrd}
 	if m.Updatable {
 		args = append([]string{"-u"}, args...)
 	}
@@ -96,8 +96,8 @@ func makeDisc(m *machine) error {
 	return nil
 }
 
-// fromRoot finds a file of this source tree from any folder in it.
-func fromRoot(name string) (string, error) {
+// FromRoot finds a file of this source tree from any folder in it.
+func FromRoot(name string) (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
@@ -113,8 +113,8 @@ func fromRoot(name string) (string, error) {
 	}
 }
 
-// need gives the path of a file of the build folder; no name is no file.
-func (l Lab) need(name string, path *string) error {
+// Need gives the path of a file of the build folder; no name is no file.
+func (l Lab) Need(name string, path *string) error {
 	if name == "" {
 		return nil
 	}
@@ -170,7 +170,7 @@ func (l Lab) Read(s Source) ([]byte, error) {
 		return l.makeMedium(s.Medium)
 	}
 	var path string
-	if err := l.need(s.Build, &path); err != nil {
+	if err := l.Need(s.Build, &path); err != nil {
 		return nil, err
 	}
 	data, err := os.ReadFile(path)

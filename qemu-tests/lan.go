@@ -13,33 +13,33 @@ import (
 )
 
 const (
-	// lanServer is the address on a LAN of a server that sends back what it gets, on lanPort.
-	lanServer = "10.9.0.1"
+	// LANServer is the address on a LAN of a server that sends back what it gets, on lanPort.
+	LANServer = "10.9.0.1"
 	lanPort   = 7000
 )
 
-// lan is a network that joins emulated machines, on which they find a server.
-type lan struct {
+// LAN is a network that joins emulated machines, on which they find a server.
+type LAN struct {
 	*qemunet.LAN
-	server *stack.Stack
+	Server *stack.Stack
 }
 
 // newLAN makes a network without machines.
-func newLAN() (*lan, error) {
+func newLAN() (*LAN, error) {
 	wires, err := qemunet.New()
 	if err != nil {
 		return nil, err
 	}
-	l := &lan{LAN: wires}
+	l := &LAN{LAN: wires}
 	mac := ether.MAC{2, 0, 0, 9, 0, 1}
 	port, err := l.Add(vswitch.PortConfig{Name: "server", MAC: mac})
 	if err == nil {
-		l.server, err = stack.New(stack.Config{Link: port, MAC: mac, Name: "server", Addresses: []netip.Prefix{netip.MustParsePrefix(lanServer + "/24")}})
+		l.Server, err = stack.New(stack.Config{Link: port, MAC: mac, Name: "server", Addresses: []netip.Prefix{netip.MustParsePrefix(LANServer + "/24")}})
 	}
 	if err != nil {
 		return nil, errors.Join(err, wires.Close())
 	}
-	echo, err := l.server.Listen(lanPort)
+	echo, err := l.Server.Listen(lanPort)
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -62,4 +62,4 @@ func serveEach(l net.Listener, serve func(net.Conn)) {
 }
 
 // Close ends the server and all connections.
-func (l *lan) Close() error { return errors.Join(l.LAN.Close(), l.server.Close()) }
+func (l *LAN) Close() error { return errors.Join(l.LAN.Close(), l.Server.Close()) }

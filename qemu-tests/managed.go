@@ -22,55 +22,55 @@ type Managed struct {
 	Name string
 	// Address leads to the node's API from the other machines.
 	Address string
-	config  client.Config
-	machine *machine
-	lan     *lan
-	partner *partner
-	arrays  []*array
-	number  int
-	folder  string // of the logs
-	keys    string // folder of the administrator's keys
+	Config  client.Config
+	Machine *Machine
+	LAN     *LAN
+	Partner *partner
+	Arrays  []*array
+	Number  int
+	Folder  string // of the logs
+	Keys    string // Folder of the administrator's keys
 }
 
 // Ready waits until the node's API answers.
-func (n *Managed) Ready(ctx context.Context) error { return n.ready(ctx) }
+func (n *Managed) Ready(ctx context.Context) error { return n.AwaitAPI(ctx) }
 
 // Await waits for a regular expression on the console of a VM.
 func (n *Managed) Await(ctx context.Context, vm, pattern string) error {
-	return n.read(ctx, vm, pattern)
+	return n.AwaitOutput(ctx, vm, pattern)
 }
 
-// reset ends the node at once and starts it again, as a power cut does. The test case needs
+// Reset ends the node at once and starts it again, as a power cut does. The test case needs
 // the arguments resettable.
-func (n *Managed) reset() error {
-	_, err := n.machine.monitor.Load().ask("system_reset")
+func (n *Managed) Reset() error {
+	_, err := n.Machine.monitor.Load().Ask("system_reset")
 	return err
 }
 
-// setPower cuts the node's power, or restores it. The test case needs the arguments resettable.
-func (n *Managed) setPower(on bool) error {
+// SetPower cuts the node's power, or restores it. The test case needs the arguments resettable.
+func (n *Managed) SetPower(on bool) error {
 	if on {
-		return n.tell("cont")
+		return n.Tell("cont")
 	}
-	return n.tell("system_reset", "stop")
+	return n.Tell("system_reset", "stop")
 }
 
-// tell gives QEMU commands.
-func (n *Managed) tell(commands ...string) error {
+// Tell gives QEMU commands.
+func (n *Managed) Tell(commands ...string) error {
 	for _, c := range commands {
-		if _, err := n.machine.monitor.Load().ask(c); err != nil {
+		if _, err := n.Machine.monitor.Load().Ask(c); err != nil {
 			return fmt.Errorf("%s: %s: %w", n.Name, c, err)
 		}
 	}
 	return nil
 }
 
-// resettable has QEMU start a machine again that is reset.
-var resettable = []string{"-action", "reboot=reset"}
+// Resettable has QEMU start a machine again that is reset.
+var Resettable = []string{"-action", "reboot=reset"}
 
 // administer runs the machines of one installation until their administrator is through.
 // The console is the first one's.
-func (l Lab) administer(ctx context.Context, machines []*machine, nodes []*Managed, first *console) error {
+func (l Lab) administer(ctx context.Context, machines []*Machine, nodes []*Managed, first *console) error {
 	ctx, cancel := context.WithTimeout(ctx, machines[0].Timeout)
 	defer cancel()
 	errs := make([]error, 1+len(machines))
@@ -78,7 +78,7 @@ func (l Lab) administer(ctx context.Context, machines []*machine, nodes []*Manag
 	for i, m := range machines {
 		k := first
 		if i > 0 {
-			rules, err := m.compile()
+			rules, err := m.Compile()
 			if err != nil {
 				return err
 			}
@@ -100,7 +100,7 @@ func (l Lab) administer(ctx context.Context, machines []*machine, nodes []*Manag
 }
 
 // install prepares the machines and makes their keys.
-func (l Lab) install(s Case) (machines []*machine, nodes []*Managed, err error) {
+func (l Lab) install(s Case) (machines []*Machine, nodes []*Managed, err error) {
 	dir := filepath.Join(l.folder(), s.Name+".keys")
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(l.folder(), 0o755)); err != nil {
 		return nil, nil, err
@@ -126,8 +126,8 @@ func (l Lab) install(s Case) (machines []*machine, nodes []*Managed, err error) 
 }
 
 // installNode prepares one of the machines.
-func (l Lab) installNode(s Case, i int, f *keys.Folder) (*machine, *Managed, error) {
-	n := &Managed{Name: fmt.Sprintf("node%d", i+1), number: i, folder: l.folder(), keys: f.Path}
+func (l Lab) installNode(s Case, i int, f *keys.Folder) (*Machine, *Managed, error) {
+	n := &Managed{Name: fmt.Sprintf("node%d", i+1), Number: i, Folder: l.folder(), Keys: f.Path}
 	k, err := f.Node(n.Name)
 	if err != nil {
 		return nil, nil, err
@@ -147,21 +147,21 @@ func (l Lab) installNode(s Case, i int, f *keys.Folder) (*machine, *Managed, err
 	if s.Unlike != nil {
 		s.Unlike(i, &s)
 	}
-	m, err := l.prepare(s)
+	m, err := l.Prepare(s)
 	if err != nil {
 		return nil, nil, err
 	}
-	n.machine = m
-	if m.api, err = freeAddress(); err != nil {
+	n.Machine = m
+	if m.APIPort, err = freeAddress(); err != nil {
 		return nil, nil, err
 	}
 	c, err := client.Keys(f.Path)
 	if err != nil {
 		return nil, nil, err
 	}
-	c.Address, c.Node = m.api, n.Name
-	n.Client, n.config = client.New(c), c
-	n.Address = strings.Replace(m.api, "127.0.0.1", "10.0.2.2", 1)
+	c.Address, c.Node = m.APIPort, n.Name
+	n.Client, n.Config = client.New(c), c
+	n.Address = strings.Replace(m.APIPort, "127.0.0.1", "10.0.2.2", 1)
 	return m, n, nil
 }
 

@@ -14,12 +14,12 @@ type Medium struct {
 	Script string
 }
 
-// grubCD is an ISO that boots by UEFI and by BIOS, from a CD drive or as a disk. Its GRUB talks
+// GrubCD is an ISO that boots by UEFI and by BIOS, from a CD drive or as a disk. Its GRUB talks
 // on the serial port and runs commands.
-func grubCD(commands string, files map[string]Source) Source {
+func GrubCD(commands string, files map[string]Source) Source {
 	const terminal = "serial\nterminal_input --append serial\nterminal_output --append serial\n"
 	m := &Medium{
-		Files:  map[string]Source{"boot/grub/grub.cfg": text(terminal + commands + "\n")},
+		Files:  map[string]Source{"boot/grub/grub.cfg": Text(terminal + commands + "\n")},
 		Script: "grub-mkrescue --fonts= --locales= --themes= -o image files",
 	}
 	for name, s := range files {
@@ -28,7 +28,7 @@ func grubCD(commands string, files map[string]Source) Source {
 	return Source{Medium: m}
 }
 
-func text(s string) Source { return Source{Bytes: func() []byte { return []byte(s) }} }
+func Text(s string) Source { return Source{Bytes: func() []byte { return []byte(s) }} }
 
 func (l Lab) makeMedium(m *Medium) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "ringo-medium")

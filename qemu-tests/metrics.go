@@ -12,9 +12,9 @@ import (
 	"strconv"
 )
 
-// scraper is an HTTP client with the administrator's certificate, as Prometheus would be.
-func (n *Managed) scraper() *http.Client {
-	c, roots := n.config, x509.NewCertPool()
+// Scraper is an HTTP client with the administrator's certificate, as Prometheus would be.
+func (n *Managed) Scraper() *http.Client {
+	c, roots := n.Config, x509.NewCertPool()
 	roots.AddCert(c.Authority)
 	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{
 		RootCAs: roots, ServerName: c.Node,
@@ -22,8 +22,8 @@ func (n *Managed) scraper() *http.Client {
 	}}}
 }
 
-// getText is the body of a successful GET.
-func getText(ctx context.Context, c *http.Client, url string) (string, error) {
+// GetText is the body of a successful GET.
+func GetText(ctx context.Context, c *http.Client, url string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
@@ -42,9 +42,9 @@ func getText(ctx context.Context, c *http.Client, url string) (string, error) {
 
 var heapMetric = regexp.MustCompile(`(?m)^ringo_host_memory_bytes\{.*\} (\S+)$`)
 
-// heap is the node's host memory by /metrics, of all owners together.
-func (n *Managed) heap(ctx context.Context, scraper *http.Client) (sum float64, err error) {
-	text, err := getText(ctx, scraper, "https://"+n.config.Address+"/metrics")
+// Heap is the node's host memory by /metrics, of all owners together.
+func (n *Managed) Heap(ctx context.Context, scraper *http.Client) (sum float64, err error) {
+	text, err := GetText(ctx, scraper, "https://"+n.Config.Address+"/metrics")
 	if err != nil {
 		return 0, err
 	}

@@ -14,7 +14,7 @@ import (
 // partner is a Linux VM with its bonding driver. Its NIC ethN has a cable to the node's eth(N+1).
 type partner struct {
 	*targettest.VM
-	cables []*patchCable
+	Cables []*patchCable
 }
 
 // startPartner boots it, with so many cables. It logs into the lab's folder.
@@ -26,7 +26,7 @@ func (l Lab) startPartner(cables int) (p *partner, err error) {
 			p.close()
 			return nil, err
 		}
-		p.cables = append(p.cables, c)
+		p.Cables = append(p.Cables, c)
 	}
 	if p.VM, err = targettest.Boot(l.Build, l.folder(), "vmlinuz-cloud", "bond", p.arguments(1)...); err != nil {
 		if p.close(); errors.Is(err, targettest.ErrNoVM) {
@@ -40,7 +40,7 @@ func (l Lab) startPartner(cables int) (p *partner, err error) {
 // arguments are QEMU's for the NICs at one end, 0 or 1. The NICs are named nic0, nic1 and so on.
 // Linux runs LACP only on those that have a speed.
 func (p *partner) arguments(end int) (args []string) {
-	for i, c := range p.cables {
+	for i, c := range p.Cables {
 		args = append(args,
 			"-netdev", fmt.Sprintf("socket,id=cable%d,udp=%s,localaddr=127.0.0.1:0", i, c.conn.LocalAddr()),
 			"-device", fmt.Sprintf("virtio-net-pci,id=nic%d,netdev=cable%[1]d,mac=02:00:00:0b:%02[2]x:%02[1]x,speed=1000,duplex=full,romfile=", i, end))
@@ -52,7 +52,7 @@ func (p *partner) close() {
 	if p.VM != nil {
 		p.Close()
 	}
-	for _, c := range p.cables {
+	for _, c := range p.Cables {
 		_ = c.conn.Close()
 	}
 }
@@ -60,7 +60,7 @@ func (p *partner) close() {
 // patchCable carries frames, one in each datagram, between the first two that send it one.
 type patchCable struct {
 	conn   *net.UDPConn
-	silent atomic.Bool // it loses all frames, and both ends keep their link
+	Silent atomic.Bool // it loses all frames, and both ends keep their link
 }
 
 func newPatchCable() (*patchCable, error) {
@@ -83,7 +83,7 @@ func (c *patchCable) carry() {
 		if len(ends) < 2 && !slices.Contains(ends, from) {
 			ends = append(ends, from)
 		}
-		if i := slices.Index(ends, from); i >= 0 && len(ends) == 2 && !c.silent.Load() {
+		if i := slices.Index(ends, from); i >= 0 && len(ends) == 2 && !c.Silent.Load() {
 			_, _ = c.conn.WriteToUDPAddrPort(frame[:n], ends[1-i]) // any cable may lose a frame
 		}
 	}

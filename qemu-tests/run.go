@@ -53,8 +53,8 @@ func (r Result) String() string {
 	return s
 }
 
-// notStarted is the result of a test case that could not be prepared.
-func (r Result) notStarted(err error) Result {
+// NotStarted is the result of a test case that could not be prepared.
+func (r Result) NotStarted(err error) Result {
 	if r.Reason = err.Error(); errors.Is(err, ErrAbsent) {
 		r.Verdict = Skip
 	}
@@ -84,11 +84,11 @@ func (l Lab) Run(ctx context.Context, s Case, seed uint64) Result {
 
 // run carries out the test case itself.
 func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
-	s = s.normal(seed)
+	s = s.WithDefaults(seed)
 	r := Result{Name: s.Name, Seed: seed, Verdict: Fail}
 	if !s.Idle {
 		var free func()
-		free, r.Queued = takeSlots(s.nodes())
+		free, r.Queued = TakeSlots(s.nodes())
 		defer free()
 	}
 	end, err := s.servePage()
@@ -104,20 +104,20 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 		arrays, endSAN, err = l.serveArrays(&s)
 	}
 	if err != nil {
-		return r.notStarted(err)
+		return r.NotStarted(err)
 	}
 	defer endSAN()
-	rules, err := s.compile()
+	rules, err := s.Compile()
 	if err != nil {
 		r.Reason = err.Error()
 		return r
 	}
 	machines, nodes, err := l.machines(s)
 	if err != nil {
-		return r.notStarted(err)
+		return r.NotStarted(err)
 	}
 	for _, n := range nodes {
-		n.arrays = arrays
+		n.Arrays = arrays
 	}
 	if s.LAN {
 		l, err := newLAN()
@@ -131,16 +131,16 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 			m.Args = append(slices.Clip(m.Args), l.Arguments(i)...)
 		}
 		for _, n := range nodes {
-			n.lan = l
+			n.LAN = l
 		}
 	}
 	if s.PartnerCables > 0 {
 		p, err := l.startPartner(s.PartnerCables)
 		if err != nil {
-			return r.notStarted(err)
+			return r.NotStarted(err)
 		}
 		defer p.close()
-		machines[0].Args, nodes[0].partner = append(slices.Clip(machines[0].Args), p.arguments(0)...), p
+		machines[0].Args, nodes[0].Partner = append(slices.Clip(machines[0].Args), p.arguments(0)...), p
 	}
 	start := time.Now()
 	r.Log = filepath.Join(l.folder(), s.Name+".log")
@@ -164,12 +164,12 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 }
 
 // machines prepares the one machine of most test cases, or all that are managed.
-func (l Lab) machines(s Case) ([]*machine, []*Managed, error) {
+func (l Lab) machines(s Case) ([]*Machine, []*Managed, error) {
 	if s.Manage != nil {
 		return l.install(s)
 	}
-	m, err := l.prepare(s)
-	return []*machine{m}, nil, err
+	m, err := l.Prepare(s)
+	return []*Machine{m}, nil, err
 }
 
 // ending is how an emulator ended. Code is 0 if the guest switched it off.
@@ -182,7 +182,7 @@ type ending struct {
 
 // emulate runs the emulator until it ends, the script is through, something
 // forbidden appears, or time is up.
-func (m *machine) emulate(ctx context.Context, k *console, logName string) error {
+func (m *Machine) emulate(ctx context.Context, k *console, logName string) error {
 	log, err := os.Create(logName)
 	if err != nil {
 		return err
@@ -206,12 +206,12 @@ func (m *machine) emulate(ctx context.Context, k *console, logName string) error
 
 // emulateQEMU runs QEMU, or what takes its arguments, with the serial port on
 // its standard input and output.
-func (m *machine) emulateQEMU(ctx context.Context, watch *watcher) (ending, error) {
-	q, err := newMonitor()
+func (m *Machine) emulateQEMU(ctx context.Context, watch *watcher) (ending, error) {
+	q, err := NewMonitor()
 	if err != nil {
 		return ending{}, err
 	}
-	defer q.close()
+	defer q.Close()
 	m.monitor.Store(q)
 	if m.Web != nil {
 		if m.web, err = freeAddress(); err != nil {
@@ -219,7 +219,7 @@ func (m *machine) emulateQEMU(ctx context.Context, watch *watcher) (ending, erro
 		}
 		go m.Web(ctx, "http://"+m.web)
 	}
-	args := append(m.command(), q.args()...)
+	args := append(m.Command(), q.Args()...)
 	fmt.Fprintf(watch.k.log, "%q\n", args)
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	input, err := cmd.StdinPipe()
@@ -234,7 +234,7 @@ func (m *machine) emulateQEMU(ctx context.Context, watch *watcher) (ending, erro
 		go q.disturb(quiet)
 	}
 	stuck := ""
-	state, err := runGroup(cmd, func() {
+	state, err := RunGroup(cmd, func() {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			stuck = m.whereStuck(q, watch.k.log)
 		}
@@ -247,7 +247,7 @@ func (m *machine) emulateQEMU(ctx context.Context, watch *watcher) (ending, erro
 
 // emulateBochs runs Bochs with the serial port on its connection. What Bochs
 // itself says is the end of the log.
-func (m *machine) emulateBochs(ctx context.Context, watch *watcher) (ending, error) {
+func (m *Machine) emulateBochs(ctx context.Context, watch *watcher) (ending, error) {
 	b, err := m.newBochs(ctx)
 	if err != nil {
 		return ending{}, err
@@ -263,7 +263,7 @@ func (m *machine) emulateBochs(ctx context.Context, watch *watcher) (ending, err
 
 // judge turns what was seen into a verdict. A time limit explains a missing
 // step and so is part of the message.
-func (m *machine) judge(k *console, end ending, ctx context.Context) error {
+func (m *Machine) judge(k *console, end ending, ctx context.Context) error {
 	err := k.finish()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = errors.Join(fmt.Errorf("not finished within %v", m.Timeout), err)
@@ -308,11 +308,11 @@ func (w *watcher) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// runGroup runs a command in a process group of its own and ends the whole
+// RunGroup runs a command in a process group of its own and ends the whole
 // group with it: what it started must not stay either. The group also ends if
 // this program dies; Linux ties that to the thread, which is why it is kept.
 // Before a run is cut off, beforeEnd is called.
-func runGroup(cmd *exec.Cmd, beforeEnd func()) (*os.ProcessState, error) {
+func RunGroup(cmd *exec.Cmd, beforeEnd func()) (*os.ProcessState, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}

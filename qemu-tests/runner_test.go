@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(fakeVariable) != "" {
 		fakeEmulator(os.Args[1:])
 	}
-	os.Exit(runScheduled(m))
+	os.Exit(m.Run())
 }
 
 // fakeEmulator runs a small script: commands separated by ';'.
@@ -241,11 +241,11 @@ func TestBundleOfACase(t *testing.T) {
 }
 
 func TestCommandLine(t *testing.T) {
-	m := machine{Case: Case{SMP: 3, Memory: "2G", Append: "a b", Icount: true, Args: []string{"-S"}}.normal(1), kernel: "k", initrd: "i"}
-	line := strings.Join(m.command(), " ")
-	m.disc = "d.iso"
-	require.Contains(t, strings.Join(m.command(), " "), "-no-reboot -cdrom d.iso -icount")
-	m.disc = ""
+	m := Machine{Case: Case{SMP: 3, Memory: "2G", Append: "a b", Icount: true, Args: []string{"-S"}}.WithDefaults(1), Kernel: "k", Initrd: "i"}
+	line := strings.Join(m.Command(), " ")
+	m.Disc = "d.iso"
+	require.Contains(t, strings.Join(m.Command(), " "), "-no-reboot -cdrom d.iso -icount")
+	m.Disc = ""
 	for _, part := range []string{"qemu-system-x86_64 -accel tcg", "-smp 3 -m 2G", "-kernel k -initrd i -append a b -icount shift=0,sleep=off -S", "thread=single", "-cpu EPYC,"} {
 		require.Contains(t, line, part)
 	}
@@ -254,34 +254,7 @@ func TestCommandLine(t *testing.T) {
 // TestSeveralThatCount: QEMU starves one of several processors that count
 // instructions unless it is disturbed.
 func TestSeveralThatCount(t *testing.T) {
-	require.True(t, Case{Icount: true, SMP: 2}.normal(1).Disturbed)
-	require.False(t, Case{Icount: true}.normal(1).Disturbed)
-	require.False(t, Case{SMP: 2}.normal(1).Disturbed)
-}
-
-// TestCasesAreSound checks the table itself: unique names, expressions that
-// compile, bundles that parse where they should.
-func TestCasesAreSound(t *testing.T) {
-	seen := map[string]bool{}
-	filled := strings.NewReplacer("{node}", "node1", "{san1}", "1", "{san2}", "2", "{target}", "iqn.2026-01.org.example:a")
-	for _, s := range Cases() {
-		require.Regexp(t, `^[a-z0-9-]+$`, s.Name)
-		require.False(t, seen[s.Name], s.Name)
-		seen[s.Name] = true
-		require.NotEmpty(t, s.About, s.Name)
-		require.True(t, len(s.Script) > 0 || s.Manage != nil, s.Name)
-		n := s.normal(1)
-		_, err := n.compile()
-		require.NoError(t, err, s.Name)
-		if strings.HasPrefix(s.Name, "bundle-") || s.Config == "" {
-			continue
-		}
-		read := func(name string) ([]byte, error) {
-			if _, ok := s.Files[name]; !ok {
-				return nil, os.ErrNotExist
-			}
-			return []byte("x"), nil
-		}
-		require.NoError(t, bundle.Make(&bytes.Buffer{}, []byte(filled.Replace(n.Config)), read), s.Name)
-	}
+	require.True(t, Case{Icount: true, SMP: 2}.WithDefaults(1).Disturbed)
+	require.False(t, Case{Icount: true}.WithDefaults(1).Disturbed)
+	require.False(t, Case{SMP: 2}.WithDefaults(1).Disturbed)
 }

@@ -6,8 +6,8 @@ import (
 	"ringo/network/qemunet"
 )
 
-// siteRoundTrip is the time to another of Case.Sites and back.
-const siteRoundTrip = 20 * time.Millisecond
+// SiteRoundTrip is the time to another of Case.Sites and back.
+const SiteRoundTrip = 20 * time.Millisecond
 
 // site returns that of node or array number i, from 0; "" in a test case without sites.
 func (s *Case) site(i int) string {
@@ -19,7 +19,7 @@ func (s *Case) site(i int) string {
 
 // lanSites describes the sites to the LAN.
 func (s *Case) lanSites(cut bool) qemunet.Sites {
-	sites := qemunet.Sites{Delay: siteRoundTrip / 2, Cut: cut}
+	sites := qemunet.Sites{Delay: SiteRoundTrip / 2, Cut: cut}
 	copy(sites.Of[:], s.Sites)
 	return sites
 }
@@ -32,14 +32,14 @@ func siteKey(site string) string {
 	return ", site: " + site
 }
 
-// cutSites cuts the link between the sites, or makes it whole: for the nodes' LAN, and for their cables to
+// CutSites cuts the link between the sites, or makes it whole: for the nodes' LAN, and for their cables to
 // the arrays of other sites.
-func cutSites(nodes []*Managed, cut bool) {
+func CutSites(nodes []*Managed, cut bool) {
 	for _, n := range nodes {
-		n.lan.SetSites(n.machine.lanSites(cut))
-		for _, a := range n.arrays {
-			for _, c := range a.cables[n.number] {
-				c.SetCut(cut && a.site != n.machine.site(n.number))
+		n.LAN.SetSites(n.Machine.lanSites(cut))
+		for _, a := range n.Arrays {
+			for _, c := range a.cables[n.Number] {
+				c.SetCut(cut && a.site != n.Machine.site(n.Number))
 			}
 		}
 	}

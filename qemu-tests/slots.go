@@ -13,9 +13,9 @@ var (
 	slotQueue sync.Mutex
 )
 
-// takeSlots waits until n emulators may run. It returns the function that frees
+// TakeSlots waits until n emulators may run. It returns the function that frees
 // their slots, and how long it waited.
-func takeSlots(n int) (free func(), queued time.Duration) {
+func TakeSlots(n int) (free func(), queued time.Duration) {
 	n = min(n, cap(slots)) // more than that are idle most of the time
 	start := time.Now()
 	slotQueue.Lock()

@@ -19,27 +19,27 @@ import (
 // before it is ended: a stand-still in a run that nobody watches leaves no
 // other trace.
 
-// monitor is QEMU's human monitor on a socket of its own.
-type monitor struct {
+// Monitor is QEMU's human monitor on a socket of its own.
+type Monitor struct {
 	folder string
 }
 
-func newMonitor() (*monitor, error) {
+func NewMonitor() (*Monitor, error) {
 	folder, err := os.MkdirTemp("", "ringo-")
-	return &monitor{folder}, err
+	return &Monitor{folder}, err
 }
 
-func (q *monitor) close() { _ = os.RemoveAll(q.folder) }
+func (q *Monitor) Close() { _ = os.RemoveAll(q.folder) }
 
-func (q *monitor) socket() string { return filepath.Join(q.folder, "monitor") }
+func (q *Monitor) socket() string { return filepath.Join(q.folder, "monitor") }
 
-func (q *monitor) args() []string {
+func (q *Monitor) Args() []string {
 	return []string{"-monitor", "unix:" + q.socket() + ",server=on,wait=off"}
 }
 
-// ask gives the monitor commands and returns all that it says within a second
+// Ask gives the monitor commands and returns all that it says within a second
 // after each.
-func (q *monitor) ask(commands ...string) (string, error) {
+func (q *Monitor) Ask(commands ...string) (string, error) {
 	conn, err := net.DialTimeout("unix", q.socket(), time.Second)
 	if err != nil {
 		return "", err
@@ -58,10 +58,10 @@ func (q *monitor) ask(commands ...string) (string, error) {
 
 // whereStuck asks twice for every processor's registers, and once for its APIC and
 // its stack, writes the answers to the log and gives a line for each processor.
-func (m *machine) whereStuck(q *monitor, log interface{ Write([]byte) (int, error) }) string {
-	names := loadSymbols(m.kernel + ".elf")
+func (m *Machine) whereStuck(q *Monitor, log interface{ Write([]byte) (int, error) }) string {
+	names := loadSymbols(m.Kernel + ".elf")
 	ask := func(commands ...string) string {
-		said, err := q.ask(commands...)
+		said, err := q.Ask(commands...)
 		if err != nil {
 			said += "monitor: " + err.Error()
 		}

@@ -44,10 +44,10 @@ func TestStuckMachineSaysWhere(t *testing.T) {
 	}
 	kernel := t.TempDir() + "/none"
 	require.NoError(t, os.WriteFile(kernel, nil, 0o644))
-	m := &machine{Case: Case{Emulator: QEMU, CPU: EPYC, SMP: 2, Memory: "64M", Timeout: 3 * time.Second, Args: []string{"-S"}}, kernel: kernel}
-	m.disc = kernel // an empty CD: nothing boots
+	m := &Machine{Case: Case{Emulator: QEMU, CPU: EPYC, SMP: 2, Memory: "64M", Timeout: 3 * time.Second, Args: []string{"-S"}}, Kernel: kernel}
+	m.Disc = kernel // an empty CD: nothing boots
 	m.Name, m.Script = "stuck", Expect("never")
-	rules, err := m.compile()
+	rules, err := m.Compile()
 	require.NoError(t, err)
 	err = m.emulate(context.Background(), &console{c: rules}, t.TempDir()+"/log")
 	require.ErrorContains(t, err, "not finished within 3s")

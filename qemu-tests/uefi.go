@@ -11,19 +11,19 @@ import (
 
 // Debian's UEFI firmware for QEMU (package ovmf), and its variables at the first start.
 const (
-	firmwareCode      = "/usr/share/OVMF/OVMF_CODE_4M.fd"
-	firmwareVariables = "/usr/share/OVMF/OVMF_VARS_4M.fd"
+	FirmwareCode      = "/usr/share/OVMF/OVMF_CODE_4M.fd"
+	FirmwareVariables = "/usr/share/OVMF/OVMF_VARS_4M.fd"
 
 	// The same with Secure Boot, and variables with a key of Debian's for tests.
 	secureCode      = "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd"
 	secureVariables = "/usr/share/OVMF/OVMF_VARS_4M.snakeoil.fd"
-	secureKey       = "/usr/share/ovmf/PkKek-1-snakeoil"
+	SecureKey       = "/usr/share/ovmf/PkKek-1-snakeoil"
 )
 
 // firmware gives the machine variables of its own.
-func (l Lab) firmware(m *machine) error {
+func (l Lab) firmware(m *Machine) error {
 	m.flash = filepath.Join(l.folder(), m.Name+".variables")
-	from := firmwareVariables
+	from := FirmwareVariables
 	if m.Secure {
 		from = secureVariables
 	}
@@ -37,7 +37,7 @@ func (l Lab) firmware(m *machine) error {
 	return os.WriteFile(m.flash, data, 0o644)
 }
 
-func (m *machine) firmwareArgs() []string {
+func (m *Machine) firmwareArgs() []string {
 	if m.Secure { // its variables can be changed by system management mode alone
 		return []string{
 			"-machine", "q35,smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on", "-global", "ICH9-LPC.disable_s3=1",
@@ -47,19 +47,19 @@ func (m *machine) firmwareArgs() []string {
 	}
 	return []string{
 		"-machine", "q35",
-		"-drive", "if=pflash,format=raw,readonly=on,file=" + firmwareCode,
+		"-drive", "if=pflash,format=raw,readonly=on,file=" + FirmwareCode,
 		"-drive", "if=pflash,format=raw,file=" + m.flash,
 	}
 }
 
 // makeVolume puts image and bundle where firmware looks on a disk that it does not know.
-func (l Lab) makeVolume(m *machine) error {
-	m.volume = filepath.Join(l.folder(), m.Name+".volume")
-	folder := filepath.Join(m.volume, "EFI", "BOOT")
-	if err := errors.Join(os.RemoveAll(m.volume), os.MkdirAll(folder, 0o755)); err != nil {
+func (l Lab) makeVolume(m *Machine) error {
+	m.VolumeImage = filepath.Join(l.folder(), m.Name+".volume")
+	folder := filepath.Join(m.VolumeImage, "EFI", "BOOT")
+	if err := errors.Join(os.RemoveAll(m.VolumeImage), os.MkdirAll(folder, 0o755)); err != nil {
 		return err
 	}
-	for name, from := range map[string]string{"BOOTX64.EFI": m.kernel, entry.BundleName: m.initrd} {
+	for name, from := range map[string]string{"BOOTX64.EFI": m.Kernel, entry.BundleName: m.Initrd} {
 		if from == "" {
 			continue
 		}

@@ -6,7 +6,7 @@
 # usage: scripts/released.sh FOLDER      writes FOLDER/ringo-RELEASE for each release
 set -eu
 
-# The last release comes first. qemu-tests/upgrade_test.go has the same list.
+# The last release comes first. qemu-tests/cases/upgrade_test.go has the same list.
 RELEASES="140b9c87 d24fb62"
 
 commit_of() {

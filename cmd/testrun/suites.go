@@ -24,7 +24,7 @@ type part struct {
 	work         work
 }
 
-const emulatorTests = "./qemu-tests"
+const emulatorTests = "./qemu-tests/cases"
 
 func cache(names ...string) (targets []string) {
 	for _, name := range names {
@@ -51,7 +51,7 @@ func testAll(o options) suite {
 			name: "unit", about: "unit tests and simulations", needs: []string{"page", "need-firmware"},
 			wants: slices.Concat([]string{"need-packages", "need-tgt", "need-generator", "need-kernels", "need-qemu"},
 				cache("initramfs-lio.cpio", "initramfs-nvmet.cpio"), []string{"image", "test-image", "guests", "dist"}),
-			work: eachPackage{goTest: goTest{packages: []string{"./..."}, flags: []string{"-p=4"}, timeout: 2 * time.Hour}, except: "ringo/qemu-tests"},
+			work: eachPackage{goTest: goTest{packages: []string{"./..."}, flags: []string{"-p=4"}, timeout: 2 * time.Hour}, except: "ringo/qemu-tests/cases"},
 		},
 		{
 			name: "race", about: "random use under the race detector", needs: []string{"need-gcc", "page", "need-firmware"},

@@ -102,7 +102,7 @@ func TestMakeInstallsOneStepAtATime(t *testing.T) {
 func TestMakeTestFailsWithAnyPart(t *testing.T) {
 	m := newMakeTree(t)
 	m.script("build/bin/testreport", "cat")
-	for failing, passes := range map[string]bool{"nothing": true, "list*": false, "*ringo/unit*": false, "*-race*": false, "*./qemu-tests": false} {
+	for failing, passes := range map[string]bool{"nothing": true, "list*": false, "*ringo/unit*": false, "*-race*": false, "*./qemu-tests/cases": false} {
 		m.script("build/toolchain/bin/go", `echo ringo/unit; case "$*" in `+failing+`) exit 1 ;; esac`)
 		out, err := m.make("test", "TESTED=")
 		require.Equal(t, passes, err == nil, "go %s fails: %s", failing, out)

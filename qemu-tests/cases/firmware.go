@@ -1,0 +1,57 @@
+package cases
+
+import (
+	"fmt"
+	"image"
+	"strings"
+	"time"
+
+	qt "ringo/qemu-tests"
+)
+
+// testLinux are the files of the Linux guest that checks its machine.
+var testLinux = map[string]qt.Source{"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"}}
+
+// firmwareGuests run on machine ringo-3.
+func firmwareGuests() []qt.Case {
+	return []qt.Case{
+		q35Kernel(), hyperV(), firmwareLinux("uefi"), firmwareLinux("bios"),
+		firmwareScreen("bios", image.Pt(720, 400), 0x0000AA), firmwareScreen("uefi", image.Pt(1280, 800), 0x000098),
+	}
+}
+
+func q35Kernel() qt.Case {
+	return qt.Case{
+		Name: "q35-kernel", About: "Linux on a Q35 without firmware", SMP: qt.ForGuests(qt.QEMU, 2), Timeout: 4 * time.Minute, Exit: qt.Killed,
+		Config: "vms:\n- name: linux\n  machine: ringo-3\n  memory: 256M\n  vcpus: 2\n  kernel: vmlinuz\n  initrd: initramfs\n" +
+			"  cmdline: console=ttyS0 panic=-1 cryptomgr.notests " + checks + "\n",
+		Files: testLinux, Script: guestScript(2), Forbid: acpiTrouble,
+	}
+}
+
+// hyperV has Linux keep time as Windows would.
+func hyperV() qt.Case {
+	s := q35Kernel()
+	s.Name, s.About = "hyper-v", "Linux without KVM's leaves takes Hyper-V's TSC page as its clock, and its synthetic timers"
+	s.Config = strings.Replace(s.Config, checks, "ringo.test=timer,clock,cpus,hyper-v", 1) + "  hyper-v: true\n  cpuid: {hide: [kvm]}\n"
+	s.Script = qt.Expect("Hypervisor detected: Microsoft Hyper-V", "RINGO-GUEST-UP cpus=2 .* clocksource=hyperv_clocksource_tsc_page",
+		"RINGO-CHECK hyper-v PASS", "RINGO-GUEST-DONE failed=0")
+	s.Forbid = append(s.Forbid, "unchecked MSR access")
+	return s
+}
+
+// acpiTrouble is how Linux complains of tables and of resources.
+var acpiTrouble = []string{`ACPI (BIOS )?(Error|Warning|Exception)`, `\[Firmware (Bug|Warn)\]`, `can't claim`, `no space for`, `nobody cared`}
+
+// firmwareLinux has firmware boot GRUB from a disk, and that Linux.
+func firmwareLinux(firmware string) qt.Case {
+	return qt.Case{
+		Name: "firmware-" + firmware, About: "firmware starts GRUB from a disk, and that Linux",
+		SMP: qt.ForGuests(qt.QEMU, 2), Timeout: 6 * time.Minute, Exit: qt.Killed,
+		Config: fmt.Sprintf("vms:\n- name: linux\n  firmware: %s\n  memory: 384M\n  vcpus: 2\n  disks: [{image: cd}]\n", firmware),
+		Files: map[string]qt.Source{
+			"cd": qt.GrubCD("linux /vmlinuz console=ttyS0 panic=-1 cryptomgr.notests "+checks+"\ninitrd /initramfs\nboot", testLinux),
+		},
+		Script: guestScript(2), Forbid: acpiTrouble,
+	}
+}

@@ -1,0 +1,152 @@
+package cases
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/network/qemunet"
+	qt "ringo/qemu-tests"
+)
+
+// blankLAN is a network with a DHCP server, which gives the addresses from 10.0.2.15 on. That is the
+// user network of a QEMU without a machine.
+type blankLAN struct {
+	*qemunet.LAN
+	api map[string]string // the port of this PC that leads to port 443 of each address
+}
+
+func unusedAddress(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// emulate runs QEMU until the test ends, and gives what it prints.
+func emulate(ctx context.Context, t *testing.T, args ...string) *output {
+	c := exec.CommandContext(ctx, qt.QEMU, append([]string{"-nodefaults", "-display", "none"}, args...)...)
+	out, err := c.StdoutPipe()
+	require.NoError(t, err)
+	c.Stderr = os.Stderr
+	require.NoError(t, c.Start())
+	t.Cleanup(func() {
+		_ = c.Process.Kill()
+		_ = c.Wait()
+	})
+	return &output{from: out}
+}
+
+func newBlankLAN(ctx context.Context, t *testing.T, machines int) blankLAN {
+	wires, err := qemunet.New()
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = wires.Close() })
+	lan, user := blankLAN{wires, map[string]string{}}, "user,id=pc,restrict=on"
+	for i := range machines {
+		address := fmt.Sprintf("10.0.2.%d", 15+i)
+		lan.api[address] = unusedAddress(t)
+		user += fmt.Sprintf(",hostfwd=tcp:%s-%s:443", lan.api[address], address)
+	}
+	cable := wires.Arguments(machines)[:2]
+	emulate(ctx, t, append(cable, "-machine", "none", "-netdev", user,
+		"-netdev", "hubport,id=a,hubid=0,netdev=lan", "-netdev", "hubport,id=b,hubid=0,netdev=pc")...)
+	return lan
+}
+
+// blankMachine is a server with the stock image and two empty NVMe disks.
+type blankMachine struct {
+	number int // its port in the LAN
+	stock  string
+	uefi   bool
+	memory string
+	cpus   int
+}
+
+// boot gives what its console shows for the adoption. The console goes into a log.
+func (m blankMachine) boot(ctx context.Context, t *testing.T, lan blankLAN) (address, code string) {
+	args := append(lan.Arguments(m.number),
+		"-machine", "q35", "-accel", "tcg", "-cpu", qt.EPYC, "-m", m.memory, "-smp", fmt.Sprint(m.cpus), "-serial", "stdio",
+		"-drive", "if=none,id=stick,format=raw,readonly=on,file="+m.stock,
+	)
+	for disk, more := range []string{",bootindex=1", ""} {
+		file := filepath.Join(t.TempDir(), "disk")
+		command(t, 0, "truncate", "-s", "2G", file)
+		args = append(args, "-drive", fmt.Sprintf("if=none,id=d%d,format=raw,cache=unsafe,file=%s", disk, file),
+			"-device", fmt.Sprintf("nvme,drive=d%d,serial=n%dd%d%s", disk, m.number, disk, more))
+	}
+	if m.uefi {
+		args = append(args, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2")
+		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+qt.FirmwareCode, "-drive", "if=pflash,format=raw,snapshot=on,file="+qt.FirmwareVariables)
+	} else { // SeaBIOS tries no second hard disk, which a stick would be
+		args = append(args, "-device", "ide-cd,drive=stick,bootindex=2")
+	}
+	var logged sync.WaitGroup
+	t.Cleanup(logged.Wait)
+	console := emulate(ctx, t, args...)
+	offer := regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`)
+	for piece := make([]byte, 4096); !offer.Match(console.all); {
+		n, err := console.from.Read(piece)
+		console.all = append(console.all, piece[:n]...)
+		require.NoError(t, err, "%s", console.all)
+	}
+	shown := offer.FindStringSubmatch(string(console.all))
+	logged.Go(func() {
+		console.until("\x00never")
+		_ = os.WriteFile(filepath.Join(lab.Build, "qemu-tests", fmt.Sprintf("%s-%d.log", t.Name(), m.number+1)), console.all, 0o644)
+	})
+	return shown[1], shown[2]
+}
+
+// TestBlankMachines goes from three servers with the stock image to a cluster with an HA VM,
+// by the commands of the manual. Two have a BIOS and a CD, the last UEFI and a stick.
+func TestBlankMachines(t *testing.T) {
+	schedule(t)
+	reserve(t, 2)
+	root := install(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 14*time.Minute)
+	defer cancel()
+	config, commands := t.TempDir(), 0
+	ringoctl := func(args ...string) string {
+		c := exec.CommandContext(ctx, filepath.Join(root, "usr/bin/ringoctl"), args...)
+		c.Env = append(os.Environ(), "RINGO_CONFIG="+config)
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "ringoctl %q: %s", args, out)
+		return string(out)
+	}
+	typed := func(args ...string) {
+		commands++
+		t.Logf("ringoctl %q\n%s", args, ringoctl(args...))
+	}
+	typed("init")
+
+	lan, first := newBlankLAN(ctx, t, 3), ""
+	for i := range 3 {
+		m := blankMachine{number: i, stock: filepath.Join(root, "usr/share/ringo/ringo-stock.iso"), uefi: i == 2, memory: "768M", cpus: 1}
+		address, code := m.boot(ctx, t, lan)
+		if first == "" {
+			first = address
+		}
+		typed("node", "adopt", lan.api[address], "--code", code, "--install", "nvme0n1")
+	}
+
+	typed("cluster", "create", "office")
+	typed("--node", "node2", "node", "join", first)
+	typed("--node", "node3", "node", "join", first)
+	typed("pool", "create", "shared", "node1:nvme1n1", "node2:nvme1n1", "node3:nvme1n1")
+	typed("vm", "create", "web", "--memory", "64M", "--disk", "64M", "--pool", "shared", "--network", "lan", "--firmware", "bios", "--protect", "--start")
+	require.LessOrEqual(t, commands, 10)
+	for running := regexp.MustCompile(`(?m)^web .*running`); !running.MatchString(ringoctl("cluster", "show")); {
+		time.Sleep(time.Second)
+	}
+	require.Contains(t, ringoctl("--node", "node3", "node", "show"), "image a of the disk")
+	require.Contains(t, ringoctl("audit", "--action", "create-cluster"), "office")
+}

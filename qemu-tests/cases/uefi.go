@@ -1,0 +1,41 @@
+package cases
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	v1 "ringo/api/v1"
+
+	qt "ringo/qemu-tests"
+)
+
+// variablesStored is longer than a node takes to store a change of the UEFI variables, even of a guest
+// that keeps changing them.
+const variablesStored = 17 * time.Second
+
+// nodesUEFI fails a VM with UEFI firmware over, whose guest counts its starts in a UEFI variable.
+func nodesUEFI(files map[string]qt.Source, disks []string) qt.Case {
+	const cmdline = "console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=uefi-variable,durable"
+	s := poolCluster(files, disks)
+	s.Name, s.About = "nodes-uefi", "a UEFI VM keeps its variables and its data when its node loses the power or the network"
+	s.Memory, s.Timeout, s.Arrays = "1G", 2*s.Timeout, []string{qt.Tgt, qt.Tgt}
+	s.Files = map[string]qt.Source{"cd": qt.GrubCD("linux /vmlinuz "+cmdline+"\ninitrd /initramfs\nboot", files)}
+	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
+		r := &poolRun{ctx: ctx, nodes: nodes, define: func(vm *v1.Definition) {
+			vm.Firmware, vm.Memory, vm.Kernel, vm.Initrd, vm.Cmdline = "uefi", 256<<20, "", "", ""
+			vm.Disks = append(vm.Disks, v1.DefinedDisk{Image: "cd", ReadOnly: true})
+		}}
+		starts := 0
+		r.started = func() error {
+			found, err := r.number("RINGO-STARTS")
+			if starts++; err == nil && found != starts {
+				err = fmt.Errorf("start %d on %s is number %d by the UEFI variable", starts, r.at.Name, found)
+			}
+			time.Sleep(variablesStored)
+			return err
+		}
+		return r.run(twoArrays(), (*poolRun).loseNode, (*poolRun).isolate)
+	}
+	return s
+}

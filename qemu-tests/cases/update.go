@@ -1,0 +1,58 @@
+package cases
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"time"
+
+	qt "ringo/qemu-tests"
+)
+
+// updates replace Ringo on the disk that it starts from.
+func updates() []qt.Case {
+	s := qt.Case{
+		Name: "update", About: "a new image is tried once, and stays after it has run well", SMP: 2, Memory: "512M", Timeout: 6 * time.Minute, Exit: qt.Killed,
+		Config: "node: {name: \"{node}\"}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]\n",
+		Files:  map[string]qt.Source{}, Updatable: true, Args: []string{"-action", "reboot=reset"}, Manage: update,
+	}
+	uefi := s
+	uefi.Name, uefi.UEFI, uefi.Soak = "update-uefi", true, true
+	return []qt.Case{s, uefi}
+}
+
+func update(ctx context.Context, nodes []*qt.Managed) error {
+	n := nodes[0]
+	name, err := qt.FromRoot("build/ringo")
+	if err != nil {
+		return err
+	}
+	image, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	send := func() error {
+		return n.Send(ctx, http.MethodPost, "/v1/node/update", bytes.NewReader(image), int64(len(image)), nil)
+	}
+	for i, step := range []func() error{
+		func() error { return n.CheckSlot(ctx, "a") },
+		send,
+		func() error { return n.Restart(ctx) },
+		func() error { return n.CheckSlot(ctx, "b") },
+		func() error { return n.Restart(ctx) }, // too soon
+		func() error { return n.CheckSlot(ctx, "a") },
+		send,
+		func() error { return n.Restart(ctx) },
+		func() error { return n.CheckSlot(ctx, "b") },
+		func() error { return n.AwaitLog(ctx, `the new image of Ringo runs well`) },
+		func() error { return n.Restart(ctx) },
+		func() error { return n.CheckSlot(ctx, "b") },
+	} {
+		if err := step(); err != nil {
+			return fmt.Errorf("update, step %d: %w", i+1, err)
+		}
+	}
+	return nil
+}
