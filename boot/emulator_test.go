@@ -125,7 +125,7 @@ func write(t *testing.T, dir, name string, b []byte) string {
 	return path
 }
 
-// runEmulator gives what the guest prints until it turns itself off.
+// runEmulator returns what the guest prints until it turns itself off.
 func runEmulator(t *testing.T, qemu string, load []string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), emuLimit)
 	defer cancel()

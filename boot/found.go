@@ -27,7 +27,7 @@ var kinds = []struct {
 // multiboot2 is the header's magic number, little-endian.
 const multiboot2 = "\xD6\x50\x52\xE8"
 
-// describe says what the start of a file looks like.
+// describe returns what the start of a file looks like.
 func describe(head []byte) string {
 	if len(head) == 0 {
 		return "an empty file"

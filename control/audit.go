@@ -19,7 +19,7 @@ const auditTimeout = 5 * time.Second
 // Audit reads the audit logs of the cluster's nodes, which also have the tasks that have ended.
 type Audit struct{ *env }
 
-// List gives the newest entries of all nodes that a query chooses.
+// List returns the newest entries of all nodes that a query chooses.
 func (a *Audit) List(ctx context.Context, u User, q v1.AuditQuery) v1.Audit {
 	q.Limit = cmp.Or(q.Limit, audit.DefaultLimit)
 	var others []string

@@ -53,7 +53,7 @@ func (s *Settings) DeleteWithDisks(ctx context.Context, name string, o v1.Delete
 	return all, nil
 }
 
-// whyKept says why a volume outlives its VM; empty if it does not.
+// whyKept returns why a volume outlives its VM; empty if it does not.
 func (s *Settings) whyKept(ctx context.Context, d *bundle.VM, volume string) string {
 	if !slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.Volume == volume && !k.ReadOnly }) {
 		return "the VM only reads it"

@@ -123,7 +123,7 @@ func (h *HA) setRunning(ctx context.Context, u User, name string, on bool) error
 	}
 }
 
-// whyUnplaced says why an HA VM that should run has no node; "" if it is about to get one.
+// whyUnplaced returns why an HA VM that should run has no node; "" if it is about to get one.
 func (e *env) whyUnplaced(name string, members []v1.Member) (why string) {
 	_ = e.member.View(func(v agent.View) {
 		if v.State == nil || v.VMs[name] == nil || !v.VMs[name].On || v.VMs[name].Owner != "" {

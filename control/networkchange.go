@@ -10,7 +10,7 @@ import (
 	"ringo/cluster/agent/heartbeat"
 )
 
-// NetworkChange says what has become of the last change of the networks.
+// NetworkChange returns what has become of the last change of the networks.
 func (h *Host) NetworkChange() v1.NetworkChange {
 	s := h.node.Rollback.Status()
 	x := v1.NetworkChange{State: string(s.State), Missing: s.Missing}

@@ -43,7 +43,7 @@ func (m *outgoing) begin(x v1.Moving, o *migration.Options) (end func()) {
 	}
 }
 
-// list gives the migrations, sorted by VM.
+// list returns the migrations, sorted by VM.
 func (m *outgoing) list() (all []v1.Moving) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

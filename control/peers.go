@@ -22,7 +22,7 @@ type User struct {
 	Tags       []string  // the role is limited to the VMs with one of them; none: no limit
 }
 
-// Sees tells whether the role holds for a VM with some tags.
+// Sees reports whether the role holds for a VM with some tags.
 func (u User) Sees(tags []string) bool {
 	return len(u.Tags) == 0 || slices.ContainsFunc(tags, func(tag string) bool { return slices.Contains(u.Tags, tag) })
 }

@@ -42,7 +42,7 @@ type provisioning struct {
 	autostart bool // as the definition has it
 }
 
-// CheckProvision says what StartProvision would make, before the client uploads anything.
+// CheckProvision returns what StartProvision would make, before the client uploads anything.
 func (s *Settings) CheckProvision(n v1.Provision) (v1.ProvisionPlan, error) {
 	p := &provisioning{Settings: s, Provision: n}
 	defer p.close()

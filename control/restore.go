@@ -78,7 +78,7 @@ func protectionOf(v *state.VM) v1.Protect {
 	return v1.Protect{Priority: v.Priority, Apart: v.AntiAffinity, Site: v.Site}
 }
 
-// Configuration gives the cluster's policy and its HA VMs.
+// Configuration returns the cluster's policy and its HA VMs.
 func (c *Cluster) Configuration() (x v1.ClusterConfiguration, err error) {
 	m, err := c.membership()
 	if err != nil {

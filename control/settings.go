@@ -21,7 +21,7 @@ type Settings struct {
 	guestCPUs int // of the machine
 }
 
-// Export gives ringo.yaml with all changes.
+// Export returns ringo.yaml with all changes.
 func (s *Settings) Export() (v1.Settings, error) {
 	text, current, err := s.node.Config.Text()
 	return v1.Settings{Text: string(text), Version: s.keyed(current)}, err
@@ -75,7 +75,7 @@ func (s *Settings) Preview(text []byte, pre version.Precondition) (all []v1.Sett
 	return all, nil
 }
 
-// checked gives the config store's version, if it meets the precondition.
+// checked returns the config store's version, if it meets the precondition.
 func (s *Settings) checked(pre version.Precondition) (string, error) {
 	_, current, err := s.node.Config.Text()
 	if err != nil {
@@ -140,7 +140,7 @@ func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err err
 	return own, changed, err
 }
 
-// haVM gives the latest state of an HA VM; nil if the VM is not one.
+// haVM returns the latest state of an HA VM; nil if the VM is not one.
 func (s *Settings) haVM(name string) *state.VM {
 	if s.member == nil {
 		return nil
@@ -151,7 +151,7 @@ func (s *Settings) haVM(name string) *state.VM {
 	return s.member.Latest(name)
 }
 
-// VMText gives a VM's latest definition as YAML.
+// VMText returns a VM's latest definition as YAML.
 func (s *Settings) VMText(name string) (v1.Settings, error) {
 	known := s.haVM(name)
 	x, err := s.vms.Find(name)

@@ -155,7 +155,7 @@ func (s *Shared) checkAll(ctx context.Context, u User, text []byte) (v1.SharedCh
 	return all, nil
 }
 
-// Check says what a text would change on this node.
+// Check returns what a text would change on this node.
 func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	all := v1.SharedChanges{Changes: []v1.NodeChange{}}
 	shared, err := readShared(text)
@@ -203,7 +203,7 @@ func (s *Shared) render(shared settings.Shared) (r rendering, err error) {
 
 var problemKey = regexp.MustCompile(`^([a-z]+)\[(\d+)\]\.?([a-z-]*)`)
 
-// explain says what is wrong with the rendered ringo.yaml t, by the lines of the cluster's text.
+// explain returns what is wrong with the rendered ringo.yaml t, by the lines of the cluster's text.
 func (s *Shared) explain(err error, shared settings.Shared, t *settings.Tree) string {
 	problems, ok := errors.AsType[bundle.Problems](err)
 	if !ok {
@@ -244,7 +244,7 @@ func (s *Shared) Run(ctx context.Context) {
 	}
 }
 
-// leased tells whether the node has a lease. Without one its copy of the cluster's text may be old.
+// leased reports whether the node has a lease. Without one its copy of the cluster's text may be old.
 func (e *env) leased() (yes bool) {
 	_ = e.member.View(func(v agent.View) { yes = v.Leased })
 	return yes

@@ -21,7 +21,7 @@ type Snapshots struct {
 	tasks  *task.Manager
 }
 
-// List gives a VM's snapshots, the oldest first.
+// List returns a VM's snapshots, the oldest first.
 func (s *Snapshots) List(vmName string) (all []v1.Snapshot, err error) {
 	list, err := s.node.Snapshots.List(vmName)
 	for _, x := range list {

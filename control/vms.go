@@ -20,7 +20,7 @@ type VMs struct {
 	ha    *HA
 }
 
-// List gives the VMs on this node.
+// List returns the VMs on this node.
 func (s *VMs) List() (all []v1.VM) {
 	offers := s.processors().Offers
 	for _, v := range s.node.VMs.List() {
@@ -31,7 +31,7 @@ func (s *VMs) List() (all []v1.VM) {
 	return all
 }
 
-// Find gives a VM on this node, or an HA VM that no node has.
+// Find returns a VM on this node, or an HA VM that no node has.
 func (s *VMs) Find(name string) (v1.VM, error) {
 	v, err := s.node.VMs.Find(name)
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *VMs) checked(name string, pre version.Precondition) (*vm.VM, error) {
 	return v, pre.Check(s.describe(v).Version)
 }
 
-// unassigned gives an HA VM that is not on this node.
+// unassigned returns an HA VM that is not on this node.
 func (s *VMs) unassigned(name string) (v1.VM, error) {
 	_, none := s.node.VMs.Find(name)
 	if none == nil {

@@ -22,7 +22,7 @@ func (c *Cursor) Lookup(addr uint64) *Region {
 	return c.search(addr)
 }
 
-// holds tells whether addr is in the region of the last access.
+// holds reports whether addr is in the region of the last access.
 func (c *Cursor) holds(addr uint64) bool {
 	r := c.hit
 	return r != nil && addr-r.Start <= r.Last-r.Start && c.list == c.bus.regions.Load()

@@ -46,7 +46,7 @@ func (vm *VM) Arrive() (*Arrival, error) {
 // Memory implements Content.
 func (a *Arrival) Memory(at memory.GPA, p []byte) error { return a.board.space.WriteROM(p, at) }
 
-// MayWait tells whether Memory may wait for frames, for as long as the node has none.
+// MayWait reports whether Memory may wait for frames, for as long as the node has none.
 func (a *Arrival) MayWait() bool { return a.board.space.Dynamic() }
 
 // ZeroMemory implements Content.

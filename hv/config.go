@@ -75,7 +75,7 @@ type Config struct {
 	// the place of the bytes above; the VM closes it. Nil means those bytes.
 	Files func() (*Files, error)
 
-	// Cards opens what is behind the VM's disks and network cards each time that it is
+	// Cards opens what is behind the VM's disks and NICs each time that it is
 	// turned on; the VM closes them. Nil means that it has none.
 	Cards func() (*machine.Cards, error)
 

@@ -48,7 +48,7 @@ func sparseDisk(t *testing.T, size uint64) block.Disk {
 	return d
 }
 
-// copyRounds gives a function that copies the next round from one disk to another.
+// copyRounds returns a function that copies the next round from one disk to another.
 func copyRounds(t *testing.T, from *block.Handle, to block.Disk) func() {
 	l := &leaving{disk: from, changes: from.Watch()}
 	target := &Arrival{board: &board{cards: &machine.Cards{Disks: []machine.Disk{{Disk: to}}}}}

@@ -174,7 +174,7 @@ func (d *Departure) Size() uint64 {
 // HotplugEnd is the address after the region of hot-added memory; 0 if there is none.
 func (d *Departure) HotplugEnd() uint64 { return uint64(d.board.layout.Hotplug.End()) }
 
-// underWay tells whether d, which may be nil, still copies.
+// underWay reports whether d, which may be nil, still copies.
 func (d *Departure) underWay() bool {
 	return d != nil && !d.ended.Load()
 }
@@ -220,10 +220,10 @@ func (d *Departure) Freeze(ctx context.Context) error {
 	})
 }
 
-// Ran tells whether the VM was running when it was frozen, and so must run on the destination.
+// Ran reports whether the VM was running when it was frozen, and so must run on the destination.
 func (d *Departure) Ran() bool { return d.ran }
 
-// State gives the frozen VM's state without its memory, as a snapshot stream.
+// State returns the frozen VM's state without its memory, as a snapshot stream.
 func (d *Departure) State() ([]byte, error) {
 	var p bytes.Buffer
 	err := d.vm.operate("move", func() error {

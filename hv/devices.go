@@ -72,7 +72,7 @@ func (b builder) areas() []*vcpu.Area {
 	return areas
 }
 
-// deliver carries an interrupt message to the local APICs and tells whether one has
+// deliver carries an interrupt message to the local APICs and reports whether one has
 // accepted it.
 func (b *board) deliver(m apic.Message) bool { return apic.Deliver(b.backVM.Area(), m, b.waker) }
 

@@ -98,7 +98,7 @@ func (d teardown) hold() {
 	}
 }
 
-// unhold marks a board's RAM as freed, and tells whether VM.held counted it.
+// unhold marks a board's RAM as freed, and reports whether VM.held counted it.
 func (d teardown) unhold() bool {
 	vm, b := d.vm, d.board
 	vm.mu.Lock()

@@ -31,7 +31,7 @@ func (c *cpu) halt(*vcpu.Exit) bool {
 	return true
 }
 
-// pause gives other goroutines a turn while the guest spins.
+// pause returns other goroutines a turn while the guest spins.
 func (c *cpu) pause(*vcpu.Exit) bool {
 	runtime.Gosched()
 	return true
@@ -78,7 +78,7 @@ func (c *cpu) shutdown(*vcpu.Exit) bool {
 	return c.crash(CauseShutdown, "")
 }
 
-// resetsByFault tells whether the triple fault is on purpose: Linux with
+// resetsByFault reports whether the triple fault is on purpose: Linux with
 // reboot=triple, FreeBSD and others load an empty IDT and execute INT3. A guest that
 // comes to it by mistake has an IDT, or another instruction.
 func (c *cpu) resetsByFault() bool {

@@ -73,7 +73,7 @@ func (g *gate) set(m mode) {
 	g.cond.Broadcast()
 }
 
-// quitting tells whether the vCPU goroutines have been told to end.
+// quitting reports whether the vCPU goroutines have been told to end.
 func (g *gate) quitting() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -98,7 +98,7 @@ func (g *gate) change(m mode) {
 	g.mode = m
 }
 
-// closing gives a channel that is closed when the vCPUs are to pause or quit.
+// closing returns a channel that is closed when the vCPUs are to pause or quit.
 func (g *gate) closing() <-chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -125,7 +125,7 @@ func (g *gate) atRest(ctx context.Context) error {
 	return nil
 }
 
-// resting tells whether all vCPU goroutines are parked or, in modeQuit, have ended.
+// resting reports whether all vCPU goroutines are parked or, in modeQuit, have ended.
 func (g *gate) resting() bool {
 	if g.mode == modeQuit {
 		return g.live == 0

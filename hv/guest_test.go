@@ -43,7 +43,7 @@ func newTestHost(t testing.TB) *testHost {
 	return h
 }
 
-// logged tells whether a line of the node's log has the words.
+// logged reports whether a line of the node's log has the words.
 func (h *testHost) logged(words string) bool { return strings.Contains(h.lines(), words) }
 
 // forget empties the node's log.
@@ -155,7 +155,7 @@ func (v *testVM) printed() string {
 	return v.out.String()
 }
 
-// wait gives the reason for which the VM stopped by itself.
+// wait returns the reason for which the VM stopped by itself.
 func (v *testVM) wait(t testing.TB) Reason {
 	t.Helper()
 	select {

@@ -77,7 +77,7 @@ func (h *Host) ticks(d time.Duration) uint64 {
 	return max(1, uint64(max(0, d).Seconds()*float64(h.TSCHz)))
 }
 
-// keepsTSC tells whether this host can run a guest's TSC at hz, natively or by TSC scaling.
+// keepsTSC reports whether this host can run a guest's TSC at hz, natively or by TSC scaling.
 func (h *Host) keepsTSC(hz uint64) bool {
 	here := h.TSCHz
 	return sameTSC(hz, here) || vcpu.TSCRatio(hz, here) != 0 && h.Backend.Caps().TSCScaling

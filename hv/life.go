@@ -169,7 +169,7 @@ func (b *board) expire() {
 	go b.vm.expire(b)
 }
 
-// overdue tells whether the run-until deadline has passed. The deadline may have been extended
+// overdue reports whether the run-until deadline has passed. The deadline may have been extended
 // since a vCPU saw it expire.
 func (b *board) overdue() bool {
 	at := b.backVM.Area().RunUntil.Load()

@@ -89,7 +89,7 @@ func emulated(serve func(*emulate.Emulator, *vcpu.Exit) error) func(*cpu, *vcpu.
 	return func(c *cpu, e *vcpu.Exit) bool { return c.survives(serve(c.emul, e)) }
 }
 
-// survives ends the VM if the emulator has failed, and tells whether the vCPU goes on.
+// survives ends the VM if the emulator has failed, and reports whether the vCPU goes on.
 func (c *cpu) survives(err error) bool {
 	if err == nil {
 		return true

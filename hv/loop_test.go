@@ -32,7 +32,7 @@ func (s *script) Run(e *vcpu.Exit) error {
 	return nil
 }
 
-// scripted gives a vCPU whose loop meets exits from a script, then its end.
+// scripted returns a vCPU whose loop meets exits from a script, then its end.
 // The guest is at an instruction that reads the debug window.
 func scripted(t testing.TB, exit vcpu.Exit) (*cpu, *script) {
 	v := newTestVM(t, nil, func(a *asm.Asm) {

@@ -27,7 +27,7 @@ func (vm *VM) ChangeMedium(drive int, medium block.Disk) error {
 	return err
 }
 
-// Ejected tells whether the guest has ejected the medium that was last put into a CD drive.
+// Ejected reports whether the guest has ejected the medium that was last put into a CD drive.
 func (vm *VM) Ejected(drive int) bool {
 	vm.mu.Lock()
 	b := vm.board

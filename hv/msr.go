@@ -141,7 +141,7 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 // model is the processor that the guest sees now; a restore may change the policy.
 func (b *board) model() state.Model { return state.Model{Policy: b.policy, CR4: b.cr4} }
 
-// has tells whether a register exists that only some guests have.
+// has reports whether a register exists that only some guests have.
 func (b *board) has(number uint32) bool {
 	switch number {
 	case x86.MSRArchCapabilities:

@@ -20,7 +20,7 @@ type NVRAM struct {
 // NVRAM is the VM's.
 func (vm *VM) NVRAM() *NVRAM { return &vm.nvram }
 
-// Get gives the current content, which must not be changed.
+// Get returns the current content, which must not be changed.
 func (n *NVRAM) Get() ([]byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

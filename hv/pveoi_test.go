@@ -18,7 +18,7 @@ func pausedOn(t *testing.T, version string) *testVM {
 	return v
 }
 
-// seesPVEOI tells what CPUID says to the guest.
+// seesPVEOI returns what CPUID says to the guest.
 func seesPVEOI(t *testing.T, v *testVM) bool {
 	a := v.board.cpus[0].area
 	for _, e := range a.CPUID[:a.NumCPUID] {

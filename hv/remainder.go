@@ -70,7 +70,7 @@ func (r *Remainder) Commit() error {
 	})
 }
 
-// Committed tells whether Commit was called. r may be nil.
+// Committed reports whether Commit was called. r may be nil.
 func (r *Remainder) Committed() bool { return r != nil && r.committed.Load() }
 
 // Close says that the destination needs no more pages.

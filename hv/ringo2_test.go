@@ -16,7 +16,7 @@ import (
 	"ringo/x86/asm"
 )
 
-// withCards is a machine with a disk and a network card.
+// withCards is a machine with a disk and a NIC.
 func withCards(t *testing.T) func(*Config) {
 	w, err := vswitch.New(vswitch.Config{})
 	require.NoError(t, err)

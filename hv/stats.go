@@ -67,7 +67,7 @@ func (c *cpu) guestTicks() uint64 {
 	return atomic.LoadUint64(&c.area.GuestTicks) // it exits all the time
 }
 
-// Stats gives the sum over all vCPUs; while it is off, what they were at its end.
+// Stats returns the sum over all vCPUs; while it is off, what they were at its end.
 func (vm *VM) Stats() Stats {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -77,7 +77,7 @@ func (vm *VM) Stats() Stats {
 	return vm.board.stats()
 }
 
-// CPUStats gives the counters of each vCPU; nil while the VM is off.
+// CPUStats returns the counters of each vCPU; nil while the VM is off.
 func (vm *VM) CPUStats() []Stats {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()

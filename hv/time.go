@@ -92,7 +92,7 @@ func (b *board) setTSC(guest uint64) {
 // as the same: measured frequencies are never quite the same.
 const tscTolerance = 1000
 
-// sameTSC tells whether hz and other are one frequency, measured twice.
+// sameTSC reports whether hz and other are one frequency, measured twice.
 func sameTSC(hz, other uint64) bool {
 	return max(hz, other)-min(hz, other) <= hz/tscTolerance
 }

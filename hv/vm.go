@@ -107,7 +107,7 @@ func (vm *VM) State() State {
 	return vm.state
 }
 
-// Reason says why the VM last stopped, crashed or was paused by a deadline.
+// Reason returns why the VM last stopped, crashed or was paused by a deadline.
 func (vm *VM) Reason() Reason {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -268,7 +268,7 @@ func (vm *VM) PowerButton() error {
 	})
 }
 
-// Listens tells whether the guest has enabled the power button: a press before that
+// Listens reports whether the guest has enabled the power button: a press before that
 // may be lost.
 func (vm *VM) Listens() bool {
 	vm.mu.Lock()

@@ -88,7 +88,7 @@ type NIC struct {
 	Slot  int // on the PCI bus, 17 to 24; 0: that of its position
 }
 
-// Unplug gives back what is behind the network cards: no more frames reach the guest,
+// Unplug gives back what is behind the NICs: no more frames reach the guest,
 // and others can have their addresses.
 func (c *Cards) Unplug() error {
 	var errs []error

@@ -95,7 +95,7 @@ func (m *Machine) ChangeMedium(drive int, medium block.Disk) (old block.Disk, er
 	return old, nil
 }
 
-// Ejected tells whether the guest has ejected the medium that was last put into a CD drive.
+// Ejected reports whether the guest has ejected the medium that was last put into a CD drive.
 func (m *Machine) Ejected(drive int) bool {
 	return m.hasCDROM(drive) && m.sata.controller.Ejected(m.sata.firstCD+drive)
 }

@@ -140,7 +140,7 @@ func (m *Machine) ejected(slot int) {
 	}
 }
 
-// IsEjected tells whether the guest has given up the card in a slot.
+// IsEjected reports whether the guest has given up the card in a slot.
 func (m *Machine) IsEjected(slot int) bool { return m.slots.ejected.Load()&(1<<slot) != 0 }
 
 // Unplug removes an ejected card from a paused machine. Unless release is nil the card is gone, and

@@ -83,7 +83,7 @@ func (in *Input) point(x, y int, buttons uint8, wheel int) {
 	in.x, in.y, in.buttons = x, y, buttons
 }
 
-// scale gives the tablet's coordinate of a pixel's centre.
+// scale returns the tablet's coordinate of a pixel's centre.
 func scale(at, size int) uint16 {
 	size = max(size, 1)
 	return uint16((2*max(min(at, size-1), 0) + 1) * (xhci.Extent + 1) / (2 * size))

@@ -79,7 +79,7 @@ type Config struct {
 	Meter  *devices.Meter
 
 	// LINT0 is the bootstrap processor's input for the PIC, Deliver carries an
-	// interrupt message to the local APICs and tells whether one has accepted it.
+	// interrupt message to the local APICs and reports whether one has accepted it.
 	LINT0   devices.Line
 	Deliver func(apic.Message) bool
 
@@ -184,7 +184,7 @@ func (m *Machine) Acknowledge() uint8 { return m.pc.pic.Ack() }
 // PressPowerButton presses the ACPI power button.
 func (m *Machine) PressPowerButton() { m.pc.pm.PressPowerButton() }
 
-// PowerButtonEnabled tells whether the guest listens to it.
+// PowerButtonEnabled reports whether the guest listens to it.
 func (m *Machine) PowerButtonEnabled() bool { return m.pc.pm.PowerButtonEnabled() }
 
 // DebugReads counts the reads of the debug-exit port and window; 0 without them.

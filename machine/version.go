@@ -69,7 +69,7 @@ var versions = []Version{
 	},
 }
 
-// Has tells whether the version has all of the devices.
+// Has reports whether the version has all of the devices.
 func (v Version) Has(d DeviceSet) bool { return v.Devices&d == d }
 
 // Versions are the names of the machine versions that this build knows, oldest first.

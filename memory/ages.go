@@ -55,7 +55,7 @@ func (a *ages) expirePage(i uint64) {
 	}
 }
 
-// atLeast gives the pages of that age or more.
+// atLeast returns the pages of that age or more.
 func (a *ages) atLeast(age Age) (pages PageSet) {
 	for w := range pages {
 		word := ^uint64(0) // compares from the lowest bit upwards

@@ -75,7 +75,7 @@ func (a *Arena) Alloc(s PageSize) (HPA, error) {
 	return arenaBase + HPA(off), nil
 }
 
-// take finds a frame, and tells whether it must be cleared.
+// take finds a frame, and reports whether it must be cleared.
 func (a *Arena) take(s PageSize) (off uint64, stale, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

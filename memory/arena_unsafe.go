@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// Pointer gives the address of h, which the index checks to be inside mem.
+// Pointer returns the address of h, which the index checks to be inside mem.
 func (a *Arena) Pointer(h HPA) unsafe.Pointer {
 	off := uint64(h - arenaBase)
 	if h < arenaBase || off >= uint64(len(a.mem)) {

@@ -99,5 +99,5 @@ func NewDynamicSpace(b Backing, stage2 Stage2, slots []Slot) (*Space, error) {
 	return s, s.addSlots(slots)
 }
 
-// Dynamic tells whether pages of the Space may be evicted.
+// Dynamic reports whether pages of the Space may be evicted.
 func (s *Space) Dynamic() bool { return s.pager.backing != nil }

@@ -65,7 +65,7 @@ func (dl *dirtyLogs) mark(g GPA, n uint64) {
 	}
 }
 
-// logged tells whether a log runs somewhere in [g, g+n).
+// logged reports whether a log runs somewhere in [g, g+n).
 func (dl *dirtyLogs) logged(g GPA, n uint64) bool {
 	views := dl.views.Load()
 	if views == nil {

@@ -42,7 +42,7 @@ func (s *Space) CompareAndSwap64(g GPA, old, new uint64) (swapped, ok bool) {
 	return swapped, true
 }
 
-// View gives the n bytes at g where they are, to read only, if they are
+// View returns the n bytes at g where they are, to read only, if they are
 // present and lie in one frame. The caller is in a Section, and the bytes are
 // good until it ends. The guest may change them meanwhile: copy what is to be
 // checked.

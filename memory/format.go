@@ -72,7 +72,7 @@ func levelOf(s PageSize) int {
 	return 0
 }
 
-// sound tells whether the format hangs together with what the walker assumes.
+// sound reports whether the format hangs together with what the walker assumes.
 func (f *Format) sound() bool {
 	used := f.RightsMask | f.Present | f.Table | f.Large | f.Accessed | f.Dirty
 	return f.Present != 0 && f.Table&f.Present != 0 && f.Table&f.Large == 0 && f.Large != 0 &&
@@ -85,7 +85,7 @@ func (f *Format) addressMask(l int) uint64 {
 	return (1<<f.AddressBits - 1) &^ (span(l) - 1)
 }
 
-// isPage tells whether a non-zero entry of level l maps a page.
+// isPage reports whether a non-zero entry of level l maps a page.
 func (f *Format) isPage(e uint64, l int) bool { return l == 1 || e&f.Large != 0 }
 
 // page makes the entry of level l for a page at h.

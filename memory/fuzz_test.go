@@ -39,7 +39,7 @@ func FuzzSpace(f *testing.F) {
 
 func slicesOf(steps ...[]byte) []byte { return bytes.Join(steps, nil) }
 
-// within tells whether [g, g+n) is inside the first size bytes.
+// within reports whether [g, g+n) is inside the first size bytes.
 func within(g, n, size uint64) bool { return g < size && n <= size-g }
 
 func fuzzStep(t *testing.T, m *machine, shadow, step []byte) {

@@ -71,7 +71,7 @@ func (hp *Hotplug) Unplug(g GPA, n uint64) error {
 	return err
 }
 
-// Plugged tells whether g is in a plugged chunk of a Hotplug slot.
+// Plugged reports whether g is in a plugged chunk of a Hotplug slot.
 func (hp *Hotplug) Plugged(g GPA) bool {
 	sl := hp.space.slots.find(g)
 	return sl != nil && sl.Hotplug && !sl.chunk(g).unplugged()

@@ -28,7 +28,7 @@ func (s *Space) OnLost(f func(error)) {
 	r.f = f
 }
 
-// Excuses tells whether a device's access has failed through no fault of the guest, because the VM
+// Excuses reports whether a device's access has failed through no fault of the guest, because the VM
 // ends. A page that was lost is reported to OnLost.
 func (s *Space) Excuses(err error) bool {
 	if errors.Is(err, ErrLost) {

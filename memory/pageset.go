@@ -10,7 +10,7 @@ type PageSet [wordsPerChunk]uint64
 
 var allPages = PageSet{}.not()
 
-// Has tells whether page number i is in the set.
+// Has reports whether page number i is in the set.
 func (s *PageSet) Has(i uint64) bool { return s[i/64%wordsPerChunk]>>(i%64)&1 != 0 }
 
 func (s *PageSet) add(i uint64)    { s[i/64%wordsPerChunk] |= 1 << (i % 64) }
@@ -40,7 +40,7 @@ func (s PageSet) and(o PageSet) PageSet {
 
 func (s PageSet) without(o PageSet) PageSet { return s.and(o.not()) }
 
-// all gives the page numbers in ascending order.
+// all returns the page numbers in ascending order.
 func (s PageSet) all() iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for i, w := range s {
@@ -53,7 +53,7 @@ func (s PageSet) all() iter.Seq[uint64] {
 	}
 }
 
-// first gives the lowest n pages.
+// first returns the lowest n pages.
 func (s PageSet) first(n int) (pages PageSet) {
 	for i := range s.all() {
 		if n--; n < 0 {

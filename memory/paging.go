@@ -172,7 +172,7 @@ func (pg *pager) arrive(c *chunk, i uint64, h HPA) {
 	c.paging.touch(i)
 }
 
-// freshIn gives a chunk's fresh pages of this period and of the last.
+// freshIn returns a chunk's fresh pages of this period and of the last.
 func (pg *pager) freshIn(p *paging) *[2]PageSet {
 	switch now := int64(time.Since(pg.made) / freshPeriod); now - p.freshAt {
 	case 0:
@@ -255,7 +255,7 @@ func (pg *pager) pagesOf(c *chunk) *[entryCount]cell {
 	return p
 }
 
-// breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
+// breakWhole returns a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
 func (pg *pager) breakWhole(c *chunk, h HPA) bool {
 	if split, ok := pg.frames.alloc.(Splitter); !ok || !split.Split(h) {
 		return false
@@ -270,5 +270,5 @@ func (pg *pager) breakWhole(c *chunk, h HPA) bool {
 	return true
 }
 
-// pageable tells whether pages of the slot may be evicted.
+// pageable reports whether pages of the slot may be evicted.
 func (pg *pager) pageable(sl *slot) bool { return pg.backing != nil && !sl.ReadOnly && !sl.movable() }

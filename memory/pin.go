@@ -15,7 +15,7 @@ type pin struct {
 	released atomic.Bool
 }
 
-// Pin gives the frames behind [a, a+n) and holds them there. There is one
+// Pin returns the frames behind [a, a+n) and holds them there. There is one
 // piece per frame. A frame takes 65535 pins; more is ErrPinned.
 func (s *Space) Pin(a GPA, n uint64, write bool) (Pinned, error) {
 	if err := s.slots.contains(a, n, write); err != nil {

@@ -69,14 +69,14 @@ func (pc *PostCopy) markRemote(g GPA) error {
 	return nil
 }
 
-// MayBeRemote tells whether g is in RAM that only the VM's own threads access, and so may wait for:
+// MayBeRemote reports whether g is in RAM that only the VM's own threads access, and so may wait for:
 // not in ROM or in a Movable.
 func (pc *PostCopy) MayBeRemote(g GPA) bool {
 	sl := pc.space.slots.find(g)
 	return sl != nil && !sl.ReadOnly && !sl.movable()
 }
 
-// IsRemote tells whether the page at g is Remote. It takes no lock.
+// IsRemote reports whether the page at g is Remote. It takes no lock.
 func (pc *PostCopy) IsRemote(g GPA) bool {
 	sl := pc.space.slots.find(g)
 	if sl == nil {

@@ -78,7 +78,7 @@ func (r *Recent) TryGather(head []byte, pieces [][]byte, n int, a GPA) bool {
 	return ok
 }
 
-// Peek gives the n bytes at a where they are, to read only, if they are present
+// Peek returns the n bytes at a where they are, to read only, if they are present
 // and in one frame; nil if not. The caller is in a Section, and what View says
 // holds.
 func (r *Recent) Peek(a GPA, n uint64) []byte {

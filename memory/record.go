@@ -50,7 +50,7 @@ func (r record) frame() HPA     { return HPA(r >> recordFrame << pageShift) }
 func (r record) handle() Handle { return Handle(r >> recordFrame) }
 func (r record) inSwap() bool   { return r.state() == Swapped || r.state() == Loading }
 
-// holds tells whether the record's page has a content of its own.
+// holds reports whether the record's page has a content of its own.
 func (r record) holds() bool { return r.present() || r.state() >= Evicting }
 
 // cell holds a record. It changes only under its chunk's lock, except for unpin, and may be
@@ -86,7 +86,7 @@ const (
 // pageIndex is g's number among the pages of its chunk.
 func pageIndex(g GPA) uint64 { return uint64(g) >> pageShift % entryCount }
 
-// touched tells whether some page of the chunk may have a frame.
+// touched reports whether some page of the chunk may have a frame.
 func (c *chunk) touched() bool { return c.whole.load().present() || c.pages.Load() != nil }
 
 // cellOf is the cell that speaks for g. The chunk is locked.
@@ -104,7 +104,7 @@ type frame struct {
 	size PageSize
 }
 
-// mapsLarge tells whether the chunk, which is locked, is one frame of 2 MiB to the guest.
+// mapsLarge reports whether the chunk, which is locked, is one frame of 2 MiB to the guest.
 func (c *chunk) mapsLarge() bool {
 	return c.whole.load().present() || c.paging != nil && c.paging.large
 }

@@ -64,12 +64,12 @@ func (rc *Reclaimer) age(sl *slot, p *paging, base GPA) {
 	}
 }
 
-// wantsLarge tells whether a locked chunk is used enough for a large mapping.
+// wantsLarge reports whether a locked chunk is used enough for a large mapping.
 func (rc *Reclaimer) wantsLarge(sl *slot, p *paging, base GPA) bool {
 	return rc.space.large && !p.busy && sl.holds2M(base) && p.ages.below(WarmAge) >= warmPages
 }
 
-// contiguous tells whether the pages of a locked chunk are the frames of one aligned 2 MiB.
+// contiguous reports whether the pages of a locked chunk are the frames of one aligned 2 MiB.
 func contiguous(c *chunk) bool {
 	cells := c.pages.Load()
 	first := cells[0].load().frame()

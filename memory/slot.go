@@ -28,7 +28,7 @@ func (s *slot) prot() Prot {
 	return RWX
 }
 
-// movable tells whether the slot is the home of a Movable.
+// movable reports whether the slot is the home of a Movable.
 func (s *slot) movable() bool {
 	_, ok := s.table.(apertureTable)
 	return ok
@@ -40,7 +40,7 @@ func (s *slot) end() GPA { return s.GPA + GPA(s.Size) }
 // chunk is the one that holds g, which is in the slot.
 func (s *slot) chunk(g GPA) *chunk { return &s.chunks[uint64(g)>>largeShift-s.first] }
 
-// holds2M tells whether the 2 MiB around g are all the slot's.
+// holds2M reports whether the 2 MiB around g are all the slot's.
 func (s *slot) holds2M(g GPA) bool {
 	start := g &^ largeMask
 	return start >= s.GPA && s.end()-start >= GPA(Page2M)

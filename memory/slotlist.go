@@ -29,7 +29,7 @@ func (ls *slotList) find(g GPA) *slot {
 	return nil
 }
 
-// contains tells whether every byte of [g, g+n) is in a slot, and in one that
+// contains reports whether every byte of [g, g+n) is in a slot, and in one that
 // a guest may write if write is set.
 func (ls *slotList) contains(g GPA, n uint64, write bool) error {
 	for {

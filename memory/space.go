@@ -109,7 +109,7 @@ func (s *Space) Overhead() uint64 {
 	return n
 }
 
-// State tells where the content of the page at g is; false if g is not in a
+// State returns where the content of the page at g is; false if g is not in a
 // slot.
 func (s *Space) State(g GPA) (State, bool) {
 	sl := s.slots.find(g)

@@ -1,6 +1,6 @@
 package memory
 
-// Stretch tells how many bytes from the page at g on, at most n, have a content of their
+// Stretch returns how many bytes from the page at g on, at most n, have a content of their
 // own, or, with held false, how many read as zeros without a frame. g must be in a slot that
 // holds all n. The answer ends at a multiple of 2 MiB at the latest.
 func (s *Space) Stretch(g GPA, n uint64) (size uint64, held bool) {

@@ -133,7 +133,7 @@ func (t *Table) editPage(slot *atomic.Uint64, l int, ed *edit) {
 	}
 }
 
-// outdates tells whether a translation that a CPU cached from the entry old is
+// outdates reports whether a translation that a CPU cached from the entry old is
 // wrong now that it is e. A CPU that has cached a page as written does not set
 // its dirty flag again.
 func (t *Table) outdates(old, e uint64) bool {

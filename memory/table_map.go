@@ -138,7 +138,7 @@ func (t *Table) Lookup(g GPA) (Mapping, bool) {
 	return Mapping{}, false
 }
 
-// mapping says what entry e of level l means for g.
+// mapping returns what entry e of level l means for g.
 func (t *Table) mapping(g GPA, l int, e uint64) Mapping {
 	return Mapping{
 		HPA:      t.format.address(e, l),

@@ -14,7 +14,7 @@ type Unprotector struct {
 	left  []Range // each inside one slot
 }
 
-// Turn does the next part and tells whether more is left. The stage-2 table is not closed
+// Turn does the next part and reports whether more is left. The stage-2 table is not closed
 // yet, and the caller holds no lock that an exit needs.
 func (u *Unprotector) Turn() bool {
 	for n := 0; n < unprotectTurn && len(u.left) > 0; n++ {

@@ -87,7 +87,7 @@ func (w *Windows) find(section Section) (Section, error) {
 	return section, nil
 }
 
-// refresh tells whether all pages have frames now. The caller is in a Section.
+// refresh reports whether all pages have frames now. The caller is in a Section.
 func (w *Windows) refresh() bool {
 	w.seen = w.space.Generation()
 	w.known = w.look() == nil

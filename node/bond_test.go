@@ -43,7 +43,7 @@ func (p *patch) pull(out bool) {
 	p.changed()
 }
 
-// patches gives the ends of two cables.
+// patches returns the ends of two cables.
 func patches() (here, there [2]*patch) {
 	for i := range here {
 		a, b := nettest.Cable()

@@ -11,7 +11,7 @@ import (
 	"ringo/node/nodetest"
 )
 
-// loose is a network card without a cable.
+// loose is a NIC without a cable.
 type loose struct{ ether.Link }
 
 func (loose) Up() bool { return false }

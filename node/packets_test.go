@@ -88,7 +88,7 @@ func TestPackets(t *testing.T) {
 	}
 }
 
-// priorities is a NIC that tells whether frames have priority.
+// priorities is a NIC that reports whether frames have priority.
 type priorities struct {
 	ether.Link
 	got chan bool

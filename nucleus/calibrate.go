@@ -37,7 +37,7 @@ type timeSource struct {
 	down bool
 }
 
-// read gives the counter, counted up.
+// read returns the counter, counted up.
 func (s *timeSource) read() uint64 {
 	switch {
 	case s.regs != 0:

@@ -13,7 +13,7 @@ import "ringo/nucleus/reg"
 // guestWantedFn is the backend's wanted function.
 var guestWantedFn func(*Guest) bool
 
-// SetGuestWanted sets, before the first Enter, what tells whether Go wants a guest's
+// SetGuestWanted sets, before the first Enter, what reports whether Go wants a guest's
 // thread back: the run function would return VerdictExit without entering the guest.
 // Any CPU calls it, like the run function. Who makes such a request calls Kick after it.
 func SetGuestWanted(wanted func(*Guest) bool) { guestWantedFn = wanted }
@@ -74,7 +74,7 @@ func (g *Guest) Slow(now uint64) {
 // endQuickEntries makes g's next entry a patient one: only that form looks at its limits.
 func (g *Guest) endQuickEntries() { g.turns = quickTurns + 1 }
 
-// limited tells whether g may have to rest before it runs.
+// limited reports whether g may have to rest before it runs.
 func (g *Guest) limited() bool { return uint64(g.CapPercent)|g.slowUntil != 0 }
 
 // restUntil is the TSC at which g may run again, or 0 if it may now.

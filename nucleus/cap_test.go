@@ -10,7 +10,7 @@ import (
 	"ringo/nucleus/reg"
 )
 
-// resting gives a guest that has used up its cap and rests on CPU 0, and a switch
+// resting returns a guest that has used up its cap and rests on CPU 0, and a switch
 // by which the host wants it.
 func resting(t *testing.T) (g *Guest, want *bool) {
 	resetThreads()

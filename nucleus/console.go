@@ -21,7 +21,7 @@ var (
 	consoleFixed bool
 )
 
-// Console gives the port that is the console.
+// Console returns the port that is the console.
 func Console() ConsolePort { return consolePort }
 
 // portNamed translates the value of console=. The names are com1 to com4 and, for none,

@@ -64,7 +64,7 @@ func readFeatures(f *features) {
 	}
 }
 
-// lacks gives the first word of which a CPU does not have all that f has, and those bits,
+// lacks returns the first word of which a CPU does not have all that f has, and those bits,
 // or 0 and no bits.
 func (f *features) lacks(own *features) (word, bits uint32) {
 	for i := range f {
@@ -83,7 +83,7 @@ func noteLacks() bool {
 	return lacking != 0
 }
 
-// reportLacks tells what noteLacks has found, if anything.
+// reportLacks returns what noteLacks has found, if anything.
 func reportLacks() bool {
 	if lacking == 0 {
 		return false

@@ -52,7 +52,7 @@ func eachRAM(f func(from, to phys)) {
 	}
 }
 
-// nextHole gives the first thing in [from, to) that is not RAM, or an empty range
+// nextHole returns the first thing in [from, to) that is not RAM, or an empty range
 // at the end of it.
 func nextHole(from, to phys) memRange {
 	hole := memRange{from: to, to: to}

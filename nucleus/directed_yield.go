@@ -70,7 +70,7 @@ func (c *CPU) noteHalt(t *Thread, g *Guest) {
 	}
 }
 
-// answersFirst tells whether g, which t is about to enter, should yield to a guest that waits for c.
+// answersFirst reports whether g, which t is about to enter, should yield to a guest that waits for c.
 func (c *CPU) answersFirst(t *Thread, g *Guest) bool {
 	m := &t.talk
 	if m.fresh == 0 {
@@ -106,7 +106,7 @@ func (c *CPU) changePlaces(t *Thread, g *Guest, now uint64) *Guest {
 	return to
 }
 
-// sendsMore tells whether others should wait for what t's guest may still send them.
+// sendsMore reports whether others should wait for what t's guest may still send them.
 func (t *Thread) sendsMore() bool {
 	return t.talk.since != 0 && reg.ReadTSC()-t.talk.since < togetherMicros*ticksPerUs
 }

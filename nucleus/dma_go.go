@@ -30,7 +30,7 @@ func AllocBelow(n, limit uint64) (memory.HPA, error) {
 	return memory.HPA(p), nil
 }
 
-// PhysOf gives the host-physical address of p and how many bytes from there on
+// PhysOf returns the host-physical address of p and how many bytes from there on
 // follow each other in physical memory as they do in the program's: all of it for
 // frames, the rest of the page for the Go heap. What is in use does not move: the
 // collector moves stacks only, and the nucleus takes back free pages only.

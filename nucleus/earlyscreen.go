@@ -69,7 +69,7 @@ func findScreen(tables bool) (s ReportScreen) {
 	return s
 }
 
-// reachScreen gives the address of n bytes of the screen's memory, or 0.
+// reachScreen returns the address of n bytes of the screen's memory, or 0.
 func reachScreen(p phys, n uintptr, tables bool) uintptr {
 	switch {
 	case tables:

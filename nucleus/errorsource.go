@@ -26,7 +26,7 @@ var (
 	readingNMI   atomic.Uint32 // a CPU reads the sources with NMIs, which may come to all
 )
 
-// readSources reads the sources of one kind, and tells whether they had anything to say.
+// readSources reads the sources of one kind, and reports whether they had anything to say.
 func readSources(nmi bool) (found bool) {
 	for i := uint32(0); i < nSources.Load(); i++ {
 		if s := &errorSources[i&(maxSources-1)]; s.nmi == nmi {

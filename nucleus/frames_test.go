@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// freeLists gives the free blocks by order, each order as a set.
+// freeLists returns the free blocks by order, each order as a set.
 func freeLists() (lists [maxOrder + 1]map[phys]bool) {
 	for o := range lists {
 		lists[o] = map[phys]bool{}

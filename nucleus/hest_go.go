@@ -60,7 +60,7 @@ func sourceSize(s []byte) int {
 	return 0
 }
 
-// hestSources gives those that are enabled and of use.
+// hestSources returns those that are enabled and of use.
 func hestSources(t []byte) (list []hestSource, err error) {
 	const enabled = 7
 	if len(t) < hestHead {

@@ -75,7 +75,7 @@ func VendorOf(cpu uint32) *VendorWords { return &cpus[cpu].Vendor }
 // HostXCR0 is the XCR0 under which the host's threads run, 0 without XSAVE.
 func HostXCR0() uint64 { return hostXCR0 }
 
-// Frames gives host memory outside the Go heap.
+// Frames returns host memory outside the Go heap.
 func Frames() memory.PageAllocator { return frames{} }
 
 type frames struct{}
@@ -91,7 +91,7 @@ func (frames) Split(memory.HPA) bool { return true }
 
 func (frames) Pointer(p memory.HPA) unsafe.Pointer { return unsafe.Pointer(physPtr(p)) }
 
-// AllocContiguous gives n bytes of zeroed host memory in one piece, rounded up
+// AllocContiguous returns n bytes of zeroed host memory in one piece, rounded up
 // to a power of two and aligned to it.
 func AllocContiguous(n uint64) (memory.HPA, error) { return AllocBelow(n, 0) }
 
@@ -100,7 +100,7 @@ func FreeContiguous(p memory.HPA, n uint64) {
 	syscall.RawSyscall(callFreeBlock, uintptr(p), uintptr(orderFor(n)), 0)
 }
 
-// MapMMIO gives an uncached mapping of n bytes of device registers.
+// MapMMIO returns an uncached mapping of n bytes of device registers.
 func MapMMIO(p memory.HPA, n uintptr) (unsafe.Pointer, error) {
 	v, _, _ := syscall.RawSyscall(callMapMMIO, uintptr(p), n, uncached)
 	if v == 0 {
@@ -136,7 +136,7 @@ type MemoryInfo struct {
 	Heap        uint64 // pages of the Go program touched so far
 }
 
-// Memory tells how much memory the host has.
+// Memory returns how much memory the host has.
 func Memory() MemoryInfo {
 	return MemoryInfo{frameTotal.Load() * pageSize, frameFree.Load() * pageSize, uint64(spaceRSS.Load()) * pageSize}
 }

@@ -46,7 +46,7 @@ func notWanted(*Guest) bool { return false }
 
 func addressOf(b []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(b))) }
 
-// mustMap gives n bytes of zeroed memory outside the Go heap.
+// mustMap returns n bytes of zeroed memory outside the Go heap.
 func mustMap(n, align int) []byte {
 	b, err := syscall.Mmap(-1, 0, n+align, syscall.PROT_READ|syscall.PROT_WRITE,
 		syscall.MAP_ANON|syscall.MAP_PRIVATE|syscall.MAP_NORESERVE)

@@ -218,7 +218,7 @@ func (f *mcFeatures) signals(s uint64) bool {
 	return s&(mcUncorrect|mcEnabled) == mcUncorrect|mcEnabled
 }
 
-// MachineCheck serves a machine check, and tells whether whoever was interrupted has
+// MachineCheck serves a machine check, and reports whether whoever was interrupted has
 // used bad data or cannot go on. If the processor has lost its state it does not
 // return. Nucleus code only: a backend calls it when one has ended a guest's stay.
 func MachineCheck() (hit bool) {

@@ -5,7 +5,7 @@ import (
 	"ringo/x86"
 )
 
-// machineChecksOf tells what there is by MCG_CAP and, on AMD's processors, EBX of
+// machineChecksOf returns what there is by MCG_CAP and, on AMD's processors, EBX of
 // CPUID 80000007H.
 func machineChecksOf(capability uint64, intel bool, power uint32) mcFeatures {
 	const overflowRecovery, succor, scalable = 1 << 0, 1 << 1, 1 << 3

@@ -42,7 +42,7 @@ var (
 	typesTold  bool // one line is enough for all CPUs
 )
 
-// countMTRRs tells which the calling CPU has.
+// countMTRRs returns which the calling CPU has.
 func countMTRRs() (fixed, other int) {
 	if _, _, _, edx := reg.CPUID(x86.CPUIDVersion, 0); edx&x86.CPUID1EDXMTRR == 0 {
 		return 0, 0

@@ -28,7 +28,7 @@ func MicrocodeState() Microcode {
 	return m
 }
 
-// microcodeNote says why the processor runs what it does.
+// microcodeNote returns why the processor runs what it does.
 func microcodeNote(p *microcode.Processor, now, offered uint32, noMemory, given bool) string {
 	switch {
 	case !given:

@@ -26,7 +26,7 @@ func (t *Thread) noteSleep(ns uint64) uint64 {
 	return max(ns, ns+monitorSlack) // the end of time stays
 }
 
-// monitorWaits tells whether the monitor is all that waits for c.
+// monitorWaits reports whether the monitor is all that waits for c.
 func (c *CPU) monitorWaits() bool {
 	if c.runCount.Load() != 1 {
 		return false

@@ -117,14 +117,14 @@ func mapRange(from, to uintptr) bool {
 
 var mmioNext uintptr = mmioBase
 
-// mapMMIO gives an uncached mapping of n bytes of device registers, or 0. It
+// mapMMIO returns an uncached mapping of n bytes of device registers, or 0. It
 // is for good.
 func mapMMIO(p phys, n uintptr) uintptr { return mapApart(p, n, uncached) }
 
 // uncached are the bits of an entry for device registers.
 const uncached = ptePCD | ptePWT
 
-// mapApart gives n bytes at p, which are not RAM of ours, addresses beside the direct
+// mapApart returns n bytes at p, which are not RAM of ours, addresses beside the direct
 // map, or 0.
 func mapApart(p phys, n uintptr, flags uint64) uintptr {
 	first := p &^ (pageSize - 1)

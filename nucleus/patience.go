@@ -110,7 +110,7 @@ func (c *CPU) shareOut(now uint64) {
 	}
 }
 
-// slices tells whether the guest of c has a time slice. Any CPU may ask.
+// slices reports whether the guest of c has a time slice. Any CPU may ask.
 func (c *CPU) slices() bool { return atomic.LoadUint64(&c.guestSlice) != 0 }
 
 // askOther gives the guest that has had most a time slice, if it runs without one on

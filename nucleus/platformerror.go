@@ -32,7 +32,7 @@ var platformErrors = [...]string{
 	errorNoReason: "NMI without a reason at port 61H: the management controller or the firmware has sent it, which may have found an error that Ringo is not told of; see the log of the management controller",
 }
 
-// platformError tells what the port says, and what is written there to clear it. The chip
+// platformError returns what the port says, and what is written there to clear it. The chip
 // set does not report that kind any more then.
 func platformError(port uint8) (what PlatformError, after uint8) {
 	after = port & nmiControl

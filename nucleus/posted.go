@@ -7,7 +7,7 @@ import "ringo/x86/posted"
 // "Posted-Interrupt Processing"). One that comes when the guest has left does
 // nothing but end: whoever enters a guest looks at its descriptor first.
 
-// PostedTarget says where notifications reach this CPU. Nucleus code only.
+// PostedTarget returns where notifications reach this CPU. Nucleus code only.
 func PostedTarget() posted.Target {
 	return posted.TargetOf(vectorPosted, thisCPU().apicID, apicPage == 0)
 }

@@ -53,7 +53,7 @@ func sleepTypes() (a, b uint16, ok bool) {
 // amlTable is a definition block at an address, n bytes long.
 type amlTable struct{ at, n uintptr }
 
-// byte gives byte i, 0 beyond the end.
+// byte returns byte i, 0 beyond the end.
 func (d amlTable) byte(i uintptr) uint8 {
 	if i >= d.n {
 		return 0

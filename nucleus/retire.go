@@ -27,7 +27,7 @@ func retire(p phys) {
 	}
 }
 
-// nextRetired gives the first retired frame in [from, to), or to.
+// nextRetired returns the first retired frame in [from, to), or to.
 func nextRetired(from, to phys) phys {
 	for i := range retired {
 		p := phys(retired[i].Load())

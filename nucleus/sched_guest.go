@@ -136,7 +136,7 @@ func guestReady(g *Guest) {
 	}
 }
 
-// looks tells whether c, the calling CPU, does nothing and has nothing to do: what
+// looks reports whether c, the calling CPU, does nothing and has nothing to do: what
 // is queued now is what it does next.
 func (c *CPU) looks() bool {
 	return c.busy.Load() == 0 && c.guest == 0 && c.runCount.Load() == 0 && c.guestCount.Load() == 0

@@ -95,7 +95,7 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 	return c.leave(t.ret(errno(syscall.EAGAIN))), false
 }
 
-// othersFirst tells whether a host thread waits for c, or a guest that g, which t is
+// othersFirst reports whether a host thread waits for c, or a guest that g, which t is
 // about to enter, must give way to.
 func (c *CPU) othersFirst(t *Thread, g *Guest) bool {
 	h := headTime[c.number].Load()

@@ -51,7 +51,7 @@ type sigInfo struct {
 	trap, err uint64
 }
 
-// regOrder gives a thread's registers in the order of struct sigcontext.
+// regOrder returns a thread's registers in the order of struct sigcontext.
 func regOrder(r *Registers) [18]*uint64 {
 	return [18]*uint64{
 		&r.R8, &r.R9, &r.R10, &r.R11, &r.R12, &r.R13, &r.R14, &r.R15,
@@ -65,7 +65,7 @@ func regOrder(r *Registers) [18]*uint64 {
 // a handler takes as long, the goroutine would never come to where it can stop.
 const signalMicros = 20
 
-// deliver gives t its most urgent unblocked signal, if any, and returns t. A
+// deliver returns t its most urgent unblocked signal, if any, and returns t. A
 // signal without a handler is dropped if that is its default, else it ends
 // the program.
 func deliver(t *Thread) *Thread {

@@ -21,7 +21,7 @@ func threadBits() uint32 {
 	return bits & 0x1F
 }
 
-// onUsedCore tells whether one of the first n CPUs is a thread of the core of APIC id.
+// onUsedCore reports whether one of the first n CPUs is a thread of the core of APIC id.
 func onUsedCore(id, bits, n uint32) bool {
 	for i := uint32(0); i < n; i++ {
 		if cpus[i].apicID>>bits == id>>bits {
@@ -31,7 +31,7 @@ func onUsedCore(id, bits, n uint32) bool {
 	return false
 }
 
-// SharesCores tells whether two of the CPUs that run are threads of one core.
+// SharesCores reports whether two of the CPUs that run are threads of one core.
 func SharesCores() bool {
 	bits, n := threadBits(), nCPU.Load()
 	for i := uint32(1); i < n; i++ {

@@ -36,7 +36,7 @@ var (
 	softDue [maxSoftirqs / 64]atomic.Uint64
 )
 
-// lends tells whether a guest's thread will soon be where it can serve an interrupt.
+// lends reports whether a guest's thread will soon be where it can serve an interrupt.
 func (c *CPU) lends() bool {
 	if c.guest != 0 || c.dozes != 0 {
 		return true

@@ -24,7 +24,7 @@ type page struct{ prot, fixed uint32 }
 // spaceModel is the address space as a table of pages.
 type spaceModel map[uintptr]page
 
-// expand gives the region list as a model; it must be in order, without
+// expand returns the region list as a model; it must be in order, without
 // overlaps or empty regions.
 func expand(t require.TestingT) spaceModel {
 	m := spaceModel{}

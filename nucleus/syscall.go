@@ -199,7 +199,7 @@ func sysExit(t *Thread) *Thread {
 	return c.block()
 }
 
-// sysGetaffinity gives one bit per CPU that was found.
+// sysGetaffinity returns one bit per CPU that was found.
 func sysGetaffinity(size uint64, buf uintptr) uint64 {
 	n := uint64(nCPU.Load())
 	bytes := (n + 63) / 64 * 8

@@ -6,7 +6,7 @@ import (
 	"ringo/memory"
 )
 
-// ACPITables gives the firmware's tables, in its order, and at the end the DSDT. Their
+// ACPITables returns the firmware's tables, in its order, and at the end the DSDT. Their
 // checksums may be wrong, and of one that lies where no memory is named only the header
 // is there: whoever wants a table says what is amiss with it.
 func ACPITables() (all [][]byte) {

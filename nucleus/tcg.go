@@ -35,10 +35,10 @@ var firstGuestCPU uint32
 // GuestCPUs is the number of processors that run guests.
 func GuestCPUs() int { return CPUs() - int(firstGuestCPU) }
 
-// runsGuests tells whether c is one of them.
+// runsGuests reports whether c is one of them.
 func (c *CPU) runsGuests() bool { return c.number >= firstGuestCPU }
 
-// emulated tells whether QEMU emulates this processor.
+// emulated reports whether QEMU emulates this processor.
 func emulated() bool {
 	if _, _, ecx, _ := reg.CPUID(x86.CPUIDVersion, 0); ecx&x86.CPUID1ECXHypervisor == 0 {
 		return false

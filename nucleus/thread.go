@@ -86,12 +86,12 @@ type Thread struct {
 // them where a program of Linux may have memory.
 var threadBase uintptr = threadArea
 
-// threadAt gives the record of thread id.
+// threadAt returns the record of thread id.
 func threadAt(id uint32) *Thread {
 	return (*Thread)(unsafe.Pointer(threadBase + uintptr(id)*threadStride))
 }
 
-// thisThread gives Go code the record of its thread. One instruction reads it, so a move to
+// thisThread returns Go code the record of its thread. One instruction reads it, so a move to
 // another CPU does no harm.
 func thisThread() *Thread
 

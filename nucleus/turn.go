@@ -27,7 +27,7 @@ func (c *CPU) runGuests() *Thread {
 	return nil
 }
 
-// runGuest gives g a turn on this CPU. It returns its thread if Go is needed.
+// runGuest returns g a turn on this CPU. It returns its thread if Go is needed.
 func (c *CPU) runGuest(g *Guest) *Thread {
 	g.cpu.Store(c.number)
 	g.state.Store(guestRunning)
@@ -212,7 +212,7 @@ func enterGuest(t *Thread, g *Guest) *Thread {
 	return schedule(c)
 }
 
-// runsAtOnce gives the guest that c runs without a choice by the scheduler when t enters g: g
+// runsAtOnce returns the guest that c runs without a choice by the scheduler when t enters g: g
 // itself, or the one that it yields to. With nil, g is still to be queued.
 func (c *CPU) runsAtOnce(t *Thread, g *Guest) *Guest {
 	now, yields := t.started, g.yields != 0 // t was just accounted for

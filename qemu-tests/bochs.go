@@ -160,7 +160,7 @@ func (b *bochsRun) run(serve func(net.Conn)) (ending, error) {
 	return b.ending(state), nil
 }
 
-// ending tells how Bochs ended. It counts a power-off by the guest as a panic
+// ending returns how Bochs ended. It counts a power-off by the guest as a panic
 // of its own, with code 1; here it is code 0.
 func (b *bochsRun) ending(state *os.ProcessState) ending {
 	e := ending{exited: state.Exited(), code: state.ExitCode(), text: state.String()}

@@ -91,7 +91,7 @@ type Case struct {
 	// reaches the others by Managed.Address. The script is that of the first.
 	Manage func(ctx context.Context, nodes []*Managed) error
 	Nodes  int
-	// LAN joins the machines by a network card more, eth1. A server there sends back what it
+	// LAN joins the machines by a NIC more, eth1. A server there sends back what it
 	// gets: port lanPort of lanServer.
 	LAN bool
 	// PartnerCables gives the first node so many NICs more, with cables to Linux's bonding driver in a VM.
@@ -105,7 +105,7 @@ type Case struct {
 
 	// SAN is an iSCSI target on this machine with a unit 1 of 2 MiB. {target} in Config
 	// stands for its name, {san1} and {san2} there and in what is expected for the ports of
-	// its portals, which a machine with a network card finds at 10.0.2.2. The first is cut
+	// its portals, which a machine with a NIC finds at 10.0.2.2. The first is cut
 	// for 8 seconds when a MiB has gone by both.
 	SAN bool
 	// NVMeTCP makes that an NVMe/TCP subsystem, the fake one, with a namespace 1.

@@ -56,7 +56,7 @@ func (m *Machine) Command() []string {
 	return append(append(args, icount...), m.Args...)
 }
 
-// boot gives the arguments that say what boots.
+// boot returns the arguments that say what boots.
 func (m *Machine) boot() []string {
 	if m.flash != "" {
 		return append(m.firmwareArgs(), m.medium()...)
@@ -64,7 +64,7 @@ func (m *Machine) boot() []string {
 	return m.medium()
 }
 
-// medium gives what the machine boots from.
+// medium returns what the machine boots from.
 func (m *Machine) medium() []string {
 	switch {
 	case m.Stick:

@@ -34,7 +34,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 	return &Reader{r: r, seen: map[sectionKey]bool{}}, nil
 }
 
-// Next gives the next section, whose payload is the caller's to keep, or
+// Next returns the next section, whose payload is the caller's to keep, or
 // io.EOF after the end mark.
 func (r *Reader) Next() (*Section, error) {
 	if r.err != nil {

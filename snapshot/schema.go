@@ -2,7 +2,7 @@ package snapshot
 
 import "fmt"
 
-// String gives "name/version".
+// String returns "name/version".
 func (s Schema) String() string { return fmt.Sprintf("%s/%d", s.Name, s.Version) }
 
 // Require compares the schema of a saved state with the one its reader

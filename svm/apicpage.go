@@ -11,7 +11,7 @@ import (
 	"ringo/x86"
 )
 
-// onAPICPage tells whether the nested page fault in the VMCB is a plain access
+// onAPICPage reports whether the nested page fault in the VMCB is a plain access
 // to this vCPU's xAPIC page.
 func (c *vcpuMem) onAPICPage() bool {
 	ctl, s := &c.vmcb.Control, &c.vmcb.Save

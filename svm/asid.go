@@ -26,12 +26,12 @@ func (p *cpuASID) initASID(n uint32) {
 	*p = cpuASID{generation: 1, next: 1, max: n - 1}
 }
 
-// valid tells whether the identifier in g may be used on CPU cpu.
+// valid reports whether the identifier in g may be used on CPU cpu.
 func (p *cpuASID) valid(g *guestASID, cpu uint32) bool {
 	return g.cpu == cpu && g.generation == p.generation && g.asid != 0
 }
 
-// take gives g a fresh identifier on CPU cpu and returns the TLB_CONTROL value
+// take returns g a fresh identifier on CPU cpu and returns the TLB_CONTROL value
 // that the next VMRUN needs.
 func (p *cpuASID) take(g *guestASID, cpu uint32) (tlbControl uint32) {
 	if p.next > p.max {

@@ -123,7 +123,7 @@ func (b *Backend) NewStage2(a memory.PageAllocator) (memory.Stage2, error) {
 // hostPAT is the PAT that nested page tables are read with. Tests replace it.
 var hostPAT = func() uint64 { return reg.ReadMSR(x86.MSRPAT) }
 
-// maps gives the IOPM, which all VMs share; behind it are the MSRPM and the one
+// maps returns the IOPM, which all VMs share; behind it are the MSRPM and the one
 // of VMs that act foreign.
 func (b *Backend) maps() (iopm memory.HPA, err error) {
 	b.lock.Lock()

@@ -26,7 +26,7 @@ const (
 		x86.EFERLMSLE | x86.EFERFFXSR | x86.EFERTCE | x86.EFERMCOM | x86.EFERINTWB | x86.EFERUAIE | x86.EFERIBRS)
 )
 
-// rule is one reason for VMEXIT_INVALID. broken tells whether a VMCB has it;
+// rule is one reason for VMEXIT_INVALID. broken reports whether a VMCB has it;
 // show gives the values that it is about.
 type rule struct {
 	text   string
@@ -83,7 +83,7 @@ var rules = [...]rule{
 
 func longPaging(s *SaveArea) bool { return s.EFER&x86.EFERLME != 0 && s.CR0&x86.CR0PG != 0 }
 
-// beyond tells whether an address is past the physical address space.
+// beyond reports whether an address is past the physical address space.
 func beyond(a uint64, l limits) bool { return l.physBits < 64 && a>>l.physBits != 0 }
 
 // cr3Broken checks CR3 in long mode, where alone it has 64 bits.
@@ -117,7 +117,7 @@ func (l limits) broken(v *VMCB) []string {
 	return out
 }
 
-// explain says why VMRUN refused a VMCB.
+// explain returns why VMRUN refused a VMCB.
 func (l limits) explain(v *VMCB) string {
 	b := l.broken(v)
 	if len(b) == 0 {

@@ -42,7 +42,7 @@ func (c *vcpuMem) writeCR8(n uint8) (step bool) {
 	return true
 }
 
-// crSource gives the general register of a MOV to a control register from its
+// crSource returns the general register of a MOV to a control register from its
 // bytes: prefixes, 0F 22, then ModRM, whose rm field names it.
 func crSource(code []byte) (n uint8, ok bool) {
 	var rex uint8

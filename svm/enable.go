@@ -94,7 +94,7 @@ func (b *Backend) findCores() {
 	}
 }
 
-// coreOf gives the first CPU of the core that one is of, where a core has two threads. first
+// coreOf returns the first CPU of the core that one is of, where a core has two threads. first
 // has those that are known.
 func coreOf(first map[uint32]uint32, apicID, cpu uint32) uint32 {
 	if _, known := first[apicID>>1]; !known {

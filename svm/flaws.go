@@ -90,17 +90,17 @@ var (
 	}
 )
 
-// runs tells whether the processor has the microcode of a list for it, or newer.
+// runs reports whether the processor has the microcode of a list for it, or newer.
 func (p *processor) runs(list []uint32) bool {
 	return slices.ContainsFunc(list, func(r uint32) bool { return r>>8 == p.microcode>>8 && r <= p.microcode })
 }
 
-// runsOlder tells whether a list has microcode for the processor that it does not run.
+// runsOlder reports whether a list has microcode for the processor that it does not run.
 func (p *processor) runsOlder(list []uint32) bool {
 	return slices.ContainsFunc(list, func(r uint32) bool { return r>>8 == p.microcode>>8 && r > p.microcode })
 }
 
-// tsa tells whether a guest could read what is left in the processor's buffers
+// tsa reports whether a guest could read what is left in the processor's buffers
 // ("Transient Scheduler Attacks"), and whether VERW frees them.
 func (p *processor) tsa() (open, freed bool) {
 	no := uint32(x86.CPUID80000021ECXTSASQNo | x86.CPUID80000021ECXTSAL1No)
@@ -130,10 +130,10 @@ func (p *processor) ssbdBits() mitigation.Bits {
 	return mitigation.Bits{}
 }
 
-// sharesLSCfg tells whether the threads of a core have one LS_CFG.
+// sharesLSCfg reports whether the threads of a core have one LS_CFG.
 func (p *processor) sharesLSCfg() bool { return p.family >= 0x17 && p.threads > 1 }
 
-// trainedReturns tells whether guests can train what the host returns to, so that only a
+// trainedReturns reports whether guests can train what the host returns to, so that only a
 // barrier behind each guest helps: Go's returns cannot be made safe one by one.
 func (p *processor) trainedReturns() (barrier bool, why string) {
 	switch {

@@ -9,10 +9,10 @@ import (
 	"ringo/x86"
 )
 
-// eventType gives the type field of an EVENTINJ or EXITINTINFO value.
+// eventType returns the type field of an EVENTINJ or EXITINTINFO value.
 func eventType(e uint64) uint64 { return e & EventTypeMask }
 
-// eventVector gives its vector.
+// eventVector returns its vector.
 func eventVector(e uint64) uint8 { return uint8(e) }
 
 // exceptionEvent is the EVENTINJ value of an exception.
@@ -24,7 +24,7 @@ func exceptionEvent(vector uint8, hasError bool, code uint32) uint64 {
 	return e
 }
 
-// softException tells whether an exception event is one that INT3 or INTO
+// softException reports whether an exception event is one that INT3 or INTO
 // raises.
 func softException(e uint64) bool {
 	v := eventVector(e)
@@ -114,10 +114,10 @@ func (c *vcpuMem) loadEvent() {
 	c.event, c.eventSoft, c.eventHasCR2 = 0, 0, 0
 }
 
-// shadow tells whether the guest is in an interrupt shadow.
+// shadow reports whether the guest is in an interrupt shadow.
 func (c *vcpuMem) shadow() bool { return c.vmcb.Control.InterruptShadow&ShadowActive != 0 }
 
-// open tells whether the guest would take an interrupt now.
+// open reports whether the guest would take an interrupt now.
 func (c *vcpuMem) open() bool {
 	return c.event == 0 && c.vmcb.Save.RFLAGS&x86.FlagIF != 0 && !c.shadow()
 }

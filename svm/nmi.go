@@ -17,10 +17,10 @@ type nmiState struct {
 	iretRIP uint64
 }
 
-// inIRET tells whether a guest at rip still has to complete that IRET.
+// inIRET reports whether a guest at rip still has to complete that IRET.
 func (n *nmiState) inIRET(rip uint64) bool { return n.iret != 0 && n.iretRIP == rip }
 
-// masked tells whether a guest at rip blocks NMIs.
+// masked reports whether a guest at rip blocks NMIs.
 func (n *nmiState) masked(rip uint64) bool { return n.blocked != 0 || n.inIRET(rip) }
 
 // holdNMI adds the NMIs of some requests to those that wait.

@@ -26,7 +26,7 @@ func (v *VCPU) Paging(p *vcpu.Paging) {
 	}
 }
 
-// flat tells whether every linear address is an offset in the segment, whose
+// flat reports whether every linear address is an offset in the segment, whose
 // attributes under mask are want.
 func (r *SegmentRegister) flat(mask, want uint16) bool {
 	return r.Base == 0 && r.Limit == 0xFFFF_FFFF && r.Attrib&mask == want

@@ -178,7 +178,7 @@ func (c *vcpuMem) prepare() (nucleus.Verdict, bool) {
 	return c.prepareAll()
 }
 
-// timeDue tells whether the timer or the deadline have come or changed.
+// timeDue reports whether the timer or the deadline have come or changed.
 func (c *vcpuMem) timeDue() bool {
 	return c.now > c.times.Quiet || c.area.VMArea().RunUntil.Load() != c.times.Until
 }
@@ -263,7 +263,7 @@ func (c *vcpuMem) lookAtTimes() (toGo bool) {
 	return due
 }
 
-// wakes tells whether a halted vCPU goes on, and makes it go on.
+// wakes reports whether a halted vCPU goes on, and makes it go on.
 func (c *vcpuMem) wakes() bool {
 	a := &c.area
 	if a.Activity != uint32(x86.ActivityHalted) {

@@ -28,7 +28,7 @@ type ssbdCore struct {
 	wants uint32
 }
 
-// begin counts a CPU that begins to want the bit, or ends, and tells whether the register
+// begin counts a CPU that begins to want the bit, or ends, and reports whether the register
 // has to be written before end.
 func (s *ssbdCore) begin(want bool) (write bool) {
 	for !s.lock.CompareAndSwap(0, 1) { // the other thread writes one register meanwhile

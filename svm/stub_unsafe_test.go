@@ -21,7 +21,7 @@ var svmOps = map[byte]string{
 	0xD8: "VMRUN", 0xD9: "VMMCALL", 0xDA: "VMLOAD", 0xDB: "VMSAVE", 0xDC: "STGI", 0xDD: "CLGI", 0xDF: "INVLPGA",
 }
 
-// disassemble gives the instructions of code; a slot is one of them.
+// disassemble returns the instructions of code; a slot is one of them.
 func disassemble(t *testing.T, code []byte) []string {
 	t.Helper()
 	var out []string

@@ -11,7 +11,7 @@ import (
 	"ringo/x86/emulator"
 )
 
-// emulated tells whether QEMU emulates the processor. As it does not speculate, auto
+// emulated reports whether QEMU emulates the processor. As it does not speculate, auto
 // mitigates nothing then. ecx is that of CPUID leaf 1.
 func emulated(cpuid cpuidFunc, ecx uint32) bool {
 	if ecx&x86.CPUID1ECXHypervisor == 0 {

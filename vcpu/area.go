@@ -171,7 +171,7 @@ func HeldNMIs(some uint8, requests uint32, blocked bool) uint8 {
 	return min(some, 2)
 }
 
-// VMArea gives the VM's shared memory, or nil for an Area that is in no VM.
+// VMArea returns the VM's shared memory, or nil for an Area that is in no VM.
 func (a *Area) VMArea() *VMArea {
 	return *(**VMArea)(unsafe.Pointer(&a.VM))
 }
@@ -187,7 +187,7 @@ type VMArea struct {
 	RunUntil atomic.Uint64
 	// Stage2Generation is the generation that Stage2 has reached (any CPU).
 	Stage2Generation atomic.Uint64
-	// APICAccess tells whether stage 2 has the APIC-access page (VT-x, any CPU).
+	// APICAccess reports whether stage 2 has the APIC-access page (VT-x, any CPU).
 	APICAccess atomic.Uint32
 	// CR4 are the bits that guests may set in CR4 without asking: a MOV that sets
 	// another one is KindCR. It is set before the VM first runs.
@@ -200,7 +200,7 @@ type VMArea struct {
 	TSCRatio uint64
 }
 
-// Vcpu gives the Area of vCPU i, or nil.
+// Vcpu returns the Area of vCPU i, or nil.
 func (v *VMArea) Vcpu(i uint32) *Area {
 	if i >= v.NumVCPUs || i >= MaxVCPUs || v.Areas[i] == 0 {
 		return nil

@@ -14,11 +14,11 @@ var steps = [NumKinds]bool{
 	KindHypercall: true,
 }
 
-// Steps tells whether Run steps over the instruction of an exit of this kind.
+// Steps reports whether Run steps over the instruction of an exit of this kind.
 func (k Kind) Steps() bool { return k < NumKinds && steps[k] }
 
 // Complete puts the results of the exit that the caller passes to Run again into
-// the guest's general registers, and tells whether Run steps over the
+// the guest's general registers, and reports whether Run steps over the
 // instruction. What else an exit sets, as XSETBV does XCR0, is the backend's.
 func (e *Exit) Complete(gpr *[x86.NumGPR]uint64) (step bool) {
 	if e.Emulated {
@@ -38,7 +38,7 @@ func (e *Exit) Complete(gpr *[x86.NumGPR]uint64) (step bool) {
 	return e.Kind.Steps()
 }
 
-// PlainPort tells whether the exit is an IN or OUT that the caller has left to Run to complete.
+// PlainPort reports whether the exit is an IN or OUT that the caller has left to Run to complete.
 func (e *Exit) PlainPort() bool { return e.Kind == KindPIO && !e.String && !e.Emulated && !e.Cancel }
 
 // PutIn merges the result of a plain IN into RAX. One of 32 bits clears the upper

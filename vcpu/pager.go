@@ -38,7 +38,7 @@ func (p *Paging) Set(s *x86.State) {
 	}
 }
 
-// flat tells whether every linear address is an offset in s.
+// flat reports whether every linear address is an offset in s.
 func flat(s *x86.Segment) bool { return s.Usable() && s.Base == 0 && s.Limit == 0xFFFF_FFFF }
 
 func flatData(s *x86.Segment) bool { return flat(s) && s.CanWrite() && !s.IsExpandDown() }

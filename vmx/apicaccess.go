@@ -83,7 +83,7 @@ func (vm *VM) enterAPIC() error {
 	return vm.Stage2().Map(x86.APICBaseDefault, vm.access.frame, memory.Page4K, memory.Read|memory.Write, memory.WriteBack)
 }
 
-// allXAPIC tells whether every vCPU is in xAPIC mode.
+// allXAPIC reports whether every vCPU is in xAPIC mode.
 func (vm *VM) allXAPIC() bool {
 	area := vm.Area()
 	for i := range area.NumVCPUs {

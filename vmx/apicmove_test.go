@@ -16,7 +16,7 @@ const arenaBase = 1 << 32
 
 // moveRig is a vCPU in xAPIC mode with the code at 9000H that is given, on a
 // processor that does not serve the page; access makes the exit of an access to
-// it, and tells whether Go sees it.
+// it, and reports whether Go sees it.
 func moveRig(t *testing.T, code string) (r *rig, ram []byte, access func(offset uint64, write bool) (toGo bool)) {
 	r = ready(t)
 	r.c.features &^= featuresAPIC

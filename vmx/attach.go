@@ -191,7 +191,7 @@ func (c *vcpuMem) loadRegisters(p *perCPU) {
 	}
 }
 
-// registersDue tells whether loadRegisters may have something to do.
+// registersDue reports whether loadRegisters may have something to do.
 func (c *vcpuMem) registersDue(p *perCPU) bool {
 	return c.kernelGS^p.kernelGS|c.tscAux^p.tscAux|c.regs[regDR7]&x86.DR7Enable != 0
 }
@@ -222,7 +222,7 @@ func (c *vcpuMem) unloadRare() {
 	}
 }
 
-// syscallLive tells whether the SYSCALL registers are the guest's. They come and go with its
+// syscallLive reports whether the SYSCALL registers are the guest's. They come and go with its
 // extended state: the nucleus uses the host's only when a thread calls. A guest that has
 // not enabled SYSCALL has no use of them, and only Go changes that, between two turns.
 func (c *vcpuMem) syscallLive() bool { return c.loaded != 0 && c.regs[regEFER]&eferSCE != 0 }

@@ -57,7 +57,7 @@ type Backend struct {
 
 var _ vcpu.Backend = (*Backend)(nil)
 
-// Present tells whether CPUID names VMX.
+// Present reports whether CPUID names VMX.
 func Present() bool { return hasVMX(reg.CPUID) }
 
 // New checks that this processor can run guests. It changes nothing but the
@@ -141,7 +141,7 @@ func (b *Backend) eptp(root memory.HPA) uint64 {
 	return p
 }
 
-// msrBitmap gives the MSR bitmap, which all VMs share. Behind it is the one for
+// msrBitmap returns the MSR bitmap, which all VMs share. Behind it is the one for
 // a vCPU whose APIC the processor virtualizes, and then both once more for those that
 // have SPEC_CTRL without exits.
 func (b *Backend) msrBitmap() (memory.HPA, error) {

@@ -24,7 +24,7 @@ import (
 	"ringo/x86/emulator"
 )
 
-// holdsInterrupts tells whether the processor is Bochs', and has the timer that is needed.
+// holdsInterrupts reports whether the processor is Bochs', and has the timer that is needed.
 func (p *processor) holdsInterrupts() bool {
 	return p.revision() == emulator.BochsRevision && p.controls.pin&PinPreemptionTimer != 0
 }

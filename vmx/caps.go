@@ -49,7 +49,7 @@ type processor struct {
 	controls  controls // with those that are set only while they are wanted
 }
 
-// hasVMX tells whether CPUID names VMX.
+// hasVMX reports whether CPUID names VMX.
 func hasVMX(cpuid cpuidFunc) bool {
 	_, _, c, _ := cpuid(x86.CPUIDVersion, 0)
 	return c&x86.CPUID1ECXVMX != 0
@@ -99,7 +99,7 @@ func (p *processor) revision() uint32 { return uint32(p.basic & basicRevision) }
 
 func (p *processor) secondary(bits uint32) bool { return p.controls.secondary&bits == bits }
 
-// logsPages tells whether there is page-modification logging, which needs dirty
+// logsPages reports whether there is page-modification logging, which needs dirty
 // flags.
 func (p *processor) logsPages() bool { return p.secondary(SecondaryPML) && p.eptVPID&eptAccessed != 0 }
 

@@ -19,7 +19,7 @@ func (b *Backend) limits() limits {
 	return limits{p.physBits, p.cr0Fixed0, p.cr0Fixed1, p.cr4Fixed0, p.cr4Fixed1}
 }
 
-// rule is one check of VM entry. broken tells whether a guest fails it; show
+// rule is one check of VM entry. broken reports whether a guest fails it; show
 // gives the values that it is about.
 type rule struct {
 	text   string
@@ -102,7 +102,7 @@ func (c *vcpuMem) long() bool { return c.regs[regEntryControls]&EntryIA32eGuest 
 
 func (c *vcpuMem) v8086() bool { return c.regs[regRFLAGS]&x86.FlagVM != 0 }
 
-// usable tells whether segment i is in use.
+// usable reports whether segment i is in use.
 func (c *vcpuMem) usable(i int) bool { return c.regs[regAR+i]&x86.AttrUnusable == 0 }
 
 func (c *vcpuMem) badCS() bool {
@@ -175,7 +175,7 @@ func (c *vcpuMem) badShadow() bool {
 		bits&BlockingSTI != 0 && c.regs[regRFLAGS]&x86.FlagIF == 0
 }
 
-// explain says why VM entry refused a guest.
+// explain returns why VM entry refused a guest.
 func (l limits) explain(c *vcpuMem) string {
 	what := "VM-entry failure: " + ExitReason(c.exitReason).String()
 	if c.reason == reasonFailed {

@@ -29,7 +29,7 @@ var registerModels = []uint32{0x5C, 0x5F, 0x7A, 0x86, 0x96, 0x9A, 0x9C, 0xBA, 0x
 // the flaw only between programs of one mode.
 var targetModels = []struct{ model, stepping uint32 }{{0x55, 6}, {0x8E, 0xC}, {0x9E, 0xD}, {0xA5, 0}, {0xA6, 0}}
 
-// selectsTargets tells whether the processor is one of those.
+// selectsTargets reports whether the processor is one of those.
 func (i *immunity) selectsTargets() bool {
 	if i.has(archTargetNo) || i.bhiCtrl || !i.has(archIBRSAll) {
 		return false
@@ -60,7 +60,7 @@ func (i *immunity) guestArch() uint64 {
 	return arch
 }
 
-// l1tf tells whether a guest can read the first-level cache by its own tables.
+// l1tf reports whether a guest can read the first-level cache by its own tables.
 func (i *immunity) l1tf() bool { return !i.has(archRDCLNo|archSkipL1DFl) && !i.simple() }
 
 func (i *immunity) mds() bool { return !i.has(archMDSNo) && !slices.Contains(goldmonts, i.model) }

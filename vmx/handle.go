@@ -279,7 +279,7 @@ func (c *vcpuMem) exitHLT() (nucleus.Verdict, bool) {
 	return 0, false
 }
 
-// exitException gives #DB and #AC back to the guest, whose own they are.
+// exitException returns #DB and #AC back to the guest, whose own they are.
 func (c *vcpuMem) exitException() (nucleus.Verdict, bool) {
 	info := c.exit.interruption
 	switch eventVector(info) {
@@ -326,7 +326,7 @@ func (c *vcpuMem) moveRIP(rip uint64) {
 	c.changed(partIP)
 }
 
-// code64 tells whether the guest executes 64-bit code.
+// code64 reports whether the guest executes 64-bit code.
 func (c *vcpuMem) code64() bool {
 	if c.regs[regEFER]&x86.EFERLMA == 0 {
 		return false

@@ -98,7 +98,7 @@ func (i *immunity) readModel(cpuid cpuidFunc) {
 
 func (i *immunity) has(bit uint64) bool { return i.arch&bit != 0 }
 
-// leaks says which data a guest could find in the processor's buffers, and whether VERW
+// leaks returns which data a guest could find in the processor's buffers, and whether VERW
 // frees them; "" if none. MDS_NO says nothing about the others. What device registers
 // leave there (MMIO stale data) only a guest with a device could read, and none has one.
 func (i *immunity) leaks() (why string, freed bool) {

@@ -10,13 +10,13 @@ import (
 	"ringo/x86"
 )
 
-// eventType gives the type field of an interruption information.
+// eventType returns the type field of an interruption information.
 func eventType(e uint32) uint32 { return e & EventTypeMask }
 
-// eventVector gives its vector.
+// eventVector returns its vector.
 func eventVector(e uint32) uint8 { return uint8(e) }
 
-// isException tells whether an event is an exception, whoever raised it.
+// isException reports whether an event is an exception, whoever raised it.
 func isException(e uint32) bool {
 	return e != 0 && (eventType(e) == EventTypeException || eventType(e) == EventTypeSoftExc)
 }
@@ -105,7 +105,7 @@ const withErrorCode = 1<<x86.VectorDF | 1<<x86.VectorTS | 1<<x86.VectorNP | 1<<x
 // errorCodeMask are the bits of an error code that VM entry accepts.
 const errorCodeMask = 0x7FFF
 
-// open tells whether the guest would take an interrupt now. An interrupt window
+// open reports whether the guest would take an interrupt now. An interrupt window
 // has no shadow.
 func (c *vcpuMem) open() bool {
 	if c.event != 0 || c.regs[regRFLAGS]&x86.FlagIF == 0 {
@@ -188,7 +188,7 @@ func (c *vcpuMem) returnNMI() {
 	}
 }
 
-// nmiBlocked tells whether the guest is in an NMI handler. With virtual NMIs
+// nmiBlocked reports whether the guest is in an NMI handler. With virtual NMIs
 // the processor keeps that itself.
 func (c *vcpuMem) nmiBlocked() bool {
 	c.fetch(partInterrupt)

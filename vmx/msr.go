@@ -83,10 +83,10 @@ func (c *vcpuMem) writeSyscall(msr uint32, p *uint64, v uint64) loop.Result {
 	return loop.Done
 }
 
-// canonical tells whether the processor takes v as a linear address.
+// canonical reports whether the processor takes v as a linear address.
 func (c *vcpuMem) canonical(v uint64) bool { return c.makeCanonical(v) == v }
 
-// makeCanonical gives the address of which the processor has the bits of v. With
+// makeCanonical returns the address of which the processor has the bits of v. With
 // 5-level paging it takes the wider ones whatever CR4 says (SDM volume 3A,
 // section 4.5.2).
 func (c *vcpuMem) makeCanonical(v uint64) uint64 {

@@ -24,7 +24,7 @@ func (v *VCPU) Paging(p *vcpu.Paging) {
 	}
 }
 
-// flat32 tells whether 32-bit code can use every linear address as an offset
+// flat32 reports whether 32-bit code can use every linear address as an offset
 // in the segments that an access uses.
 func (c *vcpuMem) flat32() bool {
 	for _, i := range [...]int{x86.ES, x86.CS, x86.SS, x86.DS} {

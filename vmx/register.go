@@ -175,7 +175,7 @@ func (c *vcpuMem) settlePendingDebug() {
 	}
 }
 
-// shadow tells whether the guest is in an interrupt shadow. The VMCS is
+// shadow reports whether the guest is in an interrupt shadow. The VMCS is
 // current, or the part is valid.
 func (c *vcpuMem) shadow() bool {
 	c.fetch(partInterrupt)

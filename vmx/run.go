@@ -286,7 +286,7 @@ func (c *vcpuMem) lookAtTimes() (toGo bool) {
 	return due
 }
 
-// wakes tells whether a halted vCPU goes on, and makes it go on.
+// wakes reports whether a halted vCPU goes on, and makes it go on.
 func (c *vcpuMem) wakes() bool {
 	a := &c.area
 	if a.Activity != uint32(x86.ActivityHalted) {

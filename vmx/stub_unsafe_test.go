@@ -23,7 +23,7 @@ var vmxOps = map[string]string{
 	"\x0F\x01\xC2": "VMLAUNCH", "\x0F\x01\xC3": "VMRESUME", "\x0F\x78\xC1": "VMREAD", "\x0F\x79\xC1": "VMWRITE",
 }
 
-// disassemble gives the instructions of code; a slot is one of them.
+// disassemble returns the instructions of code; a slot is one of them.
 func disassemble(t *testing.T, code []byte) []string {
 	t.Helper()
 	var out []string
@@ -47,7 +47,7 @@ func disassemble(t *testing.T, code []byte) []string {
 	return out
 }
 
-// stubs gives the code of enter and of exited.
+// stubs returns the code of enter and of exited.
 func stubs() (in, out []byte) {
 	start, exit, end := entryText()
 	text := unsafe.Slice(*(**byte)(unsafe.Pointer(&start)), end-start)

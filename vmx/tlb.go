@@ -55,7 +55,7 @@ func (c *vcpuMem) useTLB(p *perCPU, g uint64) {
 	invept(how, &[2]uint64{c.eptp, 0})
 }
 
-// onlyVPID tells whether INVVPID is enough: on CPU here, less 1, nothing but
+// onlyVPID reports whether INVVPID is enough: on CPU here, less 1, nothing but
 // the guest's own translations is out of date.
 func (c *vcpuMem) onlyVPID(here uint32, g uint64) bool {
 	return c.tlbOf == here|tlbStale && g == c.ack.Load() && c.features&(featureINVVPIDSingle|featureINVVPIDAll) != 0

@@ -83,7 +83,7 @@ func (c *vcpuMem) bestMode() uint8 {
 	return modeSoftware
 }
 
-// delivers tells whether the processor delivers interrupts in a mode.
+// delivers reports whether the processor delivers interrupts in a mode.
 func delivers(mode uint8) bool { return mode == modeX2APIC || mode == modeXAPIC }
 
 // chooseAPIC decides who serves the APIC from the next entry on. It reports true

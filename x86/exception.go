@@ -36,7 +36,7 @@ const (
 const hasErrorCode = 1<<VectorDF | 1<<VectorTS | 1<<VectorNP | 1<<VectorSS | 1<<VectorGP |
 	1<<VectorPF | 1<<VectorAC | 1<<VectorCP | 1<<VectorVC | 1<<VectorSX
 
-// HasErrorCode tells whether the exception v pushes an error code in
+// HasErrorCode reports whether the exception v pushes an error code in
 // protected mode.
 func HasErrorCode(v uint8) bool {
 	return v < NumExceptions && hasErrorCode>>v&1 != 0
@@ -48,7 +48,7 @@ const faults = 1<<VectorDE | 1<<VectorBR | 1<<VectorUD | 1<<VectorNM | 1<<Vector
 	1<<VectorSS | 1<<VectorGP | 1<<VectorPF | 1<<VectorMF | 1<<VectorAC | 1<<VectorXM | 1<<VectorVE | 1<<VectorCP |
 	1<<VectorVC | 1<<VectorSX
 
-// SetsRF tells whether the exception v pushes RFLAGS with RF set, so that no
+// SetsRF reports whether the exception v pushes RFLAGS with RF set, so that no
 // instruction breakpoint meets the instruction again when it is restarted (SDM
 // volume 3B, section 18.3.1.1 "Instruction-Breakpoint Exception Condition"). Who
 // injects one has to set RF.
@@ -93,7 +93,7 @@ const (
 	CombineShutdown
 )
 
-// Combine says what a processor does when the exception second is raised
+// Combine returns what a processor does when the exception second is raised
 // while it delivers first (SDM volume 3A, table "Conditions for Generating a
 // Double Fault"). External interrupts and NMIs as first are benign: pass
 // VectorNMI.

@@ -47,7 +47,7 @@ const (
 	LinearBits5  = 57 // 5-level paging
 )
 
-// IsCanonical tells whether bits 63 down to linearBits-1 of a are all equal;
+// IsCanonical reports whether bits 63 down to linearBits-1 of a are all equal;
 // linearBits is LinearBits4 or LinearBits5.
 func IsCanonical(a uint64, linearBits uint) bool {
 	shift := 64 - linearBits

@@ -58,29 +58,29 @@ func (s *Segment) Type() uint32 { return s.Attr & AttrTypeMask }
 // DPL is the descriptor's privilege level.
 func (s *Segment) DPL() uint8 { return uint8(s.Attr & AttrDPLMask >> AttrDPLShift) }
 
-// Usable tells whether an access through s is possible at all.
+// Usable reports whether an access through s is possible at all.
 func (s *Segment) Usable() bool { return s.Attr&(AttrUnusable|AttrP) == AttrP }
 
-// IsCode tells whether s is a code segment.
+// IsCode reports whether s is a code segment.
 func (s *Segment) IsCode() bool { return s.Attr&(AttrS|TypeCode) == AttrS|TypeCode }
 
-// CanRead tells whether data may be read through s.
+// CanRead reports whether data may be read through s.
 func (s *Segment) CanRead() bool {
 	return s.Attr&AttrS != 0 && (s.Attr&TypeCode == 0 || s.Attr&TypeReadable != 0)
 }
 
-// CanWrite tells whether data may be written through s.
+// CanWrite reports whether data may be written through s.
 func (s *Segment) CanWrite() bool {
 	return s.Attr&(AttrS|TypeCode|TypeWritable) == AttrS|TypeWritable
 }
 
-// IsExpandDown tells whether s is a data segment whose valid offsets lie above
+// IsExpandDown reports whether s is a data segment whose valid offsets lie above
 // the limit.
 func (s *Segment) IsExpandDown() bool {
 	return s.Attr&(AttrS|TypeCode|TypeExpandDown) == AttrS|TypeExpandDown
 }
 
-// ParseDescriptor gives the segment register that loading sel with the 8-byte
+// ParseDescriptor returns the segment register that loading sel with the 8-byte
 // descriptor d makes. The base of a system segment in 64-bit mode has 32 more
 // bits in the next 8 bytes, which the caller adds.
 func ParseDescriptor(sel uint16, d uint64) Segment {

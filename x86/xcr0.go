@@ -32,7 +32,7 @@ const (
 	XSSHWP       = 1 << 16
 )
 
-// ValidXCR0 tells whether XSETBV accepts v on a processor that supports the
+// ValidXCR0 reports whether XSETBV accepts v on a processor that supports the
 // given components: x87 is always on, wider registers need the narrower ones,
 // and components that belong together are set together (SDM volume 1, section
 // 13.3; APM volume 2, section 11.5.2).

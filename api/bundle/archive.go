@@ -245,7 +245,7 @@ func kindOf(mode uint32) kind {
 	return kindOther
 }
 
-// cleanName gives "a/b" for "a/b", "./a/b" and "/a//b"; "" for the root.
+// cleanName returns "a/b" for "a/b", "./a/b" and "/a//b"; "" for the root.
 func cleanName(name string) string {
 	return strings.TrimPrefix(path.Clean("/"+name), "/")
 }

@@ -68,7 +68,7 @@ func (b *Bundle) With(config []byte) (*Bundle, error) {
 	return b.files.bundle(config)
 }
 
-// AllowPools gives the same bundle, but the VMs that With reads may also have volumes in the pools that
+// AllowPools returns the same bundle, but the VMs that With reads may also have volumes in the pools that
 // known reports: those of a cluster, which no ringo.yaml defines.
 func (b *Bundle) AllowPools(known func(name string) bool) *Bundle {
 	next, files := *b, *b.files

@@ -115,7 +115,7 @@ func TestNodeAlone(t *testing.T) {
 	require.Zero(t, b.MemoryNeeded())
 }
 
-// vmWith gives a definition with one more line.
+// vmWith returns a definition with one more line.
 func vmWith(line string) string {
 	return "vms:\n- name: a\n  memory: 4M\n  kernel: initrd\n  " + line + "\n"
 }

@@ -37,7 +37,7 @@ type Problem struct {
 	Err  error  // its kind, one of this package's sentinels
 }
 
-// Error gives "ringo.yaml:12: vms[0].memory: ...".
+// Error returns "ringo.yaml:12: vms[0].memory: ...".
 func (p *Problem) Error() string {
 	var s strings.Builder
 	s.WriteString(ConfigName)

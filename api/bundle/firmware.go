@@ -49,7 +49,7 @@ const (
 // machineWithFirmware is the first machine version with firmware, a screen and emulated devices.
 const machineWithFirmware = "ringo-3"
 
-// HasChipset tells whether the VM's machine version has a screen and NVRAM, and can have firmware.
+// HasChipset reports whether the VM's machine version has a screen and NVRAM, and can have firmware.
 func (v *VM) HasChipset() bool {
 	return slices.Index(Machines(), v.Machine) >= slices.Index(Machines(), machineWithFirmware)
 }

@@ -48,7 +48,7 @@ func shiftOf(unit string) (int, bool) {
 	return 10 * (i + 1), i >= 0 && (rest == "" || rest == "B" || rest == "IB" || rest == "I")
 }
 
-// FormatSize gives a size as ParseSize reads it, with the largest unit that
+// FormatSize returns a size as ParseSize reads it, with the largest unit that
 // shows it exactly.
 func FormatSize(v uint64) string {
 	unit := ""

@@ -45,7 +45,7 @@ func wrongEncoding(data []byte) string {
 	return ""
 }
 
-// ignoredUserData says why cloud-init will take user data for none of its formats.
+// ignoredUserData returns why cloud-init will take user data for none of its formats.
 func ignoredUserData(data []byte) string {
 	const gzip, searched = "\x1f\x8b", 4096
 	if bytes.HasPrefix(data, []byte(gzip)) {

@@ -13,7 +13,7 @@ import (
 // nodes of the cluster.
 type Access struct{ c *Client }
 
-// Access gives the typed methods for them.
+// Access returns the typed methods for them.
 func (c *Client) Access() Access { return Access{c} }
 
 // Users lists the users.
@@ -77,7 +77,7 @@ func (a Access) Keys(ctx context.Context) ([]v1.NodeKeys, error) {
 	return Get[[]v1.NodeKeys](ctx, a.c, "/v1/keys")
 }
 
-// UpdateKeys gives the node, or a witness of its cluster, the keys of keys.Folder.Update.
+// UpdateKeys returns the node, or a witness of its cluster, the keys of keys.Folder.Update.
 func (a Access) UpdateKeys(ctx context.Context, name string, u v1.KeyUpdate) (v1.NodeKeys, error) {
 	return call[v1.NodeKeys](ctx, a.c, http.MethodPut, "/v1/keys/"+url.PathEscape(name), "", u)
 }

@@ -187,7 +187,7 @@ func (c *Client) request(ctx context.Context, method, path string, body io.Reade
 	return r, err
 }
 
-// send gives the answer if it is a success.
+// send returns the answer if it is a success.
 func (c *Client) send(r *http.Request) (*http.Response, error) {
 	a, err := c.http.Do(r)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // Cluster has the requests about the node's cluster.
 type Cluster struct{ c *Client }
 
-// Cluster gives the typed methods for the cluster.
+// Cluster returns the typed methods for the cluster.
 func (c *Client) Cluster() Cluster { return Cluster{c} }
 
 // Get gives the members and their VMs.

@@ -17,7 +17,7 @@ func (v VMs) Patch(ctx context.Context, name, version string, p v1.VMPatch) (v1.
 	return call[v1.Defined](ctx, v.c, http.MethodPatch, vmPath(name), version, p)
 }
 
-// CheckProvision says what Provision would make, or why it would fail.
+// CheckProvision returns what Provision would make, or why it would fail.
 func (v VMs) CheckProvision(ctx context.Context, p v1.Provision) (v1.ProvisionPlan, error) {
 	return call[v1.ProvisionPlan](ctx, v.c, http.MethodPost, "/v1/provision/check", "", p)
 }

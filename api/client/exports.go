@@ -13,7 +13,7 @@ import (
 // Exports are the requests of backups, exports and restores.
 type Exports struct{ c *Client }
 
-// Exports gives the typed methods for these.
+// Exports returns the typed methods for these.
 func (c *Client) Exports() Exports { return Exports{c} }
 
 // Open opens a VM at one instant.
@@ -57,7 +57,7 @@ func (x Exports) Restore(ctx context.Context, r v1.RestoreVM) error {
 	return x.c.Do(ctx, http.MethodPost, "/v1/restores", "", r, nil)
 }
 
-// Configuration gives the cluster's policy and its HA VMs.
+// Configuration returns the cluster's policy and its HA VMs.
 func (x Cluster) Configuration(ctx context.Context) (v1.ClusterConfiguration, error) {
 	return Get[v1.ClusterConfiguration](ctx, x.c, "/v1/cluster/configuration")
 }

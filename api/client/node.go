@@ -12,15 +12,15 @@ import (
 // Node has the requests about the node itself and its hardware.
 type Node struct{ c *Client }
 
-// Node gives the typed methods for the node.
+// Node returns the typed methods for the node.
 func (c *Client) Node() Node { return Node{c} }
 
-// Get gives the node's status.
+// Get returns the node's status.
 func (n Node) Get(ctx context.Context) (v1.Node, error) {
 	return Get[v1.Node](ctx, n.c, "/v1/node")
 }
 
-// Log gives the log entries of a level and above.
+// Log returns the log entries of a level and above.
 func (n Node) Log(ctx context.Context, level string) ([]v1.LogEntry, error) {
 	return Get[[]v1.LogEntry](ctx, n.c, "/v1/log?level="+url.QueryEscape(level))
 }

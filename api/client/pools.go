@@ -12,10 +12,10 @@ import (
 // Volumes.Pools lists all pools.
 type Pools struct{ c *Client }
 
-// Pools gives the typed methods for cluster pools.
+// Pools returns the typed methods for cluster pools.
 func (c *Client) Pools() Pools { return Pools{c} }
 
-// Get gives a pool of any kind; a cluster pool with its LUNs and its degraded volumes.
+// Get returns a pool of any kind; a cluster pool with its LUNs and its degraded volumes.
 func (p Pools) Get(ctx context.Context, name string) (v1.PoolDetails, error) {
 	return Get[v1.PoolDetails](ctx, p.c, poolPath(name))
 }

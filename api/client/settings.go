@@ -10,7 +10,7 @@ import (
 // Settings are the requests about ringo.yaml.
 type Settings struct{ c *Client }
 
-// Settings gives the typed methods for ringo.yaml.
+// Settings returns the typed methods for ringo.yaml.
 func (c *Client) Settings() Settings { return Settings{c} }
 
 // Get exports ringo.yaml.

@@ -11,10 +11,10 @@ import (
 // Snapshots are the requests about the snapshots of VMs.
 type Snapshots struct{ c *Client }
 
-// Snapshots gives the typed methods for snapshots.
+// Snapshots returns the typed methods for snapshots.
 func (c *Client) Snapshots() Snapshots { return Snapshots{c} }
 
-// List gives a VM's snapshots, the oldest first.
+// List returns a VM's snapshots, the oldest first.
 func (s Snapshots) List(ctx context.Context, vm string) ([]v1.Snapshot, error) {
 	return Get[[]v1.Snapshot](ctx, s.c, snapshotsPath(vm))
 }

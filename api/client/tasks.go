@@ -11,10 +11,10 @@ import (
 // Tasks are the requests about background operations. Client.Wait waits for one.
 type Tasks struct{ c *Client }
 
-// Tasks gives the typed methods for tasks.
+// Tasks returns the typed methods for tasks.
 func (c *Client) Tasks() Tasks { return Tasks{c} }
 
-// List gives the tasks, the newest first.
+// List returns the tasks, the newest first.
 func (t Tasks) List(ctx context.Context) ([]v1.Task, error) {
 	return Get[[]v1.Task](ctx, t.c, "/v1/tasks")
 }
@@ -24,7 +24,7 @@ func (t Tasks) History(ctx context.Context) ([]v1.Task, error) {
 	return Get[[]v1.Task](ctx, t.c, "/v1/tasks?all=true")
 }
 
-// Get gives one task.
+// Get returns one task.
 func (t Tasks) Get(ctx context.Context, id string) (v1.Task, error) {
 	return Get[v1.Task](ctx, t.c, "/v1/tasks/"+url.PathEscape(id))
 }

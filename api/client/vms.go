@@ -12,15 +12,15 @@ import (
 // VMs are the requests about VMs. A change takes the version of the VM, or Any.
 type VMs struct{ c *Client }
 
-// VMs gives the typed methods for VMs.
+// VMs returns the typed methods for VMs.
 func (c *Client) VMs() VMs { return VMs{c} }
 
-// List gives the node's VMs.
+// List returns the node's VMs.
 func (v VMs) List(ctx context.Context) ([]v1.VM, error) {
 	return Get[[]v1.VM](ctx, v.c, "/v1/vms")
 }
 
-// Get gives one VM.
+// Get returns one VM.
 func (v VMs) Get(ctx context.Context, name string) (v1.VM, error) {
 	return Get[v1.VM](ctx, v.c, vmPath(name))
 }
@@ -35,7 +35,7 @@ func (v VMs) Create(ctx context.Context, d v1.Definition) (v1.VM, error) {
 	return call[v1.VM](ctx, v.c, http.MethodPost, "/v1/vms", "", d)
 }
 
-// Text gives a VM's definition as YAML.
+// Text returns a VM's definition as YAML.
 func (v VMs) Text(ctx context.Context, name string) (v1.Settings, error) {
 	return Get[v1.Settings](ctx, v.c, vmPath(name)+"/text")
 }

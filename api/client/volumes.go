@@ -12,7 +12,7 @@ import (
 // Volumes are the requests about pools and volumes. A volume's name is POOL/NAME.
 type Volumes struct{ c *Client }
 
-// Volumes gives the typed methods for pools and volumes.
+// Volumes returns the typed methods for pools and volumes.
 func (c *Client) Volumes() Volumes { return Volumes{c} }
 
 // Pools lists the pools.
@@ -25,12 +25,12 @@ func (v Volumes) CreatePool(ctx context.Context, name string, p v1.NewPool) erro
 	return v.c.Do(ctx, http.MethodPost, "/v1/pools/"+url.PathEscape(name)+"/create", "", p, nil)
 }
 
-// List gives the volumes of all pools.
+// List returns the volumes of all pools.
 func (v Volumes) List(ctx context.Context) ([]v1.Volume, error) {
 	return Get[[]v1.Volume](ctx, v.c, "/v1/volumes")
 }
 
-// Get gives one volume.
+// Get returns one volume.
 func (v Volumes) Get(ctx context.Context, name string) (v1.Volume, error) {
 	return Get[v1.Volume](ctx, v.c, "/v1/volumes/"+inPool(name))
 }

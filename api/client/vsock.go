@@ -46,7 +46,7 @@ func (c *Client) socket(ctx context.Context, path string) (*websocket.Conn, erro
 	return s, nil
 }
 
-// Read gives what the program sends, and io.EOF when it has said all.
+// Read returns what the program sends, and io.EOF when it has said all.
 func (s *Stream) Read(p []byte) (int, error) {
 	for len(s.rest) == 0 {
 		_, message, err := s.socket.Read(s.ctx)

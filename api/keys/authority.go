@@ -99,12 +99,12 @@ const (
 // ErrPEM says that a text is no certificate or key.
 var ErrPEM = errors.New("not what was expected in PEM form")
 
-// EncodeCertificate gives a certificate in PEM form.
+// EncodeCertificate returns a certificate in PEM form.
 func EncodeCertificate(c *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: pemCertificate, Bytes: c.Raw})
 }
 
-// Encode gives the certificate and then the key, in PEM form.
+// Encode returns the certificate and then the key, in PEM form.
 func (p *Pair) Encode() ([]byte, error) {
 	key, err := x509.MarshalPKCS8PrivateKey(p.Key)
 	return append(EncodeCertificate(p.Certificate), pem.EncodeToMemory(&pem.Block{Type: pemKey, Bytes: key})...), err

@@ -19,10 +19,10 @@ type Directory struct {
 	Certificates []Certificate `json:"certificates,omitempty"`
 }
 
-// Empty tells whether the directory has no entry.
+// Empty reports whether the directory has no entry.
 func (d Directory) Empty() bool { return len(d.Users)+len(d.Tokens)+len(d.Certificates) == 0 }
 
-// Merge gives the entries of both directories, each as its newest changes have left it.
+// Merge returns the entries of both directories, each as its newest changes have left it.
 func (d Directory) Merge(o Directory) Directory {
 	return Directory{
 		Users:        mergeBy(d.Users, o.Users, func(u User) string { return u.Name + " " + u.ID }, User.merge),
@@ -93,7 +93,7 @@ func (d Directory) Removal(name string) (change Directory) {
 // MaxUnnamedTokens is how many tokens without a name are listed for a user. Older ones stay valid.
 const MaxUnnamedTokens = 16
 
-// supersedes tells whether the directory has the removal of a token's user, or a later password.
+// supersedes reports whether the directory has the removal of a token's user, or a later password.
 // Whoever merges it refuses the token without its record.
 func (d Directory) supersedes(t Token) bool {
 	return slices.ContainsFunc(d.Users, func(u User) bool {
@@ -145,7 +145,7 @@ func (d Directory) newUsers() []User {
 	return nil
 }
 
-// isChange tells whether a version with a Directory has added, changed or removed the user.
+// isChange reports whether a version with a Directory has added, changed or removed the user.
 func (u User) isChange() bool { return u.Removed || u.Changed != Stamps{} }
 
 // Exchange is the request and the answer of POST /v1/directory, by which two holders of a Directory

@@ -92,7 +92,7 @@ func Open(dir string) (*Folder, error) {
 // Authority is the certificate by which the installation's nodes are known.
 func (f *Folder) Authority() *x509.Certificate { return f.signer.Certificate }
 
-// Node gives what a node of that name gets, with a key of its own, which is made the
+// Node returns what a node of that name gets, with a key of its own, which is made the
 // first time, and again when a rotation replaces it.
 func (f *Folder) Node(name string) (*Node, error) {
 	if err := CheckName(name); err != nil {

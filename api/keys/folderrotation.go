@@ -25,7 +25,7 @@ const (
 	StepDrop   Step = "drop"   // all refuse the old ones
 )
 
-// OfAuthority tells whether the step is one of a CA rotation.
+// OfAuthority reports whether the step is one of a CA rotation.
 func (s Step) OfAuthority() bool { return s == StepTrust || s == StepSwitch || s == StepDrop }
 
 // ErrUnfinished says that a rotation cannot begin.

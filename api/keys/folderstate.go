@@ -56,7 +56,7 @@ func (p *storedPair) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// readRotation gives the zero record if there has been no rotation.
+// readRotation returns the zero record if there has been no rotation.
 func (f *Folder) readRotation() (r rotationRecord, err error) {
 	text, err := limits.ReadFile(f.file(rotationName), limits.KeysFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -192,7 +192,7 @@ func (f *Folder) Nodes() (names []string, err error) {
 	return names, err
 }
 
-// outdated tells whether a rotation replaces a node's certificate.
+// outdated reports whether a rotation replaces a node's certificate.
 func (f *Folder) outdated(p *Pair) bool {
 	r, id := &f.rotation, CertificateID(p.Certificate)
 	return r.Generation > 0 && (slices.Contains(r.Retiring, id) || slices.Contains(r.Revoked, id) || p.Certificate.CheckSignatureFrom(f.signer.Certificate) != nil)
@@ -215,7 +215,7 @@ func (f *Folder) allSigners() []*Pair {
 	return all
 }
 
-// Trust gives what the folder accepts of nodes.
+// Trust returns what the folder accepts of nodes.
 func (f *Folder) Trust() Trust {
 	t := Trust{Revoked: f.rotation.Revoked}
 	for _, p := range f.signers() {

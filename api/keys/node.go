@@ -47,7 +47,7 @@ const secretSize = 32
 // ErrFile says that ringo.keys is broken.
 var ErrFile = errors.New("broken ringo.keys; make the bundle anew with ringoctl bundle make")
 
-// Encode gives the content of ringo.keys. Equal keys give equal bytes.
+// Encode returns the content of ringo.keys. Equal keys give equal bytes.
 func (n *Node) Encode() ([]byte, error) {
 	pair, err := n.Pair.Encode()
 	if err != nil {

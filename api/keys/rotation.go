@@ -139,7 +139,7 @@ func signUpdate(n *Node, signers []*Pair) (v1.KeyUpdate, error) {
 	return u, nil
 }
 
-// hasSigned tells whether one of the authorities has signed an update.
+// hasSigned reports whether one of the authorities has signed an update.
 func (t Trust) hasSigned(u v1.KeyUpdate) bool {
 	digest := updateDigest(u.Keys)
 	return slices.ContainsFunc(u.Signatures, func(text string) bool {

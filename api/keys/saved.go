@@ -23,7 +23,7 @@ func (d Directory) Save(secrets bool) Saved {
 	return s
 }
 
-// Restore gives what a directory has to merge to get the saved users back. Its own later changes stay.
+// Restore returns what a directory has to merge to get the saved users back. Its own later changes stay.
 // locked are the users whose password or TOTP secret neither has as it last was: they cannot log in
 // by password until they get a new one.
 func (d Directory) Restore(s Saved) (change Directory, locked []string, err error) {

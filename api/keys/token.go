@@ -76,7 +76,7 @@ func (d Directory) Token(id string) *Token {
 	return nil
 }
 
-// Issued tells whether a record is of a token that its user's present password has sealed, with a
+// Issued reports whether a record is of a token that its user's present password has sealed, with a
 // secret that is still accepted.
 func (n *Node) Issued(t *Token) bool {
 	u := n.User(t.User)

@@ -37,7 +37,7 @@ func (t Trust) Pool() *x509.CertPool {
 	return pool
 }
 
-// HasAuthority tells whether a CA is trusted.
+// HasAuthority reports whether a CA is trusted.
 func (t Trust) HasAuthority(c *x509.Certificate) bool {
 	return slices.ContainsFunc(t.Authorities, c.Equal)
 }
@@ -52,7 +52,7 @@ func (t Trust) CheckRevoked(shown []*x509.Certificate) error {
 	return nil
 }
 
-// Trust gives what the node accepts.
+// Trust returns what the node accepts.
 func (n *Node) Trust() Trust {
 	t := Trust{Authorities: []*x509.Certificate{n.Authority}, Revoked: n.Rotation.Revoked}
 	if n.Rotation.OtherAuthority != nil {

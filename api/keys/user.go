@@ -111,13 +111,13 @@ func (u User) merge(o User) User {
 	return u
 }
 
-// newer tells whether a value replaces another. Changes at the same instant are ordered by their
+// newer reports whether a value replaces another. Changes at the same instant are ordered by their
 // values, so that all nodes choose alike. A value without a stamp replaces none.
 func newer(s, than Stamp, value, other string) bool {
 	return s > than || s == than && s != 0 && value > other
 }
 
-// Owns tells whether a certificate that the installation has signed is the user's.
+// Owns reports whether a certificate that the installation has signed is the user's.
 func (u *User) Owns(c *x509.Certificate) bool {
 	return c.Subject.CommonName == u.Name && (u.ID == "" || slices.Contains(c.Subject.OrganizationalUnit, u.ID))
 }

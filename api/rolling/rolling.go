@@ -170,7 +170,7 @@ func (p *Plan) awaitRejoin(ctx context.Context, n Node) error {
 	}
 }
 
-// unhealthy says what is wrong with a cluster that should have so many voters; empty if nothing is.
+// unhealthy returns what is wrong with a cluster that should have so many voters; empty if nothing is.
 func unhealthy(c *v1.Cluster, votes int) string {
 	for _, m := range c.Members {
 		if problems := slices.DeleteFunc(append([]string{m.Problem}, m.Health.Cluster...), func(p string) bool { return p == "" }); len(problems) > 0 {

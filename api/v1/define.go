@@ -12,7 +12,7 @@ type Problem struct {
 	Message string `json:"message"`
 }
 
-// String gives "line 3: memory: ...".
+// String returns "line 3: memory: ...".
 func (p Problem) String() string {
 	text := strings.TrimPrefix(p.Field+": "+p.Message, ": ")
 	if p.Line > 0 {

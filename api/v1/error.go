@@ -12,7 +12,7 @@ type Error struct {
 	Problems *[]Problem `json:"problems,omitempty" doc:"what found says about a definition, by line and field"`
 }
 
-// Error gives all of it in one line or two.
+// Error returns all of it in one line or two.
 func (e *Error) Error() string {
 	text := strings.TrimPrefix(e.Asked+": "+e.Found, ": ")
 	if e.Do != "" {

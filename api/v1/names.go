@@ -13,7 +13,7 @@ type Names string
 // NamesOf makes a list.
 func NamesOf(names ...string) Names { return Names(strings.Join(names, ",")) }
 
-// List gives the names.
+// List returns the names.
 func (n Names) List() []string {
 	return strings.FieldsFunc(string(n), func(r rune) bool { return r == ',' })
 }

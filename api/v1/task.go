@@ -29,7 +29,7 @@ type Task struct {
 	Result  string     `json:"result,omitempty" doc:"what it has found or done, in lines of text"`
 }
 
-// End tells whether the task is over, and with which error.
+// End reports whether the task is over, and with which error.
 func (t *Task) End() (over bool, err error) {
 	switch t.State {
 	case TaskFailed:

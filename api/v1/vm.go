@@ -98,7 +98,7 @@ type DiskTraffic struct {
 	BytesWritten uint64 `json:"bytes-written"`
 }
 
-// NICTraffic counts the frames of a network card since the last start.
+// NICTraffic counts the frames of a NIC since the last start.
 type NICTraffic struct {
 	MAC           string `json:"mac"`
 	Sent          uint64 `json:"sent" doc:"frames"`
@@ -230,7 +230,7 @@ type DefinedCDROM struct {
 	SAN    string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
 }
 
-// DefinedNIC is a network card of a definition.
+// DefinedNIC is a NIC of a definition.
 type DefinedNIC struct {
 	Network   string   `json:"network"`
 	Slot      int      `json:"slot,omitempty" doc:"on the PCI bus, 17 to 24; nothing: that of its position"`

@@ -33,7 +33,7 @@ type mcfg struct {
 	Reserved uint32
 }
 
-// newMCFG says where the configuration space of bus 0 is.
+// newMCFG returns where the configuration space of bus 0 is.
 func newMCFG(base memory.GPA) ([]byte, error) {
 	return table("MCFG", mcfgRevision, mcfg{Base: uint64(base)})
 }
@@ -66,7 +66,7 @@ func rootNames(windows []aml.Resource) []aml.Term {
 // apicInput is where an interrupt line reaches the I/O APIC.
 func apicInput(line int) int { return layout.PCIGSI + line }
 
-// routes says which input of a controller each pin of each slot reaches (ACPI
+// routes returns which input of a controller each pin of each slot reaches (ACPI
 // Specification, section 6.2.13 "_PRT (PCI Routing Table)").
 func (p *PCI) routes(input func(line int) int) aml.Term {
 	const anyFunction = 0xFFFF

@@ -11,7 +11,7 @@ import (
 // KernelEnv names a real bzImage for tests.
 const KernelEnv = "RINGO_TEST_KERNEL"
 
-// Kernel gives the real kernel for tests, or ends t if there is none.
+// Kernel returns the real kernel for tests, or ends t if there is none.
 func Kernel(t testing.TB) []byte {
 	t.Helper()
 	path := os.Getenv(KernelEnv)

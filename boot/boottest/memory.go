@@ -47,7 +47,7 @@ func (m *Memory) WriteAt(p []byte, a memory.GPA) error {
 	return m.each(a, uint64(len(p)), func(b []byte) { p = p[copy(b, p):] })
 }
 
-// Pin gives the pieces behind [a, a+n).
+// Pin returns the pieces behind [a, a+n).
 func (m *Memory) Pin(a memory.GPA, n uint64, _ bool) (memory.Pinned, error) {
 	p := &pinned{m: m}
 	if err := m.each(a, n, func(b []byte) { p.pieces = append(p.pieces, b) }); err != nil {

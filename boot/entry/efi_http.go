@@ -60,7 +60,7 @@ func (e *efi) fromHTTP() {
 	e.Jmp("bundle.end")
 }
 
-// fromURL gets the file of the URL at RSI, by the first network card on which its server
+// fromURL gets the file of the URL at RSI, by the first NIC on which its server
 // answers. The firmware begins DHCP with the first request, and refuses those that come
 // before its end.
 func (e *efi) fromURL() {
@@ -244,7 +244,7 @@ func (e *efi) webTarget() {
 	e.Ret()
 }
 
-// webConnect makes an instance of the HTTP protocol on the network card in varDevice, which
+// webConnect makes an instance of the HTTP protocol on the NIC in varDevice, which
 // is the instance's handle then.
 func (e *efi) webConnect(failed string) {
 	e.boot(bootHandleProtocol, e.variable(varDevice), address(At("guid.binding")), address(e.variable(varRoot)))

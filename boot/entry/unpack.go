@@ -8,7 +8,7 @@ import (
 // it can be unpacked towards itself. Source: lz4.h, LZ4_DECOMPRESS_INPLACE_MARGIN.
 func inPlaceMargin(n int) uint64 { return uint64(n)>>8 + 32 }
 
-// Packs tells whether a block of n bytes can stand for the payload's data.
+// Packs reports whether a block of n bytes can stand for the payload's data.
 func (p Payload) Packs(n int) bool {
 	return n < len(p.Data) && alignUp(p.Size, pageSize) >= uint64(len(p.Data))+inPlaceMargin(n)
 }

@@ -22,7 +22,7 @@ const (
 	tssLimit = 0x67
 )
 
-// Protected gives the state of 32-bit protected mode without paging at entry:
+// Protected returns the state of 32-bit protected mode without paging at entry:
 // flat segments, interrupts off, a GDT that holds those segments.
 func Protected(mem memory.Guest, p *Plan, entry uint32) (*x86.State, error) {
 	s := flatState(x86.AttrCode | flat | x86.AttrDB)
@@ -31,7 +31,7 @@ func Protected(mem memory.Guest, p *Plan, entry uint32) (*x86.State, error) {
 	return s, writeGDT(mem, p, s)
 }
 
-// Long gives the state of 64-bit mode at entry, with the first 4 GiB mapped
+// Long returns the state of 64-bit mode at entry, with the first 4 GiB mapped
 // to themselves.
 func Long(mem memory.Guest, p *Plan, entry memory.GPA) (*x86.State, error) {
 	tables, err := p.PlaceLow("the boot page tables", tableSize, uint64(memory.Page4K), 0)

@@ -80,7 +80,7 @@ func newLayout(ram uint64, hole memory.GPA) (*Layout, error) {
 	return l, nil
 }
 
-// Slots gives the RAM as memory.Guest takes it.
+// Slots returns the RAM as memory.Guest takes it.
 func (l *Layout) Slots() []memory.Slot {
 	names := [...]string{"ram-low", "ram-high"}
 	s := make([]memory.Slot, len(l.RAM))

@@ -27,7 +27,7 @@ func (r Range) Overlaps(o Range) bool {
 	return r.Size != 0 && o.Size != 0 && r.Start < o.End() && o.Start < r.End()
 }
 
-// String gives the range as people write it: first to last byte.
+// String returns the range as people write it: first to last byte.
 func (r Range) String() string {
 	if r.Size == 0 {
 		return fmt.Sprintf("[%#x, empty]", uint64(r.Start))

@@ -74,7 +74,7 @@ func (h *header) check() error {
 	return nil
 }
 
-// remark says what the image asks for in vain. The fields on video modes are a wish:
+// remark returns what the image asks for in vain. The fields on video modes are a wish:
 // a kernel looks at the boot information for what it has got.
 func (h *header) remark() string {
 	if h.Flags&flagVideo == 0 {

@@ -56,7 +56,7 @@ func load(t require.TestingT, kernel, initrd []byte, line string) (*boottest.Mem
 	return m, e, err
 }
 
-// at gives n bytes of guest memory at a 32-bit address in b.
+// at returns n bytes of guest memory at a 32-bit address in b.
 func at(t *testing.T, m *boottest.Memory, b []byte, n int) []byte {
 	p := make([]byte, n)
 	require.NoError(t, m.ReadAt(p, memory.GPA(binary.LittleEndian.Uint32(b))))

@@ -48,7 +48,7 @@ func Install(mem memory.Guest, l *layout.Layout, c Config) error {
 	return writeEntries(mem, t, at)
 }
 
-// Files gives the 64-bit entry point and the structures for firmware, which places both.
+// Files returns the 64-bit entry point and the structures for firmware, which places both.
 func Files(l *layout.Layout, c Config) (anchor, structures []byte, err error) {
 	t := build(l, c)
 	if t.err != nil {
@@ -91,7 +91,7 @@ func build(l *layout.Layout, c Config) *table {
 	return t
 }
 
-// wireUUID gives the bytes as SMBIOS stores them: the first three fields
+// wireUUID returns the bytes as SMBIOS stores them: the first three fields
 // little-endian.
 func wireUUID(u [16]byte) [16]byte {
 	return [16]byte{u[3], u[2], u[1], u[0], u[5], u[4], u[7], u[6],

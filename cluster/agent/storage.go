@@ -21,7 +21,7 @@ type storageView struct {
 	outdated chan struct{}
 }
 
-// Storage gives access to the state of the cluster pools. It has no pools until the cluster has
+// Storage returns access to the state of the cluster pools. It has no pools until the cluster has
 // registered this start of the node, so that what an earlier start has held never looks current.
 func (a *Agent) Storage() catalog.Log { return &a.storage }
 

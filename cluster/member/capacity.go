@@ -36,7 +36,7 @@ func (m *Member) SetFailover(ctx context.Context, nodes int) error {
 	return m.changePolicy(ctx, func(p *state.Policy) { p.Failover = nodes })
 }
 
-// LostCapacity says why the cluster cannot lose a node although it should; "" if it can, or need not.
+// LostCapacity returns why the cluster cannot lose a node although it should; "" if it can, or need not.
 func (m *Member) LostCapacity() string {
 	if s := m.session(); s != nil {
 		return s.shortfall()

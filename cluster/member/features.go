@@ -26,7 +26,7 @@ func (s *session) require(feature, lack string) error {
 	}
 }
 
-// AllKnow tells whether all members have announced a feature; true outside a cluster.
+// AllKnow reports whether all members have announced a feature; true outside a cluster.
 func (m *Member) AllKnow(feature string) bool {
 	known := true
 	if s := m.session(); s != nil {

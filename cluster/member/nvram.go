@@ -66,7 +66,7 @@ func (h *host) storeNVRAM(name string, g *haVM, content []byte) error {
 	return h.proposeNVRAM(ctx, &state.SetNVRAM{VM: name, NVRAM: n})
 }
 
-// turnedOff tells whether a VM is to be halted because a user has turned it off. This node then
+// turnedOff reports whether a VM is to be halted because a user has turned it off. This node then
 // owns it until it is halted. The caller holds op.
 func (h *host) turnedOff(name string, g *haVM) (off bool) {
 	h.view(func(st *state.State) {

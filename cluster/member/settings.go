@@ -8,7 +8,7 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// Settings gives the cluster's networks, SANs and pools as text; empty if it has never had any.
+// Settings returns the cluster's networks, SANs and pools as text; empty if it has never had any.
 func (m *Member) Settings() (text string, err error) {
 	err = m.View(func(v agent.View) {
 		if v.State != nil {

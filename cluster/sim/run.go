@@ -139,7 +139,7 @@ func (s *Sim) notRunning() string {
 	return ""
 }
 
-// find gives the node that has the address of a name; nil if there is none.
+// find returns the node that has the address of a name; nil if there is none.
 func (s *Sim) find(name string) *node {
 	if last := s.nodes[len(s.nodes)-1]; s.Twin && s.net.second && last.name == name {
 		return last

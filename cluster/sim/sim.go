@@ -139,7 +139,7 @@ func (s *Sim) after(d time.Duration, do func()) {
 	heap.Push(&s.queue, event{s.now + d, s.number, do})
 }
 
-// between gives a random time.
+// between returns a random time.
 func (s *Sim) between(a, b time.Duration) time.Duration {
 	return a + time.Duration(s.rand.Int64N(int64(b-a)))
 }

@@ -19,7 +19,7 @@ import (
 	"ringo/testkit/tier"
 )
 
-// cluster gives the kind of cluster that a seed is about.
+// cluster returns the kind of cluster that a seed is about.
 func cluster(seed uint64) Options {
 	o := Options{Nodes: 3, VMs: 3, Lease: 3 * time.Second, Margin: 100 * time.Millisecond, Drift: 0.033, Keep: 20}
 	if seed%3 == 0 {

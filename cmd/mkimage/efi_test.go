@@ -204,7 +204,7 @@ func TestEFIHandover(t *testing.T) {
 	}
 }
 
-// ovmf gives QEMU's arguments for Debian's UEFI firmware.
+// ovmf returns QEMU's arguments for Debian's UEFI firmware.
 func ovmf(t *testing.T) []string {
 	t.Helper()
 	if testing.Short() {

@@ -14,7 +14,7 @@ import (
 	"ringo/node/install"
 )
 
-// loadPlaceholder has a machine without a bundle ask for an address on each NIC. It tells whether the
+// loadPlaceholder has a machine without a bundle ask for an address on each NIC. It reports whether the
 // machine can be adopted.
 func loadPlaceholder(n *node.Node) bool {
 	if len(n.Networks.NICs()) == 0 {

@@ -77,7 +77,7 @@ func confirmUpdate(n *node.Node, cluster *member.Member) {
 	}
 }
 
-// keysOfBundle gives nil if the bundle has none.
+// keysOfBundle returns nil if the bundle has none.
 func keysOfBundle(n *node.Node) (*keys.Node, error) {
 	with := n.Config.Bundle()
 	if with == nil || with.Keys() == nil {

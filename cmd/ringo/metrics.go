@@ -109,7 +109,7 @@ func (m *meter) print(event string, v *vm.VM) {
 	x.print()
 }
 
-// read gives what all events have.
+// read returns what all events have.
 func (m *meter) read(event string) metrics {
 	x := metrics{Event: event, Ticks: nucleus.SinceEntry(), Free: nucleus.Memory().Free}
 	for i := range nucleus.CPUs() {

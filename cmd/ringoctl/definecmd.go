@@ -154,7 +154,7 @@ func changeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.
 	return err
 }
 
-// changedSettings gives the node's ringo.yaml with a change, and the version that it was made of.
+// changedSettings returns the node's ringo.yaml with a change, and the version that it was made of.
 func changedSettings(ctx context.Context, c *client.Client, change func(*settings.Tree) error) (version, text string, err error) {
 	now, err := c.Settings().Get(ctx)
 	if err != nil {

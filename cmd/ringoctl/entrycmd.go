@@ -231,7 +231,7 @@ func sharedText(cmd *cobra.Command, c *client.Client) (*settingsText, error) {
 	return readText(now, true)
 }
 
-// textWith gives the text that defines an entry: the cluster's, else the node's.
+// textWith returns the text that defines an entry: the cluster's, else the node's.
 func textWith(cmd *cobra.Command, c *client.Client, list, name string) (*settingsText, error) {
 	s, err := sharedText(cmd, c)
 	if err == nil && (s == nil || !s.has(list, name)) {

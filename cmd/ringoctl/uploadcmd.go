@@ -76,7 +76,7 @@ func (format *imageFormat) upload(cmd *cobra.Command, c *client.Client, args []s
 	return err
 }
 
-// converts tells whether the node is known to convert images. An older one may store them as raw disks.
+// converts reports whether the node is known to convert images. An older one may store them as raw disks.
 func converts(ctx context.Context, c *client.Client) bool {
 	n, err := c.Node().Get(ctx)
 	return err == nil && n.UploadFormats != ""

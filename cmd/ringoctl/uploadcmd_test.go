@@ -19,7 +19,7 @@ import (
 	"ringo/testkit/tier"
 )
 
-// imageTools gives a folder, and a function that runs a command such as qemu-img in it.
+// imageTools returns a folder, and a function that runs a command such as qemu-img in it.
 func imageTools(t *testing.T) (dir string, run func(command string)) {
 	if _, err := exec.LookPath("qemu-img"); err != nil {
 		tier.Missing(t, "qemu-img is not installed")

@@ -62,7 +62,7 @@ func (r *remote) withAccounts(f func(*cobra.Command, accounts, []string) error) 
 }
 
 // synced runs a function on the key folder, between two exchanges with the nodes. It prints warnings,
-// and tells whether there were any.
+// and reports whether there were any.
 func (r *remote) synced(cmd *cobra.Command, f func(*keys.Folder) error) (warned bool, err error) {
 	dir, err := configFolder(r.folder)
 	if err != nil {

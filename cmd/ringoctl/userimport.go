@@ -14,7 +14,7 @@ import (
 	"ringo/internal/limits"
 )
 
-// savedUsers gives the users and tokens for a backup; nil for a node that has only those of its bundle.
+// savedUsers returns the users and tokens for a backup; nil for a node that has only those of its bundle.
 // The secrets come from the key folder, after an exchange with the nodes.
 func (r *remote) savedUsers(cmd *cobra.Command, c *client.Client, secrets bool) (json.RawMessage, error) {
 	saved, err := c.Access().Saved(cmd.Context())

@@ -70,7 +70,7 @@ func percent(v *v1.VM) string {
 	return fmt.Sprintf("%.0f%%", v.Load.CPU)
 }
 
-// remark says why a VM is stopped and whether it will restart, or what is pending and its first addresses.
+// remark returns why a VM is stopped and whether it will restart, or what is pending and its first addresses.
 func remark(v *v1.VM) string {
 	var all []string
 	if v.Waiting != "" {

@@ -14,7 +14,7 @@ import (
 
 const mac = "52:54:00:12:34:56"
 
-// files gives the text of each file that an image holds, which begins a sector and ends at
+// files returns the text of each file that an image holds, which begins a sector and ends at
 // the first zero.
 func files(t *testing.T, c *bundle.CloudInit) (user, meta, network string) {
 	t.Helper()

@@ -81,7 +81,7 @@ func (m *merger) list(key string, base, node, bundle *yaml.Node) *yaml.Node {
 
 func isMapping(n *yaml.Node) bool { return n != nil && n.Kind == yaml.MappingNode }
 
-// isList tells whether n is a list of definitions with names and other may be one.
+// isList reports whether n is a list of definitions with names and other may be one.
 func isList(n, other *yaml.Node) bool {
 	return n != nil && n.Kind == yaml.SequenceNode && len(n.Content) > 0 &&
 		!slices.ContainsFunc(n.Content, func(e *yaml.Node) bool { return nameOf(e) == "" }) &&

@@ -178,7 +178,7 @@ func marked(d *yaml.Node) bool {
 	return isMapping(d) && value(d, "name") != nil && value(d, "name").LineComment == sharedMark
 }
 
-// Unmark makes what Render has defined the node's own, and tells whether there was any.
+// Unmark makes what Render has defined the node's own, and reports whether there was any.
 func (t *Tree) Unmark() (found bool) {
 	for list := range sharedLists {
 		for _, d := range content(value(t.top, list)) {

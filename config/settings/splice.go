@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// CopyKeys gives keys of a definition the values that they have in another, and removes those that
+// CopyKeys returns keys of a definition the values that they have in another, and removes those that
 // the other lacks.
 func CopyKeys(definition, from []byte, names ...string) ([]byte, error) {
 	top, err := read(definition)
@@ -73,7 +73,7 @@ func (t *Tree) Definition(list, name string) Entry {
 // In is an entry of one of the mapping's lists. It must exist.
 func (e Entry) In(list string, entry int) Entry { return Entry{value(e.node, list).Content[entry]} }
 
-// Has tells whether the mapping has a key.
+// Has reports whether the mapping has a key.
 func (e Entry) Has(key string) bool { return value(e.node, key) != nil }
 
 // Text is the plain value of a key; empty if there is none.

@@ -33,7 +33,7 @@ const (
 // Sum is the SHA-256 of a chunk's content, and its name. The zero Sum stands for zeroes, which are not stored.
 type Sum [sha256.Size]byte
 
-// MarshalText gives the sum in hexadecimal, and nothing for zeroes.
+// MarshalText returns the sum in hexadecimal, and nothing for zeroes.
 func (s Sum) MarshalText() ([]byte, error) {
 	if s == (Sum{}) {
 		return nil, nil

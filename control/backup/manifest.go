@@ -289,7 +289,7 @@ type Unreadable struct {
 	Err error
 }
 
-// List gives the complete backups of some names, or of all, by name and then the oldest first.
+// List returns the complete backups of some names, or of all, by name and then the oldest first.
 func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err error) {
 	if len(names) == 0 {
 		if names, err = f.list(backupsDir); err != nil {

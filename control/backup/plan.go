@@ -223,7 +223,7 @@ func get(m *yaml.Node, key string) *yaml.Node {
 	return new(yaml.Node)
 }
 
-// word gives a value that is a name.
+// word returns a value that is a name.
 func word(m *yaml.Node, key string) string { return trim(get(m, key).Value) }
 
 // trim removes the spaces and curly quotes around a pasted name, as package bundle does. Names are ASCII.

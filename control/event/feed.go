@@ -97,7 +97,7 @@ func (f *Feed) Drop(key string) {
 	delete(f.events, key)
 }
 
-// Since gives the events after seq in order, the seq to ask for next, and a channel that is
+// Since returns the events after seq in order, the seq to ask for next, and a channel that is
 // closed by the next event.
 func (f *Feed) Since(seq uint64) (events []*Event, next uint64, more <-chan struct{}) {
 	f.mu.Lock()

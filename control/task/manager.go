@@ -126,7 +126,7 @@ func (m *Manager) Find(id string) (*Task, error) {
 	return nil, fault.New(fault.NotFound, "there is no such task, or it ended long ago", "look at the list of tasks")
 }
 
-// List gives the tasks, the newest first.
+// List returns the tasks, the newest first.
 func (m *Manager) List() (all []v1.Task) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

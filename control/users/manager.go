@@ -80,7 +80,7 @@ func differences(before, after keys.Directory) (all []v1.AuditEntry) {
 	return all
 }
 
-// List gives the users by name.
+// List returns the users by name.
 func (m *Manager) List() (all []v1.User) {
 	for _, u := range m.Keys().Active() {
 		all = append(all, u.Describe())

@@ -83,7 +83,7 @@ func (r *Registry) Changes() keys.Directory { return r.current.Load().changes }
 // Watch fires after a change.
 func (r *Registry) Watch() *wait.Watch { return r.changed.Watch() }
 
-// merge puts changes into effect, and tells whether any was new.
+// merge puts changes into effect, and reports whether any was new.
 func (r *Registry) merge(d keys.Directory) bool {
 	r.merging.Lock()
 	defer r.merging.Unlock()
@@ -141,7 +141,7 @@ func (r *Registry) save() (warning string) {
 	return fmt.Sprintf("node %s forgets the change when it restarts, until another node or a new bundle tells it again: %s", r.Keys().Name, why)
 }
 
-// fits tells whether more entries can be added. They get at most a quarter of the store, so that the
+// fits reports whether more entries can be added. They get at most a quarter of the store, so that the
 // settings can always be changed.
 func (r *Registry) fits(d keys.Directory) bool {
 	text, err := json.Marshal(r.Changes().Merge(d).Pruned(time.Now()))

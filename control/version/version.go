@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// NewID gives a random identifier.
+// NewID returns a random identifier.
 func NewID() string { return strings.ToLower(rand.Text()[:12]) }
 
 // Of hashes values into a version.

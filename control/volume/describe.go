@@ -12,7 +12,7 @@ import (
 	"ringo/storage/pool"
 )
 
-// List gives the volumes of all pools.
+// List returns the volumes of all pools.
 func (m *Manager) List() (all []v1.Volume) {
 	x := m.newIndex()
 	for _, p := range m.node.Pools.Stores() {
@@ -76,7 +76,7 @@ func (m *Manager) newIndex() *index {
 	return x
 }
 
-// describe gives a volume's version too. That changes with the volume, and whenever a VM that uses it
+// describe returns a volume's version too. That changes with the volume, and whenever a VM that uses it
 // is started. In a cluster pool it depends only on the catalog, so all nodes agree on it.
 func (x *index) describe(full string, v pool.Info) v1.Volume {
 	users := slices.Compact(slices.Sorted(slices.Values(x.users[full])))

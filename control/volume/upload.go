@@ -85,7 +85,7 @@ func (s *Uploads) Start(user string, file v1.NewUpload) (*Upload, error) {
 	return u, nil
 }
 
-// List gives the uploads that are not complete.
+// List returns the uploads that are not complete.
 func (s *Uploads) List() []*Upload {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -54,7 +54,7 @@ func (f folder) archive(t testing.TB) string {
 	return b.String()
 }
 
-// summary gives the system, with the content of each disk as its name.
+// summary returns the system, with the content of each disk as its name.
 func summary(t *testing.T, f folder, name string) System {
 	a, err := Read(name, f.open)
 	require.NoError(t, err)

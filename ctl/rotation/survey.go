@@ -73,7 +73,7 @@ func (n *Node) rank() (rank int) {
 
 func (n *Node) direct() bool { return n.entry == n.Node }
 
-// ask gives what a node with an address says of itself, and then of the other members of its cluster.
+// ask returns what a node with an address says of itself, and then of the other members of its cluster.
 func (r *Rotator) ask(ctx context.Context, credentials *keys.Credentials, name string) []Node {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -107,7 +107,7 @@ func (p *PM) PressPowerButton() {
 	p.update()
 }
 
-// PowerButtonEnabled tells whether the guest has enabled the power button's event.
+// PowerButtonEnabled reports whether the guest has enabled the power button's event.
 func (p *PM) PowerButtonEnabled() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -247,7 +247,7 @@ func (p *port) setFeatures(c *diskio.Command) diskio.Outcome {
 	return diskio.Done
 }
 
-// readLog gives the directory of logs, or the log of the last queued command that has failed.
+// readLog returns the directory of logs, or the log of the last queued command that has failed.
 func (p *port) readLog(c *diskio.Command) diskio.Outcome {
 	const directory, queuedError, notQueued = 0x00, 0x10, 0x80
 	f, page := fisOf(c), p.buffer[:]

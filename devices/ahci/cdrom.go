@@ -83,7 +83,7 @@ func (c *Controller) Change(port int, medium block.Disk) {
 	})
 }
 
-// Ejected tells whether the guest has ejected the medium that was last put into the CD drive.
+// Ejected reports whether the guest has ejected the medium that was last put into the CD drive.
 func (c *Controller) Ejected(port int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

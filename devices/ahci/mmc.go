@@ -129,7 +129,7 @@ func (d *cdrom) read(cdb []byte, count uint32) reply {
 	return reply{first: first, count: count}
 }
 
-// readCD gives user data only: an image has no headers, error correction or sub-channels.
+// readCD returns user data only: an image has no headers, error correction or sub-channels.
 func (d *cdrom) readCD(cdb []byte) reply {
 	const anyType, mode1, userData = 0, 2, 0x10
 	switch kind := cdb[1] >> 2 & 7; {

@@ -73,7 +73,7 @@ func (r *rig) do(c command) (taskFile uint32) {
 	return r.end()
 }
 
-// end gives the task file of the command in slot 0, and recovers from an error.
+// end returns the task file of the command in slot 0, and recovers from an error.
 func (r *rig) end() (taskFile uint32) {
 	r.t.Helper()
 	r.guest.Settle()
@@ -92,7 +92,7 @@ func (r *rig) expect(taskFile uint32, c command) {
 	require.Equal(r.t, taskFile, r.do(c), "command %#x", c.Opcode)
 }
 
-// page gives the 512 bytes that a command reads, whose sum must be 0.
+// page returns the 512 bytes that a command reads, whose sum must be 0.
 func (r *rig) page(c command) []byte {
 	r.t.Helper()
 	c.Regions = buffer(512)

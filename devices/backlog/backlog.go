@@ -52,7 +52,7 @@ type Queue struct {
 	piece [1][]byte
 }
 
-// Empty tells whether no frame waits.
+// Empty reports whether no frame waits.
 func (b *Queue) Empty() bool { return b.n == 0 }
 
 // Push copies a frame; false if there is no room.

@@ -47,7 +47,7 @@ type card struct {
 	quiet  bool                 // what the device writes is random
 }
 
-// newCard gives a subject whose device is made by plug.
+// newCard returns a subject whose device is made by plug.
 func newCard(shape string, plug func(c *card, h virtio.Host) (*virtio.Device, error)) func() *subject {
 	return func() *subject {
 		c := &card{subject: newSubject(), shape: shape}

@@ -19,7 +19,7 @@ func init() { subjects["ahci"], subjects["nvme"] = newAHCI, newNVMe }
 // A disk controller's machine has a page of data, and then the driver's structures.
 const structuresAt, controllerRAM = 0x1000, 0xD000
 
-// newController gives a card whose device is made by build, and its driver's view of it.
+// newController returns a card whose device is made by build, and its driver's view of it.
 func newController(build func(dma.Host, diskio.Backend) diskiotest.Controller) (*card, diskiotest.Function) {
 	const ecam = 0xB000_0000
 	c := &card{subject: newSubject(), disk: &array{diskiotest.Pattern(1, 0, 8192)}}

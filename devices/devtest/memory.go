@@ -42,7 +42,7 @@ func (m *Memory) WriteAt(p []byte, a memory.GPA) error {
 	return err
 }
 
-// Pin gives the RAM itself.
+// Pin returns the RAM itself.
 func (m *Memory) Pin(a memory.GPA, n uint64, _ bool) (memory.Pinned, error) {
 	s, err := m.slice(a, n)
 	if err != nil {

@@ -24,7 +24,7 @@ func (q *Queue) charge(c *Command) {
 	}
 }
 
-// afford settles a debt, and tells whether a command may be prepared. serving is held.
+// afford settles a debt, and reports whether a command may be prepared. serving is held.
 func (q *Queue) afford() bool {
 	if q.loan.Borrow() {
 		return true

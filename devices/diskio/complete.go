@@ -81,7 +81,7 @@ func (q *Queue) land() {
 	}
 }
 
-// holds tells whether a request with that error is tried again. One that is wrong stays wrong.
+// holds reports whether a request with that error is tried again. One that is wrong stays wrong.
 func (q *Queue) holds(err error) bool {
 	if errors.Is(err, block.ErrAborted) {
 		return true

@@ -52,7 +52,7 @@ func (e *Engine) CancelAll() {
 	}
 }
 
-// Busy tells whether a disk has a request.
+// Busy reports whether a disk has a request.
 func (e *Engine) Busy() bool { return slices.ContainsFunc(e.queues, (*Queue).Busy) }
 
 // patience is how long Pause waits for requests before it aborts them.

@@ -97,7 +97,7 @@ func (q *Queue) SetDisk(d block.Disk, changed func()) {
 	q.abort()
 }
 
-// Busy tells whether the disk has a request, and so may access guest memory.
+// Busy reports whether the disk has a request, and so may access guest memory.
 func (q *Queue) Busy() bool { return q.flying.Load() != 0 }
 
 // Cancel drops all commands. Those that the disk has are aborted, and no other is fetched until

@@ -39,7 +39,7 @@ func (l *Loan) Charge(bytes int) { l.debt += bytes }
 // Clear says that all slices were dropped.
 func (l *Loan) Clear() { l.debt = -Allowance - l.borrowed }
 
-// Owes tells whether Borrow must succeed before the next request.
+// Owes reports whether Borrow must succeed before the next request.
 func (l *Loan) Owes() bool { return l.debt > 0 }
 
 // Borrow settles the debt, if there is one; false if the budget refuses.

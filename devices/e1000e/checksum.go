@@ -26,7 +26,7 @@ func (p *parser) open(frame []byte) (packet.Transport, bool) {
 	return p.Transport()
 }
 
-// verify gives the status bits for the checksums of a received frame (section 7.1.10 "Receive
+// verify returns the status bits for the checksums of a received frame (section 7.1.10 "Receive
 // Packet Checksum Off Loading").
 func (p *parser) verify(frame []byte, control uint32) (status uint32) {
 	t, ok := p.open(frame)

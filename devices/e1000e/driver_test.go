@@ -187,7 +187,7 @@ type got struct {
 	descriptors int
 }
 
-// take gives the next frame, which has no data if there is none.
+// take returns the next frame, which has no data if there is none.
 func (d *driver) take() (g got) {
 	for g.status&rxEOP == 0 && d.next != d.offered {
 		p := d.bytes(rxRing+16*d.next, 32)

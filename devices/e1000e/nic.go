@@ -159,7 +159,7 @@ func (n *NIC) followLink() {
 
 func (n *NIC) linkUp() bool { return n.plugged && n.phy.powered() }
 
-// mayDMA tells whether the NIC may use guest memory. mu is held.
+// mayDMA reports whether the NIC may use guest memory. mu is held.
 func (n *NIC) mayDMA() bool {
 	return n.running && !n.halted && n.function.Master() && n.regs[regCTRL]&ctrlMasterDisable == 0
 }

@@ -82,7 +82,7 @@ func (p *phy) read(reg int, link bool) uint16 {
 	return 0
 }
 
-// write tells whether the link is negotiated again, or turned on or off.
+// write reports whether the link is negotiated again, or turned on or off.
 func (p *phy) write(reg int, v uint16) (changed bool) {
 	if reg == phyControl {
 		changed = v&(phyReset|phyRestart) != 0 || (v^p[reg])&phyPowerDown != 0

@@ -119,7 +119,7 @@ func (n *NIC) endTransmit(reg int, q *ring, reported bool, own uint32) {
 	n.raise(causes)
 }
 
-// serve takes the frames that are complete, and tells whether it has written a descriptor back.
+// serve takes the frames that are complete, and reports whether it has written a descriptor back.
 func (n *NIC) serve(q *ring) (reported bool, err error) {
 	t, space := &n.tx, n.cfg.Memory
 	frames := space.Used()

@@ -41,7 +41,7 @@ func (f *firmware) item(key uint16, n int) string {
 	return f.next(n)
 }
 
-// dma gives the control field after a transfer.
+// dma returns the control field after a transfer.
 func (f *firmware) dma(control, n uint32, to uint64) uint32 {
 	d := be.AppendUint64(be.AppendUint32(be.AppendUint32(nil, control), n), to)
 	_ = f.memory.WriteAt(d, 0x100)

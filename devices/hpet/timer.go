@@ -35,7 +35,7 @@ func (t *timer) ahead(counter uint64) uint64 {
 	return max(before+1, before) // a whole turn of 64 bits does not fit
 }
 
-// advance tells whether the timer matched after from and up to to. A periodic one moves on to
+// advance reports whether the timer matched after from and up to to. A periodic one moves on to
 // its first match after that.
 func (t *timer) advance(from, to uint64) bool {
 	ahead := t.ahead(from)

@@ -30,7 +30,7 @@ const (
 	msrCrashControl  = 0x4000_0105
 )
 
-// Has tells whether an MSR is in the interface's range.
+// Has reports whether an MSR is in the interface's range.
 func Has(msr uint32) bool { return msr >= msrGuestID && msr <= msrCrashControl }
 
 // Bits of the MSRs.

@@ -106,7 +106,7 @@ func (h *Interface) TSCMoved(cpu uint32) {
 	r.publish()
 }
 
-// UsesTSCPage tells whether the guest keeps time by the page, and so at any frequency of the TSC.
+// UsesTSCPage reports whether the guest keeps time by the page, and so at any frequency of the TSC.
 func (h *Interface) UsesTSCPage() bool { return h.reference.pageMSR()&enabled != 0 }
 
 func (r *reference) pageMSR() uint64 {

@@ -89,7 +89,7 @@ func (p *ports) reset(s *state) {
 	p.update(s)
 }
 
-// command serves what a controller with devices does otherwise, and tells whether v was that.
+// command serves what a controller with devices does otherwise, and reports whether v was that.
 func (p *ports) command(s *state, v uint8) bool {
 	switch v {
 	case cmdMouseOff:
@@ -127,7 +127,7 @@ func (p *ports) data(s *state, command, v uint8) {
 	}
 }
 
-// ready tells which devices have input that can begin now.
+// ready returns which devices have input that can begin now.
 func (p *ports) ready(s *state) (keyboard, mouse bool) {
 	if s.status&statusOutput != 0 || s.pending != 0 {
 		return false, false

@@ -30,7 +30,7 @@ func newFixture() *fixture {
 	return f
 }
 
-// take gives the messages sent since the last call.
+// take returns the messages sent since the last call.
 func (f *fixture) take() []apic.Message {
 	sent := f.sent
 	f.sent = nil

@@ -140,7 +140,7 @@ func (c *Clock) Update(cpu uint32) error {
 	return c.publish(int(cpu), 0)
 }
 
-// agree tells whether all vCPUs' TSCs are the same.
+// agree reports whether all vCPUs' TSCs are the same.
 func (c *Clock) agree() bool {
 	for _, o := range c.offsets {
 		if o != c.offsets[0] {

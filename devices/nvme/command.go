@@ -105,7 +105,7 @@ func (s *submissionQueue) pin(c *diskio.Command, n uint64) uint32 {
 	return status
 }
 
-// entries gives the n PRP entries that follow the first.
+// entries returns the n PRP entries that follow the first.
 func (s *submissionQueue) entries(c *diskio.Command, n uint64) ([]byte, uint32) {
 	if n <= 1 {
 		return c.Raw[rawPRP2 : rawPRP2+8*n], success

@@ -73,7 +73,7 @@ func (f *Function) setAddress(i int, a uint64) {
 // Window is a range of guest-physical addresses, or of ports, for BARs.
 type Window struct{ Start, Size uint64 }
 
-// holds tells whether [a, a+n) is in the window.
+// holds reports whether [a, a+n) is in the window.
 func (w Window) holds(a, n uint64) bool {
 	return a >= w.Start && n <= w.Size && a-w.Start <= w.Size-n
 }

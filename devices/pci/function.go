@@ -74,7 +74,7 @@ type hook struct {
 // window is where a BAR is mapped; size 0 if it is not.
 type window struct{ start, size uint64 }
 
-// Master tells whether the guest lets the function use memory and send
+// Master reports whether the guest lets the function use memory and send
 // messages.
 func (f *Function) Master() bool { return f.master.Load() }
 
@@ -130,7 +130,7 @@ func (f *Function) readConfig(reg int, p []byte) {
 	}
 }
 
-// writeConfig changes what the guest may write, and tells whether that was
+// writeConfig changes what the guest may write, and reports whether that was
 // something. Root.mu is held.
 func (f *Function) writeConfig(reg int, p []byte) (changed bool) {
 	for i, v := range p {

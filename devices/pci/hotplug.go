@@ -41,7 +41,7 @@ func (h *Hotplug) Plugged(slot int) { h.post(&h.plugged, slot) }
 // RequestEject asks the guest to give up a device. It may refuse.
 func (h *Hotplug) RequestEject(slot int) { h.post(&h.requested, slot) }
 
-// Withdraw takes back the request for a slot, and tells whether there was one.
+// Withdraw takes back the request for a slot, and reports whether there was one.
 func (h *Hotplug) Withdraw(slot int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

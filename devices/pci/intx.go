@@ -26,7 +26,7 @@ type intx struct {
 // ACPI _PRT has to say the same.
 func Swizzle(slot, pin int) int { return (slot + pin - 1) % 4 }
 
-// raised tells what the status register shows: the device's wish, even while
+// raised returns what the status register shows: the device's wish, even while
 // it is disabled.
 func (x *intx) raised() bool {
 	x.pins.mu.Lock()

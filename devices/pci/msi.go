@@ -45,7 +45,7 @@ func (f *Function) followMSI(master bool) {
 	f.msi.enabled.Store(enabled)
 }
 
-// MSIEnabled tells whether the guest has turned MSI on, which disconnects INTx.
+// MSIEnabled reports whether the guest has turned MSI on, which disconnects INTx.
 func (f *Function) MSIEnabled() bool { return f.msi.enabled.Load() }
 
 // SignalMSI sends the function's message, if MSI is on.

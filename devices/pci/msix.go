@@ -64,7 +64,7 @@ func (f *Function) buildMSIX() error {
 	return nil
 }
 
-// capability tells where table and pending bits are.
+// capability returns where table and pending bits are.
 func (x *msix) capability(bar int) Capability {
 	body := binary.LittleEndian.AppendUint16(nil, uint16(len(x.vectors)-1))
 	body = binary.LittleEndian.AppendUint32(body, uint32(bar))
@@ -81,7 +81,7 @@ func (x *msix) reset() {
 	}
 }
 
-// MSIX tells whether the guest has turned MSI-X on; INTx is for when it has
+// MSIX reports whether the guest has turned MSI-X on; INTx is for when it has
 // not.
 func (f *Function) MSIX() bool { return f.msix.enabled.Load() }
 

@@ -150,7 +150,7 @@ func (c *channel) edges(now int64) (n, next int64) {
 	return 0, at
 }
 
-// read gives the next byte: latched status, then latched count, then the
+// read returns the next byte: latched status, then latched count, then the
 // counter itself.
 func (c *channel) read(now int64) uint8 {
 	if c.statused {

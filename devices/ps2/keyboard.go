@@ -38,7 +38,7 @@ func (k *Keyboard) Key(code uint16, down bool) {
 	}
 }
 
-// Waiting tells whether Report has something to do.
+// Waiting reports whether Report has something to do.
 func (k *Keyboard) Waiting() bool { return len(k.events) > 0 && k.enabled }
 
 // Report begins to send the next event. translated says that the controller makes set 1 of set 2.

@@ -37,7 +37,7 @@ func (l *line) Next() (v uint8, ok bool) {
 	return l.last, true
 }
 
-// Idle tells whether the device has nothing to send and waits for no argument.
+// Idle reports whether the device has nothing to send and waits for no argument.
 func (l *line) Idle() bool { return len(l.out) == 0 && l.command == 0 }
 
 // reply replaces what was not sent yet: a command interrupts the device.

@@ -65,7 +65,7 @@ func (m *Mouse) Move(dx, dy, wheel int, buttons uint8) {
 
 func clamp(v, limit int) int { return max(min(v, limit), -limit) }
 
-// Waiting tells whether Report has something to do.
+// Waiting reports whether Report has something to do.
 func (m *Mouse) Waiting() bool { return len(m.motions) > 0 && m.enabled && !m.remote && !m.wrap }
 
 // Report begins to send the next packet.

@@ -52,7 +52,7 @@ func (r *RTC) read(loc uint8) uint8 {
 	return s.mem[loc]
 }
 
-// readC gives the flags, clears them, and lowers the interrupt.
+// readC returns the flags, clears them, and lowers the interrupt.
 func (r *RTC) readC() uint8 {
 	r.sync()
 	s := &r.state

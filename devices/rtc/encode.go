@@ -18,7 +18,7 @@ func decode(regB, v uint8) int {
 	return int(v>>4)*10 + int(v&15)
 }
 
-// encodeHour gives an hour from 0 to 23 in 12 or 24-hour mode.
+// encodeHour returns an hour from 0 to 23 in 12 or 24-hour mode.
 func encodeHour(regB uint8, h int) uint8 {
 	if regB&b24Hour != 0 {
 		return encode(regB, h)

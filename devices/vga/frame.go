@@ -100,7 +100,7 @@ func (f *Frame) Size() (width, height int) {
 	return min((int(f.crtc[crtcDisplayEnd])+1)*f.dots()<<f.halfRate(), MaxWidth), lastLine + 1
 }
 
-// Changed tells whether line y may differ from what it was at the Watcher's previous Poll.
+// Changed reports whether line y may differ from what it was at the Watcher's previous Poll.
 func (f *Frame) Changed(y int) bool {
 	if f.allChanged || f.blank() || !f.vbe.on() {
 		return f.allChanged
@@ -108,7 +108,7 @@ func (f *Frame) Changed(y int) bool {
 	return f.written(f.vbe.line(y))
 }
 
-// written tells whether a page of that part of video memory is dirty.
+// written reports whether a page of that part of video memory is dirty.
 func (f *Frame) written(start, size int) bool {
 	const pageSize = int(memory.Page4K)
 	for page := start / pageSize; page*pageSize < start+size; page++ {

@@ -37,7 +37,7 @@ type vbeRegisters [vbeCount]uint16
 func (r *vbeRegisters) on() bool      { return r[vbeEnable]&enableOn != 0 }
 func (r *vbeRegisters) wideDAC() bool { return r[vbeEnable]&enableWideDAC != 0 }
 
-// packed tells whether a VBE mode is on whose pixels are whole bytes. The other has four planes.
+// packed reports whether a VBE mode is on whose pixels are whole bytes. The other has four planes.
 func (r *vbeRegisters) packed() bool { return r.on() && r[vbeDepth] != 4 }
 
 // bits is the size of a pixel in memory.

@@ -181,7 +181,7 @@ func (a *configAccess) Write(off uint64, p []byte) {
 	a.set(w)
 }
 
-// valid tells whether an access of n bytes goes through the window: to the
+// valid reports whether an access of n bytes goes through the window: to the
 // registers' BAR, aligned, and with the width that the driver has set.
 func (w *window) valid(n int) bool {
 	return w.bar == registerBAR && w.length == uint32(n) && w.offset%uint32(n) == 0 && w.offset < barSize

@@ -19,14 +19,14 @@ func (c *Chain) chargeLists() {
 	}
 }
 
-// Starved tells whether the last Pop gave nothing for want of host memory.
+// Starved reports whether the last Pop gave nothing for want of host memory.
 func (q *Queue) Starved() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.starved && q.loan.Owes()
 }
 
-// afford settles a debt and tells whether a chain may be popped. serving is held.
+// afford settles a debt and reports whether a chain may be popped. serving is held.
 func (q *Queue) afford() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

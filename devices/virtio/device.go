@@ -129,7 +129,7 @@ func (d *Device) Features() uint64 { return d.features.Load() }
 // Queue is queue i.
 func (d *Device) Queue(i int) *Queue { return &d.queues[i] }
 
-// Running tells whether a driver uses the device, and the VM runs.
+// Running reports whether a driver uses the device, and the VM runs.
 func (d *Device) Running() bool { return d.running.Load() }
 
 // notify serves a queue for the driver, on the vCPU's own thread.

@@ -86,7 +86,7 @@ func (e *echo) answer(c *virtio.Chain, more bool) {
 	c.Queue().Push(c, uint32(len(p)), more)
 }
 
-// take gives the chains that are held.
+// take returns the chains that are held.
 func (e *echo) take() []*virtio.Chain {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -62,7 +62,7 @@ func (d *Device) finish() {
 	}
 }
 
-// busy tells whether the Model has chains.
+// busy reports whether the Model has chains.
 func (d *Device) busy() bool {
 	for i := range d.queues {
 		if d.queues[i].busy.Load() != 0 {

@@ -76,7 +76,7 @@ func (r *packed) areas() (sizes, align [3]uint64) {
 	return [3]uint64{16 * uint64(r.size), 4, 4}, [3]uint64{16, 4, 4}
 }
 
-// available tells whether a descriptor's flags say that it is, at p.
+// available reports whether a descriptor's flags say that it is, at p.
 func (p position) available(flags uint16) bool {
 	want := uint16(packedUsed)
 	if p.wrap {

@@ -47,16 +47,16 @@ func (q *Queue) PopBatch(list []*Chain) int {
 	return n
 }
 
-// Drained tells whether the next Pop of this turn would give nothing and do nothing.
+// Drained reports whether the next Pop of this turn would give nothing and do nothing.
 func (q *Queue) Drained() bool { return q.drained && len(q.again) == 0 && !q.loan.Owes() }
 
-// Continues tells whether the Model may go on with the chains of a batch.
+// Continues reports whether the Model may go on with the chains of a batch.
 func (q *Queue) Continues() bool { return !q.spent() && !q.loan.Owes() && q.device.running.Load() }
 
 // fail stops the device for what its driver has done in this queue.
 func (q *Queue) fail(err error) { q.device.fail(fmt.Errorf("queue %d: %w", q.Index, err)) }
 
-// findRoom credits the chains that have gone back, and tells whether that was enough. They are
+// findRoom credits the chains that have gone back, and reports whether that was enough. They are
 // counted under mu, so the driver cannot have seen one that is missing here.
 func (q *Queue) findRoom() bool {
 	q.mu.Lock()

@@ -88,7 +88,7 @@ func (q *Queue) giveBack() (n int, interrupt, later bool) {
 }
 
 // write puts the chains into the ring, shows them to the driver and leaves the Section. It
-// tells whether the driver wants an interrupt. Chains without a frame for their status move
+// reports whether the driver wants an interrupt. Chains without a frame for their status move
 // from done to late.
 func (q *Queue) write(section memory.Section) (interrupt bool) {
 	late := len(q.late)

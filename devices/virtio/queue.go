@@ -95,7 +95,7 @@ func (q *Queue) open(g *queueRegisters, features uint64) (r ring, in, out *memor
 	return r, in, out, err
 }
 
-// validSize tells whether the queue can have that many descriptors.
+// validSize reports whether the queue can have that many descriptors.
 func (q *Queue) validSize(n uint16, features uint64) bool {
 	return n != 0 && n <= q.max && (features&FeaturePacked != 0 || n&(n-1) == 0)
 }

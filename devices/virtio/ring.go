@@ -23,13 +23,13 @@ type ring interface {
 	take(w *memory.Windows, c *Chain) (indirect descriptor, ok bool, err error)
 	// untake undoes the take that gave c.
 	untake(c *Chain)
-	// arm tells whether a chain is available. If not, the driver notifies when it
+	// arm reports whether a chain is available. If not, the driver notifies when it
 	// makes the next one available.
 	arm(w *memory.Windows) bool
-	// publish gives chains back, shows them to the driver together, and tells whether it wants
+	// publish gives chains back, shows them to the driver together, and reports whether it wants
 	// an interrupt for them.
 	publish(w *memory.Windows, chains []*Chain) bool
-	// wants tells whether the driver wants an interrupt for what was published from one
+	// wants reports whether the driver wants an interrupt for what was published from one
 	// place to another, less than a round behind it. mark is where the last publish
 	// began and ended.
 	wants(w *memory.Windows, from, to position) bool

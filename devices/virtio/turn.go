@@ -43,7 +43,7 @@ func (q *Queue) begin(foreign bool) bool {
 // Allow sets how much work is left in this turn.
 func (q *Queue) Allow(work int) { q.turn = work }
 
-// Spend counts work that the Model has done besides popping, and tells whether the turn goes on.
+// Spend counts work that the Model has done besides popping, and reports whether the turn goes on.
 func (q *Queue) Spend(work int) bool {
 	q.turn -= work
 	return !q.spent()

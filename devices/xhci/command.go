@@ -20,7 +20,7 @@ func (c *Controller) runCommands() {
 	}
 }
 
-// execute gives the command's slot and its completion code.
+// execute returns the command's slot and its completion code.
 func (c *Controller) execute(t *trb) (id uint8, code uint32) {
 	id = uint8(t.control >> 24)
 	switch kind, s := t.kind(), c.slot(id); {

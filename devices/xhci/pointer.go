@@ -14,7 +14,7 @@ type pointer struct {
 }
 
 // Point queues a position, each coordinate from 0 to Extent, the buttons and steps of the wheel.
-// It tells whether a driver reads the tablet; if not, nothing is queued. Any goroutine may call it
+// It reports whether a driver reads the tablet; if not, nothing is queued. Any goroutine may call it
 // at any time: reports reach the guest by a timer, and so not while it is paused.
 func (c *Controller) Point(x, y uint16, buttons uint8, wheel int8) bool {
 	p := &c.pointer

@@ -88,7 +88,7 @@ func (c *Controller) Close() error {
 	return nil
 }
 
-// running tells whether the controller may use memory.
+// running reports whether the controller may use memory.
 func (c *Controller) running() bool {
 	return c.started() && c.function.Master()
 }

@@ -118,7 +118,7 @@ func (d *driver) take() (all []trb) {
 	return all
 }
 
-// command gives its completion code.
+// command returns its completion code.
 func (d *driver) command(kind uint32, parameter uint64, flags uint32) uint32 {
 	d.push(commands, kind, trb{parameter: parameter, control: 1<<24 | flags})
 	d.set(d.doorbell, 0)

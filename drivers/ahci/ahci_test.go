@@ -153,7 +153,7 @@ func (f *fake) raise(irq uint32) {
 	}
 }
 
-// command gives the disk's error register.
+// command returns the disk's error register.
 func (f *fake) command(slot uint64) byte {
 	const aborted, uncorrectable = 0x04, 0x40
 	base := uint64(f.get(at+regCLB)) | uint64(f.get(at+regCLB+4))<<32

@@ -56,7 +56,7 @@ func (c *Controller) abortDue() error {
 	return nil
 }
 
-// beginAbort tells whether a slot's command is to be aborted now.
+// beginAbort reports whether a slot's command is to be aborted now.
 func (q *queue) beginAbort(id int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -76,7 +76,7 @@ func (q *queue) endAbort(id int) {
 }
 
 // giveBack marks a disk's requests. It takes out of the queue those that have no
-// command, and tells whether there are others.
+// command, and reports whether there are others.
 func (q *queue) giveBack(d *Disk, mine func(*block.Request) bool) (over []*block.Request, sent bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -79,7 +79,7 @@ func withRig(t *testing.T, test func(*testing.T, rig)) {
 
 var errUnderWay = errors.New("under way")
 
-// flush gives where its result will be.
+// flush returns where its result will be.
 func (x rig) flush() *error {
 	result := errUnderWay
 	x.disk.Submit(0, []*block.Request{{Op: block.Flush, Done: completer(func(r *block.Request) { result = r.Err })}})

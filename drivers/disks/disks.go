@@ -34,7 +34,7 @@ type List struct {
 	sds   int // SCSI and SATA disks
 }
 
-// Table gives the drivers, which add their disks to the list.
+// Table returns the drivers, which add their disks to the list.
 func (l *List) Table() []pci.Driver {
 	return []pci.Driver{
 		{Name: "nvme", Match: pci.ByClass(nvme.Class), Start: l.startNVMe},

@@ -33,7 +33,7 @@ func (host) Windows(int, uint64, uint64) (Windows, error) { return nil, nil }
 
 func (host) Strayed() bool { return false }
 
-// View gives memory as an array of records that a device knows. T holds numbers
+// View returns memory as an array of records that a device knows. T holds numbers
 // only, without padding, and is at home in any memory of Alloc.
 func View[T any](b []byte) []T {
 	var one T

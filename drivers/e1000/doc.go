@@ -1,4 +1,4 @@
-// Package e1000 drives Intel's gigabit network cards: the 82540EM and 82574L, which
+// Package e1000 drives Intel's gigabit NICs: the 82540EM and 82574L, which
 // emulators have too, and the igb family (82576, I350, I210, I211), which servers have on
 // board. They hear everything on their wire, as the uplink of a switch must.
 //

@@ -25,7 +25,7 @@ func (f *igbFake) reset() {
 	}
 }
 
-// store does what a register of the family does when it is written, and tells whether that
+// store does what a register of the family does when it is written, and reports whether that
 // is all.
 func (f *igbFake) store(off, v uint32) bool {
 	switch queue := off & 0x300; off - queue {

@@ -125,7 +125,7 @@ func (f *fake) finish(data, d, c []byte) (frames [][]byte) {
 	return frames
 }
 
-// extended tells whether receive descriptors have their status first.
+// extended reports whether receive descriptors have their status first.
 func (f *fake) extended() bool { return f.igbFake != nil || f.regs[0x5008]&(1<<15) != 0 }
 
 // queueOf is where RSS puts a frame of TCP.
@@ -149,7 +149,7 @@ func (f *fake) queueOf(frame []byte) uint32 {
 	return f.regs[reta+entry&^3] >> (entry % 4 * 8) & 0xFF >> shift
 }
 
-// arrive puts a frame into memory, and tells whether there was room. Without EOP in its status
+// arrive puts a frame into memory, and reports whether there was room. Without EOP in its status
 // the frame is still to go on.
 func (f *fake) arrive(data []byte, status, errors byte) bool {
 	const lpe, rlpml = 1 << 5, 0x5004

@@ -10,7 +10,7 @@ type vector struct {
 	causes uint32 // its bits in the family's mask registers
 }
 
-// sharesVector tells whether the card has one interrupt for everything.
+// sharesVector reports whether the card has one interrupt for everything.
 func (c *card) sharesVector() bool { return c.vectors == 1 }
 
 // listen lets interrupts come again. Causes that came meanwhile interrupt at once.

@@ -20,7 +20,7 @@ func random(n int) []byte {
 	return b
 }
 
-// sendLarge sends a payload in one frame, checks the segments, and tells whether the card has cut them.
+// sendLarge sends a payload in one frame, checks the segments, and reports whether the card has cut them.
 func sendLarge(t *testing.T, f *fake, c *nicio.Card, flow nettest.Flow, size, mss int) (byCard bool) {
 	payload, before := random(size), f.cut
 	require.Equal(t, 1, c.Send([]ether.Frame{flow.Frame(payload, mss)}))

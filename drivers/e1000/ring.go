@@ -42,7 +42,7 @@ func (c *card) alloc(n uint32) (dma.Block, error) {
 	return b, err
 }
 
-// register gives the ring's counterpart of a register of the first receive ring.
+// register returns the ring's counterpart of a register of the first receive ring.
 func (r *ring) register(like uint32) uint32 { return r.base + like - regRDBAL }
 
 // show tells the card where the ring is.

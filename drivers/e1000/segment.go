@@ -53,7 +53,7 @@ func (s *sender) putLarge(f *ether.Frame) bool {
 	return frame != nil
 }
 
-// cuts tells whether the card is trusted with cutting a packet.
+// cuts reports whether the card is trusted with cutting a packet.
 func (c *card) cuts(p *packet.Packet) bool {
 	extended := p.Segment == ether.TCP6 && int(p.CsumStart) != p.Network+packet.IPv6Size
 	return p.Segment != ether.Whole && p.SegmentSize >= minSegment && !extended && !c.slow.Load()

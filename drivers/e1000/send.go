@@ -36,7 +36,7 @@ func (s *sender) empty() {
 	s.buffer.Release(s.buffer.Mark())
 }
 
-// reclaim takes back what the card is through with, and tells whether there was anything.
+// reclaim takes back what the card is through with, and reports whether there was anything.
 func (s *sender) reclaim() bool {
 	gone := s.gone
 	for s.oldest != s.next {
@@ -99,7 +99,7 @@ func (s *sender) write(f *ether.Frame, want context, flags uint64, header int) [
 	return room
 }
 
-// hasRoom tells whether there are descriptors and memory for a frame of n bytes. The ring is
+// hasRoom reports whether there are descriptors and memory for a frame of n bytes. The ring is
 // never filled up: it would look empty.
 func (s *sender) hasRoom(n uint32, priority bool) bool {
 	return s.next-s.oldest+2+n/maxData < nicio.Usable(s.size, priority) && (s.buffer.Ready(n) || s.buffer.Prepare(n, priority))

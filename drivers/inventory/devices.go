@@ -30,7 +30,7 @@ func Devices(t *Text, all []*pci.Device) {
 	}
 }
 
-// registers tells where the firmware has put those of a device.
+// registers returns where the firmware has put those of a device.
 func registers(d *pci.Device) string {
 	var s strings.Builder
 	if d.Gone() {

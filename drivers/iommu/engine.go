@@ -55,7 +55,7 @@ func (u *unit) number(most int) (uint16, error) {
 	return uint16(u.domains), nil
 }
 
-// table gives memory for records that the unit reads.
+// table returns memory for records that the unit reads.
 func (u *unit) table(bytes int) (entries, uint64, error) {
 	b, err := u.mem.Alloc(bytes, 0)
 	if err != nil {

@@ -17,7 +17,7 @@ type fault struct {
 	other     bool   // it is no access, but says that something is wrong with the IOMMU
 }
 
-// String says what the device did.
+// String returns what the device did.
 func (f fault) String() string {
 	what := "wrote to memory"
 	switch {

@@ -52,7 +52,7 @@ func unused(err error) error {
 	return fmt.Errorf("the IOMMU is not used: %w", err)
 }
 
-// String says what there is, such as "VT-d, 2 units: 48-bit addresses, coherent".
+// String returns what there is, such as "VT-d, 2 units: 48-bit addresses, coherent".
 func (f Found) String() string {
 	switch {
 	case f.Table == nil:

@@ -44,7 +44,7 @@ func (c capabilities) interrupts() bool   { return c.extended>>3&1 != 0 }
 func (c capabilities) x2APIC() bool       { return c.extended>>4&1 != 0 }
 func (c capabilities) invalidate() uint32 { return uint32(c.extended>>8&0x3ff) * 16 }
 
-// levels gives how many levels of tables reach a number of address bits, and how many
+// levels returns how many levels of tables reach a number of address bits, and how many
 // bits those have. It is the smallest number that does, or else the largest.
 func (c capabilities) levels(bits int) (levels, reach int) {
 	for l := 3; l <= 5; l++ {

@@ -95,7 +95,7 @@ func (r *remapper) set(i uint16, sender uint64, cpu uint32, vector uint8, level 
 	return r.v.queue.finish()
 }
 
-// take gives n free entries that follow each other, the first of which it returns.
+// take returns n free entries that follow each other, the first of which it returns.
 func (r *remapper) take(n int) (uint16, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

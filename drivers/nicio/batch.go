@@ -24,7 +24,7 @@ type Batch struct {
 	pieces  [batchBuffers + MaxBuffers][]byte
 }
 
-// Full tells whether no further frame may begin.
+// Full reports whether no further frame may begin.
 func (b *Batch) Full() bool { return b.buffers >= batchBuffers }
 
 // Add appends a buffer to the frame: n bytes from at on in the ring's memory. Buffers that

@@ -29,10 +29,10 @@ func WireLen(f *ether.Frame) uint32 { return uint32(max(f.Len, minFrame)) }
 // wholeLines rounds up, so that each frame begins a cache line.
 func wholeLines(n uint32) uint32 { return (n + 63) &^ 63 }
 
-// Ready tells whether n bytes can be taken without Prepare.
+// Ready reports whether n bytes can be taken without Prepare.
 func (b *SendBuffer) Ready(n uint32) bool { return n <= b.ready }
 
-// Prepare tells whether there is room for a frame of n bytes, which must then be taken.
+// Prepare reports whether there is room for a frame of n bytes, which must then be taken.
 func (b *SendBuffer) Prepare(n uint32, priority bool) bool {
 	size, head := uint32(len(b.Bytes)), b.head
 	toEnd := size - head&(size-1)
@@ -47,7 +47,7 @@ func (b *SendBuffer) Prepare(n uint32, priority bool) bool {
 	return true
 }
 
-// Take gives where in Bytes the next n bytes are.
+// Take returns where in Bytes the next n bytes are.
 func (b *SendBuffer) Take(n uint32) (at uint32) {
 	at, n = b.head&uint32(len(b.Bytes)-1), wholeLines(n)
 	b.head += n

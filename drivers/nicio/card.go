@@ -7,7 +7,7 @@ import (
 	"ringo/network/ether"
 )
 
-// Card is a network card in use.
+// Card is a NIC in use.
 type Card struct {
 	hw       Hardware
 	mac      ether.MAC
@@ -64,7 +64,7 @@ func (c *Card) Queues() []ether.QueueStats {
 	return all
 }
 
-// Up tells whether the other end of the wire is there.
+// Up reports whether the other end of the wire is there.
 func (c *Card) Up() bool { return c.up.Load() }
 
 // OnChange says whom to call when that changes.

@@ -98,7 +98,7 @@ func newLoops(t *testing.T, n int) (loops, *Card) {
 	return all, c
 }
 
-// byQueues gives a frame for each of these queues of a card with n.
+// byQueues returns a frame for each of these queues of a card with n.
 func byQueues(n int, queues ...int) (batch []ether.Frame) {
 	for _, q := range queues {
 		batch = append(batch, ether.Frame{Pieces: [][]byte{make([]byte, 60)}, Len: 60, Flow: uint32(n + q)})

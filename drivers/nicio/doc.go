@@ -1,4 +1,4 @@
-// Package nicio is what all drivers of network cards have in common. It is the
+// Package nicio is what all drivers of NICs have in common. It is the
 // ether.Link, and moves frames between that and a card's buffers; a driver gives the
 // Hardware and its queues.
 //

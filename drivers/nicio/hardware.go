@@ -14,9 +14,9 @@ type Hardware interface {
 	// AttendLink calls f after each interrupt for the link until Silence. It returns at once
 	// if the link has no interrupt of its own.
 	AttendLink(f func())
-	// Up tells whether there is a link. A card that was pulled out has none.
+	// Up reports whether there is a link. A card that was pulled out has none.
 	Up() bool
-	// Failed tells whether the card wants to be reset.
+	// Failed reports whether the card wants to be reset.
 	Failed() bool
 	// Restart resets a card that does not go on. What is in its buffers is lost. No queue
 	// is in use meanwhile.

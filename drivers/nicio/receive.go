@@ -28,7 +28,7 @@ func (c *Card) serve(ring Receiver, q *receiveQueue) {
 	})
 }
 
-// receive hands on a batch, and tells whether there is more.
+// receive hands on a batch, and reports whether there is more.
 func (q *receiveQueue) receive() (more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

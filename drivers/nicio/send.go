@@ -55,7 +55,7 @@ func (c *Card) queueOf(frames []ether.Frame) uint {
 	return uint(frames[0].FlowHash() % uint32(len(c.out)))
 }
 
-// put gives frames to a queue until one finds no room. Those that do not fit the link are
+// put returns frames to a queue until one finds no room. Those that do not fit the link are
 // dropped: they would never go.
 func (c *Card) put(q *sendQueue, frames []ether.Frame, tell bool) (taken int) {
 	q.mu.Lock()
@@ -89,7 +89,7 @@ func (c *Card) fitting(frames []ether.Frame) int {
 	return len(frames)
 }
 
-// cuts tells whether the card can cut a frame into segments.
+// cuts reports whether the card can cut a frame into segments.
 func (c *Card) cuts(f *ether.Frame) bool {
 	return f.Len <= packet.MaxLen && (f.Segment == ether.TCP4 && c.features.TCP4 || f.Segment == ether.TCP6 && c.features.TCP6)
 }

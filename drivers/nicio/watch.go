@@ -46,7 +46,7 @@ type stall struct {
 	times int
 }
 
-// check tells whether that is too long.
+// check reports whether that is too long.
 func (s *stall) check(q *sendQueue) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -1,4 +1,4 @@
-// Package nics is the table of drivers for network cards, and how the machine's
+// Package nics is the table of drivers for NICs, and how the machine's
 // cards are called.
 //
 // Imports allowed: drivers/e1000, drivers/nicio, drivers/pci, drivers/virtio/net, network/ether.

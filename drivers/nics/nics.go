@@ -13,7 +13,7 @@ import (
 	"ringo/network/ether"
 )
 
-// Card is a network card of the machine.
+// Card is a NIC of the machine.
 type Card struct {
 	Name   string // eth0, eth1, ... in the order of their addresses on the bus
 	Driver string
@@ -22,14 +22,14 @@ type Card struct {
 	ether.Link
 }
 
-// List is the machine's network cards. It is filled by the drivers of Table.
+// List is the machine's NICs. It is filled by the drivers of Table.
 type List struct {
 	mu    sync.Mutex
 	cards []Card
 	seen  int // one that fails keeps its number, so the others keep theirs
 }
 
-// Table gives the drivers, which add their cards to the list.
+// Table returns the drivers, which add their cards to the list.
 func (l *List) Table() []pci.Driver {
 	return []pci.Driver{
 		{Name: "e1000", Match: e1000.Match, Start: l.start("e1000", e1000.Open)},

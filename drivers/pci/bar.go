@@ -52,7 +52,7 @@ func (d *Device) BAR(i int) (BAR, error) {
 	return b, nil
 }
 
-// probe gives the register's value and which of its bits can be written.
+// probe returns the register's value and which of its bits can be written.
 func (d *Device) probe(at uint32) (value, mask uint32) {
 	value = d.Config.Load32(at)
 	d.Config.Store32(at, ^uint32(0))
@@ -61,7 +61,7 @@ func (d *Device) probe(at uint32) (value, mask uint32) {
 	return value, mask
 }
 
-// Registers gives access to what base address register i points to, at most 4 GiB
+// Registers returns access to what base address register i points to, at most 4 GiB
 // less one byte of it.
 func (d *Device) Registers(i int) (Registers, error) {
 	b, err := d.BAR(i)

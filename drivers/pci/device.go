@@ -80,7 +80,7 @@ func (d *Device) Enable() {
 	d.command(commandPorts|commandMemory|commandMaster, 0)
 }
 
-// bridge gives access to the configuration space of one of d.Bridges.
+// bridge returns access to the configuration space of one of d.Bridges.
 func (d *Device) bridge(b Bridge) *Device {
 	return &Device{Address: b.Address, Config: d.m.Config(b.Address)}
 }
@@ -122,7 +122,7 @@ const (
 	CapMSIX    = 0x11
 )
 
-// Capability gives where the first capability with an ID begins in Config, or 0.
+// Capability returns where the first capability with an ID begins in Config, or 0.
 func (d *Device) Capability(id uint8) uint32 { return d.NextCapability(id, 0) }
 
 // NextCapability is Capability for those after the one at from. The list of a

@@ -26,7 +26,7 @@ type window struct {
 	n    uint32
 }
 
-// Segments gives what the firmware's MCFG names. Without one there are only the
+// Segments returns what the firmware's MCFG names. Without one there are only the
 // ports, which reach segment 0.
 func (h *host) Segments() []Segment {
 	var list []Segment

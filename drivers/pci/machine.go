@@ -13,7 +13,7 @@ type Address struct {
 	Bus, Device, Function uint8
 }
 
-// String gives the address as Linux writes it, such as 0000:00:1f.2.
+// String returns the address as Linux writes it, such as 0000:00:1f.2.
 func (a Address) String() string {
 	return fmt.Sprintf("%04x:%02x:%02x.%x", a.Segment, a.Bus, a.Device, a.Function)
 }

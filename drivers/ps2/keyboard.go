@@ -71,7 +71,7 @@ func open(r registers, connect func() (interrupt, error)) (*Keyboard, error) {
 	return k, nil
 }
 
-// Keys gives what each key types: a character, or the sequence that a terminal in its
+// Keys returns what each key types: a character, or the sequence that a terminal in its
 // normal mode sends. It is closed when the keyboard has failed.
 func (k *Keyboard) Keys() <-chan string { return k.keys }
 

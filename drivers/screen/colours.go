@@ -64,7 +64,7 @@ func (p pen) style() Style {
 // blank is the style of what is erased.
 func (p pen) blank() Style { return styleOf(ordinary, p.paper) }
 
-// ansi gives a colour of ECMA-48, whose bits are red, green and blue.
+// ansi returns a colour of ECMA-48, whose bits are red, green and blue.
 func ansi(n int) uint8 { return uint8(n&2 | n&1<<2 | n>>2&1) }
 
 // set takes the parameters of the function SGR.

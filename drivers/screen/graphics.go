@@ -69,7 +69,7 @@ func parse(info []byte) (*framebuffer, error) {
 	return f, nil
 }
 
-// About says what the boot loader has told of the screen, for a report.
+// About returns what the boot loader has told of the screen, for a report.
 func About() string {
 	info := nucleus.Screen()
 	return about(info[:])

@@ -6,7 +6,7 @@ import (
 	"ringo/nucleus"
 )
 
-// mapPixels gives the framebuffer's memory.
+// mapPixels returns the framebuffer's memory.
 func mapPixels(f *framebuffer) ([]uint32, error) {
 	p, err := nucleus.MapMMIO(f.at, uintptr(f.size))
 	if err != nil {

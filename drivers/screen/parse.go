@@ -143,7 +143,7 @@ func (t *Terminal) sequence(b byte) {
 	}
 }
 
-// parameter gives a number, or what it is if it is 0 or absent.
+// parameter returns a number, or what it is if it is 0 or absent.
 func (p *parser) parameter(i, otherwise int) int {
 	if i < len(p.parameters) && p.parameters[i] != 0 {
 		return p.parameters[i]

@@ -83,7 +83,7 @@ func newScreen(s surface) *Screen {
 	return x
 }
 
-// Size gives how many characters and rows there are.
+// Size returns how many characters and rows there are.
 func (x *Screen) Size() (columns, rows int) { return x.columns, x.rows }
 
 // Show replaces what the screen shows, and draws what has changed.

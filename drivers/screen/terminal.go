@@ -102,7 +102,7 @@ func (t *Terminal) tell() {
 // Changed fires after the picture has changed.
 func (t *Terminal) Changed() <-chan struct{} { return t.changed }
 
-// Answers gives what programs ask the terminal for: they read it as if it was typed.
+// Answers returns what programs ask the terminal for: they read it as if it was typed.
 func (t *Terminal) Answers() <-chan string { return t.answers }
 
 func (t *Terminal) answer(s string) {

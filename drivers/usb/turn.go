@@ -4,7 +4,7 @@ package usb
 // of a synctest stands still while somebody waits for a sync.Mutex.
 type Turn chan struct{}
 
-// NewTurn gives one that nobody has.
+// NewTurn returns one that nobody has.
 func NewTurn() Turn { return make(Turn, 1) }
 
 // Lock waits for it.

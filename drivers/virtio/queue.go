@@ -94,7 +94,7 @@ func (v *Device) NewPolledQueue(index, slots, chain int) (*Queue, error) {
 	return q, err
 }
 
-// layout gives where the rings and the slots' tables are in the queue's memory.
+// layout returns where the rings and the slots' tables are in the queue's memory.
 func (q *Queue) layout() (available, used, tables, all int) {
 	available = int(q.size) * 16
 	used = available + int(q.size)*2 + 8
@@ -203,7 +203,7 @@ func (q *Queue) Tell() {
 	}
 }
 
-// Next gives the next slot that the device has done with, and how many bytes it wrote.
+// Next returns the next slot that the device has done with, and how many bytes it wrote.
 // If there is none, an interrupt will tell of the next one.
 func (q *Queue) Next() (slot int, bytes uint32, ok bool) {
 	if !q.pending() && !q.Listen() {
@@ -251,7 +251,7 @@ func (q *Queue) Quiet() {
 	}
 }
 
-// Listen tells whether the device has done with more slots. If not, an interrupt will tell of
+// Listen reports whether the device has done with more slots. If not, an interrupt will tell of
 // the next one.
 func (q *Queue) Listen() (more bool) {
 	switch {

@@ -90,7 +90,7 @@ func (k *Console) greeting(v *vm.VM, s vm.Status) string {
 	return fmt.Sprintf("[attached to %s%s; %s returns to Ringo]\n", v.Name(), condition(s), k.escapeName())
 }
 
-// condition says why an attached VM may be silent.
+// condition returns why an attached VM may be silent.
 func condition(s vm.Status) string {
 	switch {
 	case !s.RestartAt.IsZero():
@@ -180,7 +180,7 @@ func (k *Console) checkView() {
 	}
 }
 
-// ending says how a VM stopped, and whether it restarts.
+// ending returns how a VM stopped, and whether it restarts.
 func ending(s vm.Status) string {
 	text := s.Reason.String()
 	switch {

@@ -44,7 +44,7 @@ func (e *editor) press(b byte) (line string, done bool) {
 	return "", false
 }
 
-// flush gives what the terminal must show since the last call.
+// flush returns what the terminal must show since the last call.
 func (e *editor) flush() string {
 	s := e.out.String()
 	e.out.Reset()

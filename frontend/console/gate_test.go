@@ -71,7 +71,7 @@ func TestLogoutWithoutLogin(t *testing.T) {
 	require.ErrorContains(t, err, "node.console.login")
 }
 
-// take gives what was shown since the last call.
+// take returns what was shown since the last call.
 func (s *screenBuffer) take() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -42,7 +42,7 @@ func discard(k *Console, full, done string, f func() error) (result, error) {
 // finalLoss ends the report of what the trash does not keep.
 const finalLoss = "  this cannot be undone\n"
 
-// recovery says how to restore a volume, if the trash has gained it since it was as in earlier.
+// recovery returns how to restore a volume, if the trash has gained it since it was as in earlier.
 func (k *Console) recovery(full string, earlier []v1.Trashed) string {
 	for _, x := range slices.Backward(k.cfg.Control.Volumes.Trash()) {
 		if !strings.HasPrefix(full, x.Name) || slices.ContainsFunc(earlier, func(e v1.Trashed) bool { return e.ID == x.ID }) {

@@ -153,7 +153,7 @@ func (r *rig) unquote(s string) string {
 	return text
 }
 
-// take gives what was shown since the last call. A prompt that was taken away
+// take returns what was shown since the last call. A prompt that was taken away
 // again at once does not count: whether it comes at all depends on whether the
 // log or the command is faster.
 func (r *rig) take() string {

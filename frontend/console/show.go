@@ -44,7 +44,7 @@ func table(f func(*tabwriter.Writer)) string {
 	return strings.Join(lines, "\n")
 }
 
-// remark says why a VM is stopped, whether it will restart, and which resources it still holds.
+// remark returns why a VM is stopped, whether it will restart, and which resources it still holds.
 func remark(s vm.Status) string {
 	var all []string
 	if r := s.Reason.String(); r != "" && s.State != hv.StateRunning {

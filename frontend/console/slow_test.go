@@ -46,7 +46,7 @@ func (s *gatedScreen) stopAfter(text string) {
 // read has it read again.
 func (s *gatedScreen) read() { s.gate <- struct{}{} }
 
-// take gives what was shown since the last call.
+// take returns what was shown since the last call.
 func (s *gatedScreen) take() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,7 +16,7 @@ var ErrPassword = errors.New("wrong password")
 // Attempt is a viewer's answer to a challenge of VNC authentication.
 type Attempt struct{ challenge, response [16]byte }
 
-// Knows tells whether the viewer has the password, of which eight bytes count.
+// Knows reports whether the viewer has the password, of which eight bytes count.
 func (a *Attempt) Knows(password string) bool {
 	var key [8]byte
 	copy(key[:], password)

@@ -17,7 +17,7 @@ func (p *Picture) Resize(width, height int) {
 // Size implements Frame.
 func (p *Picture) Size() (width, height int) { return p.width, p.height }
 
-// Changed tells whether line y was written since another Picture took its changes.
+// Changed reports whether line y was written since another Picture took its changes.
 func (p *Picture) Changed(y int) bool { return p.changed[y] }
 
 // Read implements Frame.

@@ -102,7 +102,7 @@ func append16(p []byte, values ...int) []byte {
 // Frame is a screen at one moment.
 type Frame interface {
 	Size() (width, height int)
-	// Changed tells whether line y may differ from that of the previous Frame.
+	// Changed reports whether line y may differ from that of the previous Frame.
 	Changed(y int) bool
 	// Read fills dst with pixels of line y from column x on.
 	Read(dst []byte, x, y int)

@@ -94,7 +94,7 @@ func (s *session) poll(screen Screen) Frame {
 	return f
 }
 
-// take gives the pending request, if there is one. putBack leaves it pending.
+// take returns the pending request, if there is one. putBack leaves it pending.
 func (s *session) take() request {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -94,7 +94,7 @@ func (s *Server) entryOf(q *http.Request, who *auth.Identity) v1.AuditEntry {
 	return e
 }
 
-// audited tells whether an operation is recorded when it is allowed: all that change something, and
+// audited reports whether an operation is recorded when it is allowed: all that change something, and
 // those that reach into a guest or its data.
 func audited(op *huma.Operation) bool {
 	switch op.OperationID {
@@ -157,7 +157,7 @@ func conclude(e *v1.AuditEntry, status int, answer []byte) {
 	}
 }
 
-// mayQuoteSecret tells whether an answer with a status may repeat a secret of its request: errors
+// mayQuoteSecret reports whether an answer with a status may repeat a secret of its request: errors
 // about bad input quote it, and only the recorded fields are known to hold none.
 func mayQuoteSecret(status int, request []byte) bool {
 	if len(request) == 0 || status != http.StatusBadRequest && status != http.StatusUnprocessableEntity {

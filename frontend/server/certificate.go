@@ -43,7 +43,7 @@ type ownCertificates struct {
 	loaded []tls.Certificate
 }
 
-// find gives a valid certificate for the host that a client asks for, or nil. ringoctl and other nodes
+// find returns a valid certificate for the host that a client asks for, or nil. ringoctl and other nodes
 // trust only the installation's authority. They ask for the node's name or for none, and unlike
 // browsers they name no application protocol.
 func (o *ownCertificates) find(h *tls.ClientHelloInfo) *tls.Certificate {

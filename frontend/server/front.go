@@ -83,7 +83,7 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 	return r
 }
 
-// hasFile tells whether the body of a request to a path is a file.
+// hasFile reports whether the body of a request to a path is a file.
 func hasFile(path string) bool {
 	return strings.HasPrefix(path, uploadPath) || strings.HasPrefix(path, restorePath+"/") || path == updatePath || path == installPath || path == clusterUpdatePath
 }

@@ -40,7 +40,7 @@ func (s *Server) historyRoute(r *routes) {
 	})
 }
 
-// historyFilter says which VMs a query asks for.
+// historyFilter returns which VMs a query asks for.
 func historyFilter(q url.Values) (wanted func(vm string) bool, err error) {
 	vms := true
 	for key := range q {

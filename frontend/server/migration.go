@@ -45,7 +45,7 @@ func (s *Server) migrationRoutes(r *routes) {
 	r.stream(v1.RoleAdminister, arrive, s.receiveMigration)
 }
 
-// onMigrationNetwork tells whether a request has come to one of Config.MigrationAddresses.
+// onMigrationNetwork reports whether a request has come to one of Config.MigrationAddresses.
 func (s *Server) onMigrationNetwork(r *http.Request) bool {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	if !ok {

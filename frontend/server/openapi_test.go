@@ -117,7 +117,7 @@ func (d *apiDiff) members(at string, was, is any, request bool) {
 	}
 }
 
-// compare compares two values. request tells whether the client sends what they describe.
+// compare compares two values. request reports whether the client sends what they describe.
 func (d *apiDiff) compare(at string, was, is any, request bool) {
 	old, isObject := was.(object)
 	now, _ := is.(object)

@@ -119,7 +119,7 @@ func errorFor(who *auth.Identity, err error) *v1.Error {
 	return fault.DescribeFully(who.Request, err)
 }
 
-// seenVMs tells which VMs of this node a user sees.
+// seenVMs returns which VMs of this node a user sees.
 func (s *Server) seenVMs(u control.User) func(vm string) bool {
 	if len(u.Tags) == 0 {
 		return func(string) bool { return true }
@@ -170,7 +170,7 @@ type eventFilter struct {
 	sent map[string]bool // the VMs that the client knows
 }
 
-// apply gives the event that is sent in the place of one; no name: none is.
+// apply returns the event that is sent in the place of one; no name: none is.
 func (f *eventFilter) apply(name string, data []byte) (string, []byte) {
 	switch name {
 	case v1.EventVM:

@@ -190,7 +190,7 @@ func (r rebooting) Cluster(context.Context) (v1.Cluster, error) {
 	return v1.Cluster{Members: []v1.Member{{Votes: true}, {Votes: true}, {Votes: true}}}, r.cluster.note("rejoin " + r.name)
 }
 
-// coordinator gives the node b of three, and a control layer of it that sees the others through peers.
+// coordinator returns the node b of three, and a control layer of it that sees the others through peers.
 func coordinator(t *testing.T, peers *rebootingCluster, restart func()) (*site, *control.Control) {
 	i := install(t)
 	i.WithBootDisk(t, restart)

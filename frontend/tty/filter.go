@@ -55,7 +55,7 @@ const (
 	C1ToEscape = 0x40
 )
 
-// Pass gives what of p may go to the terminal. It is good until the next call.
+// Pass returns what of p may go to the terminal. It is good until the next call.
 func (f *Filter) Pass(p []byte, old bool) []byte {
 	f.out = f.out[:0]
 	for _, b := range p {
@@ -64,7 +64,7 @@ func (f *Filter) Pass(p []byte, old bool) []byte {
 	return f.out
 }
 
-// Restore gives the functions that undo what the output has changed of the terminal.
+// Restore returns the functions that undo what the output has changed of the terminal.
 func (f *Filter) Restore() string { return f.touched.restore() }
 
 // Cut forgets what is not complete: bytes after it are missing.

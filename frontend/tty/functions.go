@@ -93,7 +93,7 @@ func (t *touched) note(f *function) {
 	}
 }
 
-// restore gives the sequences that undo it, and forgets it.
+// restore returns the sequences that undo it, and forgets it.
 func (t *touched) restore() string {
 	was := *t
 	*t = touched{}

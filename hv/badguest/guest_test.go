@@ -242,7 +242,7 @@ func (g *badGuest) legacy() {
 	}
 }
 
-// endsMachine tells whether a write may reset the VM or turn it off, which would end the run.
+// endsMachine reports whether a write may reset the VM or turn it off, which would end the run.
 func endsMachine(port uint64, n int) bool {
 	for _, p := range []uint64{0x64, 0x92, layout.ResetPort, layout.PM1CntPort + 1} {
 		if p-port < uint64(n) {

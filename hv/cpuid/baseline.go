@@ -80,7 +80,7 @@ func OfferOf(host Host, cfg Config) (Baseline, error) {
 	return b, nil
 }
 
-// stays says why a feature cannot be in a baseline, or "".
+// stays returns why a feature cannot be in a baseline, or "".
 func stays(name string) string {
 	if immunity(name) != 0 {
 		return ""
@@ -98,7 +98,7 @@ func stays(name string) string {
 	return ""
 }
 
-// needs tells whether a feature is of no use without one of those.
+// needs reports whether a feature is of no use without one of those.
 func needs(name string, on []string) bool {
 	for _, d := range dependents {
 		if slices.Contains(on, d.on) && slices.Contains(d.names, name) {
@@ -144,7 +144,7 @@ func (b Baseline) Lacks(other Baseline) (names []string) {
 	return names
 }
 
-// Takes says what keeps a guest that has seen another baseline from hosts that offer
+// Takes returns what keeps a guest that has seen another baseline from hosts that offer
 // this one, or "". A kernel that was told AMD does nothing about what only Intel's
 // processors leak.
 func (b Baseline) Takes(seen Baseline) string {

@@ -23,7 +23,7 @@ func intelServer() machine {
 	return m
 }
 
-// both gives what an Intel and an AMD host can present, under a vendor.
+// both returns what an Intel and an AMD host can present, under a vendor.
 func both(t testing.TB, v Vendor) Baseline {
 	t.Helper()
 	intel, err := Offer(intelServer().cpuid, 0)

@@ -51,7 +51,7 @@ func (p *Policy) kvmShift() uint32 {
 	return 0
 }
 
-// HasPVEOI tells whether the guest is offered the paravirtual end of interrupt.
+// HasPVEOI reports whether the guest is offered the paravirtual end of interrupt.
 func (p *Policy) HasPVEOI() bool { return p.cfg.PVEOI && !p.cfg.NoKVM }
 
 // withPVEOIAsSeen is the policy without the paravirtual end of interrupt, if the guest has seen

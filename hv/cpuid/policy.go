@@ -120,7 +120,7 @@ func (p *Policy) hideOrphans() {
 	}
 }
 
-// Has tells whether the guest sees the feature.
+// Has reports whether the guest sees the feature.
 func (p *Policy) Has(name string) bool {
 	if bit := immunity(name); bit != 0 {
 		v, _ := p.ArchCapabilities()
@@ -159,11 +159,11 @@ func (p *Policy) hostLeaf(leaf, subleaf uint32) registers {
 	return registers{a, b, c, d}
 }
 
-// Foreign tells whether the guest sees one vendor's processor and runs on
+// Foreign reports whether the guest sees one vendor's processor and runs on
 // another's, so that instructions which only the former has raise #UD.
 func (p *Policy) Foreign() bool { return p.foreign }
 
-// AMD tells whether the guest's processor follows AMD's manual.
+// AMD reports whether the guest's processor follows AMD's manual.
 func (p *Policy) AMD() bool {
 	v := p.hostLeaf(x86.CPUIDVendor, 0)
 	return v[x86.EBX] == amdEBX && v[x86.EDX] == amdEDX && v[x86.ECX] == amdECX ||

@@ -122,10 +122,10 @@ func (p *Policy) SpecCtrlBits() (bits uint64) {
 	return bits
 }
 
-// HasVirtual tells whether the guest has VIRT_SPEC_CTRL.
+// HasVirtual reports whether the guest has VIRT_SPEC_CTRL.
 func (p *Policy) HasVirtual() bool { return p.Has(virtual) }
 
-// HasBarrier tells whether the guest has PRED_CMD.
+// HasBarrier reports whether the guest has PRED_CMD.
 func (p *Policy) HasBarrier() bool { return p.Has("spec_ctrl") || p.Has("ibpb") }
 
 // withMore is a host that names some features more.

@@ -48,7 +48,7 @@ func (p *Policy) component(i uint32) component {
 	return component{index: i, size: r[x86.EAX], offset: r[x86.EBX], flags: r[x86.ECX]}
 }
 
-// fits tells whether all components in bits lie inside x86.State.XSAVE.
+// fits reports whether all components in bits lie inside x86.State.XSAVE.
 func (p *Policy) fits(bits uint64) bool {
 	for i := uint32(2); i < 63; i++ {
 		if bits>>i&1 == 0 {

@@ -69,7 +69,7 @@ type codeEntry struct {
 
 func load(at *[wordBytes]byte) uint64 { return binary.LittleEndian.Uint64(at[:]) }
 
-// holds tells whether the instruction is still the one that would be fetched.
+// holds reports whether the instruction is still the one that would be fetched.
 // The caller is in a Section.
 func (e *codeEntry) holds(generation uint64) bool {
 	if e.generation != generation {

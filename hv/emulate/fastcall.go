@@ -102,7 +102,7 @@ func sysexit(s *x86.State, f *foreignCall) *insn.Fault {
 
 func generalProtection() *insn.Fault { return &insn.Fault{Vector: x86.VectorGP, HasError: true} }
 
-// protected tells whether the processor is in protected or long mode.
+// protected reports whether the processor is in protected or long mode.
 func protected(s *x86.State) bool { return s.CR0&x86.CR0PE != 0 && !s.Virtual8086() }
 
 func addressMask(wide bool) uint64 {

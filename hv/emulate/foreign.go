@@ -54,7 +54,7 @@ func (c *Emulator) InvalidOpcode(e *vcpu.Exit, p *cpuid.Policy, answer func(gpr 
 	return nil
 }
 
-// presents tells whether the processor that the guest sees has the instruction.
+// presents reports whether the processor that the guest sees has the instruction.
 func presents(p *cpuid.Policy, op foreignOp) bool {
 	switch op {
 	case opSYSCALL, opSYSRET:
@@ -127,7 +127,7 @@ func findForeignCall(code []byte, mode64 bool) (f foreignCall, ok bool) {
 // ModRM bytes behind 0F 01.
 const modVMCALL, modVMMCALL = 0xC1, 0xD9
 
-// isPrefix tells whether b is a prefix that these instructions ignore.
+// isPrefix reports whether b is a prefix that these instructions ignore.
 func isPrefix(b byte) bool {
 	switch b {
 	case 0x26, 0x2E, 0x36, 0x3E, 0x64, 0x65, 0x66, 0x67, 0xF2, 0xF3:

@@ -58,7 +58,7 @@ func (m *machine) demand(gpa uint64, access memory.Prot) bool {
 	return gpa%8 == 0 && m.space.Demand(memory.GPA(gpa), access) == nil
 }
 
-// onAPICPage tells whether the address is in this vCPU's xAPIC page.
+// onAPICPage reports whether the address is in this vCPU's xAPIC page.
 func (m *machine) onAPICPage(gpa uint64) bool {
 	return gpa&^x86.PageOffset4K == x86.APICBaseDefault && apic.Enabled(m.area) && !apic.X2APIC(m.area)
 }

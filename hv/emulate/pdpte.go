@@ -14,7 +14,7 @@ func (c *Emulator) LoadPDPTEs() {
 	}
 }
 
-// paePaging tells whether the processor keeps four top entries.
+// paePaging reports whether the processor keeps four top entries.
 func paePaging(cr0, cr4, efer uint64) bool {
 	return cr0&x86.CR0PG != 0 && cr4&x86.CR4PAE != 0 && efer&x86.EFERLMA == 0
 }

@@ -76,6 +76,6 @@ func (c *Emulator) moveRegion(t *insn.Transfer, r *devices.Region, off uint64) {
 	t.Put(g, binary.LittleEndian.Uint64(c.machine.word[:]))
 }
 
-// reachable tells whether a linear address is canonical with 4-level paging,
+// reachable reports whether a linear address is canonical with 4-level paging,
 // and so with any.
 func reachable(lin uint64) bool { return uint64(int64(lin<<16)>>16) == lin }

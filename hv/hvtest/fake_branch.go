@@ -46,7 +46,7 @@ func (v *fakeCPU) jump(target uint64) error {
 	return nil
 }
 
-// holds tells whether a condition code is true (SDM volume 1, appendix B
+// holds reports whether a condition code is true (SDM volume 1, appendix B
 // "EFLAGS Condition Codes").
 func holds(cc uint8, flags uint64) bool {
 	has := func(f uint64) bool { return flags&f != 0 }

@@ -156,7 +156,7 @@ func (v *fakeCPU) softInterrupt(in *insn.Inst) error {
 	return v.vector(ev)
 }
 
-// isHypervisors tells whether an instruction belongs to a hypervisor: hv
+// isHypervisors reports whether an instruction belongs to a hypervisor: hv
 // decides what becomes of it.
 func isHypervisors(op insn.Op) bool {
 	switch op {

@@ -58,7 +58,7 @@ func (m *fakeMemory) CompareAndSwap64(gpa, old, v uint64) (swapped, ok bool) {
 	return m.cpu.vm.fake.word(h).CompareAndSwap(old, v), true
 }
 
-// isCode tells whether the instruction at RIP lies, in part, in the page of
+// isCode reports whether the instruction at RIP lies, in part, in the page of
 // gpa: a walk that makes no exits finds out.
 func (m *fakeMemory) isCode(gpa uint64) bool {
 	s := &m.cpu.s

@@ -108,7 +108,7 @@ func (v *fakeCPU) returnNMI() {
 	}
 }
 
-// awake tells whether a vCPU that does not run has a reason to.
+// awake reports whether a vCPU that does not run has a reason to.
 func (v *fakeCPU) awake() bool {
 	if x86.Activity(v.area.Activity) == x86.ActivityWaitSIPI {
 		return false

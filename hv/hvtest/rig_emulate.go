@@ -51,7 +51,7 @@ func (m rigMachine) ram(gpa uint64, size int) []byte {
 	return frameBytes(m.r.env.Frames, h)[gpa&x86.PageOffset4K:][:size]
 }
 
-// onPage tells whether the address is in the vCPU's xAPIC page.
+// onPage reports whether the address is in the vCPU's xAPIC page.
 func (m rigMachine) onPage(gpa uint64) bool {
 	return gpa&^x86.PageOffset4K == x86.APICBaseDefault && apic.XAPIC(m.r.cpus[m.cpu].Area())
 }

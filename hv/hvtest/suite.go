@@ -56,7 +56,7 @@ func (c *Case) Run(t T, b vcpu.Backend, env Env) {
 	c.run(r)
 }
 
-// Skip gives the reason for which the backend cannot run the case, or "".
+// Skip returns the reason for which the backend cannot run the case, or "".
 func (c *Case) Skip(b vcpu.Backend) string {
 	if c.Needs == nil {
 		return ""

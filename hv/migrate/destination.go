@@ -18,7 +18,7 @@ import (
 // Incoming is a VM that can be received: an hv.Arrival.
 type Incoming interface {
 	hv.Content
-	// MayWait tells whether Memory may wait for frames. Cancel ends that.
+	// MayWait reports whether Memory may wait for frames. Cancel ends that.
 	MayWait() bool
 	// Postpone marks the pages that post-copy will bring, before State.
 	Postpone([]memory.Range) (*hv.Missing, error)

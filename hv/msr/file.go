@@ -31,7 +31,7 @@ func (f *File) Reset() {
 	}
 }
 
-// isPhys tells whether a register holds an address of the guest's width.
+// isPhys reports whether a register holds an address of the guest's width.
 func isPhys(i int) bool {
 	return Registers[i].Mask&physAddrMask == physAddrMask && Registers[i].Mask>>52 == 0
 }

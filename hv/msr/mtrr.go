@@ -74,7 +74,7 @@ func mtrrs() []Register {
 	return t
 }
 
-// validType tells whether an MTRR may hold the memory type (SDM volume 3A,
+// validType reports whether an MTRR may hold the memory type (SDM volume 3A,
 // table "Memory Types That Can Be Encoded in MTRRs").
 func validType(t uint64) bool {
 	return t == 0 || t == 1 || t == 4 || t == 5 || t == 6

@@ -73,7 +73,7 @@ func Name(number uint32) string {
 	return ""
 }
 
-// IsX2APIC tells whether the number is one of the local APIC's in x2APIC mode
+// IsX2APIC reports whether the number is one of the local APIC's in x2APIC mode
 // (SDM volume 3A, table "Local APIC Register Address Map Supported by x2APIC").
 func IsX2APIC(number uint32) bool {
 	return number >= x86.MSRx2APICBase && number <= x86.MSRx2APICLast

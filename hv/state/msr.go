@@ -21,7 +21,7 @@ type MSR struct {
 	limit func(c Model, v uint64) uint64
 }
 
-// Takes tells whether WRMSR of v does not fault.
+// Takes reports whether WRMSR of v does not fault.
 func (m *MSR) Takes(c Model, v uint64) bool { return m.limit == nil || m.limit(c, v) == v }
 
 // stateMSRs are in the order of the numbers. Backends pass most of these
@@ -92,7 +92,7 @@ func (c Model) linearBits() uint {
 	return x86.LinearBits4
 }
 
-// ValidPVEOI tells whether the guest may have v in MSR_KVM_PV_EOI_EN. An address without RAM is
+// ValidPVEOI reports whether the guest may have v in MSR_KVM_PV_EOI_EN. An address without RAM is
 // taken; no flag is set there.
 func ValidPVEOI(c Model, v uint64) bool {
 	return c.Policy.HasPVEOI() && v&^(x86.KVMPVEOIAddress|x86.KVMPVEOIEnable) == 0

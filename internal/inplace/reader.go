@@ -21,7 +21,7 @@ func NewReader(r io.Reader, size int) *Reader {
 	return &Reader{from: &buffered{r, make([]byte, size)}}
 }
 
-// Take gives the next bytes, at least one and at most n. They last until the next call.
+// Take returns the next bytes, at least one and at most n. They last until the next call.
 func (r *Reader) Take(n int) (p []byte, err error) {
 	if len(r.rest) == 0 {
 		if r.rest, err = r.from.Borrow(); err != nil {

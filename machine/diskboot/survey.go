@@ -197,7 +197,7 @@ var signs = []struct {
 	{0, "hsqs", "squashfs"},
 }
 
-// describe says what a disk or partition without ext4 has.
+// describe returns what a disk or partition without ext4 has.
 func describe(d block.Disk) (string, error) {
 	b := make([]byte, min(0x11000, d.Info().Size))
 	if err := block.ReadAt(d, b, 0); err != nil {

@@ -33,7 +33,7 @@ type Record struct {
 
 var schema = snapshot.Schema{Name: "nvram", Version: 1}
 
-// Encode gives the record as it is stored. The variables are compressed: to a few KiB, unless
+// Encode returns the record as it is stored. The variables are compressed: to a few KiB, unless
 // the guest has filled them.
 func (r *Record) Encode() ([]byte, error) {
 	payload, err := r.payload()
@@ -119,7 +119,7 @@ func (r *Record) decode(stored []byte) error {
 	return nil
 }
 
-// NewGeneration gives a stored record without its generation ID, for a clone or a revert.
+// NewGeneration returns a stored record without its generation ID, for a clone or a revert.
 func NewGeneration(stored []byte) ([]byte, error) {
 	r, err := Decode(stored)
 	if err != nil || len(stored) == 0 {

@@ -77,7 +77,7 @@ func (p *Pool) header(x id) *header {
 	return headerAt(p.span(c, int(p.places[x].slot)*c.size, headerSize))
 }
 
-// data gives an object's compressed bytes in two parts.
+// data returns an object's compressed bytes in two parts.
 func (p *Pool) data(x id) (first, rest []byte) {
 	c, n := p.classOf(x), int(p.header(x).length)
 	off := int(p.places[x].slot)*c.size + headerSize

@@ -69,7 +69,7 @@ func (p *Pool) Usage() Usage {
 	return p.usage
 }
 
-// Full tells whether the pool has reached its limit.
+// Full reports whether the pool has reached its limit.
 func (p *Pool) Full() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,7 +100,7 @@ func (p *Pool) put(group uint32, page []byte) (x id, size int, found bool, err e
 	return x, p.classOf(x).size, found, nil
 }
 
-// findEqual gives the group's object with this data, or 0. mu is held.
+// findEqual returns the group's object with this data, or 0. mu is held.
 func (p *Pool) findEqual(want *header, data []byte) id {
 	if want.group == 0 {
 		return 0

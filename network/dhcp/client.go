@@ -28,7 +28,7 @@ type Config struct {
 	Send func(frame []byte)
 	// Apply gives the node the lease in the place of the one before; nil is none.
 	Apply func(*Lease)
-	// Taken tells whether another machine has the address, and which.
+	// Taken reports whether another machine has the address, and which.
 	Taken func(ctx context.Context, a netip.Addr) (by string, taken bool)
 	Log   func(format string, args ...any)
 }

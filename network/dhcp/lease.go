@@ -69,7 +69,7 @@ func (m *message) lease() (l *Lease, ok bool) {
 
 func first(list []netip.Addr, n int) []netip.Addr { return list[:min(len(list), n)] }
 
-// same tells whether nothing has changed for the node.
+// same reports whether nothing has changed for the node.
 func (l *Lease) same(o *Lease) bool {
 	return l.Address == o.Address && slices.Equal(l.Gateways, o.Gateways) && slices.Equal(l.Routes, o.Routes) &&
 		slices.Equal(l.DNS, o.DNS) && slices.Equal(l.NTP, o.NTP)

@@ -1,5 +1,5 @@
 // Package ether is the contract between those who send and receive Ethernet
-// frames: a guest's network card, the switch, a driver of real hardware, the
+// frames: a guest's NIC, the switch, a driver of real hardware, the
 // node's own TCP/IP stack.
 //
 // A frame is handed on by a call and lies where its sender keeps it until that

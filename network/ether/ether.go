@@ -8,7 +8,7 @@ type MAC [6]byte
 // Broadcast is the address of all.
 var Broadcast = MAC{0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF}
 
-// IsGroup tells whether the address is one of several receivers.
+// IsGroup reports whether the address is one of several receivers.
 func (m MAC) IsGroup() bool { return m[0]&1 != 0 }
 
 // String writes the address as people do.
@@ -80,14 +80,14 @@ type Port interface {
 	Features() Features
 }
 
-// Link is a port with an end of its own, such as a network card or a port of
+// Link is a port with an end of its own, such as a NIC or a port of
 // the switch: it gives frames too.
 type Link interface {
 	Port
 	// Connect says where frames that come in go to, and nil that they are
 	// dropped. When it returns the one before gets no more.
 	Connect(to Port)
-	// Up tells whether the other end is there. OnChange says whom to call after each
+	// Up reports whether the other end is there. OnChange says whom to call after each
 	// change, on any goroutine, instead of the one before; nil is nobody. The call is
 	// made with nothing locked that the link's methods wait for.
 	Up() bool

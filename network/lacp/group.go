@@ -47,7 +47,7 @@ type Status struct {
 	Actor, Partner Info
 }
 
-// Individual tells whether the link has waited for a partner in vain, and may serve as a plain one.
+// Individual reports whether the link has waited for a partner in vain, and may serve as a plain one.
 func (s Status) Individual() bool {
 	return s.State == NoPartner && s.Actor.Flags&(Defaulted|Expired) == Defaulted
 }

@@ -22,7 +22,7 @@ const (
 	Expired
 )
 
-// Has tells whether all of these flags are set.
+// Has reports whether all of these flags are set.
 func (f Flags) Has(all Flags) bool { return f&all == all }
 
 func (f *Flags) set(which Flags, on bool) {
@@ -52,7 +52,7 @@ type Info struct {
 	Flags          Flags
 }
 
-// matches tells whether two describe the same port, and agree in some flags.
+// matches reports whether two describe the same port, and agree in some flags.
 func (i Info) matches(o Info, flags Flags) bool {
 	i.Flags &= flags
 	o.Flags &= flags
@@ -85,7 +85,7 @@ var slowProtocols = ether.MAC{0x01, 0x80, 0xC2, 0, 0, 0x02}
 // pdu is an LACPDU or a marker PDU, without what later versions append.
 type pdu [frameSize]byte
 
-// read copies a frame, and tells whether it is an LACPDU or a marker that asks for a response.
+// read copies a frame, and reports whether it is an LACPDU or a marker that asks for a response.
 // The standard forbids checking an LACPDU's version, TLV types and reserved bytes.
 func (p *pdu) read(f *ether.Frame) bool {
 	n := 0

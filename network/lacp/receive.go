@@ -63,5 +63,5 @@ func (p *port) recordPDU(now time.Time, partner, view Info) {
 	}
 }
 
-// looped tells whether the link leads to the actor itself.
+// looped reports whether the link leads to the actor itself.
 func (p *port) looped() bool { return p.receive == current && p.partner.System == p.actor.System }

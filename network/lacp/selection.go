@@ -29,7 +29,7 @@ func (p *port) lagID() lagID {
 	return id
 }
 
-// hasPartner tells whether the port hears another system now.
+// hasPartner reports whether the port hears another system now.
 func (p *port) hasPartner() bool { return p.receive == current && !p.looped() }
 
 // rank orders the LAGs: the greatest gets the aggregator. Links whose partner is in sync count
@@ -73,7 +73,7 @@ func (g *Group) runSelection() {
 	}
 }
 
-// ready tells whether all ports that wait for the aggregator have waited long enough.
+// ready reports whether all ports that wait for the aggregator have waited long enough.
 func (g *Group) ready(now time.Time) bool {
 	return !slices.ContainsFunc(g.ports, func(p *port) bool {
 		return p.selected == inAggregator && p.mux <= waiting && !p.waitWhile.expired(now)

@@ -85,7 +85,7 @@ func (a *Agent) say(ttl time.Duration) {
 	}
 }
 
-// learn keeps what a neighbour says, and tells whether he is new.
+// learn keeps what a neighbour says, and reports whether he is new.
 func (a *Agent) learn(n Neighbour) (isNew bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -41,7 +41,7 @@ func (s *Sink) Send(batch []ether.Frame) int {
 	return len(batch)
 }
 
-// Take gives what has arrived since the last call.
+// Take returns what has arrived since the last call.
 func (s *Sink) Take() []Got {
 	s.mu.Lock()
 	defer s.mu.Unlock()

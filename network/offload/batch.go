@@ -92,7 +92,7 @@ func (b *Batch) EndWith(p *packet.Packet) (Result, error) {
 	return r, nil
 }
 
-// cuts tells whether the port does this kind of cutting itself. It needs to do
+// cuts reports whether the port does this kind of cutting itself. It needs to do
 // checksums for that.
 func (b *Batch) cuts(s ether.Segmentation) bool {
 	switch s {

@@ -30,7 +30,7 @@ type Merger struct {
 	v6               bool
 }
 
-// Next gives the first frame, or one that stands for the first n and lasts until the next call. The
+// Next returns the first frame, or one that stands for the first n and lasts until the next call. The
 // bytes must not change meanwhile, so they must not be a guest's.
 func (m *Merger) Next(frames []ether.Frame) (f *ether.Frame, n int) {
 	f = &frames[0]
@@ -98,7 +98,7 @@ func (m *Merger) begin(f *ether.Frame) bool {
 	return true
 }
 
-// follows tells whether a frame has the first one's headers, and continues it. Cutting gives IDs that
+// follows reports whether a frame has the first one's headers, and continues it. Cutting gives IDs that
 // count up, so others may only be merged where they do not matter (RFC 6864).
 func (m *Merger) follows(f *ether.Frame, seq uint32, id uint16) bool {
 	if len(f.Pieces) != 1 || f.Segment != ether.Whole || f.Len != len(f.Pieces[0]) || f.Len <= maxHeaders {

@@ -13,7 +13,7 @@ import (
 	"ringo/network/packet"
 )
 
-// onWire gives frames as a wire has them.
+// onWire returns frames as a wire has them.
 func onWire(t require.TestingT, frames ...ether.Frame) (all [][]byte) {
 	var b Batch
 	sink := &nettest.Sink{Takes: ether.Features{MTU: 1500}}

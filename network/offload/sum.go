@@ -22,7 +22,7 @@ func Sum(word uint16, pieces ...[]byte) uint16 {
 	return s.total()
 }
 
-// Verify tells whether a word and the pieces, which contain their checksum, add up as they must.
+// Verify reports whether a word and the pieces, which contain their checksum, add up as they must.
 func Verify(word uint16, first []byte, rest [][]byte) bool {
 	var s sum
 	s.add(first)

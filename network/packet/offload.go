@@ -23,7 +23,7 @@ func (p *Packet) checkOffload() error {
 	return nil
 }
 
-// sumsUp tells whether the checksum to compute is that of the TCP or UDP header. Written
+// sumsUp reports whether the checksum to compute is that of the TCP or UDP header. Written
 // anywhere else, it would change what was checked: an address, say.
 func (p *Packet) sumsUp(t Transport) bool {
 	if t.At != int(p.CsumStart) || t.At+int(p.CsumOffset)+2 > len(p.Head) {

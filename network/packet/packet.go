@@ -83,7 +83,7 @@ func (p *Packet) Open(f *ether.Frame) error {
 	return p.checkOffload()
 }
 
-// copyHead fills Head, finds where the rest begins, and tells whether the pieces
+// copyHead fills Head, finds where the rest begins, and reports whether the pieces
 // are as long as the frame.
 func (p *Packet) copyHead(pieces [][]byte) bool {
 	filled, total, next := 0, 0, 0

@@ -2,7 +2,7 @@ package packet
 
 import "encoding/binary"
 
-// Tag gives the tag control information: priority in the upper four bits, the
+// Tag returns the tag control information: priority in the upper four bits, the
 // VLAN in the others. A frame without a tag has 0 and false.
 func (p *Packet) Tag() (tci uint16, ok bool) {
 	if p.Network == HeaderSize {

@@ -142,7 +142,7 @@ func (p *ipPacket) transport() verdict {
 	return admitted
 }
 
-// summed tells whether the checksum over the pseudo-header and the payload is right.
+// summed reports whether the checksum over the pseudo-header and the payload is right.
 func (p *ipPacket) summed() bool {
 	if p.sound {
 		return true

@@ -60,7 +60,7 @@ func (c *Config) check() error {
 	return nil
 }
 
-// ipv6 tells whether the stack speaks IPv6 at all.
+// ipv6 reports whether the stack speaks IPv6 at all.
 func (c *Config) ipv6() bool {
 	for _, a := range c.Addresses {
 		if a.Addr().Is6() {

@@ -22,7 +22,7 @@ import (
 	bulk "ringo/network/tcp"
 )
 
-// nic is the only network card of a netstack, the link.
+// nic is the only NIC of a netstack, the link.
 const nic = 1
 
 // Buffers of a TCP connection, in bytes. A node may have a thousand clients and has a

@@ -52,7 +52,7 @@ func newIntake(mtu int, c *counts) *intake {
 	}
 }
 
-// Features tells what the stack takes: frames as they are on a wire, because large ones
+// Features returns what the stack takes: frames as they are on a wire, because large ones
 // do not fit into the buffers of connections (core.go).
 func (q *intake) Features() ether.Features { return q.features }
 
@@ -96,7 +96,7 @@ func (q *intake) sender(f *ether.Frame) *atomic.Int64 {
 	return &q.senders[hash%uint(len(q.senders))]
 }
 
-// take gives what has come in, and spare for what comes next.
+// take returns what has come in, and spare for what comes next.
 func (q *intake) take(spare []arrival) []arrival {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -221,7 +221,7 @@ func (s *Stack) NTP() []netip.Addr {
 	return s.settings.ntp
 }
 
-// Stats gives the counters. They count on while they are read.
+// Stats returns the counters. They count on while they are read.
 func (s *Stack) Stats() Stats {
 	all := s.counts.load()
 	all.Bulk = s.now().bulk.Stats()

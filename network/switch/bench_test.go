@@ -27,7 +27,7 @@ func (c *copier) Send(batch []ether.Frame) int {
 	return len(batch)
 }
 
-// pair gives a port and frames that it sends to another one.
+// pair returns a port and frames that it sends to another one.
 func pair(t testing.TB, config PortConfig, size int) (*Port, []ether.Frame) {
 	s, err := New(Config{})
 	require.NoError(t, err)

@@ -1,4 +1,4 @@
-// Package vswitch is an Ethernet switch between the network cards of VMs, the node
+// Package vswitch is an Ethernet switch between the NICs of VMs, the node
 // itself and the machine's own cards.
 //
 // A frame goes from its sender's memory to the receiver in the sender's call: no

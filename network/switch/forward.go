@@ -110,7 +110,7 @@ func (w *work) passes(b *bucket) bool { return b.perSecond == 0 || w.pays(b) }
 // pays is apart from passes, so that a port without a limit costs no call.
 func (w *work) pays(b *bucket) bool { return b.take(w.time(), w.packet.Len) }
 
-// admit tells whether the sender may send this, and learns where it is.
+// admit reports whether the sender may send this, and learns where it is.
 func (w *work) admit(p *packet.Packet) Drop {
 	var ok bool
 	if w.vlan, w.priority, ok = w.from.vlans.take(p); !ok {
@@ -134,14 +134,14 @@ func (w *work) admit(p *packet.Packet) Drop {
 	return passed
 }
 
-// isReserved tells whether a frame is for the other end of the cable only.
+// isReserved reports whether a frame is for the other end of the cable only.
 func isReserved(m ether.MAC) bool {
 	last := m[5]
 	m[5] = 0
 	return m == ether.MAC{0x01, 0x80, 0xC2} && last < 0x10
 }
 
-// reaches tells whether frames may go from one port to the other.
+// reaches reports whether frames may go from one port to the other.
 func (p *Port) reaches(to *Port) bool {
 	return p != to && !(p.config.Isolated && to.config.Isolated)
 }

@@ -57,7 +57,7 @@ func (g *guard) check(p *packet.Packet) Drop {
 	return passed
 }
 
-// owns tells whether an address is the port's.
+// owns reports whether an address is the port's.
 func (g *guard) owns(a netip.Addr) bool {
 	for _, prefix := range g.addresses {
 		if prefix.Contains(a) {
@@ -109,7 +109,7 @@ func (g *guard) ipv6(p *packet.Packet, t packet.Transport) bool {
 	return !icmp || g.neighbour(p.Head[t.At:], t.Fragment, sender)
 }
 
-// ports gives those of a UDP datagram; 0 of anything else.
+// ports returns those of a UDP datagram; 0 of anything else.
 func ports(p *packet.Packet, t packet.Transport) (source, destination uint16) {
 	udp := p.Head[t.At:]
 	if t.Protocol != packet.ProtocolUDP || t.Rest || len(udp) < packet.UDPSize {

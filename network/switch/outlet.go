@@ -24,7 +24,7 @@ func newOutlet(to ether.Port, failed func(any, []byte)) *outlet {
 	return &outlet{to: to, failed: failed, empty: make(chan struct{}, 1)}
 }
 
-// Features tells what the receiver takes.
+// Features returns what the receiver takes.
 func (o *outlet) Features() ether.Features { return o.to.Features() }
 
 // Send hands frames to the receiver, and none after close.

@@ -57,7 +57,7 @@ func (p *Port) Connect(to ether.Port) {
 	}
 }
 
-// Up tells whether the cable is plugged in.
+// Up reports whether the cable is plugged in.
 func (p *Port) Up() bool { return p.up.Load() }
 
 // OnChange says whom to call after SetUp and Close.
@@ -110,5 +110,5 @@ func (p *Port) Close() error {
 	return err
 }
 
-// Stats gives the port's counters. They count on while they are read.
+// Stats returns the port's counters. They count on while they are read.
 func (p *Port) Stats() Stats { return Stats{Sent: p.sent.load(), Received: p.received.load()} }

@@ -33,7 +33,7 @@ func (b *bucket) time(bytes uint64) int64 {
 	return int64(min(float64(bytes)/b.perSecond*float64(time.Second), math.MaxInt64/4))
 }
 
-// take tells whether a frame may pass now. One that comes within the burst passes
+// take reports whether a frame may pass now. One that comes within the burst passes
 // whole and is paid for by those after it, so no frame is too large for ever.
 func (b *bucket) take(now int64, bytes int) bool {
 	if b.perSecond == 0 {

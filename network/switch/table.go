@@ -109,7 +109,7 @@ func (t *table) sweep(now int64) {
 	t.remove(func(e *entry) bool { return !e.fixed && now-e.seen.Load() > t.age })
 }
 
-// full tells whether a port may learn no more addresses, as far as is known now.
+// full reports whether a port may learn no more addresses, as far as is known now.
 func (t *table) full(p *Port, now int64) bool {
 	return p.learned.Load() >= p.mayLearn && now-t.swept.Load() < refresh
 }

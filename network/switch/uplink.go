@@ -56,7 +56,7 @@ func (u *Uplink) Remove() {
 	s.removed.add(u.Stats())
 }
 
-// Active tells whether frames go out this way.
+// Active reports whether frames go out this way.
 func (u *Uplink) Active() bool { return slices.Contains(u.sw.bond.Load().members, u) }
 
 // Emit puts a control frame on this card's cable, also while the card waits or is nearly full.
@@ -108,7 +108,7 @@ func headerOf(f *ether.Frame) (h header) {
 	return h
 }
 
-// isInside tells whether a frame from outside is for an address behind a port.
+// isInside reports whether a frame from outside is for an address behind a port.
 func (s *Switch) isInside(h *header) bool {
 	vlan := s.config.UplinkVLAN
 	if id := binary.BigEndian.Uint16(h[14:]) & 0x0FFF; binary.BigEndian.Uint16(h[12:]) == packet.TypeVLAN && id != 0 {
@@ -122,10 +122,10 @@ func (s *Switch) isInside(h *header) bool {
 // A switch outside sends them if it floods, or takes the card for part of a port channel.
 func (u *Uplink) Strays() uint64 { return u.strays.Load() }
 
-// Stats gives the card's counters: Sent came from outside, Received went there.
+// Stats returns the card's counters: Sent came from outside, Received went there.
 func (u *Uplink) Stats() Stats { return Stats{Sent: u.sent.load(), Received: u.received.load()} }
 
-// UplinkStats gives the counters of all uplinks together.
+// UplinkStats returns the counters of all uplinks together.
 func (s *Switch) UplinkStats() Stats {
 	s.choice.Lock()
 	defer s.choice.Unlock()

@@ -34,7 +34,7 @@ func allVLANs(untagged uint16) vlans {
 
 func (v *vlans) hasTagged(id uint16) bool { return v.tagged[id/64]&(1<<(id%64)) != 0 }
 
-// carries tells whether frames of the VLAN leave by the port.
+// carries reports whether frames of the VLAN leave by the port.
 func (v *vlans) carries(id uint16) bool { return id == v.untagged || v.hasTagged(id) }
 
 // each calls f for all of them.

@@ -32,7 +32,7 @@ var (
 
 // Router knows the host's addresses and neighbours.
 type Router interface {
-	// Owns tells whether an address is one of the host's.
+	// Owns reports whether an address is one of the host's.
 	Owns(local netip.Addr) bool
 	// NextHop finds where frames for an address go. It may wait for some seconds.
 	NextHop(ctx context.Context, local, remote netip.Addr) (ether.MAC, error)
@@ -97,7 +97,7 @@ func random() uint64 {
 
 func (h *Host) now() time.Duration { return time.Since(h.began) }
 
-// Stats gives the counters.
+// Stats returns the counters.
 func (h *Host) Stats() Stats {
 	c := &h.counts
 	return Stats{c.open.Load(), c.locked.Load(), c.malformed.Load(), c.retransmitted.Load(), c.timeouts.Load()}

@@ -90,7 +90,7 @@ func (c *Conn) segment(s *segment, now time.Duration) {
 	}
 }
 
-// control handles segments outside the data transfer, and tells whether to go on with them.
+// control handles segments outside the data transfer, and reports whether to go on with them.
 func (c *Conn) control(s *segment, at int64, now time.Duration) bool {
 	switch r := &c.rcv; {
 	case c.state == ended:

@@ -68,7 +68,7 @@ func (c *Conn) discard() {
 	_ = c.Close()
 }
 
-// handshake looks at a segment that belongs to no connection. It tells whether a listener has taken
+// handshake looks at a segment that belongs to no connection. It reports whether a listener has taken
 // it, and gives the connection that it has begun.
 func (h *Host) handshake(s *segment, f *ether.Frame) (c *Conn, taken bool) {
 	listeners := listOf(&h.listeners)

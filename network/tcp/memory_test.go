@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// lateRead tells how long a reader that begins late needs for so many bytes.
+// lateRead returns how long a reader that begins late needs for so many bytes.
 func lateRead(t *testing.T, from, to *Conn, size int64, late time.Duration) time.Duration {
 	go func() { _, _ = from.Write(make([]byte, size)) }()
 	time.Sleep(late)

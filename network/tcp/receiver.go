@@ -62,7 +62,7 @@ func (r *receiver) highest() int64 {
 	return r.nxt
 }
 
-// receive stores a segment's data, and tells whether its FIN was taken. A FIN beyond a hole is not.
+// receive stores a segment's data, and reports whether its FIN was taken. A FIN beyond a hole is not.
 func (r *receiver) receive(s *segment, at int64) bool {
 	end := at + int64(s.length)
 	from, to := max(at, r.nxt), min(end, r.edge())
@@ -118,7 +118,7 @@ func (r *receiver) keep(e extent) bool {
 	return true
 }
 
-// take gives the user what has arrived.
+// take returns the user what has arrived.
 func (r *receiver) take(p []byte) int {
 	a, b := r.buffer.view(r.read, min(r.nxt, r.read+int64(len(p))))
 	n := copy(p, a)
@@ -132,7 +132,7 @@ func (r *receiver) take(p []byte) int {
 // offered is the end of the largest window that can be advertised now.
 func (r *receiver) offered() int64 { return min(r.edge(), r.nxt+0xFFFF<<r.scale) }
 
-// windowUpdateDue tells whether the window that the peer knows has become small, and can be doubled.
+// windowUpdateDue reports whether the window that the peer knows has become small, and can be doubled.
 func (r *receiver) windowUpdateDue() bool {
 	known, possible := max(r.advertised-r.nxt, 0), r.offered()-r.nxt
 	return possible >= 2*known && possible >= receiveBuffer/4 && !r.fin

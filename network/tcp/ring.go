@@ -21,7 +21,7 @@ func (r *ring) put(at int64, p []byte) {
 	}
 }
 
-// view gives the bytes between two offsets; the second part is empty unless they wrap.
+// view returns the bytes between two offsets; the second part is empty unless they wrap.
 func (r *ring) view(from, to int64) (a, b []byte) {
 	if from == to {
 		return nil, nil

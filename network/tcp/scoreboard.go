@@ -177,7 +177,7 @@ func (f *scoreboard) forgetLosses() {
 	}
 }
 
-// resend gives the first lost bytes, at most n. There are some.
+// resend returns the first lost bytes, at most n. There are some.
 func (f *scoreboard) resend(n int64, now time.Duration) extent {
 	i := f.first + slices.IndexFunc(f.bursts(), func(b burst) bool { return b.lost })
 	if f.all[i].size() > n {

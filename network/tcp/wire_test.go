@@ -206,7 +206,7 @@ func newPair(t *testing.T, seed uint64, ip [2]netip.Addr, f faults) *pair {
 	return p
 }
 
-// give delivers a frame in pieces, as the switch does, and tells whether the host has taken it.
+// give delivers a frame in pieces, as the switch does, and reports whether the host has taken it.
 func (p *pair) give(to int, frame []byte) (taken bool) {
 	f := nettest.Frame(frame)
 	if len(frame) > packet.HeadSize {

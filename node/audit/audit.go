@@ -191,7 +191,7 @@ func (l *Log) setErr(err error) {
 	l.err = err
 }
 
-// List gives the newest entries that a query chooses, the newest first.
+// List returns the newest entries that a query chooses, the newest first.
 func (l *Log) List(q v1.AuditQuery) (found []v1.AuditEntry) {
 	l.Flush()
 	next, limit := ^uint64(0), cmp.Or(q.Limit, DefaultLimit)

@@ -44,7 +44,7 @@ func (b block) encode() []byte {
 	return p
 }
 
-// decode gives the zero block for anything else than a whole one.
+// decode returns the zero block for anything else than a whole one.
 func decode(p []byte) block {
 	n := int(binary.LittleEndian.Uint32(p[24:]))
 	if string(p[:len(magic)]) != magic || binary.LittleEndian.Uint32(p[12:]) != version || n > maxContent ||

@@ -68,7 +68,7 @@ func (m *Manager) Plan(name string, disk int, o Options) (*Move, error) {
 	return move, nil
 }
 
-// hasVolume tells whether the pool of POOL/NAME has a volume whose name matches NAME.
+// hasVolume reports whether the pool of POOL/NAME has a volume whose name matches NAME.
 func (m *Move) hasVolume(full string, matches func(other, name string) bool) (bool, error) {
 	p, name, err := m.manager.Pools.Volume(full)
 	if err != nil {

@@ -46,7 +46,7 @@ type Client struct {
 // New makes a client.
 func New(p Port) *Client { return &Client{port: p, turn: make(chan struct{}, 1)} }
 
-// Listens tells whether a program in the guest has the port open.
+// Listens reports whether a program in the guest has the port open.
 func (c *Client) Listens() bool { return c.port.IsOpen() }
 
 // caller sends one command, and decodes what it returns into result, unless that is nil.
@@ -113,7 +113,7 @@ func (c *Client) Freeze(ctx context.Context) error {
 // Release ends the need for a Freeze.
 func (c *Client) Release() { c.frozen.Store(false) }
 
-// NeedsThaw tells whether the guest may be frozen although nobody needs that any more.
+// NeedsThaw reports whether the guest may be frozen although nobody needs that any more.
 func (c *Client) NeedsThaw() bool { return c.port.Marked() && !c.frozen.Load() }
 
 // Thaw thaws the guest's file systems if NeedsThaw. That stays true until the agent has confirmed it.

@@ -34,7 +34,7 @@ func Placeholder(nics []network.NIC) (*bundle.Bundle, error) {
 	return bundle.Parse(data)
 }
 
-// IsPlaceholder tells whether a bundle is that, with whatever settings.
+// IsPlaceholder reports whether a bundle is that, with whatever settings.
 func IsPlaceholder(b *bundle.Bundle) bool { return b.Keys() == nil && len(b.Files()) == 1 }
 
 // Rename gives a node with the Placeholder the name under which it was adopted.

@@ -46,7 +46,7 @@ type Current struct {
 	now     atomic.Pointer[Inventory]
 }
 
-// Get gives the inventory, which must not be changed.
+// Get returns the inventory, which must not be changed.
 func (c *Current) Get() Inventory {
 	if v := c.now.Load(); v != nil {
 		return *v

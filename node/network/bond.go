@@ -82,7 +82,7 @@ func (w *Network) stopBond() {
 	}
 }
 
-// keepsBond tells whether the bond of a network can serve its successor as it runs.
+// keepsBond reports whether the bond of a network can serve its successor as it runs.
 func (w *Network) keepsBond(next *Network) bool {
 	was, is := w.def.Bond.Complete(), next.def.Bond.Complete()
 	return slices.Equal(w.nics, next.nics) && was.Mode == is.Mode && was.Rate == is.Rate &&
@@ -97,7 +97,7 @@ func (w *Network) lacpConfig() lacp.Config {
 	return c
 }
 
-// tooSmall tells whether an uplink would lose packets that another one carries.
+// tooSmall reports whether an uplink would lose packets that another one carries.
 func (w *Network) tooSmall(nic *NIC) bool {
 	largest := 0
 	for _, o := range w.nics {

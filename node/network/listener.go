@@ -66,7 +66,7 @@ func (m *Manager) updateListeners() (err error) {
 	return err
 }
 
-// listens tells whether a service of the node takes connections by a role.
+// listens reports whether a service of the node takes connections by a role.
 func (m *Manager) listens(role bundle.Role) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -91,7 +91,7 @@ func (p *Packets) pass(w *Network, c net.PacketConn) {
 	}
 }
 
-// ReadFrom gives the next packet from any network.
+// ReadFrom returns the next packet from any network.
 func (p *Packets) ReadFrom(b []byte) (int, net.Addr, error) {
 	select {
 	case d := <-p.got:

@@ -66,7 +66,7 @@ func (m *Manager) CheckBonds() {
 	}
 }
 
-// findProblems gives sentences without their subject, the network.
+// findProblems returns sentences without their subject, the network.
 func (w *Network) findProblems() (all []string) {
 	if w.linkless() { // Linkless reports it
 		return nil
@@ -101,7 +101,7 @@ func (w *Network) findProblems() (all []string) {
 	return all
 }
 
-// whyUnused says what is wrong with a member, if anything.
+// whyUnused returns what is wrong with a member, if anything.
 func (w *Network) whyUnused(b *Bond, member int) string {
 	switch state := b.Members[member].State; {
 	case state == Down && time.Since(w.made) >= LinkTime:
@@ -120,7 +120,7 @@ func (w *Network) whyUnused(b *Bond, member int) string {
 	return "it leads to another switch or port channel than the uplinks in use"
 }
 
-// getsStrays tells whether a standby uplink keeps getting unicast frames for ports inside. A
+// getsStrays reports whether a standby uplink keeps getting unicast frames for ports inside. A
 // switch that only floods them stops once it has learned the addresses, so they are announced.
 func (w *Network) getsStrays(u *uplink) bool {
 	s := &u.strays
@@ -135,7 +135,7 @@ func (w *Network) getsStrays(u *uplink) bool {
 	return s.checks >= strayChecks
 }
 
-// linkless tells whether the network has uplinks, but none with a link.
+// linkless reports whether the network has uplinks, but none with a link.
 func (w *Network) linkless() bool {
 	return len(w.links) > 0 && !slices.ContainsFunc(w.links, func(u *uplink) bool { return u.nic.Up() })
 }

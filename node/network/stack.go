@@ -70,7 +70,7 @@ func (w *Network) stopStack() error {
 	return errors.Join(w.own.Close(), w.own.port.Close())
 }
 
-// keepsStack tells whether the TCP/IP stack of a network can serve its successor, with its connections.
+// keepsStack reports whether the TCP/IP stack of a network can serve its successor, with its connections.
 func (m *Manager) keepsStack(w, next *Network) bool {
 	was, is, name := &w.def.Own, &next.def.Own, m.env.Node().Name
 	ipv6 := func(o *bundle.Own) bool {

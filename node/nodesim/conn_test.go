@@ -72,7 +72,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// link says what becomes of the peer's segments now.
+// link returns what becomes of the peer's segments now.
 func (c *conn) link() (delivers, reset bool, changed <-chan struct{}) {
 	n, from, to := c.host.net, c.peer.host, c.host
 	n.mu.Lock()

@@ -248,7 +248,7 @@ func (g *guest) writes() uint64 {
 	return g.flushed
 }
 
-// longestStall gives the longest time without a flushed write since the last call.
+// longestStall returns the longest time without a flushed write since the last call.
 func (g *guest) longestStall() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

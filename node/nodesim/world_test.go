@@ -300,7 +300,7 @@ func (w *world) another(m *machine) *machine {
 	return pick(w, slices.DeleteFunc(slices.Clone(w.machines), func(o *machine) bool { return o == m }))
 }
 
-// between gives a random time.
+// between returns a random time.
 func (w *world) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(w.rand.Int64N(int64(most-least)))
 }

@@ -40,7 +40,7 @@ func (m *Manager) balance(ctx context.Context) {
 	}
 }
 
-// observe gives the balancer's view of a guest, and notes whether it has mostly waited for memory
+// observe returns the balancer's view of a guest, and notes whether it has mostly waited for memory
 // since the last time.
 func (g *Guest) observe(now time.Time, elapsed time.Duration) balance.VM {
 	s := g.machine.Memory()

@@ -73,14 +73,14 @@ func New(env Env) *Manager {
 	return m
 }
 
-// list gives the guests, of which some may have no Space yet.
+// list returns the guests, of which some may have no Space yet.
 func (m *Manager) list() []*Guest {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.guests
 }
 
-// attached gives the guests that have a Space.
+// attached returns the guests that have a Space.
 func (m *Manager) attached() []*Guest {
 	return slices.DeleteFunc(slices.Clone(m.list()), func(g *Guest) bool { return g.space() == nil })
 }

@@ -125,7 +125,7 @@ func (r *round) run() {
 	}
 }
 
-// mayUndercut tells whether VMs may lose warm pages within their targets. They must not for one that is
+// mayUndercut reports whether VMs may lose warm pages within their targets. They must not for one that is
 // beyond its own, and only faults faster than its pages can be evicted.
 func (r *round) mayUndercut() bool {
 	beyond := false

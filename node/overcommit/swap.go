@@ -59,7 +59,7 @@ func (s *swapDevice) open() {
 	s.name, s.disk, s.device, s.err = want.Swap, disk, device, err
 }
 
-// settled tells whether the settings were tried, or cannot be applied yet.
+// settled reports whether the settings were tried, or cannot be applied yet.
 func (s *swapDevice) settled(want Settings) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +91,7 @@ func (s *swapDevice) attach(want Settings) (block.Disk, *swap.Device, error) {
 	return disk, device, nil
 }
 
-// detach closes the swap if may, which is called with mu held, allows it. It tells whether the swap is closed.
+// detach closes the swap if may, which is called with mu held, allows it. It reports whether the swap is closed.
 func (s *swapDevice) detach(may func() bool) bool {
 	s.mu.Lock()
 	disk := s.disk
@@ -140,7 +140,7 @@ func (s *swapDevice) get() *swap.Device {
 	return s.device
 }
 
-// busy tells whether the swap works, and has no buffer for a further write.
+// busy reports whether the swap works, and has no buffer for a further write.
 func (s *swapDevice) busy() bool {
 	d := s.get()
 	return d != nil && d.Busy()

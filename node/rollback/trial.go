@@ -113,7 +113,7 @@ func (t *trial) rollBack(reason string) {
 	}
 }
 
-// used tells whether a VM has a NIC in a network, now or at its next start.
+// used reports whether a VM has a NIC in a network, now or at its next start.
 func (g *Guard) used(name string) bool {
 	for _, w := range g.env.Networks.List() {
 		if w.Name == name && len(w.Users()) > 0 {
@@ -125,7 +125,7 @@ func (g *Guard) used(name string) bool {
 	})
 }
 
-// added gives the wanted ones of the new networks, without uplinks and addresses.
+// added returns the wanted ones of the new networks, without uplinks and addresses.
 func (t *trial) added(wanted func(name string) bool) (all []bundle.Network) {
 	for _, d := range t.next.Bundle.Networks {
 		if !slices.ContainsFunc(t.last.Bundle.Networks, func(o bundle.Network) bool { return o.Name == d.Name }) && wanted(d.Name) {

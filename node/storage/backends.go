@@ -96,7 +96,7 @@ func ExplainAbsent(p interface{ Trash() []pool.Trashed }, volume string, err err
 // Pools are those in which the volumes lie.
 func (s *Backends) Pools() *Pools { return s.pools }
 
-// inRAM gives a disk whose content lives as long as the node, over an image of the
+// inRAM returns a disk whose content lives as long as the node, over an image of the
 // bundle or over nothing.
 func (s *Backends) inRAM(b *bundle.Bundle, d *bundle.Disk, heap *budget.Account) (*block.Handle, error) {
 	base, err := fileOf(b, d.Image)
@@ -115,7 +115,7 @@ func (s *Backends) inRAM(b *bundle.Bundle, d *bundle.Disk, heap *budget.Account)
 	return h, nil
 }
 
-// ramDisk gives the RAM disk of a definition, and makes it the first time.
+// ramDisk returns the RAM disk of a definition, and makes it the first time.
 func (s *Backends) ramDisk(d *bundle.Disk, base []byte, packed bool, heap *budget.Account) (_ block.Disk, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -69,7 +69,7 @@ func (s *Pools) Apply(list []bundle.Pool) (err error) {
 	return err
 }
 
-// is tells whether a definition is the pool's, by whichever name of its device.
+// is reports whether a definition is the pool's, by whichever name of its device.
 func (p *Pool) is(d bundle.Pool) bool {
 	if d.Name != p.Name || d.Device == p.Device {
 		return d.Name == p.Name

@@ -29,7 +29,7 @@ type medium struct {
 	disk block.Disk
 }
 
-// share gives a read-only handle of a medium. The first user opens it, and the last closes it.
+// share returns a read-only handle of a medium. The first user opens it, and the last closes it.
 func (l *media) share(c bundle.CDROM, open func() (*block.Handle, error)) (*block.Handle, error) {
 	m := l.join(c)
 	m.mu.Lock()

@@ -81,7 +81,7 @@ func (p *Pool) Create(erase bool) error {
 	})
 }
 
-// Use gives the open pool, or says why it cannot be used.
+// Use returns the open pool, or says why it cannot be used.
 func (p *Pool) Use() (*pool.Pool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,7 +15,7 @@ type accessRecord struct {
 	keys.Directory
 }
 
-// Access gives the stored changes. Those of another installation do not count: a new key folder
+// Access returns the stored changes. Those of another installation do not count: a new key folder
 // ends all access by the old one.
 func (s *Store) Access(k *keys.Node) (keys.Directory, error) {
 	var r accessRecord

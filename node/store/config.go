@@ -75,7 +75,7 @@ func (c *Config) Node() bundle.Node {
 	return bundle.Node{Name: "ringo"}
 }
 
-// Text gives ringo.yaml without its secrets, and its version.
+// Text returns ringo.yaml without its secrets, and its version.
 func (c *Config) Text() ([]byte, string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -107,7 +107,7 @@ func (c *Config) FileChecksum(name string) (sum string, ok bool) {
 	return hex.EncodeToString(hash[:]), ok
 }
 
-// WouldReturn says why a VM that was given to another node or to the cluster would be here again
+// WouldReturn returns why a VM that was given to another node or to the cluster would be here again
 // after a restart of this node, and so run twice; empty if it would not.
 func (c *Config) WouldReturn(name string) string {
 	c.mu.Lock()
@@ -126,7 +126,7 @@ func (c *Config) Close() error {
 	return c.store.close()
 }
 
-// Is tells whether a text is the present ringo.yaml, with its secrets or with their marks.
+// Is reports whether a text is the present ringo.yaml, with its secrets or with their marks.
 func (c *Config) Is(text []byte) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

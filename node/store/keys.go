@@ -19,7 +19,7 @@ func (s *Store) storedKeys() storedKeys {
 	return storedKeys{}
 }
 
-// Keys gives the keys in effect, with the users of the bundle: the stored ones if they are newer. Those
+// Keys returns the keys in effect, with the users of the bundle: the stored ones if they are newer. Those
 // of another installation or node name do not count. With an error it gives those of the bundle.
 func (s *Store) Keys(ofBundle *keys.Node) (*keys.Node, error) {
 	text := s.storedKeys().text

@@ -36,7 +36,7 @@ func sealWith(key []byte, b *bundle.Bundle) string {
 	return fmt.Sprintf("%s/%x", b.Node.State, h.Sum(nil)[:16])
 }
 
-// hasSeal tells whether stored settings have a seal, of their bundle or of their rotated keys.
+// hasSeal reports whether stored settings have a seal, of their bundle or of their rotated keys.
 func hasSeal(text []byte, seal string) bool {
 	return bytes.Contains(text, []byte("\nseal: "+seal)) || bytes.Contains(text, []byte("\nrotated-seal: "+seal))
 }

@@ -158,7 +158,7 @@ func (s *Store) close() error {
 	return s.device.Close()
 }
 
-// read gives the stored record; nil if there is none. Its ringo.yaml lacks the VMs that have
+// read returns the stored record; nil if there is none. Its ringo.yaml lacks the VMs that have
 // migrated away or did not arrive in full.
 func (s *Store) read() (*record, error) {
 	if s.disk == nil || len(s.disk.Text()) == 0 {

@@ -8,7 +8,7 @@ type Trial struct {
 	Contacts   []string `yaml:"contacts,omitempty"`   // what the node had of its cluster
 }
 
-// Trial gives that record; nil if there is none.
+// Trial returns that record; nil if there is none.
 func (s *Store) Trial() *Trial {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -31,7 +31,7 @@ func (tx Tx) Bundle() *bundle.Bundle { return tx.c.Bundle() }
 // Complete reports whether Bundle has all VMs of ringo.yaml.
 func (tx Tx) Complete() bool { return len(tx.c.invalid) == 0 }
 
-// VMText gives a VM's entry in ringo.yaml and its version; nothing if there is none.
+// VMText returns a VM's entry in ringo.yaml and its version; nothing if there is none.
 func (tx Tx) VMText(name string) ([]byte, string, error) {
 	if tx.c.tree == nil {
 		return nil, "", errdefs.ErrNoSettings

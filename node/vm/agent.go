@@ -53,7 +53,7 @@ func (a *agentRun) current() bool {
 	return a != nil && a.vm.state().starts == a.run && IsOn(a.vm.machine().State())
 }
 
-// reachable tells whether the agent can answer now.
+// reachable reports whether the agent can answer now.
 func (a *agentRun) reachable() bool {
 	return a.current() && a.vm.machine().State() == hv.StateRunning && a.client.Listens()
 }
@@ -114,7 +114,7 @@ func (g *Agent) Addresses() []netip.Addr {
 	return nil
 }
 
-// SetClock has the agent set the guest's clock as soon as it can, and tells whether the VM has one.
+// SetClock has the agent set the guest's clock as soon as it can, and reports whether the VM has one.
 func (g *Agent) SetClock() bool {
 	a := g.run.Load()
 	ok := a.current()

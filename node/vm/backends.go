@@ -269,7 +269,7 @@ func (s *Backends) onHold(slot int, why error) {
 	}
 }
 
-// Waiting says which disk a VM that is on waits for, and why; empty if there is none.
+// Waiting returns which disk a VM that is on waits for, and why; empty if there is none.
 func (s *Backends) Waiting() string {
 	if !IsOn(s.vm.machine().State()) {
 		return ""

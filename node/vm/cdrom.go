@@ -78,7 +78,7 @@ func (cd *cdDrives) reload(drive int) error {
 	return nil
 }
 
-// applyMedia gives a VM that is on the media of its next definition at once. If nothing else
+// applyMedia returns a VM that is on the media of its next definition at once. If nothing else
 // differs, no change stays pending. It returns why a drive keeps its medium, by drive. The caller
 // holds op and the config store's lock.
 func (cd *cdDrives) applyMedia() (failed [bundle.MaxCDROMs]error) {
@@ -141,7 +141,7 @@ func (cd *cdDrives) storeEject(drive int) {
 	})
 }
 
-// ejectDue tells whether the stored definition has a medium that the guest has ejected.
+// ejectDue reports whether the stored definition has a medium that the guest has ejected.
 func (cd *cdDrives) ejectDue(drive int) bool {
 	medium, all, m := cd.all[drive].ejected.Load(), cd.vm.Latest().CDROMs, cd.vm.machine()
 	return medium != nil && drive < len(all) && all[drive] == *medium && (m.Ejected(drive) || !IsOn(m.State()))

@@ -99,7 +99,7 @@ func (e *Editor) storeMedium(v *VM, drive int, c bundle.CDROM, wanted func() boo
 	}
 }
 
-// withMedium gives a definition in which a CD drive has another medium.
+// withMedium returns a definition in which a CD drive has another medium.
 func withMedium(definition []byte, drive int, c bundle.CDROM) ([]byte, error) {
 	text, ok, err := settings.ReplaceEntry(definition, "cdroms", drive, [][2]string{
 		{"image", c.Image}, {"device", c.Device}, {"volume", c.Volume}, {"san", c.SAN},

@@ -65,7 +65,7 @@ func (c *clusterVolumes) arrived() (err error) {
 	return err
 }
 
-// waiting says which volume holds its requests, and why; empty if none does.
+// waiting returns which volume holds its requests, and why; empty if none does.
 func (c *clusterVolumes) waiting() string {
 	for _, v := range c.list() {
 		if why := v.Waiting(); why != nil {

@@ -87,7 +87,7 @@ func (m *DiskMove) open(d *bundle.Disk) (*block.Handle, error) {
 	return m.vm.backends.openDisk(m.vm.manager.env.Config.Bundle(), m.vm.Definition(), d, false)
 }
 
-// defines tells whether the VM's latest definition has a disk in the place of the one that moves.
+// defines reports whether the VM's latest definition has a disk in the place of the one that moves.
 func (m *DiskMove) defines(d bundle.Disk) bool {
 	all := m.vm.Latest().Disks
 	return m.index < len(all) && all[m.index] == d

@@ -17,7 +17,7 @@ func (m *Manager) DiskUsers(tx store.Tx) (all []*bundle.VM) {
 	return append(all, tx.DiskUsers()...)
 }
 
-// VolumeUsers gives for each POOL/NAME the VMs of DiskUsers that have it, and the HA VMs on any node.
+// VolumeUsers returns for each POOL/NAME the VMs of DiskUsers that have it, and the HA VMs on any node.
 func (m *Manager) VolumeUsers() map[string][]string {
 	users := map[string][]string{}
 	if c := m.ha.member(); c != nil {

@@ -70,7 +70,7 @@ func (mem *Memory) Resize(size uint64) error {
 	})
 }
 
-// Waiting says what a VM that is on waits for, a disk or memory; empty if nothing.
+// Waiting returns what a VM that is on waits for, a disk or memory; empty if nothing.
 func (v *VM) Waiting() string {
 	if why := v.backends.Waiting(); why != "" {
 		return why

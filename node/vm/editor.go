@@ -162,7 +162,7 @@ func (e *Editor) Change(change store.Change) error {
 	return e.commit(tx, keepMACs, change)
 }
 
-// Preview says what Apply would change, or why it would refuse.
+// Preview returns what Apply would change, or why it would refuse.
 func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()
@@ -194,7 +194,7 @@ func draft(tx store.Tx, mode editMode, change store.Change) (*store.Draft, error
 	return d, err
 }
 
-// assignIDs completes the definitions of a changed ringo.yaml, and tells whether that changed it.
+// assignIDs completes the definitions of a changed ringo.yaml, and reports whether that changed it.
 func assignIDs(t *settings.Tree, last, next []bundle.VM) bool {
 	macs, uuids := network.AssignMACs(t, last, next), assignUUIDs(t, last, next)
 	return keepSlots(t, last, next) || macs || uuids

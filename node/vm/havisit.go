@@ -67,7 +67,7 @@ func errElsewhere(name string) error {
 	return fmt.Errorf("VM %s: %w: the cluster is starting it, or has it on another node; try again", name, hv.ErrState)
 }
 
-// Visit gives a VM of this node, or a stand-in for a stopped HA VM, which never runs. end is called
+// Visit returns a VM of this node, or a stand-in for a stopped HA VM, which never runs. end is called
 // afterwards. It fails if the HA VM was started meanwhile. Since a node that is cut off would not know
 // that, the quorum confirms that an HA VM is off, at the beginning and at the end.
 func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
@@ -130,7 +130,7 @@ func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 // claimTimeout is how long a VM that the cluster has assigned to this node may take to appear here.
 const claimTimeout = 10 * time.Second
 
-// Pin gives a VM of this node, or has the cluster assign a stopped HA VM to it. Until unpin is called,
+// Pin returns a VM of this node, or has the cluster assign a stopped HA VM to it. Until unpin is called,
 // the cluster neither starts an HA VM nor hears that it has stopped; then it stays as it is.
 func (m *Manager) Pin(name string) (v *VM, unpin func(), err error) {
 	h := &m.ha

@@ -49,7 +49,7 @@ func stepsTo(last, next *instance) (all []step) {
 	return all
 }
 
-// hotplugs tells whether such a card can come and go while a VM is on.
+// hotplugs reports whether such a card can come and go while a VM is on.
 func (c card) hotplugs(d *bundle.VM) bool {
 	disk, _ := c.value.(bundle.Disk)
 	return d.HasChipset() && c.list != "cloud-init" && disk.Bus != bundle.BusSATA
@@ -181,7 +181,7 @@ func withCard(definition []byte, next *instance, c card, at int) ([]byte, error)
 	return withSlot(text, c, at)
 }
 
-// SameCards tells whether two definitions have the same disks, NICs and vCPUs.
+// SameCards reports whether two definitions have the same disks, NICs and vCPUs.
 func SameCards(a, b *bundle.VM) bool {
 	return a.VCPUs == b.VCPUs && slices.EqualFunc(cardsOf(a), cardsOf(b), func(x, y card) bool { return x.slot == y.slot && x.id == y.id })
 }

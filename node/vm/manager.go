@@ -93,14 +93,14 @@ func (m *Manager) Watch() *wait.Watch { return m.changed.Watch() }
 // Notify fires the watches for another change of the node.
 func (m *Manager) Notify() { m.changed.Notify() }
 
-// List gives the VMs of ringo.yaml in its order, and then the HA VMs on this node.
+// List returns the VMs of ringo.yaml in its order, and then the HA VMs on this node.
 func (m *Manager) List() []*VM {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Concat(m.local, m.clustered)
 }
 
-// Local gives the VMs of ringo.yaml.
+// Local returns the VMs of ringo.yaml.
 func (m *Manager) Local() []*VM {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -194,7 +194,7 @@ func (m *Manager) DryRun(name string, definition []byte, cpu *cpuid.Baseline) (*
 	return d, vm, err
 }
 
-// Validate says why this node could not have a VM of that definition.
+// Validate returns why this node could not have a VM of that definition.
 func (m *Manager) Validate(name string, definition []byte) (*bundle.VM, error) {
 	d, vm, err := m.DryRun(name, definition, nil)
 	if err != nil {
@@ -220,7 +220,7 @@ func (m *Manager) CheckRedefine(v *VM, definition []byte) error {
 	return c.Check(v.Name(), definition)
 }
 
-// Text gives the definition in YAML that an edit of a VM replaces, and its version.
+// Text returns the definition in YAML that an edit of a VM replaces, and its version.
 func (m *Manager) Text(name string) ([]byte, string, error) {
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
@@ -231,7 +231,7 @@ func (m *Manager) Text(name string) ([]byte, string, error) {
 	return tx.VMText(name)
 }
 
-// TextInEffect gives Definition in YAML.
+// TextInEffect returns Definition in YAML.
 func (m *Manager) TextInEffect(v *VM) ([]byte, error) {
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()

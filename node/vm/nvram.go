@@ -47,7 +47,7 @@ type NVRAM struct {
 // NVRAM is the VM's.
 func (v *VM) NVRAM() *NVRAM { return &v.nvram }
 
-// Get gives the current content, which is empty for a VM that has none.
+// Get returns the current content, which is empty for a VM that has none.
 func (n *NVRAM) Get() ([]byte, error) { return n.vm.machine().NVRAM().Get() }
 
 // Attach names where the content is stored, and what is there now. A VM that is on keeps its own.

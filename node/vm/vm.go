@@ -131,7 +131,7 @@ func (v *VM) Machine() Machine { return v.machine() }
 
 func (v *VM) machine() machine { return v.instances.current.Load().machine }
 
-// Status gives the VM's state.
+// Status returns the VM's state.
 func (v *VM) Status() Status {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -27,7 +27,7 @@ func WriteCR4(v uint64)
 func XGETBV(i uint32) uint64
 func XSETBV(i uint32, v uint64)
 
-// MXCSRMask gives the bits of MXCSR that the processor has: the MXCSR_MASK that
+// MXCSRMask returns the bits of MXCSR that the processor has: the MXCSR_MASK that
 // FXSAVE stores, or what 0 there stands for.
 func MXCSRMask() uint32
 

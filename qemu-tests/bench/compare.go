@@ -66,7 +66,7 @@ func allRows(reports []*Report) []string {
 	return names
 }
 
-// markdown gives the row's cells; what misses its budget is in bold.
+// markdown returns the row's cells; what misses its budget is in bold.
 func (r *Row) markdown() string {
 	measured := strings.TrimSpace(number(&r.Value) + " " + r.Unit)
 	switch {

@@ -101,7 +101,7 @@ func metricsOf(console []byte) ([]metrics, error) {
 	return all, nil
 }
 
-// events gives the metrics of one kind of event.
+// events returns the metrics of one kind of event.
 func events(all []metrics, event string) []metrics {
 	var some []metrics
 	for _, m := range all {

@@ -37,7 +37,7 @@ var emulators = map[string]emulator{
 	},
 }
 
-// name gives the emulator's name and version as it tells them: the first line
+// name returns the emulator's name and version as it tells them: the first line
 // that has the word version or, in Bochs, Emulator.
 func (e emulator) name(ctx context.Context) (string, error) {
 	out, err := exec.CommandContext(ctx, e.program, e.version...).Output()

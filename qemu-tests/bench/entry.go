@@ -17,7 +17,7 @@ var ErrKernel = errors.New("not a bzImage")
 // firmwareFile is the kernel that prints the counter, in the build folder.
 const firmwareFile = "cache/firmware"
 
-// firmware gives the ticks from power-on to the kernel's entry: what firmware
+// firmware returns the ticks from power-on to the kernel's entry: what firmware
 // and boot loader take for the same files, with a kernel that prints the
 // counter at its entry and does nothing else.
 func (l *lab) firmware(ctx context.Context, options string) (uint64, error) {

@@ -22,7 +22,7 @@ func poolsOn(k link) string { return fmt.Sprint("pool-", k.mtu) }
 // poolLoads are the loads by volume.
 type poolLoads map[string][]string
 
-// poolLoadsOf gives the loads whose rows are chosen, and for each the direct one. Of mirrors only
+// poolLoadsOf returns the loads whose rows are chosen, and for each the direct one. Of mirrors only
 // writes are measured.
 func poolLoadsOf(k link, chosen func(row string) bool) poolLoads {
 	all := poolLoads{}

@@ -53,7 +53,7 @@ func (t transport) start(build string, k link, machines int) (target string, sto
 	return target, func() { end(); remove() }, nil
 }
 
-// measure gives the host's cost of a request, on each link.
+// measure returns the host's cost of a request, on each link.
 func (t transport) measure(l *lab, ctx context.Context) (rows []Row) {
 	for _, k := range links {
 		loads := l.chosenLoads(t.on(k))

@@ -52,7 +52,7 @@ func (l *lab) transferCosts(ctx context.Context, k link) (own figures, linux *fi
 	return own, &figures{append(a.rows, b.rows...), errors.Join(a.err, b.err)}
 }
 
-// migratedMiB gives the instructions by which a full VM is dearer than an empty one, as QEMU
+// migratedMiB returns the instructions by which a full VM is dearer than an empty one, as QEMU
 // counts them for each node.
 func (l *lab) migratedMiB(ctx context.Context, k link) (rows []Row, err error) {
 	folder, err := os.MkdirTemp("", "bench")

@@ -319,7 +319,7 @@ func clock(ctx context.Context, n *qt.Managed) (ahead time.Duration, err error) 
 	return ahead, nil
 }
 
-// has tells whether a VM runs on the node itself.
+// has reports whether a VM runs on the node itself.
 func has(ctx context.Context, n *qt.Managed, vm string) bool {
 	all, err := client.Get[[]v1.VM](ctx, n.Client, "/v1/vms")
 	return err == nil && slices.ContainsFunc(all, func(v v1.VM) bool { return v.Name == vm && v.State == v1.StateRunning })

@@ -133,7 +133,7 @@ func behind(iommu [2]string, s qt.Case, want ...string) qt.Case {
 	return s
 }
 
-// wire joins two network cards of a kind by QEMU's hub.
+// wire joins two NICs of a kind by QEMU's hub.
 func wire(card string) []string {
 	var args []string
 	for _, id := range []string{"a", "b"} {

@@ -71,7 +71,7 @@ type blankMachine struct {
 	cpus   int
 }
 
-// boot gives what its console shows for the adoption. The console goes into a log.
+// boot returns what its console shows for the adoption. The console goes into a log.
 func (m blankMachine) boot(ctx context.Context, t *testing.T, lan blankLAN) (address, code string) {
 	args := append(lan.Arguments(m.number),
 		"-machine", "q35", "-accel", "tcg", "-cpu", qt.EPYC, "-m", m.memory, "-smp", fmt.Sprint(m.cpus), "-serial", "stdio",

@@ -7,7 +7,7 @@ import (
 	qt "ringo/qemu-tests"
 )
 
-// cardGuests are Linux guests with disks and network cards.
+// cardGuests are Linux guests with disks and NICs.
 func cardGuests() []qt.Case {
 	files := map[string]qt.Source{
 		"vmlinuz": {Build: "cache/vmlinuz-cloud"}, "initramfs": {Build: "cache/initramfs-test.cpio"},

@@ -20,7 +20,7 @@ func sign(t *testing.T, file string) {
 	command(t, 0, "sbsign", "--key", key, "--cert", qt.SecureKey+".pem", "--output", file, file)
 }
 
-// example gives the block of docs/operate/boot.md that has a text in it.
+// example returns the block of docs/operate/boot.md that has a text in it.
 func example(t *testing.T, text string) string {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/operate/boot.md")

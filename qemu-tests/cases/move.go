@@ -37,7 +37,7 @@ type traveller struct {
 	cpus        int           // for guests, of both machines
 	limit       time.Duration // of each of them
 	checks      string        // what Linux does
-	cards       bool          // it has a disk and a network card
+	cards       bool          // it has a disk and a NIC
 }
 
 func travellers() []traveller {

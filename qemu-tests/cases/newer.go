@@ -7,7 +7,7 @@ import (
 	qt "ringo/qemu-tests"
 )
 
-// newer are machines that only a newer QEMU plays: with network cards of the igb family, and
+// newer are machines that only a newer QEMU plays: with NICs of the igb family, and
 // with local APICs in x2APIC mode on an AMD processor.
 func newer() []qt.Case {
 	image := func(name, about, groups string, cpus int, args ...string) qt.Case {

@@ -68,7 +68,7 @@ func TestInstalled(t *testing.T) {
 	require.NoError(t, ctx.Err())
 }
 
-// TestNetworkBoot lets iPXE, which QEMU's network cards have, boot the installed folder.
+// TestNetworkBoot lets iPXE, which QEMU's NICs have, boot the installed folder.
 func TestNetworkBoot(t *testing.T) {
 	schedule(t)
 	reserve(t, 1)

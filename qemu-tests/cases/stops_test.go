@@ -49,7 +49,7 @@ func TestHardStops(t *testing.T) {
 	require.NoError(t, os.Remove(image))
 }
 
-// written gives the checksums of what churn has written, as storage/ext4 finds it.
+// written returns the checksums of what churn has written, as storage/ext4 finds it.
 func written(t *testing.T, image string) map[string]string {
 	t.Helper()
 	f, err := os.Open(image)

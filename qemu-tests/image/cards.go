@@ -11,7 +11,7 @@ import (
 	"ringo/storage/ram"
 )
 
-// cardsOf gives a guest a disk in memory and a network card on a network where
+// cardsOf gives a guest a disk in memory and a NIC on a network where
 // somebody sends every frame back.
 func cardsOf(h *hv.Host) func() (*machine.Cards, error) {
 	return func() (*machine.Cards, error) {
@@ -37,7 +37,7 @@ func cardsOf(h *hv.Host) func() (*machine.Cards, error) {
 	}
 }
 
-// idleCards gives a VM n disks, and n network cards on a network of its own.
+// idleCards returns a VM n disks, and n NICs on a network of its own.
 func idleCards(n int) func() (*machine.Cards, error) {
 	return func() (*machine.Cards, error) {
 		c := &machine.Cards{}

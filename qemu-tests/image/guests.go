@@ -70,7 +70,7 @@ func features(option string, parse func(string) ([]string, error)) ([]string, er
 }
 
 // share is a VM's part of the machine: of the CPUs, and memory in MiB (0: 2); and how
-// many disks and as many network cards it has.
+// many disks and as many NICs it has.
 type share struct{ weight, cap, memory, cards uint32 }
 
 var equal = share{weight: 100}

@@ -27,7 +27,7 @@ type traveller struct {
 	leave  int    // the step at which it is saved
 	last   int    // its last step
 	done   string // what it prints at the end
-	cards  bool   // it has a disk and a network card
+	cards  bool   // it has a disk and a NIC
 	// foreign is how often at least it uses instructions that the second
 	// machine's processor does not have.
 	foreign uint64

@@ -26,7 +26,7 @@ type station struct {
 	wire *vswitch.Uplink
 }
 
-// ethernet is the class of network cards.
+// ethernet is the class of NICs.
 const ethernet = 0x020000
 
 // testNICs joins two switches by two cards and a wire, and sends large segments of

@@ -46,7 +46,7 @@ type way struct {
 	free     time.Time // when the last bit has left
 	busy     time.Duration
 	closed   bool
-	// alarm wakes the reader as a network card does. The Go runtime's timers have
+	// alarm wakes the reader as a NIC does. The Go runtime's timers have
 	// milliseconds for a processor with nothing else to do.
 	alarm *nucleus.Alarm
 }

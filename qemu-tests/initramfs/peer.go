@@ -101,7 +101,7 @@ func libraryPaths(text string) []string {
 	return paths
 }
 
-// withFolders gives the records of files with those of the folders that they lie in,
+// withFolders returns the records of files with those of the folders that they lie in,
 // each before what it holds.
 func withFolders(files map[string][]byte) []cpio.Record {
 	folders := map[string]bool{".": true}

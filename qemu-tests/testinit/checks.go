@@ -242,7 +242,7 @@ func grown(before, after []uint64, n uint64) bool {
 	return true
 }
 
-// timerInterrupts gives the count of local timer interrupts of each CPU.
+// timerInterrupts returns the count of local timer interrupts of each CPU.
 func timerInterrupts() ([]uint64, error) {
 	text, err := os.ReadFile("/proc/interrupts")
 	if err != nil {

@@ -42,7 +42,7 @@ func fill(p []byte, n, generation uint64) {
 	binary.LittleEndian.PutUint32(p[12:], crc32.ChecksumIEEE(p[16:]))
 }
 
-// aligned gives memory that the kernel hands to a disk without a copy.
+// aligned returns memory that the kernel hands to a disk without a copy.
 func aligned(n int) ([]byte, error) {
 	return syscall.Mmap(-1, 0, n, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 }

@@ -25,7 +25,7 @@ const (
 )
 
 // checkMoveCards is for a guest that is moved while it reads and writes its first disk
-// and sends frames by its first network card. It has no 32-bit program: where so many
+// and sends frames by its first NIC. It has no 32-bit program: where so many
 // interrupts come, Bochs' SYSRET breaks its stack (docs/internals/vmx.md).
 func checkMoveCards() error {
 	f, err := await("/dev/vda", os.O_RDWR|syscall.O_DIRECT)
@@ -86,7 +86,7 @@ func (c *counter) ended() error {
 	return nil
 }
 
-// wire is a network card on which somebody sends frames back.
+// wire is a NIC on which somebody sends frames back.
 type wire struct {
 	socket int
 	frame  []byte // with its number behind the header

@@ -63,7 +63,7 @@ func netAddresses() (own netip.Prefix, peer netip.Addr, err error) {
 	return own, peer, errors.Join(err1, err2)
 }
 
-// configure gives a network card its address and turns it on.
+// configure gives a NIC its address and turns it on.
 func configure(name string, a netip.Prefix) error {
 	s, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_DGRAM, 0)
 	if err != nil {

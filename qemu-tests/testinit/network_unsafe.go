@@ -22,14 +22,14 @@ func (r *ifreq) do(socket int, request uintptr) error {
 	return nil
 }
 
-// interfaceAddress sets one of the addresses of a network card.
+// interfaceAddress sets one of the addresses of a NIC.
 func interfaceAddress(socket int, name string, request uintptr, a [4]byte) error {
 	r := ifreq{family: syscall.AF_INET, address: a}
 	copy(r.name[:], name)
 	return r.do(socket, request)
 }
 
-// interfaceUp turns a network card on.
+// interfaceUp turns a NIC on.
 func interfaceUp(socket int, name string) error {
 	r := ifreq{family: syscall.IFF_UP | syscall.IFF_RUNNING}
 	copy(r.name[:], name)

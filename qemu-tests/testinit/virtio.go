@@ -151,7 +151,7 @@ func mapBAR(dir string, bar uint8, offset uint32) ([]byte, error) {
 
 func (d *rawDevice) status() uint8 { return load[uint8](d.common, regStatus) }
 
-// refused tells whether the device has given up and wants a reset.
+// refused reports whether the device has given up and wants a reset.
 func (d *rawDevice) refused() bool { return d.status()&statusNeedsReset != 0 }
 
 // reset returns when the device no longer uses its rings.
@@ -218,7 +218,7 @@ func (q *rawQueue) offer(times int, chain ...buffer) {
 // pending is how many chains the device has not given back.
 func (q *rawQueue) pending() int { return int(q.offered - load[uint16](q.used.bytes, 2)) }
 
-// wait tells whether the device has given back all chains, or refused one, within the time.
+// wait reports whether the device has given back all chains, or refused one, within the time.
 func (q *rawQueue) wait(limit time.Duration) bool {
 	for end := time.Now().Add(limit); q.pending() > 0 && !q.device.refused(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {

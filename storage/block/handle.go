@@ -129,7 +129,7 @@ func (h *Handle) count(batch []*Request) {
 	}
 }
 
-// changes tells whether a request alters the disk.
+// changes reports whether a request alters the disk.
 func (r *Request) changes() bool { return r.Op != Read && r.Op != Flush }
 
 // Abort forwards to the disk, if that is an Aborter.

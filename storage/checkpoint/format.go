@@ -80,7 +80,7 @@ func (a *About) Size() uint64 {
 	return end
 }
 
-// diskOffsets says where each disk begins, and where the last one ends.
+// diskOffsets returns where each disk begins, and where the last one ends.
 func (a *About) diskOffsets() (at map[int]uint64, end uint64) {
 	at, end = map[int]uint64{}, memoryAt+a.memoryEnd()
 	for i := range 256 {

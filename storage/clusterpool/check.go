@@ -74,7 +74,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 	return r, nil
 }
 
-// compareLabels says how a volume, as the LUNs have it, differs from the catalog.
+// compareLabels returns how a volume, as the LUNs have it, differs from the catalog.
 func compareLabels(v *catalog.Volume, f *slab.Found) (problems []string) {
 	switch {
 	case f == nil:

@@ -55,7 +55,7 @@ func (f File) section(what string, at, n uint64) (File, error) {
 	return File{f.r, f.base + at, n}, nil
 }
 
-// read gives a section, whose length the caller has bounded.
+// read returns a section, whose length the caller has bounded.
 func (f File) read(what string, at, n uint64) ([]byte, error) {
 	s, err := f.section(what, at, n)
 	if err != nil {

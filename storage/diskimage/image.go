@@ -179,7 +179,7 @@ func runs(n uint64, set func(i uint64) bool, visit func(first, count uint64) err
 // units is how many units n bytes take.
 func units(n, unit uint64) uint64 { return n/unit + min(n%unit, 1) }
 
-// validBlock tells whether n is a power of two between two bounds.
+// validBlock reports whether n is a power of two between two bounds.
 func validBlock(n, least, most uint64) bool { return n >= least && n <= most && n&(n-1) == 0 }
 
 // errorTrap keeps the error of a file apart from those of the decompressor that reads it.

@@ -146,7 +146,7 @@ func vhdxRegions(f File) (bat, metadata File, err error) {
 	return bat, metadata, err
 }
 
-// vhdxItems gives the metadata items that are numbers, by GUID.
+// vhdxItems returns the metadata items that are numbers, by GUID.
 func vhdxItems(metadata File) (map[string]uint64, error) {
 	table, err := metadata.read("its metadata", 0, vhdxTableSize)
 	if err != nil {

@@ -83,7 +83,7 @@ func readDescriptor(f File) ([]vmdkExtent, error) {
 
 var splitName = regexp.MustCompile(`-[sf]\d{3,}\.vmdk$`)
 
-// split tells whether the extent is named as one of a series.
+// split reports whether the extent is named as one of a series.
 func (e *vmdkExtent) split() bool { return splitName.MatchString(e.name) }
 
 // parseDescriptor gives the extents of a disk that needs nothing else.

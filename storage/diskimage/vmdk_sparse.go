@@ -76,7 +76,7 @@ func openSparseExtent(f File) (*sparseExtent, error) {
 	return s, err
 }
 
-// vmdkFooter gives the header that lies between the footer marker and the end-of-stream marker.
+// vmdkFooter returns the header that lies between the footer marker and the end-of-stream marker.
 func vmdkFooter(f File) ([]byte, error) {
 	const footerMarker = 3
 	end, err := f.read("its VMDK footer", f.size-min(f.size, 3*sector), 3*sector)

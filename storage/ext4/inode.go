@@ -111,7 +111,7 @@ func (f *FS) descriptors(n uint64) uint64 {
 	return at
 }
 
-// hasSuper tells whether a group begins with a copy of the superblock.
+// hasSuper reports whether a group begins with a copy of the superblock.
 func (f *FS) hasSuper(group uint64) bool {
 	switch {
 	case group == 0:

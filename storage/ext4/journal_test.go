@@ -15,7 +15,7 @@ import (
 	"ringo/storage/ram"
 )
 
-// change gives the blocks by which two images of a file system differ, as debugfs writes
+// change returns the blocks by which two images of a file system differ, as debugfs writes
 // them to a journal: numbers, and contents one behind the other.
 func change(t *testing.T, before, after string, size int) (numbers string, content []byte) {
 	a, err := os.ReadFile(before)

@@ -55,7 +55,7 @@ type cache struct {
 	next   int
 }
 
-// metadata gives a block, which the caller must not change.
+// metadata returns a block, which the caller must not change.
 func (f *FS) metadata(n uint64) ([]byte, error) {
 	c := &f.cache
 	if b := c.blocks[n]; b != nil {

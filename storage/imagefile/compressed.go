@@ -25,12 +25,12 @@ const (
 	zstdMagic      = "\x28\xb5\x2f\xfd"
 )
 
-// isBootFile tells whether this begins a cpio archive, an ELF file or a bzImage.
+// isBootFile reports whether this begins a cpio archive, an ELF file or a bzImage.
 func isBootFile(content []byte) bool {
 	return at(0, "070701", "070702", "\x7fELF")(content) || at(0x202, "HdrS")(content)
 }
 
-// firstBytes gives what can be read of the content's beginning.
+// firstBytes returns what can be read of the content's beginning.
 func firstBytes(r io.Reader, err error) []byte {
 	if err != nil {
 		return nil

@@ -151,7 +151,7 @@ func (s *Stream) Close() {
 	s.r, s.head, s.charged = nil, nil, 0
 }
 
-// peek gives the first n bytes of r, or all if it has fewer, and a reader that yields them again.
+// peek returns the first n bytes of r, or all if it has fewer, and a reader that yields them again.
 func peek(r io.Reader, n uint64) (head []byte, all io.Reader, err error) {
 	head, err = io.ReadAll(io.LimitReader(r, int64(n)))
 	return head, &rewound{head, r}, err

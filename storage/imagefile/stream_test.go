@@ -18,7 +18,7 @@ import (
 	"ringo/testkit/tier"
 )
 
-// streamed gives what an upload stores of a file, up to a bound on decompression bombs.
+// streamed returns what an upload stores of a file, up to a bound on decompression bombs.
 func streamed(file []byte, heap *budget.Account) ([]byte, diskimage.Format, error) {
 	s, err := NewStream(iotest.DataErrReader(iotest.HalfReader(bytes.NewReader(file))), uint64(len(file)), 512, heap)
 	if err != nil {

@@ -128,7 +128,7 @@ func underLoad(t *testing.T, d *Disk, f func()) {
 	f()
 }
 
-// pause lets simulated time pass, and tells whether to go on.
+// pause lets simulated time pass, and reports whether to go on.
 func pause(end <-chan struct{}) bool {
 	select {
 	case <-end:

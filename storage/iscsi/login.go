@@ -309,7 +309,7 @@ func (d *negotiation) negotiate(keys pdu.Keys) (reply pdu.Keys, err error) {
 	return reply, nil
 }
 
-// declined tells whether an answer is one of those that any negotiated key may get in the
+// declined reports whether an answer is one of those that any negotiated key may get in the
 // place of a value.
 func declined(k pdu.Key) bool { return k.Value == "Irrelevant" || k.Value == "Reject" }
 

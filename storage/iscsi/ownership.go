@@ -36,7 +36,7 @@ func (d *Disk) OnFenced(f func(error)) {
 	}
 }
 
-// mayWrite tells whether the session may send more than reads. The disk is locked.
+// mayWrite reports whether the session may send more than reads. The disk is locked.
 func (s *session) mayWrite() bool {
 	d := s.d
 	return !d.changing && d.fenced == nil && (d.key == 0 || s.enrolled == d.key)

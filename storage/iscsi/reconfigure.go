@@ -106,7 +106,7 @@ func (p *path) retire() {
 	}
 }
 
-// replaces tells whether a path stays, and takes what a session does, which may be nil. The disk is locked.
+// replaces reports whether a path stays, and takes what a session does, which may be nil. The disk is locked.
 func (p *path) replaces(old *session) bool {
 	s := p.session
 	return !p.unwanted && s != nil && s.open && s.rank < rankUnavailable && (old == nil || old.enrolled == 0 || s.enrolled == old.enrolled)

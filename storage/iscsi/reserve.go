@@ -221,7 +221,7 @@ func (d *Disk) onBestPath(ctx context.Context, f func(*session) error) error {
 	}
 }
 
-// lost tells whether the session has ended.
+// lost reports whether the session has ended.
 func (s *session) lost() bool {
 	s.d.mu.Lock()
 	defer s.d.mu.Unlock()

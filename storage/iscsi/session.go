@@ -166,7 +166,7 @@ func (s *session) write() {
 	}
 }
 
-// fill gathers PDUs, and tells whether there are any.
+// fill gathers PDUs, and reports whether there are any.
 func (s *session) fill() bool {
 	for len(s.out) < sendBatch {
 		if s.solicited.first != nil {

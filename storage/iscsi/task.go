@@ -99,7 +99,7 @@ func (l *list) take(mine func(*task) bool) (taken list) {
 	return taken
 }
 
-// prepare makes the next command of a request. It tells whether there is one.
+// prepare makes the next command of a request. It reports whether there is one.
 func (t *task) prepare(u *lunInfo) bool {
 	r := t.request
 	sector := uint64(u.info.Sector)
@@ -162,7 +162,7 @@ type cursor struct {
 	skip   uint64
 }
 
-// next gives the next bytes, at most n.
+// next returns the next bytes, at most n.
 func (c *cursor) next(n int) []byte {
 	for c.skip >= uint64(len(c.pieces[0])) {
 		c.skip, c.pieces = c.skip-uint64(len(c.pieces[0])), c.pieces[1:]

@@ -15,7 +15,7 @@ var ErrAbsent = errors.New("there is no such file")
 // maxFolder is the largest folder that is read.
 const maxFolder = 1 << 20
 
-// Find says where a file lies, in bytes of the disk. The path has plain names, such as
+// Find returns where a file lies, in bytes of the disk. The path has plain names, such as
 // BOOT/GRUB/GRUBENV: those that every image has, whatever else it says of its files.
 func Find(d block.Disk, path string) (at, size uint64, err error) {
 	b, r := make([]byte, sector), block.Reader(d)
@@ -67,7 +67,7 @@ func entry(folder []byte, name string) []byte {
 	return nil
 }
 
-// extent says where the file of a record lies.
+// extent returns where the file of a record lies.
 func extent(r []byte) (at, size uint64) {
 	return uint64(binary.LittleEndian.Uint32(r[2:])) * sector, uint64(binary.LittleEndian.Uint32(r[10:]))
 }

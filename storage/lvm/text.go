@@ -33,7 +33,7 @@ func (p *parser) problem(what string) error {
 	return fmt.Errorf("%w: its description has %s before %.20q", ErrDamaged, what, p.text)
 }
 
-// next skips spaces and comments, and tells whether a sign follows, which it takes.
+// next skips spaces and comments, and reports whether a sign follows, which it takes.
 func (p *parser) next(sign string) bool {
 	for {
 		p.text = strings.TrimLeft(p.text, " \t\r\n")
@@ -126,7 +126,7 @@ func (p *parser) one() (any, error) {
 	return n, nil
 }
 
-// in gives a section that is part of this one, or an empty one.
+// in returns a section that is part of this one, or an empty one.
 func (s section) in(name string) section {
 	below, _ := s[name].(section)
 	return below

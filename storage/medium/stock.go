@@ -12,7 +12,7 @@ import (
 // ErrNotStock says that an image is not the stock one, whose bundle is a file of zeros.
 var ErrNotStock = errors.New("this is not the stock image of Ringo, ringo-stock.iso")
 
-// Blank tells whether a bundle is that of the stock image, or none.
+// Blank reports whether a bundle is that of the stock image, or none.
 func Blank(bundle []byte) bool { return bytes.Count(bundle, []byte{0}) == len(bundle) }
 
 // SetBundle puts a bundle into a copy of the stock image.

@@ -62,7 +62,7 @@ func Write(d block.Disk, t *Table) error {
 	return block.Sync(d)
 }
 
-// formatEntries gives the bytes of all entries.
+// formatEntries returns the bytes of all entries.
 func formatEntries(list []Partition, unit uint64) ([]byte, error) {
 	buf := make([]byte, max(gptEntries*gptEntrySize, unit))
 	for _, p := range list {

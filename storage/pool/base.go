@@ -33,7 +33,7 @@ func (dv *device) mapHole(j *layer.Job, slot uint32, at, n uint64) {
 // mapRead maps a read, which may reach beyond the volume to the end of its last extent.
 func (d *Disk) mapRead(j *layer.Job, r *block.Request) { d.mapTransfer(j, r) }
 
-// isBlank tells whether the map says that an extent reads as zeroes from an offset on.
+// isBlank reports whether the map says that an extent reads as zeroes from an offset on.
 func (d *Disk) isBlank(at uint64) bool {
 	slot := d.volume.slot(uint32(at / d.pool.extent))
 	return isMark(slot) || slot == 0 && at >= d.pool.baseSize()

@@ -31,7 +31,7 @@ type demand struct {
 // stateBlocks is how much of an area the state may take. The rest is for changes.
 func (l *layout) stateBlocks() int { return int(l.area) - max(int(l.area)/16, 4) }
 
-// holds tells whether an area has room for the worst case.
+// holds reports whether an area has room for the worst case.
 func (l *layout) holds(d demand) bool {
 	// The head of each volume's record takes less than a run.
 	runs := int(l.extents) + d.repeats + d.runs + d.volumes
@@ -62,7 +62,7 @@ func (ad *admission) admitsSnapshots(snapshots, runs int) bool {
 	return (ad.elastic != nil || ad.fitsPlain(2*runs)) && ad.admits(snapshots, runs)
 }
 
-// admitsRepeats tells whether the worst case fits after a revert, or with a volume restored from
+// admitsRepeats reports whether the worst case fits after a revert, or with a volume restored from
 // the trash. runs are those of the snapshots to revert to. The caller holds Pool.admin.
 func (ad *admission) admitsRepeats(repeats, runs int, restored *volume) bool {
 	if ad.elastic != nil {

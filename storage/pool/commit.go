@@ -144,5 +144,5 @@ func (cm *committer) commitIfBacklogged() {
 	}
 }
 
-// unstable tells whether the journal lacks a change of a volume.
+// unstable reports whether the journal lacks a change of a volume.
 func (cm *committer) unstable(v *volume) bool { return v.changed.Load() > cm.stable.Load() }

@@ -50,7 +50,7 @@ func (s *state) preserve(l *leaf) {
 	}
 }
 
-// read gives a leaf as it was. The result is valid until the next call.
+// read returns a leaf as it was. The result is valid until the next call.
 func (w *view) read(l *leaf) *leaf {
 	w.lock.Lock()
 	defer w.lock.Unlock()

@@ -175,7 +175,7 @@ func (f *Follower) finish(cache *blockCache, margin uint32) (*areaReader, error)
 	return a, nil
 }
 
-// endsCleanly tells whether the last block has both copies, and no block of the generation lies in
+// endsCleanly reports whether the last block has both copies, and no block of the generation lies in
 // the margin after it.
 func (a *areaReader) endsCleanly(end, margin uint32) bool {
 	for n := end - 1; n < min(end+margin, a.layout.area); n++ {

@@ -39,7 +39,7 @@ func (f *flow) init(readOnly, settled bool) {
 	f.settled.Store(settled && !readOnly)
 }
 
-// passes tells whether a request for mapped extents can go straight to the disk.
+// passes reports whether a request for mapped extents can go straight to the disk.
 func (f *flow) passes(op block.Op) bool {
 	return f.mode.Load() == running && (op != block.Write || f.settled.Load())
 }

@@ -63,7 +63,7 @@ func (g *guests) become(name string, stamps []uint32) {
 	}
 }
 
-// accepted tells whether an administrator's request was carried out. Room is the only
+// accepted reports whether an administrator's request was carried out. Room is the only
 // reason for which it may be refused.
 func (g *guests) accepted(err error) bool {
 	if err != nil {

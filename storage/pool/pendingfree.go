@@ -35,7 +35,7 @@ func (s *state) retire(v *volume, gone *pendingFree) {
 	s.heap -= tableBytes(len(t))
 }
 
-// releaseSome drops the references of about one leaf, and tells whether there are more.
+// releaseSome drops the references of about one leaf, and reports whether there are more.
 func (s *state) releaseSome(l *pendingFree) bool {
 	switch {
 	case len(l.extents) > 0:

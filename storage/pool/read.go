@@ -60,7 +60,7 @@ func (a *areaReader) copies(n uint32) (c [2]blockCopy, err error) {
 	return c, nil
 }
 
-// begin finds the generation of the area, and tells whether it has one. Where the copies
+// begin finds the generation of the area, and reports whether it has one. Where the copies
 // differ, the newer one counts: the other was not written to its end.
 func (a *areaReader) begin() (bool, error) {
 	c, err := a.copies(0)
@@ -224,7 +224,7 @@ func (a *areaReader) apply(s *state, n uint32) error {
 	return nil
 }
 
-// whole gives the number of blocks of the change that begins at n, 0 if not all
+// whole returns the number of blocks of the change that begins at n, 0 if not all
 // of them are there.
 func (a *areaReader) whole(n uint32) (uint32, error) {
 	first, err := a.block(n)

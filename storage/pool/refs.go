@@ -54,7 +54,7 @@ func (r *refs) end() uint32 {
 
 func (r *refs) has(e uint32) bool { return r.taken[e/64]>>(e%64)&1 != 0 }
 
-// shared tells whether an extent has several references.
+// shared reports whether an extent has several references.
 func (r *refs) shared(e uint32) bool {
 	page := r.others[e/pageCounts]
 	return page != nil && page.counts[e%pageCounts] > 0
@@ -79,7 +79,7 @@ func (r *refs) add(e uint32) {
 	*n = min(*n, math.MaxUint16-1) + 1
 }
 
-// drop tells whether that was the last reference.
+// drop reports whether that was the last reference.
 func (r *refs) drop(e uint32) bool {
 	if !r.shared(e) {
 		r.taken[e/64] &^= 1 << (e % 64)

@@ -118,7 +118,7 @@ func (s *state) forget(v *volume, gone *pendingFree) {
 	s.heap -= volumeBytes
 }
 
-// isLargest tells whether a volume has a size that versions 1 and 2 do not allow.
+// isLargest reports whether a volume has a size that versions 1 and 2 do not allow.
 func (s *state) isLargest(v *volume) bool { return v.size == maxExtents*s.extent }
 
 func (s *state) hasLargest() bool {
@@ -145,7 +145,7 @@ func (s *state) unrefer(e uint32) {
 	}
 }
 
-// drop drops a reference, and tells whether it was the last one.
+// drop drops a reference, and reports whether it was the last one.
 func (s *state) drop(e uint32) bool {
 	last := s.all.drop(e)
 	if last && s.elastic {

@@ -201,7 +201,7 @@ func (p *Pool) expire() {
 	}
 }
 
-// evictOldest makes room, and tells whether the trash had anything but spare. The caller holds
+// evictOldest makes room, and reports whether the trash had anything but spare. The caller holds
 // metadata.mu.
 func (m *metadata) evictOldest(spare *volume) bool {
 	i := slices.IndexFunc(m.state.trash, func(v *volume) bool { return v != spare })

@@ -70,7 +70,7 @@ func (tr *trimmer) nextStale() uint32 {
 	return uint32(tr.next*64 + bits.TrailingZeros64(stale[tr.next]))
 }
 
-// unstale clears the mark of an extent, and tells whether it had one.
+// unstale clears the mark of an extent, and reports whether it had one.
 func (s *state) unstale(e uint32) bool {
 	if s.stale[e/64]>>(e%64)&1 == 0 {
 		return false

@@ -58,7 +58,7 @@ func Create(d block.Disk, n New) error {
 	return block.Sync(d)
 }
 
-// format gives the first cluster.
+// format returns the first cluster.
 func (m *Image) format(n New) ([]byte, error) {
 	var ext, b bytes.Buffer
 	if n.Backing != "" {

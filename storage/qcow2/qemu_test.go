@@ -50,7 +50,7 @@ func (q tool) write(name string, data []byte) {
 	require.NoError(q.t, os.WriteFile(filepath.Join(q.dir, name), data, 0o600))
 }
 
-// read gives a file with room behind it, so that the image can grow.
+// read returns a file with room behind it, so that the image can grow.
 func (q tool) read(name string, room int) []byte {
 	data, err := os.ReadFile(filepath.Join(q.dir, name))
 	require.NoError(q.t, err)

@@ -47,7 +47,7 @@ func (m *Image) clusters() uint64 {
 	return min(m.disk/m.cluster(), uint64(len(m.refs.table))*m.perBlock())
 }
 
-// refBlock gives a block. Where there is none, it is nil.
+// refBlock returns a block. Where there is none, it is nil.
 func (m *Image) refBlock(i uint64) (*refBlock, error) {
 	if b := m.refs.blocks[i]; b != nil {
 		return b, nil

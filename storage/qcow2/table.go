@@ -59,7 +59,7 @@ func (m *Image) validEntry(entry uint64) bool {
 	return at%m.cluster() == 0 && at < m.disk && m.cluster() <= m.disk-at
 }
 
-// load gives the L2 table for a byte of the disk, nil if there is none.
+// load returns the L2 table for a byte of the disk, nil if there is none.
 func (m *Image) load(at uint64) (*table, error) {
 	s := &m.slots[at/m.covered]
 	if t := s.cached.Load(); t != nil {
@@ -97,7 +97,7 @@ func (t *table) clean() { t.from, t.to, t.fresh = len(t.entries), 0, false }
 
 func (t *table) dirty() bool { return t.fresh || t.from < t.to }
 
-// writableTable gives an L2 table that can be written, and makes it if need be.
+// writableTable returns an L2 table that can be written, and makes it if need be.
 func (m *Image) writableTable(at uint64) (*table, error) {
 	t, err := m.load(at)
 	s := &m.slots[at/m.covered]

@@ -58,7 +58,7 @@ func (p *party) push(j *job) {
 	p.last = j
 }
 
-// measure gives the length and cost of a job's next part, and whether the window has room for it.
+// measure returns the length and cost of a job's next part, and whether the window has room for it.
 func (p *party) measure(j *job) (length, cost uint64, fits bool) {
 	r, window := j.request, p.device.window.Load()
 	length, cost = r.Length-j.sent, requestCost
@@ -120,7 +120,7 @@ func (j *job) cut(length uint64) *part {
 	return t
 }
 
-// ready tells whether the first job can go on.
+// ready reports whether the first job can go on.
 func (p *party) ready() bool {
 	if p.first == nil {
 		return false

@@ -4,7 +4,7 @@ import "ringo/storage/block"
 
 type priority struct{ below }
 
-// Priority gives a disk whose requests have block.Request.Priority. It is for small writes that
+// Priority returns a disk whose requests have block.Request.Priority. It is for small writes that
 // the node needs in time, such as those of the cluster's log.
 func Priority(d block.Disk) block.Disk { return &priority{below{d}} }
 

@@ -37,7 +37,7 @@ func (s *slot) encode() []byte {
 	return h
 }
 
-// decode gives the zero slot if there is no header.
+// decode returns the zero slot if there is no header.
 func decode(h []byte) slot {
 	if string(h[:8]) != magic || binary.LittleEndian.Uint32(h[8:]) != crc32.Checksum(h[12:headerSize], castagnoli) {
 		return slot{}

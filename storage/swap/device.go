@@ -84,7 +84,7 @@ func Open(disk block.Disk, node string, fua bool) (*Device, error) {
 // Size is the bytes of all extents.
 func (d *Device) Size() uint64 { return uint64(d.total) * ExtentSize }
 
-// Busy tells whether all buffers for writes are in use, and one is likely to be free soon.
+// Busy reports whether all buffers for writes are in use, and one is likely to be free soon.
 func (d *Device) Busy() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -140,7 +140,7 @@ func (d *Device) drop(e *extent) {
 	}
 }
 
-// transient tells whether the same request may succeed later.
+// transient reports whether the same request may succeed later.
 func transient(err error) bool {
 	for _, final := range []error{block.ErrMedium, block.ErrNoSpace, block.ErrReadOnly, block.ErrRange, block.ErrUnsupported} {
 		if errors.Is(err, final) {

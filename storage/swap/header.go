@@ -18,7 +18,7 @@ const magic = "RINGOSWAP1\n"
 // checked bytes at each end of a disk must be blank.
 const checked = 1 << 20
 
-// Erase makes a disk that is some node's swap blank again, and tells whether it was.
+// Erase makes a disk that is some node's swap blank again, and reports whether it was.
 func Erase(d block.Disk) (bool, error) {
 	size, buf := d.Info().Size, make([]byte, checked)
 	if size < 2*ExtentSize {

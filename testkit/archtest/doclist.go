@@ -60,7 +60,7 @@ func (t Tree) allowedImports(doc string) (allowed []string, ok bool) {
 	return nil, false
 }
 
-// localImports gives the project's packages that a folder's files import, without its tests.
+// localImports returns the project's packages that a folder's files import, without its tests.
 func (t Tree) localImports(dir string) []string {
 	var all []string
 	for name, data := range t {

@@ -42,7 +42,7 @@ func ReadTree(fsys fs.FS) (Tree, error) {
 	return t, err
 }
 
-// names gives the paths in order.
+// names returns the paths in order.
 func (t Tree) names() []string {
 	var list []string
 	for name := range t {
@@ -52,7 +52,7 @@ func (t Tree) names() []string {
 	return list
 }
 
-// MissingDocs gives the folders of Go packages without a doc.go that
+// MissingDocs returns the folders of Go packages without a doc.go that
 // describes the package.
 func (t Tree) MissingDocs() []string {
 	var wrong []string
@@ -72,7 +72,7 @@ func (t Tree) MissingDocs() []string {
 	return wrong
 }
 
-// StrayUnsafe gives the files that import unsafe where it does not belong.
+// StrayUnsafe returns the files that import unsafe where it does not belong.
 func (t Tree) StrayUnsafe() []string {
 	var wrong []string
 	for _, name := range t.names() {
@@ -113,7 +113,7 @@ var (
 	namesThem = []string{"x86/emulator", "hv/hvtest", "devices/fwcfg", "devices/vga", "boot/acpi/q35_dsdt.go"}
 )
 
-// StrayEmulators gives the files for processors that name an emulator and are not named
+// StrayEmulators returns the files for processors that name an emulator and are not named
 // for one.
 func (t Tree) StrayEmulators() []string {
 	var wrong []string
@@ -137,7 +137,7 @@ var private = []*regexp.Regexp{
 	regexp.MustCompile(`\bpkg\.dev/`),
 }
 
-// Private gives the lines that hold a private path, a registry's host, or one
+// Private returns the lines that hold a private path, a registry's host, or one
 // of the strings given, such as the folder of this very tree.
 func (t Tree) Private(also ...string) []string {
 	var wrong []string

@@ -17,7 +17,7 @@ var (
 	docsInCode = regexp.MustCompile(`\bdocs/[\w/-]+\.md`)
 )
 
-// BrokenLinks gives the links of README.md and docs/ whose file or heading does not exist, and
+// BrokenLinks returns the links of README.md and docs/ whose file or heading does not exist, and
 // the pages that source files name and that do not exist.
 func (t Tree) BrokenLinks(fsys fs.FS) (wrong []string) {
 	top, _ := fs.Glob(fsys, "docs/*/*.md") // the patterns are valid

@@ -64,7 +64,7 @@ func Check(graph []Package) []string {
 	return wrong
 }
 
-// forbidden says why a package must not import another; "" if it may.
+// forbidden returns why a package must not import another; "" if it may.
 func forbidden(from, imported string, standard bool) string {
 	if within(from, "nucleus") && !standard && !slices.Contains(nucleusUses, imported) {
 		return "the nucleus imports only " + strings.Join(nucleusUses, ", ")

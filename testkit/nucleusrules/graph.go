@@ -49,7 +49,7 @@ func load(source Source, rules *Rules) (*graph, error) {
 	return g, nil
 }
 
-// stopsAt tells whether the walk goes no further than to this function.
+// stopsAt reports whether the walk goes no further than to this function.
 func (g *graph) stopsAt(name string) bool {
 	_, leaf := judge(name)
 	return leaf || slices.Contains(g.rules.Ends, name)
@@ -107,7 +107,7 @@ func (g *graph) passParameters() {
 	}
 }
 
-// passedTo gives all functions whose addresses are taken by those that call
+// passedTo returns all functions whose addresses are taken by those that call
 // or make the function of that name, or by those that gave them to these.
 // seen are the functions that were asked about already.
 func (g *graph) passedTo(name string, seen map[string]bool) []string {

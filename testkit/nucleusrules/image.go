@@ -98,7 +98,7 @@ func (m *Image) index() {
 	}
 }
 
-// HasFunction tells whether the image has a function of that name. Those in
+// HasFunction reports whether the image has a function of that name. Those in
 // assembly end in ".abi0", unless they are static.
 func (m *Image) HasFunction(name string) bool { return m.byName[name] != nil }
 
@@ -130,7 +130,7 @@ func (m *Image) variableAt(addr uint64) string {
 	return ""
 }
 
-// bytes gives what the image holds from addr on, up to n bytes, and whether
+// bytes returns what the image holds from addr on, up to n bytes, and whether
 // the program may change it.
 func (m *Image) bytes(addr, n uint64) (data []byte, writable bool) {
 	for _, s := range m.segments {
@@ -142,7 +142,7 @@ func (m *Image) bytes(addr, n uint64) (data []byte, writable bool) {
 	return nil, false
 }
 
-// constant gives the 8-byte word at addr of the read-only part of the image.
+// constant returns the 8-byte word at addr of the read-only part of the image.
 func (m *Image) constant(addr uint64) (uint64, bool) {
 	data, writable := m.bytes(addr, 8)
 	if len(data) < 8 || writable {

@@ -79,7 +79,7 @@ var names = []named{
 	{"reflect.", RuleRuntime},
 }
 
-// judge tells what a function of that name breaks, and whether it is a leaf
+// judge returns what a function of that name breaks, and whether it is a leaf
 // of the walk. Names of the standard library in assembly end in ".abi0".
 func judge(name string) (rule Rule, leaf bool) {
 	for _, n := range names {
@@ -90,14 +90,14 @@ func judge(name string) (rule Rule, leaf bool) {
 	return "", false
 }
 
-// isCheck tells whether a function is where a failed check of the compiler
+// isCheck reports whether a function is where a failed check of the compiler
 // ends: an index, a length, a division, a shift.
 func isCheck(name string) bool {
 	rule, _ := judge(name)
 	return rule == "" && strings.HasPrefix(name, "runtime.panic")
 }
 
-// neverReturns tells whether the code behind a call of the function is not
+// neverReturns reports whether the code behind a call of the function is not
 // reached from there. The compiler puts the retry of the prologue behind the
 // call of morestack, and anything behind a panic.
 func neverReturns(name string) bool {

@@ -110,7 +110,7 @@ func (s *scanner) run(pc uint64, p place) error {
 	}
 }
 
-// isLastCall tells whether a call is one after which the compiler puts nothing
+// isLastCall reports whether a call is one after which the compiler puts nothing
 // that belongs to it.
 func (s *scanner) isLastCall(in *step) bool {
 	to, direct := in.target()
@@ -188,7 +188,7 @@ func (s *scanner) jump(in *step, p place) error {
 	return nil
 }
 
-// isTableJump tells whether the instruction is the compiler's form of a
+// isTableJump reports whether the instruction is the compiler's form of a
 // switch: a jump through a table in memory.
 func (s *step) isTableJump() bool {
 	return s.flow() == flowJump && s.Args[0].Kind == insn.KindMem && s.Mem.Index != insn.NoReg

@@ -19,7 +19,7 @@ const modulePath = "ringo"
 // with rules that they test themselves.
 var otherImages = []string{"qemu-tests", "build", "internal"}
 
-// Arguments gives the first arguments of all calls pkg.function in the
+// Arguments returns the first arguments of all calls pkg.function in the
 // module's source below root, tests excluded, as the linker names them. One
 // that is not the name of a function gives its text in quotes, which no
 // function has for a name.
@@ -58,7 +58,7 @@ func isOther(rel string) bool {
 	return rel != "." && strings.HasPrefix(rel, ".")
 }
 
-// argumentsIn gives those of one file of the package home.
+// argumentsIn returns those of one file of the package home.
 func argumentsIn(f *ast.File, home, function string) []string {
 	var given []string
 	ast.Inspect(f, func(n ast.Node) bool {

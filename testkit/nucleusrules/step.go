@@ -85,7 +85,7 @@ func (s *step) address() (uint64, bool) {
 	return s.next + uint64(s.Mem.Disp), true
 }
 
-// writes tells whether the first operand is general register r and changed.
+// writes reports whether the first operand is general register r and changed.
 func (s *step) writes(r uint8) bool {
 	switch x86asm.Op(s.Op) {
 	case x86asm.CMP, x86asm.TEST, x86asm.PUSH, x86asm.CALL, x86asm.JMP, x86asm.BT:
@@ -94,7 +94,7 @@ func (s *step) writes(r uint8) bool {
 	return s.reads(0, r)
 }
 
-// reads tells whether operand i is general register r.
+// reads reports whether operand i is general register r.
 func (s *step) reads(i int, r uint8) bool {
 	a := s.Args[i]
 	return a.Kind == insn.KindReg && a.Reg == r && !a.High
@@ -114,7 +114,7 @@ func (s *step) fault() (Rule, bool) {
 	return "", false
 }
 
-// vex tells whether the instruction has a VEX, EVEX or XOP prefix, which in
+// vex reports whether the instruction has a VEX, EVEX or XOP prefix, which in
 // 64-bit mode is told from an opcode by its first byte, and XOP by the second.
 func (s *step) vex() bool {
 	code := s.code

@@ -199,7 +199,7 @@ func slowest(tests []*test) []*test {
 	return list
 }
 
-// String gives time and name.
+// String returns time and name.
 func (t *test) String() string {
 	return strings.TrimRight(fmt.Sprintf("%6.1f s  %s %s", t.took.Seconds(), t.pkg, t.name), " ")
 }

@@ -27,7 +27,7 @@ func post(a *vcpu.Area, vector uint8, level bool) {
 	SetIRR(a, vector, level)
 }
 
-// Notifiable tells whether a notification of Area.Descriptor is enough for all
+// Notifiable reports whether a notification of Area.Descriptor is enough for all
 // that was left for the vCPU. If it is not, or if there is nobody to notify after
 // all, RequestsWait must come before the vCPU is kicked.
 func Notifiable(a *vcpu.Area) bool {
@@ -42,7 +42,7 @@ func RequestsWait(a *vcpu.Area) { a.PendingIRQ.Or(inDescriptor) }
 // the processor serves on the CPU of t. Suppress ends that.
 func Admit(a *vcpu.Area, t posted.Target) { a.Descriptor.Admit(t) }
 
-// Suppress tells whether there are requests that no look has followed yet; they
+// Suppress reports whether there are requests that no look has followed yet; they
 // count in PendingIRQ.
 func Suppress(a *vcpu.Area) (some bool) {
 	some = a.Descriptor.Suppress()

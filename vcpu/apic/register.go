@@ -72,7 +72,7 @@ const (
 	DeliveryExtINT         = 7
 )
 
-// isObsolete tells whether a register is one of obsolete.
+// isObsolete reports whether a register is one of obsolete.
 func isObsolete(r uint32) bool { return r < numRegs && obsolete>>r&1 != 0 }
 
 // divideMask is the writable part of the divide configuration register.

@@ -204,7 +204,7 @@ func End(a *vcpu.Area, vector uint8) {
 	updatePPR(a, int32(vector>>5))
 }
 
-// NextEOI gives the highest interrupt in service, or -1, and tells whether its EOI can go unnoticed
+// NextEOI returns the highest interrupt in service, or -1, and reports whether its EOI can go unnoticed
 // for a while: it is edge-triggered, and no other interrupt waits for it.
 func NextEOI(a *vcpu.Area) (vector int32, silent bool) {
 	// No interrupt in service is above the class of PPR.

@@ -59,7 +59,7 @@ func (e *Entry) Length() uint64 { return uint64(e.length) }
 // bits; else its Len is 0.
 func (e *Entry) Move() *insn.Transfer { return &e.move }
 
-// Holds tells whether the instruction that e describes is still the one that
+// Holds reports whether the instruction that e describes is still the one that
 // the processor would fetch at p.
 func (e *Entry) Holds(p *Place) bool {
 	if !e.place.is(p) || e.length == 0 {

@@ -18,7 +18,7 @@ type Member interface {
 	comparable
 	Area() *vcpu.Area
 	Kick()
-	// Behind tells whether the vCPU may be using translations that are older
+	// Behind reports whether the vCPU may be using translations that are older
 	// than a generation of the stage-2 table. It may not if it is outside of the
 	// guest: it takes the new generation over before it enters.
 	Behind(generation uint64) bool

@@ -54,7 +54,7 @@ func WriteMSR(a *vcpu.Area, msr uint32, v, now uint64) (act apic.Action, r Resul
 	return 0, ToGo
 }
 
-// IsX2APIC tells whether an MSR is one of the x2APIC's.
+// IsX2APIC reports whether an MSR is one of the x2APIC's.
 func IsX2APIC(msr uint32) bool { return msr >= x86.MSRx2APICBase && msr <= x86.MSRx2APICLast }
 
 // Written is what became of a write of the local APIC that left act to do.

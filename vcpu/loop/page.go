@@ -10,7 +10,7 @@ import (
 // UnusualFlags are those of RFLAGS that make a MOV do more.
 const UnusualFlags = x86.FlagTF | x86.FlagRF | x86.FlagAC | x86.FlagVM
 
-// OnAPICPage tells whether an address is in the page that a vCPU's APIC has in
+// OnAPICPage reports whether an address is in the page that a vCPU's APIC has in
 // xAPIC mode.
 func OnAPICPage(a *vcpu.Area, gpa uint64) bool {
 	return gpa&^x86.PageOffset4K == x86.APICBaseDefault && apic.XAPIC(a)

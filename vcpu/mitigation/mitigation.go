@@ -14,7 +14,7 @@ type Mitigation struct {
 	Code []byte
 	Flag uint32 // the backend's own
 	Set  Bits   // set once on each CPU
-	// Needed is what Auto goes by; Possible tells whether the processor can
+	// Needed is what Auto goes by; Possible reports whether the processor can
 	// execute the code at all.
 	Needed, Possible bool
 	// Barrier says that NoBarrier leaves it out.
@@ -53,7 +53,7 @@ func Choose(o Option, list []Mitigation) (c Chosen) {
 	return c
 }
 
-// Missing tells what the option has left out that the processor needs, and the gaps that
+// Missing returns what the option has left out that the processor needs, and the gaps that
 // no option closes. With Off nobody asks.
 func Missing(o Option, list []Mitigation, gaps []string) (all []string) {
 	for _, m := range list {
@@ -69,7 +69,7 @@ func Missing(o Option, list []Mitigation, gaps []string) (all []string) {
 	return all
 }
 
-// Has tells whether one is in force.
+// Has reports whether one is in force.
 func (c Chosen) Has(name string) bool {
 	return slices.ContainsFunc(c, func(m Mitigation) bool { return m.Name == name })
 }

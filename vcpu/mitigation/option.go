@@ -31,7 +31,7 @@ func ParseOption(s string) (Option, error) {
 	return "", fmt.Errorf("mitigations=%q, want auto, no-barrier, off or all: %w", s, ErrOption)
 }
 
-// Wants tells whether the option turns a mitigation on that the processor needs
+// Wants reports whether the option turns a mitigation on that the processor needs
 // and can execute, or not.
 func (o Option) Wants(needed, possible bool) bool {
 	return possible && (o == All || o != Off && needed)

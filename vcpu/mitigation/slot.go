@@ -32,7 +32,7 @@ func (s Slot) head() []byte {
 	return append([]byte{opJMPShort, SlotSize - 2}, slotMark+string(rune(s))...)
 }
 
-// At tells which empty slot code begins with; 0 if with none.
+// At returns which empty slot code begins with; 0 if with none.
 func At(code []byte) Slot {
 	for s := Entry; s <= Early; s++ {
 		if len(code) >= SlotSize && bytes.HasPrefix(code, s.head()) {

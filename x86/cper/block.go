@@ -61,7 +61,7 @@ func Done(region []byte) {
 	}
 }
 
-// Next gives the next error of the block, of which there is at least one.
+// Next returns the next error of the block, of which there is at least one.
 func (b *Block) Next(e *Error) bool {
 	r := b.entries.part(b.next, uint64(len(b.entries)))
 	if len(r) < entryHead {
@@ -104,7 +104,7 @@ func (r bytes) severity(at int) Severity {
 	return Severity(min(r.number(at, 4), uint64(Informational)))
 }
 
-// part gives what is there of the bytes from one to another.
+// part returns what is there of the bytes from one to another.
 func (r bytes) part(from, to uint64) bytes {
 	to = min(to, uint64(len(r)))
 	return r[min(from, to):to]

@@ -11,7 +11,7 @@ import (
 	"ringo/x86/cper/cpertest"
 )
 
-// said gives what a region's blocks say, and gives them back.
+// said returns what a region's blocks say, and gives them back.
 func said(region []byte) (all []string) {
 	for {
 		b, size := cper.Open(region)

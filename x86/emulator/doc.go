@@ -1,4 +1,4 @@
-// Package emulator tells whether an emulator stands in for the processor, by what it
+// Package emulator reports whether an emulator stands in for the processor, by what it
 // says of itself. Who has a way around a fault of one asks here, once.
 //
 // Imports allowed: none.

@@ -9,7 +9,7 @@ type span struct {
 	size [2]uint8 // size[1] is 0 within one page
 }
 
-// crosses tells whether the access has two pieces.
+// crosses reports whether the access has two pieces.
 func (p *span) crosses() bool { return p.size[1] != 0 }
 
 // rights adds to access what the privilege level says.

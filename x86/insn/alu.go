@@ -6,7 +6,7 @@ import (
 	"ringo/x86"
 )
 
-// resultFlags gives SF, ZF and PF of v, a value of size bytes.
+// resultFlags returns SF, ZF and PF of v, a value of size bytes.
 func resultFlags(v uint64, size uint8) uint64 {
 	v &= sizeMask(size)
 	var f uint64
@@ -54,7 +54,7 @@ func sub(a, b, borrow uint64, size uint8) (uint64, uint64) {
 	return v, f | (a^b^v)&x86.FlagAF
 }
 
-// logic gives the flags of AND, OR, XOR and TEST: CF and OF are 0. AF, which
+// logic returns the flags of AND, OR, XOR and TEST: CF and OF are 0. AF, which
 // the manuals leave undefined, is 0 as on all processors.
 func logic(v uint64, size uint8) (uint64, uint64) {
 	return v & sizeMask(size), resultFlags(v, size)

@@ -24,7 +24,7 @@ type cacheEntry struct {
 	inst           Inst
 }
 
-// hit tells whether the entry is the instruction that w begins with.
+// hit reports whether the entry is the instruction that w begins with.
 func (c *cacheEntry) hit(w *window, mode Mode) bool {
 	return (w.lo^c.lo)&c.maskLo|(w.hi^c.hi)&c.maskHi == 0 &&
 		c.inst.Len <= w.n && c.inst.Mode == mode && c.maskLo != 0

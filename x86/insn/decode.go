@@ -153,12 +153,12 @@ func (l *layout) canonicalPrefixes(b []byte) []byte {
 	return b
 }
 
-// repCounts tells whether F2 or F3 means something to the opcode.
+// repCounts reports whether F2 or F3 means something to the opcode.
 func (l *layout) repCounts() bool {
 	return l.opMap != map1Byte || l.isString() || l.opcode == 0x90
 }
 
-// isString tells whether the instruction is a string instruction, which REP
+// isString reports whether the instruction is a string instruction, which REP
 // repeats.
 func (l *layout) isString() bool {
 	op := l.opcode

@@ -44,7 +44,7 @@ type Known struct {
 	GPA   uint64
 }
 
-// covers tells whether k is the translation of this access.
+// covers reports whether k is the translation of this access.
 func (k *Known) covers(lin uint64, size uint8, access Access) bool {
 	offset := lin & x86.PageOffset4K
 	return k.Valid && offset == k.GPA&x86.PageOffset4K && offset+uint64(size) <= x86.PageSize4K &&

@@ -6,7 +6,7 @@ import (
 	"ringo/x86"
 )
 
-// isBitString tells whether the bit number may reach past the memory operand.
+// isBitString reports whether the bit number may reach past the memory operand.
 func (in *Inst) isBitString() bool {
 	return in.act >= actBt && in.act <= actBtc && in.Args[1].Kind == KindReg
 }

@@ -74,7 +74,7 @@ func (e *Emulator) doMMX() error {
 	return nil
 }
 
-// hasX87 tells whether the image has x87 state that is not the initial one.
+// hasX87 reports whether the image has x87 state that is not the initial one.
 func (e *Emulator) hasX87() bool {
 	return binary.LittleEndian.Uint64(e.s.XSAVE[x86.XSaveHeader:])&x86.XCR0X87 != 0
 }

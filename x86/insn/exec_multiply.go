@@ -6,7 +6,7 @@ import (
 	"ringo/x86"
 )
 
-// multiply gives the product of two operands of size bytes in two halves. wide says
+// multiply returns the product of two operands of size bytes in two halves. wide says
 // that the low half alone is another number.
 func multiply(a, b uint64, size uint8, signed bool) (high, low uint64, wide bool) {
 	mask, width := sizeMask(size), 8*uint(size)
@@ -77,7 +77,7 @@ func divide(high, low, d uint64, size uint8, signed bool) (quotient, rest uint64
 	return quotient & mask, rest & mask, true
 }
 
-// accumulator gives the two halves of MUL's result and DIV's dividend: AH and AL, or
+// accumulator returns the two halves of MUL's result and DIV's dividend: AH and AL, or
 // RDX and RAX in the operand size.
 func accumulator(size uint8) (high, low Operand) {
 	if size == 1 {

@@ -2,7 +2,7 @@ package insn
 
 import "ringo/x86"
 
-// protected tells whether selectors name descriptors.
+// protected reports whether selectors name descriptors.
 func (e *Emulator) protected() bool { return e.s.CR0&x86.CR0PE != 0 && !e.s.Virtual8086() }
 
 // selectorFault is a fault whose error code is a selector.

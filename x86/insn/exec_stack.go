@@ -14,14 +14,14 @@ func (e *Emulator) stackSize() uint8 {
 	return 2
 }
 
-// moveStack gives RSP moved by n, within the stack pointer's width.
+// moveStack returns RSP moved by n, within the stack pointer's width.
 func (e *Emulator) moveStack(n int64) uint64 {
 	mask := sizeMask(e.stackSize())
 	sp := e.s.GPR[x86.RSP]
 	return sp&^mask | (sp+uint64(n))&mask
 }
 
-// usesStack tells whether the instruction accesses the stack beside its operand, so that
+// usesStack reports whether the instruction accesses the stack beside its operand, so that
 // what the processor said of an access may be about either.
 func (in *Inst) usesStack() bool {
 	return in.act == actPush || in.act == actPop || in.act == actCall || in.act == actFarCall

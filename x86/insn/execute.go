@@ -109,7 +109,7 @@ func (in *Inst) memSize() uint8 {
 	return in.Args[1].Size
 }
 
-// writesMem tells whether the memory operand is written.
+// writesMem reports whether the memory operand is written.
 func (in *Inst) writesMem() bool {
 	switch in.act {
 	case actCmp, actTest, actBt, actPush, actLMSW, actMul, actImul, actDiv, actIdiv, actJmp, actCall, actLTR, actLLDT:

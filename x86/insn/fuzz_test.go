@@ -77,7 +77,7 @@ func FuzzEmulate(f *testing.F) {
 	})
 }
 
-// known tells whether Step may return err.
+// known reports whether Step may return err.
 func known(err error) bool { return errors.Is(err, ErrUnsupported) || errors.Is(err, ErrNotRAM) }
 
 // fuzzState makes a state from numbers: flat in one of five modes, then with

@@ -64,7 +64,7 @@ type Inst struct {
 	vec vectorMove
 }
 
-// IsMem tells whether an explicit operand is in memory.
+// IsMem reports whether an explicit operand is in memory.
 func (in *Inst) IsMem() bool {
 	return in.Args[0].Kind == KindMem || in.Args[1].Kind == KindMem
 }

@@ -1,6 +1,6 @@
 package insn
 
-// undefined tells whether the processor raises #UD for a form that the opcode
+// undefined reports whether the processor raises #UD for a form that the opcode
 // maps list: members of groups, operands of the wrong kind, LOCK where it is
 // not allowed.
 func (l *layout) undefined() bool {
@@ -65,7 +65,7 @@ func (l *layout) undefined0F() bool {
 	return false
 }
 
-// lockable tells whether LOCK is allowed: a read-modify-write with its
+// lockable reports whether LOCK is allowed: a read-modify-write with its
 // destination in memory (SDM volume 2A, "LOCK"). AMD's LOCK MOV CR0, which is
 // MOV CR8 for 32-bit code, is not offered to guests.
 func (l *layout) lockable() bool {

@@ -177,7 +177,7 @@ func (l *layout) prefix() mandatory {
 	return noPrefix
 }
 
-// isGroup7 tells whether the instruction is a register form of 0F 01 that
+// isGroup7 reports whether the instruction is a register form of 0F 01 that
 // group7 decides on; SMSW and LMSW are x86asm's.
 func (l *layout) isGroup7() bool {
 	return l.enc == encLegacy && l.opMap == map0F && l.opcode == 0x01 && l.mod() == 3 && l.reg() != 4 && l.reg() != 6

@@ -59,7 +59,7 @@ func parseListing(line string) (listing, bool) {
 	return listing{code, parts[2]}, err == nil && len(code) > 0 && !onlyPrefixes(parts[2])
 }
 
-// onlyPrefixes tells whether a line has no mnemonic.
+// onlyPrefixes reports whether a line has no mnemonic.
 func onlyPrefixes(text string) bool {
 	for _, word := range strings.Fields(text) {
 		switch word {
@@ -124,7 +124,7 @@ func TestRandomAgainstObjdump(t *testing.T) {
 	}
 }
 
-// objdumpDiffers tells where objdump means something else: it joins FWAIT with
+// objdumpDiffers returns where objdump means something else: it joins FWAIT with
 // the instruction behind it, knows the test registers of old processors, and
 // lets a REX before VEX pass, which is #UD.
 func objdumpDiffers(l listing) bool {

@@ -190,7 +190,7 @@ func (w *walker) load(s *step) error {
 	return nil
 }
 
-// isLarge tells whether an entry above the last level maps a page.
+// isLarge reports whether an entry above the last level maps a page.
 func (w *walker) isLarge(level uint8, entry uint64) bool {
 	if entry&x86.PTEPageSize == 0 || level > w.f.largeLevel || level == 3 && w.p.NoPage1G {
 		return false
@@ -209,7 +209,7 @@ func (w *walker) combine(level uint8, entry uint64) {
 	}
 }
 
-// nxOn tells whether bit 63 of an entry means no-execute.
+// nxOn reports whether bit 63 of an entry means no-execute.
 func (w *walker) nxOn() bool { return w.f.entry == 8 && w.p.EFER&x86.EFERNXE != 0 }
 
 // finish checks the rights, sets the accessed and dirty bits and composes the

@@ -48,7 +48,7 @@ func (p *PagingState) fastWalk(mem Phys, gva uint64, access Access) (Translation
 	}
 }
 
-// plainRights tells whether the access is allowed without a look at CR0.WP,
+// plainRights reports whether the access is allowed without a look at CR0.WP,
 // SMEP, SMAP or protection keys.
 func (p *PagingState) plainRights(rights, nx, leaf uint64, access Access) bool {
 	userPage, user := rights&x86.PTEUser != 0, access&AccessUser != 0

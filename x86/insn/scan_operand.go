@@ -1,6 +1,6 @@
 package insn
 
-// notIn64 tells whether 64-bit mode does not define opcodes of this letter.
+// notIn64 reports whether 64-bit mode does not define opcodes of this letter.
 func notIn64(class byte) bool {
 	switch class {
 	case '6', 'i', '8', '9', 'm':

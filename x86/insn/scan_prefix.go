@@ -94,7 +94,7 @@ func (l *layout) scanOpcode() (byte, error) {
 	return legacyClass(l.opMap, b), nil
 }
 
-// vectorPrefix tells whether the bytes b and second begin VEX, EVEX or XOP.
+// vectorPrefix reports whether the bytes b and second begin VEX, EVEX or XOP.
 // Outside 64-bit mode these share their first byte with LES, LDS and BOUND,
 // which need a memory operand; XOP shares it with POP, which has reg 0.
 func (l *layout) vectorPrefix(b, second uint8) encoding {

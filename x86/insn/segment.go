@@ -60,7 +60,7 @@ func usable(s *x86.Segment, access Access) bool {
 	return s.CanRead()
 }
 
-// withinLimit tells whether size bytes at offset lie in the segment.
+// withinLimit reports whether size bytes at offset lie in the segment.
 func withinLimit(s *x86.Segment, offset uint64, size uint8) bool {
 	last := offset + uint64(size) - 1
 	if !s.IsExpandDown() {

@@ -38,7 +38,7 @@ func recordAt(b []byte, at int) (r record) {
 	return r
 }
 
-// below tells whether a record is a file in a folder.
+// below reports whether a record is a file in a folder.
 func below(b []byte, r *record, folder string) bool {
 	return r.to > r.from && r.nameEnd-r.name > len(folder) && starts(b, r.name, folder)
 }

@@ -9,12 +9,12 @@ import (
 // ErrFile: a file is no microcode, or is damaged.
 var ErrFile = errors.New("unusable microcode")
 
-// IsFile tells whether a file of a bundle is for processors, by its name.
+// IsFile reports whether a file of a bundle is for processors, by its name.
 func IsFile(name string) bool {
 	return strings.HasPrefix(name, Folder) || strings.HasPrefix(name, earlyFolder)
 }
 
-// In tells whether a bundle has such files.
+// In reports whether a bundle has such files.
 func In(bundle []byte) bool {
 	for r := recordAt(bundle, 0); r.next != 0; r = recordAt(bundle, r.next) {
 		if below(bundle, &r, Folder) || below(bundle, &r, earlyFolder) {

@@ -62,7 +62,7 @@ func soundTable(b []byte, update, from, to int) bool {
 	return true
 }
 
-// intelSizes gives the bytes of data and of all.
+// intelSizes returns the bytes of data and of all.
 func intelSizes(b []byte, at int) (data, total int) {
 	data, total = int(word(b, at+intelDataSize)), int(word(b, at+intelTotalSize))
 	if data == 0 {
@@ -71,7 +71,7 @@ func intelSizes(b []byte, at int) (data, total int) {
 	return data, total
 }
 
-// fitsIntel tells whether an update is for the processor: by its header or by its table.
+// fitsIntel reports whether an update is for the processor: by its header or by its table.
 func (p *Processor) fitsIntel(b []byte, u *part) bool {
 	if p.is(b, u.data+intelSignature, u.data+intelPlatforms) {
 		return true

@@ -53,11 +53,11 @@ func (t Target) APICID(x2APIC bool) uint32 {
 	return uint32(t >> ndstShift)
 }
 
-// Used tells whether the descriptor was ever open. If not, nobody has requested
+// Used reports whether the descriptor was ever open. If not, nobody has requested
 // anything.
 func (d *Descriptor) Used() bool { return d.control.Load() != 0 }
 
-// Open tells whether a request may be left to the processor: the owner has named
+// Open reports whether a request may be left to the processor: the owner has named
 // a target and not suppressed notifications.
 func (d *Descriptor) Open() bool {
 	c := d.control.Load()
@@ -97,11 +97,11 @@ func (d *Descriptor) Notify() (Target, Notice) {
 // is on the CPU of t and will be entered there. Owner only.
 func (d *Descriptor) Admit(t Target) { d.control.Store(uint64(t)) }
 
-// Suppress closes it: from here Notify gives NoticeWake. It tells whether
+// Suppress closes it: from here Notify gives NoticeWake. It reports whether
 // requests may be there. Owner only.
 func (d *Descriptor) Suppress() (look bool) { return d.control.Swap(sn)&on != 0 }
 
-// Clear clears ON and tells whether it was set: requests may be there. The owner
+// Clear clears ON and reports whether it was set: requests may be there. The owner
 // calls it after the host has taken interrupts and before it enters the guest,
 // because a notification may have been among them.
 func (d *Descriptor) Clear() (look bool) {

@@ -18,7 +18,7 @@ type entry struct {
 	initrd          []string
 }
 
-// Choose gives what the default entry of a menu starts. Files are named from the menu's
+// Choose returns what the default entry of a menu starts. Files are named from the menu's
 // own folder on.
 func Choose(config loader.Ref) (*loader.Choice, error) {
 	text, err := config.Text(func(bytes int) error {

@@ -197,7 +197,7 @@ func (m *machine) expand(words []word) ([]string, error) {
 	return all, nil
 }
 
-// fields gives the words, without variables, that a word stands for.
+// fields returns the words, without variables, that a word stands for.
 func (m *machine) fields(w word) (all []word, err error) {
 	var field word
 	for _, p := range w {

@@ -12,7 +12,7 @@ var (
 	escapeBare   = strings.NewReplacer(`\`, `\\`, `[`, `\[`)
 )
 
-// glob gives the paths, sorted, that a word with * or ? matches. Wildcards in the name of
+// glob returns the paths, sorted, that a word with * or ? matches. Wildcards in the name of
 // a device match nothing.
 func (m *machine) glob(w word) ([]string, error) {
 	wild := func(p piece) bool { return !p.quoted && strings.ContainsAny(p.text, "*?") }
@@ -45,7 +45,7 @@ func (m *machine) glob(w word) ([]string, error) {
 	return paths, nil
 }
 
-// matchIn gives the paths of what matches a pattern in some folders.
+// matchIn returns the paths of what matches a pattern in some folders.
 func (m *machine) matchIn(folders []string, pattern string) (paths []string, err error) {
 	for _, folder := range folders {
 		if err := m.take(1, len(folder)); err != nil {

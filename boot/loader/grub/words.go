@@ -50,7 +50,7 @@ type lexer struct {
 	most   int // size
 }
 
-// tokenize gives the words and signs of a script. The end of a line is a ";". Each takes a
+// tokenize returns the words and signs of a script. The end of a line is a ";". Each takes a
 // hundred times the memory of its text, so there may be only so many.
 func tokenize(text string, most int) (*lexer, error) {
 	l := &lexer{text: text, line: 1, most: most}
@@ -225,7 +225,7 @@ func (l *lexer) variable(quoted bool) piece {
 	return piece{rest[:n], true, quoted}
 }
 
-// nameByte tells whether a byte can be at a place of a variable's name.
+// nameByte reports whether a byte can be at a place of a variable's name.
 func nameByte(c byte, at int) bool {
 	return c == '_' || c|0x20 >= 'a' && c|0x20 <= 'z' || at > 0 && c >= '0' && c <= '9'
 }

@@ -122,7 +122,7 @@ func (w *wire) link(node, address string) heartbeat.Link {
 	return all[slices.IndexFunc(all, func(l heartbeat.Link) bool { return l.Address == address })]
 }
 
-// lostAfter says how long a node takes to notice that a link is cut.
+// lostAfter returns how long a node takes to notice that a link is cut.
 func (w *wire) lostAfter(t *testing.T, node, address string) time.Duration {
 	cut := w.now
 	for w.link(node, address).State != heartbeat.Lost {

@@ -123,7 +123,7 @@ func (l *Links) Send(m *core.Message) {
 // (Config.Connected). Followers talk to the leader, and may have no messages for each other.
 func (l *Links) Connect(member string) { l.queue(member, nil) }
 
-// DropsNVRAM tells whether a member was last seen with a version that does not keep VMs' NVRAM.
+// DropsNVRAM reports whether a member was last seen with a version that does not keep VMs' NVRAM.
 func (l *Links) DropsNVRAM(member string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,7 +17,7 @@ const (
 	keyUpdateProtocol = "ringo-keys-1"    // rotated keys for a witness
 )
 
-// streamHandler gives the function that serves a protocol; nil for messages.
+// streamHandler returns the function that serves a protocol; nil for messages.
 func (c *Config) streamHandler(protocol string) func(string, net.Conn) {
 	switch protocol {
 	case streamProtocol:

@@ -79,7 +79,7 @@ func (k *Keys) tlsConfig(to string, protocols []string) *tls.Config {
 	}
 }
 
-// exportSecret gives the secret for Config.Connected, which depends on the cluster ID; nil if one side
+// exportSecret returns the secret for Config.Connected, which depends on the cluster ID; nil if one side
 // does not support heartbeats.
 func (c *Config) exportSecret(s *tls.ConnectionState) ([]byte, error) {
 	if !strings.HasPrefix(s.NegotiatedProtocol, withHeartbeats) {

@@ -72,7 +72,7 @@ func (l *Links) SetKeys(k Keys) {
 	}
 }
 
-// replaceKeys gives the members of which a secret was revoked.
+// replaceKeys returns the members of which a secret was revoked.
 func (l *Links) replaceKeys(k Keys) (members []string) {
 	t := &l.trust
 	t.mu.Lock()

@@ -1,5 +1,5 @@
 // Package emulator runs a node in this PC's QEMU: an AMD processor without hardware
-// acceleration, three NVMe disks, and a network card in a network that QEMU makes. From
+// acceleration, three NVMe disks, and a NIC in a network that QEMU makes. From
 // there the node reaches what the PC reaches, and only the PC reaches the node.
 //
 // Sources: QEMU's manual, chapter "Invocation".

@@ -113,7 +113,7 @@ func Find(name string) (string, error) {
 	return path, nil
 }
 
-// isThere tells whether a file exists.
+// isThere reports whether a file exists.
 func isThere(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil

@@ -10,7 +10,7 @@ import (
 	"ringo/api/bundle"
 )
 
-// with gives a bundle whose only network has these keys.
+// with returns a bundle whose only network has these keys.
 func with(t *testing.T, network string) *bundle.Bundle {
 	t.Helper()
 	var b bytes.Buffer

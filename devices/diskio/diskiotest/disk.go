@@ -149,7 +149,7 @@ func (d *Disk) Done() (lines []string) {
 	return lines
 }
 
-// Content gives whole sectors. Only writes change them.
+// Content returns whole sectors. Only writes change them.
 func (d *Disk) Content(offset uint64, n int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()

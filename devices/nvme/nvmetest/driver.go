@@ -123,7 +123,7 @@ func (q Queue) Completions() memory.GPA { return q.Submissions() + completionsAt
 // Clear empties both.
 func (q Queue) Clear() { q.Put(q.Completions(), make([]byte, Room-completionsAt)) }
 
-// Creation gives the admin commands that create both, with the vector of their number.
+// Creation returns the admin commands that create both, with the vector of their number.
 func (q Queue) Creation() (completion, submission Command) {
 	const contiguous, interrupts = 1, 2
 	id, size := uint32(q.ID), uint32(q.Size-1)<<16
@@ -131,7 +131,7 @@ func (q Queue) Creation() (completion, submission Command) {
 		Command{Opcode: 0x01, PRP: [2]memory.GPA{q.Submissions()}, Dwords: [6]uint32{size | id, id<<16 | contiguous}}
 }
 
-// Create creates both, and tells whether that has succeeded at once.
+// Create creates both, and reports whether that has succeeded at once.
 func (q Queue) Create() bool {
 	q.Clear()
 	completion, submission := q.Creation()

@@ -142,7 +142,7 @@ func (m *model) again() {
 	}
 }
 
-// held tells whether a request with that error is to be kept and tried again. A
+// held reports whether a request with that error is to be kept and tried again. A
 // request that is wrong stays wrong.
 func (m *model) held(err error) bool {
 	switch {

@@ -52,7 +52,7 @@ type request struct {
 	buf   [max(segmentSize, idSize)]byte
 }
 
-// requestOf gives the chain's request.
+// requestOf returns the chain's request.
 func (q *queue) requestOf(c *virtio.Chain) *request {
 	if r, ok := c.Request.(*request); ok {
 		return r

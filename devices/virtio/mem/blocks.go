@@ -18,13 +18,13 @@ type blocks struct {
 
 func (b *blocks) plugged() uint64 { return b.memory.Usage().Plugged }
 
-// holds tells whether a range is one or more whole blocks of the region.
+// holds reports whether a range is one or more whole blocks of the region.
 func (b *blocks) holds(r memory.Range) bool {
 	off := uint64(r.GPA - b.region.GPA)
 	return r.Size != 0 && (off|r.Size)%BlockSize == 0 && off < b.region.Size && r.Size <= b.region.Size-off
 }
 
-// state tells whether all, none or some blocks of a range are plugged.
+// state reports whether all, none or some blocks of a range are plugged.
 func (b *blocks) state(r memory.Range) uint16 {
 	first := b.memory.Hotplug().Plugged(r.GPA)
 	for off := BlockSize; off < r.Size; off += BlockSize {

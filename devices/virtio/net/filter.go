@@ -76,7 +76,7 @@ func (m *model) setTables(p []byte, long bool) bool {
 	return true
 }
 
-// wants tells whether the driver wants frames for an address.
+// wants reports whether the driver wants frames for an address.
 func (f *filter) wants(to ether.MAC) bool {
 	switch {
 	case f.promiscuous:

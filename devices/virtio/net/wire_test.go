@@ -45,7 +45,7 @@ func (e *end) Send(batch []ether.Frame) int {
 	return len(batch)
 }
 
-// receive gives frames to the device at this end.
+// receive returns frames to the device at this end.
 func (e *end) receive(batch []ether.Frame) int {
 	e.mu.Lock()
 	to := e.to

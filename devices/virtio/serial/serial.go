@@ -85,7 +85,7 @@ func (m *model) locked(f func()) {
 	f()
 }
 
-// IsOpen tells whether a program in the guest has the port open.
+// IsOpen reports whether a program in the guest has the port open.
 func (p *Port) IsOpen() (open bool) {
 	p.model.locked(func() { open = p.model.open })
 	return open
@@ -108,7 +108,7 @@ func (p *Port) Send(request []byte) {
 // SetMark stores a bit for the host, which goes with the saved state. The guest cannot change it.
 func (p *Port) SetMark(on bool) { p.model.locked(func() { p.model.marked = on }) }
 
-// Marked gives that bit.
+// Marked returns that bit.
 func (p *Port) Marked() (on bool) {
 	p.model.locked(func() { on = p.model.marked })
 	return on

@@ -149,7 +149,7 @@ func (d *Driver) ISR() uint64 { return d.Read(d.isr, 1) }
 func (d *Driver) Config(off uint64, n int) uint64       { return d.Read(d.config+off, n) }
 func (d *Driver) SetConfig(off uint64, n int, v uint64) { d.Write(d.config+off, n, v) }
 
-// Reset resets the device, and tells whether that is over.
+// Reset resets the device, and reports whether that is over.
 func (d *Driver) Reset() bool {
 	d.SetCommon(Status, 1, 0)
 	return d.Common(Status, 1) == 0

@@ -156,7 +156,7 @@ func (r *Ring) Scribble(p []byte) {
 	area(r.driver, 6+2*r.size)
 }
 
-// Wanted tells whether the device wants to be notified of what was added since
+// Wanted reports whether the device wants to be notified of what was added since
 // the last Kick.
 func (r *Ring) Wanted() bool {
 	switch {

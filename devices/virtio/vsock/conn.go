@@ -80,7 +80,7 @@ func (m *model) remove(c *Conn, err error) {
 	c.change.Broadcast()
 }
 
-// Read gives what the guest has sent. Data that came before the end is read
+// Read returns what the guest has sent. Data that came before the end is read
 // first.
 func (c *Conn) Read(p []byte) (int, error) {
 	m := c.model

@@ -29,7 +29,7 @@ type bar struct {
 	model Model
 }
 
-// NewFunction gives one without registers. Its interrupt line is 11.
+// NewFunction returns one without registers. Its interrupt line is 11.
 func NewFunction(vendor, product uint16, class uint32) *Function {
 	f := &Function{nextCap: 0x40}
 	binary.LittleEndian.PutUint16(f.Config[0:], vendor)

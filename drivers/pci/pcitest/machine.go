@@ -22,7 +22,7 @@ type Machine struct {
 
 var _ pci.Machine = (*Machine)(nil)
 
-// New gives a machine without devices.
+// New returns a machine without devices.
 func New() *Machine {
 	return &Machine{Mem: NewMemory(), functions: map[pci.Address]*Function{}, lines: map[int]*Interrupt{}}
 }

@@ -32,7 +32,7 @@ const (
 
 var _ dma.Memory = (*Memory)(nil)
 
-// NewMemory gives memory of which nothing is in use.
+// NewMemory returns memory of which nothing is in use.
 func NewMemory() *Memory {
 	return &Memory{pages: map[uint64]bool{}, blocks: map[uint64][]byte{}, confined: confined.Load(), behind: map[uint64]behind{}}
 }

@@ -161,7 +161,7 @@ func (c *Controller) reset() error {
 	return nil
 }
 
-// take gives memory for as long as the controller works.
+// take returns memory for as long as the controller works.
 func (c *Controller) take(n int) (dma.Block, error) {
 	b, err := c.device.DMA().Alloc(n, reach)
 	if err == nil {

@@ -157,7 +157,7 @@ func (l *link) Listen(at usb.Endpoint) (usb.Pipe, error) {
 	return &pipe{l, &e, at.Address, size}, err
 }
 
-// interval gives the exponent of how often the device is asked: once in a ms at most, so that
+// interval returns the exponent of how often the device is asked: once in a ms at most, so that
 // none keeps the machine busy, and every 8 ms at least: controllers of Texas Instruments go
 // wrong with more.
 func interval(speed usb.Speed, of uint8) int {

@@ -62,7 +62,7 @@ func (r *ring) position() uint64 { return r.addr + trbSize*uint64(r.next) }
 // eventRing is one that the controller writes.
 type eventRing struct{ ring }
 
-// take gives the next event, if there is one.
+// take returns the next event, if there is one.
 func (r *eventRing) take() (t trb, ok bool) {
 	w := r.words[4*r.next:][:4]
 	if t.control = w[3].Load(); t.control&trbCycle != r.cycle {

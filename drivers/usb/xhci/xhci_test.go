@@ -59,7 +59,7 @@ func (u *user) problem(where string, err error) {
 	u.problems = append(u.problems, where+": "+err.Error())
 }
 
-// take gives what was typed since it was called last, after all have come to rest.
+// take returns what was typed since it was called last, after all have come to rest.
 func (u *user) take() string {
 	synctest.Wait()
 	u.mu.Lock()

@@ -84,7 +84,7 @@ func (r *receiver) Receive(b *nicio.Batch) {
 	}
 }
 
-// gather adds the other buffers of a frame that has count of them, and tells whether it is
+// gather adds the other buffers of a frame that has count of them, and reports whether it is
 // complete. A device publishes them all at once.
 func (r *receiver) gather(b *nicio.Batch, count int) (complete bool) {
 	complete = count <= nicio.MaxBuffers
@@ -100,7 +100,7 @@ func (r *receiver) gather(b *nicio.Batch, count int) (complete bool) {
 	return complete
 }
 
-// giveBack puts a used slot into the queue again, and tells whether what the device says of it
+// giveBack puts a used slot into the queue again, and reports whether what the device says of it
 // can be true.
 func (r *receiver) giveBack(slot int, bytes uint32) bool {
 	if slot >= r.q.Slots() {

@@ -67,7 +67,7 @@ func (s *sender) Put(frames []ether.Frame) (taken int) {
 	return len(frames)
 }
 
-// makeRoom tells whether there is a slot and n bytes for a frame.
+// makeRoom reports whether there is a slot and n bytes for a frame.
 func (s *sender) makeRoom(n uint32, priority bool) bool {
 	s.reclaim()
 	size := uint32(len(s.slots))

@@ -60,7 +60,7 @@ func judge(response, status byte, sense []byte) error {
 	return err
 }
 
-// explain says which of the errors that disks have a sense key and code are, and
+// explain returns which of the errors that disks have a sense key and code are, and
 // whether that may pass.
 func explain(key, code, more byte) (what error, again bool) {
 	switch {

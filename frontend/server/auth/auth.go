@@ -49,7 +49,7 @@ func With(ctx context.Context, who *Identity) context.Context {
 	return context.WithValue(ctx, identityKey{}, who)
 }
 
-// From gives the identity that With has added, or nil.
+// From returns the identity that With has added, or nil.
 func From(ctx context.Context) *Identity {
 	who, _ := ctx.Value(identityKey{}).(*Identity)
 	return who
@@ -85,7 +85,7 @@ var (
 
 var crossOrigin = http.NewCrossOriginProtection()
 
-// Anonymous tells whether an error of Authenticate says no more than that nobody is logged in.
+// Anonymous reports whether an error of Authenticate says no more than that nobody is logged in.
 func Anonymous(err error) bool { return err == errAnonymous || err == errSessionEnded }
 
 // CheckOrigin refuses a request that a browser sends for the page of another site.
@@ -149,7 +149,7 @@ func (a *Authenticator) byToken(text string) (*Identity, error) {
 	return who, err
 }
 
-// Revoked tells whether the user was removed or got other rights since the request came, or its
+// Revoked reports whether the user was removed or got other rights since the request came, or its
 // credentials were withdrawn.
 func (a *Authenticator) Revoked(who *Identity) bool {
 	k, was := a.keys(), who.account

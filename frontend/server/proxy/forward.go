@@ -23,7 +23,7 @@ const (
 	maxTasks = 1024
 )
 
-// Route gives the node that has to answer a request, and the path there; "" for this node. It
+// Route returns the node that has to answer a request, and the path there; "" for this node. It
 // rewrites the path of a request that names this node.
 func (p *Proxy) Route(r *http.Request) (to, path string) {
 	if p.cfg.Member == nil || r.Header.Get(forwardedHeader) != "" {

@@ -41,7 +41,7 @@ func (s *Site) Drive(vm string, number int) Drive {
 
 const driveBuffer = 5 << 20
 
-// Command sends a packet command, and tells whether it has succeeded.
+// Command sends a packet command, and reports whether it has succeeded.
 func (d Drive) Command(cdb ...byte) bool {
 	d.port.SetMaster(true)
 	d.port.Start()

@@ -73,7 +73,7 @@ func (i *Installation) memberOnLoopback(api func() string) func(*server.Config) 
 	}
 }
 
-// isGuessed tells whether an address has the members' default port, which they try at any address that
+// isGuessed reports whether an address has the members' default port, which they try at any address that
 // they have seen. No test listens there, so another program may.
 func isGuessed(address string) bool { return strings.HasSuffix(address, ":"+strconv.Itoa(member.Port)) }
 

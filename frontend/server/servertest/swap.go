@@ -20,7 +20,7 @@ type Swap struct {
 	held    []func()
 }
 
-// WithSwap gives the nodes that are added so much memory for VMs, and a swap disk. With evict, they
+// WithSwap returns the nodes that are added so much memory for VMs, and a swap disk. With evict, they
 // evict pages at random although they are not short of memory.
 func (i *Installation) WithSwap(memory, swap uint64, evict bool) *Swap {
 	s := &Swap{}

@@ -42,7 +42,7 @@ func (a *Agent) Restore() {
 	a.replies = nil
 }
 
-// State tells whether the file systems are frozen, and what the clock was set to last.
+// State reports whether the file systems are frozen, and what the clock was set to last.
 func (a *Agent) State() (frozen bool, clock time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

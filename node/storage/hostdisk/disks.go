@@ -35,7 +35,7 @@ func New(all []Disk, inv *inventory.Current) *Disks {
 	return &Disks{inventory: inv, host: all, users: map[string]string{}, shares: map[block.Disk]*qos.Device{}}
 }
 
-// List gives the disks, with the names that the inventory gives them.
+// List returns the disks, with the names that the inventory gives them.
 func (s *Disks) List() []Disk {
 	s.mu.Lock()
 	defer s.mu.Unlock()

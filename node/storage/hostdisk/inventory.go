@@ -80,7 +80,7 @@ func (s *Disks) remembered(name string) string {
 	return ""
 }
 
-// guestOwns tells whether a VM was given exactly this disk or partition.
+// guestOwns reports whether a VM was given exactly this disk or partition.
 func (s *Disks) guestOwns(l Location) bool {
 	disks := s.List()
 	return slices.ContainsFunc(s.inventory.Get().Guests, func(name string) bool {

@@ -83,7 +83,7 @@ func uniqueIDs(disks []Disk, d *Disk) []string {
 	return slices.DeleteFunc(d.ids(), func(id string) bool { return len(matchID(disks, id)) > 1 })
 }
 
-// partitionNumber says which part of a disk a name means. ofPartition spells the names of
+// partitionNumber returns which part of a disk a name means. ofPartition spells the names of
 // the disk's partitions.
 func partitionNumber(name, disk string, ofPartition func(string, int) string) (int, bool) {
 	if name == disk {

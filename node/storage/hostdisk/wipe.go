@@ -76,7 +76,7 @@ func (s *Disks) OpenToErase(l Location, user string, clusterHas func(*slab.Heade
 	return s.Open(l, user, false)
 }
 
-// Overlaps tells whether the device of a name shares bytes with a location, by any path.
+// Overlaps reports whether the device of a name shares bytes with a location, by any path.
 func (s *Disks) Overlaps(l Location, name string) bool {
 	at, err := s.Find(name)
 	return err == nil && slices.ContainsFunc(s.pathsTo(l), at.overlaps)
@@ -96,7 +96,7 @@ func (s *Disks) CheckUnused(name string, pools []bundle.Pool, vms []*bundle.VM) 
 	return nil
 }
 
-// pathsTo gives a location and those that may be other paths to it: their disks have its serial
+// pathsTo returns a location and those that may be other paths to it: their disks have its serial
 // number or WWN, and they have the same headers.
 func (s *Disks) pathsTo(l Location) []Location {
 	all := []Location{l}

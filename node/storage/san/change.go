@@ -44,7 +44,7 @@ func (m *Manager) Check(next *bundle.Bundle) error {
 	return fmt.Errorf("the SAN's target is %w by %s", errdefs.ErrInUse, strings.Join(users, ", "))
 }
 
-// losesSubnet tells whether a storage network has a static address in a portal's subnet, and none will.
+// losesSubnet reports whether a storage network has a static address in a portal's subnet, and none will.
 // That network may go over to a gateway or to dynamic addresses instead.
 func losesSubnet(last, next *bundle.Bundle, portal string) bool {
 	at, err := netip.ParseAddrPort(portal)

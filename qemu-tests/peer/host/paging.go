@@ -102,7 +102,7 @@ func evict(group string) error {
 	return errors.New("the guest's pages stay in RAM")
 }
 
-// paged gives two counters of /proc/vmstat and the busy time, less an earlier reading. A nanosecond is a tick.
+// paged returns two counters of /proc/vmstat and the busy time, less an earlier reading. A nanosecond is a tick.
 func paged(wanted, other string, before peer.Paged) (peer.Paged, error) {
 	pages, err1 := sum("/proc/vmstat", `(?m)^`+wanted+` (\d+)`)
 	elsewhere, err2 := sum("/proc/vmstat", `(?m)^`+other+` (\d+)`)

@@ -106,7 +106,7 @@ func (d Digests) Begin(out []byte, h *Header, n int) (all []byte, data Segment) 
 // Segment is the place of a PDU's data in a buffer.
 type Segment struct{ At, Length int }
 
-// In gives the data.
+// In returns the data.
 func (s Segment) In(out []byte) []byte { return out[s.At:][:s.Length] }
 
 // End writes the digest of a PDU's data.

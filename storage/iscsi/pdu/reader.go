@@ -58,7 +58,7 @@ func (r *Reader) Data(h *Header) ([]byte, error) {
 	return r.buf, nil
 }
 
-// Stream gives the data segment in parts as it arrives. Only the result tells whether they were right.
+// Stream gives the data segment in parts as it arrives. Only the result reports whether they were right.
 func (r *Reader) Stream(h *Header, to func(part []byte)) error {
 	n := h.Length()
 	if n == 0 {

@@ -42,7 +42,7 @@ func Memory(severity cper.Severity, fru string, address uint64) []byte {
 	return Entry(MemoryType, severity, fru, append(s, make([]byte, 7)...))
 }
 
-// GUID gives the bytes of one: its first three numbers are little-endian.
+// GUID returns the bytes of one: its first three numbers are little-endian.
 func GUID(text string) []byte {
 	b, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
 	if err != nil {
