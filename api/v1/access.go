@@ -26,14 +26,14 @@ type Session struct {
 	Role    string     `json:"role" enum:"monitor,view,operate,administer"`
 	By      string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
 	Expires *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
-	Tags    Names      `json:"tags,omitempty" doc:"the role is limited to the VMs with one of them"`
+	Tags    Names      `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
 	TOTP    bool       `json:"totp,omitempty" doc:"a login needs a one-time code"`
 }
 
 // NewToken is the body of POST /v1/tokens.
 type NewToken struct {
-	Role string `json:"role,omitempty" enum:"monitor,view,operate,administer" doc:"at most that of the user; nothing: that"`
-	Days int    `json:"days,omitempty" minimum:"1" maximum:"3650" doc:"how long it is good; nothing: 90"`
+	Role string `json:"role,omitempty" enum:"monitor,view,operate,administer" doc:"at most the user's role. Default: the user's role"`
+	Days int    `json:"days,omitempty" minimum:"1" maximum:"3650" doc:"lifetime in days. Default: 90"`
 	Name string `json:"name,omitempty" maxLength:"63" doc:"for lists and the audit log"`
 }
 
@@ -62,7 +62,7 @@ type ListedToken struct {
 type User struct {
 	Name string `json:"name"`
 	Role string `json:"role" enum:"monitor,view,operate,administer"`
-	Tags Names  `json:"tags,omitempty" doc:"the role is limited to the VMs with one of them"`
+	Tags Names  `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
 	TOTP bool   `json:"totp,omitempty" doc:"a login needs a one-time code"`
 }
 
@@ -70,14 +70,14 @@ type User struct {
 type NewUser struct {
 	Name string `json:"name" maxLength:"63"`
 	Role string `json:"role" enum:"monitor,view,operate,administer"`
-	Tags Names  `json:"tags,omitempty" doc:"limit the role view or operate to the VMs with one of them"`
+	Tags Names  `json:"tags,omitempty" doc:"limit the role view or operate to VMs with one of these tags"`
 }
 
 // UserChange is the body of PATCH /v1/users/NAME. What it leaves out stays.
 type UserChange struct {
 	Role        string `json:"role,omitempty" enum:"monitor,view,operate,administer"`
-	Tags        Names  `json:"tags,omitempty" doc:"limit the role view or operate to the VMs with one of them"`
-	AllVMs      bool   `json:"all-vms,omitempty" doc:"remove that limit"`
+	Tags        Names  `json:"tags,omitempty" doc:"limit the role view or operate to VMs with one of these tags"`
+	AllVMs      bool   `json:"all-vms,omitempty" doc:"remove the limit to tags"`
 	NewPassword bool   `json:"new-password,omitempty" doc:"generate a password, which ends the user's sessions and tokens"`
 	ResetTOTP   bool   `json:"reset-totp,omitempty" doc:"let the user log in without a one-time code"`
 }
@@ -85,12 +85,12 @@ type UserChange struct {
 // AccessChange is the answer to a change of users, tokens or certificates.
 type AccessChange struct {
 	Password string   `json:"password,omitempty" doc:"the generated password; it is shown once"`
-	Warnings []string `json:"warnings,omitempty" doc:"the nodes that lack the change so far, or will lose it when they restart"`
+	Warnings []string `json:"warnings,omitempty" doc:"nodes that do not have the change yet, or will lose it when they restart"`
 }
 
 // PasswordChange is the body of PUT /v1/session/password.
 type PasswordChange struct {
-	Password string `json:"password" maxLength:"256" doc:"the present one"`
+	Password string `json:"password" maxLength:"256" doc:"the current password"`
 	New      string `json:"new" minLength:"12" maxLength:"256"`
 }
 
@@ -103,14 +103,14 @@ type TOTPSecret struct {
 // TOTPChange is the body of PUT /v1/session/totp.
 type TOTPChange struct {
 	Password string `json:"password" maxLength:"256"`
-	Secret   string `json:"secret,omitempty" maxLength:"128" doc:"nothing: turn one-time codes off"`
-	Code     string `json:"code" maxLength:"16" doc:"of the new secret; without one, of the present secret"`
+	Secret   string `json:"secret,omitempty" maxLength:"128" doc:"the new secret; omit it to turn one-time codes off"`
+	Code     string `json:"code" maxLength:"16" doc:"a code of the new secret, or of the current one if there is no new secret"`
 }
 
 // Certificate is a TLS certificate that browsers get in the place of the installation's own.
 type Certificate struct {
-	Name    string    `json:"name" doc:"its first host"`
-	Hosts   []string  `json:"hosts" doc:"the names and addresses that it is shown for"`
+	Name    string    `json:"name" doc:"the certificate's first host name"`
+	Hosts   []string  `json:"hosts" doc:"the names and addresses that the certificate is served for"`
 	Issuer  string    `json:"issuer"`
 	Expires time.Time `json:"expires"`
 }

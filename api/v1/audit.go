@@ -23,9 +23,9 @@ type AuditEntry struct {
 	Seq     uint64    `json:"seq" doc:"counts the entries of its node"`
 	Time    time.Time `json:"time"`
 	Node    string    `json:"node,omitempty"`
-	User    string    `json:"user,omitempty" doc:"nothing: nobody has authenticated"`
-	UserID  string    `json:"user-id,omitempty" doc:"of a task: tells that user from others who have had the name"`
-	By      string    `json:"by,omitempty" enum:"session,token,certificate,console,key-folder,node" doc:"node: another node has asked, as a step of the user's request"`
+	User    string    `json:"user,omitempty" doc:"absent if nobody has authenticated"`
+	UserID  string    `json:"user-id,omitempty" doc:"for a task: distinguishes the user from earlier ones of the same name"`
+	By      string    `json:"by,omitempty" enum:"session,token,certificate,console,key-folder,node" doc:"node: another node made the request, as a step of the user's"`
 	Token   string    `json:"token,omitempty" doc:"the token's name, or its ID"`
 	From    string    `json:"from,omitempty" doc:"the client's address"`
 	Via     string    `json:"via,omitempty" doc:"the node that has forwarded the request"`
@@ -36,7 +36,7 @@ type AuditEntry struct {
 	Error   string    `json:"error,omitempty"`
 	Task    string    `json:"task,omitempty" doc:"the ID of the task that has started or ended"`
 	Seconds float64   `json:"seconds,omitempty" doc:"how long the task took"`
-	Omitted int       `json:"omitted,omitempty" doc:"how many entries before it were left out, because they came too fast"`
+	Omitted int       `json:"omitted,omitempty" doc:"number of earlier entries that were dropped by the rate limit"`
 }
 
 // Audit is the answer of GET /v1/audit.
@@ -52,7 +52,7 @@ type AuditQuery struct {
 	Object string    `query:"object" maxLength:"255" doc:"a part of the object's name"`
 	Since  time.Time `query:"since"`
 	Before time.Time `query:"before"`
-	Limit  int       `query:"limit" minimum:"0" maximum:"10000" doc:"how many of the newest; nothing: 200"`
+	Limit  int       `query:"limit" minimum:"0" maximum:"10000" doc:"number of entries, the newest first. Default: 200"`
 	Local  bool      `query:"local" doc:"leave out the other nodes of the cluster"`
 }
 

@@ -4,17 +4,17 @@ package v1
 type Cluster struct {
 	Name    string      `json:"name"`
 	Self    string      `json:"self" doc:"the node that answers"`
-	Members []Member    `json:"members" doc:"by name"`
+	Members []Member    `json:"members" doc:"sorted by name"`
 	VMs     []ClusterVM `json:"vms" doc:"HA VMs and the local VMs of all nodes, by name"`
-	Links   []Link      `json:"links" doc:"as all nodes that answer find them; by node, peer and address"`
-	Moves   []Moving    `json:"moves" doc:"VMs on their way from node to node; by node and name"`
+	Links   []Link      `json:"links" doc:"links as measured by all nodes that answer, sorted by node, peer and address"`
+	Moves   []Moving    `json:"moves" doc:"running live migrations, sorted by node and name"`
 	// Processor is the cluster's baseline.
 	Processor *Processor `json:"processor,omitempty" doc:"the CPU baseline of HA VMs from their next start on; absent if a node does not report its CPU features, and then each VM sees its node's processor"`
 
-	PreferredSite string `json:"preferred-site,omitempty" doc:"the site that has the leader, and goes on when the link between the sites is cut"`
+	PreferredSite string `json:"preferred-site,omitempty" doc:"the site that has the leader, and keeps quorum when the link between the sites is cut"`
 
-	Failover  int    `json:"failover,omitempty" doc:"for the loss of how many nodes it keeps room; nothing: 0"`
-	Shortfall string `json:"shortfall,omitempty" doc:"why it lacks that room now, and what would help"`
+	Failover  int    `json:"failover,omitempty" doc:"node failures for which capacity is reserved. Default: 0"`
+	Shortfall string `json:"shortfall,omitempty" doc:"why the failover capacity is missing, and what would help"`
 
 	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
@@ -29,21 +29,21 @@ type RollingUpdate struct {
 
 // Processor is one that guests can see wherever they run.
 type Processor struct {
-	Vendor      string   `json:"vendor" doc:"as CPUID tells it: GenuineIntel or AuthenticAMD"`
-	AddressBits int      `json:"address-bits" doc:"of physical addresses"`
-	Features    []string `json:"features" maxItems:"1024" doc:"by their names in Linux's /proc/cpuinfo"`
+	Vendor      string   `json:"vendor" doc:"CPUID vendor: GenuineIntel or AuthenticAMD"`
+	AddressBits int      `json:"address-bits" doc:"width of physical addresses"`
+	Features    []string `json:"features" maxItems:"1024" doc:"CPU features, named as in Linux's /proc/cpuinfo"`
 }
 
 // Member is a node of a cluster.
 type Member struct {
 	Name      string   `json:"name"`
-	Addresses []string `json:"addresses" doc:"of its API"`
-	Site      string   `json:"site,omitempty" doc:"where it stands"`
-	Leads     bool     `json:"leads" doc:"it is the Raft leader, and places VMs"`
-	Votes     bool     `json:"votes" doc:"it is a voter; the cluster has quorum while a majority of the voters is up"`
-	Away      bool     `json:"away" doc:"it gets no VMs, for maintenance"`
-	Witness   bool     `json:"witness" doc:"it only votes"`
-	Problem   string   `json:"problem,omitempty" doc:"why it does not answer"`
+	Addresses []string `json:"addresses" doc:"addresses of the node's API"`
+	Site      string   `json:"site,omitempty" doc:"the node's site"`
+	Leads     bool     `json:"leads" doc:"the Raft leader, which places VMs"`
+	Votes     bool     `json:"votes" doc:"a voter; the cluster has quorum while a majority of the voters is up"`
+	Away      bool     `json:"away" doc:"in maintenance mode: no VMs are placed on it"`
+	Witness   bool     `json:"witness" doc:"a witness, which only votes"`
+	Problem   string   `json:"problem,omitempty" doc:"why the node does not answer"`
 	Software  string   `json:"software,omitempty" doc:"version of Ringo"`
 	CPUs      int      `json:"cpus" doc:"the CPUs that run VMs"`
 	Memory    Memory   `json:"memory"`
@@ -57,20 +57,20 @@ type Member struct {
 // ClusterVM is a VM somewhere in a cluster.
 type ClusterVM struct {
 	Name      string   `json:"name"`
-	Node      string   `json:"node,omitempty" doc:"where it is; nothing: it is off and belongs to no node"`
-	Protected bool     `json:"protected" doc:"the cluster decides where it runs, and starts it again if its node is lost"`
-	Site      string   `json:"site,omitempty" doc:"the site that it prefers"`
+	Node      string   `json:"node,omitempty" doc:"the VM's node; absent if it is off and not placed"`
+	Protected bool     `json:"protected" doc:"an HA VM: the cluster places it, and restarts it if its node is lost"`
+	Site      string   `json:"site,omitempty" doc:"preferred site"`
 	Tags      []string `json:"tags,omitempty"`
-	State     string   `json:"state" doc:"as that of a VM, or unknown"`
+	State     string   `json:"state" doc:"the VM's state, or unknown"`
 	Reason    string   `json:"reason,omitempty" doc:"why it is off or paused"`
-	Waiting   string   `json:"waiting,omitempty" doc:"as that of a VM"`
+	Waiting   string   `json:"waiting,omitempty" doc:"what the VM is waiting for"`
 	Uptime    float64  `json:"uptime" doc:"seconds since it was started"`
 	VCPUs     int      `json:"vcpus"`
 	Memory    uint64   `json:"memory" doc:"RAM in bytes"`
 	Load      Load     `json:"load"`
 	Usual     float64  `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
 	// Addresses and Pending are those of VM.
-	Addresses []string `json:"addresses,omitempty" doc:"as those of a VM"`
+	Addresses []string `json:"addresses,omitempty" doc:"the guest's IP addresses"`
 	Pending   int      `json:"pending,omitempty" doc:"how many changes of its definition are not in effect yet"`
 	// Barred is that of VM.
 	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
@@ -82,8 +82,8 @@ type Moving struct {
 	From  string `json:"from"`
 	To    string `json:"to"`
 	Done  uint64 `json:"done" doc:"bytes that were sent"`
-	Total uint64 `json:"total" doc:"bytes in all, as far as is known; 0 at first"`
-	Task  string `json:"task,omitempty" doc:"of the node that it leaves, which does nothing else: cancel that, and the VM stays"`
+	Total uint64 `json:"total" doc:"total bytes, as far as known; 0 at first"`
+	Task  string `json:"task,omitempty" doc:"the migration's task on the source node; canceling it leaves the VM there"`
 }
 
 // StateUnknown is that of a VM whose node does not answer.
@@ -101,30 +101,30 @@ type JoinCluster struct {
 
 // LeaveCluster is the body of POST /v1/cluster/leave.
 type LeaveCluster struct {
-	Force bool `json:"force,omitempty" doc:"forget a cluster that does not answer"`
+	Force bool `json:"force,omitempty" doc:"leave even if the cluster does not answer"`
 }
 
 // NewMember is the body of POST /v1/cluster/members, by which a node asks to be taken in.
 type NewMember struct {
 	Name      string   `json:"name" minLength:"1" maxLength:"63"`
-	Addresses []string `json:"addresses" maxItems:"16" doc:"where other nodes reach it"`
-	API       []string `json:"api" maxItems:"16" doc:"where users reach it"`
-	Witness   bool     `json:"witness,omitempty" doc:"it only votes"`
+	Addresses []string `json:"addresses" maxItems:"16" doc:"the addresses at which other nodes reach it"`
+	API       []string `json:"api" maxItems:"16" doc:"the address at which users reach it"`
+	Witness   bool     `json:"witness,omitempty" doc:"a witness, which only votes"`
 	// Processor is the node's offer, of which earlier versions do not know.
 	Processor *Processor `json:"processor,omitempty" doc:"CPU features offered to migratable guests"`
 }
 
 // Invitation is what a node has to know to join a cluster.
 type Invitation struct {
-	Cluster string              `json:"cluster" doc:"its number"`
+	Cluster string              `json:"cluster" doc:"ID of the cluster"`
 	Name    string              `json:"name"`
-	Members map[string][]string `json:"members" doc:"where other nodes reach them"`
+	Members map[string][]string `json:"members" doc:"the addresses at which other nodes reach them"`
 }
 
 // TieBreak is the body of PUT /v1/cluster/tie-break.
 type TieBreak struct {
-	Unit  string `json:"unit" minLength:"1" maxLength:"127" doc:"a LUN that nobody else uses, as SAN/NUMBER; it holds zeros"`
-	Check bool   `json:"check,omitempty" doc:"only look whether this node could use it"`
+	Unit  string `json:"unit" minLength:"1" maxLength:"127" doc:"an unused LUN that holds only zeros, as SAN/NUMBER"`
+	Check bool   `json:"check,omitempty" doc:"only check whether this node could use the LUN"`
 }
 
 // PreferredSite is the body of PUT /v1/cluster/preferred-site.
@@ -134,7 +134,7 @@ type PreferredSite struct {
 
 // Failover is the body of PUT /v1/cluster/failover.
 type Failover struct {
-	Nodes int `json:"nodes" minimum:"0" maximum:"1" doc:"1: refuse starts after which the loss of a node would leave HA VMs without one; 0: refuse none"`
+	Nodes int `json:"nodes" minimum:"0" maximum:"1" doc:"1: refuse starts after which the loss of a node would leave HA VMs without capacity; 0: reserve none"`
 }
 
 // Drain is the body of POST /v1/cluster/drain.
@@ -145,15 +145,15 @@ type Drain struct {
 
 // Protect is the body of POST /v1/vms/NAME/protect.
 type Protect struct {
-	Priority int    `json:"priority,omitempty" minimum:"-1000" maximum:"1000" doc:"VMs with a higher one are started first when a node is lost"`
-	Apart    string `json:"apart,omitempty" maxLength:"63" doc:"VMs with the same word run on different nodes where possible"`
+	Priority int    `json:"priority,omitempty" minimum:"-1000" maximum:"1000" doc:"VMs with a higher priority restart first after a failover"`
+	Apart    string `json:"apart,omitempty" maxLength:"63" doc:"anti-affinity group: its VMs run on different nodes where possible"`
 	Site     string `json:"site,omitempty" maxLength:"63" doc:"the VM runs in this site if a node there has room"`
 }
 
 // Balance is a proposal which VMs of the cluster should move.
 type Balance struct {
-	Version string        `json:"version" doc:"for If-Match; another one when other migrations are proposed"`
-	Moves   []BalanceMove `json:"moves" doc:"one after the other"`
+	Version string        `json:"version" doc:"for If-Match; changes when other migrations are proposed"`
+	Moves   []BalanceMove `json:"moves" doc:"proposed migrations, in order"`
 	Nodes   []BalanceNode `json:"nodes" doc:"the nodes that are up and not in maintenance mode"`
 	Why     string        `json:"why,omitempty" doc:"why no migration helps"`
 }

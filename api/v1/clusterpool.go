@@ -4,15 +4,15 @@ package v1
 type NewClusterPool struct {
 	Name   string   `json:"name" maxLength:"63"`
 	LUNs   []string `json:"luns" minItems:"1" maxItems:"64" doc:"each SAN/NUMBER, or NODE:DISK for a node's own disk or partition"`
-	Copies int      `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"of new volumes; by default 1 if all LUNs are of one SAN or node, else 2"`
-	Erase  bool     `json:"erase,omitempty" doc:"the LUNs may hold data, which is lost"`
+	Copies int      `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"copies of new volumes. Default: 1 if all LUNs are of one SAN or node, else 2"`
+	Erase  bool     `json:"erase,omitempty" doc:"allow LUNs that hold data, which is destroyed"`
 }
 
 // AddLUN is the body of POST /v1/pools/NAME/add.
 type AddLUN struct {
 	LUN   string `json:"lun" maxLength:"320" doc:"SAN/NUMBER, or NODE:DISK for a node's own disk or partition"`
-	Erase bool   `json:"erase,omitempty" doc:"it may hold data, which is lost"`
-	Adopt bool   `json:"adopt,omitempty" doc:"for other nodes: take it with its content, as a step of an adoption"`
+	Erase bool   `json:"erase,omitempty" doc:"allow a LUN that holds data, which is destroyed"`
+	Adopt bool   `json:"adopt,omitempty" doc:"used between nodes: add the LUN with its content, as a step of an adoption"`
 }
 
 // RemoveLUN is the body of POST /v1/pools/NAME/remove.
@@ -34,7 +34,7 @@ type Adopt struct {
 // PoolDetails is a pool with its LUNs. The lists are empty for a pool of ringo.yaml.
 type PoolDetails struct {
 	Pool
-	Slab     uint64          `json:"slab,omitempty" doc:"bytes in which volumes take space from the LUNs"`
+	Slab     uint64          `json:"slab,omitempty" doc:"slab size: the unit in which volumes take space from the LUNs, in bytes"`
 	LUNs     []PoolLUN       `json:"luns"`
 	Degraded []VolumeDetails `json:"degraded" doc:"the first 100 volumes that lack a current copy, those in a resync first"`
 }
@@ -58,7 +58,7 @@ const (
 // Route is the way of a node's I/O to a LUN.
 type Route struct {
 	Node       string `json:"node"`
-	Site       string `json:"site,omitempty" doc:"of the node"`
+	Site       string `json:"site,omitempty" doc:"the node's site"`
 	State      string `json:"state" enum:"direct,redirected,none"`
 	Via        string `json:"via,omitempty" doc:"the node that forwards its I/O"`
 	Outdated   bool   `json:"outdated,omitempty" doc:"the node does not answer; this was its last route"`
@@ -80,9 +80,9 @@ type Copy struct {
 	LUNs        []string `json:"luns"`
 	Site        string   `json:"site,omitempty"`
 	State       string   `json:"state" enum:"current,stale,empty,resyncing" doc:"stale: it has missed writes; empty: it has nothing yet"`
-	Unreachable bool     `json:"unreachable,omitempty" doc:"it is current, and the node has no route to it; it becomes stale when the volume is next opened"`
+	Unreachable bool     `json:"unreachable,omitempty" doc:"the copy is current, but the node has no route to it; it becomes stale when the volume is next opened"`
 	Total       uint64   `json:"total,omitempty" doc:"bytes that its resync has to copy"`
-	Left        uint64   `json:"left,omitempty" doc:"how many of them are left"`
+	Left        uint64   `json:"left,omitempty" doc:"bytes that the resync has yet to copy"`
 }
 
 // CopyResyncing is the state of a copy that is being made current.
@@ -95,11 +95,11 @@ type Copies struct {
 
 // VolumeClone is the body of POST /v1/volumes/POOL/NAME/clone.
 type VolumeClone struct {
-	Name string `json:"name" maxLength:"127" doc:"POOL/NAME, which must not be there yet"`
+	Name string `json:"name" maxLength:"127" doc:"POOL/NAME; must not exist"`
 	Full bool   `json:"full,omitempty" doc:"copy the data of a template too; a clone in another pool is always full"`
 }
 
 // Salvage is the body of POST /v1/volumes/POOL/NAME/salvage.
 type Salvage struct {
-	Name string `json:"name" maxLength:"127" doc:"POOL/NAME in the same pool, which must not be there yet"`
+	Name string `json:"name" maxLength:"127" doc:"new POOL/NAME in the same pool; must not exist"`
 }

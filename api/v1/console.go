@@ -12,9 +12,9 @@ type ConsoleMessage struct {
 	Live uint64 `json:"live"`
 	// Lost is how many bytes before At are gone, because they were not read in time.
 	Lost     uint64 `json:"lost,omitempty"`
-	Keyboard bool   `json:"keyboard" doc:"what this client types reaches the guest"`
-	Typist   string `json:"typist,omitempty" doc:"who else has the keyboard"`
+	Keyboard bool   `json:"keyboard" doc:"this client's input reaches the guest"`
+	Typist   string `json:"typist,omitempty" doc:"the other user who has the keyboard"`
 	State    string `json:"state" doc:"state of the VM"`
 	Reason   string `json:"reason,omitempty" doc:"why the VM is off"`
-	Take     bool   `json:"take,omitempty" doc:"from a client: give me the keyboard"`
+	Take     bool   `json:"take,omitempty" doc:"sent by a client to take the keyboard"`
 }

@@ -7,7 +7,7 @@ import (
 
 // Problem is one thing that is wrong in a request.
 type Problem struct {
-	Line    int    `json:"line,omitempty" doc:"in the text that was sent, from 1"`
+	Line    int    `json:"line,omitempty" doc:"line in the submitted text, from 1"`
 	Field   string `json:"field,omitempty" doc:"the key of the definition, such as disks[0].volume, or the field of the request"`
 	Message string `json:"message"`
 }
@@ -24,8 +24,8 @@ func (p Problem) String() string {
 // NewDefinition is the body of POST /v1/definitions.
 type NewDefinition struct {
 	Text   string `json:"text" doc:"an entry of vms in ringo.yaml"`
-	DryRun bool   `json:"dry-run,omitempty" doc:"only check it"`
-	Force  bool   `json:"force,omitempty" doc:"what would keep the VM from starting is a warning, not an error"`
+	DryRun bool   `json:"dry-run,omitempty" doc:"only check the definition"`
+	Force  bool   `json:"force,omitempty" doc:"treat what would keep the VM from starting as a warning, not an error"`
 }
 
 // Operations of an Edit.
@@ -46,7 +46,7 @@ type Edit struct {
 // NewDisk is a disk on a new, empty volume.
 type NewDisk struct {
 	Size uint64 `json:"size" minimum:"1" doc:"bytes"`
-	Pool string `json:"pool,omitempty" maxLength:"63" doc:"nothing: that of the VM's first volume, or the only one"`
+	Pool string `json:"pool,omitempty" maxLength:"63" doc:"Default: the pool of the VM's first volume, or the only pool"`
 }
 
 // VMPatch is the body of PATCH /v1/vms/NAME.
@@ -54,8 +54,8 @@ type VMPatch struct {
 	Text     string    `json:"text,omitempty" doc:"replaces the definition, before the edits"`
 	Edits    []Edit    `json:"edits,omitempty" maxItems:"256" doc:"applied in their order"`
 	NewDisks []NewDisk `json:"new-disks,omitempty" maxItems:"16"`
-	DryRun   bool      `json:"dry-run,omitempty" doc:"only check it"`
-	Force    bool      `json:"force,omitempty" doc:"what would keep the VM from starting is a warning, not an error"`
+	DryRun   bool      `json:"dry-run,omitempty" doc:"only check the definition"`
+	Force    bool      `json:"force,omitempty" doc:"treat what would keep the VM from starting as a warning, not an error"`
 }
 
 // Defined is a definition that was stored, or would be.
@@ -63,7 +63,7 @@ type Defined struct {
 	Name     string    `json:"name"`
 	Text     string    `json:"text" doc:"after a dry run without the MAC addresses and the UUID that the node chooses"`
 	Warnings []Problem `json:"warnings,omitempty" doc:"what keeps the VM from starting"`
-	Pending  bool      `json:"pending,omitempty" doc:"a part of it waits for the VM's next start"`
+	Pending  bool      `json:"pending,omitempty" doc:"a part of the change is pending until the VM's next start"`
 }
 
 // What a client uploads for a Provision.
@@ -79,20 +79,20 @@ const NoNetwork = "none"
 // ISO, Template and From.
 type Provision struct {
 	Name     string `json:"name" maxLength:"63"`
-	Upload   string `json:"upload,omitempty" enum:"image,iso" doc:"the client uploads this to the volume that the check names, before it asks for the VM"`
+	Upload   string `json:"upload,omitempty" enum:"image,iso" doc:"a file that the client uploads to the volume that the check names, before it creates the VM"`
 	ISO      string `json:"iso,omitempty" maxLength:"127" doc:"POOL/NAME of an installation medium"`
 	Template string `json:"template,omitempty" maxLength:"127" doc:"POOL/NAME of a cloud image, of which the disk is a copy or a linked clone"`
-	From     string `json:"from,omitempty" maxLength:"63" doc:"a stopped or paused VM to clone; what is left out below stays as it has it"`
+	From     string `json:"from,omitempty" maxLength:"63" doc:"a stopped or paused VM to clone; omitted fields keep its values"`
 
-	Memory   uint64   `json:"memory,omitempty" doc:"bytes; nothing: 2 GiB"`
+	Memory   uint64   `json:"memory,omitempty" doc:"bytes. Default: 2 GiB"`
 	VCPUs    int      `json:"vcpus,omitempty"`
 	OS       string   `json:"os,omitempty"`
-	Firmware string   `json:"firmware,omitempty" doc:"nothing: uefi"`
-	Disk     uint64   `json:"disk,omitempty" doc:"bytes; nothing: the size of the image, or 32 GiB"`
-	Pool     string   `json:"pool,omitempty" maxLength:"63" doc:"nothing: that of the template, or the only one that fits"`
-	Network  string   `json:"network,omitempty" doc:"nothing: the only one for VMs; none: no NIC"`
+	Firmware string   `json:"firmware,omitempty" doc:"Default: uefi"`
+	Disk     uint64   `json:"disk,omitempty" doc:"bytes. Default: the size of the image, or 32 GiB"`
+	Pool     string   `json:"pool,omitempty" maxLength:"63" doc:"Default: the template's pool, or the only suitable one"`
+	Network  string   `json:"network,omitempty" doc:"none: no NIC. Default: the only network for VMs"`
 	VLAN     int      `json:"vlan,omitempty"`
-	Address  []string `json:"address,omitempty" doc:"for cloud-init; nothing: DHCP"`
+	Address  []string `json:"address,omitempty" doc:"address for cloud-init. Default: DHCP"`
 	Gateway  []string `json:"gateway,omitempty"`
 	DNS      []string `json:"dns,omitempty"`
 	SSHKeys  []string `json:"ssh-keys,omitempty"`
@@ -116,12 +116,12 @@ type Rename struct {
 
 // DeleteWithDisks is the body of POST /v1/vms/NAME/delete-with-disks.
 type DeleteWithDisks struct {
-	Snapshots bool `json:"snapshots,omitempty" doc:"delete its snapshots too, for good; without this a VM that has some is refused"`
-	DryRun    bool `json:"dry-run,omitempty" doc:"only say what would become of the volumes"`
+	Snapshots bool `json:"snapshots,omitempty" doc:"also delete its snapshots, permanently; without this a VM with snapshots is refused"`
+	DryRun    bool `json:"dry-run,omitempty" doc:"only report what would happen to the volumes"`
 }
 
 // DeletedVolume is what became of a volume of a deleted VM.
 type DeletedVolume struct {
 	Name string `json:"name" doc:"POOL/NAME"`
-	Kept string `json:"kept,omitempty" doc:"why it stays; nothing: it is in the trash"`
+	Kept string `json:"kept,omitempty" doc:"why the volume was kept; absent if it is in the trash"`
 }

@@ -5,11 +5,11 @@ import "strings"
 // Error is the body of every answer that is no success.
 type Error struct {
 	Status int    `json:"status" doc:"the HTTP status"`
-	Asked  string `json:"asked" doc:"what was asked for"`
-	Found  string `json:"found" doc:"why it was not done"`
-	Do     string `json:"do,omitempty" doc:"what helps"`
+	Asked  string `json:"asked" doc:"the operation that failed"`
+	Found  string `json:"found" doc:"the reason for the failure"`
+	Do     string `json:"do,omitempty" doc:"the suggested remedy"`
 	// Problems is a pointer so that Error stays comparable.
-	Problems *[]Problem `json:"problems,omitempty" doc:"what found says about a definition, by line and field"`
+	Problems *[]Problem `json:"problems,omitempty" doc:"the faults of a definition, by line and field"`
 }
 
 // Error returns all of it in one line or two.

@@ -23,7 +23,7 @@ type Loads struct {
 	Node Load            `json:"node" doc:"all VMs together"`
 	VMs  map[string]Load `json:"vms" doc:"running and paused VMs, by name"`
 
-	Warnings []string `json:"warnings,omitempty" doc:"those of the node's problems that say that it is short of memory, or that its swap fails"`
+	Warnings []string `json:"warnings,omitempty" doc:"the node's problems that concern memory shortage or swap"`
 }
 
 // Changed says that a list should be fetched anew.

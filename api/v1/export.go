@@ -10,7 +10,7 @@ const BackupSnapshot = "backup+"
 
 // NewExport is the body of POST /v1/vms/NAME/exports.
 type NewExport struct {
-	Owner  string      `json:"owner,omitempty" pattern:"^[a-z0-9]{4}$" doc:"who keeps the snapshot as the base of the next backup; earlier exports of this owner and VM end. Nothing: the snapshot is deleted with the export"`
+	Owner  string      `json:"owner,omitempty" pattern:"^[a-z0-9]{4}$" doc:"the owner that keeps the snapshot as the base of the next backup; earlier exports of this owner and VM end. Default: the snapshot is deleted with the export"`
 	Resume SnapshotRef `json:"resume,omitzero" doc:"export this snapshot of the owner instead of a new one"`
 	Base   SnapshotRef `json:"base,omitzero" doc:"an earlier snapshot of the owner, to compare with"`
 	Skip   []int       `json:"skip,omitempty" maxItems:"64" doc:"numbers of disks to leave out"`
@@ -19,7 +19,7 @@ type NewExport struct {
 // SnapshotRef names a snapshot of an Export.
 type SnapshotRef struct {
 	Name string `json:"name" maxLength:"63"`
-	ID   string `json:"id" maxLength:"63" doc:"tells it from any other of this name"`
+	ID   string `json:"id" maxLength:"63" doc:"distinguishes the snapshot from others of the same name"`
 }
 
 // Export is a VM at one instant, open for reading. It ends after two minutes without a download.
@@ -27,12 +27,12 @@ type Export struct {
 	ID         string       `json:"id"`
 	Made       time.Time    `json:"made"`
 	Origin     string       `json:"origin" doc:"the node's cluster, or the node"`
-	Snapshot   SnapshotRef  `json:"snapshot,omitzero" doc:"nothing: the VM writes to no volume"`
+	Snapshot   SnapshotRef  `json:"snapshot,omitzero" doc:"absent if the VM writes to no volume"`
 	Resumable  bool         `json:"resumable" doc:"all disks are in the snapshot"`
 	Text       string       `json:"text" doc:"the definition in effect, as in ringo.yaml"`
-	Definition Definition   `json:"definition" doc:"the same with its defaults, its UUID and its MAC addresses"`
+	Definition Definition   `json:"definition" doc:"the definition with its defaults, its UUID and its MAC addresses"`
 	NVRAM      []byte       `json:"nvram,omitempty" doc:"UEFI variables and clock offset"`
-	Protection *Protect     `json:"protection,omitempty" doc:"of an HA VM"`
+	Protection *Protect     `json:"protection,omitempty" doc:"protection of an HA VM"`
 	Disks      []ExportDisk `json:"disks"`
 	Omitted    []string     `json:"omitted,omitempty" doc:"what the VM uses and the export lacks"`
 }
@@ -43,17 +43,17 @@ type ExportDisk struct {
 	Source    string `json:"source" doc:"such as: volume main/web"`
 	Size      uint64 `json:"size" doc:"bytes"`
 	Sector    uint32 `json:"sector" doc:"bytes"`
-	Extent    uint64 `json:"extent,omitempty" doc:"the unit of its changes since the base, in bytes; nothing: they are not known"`
-	NoChanges string `json:"no-changes,omitempty" doc:"why they are not known, if a base was named"`
+	Extent    uint64 `json:"extent,omitempty" doc:"granularity of the changes since the base, in bytes; absent if they are unknown"`
+	NoChanges string `json:"no-changes,omitempty" doc:"why the changes are unknown, if a base was named"`
 }
 
 // RestoreVM is the body of POST /v1/restores.
 type RestoreVM struct {
 	Name    string          `json:"name" maxLength:"63"`
 	Text    string          `json:"text" doc:"the definition, as in ringo.yaml"`
-	NVRAM   []byte          `json:"nvram,omitempty" doc:"that of an export"`
-	Check   bool            `json:"check,omitempty" doc:"only look whether it would be refused, before the volumes are uploaded"`
-	Volumes []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: those that are to be uploaded"`
+	NVRAM   []byte          `json:"nvram,omitempty" doc:"the NVRAM of an export"`
+	Check   bool            `json:"check,omitempty" doc:"only check the request, before the volumes are uploaded"`
+	Volumes []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: the volumes that will be uploaded"`
 }
 
 // RestoreVolume is a volume that a restore will make.
@@ -65,7 +65,7 @@ type RestoreVolume struct {
 // SnapshotSupport says whether a VM can have snapshots.
 type SnapshotSupport struct {
 	Possible bool   `json:"possible"`
-	Why      string `json:"why,omitempty" doc:"why not"`
+	Why      string `json:"why,omitempty" doc:"why the request would be refused"`
 	MaxName  int    `json:"max-name" doc:"the most characters of a snapshot's name: letters, digits, dots, dashes and underscores, the first a letter or digit"`
 }
 
@@ -75,7 +75,7 @@ type ClusterConfiguration struct {
 	QuorumDisk    string        `json:"quorum-disk,omitempty"`
 	PreferredSite string        `json:"preferred-site,omitempty"`
 	Failover      int           `json:"failover,omitempty"`
-	VMs           []ProtectedVM `json:"vms" doc:"by name"`
+	VMs           []ProtectedVM `json:"vms" doc:"sorted by name"`
 }
 
 // ProtectedVM is an HA VM of a ClusterConfiguration.

@@ -12,14 +12,14 @@ const (
 type NodeKeys struct {
 	Node     string `json:"node"`
 	Witness  bool   `json:"witness,omitempty"`
-	Problem  string `json:"problem,omitempty" doc:"why its keys are not known; the fields below are empty then"`
-	Outdated bool   `json:"outdated,omitempty" doc:"its version cannot rotate keys"`
+	Problem  string `json:"problem,omitempty" doc:"why the node's keys are unknown; the other fields are empty then"`
+	Outdated bool   `json:"outdated,omitempty" doc:"the node's version cannot rotate keys"`
 
-	Generation       uint64    `json:"generation" doc:"how many steps of rotations its keys include"`
-	Phase            string    `json:"phase,omitempty" enum:"trust,switch" doc:"of a CA rotation. trust: it trusts the new CA too; switch: it uses the new one, and still trusts the old one"`
-	Stateless        bool      `json:"stateless,omitempty" doc:"it has no node.state, and returns to the keys of its bundle when it restarts"`
+	Generation       uint64    `json:"generation" doc:"number of rotation steps that the node's keys include"`
+	Phase            string    `json:"phase,omitempty" enum:"trust,switch" doc:"phase of a CA rotation. trust: the node also trusts the new CA; switch: it uses the new CA, and still trusts the old one"`
+	Stateless        bool      `json:"stateless,omitempty" doc:"the node has no node.state, and returns to its bundle's keys when it restarts"`
 	Certificate      string    `json:"certificate,omitempty" doc:"the node's name and the fingerprint of its public key"`
-	Expires          time.Time `json:"expires,omitzero" doc:"of its certificate"`
+	Expires          time.Time `json:"expires,omitzero" doc:"expiry of the node's certificate"`
 	Authority        string    `json:"authority,omitempty" doc:"name of the CA that has signed its certificate"`
 	AuthorityExpires time.Time `json:"authority-expires,omitzero"`
 }
@@ -32,5 +32,5 @@ type KeysQuery struct {
 // KeyUpdate is the body of PUT /v1/keys/{name}. Only the key folder can make one.
 type KeyUpdate struct {
 	Keys       string   `json:"keys" doc:"as ringo.keys, without users"`
-	Signatures []string `json:"signatures" maxItems:"256" doc:"of keys, in base64; one must be by a CA that the node trusts"`
+	Signatures []string `json:"signatures" maxItems:"256" doc:"signatures of keys, in base64; one must be by a CA that the node trusts"`
 }

@@ -4,12 +4,12 @@ package v1
 type NIC struct {
 	Name    string `json:"name" doc:"eth0, eth1, ..."`
 	MAC     string `json:"mac"`
-	Up      bool   `json:"up" doc:"it has a link"`
+	Up      bool   `json:"up" doc:"the link is up"`
 	Driver  string `json:"driver"`
 	Network string `json:"network,omitempty" doc:"the network that it is an uplink of"`
 	// Neighbours is empty for a card that no network uses.
 	Neighbours []Neighbour `json:"neighbours,omitempty" doc:"its LLDP neighbours"`
-	Queues     []NICQueue  `json:"queues,omitempty" doc:"its pairs of queues"`
+	Queues     []NICQueue  `json:"queues,omitempty" doc:"number of queue pairs"`
 }
 
 // NICQueue counts the frames of a pair of queues. A frame that the NIC segments or has joined counts once.
@@ -22,22 +22,22 @@ type NICQueue struct {
 type Neighbour struct {
 	Name      string   `json:"name,omitempty"`
 	Chassis   string   `json:"chassis" doc:"its chassis ID, usually a MAC address"`
-	Port      string   `json:"port" doc:"which of its ports the cable is in"`
+	Port      string   `json:"port" doc:"the neighbor's port"`
 	PortText  string   `json:"port-text,omitempty" doc:"the description of its port"`
 	About     string   `json:"about,omitempty" doc:"its system description"`
-	Addresses []string `json:"addresses,omitempty" doc:"where it is managed"`
-	VLAN      int      `json:"vlan,omitempty" doc:"VLAN of frames without a tag at that port"`
+	Addresses []string `json:"addresses,omitempty" doc:"the neighbor's management address"`
+	VLAN      int      `json:"vlan,omitempty" doc:"the port's native VLAN"`
 }
 
 // Network is a switch that joins VMs with each other and with the outside.
 type Network struct {
 	Name    string   `json:"name"`
 	MTU     int      `json:"mtu"`
-	Uplinks []string `json:"uplinks" doc:"NICs of the machine, the preferred one first"`
+	Uplinks []string `json:"uplinks" doc:"the host's NICs, the preferred one first"`
 	Outside Traffic  `json:"outside" doc:"traffic of the uplinks"`
 	Ports   []Port   `json:"ports"`
 	// Addresses are those that the node has now, however it got them.
-	Addresses []string `json:"addresses,omitempty" doc:"the node's own, with their network's length"`
+	Addresses []string `json:"addresses,omitempty" doc:"the node's addresses, with prefix length"`
 	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks"`
 }
 
@@ -55,20 +55,20 @@ type BondMember struct {
 	NIC     string       `json:"nic"`
 	State   string       `json:"state" doc:"active, standby or down; with LACP also negotiating, no-partner or looped"`
 	Partner *LACPPartner `json:"partner,omitempty" doc:"the sender of the LACPDUs that arrive"`
-	Traffic Traffic      `json:"traffic" doc:"sent is what has left the node"`
+	Traffic Traffic      `json:"traffic" doc:"traffic counters; sent means leaving the node"`
 }
 
 // LACPPartner is the port at the other end of an uplink.
 type LACPPartner struct {
 	System string   `json:"system" doc:"a MAC address"`
-	Key    int      `json:"key" doc:"the same for the ports of one port channel"`
+	Key    int      `json:"key" doc:"LACP key, the same for all ports of a port channel"`
 	Port   int      `json:"port"`
 	Flags  []string `json:"flags,omitempty" doc:"active, fast, aggregatable, in-sync, collecting, distributing, defaulted, expired"`
 }
 
 // Port is where something is plugged into a network.
 type Port struct {
-	Name    string  `json:"name" doc:"of a VM's NIC: VM/NUMBER"`
+	Name    string  `json:"name" doc:"for a VM's NIC: VM/NUMBER"`
 	Up      bool    `json:"up"`
 	Traffic Traffic `json:"traffic"`
 }

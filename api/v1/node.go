@@ -5,25 +5,25 @@ import "time"
 // Node is one machine.
 type Node struct {
 	Name     string    `json:"name" doc:"the node's name, from ringo.yaml"`
-	Version  string    `json:"version" doc:"for If-Match when the node is restarted or turned off; another one after each start"`
+	Version  string    `json:"version" doc:"for If-Match on a restart or power-off; changes with each boot"`
 	Software string    `json:"software" doc:"version of Ringo"`
-	Slot     string    `json:"slot,omitempty" doc:"which of the two images on the disk that the node starts from runs: a or b"`
+	Slot     string    `json:"slot,omitempty" doc:"the boot slot that is running: a or b"`
 	Time     time.Time `json:"time" doc:"the node's clock"`
 	Uptime   float64   `json:"uptime" doc:"seconds since the node has started"`
 	Machine  Machine   `json:"machine"`
 	Memory   Memory    `json:"memory"`
 	Load     Load      `json:"load"`
 	Health   Health    `json:"health"`
-	Links    []Link    `json:"links,omitempty" doc:"to the other nodes of its cluster"`
-	Moves    []Moving  `json:"moves,omitempty" doc:"VMs that leave it at this moment"`
+	Links    []Link    `json:"links,omitempty" doc:"links to the other nodes of its cluster"`
+	Moves    []Moving  `json:"moves,omitempty" doc:"running live migrations from this node"`
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
 	// UploadFormats is left out by a node that takes only raw and qcow2 files.
-	UploadFormats Names `json:"upload-formats,omitempty" doc:"the image formats and compressions that it converts in an upload; nothing: raw and qcow2 only"`
+	UploadFormats Names `json:"upload-formats,omitempty" doc:"the image formats and compressions that the node converts in an upload; if absent, raw and qcow2 only"`
 
 	Update *RollingUpdate `json:"update,omitempty" doc:"the rolling update that it coordinates now"`
 
-	Stateless bool `json:"stateless,omitempty" doc:"it has no node.state, so changes last until its restart, and it can be installed"`
+	Stateless bool `json:"stateless,omitempty" doc:"the node has no node.state: changes last until it restarts, and it can be installed"`
 	Adopted   bool `json:"adopted,omitempty" doc:"it has booted without a bundle, and is not installed yet"`
 }
 
@@ -32,45 +32,45 @@ type Machine struct {
 	Processor string `json:"processor" doc:"the processor's name"`
 	CPUs      int    `json:"cpus" doc:"logical processors"`
 	GuestCPUs int    `json:"guest-cpus" doc:"the CPUs that run VMs"`
-	MHz       int    `json:"mhz" doc:"frequency of the processor's clock"`
+	MHz       int    `json:"mhz" doc:"TSC frequency"`
 	Memory    uint64 `json:"memory" doc:"all RAM, in bytes"`
-	Backend   string `json:"backend,omitempty" doc:"how VMs run, such as svm; nothing if they cannot"`
+	Backend   string `json:"backend,omitempty" doc:"the virtualization backend, such as svm; absent if VMs cannot run"`
 	IOMMU     string `json:"iommu,omitempty" doc:"the kind of IOMMU in use, or none"`
 	// Microcode is what the processor runs.
 	Microcode *Microcode `json:"microcode,omitempty" doc:"the processor's microcode"`
 	// Mitigations are each a name, a colon and the reason.
-	Mitigations []string `json:"mitigations,omitempty" doc:"active mitigations of processor flaws, each with its reason"`
+	Mitigations []string `json:"mitigations,omitempty" doc:"active mitigations of CPU vulnerabilities, each with its reason"`
 	// NUMA are parts of the machine; nothing if there is one.
-	NUMA []NUMANode `json:"numa,omitempty" doc:"parts of the machine, each with the memory that its processors reach soonest; nothing if there is only one"`
+	NUMA []NUMANode `json:"numa,omitempty" doc:"NUMA nodes; absent if there is only one"`
 }
 
 // Microcode is the revision that a processor runs, and where it comes from.
 type Microcode struct {
 	Revision string `json:"revision" doc:"in hexadecimal digits, such as 0xa0011d1"`
-	Note     string `json:"note,omitempty" doc:"what became of the update in the node's bundle, if it has one"`
+	Note     string `json:"note,omitempty" doc:"the result of the microcode update in the node's bundle, if it has one"`
 }
 
 // NUMANode is such a part.
 type NUMANode struct {
 	CPUs     []int  `json:"cpus" doc:"numbers of its logical processors"`
 	Memory   uint64 `json:"memory" doc:"its RAM, in bytes"`
-	Distance []int  `json:"distance" doc:"of the memory of each part, in the order of this list; 10 is its own"`
+	Distance []int  `json:"distance" doc:"distance to each NUMA node, in the order of the list; 10 is local"`
 }
 
 // Memory is how the memory for VMs is used, in bytes.
 type Memory struct {
 	Total uint64 `json:"total" doc:"for all VMs together"`
 	Free  uint64 `json:"free" doc:"not reserved"`
-	Held  uint64 `json:"held" doc:"kept by VMs that did not stop in time"`
+	Held  uint64 `json:"held" doc:"held by VMs that did not stop in time"`
 
-	Overcommit *Overcommit `json:"overcommit,omitempty" doc:"nothing: the node has no swap, no memory-unbacked and no dynamic VM that is on"`
+	Overcommit *Overcommit `json:"overcommit,omitempty" doc:"absent if the node has no swap, no memory-unbacked and no running dynamic VM"`
 }
 
 // HostMemory is the memory that Ringo itself uses, by its owners, in bytes.
 type HostMemory struct {
 	Used     uint64 `json:"used" doc:"by all owners"`
-	Limit    uint64 `json:"limit" doc:"beyond which the node takes no new work: Ringo's reserve and the memory that no VM has reserved"`
-	Borrowed uint64 `json:"borrowed" doc:"from the memory for VMs, since the reserve is used up"`
+	Limit    uint64 `json:"limit" doc:"the limit beyond which the node takes no new work: Ringo's reserve plus the memory that no VM has reserved"`
+	Borrowed uint64 `json:"borrowed" doc:"taken from the memory for VMs, because the reserve is used up"`
 	VMs      uint64 `json:"vms" doc:"devices, qcow2 caches, scrollback and load history of VMs"`
 	Pools    uint64 `json:"pools" doc:"extent maps and journals of pools"`
 	Network  uint64 `json:"network" doc:"buffers of the node's own TCP connections"`
@@ -89,8 +89,8 @@ type Health struct {
 
 // Resync is what is left until the copies on a node's disks are current.
 type Resync struct {
-	Copies int    `json:"copies" doc:"how many are stale"`
-	Left   uint64 `json:"left" doc:"bytes, of the resyncs that have begun"`
+	Copies int    `json:"copies" doc:"number of stale copies"`
+	Left   uint64 `json:"left" doc:"bytes that the running resyncs have yet to copy"`
 }
 
 // Load is how much of something was used over the last seconds.
@@ -102,7 +102,7 @@ type Load struct {
 	Received float64 `json:"received" doc:"bytes a second from networks"`
 	Sent     float64 `json:"sent" doc:"bytes a second to networks"`
 
-	Dynamic *DynamicMemory `json:"dynamic,omitempty" doc:"of a dynamic VM that is on, or of all those of a node"`
+	Dynamic *DynamicMemory `json:"dynamic,omitempty" doc:"dynamic memory of a running VM, or the sum for a node"`
 }
 
 // History is the load of the past, for plots. All lists are equally long, the
@@ -123,7 +123,7 @@ type Series struct {
 	Received []float32 `json:"received" doc:"bytes a second from networks"`
 	Sent     []float32 `json:"sent" doc:"bytes a second to networks"`
 
-	Dynamic *DynamicSeries `json:"dynamic,omitempty" doc:"nothing: no sample had dynamic memory"`
+	Dynamic *DynamicSeries `json:"dynamic,omitempty" doc:"absent if no sample had dynamic memory"`
 }
 
 // LogEntry is a line of the node's log, or a report of several lines.
@@ -132,7 +132,7 @@ type LogEntry struct {
 	Time    time.Time `json:"time"`
 	Level   string    `json:"level" enum:"debug,info,warn,error"`
 	Text    string    `json:"text" doc:"plain text; line feeds are its only control characters"`
-	Repeats int       `json:"repeats,omitempty" doc:"how often it came again soon after"`
+	Repeats int       `json:"repeats,omitempty" doc:"how often the entry was repeated"`
 }
 
 // Settings are the node's ringo.yaml with all that was changed on the node.
@@ -151,7 +151,7 @@ type SettingsChange struct {
 	Action string   `json:"action" enum:"add,change,delete"`
 	Key    string   `json:"key" doc:"at the top of ringo.yaml, such as vms or node"`
 	Name   string   `json:"name,omitempty" doc:"of the VM, network, pool or SAN"`
-	Keys   []string `json:"keys,omitempty" doc:"those of its keys that change"`
+	Keys   []string `json:"keys,omitempty" doc:"the keys that change"`
 }
 
 // File is a file of the bundle that the node has booted with.

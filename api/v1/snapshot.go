@@ -6,7 +6,7 @@ import "time"
 type Snapshot struct {
 	Name    string    `json:"name"`
 	Made    time.Time `json:"made"`
-	Memory  bool      `json:"memory" doc:"it has the VM's memory, and a revert resumes the VM; else the VM is stopped after a revert"`
+	Memory  bool      `json:"memory" doc:"the snapshot has the VM's memory, so a revert resumes the VM; otherwise a revert leaves it stopped"`
 	Takes   uint64    `json:"takes" doc:"bytes of memory and definition; the snapshots of its disks take more with each change of the disks"`
 	Problem string    `json:"problem,omitempty" doc:"why the VM cannot be reverted to it, such as a missing volume"`
 }

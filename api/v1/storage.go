@@ -4,38 +4,38 @@ import "time"
 
 // Disk is a disk of the machine, a partition of one, or a unit of a SAN that a VM has.
 type Disk struct {
-	Name     string   `json:"name" doc:"as Linux names such disks; SAN/NUMBER for a LUN"`
+	Name     string   `json:"name" doc:"Linux-style disk name, or SAN/NUMBER for a LUN"`
 	Stable   []string `json:"stable-names,omitempty" doc:"names for ringo.yaml that do not depend on the other disks: by partition GUID, serial number and WWN"`
 	Size     uint64   `json:"size" doc:"bytes"`
-	Driver   string   `json:"driver,omitempty" doc:"nothing for a partition"`
+	Driver   string   `json:"driver,omitempty" doc:"absent for a partition"`
 	Model    string   `json:"model,omitempty"`
 	Serial   string   `json:"serial,omitempty"`
-	Label    string   `json:"label,omitempty" doc:"of a partition; or why the partition table cannot be read"`
+	Label    string   `json:"label,omitempty" doc:"partition type, or why the partition table cannot be read"`
 	ReadOnly bool     `json:"read-only,omitempty"`
-	User     string   `json:"user,omitempty" doc:"who has it"`
-	Paths    []Path   `json:"paths,omitempty" doc:"to a LUN"`
+	User     string   `json:"user,omitempty" doc:"the VM, pool or setting that uses the disk"`
+	Paths    []Path   `json:"paths,omitempty" doc:"paths to a LUN"`
 }
 
 // Path is a way to a unit of a SAN.
 type Path struct {
 	Portal string `json:"portal" doc:"HOST:PORT"`
-	State  string `json:"state" enum:"active,slower,standby,down" doc:"slower: the SAN would rather be asked by others; standby: it takes no requests there"`
-	Reason string `json:"reason,omitempty" doc:"why it is down"`
+	State  string `json:"state" enum:"active,slower,standby,down" doc:"slower: a non-optimized path; standby: the path takes no requests"`
+	Reason string `json:"reason,omitempty" doc:"why the path is down"`
 }
 
 // Pool holds volumes: on a disk or partition of the machine, or on the LUNs of a cluster pool.
 type Pool struct {
 	Name    string `json:"name"`
-	Device  string `json:"device" doc:"of a cluster pool: its LUNs, with commas between them"`
+	Device  string `json:"device" doc:"for a cluster pool: its LUNs, separated by commas"`
 	Size    uint64 `json:"size" doc:"bytes"`
 	Free    uint64 `json:"free" doc:"bytes"`
-	Volumes int    `json:"volumes" doc:"how many"`
+	Volumes int    `json:"volumes" doc:"number of volumes"`
 	Problem string `json:"problem,omitempty" doc:"why it cannot be used"`
-	Warning string `json:"warning,omitempty" doc:"that it is full, or almost"`
+	Warning string `json:"warning,omitempty" doc:"warning that the pool is full or nearly full"`
 
-	Cluster         bool   `json:"cluster,omitempty" doc:"it is a cluster pool, which all nodes use"`
-	Copies          int    `json:"copies,omitempty" doc:"of new volumes of a cluster pool; size and free are for so many"`
-	DegradedVolumes int    `json:"degraded-volumes,omitempty" doc:"how many lack a current copy"`
+	Cluster         bool   `json:"cluster,omitempty" doc:"a cluster pool, which all nodes use"`
+	Copies          int    `json:"copies,omitempty" doc:"default number of copies in a cluster pool; size and free assume this number"`
+	DegradedVolumes int    `json:"degraded-volumes,omitempty" doc:"number of volumes that lack a current copy"`
 	ResyncLeft      uint64 `json:"resync-left,omitempty" doc:"bytes that the running resyncs have yet to copy"`
 }
 
@@ -46,7 +46,7 @@ type ReleaseLUN struct {
 
 // NewPool is the body of POST /v1/pools/NAME/create.
 type NewPool struct {
-	Erase bool `json:"erase,omitempty" doc:"also where data lies, which is lost"`
+	Erase bool `json:"erase,omitempty" doc:"allow a device that holds data, which is destroyed"`
 }
 
 // Volume is a disk for VMs that lies in a pool.
@@ -54,16 +54,16 @@ type Volume struct {
 	Name    string `json:"name" doc:"POOL/NAME"`
 	Version string `json:"version" doc:"for If-Match"`
 	Size    uint64 `json:"size" doc:"bytes that a guest sees"`
-	Used    uint64 `json:"used" doc:"bytes that it takes in the pool"`
-	InUse   bool   `json:"in-use" doc:"a VM, an upload or a download has it"`
+	Used    uint64 `json:"used" doc:"bytes allocated in the pool"`
+	InUse   bool   `json:"in-use" doc:"open by a VM, an upload or a download"`
 	// Snapshot is left out for others.
-	Snapshot bool  `json:"snapshot,omitempty" doc:"it stays as it is, and belongs to a snapshot of a VM"`
+	Snapshot bool  `json:"snapshot,omitempty" doc:"read-only part of a VM snapshot"`
 	UsedBy   Names `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
-	Swap     bool  `json:"swap,omitempty" doc:"it is the node's swap"`
+	Swap     bool  `json:"swap,omitempty" doc:"the volume is the node's swap"`
 
-	Copies        int    `json:"copies,omitempty" doc:"how many it should have; only in a cluster pool"`
-	CurrentCopies int    `json:"current-copies,omitempty" doc:"how many have all its writes; of a mirrored volume only those that are reachable"`
-	Template      bool   `json:"template,omitempty" doc:"it never changes, and can have linked clones"`
+	Copies        int    `json:"copies,omitempty" doc:"configured number of copies; only in a cluster pool"`
+	CurrentCopies int    `json:"current-copies,omitempty" doc:"number of current copies; for a mirrored volume, only the reachable ones"`
+	Template      bool   `json:"template,omitempty" doc:"a read-only template, which can have linked clones"`
 	Base          string `json:"base,omitempty" doc:"the template of a linked clone"`
 	Owner         string `json:"owner,omitempty" doc:"the node that may write to it now"`
 }
@@ -71,24 +71,24 @@ type Volume struct {
 // Trashed is a deleted volume, or a volume as it was before a shrink, that can be restored.
 type Trashed struct {
 	ID      string    `json:"id" doc:"POOL/ID, for the path of a restore"`
-	Name    string    `json:"name" doc:"POOL/NAME that it had; of a name of more than 52 characters the beginning"`
+	Name    string    `json:"name" doc:"its former POOL/NAME, cut to 52 characters"`
 	Size    uint64    `json:"size" doc:"bytes that a guest sees"`
-	Used    uint64    `json:"used" doc:"bytes that it has in the pool, where they count as free"`
-	Shrunk  bool      `json:"shrunk" doc:"it was shrunk, not deleted"`
+	Used    uint64    `json:"used" doc:"bytes allocated in the pool, which count as free space"`
+	Shrunk  bool      `json:"shrunk" doc:"the copy from before a shrink, not a deleted volume"`
 	Since   time.Time `json:"since"`
-	Expires time.Time `json:"expires" doc:"it goes earlier if the pool needs the space"`
+	Expires time.Time `json:"expires" doc:"expiry time; it is removed earlier if the pool needs the space"`
 }
 
 // Restore is the body of POST /v1/trash/POOL/ID/restore.
 type Restore struct {
-	Name string `json:"name" maxLength:"127" doc:"POOL/NAME in the same pool, which must not be there yet"`
+	Name string `json:"name" maxLength:"127" doc:"new POOL/NAME in the same pool; must not exist"`
 }
 
 // NewVolume is the body of POST /v1/volumes.
 type NewVolume struct {
 	Name   string `json:"name" maxLength:"127" doc:"POOL/NAME"`
 	Size   uint64 `json:"size" minimum:"1" doc:"bytes, a multiple of the disk's sector"`
-	Copies int    `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"in a cluster pool; by default the pool's"`
+	Copies int    `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"number of copies in a cluster pool. Default: the pool's"`
 }
 
 // VolumeChange is the body of PATCH /v1/volumes/POOL/NAME.
@@ -104,14 +104,14 @@ const (
 
 // Import is the body of POST /v1/imports: a volume made of a file of the bundle.
 type Import struct {
-	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME, which must not be there yet"`
+	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME; must not exist"`
 	File   string `json:"file" maxLength:"4096" doc:"a disk image, raw or qcow2"`
 	Format string `json:"format,omitempty" enum:"auto,raw" doc:"auto, the default: raw or qcow2 by the content, and other formats are refused; raw: byte for byte, whatever the file holds"`
 }
 
 // NewUpload is the body of POST /v1/uploads.
 type NewUpload struct {
-	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME, which must not be there yet"`
+	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME; must not exist"`
 	Size   uint64 `json:"size" minimum:"1" doc:"bytes of the file"`
 	Format string `json:"format,omitempty" enum:"auto,raw" doc:"auto, the default: raw or one of the node's upload-formats by the content, and other formats are refused; raw: byte for byte, whatever the file holds"`
 }
@@ -121,10 +121,10 @@ type Upload struct {
 	ID       string    `json:"id"`
 	Volume   string    `json:"volume"`
 	Size     uint64    `json:"size" doc:"bytes of the file"`
-	Received uint64    `json:"received" doc:"bytes that have arrived: where to resume after a broken connection"`
-	Format   string    `json:"format,omitempty" enum:"raw,qcow2,vmdk,vhd,vhdx,vdi" doc:"what the first bytes say, after decompression; a fixed VHD begins as raw"`
-	Expires  time.Time `json:"expires" doc:"when it is given up if nothing more comes"`
-	Task     string    `json:"task,omitempty" doc:"once all has arrived: the task that makes the volume of it"`
+	Received uint64    `json:"received" doc:"bytes received; the offset at which to resume"`
+	Format   string    `json:"format,omitempty" enum:"raw,qcow2,vmdk,vhd,vhdx,vdi" doc:"the format detected after decompression; a fixed VHD is first reported as raw"`
+	Expires  time.Time `json:"expires" doc:"when the upload expires unless more data arrives"`
+	Task     string    `json:"task,omitempty" doc:"the task that creates the volume, once all data has arrived"`
 	Sparse   bool      `json:"sparse,omitempty" doc:"parts may be sent as application/vnd.ringo.sparse; a node that does not say so would store the records as data"`
 }
 

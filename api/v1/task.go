@@ -17,16 +17,16 @@ const (
 type Task struct {
 	ID      string     `json:"id"`
 	What    string     `json:"what" doc:"such as: import main/web"`
-	User    string     `json:"user" doc:"who asked for it"`
-	UserID  string     `json:"user-id,omitempty" doc:"tells that user from others who have had the name"`
+	User    string     `json:"user" doc:"the user who started the task"`
+	UserID  string     `json:"user-id,omitempty" doc:"distinguishes the user from earlier ones of the same name"`
 	State   string     `json:"state" enum:"running,done,failed,canceled"`
-	Done    uint64     `json:"done" doc:"how much is done, of total"`
-	Total   uint64     `json:"total" doc:"0: not known"`
-	Left    float64    `json:"left,omitempty" doc:"seconds that it will still take, as far as one can tell"`
+	Done    uint64     `json:"done" doc:"progress, out of total"`
+	Total   uint64     `json:"total" doc:"0 if unknown"`
+	Left    float64    `json:"left,omitempty" doc:"estimated seconds left"`
 	Started time.Time  `json:"started"`
 	Ended   *time.Time `json:"ended,omitempty"`
 	Error   *Error     `json:"error,omitempty" doc:"why it failed"`
-	Result  string     `json:"result,omitempty" doc:"what it has found or done, in lines of text"`
+	Result  string     `json:"result,omitempty" doc:"the result, in lines of text"`
 }
 
 // End reports whether the task is over, and with which error.

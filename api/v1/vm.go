@@ -25,20 +25,20 @@ const (
 // VM is a virtual machine.
 type VM struct {
 	Name       string          `json:"name"`
-	Version    string          `json:"version" doc:"for If-Match; another one when the definition or the state has changed"`
+	Version    string          `json:"version" doc:"for If-Match; changes with the definition and the state"`
 	State      string          `json:"state" enum:"created,running,paused,stopped,crashed"`
 	Reason     string          `json:"reason,omitempty" doc:"why it is off or paused"`
-	Waiting    string          `json:"waiting,omitempty" doc:"which disk it waits for, and why; or: waiting for memory"`
+	Waiting    string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
 	Uptime     float64         `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
-	Starts     uint64          `json:"starts" doc:"how often it was started"`
-	RestartAt  *time.Time      `json:"restart-at,omitempty" doc:"when it starts again by itself"`
-	Held       uint64          `json:"held,omitempty" doc:"bytes of memory that earlier runs keep, since they did not stop in time"`
+	Starts     uint64          `json:"starts" doc:"number of starts"`
+	RestartAt  *time.Time      `json:"restart-at,omitempty" doc:"time of the next automatic restart"`
+	Held       uint64          `json:"held,omitempty" doc:"bytes of memory still held by earlier runs that did not stop in time"`
 	Definition Definition      `json:"definition"`
-	Next       *Definition     `json:"next,omitempty" doc:"a changed definition, of which a part is not in effect yet; all of it is at the VM's next start"`
-	Pending    []PendingChange `json:"pending,omitempty" doc:"in what next differs from definition"`
+	Next       *Definition     `json:"next,omitempty" doc:"a changed definition that is not fully in effect; it applies at the next start"`
+	Pending    []PendingChange `json:"pending,omitempty" doc:"the differences between next and definition"`
 	Addresses  []string        `json:"addresses,omitempty" doc:"the guest's IP addresses, as its agent reports them"`
 	Load       Load            `json:"load"`
-	Protected  bool            `json:"protected,omitempty" doc:"it belongs to the cluster, which decides where it runs"`
+	Protected  bool            `json:"protected,omitempty" doc:"an HA VM, which the cluster places"`
 	Usual      float64         `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
 	Barred     []string        `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 }
@@ -63,13 +63,13 @@ type VMDetails struct {
 // CPUTime is what the processors did for a VM since its last start.
 type CPUTime struct {
 	Guest float64           `json:"guest" doc:"seconds inside the guest"`
-	Host  float64           `json:"host" doc:"seconds in Ringo on its behalf"`
-	Exits map[string]uint64 `json:"exits" doc:"how often the guest was left, by reason"`
+	Host  float64           `json:"host" doc:"seconds that the host has spent on its behalf"`
+	Exits map[string]uint64 `json:"exits" doc:"number of VM exits, by reason"`
 }
 
 // Clone is the body of POST /v1/vms/NAME/clone.
 type Clone struct {
-	Name string `json:"name" maxLength:"63" doc:"of the new VM"`
+	Name string `json:"name" maxLength:"63" doc:"name of the new VM"`
 }
 
 // DiskMove is the body of POST /v1/vms/NAME/disks/N/move. It has one of Volume, SAN and Device.
@@ -77,15 +77,15 @@ type DiskMove struct {
 	Volume       string `json:"volume,omitempty" maxLength:"255" doc:"POOL/NAME of a volume to create"`
 	SAN          string `json:"san,omitempty" maxLength:"255" doc:"a LUN, as SAN/NUMBER"`
 	Device       string `json:"device,omitempty" maxLength:"255" doc:"a disk of the machine, or a partition"`
-	Erase        bool   `json:"erase,omitempty" doc:"the LUN or device may hold data, which is lost"`
+	Erase        bool   `json:"erase,omitempty" doc:"allow a LUN or device that holds data, which is destroyed"`
 	DeleteSource bool   `json:"delete-source,omitempty" doc:"move the source volume to the trash afterwards"`
 }
 
 // Move is the body of POST /v1/vms/NAME/move.
 type Move struct {
 	To       string  `json:"to" maxLength:"255" doc:"address of the other node: HOST or HOST:PORT"`
-	Downtime float64 `json:"downtime,omitempty" minimum:"0" maximum:"3600" doc:"longest downtime in seconds; nothing: 0.1"`
-	Limit    uint64  `json:"limit,omitempty" doc:"bytes a second that may be sent while the guest runs; nothing: no limit"`
+	Downtime float64 `json:"downtime,omitempty" minimum:"0" maximum:"3600" doc:"longest downtime in seconds. Default: 0.1"`
+	Limit    uint64  `json:"limit,omitempty" doc:"bandwidth limit in bytes a second while the guest runs. Default: none"`
 	Check    bool    `json:"check,omitempty" doc:"only run the precheck"`
 	PostCopy bool    `json:"post-copy,omitempty" doc:"if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM"`
 }
@@ -113,50 +113,50 @@ type NICTraffic struct {
 type Definition struct {
 	Name          string          `json:"name" maxLength:"63"`
 	Tags          []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
-	Notes         string          `json:"notes,omitempty" doc:"free text for people"`
+	Notes         string          `json:"notes,omitempty" doc:"free text"`
 	Machine       string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
-	UUID          string          `json:"uuid,omitempty" doc:"what SMBIOS tells the guest; nothing: a new one for machine ringo-3, else one made of the name"`
-	OS            string          `json:"os,omitempty" enum:"linux,windows" doc:"windows chooses UEFI, NVMe, e1000e, a local clock and Hyper-V's interface where nothing else is said"`
+	UUID          string          `json:"uuid,omitempty" doc:"the SMBIOS UUID. Default: a random one for machine ringo-3, else one derived from the name"`
+	OS            string          `json:"os,omitempty" enum:"linux,windows" doc:"windows makes UEFI, NVMe, e1000e, a local clock and Hyper-V's interface the defaults"`
 	Memory        uint64          `json:"memory" doc:"RAM in bytes, a multiple of 2 MiB"`
-	MemoryMin     uint64          `json:"memory-min,omitempty" doc:"bytes that the node never reclaims; nothing: memory"`
-	MemoryMax     uint64          `json:"memory-max,omitempty" doc:"limit of hot-add in bytes; nothing: memory"`
-	MemoryBuffer  *int            `json:"memory-buffer,omitempty" doc:"of a dynamic VM: headroom above its demand, in percent; nothing: 20"`
-	MemoryWeight  int             `json:"memory-weight,omitempty" doc:"of a dynamic VM: share against other VMs, when RAM is short; nothing: 100"`
-	MemoryGroup   string          `json:"memory-group,omitempty" doc:"of a dynamic VM: the VMs among which compressed pages are deduplicated"`
-	VCPUs         int             `json:"vcpus,omitempty" minimum:"1" doc:"processors"`
-	VCPUsMax      int             `json:"vcpus-max,omitempty" doc:"up to so many vCPUs can be added while it runs"`
-	CPUWeight     int             `json:"cpu-weight,omitempty" doc:"share against other VMs, when CPUs are short"`
-	CPUCap        int             `json:"cpu-cap,omitempty" doc:"most that it may use, in percent of one CPU; 0: no limit"`
-	Firmware      string          `json:"firmware,omitempty" enum:"uefi,bios" doc:"nothing: the node loads the kernel"`
+	MemoryMin     uint64          `json:"memory-min,omitempty" doc:"bytes that the node never reclaims. Default: memory"`
+	MemoryMax     uint64          `json:"memory-max,omitempty" doc:"limit of hot-add in bytes. Default: memory"`
+	MemoryBuffer  *int            `json:"memory-buffer,omitempty" doc:"for a dynamic VM: headroom above its demand, in percent. Default: 20"`
+	MemoryWeight  int             `json:"memory-weight,omitempty" doc:"for a dynamic VM: its share when RAM is short. Default: 100"`
+	MemoryGroup   string          `json:"memory-group,omitempty" doc:"for a dynamic VM: the group within which compressed pages are deduplicated"`
+	VCPUs         int             `json:"vcpus,omitempty" minimum:"1" doc:"number of vCPUs"`
+	VCPUsMax      int             `json:"vcpus-max,omitempty" doc:"limit of vCPU hot-add"`
+	CPUWeight     int             `json:"cpu-weight,omitempty" doc:"the VM's share when CPUs are short"`
+	CPUCap        int             `json:"cpu-cap,omitempty" doc:"CPU limit, in percent of one CPU; 0: no limit"`
+	Firmware      string          `json:"firmware,omitempty" enum:"uefi,bios" doc:"Default: none, and the node loads the kernel directly"`
 	SecureBoot    bool            `json:"secure-boot,omitempty" doc:"UEFI starts only what Microsoft's keys have signed"`
-	BootOrder     []string        `json:"boot-order,omitempty" doc:"devices such as cdrom0, or all of a kind as disk, cdrom or nic; nothing: the disks, then the CD drives"`
-	Kernel        string          `json:"kernel,omitempty" doc:"a file of the bundle, or volume:POOL/NAME; nothing: what is installed on the first disk"`
+	BootOrder     []string        `json:"boot-order,omitempty" doc:"devices such as cdrom0, or all of a kind as disk, cdrom or nic. Default: the disks, then the CD drives"`
+	Kernel        string          `json:"kernel,omitempty" doc:"a file of the bundle, or volume:POOL/NAME. Default: the kernel that is installed on the first disk"`
 	Initrd        string          `json:"initrd,omitempty" doc:"a file of the bundle, or volume:POOL/NAME"`
-	Cmdline       string          `json:"cmdline,omitempty" doc:"the kernel's command line; without a kernel it is added to that of the disk"`
-	Modules       []DefinedModule `json:"modules,omitempty" doc:"of a PVH or Multiboot kernel, behind the initrd"`
+	Cmdline       string          `json:"cmdline,omitempty" doc:"the kernel's command line; without a kernel it is appended to that of the disk"`
+	Modules       []DefinedModule `json:"modules,omitempty" doc:"modules of a PVH or Multiboot kernel, loaded after the initrd"`
 	BootProtocol  string          `json:"boot-protocol,omitempty" enum:"auto,linux,pvh,multiboot"`
-	Autostart     bool            `json:"autostart" required:"false" doc:"starts with the node; nothing: true"`
-	StartOrder    int             `json:"start-order" required:"false" doc:"lower ones start first; nothing: 100"`
+	Autostart     bool            `json:"autostart" required:"false" doc:"start with the node. Default: true"`
+	StartOrder    int             `json:"start-order" required:"false" doc:"VMs with a lower value start first. Default: 100"`
 	StartDelay    float64         `json:"start-delay,omitempty" doc:"seconds to wait before it starts"`
 	OnCrash       string          `json:"on-crash,omitempty" enum:"stop,restart,keep"`
 	OnPoweroff    string          `json:"on-poweroff,omitempty" enum:"stop,restart"`
 	Console       DefinedConsole  `json:"console" required:"false"`
 	Clock         string          `json:"clock,omitempty" enum:"utc,local"`
-	ClockOffset   string          `json:"clock-offset,omitempty" doc:"of a local clock from UTC until the guest sets it, such as 2h or -5h"`
-	ClockPause    string          `json:"clock-pause,omitempty" enum:"catch-up,stand-still" doc:"what becomes of the guest's clocks in a pause"`
-	CloudInit     *CloudInit      `json:"cloud-init,omitempty" doc:"what the guest's cloud-init is told, by one more disk; nothing: there is none"`
-	CloudInitSlot int             `json:"cloud-init-slot,omitempty" doc:"the PCI slot of that disk; nothing: the one after the disks"`
+	ClockOffset   string          `json:"clock-offset,omitempty" doc:"offset of a local clock from UTC until the guest sets it, such as 2h or -5h"`
+	ClockPause    string          `json:"clock-pause,omitempty" enum:"catch-up,stand-still" doc:"how the guest's clocks behave during a pause"`
+	CloudInit     *CloudInit      `json:"cloud-init,omitempty" doc:"cloud-init data, which the guest gets as an additional disk. Default: none"`
+	CloudInitSlot int             `json:"cloud-init-slot,omitempty" doc:"PCI slot of the cloud-init disk. Default: the one after the disks"`
 	Agent         bool            `json:"agent,omitempty" doc:"the guest has a port for qemu-guest-agent"`
-	Vsock         bool            `json:"vsock,omitempty" doc:"the guest has sockets to the node"`
+	Vsock         bool            `json:"vsock,omitempty" doc:"enable AF_VSOCK sockets to the node"`
 	CPUID         DefinedCPUID    `json:"cpuid" required:"false"`
-	HyperV        *bool           `json:"hyper-v,omitempty" doc:"the guest sees Hyper-V's interface; nothing: true for Windows"`
+	HyperV        *bool           `json:"hyper-v,omitempty" doc:"offer Hyper-V's interface. Default: true for Windows"`
 	DebugExit     bool            `json:"debug-exit,omitempty"`
 	Disks         []DefinedDisk   `json:"disks" required:"false"`
 	CDROMs        []DefinedCDROM  `json:"cdroms,omitempty"`
 	NICs          []DefinedNIC    `json:"nics" required:"false"`
 
-	SnapshotEvery string `json:"snapshot-every,omitempty" doc:"the node takes a snapshot of the disks so often while the VM is on, such as 1h"`
-	SnapshotKeep  int    `json:"snapshot-keep,omitempty" doc:"how many of these snapshots stay"`
+	SnapshotEvery string `json:"snapshot-every,omitempty" doc:"interval of scheduled disk snapshots while the VM is on, such as 1h"`
+	SnapshotKeep  int    `json:"snapshot-keep,omitempty" doc:"number of scheduled snapshots to keep"`
 }
 
 // DefinedModule is a file that the kernel gets beside itself.
@@ -169,16 +169,16 @@ type DefinedModule struct {
 // they are; those that are left out are made of the other keys.
 type CloudInit struct {
 	UserData          string   `json:"user-data,omitempty" doc:"a cloud-config or a script"`
-	UserDataFile      string   `json:"user-data-file,omitempty" doc:"the same from a file of the bundle"`
+	UserDataFile      string   `json:"user-data-file,omitempty" doc:"the same, from a file of the bundle"`
 	MetaData          string   `json:"meta-data,omitempty"`
-	MetaDataFile      string   `json:"meta-data-file,omitempty" doc:"the same from a file of the bundle"`
+	MetaDataFile      string   `json:"meta-data-file,omitempty" doc:"the same, from a file of the bundle"`
 	NetworkConfig     string   `json:"network-config,omitempty" doc:"version 1 or 2"`
-	NetworkConfigFile string   `json:"network-config-file,omitempty" doc:"the same from a file of the bundle"`
-	InstanceName      string   `json:"instance-name,omitempty" doc:"stands for the VM's name in the instance ID and the default host name; a rename sets it"`
-	Hostname          string   `json:"hostname,omitempty" doc:"nothing: the VM's name"`
+	NetworkConfigFile string   `json:"network-config-file,omitempty" doc:"the same, from a file of the bundle"`
+	InstanceName      string   `json:"instance-name,omitempty" doc:"replaces the VM's name in the instance ID and the default host name; set by a rename"`
+	Hostname          string   `json:"hostname,omitempty" doc:"Default: the VM's name"`
 	SSHKeys           []string `json:"ssh-keys,omitempty" doc:"public keys that may log in as the image's user"`
-	Password          string   `json:"password,omitempty" doc:"its hash, as openssl passwd -6 prints it"`
-	Address           []string `json:"address,omitempty" doc:"of the first NIC, such as 192.168.1.7/24; nothing: DHCP"`
+	Password          string   `json:"password,omitempty" doc:"password hash, as openssl passwd -6 prints it"`
+	Address           []string `json:"address,omitempty" doc:"addresses of the first NIC, such as 192.168.1.7/24. Default: DHCP"`
 	Gateway           []string `json:"gateway,omitempty" doc:"at most one for IPv4 and one for IPv6"`
 	DNS               []string `json:"dns,omitempty" doc:"addresses of name servers"`
 }
@@ -191,7 +191,7 @@ type DefinedConsole struct {
 
 // DefinedCPUID is what a definition changes of the processor.
 type DefinedCPUID struct {
-	Baseline string   `json:"baseline,omitempty" enum:"host,x86-64-v2,x86-64-v3" doc:"the processor that the guest sees wherever it runs; host: that of its first node; nothing: the same, or for an HA VM the cluster's baseline"`
+	Baseline string   `json:"baseline,omitempty" enum:"host,x86-64-v2,x86-64-v3" doc:"the CPU that the guest sees on every node; host: that of its first node. Default: host, or for an HA VM the cluster's baseline"`
 	Hide     []string `json:"hide,omitempty" doc:"features that the guest does not see"`
 }
 
@@ -199,22 +199,22 @@ type DefinedCPUID struct {
 // what is behind it.
 type DefinedDisk struct {
 	Image    string `json:"image,omitempty" doc:"a file of the bundle; what the guest writes is kept in RAM"`
-	Device   string `json:"device,omitempty" doc:"a disk of the machine or a partition of one"`
+	Device   string `json:"device,omitempty" doc:"a disk or partition of the host"`
 	Volume   string `json:"volume,omitempty" doc:"POOL/NAME"`
 	SAN      string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
 	RAM      uint64 `json:"ram,omitempty" doc:"bytes of an empty RAM disk"`
-	Slot     int    `json:"slot,omitempty" doc:"on the PCI bus, 1 to 16; nothing: that of its position"`
+	Slot     int    `json:"slot,omitempty" doc:"PCI slot, 1 to 16. Default: by its position in the list"`
 	Bus      string `json:"bus,omitempty" enum:"virtio,sata,nvme"`
 	Format   string `json:"format,omitempty" enum:"auto,raw,qcow2"`
 	ReadOnly bool   `json:"read-only,omitempty"`
 	Serial   string `json:"serial,omitempty"`
 	OnError  string `json:"on-error,omitempty" enum:"report,hold"`
 
-	MultiWriter bool `json:"multi-writer,omitempty" doc:"the LUN is not reserved"`
+	MultiWriter bool `json:"multi-writer,omitempty" doc:"do not reserve the LUN, so that several VMs can write to it"`
 
 	IOPS  int    `json:"iops,omitempty" doc:"requests a second; 0: no limit"`
 	Rate  uint64 `json:"rate,omitempty" doc:"bytes a second, read and written together; 0: no limit"`
-	Burst string `json:"burst,omitempty" doc:"how far a disk that was idle may run ahead of iops and rate, such as 30s; nothing: 100ms"`
+	Burst string `json:"burst,omitempty" doc:"how long an idle disk may exceed iops and rate, such as 30s. Default: 100ms"`
 }
 
 // MemorySize is the body of PUT /v1/vms/NAME/memory.
@@ -225,7 +225,7 @@ type MemorySize struct {
 // DefinedCDROM is a CD drive of a definition. At most one field says which medium it holds.
 type DefinedCDROM struct {
 	Image  string `json:"image,omitempty" doc:"a file of the bundle"`
-	Device string `json:"device,omitempty" doc:"a disk of the machine or a partition of one"`
+	Device string `json:"device,omitempty" doc:"a disk or partition of the host"`
 	Volume string `json:"volume,omitempty" doc:"POOL/NAME"`
 	SAN    string `json:"san,omitempty" doc:"a LUN, as SAN/NUMBER"`
 }
@@ -233,9 +233,9 @@ type DefinedCDROM struct {
 // DefinedNIC is a NIC of a definition.
 type DefinedNIC struct {
 	Network   string   `json:"network"`
-	Slot      int      `json:"slot,omitempty" doc:"on the PCI bus, 17 to 24; nothing: that of its position"`
+	Slot      int      `json:"slot,omitempty" doc:"PCI slot, 17 to 24. Default: by its position in the list"`
 	Model     string   `json:"model,omitempty" enum:"virtio,e1000e"`
-	MAC       string   `json:"mac,omitempty" doc:"nothing: one made of the VM's name"`
+	MAC       string   `json:"mac,omitempty" doc:"Default: derived from the VM's name"`
 	VLAN      int      `json:"vlan,omitempty"`
 	Addresses []string `json:"addresses,omitempty" doc:"the only IP addresses or ranges that the guest may use"`
 	Isolated  bool     `json:"isolated,omitempty"`

@@ -52,8 +52,8 @@ var bundleFailures = []struct{ label, text string }{
 	{"bundle.fail", "could not be read to its end: check the disk or the server"},
 	{"bundle.large", "is too large for the firmware's free memory"},
 	{"bundle.absent", "is no file of the volume that Ringo was started from: check initrd="},
-	{"bundle.offline", "needs a network card with HTTP: turn HTTP boot on in the firmware's setup"},
-	{"bundle.silent", "could not be asked for by any network card: check cable, DHCP and the server"},
+	{"bundle.offline", "needs a NIC with HTTP: turn HTTP boot on in the firmware's setup"},
+	{"bundle.silent", "could not be asked for by any NIC: check cable, DHCP and the server"},
 	{"bundle.refused", "was refused or redirected by its server: check initrd="},
 	{"bundle.length", "comes without a Content-Length: serve it as a plain file"},
 }

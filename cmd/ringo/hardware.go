@@ -79,7 +79,7 @@ func (h *hardware) report(log *log.Log, silent error) {
 		if c.Up() {
 			link = "link up"
 		}
-		log.Infof("network card %s: address %v, %s, driver %s", c.Name, c.MAC, link, c.Driver)
+		log.Infof("NIC %s: address %v, %s, driver %s", c.Name, c.MAC, link, c.Driver)
 	}
 	if len(h.idle) > 0 {
 		log.Warnf("Ringo has no driver for: %s", strings.Join(h.idle, ", "))

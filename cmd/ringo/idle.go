@@ -12,7 +12,7 @@ import (
 // machines with nothing behind them.
 var wanted = map[uint32]string{
 	0x0100: "SCSI adapter", 0x0104: "RAID adapter", 0x0106: "SATA adapter", 0x0107: "SAS adapter", 0x0108: "NVMe disk", 0x0180: "disk adapter",
-	0x0200: "network card", 0x0207: "InfiniBand card", 0x0280: "network card", 0x0c04: "Fibre Channel adapter", 0x0c06: "InfiniBand card",
+	0x0200: "NIC", 0x0207: "InfiniBand adapter", 0x0280: "NIC", 0x0c04: "Fibre Channel adapter", 0x0c06: "InfiniBand adapter",
 }
 
 // without names the devices of these classes that no driver supports.

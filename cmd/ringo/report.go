@@ -157,7 +157,7 @@ func (r *report) end(t *inventory.Text) {
 		t.Line("disk "+d.Name, "%q, %d MiB, sectors of %d bytes, driver %s, at %v", i.Model, i.Size>>20, i.Sector, d.Driver, d.Device.Address)
 	}
 	for _, c := range h.nics {
-		t.Line("network card "+c.Name, "address %s, link %s, driver %s, at %v", oui(c.MAC), choose(c.Up(), "up", "down"), c.Driver, c.Device.Address)
+		t.Line("NIC "+c.Name, "address %s, link %s, driver %s, at %v", oui(c.MAC), choose(c.Up(), "up", "down"), c.Driver, c.Device.Address)
 	}
 
 	t.Section("failed")

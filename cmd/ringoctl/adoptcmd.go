@@ -28,9 +28,9 @@ func (r *remote) adoptCommand() *cobra.Command {
 		Long: "Gives the machine its name and the keys of this installation, and adds it to the contexts.\n" +
 			"That lasts until its next boot, unless --install or ringoctl node install puts Ringo on a disk.",
 	}
-	c.Flags().StringVar(&name, "name", "", "of the node (default: node1, node2 and so on)")
-	c.Flags().StringVar(&code, "code", "", "as the machine's console shows it; on a terminal it is asked for")
-	c.Flags().StringVar(&in.Disk, "install", "", "go on with ringoctl node install on this disk")
+	c.Flags().StringVar(&name, "name", "", "name of the node (default: node1, node2 and so on)")
+	c.Flags().StringVar(&code, "code", "", "the adoption code on the machine's console (default: prompt on a terminal)")
+	c.Flags().StringVar(&in.Disk, "install", "", "also run ringoctl node install on this disk")
 	in.flags(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := in.prepare(cmd); err != nil {

@@ -21,9 +21,9 @@ func (r *remote) applyCommand() *cobra.Command {
 	var dryRun bool
 	apply := addYesFlag(&cobra.Command{
 		Use: "apply -f FILE", Args: exactly(0),
-		Short: "make a ringo.yaml the node's, and print the changes; VMs that it does not have are deleted",
+		Short: "replace the node's ringo.yaml, and print the changes; VMs that it does not have are deleted",
 	})
-	apply.Flags().StringVarP(&file, "file", "f", "-", "the ringo.yaml; - is what comes on the standard input")
+	apply.Flags().StringVarP(&file, "file", "f", "-", "the ringo.yaml; - reads the standard input")
 	apply.Flags().BoolVar(&dryRun, "dry-run", false, "only check the file and print the changes")
 	apply.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		text, err := readInput(cmd, file, limits.TextFile)

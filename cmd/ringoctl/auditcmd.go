@@ -15,7 +15,7 @@ import (
 func (r *remote) auditCommand() *cobra.Command {
 	var q v1.AuditQuery
 	var since string
-	c := &cobra.Command{Use: "audit", Short: "show who did what, on all nodes of the cluster", Args: exactly(0)}
+	c := &cobra.Command{Use: "audit", Short: "show the audit log of all nodes of the cluster", Args: exactly(0)}
 	f := c.Flags()
 	f.StringVar(&q.User, "user", "", "only what this user did")
 	f.StringVar(&q.Action, "action", "", "only this action, such as delete-vm")

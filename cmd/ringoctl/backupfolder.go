@@ -156,8 +156,8 @@ func backupPruneCommand() *cobra.Command {
 			"in which the VM has a backup. Any backup can be removed without harm to later ones.",
 		Example: "  ringoctl backup prune /mnt/backup --keep-daily 7 --keep-weekly 4 --keep-monthly 12",
 	}
-	c.Flags().IntVar(&o.keep.Last, "keep-last", 0, "keep so many of the newest backups of each VM")
-	c.Flags().IntVar(&o.keep.Daily, "keep-daily", 0, "keep the newest backup of so many days")
+	c.Flags().IntVar(&o.keep.Last, "keep-last", 0, "keep this many of the newest backups of each VM")
+	c.Flags().IntVar(&o.keep.Daily, "keep-daily", 0, "keep the newest backup of this many days")
 	c.Flags().IntVar(&o.keep.Weekly, "keep-weekly", 0, "the same for weeks")
 	c.Flags().IntVar(&o.keep.Monthly, "keep-monthly", 0, "the same for months")
 	c.Flags().IntVar(&o.keep.Yearly, "keep-yearly", 0, "the same for years")

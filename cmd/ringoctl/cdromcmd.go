@@ -41,7 +41,7 @@ func (r *remote) cdromCommands() *cobra.Command {
 		Short: "empty a CD drive, also if the guest has locked it",
 	}
 	for _, cmd := range []*cobra.Command{insert, eject} {
-		cmd.Flags().IntVar(&drive, "drive", 0, "the drive's place in cdroms, from 0")
+		cmd.Flags().IntVar(&drive, "drive", 0, "the drive's index in cdroms, from 0")
 	}
 	return group("cdrom", "insert and eject the media of a VM's CD drives", insert, eject)
 }

@@ -17,7 +17,7 @@ import (
 
 func (r *remote) clusterCommands() *cobra.Command {
 	create := &cobra.Command{
-		Use: "create [NAME]", Args: atMost(0, 1), Short: "make a cluster that has only this node; others join it with ringoctl node join",
+		Use: "create [NAME]", Args: atMost(0, 1), Short: "create a cluster with this node as its only member; others join it with ringoctl node join",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			name := "ringo"
 			if len(args) > 0 {
@@ -31,7 +31,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "remove NODE", Args: exactly(1), ValidArgsFunction: r.memberNames(), Short: "take a node out that is gone for good; one that is there leaves by ringoctl node leave",
+		Use: "remove NODE", Args: exactly(1), ValidArgsFunction: r.memberNames(), Short: "remove a dead node; a live one leaves by ringoctl node leave",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.Cluster().Remove(cmd.Context(), args[0]); err != nil {
 				return err
@@ -42,7 +42,7 @@ func (r *remote) clusterCommands() *cobra.Command {
 	}
 	update := &cobra.Command{
 		Use: "update FILE", Args: exactly(1), Short: "rolling update: install an image of Ringo on one node after the other, each drained first",
-		Long: "Put another image of Ringo on all nodes, one after the other. Each moves its VMs to others and\n" +
+		Long: "Install an image of Ringo on all nodes, one at a time. Each moves its VMs to others and\n" +
 			"restarts, and must run well for a minute before the next one follows.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			image, err := readFile(cmd.Context(), args[0], limits.ImageFile)
@@ -195,7 +195,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 	}
 	var l v1.LeaveCluster
 	leave := &cobra.Command{
-		Use: "leave", Args: exactly(0), Short: "have the node leave its cluster, which must have no VMs there",
+		Use: "leave", Args: exactly(0), Short: "leave the cluster; the node must have no HA VMs",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if err := c.Cluster().Leave(cmd.Context(), l); err != nil {
 				return err
@@ -204,7 +204,7 @@ func (r *remote) memberCommands() []*cobra.Command {
 			return err
 		}),
 	}
-	leave.Flags().BoolVar(&l.Force, "force", false, "forget a cluster that does not answer")
+	leave.Flags().BoolVar(&l.Force, "force", false, "leave even if the cluster does not answer")
 	drain.Flags().BoolVar(&d.Check, "check", false, "only run the precheck of each migration")
 	drain.Flags().BoolVar(&d.Force, "force", false, "let --check pass although a disk of the node has the only current copy of a volume")
 	return []*cobra.Command{
@@ -215,13 +215,13 @@ func (r *remote) memberCommands() []*cobra.Command {
 				if err := c.Cluster().Resume(cmd.Context()); err != nil {
 					return err
 				}
-				_, err := fmt.Fprintln(cmd.OutOrStdout(), "the node takes VMs of the cluster again")
+				_, err := fmt.Fprintln(cmd.OutOrStdout(), "the node takes HA VMs again")
 				return err
 			}),
 		},
 		{
-			Use: "join MEMBER", Args: exactly(1), Short: "have the node join the cluster of another one",
-			Long: "Have the node join the cluster of another one. MEMBER is any node of the cluster: a name of\n" +
+			Use: "join MEMBER", Args: exactly(1), Short: "join the node to another node's cluster",
+			Long: "Join the node to another node's cluster. MEMBER is any node of the cluster: a name of\n" +
 				"ringoctl context list, or an address at which this node reaches it.",
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 				to := args[0]
@@ -262,7 +262,7 @@ func (r *remote) protectCommands() []*cobra.Command {
 			return err
 		}),
 	}
-	protect.Flags().IntVar(&p.Priority, "priority", 0, "VMs with a higher one are started first when a node is lost")
+	protect.Flags().IntVar(&p.Priority, "priority", 0, "VMs with a higher priority restart first after a failover")
 	protect.Flags().StringVar(&p.Site, "site", "", "the site in which the VM runs if a node there has room")
 	protect.Flags().StringVar(&p.Apart, "anti-affinity", "", "name of a group whose VMs run on different nodes where possible")
 	protect.Flags().StringVar(&p.Apart, "apart", "", "the same as --anti-affinity")

@@ -12,7 +12,7 @@ import (
 func (r *remote) clusterSetCommand() *cobra.Command {
 	var failover int
 	c := &cobra.Command{
-		Use: "set --failover NODES", Args: exactly(0), Short: "keep room for the loss of a node, or cease to",
+		Use: "set --failover NODES", Args: exactly(0), Short: "reserve capacity for the failure of a node",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if !cmd.Flags().Changed("failover") || failover < 0 || failover > 1 {
 				return fmt.Errorf("%w: give --failover 0 or --failover 1", errUsage)
@@ -27,7 +27,7 @@ func (r *remote) clusterSetCommand() *cobra.Command {
 			return err
 		}),
 	}
-	c.Flags().IntVar(&failover, "failover", 0, "1: refuse starts after which the loss of a node would leave HA VMs without one; 0: refuse none")
+	c.Flags().IntVar(&failover, "failover", 0, "1: refuse starts after which the loss of a node would leave HA VMs without capacity; 0: reserve none")
 	return c
 }
 

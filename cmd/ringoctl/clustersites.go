@@ -17,7 +17,7 @@ import (
 func (r *remote) preferSiteCommand() *cobra.Command {
 	var none bool
 	c := &cobra.Command{
-		Use: "prefer-site [NAME]", Args: atMost(0, 1), Short: "name the site that goes on when the link between the sites is cut",
+		Use: "prefer-site [NAME]", Args: atMost(0, 1), Short: "set the site that keeps quorum when the link between the sites is cut",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			site := strings.Join(args, "")
 			if none == (site != "") {

@@ -64,7 +64,7 @@ func (r *remote) contextNames() ([]string, error) {
 }
 
 func (r *remote) contextCommands() *cobra.Command {
-	all := &cobra.Command{Use: "context", Short: "name the nodes that ringoctl talks to"}
+	all := &cobra.Command{Use: "context", Short: "manage the nodes that ringoctl knows"}
 	edit := func(f func(*workstation.Contexts, []string) error) func(*cobra.Command, []string) error {
 		return func(_ *cobra.Command, args []string) error {
 			dir, err := configFolder(r.folder)
@@ -104,14 +104,14 @@ func (r *remote) contextCommands() *cobra.Command {
 				}
 			})
 		}},
-		&cobra.Command{Use: "set NODE ADDRESS", Short: "give a node its address, and talk to it from now on", Args: exactly(2), RunE: edit(func(c *workstation.Contexts, args []string) error {
+		&cobra.Command{Use: "set NODE ADDRESS", Short: "set a node's address, and make it the current context", Args: exactly(2), RunE: edit(func(c *workstation.Contexts, args []string) error {
 			if err := keys.CheckName(args[0]); err != nil {
 				return err
 			}
 			c.Nodes[args[0]], c.Current = args[1], args[0]
 			return nil
 		})},
-		&cobra.Command{Use: "use NODE", Short: "talk to another node from now on", Args: exactly(1), ValidArgsFunction: r.complete(r.contextNames), RunE: edit(func(c *workstation.Contexts, args []string) error {
+		&cobra.Command{Use: "use NODE", Short: "switch the current context to another node", Args: exactly(1), ValidArgsFunction: r.complete(r.contextNames), RunE: edit(func(c *workstation.Contexts, args []string) error {
 			c.Current = args[0]
 			return known(c, args[0])
 		})},

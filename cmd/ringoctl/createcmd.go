@@ -29,7 +29,7 @@ func (r *remote) createCommand() *cobra.Command {
 	o := &createOptions{}
 	c := &cobra.Command{
 		Use: "create NAME [flags] | -f FILE", Args: atMost(0, 1), RunE: r.on(o.run),
-		Short: "make a VM of a cloud image, an ISO, a template or another VM, or define one by a file",
+		Short: "create a VM from a cloud image, an ISO, a template, another VM or a YAML file",
 		Long: "With NAME, makes a VM with UEFI, one NIC and the volume NAME-disk0; a cloud image gets cloud-init.\n" +
 			"The node checks everything before the upload begins, and a failure leaves nothing behind.\n" +
 			"Without NAME, reads a definition with the keys of an entry of vms in ringo.yaml.",
@@ -38,7 +38,7 @@ func (r *remote) createCommand() *cobra.Command {
 			"  ringoctl vm create -f web.yaml",
 	}
 	f := c.Flags()
-	f.StringVarP(&o.file, "file", "f", "-", "the definition; - is what comes on the standard input")
+	f.StringVarP(&o.file, "file", "f", "-", "the definition; - reads the standard input")
 	f.StringVar(&o.image, "image", "", "a cloud image on this PC, in any format that volume upload takes")
 	f.StringVar(&o.ISO, "iso", "", "an installation medium: a file on this PC, or POOL/NAME")
 	f.StringVar(&o.Template, "template", "", "a volume with a cloud image, as POOL/NAME; the disk is a clone of it")
@@ -58,7 +58,7 @@ func (r *remote) createCommand() *cobra.Command {
 	f.StringSliceVar(&o.DNS, "dns", nil, "the guest's name servers")
 	f.StringArrayVar(&o.keyFiles, "ssh-key", nil, "a file with public keys that may log in as the image's user")
 	f.StringSliceVar(&o.Tags, "tag", nil, "a tag")
-	f.StringVar(&o.Notes, "notes", "", "a free text")
+	f.StringVar(&o.Notes, "notes", "", "notes, as free text")
 	f.StringArrayVar(&o.sets, "set", nil, "any other key of the definition, as KEY=VALUE")
 	f.BoolVar(&o.Protect, "protect", false, "make it an HA VM")
 	f.BoolVar(&o.Start, "start", false, "start it")

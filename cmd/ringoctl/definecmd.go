@@ -41,7 +41,7 @@ func (r *remote) moveCommand() *cobra.Command {
 	}
 	move.Flags().StringVar(&m.To, "to", "", "the other node: its name in the cluster or in ringoctl context list, or an address at which this node reaches it")
 	move.Flags().Float64Var(&m.Downtime, "downtime", 0, "longest downtime in seconds (0: 0.1)")
-	move.Flags().StringVar(&limit, "limit", "", "how much may be sent in a second while the guest runs, such as 50M (default: no limit)")
+	move.Flags().StringVar(&limit, "limit", "", "bandwidth limit in bytes a second while the guest runs, such as 50M (default: no limit)")
 	move.Flags().BoolVar(&m.PostCopy, "post-copy", false, "if pre-copy does not converge, switch over and fetch the remaining memory afterwards; until then the loss of either node crashes the VM")
 	move.Flags().BoolVar(&m.Check, "check", false, "only run the precheck")
 	move.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -33,7 +33,7 @@ func (r *remote) importCommand() *cobra.Command {
 	var o importOptions
 	c := &cobra.Command{
 		Use: "import FILE.ova|FILE.ovf [NAME]", Args: atMost(1, 2), RunE: r.on(o.run),
-		Short: "make a VM and its volumes of an OVA or OVF appliance on this PC",
+		Short: "import an OVA or OVF appliance from this PC as a VM",
 		Long: "Checks the appliance against its manifest, uploads its disks to the volumes NAME-disk0 and so on,\n" +
 			"and defines the VM, which is not started and does not start with the node. Without NAME it gets the\n" +
 			"appliance's name.",

@@ -33,7 +33,7 @@ type installation struct {
 func (in *installation) flags(c *cobra.Command) {
 	f := addYesFlag(c).Flags()
 	f.StringVar(&in.image, "image", "", "the stock image (default: "+stockImage+" of the package)")
-	f.BoolVar(&in.Erase, "erase", false, "the disk may hold data, which is lost; on a terminal that is asked")
+	f.BoolVar(&in.Erase, "erase", false, "allow a disk that holds data, which is destroyed (default: ask on a terminal)")
 	f.StringVar(&in.Pool, "pool", "", "name of the pool on the disk (default main)")
 	f.StringVar(&in.Network, "network", "", "name of the network on the NIC by which the node is reached (default lan)")
 	f.StringVar(&in.Address, "address", "", "the node's address there, such as 192.168.1.11/24 (default: DHCP)")

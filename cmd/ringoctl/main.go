@@ -39,7 +39,7 @@ func (c *command) usage() string { return strings.TrimSpace("ringoctl " + c.name
 // commands lists all but help, which needs the list itself.
 var commands = []command{
 	{"bundle make", "-o FILE [-files DIR] DIR|ringo.yaml", "make a bundle from ringo.yaml and the files that it names", bundleMake},
-	{"bundle check", "FILE", "say whether a bundle is sound, and what it asks for", bundleCheck},
+	{"bundle check", "FILE", "validate a bundle, and show the resources that it needs", bundleCheck},
 	{"bundle list", "FILE", "list the VMs, networks, pools, SANs and files of a bundle", bundleList},
 	{"version", "", "print the version", version},
 }

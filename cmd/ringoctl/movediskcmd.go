@@ -22,7 +22,7 @@ func (r *remote) moveDiskCommand() *cobra.Command {
 	cmd.Flags().StringVar(&to.Volume, "to", "", "the volume to create, as POOL/NAME")
 	cmd.Flags().StringVar(&to.SAN, "to-lun", "", "a LUN, as SAN/NUMBER")
 	cmd.Flags().StringVar(&to.Device, "to-device", "", "a disk of the machine, or a partition")
-	cmd.Flags().BoolVar(&to.Erase, "erase", false, "the LUN or device may hold data, which is lost")
+	cmd.Flags().BoolVar(&to.Erase, "erase", false, "allow a LUN or device that holds data, which is destroyed")
 	cmd.Flags().BoolVar(&to.DeleteSource, "delete-source", false, "move the source volume to the trash afterwards")
 	cmd.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		disk, err := strconv.Atoi(args[1])

@@ -39,10 +39,10 @@ func (r *remote) nodeCommands() *cobra.Command {
 	})
 	all.AddCommand(log, r.reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: exactly(0), RunE: r.on(r.showNode)})
 	all.AddCommand(&cobra.Command{
-		Use: "update FILE", Short: "put another image of Ringo on the disk that the node starts from", Args: exactly(1),
-		Long: "Put another image of Ringo on the disk that the node starts from, beside the one that runs.\n" +
-			"The next start is with the new one. If it runs well for a minute it stays, else the start\n" +
-			"after that is with the old one again.",
+		Use: "update FILE", Short: "install an image of Ringo on the node's boot disk", Args: exactly(1),
+		Long: "Install an image of Ringo in the boot disk's other slot.\n" +
+			"The next boot tries it. If it is healthy for a minute it is kept; otherwise the boot\n" +
+			"after that uses the old image again.",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			f, err := openImage(args[0])
 			if err != nil {
@@ -89,7 +89,7 @@ func (r *remote) nodeCommands() *cobra.Command {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: the guests are asked to shut down; ringoctl task cancel %s keeps the node on\n", n.Name, t.ID)
 			return err
 		})}
-		down.Flags().BoolVar(&force, "force", false, "although a disk of the node has the only current copy of a volume")
+		down.Flags().BoolVar(&force, "force", false, "go on although a disk of the node has the only current copy of a volume")
 		all.AddCommand(down)
 	}
 	return all
@@ -154,7 +154,7 @@ func (r *remote) showNode(cmd *cobra.Command, c *client.Client, _ []string) erro
 func (r *remote) eventsCommand() *cobra.Command {
 	lines := 10
 	c := &cobra.Command{Use: "events", Short: "print the node's events, until Ctrl-C", Args: exactly(0)}
-	c.Flags().IntVar(&lines, "log", lines, "entries of the log that come first")
+	c.Flags().IntVar(&lines, "log", lines, "number of earlier log entries to print first")
 	c.RunE = r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		out := cmd.OutOrStdout()
 		err := c.Events(cmd.Context(), lines, func(e client.Event) error {

@@ -23,7 +23,7 @@ func (r *remote) poolCommands() *cobra.Command {
 	}
 
 	var lun v1.AddLUN
-	add := command("add NAME LUN...", "give a cluster pool more LUNs", atMost(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
+	add := command("add NAME LUN...", "add LUNs to a cluster pool", atMost(2, 1+maxLUNs), func(cmd *cobra.Command, c *client.Client, args []string) error {
 		for _, lun.LUN = range args[1:] {
 			if err := c.Pools().Add(cmd.Context(), args[0], lun); err != nil {
 				return err
@@ -32,8 +32,8 @@ func (r *remote) poolCommands() *cobra.Command {
 		}
 		return nil
 	})
-	add.Long = "Give a cluster pool more LUNs, one after the other.\n" + lunHelp
-	add.Flags().BoolVar(&lun.Erase, "erase", false, "also where data lies, which is lost")
+	add.Long = "Add LUNs to a cluster pool, one at a time.\n" + lunHelp
+	add.Flags().BoolVar(&lun.Erase, "erase", false, "allow LUNs that hold data, which is destroyed")
 
 	var options v1.PoolCheck
 	check := command("check NAME", "check a cluster pool while it is in use", exactly(1), func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -59,7 +59,7 @@ func (r *remote) poolCommands() *cobra.Command {
 	adopt.Flags().BoolVar(&adoption.Force, "force", false, "go on although a current copy is missing or a volume is damaged")
 
 	return group("pool", "make, show, change and check pools", r.createPoolCommand(), add, check, adopt,
-		command("remove NAME LUN", "take a LUN out of a cluster pool; volumes lose their copies on it", exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
+		command("remove NAME LUN", "remove a LUN from a cluster pool; volumes lose their copies on it", exactly(2), func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Pools().Remove(cmd.Context(), args[0], args[1])
 		}),
 		addYesFlag(command("delete NAME", "delete a cluster pool that has no volumes, with its trash", exactly(1), deletePool)),
@@ -82,9 +82,9 @@ func (r *remote) createPoolCommand() *cobra.Command {
 		Use: "create NAME [LUN...]", Short: "make a pool of ringo.yaml on its device, or a cluster pool of LUNs", Args: atMost(1, 1+maxLUNs),
 		Long: "Without LUNs, make a pool of ringo.yaml on its device. With LUNs, make a cluster pool, which all nodes use.\n" + lunHelp,
 	}
-	create.Flags().BoolVar(&n.Erase, "erase", false, "also where data lies, which is lost")
+	create.Flags().BoolVar(&n.Erase, "erase", false, "allow LUNs that hold data, which is destroyed")
 	create.Flags().StringVar(&device, "device", "", "the disk or partition of a local pool that ringo.yaml does not have yet")
-	create.Flags().IntVar(&n.Copies, "copies", 0, "of new volumes of a cluster pool: 1 to 3; by default 1 with one SAN, else 2")
+	create.Flags().IntVar(&n.Copies, "copies", 0, "copies of new volumes of a cluster pool: 1 to 3 (default: 1 with one SAN, else 2)")
 	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if err := checkCopiesFlag(cmd, n.Copies); err != nil {
 			return err

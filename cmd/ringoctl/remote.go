@@ -43,7 +43,7 @@ func remoteCommands() *cobra.Command {
 	f := root.PersistentFlags()
 	f.StringVar(&r.folder, "config", "", "folder of the keys (default: RINGO_CONFIG, or ringo in the user's configuration folder)")
 	f.StringVar(&r.node, "node", os.Getenv("RINGO_NODE"), "node to talk to, as ringoctl context list names it, or NAME=ADDRESS")
-	f.StringVar(&r.via, "on", "", "another node of the cluster that shall answer")
+	f.StringVar(&r.via, "on", "", "forward the request to this node of the cluster")
 	f.StringVarP(&r.output, "output", "o", "table", "table, json or yaml")
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", errUsage, err) })
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml"}, cobra.ShellCompDirectiveNoFileComp))

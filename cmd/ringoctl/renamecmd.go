@@ -12,7 +12,7 @@ import (
 func (r *remote) renameCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "rename NAME NEW", Args: exactly(2), ValidArgsFunction: r.vmNames(),
-		Short: "give a stopped VM another name; its snapshots, volumes and all that its guest sees stay",
+		Short: "rename a stopped VM; its snapshots, volumes and identity stay",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			task, err := c.VMs().Rename(cmd.Context(), args[0], client.Any, args[1])
 			if err == nil {

@@ -15,11 +15,11 @@ import (
 func (r *remote) reportCommand() *cobra.Command {
 	file, log := "", false
 	c := &cobra.Command{
-		Use: "report", Short: "describe the machine, to send when something does not work", Args: exactly(0),
-		Long: "Describe the machine, to send when something does not work. Names of VMs, serial numbers\n" +
+		Use: "report", Short: "describe the machine, for a bug report", Args: exactly(0),
+		Long: "Describe the machine, for a bug report. Names of VMs, serial numbers\n" +
 			"and addresses are left out; with --log they are there, since the log has them.",
 	}
-	c.Flags().StringVarP(&file, "output", "o", "", "file to write; it must not be there yet")
+	c.Flags().StringVarP(&file, "output", "o", "", "file to write; must not exist")
 	c.Flags().BoolVar(&log, "log", false, "also the first and the newest lines of the log, with all names in them")
 	c.RunE = r.on(func(cmd *cobra.Command, n *client.Client, _ []string) error {
 		var text strings.Builder

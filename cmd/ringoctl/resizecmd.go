@@ -12,7 +12,7 @@ import (
 func (r *remote) resizeMemoryCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "memory NAME SIZE", Args: exactly(2), ValidArgsFunction: r.vmNames(),
-		Short: "ask a running guest to have so much RAM, from memory to memory-max",
+		Short: "resize a running guest's RAM, between memory and memory-max",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			n, err := bundle.ParseSize(args[1])
 			if err != nil {

@@ -29,7 +29,7 @@ func (r *remote) backupRestoreCommand() *cobra.Command {
 	o := restoreOptions{remote: r}
 	c := &cobra.Command{
 		Use: "restore FOLDER VM|ID [NAME]", Args: atMost(2, 3), RunE: inBackups(toRead, o.run),
-		Short: "make a VM of a backup, or write out the settings",
+		Short: "restore a VM from a backup, or write out the settings",
 		Long: "Makes new volumes and a new VM, which is not started; nothing is overwritten. With a VM's name it takes\n" +
 			"the newest backup. Under another NAME the VM gets a new UUID and new MAC addresses.",
 		Example: "  ringoctl backup restore /mnt/backup web\n" +

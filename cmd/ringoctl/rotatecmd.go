@@ -50,7 +50,7 @@ func (r *remote) keyCommands() *cobra.Command {
 	}
 	revoke.Flags().BoolVar(&o.Force, "force", false, "even if it answers")
 	readmit := addYesFlag(&cobra.Command{
-		Use: "readmit NODE", Short: "give the present keys to a node that a rotation has left behind", Args: exactly(1),
+		Use: "readmit NODE", Short: "send the current keys to a node that has missed a rotation", Args: exactly(1),
 		RunE: with("Whoever answers at its address with its old certificate gets the new keys, also a thief of that certificate.\n",
 			func(ctx context.Context, x *rotation.Rotator, args []string) error { return x.Readmit(ctx, args[0]) }),
 	})

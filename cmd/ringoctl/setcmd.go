@@ -41,7 +41,7 @@ func (r *remote) setCommand() *cobra.Command {
 	f := c.Flags()
 	f.String("memory", "", "RAM")
 	f.String("vcpus", "", "processors")
-	f.String("notes", "", "a free text; an empty one removes the notes")
+	f.String("notes", "", "free text; an empty one removes the notes")
 	for _, l := range setLists {
 		o.add[l.key] = f.StringArray("add-"+l.word, nil, "add to "+l.key+": "+l.add)
 		o.remove[l.key] = f.StringArray("remove-"+l.word, nil, "remove from "+l.key+": "+l.remove)
@@ -49,7 +49,7 @@ func (r *remote) setCommand() *cobra.Command {
 	f.StringVar(&o.pool, "pool", "", "the pool for new volumes (default: that of the VM's first one)")
 	f.StringArrayVar(&o.unset, "unset", nil, "remove a key, which then has its default")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only check, and print the definition")
-	f.BoolVar(&o.force, "force", false, "also if the VM could not start with it")
+	f.BoolVar(&o.force, "force", false, "apply the change even if the VM could not start with it")
 	return c
 }
 

@@ -72,7 +72,7 @@ func (r *remote) snapshotCommands() *cobra.Command {
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Snapshots().Delete(cmd.Context(), args[0], args[1])
 		})}
-	adopt := &cobra.Command{Use: "adopt VM", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "give a VM the snapshots of earlier VMs of its name",
+	adopt := &cobra.Command{Use: "adopt VM", Args: exactly(1), ValidArgsFunction: r.vmNames(), Short: "adopt the snapshots of deleted VMs of the same name",
 		RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Snapshots().Adopt(cmd.Context(), args[0])
 		})}

@@ -96,7 +96,7 @@ func (r *remote) netCommands() *cobra.Command {
 		r.defineCommand("create NAME", "add a network, on all nodes of the cluster", "networks", networkFlags),
 		r.redefineCommand("change a network at once; what cuts the node off is rolled back", "networks", networkFlags),
 		r.undefineCommand("delete NAME", "delete a network that no VM uses", "networks"),
-		&cobra.Command{Use: "list", Short: "list the networks and who is plugged into them", Args: exactly(0),
+		&cobra.Command{Use: "list", Short: "list the networks and their ports", Args: exactly(0),
 			RunE: r.on(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 				all, err := c.Node().Networks(cmd.Context())
 				if err != nil {
@@ -149,7 +149,7 @@ func (r *remote) taskCommands() *cobra.Command {
 			}
 			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime)}
 		})
-	list.Flags().BoolVar(&all, "all", false, "also those that have ended long ago, or before a restart")
+	list.Flags().BoolVar(&all, "all", false, "include tasks that ended long ago, or before a restart")
 	return group("task", "list and cancel tasks", list,
 		&cobra.Command{Use: "cancel ID", Short: "end a task", Args: exactly(1), RunE: r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return c.Tasks().Cancel(cmd.Context(), args[0])
@@ -161,7 +161,7 @@ func (r *remote) volumeCommands() *cobra.Command {
 		return &cobra.Command{Use: use, Short: about, Args: exactly(n), ValidArgsFunction: r.volumeNames(), RunE: r.on(f)}
 	}
 	var format imageFormat
-	return group("volume", "make, fill, read and delete the disks of VMs that lie in pools",
+	return group("volume", "create, upload, download and delete volumes",
 		listOf(r, (*client.Client).Volumes, client.Volumes.List, "list the volumes", []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
 			return []any{v.Name, size(v.Size), human(v.Used), yesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), facts.Copies(v), facts.Kind(v)}
 		}),
@@ -169,11 +169,11 @@ func (r *remote) volumeCommands() *cobra.Command {
 		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, r.showVolume),
 		change("copies POOL/NAME N", "set how many copies a volume of a cluster pool has", 2, setCopies),
 		addYesFlag(change("template POOL/NAME", "make a volume of a cluster pool a template for linked clones, for good", 1, makeTemplate)),
-		change("salvage FROM TO", "make a volume of a stale copy of one whose current copies are lost", 2, salvage),
+		change("salvage FROM TO", "make a new volume from a stale copy, when the current copies are lost", 2, salvage),
 		addYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
 		addYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
 		r.trashCommand(), r.restoreCommand(),
-		format.flag(change("import POOL/NAME FILE", "make a volume of a raw or qcow2 image in the node's bundle", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		format.flag(change("import POOL/NAME FILE", "import a raw or qcow2 image from the node's bundle as a volume", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Volumes().Import(cmd.Context(), v1.Import{Volume: args[0], File: args[1], Format: format.asked()})
 			if err != nil {
 				return err

@@ -23,7 +23,7 @@ func (r *remote) tokenCommands() *cobra.Command {
 			[]any{"ID", "NAME", "USER", "ROLE", "CREATED", "EXPIRES"}, func(t *v1.ListedToken) []any {
 				return []any{t.ID, t.Name, t.User, t.Role, t.Created.Local().Format(time.DateTime), t.Expires.Local().Format(time.DateOnly)}
 			}),
-		&cobra.Command{Use: "revoke NAME|USER/NAME|ID", Short: "end a token on all nodes of the cluster", Args: exactly(1), RunE: r.on(revokeToken)},
+		&cobra.Command{Use: "revoke NAME|USER/NAME|ID", Short: "revoke a token on all nodes of the cluster", Args: exactly(1), RunE: r.on(revokeToken)},
 	)
 	return all
 }

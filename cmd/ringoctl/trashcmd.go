@@ -54,7 +54,7 @@ func (r *remote) trashCommand() *cobra.Command {
 
 func (r *remote) restoreCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "restore POOL/NAME|ID [POOL/NEW]", Short: "bring back a deleted volume, or under a new name one as it was before a shrink",
+		Use: "restore POOL/NAME|ID [POOL/NEW]", Short: "restore a deleted volume, or under a new name the state before a shrink",
 		Args: atMost(1, 2), RunE: r.on(restore),
 	}
 }

@@ -29,7 +29,7 @@ func (r *remote) tryCommand() *cobra.Command {
 	f.IntVar(&m.Ports.Page, "page", 0, fmt.Sprintf("port of this PC for Ringo's web page (default: %d, or a free one)", emulator.UsualPage))
 	f.IntVar(&m.Ports.Web, "web", 0, fmt.Sprintf("port of this PC for the guest's web server (default: %d, or a free one)", emulator.UsualWeb))
 	nodes := 1
-	f.IntVar(&nodes, "nodes", 1, "so many machines, which are a cluster with two arrays; for the demonstration alone")
+	f.IntVar(&nodes, "nodes", 1, "boot a cluster of this many nodes, with two arrays; only with the demonstration")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Keys, o.In, o.Out, o.Err = r.folder, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 		if nodes != 1 {

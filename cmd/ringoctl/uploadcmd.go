@@ -22,7 +22,7 @@ func (r *remote) uploadCommand() *cobra.Command {
 	var format imageFormat
 	return format.flag(&cobra.Command{
 		Use: "upload FILE [POOL/NAME]", Args: atMost(1, 2), RunE: r.on(format.upload),
-		Short: "make a volume of a disk image or an ISO on this PC; without a name it gets that of the file",
+		Short: "upload a disk image or an ISO as a volume (default name: the file's)",
 		Long: "Makes a volume of a raw disk, an ISO, or a qcow2, VMDK, VHD, VHDX or VDI image, each also compressed\n" +
 			"by gzip, xz, zstd or bzip2. For a VMDK of several files, give its descriptor.",
 	})

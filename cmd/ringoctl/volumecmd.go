@@ -14,8 +14,8 @@ import (
 
 func (r *remote) createVolumeCommand() *cobra.Command {
 	var n v1.NewVolume
-	create := &cobra.Command{Use: "create POOL/NAME SIZE", Short: "make an empty volume; it takes space as it is written", Args: exactly(2), ValidArgsFunction: r.volumeNames()}
-	create.Flags().IntVar(&n.Copies, "copies", 0, "in a cluster pool: 1 to 3; by default the pool's")
+	create := &cobra.Command{Use: "create POOL/NAME SIZE", Short: "create an empty volume; it takes space as it is written", Args: exactly(2), ValidArgsFunction: r.volumeNames()}
+	create.Flags().IntVar(&n.Copies, "copies", 0, "copies in a cluster pool: 1 to 3 (default: the pool's)")
 	create.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if n.Size, err = bundle.ParseSize(args[1]); err != nil {
 			return fmt.Errorf("%w: %w", errUsage, err)

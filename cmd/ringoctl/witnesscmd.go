@@ -34,7 +34,7 @@ func (r *remote) witnessCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&address, "address", "", "address of this PC, at which the nodes reach it: HOST, which is its port "+strconv.Itoa(memberPort)+", or HOST:PORT")
 	f.StringVar(&name, "name", "witness", "its name in the cluster")
-	f.StringVar(&site, "site", "", "the site in which this PC stands, kept for later runs (default: apart from all nodes)")
+	f.StringVar(&site, "site", "", "this PC's site, kept for later runs (default: a site of its own)")
 	f.StringVar(&folder, "data", "", "folder for its state (default: one in the user's data folder)")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		if site != "" && !bundle.IsSite(site) {

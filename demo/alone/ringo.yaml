@@ -1,4 +1,4 @@
-# The demonstration on a machine whose disks and network cards are left alone: the
+# The demonstration on a machine whose disks and NICs are left alone: the
 # CD of "make iso", and Bochs.
 node:
   name: demo

@@ -23,7 +23,7 @@ const (
 func (c *card) address() (m ether.MAC, err error) {
 	low, high := c.regs.Load32(regRAL0), c.regs.Load32(regRAH0)
 	if c.device.Gone() {
-		return m, errors.New("the card does not answer")
+		return m, errors.New("the NIC does not answer")
 	}
 	if high&rahAV == 0 {
 		var words [3]uint32
@@ -36,7 +36,7 @@ func (c *card) address() (m ether.MAC, err error) {
 	}
 	m = ether.MAC{byte(low), byte(low >> 8), byte(low >> 16), byte(low >> 24), byte(high), byte(high >> 8)}
 	if m.IsGroup() || m == (ether.MAC{}) {
-		return m, errors.New("the card's EEPROM has no address")
+		return m, errors.New("the NIC's EEPROM has no address")
 	}
 	return m, nil
 }
@@ -54,5 +54,5 @@ func (c *card) eeprom(word uint32) (uint32, error) {
 		}
 		time.Sleep(100 * time.Microsecond)
 	}
-	return 0, errors.New("the card does not read its EEPROM")
+	return 0, errors.New("the NIC does not read its EEPROM")
 }

@@ -24,14 +24,14 @@ func (s *Server) backupRoutes(r *routes) {
 	get.Responses = map[string]*huma.Response{"200": {Description: "the file; after an error the connection breaks", Content: tar}}
 	r.stream(v1.RoleAdminister, get, s.downloadBackup)
 
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, restorePath, "restore-backup", "Make a VM of a backup, in a task that asks for the files of its folder")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, restorePath, "restore-backup", "Restore a VM from a backup, in a task that requests the backup's files")),
 		func(ctx context.Context, in *struct{ Body v1.RestoreBackup }) (*body[v1.Task], error) {
 			return taskBody(s.control.Restores.Start(ctx, userOf(ctx), in.Body))
 		})
-	send := operation(http.MethodPatch, restorePath+"/{id}", "send-backup-files", "Send the files that the task of a restore has asked for, in their order, and learn the next ones")
-	send.Parameters = []*huma.Param{path("id"), query("turn", "that of the last answer; with any other, as at first, the body is ignored", huma.TypeInteger)}
+	send := operation(http.MethodPatch, restorePath+"/{id}", "send-backup-files", "Send the files that a restore has requested, in order; the answer lists the next ones")
+	send.Parameters = []*huma.Param{path("id"), query("turn", "the value from the last answer; with any other, as in the first request, the body is ignored", huma.TypeInteger)}
 	send.RequestBody = &huma.RequestBody{Required: true, Content: tar}
-	send.Responses = map[string]*huma.Response{"200": {Description: "what it needs next", Content: r.json(v1.WantedFiles{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
+	send.Responses = map[string]*huma.Response{"200": {Description: "the files to send next", Content: r.json(v1.WantedFiles{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
 	r.stream(v1.RoleAdminister, send, s.sendBackupFiles)
 }
 

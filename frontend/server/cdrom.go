@@ -15,12 +15,12 @@ import (
 type Drive struct {
 	Named
 	Change
-	Number int `path:"drive" minimum:"0" doc:"the drive's place in cdroms, from 0"`
+	Number int `path:"drive" minimum:"0" doc:"index in cdroms, from 0"`
 }
 
 func cdromRoutes(r *routes, c *control.Control) {
 	const path = "/v1/vms/{name}/cdroms/{drive}"
-	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "insert-medium", "Put a medium into a VM's CD drive, also while it runs"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, path, "insert-medium", "Insert a medium into a VM's CD drive, also while it runs"),
 		func(_ context.Context, in *struct {
 			Drive
 			Body v1.DefinedCDROM

@@ -14,35 +14,35 @@ func clusterRoutes(r *routes, c *control.Control) {
 			all, err := c.Overview.Get(ctx, userOf(ctx))
 			return bodyOf(clusterFor(userOf(ctx), all), err)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster", "create-cluster", "Make a cluster that has only this node"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster", "create-cluster", "Create a cluster with this node as its only member"),
 		func(_ context.Context, in *struct{ Body v1.NewCluster }) (*nothing, error) {
 			return nil, c.Cluster.Create(in.Body.Name)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/join", "join-cluster", "Have this node join the cluster of another one"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/join", "join-cluster", "Join this node to another node's cluster"),
 		func(ctx context.Context, in *struct{ Body v1.JoinCluster }) (*nothing, error) {
 			return nil, c.Cluster.Join(ctx, userOf(ctx), in.Body.Member)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/leave", "leave-cluster", "Have this node leave its cluster"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/leave", "leave-cluster", "Leave the cluster"),
 		func(ctx context.Context, in *struct{ Body v1.LeaveCluster }) (*nothing, error) {
 			return nil, c.Cluster.Leave(ctx, in.Body.Force)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/members", "invite-member", "For other nodes: be taken into the cluster"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/members", "invite-member", "For other nodes: request membership"),
 		func(ctx context.Context, in *struct{ Body v1.NewMember }) (*body[v1.Invitation], error) {
 			return bodyOf(c.Cluster.Invite(ctx, in.Body))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove-member", "Take a node out of the cluster that is gone for good"),
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove-member", "Remove a dead node from the cluster"),
 		func(ctx context.Context, in *Named) (*nothing, error) {
 			return nil, c.Cluster.Remove(ctx, in.Name)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/tie-break", "set-tie-break", "Give a cluster of two nodes a quorum disk"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/tie-break", "set-tie-break", "Set the quorum disk of a two-node cluster"),
 		func(ctx context.Context, in *struct{ Body v1.TieBreak }) (*nothing, error) {
 			return nil, c.Cluster.SetQuorumDisk(ctx, userOf(ctx), in.Body)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/preferred-site", "prefer-site", "Name the site that goes on when the link between the sites is cut"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/preferred-site", "prefer-site", "Set the site that keeps quorum when the link between the sites is cut"),
 		func(ctx context.Context, in *struct{ Body v1.PreferredSite }) (*nothing, error) {
 			return nil, c.Cluster.PreferSite(ctx, in.Body.Site)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/failover", "set-failover", "Set for the loss of how many nodes the cluster keeps room"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/failover", "set-failover", "Set the number of node failures for which capacity is reserved"),
 		func(ctx context.Context, in *struct{ Body v1.Failover }) (*nothing, error) {
 			return nil, c.Cluster.SetFailover(ctx, in.Body.Nodes)
 		})
@@ -50,7 +50,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct{ Body v1.Drain }) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartDrain(ctx, userOf(ctx), in.Body))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "End this node's maintenance"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster/resume", "resume-node", "Leave maintenance mode"),
 		func(ctx context.Context, _ *nothing) (*nothing, error) {
 			return nil, c.Maintenance.Resume(ctx)
 		})
@@ -62,7 +62,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct{ Change }) (*body[v1.Task], error) {
 			return taskBody(c.Balancer.Start(ctx, userOf(ctx), in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/protect", "protect-vm", "Give a VM that is off to the cluster, which starts it again if its node is lost"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/protect", "protect-vm", "Make a stopped VM an HA VM, which fails over when its node is lost"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change
@@ -70,7 +70,7 @@ func clusterRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.VM], error) {
 			return bodyOf(c.HA.Protect(ctx, in.Name, in.Body, in.check))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/unprotect", "unprotect-vm", "Make a VM of the cluster that is off this node's own"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/unprotect", "unprotect-vm", "Make a stopped HA VM a local VM of this node"),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

@@ -19,7 +19,7 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, in *Named) (*body[[]v1.PoolLUN], error) {
 			return list(c.Volumes.LUNs(in.Name)), nil
 		})
-	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/pools", "create-cluster-pool", "Make a cluster pool of LUNs and of disks of the nodes")),
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/pools", "create-cluster-pool", "Create a cluster pool from LUNs or the nodes' disks")),
 		func(ctx context.Context, in *struct{ Body v1.NewClusterPool }) (*body[v1.PoolDetails], error) {
 			if err := c.Pools.Create(ctx, userOf(ctx), in.Body); err != nil {
 				return nil, err
@@ -30,14 +30,14 @@ func clusterPoolRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *Named) (*nothing, error) {
 			return nil, c.Pools.Delete(ctx, in.Name)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/add", "add-lun", "Give a cluster pool another LUN"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/add", "add-lun", "Add a LUN to a cluster pool"),
 		func(ctx context.Context, in *struct {
 			Named
 			Body v1.AddLUN
 		}) (*nothing, error) {
 			return nil, c.Pools.Add(ctx, userOf(ctx), in.Name, in.Body)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/remove", "remove-lun", "Take a LUN out of a cluster pool; volumes lose their copies on it"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, poolPath+"/remove", "remove-lun", "Remove a LUN from a cluster pool; volumes lose their copies on it"),
 		func(ctx context.Context, in *struct {
 			Named
 			Body v1.RemoveLUN

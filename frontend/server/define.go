@@ -81,7 +81,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			all, err := c.Settings.Preview([]byte(in.Body.Text), in.check)
 			return list(all), err
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/settings", "apply-settings", "Make another ringo.yaml the node's"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/settings", "apply-settings", "Replace the node's ringo.yaml"),
 		func(ctx context.Context, in *struct {
 			Change
 			Body v1.NewSettings

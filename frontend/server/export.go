@@ -17,14 +17,14 @@ import (
 func (s *Server) exportRoutes(r *routes) {
 	const all = "/v1/vms/{name}/exports"
 	c := s.control
-	add(r, v1.RoleAdminister, created(operation(http.MethodPost, all, "open-export", "Open a VM at one instant, for a backup or an export")),
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, all, "open-export", "Begin a point-in-time export of a VM")),
 		func(ctx context.Context, in *struct {
 			Named
 			Body v1.NewExport
 		}) (*body[v1.Export], error) {
 			return bodyOf(c.Exports.Open(ctx, in.Name, in.Body))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, all+"/{id}", "close-export", "End an export; after an error its disks may not be of one instant"),
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, all+"/{id}", "close-export", "End an export; an error means that its disks may be inconsistent"),
 		func(_ context.Context, in *struct {
 			Named
 			ID string `path:"id" maxLength:"63"`
@@ -45,7 +45,7 @@ func (s *Server) exportRoutes(r *routes) {
 }
 
 func restoreRoutes(r *routes, c *control.Control) {
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/restores", "restore-vm", "Define a VM of a backup with its UEFI variables, once its volumes are uploaded"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/restores", "restore-vm", "Define a VM from a backup, with its UEFI variables, once its volumes are uploaded"),
 		func(_ context.Context, in *struct{ Body v1.RestoreVM }) (*nothing, error) {
 			return nil, c.Settings.RestoreVM(in.Body)
 		})

@@ -9,7 +9,7 @@ import (
 // Change is the input of a conditional change. Embedded inputs are exported because huma sees only
 // such fields.
 type Change struct {
-	IfMatch string `header:"If-Match" doc:"the version of what is changed, in double quotes; or * for whatever it is now"`
+	IfMatch string `header:"If-Match" doc:"the expected version of the object, in double quotes; or * for any"`
 }
 
 // check is the version.Precondition of If-Match.

@@ -24,7 +24,7 @@ func (s *Server) installRoutes(r *routes) {
 		func(ctx context.Context, q *v1.Install) (*body[v1.InstallPlan], error) {
 			return bodyOf(s.installer(ctx).Plan(*q))
 		})
-	op := operation(http.MethodPost, installPath, "install-node", "Lay a disk out with boot slots, the node's bundle, node.state and a pool. The body is the stock image")
+	op := operation(http.MethodPost, installPath, "install-node", "Partition a disk with boot slots, the node's bundle, node.state and a pool. The body is the stock image")
 	op.Parameters = r.api.OpenAPI().Paths[installPath].Get.Parameters
 	op.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
 	op.Responses = map[string]*huma.Response{"204": {Description: "it is there; restart the node"}, "default": {Description: "refused", Content: r.json(v1.Error{})}}

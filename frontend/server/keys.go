@@ -13,7 +13,7 @@ func (s *Server) keyRoutes(r *routes) {
 		func(ctx context.Context, q *v1.KeysQuery) (*body[[]v1.NodeKeys], error) {
 			return list(s.control.Keys.List(ctx, userOf(ctx), *q)), nil
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/keys/{name}", "update-keys", "Give this node, or a witness of its cluster, keys that the key folder has signed"),
+	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/keys/{name}", "update-keys", "Install signed keys on this node, or on a witness of its cluster"),
 		func(ctx context.Context, in *struct {
 			Named
 			Body v1.KeyUpdate

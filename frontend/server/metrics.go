@@ -93,7 +93,7 @@ func (s *Server) nicMetrics(e *exposition) {
 func (s *Server) vmMetrics(e *exposition) {
 	hz := float64(max(s.cfg.Node.TSCHz(), 1))
 	all, counted := s.control.VMs.List(), s.control.Load.Counters()
-	e.metric("ringo_vm_running", "gauge", "1 if the VM is at work.")
+	e.metric("ringo_vm_running", "gauge", "1 if the VM is running.")
 	for _, v := range all {
 		e.value("ringo_vm_running", oneIf(v.State == v1.StateRunning), "vm", v.Name)
 	}

@@ -40,7 +40,7 @@ func (s *Server) migrationRoutes(r *routes) {
 			}
 			return list(all), nil
 		})
-	arrive := operation(http.MethodPost, proxy.ArrivalsPath, receiveOperation, "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", by which VMs come")
+	arrive := operation(http.MethodPost, proxy.ArrivalsPath, receiveOperation, "For other nodes: upgrades to the protocol "+proxy.MigrationProtocol+", which carries incoming live migrations")
 	arrive.Responses = map[string]*huma.Response{"101": {Description: "the connection carries a live migration"}}
 	r.stream(v1.RoleAdminister, arrive, s.receiveMigration)
 }

@@ -15,11 +15,11 @@ func networkRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, _ *nothing) (*body[[]v1.NIC], error) {
 			return list(c.Host.NICs()), nil
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and who is plugged into them"),
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and their ports"),
 		func(_ context.Context, _ *nothing) (*body[[]v1.Network], error) {
 			return list(c.Host.Networks()), nil
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Say whether the last change of the networks is kept"),
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Show whether the last network change was kept or rolled back"),
 		func(_ context.Context, _ *nothing) (*body[v1.NetworkChange], error) {
 			return bodyOf(c.Host.NetworkChange(), nil)
 		})

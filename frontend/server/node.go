@@ -11,7 +11,7 @@ import (
 // shutdown is the input of a power-off and of a restart.
 type shutdown struct {
 	Change
-	Force bool `query:"force" doc:"although a disk of the node has the only current copy of a volume"`
+	Force bool `query:"force" doc:"go on although a disk of the node has the only current copy of a volume"`
 }
 
 func (s *Server) nodeRoutes(r *routes) {
@@ -30,7 +30,7 @@ func (s *Server) nodeRoutes(r *routes) {
 		func(_ context.Context, _ *nothing) (*body[[]v1.File], error) {
 			return list(c.Host.Files()), nil
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/poweroff", "poweroff-node", "Turn the machine off, after its guests")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/poweroff", "poweroff-node", "Power the machine off, after its guests have shut down")),
 		func(ctx context.Context, in *shutdown) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartPowerOff(ctx, userOf(ctx), in.Force, in.check))
 		})
@@ -42,7 +42,7 @@ func (s *Server) nodeRoutes(r *routes) {
 
 func (s *Server) entries(ctx context.Context, in *struct {
 	Since uint64 `query:"since" doc:"the first entry's seq"`
-	Level string `query:"level" enum:"debug,info,warn,error" doc:"the least important level"`
+	Level string `query:"level" enum:"debug,info,warn,error" doc:"the lowest level to include"`
 }) (*body[[]v1.LogEntry], error) {
 	var all []v1.LogEntry
 	for _, e := range s.cfg.Node.Log.Since(in.Since) {

@@ -27,11 +27,11 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, in *body[v1.Provision]) (*body[v1.ProvisionPlan], error) {
 			return bodyOf(c.Settings.CheckProvision(in.Body))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/provision", "provision-vm", "Make a VM with its disk from an image, an ISO, a template or another VM")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/provision", "provision-vm", "Create a VM with its disk from an image, an ISO, a template or another VM")),
 		func(ctx context.Context, in *body[v1.Provision]) (*body[v1.Task], error) {
 			return taskBody(c.Settings.StartProvision(userOf(ctx), in.Body))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/rename", "rename-vm", "Give a stopped VM another name; its snapshots and all that its guest sees stay")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/rename", "rename-vm", "Rename a stopped VM; its snapshots and its identity stay")),
 		func(ctx context.Context, in *struct {
 			Named
 			Change

@@ -25,7 +25,7 @@ func (s *Server) accessRoutes(r *routes) {
 	}
 	r.api.OpenAPI().AddOperation(&login) // front serves it
 
-	add(r, v1.RoleMonitor, personal(operation(http.MethodGet, "/v1/session", "get-session", "Say who asks")),
+	add(r, v1.RoleMonitor, personal(operation(http.MethodGet, "/v1/session", "get-session", "Show the current user")),
 		func(ctx context.Context, _ *nothing) (*body[v1.Session], error) {
 			who := auth.From(ctx)
 			b := v1.Session{User: who.Name, Role: who.Role, By: who.Method, Tags: v1.NamesOf(who.Tags...), TOTP: who.TOTP}
@@ -41,7 +41,7 @@ func (s *Server) accessRoutes(r *routes) {
 		w.WriteHeader(http.StatusNoContent)
 	})
 	add(r, v1.RoleMonitor, personal(operation(http.MethodPut, "/v1/session/password", "change-password", "Choose a new password, which ends the user's sessions and tokens")), s.changePassword)
-	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/session/totp", "propose-totp", "Make a secret for one-time codes; nothing changes yet")),
+	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/session/totp", "propose-totp", "Generate a secret for one-time codes; nothing changes yet")),
 		func(ctx context.Context, _ *nothing) (*body[v1.TOTPSecret], error) {
 			secret, uri := keys.NewTOTP(auth.From(ctx).Name)
 			return bodyOf(v1.TOTPSecret{Secret: secret, URI: uri}, nil)

@@ -22,7 +22,7 @@ func snapshotRoutes(r *routes, c *control.Control) {
 			found, err := c.Snapshots.List(in.Name)
 			return list(found), err
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/snapshot-support", "get-snapshot-support", "Say whether a VM can have snapshots, and why not"),
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/snapshot-support", "get-snapshot-support", "Show whether a VM can have snapshots, and why not"),
 		func(_ context.Context, in *Named) (*body[v1.SnapshotSupport], error) {
 			return bodyOf(c.Snapshots.Support(in.Name))
 		})
@@ -37,11 +37,11 @@ func snapshotRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {
 			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, in.Snapshot))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, all+"/adopt", "adopt-snapshots", "Give a VM the snapshots of earlier VMs of its name"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, all+"/adopt", "adopt-snapshots", "Adopt the snapshots of deleted VMs of the same name"),
 		func(_ context.Context, in *Named) (*nothing, error) {
 			return nil, c.Snapshots.Adopt(in.Name)
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, one, "delete-snapshot", "Forget a snapshot; the VM stays as it is"),
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, one, "delete-snapshot", "Delete a snapshot; the VM stays as it is"),
 		func(_ context.Context, in *SnapshotName) (*nothing, error) {
 			return nil, c.Snapshots.Delete(in.Name, in.Snapshot)
 		})

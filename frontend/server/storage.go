@@ -27,7 +27,7 @@ func storageRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, _ *nothing) (*body[[]v1.Pool], error) {
 			return list(c.Volumes.Pools()), nil
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/pools/{name}/create", "create-pool", "Make the pool on its device"),
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/pools/{name}/create", "create-pool", "Create a local pool on its device"),
 		func(_ context.Context, in *struct {
 			Named
 			Body v1.NewPool `required:"false"`

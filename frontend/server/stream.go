@@ -30,7 +30,7 @@ func (s *Server) streamRoutes(r *routes) {
 		}, Required: []string{"event", "data"}})
 	}
 	events.Responses = map[string]*huma.Response{"200": {
-		Description: "first the present, then each change",
+		Description: "the current state, then each change",
 		Content:     map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{OneOf: kinds}}},
 	}}
 	r.stream(v1.RoleView, events, s.events)
@@ -42,14 +42,14 @@ func (s *Server) streamRoutes(r *routes) {
 		query("watch", "1: do not take the keyboard", huma.TypeString),
 	}
 	console.Responses = map[string]*huma.Response{"101": {
-		Description: "binary messages carry what the guest prints and what is typed, text messages say how things are",
+		Description: "binary messages carry what the guest prints and what is typed, text messages carry the console's state",
 		Content:     r.json(v1.ConsoleMessage{}),
 	}}
 	r.stream(v1.RoleView, console, s.console)
 
 	connect := operation(http.MethodGet, "/v1/vms/{name}/vsock/{port}", "connect-vsock", "Connect to a program in a VM that listens on a port of AF_VSOCK, by a WebSocket")
 	connect.Parameters = []*huma.Param{path("name"), path("port")}
-	connect.Responses = map[string]*huma.Response{"101": {Description: "binary messages carry the bytes of either side; a text message from the client says that it sends no more, and the node closes the socket when the program has said all"}}
+	connect.Responses = map[string]*huma.Response{"101": {Description: "binary messages carry the bytes of either side; a text message from the client says that it sends no more, and the node closes the socket when the program has closed its side"}}
 	r.stream(v1.RoleOperate, connect, s.connect)
 
 	content := operation(http.MethodGet, volumePath+"/content", "download-volume", "Download a volume, or a range of it")
@@ -62,8 +62,8 @@ func (s *Server) streamRoutes(r *routes) {
 	}
 	r.stream(v1.RoleAdminister, content, s.download)
 
-	metrics := operation(http.MethodGet, "/metrics", "get-metrics", "Show counters in the text form of Prometheus")
-	metrics.Responses = map[string]*huma.Response{"200": {Description: "one line for each", Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}}}
+	metrics := operation(http.MethodGet, "/metrics", "get-metrics", "Show metrics in Prometheus's text format")
+	metrics.Responses = map[string]*huma.Response{"200": {Description: "one line for each sample", Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}}}
 	r.stream(v1.RoleMonitor, metrics, s.metrics)
 }
 

@@ -13,7 +13,7 @@ import (
 func taskRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/tasks", "list-tasks", "List the tasks, the newest first")),
 		func(ctx context.Context, in *struct {
-			All bool `query:"all" doc:"also those that have ended long ago, or before a restart"`
+			All bool `query:"all" doc:"include tasks that ended long ago, or before a restart"`
 		}) (*body[[]v1.Task], error) {
 			tasks := c.Tasks.List
 			if in.All {

@@ -24,7 +24,7 @@ const (
 const maxImage = limits.UpdateImageBytes
 
 func (s *Server) updateRoutes(r *routes) {
-	update := operation(http.MethodPost, updatePath, "update-node", "Put another image of Ringo on the disk that the node starts from. It is started the next time, and stays if it runs well")
+	update := operation(http.MethodPost, updatePath, "update-node", "Install an image of Ringo on the boot disk. The next boot tries it, and keeps it if it is healthy")
 	update.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
 	update.Responses = map[string]*huma.Response{"204": {Description: "it is there; restart the node"}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
 	r.stream(v1.RoleAdminister, update, s.update)

@@ -18,7 +18,7 @@ func uploadRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct{ Body v1.NewUpload }) (*body[v1.Upload], error) {
 			return uploadBody(c.Uploads.Start(userOf(ctx).Name, in.Body))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/uploads", "list-uploads", "List the uploads that are not whole yet"),
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/uploads", "list-uploads", "List the incomplete uploads"),
 		func(_ context.Context, _ *nothing) (*body[[]v1.Upload], error) {
 			var all []v1.Upload
 			for _, u := range c.Uploads.List() {
@@ -26,11 +26,11 @@ func uploadRoutes(r *routes, c *control.Control) {
 			}
 			return list(all), nil
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/uploads/{id}", "get-upload", "Say how far an upload is"),
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/uploads/{id}", "get-upload", "Show an upload's progress"),
 		func(_ context.Context, in *identified) (*body[v1.Upload], error) {
 			return uploadBody(c.Uploads.Find(in.ID))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/uploads/{id}", "cancel-upload", "Give an upload up"),
+	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/uploads/{id}", "cancel-upload", "Cancel an upload"),
 		func(_ context.Context, in *identified) (*nothing, error) {
 			u, err := c.Uploads.Find(in.ID)
 			if err == nil {
@@ -43,7 +43,7 @@ func uploadRoutes(r *routes, c *control.Control) {
 	offset.Required = true
 	send.Parameters = []*huma.Param{path("id"), offset}
 	send.RequestBody = &huma.RequestBody{Required: true, Content: diskContent()}
-	send.Responses = map[string]*huma.Response{"200": {Description: "how far it is", Content: r.json(v1.Upload{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
+	send.Responses = map[string]*huma.Response{"200": {Description: "the upload's progress", Content: r.json(v1.Upload{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
 	r.stream(v1.RoleAdminister, send, func(w http.ResponseWriter, q *http.Request) {
 		u, err := c.Uploads.Find(q.PathValue("id"))
 		if err == nil {

@@ -44,7 +44,7 @@ func (s *Server) userRoutes(r *routes) {
 		func(ctx context.Context, in *Named) (*body[v1.AccessChange], error) {
 			return bodyOf(users.Remove(ctx, in.Name))
 		})
-	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/audit", "list-audit", "List who did what, on all nodes of the cluster"),
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/audit", "list-audit", "List the audit log of all nodes of the cluster"),
 		func(ctx context.Context, q *v1.AuditQuery) (*body[v1.Audit], error) {
 			return bodyOf(s.control.Audit.List(ctx, userOf(ctx), *q), nil)
 		})
@@ -60,7 +60,7 @@ func (s *Server) userRoutes(r *routes) {
 
 func (s *Server) tokenRoutes(r *routes) {
 	users := s.control.Users
-	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/tokens", "create-token", "Make a token for a program")),
+	add(r, v1.RoleMonitor, personal(operation(http.MethodPost, "/v1/tokens", "create-token", "Create a token for a program")),
 		func(ctx context.Context, in *struct{ Body v1.NewToken }) (*body[v1.Token], error) {
 			who := auth.From(ctx)
 			if err := notByToken(who); err != nil {
@@ -77,7 +77,7 @@ func (s *Server) tokenRoutes(r *routes) {
 		func(ctx context.Context, _ *nothing) (*body[[]v1.ListedToken], error) {
 			return list(users.Tokens(tokenOwner(ctx))), nil
 		})
-	add(r, v1.RoleMonitor, personal(operation(http.MethodDelete, "/v1/tokens/{id}", "revoke-token", "End one of those tokens on all nodes of the cluster")),
+	add(r, v1.RoleMonitor, personal(operation(http.MethodDelete, "/v1/tokens/{id}", "revoke-token", "Revoke a token on all nodes of the cluster")),
 		func(ctx context.Context, in *identified) (*body[v1.AccessChange], error) {
 			if who := auth.From(ctx); who.Method == auth.ByToken && tokenOwner(ctx) != "" { // it could end its user's mightier ones
 				return nil, fault.New(http.StatusForbidden, "only a token with the role administer revokes tokens", "log in with a password or a certificate")

@@ -18,7 +18,7 @@ var actions = []struct {
 	{v1.ActionStop, "Power a VM off at once; the guest may lose data"},
 	{v1.ActionReset, "Press a VM's reset button; the guest may lose data"},
 	{v1.ActionPause, "Pause a VM"},
-	{v1.ActionResume, "Let a paused VM run on"},
+	{v1.ActionResume, "Resume a paused VM"},
 	{v1.ActionNMI, "Send a non-maskable interrupt to every vCPU"},
 }
 
@@ -66,7 +66,7 @@ func vmRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct {
 			Named
 			Change
-			Disk int `path:"disk" minimum:"0" doc:"the disk's place in disks, from 0"`
+			Disk int `path:"disk" minimum:"0" doc:"index in disks, from 0"`
 			Body v1.DiskMove
 		}) (*body[v1.Task], error) {
 			return taskBody(c.VMs.StartDiskMove(userOf(ctx), in.Name, in.Disk, in.Body, in.check))

@@ -34,7 +34,7 @@ func volumeRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, in *VolumeName) (*body[v1.Volume], error) {
 			return bodyOf(c.Volumes.Find(in.full()))
 		})
-	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/volumes", "create-volume", "Make an empty volume, which takes space as it is written")),
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/volumes", "create-volume", "Create an empty volume, which takes space as it is written")),
 		func(_ context.Context, in *struct{ Body v1.NewVolume }) (*body[v1.Volume], error) {
 			return after(in.Body.Name, c.Volumes.Create(in.Body.Name, in.Body.Size, in.Body.Copies))
 		})
@@ -79,14 +79,14 @@ func volumeRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartClone(userOf(ctx).Name, in.full(), in.Body))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/salvage", "salvage-volume", "Make a volume of a stale copy of one whose current copies are lost")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, volumePath+"/salvage", "salvage-volume", "Make a new volume from a stale copy, when the current copies are lost")),
 		func(ctx context.Context, in *struct {
 			VolumeName
 			Body v1.Salvage
 		}) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartSalvage(userOf(ctx).Name, in.full(), in.Body.Name))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/imports", "import-volume", "Make a volume of a disk image of the bundle")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/imports", "import-volume", "Import a disk image from the bundle as a volume")),
 		func(ctx context.Context, in *struct{ Body v1.Import }) (*body[v1.Task], error) {
 			return taskBody(c.Volumes.StartImport(userOf(ctx).Name, in.Body))
 		})
@@ -94,7 +94,7 @@ func volumeRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, _ *nothing) (*body[[]v1.Trashed], error) {
 			return list(c.Volumes.Trash()), nil
 		})
-	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/trash/{pool}/{volume}/restore", "restore-volume", "Make a volume of one in the trash")),
+	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/trash/{pool}/{volume}/restore", "restore-volume", "Restore a volume from the trash")),
 		func(_ context.Context, in *struct {
 			VolumeName
 			Body v1.Restore

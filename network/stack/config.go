@@ -40,7 +40,7 @@ type Config struct {
 
 func (c *Config) check() error {
 	if c.Link == nil || c.MAC == (ether.MAC{}) || c.MAC.IsGroup() {
-		return fmt.Errorf("%w: it needs a link and the address of one card, and has %v", ErrConfig, c.MAC)
+		return fmt.Errorf("%w: it needs a link and the address of one NIC, and has %v", ErrConfig, c.MAC)
 	}
 	for _, a := range c.Addresses {
 		if !a.IsValid() || a.Addr().Is4In6() || a.Addr().IsUnspecified() || a.Addr().IsMulticast() {

@@ -84,7 +84,7 @@ func newCore(c *Config, n *counts, ndp ipv6.NDPDispatcher, broken func(any, []by
 		return nil, err
 	}
 	if err := k.CreateNIC(nic, k.link); err != nil {
-		return nil, failure("no card in netstack", err)
+		return nil, failure("no NIC in netstack", err)
 	}
 	k.ended.Go(k.receive)
 	return k, nil

@@ -122,7 +122,7 @@ vms:
 	}
 }
 
-// demonstration is the guest of "make run" with a network card: its shell answers,
+// demonstration is the guest of "make run" with a NIC: its shell answers,
 // and its web server has a page.
 func demonstration() qt.Case {
 	return qt.Case{

@@ -50,7 +50,7 @@ func testNICs(r *rand.Rand, rounds int) error {
 		fmt.Printf("%s is %v, driver %s, address %v\n", c.Name, c.Device, c.Driver, c.MAC)
 	}
 	if len(cards) != 2 {
-		return fmt.Errorf("drivers have found %d network cards; the test wants 2, joined by a wire", len(cards))
+		return fmt.Errorf("drivers have found %d NICs; the test wants 2, joined by a wire", len(cards))
 	}
 	a, err := newStation(cards[0], 1)
 	if err != nil {

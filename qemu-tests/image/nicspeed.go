@@ -31,7 +31,7 @@ func testNICSpeed(_ *rand.Rand, rounds int) error {
 	}
 	cards := list.All()
 	if len(cards) != 2 {
-		return fmt.Errorf("drivers have found %d network cards; the test wants 2, joined by a wire", len(cards))
+		return fmt.Errorf("drivers have found %d NICs; the test wants 2, joined by a wire", len(cards))
 	}
 	for _, c := range cards {
 		defer c.Close()

@@ -60,7 +60,7 @@ var schema = snapshot.Schema{Name: "virtio-net", Version: 1}
 // New makes a network device. It takes frames from the link while the VM runs.
 func New(h virtio.Host, c Config) (*virtio.Device, error) {
 	if c.Pairs < 1 || c.Pairs > MaxPairs || c.MAC.IsGroup() || c.MAC == (ether.MAC{}) {
-		return nil, fmt.Errorf("%w: network device %s: %d pairs of queues and address %s asked; it takes 1 to %d, and the address of one card",
+		return nil, fmt.Errorf("%w: network device %s: %d pairs of queues and address %s asked; it takes 1 to %d, and the address of one NIC",
 			virtio.ErrConfig, c.Name, c.Pairs, c.MAC, MaxPairs)
 	}
 	takes := c.Link.Features()

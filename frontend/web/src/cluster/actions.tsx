@@ -26,7 +26,7 @@ export const leave = () => dialog({
 	body: f => f.check("force", "Also if the cluster does not answer"), submit: body => api("POST /v1/cluster/leave", {body}),
 })
 
-export const remove = ({name}: Member) => warn(`Remove ${name}?`, "It never comes back as what it was. If it is only away for a while, leave it.", "Remove",
+export const remove = ({name}: Member) => warn(`Remove ${name}?`, "It cannot rejoin as the same member. Do not remove a node that is only down for a while.", "Remove",
 	() => api("DELETE /v1/cluster/members/{name}", {name}))
 
 export const quorumDisk = () => dialog({

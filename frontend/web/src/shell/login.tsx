@@ -45,6 +45,6 @@ export function LoginDialog(p: Props) {
 	const open = () => { if (dialog.current?.isConnected) dialog.current.showModal() }
 	useLayoutEffect(open, [])
 	return <dialog ref={dialog} class="expired" onClose={open}>
-		<h2>Your session has ended</h2><Hint>Log in to go on where you were. What you have typed is kept.</Hint><Login {...p}/>
+		<h2>Your session has ended</h2><Hint>Log in to continue. What you have typed is kept.</Hint><Login {...p}/>
 	</dialog>
 }

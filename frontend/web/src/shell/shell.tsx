@@ -101,6 +101,6 @@ function Usage() {
 function Warnings() {
 	useEvents("load", "connection", "polled")
 	if (state.node?.adopted && !state.lost) return <p class="lost" role="status">This node is not installed, and forgets everything at its restart. <Admin run={installShown}>Install on a disk</Admin></p>
-	const text = state.lost ? "No connection to the node. This page goes on by itself when it answers." : state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
+	const text = state.lost ? "No connection to the node. This page reconnects automatically." : state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
 	return text ? <p class="lost" role="status">{text}</p> : null
 }

@@ -22,6 +22,6 @@ export function Trash() {
 		<Table head={["Volume", "Was", "Size", "Used", "Kept until", ""]} none="The trash is empty." rows={all.map(x => [
 			x.name, x.shrunk ? "shrunk" : "deleted", size(x.size), size(x.used), <time dateTime={x.expires}>{moment(x.expires).slice(0, -3)}</time>, <Admin run={() => restore(x)}>Restore</Admin>,
 		])}/>
-		{all.length > 0 && <Hint>A volume goes earlier if its pool needs the space.</Hint>}
+		{all.length > 0 && <Hint>A volume is removed earlier if its pool needs the space.</Hint>}
 	</>}</Await>}</Section>
 }

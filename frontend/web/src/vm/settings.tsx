@@ -28,7 +28,7 @@ export function editMemory(vm: VM) {
 		body: f => <>
 			{f.size("memory", "Memory", memoryStep, {required: true})}{f.check("dynamic", "Dynamic memory")}
 			{f.values.dynamic && <>
-				{f.size("memory-min", "Minimum", memoryStep, {required: !f.values["memory-max"], help: "Is reserved in RAM. The rest needs the node's swap."})}
+				{f.size("memory-min", "Minimum", memoryStep, {required: !f.values["memory-max"], help: "Reserved in RAM. The rest needs the node's swap."})}
 				{f.size("memory-max", "Maximum", memoryStep, {placeholder: "as memory", help: "Memory is hot-added up to this."})}
 				{f.number("memory-buffer", "Buffer", 0, 1000, {placeholder: "20", help: "Headroom above the guest's demand, in percent."})}
 				{f.number("memory-weight", "Weight", 1, 10000, {placeholder: "100", help: "Its share against other VMs when RAM is short."})}
@@ -41,7 +41,7 @@ export function editMemory(vm: VM) {
 
 export const resizeMemory = ({name, definition, load}: VM) => dialog({
 	title: `Resize the memory of ${name}`, yes: "Resize", values: {size: load.dynamic?.size ?? definition.memory},
-	body: f => f.size("size", "Memory", memoryStep, {required: true, help: "The running guest is asked to have so much. Its definition stays."}),
+	body: f => f.size("size", "Memory", memoryStep, {required: true, help: "The running guest is resized. Its definition does not change."}),
 	submit: body => api("PUT /v1/vms/{name}/memory", {name, body, version: any}),
 })
 
@@ -52,7 +52,7 @@ export function editProcessors(vm: VM) {
 		values: {vcpus: String(d.vcpus ?? 1), "vcpus-max": String(d["vcpus-max"] ?? ""), "cpu-weight": String(d["cpu-weight"] ?? ""), "cpu-cap": String(d["cpu-cap"] ?? ""), "cpuid.baseline": d.cpuid?.baseline as string ?? ""},
 		body: f => <>
 			{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
-			{f.number("vcpus-max", "Hot-plug limit", 1, 64, {placeholder: "none", help: "Up to so many vCPUs can be added while the VM runs."})}
+			{f.number("vcpus-max", "Hot-plug limit", 1, 64, {placeholder: "none", help: "The limit for adding vCPUs while the VM runs."})}
 			{f.select("cpuid.baseline", "CPU type", [["", "Default"], "host", "x86-64-v2", "x86-64-v3"], {help: "With a named level the VM migrates between different processors."})}
 			{f.number("cpu-weight", "CPU weight", 1, 10000, {placeholder: "100", help: "Its share against other VMs when CPUs are short."})}
 			{f.number("cpu-cap", "CPU limit", 1, 6400, {placeholder: "none", help: "In percent of one CPU."})}
@@ -129,7 +129,7 @@ export const editNotes = (vm: VM) => editKeys(vm, {
 export const editSchedule = (vm: VM) => editKeys(vm, {
 	title: `Snapshot schedule of ${vm.name}`, values: {"snapshot-every": latest(vm)["snapshot-every"] ?? "", "snapshot-keep": String(latest(vm)["snapshot-keep"] ?? 7)},
 	body: f => <>
-		{f.text("snapshot-every", "Interval", {placeholder: "none, or such as 24h", help: "The node takes a snapshot of the disks so often while the VM runs."})}
+		{f.text("snapshot-every", "Interval", {placeholder: "none, or such as 24h", help: "The interval of automatic disk snapshots while the VM runs."})}
 		{f.number("snapshot-keep", "Snapshots to keep", 1, 100, {required: true})}
 	</>,
 	stored: v => ({...v, "snapshot-keep": v["snapshot-every"] && v["snapshot-keep"]}),
