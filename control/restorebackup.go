@@ -79,7 +79,7 @@ func (r *restoring) prepare(ctx context.Context, u User, q v1.RestoreBackup) (er
 		return fault.Field("manifest", "%v", err)
 	}
 	if r.backup.VM == nil || slices.ContainsFunc(r.backup.Disks(), func(d backup.Disk) bool { return d.Done != d.Size }) {
-		return fault.Field("manifest", "%s is no complete backup of a VM", q.File)
+		return fault.Field("manifest", "%s is not a complete backup of a VM", q.File)
 	}
 	cluster, _ := r.vms.ha.overview.Get(ctx, u) // it is empty outside a cluster
 	if r.checkNameFree(q.Name) != nil || slices.ContainsFunc(cluster.VMs, func(v v1.ClusterVM) bool { return v.Name == q.Name }) {

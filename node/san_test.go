@@ -134,7 +134,7 @@ func TestSecretsAreHidden(t *testing.T) {
 	require.Equal(t, "nobody sees this", s[1].Secret)
 
 	err = n.Editor.Apply([]byte(strings.Replace(changed, "name: again", "name: new", 1)), store.Any)
-	require.ErrorContains(t, err, "san[1].secret: bad value: (hidden) stands in the place of a secret")
+	require.ErrorContains(t, err, "san[1].secret: bad value: (hidden) is the placeholder of a hidden secret")
 	_, err = n.Images.Open("./ringo.yaml")
 	require.ErrorContains(t, err, "holds the node's settings")
 }

@@ -112,7 +112,7 @@ func (f field) secret(hidden bool) string {
 	s := f.node.Value
 	switch {
 	case hidden && s == HiddenSecret:
-		f.problem(ErrValue, "%s stands in the place of a secret that is not shown, and there is none of this name; write the secret itself", HiddenSecret)
+		f.problem(ErrValue, "%s is the placeholder of a hidden secret, and there is none of this name; write the secret itself", HiddenSecret)
 	case s == "" || len(s) > maxSecret || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }):
 		f.problem(ErrValue, "found %d characters, or one that is none for people; expected %s", len(s), what)
 	}

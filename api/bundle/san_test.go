@@ -65,7 +65,7 @@ func TestSANProblems(t *testing.T) {
 		"{" + good + ", secret: hush}":                                                          "san[0].user: bad value: user and secret belong together",
 		"{" + good + ", secret: [hush], user: u}":                                               "san[0].secret: wrong type: expected a text",
 		"{" + good + ", secret: \"hush\\n\", user: u}":                                          "san[0].secret: bad value: found 5 characters",
-		"{" + good + ", secret: (hidden), user: u}":                                             "san[0].secret: bad value: (hidden) stands in the place",
+		"{" + good + ", secret: (hidden), user: u}":                                             "san[0].secret: bad value: (hidden) is the placeholder",
 		"{" + good + ", site: a b}":                                                             "san[0].site: bad value",
 		"{" + good + ", target-user: u, target-secret: hush}":                                   "san[0].target-user: bad value: a target proves itself only",
 		"{" + good + ", user: u, secret: hush, target-user: u, target-secret: hush}":            "san[0].target-secret: bad value: it is the same as secret",

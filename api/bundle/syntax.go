@@ -67,7 +67,7 @@ var mistakes = []struct {
 	advice  string
 }{
 	{regexp.MustCompile("^\\s*```"), "leave out the marks around the text, ```"},
-	{regexp.MustCompile(`^ *(- *)?\t`), "a tab stands before the key; indent with spaces"},
+	{regexp.MustCompile(`^ *(- *)?\t`), "the key is indented with a tab; indent with spaces"},
 	{regexp.MustCompile(`^\s*-[\w"']`), "write a space after the -"},
 	{regexp.MustCompile(`^\s*(- +)?[\w.-]+ *=`), "write a colon and a space after the key, in the place of ="},
 	{regexp.MustCompile(`^\s*(- +)?[\w.-]+:[^\s]`), "write a space after the colon"},

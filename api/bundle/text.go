@@ -65,10 +65,10 @@ func notText(text []byte) *Problem {
 				was = high[was-0x80]
 			}
 			return &Problem{Line: line, Err: ErrSyntax, Msg: fmt.Sprintf(
-				"column %d has the byte 0x%02x, which is no UTF-8 (in Windows-1252 it is %c); save the file as UTF-8", column, text[i], was)}
+				"column %d has the byte 0x%02x, which is not UTF-8 (in Windows-1252 it is %c); save the file as UTF-8", column, text[i], was)}
 		case r == 0:
 			return &Problem{Line: line, Err: ErrSyntax, Msg: fmt.Sprintf(
-				"column %d has a zero byte, so this is no text in UTF-8; save the file as UTF-8", column)}
+				"column %d has a zero byte, so this is not UTF-8 text; save the file as UTF-8", column)}
 		case r == '\n':
 			line, column = line+1, 0
 		case unicode.IsControl(r) && r != '\t' && r != 0x85:

@@ -305,12 +305,12 @@ func TestFormsThatAreRefused(t *testing.T) {
 		change func(string) string
 		want   string
 	}{
-		{"Windows-1252", windows, "ringo.yaml:1: not valid YAML: column 22 has the byte 0xf6, which is no UTF-8 (in Windows-1252 it is ö); save the file as UTF-8"},
-		{"its curly quotes", swap("console=ttyS0", "\x93console=ttyS0"), "ringo.yaml:<cmdline>: not valid YAML: column 14 has the byte 0x93, which is no UTF-8 (in Windows-1252 it is “)"},
+		{"Windows-1252", windows, "ringo.yaml:1: not valid YAML: column 22 has the byte 0xf6, which is not UTF-8 (in Windows-1252 it is ö); save the file as UTF-8"},
+		{"its curly quotes", swap("console=ttyS0", "\x93console=ttyS0"), "ringo.yaml:<cmdline>: not valid YAML: column 14 has the byte 0x93, which is not UTF-8 (in Windows-1252 it is “)"},
 		{"zero bytes at the end", func(s string) string { return s + "\x00" }, "column 1 has a zero byte"},
 		{"end mark of DOS", func(s string) string { return s + "\x1A" }, "column 1 has the control character U+001A; take it out"},
-		{"tab", swap("    memory", "\tmemory"), "ringo.yaml:<memory:>: not valid YAML: a tab stands before the key; indent with spaces"},
-		{"tab after spaces", swap("    memory", "  \tmemory"), "ringo.yaml:<memory:>: not valid YAML: a tab stands before the key"},
+		{"tab", swap("    memory", "\tmemory"), "ringo.yaml:<memory:>: not valid YAML: the key is indented with a tab; indent with spaces"},
+		{"tab after spaces", swap("    memory", "  \tmemory"), "ringo.yaml:<memory:>: not valid YAML: the key is indented with a tab"},
 		{"no-break space after a key", swap("memory: ", "memory:\u00a0"), "ringo.yaml:<memory:>: not valid YAML: column 12 is a no-break space, U+00A0; write an ordinary space"},
 		{"no-break space before it", swap("    memory", "\u00a0   memory"), "ringo.yaml:<memory:>: not valid YAML: column 1 is a no-break space"},
 		{"full-width colon", swap("memory: ", "memory： "), "ringo.yaml:<memory:>: not valid YAML: column 11 is a full-width character, U+FF1A; write :"},

@@ -47,14 +47,14 @@ func (l *leaderState) handleJoin(c *Core, m *Message) {
 	answer := &Welcome{Boot: j.Boot, Mark: l.mark(c)}
 	switch {
 	case member == nil:
-		answer.Refused = fmt.Sprintf("is not taken: %s is no member of this cluster; let it join first", m.From)
+		answer.Refused = fmt.Sprintf("is not taken: %s is not a member of this cluster; let it join first", m.From)
 	case member.ID != 0 && member.Boot == j.Boot && member.ID != j.Not:
 		answer.ID = member.ID
 	case !c.o.follows(j.Heard, answer.Mark): // a node that does not hear the leader must not displace another
 	case l.register(c, member, &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}):
 		return
 	default:
-		answer.Refused = fmt.Sprintf("waits: a node with the name %s is at work, or was until a moment ago", m.From)
+		answer.Refused = fmt.Sprintf("waits: a node with the name %s is active, or was until a moment ago", m.From)
 	}
 	c.send(&Message{To: m.From, Welcome: answer})
 }

@@ -63,7 +63,7 @@ func readEarlierKeys(folder string) (*keys.Node, error) {
 		return nil, err
 	}
 	if len(pair.Certificate.PermittedDNSDomains) == 0 {
-		return nil, fmt.Errorf("%s is no certificate of a witness", pairFile)
+		return nil, fmt.Errorf("%s is not a witness's certificate", pairFile)
 	}
 	return &keys.Node{Name: pair.Certificate.PermittedDNSDomains[0], Authority: root, Pair: pair}, nil
 }

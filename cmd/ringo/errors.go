@@ -22,7 +22,7 @@ const (
 func logBootErrors(log *log.Log) time.Duration {
 	all, every, err := nucleus.OpenFirmwareErrors()
 	if err != nil {
-		log.Warnf("not all errors of the hardware that the firmware tells of can be read: %v", err)
+		log.Warnf("not all errors of the hardware that the firmware reports can be read: %v", err)
 	}
 	for _, e := range all[:min(len(all), bootLines)] {
 		if e.Severity <= cper.Fatal {

@@ -29,7 +29,7 @@ func (d *folder) open(name string) (diskimage.File, error) {
 		return diskimage.File{}, err
 	}
 	if !info.Mode().IsRegular() {
-		return diskimage.File{}, fmt.Errorf("%q is no regular file", name)
+		return diskimage.File{}, fmt.Errorf("%q is not a regular file", name)
 	}
 	f, err := root.Open(name)
 	if err != nil {

@@ -93,7 +93,7 @@ func noCommand(args []string, out, errOut io.Writer) int {
 	}
 	for i := range commands {
 		if first, _, more := strings.Cut(commands[i].name, " "); more && first == args[0] {
-			fmt.Fprintf(errOut, "ringoctl: %q is no whole command\n\n", strings.Join(args, " "))
+			fmt.Fprintf(errOut, "ringoctl: %q is not a complete command\n\n", strings.Join(args, " "))
 			runHelp(args[:1], errOut, errOut)
 			return exitUsage
 		}

@@ -80,7 +80,7 @@ func TestHelp(t *testing.T) {
 	require.Contains(t, errOut, `there is no command "bundel"`)
 	code, _, errOut = call("bundle", "mke")
 	require.Equal(t, exitUsage, code)
-	require.Contains(t, errOut, `"bundle mke" is no whole command`)
+	require.Contains(t, errOut, `"bundle mke" is not a complete command`)
 	require.NotContains(t, errOut, "ringoctl version")
 }
 

@@ -27,7 +27,7 @@ func (r *remote) moveDiskCommand() *cobra.Command {
 	cmd.RunE = r.on(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		disk, err := strconv.Atoi(args[1])
 		if err != nil || disk < 0 {
-			return fmt.Errorf("%w: %q is no number of a disk; the first one is 0", errUsage, args[1])
+			return fmt.Errorf("%w: %q is not a disk number; the first one is 0", errUsage, args[1])
 		}
 		if min(len(to.Volume), 1)+min(len(to.SAN), 1)+min(len(to.Device), 1) != 1 {
 			return fmt.Errorf("%w: give one of --to, --to-lun and --to-device", errUsage)

@@ -63,7 +63,7 @@ func salvage(cmd *cobra.Command, c *client.Client, args []string) error {
 func setCopies(cmd *cobra.Command, c *client.Client, args []string) error {
 	n, err := strconv.Atoi(args[1])
 	if err != nil {
-		return fmt.Errorf("%w: %q is no number of copies", errUsage, args[1])
+		return fmt.Errorf("%w: %q is not a number of copies", errUsage, args[1])
 	}
 	return c.Volumes().SetCopies(cmd.Context(), args[0], client.Any, n)
 }

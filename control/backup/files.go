@@ -56,7 +56,7 @@ func (d osFiles) MakeDir(dir string) error     { return os.MkdirAll(d.path(dir),
 // Read refuses a file that is too long for its kind, and a pipe or device, on which it could block.
 func (d osFiles) Read(name string) ([]byte, error) {
 	if info, err := os.Stat(d.path(name)); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", d.path(name))
+		return nil, fmt.Errorf("%s is not a regular file", d.path(name))
 	}
 	if strings.HasPrefix(name, chunksDir+"/") {
 		return limits.ReadFile(d.path(name), limits.BackupChunk)

@@ -73,7 +73,7 @@ func Open(ctx context.Context, path string, a Access, waiting func()) (*Folder, 
 	_, err := f.files.Size(labelFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		if a != Add {
-			return nil, fmt.Errorf("%s is no backup folder: it has no %s", path, labelFile)
+			return nil, fmt.Errorf("%s is not a backup folder: it has no %s", path, labelFile)
 		}
 		err = f.create(ctx)
 	}
@@ -104,7 +104,7 @@ func (f *Folder) create(ctx context.Context) error {
 	}
 	for _, name := range names {
 		if name != lockFile && name != "lost+found" && name != "System Volume Information" && !strings.HasSuffix(name, tempSuffix) && !strings.ContainsAny(name[:1], ".$") {
-			return fmt.Errorf("%s is no backup folder, and has other files such as %s; name an empty or a new folder", f.path, name)
+			return fmt.Errorf("%s is not a backup folder, and has other files such as %s; name an empty or a new folder", f.path, name)
 		}
 	}
 	unlock, err := lock(ctx, filepath.Join(f.path, ".create"), true, nil)

@@ -162,7 +162,7 @@ func Parse(name string, text []byte) (*Backup, error) {
 	case json.Unmarshal(e.Backup, b) != nil || (b.VM == nil) == (b.Settings == nil) || slices.ContainsFunc(b.Disks(), func(d Disk) bool {
 		return d.Size > maxDiskSize || len(d.Index) != pages(d.Size) || d.Done != d.Size && (path.Base(name) != partialFile || d.Done > d.Size || d.Done%chunkSize != 0)
 	}):
-		return nil, fmt.Errorf("%w: %s is no manifest", ErrDamaged, name)
+		return nil, fmt.Errorf("%w: %s is not a manifest", ErrDamaged, name)
 	}
 	slices.SortStableFunc(b.Disks(), func(x, y Disk) int { return cmp.Compare(x.Number, y.Number) })
 	b.ID = idOf(name)

@@ -90,7 +90,7 @@ var kinds = []struct {
 	{vm.ErrNoDisk, NotFound, ""},
 	{vm.ErrCannotMove, Conflict, ""},
 	{store.ErrChanged, Stale, "look at it again"},
-	{errdefs.ErrNoSettings, Unavailable, "start the node with a sound bundle"},
+	{errdefs.ErrNoSettings, Unavailable, "start the node with a valid bundle"},
 	{store.ErrUnusable, Unavailable, "the node's log says what is wrong with the disk of the settings"},
 	{migration.ErrPostCopy, Conflict, "look at the VM on the destination, and start it there if it has crashed"},
 	{hv.ErrMoving, Conflict, "wait for the end of that task, or cancel it"},

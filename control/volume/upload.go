@@ -61,7 +61,7 @@ func (s *Uploads) Start(user string, file v1.NewUpload) (*Upload, error) {
 		return nil, fault.New(fault.TooMany, fmt.Sprintf("%d uploads are open already", maxUploads), "end one, or give it up")
 	}
 	if slices.ContainsFunc(s.all, func(u *Upload) bool { return u.v.Volume == full }) {
-		return nil, fault.New(fault.Conflict, "there is an upload to "+full+" already", "go on with it, or give it up")
+		return nil, fault.New(fault.Conflict, "there is an upload to "+full+" already", "resume it, or cancel it")
 	}
 	out, pipe := io.Pipe()
 	u := &Upload{in: pipe, v: v1.Upload{ID: version.NewID(), Volume: full, Size: file.Size, Sparse: true, Expires: time.Now().Add(uploadIdle)}}
@@ -143,7 +143,7 @@ func (u *Upload) Receive(p Part) error {
 	left := v.Size - v.Received
 	switch {
 	case p.Offset != v.Received:
-		return fault.New(fault.Conflict, fmt.Sprintf("the part begins at %d, and %d bytes have arrived", p.Offset, v.Received), "go on where the upload is")
+		return fault.New(fault.Conflict, fmt.Sprintf("the part begins at %d, and %d bytes have arrived", p.Offset, v.Received), "resume at the offset that the upload has received")
 	case !p.Sparse && p.Length > 0 && uint64(p.Length) > left:
 		return fault.New(fault.Invalid, fmt.Sprintf("the part has %d bytes, and %d are missing", p.Length, left), "")
 	case left == 0:
@@ -183,7 +183,7 @@ func (u *Upload) write(from io.Reader) error {
 	case v.Received == v.Size:
 		return u.in.Close()
 	case err != nil:
-		return fault.New(fault.BadRequest, "the part has broken off: "+log.Printable(err.Error()), "go on where the upload is")
+		return fault.New(fault.BadRequest, "the part has broken off: "+log.Printable(err.Error()), "resume at the offset that the upload has received")
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func (a *Appliance) useArchive(f diskimage.File) error {
 	if _, isXVA := archive.Find("ova.xml"); i < 0 && isXVA {
 		return errors.New("the archive is an XVA of XenServer or XCP-ng; export the VM as an OVA or OVF package instead")
 	} else if i < 0 {
-		return errors.New("the archive has no .ovf file, so it is no OVA")
+		return errors.New("the archive has no .ovf file, so it is not an OVA")
 	}
 	dir, descriptor := path.Split(archive[i].Name)
 	for _, m := range archive {
@@ -134,7 +134,7 @@ var chunkNumber = regexp.MustCompile(`\.\d{9}$`)
 // Open gives a file of the appliance, such as an extent of a disk. Verify covers what was opened.
 func (a *Appliance) Open(name string) (diskimage.File, error) {
 	if name = path.Clean(name); !fs.ValidPath(name) || strings.ContainsAny(name, `:\`) {
-		return diskimage.File{}, fmt.Errorf("%.80q is no file of the appliance; put it beside the descriptor, and name it there without a URL or path", name)
+		return diskimage.File{}, fmt.Errorf("%.80q is not a file of the appliance; put it beside the descriptor, and name it there without a URL or path", name)
 	}
 	if len(name) > limits.FileName && name != a.descriptor { // which the user has named
 		return diskimage.File{}, fmt.Errorf("%.80q: %w", name, errLongName)

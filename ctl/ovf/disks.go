@@ -36,7 +36,7 @@ func (r *systemReader) mediumOf(i *item) (Disk, error) {
 	if kind, id := parseResource(i.HostResource); kind == "file" {
 		return r.openFile(id, 0)
 	}
-	return Disk{}, fmt.Errorf("the HostResource %.80q is no disk of the appliance", i.HostResource)
+	return Disk{}, fmt.Errorf("the HostResource %.80q is not a disk of the appliance", i.HostResource)
 }
 
 func (r *systemReader) openDisk(d *diskElement) (Disk, error) {

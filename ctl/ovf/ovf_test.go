@@ -91,15 +91,15 @@ func TestVirtualBox(t *testing.T) {
 
 func TestRefusedDescriptors(t *testing.T) {
 	for _, c := range [][3]string{
-		{"disk%201.vmdk", "../disk 1.vmdk", "no file of the appliance"},
-		{"disk%201.vmdk", "%2e%2e/disk 1.vmdk", "no file of the appliance"},
+		{"disk%201.vmdk", "../disk 1.vmdk", "not a file of the appliance"},
+		{"disk%201.vmdk", "%2e%2e/disk 1.vmdk", "not a file of the appliance"},
 		{"disk%201.vmdk", "https://example.org/disk.vmdk", "without a URL"},
 		{"disk%201.vmdk", "other.vmdk", "does not exist"},
 		{`size="5"`, `size="7"`, "has 5 bytes, and the descriptor says 7"},
 		{`chunkSize="3"`, `chunkSize="4"`, "chunk 0"},
 		{`fileRef="file2"`, `fileRef="file2" ovf:parentRef="vmdisk1"`, "differencing"},
 		{`fileRef="file2"`, `fileRef="file9"`, `no file "file9"`},
-		{"/disk/vmdisk1", "/disk/vmdisk9", "no disk of the appliance"},
+		{"/disk/vmdisk1", "/disk/vmdisk9", "not a disk of the appliance"},
 		{"2^20", "2^99", "expected a size"},
 		{"Quantity>4<", "Quantity>${cpus}<", "expected a number of CPUs"},
 		{"ResourceType>4<", "ResourceType>1<", "no item for the memory"},

@@ -48,7 +48,7 @@ func checkPool(ctx context.Context, k *Console, args []string) (result, error) {
 func parseCopies(word string) (int, error) {
 	n, err := strconv.Atoi(word)
 	if err != nil || n < 1 {
-		return 0, fmt.Errorf("%q is no number of copies", word)
+		return 0, fmt.Errorf("%q is not a number of copies", word)
 	}
 	return n, nil
 }

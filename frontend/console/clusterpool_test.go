@@ -24,7 +24,7 @@ func TestClusterPoolCommands(t *testing.T) {
 		r.step("start")
 		for _, x := range [][2]string{
 			{"volume create tank/base 1M 1", "tank/base: created"},
-			{"volume create tank/x 1M none", "no number of copies"},
+			{"volume create tank/x 1M none", "not a number of copies"},
 			{"volume copies tank/base 3", "copies"},
 			{"volume copies tank/base 2", "tank/base: copies: 2"},
 			{"volume template tank/base", "is a template"},
@@ -41,7 +41,7 @@ func TestClusterPoolCommands(t *testing.T) {
 			{"pool check main", "needs a cluster pool"},
 			{"move-disk other 0 tank/new", "no such disk"},
 			{"volume create main/data 1M", "created"},
-			{"move-disk demo first tank/new", "no number of a disk"},
+			{"move-disk demo first tank/new", "not a disk number"},
 			{"move-disk demo 0 tank/new now", "only the word erase"},
 			{"move-disk demo 0 tank/new", "demo: disk 0: volume tank/new"},
 			{"volume show tank/new", "used by +demo"},

@@ -17,7 +17,7 @@ var diskMoveCommand = command{
 func moveDisk(ctx context.Context, k *Console, args []string) (result, error) {
 	disk, err := strconv.Atoi(args[1])
 	if err != nil {
-		return result{}, fmt.Errorf("%q is no number of a disk", args[1])
+		return result{}, fmt.Errorf("%q is not a disk number", args[1])
 	}
 	if len(args) > 3 && args[3] != "erase" {
 		return result{}, fmt.Errorf("%q: only the word erase may follow the destination", args[3])

@@ -9,7 +9,7 @@ import (
 
 var resizeMemoryCommand = command{
 	name: "vm memory", args: []arg{{"NAME", argVM}, {"SIZE", argOther}}, required: 2,
-	help: "asks a running guest to have so much RAM, from memory to memory-max",
+	help: "resizes a running guest's RAM, between memory and memory-max",
 	run: func(_ context.Context, k *Console, args []string) (result, error) {
 		n, err := bundle.ParseSize(args[1])
 		if err != nil {
