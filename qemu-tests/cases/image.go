@@ -76,7 +76,7 @@ func devices() []qt.Case {
 	broken := run("iommu-broken", "a broken table of the firmware is a line in the log", "pci", 1, "-device", "edu", "-acpitable", "sig=DMAR,data=/dev/null")
 	broken.Script = qt.Expect("^log: the IOMMU is not used: ACPI table DMAR has 36 bytes, at least 48 are needed", "verdict: PASS")
 	return []qt.Case{
-		// Not unplugged, and no SATA disk with a bad sector: docs/internals/testing.md says what
+		// Not unplugged, and no SATA disk with a bad sector: docs/internals/emulators.md says what
 		// QEMU gets wrong there.
 		run("disks-nvme", "NVMe under load, reset in the middle", "disks", 2,
 			"-drive", drive("a"), "-device", "nvme,drive=a,serial=1", "-drive", drive("b"), "-device", "nvme,drive=b,serial=2,logical_block_size=4096,physical_block_size=4096,max_ioqpairs=1"),

@@ -3,6 +3,7 @@
 // command line names, and powers off.
 //
 //	ringo.test=NAME[,NAME...]   checks to run, see the table in checks.go
+//	ringo.net=OWN/BITS,PEER     the addresses for the check "network"
 //	ringo.end=poweroff          how to end: poweroff (default), reboot, halt,
 //	                            panic, stay (never), or ask, which restarts in
 //	                            the way that the console names
