@@ -53,8 +53,8 @@ func (p *Pools) StartAdopt(ctx context.Context, u User, name string, a v1.Adopt)
 	})
 }
 
-// defineAdopted makes a stopped HA VM of the newest definition of each VM that the LUNs have, and says
-// what it has done.
+// defineAdopted defines a stopped HA VM from the newest definition of each VM on the LUNs, and reports
+// the result.
 func (p *Pools) defineAdopted(ctx context.Context, found *clusterpool.Adoption) (lines []string) {
 	seen := map[string]bool{}
 	for _, text := range found.Definitions {

@@ -9,8 +9,8 @@ import (
 	"ringo/control/fault"
 )
 
-// AdoptNode gives a blank machine this node's keys and users, with a certificate of its own. No node has the
-// authority's key, so the client brings that certificate.
+// AdoptNode returns a blank machine this node's keys and users, with a certificate of its own. No node
+// has the authority's key, so the client brings that certificate.
 func (c *Cluster) AdoptNode(ctx context.Context, a v1.AdoptNode) error {
 	if err := keys.CheckName(a.Name); err != nil {
 		return fault.Field("name", "%v", err)

@@ -13,7 +13,7 @@ import (
 	"ringo/node/audit"
 )
 
-// auditTimeout is how long another node may take to search its audit log.
+// auditTimeout bounds another node's search of its audit log.
 const auditTimeout = 5 * time.Second
 
 // Audit reads the audit logs of the cluster's nodes, which also have the tasks that have ended.
@@ -64,7 +64,7 @@ func (a *Audit) own(q v1.AuditQuery) v1.Audit {
 	return x
 }
 
-// maxHistory is how many tasks of the past are listed.
+// maxHistory bounds the ended tasks that are listed.
 const maxHistory = 1000
 
 // Tasks lists the node's tasks with those that have ended long ago or before a restart, the newest first.

@@ -15,7 +15,7 @@ import (
 	"ringo/control/version"
 )
 
-// maxProposals is how often a proposal is made anew because a precheck has failed.
+// maxProposals bounds the new proposals after a failed precheck.
 const maxProposals = 10
 
 // Balancer evens out the load of the members by live migration.

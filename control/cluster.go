@@ -85,7 +85,7 @@ func (c *Cluster) Leave(ctx context.Context, force bool) error {
 	return c.commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Leave(ctx, force) })
 }
 
-// Remove takes a member out that is gone for good.
+// Remove removes a dead member.
 func (c *Cluster) Remove(ctx context.Context, name string) error {
 	if pools := c.node.Pools.Cluster(); pools != nil && name != c.keys.Name {
 		if err := pools.FenceNode(ctx, name); err != nil {

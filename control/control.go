@@ -17,10 +17,10 @@ import (
 	"ringo/node"
 )
 
-// commitTimeout is how long the cluster may take to commit a change.
+// commitTimeout bounds the wait for the cluster to commit a change.
 const commitTimeout = 15 * time.Second
 
-// Config is what a Control is made of.
+// Config has the dependencies of a Control.
 type Config struct {
 	Local *Local
 	Keys  *keys.Node
@@ -100,7 +100,7 @@ func (c *Control) Start(ctx context.Context) (wait func()) {
 	return running.Wait
 }
 
-// env is what all parts of a Control use.
+// env has the dependencies that all parts of a Control share.
 type env struct {
 	local  *Local
 	node   *node.Node
@@ -138,7 +138,7 @@ func (e *env) systemUser() User {
 	return u
 }
 
-// userID is that of the present user of a name, or empty.
+// userID returns the ID of the current user of a name, or "".
 func (e *env) userID(name string) string {
 	if u := e.users.Keys().User(name); u != nil {
 		return u.ID

@@ -12,7 +12,7 @@ import (
 	"ringo/control/fault"
 )
 
-// feedIdle is how long a restore waits for its client to come back.
+// feedIdle bounds a restore's wait for its client.
 const feedIdle = 10 * time.Minute
 
 // fileFeed carries the files of a backup folder from a client's requests to a task.

@@ -110,7 +110,7 @@ func (h *Host) notReady() bool {
 	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.member.Healthy()
 }
 
-// Problems are those of memory, storage, bonds and cluster.
+// Problems returns the problems of memory, storage, bonds and cluster.
 func (h *Host) Problems() []health.Problem {
 	all := h.node.Problems()
 	if m := h.member; m != nil {

@@ -17,7 +17,7 @@ import (
 	"ringo/node/log"
 )
 
-// keysTimeout is how long another member may take to describe its keys, and a witness to store new ones.
+// keysTimeout bounds the wait for a member to describe its keys, or for a witness to store new ones.
 const keysTimeout = 5 * time.Second
 
 // Keys describes the keys of the cluster's members, and takes the steps of a key rotation.

@@ -16,7 +16,7 @@ import (
 	"ringo/node/vm"
 )
 
-// pauseTimeout is how long a VM may take to pause.
+// pauseTimeout bounds the wait for a VM to pause.
 const pauseTimeout = 10 * time.Second
 
 // Local has the operations that need neither keys nor a cluster. All front ends of a node share

@@ -8,7 +8,7 @@ import (
 	"ringo/node/network"
 )
 
-// DescribeNetwork gives a network with its ports and uplinks.
+// DescribeNetwork returns a network with its ports and uplinks.
 func DescribeNetwork(n *network.Network) v1.Network {
 	x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Uplinks...), Outside: traffic(n.UplinkStats()), Ports: []v1.Port{}}
 	x.Bond = describeBond(n.Bond())

@@ -20,7 +20,7 @@ import (
 	"ringo/node/log"
 )
 
-// overviewTTL is how long an overview is cached.
+// overviewTTL is the lifetime of a cached overview.
 const overviewTTL = time.Second
 
 // Overview collects the status of the whole cluster.

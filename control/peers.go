@@ -60,10 +60,10 @@ type Peer interface {
 	Keys(ctx context.Context) (v1.NodeKeys, error)
 }
 
-// peerTimeout is how long another node may take to report its status.
+// peerTimeout bounds the wait for another node's status.
 const peerTimeout = 2 * time.Second
 
-// FindMember gives the name and the API addresses of a member, ignoring letter case; "" if there is
+// FindMember returns the name and the API addresses of a member, ignoring letter case; "" if there is
 // none, or if cluster is nil.
 func FindMember(cluster *member.Member, name string) (exact string, api []string) {
 	if cluster == nil {

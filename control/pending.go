@@ -73,7 +73,7 @@ func keysOf[K cmp.Ordered, V any](a, b map[K]V) []K {
 	return slices.Compact(all)
 }
 
-// flatten gives the values of a definition by key, such as memory or console.device.
+// flatten returns the values of a definition by key, such as memory or console.device.
 func flatten(d v1.Definition) map[string]any {
 	text, _ := json.Marshal(d) // of strings and numbers
 	var top map[string]any

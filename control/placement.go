@@ -66,7 +66,8 @@ func placementNode(m *v1.Member) *place.Node {
 	return n
 }
 
-// setDynamic gives a VM that is to migrate its present size, demand and grant. d is nil unless it is dynamic.
+// setDynamic fills in the current size, demand and grant of a VM that is to migrate. d is nil unless it
+// is dynamic.
 func setDynamic(p *place.VM, d *v1.DynamicMemory, k *state.VM) {
 	if d == nil {
 		return

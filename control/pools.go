@@ -21,7 +21,7 @@ import (
 	"ringo/storage/clusterpool"
 )
 
-// replicationLag is how long this node may take to apply a change that another has made.
+// replicationLag bounds the wait for this node to apply another node's change.
 const replicationLag = 2 * time.Second
 
 // Pools makes and changes the pools of the cluster. A LUN is SAN/NUMBER, or NODE:DISK for a node's own
@@ -150,7 +150,7 @@ func (p *Pools) parseLUNs(names []string) (all []*catalog.LUN, err error) {
 	return all, nil
 }
 
-// Add gives a pool another LUN.
+// Add adds a LUN to a pool.
 func (p *Pools) Add(ctx context.Context, u User, pool string, a v1.AddLUN) error {
 	m, err := p.manager()
 	if !a.Adopt {

@@ -136,8 +136,8 @@ func (p *provisioning) plan(uploaded bool) error {
 	return nil
 }
 
-// withHotAdd gives a new VM the guest agent and room for more vCPUs, unless the user has decided that,
-// or a member of the cluster does not know the keys. It removes agent: false, for the sake of those.
+// withHotAdd enables the guest agent and vCPU hot-add for a new VM, unless the user has set them, or a
+// member of the cluster does not know the keys. It removes agent: false, for the sake of those.
 func (p *provisioning) withHotAdd(d *draft) (*draft, error) {
 	has := func(key string) bool { return settings.LineOf(p.text, key) != 0 }
 	open := func(key string) bool {
@@ -261,7 +261,7 @@ func (p *provisioning) options() (edits []v1.Edit) {
 	return edits
 }
 
-// fieldOf gives the field of the request from which a key of the definition was made.
+// fieldOf returns the field of the request from which a key of the definition was made.
 func (p *provisioning) fieldOf(key string) string {
 	if slices.ContainsFunc(p.Edits, func(e v1.Edit) bool { return e.Key == key }) {
 		return key

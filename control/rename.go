@@ -11,7 +11,7 @@ import (
 	"ringo/node/vm"
 )
 
-// StartRename gives a stopped VM another name, in a task, since its snapshots are rewritten.
+// StartRename renames a stopped VM, in a task, since its snapshots are rewritten.
 func (s *Settings) StartRename(u User, name, to string, pre version.Precondition) (*task.Task, error) {
 	if _, err := s.planRename(name, to, pre); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (s *Settings) StartRename(u User, name, to string, pre version.Precondition
 	})
 }
 
-// planRename gives the definition under the new name.
+// planRename returns the definition under the new name.
 func (s *Settings) planRename(name, to string, pre version.Precondition) ([]byte, error) {
 	now, err := s.stoppedText(name, pre)
 	if err != nil {
@@ -61,7 +61,7 @@ func (s *Settings) planRename(name, to string, pre version.Precondition) ([]byte
 	return s.node.VMs.Renamed(name, now, to)
 }
 
-// stoppedText gives the definition of a VM that is off and in no other operation.
+// stoppedText returns the definition of a VM that is off and in no other operation.
 func (s *Settings) stoppedText(name string, pre version.Precondition) ([]byte, error) {
 	now, err := s.VMText(name)
 	if err == nil {

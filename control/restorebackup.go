@@ -63,7 +63,7 @@ func (s *Restores) Start(ctx context.Context, u User, q v1.RestoreBackup) (*task
 	return t, nil
 }
 
-// Send gives the task of a restore the files of a turn as a tar stream, and waits until it wants more.
+// Send passes one batch of files to a restore's task as a tar stream, and waits for its next request.
 // Those of another turn are ignored.
 func (s *Restores) Send(ctx context.Context, id string, turn uint64, files io.Reader) (v1.WantedFiles, error) {
 	if f, ok := s.feeds.Load(id); ok {

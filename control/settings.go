@@ -84,7 +84,7 @@ func (s *Settings) checked(pre version.Precondition) (string, error) {
 	return current, pre.Check(s.keyed(current))
 }
 
-// splitHA removes the HA VMs from a ringo.yaml, and gives those whose definitions it changes.
+// splitHA removes the HA VMs from a ringo.yaml, and returns those whose definitions it changes.
 func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err error) {
 	if err := s.checkOwn(text); err != nil {
 		return nil, nil, err

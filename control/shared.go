@@ -45,7 +45,7 @@ type Shared struct {
 	trial   atomic.Pointer[time.Time] // the deadline of the last network change that has come from another node
 }
 
-// Get gives the text without its secrets.
+// Get returns the text without its secrets.
 func (s *Shared) Get() (v1.Settings, error) {
 	text, shared, err := s.sharedSettings()
 	if err != nil {

@@ -30,7 +30,7 @@ func (s *Snapshots) List(vmName string) (all []v1.Snapshot, err error) {
 	return all, err
 }
 
-// Support says whether a VM can have snapshots.
+// Support reports whether a VM can have snapshots.
 func (s *Snapshots) Support(vmName string) (v1.SnapshotSupport, error) {
 	maxName, obstacle, err := s.node.Snapshots.Support(vmName)
 	x := v1.SnapshotSupport{Possible: obstacle == nil, MaxName: maxName}
@@ -93,7 +93,7 @@ func (s *Snapshots) StartRevert(u User, vmName, name string) (*task.Task, error)
 	})
 }
 
-// Adopt gives a VM the snapshots of earlier VMs of its name.
+// Adopt assigns the snapshots of deleted VMs to a VM of the same name.
 func (s *Snapshots) Adopt(vmName string) error {
 	defer s.events.Changed("volumes")
 	return s.node.Snapshots.Adopt(vmName)

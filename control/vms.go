@@ -40,7 +40,7 @@ func (s *VMs) Find(name string) (v1.VM, error) {
 	return s.describe(v), nil
 }
 
-// Tags are those of a VM's latest definition; none if there is no such VM here or in the cluster.
+// Tags returns the tags of a VM's latest definition; none if there is no such VM here or in the cluster.
 func (s *VMs) Tags(name string) []string {
 	if v, err := s.node.VMs.Find(name); err == nil {
 		return cmp.Or(v.Next(), v.Definition()).Tags

@@ -61,7 +61,7 @@ func (s *Space) readSome(p []byte, a GPA) (int, *slot) {
 	return copy(p, s.frames.bytes(h, min(left, uint64(len(p))))), sl
 }
 
-// reason is why an address is no RAM.
+// reason returns the error for an address that is not RAM.
 func (s *Space) reason() error {
 	if s.closed.Load() {
 		return ErrClosed
@@ -73,7 +73,7 @@ func (s *Space) reason() error {
 // ErrReadOnly.
 func (s *Space) WriteAt(p []byte, a GPA) error { return s.writeAt(p, a, false) }
 
-// WriteROM is WriteAt for the VM's owner, who fills ROM too, and plugs what it writes to.
+// WriteROM is WriteAt for the VM's owner: it also writes ROM, and plugs the memory that it writes to.
 func (s *Space) WriteROM(p []byte, a GPA) error {
 	if err := s.hotplug.plugOwned(a, uint64(len(p))); err != nil {
 		return err

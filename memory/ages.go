@@ -14,8 +14,8 @@ const (
 	ageBits = 4
 )
 
-// ages are those of a chunk's pages. Each set holds one bit of all 512, so that a scan of a
-// chunk takes a few word operations.
+// ages holds the ages of a chunk's pages. Each set holds one bit of all 512, so that a scan of a chunk
+// takes a few word operations.
 type ages [ageBits]PageSet
 
 var oldest = ages{allPages, allPages, allPages, allPages}

@@ -40,8 +40,7 @@ func NewArenaOver(mem []byte) *Arena {
 	return a
 }
 
-// Close gives the memory back. It panics if a frame is still out, because
-// its user would crash later.
+// Close frees the memory. It panics if a frame is still out, because its user would crash later.
 func (a *Arena) Close() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

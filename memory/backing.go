@@ -19,7 +19,7 @@ var (
 	ErrNoExtent = errors.New("the VM's share of swap is used up")
 )
 
-// Backing gives a dynamic Space its frames, and keeps the pages that have none.
+// Backing supplies the frames of a dynamic Space, and stores its evicted pages.
 type Backing struct {
 	Frames FrameSource
 	Store  Store // nil: nothing is compressed

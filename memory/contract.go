@@ -22,8 +22,8 @@ var (
 	ErrStopped    = errors.New("dirty log does not run")
 )
 
-// PageAllocator gives frames of host memory. In the image it is the nucleus's
-// frame allocator; in tests an Arena.
+// PageAllocator allocates frames of host memory. In the image it is the nucleus's frame allocator; in
+// tests an Arena.
 type PageAllocator interface {
 	// Alloc returns a frame of the given size, aligned to it and zeroed, or
 	// ErrNoFrames.
@@ -37,7 +37,7 @@ type PageAllocator interface {
 	Pointer(a HPA) unsafe.Pointer
 }
 
-// Prot is what a guest may do with a page.
+// Prot is a set of access rights to a page.
 type Prot uint8
 
 const (
@@ -59,7 +59,7 @@ const (
 	WriteBack      Type = 6
 )
 
-// Mapping is what Stage2.Lookup finds.
+// Mapping is the result of Stage2.Lookup.
 type Mapping struct {
 	HPA             HPA // of the start of the page
 	GPA             GPA // of the start of the page

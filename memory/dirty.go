@@ -11,7 +11,7 @@ type Range struct {
 	Size uint64
 }
 
-// wordsPerChunk is how many words hold a bit for each page of a chunk.
+// wordsPerChunk is the size of a bitmap of a chunk's pages.
 const wordsPerChunk = entryCount / 64
 
 // logView is the bitmaps of a dirty log that runs. The list of them is

@@ -21,7 +21,7 @@ type dirtyLog struct {
 
 var _ DirtyLog = (*dirtyLog)(nil)
 
-// harvestBatch is how many chunks Harvest takes before it flushes and reports.
+// harvestBatch is the number of chunks after which Harvest flushes and reports.
 const harvestBatch = 256
 
 // NewDirtyLog makes a stopped dirty log for a consumer. It watches the RAM in
@@ -158,8 +158,8 @@ func anySet(words []atomic.Uint64) bool {
 	return false
 }
 
-// report flushes what take changed and gives the batch to f. It flushes also if
-// take changed nothing: another log may have taken it and not be flushed.
+// report flushes the changes of take, and passes the batch to f. It flushes also if take changed
+// nothing: another log may have taken it and not be flushed.
 func (d *dirtyLog) report(f func(GPA)) {
 	if len(d.view.batch) == 0 {
 		return

@@ -6,10 +6,9 @@ import "errors"
 // 2 MiB that is out. Split returns false if it cannot, with nothing changed.
 type Splitter interface{ Split(HPA) bool }
 
-// Discard gives back the frames of [g, g+n), whose content the guest does not
-// need: it reads as zeros from now on. It returns when no CPU can reach them.
-// Pinned frames stay, and are reported as ErrPinned after the rest is done.
-// The caller holds no lock that an exit needs.
+// Discard frees the frames of [g, g+n), whose content the guest does not need: it reads as zeros from
+// now on. It returns when no CPU can reach them. Pinned frames stay, and are reported as ErrPinned after
+// the rest is done. The caller holds no lock that an exit needs.
 func (s *Space) Discard(g GPA, n uint64) error {
 	d := s.NewDiscarder()
 	defer d.Finish()
@@ -33,7 +32,7 @@ type Discarder struct {
 // NewDiscarder makes one. Finish must follow the last Add.
 func (s *Space) NewDiscarder() Discarder { return Discarder{space: s} }
 
-// discardBatch is how many frames wait for one flush.
+// discardBatch is the number of frames that share one flush.
 const discardBatch = 1024
 
 // Add is Discard, except that a CPU may reach the frames until Finish.
@@ -87,7 +86,7 @@ func (d *Discarder) slot(sl *slot) error {
 	return nil
 }
 
-// chunk takes the frames of [g, end), which lies in one chunk.
+// chunk takes the frames of [g, end), which is within one chunk.
 func (d *Discarder) chunk(sl *slot, g, end GPA) error {
 	if len(d.freed) >= discardBatch {
 		d.Finish()

@@ -22,8 +22,8 @@ const (
 // evictBatch is the most pages that share one TLB flush.
 const evictBatch = 512
 
-// An eviction gives up after so many pages that do not compress, or that it has found not to be zeros:
-// the node has one reclaimer, and other VMs wait. The next one skips those pages.
+// An eviction stops after this many incompressible pages, or pages that are not zero: the node has one
+// reclaimer, and other VMs wait. The next one skips those pages.
 const (
 	maxIncompressible = 16 * entryCount
 	maxNonzero        = 64 * entryCount
@@ -156,7 +156,7 @@ func (e *eviction) pick(sl *slot, c *chunk, base GPA, n int) {
 	e.victims, e.picked = append(e.victims, v), e.picked+v.pages.count()
 }
 
-// candidates gives the pages of a locked chunk that the eviction may take.
+// candidates returns the pages of a locked chunk that the eviction may take.
 func (e *eviction) candidates(c *chunk, base GPA) PageSet {
 	s, p := e.space, c.paging
 	pages := p.resident
@@ -245,8 +245,8 @@ func (rc *Reclaimer) copyEvicting(c *chunk, i uint64) []byte {
 	return rc.page
 }
 
-// commit gives an Evicting page another state, and frees its frame unless that state is Present.
-// It is false if the page was accessed or discarded meanwhile. c is locked.
+// commit changes an Evicting page's state, and frees its frame unless the new state is Present. It is
+// false if the page was accessed or discarded meanwhile. c is locked.
 func (rc *Reclaimer) commit(c *chunk, i uint64, to record) bool {
 	s := rc.space
 	r := c.pages.Load()[i].load()

@@ -42,10 +42,9 @@ func (s *Space) CompareAndSwap64(g GPA, old, new uint64) (swapped, ok bool) {
 	return swapped, true
 }
 
-// View returns the n bytes at g where they are, to read only, if they are
-// present and lie in one frame. The caller is in a Section, and the bytes are
-// good until it ends. The guest may change them meanwhile: copy what is to be
-// checked.
+// View returns the n bytes at g in place and read-only, if they are present and within one frame. The
+// caller is in a Section, and the bytes are good until it ends. The guest may change them meanwhile:
+// copy what is to be checked.
 func (s *Space) View(g GPA, n uint64) ([]byte, bool) {
 	h, left, _, ok := s.translate(g)
 	if !ok || n > left {

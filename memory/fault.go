@@ -93,9 +93,8 @@ func (s *Space) allocate(sl *slot, c *chunk, g GPA) (*load, error) {
 	return nil, err
 }
 
-// enterFrame gives the guest access to g in f. Where a dirty log runs, pages
-// are entered without the right to write, and get it one by one when they are
-// written. The chunk is locked.
+// enterFrame maps g to f in the stage-2 table. Where a dirty log runs, pages are entered without the
+// right to write, and get it one by one when they are written. The chunk is locked.
 func (s *Space) enterFrame(sl *slot, f frame, g GPA, access Prot) error {
 	m, ok := sl.table.Lookup(g)
 	if !ok {

@@ -108,13 +108,13 @@ func (f *Format) fit(e uint64, l int) uint64 {
 // table makes the entry that leads to the table at h.
 func (f *Format) table(h HPA) uint64 { return uint64(h) | f.Table }
 
-// address is where the page of entry e, level l, starts.
+// address returns the start of the page of entry e at level l.
 func (f *Format) address(e uint64, l int) HPA { return HPA(e & f.addressMask(l)) }
 
 // tableAt is the address of the table that entry e leads to.
 func (f *Format) tableAt(e uint64) HPA { return HPA(e & f.addressMask(1)) }
 
-// prot is what entry e allows; of equal encodings the widest is its name.
+// prot returns the rights of entry e; of equal encodings the widest is its name.
 func (f *Format) prot(e uint64) Prot {
 	for p := RWX; p > 0; p-- {
 		if f.Rights[p] == e&f.RightsMask {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// lossReporter tells the owner of a Space that a page which was needed is Lost.
+// lossReporter notifies the owner of a Space when a Lost page is accessed.
 type lossReporter struct {
 	mu sync.Mutex // guards f, and is held during its call
 	f  func(error)

@@ -36,7 +36,7 @@ type Model struct {
 	frames map[HPA]frameHistory
 }
 
-// frameHistory is what is known of 4 KiB of host memory.
+// frameHistory is the model's record of 4 KiB of host memory.
 type frameHistory struct {
 	mappings int
 	left     uint64 // generation at which the last mapping was gone for good

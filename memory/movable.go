@@ -39,7 +39,7 @@ func (s *Space) AddMovable(home Slot) (*Movable, error) {
 	return m, nil
 }
 
-// Home is where the content is for the host.
+// Home returns the range at which the host accesses the content.
 func (m *Movable) Home() Range { return Range{m.slot.GPA, m.slot.Size} }
 
 // MoveTo puts the aperture at g, which is aligned to 2 MiB. After an error there is none. Other

@@ -15,7 +15,7 @@ type load struct {
 	unasked bool    // no access waits for it
 }
 
-// pageIn makes the page at g Present in a chunk with paging, or says why that has to wait. c is
+// pageIn makes the page at g Present in a chunk with paging, or returns why that has to wait. c is
 // locked. If a load is returned, the caller starts it after unlocking.
 func (pg *pager) pageIn(c *chunk, g GPA) (*load, error) {
 	i := pageIndex(g)

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// paging is what a chunk needs whose pages may be away from RAM. The chunk has page records, and
-// its lock guards all of this.
+// paging is the state of a chunk whose pages may be evicted. The chunk has page records, and its lock
+// guards all of this.
 type paging struct {
 	ages       ages
 	resident   PageSet // Present
@@ -66,7 +66,7 @@ type counters struct {
 	evicted atomic.Uint64
 }
 
-// Usage says where the pages of a Space are, in bytes.
+// Usage counts the pages of a Space by location, in bytes.
 type Usage struct {
 	Resident   uint64
 	Compressed uint64 // before compression
@@ -219,7 +219,7 @@ func (pg *pager) dropPages(c *chunk) {
 	}
 }
 
-// releaseExtent gives back a swap extent that holds no page.
+// releaseExtent frees a swap extent that holds no page.
 func (pg *pager) releaseExtent(p *paging, base GPA) {
 	if p.extent && p.swapped == 0 && !p.busy {
 		p.extent = false
@@ -228,7 +228,8 @@ func (pg *pager) releaseExtent(p *paging, base GPA) {
 	}
 }
 
-// install gives an untouched chunk a frame of 2 MiB. One that can be evicted has page records at once.
+// install assigns a frame of 2 MiB to an untouched chunk. One that can be evicted has page records at
+// once.
 func (pg *pager) install(sl *slot, c *chunk, h HPA) {
 	if !pg.pageable(sl) || !pg.breakWhole(c, h) {
 		c.whole.store(presentRecord(h))

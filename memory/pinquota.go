@@ -25,9 +25,9 @@ type pinQuota struct {
 // SetPinQuota replaces Backing.PinQuota for later requests.
 func (s *Space) SetPinQuota(n uint64) { s.pinQuota.limit.Store(n) }
 
-// Reserve takes the most pin quota that a request of n bytes in so many buffers can need, until
-// Settle or Release. If it is false, q is told when another request has ended. One request alone
-// always succeeds.
+// Reserve takes the worst-case pin quota for a request of n bytes in a number of buffers, until Settle
+// or Release. If it is false, q is told when another request has ended. One request alone always
+// succeeds.
 func (p *Pins) Reserve(s *Space, n uint64, buffers int, q Deferrer) bool {
 	return s.pager.backing == nil || p.reserve(s, n, buffers, q)
 }
@@ -83,7 +83,7 @@ func (p *Pins) unreserve() {
 // partUnit is a multiple of every sector size.
 const partUnit = 64 << 10
 
-// PinPart is how many bytes of a large request are pinned at a time: most, or what fits the quota.
+// PinPart returns the bytes of a large request that are pinned at a time: most, or what fits the quota.
 func (s *Space) PinPart(most uint64) uint64 {
 	if s.pager.backing == nil {
 		return most

@@ -92,7 +92,7 @@ func (p *Pins) Release() {
 	}
 }
 
-// mark tells the dirty logs of what was pinned to be written.
+// mark records the pages pinned for writing in the dirty logs.
 func (p *Pins) mark() {
 	for _, r := range p.ranges {
 		if r.write {

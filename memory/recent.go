@@ -113,14 +113,14 @@ func (r *Recent) CachedByte(a GPA) *byte {
 	return nil
 }
 
-// Mark tells the dirty logs of a store to that byte.
+// Mark records a store to that byte in the dirty logs.
 func (r *Recent) Mark(a GPA) {
 	if r.space.logs.views.Load() != nil {
 		r.space.logs.mark(a, 1)
 	}
 }
 
-// Poke is TryWrite for a caller who is in a Section.
+// Poke is TryWrite within a Section.
 func (r *Recent) Poke(p []byte, a GPA) bool {
 	f := r.find(a, uint64(len(p)))
 	if f == nil || f.readOnly {
@@ -144,7 +144,7 @@ func (r *Recent) find(a GPA, n uint64) *recentFrame {
 	return r.look(f, a, n)
 }
 
-// place is where the frame behind a is remembered.
+// place returns the cache entry for the frame behind a.
 func (r *Recent) place(a GPA) *recentFrame { return &r.frames[uint64(a)>>largeShift%recentFrames] }
 
 // look finds the frame in the records.

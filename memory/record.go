@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// State says where the content of a page of guest memory is.
+// State is the location of a guest page's content.
 type State uint8
 
 const (
@@ -77,7 +77,7 @@ type chunk struct {
 	paging *paging
 }
 
-// chunkBytes and pagesBytes are what a chunk and its page records take.
+// chunkBytes and pagesBytes are the sizes of a chunk and of its page records.
 const (
 	chunkBytes = 32
 	pagesBytes = entryCount * 8

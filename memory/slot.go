@@ -20,7 +20,7 @@ type slotTable interface {
 	Lookup(g GPA) (Mapping, bool)
 }
 
-// prot is what the guest may do in the slot.
+// prot returns the guest's rights in the slot.
 func (s *slot) prot() Prot {
 	if s.ReadOnly {
 		return Read | Exec

@@ -64,7 +64,7 @@ func NewTable(f Format, a PageAllocator) (*Table, error) {
 // CPU is taken to use the table.
 func (t *Table) OnFlush(f func()) { t.flush = f }
 
-// Root is what nCR3 or the EPT pointer takes.
+// Root returns the value for nCR3 or the EPT pointer.
 func (t *Table) Root() HPA { return t.root }
 
 // MaxPage is the largest page that Map takes.

@@ -46,7 +46,7 @@ func (t *Table) check(g GPA, h HPA, s PageSize, p Prot, ty Type) (int, error) {
 	return l, nil
 }
 
-// mapResult is how a try to map ended.
+// mapResult is the outcome of an attempt to map.
 type mapResult uint8
 
 const (

@@ -1,6 +1,6 @@
 package memory
 
-// unprotectTurn is how many chunks one turn of an Unprotector takes: 512 MiB.
+// unprotectTurn is the number of chunks in one turn of an Unprotector: 512 MiB.
 const unprotectTurn = 256
 
 // Unprotector removes the write protection that a dirty log has left, in bounded turns.
@@ -34,8 +34,8 @@ func (u *Unprotector) finish() {
 	}
 }
 
-// unprotect ends the protection of [g, end), which lies in one chunk. A frame
-// of 2 MiB is unmapped, so that its next use maps it in one piece again.
+// unprotect ends the protection of [g, end), which is within one chunk. A frame of 2 MiB is unmapped, so
+// that its next use maps it in one piece again.
 func (dl *dirtyLogs) unprotect(sl *slot, g, end GPA) {
 	c, first := sl.chunk(g), g&^largeMask
 	c.mu.Lock()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// WaitMode says how accesses from Go wait for pages and frames.
+// WaitMode selects how accesses from Go wait for pages and frames.
 type WaitMode uint32
 
 const (

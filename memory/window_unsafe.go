@@ -63,7 +63,7 @@ func (w *Window) Put64(off, v uint64) { *(*uint64)(w.at(off)) = v }
 //go:norace
 func (w *Window) Put32(off uint64, v uint32) { *(*uint32)(w.at(off)) = v }
 
-// Mark tells the dirty logs that the whole window may have changed.
+// Mark records the whole window in the dirty logs.
 func (w *Window) Mark() { w.mark(0, w.size) }
 
 // Store16 writes 2 bytes. Go has no atomic of that size, and the bytes beside
@@ -75,7 +75,7 @@ func (w *Window) Store16(off uint64, v uint16) {
 	w.mark(off, 2)
 }
 
-// mark tells the dirty logs.
+// mark records a write in the dirty logs.
 func (w *Window) mark(off, n uint64) {
 	if w.space.logs.views.Load() != nil {
 		w.space.logs.mark(w.gpa+GPA(off), n)

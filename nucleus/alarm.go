@@ -21,7 +21,7 @@ func newAlarm(fd uint64) uint64 {
 	return uint64(id)
 }
 
-// alarmAt gives the record of an alarm, or nil.
+// alarmAt returns the record of an alarm, or nil.
 func alarmAt(id uint64) *Thread {
 	if id == 0 || id > uint64(threadTop) {
 		return nil

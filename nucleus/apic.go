@@ -84,8 +84,8 @@ const (
 	apicEnabled = 1 << 11
 )
 
-// choosesX2APIC says whether the local APICs are used in x2APIC mode. base is what the
-// firmware has left in the first CPU's IA32_APIC_BASE.
+// choosesX2APIC reports whether the local APICs are used in x2APIC mode. base is what the firmware has
+// left in the first CPU's IA32_APIC_BASE.
 func choosesX2APIC(base uint64) bool {
 	_, _, ecx, _ := reg.CPUID(x86.CPUIDVersion, 0)
 	return ecx&x86.CPUID1ECXX2APIC != 0 && (base&apicX2Mode != 0 || !refusesX2APIC())

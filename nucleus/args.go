@@ -116,12 +116,12 @@ func eachWord(f func(p *byte, n int)) {
 	}
 }
 
-// isEnv says whether a word is a setting of the Go runtime.
+// isEnv reports whether a word is a setting of the Go runtime.
 func isEnv(p *byte, n int) bool {
 	return n > 2 && *p == 'G' && *(*byte)(unsafe.Add(unsafe.Pointer(p), 1)) == 'O' && valueOf(p, n) > 2
 }
 
-// valueOf gives the index after the first '=', or 0.
+// valueOf returns the index after the first '=', or 0.
 func valueOf(p *byte, n int) int {
 	for i := 0; i < n; i++ {
 		if *(*byte)(unsafe.Add(unsafe.Pointer(p), i)) == '=' {
@@ -167,7 +167,7 @@ func readOptions() {
 	})
 }
 
-// WordInvariantTSC is what without= calls the promise that the TSC keeps its frequency.
+// WordInvariantTSC is the name in without= of the invariant TSC feature.
 const WordInvariantTSC = "invariant-tsc"
 
 // listHas looks for a word in a list with commas.

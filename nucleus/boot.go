@@ -9,8 +9,7 @@ import (
 
 const bootStackSize = 64 << 10
 
-// bootStack is the stack of the first CPU from the trampoline on, and its
-// nucleus stack for good.
+// bootStack is the first CPU's stack from the trampoline on, and stays its nucleus stack.
 var bootStack [bootStackSize]byte
 
 // entryTSC is the TSC at the image's first instruction.
@@ -99,10 +98,10 @@ func initFrames() {
 	addFree(at, at+need, 0, lowTop)
 }
 
-// lowTop is where the memory ends that the boot trampoline maps.
+// lowTop is the end of the memory that the boot trampoline maps.
 const lowTop = phys(4 << 30)
 
-// ramTop is where the last RAM ends.
+// ramTop is the end of the highest RAM.
 func ramTop() (top phys) {
 	for i := 0; i < bootInfo.nRanges; i++ {
 		if r := &bootInfo.ranges[i]; r.kind == e820RAM {
@@ -150,8 +149,8 @@ func addFree(skipFrom, skipTo, low, high phys) {
 	})
 }
 
-// findRoom finds n bytes in [low, high) that nothing occupies, at the end of the
-// first free range that is large enough, or gives 0.
+// findRoom finds n free bytes in [low, high), at the end of the first free range that is large enough,
+// or returns 0.
 func findRoom(n, low, high phys) (at phys) {
 	eachFree(func(from, to phys) {
 		from, to = max(from, low), min(to, high)
@@ -213,8 +212,8 @@ const (
 	firstStackTop = 0x00007ffffffde000
 )
 
-// firstThread makes the thread that runs the Go runtime's entry point, with
-// the arguments, environment and auxiliary vector that Linux would give.
+// firstThread makes the thread that runs the Go runtime's entry point, with the arguments, environment
+// and auxiliary vector that Linux would pass.
 func firstThread() *Thread {
 	id := newThread()
 	if id == 0 {

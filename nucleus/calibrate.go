@@ -139,8 +139,8 @@ type clockWindow struct {
 	still       uint32 // samples since the source has last counted
 }
 
-// maxStill is how many samples in a row may be equal. Each takes longer than a tick
-// of the slowest source.
+// maxStill bounds the consecutive samples that may be equal. Each takes longer than a tick of the
+// slowest source.
 const maxStill = 100
 
 // add takes the next sample. It reports true at the end of the window, which has no
@@ -247,8 +247,8 @@ func chooseTSC(measured, claimed uint64, exact bool) uint64 {
 	return claimed
 }
 
-// tscFromCPUID is the frequency that CPUID leaf 15H gives, or the base frequency of
-// leaf 16H, which is near it, on processors that leave the crystal's out; or 0.
+// tscFromCPUID returns the frequency that CPUID leaf 15H gives, or the base frequency of leaf 16H, which
+// is near it, on processors that leave the crystal's out; or 0.
 func tscFromCPUID() (hz uint64, exact bool) {
 	top, _, _, _ := reg.CPUID(0, 0)
 	if top < 0x15 {

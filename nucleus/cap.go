@@ -25,8 +25,8 @@ const (
 	minQuotaMicros = 100
 )
 
-// SetShare sets g's weight, and gives it one of parts equal parts of a cap. A changed cap
-// starts without debt. The owner calls it outside Enter.
+// SetShare sets g's weight, and its cap to one of parts equal parts of capPercent. A changed cap starts
+// without debt. The owner calls it outside Enter.
 func (g *Guest) SetShare(weight, capPercent, parts uint32) {
 	if capPercent != g.CapPercent || uint64(parts) != g.capParts {
 		g.capStart = 0
@@ -45,8 +45,7 @@ func (g *Guest) capPeriod() (period, quota uint64) {
 	return period, quota
 }
 
-// capLeft begins a new period if one is due, and gives the ticks that g may
-// still run in it.
+// capLeft begins a new period if one is due, and returns the ticks that g may still run in it.
 func (g *Guest) capLeft(now uint64) uint64 {
 	period, quota := g.capPeriod()
 	if passed := (now - g.capStart) / period; passed != 0 {
@@ -61,7 +60,7 @@ func (g *Guest) capLeft(now uint64) uint64 {
 	return quota - g.capUsed
 }
 
-// slowMicros is how long a guest rests after Slow.
+// slowMicros is the time for which a guest is descheduled after Slow.
 const slowMicros = 1000
 
 // Slow makes g rest for a moment from now on, because it has done something that holds

@@ -4,8 +4,7 @@ package nucleus
 // threads do for it between two entries. Without the second a guest whose exits
 // all need Go would have had next to nothing, and be preferred for ever.
 
-// hostTime is what chargeHost has to know of the exit that gave a guest's thread
-// back to Go.
+// hostTime is chargeHost's record of the exit that returned a guest's thread to Go.
 type hostTime struct {
 	thread uint32
 	ticks  uint64 // the thread's run time

@@ -24,8 +24,8 @@ func chooseClock() {
 	}
 }
 
-// steadyTSC says whether the TSC keeps its frequency. Hypervisors, which have the TSC of
-// their guests in hand, promise it to few: the guest may go to another machine.
+// steadyTSC reports whether the TSC keeps its frequency. Hypervisors, which have the TSC of their guests
+// in hand, promise it to few: the guest may go to another machine.
 func steadyTSC() bool {
 	if options.noInvariantTSC {
 		return false
@@ -79,10 +79,9 @@ func (s *timeSource) name() string {
 	return "PIT"
 }
 
-// TSCDeadline says that the processors' timers end at a value of the TSC. Else they count
-// down.
+// TSCDeadline reports whether the processors' timers end at a value of the TSC. Else they count down.
 func TSCDeadline() bool { return tscDeadline }
 
-// maxTimerSeconds is how long nobody may look at a timer that is the clock. The ACPI timer
-// is through its 24 bits in 4.7 s.
+// maxTimerSeconds is the longest interval between two reads of a timer that serves as the clock. The
+// ACPI timer is through its 24 bits in 4.7 s.
 const maxTimerSeconds = 1

@@ -13,8 +13,7 @@ func init() {
 	}
 }
 
-// lookAtTimer sees to it that somebody looks at a timer that is the clock, though all is
-// idle.
+// lookAtTimer ensures that a timer which serves as the clock is read while all CPUs are idle.
 func lookAtTimer() {
 	for {
 		time.Sleep(maxTimerSeconds * time.Second)

@@ -9,7 +9,7 @@ import (
 // The change from the TSC to another clock while Ringo runs. All CPUs meet in the nucleus,
 // so that nobody reads the time meanwhile, and the clock goes on where it was.
 
-// clockChange is where they meet.
+// clockChange is the rendezvous of the CPUs.
 var clockChange struct {
 	arrived, over atomic.Uint32
 	done          bool // there is another clock
@@ -69,8 +69,8 @@ func restartReaders() {
 	}
 }
 
-// beforeRDTSC says whether a processor at pc has begun the function at f and not executed
-// its RDTSC yet.
+// beforeRDTSC reports whether a processor at pc has begun the function at f and not executed its RDTSC
+// yet.
 func beforeRDTSC(f, pc uintptr) bool {
 	const most, rdtsc = 64, 0x310f
 	if pc < f || pc >= f+most {

@@ -10,7 +10,7 @@ import (
 // management mode on some machines, and on others they stand still in deep sleep. This
 // file is the nucleus's part of CheckClock.
 
-// counterNote is what is known of a CPU's counter.
+// counterNote is the recorded state of a CPU's TSC.
 type counterNote struct {
 	noted  bool
 	adjust uint64 // what TSC_ADJUST has to be
@@ -19,8 +19,8 @@ type counterNote struct {
 
 var counterNotes [MaxCPUs]counterNote
 
-// look takes what TSC_ADJUST is, and says whether somebody else has changed it. The first
-// look takes it for right.
+// look reads TSC_ADJUST, and reports whether the firmware or an SMI has changed it. The first look takes
+// it for right.
 func (n *counterNote) look(adjust uint64) bool {
 	if !n.noted {
 		n.noted, n.adjust = true, adjust
@@ -29,8 +29,7 @@ func (n *counterNote) look(adjust uint64) bool {
 	return n.moved != 0
 }
 
-// checkAdjust undoes what somebody else has done to the calling CPU's counter, where
-// TSC_ADJUST tells.
+// checkAdjust undoes foreign changes of the calling CPU's TSC, as far as TSC_ADJUST shows them.
 func checkAdjust() {
 	if !haveTSCAdjust {
 		return
@@ -50,7 +49,7 @@ func (c *CPU) counterSet() {
 	c.rearm()
 }
 
-// comparison is what compareCounters has found.
+// comparison is the result of compareCounters.
 var comparison struct {
 	looks          bool  // it is not to correct anything
 	off            int64 // how far the other CPU's counter was ahead
@@ -58,7 +57,7 @@ var comparison struct {
 	over           atomic.Uint32
 }
 
-// comparePatience is how long two CPUs do nothing else, after the first answer.
+// comparePatience bounds the time that two CPUs spend on a comparison, after the first answer.
 const comparePatience = 200_000 // ns
 
 // compareCounters runs on the first CPU and on another one at once. It compares the other's
@@ -90,7 +89,7 @@ func correctFirst() {
 	thisCPU().counterSet()
 }
 
-// clockNow is what takeSample has read last.
+// clockNow is takeSample's last reading.
 var clockNow clockSample
 
 // takeSample reads the counter and the timer that it was measured against.

@@ -7,7 +7,7 @@ import (
 	"ringo/nucleus/reg"
 )
 
-// ClockFault is what CheckClock has found wrong with a time stamp counter.
+// ClockFault is a fault of a time stamp counter that CheckClock has found.
 type ClockFault struct {
 	CPU      int
 	Ahead    time.Duration // how far the counter was off, or 0 if it has another frequency:
@@ -64,8 +64,8 @@ func CheckClock() (faults []ClockFault) {
 	return faults
 }
 
-// compareWith compares the first CPU's counter with another one's, and gives how far that was
-// ahead. It sets the other one right, unless it only looks.
+// compareWith compares the first CPU's counter with another one's, and returns how far that was ahead.
+// It sets the other one right, unless it only looks.
 func compareWith(cpu int, looks bool) int64 {
 	comparison.looks = looks
 	comparison.over.Store(0)
@@ -73,8 +73,8 @@ func compareWith(cpu int, looks bool) int64 {
 	return comparison.off
 }
 
-// firstIsOff says whether it is the first CPU's counter that was changed: two others are
-// ahead of it by the same, to ten microseconds.
+// firstIsOff reports whether it is the first CPU's counter that was changed: two others are ahead of it
+// by the same, to ten microseconds.
 func firstIsOff(one, other int64) bool {
 	return one != 0 && other != 0 && uint64(max(one-other, other-one)) <= ticksFor(10_000)
 }
@@ -84,10 +84,9 @@ func ticksTime(ticks int64) time.Duration {
 	return time.Duration(float64(ticks) / float64(tscHz) * float64(time.Second)).Round(time.Microsecond)
 }
 
-// checkRate compares the counter with the timer in one window after the other, and gives the
-// frequency if it has changed, else 0. What keeps the whole machine from running, such as a
-// hypervisor that stops it, spoils a window; a counter that is wrong is so in all, and always
-// in the same direction.
+// checkRate compares the counter with the timer in one window after the other, and returns the frequency
+// if it has changed, else 0. What keeps the whole machine from running, such as a hypervisor that stops
+// it, spoils a window; a counter that is wrong is so in all, and always in the same direction.
 func checkRate(window func() (from, to clockSample)) (hz uint64) {
 	if clockSource.hz == 0 || clockSource.down { // the PIT has counted through its bits
 		return 0
@@ -102,8 +101,8 @@ func checkRate(window func() (from, to clockSample)) (hz uint64) {
 	return hz
 }
 
-// changed gives the frequency of the counter in a window if it is certainly not hz, by more
-// than a two-hundredth, else 0.
+// changed returns the frequency of the counter in a window if it is certainly not hz, by more than a
+// two-hundredth, else 0.
 func (s *timeSource) changed(hz uint64, window func() (from, to clockSample)) uint64 {
 	from, to := window()
 	r := refiner{source: *s, first: from, hz: hz}

@@ -89,8 +89,8 @@ type cpuStats struct {
 	Switches                         uint64
 }
 
-// fakeG stands for a runtime.g: the compiler's stack check reads stackguard0
-// at offset 16 through R14, and nothing else of it may be used.
+// fakeG substitutes for a runtime.g: the compiler's stack check reads stackguard0 at offset 16 through
+// R14, and nothing else of it may be used.
 type fakeG struct {
 	lo, hi, guard0, guard1 uintptr
 	rest                   [60]uintptr

@@ -75,7 +75,7 @@ func (f *features) lacks(own *features) (word, bits uint32) {
 	return 0, 0
 }
 
-// noteLacks says whether the calling CPU lacks something that the first one has.
+// noteLacks reports whether the calling CPU lacks something that the first one has.
 func noteLacks() bool {
 	var own features
 	readFeatures(&own)

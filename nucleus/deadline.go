@@ -9,7 +9,7 @@ import (
 // written, by us or by the firmware. Newer microcode mends that. (Linux's apic.c has the
 // same list.)
 
-// deadlineErratum names a processor by what CPUID 1 gives in EAX.
+// deadlineErratum identifies a processor by EAX of CPUID 1.
 type deadlineErratum struct {
 	signature uint32
 	steppings uint32 // bits of the last digit that do not count
@@ -37,8 +37,8 @@ var deadlineErrata = [...]deadlineErratum{
 	{0x906e0, 15, 0x52},
 }
 
-// deadlineMended gives the microcode that a processor needs for its TSC-deadline timer, or
-// 0 if the timer is as it should be. Emulators have revision 0.
+// deadlineMended returns the microcode that a processor needs for its TSC-deadline timer, or 0 if the
+// timer is as it should be. Emulators have revision 0.
 func deadlineMended(signature, revision uint32) uint32 {
 	for i := range deadlineErrata {
 		e := &deadlineErrata[i]
@@ -49,7 +49,7 @@ func deadlineMended(signature, revision uint32) uint32 {
 	return 0
 }
 
-// useDeadline says whether the timer interrupts come by the TSC-deadline timer.
+// useDeadline reports whether the timer interrupts come by the TSC-deadline timer.
 func (c *CPU) useDeadline() bool {
 	signature, _, ecx, _ := reg.CPUID(x86.CPUIDVersion, 0)
 	if ecx&x86.CPUID1ECXTSCDeadline == 0 || reg.TimerIsClock() {

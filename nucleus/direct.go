@@ -125,7 +125,7 @@ func reach(p phys, n uintptr) bool {
 	return true
 }
 
-// allRAM says whether the whole frame at p is RAM and nothing else.
+// allRAM reports whether the whole frame at p is RAM and nothing else.
 func allRAM(p phys) (ram bool) {
 	for i := 0; i < bootInfo.nRanges; i++ {
 		r := &bootInfo.ranges[i]
@@ -140,7 +140,7 @@ func allRAM(p phys) (ram bool) {
 	return ram
 }
 
-// named says whether an entry of the firmware's map touches the frame at p.
+// named reports whether an entry of the firmware's map touches the frame at p.
 func named(p phys) bool {
 	for i := 0; i < bootInfo.nRanges; i++ {
 		if r := &bootInfo.ranges[i]; r.from < p+pageSize && r.to > p {

@@ -58,7 +58,7 @@ func (t *Thread) asks(thread uint32) {
 	}
 }
 
-// behind is how much less virtual runtime g has than the first guest that waits for c.
+// behind returns how much less virtual runtime g has than the first guest that waits for c.
 func (c *CPU) behind(g *Guest) uint64 {
 	return max(headTime[c.number].Load(), g.vtime+1) - (g.vtime + 1)
 }

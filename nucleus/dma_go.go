@@ -49,6 +49,6 @@ func PhysOf(p unsafe.Pointer) (a memory.HPA, n uint64) {
 	return phys(atomic.LoadUint64(e)&pteAddr) + phys(off), uint64(pageSize - off)
 }
 
-// PCISegments is where the firmware's tables say that the configuration space of
-// PCI buses is; nothing where it is reached by ports only.
+// PCISegments returns where the firmware's tables say that the configuration space of PCI buses is;
+// nothing where it is reached by ports only.
 func PCISegments() []PCISegment { return acpi.segments[:acpi.nSegment] }

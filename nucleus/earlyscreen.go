@@ -40,7 +40,7 @@ func useScreen(tables bool) {
 	copyBytes(uintptr(unsafe.Pointer(&early)), uintptr(unsafe.Pointer(&s)), unsafe.Sizeof(s))
 }
 
-// findScreen reads what the boot loader says of the screen.
+// findScreen reads the boot loader's description of the screen.
 func findScreen(tables bool) (s ReportScreen) {
 	info := uintptr(unsafe.Pointer(&bootInfo.screen))
 	kind := load8(info + siKind)
@@ -80,7 +80,7 @@ func reachScreen(p phys, n uintptr, tables bool) uintptr {
 	return physPtr(p)
 }
 
-// isVGA says whether a cell keeps what is written.
+// isVGA reports whether a cell keeps what is written.
 func isVGA(cell unsafe.Pointer) bool {
 	const some = 0x0755
 	old := reg.Load16(cell)

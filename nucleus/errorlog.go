@@ -6,7 +6,7 @@ import (
 	"ringo/x86/cper"
 )
 
-// HardwareError is what an error bank of a processor has said, the chip set, or the firmware.
+// HardwareError is an error reported by a machine-check bank, the chipset or the firmware.
 type HardwareError struct {
 	Platform  PlatformError // what the chip set says; then there is no bank
 	Firmware  cper.Error    // what the firmware says, if Platform is errorFirmware
@@ -33,7 +33,7 @@ func noteError(e *HardwareError) {
 	errorLog.ready[i].Store(n + 1)
 }
 
-// print tells of an error at once: the machine may not live to log it.
+// print reports an error at once: the machine may not live to log it.
 func (e *HardwareError) print() {
 	if e.Platform != 0 {
 		earlyPrint("\nnucleus: ")

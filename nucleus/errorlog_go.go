@@ -9,8 +9,8 @@ import (
 // errorsTaken is the number of the next error for TakeErrors, which has one caller.
 var errorsTaken uint32
 
-// TakeErrors looks for errors of the hardware on every CPU and gives what has come
-// since the last call, at most the last 32. One goroutine calls it.
+// TakeErrors polls every CPU for hardware errors, and returns those since the last call, at most the
+// last 32. One goroutine calls it.
 func TakeErrors() []HardwareError {
 	OnEachCPU(PollErrors)
 	admitPlatformErrors()
@@ -33,7 +33,7 @@ func newErrors() (all []HardwareError) {
 	return all
 }
 
-// Corrected says that nothing was lost.
+// Corrected reports whether nothing was lost.
 func (e HardwareError) Corrected() bool {
 	if e.Platform == errorFirmware {
 		return e.Firmware.Severity > cper.Fatal

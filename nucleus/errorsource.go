@@ -26,7 +26,7 @@ var (
 	readingNMI   atomic.Uint32 // a CPU reads the sources with NMIs, which may come to all
 )
 
-// readSources reads the sources of one kind, and reports whether they had anything to say.
+// readSources reads the sources of one kind, and reports whether they had any error.
 func readSources(nmi bool) (found bool) {
 	for i := uint32(0); i < nSources.Load(); i++ {
 		if s := &errorSources[i&(maxSources-1)]; s.nmi == nmi {
@@ -49,8 +49,8 @@ func readNMISources() bool {
 	return found
 }
 
-// read takes what the source says. Memory that has failed is not used again, as after a
-// machine check; who has used it before that gets one. A fatal error stops the machine.
+// read reads the source's status block. Memory that has failed is not used again, as after a machine
+// check; who has used it before that gets one. A fatal error stops the machine.
 func (s *errorSource) read() bool {
 	b, size := cper.Open(s.block)
 	if size == 0 {
@@ -80,7 +80,7 @@ func (s *errorSource) read() bool {
 	return true
 }
 
-// done gives the block back to the firmware.
+// done returns the block to the firmware.
 func (s *errorSource) done() {
 	cper.Done(s.block)
 	if s.ack != nil {

@@ -183,7 +183,7 @@ func collect(buf uintptr, n uint64) uint64 {
 	return got
 }
 
-// ready is what can be done on d without waiting.
+// ready returns the operations on d that would not block.
 func (d *descriptor) ready() uint32 {
 	ev := uint32(linux.EPOLLOUT)
 	if d.kind == fdEvent && d.count != 0 {

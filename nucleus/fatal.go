@@ -11,7 +11,7 @@ import (
 // The end: reports on the serial line, then a halt or a reboot as the command
 // line says (panic=halt, panic=reboot).
 
-// nestFrame is what the stubs save on a nested handler's stack.
+// nestFrame is the state that the stubs save on a nested handler's stack.
 type nestFrame struct {
 	xmm    [32]uint64
 	gpr    [15]uint64 // AX CX DX BX BP SI DI R8 ... R15

@@ -11,9 +11,9 @@ import (
 	"ringo/x86/cper"
 )
 
-// OpenFirmwareErrors finds where the firmware tells of errors of the hardware. It gives those
-// from before the start, which may be why there was one, and how often to look for new ones
-// with TakeFirmwareErrors; 0 is never. It is for one call.
+// OpenFirmwareErrors finds the firmware's sources of hardware errors. It gives those from before the
+// start, which may be why there was one, and how often to look for new ones with TakeFirmwareErrors; 0
+// is never. It is for one call.
 func OpenFirmwareErrors() (old []cper.Error, every time.Duration, err error) {
 	const length, address, size = 36, 40, 48 // ACPI 6.5, table "Boot Error Record Table (BERT)"
 	if t := ACPITable("BERT"); len(t) >= size {
@@ -50,7 +50,7 @@ func OpenFirmwareErrors() (old []cper.Error, every time.Duration, err error) {
 	return old, every, err
 }
 
-// TakeFirmwareErrors is TakeErrors for what the firmware tells of. The same goroutine calls it.
+// TakeFirmwareErrors is TakeErrors for errors that the firmware reports. The same goroutine calls it.
 func TakeFirmwareErrors() []HardwareError {
 	for i := range errorSources[:nSources.Load()] {
 		if _, size := cper.Open(errorSources[i].block); size != 0 && !errorSources[i].nmi {
@@ -61,7 +61,7 @@ func TakeFirmwareErrors() []HardwareError {
 	return newErrors()
 }
 
-// takeBlocks reads blocks that lie one after the other, and gives them back.
+// takeBlocks reads consecutive blocks, and returns them to the firmware.
 func takeBlocks(region []byte) (all []cper.Error) {
 	for {
 		b, size := cper.Open(region)
@@ -76,7 +76,7 @@ func takeBlocks(region []byte) (all []cper.Error) {
 	}
 }
 
-// firmwareMemory makes memory that the firmware shares with the system reachable, for good.
+// firmwareMemory permanently maps memory that the firmware shares with the system.
 func firmwareMemory(at uint64, n uint32) ([]byte, error) {
 	const most = 1 << 24
 	if !sparedRange(at, n) || n > most {
@@ -89,7 +89,7 @@ func firmwareMemory(at uint64, n uint32) ([]byte, error) {
 	return unsafe.Slice((*byte)(unsafe.Pointer(v)), n), nil
 }
 
-// sparedRange says whether nothing of Ringo's can be in n bytes of memory at an address.
+// sparedRange reports whether nothing of Ringo's can be in n bytes of memory at an address.
 func sparedRange(at uint64, n uint32) bool {
 	if at == 0 || n == 0 || at >= directSize-uint64(n) {
 		return false

@@ -23,7 +23,7 @@ const (
 	headFree  = 0x80
 )
 
-// directBase is where the direct map puts host-physical address 0.
+// directBase is the address of host-physical 0 in the direct map.
 const directBase = 0xffff800000000000
 
 // directOff is directBase once the nucleus runs on its own tables; before, the
@@ -144,7 +144,7 @@ func takeBelow(order uint, limit phys) phys {
 	return 0
 }
 
-// freeBlock gives back what allocBlock took with the same order.
+// freeBlock frees a block of allocBlock with the same order.
 func freeBlock(p phys, order uint) {
 	if sound(p, order) {
 		putFree(p, order)

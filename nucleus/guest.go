@@ -75,7 +75,7 @@ func (g *Guest) Arm() {
 // time may have passed, with the interrupt not yet taken. Nucleus code only.
 func TimerDue() uint64 { return thisCPU().armed }
 
-// Verdict is what a run function wants next.
+// Verdict is a run function's request to the scheduler.
 type Verdict uint32
 
 const (

@@ -68,7 +68,7 @@ const maxRanges = 1024
 // "Enumeration of Paging Features by CPUID").
 const maxPhys = 1 << 52
 
-// bootInfo is what the nucleus keeps of the hand-off.
+// bootInfo is the nucleus's copy of the boot hand-off.
 var bootInfo struct {
 	hand     handoff
 	ranges   [maxRanges]memRange
@@ -162,13 +162,12 @@ func fixedReserved() [4]memRange {
 	}
 }
 
-// taken says that entry j of the map takes memory from entry i, which is RAM:
-// another kind wins where the firmware's entries overlap, and of two that are
-// RAM the first.
+// taken reports whether entry j of the map takes memory from entry i, which is RAM: another kind wins
+// where the firmware's entries overlap, and of two that are RAM the first.
 func taken(i, j int) bool { return bootInfo.ranges[j].kind != e820RAM || j < i }
 
-// reservedEnd says whether an address of entry i of the map belongs to
-// something else; if so it gives the first frame after that thing.
+// reservedEnd reports whether an address of entry i of the map belongs to something else; if so it gives
+// the first frame after that thing.
 func reservedEnd(i int, p phys) (end phys, ok bool) {
 	for _, r := range fixedReserved() {
 		if p >= r.from && p < r.to {
@@ -183,8 +182,7 @@ func reservedEnd(i int, p phys) (end phys, ok bool) {
 	return (end + pageSize - 1) &^ (pageSize - 1), ok
 }
 
-// nextReserved gives the start of the first reserved thing in [from, to) of
-// entry i of the map, or to.
+// nextReserved returns the start of the first reserved thing in [from, to) of entry i of the map, or to.
 func nextReserved(i int, from, to phys) phys {
 	for _, r := range fixedReserved() {
 		if r.to > r.from && r.from >= from && r.from < to {

@@ -87,8 +87,8 @@ func (h hestSource) leaveBanks() {
 	}
 }
 
-// every is how often to look at the source. What an SCI announces would need the firmware's
-// AML, so it is looked for, too.
+// every returns the source's polling interval. What an SCI announces would need the firmware's AML, so
+// it is looked for, too.
 func (h hestSource) every() time.Duration {
 	const least, usual = 100 * time.Millisecond, 10 * time.Second
 	if h[32] != notifyPolled {
@@ -113,8 +113,7 @@ func (h hestSource) open() (s errorSource, err error) {
 	return s, err
 }
 
-// answer gives the bits of the whole register that stay when a block was read, and those
-// that are set.
+// answer returns the bits of the whole register that stay when a block was read, and those that are set.
 func (h hestSource) answer() (keep, write uint64) {
 	width, shift := h[65], h[66]
 	field := (uint64(1)<<width - 1) << shift

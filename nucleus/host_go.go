@@ -95,7 +95,7 @@ func (frames) Pointer(p memory.HPA) unsafe.Pointer { return unsafe.Pointer(physP
 // to a power of two and aligned to it.
 func AllocContiguous(n uint64) (memory.HPA, error) { return AllocBelow(n, 0) }
 
-// FreeContiguous gives back what AllocContiguous gave for the same n.
+// FreeContiguous frees the result of AllocContiguous for the same n.
 func FreeContiguous(p memory.HPA, n uint64) {
 	syscall.RawSyscall(callFreeBlock, uintptr(p), uintptr(orderFor(n)), 0)
 }
@@ -130,7 +130,7 @@ func Bundle() []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(physPtr(r.from))), int(r.to-r.from))
 }
 
-// MemoryInfo is what the host has, in bytes.
+// MemoryInfo is the host's memory, in bytes.
 type MemoryInfo struct {
 	Total, Free uint64 // frames, guests' included
 	Heap        uint64 // pages of the Go program touched so far
@@ -144,13 +144,13 @@ func Memory() MemoryInfo {
 // SinceEntry is the time in TSC ticks since the image's first instruction.
 func SinceEntry() uint64 { return reg.ReadTSC() - entryTSC }
 
-// CPUStats is what one CPU did since it started; times are TSC ticks.
+// CPUStats are the counters of one CPU since its start; times are TSC ticks.
 type CPUStats struct {
 	Idle, Host, Guest                            uint64
 	Syscalls, Interrupts, Faults, Switches, NMIs uint64
 }
 
-// StatsOf gives the counters of a CPU, which goes on counting.
+// StatsOf returns the live counters of a CPU.
 func StatsOf(cpu int) CPUStats {
 	s := &cpus[cpu].stats
 	idle := s.IdleTicks

@@ -83,8 +83,8 @@ func ioapicFor(gsi uint32) (*ioapicInfo, uint32) {
 	return nil, 0
 }
 
-// routeISA gives the GSI and the polarity and trigger bits of an ISA interrupt
-// (ACPI 6.5, section 5.2.12.5 "Interrupt Source Override Structure").
+// routeISA returns the GSI and the polarity and trigger bits of an ISA interrupt (ACPI 6.5, section
+// 5.2.12.5 "Interrupt Source Override Structure").
 func routeISA(irq uint32) (gsi, bits uint32) {
 	for i := uint32(0); i < acpi.nOverride; i++ {
 		o := &acpi.overrides[i]
@@ -137,7 +137,7 @@ func bindISA(irq, fd, pci uint64) uint64 {
 	return n
 }
 
-// hasGSI says that a vector of c is bound to gsi already.
+// hasGSI reports whether a vector of c is bound to gsi already.
 func (c *CPU) hasGSI(gsi uint32) bool {
 	for v := uint32(vectorDevice); v < deviceEnd; v++ {
 		if b := c.binding(v); b != nil && b.gsi == gsi {

@@ -79,8 +79,7 @@ func (i *Interrupt) Done() {
 	}
 }
 
-// Close gives the vector back and ends a Wait under way. The driver has
-// silenced the device before.
+// Close frees the vector and ends a Wait under way. The driver has silenced the device before.
 func (i *Interrupt) Close() error {
 	syscall.RawSyscall(callFreeIRQ, i.irq, 0, 0)
 	return i.f.Close()

@@ -56,7 +56,7 @@ const (
 	mcDEADDR = 9
 )
 
-// mcFeatures is what the processors' machine-check architecture has.
+// mcFeatures are the features of the processors' machine-check architecture.
 type mcFeatures struct {
 	banks    uint32 // 0: there is none
 	amd      bool
@@ -65,10 +65,10 @@ type mcFeatures struct {
 	overflow bool // AMD: so do those that hide others
 }
 
-// machineChecks is what each CPU has: on some machines they have not all the same banks.
+// machineChecks is the state of each CPU: on some machines they have not all the same banks.
 var machineChecks [MaxCPUs]mcFeatures
 
-// firmwareBanks are those whose corrected errors the firmware takes, and tells of.
+// firmwareBanks are the banks whose corrected errors the firmware handles and reports.
 var firmwareBanks [256]bool
 
 // The registers are reached by these alone; tests have a model of them.
@@ -77,7 +77,7 @@ var (
 	bankWrite = reg.WriteMSR
 )
 
-// mcHit says whom an error hits.
+// mcHit classifies a machine check by the context that it affects.
 type mcHit uint32
 
 const (
@@ -95,8 +95,8 @@ func (f *mcFeatures) reg(i, r uint32) uint32 {
 	return mcBank0 + 4*i + r
 }
 
-// judge tells whom an error hits by the bank's STATUS and, while a machine check is
-// being handled, MCG_STATUS.
+// judge classifies an error by the bank's STATUS and, while a machine check is being handled,
+// MCG_STATUS.
 func (f *mcFeatures) judge(s, global uint64) mcHit {
 	switch {
 	case s&mcValid == 0:
@@ -130,9 +130,8 @@ func (f *mcFeatures) judge(s, global uint64) mcHit {
 	return hitProgram
 }
 
-// frame is the address of the memory that an error is about, or 0 if the bank does
-// not say. id is the IPID of a scalable bank, whose address is a physical one only
-// where a core has used bad data.
+// frame returns the address of the affected memory, or 0 if the bank has none. id is the IPID of a
+// scalable bank, whose address is a physical one only where a core has used bad data.
 func (f *mcFeatures) frame(s, addr, misc, id uint64) phys {
 	const core, loadStore, fetch, second = 0xb0, 0, 1, 2
 	if s&mcHasAddr == 0 {
@@ -154,9 +153,9 @@ func (f *mcFeatures) frame(s, addr, misc, id uint64) phys {
 	return phys(addr) &^ (pageSize - 1)
 }
 
-// readBanks looks at every bank, reports and clears what it finds, takes bad frames
-// out of use, and tells whom the worst error hits. A look without a machine check
-// leaves what one is about to be raised for, and the firmware's banks.
+// readBanks reads, reports and clears every bank, retires bad frames, and returns the class of the worst
+// error. A look without a machine check leaves what one is about to be raised for, and the firmware's
+// banks.
 func (f *mcFeatures) readBanks(global uint64) (worst mcHit) {
 	for i := uint32(0); i < f.banks; i++ {
 		if global&mcgInProgress == 0 && firmwareBanks[i&0xff] {
@@ -207,7 +206,7 @@ func (f *mcFeatures) readBank(i, status, address uint32, global uint64) mcHit {
 	return hit
 }
 
-// signals says whether the processor raises a machine check for an error.
+// signals reports whether the processor raises a machine check for an error.
 func (f *mcFeatures) signals(s uint64) bool {
 	switch {
 	case f.amd:

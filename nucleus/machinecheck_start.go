@@ -21,7 +21,7 @@ func machineChecksOf(capability uint64, intel bool, power uint32) mcFeatures {
 	return f
 }
 
-// vendorIntel is what CPUID 0 gives in EBX on Intel's processors: "Genu".
+// vendorIntel is EBX of CPUID 0 on Intel's processors: "Genu".
 const vendorIntel = 0x756e6547
 
 // enableMachineCheck opens every error bank of the calling CPU, so that an
@@ -51,8 +51,8 @@ func enableMachineCheck() {
 	f.open()
 }
 
-// amdMCAXOn is the bit of a scalable bank's CONFIG by which an operating system says that
-// it knows these registers. Without it each uncorrected error stops the machine.
+// amdMCAXOn is the bit in a scalable bank's CONFIG by which an operating system enables these registers.
+// Without it each uncorrected error stops the machine.
 const amdMCAXOn = 1 << 32
 
 // open reports and clears what the calling CPU's banks have, and has them report

@@ -30,7 +30,7 @@ var (
 	mtrrWrite = WriteMSRSafe
 )
 
-// memoryTypes is what a CPU's MTRRs say.
+// memoryTypes is the content of a CPU's MTRRs.
 type memoryTypes struct {
 	def   uint64
 	fixed [len(fixedMTRRs)]uint64
@@ -81,12 +81,12 @@ func (m *memoryTypes) write() {
 	setMTRR(mtrrDefault, m.def)
 }
 
-// setMTRR stands alone so that the rules of nucleus code can tell whom it calls.
+// setMTRR is a separate function so that the nucleus's rules can determine its callees.
 //
 //go:noinline
 func setMTRR(msr uint32, v uint64) { mtrrWrite(msr, v) }
 
-// same says whether two CPUs have the same, without the runtime's help.
+// same reports whether two CPUs have the same, without the runtime's help.
 func (m *memoryTypes) same(o *memoryTypes) bool {
 	differ := m.def ^ o.def
 	for i := range m.fixed {
@@ -98,8 +98,8 @@ func (m *memoryTypes) same(o *memoryTypes) bool {
 	return differ == 0
 }
 
-// alignTypes gives the calling CPU, which starts, the first one's memory types. The other
-// thread of its core has the same registers; if that one runs already, they are right.
+// alignTypes copies the first CPU's memory types to the calling CPU, which is starting. The other thread
+// of its core has the same registers; if that one runs already, they are right.
 func alignTypes() {
 	var own memoryTypes
 	if own.read(); own.same(&firstTypes) {

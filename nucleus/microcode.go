@@ -13,7 +13,7 @@ import (
 // first one as soon as all memory is mapped, the others as the first thing that they do. So
 // the other CPU of a core still waits to be started when the core gets its update.
 
-// microcodeUpdate is what the CPUs load.
+// microcodeUpdate is the update that the CPUs load.
 var microcodeUpdate struct {
 	revision uint32
 	trigger  uint32 // the MSR that takes the address
@@ -22,7 +22,7 @@ var microcodeUpdate struct {
 	order    uint
 }
 
-// microcodeInfo is for whoever asks later.
+// microcodeInfo records the outcome for later queries.
 var microcodeInfo struct {
 	processor microcode.Processor // the first CPU, as the firmware left it
 	offered   uint32              // the bundle's newest for it; 0: none
@@ -39,7 +39,7 @@ var (
 	microcodeAfter  = flushLocal    // some of AMD's keep translations that they used for it
 )
 
-// updateMicrocode looks for an update in the bundle and gives it to the first CPU.
+// updateMicrocode looks for an update in the bundle and loads it on the first CPU.
 func updateMicrocode(bundle []byte) {
 	p := &microcodeInfo.processor
 	_, vendor, _, _ := microcodeCPUID(0, 0)
@@ -95,12 +95,12 @@ func loadMicrocode(n uint32) {
 	microcodeInfo.now[n] = now
 }
 
-// triggerMicrocode stands alone so that the rules of nucleus code can tell whom it calls.
+// triggerMicrocode is a separate function so that the nucleus's rules can determine its callees.
 //
 //go:noinline
 func triggerMicrocode(msr uint32, at uint64) { microcodeWrite(msr, at) }
 
-// microcodeRevision is what the calling CPU runs. Intel's tell it after a CPUID.
+// microcodeRevision returns the calling CPU's revision. Intel's tell it after a CPUID.
 func microcodeRevision(amd bool) uint32 {
 	if amd {
 		return uint32(microcodeRead(x86.MSRAMDPatchLevel))

@@ -6,13 +6,13 @@ import (
 	"ringo/x86/microcode"
 )
 
-// Microcode is what the processors run, and what became of the bundle's update.
+// Microcode has the processors' revision, and the outcome of the bundle's update.
 type Microcode struct {
 	Revision uint32
 	Note     string // "" if the bundle has no microcode
 }
 
-// MicrocodeState tells of the first CPU, and of others that run something else.
+// MicrocodeState reports on the first CPU, and on others with another revision.
 func MicrocodeState() Microcode {
 	i := &microcodeInfo
 	m := Microcode{Revision: i.now[0], Note: microcodeNote(&i.processor, i.now[0], i.offered, i.noMemory, microcode.In(Bundle()))}

@@ -6,18 +6,16 @@ package nucleus
 // take it back costs several thousand instructions, and wakes the monitor once
 // more.
 
-// monitorSleep tells the monitor from the threads that run Go, by its shortest
-// sleep in nanoseconds. They sleep by futex and epoll, and for 3 microseconds
-// before they take another's goroutine.
+// monitorSleep distinguishes the runtime's monitor from the threads that run Go, by its shortest sleep
+// in nanoseconds. They sleep by futex and epoll, and for 3 microseconds before they take another's
+// goroutine.
 const monitorSleep = 20_000
 
-// monitorSlack is how many nanoseconds late the monitor may be. It looks for
-// what has lasted ten milliseconds, and for a P in a system call that blocks:
-// guests give theirs up by themselves.
+// monitorSlack is the monitor's timer slack, in nanoseconds. It looks for what has lasted ten
+// milliseconds, and for a P in a system call that blocks: guests give theirs up by themselves.
 const monitorSlack = 2_000_000
 
-// noteSleep learns from a sleep of t which thread is the monitor, and gives
-// what the sleep may take.
+// noteSleep identifies the monitor thread from a sleep of t, and returns how long the sleep may take.
 func (t *Thread) noteSleep(ns uint64) uint64 {
 	if ns < monitorSleep {
 		return ns

@@ -32,7 +32,7 @@ var numa struct {
 	free  [maxNodes]atomic.Uint64               // frames
 }
 
-// nodeOfDomain gives the number of a proximity domain, a new one if need be.
+// nodeOfDomain returns the number of a proximity domain, a new one if need be.
 func nodeOfDomain(domain uint32) (n uint32, ok bool) {
 	for n < numa.found && numa.domains[n] != domain {
 		n++
@@ -158,7 +158,7 @@ func sortFree(p phys, order uint) {
 	}
 }
 
-// nodeOf is the node that memory belongs to, 0 if the tables do not say.
+// nodeOf returns the node that memory belongs to, 0 if the tables do not say.
 func nodeOf(p phys) uint32 {
 	if numa.count != 0 {
 		for i := uint32(0); i < numa.nRanges; i++ {

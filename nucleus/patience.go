@@ -86,7 +86,7 @@ func (c *CPU) popOwed(limit uint64) *Guest {
 	return g
 }
 
-// hurry gives g, which waits for a CPU, the next turn that any CPU has to give.
+// hurry assigns the next free turn on any CPU to g, which is waiting.
 func (g *Guest) hurry() {
 	g.waits.Store(longAgo)
 	for i := uint32(0); i < nCPU.Load(); i++ {
@@ -113,8 +113,8 @@ func (c *CPU) shareOut(now uint64) {
 // slices reports whether the guest of c has a time slice. Any CPU may ask.
 func (c *CPU) slices() bool { return atomic.LoadUint64(&c.guestSlice) != 0 }
 
-// askOther gives the guest that has had most a time slice, if it runs without one on
-// another CPU.
+// askOther imposes a time slice on the guest with the most run time, if it runs without one on another
+// CPU.
 func (c *CPU) askOther() {
 	most, from := uint64(0), c
 	for i := uint32(0); i < nCPU.Load(); i++ {

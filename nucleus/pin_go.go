@@ -45,7 +45,7 @@ func IOAPICs() map[uint8]uint32 {
 	return all
 }
 
-// X2APIC says that the processors' local APICs have IDs of 32 bits.
+// X2APIC reports whether the processors' local APICs have IDs of 32 bits.
 func X2APIC() bool { return apicPage == 0 }
 
 // newPin connects ISA interrupt irq, which a PCI device drives if pci is 1.

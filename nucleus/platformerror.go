@@ -32,8 +32,8 @@ var platformErrors = [...]string{
 	errorNoReason: "NMI without a reason at port 61H: the management controller or the firmware has sent it, which may have found an error that Ringo is not told of; see the log of the management controller",
 }
 
-// platformError returns what the port says, and what is written there to clear it. The chip
-// set does not report that kind any more then.
+// platformError returns the port's value, and the value that clears it. The chip set does not report
+// that kind any more then.
 func platformError(port uint8) (what PlatformError, after uint8) {
 	after = port & nmiControl
 	switch {
@@ -80,7 +80,7 @@ func admitPlatformErrors() {
 	}
 }
 
-// admitted is what has to be written to the port for that.
+// admitted returns what has to be written to the port for that.
 func admitted(told uint32, port uint8) uint8 {
 	port &= nmiControl
 	if told&(1<<errorSERR) != 0 {

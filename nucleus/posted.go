@@ -12,9 +12,8 @@ func PostedTarget() posted.Target {
 	return posted.TargetOf(vectorPosted, thisCPU().apicID, apicPage == 0)
 }
 
-// Notify tells a virtual processor of what was requested in its descriptor. It
-// reports false if that has to be told in another way, because the virtual
-// processor does not run. Nucleus code only.
+// Notify signals a virtual processor that its descriptor has requests. It reports false if that has to
+// be told in another way, because the virtual processor does not run. Nucleus code only.
 func Notify(d *posted.Descriptor) (done bool) {
 	to, notice := d.Notify()
 	if notice == posted.NoticeSend {

@@ -61,7 +61,7 @@ func (d amlTable) byte(i uintptr) uint8 {
 	return load8(d.at + i)
 }
 
-// integer reads a small integer at i, and gives the index after it.
+// integer reads a small integer at i, and returns the index after it.
 func (d amlTable) integer(i uintptr) (uint16, uintptr) {
 	switch op := d.byte(i); op {
 	case 0x0a:

@@ -46,7 +46,7 @@ func placeKept() {
 
 func keptAt(half uintptr) *keptHeader { return (*keptHeader)(unsafe.Pointer(half)) }
 
-// sane says whether a half was written by Ringo and is whole.
+// sane reports whether a half was written by Ringo and is whole.
 func (h *keptHeader) sane() bool { return h.magic == keptMagic && h.report <= keptReport }
 
 // beginKept finds what the last start has left, and takes the other half.

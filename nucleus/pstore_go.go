@@ -21,8 +21,8 @@ func KeepLog(text string) {
 	}
 }
 
-// LastStart gives the report and the end of the log of a start that did not end as it
-// should; ok is false if it did, or if nothing is known of it.
+// LastStart returns the report and the end of the log of a start that did not end as it should; ok is
+// false if it did, or if nothing is known of it.
 func LastStart() (report, log string, ok bool) {
 	if kept.last == 0 || keptAt(kept.last).ended != 0 {
 		return "", "", false
@@ -36,7 +36,7 @@ func LastStart() (report, log string, ok bool) {
 	return string(all[:h.report]), string(ring[at:]) + string(ring[:at]), true
 }
 
-// endKept says that this start ends as it should.
+// endKept records that this boot ends cleanly.
 func endKept() {
 	keeping.Lock()
 	defer keeping.Unlock()

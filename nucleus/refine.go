@@ -12,8 +12,8 @@ type refiner struct {
 
 var refinement refiner
 
-// refine gives the frequency by a later sample, or 0 if that is too early or does not
-// fit. How often the source has counted through follows from what is known already.
+// refine returns the frequency by a later sample, or 0 if that is too early or does not fit. How often
+// the source has counted through follows from what is known already.
 func (r *refiner) refine(now clockSample) uint64 {
 	passed := now.tsc - r.first.tsc
 	if r.hz == 0 || passed < r.hz/50 {
@@ -26,7 +26,7 @@ func (r *refiner) refine(now clockSample) uint64 {
 	return hz
 }
 
-// measure gives the frequency by a later sample, whether it fits or not, or 0.
+// measure returns the frequency by a later sample, whether it fits or not, or 0.
 func (r *refiner) measure(now clockSample) uint64 {
 	passed := now.tsc - r.first.tsc
 	ticks := mulDiv(passed, r.source.hz, r.hz)
@@ -37,7 +37,7 @@ func (r *refiner) measure(now clockSample) uint64 {
 	return mulDiv(passed, r.source.hz, ticks)
 }
 
-// unused is how many bits the source's counter lacks to 64.
+// unused returns 64 minus the width of the source's counter.
 func (r *refiner) unused() uint {
 	n := uint(0)
 	for m := r.source.mask; m>>63 == 0; m <<= 1 {

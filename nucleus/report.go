@@ -25,7 +25,7 @@ const (
 	startCell   = 0x0700 // grey on black
 )
 
-// last is what the report needs.
+// last has the data for the report.
 var last struct {
 	screen      atomic.Pointer[ReportScreen]
 	column, row uintptr

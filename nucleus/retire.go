@@ -41,8 +41,8 @@ func nextRetired(from, to phys) phys {
 	return to
 }
 
-// sound says whether the block p has no retired frame. Almost always there is none
-// in the whole machine.
+// sound reports whether the block p has no retired frame. Almost always there is none in the whole
+// machine.
 func sound(p phys, order uint) bool {
 	if nRetired.Load() == 0 {
 		return true

@@ -138,7 +138,7 @@ func leastBusy(prefer uint32, self *CPU) uint32 {
 	return prefer
 }
 
-// free says that c neither runs a host thread nor has one waiting.
+// free reports whether c neither runs a host thread nor has one waiting.
 func (c *CPU) free() bool { return c.busy.Load() == 0 && c.runCount.Load() == 0 }
 
 // poke makes c look at its queues soon.
@@ -159,9 +159,8 @@ func (c *CPU) yield(t *Thread) *Thread {
 	return schedule(c)
 }
 
-// block ends the turn of the current thread, whose state says already that it
-// waits, and gives the next thread to resume. The caller must have called
-// account before it published that state.
+// block ends the turn of the current thread, which is already marked as waiting, and returns the next
+// thread to resume. The caller must have called account before it published that state.
 func (c *CPU) block() *Thread { return schedule(c) }
 
 // account charges the time since t was resumed.
@@ -261,8 +260,8 @@ func (c *CPU) idleOnce() bool {
 	return halts
 }
 
-// mayHalt announces that c idles, and says whether there still is nothing that
-// it could do: no thread waits on any CPU, and no guest.
+// mayHalt announces that c idles, and reports whether there still is nothing that it could do: no thread
+// waits on any CPU, and no guest.
 func (c *CPU) mayHalt() bool {
 	c.idle.Store(1)
 	setIdle(c.number)
@@ -349,8 +348,8 @@ func threadInterrupt(t *Thread, vector, _ uint64) *Thread {
 	return c.leave(t)
 }
 
-// leave gives the thread to resume after t was in the nucleus: t itself unless
-// its turn is over, with a signal if one is due.
+// leave returns the thread to resume after t was in the nucleus: t itself unless its turn is over, with
+// a signal if one is due.
 func (c *CPU) leave(t *Thread) *Thread {
 	if c.resched.Load() != 0 {
 		c.resched.Store(0)

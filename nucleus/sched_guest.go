@@ -40,14 +40,14 @@ func (g *Guest) Seen() bool {
 	return g.kicked.Load() != 0 && g.kicked.Swap(0) != 0
 }
 
-// PreemptOn says that the run function must return VerdictPreempt. words are the
-// backend's own of the calling CPU.
+// PreemptOn reports whether the run function must return VerdictPreempt. words are the backend's own of
+// the calling CPU.
 func PreemptOn(words *VendorWords) bool {
 	c := cpuOf(words)
 	return c.runCount.Load()|c.guestOver != 0
 }
 
-// EndTurn makes PreemptOn say so until the guest has left the CPU.
+// EndTurn makes PreemptOn true until the guest has left the CPU.
 func EndTurn(words *VendorWords) { cpuOf(words).guestOver = 1 }
 
 // cpuOf is the CPU that has a backend's words.

@@ -1,8 +1,8 @@
 package nucleus
 
-// ScreenInfo is what the boot loader says of the screen: the first 64 bytes of
-// boot_params ("The zero page", screen_info).
+// ScreenInfo is the boot loader's description of the screen: the first 64 bytes of boot_params ("The
+// zero page", screen_info).
 type ScreenInfo [64]byte
 
-// Screen gives it. All zeros: the loader said nothing.
+// Screen returns it. All zeros: the loader said nothing.
 func Screen() ScreenInfo { return bootInfo.screen }

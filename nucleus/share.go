@@ -39,8 +39,7 @@ func addWaiting(n uint32, now uint64) {
 	}
 }
 
-// publishHead tells the other CPUs about c's first waiting guest. c.lock is
-// held.
+// publishHead publishes c's first waiting guest to the other CPUs. c.lock is held.
 func (c *CPU) publishHead() {
 	v := uint64(0)
 	if c.guestHead != 0 {

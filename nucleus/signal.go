@@ -44,7 +44,7 @@ type sigAction struct {
 
 var sigActions [numSignals + 1]sigAction
 
-// sigInfo is what a handler is told of one signal.
+// sigInfo is the information that a handler gets about one signal.
 type sigInfo struct {
 	sig, code uint32
 	addr      uint64
@@ -60,9 +60,9 @@ func regOrder(r *Registers) [18]*uint64 {
 	}
 }
 
-// signalMicros is how long a thread goes on after a handler before the next signal of
-// another thread. The runtime repeats its wish to stop a goroutine every 5 us, and where
-// a handler takes as long, the goroutine would never come to where it can stop.
+// signalMicros is the time that a thread runs after a handler before the next signal from another
+// thread. The runtime repeats its wish to stop a goroutine every 5 us, and where a handler takes as
+// long, the goroutine would never come to where it can stop.
 const signalMicros = 20
 
 // deliver returns t its most urgent unblocked signal, if any, and returns t. A

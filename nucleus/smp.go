@@ -24,7 +24,7 @@ const (
 	apParamMisc = 0x1f8
 )
 
-// apPage is where it is copied to.
+// apPage is the page to which it is copied.
 var apPage = phys(0x8000)
 
 // choosePage looks for another place if the firmware keeps that one for itself.
@@ -149,8 +149,8 @@ func spinTo(tsc uint64) {
 	}
 }
 
-// apMain is where another processor arrives, on its nucleus stack. It never
-// returns: it runs threads and guests, or idles.
+// apMain is the entry of an application processor, on its nucleus stack. It never returns: it runs
+// threads and guests, or idles.
 func apMain() {
 	c := thisCPU()
 	loadMicrocode(c.number)
@@ -179,7 +179,7 @@ func apMain() {
 	resume(deliver(schedule(c)))
 }
 
-// callFn is what OnEachCPU and OnCPU run.
+// callFn is the function that OnEachCPU and OnCPU run.
 var (
 	callFn   func()
 	callLeft atomic.Uint32

@@ -8,8 +8,8 @@ import (
 // Threads that share a core: they share what processors leak, too, so guests that do not
 // trust each other may be better off with one thread of each.
 
-// threadBits is how many low bits of an APIC ID tell the threads of a core apart (SDM
-// volume 2A, CPUID leaf 0BH).
+// threadBits returns the number of low bits of an APIC ID that select the thread of a core (SDM volume
+// 2A, CPUID leaf 0BH).
 func threadBits() uint32 {
 	if last, _, _, _ := reg.CPUID(x86.CPUIDVendor, 0); last < x86.CPUIDTopology {
 		return 0

@@ -12,7 +12,7 @@ import (
 	"ringo/nucleus/reg"
 )
 
-// softirq is what a driver does after an interrupt, on whichever thread.
+// softirq is a driver's deferred work after an interrupt, on any thread.
 type softirq struct {
 	irq *Interrupt
 	f   func() (more bool)
@@ -29,16 +29,15 @@ const (
 	softRounds = 8
 )
 
-// softirqs are the handlers by their numbers, and softirqLock guards who gets which.
+// softirqs are the handlers by number, and softirqLock guards their allocation.
 var (
 	softirqs    [maxSoftirqs]atomic.Pointer[softirq]
 	softirqLock sync.Mutex
 )
 
-// Attend calls f after each interrupt until Close, and again while f says that there is
-// more. f runs once at a time, and often on the thread of a guest that it holds up: it
-// must not wait for guests. For an interrupt that comes by a pin it does nothing, and
-// says so.
+// Attend calls f after each interrupt until Close, and again while f reports more work. f runs once at a
+// time, and often on the thread of a guest that it holds up: it must not wait for guests. For an
+// interrupt that comes by a pin it does nothing, and says so.
 func (i *Interrupt) Attend(f func() (more bool)) (attended bool) {
 	if i.pin {
 		return false
@@ -55,7 +54,7 @@ func (i *Interrupt) Attend(f func() (more bool)) (attended bool) {
 	return true
 }
 
-// addSoftirq gives a handler a number, if there is one left.
+// addSoftirq allocates a number for a handler, if one is left.
 func addSoftirq(s *softirq) (n int, ok bool) {
 	softirqLock.Lock()
 	defer softirqLock.Unlock()
@@ -78,7 +77,7 @@ func removeSoftirq(n int, s *softirq) {
 	softirqs[n].Store(nil)
 }
 
-// run calls f, or has the one who is in it call it once more.
+// run calls f, or makes the thread that is in f call it once more.
 func (s *softirq) run(onGuest bool) {
 	if s.runs.Add(1) != 1 {
 		return

@@ -64,7 +64,7 @@ func closeAt(i int) {
 	}
 }
 
-// splitAt makes a the boundary between two regions if it lies inside one.
+// splitAt makes a the boundary between two regions if it is inside one.
 func splitAt(a uintptr) bool {
 	i := findRegion(a)
 	if i == nRegions || regions[i].from >= a {

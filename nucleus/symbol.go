@@ -20,8 +20,8 @@ const (
 func symbolTable() uintptr
 func textStart() uintptr
 
-// functionAt names the function that contains an address, and gives its
-// start. The name is empty if there is none.
+// functionAt names the function that contains an address, and returns its start. The name is empty if
+// there is none.
 func functionAt(pc uintptr) (name string, start uintptr) {
 	t, text := symbolTable(), textStart()
 	if load32(t) != pclntabMagic || pc < text {

@@ -17,9 +17,9 @@ func noteTable(p phys) {
 	}
 }
 
-// refusesX2APIC says whether the firmware wants the local APICs left in xAPIC mode: its
-// code for system management mode may know no other. The table of VT-d tells, by the flag
-// X2APIC_OPT_OUT (VT-d specification, section "DMA Remapping Reporting Structure").
+// refusesX2APIC reports whether the firmware wants the local APICs left in xAPIC mode: its code for
+// system management mode may know no other. The table of VT-d tells, by the flag X2APIC_OPT_OUT (VT-d
+// specification, section "DMA Remapping Reporting Structure").
 func refusesX2APIC() bool {
 	const flags, optOut = 37, 1 << 1
 	for i := uint32(0); i < tables.n; i++ {

@@ -30,7 +30,7 @@ func ACPITables() (all [][]byte) {
 	return all
 }
 
-// ACPITable gives the first of the tables with a signature such as DMAR, or nil.
+// ACPITable returns the first of the tables with a signature such as DMAR, or nil.
 func ACPITable(signature string) []byte {
 	for _, t := range ACPITables() {
 		if string(t[:4]) == signature {
@@ -40,8 +40,8 @@ func ACPITable(signature string) []byte {
 	return nil
 }
 
-// mapped says whether the pages of n bytes at v are there: those of a table are, if
-// it lies where the firmware's memory map has something.
+// mapped reports whether the pages of n bytes at v are there: those of a table are, if it lies where the
+// firmware's memory map has something.
 func mapped(v, n uintptr) bool {
 	for page := v &^ (pageSize - 1); page < v+n; page += pageSize {
 		if pageAt(page) == 0 {
@@ -51,13 +51,13 @@ func mapped(v, n uintptr) bool {
 	return true
 }
 
-// NamedCPUs is how many processors the firmware says are ready. CPUs has those that run.
+// NamedCPUs returns how many processors the firmware says are ready. CPUs has those that run.
 func NamedCPUs() int { return int(acpi.nCPU) + 1 }
 
 // Range is host-physical memory from From to the byte before To.
 type Range struct{ From, To memory.HPA }
 
-// RAM is where the machine has memory that programs may use.
+// RAM returns where the machine has memory that programs may use.
 func RAM() (list []Range) {
 	eachRAM(func(from, to phys) { list = append(list, Range{from, to}) })
 	return list

@@ -23,7 +23,7 @@ const (
 	threadClaimed
 )
 
-// How a thread left its CPU, which says how it must be resumed.
+// How a thread left its CPU, which determines how it is resumed.
 const (
 	frameSyscall uint32 = iota // vector registers are dead; resume by jump
 	frameTrap                  // everything is live; resume by XRSTOR and IRETQ
@@ -82,8 +82,8 @@ type Thread struct {
 	talk    talk
 }
 
-// threadBase is where the records lie. It is a variable so that tests can put
-// them where a program of Linux may have memory.
+// threadBase is the address of the records. It is a variable so that tests can put them where a program
+// of Linux may have memory.
 var threadBase uintptr = threadArea
 
 // threadAt returns the record of thread id.
@@ -105,7 +105,7 @@ var (
 	threadLive  atomic.Int32
 )
 
-// newThread takes a record and gives it an XSAVE area, or returns 0.
+// newThread allocates a record with an XSAVE area, or returns 0.
 func newThread() uint32 {
 	threadLock.lock()
 	id := threadFreeL
@@ -147,8 +147,7 @@ func (t *Thread) reset(id uint32) {
 	copyBytes(x, uintptr(unsafe.Pointer(&initXSAVE)), 576)
 }
 
-// freeThread gives the record back. The caller runs on the CPU's stack and
-// the thread never runs again.
+// freeThread frees the record. The caller runs on the CPU's stack and the thread never runs again.
 func freeThread(t *Thread) {
 	t.state.Store(threadFree)
 	threadLive.Add(-1)

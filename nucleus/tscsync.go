@@ -40,11 +40,11 @@ func (k *skew) add(sent, value, got uint64) {
 	}
 }
 
-// enough says that more questions are not worth their time: under a hypervisor with more
-// to do than processors, one may take as long as a turn there.
+// enough reports whether more questions are not worth their time: under a hypervisor with more to do
+// than processors, one may take as long as a turn there.
 func (k *skew) enough() bool { return k.asked >= 5 && k.spent > ticksFor(5_000_000) }
 
-// least is how far the counters are apart for certain.
+// least returns how far the counters are apart at least.
 func (k *skew) least() uint64 {
 	d := uint64(max(k.ahead, -k.ahead))
 	return d - min(d, k.error)
@@ -107,7 +107,7 @@ func shiftTSC(by uint64) {
 	setCounter(x86.MSRTSC, reg.ReadTSC()+by)
 }
 
-// setCounter stands alone so that the rules of nucleus code can tell whom it calls.
+// setCounter is a separate function so that the nucleus's rules can determine its callees.
 //
 //go:noinline
 func setCounter(msr uint32, v uint64) { tscWrite(msr, v) }
@@ -157,7 +157,7 @@ func alignCounters(most uint64) (off int64, holds, answers bool) {
 	return off, false, true
 }
 
-// lookAtCounter is how far the other CPU's counter is ahead for certain, or 0.
+// lookAtCounter returns how far the other CPU's counter is ahead at least, or 0.
 func lookAtCounter(most uint64) int64 {
 	if k, ok := measureSkew(most); ok && k.least() > ticksFor(maxSkewNs) {
 		return k.ahead

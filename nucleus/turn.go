@@ -76,8 +76,7 @@ func (c *CPU) runGuest(g *Guest) *Thread {
 	}
 }
 
-// exitGuest ends the turn of g and gives its thread back to Go, which serves its exit, or
-// interrupts.
+// exitGuest ends the turn of g and returns its thread to Go, which serves its exit, or interrupts.
 func (c *CPU) exitGuest(g *Guest, before uint64, v Verdict) *Thread {
 	g.endWait()
 	c.stopGuest(g, before)

@@ -32,7 +32,7 @@ var vdso vdsoImage
 
 func vdsoAddr() uintptr { return uintptr(unsafe.Pointer(&vdso)) }
 
-// vdsoOffer is what the Go runtime is told. The function reads the TSC; where that is not
+// vdsoOffer is the vDSO that the Go runtime is offered. The function reads the TSC; where that is not
 // the clock, the runtime has none and makes a system call.
 func vdsoOffer() uint64 {
 	if reg.TimerIsClock() {

@@ -9,7 +9,7 @@ import (
 // comes with the CPU's first one, says where they go. An interrupt is known to
 // Go code by the CPU's number and the vector.
 
-// irqBinding is where a vector goes.
+// irqBinding is the destination of a vector.
 type irqBinding struct {
 	fd    uint32 // the counter; 0: the vector is free
 	gsi   uint32 // of an I/O APIC, or noGSI
@@ -20,7 +20,7 @@ type irqBinding struct {
 
 type vectorTable [deviceEnd - vectorDevice]irqBinding
 
-// noGSI is that of a message-signalled interrupt.
+// noGSI marks a message-signalled interrupt.
 const noGSI = ^uint32(0)
 
 // irqLock guards which vectors are taken, and the I/O APICs.
@@ -28,7 +28,7 @@ var irqLock spinlock
 
 func (c *CPU) vectors() *vectorTable { return (*vectorTable)(unsafe.Pointer(c.devices)) }
 
-// binding is that of a vector of c, or nil.
+// binding returns the binding of a vector of c, or nil.
 func (c *CPU) binding(vector uint32) *irqBinding {
 	if c.devices == 0 || vector < vectorDevice || vector >= deviceEnd {
 		return nil
@@ -71,8 +71,8 @@ func (c *CPU) takeVector(b irqBinding) uint64 {
 
 func isCounter(fd uint64) bool { return fd < maxFDs && fdTable[fd].kind == fdEvent }
 
-// bindMSI gives the counter fd a vector of CPU cpu, or of the one with the
-// fewest if there is no such CPU.
+// bindMSI binds the counter fd to a vector of CPU cpu, or of the CPU with the fewest if there is no such
+// CPU.
 func bindMSI(cpu, fd uint64) uint64 {
 	if !isCounter(fd) {
 		return errno(syscall.EINVAL)
@@ -102,8 +102,8 @@ func quietest() *CPU {
 	return best
 }
 
-// freeIRQ gives a vector back. Its device must be quiet: what still comes is
-// dropped, or counted for the next owner.
+// freeIRQ frees a vector. Its device must be quiet: what still comes is dropped, or counted for the next
+// owner.
 func freeIRQ(irq uint64) uint64 {
 	irqLock.lock()
 	b := bindingOf(irq)

@@ -16,8 +16,8 @@ type wallLine struct {
 	rate       int64
 }
 
-// wallLines are used in turn, so that who is interrupted while reading one finds it
-// unchanged for as long as seven corrections take.
+// wallLines are used in turn, so that an interrupted reader finds its entry unchanged for seven
+// corrections.
 var (
 	wallLines [8]wallLine
 	wallNow   uintptr // address of the one in use

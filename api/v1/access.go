@@ -20,7 +20,7 @@ type Login struct {
 // CodeHeader is in the refusal of a login that has the right password and lacks its one-time code.
 const CodeHeader = "Ringo-Code-Needed"
 
-// Session says who asks, and until when he may.
+// Session describes the authenticated user, and when the session expires.
 type Session struct {
 	User    string     `json:"user"`
 	Role    string     `json:"role" enum:"monitor,view,operate,administer"`

@@ -15,10 +15,10 @@ const (
 	AuditCanceled = "canceled"
 )
 
-// AuditTask is the action of an entry that tells of the end of a task.
+// AuditTask is the action of an entry that records the end of a task.
 const AuditTask = "task"
 
-// AuditEntry records who did what.
+// AuditEntry records one action of a user.
 type AuditEntry struct {
 	Seq     uint64    `json:"seq" doc:"counts the entries of its node"`
 	Time    time.Time `json:"time"`
@@ -56,7 +56,7 @@ type AuditQuery struct {
 	Local  bool      `query:"local" doc:"leave out the other nodes of the cluster"`
 }
 
-// Encode gives the query of a URL.
+// Encode returns the query of a URL.
 func (q AuditQuery) Encode() string {
 	v := url.Values{}
 	for key, text := range map[string]string{"user": q.User, "action": q.Action, "object": q.Object} {

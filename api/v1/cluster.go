@@ -86,7 +86,7 @@ type Moving struct {
 	Task  string `json:"task,omitempty" doc:"the migration's task on the source node; canceling it leaves the VM there"`
 }
 
-// StateUnknown is that of a VM whose node does not answer.
+// StateUnknown is the state of a VM whose node does not answer.
 const StateUnknown = "unknown"
 
 // NewCluster is the body of POST /v1/cluster.
@@ -114,7 +114,7 @@ type NewMember struct {
 	Processor *Processor `json:"processor,omitempty" doc:"CPU features offered to migratable guests"`
 }
 
-// Invitation is what a node has to know to join a cluster.
+// Invitation has the data that a node needs to join a cluster.
 type Invitation struct {
 	Cluster string              `json:"cluster" doc:"ID of the cluster"`
 	Name    string              `json:"name"`
@@ -165,7 +165,7 @@ type BalanceMove struct {
 	To   string `json:"to"`
 }
 
-// BalanceNode is what the moves of a Balance mean for a node.
+// BalanceNode is a node's load before and after the migrations of a Balance.
 type BalanceNode struct {
 	Name         string  `json:"name"`
 	Memory       uint64  `json:"memory" doc:"for all VMs together, in bytes"`

@@ -120,7 +120,7 @@ type DeleteWithDisks struct {
 	DryRun    bool `json:"dry-run,omitempty" doc:"only report what would happen to the volumes"`
 }
 
-// DeletedVolume is what became of a volume of a deleted VM.
+// DeletedVolume reports whether a volume of a deleted VM was trashed or kept.
 type DeletedVolume struct {
 	Name string `json:"name" doc:"POOL/NAME"`
 	Kept string `json:"kept,omitempty" doc:"why the volume was kept; absent if it is in the trash"`

@@ -12,12 +12,12 @@ const (
 	EventChanged = "changed" // Changed
 )
 
-// Gone tells that a VM is not defined any more.
+// Gone is the event for a deleted VM.
 type Gone struct {
 	VM string `json:"vm"`
 }
 
-// Loads is what all VMs used over the last seconds.
+// Loads is the recent resource use of all VMs.
 type Loads struct {
 	Time time.Time       `json:"time"`
 	Node Load            `json:"node" doc:"all VMs together"`
@@ -26,7 +26,7 @@ type Loads struct {
 	Warnings []string `json:"warnings,omitempty" doc:"the node's problems that concern memory shortage or swap"`
 }
 
-// Changed says that a list should be fetched anew.
+// Changed is the event for a list that should be fetched again.
 type Changed struct {
 	What string `json:"what" enum:"volumes,pools,users" doc:"the path below /v1"`
 }

@@ -62,14 +62,14 @@ type RestoreVolume struct {
 	Sector uint32 `json:"sector" doc:"bytes, of the disk that was exported"`
 }
 
-// SnapshotSupport says whether a VM can have snapshots.
+// SnapshotSupport reports whether a VM can have snapshots.
 type SnapshotSupport struct {
 	Possible bool   `json:"possible"`
 	Why      string `json:"why,omitempty" doc:"why the request would be refused"`
 	MaxName  int    `json:"max-name" doc:"the most characters of a snapshot's name: letters, digits, dots, dashes and underscores, the first a letter or digit"`
 }
 
-// ClusterConfiguration is what a cluster has besides the settings of its nodes.
+// ClusterConfiguration is a cluster's configuration, apart from its nodes' settings.
 type ClusterConfiguration struct {
 	Name          string        `json:"name"`
 	QuorumDisk    string        `json:"quorum-disk,omitempty"`

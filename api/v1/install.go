@@ -13,7 +13,7 @@ type Install struct {
 	DNS     string `query:"dns" maxLength:"63"`
 }
 
-// Encode gives the query of a URL.
+// Encode returns the query of a URL.
 func (i Install) Encode() string {
 	v := url.Values{}
 	for key, text := range map[string]string{"disk": i.Disk, "pool": i.Pool, "network": i.Network, "address": i.Address, "gateway": i.Gateway, "dns": i.DNS} {
@@ -27,7 +27,7 @@ func (i Install) Encode() string {
 	return v.Encode()
 }
 
-// InstallPlan says what an installation does to a disk.
+// InstallPlan describes the changes that an installation makes to a disk.
 type InstallPlan struct {
 	Disk   string   `json:"disk" doc:"name, size, model and serial number"`
 	Erases []string `json:"erases" doc:"the disk's current content; absent if it is empty"`

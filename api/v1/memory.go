@@ -27,7 +27,7 @@ type DynamicMemory struct {
 	Waiting   bool    `json:"waiting,omitempty" doc:"a VM is waiting for memory"`
 }
 
-// Overcommit is what a node has for dynamic VMs beside their reservations, in bytes. They share the
+// Overcommit is a node's capacity for dynamic VMs beyond their reservations, in bytes. They share the
 // free memory.
 type Overcommit struct {
 	Lent          uint64 `json:"lent" doc:"the part of the free memory that dynamic VMs and their compressed pages use"`

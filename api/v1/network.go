@@ -41,7 +41,7 @@ type Network struct {
 	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks"`
 }
 
-// Bond is how a network uses its uplinks.
+// Bond is the state of a network's uplinks.
 type Bond struct {
 	Mode     string       `json:"mode" doc:"active-backup or lacp"`
 	LACPRate string       `json:"lacp-rate,omitempty" doc:"slow or fast"`
@@ -66,7 +66,7 @@ type LACPPartner struct {
 	Flags  []string `json:"flags,omitempty" doc:"active, fast, aggregatable, in-sync, collecting, distributing, defaulted, expired"`
 }
 
-// Port is where something is plugged into a network.
+// Port is a port of a virtual switch.
 type Port struct {
 	Name    string  `json:"name" doc:"for a VM's NIC: VM/NUMBER"`
 	Up      bool    `json:"up"`

@@ -9,7 +9,7 @@ const (
 	NetworksRolledBack = "rolled-back"
 )
 
-// NetworkChange is what has become of the last change of a node's networks.
+// NetworkChange is the outcome of the last change of a node's networks.
 type NetworkChange struct {
 	State     string     `json:"state" enum:"kept,on-trial,rolled-back" doc:"a change that may cut the node off is on trial until the node has been reached again"`
 	Deadline  *time.Time `json:"deadline,omitempty" doc:"deadline of the trial"`

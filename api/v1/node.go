@@ -27,7 +27,7 @@ type Node struct {
 	Adopted   bool `json:"adopted,omitempty" doc:"it has booted without a bundle, and is not installed yet"`
 }
 
-// Machine is what the node runs on.
+// Machine describes the node's hardware.
 type Machine struct {
 	Processor string `json:"processor" doc:"the processor's name"`
 	CPUs      int    `json:"cpus" doc:"logical processors"`
@@ -57,7 +57,7 @@ type NUMANode struct {
 	Distance []int  `json:"distance" doc:"distance to each NUMA node, in the order of the list; 10 is local"`
 }
 
-// Memory is how the memory for VMs is used, in bytes.
+// Memory is the use of the memory for VMs, in bytes.
 type Memory struct {
 	Total uint64 `json:"total" doc:"for all VMs together"`
 	Free  uint64 `json:"free" doc:"not reserved"`
@@ -78,7 +78,7 @@ type HostMemory struct {
 	Other    uint64 `json:"other" doc:"definitions, log and cluster state, as measured"`
 }
 
-// Health says what an administrator should look at.
+// Health lists a node's problems.
 type Health struct {
 	OK       bool     `json:"ok" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"one sentence each"`
@@ -87,13 +87,13 @@ type Health struct {
 	Resync   *Resync  `json:"resync,omitempty" doc:"the node's disks have copies of volumes that are not current again yet"`
 }
 
-// Resync is what is left until the copies on a node's disks are current.
+// Resync is the remaining work until the copies on a node's disks are current.
 type Resync struct {
 	Copies int    `json:"copies" doc:"number of stale copies"`
 	Left   uint64 `json:"left" doc:"bytes that the running resyncs have yet to copy"`
 }
 
-// Load is how much of something was used over the last seconds.
+// Load is the recent resource use of a VM or node.
 type Load struct {
 	CPU      float64 `json:"cpu" doc:"percent of one CPU; 250 is two and a half CPUs"`
 	Memory   uint64  `json:"memory" doc:"bytes of RAM in use"`

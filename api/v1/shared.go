@@ -1,6 +1,6 @@
 package v1
 
-// SharedChanges is what a text with a cluster's networks, SANs and pools changes.
+// SharedChanges lists the changes that a text makes to a cluster's networks, SANs and pools.
 type SharedChanges struct {
 	Changes  []NodeChange `json:"changes"`
 	Warnings []string     `json:"warnings,omitempty" doc:"the nodes that have not answered"`

@@ -2,7 +2,7 @@ package v1
 
 import "time"
 
-// Snapshot is what a VM was at some time.
+// Snapshot is a saved state of a VM.
 type Snapshot struct {
 	Name    string    `json:"name"`
 	Made    time.Time `json:"made"`
@@ -17,5 +17,5 @@ type NewSnapshot struct {
 	DisksOnly bool   `json:"disks-only,omitempty" doc:"leave out the memory of a VM that is on; after a revert it starts as after a power cut"`
 }
 
-// ClockAfterRevert is what a user must know after a revert to a snapshot with memory.
+// ClockAfterRevert is the notice for the user after a revert to a snapshot with memory.
 const ClockAfterRevert = "the guest's clock is behind by the age of the snapshot; set it in the guest, such as with hwclock --hctosys"

@@ -49,7 +49,7 @@ type NewPool struct {
 	Erase bool `json:"erase,omitempty" doc:"allow a device that holds data, which is destroyed"`
 }
 
-// Volume is a disk for VMs that lies in a pool.
+// Volume is a virtual disk in a pool.
 type Volume struct {
 	Name    string `json:"name" doc:"POOL/NAME"`
 	Version string `json:"version" doc:"for If-Match"`

@@ -60,7 +60,7 @@ type VMDetails struct {
 	CPU    CPUTime       `json:"cpu"`
 }
 
-// CPUTime is what the processors did for a VM since its last start.
+// CPUTime is a VM's CPU use since its last start.
 type CPUTime struct {
 	Guest float64           `json:"guest" doc:"seconds inside the guest"`
 	Host  float64           `json:"host" doc:"seconds that the host has spent on its behalf"`
@@ -108,8 +108,8 @@ type NICTraffic struct {
 	BytesReceived uint64 `json:"bytes-received"`
 }
 
-// Definition is what a VM shall be, with the keys of ringo.yaml. Sizes are bytes,
-// and start-delay is seconds.
+// Definition is a VM's configuration, with the keys of ringo.yaml. Sizes are bytes, and start-delay is
+// seconds.
 type Definition struct {
 	Name          string          `json:"name" maxLength:"63"`
 	Tags          []string        `json:"tags,omitempty" doc:"for searches, and for roles that are limited to some VMs"`
@@ -165,8 +165,8 @@ type DefinedModule struct {
 	Cmdline string `json:"cmdline,omitempty"`
 }
 
-// CloudInit is what a guest's cloud-init is told. The three documents are the guest's as
-// they are; those that are left out are made of the other keys.
+// CloudInit is the data for a guest's cloud-init. The three documents are the guest's as they are; those
+// that are left out are made of the other keys.
 type CloudInit struct {
 	UserData          string   `json:"user-data,omitempty" doc:"a cloud-config or a script"`
 	UserDataFile      string   `json:"user-data-file,omitempty" doc:"the same, from a file of the bundle"`
@@ -189,7 +189,7 @@ type DefinedConsole struct {
 	Device     string `json:"device,omitempty" enum:"serial,virtio"`
 }
 
-// DefinedCPUID is what a definition changes of the processor.
+// DefinedCPUID has a definition's changes to the CPU that the guest sees.
 type DefinedCPUID struct {
 	Baseline string   `json:"baseline,omitempty" enum:"host,x86-64-v2,x86-64-v3" doc:"the CPU that the guest sees on every node; host: that of its first node. Default: host, or for an HA VM the cluster's baseline"`
 	Hide     []string `json:"hide,omitempty" doc:"features that the guest does not see"`

@@ -17,7 +17,7 @@ import (
 	"ringo/internal/limits"
 )
 
-// Version is that of the format.
+// Version is the format's version.
 const Version = 1
 
 const (
@@ -33,7 +33,7 @@ var (
 	ErrDamaged  = errors.New("damaged")
 )
 
-// Access is what a folder is opened for.
+// Access is the purpose for which a folder is opened.
 type Access int
 
 // Any number of commands read and add at once. One that removes is alone.
@@ -139,7 +139,7 @@ func (f *Folder) readLabel() error {
 // Close unlocks the folder.
 func (f *Folder) Close() { f.unlock() }
 
-// Owner is what nodes know the folder by. It is part of the names of its snapshots.
+// Owner returns the folder's ID on the nodes. It is part of the names of its snapshots.
 func (f *Folder) Owner() string { return f.label.Owner }
 
 // Lock keeps other commands from adding backups of a name, until unlock is called.

@@ -18,7 +18,7 @@ import (
 	"ringo/internal/shell"
 )
 
-// SettingsName stands in the place of a VM's name for backups of the configuration.
+// SettingsName replaces the VM's name in backups of the configuration.
 const SettingsName = "_settings"
 
 const (
@@ -40,7 +40,7 @@ type Backup struct {
 	Settings *Settings `json:"settings,omitempty"`
 }
 
-// VM is what a backup has of a VM.
+// VM is the description of a VM in a backup.
 type VM struct {
 	Definition string         `json:"definition"`
 	UUID       string         `json:"uuid"`
@@ -83,7 +83,7 @@ type Pool struct {
 	Copies int      `json:"copies"`
 }
 
-// Disks are those of the VM, if it is one.
+// Disks returns the VM's disks; none for a backup of settings.
 func (b *Backup) Disks() []Disk {
 	if b.VM == nil {
 		return nil
@@ -322,7 +322,7 @@ func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err err
 	return all, bad, nil
 }
 
-// Find gives the backup with an ID, or the newest one of a name.
+// Find returns the backup with an ID, or the newest one of a name.
 func (f *Folder) Find(id string) (*Backup, error) {
 	name, _, exact := strings.Cut(id, "/")
 	all, bad, err := f.List(name)

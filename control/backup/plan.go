@@ -21,7 +21,7 @@ import (
 // maxVolumeName is the longest name of a volume in a pool.
 const maxVolumeName = 63
 
-// Target says what a backup is restored as, and what the node has.
+// Target describes the VM that a restore creates, and the node's pools and networks.
 type Target struct {
 	Name        string
 	Pool        string            // "": that of each volume
@@ -34,7 +34,7 @@ type Target struct {
 	Switches []string // its networks
 }
 
-// TargetError says that a Target lacks a choice.
+// TargetError reports a choice that a Target lacks.
 type TargetError struct {
 	Field, Problem string
 	Flag           string // of ringoctl
@@ -213,7 +213,7 @@ func connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 	return nil
 }
 
-// get gives the value of a key in a mapping, or an empty node.
+// get returns the value of a key in a mapping, or an empty node.
 func get(m *yaml.Node, key string) *yaml.Node {
 	for i := 0; i+1 < len(m.Content); i += 2 {
 		if m.Content[i].Value == key {
@@ -231,7 +231,7 @@ func trim(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// set gives a key a text as its value, or removes the key if that is empty.
+// set stores a text under a key, or removes the key if the text is empty.
 func set(m *yaml.Node, key, text string) {
 	pair := []*yaml.Node{{Kind: yaml.ScalarNode, Value: key}, {Kind: yaml.ScalarNode, Tag: "!!str", Value: text}}
 	if text == "" {

@@ -13,8 +13,8 @@ import (
 	"ringo/internal/yamltext"
 )
 
-// Retention says which backups of each VM stay: the newest ones, and the newest one of each of the last
-// days, weeks, months and years that have any. A backup may count for several of these.
+// Retention selects the backups of each VM that are kept: the newest ones, and the newest one of each of
+// the last days, weeks, months and years that have any. A backup may count for several of these.
 type Retention struct{ Last, Daily, Weekly, Monthly, Yearly int }
 
 // Expired returns those of some backups, in the order of List, that do not stay. VMs of one name count

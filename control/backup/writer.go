@@ -84,7 +84,7 @@ func (w *Writer) fail(err error) error {
 	return w.err
 }
 
-// entry is that of the chunk at the current position, in the loaded page. No worker has it yet.
+// entry returns the current chunk's entry in the loaded page. No worker has it yet.
 func (w *Writer) entry() *Sum { return w.page.at(w.at % pageSpan / chunkSize) }
 
 // skip moves to an offset, and fills the chunks that are written in part with their earlier content.

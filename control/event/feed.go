@@ -52,7 +52,7 @@ func (e *Event) Data() []byte {
 // Size is about the length of Data.
 func (e *Event) Size() int { return len(e.data) }
 
-// Redacted is the event for readers who may not see the secrets of guests.
+// Redacted returns the event for readers who may not see the secrets of guests.
 func (e *Event) Redacted() *Event { return cmp.Or(e.redacted, e) }
 
 func encode(data any) []byte {

@@ -30,7 +30,7 @@ import (
 	"ringo/storage/qcow2"
 )
 
-// kinds gives known errors a status and advice. The first match counts.
+// kinds maps known errors to a status and advice. The first match counts.
 var kinds = []struct {
 	err    error
 	status int

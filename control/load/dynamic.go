@@ -9,7 +9,7 @@ import (
 	"ringo/node/vm"
 )
 
-// DynamicMemory is that of a VM now; nil unless it is dynamic and has memory.
+// DynamicMemory returns a VM's current figures; nil unless it is dynamic and has memory.
 func DynamicMemory(v *vm.VM) *v1.DynamicMemory {
 	s, _ := v.Memory().Dynamic()
 	return describeDynamic(s)
@@ -25,7 +25,7 @@ func NodeMemory(n *node.Node) (v1.Memory, *v1.DynamicMemory) {
 	return m, describeDynamic(s.VMs)
 }
 
-// Warnings say that a node is short of memory, or that its swap fails.
+// Warnings returns a node's problems of memory shortage and swap.
 func Warnings(n *node.Node) (all []string) {
 	for _, p := range n.Overcommit.Problems() {
 		if p.Kind != health.MemoryWait {

@@ -111,8 +111,8 @@ func (h *history) add(l v1.Loads) {
 	h.heap.Give(charged)
 }
 
-// identity tells a VM from a removed one of its name: by its UUID, or by the object of a local VM
-// that has none. That of an HA VM changes whenever it comes to the node.
+// identity distinguishes a VM from a deleted one of the same name: by its UUID, or by the object of a
+// local VM that has none. That of an HA VM changes whenever it comes to the node.
 type identity struct {
 	uuid  string
 	local weak.Pointer[vm.VM]

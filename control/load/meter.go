@@ -147,7 +147,7 @@ func (m *Meter) Counters() map[string]Counters {
 	return all
 }
 
-// next gives the load since the last time.
+// next returns the load since the last time.
 func (s *sampler) next(all map[string]Counters, now time.Time, hz uint64) v1.Loads {
 	l := v1.Loads{Time: now, VMs: map[string]v1.Load{}}
 	seconds := now.Sub(s.at).Seconds()
@@ -169,7 +169,7 @@ func (s *sampler) next(all map[string]Counters, now time.Time, hz uint64) v1.Loa
 	return l
 }
 
-// rate is how much a counter grew in a second. A counter that went down was reset.
+// rate returns a counter's growth per second. A counter that went down was reset.
 func rate(now, was uint64, seconds float64) float64 {
 	if now < was {
 		was = 0

@@ -46,7 +46,7 @@ func NewManager(events *event.Feed, heap *budget.Account, log *log.Source) *Mana
 	return &Manager{events: events, heap: heap, log: log}
 }
 
-// IdentifyBy gives the function by which a task gets the ID of its user. It must not wait.
+// IdentifyBy sets the function that returns the ID of a task's user. It must not wait.
 func (m *Manager) IdentifyBy(userID func(name string) string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

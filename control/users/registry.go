@@ -99,7 +99,7 @@ func (r *Registry) merge(d keys.Directory) bool {
 	return true
 }
 
-// nextWrite is shared by all who wait, so that a disk that hangs collects no goroutines.
+// nextWrite is shared by all waiters, so that a hung disk accumulates no goroutines.
 func (r *Registry) nextWrite() *write {
 	r.merging.Lock()
 	defer r.merging.Unlock()

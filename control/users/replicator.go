@@ -35,7 +35,7 @@ type Replicator struct {
 	peers map[string]peer // by name
 }
 
-// peer is what is known of another node's directory.
+// peer is the known state of another node's directory.
 type peer struct {
 	version uint64    // of this node's, which it has merged
 	refused time.Time // when it last did

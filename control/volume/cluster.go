@@ -26,7 +26,7 @@ const (
 	watchInterval = 500 * time.Millisecond
 )
 
-// Cluster is what the catalog does not say about a cluster.
+// Cluster has the facts about a cluster that the catalog lacks.
 type Cluster interface {
 	// Nodes lists the members that run VMs, by name.
 	Nodes() []Node
@@ -39,7 +39,7 @@ type Node struct {
 	Silent     bool // this node gets no heartbeats from it
 }
 
-// SetCluster tells the manager of a node that can be in a cluster about it.
+// SetCluster connects the manager to the node's cluster membership.
 func (m *Manager) SetCluster(c Cluster) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

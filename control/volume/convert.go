@@ -72,7 +72,7 @@ func convert(ctx context.Context, t *task.Task, image *diskimage.Image, p storag
 	return p.Import(name, wholeSectors(p, image.Size), pool.Foreign{Reader: disk})
 }
 
-// wholeSectors rounds up to the pool's sector size, or gives the last multiple that there is.
+// wholeSectors rounds up to the pool's sector size, or returns the largest multiple on overflow.
 func wholeSectors(p storage.Store, n uint64) uint64 {
 	unit := uint64(p.Sector())
 	return (min(n, math.MaxUint64-unit) + unit - 1) / unit * unit

@@ -35,7 +35,7 @@ func NewManager(n *node.Node, boot string, events *event.Feed, tasks *task.Manag
 	return &Manager{node: n, boot: boot, events: events, tasks: tasks, generations: map[string]uint64{}}
 }
 
-// Open gives a volume as a disk. It is in use until that is closed.
+// Open returns a volume as a disk. It is in use until that is closed.
 func (m *Manager) Open(full string) (block.Disk, v1.Volume, error) {
 	v, err := m.Find(full)
 	if err != nil {
@@ -76,7 +76,7 @@ func (m *Manager) SetCopies(full string, copies int, pre version.Precondition) e
 	return m.changeShared(full, "copies", pre, func(p *clusterpool.Pool, name string) error { return p.SetCopies(name, copies) })
 }
 
-// MakeTemplate seals a volume of a cluster pool for good.
+// MakeTemplate makes a volume of a cluster pool permanently read-only.
 func (m *Manager) MakeTemplate(full string, pre version.Precondition) error {
 	return m.changeShared(full, "templates", pre, (*clusterpool.Pool).Seal)
 }
@@ -125,7 +125,7 @@ func (m *Manager) change(full string, pre version.Precondition, do func(p storag
 	return nil
 }
 
-// changed gives a volume a new version, and publishes the event.
+// changed advances a volume's version, and publishes the event.
 func (m *Manager) changed(full string) {
 	m.mu.Lock()
 	m.generations[full]++

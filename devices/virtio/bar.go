@@ -63,8 +63,8 @@ func (d *Device) describe() {
 	d.function.BARs[registerBAR] = pci.BAR{Size: barSize, Handler: d}
 }
 
-// structure is a capability that says where one of the structures is. The bytes
-// of pci.Capability begin behind the next pointer.
+// structure is a capability that locates one of the virtio structures. The bytes of pci.Capability begin
+// behind the next pointer.
 func structure(kind uint8, offset, length uint32, more ...uint32) pci.Capability {
 	b := []byte{uint8(16 + 4*len(more)), kind, registerBAR, 0, 0, 0}
 	for _, v := range append([]uint32{offset, length}, more...) {
@@ -105,8 +105,8 @@ func (d *Device) Write(off uint64, p []byte) {
 	}
 }
 
-// window is what the driver sets to access the BAR through configuration space
-// (section 4.1.4.9 "PCI configuration access capability").
+// window has the registers for access to the BAR through configuration space (section 4.1.4.9 "PCI
+// configuration access capability").
 type window struct {
 	bar            uint8
 	offset, length uint32
@@ -145,7 +145,7 @@ func (a *configAccess) set(w window) {
 	a.window = w
 }
 
-// Read gives the window's registers, or reads through it.
+// Read reads the window's registers, or the BAR through it.
 func (a *configAccess) Read(off uint64, p []byte) {
 	w := a.get()
 	if off >= accessData {

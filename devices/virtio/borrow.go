@@ -4,8 +4,7 @@ package virtio
 // Model does not have the chain.
 type Shedder interface{ Shed() }
 
-// Charge says how many bytes the slices of c.Request take now. The caller has popped c in this
-// turn.
+// Charge records the current size of c.Request's slices, in bytes. The caller has popped c in this turn.
 func (c *Chain) Charge(bytes uint64) {
 	c.queue.loan.Charge(int(bytes) - int(c.charged))
 	c.charged = uint32(bytes)

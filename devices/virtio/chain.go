@@ -52,10 +52,10 @@ type Chain struct {
 	tailed  bool
 }
 
-// Queue is where the chain came from.
+// Queue returns the chain's queue.
 func (c *Chain) Queue() *Queue { return c.queue }
 
-// Room is how many bytes the device may write: Len(c.In).
+// Room returns the bytes that the device may write: Len(c.In).
 func (c *Chain) Room() uint64 { return c.room }
 
 // Len is the length of all buffers together.
@@ -82,7 +82,7 @@ type descriptor struct {
 	link  uint16
 }
 
-// buffer is what a direct descriptor describes.
+// buffer returns the buffer of a direct descriptor.
 func (d descriptor) buffer() Buffer { return Buffer{memory.GPA(d.addr), uint64(d.len)} }
 
 // add appends a direct descriptor's buffer.
@@ -108,8 +108,8 @@ type span struct {
 	skip, left uint64
 }
 
-// next is the next piece, which lies in one buffer; n is 0 at the end of the
-// part or of the buffers.
+// next returns the next piece, which is within one buffer; n is 0 at the end of the part or of the
+// buffers.
 func (s *span) next() (a memory.GPA, n uint64) {
 	for ; len(s.list) > 0 && s.left > 0; s.list = s.list[1:] {
 		b := &s.list[0]
@@ -125,8 +125,8 @@ func (s *span) next() (a memory.GPA, n uint64) {
 	return 0, 0
 }
 
-// access is the quick way for what lies in one frame; false if it does not. What
-// may wait is done by others, without the lock.
+// access is the fast path for data within one frame; false if it does not. What may wait is done by
+// others, without the lock.
 func (q *Queue) access(p []byte, a memory.GPA, write bool) bool {
 	q.mu.Lock()
 	ok := false
@@ -211,8 +211,8 @@ func (c *Chain) WriteNow(p []byte, off uint64) error {
 	return nil
 }
 
-// Fill writes n bytes to the start of In, head and then pieces, if the first buffer
-// takes them all and lies in one frame that is there; false if not.
+// Fill writes n bytes to the start of In, head and then pieces, if they fit the first buffer and that is
+// within one present frame; false if not.
 func (c *Chain) Fill(head []byte, pieces [][]byte, n int) bool {
 	if len(c.In) == 0 || c.In[0].Len < uint64(n) {
 		return false
@@ -273,6 +273,6 @@ func (c *Chain) pinSpan(pins *memory.Pins, s span, write bool) error {
 	return nil
 }
 
-// Fail says that the driver broke the rules with this chain: the device stops.
-// The chain still has to be pushed.
+// Fail reports a protocol violation by the driver in this chain: the device stops. The chain still has
+// to be pushed.
 func (c *Chain) Fail(err error) { c.queue.fail(err) }

@@ -11,13 +11,13 @@ import (
 	"ringo/snapshot"
 )
 
-// Host is what a machine gives its virtio devices.
+// Host has the machine's services for its virtio devices.
 type Host struct {
 	dma.Host
 	Features FeatureSet // of the machine version
 }
 
-// Type is what makes a device type.
+// Type describes a device type.
 type Type struct {
 	ID       uint16   // as chapter 5 "Device Types" has it
 	Class    uint32   // PCI class code
@@ -86,7 +86,7 @@ type Device struct {
 	tasks    []devices.Timer // one for each queue
 }
 
-// MaxQueues is how many queues a device can have.
+// MaxQueues bounds a device's queues.
 const MaxQueues = notifySize / notifyMultiplier
 
 // New makes a device, which is off. Function is to be added to the root
@@ -161,8 +161,7 @@ func (d *Device) fail(err error) {
 	d.configInterrupt()
 }
 
-// ConfigChanged tells the driver that the configuration is another one, as soon
-// as there is a driver that runs.
+// ConfigChanged notifies the driver of a configuration change, once a driver is running.
 func (d *Device) ConfigChanged() {
 	d.generation.Add(1)
 	d.changed.Store(true)

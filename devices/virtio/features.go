@@ -11,7 +11,7 @@ const (
 	FeatureRingReset = 1 << 40 // VIRTIO_F_RING_RESET
 )
 
-// ErrConfig says that a device cannot be made as it is described.
+// ErrConfig reports an invalid device configuration.
 var ErrConfig = errors.New("virtio device")
 
 // TransportV1 is the first set of transport features. Like the FeaturesV1 of each device type it

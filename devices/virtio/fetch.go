@@ -47,7 +47,7 @@ func (c *Chain) readHead() error {
 	return c.read(c.Head, 0, q.foreign)
 }
 
-// bufferAt copies the descriptor at an offset of a table, and also gives its second half.
+// bufferAt copies the descriptor at an offset of a table, and also returns its second half.
 func bufferAt(p []byte, at int) (b Buffer, half uint64) {
 	d := (*[16]byte)(p[at : at+16 : len(p)])
 	half = binary.LittleEndian.Uint64(d[8:])
@@ -93,7 +93,7 @@ func (c *Chain) addInOrder(p []byte) error {
 	return nil
 }
 
-// addLinked adds those of a split queue's table, which say which one is next.
+// addLinked adds the descriptors of a split queue's table, following their links.
 func (c *Chain) addLinked(p []byte) error {
 	n := len(p) / 16
 	for i, left := 0, n; left != 0 && i < n; left-- {

@@ -6,7 +6,7 @@ const (
 	isrConfig = 2
 )
 
-// interrupt tells the driver of used buffers, by MSI-X or by the pin.
+// interrupt signals used buffers to the driver, by MSI-X or by the pin.
 func (d *Device) interrupt(vector int) {
 	if d.function.MSIX() {
 		d.function.Signal(vector) // noVector does not exist
@@ -15,7 +15,7 @@ func (d *Device) interrupt(vector int) {
 	d.raise(isrQueue)
 }
 
-// configInterrupt tells the driver to look at configuration and status.
+// configInterrupt signals a change of configuration or status to the driver.
 func (d *Device) configInterrupt() {
 	if !d.function.MSIX() {
 		d.raise(isrConfig)

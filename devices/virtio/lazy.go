@@ -16,7 +16,7 @@ import (
 // rings, when a quarter of the queue is owed, and before a pause; a reset forgets the
 // queue with all its buffers.
 
-// lazyTime is how late such an interrupt may come.
+// lazyTime is the longest delay of such an interrupt.
 const lazyTime = time.Millisecond
 
 // lookEvery is after how many batches the reminder is put off, if the driver has taken what was
@@ -34,7 +34,7 @@ type lazy struct {
 	reminder devices.Timer
 }
 
-// PushLazily gives back chains into which nothing was written, and whose end nobody waits for.
+// PushLazily pushes chains without written data, whose completion nobody waits for.
 func (q *Queue) PushLazily(chains []*Chain) {
 	q.mu.Lock()
 	for _, c := range chains {
@@ -45,8 +45,8 @@ func (q *Queue) PushLazily(chains []*Chain) {
 	q.flushAny()
 }
 
-// owe is told whether the driver wants an interrupt for what was just shown, and tells
-// whether it shall have one now. mu is held.
+// owe takes whether the driver wants an interrupt for the chains just published, and reports whether to
+// send one now. mu is held.
 func (q *Queue) owe(wanted bool) bool {
 	l := &q.lazy
 	if !wanted && !l.owed {

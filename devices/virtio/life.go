@@ -23,7 +23,7 @@ type Aborter interface{ Abort() }
 // to be kept.
 type Recaller interface{ Recall() }
 
-// patience is how long Pause waits for requests before it has them come back.
+// patience is Pause's wait for requests before it aborts them.
 const patience = 500 * time.Millisecond
 
 // reset is a reset by the driver. It is over when every chain that the Model has
@@ -72,7 +72,7 @@ func (d *Device) busy() bool {
 	return false
 }
 
-// clear gives all registers their value after reset.
+// clear sets all registers to their reset values.
 func (d *Device) clear() {
 	d.regs = registers{}
 	d.features.Store(0)
@@ -172,7 +172,7 @@ func (d *Device) wake() {
 	}
 }
 
-// Resume goes on, with the requests that were kept first.
+// Resume restarts processing, with the kept requests first.
 func (d *Device) Resume() error {
 	d.setPaused(false)
 	if p, ok := d.model.(Pauser); ok {

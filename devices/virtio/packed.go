@@ -32,8 +32,7 @@ func (p *position) advance(n, size uint16) {
 	}
 }
 
-// since is how many descriptors p is behind old, with both less than two rounds
-// apart.
+// since returns the descriptors from old to p, which are less than two rounds apart.
 func (p position) since(old position, size uint16) uint32 {
 	n := uint32(size)
 	d := uint32(p.at) + 2*n - uint32(old.at)
@@ -76,7 +75,7 @@ func (r *packed) areas() (sizes, align [3]uint64) {
 	return [3]uint64{16 * uint64(r.size), 4, 4}, [3]uint64{16, 4, 4}
 }
 
-// available reports whether a descriptor's flags say that it is, at p.
+// available reports whether a descriptor's flags mark it as available at p.
 func (p position) available(flags uint16) bool {
 	want := uint16(packedUsed)
 	if p.wrap {
@@ -137,7 +136,7 @@ func (r *packed) arm(w *memory.Windows) bool {
 	return r.next.available(uint16(table.Load64(off) >> 48))
 }
 
-// use moves past a chain, and gives the offset and the second half of its used descriptor.
+// use advances past a chain, and returns the offset and the second half of its used descriptor.
 func (r *packed) use(c *Chain) (off, half uint64) {
 	off, half = uint64(r.used.at)*16+8, uint64(c.written)|uint64(c.id)<<32
 	if r.used.wrap {

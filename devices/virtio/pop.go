@@ -47,7 +47,7 @@ func (q *Queue) PopBatch(list []*Chain) int {
 	return n
 }
 
-// Drained reports whether the next Pop of this turn would give nothing and do nothing.
+// Drained reports whether the next Pop of this turn would return nothing and have no effect.
 func (q *Queue) Drained() bool { return q.drained && len(q.again) == 0 && !q.loan.Owes() }
 
 // Continues reports whether the Model may go on with the chains of a batch.
@@ -65,7 +65,7 @@ func (q *Queue) findRoom() bool {
 	return q.room >= 0
 }
 
-// work is what popping the chain costs of a turn.
+// work returns the chain's cost against the queue's processing budget.
 func (c *Chain) work() int { return 1 + (len(c.Out)+len(c.In))>>1 }
 
 // popAgain takes a chain that was popped before. In the guest's own turn it costs little, so
@@ -103,7 +103,7 @@ func (q *Queue) Unpop(list []*Chain) {
 	}
 }
 
-// refill gives spare, which is empty, at least one Chain.
+// refill adds at least one Chain to spare, which is empty.
 func (q *Queue) refill() {
 	q.mu.Lock()
 	q.spare, q.freed = q.freed, nil

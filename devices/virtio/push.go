@@ -6,9 +6,8 @@ import (
 	"ringo/memory"
 )
 
-// Push gives a chain back, with the number of bytes that were written into it.
-// With more set another Push follows at once, and the driver hears of both
-// together.
+// Push returns a chain to the driver, with the number of bytes that were written into it. With more set
+// another Push follows at once, and the driver hears of both together.
 func (q *Queue) Push(c *Chain, written uint32, more bool) {
 	c.written, c.tailed = written, false
 	q.push(c, more)
@@ -20,7 +19,7 @@ func (q *Queue) PushStatus(c *Chain, status uint8, written uint32, more bool) {
 	q.push(c, more)
 }
 
-// SetStatus gives a chain the result that PushBatch hands back.
+// SetStatus sets the result that PushBatch returns to the driver.
 func (c *Chain) SetStatus(status uint8, written uint32) {
 	c.written, c.tail, c.tailed = written, status, true
 }
@@ -47,8 +46,8 @@ func (q *Queue) push(c *Chain, more bool) {
 	q.flush()
 }
 
-// flush gives all chains back that are done. mu is held, and free when it returns. Any thread
-// may get here, so it neither waits nor faults: what lacks a frame is left to finishLate.
+// flush pushes all completed chains. mu is held, and free when it returns. Any thread may get here, so
+// it neither waits nor faults: what lacks a frame is left to finishLate.
 func (q *Queue) flush() {
 	n, interrupt, later := q.giveBack()
 	if interrupt {
@@ -115,8 +114,7 @@ func (q *Queue) write(section memory.Section) (interrupt bool) {
 	return interrupt
 }
 
-// finishLate gives back the chains that flush had to leave. The caller works for this guest
-// alone.
+// finishLate pushes the chains that flush had to leave. The caller works for this guest alone.
 func (q *Queue) finishLate() {
 	q.mu.Lock()
 	late, rings, waits := q.late, q.out, len(q.done) != 0 && !q.quiet
@@ -139,7 +137,7 @@ func (q *Queue) finishLate() {
 	}
 }
 
-// finish writes the status in the slow way, and gives the chain back.
+// finish writes the status by the slow path, and pushes the chain.
 func (c *Chain) finish() {
 	c.tailed = false
 	if n := Len(c.In); n != 0 && !c.queue.device.broken.Load() {
@@ -219,7 +217,7 @@ func (q *Queue) Replay() {
 	q.serve()
 }
 
-// collect moves what was kept to the chains that Pop gives first.
+// collect moves the kept chains to the list that Pop serves first.
 func (q *Queue) collect() {
 	q.serving.Lock()
 	defer q.serving.Unlock()

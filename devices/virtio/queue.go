@@ -9,11 +9,10 @@ import (
 	"ringo/memory"
 )
 
-// noVector says that a queue, or the configuration, has no interrupt.
+// noVector disables the interrupt of a queue, or of the configuration.
 const noVector = 0xFFFF
 
-// queueRegisters are what the driver sets, beside the vector. Device.mu guards
-// them.
+// queueRegisters are a queue's registers, apart from the vector. Device.mu guards them.
 type queueRegisters struct {
 	size               uint16
 	enabled            bool

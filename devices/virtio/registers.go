@@ -41,7 +41,7 @@ const (
 	statusDrivers     = StatusAcknowledge | StatusDriver | StatusDriverOK | StatusFeaturesOK | StatusFailed
 )
 
-// registers are those of the common configuration that belong to no queue.
+// registers are the common configuration's registers that belong to no queue.
 type registers struct {
 	deviceSelect, driverSelect uint32
 	driverFeatures             uint64

@@ -2,8 +2,7 @@ package virtio
 
 import "ringo/snapshot"
 
-// Stateless is for a Model that the driver can tell nothing, and that has no
-// configuration. It embeds this.
+// Stateless is embedded by a Model without driver-set state and without configuration. It embeds this.
 type Stateless struct{}
 
 func (Stateless) ReadConfig([]byte)                {}

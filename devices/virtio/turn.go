@@ -11,7 +11,7 @@ const (
 	turnFrames = 32 << 20
 )
 
-// ErrLater says that an access has to wait for a later turn, which is scheduled.
+// ErrLater reports that an access is deferred to a later turn, which is scheduled.
 var ErrLater = errors.New("guest memory is not present")
 
 // Begin takes the right to pop, which one goroutine has at a time. If it says
@@ -43,7 +43,7 @@ func (q *Queue) begin(foreign bool) bool {
 // Allow sets how much work is left in this turn.
 func (q *Queue) Allow(work int) { q.turn = work }
 
-// Spend counts work that the Model has done besides popping, and reports whether the turn goes on.
+// Spend charges the Model's work besides popping, and reports whether the turn may continue.
 func (q *Queue) Spend(work int) bool {
 	q.turn -= work
 	return !q.spent()
@@ -56,7 +56,7 @@ func (q *Queue) spent() bool {
 // Leave ends the turn: Pop gives no more chains, and the rest is served later.
 func (q *Queue) Leave() { q.turn, q.over = 0, true }
 
-// End gives the right back, and schedules what was left.
+// End ends the turn, and schedules the remaining work.
 func (q *Queue) End() {
 	over := q.over
 	q.over = false
@@ -66,8 +66,7 @@ func (q *Queue) End() {
 	}
 }
 
-// settle returns when nobody serves who does not know that the device has
-// stopped.
+// settle waits until every turn in progress has seen that the device has stopped.
 func (q *Queue) settle() {
 	q.serving.Lock()
 	defer q.serving.Unlock()

@@ -22,8 +22,8 @@ func (a Amounts) Minus(b Amounts) Amounts {
 	return Amounts{a.RAM - min(a.RAM, b.RAM), a.Swap - min(a.Swap, b.Swap), a.Unbacked - min(a.Unbacked, b.Unbacked)}
 }
 
-// Back gives each page a home. Swap takes whole extents, so those that it cannot take need RAM beside
-// the minimum, unless they may stay unbacked. The VM fits if the result's RAM is free.
+// Back assigns backing to each page. Swap takes whole extents, so those that it cannot take need RAM
+// beside the minimum, unless they may stay unbacked. The VM fits if the result's RAM is free.
 func Back(n Need, free Amounts) Amounts {
 	g := Amounts{Swap: min(n.Size, free.Swap&^(SwapExtent-1))}
 	if g.Swap < n.Size && g.Swap <= n.Min {

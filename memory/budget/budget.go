@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 )
 
-// ErrExceeded says that the host has no memory left for an owner.
+// ErrExceeded reports that the host has no memory left for an owner.
 var ErrExceeded = errors.New("out of host memory")
 
-// Source is where an account without a fixed budget gets its bytes. An Account is one too.
+// Source supplies the bytes of an account without a fixed budget. An Account is one too.
 type Source interface {
 	Take(n uint64) bool
 	Force(n uint64)
@@ -30,7 +30,7 @@ func Fixed(limit uint64) *Account {
 	return a
 }
 
-// SetLimit gives a Fixed account another budget, which its maker has set aside.
+// SetLimit changes the budget of a Fixed account; the caller has reserved it.
 func (a *Account) SetLimit(limit uint64) { a.limit.Store(limit) }
 
 // From makes an account that grows for as long as its source has memory.
@@ -102,7 +102,7 @@ func (a *Account) Give(n uint64) {
 	}
 }
 
-// Used is what is charged now.
+// Used returns the bytes that are charged.
 func (a *Account) Used() uint64 {
 	if a == nil {
 		return 0

@@ -15,7 +15,7 @@ const (
 	DirtyFlag    = 1 << 9
 )
 
-// Options are what the processor and the VM decide about the tables.
+// Options are the table's properties that depend on the processor and the VM.
 type Options struct {
 	// IgnorePAT lets the guest's PAT have no say in the memory type. It suits
 	// a VM without passed-through devices.

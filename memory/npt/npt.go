@@ -5,7 +5,7 @@ import (
 	"ringo/x86"
 )
 
-// Options are what the processor decides about the tables.
+// Options are the table's properties that depend on the processor.
 type Options struct {
 	// PAT is the host's IA32_PAT, which the tables' memory types index; 0
 	// stands for its value after RESET.

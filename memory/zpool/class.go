@@ -62,7 +62,7 @@ func (p *Pool) fillHole(c *class, slot int) {
 	}
 }
 
-// span gives up to n bytes at an offset in a class, as far as they lie in one frame.
+// span returns up to n bytes at an offset in a class, within one frame.
 func (p *Pool) span(c *class, off, n int) []byte {
 	if n == 0 {
 		return nil

@@ -66,7 +66,7 @@ func (c *compressor) search(start uint) (at, from uint) {
 	return 0, 0
 }
 
-// extend gives the end of a match.
+// extend returns the end of a match.
 func (c *compressor) extend(at, from uint) uint {
 	const limit = uint(pageSize - literalMargin)
 	for ; at < limit; at, from = at+8, from+8 {

@@ -40,13 +40,13 @@ type Pool struct {
 // id names an object for as long as it exists.
 type id uint32
 
-// place is where an object is. In a free entry, slot is the ID of the next free one.
+// place locates an object. In a free entry, slot is the ID of the next free one.
 type place struct {
 	class uint8
 	slot  uint32
 }
 
-// Usage is what a pool holds, in bytes.
+// Usage is a pool's content, in bytes.
 type Usage struct {
 	Frames uint64 // what it takes
 	Pages  uint64 // before compression and deduplication

@@ -10,8 +10,8 @@ func WriteMSR(msr uint32, v uint64)
 // CPUID executes the instruction with EAX=leaf and ECX=sub.
 func CPUID(leaf, sub uint32) (eax, ebx, ecx, edx uint32)
 
-// ReadTSC reads the time stamp counter after all earlier loads, or the timer that stands in
-// for it (UseTimer).
+// ReadTSC reads the time stamp counter after all earlier loads, or the timer that replaces it
+// (UseTimer).
 func ReadTSC() uint64
 
 // Control registers.

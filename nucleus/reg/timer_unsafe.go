@@ -6,8 +6,7 @@ import (
 	"unsafe"
 )
 
-// Timer is a counter of the machine that can stand in for the time stamp counter, which
-// some processors do not have steady, or not the same on all of them.
+// Timer is a platform counter that can replace an unstable or unsynchronized time stamp counter.
 type Timer struct {
 	Register uintptr // of 32 bits in device memory, or 0:
 	Port     uint16  // that of 32 bits
@@ -26,9 +25,8 @@ var (
 	timerCount atomic.Uint64
 )
 
-// UseTimer lets ReadTSC give the ticks that the TSC should have shown by a timer, from its
-// present value on. No other CPU may read it meanwhile. The zero Timer brings the TSC back,
-// for tests.
+// UseTimer makes ReadTSC derive its ticks from a timer, continuing from the TSC's current value. No
+// other CPU may read it meanwhile. The zero Timer brings the TSC back, for tests.
 func UseTimer(t Timer) {
 	timerIsClock = 0
 	if t == (Timer{}) {
@@ -41,7 +39,7 @@ func UseTimer(t Timer) {
 	timerIsClock = 1
 }
 
-// TimerIsClock says whether ReadTSC reads a timer.
+// TimerIsClock reports whether ReadTSC reads a timer.
 func TimerIsClock() bool { return timerIsClock != 0 }
 
 // readTimer is ReadTSC then.

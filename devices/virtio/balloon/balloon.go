@@ -55,7 +55,7 @@ type Balloon struct {
 	model model
 }
 
-// model is what the transport calls.
+// model is the device's side of the transport interface.
 type model struct {
 	device *virtio.Device
 	memory *memory.Space
@@ -89,8 +89,8 @@ func New(h virtio.Host, name string) (*Balloon, error) {
 	return b, err
 }
 
-// SetTarget asks the guest for so many bytes, in whole pages. It gives or takes
-// back what is missing, at its own pace.
+// SetTarget sets the balloon's target size, rounded to pages. It gives or takes back what is missing, at
+// its own pace.
 func (b *Balloon) SetTarget(bytes uint64) {
 	pages := uint32(min(bytes, b.model.memory.Size()) >> pageShift)
 	if b.model.target.Swap(pages) != pages {
@@ -98,10 +98,10 @@ func (b *Balloon) SetTarget(bytes uint64) {
 	}
 }
 
-// Actual is how many bytes the guest says that it has given.
+// Actual returns the balloon's size in bytes, as the guest reports it.
 func (b *Balloon) Actual() uint64 { return uint64(b.model.actual.Load()) << pageShift }
 
-// ReadConfig tells what is asked for.
+// ReadConfig returns the target size to the driver.
 func (m *model) ReadConfig(p []byte) {
 	binary.LittleEndian.PutUint32(p[configTarget:], m.target.Load())
 	binary.LittleEndian.PutUint32(p[configActual:], m.actual.Load())
@@ -192,8 +192,8 @@ func (m *model) inflate(c *virtio.Chain) bool {
 	return c.Progress == size
 }
 
-// free gives back the frames of whole pages. What is pinned stays, and what is no
-// RAM is the driver's mistake, which harms nobody.
+// free releases the frames of whole pages. What is pinned stays, and what is no RAM is the driver's
+// mistake, which harms nobody.
 func free(d *memory.Discarder, q *virtio.Queue, r memory.Range) {
 	q.Spend(discardWork + int(r.Size/bytesPerWork))
 	end := (uint64(r.GPA) + r.Size) &^ (pageSize - 1)

@@ -14,7 +14,7 @@ import (
 	"ringo/storage/block"
 )
 
-// MaxQueues is how many queues a disk can have.
+// MaxQueues bounds a disk's queues.
 const MaxQueues = 16
 
 // Config describes a disk of a guest.
@@ -31,10 +31,10 @@ type Config struct {
 	OnHold func(error)
 }
 
-// retryEvery is how long a request that is held waits for the next try.
+// retryEvery is the delay between tries of a held request.
 const retryEvery = time.Second
 
-// popMax is how many chains are popped or pushed at a time.
+// popMax is the batch size for popping and pushing chains.
 const popMax = 32
 
 // model is the block device.
@@ -52,8 +52,8 @@ type model struct {
 	meter     *devices.Meter
 }
 
-// queue is what one of the device's queues needs. It is the Completer of its
-// requests, whose Tags are their places in the list.
+// queue is the state of one request queue. It is the Completer of its requests, whose Tags are their
+// places in the list.
 type queue struct {
 	model      *model
 	chains     [popMax]*virtio.Chain // that were popped last
@@ -104,10 +104,10 @@ func (m *model) Ready() {
 	}
 }
 
-// Reset turns the write cache on, which is how a driver finds it.
+// Reset turns the write cache on, which is its initial state.
 func (m *model) Reset() { m.writeback.Store(true) }
 
-// Close ends what the disk tells.
+// Close unsubscribes from the disk's notifications.
 func (m *model) Close() {
 	m.retry.Stop()
 	if r, ok := m.disk.(block.Resizer); ok {
@@ -115,21 +115,21 @@ func (m *model) Close() {
 	}
 }
 
-// Abort has the disk give back what it has, if it can.
+// Abort cancels the disk's requests in flight, if it supports that.
 func (m *model) Abort() {
 	if a, ok := m.disk.(block.Aborter); ok {
 		a.Abort(m.owns)
 	}
 }
 
-// Recall has the disk give back what waits for its limits.
+// Recall cancels the requests that wait in the disk's throttle.
 func (m *model) Recall() {
 	if r, ok := m.disk.(block.Recaller); ok {
 		r.Recall(m.owns)
 	}
 }
 
-// owns says whether a request is one of the device's.
+// owns reports whether a request is one of the device's.
 func (m *model) owns(r *block.Request) bool {
 	q, ok := r.Done.(*queue)
 	return ok && q.model == m
@@ -163,7 +163,7 @@ func (m *model) Save(e *snapshot.Encoder) {
 	e.Uint64("size", m.disk.Info().Size)
 }
 
-// Restore tells the driver if the disk has another size here.
+// Restore notifies the driver if the disk's size has changed.
 func (m *model) Restore(d *snapshot.Decoder) func() {
 	writeback, size := d.Bool("writeback"), d.Uint64("size")
 	return func() {

@@ -8,7 +8,7 @@ import (
 	"ringo/storage/block"
 )
 
-// sampleEvery is how many completions one that is timed stands for, on average.
+// sampleEvery is the average number of completions for each one that is timed.
 const sampleEvery = 32
 
 // timed is Complete with its time charged to the VM. The thread that submits is charged anyway.
@@ -90,7 +90,7 @@ func (r *request) unpin() {
 	r.Pieces = nil
 }
 
-// written is how much data a request that has succeeded has put into the chain.
+// written returns the bytes that a successful request has written into the chain.
 func (r *request) written() uint64 {
 	if r.Op == block.Read {
 		return r.in - 1
@@ -98,7 +98,7 @@ func (r *request) written() uint64 {
 	return 0
 }
 
-// finish writes the status behind the data, and gives the chain back.
+// finish writes the status after the data, and pushes the chain.
 func (r *request) finish(status uint8, written uint64, more bool) {
 	r.chain.Queue().PushStatus(r.chain, status, uint32(written+1), more)
 }

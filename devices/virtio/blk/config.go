@@ -28,8 +28,8 @@ const FeaturesV1 = featureSizeMax | featureSegMax | featureReadOnly | featureBlo
 // supported are the features that the device implements.
 const supported = FeaturesV1
 
-// features are those of allowed that a device offers. The disk decides on read-only, discard and
-// write zeroes.
+// features returns the subset of allowed that a device offers. The disk decides on read-only, discard
+// and write zeroes.
 func features(allowed uint64, i *block.Info) uint64 {
 	f := allowed & supported
 	for _, x := range []struct {
@@ -73,7 +73,7 @@ const (
 	partMax  = 2 << 20  // bytes of a request that are pinned and submitted at a time
 )
 
-// ReadConfig tells what the disk is now.
+// ReadConfig reads the disk's current configuration.
 func (m *model) ReadConfig(p []byte) {
 	i := m.disk.Info()
 	put := func(reg int, v uint32) { binary.LittleEndian.PutUint32(p[reg:], v) }

@@ -164,8 +164,7 @@ func (r *request) prepare() (status uint8, down bool) {
 // product would wrap.
 func offset(sector []byte) uint64 { return min(binary.LittleEndian.Uint64(sector), 1<<54) * sectorSize }
 
-// data pins what is read or written, where it lies. A large request goes to the disk in parts,
-// one after the other.
+// data pins the request's buffers. A large request goes to the disk in parts, one after the other.
 func (r *request) data(off, n uint64, write bool) (status uint8, down bool) {
 	if n > segMax*sizeMax {
 		return statusIOError, false

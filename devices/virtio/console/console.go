@@ -46,7 +46,7 @@ type Console struct {
 	model model
 }
 
-// model is what the transport calls.
+// model is the device's side of the transport interface.
 type model struct {
 	virtio.Stateless
 	device *virtio.Device
@@ -110,7 +110,7 @@ func (c *Console) Input(p []byte) int {
 	return n
 }
 
-// ReadConfig tells the size of the terminal.
+// ReadConfig reads the size of the terminal.
 func (m *model) ReadConfig(p []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

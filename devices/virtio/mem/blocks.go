@@ -88,7 +88,7 @@ func (b *blocks) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	return nil
 }
 
-// evictionTime is how long Restore waits for blocks that are being written to swap.
+// evictionTime bounds Restore's wait for blocks that are being written to swap.
 const evictionTime = 10 * time.Second
 
 // unplug unplugs blocks whose stale content a migration has brought, and the reclaimer may be evicting.

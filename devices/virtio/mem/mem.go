@@ -13,8 +13,8 @@ import (
 // BlockSize is the unit of plugging.
 const BlockSize = uint64(memory.Page2M)
 
-// featureInaccessible says that unplugged blocks must not be read (section 5.15.3 "Feature bits").
-// A driver that does not know it reads them as it does any address without a device.
+// featureInaccessible forbids reading unplugged blocks (section 5.15.3 "Feature bits"). A driver that
+// does not know it reads them as it does any address without a device.
 const featureInaccessible = 1 << 1
 
 // FeaturesV1 is the first set of features, which never changes: see virtio.TransportV1.
@@ -51,7 +51,7 @@ type Mem struct {
 	model model
 }
 
-// model is what the transport calls.
+// model is the device's side of the transport interface.
 type model struct {
 	blocks
 	requested atomic.Uint64
@@ -75,8 +75,8 @@ func New(h virtio.Host, c Config) (*Mem, error) {
 	return d, err
 }
 
-// Request asks the guest to have so many bytes plugged, rounded up to blocks and at most the limit.
-// It plugs or unplugs the difference at its own pace, and may keep more.
+// Request sets the size that the guest should plug, rounded up to blocks and at most the limit. It plugs
+// or unplugs the difference at its own pace, and may keep more.
 func (d *Mem) Request(bytes uint64) {
 	bytes = (min(bytes, d.model.limit) + BlockSize - 1) / BlockSize * BlockSize
 	if d.model.requested.Swap(bytes) != bytes {
@@ -84,11 +84,11 @@ func (d *Mem) Request(bytes uint64) {
 	}
 }
 
-// Requested is what the guest is asked for.
+// Requested returns the requested size.
 func (d *Mem) Requested() uint64 { return d.model.requested.Load() }
 
-// UnplugAll is for the machine's reset, after that of all devices, which pin memory. A reset of the
-// device alone keeps the blocks. Those that are being evicted stay too: a driver that finds any
+// UnplugAll is called at the machine's reset, after that of all devices, which pin memory. A reset of
+// the device alone keeps the blocks. Those that are being evicted stay too: a driver that finds any
 // plugged begins by unplugging them.
 func (d *Mem) UnplugAll() {
 	m := &d.model

@@ -37,7 +37,7 @@ const (
 	unplugStep    = 64 << 20  // is unplugged at a time
 )
 
-// retryDelay is how long an unplug waits for a block that is pinned or being evicted.
+// retryDelay is an unplug's wait for a block that is pinned or being evicted.
 const retryDelay = 50 * time.Millisecond
 
 var errShort = errors.New("a request or its response is cut short")

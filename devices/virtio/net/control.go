@@ -33,8 +33,7 @@ const (
 // controlMax is the longest command: two tables of addresses.
 const controlMax = 2 + 2*(4+6*tableMax)
 
-// tableMax is how many addresses the filter holds of each kind. With more, all
-// frames of the kind pass.
+// tableMax bounds the filter's addresses of each kind. With more, all frames of the kind pass.
 const tableMax = 64
 
 // serveControl carries out commands. Each is a class, a command and data, with a

@@ -38,7 +38,8 @@ const FeaturesV1 = featureChecksum | guestOffloads | featureGuestOffloads | feat
 // supported are the features that the device implements.
 const supported = FeaturesV1
 
-// features are those of allowed that a device offers on a link. The transmit offloads depend on the link.
+// features returns the subset of allowed that a device offers on a link. The transmit offloads depend on
+// the link.
 func features(allowed uint64, link ether.Features) uint64 {
 	f := allowed & supported
 	for _, x := range []struct {
@@ -55,7 +56,7 @@ func features(allowed uint64, link ether.Features) uint64 {
 	return f
 }
 
-// takes is what a driver takes that has these offloads on.
+// takes returns the frames that a driver with these offloads accepts.
 func takes(offloads uint64, mtu int) ether.Features {
 	sum := offloads&featureGuestChecksum != 0
 	const uso = featureGuestUSO4 | featureGuestUSO6

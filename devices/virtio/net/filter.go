@@ -7,7 +7,7 @@ import (
 	"ringo/network/ether"
 )
 
-// filter says which frames the driver wants.
+// filter is the driver's receive filter.
 type filter struct {
 	own          ether.MAC
 	promiscuous  bool

@@ -6,9 +6,9 @@ import (
 	"ringo/network/ether"
 )
 
-// headerSize is that of the header in front of each frame (section 5.1.6 "Device
-// Operation"): flags, type of segmentation, length of the headers, segment size,
-// start and offset of the checksum, number of buffers.
+// headerSize is the size of the header before each frame (section 5.1.6 "Device Operation"): flags, type
+// of segmentation, length of the headers, segment size, start and offset of the checksum, number of
+// buffers.
 const headerSize = 12
 
 const (
@@ -41,7 +41,7 @@ func decode(h *[headerSize]byte, o *ether.Offload) bool {
 	return o.Checksum && o.SegmentSize != 0
 }
 
-// encode writes the header of a frame that lies in n buffers.
+// encode writes the header of a frame that spans n buffers.
 func encode(h *[headerSize]byte, o *ether.Offload, n int) {
 	clear(h[:])
 	switch {

@@ -13,7 +13,7 @@ import (
 	"ringo/snapshot"
 )
 
-// MaxPairs is how many pairs of queues a device can have.
+// MaxPairs bounds a device's queue pairs.
 const MaxPairs = 16
 
 const (
@@ -98,7 +98,7 @@ const (
 	statusAnnounce = 2
 )
 
-// ReadConfig tells address, link and limits.
+// ReadConfig reads the address, the link state and the limits.
 func (m *model) ReadConfig(p []byte) {
 	copy(p[configMAC:], m.filter.Load().own[:])
 	if m.link.Up() {
@@ -151,7 +151,7 @@ func (m *model) Pause() {
 	m.link.OnChange(nil)
 }
 
-// Close gives the backlogs' memory back.
+// Close frees the backlogs' memory.
 func (m *model) Close() { m.forget() }
 
 // control is the number of the control queue, which depends on what the driver

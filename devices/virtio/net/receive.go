@@ -13,7 +13,7 @@ import (
 // port is the device as its link sees it.
 type port model
 
-// Features are what the driver takes.
+// Features returns the offloads that the driver accepts.
 func (p *port) Features() ether.Features { return takes(p.offloads.Load(), p.mtu) }
 
 // Send copies frames into the driver's buffers, with one interrupt for all that
@@ -75,7 +75,7 @@ func (d *delivery) begin(r *receiver, q *virtio.Queue) bool {
 	return true
 }
 
-// take gives the driver a frame, or lets it wait.
+// take delivers a frame to the driver, or queues it in the backlog.
 func (d *delivery) take(f *ether.Frame) bool {
 	r := d.to
 	if !r.backlog.Empty() { // a notification or a deferred turn is due for it
@@ -107,7 +107,7 @@ func (d *delivery) end() {
 	}
 }
 
-// receiver is what a queue needs to receive.
+// receiver is the state of a receive queue.
 type receiver struct {
 	device *virtio.Device
 
@@ -120,8 +120,8 @@ type receiver struct {
 	backlog backlog.Queue
 }
 
-// drain gives the driver what waits, as far as it has buffers now. Senders only append, so the
-// first frame stays while mu is free.
+// drain delivers the backlog while the driver has buffers. Senders only append, so the first frame stays
+// while mu is free.
 func (r *receiver) drain(q *virtio.Queue) {
 	for f := r.next(false); f != nil && r.deliver(q, f, chainMax); {
 		f = r.next(true)
@@ -187,7 +187,7 @@ func (r *receiver) deliver(q *virtio.Queue, f *ether.Frame, maxBuffers int) bool
 	return true
 }
 
-// place is where in the chains the next byte goes.
+// place is the write position in the chains.
 type place struct {
 	chain int
 	at    uint64

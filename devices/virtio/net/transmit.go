@@ -8,10 +8,11 @@ import (
 	"ringo/network/ether"
 )
 
-// sendBatch is how many frames go out together.
+// sendBatch is the batch size for transmitted frames.
 const sendBatch = 64
 
-// dynamicBatch is how many frames a dynamic VM pins together, since the next one may wait for memory.
+// dynamicBatch bounds the frames that a dynamic VM pins together, since the next one may wait for
+// memory.
 const dynamicBatch = 16
 
 // Bounds of a frame. The first piece has addresses, a tag and the type, as far as
@@ -24,14 +25,14 @@ const (
 
 var errHeader = errors.New("a frame lacks its header")
 
-// sender is what a queue needs to send; the queue's serving guards it.
+// sender is the state of a transmit queue; the queue's serving guards it.
 type sender struct {
 	frames []ether.Frame
 	chains []*virtio.Chain
 	pinned bool // some of the chains are
 }
 
-// packet is what a chain needs to be sent. It is made once for each chain.
+// packet is a chain's state during transmission. It is made once for each chain.
 type packet struct {
 	pins   memory.Pins
 	pieces [][]byte
@@ -123,13 +124,13 @@ func (s *sender) add(m *model, c *virtio.Chain, pair int) {
 	m.remember(pieces, pair)
 }
 
-// copy gives a copy of the n bytes of a chain's frame.
+// copy returns a copy of the n bytes of a chain's frame.
 func (p *packet) copy(c *virtio.Chain, n uint64) ([][]byte, error) {
 	p.copied[0] = p.small[:n]
 	return p.copied[:], c.ReadAt(p.small[:n], headerSize)
 }
 
-// pin gives them where they are.
+// pin returns them in place, pinned.
 func (p *packet) pin(c *virtio.Chain, n uint64) (pieces [][]byte, err error) {
 	if err = c.Pin(&p.pins, headerSize, n, false); err == nil {
 		pieces = p.inPieces(firstPiece)

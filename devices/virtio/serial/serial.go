@@ -47,7 +47,7 @@ type Port struct {
 	model model
 }
 
-// model is what the transport calls.
+// model is the device's side of the transport interface.
 type model struct {
 	virtio.Stateless
 	device *virtio.Device
@@ -95,7 +95,7 @@ func (p *Port) IsOpen() (open bool) {
 // slice.
 func (p *Port) SetReceiver(f func([]byte)) { p.model.locked(func() { p.model.receiver = f }) }
 
-// Send gives the guest at most MaxRequest bytes, in the place of those that it has not taken yet.
+// Send queues at most MaxRequest bytes for the guest, replacing those that it has not read yet.
 func (p *Port) Send(request []byte) {
 	m := &p.model
 	m.locked(func() {
@@ -114,7 +114,7 @@ func (p *Port) Marked() (on bool) {
 	return on
 }
 
-// ReadConfig tells the number of ports.
+// ReadConfig reads the number of ports.
 func (m *model) ReadConfig(p []byte) { binary.LittleEndian.PutUint32(p[configPorts:], portID+1) }
 
 // Serve serves all queues. Buffers for the input of port 0 stay where they are.

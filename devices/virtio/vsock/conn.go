@@ -21,8 +21,8 @@ var (
 	ErrNoRoom  = errors.New("the guest has as many connections as it may")
 )
 
-// stallTime is how long a Write waits for a guest that runs and takes nothing. Whoever writes
-// cannot see meanwhile that its own client has gone.
+// stallTime bounds a Write's wait for a running guest that does not read. Whoever writes cannot see
+// meanwhile that its own client has gone.
 const stallTime = 5 * time.Minute
 
 // Addr is an address of a socket: the guest's CID, or HostCID, and a port.
@@ -108,7 +108,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// readable is why nothing more can be read, or nil.
+// readable returns why nothing more can be read, or nil.
 func (c *Conn) readable() error {
 	switch {
 	case c.closed:
@@ -224,7 +224,7 @@ func (c *Conn) transmit(p []byte) int {
 	return int(n)
 }
 
-// credit is how many bytes the guest has room for.
+// credit returns the free bytes in the guest's receive buffer.
 func (c *Conn) credit() uint32 {
 	under := c.sent - c.peerForwarded
 	if under >= c.peerAlloc {
@@ -233,7 +233,7 @@ func (c *Conn) credit() uint32 {
 	return c.peerAlloc - under
 }
 
-// writable is why nothing more can be written, or nil.
+// writable returns why nothing more can be written, or nil.
 func (c *Conn) writable() error {
 	switch {
 	case c.closed:
@@ -248,7 +248,7 @@ func (c *Conn) writable() error {
 	return nil
 }
 
-// CloseWrite tells the guest that nothing more comes. What it sends can still be read.
+// CloseWrite shuts down the direction to the guest. What it sends can still be read.
 func (c *Conn) CloseWrite() error {
 	m := c.model
 	m.mu.Lock()

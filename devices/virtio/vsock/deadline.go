@@ -10,7 +10,7 @@ type deadline struct {
 
 func (d *deadline) passed() bool { return !d.at.IsZero() && !time.Now().Before(d.at) }
 
-// set changes it and wakes who waits when it has passed. The model's mu is held.
+// set changes the deadline, and wakes the waiters when it passes. The model's mu is held.
 func (d *deadline) set(c *Conn, at time.Time) {
 	if d.timer != nil {
 		d.timer.Stop()
@@ -33,7 +33,7 @@ func (c *Conn) SetDeadline(t time.Time) error {
 	return c.SetWriteDeadline(t)
 }
 
-// SetReadDeadline says until when Read waits; a zero time is for ever.
+// SetReadDeadline sets the deadline of Read; a zero time is for ever.
 func (c *Conn) SetReadDeadline(t time.Time) error {
 	c.model.mu.Lock()
 	defer c.model.mu.Unlock()

@@ -87,7 +87,8 @@ func deliverAnswer(q *virtio.Queue, h header) bool {
 	return chain != nil && deliver(q, chain, &h, nil)
 }
 
-// deliver gives the guest a packet. If the buffer is not present, it puts the chain back and is false.
+// deliver sends a packet to the guest. If the buffer is not present, it puts the chain back and is
+// false.
 func deliver(q *virtio.Queue, chain *virtio.Chain, h *header, data []byte) bool {
 	var p [headerSize]byte
 	h.size = uint32(len(data))

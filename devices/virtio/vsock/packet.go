@@ -5,11 +5,10 @@ import "encoding/binary"
 // HostCID is the node's address, as the guest's programs use it.
 const HostCID = 2
 
-// headerSize is that of the header in front of each packet (section 5.10.6 "Device
-// Operation").
+// headerSize is the size of the header before each packet (section 5.10.6 "Device Operation").
 const headerSize = 44
 
-// operation is what a packet says.
+// operation is a packet's type.
 type operation uint16
 
 const (

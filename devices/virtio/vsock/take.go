@@ -45,7 +45,7 @@ func (m *model) takePacket(c *virtio.Chain) {
 	m.handle(&h, c)
 }
 
-// handle does what a packet says.
+// handle processes a packet.
 func (m *model) handle(h *header, chain *virtio.Chain) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -129,7 +129,7 @@ func (m *model) send(c *Conn, op operation, flags uint32) {
 	m.answers = append(m.answers, h)
 }
 
-// header is that of a packet on a connection.
+// header returns the header for a packet on a connection.
 func (m *model) header(c *Conn, op operation) header {
 	c.told = c.forwarded
 	return header{

@@ -48,7 +48,7 @@ type Vsock struct {
 // key names a connection by its two ports.
 type key struct{ guest, host uint32 }
 
-// model is what the transport calls.
+// model is the device's side of the transport interface.
 type model struct {
 	device *virtio.Device
 	clock  devices.Clock
@@ -83,7 +83,7 @@ func New(h virtio.Host, name string, cid uint64) (*Vsock, error) {
 	return v, err
 }
 
-// ReadConfig tells the guest its address.
+// ReadConfig reads the guest's context ID.
 func (m *model) ReadConfig(p []byte) { binary.LittleEndian.PutUint64(p, m.cid) }
 
 // WriteConfig has nothing to write.
