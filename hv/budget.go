@@ -36,8 +36,7 @@ func (c *Config) DeviceMemory() uint64 { return c.shape(0, 0).DeviceMemory() }
 func (c *Config) shape(disks, nics int) machine.Shape {
 	version, _ := c.version() // New refuses an unknown version, so such a VM takes nothing
 	return machine.Shape{
-		Version: version, VCPUs: int(c.possibleVCPUs()), Disks: disks, NICs: nics,
-		VirtioConsole: c.VirtioConsole, Vsock: c.Vsock, Agent: c.Agent, HotAdd: c.hotAdd() != 0, Firmware: c.Firmware.Kind,
+		Version: version, Options: c.Options, VCPUs: int(c.possibleVCPUs()), Disks: disks, NICs: nics, HotAdd: c.hotAdd() != 0,
 	}
 }
 

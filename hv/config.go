@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"hash/fnv"
-	"time"
 
 	"ringo/boot/layout"
 	"ringo/hv/cpuid"
@@ -32,9 +31,7 @@ type Module struct {
 
 // Config is the definition of one VM. Only its CPUs and its cards change while the VM exists.
 type Config struct {
-	Name string
-	// UUID identifies the VM to its guest; zero means one made of the name.
-	UUID    [16]byte
+	Name    string
 	Machine string // machine version; empty means MachineRingo1
 	Memory  uint64 // bytes of RAM, a multiple of 2 MiB
 	VCPUs   uint32 // 1 to vcpu.MaxVCPUs
@@ -51,11 +48,9 @@ type Config struct {
 	// 0 is no cap. The vCPUs have equal parts of it.
 	Weight, CapPercent, CapRemainder uint32
 
-	// Firmware boots the VM, if it has a Kind, in the place of any kernel.
-	Firmware machine.Firmware
-	// LocalClock and ClockOffset are those of machine.Config.
-	LocalClock  bool
-	ClockOffset time.Duration
+	// Options are passed to the machine unchanged.
+	machine.Options
+
 	// OnNVRAM, if set, is called when the VM's NVRAM may have changed, also thousands of times in
 	// a row. It must neither wait nor call the VM.
 	OnNVRAM func()
@@ -83,29 +78,15 @@ type Config struct {
 	// wait nor call the VM.
 	OnEject func()
 
-	// Agent gives the guest a port for qemu-guest-agent: see VM.Agent.
-	Agent bool
-
-	// VirtioConsole adds a virtio device to the VM's console, hvc0 in Linux, beside the
-	// first serial port.
-	VirtioConsole bool
-
-	// Vsock gives the guest sockets to the node: see VM.Dial.
-	Vsock bool
-
 	// StandStill has the guest's clocks go on after a pause where they stood; else
 	// they catch up.
 	StandStill bool
 
-	// HyperV shows the guest Hyper-V's paravirtual interface, before KVM's.
-	HyperV bool
 	// HideCPUID names CPUID features that the guest must not see, or HideKVM.
 	HideCPUID []string
 	// CPU freezes what the guest sees of the processor, so that it can move to
 	// hosts with another one, of the other vendor too. Nil shows the host's.
 	CPU *cpuid.Baseline
-	// DebugExit gives the guest the debug-exit port and its MMIO twin.
-	DebugExit bool
 
 	// Budget is charged for the Go heap that the VM takes while it is on; HostMemory is the
 	// limit to give it. A guest that reaches the limit is slowed. Nil is unlimited.

@@ -33,11 +33,10 @@ func (b builder) addDevices() (err error) {
 		present = len(b.present())
 	}
 	b.machine, err = machine.New(machine.Config{
-		Version: b.vm.version, Name: cfg.Name, UUID: cfg.UUID, DebugExit: cfg.DebugExit,
-		Firmware: cfg.Firmware, OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
-		LocalClock: cfg.LocalClock, ClockOffset: cfg.ClockOffset, HyperV: cfg.HyperV, APICHz: apicTimerHz, HotAdd: cfg.hotAdd(),
-		Present: present, OnEject: cfg.OnEject, Agent: cfg.Agent,
-		Cards: b.cards, VirtioConsole: cfg.VirtioConsole, Vsock: cfg.Vsock, Log: b.logf, Failed: b.devicePanicked,
+		Version: b.vm.version, Name: cfg.Name, Options: cfg.Options,
+		OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
+		APICHz: apicTimerHz, HotAdd: cfg.hotAdd(), Present: present, OnEject: cfg.OnEject,
+		Cards: b.cards, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
 		AddressBits: uint(b.policy.PhysAddrBits()),

@@ -13,6 +13,7 @@ import (
 	"ringo/boot/firmware/firmwaretest"
 	"ringo/boot/layout"
 	"ringo/hv/hvtest"
+	"ringo/machine"
 	"ringo/memory"
 	"ringo/x86"
 	"ringo/x86/asm"
@@ -124,7 +125,7 @@ func newTestVM(t testing.TB, change func(*Config), code func(*asm.Asm)) *testVM 
 	h := newTestHost(t)
 	v := &testVM{host: h, stopped: make(chan Reason, 10)}
 	c := Config{
-		Name: "test", Memory: 8 << 20, VCPUs: 1, Kernel: kernel(t, code), DebugExit: true,
+		Name: "test", Memory: 8 << 20, VCPUs: 1, Kernel: kernel(t, code), Options: machine.Options{DebugExit: true},
 		OnStop: func(_ *VM, r Reason) { v.stopped <- r },
 	}
 	if change != nil {

@@ -19,11 +19,10 @@ import (
 
 // Shape is what decides how much host memory a machine needs.
 type Shape struct {
-	Version              Version
-	VCPUs, Disks, NICs   int
-	VirtioConsole, Vsock bool
-	HotAdd, Agent        bool
-	Firmware             FirmwareKind
+	Version Version
+	Options
+	VCPUs, Disks, NICs int
+	HotAdd             bool
 }
 
 const (
@@ -94,5 +93,5 @@ func (s Shape) DeviceMemory() uint64 {
 		return 0
 	}
 	const step = uint64(memory.Page2M)
-	return (s.Firmware.romSize()+uint64(memory.Page4K)+step-1)/step*step + layout.VideoSize
+	return (s.Firmware.Kind.romSize()+uint64(memory.Page4K)+step-1)/step*step + layout.VideoSize
 }

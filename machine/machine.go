@@ -3,7 +3,6 @@ package machine
 import (
 	"io"
 	"slices"
-	"time"
 
 	"ringo/boot/layout"
 	"ringo/devices"
@@ -27,32 +26,16 @@ import (
 type Config struct {
 	Version Version
 	Name    string
-	UUID    [16]byte
-	// VirtioConsole adds a virtio device to the VM's console, beside the first serial
-	// port.
-	VirtioConsole bool
-	// Vsock adds sockets between the guest and the node.
-	Vsock bool
-	// Agent adds the port for qemu-guest-agent.
-	Agent bool
+	Options
 	// HotAdd is how many bytes virtio-mem can add in Layout.Hotplug; 0 leaves the device out.
 	HotAdd uint64
-	// DebugExit adds the debug console and the port by which test guests end.
-	DebugExit bool
 
-	// The following need a Q35. OpenFirmware reads a file of boot/firmware.
-	Firmware     Firmware
+	// OpenFirmware reads a file of boot/firmware.
 	OpenFirmware func(name string) (io.Reader, error)
 	// NVRAM is what the machine has kept. NVRAMChanged is called when Machine.NVRAM may have
 	// changed, also thousands of times in a row; it must not wait.
 	NVRAM        nvram.Record
 	NVRAMChanged func()
-	// LocalClock keeps the time that the guest sets in the RTC over a power-off. Until it has set
-	// one, the RTC is ClockOffset ahead of UTC.
-	LocalClock  bool
-	ClockOffset time.Duration
-	// HyperV adds Hyper-V's paravirtual interface.
-	HyperV bool
 
 	// Present is how many of the vCPUs the guest has at first, if others can be hot-added; else 0.
 	Present int

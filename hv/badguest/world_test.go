@@ -89,7 +89,7 @@ func newWorld(seed uint64) *world {
 		w.nic.Start(0, 16)
 	})
 	w.heap, w.goroutines = liveHeap(), runtime.NumGoroutine()
-	bad := w.newVM(w.frames, hv.Config{Name: "bad", Memory: memorySize, VCPUs: 2, VirtioConsole: true, Vsock: true}, badUnit, badMAC)
+	bad := w.newVM(w.frames, hv.Config{Name: "bad", Memory: memorySize, VCPUs: 2, Options: machine.Options{VirtioConsole: true, Vsock: true}}, badUnit, badMAC)
 	w.bad = &badGuest{vm: bad, rand: w.rand, drivers: map[int]*virtiotest.Driver{}}
 	return w
 }

@@ -9,20 +9,28 @@ import (
 	"ringo/node/storage"
 )
 
-// configOf translates a definition for hv. cpu is the baseline for a definition that has none;
-// nil is the host's processor.
-func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.Config {
+// settingsOf translates the settings of a definition that need nothing of the node.
+func settingsOf(d *bundle.VM) hv.Config {
 	cpus := cpusOf(d)
-	c := hv.Config{
-		Name: d.Name, Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: cpus.Count,
-		VCPUsMax: uint32(d.VCPUsMax), Agent: d.Agent,
+	return hv.Config{
+		Name: d.Name, Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax,
+		VCPUs: cpus.Count, VCPUsMax: uint32(d.VCPUsMax),
 		Weight: cpus.Weight, CapPercent: cpus.CapPercent, CapRemainder: cpus.CapRemainder,
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
-		UUID: d.UUIDBytes(), Firmware: firmwareOf(d), LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
-		HyperV: d.HyperV, HideCPUID: d.CPUID.Hide, DebugExit: d.DebugExit,
-		StandStill:    d.ClockPause == bundle.ClockStandStill,
-		VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock,
+		HideCPUID: d.CPUID.Hide, StandStill: d.ClockPause == bundle.ClockStandStill,
+		Options: hw.Options{
+			UUID: d.UUIDBytes(), VirtioConsole: d.Console.Device == bundle.ConsoleVirtio,
+			Vsock: d.Vsock, Agent: d.Agent, DebugExit: d.DebugExit, HyperV: d.HyperV,
+			Firmware:   hw.Firmware{Kind: hw.FirmwareKind(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder},
+			LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
+		},
 	}
+}
+
+// configOf is settingsOf with the CPU model and the boot files. cpu is the baseline for a
+// definition that has none; nil selects the host's processor.
+func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.Config {
+	c := settingsOf(d)
 	if b, ok := cpuid.Level(d.CPUID.Baseline); ok {
 		c.CPU = &b
 	} else if d.CPUID.Baseline == "" && cpu != nil {
@@ -38,10 +46,6 @@ func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Ba
 	return c
 }
 
-func firmwareOf(d *bundle.VM) hw.Firmware {
-	return hw.Firmware{Kind: hw.FirmwareKind(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder}
-}
-
 // fileName is the name of a file for a Multiboot kernel.
 func fileName(source string) string {
 	if volume, ok := bundle.VolumeOf(source); ok {
@@ -52,11 +56,7 @@ func fileName(source string) string {
 
 // overheadOf is the host memory that the devices of a VM need at worst.
 func overheadOf(d *bundle.VM) uint64 {
-	c := hv.Config{
-		Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax, VCPUs: uint32(d.VCPUs),
-		VCPUsMax: uint32(d.VCPUsMax), Agent: d.Agent,
-		VirtioConsole: d.Console.Device == bundle.ConsoleVirtio, Vsock: d.Vsock,
-	}
+	c := settingsOf(d)
 	disks := len(d.Disks) + len(d.CDROMs)
 	if d.CloudInit != nil {
 		disks++

@@ -183,7 +183,7 @@ func TestTotalMemoryIsTheMachines(t *testing.T) {
 	for _, version := range bundle.Machines() {
 		for _, firmware := range []bundle.Firmware{"", bundle.FirmwareBIOS, bundle.FirmwareUEFI} {
 			d := bundle.VM{Machine: version, Firmware: firmware, Memory: 8 << 20, Autostart: true}
-			c := hv.Config{Machine: version, Firmware: firmwareOf(&d)}
+			c := settingsOf(&d)
 			require.Equal(t, d.Memory+c.DeviceMemory(), d.TotalMemory(), "%s %s", version, firmware)
 			require.Equal(t, d.TotalMemory(), (&bundle.Bundle{VMs: []bundle.VM{d}}).MemoryNeeded())
 		}
