@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/config/settings"
 	"ringo/control/fault"
@@ -318,9 +318,9 @@ func (s *Settings) discard(volumes []string) error {
 	return s.node.Pools.DeleteVolumes(volumes)
 }
 
-// Tidy rewrites a definition that a program has made: without keys that only state a default, and
+// tidy rewrites a definition that a program has made: without keys that only state a default, and
 // with the spelling and the comments of the text that it replaces. Its error has no lines.
-func (s *Settings) Tidy(name string, text []byte) ([]byte, error) {
+func (s *Settings) tidy(name string, text []byte) ([]byte, error) {
 	want, err := s.parse(text)
 	if err != nil {
 		return nil, fault.WithoutLines(err, nil)

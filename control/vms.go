@@ -63,7 +63,7 @@ func (s *VMs) Details(name string) (v1.VMDetails, error) {
 		x, err := s.fromClusterState(name, err)
 		return emptyDetails(x), err
 	}
-	return s.details(v), nil
+	return s.local.withCounters(v, s.describe(v)), nil
 }
 
 // Act applies one of v1's actions. The cluster starts and stops HA VMs.

@@ -1,7 +1,8 @@
 package control
 
 import (
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
+	"ringo/control/load"
 	"ringo/control/version"
 	"ringo/hv"
 	"ringo/node/log"
@@ -20,6 +21,13 @@ func (s *VMs) describe(v *vm.VM) v1.VM {
 // withoutLoad is describe without load and incompatible nodes.
 func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 	st := v.Status()
+	x := statusOf(v, st)
+	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
+	return x
+}
+
+// statusOf converts a VM's state and definition.
+func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: definition(v.Definition()), Protected: v.IsHA(),
@@ -40,7 +48,6 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 		d := definition(next)
 		x.Next, x.Pending = &d, pendingChanges(x.Definition, d, v.Hotplug().Problem)
 	}
-	x.Version = s.keyed(version.Of(s.local.boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, st.Held, x.RestartAt))
 	return x
 }
 
@@ -48,8 +55,29 @@ func (s *VMs) withoutLoad(v *vm.VM) v1.VM {
 // before anything runs, so no change is pending.
 func isStopped(s hv.State) bool { return !vm.IsOn(s) && s != hv.StateCrashed }
 
-func (s *VMs) details(v *vm.VM) v1.VMDetails {
-	d := v1.VMDetails{VM: s.describe(v), Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: s.cpuTime(v)}
+// VMs returns the VMs on this node, without version and load.
+func (l *Local) VMs() (all []v1.VM) {
+	for _, v := range l.node.VMs.List() {
+		all = append(all, statusOf(v, v.Status()))
+	}
+	return all
+}
+
+// VMDetails returns a VM on this node with its counters. It has no version, and of the load only
+// the dynamic memory.
+func (l *Local) VMDetails(name string) (v1.VMDetails, error) {
+	v, err := l.node.VMs.Find(name)
+	if err != nil {
+		return v1.VMDetails{}, err
+	}
+	x := statusOf(v, v.Status())
+	x.Load.Dynamic = load.DynamicMemory(v)
+	return l.withCounters(v, x), nil
+}
+
+// withCounters adds the counters and the crash report to x, which describes v.
+func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
+	d := v1.VMDetails{VM: x, Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: l.cpuTime(v)}
 	if st := v.Status(); st.State == hv.StateCrashed && st.Reason.Report != nil {
 		d.Report = log.Printable(st.Reason.Report.String())
 	}
@@ -69,7 +97,7 @@ func (s *VMs) details(v *vm.VM) v1.VMDetails {
 		shown = v.Latest()
 	}
 	for i := range d.Definition.NICs {
-		mac, st, _ := s.node.Networks.NICStats(shown, i)
+		mac, st, _ := l.node.Networks.NICStats(shown, i)
 		t := traffic(st)
 		d.NICs = append(d.NICs, v1.NICTraffic{
 			MAC: mac.String(), Sent: t.Sent, Received: t.Received, Dropped: t.Dropped,
@@ -87,8 +115,8 @@ func emptyDetails(v v1.VM) v1.VMDetails {
 	}
 }
 
-func (s *VMs) cpuTime(v *vm.VM) v1.CPUTime {
-	st, hz := v.Machine().Stats(), float64(max(s.node.TSCHz(), 1))
+func (l *Local) cpuTime(v *vm.VM) v1.CPUTime {
+	st, hz := v.Machine().Stats(), float64(max(l.node.TSCHz(), 1))
 	t := v1.CPUTime{Guest: float64(st.GuestTicks) / hz, Host: float64(st.HostTicks) / hz, Exits: map[string]uint64{}}
 	for kind, n := range st.Exits {
 		if n > 0 {

@@ -1,19 +1,13 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	"ringo/frontend/facts"
 )
-
-// pendingText describes a change that is not in effect yet.
-func pendingText(c v1.PendingChange) string {
-	return fmt.Sprintf("%s: %s -> %s (%s)", c.Key, cmp.Or(c.Old, "none"), cmp.Or(c.New, "none"), cmp.Or(c.Reason, "at the next start"))
-}
 
 // pendingHint is for a list of VMs.
 func pendingHint(n int) string {
@@ -28,6 +22,6 @@ func pendingHint(n int) string {
 func printPending(cmd *cobra.Command, c *client.Client, name string) {
 	v, _ := c.VMs().Get(cmd.Context(), name)
 	for _, change := range v.Pending {
-		fmt.Fprintln(cmd.OutOrStdout(), "  pending:", oneLine(pendingText(change)))
+		fmt.Fprintln(cmd.OutOrStdout(), "  pending:", oneLine(facts.Pending(change)))
 	}
 }

@@ -19,8 +19,13 @@ vms:
 	for _, v := range vms {
 		require.NoError(t, v.Start())
 	}
-	require.Regexp(t, `(?s)guest memory +256M\n.*backing +64M reserved, \S+ of swap, 192M unbacked`, showVM(nil, vms[0]))
-	require.NotContains(t, showVM(nil, vms[1]), "demand")
+	show := func(name string) string {
+		r, err := showVM(t.Context(), New(Config{Node: n}), []string{name})
+		require.NoError(t, err)
+		return r.text
+	}
+	require.Regexp(t, `(?s)guest memory +256M\n.*backing +64M reserved, \S+ of swap, 192M unbacked`, show("dyn"))
+	require.NotContains(t, show("fixed"), "demand")
 	text := nodeMemory(n, vms)
 	require.Regexp(t, `memory-unbacked +1G, 832M free\nNAME +ASSIGNED .* SWAPPED\ndyn `, text)
 	require.NotContains(t, text, "fixed")

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/node/vm"
 )
@@ -19,7 +19,7 @@ var vmName = []arg{{"NAME", argVM}}
 // vmCommands are the commands about VMs.
 var vmCommands = []command{
 	{name: "vm list", help: "lists the VMs", run: listVMs},
-	{name: "vm show", args: vmName, required: 1, help: "shows a VM's definition and state", run: forVM(showVM)},
+	{name: "vm show", args: vmName, required: 1, help: "shows a VM's definition and state", run: showVM},
 	{name: "vm start", args: vmName, required: 1, help: "starts a VM", run: act(v1.ActionStart, "started")},
 	{name: "vm shutdown", args: vmName, required: 1, help: "presses the power button: the guest shuts down",
 		run: shutdownVM},

@@ -1,3 +1,3 @@
-// Package facts describes pools, volumes, networks and dynamic memory in words, as rows of a label
-// and a text. ringoctl and the console both print them.
+// Package facts describes VMs, pools, volumes, networks and dynamic memory as rows of a label and
+// a text. ringoctl and the console both print them.
 package facts

@@ -4,24 +4,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
-	"strconv"
-	"time"
-
-	"go.yaml.in/yaml/v4"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
-	"ringo/internal/limits"
-	"ringo/internal/yamltext"
 )
 
 func defineRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/vms", "create-vm", "Define a VM; it is not started")),
 		func(_ context.Context, in *newDefinition) (*body[v1.VM], error) {
-			text, err := in.text(c)
+			text, err := c.Settings.TextOf(&in.Body, in.RawBody)
 			if err != nil {
 				return nil, err
 			}
@@ -36,7 +29,7 @@ func defineRoutes(r *routes, c *control.Control) {
 			if in.Body.Name != in.Name {
 				return nil, fault.New(http.StatusUnprocessableEntity, "the definition has the name "+in.Body.Name, "POST /v1/vms/NAME/rename gives a VM another name")
 			}
-			text, err := in.text(c)
+			text, err := c.Settings.TextOf(&in.Body, in.RawBody)
 			if err != nil {
 				return nil, err
 			}
@@ -100,54 +93,4 @@ func defineRoutes(r *routes, c *control.Control) {
 type newDefinition struct {
 	Body    v1.Definition
 	RawBody []byte
-}
-
-// text is the definition as an entry of vms in ringo.yaml. The keys are the same, and JSON is YAML,
-// so only the style changes.
-func (d *newDefinition) text(c *control.Control) ([]byte, error) {
-	top, err := yamltext.Parse(d.RawBody, limits.DefinitionValues)
-	if err != nil {
-		return nil, fault.New(http.StatusUnprocessableEntity, "the definition is refused: "+err.Error(), "")
-	}
-	plain(top)
-	for i := 0; i+1 < len(top.Content); i += 2 {
-		if top.Content[i].Value == "start-delay" {
-			delay := time.Duration(d.Body.StartDelay * float64(time.Second))
-			top.Content[i+1] = &yaml.Node{Kind: yaml.ScalarNode, Value: delay.String()}
-		}
-	}
-	text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
-	if err != nil {
-		return nil, err
-	}
-	return c.Settings.Tidy(d.Body.Name, text)
-}
-
-// sizeKeys are the keys whose values are bytes.
-var sizeKeys = []string{"memory", "memory-min", "memory-max", "scrollback", "ram", "rate"}
-
-// plain removes quotes, braces and empty values, and gives sizes their units.
-func plain(n *yaml.Node) {
-	n.Style = 0
-	var kept []*yaml.Node
-	for i, c := range n.Content {
-		if n.Kind == yaml.MappingNode {
-			if i%2 == 1 {
-				continue
-			}
-			value := n.Content[i+1]
-			plain(value)
-			c.Style = 0
-			if bytes, err := strconv.ParseUint(value.Value, 10, 64); err == nil && slices.Contains(sizeKeys, c.Value) {
-				value.Tag, value.Value = "", bundle.FormatSize(bytes)
-			}
-			if value.Value != "" || len(value.Content) > 0 {
-				kept = append(kept, c, value)
-			}
-			continue
-		}
-		plain(c)
-		kept = append(kept, c)
-	}
-	n.Content = kept
 }

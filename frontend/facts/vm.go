@@ -1,0 +1,246 @@
+package facts
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
+)
+
+// Style selects the format of the few values that ringoctl and the console print differently.
+// Scripts parse them, so each front end keeps its own.
+type Style int
+
+// The styles.
+const (
+	Ringoctl Style = iota
+	Console
+)
+
+// pick returns the text for the style.
+func (s Style) pick(ringoctl, console string) string {
+	if s == Console {
+		return console
+	}
+	return ringoctl
+}
+
+// vmWriter writes the rows of "vm show".
+type vmWriter struct {
+	Writer
+	style Style
+}
+
+// VM describes the state, the definition and the devices of a VM.
+func (w Writer) VM(v *v1.VMDetails, style Style) {
+	x := vmWriter{w, style}
+	x.state(&v.VM)
+	x.resources(&v.VM)
+	x.boot(&v.Definition)
+	x.options(&v.Definition)
+	x.devices(v)
+}
+
+// CPUTime describes a VM's CPU time and its exits by reason.
+func (w Writer) CPUTime(t *v1.CPUTime) {
+	w.row("cpu time", fmt.Sprintf("%.3gs in the guest, %.3gs for it", t.Guest, t.Host))
+	for _, kind := range slices.Sorted(maps.Keys(t.Exits)) {
+		w.row("exits "+kind, fmt.Sprint(t.Exits[kind]))
+	}
+}
+
+// value writes a row, with a dash for an empty value.
+func (w vmWriter) value(label string, value any) { w.Row(label, cmp.Or(fmt.Sprint(value), "-")) }
+
+// size formats a configured size, which the console does not round.
+func (w vmWriter) size(n uint64) string { return w.style.pick(w.Size(n), bundle.FormatSize(n)) }
+
+func (w vmWriter) state(v *v1.VM) {
+	w.value("name", v.Name)
+	w.row("tags", strings.Join(v.Latest().Tags, ", "))
+	for line := range strings.Lines(v.Latest().Notes) {
+		w.value("notes", strings.TrimSpace(line))
+	}
+	state, end := v.State, LastEnd(v, w.style, w.size)
+	if w.style == Console || v.Waiting == v1.WaitingForMemory {
+		state = join(", ", state, v.Waiting)
+	} else {
+		end = join("; ", v.Waiting, end)
+	}
+	w.value("state", state)
+	w.value("uptime", Uptime(v))
+	w.value("last end", end)
+	w.value("starts", v.Starts)
+	for _, change := range v.Pending {
+		w.value("pending", Pending(change))
+	}
+	if v.Definition.Agent {
+		w.value("addresses", strings.Join(v.Addresses, ", "))
+	}
+}
+
+func (w vmWriter) resources(v *v1.VM) {
+	d := &v.Definition
+	w.value("machine", d.Machine)
+	w.value("memory", w.size(d.Memory)+w.style.pick(", "+w.Size(v.Load.Memory)+" in use", ""))
+	if least, most := cmp.Or(d.MemoryMin, d.Memory), cmp.Or(d.MemoryMax, d.Memory); least < most {
+		w.value("memory-min", w.size(least))
+		w.value("memory-max", w.size(most))
+		w.value("memory-buffer", fmt.Sprint(*cmp.Or(d.MemoryBuffer, new(bundle.DefaultMemoryBuffer)), "%"))
+		w.value("memory-weight", cmp.Or(d.MemoryWeight, bundle.DefaultMemoryWeight))
+		w.value("memory-group", d.MemoryGroup)
+	}
+	w.DynamicMemory(v.Load.Dynamic)
+	w.value("vcpus", d.VCPUs)
+	if d.VCPUsMax != 0 {
+		w.value("vcpus-max", d.VCPUsMax)
+	}
+	w.value("cpu-weight", d.CPUWeight)
+	limit := ""
+	if d.CPUCap != 0 {
+		limit = fmt.Sprintf("%d %% of one CPU", d.CPUCap)
+	}
+	w.value("cpu-cap", limit)
+}
+
+func (w vmWriter) boot(d *v1.Definition) {
+	if d.Firmware != "" {
+		w.value("firmware", d.Firmware)
+		w.value("secure-boot", w.style.pick(yesOrNo(d.SecureBoot), fmt.Sprint(d.SecureBoot)))
+		w.value("boot-order", cmp.Or(strings.Join(d.BootOrder, ", "), "disk, cdrom"))
+		w.value("uuid", d.UUID)
+	} else {
+		w.value("kernel", cmp.Or(d.Kernel, "installed on disk 0")+w.style.pick("", " (boot-protocol "+d.BootProtocol+")"))
+		w.value("initrd", d.Initrd)
+		w.value("cmdline", d.Cmdline)
+	}
+	for _, m := range d.Modules {
+		w.value("module", strings.TrimSpace(m.File+" "+m.Cmdline))
+	}
+	autostart := yesOrNo(d.Autostart)
+	if d.Autostart && w.style == Console {
+		autostart += fmt.Sprintf(", order %d, delay %s", d.StartOrder, duration(d.StartDelay))
+	}
+	w.value("autostart", autostart)
+	w.value("on-crash", d.OnCrash)
+	w.value("on-poweroff", d.OnPoweroff)
+}
+
+func (w vmWriter) options(d *v1.Definition) {
+	w.value("scrollback", w.size(d.Console.Scrollback))
+	w.value("clock", d.Clock)
+	if d.ClockPause != string(bundle.ClockCatchUp) {
+		w.row("clock-pause", d.ClockPause)
+	}
+	if d.CPUID.Baseline != bundle.BaselineHost {
+		w.row("cpuid baseline", d.CPUID.Baseline)
+	}
+	w.value("cpuid hidden", strings.Join(d.CPUID.Hide, ", "))
+	if d.Vsock {
+		w.value("vsock", d.Vsock)
+	}
+	w.value("debug-exit", d.DebugExit)
+}
+
+func (w vmWriter) devices(v *v1.VMDetails) {
+	d := &v.Definition
+	for i, k := range d.Disks {
+		t := v.Disks[i]
+		w.value(fmt.Sprint("disk ", i), fmt.Sprintf("%s; %d reads, %d writes", w.disk(&k), t.Reads, t.Writes))
+	}
+	if c := d.CloudInit; c != nil {
+		w.value("cloud-init", join(", ", "a disk behind these, for "+cmp.Or(c.Hostname, "the guest"), strings.Join(c.Address, ", ")))
+	}
+	for i, c := range d.CDROMs {
+		w.value(fmt.Sprint("cdrom ", i), bundle.CDROM(c).Source())
+	}
+	for i, n := range d.NICs {
+		t := v.NICs[i]
+		w.value(fmt.Sprint("nic ", i), fmt.Sprintf("%s; %d frames sent, %d received, %d dropped", w.nic(&n, t.MAC), t.Sent, t.Received, t.Dropped))
+	}
+}
+
+// disk describes a disk's backend and its non-default options.
+func (w vmWriter) disk(d *v1.DefinedDisk) string {
+	text := w.size(d.RAM) + " in RAM"
+	if d.RAM == 0 {
+		text = (&bundle.Disk{Image: d.Image, Device: d.Device, Volume: d.Volume, SAN: d.SAN}).Source()
+	}
+	text = join(", ", text, unlessVirtio(d.Bus))
+	if d.ReadOnly {
+		text += ", read-only"
+	}
+	return text
+}
+
+// nic describes a NIC's network, its address and its non-default options.
+func (w vmWriter) nic(n *v1.DefinedNIC, mac string) string {
+	text := join(", ", "network "+n.Network, mac, unlessVirtio(n.Model))
+	if n.VLAN != 0 {
+		text += fmt.Sprint(", VLAN ", n.VLAN)
+	}
+	if n.Isolated {
+		text += ", isolated"
+	}
+	if len(n.Addresses) > 0 {
+		text += ", only " + strings.Join(n.Addresses, " ")
+	}
+	if n.Rate != 0 {
+		text += ", at most " + w.size(n.Rate) + "/s"
+	}
+	return text
+}
+
+// Uptime returns how long a VM has been running or paused, or "" if it is off.
+func Uptime(v *v1.VM) string {
+	if v.State != v1.StateRunning && v.State != v1.StatePaused {
+		return ""
+	}
+	return duration(v.Uptime).Round(time.Second).String()
+}
+
+// LastEnd returns why a VM is stopped, when it restarts, and how much memory it still holds.
+func LastEnd(v *v1.VM, style Style, size func(uint64) string) string {
+	var restart, held string
+	if at := v.RestartAt; at != nil {
+		restart = "starts again " + style.pick("at "+at.Local().Format(time.TimeOnly), "in "+time.Until(*at).Round(time.Second).String())
+	}
+	if v.Held > 0 {
+		held = size(v.Held) + " still held by a run that did not stop in time"
+	}
+	return join("; ", v.Reason, restart, held)
+}
+
+// Pending describes a change that is not in effect yet.
+func Pending(c v1.PendingChange) string {
+	return fmt.Sprintf("%s: %s -> %s (%s)", c.Key, cmp.Or(c.Old, "none"), cmp.Or(c.New, "none"), cmp.Or(c.Reason, "at the next start"))
+}
+
+// unlessVirtio returns a disk's bus or a NIC's model, or "" for the default.
+func unlessVirtio(kind string) string {
+	if kind == "virtio" {
+		return ""
+	}
+	return kind
+}
+
+// join is strings.Join without the empty parts.
+func join(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), separator)
+}
+
+func duration(seconds float64) time.Duration {
+	return time.Duration(seconds * float64(time.Second)).Round(time.Microsecond)
+}
+
+func yesOrNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
