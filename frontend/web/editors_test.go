@@ -20,10 +20,11 @@ import (
 	"ringo/testkit/tier"
 )
 
-// submit presses a dialog's main button, and waits until that has succeeded.
+// submit presses a dialog's main button, and waits until that dialog has closed. Another may follow at once.
 func submit(p *browser.Page) {
+	p.Wait(`(window.submitted = [...document.querySelectorAll("dialog")].at(-1))`)
 	p.Click("dialog :is(.main, .danger)")
-	p.Wait(noDialog)
+	p.Wait(`!window.submitted?.isConnected`)
 }
 
 // refused presses it, and waits for an error in the dialog.
