@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
-
 	"ringo/cluster/agent"
+	"ringo/internal/yamltext"
 	"ringo/storage/clusterpool"
 )
 
@@ -66,7 +65,8 @@ func writtenVolumes(definition string) (volumes []string) {
 			ReadOnly string `yaml:"read-only"`
 		}
 	}
-	_ = yaml.Load([]byte(definition), &d) // what could be read counts
+	text := []byte(definition)
+	_ = yamltext.Decode(text, yamltext.ConfigValues(text), &d) // what could be read counts
 	for _, k := range d.Disks {
 		if k.Volume != "" && !slices.Contains([]string{"true", "yes", "on", "y"}, strings.ToLower(strings.TrimSpace(k.ReadOnly))) {
 			volumes = append(volumes, strings.TrimSpace(k.Volume))

@@ -22,7 +22,7 @@ const (
 	introduction  = `# Limits of input
 
 A node and ` + "`ringoctl`" + ` check these limits while they read, before any work. A refusal names the limit.
-The limits of VMs and clusters are in [features](features.md). This page is generated from ` + "`internal/limits`" + `.
+The limits of settings are in [ringo.yaml](bundle.md), and in the rules for [VMs](vm-rules.md), [storage](storage-rules.md), [nodes](node-rules.md) and [clusters](cluster-rules.md). This page is generated from ` + "`internal/limits`" + `.
 `
 )
 

@@ -2,7 +2,9 @@ package yamltext
 
 import (
 	"bytes"
+	"encoding/binary"
 	"strings"
+	"unicode/utf16"
 
 	"ringo/internal/limits"
 )
@@ -36,15 +38,30 @@ const byteOrderMark = "\uFEFF"
 
 func scan(text []byte, most int) *scanner {
 	s := &scanner{
-		text: bytes.TrimPrefix(text, []byte(byteOrderMark)), line: 1, indents: []int{-1}, keyAllowed: true, keyStart: -1, values: 1, most: most,
-	}
-	if s.has("\xff\xfe") || s.has("\xfe\xff") { // UTF-16
-		s.assumeWorst()
+		text: asUTF8(text), line: 1, indents: []int{-1}, keyAllowed: true, keyStart: -1, values: 1, most: most,
 	}
 	for s.skipSpace(); s.more() && s.count() <= most && !s.tooDeep(); s.skipSpace() {
 		s.token()
 	}
 	return s
+}
+
+// asUTF8 returns a text without its byte order mark, in the encoding to which the library converts it.
+func asUTF8(text []byte) []byte {
+	var order binary.ByteOrder
+	switch {
+	case bytes.HasPrefix(text, []byte("\xff\xfe")):
+		order = binary.LittleEndian
+	case bytes.HasPrefix(text, []byte("\xfe\xff")):
+		order = binary.BigEndian
+	default:
+		return bytes.TrimPrefix(text, []byte(byteOrderMark))
+	}
+	units := make([]uint16, len(text)/2-1)
+	for i := range units {
+		units[i] = order.Uint16(text[2+2*i:])
+	}
+	return []byte(string(utf16.Decode(units)))
 }
 
 func (s *scanner) tooDeep() bool { return max(len(s.indents)-1, len(s.brackets)) > limits.YAMLDepth }
@@ -122,12 +139,7 @@ func (s *scanner) giveUp() {
 	if end := bytes.IndexByte(rest, '\n') + 1; end > 0 && end < len(rest) && s.count()+2*len(rest) > s.most {
 		s.text, s.cut = s.text[:s.at+end], true
 	}
-	s.assumeWorst()
-}
-
-func (s *scanner) assumeWorst() {
-	rest := s.text[s.at:]
-	if bytes.Contains(rest, []byte("%TAG")) || bytes.Contains(rest, []byte("%\x00T\x00A\x00G")) {
+	if rest = s.text[s.at:]; bytes.Contains(rest, []byte("%TAG")) {
 		s.directives += len(rest)
 	}
 	s.values, s.at = s.count()+2*len(rest), len(s.text)
@@ -157,8 +169,10 @@ func (s *scanner) token() {
 		s.blockScalar()
 	case s.is(s.at, `"'`):
 		s.quotedScalar(c)
-	case s.is(s.at, "!&*"):
-		s.property()
+	case c == '!':
+		s.tag()
+	case c == '&' || c == '*':
+		s.anchor()
 	default:
 		s.plainScalar()
 	}
@@ -215,16 +229,39 @@ func (s *scanner) indicator(c byte) {
 	s.at++
 }
 
-// property passes over a tag, an anchor or an alias with an ordinary name.
-func (s *scanner) property() {
+// tagBytes are those of a tag, unless it is verbatim.
+const tagBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_;/?:@&=+$.!~*'()%"
+
+func (s *scanner) tag() {
 	s.mayBeKey()
-	if s.has("!!") {
-		s.at++
-	}
-	for s.at++; s.is(s.at, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"); {
-		s.at++
+	if s.has("!<") {
+		for s.at += 2; s.is(s.at, tagBytes+"[{,]}"); {
+			s.at++
+		}
+		if s.has(">") {
+			s.at++
+		}
+	} else {
+		for s.is(s.at, tagBytes) {
+			s.at++
+		}
 	}
 	if !s.blank(s.at) && !s.is(s.at, ",]}") {
+		s.giveUp()
+	}
+}
+
+// anchor passes over an anchor or an alias. Colons at its end are not part of it.
+func (s *scanner) anchor() {
+	s.mayBeKey()
+	s.at++
+	start := s.at
+	for at := start; at < len(s.text) && s.text[at] > ' ' && s.text[at] <= '~' && !s.is(at, "[{,]}"); at++ {
+		if s.text[at] != ':' {
+			s.at = at + 1
+		}
+	}
+	if s.at == start || !s.blank(s.at) && !s.is(s.at, ":,]}") {
 		s.giveUp()
 	}
 }

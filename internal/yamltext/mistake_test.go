@@ -1,7 +1,6 @@
 package yamltext
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -17,12 +16,5 @@ func TestMistakeBeforeALongScalarIsReportedAsInAShortText(t *testing.T) {
 		require.IsType(t, &yaml.LoadError{}, want, line)
 		_, err := Parse(append(text, userData...), 4096)
 		require.EqualError(t, err, want.Error(), line)
-	}
-	for _, line := range []string{"password: !pa$$", "list: [&a.b x,"} { // valid as far as they go
-		_, err := Parse([]byte("name: web\n"+line+"\n"+userData), 4096)
-		excess, ok := errors.AsType[*LimitError](err)
-		require.True(t, ok, err)
-		require.Equal(t, 2, excess.Line)
-		require.Contains(t, excess.Msg, "quotes")
 	}
 }

@@ -36,21 +36,38 @@ func ConfigValues(text []byte) int {
 // Parse returns the top node of a text with one document of at most so many values. Aliases are not
 // expanded. An error is a *LimitError, a *yaml.LoadError or one of this package's.
 func Parse(text []byte, values int) (*yaml.Node, error) {
+	if err := check(text, values); err != nil {
+		return nil, err
+	}
+	return load(text)
+}
+
+// Decode is yaml.Load for a text of at most so many values, without aliases. It is for what a node has
+// written, whose mappings may have any number of keys.
+func Decode(text []byte, values int, out any) error {
+	if err := check(text, values); err != nil {
+		return err
+	}
+	return yaml.Load(text, out, yaml.WithPlugin(depthLimit{}))
+}
+
+// check counts a text, and returns the limit that it exceeds.
+func check(text []byte, values int) error {
 	switch s := scan(text, values); {
 	case s.directives > limits.YAMLDirectiveBytes:
-		return nil, &LimitError{Line: s.line, Msg: fmt.Sprintf("the directives have more than %d bytes", limits.YAMLDirectiveBytes)}
+		return &LimitError{Line: s.line, Msg: fmt.Sprintf("the directives have more than %d bytes", limits.YAMLDirectiveBytes)}
 	case s.tooDeep():
-		return nil, &LimitError{Line: s.line, Msg: errDepth.Error(), Depth: true}
+		return &LimitError{Line: s.line, Msg: errDepth.Error(), Depth: true}
 	case s.count() > values:
-		return nil, &LimitError{Line: s.line, Msg: fmt.Sprintf("the text has more than %d keys and values", values)}
+		return &LimitError{Line: s.line, Msg: fmt.Sprintf("the text has more than %d keys and values", values)}
 	case s.cut:
 		_, err := load(s.text)
 		if mistake, ok := errors.AsType[*yaml.LoadError](err); ok && mistake.Mark.Line <= s.line { // not at the cut
-			return nil, err
+			return err
 		}
-		return nil, &LimitError{Line: s.line, Msg: "a text of this length may have no unusual tag, anchor or marker; put the value in quotes"}
+		return &LimitError{Line: s.line, Msg: "a misplaced marker or bracket; put the value in quotes"}
 	}
-	return load(text)
+	return nil
 }
 
 // load parses a text whose values were counted.

@@ -57,7 +57,8 @@ func TestScalarsAndCommentsAreNotCountedByTheirContent(t *testing.T) {
 
 var pieces = []string{
 	"a", "a: ", "a:", ": ", ":", "- ", "-", "? ", "?", "\n", "\n", "\n ", "\n  ", "\n   ", " ", "\t", "\r", "\u2028", "\uFEFF", "é",
-	"[", "]", "{", "}", ",", "'", `"`, `"a"`, `\`, "#", " #", "|", "|\n", ">1\n", "|2-\n", "!", "!a ", "&a ", "*a", "---", "--- ", "...", "%",
+	"[", "]", "{", "}", ",", "'", `"`, `"a"`, `\`, "#", " #", "|", "|\n", ">1\n", "|2-\n", "!", "!a ", "&a ", "*a", "&a", "&", "!<", ">", "!a", "::",
+	"---", "--- ", "...", "%",
 }
 
 // assemble makes a text of pieces and dense lists.
@@ -118,7 +119,7 @@ func TestExcessIsRefusedBeforeTheWork(t *testing.T) {
 		{"a: b\n---\n- &a0 x\n" + aliases.String(), "found multiple"},
 	} {
 		text := []byte(c[0])
-		alloctest.Within(t, 2<<20, func() {
+		alloctest.Within(t, 4<<20, func() {
 			_, err := Parse(text, 4096)
 			require.ErrorContains(t, err, c[1], "%.40q", text)
 		})

@@ -13,6 +13,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/internal/yamltext"
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/pool"
@@ -130,8 +131,8 @@ func (c *Clone) copyName(volume string) (string, error) {
 // that it gets new ones. It does not start with the node, since the guest still has the original's IP
 // addresses and jobs.
 func (c *Clone) rename(text []byte) ([]byte, error) {
-	var doc yaml.Node
-	if err := yaml.Load(text, &doc); err != nil {
+	top, err := yamltext.Parse(text, yamltext.ConfigValues(text))
+	if err != nil {
 		return nil, err
 	}
 	each := func(m *yaml.Node, f func(key string, value *yaml.Node) (keep bool)) {
@@ -143,7 +144,7 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		}
 		m.Content = kept
 	}
-	each(doc.Content[0], func(key string, value *yaml.Node) bool {
+	each(top, func(key string, value *yaml.Node) bool {
 		switch key {
 		case "name":
 			value.Value = c.name
@@ -170,8 +171,8 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 		}
 		return true
 	})
-	doc.Content[0].Content = append(doc.Content[0].Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "autostart"}, &yaml.Node{Kind: yaml.ScalarNode, Value: "false"})
-	return yaml.Dump(doc.Content[0], yaml.WithLineWidth(-1))
+	top.Content = append(top.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "autostart"}, &yaml.Node{Kind: yaml.ScalarNode, Value: "false"})
+	return yaml.Dump(top, yaml.WithLineWidth(-1))
 }
 
 // Definition is that of the clone.

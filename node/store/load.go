@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
-
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/node/inventory"
@@ -90,7 +88,7 @@ func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) {
 // that location with its disk's new name.
 func (s *Store) restoreNames(disks *hostdisk.Disks, at hostdisk.Location) hostdisk.Location {
 	var r record
-	if text, _ := readStored(at); yaml.Load(text, &r) != nil || r.Format != formatVersion {
+	if text, _ := readStored(at); r.decode(text) != nil || r.Format != formatVersion {
 		return at // read reports it
 	}
 	at, renamed := disks.RestoreNames(r.Inventory, at)

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"go.yaml.in/yaml/v4"
-
 	"ringo/api/bundle"
 	"ringo/api/keys"
 	"ringo/node/storage/hostdisk"
@@ -139,5 +137,5 @@ func findDevice(disks *hostdisk.Disks, name, seal string) (hostdisk.Location, er
 // isOriginal reports whether sealed settings remember a name as the disk that they lie on.
 func isOriginal(disks *hostdisk.Disks, at hostdisk.Location, name string, text []byte) bool {
 	var r record
-	return yaml.Load(text, &r) == nil && disks.Remembers(r.Inventory, name, at)
+	return r.decode(text) == nil && disks.Remembers(r.Inventory, name, at)
 }

@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/internal/oplock"
+	"ringo/internal/yamltext"
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
 	"ringo/node/log"
@@ -42,6 +43,11 @@ type record struct {
 	RotatedSeal string              `yaml:"rotated-seal,omitempty"` // the seal for a bundle with those keys
 	Trial       *Trial              `yaml:"trial,omitempty"`
 	Transfers   []Transfer          `yaml:"transfers,omitempty"`
+}
+
+// decode reads a record within limits: a guest may have written the disk that has the name in node.state.
+func (r *record) decode(text []byte) error {
+	return yamltext.Decode(text, yamltext.ConfigValues(text), r)
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -165,7 +171,7 @@ func (s *Store) read() (*record, error) {
 		return nil, nil
 	}
 	var r record
-	if err := yaml.Load(s.disk.Text(), &r); err != nil {
+	if err := r.decode(s.disk.Text()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
 	}
 	if r.Format != formatVersion {

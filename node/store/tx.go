@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
-
 	"ringo/api/bundle"
 	"ringo/config/settings"
+	"ringo/internal/yamltext"
 	"ringo/node/errdefs"
 )
 
@@ -59,7 +58,7 @@ func disksIn(name string, definition []byte) *bundle.VM {
 	var d struct {
 		Disks, CDROMs []struct{ Device, Volume string }
 	}
-	_ = yaml.Load(definition, &d) // what could be read counts
+	_ = yamltext.Decode(definition, yamltext.ConfigValues(definition), &d) // what could be read counts
 	v := &bundle.VM{Name: name}
 	for _, k := range append(d.Disks, d.CDROMs...) {
 		v.Disks = append(v.Disks, bundle.Disk{Device: strings.TrimSpace(k.Device), Volume: strings.TrimSpace(k.Volume)})
