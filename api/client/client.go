@@ -34,7 +34,7 @@ type Config struct {
 	// empty: that one itself.
 	Via string
 	// Retry is the wait before a broken transfer goes on; it grows with each try that
-	// does not help. 0: a second.
+	// does not help. It is also the unit of a busy node's Retry-After. 0: a second.
 	Retry time.Duration
 	// Dial opens the TCP connections; nil uses this machine's network.
 	Dial Dialer
@@ -185,18 +185,6 @@ func (c *Client) request(ctx context.Context, method, path string, body io.Reade
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	return r, err
-}
-
-// send returns the answer if it is a success.
-func (c *Client) send(r *http.Request) (*http.Response, error) {
-	a, err := c.http.Do(r)
-	if err != nil {
-		return nil, err
-	}
-	if a.StatusCode < http.StatusBadRequest {
-		return a, nil
-	}
-	return nil, refusal(a, r.Method+" "+r.URL.Path)
 }
 
 // maxRefusal has room for an error with all its problems, each character escaped.

@@ -115,10 +115,9 @@ func (c *Client) persist(ctx context.Context, f func() (progress bool, err error
 		if tries >= retries {
 			return fmt.Errorf("given up after %d tries: %w", tries, err)
 		}
-		select {
-		case <-time.After(time.Duration(tries) * c.retry):
-		case <-ctx.Done():
-			return ctx.Err()
+		busy, _ := errors.AsType[busyError](err)
+		if err := sleep(ctx, max(time.Duration(tries)*c.retry, busy.after)); err != nil {
+			return err
 		}
 	}
 }
@@ -133,6 +132,9 @@ func (f final) Unwrap() error { return f.error }
 
 // refused says whether trying again is no use.
 func refused(err error) bool {
+	if isBusy(err) {
+		return false
+	}
 	var e *v1.Error
 	return errors.Is(err, errLocal) || errors.As(err, new(final)) || errors.As(err, &e) && e.Status != http.StatusBadRequest && e.Status != http.StatusConflict
 }
@@ -153,6 +155,9 @@ const lookTime = 300 * time.Millisecond
 func (c *Client) wait(ctx context.Context, id string, progress func(done, total uint64)) error {
 	for {
 		t, err := c.Tasks().Get(ctx, id)
+		if isBusy(err) && ctx.Err() == nil {
+			continue // the task goes on
+		}
 		if err != nil {
 			return err
 		}
@@ -162,10 +167,8 @@ func (c *Client) wait(ctx context.Context, id string, progress func(done, total 
 		if over, err := t.End(); over {
 			return err
 		}
-		select {
-		case <-time.After(lookTime):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep(ctx, lookTime); err != nil {
+			return err
 		}
 	}
 }

@@ -26,6 +26,16 @@ func (s *Server) acquire(q *http.Request, class quota.Class, bytes uint64) (*quo
 	return s.gate.Acquire(q.Context(), who.Role, who.Name, class, bytes)
 }
 
+// failAdmission refuses a request that was not begun. No other 503 has Retry-After, so a client may
+// repeat one that has it, whatever its method.
+func failAdmission(w http.ResponseWriter, q *http.Request, err error) {
+	e := fault.Describe(asked(q), err)
+	if e.Status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", retryAfter)
+	}
+	reply(w, e.Status, e)
+}
+
 // disconnect returns a function that closes the connection of a request.
 func disconnect(q *http.Request) func() {
 	if c, ok := q.Context().Value(connKey{}).(*conn); ok {

@@ -18,7 +18,7 @@ import (
 func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Identity, to, path string) {
 	share, err := s.acquire(r, quota.Stream, baseCost)
 	if err != nil {
-		fail(w, r, err)
+		failAdmission(w, r, err)
 		return
 	}
 	defer share.Release()

@@ -27,7 +27,7 @@ type answer struct {
 // WriteHeader begins the answer.
 func (a *answer) WriteHeader(status int) {
 	a.begun = true
-	if (status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests) && a.Header().Get("Retry-After") == "" {
+	if status == http.StatusTooManyRequests && a.Header().Get("Retry-After") == "" {
 		a.Header().Set("Retry-After", retryAfter)
 	}
 	a.ResponseWriter.WriteHeader(status)
@@ -144,7 +144,7 @@ func (s *Server) authenticated(w http.ResponseWriter, r *http.Request) {
 	}
 	if c, ok := r.Context().Value(connKey{}).(*conn); ok {
 		if err := c.admit(who.Role); err != nil {
-			fail(w, r, err)
+			failAdmission(w, r, err)
 			return
 		}
 	}

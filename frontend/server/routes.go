@@ -173,7 +173,7 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 		}
 		share, err := r.server.acquire(q, quota.Stream, baseCost)
 		if err != nil {
-			fail(w, q, err)
+			failAdmission(w, q, err)
 			return
 		}
 		defer share.Release()
@@ -212,7 +212,7 @@ func (r *routes) serveWhole(w http.ResponseWriter, q *http.Request, op *huma.Ope
 		inner, record = s.recordRequest(inner, op)
 	}
 	if err != nil {
-		fail(b, q, err)
+		failAdmission(b, q, err)
 	} else {
 		f(b, inner)
 	}

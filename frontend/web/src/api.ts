@@ -65,8 +65,25 @@ export const url = <R extends Route>(route: R, ...[options]: Arguments<R>): stri
 
 const conflict = {found: "Somebody else has changed this since it was shown, so nothing was done", do: "Close this, look at how it is now, and try again."}
 
+// A 503 with Retry-After says that the node has not begun the request.
+const isBusy = (e: unknown): e is Refused => hasStatus(e, 503) && e.headers.has("Retry-After")
+const busyTries = 6
+
+// api sends a request, and repeats it while the node is busy.
 export async function api<R extends Route>(route: R, ...[options]: Arguments<R>): Promise<Answer<R>> {
-	const parts = (options ?? {}) as Parts
+	const given = (options ?? {}) as Parts
+	const parts = {...given, node: given.node ?? target.node} // the page may show another one meanwhile
+	for (let tries = 1; ; tries++) {
+		try {
+			return await send(route, parts)
+		} catch (e) {
+			if (!isBusy(e) || tries === busyTries) throw e
+			await pause(1000 * Math.min(Number(e.headers.get("Retry-After")) || 1, 30))
+		}
+	}
+}
+
+async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>> {
 	const {body, version} = parts
 	const headers: Record<string, string> = {}
 	if (body) headers["Content-Type"] = body instanceof Blob ? body.type || "application/octet-stream" : "application/json"
@@ -94,7 +111,8 @@ export const pause = (ms: number): Promise<void> => new Promise(done => setTimeo
 // finished waits for a task, and fails if that does.
 export async function finished(id: string, node?: string): Promise<Schema["Task"]> {
 	for (;; await pause(300)) {
-		const task = await api("GET /v1/tasks/{id}", {id, node})
+		const task = await api("GET /v1/tasks/{id}", {id, node}).catch(e => isBusy(e) ? null : Promise.reject(e))
+		if (!task) continue
 		if (task.state === "done") return task
 		if (task.state !== "running") throw new Error(`${task.what}: ${task.error?.found ?? task.state}`)
 	}
