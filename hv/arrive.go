@@ -103,6 +103,9 @@ func (a *Arrival) State(p []byte) error {
 	})
 }
 
+// StateCost returns the host memory that a state of n bytes takes in State: itself, and a copy of a section.
+func StateCost(n uint64) uint64 { return n + min(n, snapshot.MaxPayload) }
+
 // NewGeneration gives the guest another generation ID, after State: it is reverted, not migrated.
 func (a *Arrival) NewGeneration() error {
 	return a.vm.operate("arrive", func() error {

@@ -90,11 +90,11 @@ func New(h Host) (*Node, error) {
 	n.HA = n.VMs.HA()
 	n.Editor = &vm.Editor{VMs: n.VMs, Check: n.check, Extend: n.extend, Applied: n.trackDevices}
 	n.Rollback = rollback.New(rollback.Env{Life: life, Log: n.Log, Networks: n.Networks, Config: n.Config, Edit: n.Editor.Change})
-	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools})
+	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Heap: n.Memory.Account(admission.VMs)})
 	n.Editor.HasSnapshots = n.Snapshots.MayExist
 	n.Migrations = migration.New(migration.Env{
 		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: backends,
-		Snapshots: n.Snapshots.Count,
+		Snapshots: n.Snapshots.Count, Heap: n.Memory.Account(admission.VMs),
 	})
 	n.DiskMoves = &diskmove.Manager{
 		Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Disks: n.Disks, Snapshots: n.Snapshots.Count,

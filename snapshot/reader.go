@@ -80,6 +80,9 @@ func (r *Reader) section() (*Section, error) {
 		Repeat:   r.head[0] == tagRepeat,
 	}
 	var body bytes.Buffer // grows with what arrives, not with what size claims
+	if held, ok := r.r.(*bytes.Reader); ok {
+		body.Grow(min(int(size)+sumSize, held.Len()) + bytes.MinRead)
+	}
 	if _, err := io.CopyN(&body, r.r, int64(size)+sumSize); err != nil {
 		return nil, r.short(err)
 	}

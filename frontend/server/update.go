@@ -68,8 +68,8 @@ func (s *Server) withImage(w http.ResponseWriter, r *http.Request, use func(imag
 	case size < 0:
 		size = maxImage
 	}
-	if err := fault.Reserve(s.control.Heap, uint64(size), "the image"); err != nil {
-		return err
+	if !s.control.Heap.TakeBlock(uint64(size)) {
+		return fault.NoMemory("the image")
 	}
 	defer s.control.Heap.Give(uint64(size))
 	image := bytes.NewBuffer(make([]byte, 0, size+1+bytes.MinRead))

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,8 +12,8 @@ import (
 	"ringo/hv"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
-	"ringo/internal/oplock"
 	"ringo/memory"
+	"ringo/memory/budget"
 )
 
 // Incoming is a VM that can be received: an hv.Arrival.
@@ -54,8 +55,8 @@ const refusalExpiry = 24 * time.Hour
 // Destination receives VMs. The zero value with a Host is ready.
 type Destination struct {
 	Host Host
-
-	longOpening oplock.Mutex // held while a first message beyond shortOpening arrives
+	// Heap is charged for messages and buffers. It may be nil.
+	Heap *budget.Account
 
 	mu       sync.Mutex // protects the maps, which are by the ID of the migration
 	outcomes map[string]*outcome
@@ -94,6 +95,14 @@ func (t *Destination) begin(id string) (decide func(runs bool, err error), known
 		o.runs, o.err = runs, err
 		close(o.done)
 	}, nil
+}
+
+// checkID bounds the ID of a migration, which outcomes keeps for a day.
+func checkID(id string) error {
+	if len(id) > limits.MigrationID {
+		return fmt.Errorf("%w: an ID of %d bytes", ErrProtocol, len(id))
+	}
+	return nil
 }
 
 // record stores an outcome. The caller holds mu.
@@ -145,11 +154,10 @@ func (t *Destination) resolve(id string) (runs bool, err error) {
 	return known.runs, known.err
 }
 
-// shortOpening is the length of a first message that any number of connections may send at once.
+// shortOpening is the length of a first message that needs no charge, so that a full node answers questions.
 const shortOpening = 64 << 10
 
-// firstMessage reads what a connection is for. No VM is admitted yet, so nothing else bounds how many
-// of these are in memory.
+// firstMessage reads what a connection is for.
 func (t *Destination) firstMessage(l *stream) (kind, []byte, error) {
 	head, err := l.r.Peek(5)
 	if err != nil {
@@ -159,8 +167,12 @@ func (t *Destination) firstMessage(l *stream) (kind, []byte, error) {
 	case n > maxMessage:
 		return 0, nil, fmt.Errorf("%w: it began with a message of %d bytes", ErrProtocol, n)
 	case n > shortOpening:
-		t.longOpening.Lock()
-		defer t.longOpening.Unlock()
+		if err := l.charge(openingCopies*int(n), "the first message"); err != nil {
+			if _, broken := l.r.Discard(len(head) + int(n)); broken != nil {
+				return 0, nil, broken
+			}
+			return 0, nil, errors.Join(err, l.refuse(err))
+		}
 	}
 	return l.receive(nil)
 }
@@ -168,6 +180,8 @@ func (t *Destination) firstMessage(l *stream) (kind, []byte, error) {
 // Serve receives a VM, or answers a question, on a connection.
 func (t *Destination) Serve(c io.ReadWriter) error {
 	l := newStream(c)
+	l.heap = budget.From(t.Heap)
+	defer func() { l.heap.Give(l.heap.Used()) }()
 	k, p, err := t.firstMessage(l)
 	if err != nil {
 		return err
@@ -180,6 +194,9 @@ func (t *Destination) Serve(c io.ReadWriter) error {
 		if err := jsonscan.Unmarshal(p, limits.MigrationValues, &h); err != nil {
 			return fmt.Errorf("%w: %w", ErrProtocol, err)
 		}
+		if err := cmp.Or(checkID(h.ID), l.chargeDefinition(h.Definition)); err != nil {
+			return errors.Join(err, l.refuse(err))
+		}
 		return t.receive(l, &h)
 	}
 	return fmt.Errorf("%w: it began with %q", ErrProtocol, k)
@@ -190,6 +207,9 @@ func (t *Destination) reply(l *stream, k kind, p []byte) error {
 	var q question
 	if err := jsonscan.Unmarshal(p, limits.MigrationValues, &q); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
+	}
+	if err := checkID(q.ID); err != nil {
+		return errors.Join(err, l.refuse(err))
 	}
 	if name := t.Host.Name(); q.Node != name {
 		return l.refuse(fmt.Errorf("this is node %s, and the question is for %s", name, q.Node))
@@ -303,9 +323,14 @@ func (l *stream) refuse(err error) error {
 // receiveVM applies content until the VM's state has arrived and is loaded.
 func (l *stream) receiveVM(vm Incoming, content hv.Content, others *fanIn, pages *fetcher) error {
 	var in contentReader
+	l.heap.Force(contentCost) // the VM was admitted, and the next one sees this
+	l.takesState = true
+	defer func() { l.takesState = false }()
 	for {
 		k, p, err := in.receive(l, content)
-		if err != nil {
+		if errors.Is(err, budget.ErrExceeded) && k == kindState {
+			return errors.Join(err, l.refuse(err))
+		} else if err != nil {
 			return err
 		}
 		switch k {
@@ -314,7 +339,9 @@ func (l *stream) receiveVM(vm Incoming, content hv.Content, others *fanIn, pages
 		case kindRound:
 			err = l.sendNow(kindRound)
 		case kindPostponed:
-			err = pages.announced(p)
+			if err = l.charge(rangeCopies*len(p), "the ranges of post-copy"); err == nil {
+				err = pages.announced(p)
+			}
 		case kindState:
 			if err = pages.start(vm); err == nil {
 				err = vm.State(p)

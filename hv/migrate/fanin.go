@@ -60,6 +60,9 @@ func (t *Destination) serveJoin(l *stream, q question) error {
 	if f == nil {
 		return l.refuse(errEnded)
 	}
+	if err := l.charge(contentCost, "a further connection"); err != nil {
+		return l.refuse(err) // the source makes do with fewer
+	}
 	c, err := f.join(q.Connection)
 	if err != nil {
 		return l.refuse(err)

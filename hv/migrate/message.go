@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -11,8 +12,10 @@ import (
 	"sync"
 	"time"
 
+	"ringo/hv"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
+	"ringo/memory/budget"
 )
 
 // kind is the first byte of a message. The length follows in 4 bytes, little-endian, and then the
@@ -67,6 +70,10 @@ type stream struct {
 	compressor compressor
 	flushed    time.Time // by flushIfDue
 	listener   *listener // reads r, or nil
+
+	// Of a destination.
+	heap       *budget.Account // is emptied when the connection ends
+	takesState bool            // the VM's state may come next
 }
 
 // flushInterval is how long throttled content and zeroes of a disk may wait in the buffer.
@@ -188,11 +195,15 @@ func (l *stream) read(buf []byte) (kind, []byte, error) {
 	}
 	k, n := kind(head[0]), binary.LittleEndian.Uint32(head[1:])
 	limit := uint32(maxMessage)
-	if k == kindState {
+	if k == kindState && l.takesState {
 		limit = maxState
 	}
 	if n > limit {
 		return 0, nil, fmt.Errorf("%w: a message %q of %d bytes", ErrProtocol, k, n)
+	}
+	if n > maxMessage && !l.heap.TakeBlock(hv.StateCost(uint64(n))) {
+		_, err := l.r.Discard(int(n)) // the source reads the refusal only then
+		return k, nil, cmp.Or(err, noMemory("the VM's state"))
 	}
 	if uint32(len(buf)) < n {
 		buf = make([]byte, n)

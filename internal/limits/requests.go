@@ -26,6 +26,8 @@ const (
 	JSONValues = 8_192
 	// JSON values in a message of a live migration.
 	MigrationValues = 65_536
+	// Bytes of the ID of a live migration.
+	MigrationID = 256
 	// Levels of nesting in JSON.
 	JSONDepth = 32
 	// Bytes of the name of a field.

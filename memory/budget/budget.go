@@ -2,6 +2,7 @@ package budget
 
 import (
 	"errors"
+	"runtime"
 	"sync/atomic"
 )
 
@@ -15,7 +16,7 @@ type Source interface {
 	Give(n uint64)
 }
 
-// Account is the memory of one owner. Any goroutine may use it, and none ever waits. A nil
+// Account is the memory of one owner. Any goroutine may use it, and only TakeBlock waits. A nil
 // Account grants everything and counts nothing.
 type Account struct {
 	limit  atomic.Uint64
@@ -77,6 +78,19 @@ func (a *Account) Take(n uint64) bool {
 			return true
 		}
 	}
+}
+
+// largeBlock is more than the garbage collector's headroom on the smallest node.
+const largeBlock = 8 << 20
+
+// TakeBlock is Take for one allocation, by a caller that may wait. Before a large one it collects
+// garbage: the runtime would allocate first, while the last such block still takes the same memory.
+func (a *Account) TakeBlock(n uint64) bool {
+	ok := a.Take(n)
+	if ok && a != nil && n >= largeBlock {
+		runtime.GC()
+	}
+	return ok
 }
 
 // Force charges n bytes even beyond the budget, for what cannot be refused without losing data

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"ringo/hv/migrate"
+	"ringo/memory/budget"
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/store"
@@ -21,6 +22,7 @@ type Env struct {
 	Editor  *vm.Editor
 	Pools   *storage.Pools
 	Storage *storage.Backends
+	Heap    *budget.Account // is charged for the messages of incoming migrations
 	// Snapshots counts those of a VM.
 	Snapshots func(vm string) int
 }
@@ -36,6 +38,7 @@ type Manager struct {
 // New makes the manager of a node.
 func New(env Env) *Manager {
 	m := &Manager{env: env, records: env.Config.Store()}
+	m.target.Heap = env.Heap
 	m.target.Host = &destination{Env: &m.env, records: m.records, active: map[string]*incoming{}}
 	return m
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringo/internal/oplock"
+	"ringo/memory/budget"
 	"ringo/node/errdefs"
 	"ringo/node/health"
 	"ringo/node/log"
@@ -47,6 +48,7 @@ type Env struct {
 	VMs    *vm.Manager
 	Editor *vm.Editor
 	Pools  *storage.Pools
+	Heap   *budget.Account // is charged for the state of a VM during a revert
 }
 
 // Manager has the snapshots of a node's VMs. Any goroutine may use it.

@@ -10,6 +10,7 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/hv"
+	"ringo/memory/budget"
 	"ringo/node/errdefs"
 	"ringo/node/log"
 	"ringo/node/storage"
@@ -18,6 +19,9 @@ import (
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
+
+// ordinaryState is the length of a state that the charge of its task covers.
+const ordinaryState = 2 << 20
 
 // Revert gives a VM the definition, the disks and, if it has that, the memory of a snapshot. The
 // VM's current state is lost, and the snapshot stays.
@@ -45,6 +49,13 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	f, err := checkpoint.Open(d)
 	if err == nil {
 		err = m.checkRevert(ctx, s, &f.About)
+	}
+	if err == nil && f.About.State > ordinaryState {
+		if cost := hv.StateCost(f.About.State); m.env.Heap.TakeBlock(cost) {
+			defer m.env.Heap.Give(cost)
+		} else {
+			err = fmt.Errorf("%w: its state needs %d MiB", budget.ErrExceeded, cost>>20)
+		}
 	}
 	var v *vm.VM
 	if err == nil {

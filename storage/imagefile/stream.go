@@ -66,7 +66,7 @@ func (s *Stream) decompress(c *codec) error {
 	if err != nil {
 		return err
 	}
-	if !s.heap.Take(window + codecBytes) {
+	if !s.heap.TakeBlock(window + codecBytes) {
 		return fmt.Errorf("%w: %s needs %d MiB for this file; unpack it before the upload", budget.ErrExceeded, c.name, (window+codecBytes)>>20)
 	}
 	s.charged, s.Size = window+codecBytes, 0
