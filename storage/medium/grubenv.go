@@ -88,5 +88,5 @@ func (m *Medium) change(f func([]string) []string) error {
 	if len(text) > envSize {
 		return fmt.Errorf("%w: GRUB's note is full", ErrNone)
 	}
-	return m.write(m.env.at, []byte(text+strings.Repeat("#", envSize-len(text))))
+	return m.write(m.env, []byte(text+strings.Repeat("#", envSize-len(text))))
 }

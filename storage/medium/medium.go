@@ -64,19 +64,14 @@ func (m *Medium) Write(slot int, image []byte) error {
 	if uint64(len(image)) > p.size {
 		return fmt.Errorf("%w: it has %d bytes, and there are %d", ErrTooLarge, len(image), p.size)
 	}
-	all := make([]byte, p.size)
-	copy(all, image)
-	if err := m.write(p.at, all); err != nil {
+	if err := m.write(p, image); err != nil {
 		return err
 	}
-	back := make([]byte, p.size)
-	if _, err := block.Reader(m.disk).ReadAt(back, int64(p.at)); err != nil {
-		return err
+	same, err := m.holds(p, image)
+	if err == nil && !same {
+		err = errors.New("the disk to boot from does not hold what was written to it")
 	}
-	if !bytes.Equal(all, back) {
-		return errors.New("the disk to boot from does not hold what was written to it")
-	}
-	return nil
+	return err
 }
 
 // Check looks whether a file can be started by a boot loader and says that it is Ringo.
@@ -92,20 +87,53 @@ func Check(image []byte) error {
 	return nil
 }
 
-// write changes a range of a file. Files begin at multiples of 2048 bytes, and the disk may
-// have larger sectors.
-func (m *Medium) write(at uint64, p []byte) error {
-	sector := max(uint64(m.disk.Info().Sector), 512)
-	from, end := at/sector*sector, (at+uint64(len(p))+sector-1)/sector*sector
-	all := make([]byte, end-from)
-	if len(all) != len(p) {
-		if err := block.ReadAt(m.disk, all, from); err != nil {
+// pieceSize bounds the buffers for a file, whose size an uploaded image may dictate.
+const pieceSize = 256 << 10
+
+// eachPiece calls f for the pieces of a range. buf has the whole sectors from an offset on, and inRange
+// is the part of them that the range covers. Files begin at multiples of 2048 bytes, and the disk may have
+// larger sectors.
+func (m *Medium) eachPiece(r fileRange, f func(at uint64, buf, inRange []byte) error) error {
+	sector, end := max(uint64(m.disk.Info().Sector), 512), r.at+r.size
+	last := (end + sector - 1) / sector * sector
+	whole := make([]byte, min(pieceSize, r.size+2*sector))
+	for at := r.at / sector * sector; at < end; at += pieceSize {
+		buf := whole[:min(pieceSize, last-at)]
+		if err := f(at, buf, buf[max(r.at, at)-at:min(end-at, pieceSize)]); err != nil {
 			return err
 		}
 	}
-	copy(all[at-from:], p)
-	if err := block.WriteAt(m.disk, all, from); err != nil {
+	return nil
+}
+
+// write fills a range with content and then zeros, and flushes it.
+func (m *Medium) write(r fileRange, content []byte) error {
+	err := m.eachPiece(r, func(at uint64, buf, inRange []byte) error {
+		if len(inRange) != len(buf) {
+			if err := block.ReadAt(m.disk, buf, at); err != nil {
+				return err
+			}
+		}
+		n := copy(inRange, content)
+		clear(inRange[n:])
+		content = content[n:]
+		return block.WriteAt(m.disk, buf, at)
+	})
+	if err != nil {
 		return err
 	}
 	return block.Sync(m.disk)
+}
+
+// holds reports whether a range has content and then zeros.
+func (m *Medium) holds(r fileRange, content []byte) (bool, error) {
+	same := true
+	err := m.eachPiece(r, func(at uint64, buf, inRange []byte) error {
+		err := block.ReadAt(m.disk, buf, at)
+		n := min(len(inRange), len(content))
+		same = same && bytes.Equal(inRange[:n], content[:n]) && Blank(inRange[n:])
+		content = content[n:]
+		return err
+	})
+	return same, err
 }

@@ -25,18 +25,19 @@ func SetBundle(d block.Disk, bundle []byte) error {
 	if err != nil {
 		return ErrNotStock
 	}
-	room, head := make([]byte, size), make([]byte, min(m.images[0].size, 64<<10))
-	if _, err := block.Reader(d).ReadAt(room, int64(at)); err != nil {
+	room, head := fileRange{at, size}, make([]byte, min(m.images[0].size, 64<<10))
+	blank, err := m.holds(room, nil)
+	if err != nil {
 		return err
 	}
 	if _, err := block.Reader(d).ReadAt(head, int64(m.images[0].at)); err != nil {
 		return err
 	}
 	switch {
-	case !Blank(room) || Check(head) != nil:
+	case !blank || Check(head) != nil:
 		return ErrNotStock
-	case len(bundle) > len(room):
+	case uint64(len(bundle)) > size:
 		return fmt.Errorf("the node's bundle has %d KiB, and the stock image has room for %d; upload its files as volumes", len(bundle)>>10, size>>10)
 	}
-	return m.write(at, bundle)
+	return m.write(room, bundle)
 }
