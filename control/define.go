@@ -164,7 +164,22 @@ func (s *Settings) admit(d *draft, obstacles []v1.Problem, force bool) error {
 	if _, explained := errors.AsType[bundle.Problems](err); err != nil && !explained {
 		return fault.Fields(v1.Problem{Message: err.Error()})
 	}
-	return err
+	return d.locate(err)
+}
+
+// locate translates problems that the node found in its own ringo.yaml to the lines of the draft's
+// text. Other errors, and problems that involve other entries, are returned unchanged.
+func (d *draft) locate(err error) error {
+	wrong, _ := errors.AsType[bundle.Problems](err)
+	if len(wrong) == 0 || slices.ContainsFunc(wrong, func(p *bundle.Problem) bool { return p.VM != d.Name }) {
+		return err
+	}
+	var located bundle.Problems
+	for _, p := range wrong {
+		key := p.KeyInVM()
+		located = append(located, &bundle.Problem{Line: settings.LineOf(d.Source, d.Prefix+key), Key: key, Err: p.Err, Msg: p.Msg})
+	}
+	return fault.InText(located)
 }
 
 // stored completes a result from the VM as it is now.

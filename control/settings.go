@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
@@ -202,7 +202,7 @@ func (s *Settings) changeVM(ctx context.Context, name string, text []byte, pre v
 		err = s.member.Define(ctx, *known)
 	}
 	if err != nil {
-		return v1.VM{}, err
+		return v1.VM{}, d.locate(err)
 	}
 	if v, err := s.node.VMs.Find(name); err == nil {
 		s.node.VMs.AwaitHotplug(ctx, v)

@@ -42,15 +42,24 @@ func Parse(data []byte) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	return files.bundle(config)
+	return valid(files.bundle(config))
 }
 
-func (a *archive) bundle(config []byte) (*Bundle, error) {
+// valid returns the bundle only if it has no problems.
+func valid(b *Bundle, problems Problems) (*Bundle, error) {
+	if problems != nil {
+		return nil, problems
+	}
+	return b, nil
+}
+
+// bundle parses a ringo.yaml. With problems it returns the part that it could read.
+func (a *archive) bundle(config []byte) (*Bundle, Problems) {
 	config = plainText(config)
 	d := decoder{files: a}
 	b := d.bundle(config)
 	if len(d.problems) > 0 {
-		return nil, d.failure()
+		return b, d.failure()
 	}
 	b.files, b.config, b.Notes = a, config, d.notes
 	return b, nil
@@ -61,9 +70,11 @@ func (b *Bundle) Config() []byte { return b.config }
 
 // With gives a bundle of the same files with another ringo.yaml. An error is as that
 // of Parse.
-func (b *Bundle) With(config []byte) (*Bundle, error) {
+func (b *Bundle) With(config []byte) (*Bundle, error) { return valid(b.with(config)) }
+
+func (b *Bundle) with(config []byte) (*Bundle, Problems) {
 	if len(config) > MaxConfigSize {
-		return nil, Problems{{Err: ErrTooMuch, Msg: fmt.Sprintf("it has %d bytes, at most %d are allowed", len(config), MaxConfigSize)}}
+		return &Bundle{}, Problems{{Err: ErrTooMuch, Msg: fmt.Sprintf("it has %d bytes, at most %d are allowed", len(config), MaxConfigSize)}}
 	}
 	return b.files.bundle(config)
 }

@@ -35,20 +35,42 @@ type Problem struct {
 	Key  string // such as vms[0].memory; "": the file as a whole
 	Msg  string // what was found and what is allowed
 	Err  error  // its kind, one of this package's sentinels
+
+	// Generated marks a problem in a text that a program wrote, whose lines mean nothing to the user.
+	// Line is then 0, and Error names neither file nor line.
+	Generated bool
+	// VM names the VM in the Error of a generated problem. It is empty if the context does.
+	VM string
 }
 
-// Error returns "ringo.yaml:12: vms[0].memory: ...".
+// Error returns "ringo.yaml:12: vms[0].memory: ...", or "VM web: memory: ..." for a generated text.
 func (p *Problem) Error() string {
-	var s strings.Builder
-	s.WriteString(ConfigName)
-	if p.Line > 0 {
-		fmt.Fprintf(&s, ":%d", p.Line)
+	where, key := ConfigName, p.Key
+	switch {
+	case p.Generated && p.VM != "":
+		where, key = "VM "+p.VM, p.KeyInVM()
+	case p.Generated:
+		where = ""
+	case p.Line > 0:
+		where = fmt.Sprintf("%s:%d", ConfigName, p.Line)
 	}
-	if p.Key != "" {
-		s.WriteString(": " + p.Key)
+	parts := slices.DeleteFunc([]string{where, key}, func(s string) bool { return s == "" })
+	return strings.Join(append(parts, fmt.Sprint(p.Err), p.Msg), ": ")
+}
+
+// KeyInVM returns Key relative to its entry of vms: memory for vms[0].memory.
+func (p *Problem) KeyInVM() string {
+	if _, ok := p.vmIndex(); !ok {
+		return p.Key
 	}
-	fmt.Fprintf(&s, ": %v: %s", p.Err, p.Msg)
-	return s.String()
+	_, key, _ := strings.Cut(p.Key, ".")
+	return key
+}
+
+// vmIndex returns the entry of vms that the problem is in, if any.
+func (p *Problem) vmIndex() (i int, ok bool) {
+	n, _ := fmt.Sscanf(p.Key, "vms[%d]", &i)
+	return i, n == 1
 }
 
 // Unwrap returns the kind of the problem.
@@ -79,8 +101,7 @@ func (ps Problems) Unwrap() []error {
 func (ps Problems) VMs() []int {
 	var list []int
 	for _, p := range ps {
-		var i int
-		if n, _ := fmt.Sscanf(p.Key, "vms[%d]", &i); n == 1 && !slices.Contains(list, i) {
+		if i, ok := p.vmIndex(); ok && !slices.Contains(list, i) {
 			list = append(list, i)
 		}
 	}
@@ -100,17 +121,17 @@ func (ps Problems) first(omitted int) Problems {
 	})
 }
 
-// position says where a VM's keys stand in ringo.yaml.
+// position locates a VM's keys in ringo.yaml. It is zero if the user has not written them there.
 type position struct {
 	prefix string         // vms[3]
 	line   int            // of the definition
 	lines  map[string]int // by key without the prefix
 }
 
-// Problem makes an error about a key of the VM's definition, for those who
-// find out later that a value cannot be served: v.Problem("memory",
-// ErrTooMuch, "asked 8 GiB, the node has 2 GiB"). For a key that ringo.yaml
-// does not give, the line is that of the definition.
+// Problem returns an error about a key of the VM's definition, for a value that turns out to be
+// unusable after parsing: v.Problem("memory", ErrTooMuch, "asked 8 GiB, the node has 2 GiB"). For a
+// key that ringo.yaml omits, the line is that of the definition. If the user has not written the
+// definition, the problem is Generated.
 func (v *VM) Problem(key string, err error, format string, args ...any) *Problem {
 	line, ok := v.at.lines[key]
 	if !ok {
@@ -120,5 +141,5 @@ func (v *VM) Problem(key string, err error, format string, args ...any) *Problem
 	if key != "" {
 		full = strings.TrimPrefix(full+"."+key, ".")
 	}
-	return &Problem{Line: line, Key: full, Err: err, Msg: fmt.Sprintf(format, args...)}
+	return &Problem{Line: line, Key: full, Err: err, Msg: fmt.Sprintf(format, args...), Generated: line == 0}
 }

@@ -34,7 +34,7 @@ func problems(b *bundle.Bundle, inflate bool) (all bundle.Problems) {
 			}
 			if err != nil {
 				p := v.Problem("disks", bundle.ErrValue, "%s: %v", d.Image, err)
-				p.Key += fmt.Sprintf("[%d].image", j)
+				p.VM, p.Key = v.Name, p.Key+fmt.Sprintf("[%d].image", j)
 				all = append(all, p)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/hv/migrate"
 	"ringo/internal/limits"
 	"ringo/memory/budget"
@@ -64,8 +64,11 @@ func describe(asked string, err error, text string) *v1.Error {
 		return e
 	}
 	var wrong bundle.Problems
-	if errors.As(err, &wrong) {
+	if errors.As(err, &wrong) && len(wrong) > 0 {
 		e.Status, e.Do = Invalid, "fix the lines that it names; docs/reference/bundle.md has all keys"
+		if wrong[0].Generated {
+			e.Do = "fix the keys that it names; docs/reference/bundle.md has all keys"
+		}
 		e.Problems = new(shown(problemsOf(wrong)))
 		return e
 	}

@@ -33,7 +33,8 @@ func defineRoutes(r *routes, c *control.Control) {
 			if err != nil {
 				return nil, err
 			}
-			return bodyOf(c.Settings.ChangeVM(ctx, in.Name, text, in.check))
+			v, err := c.Settings.ChangeVM(ctx, in.Name, text, in.check)
+			return bodyOf(v, fault.WithoutLines(err, nil))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/vms/{name}", "delete-vm", "Delete a VM that is off, with its RAM disks; volumes stay"),
 		func(ctx context.Context, in *struct {

@@ -139,7 +139,7 @@ func merge(old *record, b *bundle.Bundle, l *log.Log) (*settings.Tree, error) {
 // parseValid parses a tree's text without the VMs that are not valid with the files of a bundle.
 // The error says what is wrong with those. If more is wrong, there is no result.
 func parseValid(b *bundle.Bundle, t *settings.Tree, text []byte) (valid *bundle.Bundle, invalid []string, err error) {
-	valid, err = b.With(text)
+	valid, err = b.WithGenerated(text)
 	wrong, ok := errors.AsType[bundle.Problems](err)
 	if !ok {
 		return valid, nil, err
@@ -149,7 +149,7 @@ func parseValid(b *bundle.Bundle, t *settings.Tree, text []byte) (valid *bundle.
 	}
 	rest, restErr := without(bytes.Clone(text), invalid)
 	if restErr == nil {
-		valid, restErr = b.With(rest)
+		valid, restErr = b.WithGenerated(rest)
 	}
 	if restErr != nil {
 		return nil, nil, errors.Join(err, restErr)

@@ -69,23 +69,24 @@ func disksIn(name string, definition []byte) *bundle.VM {
 // Change edits a copy of ringo.yaml.
 type Change func(*settings.Tree) error
 
-// Replacement validates a whole ringo.yaml, and gives the change to it. seen is the version that
-// it replaces, or Any.
-func (tx Tx) Replacement(text []byte, seen string) (Change, error) {
+// Replacement validates a whole ringo.yaml, and returns the change to it and the text as parsed.
+// seen is the version that it replaces, or Any.
+func (tx Tx) Replacement(text []byte, seen string) (Change, *bundle.Bundle, error) {
 	c := tx.c
 	if c.tree == nil {
-		return nil, errdefs.ErrNoSettings
+		return nil, nil, errdefs.ErrNoSettings
 	}
 	now, err := Secrets.Text(c.tree)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if seen != Any && seen != Version(now) {
-		return nil, fmt.Errorf("ringo.yaml: %w since it was read", ErrChanged)
+		return nil, nil, fmt.Errorf("ringo.yaml: %w since it was read", ErrChanged)
 	}
 	text = Secrets.Restore(text, c.tree)
-	if _, err := c.Bundle().With(text); err != nil {
-		return nil, err // with the line numbers of the user's text
+	written, err := c.Bundle().With(text)
+	if err != nil {
+		return nil, nil, err // with the line numbers of the user's text
 	}
 	return func(t *settings.Tree) error {
 		next, err := settings.Read(text)
@@ -93,7 +94,7 @@ func (tx Tx) Replacement(text []byte, seen string) (Change, error) {
 			*t = *next
 		}
 		return err
-	}, nil
+	}, written, nil
 }
 
 // Draft is a valid ringo.yaml that is not in effect.
@@ -135,7 +136,7 @@ func (tx Tx) Reparse(d *Draft) (err error) {
 	}
 	text, err := without(d.text, tx.c.invalid)
 	if err == nil {
-		d.Bundle, err = tx.Bundle().With(text)
+		d.Bundle, err = tx.Bundle().WithGenerated(text)
 	}
 	return err
 }

@@ -80,11 +80,7 @@ func (e *Editor) HandOver(name string) error {
 }
 
 func (e *Editor) define(name string, definition []byte, seen string, mode editMode) error {
-	err := e.edit(name, seen, mode, func(t *settings.Tree) error { return t.Put("vms", name, definition) })
-	if wrong, ok := errors.AsType[bundle.Problems](err); ok {
-		return fmt.Errorf("VM %s is not as it can be defined: %w", name, wrong)
-	}
-	return err
+	return e.edit(name, seen, mode, func(t *settings.Tree) error { return t.Put("vms", name, definition) })
 }
 
 func (e *Editor) remove(name, seen string, mode editMode) error {
@@ -148,11 +144,24 @@ func (e *Editor) amend(v *VM, owned bool, change func([]byte) ([]byte, error)) e
 func (e *Editor) Apply(text []byte, seen string) error {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()
-	change, err := tx.Replacement(text, seen)
+	d, err := replacement(tx, text, seen)
 	if err != nil {
 		return err
 	}
-	return e.commit(tx, 0, change)
+	return e.commitDraft(tx, 0, d)
+}
+
+// replacement is the draft of a whole ringo.yaml. Errors about the VMs that it changes name its lines.
+func replacement(tx store.Tx, text []byte, seen string) (*store.Draft, error) {
+	change, written, err := tx.Replacement(text, seen)
+	if err != nil {
+		return nil, err
+	}
+	d, err := draft(tx, 0, change)
+	if err == nil {
+		d.Bundle.UseLinesOf(written, tx.Bundle())
+	}
+	return d, err
 }
 
 // Change edits ringo.yaml. The definitions of VMs are taken as they are.
@@ -166,11 +175,7 @@ func (e *Editor) Change(change store.Change) error {
 func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()
-	change, err := tx.Replacement(text, seen)
-	if err != nil {
-		return nil, err
-	}
-	d, err := draft(tx, 0, change)
+	d, err := replacement(tx, text, seen)
 	if err == nil {
 		err = e.Check(tx, d.Bundle)
 	}
@@ -202,10 +207,14 @@ func assignIDs(t *settings.Tree, last, next []bundle.VM) bool {
 
 func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	d, err := draft(tx, mode, change)
-	if err == nil {
-		err = e.Check(tx, d.Bundle)
-	}
 	if err != nil {
+		return err
+	}
+	return e.commitDraft(tx, mode, d)
+}
+
+func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
+	if err := e.Check(tx, d.Bundle); err != nil {
 		return err
 	}
 	if mode&transferring == 0 {

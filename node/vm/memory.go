@@ -51,7 +51,7 @@ func fixedMemory(d *bundle.VM) uint64 {
 	return d.TotalMemory()
 }
 
-// refusal names the definition's line in an error of admission control, which may be nil.
+// refusal names the definition's memory key in an error of admission control, which may be nil.
 func refusal(d *bundle.VM, err error) error {
 	if err == nil {
 		return nil
