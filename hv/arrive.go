@@ -72,7 +72,7 @@ func (a *Arrival) ZeroDisk(i int, at, n uint64) error {
 
 // disk finds a disk by an untrusted index from the migration stream.
 func (a *Arrival) disk(i int) (block.Disk, error) {
-	c := a.board.cards
+	c := a.board.backends
 	if c == nil || i < 0 || i >= len(c.Disks) {
 		return nil, fmt.Errorf("%w: this VM has no disk %d", ErrConfig, i)
 	}

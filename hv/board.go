@@ -20,30 +20,30 @@ import (
 // board is the hardware of one VM while it is on: memory, vCPUs and devices. Callers of its
 // methods hold the VM's operation lock, unless a method says otherwise.
 type board struct {
-	vm      *VM
-	policy  *cpuid.Policy
-	efer    uint64 // bits that the guest may set in EFER
-	cr4     uint64 // and in CR4
-	clock   Clock
-	budget  *budget.Account // this run's charge to Config.Budget, or nil
-	meter   *devices.Meter
-	share   atomic.Pointer[vcpu.Share] // the definition's, or less during auto-converge
-	gate    *gate
-	stage2  memory.Stage2
-	layout  *layout.Layout
-	space   *memory.Space
-	pager   Pager // nil unless the VM is dynamic
-	waits   memoryWaits
-	backVM  vcpu.VM
-	pio     *devices.Bus
-	mmio    *devices.Bus
-	cpus    []*cpu           // also those that can be hot-added; see present
-	machine *machine.Machine // the devices and firmware tables
-	files   *Files           // the boot files, or nil
-	cards   *machine.Cards   // the backends of its disks and NICs, or nil
-	wire    *wire            // from the console to the first serial port
-	all     deviceList
-	waker   func(a *vcpu.Area) // wake, as a value that is made only once
+	vm       *VM
+	policy   *cpuid.Policy
+	efer     uint64 // bits that the guest may set in EFER
+	cr4      uint64 // and in CR4
+	clock    Clock
+	budget   *budget.Account // this run's charge to Config.Budget, or nil
+	meter    *devices.Meter
+	share    atomic.Pointer[vcpu.Share] // the definition's, or less during auto-converge
+	gate     *gate
+	stage2   memory.Stage2
+	layout   *layout.Layout
+	space    *memory.Space
+	pager    Pager // nil unless the VM is dynamic
+	waits    memoryWaits
+	backVM   vcpu.VM
+	pio      *devices.Bus
+	mmio     *devices.Bus
+	cpus     []*cpu            // also those that can be hot-added; see present
+	machine  *machine.Machine  // the devices and firmware tables
+	files    *Files            // the boot files, or nil
+	backends *machine.Backends // the backends of its disks and NICs, or nil
+	wire     *wire             // from the console to the first serial port
+	all      deviceList
+	waker    func(a *vcpu.Area) // wake, as a value that is made only once
 
 	departure atomic.Pointer[Departure] // the latest outgoing migration, or nil
 	missing   *Missing                  // of the post-copy migration by which it came, or nil
@@ -132,13 +132,13 @@ func (b *board) close() error {
 	}
 	if b.poisoned.Load() {
 		b.vm.host.Log("VM %s: what it held besides its RAM stays in use", b.vm.cfg.Name)
-		return errors.Join(b.closeCards(), b.closeFiles(), b.closeMemory())
+		return errors.Join(b.closeBackends(), b.closeFiles(), b.closeMemory())
 	}
 	var errs []error
 	for _, d := range b.all {
 		errs = append(errs, d.Close())
 	}
-	errs = append(errs, b.closeCards(), b.closeFiles())
+	errs = append(errs, b.closeBackends(), b.closeFiles())
 	for _, c := range b.cpus {
 		errs = append(errs, c.v.Close())
 	}
@@ -154,18 +154,18 @@ func (b *board) close() error {
 
 // unplug disconnects the NICs from their networks permanently.
 func (b *board) unplug() error {
-	if b.cards == nil {
+	if b.backends == nil {
 		return nil
 	}
-	return b.cards.Unplug()
+	return b.backends.Unplug()
 }
 
-// closeCards closes the backends of disks and NICs, after their requests have completed.
-func (b *board) closeCards() error {
-	if b.cards == nil {
+// closeBackends closes the backends of disks and NICs, after their requests have completed.
+func (b *board) closeBackends() error {
+	if b.backends == nil {
 		return nil
 	}
-	return b.cards.Close()
+	return b.backends.Close()
 }
 
 // closeFiles closes the boot files.

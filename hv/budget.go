@@ -40,7 +40,7 @@ func (c *Config) shape(disks, nics int) machine.Shape {
 	}
 }
 
-// addBudget charges the fixed part, for the cards that the board has.
+// addBudget charges the fixed part, for the devices that the board has.
 func (b builder) addBudget() {
 	cfg := &b.vm.cfg
 	if cfg.Budget == nil {
@@ -50,11 +50,11 @@ func (b builder) addBudget() {
 	b.budget.Force(b.fixedMemory())
 }
 
-// fixedMemory is the fixed part for the cards that the board has now.
+// fixedMemory is the fixed part for the devices that the board has now.
 func (b *board) fixedMemory() uint64 {
 	var disks, nics int
-	if b.cards != nil {
-		disks, nics = len(b.cards.Disks)+len(b.cards.CDROMs), len(b.cards.NICs)
+	if b.backends != nil {
+		disks, nics = len(b.backends.Disks)+len(b.backends.CDROMs), len(b.backends.NICs)
 	}
 	fixed, _ := b.vm.cfg.hostMemory(disks, nics)
 	return fixed

@@ -30,8 +30,8 @@ func TestPanicAtTheEndOfARequest(t *testing.T) {
 	v := &stuckVM{}
 	v.testVM = newTestVM(t, func(c *Config) {
 		c.Machine = MachineRingo2
-		c.Cards = func() (*machine.Cards, error) {
-			return &machine.Cards{Disks: []machine.Disk{{Disk: &wrongDisk{ram.NewBytes(make([]byte, 1<<20), false)}}}}, nil
+		c.Backends = func() (*machine.Backends, error) {
+			return &machine.Backends{Disks: []machine.Disk{{Disk: &wrongDisk{ram.NewBytes(make([]byte, 1<<20), false)}}}}, nil
 		}
 	}, forever)
 	require.NoError(t, v.Start())

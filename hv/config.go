@@ -29,7 +29,7 @@ type Module struct {
 	Name, Cmdline string
 }
 
-// Config is the definition of one VM. Only its CPUs and its cards change while the VM exists.
+// Config is the definition of one VM. Only its CPUs and its devices change while the VM exists.
 type Config struct {
 	Name    string
 	Machine string // machine version; empty means MachineRingo1
@@ -59,7 +59,7 @@ type Config struct {
 	// bytes are read again at every reset and must not change.
 	Kernel, Initrd []byte
 	Cmdline        string
-	// Installed boots the kernel that is installed on the first of the Cards' disks, in the
+	// Installed boots the kernel that is installed on the first of the Backends' disks, in the
 	// place of one that is given. Cmdline then is added to the disk's own.
 	Installed  bool
 	Protocol   string // "auto", "linux", "pvh" or "multiboot"; empty means auto
@@ -70,11 +70,11 @@ type Config struct {
 	// the place of the bytes above; the VM closes it. Nil means those bytes.
 	Files func() (*Files, error)
 
-	// Cards opens what is behind the VM's disks and NICs each time that it is
+	// Backends opens what is behind the VM's disks and NICs each time that it is
 	// turned on; the VM closes them. Nil means that it has none.
-	Cards func() (*machine.Cards, error)
+	Backends func() (*machine.Backends, error)
 
-	// OnEject is called when the guest has given up a card; see VM.RequestEjects. It must neither
+	// OnEject is called when the guest has given up a device; see VM.RequestEjects. It must neither
 	// wait nor call the VM.
 	OnEject func()
 

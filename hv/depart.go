@@ -99,10 +99,10 @@ func (d *Departure) watch(disks []int) error {
 	}
 	return d.vm.quiesced(context.Background(), func() error {
 		for _, i := range disks {
-			if i >= len(d.board.cards.Disks) {
+			if i >= len(d.board.backends.Disks) {
 				return fmt.Errorf("%w: disk %d was removed meanwhile", ErrConfig, i)
 			}
-			h, ok := d.board.cards.Disks[i].Disk.(*block.Handle)
+			h, ok := d.board.backends.Disks[i].Disk.(*block.Handle)
 			if !ok {
 				return fmt.Errorf("%w: disk %d cannot be copied while it is in use", ErrConfig, i)
 			}

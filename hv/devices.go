@@ -17,8 +17,8 @@ func (b builder) addDevices() (err error) {
 	if b.files, err = cfg.files(); err != nil {
 		return err
 	}
-	if cfg.Cards != nil {
-		if b.cards, err = cfg.Cards(); err != nil {
+	if cfg.Backends != nil {
+		if b.backends, err = cfg.Backends(); err != nil {
 			return err
 		}
 	}
@@ -36,7 +36,7 @@ func (b builder) addDevices() (err error) {
 		Version: b.vm.version, Name: cfg.Name, Options: cfg.Options,
 		OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.changed,
 		APICHz: apicTimerHz, HotAdd: cfg.hotAdd(), Present: present, OnEject: cfg.OnEject,
-		Cards: b.cards, Log: b.logf, Failed: b.devicePanicked,
+		Backends: b.backends, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, Layout: b.layout, Memory: b.space,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
 		AddressBits: uint(b.policy.PhysAddrBits()),

@@ -42,19 +42,19 @@ func newStuckVM(t *testing.T) *stuckVM {
 	v := &stuckVM{network: network, release: func() { close(hold) }}
 	v.testVM = newTestVM(t, func(c *Config) {
 		c.Machine = MachineRingo2
-		c.Cards = func() (*machine.Cards, error) {
-			cards := &machine.Cards{}
+		c.Backends = func() (*machine.Backends, error) {
+			backends := &machine.Backends{}
 			for i := range uint64(2) {
 				p, err := part.New(disk, i<<19, 1<<19)
 				if err != nil {
 					return nil, err
 				}
-				cards.Disks = append(cards.Disks, machine.Disk{Disk: p})
+				backends.Disks = append(backends.Disks, machine.Disk{Disk: p})
 			}
 			mac := ether.MAC{2, 0, 0, 0, 0, 1}
 			port, err := network.Add(vswitch.PortConfig{Name: "nic", MAC: mac})
-			cards.NICs = []machine.NIC{{Link: port, MAC: mac}}
-			return cards, err
+			backends.NICs = []machine.NIC{{Link: port, MAC: mac}}
+			return backends, err
 		}
 	}, forever)
 	v.patience = 20 * time.Millisecond
@@ -159,8 +159,8 @@ func TestThrottledVMStops(t *testing.T) {
 	v := &stuckVM{}
 	v.testVM = newTestVM(t, func(c *Config) {
 		c.Machine = MachineRingo2
-		c.Cards = func() (*machine.Cards, error) {
-			return &machine.Cards{Disks: []machine.Disk{{Disk: disk, Limited: limited}}}, nil
+		c.Backends = func() (*machine.Backends, error) {
+			return &machine.Backends{Disks: []machine.Disk{{Disk: disk, Limited: limited}}}, nil
 		}
 	}, forever)
 	require.NoError(t, v.Start())

@@ -58,10 +58,10 @@ func (s kernelSource) kernel(ctx context.Context) (*machine.Kernel, error) {
 func (s kernelSource) installed(ctx context.Context) (*machine.Kernel, error) {
 	b := s.board
 	c := &b.vm.cfg
-	if b.cards == nil || len(b.cards.Disks) == 0 {
+	if b.backends == nil || len(b.backends.Disks) == 0 {
 		return nil, fmt.Errorf("%w: there is none", ErrDisk)
 	}
-	d := &b.cards.Disks[0]
+	d := &b.backends.Disks[0]
 	k, err := diskboot.Find(ctx, d, &b.vm.bootMemory)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDisk, d.Name, err)

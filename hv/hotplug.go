@@ -95,7 +95,7 @@ func (c *cpu) insert() error {
 	return nil
 }
 
-// PlugDisk hot-adds a disk, as element at of the VM's Cards. The VM closes it, also after an error.
+// PlugDisk hot-adds a disk, as element at of the VM's Backends. The VM closes it, also after an error.
 func (vm *VM) PlugDisk(at int, d machine.Disk) error {
 	if err := vm.hotplug(func(b *board) error { return b.machine.PlugDisk(at, d) }); err != nil {
 		return errors.Join(err, d.Release())
@@ -111,7 +111,7 @@ func (vm *VM) PlugNIC(at int, n machine.NIC) error {
 	return nil
 }
 
-// RequestEjects asks the guest to give up the cards in some PCI slots, and withdraws all other
+// RequestEjects asks the guest to give up the devices in some PCI slots, and withdraws all other
 // requests. It returns the slots that the guest has given up by now. A reset gives up all of them.
 func (vm *VM) RequestEjects(slots []int) (ejected []int, err error) {
 	const op = "hot-unplug"
@@ -127,8 +127,8 @@ func (vm *VM) RequestEjects(slots []int) (ejected []int, err error) {
 	return ejected, err
 }
 
-// Unplug removes a card that the guest has given up, and closes its backend. After an error the VM
-// still has the card.
+// Unplug removes a device that the guest has given up, and closes its backend. After an error the VM
+// still has the device.
 func (vm *VM) Unplug(slot int) error {
 	var release func() error
 	err := vm.hotplug(func(b *board) (err error) {

@@ -38,9 +38,9 @@ func TestIdleDevicesSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lan, err := vswitch.New(vswitch.Config{})
 		require.NoError(t, err)
-		cards := func(vm int) func() (*machine.Cards, error) {
-			return func() (*machine.Cards, error) {
-				c := &machine.Cards{}
+		backends := func(vm int) func() (*machine.Backends, error) {
+			return func() (*machine.Backends, error) {
+				c := &machine.Backends{}
 				for range disks {
 					c.Disks = append(c.Disks, machine.Disk{Disk: block.NewHandle(ram.NewBytes(make([]byte, 4096), false), false, nil)})
 				}
@@ -57,7 +57,7 @@ func TestIdleDevicesSleep(t *testing.T) {
 		}
 		devices := 0
 		for vm := range vms {
-			v := newTestVM(t, func(c *Config) { c.Machine, c.Cards = MachineRingo2, cards(vm) }, func(a *asm.Asm) { a.Hlt() })
+			v := newTestVM(t, func(c *Config) { c.Machine, c.Backends = MachineRingo2, backends(vm) }, func(a *asm.Asm) { a.Hlt() })
 			t.Cleanup(func() { v.close(t) })
 			require.NoError(t, v.Start())
 			devices += v.useDevices(t)

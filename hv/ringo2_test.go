@@ -16,15 +16,15 @@ import (
 	"ringo/x86/asm"
 )
 
-// withCards is a machine with a disk and a NIC.
-func withCards(t *testing.T) func(*Config) {
+// withDiskAndNIC is a machine with a disk and a NIC.
+func withDiskAndNIC(t *testing.T) func(*Config) {
 	w, err := vswitch.New(vswitch.Config{})
 	require.NoError(t, err)
 	return func(c *Config) {
 		c.Machine = MachineRingo2
-		c.Cards = func() (*machine.Cards, error) {
+		c.Backends = func() (*machine.Backends, error) {
 			p, err := w.Add(vswitch.PortConfig{})
-			return &machine.Cards{
+			return &machine.Backends{
 				Disks: []machine.Disk{{Disk: block.NewHandle(ram.NewBytes(make([]byte, 1<<20), false), false, nil)}},
 				NICs:  []machine.NIC{{Link: p, MAC: ether.MAC{2, 1}}},
 			}, err
@@ -41,11 +41,11 @@ func configRead(a *asm.Asm, slot int64) {
 	a.In(asm.EAX, asm.DX)
 }
 
-// TestCardsOnThePCIBus: the guest finds its devices by ports and in memory, and the
+// TestDevicesOnThePCIBus: the guest finds its devices by ports and in memory, and the
 // reset register in between works.
-func TestCardsOnThePCIBus(t *testing.T) {
+func TestDevicesOnThePCIBus(t *testing.T) {
 	const virtioBlock, virtioNet = 0x10421AF4, 0x10411AF4
-	v := newTestVM(t, withCards(t), func(a *asm.Asm) {
+	v := newTestVM(t, withDiskAndNIC(t), func(a *asm.Asm) {
 		for i, c := range []struct{ slot, id int64 }{{1, virtioBlock}, {17, virtioNet}, {2, -1}} {
 			bad := string(rune('a' + i))
 			configRead(a, c.slot)
@@ -74,11 +74,11 @@ func TestCardsOnThePCIBus(t *testing.T) {
 	v.close(t)
 }
 
-// TestSnapshotWithCards: a VM with cards is saved whole, and goes on.
-func TestSnapshotWithCards(t *testing.T) {
-	v := newTestVM(t, withCards(t), counter)
+// TestSnapshotWithDiskAndNIC: a VM with devices is saved whole, and goes on.
+func TestSnapshotWithDiskAndNIC(t *testing.T) {
+	v := newTestVM(t, withDiskAndNIC(t), counter)
 	p := saved(t, v, SaveOptions{Memory: true})
-	w := newTestVM(t, withCards(t), counter)
+	w := newTestVM(t, withDiskAndNIC(t), counter)
 	require.NoError(t, w.Restore(bytes.NewReader(p)))
 	names, _ := sections(t, p)
 	require.Subset(t, names, []string{"ringo-2", "pci", "disk0", "nic0"})

@@ -32,7 +32,7 @@ func (b boardState) save(w *snapshot.Writer, o SaveOptions) error {
 	if err := state.SaveParts(w, b.parts()); err != nil || !o.Memory {
 		return err
 	}
-	return state.SaveContent(w, b.space, b.cards)
+	return state.SaveContent(w, b.space, b.backends)
 }
 
 // restore reads a stream into a new board.
@@ -47,7 +47,7 @@ func (b boardState) restore(r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return state.RestoreContent(s, b.space, b.cards)
+	return state.RestoreContent(s, b.space, b.backends)
 }
 
 // prepare starts the devices and resets the vCPUs of a new board, before state is restored into

@@ -15,7 +15,7 @@ import (
 func withDisks(disks ...machine.Disk) func(*Config) {
 	return func(c *Config) {
 		c.Machine = MachineRingo2
-		c.Cards = func() (*machine.Cards, error) { return &machine.Cards{Disks: disks}, nil }
+		c.Backends = func() (*machine.Backends, error) { return &machine.Backends{Disks: disks}, nil }
 	}
 }
 

@@ -29,17 +29,17 @@ func (b *bootDevices) add(kind string, number int, format string, args ...any) {
 	*b = append(*b, bootDevice{kind, number, "/pci@i0cf8/" + fmt.Sprintf(format, args...)})
 }
 
-// bootDevices lists the cards that the machine has now.
+// bootDevices lists the devices that the machine has now.
 func (m *Machine) bootDevices() (b bootDevices) {
-	cards, port := m.cfg.Cards, 0
-	if cards == nil {
+	backends, port := m.cfg.Backends, 0
+	if backends == nil {
 		return nil
 	}
 	sata := func(kind string, number int) {
 		b.add(kind, number, "pci8086,2922@%x,%x/drive@%x/disk@0", layout.LPCSlot, sataFunction, port)
 		port++
 	}
-	for i, d := range cards.Disks {
+	for i, d := range backends.Disks {
 		switch d.Bus {
 		case BusSATA:
 			sata(bootDisk, i)
@@ -49,10 +49,10 @@ func (m *Machine) bootDevices() (b bootDevices) {
 			b.add(bootDisk, i, "scsi@%x/disk@0,0", d.Slot)
 		}
 	}
-	for i := range cards.CDROMs {
+	for i := range backends.CDROMs {
 		sata(bootCDROM, i)
 	}
-	for i, n := range cards.NICs {
+	for i, n := range backends.NICs {
 		b.add(bootNIC, i, "ethernet@%x/ethernet-phy@0", n.Slot)
 	}
 	return b

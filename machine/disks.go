@@ -27,18 +27,18 @@ type sata struct {
 func (m *Machine) addSATA() error {
 	c := &m.cfg
 	m.slots.nvmeAt = len(m.all)
-	if c.Cards == nil {
+	if c.Backends == nil {
 		return nil
 	}
 	h := c.dmaHost()
 	var drives []ahci.Drive
-	for _, d := range c.Cards.Disks {
+	for _, d := range c.Backends.Disks {
 		if d.Bus == BusSATA {
 			drives = append(drives, ahci.Drive{Backend: d.backend(), Serial: cmp.Or(d.Serial, serialOf(m.driveID(bootDisk, d.Slot-firstDisk)))})
 		}
 	}
-	m.sata.firstCD, m.sata.cds = len(drives), len(c.Cards.CDROMs)
-	for i, d := range c.Cards.CDROMs {
+	m.sata.firstCD, m.sata.cds = len(drives), len(c.Backends.CDROMs)
+	for i, d := range c.Backends.CDROMs {
 		drives = append(drives, ahci.Drive{Backend: diskio.Backend{Disk: d.Medium}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
 	}
 	if len(drives) == 0 {
@@ -84,13 +84,13 @@ func (m *Machine) driveID(kind string, number int) [16]byte {
 func serialOf(id [16]byte) string { return "RINGO" + hex.EncodeToString(id[:6]) }
 
 // ChangeMedium puts a medium into a CD drive, or empties it for nil. The medium becomes that of the
-// Cards, and the caller closes the old one, which may be nil.
+// Backends, and the caller closes the old one, which may be nil.
 func (m *Machine) ChangeMedium(drive int, medium block.Disk) (old block.Disk, err error) {
 	if !m.hasCDROM(drive) {
 		return nil, fmt.Errorf("there is no CD drive %d", drive)
 	}
 	m.sata.controller.Change(m.sata.firstCD+drive, medium)
-	d := &m.cfg.Cards.CDROMs[drive]
+	d := &m.cfg.Backends.CDROMs[drive]
 	old, d.Medium = d.Medium, medium
 	return old, nil
 }

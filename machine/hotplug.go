@@ -16,8 +16,8 @@ import (
 // ErrHotplug says that a device cannot come or go while the machine is on.
 var ErrHotplug = errors.New("no hot-plug")
 
-// card is the device of a disk or a NIC.
-type card interface {
+// pluggable is the device of a disk or a NIC.
+type pluggable interface {
 	devices.Device
 	Function() *pci.Function
 }
@@ -25,15 +25,15 @@ type card interface {
 // slots are the devices of disks and NICs. Their order in the saved state depends only on their
 // slots, so that it is the same whether they were hot-plugged or there from the start.
 type slots struct {
-	cards [layout.LastHotplugSlot + 1]card
-	// The NVMe controllers, and the other cards, come before these elements of Machine.all.
+	occupants [layout.LastHotplugSlot + 1]pluggable
+	// The NVMe controllers, and the other devices, come before these elements of Machine.all.
 	nvmeAt, othersAt int
-	ejected          atomic.Uint32 // a bit for each card that the guest has given up
+	ejected          atomic.Uint32 // a bit for each device that the guest has given up
 }
 
-// devices lists either the NVMe controllers or all other cards.
+// devices lists either the NVMe controllers or all other devices.
 func (s *slots) devices(controllers bool) (all []devices.Device) {
-	for _, c := range s.cards {
+	for _, c := range s.occupants {
 		if _, is := c.(*nvme.Controller); c != nil && is == controllers {
 			all = append(all, c)
 		}
@@ -41,8 +41,8 @@ func (s *slots) devices(controllers bool) (all []devices.Device) {
 	return all
 }
 
-// number gives the cards without a slot that of their position. c may be nil.
-func (c *Cards) number() {
+// number gives the devices without a slot that of their position. c may be nil.
+func (c *Backends) number() {
 	if c == nil {
 		return
 	}
@@ -54,19 +54,19 @@ func (c *Cards) number() {
 	}
 }
 
-// occupy puts a card on the bus, or closes it.
-func (m *Machine) occupy(slot int, c card) error {
+// occupy puts a device on the bus, or closes it.
+func (m *Machine) occupy(slot int, c pluggable) error {
 	if slot < layout.FirstHotplugSlot || slot > layout.LastHotplugSlot {
 		return errors.Join(fmt.Errorf("%w: %s: there is no slot %d for it", pci.ErrFunction, c.Name(), slot), c.Close())
 	}
 	if err := m.pci.Add(slot, c.Function()); err != nil {
 		return errors.Join(err, c.Close())
 	}
-	m.slots.cards[slot] = c
+	m.slots.occupants[slot] = c
 	return nil
 }
 
-// PlugDisk adds a disk to a paused machine, as element at of its Cards. After an error the disk is
+// PlugDisk adds a disk to a paused machine, as element at of its Backends. After an error the disk is
 // still the caller's.
 func (m *Machine) PlugDisk(at int, d Disk) error {
 	if d.Bus == BusSATA {
@@ -74,7 +74,7 @@ func (m *Machine) PlugDisk(at int, d Disk) error {
 	}
 	err := m.plug(d.Slot, func() error { return m.addDisk(d) })
 	if err == nil {
-		m.cfg.Cards.Disks = slices.Insert(m.cfg.Cards.Disks, at, d)
+		m.cfg.Backends.Disks = slices.Insert(m.cfg.Backends.Disks, at, d)
 	}
 	return err
 }
@@ -83,39 +83,39 @@ func (m *Machine) PlugDisk(at int, d Disk) error {
 func (m *Machine) PlugNIC(at int, n NIC) error {
 	err := m.plug(n.Slot, func() error { return m.addNIC(n) })
 	if err == nil {
-		m.cfg.Cards.NICs = slices.Insert(m.cfg.Cards.NICs, at, n)
+		m.cfg.Backends.NICs = slices.Insert(m.cfg.Backends.NICs, at, n)
 	}
 	return err
 }
 
 func (m *Machine) plug(slot int, add func() error) error {
-	if !m.cfg.Version.Has(Q35) || m.cfg.Cards == nil {
+	if !m.cfg.Version.Has(Q35) || m.cfg.Backends == nil {
 		return fmt.Errorf("%w: the machine is a %s", ErrHotplug, m.cfg.Version.Name)
 	}
 	if err := add(); err != nil {
 		return err
 	}
-	if err := m.slots.cards[slot].Start(); err != nil {
+	if err := m.slots.occupants[slot].Start(); err != nil {
 		return errors.Join(err, m.vacate(slot))
 	}
 	m.q35.hotplug.Plugged(slot)
 	return nil
 }
 
-// vacate takes a card that is at rest off the bus, and closes it.
+// vacate takes a device that is at rest off the bus, and closes it.
 func (m *Machine) vacate(slot int) error {
-	c := m.slots.cards[slot]
-	m.slots.cards[slot] = nil
+	c := m.slots.occupants[slot]
+	m.slots.occupants[slot] = nil
 	m.slots.ejected.And(^uint32(1 << slot))
 	m.pci.Remove(slot)
 	return c.Close()
 }
 
-// RequestEjects asks the guest to give up the cards in some slots, and withdraws all other requests:
-// the guest gets those cards back if it has given them up already.
+// RequestEjects asks the guest to give up the devices in some slots, and withdraws all other requests:
+// the guest gets those devices back if it has given them up already.
 func (m *Machine) RequestEjects(wanted []int) {
 	h := m.q35.hotplug
-	for slot, c := range m.slots.cards {
+	for slot, c := range m.slots.occupants {
 		switch {
 		case c == nil || h == nil:
 		case slices.Contains(wanted, slot):
@@ -130,7 +130,7 @@ func (m *Machine) RequestEjects(wanted []int) {
 	}
 }
 
-// ejected is called when the guest has given up a card that it was asked for, or was reset. The card
+// ejected is called when the guest has given up a device that it was asked for, or was reset. The device
 // stays in the saved state until Unplug, as it does in the VM's definition.
 func (m *Machine) ejected(slot int) {
 	m.pci.Hide(slot, true)
@@ -140,16 +140,16 @@ func (m *Machine) ejected(slot int) {
 	}
 }
 
-// IsEjected reports whether the guest has given up the card in a slot.
+// IsEjected reports whether the guest has given up the device in a slot.
 func (m *Machine) IsEjected(slot int) bool { return m.slots.ejected.Load()&(1<<slot) != 0 }
 
-// Unplug removes an ejected card from a paused machine. Unless release is nil the card is gone, and
+// Unplug removes an ejected device from a paused machine. Unless release is nil the device is gone, and
 // the caller closes its backend by release.
 func (m *Machine) Unplug(slot int) (release func() error, err error) {
-	if !m.IsEjected(slot) || m.slots.cards[slot] == nil {
+	if !m.IsEjected(slot) || m.slots.occupants[slot] == nil {
 		return nil, fmt.Errorf("%w: the guest has not given up slot %d", ErrHotplug, slot)
 	}
-	c := m.cfg.Cards
+	c := m.cfg.Backends
 	if i := slices.IndexFunc(c.Disks, func(d Disk) bool { return d.Slot == slot }); i >= 0 {
 		release = new(c.Disks[i]).Release
 		c.Disks = slices.Delete(c.Disks, i, i+1)

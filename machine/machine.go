@@ -39,11 +39,11 @@ type Config struct {
 
 	// Present is how many of the vCPUs the guest has at first, if others can be hot-added; else 0.
 	Present int
-	// OnEject is called when the guest has given up a card; see RequestEjects. It must not wait.
+	// OnEject is called when the guest has given up a device; see RequestEjects. It must not wait.
 	OnEject func()
 
-	// Cards belong to the caller, who closes them after the devices.
-	Cards *Cards
+	// Backends belong to the caller, who closes them after the devices.
+	Backends *Backends
 
 	PIO, MMIO *devices.Bus
 	Clock     devices.Clock
@@ -107,7 +107,7 @@ type Machine struct {
 // left to close.
 func New(c Config) (*Machine, error) {
 	m := &Machine{cfg: c}
-	c.Cards.number()
+	c.Backends.number()
 	steps := []func() error{m.addPC}
 	switch {
 	case c.Version.Has(Q35):

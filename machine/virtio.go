@@ -12,7 +12,7 @@ import (
 	"ringo/devices/virtio/vsock"
 )
 
-// Slots of the PCI bus. A card keeps its slot whatever else there is, so that a
+// Slots of the PCI bus. A device keeps its slot whatever else there is, so that a
 // guest finds it under the same name.
 const (
 	firstDisk   = 1
@@ -27,12 +27,12 @@ const (
 // have the same.
 const guestCID = 3
 
-// addVirtio makes the virtio devices: one for each of the VM's cards, and those
+// addVirtio makes the virtio devices: one for each of the VM's devices, and those
 // of its machine version.
 func (m *Machine) addVirtio() error {
 	c := &m.cfg
 	h := c.virtioHost()
-	if err := m.addCards(); err != nil {
+	if err := m.addDisksAndNICs(); err != nil {
 		return err
 	}
 	if c.Version.Has(RNG) {
@@ -94,14 +94,14 @@ func (m *Machine) addAgent(h virtio.Host) (err error) {
 	return m.pci.AddFunction(balloonSlot, function, m.agent.Function())
 }
 
-// addCards makes a device of each of the VM's cards but the SATA drives.
-func (m *Machine) addCards() error {
+// addDisksAndNICs makes a device of each of the VM's devices but the SATA drives.
+func (m *Machine) addDisksAndNICs() error {
 	c := &m.cfg
 	m.slots.othersAt = len(m.all)
-	if c.Cards == nil {
+	if c.Backends == nil {
 		return nil
 	}
-	for _, d := range c.Cards.Disks {
+	for _, d := range c.Backends.Disks {
 		if d.Bus == BusSATA && c.Version.Has(Q35) {
 			continue
 		}
@@ -109,7 +109,7 @@ func (m *Machine) addCards() error {
 			return err
 		}
 	}
-	for _, n := range c.Cards.NICs {
+	for _, n := range c.Backends.NICs {
 		if err := m.addNIC(n); err != nil {
 			return err
 		}

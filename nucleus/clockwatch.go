@@ -57,8 +57,8 @@ var comparison struct {
 	over           atomic.Uint32
 }
 
-// comparePatience bounds the time that two CPUs spend on a comparison, after the first answer.
-const comparePatience = 200_000 // ns
+// compareTimeout bounds the time that two CPUs spend on a comparison, after the first answer.
+const compareTimeout = 200_000 // ns
 
 // compareCounters runs on the first CPU and on another one at once. It compares the other's
 // counter, and sets it right.
@@ -66,9 +66,9 @@ func compareCounters() {
 	c, r := thisCPU(), &comparison
 	if c.number == 0 {
 		if r.looks {
-			r.off = lookAtCounter(ticksFor(comparePatience))
+			r.off = lookAtCounter(ticksFor(compareTimeout))
 		} else {
-			r.off, r.holds, r.answers = alignCounters(ticksFor(comparePatience))
+			r.off, r.holds, r.answers = alignCounters(ticksFor(compareTimeout))
 		}
 		r.over.Store(1)
 		return

@@ -39,7 +39,7 @@ type Guest struct {
 	next   uintptr       // *Guest behind it in a CPU's queue
 	// expected is 1 if it waits for an idle CPU that is about to take it.
 	expected uint32
-	owed     uint32 // 1 in a turn that it got because it had waited: patience.go
+	owed     uint32 // 1 in a turn that it got because it had waited: starvation.go
 
 	// waits is the TSC since when it has waited for a turn, or 0, and waitRun what
 	// RunTicks were then.

@@ -15,5 +15,5 @@ func (p *processor) wrong() []string {
 	return nil
 }
 
-// speculates reports whether the processor is a real one, of which flaws are worth a word.
+// speculates reports whether the processor is a real one, of which vulnerabilities are worth a word.
 func (p *processor) speculates() bool { return p.revision() != emulator.BochsRevision }

@@ -37,7 +37,7 @@ type processor struct {
 	// linearBits is the width of linear addresses.
 	linearBits uint8
 	mxcsr      uint32
-	immunity
+	vulnerabilities
 
 	basic     uint64
 	misc      uint64
@@ -61,7 +61,7 @@ func readProcessor(cpuid cpuidFunc, rdmsr msrFunc, without []string) (processor,
 	if !hasVMX(cpuid) {
 		return p, fmt.Errorf("CPUID 01H ECX bit 5 is clear: %w", ErrNoVMX)
 	}
-	p.immunity = readImmunity(cpuid, rdmsr)
+	p.vulnerabilities = readVulnerabilities(cpuid, rdmsr)
 	if max, _, _, _ := cpuid(x86.CPUIDExtVendor, 0); max >= x86.CPUIDAddressSizes {
 		a, _, _, _ := cpuid(x86.CPUIDAddressSizes, 0)
 		p.physBits = uint8(a)

@@ -159,7 +159,7 @@ func TestMitigationPatch(t *testing.T) {
 		"all": "IBPB, IBRS, BHB, VERW, L1D, IBRS off in guests, code in pages of 4 KiB, IBPB at each exit, RSB",
 	} {
 		text := append(bytes.Clone(in), out...)
-		b := &Backend{cpu: processor{immunity: immunity{ibpb: true, flushCmd: true, mdClear: true, arch: archMDSNo}}}
+		b := &Backend{cpu: processor{vulnerabilities: vulnerabilities{ibpb: true, flushCmd: true, mdClear: true, arch: archMDSNo}}}
 		require.NoError(t, b.mitigate(Options{Mitigations: option, PatchText: func(addr uintptr, code []byte) error {
 			require.Len(t, code, mitigation.SlotSize)
 			copy(text[addr-start:], code)

@@ -114,8 +114,8 @@ func TestDiskControllers(*testing.T) {
 			return w.disks.NewDisk("bad", badUnit, block.Info{Size: 1 << 30, Sector: sector, Physical: 4096, Cache: true, Discard: true, Zeroes: true}, nil)
 		}
 		w.withDisk(func() { w.must(w.bad.Stop()) })
-		w.cards = func() (*machine.Cards, error) {
-			return &machine.Cards{
+		w.backends = func() (*machine.Backends, error) {
+			return &machine.Backends{
 				Disks:  []machine.Disk{{Disk: disk(512), Bus: machine.BusNVMe}, {Disk: disk(512), Bus: machine.BusSATA}},
 				CDROMs: []machine.CDROM{{Medium: disk(4096)}},
 			}, nil

@@ -44,7 +44,7 @@ type world struct {
 	good      *vm
 	disk, nic *virtiotest.Driver // the neighbour's
 
-	cards func() (*machine.Cards, error) // if set, up to three drives for the next VM, in the place of virtio
+	backends func() (*machine.Backends, error) // if set, up to three drives for the next VM, in the place of virtio
 
 	heap       uint64 // before the bad VM began
 	goroutines int
@@ -113,17 +113,17 @@ func (w *world) defineVM(alloc memory.PageAllocator, c hv.Config, unit uint32, m
 	c.Machine = cmp.Or(c.Machine, hv.MachineRingo2)
 	c.Budget = budget.Fixed(c.HostMemory(1, 1))
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { w.broken("VM %s has stopped: %v", c.Name, r) }
-	c.Cards = func() (*machine.Cards, error) {
+	c.Backends = func() (*machine.Backends, error) {
 		disk := w.disks.NewDisk(c.Name, unit, block.Info{Size: 1 << 30, Sector: 512, Physical: 512, Cache: true, Discard: true, Zeroes: true}, nil)
 		port, err := w.network.Add(vswitch.PortConfig{Name: c.Name, MAC: mac})
-		return &machine.Cards{Disks: []machine.Disk{{Disk: disk}}, NICs: []machine.NIC{{Link: port, MAC: mac, Model: w.model}}}, err
+		return &machine.Backends{Disks: []machine.Disk{{Disk: disk}}, NICs: []machine.NIC{{Link: port, MAC: mac, Model: w.model}}}, err
 	}
 	v := &vm{}
 	for range c.VCPUs {
 		v.jobs = append(v.jobs, make(chan func()))
 	}
-	if w.cards != nil {
-		c.Cards, c.Budget = w.cards, budget.Fixed(c.HostMemory(3, 0))
+	if w.backends != nil {
+		c.Backends, c.Budget = w.backends, budget.Fixed(c.HostMemory(3, 0))
 	}
 	var err error
 	v.VM, err = hv.New(w.newHost(alloc, v.jobs), c)

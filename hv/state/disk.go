@@ -31,11 +31,11 @@ type ramDisks []*localDisk
 
 // ramDisksOf finds the VM's writable RAM disks. A read-only one comes from the bundle, which the
 // restoring node has too.
-func ramDisksOf(cards *machine.Cards) (all ramDisks) {
-	if cards == nil {
+func ramDisksOf(backends *machine.Backends) (all ramDisks) {
+	if backends == nil {
 		return nil
 	}
-	for i, d := range cards.Disks {
+	for i, d := range backends.Disks {
 		if info := d.Info(); d.InMemory && !info.ReadOnly {
 			all = append(all, &localDisk{name: fmt.Sprintf("disk%d", i), disk: d.Disk, size: info.Size})
 		}

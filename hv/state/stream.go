@@ -46,17 +46,17 @@ func RestoreParts(s *snapshot.Reader, parts []Part) error {
 	return nil
 }
 
-// SaveContent writes guest RAM and the RAM disks among cards, which may be nil.
-func SaveContent(w *snapshot.Writer, space *memory.Space, cards *machine.Cards) error {
+// SaveContent writes guest RAM and the RAM disks among devices, which may be nil.
+func SaveContent(w *snapshot.Writer, space *memory.Space, backends *machine.Backends) error {
 	if err := (ramState{space}).save(w); err != nil {
 		return err
 	}
-	return ramDisksOf(cards).save(w)
+	return ramDisksOf(backends).save(w)
 }
 
 // RestoreContent reads guest RAM and RAM disks to the end of the stream.
-func RestoreContent(r *snapshot.Reader, space *memory.Space, cards *machine.Cards) error {
-	disks := ramDisksOf(cards)
+func RestoreContent(r *snapshot.Reader, space *memory.Space, backends *machine.Backends) error {
+	disks := ramDisksOf(backends)
 	for {
 		s, err := r.Next()
 		if errors.Is(err, io.EOF) {

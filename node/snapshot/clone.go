@@ -276,7 +276,7 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 
 // snapshot takes one of the running original's disks, with its file systems frozen.
 func (c *Clone) snapshot(ctx context.Context) (name string, err error) {
-	if !vm.SameCards(c.live, c.of.Definition()) {
+	if !vm.SameDevices(c.live, c.of.Definition()) {
 		return "", fmt.Errorf("VM %s: %w: it was changed just now; try again", c.of.Name(), hv.ErrState)
 	}
 	name = "clone-" + strings.ToLower(rand.Text()[:4])

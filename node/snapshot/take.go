@@ -181,7 +181,7 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		return err
 	}
 	defer out.End()
-	if !vm.SameCards(t.planned, v.Definition()) {
+	if !vm.SameDevices(t.planned, v.Definition()) {
 		return fmt.Errorf("%w: a disk, NIC or vCPU was hot-plugged just now; try again", hv.ErrState)
 	}
 	thaw := func() {}

@@ -35,7 +35,7 @@ type Backends struct {
 
 	mu       sync.Mutex      // guards what follows, which is of the last start
 	disks    []*block.Handle // in the order of the definition
-	cards    *hw.Cards
+	opened   *hw.Backends
 	limiters map[int]*qos.Limiter // of the disks, by slot
 	pending  []*pendingImage      // the disks that wait for the end of a live migration
 }
@@ -46,8 +46,8 @@ func (s *Backends) init(v *VM, name string) {
 
 // open opens all backends for one run. While the VM comes in by live migration, its NICs have no
 // link and its LUNs stay reserved for the source.
-func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error) {
-	c = &hw.Cards{}
+func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err error) {
+	c = &hw.Backends{}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, c.Close())
@@ -75,8 +75,8 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 			disk = relocate.Emulate(disk)
 		}
 		disks = append(disks, disk)
-		card, l := s.diskCard(v, i, disk)
-		c.Disks, limiters[card.Slot] = append(c.Disks, card), l
+		backend, l := s.diskBackend(v, i, disk)
+		c.Disks, limiters[backend.Slot] = append(c.Disks, backend), l
 	}
 	if v.CloudInit != nil {
 		disk, err := s.openCloudInit(b, v)
@@ -89,7 +89,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 		return c, err
 	}
 	for i := range v.NICs {
-		nic, err := s.nicCard(v, i, arriving)
+		nic, err := s.nicBackend(v, i, arriving)
 		if err != nil {
 			return c, v.Problem(fmt.Sprintf("nics[%d]", i), bundle.ErrValue, "%v", err)
 		}
@@ -97,25 +97,25 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Cards, err error)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.cards, s.disks, s.limiters, s.pending = c, disks, limiters, pending
+	s.opened, s.disks, s.limiters, s.pending = c, disks, limiters, pending
 	return c, nil
 }
 
-// diskCard is disk i of a definition over its open backend, with its limiter. A disk without limits
+// diskBackend is disk i of a definition over its open backend, with its limiter. A disk without limits
 // has one too, so that it can get them while the VM runs.
-func (s *Backends) diskCard(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter) {
+func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter) {
 	d, slot := &v.Disks[i], v.DiskSlot(i)
-	card := hw.Disk{
+	backend := hw.Disk{
 		Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Slot: slot, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
 		OnHold: func(why error) { s.onHold(slot, why) },
 	}
 	l := qos.NewLimiter(disk, limitsOf(d))
-	card.Limited = l
-	return card, l
+	backend.Limited = l
+	return backend, l
 }
 
-// nicCard connects NIC i of a definition to its network.
-func (s *Backends) nicCard(v *bundle.VM, i int, down bool) (hw.NIC, error) {
+// nicBackend connects NIC i of a definition to its network.
+func (s *Backends) nicBackend(v *bundle.VM, i int, down bool) (hw.NIC, error) {
 	name := v.Name
 	nic, err := s.env.Networks.Plug(v, i, down, func(p any, stack []byte) {
 		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", name, p, stack)
@@ -172,14 +172,14 @@ func limitsOf(d *bundle.Disk) qos.Limits {
 func (s *Backends) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.cards, s.disks = nil, nil
+	s.opened, s.disks = nil, nil
 }
 
 // moved notes that a disk of the running VM has left the node's memory, if it was there.
 func (s *Backends) moved(i int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.cards.Disks[i].InMemory = false
+	s.opened.Disks[i].InMemory = false
 }
 
 // handles are the disks of the last start for which the definition has a property.

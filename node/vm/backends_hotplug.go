@@ -8,10 +8,10 @@ import (
 
 // The methods of this file change the backends of a VM that is on. Their caller holds op.
 
-// plug opens the backend of a card of a definition, and hot-adds it. After an error nothing is open.
-func (s *Backends) plug(d *bundle.VM, c card) error {
+// plug opens the backend of a device of a definition, and hot-adds it. After an error nothing is open.
+func (s *Backends) plug(d *bundle.VM, c device) error {
 	if c.list == "nics" {
-		nic, err := s.nicCard(d, c.index, false)
+		nic, err := s.nicBackend(d, c.index, false)
 		if err != nil {
 			return err
 		}
@@ -21,8 +21,8 @@ func (s *Backends) plug(d *bundle.VM, c card) error {
 	if err != nil {
 		return err
 	}
-	device, l := s.diskCard(d, c.index, disk)
-	if err := s.vm.machine().PlugDisk(c.index, device); err != nil {
+	backend, l := s.diskBackend(d, c.index, disk)
+	if err := s.vm.machine().PlugDisk(c.index, backend); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -31,8 +31,8 @@ func (s *Backends) plug(d *bundle.VM, c card) error {
 	return nil
 }
 
-// unplug removes a card that the guest has given up, and closes its backend.
-func (s *Backends) unplug(c card) error {
+// unplug removes a device that the guest has given up, and closes its backend.
+func (s *Backends) unplug(c device) error {
 	if err := s.vm.machine().Unplug(c.slot); err != nil || c.list == "nics" {
 		return err
 	}

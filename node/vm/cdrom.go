@@ -43,7 +43,7 @@ func (m *Manager) OpenMedium(vm string, c bundle.CDROM) (block.Disk, error) {
 
 // openCDROMs adds the CD drives for one run. An HA VM starts without a medium that this node
 // lacks, so that a forgotten ISO does not prevent its failover.
-func (s *Backends) openCDROMs(c *hw.Cards) error {
+func (s *Backends) openCDROMs(c *hw.Backends) error {
 	v, d := s.vm, s.vm.Definition()
 	for i, source := range d.CDROMs {
 		medium, err := v.manager.OpenMedium(d.Name, source)

@@ -85,7 +85,7 @@ func (h *Hotplug) nextSteps(removals bool) (all []plannedStep) {
 	return all
 }
 
-// unplugAll asks the guest for the cards that are to go, and removes those that it has released.
+// unplugAll asks the guest for the devices that are to go, and removes those that it has released.
 func (h *Hotplug) unplugAll(waits map[int]error) {
 	v := h.vm
 	if !v.Definition().HasChipset() || !IsOn(v.machine().State()) {
@@ -196,7 +196,7 @@ func (h *Hotplug) take(s plannedStep) error {
 	return err
 }
 
-// Problem says why the card in a PCI slot, or CPUSlot, is not yet as the next definition has it;
+// Problem says why the device in a PCI slot, or CPUSlot, is not yet as the next definition has it;
 // nil if that needs a restart.
 func (h *Hotplug) Problem(slot int) error {
 	if !IsOn(h.vm.machine().State()) {
@@ -213,7 +213,7 @@ func (h *Hotplug) Problem(slot int) error {
 	return nil
 }
 
-// How long AwaitHotplug waits for backends to open, and for guests to release cards.
+// How long AwaitHotplug waits for backends to open, and for guests to release devices.
 const (
 	plugTime    = 10 * time.Second
 	consentTime = 3 * time.Second

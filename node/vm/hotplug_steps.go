@@ -22,16 +22,16 @@ type step struct {
 	apply func(v *VM, now *bundle.VM) error
 }
 
-// stepsTo lists what can be done while the VM is on. A card is removed only if its slot becomes free,
+// stepsTo lists what can be done while the VM is on. A device is removed only if its slot becomes free,
 // and added only to a free one: a disk that is replaced or moved may be in use, and waits.
 func stepsTo(last, next *instance) (all []step) {
 	if s, ok := cpuStep(last, next); ok {
 		all = append(all, s)
 	}
-	if last.def.Machine != next.def.Machine || last.def.OS != next.def.OS { // defaults of cards depend on these
+	if last.def.Machine != next.def.Machine || last.def.OS != next.def.OS { // defaults of devices depend on these
 		return all
 	}
-	was, is := cardsOf(last.def), cardsOf(next.def)
+	was, is := devicesOf(last.def), devicesOf(next.def)
 	for _, c := range was {
 		if at := inSlot(is, c.slot); at >= 0 {
 			if s, ok := changeStep(last, next, c, is[at]); ok {
@@ -49,20 +49,20 @@ func stepsTo(last, next *instance) (all []step) {
 	return all
 }
 
-// hotplugs reports whether such a card can come and go while a VM is on.
-func (c card) hotplugs(d *bundle.VM) bool {
+// hotplugs reports whether such a device can come and go while a VM is on.
+func (c device) hotplugs(d *bundle.VM) bool {
 	disk, _ := c.value.(bundle.Disk)
 	return d.HasChipset() && c.list != "cloud-init" && disk.Bus != bundle.BusSATA
 }
 
-func (c card) String() string {
+func (c device) String() string {
 	if n, ok := c.value.(bundle.NIC); ok {
 		return fmt.Sprintf("the NIC %s on network %s in slot %d", n.MAC, n.Network, c.slot)
 	}
 	return fmt.Sprintf("the disk %s in slot %d", c.id, c.slot)
 }
 
-func count(all []card, id string) (n int) {
+func count(all []device, id string) (n int) {
 	for _, c := range all {
 		if c.id == id {
 			n++
@@ -85,7 +85,7 @@ func cpuStep(last, next *instance) (step, bool) {
 	}, about != "" || is.CPUWeight != was.CPUWeight || is.CPUCap != was.CPUCap
 }
 
-func removeStep(last *instance, c card) step {
+func removeStep(last *instance, c device) step {
 	return step{
 		slot: c.slot, removes: true, about: c.String() + " was removed",
 		text: func() ([]byte, error) {
@@ -99,11 +99,11 @@ func removeStep(last *instance, c card) step {
 	}
 }
 
-// addStep puts the card behind those that precede it in the next definition.
-func addStep(last, next *instance, c card) step {
-	was, added := cardsOf(last.def), c
+// addStep puts the device behind those that precede it in the next definition.
+func addStep(last, next *instance, c device) step {
+	was, added := devicesOf(last.def), c
 	added.index = 0
-	for _, o := range cardsOf(next.def) {
+	for _, o := range devicesOf(next.def) {
 		if at := inSlot(was, o.slot); o.list == c.list && o.index < c.index && at >= 0 && was[at].list == c.list {
 			added.index = max(added.index, was[at].index+1)
 		}
@@ -115,15 +115,15 @@ func addStep(last, next *instance, c card) step {
 			if err != nil {
 				return nil, err
 			}
-			return withCard(text, next, c, added.index)
+			return withDevice(text, next, c, added.index)
 		},
 		apply: func(v *VM, now *bundle.VM) error { return v.backends.plug(now, added) },
 	}
 }
 
-// changeStep is for a card that stays in its slot: a disk with other limits, or a NIC whose MAC address
+// changeStep is for a device that stays in its slot: a disk with other limits, or a NIC whose MAC address
 // is now written out.
-func changeStep(last, next *instance, was, is card) (step, bool) {
+func changeStep(last, next *instance, was, is device) (step, bool) {
 	s := step{slot: is.slot, apply: func(*VM, *bundle.VM) error { return nil }, text: func() ([]byte, error) {
 		text, err := withSlots(last)
 		if err == nil {
@@ -132,7 +132,7 @@ func changeStep(last, next *instance, was, is card) (step, bool) {
 		if err != nil {
 			return nil, err
 		}
-		return withCard(text, next, is, was.index)
+		return withDevice(text, next, is, was.index)
 	}}
 	if is.list == "nics" {
 		return s, was.equal(is) && last.def.NICs[was.index].MAC != next.def.NICs[is.index].MAC
@@ -148,13 +148,13 @@ func changeStep(last, next *instance, was, is card) (step, bool) {
 }
 
 // withSlots is the text of a definition with its machine version and all slots written out, so that they
-// stay when cards come and go.
+// stay when devices come and go.
 func withSlots(i *instance) (text []byte, err error) {
 	if !i.def.HasChipset() {
 		return i.text, nil
 	}
 	text, keys := i.text, [][2]string{{"machine", i.def.Machine}}
-	for _, c := range cardsOf(i.def) {
+	for _, c := range devicesOf(i.def) {
 		if c.list == "cloud-init" {
 			keys = append(keys, [2]string{"cloud-init-slot", strconv.Itoa(c.slot)})
 		} else if text, err = withSlot(text, c, c.index); err != nil {
@@ -164,7 +164,7 @@ func withSlots(i *instance) (text []byte, err error) {
 	return settings.SetKeys(text, keys)
 }
 
-func withSlot(definition []byte, c card, at int) ([]byte, error) {
+func withSlot(definition []byte, c device, at int) ([]byte, error) {
 	text, ok, err := settings.EditEntry(definition, c.list, at, [][2]string{{"slot", strconv.Itoa(c.slot)}})
 	if err == nil && !ok {
 		err = fmt.Errorf("%w: it has no %s[%d]", settings.ErrText, c.list, at)
@@ -172,8 +172,8 @@ func withSlot(definition []byte, c card, at int) ([]byte, error) {
 	return text, err
 }
 
-// withCard inserts a card of the next definition into a text.
-func withCard(definition []byte, next *instance, c card, at int) ([]byte, error) {
+// withDevice inserts a device of the next definition into a text.
+func withDevice(definition []byte, next *instance, c device, at int) ([]byte, error) {
 	text, err := settings.CopyEntry(definition, next.text, c.list, c.index, at)
 	if err != nil || !next.def.HasChipset() {
 		return text, err
@@ -181,7 +181,7 @@ func withCard(definition []byte, next *instance, c card, at int) ([]byte, error)
 	return withSlot(text, c, at)
 }
 
-// SameCards reports whether two definitions have the same disks, NICs and vCPUs.
-func SameCards(a, b *bundle.VM) bool {
-	return a.VCPUs == b.VCPUs && slices.EqualFunc(cardsOf(a), cardsOf(b), func(x, y card) bool { return x.slot == y.slot && x.id == y.id })
+// SameDevices reports whether two definitions have the same disks, NICs and vCPUs.
+func SameDevices(a, b *bundle.VM) bool {
+	return a.VCPUs == b.VCPUs && slices.EqualFunc(devicesOf(a), devicesOf(b), func(x, y device) bool { return x.slot == y.slot && x.id == y.id })
 }

@@ -88,7 +88,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	c := configOf(env.Storage, b, d, cpu)
 	c.Budget = budget.Fixed(overheadOf(d))
 	if d.HasCards() || d.HasChipset() {
-		c.Cards = func() (*hw.Cards, error) { return v.backends.open(b, v.Definition()) } // a disk may have moved
+		c.Backends = func() (*hw.Backends, error) { return v.backends.open(b, v.Definition()) } // a disk may have moved
 	}
 	if d.Dynamic() {
 		c.Pager = v.memory.openPager

@@ -10,45 +10,45 @@ import (
 	"ringo/node/network"
 )
 
-// card is a disk or a NIC of a definition, or its disk for cloud-init.
-type card struct {
+// device is a disk or a NIC of a definition, or its disk for cloud-init.
+type device struct {
 	list        string // disks, nics or cloud-init
 	index, slot int
 	id          string // what stays when it is changed: a disk's backend, a NIC's MAC address
 	value       any    // its bundle.Disk or bundle.NIC without the slot, and with the MAC address
 }
 
-func diskCards(d *bundle.VM) (all []card) {
+func diskDevices(d *bundle.VM) (all []device) {
 	for i, k := range d.Disks {
 		k.Slot = 0
-		all = append(all, card{"disks", i, d.DiskSlot(i), k.Source(), k})
+		all = append(all, device{"disks", i, d.DiskSlot(i), k.Source(), k})
 	}
 	if d.CloudInit != nil {
-		all = append(all, card{"cloud-init", len(all), d.SlotOfCloudInit(), "cloud-init", nil})
+		all = append(all, device{"cloud-init", len(all), d.SlotOfCloudInit(), "cloud-init", nil})
 	}
 	return all
 }
 
-func nicCards(d *bundle.VM) (all []card) {
+func nicDevices(d *bundle.VM) (all []device) {
 	for i, n := range d.NICs {
 		mac, _ := network.MACOf(d, i) // the definition was checked
 		n.Slot, n.MAC = 0, mac.String()
-		all = append(all, card{"nics", i, d.NICSlot(i), n.MAC, n})
+		all = append(all, device{"nics", i, d.NICSlot(i), n.MAC, n})
 	}
 	return all
 }
 
-func cardsOf(d *bundle.VM) []card { return append(diskCards(d), nicCards(d)...) }
+func devicesOf(d *bundle.VM) []device { return append(diskDevices(d), nicDevices(d)...) }
 
-func (c card) equal(other card) bool { return reflect.DeepEqual(c.value, other.value) }
+func (c device) equal(other device) bool { return reflect.DeepEqual(c.value, other.value) }
 
-// inSlot finds a card; the result is -1 if the slot is free.
-func inSlot(all []card, slot int) int {
-	return slices.IndexFunc(all, func(c card) bool { return c.slot == slot })
+// inSlot finds a device; the result is -1 if the slot is free.
+func inSlot(all []device, slot int) int {
+	return slices.IndexFunc(all, func(c device) bool { return c.slot == slot })
 }
 
-// slotKey is where a definition names the card's slot.
-func (c card) slotKey(definition settings.Entry) (settings.Entry, string) {
+// slotKey is where a definition names the device's slot.
+func (c device) slotKey(definition settings.Entry) (settings.Entry, string) {
 	if c.list == "cloud-init" {
 		return definition, "cloud-init-slot"
 	}
@@ -74,15 +74,15 @@ func keepSlots(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 		for n := range is.NICs { // AssignMACs has written into t since it was parsed
 			is.NICs[n].MAC = cmp.Or(is.NICs[n].MAC, text.In("nics", n).Text("mac"))
 		}
-		disks := pinSlots(text, diskCards(was), diskCards(is), bundle.FirstDiskSlot, bundle.MaxDisks)
-		nics := pinSlots(text, nicCards(was), nicCards(is), bundle.FirstNICSlot, bundle.MaxNICs)
+		disks := pinSlots(text, diskDevices(was), diskDevices(is), bundle.FirstDiskSlot, bundle.MaxDisks)
+		nics := pinSlots(text, nicDevices(was), nicDevices(is), bundle.FirstNICSlot, bundle.MaxNICs)
 		changed = changed || disks || nics
 	}
 	return changed
 }
 
-// pinSlots is keepSlots for the n slots of one kind of cards.
-func pinSlots(text settings.Entry, last, next []card, first, n int) (changed bool) {
+// pinSlots is keepSlots for the n slots of one kind of devices.
+func pinSlots(text settings.Entry, last, next []device, first, n int) (changed bool) {
 	slots := make([]int, len(next))
 	for i, c := range next {
 		if e, key := c.slotKey(text); e.Has(key) {
@@ -98,7 +98,7 @@ func pinSlots(text settings.Entry, last, next []card, first, n int) (changed boo
 			slots[i] = freeSlot(last, slots, first, n)
 		}
 	}
-	if slices.EqualFunc(next, slots, func(c card, slot int) bool { return c.slot == slot }) {
+	if slices.EqualFunc(next, slots, func(c device, slot int) bool { return c.slot == slot }) {
 		return false
 	}
 	for i, c := range next {
@@ -109,19 +109,19 @@ func pinSlots(text settings.Entry, last, next []card, first, n int) (changed boo
 	return true
 }
 
-// inheritSlots fills in the slots of the cards that there were before: the same card, else a changed
-// one, else the one at its position. It is false if the user has reordered the cards, or put another
+// inheritSlots fills in the slots of the devices that there were before: the same device, else a changed
+// one, else the one at its position. It is false if the user has reordered the devices, or put another
 // disk first: then the guest is meant to see the new order.
-func inheritSlots(last, next []card, slots []int) bool {
+func inheritSlots(last, next []device, slots []int) bool {
 	var order []int // positions in last
 	from := make([]int, len(next))
-	for _, same := range []func(a, b card) bool{
-		card.equal,
-		func(a, b card) bool { return a.id == b.id },
-		func(a, b card) bool { return a.index == b.index && a.list == b.list },
+	for _, same := range []func(a, b device) bool{
+		device.equal,
+		func(a, b device) bool { return a.id == b.id },
+		func(a, b device) bool { return a.index == b.index && a.list == b.list },
 	} {
 		for i, c := range next {
-			at := slices.IndexFunc(last, func(o card) bool { return same(o, c) && !slices.Contains(slots, o.slot) })
+			at := slices.IndexFunc(last, func(o device) bool { return same(o, c) && !slices.Contains(slots, o.slot) })
 			if slots[i] == 0 && at >= 0 {
 				slots[i], from[i] = last[at].slot, at+1
 			}
@@ -136,9 +136,9 @@ func inheritSlots(last, next []card, slots []int) bool {
 	return slices.IsSorted(order) && !newBootDisk
 }
 
-// freeSlot is for a new card: behind all others if there is room, so that the guest keeps the names of
-// those, and if possible not that of a card which is being removed.
-func freeSlot(last []card, taken []int, first, n int) int {
+// freeSlot is for a new device: behind all others if there is room, so that the guest keeps the names of
+// those, and if possible not that of a device which is being removed.
+func freeSlot(last []device, taken []int, first, n int) int {
 	highest := max(first-1, slices.Max(taken))
 	for _, c := range last {
 		highest = max(highest, c.slot)

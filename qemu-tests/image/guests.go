@@ -95,7 +95,7 @@ func startVMs(n int, vcpus uint32, share share, kernel []byte) ([]*hv.VM, func()
 			Weight: share.weight, CapPercent: share.cap, Kernel: kernel, Options: machine.Options{DebugExit: true},
 		}
 		if share.cards != 0 {
-			c.Machine, c.Cards = hv.MachineRingo2, idleCards(int(share.cards))
+			c.Machine, c.Backends = hv.MachineRingo2, idleBackends(int(share.cards))
 		}
 		vm, err := hv.New(h, c)
 		if err == nil {

@@ -60,7 +60,7 @@ func (t *traveller) vm(h *hv.Host, out *console) (vm *hv.VM, ended chan hv.Reaso
 	c := t.config
 	c.OnStop = func(_ *hv.VM, r hv.Reason) { ended <- r }
 	if t.cards {
-		c.Machine, c.Cards = hv.MachineRingo2, cardsOf(h)
+		c.Machine, c.Backends = hv.MachineRingo2, backendsOf(h)
 	}
 	if vm, err = hv.New(h, c); err != nil {
 		return nil, nil, err

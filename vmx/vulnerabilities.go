@@ -38,8 +38,8 @@ var laterSpecCtrl = []struct {
 	{x86.CPUID7S2EDXBHICtrl, x86.SpecCtrlBHIDisS},
 }
 
-// immunity is what the processor says of its flaws, and of what it has against them.
-type immunity struct {
+// vulnerabilities holds what the processor enumerates of its vulnerabilities and their mitigations.
+type vulnerabilities struct {
 	arch     uint64 // IA32_ARCH_CAPABILITIES, 0 without it
 	ibpb     bool   // and SPEC_CTRL with IBRS
 	stibp    bool
@@ -56,7 +56,7 @@ type immunity struct {
 	gatherOff bool   // the firmware has turned the mitigation of GDS off
 }
 
-func readImmunity(cpuid cpuidFunc, rdmsr msrFunc) (i immunity) {
+func readVulnerabilities(cpuid cpuidFunc, rdmsr msrFunc) (i vulnerabilities) {
 	if max, _, _, _ := cpuid(0, 0); max < x86.CPUIDFeatures {
 		return i
 	}
@@ -85,7 +85,7 @@ func readImmunity(cpuid cpuidFunc, rdmsr msrFunc) (i immunity) {
 }
 
 // readModel asks for what names the processor.
-func (i *immunity) readModel(cpuid cpuidFunc) {
+func (i *vulnerabilities) readModel(cpuid cpuidFunc) {
 	a, _, _, _ := cpuid(x86.CPUIDVersion, 0)
 	if a>>8&0xFF00F == 6 {
 		i.model, i.stepping = a>>4&0xF|a>>12&0xF0, a&0xF
@@ -96,12 +96,12 @@ func (i *immunity) readModel(cpuid cpuidFunc) {
 	}
 }
 
-func (i *immunity) has(bit uint64) bool { return i.arch&bit != 0 }
+func (i *vulnerabilities) has(bit uint64) bool { return i.arch&bit != 0 }
 
 // leaks returns which data a guest could find in the processor's buffers, and whether VERW
 // frees them; "" if none. MDS_NO says nothing about the others. What device registers
 // leave there (MMIO stale data) only a guest with a device could read, and none has one.
-func (i *immunity) leaks() (why string, freed bool) {
+func (i *vulnerabilities) leaks() (why string, freed bool) {
 	switch {
 	case i.mds():
 		return "a guest could read the processor's buffers (MDS)", i.mdClear

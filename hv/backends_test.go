@@ -10,19 +10,19 @@ import (
 	"ringo/x86/asm"
 )
 
-// TestCardsThatCannotBeOpened: the VM says why, and holds nothing.
-func TestCardsThatCannotBeOpened(t *testing.T) {
+// TestBackendsThatCannotBeOpened: the VM says why, and holds nothing.
+func TestBackendsThatCannotBeOpened(t *testing.T) {
 	missing := errors.New("the disk is not there")
-	var cards func() (*machine.Cards, error)
+	var backends func() (*machine.Backends, error)
 	v := newTestVM(t, func(c *Config) {
 		c.Machine = MachineRingo2
-		c.Cards = func() (*machine.Cards, error) { return cards() }
+		c.Backends = func() (*machine.Backends, error) { return backends() }
 	}, func(a *asm.Asm) { a.Hlt() })
-	cards = func() (*machine.Cards, error) { return nil, missing }
+	backends = func() (*machine.Backends, error) { return nil, missing }
 	require.ErrorIs(t, v.Start(), missing)
 	require.Equal(t, StateCreated, v.State())
 	require.Zero(t, v.host.arena.InUse())
-	cards = func() (*machine.Cards, error) { return &machine.Cards{}, nil }
+	backends = func() (*machine.Backends, error) { return &machine.Backends{}, nil }
 	require.NoError(t, v.Start())
 	v.close(t)
 }

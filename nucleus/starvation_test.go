@@ -105,7 +105,7 @@ func (r *race) pass() {
 }
 
 // TestWaitIsBounded: whatever the weights, and whatever each has had before, nobody
-// waits longer than patience.go says.
+// waits longer than starvation.go says.
 func TestWaitIsBounded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 4).Draw(t, "CPUs")
@@ -116,14 +116,14 @@ func TestWaitIsBounded(t *testing.T) {
 		}
 		r.steps(3000)
 		others := len(weights) - n
-		bound := patienceMicros + patienceEachMicros*(others/n+1) + guestSliceMicros + owedMicros*others
+		bound := starvationMicros + starvationEachMicros*(others/n+1) + guestSliceMicros + owedMicros*others
 		require.LessOrEqual(t, r.longest*owedMicros, bound+owedMicros)
 	})
 }
 
-// TestSharesDespitePatience: turns that a guest gets for its patience are part of its
+// TestSharesDespiteStarvationLimit: turns that a guest gets by the starvation limit are part of its
 // share.
-func TestSharesDespitePatience(t *testing.T) {
+func TestSharesDespiteStarvationLimit(t *testing.T) {
 	for _, weights := range [][]uint32{{100, 100, 100}, {100, 300}, {100, 1000, 1000}, {100, 10_000}} {
 		r := newRace(1, weights...)
 		r.steps(4000)

@@ -11,10 +11,10 @@ import (
 	"ringo/storage/ram"
 )
 
-// cardsOf gives a guest a disk in memory and a NIC on a network where
+// backendsOf gives a guest a disk in memory and a NIC on a network where
 // somebody sends every frame back.
-func cardsOf(h *hv.Host) func() (*machine.Cards, error) {
-	return func() (*machine.Cards, error) {
+func backendsOf(h *hv.Host) func() (*machine.Backends, error) {
+	return func() (*machine.Backends, error) {
 		disk, err := ram.NewSparse(4<<20, nil, h.Frames)
 		if err != nil {
 			return nil, err
@@ -30,17 +30,17 @@ func cardsOf(h *hv.Host) func() (*machine.Cards, error) {
 		}
 		far.Connect(newEcho(far, mirror))
 		near, err := lan.Add(vswitch.PortConfig{Name: "guest", MAC: guest})
-		return &machine.Cards{
+		return &machine.Backends{
 			Disks: []machine.Disk{{Disk: disk, InMemory: true}},
 			NICs:  []machine.NIC{{Link: near, MAC: guest}},
 		}, err
 	}
 }
 
-// idleCards returns a VM n disks, and n NICs on a network of its own.
-func idleCards(n int) func() (*machine.Cards, error) {
-	return func() (*machine.Cards, error) {
-		c := &machine.Cards{}
+// idleBackends returns n disks, and n NICs on a network of its own.
+func idleBackends(n int) func() (*machine.Backends, error) {
+	return func() (*machine.Backends, error) {
+		c := &machine.Backends{}
 		lan, err := vswitch.New(vswitch.Config{})
 		for i := range n {
 			if err != nil {

@@ -2,8 +2,8 @@ package vmx
 
 import "slices"
 
-// This file has the flaws of Intel's processors of which IA32_ARCH_CAPABILITIES does not
-// tell: by the model numbers of family 6 (Linux, arch/x86/kernel/cpu/common.c).
+// This file lists the vulnerabilities of Intel's processors that IA32_ARCH_CAPABILITIES does not
+// enumerate, by the model numbers of family 6 (Linux, arch/x86/kernel/cpu/common.c).
 
 // simpleCores are those of Silvermont, Airmont and Goldmont. They have no bits for it, but
 // neither L1TF nor the machine check of CVE-2018-12207.
@@ -12,7 +12,7 @@ var simpleCores = []uint32{0x37, 0x4A, 0x4C, 0x4D, 0x5A, 0x5C, 0x5F, 0x75, 0x7A}
 // goldmonts are those of them without MDS. The others leave data in their store buffers.
 var goldmonts = []uint32{0x5C, 0x5F, 0x7A}
 
-func (i *immunity) simple() bool { return slices.Contains(simpleCores, i.model) }
+func (i *vulnerabilities) simple() bool { return slices.Contains(simpleCores, i.model) }
 
 // gatherModels are Skylake to Rocket Lake, where a gather shows old vector registers (GDS)
 // unless microcode prevents it.
@@ -26,11 +26,11 @@ var registerModels = []uint32{0x5C, 0x5F, 0x7A, 0x86, 0x96, 0x9A, 0x9C, 0xBA, 0x
 // targetModels are those on which enhanced IBRS does not keep guests from training branches
 // and returns of the host (indirect target selection), each with its first stepping: Cascade
 // Lake and Cooper Lake, Whiskey Lake, Coffee Lake's last ones, and Comet Lake. Ice Lake has
-// the flaw only between programs of one mode.
+// the vulnerability only between programs of one mode.
 var targetModels = []struct{ model, stepping uint32 }{{0x55, 6}, {0x8E, 0xC}, {0x9E, 0xD}, {0xA5, 0}, {0xA6, 0}}
 
 // selectsTargets reports whether the processor is one of those.
-func (i *immunity) selectsTargets() bool {
+func (i *vulnerabilities) selectsTargets() bool {
 	if i.has(archTargetNo) || i.bhiCtrl || !i.has(archIBRSAll) {
 		return false
 	}
@@ -49,7 +49,7 @@ var nativeTargets = []uint32{0x6A, 0x6C, 0x7E, 0x8C, 0x8D, 0xA7}
 // guestArch is IA32_ARCH_CAPABILITIES with what only a hypervisor can say in it: a guest
 // takes its processor for one with indirect target selection unless it is told, and does not
 // know whether the host has microcode prevent GDS.
-func (i *immunity) guestArch() uint64 {
+func (i *vulnerabilities) guestArch() uint64 {
 	arch := i.arch
 	if arch != 0 && !i.selectsTargets() && !slices.Contains(nativeTargets, i.model) {
 		arch |= archTargetNo
@@ -61,27 +61,29 @@ func (i *immunity) guestArch() uint64 {
 }
 
 // l1tf reports whether a guest can read the first-level cache by its own tables.
-func (i *immunity) l1tf() bool { return !i.has(archRDCLNo|archSkipL1DFl) && !i.simple() }
+func (i *vulnerabilities) l1tf() bool { return !i.has(archRDCLNo|archSkipL1DFl) && !i.simple() }
 
-func (i *immunity) mds() bool { return !i.has(archMDSNo) && !slices.Contains(goldmonts, i.model) }
+func (i *vulnerabilities) mds() bool {
+	return !i.has(archMDSNo) && !slices.Contains(goldmonts, i.model)
+}
 
-func (i *immunity) rfds() bool {
+func (i *vulnerabilities) rfds() bool {
 	return !i.has(archRegisterNo) && (i.has(archRegisterVER) || slices.Contains(registerModels, i.model))
 }
 
 // taa tells of transactions that cannot be turned off: VERW does not help either then.
-func (i *immunity) taa() bool { return i.tsx && !i.has(archTAANo|archTSXCtrl) }
+func (i *vulnerabilities) taa() bool { return i.tsx && !i.has(archTAANo|archTSXCtrl) }
 
 // avoton is the model of Atom C2000, whose EPT accessed and dirty flags are not to be
 // used (erratum AVR41).
 const avoton = 0x4D
 
-// gaps are the flaws that nothing here closes, each with what would.
+// gaps are the vulnerabilities that nothing here closes, each with what would.
 func (p *processor) gaps() (all []string) {
 	if !p.speculates() {
 		return nil
 	}
-	i := &p.immunity
+	i := &p.vulnerabilities
 	const microcode = ": newer microcode has what is needed against it"
 	if !i.ibpb {
 		all = append(all, "a guest could train the branch predictors for others (Spectre)"+microcode)

@@ -8,8 +8,8 @@ import (
 	"ringo/storage/block"
 )
 
-// Cards are what a VM has on its PCI bus, in the order of its definition.
-type Cards struct {
+// Backends are what a VM has on its PCI bus, in the order of its definition.
+type Backends struct {
 	Disks []Disk
 	NICs  []NIC
 
@@ -90,7 +90,7 @@ type NIC struct {
 
 // Unplug gives back what is behind the NICs: no more frames reach the guest,
 // and others can have their addresses.
-func (c *Cards) Unplug() error {
+func (c *Backends) Unplug() error {
 	var errs []error
 	for _, n := range c.NICs {
 		errs = append(errs, n.Close())
@@ -99,9 +99,9 @@ func (c *Cards) Unplug() error {
 	return errors.Join(errs...)
 }
 
-// Close gives back what is behind the cards. Disks come last: they wait for their
+// Close gives back what is behind the devices. Disks come last: they wait for their
 // requests.
-func (c *Cards) Close() error {
+func (c *Backends) Close() error {
 	errs := []error{c.Unplug()}
 	for _, d := range c.Disks {
 		errs = append(errs, d.Release())
@@ -111,7 +111,7 @@ func (c *Cards) Close() error {
 			errs = append(errs, d.Medium.Close())
 		}
 	}
-	*c = Cards{}
+	*c = Backends{}
 	return errors.Join(errs...)
 }
 

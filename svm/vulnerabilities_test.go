@@ -41,7 +41,7 @@ func TestMitigationsOfProcessors(t *testing.T) {
 		{"Turin with older microcode", processor{family: 0x1A, model: 2, microcode: 0x0B002147, ibpb: true, ibpbRet: true, autoIBRS: true, specReduce: true},
 			"IBPB, automatic IBRS, BpSpecReduce", []string{"TSA", "RDSEED"}},
 		{"Venice", processor{family: 0x1A, model: 0x50, ibpb: true, ibpbRet: true, autoIBRS: true, srsoNo: true}, "IBPB, automatic IBRS", nil},
-		{"one without any flaw", processor{family: 0x1A, ibpb: true, autoIBRS: true, srsoNo: true, tsaNo: noTSA}, "IBPB, automatic IBRS", nil},
+		{"one without any vulnerability", processor{family: 0x1A, ibpb: true, autoIBRS: true, srsoNo: true, tsaNo: noTSA}, "IBPB, automatic IBRS", nil},
 		{"before Spectre", processor{family: 0x17, model: 1, threads: 1}, "DIV, DENORM_FIX, RSB", []string{"Spectre"}},
 	} {
 		require.Equal(t, c.want, names(mitigation.Choose(mitigation.Auto, c.p.mitigations())), c.name)
@@ -73,8 +73,8 @@ func TestErrata(t *testing.T) {
 	}
 }
 
-// TestReadsFlaws: what the tables go by comes from these leaves.
-func TestReadsFlaws(t *testing.T) {
+// TestReadsVulnerabilities: what the tables go by comes from these leaves.
+func TestReadsVulnerabilities(t *testing.T) {
 	p := readProcessor(func(leaf, sub uint32) (a, b, c, d uint32) {
 		switch a, b, c, d = epyc(0)(leaf, sub); leaf {
 		case x86.CPUIDVersion:

@@ -2,21 +2,19 @@ package nucleus
 
 import "sync/atomic"
 
-// A bound for waiting. Virtual time alone lets a guest wait for as long as the
-// others need to catch up: a light one beside heavy ones for minutes. So one that has
-// waited for longer than patience gets a short turn whatever it has had. The turn
-// counts like any other, so that shares stay what the weights say; only a guest that
-// is due less than one short turn in that time gets more.
+// The starvation limit. Virtual time alone lets a guest wait until the others have caught up: a
+// light guest beside heavy ones for minutes. So a guest that has waited longer than the limit gets a
+// short turn regardless of its run time. The turn is charged like any other, so shares follow the
+// weights; only a guest that is due less than one short turn in that time gets more.
 //
-// A guest that could run thus waits no longer than patience, plus a time slice, plus
-// owedMicros for each other one that has waited for so long. Host threads come before
-// all guests, and what they use is not in this sum.
+// A runnable guest thus waits at most the limit, plus a time slice, plus owedMicros for each other
+// starved guest. Host threads precede all guests, and their time is not in this sum.
 
 const (
-	// patienceMicros is for few guests. Each that waits for a CPU adds twice the
+	// starvationMicros is for few guests. Each that waits for a CPU adds twice the
 	// time slice that it may use, so that equal guests come round by themselves.
-	patienceMicros     = 200_000
-	patienceEachMicros = 2 * guestSliceMicros
+	starvationMicros     = 200_000
+	starvationEachMicros = 2 * guestSliceMicros
 	// owedMicros is the length of a turn that a guest gets because it has waited.
 	owedMicros = preferMicros
 )
@@ -24,10 +22,10 @@ const (
 // longAgo is a time since when nobody can have waited.
 const longAgo = 1
 
-// patience is how long a guest may wait, in ticks.
-func patience() uint64 {
+// starvationLimit returns how long a guest may wait, in ticks.
+func starvationLimit() uint64 {
 	perCPU := guestsWaiting.Load() / max(nCPU.Load()-firstGuestCPU, 1)
-	return (patienceMicros + patienceEachMicros*uint64(perCPU)) * ticksPerUs
+	return (starvationMicros + starvationEachMicros*uint64(perCPU)) * ticksPerUs
 }
 
 // beginWait notes since when g waits. A turn that was cut short ends no wait: what
@@ -49,7 +47,7 @@ func (g *Guest) endWait() {
 // nextOwed takes a guest that has waited for too long, wherever it waits, or
 // returns nil.
 func (c *CPU) nextOwed(now uint64) *Guest {
-	limit := now - min(now, patience())
+	limit := now - min(now, starvationLimit())
 	n := nCPU.Load()
 	for i := uint32(0); i < n; i++ {
 		v := &cpus[(c.number+i)%n]

@@ -7,11 +7,11 @@ import (
 	"ringo/x86"
 )
 
-// This file has the flaws of AMD's processors of which CPUID does not tell: by family and
+// This file has the vulnerabilities of AMD's processors of which CPUID does not tell: by family and
 // model, and by the microcode that mends them (Linux, arch/x86/kernel/cpu/amd.c and
 // common.c).
 
-// zen is a microarchitecture; the processors of one have the same flaws.
+// zen is a microarchitecture; the processors of one have the same vulnerabilities.
 type zen uint8
 
 const (
@@ -145,7 +145,7 @@ func (p *processor) trainedReturns() (barrier bool, why string) {
 	return false, "not needed"
 }
 
-// gaps are the flaws that nothing here closes, each with what would.
+// gaps are the vulnerabilities that nothing here closes, each with what would.
 func (p *processor) gaps() (all []string) {
 	if p.emulated {
 		return nil
