@@ -10,18 +10,19 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 )
 
 // metered is a meter on a fake clock. A tick is a nanosecond, and work moves only the TSC.
 type metered struct {
 	*devices.Meter
-	fake   *clock.Fake
+	fake   *clocktest.Fake
 	worked time.Duration
 	due    int
 }
 
 func newMetered(capPercent uint32) *metered {
-	m := &metered{fake: clock.NewFake(time.Time{})}
+	m := &metered{fake: clocktest.NewFake(time.Time{})}
 	m.Meter = devices.NewMeter(func() uint64 { return uint64(m.now()) }, 1e9, 50, func() { m.due++ })
 	m.SetCap(capPercent)
 	return m

@@ -8,7 +8,7 @@ import (
 
 	"ringo/hv/state"
 	"ringo/machine"
-	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/storage/block"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
@@ -37,7 +37,7 @@ func (s *searched) Submit(queue int, batch []*block.Request) {
 }
 
 func sparseDisk(t *testing.T, size uint64) block.Disk {
-	arena, err := memory.NewArena(8 << 20)
+	arena, err := memorytest.NewArena(8 << 20)
 	require.NoError(t, err)
 	d, err := ram.NewSparse(size, nil, arena)
 	require.NoError(t, err)

@@ -5,11 +5,12 @@ import (
 	"unsafe"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // aliasedFrames has any number of frames of 2 MiB once shared is set: they all have its bytes.
 type aliasedFrames struct {
-	*memory.Arena
+	*memorytest.Arena
 	shared memory.HPA
 	count  atomic.Uint64
 }

@@ -15,6 +15,7 @@ import (
 	"ringo/hv/hvtest"
 	"ringo/machine"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/x86"
 	"ringo/x86/asm"
 )
@@ -23,14 +24,14 @@ import (
 type testHost struct {
 	Host
 	fake  *hvtest.Fake
-	arena *memory.Arena
+	arena *memorytest.Arena
 
 	mu  sync.Mutex
 	log []string
 }
 
 func newTestHost(t testing.TB) *testHost {
-	arena, err := memory.NewArena(256 << 20)
+	arena, err := memorytest.NewArena(256 << 20)
 	require.NoError(t, err)
 	h := &testHost{arena: arena, fake: hvtest.NewFake(arena)}
 	h.Host = Host{

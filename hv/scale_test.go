@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/storage/block"
 	"ringo/storage/pool"
 	"ringo/storage/ram"
@@ -30,7 +31,7 @@ func (d *forgetful) Submit(queue int, batch []*block.Request) {
 
 // poolWithTiB has a volume "disk" of 1 TiB whose extents are all allocated, in descending order.
 func poolWithTiB(b *testing.B) *pool.Pool {
-	arena, err := memory.NewArena(256 << 20)
+	arena, err := memorytest.NewArena(256 << 20)
 	require.NoError(b, err)
 	sparse, err := ram.NewSparse(2<<40, nil, arena)
 	require.NoError(b, err)

@@ -9,6 +9,7 @@ import (
 
 	"ringo/hv/hvtest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/x86/asm"
 )
 
@@ -55,7 +56,7 @@ type largeVM struct {
 const highRAM = 4 << 30
 
 func newLargeVM(t testing.TB, gib uint64) largeVM {
-	arena, err := memory.NewArena(64<<20 + gib<<22)
+	arena, err := memorytest.NewArena(64<<20 + gib<<22)
 	require.NoError(t, err)
 	frames := &aliasedFrames{Arena: arena}
 	backend := &watchedBackend{Fake: hvtest.NewFake(frames)}

@@ -23,7 +23,7 @@ var (
 )
 
 // PageAllocator allocates frames of host memory. In the image it is the nucleus's frame allocator; in
-// tests an Arena.
+// tests a memorytest.Arena.
 type PageAllocator interface {
 	// Alloc returns a frame of the given size, aligned to it and zeroed, or
 	// ErrNoFrames.

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // cpu walks a table as a processor does, by the vendor's bits and not by the
@@ -45,7 +46,7 @@ func (c cpu) access(g memory.GPA, write bool) (memory.HPA, bool) {
 }
 
 // plain hides that an arena can split frames.
-type plain struct{ a *memory.Arena }
+type plain struct{ a *memorytest.Arena }
 
 func (p plain) Alloc(s memory.PageSize) (memory.HPA, error) { return p.a.Alloc(s) }
 func (p plain) Free(h memory.HPA, s memory.PageSize)        { p.a.Free(h, s) }

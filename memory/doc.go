@@ -9,7 +9,6 @@
 //     pages, hot-add; and the Remote pages of a post-copy migration;
 //   - Movable, a slot that follows a PCI BAR;
 //   - the dirty logs of a Space;
-//   - Arena, frames for tests and plain Linux;
 //   - Model, which finds missing TLB flushes in debug runs.
 //
 // The package builds and tests on plain Linux; the image hands it the nucleus's frames

@@ -7,6 +7,7 @@ import (
 
 	"ringo/memory"
 	"ringo/memory/ept"
+	"ringo/memory/memorytest"
 	"ringo/memory/npt"
 )
 
@@ -15,8 +16,8 @@ const (
 	gib = 1 << 30
 )
 
-func newArena(t require.TestingT, size uint64) *memory.Arena {
-	a, err := memory.NewArena(size)
+func newArena(t require.TestingT, size uint64) *memorytest.Arena {
+	a, err := memorytest.NewArena(size)
 	require.NoError(t, err)
 	return a
 }
@@ -36,7 +37,7 @@ func newEPT(t require.TestingT, a memory.PageAllocator) (*memory.Table, cpu) {
 }
 
 // formats runs a test on the table of each vendor.
-func formats(t *testing.T, f func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu)) {
+func formats(t *testing.T, f func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu)) {
 	t.Helper()
 	for name, make := range map[string]func(require.TestingT, memory.PageAllocator) (*memory.Table, cpu){
 		"npt": newNPT, "ept": newEPT,
@@ -55,7 +56,7 @@ func formats(t *testing.T, f func(t *testing.T, a *memory.Arena, table *memory.T
 // machine is a Space over a nested page table and an arena.
 type machine struct {
 	*memory.Space
-	arena *memory.Arena
+	arena *memorytest.Arena
 	table *memory.Table
 	cpu   cpu
 }

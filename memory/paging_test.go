@@ -11,6 +11,7 @@ import (
 
 	"ringo/memory"
 	"ringo/memory/ept"
+	"ringo/memory/memorytest"
 	"ringo/memory/pagingtest"
 )
 
@@ -29,7 +30,7 @@ func newPager(t require.TestingT, slots ...memory.Slot) *pager {
 	return pagerOn(t, a, table, c, slots...)
 }
 
-func pagerOn(t require.TestingT, a *memory.Arena, table *memory.Table, c cpu, slots ...memory.Slot) *pager {
+func pagerOn(t require.TestingT, a *memorytest.Arena, table *memory.Table, c cpu, slots ...memory.Slot) *pager {
 	b := pagingtest.New(a)
 	s, err := b.NewSpace(table, slots...)
 	require.NoError(t, err)

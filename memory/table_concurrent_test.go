@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // TestTableConcurrently lets mappers, unmappers, processors and flushes run
 // against each other, and then looks whether a mapping was lost: each mapper
 // owns a few pages and knows what must be there.
 func TestTableConcurrently(t *testing.T) {
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		const mappers, rounds = 4, 1500
 		var running, others sync.WaitGroup
 		var done atomic.Bool
@@ -86,7 +87,7 @@ func roundTrip(t *testing.T, table *memory.Table, c cpu, g memory.GPA, h memory.
 // TestOneMapperWins maps one page from several goroutines to different
 // frames.
 func TestOneMapperWins(t *testing.T) {
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		for range 200 {
 			var wins atomic.Uint64
 			var all sync.WaitGroup
@@ -111,7 +112,7 @@ func TestOneMapperWins(t *testing.T) {
 
 // slowArena lets one Alloc wait.
 type slowArena struct {
-	*memory.Arena
+	*memorytest.Arena
 	wait atomic.Pointer[chan struct{}]
 	in   chan struct{}
 }

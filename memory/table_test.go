@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // reference is a stage-2 table of one entry per 4 KiB, for a few megabytes.
@@ -34,7 +35,7 @@ func (r reference) checkPage(t require.TestingT, table *memory.Table, c cpu, g m
 func TestTableAgainstReference(t *testing.T) {
 	const base, size = memory.GPA(gib - 4*mib), 8 * mib
 	prots := []memory.Prot{0, memory.Read, memory.Read | memory.Write, memory.Read | memory.Exec, memory.RWX}
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		rapid.Check(t, func(t *rapid.T) {
 			require.NoError(t, table.Unmap(base, size))
 			r := reference{}
@@ -116,7 +117,7 @@ func (r reference) mapPage(t *rapid.T, table *memory.Table, g memory.GPA, h memo
 
 func TestTableRefusesHostileRanges(t *testing.T) {
 	const top = memory.GPA(1 << 48)
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		m := func(g memory.GPA, h memory.HPA, s memory.PageSize) error {
 			return table.Map(g, h, s, memory.RWX, memory.WriteBack)
 		}
@@ -151,7 +152,7 @@ func TestTableRefusesHostileRanges(t *testing.T) {
 }
 
 func TestTableSplitsGigabytePage(t *testing.T) {
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		const h = memory.HPA(5 * gib)
 		require.NoError(t, table.Map(gib, h, memory.Page1G, memory.RWX, memory.WriteThrough))
 		_, ok := c.access(gib+12345, true)
@@ -197,7 +198,7 @@ func TestTableWithoutFrames(t *testing.T) {
 }
 
 func TestGenerationRisesWhenTranslationsAreWrong(t *testing.T) {
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		expect := func(rise uint64, what string, f func() error) {
 			before := table.Generation()
 			require.NoError(t, f())
@@ -214,7 +215,7 @@ func TestGenerationRisesWhenTranslationsAreWrong(t *testing.T) {
 }
 
 func TestTablesAreFreedByFlushOnly(t *testing.T) {
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		require.NoError(t, table.Map(0, 4096, memory.Page4K, memory.RWX, memory.WriteBack))
 		require.NoError(t, table.Unmap(0, 4096))
 		require.Equal(t, uint64(4*4096), a.InUse(), "a CPU may still walk them")
@@ -227,7 +228,7 @@ func TestTablesAreFreedByFlushOnly(t *testing.T) {
 }
 
 func TestAccessed(t *testing.T) {
-	formats(t, func(t *testing.T, a *memory.Arena, table *memory.Table, c cpu) {
+	formats(t, func(t *testing.T, a *memorytest.Arena, table *memory.Table, c cpu) {
 		require.NoError(t, table.Map(0, 0, memory.Page2M, memory.RWX, memory.WriteBack))
 		for g := memory.GPA(2 * mib); g < 4*mib; g += 4096 {
 			require.NoError(t, table.Map(g, memory.HPA(g), memory.Page4K, memory.RWX, memory.WriteBack))

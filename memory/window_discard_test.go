@@ -6,11 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // hookedArena calls before ahead of each allocation.
 type hookedArena struct {
-	*memory.Arena
+	*memorytest.Arena
 	before func()
 }
 
@@ -22,7 +23,7 @@ func (a *hookedArena) Alloc(s memory.PageSize) (memory.HPA, error) {
 // The guest discards one window each time that the other gets its frame.
 func TestOpenKeepsWhatItHasFaultedIn(t *testing.T) {
 	const large = 2 << 20
-	arena, err := memory.NewArena(4 * large)
+	arena, err := memorytest.NewArena(4 * large)
 	require.NoError(t, err)
 	frames := &hookedArena{Arena: arena}
 	s, err := memory.NewSpace(frames, nil, []memory.Slot{{Name: "ram", Size: 2 * large}}, 0)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/nucleus"
 	"ringo/vcpu"
 	"ringo/x86"
@@ -39,7 +40,7 @@ func epyc(extra uint32) cpuidFunc {
 // processor: it gets the vCPU's memory where a real Enter would run the guest.
 type rig struct {
 	b     *Backend
-	arena *memory.Arena
+	arena *memorytest.Arena
 	vm    *VM
 	v     *VCPU
 	c     *vcpuMem
@@ -60,7 +61,7 @@ var arenaBytes = func() []byte {
 
 func newRig(t *testing.T, extra uint32) *rig {
 	t.Helper()
-	arena := memory.NewArenaOver(arenaBytes)
+	arena := memorytest.NewArenaOver(arenaBytes)
 	r := &rig{arena: arena}
 	swap(t, &allocContiguous, func(uint64) (memory.HPA, error) { return arena.Alloc(memory.Page2M) })
 	swap(t, &freeContiguous, func(p memory.HPA, _ uint64) { arena.Free(p, memory.Page2M) })

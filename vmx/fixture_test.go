@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/nucleus"
 	"ringo/x86"
 )
@@ -54,7 +55,7 @@ func reader(msrs map[uint32]uint64) msrFunc { return func(n uint32) uint64 { ret
 // processor: it gets the vCPU's memory where a real Enter would run the guest.
 type rig struct {
 	b        *Backend
-	arena    *memory.Arena
+	arena    *memorytest.Arena
 	vm       *VM
 	v        *VCPU
 	c        *vcpuMem
@@ -75,7 +76,7 @@ var arenaBytes = func() []byte {
 
 func newRig(t testing.TB) *rig {
 	t.Helper()
-	arena := memory.NewArenaOver(arenaBytes)
+	arena := memorytest.NewArenaOver(arenaBytes)
 	r := &rig{arena: arena}
 	swap(t, &allocContiguous, func(uint64) (memory.HPA, error) { return arena.Alloc(memory.Page2M) })
 	swap(t, &freeContiguous, func(p memory.HPA, _ uint64) { arena.Free(p, memory.Page2M) })

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/vcpu"
 )
 
@@ -110,7 +111,7 @@ func TestLogOfItsTime(t *testing.T) {
 // TestNoLog: without the control or without dirty flags the table is a plain
 // one, and dirty logs write-protect.
 func TestNoLog(t *testing.T) {
-	arena := memory.NewArenaOver(arenaBytes)
+	arena := memorytest.NewArenaOver(arenaBytes)
 	for _, name := range []string{"enable PML", "EPT accessed and dirty flags"} {
 		b, err := newBackend(skylakeCPUID, reader(skylakeMSRs()), []string{name})
 		require.NoError(t, err)

@@ -8,20 +8,20 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/acpipm"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/snapshot"
 )
 
 type fixture struct {
 	*acpipm.PM
-	clock            *clock.Fake
+	clock            *clocktest.Fake
 	sci              devtest.Line
 	powerOff, resets int
 }
 
 func newFixture(bits uint8) *fixture {
-	f := &fixture{clock: clock.NewFake(time.Unix(0, 0))}
+	f := &fixture{clock: clocktest.NewFake(time.Unix(0, 0))}
 	f.PM = acpipm.New(acpipm.Config{
 		Clock: f.clock, SCI: &f.sci, TimerBits: bits, S5: 5,
 		OnPowerOff: func() {

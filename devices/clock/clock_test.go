@@ -11,11 +11,12 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 )
 
 var (
 	_ devices.Clock = (*clock.Real)(nil)
-	_ devices.Clock = (*clock.Fake)(nil)
+	_ devices.Clock = (*clocktest.Fake)(nil)
 )
 
 func TestRealPause(t *testing.T) {
@@ -110,7 +111,7 @@ func TestRealPanicIsCaught(t *testing.T) {
 }
 
 func TestFakeOrder(t *testing.T) {
-	c := clock.NewFake(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
+	c := clocktest.NewFake(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	var order []string
 	b := c.NewTimer(func() { order = append(order, "b") })
 	a := c.NewTimer(func() {

@@ -1,5 +1,5 @@
-// Package clock gives device models their time: Real over Go's timers, which
-// stands still while the VM is paused, and Fake, which tests move by hand.
+// Package clock is the time source of device models. Real runs on Go's timers, and stands still
+// while the VM is paused.
 //
 // Imports allowed: devices.
 package clock

@@ -11,6 +11,7 @@ import (
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/virtiotest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/snapshot"
 )
 
@@ -80,7 +81,7 @@ func (c *card) build(plug func(*card, virtio.Host) (*virtio.Device, error)) erro
 // newMachine makes the buses and the memory.
 func (c *card) newMachine(size uint64) error {
 	c.mmio = devices.NewMMIOBus()
-	arena := memory.NewArenaOver(make([]byte, memory.Page2M))
+	arena := memorytest.NewArenaOver(make([]byte, memory.Page2M))
 	config := pci.Config{
 		MMIO: c.mmio, MSI: func(a uint64, d uint32) { c.tell(a, uint64(d)) },
 		Low: pci.Window{Start: 0xC000_0000, Size: 1 << 28},

@@ -8,6 +8,7 @@ import (
 	"ringo/devices/e1000e"
 	"ringo/devices/pci"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/network/ether"
 )
 
@@ -34,7 +35,7 @@ func newE1000e() *subject {
 		}
 	}
 	var err error
-	c.space, err = memory.NewSpace(memory.NewArenaOver(make([]byte, memory.Page2M)), nil, []memory.Slot{{Name: "ram", Size: queueRoom}}, 0)
+	c.space, err = memory.NewSpace(memorytest.NewArenaOver(make([]byte, memory.Page2M)), nil, []memory.Slot{{Name: "ram", Size: queueRoom}}, 0)
 	must(err)
 	w, mac := &segmenting{wire{card: c}}, ether.MAC{2, 0, 0, 0, 0, 1}
 	d, err := e1000e.New(e1000e.Config{Name: "nic", Link: w, MAC: mac, Memory: c.space, Clock: c.clock})

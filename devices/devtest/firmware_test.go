@@ -12,6 +12,7 @@ import (
 	"ringo/devices/fwcfg"
 	"ringo/devices/vmgenid"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 func init() {
@@ -32,7 +33,7 @@ func checksum(m memory.Guest, at memory.GPA, n int) uint64 {
 }
 
 func newSpace(slot memory.Slot) *memory.Space {
-	space, err := memory.NewSpace(memory.NewArenaOver(make([]byte, memory.Page2M)), nil, []memory.Slot{slot}, 0)
+	space, err := memory.NewSpace(memorytest.NewArenaOver(make([]byte, memory.Page2M)), nil, []memory.Slot{slot}, 0)
 	check(err)
 	return space
 }

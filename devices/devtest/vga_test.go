@@ -4,6 +4,7 @@ import (
 	"ringo/devices/vga"
 	"ringo/devices/vga/vgatest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 func init() { subjects["vga"] = newVGA }
@@ -11,7 +12,7 @@ func init() { subjects["vga"] = newVGA }
 // newVGA leaves out the window: video memory is no part of the device's state.
 func newVGA() *subject {
 	s := newSubject()
-	space, err := memory.NewSpace(memory.NewArenaOver(make([]byte, memory.Page2M)), nil, []memory.Slot{{Name: "ram", Size: 4096}}, 0)
+	space, err := memory.NewSpace(memorytest.NewArenaOver(make([]byte, memory.Page2M)), nil, []memory.Slot{{Name: "ram", Size: 4096}}, 0)
 	if err != nil {
 		panic(err)
 	}

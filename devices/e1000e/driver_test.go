@@ -11,12 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/e1000e"
 	"ringo/devices/pci"
 	"ringo/memory"
 	"ringo/memory/budget"
+	"ringo/memory/memorytest"
 	"ringo/network/ether"
 	"ringo/network/nettest"
 	vswitch "ringo/network/switch"
@@ -57,7 +58,7 @@ type driver struct {
 	*e1000e.NIC
 	t         testing.TB
 	space     *memory.Space
-	clock     *clock.Fake
+	clock     *clocktest.Fake
 	root      *pci.Root
 	budget    *budget.Account
 	line      devtest.Line
@@ -70,7 +71,7 @@ type driver struct {
 }
 
 func newDriver(t testing.TB) *driver {
-	arena, err := memory.NewArena(2 * ramSize)
+	arena, err := memorytest.NewArena(2 * ramSize)
 	require.NoError(t, err)
 	space, err := memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: ramSize}}, 0)
 	require.NoError(t, err)
@@ -82,7 +83,7 @@ func newDriver(t testing.TB) *driver {
 }
 
 func newDriverOn(t testing.TB, space *memory.Space) *driver {
-	d := &driver{t: t, space: space, clock: clock.NewFake(time.Time{}), budget: budget.Fixed(1 << 20), step: 1}
+	d := &driver{t: t, space: space, clock: clocktest.NewFake(time.Time{}), budget: budget.Fixed(1 << 20), step: 1}
 	require.NoError(t, d.space.Populate(0, absent))
 	sw, err := vswitch.New(vswitch.Config{MTU: 9000})
 	require.NoError(t, err)

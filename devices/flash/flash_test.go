@@ -9,6 +9,7 @@ import (
 	"ringo/devices/devtest"
 	"ringo/devices/flash"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 const base, size = 0x10_0000, 2 * flash.BlockSize
@@ -20,7 +21,7 @@ type chip struct {
 }
 
 func newChip(t testing.TB) *chip {
-	arena, err := memory.NewArena(2 << 20)
+	arena, err := memorytest.NewArena(2 << 20)
 	require.NoError(t, err)
 	c := &chip{}
 	t.Cleanup(func() { _, _ = c.space.Close(), arena.Close() })

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/hpet"
 )
@@ -25,12 +25,12 @@ const (
 
 type fixture struct {
 	*hpet.HPET
-	clock             *clock.Fake
+	clock             *clocktest.Fake
 	irq0, irq8, gsi21 devtest.Line
 }
 
 func newFixture() *fixture {
-	f := &fixture{clock: clock.NewFake(time.Time{})}
+	f := &fixture{clock: clocktest.NewFake(time.Time{})}
 	f.HPET = hpet.New(hpet.Config{Clock: f.clock, IRQ0: &f.irq0, IRQ8: &f.irq8, FirstRoute: 20, Routes: []devices.Line{devices.NoLine, &f.gsi21}})
 	f.clock.Advance(time.Second)
 	return f

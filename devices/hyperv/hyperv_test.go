@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/hyperv"
 	"ringo/memory"
@@ -30,7 +30,7 @@ const (
 type guest struct {
 	*hyperv.Interface
 	t          testing.TB
-	clock      *clock.Fake
+	clock      *clocktest.Fake
 	memory     *devtest.Memory
 	areas      []*vcpu.Area
 	perNano    uint64
@@ -40,7 +40,7 @@ type guest struct {
 }
 
 func newGuest(t testing.TB, mem *devtest.Memory, ghz uint64) *guest {
-	g := &guest{t: t, clock: clock.NewFake(time.Time{}), memory: mem, areas: []*vcpu.Area{{ID: 0}, {ID: 1}}, perNano: ghz}
+	g := &guest{t: t, clock: clocktest.NewFake(time.Time{}), memory: mem, areas: []*vcpu.Area{{ID: 0}, {ID: 1}}, perNano: ghz}
 	g.Interface = hyperv.New(hyperv.Config{
 		Clock: g.clock, Memory: mem, Areas: g.areas, TSC: g.tsc, TSCHz: ghz * 1e9, Uptime: func() int64 { return g.uptime },
 		Deliver: func(m apic.Message) bool { g.interrupts = append(g.interrupts, m); return true },

@@ -6,18 +6,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 )
 
 type connected struct {
 	*fixture
-	clock       *clock.Fake
+	clock       *clocktest.Fake
 	irq1, irq12 devtest.Line
 }
 
 func newConnected(mode byte) *connected {
-	c := &connected{fixture: newFixture(), clock: clock.NewFake(time.Time{})}
+	c := &connected{fixture: newFixture(), clock: clocktest.NewFake(time.Time{})}
 	c.Connect(c.clock, &c.irq1, &c.irq12)
 	out(c.cmd, 0x60)
 	out(c.data, mode)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/ioapic"
 	"ringo/snapshot"
@@ -16,13 +16,13 @@ import (
 
 type fixture struct {
 	*ioapic.IOAPIC
-	clock *clock.Fake
+	clock *clocktest.Fake
 	sent  []apic.Message
 	deaf  bool // no local APIC accepts anything
 }
 
 func newFixture() *fixture {
-	f := &fixture{clock: clock.NewFake(time.Unix(0, 0))}
+	f := &fixture{clock: clocktest.NewFake(time.Unix(0, 0))}
 	f.IOAPIC = ioapic.New(3, f.clock, func(m apic.Message) bool {
 		f.sent = append(f.sent, m)
 		return !f.deaf

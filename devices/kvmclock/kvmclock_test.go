@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/kvmclock"
 	"ringo/memory"
@@ -24,7 +24,7 @@ const hz = 2_500_000_000
 
 type fixture struct {
 	*kvmclock.Clock
-	clock *clock.Fake
+	clock *clocktest.Fake
 	mem   memory.Guest
 	areas []*vcpu.Area
 	skew  uint64 // of the host's TSC
@@ -39,7 +39,7 @@ func newFixture(mem memory.Guest, skew uint64) *fixture {
 
 // standing makes a clock that does not run yet.
 func standing(mem memory.Guest, skew uint64) *fixture {
-	f := &fixture{clock: clock.NewFake(time.Unix(1_800_000_000, 0)), mem: mem, skew: skew}
+	f := &fixture{clock: clocktest.NewFake(time.Unix(1_800_000_000, 0)), mem: mem, skew: skew}
 	f.areas = []*vcpu.Area{{ID: 0}, {ID: 1}}
 	f.Clock = kvmclock.New(kvmclock.Config{Clock: f.clock, Memory: mem, TSC: f.tsc, Hz: hz, Areas: f.areas})
 	return f
@@ -274,7 +274,7 @@ func TestScaledTSC(t *testing.T) {
 	vm := apictest.New(2, hz)
 	vm.Shared.TSCRatio = vcpu.TSCRatio(guestHz, hz)
 	mem := devtest.NewMemory(1 << 20)
-	f := &fixture{clock: clock.NewFake(time.Unix(1_800_000_000, 0)), mem: mem, areas: vm.CPU}
+	f := &fixture{clock: clocktest.NewFake(time.Unix(1_800_000_000, 0)), mem: mem, areas: vm.CPU}
 	f.Clock = kvmclock.New(kvmclock.Config{Clock: f.clock, Memory: mem, TSC: f.tsc, Hz: hz, Areas: f.areas})
 	f.SetTSCHz(guestHz)
 	f.areas[1].TSCOffset = 12345

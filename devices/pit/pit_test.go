@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/pit"
 	"ringo/snapshot"
@@ -17,7 +17,7 @@ import (
 
 type fixture struct {
 	*pit.PIT
-	clock  *clock.Fake
+	clock  *clocktest.Fake
 	irq    devtest.Line
 	ports  devices.Handler
 	port61 devices.Handler
@@ -25,7 +25,7 @@ type fixture struct {
 }
 
 func newFixture() *fixture {
-	f := &fixture{clock: clock.NewFake(time.Unix(0, 0))}
+	f := &fixture{clock: clocktest.NewFake(time.Unix(0, 0))}
 	f.PIT = pit.New(f.clock, &f.irq)
 	f.ports, f.port61 = f.Handler(), f.Port61()
 	return f

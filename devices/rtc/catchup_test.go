@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/rtc"
 )
 
@@ -52,7 +52,7 @@ func TestLostInterrupts(t *testing.T) {
 
 // slowClock is that of a thread that is preempted: time passes between any two readings.
 type slowClock struct {
-	*clock.Fake
+	*clocktest.Fake
 	step, ahead time.Duration
 }
 
@@ -65,7 +65,7 @@ func (c *slowClock) Now() time.Duration {
 func TestInterruptDuringAcknowledgeHasAnEdge(t *testing.T) {
 	const period = time.Second / 64
 	for catchUp, step := range map[bool]time.Duration{false: period, true: period / 4} {
-		f := &fixture{clock: clock.NewFake(epoch)}
+		f := &fixture{clock: clocktest.NewFake(epoch)}
 		slow := &slowClock{Fake: f.clock}
 		f.RTC = rtc.New(slow, &f.irq, rtc.Memory{})
 		if f.h = f.Handler(); catchUp {

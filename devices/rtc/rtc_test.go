@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/rtc"
 	"ringo/snapshot"
@@ -19,13 +19,13 @@ var epoch = time.Date(2026, 11, 20, 21, 58, 59, 250_000_000, time.UTC)
 
 type fixture struct {
 	*rtc.RTC
-	clock *clock.Fake
+	clock *clocktest.Fake
 	irq   devtest.Line
 	h     devices.Handler
 }
 
 func newFixture() *fixture {
-	f := &fixture{clock: clock.NewFake(epoch)}
+	f := &fixture{clock: clocktest.NewFake(epoch)}
 	f.RTC = rtc.New(f.clock, &f.irq, rtc.Memory{Low: 3 << 30, High: 2 << 30})
 	f.h = f.Handler()
 	return f

@@ -13,6 +13,7 @@ import (
 	"ringo/devices/vga"
 	"ringo/devices/vga/vgatest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 const home = 0xBF00_0000
@@ -27,7 +28,7 @@ type rig struct {
 
 // newRig has blue, green, red and white as colours 1, 2, 4 and 15.
 func newRig(t *testing.T, m vgatest.Mode) rig {
-	arena, err := memory.NewArena(vga.MemorySize + 2<<20)
+	arena, err := memorytest.NewArena(vga.MemorySize + 2<<20)
 	require.NoError(t, err)
 	space, err := memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: 4096}}, 0)
 	require.NoError(t, err)

@@ -8,12 +8,13 @@ import (
 	"ringo/devices/devtest"
 	"ringo/devices/vmgenid"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 func TestTheGuestReadsTheID(t *testing.T) {
 	events := 0
 	start := func(id vmgenid.ID) (*vmgenid.Device, func() vmgenid.ID) {
-		arena, err := memory.NewArena(2 << 20)
+		arena, err := memorytest.NewArena(2 << 20)
 		require.NoError(t, err)
 		space, err := memory.NewSpace(arena, nil, nil, 0)
 		require.NoError(t, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/pci"
 	"ringo/devices/xhci"
@@ -39,7 +39,7 @@ type driver struct {
 	t                     testing.TB
 	root                  *pci.Root
 	memory                *devtest.Memory
-	clock                 *clock.Fake
+	clock                 *clocktest.Fake
 	line                  devtest.Line
 	bar                   devices.Handler
 	op, runtime, doorbell uint64
@@ -62,7 +62,7 @@ func (m slowMemory) ReadAt(p []byte, a memory.GPA) error {
 }
 
 func newDriver(t testing.TB, mem *devtest.Memory) *driver {
-	d := &driver{t: t, memory: mem, clock: clock.NewFake(time.Time{}), produced: map[uint64]int{}}
+	d := &driver{t: t, memory: mem, clock: clocktest.NewFake(time.Time{}), produced: map[uint64]int{}}
 	d.Controller = xhci.New(slowMemory{mem, &d.beforeRead}, d.clock)
 	d.root = pci.New(pci.Config{MMIO: devices.NewMMIOBus(), INTx: [4]devices.Line{1: &d.line}, Low: pci.Window{Start: 1 << 31, Size: 1 << 20}})
 	require.NoError(t, d.root.Add(1, d.Function()))

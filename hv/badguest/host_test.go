@@ -12,6 +12,7 @@ import (
 	"ringo/hv"
 	"ringo/hv/hvtest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/network/ether"
 	"ringo/vcpu"
 	"ringo/x86"
@@ -64,7 +65,7 @@ func (p *puppet) Run(e *vcpu.Exit) error {
 
 // frames is the allocator of the bad guest. It sees who faults memory in.
 type frames struct {
-	*memory.Arena
+	*memorytest.Arena
 	w      *world
 	small  bool        // there are no frames of 2 MiB
 	meddle atomic.Bool // the next fault lasts until a frame from outside is delivered

@@ -18,6 +18,7 @@ import (
 	"ringo/machine"
 	"ringo/memory"
 	"ringo/memory/budget"
+	"ringo/memory/memorytest"
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
 	"ringo/storage/block"
@@ -70,7 +71,7 @@ func (w *world) must(err error) {
 
 func newWorld(seed uint64) *world {
 	w := &world{watchdog: watchdog{seed: seed, calls: map[*call]bool{}}, rand: rand.New(rand.NewPCG(seed, 0))}
-	arena, err := memory.NewArena(2 * memorySize)
+	arena, err := memorytest.NewArena(2 * memorySize)
 	w.must(err)
 	w.frames = &frames{Arena: arena, w: w, small: seed%2 == 0}
 	w.device = &controller{mem: pcitest.NewMemory()}

@@ -13,6 +13,7 @@ import (
 	"ringo/devices/lapic"
 	"ringo/hv/hvtest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/vcpu"
 	"ringo/vcpu/apic"
 	"ringo/x86"
@@ -51,7 +52,7 @@ type rig struct {
 }
 
 func newRig(t testing.TB) *rig {
-	arena, err := memory.NewArena(32 << 20)
+	arena, err := memorytest.NewArena(32 << 20)
 	require.NoError(t, err)
 	fake := hvtest.NewFake(arena)
 	stage2, err := fake.NewStage2(arena)

@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/testkit/tier"
 	"ringo/vcpu"
 	"ringo/x86"
 )
 
 func fakeEnv(t testing.TB) (*Fake, Env) {
-	arena, err := memory.NewArena(64 << 20)
+	arena, err := memorytest.NewArena(64 << 20)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, arena.Close()) })
 	f := NewFake(arena)

@@ -8,6 +8,7 @@ import (
 
 	"ringo/memory"
 	"ringo/memory/ept"
+	"ringo/memory/memorytest"
 )
 
 var (
@@ -19,7 +20,7 @@ var (
 // path maps one page at 0 and returns the entries on the way to it, as the
 // processor reads them.
 func path(t *testing.T, o ept.Options, h memory.HPA, s memory.PageSize, p memory.Prot, ty memory.Type) []uint64 {
-	a, err := memory.NewArena(2 << 20)
+	a, err := memorytest.NewArena(2 << 20)
 	require.NoError(t, err)
 	table, err := ept.New(a, o)
 	require.NoError(t, err)
@@ -91,7 +92,7 @@ func TestRights(t *testing.T) {
 }
 
 func TestPageSizeOfTheProcessor(t *testing.T) {
-	a, err := memory.NewArena(2 << 20)
+	a, err := memorytest.NewArena(2 << 20)
 	require.NoError(t, err)
 	table, err := ept.New(a, ept.Options{})
 	require.NoError(t, err)
@@ -103,7 +104,7 @@ func TestPageSizeOfTheProcessor(t *testing.T) {
 // TestSmallCode: large pages have every right but that to execute. A fetch splits one
 // and lets the guest execute that page of 4 KiB, whatever other rights come and go.
 func TestSmallCode(t *testing.T) {
-	a, err := memory.NewArena(16 << 20)
+	a, err := memorytest.NewArena(16 << 20)
 	require.NoError(t, err)
 	table, err := ept.New(a, ept.Options{MaxPage: memory.Page2M, SmallCode: true})
 	require.NoError(t, err)

@@ -7,12 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/memory/npt"
 )
 
 // leaf maps one page at 0 and returns the entry as the processor reads it.
 func leaf(t *testing.T, o npt.Options, h memory.HPA, s memory.PageSize, p memory.Prot, ty memory.Type) uint64 {
-	a, err := memory.NewArena(2 << 20)
+	a, err := memorytest.NewArena(2 << 20)
 	require.NoError(t, err)
 	table, err := npt.New(a, o)
 	require.NoError(t, err)
@@ -66,7 +67,7 @@ func TestMemoryTypes(t *testing.T) {
 }
 
 func TestSplitKeepsMemoryType(t *testing.T) {
-	a, err := memory.NewArena(2 << 20)
+	a, err := memorytest.NewArena(2 << 20)
 	require.NoError(t, err)
 	table, err := npt.New(a, npt.Options{PAT: 0x0407010500070106})
 	require.NoError(t, err)
@@ -80,7 +81,7 @@ func TestSplitKeepsMemoryType(t *testing.T) {
 }
 
 func TestUnknownTypeAndSize(t *testing.T) {
-	a, err := memory.NewArena(2 << 20)
+	a, err := memorytest.NewArena(2 << 20)
 	require.NoError(t, err)
 	table, err := npt.New(a, npt.Options{}) // the PAT after RESET has no WC
 	require.NoError(t, err)

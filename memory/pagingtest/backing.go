@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // Backing is the three parts together.
@@ -19,7 +20,7 @@ type Backing struct {
 }
 
 // New makes a Backing without limits, whose swap completes each request at once.
-func New(a *memory.Arena) *Backing {
+func New(a *memorytest.Arena) *Backing {
 	f := &Frames{Arena: a}
 	f.limit.Store(math.MaxInt64)
 	return &Backing{f, &Store{pages: map[memory.Handle][]byte{}}, &Swap{extents: map[memory.GPA]*extent{}}}
@@ -49,7 +50,7 @@ func (b *Backing) Empty() error {
 
 // Frames is a memory.FrameSource with a limit.
 type Frames struct {
-	*memory.Arena
+	*memorytest.Arena
 	used, limit atomic.Int64
 	wake        atomic.Pointer[func()]
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // settleTime is how long a Space spares the pages that it has just faulted in.
@@ -27,7 +28,7 @@ type VM struct {
 
 // NewVM makes one with size bytes of RAM and that pin quota.
 func NewVM(t T, size, pinQuota uint64) *VM {
-	arena := memory.NewArenaOver(make([]byte, size+2*uint64(memory.Page2M)))
+	arena := memorytest.NewArenaOver(make([]byte, size+2*uint64(memory.Page2M)))
 	b := New(arena)
 	backing := b.Backing()
 	backing.PinQuota = pinQuota

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // page has so many random bytes, which compress to a little more.
@@ -18,8 +19,8 @@ func page(seed byte, random int) []byte {
 	return p
 }
 
-func newPool(t require.TestingT, limit uint64) (*Pool, *memory.Arena) {
-	a, err := memory.NewArena(16 << 20)
+func newPool(t require.TestingT, limit uint64) (*Pool, *memorytest.Arena) {
+	a, err := memorytest.NewArena(16 << 20)
 	require.NoError(t, err)
 	return New(a, limit), a
 }

@@ -14,7 +14,7 @@ import (
 	"ringo/boot/firmware/firmwaretest"
 	"ringo/hv"
 	"ringo/hv/hvtest"
-	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/node"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -31,7 +31,7 @@ const diskSize = 16 << 20
 type Machine struct {
 	Host node.Host
 	// Arena is where all memory of VMs comes from.
-	Arena *memory.Arena
+	Arena *memorytest.Arena
 	// PowerOffs counts how often the node has turned the machine off.
 	PowerOffs atomic.Int32
 
@@ -74,7 +74,7 @@ func (m *Machine) CutPower() { m.plug.Store(true) }
 // test every byte must have come back.
 func NewMachine(t testing.TB, ram uint64) *Machine {
 	t.Helper()
-	arena, err := memory.NewArena(max(arenaSize, ram))
+	arena, err := memorytest.NewArena(max(arenaSize, ram))
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		require.Zero(t, arena.InUse(), "bytes of frames in use at the end")

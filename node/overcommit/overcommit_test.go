@@ -16,6 +16,7 @@ import (
 	"ringo/hv"
 	"ringo/memory"
 	"ringo/memory/budget"
+	"ringo/memory/memorytest"
 	"ringo/memory/npt"
 	"ringo/node/admission"
 	"ringo/node/health"
@@ -51,7 +52,7 @@ func (d *cutDisk) Submit(_ int, batch []*block.Request) {
 type testNode struct {
 	*Manager
 	t     *testing.T
-	arena *memory.Arena
+	arena *memorytest.Arena
 	disk  *cutDisk
 	total uint64
 	peak  atomic.Uint64 // of the frames in use
@@ -63,7 +64,7 @@ func onNode(t *testing.T, total, swap, unbacked uint64, f func(n *testNode)) {
 
 // newNode checks the accounts when the test has ended, and its I/O has had time to drain.
 func newNode(t *testing.T, total, swap, unbacked uint64, drain time.Duration) *testNode {
-	arena, err := memory.NewArena(total + 16*mibs)
+	arena, err := memorytest.NewArena(total + 16*mibs)
 	require.NoError(t, err)
 	n := &testNode{t: t, arena: arena, total: total}
 	settings := Settings{Node: "node1", Unbacked: unbacked}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
-	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/node/admission"
 	"ringo/storage/block"
 	"ringo/storage/qcow2"
@@ -99,7 +99,7 @@ func TestDiskInRAMTakesWhatIsFree(t *testing.T) {
 func noneHeld() uint64 { return 0 }
 
 func newBackends(t *testing.T) *Backends {
-	arena, err := memory.NewArena(64 << 20)
+	arena, err := memorytest.NewArena(64 << 20)
 	require.NoError(t, err)
 	return NewBackends(NewPools(nil, admission.New(64<<20, noneHeld, nil)), arena)
 }

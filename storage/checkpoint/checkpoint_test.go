@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/storage/block"
 	"ringo/storage/ram"
 	"ringo/testkit/alloctest"
@@ -41,7 +42,7 @@ var about = About{
 }
 
 func disk(t testing.TB, a *About) block.Disk {
-	arena, err := memory.NewArena(64 << 20)
+	arena, err := memorytest.NewArena(64 << 20)
 	require.NoError(t, err)
 	d, err := ram.NewSparse(a.Size(), nil, arena)
 	require.NoError(t, err)

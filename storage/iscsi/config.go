@@ -20,7 +20,7 @@ type Config struct {
 	Dial      Dial
 	Initiator string   // our own name: iqn.2026-01.example:node1
 	Portals   []string // HOST or HOST:PORT of the target, each a path to it
-	Target    string   // its iSCSI name; not needed for discovery
+	Target    string   // its iSCSI name
 	LUN       uint16
 	Auth      Auth
 	// WithoutDigests turns the CRC32C header and data digests off.

@@ -135,11 +135,7 @@ func (l *link) login(c *Config) (portal string, err error) {
 	if c.Auth.User != "" {
 		reply[1].Value = "CHAP"
 	}
-	if c.Target == "" {
-		reply = append(reply, pdu.Key{Name: "SessionType", Value: "Discovery"})
-	} else {
-		reply = append(reply, pdu.Key{Name: "SessionType", Value: "Normal"}, pdu.Key{Name: "TargetName", Value: c.Target})
-	}
+	reply = append(reply, pdu.Key{Name: "SessionType", Value: "Normal"}, pdu.Key{Name: "TargetName", Value: c.Target})
 	// Without CHAP we are ready for the next stage at once.
 	ready := c.Auth.User == ""
 	for range 16 {
@@ -246,23 +242,16 @@ func (d *negotiation) offer() pdu.Keys {
 	digest := "CRC32C"
 	if d.c.WithoutDigests {
 		digest = "None"
-	} else if d.c.Target == "" {
-		digest = "CRC32C,None" // discovery does not require digests
 	}
-	reply := pdu.Keys{
+	return pdu.Keys{
 		{Name: "HeaderDigest", Value: digest}, {Name: "DataDigest", Value: digest},
 		{Name: "MaxRecvDataSegmentLength", Value: strconv.Itoa(maxReceive)},
 		{Name: "DefaultTime2Wait", Value: "0"}, {Name: "DefaultTime2Retain", Value: "0"}, {Name: "ErrorRecoveryLevel", Value: "0"},
-	}
-	if d.c.Target == "" {
-		return reply
-	}
-	return append(reply, pdu.Keys{
 		{Name: "InitialR2T", Value: "Yes"}, {Name: "ImmediateData", Value: "Yes"},
 		{Name: "FirstBurstLength", Value: strconv.Itoa(d.immediate)}, {Name: "MaxBurstLength", Value: strconv.Itoa(d.burst)},
 		{Name: "MaxConnections", Value: "1"}, {Name: "MaxOutstandingR2T", Value: "1"},
 		{Name: "DataPDUInOrder", Value: "Yes"}, {Name: "DataSequenceInOrder", Value: "Yes"},
-	}...)
+	}
 }
 
 // negotiate handles the target's answers to our offer, and answers the target's own keys.
@@ -302,7 +291,7 @@ func (d *negotiation) negotiate(keys pdu.Keys) (reply pdu.Keys, err error) {
 	}
 	if d.stage == stageFullFeature {
 		d.in.Digests = d.dig
-		if d.c.Target != "" && !d.c.WithoutDigests && !(d.dig.Header && d.dig.Data) {
+		if !d.c.WithoutDigests && !(d.dig.Header && d.dig.Data) {
 			return nil, errDigests
 		}
 	}
@@ -339,7 +328,8 @@ func parseNumber(k pdu.Key, low, high int, to *int) error {
 
 // redirect returns the portal to which the target redirects.
 func redirect(keys pdu.Keys) (string, error) {
-	if p := withPort(cutTag(keys.Get("TargetAddress"))); p != "" {
+	address, _, _ := strings.Cut(keys.Get("TargetAddress"), ",") // without the portal group tag
+	if p := withPort(address); p != "" {
 		return p, nil
 	}
 	return "", errors.New("the target has moved, but does not say where")

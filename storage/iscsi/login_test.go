@@ -11,19 +11,6 @@ import (
 	"ringo/storage/iscsi/memtarget"
 )
 
-func TestDiscover(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		target, c := newTarget(t, 2)
-		c.Portals = c.Portals[:1]
-		found, err := Discover(context.Background(), c)
-		require.NoError(t, err)
-		require.Len(t, found, 1)
-		require.Equal(t, target.Name, found[0].Name)
-		require.Len(t, found[0].Portals, 2)
-		require.Equal(t, c.Portals[0], found[0].Portals[0])
-	})
-}
-
 func TestAuth(t *testing.T) {
 	all := Auth{User: "node1", Secret: "our secret word", TargetUser: "disks", TargetSecret: "its secret word"}
 	for _, c := range []struct {

@@ -32,11 +32,7 @@ func startTgt(t *testing.T) (*iscsitest.Tgt, Config) {
 }
 
 func TestTgt(t *testing.T) {
-	g, c := startTgt(t)
-	found, err := Discover(context.Background(), c)
-	require.NoError(t, err)
-	require.Equal(t, []Found{{g.Name, []string{g.Portal}}}, found)
-
+	_, c := startTgt(t)
 	d := open(t, c)
 	info := d.Info()
 	t.Logf("%+v", d.lun)
@@ -53,7 +49,7 @@ func TestTgt(t *testing.T) {
 	require.Equal(t, big, got)
 
 	c.LUN = 5
-	_, err = Open(context.Background(), c)
+	_, err := Open(context.Background(), c)
 	require.ErrorContains(t, err, "LUN 5 is no disk; the target lists [0 1]")
 }
 

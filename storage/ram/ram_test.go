@@ -7,13 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 )
 
-func newArena(t testing.TB, size uint64) *memory.Arena {
-	a, err := memory.NewArena(size)
+func newArena(t testing.TB, size uint64) *memorytest.Arena {
+	a, err := memorytest.NewArena(size)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, a.Close(), "frames that were not given back") })
 	return a

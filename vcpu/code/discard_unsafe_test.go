@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/memory/npt"
 	"ringo/x86"
 	"ringo/x86/insn"
@@ -17,7 +18,7 @@ import (
 
 // slowPointer calls between after a lookup and before the read.
 type slowPointer struct {
-	*memory.Arena
+	*memorytest.Arena
 	between func()
 }
 
@@ -28,7 +29,7 @@ func (p slowPointer) Pointer(a memory.HPA) unsafe.Pointer {
 
 func TestDiscardWaitsForAFetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		arena := memory.NewArenaOver(arenaBytes)
+		arena := memorytest.NewArenaOver(arenaBytes)
 		s2, err := npt.New(arena, npt.Options{})
 		require.NoError(t, err)
 		s, err := memory.NewSpace(arena, s2, []memory.Slot{{Name: "ram", Size: x86.PageSize2M}}, 0)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/memory/npt"
 	"ringo/x86"
 	"ringo/x86/insn"
@@ -34,7 +35,7 @@ var arenaBytes = func() []byte {
 const arenaBase = 1 << 32
 
 func newRig(t *testing.T) *rig {
-	arena := memory.NewArenaOver(arenaBytes)
+	arena := memorytest.NewArenaOver(arenaBytes)
 	s2, err := npt.New(arena, npt.Options{})
 	require.NoError(t, err)
 	h, err := arena.Alloc(memory.Page2M)

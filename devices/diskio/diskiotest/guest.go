@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/devtest"
 	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/snapshot"
 )
 
@@ -33,7 +34,7 @@ const Size = 16 << 20
 type Guest struct {
 	Function
 	Host     dma.Host
-	Clock    *clock.Fake
+	Clock    *clocktest.Fake
 	Pin      devtest.Line
 	Messages []uint32 // the data of each MSI
 	Logged   []string
@@ -44,7 +45,7 @@ type Guest struct {
 
 // NewGuest makes one with an empty bus.
 func NewGuest(t T) *Guest {
-	arena, err := memory.NewArena(2 * Size)
+	arena, err := memorytest.NewArena(2 * Size)
 	must(err)
 	space, err := memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: Size}}, 0)
 	must(err)
@@ -59,7 +60,7 @@ func NewGuest(t T) *Guest {
 // NewGuestOn is NewGuest with a Space that has Size bytes of RAM.
 func NewGuestOn(t T, space *memory.Space) *Guest {
 	const ecam, slot = 0xB000_0000, 1
-	g := &Guest{Function: Function{space, devices.NewMMIOBus(), ecam + slot<<15}, Clock: clock.NewFake(time.Unix(1e9, 0)), t: t}
+	g := &Guest{Function: Function{space, devices.NewMMIOBus(), ecam + slot<<15}, Clock: clocktest.NewFake(time.Unix(1e9, 0)), t: t}
 	g.Host = dma.Host{Memory: space, Clock: g.Clock, Log: func(format string, args ...any) {
 		g.Logged = append(g.Logged, fmt.Sprintf(format, args...))
 	}}

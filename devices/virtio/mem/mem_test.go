@@ -13,6 +13,7 @@ import (
 	"ringo/devices/virtio/mem"
 	vt "ringo/devices/virtio/virtiotest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/memory/pagingtest"
 	"ringo/snapshot"
 )
@@ -42,7 +43,7 @@ type testingT interface {
 }
 
 func newRig(t testingT) *rig {
-	arena, err := memory.NewArena(4 * vt.Size)
+	arena, err := memorytest.NewArena(4 * vt.Size)
 	require.NoError(t, err)
 	r, b := &rig{backing: size}, pagingtest.New(arena).Backing()
 	b.Resize = func(plugged uint64) error {

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"ringo/devices"
-	"ringo/devices/clock"
+	"ringo/devices/clock/clocktest"
 	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/devices/virtio"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // T is what a guest needs of a testing.T or B.
@@ -24,7 +25,7 @@ type Guest struct {
 	*memory.Space
 	MMIO  *devices.Bus
 	PCI   *pci.Root
-	Clock *clock.Fake
+	Clock *clocktest.Fake
 	// OnInterrupt, if set, is called with each message, on the thread that signals.
 	OnInterrupt func()
 	t           T
@@ -45,7 +46,7 @@ const (
 // New makes a guest with RAM and an empty bus.
 func New(t T) *Guest {
 	t.Helper()
-	arena, err := memory.NewArena(2 * Size)
+	arena, err := memorytest.NewArena(2 * Size)
 	if err != nil {
 		t.Fatalf("guest: %v", err)
 	}
@@ -59,7 +60,7 @@ func New(t T) *Guest {
 // NewOn is New with a Space that has Size bytes of RAM.
 func NewOn(t T, space *memory.Space) *Guest {
 	g := &Guest{
-		Space: space, MMIO: devices.NewMMIOBus(), Clock: clock.NewFake(time.Unix(1e9, 0)), t: t, free: 0x1000,
+		Space: space, MMIO: devices.NewMMIOBus(), Clock: clocktest.NewFake(time.Unix(1e9, 0)), t: t, free: 0x1000,
 		interrupts: map[uint32]int{},
 	}
 	g.PCI = pci.New(pci.Config{MMIO: g.MMIO, MSI: g.message, Low: pci.Window{Start: window, Size: 1 << 28}})

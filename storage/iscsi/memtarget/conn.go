@@ -19,14 +19,13 @@ const (
 // conn is a session of one connection.
 type conn struct {
 	net.Conn
-	t         *Target
-	portal    int
-	over      chan struct{}
-	in        pdu.Reader
-	dig       pdu.Digests
-	nexus     string // initiator with ISID, and group of portals
-	joined    string // the same once it is logged in; the target's lock protects it
-	discovery bool   // a discovery session
+	t      *Target
+	portal int
+	over   chan struct{}
+	in     pdu.Reader
+	dig    pdu.Digests
+	nexus  string // initiator with ISID, and group of portals
+	joined string // the same once it is logged in; the target's lock protects it
 
 	turn          chan struct{} // holds a token while the fields below are in use
 	statSN, cmdSN uint32
@@ -176,8 +175,6 @@ func (c *conn) handlePDU(h *pdu.Header, data []byte) error {
 	case pdu.LogoutReq:
 		_ = c.send(answer(pdu.LogoutResp, h), nil)
 		return errEnd
-	case pdu.TextReq:
-		return c.sendTargets(h)
 	case pdu.TaskReq:
 		return c.manageTask(h)
 	case pdu.Command:

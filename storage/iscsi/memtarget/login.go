@@ -26,16 +26,15 @@ func (c *conn) login() error {
 		}
 		if keys.Get("InitiatorName") != "" {
 			c.cmdSN = h.Word(pdu.AtCmdSN)
-			c.discovery = keys.Get("SessionType") == "Discovery"
 			c.nexus = fmt.Sprintf("%s,%x,%d", keys.Get("InitiatorName"), h[8:14], c.port())
-			if !c.discovery && keys.Get("TargetName") != c.t.Name {
+			if keys.Get("TargetName") != c.t.Name {
 				return c.refuse(&h, 2, 3)
 			}
 			if c.t.Initiator != "" && keys.Get("InitiatorName") != c.t.Initiator {
 				return c.refuse(&h, 2, 2)
 			}
 		}
-		first := keys.Get("InitiatorName") != "" && !c.discovery
+		first := keys.Get("InitiatorName") != ""
 		stage := h[1] >> 2 & 3
 		var keysOut pdu.Keys
 		switch {
@@ -153,17 +152,4 @@ func (c *conn) refuse(to *pdu.Header, class, detail byte) error {
 	a[1], a[36], a[37] = 0, class, detail
 	_ = c.send(a, nil)
 	return errEnd
-}
-
-// sendTargets answers SendTargets.
-func (c *conn) sendTargets(h *pdu.Header) error {
-	keysOut := pdu.Keys{{Name: "TargetName", Value: c.t.Name}}
-	c.t.mu.Lock()
-	for i, ln := range c.t.listeners {
-		keysOut = append(keysOut, pdu.Key{Name: "TargetAddress", Value: fmt.Sprintf("%s,%d", ln.Addr(), i+1)})
-	}
-	c.t.mu.Unlock()
-	a := answer(pdu.TextResp, h)
-	a.Set(pdu.AtTransfer, pdu.NoTag)
-	return c.send(a, keysOut.Append(nil))
 }

@@ -1,4 +1,4 @@
-package memory_test
+package memorytest_test
 
 import (
 	"testing"
@@ -7,7 +7,17 @@ import (
 	"pgregory.net/rapid"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
+
+const mib, gib = 1 << 20, 1 << 30
+
+func newArena(t *testing.T, size uint64) *memorytest.Arena {
+	a, err := memorytest.NewArena(size)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, a.Close()) })
+	return a
+}
 
 // TestArenaGivesDisjointZeroedFrames allocates and frees at random.
 func TestArenaGivesDisjointZeroedFrames(t *testing.T) {
@@ -54,7 +64,7 @@ func TestArenaGivesDisjointZeroedFrames(t *testing.T) {
 }
 
 func TestArenaRefusesMisuse(t *testing.T) {
-	_, err := memory.NewArena(4096)
+	_, err := memorytest.NewArena(4096)
 	require.ErrorIs(t, err, memory.ErrAlignment)
 	a := newArena(t, 4*mib)
 	_, err = a.Alloc(memory.Page1G)

@@ -1,17 +1,26 @@
-package memory
+package memorytest
 
 import (
 	"fmt"
 	"math/bits"
 	"sync"
+
+	"ringo/memory"
+)
+
+const (
+	pageShift  = 12
+	largeShift = 21
+	largeMask  = 1<<largeShift - 1
+	entryCount = 1 << (largeShift - pageShift) // frames of 4 KiB in a block
+	maxSize    = 1 << 48
 )
 
 // arenaBase is the HPA of an arena's first byte. It is far from 0, so that an
 // address that was never set is noticed.
-const arenaBase HPA = 1 << 32
+const arenaBase memory.HPA = 1 << 32
 
-// Arena is a PageAllocator over plain memory, for tests and for programs on
-// Linux. Its host-physical addresses are made up.
+// Arena is a memory.PageAllocator over plain memory. Its host-physical addresses are made up.
 type Arena struct {
 	mem   []byte
 	unmap func([]byte) error // nil if mem is somebody else's
@@ -24,7 +33,7 @@ type Arena struct {
 
 // arenaBlock is 2 MiB, given out whole or in frames of 4 KiB.
 type arenaBlock struct {
-	use   PageSize                // 0 when free; a 1 GiB frame marks all of its blocks
+	use   memory.PageSize         // 0 when free; a 1 GiB frame marks all of its blocks
 	stale bool                    // it may hold something but zeros
 	used  uint16                  // frames of 4 KiB that are out
 	taken [entryCount / 64]uint64 // which
@@ -63,25 +72,25 @@ func (a *Arena) InUse() uint64 {
 }
 
 // Alloc returns a zeroed frame.
-func (a *Arena) Alloc(s PageSize) (HPA, error) {
+func (a *Arena) Alloc(s memory.PageSize) (memory.HPA, error) {
 	off, stale, ok := a.take(s)
 	if !ok {
-		return 0, ErrNoFrames
+		return 0, memory.ErrNoFrames
 	}
 	if stale {
 		clear(a.mem[off : off+uint64(s)])
 	}
-	return arenaBase + HPA(off), nil
+	return arenaBase + memory.HPA(off), nil
 }
 
 // take finds a frame, and reports whether it must be cleared.
-func (a *Arena) take(s PageSize) (off uint64, stale, ok bool) {
+func (a *Arena) take(s memory.PageSize) (off uint64, stale, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch s {
-	case Page4K:
+	case memory.Page4K:
 		off, ok = a.takeSmall()
-	case Page2M, Page1G:
+	case memory.Page2M, memory.Page1G:
 		off, ok = a.takeBlocks(s)
 	}
 	if !ok {
@@ -105,14 +114,14 @@ func (a *Arena) takeSmall() (uint64, bool) {
 		if b.use == 0 && free < 0 {
 			free = n
 		}
-		if b.use == Page4K && b.used < entryCount {
+		if b.use == memory.Page4K && b.used < entryCount {
 			return a.takeFrom(n), true
 		}
 	}
 	if free < 0 {
 		return 0, false
 	}
-	a.blocks[free].use = Page4K
+	a.blocks[free].use = memory.Page4K
 	return a.takeFrom(free), true
 }
 
@@ -130,7 +139,7 @@ func (a *Arena) takeFrom(n int) uint64 {
 	panic(fmt.Sprintf("arena: block %d counts %d frames but has none", n, b.used))
 }
 
-func (a *Arena) takeBlocks(s PageSize) (uint64, bool) {
+func (a *Arena) takeBlocks(s memory.PageSize) (uint64, bool) {
 	count := int(s >> largeShift)
 	for n := 0; n+count <= len(a.blocks); n += count {
 		if a.unused(n, count) {
@@ -154,7 +163,7 @@ func (a *Arena) unused(n, count int) bool {
 
 // Free takes a frame back. It panics if h is not the start of such a frame,
 // because somebody else's memory would be given out twice.
-func (a *Arena) Free(h HPA, s PageSize) {
+func (a *Arena) Free(h memory.HPA, s memory.PageSize) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	off := uint64(h - arenaBase)
@@ -163,7 +172,7 @@ func (a *Arena) Free(h HPA, s PageSize) {
 		panic(fmt.Sprintf("arena: free of HPA %#x, %d KiB, which is not out", uint64(h), s>>10))
 	}
 	a.inUse -= uint64(s)
-	if s != Page4K {
+	if s != memory.Page4K {
 		for i := range uint64(s) >> largeShift {
 			a.blocks[n+i].use = 0
 		}
@@ -180,16 +189,16 @@ func (a *Arena) Free(h HPA, s PageSize) {
 }
 
 // Split makes 512 frames of 4 KiB of one of 2 MiB that is out.
-func (a *Arena) Split(h HPA) bool {
+func (a *Arena) Split(h memory.HPA) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	off := uint64(h - arenaBase)
 	n := off >> largeShift
-	if h < arenaBase || n >= uint64(len(a.blocks)) || a.blocks[n].use != Page2M || off&largeMask != 0 {
+	if h < arenaBase || n >= uint64(len(a.blocks)) || a.blocks[n].use != memory.Page2M || off&largeMask != 0 {
 		panic(fmt.Sprintf("arena: split of HPA %#x, which is no frame of 2 MiB", uint64(h)))
 	}
 	b := &a.blocks[n]
-	b.use, b.used = Page4K, entryCount
+	b.use, b.used = memory.Page4K, entryCount
 	for i := range b.taken {
 		b.taken[i] = ^uint64(0)
 	}
