@@ -46,7 +46,7 @@ func (vm *VM) Arrive() (*Arrival, error) {
 // Memory implements Content.
 func (a *Arrival) Memory(at memory.GPA, p []byte) error { return a.board.space.WriteROM(p, at) }
 
-// MayWait reports whether Memory may wait for frames, for as long as the node has none.
+// MayWait reports whether Memory may block until the node has free frames.
 func (a *Arrival) MayWait() bool { return a.board.space.Dynamic() }
 
 // ZeroMemory implements Content.
@@ -106,7 +106,8 @@ func (a *Arrival) State(p []byte) error {
 // StateCost returns the host memory that a state of n bytes takes in State: itself, and a copy of a section.
 func StateCost(n uint64) uint64 { return n + min(n, snapshot.MaxPayload) }
 
-// NewGeneration gives the guest another generation ID, after State: it is reverted, not migrated.
+// NewGeneration changes the guest's generation ID. It is called after State when the VM is reverted
+// rather than migrated.
 func (a *Arrival) NewGeneration() error {
 	return a.vm.operate("arrive", func() error {
 		if err := a.here(); err != nil {

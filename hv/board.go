@@ -78,7 +78,7 @@ const (
 // APIC timer ticks are nanoseconds (vcpu.VMArea.TSCPerSec).
 const apicTimerHz = 1_000_000_000
 
-// newPolicy is what CPUID answers in a VM of that definition.
+// newPolicy returns the CPUID policy for a VM's definition.
 func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 	caps := h.Backend.Caps()
 	config := cpuid.Config{
@@ -114,8 +114,8 @@ func (b *board) stats() Stats {
 	return s
 }
 
-// close frees a quiesced board. On a poisoned board a lock or an Area may be held for ever, so
-// only the device backends, the boot files and guest RAM, which checks each access, are freed.
+// close frees a quiesced board. On a poisoned board a lock or an Area may be held forever, so only
+// the device backends, the boot files and guest RAM, which checks each access, are freed.
 func (b *board) close() error {
 	defer b.repay()
 	if b.space != nil { // neither the node's reclaimer nor a late read from swap may reach the vCPUs

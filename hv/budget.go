@@ -13,10 +13,10 @@ const (
 	chunkBytes = 128      // for each 2 MiB that can be hot-added: its record, and its bits in a dirty log
 )
 
-// HostMemory is the Go heap that a VM of this definition with that many disks and NICs needs
-// at worst, whatever its guest does: the limit for Config.Budget. It leaves out what grows with
-// guest RAM (stage-2 tables and page records, at most 1/256 of it), which a node sets aside
-// for all VMs together, and what is behind the disks and the console.
+// HostMemory returns the worst-case Go heap of a VM with the given numbers of disks and NICs,
+// whatever its guest does: the limit for Config.Budget. It excludes the structures that grow with
+// guest RAM (stage-2 tables and page records, at most 1/256 of it), which a node reserves for all
+// VMs together, and the backends of disks and console.
 func (c *Config) HostMemory(disks, nics int) uint64 {
 	fixed, shared := c.hostMemory(disks, nics)
 	return fixed + shared
@@ -30,7 +30,7 @@ func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
 	return fixed + boardBytes + uint64(c.possibleVCPUs())*cpuBytes + hotAdd, shared
 }
 
-// DeviceMemory is the guest memory that a VM of this definition takes besides Memory.
+// DeviceMemory returns the guest memory that the VM's devices take in addition to Memory.
 func (c *Config) DeviceMemory() uint64 { return c.shape(0, 0).DeviceMemory() }
 
 func (c *Config) shape(disks, nics int) machine.Shape {
@@ -40,7 +40,7 @@ func (c *Config) shape(disks, nics int) machine.Shape {
 	}
 }
 
-// addBudget charges the fixed part, for the devices that the board has.
+// addBudget charges the fixed part for the board's disks and NICs.
 func (b builder) addBudget() {
 	cfg := &b.vm.cfg
 	if cfg.Budget == nil {
@@ -50,7 +50,7 @@ func (b builder) addBudget() {
 	b.budget.Force(b.fixedMemory())
 }
 
-// fixedMemory is the fixed part for the devices that the board has now.
+// fixedMemory returns the fixed part for the board's current disks and NICs.
 func (b *board) fixedMemory() uint64 {
 	var disks, nics int
 	if b.backends != nil {
@@ -60,5 +60,5 @@ func (b *board) fixedMemory() uint64 {
 	return fixed
 }
 
-// repay gives back all that the board is charged for. Nothing acts for it any more.
+// repay releases all charges of the board, which must be idle.
 func (b *board) repay() { b.budget.Give(b.budget.Used()) }

@@ -2,16 +2,16 @@ package hv
 
 import "ringo/memory"
 
-// Buffered is a Content that holds one round of a Departure back until Flush, so that a
-// frozen VM does not wait for a disk. What does not fit is passed on at once. That changes
-// the order of the pieces, which within one round do not overlap.
+// Buffered is a Content that buffers one round of a Departure until Flush, so that a frozen VM does
+// not wait for a disk. Pieces that do not fit are passed on immediately. That reorders them, which
+// is safe because the pieces of one round do not overlap.
 type Buffered struct {
 	to     Content
 	data   []byte
 	pieces []func() error
 }
 
-// NewBuffered holds back up to size bytes, in at most one piece for each 4 KiB of them.
+// NewBuffered returns a buffer for up to size bytes, in at most one piece per 4 KiB.
 func NewBuffered(to Content, size int) *Buffered {
 	b := &Buffered{to: to, data: make([]byte, size), pieces: make([]func() error, 0, size/int(memory.Page4K))}
 	for i := 0; i < size; i += int(memory.Page4K) {
@@ -53,7 +53,7 @@ func (b *Buffered) ZeroDisk(i int, at, n uint64) error {
 	return b.hold(nil, func([]byte) error { return b.to.ZeroDisk(i, at, n) })
 }
 
-// Flush passes on what was held back. It is called once, after the round.
+// Flush passes on the buffered pieces. It is called once, after the round.
 func (b *Buffered) Flush() error {
 	for _, give := range b.pieces {
 		if err := give(); err != nil {

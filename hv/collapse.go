@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A chunk with a pinned page cannot be collapsed, so there are several passes, ever further apart.
+// A chunk with a pinned page cannot be collapsed, so there are several passes at growing intervals.
 const (
 	collapseBatch  = 16 // chunks
 	collapsePasses = 10
@@ -14,7 +14,7 @@ const (
 
 // collapser is a goroutine that restores the large pages which post-copy has split.
 type collapser struct {
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	quit, done chan struct{}
 	stopped    bool
 }

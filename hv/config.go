@@ -23,7 +23,7 @@ const (
 // HideKVM in Config.HideCPUID hides the leaves of KVM's paravirtual interface.
 const HideKVM = "kvm"
 
-// Module is a file that a PVH or Multiboot kernel gets beside itself.
+// Module is a boot module of a PVH or Multiboot kernel.
 type Module struct {
 	Data          []byte
 	Name, Cmdline string
@@ -43,49 +43,47 @@ type Config struct {
 	// Pager makes the VM dynamic. It is called each time that the VM is turned on, and may refuse.
 	Pager func() (Pager, error)
 
-	// Weight is the share of CPU time against other VMs, 100 if 0;
-	// The VM's cap, in percent of one CPU, is CapPercent for each vCPU plus CapRemainder;
-	// 0 is no cap. The vCPUs have equal parts of it.
+	// Weight is the share of CPU time relative to other VMs; 0 means 100. The VM's cap, in percent of
+	// one CPU, is CapPercent for each vCPU plus CapRemainder; 0 means no cap. The vCPUs share it
+	// equally.
 	Weight, CapPercent, CapRemainder uint32
 
 	// Options are passed to the machine unchanged.
 	machine.Options
 
-	// OnNVRAM, if set, is called when the VM's NVRAM may have changed, also thousands of times in
-	// a row. It must neither wait nor call the VM.
+	// OnNVRAM, if set, is called when the VM's NVRAM may have changed, possibly thousands of times in a
+	// row. It must neither block nor call the VM.
 	OnNVRAM func()
 
-	// Kernel, Initrd, Cmdline and Protocol are what boot.Load takes. The
-	// bytes are read again at every reset and must not change.
+	// Kernel, Initrd, Cmdline and Protocol are the arguments of boot.Load. The bytes are read again at
+	// every reset and must not change.
 	Kernel, Initrd []byte
 	Cmdline        string
-	// Installed boots the kernel that is installed on the first of the Backends' disks, in the
-	// place of one that is given. Cmdline then is added to the disk's own.
+	// Installed boots the kernel that is installed on the first disk instead of Kernel. Cmdline is then
+	// appended to the disk's own.
 	Installed  bool
 	Protocol   string // "auto", "linux", "pvh" or "multiboot"; empty means auto
 	KernelName string // of the kernel's file, which Multiboot tells the kernel
-	// Modules are files for a PVH or Multiboot kernel, behind Initrd.
+	// Modules are loaded after Initrd, for a PVH or Multiboot kernel.
 	Modules []Module
-	// Files opens the kernel and what goes with it each time that the VM is turned on, in
-	// the place of the bytes above; the VM closes it. Nil means those bytes.
+	// Files, if set, opens the boot files at each power-on, instead of the bytes above. The VM closes them.
 	Files func() (*Files, error)
 
-	// Backends opens what is behind the VM's disks and NICs each time that it is
-	// turned on; the VM closes them. Nil means that it has none.
+	// Backends opens the backends of the VM's disks and NICs at each power-on; the VM closes them. Nil
+	// means that it has none.
 	Backends func() (*machine.Backends, error)
 
-	// OnEject is called when the guest has given up a device; see VM.RequestEjects. It must neither
-	// wait nor call the VM.
+	// OnEject is called when the guest has released a device; see VM.RequestEjects. It must neither
+	// block nor call the VM.
 	OnEject func()
 
-	// StandStill has the guest's clocks go on after a pause where they stood; else
-	// they catch up.
+	// StandStill stops the guest's clocks during a pause; otherwise they catch up afterwards.
 	StandStill bool
 
 	// HideCPUID names CPUID features that the guest must not see, or HideKVM.
 	HideCPUID []string
-	// CPU freezes what the guest sees of the processor, so that it can move to
-	// hosts with another one, of the other vendor too. Nil shows the host's.
+	// CPU fixes the guest's CPU model, so that it can migrate to hosts with other processors, also of
+	// the other vendor. Nil exposes the host's.
 	CPU *cpuid.Baseline
 
 	// Budget is charged for the Go heap that the VM takes while it is on; HostMemory is the
@@ -98,8 +96,8 @@ type Config struct {
 	OnStop func(*VM, Reason)
 }
 
-// uuid makes an identity of a VM's name: a hash with the marks of a UUID of
-// version 8 (RFC 9562, section 5.8).
+// uuid derives a UUID from a VM's name: a hash with the version and variant bits of version 8 (RFC
+// 9562, section 5.8).
 func uuid(name string) (u [16]byte) {
 	h := fnv.New128a()
 	h.Write([]byte("ringo VM " + name))
@@ -110,7 +108,7 @@ func uuid(name string) (u [16]byte) {
 	return u
 }
 
-// version is the descriptor of the VM's machine version.
+// version returns the descriptor of the VM's machine version.
 func (c *Config) version() (machine.Version, error) {
 	return machine.Lookup(cmp.Or(c.Machine, MachineRingo1))
 }
@@ -146,14 +144,14 @@ func (c *Config) check() error {
 	return nil
 }
 
-// hotAdd is how many bytes can be added to Memory.
+// hotAdd returns how many bytes can be added to Memory.
 func (c *Config) hotAdd() uint64 { return max(c.MemoryMax, c.Memory) - c.Memory }
 
-// layout is the guest's address map with a CPUID policy.
+// layout returns the guest's address map under a CPUID policy.
 func (c *Config) layout(p *cpuid.Policy) (*layout.Layout, error) {
 	version, _ := c.version() // check has found it
 	return version.LayoutWith(c.Memory, c.hotAdd(), c.Firmware.Kind, uint(p.PhysAddrBits()))
 }
 
-// possibleVCPUs is how many vCPUs a board is made with. Only those that are present run.
+// possibleVCPUs returns the number of vCPUs that a board is built with. Only those that are present run.
 func (c *Config) possibleVCPUs() uint32 { return max(c.VCPUs, c.VCPUsMax) }

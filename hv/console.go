@@ -8,9 +8,8 @@ import (
 	"ringo/devices"
 )
 
-// Console joins the VM's first serial port with whoever looks at it. It
-// belongs to the VM and not to its hardware, so that an attached user stays
-// attached over resets.
+// Console connects the VM's first serial port to a terminal. It belongs to the VM rather than to its
+// board, so that an attached user stays attached across resets.
 type Console struct {
 	mu      sync.Mutex
 	output  func([]byte)
@@ -18,16 +17,16 @@ type Console struct {
 	wire    *wire // nil while the VM does not run
 }
 
-// serialPort is what a Console needs of a serial port.
+// serialPort is the part of a serial port that a Console uses.
 type serialPort interface {
 	Input(p []byte) int
 	SetDrained(f func())
 }
 
-// wire leads what is typed into the serial port of one board while that runs.
+// wire carries console input to the serial port of one board while it runs.
 type wire struct {
 	port   serialPort
-	broken func(any)      // is told of a panic in the port
+	broken func(any)      // is called after a panic in the port
 	calls  *devices.Calls // inside port; they begin under the Console's lock
 }
 
@@ -35,24 +34,24 @@ func newWire(p serialPort, broken func(any)) *wire {
 	return &wire{port: p, broken: broken, calls: devices.NewCalls()}
 }
 
-// SetOutput names who gets what the guest prints; nil drops it. f is called
-// from the vCPU that prints, so it must not wait, and must not keep p.
+// SetOutput sets the receiver of the guest's output; nil discards it. f is called on the printing
+// vCPU's goroutine, so it must not block, and must not retain p.
 func (c *Console) SetOutput(f func(p []byte)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.output = f
 }
 
-// SetDrained names what to call when there is room again after Input has
-// refused something. f must not wait.
+// SetDrained sets the callback for when the input buffer has room again after a short Input. f must
+// not block.
 func (c *Console) SetDrained(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.drained = f
 }
 
-// Input types p and gives the number of bytes that the serial port's buffer
-// had room for; 0 while the VM does not run.
+// Input writes p to the serial port's buffer, and returns the number of bytes accepted; 0 while the
+// VM does not run.
 func (c *Console) Input(p []byte) (n int) {
 	w := c.enter()
 	if w == nil {
@@ -78,7 +77,7 @@ func (c *Console) enter() *wire {
 	return c.wire
 }
 
-// print takes the guest's output.
+// print forwards the guest's output.
 func (c *Console) print(p []byte) {
 	c.mu.Lock()
 	f := c.output
@@ -88,7 +87,7 @@ func (c *Console) print(p []byte) {
 	}
 }
 
-// room passes on that the port has room again.
+// room signals that the port's buffer has room again.
 func (c *Console) room() {
 	c.mu.Lock()
 	f := c.drained
@@ -98,7 +97,7 @@ func (c *Console) room() {
 	}
 }
 
-// connect gives the console a wire to a port that has room.
+// connect attaches the console to a port that accepts input.
 func (c *Console) connect(w *wire) {
 	w.port.SetDrained(c.room)
 	c.mu.Lock()
@@ -107,8 +106,7 @@ func (c *Console) connect(w *wire) {
 	c.room()
 }
 
-// disconnect takes the wire away and waits until nobody is in its port any
-// more. It may be called again.
+// disconnect detaches the wire, and waits for the calls into its port to return. It is idempotent.
 func (c *Console) disconnect(ctx context.Context, w *wire) error {
 	c.mu.Lock()
 	if c.wire == w {

@@ -147,7 +147,7 @@ func (vm *VM) finish(b *board, run uint32, r Reason) {
 	}
 }
 
-// tell calls OnStop. A panic there is logged and does not crash the VM.
+// tell calls OnStop. A panic in it is logged and does not crash the VM.
 func (vm *VM) tell(r Reason) {
 	if vm.cfg.OnStop == nil {
 		return

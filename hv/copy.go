@@ -9,10 +9,10 @@ import (
 	"ringo/memory"
 )
 
-// maxFrozenWait is how long the last round may wait for swap in all, since the guest is paused.
+// maxFrozenWait bounds the total wait for swap in the last round, during which the guest is paused.
 const maxFrozenWait = 10 * time.Second
 
-// ErrSwapStalled says that the last round of a copy has waited too long for swap.
+// ErrSwapStalled means that the last round of a copy has waited too long for swap.
 var ErrSwapStalled = errors.New("swap stalls, and the VM cannot stay paused for it")
 
 // copier reads a VM's memory and disks for a Departure.

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// holePiece is the longest range that one ZeroDisk gives, so that no request keeps the
-	// target's disk busy for long.
+	// holePiece is the longest range of one ZeroDisk call, so that no request keeps the target's disk
+	// busy for long.
 	holePiece = 1 << 30
 	// holeAlign is a multiple of every sector size: the target's may be larger than the source's.
 	holeAlign = uint64(memory.Page4K)
@@ -16,7 +16,7 @@ const (
 	spanBatch = 4096
 )
 
-// span is the bytes [from, to) of a disk.
+// span is the byte range [from, to) of a disk.
 type span struct{ from, to uint64 }
 
 // disk sends a whole disk in the first round, and its changed ranges in later ones.

@@ -14,11 +14,10 @@ import (
 	"ringo/x86"
 )
 
-// cpu is one virtual processor of a board: the backend's VCPU and what Go
-// keeps for it. It belongs to the goroutine that runs it, or to the owner of
-// the VM while no such goroutine exists.
+// cpu is one virtual processor of a board: the backend's VCPU and its state in Go. It belongs to the
+// goroutine that runs it, or to the owner of the VM while no such goroutine exists.
 type cpu struct {
-	// What an access to a port touches comes first.
+	// The fields that port I/O touches come first.
 	v    vcpu.VCPU
 	area *vcpu.Area
 	pio  devices.Cursor
@@ -30,12 +29,12 @@ type cpu struct {
 	space *memory.Space
 	lapic *lapic.LAPIC
 	msrs  *msr.File
-	// notify makes the vCPU see what was delivered to its APIC.
+	// notify makes the vCPU process the interrupts delivered to its APIC.
 	notify func()
 	emul   *emulate.Emulator // finishes instructions in Go
 
-	owed  *atomic.Uint64 // ticks that other threads have worked for it, and that are not booked yet
-	share *vcpu.Share    // what the backend was told last
+	owed  *atomic.Uint64 // ticks that other threads have spent on it, not yet charged
+	share *vcpu.Share    // the share last passed to the backend
 
 	regs vcpu.Registers
 }
@@ -69,8 +68,8 @@ func newEmulator(c *cpu) *emulate.Emulator {
 	})
 }
 
-// reset gives the vCPU its state after RESET. vCPU 0 then takes the state
-// that the loader prepares; the others wait for a start-up IPI.
+// reset puts the vCPU into its state after RESET. vCPU 0 then takes the state that the loader
+// prepares; the others wait for a start-up IPI.
 func (c *cpu) reset() error {
 	c.exit = vcpu.Exit{}
 	c.msrs.Reset()
@@ -82,7 +81,7 @@ func (c *cpu) reset() error {
 	return c.v.Load(x86.GroupAll, &c.regs.State)
 }
 
-// fillCPUID puts the policy's answers where the fast path finds them.
+// fillCPUID copies the policy's leaves into the fast path's table.
 func (c *cpu) fillCPUID() error {
 	t, err := c.board.policy.Table(c.id)
 	if err != nil {
@@ -92,8 +91,8 @@ func (c *cpu) fillCPUID() error {
 	return nil
 }
 
-// port serves a plain IN or OUT. It is the shortest way through Go that an
-// exit can take, so it allocates nothing and asks nothing twice.
+// port handles a plain IN or OUT. It is the shortest path of an exit through Go, so it does not
+// allocate and repeats no lookup.
 func (c *cpu) port(e *vcpu.Exit) {
 	p := c.word[:e.Size&7]
 	if e.Write {

@@ -13,8 +13,8 @@ import (
 	"ringo/storage/block"
 )
 
-// ErrMoving says that the VM is the source or the destination of a live migration, or is being copied
-// the same way.
+// ErrMoving means that the VM is the source or the destination of a live migration, or is being
+// copied the same way.
 var ErrMoving = errors.New("the VM is being migrated or snapshotted")
 
 // Content receives the memory and disks of a migrating VM, in chunks of at most 2 MiB. A range may
@@ -55,8 +55,8 @@ type leaving struct {
 	changes *block.Changes
 }
 
-// Depart starts dirty logging for a live migration of a VM that is on. disks are the indices of
-// the disks to copy; the others are on shared storage. If there are any, the VM is paused briefly.
+// Depart starts dirty logging for a live migration of a powered-on VM. disks are the indices of the
+// disks to copy; the others are on shared storage. If there are any, the VM is paused briefly.
 func (vm *VM) Depart(disks []int) (*Departure, error) {
 	d := &Departure{vm: vm}
 	err := vm.operate("move", func() error {
@@ -116,7 +116,8 @@ func (d *Departure) watch(disks []int) error {
 // the last call. It returns the number of bytes read.
 func (d *Departure) Copy(to Content) (uint64, error) { return d.CopyContext(context.Background(), to) }
 
-// CopyContext is Copy that ends with ctx, also while it waits for swap. After an error only Stay is left.
+// CopyContext is Copy with cancellation, which also interrupts a wait for swap. After an error only
+// Stay may be called.
 func (d *Departure) CopyContext(ctx context.Context, to Content) (n uint64, err error) {
 	if err := d.board.whole(); err != nil {
 		return 0, err
@@ -161,7 +162,7 @@ func (d *Departure) changed(c *copier) error {
 	return err
 }
 
-// Size is an upper bound for the bytes of the first Copy: populated memory and the copied disks.
+// Size returns an upper bound for the bytes of the first Copy: populated memory and the copied disks.
 func (d *Departure) Size() uint64 {
 	u := d.board.space.Usage()
 	n := u.Resident + u.Compressed + u.Swapped
@@ -171,7 +172,7 @@ func (d *Departure) Size() uint64 {
 	return n
 }
 
-// HotplugEnd is the address after the region of hot-added memory; 0 if there is none.
+// HotplugEnd returns the end address of the hot-added memory; 0 if there is none.
 func (d *Departure) HotplugEnd() uint64 { return uint64(d.board.layout.Hotplug.End()) }
 
 // underWay reports whether d, which may be nil, still copies.

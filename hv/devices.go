@@ -11,7 +11,7 @@ import (
 	"ringo/vcpu/apic"
 )
 
-// addDevices makes the machine around the vCPUs.
+// addDevices builds the machine around the vCPUs.
 func (b builder) addDevices() (err error) {
 	cfg := &b.vm.cfg
 	if b.files, err = cfg.files(); err != nil {
@@ -62,7 +62,7 @@ func (b *board) logf(format string, args ...any) {
 	b.vm.host.Log("VM %s: %s", b.vm.cfg.Name, fmt.Sprintf(format, args...))
 }
 
-// areas are the vCPUs' shared memory by number.
+// areas returns the vCPUs' shared memory, indexed by vCPU.
 func (b builder) areas() []*vcpu.Area {
 	areas := make([]*vcpu.Area, len(b.cpus))
 	for i, c := range b.cpus {
@@ -78,15 +78,15 @@ func (b *board) deliver(m apic.Message) bool { return apic.Deliver(b.backVM.Area
 // endOfInterrupt tells the I/O APIC that a level-triggered interrupt has ended.
 func (b *board) endOfInterrupt(vector uint8) { b.machine.EOI(vector) }
 
-// Buses are the memory and the buses of a VM that is on, for tests that act as its guest. They
-// are valid until it is turned off.
+// Buses returns the memory and the buses of a powered-on VM, for tests that act as its guest. They
+// are valid until power-off.
 func (vm *VM) Buses() (space *memory.Space, pio, mmio *devices.Bus) {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	return vm.board.space, vm.board.pio, vm.board.mmio
 }
 
-// HyperV is the same for the MSRs of Hyper-V's interface; nil if the VM has none.
+// HyperV returns Hyper-V's interface, for the same tests; nil if the VM has none.
 func (vm *VM) HyperV() *hyperv.Interface {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()

@@ -15,11 +15,11 @@
 //     destination, traits for the precheck.
 //
 // Other packages do the rest: machine describes the machine versions, makes their
-// devices and loads the kernel; hv/cpuid says what CPUID answers, hv/msr which
+// devices and loads the kernel; hv/cpuid defines the guest's CPUID, hv/msr which
 // model-specific registers exist; hv/emulate finishes instructions in Go, and
 // hv/state encodes snapshots.
 //
-// Locks, in their order: VM.ctl, the operation lock, is held for a whole operation;
+// Locks, outermost first: VM.ctl, the operation lock, is held for a whole operation;
 // VM.mu guards the state and the board pointer for readers that must not wait.
 //
 // Imports allowed: boot, boot/layout, devices, devices/clock, devices/hyperv, devices/lapic,

@@ -110,7 +110,8 @@ func (d teardown) unhold() bool {
 	return b.held
 }
 
-// heldMemory is what a board adds to VM.held. That of a dynamic VM stays on its Pager's account.
+// heldMemory returns the amount that a board adds to VM.held. The memory of a dynamic VM stays
+// charged to its Pager.
 func (c *Config) heldMemory() uint64 {
 	if c.Pager != nil {
 		return 0

@@ -7,16 +7,15 @@ import (
 )
 
 var (
-	// ErrState says that the VM is not in a state in which the operation
-	// makes sense; the message names both.
+	// ErrState means that the VM's state does not allow the operation; the message names both.
 	ErrState = errors.New("wrong state for this operation")
-	// ErrConfig says that a VM's definition cannot be met.
+	// ErrConfig means that a VM's definition is invalid or unsupported.
 	ErrConfig = state.ErrConfig
-	// ErrDisk says that a VM without a kernel cannot boot from its disk either.
+	// ErrDisk means that a VM without a kernel cannot boot from its disk either.
 	ErrDisk = errors.New("cannot boot from the disk")
-	// ErrPoisoned says that a failure inside the VM left something of it in
-	// an unknown condition, so that it cannot be used again.
+	// ErrPoisoned means that an internal failure has left the VM in an unknown state, so that it cannot
+	// be used again.
 	ErrPoisoned = errors.New("the VM is poisoned by an earlier failure")
-	// ErrTimeout says that a vCPU or a device did not come to rest in time.
+	// ErrTimeout means that a vCPU or a device did not quiesce in time.
 	ErrTimeout = errors.New("the VM did not come to rest in time")
 )

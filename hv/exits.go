@@ -12,7 +12,7 @@ import (
 	"ringo/x86"
 )
 
-// cpuid answers a leaf that the fast path leaves to Go. Run steps over it.
+// cpuid handles a leaf that the fast path leaves to Go. Run skips the instruction.
 func (c *cpu) cpuid(*vcpu.Exit) bool {
 	a := c.area
 	leaf, sub := uint32(a.GPR[x86.RAX]), uint32(a.GPR[x86.RCX])
@@ -24,14 +24,13 @@ func (c *cpu) cpuid(*vcpu.Exit) bool {
 	return true
 }
 
-// halt lets the vCPU wait inside the backend: Run steps over HLT and comes
-// back when there is something to do.
+// halt blocks the vCPU inside the backend: Run skips HLT and returns at the next event.
 func (c *cpu) halt(*vcpu.Exit) bool {
 	c.area.Activity = uint32(x86.ActivityHalted)
 	return true
 }
 
-// pause returns other goroutines a turn while the guest spins.
+// pause yields to other goroutines while the guest spins.
 func (c *cpu) pause(*vcpu.Exit) bool {
 	runtime.Gosched()
 	return true
@@ -50,8 +49,8 @@ func (c *cpu) xsetbv(e *vcpu.Exit) bool {
 	return true
 }
 
-// exception gives an intercepted exception to the guest, whose own it is. A
-// machine check comes here only if the guest has used bad data or cannot go on.
+// exception reinjects an intercepted exception into the guest. A machine check arrives here only if
+// the guest has consumed bad data or cannot continue.
 func (c *cpu) exception(e *vcpu.Exit) bool {
 	switch {
 	case e.Vector == x86.VectorMC:
@@ -64,8 +63,8 @@ func (c *cpu) exception(e *vcpu.Exit) bool {
 	}))
 }
 
-// shutdown is a triple fault: it resets a Q35, as it does a PC. Other machines crash, unless the
-// guest wants to restart by it.
+// shutdown handles a triple fault, which resets a Q35 as it does a PC. Other machines crash, unless
+// the guest caused it in order to reboot.
 func (c *cpu) shutdown(*vcpu.Exit) bool {
 	wanted := c.resetsByFault()
 	if wanted || c.board.vm.version.Has(machine.Q35) {
@@ -78,9 +77,9 @@ func (c *cpu) shutdown(*vcpu.Exit) bool {
 	return c.crash(CauseShutdown, "")
 }
 
-// resetsByFault reports whether the triple fault is on purpose: Linux with
-// reboot=triple, FreeBSD and others load an empty IDT and execute INT3. A guest that
-// comes to it by mistake has an IDT, or another instruction.
+// resetsByFault reports whether the triple fault is deliberate: Linux with reboot=triple, FreeBSD
+// and others load an empty IDT and execute INT3. An accidental one has an IDT, or another
+// instruction.
 func (c *cpu) resetsByFault() bool {
 	const int3 = 0xCC
 	s := c.store(emulate.GroupsUsed)
@@ -88,7 +87,7 @@ func (c *cpu) resetsByFault() bool {
 	return s.IDTR.Limit == 0 && len(code) == 1 && code[0] == int3
 }
 
-// cannotRun ends a VM that the backend does not run.
+// cannotRun ends a VM that the backend cannot run.
 func (c *cpu) cannotRun(err error) {
 	cause := CauseHost
 	if errors.Is(err, vcpu.ErrInvalidState) {
@@ -97,18 +96,18 @@ func (c *cpu) cannotRun(err error) {
 	c.crash(cause, err.Error())
 }
 
-// invalid is a guest state that the processor refuses to run.
+// invalid handles a guest state that the processor refuses to enter.
 func (c *cpu) invalid(e *vcpu.Exit) bool {
 	return c.crash(CauseGuest, fmt.Sprintf("the processor refused the guest's state: %s", c.nameOf(e)))
 }
 
-// unknown is an exit that nobody here knows.
+// unknown handles an exit with an unknown reason.
 func (c *cpu) unknown(e *vcpu.Exit) bool {
 	return c.crash(CauseGuest, fmt.Sprintf("exit %s is not known to this hypervisor", c.nameOf(e)))
 }
 
-// unreadable is an exit whose instruction the processor has executed and nobody
-// here can read. Reading it once more tells why.
+// unreadable handles an exit whose instruction the processor has executed but the host cannot fetch.
+// It repeats the fetch to get the cause.
 func (c *cpu) unreadable(e *vcpu.Exit) bool {
 	s := c.store(emulate.GroupsUsed)
 	why := "it changes all the time"
@@ -118,7 +117,7 @@ func (c *cpu) unreadable(e *vcpu.Exit) bool {
 	return c.crash(CauseGuest, fmt.Sprintf("cannot read the instruction at %#x, which caused %s: %s", s.RIP, c.nameOf(e), why))
 }
 
-// nameOf is the manual's name of an exit with its raw words.
+// nameOf returns the name of an exit in the vendor's manual, with its raw fields.
 func (c *cpu) nameOf(e *vcpu.Exit) string {
 	return fmt.Sprintf("%s (code %#x, info %#x %#x %#x)", vcpu.NameOf(c.v, e), e.Raw[0], e.Raw[1], e.Raw[2], e.Raw[3])
 }

@@ -10,7 +10,7 @@ import (
 	"ringo/machine/diskboot"
 )
 
-// Files are what a guest is loaded from, also after a reset.
+// Files are a guest's boot files, which are loaded again at each reset.
 type Files struct {
 	Kernel  boot.File
 	Initrd  boot.File   // nil: none
@@ -18,7 +18,7 @@ type Files struct {
 	Close   func() error
 }
 
-// files opens what the VM boots, for one run.
+// files opens the boot files for one run.
 func (c *Config) files() (*Files, error) {
 	if c.Installed || c.Firmware.Kind != machine.NoFirmware {
 		return nil, nil
@@ -39,8 +39,8 @@ func (c *Config) files() (*Files, error) {
 // kernelSource finds the kernel of a board, in its boot files or on its first disk.
 type kernelSource struct{ board *board }
 
-// kernel is what the machine boots. A disk is read each time, because the guest may have
-// installed another one; ctx bounds that.
+// kernel returns the kernel to boot. A disk is read each time, because the guest may have installed
+// another kernel; ctx bounds that.
 func (s kernelSource) kernel(ctx context.Context) (*machine.Kernel, error) {
 	b := s.board
 	c := &b.vm.cfg
@@ -54,7 +54,7 @@ func (s kernelSource) kernel(ctx context.Context) (*machine.Kernel, error) {
 	return k, nil
 }
 
-// installed is the kernel that the first disk starts.
+// installed returns the kernel that the first disk's boot configuration selects.
 func (s kernelSource) installed(ctx context.Context) (*machine.Kernel, error) {
 	b := s.board
 	c := &b.vm.cfg

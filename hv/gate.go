@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// mode is what the owner of a VM wants from its vCPUs.
+// mode is the state that a VM's owner requests of its vCPUs.
 type mode uint8
 
 const (
@@ -15,8 +15,8 @@ const (
 	modeQuit
 )
 
-// gate is where the vCPU goroutines of a VM park or quit on request. A vCPU passes it only after a
-// kick, so that the run loop does not pay for it.
+// gate parks or ends the vCPU goroutines of a VM on request. A vCPU checks it only after a kick, so
+// it costs the run loop nothing.
 type gate struct {
 	mu     sync.Mutex
 	cond   sync.Cond
@@ -32,14 +32,14 @@ func newGate() *gate {
 	return g
 }
 
-// enter counts one more vCPU goroutine.
+// enter registers a vCPU goroutine.
 func (g *gate) enter() {
 	g.mu.Lock()
 	g.live++
 	g.mu.Unlock()
 }
 
-// leave is the last thing that a vCPU goroutine does.
+// leave unregisters a vCPU goroutine as its last action.
 func (g *gate) leave() {
 	g.mu.Lock()
 	g.live--
@@ -47,7 +47,7 @@ func (g *gate) leave() {
 	g.cond.Broadcast()
 }
 
-// pass blocks while the VM is to be paused; it says whether to go on.
+// pass blocks while a pause is requested, and reports whether the vCPU should continue.
 func (g *gate) pass() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -12,19 +12,17 @@ import (
 	"ringo/vcpu"
 )
 
-// Host is what a VM needs from the machine that it runs on. One Host serves
-// every VM of a node; all of its parts may be used by several at once.
+// Host holds the services that a VM needs from the physical machine. One Host serves every VM of a
+// node; all of its parts are safe for concurrent use.
 type Host struct {
 	Backend vcpu.Backend
 	Frames  memory.PageAllocator
-	// NewClock makes the clock of one VM's devices, running; onPanic takes
-	// the value of a panic in a timer's function. Nil means a clock over Go's
-	// own (devices/clock).
+	// NewClock creates the running clock of one VM's devices; onPanic receives the value of a panic in
+	// a timer's function. Nil selects devices/clock.
 	NewClock func(onPanic func(any)) Clock
-	// TimerCost is the CPU time that one run of such a clock's timer takes outside its function.
-	// It counts for a VM's cap.
+	// TimerCost is the CPU overhead of one timer expiry, outside its function. It counts towards a VM's cap.
 	TimerCost time.Duration
-	// TSCHz is the host's time stamp counter's frequency in Hz.
+	// TSCHz is the host's TSC frequency in Hz.
 	TSCHz uint64
 	// TSC reads the host's time stamp counter.
 	TSC func() uint64
@@ -32,15 +30,15 @@ type Host struct {
 	CPUID func(leaf, subleaf uint32) (eax, ebx, ecx, edx uint32)
 	// Firmware reads a file of boot/firmware. Nil means that VMs cannot have firmware.
 	Firmware func(name string) (io.Reader, error)
-	// Log takes one line for the node's log.
+	// Log writes one line to the node's log.
 	Log func(format string, args ...any)
 }
 
 // Clock is a devices.Clock that its VM can stop and set.
 type Clock interface {
 	devices.Clock
-	// Pause stops it. No timer's function runs when it has returned, and none
-	// until Resume; else it fails, when ctx ends.
+	// Pause stops the clock. After it has returned, no timer's function runs until Resume. It fails if
+	// ctx ends first.
 	Pause(ctx context.Context) error
 	Resume()
 	// Set moves a stopped clock to the time of a restored VM.
@@ -72,7 +70,7 @@ func (h *Host) check() error {
 	return nil
 }
 
-// ticks is a duration in ticks of the TSC, and at least 1.
+// ticks converts a duration to TSC ticks, at least 1.
 func (h *Host) ticks(d time.Duration) uint64 {
 	return max(1, uint64(max(0, d).Seconds()*float64(h.TSCHz)))
 }

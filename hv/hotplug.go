@@ -19,11 +19,11 @@ func (vm *VM) cpus() CPUs {
 	return CPUs{vm.cfg.VCPUs, vm.cfg.Weight, vm.cfg.CapPercent, vm.cfg.CapRemainder}
 }
 
-// present are the vCPUs that the guest has. The others have no goroutine, so no IPI can start them.
+// present returns the vCPUs that the guest has. The others have no goroutine, so no IPI can start them.
 func (b *board) present() []*cpu { return b.cpus[:b.vm.cpus().Count] }
 
-// hotplug changes the hardware of a VM that is on, while it is paused for a moment. If change was
-// called, its error is the result.
+// hotplug briefly pauses a powered-on VM to change its hardware. If change was called, its error is
+// the result.
 func (vm *VM) hotplug(change func(b *board) error) error {
 	const op = "hot-plug"
 	return vm.operate(op, func() error {
@@ -56,7 +56,8 @@ func (vm *VM) hotplug(change func(b *board) error) error {
 	})
 }
 
-// SetCPUs hot-adds vCPUs, and changes their share of the host's. That holds for later starts too.
+// SetCPUs hot-adds vCPUs, and changes their share of the host's CPUs. The change also applies to
+// later starts.
 func (vm *VM) SetCPUs(c CPUs) error {
 	return vm.hotplug(func(b *board) error {
 		had := vm.cpus().Count
@@ -83,7 +84,7 @@ func (vm *VM) SetCPUs(c CPUs) error {
 	})
 }
 
-// insert readies a vCPU that was absent. It forgets the IPIs that were broadcast meanwhile.
+// insert prepares a vCPU that was absent. It discards the IPIs that were broadcast meanwhile.
 func (c *cpu) insert() error {
 	c.lapic.Reset()
 	c.area.Request.Store(0)
@@ -111,8 +112,8 @@ func (vm *VM) PlugNIC(at int, n machine.NIC) error {
 	return nil
 }
 
-// RequestEjects asks the guest to give up the devices in some PCI slots, and withdraws all other
-// requests. It returns the slots that the guest has given up by now. A reset gives up all of them.
+// RequestEjects asks the guest to eject the devices in the given PCI slots, and withdraws all other
+// requests. It returns the slots that the guest has released so far. A reset releases all of them.
 func (vm *VM) RequestEjects(slots []int) (ejected []int, err error) {
 	const op = "hot-unplug"
 	err = vm.operate(op, func() error {
@@ -127,7 +128,7 @@ func (vm *VM) RequestEjects(slots []int) (ejected []int, err error) {
 	return ejected, err
 }
 
-// Unplug removes a device that the guest has given up, and closes its backend. After an error the VM
+// Unplug removes a device that the guest has released, and closes its backend. After an error the VM
 // still has the device.
 func (vm *VM) Unplug(slot int) error {
 	var release func() error

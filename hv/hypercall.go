@@ -6,7 +6,7 @@ import (
 	"ringo/x86"
 )
 
-// hypercall answers a hypercall that the fast path leaves to Go. Run steps over it.
+// hypercall handles a hypercall that the fast path leaves to Go. Run skips the instruction.
 func (c *cpu) hypercall(*vcpu.Exit) bool {
 	s := c.store(x86.GroupCR | x86.GroupSeg)
 	c.answer(&c.area.GPR, s.CPL, s.Mode64())
@@ -24,8 +24,7 @@ func (c *cpu) answer(gpr *[x86.NumGPR]uint64, cpl uint8, mode64 bool) {
 	gpr[x86.RAX] = v
 }
 
-// pairClocks writes the time of day with the vCPU's TSC at that moment, from which
-// ptp_kvm of Linux makes a clock.
+// pairClocks writes the wall time paired with the vCPU's TSC, for Linux's ptp_kvm clock.
 func (c *cpu) pairClocks(at memory.GPA, kind uint64) uint64 {
 	const wallClock = 0 // KVM_CLOCK_PAIRING_WALLCLOCK
 	if kind != wallClock {

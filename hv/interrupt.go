@@ -6,8 +6,8 @@ import (
 	"ringo/x86"
 )
 
-// intrWindow is the moment at which an interrupt of the PIC can be taken. The
-// PIC is asked only now, since only now is the interrupt acknowledged.
+// intrWindow handles the exit at which the guest can accept an interrupt of the PIC. The PIC is
+// queried only now, since the query acknowledges the interrupt.
 func (c *cpu) intrWindow(*vcpu.Exit) bool {
 	if !apic.ExtINT(c.area) {
 		return true
@@ -25,9 +25,9 @@ func (c *cpu) endOfInterrupt(e *vcpu.Exit) bool {
 	return true
 }
 
-// initialize serves INIT (SDM volume 3A, section 10.4.2 "MP Initialization
-// Protocol Requirements and Restrictions"). On the bootstrap processor it
-// would start the firmware, which here means a reset of the machine.
+// initialize handles INIT (SDM volume 3A, section 10.4.2 "MP Initialization Protocol Requirements
+// and Restrictions"). On the bootstrap processor it would start the firmware, which here means a
+// reset of the machine.
 func (c *cpu) initialize(e *vcpu.Exit) bool {
 	if c.id == 0 {
 		c.board.restart()
@@ -44,7 +44,7 @@ func (c *cpu) initialize(e *vcpu.Exit) bool {
 	return true
 }
 
-// startUp serves a start-up IPI, which only a vCPU that waits for one takes.
+// startUp handles a start-up IPI. Only a vCPU in the wait-for-SIPI state accepts it.
 func (c *cpu) startUp(e *vcpu.Exit) bool {
 	e.Emulated = true
 	if x86.Activity(c.area.Activity) != x86.ActivityWaitSIPI {
@@ -57,6 +57,5 @@ func (c *cpu) startUp(e *vcpu.Exit) bool {
 	return true
 }
 
-// dropNMI forgets an NMI from before the start-up IPI: the code that it starts has
-// no handler yet.
+// dropNMI discards an NMI from before the start-up IPI, since the start-up code has no handler yet.
 func (c *cpu) dropNMI() { c.area.Request.And(^uint32(vcpu.RequestNMIs)) }

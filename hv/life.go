@@ -31,7 +31,7 @@ func (b *board) quit() error {
 	return nil
 }
 
-// rest waits until the vCPUs have obeyed the gate, then quiesces the rest of the board. It may be
+// rest waits until the vCPUs have parked or ended, then quiesces the rest of the board. It may be
 // called again, also after an error.
 func (b *board) rest(ctx context.Context) error {
 	if err := b.gate.atRest(ctx); err != nil {
@@ -56,7 +56,7 @@ func (b *board) quiet(ctx context.Context, devices func(context.Context) error) 
 	return nil
 }
 
-// spawn starts the vCPU goroutines, which run or wait as m says.
+// spawn starts the vCPU goroutines in mode m.
 func (b *board) spawn(m mode) {
 	b.runs.Add(1)
 	b.ending.Store(endNone)
@@ -182,7 +182,7 @@ func (b *board) goOn() {
 	b.gate.set(modeRun)
 }
 
-// poison marks the board as not to be used again.
+// poison marks the board as unusable.
 func (b *board) poison() { b.poisoned.Store(true) }
 
 // panicked poisons the board and crashes the VM after a panic in a vCPU, device or timer.

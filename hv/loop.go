@@ -10,9 +10,8 @@ import (
 	"ringo/vcpu"
 )
 
-// main is the goroutine of a vCPU. It owns its thread, because the thread is
-// what the nucleus schedules as the guest; and it is the recover boundary:
-// whatever fails below stops this VM alone.
+// main is the goroutine of a vCPU. It is locked to its thread, which the nucleus schedules as the
+// guest. It also recovers from panics, so that a failure below it stops only this VM.
 func (c *cpu) main() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -28,8 +27,8 @@ func (c *cpu) main() {
 	}
 }
 
-// loop runs the guest until the VM ends. Only what Go has to do comes here;
-// the nucleus finishes the rest by itself.
+// loop runs the guest until the VM ends. Only the exits that need Go arrive here; the nucleus
+// handles the rest.
 func (c *cpu) loop() {
 	v, e := c.v, &c.exit
 	for {
@@ -47,8 +46,8 @@ func (c *cpu) loop() {
 	}
 }
 
-// handlers serve the exits by kind. Each completes the exit, turns it into an
-// exception of the guest, or ends the VM; it says whether to go on.
+// handlers are the exit handlers by kind. Each completes the exit, injects an exception into the
+// guest, or ends the VM; it reports whether the vCPU continues.
 var handlers [vcpu.NumKinds]func(*cpu, *vcpu.Exit) bool
 
 // The table is filled here because the handlers reach it again through a
@@ -84,12 +83,12 @@ func init() {
 	}
 }
 
-// emulated is the handler of an exit that the emulator serves alone.
+// emulated returns the handler of an exit that only needs the emulator.
 func emulated(serve func(*emulate.Emulator, *vcpu.Exit) error) func(*cpu, *vcpu.Exit) bool {
 	return func(c *cpu, e *vcpu.Exit) bool { return c.survives(serve(c.emul, e)) }
 }
 
-// survives ends the VM if the emulator has failed, and reports whether the vCPU goes on.
+// survives ends the VM if the emulator has failed, and reports whether the vCPU continues.
 func (c *cpu) survives(err error) bool {
 	if err == nil {
 		return true
@@ -101,17 +100,17 @@ func (c *cpu) survives(err error) bool {
 	return c.crash(cause, err.Error())
 }
 
-// proceed is for exits that ask for nothing: the guest goes on.
+// proceed handles the exits that need no action.
 func (c *cpu) proceed(*vcpu.Exit) bool { return true }
 
-// kicked meets the owner of the VM at the gate.
+// kicked checks the gate after a kick.
 func (c *cpu) kicked(*vcpu.Exit) bool {
 	c.pay()
 	c.followShare()
 	return c.board.gate.pass()
 }
 
-// deadline stops here until the owner has paused or stopped the VM.
+// deadline blocks until the owner has paused or stopped the VM.
 func (c *cpu) deadline(*vcpu.Exit) bool {
 	c.board.expire()
 	return c.board.gate.pass()

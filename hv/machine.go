@@ -9,7 +9,7 @@ import (
 	"ringo/vcpu"
 )
 
-// builder assembles a board. Only newBoard has one, so nothing adds to a board that is in use.
+// builder assembles a board. Only newBoard creates one, so a board in use cannot be extended.
 type builder struct{ *board }
 
 // newBoard builds a machine: memory, vCPUs and devices, all in their state
@@ -43,7 +43,7 @@ func newBoard(vm *VM) (_ *board, err error) {
 	return b.board, nil
 }
 
-// addMemory lays out the RAM. Frames come as they are touched.
+// addMemory lays out the RAM. Frames are allocated on first access.
 func (b builder) addMemory() (err error) {
 	host := b.vm.host
 	if b.layout, err = b.vm.cfg.layout(b.policy); err != nil {
@@ -93,6 +93,6 @@ func (b builder) actForeign() error {
 	return nil
 }
 
-// wake makes a vCPU see what its Area has for its APIC. Device models and the APIC's
-// own code call it from any goroutine.
+// wake makes a vCPU process the interrupts posted in its Area. Device models and the APIC code call
+// it from any goroutine.
 func (b *board) wake(a *vcpu.Area) { b.cpus[a.ID].notify() }

@@ -6,7 +6,7 @@ import (
 	"ringo/storage/block"
 )
 
-// ChangeMedium puts a medium into a CD drive of a VM that is on, or empties it for nil. The VM
+// ChangeMedium puts a medium into a CD drive of a powered-on VM, or empties it for nil. The VM
 // closes the medium, also after an error.
 func (vm *VM) ChangeMedium(drive int, medium block.Disk) error {
 	const op = "change a medium"

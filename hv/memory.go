@@ -10,25 +10,26 @@ import (
 // statsInterval is how often the guest of a dynamic VM is asked for its memory statistics.
 const statsInterval = time.Second
 
-// MemoryStatus is what is known of the memory of a VM that is on.
+// MemoryStatus describes the memory of a powered-on VM.
 type MemoryStatus struct {
 	memory.Usage
-	Size    uint64 // of its RAM, with what is hot-added
+	Size    uint64 // of its RAM, including hot-added memory
 	Balloon balloon.Status
-	// Requested is the size that the guest was asked to have by hot-add, and CanHotAdd says that it
-	// has a driver for that. A reset unplugs all, and Requested is Config.Memory again.
+	// Requested is the hot-add target, and CanHotAdd is true if the guest has a driver for hot-add. A
+	// reset unplugs all hot-added memory, and Requested is Config.Memory again.
 	Requested uint64
 	CanHotAdd bool
 }
 
-// MemoryTargets are what a guest is asked for, in bytes.
+// MemoryTargets are the sizes requested of a guest, in bytes.
 type MemoryTargets struct {
 	Balloon uint64
-	// Size is the RAM with what is hot-added, from Config.Memory to Config.MemoryMax. 0 leaves it.
+	// Size is the RAM including hot-added memory, from Config.Memory to Config.MemoryMax. 0 leaves it
+	// unchanged.
 	Size uint64
 }
 
-// Memory is the zero value while the VM is off.
+// Memory returns the status of the VM's memory; the zero value while the VM is off.
 func (vm *VM) Memory() MemoryStatus {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -47,8 +48,8 @@ func (vm *VM) Memory() MemoryStatus {
 	return s
 }
 
-// SetMemoryTargets never waits. It does nothing, and returns false, unless the VM runs and neither
-// an operation nor a live migration is under way.
+// SetMemoryTargets sets the targets without blocking. It does nothing, and returns false, unless the
+// VM runs and neither an operation nor a live migration is in progress.
 func (vm *VM) SetMemoryTargets(t MemoryTargets) (set bool) {
 	if !vm.ctl.tryLock("resize") {
 		return false
@@ -70,14 +71,15 @@ func (vm *VM) SetMemoryTargets(t MemoryTargets) (set bool) {
 	return set
 }
 
-// watchMemory has the guest of a dynamic VM report its statistics.
+// watchMemory enables the memory statistics of a dynamic VM's guest.
 func (b builder) watchMemory() {
 	if d := b.machine.Balloon(); d != nil && b.pager != nil {
 		d.Every(statsInterval)
 	}
 }
 
-// emptyBalloon is for a reserved VM whose state was saved while it was dynamic: nobody would deflate it.
+// emptyBalloon deflates the balloon of a reserved VM whose state was saved while it was dynamic. No
+// pager would do that.
 func (b *board) emptyBalloon() {
 	if d := b.machine.Balloon(); d != nil && b.pager == nil {
 		d.SetTarget(0)

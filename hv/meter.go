@@ -5,11 +5,11 @@ import (
 	"ringo/vcpu"
 )
 
-// deferredPercent is the most of one CPU that a VM's devices get for deferred work.
+// deferredPercent limits the deferred work of a VM's devices, in percent of one CPU.
 const deferredPercent = 50
 
-// addMeter has what timer and driver threads do for the VM counted as time of its vCPUs. They
-// are told by a timer, because a disk's driver may charge while the board is being closed.
+// addMeter charges the time that timer and driver threads spend on the VM to its vCPUs. A timer
+// distributes the charges, because a disk's driver may charge while the board is being closed.
 func (b builder) addMeter() {
 	settle := b.clock.NewTimer(b.settle)
 	b.meter = devices.NewMeter(b.vm.host.TSC, b.vm.host.TSCHz, deferredPercent, func() { settle.Reset(0) })
@@ -18,8 +18,8 @@ func (b builder) addMeter() {
 	b.applyShare()
 }
 
-// settle gives each vCPU an equal part of what the meter has counted. A vCPU is called out of
-// the guest when it owes an installment, so exits do not pay for a check.
+// settle divides the metered time equally among the vCPUs. A vCPU is kicked when it owes an
+// installment, so exits need no check.
 func (b *board) settle() {
 	cpus := b.present()
 	part, due := b.meter.Collect()/uint64(len(cpus)), b.installment()
@@ -31,8 +31,8 @@ func (b *board) settle() {
 	}
 }
 
-// installment is a millisecond, in ticks. It is down to a tenth of that for a vCPU with less
-// than 1 % of a CPU, which would otherwise rest for seconds at a time.
+// installment returns one millisecond in ticks, or as little as a tenth of that for a vCPU capped
+// below 1 % of a CPU, which would otherwise be throttled for seconds at a time.
 func (b *board) installment() uint64 {
 	ms, s := b.vm.host.TSCHz/1000, b.share.Load()
 	if s.CapPercent == 0 {
@@ -41,7 +41,7 @@ func (b *board) installment() uint64 {
 	return min(max(ms*uint64(s.CapPercent)/uint64(s.VCPUs), ms/10), ms)
 }
 
-// pay books what the vCPU owes. Its own goroutine calls it, outside Run.
+// pay charges the vCPU's debt. Its own goroutine calls it, outside Run.
 func (c *cpu) pay() {
 	if v, ok := c.v.(vcpu.Charger); ok && c.owed.Load() != 0 {
 		v.Charge(c.owed.Swap(0))

@@ -11,13 +11,13 @@ import (
 
 const (
 	pageSize = uint64(memory.Page4K)
-	// readAhead is how many pages are fetched for an access to the first.
+	// readAhead is the number of pages that are fetched for one fault.
 	readAhead = 8
 )
 
-// Missing is the destination side of post-copy: the pages that are still at the source. Any
-// goroutine may use it. A page that it gives stays on its lists until that is supplied or discarded,
-// so a request that was lost is made again.
+// Missing is the destination side of post-copy: the pages that are still at the source. It is safe
+// for concurrent use. A page stays on its lists until it is supplied or discarded, so a lost request
+// is repeated.
 type Missing struct {
 	board  *board
 	demand chan struct{} // has a token after an access to a missing page
@@ -25,7 +25,7 @@ type Missing struct {
 	once   sync.Once // closes done
 	lost   atomic.Bool
 
-	mu     sync.Mutex     // guards what follows; taken under the lock of a chunk
+	mu     sync.Mutex     // guards the fields below; taken under the lock of a chunk
 	wanted []memory.GPA   // that the VM waits for
 	rest   []memory.Range // in the order of the background transfer
 }
@@ -57,10 +57,10 @@ func (m *Missing) request(g memory.GPA) {
 	}
 }
 
-// Demand has a token when Wanted may have more.
+// Demand returns a channel that signals when Wanted may have more pages.
 func (m *Missing) Demand() <-chan struct{} { return m.demand }
 
-// Wanted gives up to limit bytes of the pages that the VM waits for, and of their neighbours.
+// Wanted returns up to limit bytes of the pages that the VM waits for, and of their neighbours.
 func (m *Missing) Wanted(limit uint64) (list []memory.Range) {
 	space := m.board.space
 	m.mu.Lock()
@@ -76,7 +76,7 @@ func (m *Missing) Wanted(limit uint64) (list []memory.Range) {
 	return list
 }
 
-// Next gives up to limit bytes of the first pages that are missing.
+// Next returns up to limit bytes of the first missing pages.
 func (m *Missing) Next(limit uint64) (list []memory.Range) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -97,17 +97,17 @@ func (m *Missing) Next(limit uint64) (list []memory.Range) {
 	return list
 }
 
-// skip drops so many ranges and then so many bytes from the start of rest. mu is held.
+// skip drops the given number of ranges, and then of bytes, from the start of rest. mu is held.
 func (m *Missing) skip(ranges int, bytes uint64) {
 	m.rest = m.rest[ranges:]
 	m.rest[0].GPA += memory.GPA(bytes)
 	m.rest[0].Size -= bytes
 }
 
-// Supply takes whole pages from the source. It may wait for frames.
+// Supply installs whole pages from the source. It may wait for frames.
 func (m *Missing) Supply(g memory.GPA, p []byte) error { return m.board.space.PostCopy().Supply(g, p) }
 
-// Left is how many bytes are missing. It is 0 once Done is closed.
+// Left returns the number of missing bytes. It is 0 once Done is closed.
 func (m *Missing) Left() uint64 {
 	select {
 	case <-m.done:
@@ -117,8 +117,8 @@ func (m *Missing) Left() uint64 {
 	}
 }
 
-// Finish says that no page is needed any more. A reserved VM gets its large pages back; the Pager
-// of a dynamic one decides on that.
+// Finish ends post-copy when no more pages are needed. A reserved VM gets its large pages back; for
+// a dynamic VM the Pager decides.
 func (m *Missing) Finish() {
 	m.once.Do(func() {
 		close(m.done)
@@ -128,7 +128,7 @@ func (m *Missing) Finish() {
 	})
 }
 
-// Lose crashes the VM, whose missing pages will never come.
+// Lose crashes the VM because its missing pages will never arrive.
 func (m *Missing) Lose(why error) {
 	m.once.Do(func() {
 		m.lost.Store(true)
@@ -141,7 +141,7 @@ func (m *Missing) Lose(why error) {
 // Done is closed by Finish or Lose, and when the VM is turned off.
 func (m *Missing) Done() <-chan struct{} { return m.done }
 
-// whole refuses to read all memory of a board while pages are missing.
+// whole returns an error while pages are missing, for operations that read all memory of a board.
 func (b *board) whole() error {
 	if n := b.space.Usage().Remote; n != 0 {
 		return fmt.Errorf("VM %s: %w: %d KiB of its memory are still on their way here; try again when they have arrived", b.vm.cfg.Name, ErrMoving, n>>10)

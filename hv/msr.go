@@ -10,7 +10,7 @@ import (
 	"ringo/x86"
 )
 
-// readMSR serves RDMSR; Run completes it with Data.
+// readMSR handles RDMSR; Run completes it with Data.
 func (c *cpu) readMSR(e *vcpu.Exit) bool {
 	v, r := c.readRegister(e.MSR)
 	if r == msr.OK {
@@ -23,7 +23,7 @@ func (c *cpu) readMSR(e *vcpu.Exit) bool {
 	return c.survives(c.emul.RaiseGP(e))
 }
 
-// writeMSR serves WRMSR; Run steps over it.
+// writeMSR handles WRMSR; Run steps over it.
 func (c *cpu) writeMSR(e *vcpu.Exit) bool {
 	r := c.writeRegister(e.MSR, e.Data)
 	if r == msr.OK {
@@ -35,8 +35,7 @@ func (c *cpu) writeMSR(e *vcpu.Exit) bool {
 	return c.survives(c.emul.RaiseGP(e))
 }
 
-// noteUnknown counts an access to a register that does not exist, and logs
-// it now and then.
+// noteUnknown counts an access to a register that does not exist, and logs it at a limited rate.
 func (b *board) noteUnknown(id, number uint32, write bool, v uint64) {
 	count, log := b.unknown.Note(number, write)
 	switch {
@@ -106,7 +105,7 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 	case x86.MSRArchCapabilities:
 		return msr.Fault
 	case x86.MSRPredCmd, x86.MSRFlushCmd:
-		// Backends pass these to the processor that has them; here is one without.
+		// Backends pass these through if the processor has them, so this processor does not.
 		return okOrFault(v&^1 == 0)
 	case x86.MSRVirtSpecCtrl:
 		return c.writeVirtSpecCtrl(v)
@@ -138,10 +137,10 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 	return okOrFault(c.board.machine.Clock().WriteMSR(c.id, number, v))
 }
 
-// model is the processor that the guest sees now; a restore may change the policy.
+// model returns the CPU model that the guest sees now; a restore may change the policy.
 func (b *board) model() state.Model { return state.Model{Policy: b.policy, CR4: b.cr4} }
 
-// has reports whether a register exists that only some guests have.
+// has reports whether this guest has an optional register.
 func (b *board) has(number uint32) bool {
 	switch number {
 	case x86.MSRArchCapabilities:
@@ -160,8 +159,8 @@ func (b *board) has(number uint32) bool {
 	return true
 }
 
-// writeVirtSpecCtrl writes the one bit that VIRT_SPEC_CTRL has. It is that of SPEC_CTRL in the
-// vCPU's state, so that it goes wherever the guest goes.
+// writeVirtSpecCtrl writes the only bit of VIRT_SPEC_CTRL. It is kept in SPEC_CTRL of the vCPU's
+// state, so that it migrates with the guest.
 func (c *cpu) writeVirtSpecCtrl(v uint64) msr.Result {
 	if v&^x86.SpecCtrlSSBD != 0 {
 		return msr.Fault
@@ -172,8 +171,8 @@ func (c *cpu) writeVirtSpecCtrl(v uint64) msr.Result {
 	return msr.OK
 }
 
-// writeAPICBase says in the log why a guest cannot have its local APIC at another
-// address: stage 2, which all vCPUs share, has the page at the usual one.
+// writeAPICBase logs why a guest cannot relocate its local APIC: the stage-2 table, which all vCPUs
+// share, maps the page at the default address.
 func (c *cpu) writeAPICBase(v uint64) msr.Result {
 	const page = x86.CR3MaskLong
 	ok := c.lapic.WriteMSR(x86.MSRAPICBase, v)
@@ -191,9 +190,9 @@ func okOrFault(ok bool) msr.Result {
 	return msr.Fault
 }
 
-// moveTSC moves the guest's TSC by delta, which IA32_TSC_ADJUST adds up (SDM
-// volume 3B, section 18.17.3 "Time-Stamp Counter Adjustment"). What counts by
-// the TSC follows.
+// moveTSC moves the guest's TSC by delta, which accumulates in IA32_TSC_ADJUST (SDM volume 3B,
+// section 18.17.3 "Time-Stamp Counter Adjustment"). Clocks and timers based on the TSC are adjusted
+// too.
 func (c *cpu) moveTSC(delta uint64) bool {
 	c.area.TSCAdjust += delta
 	c.area.TSCOffset += delta
@@ -217,7 +216,7 @@ func (c *cpu) writeEFER(v uint64) msr.Result {
 	return msr.OK
 }
 
-// validEFER is the set of bits that the guest may write to EFER.
+// validEFER returns the bits that the guest may write to EFER.
 func validEFER(policy *cpuid.Policy) uint64 {
 	v := uint64(x86.EFERSCE)
 	for _, f := range []struct {

@@ -7,8 +7,8 @@ import (
 	"ringo/machine/nvram"
 )
 
-// NVRAM is what a VM keeps while it is off, as an encoded nvram.Record. It is empty for a machine
-// version without a Q35. Any goroutine may use it.
+// NVRAM is the state that a VM keeps while it is off, as an encoded nvram.Record. It is empty for a
+// machine version without a Q35. It is safe for concurrent use.
 type NVRAM struct {
 	changed func()
 
@@ -17,7 +17,7 @@ type NVRAM struct {
 	machine *machine.Machine // has the current content while it is not nil
 }
 
-// NVRAM is the VM's.
+// NVRAM returns the VM's NVRAM.
 func (vm *VM) NVRAM() *NVRAM { return &vm.nvram }
 
 // Get returns the current content, which must not be changed.
@@ -34,7 +34,7 @@ func (n *NVRAM) Get() ([]byte, error) {
 	return r.Encode()
 }
 
-// Set gives a VM that is off the content for its next start, which fails if that is damaged.
+// Set sets the content for the next start of a VM that is off. That start fails if the content is corrupt.
 func (n *NVRAM) Set(stored []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -47,7 +47,7 @@ func (n *NVRAM) record() (nvram.Record, error) {
 	return nvram.Decode(n.stored)
 }
 
-// attachNVRAM makes a machine that has booted or was restored the holder of the content.
+// attachNVRAM hands the content over to a machine that has booted or was restored.
 func (b *board) attachNVRAM() {
 	if n := &b.vm.nvram; b.vm.version.Has(machine.Q35) {
 		n.mu.Lock()

@@ -16,7 +16,7 @@ var errTurnedOff = errors.New("the VM is being turned off")
 type operationLock struct {
 	token chan struct{} // full while an operation holds the lock
 
-	mu     sync.Mutex              // guards what follows
+	mu     sync.Mutex              // guards the fields below
 	holder string                  // the operation's name
 	cancel context.CancelCauseFunc // cancels the holder's wait; nil if it does not wait
 	urgent int                     // callers that wait to power the VM off

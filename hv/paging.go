@@ -37,7 +37,7 @@ func (b builder) newSpace() (err error) {
 	return nil
 }
 
-// memoryWaits sets how a board's accesses wait for memory: the most urgent mode that anybody wants.
+// memoryWaits sets how a board's accesses wait for memory: by the most urgent mode requested.
 type memoryWaits struct {
 	space *memory.Space
 
@@ -45,7 +45,7 @@ type memoryWaits struct {
 	wanted [memory.WaitNever + 1]int
 }
 
-// want asks for a mode until the result is called.
+// want requests a mode until the returned function is called.
 func (w *memoryWaits) want(m memory.WaitMode) (end func()) {
 	w.add(m, 1)
 	return func() { w.add(m, -1) }
@@ -60,8 +60,8 @@ func (w *memoryWaits) add(m memory.WaitMode, n int) {
 	w.space.SetWaitMode(m)
 }
 
-// AbortMemoryWaits makes the operation that holds the lock give up waiting for memory, until the
-// result is called.
+// AbortMemoryWaits aborts the memory waits of the operation that holds the lock, until the returned
+// function is called.
 func (vm *VM) AbortMemoryWaits() (end func()) {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()

@@ -68,8 +68,8 @@ func (b *board) load() (*boot.Entry, error) {
 	return b.machine.Boot(k)
 }
 
-// begin gives the bootstrap processor the state that the loader prepared. Registers that no boot
-// protocol defines keep their reset values.
+// begin loads the state that the loader prepared into the bootstrap processor. Registers that no
+// boot protocol defines keep their reset values.
 func (c *cpu) begin(s *x86.State) error {
 	const groups = x86.GroupGPR | x86.GroupIP | x86.GroupCR | x86.GroupSeg | x86.GroupTable | x86.GroupInterrupt
 	return c.v.Load(groups, s)

@@ -26,7 +26,7 @@ func (d *Departure) Postpone() *Remainder {
 	return r
 }
 
-// add takes dirty pages. Those that were given back, and those of ROM and video memory, are sent at once.
+// add records dirty pages. Discarded pages, and those of ROM and video memory, are sent immediately.
 func (r *Remainder) add(c *copier, g memory.GPA, n uint64) (err error) {
 	for n > 0 && err == nil {
 		size, held := c.space.Stretch(g, n)
@@ -43,7 +43,7 @@ func (r *Remainder) add(c *copier, g memory.GPA, n uint64) (err error) {
 	return err
 }
 
-// Ranges are the pages, in ascending order, after the last Copy.
+// Ranges returns the remaining pages in ascending order, after the last Copy.
 func (r *Remainder) Ranges() []memory.Range { return r.ranges }
 
 // ReadAt reads pages as they were when the VM was frozen. It fails once the VM has resumed or is off.
@@ -58,8 +58,8 @@ func (r *Remainder) ReadAt(p []byte, g memory.GPA) error {
 	return nil
 }
 
-// Commit says that the VM never runs here again. Its NICs leave their networks, so that its
-// neighbours find it elsewhere, and Stop is refused until Close.
+// Commit records that the VM never runs here again. Its NICs are disconnected, so that its
+// neighbours reach it at the destination, and Stop is refused until Close.
 func (r *Remainder) Commit() error {
 	d := r.departure
 	return d.vm.operate("move", func() error {
@@ -73,13 +73,13 @@ func (r *Remainder) Commit() error {
 // Committed reports whether Commit was called. r may be nil.
 func (r *Remainder) Committed() bool { return r != nil && r.committed.Load() }
 
-// Close says that the destination needs no more pages.
+// Close records that the destination needs no more pages.
 func (r *Remainder) Close() { r.once.Do(func() { close(r.done) }) }
 
 // Done is closed by Close.
 func (r *Remainder) Done() <-chan struct{} { return r.done }
 
-// needed refuses to free the memory of a board, which may be nil, from which another node still fetches.
+// needed returns an error while another node still fetches memory from the board, which may be nil.
 func (b *board) needed() error {
 	if b == nil || b.departure.Load() == nil {
 		return nil

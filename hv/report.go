@@ -15,7 +15,7 @@ const (
 	stackBytes = 64
 )
 
-// Report is a vCPU at the moment at which its VM could not go on.
+// Report is the state of a vCPU when its VM crashed.
 type Report struct {
 	VCPU  uint32
 	Exit  string // the exit's name and raw words
@@ -26,7 +26,7 @@ type Report struct {
 	Insn        string // the instruction at RIP
 }
 
-// String is the report on several lines.
+// String formats the report on several lines.
 func (r *Report) String() string {
 	var b strings.Builder
 	s := r.State
@@ -54,8 +54,7 @@ var gprNames = [x86.NumGPR]string{
 
 var segNames = [x86.NumSeg]string{"ES", "CS", "SS", "DS", "FS", "GS", "LDTR", "TR"}
 
-// crash ends the VM with a report of this vCPU. It gives false, for an exit's
-// handler to return.
+// crash ends the VM with a report of this vCPU. It returns false, as the result of an exit handler.
 func (c *cpu) crash(cause Cause, detail string) bool {
 	r := Reason{Cause: cause, Detail: detail}
 	r.Report = c.tryReport()
@@ -63,7 +62,7 @@ func (c *cpu) crash(cause Cause, detail string) bool {
 	return false
 }
 
-// tryReport is report where the vCPU may be in a condition that allows none.
+// tryReport is report for a vCPU whose state may be unreadable.
 func (c *cpu) tryReport() (r *Report) {
 	defer func() {
 		if recover() != nil {
@@ -87,7 +86,7 @@ func (vm *VM) Inspect() (reports []*Report, err error) {
 	return reports, err
 }
 
-// report looks at the vCPU, which is outside Run.
+// report captures the state of the vCPU, which is outside Run.
 func (c *cpu) report(e *vcpu.Exit) *Report {
 	s := new(x86.State)
 	if err := c.v.Store(x86.GroupAll, s); err != nil {

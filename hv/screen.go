@@ -8,7 +8,7 @@ import (
 	"ringo/machine"
 )
 
-// ErrNoScreen says that the VM's machine version has no display.
+// ErrNoScreen means that the VM's machine version has no display.
 var ErrNoScreen = errors.New("the VM has no screen")
 
 // Screen is the display and the input devices of one run of a VM. A reset keeps them.
@@ -19,7 +19,8 @@ type Screen struct {
 	Running bool
 }
 
-// Screen is that of the current run, also after a crash. It is ErrState while the VM is off.
+// Screen returns the screen of the current run, also after a crash. It fails with ErrState while the
+// VM is off.
 func (vm *VM) Screen() (Screen, error) {
 	if !vm.version.Has(machine.Q35) {
 		return Screen{}, fmt.Errorf("VM %s is a %s: %w", vm.cfg.Name, vm.version.Name, ErrNoScreen)

@@ -19,14 +19,14 @@ func throttled(s vcpu.Share, percent uint32) vcpu.Share {
 	return s
 }
 
-// setShare is the one place where a board's share changes. The devices have it at once, and a vCPU
-// after applyShare or its next kick.
+// setShare is the only function that changes a board's share. It applies to the devices immediately,
+// and to a vCPU after applyShare or its next kick.
 func (b *board) setShare(s vcpu.Share) {
 	b.share.Store(&s)
 	b.meter.SetCap(s.CapPercent)
 }
 
-// applyShare gives the share to all vCPUs. None of them runs.
+// applyShare applies the share to all vCPUs. None of them may be running.
 func (b *board) applyShare() {
 	for _, c := range b.cpus {
 		c.followShare()
@@ -43,8 +43,8 @@ func (c *cpu) followShare() {
 	}
 }
 
-// changeShare gives a board that is on another share, and pauses it briefly for that. If the pause
-// fails, the vCPUs have been kicked and take the share by themselves. The caller holds the operation lock.
+// changeShare briefly pauses a powered-on board to change its share. If the pause fails, the vCPUs
+// have been kicked and apply the share themselves. The caller holds the operation lock.
 func (b *board) changeShare(s vcpu.Share) error {
 	if s == *b.share.Load() {
 		return nil

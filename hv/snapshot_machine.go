@@ -109,9 +109,9 @@ func (m *machineState) FollowArchCapabilities(seen uint64) error {
 	return nil
 }
 
-// tscBound gives the reason why the guest depends on its TSC frequency. It returns "" if the guest
-// keeps time at any frequency: every vCPU reads kvmclock, whose scale is published anew, and its
-// APIC timer counts nanoseconds.
+// tscBound returns why the guest depends on its TSC frequency, or "" if the guest keeps time at any
+// frequency: every vCPU reads kvmclock, whose scale is republished, and its APIC timer counts
+// nanoseconds.
 func (m *machineState) tscBound() string {
 	if m.policy.Has("invtsc") {
 		return "the guest's CPUID shows an invariant TSC"

@@ -8,9 +8,8 @@ import (
 	"ringo/vcpu"
 )
 
-// stage2 serves an access to guest-physical memory that stage 2 does not
-// allow: RAM is made present and the guest tries again; what is not RAM is a
-// device; a write to ROM has no effect.
+// stage2 handles a stage-2 fault. RAM is faulted in and the guest retries; an address outside RAM is
+// MMIO; a write to ROM is ignored.
 func (c *cpu) stage2(e *vcpu.Exit) bool {
 	if c.emul.Transfer(e) {
 		return true
@@ -30,12 +29,12 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 	return c.crash(CauseHost, fmt.Sprintf("memory at %#x: %v", uint64(e.GPA), err))
 }
 
-// deviceMemory serves an access to guest-physical memory that is not RAM.
+// deviceMemory handles an access to guest-physical memory that is not RAM.
 func (c *cpu) deviceMemory(e *vcpu.Exit) bool {
 	return c.emul.Transfer(e) || c.survives(c.emul.Device(e))
 }
 
-// accessOf is the right that the faulting access needs.
+// accessOf returns the permission that the faulting access needs.
 func accessOf(e *vcpu.Exit) memory.Prot {
 	switch {
 	case e.Write:

@@ -8,14 +8,14 @@ type State uint8
 const (
 	StateCreated State = iota // defined; holds no memory
 	StateRunning
-	StatePaused  // every vCPU and device at rest; memory kept
+	StatePaused  // every vCPU and device quiesced; memory kept
 	StateStopped // off; holds no memory
 	StateCrashed // stopped by a failure; kept for inspection until Start or Stop
 )
 
 var stateNames = [...]string{"created", "running", "paused", "stopped", "crashed"}
 
-// String is the state in the words of the console.
+// String returns the state as the console prints it.
 func (s State) String() string {
 	if int(s) < len(stateNames) {
 		return stateNames[s]
@@ -23,7 +23,7 @@ func (s State) String() string {
 	return fmt.Sprintf("state %d", uint8(s))
 }
 
-// Cause says what ended a VM's run.
+// Cause is the event that ended a VM's run.
 type Cause uint8
 
 const (
@@ -32,7 +32,7 @@ const (
 	CausePowerOff         // the guest, by ACPI
 	CauseDebugExit        // the guest, by the debug-exit port; Code is what it wrote
 	CauseShutdown         // triple fault
-	CauseGuest            // the guest did what cannot be carried out
+	CauseGuest            // a guest operation that cannot be executed or emulated
 	CauseDeadline         // the run-until deadline has passed
 	CauseHost             // a failure of this hypervisor while it served the VM
 	CauseMoved            // it runs on another machine, which Detail names
@@ -44,7 +44,7 @@ var causeNames = [...]string{
 	"guest error", "run-until deadline passed", "host error", "moved", "the source of its post-copy migration is gone",
 }
 
-// String is the cause in the words of the console.
+// String returns the cause as the console prints it.
 func (c Cause) String() string {
 	if int(c) < len(causeNames) {
 		return causeNames[c]
@@ -52,10 +52,10 @@ func (c Cause) String() string {
 	return fmt.Sprintf("cause %d", uint8(c))
 }
 
-// Crash says whether the cause leaves the VM crashed rather than stopped.
+// Crash reports whether the cause leaves the VM crashed rather than stopped.
 func (c Cause) Crash() bool { return c >= CauseShutdown && c != CauseMoved }
 
-// Reason is why a VM stopped.
+// Reason describes why a VM stopped.
 type Reason struct {
 	Cause  Cause
 	Code   uint32  // value of CauseDebugExit
@@ -63,7 +63,7 @@ type Reason struct {
 	Report *Report // the vCPU at the moment of a crash, or nil
 }
 
-// String is the reason on one line.
+// String formats the reason on one line.
 func (r Reason) String() string {
 	s := r.Cause.String()
 	if r.Cause == CauseDebugExit {

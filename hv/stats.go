@@ -6,7 +6,7 @@ import (
 	"ringo/vcpu"
 )
 
-// Stats counts what a VM did since it was last started.
+// Stats are a VM's counters since its last start.
 type Stats struct {
 	// Exits by kind, and those of them that the nucleus finished without Go.
 	Exits, Fast [vcpu.NumKinds]uint64
@@ -16,15 +16,15 @@ type Stats struct {
 	Moves, Recalls uint64
 	// UnknownMSRs counts accesses to registers that do not exist.
 	UnknownMSRs uint64
-	// UnclaimedPIO and UnclaimedMMIO count accesses that no device answers.
+	// UnclaimedPIO and UnclaimedMMIO count accesses that no device claims.
 	UnclaimedPIO, UnclaimedMMIO uint64
-	// Tables is what the stage-2 tables take, in bytes.
+	// Tables is the size of the stage-2 tables, in bytes.
 	Tables uint64
 	// Memory is guest RAM that is in use, in bytes.
 	Memory uint64
 }
 
-// Total is the number of all exits.
+// Total returns the number of all exits.
 func (s *Stats) Total() uint64 {
 	n := uint64(0)
 	for _, e := range s.Exits {
@@ -33,8 +33,7 @@ func (s *Stats) Total() uint64 {
 	return n
 }
 
-// add takes over the counters of one vCPU, which may be running: then the time
-// since its last exit counts too.
+// add adds the counters of one vCPU. If it is running, the time since its last exit counts too.
 func (s *Stats) add(c *cpu) {
 	a := c.area
 	s.GuestTicks += c.guestTicks()
@@ -47,7 +46,7 @@ func (s *Stats) add(c *cpu) {
 	s.Recalls += atomic.LoadUint64(&a.Recalls)
 }
 
-// guestTicks is the time that the vCPU has spent inside.
+// guestTicks returns the time that the vCPU has spent in the guest.
 func (c *cpu) guestTicks() uint64 {
 	v, ok := c.v.(vcpu.Stayer)
 	if !ok {
@@ -67,7 +66,7 @@ func (c *cpu) guestTicks() uint64 {
 	return atomic.LoadUint64(&c.area.GuestTicks) // it exits all the time
 }
 
-// Stats returns the sum over all vCPUs; while it is off, what they were at its end.
+// Stats returns the sum over all vCPUs; while the VM is off, the final values of its last run.
 func (vm *VM) Stats() Stats {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()

@@ -37,7 +37,7 @@ func (s *sweep) stop() {
 	}
 }
 
-// survive is deferred by a goroutine of the board: a panic crashes only the VM.
+// survive is deferred by the board's goroutines, so that a panic crashes only the VM.
 func (b *board) survive(what string) {
 	if p := recover(); p != nil {
 		b.panicked(what, p, debug.Stack(), nil)

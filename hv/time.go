@@ -8,17 +8,16 @@ import (
 	"ringo/vcpu"
 )
 
-// A VM's time has two sources. From the host's TSC come the guest's TSC, the
-// timers of the local APICs and the paravirtual clock; all of them stop and go
-// on at one and the same tick, whatever the host does in between. The clock of
-// the other devices is the host's, and stops a little earlier and goes on a
-// little later: their timers may be late for the guest, but are not early.
+// A VM's time has two sources. The guest's TSC, the timers of the local APICs and the paravirtual
+// clock derive from the host's TSC; they all stop and resume at the same tick, whatever the host
+// does in between. The other devices use the host's clock, which stops slightly earlier and resumes
+// slightly later: their timers may be late for the guest, but never early.
 
-// hostTSC reads the host's TSC. 0, which stopTSC has a use for, is none.
+// hostTSC reads the host's TSC. It never returns 0, which is reserved in stopTSC.
 func (b *board) hostTSC() uint64 { return max(b.vm.host.TSC(), 1) }
 
-// tsc is the host's TSC as all parts of the VM see it: it stands still when the
-// VM's time does. Any goroutine may call it.
+// tsc returns the host's TSC as all parts of the VM see it: it is frozen while the VM's time is
+// stopped. Any goroutine may call it.
 func (b *board) tsc() uint64 {
 	if at := b.stopTSC.Load(); at != 0 {
 		return at
@@ -26,8 +25,8 @@ func (b *board) tsc() uint64 {
 	return b.vm.host.TSC()
 }
 
-// stopTime makes the VM's time stand still, if it does not yet, and waits for the
-// devices' timers. No vCPU runs.
+// stopTime stops the VM's time, if it is running, and waits for the devices' timers. No vCPU may be
+// running.
 func (b *board) stopTime(ctx context.Context) error {
 	if err := b.clock.Pause(ctx); err != nil {
 		return err
@@ -38,8 +37,7 @@ func (b *board) stopTime(ctx context.Context) error {
 	return nil
 }
 
-// startTime lets time and devices go on where they stand. After an error they stand
-// still as before.
+// startTime resumes time and devices. After an error they stay stopped.
 func (b *board) startTime() error {
 	b.moveStop(b.hostTSC())
 	for i, d := range b.all {
@@ -55,8 +53,8 @@ func (b *board) startTime() error {
 	return nil
 }
 
-// catchUp has a paused VM's clocks go on as if there had been no pause: what the guest
-// computes from its TSC is right again, and what was due meanwhile is due now.
+// catchUp advances a paused VM's clocks as if there had been no pause: the guest's TSC-based time is
+// correct again, and timers that expired meanwhile are due now.
 func (b *board) catchUp() {
 	now := b.hostTSC()
 	from := b.stopTSC.Swap(now)
@@ -66,8 +64,7 @@ func (b *board) catchUp() {
 	b.machine.Clock().CatchUp()
 }
 
-// moveStop makes another tick of the host's TSC the one at which the VM's time
-// stands still.
+// moveStop changes the host TSC value at which the VM's time is frozen.
 func (b *board) moveStop(to uint64) {
 	from := b.stopTSC.Swap(to)
 	for _, c := range b.cpus {
@@ -75,31 +72,29 @@ func (b *board) moveStop(to uint64) {
 	}
 }
 
-// runTime lets time go on where it stands.
+// runTime resumes time where it stopped.
 func (b *board) runTime() {
 	b.stopTSC.Store(0)
 	b.clock.Resume()
 }
 
-// setTSC gives every vCPU the same guest TSC, to the tick. The time stands still.
+// setTSC sets the same guest TSC in every vCPU, to the tick. Time must be stopped.
 func (b *board) setTSC(guest uint64) {
 	for _, c := range b.cpus {
 		c.area.SetGuestTSC(guest, b.tsc())
 	}
 }
 
-// tscTolerance is how far two TSC frequencies may differ, as a part, and count
-// as the same: measured frequencies are never quite the same.
+// tscTolerance is the relative difference up to which two measured TSC frequencies count as equal.
 const tscTolerance = 1000
 
-// sameTSC reports whether hz and other are one frequency, measured twice.
+// sameTSC reports whether hz and other are equal within tscTolerance.
 func sameTSC(hz, other uint64) bool {
 	return max(hz, other)-min(hz, other) <= hz/tscTolerance
 }
 
-// followTSC makes the TSC of a VM that has not run here yet advance at hz. It
-// reports false if this host cannot do that; the guest's runs at the host's
-// rate then.
+// followTSC makes the TSC of a VM that has not run here yet advance at hz. It returns false if this
+// host cannot do that; the guest's TSC then runs at the host's rate.
 func (b *board) followTSC(hz uint64) (bool, error) {
 	here := b.vm.host.TSCHz
 	if sameTSC(hz, here) {

@@ -15,16 +15,16 @@ type Traits struct {
 	VCPUs     uint32
 	DebugExit bool
 	TSCHz     uint64
-	// CPU is what the guest sees of the processor if that was frozen.
+	// CPU is the guest's CPU model, if that is fixed.
 	CPU *cpuid.Baseline `json:",omitempty"`
-	// Invariant says that the guest was promised that its TSC keeps its frequency.
+	// Invariant is true if the guest's CPUID advertises an invariant TSC.
 	Invariant bool
 	CPUID     []vcpu.CPUIDEntry // of vCPU 0
-	// ArchCapabilities is what the guest reads there, 0 if it cannot.
+	// ArchCapabilities is the guest's value of IA32_ARCH_CAPABILITIES; 0 if it lacks the register.
 	ArchCapabilities uint64 `json:",omitempty"`
 }
 
-// Traits returns the traits of a VM that is on.
+// Traits returns the traits of a powered-on VM.
 func (vm *VM) Traits() (t *Traits, err error) {
 	err = vm.operate("move", func() error {
 		if err := vm.in("move", StateRunning, StatePaused); err != nil {

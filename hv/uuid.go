@@ -1,4 +1,4 @@
 package hv
 
-// DefaultUUID is the UUID of a VM whose Config has none.
+// DefaultUUID returns the UUID of a VM whose Config has none.
 func DefaultUUID(name string) [16]byte { return uuid(name) }

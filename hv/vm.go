@@ -37,7 +37,7 @@ type VM struct {
 	// bootMemory holds the variables that the boot loader's configuration has saved; guarded by ctl.
 	bootMemory diskboot.Memory
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	state  State
 	reason Reason
 	board  *board // nil while the VM holds nothing
@@ -84,23 +84,23 @@ func New(h *Host, c Config) (*VM, error) {
 	return vm, nil
 }
 
-// Name is the VM's name.
+// Name returns the VM's name.
 func (vm *VM) Name() string { return vm.cfg.Name }
 
-// Config is the VM's definition, with the CPUs that it has now.
+// Config returns the VM's definition, with its current CPUs.
 func (vm *VM) Config() Config {
 	c, now := vm.cfg, vm.cpus()
 	c.VCPUs, c.Weight, c.CapPercent, c.CapRemainder = now.Count, now.Weight, now.CapPercent, now.CapRemainder
 	return c
 }
 
-// Agent is the port for the guest agent of the last start; nil before, and without one.
+// Agent returns the guest agent's port of the last start; nil before the first start, or if there is none.
 func (vm *VM) Agent() *serial.Port { return vm.agent.Load() }
 
-// Console is the VM's serial console; it outlives resets and restarts.
+// Console returns the VM's serial console, which outlives resets and restarts.
 func (vm *VM) Console() *Console { return vm.console }
 
-// State is the VM's lifecycle state.
+// State returns the VM's lifecycle state.
 func (vm *VM) State() State {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -114,7 +114,7 @@ func (vm *VM) Reason() Reason {
 	return vm.reason
 }
 
-// Uptime is how long ago the VM was started, 0 when it is off.
+// Uptime returns the time since the VM was started; 0 when it is off.
 func (vm *VM) Uptime() time.Duration {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -124,8 +124,8 @@ func (vm *VM) Uptime() time.Duration {
 	return time.Since(vm.since)
 }
 
-// Held is the RAM, in bytes, of earlier runs that did not quiesce within Stop's timeout. It cannot
-// be freed while something may still write to it, so admission control must count it as used.
+// Held returns the RAM, in bytes, of earlier runs that did not quiesce within Stop's timeout. It
+// cannot be freed while something may still write to it, so admission control must count it as used.
 func (vm *VM) Held() uint64 {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
@@ -196,7 +196,7 @@ func (vm *VM) Pause(ctx context.Context) error {
 	})
 }
 
-// Quiesce calls f while no vCPU runs and no disk has a request. The VM keeps its state.
+// Quiesce calls f while no vCPU runs and no disk request is in flight. The VM keeps its state.
 func (vm *VM) Quiesce(ctx context.Context, f func() error) error {
 	return vm.operate("quiesce", func() error {
 		if err := vm.in("quiesce", StateRunning, StatePaused); err != nil {
@@ -321,7 +321,7 @@ func (vm *VM) Lease(t time.Time) {
 	}
 }
 
-// sooner is the earlier of two deadlines; 0 means no deadline.
+// sooner returns the earlier of two deadlines; 0 means no deadline.
 func sooner(a, b uint64) uint64 {
 	if a == 0 || b != 0 && b < a {
 		return b

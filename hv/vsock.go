@@ -10,18 +10,17 @@ import (
 )
 
 var (
-	// ErrNoVsock says that the guest has no sockets to the node.
+	// ErrNoVsock means that the VM has no vsock device.
 	ErrNoVsock = errors.New("the VM has no vsock")
-	// ErrRefused says that no program in the guest listens on a port.
+	// ErrRefused means that no program in the guest listens on a port.
 	ErrRefused = vsock.ErrRefused
-	// ErrReset says that the guest's system began anew or ended in the middle.
+	// ErrReset means that the guest rebooted or stopped during the connection.
 	ErrReset = vsock.ErrReset
-	// ErrConnections says that the guest has as many connections as it may.
+	// ErrConnections means that the guest has reached its connection limit.
 	ErrConnections = vsock.ErrNoRoom
 )
 
-// Stream is a connection to a program in the guest. CloseWrite says that nothing more
-// is sent.
+// Stream is a connection to a program in the guest. CloseWrite half-closes it.
 type Stream interface {
 	net.Conn
 	CloseWrite() error

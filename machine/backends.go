@@ -8,7 +8,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Backends are what a VM has on its PCI bus, in the order of its definition.
+// Backends are the host side of a VM's disks, NICs and CD drives, in the order of its definition.
 type Backends struct {
 	Disks []Disk
 	NICs  []NIC
@@ -20,7 +20,7 @@ type Backends struct {
 type CDROM struct {
 	Medium block.Disk // nil if it is empty
 	// OnEject is called when the guest has ejected the medium, and again at each resume until the
-	// medium is changed. It must not wait, and may be nil.
+	// medium is changed. It must not block, and may be nil.
 	OnEject func()
 }
 
@@ -50,21 +50,19 @@ type Disk struct {
 	// uses it: booting, saving and live migration are not throttled.
 	Limited block.Disk
 
-	Name   string // of what is behind it, for people
+	Name   string // of the backend, for messages
 	Serial string
 	Bus    Bus
 	Slot   int // on the PCI bus, 1 to 16; 0: that of its position
-	// Hold keeps requests that failed until the disk is back; else the guest gets
-	// the error.
+	// Hold retries failed requests until the disk is back; otherwise the guest gets the error.
 	Hold bool
-	// OnHold is told why each time a request is kept. It must not wait, and may be nil.
+	// OnHold is called with the error each time a request is held. It must not block, and may be nil.
 	OnHold func(error)
-	// InMemory says that the content is in this machine's memory, and so goes with the
-	// VM when that is saved.
+	// InMemory is true if the content is in the host's memory, and so is saved with the VM.
 	InMemory bool
 }
 
-// forGuest is the disk that the guest's requests go to.
+// forGuest returns the disk that receives the guest's requests.
 func (d *Disk) forGuest() block.Disk {
 	if d.Limited != nil {
 		return d.Limited
@@ -88,8 +86,7 @@ type NIC struct {
 	Slot  int // on the PCI bus, 17 to 24; 0: that of its position
 }
 
-// Unplug gives back what is behind the NICs: no more frames reach the guest,
-// and others can have their addresses.
+// Unplug closes the NICs' links: no more frames reach the guest, and their addresses become free.
 func (c *Backends) Unplug() error {
 	var errs []error
 	for _, n := range c.NICs {
@@ -99,8 +96,7 @@ func (c *Backends) Unplug() error {
 	return errors.Join(errs...)
 }
 
-// Close gives back what is behind the devices. Disks come last: they wait for their
-// requests.
+// Close closes all backends. Disks come last, since they wait for their requests.
 func (c *Backends) Close() error {
 	errs := []error{c.Unplug()}
 	for _, d := range c.Disks {

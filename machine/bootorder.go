@@ -21,15 +21,15 @@ type bootDevice struct {
 	path   string
 }
 
-// bootDevices are those of a machine.
+// bootDevices lists the bootable devices of a machine.
 type bootDevices []bootDevice
 
-// add notes a device. The format gives its path from the root complex on.
+// add appends a device. The format yields its path below the root complex.
 func (b *bootDevices) add(kind string, number int, format string, args ...any) {
 	*b = append(*b, bootDevice{kind, number, "/pci@i0cf8/" + fmt.Sprintf(format, args...)})
 }
 
-// bootDevices lists the devices that the machine has now.
+// bootDevices returns the machine's current bootable devices.
 func (m *Machine) bootDevices() (b bootDevices) {
 	backends, port := m.cfg.Backends, 0
 	if backends == nil {
@@ -58,7 +58,7 @@ func (m *Machine) bootDevices() (b bootDevices) {
 	return b
 }
 
-// order makes fw_cfg's file of a Firmware.BootOrder. By default disks come before CD drives, so
+// order returns the fw_cfg file for a Firmware.BootOrder. By default disks come before CD drives, so
 // that an installer does not start again when it has finished.
 func (b bootDevices) order(names []string) []byte {
 	if len(names) == 0 {

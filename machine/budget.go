@@ -17,7 +17,7 @@ import (
 	"ringo/memory"
 )
 
-// Shape is what decides how much host memory a machine needs.
+// Shape holds the parameters that determine a machine's host memory.
 type Shape struct {
 	Version Version
 	Options
@@ -30,12 +30,12 @@ const (
 	// q35Bytes are the files of fw_cfg, the stored UEFI variables, and their three copies
 	// while they are stored again.
 	q35Bytes = 2 << 20
-	// requestBytes is what the queues of all devices share for pins and buffer lists.
+	// requestBytes is the heap that the queues of all devices share for pins and buffer lists.
 	requestBytes = 512 << 10
 )
 
-// HostMemory is the heap that the machine's devices need at worst. With fixed alone each of
-// them makes progress; shared is what they should find in Config.Budget to run at full speed.
+// HostMemory returns the worst-case heap of the machine's devices. fixed suffices for each of them
+// to make progress; they need shared in Config.Budget to run at full speed.
 func (s Shape) HostMemory() (fixed, shared uint64) {
 	if !s.Version.Has(PCI) {
 		return pcBytes, 0
@@ -64,12 +64,12 @@ func (s Shape) HostMemory() (fixed, shared uint64) {
 	if s.HotAdd {
 		fixed += mem.HostMemory()
 	}
-	// One full backlog for every four receive queues.
+	// One full backlog forevery four receive queues.
 	backlogs := s.NICs * (min(s.VCPUs, net.MaxPairs) + 3) / 4
 	return fixed, uint64(min(s.Disks+s.NICs, 1))*requestBytes + uint64(max(backlogs, s.NICs))*backlog.Size
 }
 
-// diskMemory is what a disk needs on the bus where that is most. A CD drive counts as a disk.
+// diskMemory returns the heap of a disk on the most expensive bus. A CD drive counts as a disk.
 func (s Shape) diskMemory() uint64 {
 	n := blk.HostMemory(min(s.VCPUs, blk.MaxQueues))
 	if s.Version.Has(Q35) {
@@ -78,7 +78,7 @@ func (s Shape) diskMemory() uint64 {
 	return n
 }
 
-// nicMemory is what a NIC needs as the model where that is most.
+// nicMemory returns the heap of the most expensive NIC model.
 func (s Shape) nicMemory() uint64 {
 	n := net.HostMemory(min(s.VCPUs, net.MaxPairs))
 	if s.Version.Has(Q35) {
@@ -87,7 +87,7 @@ func (s Shape) nicMemory() uint64 {
 	return n
 }
 
-// DeviceMemory is what the machine takes of guest memory besides its RAM: ROM and framebuffer.
+// DeviceMemory returns the guest memory that the machine takes besides its RAM: ROM and framebuffer.
 func (s Shape) DeviceMemory() uint64 {
 	if !s.Version.Has(Q35) {
 		return 0

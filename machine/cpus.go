@@ -27,7 +27,7 @@ func (m *Machine) addCPUCount() error {
 	return m.cfg.PIO.Add("cpu-hotplug", layout.CPUCountPort, layout.CPUCountSize, &m.cpuCount)
 }
 
-// VCPUs is how many vCPUs are present.
+// VCPUs returns the number of present vCPUs.
 func (m *Machine) VCPUs() int { return cmp.Or(int(m.cpuCount.n.Load()), len(m.cfg.Areas)) }
 
 // PlugVCPUs tells the guest that it has n vCPUs now.

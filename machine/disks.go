@@ -83,8 +83,8 @@ func (m *Machine) driveID(kind string, number int) [16]byte {
 
 func serialOf(id [16]byte) string { return "RINGO" + hex.EncodeToString(id[:6]) }
 
-// ChangeMedium puts a medium into a CD drive, or empties it for nil. The medium becomes that of the
-// Backends, and the caller closes the old one, which may be nil.
+// ChangeMedium puts a medium into a CD drive, or empties it for nil. The Backends then own the
+// medium, and the caller closes the old one, which may be nil.
 func (m *Machine) ChangeMedium(drive int, medium block.Disk) (old block.Disk, err error) {
 	if !m.hasCDROM(drive) {
 		return nil, fmt.Errorf("there is no CD drive %d", drive)

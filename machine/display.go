@@ -7,7 +7,7 @@ import (
 
 const displaySlot = 29
 
-// vgaBIOSFile is where SeaBIOS looks in fw_cfg for the option ROM of the VGA.
+// vgaBIOSFile is the fw_cfg file from which SeaBIOS loads the VGA's option ROM.
 const vgaBIOSFile = "pci1234,1111.rom"
 
 // addDisplay adds the VGA.
@@ -27,5 +27,5 @@ func (m *Machine) addDisplay() (err error) {
 	})
 }
 
-// Display is nil for a machine version without a Q35.
+// Display returns the VGA; nil for a machine version without a Q35.
 func (m *Machine) Display() *vga.VGA { return m.display }

@@ -1,11 +1,9 @@
-// Package machine is the machine that a guest sees besides its processors and
-// its RAM: which devices each machine version has, where they answer, how their
-// interrupts are wired, and how it boots: by firmware, or by a kernel that the
-// host loads.
+// Package machine builds the hardware that a guest sees besides its processors and its RAM: the
+// devices of each machine version, their addresses and their interrupt wiring. It boots the guest
+// by firmware, or by a kernel that the host loads.
 //
-// A machine version is one descriptor in version.go (memory layout, devices, virtio
-// features), and never changes under its name. What hv gives a machine is one
-// Config, so a machine can be built without a VM around it.
+// A machine version is one descriptor in version.go (memory layout, devices, virtio features), and
+// never changes once released. A machine depends only on its Config, so it can be built without a VM.
 //
 // Imports allowed: boot, boot/acpi, boot/firmware, boot/layout, boot/smbios, devices,
 // devices/acpigpe, devices/acpipm, devices/ahci, devices/backlog, devices/debugcon,

@@ -14,7 +14,7 @@ import (
 	"ringo/x86"
 )
 
-// FirmwareKind says what a machine runs first.
+// FirmwareKind selects the firmware that a machine runs first.
 type FirmwareKind string
 
 // The kinds of firmware.
@@ -27,17 +27,17 @@ const (
 // Firmware is the firmware of a machine with a Q35.
 type Firmware struct {
 	Kind FirmwareKind
-	// SecureBoot gives UEFI its first variables with Microsoft's keys enrolled.
+	// SecureBoot initializes UEFI's variables with Microsoft's keys enrolled.
 	SecureBoot bool
 	// BootOrder names the devices that firmware tries: disk0, cdrom1, nic0, or all of one kind as
 	// disk, cdrom or nic. Empty means the disks and then the CD drives.
 	BootOrder []string
 }
 
-// biosSize is that of the BIOS's ROM, and of its copy below 1 MiB.
+// biosSize is the size of the BIOS ROM, and of its copy below 1 MiB.
 const biosSize = 256 << 10
 
-// romSize is that of the firmware's ROM, which ends at 4 GiB.
+// romSize returns the size of the firmware's ROM, which ends at 4 GiB.
 func (k FirmwareKind) romSize() uint64 {
 	switch k {
 	case UEFI:
@@ -55,7 +55,7 @@ type rom struct {
 	flash *flash.Flash // nil unless it is UEFI
 }
 
-// addFirmware adds an empty ROM: a machine that is restored keeps the firmware that it ran with.
+// addFirmware adds an empty ROM: a restored machine keeps the firmware that it ran with.
 func (m *Machine) addFirmware() error {
 	c, r := &m.cfg, &m.rom
 	size := c.Firmware.Kind.romSize()
@@ -78,7 +78,7 @@ func (m *Machine) addFirmware() error {
 	return mapAll(places)
 }
 
-// BootFirmware prepares the firmware, and gives the bootstrap processor's state at its reset vector.
+// BootFirmware prepares the firmware, and returns the bootstrap processor's state at its reset vector.
 func (m *Machine) BootFirmware() (*boot.Entry, error) {
 	if err := m.loadROM(); err != nil {
 		return nil, fmt.Errorf("firmware: %w", err)
@@ -98,7 +98,7 @@ func (m *Machine) BootFirmware() (*boot.Entry, error) {
 	return &boot.Entry{State: s}, nil
 }
 
-// loadROM fills the ROM at power-on. After a reset it is as it was.
+// loadROM fills the ROM at power-on. A reset leaves it unchanged.
 func (m *Machine) loadROM() error {
 	c, r := &m.cfg, &m.rom
 	if _, held := c.Memory.Stretch(layout.HoleEnd-memory.GPA(memory.Page4K), uint64(memory.Page4K)); held {
@@ -117,7 +117,8 @@ func (m *Machine) loadROM() error {
 	return r.flash.Load(variables)
 }
 
-// firstVariables are those of the NVRAM, or of the template that the definition asks for.
+// firstVariables returns the UEFI variables of the NVRAM, or else of the template that the
+// definition selects.
 func (m *Machine) firstVariables() ([]byte, error) {
 	c := &m.cfg
 	if stored := &c.NVRAM; stored.Variables != nil {

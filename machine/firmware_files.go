@@ -16,7 +16,7 @@ import (
 // tableFiles are the files of fw_cfg that depend on how firmware has configured PCI.
 var tableFiles = []string{acpi.FileLoader, acpi.FileRSDP, acpi.FileTables}
 
-// firmwareFiles are what firmware reads from fw_cfg.
+// firmwareFiles returns the files that firmware reads from fw_cfg.
 func (m *Machine) firmwareFiles() (fwcfg.Files, error) {
 	c := &m.cfg
 	anchor, structures, err := smbios.Files(c.Layout, m.identity())
@@ -58,7 +58,7 @@ func ramMap(l *layout.Layout) (b []byte) {
 	return b
 }
 
-// finalTables are the ACPI tables once firmware has configured PCI.
+// finalTables returns the ACPI tables once firmware has configured PCI.
 func (m *Machine) finalTables() fwcfg.Files {
 	tables, err := m.q35Tables()
 	if err != nil {

@@ -9,14 +9,14 @@ import (
 	"ringo/memory"
 )
 
-// memFunction is where virtio-mem is in the balloon's slot, since a Q35 has no free slot.
+// memFunction is the PCI function of virtio-mem in the balloon's slot, since a Q35 has no free slot.
 const memFunction = 1
 
 // uefiWindow is the size and alignment of the window for 64-bit BARs that UEFI puts above all RAM.
 const uefiWindow = 32 << 30
 
-// LayoutWith is the map of a machine to whose RAM hotAdd bytes can be added. It fails if that does
-// not fit into physical addresses of so many bits.
+// LayoutWith returns the address map of a machine to whose RAM hotAdd bytes can be added. It fails
+// if the map exceeds the physical address width.
 func (v Version) LayoutWith(ram, hotAdd uint64, firmware FirmwareKind, addressBits uint) (*layout.Layout, error) {
 	l, err := v.Layout(ram)
 	if err != nil || hotAdd == 0 {
@@ -48,5 +48,5 @@ func (m *Machine) addMem(h virtio.Host) (err error) {
 	return m.pci.AddFunction(balloonSlot, memFunction, m.mem.Function())
 }
 
-// Mem is nil unless memory can be hot-added.
+// Mem returns the virtio-mem device; nil unless memory can be hot-added.
 func (m *Machine) Mem() *mem.Mem { return m.mem }

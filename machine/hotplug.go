@@ -13,22 +13,22 @@ import (
 	"ringo/devices/pci"
 )
 
-// ErrHotplug says that a device cannot come or go while the machine is on.
+// ErrHotplug means that a device cannot be added or removed while the machine is on.
 var ErrHotplug = errors.New("no hot-plug")
 
-// pluggable is the device of a disk or a NIC.
+// pluggable is the PCI device of a disk or a NIC.
 type pluggable interface {
 	devices.Device
 	Function() *pci.Function
 }
 
-// slots are the devices of disks and NICs. Their order in the saved state depends only on their
-// slots, so that it is the same whether they were hot-plugged or there from the start.
+// slots holds the devices of disks and NICs. Their order in the saved state depends only on their
+// slots, so it is the same whether they were hot-plugged or present at power-on.
 type slots struct {
 	occupants [layout.LastHotplugSlot + 1]pluggable
 	// The NVMe controllers, and the other devices, come before these elements of Machine.all.
 	nvmeAt, othersAt int
-	ejected          atomic.Uint32 // a bit for each device that the guest has given up
+	ejected          atomic.Uint32 // a bit for each device that the guest has released
 }
 
 // devices lists either the NVMe controllers or all other devices.
@@ -41,7 +41,7 @@ func (s *slots) devices(controllers bool) (all []devices.Device) {
 	return all
 }
 
-// number gives the devices without a slot that of their position. c may be nil.
+// number assigns each disk and NIC without a slot the slot of its position. c may be nil.
 func (c *Backends) number() {
 	if c == nil {
 		return
@@ -54,7 +54,7 @@ func (c *Backends) number() {
 	}
 }
 
-// occupy puts a device on the bus, or closes it.
+// occupy puts a device on the bus. After an error the device is closed.
 func (m *Machine) occupy(slot int, c pluggable) error {
 	if slot < layout.FirstHotplugSlot || slot > layout.LastHotplugSlot {
 		return errors.Join(fmt.Errorf("%w: %s: there is no slot %d for it", pci.ErrFunction, c.Name(), slot), c.Close())
@@ -102,7 +102,7 @@ func (m *Machine) plug(slot int, add func() error) error {
 	return nil
 }
 
-// vacate takes a device that is at rest off the bus, and closes it.
+// vacate takes a quiesced device off the bus, and closes it.
 func (m *Machine) vacate(slot int) error {
 	c := m.slots.occupants[slot]
 	m.slots.occupants[slot] = nil
@@ -111,8 +111,8 @@ func (m *Machine) vacate(slot int) error {
 	return c.Close()
 }
 
-// RequestEjects asks the guest to give up the devices in some slots, and withdraws all other requests:
-// the guest gets those devices back if it has given them up already.
+// RequestEjects asks the guest to eject the devices in the given slots, and withdraws all other
+// requests: devices that the guest has already released are offered to it again.
 func (m *Machine) RequestEjects(wanted []int) {
 	h := m.q35.hotplug
 	for slot, c := range m.slots.occupants {
@@ -130,8 +130,8 @@ func (m *Machine) RequestEjects(wanted []int) {
 	}
 }
 
-// ejected is called when the guest has given up a device that it was asked for, or was reset. The device
-// stays in the saved state until Unplug, as it does in the VM's definition.
+// ejected is called when the guest has released a requested device, or was reset. The device stays
+// in the saved state until Unplug, as it does in the VM's definition.
 func (m *Machine) ejected(slot int) {
 	m.pci.Hide(slot, true)
 	m.slots.ejected.Or(1 << slot)
@@ -140,11 +140,11 @@ func (m *Machine) ejected(slot int) {
 	}
 }
 
-// IsEjected reports whether the guest has given up the device in a slot.
+// IsEjected reports whether the guest has released the device in a slot.
 func (m *Machine) IsEjected(slot int) bool { return m.slots.ejected.Load()&(1<<slot) != 0 }
 
-// Unplug removes an ejected device from a paused machine. Unless release is nil the device is gone, and
-// the caller closes its backend by release.
+// Unplug removes an ejected device from a paused machine. If release is not nil, the device is
+// removed and the caller calls release to close its backend.
 func (m *Machine) Unplug(slot int) (release func() error, err error) {
 	if !m.IsEjected(slot) || m.slots.occupants[slot] == nil {
 		return nil, fmt.Errorf("%w: the guest has not given up slot %d", ErrHotplug, slot)

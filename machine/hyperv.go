@@ -14,5 +14,5 @@ func (m *Machine) addHyperV() error {
 	return nil
 }
 
-// HyperV is nil unless Config asks for it.
+// HyperV returns Hyper-V's interface; nil unless Config enables it.
 func (m *Machine) HyperV() *hyperv.Interface { return m.hyperV }

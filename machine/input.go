@@ -9,11 +9,11 @@ import (
 	"ringo/devices/xhci"
 )
 
-// usbSlot has the USB controller.
+// usbSlot is the PCI slot of the USB controller.
 const usbSlot = 30
 
-// Input is the keyboard and the pointer of a machine. Any goroutine may use it at any time, and
-// none waits.
+// Input is the keyboard and the pointer of a machine. It is safe for concurrent use at any time, and
+// never blocks.
 type Input struct {
 	ps2 *i8042.Controller
 	usb *xhci.Controller
@@ -35,7 +35,7 @@ func (m *Machine) addInput() error {
 	return m.pci.Add(usbSlot, m.input.usb.Function())
 }
 
-// Input is nil for a machine version without a Q35.
+// Input returns the input devices; nil for a machine version without a Q35.
 func (m *Machine) Input() *Input { return m.input }
 
 // Key presses or releases a key. code is a scan code of set 1, with 0xE000 added for an extended
@@ -50,8 +50,8 @@ func (in *Input) Key(code uint16, down bool) {
 	in.ps2.Key(code, down)
 }
 
-// Release lets go of all keys and buttons, before the state is saved: no viewer would release them
-// where it is restored.
+// Release releases all keys and buttons before the state is saved, since no viewer would release
+// them after a restore.
 func (in *Input) Release() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -63,9 +63,9 @@ func (in *Input) Release() {
 	}
 }
 
-// Pointer puts the pointer at a position on a screen of that size. buttons has 1 for the left one,
-// 2 for the right and 4 for the middle; the wheel turns upwards. A guest that does not read the
-// tablet gets the motion from its mouse, and its pointer may then be elsewhere.
+// Pointer moves the pointer to a position on a screen of the given size. In buttons, 1 is left, 2
+// right and 4 middle; a positive wheel value scrolls up. A guest that does not read the tablet gets
+// relative motion from its mouse, so its pointer may end up elsewhere.
 func (in *Input) Pointer(x, y, width, height int, buttons uint8, wheel int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"ringo/boot/smbios"
 )
 
-// Kernel is what a machine boots.
+// Kernel is a kernel that the host loads, with its boot files.
 type Kernel struct {
 	Image, Initrd boot.File // Initrd may be nil
 	Cmdline       string
@@ -18,8 +18,8 @@ type Kernel struct {
 	Modules       []boot.Module
 }
 
-// Boot does firmware's part: it writes the tables and loads the kernel. It gives
-// the first state of the bootstrap processor.
+// Boot stands in for firmware: it writes the tables and loads the kernel. It returns the initial
+// state of the bootstrap processor.
 func (m *Machine) Boot(k *Kernel) (*boot.Entry, error) {
 	c := &m.cfg
 	if err := m.installTables(); err != nil {
@@ -39,7 +39,7 @@ func (m *Machine) Boot(k *Kernel) (*boot.Entry, error) {
 	return e, err
 }
 
-// installTables writes the ACPI tables, and routes the interrupts that they tell of.
+// installTables writes the ACPI tables, and routes the interrupts that they describe.
 func (m *Machine) installTables() error {
 	c := &m.cfg
 	if c.Version.Has(Q35) {
@@ -57,7 +57,7 @@ func (m *Machine) installTables() error {
 	return err
 }
 
-// identity is what SMBIOS says of the machine.
+// identity returns the machine's SMBIOS data.
 func (m *Machine) identity() smbios.Config {
 	c := &m.cfg
 	id := smbios.Config{Name: c.Name, UUID: c.UUID, VCPUs: len(c.Areas), Version: c.Version.Name}

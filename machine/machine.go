@@ -22,7 +22,7 @@ import (
 	"ringo/vcpu/apic"
 )
 
-// Config is what a machine is made of, and what it needs of the VM around it.
+// Config describes a machine, and the services that it needs from its VM.
 type Config struct {
 	Version Version
 	Name    string
@@ -32,14 +32,14 @@ type Config struct {
 
 	// OpenFirmware reads a file of boot/firmware.
 	OpenFirmware func(name string) (io.Reader, error)
-	// NVRAM is what the machine has kept. NVRAMChanged is called when Machine.NVRAM may have
-	// changed, also thousands of times in a row; it must not wait.
+	// NVRAM is the state kept from the last run. NVRAMChanged is called when Machine.NVRAM may have
+	// changed, possibly thousands of times in a row; it must not block.
 	NVRAM        nvram.Record
 	NVRAMChanged func()
 
-	// Present is how many of the vCPUs the guest has at first, if others can be hot-added; else 0.
+	// Present is the initial number of vCPUs if more can be hot-added; else 0.
 	Present int
-	// OnEject is called when the guest has given up a device; see RequestEjects. It must not wait.
+	// OnEject is called when the guest has released a device; see RequestEjects. It must not block.
 	OnEject func()
 
 	// Backends belong to the caller, who closes them after the devices.
@@ -56,8 +56,8 @@ type Config struct {
 	TSCHz       uint64
 	APICHz      uint64 // of the local APICs' timers
 
-	// Budget is what devices borrow heap from, and Meter counts the CPU time that drivers'
-	// threads spend on them. Either may be nil.
+	// Devices charge their heap to Budget, and Meter counts the CPU time that drivers' threads spend on
+	// them. Either may be nil.
 	Budget *budget.Account
 	Meter  *devices.Meter
 
@@ -66,13 +66,12 @@ type Config struct {
 	LINT0   devices.Line
 	Deliver func(apic.Message) bool
 
-	// Log is told what a guest's driver did wrong.
+	// Log receives the errors of guest drivers.
 	Log func(format string, args ...any)
 	// Failed ends the VM after a panic in a device that a driver or another VM called.
 	Failed func(device string, reason any, stack []byte)
-	// Print takes what the guest writes to its console. PowerOff, Reset and Exit
-	// are what the guest does to its machine. None of them waits; they are called
-	// from a vCPU or a timer in the middle of an access.
+	// Print receives the guest's console output. PowerOff, Reset and Exit receive the guest's requests.
+	// None of them may block; they are called from a vCPU or a timer in the middle of an access.
 	Print           func([]byte)
 	PowerOff, Reset func()
 	Exit            func(code uint32)
@@ -100,7 +99,7 @@ type Machine struct {
 	mem     *mem.Mem         // nil without
 	agent   *serial.Port     // nil without
 	slots   slots
-	all     []devices.Device // but those of slots
+	all     []devices.Device // except those in slots
 }
 
 // New makes the devices and puts them on the buses. After an error nothing is
@@ -129,45 +128,45 @@ func New(c Config) (*Machine, error) {
 	return m, nil
 }
 
-// Devices are all devices in the order of their start and of their saved state.
+// Devices returns all devices in the order of their start and of their saved state.
 func (m *Machine) Devices() []devices.Device {
 	s := &m.slots
 	return slices.Concat(m.all[:s.nvmeAt], s.devices(true), m.all[s.nvmeAt:s.othersAt], s.devices(false), m.all[s.othersAt:])
 }
 
-// Serial is the port that the VM's console is connected with.
+// Serial returns the port to which the VM's console is connected.
 func (m *Machine) Serial() Serial { return m.serial }
 
-// Serial is a serial port, or what does its work, from the outside.
+// Serial is the host side of a serial port or a virtio console.
 type Serial interface {
-	// Input types p and gives how much of it there was room for. SetDrained names
-	// what to call when there is room again.
+	// Input queues p, and returns the number of bytes accepted. SetDrained sets the callback for when
+	// there is room again.
 	Input(p []byte) int
 	SetDrained(f func())
 }
 
-// Vsock is the node's side of the guest's sockets, or nil.
+// Vsock returns the node's side of the guest's sockets, or nil.
 func (m *Machine) Vsock() *vsock.Vsock { return m.vsock }
 
-// Agent is the port for the guest agent, or nil.
+// Agent returns the port for the guest agent, or nil.
 func (m *Machine) Agent() *serial.Port { return m.agent }
 
-// Balloon is nil if the machine version has none.
+// Balloon returns the balloon device; nil if the machine version has none.
 func (m *Machine) Balloon() *balloon.Balloon { return m.balloon }
 
-// Clock is the paravirtual clock.
+// Clock returns the paravirtual clock.
 func (m *Machine) Clock() *kvmclock.Clock { return m.pc.clock }
 
 // EOI tells the I/O APIC that a level-triggered interrupt has ended.
 func (m *Machine) EOI(vector uint8) { m.pc.ioapic.EOI(vector) }
 
-// Acknowledge asks the PIC which interrupt it has.
+// Acknowledge runs the PIC's interrupt acknowledge cycle, and returns the vector.
 func (m *Machine) Acknowledge() uint8 { return m.pc.pic.Ack() }
 
 // PressPowerButton presses the ACPI power button.
 func (m *Machine) PressPowerButton() { m.pc.pm.PressPowerButton() }
 
-// PowerButtonEnabled reports whether the guest listens to it.
+// PowerButtonEnabled reports whether the guest has enabled the power button.
 func (m *Machine) PowerButtonEnabled() bool { return m.pc.pm.PowerButtonEnabled() }
 
 // DebugReads counts the reads of the debug-exit port and window; 0 without them.

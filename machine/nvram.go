@@ -8,7 +8,7 @@ import (
 	"ringo/machine/nvram"
 )
 
-// addNVRAM connects the generation ID and the RTC with what the machine has kept.
+// addNVRAM initializes the generation ID and the RTC from the NVRAM.
 func (m *Machine) addNVRAM() (err error) {
 	c := &m.cfg
 	if c.LocalClock {
@@ -44,7 +44,7 @@ func (m *Machine) NewGeneration() error {
 	return m.generation.Change(newGeneration())
 }
 
-// NVRAM is what a machine with a Q35 has to keep when it is powered off. Any goroutine may call
+// NVRAM returns the state that a machine with a Q35 keeps across a power-off. Any goroutine may call
 // it once the machine has booted or was restored.
 func (m *Machine) NVRAM() (r nvram.Record, err error) {
 	c := &m.cfg

@@ -29,7 +29,7 @@ type pc struct {
 	con    *debugcon.Console // the same
 }
 
-// Ports of a PC that no table tells the guest about.
+// Legacy PC ports that no ACPI table describes.
 const (
 	systemControlBPort = 0x61 // the PIT's gate and the speaker
 	systemControlAPort = 0x92
@@ -68,12 +68,12 @@ func (m *Machine) addPC() error {
 	return m.mapPC()
 }
 
-// isa is where an ISA interrupt goes: to the PIC and to the I/O APIC.
+// isa returns the line of an ISA interrupt, which is wired to the PIC and to the I/O APIC.
 func (m *Machine) isa(irq, gsi int) devices.Line {
 	return devices.Lines{m.pc.pic.Pin(irq), m.pc.ioapic.Pin(gsi)}
 }
 
-// cmos is the memory size that the RTC's memory tells.
+// cmos returns the memory sizes for the RTC's CMOS RAM.
 func (m *Machine) cmos() rtc.Memory {
 	ram := m.cfg.Layout.RAM
 	size := rtc.Memory{Low: ram[0].Size}
@@ -83,7 +83,7 @@ func (m *Machine) cmos() rtc.Memory {
 	return size
 }
 
-// place is where a handler answers.
+// place is the address range of a handler on a bus.
 type place struct {
 	bus         *devices.Bus
 	name        string

@@ -46,7 +46,7 @@ func (m *Machine) routePCI(irqs [4]uint8) {
 	elcr.Write(1, edge[1:])
 }
 
-// tables is what the ACPI tables say of PCI; nil without it.
+// tables returns the PCI description for the ACPI tables; nil without PCI.
 func (m *Machine) tables() *acpi.PCI {
 	if m.pci == nil {
 		return nil

@@ -9,18 +9,18 @@ import (
 	"ringo/vcpu/apic"
 )
 
-// q35 is the chip set of a machine version that has one: what the Q35 and its ICH9 add to a PC.
+// q35 holds the devices that the Q35 chipset and its ICH9 add to a PC.
 type q35 struct {
 	hpet    *hpet.HPET
 	gpe     *acpigpe.Block
 	hotplug *pci.Hotplug
 }
 
-// legacyLines are the interrupts that the chip set shares or can replace.
+// legacyLines are the interrupts that the chipset shares or can replace.
 type legacyLines struct{ pit, rtc, sci devices.Line }
 
-// addTimersAndEvents adds the HPET and the general-purpose events, and gives the lines that the
-// devices of a PC then have.
+// addTimersAndEvents adds the HPET and the general-purpose events, and returns the interrupt lines
+// for the legacy devices.
 func (m *Machine) addTimersAndEvents(direct legacyLines) legacyLines {
 	const routes = 4
 	q, c := &m.q35, hpet.Config{Clock: m.cfg.Clock, IRQ0: direct.pit, IRQ8: direct.rtc, FirstRoute: layout.HPETGSI}
@@ -33,7 +33,7 @@ func (m *Machine) addTimersAndEvents(direct legacyLines) legacyLines {
 	return legacyLines{q.hpet.PIT(), q.hpet.RTC(), sci[0]}
 }
 
-// addQ35 adds the root complex with the chip set's functions.
+// addQ35 adds the root complex with the chipset's functions.
 func (m *Machine) addQ35() error {
 	q, c := &m.q35, &m.cfg
 	m.pci = pci.New(pci.Config{
@@ -57,7 +57,8 @@ func (m *Machine) addQ35() error {
 	})
 }
 
-// highWindow is where 64-bit BARs may be. Firmware chooses its own part of all that is above RAM.
+// highWindow returns the address range for 64-bit BARs. Firmware chooses its own part of the range
+// above RAM.
 func (m *Machine) highWindow() pci.Window {
 	c := &m.cfg
 	if c.Firmware.Kind == NoFirmware {
@@ -78,9 +79,9 @@ func (m *Machine) q35Lines() (lines [4]devices.Line) {
 	return lines
 }
 
-// lpcBridge is the ICH9's. Its power management registers and its routing of interrupts are fixed,
-// at the values that firmware writes (Intel ICH9 datasheet, section 13.1 "PCI Configuration
-// Registers (LPC I/F)").
+// lpcBridge returns the ICH9's LPC bridge. Its power management registers and its interrupt routing
+// are fixed at the values that firmware writes (Intel ICH9 datasheet, section 13.1 "PCI
+// Configuration Registers (LPC I/F)").
 func lpcBridge() *pci.Function {
 	const pmBase, acpiControl, pirqAToD, pirqEToH = 0x40, 0x44, 0x60, 0x68
 	const ioSpace, acpiEnable = 1, 0x80

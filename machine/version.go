@@ -25,13 +25,13 @@ const (
 // guests depend on it.
 type Version struct {
 	Name string
-	// Layout gives the guest-physical memory map for so many bytes of RAM.
+	// Layout returns the guest-physical memory map for a RAM size.
 	Layout func(ram uint64) (*layout.Layout, error)
-	// Devices are what the machine has besides the devices of a PC.
+	// Devices are the machine's devices in addition to those of a PC.
 	Devices DeviceSet
 	// Virtio are the features that its virtio devices offer.
 	Virtio virtio.FeatureSet
-	// PVEOI says that its vCPUs have KVM's paravirtual end of interrupt.
+	// PVEOI enables KVM's paravirtual end of interrupt.
 	PVEOI bool
 }
 
@@ -45,7 +45,7 @@ const (
 	Balloon                             // virtio-balloon
 	VirtioConsole                       // present if Config.VirtioConsole asks for it
 	Vsock                               // present if Config.Vsock asks for it
-	Q35                                 // the chip set that firmware runs on, with NVRAM; a triple fault resets it
+	Q35                                 // the chipset that firmware runs on, with NVRAM; a triple fault resets it
 )
 
 // versions are the machine versions that this build knows, oldest first.
@@ -72,7 +72,7 @@ var versions = []Version{
 // Has reports whether the version has all of the devices.
 func (v Version) Has(d DeviceSet) bool { return v.Devices&d == d }
 
-// Versions are the names of the machine versions that this build knows, oldest first.
+// Versions returns the names of the machine versions that this build knows, oldest first.
 func Versions() []string {
 	names := make([]string, len(versions))
 	for i, v := range versions {

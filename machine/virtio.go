@@ -12,8 +12,8 @@ import (
 	"ringo/devices/virtio/vsock"
 )
 
-// Slots of the PCI bus. A device keeps its slot whatever else there is, so that a
-// guest finds it under the same name.
+// Slots of the PCI bus. A device's slot does not depend on the other devices, so that its name in
+// the guest is stable.
 const (
 	firstDisk   = 1
 	firstNIC    = 17
@@ -23,12 +23,11 @@ const (
 	vsockSlot   = 28
 )
 
-// guestCID is the address of each guest. Nobody but the node can call it, so all can
-// have the same.
+// guestCID is the vsock address of every guest. Only the node can connect to a guest, so it need not
+// be unique.
 const guestCID = 3
 
-// addVirtio makes the virtio devices: one for each of the VM's devices, and those
-// of its machine version.
+// addVirtio adds the devices of the VM's disks and NICs, and the virtio devices of its machine version.
 func (m *Machine) addVirtio() error {
 	c := &m.cfg
 	h := c.virtioHost()
@@ -94,7 +93,7 @@ func (m *Machine) addAgent(h virtio.Host) (err error) {
 	return m.pci.AddFunction(balloonSlot, function, m.agent.Function())
 }
 
-// addDisksAndNICs makes a device of each of the VM's devices but the SATA drives.
+// addDisksAndNICs adds a PCI device for each disk and NIC, except the SATA drives.
 func (m *Machine) addDisksAndNICs() error {
 	c := &m.cfg
 	m.slots.othersAt = len(m.all)
@@ -117,7 +116,7 @@ func (m *Machine) addDisksAndNICs() error {
 	return nil
 }
 
-// addDevice plugs a device in that was made without error.
+// addDevice plugs in a device, unless its creation has failed.
 func (m *Machine) addDevice(slot int, v *virtio.Device, err error) error {
 	if err == nil {
 		err = m.pci.Add(slot, v.Function())
@@ -135,7 +134,7 @@ type twoConsoles struct {
 	second atomic.Bool // the guest has printed on the virtio console last
 }
 
-// newTwoConsoles has both print.
+// newTwoConsoles forwards the output of both consoles.
 func newTwoConsoles(serial *uart.UART, virtio *console.Console, print func([]byte)) *twoConsoles {
 	c := &twoConsoles{serial: serial, virtio: virtio}
 	from := func(second bool) func([]byte) {
@@ -151,7 +150,7 @@ func newTwoConsoles(serial *uart.UART, virtio *console.Console, print func([]byt
 	return c
 }
 
-// Input types to the one on which the guest has printed last: there somebody reads.
+// Input writes to the console on which the guest has printed last, since a program reads there.
 func (c *twoConsoles) Input(p []byte) int {
 	if c.second.Load() {
 		return c.virtio.Input(p)
@@ -159,7 +158,7 @@ func (c *twoConsoles) Input(p []byte) int {
 	return c.serial.Input(p)
 }
 
-// SetDrained names what to call when either has room again.
+// SetDrained sets the callback for when either console has room again.
 func (c *twoConsoles) SetDrained(f func()) {
 	c.serial.SetDrained(f)
 	c.virtio.SetDrained(f)

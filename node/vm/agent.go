@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// agentTick is how often a thaw or a setting of the clock is tried until it has succeeded.
+	// agentTick is the retry interval for a thaw and for setting the guest's clock.
 	agentTick = time.Second
-	// addressInterval is how often the guest is asked for its addresses.
+	// addressInterval is the interval at which the guest's addresses are polled.
 	addressInterval = 10 * time.Second
 )
 
@@ -37,7 +37,7 @@ type agentRun struct {
 	addresses atomic.Pointer[[]netip.Addr]
 }
 
-// start follows each start, live migration and revert. The caller holds op.
+// start begins a run of the agent after each start, live migration and revert. The caller holds op.
 func (g *Agent) start() {
 	v := g.vm
 	if !v.Definition().Agent {
@@ -48,7 +48,7 @@ func (g *Agent) start() {
 	go func() { _ = v.guard(a.watch) }() // it logs a panic
 }
 
-// current is false for nil, and once the run has ended.
+// current reports whether the run is still in progress. It is false for nil.
 func (a *agentRun) current() bool {
 	return a != nil && a.vm.state().starts == a.run && IsOn(a.vm.machine().State())
 }
@@ -58,7 +58,8 @@ func (a *agentRun) reachable() bool {
 	return a.current() && a.vm.machine().State() == hv.StateRunning && a.client.Listens()
 }
 
-// watch does what is due, until the run ends. It holds no lock of the VM.
+// watch performs the pending thaws, clock updates and address polls until the run ends. It holds no
+// lock of the VM.
 func (a *agentRun) watch() error {
 	var asked time.Time
 	for ctx := context.Background(); a.current(); {
@@ -105,8 +106,8 @@ func (a *agentRun) setAddresses(now []netip.Addr) {
 	}
 }
 
-// Addresses are the guest's IP addresses, as its agent has reported them last. The result must not be
-// changed.
+// Addresses returns the guest's IP addresses as last reported by its agent. The result must not be
+// modified.
 func (g *Agent) Addresses() []netip.Addr {
 	if a := g.run.Load(); a.current() && a.addresses.Load() != nil {
 		return *a.addresses.Load()
@@ -124,9 +125,9 @@ func (g *Agent) SetClock() bool {
 	return ok
 }
 
-// FreezeFileSystems has the agent of a running VM write out and freeze the guest's file systems, until
-// thaw is called. A failure is only logged: a copy of the disks is then as after a power cut. Whatever
-// may stay frozen is thawed by watch, also on another node or after a revert.
+// FreezeFileSystems makes the agent of a running VM flush and freeze the guest's file systems until
+// thaw is called. A failure is only logged: a copy of the disks is then crash-consistent. watch
+// thaws file systems that may have stayed frozen, also on another node or after a revert.
 func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func()) {
 	v := o.vm
 	a := v.agent.run.Load()
@@ -148,8 +149,9 @@ func (o *Outgoing) FreezeFileSystems(ctx context.Context) (thaw func()) {
 	}
 }
 
-// shutDown asks the agent in the background, and presses the power button if that fails. It is
-// false if there is no agent to ask, or if this repeats a request that it has accepted. The caller holds op.
+// shutDown asks the agent in the background, and presses the power button if that fails. It returns
+// false if there is no agent, or if the agent has already accepted such a request. The caller holds
+// op.
 func (g *Agent) shutDown(repeated bool) bool {
 	v := g.vm
 	a := g.run.Load()

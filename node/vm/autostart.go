@@ -7,8 +7,8 @@ import (
 	"ringo/api/bundle"
 )
 
-// AutostartFailure says why a VM did not start with the node; nil once it has run, or if it is not
-// meant to any more.
+// AutostartFailure returns why a VM did not start with the node; nil once it has run, or if
+// autostart has been turned off.
 func (v *VM) AutostartFailure() error {
 	why := v.policy.autostartErr.Load()
 	if why == nil || v.state().starts > 0 || !v.Latest().Autostart {

@@ -33,7 +33,7 @@ type Backends struct {
 	volumes  clusterVolumes
 	lastHeld atomic.Pointer[heldRequest]
 
-	mu       sync.Mutex      // guards what follows, which is of the last start
+	mu       sync.Mutex      // guards the fields below, which describe the last start
 	disks    []*block.Handle // in the order of the definition
 	opened   *hw.Backends
 	limiters map[int]*qos.Limiter // of the disks, by slot
@@ -44,8 +44,8 @@ func (s *Backends) init(v *VM, name string) {
 	s.vm, s.env, s.owner = v, &v.manager.env, san.Owner{VM: name, HA: v.IsHA()}
 }
 
-// open opens all backends for one run. While the VM comes in by live migration, its NICs have no
-// link and its LUNs stay reserved for the source.
+// open opens all backends for one run. During an incoming live migration, the NICs have no link and
+// the LUNs stay reserved for the source.
 func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err error) {
 	c = &hw.Backends{}
 	defer func() {
@@ -101,8 +101,8 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	return c, nil
 }
 
-// diskBackend is disk i of a definition over its open backend, with its limiter. A disk without limits
-// has one too, so that it can get them while the VM runs.
+// diskBackend wraps the open disk i of a definition with its limiter. A disk without limits gets one
+// too, so that limits can be set while the VM runs.
 func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter) {
 	d, slot := &v.Disks[i], v.DiskSlot(i)
 	backend := hw.Disk{
@@ -175,14 +175,14 @@ func (s *Backends) forget() {
 	s.opened, s.disks = nil, nil
 }
 
-// moved notes that a disk of the running VM has left the node's memory, if it was there.
+// moved records that a disk of the running VM is no longer in the node's memory.
 func (s *Backends) moved(i int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.opened.Disks[i].InMemory = false
 }
 
-// handles are the disks of the last start for which the definition has a property.
+// handles returns the disks of the last start whose definition satisfies which.
 func (s *Backends) handles(which func(bundle.Disk) bool) (some []*block.Handle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -194,7 +194,7 @@ func (s *Backends) handles(which func(bundle.Disk) bool) (some []*block.Handle) 
 	return some
 }
 
-// Disk is a disk of the last start as the guest sees it; nil if there is none of that number.
+// Disk returns disk i of the last start as the guest sees it; nil if there is none.
 func (s *Backends) Disk(i int) block.Disk {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,7 +204,7 @@ func (s *Backends) Disk(i int) block.Disk {
 	return s.disks[i]
 }
 
-// DiskSize is the size of Disk, or 0.
+// DiskSize returns the size of Disk, or 0.
 func (s *Backends) DiskSize(i int) uint64 {
 	if d := s.Disk(i); d != nil {
 		return d.Info().Size
@@ -223,18 +223,18 @@ func (s *Backends) DiskCounts(o block.Op) (all []block.Count) {
 	return all
 }
 
-// NICStats are the address and the counters of a NIC; ok is false while the VM is stopped.
+// NICStats returns the address and the counters of a NIC; ok is false while the VM is stopped.
 func (s *Backends) NICStats(i int) (mac ether.MAC, stats vswitch.Stats, ok bool) {
 	return s.env.Networks.NICStats(s.vm.Definition(), i)
 }
 
-// Throttled is for how long a VM's disk requests have waited since its last start.
+// Throttled is the time for which limits have delayed a VM's disk requests since its last start.
 type Throttled struct {
 	Limits time.Duration // for iops and rate, summed over its disks
 	Shares time.Duration // for its share, summed over the host's disks
 }
 
-// Throttled tells that of a VM that is on.
+// Throttled returns the delays of a powered-on VM.
 func (s *Backends) Throttled() (t Throttled) {
 	s.mu.Lock()
 	limiters := maps.Clone(s.limiters)
@@ -250,7 +250,7 @@ func (s *Backends) Throttled() (t Throttled) {
 // such a request much sooner.
 const heldTime = 5 * time.Second
 
-// heldRequest is the last request that has failed and is retried, by on-error: hold.
+// heldRequest is the last failed request that is being retried under on-error: hold.
 type heldRequest struct {
 	at   time.Time
 	text string
@@ -269,7 +269,7 @@ func (s *Backends) onHold(slot int, why error) {
 	}
 }
 
-// Waiting returns which disk a VM that is on waits for, and why; empty if there is none.
+// Waiting returns which disk a powered-on VM waits for, and why; empty if there is none.
 func (s *Backends) Waiting() string {
 	if !IsOn(s.vm.machine().State()) {
 		return ""

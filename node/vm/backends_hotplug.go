@@ -6,7 +6,7 @@ import (
 	"ringo/api/bundle"
 )
 
-// The methods of this file change the backends of a VM that is on. Their caller holds op.
+// The methods of this file change the backends of a powered-on VM. Their caller holds op.
 
 // plug opens the backend of a device of a definition, and hot-adds it. After an error nothing is open.
 func (s *Backends) plug(d *bundle.VM, c device) error {
@@ -31,7 +31,7 @@ func (s *Backends) plug(d *bundle.VM, c device) error {
 	return nil
 }
 
-// unplug removes a device that the guest has given up, and closes its backend.
+// unplug removes a device that the guest has released, and closes its backend.
 func (s *Backends) unplug(c device) error {
 	if err := s.vm.machine().Unplug(c.slot); err != nil || c.list == "nics" {
 		return err
@@ -43,7 +43,7 @@ func (s *Backends) unplug(c device) error {
 	return nil
 }
 
-// setLimits changes those of the disk in a slot.
+// setLimits changes the I/O limits of the disk in a slot.
 func (s *Backends) setLimits(slot int, d *bundle.Disk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,7 +12,7 @@ func needOf(d *bundle.VM) backing.Need {
 	return backing.Need{Size: d.Memory, Min: d.MinMemory(), Device: d.TotalMemory() - d.Memory}
 }
 
-// grantOf is how a VM would be backed on a node that has so much free.
+// grantOf returns how a VM's memory would be backed on a node with the given free capacity.
 func grantOf(d *bundle.VM, free backing.Amounts) backing.Amounts {
 	if !d.Dynamic() {
 		return backing.Amounts{RAM: d.TotalMemory()}
@@ -20,16 +20,17 @@ func grantOf(d *bundle.VM, free backing.Amounts) backing.Amounts {
 	return backing.Back(needOf(d), free)
 }
 
-// Allocatable is the RAM of Capacity.
+// Allocatable returns the RAM part of Capacity.
 func (h *HA) Allocatable() uint64 { return h.Capacity().RAM }
 
-// Capacity is what is left for HA VMs after backing all local VMs, stopped ones included.
+// Capacity returns the memory left for HA VMs after backing all local VMs, stopped ones included.
 //
-// The cluster's leader does not know the grants on a node. It backs the node's HA VMs anew, by their
-// definitions and in the order of their names. The RAM is such that this leaves what is really free.
+// The cluster's leader does not know the grants on a node. It recomputes those of the node's HA VMs
+// from their definitions, in the order of their names. The RAM is adjusted so that this computation
+// leaves the amount that is really free.
 func (h *HA) Capacity() backing.Amounts { return h.capacity(nil) }
 
-// capacity is Capacity as if a local VM that is off did not exist.
+// capacity is Capacity without one stopped local VM.
 func (h *HA) capacity(without *VM) backing.Amounts {
 	const step = 2 << 20
 	s := h.manager.env.Overcommit.Status()
@@ -59,7 +60,7 @@ func (h *HA) capacity(without *VM) backing.Amounts {
 	return all
 }
 
-// admitLocal refuses to start a local VM that takes room which the cluster needs for a failover.
+// admitLocal refuses to start a local VM that would use capacity reserved for failover.
 func (h *HA) admitLocal(v *VM) error {
 	c := h.member()
 	if c == nil || v.IsHA() || IsOn(v.machine().State()) {

@@ -13,13 +13,13 @@ import (
 	"ringo/storage/block"
 )
 
-// cdDrives changes the media of a VM that is on, and stores the guest's ejects.
+// cdDrives changes the media of a powered-on VM, and stores the guest's ejects.
 type cdDrives struct {
 	vm  *VM
 	all [bundle.MaxCDROMs]cdDrive
 }
 
-// cdDrive is where a CD drive differs from the definition that the VM runs with.
+// cdDrive records how a CD drive differs from the definition in effect.
 type cdDrive struct {
 	lacking atomic.Bool                  // the medium could not be opened at the start
 	ejected atomic.Pointer[bundle.CDROM] // by the guest, until that is stored
@@ -58,7 +58,7 @@ func (s *Backends) openCDROMs(c *hw.Backends) error {
 	return nil
 }
 
-// load puts a medium into a drive of a VM that is on. The caller holds op.
+// load puts a medium into a drive of a powered-on VM. The caller holds op.
 func (cd *cdDrives) load(drive int, c bundle.CDROM) error {
 	v := cd.vm
 	medium, err := v.manager.OpenMedium(v.Name(), c)
@@ -78,8 +78,8 @@ func (cd *cdDrives) reload(drive int) error {
 	return nil
 }
 
-// applyMedia returns a VM that is on the media of its next definition at once. If nothing else
-// differs, no change stays pending. It returns why a drive keeps its medium, by drive. The caller
+// applyMedia loads the media of the next definition into a powered-on VM. If nothing else differs,
+// no change stays pending. It returns the errors of the drives that keep their medium. The caller
 // holds op and the config store's lock.
 func (cd *cdDrives) applyMedia() (failed [bundle.MaxCDROMs]error) {
 	v := cd.vm
@@ -110,15 +110,15 @@ func (cd *cdDrives) applyMedia() (failed [bundle.MaxCDROMs]error) {
 	return failed
 }
 
-// onEject has a drive emptied in the definition, since the guest has ejected its medium. The drive
-// itself holds that over a reboot or a live migration; this holds it over a power-off or failover.
+// onEject empties a drive in the definition after the guest has ejected its medium. The drive's own
+// state survives a reboot or a live migration; the definition covers a power-off or a failover.
 func (cd *cdDrives) onEject(drive int) {
 	if all := cd.vm.Definition().CDROMs; drive < len(all) && cd.all[drive].ejected.Swap(&all[drive]) == nil {
 		go cd.storeEject(drive)
 	}
 }
 
-// storeEject tries until that is stored, or is no longer wanted.
+// storeEject retries until the eject is stored or obsolete.
 func (cd *cdDrives) storeEject(drive int) {
 	v := cd.vm
 	ejected := &cd.all[drive].ejected

@@ -9,11 +9,11 @@ import (
 	"ringo/config/settings"
 )
 
-// ErrNoDrive says that a VM has no CD drive of a number.
+// ErrNoDrive means that a VM has no CD drive with the given number.
 var ErrNoDrive = errors.New("no such CD drive")
 
-// ChangeMedium stores the medium of a CD drive in a VM's definition, local or HA. A VM that is on
-// has it at once, even if its guest has locked the tray. The zero value empties the drive.
+// ChangeMedium stores the medium of a CD drive in a VM's definition, local or HA. A powered-on VM
+// gets it immediately, even if its guest has locked the tray. The zero value empties the drive.
 func (e *Editor) ChangeMedium(name string, drive int, c bundle.CDROM) error {
 	v, err := e.VMs.Find(name)
 	if cluster := e.VMs.ha.member(); err != nil && cluster != nil && cluster.Has(name) {
@@ -25,7 +25,7 @@ func (e *Editor) ChangeMedium(name string, drive int, c bundle.CDROM) error {
 	if err := errors.Join(checkDrive(v, drive), errBusy(v, v.state().job)); err != nil {
 		return err
 	}
-	// It is opened first to refuse what is not there, and so that nobody waits for that under a lock.
+	// Open it first, to refuse a missing medium without waiting under a lock.
 	medium, err := e.VMs.OpenMedium(name, c)
 	if err != nil {
 		return fmt.Errorf("VM %s: CD drive %d: %w", name, drive, err)
@@ -74,7 +74,7 @@ func (e *Editor) StoreEject(v *VM, drive int) error {
 // applyTime is how long a change that the cluster has committed may take to reach the VM.
 const applyTime = 5 * time.Second
 
-// storeMedium changes the definition, if the change is still wanted when that has been read.
+// storeMedium changes the definition, if the change still applies once the definition has been read.
 func (e *Editor) storeMedium(v *VM, drive int, c bundle.CDROM, wanted func() bool) error {
 	change := func(text []byte) ([]byte, error) {
 		if !wanted() {

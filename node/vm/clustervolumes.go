@@ -15,9 +15,9 @@ import (
 	"ringo/storage/clusterpool"
 )
 
-// clusterVolumes are the volumes of cluster pools that a VM has open for writing. They stay where they
-// are during a live migration: the source freezes them, and the entry of the cluster log that commits
-// the migration hands them over.
+// clusterVolumes are the volumes of cluster pools that a VM has open for writing. A live migration
+// does not copy them: the source freezes them, and the cluster log entry that commits the migration
+// hands them over.
 type clusterVolumes struct {
 	mu   sync.Mutex // protects open
 	open []clusterVolume
@@ -40,7 +40,7 @@ func (c *clusterVolumes) each(f func(*clusterpool.Disk)) {
 	}
 }
 
-// add lists a volume until the handle is closed.
+// add registers a volume until the handle is closed.
 func (c *clusterVolumes) add(v clusterVolume) *block.Handle {
 	c.mu.Lock()
 	defer c.mu.Unlock()

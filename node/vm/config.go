@@ -9,7 +9,7 @@ import (
 	"ringo/node/storage"
 )
 
-// settingsOf translates the settings of a definition that need nothing of the node.
+// settingsOf translates the settings of a definition that do not depend on the node.
 func settingsOf(d *bundle.VM) hv.Config {
 	cpus := cpusOf(d)
 	return hv.Config{
@@ -46,7 +46,7 @@ func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Ba
 	return c
 }
 
-// fileName is the name of a file for a Multiboot kernel.
+// fileName returns the name under which a Multiboot kernel sees a file.
 func fileName(source string) string {
 	if volume, ok := bundle.VolumeOf(source); ok {
 		return volume
@@ -54,7 +54,7 @@ func fileName(source string) string {
 	return source
 }
 
-// overheadOf is the host memory that the devices of a VM need at worst.
+// overheadOf returns the worst-case host memory of a VM's devices.
 func overheadOf(d *bundle.VM) uint64 {
 	c := settingsOf(d)
 	disks := len(d.Disks) + len(d.CDROMs)
@@ -68,8 +68,8 @@ func overheadOf(d *bundle.VM) uint64 {
 	return n
 }
 
-// cpusOf translates the CPU settings of a definition. A cap of 100 for each vCPU still limits the
-// VM, whose devices count too; one of twice that is out of its reach.
+// cpusOf translates the CPU settings of a definition. A cap of 100 % per vCPU still limits the VM,
+// since device time counts too; twice that cannot be reached and means no cap.
 func cpusOf(d *bundle.VM) hv.CPUs {
 	c := hv.CPUs{Count: uint32(d.VCPUs), Weight: uint32(d.CPUWeight)}
 	if d.CPUCap < 200*d.VCPUs {

@@ -18,7 +18,7 @@ import (
 	"ringo/storage/relocate"
 )
 
-// quiesceTimeout is how long a VM's requests may take to end before its disk is mirrored.
+// quiesceTimeout bounds the wait for a VM's in-flight requests before its disk is mirrored.
 const quiesceTimeout = 10 * time.Second
 
 // DiskMove is the job of moving one disk of a VM to another backend. The VM may be on.
@@ -32,7 +32,7 @@ type DiskMove struct {
 	opened bool
 }
 
-// MoveDisk begins the job. Of to only Volume, SAN or Device counts. Close ends it.
+// MoveDisk begins the job, and Close ends it. Only Volume, SAN or Device of to is used.
 func (e *Editor) MoveDisk(v *VM, index int, to bundle.Disk) (*DiskMove, error) {
 	m := &DiskMove{editor: e, vm: v, index: index, To: to}
 	if err := v.operate(func() error { return v.beginJob(movingDisk) }); err != nil {
@@ -87,7 +87,8 @@ func (m *DiskMove) open(d *bundle.Disk) (*block.Handle, error) {
 	return m.vm.backends.openDisk(m.vm.manager.env.Config.Bundle(), m.vm.Definition(), d, false)
 }
 
-// defines reports whether the VM's latest definition has a disk in the place of the one that moves.
+// defines reports whether the VM's latest definition has the given disk at the position of the one
+// being moved.
 func (m *DiskMove) defines(d bundle.Disk) bool {
 	all := m.vm.Latest().Disks
 	return m.index < len(all) && all[m.index] == d
@@ -95,10 +96,10 @@ func (m *DiskMove) defines(d bundle.Disk) bool {
 
 var serials = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
-// plan completes To, and checks that the VM can have it and that the change can be kept.
+// plan completes To, and checks that the VM can use it and that the change can be stored.
 func (m *DiskMove) plan() error {
 	v, vms := m.vm, m.vm.manager
-	// A virtio disk has its backend's serial number unless it is defined, and guests mount by it.
+	// A virtio disk defaults to its backend's serial number, and guests mount by that.
 	m.To.Serial = m.From.Serial
 	if own := m.Info().Serial; m.To.Serial == "" && m.From.Bus != bundle.BusSATA && m.From.Bus != bundle.BusNVMe && serials.MatchString(own) {
 		m.To.Serial = own[:min(len(own), bundle.MaxSerial)]
@@ -148,8 +149,8 @@ func (m *DiskMove) redefined(definition []byte) ([]byte, error) {
 }
 
 // Run copies the disk, changes the definition and switches the VM over. check may refuse the
-// destination before it is written. After an error the VM has its source, unless the error is
-// ErrInDoubt: then it has ended on this node, and either disk has all its writes.
+// destination before it is written. After an error the VM keeps the source disk, unless the error is
+// ErrInDoubt: then the VM has stopped on this node, and both disks have all its writes.
 func (m *DiskMove) Run(ctx context.Context, check func(block.Disk) error, progress func(done, total uint64)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -196,7 +197,7 @@ func (m *DiskMove) Run(ctx context.Context, check func(block.Disk) error, progre
 	return m.adopt()
 }
 
-// mirror opens the destination, and has the VM's writes go there too.
+// mirror opens the destination, and mirrors the VM's writes to it.
 func (m *DiskMove) mirror(ctx context.Context, d *bundle.Disk, check func(block.Disk) error) (move *relocate.Move, err error) {
 	to, err := m.open(d)
 	if err != nil {
@@ -225,7 +226,7 @@ func (m *DiskMove) mirror(ctx context.Context, d *bundle.Disk, check func(block.
 	return nil, errors.Join(err, to.Close())
 }
 
-// commitRetry is the wait before a change of unknown outcome is made again.
+// commitRetry is the delay before a change with unknown outcome is retried.
 const commitRetry = time.Second
 
 // commit makes the changed definition durable. A change whose outcome is unknown may still take
@@ -266,7 +267,7 @@ func (m *DiskMove) store() error {
 	})
 }
 
-// adopt gives the running instance the new disk. If nothing else differs, no change stays pending.
+// adopt records the new disk in the running instance. If nothing else differs, no change stays pending.
 func (m *DiskMove) adopt() error {
 	v := m.vm
 	tx := v.manager.env.Config.Lock()

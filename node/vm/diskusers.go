@@ -8,8 +8,8 @@ import (
 	"ringo/node/store"
 )
 
-// DiskUsers are all definitions that have a claim to a device or a volume: those that VMs run
-// with or will, and those of VMs that the node has left out.
+// DiskUsers returns all definitions that may claim a device or a volume: those in effect, pending
+// ones, and those of VMs that the node has left out.
 func (m *Manager) DiskUsers(tx store.Tx) (all []*bundle.VM) {
 	for _, v := range m.List() {
 		all = append(all, v.Definition(), v.Latest())
@@ -42,7 +42,7 @@ func (m *Manager) VolumeUsers() map[string][]string {
 // them by volume, as "VM on NODE", and an error too if a node could not be asked.
 type RemoteUsers func(ctx context.Context, volumes []string) (map[string][]string, error)
 
-// SetRemoteUsers gives the node a way to its peers.
+// SetRemoteUsers sets the function that queries the node's peers.
 func (m *Manager) SetRemoteUsers(f RemoteUsers) { m.remote.Store(&f) }
 
 // OtherUsers returns, for each of some volumes, the VMs on any node that name it, except one VM of this

@@ -30,7 +30,7 @@ func (mem *Memory) openPager() (hv.Pager, error) {
 	return g, nil
 }
 
-// Dynamic is false unless the VM is dynamic and has memory.
+// Dynamic returns the state of the VM's dynamic memory; false unless the VM is dynamic and powered on.
 func (mem *Memory) Dynamic() (s overcommit.Status, ok bool) {
 	if g := mem.pager.Load(); g != nil {
 		s = g.Status()
@@ -38,7 +38,7 @@ func (mem *Memory) Dynamic() (s overcommit.Status, ok bool) {
 	return s, s.Size != 0
 }
 
-// update gives a running dynamic VM the minimum, buffer and weight of d. The caller holds op.
+// update applies the minimum, buffer and weight of d to a running dynamic VM. The caller holds op.
 func (mem *Memory) update(d *bundle.VM) error {
 	if s, g := specOf(d), mem.pager.Load(); g != nil {
 		return refusal(d, g.Update(s.Min, s.Buffer, s.Weight))
@@ -46,8 +46,8 @@ func (mem *Memory) update(d *bundle.VM) error {
 	return nil
 }
 
-// Resize asks the guest to have so much RAM, between memory and memory-max. The balancer adds
-// more when the guest needs it, and never takes any away.
+// Resize sets the guest's RAM target, between memory and memory-max. The balancer adds more when the
+// guest needs it, and never removes any.
 func (mem *Memory) Resize(size uint64) error {
 	return mem.vm.request("resize", func() error {
 		d := mem.vm.Definition()
@@ -70,7 +70,7 @@ func (mem *Memory) Resize(size uint64) error {
 	})
 }
 
-// Waiting returns what a VM that is on waits for, a disk or memory; empty if nothing.
+// Waiting describes the disk or the memory that a powered-on VM waits for; empty if it does not wait.
 func (v *VM) Waiting() string {
 	if why := v.backends.Waiting(); why != "" {
 		return why

@@ -12,11 +12,11 @@ import (
 	"ringo/node/store"
 )
 
-// Editor changes ringo.yaml and the VMs with it. A change is made in the text, validated as a
-// bundle is, stored, and then applied. After an error all is as it was.
+// Editor changes ringo.yaml and the VMs with it. A change is made in the text, validated like a
+// bundle, stored, and then applied. After an error nothing has changed.
 type Editor struct {
 	VMs *Manager
-	// Check may refuse what is not about VMs, and Extend applies that, before the VMs are changed.
+	// Check validates the settings other than VMs, and Extend applies them before the VMs are changed.
 	// Applied is called last.
 	Check   func(tx store.Tx, next *bundle.Bundle) error
 	Extend  func(last, next *store.Draft)
@@ -25,19 +25,20 @@ type Editor struct {
 	HasSnapshots func(vm string) bool
 }
 
-// editMode says in what a change differs from a user's.
+// editMode holds the ways in which an internal change differs from a user's.
 type editMode int
 
 const (
 	keepMACs     editMode = 1 << iota // a VM has run with the definition
 	keepIdentity                      // the VM goes to the cluster or comes back from it
-	keepNVRAM                         // the config store has that of the new VM already
+	keepNVRAM                         // the config store already has the new VM's NVRAM
 	transferring                      // it is a step of a store.Transfer
 )
 
 // Define creates a VM or changes the one of that name. The definition is an entry of vms in
-// ringo.yaml. seen is the version that it replaces, store.Any, or empty for a VM that must be new.
-// A VM that is on gets at once what it can, and the rest at its next start. New NICs get random MAC addresses.
+// ringo.yaml. seen is the version that it replaces, store.Any, or empty for a VM that must be new. A
+// powered-on VM gets live changes immediately, and the rest at its next start. New NICs get random
+// MAC addresses.
 func (e *Editor) Define(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, 0)
 }
@@ -47,7 +48,8 @@ func (e *Editor) Restore(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, keepMACs)
 }
 
-// Revert is Restore for a VM that exists, local or HA. It keeps its tags, which say who may use it.
+// Revert is Restore for an existing VM, local or HA. The VM keeps its tags, since they control
+// access to it.
 func (e *Editor) Revert(v *VM, definition []byte) error {
 	return e.amend(v, true, func(now []byte) ([]byte, error) { return settings.CopyKeys(definition, now, "tags") })
 }
@@ -74,7 +76,7 @@ func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
 // Delete removes a stopped VM with its RAM disks. Its other disks stay.
 func (e *Editor) Delete(name, seen string) error { return e.remove(name, seen, 0) }
 
-// HandOver is Delete for a VM that lives on as an HA VM.
+// HandOver is Delete for a VM that becomes an HA VM.
 func (e *Editor) HandOver(name string) error {
 	return e.remove(name, store.Any, keepIdentity|transferring)
 }
@@ -139,8 +141,8 @@ func (e *Editor) amend(v *VM, owned bool, change func([]byte) ([]byte, error)) e
 	})
 }
 
-// Apply replaces ringo.yaml. seen is the version that it replaces, or store.Any. Secrets that
-// read as hidden stay as they are.
+// Apply replaces ringo.yaml. seen is the version that it replaces, or store.Any. Redacted secrets
+// keep their values.
 func (e *Editor) Apply(text []byte, seen string) error {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()
@@ -151,7 +153,8 @@ func (e *Editor) Apply(text []byte, seen string) error {
 	return e.commitDraft(tx, 0, d)
 }
 
-// replacement is the draft of a whole ringo.yaml. Errors about the VMs that it changes name its lines.
+// replacement returns the draft of a whole ringo.yaml. Errors about the VMs that it changes name its
+// lines.
 func replacement(tx store.Tx, text []byte, seen string) (*store.Draft, error) {
 	change, written, err := tx.Replacement(text, seen)
 	if err != nil {
@@ -171,7 +174,7 @@ func (e *Editor) Change(change store.Change) error {
 	return e.commit(tx, keepMACs, change)
 }
 
-// Preview returns what Apply would change, or why it would refuse.
+// Preview returns the changes that Apply would make, or its error.
 func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()
@@ -190,7 +193,7 @@ func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 	return tx.Diff(d), nil
 }
 
-// draft is the validated result of a change, with MAC addresses for new NICs and UUIDs for new VMs.
+// draft returns the validated result of a change, with MAC addresses for new NICs and UUIDs for new VMs.
 func draft(tx store.Tx, mode editMode, change store.Change) (*store.Draft, error) {
 	d, err := tx.Draft(change)
 	if err == nil && mode&keepMACs == 0 && assignIDs(d.Tree, tx.Bundle().VMs, d.Bundle.VMs) {
@@ -262,7 +265,7 @@ func (e *Editor) checkTransfers(last, next *bundle.Bundle) error {
 	return nil
 }
 
-// created are the names of the VMs that only next has.
+// created returns the names of the VMs that are in next but not in last.
 func created(last, next *bundle.Bundle) (names []string) {
 	had := map[string]bool{}
 	for i := range last.VMs {

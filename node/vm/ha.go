@@ -16,11 +16,11 @@ import (
 	"ringo/node/store"
 )
 
-// Cluster is what a node asks the cluster of which it is a member.
+// Cluster is the interface through which a node reaches its cluster.
 type Cluster interface {
 	// Has reports whether the cluster has a VM of that name.
 	Has(vm string) bool
-	// Confirm returns when this node has applied all that was committed at the call.
+	// Confirm returns when this node has applied every entry that was committed before the call.
 	Confirm(ctx context.Context) error
 	// Self is this node's name, and Leads reports whether it is the leader.
 	Self() string
@@ -33,26 +33,26 @@ type Cluster interface {
 	// AmendOwned is Amend for a VM on this node, and has no effect once the VM has left its present
 	// epoch. Its error is ErrInDoubt if the change may still be committed.
 	AmendOwned(vm string, change func(definition []byte) ([]byte, error)) error
-	// Check says why AmendOwned cannot give a VM a definition.
+	// Check returns why AmendOwned would refuse a definition.
 	Check(vm string, definition []byte) error
-	// CheckDiskMove says why no HA VM can move a disk.
+	// CheckDiskMove returns an error if HA VMs cannot move disks.
 	CheckDiskMove() error
-	// WriterOf names who in the cluster is defined to write to a LUN; empty if nobody is.
+	// WriterOf returns the cluster's configured writer of a LUN; empty if there is none.
 	WriterOf(lun string) string
-	// VolumeUsers names the VMs that are defined to have each volume of a cluster pool.
+	// VolumeUsers returns the VMs whose definitions name each volume of a cluster pool.
 	VolumeUsers() map[string][]string
 	// Lookup returns a VM of the cluster, and SetIdentity changes its Identity.
 	Lookup(vm string) (ClusterVM, bool)
 	SetIdentity(vm, id string) error
-	// Claim turns a VM on that is still off in an epoch, on this node. Unclaim turns it off.
+	// Claim marks a VM that is still off in an epoch as on, assigned to this node. Unclaim marks it off.
 	Claim(vm string, epoch uint64) error
 	Unclaim(vm string) error
-	// AdmitLocal fails if the cluster keeps room for a failover, and a local VM takes some of it: the
-	// node's Capacity is with, and would be without if there were no such VM.
+	// AdmitLocal fails if a local VM would use capacity that is reserved for failover. with and without
+	// are the node's Capacity with and without that VM.
 	AdmitLocal(vm string, with, without backing.Amounts) error
 }
 
-// HA has the VMs that the cluster has placed on this node. The cluster keeps their definitions
+// HA manages the VMs that the cluster has placed on this node. The cluster stores their definitions
 // and decides whether they run here.
 type HA struct {
 	manager *Manager
@@ -62,7 +62,7 @@ type HA struct {
 	pinned  []string // see Manager.Pin
 }
 
-// SetCluster makes the node a member of a cluster; nil ends that.
+// SetCluster makes the node a member of a cluster; nil removes it.
 func (h *HA) SetCluster(c Cluster) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -81,17 +81,17 @@ func (v *VM) IsTwin() bool {
 	return !v.IsHA() && c != nil && v.manager.checkTransfer(v.Name()) == nil && c.Has(v.Name())
 }
 
-// Add makes a stopped HA VM. onStop is called on another goroutine when the VM has stopped by
-// itself and stays so, or with the reason when it cannot be started; see GiveUp. cpu is the
+// Add creates a stopped HA VM. onStop is called on another goroutine when the VM has stopped by
+// itself and will not restart, or with the reason when it cannot be started; see GiveUp. cpu is the
 // baseline for a definition that has none.
 //
-// previous is the VM's epoch before this node was given it. A complete live migration from that
-// epoch is adopted, with its own baseline. Any other is canceled: it is partial, or the VM has run
-// since.
+// previous is the VM's epoch before it was assigned to this node. A complete live migration from
+// that epoch is adopted, with its own baseline. Any other is canceled: it is partial, or the VM has
+// run since.
 func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error)) (*VM, error) {
 	m := h.manager
 	if v := m.lookup(name); v != nil && v.IsHA() && v.ha.adopt(previous, onStop) {
-		// It has come with the definition in effect, and a change may be pending.
+		// The VM arrived with the definition in effect, and a change may be pending.
 		if err := h.Redefine(v, definition); err != nil {
 			v.log.Logf(log.LevelError, "VM %s: this node cannot have it as it was changed: %v", name, err)
 		}
@@ -124,7 +124,7 @@ func (h *HA) add(tx store.Tx, name string, definition []byte, ha *haState) (*VM,
 	return v, nil
 }
 
-// Receive makes the destination of a live migration of an HA VM, which the source has in an epoch.
+// Receive creates the destination of a live migration of an HA VM, which the source owns in an epoch.
 func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Baseline) (*VM, *Incoming, error) {
 	if h.member() == nil {
 		return nil, nil, errors.New("this node is in no cluster")
@@ -144,7 +144,7 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, cpu *cpuid.Ba
 }
 
 // Decided waits for the cluster's decision on a VM of Receive, and reports whether it stays. One
-// that Add has adopted stays whatever was decided since: only the cluster ends it then.
+// that Add has adopted stays regardless of later decisions: only the cluster removes it then.
 func (h *HA) Decided(v *VM) bool {
 	if c := h.member(); c != nil && c.Decided(v.Name(), v.ha.from) {
 		return !v.state().deleted
@@ -160,7 +160,7 @@ func (h *HA) CancelIncoming(name string, before uint64) {
 	}
 }
 
-// Redefine gives an HA VM another definition.
+// Redefine replaces the definition of an HA VM.
 func (h *HA) Redefine(v *VM, definition []byte) error {
 	tx := h.manager.env.Config.Lock()
 	defer tx.Unlock()
@@ -180,8 +180,8 @@ func (h *HA) Redefine(v *VM, definition []byte) error {
 	return nil
 }
 
-// Lease sets the time at which the VM is paused, whatever hangs then. A VM that was paused at the
-// end of its last lease runs on.
+// Lease sets the time at which the VM is paused, even if the node hangs. A VM that was paused at the
+// end of its last lease resumes.
 func (h *HA) Lease(v *VM, t time.Time) {
 	v.instances.setLease(t)
 	if time.Now().Before(t) && v.ha.leaseExpired() {
@@ -204,7 +204,7 @@ func (h *HA) Destroy(v *VM) {
 	v.backends.sever() // a qcow2 image would wait minutes to write its tables
 	v.retire()
 	v.destroy()
-	for v.instances.held() > 0 { // what did not stop in time may still write to a disk
+	for v.instances.held() > 0 { // a run that did not stop in time may still write to a disk
 		v.backends.sever()
 		time.Sleep(50 * time.Millisecond)
 	}
@@ -214,8 +214,9 @@ func (h *HA) Destroy(v *VM) {
 	m.changed.Notify()
 }
 
-// GiveUp is Destroy for a VM whose onStop was called. If it was started since, it stays, and the
-// result is false: whoever offers the VM to other nodes must know that it never runs here again.
+// GiveUp is Destroy for a VM whose onStop was called. If the VM has been started since, it stays and
+// the result is false: a caller that offers the VM to other nodes must know that it never runs here
+// again.
 func (h *HA) GiveUp(v *VM) bool {
 	v.op.Lock()
 	v.mu.Lock()

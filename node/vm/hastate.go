@@ -20,13 +20,13 @@ type haState struct {
 
 	// VM.mu guards the rest.
 	onStop   func(error) // nil until the cluster has added or adopted the VM
-	reported uint64      // the last run whose end onStop was told
+	reported uint64      // the last run whose end was reported to onStop
 	idle     bool        // onStop was called, and the VM was not started since
 	outgoing *Outgoing   // a live migration whose outcome the cluster decides
 	incoming *Incoming   // likewise, once all of the VM has arrived
 }
 
-// adopt hands a VM that has arrived in full from an epoch to the cluster.
+// adopt hands a VM that has completely migrated in from an epoch over to the cluster.
 func (s *haState) adopt(from uint64, onStop func(error)) bool {
 	s.vm.mu.Lock()
 	defer s.vm.mu.Unlock()
@@ -77,7 +77,7 @@ func (s *haState) ensureRunning() {
 	})
 }
 
-// finishMigration lets a VM that was migrating in or out go on on this node.
+// finishMigration resumes a VM on this node that was migrating in or out.
 func (s *haState) finishMigration() {
 	v := s.vm
 	var out *Outgoing
@@ -105,7 +105,7 @@ func (s *haState) finishMigration() {
 }
 
 // resumeIncoming activates a VM that has arrived. If that fails, the VM is stopped and can be
-// started anew. The caller holds op.
+// started again. The caller holds op.
 func resumeIncoming(in *Incoming) error {
 	defer in.End()
 	err := in.vm.backends.volumes.arrived()
@@ -155,11 +155,10 @@ func (s *haState) reportStartFailure(why error) {
 	}
 }
 
-// Handover is the source of the live migration of an HA VM.
+// Handover is the source side of the live migration of an HA VM.
 type Handover struct{ *Outgoing }
 
-// AwaitCluster leaves the outcome to the cluster: HA.Run lets the VM go on here, and HA.Destroy
-// ends it.
+// AwaitCluster leaves the outcome to the cluster: HA.Run resumes the VM here, and HA.Destroy removes it.
 func (o *Outgoing) AwaitCluster() Handover {
 	o.vm.mu.Lock()
 	defer o.vm.mu.Unlock()
@@ -167,8 +166,7 @@ func (o *Outgoing) AwaitCluster() Handover {
 	return Handover{o}
 }
 
-// Freeze pauses the VM, and brings the images and cluster volumes to rest that the destination takes
-// over.
+// Freeze pauses the VM, and quiesces the images and cluster volumes that the destination takes over.
 func (h Handover) Freeze(ctx context.Context) error {
 	if err := h.Outgoing.Freeze(ctx); err != nil {
 		return err
@@ -179,10 +177,10 @@ func (h Handover) Freeze(ctx context.Context) error {
 	return h.vm.backends.volumes.freeze(ctx)
 }
 
-// Ran is also true of a VM that is paused only because this node's lease has run out.
+// Ran reports whether the VM was running, or was paused only because this node's lease had expired.
 func (h Handover) Ran() bool { return h.Outgoing.Ran() || h.vm.ha.leaseExpired() }
 
-// AwaitCluster says that all of an HA VM has arrived. HA.Run activates it, running or paused.
+// AwaitCluster marks an HA VM as completely received. HA.Run activates it, running or paused.
 func (in *Incoming) AwaitCluster(run bool) {
 	in.vm.mu.Lock()
 	defer in.vm.mu.Unlock()

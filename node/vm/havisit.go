@@ -10,10 +10,11 @@ import (
 	"ringo/node/errdefs"
 )
 
-// A stopped HA VM is on no node. For a snapshot or a clone any node makes a stand-in of it (Visit). For
-// a revert, which changes it and may resume it, a node has the cluster assign it there (Pin).
+// A stopped HA VM is on no node. For a snapshot or a clone, any node creates a stand-in for it
+// (Visit). A revert changes the VM and may resume it, so the node asks the cluster to assign the VM
+// to it (Pin).
 
-// ClusterVM is an HA VM as the cluster has it.
+// ClusterVM is an HA VM as recorded in the cluster's state.
 type ClusterVM struct {
 	Definition, NVRAM []byte
 	Identity          string // see store.Identities
@@ -23,7 +24,7 @@ type ClusterVM struct {
 	Epoch, Previous   uint64   // the present one, and the one before
 }
 
-// Lookup returns an HA VM as the cluster has it, wherever it is.
+// Lookup returns the cluster's record of an HA VM, wherever it runs.
 func (h *HA) Lookup(name string) (ClusterVM, bool) {
 	if c := h.member(); c != nil {
 		return c.Lookup(name)
@@ -31,8 +32,8 @@ func (h *HA) Lookup(name string) (ClusterVM, bool) {
 	return ClusterVM{}, false
 }
 
-// Identity tells a VM from earlier ones of its name; see store.Identities. It fails if neither this
-// node nor its cluster has such a VM.
+// Identity distinguishes a VM from earlier ones with the same name; see store.Identities. It fails
+// if neither this node nor its cluster has such a VM.
 func (m *Manager) Identity(name string) (string, error) {
 	v, err := m.Find(name)
 	if err == nil && !v.IsHA() {
@@ -44,7 +45,7 @@ func (m *Manager) Identity(name string) (string, error) {
 	return "", err
 }
 
-// SetIdentity changes that.
+// SetIdentity changes a VM's Identity.
 func (m *Manager) SetIdentity(name, id string) error {
 	v, err := m.Find(name)
 	if _, ok := m.ha.Lookup(name); ok && (err != nil || v.IsHA()) {
@@ -62,14 +63,14 @@ func (m *Manager) SetIdentity(name, id string) error {
 	return tx.SetIdentities(ids)
 }
 
-// errElsewhere is for an HA VM that another node has, or is about to get.
+// errElsewhere is the error for an HA VM that is, or is about to be, on another node.
 func errElsewhere(name string) error {
 	return fmt.Errorf("VM %s: %w: the cluster is starting it, or has it on another node; try again", name, hv.ErrState)
 }
 
-// Visit returns a VM of this node, or a stand-in for a stopped HA VM, which never runs. end is called
-// afterwards. It fails if the HA VM was started meanwhile. Since a node that is cut off would not know
-// that, the quorum confirms that an HA VM is off, at the beginning and at the end.
+// Visit returns a VM of this node, or a stand-in for a stopped HA VM, which never runs. The caller
+// calls end afterwards, which fails if the HA VM was started meanwhile. A partitioned node would not
+// notice that, so the quorum confirms that the VM is off, at the beginning and at the end.
 func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
 	v, err = m.Find(name)
 	if err == nil && (!v.IsHA() || IsOn(v.machine().State())) {
@@ -99,7 +100,7 @@ func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
 	}, nil
 }
 
-// Inspect is Visit by what this node knows, for a caller that reads no disk.
+// Inspect is Visit without the quorum's confirmation, for a caller that reads no disk.
 func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 	x, ok := m.ha.Lookup(name)
 	v, err = m.Find(name)
@@ -130,8 +131,9 @@ func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 // claimTimeout is how long a VM that the cluster has assigned to this node may take to appear here.
 const claimTimeout = 10 * time.Second
 
-// Pin returns a VM of this node, or has the cluster assign a stopped HA VM to it. Until unpin is called,
-// the cluster neither starts an HA VM nor hears that it has stopped; then it stays as it is.
+// Pin returns a VM of this node, or asks the cluster to assign a stopped HA VM to this node. Until
+// unpin is called, the cluster neither starts an HA VM nor learns that it has stopped; afterwards
+// the VM keeps its state.
 func (m *Manager) Pin(name string) (v *VM, unpin func(), err error) {
 	h := &m.ha
 	v, err = m.Find(name)
@@ -179,7 +181,7 @@ func (h *HA) claim(name string, x ClusterVM) (*VM, error) {
 	}
 }
 
-// setPinned reports whether that was a change.
+// setPinned sets the flag, and reports whether it changed.
 func (h *HA) setPinned(name string, pinned bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -16,9 +16,9 @@ var (
 	errOutdated = errors.New("the definition has changed meanwhile")
 )
 
-// Hotplug has a goroutine that gives a running VM the disks, NICs and vCPUs of its next
-// definition. It runs after each change, job and eject. Opening a backend may take long, and so it
-// does not hold the config store's lock meanwhile.
+// Hotplug runs a goroutine that applies the disks, NICs and vCPUs of the next definition to a
+// running VM, after each change, job and eject. Opening a backend may take long, so it does not hold
+// the config store's lock meanwhile.
 type Hotplug struct {
 	vm *VM
 
@@ -27,7 +27,7 @@ type Hotplug struct {
 	waits          map[int]error // why a step was not taken, by its slot
 }
 
-// start never waits.
+// start triggers the goroutine. It never blocks.
 func (h *Hotplug) start() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,7 +85,8 @@ func (h *Hotplug) nextSteps(removals bool) (all []plannedStep) {
 	return all
 }
 
-// unplugAll asks the guest for the devices that are to go, and removes those that it has released.
+// unplugAll asks the guest to eject the devices that are to be removed, and removes those that it
+// has released.
 func (h *Hotplug) unplugAll(waits map[int]error) {
 	v := h.vm
 	if !v.Definition().HasChipset() || !IsOn(v.machine().State()) {
@@ -117,7 +118,7 @@ func (h *Hotplug) plugAll(waits map[int]error) {
 	h.takeSteps(false, waits, func(int) bool { return true })
 }
 
-// takeSteps tries once the step of each slot that is ready. Each starts from the result of the last.
+// takeSteps attempts the step of each ready slot once. Each starts from the result of the previous one.
 func (h *Hotplug) takeSteps(removals bool, waits map[int]error, ready func(slot int) bool) {
 	for tried := map[int]bool{}; ; {
 		all := h.nextSteps(removals)
@@ -133,8 +134,8 @@ func (h *Hotplug) takeSteps(removals bool, waits map[int]error, ready func(slot 
 	}
 }
 
-// result is the instance after a step. Its definition is parsed from its text, from which a snapshot
-// or a live migration makes the same machine again.
+// result returns the instance after a step. Its definition is parsed from its text, since a snapshot
+// or a live migration rebuilds the machine from that text.
 func (h *Hotplug) result(s plannedStep) (*instance, error) {
 	tx := h.vm.manager.env.Config.Lock()
 	defer tx.Unlock()
@@ -151,7 +152,7 @@ func (h *Hotplug) result(s plannedStep) (*instance, error) {
 	return &now, nil
 }
 
-// take admits the result of a step and applies it. After an error all is as it was.
+// take admits the result of a step and applies it. After an error nothing has changed.
 func (h *Hotplug) take(s plannedStep) error {
 	v := h.vm
 	now, err := h.result(s)
@@ -196,8 +197,8 @@ func (h *Hotplug) take(s plannedStep) error {
 	return err
 }
 
-// Problem says why the device in a PCI slot, or CPUSlot, is not yet as the next definition has it;
-// nil if that needs a restart.
+// Problem returns why the device in a PCI slot, or CPUSlot, does not match the next definition yet;
+// nil if the change needs a restart.
 func (h *Hotplug) Problem(slot int) error {
 	if !IsOn(h.vm.machine().State()) {
 		return nil
@@ -213,14 +214,14 @@ func (h *Hotplug) Problem(slot int) error {
 	return nil
 }
 
-// How long AwaitHotplug waits for backends to open, and for guests to release devices.
+// Timeouts of AwaitHotplug: for backends to open, and for guests to release devices.
 const (
 	plugTime    = 10 * time.Second
 	consentTime = 3 * time.Second
 )
 
-// AwaitHotplug gives the hot-plug of some VMs a few seconds to finish, so that the answer to a change
-// shows its result.
+// AwaitHotplug waits a few seconds for the hot-plug of the given VMs, so that the response to a
+// change shows its result.
 func (m *Manager) AwaitHotplug(ctx context.Context, vms ...*VM) {
 	ctx, cancel := context.WithTimeout(ctx, plugTime)
 	defer cancel()

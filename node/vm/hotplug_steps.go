@@ -9,21 +9,22 @@ import (
 	"ringo/config/settings"
 )
 
-// CPUSlot stands for the vCPUs where a PCI slot names a disk or a NIC.
+// CPUSlot is the pseudo PCI slot of the vCPUs.
 const CPUSlot = 0
 
-// step takes a VM that is on a part of the way to its next definition.
+// step is one live change of a powered-on VM towards its next definition.
 type step struct {
 	slot    int
 	removes bool
 	about   string // for the log; empty if the guest's hardware stays as it is
-	// text makes the definition that holds afterwards, and apply gives that to the VM.
+	// text returns the definition after the step, and apply makes the change in the VM.
 	text  func() ([]byte, error)
 	apply func(v *VM, now *bundle.VM) error
 }
 
-// stepsTo lists what can be done while the VM is on. A device is removed only if its slot becomes free,
-// and added only to a free one: a disk that is replaced or moved may be in use, and waits.
+// stepsTo lists the changes that are possible while the VM is on. A device is removed only if its
+// slot becomes free, and added only to a free slot: a disk that is replaced or moved may be in use,
+// and waits for a restart.
 func stepsTo(last, next *instance) (all []step) {
 	if s, ok := cpuStep(last, next); ok {
 		all = append(all, s)
@@ -49,7 +50,7 @@ func stepsTo(last, next *instance) (all []step) {
 	return all
 }
 
-// hotplugs reports whether such a device can come and go while a VM is on.
+// hotplugs reports whether the device can be added and removed while a VM is on.
 func (c device) hotplugs(d *bundle.VM) bool {
 	disk, _ := c.value.(bundle.Disk)
 	return d.HasChipset() && c.list != "cloud-init" && disk.Bus != bundle.BusSATA
@@ -99,7 +100,7 @@ func removeStep(last *instance, c device) step {
 	}
 }
 
-// addStep puts the device behind those that precede it in the next definition.
+// addStep inserts the device after those that precede it in the next definition.
 func addStep(last, next *instance, c device) step {
 	was, added := devicesOf(last.def), c
 	added.index = 0
@@ -147,8 +148,8 @@ func changeStep(last, next *instance, was, is device) (step, bool) {
 	return s, ok && old == disk && !was.equal(is)
 }
 
-// withSlots is the text of a definition with its machine version and all slots written out, so that they
-// stay when devices come and go.
+// withSlots returns the text of a definition with its machine version and all slots explicit, so
+// that they stay when devices are added or removed.
 func withSlots(i *instance) (text []byte, err error) {
 	if !i.def.HasChipset() {
 		return i.text, nil

@@ -31,7 +31,7 @@ type Machine interface {
 	Memory() hv.MemoryStatus
 }
 
-// machine is what a VM needs of an hv.VM.
+// machine is the part of an hv.VM that a VM uses.
 type machine interface {
 	Machine
 	Reason() hv.Reason
@@ -76,8 +76,8 @@ type instance struct {
 	text     []byte          // its definition, unless ringo.yaml has that; the config store's lock guards it
 }
 
-// newInstance keeps nothing of the other definitions in b: each change of the settings parses
-// all of them anew.
+// newInstance creates the instance of a definition. It keeps no reference to the other definitions
+// in b, since each change of the settings parses all of them again.
 func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, error) {
 	b, d := b.FilesOnly(), new(*definition)
 	var cpu *cpuid.Baseline
@@ -104,7 +104,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	return &instance{def: d, machine: m, console: m.Console(), overhead: c.Budget.Limit(), budget: c.Budget, cpu: c.CPU}, nil
 }
 
-// instances are those of one VM. Only the holder of VM.op replaces them.
+// instances are the current and the next instance of one VM. Only the holder of VM.op replaces them.
 type instances struct {
 	current atomic.Pointer[instance]
 	next    atomic.Pointer[instance]  // nil unless the definition was changed while the VM was on
@@ -136,8 +136,8 @@ func (s *instances) advance() {
 	}
 }
 
-// amend replaces the current instance by a copy that has taken over a part of the next definition.
-// If that was all, no change stays pending.
+// amend replaces the current instance by a copy with a part of the next definition applied. If
+// nothing else differs, no change stays pending.
 func (s *instances) amend(now *instance) {
 	next := s.next.Load()
 	same := next != nil && now.def.Same(next.def)
@@ -164,7 +164,7 @@ func (s *instances) stuckMachines() []machine {
 	return nil
 }
 
-// held is the memory of runs that did not stop in time.
+// held returns the memory of runs that did not stop in time.
 func (s *instances) held() uint64 {
 	sum := s.current.Load().machine.Held()
 	for _, m := range s.stuckMachines() {
@@ -173,8 +173,9 @@ func (s *instances) held() uint64 {
 	return sum
 }
 
-// redefine gives the VM another instance: now if it is stopped, else for its next start. A VM that
-// is on gets at once what it can; see live.go and hotplug.go. The caller holds the config store's lock.
+// redefine replaces the VM's instance: immediately if it is stopped, else at its next start. A
+// powered-on VM gets live changes immediately; see live.go and hotplug.go. The caller holds the
+// config store's lock.
 func (v *VM) redefine(next *instance) {
 	_ = v.operate(func() error {
 		v.instances.next.Store(next)
@@ -187,7 +188,7 @@ func (v *VM) redefine(next *instance) {
 	v.hotplug.start()
 }
 
-// ApplyPending gives a stopped VM now the changes that wait for its next start.
+// ApplyPending applies the pending changes of a stopped VM immediately.
 func (v *VM) ApplyPending() {
 	if v.Next() == nil || IsOn(v.machine().State()) {
 		return
@@ -216,7 +217,7 @@ func (v *VM) applyNext() {
 	v.backends.forget()
 }
 
-// destroy powers the VM off and frees all that it has, its RAM disks too.
+// destroy powers the VM off and frees its resources, including its RAM disks.
 func (v *VM) destroy() {
 	_ = v.turnOff(func() error {
 		v.fire(restartCanceled)

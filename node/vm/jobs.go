@@ -9,7 +9,7 @@ import (
 	"ringo/hv"
 )
 
-// beginJob gives the VM to a job, or says which one has it.
+// beginJob reserves the VM for a job. Its error names the job that is in progress.
 func (v *VM) beginJob(j job) (err error) {
 	if err := v.manager.checkTransfer(v.Name()); err != nil && !v.IsHA() && j != inDoubt {
 		return err
@@ -18,7 +18,7 @@ func (v *VM) beginJob(j job) (err error) {
 	return err
 }
 
-// endJob also catches up on the hot-plug that the job has held back.
+// endJob releases the VM, and resumes the hot-plug that the job has deferred.
 func (v *VM) endJob(j job) {
 	v.update(func(l *lifecycle) { l.end(j) })
 	if v.Next() != nil || v.Definition().HasChipset() {
@@ -51,7 +51,8 @@ func (v *VM) Hold() (release func(), err error) {
 // MarkInDoubt keeps a VM from starting, since it may run on another node.
 func (m *Manager) MarkInDoubt(v *VM) { _ = v.beginJob(inDoubt) }
 
-// ClearInDoubt is for a VM that is known not to run elsewhere. It makes up for its autostart.
+// ClearInDoubt clears the mark of a VM that is known not to run elsewhere, and performs the
+// autostart that it missed.
 func (m *Manager) ClearInDoubt(v *VM) error {
 	if v.endJob(inDoubt); m.autostarts(v) {
 		return v.policy.autostart(false)
@@ -78,8 +79,9 @@ func (v *VM) Depart(disks []int) (*Outgoing, error) {
 	return &Outgoing{d, v}, nil
 }
 
-// LockDefinition refuses changes of a local VM's definition until the job ends, since the destination would
-// not get them. It is false if the definition is not the described one any more.
+// LockDefinition refuses changes of a local VM's definition until the job ends, since the
+// destination would not get them. It returns false if the definition has changed since it was
+// described.
 func (o *Outgoing) LockDefinition(described *bundle.VM) bool {
 	v := o.vm
 	if v.IsHA() { // the cluster tells the destination
@@ -96,7 +98,7 @@ func (o *Outgoing) Suspend(ctx context.Context) error {
 	return o.vm.operate(func() error { return o.Freeze(ctx) })
 }
 
-// Resume ends the tracking, and lets a frozen VM run on. The job goes on until End.
+// Resume ends the tracking, and resumes a frozen VM. The job continues until End.
 func (o *Outgoing) Resume() error { return o.vm.operate(o.Departure.Stay) }
 
 // End ends the job.
@@ -105,7 +107,7 @@ func (o *Outgoing) End() { o.vm.endJob(outgoing) }
 // Stay is Resume and End.
 func (o *Outgoing) Stay() error { return o.vm.operate(o.stay) }
 
-// ShutDownIfClosing is for after Stay: the node's request to shut down does not reach a frozen VM.
+// ShutDownIfClosing is called after Stay, because the node's shutdown request does not reach a frozen VM.
 func (o *Outgoing) ShutDownIfClosing() error {
 	if o.vm.manager.Open() == nil {
 		return nil
@@ -166,7 +168,7 @@ func (v *VM) Arrive() (*Incoming, error) {
 	return in, nil
 }
 
-// State takes the state of vCPUs and devices, once the disks' content is stable. LUNs and cluster
+// State restores the state of vCPUs and devices, once the disks' content is stable. LUNs and cluster
 // volumes still belong to the source.
 func (in *Incoming) State(p []byte) error {
 	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return d.SAN == "" && !in.vm.manager.InClusterPool(d) })); err != nil {
@@ -209,5 +211,5 @@ func (in *Incoming) cancel() error {
 // End ends the job.
 func (in *Incoming) End() { in.vm.endJob(incoming) }
 
-// Busy says which job has the VM; nil if none does.
+// Busy returns an error that names the job in progress; nil if there is none.
 func (v *VM) Busy() error { return errBusy(v, v.state().job) }

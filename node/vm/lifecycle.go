@@ -25,7 +25,7 @@ const (
 	restartCanceled // also when it is due
 )
 
-// transitions has all that are allowed. A VM can start again before its end was noticed.
+// transitions lists the allowed transitions. A VM can start again before its end was noticed.
 var transitions = map[phase]map[event]phase{
 	stopped:      {started: running, restartScheduled: restarting},
 	restarting:   {started: running, restartScheduled: restarting, restartCanceled: stopped},
@@ -33,8 +33,8 @@ var transitions = map[phase]map[event]phase{
 	shuttingDown: {started: running, ended: stopped, shutdownAsked: shuttingDown, wasReset: running},
 }
 
-// job is a long operation that has a VM to itself. No job lets it be started, and the VM can end
-// during any of them.
+// job is a long operation with exclusive use of a VM. The VM cannot be started during a job, but it
+// can stop.
 type job uint8
 
 const (
@@ -82,7 +82,7 @@ func (l *lifecycle) fire(e event) bool {
 	return true
 }
 
-// begin starts a job. If another one is in the way, it returns that.
+// begin starts a job. If another one is in progress, it returns that one.
 func (l *lifecycle) begin(j job) (busy job) {
 	if l.job != noJob && (l.job != copying || j != copying) {
 		return l.job

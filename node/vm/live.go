@@ -9,14 +9,14 @@ import (
 	"ringo/node/log"
 )
 
-// nodeKeys are the keys of a definition that concern only the node, so that a VM that is on gets
-// them at once. Each is the field of bundle.VM with the same letters.
+// nodeKeys are the keys of a definition that concern only the node, so they apply to a powered-on VM
+// immediately. Each names the field of bundle.VM with the same letters.
 var nodeKeys = []string{
 	"tags", "notes", "autostart", "start-order", "start-delay", "on-crash", "on-poweroff", "snapshot-every", "snapshot-keep",
 }
 
-// applyNodeKeys gives a VM that is on the nodeKeys of its next definition. If nothing else differs, no
-// change stays pending. The caller holds op and the config store's lock.
+// applyNodeKeys applies the nodeKeys of the next definition to a powered-on VM. If nothing else
+// differs, no change stays pending. The caller holds op and the config store's lock.
 func (v *VM) applyNodeKeys() {
 	last, next := v.instances.current.Load(), v.instances.next.Load()
 	if next == nil || !IsOn(last.machine.State()) {

@@ -23,7 +23,7 @@ import (
 	"ringo/node/store"
 )
 
-// Env is what VMs need of their node.
+// Env holds the node's services that VMs use.
 type Env struct {
 	HV         hv.Host
 	Log        *log.Log
@@ -35,12 +35,12 @@ type Env struct {
 	Config     *store.Config
 	// StoreEject is Editor.StoreEject.
 	StoreEject func(v *VM, drive int) error
-	// Life ends by EndLife, when the node begins to power off.
+	// Life is canceled by EndLife when the node begins to power off.
 	Life    context.Context
 	EndLife context.CancelFunc
 }
 
-// Manager has the VMs of a node. Any goroutine may use it.
+// Manager holds the VMs of a node. It is safe for concurrent use.
 type Manager struct {
 	env     Env
 	ha      HA
@@ -61,11 +61,11 @@ func NewManager(env Env) *Manager {
 	return m
 }
 
-// HA is the cluster's access to the VMs.
+// HA returns the cluster's interface to the VMs.
 func (m *Manager) HA() *HA { return &m.ha }
 
-// Load makes the VMs of a bundle, once. It leaves out those that this machine cannot run, and
-// the error says why.
+// Load makes the VMs of a bundle, once. It leaves out those that this machine cannot run, and the
+// error returns why.
 func (m *Manager) Load(b *bundle.Bundle) (err error) {
 	byIndex := map[int]*VM{}
 	var all, order []*VM
@@ -107,7 +107,7 @@ func (m *Manager) Local() []*VM {
 	return slices.Clone(m.local)
 }
 
-// Find gives the VM of a name.
+// Find returns the VM with the given name.
 func (m *Manager) Find(name string) (*VM, error) {
 	if v := m.lookup(name); v != nil {
 		return v, nil
@@ -122,7 +122,7 @@ func (m *Manager) Find(name string) (*VM, error) {
 	return nil, fmt.Errorf("%w: %q; there are: %s", errdefs.ErrNoVM, name, strings.Join(names, ", "))
 }
 
-// lookup is Find without a message; nil if there is no such VM.
+// lookup is Find without an error; nil if there is no such VM.
 func (m *Manager) lookup(name string) *VM {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +134,7 @@ func (m *Manager) lookup(name string) *VM {
 	return nil
 }
 
-// First is the VM that autostarts before all others, or nil.
+// First returns the VM that autostarts first, or nil.
 func (m *Manager) First() *VM {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -177,7 +177,7 @@ func (m *Manager) Autostart() {
 	}
 }
 
-// Offer is the CPU features that this machine offers to migratable guests.
+// Offer returns the CPU features that this machine offers to migratable guests.
 func (m *Manager) Offer() (cpuid.Baseline, error) { return hv.Offer(&m.env.HV) }
 
 // DryRun makes the hv.VM of a definition without adding it to the node. The caller closes it.
@@ -194,7 +194,7 @@ func (m *Manager) DryRun(name string, definition []byte, cpu *cpuid.Baseline) (*
 	return d, vm, err
 }
 
-// Validate returns why this node could not have a VM of that definition.
+// Validate parses a definition, and checks that this node could run it.
 func (m *Manager) Validate(name string, definition []byte) (*bundle.VM, error) {
 	d, vm, err := m.DryRun(name, definition, nil)
 	if err != nil {
@@ -203,7 +203,8 @@ func (m *Manager) Validate(name string, definition []byte) (*bundle.VM, error) {
 	return d, vm.Close()
 }
 
-// CheckRedefine says why a VM of this node could not be stopped and given a valid definition now.
+// CheckRedefine returns why a VM of this node could not be stopped and redefined now. The definition
+// must be valid.
 func (m *Manager) CheckRedefine(v *VM, definition []byte) error {
 	c := m.ha.member()
 	switch err := v.Busy(); {

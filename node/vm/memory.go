@@ -22,8 +22,8 @@ type Memory struct {
 	reserved bool       // admission control has its memory
 }
 
-// reserve admits the VM, unless it has its reservation: it is on, or was kept after a crash.
-// The caller holds op.
+// reserve admits the VM, unless it still has its reservation because it is on or was kept after a
+// crash. The caller holds op.
 func (mem *Memory) reserve() error {
 	v := mem.vm
 	i, env := v.instances.current.Load(), &v.manager.env
@@ -43,7 +43,7 @@ func (mem *Memory) reserve() error {
 	return refusal(i.def, err)
 }
 
-// fixedMemory is what reserve takes. The RAM of a dynamic VM is on its pager's account instead.
+// fixedMemory returns the RAM that reserve takes. That of a dynamic VM is charged to its pager instead.
 func fixedMemory(d *bundle.VM) uint64 {
 	if d.Dynamic() {
 		return 0
@@ -59,7 +59,7 @@ func refusal(d *bundle.VM, err error) error {
 	return d.Problem("memory", admission.ErrNoMemory, "VM %s %s", d.Name, whyRefused(err))
 }
 
-// whyRefused is what follows the name of a VM that admission control has refused.
+// whyRefused formats a refusal of admission control, to follow the VM's name.
 func whyRefused(err error) string {
 	if errors.As(err, new(*admission.Refusal)) || errors.As(err, new(*overcommit.Refusal)) {
 		return err.Error()
@@ -68,7 +68,7 @@ func whyRefused(err error) string {
 }
 
 // releaseIfOff ends the reservation after an operation that has stopped the VM or failed to start
-// it. What hv could not free counts as held from then on. The caller holds op.
+// it. Memory that hv could not free counts as held from then on. The caller holds op.
 func (mem *Memory) releaseIfOff() {
 	v := mem.vm
 	if IsOn(v.machine().State()) {
@@ -82,7 +82,7 @@ func (mem *Memory) releaseIfOff() {
 	}
 }
 
-// discardCrash frees what was kept of a crashed VM, before a new start. The start inherits the
+// discardCrash frees the preserved state of a crashed VM before a new start. The start inherits the
 // reservation, unless the old memory stays held. The caller holds op.
 func (mem *Memory) discardCrash() {
 	m := mem.vm.machine()
@@ -96,7 +96,7 @@ func (mem *Memory) discardCrash() {
 	}
 }
 
-// Fits says why admission control would refuse a VM now.
+// Fits returns why admission control would refuse a VM now.
 func (m *Manager) Fits(d *bundle.VM) error {
 	var err error
 	if d.Dynamic() {
@@ -110,7 +110,7 @@ func (m *Manager) Fits(d *bundle.VM) error {
 	return nil
 }
 
-// Held is the memory of all VMs that did not stop in time.
+// Held returns the memory of all VMs that did not stop in time.
 func (m *Manager) Held() (sum uint64) {
 	for _, v := range m.List() {
 		sum += v.instances.held()

@@ -15,12 +15,12 @@ import (
 const (
 	// storeDelay is how long after a change the NVRAM is stored. Firmware writes in bursts.
 	storeDelay = time.Second
-	// After storeBurst writes in a row, and after a failure, there is one in each storePeriod.
+	// After storeBurst consecutive writes, and after a failure, writes are limited to one per storePeriod.
 	storeBurst  = 16
 	storePeriod = 15 * time.Second
 )
 
-// ErrNVRAMSize says that a guest has filled its flash with more than is stored.
+// ErrNVRAMSize means that the content of a guest's flash is too large to be stored.
 var ErrNVRAMSize = errors.New("delete some in the guest")
 
 // CheckNVRAM refuses content that is too large to be stored.
@@ -32,25 +32,26 @@ func CheckNVRAM(content []byte) error {
 }
 
 // NVRAM stores a VM's UEFI variables, clock offset and generation ID, shortly after each change: in
-// the config store, or for an HA VM in the cluster. Any goroutine may use it.
+// the config store, or for an HA VM in the cluster. It is safe for concurrent use.
 type NVRAM struct {
 	vm      *VM
 	dirty   atomic.Bool // and a timer runs
 	repaid  time.Time   // when a whole burst is allowed again; it belongs to whoever has set dirty
 	problem atomic.Pointer[error]
 
-	mu     oplock.Mutex // one write at a time; guards what follows
+	mu     oplock.Mutex // one write at a time; guards the fields below
 	stored []byte
 	store  func([]byte) error // nil for an HA VM until the cluster has adopted it
 }
 
-// NVRAM is the VM's.
+// NVRAM returns the VM's NVRAM.
 func (v *VM) NVRAM() *NVRAM { return &v.nvram }
 
 // Get returns the current content, which is empty for a VM that has none.
 func (n *NVRAM) Get() ([]byte, error) { return n.vm.machine().NVRAM().Get() }
 
-// Attach names where the content is stored, and what is there now. A VM that is on keeps its own.
+// Attach sets where the content is stored, and the content that is stored there now. A powered-on VM
+// keeps its own content.
 func (n *NVRAM) Attach(stored []byte, store func([]byte) error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -84,7 +85,7 @@ func (n *NVRAM) SetCopy(content []byte) error {
 	return n.Set(content)
 }
 
-// changed has the content stored soon. It does not wait.
+// changed schedules a write of the content. It does not block.
 func (n *NVRAM) changed() {
 	if n.dirty.Swap(true) {
 		return
@@ -109,7 +110,7 @@ func (n *NVRAM) nextDelay() time.Duration {
 	return storeDelay + now.Truncate(storePeriod).Add(storePeriod).Sub(now)
 }
 
-// Flush stores the content now, if it has changed. A failure is a Problem, and it is tried again.
+// Flush stores the content now, if it has changed. A failure is reported by Problem, and retried.
 func (n *NVRAM) Flush() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -137,7 +138,7 @@ func (n *NVRAM) Flush() {
 	}
 }
 
-// Problem says why the content is not stored; nil if it is. Its text follows the VM's name.
+// Problem returns why the content is not stored; nil if it is. Its text follows the VM's name.
 func (n *NVRAM) Problem() error {
 	if p := n.problem.Load(); p != nil {
 		return *p
@@ -145,7 +146,7 @@ func (n *NVRAM) Problem() error {
 	return nil
 }
 
-// attachLocal has the config store keep the content of a VM of ringo.yaml.
+// attachLocal stores the content of a local VM in the config store.
 func (n *NVRAM) attachLocal(stored []byte) {
 	s, name := n.vm.manager.env.Config.Store(), n.vm.Name()
 	n.Attach(stored, func(content []byte) error { return s.SetNVRAM(name, content) })

@@ -9,7 +9,7 @@ import (
 	"ringo/node/log"
 )
 
-// plan is a change of the VMs that cannot fail any more.
+// plan is a prepared change of the VMs, which can no longer fail.
 type plan struct {
 	manager *Manager
 	vms     []*VM // afterwards
@@ -18,8 +18,8 @@ type plan struct {
 	gone    []*VM
 }
 
-// prepare compares another ringo.yaml with the VMs, and does the part of the change that can
-// fail. remove is called for the VMs that it lacks.
+// prepare compares a new ringo.yaml with the VMs, and does the part of the change that can fail.
+// remove is called for the VMs that it lacks.
 func prepare(m *Manager, b *bundle.Bundle, remove func(*VM) error) (*plan, error) {
 	p := &plan{manager: m, changed: map[*VM]*instance{}}
 	for i := range b.VMs {
@@ -41,7 +41,7 @@ func prepare(m *Manager, b *bundle.Bundle, remove func(*VM) error) (*plan, error
 	return p, nil
 }
 
-// add plans for one definition.
+// add plans the change for one definition.
 func (p *plan) add(b *bundle.Bundle, d *bundle.VM) (err error) {
 	v := p.manager.lookup(d.Name)
 	switch {
@@ -83,7 +83,7 @@ func (p *plan) abort() {
 	}
 }
 
-// deleted are the names of the VMs that the change removes.
+// deleted returns the names of the VMs that the change removes.
 func (p *plan) deleted() (names []string) {
 	for _, v := range p.gone {
 		names = append(names, v.Name())

@@ -13,7 +13,7 @@ import (
 	"ringo/storage/clusterpool"
 )
 
-// policy starts a VM without a command: with the node, and after a crash or a power-off.
+// policy starts a VM automatically: with the node, and after a crash or a power-off.
 type policy struct {
 	vm           *VM
 	backoff      backoff // under VM.op
@@ -52,7 +52,7 @@ func (pol *policy) handleEnd() error {
 	return nil
 }
 
-// handleCrash is for a VM whose state hv has kept for inspection.
+// handleCrash applies the on-crash policy to a VM whose state hv has kept for inspection.
 func (pol *policy) handleCrash(r hv.Reason) {
 	v := pol.vm
 	d, report := v.Definition(), ""
@@ -77,8 +77,7 @@ func (pol *policy) handleCrash(r hv.Reason) {
 	}
 }
 
-// scheduleRestart starts the VM after a backoff, and again until that succeeds. The caller
-// holds op.
+// scheduleRestart starts the VM after a backoff, and retries until that succeeds. The caller holds op.
 func (pol *policy) scheduleRestart(why string) {
 	v := pol.vm
 	if v.manager.Open() != nil {
@@ -144,18 +143,18 @@ func (pol *policy) autostart(sanDown bool) error {
 	})
 }
 
-// The backoff of a VM that stops again and again.
+// The backoff of a VM that stops repeatedly.
 const (
 	firstDelay = time.Second
 	lastDelay  = time.Minute
-	// stableAfter is how long a VM must have run for the backoff to begin anew.
+	// stableAfter is the run time after which the backoff is reset.
 	stableAfter = time.Minute
 )
 
 // backoff doubles the delay before each restart, up to lastDelay.
 type backoff struct{ delay time.Duration }
 
-// next is the delay for a VM that has run for so long.
+// next returns the delay for a VM that has run for the given time.
 func (b *backoff) next(ran time.Duration) time.Duration {
 	if b.delay == 0 || ran >= stableAfter {
 		b.delay = firstDelay

@@ -10,7 +10,7 @@ import (
 	"ringo/node/log"
 )
 
-// postCopy has the ends of a VM's latest post-copy migrations, or nil.
+// postCopy holds the source and destination sides of a VM's latest post-copy migrations, or nil.
 type postCopy struct {
 	remainder atomic.Pointer[hv.Remainder] // from this node
 	missing   atomic.Pointer[hv.Missing]   // to this node
@@ -25,7 +25,7 @@ func (o *Outgoing) Postpone() *hv.Remainder {
 	return r
 }
 
-// Postpone marks the pages that post-copy will bring.
+// Postpone marks the pages that will arrive by post-copy.
 func (in *Incoming) Postpone(ranges []memory.Range) (*hv.Missing, error) {
 	m, err := in.Arrival.Postpone(ranges)
 	in.vm.postCopy.missing.Store(m)
@@ -52,7 +52,7 @@ func (v *VM) retire() {
 	<-r.Done()
 }
 
-// AwaitPostCopy waits until no other node needs memory from this one, and those VMs are gone.
+// AwaitPostCopy waits until no other node needs memory from this one, and the migrated VMs are removed.
 func (m *Manager) AwaitPostCopy(ctx context.Context) error {
 	w := m.Watch()
 	defer w.Close()

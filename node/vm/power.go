@@ -69,7 +69,7 @@ func errCannotStart(v *VM, j job) error {
 	return fmt.Errorf("VM %s: cannot start: %w; it is not certain yet on which node it runs", v.Name(), hv.ErrMoving)
 }
 
-// errBusy says that a job is in the way; nil for noJob.
+// errBusy returns the error for an operation that a job blocks; nil for noJob.
 func errBusy(v *VM, j job) error {
 	switch j {
 	case noJob:
@@ -107,8 +107,8 @@ type powerButton struct {
 	timer *time.Timer // of the next press, or nil
 }
 
-// pressLater schedules the next press of the power button for one run of the VM, which a reset
-// may have taken out of its shutdown by then. The caller holds op.
+// pressLater schedules the next press of the power button for one run of the VM, since a reset may
+// interrupt its shutdown. The caller holds op.
 func (b *powerButton) pressLater(run uint64, end time.Time) {
 	v := b.vm
 	if b.timer != nil {
@@ -130,13 +130,13 @@ func (b *powerButton) pressLater(run uint64, end time.Time) {
 	b.timer = time.AfterFunc(pressEvery, func() { _ = v.operate(press) })
 }
 
-// offPatience is how long a power-off lets another operation wait for memory.
-const offPatience = 10 * time.Second
+// powerOffGrace is how long a power-off lets another operation wait for memory before it aborts that wait.
+const powerOffGrace = 10 * time.Second
 
-// turnOff is operate for a power-off. The holder of op may be a reset that waits for a dead swap.
+// turnOff is operate for a power-off. The holder of op may be a reset that waits for a failed swap device.
 func (v *VM) turnOff(f func() error) error {
 	locked := make(chan struct{})
-	abort := time.AfterFunc(offPatience, func() {
+	abort := time.AfterFunc(powerOffGrace, func() {
 		defer v.machine().AbortMemoryWaits()()
 		<-locked
 	})
@@ -180,7 +180,7 @@ func (v *VM) Pause(ctx context.Context) error {
 	return v.request("pause", func() error { return v.machine().Pause(ctx) })
 }
 
-// Resume lets a paused VM run on.
+// Resume resumes a paused VM.
 func (v *VM) Resume() error {
 	return v.request("resume", func() error {
 		if v.state().job == copying {

@@ -8,8 +8,8 @@ import (
 	"ringo/storage/block"
 )
 
-// OpenReadOnly gives a disk of a definition as the guest sees it. The VM is held off, or runs and only
-// reads that disk.
+// OpenReadOnly opens a disk of a definition as the guest sees it. The VM must be kept stopped by
+// Hold, or must only read that disk.
 func (s *Backends) OpenReadOnly(v *bundle.VM, i int) (block.Disk, error) {
 	d := v.Disks[i]
 	if !IsOn(s.vm.machine().State()) {

@@ -9,8 +9,8 @@ import (
 	"ringo/node/store"
 )
 
-// Renamed gives a definition another name. What the guest sees and was derived from the old name
-// is written into it: the UUID, the MAC addresses, and cloud-init's host name and instance ID.
+// Renamed returns a definition with a new name. Guest-visible values that were derived from the old
+// name become explicit: the UUID, the MAC addresses, and cloud-init's host name and instance ID.
 func (m *Manager) Renamed(name string, text []byte, to string) ([]byte, error) {
 	d, err := m.Validate(name, text)
 	if err != nil {

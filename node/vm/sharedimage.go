@@ -20,7 +20,7 @@ func IsSharedImage(d bundle.Disk) bool {
 	return d.SAN != "" && d.Format == bundle.FormatQcow2 && !d.ReadOnly
 }
 
-// flushSharedImages is the source's side.
+// flushSharedImages flushes the images' tables on the source.
 func (s *Backends) flushSharedImages(ctx context.Context) error {
 	images := s.handles(IsSharedImage)
 	done := make(chan error, 1)
@@ -33,7 +33,7 @@ func (s *Backends) flushSharedImages(ctx context.Context) error {
 	}
 }
 
-// pendingImage is the destination's side: a disk that takes no requests before load.
+// pendingImage is an image on the destination. It accepts no requests before load.
 type pendingImage struct {
 	info  block.Info
 	lun   *block.Handle
@@ -41,7 +41,7 @@ type pendingImage struct {
 	image atomic.Pointer[block.Handle]
 }
 
-// openPending opens the LUN of a shared image, and looks only at the image's geometry.
+// openPending opens the LUN of a shared image, and reads only the image's geometry.
 func (s *Backends) openPending(b *bundle.Bundle, d *bundle.Disk) (*pendingImage, error) {
 	lun, err := s.env.SAN.OpenForVM(&s.owner, d, true)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"ringo/node/log"
 )
 
-// Open is errdefs.ErrClosing while the node powers off, and nil otherwise.
+// Open returns errdefs.ErrClosing while the node powers off, and nil otherwise.
 func (m *Manager) Open() error {
 	if m.closing.Load() {
 		return errdefs.ErrClosing
@@ -20,7 +20,7 @@ func (m *Manager) Open() error {
 	return nil
 }
 
-// beginClosing lets no VM start any more.
+// beginClosing prevents further starts of VMs.
 func (m *Manager) beginClosing() {
 	m.closing.Store(true)
 	m.env.EndLife()
@@ -86,12 +86,12 @@ func askAll(vms []*VM) {
 		}()
 		select {
 		case <-asked:
-		case <-time.After(offPatience): // its guest has reset itself, and waits for memory
+		case <-time.After(powerOffGrace): // its guest has reset itself, and waits for memory
 		}
 	}
 }
 
-// Close powers all VMs off at once and frees what they have. No VM starts afterwards.
+// Close powers all VMs off immediately and frees their resources. No VM starts afterwards.
 func (m *Manager) Close() (err error) {
 	m.beginClosing()
 	for _, v := range m.List() {

@@ -14,7 +14,7 @@ import (
 type device struct {
 	list        string // disks, nics or cloud-init
 	index, slot int
-	id          string // what stays when it is changed: a disk's backend, a NIC's MAC address
+	id          string // its identity across changes: a disk's backend, a NIC's MAC address
 	value       any    // its bundle.Disk or bundle.NIC without the slot, and with the MAC address
 }
 
@@ -42,12 +42,12 @@ func devicesOf(d *bundle.VM) []device { return append(diskDevices(d), nicDevices
 
 func (c device) equal(other device) bool { return reflect.DeepEqual(c.value, other.value) }
 
-// inSlot finds a device; the result is -1 if the slot is free.
+// inSlot returns the index of the device in a slot; -1 if the slot is free.
 func inSlot(all []device, slot int) int {
 	return slices.IndexFunc(all, func(c device) bool { return c.slot == slot })
 }
 
-// slotKey is where a definition names the device's slot.
+// slotKey returns the entry and the key under which a definition names the device's slot.
 func (c device) slotKey(definition settings.Entry) (settings.Entry, string) {
 	if c.list == "cloud-init" {
 		return definition, "cloud-init-slot"
@@ -56,8 +56,8 @@ func (c device) slotKey(definition settings.Entry) (settings.Entry, string) {
 }
 
 // keepSlots writes a slot into the disks and NICs of a changed ringo.yaml that would otherwise lose
-// theirs, since others were added or removed. next is the parsed t, and the result says whether t was
-// changed.
+// theirs, since others were added or removed. next is the parsed t, and the result reports whether t
+// was changed.
 func keepSlots(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 	before := map[string]*bundle.VM{}
 	for i := range last {
@@ -109,9 +109,9 @@ func pinSlots(text settings.Entry, last, next []device, first, n int) (changed b
 	return true
 }
 
-// inheritSlots fills in the slots of the devices that there were before: the same device, else a changed
-// one, else the one at its position. It is false if the user has reordered the devices, or put another
-// disk first: then the guest is meant to see the new order.
+// inheritSlots fills in the slots of the devices that existed before. It matches an identical
+// device, else a changed one, else the one at the same position. It returns false if the user has
+// reordered the devices or put another disk first: then the guest should see the new order.
 func inheritSlots(last, next []device, slots []int) bool {
 	var order []int // positions in last
 	from := make([]int, len(next))
@@ -136,8 +136,8 @@ func inheritSlots(last, next []device, slots []int) bool {
 	return slices.IsSorted(order) && !newBootDisk
 }
 
-// freeSlot is for a new device: behind all others if there is room, so that the guest keeps the names of
-// those, and if possible not that of a device which is being removed.
+// freeSlot chooses the slot of a new device: after all others if there is room, so that their names
+// in the guest stay, and if possible not the slot of a device that is being removed.
 func freeSlot(last []device, taken []int, first, n int) int {
 	highest := max(first-1, slices.Max(taken))
 	for _, c := range last {

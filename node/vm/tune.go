@@ -9,8 +9,8 @@ import (
 	"ringo/node/log"
 )
 
-// applyTuning gives a dynamic VM that is on the memory-min, memory-buffer and memory-weight of its
-// next definition at once. If nothing else differs, no change stays pending. The caller holds op and
+// applyTuning applies memory-min, memory-buffer and memory-weight of the next definition to a
+// powered-on dynamic VM. If nothing else differs, no change stays pending. The caller holds op and
 // the config store's lock.
 func (v *VM) applyTuning() {
 	last, next := v.instances.current.Load(), v.instances.next.Load()
@@ -34,8 +34,8 @@ func (v *VM) applyTuning() {
 	v.instances.amend(&now)
 }
 
-// tuned is a running VM's definition with those settings of the next one that need no restart. A VM
-// neither becomes dynamic nor ceases to be while it runs.
+// tuned returns a running VM's definition with those settings of the next one that need no restart.
+// A VM cannot switch between static and dynamic memory while it runs.
 func tuned(last, next *bundle.VM) (d *bundle.VM, changed bool) {
 	d = new(*last) // with the same Disks, by whose addresses RAM disks are found
 	d.MemoryBuffer, d.MemoryWeight = next.MemoryBuffer, next.MemoryWeight
@@ -45,7 +45,7 @@ func tuned(last, next *bundle.VM) (d *bundle.VM, changed bool) {
 	return d, last.Dynamic() && next.Dynamic() && d.Dynamic() && !d.Same(last)
 }
 
-// withTuning gives the text of a definition the settings that tuned changes.
+// withTuning writes the settings that tuned changes into the text of a definition.
 func withTuning(definition []byte, d *bundle.VM) ([]byte, error) {
 	least := ""
 	if d.MemoryMin != 0 {

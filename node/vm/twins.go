@@ -12,14 +12,15 @@ import (
 	"ringo/node/store"
 )
 
-// A twin is a local VM whose name the cluster has too. It may be the same VM: one whose protection was
-// being changed, that was restored while its node was down, or that is back from the bundle.
+// A twin is a local VM with the same name as a VM of the cluster. It may be the same VM: one whose
+// protection was being changed, that was restored while its node was down, or that the bundle has
+// defined again.
 
 // confirmTimeout is how long a node waits for the quorum to confirm its view of the cluster.
 const confirmTimeout = 10 * time.Second
 
-// Confirm returns when this node's view has all that its cluster had committed at the call. It fails
-// without quorum, and does nothing outside a cluster.
+// Confirm returns when this node's view includes everything that its cluster had committed before
+// the call. It fails without quorum, and does nothing outside a cluster.
 func (h *HA) Confirm(ctx context.Context) error {
 	c := h.member()
 	if c == nil {
@@ -30,7 +31,7 @@ func (h *HA) Confirm(ctx context.Context) error {
 	return c.Confirm(ctx)
 }
 
-// Self is this node's name in its cluster; empty outside one.
+// Self returns this node's name in its cluster; empty outside one.
 func (h *HA) Self() string {
 	if c := h.member(); c != nil {
 		return c.Self()
@@ -38,7 +39,7 @@ func (h *HA) Self() string {
 	return ""
 }
 
-// Leads reports whether this node is the leader of a cluster, which looks after the stopped HA VMs.
+// Leads reports whether this node is the leader of a cluster, and so responsible for the stopped HA VMs.
 func (h *HA) Leads() bool {
 	c := h.member()
 	return c != nil && c.Leads()
@@ -75,7 +76,7 @@ func (h *HA) BeginTransfer(t store.Transfer) error {
 	})
 }
 
-// checkTransfer fails while it is open whether a VM belongs to this node or to the cluster.
+// checkTransfer fails while it is undecided whether a VM belongs to this node or to the cluster.
 func (m *Manager) checkTransfer(name string) error {
 	if m.env.Config == nil {
 		return nil
@@ -100,7 +101,7 @@ func (h *HA) checkName(v *VM) error {
 	return nil
 }
 
-// PauseTwin pauses a twin that runs, which loses nothing by that.
+// PauseTwin pauses a running twin. Unlike a stop, that loses no data.
 func (v *VM) PauseTwin(ctx context.Context) error {
 	if v.machine().State() != hv.StateRunning {
 		return nil
@@ -113,8 +114,9 @@ func (v *VM) PauseTwin(ctx context.Context) error {
 }
 
 // awaitCluster waits for the quorum before an autostart, and returns the VMs that may start. Without
-// quorum those are the ones that were no twins at first: a node that has to join again forgets the cluster's
-// state meanwhile. A node that cannot read its settings has the VMs of its bundle back, so it goes on waiting.
+// quorum these are the VMs that were not twins at the beginning, since a node that has to rejoin
+// forgets the cluster's state meanwhile. A node that cannot read its settings has fallen back to the
+// VMs of its bundle, so it keeps waiting.
 func (m *Manager) awaitCluster(vms []*VM) []*VM {
 	others := slices.DeleteFunc(slices.Clone(vms), (*VM).IsTwin)
 	for logged := false; ; logged = true {

@@ -10,8 +10,8 @@ import (
 )
 
 // assignUUIDs writes a UUID into the definitions of a changed ringo.yaml that have none: the one
-// that the VM has had, or a random one for a new VM with a Q35. next is the parsed t, and the
-// result says whether t was changed.
+// that the VM has had, or a random one for a new VM with a Q35. next is the parsed t, and the result
+// reports whether t was changed.
 func assignUUIDs(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 	had := map[string]string{}
 	for i := range last {
@@ -31,7 +31,7 @@ func assignUUIDs(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 	return changed
 }
 
-// randomUUID is one of version 4 (RFC 9562).
+// randomUUID returns a version 4 UUID (RFC 9562).
 func randomUUID() string {
 	var u [16]byte
 	rand.Read(u[:])

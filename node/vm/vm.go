@@ -19,9 +19,9 @@ import (
 	"ringo/node/terminal"
 )
 
-// VM is one VM of a node. Any goroutine may use it.
+// VM is one VM of a node. It is safe for concurrent use.
 //
-// A VM itself has the lifecycle and the power operations. Each other job has a type of its own.
+// VM itself implements the lifecycle and the power operations. Each other job has its own type.
 type VM struct {
 	manager  *Manager
 	terminal *terminal.Terminal
@@ -85,10 +85,10 @@ func IsOn(s hv.State) bool { return s == hv.StateRunning || s == hv.StatePaused 
 // Name is the VM's name.
 func (v *VM) Name() string { return v.Definition().Name }
 
-// Definition is the definition in effect. It must not be changed.
+// Definition returns the definition in effect. It must not be modified.
 func (v *VM) Definition() *bundle.VM { return v.instances.current.Load().def }
 
-// Next is the definition for the next start, or nil if that is the one in effect.
+// Next returns the definition for the next start, or nil if that is the one in effect.
 func (v *VM) Next() *bundle.VM {
 	if next := v.instances.next.Load(); next != nil {
 		return next.def
@@ -96,19 +96,19 @@ func (v *VM) Next() *bundle.VM {
 	return nil
 }
 
-// Latest is Next if there is one, else Definition.
+// Latest returns Next if there is one, else Definition.
 func (v *VM) Latest() *bundle.VM { return v.instances.latest().def }
 
-// CPU is the baseline that the guest sees; nil if it sees the host's processor.
+// CPU returns the baseline that the guest sees; nil if it sees the host's processor.
 func (v *VM) CPU() *cpuid.Baseline { return v.instances.current.Load().cpu }
 
 // IsHA reports whether the cluster owns the VM.
 func (v *VM) IsHA() bool { return v.ha != nil }
 
-// Terminal is the VM's serial console.
+// Terminal returns the VM's serial console.
 func (v *VM) Terminal() *terminal.Terminal { return v.terminal }
 
-// Backends are what the VM's disks and NICs are connected to.
+// Backends returns the backends of the VM's disks and NICs.
 func (v *VM) Backends() *Backends { return &v.backends }
 
 // Memory returns the VM's share of the node's RAM.
@@ -120,10 +120,10 @@ func (v *VM) Hotplug() *Hotplug { return &v.hotplug }
 // Agent returns the VM's guest agent.
 func (v *VM) Agent() *Agent { return &v.agent }
 
-// HostMemory is the account of the host's heap that the VM takes.
+// HostMemory returns the account for the VM's use of the host's heap.
 func (v *VM) HostMemory() *budget.Account { return v.heap }
 
-// Log is the VM's share of the node's log.
+// Log returns the VM's source in the node's log.
 func (v *VM) Log() *log.Source { return v.log }
 
 // Machine reads the state and the counters of the VM's current instance.
@@ -148,10 +148,10 @@ func (v *VM) Dial(ctx context.Context, port uint32) (hv.Stream, error) {
 	return v.machine().Dial(ctx, port)
 }
 
-// Screen is the display and the input devices of the VM's current run.
+// Screen returns the display and the input devices of the VM's current run.
 func (v *VM) Screen() (hv.Screen, error) { return v.machine().Screen() }
 
-// state is a copy of the state machine.
+// state returns a copy of the state machine.
 func (v *VM) state() lifecycle {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -195,8 +195,8 @@ func (v *VM) operate(f func() error) error {
 	return err
 }
 
-// guard turns a panic of f into an error. The VM keeps its state and its memory, and takes
-// further operations.
+// guard turns a panic of f into an error. The VM keeps its state and its memory, and accepts further
+// operations.
 func (v *VM) guard(f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
