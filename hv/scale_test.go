@@ -9,25 +9,10 @@ import (
 	"ringo/memory"
 	"ringo/memory/memorytest"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/pool"
 	"ringo/storage/ram"
 )
-
-// forgetful is a disk that, once told to, completes requests without doing them.
-type forgetful struct {
-	block.Disk
-	forgets bool
-}
-
-func (d *forgetful) Submit(queue int, batch []*block.Request) {
-	if !d.forgets {
-		d.Disk.Submit(queue, batch)
-		return
-	}
-	for _, r := range batch {
-		r.Finish(nil, false)
-	}
-}
 
 // poolWithTiB has a volume "disk" of 1 TiB whose extents are all allocated, in descending order.
 func poolWithTiB(b *testing.B) *pool.Pool {
@@ -35,12 +20,13 @@ func poolWithTiB(b *testing.B) *pool.Pool {
 	require.NoError(b, err)
 	sparse, err := ram.NewSparse(2<<40, nil, arena)
 	require.NoError(b, err)
-	below := &forgetful{Disk: sparse}
+	forgets := false
+	below := &faulty.Injector{Disk: sparse, Before: func(*block.Request) error { return map[bool]error{true: faulty.ErrSkip}[forgets] }}
 	const extent = 1 << 20
 	require.NoError(b, pool.Create(below, extent))
 	p, err := pool.Open(below)
 	require.NoError(b, err)
-	below.forgets = true
+	forgets = true
 	require.NoError(b, p.Create("disk", 1<<40))
 	v, err := p.Volume("disk")
 	require.NoError(b, err)

@@ -21,6 +21,7 @@ import (
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/pool"
 )
 
@@ -34,24 +35,6 @@ vms:
 
 const movedSize = 256 << 10
 
-// watchedDisk calls before for each request that is no read.
-type watchedDisk struct {
-	block.Disk
-	before func() error
-}
-
-func (d *watchedDisk) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		if r.Op != block.Read {
-			if err := d.before(); err != nil {
-				r.Finish(err, false)
-				continue
-			}
-		}
-		d.Disk.Submit(queue, []*block.Request{r})
-	}
-}
-
 // moving makes a node whose VM web is off. before gets the name of a disk that is about to change.
 func moving(t *testing.T, before func(disk string) error) (*nodetest.Machine, *node.Node, *vm.VM) {
 	m := nodetest.NewMachine(t, 64*mib)
@@ -60,7 +43,12 @@ func moving(t *testing.T, before func(disk string) error) (*nodetest.Machine, *n
 	}
 	for i, d := range m.Host.Disks {
 		if before != nil {
-			m.Host.Disks[i].Disk = &watchedDisk{d.Disk, func() error { return before(d.Name) }}
+			m.Host.Disks[i].Disk = &faulty.Injector{Disk: d.Disk, Before: func(r *block.Request) error {
+				if r.Op == block.Read {
+					return nil
+				}
+				return before(d.Name)
+			}}
 		}
 	}
 	n, _ := m.NewNode(t, movable) // the pool is not made yet

@@ -9,6 +9,7 @@ import (
 
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/pool"
 )
 
@@ -40,19 +41,12 @@ func TestGuestsDiskBecomesAPool(t *testing.T) {
 	})
 }
 
-// unreadable is a disk that fails all requests.
-type unreadable struct{ block.Disk }
-
-func (unreadable) Submit(_ int, batch []*block.Request) {
-	for _, r := range batch {
-		r.Finish(block.ErrMedium, false)
-	}
-}
-
 func TestUnreadableDiskMayHoldAPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRack(t)
-		require.NoError(t, r.boot(onSda, &hostDisk{Disk: unreadable{newDisk("")}}))
+		unreadable := &faulty.Injector{Disk: newDisk("")}
+		unreadable.Fail(block.ErrMedium)
+		require.NoError(t, r.boot(onSda, &hostDisk{Disk: unreadable}))
 		require.ErrorContains(t, r.use("web", 1), "may hold a pool")
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 )
 
 const uefi = "{name: desk, memory: 8M, firmware: uefi}"
@@ -149,25 +150,21 @@ func TestGuestsCannotFillTheStore(t *testing.T) {
 
 // slowDisk counts its flushes, which take a while, and fails the one with the number failAt.
 type slowDisk struct {
-	block.Disk
+	faulty.Injector
 	flushes, failAt atomic.Int32
-}
-
-func (d *slowDisk) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		if r.Op == block.Flush {
-			if time.Sleep(10 * time.Millisecond); d.flushes.Add(1) == d.failAt.Load() {
-				r.Finish(block.ErrGone, false)
-				continue
-			}
-		}
-		d.Disk.Submit(queue, []*block.Request{r})
-	}
 }
 
 func withSlowStore(t *testing.T) (*nodetest.Machine, *node.Node, *slowDisk) {
 	m := nodetest.NewMachine(t, 512*mib)
-	d := &slowDisk{Disk: m.Host.Disks[0].Disk}
+	d := &slowDisk{}
+	d.Disk, d.Before = m.Host.Disks[0].Disk, func(r *block.Request) error {
+		if r.Op == block.Flush {
+			if time.Sleep(10 * time.Millisecond); d.flushes.Add(1) == d.failAt.Load() {
+				return block.ErrGone
+			}
+		}
+		return nil
+	}
 	m.Host.Disks[0].Disk = d
 	n, err := m.NewNode(t, keeps)
 	require.NoError(t, err)

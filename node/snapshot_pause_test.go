@@ -15,18 +15,8 @@ import (
 	"ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
+	"ringo/storage/faulty"
 )
-
-// observedDisk tells of each batch of requests.
-type observedDisk struct {
-	block.Disk
-	submitted func()
-}
-
-func (d *observedDisk) Submit(queue int, batch []*block.Request) {
-	d.submitted()
-	d.Disk.Submit(queue, batch)
-}
 
 // memoryImage is the RAM in a snapshot of a VM without RAM disks.
 type memoryImage struct {
@@ -45,10 +35,11 @@ func TestPausedVMWaitsForNoDisk(t *testing.T) {
 		var watched atomic.Pointer[vm.VM]
 		var whilePaused atomic.Int32
 		m := nodetest.NewMachine(t, 64*mib)
-		m.Host.Disks[0].Disk = &observedDisk{m.Host.Disks[0].Disk, func() {
+		m.Host.Disks[0].Disk = &faulty.Injector{Disk: m.Host.Disks[0].Disk, Before: func(*block.Request) error {
 			if v := watched.Load(); v != nil && v.Status().State == hv.StatePaused {
 				whilePaused.Add(1)
 			}
+			return nil
 		}}
 		n, err := m.NewNode(t, "pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk}]")
 		require.ErrorContains(t, err, "pool create main")

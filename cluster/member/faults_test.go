@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/migration"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 )
 
 func cutAll(all ...*machine) {
@@ -97,33 +97,9 @@ func TestSourceDiesFrozen(t *testing.T) {
 	})
 }
 
-// unsteady is a disk that can hang or fail.
-type unsteady struct {
-	block.Disk
-	hangs atomic.Pointer[chan struct{}] // until it is closed
-	fails atomic.Bool
-}
-
-func (d *unsteady) Submit(queue int, batch []*block.Request) {
-	switch gate := d.hangs.Load(); {
-	case d.fails.Load():
-		for _, r := range batch {
-			r.Finish(block.ErrMedium, false)
-		}
-	case gate != nil:
-		batch = append([]*block.Request(nil), batch...)
-		go func() {
-			<-*gate
-			d.Disk.Submit(queue, batch)
-		}()
-	default:
-		d.Disk.Submit(queue, batch)
-	}
-}
-
-// addUnsteady adds a node whose pool, and so its log, is on such a disk.
-func (r *rack) addUnsteady(name string) (*machine, *unsteady) {
-	d := &unsteady{}
+// addUnsteady adds a node whose pool, and so its log, is on a disk that can hang or fail.
+func (r *rack) addUnsteady(name string) (*machine, *faulty.Injector) {
+	d := &faulty.Injector{}
 	r.customize = func(h *node.Host) { d.Disk, h.Disks[1].Disk = h.Disks[1].Disk, d }
 	defer func() { r.customize = nil }()
 	return r.add(name), d
@@ -151,14 +127,12 @@ func TestAbandonedMigrationIsNotResumed(t *testing.T) {
 		restrict(t, a, "web", "b", "d")
 		time.Sleep(time.Second)
 
-		gate := make(chan struct{})
-		require.Error(t, b.Migrate(t.Context(), "web", "d", lineWithoutAnswer(d, func() { disk.hangs.Store(&gate) }), migration.Options{}))
+		require.Error(t, b.Migrate(t.Context(), "web", "d", lineWithoutAnswer(d, func() { disk.Hold(faulty.All) }), migration.Options{}))
 		time.Sleep(time.Second)
 		require.Same(t, b, owner(t, "web", a, b, c, d))
 		b.cut()
 		time.Sleep(4 * time.Second)
-		disk.hangs.Store(nil)
-		close(gate)
+		disk.Release()
 		time.Sleep(time.Minute)
 		require.Same(t, d, owner(t, "web", a, b, c, d))
 		require.Equal(t, "ready\r\n", text(d, "web"), "it starts anew")
@@ -173,12 +147,12 @@ func TestLogDiskFailsForAWhile(t *testing.T) {
 		c, disk := r.addUnsteady("c")
 		defer cutAll(a, b, c)
 		gather(t, a, b, c)
-		disk.fails.Store(true)
+		disk.Fail(block.ErrMedium)
 		require.NoError(t, a.Define(t.Context(), state.VM{Name: "web", Definition: web, On: true}))
 		time.Sleep(5 * time.Minute)
 		require.Contains(t, c.Problems()[0].Text, "the cluster's log cannot be written")
 		require.Contains(t, c.Problems()[1].Text, "this node has no lease")
-		disk.fails.Store(false)
+		disk.Fail(nil)
 		time.Sleep(time.Minute)
 		require.Empty(t, c.Problems())
 
@@ -305,7 +279,7 @@ func failOwnersLog(t *testing.T, pair, leads bool) {
 		names = names[:2]
 	}
 	var all []*machine
-	disks := map[*machine]*unsteady{}
+	disks := map[*machine]*faulty.Injector{}
 	for _, name := range names {
 		m, disk := r.addUnsteady(name)
 		all, disks[m] = append(all, m), disk
@@ -323,7 +297,7 @@ func failOwnersLog(t *testing.T, pair, leads bool) {
 	sick.protect("web", "memory: 8M\nkernel: talk\n")
 	time.Sleep(time.Second)
 
-	disks[sick].fails.Store(true)
+	disks[sick].Fail(block.ErrMedium)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	_ = other(all, sick).Define(ctx, state.VM{Name: "db", Definition: "name: db\nmemory: 8M\nkernel: talk\n"}) // any entry
@@ -334,7 +308,7 @@ func failOwnersLog(t *testing.T, pair, leads bool) {
 	require.NotNil(t, next)
 	require.NotSame(t, sick, next)
 
-	disks[sick].fails.Store(false)
+	disks[sick].Fail(nil)
 	time.Sleep(time.Minute)
 	require.Empty(t, sick.Problems())
 	require.Same(t, next, owner(t, "web", all...))

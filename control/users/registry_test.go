@@ -5,35 +5,20 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/node/nodetest"
-	"ringo/storage/block"
+	"ringo/storage/faulty"
 )
 
-// stalling is a disk whose requests wait while it has a gate.
-type stalling struct {
-	block.Disk
-	gate atomic.Pointer[chan struct{}]
-}
-
-func (d *stalling) Submit(queue int, batch []*block.Request) {
-	if gate := d.gate.Load(); gate != nil {
-		<-*gate
-	}
-	d.Disk.Submit(queue, batch)
-}
-
 // newManager is that of a single node with 1 MiB of node.state, and with the users ann and eve.
-func newManager(t *testing.T) (*Manager, *stalling) {
+func newManager(t *testing.T) (*Manager, *faulty.Injector) {
 	f, err := keys.Create(filepath.Join(t.TempDir(), "keys"))
 	require.NoError(t, err)
 	for _, name := range []string{"ann", "eve"} {
@@ -45,7 +30,7 @@ func newManager(t *testing.T) (*Manager, *stalling) {
 	m := nodetest.NewMachine(t, 64<<20)
 	m.AddDisk(1 << 20)
 	state := &m.Host.Disks[len(m.Host.Disks)-1]
-	disk := &stalling{Disk: state.Disk}
+	disk := &faulty.Injector{Disk: state.Disk}
 	state.Disk = disk
 	n, err := m.NewNode(t, "node: {state: "+state.Name+"}")
 	require.NoError(t, err)
@@ -88,10 +73,8 @@ func TestEndedTokensTakeNoRoom(t *testing.T) {
 func TestChangesWhileTheStateDiskHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, disk := newManager(t)
-		gate := make(chan struct{})
-		disk.gate.Store(&gate)
-		release := sync.OnceFunc(func() { close(gate) })
-		defer release()
+		disk.Hold(faulty.All)
+		defer disk.Release()
 		issue := func() {
 			_, err := m.NewToken(context.Background(), "ann", v1.NewToken{Role: v1.RoleView})
 			require.NoError(t, err)
@@ -109,7 +92,7 @@ func TestChangesWhileTheStateDiskHangs(t *testing.T) {
 			issue()
 		}
 		require.Less(t, runtime.NumGoroutine(), before+25, "writes that wait")
-		release()
+		disk.Release()
 		require.Empty(t, m.save())
 	})
 }

@@ -16,13 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server"
 	"ringo/node"
 	"ringo/node/log"
 	"ringo/node/storage/hostdisk"
 	"ringo/node/store"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/ram"
 )
@@ -231,19 +232,6 @@ func TestSlowAnswer(t *testing.T) {
 	})
 }
 
-// slowDisk takes 100 s for its first write.
-type slowDisk struct {
-	block.Disk
-	written atomic.Bool
-}
-
-func (d *slowDisk) Submit(queue int, batch []*block.Request) {
-	if batch[0].Op == block.Write && !d.written.Swap(true) {
-		time.Sleep(100 * time.Second)
-	}
-	d.Disk.Submit(queue, batch)
-}
-
 // slowReader yields 4 KiB every 20 s.
 type slowReader struct{ *bytes.Reader }
 
@@ -262,7 +250,15 @@ func TestSlowUpdate(t *testing.T) {
 		require.NoError(t, c.Send(t.Context(), http.MethodPost, "/v1/node/update", slowReader{bytes.NewReader(image)}, int64(len(image)), nil))
 	}, func(h *node.Host) {
 		h.Slot = "a"
-		h.Disks = append(h.Disks, hostdisk.Disk{Name: "sdb", Disk: &slowDisk{Disk: ram.NewBytes(bytes.Clone(disk), false)}})
+		slow := &faulty.Injector{Disk: ram.NewBytes(bytes.Clone(disk), false)}
+		var written atomic.Bool
+		slow.Before = func(r *block.Request) error {
+			if r.Op == block.Write && !written.Swap(true) {
+				time.Sleep(100 * time.Second)
+			}
+			return nil
+		}
+		h.Disks = append(h.Disks, hostdisk.Disk{Name: "sdb", Disk: slow})
 	})
 }
 

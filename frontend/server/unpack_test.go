@@ -16,29 +16,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/node"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 )
-
-// heldReads is a disk whose reads wait for release while hold is set.
-type heldReads struct {
-	block.Disk
-	hold    atomic.Bool
-	release chan struct{}
-}
-
-func (h *heldReads) Submit(queue int, batch []*block.Request) {
-	if h.hold.Load() && batch[0].Op == block.Read {
-		<-h.release
-	}
-	h.Disk.Submit(queue, batch)
-}
 
 // TestIdleTimeOfAnUpload: it ends an upload that waits for its client, and none that is unpacked.
 func TestIdleTimeOfAnUpload(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
-		disk := &heldReads{release: make(chan struct{})}
+		disk := &faulty.Injector{}
 		r := newRig(t, false, func(h *node.Host) { disk.Disk, h.Disks[0].Disk = h.Disks[0].Disk, disk })
 		c, cluster := r.As("ann"), noise(t, 64<<10)
 		file := deflated(t, cluster)
@@ -49,11 +36,11 @@ func TestIdleTimeOfAnUpload(t *testing.T) {
 		var whole, half v1.Upload
 		require.NoError(t, r.do(http.MethodPost, "/v1/uploads", v1.NewUpload{Volume: "main/whole", Size: uint64(len(file))}, &whole))
 		require.NoError(t, r.do(http.MethodPost, "/v1/uploads", v1.NewUpload{Volume: "main/half", Size: uint64(len(file))}, &half))
-		disk.hold.Store(true)
+		disk.Hold(faulty.Reads)
 		send(&whole, file)
 		send(&half, file[:len(file)/2])
 		time.Sleep(time.Hour + time.Minute)
-		close(disk.release)
+		disk.Release()
 		require.NoError(t, c.Wait(t.Context(), whole.Task, nil))
 		require.Error(t, c.Wait(t.Context(), half.Task, nil))
 		require.Equal(t, cluster, content(t, c, "main/whole"))
@@ -131,7 +118,15 @@ func TestAnswerToTheLastPartIsLost(t *testing.T) {
 // the memory is given back.
 func TestCancelWhileDecompressing(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
-		disk := &heldWrites{release: make(chan struct{})}
+		var written atomic.Uint64
+		var release chan struct{}
+		disk := &faulty.Injector{Before: func(r *block.Request) error {
+			if r.Op == block.Write && bytes.HasSuffix(r.Pieces[0], bytes.Repeat([]byte{1}, 64)) {
+				written.Add(r.Length)
+				<-release
+			}
+			return nil
+		}}
 		r := newRig(t, false, func(h *node.Host) { disk.Disk, h.Disks[0].Disk = h.Disks[0].Disk, disk })
 		c := r.As("ann")
 		heap := func() uint64 {
@@ -142,38 +137,21 @@ func TestCancelWhileDecompressing(t *testing.T) {
 		for _, start := range []string{"a raw disk", "vhdxfile"} {
 			before := heap()
 			file := gzipped(t, append([]byte(start), bytes.Repeat([]byte{1}, 4*mib)...))
-			disk.release = make(chan struct{})
-			disk.written.Store(0)
+			release = make(chan struct{})
+			written.Store(0)
 			var u v1.Upload
 			require.NoError(t, r.do(http.MethodPost, "/v1/uploads", v1.NewUpload{Volume: "main/x", Size: uint64(len(file))}, &u))
 			require.NoError(t, c.Send(t.Context(), http.MethodPatch, "/v1/uploads/"+u.ID+"?offset=0", bytes.NewReader(file), int64(len(file)), nil))
 			synctest.Wait()
 			require.Greater(t, heap(), before+8*mib)
 			require.NoError(t, c.Tasks().Cancel(t.Context(), u.Task))
-			close(disk.release)
+			close(release)
 			require.Error(t, c.Wait(t.Context(), u.Task, nil))
-			require.Less(t, disk.written.Load(), uint64(3*mib))
+			require.Less(t, written.Load(), uint64(3*mib))
 			require.Less(t, heap(), before+mib)
 			all, err := c.Volumes().List(t.Context())
 			require.NoError(t, err)
 			require.Empty(t, all)
 		}
 	})
-}
-
-// heldWrites is a disk on which writes of data that ends with ones are counted, and wait for release.
-type heldWrites struct {
-	block.Disk
-	written atomic.Uint64
-	release chan struct{}
-}
-
-func (h *heldWrites) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		if r.Op == block.Write && bytes.HasSuffix(r.Pieces[0], bytes.Repeat([]byte{1}, 64)) {
-			h.written.Add(r.Length)
-			<-h.release
-		}
-	}
-	h.Disk.Submit(queue, batch)
 }

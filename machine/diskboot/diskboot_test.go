@@ -6,9 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -145,33 +143,6 @@ func TestLogicalPartitions(t *testing.T) {
 	}
 }
 
-// silent is a disk that completes a request only when it is aborted. Two goroutines may abort at once.
-type silent struct {
-	block.Disk
-	asked   chan struct{}
-	mu      sync.Mutex
-	waiting []*block.Request
-}
-
-func (s *silent) Submit(_ int, batch []*block.Request) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting = append(s.waiting, batch...)
-	close(s.asked)
-}
-
-func (s *silent) Abort(mine func(*block.Request) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting = slices.DeleteFunc(s.waiting, func(r *block.Request) bool {
-		if !mine(r) {
-			return false
-		}
-		r.Finish(block.ErrAborted, false)
-		return true
-	})
-}
-
 // TestDisksThatFail: the error is the disk's, and somebody who has enough is not held up.
 func TestDisksThatFail(t *testing.T) {
 	disk := filled(t, map[string]string{"grub/grub.cfg": menu, "vmlinuz": "", "early": "", "initrd.img": ""})
@@ -193,11 +164,11 @@ func TestDisksThatFail(t *testing.T) {
 	}
 	stop := errors.New("enough")
 	ctx, cancel := context.WithCancelCause(t.Context())
-	s := &silent{Disk: ram.NewBytes(make([]byte, mib), true), asked: make(chan struct{})}
-	go func() {
-		<-s.asked
-		cancel(stop)
-	}()
+	s := faulty.Hung(ram.NewBytes(make([]byte, mib), true))
+	s.Hold(func(*block.Request) bool {
+		go cancel(stop) // Abort waits until the request is held
+		return true
+	})
 	_, err := Find(ctx, s, &Memory{})
 	require.ErrorIs(t, err, block.ErrAborted)
 	_, err = Find(ctx, ram.NewBytes(make([]byte, mib), true), &Memory{})

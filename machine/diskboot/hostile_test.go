@@ -12,27 +12,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/part"
 	"ringo/storage/ram"
 )
 
 // late is a disk that takes a request only after somebody has had enough.
 type late struct {
-	silent
-	cancel func()
-	gone   chan struct{} // closed by the first Abort
-}
-
-func (l *late) Submit(_ int, batch []*block.Request) {
-	l.cancel()
-	<-l.gone
-	l.waiting = append(l.waiting, batch...)
+	faulty.Abortable
+	gone chan struct{} // closed by the first Abort
 }
 
 func (l *late) Abort(mine func(*block.Request) bool) {
 	select {
 	case <-l.gone:
-		l.silent.Abort(mine)
+		l.Abortable.Abort(mine)
 	default:
 		close(l.gone)
 	}
@@ -42,8 +36,12 @@ func (l *late) Abort(mine func(*block.Request) bool) {
 func TestAbortBeforeTheDiskHasIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
-		l := &late{silent: silent{Disk: ram.NewBytes(make([]byte, mib), true)}, gone: make(chan struct{})}
-		l.cancel = func() { cancel(errors.New("enough")) }
+		l := &late{Abortable: faulty.Hung(ram.NewBytes(make([]byte, mib), true)), gone: make(chan struct{})}
+		l.Before = func(*block.Request) error {
+			cancel(errors.New("enough"))
+			<-l.gone
+			return nil
+		}
 		_, err := Find(ctx, l, &Memory{})
 		require.ErrorIs(t, err, block.ErrAborted)
 	})

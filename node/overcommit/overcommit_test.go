@@ -22,6 +22,7 @@ import (
 	"ringo/node/health"
 	"ringo/node/log"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/ram"
 )
 
@@ -30,30 +31,12 @@ const (
 	pageSize = 4096
 )
 
-// cutDisk fails every request while it is cut, as a LUN without paths does, and takes a moment for others.
-type cutDisk struct {
-	block.Disk
-	cut atomic.Bool
-}
-
-func (d *cutDisk) Submit(_ int, batch []*block.Request) {
-	for _, r := range batch {
-		time.AfterFunc(100*time.Microsecond, func() {
-			if d.cut.Load() {
-				r.Finish(block.ErrGone, false)
-			} else {
-				d.Disk.Submit(0, []*block.Request{r})
-			}
-		})
-	}
-}
-
 // testNode is a manager with real admission control, store and swap, in simulated time.
 type testNode struct {
 	*Manager
 	t     *testing.T
 	arena *memorytest.Arena
-	disk  *cutDisk
+	disk  *faulty.Injector
 	total uint64
 	peak  atomic.Uint64 // of the frames in use
 }
@@ -69,7 +52,7 @@ func newNode(t *testing.T, total, swap, unbacked uint64, drain time.Duration) *t
 	n := &testNode{t: t, arena: arena, total: total}
 	settings := Settings{Node: "node1", Unbacked: unbacked}
 	if swap != 0 {
-		n.disk = &cutDisk{Disk: ram.NewBytes(make([]byte, swap+2*mibs), false)}
+		n.disk = &faulty.Injector{Disk: ram.NewBytes(make([]byte, swap+2*mibs), false), Delay: 100 * time.Microsecond}
 		settings.Swap, settings.OpenSwap = "device sda", func() (block.Disk, error) { return n.disk, nil }
 	}
 	life, end := context.WithCancel(context.Background())
@@ -280,14 +263,14 @@ func TestACutSwapStallsOnlyWhoDependsOnIt(t *testing.T) {
 	onNode(t, 24*mibs, 64*mibs, 0, func(n *testNode) {
 		big, small := n.start(spec(32*mibs, 4*mibs)), n.start(spec(16*mibs, 8*mibs))
 		big.use(32 * mibs)
-		n.disk.cut.Store(true)
+		n.disk.Fail(block.ErrGone)
 		done := big.background(32 * mibs)
 		time.Sleep(5 * time.Minute)
 		require.True(t, big.Status().Waiting && n.has(health.MemoryWait) && n.has(health.Swap))
 		began := time.Now()
 		small.use(8 * mibs)
 		require.Equal(t, began, time.Now())
-		n.disk.cut.Store(false)
+		n.disk.Fail(nil)
 		<-done
 		time.Sleep(3 * balanceTime)
 		require.False(t, n.has(health.MemoryWait) || n.has(health.Swap))

@@ -1,5 +1,8 @@
-// Package faulty is a disk with fault injection, for tests of the layers above a disk. Its
-// behaviour follows from a seed.
+// Package faulty injects disk faults, for tests of the layers above a disk.
+//
+// Injector wraps any disk, and counts, delays, holds and fails its requests.
+//
+// Disk is a disk in memory with a volatile cache, whose behaviour follows from a seed:
 //
 //   - It fails requests, and completes them late and out of order, if it is told to.
 //   - The power is cut at a given write. Each write since the last flush is then on the disk in

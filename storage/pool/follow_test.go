@@ -182,29 +182,9 @@ func TestElasticGolden(t *testing.T) {
 	require.ErrorIs(t, err, ErrNoPool)
 }
 
-// stuck is a disk whose requests end only by Abort.
-type stuck struct {
-	block.Disk
-	requests chan *block.Request
-}
-
-func (d stuck) Submit(_ int, batch []*block.Request) {
-	for _, r := range batch {
-		d.requests <- r
-	}
-}
-
-func (d stuck) Abort(mine func(*block.Request) bool) {
-	for range len(d.requests) {
-		if r := <-d.requests; mine(r) {
-			r.Finish(block.ErrAborted, false)
-		}
-	}
-}
-
 func TestAbortReachesTheBase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := oldSlabs(t, mib, minExtent).open(t, Elastic{Base: &stuck{exampleBase(), make(chan *block.Request, 4)}})
+		p := oldSlabs(t, mib, minExtent).open(t, Elastic{Base: faulty.Hung(exampleBase())})
 		d := withVolume(t, p, mib)
 		read, write := async(d, transfer(block.Read, make([]byte, 512), 0)), async(d, writeOf(1, 0, 512))
 		synctest.Wait()

@@ -19,30 +19,6 @@ import (
 
 const latency = time.Millisecond
 
-// slowDisk takes its latency for each request. If it is serial, they also wait for each other.
-type slowDisk struct {
-	block.Disk
-	serial   bool
-	mu       sync.Mutex
-	idle     time.Time
-	discards atomic.Int64
-}
-
-func (d *slowDisk) Submit(queue int, batch []*block.Request) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, r := range batch {
-		if r.Op == block.Discard {
-			d.discards.Add(1)
-		}
-		if !d.serial || d.idle.Before(time.Now()) {
-			d.idle = time.Now()
-		}
-		d.idle = d.idle.Add(latency)
-		time.AfterFunc(time.Until(d.idle), func() { d.Disk.Submit(queue, []*block.Request{r}) })
-	}
-}
-
 // interleave writes two ranges of so many extents so that they take turns in the pool.
 func interleave(t *testing.T, a, b *Disk, offset, extents uint64) {
 	for i := range extents {
@@ -86,7 +62,7 @@ func TestLogWaitsForNoGuest(t *testing.T) {
 		for serial, most := range map[bool]time.Duration{false: 2 * latency, true: 6 * latency} {
 			t.Run(fmt.Sprint(name, ", serial ", serial), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					p := create(t, &slowDisk{Disk: ram.NewBytes(make([]byte, 4*small), false), serial: serial})
+					p := create(t, &faulty.Injector{Disk: ram.NewBytes(make([]byte, 4*small), false), Delay: latency, Serial: serial})
 					require.NoError(t, p.Create("log", minExtent))
 					require.NoError(t, p.Create("guest", 3*half))
 					log, guest := use(t, p, "log"), use(t, p, "guest")
@@ -114,7 +90,7 @@ func TestLogWaitsForNoGuest(t *testing.T) {
 func TestTrimInTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const extents = 100
-		below := &slowDisk{Disk: ram.NewBytes(make([]byte, 2*small), false)}
+		below := &faulty.Injector{Disk: ram.NewBytes(make([]byte, 2*small), false), Delay: latency}
 		p := create(t, below)
 		require.NoError(t, p.Create("a", small))
 		require.NoError(t, p.Create("b", small))
@@ -124,11 +100,11 @@ func TestTrimInTheBackground(t *testing.T) {
 		require.NoError(t, p.Delete("a"))
 		require.NoError(t, block.WriteAt(b, fill(1, 512), small-512))
 		require.NoError(t, block.Sync(b))
-		require.Less(t, below.discards.Load(), int64(extents/5))
+		require.Less(t, below.Count(block.Discard).Requests, uint64(extents/5))
 		all, free := p.Space()
 		require.EqualValues(t, (extents+1)*minExtent, all-free)
 		p.trimmed()
-		require.EqualValues(t, extents, below.discards.Load())
+		require.EqualValues(t, extents, below.Count(block.Discard).Requests)
 	})
 }
 

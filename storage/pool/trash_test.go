@@ -149,27 +149,14 @@ func TestCopiesForTheTrashGiveWay(t *testing.T) {
 	require.Equal(t, append(fill(1, int(last-minExtent)), fill(2, 2*minExtent)...), read(t, p)["a"])
 }
 
-// stalling holds back the reads of a disk until it is released.
-type stalling struct {
-	block.Disk
-	release chan struct{}
-}
-
-func (s *stalling) Submit(queue int, batch []*block.Request) {
-	if s.release != nil && batch[0].Op == block.Read {
-		<-s.release
-	}
-	s.Disk.Submit(queue, batch)
-}
-
 // TestAnotherGuestsCopyGivesWay: one guest has the last free extent for a copy that only the
 // trash made necessary, when another guest needs one.
 func TestAnotherGuestsCopyGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		below := &stalling{Disk: ram.NewBytes(make([]byte, small), false)}
+		below := &faulty.Injector{Disk: ram.NewBytes(make([]byte, small), false)}
 		p, _ := almostFull(t, below)
 		require.NoError(t, p.Create("b", minExtent))
-		below.release = make(chan struct{})
+		below.Hold(faulty.Reads)
 		var guests sync.WaitGroup
 		for _, name := range []string{"a", "b"} {
 			d := use(t, p, name)
@@ -177,7 +164,7 @@ func TestAnotherGuestsCopyGivesWay(t *testing.T) {
 			guests.Go(func() { assert.NoError(t, block.WriteAt(d, fill(2, 512), 0)) })
 			synctest.Wait()
 		}
-		close(below.release)
+		below.Release()
 		guests.Wait()
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/ram"
 )
 
@@ -28,38 +29,24 @@ func journaled(t *testing.T) (data []byte, j journal, extents uint64) {
 	return data, p.commits.journal, count
 }
 
-// unreadable is a disk whose reads fail as it is told, and which only counts writes.
-type unreadable struct {
-	block.Disk
-	fails  func(*block.Request) bool
-	writes int
-}
-
-func (u *unreadable) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		switch {
-		case r.Op != block.Read:
-			u.writes++
-			r.Finish(nil, false)
-		case u.fails(r):
-			r.Finish(block.ErrMedium, false)
-		default:
-			u.Disk.Submit(queue, []*block.Request{r})
-		}
-	}
-}
-
 // openFailing requires that Open finds all extents, or reports the read error and writes
 // nothing. It tells which.
 func openFailing(t *testing.T, data []byte, extents uint64, fails func(*block.Request) bool) (opened bool) {
 	t.Helper()
-	d := &unreadable{Disk: ram.NewBytes(data, true), fails: fails}
+	writes := 0
+	d := &faulty.Injector{Disk: ram.NewBytes(data, true), Before: func(r *block.Request) error {
+		if r.Op != block.Read {
+			writes++
+			return faulty.ErrSkip
+		}
+		return map[bool]error{true: block.ErrMedium}[fails(r)]
+	}}
 	p, err := Open(d)
 	if err != nil {
 		require.ErrorIs(t, err, block.ErrMedium)
 		require.NotErrorIs(t, err, ErrDamaged)
 		require.NotErrorIs(t, err, ErrNoPool)
-		require.Zero(t, d.writes)
+		require.Zero(t, writes)
 		return false
 	}
 	require.Len(t, p.Volumes(), 1)

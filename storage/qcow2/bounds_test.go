@@ -3,7 +3,6 @@ package qcow2
 import (
 	"encoding/binary"
 	"runtime"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -48,18 +47,8 @@ func TestFailedReleaseIsMadeUp(t *testing.T) {
 
 // counted is a disk that counts what is read. Behind length it has a hole.
 type counted struct {
-	block.Disk
+	faulty.Injector
 	length uint64
-	read   atomic.Uint64
-}
-
-func (c *counted) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		if r.Op == block.Read {
-			c.read.Add(r.Length)
-		}
-	}
-	c.Disk.Submit(queue, batch)
 }
 
 func (c *counted) NextData(at uint64) (start, length uint64) {
@@ -81,14 +70,14 @@ func TestRecountReadsNoMoreThanTheFile(t *testing.T) {
 		for i := range uint64(tables) {
 			binary.BigEndian.PutUint64(data[h.L1Offset+8*i:], length-cluster+i*step)
 		}
-		d := &counted{Disk: ram.NewBytes(data, false), length: length}
+		d := &counted{Injector: faulty.Injector{Disk: ram.NewBytes(data, false)}, length: length}
 		if _, err = Open(d, Options{}); step == 0 {
 			require.ErrorIs(t, err, ErrCorrupt)
 			require.ErrorContains(t, err, "twice")
 		} else {
 			require.NoError(t, err)
 		}
-		require.Less(t, d.read.Load(), uint64(length))
+		require.Less(t, d.Count(block.Read).Bytes, uint64(length))
 		if step != 0 {
 			requireSound(t, d, 0)
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -84,41 +83,6 @@ func TestUnderLoad(t *testing.T) {
 	}
 }
 
-// held is a disk that keeps some requests until they are released or aborted.
-type held struct {
-	block.Disk
-	holds    func(*block.Request) bool
-	requests chan *block.Request
-}
-
-func hold(d block.Disk, holds func(*block.Request) bool) *held {
-	return &held{d, holds, make(chan *block.Request, 100)}
-}
-
-func (d *held) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		if d.holds(r) {
-			d.requests <- r
-		} else {
-			d.Disk.Submit(queue, []*block.Request{r})
-		}
-	}
-}
-
-func (d *held) Abort(mine func(*block.Request) bool) {
-	for range len(d.requests) {
-		select {
-		case r := <-d.requests:
-			if mine(r) {
-				r.Finish(block.ErrAborted, false)
-			} else {
-				d.requests <- r
-			}
-		default:
-		}
-	}
-}
-
 func later(f func() error) chan error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
@@ -129,11 +93,13 @@ func later(f func() error) chan error {
 // TestCopyDoesNotOvertakeAWrite: the copy has read a range, and its write is slow.
 func TestCopyDoesNotOvertakeAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		to := hold(ram.NewBytes(make([]byte, maxCopy), false), func(r *block.Request) bool { return r.Op == block.Write && r.Length == maxCopy })
+		to := faulty.Hung(ram.NewBytes(make([]byte, maxCopy), false))
+		to.Hold(func(r *block.Request) bool { return r.Op == block.Write && r.Length == maxCopy })
 		h, m := start(t, ram.NewBytes(fill(1, maxCopy), false), to)
 		copied := later(func() error { return m.Copy(t.Context(), quietly) })
 		written := later(func() error { return block.WriteAt(h, fill(2, 512), 0) })
-		to.Disk.Submit(0, []*block.Request{<-to.requests})
+		require.Equal(t, 1, to.Held())
+		to.Release()
 		require.NoError(t, errors.Join(<-copied, <-written, m.Switch()))
 		require.Equal(t, []byte{2, 1}, content(t, h)[511:513])
 	})
@@ -142,7 +108,7 @@ func TestCopyDoesNotOvertakeAWrite(t *testing.T) {
 // TestHungDestination holds up a write until that is aborted, or the move canceled.
 func TestHungDestination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h, m := start(t, ram.NewBytes(fill(1, 4*mib), false), hold(ram.NewBytes(make([]byte, 4*mib), false), func(*block.Request) bool { return true }))
+		h, m := start(t, ram.NewBytes(fill(1, 4*mib), false), faulty.Hung(ram.NewBytes(make([]byte, 4*mib), false)))
 		ctx, cancel := context.WithCancel(t.Context())
 		copied := later(func() error { return m.Copy(ctx, quietly) })
 		write := func() error { return block.WriteAt(h, fill(2, 512), 3*mib) }
@@ -160,25 +126,20 @@ func TestHungDestination(t *testing.T) {
 }
 
 func TestFailingDestination(t *testing.T) {
-	var broken atomic.Bool
+	var to *faulty.Injector
 	begin := func() (*block.Handle, *Move) {
-		broken.Store(false)
-		return start(t, ram.NewBytes(fill(1, mib), false), faulty.New(make([]byte, mib), faulty.Options{Fail: func(*block.Request) error {
-			if broken.Load() {
-				return block.ErrMedium
-			}
-			return nil
-		}}))
+		to = &faulty.Injector{Disk: faulty.New(make([]byte, mib), faulty.Options{})}
+		return start(t, ram.NewBytes(fill(1, mib), false), to)
 	}
 	h, m := begin()
-	broken.Store(true)
+	to.Fail(block.ErrMedium)
 	require.NoError(t, block.WriteAt(h, fill(2, 512), 0), "only the source counts")
-	broken.Store(false)
+	to.Fail(nil)
 	require.ErrorIs(t, m.Copy(t.Context(), quietly), block.ErrMedium)
 
 	h, m = begin()
 	require.NoError(t, m.Copy(t.Context(), quietly))
-	broken.Store(true)
+	to.Fail(block.ErrMedium)
 	require.ErrorIs(t, block.WriteAt(h, fill(2, 512), 0), block.ErrMedium, "both count")
 	require.NoError(t, m.Cancel())
 	require.NoError(t, block.WriteAt(h, fill(2, 512), 0))
@@ -219,7 +180,7 @@ func TestHolesStayAndOldDataGoes(t *testing.T) {
 func TestCloseEndsTheMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, to := volume(t, mib)
-		h, m := start(t, hold(ram.NewBytes(fill(1, mib), false), func(*block.Request) bool { return true }), to)
+		h, m := start(t, faulty.Hung(ram.NewBytes(fill(1, mib), false)), to)
 		copied := later(func() error { return m.Copy(t.Context(), quietly) })
 		require.NoError(t, h.Close())
 		require.False(t, p.Volumes()[0].InUse)

@@ -3,7 +3,6 @@ package swap
 import (
 	"bytes"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"ringo/memory"
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/ram"
 )
 
@@ -19,44 +19,21 @@ const mib = 1 << 20
 
 // disk can fail requests, and hold them back.
 type disk struct {
-	block.Disk
+	faulty.Injector
 	data []byte
-
-	mu   sync.Mutex
-	fail error
-	hold bool
-	held []*block.Request
 }
 
 func newDisk(size int) *disk {
 	data := make([]byte, size)
-	return &disk{Disk: ram.NewBytes(data, false), data: data}
-}
-
-func (d *disk) Submit(_ int, batch []*block.Request) {
-	d.mu.Lock()
-	fail, hold := d.fail, d.hold
-	if hold {
-		d.held = append(d.held, batch...)
-	}
-	d.mu.Unlock()
-	switch {
-	case hold:
-	case fail != nil:
-		for _, r := range batch {
-			r.Finish(fail, false)
-		}
-	default:
-		d.Disk.Submit(0, batch)
-	}
+	return &disk{Injector: faulty.Injector{Disk: ram.NewBytes(data, false)}, data: data}
 }
 
 func (d *disk) set(fail error, hold bool) {
-	d.mu.Lock()
-	held := d.held
-	d.fail, d.hold, d.held = fail, hold, nil
-	d.mu.Unlock()
-	d.Submit(0, held)
+	if d.Fail(fail); hold {
+		d.Hold(faulty.All)
+	} else {
+		d.Release()
+	}
 	synctest.Wait()
 }
 

@@ -20,24 +20,9 @@ import (
 
 var update = flag.Bool("update", false, "write the golden file of the current version")
 
-// recorder is a disk that notes what was written, and in which order.
-type recorder struct {
-	*ram.Bytes
-	writes []written
-}
-
 type written struct {
 	at   uint64
 	data []byte
-}
-
-func (r *recorder) Submit(queue int, batch []*block.Request) {
-	for _, q := range batch {
-		if q.Op == block.Write {
-			r.writes = append(r.writes, written{q.Offset, bytes.Join(q.Pieces, nil)})
-		}
-	}
-	r.Bytes.Submit(queue, batch)
 }
 
 func entry(index uint64, text string) *raftpb.Entry {
@@ -116,17 +101,23 @@ func TestCuts(t *testing.T) {
 	for j.at+5*blockSize < j.halfSize() {
 		require.NoError(t, j.Append(&core.Write{ID: 1}))
 	}
-	disk := &recorder{Bytes: ram.NewBytes(bytes.Clone(data), false)}
+	var writes []written
+	disk := &faulty.Injector{Disk: ram.NewBytes(bytes.Clone(data), false), Before: func(r *block.Request) error {
+		if r.Op == block.Write {
+			writes = append(writes, written{r.Offset, bytes.Join(r.Pieces, nil)})
+		}
+		return nil
+	}}
 	j, err = Open(disk)
 	require.NoError(t, err)
 	now := bytes.Clone(data)
 	turned, cuts := j.generation, 0
 	for _, w := range life() {
 		before := text(j.Stored())
-		disk.writes = nil
+		writes = nil
 		require.NoError(t, j.Append(w))
 		after := text(j.Stored())
-		for _, write := range disk.writes {
+		for _, write := range writes {
 			place := now[write.at : write.at+uint64(len(write.data))]
 			old := bytes.Clone(place)
 			for n := range write.data {

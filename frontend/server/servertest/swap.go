@@ -2,23 +2,17 @@ package servertest
 
 import (
 	"fmt"
-	"slices"
-	"sync"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/node"
 	"ringo/node/storage/hostdisk"
-	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/ram"
 )
 
 // Swap stands for the swap disks of an installation.
-type Swap struct {
-	mu      sync.Mutex // guards what follows
-	holding bool
-	held    []func()
-}
+type Swap struct{ disks []*faulty.Injector }
 
 // WithSwap returns the nodes that are added so much memory for VMs, and a swap disk. With evict, they
 // evict pages at random although they are not short of memory.
@@ -30,7 +24,9 @@ func (i *Installation) WithSwap(memory, swap uint64, evict bool) *Swap {
 		require.NoError(i.t, err)
 		i.t.Cleanup(func() { require.NoError(i.t, d.Close()) })
 		h.Memory, h.RandomEviction = memory, evict
-		h.Disks = append(h.Disks, hostdisk.Disk{Name: "sdb", Driver: "ram", Disk: swapDisk{d, s}})
+		disk := &faulty.Injector{Disk: d}
+		s.disks = append(s.disks, disk)
+		h.Disks = append(h.Disks, hostdisk.Disk{Name: "sdb", Driver: "ram", Disk: disk})
 	}
 	return s
 }
@@ -42,34 +38,12 @@ func DynamicVM(name string) string {
 
 // Hold keeps all requests back until release is called.
 func (s *Swap) Hold() (release func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.holding = true
+	for _, d := range s.disks {
+		d.Hold(faulty.All)
+	}
 	return func() {
-		s.mu.Lock()
-		held := s.held
-		s.holding, s.held = false, nil
-		s.mu.Unlock()
-		for _, submit := range held {
-			submit()
+		for _, d := range s.disks {
+			d.Release()
 		}
-	}
-}
-
-type swapDisk struct {
-	block.Disk
-	swap *Swap
-}
-
-func (d swapDisk) Submit(queue int, batch []*block.Request) {
-	d.swap.mu.Lock()
-	holding := d.swap.holding
-	if holding {
-		batch := slices.Clone(batch)
-		d.swap.held = append(d.swap.held, func() { d.Disk.Submit(queue, batch) })
-	}
-	d.swap.mu.Unlock()
-	if !holding {
-		d.Disk.Submit(queue, batch)
 	}
 }

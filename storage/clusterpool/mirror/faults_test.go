@@ -8,9 +8,11 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 )
 
 // bench is a mirror whose legs ask a function about each request.
@@ -20,39 +22,23 @@ type bench struct {
 	a, b     *copyOf
 	near     *copyOf
 	keepLegs bool // Drop refuses, as without a quorum
+	disks    []*faulty.Injector
 
 	mu    sync.Mutex
 	fault func(l *copyOf, bitmap bool, r *block.Request) error
-	held  []func()
 }
 
-// errHold keeps a request until release.
-var errHold = errors.New("held")
-
-type benchDisk struct {
-	block.Disk
-	bench  *bench
-	leg    *copyOf
-	bitmap bool
-}
-
-func (d benchDisk) Submit(queue int, batch []*block.Request) {
-	for _, r := range batch {
-		submit := func() { d.Disk.Submit(queue, []*block.Request{r}) }
-		var err error
-		d.bench.mu.Lock()
-		if d.bench.fault != nil {
-			if err = d.bench.fault(d.leg, d.bitmap, r); err == errHold {
-				d.bench.held = append(d.bench.held, submit)
-			}
+// inject returns a leg's data or bitmap, with the faults of the bench.
+func (x *bench) inject(d block.Disk, l *copyOf, bitmap bool) block.Disk {
+	x.disks = append(x.disks, &faulty.Injector{Disk: d, Before: func(r *block.Request) error {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		if x.fault == nil {
+			return nil
 		}
-		d.bench.mu.Unlock()
-		if err == nil {
-			submit()
-		} else if err != errHold {
-			r.Finish(err, false)
-		}
-	}
+		return x.fault(l, bitmap, r)
+	}})
+	return x.disks[len(x.disks)-1]
 }
 
 // onBench runs a test with leg a attached, and leg b too if it is current. Writes are marked then.
@@ -60,7 +46,7 @@ func onBench(t *testing.T, both bool, test func(*bench)) {
 	synctest.Test(t, func(t *testing.T) {
 		x := &bench{t: t, a: newCopy(), b: newCopy()}
 		for i, l := range []*copyOf{x.a, x.b} {
-			l.ID, l.Data, l.Bitmap = uint32(i+1), benchDisk{l.Data, x, l, false}, benchDisk{l.Bitmap, x, l, true}
+			l.ID, l.Data, l.Bitmap = uint32(i+1), x.inject(l.Data, l, false), x.inject(l.Bitmap, l, true)
 			l.Distance = func() int { return map[bool]int{false: 1}[l == x.near] }
 		}
 		if x.near = x.a; both {
@@ -111,10 +97,9 @@ func (x *bench) onData(leg *copyOf, op block.Op, err error) {
 
 func (x *bench) release() {
 	x.setFault(nil)
-	for _, submit := range x.held {
-		submit()
+	for _, d := range x.disks {
+		d.Release()
 	}
-	x.held = nil
 	synctest.Wait()
 }
 
@@ -201,7 +186,7 @@ func TestResyncIsWholeOrFails(t *testing.T) {
 			require.NoError(x.t, errors.Join(x.Track(), x.Prepare(size), x.write(0, 1), x.write(5*region, 2)))
 			x.Attach(&x.b.Leg, false)
 			require.EqualValues(x.t, 1, x.readBy(x.b, 0), "it gets no reads yet")
-			require.ErrorIs(x.t, x.Resync(&x.b.Leg, size, false, func(_, _ uint64) error { return errHold }), errHold)
+			require.ErrorIs(x.t, x.Resync(&x.b.Leg, size, false, func(_, _ uint64) error { return assert.AnError }), assert.AnError)
 			came := x.failNth(n)
 			err := x.Resync(&x.b.Leg, size, false, atOnce)
 			if failed = came(); err == nil {
@@ -255,7 +240,7 @@ func TestMarksOfAnyLegCountAfterACrash(t *testing.T) {
 
 func TestAbortedWriteKeepsItsMarkAndItsTurn(t *testing.T) {
 	onBench(t, true, func(x *bench) {
-		x.onData(x.b, block.Write, errHold)
+		x.onData(x.b, block.Write, faulty.ErrHold)
 		first, second, other := x.start(0, 1), x.start(0, 2), x.start(512, 3)
 		require.EqualValues(x.t, []byte{1, 3}, []byte{x.a.data[0], x.a.data[512]}, "only an overlapping write waits")
 		require.NoError(x.t, errors.Join(x.Sweep(), x.Sweep()))
@@ -310,8 +295,8 @@ func TestSectorThatACopyLeavesOutIsNeverReadFromIt(t *testing.T) {
 		require.ErrorIs(x.t, block.ReadAt(x, make([]byte, region), region), block.ErrMedium)
 		require.EqualValues(x.t, []byte{1, 1}, []byte{x.readBy(x.b, bad-512), x.readBy(x.b, bad+512)})
 		require.NoError(x.t, x.write(region, 1)) // marks the region
-		x.c.StoreBadRanges = func() error { return errHold }
-		require.ErrorIs(x.t, x.write(bad, 2), errHold)
+		x.c.StoreBadRanges = func() error { return assert.AnError }
+		require.ErrorIs(x.t, x.write(bad, 2), assert.AnError)
 		require.Equal(x.t, left, x.BadRanges())
 		x.c.StoreBadRanges = func() error { return nil }
 		require.NoError(x.t, x.write(bad, 2))

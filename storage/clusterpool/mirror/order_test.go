@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/faulty"
 )
 
 // A flush is passed on, unless all writes have had FUA.
@@ -68,7 +69,9 @@ func TestUnequalRegionIsNeitherReadNorCopied(t *testing.T) {
 
 func TestNoLegIsLeftWithoutAMark(t *testing.T) {
 	onBench(t, true, func(x *bench) {
-		x.setFault(func(l *copyOf, bitmap bool, _ *block.Request) error { return map[bool]error{true: errHold}[bitmap] })
+		x.setFault(func(l *copyOf, bitmap bool, _ *block.Request) error {
+			return map[bool]error{true: faulty.ErrHold}[bitmap]
+		})
 		first, second := x.start(0, 1), x.start(region, 1) // the second mark comes while the page is written
 		x.release()
 		require.NoError(x.t, errors.Join(<-first, <-second))
@@ -90,7 +93,7 @@ func TestNoLegIsLeftWithoutAMark(t *testing.T) {
 // The leg would write to memory that the guest has got back.
 func TestAbortedReadEndsOnlyWhenItsLegHasAnswered(t *testing.T) {
 	onBench(t, true, func(x *bench) {
-		x.onData(x.a, block.Read, errHold)
+		x.onData(x.a, block.Read, faulty.ErrHold)
 		done := make(chan error, 1)
 		go func() { done <- block.ReadAt(x, make([]byte, 512), 0) }()
 		synctest.Wait()
@@ -112,9 +115,9 @@ func TestWriteThatIsAbortedAtOnceSendsNothing(t *testing.T) {
 		j := &job{mirror: x.Mirror, op: block.Write, length: 512} // its request was given back
 		x.active = append(x.active, j)
 		x.locks.add(&j.lock, 0, 512)
-		x.onData(x.a, block.Write, errHold)
+		x.onData(x.a, block.Write, faulty.ErrHold)
 		require.True(x.t, j.writeAtOnce())
-		require.Empty(x.t, x.held)
+		require.Zero(x.t, x.a.Data.(*faulty.Injector).Held())
 	})
 }
 
