@@ -9,13 +9,14 @@ import (
 
 	"ringo/hv"
 	"ringo/node/errdefs"
+	"ringo/node/nodetest"
 )
 
 // TestAmend: a VM of the cluster gets its new definition when it starts the next time, by
 // itself too, and is not free of its lease then.
 func TestAmend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := pooled(t, "node: {name: n}\npools: [{name: main, device: sda}]\nvms: [{name: own, memory: 8M, kernel: talk}]\n")
+		n := nodetest.WithPool(t, "node: {name: n}\npools: [{name: main, device: sda}]\nvms: [{name: own, memory: 8M, kernel: talk}]\n")
 		const text = "name: web\nmemory: 8M\nkernel: talk\non-poweroff: restart\n"
 		v, err := n.HA.Add("web", []byte(text), 0, nil, func(error) {})
 		require.NoError(t, err)

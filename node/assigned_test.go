@@ -5,12 +5,14 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/node/nodetest"
 )
 
 func TestDiskOfAStoppedVMIsListedAsItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRack(t)
-		require.NoError(t, r.boot("vms: [{name: web, memory: 8M, kernel: talk, disks: [{device: serial-b}]}]", newDisk("a"), newDisk("b")))
+		r := nodetest.NewRack(t)
+		require.NoError(t, r.Boot("vms: [{name: web, memory: 8M, kernel: talk, disks: [{device: serial-b}]}]", nodetest.NewDisk("a"), nodetest.NewDisk("b")))
 		all := r.Devices()
 		require.Equal(t, []string{"", "VM web"}, []string{all[0].User, all[1].User})
 	})

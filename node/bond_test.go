@@ -3,7 +3,6 @@ package node_test
 import (
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,39 +18,6 @@ import (
 	"ringo/node/nodetest"
 )
 
-// patch is a NIC whose cable can be pulled, or lose all frames while it has a link.
-type patch struct {
-	ether.Link
-	mtu         int
-	down, lossy atomic.Bool
-	changed     func()
-}
-
-func (p *patch) Up() bool                 { return !p.down.Load() }
-func (p *patch) OnChange(f func())        { p.changed = f }
-func (p *patch) Features() ether.Features { return ether.Features{MTU: p.mtu} }
-
-func (p *patch) Send(batch []ether.Frame) int {
-	if p.down.Load() || p.lossy.Load() {
-		return len(batch)
-	}
-	return p.Link.Send(batch)
-}
-
-func (p *patch) pull(out bool) {
-	p.down.Store(out)
-	p.changed()
-}
-
-// patches returns the ends of two cables.
-func patches() (here, there [2]*patch) {
-	for i := range here {
-		a, b := nettest.Cable()
-		here[i], there[i] = &patch{Link: a, mtu: 1500}, &patch{Link: b, mtu: 1500}
-	}
-	return here, there
-}
-
 // bonded is a node with a network on two NICs, and a port there.
 type bonded struct {
 	*node.Node
@@ -61,7 +27,7 @@ type bonded struct {
 	got  nettest.Sink
 }
 
-func newBonded(t *testing.T, id byte, nics [2]*patch, keys string) *bonded {
+func newBonded(t *testing.T, id byte, nics [2]*nodetest.Patch, keys string) *bonded {
 	m := nodetest.NewMachine(t, 64<<20)
 	for i, p := range nics {
 		m.Host.NICs = append(m.Host.NICs, network.NIC{Name: fmt.Sprint("eth", i), MAC: ether.MAC{2, 0, 0, 0, id, byte(i)}, Link: p})
@@ -109,7 +75,7 @@ func (b *bonded) logged(text string) (n int) {
 
 func TestBondOfLACP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, there := patches()
+		here, there := nodetest.Patches()
 		a, b := newBonded(t, 1, here, "bond: lacp, lacp-rate: fast"), newBonded(t, 2, there, "bond: lacp")
 		a.after(time.Second, "negotiating negotiating")
 		require.Zero(t, a.reaches(b))
@@ -121,18 +87,18 @@ func TestBondOfLACP(t *testing.T) {
 			require.EqualValues(t, i+1, m.Partner.Port)
 		}
 
-		here[0].pull(true)
+		here[0].Pull(true)
 		require.Equal(t, 32, a.reaches(b), "at once")
 		a.after(15*time.Second, "down active", "does not use eth0: it has no link")
-		here[0].pull(false)
+		here[0].Pull(false)
 		a.after(10*time.Second, "active active")
 		require.Equal(t, 1, a.logged("its uplinks are in order again"))
 
-		there[1].lossy.Store(true)
+		there[1].Lossy.Store(true)
 		a.after(15*time.Second, "active no-partner", "does not use eth1: it has a link, but no LACPDUs arrive")
 		b.after(0, "active negotiating", "does not use eth1: the switch has not taken it")
 		require.Equal(t, []int{32, 32}, []int{a.reaches(b), b.reaches(a)})
-		there[1].lossy.Store(false)
+		there[1].Lossy.Store(false)
 		a.after(10*time.Second, "active active")
 
 		require.NoError(t, b.VMs.ShutDown(t.Context()))
@@ -143,7 +109,7 @@ func TestBondOfLACP(t *testing.T) {
 // One end is set to LACP, and the other is not.
 func TestBondFallsBackAndWarns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, there := patches()
+		here, there := nodetest.Patches()
 		a, b := newBonded(t, 1, here, "bond: lacp"), newBonded(t, 2, there, "mtu: 1500")
 		a.after(3*time.Second, "active no-partner")
 		require.Equal(t, []int{32, 32}, []int{a.reaches(b), b.reaches(a)})
@@ -156,19 +122,19 @@ func TestBondFallsBackAndWarns(t *testing.T) {
 
 func TestBondLeavesOutASmallMTU(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, there := patches()
-		here[1].mtu = 9000
-		here[0].down.Store(true) // or the partner might choose it, and the node would follow
+		here, there := nodetest.Patches()
+		here[1].MTU = 9000
+		here[0].Down.Store(true) // or the partner might choose it, and the node would follow
 		a, _ := newBonded(t, 1, here, "bond: lacp, mtu: 9000"), newBonded(t, 2, there, "bond: lacp")
 		time.Sleep(5 * time.Second)
-		here[0].pull(false)
+		here[0].Pull(false)
 		a.after(time.Minute, "standby active", "does not use eth0: its MTU of 1500 is less than the network's")
 	})
 }
 
 func TestStaticPortChannel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, there := patches()
+		here, there := nodetest.Patches()
 		announced := &nettest.Sink{Takes: nettest.All}
 		there[0].Connect(announced)
 		a := newBonded(t, 1, here, "bond: active-backup")

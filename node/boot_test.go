@@ -43,11 +43,11 @@ vms:
 		for _, v := range vms[:2] {
 			require.NoError(t, v.Start())
 			synctest.Wait()
-			require.Equal(t, "ready\r\n", text(v))
+			require.Equal(t, "ready\r\n", nodetest.Output(v))
 		}
 		require.NoError(t, vms[0].Reset())
 		synctest.Wait()
-		require.Equal(t, "ready\r\nready\r\n", text(vms[0]))
+		require.Equal(t, "ready\r\nready\r\n", nodetest.Output(vms[0]))
 
 		open, err := p.Use()
 		require.NoError(t, err)
@@ -61,7 +61,7 @@ vms:
 // TestMoveAwayFromTheKernel: the other node needs a volume of that name too.
 func TestMoveAwayFromTheKernel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first := pooled(t, `
+		first := nodetest.WithPool(t, `
 node: {state: sdb}
 pools: [{name: main, device: sda}]
 vms:
@@ -69,21 +69,21 @@ vms:
   - {name: other, memory: 8M, kernel: talk}
 `)
 		importKernel(t, first)
-		second := pooled(t, taker)
+		second := nodetest.WithPool(t, nodetest.Destination)
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
 		var o migrate.PrecheckError
-		err := first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{})
+		err := first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
 		require.ErrorContains(t, err, "ringoctl volume upload FILE main/talk")
 		importKernel(t, second)
-		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{}))
+		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{}))
 		w, err := second.VMs.Find("web")
 		require.NoError(t, err)
 		require.NoError(t, w.Reset())
 		synctest.Wait()
-		require.Equal(t, "ready\r\n", text(w))
+		require.Equal(t, "ready\r\n", nodetest.Output(w))
 	})
 }
 

@@ -6,13 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/node/nodetest"
 	"ringo/node/storage"
 	"ringo/storage/iscsi/memtarget"
 )
 
 // A LUN is opened once for all CD drives, and is free when the last one gives it up.
 func TestLUNInCDDrives(t *testing.T) {
-	_, n := load(t, 128*mib, withSAN+`
+	_, n := nodetest.Load(t, 128*mib, withSAN+`
   - {name: one, machine: ringo-3, memory: 8M, kernel: talk, cdroms: [{san: array/1}]}
   - {name: two, machine: ringo-3, memory: 8M, kernel: talk, cdroms: [{}]}
 `)

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,32 +9,18 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/bundle"
-	"ringo/network/ether"
-	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/network"
 	"ringo/node/nodetest"
-	"ringo/node/rollback"
 	"ringo/node/store"
 	"ringo/storage/block"
 	"ringo/storage/iscsi"
 	"ringo/storage/iscsi/memtarget"
 )
 
-// replace changes a part of a node's ringo.yaml; parts are pairs of old and new texts.
-func replace(t *testing.T, n *node.Node, parts ...string) error {
-	t.Helper()
-	text, _, err := n.Config.Text()
-	require.NoError(t, err)
-	next := strings.NewReplacer(parts...).Replace(string(text))
-	require.NotEqual(t, string(text), next)
-	return n.Editor.Apply([]byte(next), store.Any)
-}
-
 func TestBondChangesUnderItsPorts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		here, there := patches()
+		here, there := nodetest.Patches()
 		a, b := newBonded(t, 1, here, "mtu: 1500"), newBonded(t, 2, there, "mtu: 1500")
 		states := func() (all []network.MemberState) {
 			for _, m := range a.Networks.List()[0].Bond().Members {
@@ -44,20 +29,20 @@ func TestBondChangesUnderItsPorts(t *testing.T) {
 			return all
 		}
 		require.Equal(t, 32, a.reaches(b))
-		require.NoError(t, replace(t, a.Node, "eth0, eth1", "eth1"))
+		require.NoError(t, nodetest.Replace(t, a.Node, "eth0, eth1", "eth1"))
 		require.Zero(t, a.reaches(b), "the other end listens on eth0")
-		require.NoError(t, replace(t, b.Node, "eth0, eth1", "eth1, eth0"))
+		require.NoError(t, nodetest.Replace(t, b.Node, "eth0, eth1", "eth1, eth0"))
 		require.Equal(t, 32, a.reaches(b))
 
-		require.NoError(t, replace(t, a.Node, "[eth1]", "[eth0, eth1], bond: lacp"))
-		require.NoError(t, replace(t, b.Node, "mtu", "bond: lacp, mtu"))
+		require.NoError(t, nodetest.Replace(t, a.Node, "[eth1]", "[eth0, eth1], bond: lacp"))
+		require.NoError(t, nodetest.Replace(t, b.Node, "mtu", "bond: lacp, mtu"))
 		time.Sleep(10 * time.Second)
 		require.Equal(t, []network.MemberState{network.Active, network.Active}, states())
-		require.NoError(t, replace(t, a.Node, "mtu: 1500", "mtu: 1400, bond-hash: layer2"))
+		require.NoError(t, nodetest.Replace(t, a.Node, "mtu: 1500", "mtu: 1400, bond-hash: layer2"))
 		require.Equal(t, 32, a.reaches(b), "LACP goes on")
 		require.Equal(t, 1400, a.port.Features().MTU)
 
-		require.NoError(t, replace(t, a.Node, "[{name: lan, uplinks: [eth0, eth1]", "[{name: wan, uplinks: [eth0]}, {name: lan, uplinks: [eth1]"))
+		require.NoError(t, nodetest.Replace(t, a.Node, "[{name: lan, uplinks: [eth0, eth1]", "[{name: wan, uplinks: [eth0]}, {name: lan, uplinks: [eth1]"))
 		require.Equal(t, []string{"eth0"}, a.Networks.List()[0].Uplinks)
 	})
 }
@@ -78,7 +63,7 @@ func TestWhatIsInUseStays(t *testing.T) {
 		require.NoError(t, web.Start())
 		require.ErrorContains(t, n.Editor.Apply([]byte(pools+bare), store.Any), "network lan is in use by web")
 		require.ErrorContains(t, n.Editor.Apply([]byte(networks+bare), store.Any), "data (VM web)")
-		require.ErrorIs(t, replace(t, n, "sda", "sdb"), errdefs.ErrInUse)
+		require.ErrorIs(t, nodetest.Replace(t, n, "sda", "sdb"), errdefs.ErrInUse)
 
 		require.NoError(t, web.Stop())
 		require.NoError(t, n.Editor.Apply([]byte("pools: [{name: renamed, device: sda}]\n"+bare), store.Any))
@@ -94,7 +79,7 @@ func TestWhatIsInUseStays(t *testing.T) {
 }
 
 func TestOpenLUNFollowsItsSAN(t *testing.T) {
-	_, n := load(t, 64*mib, withSAN)
+	_, n := nodetest.Load(t, 64*mib, withSAN)
 	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)}
 	join(t, n, target)
 	require.NoError(t, n.VMs.List()[0].Start())
@@ -105,48 +90,20 @@ func TestOpenLUNFollowsItsSAN(t *testing.T) {
 			assert.True(t, want(now), now)
 		}, 20*time.Second, 10*time.Millisecond)
 	}
-	require.ErrorContains(t, replace(t, n, "example:disks", "example:other"), "in use by VM web (array/1)")
-	require.ErrorContains(t, replace(t, n, "[storage, guests]", "[guests]"), "role storage is in use by VM web")
-	require.ErrorContains(t, replace(t, n, "10.0.0.1/24", "10.0.1.1/24"), "subnet of the SAN's portals is in use by VM web")
+	require.ErrorContains(t, nodetest.Replace(t, n, "example:disks", "example:other"), "in use by VM web (array/1)")
+	require.ErrorContains(t, nodetest.Replace(t, n, "[storage, guests]", "[guests]"), "role storage is in use by VM web")
+	require.ErrorContains(t, nodetest.Replace(t, n, "10.0.0.1/24", "10.0.1.1/24"), "subnet of the SAN's portals is in use by VM web")
 
-	require.NoError(t, replace(t, n, "portals: 10.0.0.2", "portals: [10.0.0.2, '10.0.0.2:1']", "10.0.0.1/24", "10.0.0.1/24, gateway: 10.0.0.254"))
+	require.NoError(t, nodetest.Replace(t, n, "portals: 10.0.0.2", "portals: [10.0.0.2, '10.0.0.2:1']", "10.0.0.1/24", "10.0.0.1/24, gateway: 10.0.0.254"))
 	paths(func(p []block.Path) bool { return len(p) == 2 && p[1].Why != "" })
 	require.Equal(t, 1, target.Logins(), "the connection has outlived the change of its network")
-	require.NoError(t, replace(t, n, "[10.0.0.2, '10.0.0.2:1']", "10.0.0.2", "(hidden)", "a wrong secret"))
+	require.NoError(t, nodetest.Replace(t, n, "[10.0.0.2, '10.0.0.2:1']", "10.0.0.2", "(hidden)", "a wrong secret"))
 	paths(func(p []block.Path) bool { return len(p) == 1 })
 	target.Drop()
 	paths(func(p []block.Path) bool {
 		return strings.Contains(p[0].Why, iscsi.ErrAuth.Error())
 	})
-	require.NoError(t, replace(t, n, "(hidden)", "nobody sees this"))
+	require.NoError(t, nodetest.Replace(t, n, "(hidden)", "nobody sees this"))
 	paths(func(p []block.Path) bool { return p[0].State == "active" })
-	require.NoError(t, n.VMs.List()[0].Stop())
-}
-
-// TestRollbackKeepsTheSwitchOfAVM: a VM comes with a network that takes the management uplink.
-func TestRollbackKeepsTheSwitchOfAVM(t *testing.T) {
-	t.Parallel()
-	here, _ := patches()
-	m := nodetest.NewMachine(t, 64*mib)
-	m.Host.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 0, 0, 0, 0, 1}, Link: here[0]}, {Name: "eth1", MAC: ether.MAC{2, 0, 0, 0, 0, 2}, Link: here[1]}}
-	n, err := m.NewNode(t, "vms: [{name: web, memory: 8M, kernel: talk}]\nnetworks: [{name: lan, uplinks: [eth0, eth1], addresses: 10.0.0.1/24}]")
-	require.NoError(t, err)
-	n.Rollback.SetTimes(rollback.Times{Delay: time.Second, Limit: 300 * time.Millisecond})
-	l, err := n.Networks.Listen(bundle.RoleManagement, 443)
-	require.NoError(t, err)
-	defer l.Close()
-	require.NoError(t, replace(t, n, "talk", "talk, nics: [{network: dmz}]",
-		"{name: lan, uplinks: [eth0, eth1]", "{name: dmz, uplinks: [eth0]}, {name: idle}, {name: lan, uplinks: [eth1]"))
-	n.Rollback.Reached() // too early to count
-	require.ErrorIs(t, replace(t, n, "idle", "other"), errdefs.ErrInUse)
-	require.NoError(t, n.VMs.List()[0].Start())
-	require.Eventually(t, func() bool { return len(n.Config.Bundle().Networks) == 2 }, time.Minute, 10*time.Millisecond)
-	require.Equal(t, rollback.RolledBack, n.Rollback.Status().State)
-	plugged := map[string][]string{}
-	for _, w := range n.Networks.List() {
-		plugged[w.Name] = slices.Concat(w.Uplinks, w.Users())
-	}
-	require.Equal(t, map[string][]string{"lan": {"eth0", "eth1"}, "dmz": {"web"}}, plugged)
-	require.Equal(t, bundle.Network{Name: "dmz", MTU: 1500}, n.Config.Bundle().Networks[1])
 	require.NoError(t, n.VMs.List()[0].Stop())
 }

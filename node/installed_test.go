@@ -29,11 +29,11 @@ vms:
 		v, _ := n.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		require.Equal(t, "ready\r\n", text(v))
-		require.Contains(t, logged(n), `info VM web: device sda boots "The one": "/boot/talk" of the whole disk`)
+		require.Equal(t, "ready\r\n", nodetest.Output(v))
+		require.Contains(t, nodetest.Logged(n), `info VM web: device sda boots "The one": "/boot/talk" of the whole disk`)
 		v.Terminal().Type([]byte("R"))
 		synctest.Wait()
-		require.Equal(t, "ready\r\nready\r\n", text(v))
+		require.Equal(t, "ready\r\nready\r\n", nodetest.Output(v))
 		m.Write(t, second, 0)
 		v.Terminal().Type([]byte("R"))
 		synctest.Wait()
@@ -53,11 +53,11 @@ vms:
 func TestInstalledMovesAndReverts(t *testing.T) {
 	disk := nodetest.Installed(t, "talk")
 	synctest.Test(t, func(t *testing.T) {
-		first, second := pooled(t, `
+		first, second := nodetest.WithPool(t, `
 node: {name: first, state: sdb}
 pools: [{name: main, device: sda}]
 vms: [{name: web, memory: 8M, disks: [{volume: main/web}]}]
-`), pooled(t, `
+`), nodetest.WithPool(t, `
 node: {name: second, state: sdb}
 pools: [{name: main, device: sda}]
 vms: [{name: own, memory: 8M, kernel: talk}]
@@ -73,21 +73,21 @@ vms: [{name: own, memory: 8M, kernel: talk}]
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		require.NoError(t, take(t, first, "web", "early", false))
+		require.NoError(t, nodetest.Take(t, first, "web", "early", false))
 		v.Terminal().Type([]byte("abc"))
 		synctest.Wait()
-		require.Equal(t, "ready\r\nabc", text(v))
-		require.NoError(t, revert(t, first, "web", "early"))
+		require.Equal(t, "ready\r\nabc", nodetest.Output(v))
+		require.NoError(t, nodetest.Revert(t, first, "web", "early"))
 		require.NoError(t, v.Reset())
 		synctest.Wait()
-		require.Contains(t, text(v), "abcready\r\n")
+		require.Contains(t, nodetest.Output(v), "abcready\r\n")
 		require.NoError(t, first.Snapshots.Delete("web", "early"))
 
-		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{}))
+		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{}))
 		w, err := second.VMs.Find("web")
 		require.NoError(t, err)
 		require.NoError(t, w.Reset())
 		synctest.Wait()
-		require.Equal(t, "ready\r\n", text(w))
+		require.Equal(t, "ready\r\n", nodetest.Output(w))
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"ringo/node"
 	"ringo/node/migration"
+	"ringo/node/nodetest"
 	"ringo/node/store"
 )
 
@@ -32,9 +33,9 @@ const twoNetworks = "node: {state: sda}\nnetworks: [{name: lan}, {name: wan}]\n"
 func TestCreatedVMsGetRandomMACs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		web := withNICs("web", "{network: lan}, {network: lan}")
-		_, other := load(t, 64*mib, twoNetworks+one)
+		_, other := nodetest.Load(t, 64*mib, twoNetworks+nodetest.OneVM)
 		require.NoError(t, other.Editor.Define("web", []byte(web), ""))
-		m, n := load(t, 64*mib, twoNetworks+one)
+		m, n := nodetest.Load(t, 64*mib, twoNetworks+nodetest.OneVM)
 		file := []byte(twoNetworks + "vms: [" + web + "]")
 		require.NoError(t, n.Editor.Apply(file, store.Any))
 		first := macs(t, n, "web")
@@ -49,7 +50,7 @@ func TestCreatedVMsGetRandomMACs(t *testing.T) {
 		require.Empty(t, changes)
 		require.NoError(t, n.Editor.Apply(file, store.Any))
 		require.NoError(t, n.Editor.Define("web", []byte(web), store.Any))
-		n, err = restart(t, m, n, twoNetworks+one)
+		n, err = nodetest.Restart(t, m, n, twoNetworks+nodetest.OneVM)
 		require.NoError(t, err)
 		require.Equal(t, first, macs(t, n, "web"))
 
@@ -62,7 +63,7 @@ func TestCreatedVMsGetRandomMACs(t *testing.T) {
 
 func TestNICsKeepTheirMACs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, twoNetworks+"vms: ["+withNICs("demo", "{network: lan}")+"]")
+		_, n := nodetest.Load(t, 64*mib, twoNetworks+"vms: ["+withNICs("demo", "{network: lan}")+"]")
 		edit := func(nics string) []string {
 			require.NoError(t, n.Editor.Define("demo", []byte(withNICs("demo", nics)), store.Any))
 			return macs(t, n, "demo")
@@ -81,17 +82,17 @@ func TestNICsKeepTheirMACs(t *testing.T) {
 // TestMACsOfANameStay: neither a migration, a revert nor the return from the cluster makes a NIC a new one.
 func TestMACsOfANameStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		from, to := pooled(t, mover, "web"), pooled(t, taker)
+		from, to := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
 		want := macs(t, from, "web")
-		require.NoError(t, take(t, from, "web", "before", true))
+		require.NoError(t, nodetest.Take(t, from, "web", "before", true))
 		require.NoError(t, from.Editor.Define("web", []byte(withNICs("web", "{network: lan, mac: '02:00:00:00:00:01'}")), store.Any))
-		require.NoError(t, revert(t, from, "web", "before"))
+		require.NoError(t, nodetest.Revert(t, from, "web", "before"))
 		require.Equal(t, want, macs(t, from, "web"))
 		require.NoError(t, from.Snapshots.Delete("web", "before"))
 
 		require.NoError(t, from.VMs.List()[0].Start())
 		synctest.Wait()
-		require.NoError(t, from.Migrations.Migrate(t.Context(), "web", lineTo(to, nil), migration.Options{To: "second"}))
+		require.NoError(t, from.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(to, nil), migration.Options{To: "second"}))
 		synctest.Wait()
 		require.Equal(t, want, macs(t, to, "web"))
 
@@ -114,7 +115,7 @@ func TestEditOfOneNIC(t *testing.T) {
 		{wan + lan, vlan, []int{1}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			_, n := load(t, 64*mib, twoNetworks+one)
+			_, n := nodetest.Load(t, 64*mib, twoNetworks+nodetest.OneVM)
 			require.NoError(t, n.Editor.Define("web", []byte(withNICs("web", c.last)), ""))
 			before := macs(t, n, "web")
 			require.NoError(t, n.Editor.Define("web", []byte(withNICs("web", c.next)), store.Any))
@@ -129,7 +130,7 @@ func TestEditOfOneNIC(t *testing.T) {
 func TestPastedName(t *testing.T) {
 	for _, name := range []string{`" web"`, "web\u00a0", "\u201cweb\u201d"} {
 		synctest.Test(t, func(t *testing.T) {
-			_, n := load(t, 64*mib, twoNetworks+one)
+			_, n := nodetest.Load(t, 64*mib, twoNetworks+nodetest.OneVM)
 			require.NoError(t, n.Editor.Apply([]byte(twoNetworks+"vms: ["+withNICs(name, "{network: lan}")+"]"), store.Any))
 			text, _, err := n.VMs.Text("web")
 			require.NoError(t, err)

@@ -27,13 +27,13 @@ networks:
 // cabledRack is a machine whose NICs change between its starts. A NIC is the last byte of its
 // MAC address. The node's TCP/IP stack does not run under synctest.
 type cabledRack struct {
-	*rack
-	kept *hostDisk
+	*nodetest.Rack
+	kept *nodetest.Disk
 	ends map[byte]ether.Link // the far ends of the cables
 }
 
 func newCabledRack(t *testing.T) *cabledRack {
-	return &cabledRack{newRack(t), newDisk("kept"), map[byte]ether.Link{}}
+	return &cabledRack{nodetest.NewRack(t), nodetest.NewDisk("kept"), map[byte]ether.Link{}}
 }
 
 // bootWith starts the node anew, and gives the NICs of each network.
@@ -44,7 +44,7 @@ func (r *cabledRack) bootWith(config string, nics ...byte) map[string][]byte {
 		c.Link, r.ends[id] = nettest.Cable()
 		r.Host.NICs = append(r.Host.NICs, c)
 	}
-	_ = r.boot(config, r.kept) // it names the uplinks that are missing
+	_ = r.Boot(config, r.kept) // it names the uplinks that are missing
 	used := map[string][]byte{}
 	for _, w := range r.Networks.List() {
 		for _, name := range w.Uplinks {
@@ -61,13 +61,13 @@ func (r *cabledRack) bootWith(config string, nics ...byte) map[string][]byte {
 // manage connects to the node's management address from the far end of a NIC's cable.
 func (r *cabledRack) manage(nic byte) error {
 	l, err := r.Networks.Listen(bundle.RoleManagement, 443)
-	require.NoError(r.t, err)
+	require.NoError(r.T, err)
 	defer l.Close()
-	m := nodetest.NewMachine(r.t, 64*mib)
+	m := nodetest.NewMachine(r.T, 64*mib)
 	m.Host.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 1, 0, 0, 0, 1}, Link: r.ends[nic]}}
-	pc, err := m.NewNode(r.t, "networks: [{name: lan, uplinks: [eth0], addresses: 10.0.0.2/24}]")
-	require.NoError(r.t, err)
-	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
+	pc, err := m.NewNode(r.T, "networks: [{name: lan, uplinks: [eth0], addresses: 10.0.0.2/24}]")
+	require.NoError(r.T, err)
+	ctx, cancel := context.WithTimeout(r.T.Context(), time.Minute)
 	defer cancel()
 	c, err := pc.Networks.Dial(ctx, bundle.RoleManagement, "tcp", "10.0.0.1:443")
 	if err == nil {
@@ -83,7 +83,7 @@ func TestNamesKeepTheirNICs(t *testing.T) {
 		require.Equal(t, both, r.bootWith(cabled, nics...))
 	}
 	require.Equal(t, map[string][]byte{"lan": {1}}, r.bootWith(cabled, 1, 3))
-	require.Contains(t, strings.Join(logged(r.Node), "\n"), "network san: eth1 was the NIC 02:00:00:00:00:02")
+	require.Contains(t, strings.Join(nodetest.Logged(r.Node), "\n"), "network san: eth1 was the NIC 02:00:00:00:00:02")
 	require.Equal(t, both, r.bootWith(cabled, 1, 2, 3), "it was only late")
 }
 

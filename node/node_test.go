@@ -19,21 +19,6 @@ import (
 
 const mib = 1 << 20
 
-// text is all that a VM has printed.
-func text(v *vm.VM) string {
-	p := make([]byte, 1<<16)
-	n, _ := v.Terminal().Read(p, 0)
-	return string(p[:n])
-}
-
-// logged is the text of the log, a line for each entry.
-func logged(n *node.Node) (lines []string) {
-	for _, e := range n.Log.Since(0) {
-		lines = append(lines, e.Level.String()+" "+e.Text)
-	}
-	return lines
-}
-
 // states are the states of all VMs in their order.
 func states(n *node.Node) (list []hv.State) {
 	for _, v := range n.VMs.List() {
@@ -42,30 +27,16 @@ func states(n *node.Node) (list []hv.State) {
 	return list
 }
 
-// load makes a node that runs all VMs of a ringo.yaml.
-func load(t *testing.T, ram uint64, config string) (*nodetest.Machine, *node.Node) {
-	t.Helper()
-	m := nodetest.NewMachine(t, ram)
-	n, err := m.NewNode(t, config)
-	require.NoError(t, err)
-	return m, n
-}
-
-const one = `
-vms:
-  - {name: demo, memory: 8M, kernel: talk, debug-exit: true}
-`
-
 func TestLife(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, one)
+		_, n := nodetest.Load(t, 64*mib, nodetest.OneVM)
 		v, err := n.VMs.Find("demo")
 		require.NoError(t, err)
 		require.Equal(t, hv.StateCreated, v.Status().State)
 
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		require.Equal(t, "ready\r\n", text(v))
+		require.Equal(t, "ready\r\n", nodetest.Output(v))
 		require.EqualValues(t, 56*mib, n.Memory.Usage().Free)
 		require.ErrorIs(t, v.Start(), hv.ErrState)
 		require.EqualValues(t, 56*mib, n.Memory.Usage().Free, "a refused start changes nothing")
@@ -73,14 +44,14 @@ func TestLife(t *testing.T) {
 		require.NoError(t, v.Pause(t.Context()))
 		v.Terminal().Type([]byte("abc"))
 		synctest.Wait()
-		require.Equal(t, "ready\r\n", text(v))
+		require.Equal(t, "ready\r\n", nodetest.Output(v))
 		require.NoError(t, v.Resume())
 		synctest.Wait()
-		require.Equal(t, "ready\r\nabc", text(v))
+		require.Equal(t, "ready\r\nabc", nodetest.Output(v))
 
 		require.NoError(t, v.Reset())
 		synctest.Wait()
-		require.Equal(t, "ready\r\nabcready\r\n", text(v))
+		require.Equal(t, "ready\r\nabcready\r\n", nodetest.Output(v))
 
 		require.NoError(t, v.Stop())
 		synctest.Wait()
@@ -95,16 +66,16 @@ func TestLife(t *testing.T) {
 
 func TestShutdownByPowerButton(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, one)
+		_, n := nodetest.Load(t, 64*mib, nodetest.OneVM)
 		v := n.VMs.List()[0]
 		require.NoError(t, v.Start())
 		synctest.Wait()
 		require.NoError(t, v.Shutdown())
 		synctest.Wait()
-		require.Equal(t, "ready\r\npower button\r\n", text(v))
+		require.Equal(t, "ready\r\npower button\r\n", nodetest.Output(v))
 		require.Equal(t, hv.CausePowerOff, v.Status().Reason.Cause)
 		require.EqualValues(t, 64*mib, n.Memory.Usage().Free)
-		require.Contains(t, logged(n), "info VM demo: powered off")
+		require.Contains(t, nodetest.Logged(n), "info VM demo: powered off")
 	})
 }
 
@@ -112,7 +83,7 @@ func TestShutdownByPowerButton(t *testing.T) {
 // longer than it has time.
 func TestShutdownWhileTheGuestBoots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: deaf}, {name: b, memory: 8M, kernel: deaf}, {name: c, memory: 8M, kernel: deaf}]")
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: deaf}, {name: b, memory: 8M, kernel: deaf}, {name: c, memory: 8M, kernel: deaf}]")
 		n.Autostart()
 		synctest.Wait()
 		listen := func(v *vm.VM) {
@@ -147,7 +118,7 @@ func TestShutdownWhileTheGuestBoots(t *testing.T) {
 
 func TestAutostartOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, `
+		_, n := nodetest.Load(t, 64*mib, `
 vms:
   - {name: last, memory: 8M, kernel: talk, start-order: 30}
   - {name: never, memory: 8M, kernel: talk, autostart: false}
@@ -163,15 +134,15 @@ vms:
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		require.Equal(t, []hv.State{hv.StateRunning, hv.StateCreated, hv.StateCreated, hv.StateRunning, hv.StateRunning}, states(n))
-		require.Len(t, logged(n), 1, "only the one that cannot start: %v", logged(n))
-		require.Contains(t, logged(n)[0], "error VM bad: ")
+		require.Len(t, nodetest.Logged(n), 1, "only the one that cannot start: %v", nodetest.Logged(n))
+		require.Contains(t, nodetest.Logged(n)[0], "error VM bad: ")
 		require.EqualValues(t, 40*mib, n.Memory.Usage().Free)
 	})
 }
 
 func TestNotEnoughMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 20*mib, `
+		_, n := nodetest.Load(t, 20*mib, `
 vms:
   - {name: a, memory: 8M, kernel: talk}
   - name: b
@@ -205,7 +176,7 @@ vms:
 		require.Equal(t, "rack7", n.Config.Node().Name)
 		require.Len(t, n.VMs.List(), 1)
 		n.Log.Warnf("not important enough")
-		require.Empty(t, logged(n))
+		require.Empty(t, nodetest.Logged(n))
 
 		_, err = n.VMs.Find("bad")
 		require.ErrorIs(t, err, errdefs.ErrNoVM)
@@ -220,7 +191,7 @@ func TestHostWithoutPowerOff(t *testing.T) {
 
 func TestPowerOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, n := load(t, 64*mib, `
+		m, n := nodetest.Load(t, 64*mib, `
 vms:
   - {name: nice, memory: 8M, kernel: talk, on-poweroff: restart}
   - {name: resting, memory: 8M, kernel: talk}
@@ -243,14 +214,14 @@ vms:
 		for i, want := range []hv.Cause{hv.CausePowerOff, hv.CausePowerOff} {
 			require.Equal(t, want, n.VMs.List()[i].Status().Reason.Cause)
 		}
-		require.Contains(t, logged(n), "warn turned off, since they did not shut down in 1m0s: deaf")
+		require.Contains(t, nodetest.Logged(n), "warn turned off, since they did not shut down in 1m0s: deaf")
 		require.ErrorIs(t, n.VMs.List()[0].Start(), errdefs.ErrClosing)
 	})
 }
 
 func TestPowerOffIsQuickAndCanBeGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, n := load(t, 64*mib, `
+		m, n := nodetest.Load(t, 64*mib, `
 vms:
   - {name: nice, memory: 8M, kernel: talk}
   - {name: deaf, memory: 8M, kernel: deaf}

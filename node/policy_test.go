@@ -9,11 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv"
+	"ringo/node/nodetest"
 )
 
 func TestCrashStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: crash, on-crash: stop}]")
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: crash, on-crash: stop}]")
 		n.Autostart()
 		synctest.Wait()
 		s := n.VMs.List()[0].Status()
@@ -22,7 +23,7 @@ func TestCrashStop(t *testing.T) {
 		require.EqualValues(t, 1, s.Ends)
 		require.True(t, s.RestartAt.IsZero())
 		require.EqualValues(t, 64*mib, n.Memory.Usage().Free)
-		log := strings.Join(logged(n), "\n")
+		log := strings.Join(nodetest.Logged(n), "\n")
 		require.Contains(t, log, "error VM a: crashed: triple fault")
 		require.Contains(t, log, "RIP 0000000000")
 	})
@@ -30,7 +31,7 @@ func TestCrashStop(t *testing.T) {
 
 func TestCrashKeep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk, on-crash: keep}]")
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk, on-crash: keep}]")
 		v := n.VMs.List()[0]
 		n.Autostart()
 		synctest.Wait()
@@ -42,7 +43,7 @@ func TestCrashKeep(t *testing.T) {
 
 		require.NoError(t, v.Start(), "which serves a new start")
 		synctest.Wait()
-		require.Equal(t, "ready\r\nready\r\n", text(v))
+		require.Equal(t, "ready\r\nready\r\n", nodetest.Output(v))
 		require.EqualValues(t, 56*mib, n.Memory.Usage().Free)
 		v.Terminal().Type([]byte("C"))
 		synctest.Wait()
@@ -53,7 +54,7 @@ func TestCrashKeep(t *testing.T) {
 
 func TestCrashRestartBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: crash, on-crash: restart}]")
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: crash, on-crash: restart}]")
 		v := n.VMs.List()[0]
 		n.Autostart()
 		synctest.Wait()
@@ -74,7 +75,7 @@ func TestCrashRestartBacksOff(t *testing.T) {
 
 func TestBackOffForgetsAfterACalmTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk, on-crash: restart}]")
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk, on-crash: restart}]")
 		v := n.VMs.List()[0]
 		n.Autostart()
 		crash := func() time.Duration {
@@ -95,7 +96,7 @@ func TestBackOffForgetsAfterACalmTime(t *testing.T) {
 
 func TestRestartWaitsForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 10*mib, `
+		_, n := nodetest.Load(t, 10*mib, `
 vms:
   - {name: a, memory: 8M, kernel: talk, on-crash: restart}
   - {name: b, memory: 8M, kernel: talk, autostart: false}
@@ -109,7 +110,7 @@ vms:
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		require.EqualValues(t, 1, a.Status().Starts)
-		require.Contains(t, strings.Join(logged(n), "\n"), "VM a needs 8 MiB, the node has 2 MiB free of 10 MiB")
+		require.Contains(t, strings.Join(nodetest.Logged(n), "\n"), "VM a needs 8 MiB, the node has 2 MiB free of 10 MiB")
 		require.NoError(t, b.Stop())
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -119,7 +120,7 @@ vms:
 
 func TestPowerOffRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk, on-poweroff: restart, debug-exit: true}]")
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk, on-poweroff: restart, debug-exit: true}]")
 		v := n.VMs.List()[0]
 		n.Autostart()
 		synctest.Wait()
@@ -148,13 +149,13 @@ func TestPowerOffRestart(t *testing.T) {
 
 func TestGuestResetIsNoEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, one)
+		_, n := nodetest.Load(t, 64*mib, nodetest.OneVM)
 		v := n.VMs.List()[0]
 		n.Autostart()
 		synctest.Wait()
 		v.Terminal().Type([]byte("R"))
 		synctest.Wait()
-		require.Equal(t, "ready\r\nready\r\n", text(v))
+		require.Equal(t, "ready\r\nready\r\n", nodetest.Output(v))
 		require.Zero(t, v.Status().Ends)
 	})
 }
@@ -164,7 +165,7 @@ func TestGuestResetIsNoEnd(t *testing.T) {
 func TestResetLoopLeavesTheLogToOthers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk}, {name: b, memory: 8M, kernel: crash}]")
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk}, {name: b, memory: 8M, kernel: crash}]")
 		n.Autostart()
 		synctest.Wait()
 		for range 1100 {
@@ -172,7 +173,7 @@ func TestResetLoopLeavesTheLogToOthers(t *testing.T) {
 			synctest.Wait()
 			time.Sleep(time.Minute) // else it has to wait for its reset
 		}
-		log := logged(n)
+		log := nodetest.Logged(n)
 		require.Len(t, log, 1024)
 		require.Contains(t, log[0], "VM b: ")
 		require.Contains(t, log[len(log)-1], "VM a: the guest asked for a reset")

@@ -10,13 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/node/health"
+	"ringo/node/nodetest"
 	"ringo/storage/block"
 )
 
 // TestPoolFills shows in problems and log, first at 85 %.
 func TestPoolFills(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := pooled(t, taker)
+		n := nodetest.WithPool(t, nodetest.Destination)
 		p, name, err := n.Pools.Volume("main/big")
 		require.NoError(t, err)
 		require.NoError(t, p.Create(name, 64*mib))
@@ -40,6 +41,6 @@ func TestPoolFills(t *testing.T) {
 		require.NoError(t, p.Delete(name))
 		time.Sleep(time.Minute)
 		require.Empty(t, n.Problems())
-		require.Regexp(t, `warn pool main: is more than 85 % full\nwarn pool main: is full: .*\ninfo pool main: has enough space again$`, strings.Join(logged(n), "\n"))
+		require.Regexp(t, `warn pool main: is more than 85 % full\nwarn pool main: is full: .*\ninfo pool main: has enough space again$`, strings.Join(nodetest.Logged(n), "\n"))
 	})
 }

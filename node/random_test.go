@@ -50,7 +50,7 @@ func TestRandomUse(t *testing.T) {
 	users.Wait()
 	require.NoError(t, n.Close())
 	require.EqualValues(t, 28*mib, n.Memory.Usage().Free)
-	for _, line := range logged(n) {
+	for _, line := range nodetest.Logged(n) {
 		require.NotContains(t, line, "Ringo", "a panic of ours")
 	}
 }
@@ -96,7 +96,7 @@ func use(r *rand.Rand, n *node.Node) error {
 func look(n *node.Node, v *vm.VM) {
 	w := v.Terminal().Watch()
 	defer w.Close()
-	text(v)
+	nodetest.Output(v)
 	v.Status()
 	v.Machine().Stats()
 	v.Machine().CPUStats()

@@ -60,7 +60,7 @@ func join(t *testing.T, n *node.Node, target *memtarget.Target) {
 }
 
 func TestSAN(t *testing.T) {
-	_, n := load(t, 64*mib, withSAN)
+	_, n := nodetest.Load(t, 64*mib, withSAN)
 	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)}
 	join(t, n, target)
 	n.Autostart()
@@ -82,12 +82,12 @@ func TestSAN(t *testing.T) {
 	require.NoError(t, db.Start())
 	require.NoError(t, db.Stop())
 
-	require.NotContains(t, strings.Join(logged(n), "\n"), "nobody sees")
+	require.NotContains(t, strings.Join(nodetest.Logged(n), "\n"), "nobody sees")
 }
 
 // TestSANNameWithCapitals reaches a target that compares its name exactly.
 func TestSANNameWithCapitals(t *testing.T) {
-	_, n := load(t, 64*mib, strings.ReplaceAll(withSAN, "example:disks", "example:Disks"))
+	_, n := nodetest.Load(t, 64*mib, strings.ReplaceAll(withSAN, "example:disks", "example:Disks"))
 	join(t, n, &memtarget.Target{Name: "iqn.2026-01.org.example:Disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)})
 	web := n.VMs.List()[0]
 	require.NoError(t, web.Start())
@@ -98,13 +98,13 @@ func TestSANNameWithCapitals(t *testing.T) {
 func TestSANComesLater(t *testing.T) {
 	t.Parallel()
 	config := strings.NewReplacer("example:disks", "example:disc", "again/1", "again/2", ", autostart: false", "").Replace(withSAN)
-	_, n := load(t, 64*mib, config)
+	_, n := nodetest.Load(t, 64*mib, config)
 	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)}
 	join(t, n, target)
 	n.Autostart()
 	web := n.VMs.List()[0]
 	require.Equal(t, hv.StateCreated, web.Status().State)
-	log := strings.Join(logged(n), "\n")
+	log := strings.Join(nodetest.Logged(n), "\n")
 	require.Contains(t, log, "vms[0].disks[0]: the SAN does not give it: LUN array/1: ")
 	require.Contains(t, log, "no target of this name")
 	require.Contains(t, log, "VM web: starts again in 1s (until its SAN is there)")
@@ -121,7 +121,7 @@ func TestSANComesLater(t *testing.T) {
 
 // TestSecretsAreHidden changes settings as somebody who does not know the secrets.
 func TestSecretsAreHidden(t *testing.T) {
-	_, n := load(t, 64*mib, withSAN)
+	_, n := nodetest.Load(t, 64*mib, withSAN)
 	text, version, err := n.Config.Text()
 	require.NoError(t, err)
 	require.NotContains(t, string(text), "nobody sees this")
@@ -161,7 +161,7 @@ func TestSANErrorOutlastsTheTimeout(t *testing.T) {
 
 // The release of the reservation finds a path that still counts as usable.
 func TestStopWhenTheArrayHasJustFailed(t *testing.T) {
-	_, n := load(t, 64*mib, withSAN)
+	_, n := nodetest.Load(t, 64*mib, withSAN)
 	target := &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: memtarget.NewUnit(mib)}
 	var silent atomic.Bool
 	target.Misbehave = func(*pdu.Header) (f memtarget.Fault) {

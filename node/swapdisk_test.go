@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/node/errdefs"
+	"ringo/node/nodetest"
 	"ringo/storage/block"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/pool"
@@ -15,9 +16,9 @@ import (
 
 func TestOpenSwapVolume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, d := newRack(t), newDisk("a")
+		r, d := nodetest.NewRack(t), nodetest.NewDisk("a")
 		require.NoError(t, pool.Create(d, 0))
-		require.NoError(t, r.boot("pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{volume: main/swap}]}]", d))
+		require.NoError(t, r.Boot("pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{volume: main/swap}]}]", d))
 		_, err := r.OpenSwap(t.Context(), bundle.Swap{Volume: "main/swap", Size: 16 * mib})
 		require.ErrorIs(t, err, block.ErrNoSpace)
 		require.ErrorContains(t, err, "node.swap: volume main/swap: ")
@@ -26,7 +27,7 @@ func TestOpenSwapVolume(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []pool.Info{{Name: "swap", Size: 4 * mib, Used: 4 * mib, InUse: true}}, r.Pools.Stores()[0].Volumes())
 		require.True(t, r.Pools.IsSwap("main/swap"))
-		require.ErrorContains(t, r.use("web", 1), "in use")
+		require.ErrorContains(t, r.Use("web", 1), "in use")
 		require.NoError(t, swap.Close())
 		require.False(t, r.Pools.IsSwap("main/swap"))
 	})
@@ -34,9 +35,9 @@ func TestOpenSwapVolume(t *testing.T) {
 
 func TestOpenSwapDevice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, old := newRack(t), newDisk("old")
+		r, old := nodetest.NewRack(t), nodetest.NewDisk("old")
 		require.NoError(t, pool.Create(old, 0))
-		require.NoError(t, r.boot(onSda, newDisk("web"), old, newDisk("free")))
+		require.NoError(t, r.Boot(onSda, nodetest.NewDisk("web"), old, nodetest.NewDisk("free")))
 		for name, want := range map[string]string{"serial-web": "VM web has serial-web in ringo.yaml", "sdb": "holds a storage pool"} {
 			_, err := r.OpenSwap(t.Context(), bundle.Swap{Device: name})
 			require.ErrorIs(t, err, errdefs.ErrInUse)
@@ -50,7 +51,7 @@ func TestOpenSwapDevice(t *testing.T) {
 }
 
 func TestOpenSwapLUN(t *testing.T) {
-	_, n := load(t, 64*mib, withSAN)
+	_, n := nodetest.Load(t, 64*mib, withSAN)
 	unit := memtarget.NewUnit(mib)
 	join(t, n, &memtarget.Target{Name: "iqn.2026-01.org.example:disks", User: "node1", Secret: "nobody sees this", Unit: unit})
 	swap, err := n.OpenSwap(t.Context(), bundle.Swap{SAN: "again/1"})

@@ -19,8 +19,8 @@ const tunable = "name: dyn\nkernel: talk\nmemory: 256M\nmemory-min: 64M\n"
 func TestMemorySettingsChangeWhileTheVMRuns(t *testing.T) {
 	for _, ha := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			r := &rack{Machine: nodetest.NewMachine(t, 200*mib), t: t}
-			require.NoError(t, r.boot("node: {state: sda, memory-unbacked: 1G}\n"+one, newDisk("state")))
+			r := &nodetest.Rack{Machine: nodetest.NewMachine(t, 200*mib), T: t}
+			require.NoError(t, r.Boot("node: {state: sda, memory-unbacked: 1G}\n"+nodetest.OneVM, nodetest.NewDisk("state")))
 			v, redefine := runTunable(t, r.Node, ha)
 			reserved := func() uint64 {
 				s, _ := v.Memory().Dynamic()
@@ -46,7 +46,7 @@ func TestMemorySettingsChangeWhileTheVMRuns(t *testing.T) {
 				require.EqualValues(t, 80*mib, reserved())
 				require.EqualValues(t, 80*mib, v.Definition().MemoryMin)
 			}
-			require.Contains(t, strings.Join(logged(r.Node), "\n"), "VM dyn: gets its new memory settings at the next start: ")
+			require.Contains(t, strings.Join(nodetest.Logged(r.Node), "\n"), "VM dyn: gets its new memory settings at the next start: ")
 		})
 	}
 }

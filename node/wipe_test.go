@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/node/errdefs"
+	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	"ringo/storage/part"
@@ -29,15 +30,15 @@ func TestWipedDiskCanBeUsed(t *testing.T) {
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r, d := newRack(t), newDisk("old")
+			r, d := nodetest.NewRack(t), nodetest.NewDisk("old")
 			require.NoError(t, fill(d))
-			require.NoError(t, r.boot(onSda, d))
-			require.ErrorContains(t, r.use("web", 1), "ringoctl disk wipe sda")
+			require.NoError(t, r.Boot(onSda, d))
+			require.ErrorContains(t, r.Use("web", 1), "ringoctl disk wipe sda")
 			require.NoError(t, r.WipeDisk("serial-old"))
-			require.NoError(t, r.use("web", 1))
+			require.NoError(t, r.Use("web", 1))
 
-			require.NoError(t, r.boot("node: {state: sda}\n"+one, d))
-			require.NoError(t, r.Editor.Define("added", []byte(added), ""), "it counts as empty")
+			require.NoError(t, r.Boot("node: {state: sda}\n"+nodetest.OneVM, d))
+			require.NoError(t, r.Editor.Define("added", []byte(nodetest.Added), ""), "it counts as empty")
 		})
 	}
 }
@@ -50,15 +51,15 @@ func TestWipeLeavesOtherData(t *testing.T) {
 			require.NoError(t, block.ReadAt(d, p, at))
 			return bytes.Equal(p, data)
 		}
-		r, reused := newRack(t), newDisk("reused")
+		r, reused := nodetest.NewRack(t), nodetest.NewDisk("reused")
 		require.NoError(t, pool.Create(reused, 0))
 		require.NoError(t, block.WriteAt(reused, data, 0)) // only the second header is left
-		require.NoError(t, r.boot(onSda, reused))
+		require.NoError(t, r.Boot(onSda, reused))
 		require.NoError(t, r.WipeDisk("sda"))
-		require.NoError(t, r.use("web", 1))
+		require.NoError(t, r.Use("web", 1))
 		require.True(t, holds(reused, 0))
 
-		divided := newDisk("divided")
+		divided := nodetest.NewDisk("divided")
 		parts := []part.Partition{
 			{Number: 1, Type: part.LinuxData, ID: part.NewGUID(), Start: mib / 2, Size: mib / 2},
 			{Number: 2, Type: part.LinuxData, ID: part.NewGUID(), Start: mib, Size: 6 * mib},
@@ -68,10 +69,10 @@ func TestWipeLeavesOtherData(t *testing.T) {
 		inner, err := parts[1].Open(divided)
 		require.NoError(t, err)
 		require.NoError(t, pool.Create(inner, 0))
-		require.NoError(t, r.boot(onSda, divided))
+		require.NoError(t, r.Boot(onSda, divided))
 		require.ErrorIs(t, r.WipeDisk("sda1"), hostdisk.ErrNothingToWipe)
 		require.NoError(t, r.WipeDisk("sda"))
-		require.NoError(t, r.use("web", 1))
+		require.NoError(t, r.Use("web", 1))
 		require.True(t, holds(divided, parts[0].Start))
 		require.Len(t, r.Devices(), 3)
 	})
@@ -79,9 +80,9 @@ func TestWipeLeavesOtherData(t *testing.T) {
 
 func TestWipeRefusesDisksInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRack(t)
-		disks := []*hostDisk{newDisk("spare"), newDisk("web"), newDisk("main"), newDisk("kept")}
-		r.install(disks...)
+		r := nodetest.NewRack(t)
+		disks := []*nodetest.Disk{nodetest.NewDisk("spare"), nodetest.NewDisk("web"), nodetest.NewDisk("main"), nodetest.NewDisk("kept")}
+		r.Install(disks...)
 		require.NoError(t, pool.Create(disks[1], 0)) // the guest has done that
 		refused := func(name, user string) {
 			err := r.WipeDisk(name)
@@ -92,8 +93,8 @@ func TestWipeRefusesDisksInUse(t *testing.T) {
 		refused("serial-main", "pool main")
 		refused("sdd", "the node's settings")
 
-		r.breakJournal(disks[2])
-		require.ErrorContains(t, r.boot(enumerated, disks...), "pool main")
+		breakJournal(t, disks[2])
+		require.ErrorContains(t, r.Boot(nodetest.Enumerated, disks...), "pool main")
 		refused("sdc", "pool main")
 	})
 }
@@ -101,7 +102,7 @@ func TestWipeRefusesDisksInUse(t *testing.T) {
 // TestWipeKeepsALaterPartitionTable: a tool that keeps the boot code keeps the start of a pool's header.
 func TestWipeKeepsALaterPartitionTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, d := newRack(t), newDisk("divided")
+		r, d := nodetest.NewRack(t), nodetest.NewDisk("divided")
 		require.NoError(t, pool.Create(d, 0))
 		before := make([]byte, 8*mib)
 		require.NoError(t, block.ReadAt(d, before, 0))
@@ -113,13 +114,13 @@ func TestWipeKeepsALaterPartitionTable(t *testing.T) {
 		copy(before, code)
 		require.NoError(t, block.WriteAt(d, before[:512], 0))
 
-		require.NoError(t, r.boot(onSda, d))
-		require.ErrorContains(t, r.use("web", 1), "ringoctl disk wipe sda")
+		require.NoError(t, r.Boot(onSda, d))
+		require.ErrorContains(t, r.Use("web", 1), "ringoctl disk wipe sda")
 		require.NoError(t, r.WipeDisk("sda"))
 		after := make([]byte, len(before))
 		require.NoError(t, block.ReadAt(d, after, 0))
 		require.True(t, bytes.Equal(before[len(code):], after[len(code):]), "more than the header was erased")
-		require.NoError(t, r.use("web", 1))
+		require.NoError(t, r.Use("web", 1))
 	})
 }
 
@@ -130,10 +131,10 @@ func TestWipeRefusesASecondPath(t *testing.T) {
 	}{
 		{"pools: [{name: main, device: sda}]", "pool main"},
 		{"pools: [{name: main, device: serial-twin}]", "pool main"}, // ambiguous, so it is not open
-		{"node: {state: sda}\n" + one, "the node's settings"},
+		{"node: {state: sda}\n" + nodetest.OneVM, "the node's settings"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r, d, other := newRack(t), newDisk("twin"), newDisk("twin")
+			r, d, other := nodetest.NewRack(t), nodetest.NewDisk("twin"), nodetest.NewDisk("twin")
 			if c.user == "pool main" {
 				require.NoError(t, pool.Create(d, 0))
 			} else {
@@ -141,7 +142,7 @@ func TestWipeRefusesASecondPath(t *testing.T) {
 				require.NoError(t, err)
 			}
 			require.NoError(t, pool.Create(other, 0))
-			ambiguous := r.boot(c.config, d, d, other) != nil
+			ambiguous := r.Boot(c.config, d, d, other) != nil
 			err := r.WipeDisk("sdb")
 			require.ErrorIs(t, err, errdefs.ErrInUse, c.config)
 			require.ErrorContains(t, err, c.user)

@@ -57,7 +57,7 @@ var areas = []area{
 		"node/vm/ha.go Lease Run Destroy GiveUp",
 		"node/vm/hastate.go",
 		"node/vm/instance.go advance setLease",
-	}, []string{"hv", "node/vm", "node", "cluster/member"}},
+	}, []string{"hv", "node/vm", "node", "node/migration", "node/snapshot", "cluster/member"}},
 
 	{"iscsi", []string{
 		"storage/iscsi/reserve.go",

@@ -1,4 +1,4 @@
-package node_test
+package snapshot_test
 
 import (
 	"context"
@@ -8,10 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv"
-	"ringo/node"
 	"ringo/node/errdefs"
+	"ringo/node/nodetest"
 	"ringo/node/vm"
-	"ringo/storage/block"
 )
 
 const original = `
@@ -28,40 +27,15 @@ vms:
   - {name: own, memory: 8M, kernel: talk, disks: [{device: sdb}]}
 `
 
-// mark writes to a volume, or reads what is there.
-func mark(t *testing.T, n *node.Node, volume string, b byte) byte {
-	t.Helper()
-	p, name, err := n.Pools.Volume(volume)
-	require.NoError(t, err)
-	d, err := p.Volume(name)
-	require.NoError(t, err)
-	defer d.Close()
-	data := make([]byte, 512)
-	if b != 0 {
-		data[7] = b
-		require.NoError(t, block.WriteAt(d, data, 4096))
-	}
-	require.NoError(t, block.ReadAt(d, data, 4096))
-	return data[7]
-}
-
-func clone(t *testing.T, n *node.Node, of, name string) error {
-	c, err := n.Snapshots.Clone(of, name)
-	if err != nil {
-		return err
-	}
-	return c.Run(t.Context(), func(uint64) {})
-}
-
 func TestClone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := pooled(t, original, "web", "web-data", "data", "new-data")
-		mark(t, n, "main/web", 1)
-		mark(t, n, "main/data", 2)
+		n := nodetest.WithPool(t, original, "web", "web-data", "data", "new-data")
+		nodetest.Mark(t, n, "main/web", 1)
+		nodetest.Mark(t, n, "main/data", 2)
 		v, _ := n.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		require.ErrorIs(t, clone(t, n, "web", "new"), vm.ErrRunning)
+		require.ErrorIs(t, nodetest.Clone(t, n, "web", "new"), vm.ErrRunning)
 		require.NoError(t, v.Pause(t.Context()))
 
 		c, err := n.Snapshots.Clone("web", "new")
@@ -80,8 +54,8 @@ func TestClone(t *testing.T) {
 		require.True(t, d.Disks[1].ReadOnly)
 		require.NotContains(t, []string{"", v.Definition().NICs[0].MAC}, d.NICs[0].MAC)
 		require.Equal(t, "new", d.CloudInit.Hostname)
-		require.Equal(t, byte(1), mark(t, n, "main/new", 0))
-		require.Equal(t, byte(2), mark(t, n, "main/new-data-3", 0))
+		require.Equal(t, byte(1), nodetest.Mark(t, n, "main/new", 0))
+		require.Equal(t, byte(2), nodetest.Mark(t, n, "main/new-data-3", 0))
 		text, _, err := n.VMs.Text("new")
 		require.NoError(t, err)
 		require.Contains(t, string(text), "# it talks")
@@ -91,20 +65,20 @@ func TestClone(t *testing.T) {
 
 		// The one that is off, and what cannot be.
 		require.NoError(t, w.Stop())
-		require.NoError(t, clone(t, n, "new", "third"))
-		require.ErrorIs(t, clone(t, n, "new", "third"), vm.ErrExists)
-		require.ErrorIs(t, clone(t, n, "none", "x"), errdefs.ErrNoVM)
-		require.ErrorContains(t, clone(t, n, "own", "x"), "sdb is a disk of the machine")
-		require.ErrorContains(t, clone(t, n, "new", "a b"), "expected a name")
+		require.NoError(t, nodetest.Clone(t, n, "new", "third"))
+		require.ErrorIs(t, nodetest.Clone(t, n, "new", "third"), vm.ErrExists)
+		require.ErrorIs(t, nodetest.Clone(t, n, "none", "x"), errdefs.ErrNoVM)
+		require.ErrorContains(t, nodetest.Clone(t, n, "own", "x"), "sdb is a disk of the machine")
+		require.ErrorContains(t, nodetest.Clone(t, n, "new", "a b"), "expected a name")
 		require.NoError(t, w.Start(), "a refused clone holds nothing up")
 	})
 }
 
 func TestCloneIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := pooled(t, original, "web", "web-data", "data")
-		mark(t, n, "main/web", 1)
-		mark(t, n, "main/data", 2)
+		n := nodetest.WithPool(t, original, "web", "web-data", "data")
+		nodetest.Mark(t, n, "main/web", 1)
+		nodetest.Mark(t, n, "main/data", 2)
 		c, err := n.Snapshots.Clone("web", "new")
 		require.NoError(t, err)
 		v, _ := n.VMs.Find("web")

@@ -1,4 +1,4 @@
-package node_test
+package snapshot_test
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package node_test
+package migration_test
 
 import (
 	"bytes"
@@ -17,7 +17,6 @@ import (
 	"ringo/hv/migrate"
 	"ringo/network/ether"
 	"ringo/network/nettest"
-	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/migration"
 	"ringo/node/network"
@@ -25,82 +24,18 @@ import (
 	"ringo/storage/block"
 )
 
-const mover = `
-node: {name: first, state: sdb}
-pools: [{name: main, device: sda}]
-networks: [{name: lan}]
-vms:
-  - {name: web, memory: 8M, kernel: talk, disks: [{volume: main/web}, {ram: 64K}], nics: [{network: lan}], cloud-init: {dns: 9.9.9.9}}
-`
-
-const taker = `
-node: {name: second, state: sdb}
-pools: [{name: main, device: sda}]
-networks: [{name: lan}]
-vms:
-  - {name: own, memory: 8M, kernel: talk}
-`
-
-// pooled makes a node whose machine has a pool on sda.
-func pooled(t *testing.T, config string, volumes ...string) *node.Node {
-	m := nodetest.NewMachine(t, 64*mib)
-	m.AddDisk(1 * mib)
-	n, err := m.NewNode(t, config)
-	require.ErrorContains(t, err, "pool create main")
-	p, err := n.Pools.Find("main")
-	require.NoError(t, err)
-	require.NoError(t, p.Create(false))
-	open, err := p.Use()
-	require.NoError(t, err)
-	for _, v := range volumes {
-		require.NoError(t, open.Create(v, 256<<10))
-	}
-	return n
-}
-
-// lineTo opens connections to a node. broken says which of them break, and after how many
-// bytes; it may be nil.
-func lineTo(to *node.Node, broken func(n int) int) migration.Dialer {
-	n := 0
-	return func(context.Context) (io.ReadWriteCloser, error) {
-		a, b := net.Pipe()
-		go func() {
-			_ = to.Migrations.Receive(b)
-			_ = b.Close()
-		}()
-		n++
-		if broken != nil {
-			if after := broken(n); after >= 0 {
-				return &breaking{a, after}, nil
-			}
-		}
-		return a, nil
-	}
-}
-
-// breaking is a line that breaks after the source has sent so many bytes.
-type breaking struct {
-	net.Conn
-	left int
-}
-
-func (b *breaking) Write(p []byte) (int, error) {
-	if b.left -= len(p); b.left < 0 {
-		_ = b.Close()
-	}
-	return b.Conn.Write(p)
-}
+const mib = 1 << 20
 
 func TestMoveBetweenNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, second := pooled(t, mover, "web"), pooled(t, taker)
+		first, second := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
 		v, err := first.VMs.Find("web")
 		require.NoError(t, err)
 		require.NoError(t, v.Start())
 		synctest.Wait()
 		v.Terminal().Type([]byte("abc"))
 		synctest.Wait()
-		open := lineTo(second, nil)
+		open := nodetest.Dialer(second, nil)
 		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", open, migration.Options{To: "second", Check: true}))
 		require.Len(t, second.VMs.List(), 1, "a check leaves nothing")
 
@@ -121,20 +56,20 @@ func TestMoveBetweenNodes(t *testing.T) {
 		require.Equal(t, hv.StateRunning, w.Status().State)
 		w.Terminal().Type([]byte("def"))
 		synctest.Wait()
-		require.Equal(t, "def", text(w), "it goes on, and does not start anew")
+		require.Equal(t, "def", nodetest.Output(w), "it goes on, and does not start anew")
 		require.EqualValues(t, 56*mib-48<<10, second.Memory.Usage().Free, "the disk for cloud-init takes 48K")
-		require.Contains(t, logged(second), "info VM web: has migrated here from first")
+		require.Contains(t, nodetest.Logged(second), "info VM web: has migrated here from first")
 		require.NoError(t, w.Stop())
 		require.NoError(t, w.Start())
 		synctest.Wait()
-		require.Equal(t, "defready\r\n", text(w))
+		require.Equal(t, "defready\r\n", nodetest.Output(w))
 	})
 }
 
 // TestDisksMove: what is on a volume comes along.
 func TestDisksMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, second := pooled(t, mover, "web"), pooled(t, taker)
+		first, second := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
 		content := bytes.Repeat([]byte("0123456789abcdef"), 1024)
 		p, name, err := first.Pools.Volume("main/web")
 		require.NoError(t, err)
@@ -144,7 +79,7 @@ func TestDisksMove(t *testing.T) {
 		require.NoError(t, d.Close())
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
-		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{}))
+		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{}))
 		w, err := second.VMs.Find("web")
 		require.NoError(t, err)
 		require.NoError(t, w.Stop())
@@ -163,18 +98,18 @@ func TestDisksMove(t *testing.T) {
 // own copy is nobody's any more.
 func TestMoveBackToEarlierOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, second := pooled(t, mover, "web"), pooled(t, taker)
+		first, second := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
 		old, err := second.HA.Add("web", []byte("name: web\nmemory: 8M\nkernel: talk\n"), 0, nil, func(error) {})
 		require.NoError(t, err)
-		err = first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{})
+		err = first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
 		require.ErrorContains(t, err, "has a VM web already")
 		require.Equal(t, hv.StateRunning, v.Status().State)
 
 		time.AfterFunc(3*time.Second, func() { second.HA.Destroy(old) })
-		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{}))
+		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{}))
 		w, err := second.VMs.Find("web")
 		require.NoError(t, err)
 		require.Equal(t, hv.StateRunning, w.Status().State)
@@ -184,31 +119,31 @@ func TestMoveBackToEarlierOwner(t *testing.T) {
 // TestMoveObstacles: all that is in the way is said at once, and nothing has changed.
 func TestMoveObstacles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, second := pooled(t, mover, "web"), pooled(t, `
+		first, second := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, `
 node: {name: second}
 pools: [{name: main, device: sda}]
 vms:
   - {name: own, memory: 8M, kernel: deaf}
 `)
 		v, _ := first.VMs.Find("web")
-		err := first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{})
+		err := first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
 		require.ErrorIs(t, err, hv.ErrState, "it is off")
 		require.NoError(t, v.Start())
 		synctest.Wait()
 		var o migrate.PrecheckError
-		err = first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{})
+		err = first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
 		require.ErrorContains(t, err, "lacks the file talk")
 		require.Equal(t, hv.StateRunning, v.Status().State)
 		v.Terminal().Type([]byte("x"))
 		synctest.Wait()
-		require.Equal(t, "ready\r\nx", text(v))
+		require.Equal(t, "ready\r\nx", nodetest.Output(v))
 		require.Len(t, second.VMs.List(), 1)
 
-		third := pooled(t, "pools: [{name: main, device: sda}]\nvms: [{name: own, memory: 56M, kernel: talk}]\n")
+		third := nodetest.WithPool(t, "pools: [{name: main, device: sda}]\nvms: [{name: own, memory: 56M, kernel: talk}]\n")
 		own, _ := third.VMs.Find("own")
 		require.NoError(t, own.Start())
-		err = first.Migrations.Migrate(t.Context(), "web", lineTo(third, nil), migration.Options{})
+		err = first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(third, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
 		require.ErrorContains(t, err, "networks defines no network")
 	})
@@ -218,7 +153,7 @@ vms:
 // does not let it go.
 func TestMoveWithoutAPlaceForSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, n := load(t, 64*mib, one)
+		_, n := nodetest.Load(t, 64*mib, nodetest.OneVM)
 		require.NoError(t, n.VMs.List()[0].Start())
 		err := n.Migrations.Migrate(t.Context(), "demo", nil, migration.Options{})
 		require.ErrorContains(t, err, "node: {state: DEVICE}")
@@ -231,11 +166,11 @@ func TestTheLineOfAMoveBreaks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := 0, 0
 		for after := 0; there == 0 || here == 0 || after < 1; after = after*5/4 + 700 {
-			first, second := pooled(t, mover, "web"), pooled(t, taker)
+			first, second := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
 			v, _ := first.VMs.Find("web")
 			require.NoError(t, v.Start())
 			synctest.Wait()
-			err := first.Migrations.Migrate(t.Context(), "web", lineTo(second, func(n int) int {
+			err := first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, func(n int) int {
 				if n == 1 {
 					return after
 				}
@@ -269,7 +204,7 @@ func TestTheLineOfAMoveBreaks(t *testing.T) {
 // TestMoveIsCanceled: the VM stays.
 func TestMoveIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first := pooled(t, mover, "web")
+		first := nodetest.WithPool(t, nodetest.Source, "web")
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -287,14 +222,14 @@ func TestMoveIsCanceled(t *testing.T) {
 // its frames must go where it is.
 func TestTheNetworkHearsOfAMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first := pooled(t, mover, "web")
+		first := nodetest.WithPool(t, nodetest.Source, "web")
 		near, far := nettest.Cable()
 		outside := &nettest.Sink{Takes: nettest.All}
 		far.Connect(outside)
 		m := nodetest.NewMachine(t, 64*mib)
 		m.AddDisk(1 * mib)
 		m.Host.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 0, 0, 0, 0, 1}, Link: near}}
-		second, err := m.NewNode(t, strings.Replace(taker, "{name: lan}", "{name: lan, uplinks: [eth0]}", 1))
+		second, err := m.NewNode(t, strings.Replace(nodetest.Destination, "{name: lan}", "{name: lan, uplinks: [eth0]}", 1))
 		require.ErrorContains(t, err, "pool create main")
 		p, err := second.Pools.Find("main")
 		require.NoError(t, err)
@@ -306,14 +241,14 @@ func TestTheNetworkHearsOfAMove(t *testing.T) {
 
 		ended := errors.New("not this time")
 		err = first.Migrations.Migrate(t.Context(), "web", func(ctx context.Context) (io.ReadWriteCloser, error) {
-			line, err := lineTo(second, nil)(ctx)
+			line, err := nodetest.Dialer(second, nil)(ctx)
 			return &beforeGo{line, ended}, err
 		}, migration.Options{})
 		require.ErrorIs(t, err, ended)
 		synctest.Wait()
 		require.Zero(t, announced(outside))
 
-		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", lineTo(second, nil), migration.Options{}))
+		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{}))
 		synctest.Wait()
 		require.Equal(t, 1, announced(outside))
 	})

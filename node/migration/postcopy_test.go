@@ -1,4 +1,4 @@
-package node_test
+package migration_test
 
 import (
 	"context"
@@ -38,7 +38,9 @@ type hectic struct {
 	stalled       chan struct{} // see stallBackground
 }
 
-func newHectic(t *testing.T) *hectic { return hecticOn(t, pooled(t, mover, "web"), pooled(t, taker)) }
+func newHectic(t *testing.T) *hectic {
+	return hecticOn(t, nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination))
+}
 
 func hecticOn(t *testing.T, first, second *node.Node) *hectic {
 	h := &hectic{t: t, first: first, second: second, free: first.Memory.Usage().Free}
@@ -89,11 +91,11 @@ func (h *hectic) stallBackground(ctx context.Context) (<-chan error, *vm.VM) {
 // intact has a guest check all its pages.
 func intact(t *testing.T, v *vm.VM) {
 	t.Helper()
-	before := text(v)
+	before := nodetest.Output(v)
 	require.NotContains(t, before, "!")
 	v.Terminal().Type([]byte("W"))
 	time.Sleep(10 * time.Second)
-	require.Equal(t, before+"w", text(v))
+	require.Equal(t, before+"w", nodetest.Output(v))
 }
 
 func (h *hectic) hasMoved() {
@@ -103,7 +105,7 @@ func (h *hectic) hasMoved() {
 	require.Equal(h.t, h.free, h.first.Memory.Usage().Free)
 	w, err := h.second.VMs.Find("web")
 	require.NoError(h.t, err)
-	require.NotContains(h.t, text(w), "ready", "it goes on, and does not start anew")
+	require.NotContains(h.t, nodetest.Output(w), "ready", "it goes on, and does not start anew")
 	intact(h.t, w)
 }
 
@@ -229,7 +231,7 @@ func TestPostCopyLosesItsSource(t *testing.T) {
 		require.Equal(t, hv.StateRunning, w.Status().State)
 		time.Sleep(10 * time.Second)
 		require.Equal(t, hv.CauseSourceLost, w.Status().Reason.Cause)
-		require.Empty(t, text(w))
+		require.Empty(t, nodetest.Output(w))
 
 		require.ErrorIs(t, <-done, migration.ErrPostCopy)
 		require.Empty(t, h.first.VMs.List(), "it never resumes on the source")

@@ -1,4 +1,4 @@
-package node_test
+package migration_test
 
 import (
 	"bytes"
@@ -137,7 +137,7 @@ func TestPowerIsCutAtEachStepOfAMove(t *testing.T) {
 // cutAt is false if the VM has moved before that step came.
 func cutAt(t *testing.T, victims string, step int, here, there *int) (came bool) {
 	synctest.Test(t, func(t *testing.T) {
-		source, target := newSite(t, mover, "web"), newSite(t, taker)
+		source, target := newSite(t, nodetest.Source, "web"), newSite(t, nodetest.Destination)
 		content := bytes.Repeat([]byte("0123456789abcdef"), 1024)
 		p, name, err := source.node.Pools.Volume("main/web")
 		require.NoError(t, err)
@@ -190,7 +190,7 @@ func cutAt(t *testing.T, victims string, step int, here, there *int) (came bool)
 		time.Sleep(20 * time.Second)
 		err = <-moved
 
-		what := fmt.Sprintf("%s, step %d: the source says %v\n%v\n%v", victims, step, err, logged(source.node), logged(target.node))
+		what := fmt.Sprintf("%s, step %d: the source says %v\n%v\n%v", victims, step, err, nodetest.Logged(source.node), nodetest.Logged(target.node))
 		owner, other := source, target
 		if _, err := source.node.VMs.Find("web"); err != nil {
 			owner, other = target, source
@@ -256,7 +256,7 @@ func volumesOf(t *testing.T, s *site) (names []string) {
 func TestAVMOfOpenFate(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			source, target := newSite(t, mover, "web"), newSite(t, taker)
+			source, target := newSite(t, nodetest.Source, "web"), newSite(t, nodetest.Destination)
 			v, err := source.node.VMs.Find("web")
 			require.NoError(t, err)
 			require.NoError(t, v.Start())
@@ -275,7 +275,7 @@ func TestAVMOfOpenFate(t *testing.T) {
 			require.NoError(t, err)
 			require.ErrorIs(t, v.Start(), hv.ErrMoving)
 			require.NotEqual(t, hv.StateRunning, v.Status().State)
-			require.Contains(t, logged(source.node), "warn VM web: second does not say whether it runs there, and is asked again until it does: nobody answers")
+			require.Contains(t, nodetest.Logged(source.node), "warn VM web: second does not say whether it runs there, and is asked again until it does: nobody answers")
 			if deleted {
 				require.NoError(t, source.node.Editor.Delete("web", store.Any))
 				require.Equal(t, []string{"web"}, volumesOf(t, source))

@@ -1,4 +1,4 @@
-package node_test
+package diskmove_test
 
 import (
 	"bytes"
@@ -24,6 +24,8 @@ import (
 	"ringo/storage/faulty"
 	"ringo/storage/pool"
 )
+
+const mib = 1 << 20
 
 const movable = `
 node: {state: sdb}
@@ -292,7 +294,7 @@ func TestMoveDiskInDoubt(t *testing.T) {
 func TestMoveReadOnlyDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, n, v := moving(t, nil)
-		mark(t, n, "main/web", 5)
+		nodetest.Mark(t, n, "main/web", 5)
 		require.NoError(t, n.Editor.Define("web", []byte("{name: web, memory: 8M, kernel: talk, disks: [{volume: main/web, read-only: true}]}"), store.Any))
 		require.NoError(t, v.Start())
 		synctest.Wait()
@@ -300,6 +302,6 @@ func TestMoveReadOnlyDisk(t *testing.T) {
 		require.Nil(t, v.Next())
 		require.ErrorIs(t, block.WriteAt(v.Backends().Disk(0), make([]byte, 512), 0), block.ErrReadOnly)
 		require.NoError(t, v.Stop())
-		require.EqualValues(t, 5, mark(t, n, "main/new", 0))
+		require.EqualValues(t, 5, nodetest.Mark(t, n, "main/new", 0))
 	})
 }

@@ -1,4 +1,4 @@
-package node_test
+package store_test
 
 import (
 	"bytes"
@@ -48,7 +48,7 @@ func setVariables(t *testing.T, v *vm.VM, text []byte) {
 
 func TestNVRAMOutlivesTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, n := load(t, 64*mib, keeps)
+		m, n := nodetest.Load(t, 64*mib, nodetest.OneVMWithState)
 		require.NoError(t, n.Editor.Define("desk", []byte(uefi), ""))
 		v := find(t, n, "desk")
 		uuid, free := v.Definition().UUID, n.Memory.Usage().Free
@@ -63,7 +63,7 @@ func TestNVRAMOutlivesTheNode(t *testing.T) {
 		require.NoError(t, n.Editor.Define("desk", []byte("{name: desk, memory: 10M, firmware: uefi}"), store.Any))
 		require.NoError(t, v.Stop())
 		require.NoError(t, v.Start())
-		n, err := restart(t, m, n, keeps)
+		n, err := nodetest.Restart(t, m, n, nodetest.OneVMWithState)
 		require.NoError(t, err)
 		v = find(t, n, "desk")
 		require.NoError(t, v.Start())
@@ -82,13 +82,13 @@ func TestNVRAMOutlivesTheNode(t *testing.T) {
 
 func TestNVRAMFollowsTheVM(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, other := pooled(t, mover, "web"), pooled(t, taker)
+		n, other := nodetest.WithPool(t, nodetest.Source, "web"), nodetest.WithPool(t, nodetest.Destination)
 		require.NoError(t, n.Editor.Define("desk", []byte(uefi), ""))
 		v := find(t, n, "desk")
 		setVariables(t, v, []byte("old"))
-		require.NoError(t, take(t, n, "desk", "off", true))
+		require.NoError(t, nodetest.Take(t, n, "desk", "off", true))
 		require.NoError(t, v.Start())
-		require.NoError(t, take(t, n, "desk", "on", false))
+		require.NoError(t, nodetest.Take(t, n, "desk", "on", false))
 		time.Sleep(2 * time.Second)
 		generations := map[[16]byte]bool{stored(t, n, "desk").Generation: true}
 		newGeneration := func(name string) {
@@ -101,7 +101,7 @@ func TestNVRAMFollowsTheVM(t *testing.T) {
 		for _, snapshot := range []string{"off", "on"} {
 			require.NoError(t, v.Stop())
 			setVariables(t, v, []byte("new"))
-			require.NoError(t, revert(t, n, "desk", snapshot))
+			require.NoError(t, nodetest.Revert(t, n, "desk", snapshot))
 			if snapshot == "off" {
 				require.NoError(t, v.Start())
 			}
@@ -109,7 +109,7 @@ func TestNVRAMFollowsTheVM(t *testing.T) {
 		}
 
 		require.NoError(t, v.Stop())
-		require.NoError(t, clone(t, n, "desk", "copy"))
+		require.NoError(t, nodetest.Clone(t, n, "desk", "copy"))
 		c := find(t, n, "copy")
 		require.NoError(t, c.Start())
 		newGeneration("copy")
@@ -117,7 +117,7 @@ func TestNVRAMFollowsTheVM(t *testing.T) {
 		require.NotEqual(t, v.Definition().UUID, c.Definition().UUID)
 
 		before := stored(t, n, "copy")
-		require.NoError(t, n.Migrations.Migrate(t.Context(), "copy", lineTo(other, nil), migration.Options{To: "second"}))
+		require.NoError(t, n.Migrations.Migrate(t.Context(), "copy", nodetest.Dialer(other, nil), migration.Options{To: "second"}))
 		require.Equal(t, before, stored(t, other, "copy"), "as soon as the source has deleted its own")
 		require.Empty(t, n.Config.Store().NVRAM("copy"))
 		require.Equal(t, c.Definition().UUID, find(t, other, "copy").Definition().UUID)
@@ -126,7 +126,7 @@ func TestNVRAMFollowsTheVM(t *testing.T) {
 
 func TestGuestsCannotFillTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := pooled(t, taker) // half of its store's slot is 254 KiB
+		n := nodetest.WithPool(t, nodetest.Destination) // half of its store's slot is 254 KiB
 		noise := make([]byte, 100<<10)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 		for i, size := range []int{100 << 10, 50 << 10, 50 << 10, 50 << 10, 50 << 10} {
@@ -166,7 +166,7 @@ func withSlowStore(t *testing.T) (*nodetest.Machine, *node.Node, *slowDisk) {
 		return nil
 	}
 	m.Host.Disks[0].Disk = d
-	n, err := m.NewNode(t, keeps)
+	n, err := m.NewNode(t, nodetest.OneVMWithState)
 	require.NoError(t, err)
 	return m, n, d
 }
@@ -218,7 +218,7 @@ func TestNVRAMAfterAFailedWrite(t *testing.T) {
 		require.Len(t, n.Problems(), 1)
 		setVariables(t, v, []byte("kept"))
 		require.Empty(t, n.Problems())
-		n, err := restart(t, m, n, keeps)
+		n, err := nodetest.Restart(t, m, n, nodetest.OneVMWithState)
 		require.NoError(t, err)
 		require.Equal(t, "kept", string(stored(t, n, "desk").Variables[:4]))
 	})

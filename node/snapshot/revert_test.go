@@ -1,4 +1,4 @@
-package node_test
+package snapshot_test
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv"
+	"ringo/node/nodetest"
 	"ringo/node/store"
 	"ringo/storage/block"
 )
@@ -16,7 +17,7 @@ import (
 // written since the snapshot.
 func TestRevertZeroesARAMDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := pooled(t, "pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{ram: 7172K}]}]")
+		n := nodetest.WithPool(t, "pools: [{name: main, device: sda}]\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{ram: 7172K}]}]")
 		v, _ := n.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
@@ -25,13 +26,13 @@ func TestRevertZeroesARAMDisk(t *testing.T) {
 		}
 		const kept = 3 * mib
 		write(1, kept)
-		require.NoError(t, take(t, n, "web", "before", false))
+		require.NoError(t, nodetest.Take(t, n, "web", "before", false))
 		places := []uint64{0, kept - 512, kept, kept + 512, 5 * mib, 7172<<10 - 512}
 		for _, at := range places {
 			write(2, at)
 		}
 
-		require.NoError(t, revert(t, n, "web", "before"))
+		require.NoError(t, nodetest.Revert(t, n, "web", "before"))
 		for _, at := range places {
 			got, want := make([]byte, 512), byte(0)
 			if at == kept {
@@ -46,17 +47,17 @@ func TestRevertZeroesARAMDisk(t *testing.T) {
 // TestSnapshotWithAPendingChange: memory belongs to the definition that the VM runs with.
 func TestSnapshotWithAPendingChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := pooled(t, keeper, "web", "data")
+		n := nodetest.WithPool(t, nodetest.WithVolumes, "web", "data")
 		v, _ := n.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
 		for _, size := range []string{"16M", "32M"} {
 			require.NoError(t, n.Editor.Define("web", []byte("{name: web, memory: "+size+", kernel: talk}"), store.Any))
 		}
-		require.NoError(t, take(t, n, "web", "new", false))
+		require.NoError(t, nodetest.Take(t, n, "web", "new", false))
 		require.NoError(t, v.Stop())
 		require.NoError(t, v.Start())
-		require.NoError(t, revert(t, n, "web", "new"))
+		require.NoError(t, nodetest.Revert(t, n, "web", "new"))
 		require.Equal(t, hv.StateRunning, v.Status().State)
 		require.EqualValues(t, 8*mib, v.Definition().Memory)
 	})
